@@ -124,7 +124,7 @@ help:
 #: make docs            the manual, into build/site
 #: make test-sanitize   unit tests and simulator under ASan and UBSan
 #: make coverage        line coverage of unit tests and simulator
-#: make test-matrix     make test for every PostgreSQL found on this machine
+#: make test-matrix     make test with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/02*"
 #: make test-major MAJOR=17  make test with the PostgreSQL of another Debian release; DO="tap TAP=t/02*"
 #: make test-upgrade MAJOR=17  test pgraftctl upgrade from this PostgreSQL to that of another Debian release; FROM=17 MAJOR=18
 #: make bench           benchmarks (bench/README.md)
@@ -172,7 +172,7 @@ test-older: deps
 	@PGRAFT_OLDER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/147*" tap
 
 test-matrix: deps
-	@scripts/test-matrix
+	@PG_CONFIG="$(PG_CONFIG)" scripts/test-matrix $(DO)
 
 test-upgrade:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-upgrade $(FROM) "$(MAJOR)"
