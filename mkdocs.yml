@@ -54,6 +54,7 @@ nav:
       - How it works: architecture.md
   - High availability:
       - Three machines: machines.md
+      - A year on Debian or Ubuntu: debian.md
       - Adopt a running database: adopting.md
       - Containers and Kubernetes: containers.md
       - Everyday operation: operating.md

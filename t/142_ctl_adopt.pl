@@ -13,6 +13,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftDebian;
 use Test::More;
 
 # Everything that a test may not change outside is replaced, and pgraft is where Debian's
@@ -20,32 +21,11 @@ use Test::More;
 sub enter
 {
 	my $area = "$ENV{TESTDIR}/machine";
-	my ($bin, $lib, $share) = map { chomp(my $path = `pg_config $_`); $path } qw(--bindir --pkglibdir --sharedir);
-	my ($major) = `pg_config --version` =~ /PostgreSQL (\d+)/;
-	my $there = "/usr/lib/postgresql/$major/bin";
-	my ($real_lib, $real_share) = map { chomp(my $path = `$there/pg_config $_`); $path } qw(--pkglibdir --sharedir);
-	my $script = <<"END";
-set -e
-mkdir -p $area
-for directory in etc/postgresql var/lib/postgresql var/log/postgresql var/run/postgresql; do
-	mkdir -p $area/\$directory
-	mount --bind $area/\$directory /\$directory
-done
-replace() {
-	mkdir -p $area/\$3.original $area/\$3
-	mount --bind \$2 $area/\$3.original
-	ln -s $area/\$3.original/* $area/\$3
-	rm -rf $area/\$3/pgraft*
-	cp -L \$1/pgraft* $area/\$3
-	mount --bind $area/\$3 \$2
-}
-replace $lib $real_lib lib
-replace $share/extension $real_share/extension extension
-mount --bind $bin $there
-END
+	my $there = '/usr/lib/postgresql/' . PgraftDebian::major() . '/bin';
+	my $script = "set -e\n" . PgraftDebian::install($area) . PgraftDebian::own_directories($area);
 	my @unshare = qw(unshare --user --map-current-user --keep-caps --mount);
 
-	plan(skip_all => "PostgreSQL $major of Debian is not installed") if !-x "$there/pg_config";
+	plan(skip_all => $_) for PgraftDebian::refusal();
 	my $said = qx(@unshare mount --bind /tmp /etc/postgresql 2>&1);
 	plan(skip_all => "this machine allows no mount namespace: $said") if $? != 0;
 	$ENV{PGRAFT_IN_NETWORK} = 1;
@@ -55,11 +35,7 @@ END
 }
 
 # Before PostgreSQL::Test::Utils redirects our output.
-BEGIN
-{
-	plan(skip_all => 'postgresql-common is not installed') if !-x '/usr/bin/pg_createcluster';
-	enter() if !$ENV{PGRAFT_IN_NETWORK};
-}
+BEGIN { enter() if !$ENV{PGRAFT_IN_NETWORK}; }
 
 use PgraftCtl qw(:DEFAULT wait_counting);
 use PgraftWriter;

@@ -100,9 +100,6 @@ extern void ctl_keep_port(CtlOptions *options);
 extern bool ctl_is_alone(const CtlPast *past);
 
 /* ---- cmd_adopt.c ---- */
-/* Fills in -D from --cluster; false after a message. */
-extern bool ctl_take_cluster(CtlOptions *options);
-
 /* False after a message. */
 extern bool ctl_wait_until_primary(const CtlOptions *options);
 

@@ -31,7 +31,7 @@ cmd_accept(int argc, char **argv)
 	PgraftErrorCode code;
 	char	   *directory;
 
-	if (ctl_parse(argc, argv, "Dy", &options) < 0)
+	if (!ctl_parse_for_server(argc, argv, "y", &options))
 		return CTL_USAGE;
 	if (options.data_directory == NULL)
 	{

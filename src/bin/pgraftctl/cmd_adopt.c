@@ -55,7 +55,7 @@ cmd_adopt(int argc, char **argv)
 	CtlRecord	record;
 	CtlPast		past;
 
-	if (ctl_parse(argc, argv, "DCinaPAcTUtyKO", &options) < 0 || !ctl_take_cluster(&options))
+	if (!ctl_parse_for_server(argc, argv, "inaPAcTUtyKO", &options))
 		return CTL_USAGE;
 	if (options.node_id == 0)
 		options.node_id = 1;
@@ -96,22 +96,6 @@ cmd_adopt(int argc, char **argv)
 	else if (past.node_id != 0)
 		return refuse_member(&options, &past) ? CTL_OK : CTL_FAILED;
 	return adopt(&options, ctl_member_name(&options), &record);
-}
-
-bool
-ctl_take_cluster(CtlOptions *options)
-{
-	char	   *directory;
-
-	if (options->packaged == NULL)
-		return true;
-	directory = psprintf("%s/%s", ctl_packaged_directory(), options->packaged);
-	options->data_directory = ctl_packaged_data(directory);
-	if (options->data_directory != NULL)
-		return true;
-	pg_log_error("there is no configuration of PostgreSQL in \"%s\" that can be read", directory);
-	pg_log_error_hint("\"pg_lsclusters\" shows the clusters.  Use version and name, for example --cluster 17/main.");
-	return false;
 }
 
 /* True for one that is a whole member: a second call changes nothing. */

@@ -63,7 +63,7 @@ cmd_join(int argc, char **argv)
 {
 	CtlOptions	options;
 
-	if (ctl_parse(argc, argv, "DinaPApkcTfsBrt", &options) < 0)
+	if (!ctl_parse_for_server(argc, argv, "inaPApkcTfsBrt", &options))
 		return CTL_USAGE;
 	if (options.from == NULL || options.node_id == 0)
 	{
@@ -183,6 +183,7 @@ begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past)
 		good = false;
 	}
 	good = good && ctl_make_parent(options) &&
+		ctl_make_packaged(options, connection) &&
 		(past->is_complete || ctl_note_progress(options, name, login, false)) &&
 		ctl_make_room(options, name, connection, past);
 	if (connection != NULL)
@@ -494,7 +495,7 @@ wait_until_it_follows(const CtlOptions *options, const char *name, const char *l
 	if (!follows)
 	{
 		pg_log_error("gave up waiting for the new member to follow the primary");
-		pg_log_error_hint("See the server log \"%s.log\".", options->data_directory);
+		pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
 	}
 	return follows;
 }

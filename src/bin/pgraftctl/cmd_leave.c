@@ -50,7 +50,7 @@ cmd_leave(int argc, char **argv)
 	char	   *text;
 	int			code;
 
-	if (ctl_parse(argc, argv, "DCfUtyE", &options) < 0 || !ctl_take_cluster(&options) ||
+	if (!ctl_parse_for_server(argc, argv, "fUtyE", &options) ||
 		!ctl_check_member(&options, "leave"))
 		return CTL_USAGE;
 	note = psprintf("%s.leave", options.data_directory);
@@ -227,7 +227,7 @@ wait_until_ready(const CtlOptions *options)
 		if (ctl_now_ms() >= end || ctl_end_requested)
 		{
 			pg_log_error("the server in \"%s\" does not accept connections", options->data_directory);
-			pg_log_error_hint("See the server log \"%s.log\", and repeat the command.", options->data_directory);
+			pg_log_error_hint("See the server log \"%s\", and repeat the command.", ctl_server_log(options->data_directory));
 			return false;
 		}
 		ctl_pause(LOOK_AGAIN_MS);

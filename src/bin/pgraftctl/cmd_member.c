@@ -538,7 +538,7 @@ wait_for_server(const CtlOptions *options, const char *conninfo)
 		{
 			pg_log_error("the server in \"%s\" does not accept connections",
 						 options->data_directory);
-			pg_log_error_hint("See the server log \"%s.log\".", options->data_directory);
+			pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
 			return NULL;
 		}
 		pg_usleep(50000);

@@ -39,7 +39,7 @@ cmd_recover(int argc, char **argv)
 	PGconn	   *connection;
 	int			code;
 
-	if (ctl_parse(argc, argv, "Dty", &options) < 0)
+	if (!ctl_parse_for_server(argc, argv, "ty", &options))
 		return CTL_USAGE;
 	if (options.data_directory == NULL)
 	{

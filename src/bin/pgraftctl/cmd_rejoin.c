@@ -63,7 +63,7 @@ cmd_rejoin(int argc, char **argv)
 	bool		completed;
 	int			code;
 
-	if (ctl_parse(argc, argv, "DftSyF", &options) < 0)
+	if (!ctl_parse_for_server(argc, argv, "ftSyF", &options))
 		return CTL_USAGE;
 	if (options.data_directory == NULL)
 	{

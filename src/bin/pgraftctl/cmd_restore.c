@@ -43,7 +43,7 @@ cmd_restore(int argc, char **argv)
 	uint32		timeline;
 	bool		reached;
 
-	if (ctl_parse(argc, argv, "Dty", &options) < 0)
+	if (!ctl_parse_for_server(argc, argv, "ty", &options))
 		return CTL_USAGE;
 	directory = options.data_directory;
 	if (directory == NULL)

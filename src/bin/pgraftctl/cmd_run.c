@@ -97,7 +97,7 @@ cmd_run(int argc, char **argv)
 	int			backoff = FIRST_BACKOFF_MS;
 	int			code;
 
-	if (ctl_parse(argc, argv, "DfinaPApkcTsrt", &options) < 0)
+	if (!ctl_parse_for_server(argc, argv, "finaPApkcTsrt", &options))
 		return CTL_USAGE;
 	code = check(&options);
 	if (code != CTL_OK)

@@ -41,8 +41,6 @@
 #define ANSWER_SECONDS 30
 #define WORK_MARK "of-pgraftctl"	/* a file in a work directory */
 
-static bool is_of_own_major(const char *data_directory);
-static int	run_program_of_server(const char *data_directory, char **argv);
 static bool lock_upgrade(const char *data_directory);
 static bool go_on(const CtlOptions *options, CtlUpgrade *upgrade, int *code);
 static int	upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade);
@@ -73,7 +71,7 @@ cmd_upgrade(int argc, char **argv)
 	CtlOwn		own;
 	int			code;
 
-	if (ctl_parse(argc, argv, "DCMYHUtyKI", &options) < 0 || !ctl_take_cluster(&options) ||
+	if (!ctl_parse_for_server(argc, argv, "MYHUtyKI", &options) ||
 		!ctl_check_member(&options, "upgrade"))
 		return CTL_USAGE;
 	if (!ctl_has_data(options.data_directory))
@@ -81,8 +79,6 @@ cmd_upgrade(int argc, char **argv)
 		ctl_report_no_data(options.data_directory);
 		return CTL_FAILED;
 	}
-	if (!is_of_own_major(options.data_directory))
-		return run_program_of_server(options.data_directory, argv);
 	if (!lock_upgrade(options.data_directory) || !ctl_read_upgrade(options.data_directory, &upgrade))
 		return CTL_FAILED;
 	if (upgrade.exists && go_on(&options, &upgrade, &code))
@@ -110,41 +106,6 @@ cmd_upgrade(int argc, char **argv)
 		return CTL_FAILED;
 	upgrade.follows = !own.is_primary;
 	return own.is_primary ? upgrade_primary(&options, &upgrade) : upgrade_standby(&options, &upgrade);
-}
-
-static bool
-is_of_own_major(const char *data_directory)
-{
-	char	   *path = psprintf("%s/PG_VERSION", data_directory);
-	char	   *version;
-
-	return access(path, F_OK) != 0 || !ctl_read_file(path, &version) ||
-		strcmp(pnstrdup(version, strcspn(version, "\n")), PG_MAJORVERSION) == 0;
-}
-
-/*
- * The program on the search path is that of the newest PostgreSQL.  The server has noted how it
- * was started last.
- */
-static int
-run_program_of_server(const char *data_directory, char **argv)
-{
-	char	   *path = psprintf("%s/postmaster.opts", data_directory);
-	char	   *program;
-
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &program))
-		return CTL_FAILED;
-	program[strcspn(program, " \n")] = '\0';
-	get_parent_directory(program);
-	program = psprintf("%s/pgraftctl", program);
-	if (strcmp(program, ctl_find_program("pgraftctl")) != 0)
-	{
-		argv[-1] = program;		/* of main() */
-		execv(program, argv - 1);
-	}
-	pg_log_error("could not execute \"%s\": %m", program);
-	pg_log_error_hint("Use the pgraftctl that belongs to the PostgreSQL of this server.");
-	return CTL_FAILED;
 }
 
 /* One at a time, for as long as this process lives.  The directory itself is the lock. */

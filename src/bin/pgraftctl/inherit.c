@@ -9,6 +9,9 @@
  *
  * A configuration that is there already is not touched.
  *
+ * With --cluster the new member becomes a cluster of postgresql-common, so that the
+ * distribution's commands know it, and the machine starts it.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -18,7 +21,10 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
+
+#define CREATE_CLUSTER "/usr/bin/pg_createcluster"
 
 static bool copy_text(PGconn *primary, const char *setting, const char *path);
 
@@ -34,11 +40,17 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 
 	if (access(main_file, F_OK) == 0)
 		return true;
-	rows = ctl_query(primary, "SELECT name, setting FROM pg_catalog.pg_settings"
-					 " WHERE source = 'configuration file' AND context <> 'internal'"
-					 " AND name !~ '^(pgraft[.]|primary_|recovery_|ssl|unix_socket_|krb_|.*_file$)'"
-					 " AND name NOT IN ('port', 'listen_addresses', 'cluster_name', 'data_directory',"
-					 " 'synchronous_standby_names', 'stats_temp_directory') ORDER BY name", 0, NULL, &code);
+
+	/*
+	 * pg_settings would show what this session has set.  The files that the
+	 * server itself writes are left out: the new member has its own.
+	 */
+	rows = ctl_query(primary, "SELECT DISTINCT ON (lower(name)) name, setting FROM pg_catalog.pg_file_settings"
+					 " WHERE (error IS NULL OR name IN (SELECT name FROM pg_catalog.pg_settings WHERE pending_restart))"
+					 " AND sourcefile !~ '/((postgresql|pgraft)[.](auto|cluster)[.]conf$|pg_replslot/)'"
+					 " AND name !~* '^(pgraft[.]|primary_|recovery_|ssl|unix_socket_|krb_|.*_file$)'"
+					 " AND lower(name) NOT IN ('port', 'listen_addresses', 'cluster_name', 'data_directory',"
+					 " 'synchronous_standby_names', 'stats_temp_directory') ORDER BY lower(name), seqno DESC", 0, NULL, &code);
 	if (rows == NULL)
 		return false;
 	appendPQExpBufferStr(text, "# Values of the primary from which this server was copied.  You may change them.\n");
@@ -50,6 +62,45 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 	return copy_text(primary, "hba_file", psprintf("%s/pg_hba.conf", data_directory)) &&
 		copy_text(primary, "ident_file", psprintf("%s/pg_ident.conf", data_directory)) &&
 		ctl_write_file(main_file, text->data, 0600);
+}
+
+/*
+ * Makes the cluster that --cluster names, unless it exists.  It gets the primary's
+ * configuration and no data.  False after a message.
+ *
+ * pg_createcluster takes over a directory with PG_VERSION, and moves its configuration.  If it
+ * fails, it deletes that directory.  So this happens before there is any data.
+ */
+bool
+ctl_make_packaged(const CtlOptions *options, PGconn *primary)
+{
+	char	   *directory = pg_strdup(options->data_directory);
+	char	   *version = psprintf("%s/PG_VERSION", directory);
+	char	   *argv[] = {
+		CREATE_CLUSTER, "--quiet", "--createclusterconf=/dev/null", "-o", "include_dir=conf.d", "-o", "cluster_name=%v/%c",
+		"-p", psprintf("%d", options->postgres_port), "-d", directory, PG_MAJORVERSION,
+		options->packaged != NULL ? strchr(options->packaged, '/') + 1 : NULL, NULL
+	};
+
+	if (options->packaged == NULL || ctl_is_packaged(options->packaged))
+		return true;
+	if (access(CREATE_CLUSTER, X_OK) != 0 || !ctl_is_free(directory))
+	{
+		pg_log_error("cannot make cluster %s: %s", options->packaged, ctl_is_free(directory) ?
+					 "postgresql-common is not installed" : psprintf("directory \"%s\" is not empty", directory));
+		pg_log_error_hint("Use --pgdata without --cluster.");
+		return false;
+	}
+	if (mkdir(directory, S_IRWXU) != 0 && errno != EEXIST)
+	{
+		pg_log_error("could not create directory \"%s\": %m", directory);
+		return false;
+	}
+	if (ctl_inherit_configuration(directory, primary) && ctl_write_file(version, PG_MAJORVERSION "\n", 0600) &&
+		ctl_run_quietly(argv) == 0 && unlink(version) == 0)
+		return true;
+	pg_log_error("could not make cluster %s", options->packaged);
+	return false;
 }
 
 static bool

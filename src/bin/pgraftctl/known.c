@@ -156,8 +156,12 @@ check_data(const CtlOptions *options, PGconn *connection, CtlPast *past)
 		return true;
 	pg_log_error(same_database ? "the data in \"%s\" belongs to a member of another cluster" :
 				 "the data in \"%s\" belongs to another database", directory);
-	pg_log_error_hint("To make a new member here, empty \"%s\" and remove \"%s\" first.", directory,
-					  past->directory);
+	if (options->packaged != NULL && past->node_id == 0)
+		pg_log_error_hint("If you do not need that database, delete it with \"pg_dropcluster --stop " PG_MAJORVERSION " %s\".",
+						  strchr(options->packaged, '/') + 1);
+	else
+		pg_log_error_hint("To make a new member here, empty \"%s\" and remove \"%s\" first.", directory,
+						  past->directory);
 	return false;
 }
 

@@ -24,6 +24,7 @@
 
 #define SYSTEMD_RUNS "/run/systemd/system"
 #define PACKAGED_TOOL "/usr/bin/pg_ctlcluster"
+#define PACKAGED_LOGS "/var/log/postgresql"
 #define LOOK_AGAIN_MS 100
 
 static bool packaged_cluster(const char *data_directory, char **version, char **name);
@@ -78,6 +79,25 @@ packaged_cluster(const char *data_directory, char **version, char **name)
 		return false;
 	*slash = '\0';
 	return true;
+}
+
+/* The log file of a server that we start.  A packaged cluster has its own, or a link to it. */
+char *
+ctl_server_log(const char *data_directory)
+{
+	char	   *version;
+	char	   *name;
+
+	if (packaged_cluster(data_directory, &version, &name))
+	{
+		char	   *link = psprintf("%s/%s/%s/log", ctl_packaged_directory(), version, name);
+
+		if (access(link, W_OK) == 0)
+			return link;
+		if (access(PACKAGED_LOGS, W_OK) == 0)
+			return psprintf(PACKAGED_LOGS "/postgresql-%s-%s.log", version, name);
+	}
+	return psprintf("%s.log", data_directory);
 }
 
 /* For people.  action: "start" or "restart". */

@@ -121,7 +121,10 @@ print_command(const CtlOptions *options, const char *directory, const char *addr
 {
 	PQExpBuffer text = createPQExpBuffer();
 
-	ctl_append_argument(text, "pgdata", directory);
+	if (options->packaged != NULL && address != NULL)
+		ctl_append_argument(text, "cluster", options->packaged);
+	else
+		ctl_append_argument(text, "pgdata", directory);
 	ctl_append_argument(text, "node-id", psprintf("%d", options->node_id + 1));
 	ctl_append_argument(text, "address", address);
 	if (port != DEFAULT_PORT)

@@ -475,8 +475,24 @@ extern char *ctl_member_file(const char *data_directory);
 extern int	ctl_add_configuration(char **argv, int n, const char *data_directory);
 extern char *ctl_packaged_directory(void);
 extern char *ctl_packaged_data(const char *directory);
+extern bool ctl_is_packaged(const char *cluster);
+
+/* ---- server.c ---- */
+/*
+ * ctl_parse() for a command that works on a server of this machine: --pgdata and --cluster
+ * are allowed, too.  Does not return if the pgraftctl of another PostgreSQL version takes over.
+ * False after a message.
+ */
+extern bool ctl_parse_for_server(int argc, char **argv, const char *allowed, CtlOptions *options);
+
+/* A path or a unit's name with another major version, where the old one stands alone. */
+extern char *ctl_with_major(const char *path, const char *old_major, const char *major);
+
+/* ---- managed.c, see also adopt.h ---- */
+extern char *ctl_server_log(const char *data_directory);
 
 /* ---- inherit.c ---- */
+extern bool ctl_make_packaged(const CtlOptions *options, PGconn *primary);
 extern bool ctl_inherit_configuration(const char *data_directory, PGconn *primary);
 
 /* ---- hba.c ---- */

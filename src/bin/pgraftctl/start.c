@@ -112,7 +112,7 @@ ctl_can_start_again(void)
 int
 ctl_start_server(const char *data_directory, const char *const *settings, int timeout_seconds)
 {
-	char	   *log_file = remembered_log != NULL ? remembered_log : psprintf("%s.log", data_directory);
+	char	   *log_file = remembered_log != NULL ? remembered_log : ctl_server_log(data_directory);
 	char	   *argv[24];
 	pid_t		postmaster;
 	int			n = 0;

@@ -158,20 +158,10 @@ beside(const CtlUpgrade *upgrade)
 	return strcmp(path, upgrade->directory) != 0 ? path : psprintf("%s-%s", upgrade->directory, upgrade->major);
 }
 
-/* With the new number where the old one stands alone. */
 static char *
 with_major(const CtlUpgrade *upgrade, const char *path)
 {
-	size_t		length = strlen(upgrade->old_major);
-	const char *found = path;
-
-	while ((found = strstr(found, upgrade->old_major)) != NULL)
-	{
-		if (found > path && strchr("/@-", found[-1]) != NULL && strchr("/-.", found[length]) != NULL)
-			return psprintf("%.*s%s%s", (int) (found - path), path, upgrade->major, found + length);
-		found += length;
-	}
-	return pg_strdup(path);
+	return ctl_with_major(path, upgrade->old_major, upgrade->major);
 }
 
 /* The consensus directory and the data are moved by renaming them. */

@@ -110,6 +110,13 @@ ctl_packaged_directory(void)
 	return pg_strdup(root != NULL && root[0] != '\0' ? root : PACKAGED);
 }
 
+/* Whether postgresql-common has the cluster VERSION/NAME. */
+bool
+ctl_is_packaged(const char *cluster)
+{
+	return access(psprintf("%s/%s/" MAIN_FILE, ctl_packaged_directory(), cluster), F_OK) == 0;
+}
+
 /* The cluster whose data is there.  A data directory that is still empty has no version. */
 static char *
 packaged_file(const char *data_directory)

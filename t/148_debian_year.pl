@@ -1,0 +1,204 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A DBA's year, on machines whose servers Debian's own commands have made: adoption, standbys,
+# settings, backups, a minor upgrade, a lost machine, two point-in-time recoveries, a major
+# upgrade, and the way out.  All steps are the blocks of docs/debian.md.  The test only adds a
+# client that writes, the loss of the machine, and a check after each section.
+#
+# The major upgrade needs two versions of PostgreSQL: "make test-upgrade" runs it.
+# Takes 60 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftNetwork;
+use List::Util qw(max);
+use PgraftCtl qw(wait_until);
+use PgraftDebian;
+use PgraftManual;
+use PgraftWriter;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+plan skip_all => $_ for PgraftDebian::refusal();
+plan skip_all => 'there is no pgbackrest; "scripts/install-deps backup" installs it' if !-e '/etc/pgbackrest.conf';
+
+my $from = $ENV{PGRAFT_UPGRADE_FROM};
+my $new = PgraftDebian::major();
+my ($old) = $from ? (glob("$from/usr/lib/postgresql/*"))[0] =~ /(\d+)$/ : $new;
+my $area = $ENV{TESTDIR};
+my @servers = (1);
+my %orders;    # acknowledged, by name
+
+my %before = ('Replace a machine' => sub { lose_machine(3); @servers = (1, 2); });
+my %after = (
+	'Adopt it' => sub { is(starts(), 3, 'adopt has restarted the server once'); },
+	'Add two standbys' => \&check_standbys,
+	'Change a setting' => sub { is(ask($_, 'SHOW work_mem'), '16MB', "server $_ has the new setting") for @servers; },
+	'Replace a machine' => \&check_replacement,
+	'Get one table back' => sub { is(ask(primary(), 'TABLE prices'), 42, 'the dropped table is back'); },
+	'Take the whole cluster back' => \&check_restored,
+	'Upgrade to a major version' => sub { like(ask($_, 'SHOW server_version'), qr/^$new\D/, "server $_ runs PostgreSQL $new") for @servers; },
+	'Leave' => \&check_left);
+
+install();
+my (undef, @sections) = split /^## /m, slurp_file("$ENV{PGRAFT_SOURCE}/docs/debian.md") =~ s/\b(15|17)\b/$1 == 15 ? $old : $new/ger;
+follow(shift @sections);
+for my $section (@sections)
+{
+	my ($title) = $section =~ /\A(.*)/;
+	my ($first, $check) = map { delete $_->{$title} // sub { } } \%before, \%after;
+
+	next if $title =~ /major/ && !$from;
+	under_load($title, sub { $first->(); follow($section); });
+	$check->();
+}
+is_deeply([ keys %before, keys %after ], [], 'the page has each section that this test checks');
+done_testing();
+
+# ----------------------------------------------------------------
+# Machines
+# ----------------------------------------------------------------
+
+# On each machine we are the user "postgres".  The search path leads to the newest pgraftctl.
+sub install
+{
+	my ($group) = split ' ', $(;
+
+	append_to_file("$area/passwd", "postgres:x:$<:${group}::/var/lib/postgresql:/bin/bash\n");
+	append_to_file("$area/group", "postgres:x:$group:\nadm:x:$group:\n");
+	system_or_bail('bash', '-ec', PgraftDebian::install($area, $from // ()) . <<"END");
+mkdir $area/bin $area/repository
+ln -s /usr/lib/postgresql/$new/bin/pgraftctl $area/bin
+mount --bind $area/passwd /etc/passwd
+mount --bind $area/group /etc/group
+mount --bind $area/repository /var/lib/pgbackrest
+END
+
+	# pg_ctlcluster does not pass LD_LIBRARY_PATH on
+	system_or_bail('bash', '-ec', "/sbin/ldconfig -X -C $area/ld.so.cache $from/libraries && mount --bind $area/ld.so.cache /etc/ld.so.cache") if $from;
+	$ENV{PATH} = "$area/bin:/usr/bin:/bin";
+	delete @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGAPPNAME)};
+	make_machines(\&equip);
+	return;
+}
+
+# A machine as the packages leave it.
+sub equip
+{
+	my ($directory) = @_;
+
+	return "set -e\n" . PgraftDebian::own_directories($directory, qw(/var/log/pgbackrest /var/spool/pgbackrest)) . <<"END";
+mount --bind $directory/home /var/lib/postgresql
+touch $directory/pgbackrest.conf
+mount --bind $directory/pgbackrest.conf /etc/pgbackrest.conf
+export HOME=/var/lib/postgresql USER=postgres LOGNAME=postgres
+cd
+pg_createcluster --start $old main -- --no-sync >&2
+END
+}
+
+sub follow
+{
+	my ($section) = @_;
+
+	for my $block (blocks($section))
+	{
+		step('debian', { %$block, where => "server $_" }) for meant($block->{where});
+	}
+	return;
+}
+
+# numbers of the servers that a block's title means
+sub meant
+{
+	my ($title) = @_;
+
+	return $1 if $title =~ /^server (\d)$/;
+	return @servers if $title eq 'each server';
+	my $primary = primary();
+	return $title eq 'the primary' ? $primary : grep { $_ != $primary } @servers;
+}
+
+# undef when the server does not answer
+sub ask
+{
+	my ($number, $statement) = @_;
+	my ($status, $said) = run_in("server $number", "/usr/lib/postgresql/$new/bin/psql -XAtq shop -c \"$statement\"\n");
+
+	chomp $said;
+	return $status eq '0' ? $said : undef;
+}
+
+sub primary
+{
+	return wait_until('there is a primary', sub { (grep { (ask($_, 'SHOW transaction_read_only') // '') eq 'off' } @servers)[0] });
+}
+
+sub starts
+{
+	return scalar(() = slurp_file(directory_of('server 1') . "/var/log/postgresql/postgresql-$old-main.log") =~ /starting PostgreSQL/g);
+}
+
+# ----------------------------------------------------------------
+# Checks
+# ----------------------------------------------------------------
+
+sub under_load
+{
+	my ($title, $work) = @_;
+	my $name = $title =~ tr/ /_/r;
+	my $writer = PgraftWriter->new(
+		program => $ENV{PGRAFT_WRITER},
+		file => "$area/$name",
+		prefix => $name,
+		options => [ '--table', 'orders', '--pause', 20, '--retry-pause', 100, '--connect-timeout', 5000 ],
+		servers => [ map { [ $_, "host=10.77.0.$_ port=5432 dbname=shop user=shop password=change-me target_session_attrs=read-write" ] } @servers ]);
+
+	wait_until('orders come in', sub { $writer->acknowledged });
+	$work->();
+	my $count = $writer->acknowledged;
+	wait_until('orders come in again', sub { $writer->acknowledged > $count });
+	my @new = grep { $_->{outcome} eq 'ack' } $writer->stop;
+	diag(sprintf '%s: writes were interrupted for %.1f s', $title, max(map { $new[$_]{end} - $new[ $_ - 1 ]{end} } 1 .. $#new));
+
+	# these two sections are behind the point to which the cluster goes back
+	$orders{ $_->{name} } = 1 for $title =~ /back$/ ? () : @new;
+	my %stored = map { $_ => 1 } split(/\n/, ask(primary(), 'SELECT name FROM orders'));
+	is(scalar(grep { !$stored{$_} } keys %orders), 0, "$title: no acknowledged order is missing");
+	return;
+}
+
+sub check_standbys
+{
+	@servers = (1, 2, 3);
+	is(ask(2, 'SHOW config_file'), "/etc/postgresql/$old/main/postgresql.conf", 'a new member has its configuration where Debian has it');
+	is(ask(2, "SELECT count(*) FROM pg_file_settings WHERE name = 'max_slot_wal_keep_size' AND sourcefile LIKE '/etc/%'"),
+		0, "the limit for the primary's disk does not become a setting of the new member");
+	return;
+}
+
+sub check_replacement
+{
+	@servers = (1, 2, 4);
+	is(ask(4, "SELECT setting, sourcefile ~ 'cluster.conf' FROM pg_file_settings WHERE name = 'work_mem'"),
+		'16MB|t', 'the new machine has the setting of all members, and not as its own');
+	return;
+}
+
+sub check_restored
+{
+	for my $number (@servers)
+	{
+		wait_until("server $number has the restored data", sub { (ask($number, "SELECT count(*) FROM orders WHERE name ~ '^Take.*-1\\\$'") // '') eq '0' });
+		is(ask($number, 'TABLE prices'), 42, "server $number has the table from before the accident");
+	}
+	return;
+}
+
+sub check_left
+{
+	is(ask(1, 'SHOW shared_preload_libraries'), '', 'the last server runs without pgraft');
+	is(ask(1, 'SHOW archive_mode'), 'on', 'the last server still archives');
+	return;
+}
