@@ -238,6 +238,8 @@ begin_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *reques
 		if (op->slot < 0 && op->peer == peer && op->request == request->request)
 			return;				/* sent again, still being worked on */
 	}
+	if (pgraft_operation_repeat_answer(node, peer, request->request))
+		return;
 	op = pgraft_operation_find_free();
 	if (op == NULL)
 	{

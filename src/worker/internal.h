@@ -371,6 +371,7 @@ extern void pgraft_service_begin(PgraftNode *node);
 extern void pgraft_service_fail_all(PgraftNode *node, const char *detail);
 extern void pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 									PgraftResult result, const char *detail);
+extern bool pgraft_operation_repeat_answer(PgraftNode *node, raft_id peer, raft_u64 request);
 extern void pgraft_operation_wait(PgraftNode *node, PgraftOperation *op, raft_time delay);
 extern PgraftResult pgraft_result_of_raft(int error);
 

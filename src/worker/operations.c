@@ -20,8 +20,23 @@
 #include "internal.h"
 
 #define REMOTE_OPERATIONS 256	/* requests of other members in progress */
+#define KEPT_ANSWERS 16
+
+/* The last word on a change of members, or of the leader, that another member asked for. */
+typedef struct KeptAnswer
+{
+	raft_id		peer;
+	raft_u64	request;
+	PgraftResult result;
+	raft_index	index;
+	char		detail[256];
+} KeptAnswer;
 
 static void drop_operation(PgraftOperation *op);
+static void keep_answer(const PgraftOperation *op, PgraftResult result, const char *detail);
+
+static KeptAnswer kept_answers[KEPT_ANSWERS];
+static int	next_kept = 0;
 
 /* operations[slot] for our own slots, then REMOTE_OPERATIONS more */
 static PgraftOperation *operations = NULL;
@@ -262,6 +277,7 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 		if (result == PGRAFT_RESULT_NOT_LEADER && op->phase != PGRAFT_PHASE_WAITING)
 			index = Max(index, 1);
 		pgraft_send_reply(node, op->peer, op->request, result, index, detail);
+		keep_answer(op, result, detail);
 	}
 	else
 	{
@@ -274,6 +290,41 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 		pgraft_slot_answer(slot);
 	}
 	drop_operation(op);
+}
+
+/*
+ * A member repeats its request until it has the answer, and the two can cross.  Without the
+ * kept answer, a change that its client knows as refused would begin anew.
+ */
+static void
+keep_answer(const PgraftOperation *op, PgraftResult result, const char *detail)
+{
+	KeptAnswer *kept = &kept_answers[next_kept];
+
+	if (op->kind == PGRAFT_REQUEST_READ_BARRIER || result == PGRAFT_RESULT_NOT_LEADER ||
+		result == PGRAFT_RESULT_BUSY)
+		return;
+	kept->peer = op->peer;
+	kept->request = op->request;
+	kept->result = result;
+	kept->index = op->index;
+	strlcpy(kept->detail, detail != NULL ? detail : "", sizeof(kept->detail));
+	next_kept = (next_kept + 1) % KEPT_ANSWERS;
+}
+
+/* False when that request has not been answered lately. */
+bool
+pgraft_operation_repeat_answer(PgraftNode *node, raft_id peer, raft_u64 request)
+{
+	const KeptAnswer *kept;
+
+	for (kept = kept_answers; kept < kept_answers + KEPT_ANSWERS; kept++)
+		if (kept->peer == peer && kept->request == request)
+		{
+			pgraft_send_reply(node, peer, request, kept->result, kept->index, kept->detail);
+			return true;
+		}
+	return false;
 }
 
 /* The operation is to be tried again after `delay` ms, or after a change of leader. */
