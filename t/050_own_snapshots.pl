@@ -30,7 +30,24 @@ slow_snapshot_of($_) for 'leader', 'follower';
 store_changes_meanwhile();
 $cluster->wait_converged;
 $cluster->check_record('at the end', @record);
+large_entries();
 done_testing();
+
+# 40 entries are far fewer than the settings say, but have the bytes of 10,000.
+sub large_entries
+{
+	my $leader = $cluster->wait_leader;
+	my $index = $cluster->query($leader, 'SELECT pgraft_get_applied_index()');
+
+	$cluster->query($leader, "SELECT pgraft_kv_delete_prefix('')");
+	$cluster->query($leader, 'SELECT pgraft_snapshot()');
+	$cluster->node($leader)->append_conf('postgresql.conf', "pgraft.snapshot_interval = 1000\npgraft.max_log_entries = 1000\n");
+	$cluster->node($leader)->reload;
+	$cluster->query($leader, "SELECT count(pgraft_kv_put('status', repeat('x', 1000000))) FROM generate_series(1, 40)");
+	ok($cluster->wait_until('the log is cut', sub { $cluster->status($leader, "first_index > $index + 10") eq 't' }),
+		'a few large entries lead to a snapshot, and are not kept');
+	return;
+}
 
 # Four election timeouts in one fsync: the log has nothing to do with that.
 sub slow_snapshot_of

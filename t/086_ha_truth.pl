@@ -24,6 +24,7 @@ for my $check ('fault tolerance', 'replay', 'archive', 'certificates', 'logical 
 }
 replay();
 slot();
+what_runs_out();
 full_tablespace();
 absent_target();
 frozen_target();
@@ -40,6 +41,27 @@ sub health
 		return $found =~ /^$status: / && substr($found, length($status) + 2) =~ $detail;
 	});
 	pass("server $id, $check: $found");
+	return;
+}
+
+# A certificate that is good for one more day, and a slot that fills a small disk.
+sub what_runs_out
+{
+	my $node = $cluster->node($standby);
+	my $files = $node->data_dir . '/server';
+
+	system_or_bail(qw(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 1 -subj /CN=server), '-keyout', "$files.key", '-out', "$files.crt");
+	$node->append_conf('postgresql.conf', "ssl = on\nmax_wal_size = 32MB\nmax_slot_wal_keep_size = 1GB\n");
+	local $cluster->{environment}{$standby} = { LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so", PGRAFT_FREE_MB => 64 };
+	$node->stop('fast');
+	$cluster->start_node($standby);
+	$cluster->wait_streaming($standby);
+	$cluster->query($standby, "SELECT pg_create_physical_replication_slot('forgotten', true)");
+	$cluster->query($primary, "SELECT pg_switch_wal() FROM pg_logical_emit_message(true, 'fill', 'x')") for 1 .. 3;
+	health($other, 'certificates', 'critical', qr/^Member $standby has a server certificate .* that expires/);
+	health($other, 'held WAL', 'warning', qr/^Member $standby keeps \d+ MB of WAL for replication slots/);
+	$cluster->query($standby, "SELECT pg_drop_replication_slot('forgotten')");
+	$node->append_conf('postgresql.conf', "ssl = off\n");
 	return;
 }
 
