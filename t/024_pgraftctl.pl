@@ -49,11 +49,11 @@ refused([ 'status', '-h', $sockets, '-p', $port{1} ], 1, qr/connection to server
 # what each command takes, by its long name
 my $connect = 'dbname host pg-port username';
 my %option = (
-	init => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates username timeout',
+	init => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates username timeout password-file networks members no-start',
 	adopt => 'pgdata cluster node-id name address port pg-address cluster-id certificates username timeout yes check undo',
 	leave => 'pgdata cluster from username timeout yes drop-extension',
-	restore => 'pgdata timeout yes',
-	join => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates from with role timeout',
+	restore => 'pgdata cluster timeout yes',
+	join => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates from with role timeout cluster password-file',
 	tls => '',
 	status => "$connect watch repeat format json",
 	list => "$connect watch repeat format json",
@@ -73,10 +73,13 @@ my %option = (
 	pause => $connect,
 	resume => $connect,
 	kv => $connect,
-	rejoin => 'pgdata from timeout no-start yes force',
-	run => 'pgdata from timeout',
-	accept => 'pgdata yes',
-	recover => 'pgdata timeout yes');
+	rejoin => 'pgdata cluster from timeout no-start yes force',
+	run => 'pgdata cluster from timeout node-id name address port pg-address pg-port socket-directory cluster-id certificates password-file role',
+	upgrade => 'pgdata cluster to new-data transfer username timeout yes check undo',
+	check => "$connect format json",
+	config => $connect,
+	accept => 'pgdata cluster yes',
+	recover => 'pgdata cluster timeout yes');
 my ($code, $out) = pgraftctl('--help');
 is_deeply([ sort +($out =~ /^Commands:\n(.*?)\n\n/ms)[0] =~ /^  ([a-z]+) /mg ], [ sort keys %option ], '--help names every command');
 for my $command (sort keys %option)

@@ -76,12 +76,14 @@ append_to_file("$data{2}/postgresql.conf", "include_dir = 'conf.d'\n");
 append_to_file("$data{2}/postgresql.auto.conf", "maintenance_work_mem = '77MB'\n");
 append_to_file("$data{2}/pg_hba.conf", "# of member 2\n");
 append_to_file("$data{2}/log/server.log", "THE ACCIDENT\n");
+sql(1, "SELECT pg_replication_origin_create('publisher'), pg_replication_origin_advance('publisher', '7/7')");
 for my $round ('first', 'second')
 {
 	succeeds([ 'rejoin', '--yes', '--force', '-D', $data{2} ], qr/Cloning.*Done/s, "$round copy");
 	wait_counting(1, 2);
 }
 is(sql(2, 'SELECT n FROM s'), 1, 'the copied member has the tablespace');
+is(sql(2, "SELECT pg_replication_origin_progress('publisher', false)"), '7/7', 'the copied member knows how far the subscriptions of the primary are');
 is(readlink("$data{2}/pg_tblspc/$oid"), "$directory/space2", 'the tablespace is in its old place');
 is(readlink("$data{2}/pg_wal"), "$directory/wal2", 'pg_wal is still on the other disk');
 is(readlink($data{2}), "$directory/volume", 'the data directory is still a link');

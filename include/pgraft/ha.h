@@ -32,6 +32,7 @@
 #include "datatype/timestamp.h"
 #include "lib/stringinfo.h"
 #include "pgraft/ha_document.h"
+#include "pgraft/member_files.h"
 #include "pgraft/task.h"
 #include "port/atomics.h"
 #include "storage/latch.h"
@@ -330,13 +331,6 @@ extern bool pgraft_is_stopping(void);
 extern char *pgraft_ha_data_argument(void);
 extern void pgraft_ha_refuse_half_rewind(void);
 
-typedef struct PgraftHaWal
-{
-	uint64		epoch;			/* 0 = not known */
-	uint64		tag;
-	uint32		timeline;
-} PgraftHaWal;
-
 /* False when there is none, or it cannot be read (reported). */
 extern bool pgraft_ha_read_wal(PgraftHaWal *wal);
 
@@ -352,6 +346,9 @@ extern void pgraft_ha_mark_data(const PgraftHaWal *wal);
  * it; raises ERROR.
  */
 extern void pgraft_ha_write_verdict(int state, uint64 epoch, uint32 timeline);
+
+/* For pgraftctl: the failover of that epoch gave up WAL that this server has; raises ERROR. */
+extern void pgraft_ha_note_given_up(uint64 epoch);
 
 /* Creates or removes a file of the consensus directory, durably; raises ERROR. */
 extern void pgraft_ha_create_file(const char *path, const char *contents);

@@ -154,6 +154,9 @@ typedef struct PgraftHaMember
 	uint64		lsn;
 } PgraftHaMember;
 
+/* The reason of an epoch that "pgraft_failover(target, true)" began.  It is in the log: do not change it. */
+#define PGRAFT_HA_LOSS_ACCEPTED "failover by an operator, loss accepted"
+
 typedef struct PgraftHaEpoch
 {
 	uint64		epoch;
@@ -537,6 +540,12 @@ extern uint32 pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *
  */
 extern int	pgraft_ha_judge_wal(const PgraftHaDocument *document, uint64 wal_epoch,
 								uint64 tag, uint32 timeline, uint64 lsn);
+
+/*
+ * The epoch after `wal_epoch` in which an operator accepted a loss, and on whose WAL the
+ * newest primary's is built; 0 = none.  Such a member may have acknowledged commits.
+ */
+extern uint64 pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch);
 
 /*
  * Up to where the WAL of such a member, which must be rewound, is also the newest

@@ -213,6 +213,22 @@ pgraft_ha_judge_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
 	return forked_before ? PGRAFT_HA_MEMBER_REWIND : PGRAFT_HA_MEMBER_STREAMING;
 }
 
+uint64
+pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch)
+{
+	int			i;
+
+	for (i = 0; i < document->n_history; i++)
+	{
+		const PgraftHaEpoch *entry = &document->history[i];
+
+		if (entry->epoch > wal_epoch && strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) == 0 &&
+			in_lineage(document, entry->epoch))
+			return entry->epoch;
+	}
+	return 0;
+}
+
 /*
  * Only for a member that followed an epoch of the newest primary's lineage: what the
  * primary of another one wrote is not known here.

@@ -321,6 +321,7 @@ follow(void)
 	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&here->document, here->document.epoch);
 	PgraftHaWal promotion;
 	bool		backup_ended;
+	uint64		loss;
 	int			verdict;
 
 	if (primary == NULL || entry == NULL || pgraft_ha_pauses_at("follow"))
@@ -358,7 +359,10 @@ follow(void)
 						(unsigned long long) here->document.epoch, pgraft_ha_elapsed_ms())));
 		return CALM_MS;
 	}
-	if (verdict == PGRAFT_HA_MEMBER_REWIND)
+	loss = pgraft_ha_epoch_of_loss(&here->document, here->wal.epoch);
+	if (loss != 0)
+		pgraft_ha_note_given_up(loss);
+	else if (verdict == PGRAFT_HA_MEMBER_REWIND)
 		drop_surplus();
 	if (here->local.role != PGRAFT_HA_ROLE_REWIND)
 		ereport(LOG,

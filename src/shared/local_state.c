@@ -8,11 +8,7 @@
  * contact choose the same number.  The file "ha_state" is in the consensus directory, so
  * a base backup or a rewind never replaces it by another member's file.
  *
- * Format: one line of text,
- *
- *		pgraft-wal 1 epoch <n> tag <n> timeline <n> crc <8 hex digits>
- *
- * with the CRC-32C of everything before " crc".  The number behind "pgraft-wal" is the format's.
+ * src/common/member_files.c has its format.
  * A line with a right CRC and another format comes from a newer release: then this server
  * does not know whose WAL it has, and the log says what to install.  The file is written under another name,
  * flushed and renamed, so a reader sees either the old or the new file.  The walreceiver
@@ -38,6 +34,9 @@
  * "begun" to this file.  An interrupted rewind leaves unusable data, so pgraftctl then
  * clones.
  *
+ * The file "given_up" has the number of an epoch in which an operator accepted the loss of
+ * WAL that this server has.  pgraftctl then keeps a copy of the data before it repairs it.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -53,7 +52,6 @@
 #include "common/file_perm.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
-#include "port/pg_crc32c.h"
 #include "storage/fd.h"
 #include "utils/pidfile.h"
 
@@ -61,13 +59,11 @@
 #include "pgraft/settings.h"
 
 #define MAX_LINE 256
-#define STATE_FILE "ha_state"
 #define DATA_FILE "pgraft.epoch"
 
 static bool read_wal(const char *path, PgraftHaWal *wal);
 static bool is_in_history(const PgraftHaWal *wal);
 static void write_wal(const char *path, const PgraftHaWal *wal);
-static uint32 checksum(const char *text);
 static void sync_directory_of(const char *path);
 
 char *
@@ -99,21 +95,10 @@ pgraft_ha_data_argument(void)
 	return text.data;
 }
 
-static uint32
-checksum(const char *text)
-{
-	pg_crc32c	crc;
-
-	INIT_CRC32C(crc);
-	COMP_CRC32C(crc, text, strlen(text));
-	FIN_CRC32C(crc);
-	return crc;
-}
-
 bool
 pgraft_ha_read_wal(PgraftHaWal *wal)
 {
-	char	   *path = pgraft_ha_path(STATE_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_WAL_NOTE);
 	bool		good;
 
 	if (access(path, F_OK) == 0)
@@ -147,13 +132,8 @@ static bool
 read_wal(const char *path, PgraftHaWal *wal)
 {
 	char		line[MAX_LINE];
-	char	   *crc_text;
-	unsigned long epoch;
-	unsigned long tag;
-	unsigned int timeline;
 	FILE	   *file = fopen(path, "r");
-	bool		intact = false;
-	bool		good = false;
+	PgraftNoteState state;
 
 	memset(wal, 0, sizeof(*wal));
 	if (file == NULL)
@@ -164,41 +144,26 @@ read_wal(const char *path, PgraftHaWal *wal)
 					 errmsg("could not open file \"%s\": %m", path)));
 		return false;
 	}
-	if (fgets(line, sizeof(line), file) != NULL &&
-		(crc_text = strstr(line, " crc ")) != NULL)
-	{
-		uint32		stored = (uint32) strtoul(crc_text + 5, NULL, 16);
-
-		*crc_text = '\0';
-		intact = stored == checksum(line);
-		good = intact &&
-			sscanf(line, "pgraft-wal 1 epoch %lu tag %lu timeline %u", &epoch, &tag, &timeline) == 3;
-	}
+	state = pgraft_parse_wal_note(fgets(line, sizeof(line), file) != NULL ? line : "", wal);
 	fclose(file);
-	if (good)
-	{
-		wal->epoch = epoch;
-		wal->tag = tag;
-		wal->timeline = timeline;
-	}
-	else if (intact)
+	if (state == PGRAFT_NOTE_NEWER)
 		ereport(LOG,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("file \"%s\" was written by a newer release of pgraft", path),
 				 errhint("Install the release that the other members run, and restart this server.")));
-	else
+	else if (state == PGRAFT_NOTE_DAMAGED)
 		ereport(LOG,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("file \"%s\" is damaged", path),
 				 errhint("This server does not know which primary wrote its WAL.  \"pgraftctl rejoin -D %s\" makes it a standby again.",
 						 pgraft_ha_data_argument())));
-	return good;
+	return state == PGRAFT_NOTE_GOOD;
 }
 
 void
 pgraft_ha_write_wal(const PgraftHaWal *wal)
 {
-	char	   *path = pgraft_ha_path(STATE_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_WAL_NOTE);
 
 	write_wal(path, wal);
 	pfree(path);
@@ -218,14 +183,10 @@ pgraft_ha_mark_data(const PgraftHaWal *wal)
 static void
 write_wal(const char *path, const PgraftHaWal *wal)
 {
-	char	   *head = psprintf("pgraft-wal 1 epoch %lu tag %lu timeline %u",
-								(unsigned long) wal->epoch, (unsigned long) wal->tag,
-								wal->timeline);
-	char	   *line = psprintf("%s crc %08x\n", head, checksum(head));
+	char	   *line = pgraft_format_wal_note(wal);
 
 	pgraft_ha_create_file(path, line);
 	pfree(line);
-	pfree(head);
 }
 
 void
@@ -239,6 +200,16 @@ pgraft_ha_write_verdict(int state, uint64 epoch, uint32 timeline)
 											 (unsigned long long) epoch, timeline));
 	else
 		pgraft_ha_remove_file(path);
+	pfree(path);
+}
+
+void
+pgraft_ha_note_given_up(uint64 epoch)
+{
+	char	   *path = pgraft_ha_path(PGRAFT_GIVEN_UP);
+
+	if (access(path, F_OK) != 0)
+		pgraft_ha_create_file(path, psprintf("%llu\n", (unsigned long long) epoch));
 	pfree(path);
 }
 

@@ -22,6 +22,7 @@
 #include "pgraft/limits.h"
 #include "pgraft/raft.h"
 #include "pgraft/pooler_settings.h"
+#include "pgraft/member_files.h"
 #include "pgraft/settings.h"
 #include "pgraft/version.h"
 
@@ -368,7 +369,7 @@ pgraft_storage_directory(void)
 {
 	if (pgraft_data_dir[0] != '\0')
 		return pstrdup(pgraft_data_dir);
-	return psprintf("%s.pgraft", DataDir);
+	return pgraft_own_path(DataDir, "pgraft");
 }
 
 static bool

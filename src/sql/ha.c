@@ -318,8 +318,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 		command.member = pgraft_argument_node_id(fcinfo, 0);
 		require_member(document, command.member);
 		require_report(document, command.member);
-		strlcpy(command.as.force.reason, "failover by an operator, loss accepted",
-				sizeof(command.as.force.reason));
+		strlcpy(command.as.force.reason, PGRAFT_HA_LOSS_ACCEPTED, sizeof(command.as.force.reason));
 	}
 	else if (!PG_ARGISNULL(0))
 		ereport(ERROR,

@@ -25,7 +25,6 @@
 
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
-#include "port/pg_crc32c.h"
 
 #include "pgraft/copy.h"
 #include "pgraft/restored.h"
@@ -41,6 +40,7 @@
 static char *find_database(const char *conninfo);
 static bool may_read_files(PGconn *connection);
 static bool end_recovery(const char *data_directory);
+static bool was_rewound(const char *copy);
 static bool check_tablespaces(const char *copy);
 
 /* Everybody can read the arguments of a program, and only we its environment. */
@@ -119,7 +119,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	done = argv[4] != NULL &&
 		ctl_run_with_source(argv, 5, "--source-server=",
 							psprintf("%s dbname=%s", conninfo, database)) == 0 &&
-		check_tablespaces(argv[4]);
+		was_rewound(argv[4]) && check_tablespaces(argv[4]);
 	source->deposed = done && !ctl_confirm_primary(source);
 	done = done && !source->deposed;
 	if (!done)
@@ -259,7 +259,7 @@ ctl_forget_wal(const char *directory)
 {
 	/* "rejoin" last: until then a mending counts as interrupted */
 	static const char *const names[] = {
-		PGRAFT_PLACES, PGRAFT_RESTORED, "ha_state", "promotion", "position", "rejoin"
+		PGRAFT_PLACES, PGRAFT_RESTORED, PGRAFT_WAL_NOTE, PGRAFT_GIVEN_UP, "promotion", "position", "rejoin"
 	};
 	size_t		i;
 
@@ -283,21 +283,12 @@ ctl_forget_wal(const char *directory)
 uint64
 ctl_confirmed_epoch(const char *consensus_directory)
 {
-	char	   *path = psprintf("%s/ha_state", consensus_directory);
+	char	   *path = psprintf("%s/" PGRAFT_WAL_NOTE, consensus_directory);
 	char	   *line;
-	char	   *stored;
-	char	   *epoch;
-	pg_crc32c	crc;
+	PgraftHaWal wal;
 
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &line) ||
-		(stored = strstr(line, " crc ")) == NULL)
-		return 0;
-	INIT_CRC32C(crc);
-	COMP_CRC32C(crc, line, stored - line);
-	FIN_CRC32C(crc);
-	epoch = strstr(line, " epoch ");
-	return epoch != NULL && (pg_crc32c) strtoul(stored + 5, NULL, 16) == crc ?
-		strtou64(epoch + 7, NULL, 10) : 0;
+	return access(path, F_OK) == 0 && ctl_read_file(path, &line) &&
+		pgraft_parse_wal_note(line, &wal) == PGRAFT_NOTE_GOOD ? wal.epoch : 0;
 }
 
 char *
@@ -307,7 +298,20 @@ ctl_consensus_directory(const char *data_directory)
 
 	if (set != NULL && set[0] != '\0')
 		return set;
-	return psprintf("%s.pgraft", data_directory);
+	return pgraft_own_path(data_directory, "pgraft");
+}
+
+/*
+ * pg_rewind looks at what a standby has replayed.  If the WAL behind the fork was only
+ * received, it changes nothing and reports success.  After a rewind there is a backup label.
+ */
+static bool
+was_rewound(const char *copy)
+{
+	char	   *path = psprintf("%s/backup_label", copy);
+	char	   *label;
+
+	return access(path, F_OK) == 0 && ctl_read_file(path, &label) && strstr(label, "pg_rewind") != NULL;
 }
 
 /*

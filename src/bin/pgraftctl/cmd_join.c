@@ -128,7 +128,7 @@ ctl_join(CtlOptions *options)
 const char *
 ctl_from_with_password(const CtlOptions *options)
 {
-	char	   *path = psprintf("%s.superuser.pgpass", options->data_directory);
+	char	   *path = pgraft_own_path(options->data_directory, "superuser.pgpass");
 	PQconninfoOption *parts = PQconninfoParse(options->from, NULL);
 	PQconninfoOption *part;
 	PQExpBuffer text = createPQExpBuffer();

@@ -301,7 +301,7 @@ make_cluster_directory(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	char	   *half = ctl_half_copy(directory);
-	char	   *consensus_directory = psprintf("%s.pgraft", directory);
+	char	   *consensus_directory = pgraft_own_path(directory, "pgraft");
 
 	if (!ctl_server_is_running(directory) && !ctl_finish_copy(directory, consensus_directory))
 		return false;
@@ -421,7 +421,7 @@ administrator(const CtlOptions *options)
 static char *
 administrator_passfile(const CtlOptions *options)
 {
-	return psprintf("%s.superuser.pgpass", options->data_directory);
+	return pgraft_own_path(options->data_directory, "superuser.pgpass");
 }
 
 /* A part of a connection string.  Of an existing database nobody told us the password. */

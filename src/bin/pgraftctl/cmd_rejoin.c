@@ -326,7 +326,7 @@ ctl_can_mend(const CtlOptions *options, const CtlSource *source)
 	CtlPlan		plan;
 	bool		remove_old;
 
-	return ctl_check_major(options->data_directory, source) &&
+	return ctl_check_major(options->data_directory, source) && ctl_can_keep_given_up(options) &&
 		((!options->force && may_rewind(options->data_directory, source)) ||
 		 ctl_plan_copy(options->data_directory, source->conninfo, &plan, &remove_old));
 }
@@ -342,7 +342,7 @@ ctl_mend(const CtlOptions *options, CtlSource *source)
 
 	if (id == NULL)
 		pg_log_error("could not read the configuration in \"%s\"", directory);
-	if (id == NULL || !ctl_check_major(directory, source))
+	if (id == NULL || !ctl_check_major(directory, source) || !ctl_keep_given_up(options))
 	{
 		ctl_forget_source(source);
 		return CTL_FAILED;

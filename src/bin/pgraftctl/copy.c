@@ -297,6 +297,7 @@ remove_tablespaces(const char *directory)
 /*
  * Each step can be repeated; global, with the control file, comes last.  A server whose
  * configuration is elsewhere may not find another member's here: it would run as that one.
+ * The file of ALTER SYSTEM is in the data directory of each server.
  */
 static bool
 move_up(const char *data_directory, const char *copy, const char *log_directory)
@@ -319,7 +320,8 @@ move_up(const char *data_directory, const char *copy, const char *log_directory)
 	names = ctl_list_directory(copy);
 	for (name = names; *name != NULL && moved; name++)
 		if (strcmp(*name, "global") != 0 && strcmp(*name, log_directory) != 0 &&
-			(ctl_is_data(*name, log_directory) || (!outside && !exists(data_directory, *name))))
+			(ctl_is_data(*name, log_directory) ||
+			 ((!outside || strcmp(*name, "postgresql.auto.conf") == 0) && !exists(data_directory, *name))))
 			moved = ctl_move_tree(psprintf("%s/%s", copy, *name),
 								  psprintf("%s/%s", data_directory, *name));
 	ctl_free_list(names);

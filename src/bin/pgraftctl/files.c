@@ -259,7 +259,7 @@ ctl_member_name(const CtlOptions *options)
 char *
 ctl_passfile(const char *data_directory)
 {
-	return psprintf("%s.pgpass", data_directory);
+	return pgraft_own_path(data_directory, "pgpass");
 }
 
 bool

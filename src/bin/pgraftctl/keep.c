@@ -44,21 +44,22 @@ ctl_log_directory(const char *data_directory)
 bool
 ctl_is_data(const char *name, const char *log_directory)
 {
-	static const char *const own[] = {"pg_hba", "pg_ident", "pg_log", "pgraft.conf"};
+	static const char *const own[] = {"pg_hba", "pg_ident", "pg_log", "pgraft.conf", PGRAFT_OWN_INSIDE};
 	static const char *const data[] = {
 		"pg_", "pgsql_tmp", "pgraft.", "backup_label", "backup_manifest", "tablespace_map"
 	};
 	static const char *const whole[] = {
 		"base", "global", "PG_VERSION", "current_logfiles", "postmaster.opts", "postmaster.pid",
-		"standby.signal", "recovery.signal"
+		"standby.signal", "recovery.signal", "pg_logical"
 	};
 	size_t		i;
 
-	if (strcmp(name, log_directory) == 0 || begins_with(name, own, lengthof(own)))
-		return false;
+	/* first, because "pg_logical" begins like a directory of the server log */
 	for (i = 0; i < lengthof(whole); i++)
 		if (strcmp(name, whole[i]) == 0)
 			return true;
+	if (strcmp(name, log_directory) == 0 || begins_with(name, own, lengthof(own)))
+		return false;
 	return begins_with(name, data, lengthof(data));
 }
 

@@ -51,7 +51,7 @@ ctl_note_member(const CtlOptions *options, const char *name, const char *login)
 	ctl_append_argument(text, "cluster-id", options->cluster_id);
 	ctl_append_argument(text, "certificates", options->certificates);
 	appendPQExpBuffer(text, "\n%s\n", login);
-	written = ctl_write_file(psprintf("%s.join", options->data_directory), text->data, 0600);
+	written = ctl_write_file(pgraft_own_path(options->data_directory, "join"), text->data, 0600);
 	destroyPQExpBuffer(text);
 	return written;
 }
@@ -75,7 +75,7 @@ ctl_report_no_data(const char *data_directory)
 char *
 ctl_join_command(const char *data_directory, const char *place)
 {
-	char	   *noted = psprintf("%s.join", data_directory);
+	char	   *noted = pgraft_own_path(data_directory, "join");
 	char	   *hosts_file = psprintf("%s.pgraft/hosts", data_directory);
 	char	   *rest;
 	char	   *hosts;
@@ -118,7 +118,7 @@ ctl_regain_settings(const char *data_directory)
 		return true;
 	memset(&error, 0, sizeof(error));
 	pgraft_io_posix(&io);
-	code = pgraft_storage_read_identity(&io, psprintf("%s.pgraft", data_directory), &identity, &error);
+	code = pgraft_storage_read_identity(&io, pgraft_own_path(data_directory, "pgraft"), &identity, &error);
 	if (code != PGRAFT_OK && code != PGRAFT_ERR_CLONE)
 		return true;			/* it is no member's, or the server says more */
 	if (!ctl_read_file(settings, &text))
@@ -137,7 +137,7 @@ ctl_regain_settings(const char *data_directory)
 static bool
 read_options(const char *data_directory, CtlOptions *options)
 {
-	char	   *noted = psprintf("%s.join", data_directory);
+	char	   *noted = pgraft_own_path(data_directory, "join");
 	char	   *shell[] = {"/bin/sh", "-c", NULL, NULL};
 	char	   *argv[MAX_ARGUMENTS] = {"restore"};
 	char	   *lines;

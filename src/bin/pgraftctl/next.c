@@ -66,7 +66,7 @@ print_remote(const CtlOptions *options, const char *login)
 {
 	const char *certificates = options->certificates;
 	const char *passfile = strstr(login, "passfile=") != NULL ?
-		psprintf("%s.superuser.pgpass", options->data_directory) : NULL;
+		pgraft_own_path(options->data_directory, "superuser.pgpass") : NULL;
 	char	   *name = psprintf("node%d", options->node_id + 1);
 	int			step = 1;
 

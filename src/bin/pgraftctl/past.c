@@ -127,5 +127,5 @@ ctl_set_aside(CtlPast *past)
 static char *
 note_file(const char *data_directory)
 {
-	return psprintf("%s.join", data_directory);
+	return pgraft_own_path(data_directory, "join");
 }

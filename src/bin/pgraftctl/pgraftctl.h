@@ -45,6 +45,7 @@
 
 #include "common/logging.h"
 #include "libpq-fe.h"
+#include "pgraft/member_files.h"
 #include "pgraft/task.h"
 #include "pqexpbuffer.h"
 
@@ -569,6 +570,11 @@ extern void ctl_empty_directory(const char *path, const char *except);
 extern bool ctl_move_tree(const char *from, const char *to);
 extern bool ctl_move_contents(const char *from, const char *to);
 extern uint64 ctl_tree_size(const char *path);
+
+/* ---- given_up.c ---- */
+/* Both are true if there is nothing to keep, and false after a message.  The second needs a stopped server. */
+extern bool ctl_can_keep_given_up(const CtlOptions *options);
+extern bool ctl_keep_given_up(const CtlOptions *options);
 
 /* ---- keep.c ---- */
 extern char *ctl_log_directory(const char *data_directory);

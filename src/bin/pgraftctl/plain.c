@@ -70,7 +70,7 @@ ctl_make_plain(const char *data_directory, const CtlRecord *record, bool follows
 		!remove_file(psprintf("%s/" PGRAFT_AUTO_CONF, data_directory)) ||
 		!remove_file(psprintf("%s/" PGRAFT_CLUSTER_CONF, data_directory)) ||
 		!remove_file(ctl_passfile(data_directory)) ||
-		!remove_file(psprintf("%s.join", data_directory)))
+		!remove_file(pgraft_own_path(data_directory, "join")))
 		return false;
 
 	/*

@@ -220,7 +220,7 @@ ask(PGconn *connection, const char *sql)
 bool
 ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection)
 {
-	char	   *passwords = psprintf("%s.superuser.pgpass", upgrade->directory);
+	char	   *passwords = pgraft_own_path(upgrade->directory, "superuser.pgpass");
 
 	if (strcmp(ask(connection, "SHOW is_superuser"), "on") != 0)
 	{

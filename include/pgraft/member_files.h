@@ -1,0 +1,50 @@
+/*-------------------------------------------------------------------------
+ *
+ * member_files.h
+ *	  A member's own files that both the server and pgraftctl use: where they are, and the
+ *	  line that says whose WAL the member has (src/common/member_files.c).
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_MEMBER_FILES_H
+#define PGRAFT_MEMBER_FILES_H
+
+#include "pgraft/platform.h"
+
+/* A member's own files begin with this name if they are inside its data directory. */
+#define PGRAFT_OWN_INSIDE "pgsql_tmp.member"
+
+/* Files of the consensus directory; src/shared/local_state.c describes them. */
+#define PGRAFT_WAL_NOTE "ha_state"
+#define PGRAFT_GIVEN_UP "given_up"
+
+typedef struct PgraftHaWal
+{
+	uint64		epoch;			/* 0 = not known */
+	uint64		tag;
+	uint32		timeline;
+} PgraftHaWal;
+
+typedef enum PgraftNoteState
+{
+	PGRAFT_NOTE_GOOD,
+	PGRAFT_NOTE_NEWER,			/* intact, but in the format of a newer
+								 * release */
+	PGRAFT_NOTE_DAMAGED
+} PgraftNoteState;
+
+/*
+ * The path of a member's own file with that ending, for example "pgraft" for the default
+ * consensus directory.  The caller owns the result.
+ */
+extern char *pgraft_own_path(const char *data_directory, const char *ending);
+
+/* The line with its end.  The caller owns the result. */
+extern char *pgraft_format_wal_note(const PgraftHaWal *wal);
+
+/* *wal is zero unless the line is good. */
+extern PgraftNoteState pgraft_parse_wal_note(const char *line, PgraftHaWal *wal);
+
+#endif							/* PGRAFT_MEMBER_FILES_H */
