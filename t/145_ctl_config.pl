@@ -19,6 +19,7 @@ my $primary = all_follow();
 my ($standby, $absent) = grep { $_ != $primary } 1 .. 3;
 change_one();
 refusals();
+own_key();
 away();
 differences();
 editor();
@@ -93,6 +94,19 @@ sub refusals
 	refused([ 'check', @somebody ], 1, qr/"somebody" is not a superuser/, 'check as an ordinary role');
 	refused([ 'config', 'set', at(1), 'work_mem' ], 2, qr/config set NAME=VALUE/, 'config set without a value');
 	is_deeply([ everywhere('maintenance_work_mem') ], [ ('64MB') x 3 ], 'a refused change changes nothing');
+	return;
+}
+
+# PostgreSQL does not check the encoding of a connection's options.
+sub own_key
+{
+	my $said = '';
+
+	sql($primary, "CREATE DATABASE unicode TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C'");
+	local $ENV{PGOPTIONS} = "-c my.key=\377settings";
+	IPC::Run::run([ 'psql', '-X', at($primary), '-U', $user, '-d', 'unicode', '-c', 'CREATE EXTENSION pgraft',
+			'-c', "SELECT pgraft_kv_get(current_setting('my.key'))" ], '>&', \$said);
+	like($said, qr/invalid byte sequence/, 'no client can name the key of the settings');
 	return;
 }
 

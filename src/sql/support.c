@@ -207,6 +207,12 @@ pgraft_argument_key(FunctionCallInfo fcinfo, int n, const char *name, bool may_b
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("argument \"%s\" must not be empty", name)));
+
+	/*
+	 * pgraft's own keys are not UTF-8.  A text can have such bytes, for
+	 * example from the options of a connection.
+	 */
+	(void) pg_verify_mbstr(PG_UTF8, key.data, (int) key.length, false);
 	return key;
 }
 
