@@ -59,7 +59,11 @@ for my $id (1 .. 3)
 # The SQL objects
 # ----------------------------------------------------------------
 $cluster->query(2, 'CREATE VIEW dependent AS SELECT * FROM pg_stat_pgraft');
-like(($cluster->try_query(2, 'ALTER EXTENSION pgraft UPDATE'))[2], qr/view dependent depends on .*HINT:  Drop these objects/s,
+
+# whoever may create objects in the extension's schema must not get a superuser to run them
+$cluster->query(2, q{CREATE FUNCTION trap(oid, regclass) RETURNS boolean LANGUAGE plpgsql AS 'BEGIN RAISE ''trapped''; END'});
+$cluster->query(2, 'CREATE OPERATOR = (LEFTARG = oid, RIGHTARG = regclass, FUNCTION = trap)');
+like(($cluster->try_query(2, 'ALTER EXTENSION pgraft UPDATE'))[2], qr/view public\.dependent depends on .*HINT:  Drop these objects/s,
 	'an object that depends on the extension stops its update, which says so');
 $cluster->query(2, 'DROP VIEW dependent');
 $cluster->query(2, 'ALTER EXTENSION pgraft UPDATE');

@@ -3,6 +3,9 @@
 -- complain if script is sourced in psql, rather than via ALTER EXTENSION
 \echo Use "ALTER EXTENSION pgraft UPDATE" to load this file. \quit
 
+-- others may have made operators in the extension's schema, which a superuser must not call
+SET LOCAL search_path = pg_catalog, pg_temp;
+
 -- ----------------------------------------------------------------
 -- The extension has functions, views and types, and no data.  So an update drops all of
 -- them and makes those of the new version.  An object of a user that depends on one of
