@@ -7,7 +7,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT all_follow);
+use PgraftCtl qw(:DEFAULT all_follow start_run stop_run said);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -208,6 +208,12 @@ sub left
 {
 	my $id = all_follow() == 1 ? 2 : 1;
 
+	start_run($id);
+	wait_until('the supervisor has taken over the server', sub { said($id) =~ /taking over/ });
+	refused([ 'leave', '--yes', '-D', $data{$id} ], 1, qr/would start the server again/, 'leave of a supervised standby');
+	stop_run($id, 'TERM');
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
+	all_follow();
 	succeeds([ 'leave', '--yes', '-D', $data{$id}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL now/, 'leave');
 	like(slurp_file("$data{$id}/postgresql.conf"), qr/^max_connections = '40'\nwork_mem = '7MB'\n\z/m, 'a server that leaves keeps the settings of the cluster');
 	return;

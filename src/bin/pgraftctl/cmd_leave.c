@@ -34,6 +34,7 @@ static bool leave_cluster(const CtlOptions *options, const CtlPast *past, const 
 static bool leave_as_last(const CtlOptions *options, const char *members);
 static bool leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
 							 PGconn *connection);
+static bool keep_supervisor_away(const char *data_directory);
 static PGconn *connect_to_primary(const CtlOptions *options);
 static int	go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows);
 static bool promote_apart(const CtlOptions *options);
@@ -73,7 +74,8 @@ cmd_leave(int argc, char **argv)
 		if (!leave_cluster(&options, &past, note))
 			return CTL_FAILED;
 	}
-	if (!ctl_read_file(note, &text))
+	if (!ctl_read_file(note, &text) ||
+		(strcmp(text, FOLLOWS) == 0 && !keep_supervisor_away(options.data_directory)))
 		return CTL_FAILED;
 	code = go_on_alone(&options, &record, strcmp(text, FOLLOWS) == 0);
 	if (code == CTL_OK && unlink(note) != 0)
@@ -133,7 +135,8 @@ leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *o
 	PGconn	   *primary;
 	int			code;
 
-	if (!ctl_confirm(options, psprintf("Remove member %s from the cluster, and stop its server?", id)))
+	if (!keep_supervisor_away(options->data_directory) ||
+		!ctl_confirm(options, psprintf("Remove member %s from the cluster, and stop its server?", id)))
 		return false;
 	if (own->removed)
 		return true;
@@ -142,6 +145,22 @@ leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *o
 							 psprintf("Member %s has left the cluster.", id));
 	PQfinish(primary);
 	return code == CTL_OK;
+}
+
+/* A supervisor would start the promoted server, and clients would find two primaries. */
+static bool
+keep_supervisor_away(const char *data_directory)
+{
+	static bool locked = false;
+
+	locked = locked || ctl_try_lock_supervisor(data_directory);
+	if (locked)
+		return true;
+	pg_log_error("\"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\", and would start the server again",
+				 data_directory);
+	pg_log_error_hint("Stop and disable that service, and repeat the command.  A server that is still a member must run for that: start it with \"%s\".",
+					  ctl_manager_command(data_directory, "", "start"));
+	return false;
 }
 
 /*
