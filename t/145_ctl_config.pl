@@ -77,6 +77,7 @@ sub refusals
 		'wrok_mem=5MB' => qr/unrecognized configuration parameter "wrok_mem"/,
 		'synchronous_standby_names=x' => qr/belongs to pgraft.*"pgraft\.synchronous_standbys"/s,
 		'primary_conninfo=x' => qr/belongs to pgraft.*pgraft\.conf/s,
+		'pgraft.site=east' => qr/cannot have one value for all members/,
 		'port=5432' => qr/cannot have one value for all members/,
 		'shared_preload_libraries=pgraft,nowhere' => qr/library "nowhere" is not installed/,
 		'min_wal_size=2MB' => qr/must be at least twice "wal_segment_size"/,
@@ -136,6 +137,7 @@ sub differences
 {
 	my $hba = slurp_file("$data{$standby}/pg_hba.conf");
 
+	sql($standby, "ALTER SYSTEM SET pgraft.$_") for 'site = west', 'readers = off', 'hold_level = on';
 	sql($standby, "ALTER SYSTEM SET work_mem = '9MB'");
 	append_to_file("$data{$standby}/pg_hba.conf", "host all somebody 192.0.2.0/24 md5\n");
 	sql($standby, 'SELECT pg_reload_conf()');
