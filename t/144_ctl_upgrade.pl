@@ -65,6 +65,7 @@ sub make_cluster
 	sql(1, "CREATE ROLE clerk LOGIN PASSWORD 'secret'");
 	sql(1, "SELECT pgraft_kv_put('kept', 'value')");
 	sql(1, "ALTER SYSTEM SET work_mem = '5MB'");
+	succeeds([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'max_files_per_process=900' ], qr/needs a restart/, 'config set');
 	append_to_file("$data{1}/pg_hba.conf", "host kept clerk 192.0.2.1/32 scram-sha-256\n");
 	append_to_file("$data{1}/postgresql.conf", "vacuum_defer_cleanup_age = 0\n") if $old_major == 15 && $new_major > 15;
 	wait_counting(1, 2, 3);
@@ -77,6 +78,12 @@ sub look_first
 {
 	my $before = names();
 	my @check = ('upgrade', '--check', '-D', $data{1});
+	my $common = "$data{1}/pgraft.cluster.conf";
+	my $length = -s $common;
+
+	append_to_file($common, "stats_temp_directory = 'gone'\n");
+	refused([ @check, '--to', $new_bin ], 1, qr/stats_temp_directory.*config set --reset/s, 'upgrade with a setting of all members that is gone');
+	truncate($common, $length) or die "could not truncate $common: $!";
 
 	refused([ @check, '--to', $directory ], 1, qr/no program "postgres"/, 'upgrade to a directory without PostgreSQL');
 	refused([ 'upgrade', '-D', $data{2}, '--to', $new_bin ], 1, qr/has not been upgraded yet.*member 1 first/s, 'upgrade that begins with a standby');
@@ -127,6 +134,7 @@ sub upgrade_primary
 	is(sql(1, 'INSERT INTO kept SELECT 3 RETURNING (SELECT sum(n) FROM kept)'), 3, 'it has the rows, and accepts writes');
 	is(sql(1, "SELECT pgraft_kv_get('kept')"), 'value', 'the key-value store is kept');
 	is(sql(1, 'SHOW work_mem'), '5MB', 'so is what ALTER SYSTEM has set');
+	is(sql(1, 'SHOW max_files_per_process'), 900, 'so is what all members have in common');
 	is(sql(1, "SELECT count(*) FROM pg_hba_file_rules WHERE user_name = '{clerk}'"), 1, 'so is pg_hba.conf');
 	is(sql(1, "SELECT count(*) FROM pg_authid WHERE rolname = 'clerk' AND rolpassword LIKE 'SCRAM%'"), 1, 'so are the passwords of roles');
 	is(sql(1, "SELECT string_agg(node_id::text, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"), '1 2 3', 'so are the members');

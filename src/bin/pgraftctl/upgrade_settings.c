@@ -25,9 +25,12 @@
 
 #include "common/file_perm.h"
 
+#include "pgraft/cluster_settings.h"
+
 #define MAX_LOOKS 5
 #define UNKNOWN "unrecognized configuration parameter \""
 
+static bool carry_common_settings(const CtlUpgrade *upgrade, const char *to);
 static bool copy_own_files(const CtlUpgrade *upgrade, const char *from, const char *to);
 static bool adapt_tree(const CtlUpgrade *upgrade, const char *directory);
 static bool is_settings_file(const char *name);
@@ -50,6 +53,7 @@ ctl_carry_settings(const CtlUpgrade *upgrade)
 		return false;
 	}
 	if (!copy_own_files(upgrade, upgrade->directory, own) || !adapt_tree(upgrade, own) ||
+		!carry_common_settings(upgrade, own) ||
 		(upgrade->configuration[0] != '\0' &&
 		 (!copy_own_files(upgrade, upgrade->configuration, outside) || !adapt_tree(upgrade, outside))))
 		return false;
@@ -67,6 +71,32 @@ ctl_carry_settings(const CtlUpgrade *upgrade)
 			return false;
 		}
 	return true;
+}
+
+/*
+ * What "pgraftctl config" has set counts from the first start on.  The server writes that file
+ * again from the key-value store, so no line of it can be changed here.
+ */
+static bool
+carry_common_settings(const CtlUpgrade *upgrade, const char *to)
+{
+	char	   *path = psprintf("%s/" PGRAFT_CLUSTER_CONF, upgrade->directory);
+	char	   *argv[] = {
+		ctl_program_of(upgrade->bindir, "postgres"), "-C", "port", "-D", psprintf("%s/data", upgrade->work),
+		"-c", psprintf("config_file=%s", path), NULL
+	};
+	char	   *text;
+
+	if (access(path, F_OK) != 0)
+		return true;
+	if (ctl_run_quietly(argv) != 0)
+	{
+		pg_log_error("PostgreSQL %s cannot use the settings that all members have in common", upgrade->major);
+		pg_log_error_hint("Remove these settings with \"pgraftctl config set --reset NAME\", and repeat the command.");
+		return false;
+	}
+	return ctl_read_file(path, &text) && ctl_write_auto(to) &&
+		ctl_write_file(psprintf("%s/" PGRAFT_CLUSTER_CONF, to), text, ctl_file_mode(path));
 }
 
 /* All that is not data (keep.c), but not what the server writes there. */
