@@ -165,12 +165,15 @@ sub old_data_never_wins
 	return;
 }
 
+# The primary has no majority while the first standby is copied, as in a cluster of two members.
 sub upgrade_standbys
 {
+	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
 	for my $id (2, 3)
 	{
 		succeeds([ 'upgrade', '--yes', '-D', $data{$id}, '--to', $new_bin ], qr/follows the primary/, "upgrade of standby $id");
 		$data{$id} = $new_data{$id};
+		system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log") if $id == 2;
 	}
 	wait_counting(1, 2, 3);
 	is(sql($_, 'SELECT sum(n) FROM kept'), 6, "server $_ has the rows") for 2, 3;

@@ -41,7 +41,7 @@ static const char *const beside[] = {"pgpass", "superuser.pgpass", "join"};
 
 static char *note_file(const char *data_directory);
 static bool put_start_options_back(const CtlUpgrade *upgrade);
-static bool set_aside(const char *directory);
+static bool set_aside(const char *directory, bool follows);
 static bool put_back(const char *directory);
 static bool end_server_of_upgrade(const char *data_directory);
 static bool copy_files_beside(const CtlUpgrade *upgrade);
@@ -155,7 +155,8 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 	char	   *control = psprintf("%s/" CONTROL, upgrade->directory);
 
 	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) ||
-		!move(upgrade->consensus, upgrade->new_consensus) || !set_aside(upgrade->new_consensus))
+		!move(upgrade->consensus, upgrade->new_consensus) ||
+		!set_aside(upgrade->new_consensus, upgrade->follows))
 		return false;
 	if (timeline != 0 &&
 		!ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, upgrade->new_consensus),
@@ -167,13 +168,18 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 	return move(control, psprintf("%s.old", control)) && move(data, upgrade->new_directory);
 }
 
+/*
+ * A standby remembers the epoch that it has confirmed until it has its copy.  The primary may have
+ * no lease while this member is away, and only that epoch allows a copy then (source.c).
+ */
 static bool
-set_aside(const char *directory)
+set_aside(const char *directory, bool follows)
 {
 	size_t		i;
 
 	for (i = 0; i < lengthof(about_wal); i++)
-		if (!move(psprintf("%s/%s", directory, about_wal[i]),
+		if (!(follows && strcmp(about_wal[i], "ha_state") == 0) &&
+			!move(psprintf("%s/%s", directory, about_wal[i]),
 				  psprintf("%s/%s" ASIDE, directory, about_wal[i])))
 			return false;
 	return true;
