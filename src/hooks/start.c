@@ -141,7 +141,7 @@ enter_standby_mode(void)
 static bool
 undo_unfinished_promotion(const char *marker)
 {
-	char		target[MAXPGPATH];
+	char		target[MAXPGPATH] = "";
 	ssize_t		length = readlink(marker, target, sizeof(target) - 1);
 	TimeLineID	timeline = length > 0 ? (TimeLineID) strtoul(target, NULL, 10) : 0;
 	TimeLineID	newest;

@@ -23,6 +23,7 @@
  */
 #include "upgrade.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/file_utils.h"
@@ -208,7 +209,10 @@ copy_files_beside(const CtlUpgrade *upgrade)
 static bool
 move(const char *from, const char *to)
 {
-	if (strcmp(from, to) == 0 || access(from, F_OK) != 0)
+	struct stat status;
+
+	/* the marker of a promotion is a link to nothing */
+	if (strcmp(from, to) == 0 || lstat(from, &status) != 0)
 		return true;
 	if (rename(from, to) == 0 && fsync_parent_path(to) == 0 && fsync_parent_path(from) == 0)
 		return true;
