@@ -123,8 +123,7 @@ cmd_run(int argc, char **argv)
 
 		memset(&life, 0, sizeof(life));
 
-		ctl_await_upgrade(&options);
-		if (ctl_end_requested)
+		if (!ctl_await_upgrade(&options))
 			break;
 
 		/* half a rewind is nothing to start from */

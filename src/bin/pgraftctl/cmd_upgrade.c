@@ -483,20 +483,23 @@ is_supervised(const char *data_directory)
 	return used;
 }
 
-void
+bool
 ctl_await_upgrade(const CtlOptions *options)
 {
 	CtlUpgrade	upgrade;
 
 	while (ctl_read_upgrade(options->data_directory, &upgrade) && upgrade.exists &&
-		   upgrade.state != CTL_UPGRADE_NONE && !ctl_end_requested)
+		   upgrade.state != CTL_UPGRADE_NONE)
 	{
+		if (ctl_end_requested)
+			return false;
 		if (upgrade.state == CTL_UPGRADE_BEGUN)
 			undo_if_abandoned(&upgrade);
 		else
 			supervise_new_server(options, &upgrade);
 		ctl_pause(LOOK_AGAIN_MS);
 	}
+	return true;
 }
 
 /* The server is needed again at once.  The cluster stays paused until "upgrade" is called again. */

@@ -792,8 +792,9 @@ extern int	ctl_recover(PGconn *connection, const CtlOptions *options);
 /*
  * Before a supervisor starts the server.  Waits for an upgrade that is under way.  Does not
  * return if the server is in a new data directory: then the supervisor there takes over.
+ * False if the end is requested while the server belongs to an upgrade.
  */
-extern void ctl_await_upgrade(const CtlOptions *options);
+extern bool ctl_await_upgrade(const CtlOptions *options);
 
 /* ---- cmd_admin.c ---- */
 /* A command that prints the rows of one query; table: another one for people, or NULL. */
