@@ -14,6 +14,7 @@ use Test::More;
 set_up('config');
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 add_member(2);
+ok(-e "$data{1}/pgraft.cluster.conf", 'no process has to log that the file of the settings is missing');
 raised();
 my $primary = all_follow();
 my ($standby, $absent) = grep { $_ != $primary } 1 .. 3;

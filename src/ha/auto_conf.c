@@ -23,6 +23,7 @@
 #include "postgres.h"
 
 #include <signal.h>
+#include <unistd.h>
 
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
@@ -125,6 +126,10 @@ pgraft_ha_write_auto(void)
 	pgraft_ha_create_file(PGRAFT_AUTO_VALUES, text.data);
 	if (written == NULL && !includes_values())
 		pgraft_ha_create_file(PGRAFT_AUTO_CONF, PGRAFT_AUTO_CONF_TEXT);
+
+	/* each process would log at each reload that it is missing */
+	if (written == NULL && access(PGRAFT_CLUSTER_CONF, F_OK) != 0)
+		pgraft_ha_create_file(PGRAFT_CLUSTER_CONF, "");
 
 	/*
 	 * the postmaster reads the file and signals all processes, this one
