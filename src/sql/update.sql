@@ -26,6 +26,9 @@ BEGIN
 			FROM pg_catalog.pg_depend d, pg_catalog.pg_identify_object(d.classid, d.objid, 0) i
 			WHERE d.refclassid = 'pg_catalog.pg_extension'::pg_catalog.regclass AND d.deptype = 'e'
 				AND d.refobjid = (SELECT oid FROM pg_catalog.pg_extension WHERE extname = 'pgraft')
+				-- since PostgreSQL 17 array types and row types are listed, too; they go with their owners
+				AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend part
+					WHERE part.classid = d.classid AND part.objid = d.objid AND part.deptype = 'i')
 		LOOP
 			BEGIN
 				EXECUTE pg_catalog.format('DROP %s %s', pg_catalog.replace(object.type, 'composite ', ''), object.identity);
