@@ -29,7 +29,6 @@ wait_counting(1, 2, 3);
 lose_row();
 check_copy($_) for 1, 2;
 replace_container();
-unlike(slurp_file("$directory/container.log"), qr/skipping missing.*cluster\.conf/, 'the server log does not complain of a cluster without common settings');
 renumber_disk();
 done_testing();
 

@@ -7,18 +7,20 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT all_follow);
+use PgraftCtl qw(:DEFAULT all_follow start_run stop_run said);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('config');
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 add_member(2);
+ok(-e "$data{1}/pgraft.cluster.conf", 'no process has to log that the file of the settings is missing');
 raised();
 my $primary = all_follow();
 my ($standby, $absent) = grep { $_ != $primary } 1 .. 3;
 change_one();
 refusals();
+own_key();
 away();
 differences();
 editor();
@@ -76,6 +78,7 @@ sub refusals
 		'wrok_mem=5MB' => qr/unrecognized configuration parameter "wrok_mem"/,
 		'synchronous_standby_names=x' => qr/belongs to pgraft.*"pgraft\.synchronous_standbys"/s,
 		'primary_conninfo=x' => qr/belongs to pgraft.*pgraft\.conf/s,
+		'pgraft.site=east' => qr/cannot have one value for all members/,
 		'port=5432' => qr/cannot have one value for all members/,
 		'shared_preload_libraries=pgraft,nowhere' => qr/library "nowhere" is not installed/,
 		'min_wal_size=2MB' => qr/must be at least twice "wal_segment_size"/,
@@ -93,6 +96,19 @@ sub refusals
 	refused([ 'check', @somebody ], 1, qr/"somebody" is not a superuser/, 'check as an ordinary role');
 	refused([ 'config', 'set', at(1), 'work_mem' ], 2, qr/config set NAME=VALUE/, 'config set without a value');
 	is_deeply([ everywhere('maintenance_work_mem') ], [ ('64MB') x 3 ], 'a refused change changes nothing');
+	return;
+}
+
+# PostgreSQL does not check the encoding of a connection's options.
+sub own_key
+{
+	my $said = '';
+
+	sql($primary, "CREATE DATABASE unicode TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C'");
+	local $ENV{PGOPTIONS} = "-c my.key=\377settings";
+	IPC::Run::run([ 'psql', '-X', at($primary), '-U', $user, '-d', 'unicode', '-c', 'CREATE EXTENSION pgraft',
+			'-c', "SELECT pgraft_kv_get(current_setting('my.key'))" ], '>&', \$said);
+	like($said, qr/invalid byte sequence/, 'no client can name the key of the settings');
 	return;
 }
 
@@ -122,6 +138,7 @@ sub differences
 {
 	my $hba = slurp_file("$data{$standby}/pg_hba.conf");
 
+	sql($standby, "ALTER SYSTEM SET pgraft.$_") for 'site = west', 'readers = off', 'hold_level = on';
 	sql($standby, "ALTER SYSTEM SET work_mem = '9MB'");
 	append_to_file("$data{$standby}/pg_hba.conf", "host all somebody 192.0.2.0/24 md5\n");
 	sql($standby, 'SELECT pg_reload_conf()');
@@ -194,6 +211,12 @@ sub left
 {
 	my $id = all_follow() == 1 ? 2 : 1;
 
+	start_run($id);
+	wait_until('the supervisor has taken over the server', sub { said($id) =~ /taking over/ });
+	refused([ 'leave', '--yes', '-D', $data{$id} ], 1, qr/would start the server again/, 'leave of a supervised standby');
+	stop_run($id, 'TERM');
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
+	all_follow();
 	succeeds([ 'leave', '--yes', '-D', $data{$id}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL now/, 'leave');
 	like(slurp_file("$data{$id}/postgresql.conf"), qr/^max_connections = '40'\nwork_mem = '7MB'\n\z/m, 'a server that leaves keeps the settings of the cluster');
 	return;

@@ -127,8 +127,8 @@ pgraft_ha_write_auto(void)
 	if (written == NULL && !includes_values())
 		pgraft_ha_create_file(PGRAFT_AUTO_CONF, PGRAFT_AUTO_CONF_TEXT);
 
-	/* at each reload, each process would log that the file is missing */
-	if (access(PGRAFT_CLUSTER_CONF, F_OK) != 0)
+	/* each process would log at each reload that it is missing */
+	if (written == NULL && access(PGRAFT_CLUSTER_CONF, F_OK) != 0)
 		pgraft_ha_create_file(PGRAFT_CLUSTER_CONF, "");
 
 	/*

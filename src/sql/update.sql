@@ -3,6 +3,9 @@
 -- complain if script is sourced in psql, rather than via ALTER EXTENSION
 \echo Use "ALTER EXTENSION pgraft UPDATE" to load this file. \quit
 
+-- others may have made operators in the extension's schema, which a superuser must not call
+SET LOCAL search_path = pg_catalog, pg_temp;
+
 -- ----------------------------------------------------------------
 -- The extension has functions, views and types, and no data.  So an update drops all of
 -- them and makes those of the new version.  An object of a user that depends on one of
@@ -23,6 +26,9 @@ BEGIN
 			FROM pg_catalog.pg_depend d, pg_catalog.pg_identify_object(d.classid, d.objid, 0) i
 			WHERE d.refclassid = 'pg_catalog.pg_extension'::pg_catalog.regclass AND d.deptype = 'e'
 				AND d.refobjid = (SELECT oid FROM pg_catalog.pg_extension WHERE extname = 'pgraft')
+				-- since PostgreSQL 17 array types and row types are listed, too; they go with their owners
+				AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend part
+					WHERE part.classid = d.classid AND part.objid = d.objid AND part.deptype = 'i')
 		LOOP
 			BEGIN
 				EXECUTE pg_catalog.format('DROP %s %s', pg_catalog.replace(object.type, 'composite ', ''), object.identity);
