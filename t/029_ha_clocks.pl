@@ -126,7 +126,7 @@ sub promotion_completes
 	$cluster->kill_all($old);
 	my $new = $cluster->wait_paused('checkpoint', @others);
 	my $marker = $cluster->node($new)->data_dir . '.pgraft/promotion';
-	ok(-e $marker, 'the promotion is not complete before its checkpoint');
+	ok(-l $marker, 'the promotion is not complete before its checkpoint');
 	$cluster->pause_at($_) for @others;
 	$cluster->wait_until(
 		'the checkpoint after the promotion is complete',
@@ -134,7 +134,7 @@ sub promotion_completes
 			# each time farther, so that it never catches up with what was seen before
 			$behind += HOUR;
 			$cluster->set_clock($_, -$behind) for @others;
-			return !-e $marker;
+			return !-l $marker;
 		});
 	pass('the promotion completes although the clock goes back');
 	all_clocks(0);

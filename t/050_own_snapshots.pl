@@ -39,7 +39,7 @@ sub large_entries
 	my $leader = $cluster->wait_leader;
 	my $index = $cluster->query($leader, 'SELECT pgraft_get_applied_index()');
 
-	$cluster->query($leader, "SELECT pgraft_kv_delete_prefix('')");
+	$cluster->query($leader, "SELECT pgraft_kv_reset()");
 	$cluster->query($leader, 'SELECT pgraft_snapshot()');
 	$cluster->node($leader)->append_conf('postgresql.conf', "pgraft.snapshot_interval = 1000\npgraft.max_log_entries = 1000\n");
 	$cluster->node($leader)->reload;

@@ -48,7 +48,7 @@ sub restart
 	my $epoch = $cluster->query(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 	# before its first checkpoint a primary goes on in the same epoch
-	$cluster->wait_until('the promotion is complete', sub { !-e $cluster->node(3)->data_dir . '.pgraft/promotion' });
+	$cluster->wait_until('the promotion is complete', sub { !-l $cluster->node(3)->data_dir . '.pgraft/promotion' });
 	$end->();
 	$cluster->start_node(3);
 	$cluster->wait_phase(1, $epoch, 'steady');

@@ -55,7 +55,7 @@ sub killed_before
 	my ($step, $rows) = @_;
 
 	# before its first checkpoint a primary goes on in the same epoch, without a promotion
-	$cluster->wait_until('the last promotion is complete', sub { !-e $cluster->node($id)->data_dir . '.pgraft/promotion' });
+	$cluster->wait_until('the last promotion is complete', sub { !-l $cluster->node($id)->data_dir . '.pgraft/promotion' });
 	$cluster->pause_at($id, $step);
 	$cluster->node($id)->restart;
 	$cluster->wait_paused($step, $id);

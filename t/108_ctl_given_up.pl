@@ -39,7 +39,7 @@ sub mount_layer
 
 	return system('sh', '-ec', <<"END") == 0;
 mkdir -p $place $directory/image $layer/upper $layer/work
-mount -t overlay overlay -o index=off,lowerdir=$directory/image,upperdir=$layer/upper,workdir=$layer/work $place
+mount -t overlay overlay -o userxattr,index=off,lowerdir=$directory/image,upperdir=$layer/upper,workdir=$layer/work $place
 chmod 700 $layer/work/work
 END
 }

@@ -26,17 +26,14 @@ use constant PATIENCE => 120;
 # commands that only look: a reader who comes too early looks again
 my $looks = qr/^(?:sleep|grep|pgraftctl status|pgraftctl history)\b/;
 
-my $area = dirname($ENV{PGRAFT_SOURCE});
-my $machines = "$ENV{TESTDIR}/machines";
-my ($below) = $area =~ m{^/tmp(/.*)};
-$below //= '/unused';
-my ($network, $equip, %shell);
+my ($machines, $network, $equip, %shell);
 
 # A machine starts when it is first used.  The optional function gets its directory, and returns
 # shell commands that run before all others.
 sub make_machines
 {
 	$equip = shift // sub { return ''; };
+	$machines = "$ENV{TESTDIR}/machines";
 	$network = PgraftNamespaces->new;
 	make_scp();
 	return;
@@ -130,6 +127,8 @@ sub start_shell
 	my ($where) = @_;
 	my $directory = directory_of($where);
 	my ($number) = $where =~ /^server (\d)$/;
+	my $area = dirname($ENV{PGRAFT_SOURCE});
+	my $below = $area =~ m{^/tmp(/.*)} ? $1 : '/unused';
 	my @network;
 	# what is staged for this test lies in /tmp, too, and must be seen in the new one
 	my $enter = "mkdir -p '$directory/tmp$below' && mount --bind '$area' '$directory/tmp$below' && "

@@ -75,7 +75,8 @@ pgraft_format_wal_note(const PgraftHaWal *wal)
 {
 	char		head[128];
 
-	snprintf(head, sizeof(head), NOTE_FORMAT, (unsigned long) wal->epoch, (unsigned long) wal->tag, wal->timeline);
+	snprintf(head, sizeof(head), NOTE_FORMAT, (unsigned long) wal->epoch, (unsigned long) wal->tag,
+			 wal->timeline);
 	return psprintf("%s" CRC_WORD "%08x\n", head, checksum(head, strlen(head)));
 }
 

@@ -59,7 +59,7 @@ ctl_keep_given_up(const CtlOptions *options)
 	printf("A failover has given up transactions that this server has.  Keeping its data in \"%s\" ...\n", copy);
 	fflush(stdout);
 	(void) ctl_remove_tree(half);
-	if (!copy_data(directory, half) || rename(half, copy) != 0 || fsync_parent_path(copy) != 0)
+	if (!copy_data(directory, half) || !ctl_move_tree(half, copy) || fsync_parent_path(copy) != 0)
 	{
 		pg_log_error("could not copy \"%s\" to \"%s\"", directory, copy);
 		(void) ctl_remove_tree(half);
@@ -77,7 +77,8 @@ wanted_copy(const char *data_directory)
 	char	   *epoch;
 	char	   *copy;
 
-	if (access(note, F_OK) != 0 || !ctl_read_file(note, &epoch) || ctl_mending_was_interrupted(data_directory))
+	if (access(note, F_OK) != 0 || !ctl_read_file(note, &epoch) ||
+		ctl_mending_was_interrupted(data_directory))
 		return NULL;
 	copy = pgraft_own_path(data_directory, psprintf("before-epoch-%lu", strtoul(epoch, NULL, 10)));
 	return access(copy, F_OK) == 0 ? NULL : copy;

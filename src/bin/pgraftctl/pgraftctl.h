@@ -572,7 +572,7 @@ extern bool ctl_move_contents(const char *from, const char *to);
 extern uint64 ctl_tree_size(const char *path);
 
 /* ---- given_up.c ---- */
-/* Both are true if there is nothing to keep, and false after a message.  The second needs a stopped server. */
+/* True also if there is nothing to keep, false after a message.  Keeping needs a stopped server. */
 extern bool ctl_can_keep_given_up(const CtlOptions *options);
 extern bool ctl_keep_given_up(const CtlOptions *options);
 

@@ -87,7 +87,9 @@ static void
 exec_program_of(const char *major, const char *data_directory, char **argv)
 {
 	char	   *own = ctl_find_program("pgraftctl");
-	char	   *programs[] = {ctl_with_major(own, PG_MAJORVERSION, major), program_of_last_start(data_directory)};
+	char	   *programs[] = {
+		ctl_with_major(own, PG_MAJORVERSION, major), program_of_last_start(data_directory)
+	};
 	size_t		i;
 
 	for (i = 0; i < lengthof(programs); i++)
