@@ -362,7 +362,14 @@ announce_member(void)
 	}
 	pfree(members);
 	if (command.kind == 0)
+	{
+		/*
+		 * The list of members is published a moment late.  The walreceiver
+		 * waits only briefly for the slot that the announcement brings.
+		 */
+		last_announced = 0;
 		return;
+	}
 	command.as.member.delayed = stands_back();
 	command.as.member.port = (uint32) PostPortNumber;
 	command.as.member.system_identifier = GetSystemIdentifier();
