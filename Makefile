@@ -4,7 +4,7 @@
 # "make help" lists the other targets.  "make test" and "make demo" also work on
 # a machine that has no PostgreSQL yet: they install what is missing first.
 #
-#	PG_CONFIG=...	which PostgreSQL (15 to 18) to build for
+#	PG_CONFIG=...	which PostgreSQL (15 to 19) to build for
 #	SEEDS=N FIRST=S	simulator seeds of "make sim" and "make test"
 #	FRESH=N	seeds that no run before has seen, in "make test"
 #	MINUTES=N	of "make torture"; SEED, SERVERS, FAULTS: see scripts/torture

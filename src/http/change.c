@@ -130,7 +130,7 @@ route(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo tex
 			begin(request, answer, text, PGRAFT_HTTP_REINITIALIZE, 0, "");
 	}
 	else if (strcmp(path, "/config") == 0)
-		refuse(answer, text, 501, "settings belong to the servers: use ALTER SYSTEM");
+		refuse(answer, text, 501, "use pgraftctl config for the settings of all members, or ALTER SYSTEM for one");
 	else
 		refuse(answer, text, 501, "there is no such request");
 }
@@ -250,7 +250,7 @@ patch_config(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringI
 	if (!body->present || body->error != 0)
 		refuse(answer, text, body->error != 0 ? body->error : 400, "the request needs a JSON object");
 	else if (!body->pause_given || body->for_restart || body->unknown[0] != '\0')
-		refuse(answer, text, 501, "only \"pause\" can be changed here: use ALTER SYSTEM for settings");
+		refuse(answer, text, 501, "only \"pause\" can be changed here: use pgraftctl config or ALTER SYSTEM for settings");
 	else
 		begin(request, answer, text, body->pause ? PGRAFT_HTTP_PAUSE : PGRAFT_HTTP_RESUME, 0, "");
 }
