@@ -322,6 +322,7 @@ sub rejoin
 	my ($self, $id) = @_;
 
 	$self->run($self->at($id), "$self->{bindir}/pgraftctl", 'rejoin', '--yes', '-D', $self->server($id)->{data});
+	push @{ $self->{rejoined} }, $id;
 	return;
 }
 
