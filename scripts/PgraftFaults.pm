@@ -397,18 +397,21 @@ sub restart
 {
 	my ($lab, $mode) = @_;
 	my $id = victim($lab);
+	my $postmaster = $lab->up($id);
 
-	restart_aside($lab, $id, $mode) if $lab->up($id);
+	# A standby waits for its clients, as in PostgreSQL, and ours may stay.  Its operator loses patience.
+	my $impatient = $mode eq 'smart' && on($lab, $id) =~ /standby/;
+	restart_aside($lab, $id, $mode, sub { kill('INT', $postmaster) if $impatient && $lab->up($id) == $postmaster; }) if $postmaster;
 	return on($lab, $id) . " -m $mode";
 }
 
 # What is done meanwhile is not for the one who waits for pg_ctl.
 sub restart_aside
 {
-	my ($lab, $id, $mode) = @_;
+	my ($lab, $id, $mode, $hurry) = @_;
 	my $pid = $lab->launch($id, "$lab->{bindir}/pg_ctl", '-D', $lab->server($id)->{data}, '-m', $mode, '-t', '60', 'restart');
 
-	push @{ $lab->{undo} }, sub { waitpid($pid, 0); };
+	push @{ $lab->{undo} }, sub { $hurry->() if $hurry; waitpid($pid, 0); };
 	return;
 }
 

@@ -117,9 +117,10 @@ sub make_member
 	$self->SUPER::make_member($id, $from);
 	return if $id != 1 || $from;
 	my $data = $self->server(1)->{data};
+	my $checksums = $self->query(1, 'SHOW data_checksums');
 
 	$self->stop(1);
-	$self->run("$self->{bindir}/pg_checksums", '--enable', '-D', $data);
+	$self->run("$self->{bindir}/pg_checksums", '--enable', '-D', $data) if $checksums eq 'off';
 	open(my $conf, '>>', "$data/postgresql.conf") or die "could not write postgresql.conf: $!\n";
 	print $conf "max_prepared_transactions = 50\nwal_keep_size = '256MB'\n", PgraftLife::configuration($self),
 	  "pgraft.developer_disable = '$PgraftTorture::making{disable}'\n";

@@ -82,7 +82,7 @@ sub cut_off
 	# its sessions are ended at about this time
 	my $demoted;
 	$cluster->wait_until("$what: server $old answers", sub { defined($demoted = $cluster->ask($old, 'SELECT pg_is_in_recovery()')) });
-	ok($demoted eq 't' || $error =~ /25006|57P01|57P03/, "$what: server $old serves no table as a primary") or diag($error);
+	ok($demoted eq 't' || $error =~ /25006|57P01|57P03|server closed the connection/, "$what: server $old serves no table as a primary") or diag($error);
 	($ok) = $cluster->try_query($old, "INSERT INTO writes VALUES ('late $what', 1)");
 	ok(!$ok, "$what: server $old accepts no row");
 	$open->say('COMMIT');

@@ -88,7 +88,7 @@ sub settings
 
 		$node->stop('fast') if defined $node->{_pid};
 		append_to_file($conf, $line);
-		is($node->start(fail_ok => 1), 0, "a server with $line does not start");
+		is(PgraftInit::try_to_start($node), 0, "a server with $line does not start");
 		like(slurp_file($node->logfile, $logged), $message, "the log of the server with $line gives the reason");
 		unlink($conf);
 		append_to_file($conf, $right);

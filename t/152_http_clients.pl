@@ -215,7 +215,7 @@ sub missing_library
 	chmod(0755, "$directory/pgraft.so");
 	$node->stop('fast');
 	$node->append_conf('postgresql.conf', "shared_preload_libraries = '$directory/pgraft'\n");
-	ok(!$node->start(fail_ok => 1), 'a server that is to have a port and lacks the library does not start');
+	ok(!PgraftInit::try_to_start($node), 'a server that is to have a port and lacks the library does not start');
 	like(slurp_file($node->logfile), qr/"pgraft\.http_port" is set, but the library .* could not be read.*HINT:.*libmicrohttpd/s, 'it says why, and what to do');
 	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pgraft'\n");
 	$cluster->start_node(1);

@@ -157,7 +157,7 @@ sub start_node
 		sub {
 			# a failed start takes up the pid of the old server's lock file
 			$node->{_pid} = undef;
-			return $node->start(fail_ok => 1);
+			return PgraftInit::try_to_start($node);
 		});
 	return;
 }

@@ -95,7 +95,7 @@ sub succeeds
 	my $since = time();
 	my ($status, $said, $error) = pgraftctl(@$command);
 
-	is($status, 0, "$name: exit code 0") or diag($said, $error) || BAIL_OUT("no use going on after $name");
+	is($status, 0, "$name: exit code 0") or diag($said, $error) || die "no use going on after $name\n";
 	like($said, $text, "$name: says so") or diag($error);
 	note(sprintf '%s took %.1f s', $name, time() - $since);
 	return;

@@ -36,6 +36,18 @@ sub init
 	return;
 }
 
+# Whether the server runs afterwards.  From 17 on, pg_ctl reports success when a standby that
+# was shut down does not start.  PostgreSQL::Test::Cluster would end all tests then.
+sub try_to_start
+{
+	my ($node) = @_;
+	my $update = \&PostgreSQL::Test::Cluster::_update_pid;
+
+	no warnings 'redefine';
+	local *PostgreSQL::Test::Cluster::_update_pid = sub { return $update->($_[0], -1); };
+	return $node->start(fail_ok => 1) && defined $node->{_pid} ? 1 : 0;
+}
+
 # Gives a data directory another system identifier, made as initdb makes it.
 sub identify
 {

@@ -535,12 +535,12 @@ sim_check_send(SimWorld *world, SimNode *node, const struct raft_message *m)
 			break;
 		case RAFT_MSG_APPEND:
 		case RAFT_MSG_HEARTBEAT:
-			if (m->commit > checker->n_committed)
-				sim_violation(world, "commit rules", "member %u announces commit %lu of %lu",
-							  node->id, m->commit, checker->n_committed);
-			/* FALLTHROUGH */
 		case RAFT_MSG_SNAPSHOT:
 		case RAFT_MSG_TIMEOUT_NOW:
+			if ((m->type == RAFT_MSG_APPEND || m->type == RAFT_MSG_HEARTBEAT) &&
+				m->commit > checker->n_committed)
+				sim_violation(world, "commit rules", "member %u announces commit %lu of %lu",
+							  node->id, m->commit, checker->n_committed);
 			grow_leaders(checker, m->term);
 			if (checker->leaders[m->term] == 0)
 				check_elected(world, node, m->term);

@@ -52,7 +52,7 @@ ctl_has_includes(const char *main_file)
 static char *
 without_appended(const char *text, const char *line)
 {
-	char	   *found = strstr(text, psprintf("\n%s\n", line));
+	const char *found = strstr(text, psprintf("\n%s\n", line));
 	const char *rest;
 	const char *joint;
 

@@ -79,7 +79,7 @@ ctl_make_packaged(const CtlOptions *options, PGconn *primary)
 	char	   *argv[] = {
 		CREATE_CLUSTER, "--quiet", "--createclusterconf=/dev/null", "-o", "include_dir=conf.d", "-o", "cluster_name=%v/%c",
 		"-p", psprintf("%d", options->postgres_port), "-d", directory, PG_MAJORVERSION,
-		options->packaged != NULL ? strchr(options->packaged, '/') + 1 : NULL, NULL
+		options->packaged != NULL ? pg_strdup(strchr(options->packaged, '/') + 1) : NULL, NULL
 	};
 
 	if (options->packaged == NULL || ctl_is_packaged(options->packaged))
