@@ -390,16 +390,22 @@ static char *
 write_file(const PGresult *present)
 {
 	const char *directory = getenv("TMPDIR");
-	char	   *path = psprintf("%s/pgraft-settings-%d.conf", directory != NULL ? directory : "/tmp", (int) getpid());
+	char	   *path = psprintf("%s/pgraft-settings-XXXXXX.conf", directory != NULL ? directory : "/tmp");
 	PQExpBuffer text = createPQExpBuffer();
 	bool		written;
+	int			fd;
 	int			i;
 
 	appendPQExpBufferStr(text, "# Settings of PostgreSQL for all members, as in postgresql.conf: name = 'value'\n"
 						 "# Without a line here, the value in each member's own files counts.\n");
 	for (i = 0; i < PQntuples(present); i++)
 		appendPQExpBuffer(text, "%s = %s\n", PQgetvalue(present, i, 0), ctl_quote_setting(PQgetvalue(present, i, 1)));
-	written = ctl_write_file(path, text->data, 0600);
+
+	/* other users can make files and links in that directory */
+	fd = mkstemps(path, strlen(".conf"));
+	written = fd >= 0 && write(fd, text->data, text->len) == (ssize_t) text->len && close(fd) == 0;
+	if (!written)
+		pg_log_error("could not write file \"%s\": %m", path);
 	destroyPQExpBuffer(text);
 	return written ? path : NULL;
 }
