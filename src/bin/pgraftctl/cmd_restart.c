@@ -40,6 +40,7 @@ static int	wait_for_member(PGconn *connection, const CtlOptions *options, const 
 static int	give_up(const CtlOptions *options, const char *id, const char *task);
 static int	restart_all(const CtlOptions *options);
 static int	restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n);
+static int	switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
 static Member *choose_next(Member *members, int n, const char *primary);
 static char *read_text(PGconn *connection, const char *sql, const char *parameter);
 
@@ -297,7 +298,7 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		if (next->done)
 			printf("Member %s needs no restart.\n", next->id);
 		else if (strcmp(next->id, primary) == 0)
-			code = ctl_switch_over(connection, options);
+			code = switch_over(connection, options, members, n);
 		else
 		{
 			printf("Restarting member %s ...\n", next->id);
@@ -310,6 +311,28 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 	}
 	printf("Done: no member is left to restart.\n");
 	return CTL_OK;
+}
+
+/*
+ * Whether commits count a member with a site or another tag depends on who is the primary.  So
+ * such a member only has to work from here on.  Older releases have no column for tags.
+ */
+static int
+switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n)
+{
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		char	   *tags = read_text(connection, "SELECT pg_catalog.to_jsonb(m) ->> 'tags' FROM pgraft_ha_members() m"
+									 " WHERE node_id = $1::int", members[i].id);
+
+		if (tags == NULL)
+			return CTL_FAILED;
+		if (tags[0] != '\0')
+			members[i].synchronous = "f";
+	}
+	return ctl_switch_over(connection, options);
 }
 
 /* A standby, or the primary if that is the last one; NULL = none. */
