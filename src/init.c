@@ -89,7 +89,7 @@ _PG_init(void)
 		if (pgraft_http_port != 0)
 		{
 			runs_http = true;
-			pgraft_check_http_library();
+			pgraft_check_http(pgraft_http_ssl, pgraft_ssl_cert_file);
 			register_worker("pgraft http", "pgraft_http_main");
 		}
 	}

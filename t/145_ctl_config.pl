@@ -25,6 +25,7 @@ away();
 differences();
 editor();
 lost_store();
+together();
 lowered();
 not_started();
 left();
@@ -83,6 +84,9 @@ sub refusals
 		'shared_preload_libraries=pgraft,nowhere' => qr/library "nowhere" is not installed/,
 		'min_wal_size=2MB' => qr/must be at least twice "wal_segment_size"/,
 		'shared_preload_libraries=auto_explain' => qr/must contain "pgraft"/,
+		'pgraft.heartbeat_interval=1min' => qr/at most a third/,
+		'pgraft.max_entry_size=16MB' => qr/"pgraft\.cache_size" .* at least twice/,
+		'pgraft.ssl_ca_file=ca.crt' => qr/must be set together/,
 		'wal_level=minimal' => qr/must be "replica" or "logical"/,
 		'max_wal_senders=1' => qr/must be at least 2/);
 
@@ -161,7 +165,7 @@ sub editor
 {
 	local $ENV{EDITOR} = q{sed -i -e "s/6MB/7MB/" -e '$a temp_buffers 10MB # simple'};
 
-	refused([ 'config', 'edit', at(1) ], 1, qr/Apply these changes\?.*your text is in/s, 'config edit without a confirmation');
+	refused([ 'config', 'edit', at(1) ], 1, qr/Apply these changes\?.*your text is in \S*-\w{6}\.conf/s, 'config edit without a confirmation');
 	is(sql(1, 'SHOW work_mem'), '6MB', 'what was not confirmed is not applied');
 	succeeds([ 'config', 'edit', '--yes', at(1) ], qr/^-work_mem = '6MB'\n\+work_mem = '7MB'\n\+temp_buffers = '10MB'\nDone/, 'config edit');
 	is_deeply([ everywhere('work_mem'), everywhere('temp_buffers') ], [ ('7MB') x 3, ('10MB') x 3 ], 'the edited values are in force');
@@ -181,12 +185,32 @@ sub lost_store
 	return;
 }
 
-# Standbys are restarted first, with less room than the primary still has.
+sub together
+{
+	succeeds([ 'config', 'set', at(1), 'pgraft.max_entry_size=4MB', 'pgraft.cache_size=8MB' ], qr/needs a restart/, 'config set of values that need each other');
+	refused([ 'config', 'set', at(1), '--reset', 'pgraft.cache_size' ], 1, qr/at least twice/, 'config set --reset of one of them');
+	succeeds([ 'config', 'set', at(1), '--reset', 'pgraft.max_entry_size', 'pgraft.cache_size' ], qr/\S/, 'config set --reset of both');
+	return;
+}
+
+# Standbys are restarted first, with less room than the primary still has.  Commits wait for
+# both standbys at first, and after the switchover only for the old primary.
 sub lowered
 {
+	for my $id (1 .. 3)
+	{
+		sql($id, 'ALTER SYSTEM SET pgraft.site = ' . ($id == $primary ? 'east' : 'west'));
+		sql($id, 'ALTER SYSTEM SET pgraft.synchronous_site = other');
+		sql($id, 'SELECT pg_reload_conf()');
+	}
 	succeeds([ 'config', 'set', '--yes', '--restart', at(1), 'max_connections=40' ],
 		qr/Restarting member \d .*Restarting member \d .*is the primary.*Restarting member/s, 'config set --restart of a lower value');
 	is_deeply([ everywhere('max_connections') ], [ (40) x 3 ], 'the lower value is in force everywhere');
+	for my $id (1 .. 3)
+	{
+		sql($id, 'ALTER SYSTEM RESET pgraft.synchronous_site');
+		sql($id, 'SELECT pg_reload_conf()');
+	}
 	return;
 }
 

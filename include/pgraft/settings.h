@@ -41,6 +41,15 @@ extern char *pgraft_ssl_crl_file;
 
 extern void pgraft_define_settings(void);
 
+/* Settings that depend on each other.  Each function raises an ERROR if no server starts with them. */
+#define PGRAFT_DEFAULT_ELECTION_TIMEOUT 1000
+#define PGRAFT_DEFAULT_HEARTBEAT_INTERVAL 100
+#define PGRAFT_DEFAULT_MAX_ENTRY_SIZE 1024
+#define PGRAFT_DEFAULT_CACHE_SIZE 4096
+extern void pgraft_check_timing(int heartbeat_interval, int election_timeout);
+extern void pgraft_check_cache(int cache_size, int max_entry_size);
+extern void pgraft_check_ssl_files(const char *cert, const char *key, const char *ca);
+
 /* ---- asked_settings.c: called by pgraft_define_settings(), before and behind its work ---- */
 extern void pgraft_note_asked_settings(void);
 
@@ -59,7 +68,7 @@ extern void pgraft_define_http_settings(void);
 extern char *pgraft_http_library(void);
 
 /* ERROR if the service cannot work. */
-extern void pgraft_check_http_library(void);
+extern void pgraft_check_http(bool ssl, const char *cert);
 
 /* In MB: what pgraft.max_store_size is when nobody sets it (store_size.c). */
 extern int	pgraft_default_store_size(void);

@@ -22,11 +22,13 @@
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/builtins.h"
 #include "utils/guc_tables.h"
 #include "utils/varlena.h"
 
 #include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
+#include "pgraft/settings.h"
 
 #define LEAST_SENDERS 2
 #define MEGABYTE (1024 * 1024)
@@ -39,6 +41,9 @@ typedef struct OwnerRule
 } OwnerRule;
 
 static const struct config_generic *require_setting(const char *name);
+static void check_own_settings(const ConfigVariable *common);
+static const char *next_value(const List *lines, const char *name);
+static int	next_number(const List *lines, const char *name, int by_default);
 static void check_libraries(const char *list);
 static int	number_of(const ConfigVariable *items, const char *name);
 
@@ -96,6 +101,7 @@ static const OwnerRule rules[] = {
 	{"external_pid_file", PGRAFT_SETTING_MEMBER, OWN_FILE},
 	{"cluster_name", PGRAFT_SETTING_MEMBER, OWN_FILE},
 	{"recovery_min_apply_delay", PGRAFT_SETTING_ANY, NULL},
+	{"restore_command", PGRAFT_SETTING_ANY, NULL},	/* a restore writes it */
 	{"max_slot_wal_keep_size", PGRAFT_SETTING_ANY, NULL},
 	{"bonjour_name", PGRAFT_SETTING_ANY, NULL},
 	{"krb_server_keyfile", PGRAFT_SETTING_ANY, NULL},
@@ -264,7 +270,68 @@ pgraft_check_together(const char *text)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"max_connections\" must be greater than the number of reserved connections, which is %d",
 						reserved)));
+	check_own_settings(items);
 	FreeConfigVariables(items);
+}
+
+/*
+ * Makes the checks of pgraft's next start.  The present values do not tell: a setting may have
+ * been reset, or wait for a restart.
+ */
+static void
+check_own_settings(const ConfigVariable *common)
+{
+	ConfigVariable *own = NULL;
+	ConfigVariable *last = NULL;
+	const ConfigVariable *item;
+	List	   *lines = NIL;
+	const char *cert;
+	bool		ssl;
+
+	(void) ParseConfigFile(ConfigFileName, false, NULL, 0, 0, DEBUG1, &own, &last);
+	(void) ParseConfigFile(PG_AUTOCONF_FILENAME, false, NULL, 0, 0, DEBUG1, &own, &last);
+	for (item = own; item != NULL; item = item->next)
+		if (item->name != NULL && strstr(item->filename, "/" PGRAFT_CLUSTER_CONF) == NULL)
+			lines = lappend(lines, unconstify(ConfigVariable *, item));
+	for (item = common; item != NULL; item = item->next)
+		lines = lappend(lines, unconstify(ConfigVariable *, item));
+
+	pgraft_check_timing(next_number(lines, "pgraft.heartbeat_interval", PGRAFT_DEFAULT_HEARTBEAT_INTERVAL),
+						next_number(lines, "pgraft.election_timeout", PGRAFT_DEFAULT_ELECTION_TIMEOUT));
+	pgraft_check_cache(next_number(lines, "pgraft.cache_size", PGRAFT_DEFAULT_CACHE_SIZE),
+					   next_number(lines, "pgraft.max_entry_size", PGRAFT_DEFAULT_MAX_ENTRY_SIZE));
+	cert = next_value(lines, "pgraft.ssl_cert_file");
+	pgraft_check_ssl_files(cert, next_value(lines, "pgraft.ssl_key_file"), next_value(lines, "pgraft.ssl_ca_file"));
+	if (next_number(lines, "pgraft.http_port", 0) != 0)
+		pgraft_check_http(parse_bool(next_value(lines, "pgraft.http_ssl"), &ssl) && ssl, cert);
+	FreeConfigVariables(own);
+}
+
+/* The server's command line counts, or else the last line; "" = nothing sets it. */
+static const char *
+next_value(const List *lines, const char *name)
+{
+	const char *value = "";
+	ListCell   *cell;
+
+	if (require_setting(name)->source == PGC_S_ARGV)
+		return pstrdup(GetConfigOption(name, false, false));
+	foreach(cell, lines)
+	{
+		const ConfigVariable *item = lfirst(cell);
+
+		if (pg_strcasecmp(item->name, name) == 0)
+			value = item->value;
+	}
+	return value;
+}
+
+static int
+next_number(const List *lines, const char *name, int by_default)
+{
+	int			number;
+
+	return parse_int(next_value(lines, name), &number, require_setting(name)->flags, NULL) ? number : by_default;
 }
 
 /* PostgreSQL looks for the files when it starts.  dynamic_library_path can name other places. */

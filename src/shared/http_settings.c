@@ -108,7 +108,7 @@ pgraft_http_library(void)
 }
 
 void
-pgraft_check_http_library(void)
+pgraft_check_http(bool ssl, const char *cert)
 {
 	char	   *path = pgraft_http_library();
 
@@ -117,7 +117,7 @@ pgraft_check_http_library(void)
 				(errcode_for_file_access(),
 				 errmsg("\"pgraft.http_port\" is set, but the library \"%s\" could not be read: %m", path),
 				 errhint("It is built where libmicrohttpd is: install the package libmicrohttpd-dev and repeat \"make install\".  Without \"pgraft.http_port\" the server starts without it.")));
-	if (pgraft_http_ssl && pgraft_ssl_cert_file[0] == '\0')
+	if (ssl && cert[0] == '\0')
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"pgraft.http_ssl\" is on, but this member has no certificate"),

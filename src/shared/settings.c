@@ -126,14 +126,14 @@ define_timing_settings(void)
 							"Sets the longest silence of the leader before a follower calls an election.",
 							"A follower waits for a random time between half of this value and this value.",
 							&pgraft_election_timeout,
-							1000, 50, 600000,
+							PGRAFT_DEFAULT_ELECTION_TIMEOUT, 50, 600000,
 							PGC_POSTMASTER, GUC_UNIT_MS,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.heartbeat_interval",
 							"Sets the time between two heartbeats of the leader.",
 							"It must be at most a third of pgraft.election_timeout.",
 							&pgraft_heartbeat_interval,
-							100, 5, 200000,
+							PGRAFT_DEFAULT_HEARTBEAT_INTERVAL, 5, 200000,
 							PGC_POSTMASTER, GUC_UNIT_MS,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.request_timeout",
@@ -180,14 +180,14 @@ define_log_settings(void)
 							"Sets the largest command that is accepted from this server's sessions.",
 							"The command must also fit the leader's setting.",
 							&pgraft_max_entry_size,
-							1024, 16, 16 * 1024,
+							PGRAFT_DEFAULT_MAX_ENTRY_SIZE, 16, 16 * 1024,
 							PGC_POSTMASTER, GUC_UNIT_KB,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.cache_size",
 							"Sets the memory for log entries that are kept ready for other members.",
 							"It must be at least twice pgraft.max_entry_size.",
 							&pgraft_cache_size,
-							4096, 64, 1024 * 1024,
+							PGRAFT_DEFAULT_CACHE_SIZE, 64, 1024 * 1024,
 							PGC_POSTMASTER, GUC_UNIT_KB,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.max_store_size",
@@ -284,10 +284,6 @@ pgraft_define_settings(void)
 static void
 check_combinations(void)
 {
-	bool		cert = pgraft_ssl_cert_file[0] != '\0';
-	bool		key = pgraft_ssl_key_file[0] != '\0';
-	bool		ca = pgraft_ssl_ca_file[0] != '\0';
-
 	/*
 	 * A value outside a range given to DefineCustomIntVariable() would be
 	 * answered with a warning and the default: another member's id or port.
@@ -302,25 +298,43 @@ check_combinations(void)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid value for \"pgraft.port\": %d", pgraft_port),
 				 errhint("Valid ports are 1 to 65535.")));
-	if (pgraft_heartbeat_interval > pgraft_election_timeout / 3)
+	pgraft_check_timing(pgraft_heartbeat_interval, pgraft_election_timeout);
+	pgraft_check_cache(pgraft_cache_size, pgraft_max_entry_size);
+	pgraft_check_ssl_files(pgraft_ssl_cert_file, pgraft_ssl_key_file, pgraft_ssl_ca_file);
+	check_data_directory();
+}
+
+void
+pgraft_check_timing(int heartbeat_interval, int election_timeout)
+{
+	if (heartbeat_interval > election_timeout / 3)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"pgraft.heartbeat_interval\" (%d ms) must be at most a third of \"pgraft.election_timeout\" (%d ms)",
-						pgraft_heartbeat_interval, pgraft_election_timeout),
+						heartbeat_interval, election_timeout),
 				 errhint("Set \"pgraft.heartbeat_interval\" to %d ms or less, or raise \"pgraft.election_timeout\".",
-						 pgraft_election_timeout / 3)));
-	if (pgraft_cache_size / 2 < pgraft_max_entry_size)
+						 election_timeout / 3)));
+}
+
+void
+pgraft_check_cache(int cache_size, int max_entry_size)
+{
+	if (cache_size / 2 < max_entry_size)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"pgraft.cache_size\" (%d kB) must be at least twice \"pgraft.max_entry_size\" (%d kB)",
-						pgraft_cache_size, pgraft_max_entry_size),
+						cache_size, max_entry_size),
 				 errhint("Raise \"pgraft.cache_size\" or lower \"pgraft.max_entry_size\".")));
-	if (cert != key || cert != ca)
+}
+
+void
+pgraft_check_ssl_files(const char *cert, const char *key, const char *ca)
+{
+	if ((cert[0] == '\0') != (key[0] == '\0') || (cert[0] == '\0') != (ca[0] == '\0'))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"pgraft.ssl_cert_file\", \"pgraft.ssl_key_file\" and \"pgraft.ssl_ca_file\" must be set together"),
 				 errhint("Set all three for mutual TLS, or none for loopback addresses only.")));
-	check_data_directory();
 }
 
 /*
