@@ -185,12 +185,15 @@ sub standby_that_leaves
 
 	is(join(' ', map { sql(2, "SHOW $_") } qw(max_worker_processes wal_level work_mem)), '20 logical 5MB', 'the standby has the values of the primary');
 	refused([ 'leave', @shop, '--yes' ], 1, qr/has other members: 2.*switchover/s, 'leave of a primary that others follow');
+	sql(1, "SET client_min_messages = error; CREATE SUBSCRIPTION feed CONNECTION 'host=/nowhere' PUBLICATION feed WITH (connect = false)");
+	sql(1, 'ALTER SUBSCRIPTION feed ENABLE');
 	succeeds([ 'leave', '-D', $data{2}, '--yes', '--from', $from ], qr/is stopped.*pg_ctl start/s, 'leave of a standby');
 	is(sql(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 1, 'the cluster does not count it any more');
 	is(sql(1, "SELECT count(*) FROM pg_roles WHERE rolname = 'pgraft_node2'"), 0, 'its role is dropped');
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
 	is(sql(2, "INSERT INTO orders VALUES ('own') RETURNING name"), 'own', 'the copy is a server of its own');
 	is(sql(2, 'SHOW shared_preload_libraries'), 'auto_explain', 'the copy runs without pgraft');
+	is(sql(2, 'SELECT subenabled, subslotname IS NULL FROM pg_subscription'), 'f|t', "the copy takes no changes from the cluster's subscription");
 	return;
 }
 

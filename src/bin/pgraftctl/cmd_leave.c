@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #define LOOK_AGAIN_MS 50
+#define ANSWER_SECONDS 30
 #define FOLLOWS "standby\n"
 #define IS_PRIMARY "primary\n"
 
@@ -38,6 +39,7 @@ static bool keep_supervisor_away(const char *data_directory);
 static PGconn *connect_to_primary(const CtlOptions *options);
 static int	go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows);
 static bool promote_apart(const CtlOptions *options);
+static bool detach_subscriptions(PGconn *connection, const char *place);
 static bool wait_until_ready(const CtlOptions *options);
 static void report(const CtlOptions *options, const char *start, bool follows);
 
@@ -194,6 +196,7 @@ go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows)
 	const char *directory = options->data_directory;
 	char	   *unit = record->exists ? record->unit : ctl_find_unit(directory);
 	PGconn	   *connection;
+	bool		detached;
 
 	if ((ctl_was_member(directory) && ctl_server_is_running(directory) &&
 		 ctl_stop_server(directory) != CTL_OK) ||
@@ -206,21 +209,22 @@ go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows)
 	connection = ctl_connect_string(ctl_running_place(options));
 	if (connection == NULL)
 		return CTL_FAILED;
+	detached = !follows || detach_subscriptions(connection, ctl_running_place(options));
 	ctl_drop_objects(connection, ctl_running_place(options), options->drop_extension);
 	PQfinish(connection);
-	if ((follows && ctl_stop_server(directory) != CTL_OK) || !ctl_remove_record(record))
+	if ((follows && ctl_stop_server(directory) != CTL_OK) || !detached || !ctl_remove_record(record))
 		return CTL_FAILED;
 	report(options, ctl_manager_command(directory, unit, "start"), follows);
 	return CTL_OK;
 }
 
-/* Reachable through its socket only, and without an effect on the cluster's archive. */
+/* Reachable through its socket only, and without an effect on the cluster's archive and subscriptions. */
 static bool
 promote_apart(const CtlOptions *options)
 {
 	static const char *const apart[] = {
 		"listen_addresses=", "hot_standby=off", "archive_mode=off", "primary_conninfo=",
-		"restore_command=", "synchronous_standby_names=", NULL
+		"restore_command=", "synchronous_standby_names=", "max_logical_replication_workers=0", NULL
 	};
 	char	   *directory = unconstify(char *, options->data_directory);
 	char	   *argv[] = {
@@ -233,6 +237,43 @@ promote_apart(const CtlOptions *options)
 		ctl_start_server(directory, apart, options->timeout_seconds) != CTL_OK)
 		return false;
 	return (!follows || ctl_run_quietly(argv) == 0) && wait_until_ready(options);
+}
+
+/*
+ * The slots at the publishers belong to the cluster.  The copy would take changes from them that
+ * the cluster then never gets, and its DROP SUBSCRIPTION would drop them.  False after a message.
+ */
+static bool
+detach_subscriptions(PGconn *connection, const char *place)
+{
+	int			code;
+	PGresult   *rows = ctl_query(connection, "SELECT d.datname, pg_catalog.quote_ident(s.subname)"
+								 " FROM pg_catalog.pg_subscription s JOIN pg_catalog.pg_database d ON d.oid = s.subdbid"
+								 " WHERE s.subslotname IS NOT NULL", 0, NULL, &code);
+	int			i;
+
+	for (i = 0; i < PQntuples(rows) && code == CTL_OK; i++)
+	{
+		const char *name = PQgetvalue(rows, i, 1);
+		PQExpBuffer text = createPQExpBuffer();
+		PGconn	   *database;
+		PGresult   *result;
+
+		ctl_append_option(text, "dbname", PQgetvalue(rows, i, 0));
+		database = ctl_connect_within(psprintf("%s %s", place, text->data), ANSWER_SECONDS);
+		result = PQstatus(database) != CONNECTION_OK ? NULL :
+			PQexec(database, psprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %s SET (slot_name = NONE)", name, name));
+		code = PQresultStatus(result) == PGRES_COMMAND_OK ? CTL_OK : CTL_FAILED;
+		if (code == CTL_OK)
+			printf("Subscription %s is disabled in this copy, because its slot belongs to the cluster.\n", name);
+		else
+			pg_log_error("could not disable subscription %s: %s", name, ctl_reason(database));
+		PQclear(result);
+		PQfinish(database);
+		destroyPQExpBuffer(text);
+	}
+	PQclear(rows);
+	return code == CTL_OK;
 }
 
 /* pg_ctl looks at the control file, which is a moment ahead. */
