@@ -27,6 +27,7 @@ note("from PostgreSQL $old_major to $new_major");
 
 make_cluster();
 look_first();
+leaves_alone();
 killed_and_undone();
 upgrade_primary();
 old_data_never_wins();
@@ -68,7 +69,62 @@ sub make_cluster
 	succeeds([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'max_files_per_process=900' ], qr/needs a restart/, 'config set');
 	append_to_file("$data{1}/pg_hba.conf", "host kept clerk 192.0.2.1/32 scram-sha-256\n");
 	append_to_file("$data{1}/postgresql.conf", "vacuum_defer_cleanup_age = 0\n") if $old_major == 15 && $new_major > 15;
+	append_to_file("$data{1}/postgresql.conf", "my.paths = '$data{1}/moves $data{1}.stays'\n");
 	wait_counting(1, 2, 3);
+	move_away($_, 'pg_wal', "$directory/wal$_") for 1, 2;
+	make_tablespace() if $old_major != $new_major;
+	return;
+}
+
+# Leaves a link.  The server's processes are stopped meanwhile, so that they miss no file.
+sub move_away
+{
+	my ($id, $name, $place) = @_;
+	my ($postmaster) = slurp_file("$data{$id}/postmaster.pid") =~ /^(\d+)/;
+
+	kill('STOP', $postmaster);
+	my @children = split(' ', slurp_file("/proc/$postmaster/task/$postmaster/children"));
+	kill('STOP', @children);
+	my $moved = rename("$data{$id}/$name", $place) && symlink($place, "$data{$id}/$name");
+	kill('CONT', @children, $postmaster);
+	$moved or die "could not move $name: $!";
+	return;
+}
+
+# Each member has it at another place.  pg_upgrade accepts tablespaces only between two versions.
+sub make_tablespace
+{
+	system_or_bail('psql', '-Xq', '-h', $sockets, '-p', $port{1}, '-d', 'postgres',
+		'-c', 'SET allow_in_place_tablespaces = on', '-c', "CREATE TABLESPACE own LOCATION ''");
+	for my $id (1 .. 3)
+	{
+		my $oid = wait_until("server $id has the tablespace", sub { ask($id, "SELECT oid FROM pg_tablespace WHERE spcname = 'own'") });
+
+		move_away($id, "pg_tblspc/$oid", "$directory/space$id");
+	}
+	sql(1, 'ALTER TABLE kept SET TABLESPACE own');
+	return;
+}
+
+sub leaves_alone
+{
+	my @check = ('upgrade', '--check', '-D', $data{1}, '--to', $new_bin);
+	my $foreign = "$new_data{1}.upgrade-work";
+	my $length = -s "$data{1}/postgresql.conf";
+
+	mkdir($foreign);
+	append_to_file("$foreign/site.conf", "long_gone = 1\n");
+	refused(\@check, 1, qr/could not create directory/, "upgrade with somebody else's directory in the way");
+	ok(rename("$foreign/site.conf", "$directory/site.conf"), 'that directory keeps its file');
+
+	append_to_file("$data{1}/postgresql.conf", "include '$directory/site.conf'\n");
+	refused(\@check, 1, qr/cannot use the settings.*long_gone/s, 'upgrade with an unknown setting in a file that is not copied');
+	is(slurp_file("$directory/site.conf"), "long_gone = 1\n", 'that file is not changed');
+	truncate("$data{1}/postgresql.conf", $length) or die "could not truncate postgresql.conf: $!";
+
+	mkdir("$directory/$_") for 'volume', 'volume/pgsql_tmp.member.pgraft';
+	append_to_file("$directory/volume/PG_VERSION", "$old_major\n");
+	refused([ 'upgrade', '-D', "$directory/volume", '--to', $new_bin ], 1, qr/own files are inside/, 'upgrade of a member that has a volume for its data only');
 	return;
 }
 
@@ -115,7 +171,7 @@ sub killed_and_undone
 	is(sql(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the old server accepts writes again');
 	is(sql(1, 'SELECT paused FROM pg_stat_pgraft_ha'), 'f', 'the cluster is no longer paused');
 	wait_counting(1, 2, 3);
-	is(join(' ', glob("$new_data{1}*")), '', 'nothing of the new server is left');
+	is(join(' ', glob("$new_data{1}* $directory/wal1-*")), '', 'nothing of the new server is left');
 	return;
 }
 
@@ -123,11 +179,14 @@ sub killed_and_undone
 # server back at once, and later goes on with the new one.
 sub upgrade_primary
 {
+	sql(1, $_) for "ALTER SYSTEM SET pgraft.synchronous_mode = 'strict'", 'SELECT pg_reload_conf()';
 	start_run(1);
 	wait_until('the supervisor has taken over the server', sub { said(1) =~ /taking over/ });
 	killed_before($new_data{1});
 	wait_until('the supervisor has started the old server again', sub { (ask(1, 'SELECT pgraft_is_primary()') // '') eq 't' });
-	succeeds([ 'upgrade', '--yes', '-D', $data{1}, '--to', $new_bin ], qr/runs PostgreSQL $new_major.*is the primary/s, 'upgrade');
+	succeeds([ 'upgrade', '--yes', '-D', $data{1}, '--to', $new_bin ], qr/runs PostgreSQL $new_major.*is the primary/s, 'upgrade in mode strict');
+	sql(1, $_) for 'ALTER SYSTEM RESET pgraft.synchronous_mode', 'SELECT pg_reload_conf()';
+	is(sql(1, 'SHOW my.paths'), "$new_data{1}/moves $data{1}.stays", 'only the paths of what has moved are changed');
 	like(said(1), qr/was upgraded, and its data is in/, 'the supervisor says where the server is now');
 	is(sql(1, "SELECT current_setting('server_version_num')::int / 10000"), $new_major, 'the server has the new version');
 	is(sql(1, 'SELECT pgraft_is_primary()'), 't', 'it is the primary');
@@ -141,6 +200,8 @@ sub upgrade_primary
 	like(slurp_file("$new_data{1}/postgresql.conf"), qr/^# not a setting of PostgreSQL $new_major: vacuum_defer/m, 'an unknown setting is a comment')
 	  if $old_major == 15 && $new_major > 15;
 	isnt(system('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log"), 0, 'the old data cannot be started by accident');
+	rename("$data{1}.upgrade", "$new_data{1}.upgrade") or die "could not move the note: $!";
+	succeeds([ 'upgrade', '--undo', '-D', $new_data{1} ], qr/no unfinished upgrade/, 'upgrade where the new data has the note of the old');
 	$data{1} = $new_data{1};
 	return;
 }
@@ -177,5 +238,7 @@ sub upgrade_standbys
 	}
 	wait_counting(1, 2, 3);
 	is(sql($_, 'SELECT sum(n) FROM kept'), 6, "server $_ has the rows") for 2, 3;
+	like(readlink("$data{$_}/pg_wal"), qr{/wal$_-$new_major$}, "server $_ has its WAL beside the old") for 1, 2;
+	is(readlink((glob("$data{2}/pg_tblspc/*"))[0]), "$directory/space2", 'a standby keeps the place of its tablespace') if $old_major != $new_major;
 	return;
 }

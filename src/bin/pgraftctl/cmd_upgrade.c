@@ -32,15 +32,12 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
-
-#include "common/file_perm.h"
 
 #define LOOK_AGAIN_MS 100
 #define ANSWER_SECONDS 30
-#define WORK_MARK "of-pgraftctl"	/* a file in a work directory */
 
+static bool check_own_files(const char *data_directory);
 static bool lock_upgrade(const char *data_directory);
 static bool go_on(const CtlOptions *options, CtlUpgrade *upgrade, int *code);
 static int	upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade);
@@ -55,6 +52,7 @@ static bool start_new_server(const CtlOptions *options, const CtlUpgrade *upgrad
 static bool wait_until(const CtlOptions *options, bool (*condition) (const char *data_directory),
 					   const char *what);
 static bool follows(const char *data_directory);
+static char *place_without_standbys(const CtlUpgrade *upgrade);
 static void update_extensions(const CtlUpgrade *upgrade);
 static void analyze(const CtlUpgrade *upgrade);
 static bool resume_cluster(const CtlOptions *options);
@@ -94,6 +92,8 @@ cmd_upgrade(int argc, char **argv)
 		ctl_try_help("upgrade");
 		return CTL_USAGE;
 	}
+	if (!check_own_files(options.data_directory))
+		return CTL_FAILED;
 	ctl_look_at_own(options.data_directory, &own);
 	if (own.role == NULL)
 	{
@@ -106,6 +106,17 @@ cmd_upgrade(int argc, char **argv)
 		return CTL_FAILED;
 	upgrade.follows = !own.is_primary;
 	return own.is_primary ? upgrade_primary(&options, &upgrade) : upgrade_standby(&options, &upgrade);
+}
+
+static bool
+check_own_files(const char *data_directory)
+{
+	if (!path_is_prefix_of_path(data_directory, pgraft_own_path(data_directory, "pgraft")))
+		return true;
+	pg_log_error("cannot upgrade a member whose own files are inside its data directory \"%s\"", data_directory);
+	pg_log_error_detail("The new data would be beside that directory, where a container loses it.");
+	pg_log_error_hint("Replace each member by one whose data directory is a subdirectory of its volume, and repeat the command.");
+	return false;
 }
 
 /* One at a time, for as long as this process lives.  The directory itself is the lock. */
@@ -177,7 +188,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 	if (upgrade->exists)
 		(void) undo(options, upgrade);
 	else
-		(void) ctl_remove_tree(upgrade->work);
+		(void) ctl_remove_work(upgrade);
 	return possible && options->check ? CTL_OK : CTL_FAILED;
 }
 
@@ -185,18 +196,9 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 static bool
 prepare(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	char	   *mark = psprintf("%s/" WORK_MARK, upgrade->work);
-
-	if (access(mark, F_OK) == 0)
-		(void) ctl_remove_tree(upgrade->work);
-	if (mkdir(upgrade->work, S_IRWXU) != 0)
-	{
-		pg_log_error("could not create directory \"%s\": %m", upgrade->work);
-		return false;
-	}
 	printf("\nAsking the new PostgreSQL ...\n");
 	fflush(stdout);
-	return ctl_write_file(mark, "", 0600) && ctl_make_new_database(upgrade, connection) &&
+	return ctl_make_work(upgrade) && ctl_make_new_database(upgrade, connection) &&
 		ctl_carry_settings(upgrade) && ctl_check_new_programs(upgrade);
 }
 
@@ -261,7 +263,7 @@ upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 	if (upgrade->exists)
 		(void) undo(options, upgrade);
 	else
-		(void) ctl_remove_tree(upgrade->work);
+		(void) ctl_remove_work(upgrade);
 	return possible && options->check ? CTL_OK : CTL_FAILED;
 }
 
@@ -296,14 +298,10 @@ check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *conn
 	return upgraded && same;
 }
 
-/* A directory without a control file is filled by "pgraftctl rejoin", and by "pgraftctl run". */
 static bool
 leave_old_data(CtlUpgrade *upgrade)
 {
-	char	   *data = psprintf("%s/data", upgrade->work);
-
-	return ctl_remove_tree(data) && mkdir(data, PG_DIR_MODE_OWNER) == 0 &&
-		ctl_write_file(psprintf("%s/PG_VERSION", data), psprintf("%s\n", upgrade->major), 0600) &&
+	return ctl_empty_new_database(upgrade) &&
 		ctl_stop_server(upgrade->directory) == CTL_OK && ctl_switch_databases(upgrade, 0) &&
 		ctl_note_upgrade(upgrade, CTL_UPGRADE_STARTED);
 }
@@ -340,7 +338,7 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 	fflush(stdout);
 	if (!upgrade->follows)
 		analyze(upgrade);
-	(void) ctl_remove_tree(upgrade->work);
+	(void) ctl_remove_work(upgrade);
 	return CTL_OK;
 }
 
@@ -396,12 +394,19 @@ follows(const char *data_directory)
 	return own.follows;
 }
 
+/* No standby follows the new primary yet.  In mode strict a commit would wait for one. */
+static char *
+place_without_standbys(const CtlUpgrade *upgrade)
+{
+	return psprintf("%s dbname=postgres options='-c synchronous_commit=local'", ctl_own_place(upgrade->new_directory));
+}
+
 /* pg_upgrade has written the script if there is something to do. */
 static void
 update_extensions(const CtlUpgrade *upgrade)
 {
 	char	   *script = psprintf("%s/update_extensions.sql", upgrade->work);
-	char	   *place = psprintf("%s dbname=postgres", ctl_own_place(upgrade->new_directory));
+	char	   *place = place_without_standbys(upgrade);
 	char	   *argv[] = {
 		ctl_find_program("psql"), "-X", "-q", "-U", upgrade->user, "-d", place, "-f", script, NULL
 	};
@@ -418,7 +423,7 @@ update_extensions(const CtlUpgrade *upgrade)
 static void
 analyze(const CtlUpgrade *upgrade)
 {
-	char	   *place = psprintf("%s dbname=postgres", ctl_own_place(upgrade->new_directory));
+	char	   *place = place_without_standbys(upgrade);
 	char	   *argv[] = {
 		ctl_find_program("vacuumdb"), "--all", "--analyze-in-stages", "--quiet", "-U", upgrade->user,
 		psprintf("--maintenance-db=%s", place), NULL

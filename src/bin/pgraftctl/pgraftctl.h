@@ -569,6 +569,7 @@ extern bool ctl_remove_tree(const char *path);
 extern void ctl_empty_directory(const char *path, const char *except);
 extern bool ctl_move_tree(const char *from, const char *to);
 extern bool ctl_move_contents(const char *from, const char *to);
+extern bool ctl_sync_tree(const char *path);
 extern uint64 ctl_tree_size(const char *path);
 
 /* ---- given_up.c ---- */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * trees.c
- *	  Removes, moves and measures directory trees.
+ *	  Removes, moves, flushes and measures directory trees.
  *
  * A data directory can contain entries that its user cannot remove, such as a directory
  * of root or a mount point.  Such an entry stays where it is, and moved files go beside
@@ -19,6 +19,8 @@
 #include <dirent.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "common/file_utils.h"
 
 static bool is_directory(const char *path);
 
@@ -135,6 +137,27 @@ ctl_move_contents(const char *from, const char *to)
 		return false;
 	}
 	return moved;
+}
+
+/* Flushes files and directories to the disk.  False after a message. */
+bool
+ctl_sync_tree(const char *path)
+{
+	struct stat status;
+	char	  **names;
+	char	  **name;
+	bool		done = true;
+
+	if (lstat(path, &status) == 0 && !S_ISDIR(status.st_mode))
+	{
+		/* opened like a directory, because the file may be read-only */
+		return !S_ISREG(status.st_mode) || fsync_fname(path, true) == 0;
+	}
+	names = ctl_list_directory(path);
+	for (name = names; *name != NULL && done; name++)
+		done = ctl_sync_tree(psprintf("%s/%s", path, *name));
+	ctl_free_list(names);
+	return done && fsync_fname(path, true) == 0;
 }
 
 /* Bytes on disk. */

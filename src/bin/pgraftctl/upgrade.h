@@ -37,6 +37,7 @@ typedef struct CtlUpgrade
 	char	   *directory;		/* the old data */
 	char	   *new_directory;
 	char	   *work;			/* beside it, until all is done */
+	char	   *new_wal;		/* where its pg_wal leads; NULL = no link */
 	char	   *bindir;			/* programs of the new PostgreSQL */
 	char	   *old_bindir;
 	char	   *old_major;
@@ -59,11 +60,17 @@ extern bool ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade);
 /* The same for what only the primary can say.  Prints the plan. */
 extern bool ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection);
 
-/* A text as it must be for the new server: with its directories. */
-extern char *ctl_at_new_place(const CtlUpgrade *upgrade, const char *text);
-
 /* ---- upgrade_new.c ---- */
 extern char *ctl_program_of(const char *bindir, const char *name);
+
+/* Makes the work directory anew.  False after a message. */
+extern bool ctl_make_work(const CtlUpgrade *upgrade);
+
+/* Removes it, unless somebody else has made it.  False if something of ours is left. */
+extern bool ctl_remove_work(const CtlUpgrade *upgrade);
+
+/* For a standby: leaves of the new database only what says where a copy belongs. */
+extern bool ctl_empty_new_database(const CtlUpgrade *upgrade);
 
 /* An empty database like that of the connection.  False after a message. */
 extern bool ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection);
@@ -87,6 +94,9 @@ extern bool ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directo
 extern bool ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade);
 extern bool ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state);
 extern bool ctl_forget_upgrade(CtlUpgrade *upgrade);
+
+/* A text with the new paths of what moves.  All other paths stay. */
+extern char *ctl_at_new_place(const CtlUpgrade *upgrade, const char *text);
 
 /* Those of the running server.  pg_upgrade starts the old one with others, which a restart would repeat. */
 extern bool ctl_keep_start_options(const CtlUpgrade *upgrade);

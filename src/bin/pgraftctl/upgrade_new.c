@@ -20,11 +20,15 @@
  */
 #include "upgrade.h"
 
+#include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/file_perm.h"
 
+#define WORK_MARK "of-pgraftctl"	/* a file in a work directory */
+
+static bool link_tablespaces(const char *from, const char *to);
 static char *ask(PGconn *connection, const char *sql);
 static char *needed_settings(const CtlUpgrade *upgrade, PGconn *connection);
 static char *control_value(const char *bindir, const char *data_directory, const char *title);
@@ -34,6 +38,69 @@ char *
 ctl_program_of(const char *bindir, const char *name)
 {
 	return psprintf("%s/%s", bindir, name);
+}
+
+bool
+ctl_make_work(const CtlUpgrade *upgrade)
+{
+	(void) ctl_remove_work(upgrade);
+	if (mkdir(upgrade->work, S_IRWXU) == 0)
+		return ctl_write_file(psprintf("%s/" WORK_MARK, upgrade->work), "", 0600);
+	pg_log_error("could not create directory \"%s\": %m", upgrade->work);
+	return false;
+}
+
+/* The mark goes last, so that this can be repeated. */
+bool
+ctl_remove_work(const CtlUpgrade *upgrade)
+{
+	char		wal[PATH_MAX];
+
+	if (access(psprintf("%s/" WORK_MARK, upgrade->work), F_OK) != 0)
+	{
+		(void) rmdir(upgrade->work);
+		return true;
+	}
+
+	/* initdb makes this link only to a directory that was empty */
+	if (realpath(psprintf("%s/data/pg_wal", upgrade->work), wal) != NULL)
+		(void) ctl_remove_tree(wal);
+	ctl_empty_directory(upgrade->work, WORK_MARK);
+	return ctl_remove_tree(upgrade->work);
+}
+
+/* A directory without a control file is filled by "pgraftctl rejoin", and by "pgraftctl run". */
+bool
+ctl_empty_new_database(const CtlUpgrade *upgrade)
+{
+	char	   *data = psprintf("%s/data", upgrade->work);
+
+	ctl_empty_directory(psprintf("%s/pg_wal", data), NULL);
+	ctl_empty_directory(data, "pg_wal");
+	return link_tablespaces(psprintf("%s/pg_tblspc", upgrade->directory), psprintf("%s/pg_tblspc", data)) &&
+		ctl_write_file(psprintf("%s/PG_VERSION", data), psprintf("%s\n", upgrade->major), 0600) &&
+		ctl_sync_tree(data);
+}
+
+/* pg_upgrade keeps the numbers of tablespaces.  Each version has its own directory in them. */
+static bool
+link_tablespaces(const char *from, const char *to)
+{
+	char	  **names = ctl_list_directory(from);
+	char	  **name;
+	bool		done = mkdir(to, pg_dir_create_mode) == 0;
+
+	for (name = names; *name != NULL && done; name++)
+	{
+		char		target[MAXPGPATH];
+		ssize_t		length = readlink(psprintf("%s/%s", from, *name), target, sizeof(target));
+
+		done = length <= 0 || symlink(pnstrdup(target, length), psprintf("%s/%s", to, *name)) == 0;
+	}
+	if (!done)
+		pg_log_error("could not create the links to tablespaces in \"%s\": %m", to);
+	ctl_free_list(names);
+	return done;
 }
 
 /* "" = there is none */
@@ -63,6 +130,8 @@ ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 	argv[n++] = data;
 	argv[n++] = "--no-sync";	/* pg_upgrade does that */
 	argv[n++] = "--auth=trust";
+	if (upgrade->new_wal != NULL)
+		argv[n++] = psprintf("--waldir=%s", upgrade->new_wal);
 	argv[n++] = psprintf("--username=%s", upgrade->user);
 	argv[n++] = psprintf("--wal-segsize=%s",
 						 ask(connection, "SELECT setting::bigint / 1048576 FROM pg_catalog.pg_settings WHERE name = 'wal_segment_size'"));

@@ -15,6 +15,7 @@
  */
 #include "upgrade.h"
 
+#include <limits.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -28,7 +29,8 @@
 static bool check_programs(CtlUpgrade *upgrade);
 static char *major_of(const char *bindir);
 static bool choose_places(const CtlOptions *options, CtlUpgrade *upgrade);
-static char *beside(const CtlUpgrade *upgrade);
+static bool choose_wal(CtlUpgrade *upgrade);
+static char *beside(const CtlUpgrade *upgrade, const char *directory);
 static char *with_major(const CtlUpgrade *upgrade, const char *path);
 static bool check_place(const CtlUpgrade *upgrade);
 static char *ask(PGconn *connection, const char *sql);
@@ -54,7 +56,7 @@ ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade)
 		return false;
 	upgrade->old_major = pnstrdup(version, strcspn(version, "\n"));
 	upgrade->mode = pg_strdup(options->transfer != NULL ? options->transfer : "link");
-	return check_programs(upgrade) && choose_places(options, upgrade) && check_place(upgrade);
+	return check_programs(upgrade) && choose_places(options, upgrade) && choose_wal(upgrade) && check_place(upgrade);
 }
 
 /* ----------------------------------------------------------------
@@ -123,7 +125,7 @@ choose_places(const CtlOptions *options, CtlUpgrade *upgrade)
 	char	   *packaged = ctl_packaged_directory();
 
 	get_parent_directory(configuration);
-	upgrade->new_directory = options->new_data != NULL ? pg_strdup(options->new_data) : beside(upgrade);
+	upgrade->new_directory = options->new_data != NULL ? pg_strdup(options->new_data) : beside(upgrade, upgrade->directory);
 	upgrade->work = psprintf("%s.upgrade-work", upgrade->new_directory);
 	upgrade->configuration = upgrade->new_configuration = pg_strdup("");
 	if (strcmp(configuration, upgrade->directory) != 0)
@@ -149,13 +151,44 @@ choose_places(const CtlOptions *options, CtlUpgrade *upgrade)
 	return true;
 }
 
+/* WAL that has a place of its own stays on that disk. */
+static bool
+choose_wal(CtlUpgrade *upgrade)
+{
+	char	   *link = psprintf("%s/pg_wal", upgrade->directory);
+	char		wal[PATH_MAX];
+	char		data[PATH_MAX];
+	struct stat old;
+	struct stat status;
+	char	   *place;
+
+	if (realpath(link, wal) == NULL || realpath(upgrade->directory, data) == NULL ||
+		stat(wal, &old) != 0 || stat(data, &status) != 0)
+	{
+		pg_log_error("could not open directory \"%s\": %m", link);
+		return false;
+	}
+	if (!path_is_prefix_of_path(data, wal))
+	{
+		upgrade->new_wal = beside(upgrade, wal);
+		place = pg_strdup(upgrade->new_wal);
+		while (stat(place, &status) != 0 && strlen(place) > 1)
+			get_parent_directory(place);
+	}
+	if (status.st_dev == old.st_dev)
+		return true;
+	pg_log_error("there is no place for the new WAL beside \"%s\" on the same file system", wal);
+	pg_log_error_hint("Stop the server, move its WAL into a subdirectory of that file system, and make \"%s\" a link to it.", link);
+	return false;
+}
+
 /* /var/lib/postgresql/15/main -> /var/lib/postgresql/17/main, and /srv/data -> /srv/data-17 */
 static char *
-beside(const CtlUpgrade *upgrade)
+beside(const CtlUpgrade *upgrade, const char *directory)
 {
-	char	   *path = with_major(upgrade, upgrade->directory);
+	char	   *path = with_major(upgrade, directory);
 
-	return strcmp(path, upgrade->directory) != 0 ? path : psprintf("%s-%s", upgrade->directory, upgrade->major);
+	return strcmp(path, directory) != 0 ? path : psprintf("%s-%s", directory, upgrade->major);
 }
 
 static char *
@@ -294,6 +327,8 @@ print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 	printf("  programs          %s\n  data directory    %s\n", upgrade->bindir, upgrade->new_directory);
 	if (upgrade->new_configuration[0] != '\0')
 		printf("  configuration     %s\n", upgrade->new_configuration);
+	if (upgrade->new_wal != NULL)
+		printf("  WAL               %s\n", upgrade->new_wal);
 	printf("  data files        pg_upgrade --%s\n\n", upgrade->mode);
 	printf("The server is stopped for as long as pg_upgrade takes.  The cluster is paused meanwhile: no standby takes over,\n"
 		   "and the standbys go on answering queries.\n");

@@ -19,11 +19,12 @@
  */
 #include "upgrade.h"
 
-#include <ctype.h>
+#include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/file_perm.h"
+#include "common/file_utils.h"
 
 #include "pgraft/cluster_settings.h"
 
@@ -34,9 +35,11 @@ static bool carry_common_settings(const CtlUpgrade *upgrade, const char *to);
 static bool copy_own_files(const CtlUpgrade *upgrade, const char *from, const char *to);
 static bool adapt_tree(const CtlUpgrade *upgrade, const char *directory);
 static bool is_settings_file(const char *name);
-static char *replace_path(const char *text, const char *from, const char *to);
+static bool adapt_file(const CtlUpgrade *upgrade, const char *path);
+static char *rename_cluster(const CtlUpgrade *upgrade, const char *text);
 static char *look(const CtlUpgrade *upgrade);
 static int	leave_unknown_out(const CtlUpgrade *upgrade, char *answer);
+static bool is_copy(const CtlUpgrade *upgrade, const char *path);
 static bool comment_out(const char *path, int number, const char *major);
 
 bool
@@ -137,14 +140,11 @@ adapt_tree(const CtlUpgrade *upgrade, const char *directory)
 	{
 		char	   *path = psprintf("%s/%s", directory, *name);
 		struct stat status;
-		char	   *text;
 
-		if (lstat(path, &status) != 0 || S_ISLNK(status.st_mode))
-			continue;
-		if (S_ISDIR(status.st_mode))
+		if (lstat(path, &status) == 0 && S_ISDIR(status.st_mode))
 			done = adapt_tree(upgrade, path);
-		else if (is_settings_file(*name))
-			done = ctl_read_file(path, &text) && ctl_replace_file(path, ctl_at_new_place(upgrade, text));
+		else if (is_settings_file(*name) && stat(path, &status) == 0 && S_ISREG(status.st_mode))
+			done = adapt_file(upgrade, path);
 	}
 	ctl_free_list(names);
 	return done;
@@ -158,46 +158,45 @@ is_settings_file(const char *name)
 	return length > 5 && strcmp(name + length - 5, ".conf") == 0;
 }
 
-char *
-ctl_at_new_place(const CtlUpgrade *upgrade, const char *text)
+/* A link to a file that must change becomes a file, because the old server still reads the target. */
+static bool
+adapt_file(const CtlUpgrade *upgrade, const char *path)
 {
-	char	   *changed = replace_path(text, upgrade->directory, upgrade->new_directory);
+	char	   *text;
+	char	   *changed;
 
-	if (upgrade->configuration[0] == '\0')
-		return changed;
-	changed = replace_path(changed, upgrade->configuration, upgrade->new_configuration);
-
-	/* Debian's cluster_name = '15/main', and "15-main.pid" */
-	changed = replace_path(changed, psprintf("%s/%s", upgrade->old_major, last_dir_separator(upgrade->configuration) + 1),
-						   psprintf("%s/%s", upgrade->major, last_dir_separator(upgrade->new_configuration) + 1));
-	return replace_path(changed, psprintf("%s-%s", upgrade->old_major, last_dir_separator(upgrade->configuration) + 1),
-						psprintf("%s-%s", upgrade->major, last_dir_separator(upgrade->new_configuration) + 1));
+	if (!ctl_read_file(path, &text))
+		return false;
+	changed = ctl_at_new_place(upgrade, text);
+	if (upgrade->configuration[0] != '\0')
+		changed = rename_cluster(upgrade, changed);
+	return strcmp(changed, text) == 0 ||
+		(is_copy(upgrade, path) ? ctl_replace_file(path, changed) : ctl_write_file(path, changed, ctl_file_mode(path)));
 }
 
-/* Not where a longer name goes on, or has begun. */
+/* Debian's '15/main' and "15-main.pid".  In other settings such words name things that stay. */
 static char *
-replace_path(const char *text, const char *from, const char *to)
+rename_cluster(const CtlUpgrade *upgrade, const char *text)
 {
+	static const char *const names[] = {"cluster_name", "external_pid_file", NULL};
+	const char *name = last_dir_separator(upgrade->configuration) + 1;
 	PQExpBuffer changed = createPQExpBuffer();
-	size_t		length = strlen(from);
-	const char *begin = text;
-	const char *found;
-	char	   *result;
 
-	while ((found = strstr(text, from)) != NULL)
+	while (*text != '\0')
 	{
-		char		next = found[length];
-		bool		whole = !isalnum((unsigned char) next) && next != '_' && next != '-' &&
-			(found == begin || !isalnum((unsigned char) found[-1]));
+		char	   *line = pnstrdup(text, strcspn(text, "\n") + 1);
+		char	   *found = strstr(line, psprintf("'%s/%s'", upgrade->old_major, name));
 
-		appendBinaryPQExpBuffer(changed, text, found - text);
-		appendPQExpBufferStr(changed, whole ? to : from);
-		text = found + length;
+		if (found == NULL)
+			found = strstr(line, psprintf("/%s-%s.pid'", upgrade->old_major, name));
+		if (found != NULL && ctl_is_one_of(line, names))
+			appendPQExpBuffer(changed, "%.*s%s%s", (int) (found + 1 - line), line, upgrade->major,
+							  found + 1 + strlen(upgrade->old_major));
+		else
+			appendPQExpBufferStr(changed, line);
+		text += strlen(line);
 	}
-	appendPQExpBufferStr(changed, text);
-	result = pg_strdup(changed->data);
-	destroyPQExpBuffer(changed);
-	return result;
+	return changed->data;
 }
 
 /* ----------------------------------------------------------------
@@ -241,12 +240,24 @@ leave_unknown_out(const CtlUpgrade *upgrade, char *answer)
 		file = pnstrdup(file, number - file);
 		if (!is_absolute_path(file))
 			file = psprintf("%s/own/%s", upgrade->work, file);
-		if (!comment_out(file, (int) strtol(number + strlen("\" line "), NULL, 10), upgrade->major))
+		if (!is_copy(upgrade, file) ||
+			!comment_out(file, (int) strtol(number + strlen("\" line "), NULL, 10), upgrade->major))
 			return 0;
 		printf("  PostgreSQL %s does not know the setting \"%s\".  It becomes a comment.\n", upgrade->major, name);
 		n++;
 	}
 	return n;
+}
+
+/* An absolute path or a link can lead to a file that the running server reads. */
+static bool
+is_copy(const CtlUpgrade *upgrade, const char *path)
+{
+	char		work[PATH_MAX];
+	char		real[PATH_MAX];
+
+	return realpath(upgrade->work, work) != NULL && realpath(path, real) != NULL &&
+		path_is_prefix_of_path(work, real);
 }
 
 static bool
@@ -290,7 +301,9 @@ ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directory)
 
 		get_parent_directory(parent);
 		(void) rmdir(upgrade->new_configuration);
-		done = (pg_mkdir_p(parent, 0755) == 0 || errno == EEXIST) && ctl_run_quietly(argv) == 0;
+		done = (pg_mkdir_p(parent, 0755) == 0 || errno == EEXIST) && ctl_run_quietly(argv) == 0 &&
+			ctl_sync_tree(upgrade->new_configuration) && fsync_fname(parent, true) == 0 &&
+			fsync_parent_path(parent) == 0;
 
 		/* the server reads the others */
 		(void) unlink(psprintf("%s/postgresql.conf", data_directory));
@@ -301,9 +314,11 @@ ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directory)
 	{
 		char	   *target = psprintf("%s/%s", data_directory, *name);
 
-		done = ctl_remove_tree(target) && ctl_move_tree(psprintf("%s/%s", own, *name), target);
+		done = ctl_remove_tree(target) && ctl_move_tree(psprintf("%s/%s", own, *name), target) &&
+			ctl_sync_tree(target);
 	}
 	ctl_free_list(names);
+	done = done && fsync_fname(data_directory, true) == 0;
 	if (!done)
 		pg_log_error("could not put the configuration into \"%s\"", data_directory);
 	return done;

@@ -5,7 +5,8 @@
  *	  back.
  *
  * The note is the file DIR.upgrade, beside the old data directory.  It is there before the
- * first change, and stays when all is done: then it says where the server is now.
+ * first change, and stays when all is done: then it says where the server is now.  It is removed
+ * when DIR has a database again that can be started.
  *
  * The consensus directory makes a server the member that it is.  It moves to the new database
  * with one rename, and keeps its inode, so the member still trusts it.  Files in it that speak
@@ -23,6 +24,7 @@
  */
 #include "upgrade.h"
 
+#include <ctype.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -41,6 +43,8 @@ static const char *const about_wal[] = {"ha_state", "position", "promotion", "re
 static const char *const beside[] = {"pgpass", "superuser.pgpass", "join"};
 
 static char *note_file(const char *data_directory);
+static char *replace_path(const char *text, const char *from, const char *to);
+static bool is_part_of_name(char c);
 static bool put_start_options_back(const CtlUpgrade *upgrade);
 static bool set_aside(const char *directory, bool follows);
 static bool put_back(const char *directory);
@@ -53,6 +57,48 @@ static char *
 note_file(const char *data_directory)
 {
 	return psprintf("%s.upgrade", data_directory);
+}
+
+char *
+ctl_at_new_place(const CtlUpgrade *upgrade, const char *text)
+{
+	char	   *changed = replace_path(text, upgrade->directory, upgrade->new_directory);
+	size_t		i;
+
+	changed = replace_path(changed, psprintf("%s.pgraft", upgrade->directory),
+						   psprintf("%s.pgraft", upgrade->new_directory));
+	for (i = 0; i < lengthof(beside); i++)
+		changed = replace_path(changed, psprintf("%s.%s", upgrade->directory, beside[i]),
+							   psprintf("%s.%s", upgrade->new_directory, beside[i]));
+	return upgrade->configuration[0] == '\0' ? changed :
+		replace_path(changed, upgrade->configuration, upgrade->new_configuration);
+}
+
+/* Not where a longer name goes on, or has begun. */
+static char *
+replace_path(const char *text, const char *from, const char *to)
+{
+	PQExpBuffer changed = createPQExpBuffer();
+	size_t		length = strlen(from);
+	const char *begin = text;
+	const char *found;
+
+	while ((found = strstr(text, from)) != NULL)
+	{
+		bool		whole = !is_part_of_name(found[length]) && (found == begin || !is_part_of_name(found[-1]));
+
+		appendBinaryPQExpBuffer(changed, text, found - text);
+		appendPQExpBufferStr(changed, whole ? to : from);
+		text = found + length;
+	}
+	appendPQExpBufferStr(changed, text);
+	return changed->data;
+}
+
+static bool
+is_part_of_name(char c)
+{
+	return isalnum((unsigned char) c) || IS_HIGHBIT_SET(c) || c == '_' || c == '-' || c == '.';
 }
 
 /* False after a message; upgrade->exists says whether there is one. */
@@ -68,6 +114,9 @@ ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade)
 		return true;
 	if (!ctl_read_file(path, &text))
 		return false;
+	if (strtol(ctl_noted_value(text, "state"), NULL, 10) == CTL_UPGRADE_DONE &&
+		access(psprintf("%s/" CONTROL, data_directory), F_OK) == 0)
+		return ctl_forget_upgrade(upgrade);
 	upgrade->exists = true;
 	upgrade->state = (CtlUpgradeState) strtol(ctl_noted_value(text, "state"), NULL, 10);
 	upgrade->follows = strcmp(ctl_noted_value(text, "follows"), "yes") == 0;
@@ -249,7 +298,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 		(void) unlink(psprintf("%s.%s", upgrade->new_directory, beside[i]));
 	if (upgrade->new_configuration[0] != '\0')
 		(void) ctl_remove_tree(upgrade->new_configuration);
-	if (ctl_remove_tree(upgrade->work))
+	if (ctl_remove_work(upgrade))
 		return true;
 	pg_log_error("could not remove directory \"%s\": %m", upgrade->work);
 	return false;
