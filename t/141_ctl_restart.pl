@@ -34,6 +34,7 @@ supervised();
 broken_standby();
 by_http();
 maintenance();
+silent_standby();
 no_primary();
 done_testing();
 
@@ -172,6 +173,27 @@ sub maintenance
 	succeeds([ 'maintenance', at($id), $id, 'off' ], qr/^The maintenance of member $id has ended/, 'maintenance off');
 	wait_counting($other, $id);
 	is($http->status_of($id, '/replica'), 200, 'readers come back after the maintenance');
+	return;
+}
+
+# The new connection of a restarted member needs the slot that the old one holds.
+sub silent_standby
+{
+	my ($id) = standbys();
+	my $primary = wait_primary();
+	my $sender = sql($primary, "SELECT pid FROM pg_stat_replication WHERE application_name = 'node$id'");
+	my $receiver = sql($id, 'SELECT pid FROM pg_stat_wal_receiver');
+	my $before = '';
+
+	kill('STOP', $receiver);
+	wait_until('the socket is full',
+		sub {
+			sql($primary, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 4000000))");
+			my $last = $before;
+			return ($before = sql($primary, "SELECT sent_lsn FROM pg_stat_replication WHERE pid = $sender")) eq $last;
+		});
+	is(ask($primary, "SELECT pg_terminate_backend($sender, 20000)"), 't', 'a walsender ends although its member reads nothing');
+	kill('CONT', $receiver);
 	return;
 }
 

@@ -55,6 +55,7 @@ StaticAssertDecl(lengthof(((PgraftHaShared *) 0)->confirmed) == NUM_SYNC_REP_WAI
 				 "there is another kind of wait");
 
 static void register_sender(const char *value, void *extra);
+static void end_without_waiting(ErrorData *error);
 static bool is_proved(PgraftHaDocument *document, const PgraftHaClaim *claim);
 static pid_t place_sender(uint64 sender);
 static void end_older(pid_t older, uint64 newer);
@@ -64,6 +65,7 @@ static pid_t sender_of(uint32 member);
 static XLogRecPtr position_of(uint32 member, int wait_mode);
 
 static char *standby = NULL;	/* pgraft.standby: member:secret */
+static emit_log_hook_type previous_log_hook = NULL;
 
 /* ----------------------------------------------------------------
  * Who is served
@@ -82,6 +84,8 @@ pgraft_ha_define_standby(void)
 							   GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL |
 							   GUC_SUPERUSER_ONLY,
 							   NULL, register_sender, NULL);
+	previous_log_hook = emit_log_hook;
+	emit_log_hook = end_without_waiting;
 }
 
 char *
@@ -130,6 +134,20 @@ register_sender(const char *value, void *extra)
 	}
 	SpinLockRelease(&pgraft_ha_shared->senders_lock);
 	end_older(older, claim.sender);
+}
+
+/*
+ * A walsender that is ended tells its client why, and waits for that without a time limit.  If the
+ * member's machine is lost and the socket is full, it would keep the slot, and hold up a shutdown.
+ */
+static void
+end_without_waiting(ErrorData *error)
+{
+	if (error->elevel == FATAL && am_walsender && standby[0] != '\0' &&
+		error->sqlerrcode == ERRCODE_ADMIN_SHUTDOWN)
+		error->output_to_client = false;
+	if (previous_log_hook != NULL)
+		previous_log_hook(error);
 }
 
 static bool
