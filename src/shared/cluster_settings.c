@@ -331,7 +331,8 @@ next_number(const List *lines, const char *name, int by_default)
 {
 	int			number;
 
-	return parse_int(next_value(lines, name), &number, require_setting(name)->flags, NULL) ? number : by_default;
+	return parse_int(next_value(lines, name), &number, require_setting(name)->flags, NULL) ?
+		number : by_default;
 }
 
 /* PostgreSQL looks for the files when it starts.  dynamic_library_path can name other places. */

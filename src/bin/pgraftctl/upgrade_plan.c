@@ -56,7 +56,8 @@ ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade)
 		return false;
 	upgrade->old_major = pnstrdup(version, strcspn(version, "\n"));
 	upgrade->mode = pg_strdup(options->transfer != NULL ? options->transfer : "link");
-	return check_programs(upgrade) && choose_places(options, upgrade) && choose_wal(upgrade) && check_place(upgrade);
+	return check_programs(upgrade) && choose_places(options, upgrade) &&
+		choose_wal(upgrade) && check_place(upgrade);
 }
 
 /* ----------------------------------------------------------------
@@ -125,7 +126,8 @@ choose_places(const CtlOptions *options, CtlUpgrade *upgrade)
 	char	   *packaged = ctl_packaged_directory();
 
 	get_parent_directory(configuration);
-	upgrade->new_directory = options->new_data != NULL ? pg_strdup(options->new_data) : beside(upgrade, upgrade->directory);
+	upgrade->new_directory = options->new_data != NULL ? pg_strdup(options->new_data) :
+		beside(upgrade, upgrade->directory);
 	upgrade->work = psprintf("%s.upgrade-work", upgrade->new_directory);
 	upgrade->configuration = upgrade->new_configuration = pg_strdup("");
 	if (strcmp(configuration, upgrade->directory) != 0)

@@ -171,7 +171,8 @@ adapt_file(const CtlUpgrade *upgrade, const char *path)
 	if (upgrade->configuration[0] != '\0')
 		changed = rename_cluster(upgrade, changed);
 	return strcmp(changed, text) == 0 ||
-		(is_copy(upgrade, path) ? ctl_replace_file(path, changed) : ctl_write_file(path, changed, ctl_file_mode(path)));
+		(is_copy(upgrade, path) ? ctl_replace_file(path, changed) :
+		 ctl_write_file(path, changed, ctl_file_mode(path)));
 }
 
 /* Debian's '15/main' and "15-main.pid".  In other settings such words name things that stay. */

@@ -85,7 +85,8 @@ replace_path(const char *text, const char *from, const char *to)
 
 	while ((found = strstr(text, from)) != NULL)
 	{
-		bool		whole = !is_part_of_name(found[length]) && (found == begin || !is_part_of_name(found[-1]));
+		bool		whole = !is_part_of_name(found[length]) &&
+			(found == begin || !is_part_of_name(found[-1]));
 
 		appendBinaryPQExpBuffer(changed, text, found - text);
 		appendPQExpBufferStr(changed, whole ? to : from);
