@@ -65,7 +65,45 @@ succeeds([ $_, '-h', $sockets, '-p', $port{1}, '-U', 'admin' ], qr/./, $_) for q
 succeeds([ 'rejoin', '-D', $data{2}, '--yes' ], qr/./, 'rejoin');
 ok(!-e $mark, 'no command runs a command in a name');
 
+# ----------------------------------------------------------------
+# Where PostgreSQL's programs would use a shell
+# ----------------------------------------------------------------
+
+# as after a backup of member 1 was restored into the directory of member 2
+system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$_}) for 1, 2;
+append_to_file("$data{2}/recovery.signal", '');
+edit("$data{2}/pgraft.conf", sub { s/node_id = 2/node_id = 1/ });
+edit("$data{2}.join", sub { s/--name node2/--name node2 --pgdata \$(pgraft_trap)/ });
+pgraftctl('restore', '-D', $data{2});
+like(slurp_file("$data{2}/pgraft.conf"), qr/node_id = 2/, 'restore reads the options that join has noted');
+ok(!-e $mark, 'restore does not run commands in the noted options');
+
+delete @ENV{qw(PGUSER PGPASSFILE)};
+sql(3, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT pgraft_add_node%'");
+wait_until('the stranger is alone', sub { ask(3, 'SELECT pgraft_remove_node(2)'); sql(3, 'SELECT count(*) FROM pgraft_get_nodes()') == 1 });
+my ($programs) = grep { -x "$_/pgraftctl" } split(/:/, $ENV{PATH});
+refused([ 'upgrade', '--check', '-D', $data{3}, '--to', $programs ], 1, qr/would let a shell interpret/, 'upgrade');
+ok(!-e $mark, 'upgrade does not run commands in the name of the directory');
+for my $command ([ 'leave' ], [ 'adopt', '--port', $consensus_port{3} ])
+{
+	my ($status, $said, $error) = pgraftctl(@$command, '-D', $data{3}, '--yes');
+
+	is($status, 0, "$command->[0] restarts the server") or diag($said, $error);
+	ok(!-e $mark, "$command->[0] does not run commands in the name of the directory");
+}
+
 done_testing();
+
+sub edit
+{
+	my ($file, $change) = @_;
+	local $_ = slurp_file($file);
+
+	$change->() or die "nothing to change in \"$file\"";
+	truncate($file, 0) or die "could not truncate \"$file\": $!";
+	append_to_file($file, $_);
+	return;
+}
 
 # With an application's certificate somebody makes a cluster of the same name.  It wants to
 # have the server that is about to join, and asks again and again.

@@ -32,6 +32,7 @@
 #define MAX_ARGUMENTS 64
 
 static char *take_line(char **rest);
+static char *take_word(char **rest);
 static bool read_options(const char *data_directory, CtlOptions *options);
 
 bool
@@ -133,24 +134,43 @@ ctl_regain_settings(const char *data_directory)
 	return ctl_write_configuration(&options, ctl_member_name(&options)) && ctl_forget_places(data_directory);
 }
 
-/* As init or join has noted them.  A shell takes the quotes off. */
+/* Takes off the quotes that appendShellString() has put on. */
+static char *
+take_word(char **rest)
+{
+	PQExpBuffer word = createPQExpBuffer();
+	char		quote = '\0';
+	char	   *at;
+
+	for (at = *rest + strspn(*rest, " "); *at != '\0' && (*at != ' ' || quote != '\0'); at++)
+	{
+		if (*at == quote)
+			quote = '\0';
+		else if (quote == '\0' && (*at == '\'' || *at == '"'))
+			quote = *at;
+		else
+			appendPQExpBufferChar(word, *at);
+	}
+	*rest = at + strspn(at, " ");
+	return word->data;
+}
+
+/* Reads the options that init or join has noted. */
 static bool
 read_options(const char *data_directory, CtlOptions *options)
 {
 	char	   *noted = psprintf("%s.join", data_directory);
-	char	   *shell[] = {"/bin/sh", "-c", NULL, NULL};
 	char	   *argv[MAX_ARGUMENTS] = {"restore"};
-	char	   *lines;
+	char	   *line;
 	char	   *rest;
 	int			argc = 1;
 
 	if (access(noted, F_OK) != 0 || !ctl_read_file(noted, &rest))
 		return false;
-	shell[2] = psprintf("printf '%%s\\n' %s", take_line(&rest));
-	lines = ctl_capture(shell);
-	while (lines != NULL && *lines != '\0' && argc < MAX_ARGUMENTS - 1)
-		argv[argc++] = take_line(&lines);
-	if (lines == NULL || ctl_parse(argc, argv, "DinaPApkcT", options) < 0)
+	line = take_line(&rest);
+	while (*line != '\0' && argc < MAX_ARGUMENTS - 1)
+		argv[argc++] = take_word(&line);
+	if (ctl_parse(argc, argv, "DinaPApkcT", options) < 0)
 		return false;
 	options->data_directory = data_directory;
 	return true;

@@ -5,7 +5,7 @@
  *
  *		systemd				the unit that the postmaster runs in, whatever its name is
  *		postgresql-common	pg_ctlcluster, if the configuration is in /etc/postgresql
- *		otherwise			pg_ctl, which repeats the options of the last start
+ *		otherwise			as "pg_ctl restart" does, but without its shell
  *
  * Only root may restart a unit.  If sudo asks for a password, the administrator restarts the
  * server, and the command waits for that.
@@ -106,6 +106,7 @@ ctl_restart_managed(const char *data_directory, const char *unit, int timeout_se
 	pid_t		old = ctl_server_is_running(data_directory) ? ctl_server_pid(data_directory) : 0;
 	char	   *argv[16];
 	int			n = 0;
+	char	   *log = NULL;
 	char	   *version;
 	char	   *name;
 
@@ -126,19 +127,20 @@ ctl_restart_managed(const char *data_directory, const char *unit, int timeout_se
 	}
 	else
 	{
+		log = log_file(data_directory);
 		argv[n++] = ctl_find_program("pg_ctl");
-		argv[n++] = "restart";
+		argv[n++] = "stop";
 		argv[n++] = "-s";
 		argv[n++] = "-w";
 		argv[n++] = "-t";
 		argv[n++] = psprintf("%d", timeout_seconds);
 		argv[n++] = "-D";
 		argv[n++] = unconstify(char *, data_directory);
-		argv[n++] = "-l";
-		argv[n++] = log_file(data_directory);
 	}
 	argv[n] = NULL;
-	if (ctl_run_quietly(argv) != 0 && unit[0] != '\0')
+	if (log != NULL && (old == 0 || ctl_run_quietly(argv) == 0))
+		ctl_repeat_last_start(data_directory, log, timeout_seconds);
+	if (log == NULL && ctl_run_quietly(argv) != 0 && unit[0] != '\0')
 		pg_log_info("run this command in another terminal, which this one waits for: %s",
 					ctl_manager_command(data_directory, unit, "restart"));
 	else

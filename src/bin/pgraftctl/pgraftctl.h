@@ -218,6 +218,10 @@ extern int	ctl_start_server(const char *data_directory, const char *const *setti
 extern void ctl_remember_start(const char *data_directory);
 extern bool ctl_can_start_again(void);
 
+/* Starts a stopped server with the options in postmaster.opts.  The caller checks that it runs. */
+extern void ctl_repeat_last_start(const char *data_directory, const char *log_file,
+								  int timeout_seconds);
+
 /* Servers that are started from now on write their log where we write ours. */
 extern void ctl_share_output(void);
 

@@ -26,6 +26,7 @@
 #define MAX_ARGUMENTS_SIZE 65536
 
 static char **split_arguments(const char *text, size_t length, const char *data_directory);
+static char **last_arguments(const char *data_directory);
 static pid_t launch(const char *data_directory, char *const *argv, const char *log_file);
 static bool wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds);
 static char *recovery_title(pid_t postmaster);
@@ -134,6 +135,49 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 	if (!shares_output)
 		pg_log_error_hint("See the server log \"%s\".", log_file);
 	return CTL_FAILED;
+}
+
+void
+ctl_repeat_last_start(const char *data_directory, const char *log_file, int timeout_seconds)
+{
+	char	  **argv = last_arguments(data_directory);
+
+	/* the options need not name the directory */
+	(void) setenv("PGDATA", data_directory, 1);
+	if (argv != NULL &&
+		!wait_for_start(data_directory, launch(data_directory, argv, log_file), timeout_seconds))
+		pg_log_info("see the server log \"%s\"", log_file);
+}
+
+/* The file has the program, and each argument in double quotes.  It escapes nothing. */
+static char **
+last_arguments(const char *data_directory)
+{
+	PQExpBuffer words = createPQExpBuffer();
+	const char *separator = " \"";
+	size_t		length = strlen(data_directory);
+	char	   *text;
+
+	if (!ctl_read_file(psprintf("%s/postmaster.opts", data_directory), &text))
+		return NULL;
+	while (*text != '\0' && strcmp(text, "\n") != 0 && strcmp(text, "\"\n") != 0)
+	{
+		/* quotes in the directory's name separate nothing */
+		if (strncmp(text, data_directory, length) == 0)
+		{
+			appendPQExpBufferStr(words, data_directory);
+			text += length;
+		}
+		else if (strncmp(text, separator, strlen(separator)) == 0)
+		{
+			appendPQExpBufferChar(words, '\0');
+			text += strlen(separator);
+			separator = "\" \"";
+		}
+		else
+			appendPQExpBufferChar(words, *text++);
+	}
+	return split_arguments(words->data, words->len + 1, data_directory);
 }
 
 /* In a session of its own, so that signals from the terminal do not reach it. */

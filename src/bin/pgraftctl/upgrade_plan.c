@@ -25,6 +25,9 @@
 #define CATALOG_MB 16			/* of each database, at least */
 #define SPARE_MB 64
 
+/* what a shell interprets between double quotes */
+#define SHELL_CHARACTERS "$`\"\\"
+
 static bool check_programs(CtlUpgrade *upgrade);
 static char *major_of(const char *bindir);
 static bool choose_places(const CtlOptions *options, CtlUpgrade *upgrade);
@@ -32,6 +35,7 @@ static char *beside(const CtlUpgrade *upgrade);
 static char *with_major(const CtlUpgrade *upgrade, const char *path);
 static bool check_place(const CtlUpgrade *upgrade);
 static char *ask(PGconn *connection, const char *sql);
+static bool check_names(const CtlUpgrade *upgrade);
 static bool check_members(PGconn *connection);
 static bool check_space(const CtlUpgrade *upgrade, PGconn *connection);
 static void print_plan(const CtlUpgrade *upgrade, PGconn *connection);
@@ -241,12 +245,32 @@ ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection)
 	upgrade->user = ask(connection, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid = 10");
 	upgrade->sockets = ask(connection, "SHOW unix_socket_directories");
 	upgrade->sockets[strcspn(upgrade->sockets, ", ")] = '\0';
-	if (upgrade->sockets[0] != '/')
+	if (upgrade->sockets[0] != '/' || strpbrk(upgrade->sockets, SHELL_CHARACTERS "'") != NULL)
 		upgrade->sockets = pg_strdup("/tmp");
 	if (access(passwords, R_OK) == 0)
 		(void) setenv("PGPASSFILE", passwords, 0);
 	print_plan(upgrade, connection);
-	return check_members(connection) && check_space(upgrade, connection);
+	return check_names(upgrade) && check_members(connection) && check_space(upgrade, connection);
+}
+
+/* pg_upgrade passes these paths to a shell. */
+static bool
+check_names(const CtlUpgrade *upgrade)
+{
+	const char *paths[] = {
+		upgrade->directory, upgrade->configuration, upgrade->new_directory,
+		upgrade->old_bindir, upgrade->bindir
+	};
+	size_t		i;
+
+	for (i = 0; i < lengthof(paths); i++)
+		if (strpbrk(paths[i], SHELL_CHARACTERS) != NULL)
+		{
+			pg_log_error("pg_upgrade would let a shell interpret the name \"%s\"", paths[i]);
+			pg_log_error_hint("Use a directory whose path has none of these characters: %s", SHELL_CHARACTERS);
+			return false;
+		}
+	return true;
 }
 
 static bool
