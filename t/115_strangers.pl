@@ -14,10 +14,14 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # of include/pgraft/wire.h
-use constant { HELLO => 1, MESSAGE => 5, HEADER => 56, ACCEPTED => 0, INVITE => 2 };
-use constant { HEARTBEAT => 7, FAR_TERM => 1_000_000, LAST_TERM => 1 << 60 };
+use constant { HELLO => 1, PING => 3, MESSAGE => 5, HEADER => 56, INVITE => 2 };
+use constant { CLOSED => -1, ACCEPTED => 0, REMOVED => 4, BUSY => 5, UNPROVEN => 6 };
+use constant { HEARTBEAT => 7, FAR_TERM => 1_000_000, LAST_TERM => 1 << 60, LATER => 1 << 40 };
 
-my $cluster = PgraftCluster->new(nodes => 3, tls => 1);
+$SIG{PIPE} = 'IGNORE';
+
+# a slow machine must not cause an election
+my $cluster = PgraftCluster->new(nodes => 3, tls => 1, conf => "pgraft.election_timeout = 10s\npgraft.heartbeat_interval = 100ms\n");
 $cluster->start;
 $cluster->form;
 $cluster->wait_converged;
@@ -26,78 +30,183 @@ $cluster->make_certificates($certificates, 'app');
 
 my $leader = $cluster->wait_leader;
 my ($target, $other) = grep { $_ != $leader } $cluster->ids;
-my $term = $cluster->query($leader, 'SELECT pgraft_get_term()');
+my $app = { name => 'app', id => 77, incarnation => LATER };
 
 # A member is told what it has to name; that is how this test learns it.
-my $member = greet("node$other", $other, { uid => 1, id => $target, incarnation => 1 }, 1);
-isnt($member->{uid}, 0, 'a member with a wrong greeting is told the right identity');
-my $config = $cluster->query($leader, "SELECT incarnation FROM pgraft_stat_members() WHERE node_id = $other");
-is(greet("node$other", $other, $member, $config)->{status}, ACCEPTED, 'a member whose greeting is correct is accepted');
+my $uid = 1;
+$uid = greet(member($other), member($target))->{uid};
+isnt($uid, 0, 'a member with a wrong greeting is told the right identity');
 
-my $app = greet('app', 77, $member, 1 << 40);
-isnt($app->{status}, ACCEPTED, 'an application that greets as a new member is refused');
-is("$app->{uid} $app->{incarnation}", '0 0', 'an application learns no identity from the refusal');
-greet('app', 77, $member, 1 << 40, heartbeat(FAR_TERM));
-greet('app', $other, $member, $member->{incarnation}, heartbeat(FAR_TERM));
-greet('app', 77, $member, 1 << 40, '', INVITE);
-greet("node$other", $other, $member, $member->{incarnation}, heartbeat(LAST_TERM));
+# each part needs the cluster that the part before has left
+for my $part (\&strangers, \&stolen_key, \&removed_member, \&unknown_leader, \&revoked_member)
+{
+	$part->() if Test::More->builder->is_passing;
+}
+done_testing();
 
-$cluster->query($leader, "SELECT pgraft_kv_put('still', 'here')");
-is($cluster->query($target, "SELECT pgraft_kv_get('still')"), 'here', 'the target is still a member');
-is($cluster->query($target, 'SELECT pgraft_get_term()'), $term, 'the strangers did not change the term');
-is($cluster->query($target, 'SELECT count(*) FROM pgraft_get_nodes()'), 3, 'the strangers did not change the members');
+sub strangers
+{
+	my $term = $cluster->query($leader, 'SELECT pgraft_get_term()');
+	my $answer = greet($app, member($target), then => heartbeat(FAR_TERM));
+
+	is($answer->{status}, UNPROVEN, 'an application that greets as a new member is refused');
+	is("$answer->{uid} $answer->{incarnation}", '0 0', 'an application learns no identity from the refusal');
+	like(unpack('H*', $answer->{body}), qr/^0+$/, 'an application learns no name or address from the refusal');
+	is(greet(member($other, name => 'app'), member($target), then => heartbeat(FAR_TERM))->{status},
+		CLOSED, 'an application that greets as a member is refused');
+	is(greet($app, member($target, incarnation => LATER), flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a member');
+	is($cluster->query($target, 'SELECT pgraft_get_term()'), $term, 'the strangers did not change the term');
+	return;
+}
+
+sub stolen_key
+{
+	my $term = $cluster->query($leader, 'SELECT pgraft_get_term()');
+	my ($thief, $follower, $leading) = map { member($_) } $other, $target, $leader;
+
+	is(greet({ %$leading, name => "node$other" }, $follower)->{status}, CLOSED, 'a member cannot greet as another member');
+	is(greet($thief, $follower, then => heartbeat(LAST_TERM))->{status}, ACCEPTED, 'a member whose greeting is correct is accepted');
+	is(greet($thief, { %$follower, incarnation => LATER }, flags => INVITE)->{status}, BUSY, 'a member that hears its leader refuses an invitation') or return;
+	is(greet($thief, { %$leading, incarnation => LATER }, flags => INVITE)->{status}, BUSY, 'a leader refuses an invitation') or return;
+	$cluster->query($leader, "SELECT pgraft_kv_put('still', 'here')");
+	is($cluster->query($target, "SELECT pgraft_kv_get('still')"), 'here', 'the target is still a member');
+	is($cluster->query($target, 'SELECT pgraft_get_term()'), $term, 'one message does not use up all terms');
+	return;
+}
+
+sub removed_member
+{
+	my $old = member($other);
+
+	# the member's own server would take the place of this connection
+	$cluster->node($other)->stop;
+	my $open = dial($old, member($leader));
+	ok(is_open($open), 'a member has a connection');
+	$cluster->query($leader, "SELECT pgraft_remove_node($other)");
+	ok(eval { $cluster->wait_until('the connection ends', sub { !is_open($open) }, 10) }, 'the removal of a member ends its open connections');
+	hang_up($open);
+	is(greet($old, member($leader))->{status}, REMOVED, 'a removed member is refused, and is told why') or return;
+
+	$cluster->start($other);
+	$cluster->wait_until('the member knows that it was removed', sub { $cluster->failure($other) =~ /^removed/ });
+	is(greet($app, $old, flags => INVITE)->{status}, UNPROVEN, 'an application cannot speak to a removed member');
+	is(greet($app, { %$old, incarnation => LATER }, flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a removed member');
+	return;
+}
+
+# Member 4 leads.  It was added after one member was removed, and while another one was away.
+sub unknown_leader
+{
+	$cluster->query($leader, "SELECT pgraft_change_members('[{\"action\": \"demote\", \"node_id\": $target}]')");
+	$cluster->node($target)->stop;
+	$cluster->make_node(4);
+	$cluster->start(4);
+	$cluster->add($leader, 4);
+	$cluster->query(4, 'CREATE EXTENSION pgraft');
+	$cluster->wait_until('member 4 leads',
+		sub { $cluster->ask($leader, 'SELECT pgraft_transfer_leadership(4)'); ($cluster->ask(4, 'SELECT pgraft_is_leader()') // '') eq 't' });
+
+	$cluster->start($target);
+	ok(eval { $cluster->wait_until('the member follows', sub { ($cluster->ask($target, 'SELECT pgraft_get_leader()') // '') eq '4' }, 20) },
+		'a member follows a new leader for which another member vouches') or return;
+	ok(eval { $cluster->add(4, $other); $cluster->wait_converged }, 'a removed member is added again by a leader that it does not know') or diag($@);
+	return;
+}
 
 # a certificate that is revoked while its member is connected
-my $revoked = "$certificates/revoked.crl";
-revoke("node$other", $revoked);
-for my $id ($leader, $target)
+sub revoked_member
 {
-	$cluster->node($id)->append_conf('postgresql.conf', "pgraft.ssl_crl_file = '$revoked'");
-	$cluster->query($id, 'SELECT pg_reload_conf()');
+	my $connected = "SELECT bool_or(connected) FROM pg_stat_pgraft_network WHERE node_id = $other";
+
+	is($cluster->query(4, $connected), 't', 'the member is connected');
+	$cluster->node(4)->append_conf('postgresql.conf', "pgraft.ssl_crl_file = '" . $cluster->revoke("node$other") . "'");
+	$cluster->query(4, 'SELECT pg_reload_conf()');
+	ok(eval { $cluster->wait_until('the revoked member is cut off', sub { ($cluster->ask(4, $connected) // '') eq 'f' }, 20) },
+		'the revocation of a certificate ends its open connections');
+	is(greet(member($other), member(4))->{status}, CLOSED, 'a revoked certificate is refused');
+	$cluster->query(4, "SELECT pgraft_kv_put('without', 'it')");
+	return;
 }
-$cluster->wait_until('the revoked member is cut off',
-	sub { ($cluster->ask($leader, "SELECT bool_or(connected) FROM pg_stat_pgraft_network WHERE node_id = $other") // '') eq 'f' });
-pass('the revocation of a certificate ends its open connections');
-$cluster->query($leader, "SELECT pgraft_kv_put('without', 'it')");
-done_testing();
 
 # ----------------------------------------------------------------
 # The protocol
 # ----------------------------------------------------------------
 
-# Greets $to->{id}, says $then, and returns what the answer's header names.
+# Returns the identity of a member, with the fields that are to be different.
+sub member
+{
+	my ($id, %different) = @_;
+	my $incarnation = $cluster->query($leader, "SELECT incarnation FROM pgraft_stat_members() WHERE node_id = $id");
+
+	return { name => "node$id", id => $id, incarnation => $incarnation, %different };
+}
+
+# Greets, and returns the answer.  Options: flags; then, a message that follows the greeting.
 sub greet
 {
-	my ($name, $id, $to, $incarnation, $then, $flags) = @_;
-	my $payload = pack('CCSQ', $flags // 0, 0, 26199, 4660) . join('', map { pack('C/a', $_) } 'pgraft', $name, '127.0.0.1');
-	my $frame = sub {
-		my ($kind, $body) = @_;
-		my $header = pack('a4CCSLLQLLQQL', 'PGRF', 1, $kind, 0, length($body), 0, $to->{uid}, $id, $to->{id},
-			$incarnation, $to->{incarnation}, 0);
-		return $header . pack('L', crc32c($header)) . $body;
-	};
-	my ($input, $said) = (IO::Handle->new, '');
-	my $client = IPC::Run::start(
+	my $call = dial(@_);
+
+	hang_up($call);
+	return $call;
+}
+
+# Greets, and leaves the connection open.
+sub dial
+{
+	my ($from, $to, %options) = @_;
+	my $call = { from => $from, to => $to, input => IO::Handle->new, said => '', status => CLOSED, uid => 0, incarnation => 0, body => '' };
+	my $hello = pack('CCSQ(C/a)3', $options{flags} // 0, 0, 26199, 1 + int(rand(1 << 30)), 'pgraft', $from->{name}, '127.0.0.1');
+
+	$call->{client} = IPC::Run::start(
 		[ 'openssl', 's_client', '-quiet', '-connect', '127.0.0.1:' . $cluster->port($to->{id}), '-CAfile', "$certificates/ca.crt",
-			'-cert', "$certificates/$name.crt", '-key', "$certificates/$name.key" ],
-		'<pipe', $input, '>', \$said, '2>', \my $errors, IPC::Run::timeout(30));
+			'-cert', "$certificates/$from->{name}.crt", '-key', "$certificates/$from->{name}.key" ],
+		'<pipe', $call->{input}, '>', \$call->{said}, '2>', \my $errors, IPC::Run::timeout(120));
+	binmode($call->{input});
+	syswrite($call->{input}, frame($call, HELLO, $hello) . ($options{then} ? frame($call, MESSAGE, $options{then}) : ''));
+	my $answer = receive($call) // return $call;
+	@$call{qw(uid incarnation status body)} = unpack('x16 Q x8 Q x17 C a*', $answer);
 
-	local $SIG{PIPE} = 'IGNORE';
-	binmode($input);
-	syswrite($input, $frame->(HELLO, $payload));
-	$client->pump while $client->pumpable && length($said) < HEADER + 2;
-	my %answer = (status => -1, uid => 0, id => $to->{id}, incarnation => 0);
-	if (length($said) >= HEADER + 2)
-	{
-		(undef, @answer{qw(uid id)}, undef, $answer{incarnation}) = unpack('a16QLLQ', $said);
-		$answer{status} = ord(substr($said, HEADER + 1, 1));
-	}
+	# the server reads frames in their order, so it has read the message afterwards
+	is_open($call) if $options{then};
+	return $call;
+}
 
-	# an answer to it may not come: what it did is asked of the server
-	syswrite($input, $frame->(MESSAGE, $then)) if $then && $then ne '1';
-	close($input);
-	$client->finish;
-	return \%answer;
+sub hang_up
+{
+	my ($call) = @_;
+
+	close($call->{input});
+	$call->{client}->kill_kill;
+	return;
+}
+
+# Returns whether a ping is answered.
+sub is_open
+{
+	my ($call) = @_;
+
+	syswrite($call->{input}, frame($call, PING, pack('Q', 1)));
+	return defined receive($call);
+}
+
+# Returns the next frame, or undef at the end of the connection.
+sub receive
+{
+	my ($call) = @_;
+	my $size = sub { HEADER + (length($call->{said}) >= HEADER ? unpack('x8 L', $call->{said}) : 0) };
+
+	$call->{client}->pump while length($call->{said}) < $size->() && $call->{client}->pumpable;
+	return length($call->{said}) >= $size->() ? substr($call->{said}, 0, $size->(), '') : undef;
+}
+
+sub frame
+{
+	my ($call, $kind, $body) = @_;
+	my ($from, $to) = @$call{qw(from to)};
+	my $header = pack('a4CCSLLQLLQQL', 'PGRF', 1, $kind, 0, length($body), 0, $uid, $from->{id}, $to->{id},
+		$from->{incarnation}, $to->{incarnation}, 0);
+
+	return $header . pack('L', crc32c($header)) . $body;
 }
 
 sub heartbeat
@@ -118,26 +227,4 @@ sub crc32c
 		$crc = $crc >> 1 ^ ($crc & 1 ? 0x82F63B78 : 0) for 1 .. 8;
 	}
 	return $crc ^ 0xffffffff;
-}
-
-# A list of revoked certificates with that of $name.
-sub revoke
-{
-	my ($name, $file) = @_;
-	my $work = PostgreSQL::Test::Utils::tempdir();
-
-	append_to_file("$work/index", '');
-	append_to_file("$work/conf", <<"CONF");
-[ca]
-default_ca = authority
-[authority]
-database = $work/index
-certificate = $certificates/ca.crt
-private_key = $certificates/ca.key
-default_md = sha256
-default_crl_days = 30
-CONF
-	system_or_bail('openssl', 'ca', '-batch', '-config', "$work/conf", '-revoke', "$certificates/$name.crt");
-	system_or_bail('openssl', 'ca', '-batch', '-config', "$work/conf", '-gencrl', '-out', $file);
-	return;
 }

@@ -109,6 +109,30 @@ sub make_certificates
 	return;
 }
 
+# Makes a revocation list with the certificate of $name, and returns its path.
+sub revoke
+{
+	my ($self, $name) = @_;
+	my $certificates = $self->certificates;
+	my $file = "$certificates/$name.crl";
+	my $work = PostgreSQL::Test::Utils::tempdir();
+
+	append_to_file("$work/index", '');
+	append_to_file("$work/conf", <<"CONF");
+[ca]
+default_ca = authority
+[authority]
+database = $work/index
+certificate = $certificates/ca.crt
+private_key = $certificates/ca.key
+default_md = sha256
+default_crl_days = 30
+CONF
+	system_or_bail('openssl', 'ca', '-batch', '-config', "$work/conf", '-revoke', "$certificates/$name.crt");
+	system_or_bail('openssl', 'ca', '-batch', '-config', "$work/conf", '-gencrl', '-out', $file);
+	return $file;
+}
+
 sub node { my ($self, $id) = @_; return $self->{nodes}{$id}; }
 sub port { my ($self, $id) = @_; return $self->{ports}{$id}; }
 sub ids { my ($self) = @_; my @ids = sort { $a <=> $b } keys %{ $self->{nodes} }; return @ids; }

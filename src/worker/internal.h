@@ -213,7 +213,8 @@ extern bool pgraft_peers_admit_newcomer(PgraftNode *node, raft_id from,
 										const PgraftWireReply *reply);
 
 /* ---- vouch.c ---- */
-extern void pgraft_ask_who_is(PgraftNode *node, raft_id newcomer);
+extern bool pgraft_check_sender(PgraftNode *node, const PgraftFrameHeader *header,
+								const PgraftHello *hello, char *text, size_t text_size);
 extern void pgraft_tell_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request);
 extern bool pgraft_heard_who_is(const PgraftNode *node, raft_id from,
 								const PgraftWireReply *reply, struct raft_member *member);

@@ -40,8 +40,8 @@ static PgraftHelloStatus on_hello(void *context, const PgraftFrameHeader *header
 								  char *text, size_t text_size);
 static PgraftHelloStatus admit_unless_twin(PgraftNode *node, const PgraftFrameHeader *header,
 										   const PgraftHello *hello, char *text, size_t text_size);
-static bool may_speak(const PgraftNode *node, const PgraftFrameHeader *header,
-					  const PgraftHello *hello);
+static PgraftHelloStatus join_again(PgraftNode *node, const PgraftFrameHeader *header,
+									const PgraftHello *hello, char *text, size_t text_size);
 static PgraftHelloStatus accept_invitation(PgraftNode *node, const PgraftFrameHeader *header,
 										   const PgraftHello *hello,
 										   char *text, size_t text_size);
@@ -330,28 +330,10 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 		snprintf(text, text_size, "it was removed from the cluster");
 		return PGRAFT_HELLO_UNKNOWN_MEMBER;
 	}
-	if (!may_speak(node, header, hello))
-	{
-		pgraft_ask_who_is(node, header->from);
+	if (!pgraft_check_sender(node, header, hello, text, text_size))
 		return PGRAFT_HELLO_UNPROVEN;
-	}
 	if (header->to_incarnation > node->identity.incarnation && hello->invite)
-	{
-		/*
-		 * Incarnations are the indexes of committed log entries: a greater
-		 * one was added after our membership had ended.
-		 */
-		PgraftError error;
-
-		memset(&error, 0, sizeof(error));
-		pgraft_service_fail_all(node, "This member was removed from the cluster and is being added again.");
-		if (!pgraft_node_retire(node, &error))
-		{
-			pgraft_node_fail(node, &error, "it could not join again");
-			return PGRAFT_HELLO_BUSY;
-		}
-		return accept_invitation(node, header, hello, text, text_size);
-	}
+		return join_again(node, header, hello, text, text_size);
 	if (header->to_incarnation != node->identity.incarnation)
 	{
 		snprintf(text, text_size,
@@ -382,22 +364,33 @@ admit_unless_twin(PgraftNode *node, const PgraftFrameHeader *header, const Pgraf
 }
 
 /*
- * Members may speak, and newcomers for whom a member has vouched.  So may any sender that
- * invites a member that was removed: it can ask no other member, and has no more to lose than
- * a blank server.
+ * Incarnations are the indexes of committed log entries: a greater one was added after our
+ * membership had ended.  A member that still has a leader does not believe that.  If it is
+ * true, the leader is silent from now on, and the invitation comes again.
  */
-static bool
-may_speak(const PgraftNode *node, const PgraftFrameHeader *header, const PgraftHello *hello)
+static PgraftHelloStatus
+join_again(PgraftNode *node, const PgraftFrameHeader *header, const PgraftHello *hello,
+		   char *text, size_t text_size)
 {
-	int			i;
+	struct raft_status status;
+	PgraftError error;
 
-	if (pgraft_is_member(node, header->from) ||
-		(node->state == PGRAFT_WORKER_REMOVED && hello->invite))
-		return true;
-	for (i = 0; i < node->n_newcomers; i++)
-		if (node->newcomers[i].id == header->from)
-			return node->newcomers[i].incarnation == header->from_incarnation;
-	return false;
+	raft_status(node->raft, &status);
+	if (!status.removed && status.leader != 0 &&
+		(status.state == RAFT_LEADER ||
+		 node->now < status.leader_contact + (raft_time) pgraft_election_timeout))
+	{
+		snprintf(text, text_size, "it invites this member, which still takes part in the cluster");
+		return PGRAFT_HELLO_BUSY;
+	}
+	memset(&error, 0, sizeof(error));
+	pgraft_service_fail_all(node, "This member was removed from the cluster and is being added again.");
+	if (!pgraft_node_retire(node, &error))
+	{
+		pgraft_node_fail(node, &error, "it could not join again");
+		return PGRAFT_HELLO_BUSY;
+	}
+	return accept_invitation(node, header, hello, text, text_size);
 }
 
 /* A newcomer may speak from now on, if the reply of a member tells who it is. */
