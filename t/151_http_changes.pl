@@ -186,6 +186,17 @@ sub encrypted
 	like(change($id, 'POST', '/reload', undef, tls => [ @tls, $known->("node$other") ], login => undef), qr/^202 /, 'the certificate of a member needs no password');
 	like(change($id, 'POST', '/reload', undef, tls => [ @tls, $known->('application') ], login => undef), qr/^401 /, 'any other one does');
 	like(change($id, 'POST', '/reload', undef, tls => \@tls), qr/^202 /, 'a password will do');
+
+	my $foreign = PostgreSQL::Test::Utils::tempdir();
+	$cluster->make_certificates($foreign, "node$other");
+	like(change($id, 'POST', '/reload', undef, tls => [ @tls, '-cert', "$foreign/node$other.crt", '-key', "$foreign/node$other.key" ], login => undef),
+		qr/^401 /, 'a certificate from another authority needs a password');
+
+	my ($revoked) = grep { $_ != $id } $cluster->ids;
+	my $is_refused = sub { change($id, 'DELETE', '/restart', undef, tls => [ @tls, $known->("node$revoked") ], login => undef) =~ /^401 / };
+	ok(!$is_refused->(), 'a certificate is accepted before it is revoked');
+	set($id, "pgraft.ssl_crl_file = '" . $cluster->revoke("node$revoked") . "'\n");
+	ok(eval { $cluster->wait_until('the revocation list is loaded', $is_refused, 20) }, 'a revoked certificate needs a password');
 	set($id, "pgraft.http_ssl = off\n");
 	$cluster->wait_codes($id, '/primary' => 200);
 	return;
