@@ -8,6 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use File::Path qw(remove_tree);
 use IPC::Run;
 use PgraftCtl qw(:DEFAULT);
 use PostgreSQL::Test::Cluster;
@@ -45,9 +46,9 @@ command_ok([ 'psql', '-Xc', 'SELECT 1', '-d', $client ], 'a client with the defa
 is(scalar(grep { /admin/ } @rules), 1, 'pg_hba.conf has one line for the superuser on other machines');
 
 my $from = "host=localhost port=$port{1} user=admin passfile='" . ("$data{1}.superuser.pgpass" =~ s/'/\\'/gr) . "'";
+succeeds([ 'init', member_options(3), @certificates, '--name', 'app' ], qr/Member 3/, 'the cluster of a stranger');
 my $stranger = invite_from_elsewhere();
 succeeds([ 'join', member_options(2), @certificates, '--from', $from ], qr/Member 2/, 'join');
-$stranger->kill_kill;
 ok(!-e $mark, 'join does not run commands in the name of the directory');
 
 # ----------------------------------------------------------------
@@ -65,12 +66,24 @@ succeeds([ $_, '-h', $sockets, '-p', $port{1}, '-U', 'admin' ], qr/./, $_) for q
 succeeds([ 'rejoin', '-D', $data{2}, '--yes' ], qr/./, 'rejoin');
 ok(!-e $mark, 'no command runs a command in a name');
 
+# During the join the cluster may have been faster than the stranger.  Now only the stranger invites.
+delete @ENV{qw(PGUSER PGPASSFILE)};
+system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$_}) for 1, 2;
+rename("$data{2}.pgraft", "$directory/state") or die "could not rename: $!";
+my $blank = IPC::Run::start([ 'postgres', '-D', $data{2} ], '<', '/dev/null', '>&', "$directory/blank.log");
+is(wait_until('the stranger is answered', sub { (slurp_file("$directory/blank.log") =~ /(belongs to another|joined) cluster/)[0] }),
+	'belongs to another', 'a server without state refuses the invitation of another cluster') or die 'the server is lost';
+$stranger->kill_kill;
+$blank->signal('QUIT');
+$blank->finish;
+remove_tree("$data{2}.pgraft");
+rename("$directory/state", "$data{2}.pgraft") or die "could not rename: $!";
+
 # ----------------------------------------------------------------
 # Where PostgreSQL's programs would use a shell
 # ----------------------------------------------------------------
 
 # as after a backup of member 1 was restored into the directory of member 2
-system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$_}) for 1, 2;
 append_to_file("$data{2}/recovery.signal", '');
 edit("$data{2}/pgraft.conf", sub { s/node_id = 2/node_id = 1/ });
 edit("$data{2}.join", sub { s/--name node2/--name node2 --pgdata \$(pgraft_trap)/ });
@@ -78,7 +91,6 @@ pgraftctl('restore', '-D', $data{2});
 like(slurp_file("$data{2}/pgraft.conf"), qr/node_id = 2/, 'restore reads the options that join has noted');
 ok(!-e $mark, 'restore does not run commands in the noted options');
 
-delete @ENV{qw(PGUSER PGPASSFILE)};
 sql(3, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT pgraft_add_node%'");
 wait_until('the stranger is alone', sub { ask(3, 'SELECT pgraft_remove_node(2)'); sql(3, 'SELECT count(*) FROM pgraft_get_nodes()') == 1 });
 my ($programs) = grep { -x "$_/pgraftctl" } split(/:/, $ENV{PATH});
@@ -109,9 +121,8 @@ sub edit
 # have the server that is about to join, and asks again and again.
 sub invite_from_elsewhere
 {
-	succeeds([ 'init', member_options(3), @certificates, '--name', 'app' ], qr/Member 3/, 'the cluster of a stranger');
 	my $add = "SELECT pgraft_add_node(2, '127.0.0.1', $consensus_port{2}, name => 'node2')";
 
-	return IPC::Run::start([ 'psql', '-Xq', '-d', connection(3) ], '<', \("SET pgraft.request_timeout = '100s';\n" . "$add;\n" x 100),
-		'>', \my $said, '2>', \my $error);
+	return IPC::Run::start([ 'psql', '-Xq', '-d', connection(3), map { ('-c', $_) } "SET pgraft.request_timeout = '100s'", ($add) x 100 ],
+		'<', '/dev/null', '>', \my $said, '2>', \my $error);
 }
