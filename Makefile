@@ -108,6 +108,7 @@ help:
 #: make sim-mutants     deliberate bugs, each of which the simulator must catch
 #: make raft-mutants    deliberate bugs that the engine's unit tests must catch
 #: make ha-mutants      deliberate bugs that the model test of the cluster document must catch
+#: make security-mutants  each check of SECURITY.md is taken out, and its test must fail
 #: make tap             only the TAP tests with clusters; TAP="t/001*.pl" selects some
 #: make test-older      a rolling upgrade from the commit in test/older-release, under load
 #: make fuzz            libFuzzer on each target of test/fuzz; FUZZ_SECONDS=60
@@ -371,6 +372,10 @@ raft-mutants:
 .PHONY: ha-mutants
 ha-mutants:
 	@PG_CONFIG="$(PG_CONFIG)" test/unit/ha_mutants.sh
+
+.PHONY: security-mutants
+security-mutants: all
+	@PG_CONFIG="$(PG_CONFIG)" test/unit/security_mutants.sh
 
 installcheck:
 	@$(RUN_TESTS) --installed regress
