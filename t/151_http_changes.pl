@@ -80,6 +80,7 @@ sub from_elsewhere
 		$cluster->node($other)->append_conf('postgresql.conf', "pgraft.http_listen_addresses = '$address,127.0.0.1'\n");
 		$cluster->node($other)->restart;
 		local $cluster->{http_address} = $address;
+		$cluster->wait_until('the service answers', sub { $cluster->status_of($other, '/health') });
 		like(change($other, 'POST', '/reload'), qr/^403 changes are accepted by https, or from this machine/,
 			'no password is taken that others can hear');
 	}
@@ -192,10 +193,13 @@ sub encrypted
 	like(change($id, 'POST', '/reload', undef, tls => [ @tls, '-cert', "$foreign/node$other.crt", '-key', "$foreign/node$other.key" ], login => undef),
 		qr/^401 /, 'a certificate from another authority needs a password');
 
-	my ($revoked) = grep { $_ != $id } $cluster->ids;
-	my $is_refused = sub { change($id, 'DELETE', '/restart', undef, tls => [ @tls, $known->("node$revoked") ], login => undef) =~ /^401 / };
+	# a second certificate of that member, so that its revocation does not cut the member off
+	system_or_bail('cp', "$directory/ca.crt", "$directory/ca.key", $foreign);
+	$cluster->make_certificates($foreign, "node$other");
+	system_or_bail('cp', "$foreign/node$other.$_", "$directory/stolen.$_") for 'crt', 'key';
+	my $is_refused = sub { change($id, 'DELETE', '/restart', undef, tls => [ @tls, $known->('stolen') ], login => undef) =~ /^401 / };
 	ok(!$is_refused->(), 'a certificate is accepted before it is revoked');
-	set($id, "pgraft.ssl_crl_file = '" . $cluster->revoke("node$revoked") . "'\n");
+	set($id, "pgraft.ssl_crl_file = '" . $cluster->revoke('stolen') . "'\n");
 	ok(eval { $cluster->wait_until('the revocation list is loaded', $is_refused, 20) }, 'a revoked certificate needs a password');
 	set($id, "pgraft.http_ssl = off\n");
 	$cluster->wait_codes($id, '/primary' => 200);
