@@ -58,9 +58,10 @@ system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{3}, '-l', "$directory/
 wait_counting(1, 3);
 $segment = take_segment_away();
 system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{3}, '-l', "$directory/alone.log");
-chomp(my $locales = `pg_config --localedir`);
+
+# the translation may be missing, and newer C libraries translate nothing in this locale
 wait_until('the primary refuses the segment in its language', sub { slurp_file("$directory/alone.log") =~ /Segment $segment wurde / })
-  if glob("$locales/de/LC_MESSAGES/postgres-*.mo");
+  if sql(1, "SELECT short_desc FROM pg_settings WHERE name = 'port'") =~ /^Setzt/;
 wait_until('the server has to be cloned', sub { (ask(3, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'reclone' });
 rename("$directory/$segment", "$data{1}/pg_wal/$segment") or die "could not rename: $!";
 wait_counting(1, 3);

@@ -83,7 +83,7 @@ for my $round ('first', 'second')
 	wait_counting(1, 2);
 }
 is(sql(2, 'SELECT n FROM s'), 1, 'the copied member has the tablespace');
-is(sql(2, "SELECT pg_replication_origin_progress('publisher', false)"), '7/7', 'the copied member knows how far the subscriptions of the primary are');
+is(sql(2, "SELECT pg_replication_origin_progress('publisher', false) = '7/7'"), 't', 'the copied member knows how far the subscriptions of the primary are');
 is(readlink("$data{2}/pg_tblspc/$oid"), "$directory/space2", 'the tablespace is in its old place');
 is(readlink("$data{2}/pg_wal"), "$directory/wal2", 'pg_wal is still on the other disk');
 is(readlink($data{2}), "$directory/volume", 'the data directory is still a link');

@@ -55,7 +55,10 @@ stop_run(1, 'TERM');
 # ----------------------------------------------------------------
 
 append_to_file("$data{1}.pgraft/rejoin", "begun\n");
-isnt(system("pg_ctl start -s -w -D $data{1} -l $directory/half.log 2>$directory/half.err"), 0, 'a server does not start after an interrupted rewind');
+
+# from 17 on, pg_ctl reports success for a standby that was shut down and does not start
+system("pg_ctl start -s -w -D $data{1} -l $directory/half.log 2>$directory/half.err");
+ok(!-e "$data{1}/postmaster.pid", 'a server does not start after an interrupted rewind');
 like(slurp_file("$directory/half.log"), qr/a rewind of this data directory was interrupted.*HINT: +"pgraftctl rejoin/s, 'the log reports the interrupted rewind');
 succeeds([ 'rejoin', '--yes', '-D', $data{1} ], qr/Cloning.*Done/s, 'rejoin');
 wait_until('server 1 follows again', sub { (state(1) // '') =~ /role=standby .*follows=on/ });

@@ -14,7 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # of include/pgraft/wire.h
-use constant { HELLO => 1, PING => 3, MESSAGE => 5, HEADER => 56, INVITE => 2 };
+use constant { HELLO => 1, PING => 3, MESSAGE => 5, REQUEST => 6, PROMOTE => 7, HEADER => 56, INVITE => 2 };
 use constant { CLOSED => -1, ACCEPTED => 0, REMOVED => 4, BUSY => 5, UNPROVEN => 6 };
 use constant { HEARTBEAT => 7, FAR_TERM => 1_000_000, LAST_TERM => 1 << 60, LATER => 1 << 40 };
 
@@ -38,7 +38,7 @@ $uid = greet(member($other), member($target))->{uid};
 isnt($uid, 0, 'a member with a wrong greeting is told the right identity');
 
 # each part needs the cluster that the part before has left
-for my $part (\&strangers, \&stolen_key, \&removed_member, \&unknown_leader, \&revoked_member)
+for my $part (\&strangers, \&stolen_key, \&repeated_request, \&removed_member, \&unknown_leader, \&revoked_member)
 {
 	$part->() if Test::More->builder->is_passing;
 }
@@ -71,6 +71,26 @@ sub stolen_key
 	$cluster->query($leader, "SELECT pgraft_kv_put('still', 'here')");
 	is($cluster->query($target, "SELECT pgraft_kv_get('still')"), 'here', 'the target is still a member');
 	is($cluster->query($target, 'SELECT pgraft_get_term()'), $term, 'one message does not use up all terms');
+	return;
+}
+
+# A member repeats a request whose answer is on its way.  The cluster has changed meanwhile.
+sub repeated_request
+{
+	my $role = "SELECT role FROM pgraft_get_nodes() WHERE node_id = $target";
+	my $promote = sub {
+		greet(member($other), member($leader), then => pack('QLLQ', $_[0], PROMOTE, 0, $target), kind => REQUEST);
+		$cluster->query($leader, "SELECT pgraft_kv_put('after', 'the request')");
+		$cluster->wait_converged;
+		return $cluster->query($leader, $role);
+	};
+	my $demote = "SELECT pgraft_change_members('[{\"action\": \"demote\", \"node_id\": $target}]')";
+
+	$cluster->query($leader, $demote);
+	$cluster->wait_until('the leader carries out the request', sub { $promote->(1) eq 'voter' });
+	$cluster->query($leader, $demote);
+	is($promote->(1), 'learner', 'a request that was answered is not carried out again');
+	$cluster->wait_until('the leader carries out a new request', sub { $promote->(2) eq 'voter' });
 	return;
 }
 
@@ -141,7 +161,8 @@ sub member
 	return { name => "node$id", id => $id, incarnation => $incarnation, %different };
 }
 
-# Greets, and returns the answer.  Options: flags; then, a message that follows the greeting.
+# Greets, and returns the answer.  Options: flags; then, a message that follows the greeting;
+# kind, the type of its frame.
 sub greet
 {
 	my $call = dial(@_);
@@ -162,7 +183,7 @@ sub dial
 			'-cert', "$certificates/$from->{name}.crt", '-key', "$certificates/$from->{name}.key" ],
 		'<pipe', $call->{input}, '>', \$call->{said}, '2>', \my $errors, IPC::Run::timeout(120));
 	binmode($call->{input});
-	syswrite($call->{input}, frame($call, HELLO, $hello) . ($options{then} ? frame($call, MESSAGE, $options{then}) : ''));
+	syswrite($call->{input}, frame($call, HELLO, $hello) . ($options{then} ? frame($call, $options{kind} // MESSAGE, $options{then}) : ''));
 	my $answer = receive($call) // return $call;
 	@$call{qw(uid incarnation status body)} = unpack('x16 Q x8 Q x17 C a*', $answer);
 
