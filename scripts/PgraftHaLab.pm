@@ -64,7 +64,7 @@ sub make_member
 		my $other = $self->server($from || 1);
 
 		push @options, '--from', "host=$other->{address} port=$other->{port} user=$user"
-		  . " passfile=$self->{servers}{1}{data}.superuser.pgpass";
+		  . " passfile=$self->{directory}/server1.superuser.pgpass";
 	}
 	$self->timed($self->at($id), "$self->{bindir}/pgraftctl", $id == 1 && !$from ? 'init' : 'join', '-D', $server->{data},
 		'--node-id', $id, '--port', $server->{raft_port}, '--pg-port', $server->{port},

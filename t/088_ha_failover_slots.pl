@@ -23,6 +23,9 @@ $cluster->form;
 my $old = $cluster->wait_primary;
 my ($standby, $away) = grep { $_ != $old } $cluster->ids;
 
+# a worker that comes later may have to wait until the slot is read
+$cluster->wait_until('both standbys ask for slots',
+	sub { ($cluster->ask($old, "SELECT count(*) FROM pg_stat_activity WHERE application_name ~ 'slotsync'") // 0) == 2 });
 $cluster->query($old, "SELECT pg_create_logical_replication_slot('capture', 'test_decoding', false, false, true)");
 is($cluster->query($old, "SELECT status FROM pgraft_health WHERE check_name = 'logical slots'"), 'ok', 'pgraft_health reports no problem with logical slots');
 synced($_) for $standby, $away;

@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# pg_rewind does not support tablespaces inside the data directory.  It makes a link that
+# Before version 17, pg_rewind does not support tablespaces inside the data directory.  It makes a link that
 # points to itself, and reports success.  Such a server could not start.
 # Takes 22 s.
 
@@ -34,7 +34,8 @@ rmdir($_) or die "could not remove \"$_\": $!" for glob("$data{$new}/pg_tblspc/*
 append_to_file("$data{1}/postgresql.conf", "allow_in_place_tablespaces = on\n");
 start_run(1);
 wait_counting($new, 1);
-like(said(1), qr/Rewinding.*points to a missing directory.*cloning instead/s, 'the supervisor clones the server after an unusable rewind');
-is(sql(1, "SELECT count(*) FROM pg_tablespace WHERE spcname = 'apart'"), 1, 'the cloned server has the tablespace');
+like(said(1), qr/Rewinding.*points to a missing directory.*cloning instead/s, 'the supervisor clones the server after an unusable rewind')
+  if sql(1, 'SHOW server_version_num') < 170000;
+is(sql(1, "SELECT count(*) FROM pg_tablespace WHERE spcname = 'apart'"), 1, 'the repaired server has the tablespace');
 stop_run(1, 'TERM');
 done_testing();

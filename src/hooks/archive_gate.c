@@ -35,23 +35,19 @@
  */
 #include "postgres.h"
 
-#include <signal.h>
 #include <unistd.h>
 
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogarchive.h"
-#include "miscadmin.h"
 #include "postmaster/pgarch.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
-#include "pgraft/shmem.h"
 
 #define GATE_FILE "pgraft.archives"
-#define ARCHIVER_RESTART_MS 10000	/* PGARCH_RESTART_INTERVAL in pgarch.c */
 #define COMMAND_BEGIN \
 	": pgraft; d=" PGRAFT_DOUBTS "/%f; n=0; until [ -e " GATE_FILE " ]; do [ $((n+=1)) -le 10 ] || exit 1; sleep 0.1; done; (\n"
 #define COMMAND_END \
@@ -124,20 +120,10 @@ void
 pgraft_ha_open_own_archive(void)
 {
 	static bool open = false;
-	static raft_time remind_at = 0;
 
-	if (!open && XLogArchivingActive())
-	{
-		pgraft_ha_create_file(GATE_FILE, "");
-		open = true;
-		remind_at = pgraft_monotonic_ms() + ARCHIVER_RESTART_MS;
-		PgArchWakeup();
-	}
-
-	/*
-	 * The postmaster starts no archiver soon after the last one.  Without new
-	 * connections it would try again only after a minute.
-	 */
-	if (remind_at != 0 && pgraft_monotonic_ms() >= remind_at && kill(PostmasterPid, SIGUSR1) == 0)
-		remind_at = 0;
+	if (open || !XLogArchivingActive())
+		return;
+	pgraft_ha_create_file(GATE_FILE, "");
+	open = true;
+	PgArchWakeup();
 }
