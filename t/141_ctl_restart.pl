@@ -148,7 +148,9 @@ sub by_http
 	like($ask->($id, '/restart', body => '{"role": "replica"}'), qr/^202 it has begun/, 'POST /restart of a standby');
 	wait_until('the standby was restarted', sub { (postmaster($id) // $before) != $before && defined ask($id, 'SELECT 1') });
 	wait_counting($primary, $id);
-	is($ask->($id, '/reinitialize'), "200 reinitialize started\n", 'POST /reinitialize of a standby');
+	my $answer;
+	wait_until('the restarted standby has heard all members', sub { ($answer = $ask->($id, '/reinitialize')) !~ /^503 .* is needed/ });
+	is($answer, "200 reinitialize started\n", 'POST /reinitialize of a standby');
 	wait_until('the standby has a new copy', sub { (ask($primary, "SELECT works AND kind = 'reinit' AND state = 'done' FROM pgraft_node_task($id)") // '') eq 't' });
 	pass('the standby has a new copy');
 	return;

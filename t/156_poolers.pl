@@ -208,7 +208,7 @@ sub killed_while_paused
 	$session->end;
 	$cluster->pause_at($old);
 	$cluster->start_node($old);
-	$cluster->wait_synchronous(3);
+	$cluster->settle('a kill');
 	return;
 }
 
@@ -221,7 +221,7 @@ sub killed
 	$cluster->wait_writes($_, 10) for @writers;
 	is_deeply([ grep { $_ > 1 } failures(@writers) ], [], 'after the loss of the primary only statements under way fail');
 	$cluster->start_node($old);
-	$cluster->wait_synchronous(3);
+	$cluster->settle('a kill');
 	return;
 }
 
