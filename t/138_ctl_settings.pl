@@ -42,6 +42,8 @@ like(sql(1, $health), qr/^warning .*port in "\Q$main\E", line $line, has no effe
 
 succeeds([ 'init', member_options(1) ], qr/exists already/, 'init once more');
 is(sql(1, 'SHOW log_min_duration_statement'), '12345ms', 'a setting that was added to pgraft.conf stays');
+rewrite($main, $text =~ s/^port = 1$/port = 1\nport = $port{1}/mr);
+is(sql(1, 'SELECT count(*) FROM pgraft_overruled_settings()'), 0, 'a line that the administrator overrules is not reported');
 $text =~ s/^port = 1$/#port = 1/m;
 rewrite($main, $text);
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{1});

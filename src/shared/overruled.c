@@ -36,6 +36,7 @@
 static ConfigVariable *read_files(void);
 static bool is_in(const ConfigVariable *item, const char *file_name);
 static const ConfigVariable *find_later(const ConfigVariable *item);
+static bool is_set_again(const ConfigVariable *item);
 static bool overrules(const ConfigVariable *later, const ConfigVariable *item);
 
 /* Of PgraftOverruled, palloc'd; in any process whose working directory is the data directory. */
@@ -55,7 +56,7 @@ pgraft_find_overruled(void)
 		if (item->ignore || is_in(item, MEMBER_CONF) || is_in(item, AUTO_CONF))
 			continue;
 		later = find_later(item);
-		if (!overrules(later, item))
+		if (!overrules(later, item) || is_set_again(item))
 			continue;
 		overruled = palloc(sizeof(*overruled));
 		overruled->name = pstrdup(item->name);
@@ -104,6 +105,19 @@ find_later(const ConfigVariable *item)
 		if (!next->ignore && pg_strcasecmp(next->name, item->name) == 0)
 			found = next;
 	return found;
+}
+
+/* Such a line would have no effect without pgraft, either.  Patroni's base file has some. */
+static bool
+is_set_again(const ConfigVariable *item)
+{
+	const ConfigVariable *next;
+
+	for (next = item->next; next != NULL; next = next->next)
+		if (!next->ignore && pg_strcasecmp(next->name, item->name) == 0 &&
+			!is_in(next, MEMBER_CONF) && !is_in(next, AUTO_CONF))
+			return true;
+	return false;
 }
 
 /*
