@@ -82,8 +82,8 @@ sub make_shop
 	system_or_bail('pg_ctlcluster', $version, 'shop', 'start');
 	sql(1, 'CREATE TABLE orders (name text, value bigint)');
 
-	system_or_bail('pg_basebackup', '-D', $data{3}, '-R', '--no-sync', '-c', 'fast', '-d', connection(1));
-	append_to_file("$data{3}/postgresql.conf", "port = $port{3}\nunix_socket_directories = '$sockets'\nlisten_addresses = ''\nmax_worker_processes = 20\n");
+	system_or_bail('pg_basebackup', '-D', $data{3}, '-R', '-C', '-S', 'old', '--no-sync', '-c', 'fast', '-d', connection(1));
+	append_to_file("$data{3}/postgresql.conf", "port = $port{3}\nunix_socket_directories = '$sockets'\nlisten_addresses = '127.0.0.2'\nmax_worker_processes = 20\nprimary_slot_name = 'old'\n");
 	append_to_file("$data{3}/$_", "local all all trust\n") for 'pg_hba.conf', 'pg_ident.conf';
 	system_or_bail('sed', '-i', 'd', "$data{3}/pg_ident.conf");
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{3}, '-l', "$data{3}.log");
@@ -153,11 +153,15 @@ sub adopt_again
 sub standby_that_was_there
 {
 	my @join = ('join', '-D', $data{3}, '--node-id', 3, '--port', $consensus_port{3}, '--from', from());
+
+	wait_until('the standby has replayed the restart', sub { ask(3, "SELECT 1 FROM pg_stat_wal_receiver, orders HAVING count(*) = " . sql(1, 'SELECT count(*) FROM orders')) });
 	my ($status, $said, $error) = pgraftctl(@join);
 
 	is($status, 0, 'a standby of the adopted server joins') or diag($said, $error);
 	unlike($said, qr/Cloning/, 'it is not copied anew');
 	like($said, qr/follows the primary, on port @{[ $port{3} ]}\./, 'it keeps its port');
+	is(sql(3, 'SHOW listen_addresses'), '127.0.0.2,127.0.0.1', 'it keeps its addresses');
+	is(sql(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'old'"), 0, 'its old slot is dropped');
 	succeeds([ 'remove', '3', '--yes', '-h', $sockets, '-p', $port{1} ], qr/Removed/, 'remove');
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{3});
 	return;

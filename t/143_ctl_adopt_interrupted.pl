@@ -23,10 +23,11 @@ my @adopt = ('adopt', '-D', $data{1}, '--port', $consensus_port{1}, '--yes');
 system_or_bail('initdb', '-D', $data{1}, '-A', 'trust', '--no-sync');
 append_to_file("$data{1}/postgresql.conf", "port = $port{1}\nunix_socket_directories = '$sockets'\nlisten_addresses = ''\n");
 append_to_file("$data{1}/postgresql.auto.conf", "shared_preload_libraries = 'auto_explain'\nmax_worker_processes = '5'\n");
-system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
+system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log", '-o', '--max_worker_processes=5 --work_mem=777');
 sql(1, 'CREATE TABLE kept AS SELECT 1 AS n');
 my $before = fingerprint();
 
+still_managed();
 does_not_start();
 killed_and_undone();
 killed_until_it_is_a_member();
@@ -36,6 +37,17 @@ sub fingerprint
 {
 	IPC::Run::run([ 'sh', '-c', "sha256sum '$data{1}'/*.conf" ], '>', \my $out) or die 'sha256sum failed';
 	return $out;
+}
+
+sub still_managed
+{
+	my $session = IPC::Run::start([ 'psql', '-X', '-d', connection(1) . ' application_name=Patroni', '-c', 'SELECT pg_sleep(600)' ], '<', \'', '>&', \my $ignored);
+	my $pid = wait_until('the session is there', sub { ask(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'Patroni'") });
+
+	refused([@adopt], 1, qr/Patroni still manages/, 'adopt while Patroni has a session');
+	sql(1, "SELECT pg_terminate_backend($pid, 60000)");
+	$session->finish;
+	return;
 }
 
 # An ordinary server takes no notice of such a value.
@@ -101,6 +113,7 @@ sub killed_until_it_is_a_member
 	wait_primary();
 	pass('a restart by hand makes the server a member and the primary');
 	succeeds([@adopt], qr/was interrupted|is the primary/, 'the next adopt');
+	is(sql(1, "SELECT name FROM pg_settings WHERE source = 'command line'"), 'work_mem', 'only the option that repeated the files is gone');
 	is(sql(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the server accepts writes');
 	succeeds([ 'leave', '-D', $data{1}, '--yes', '--drop-extension' ], qr/is an ordinary PostgreSQL/, 'leave');
 	is(fingerprint(), $before, 'the configuration is the original');

@@ -10,6 +10,8 @@
  *		edit.c			changes texts of configuration files, and changes them back
  *		plain.c			takes everything of a member away from a server
  *		managed.c		restarts a server as its administrator would
+ *		manager.c		another tool that has managed the server so far
+ *		standby.c		a running standby that joins with its own data
  *		objects.c		roles and the extension in the database
  *
  * Copyright (c) 2026, pgraft contributors
@@ -51,6 +53,7 @@ typedef struct CtlChanges
 	char	   *settings;		/* what is to be in pgraft.conf */
 	bool		possible;		/* nothing stands in the way */
 	bool		repeats_options;	/* a restart has the same command line */
+	char	   *redundant;		/* options that it will not have */
 } CtlChanges;
 
 /*
@@ -59,6 +62,31 @@ typedef struct CtlChanges
  */
 extern bool ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record,
 							  const char *restart, CtlChanges *changes);
+
+/* A value of listen_addresses, with that address unless it is covered. */
+extern char *ctl_with_address(const char *present, const char *address);
+
+/* ---- manager.c ---- */
+/* False after a message: another tool still manages the running server. */
+extern bool ctl_check_no_manager(const char *data_directory, PGconn *connection);
+
+/* The options of the last start that only repeat the files, as lines "name=value". */
+extern char *ctl_redundant_options(const char *data_directory);
+extern bool ctl_forget_options(const char *data_directory, const char *redundant);
+
+/* ---- standby.c ---- */
+typedef struct CtlStandby
+{
+	const char *slot;			/* from which it streams; NULL = none */
+	PGresult   *lines;			/* file, number and name; NULL = not asked */
+} CtlStandby;
+
+extern void ctl_keep_addresses(CtlOptions *options, const CtlPast *past);
+
+/* Changes only the options.  False after a message: the server cannot join. */
+extern bool ctl_look_at_standby(CtlOptions *options, const CtlSource *source, CtlStandby *standby);
+extern bool ctl_forget_old_primary(const CtlStandby *standby);
+extern void ctl_drop_old_slot(const char *data_directory, const CtlSource *source, const CtlStandby *standby);
 
 /* ---- edit.c ---- */
 extern char *ctl_with_includes(const char *text, const char *data_directory);

@@ -37,10 +37,10 @@ static void check_files(const CtlOptions *options, const CtlRecord *record, CtlC
 static void check_agents(void);
 static void plan_settings(CtlOptions *options, const char *name, CtlChanges *changes);
 static void plan_certificates(const CtlOptions *options, const char *name, CtlChanges *changes);
-static char *listen_addresses(const CtlOptions *options, const char *present);
 static void change(CtlChanges *changes, const char *name, const char *value);
 static void keep_options(CtlChanges *changes);
 static void raise_setting(CtlChanges *changes, const char *name, long least);
+static void keep_limit(CtlChanges *changes, const char *name);
 static void print_plan(const CtlOptions *options, const CtlRecord *record, const char *restart,
 					   const CtlChanges *changes);
 static void print_kept(const CtlChanges *changes);
@@ -69,11 +69,15 @@ ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record, cons
 	record->main_file = setting(changes, "config_file");
 	record->hba_file = setting(changes, "hba_file");
 	changes->settings = pg_strdup("");
+	changes->redundant = ctl_redundant_options(options->data_directory);
 	plan_settings(options, name, changes);
 	print_plan(options, record, restart, changes);
 	check_server(options, name, record, changes);
 	check_files(options, record, changes);
-	check_agents();
+	if (ctl_check_no_manager(options->data_directory, changes->connection))
+		check_agents();
+	else
+		changes->possible = false;
 	if (changes->possible)
 		printf("\nNothing stands in the way.\n");
 	fflush(stdout);
@@ -184,7 +188,7 @@ plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 	change(changes, "pgraft.postgres_address", options->postgres_address);
 	change(changes, "primary_conninfo", psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
 	change(changes, "listen_addresses",
-		   listen_addresses(options, setting(changes, "listen_addresses")));
+		   ctl_with_address(setting(changes, "listen_addresses"), options->postgres_address));
 	if (strcmp(setting(changes, "wal_level"), "minimal") == 0)
 		change(changes, "wal_level", "replica");
 	if (strcmp(setting(changes, "data_checksums"), "on") != 0)
@@ -192,6 +196,8 @@ plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 	raise_setting(changes, "max_wal_senders", LEAST_SENDERS);
 	raise_setting(changes, "max_replication_slots", LEAST_SLOTS);
 	raise_setting(changes, "max_worker_processes", LEAST_WORKERS);
+	keep_limit(changes, "max_wal_senders");
+	keep_limit(changes, "max_worker_processes");
 	if (options->certificates != NULL)
 		plan_certificates(options, name, changes);
 	keep_options(changes);
@@ -214,15 +220,13 @@ plan_certificates(const CtlOptions *options, const char *name, CtlChanges *chang
 	change(changes, "ssl_ca_file", authority);
 }
 
-/* The present ones, and the one for the other members if they do not cover it. */
-static char *
-listen_addresses(const CtlOptions *options, const char *present)
+char *
+ctl_with_address(const char *present, const char *address)
 {
-	const char *address = options->postgres_address;
 	char	   *copy = pg_strdup(present);
 	char	   *rest = NULL;
 	char	   *item;
-	bool		loopback = strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0;
+	bool		loopback = strcmp(address, "127.0.0.1") == 0 || strcmp(address, "::1") == 0;
 
 	for (item = strtok_r(copy, ", ", &rest); item != NULL; item = strtok_r(NULL, ", ", &rest))
 		if (strcmp(item, "*") == 0 || strcmp(item, address) == 0 || strcmp(item, "0.0.0.0") == 0 ||
@@ -240,14 +244,15 @@ change(CtlChanges *changes, const char *name, const char *value)
 
 	if (present != NULL && strcmp(present, value) == 0 && strncmp(name, "pgraft.", 7) != 0)
 		return;
-	if (changes->repeats_options && source != NULL && strcmp(source, "command line") == 0)
+	if (changes->repeats_options && source != NULL && strcmp(source, "command line") == 0 &&
+		!ctl_sets(changes->redundant, name))
 		obstruct(changes, psprintf("\"%s\" is set on the command line of the server", name),
 				 "Move the setting to \"postgresql.conf\", and restart the server without that option.");
 	changes->settings = psprintf("%s%s = %s\n", changes->settings, name, ctl_quote_setting(value));
 }
 
 /*
- * Patroni starts servers with many settings as options.  pg_ctl repeats them at a restart, but
+ * A server may have options that its files lack.  pg_ctl repeats them at a restart, but
  * the packager's way to start a server does not know them.
  */
 static void
@@ -263,7 +268,8 @@ keep_options(CtlChanges *changes)
 					 " WHERE source = 'command line' AND context <> 'internal'"
 					 " AND name !~ '_file$' AND name NOT IN ('data_directory', 'unix_socket_directories')", 0, NULL, &code);
 	for (i = 0; i < PQntuples(rows); i++)
-		if (!ctl_sets(changes->settings, PQgetvalue(rows, i, 0)))
+		if (!ctl_sets(changes->settings, PQgetvalue(rows, i, 0)) &&
+			!ctl_sets(changes->redundant, PQgetvalue(rows, i, 0)))
 			changes->settings = psprintf("%s%s = %s\n", changes->settings, PQgetvalue(rows, i, 0),
 										 ctl_quote_setting(PQgetvalue(rows, i, 1)));
 	PQclear(rows);
@@ -274,6 +280,17 @@ raise_setting(CtlChanges *changes, const char *name, long least)
 {
 	if (strtol(setting(changes, name), NULL, 10) < least)
 		change(changes, name, psprintf("%ld", least));
+}
+
+/* pgraft's default is higher than PostgreSQL's.  Standbys without pgraft would stop replaying. */
+static void
+keep_limit(CtlChanges *changes, const char *name)
+{
+	char	   *value = ask(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1 AND source = 'default'"
+							" AND EXISTS (SELECT FROM pg_catalog.pg_stat_replication)", name);
+
+	if (value != NULL && !ctl_sets(changes->settings, name))
+		changes->settings = psprintf("%s%s = %s\n", changes->settings, name, ctl_quote_setting(value));
 }
 
 /* ----------------------------------------------------------------

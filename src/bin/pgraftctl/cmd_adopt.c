@@ -150,6 +150,7 @@ prepare(const CtlOptions *options, const char *name, CtlRecord *record, const Ct
 	const char *directory = options->data_directory;
 
 	return ctl_begin_record(directory, record, changes->settings) &&
+		ctl_forget_options(directory, changes->redundant) &&
 		ctl_make_objects(changes->connection, ctl_running_place(options), directory, name) &&
 		ctl_note_member(options, name, login(options)) &&
 		ctl_write_file(psprintf("%s/" PGRAFT_MEMBER_FILE, directory),

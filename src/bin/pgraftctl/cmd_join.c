@@ -88,6 +88,8 @@ ctl_join(CtlOptions *options)
 	char	   *name = ctl_member_name(options);
 	CtlSource	source;
 	CtlPast		past;
+	CtlStandby	standby;
+	bool		has_own_data;
 	bool		joined;
 
 	options->from = ctl_from_with_password(options);
@@ -100,18 +102,25 @@ ctl_join(CtlOptions *options)
 		return CTL_FAILED;
 	if (past.node_id == 0 && !past.unfinished)
 		ctl_keep_port(options);
+	ctl_keep_addresses(options, &past);
+	has_own_data = past.unfinished ? past.keeps_data :
+		past.node_id == 0 && has_control_file(options->data_directory);
 	if (!ctl_check_place(options, name) ||
 		!ctl_find_primary(options->from, "", options->timeout_seconds,
 						  ctl_confirmed_epoch(past.directory), NULL, &source))
 		return CTL_FAILED;
-	joined = begin(options, name, &source, &past) &&
+	joined = ctl_look_at_standby(options, &source, &standby) &&
+		begin(options, name, &source, &past) &&
 		fill_data_directory(options, name, &past, &source) &&
 		inherit_configuration(options, &source) &&
+		ctl_forget_old_primary(&standby) &&
 		ctl_write_configuration(options, name) &&
 		(past.is_complete || forget_settings(options->data_directory, moved)) &&
 		note_cluster(options, &past) &&
 		start_member(options, name, &past, &source) &&
 		ctl_note_progress(options, name, ctl_login(PQconninfoParse(options->from, NULL), false), true);
+	if (joined && has_own_data)
+		ctl_drop_old_slot(options->data_directory, &source, &standby);
 	ctl_forget_source(&source);
 	if (!joined)
 		return CTL_FAILED;

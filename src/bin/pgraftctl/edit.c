@@ -127,13 +127,14 @@ ctl_sets(const char *settings, const char *name)
 	return find_setting(settings, name, strlen(name)) != NULL;
 }
 
-/* pgraft writes the list of synchronous standbys itself. */
+/* pgraft writes the list of synchronous standbys itself, and names the slots. */
 static bool
 is_managed(const char *settings, const char *line)
 {
 	size_t		length = name_length(line);
 
 	return find_setting(settings, line, length) != NULL ||
+		find_setting("primary_slot_name", line, length) != NULL ||
 		find_setting("synchronous_standby_names", line, length) != NULL;
 }
 

@@ -338,7 +338,8 @@ member_settings(const CtlOptions *options, const char *name)
 	append_setting(text, "pgraft.address", options->address);
 	appendPQExpBuffer(text, "pgraft.port = %d\n", options->consensus_port);
 	append_setting(text, "pgraft.postgres_address", postgres_address);
-	append_setting(text, "listen_addresses", ctl_listen_addresses(postgres_address));
+	append_setting(text, "listen_addresses", options->listen_addresses != NULL ?
+				   options->listen_addresses : ctl_listen_addresses(postgres_address));
 	appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
 	if (options->socket_directory != NULL)
 		append_setting(text, "unix_socket_directories", options->socket_directory);
@@ -432,7 +433,8 @@ ctl_write_configuration(const CtlOptions *options, const char *name)
 		ctl_stop_server(options->data_directory) != CTL_OK)
 		return false;
 	if (access(own, F_OK) != 0)
-		text = psprintf("%s%s", text, needed_settings(options->data_directory));
+		text = psprintf("%s%s%s", text, options->limits != NULL ? options->limits : "",
+						needed_settings(options->data_directory));
 	else if (ctl_read_file(own, &old))
 		text = ctl_merge_settings(text, old, is_own(options));
 	else

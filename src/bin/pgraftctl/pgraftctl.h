@@ -84,6 +84,8 @@ typedef struct CtlOptions
 	const char *postgres_address;
 	int			postgres_port;
 	const char *socket_directory;	/* NULL = PostgreSQL's default */
+	const char *listen_addresses;	/* NULL = localhost and its address */
+	const char *limits;			/* more lines for a new pgraft.conf, or NULL */
 	const char *cluster_id;		/* NULL = not given */
 	const char *certificates;	/* directory of pgraftctl tls */
 	const char *from;			/* conninfo of a running member */

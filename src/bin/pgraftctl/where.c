@@ -26,6 +26,7 @@
 #define MAIN_FILE "postgresql.conf"
 #define PACKAGED "/etc/postgresql"
 #define OPTION "config_file="
+#define LONG_OPTION "config-file="	/* as Patroni spells it */
 
 static char *file_of_last_start(const char *data_directory);
 static char *recorded_file(const char *data_directory);
@@ -85,9 +86,9 @@ file_of_last_start(const char *data_directory)
 	char	   *found;
 
 	if (access(path, F_OK) != 0 || !ctl_read_file(path, &text) ||
-		(found = strstr(text, OPTION)) == NULL)
+		((found = strstr(text, OPTION)) == NULL && (found = strstr(text, LONG_OPTION)) == NULL))
 		return NULL;
-	found += strlen(OPTION);
+	found += strcspn(found, "=") + 1;
 	found[strcspn(found, "\"\n")] = '\0';
 	return access(found, F_OK) == 0 ? found : NULL;
 }
