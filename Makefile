@@ -113,6 +113,7 @@ help:
 #: make fuzz            libFuzzer on each target of test/fuzz; FUZZ_SECONDS=60
 #: make fuzz-replay     only the inputs of test/fuzz/corpus, without libFuzzer
 #: make drivers         the manual's page about drivers, tried with all of them (installs Java, Node.js, PHP)
+#: make test-neighbours moves from Patroni, repmgr and pg_auto_failover; Barman, vip-manager, check_patroni (installs them)
 #: make torture MINUTES=N  random faults on an HA cluster; nothing may be lost; SEED=N SERVERS=3
 #: make examples        the engine embedded in another program
 #: make lint            compilers with -Werror, cppcheck, style rules, layout
@@ -145,6 +146,11 @@ demo: deps
 drivers:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps drivers
 	@PGRAFT_DRIVERS=all $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/165*" tap
+
+.PHONY: test-neighbours
+test-neighbours: deps
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps neighbours
+	@PGRAFT_NEIGHBOURS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/17[0-5]*)" JOBS=$(or $(JOBS),1) tap
 
 lint:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps lint

@@ -1,0 +1,71 @@
+# Copyright (c) 2026, pgraft contributors
+
+# Two programs that were written for Patroni's API work with pgraft through a switchover and a
+# kill -9: vip-manager with the configuration of docs/load-balancers.md, and check_patroni.
+# Debian has both from release 13 on.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftHaNetwork;
+use IPC::Run;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Time::HiRes qw(time);
+
+plan(skip_all => '"make test-neighbours" runs this test') if !$ENV{PGRAFT_NEIGHBOURS};
+plan(skip_all => 'there is no check_patroni') if `sh -c 'command -v check_patroni'` eq '';
+plan(skip_all => 'there is no vip-manager that can ask Patroni') if `sh -c 'vip-manager --help' 2>&1` !~ /dcs-type.*patroni/;
+
+use constant { OK => 0, CRITICAL => 2 };
+
+my $area = $PostgreSQL::Test::Utils::tmp_check;
+my ($conf) = slurp_file("$ENV{PGRAFT_SOURCE}/docs/load-balancers.md") =~ /^\*\*vip-manager.*?^```yaml\n(.*?)^```$/ms;
+my $cluster = PgraftHaNetwork->new(nodes => 3, conf => "pgraft.http_port = 8008\npgraft.http_listen_addresses = '*'\n");
+
+$cluster->form;
+append_to_file("$area/vip.yml", $conf);
+my @managers = map { IPC::Run::start([ PgraftNetwork::inside($_, 'vip-manager', "--config=$area/vip.yml") ], '<', '/dev/null', '>&', "$area/vip$_.log") } 1 .. 3;
+
+address_moves('the start', 1);
+checks(1, OK, $_)
+  for qw(cluster_has_leader cluster_has_scheduled_action cluster_is_in_maintenance node_is_alive node_is_leader node_is_pending_restart node_is_primary),
+  'cluster_has_replica -c 2: --sync-critical 1: --max-lag 10MB', 'cluster_node_count -c 3: --healthy-critical 3:',
+  "cluster_config_has_changed --save -s $area/config", "node_tl_has_changed --save -s $area/timeline";
+checks(2, OK, 'node_is_replica --max-lag 10MB');
+checks(2, CRITICAL, 'node_is_primary');
+
+$cluster->query(2, 'SELECT pgraft_switchover()');
+my $second = $cluster->wait_primary(not => 1);
+address_moves('a switchover', $second);
+$cluster->wait_synchronous(2);
+$cluster->kill9($second);
+my $third = $cluster->wait_primary(not => $second);
+checks($third, OK, 'cluster_has_leader');
+checks($third, CRITICAL, $_) for 'cluster_has_replica -c 2:', 'cluster_node_count --healthy-critical 3:', "node_tl_has_changed -s $area/timeline";
+address_moves('kill -9', $third);
+done_testing();
+
+sub has_address { return (run_command([ PgraftNetwork::inside($_[0], qw(ip address show eth0)) ]))[0] =~ /10\.77\.0\.100/; }
+
+sub address_moves
+{
+	my ($event, $id) = @_;
+	my $start = time();
+
+	$cluster->wait_until("only server $id has the address", sub { join(' ', grep { has_address($_) } 1 .. 3) eq $id });
+	pass(sprintf 'after %s only the primary has the address; the test waited %.1f s', $event, time() - $start);
+	return;
+}
+
+sub checks
+{
+	my ($id, $wanted, $service) = @_;
+
+	$cluster->wait_until("$service ends with $wanted",
+		sub { system('check_patroni', '--timeout', 30, '-e', "http://10.77.0.$id:8008", split(' ', $service)) >> 8 == $wanted });
+	pass("check_patroni $service ends with $wanted on server $id");
+	return;
+}
+
+END { local $?; $_->kill_kill(grace => 1) for @managers; }
