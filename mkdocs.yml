@@ -56,6 +56,7 @@ nav:
       - Three machines: machines.md
       - A year on Debian or Ubuntu: debian.md
       - Adopt a running database: adopting.md
+      - Move from another tool: moving.md
       - Containers and Kubernetes: containers.md
       - Everyday operation: operating.md
       - Roles of members: roles.md
