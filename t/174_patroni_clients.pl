@@ -38,12 +38,17 @@ checks(2, CRITICAL, 'node_is_primary');
 $cluster->query(2, 'SELECT pgraft_switchover()');
 my $second = $cluster->wait_primary(not => 1);
 address_moves('a switchover', $second);
-$cluster->wait_synchronous(2);
+$cluster->wait_synchronous(3);
 $cluster->kill9($second);
 my $third = $cluster->wait_primary(not => $second);
 checks($third, OK, 'cluster_has_leader');
 checks($third, CRITICAL, $_) for 'cluster_has_replica -c 2:', 'cluster_node_count --healthy-critical 3:', "node_tl_has_changed -s $area/timeline";
-address_moves('kill -9', $third);
+$cluster->wait_until('the new primary has the address', sub { has_address($third) });
+
+# vip-manager 3.0 changes nothing while its server is silent.  The manual warns of that.
+note('the killed primary still has the address') if has_address($second);
+$cluster->start($second);
+address_moves('the start of the killed primary', $third);
 done_testing();
 
 sub has_address { return (run_command([ PgraftNetwork::inside($_[0], qw(ip address show eth0)) ]))[0] =~ /10\.77\.0\.100/; }
