@@ -215,7 +215,7 @@ sub start_keepalived
 	append_to_file("$area/keepalived.conf", $conf);
 	local $ENV{LD_PRELOAD} = "$ENV{PGRAFT_PRELOAD}/pgraft_groups.so";
 	my @started = map {
-		IPC::Run::start([ PgraftNetwork::inside($_, qw(keepalived --vrrp --dont-fork --log-console -f), "$area/keepalived.conf", '-p', "/run/keepalived$_", '-r', "/run/vrrp$_", '-b', "/run/bfd$_") ],
+		IPC::Run::start([ PgraftNetwork::inside($_, qw(keepalived --vrrp --dont-fork --log-console -f), "$area/keepalived.conf", '-p', "/run/keepalived$_", '-r', "/run/vrrp$_", '-b', "/run/bfd$_", '-c', "/run/checkers$_") ],
 			'<', '/dev/null', '>&', "$area/keepalived$_.log")
 	} $cluster->ids;
 	$cluster->wait_until('the virtual address leads to the primary', sub { at_virtual_address() eq $cluster->wait_primary });
