@@ -62,7 +62,7 @@ nav:
       - Roles of members: roles.md
       - Backups: backups.md
       - Upgrade pgraft: upgrading-pgraft.md
-      - Upgrades: upgrades.md
+      - Upgrade PostgreSQL: upgrades.md
       - What clients see: clients.md
       - Drivers: drivers.md
       - Load balancers and probes: load-balancers.md

@@ -90,7 +90,7 @@ sub replay
 	$reader->heard(qr/^\d+$/m, 10) or die 'no snapshot';
 	$cluster->query($primary, "INSERT INTO writes VALUES ('dead', 1); DELETE FROM writes WHERE name = 'dead'");
 	$cluster->query($primary, 'VACUUM writes');
-	health($other, 'replay', 'warning', qr/^Member $standby has not replayed anything for seconds/);
+	health($other, 'replay', 'warning', qr/^Member $standby has not replayed anything for several seconds/);
 	$reader->end;
 	health($other, 'replay', 'ok', qr/./);
 	return;

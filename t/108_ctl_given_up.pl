@@ -63,6 +63,7 @@ sub lose_row
 	succeeds([ 'failover', 3, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{3} ], qr/3/, 'failover to the member without the row');
 	is(wait_primary(1), 3, 'member 3 is the primary');
 	is(sql(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the new primary lacks the row');
+	succeeds([ 'history', '-h', $sockets, '-p', $port{3} ], qr/loss accepted.*unknown/, 'history does not hide the loss');
 	return;
 }
 

@@ -70,8 +70,9 @@ sub page_of
 # A browser gets a page where a program gets a health check.
 sub page
 {
-	my $page = page_of($standby);
+	my $page;
 
+	$cluster->wait_until('the primary has told who follows', sub { ($page = page_of($standby))->{text} !~ /follows no primary/ });
 	like($page->{head}, qr{^Content-Type: text/html}m, 'a browser gets a page');
 	like($page->{text}, qr{<html lang="en">.*<title>\S+ works</title>}s, 'it has a language and a title');
 	like($page->{text}, qr/node$primary is the primary\..*Writes go on if one more member is lost\.</, 'it says how the cluster is');

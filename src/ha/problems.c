@@ -308,7 +308,10 @@ find_replay(StringInfo text)
 		return;
 	replayed = GetXLogReplayRecPtr(NULL);
 	received = GetWalRcvFlushRecPtr(NULL, NULL);
-	if (replayed != last || received <= replayed)
+
+	/* a lost primary may have sent half a record, which cannot be replayed */
+	if (replayed != last || received <= replayed ||
+		(GetCurrentReplayRecPtr(NULL) == replayed && received - replayed < (uint64) wal_segment_size))
 		moved_at = pgraft_monotonic_ms();
 	last = replayed;
 	if (GetRecoveryPauseState() != RECOVERY_NOT_PAUSED)

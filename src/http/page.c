@@ -178,6 +178,7 @@ say_member(StringInfo text, const PgraftHttpView *view, const PgraftMemberStatus
 	const char *level = "good";
 	const char *state = state_of(view, data, pgraft_member_answers(&view->status, member), &level);
 	const char *role = data == NULL ? "witness" : !leads ? "standby" :
+		view->document.phase == PGRAFT_HA_ASSIGNED ? "is being promoted" :
 		view->confirmed && pgraft_http_answers(view, data->id) ? "primary" : "was the primary";
 	const char *tags = data != NULL ? pgraft_member_tags(&view->document, data) : NULL;
 
@@ -244,6 +245,10 @@ find_troubles(Troubles *troubles, const PgraftHttpView *view)
 	initStringInfo(&troubles->warnings);
 	for (i = 0; i < view->members.n_members; i++)
 		find_troubles_of(troubles, view, &view->members.members[i]);
+	if (view->confirmed && !view->has_leader)
+		add_trouble(troubles, true, "The cluster", "accepts no writes", view->document.paused ?
+					"Start the primary, or replace it with \"pgraftctl failover\"." :
+					"If this lasts for more than a few seconds, \"pgraftctl status\" says what the members wait for.");
 	if (view->document.paused)
 		add_trouble(troubles, false, "The cluster", "is in maintenance: no failover happens by itself",
 					"\"pgraftctl resume\" ends it.");
@@ -263,7 +268,8 @@ find_troubles_of(Troubles *troubles, const PgraftHttpView *view, const PgraftMem
 		add_trouble(troubles, true, name, "does not answer", view->confirmed || reaches_majority(view) ?
 					psprintf("Start its server.  If it is lost for good, \"pgraftctl remove %u\" takes it out of the cluster.",
 							 member->member.id) :
-					pgraft_find_majority(&view->status) != PGRAFT_MAJORITY_LOST ? "Start its server." :
+					pgraft_find_majority(&view->status) != PGRAFT_MAJORITY_LOST ?
+					"Start its server, or repair the network." :
 					psprintf("Start its server.  If the majority is lost for good, \"pgraftctl recover -D %s\" makes a new cluster of this member.",
 							 pgraft_ha_data_argument()));
 		return;
@@ -272,7 +278,11 @@ find_troubles_of(Troubles *troubles, const PgraftHttpView *view, const PgraftMem
 		return;
 	if (data->state == PGRAFT_HA_MEMBER_REWIND || data->state == PGRAFT_HA_MEMBER_RECLONE)
 		add_trouble(troubles, true, name, "cannot follow the primary",
-					"\"pgraftctl rejoin -D\" with its data directory, on that server, makes it follow again.");
+					psprintf("\"pgraftctl rejoin\" on that machine repairs it.  \"pgraftctl reinit %u\" replaces its data from anywhere.",
+							 data->id));
+	else if (view->has_leader && data->id != view->document.primary &&
+			 data->state != PGRAFT_HA_MEMBER_STREAMING)
+		add_trouble(troubles, false, name, "does not follow the primary", "If this lasts, see its server log.");
 	rest = pstrdup(data->id == (uint32) pgraft_node_id ? view->local.problems : data->problems);
 	while (pgraft_next_problem(&rest, &problem))
 		add_trouble(troubles, problem.critical, name, problem.detail, problem.kind->hint);
@@ -303,7 +313,7 @@ add_trouble(Troubles *troubles, bool critical, const char *member, const char *d
 static void
 say_changes(StringInfo text, const PgraftHttpView *view)
 {
-	static const char *const columns[] = {"When (UTC)", "New primary", "Why", "Without a primary for", NULL};
+	static const char *const columns[] = {"When (UTC)", "New primary", "Why", "The change took", NULL};
 	int			shown = 0;
 	int			i;
 
@@ -321,7 +331,7 @@ say_changes(StringInfo text, const PgraftHttpView *view)
 		begin_row(text, when);
 		append_cell(text, "New primary", pgraft_http_name_of(view, epoch->new_primary));
 		append_cell(text, "Why", epoch->reason);
-		append_cell(text, "Without a primary for", epoch->old_primary == 0 || epoch->duration <= 0 ? "" :
+		append_cell(text, "The change took", epoch->old_primary == 0 || epoch->duration <= 0 ? "" :
 					psprintf("%.2f s", (double) epoch->duration / 1000000));
 		appendStringInfoString(text, "</tr>\n");
 	}

@@ -101,7 +101,7 @@ const PgraftProblemKind pgraft_problem_kinds[] = {
 		"\"SELECT pg_wal_replay_resume()\" on that member resumes replay."
 	},
 	{"stands", "replay", PGRAFT_UNIT_NONE, 0,
-		"has not replayed anything for seconds, although it has received WAL; usually a query blocks replay",
+		"has not replayed anything for several seconds, although it has received WAL; usually a query blocks replay",
 		"\"SELECT pid, xact_start, query FROM pg_stat_activity WHERE backend_type = 'client backend' ORDER BY xact_start\" on that member shows the oldest query first.  pg_cancel_backend(pid) ends a query."
 	},
 	{"behind", "replay", PGRAFT_UNIT_MB, 0,

@@ -14,6 +14,7 @@
 #include "pgraftctl.h"
 
 #include "pgraft/cluster_settings.h"
+#include "pgraft/ha_document.h"
 
 #define LEASE_MS 3000			/* for the primary to get its lease back */
 
@@ -52,7 +53,8 @@ cmd_history(int argc, char **argv)
 	return ctl_show(argc, argv, "SELECT * FROM pgraft_history",
 					"SELECT epoch, reason, old_primary, new_primary, promoted, began_at, ended_at,"
 					" round(duration)::text || ' ms' AS duration, timeline, fork_lsn,"
-					" possible_loss::text || ' bytes' AS possible_loss FROM pgraft_history");
+					" CASE reason WHEN '" PGRAFT_HA_LOSS_ACCEPTED "' THEN 'unknown'"
+					" ELSE possible_loss::text || ' bytes' END AS possible_loss FROM pgraft_history");
 }
 
 /*

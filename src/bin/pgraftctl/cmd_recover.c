@@ -85,6 +85,7 @@ ctl_wait_for_own(const CtlOptions *options)
 	}
 	pg_log_error("could not connect to the server in \"%s\": %s", options->data_directory,
 				 connection != NULL ? ctl_reason(connection) : "it does not accept connections");
+	pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
 	PQfinish(connection);
 	return NULL;
 }

@@ -105,7 +105,9 @@ ctl_rejoin(const CtlOptions *options, bool running)
 
 	if (running && !decide_to_copy(options, &code))
 		return code;
-	if (!ctl_confirm(options, "Data that only this server has will be lost.  Continue?"))
+	if (!ctl_confirm(options, ctl_will_keep_given_up(options) ?
+					 "This server will get the data of the primary, and keep a copy of its own.  Continue?" :
+					 "Data that only this server has will be lost.  Continue?"))
 		return CTL_FAILED;
 
 	/* a server that runs goes on until there is somebody to copy */

@@ -71,6 +71,8 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 			pg_log_warning("could not connect to member %s", member->id);
 			pg_log_warning_detail("%s", member->connection != NULL ? ctl_reason(member->connection) :
 								  "Another server answers at its address.");
+			if (PQconnectionNeedsPassword(member->connection))
+				pg_log_warning_hint("Put the password of \"%s\" into ~/.pgpass on this machine.", PQuser(connection));
 		}
 	}
 	return n > 0 ? n : -1;

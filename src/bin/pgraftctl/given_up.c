@@ -37,11 +37,16 @@ static bool copy_tablespaces(const char *from, const char *to);
 static bool copy_entries(const char *from, const char *to);
 
 bool
+ctl_will_keep_given_up(const CtlOptions *options)
+{
+	return !options->force && wanted_copy(options->data_directory) != NULL;
+}
+
+bool
 ctl_can_keep_given_up(const CtlOptions *options)
 {
-	char	   *copy = wanted_copy(options->data_directory);
-
-	return copy == NULL || options->force || check_space(options->data_directory, copy);
+	return !ctl_will_keep_given_up(options) ||
+		check_space(options->data_directory, wanted_copy(options->data_directory));
 }
 
 bool

@@ -579,6 +579,8 @@ extern bool ctl_sync_tree(const char *path);
 extern uint64 ctl_tree_size(const char *path);
 
 /* ---- given_up.c ---- */
+extern bool ctl_will_keep_given_up(const CtlOptions *options);
+
 /* True also if there is nothing to keep, false after a message.  Keeping needs a stopped server. */
 extern bool ctl_can_keep_given_up(const CtlOptions *options);
 extern bool ctl_keep_given_up(const CtlOptions *options);
