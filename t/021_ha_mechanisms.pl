@@ -231,6 +231,9 @@ sub standby_disabled
 	$node->append_conf('postgresql.conf', "pgraft.developer_disable = 'standby'\n");
 	$node->stop('immediate');
 	unlink($node->data_dir . '/standby.signal');
+
+	# with the others it would be demoted again and again, and answer only by luck
+	$ha->kill_all($_) for grep { $_ != $primary } $ha->ids;
 	$ha->start_node($primary);
 	my $outcome = $ha->wait_until(
 		'it answers',

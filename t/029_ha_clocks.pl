@@ -179,10 +179,12 @@ sub sync_set_shrinks
 # Without a quorum a request ends by its time limit.
 sub request_ends
 {
-	my ($id, @others) = $cluster->ids;
+	# a primary without a majority would end the session
+	my $primary = $cluster->wait_primary;
+	my ($id, $other) = grep { $_ != $primary } $cluster->ids;
 	my $session = $cluster->session($id);
 
-	$cluster->kill_all($_) for @others;
+	$cluster->kill_all($_) for $other, $primary;
 	$session->say("SELECT pgraft_kv_put('clock', 'x')");
 	$cluster->wait_until('the request waits',
 		sub { $cluster->ask($id, "SELECT state = 'active' FROM pg_stat_activity WHERE pid = $session->{pid}") eq 't' });
