@@ -87,8 +87,10 @@ wait_counting(1, 3);
 like(said(3), qr/has removed WAL that this server needs.*cannot follow.*Cloning/s, 'a server whose WAL is gone is cloned');
 wait_until('server 3 has all rows', sub { (ask(3, 'SELECT max(n) FROM t') // 0) == 4 });
 is(sql(3, "SELECT current_setting('port') || ' ' || own_role FROM pg_stat_pgraft_ha"), "$port{3} standby", 'the cloned server is a standby with its own settings');
-is(sql(1, "SELECT state FROM pgraft_ha_members() WHERE node_id = 3"), 'streaming', 'the cluster shows the cloned server as streaming');
-isnt(sql(1, "SELECT wal_status FROM pg_replication_slots WHERE slot_name = 'pgraft_node3'"), 'lost', 'the primary keeps WAL for the cloned server');
+ok(wait_until('the primary tells the others', sub { sql(1, "SELECT state FROM pgraft_ha_members() WHERE node_id = 3") eq 'streaming' }),
+	'the cluster shows the cloned server as streaming');
+ok(wait_until('the slot is made again', sub { sql(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_node3' AND wal_status <> 'lost'") }),
+	'the primary keeps WAL for the cloned server');
 stop_run(3, 'TERM');
 done_testing();
 

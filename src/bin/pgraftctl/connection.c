@@ -242,26 +242,11 @@ ctl_read_login(const char *data_directory)
 	return pg_strdup("");
 }
 
-/*
- * A server that changes its role ends idle sessions, which libpq would print at once.  The
- * next question finds that out, and asks again or says so.
- */
-static void
-print_notice(void *arg, const PGresult *notice)
-{
-	const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
-
-	(void) arg;
-	if (severity == NULL || strcmp(severity, "FATAL") != 0)
-		fputs(PQresultErrorMessage(notice), stderr);
-}
-
 static PGconn *
 finish_connect(PGconn *connection)
 {
 	if (connection == NULL)
 		pg_fatal("out of memory");
-	(void) PQsetNoticeReceiver(connection, print_notice, NULL);
 	if (PQstatus(connection) != CONNECTION_OK)
 	{
 		pg_log_error("%s", PQerrorMessage(connection));

@@ -39,6 +39,7 @@
 	"SET idle_session_timeout = 0;" \
 	"SET idle_in_transaction_session_timeout = 0;"
 
+static void print_notice(void *arg, const PGresult *notice);
 static bool is_for_replication(PGconn *connection);
 
 /*
@@ -51,11 +52,26 @@ ctl_settle_session(PGconn *connection, int seconds)
 	const char *limits = PQserverVersion(connection) >= 170000 ?
 		TIME_LIMITS "SET transaction_timeout = 0;" : TIME_LIMITS;
 
+	(void) PQsetNoticeReceiver(connection, print_notice, NULL);
 	if (PQstatus(connection) != CONNECTION_OK || is_for_replication(connection))
 		return;
 	if (PQoptions(connection) != NULL && strstr(PQoptions(connection), "_timeout") != NULL)
 		limits = "";
 	PQclear(ctl_ask(connection, psprintf("%s%s", SETTINGS, limits), seconds));
+}
+
+/*
+ * A server that changes its role ends idle sessions, which libpq would print at once.  The
+ * next question finds that out, and asks again or says so.
+ */
+static void
+print_notice(void *arg, const PGresult *notice)
+{
+	const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
+
+	(void) arg;
+	if (severity == NULL || strcmp(severity, "FATAL") != 0)
+		fputs(PQresultErrorMessage(notice), stderr);
 }
 
 /* Such a connection has no database, and takes no SET. */
