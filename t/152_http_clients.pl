@@ -42,11 +42,9 @@ sub front
 sub own_memory
 {
 	my ($pid) = @_;
-	my $map = slurp_file("/proc/$pid/smaps_rollup");
-	my $sum = 0;
 
-	$sum += $1 while $map =~ /^Private_\w+:\s+(\d+) kB$/mg;
-	return $sum;
+	# clean pages are the libraries' files, which count as private while no other process maps them
+	return (slurp_file("/proc/$pid/smaps_rollup") =~ /^Private_Dirty:\s+(\d+) kB$/m)[0];
 }
 
 # seconds of processor time that both processes have had
