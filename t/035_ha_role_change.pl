@@ -36,7 +36,9 @@ $cluster->{environment}{$_} = { PGRAFT_TEST_SECRET => $secret } for 1 .. 3;
 END
 {
 	my $status = $?;
-	kill('KILL', grep { defined } map { pids($_) } 1 .. 3) if defined $directory;
+
+	# the number of a process that has ended may belong to another test by now
+	kill('KILL', grep { (readlink("/proc/$_/cwd") // '') eq $directory } map { pids($_) } 1 .. 3) if defined $directory;
 	$? = $status;
 }
 
