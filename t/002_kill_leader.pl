@@ -7,7 +7,7 @@
 #
 # PGRAFT_KILLS is the number of kills (20), PGRAFT_SEED repeats the random choices of a
 # run.
-# Takes 140 s.
+# Takes 53 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # Tests the checks of the torture test (scripts/PgraftVerdict.pm) with handmade records.
 # Good records pass, and each kind of wrong answer is detected.  Two databases of one
 # server stand for two members.
-# Takes 42 s.
+# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

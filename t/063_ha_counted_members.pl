@@ -3,7 +3,7 @@
 # Commits wait for members, even if PostgreSQL counts other synchronous standbys.  The
 # test overrides synchronous_standby_names on the running primary, and receives WAL with a
 # program that uses a member's name.
-# Takes 15 s.
+# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

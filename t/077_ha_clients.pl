@@ -3,7 +3,7 @@
 # Clients find the primary themselves.  A standby names the primary.  A server that lost
 # its lease refuses new clients with an error that makes libpq try the next host, and ends
 # its existing sessions.  No client mistakes a switchover for a crash.
-# Takes 36 s.
+# Takes 19 s.
 
 use strict;
 use warnings FATAL => 'all';

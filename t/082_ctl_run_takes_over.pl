@@ -4,7 +4,7 @@
 # SIGKILL, and after a manual "pg_ctl restart".  It kills a frozen primary that was
 # replaced, so that the clients can continue elsewhere.  It does not kill a primary that
 # is only silent.
-# Takes 40 s.
+# Takes 23 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # pgraftctl kv in shell scripts: exit codes, output that can be read back, and help.
-# Takes 8 s.
+# Takes 2 s.
 
 use strict;
 use warnings FATAL => 'all';

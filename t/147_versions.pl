@@ -8,6 +8,7 @@
 #
 # "make test-older" runs this test with the library of an older commit (test/older-release).
 # Without it, the older members are of this release, but read only what an older one reads.
+# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,6 +3,7 @@
 # HAProxy and PgBouncer with the configurations that docs/load-balancers.md shows: clients that
 # know one address only write again soon after a kill -9 and after a switchover, and nothing is
 # lost.  Also with the configuration that everybody has for Patroni.
+# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

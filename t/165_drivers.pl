@@ -7,7 +7,7 @@
 #
 # On the same servers keepalived, with the file in docs/load-balancers.md, moves an address to
 # each new primary.
-# Takes 24 s.
+# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';
