@@ -45,7 +45,10 @@ pgraft_http_look(void)
 
 	if (began == 0)
 		began = pgraft_monotonic_ms();
-	memset(&view, 0, sizeof(view));
+
+	/* the large parts before that field are overwritten whole, or stay empty */
+	memset((char *) &view + offsetof(PgraftHttpView, confirmed), 0,
+		   sizeof(view) - offsetof(PgraftHttpView, confirmed));
 	pgraft_read_status(&view.status);
 	pgraft_read_members(&view.members);
 	view.confirmed = pgraft_is_confirmed(&view.status);

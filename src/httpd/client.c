@@ -65,6 +65,7 @@ static void settle_with(PgraftClient *client, int status, int type, const char *
 static void release(PgraftClient *client);
 
 static PgraftClient clients[PGRAFT_HTTPD_MAX_CLIENTS];
+static int	n_places = 0;		/* all behind these are free */
 static unsigned int last_number = 0;
 static bool encrypted = false;
 static bool started = false;
@@ -81,7 +82,7 @@ pgraft_httpd_start(const PgraftHttpOptions *options)
 {
 	struct MHD_OptionItem tls[4];
 	unsigned int flags = MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME |
-		MHD_USE_ERROR_LOG;
+		MHD_USE_ERROR_LOG | MHD_USE_TURBO;
 	struct MHD_Daemon *daemon;
 
 	memset(tls, 0, sizeof(tls));	/* MHD_OPTION_END */
@@ -203,9 +204,11 @@ find_place(struct MHD_Daemon *daemon)
 	{
 		PgraftClient *oldest;
 
-		for (i = 0; i < PGRAFT_HTTPD_MAX_CLIENTS; i++)
+		for (i = 0; i < n_places; i++)
 			if (clients[i].state == PGRAFT_CLIENT_FREE)
 				return &clients[i];
+		if (n_places < PGRAFT_HTTPD_MAX_CLIENTS)
+			return &clients[n_places++];
 		oldest = find_oldest();
 		if (oldest == NULL)
 			return NULL;
@@ -222,7 +225,7 @@ find_oldest(void)
 	PgraftClient *oldest = NULL;
 	int			i;
 
-	for (i = 0; i < PGRAFT_HTTPD_MAX_CLIENTS; i++)
+	for (i = 0; i < n_places; i++)
 		if ((clients[i].state == PGRAFT_CLIENT_SPEAKS || clients[i].state == PGRAFT_CLIENT_ANSWERED) &&
 			(oldest == NULL || clients[i].deadline < oldest->deadline))
 			oldest = &clients[i];
@@ -249,7 +252,7 @@ follow_connection(void *unused, struct MHD_Connection *connection, void **client
 		int			fd = MHD_get_connection_info(connection,
 												 MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 
-		for (i = 0; i < PGRAFT_HTTPD_MAX_CLIENTS; i++)
+		for (i = 0; i < n_places; i++)
 			if (clients[i].state != PGRAFT_CLIENT_FREE && clients[i].socket == fd)
 			{
 				clients[i].connection = connection;
@@ -270,7 +273,10 @@ pgraft_httpd_watch_deadlines(void)
 	long long	next = SPEAK_MS;
 	int			i;
 
-	for (i = 0; i < PGRAFT_HTTPD_MAX_CLIENTS; i++)
+	/* each place has its own page of memory, so looking at all is slow */
+	while (n_places > 0 && clients[n_places - 1].state == PGRAFT_CLIENT_FREE)
+		n_places--;
+	for (i = 0; i < n_places; i++)
 	{
 		PgraftClient *client = &clients[i];
 
@@ -295,7 +301,7 @@ pgraft_httpd_count_clients(void)
 	int			n = 0;
 	int			i;
 
-	for (i = 0; i < PGRAFT_HTTPD_MAX_CLIENTS; i++)
+	for (i = 0; i < n_places; i++)
 		n += clients[i].state != PGRAFT_CLIENT_FREE;
 	return n;
 }
@@ -451,7 +457,7 @@ pgraft_httpd_next_to_ask(void)
 {
 	int			i;
 
-	for (i = 0; i < PGRAFT_HTTPD_MAX_CLIENTS; i++)
+	for (i = 0; i < n_places; i++)
 		if (clients[i].state == PGRAFT_CLIENT_TO_ASK)
 			return &clients[i];
 	return NULL;
@@ -467,7 +473,7 @@ pgraft_httpd_answer(const PgraftHttpAnswer *answer, const char *text, size_t len
 {
 	int			i;
 
-	for (i = 0; i < PGRAFT_HTTPD_MAX_CLIENTS; i++)
+	for (i = 0; i < n_places; i++)
 	{
 		PgraftClient *client = &clients[i];
 
@@ -484,7 +490,7 @@ pgraft_httpd_answer_all(void)
 {
 	int			i;
 
-	for (i = 0; i < PGRAFT_HTTPD_MAX_CLIENTS; i++)
+	for (i = 0; i < n_places; i++)
 	{
 		PgraftClient *client = &clients[i];
 
