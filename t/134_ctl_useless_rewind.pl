@@ -34,6 +34,7 @@ rmdir($_) or die "could not remove \"$_\": $!" for glob("$data{$new}/pg_tblspc/*
 append_to_file("$data{1}/postgresql.conf", "allow_in_place_tablespaces = on\n");
 start_run(1);
 wait_counting($new, 1);
+wait_until('the repaired server answers', sub { ask(1, 'SELECT 1') });
 like(said(1), qr/Rewinding.*points to a missing directory.*cloning instead/s, 'the supervisor clones the server after an unusable rewind')
   if sql(1, 'SHOW server_version_num') < 170000;
 is(sql(1, "SELECT count(*) FROM pg_tablespace WHERE spcname = 'apart'"), 1, 'the repaired server has the tablespace');

@@ -78,10 +78,11 @@ sub switch
 	$cluster->wait_synchronous(3);
 
 	# a standby that is promoted may cancel the statement, and a leader that has just changed
-	# may refuse it
+	# may refuse it; without a target, the repeated statement could switch back
+	$target //= $old % 3 + 1;
 	$cluster->wait_until('a switchover',
 		sub {
-			return defined $cluster->ask($old == 1 ? 2 : 1, 'SELECT pgraft_switchover(' . ($target // '') . ')')
+			return defined $cluster->ask($old == 1 ? 2 : 1, "SELECT pgraft_switchover($target)")
 			  || ($cluster->ask($old, 'SELECT pgraft_is_primary()') // 'f') ne 't';
 		});
 	return $cluster->wait_primary(not => $old);
