@@ -30,6 +30,19 @@ $cluster->settle('in the end', map { $_->stop } @writers);
 request_ends();
 done_testing();
 
+# A clock that jumps ends replication, after which standbys leave the sync set for a while.
+# Meanwhile nobody could replace the primary.  The document shows that before the settings do.
+sub wait_whole_set
+{
+	my $whole = "SELECT cardinality(sync_members) = 3 AND next_sync_members IS NULL"
+	  . " AND (SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming') = 2 FROM pg_stat_pgraft_ha";
+
+	$cluster->wait_writes($writers[0], 20);
+	$cluster->wait_until('all members are in the sync set', sub { ($cluster->ask($cluster->wait_primary, $whole) // '') eq 't' });
+	$cluster->wait_synchronous(3);
+	return;
+}
+
 sub all_clocks { my ($seconds) = @_; $cluster->set_clock($_, $seconds) for $cluster->ids; return; }
 
 sub clocks_are_set
@@ -120,8 +133,7 @@ sub promotion_completes
 	my @others = grep { $_ != $old } $cluster->ids;
 	my $behind = 0;
 
-	# a clock that jumps ends replication, after which standbys leave the set for a while
-	$cluster->wait_synchronous(3);
+	wait_whole_set();
 	$cluster->pause_at($_, 'checkpoint') for @others;
 	$cluster->kill_all($old);
 	my $new = $cluster->wait_paused('checkpoint', @others);

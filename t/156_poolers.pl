@@ -85,7 +85,11 @@ sub switch
 			return defined $cluster->ask($old == 1 ? 2 : 1, "SELECT pgraft_switchover($target)")
 			  || ($cluster->ask($old, 'SELECT pgraft_is_primary()') // 'f') ne 't';
 		});
-	return $cluster->wait_primary(not => $old);
+	my $new = $cluster->wait_primary(not => $old);
+
+	# until then it refuses statements, or ends their sessions
+	$cluster->wait_until('the old primary is a standby', sub { ($cluster->ask($old, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'standby' });
+	return $new;
 }
 
 sub start_writers
