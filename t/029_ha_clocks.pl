@@ -109,6 +109,7 @@ sub failovers
 		my @others = grep { $_ != $old } $cluster->ids;
 		my $epoch = $cluster->query($old, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
+		wait_whole_set();
 		$cluster->pause_at($_, 'report') for @others;
 		$cluster->kill_all($old);
 		$cluster->wait_paused('report', @others);
