@@ -347,7 +347,11 @@ sub remove_member
 			$lab->ask($primary, "SELECT pgraft_remove_node($id)");
 			return ($lab->ask($primary, "SELECT count(*) FROM pgraft_get_nodes() WHERE node_id = $id") // 1) == 0;
 		});
+	my $postmaster = $lab->postmaster($id);
 	$lab->kill_all($id) if $lab->up($id);
+
+	# a killed postmaster owns its socket until its parent has collected it
+	$lab->wait_until("the postmaster of server $id is gone", sub { !kill(0, $postmaster) }) if $postmaster;
 	remove_tree($server->{data}, "$server->{data}.pgraft", { safe => 0 });
 	$lab->{$where}{$id} = delete $lab->{servers}{$id};
 	return;
