@@ -284,6 +284,12 @@ extern void pgraft_ha_slot_name(uint32 member, char *name);
 
 /* ---- ha_shmem.c ---- */
 extern void pgraft_ha_read_document(PgraftHaDocument *document);
+
+/*
+ * The same for a copy that the caller keeps and does not change: it costs nothing while
+ * the document stays as it is.  *version belongs to the copy, and is 0 at first.
+ */
+extern void pgraft_ha_refresh_document(PgraftHaDocument *document, uint32 *version);
 extern void pgraft_ha_read_local(PgraftHaLocal *local);
 extern void pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded);
 extern void pgraft_ha_publish_local(const PgraftHaLocal *local);

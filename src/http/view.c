@@ -42,11 +42,12 @@ pgraft_http_look(void)
 {
 	static PgraftHttpView view;
 	static raft_time began = 0;
+	static uint32 document_version = 0;
 
 	if (began == 0)
 		began = pgraft_monotonic_ms();
 
-	/* the large parts before that field are overwritten whole, or stay empty */
+	/* the large parts before that field are brought up to date, or stay empty */
 	memset((char *) &view + offsetof(PgraftHttpView, confirmed), 0,
 		   sizeof(view) - offsetof(PgraftHttpView, confirmed));
 	pgraft_read_status(&view.status);
@@ -56,7 +57,7 @@ pgraft_http_look(void)
 	view.manages = pgraft_ha_shared != NULL;
 	if (view.manages)
 	{
-		pgraft_ha_read_document(&view.document);
+		pgraft_ha_refresh_document(&view.document, &document_version);
 		pgraft_ha_read_local(&view.local);
 		view.sync = pgraft_http_sync_of(&view, (uint32) pgraft_node_id);
 	}

@@ -126,6 +126,19 @@ pgraft_ha_read_document(PgraftHaDocument *document)
 }
 
 void
+pgraft_ha_refresh_document(PgraftHaDocument *document, uint32 *version)
+{
+	uint32		current = pg_atomic_read_u32(&pgraft_ha_shared->document_version);
+
+	if (current != 0 && current == *version)
+		return;
+	pgraft_ha_read_document(document);
+
+	/* a copy that is newer than its version is only made once more */
+	*version = current;
+}
+
+void
 pgraft_ha_read_local(PgraftHaLocal *local)
 {
 	pgraft_read_block(&pgraft_ha_shared->local_version, &pgraft_ha_shared->local,

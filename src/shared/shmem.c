@@ -33,6 +33,9 @@
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 
+/* The part of PgraftMembers that is in use; mostly a tenth. */
+#define MEMBERS_SIZE(n) (offsetof(PgraftMembers, members) + (n) * sizeof(PgraftMemberStatus))
+
 /* enough for the cluster document of HA mode when /dev/shm is full */
 #define DSA_PLACE_BYTES (1024 * 1024)
 
@@ -225,7 +228,7 @@ void
 pgraft_publish_members(const PgraftMembers *members)
 {
 	pgraft_write_block(&pgraft_shared->members_version, &pgraft_shared->members,
-					   members, sizeof(PgraftMembers));
+					   members, MEMBERS_SIZE(members->n_members));
 }
 
 void
@@ -248,9 +251,19 @@ pgraft_read_status(PgraftStatus *status)
 void
 pgraft_read_members(PgraftMembers *members)
 {
+	int			n = 0;
+
 	pgraft_require_preloaded();
-	pgraft_read_block(&pgraft_shared->members_version, &pgraft_shared->members,
-					  members, sizeof(PgraftMembers));
+
+	/* the first copy only tells how many there are */
+	for (;;)
+	{
+		pgraft_read_block(&pgraft_shared->members_version, &pgraft_shared->members,
+						  members, MEMBERS_SIZE(n));
+		if (members->n_members <= n)
+			return;
+		n = members->n_members;
+	}
 }
 
 raft_time
