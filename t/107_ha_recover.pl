@@ -26,10 +26,12 @@ sub survivor
 	my ($left, $lost) = $role eq 'primary' ? ($primary, $standby) : ($standby, $primary);
 	$cluster->wait_synchronous(2);
 	$cluster->query($primary, 'CREATE TABLE kept AS SELECT 1 AS a');
-	$cluster->kill_all($lost);
 
+	# A machine without power closes no connection, so the survivor still believes in its leader.
+	$cluster->freeze_all($lost);
 	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $cluster->node($left)->data_dir ],
 		"the last remaining member, a $role, becomes a cluster");
+	$cluster->kill_frozen($lost);
 	is($cluster->wait_primary, $left, "the $role is the primary");
 	my ($ok, undef, $error) = $cluster->try_query($left, 'INSERT INTO kept VALUES (2)', 10);
 	ok($ok, "the $role: a commit waits for no standby") or diag($error);

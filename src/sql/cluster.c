@@ -26,6 +26,9 @@
 
 #include "support.h"
 
+/* A connection to a machine without power breaks within half of this time. */
+#define RECOVER_MS 10000
+
 PG_FUNCTION_INFO_V1(pgraft_sql_init);
 PG_FUNCTION_INFO_V1(pgraft_sql_recover);
 PG_FUNCTION_INFO_V1(pgraft_sql_add_node);
@@ -68,9 +71,14 @@ pgraft_sql_init(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_recover(PG_FUNCTION_ARGS)
 {
+	PgraftCall	call;
+
 	(void) fcinfo;
 	begin_change();
-	(void) request(PGRAFT_REQUEST_RECOVER, 0, NULL);
+	memset(&call, 0, sizeof(call));
+	call.kind = PGRAFT_REQUEST_RECOVER;
+	call.timeout_ms = Max(pgraft_request_timeout, RECOVER_MS);
+	pgraft_call(&call);
 	PG_RETURN_BOOL(true);
 }
 

@@ -40,7 +40,11 @@ typedef struct LogEnd
 	struct raft_hard_state hard_state;
 } LogEnd;
 
-static bool can_elect(PgraftNode *node);
+static bool has_heard_majority(PgraftNode *node, const struct raft_status *status, raft_time since);
+static bool believes_in_majority(PgraftNode *node, const struct raft_status *status);
+static bool listens_longer(PgraftNode *node, const struct raft_status *status,
+						   const PgraftOperation *op);
+static bool can_elect(PgraftNode *node, raft_time heard_since);
 static bool make_cluster(PgraftNode *node, PgraftError *error);
 static bool append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revision,
 							 PgraftError *error);
@@ -69,16 +73,13 @@ pgraft_recover_step(PgraftNode *node, PgraftOperation *op)
 			pgraft_operation_answer(node, op, PGRAFT_RESULT_OK, NULL);
 		return;
 	}
-	if (status.leader != 0 || can_elect(node))
+	if (!has_heard_majority(node, &status, op->started) && listens_longer(node, &status, op))
+		return;
+	if (has_heard_majority(node, &status, op->started) || believes_in_majority(node, &status))
 	{
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_NOT_ALONE, NULL);
 		return;
 	}
-
-	/* this member may have started just now; the others get time to be heard */
-	if (node->now < op->started + Min(2 * (raft_time) pgraft_election_timeout + RECONNECT_MS,
-									  op->timeout / 2))
-		return;
 	if (!pgraft_slot_set_proposed(pgraft_operation_slot(op)))
 	{
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_UNKNOWN, NULL);
@@ -94,17 +95,51 @@ pgraft_recover_step(PgraftNode *node, PgraftOperation *op)
 	}
 }
 
-/* Whether a majority of the voters is there, this member included. */
+/* Whether a leader or a majority has spoken after that time. */
 static bool
-can_elect(PgraftNode *node)
+has_heard_majority(PgraftNode *node, const struct raft_status *status, raft_time since)
+{
+	return (status->leader != 0 && status->leader != status->id && status->leader_contact > since) ||
+		can_elect(node, since + 1);
+}
+
+/* This stays true for some seconds after the others have lost power. */
+static bool
+believes_in_majority(PgraftNode *node, const struct raft_status *status)
+{
+	return status->leader != 0 || can_elect(node, 0);
+}
+
+/*
+ * This member may have started just now, or the others may have died just now.  Half of the
+ * request's time is for finding out.
+ */
+static bool
+listens_longer(PgraftNode *node, const struct raft_status *status, const PgraftOperation *op)
+{
+	raft_time	waited = node->now - op->started;
+
+	return waited < op->timeout / 2 &&
+		(waited < 2 * (raft_time) pgraft_election_timeout + RECONNECT_MS ||
+		 believes_in_majority(node, status));
+}
+
+/* Whether a majority of the voters is connected and has spoken, this member included. */
+static bool
+can_elect(PgraftNode *node, raft_time heard_since)
 {
 	const struct raft_config *config = raft_get_config(node->raft);
 	int			votes[RAFT_MAX_MEMBERS];
 	int			i;
 
 	for (i = 0; i < config->n_members; i++)
-		votes[i] = config->members[i].id == node->identity.node_id ||
-			pgraft_contact(node, config->members[i].id)->up ? RAFT_VOTE_YES : RAFT_VOTE_NO;
+	{
+		raft_id		id = config->members[i].id;
+		const PgraftPeerContact *contact = id != node->identity.node_id ? pgraft_contact(node, id) : NULL;
+
+		votes[i] = contact == NULL || (contact->up && contact->last_frame >= heard_since) ?
+			RAFT_VOTE_YES : RAFT_VOTE_NO;
+	}
 	return raft_vote_result(config, votes) == RAFT_VOTE_WON;
 }
 
