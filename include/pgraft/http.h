@@ -92,7 +92,7 @@ typedef struct PgraftHttpRequest
 	int			n_tags;
 	PgraftHttpTag tags[PGRAFT_HTTP_MAX_TAGS];	/* tag_NAME=VALUE */
 	/* who asks */
-	char		address[PGRAFT_HTTP_NAME_SIZE];
+	char		address[PGRAFT_HTTP_NAME_SIZE]; /* "" if it only reads */
 	bool		encrypted;
 	bool		local;			/* from an address of the loopback interface */
 	bool		wants_page;		/* prefers HTML: a browser */

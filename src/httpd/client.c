@@ -24,6 +24,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdarg.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,6 +59,7 @@ static bool take_headers(PgraftClient *client, const char *method);
 static int	method_of_name(const char *name);
 static bool take_body(PgraftClient *client, const char *data, size_t size);
 static void complete_request(PgraftClient *client);
+static void identify(PgraftClient *client);
 static enum MHD_Result send_answer(PgraftClient *client);
 static void settle(PgraftClient *client, int status, const char *text);
 static void settle_with(PgraftClient *client, int status, int type, const char *text,
@@ -181,14 +183,12 @@ pgraft_httpd_accept(struct MHD_Daemon *daemon, int listener)
 	fd = accept4(listener, (struct sockaddr *) &address, &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	if (fd < 0)
 		return;
-	memset(client, 0, sizeof(*client));
+	memset(client, 0, offsetof(PgraftClient, body));
 	client->state = PGRAFT_CLIENT_SPEAKS;
 	client->socket = fd;
 	client->deadline = pgraft_httpd_now() + SPEAK_MS;
 	client->request.encrypted = encrypted;
 	client->request.local = is_local(&address);
-	(void) getnameinfo((struct sockaddr *) &address, length, client->request.address,
-					   sizeof(client->request.address), NULL, 0, NI_NUMERICHOST);
 	if (MHD_add_connection(daemon, fd, (struct sockaddr *) &address, length) != MHD_YES)
 		client->state = PGRAFT_CLIENT_FREE; /* closed by libmicrohttpd */
 }
@@ -442,14 +442,29 @@ complete_request(PgraftClient *client)
 		request->body.error = MHD_HTTP_LENGTH_REQUIRED;
 	else
 		request->body.error = MHD_HTTP_BAD_REQUEST;
-	if (encrypted && request->method >= PGRAFT_HTTP_POST)
-		pgraft_httpd_read_names(client->connection, request);
+	if (request->method >= PGRAFT_HTTP_POST)
+		identify(client);
 	if (++last_number == 0)
 		last_number = 1;
 	request->number = last_number;
 	client->state = PGRAFT_CLIENT_TO_ASK;
 	client->deadline = pgraft_httpd_now() + WORKER_MS;
 	(void) MHD_suspend_connection(client->connection);
+}
+
+/* Who the client is matters only if it changes something. */
+static void
+identify(PgraftClient *client)
+{
+	const struct sockaddr *address =
+		MHD_get_connection_info(client->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+	socklen_t	length = address->sa_family == AF_INET6 ?
+		sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
+
+	(void) getnameinfo(address, length, client->request.address, sizeof(client->request.address),
+					   NULL, 0, NI_NUMERICHOST);
+	if (encrypted)
+		pgraft_httpd_read_names(client->connection, &client->request);
 }
 
 PgraftClient *

@@ -42,13 +42,14 @@ typedef struct PgraftClient
 	struct MHD_Connection *connection;
 	bool		greeted;		/* the headers of its request are there */
 	PgraftHttpRequest request;
-	char		body[PGRAFT_HTTPD_MAX_BODY];
 	size_t		body_length;
 	/* what it is told */
 	int			status;			/* 0 = not known yet */
 	int			type;			/* PgraftHttpType */
 	char	   *text;			/* malloc'd */
 	size_t		length;
+	char		body[PGRAFT_HTTPD_MAX_BODY];	/* last, because it is not
+												 * cleared */
 } PgraftClient;
 
 /* ---- serve.c ---- */

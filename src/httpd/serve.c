@@ -26,17 +26,19 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "internal.h"
 
 #define FAREWELL_MS 1000		/* for the last answers */
+#define PROMPT_US 2000			/* the worker mostly answers within that time */
 
 static void end_soon(int signal_number);
 static void turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options);
-static void ask_worker(int worker);
-static bool hear_worker(int worker);
+static bool ask_worker(int worker);
+static bool hear_worker(int worker, int flags);
 static void tell_worker(int worker, const char *message);
 
 static bool worker_lives = true;
@@ -45,6 +47,7 @@ __attribute__((visibility("default")))
 int
 pgraft_httpd_run(const PgraftHttpOptions *options)
 {
+	struct timeval prompt = {0, PROMPT_US};
 	struct MHD_Daemon *daemon;
 	long long	end;
 	int			i;
@@ -52,6 +55,11 @@ pgraft_httpd_run(const PgraftHttpOptions *options)
 	if (options->size != sizeof(PgraftHttpOptions))
 	{
 		tell_worker(options->worker, "the library is of another release than the server's");
+		return 1;
+	}
+	if (setsockopt(options->worker, SOL_SOCKET, SO_RCVTIMEO, &prompt, sizeof(prompt)) != 0)
+	{
+		tell_worker(options->worker, strerror(errno));
 		return 1;
 	}
 	(void) signal(SIGPIPE, SIG_IGN);
@@ -114,32 +122,41 @@ turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options)
 	if (poll(fds, (nfds_t) (2 + options->n_listen), (int) wait_ms) < 0)
 		return;
 	if ((fds[0].revents & ~POLLOUT) != 0)
-		worker_lives = hear_worker(options->worker);
+		worker_lives = hear_worker(options->worker, MSG_DONTWAIT);
 	for (i = 0; i < options->n_listen; i++)
 		if (fds[2 + i].revents != 0)
 			pgraft_httpd_accept(daemon, options->listen[i]);
 	(void) MHD_run(daemon);
-	ask_worker(options->worker);
+
+	/* a client that is alone gets its answer without the cost of another turn */
+	if (ask_worker(options->worker) && worker_lives && pgraft_httpd_count_clients() == 1)
+	{
+		worker_lives = hear_worker(options->worker, 0);
+		(void) MHD_run(daemon);
+	}
 }
 
-/* Whom it does not take now is passed on in a later turn. */
-static void
+/* Returns whether the worker took a request.  The rest is passed on in a later turn. */
+static bool
 ask_worker(int worker)
 {
 	PgraftClient *client;
+	bool		asked = false;
 
 	while ((client = pgraft_httpd_next_to_ask()) != NULL)
 	{
 		if (send(worker, &client->request, sizeof(client->request),
 				 MSG_DONTWAIT | MSG_NOSIGNAL) != (ssize_t) sizeof(client->request))
-			return;
+			break;
 		client->state = PGRAFT_CLIENT_ASKED;
+		asked = true;
 	}
+	return asked;
 }
 
-/* One answer.  False: the worker has gone. */
+/* One answer; the flags are those of recv().  False: the worker has gone. */
 static bool
-hear_worker(int worker)
+hear_worker(int worker, int flags)
 {
 	static union
 	{
@@ -148,7 +165,7 @@ hear_worker(int worker)
 	}			message;
 	ssize_t		n;
 
-	n = recv(worker, &message, sizeof(message), MSG_DONTWAIT);
+	n = recv(worker, &message, sizeof(message), flags);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return true;
 	if (n < (ssize_t) sizeof(PgraftHttpAnswer))
