@@ -98,6 +98,18 @@ pgraft_kv_node(KvRef ref)
 	return &pgraft_kv_block(ref)->node;
 }
 
+/* Inline, because a search needs it at each level of the tree. */
+static inline KvPiece
+pgraft_kv_first_piece(const KvNode *node)
+{
+	KvPiece		piece;
+
+	piece.bytes = node->bytes;
+	piece.length = KV_NODE_BYTES;
+	piece.next = node->next;
+	return piece;
+}
+
 /* ---- kv.c ---- */
 
 /* Around reading, in any process: not for longer than some milliseconds. */
@@ -119,7 +131,6 @@ extern void pgraft_kv_give_blocks(KvRef first);
 extern void pgraft_kv_discard(KvRef tree);
 extern bool pgraft_kv_reclaim_for_image(uint32 image);
 
-extern KvPiece pgraft_kv_first_piece(const KvNode *node);
 extern bool pgraft_kv_next_piece(KvPiece *piece);
 extern void pgraft_kv_copy(const KvNode *node, uint32 offset, char *to, uint32 length);
 

@@ -137,17 +137,6 @@ pgraft_kv_reclaim_for_image(uint32 image)
  * ----------------------------------------------------------------
  */
 
-KvPiece
-pgraft_kv_first_piece(const KvNode *node)
-{
-	KvPiece		piece;
-
-	piece.bytes = node->bytes;
-	piece.length = KV_NODE_BYTES;
-	piece.next = node->next;
-	return piece;
-}
-
 bool
 pgraft_kv_next_piece(KvPiece *piece)
 {
