@@ -9,6 +9,7 @@ use warnings FATAL => 'all';
 
 use PgraftHa;
 use Test::More;
+use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 my $cluster = PgraftHa->new(nodes => 5);
 $cluster->form;
@@ -17,6 +18,15 @@ my ($absent, @others) = grep { $_ != $old } $cluster->ids;
 
 $cluster->node($absent)->stop('fast');
 $cluster->wait_synchronous(4);
+$cluster->start_node($absent);
+$cluster->wait_synchronous(5);
+
+# A slow machine can only make this time longer.
+my $patience = $cluster->query($old, "SELECT setting::int / 1000.0 FROM pg_settings WHERE name = 'pgraft.election_timeout'");
+my $stopped = clock_gettime(CLOCK_MONOTONIC);
+$cluster->node($absent)->stop('fast');
+$cluster->wait_synchronous(4);
+cmp_ok(clock_gettime(CLOCK_MONOTONIC) - $stopped, '>', 0.9 * $patience, 'a second absence is not added to the first one');
 is($cluster->query($old, "SELECT sync_members FROM pg_stat_pgraft_ha") =~ /\b$absent\b/ ? 'in' : 'out', 'out', 'commits do not wait for a missing standby');
 $cluster->query($old, "INSERT INTO writes VALUES ('before', 1)");
 $cluster->kill_all($old);

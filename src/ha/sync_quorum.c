@@ -48,6 +48,13 @@
 #define IN_FORCE_MS 5000		/* then it is said that the setting is not
 								 * read */
 
+/* A member that does not stream from this primary. */
+typedef struct Absence
+{
+	uint32		id;				/* 0 = this place is free */
+	raft_time	since;
+} Absence;
+
 static char *wanted_names(const PgraftHaDocument *document, PgraftHaSyncSet *awaited);
 static void member_name(uint32 id, char *name);
 static void go_on_with_change(const PgraftHaDocument *document);
@@ -57,7 +64,8 @@ static int	connected_members(const PgraftHaDocument *document, const PgraftHaSyn
 							  PgraftHaSyncSet *there);
 static int	add_connected(const PgraftHaDocument *document, const PgraftHaSyncSet *now,
 						  PgraftHaVoucher voucher, PgraftHaSyncSet *there);
-static raft_time measure_absence(uint32 id);
+static void note_absences(const PgraftHaDocument *document);
+static raft_time absence_of(uint32 id, raft_time now);
 static bool is_wanted(const PgraftHaDocument *document, uint32 id);
 static void adapt_set(const PgraftHaDocument *document);
 static void propose_set(const PgraftHaDocument *document, const PgraftHaSyncSet *set);
@@ -73,6 +81,7 @@ static void add_id(PgraftHaSyncSet *set, uint32 id);
 static uint64 change_generation = 0;
 static XLogRecPtr change_barrier = InvalidXLogRecPtr;
 
+static Absence absences[PGRAFT_HA_MAX_MEMBERS];
 static raft_time too_few_since = 0; /* 0 = enough standbys are connected */
 static bool overridden = false;
 
@@ -188,6 +197,7 @@ pgraft_ha_sync_is_overridden(void)
 void
 pgraft_ha_watch_sync(const PgraftHaDocument *document)
 {
+	note_absences(document);
 	if (document->phase != PGRAFT_HA_STEADY || pgraft_ha_disabled("sync"))
 		return;
 	if (!record_mode(document))
@@ -378,32 +388,40 @@ add_connected(const PgraftHaDocument *document, const PgraftHaSyncSet *now,
 	return connected;
 }
 
+/* At each turn, so that an absence ends when the member streams again. */
+static void
+note_absences(const PgraftHaDocument *document)
+{
+	Absence		found[PGRAFT_HA_MAX_MEMBERS];
+	raft_time	now = pgraft_monotonic_ms();
+	int			i;
+
+	memset(found, 0, sizeof(found));
+	for (i = 0; i < document->n_members; i++)
+	{
+		uint32		id = document->members[i].id;
+
+		if (pgraft_ha_standby_flush(id) != InvalidXLogRecPtr)
+			continue;
+		found[i].id = id;
+		found[i].since = now - absence_of(id, now);
+	}
+	memcpy(absences, found, sizeof(absences));
+}
+
 /*
- * For how long a member of the set has not streamed.  A set with members that are away
- * needs the reports of all others at the next failover, and then no second member may be
- * lost.
+ * For how long a member has not streamed.  A set with members that are away needs the reports
+ * of all others at the next failover, and then no second member may be lost.
  */
 static raft_time
-measure_absence(uint32 id)
+absence_of(uint32 id, raft_time now)
 {
-	static struct
-	{
-		uint32		id;
-		raft_time	since;		/* 0 = it streams */
-	}			absent[PGRAFT_HA_MAX_MEMBERS];
-	raft_time	now = pgraft_monotonic_ms();
-	int			i = 0;
+	int			i;
 
-	while (i < PGRAFT_HA_MAX_MEMBERS - 1 && absent[i].id != 0 && absent[i].id != id)
-		i++;
-	if (absent[i].id != id)
-		absent[i].since = 0;
-	absent[i].id = id;
-	if (pgraft_ha_standby_flush(id) != InvalidXLogRecPtr)
-		absent[i].since = 0;
-	else if (absent[i].since == 0)
-		absent[i].since = now;
-	return absent[i].since != 0 ? now - absent[i].since : 0;
+	for (i = 0; i < PGRAFT_HA_MAX_MEMBERS; i++)
+		if (absences[i].id == id)
+			return now - absences[i].since;
+	return 0;
 }
 
 /* For how long fewer standbys than wanted have been connected. */
@@ -459,7 +477,8 @@ adapt_set(const PgraftHaDocument *document)
 		uint32		id = now->members[i];
 
 		if (!pgraft_ha_set_contains(&next, id) && (id & PGRAFT_HA_GONE) == 0 &&
-			measure_absence(id) < (raft_time) pgraft_election_timeout && is_wanted(document, id))
+			absence_of(id, pgraft_monotonic_ms()) < (raft_time) pgraft_election_timeout &&
+			is_wanted(document, id))
 			add_id(&next, id);
 	}
 	k = Min(wanted, next.n - 1);
