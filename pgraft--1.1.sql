@@ -1283,7 +1283,7 @@ CREATE VIEW pgraft_health AS
 			FROM (SELECT *, greatest(primary_value, max(value) OVER (PARTITION BY name)) AS most FROM pgraft_ha_settings()) h
 			WHERE value <> primary_value
 		UNION ALL
-		SELECT ha.node_id, s.name, s.name || ' is still ' || coalesce(h.value::text, s.setting) || ' on this server'
+		SELECT ha.node_id, s.name, s.name || ' is still ' || coalesce(h.value::text, pg_catalog.current_setting(s.name)) || ' on this server'
 				|| CASE WHEN s.pending_restart THEN ' until a restart.' ELSE '.  After the next restart it will be ' || s.reset_val || '.' END,
 				'Restart this server.'
 			FROM ha CROSS JOIN pg_catalog.pg_settings s
