@@ -72,7 +72,8 @@ ctl_wait_for_own(const CtlOptions *options)
 	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
 	PGconn	   *connection = ctl_connect_to_own(options->data_directory);
 
-	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested)
+	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested &&
+		   !ctl_recovery_has_died(options->data_directory))
 	{
 		PQfinish(connection);
 		ctl_pause(200);
@@ -109,6 +110,12 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 
 		paused = PQntuples(state) == 1 && strcmp(PQgetvalue(state, 0, 0), "paused") == 0;
 		PQclear(state);
+		if (ctl_recovery_has_died(options->data_directory))
+		{
+			pg_log_error("the server in \"%s\" has stopped before its recovery target", options->data_directory);
+			pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
+			return false;
+		}
 		if (paused || ctl_end_requested || ctl_now_ms() >= end)
 		{
 			pg_log_error("the server in \"%s\" %s", options->data_directory,
@@ -120,6 +127,13 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 		ctl_pause(200);
 	}
 	return true;
+}
+
+bool
+ctl_recovery_has_died(const char *data_directory)
+{
+	return !ctl_server_is_running(data_directory) &&
+		access(psprintf("%s/recovery.signal", data_directory), F_OK) == 0;
 }
 
 bool

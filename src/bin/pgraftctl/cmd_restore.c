@@ -25,10 +25,13 @@
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 
+#include "pgraft/restored.h"
+
 #define ANSWER_SECONDS 5
 #define ALONE_MS 3000			/* without a leader, until the others count as
 								 * absent */
 
+static bool recover_to_target(const CtlOptions *options);
 static bool find_restored(const char *data_directory, uint32 *timeline);
 static int	wait_for_role(const CtlOptions *options);
 static bool has_leader(const char *data_directory);
@@ -39,9 +42,7 @@ cmd_restore(int argc, char **argv)
 	CtlOptions	options;
 	const char *directory;
 	CtlPast		past;
-	PGconn	   *connection;
 	uint32		timeline;
-	bool		reached;
 
 	if (!ctl_parse_for_server(argc, argv, "ty", &options))
 		return CTL_USAGE;
@@ -75,13 +76,35 @@ cmd_restore(int argc, char **argv)
 	if (!ctl_confirm(&options, "All members will continue with this data, and lose what is newer.  Continue?") ||
 		!ctl_wish_restored(directory, true, timeline))
 		return CTL_FAILED;
-	if (!ctl_server_is_running(directory) &&
-		ctl_start_server(directory, NULL, options.timeout_seconds) != CTL_OK)
-		return CTL_FAILED;
-	connection = ctl_wait_for_own(&options);
-	reached = connection != NULL && ctl_has_reached_target(connection, &options);
+	if (recover_to_target(&options))
+		return wait_for_role(&options);
+	if (ctl_recovery_has_died(directory))
+	{
+		/*
+		 * the next backup in this directory may be restored for another
+		 * purpose
+		 */
+		(void) unlink(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(directory)));
+		pg_log_error("recovery has failed, and the other members keep their data");
+		pg_log_error_hint("Check the recovery target and \"restore_command\", restore the backup again, and repeat the command.");
+	}
+	return CTL_FAILED;
+}
+
+/* False after a message. */
+static bool
+recover_to_target(const CtlOptions *options)
+{
+	PGconn	   *connection;
+	bool		reached;
+
+	if (!ctl_server_is_running(options->data_directory) &&
+		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
+		return false;
+	connection = ctl_wait_for_own(options);
+	reached = connection != NULL && ctl_has_reached_target(connection, options);
 	PQfinish(connection);
-	return reached ? wait_for_role(&options) : CTL_FAILED;
+	return reached;
 }
 
 /* Whether recovery has ended at a target, on that timeline, or will (0). */

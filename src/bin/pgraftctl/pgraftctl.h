@@ -797,6 +797,9 @@ extern PGconn *ctl_wait_for_own(const CtlOptions *options);
 /* False after a message, for example when recovery pauses there. */
 extern bool ctl_has_reached_target(PGconn *connection, const CtlOptions *options);
 
+/* Whether a server that was started has ended before its recovery did. */
+extern bool ctl_recovery_has_died(const char *data_directory);
+
 /* Whether the cluster can do nothing, as far as this server knows. */
 extern bool ctl_has_lost_majority(PGconn *connection, const char *target);
 
