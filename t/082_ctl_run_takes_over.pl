@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 
 use IO::Select;
 use IO::Socket::UNIX;
-use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting all_follow);
+use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting all_follow postmaster);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Socket qw(SOCK_DGRAM);
@@ -27,6 +27,7 @@ for my $id (2, 3)
 	succeeds([ 'join', member_options($id), '--from', $from ], qr/Member $id/, "join of member $id");
 }
 sql(1, 'CREATE TABLE t (n int)');
+all_follow();
 
 # ----------------------------------------------------------------
 # servers that run
@@ -64,7 +65,7 @@ for my $id (2, 3)
 	wait_until("server $id is started again", sub { (postmaster($id) // $killed) != $killed && ask($id, 'SELECT 1') });
 }
 pass('a server that was taken over is restarted after a kill');
-wait_counting(wait_primary(), grep { $_ != wait_primary() } 1 .. 3);
+all_follow();
 stop_run(3, 'TERM');
 start_run(3);
 my $primary = all_follow();
@@ -81,7 +82,7 @@ kill('STOP', @frozen);
 my $asked = () = said($primary) =~ /it does not answer/g;
 wait_until('the supervisor has no answer', sub { (() = said($primary) =~ /it does not answer/g) > $asked });
 kill('CONT', @frozen);
-wait_until('the silent primary answers again', sub { ask($primary, 'SELECT 1') });
+wait_until('the silent primary works again', sub { (ask($primary, 'SELECT pgraft_is_primary()') // '') eq 't' });
 is(postmaster($primary), $silent, 'a silent primary that was not replaced is not killed');
 sql($primary, 'SELECT pgraft_resume()');
 $primary = all_follow();
@@ -108,12 +109,6 @@ wait_counting($new, $primary);
 pass('the frozen server becomes a standby');
 stop_run($_, 'TERM') for grep({ $_ != $new } 1 .. 3), $new;
 done_testing();
-
-sub postmaster
-{
-	my ($id) = @_;
-	return -e "$data{$id}/postmaster.pid" && slurp_file("$data{$id}/postmaster.pid") =~ /^(\d+)/ ? $1 : undef;
-}
 
 sub children
 {

@@ -8,7 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting all_follow);
+use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting all_follow postmaster);
 use PgraftHttp;
 use PgraftWriter;
 use PostgreSQL::Test::Cluster;
@@ -125,11 +125,13 @@ sub broken_standby
 	my $primary = wait_primary();
 	my $file = sql($id, "SELECT pg_relation_filepath('kept')");
 
-	sql($_, 'CHECKPOINT') for $primary, $id;
+	sql($primary, 'CHECKPOINT');
+	wait_counting($primary, $id);
+	sql($id, 'CHECKPOINT');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$id});
 	unlink("$data{$id}/$file") or die "could not remove the file of a table: $!";
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
-	wait_until('the broken standby answers', sub { defined ask($id, 'SELECT 1') });
+	wait_counting($primary, $id);
 	is(ask($id, 'SELECT count(*) FROM kept'), undef, 'a standby has lost a table');
 	succeeds([ 'reinit', '--yes', at($primary), "node$id" ], qr/^Done: member $id has a new copy/, 'reinit of a broken standby');
 	is(sql($id, 'SELECT count(*) FROM kept'), 100, 'the standby has all rows again');
@@ -148,6 +150,7 @@ sub by_http
 	like($ask->($id, '/restart', body => '{"role": "replica"}'), qr/^202 it has begun/, 'POST /restart of a standby');
 	wait_until('the standby was restarted', sub { (postmaster($id) // $before) != $before && defined ask($id, 'SELECT 1') });
 	wait_counting($primary, $id);
+	wait_until('the restart is recorded as done', sub { (ask($primary, "SELECT state FROM pgraft_node_task($id)") // '') eq 'done' });
 	my $answer;
 	wait_until('the restarted standby has heard all members', sub { ($answer = $ask->($id, '/reinitialize')) !~ /^503 .* is needed/ });
 	is($answer, "200 reinitialize started\n", 'POST /reinitialize of a standby');
@@ -215,4 +218,3 @@ sub no_primary
 
 sub standbys { my $primary = all_follow(); return grep { $_ != $primary } 1 .. 3; }
 sub at { my ($id) = @_; return ('-h', $sockets, '-p', $port{$id}); }
-sub postmaster { my ($id) = @_; return -e "$data{$id}/postmaster.pid" && slurp_file("$data{$id}/postmaster.pid") =~ /^(\d+)/ ? $1 : undef; }

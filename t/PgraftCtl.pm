@@ -9,6 +9,7 @@ package PgraftCtl;
 use strict;
 use warnings FATAL => 'all';
 
+use Carp qw(croak);
 use Exporter 'import';
 use IPC::Run;
 use PgraftSql;
@@ -20,7 +21,7 @@ use Time::HiRes qw(time);
 
 our @EXPORT = qw($directory $sockets $user %data %port %consensus_port
   set_up member_options connection pgraftctl refused succeeds ask sql wait_until wait_primary);
-our @EXPORT_OK = qw(%run start_run stop_run said wait_counting all_follow receiver lock_view);
+our @EXPORT_OK = qw(%run start_run stop_run said wait_counting all_follow receiver lock_view postmaster);
 
 our ($directory, $sockets, $user, %data, %port, %consensus_port);
 
@@ -54,7 +55,7 @@ END
 
 	# first, or they would start their servers again
 	kill('KILL', values %run);
-	for my $id (grep { -e "$data{$_}/postmaster.pid" } keys %data)
+	for my $id (grep { defined $data{$_} && -e "$data{$_}/postmaster.pid" } keys %data)
 	{
 		system('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$id});
 	}
@@ -67,7 +68,7 @@ sub member_options
 	return ('-D', $data{$id}, '--node-id', $id, '--port', $consensus_port{$id}, '--pg-port', $port{$id}, '--socket-directory', $sockets);
 }
 
-sub connection { my ($id) = @_; return "host='$sockets' port=$port{$id} dbname=postgres connect_timeout=2"; }
+sub connection { my ($id) = @_; return "host='$sockets' port=$port{$id} dbname=postgres connect_timeout=$patience"; }
 
 # Exit code, output, errors
 sub pgraftctl
@@ -101,25 +102,37 @@ sub succeeds
 	return;
 }
 
-# undef when it does not answer, or with an error
+# Success, output, errors.  The server has $seconds to let us in.
+sub execute
+{
+	my ($id, $statement, $seconds) = @_;
+	my ($said, $error) = ('', '');
+	my @answer = PgraftSql::run({ host => $sockets, port => $port{$id}, seconds => 300, connect_seconds => $seconds }, $statement);
+
+	return @answer if @answer;
+
+	IPC::Run::run([ 'psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-d', connection($id) . " connect_timeout=$seconds", '-c', $statement ],
+		'<', \'', '>', \$said, '2>', \$error);
+	chomp $said;
+	return ($? == 0, $said, $error);
+}
+
+# undef when it does not answer, or with an error.  A loop asks again, so it need not wait long
+# for a server that may be frozen.
 sub ask
 {
 	my ($id, $statement) = @_;
-	my ($said, $error) = ('', '');
-	my @answer = PgraftSql::run({ host => $sockets, port => $port{$id}, seconds => 300, connect_seconds => 2 }, $statement);
+	my ($ok, $said) = execute($id, $statement, $PgraftSql::kept ? 2 : 10);
 
-	return $answer[0] ? $answer[1] : undef if @answer;
-
-	IPC::Run::run([ 'psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-d', connection($id), '-c', $statement ],
-		'<', \'', '>', \$said, '2>', \$error);
-	chomp $said;
-	return $? == 0 ? $said : undef;
+	return $ok ? $said : undef;
 }
 
 sub sql
 {
 	my ($id, $statement) = @_;
-	return ask($id, $statement) // die "server $id: \"$statement\" failed";
+	my ($ok, $said, $error) = execute($id, $statement, $patience);
+
+	return $ok ? $said : croak "server $id: \"$statement\" failed: $error";
 }
 
 sub wait_until
@@ -134,14 +147,38 @@ sub wait_until
 		$meanwhile->();
 		my $result = $condition->();
 		return $result if $result;
-		die "timed out while waiting until $what" if time() > $end;
+		croak "timed out while waiting until $what" if time() > $end;
 
 		# a look starts programs, on the processor that the servers need
 		select(undef, undef, undef, 0.05 + 2 * (time() - $start));
 	}
 }
 
-# Until these standbys follow the primary and count for commits.
+# PostgreSQL counts a standby as soon as a change of the sync set begins.  But the cluster survives
+# the next fault only when that change has ended, the member votes, and both servers know that.
+sub counts
+{
+	my ($primary, $id) = @_;
+	my $agreed = "SELECT 1 FROM pg_stat_pgraft_ha h, pgraft_get_nodes() n WHERE h.phase = 'steady' AND h.primary_id = $primary"
+	  . " AND $id = ANY (h.sync_members) AND h.next_sync_members IS NULL AND n.node_id = $id AND n.role = 'voter'";
+	my $streams = "SELECT FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming' AND sync_state = 'quorum'";
+
+	return ask($primary, "$agreed AND h.accepts_writes AND EXISTS ($streams)") && ask($id, "$agreed AND h.own_role = 'standby'");
+}
+
+sub wait_replayed
+{
+	my ($primary, @ids) = @_;
+	my $lsn = wait_until("server $primary names the end of its WAL", sub { ask($primary, 'SELECT pg_current_wal_flush_lsn()') });
+
+	for my $id (@ids)
+	{
+		wait_until("server $id has replayed $lsn", sub { ask($id, "SELECT 1 WHERE pg_last_wal_replay_lsn() >= '$lsn'") });
+	}
+	return;
+}
+
+# Until these standbys follow the primary, count for commits, and show what was committed.
 sub wait_counting
 {
 	my ($primary, @ids) = @_;
@@ -149,20 +186,30 @@ sub wait_counting
 
 	for my $id (@ids)
 	{
-		wait_until("server $id follows $primary and counts for commits",
-			sub { (ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming' AND sync_state = 'quorum'") // 0) == 1 });
+		wait_until("server $id follows $primary and counts for commits", sub { counts($primary, $id) });
 	}
+	wait_replayed($primary, @ids);
 	return;
 }
 
-# Returns the primary.  A server that is stopped before would end a promotion half done.
+# Returns the primary, which may change meanwhile.  A server that is stopped before would end a
+# promotion half done.
 sub all_follow
 {
 	local $PgraftSql::kept = $PgraftSql::kept || {};
-	my $id = wait_primary();
+	my $id;
 
-	wait_counting($id, grep { $_ != $id } 1 .. 3);
+	wait_until('all servers follow the primary and count for commits',
+		sub { $id = wait_primary(); !grep { $_ != $id && !counts($id, $_) } 1 .. 3 });
+	wait_replayed($id, grep { $_ != $id } 1 .. 3);
 	return $id;
+}
+
+# Its pid, or undef.  A server that stops removes the file at any moment.
+sub postmaster
+{
+	my ($id) = @_;
+	return (eval { slurp_file("$data{$id}/postmaster.pid") } // '') =~ /^(\d+)/ ? $1 : undef;
 }
 
 sub receiver
