@@ -82,6 +82,9 @@ sub majority_is_lost
 		qr/Members left out: 2 .*, 3 .*Use --yes/s, 'recover lists the members that are left out, and asks for confirmation');
 	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $cluster->node(1)->data_dir ],
 		'the last remaining member becomes a cluster');
+
+	# recover has started the server, which must end with the test
+	$cluster->node(1)->_update_pid(1);
 	is($cluster->query(1, "SELECT pgraft_kv_get('a')"), 'precious', 'the new cluster has the old keys');
 	cmp_ok($cluster->query(1, "SELECT pgraft_kv_put('b', 'd')"), '>', $revision + 1_000_000, 'the new cluster uses higher revisions');
 	return;

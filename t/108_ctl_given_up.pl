@@ -24,7 +24,7 @@ $data{1} = "$directory/disk/data";
 plan skip_all => 'this machine allows no overlay file system' if !new_container() || !mount_layer('disk', 'blocks');
 
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-succeeds([ 'join', member_options($_), '--from', connection(1) . ' connect_timeout=60' ], qr/Member $_/, "join of member $_") for 2, 3;
+succeeds([ 'join', member_options($_), '--from', connection(1) ], qr/Member $_/, "join of member $_") for 2, 3;
 wait_counting(1, 2, 3);
 lose_row();
 check_copy($_) for 1, 2;
@@ -78,7 +78,7 @@ sub check_copy
 	}
 	my ($status, $said, $error) = pgraftctl('rejoin', '--yes', '-D', $data{$id});
 	is($status, 0, "member $id is repaired") or diag($said, $error);
-	($data{4}) = $said =~ /Keeping its data in "(.*before-epoch-\d+)"/ or die "rejoin names no copy: $said";
+	$data{4} = ($said =~ /Keeping its data in "(.*before-epoch-\d+)"/)[0] // die "rejoin names no copy: $said";
 	wait_counting(3, $id);
 
 	$port{4} = PostgreSQL::Test::Cluster::get_free_port();
@@ -101,7 +101,7 @@ sub replace_container
 	is(wait_until('member 2 takes part', sub { ask(2, "SELECT pgraft_kv_get('key')") }), 'value', 'the member works in a new container');
 	wait_counting(3, 2);
 	is(sql(3, $question), $incarnation, 'its membership is the same');
-	system_or_bail('pg_basebackup', '-D', "$directory/backup", '--no-sync', '-c', 'fast', '-X', 'none', '-d', connection(2) . ' connect_timeout=60');
+	system_or_bail('pg_basebackup', '-D', "$directory/backup", '--no-sync', '-c', 'fast', '-X', 'none', '-d', connection(2));
 	is(join(' ', glob("$directory/backup/*member*")), '', "a backup has none of the member's own files");
 	return;
 }
