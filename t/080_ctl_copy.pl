@@ -9,6 +9,8 @@
 use strict;
 use warnings FATAL => 'all';
 
+use Cwd qw(abs_path);
+use PgraftCluster;
 use PgraftCtl qw(:DEFAULT start_run stop_run said wait_counting);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -18,6 +20,7 @@ die "PGRAFT_PRELOAD is not set: run the tests with make\n" if !$ENV{PGRAFT_PRELO
 set_up('copy');
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass";
 my $half = 'pgsql_tmp.half';
+my $disk = bless({}, 'PgraftCluster');
 
 # ----------------------------------------------------------------
 # a newcomer needs WAL that the primary would have removed
@@ -29,9 +32,10 @@ append_to_file("$data{1}/pgraft.conf", "log_filename = 'server.log'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 wait_primary();
 sql(1, 'CREATE TABLE t (n int)');
-my $join = IPC::Run::start([ 'pgraftctl', 'join', member_options(2), '--from', $from ], '<', \'', '>&', \my $joined);
-my $copying = wait_until('the primary is copied', sub { program('pg_basebackup') });
+my $join = start_held(\my $joined, 'join', member_options(2), '--from', $from);
+wait_until('the primary is copied', sub { program('pg_basebackup') });
 is(sql(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_copy2'"), 1, 'a replication slot keeps WAL for the new member');
+$disk->disk(2, stall => 0);
 while ($join->pumpable)
 {
 	# each time all WAL goes that nobody holds
@@ -57,6 +61,7 @@ append_to_file("$data{3}/postgresql.conf",
 	"shared_preload_libraries = 'pgraft'\npgraft.node_id = 3\npgraft.port = $consensus_port{3}\nport = $port{3}\nunix_socket_directories = '$sockets'\n");
 system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{3}, '-l', "$data{3}.log");
 sql(1, "SELECT pgraft_add_node(3, '127.0.0.1', $consensus_port{3}, 'witness')");
+wait_until('the witness votes', sub { ask(1, "SELECT count(*) FROM pgraft_get_nodes() WHERE role = 'witness'") });
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
 my $space = "$directory/space";
 mkdir($space) or die "could not make \"$space\": $!";
@@ -103,14 +108,16 @@ for my $moment ('while it copies', 'when the copy is complete')
 	{
 		# the first time without space for two copies, so the old data goes first
 		local %ENV = (%ENV, $moment =~ /complete/ ? () : (LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so", PGRAFT_FREE_MB => 30));
-		IPC::Run::start([ 'pgraftctl', 'rejoin', '--yes', '--force', '-D', $data{2} ], '<', \'', '>&', \$out);
+		start_held(\$out, 'rejoin', '--yes', '--force', '-D', $data{2});
 	};
 	wait_until('the primary is copied', sub { program('pg_basebackup') });
 	if ($moment =~ /complete/)
 	{
+		$disk->disk(2, stall => 0);
 		wait_until('the copy is complete', sub { !program('pg_basebackup') });
 	}
 	kill('KILL', $run->{KIDS}[0]{PID});
+	$disk->disk(2, stall => 0);
 	eval { $run->finish };
 	like($out, qr/removing the old data first/, 'the old data is removed first') if $moment !~ /complete/;
 	start_run(2);
@@ -141,6 +148,19 @@ rename("$directory/wal2", "$directory/elsewhere") or die "could not rename: $!";
 refused([ 'rejoin', '--yes', '-D', $data{2} ], 1, qr/is a link to a missing directory.*hint: Mount/s, 'rejoin while the disk of pg_wal is not mounted');
 ok(-e "$data{2}/global/pg_control", 'a refused rejoin removes no data');
 done_testing();
+
+# Starts pgraftctl with a disk that stalls the copy, which could otherwise begin and end between
+# two looks.
+sub start_held
+{
+	my ($output, @command) = @_;
+
+	$disk->make_disk(2, undef, abs_path($data{2}) . "/$half");
+	$disk->disk(2, stall => 1);
+	my %faults = %{ $disk->{environment}{2} };
+	local %ENV = (%ENV, %faults, LD_PRELOAD => join(' ', $faults{LD_PRELOAD}, $ENV{LD_PRELOAD} // ()));
+	return IPC::Run::start([ 'pgraftctl', @command ], '<', \'', '>&', $output);
+}
 
 sub nothing_left
 {

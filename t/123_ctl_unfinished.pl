@@ -50,9 +50,9 @@ sub init_that_cannot_work
 
 sub init_that_was_killed
 {
-	killed_when('initdb runs', sub { -e "$data{1}/pgsql_tmp.half/PG_VERSION" }, 'init', member_options(1));
-	killed_when('the database is prepared', sub { -e "$data{1}/postmaster.pid" }, 'init', member_options(1), '--name', 'first');
-	killed_when('the server starts as a member', sub { -e "$data{1}/standby.signal" }, 'init', member_options(1), '--name', 'first', '--cluster-id', 'wrong');
+	killed_when('initdb runs', "$data{1}/pgsql_tmp.half/PG_VERSION", 'init', member_options(1));
+	killed_when('the database is prepared', "$data{1}/postmaster.pid", 'init', member_options(1), '--name', 'first');
+	killed_when('the server starts as a member', "$data{1}/standby.signal", 'init', member_options(1), '--name', 'first', '--cluster-id', 'wrong');
 	succeeds([ 'init', member_options(1) ], qr/Member 1 \("node1"\) is the primary of cluster "pgraft"/, 'the corrected init');
 	is(sql(1, "SELECT name, address, port FROM pgraft_get_nodes()"), "node1|127.0.0.1|$consensus_port{1}", 'the member has the options of the last init');
 	is(roles(), 'pgraft_node1', 'no role of another name is left');
@@ -85,8 +85,8 @@ sub join_that_was_killed
 {
 	my @wrong = ('join', member_options(2), '--from', $from, '--node-id', 7, '--port', PostgreSQL::Test::Cluster::get_free_port());
 
-	killed_when('the primary is copied', sub { -e "$data{2}/pgsql_tmp.half" }, @wrong);
-	killed_when('the server starts', sub { -e "$data{2}/postmaster.pid" }, @wrong);
+	killed_when('the primary is copied', "$data{2}/pgsql_tmp.half", @wrong);
+	killed_when('the server starts', "$data{2}/postmaster.pid", @wrong);
 	succeeds([ 'join', member_options(2), '--from', $from ], qr/Member 2 \("node2"\) follows/, 'the corrected join');
 	is(sql(2, "SELECT current_setting('pgraft.node_id'), current_setting('pgraft.port')"), "2|$consensus_port{2}", 'the server has the corrected settings');
 	like(slurp_file("$data{2}.pgpass"), qr/:pgraft_node2:/, 'the joined server uses the login role of its name');
@@ -102,7 +102,7 @@ sub join_over_a_database
 	system_or_bail('initdb', '-D', $data{3}, '-A', 'trust', '--no-sync');
 	my $before = system_identifier(3);
 
-	killed_when('the settings are written', sub { -e "$data{3}/pgraft.conf" }, 'init', member_options(3));
+	killed_when('the settings are written', "$data{3}/pgraft.conf", 'init', member_options(3));
 	refused([ 'join', member_options(3), '--from', $from ], 1, qr/belongs to another database/, "join after an unfinished init, $_ time") for 'first', 'second';
 	is(system_identifier(3), $before, 'join does not copy over a database that an unfinished init has found');
 	system('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{3}) if -e "$data{3}/postmaster.pid";
@@ -151,19 +151,21 @@ sub roles
 	return sql(1, "SELECT string_agg(rolname, ' ' ORDER BY rolname) FROM pg_roles WHERE rolname LIKE 'pgraft!_node%' ESCAPE '!' OR rolname LIKE 'pgraft!_first%' ESCAPE '!'");
 }
 
+# Kills the command when $path exists.  The command waits for that, or it could end between two looks.
 sub killed_when
 {
-	my ($what, $condition, @command) = @_;
+	my ($what, $path, @command) = @_;
 	my $pid = fork() // die "could not fork: $!";
 
 	if ($pid == 0)
 	{
+		@ENV{qw(LD_PRELOAD PGRAFT_HOLD_WHEN)} = ("$ENV{PGRAFT_PRELOAD}/pgraft_kill.so", $path);
 		open(STDIN, '<', '/dev/null');
 		open(STDOUT, '>>', "$directory/killed.log");
 		open(STDERR, '>&', \*STDOUT);
 		exec('pgraftctl', @command) or POSIX::_exit(127);
 	}
-	wait_until("$what, and $command[0] can be killed", sub { $condition->() || waitpid($pid, POSIX::WNOHANG()) });
+	wait_until("$what, and $command[0] can be killed", sub { -e $path || waitpid($pid, POSIX::WNOHANG()) });
 	is(kill('KILL', $pid), 1, "$command[0] is killed when $what");
 	waitpid($pid, 0);
 	return;

@@ -12,6 +12,8 @@
  *		PGRAFT_KILL_FILE	a file with the end of a name: the process that removes such a
  *							file, or renames one to it, is killed right afterwards, and
  *							this file is gone.  Of servers, any process.
+ *		PGRAFT_HOLD_WHEN	a path: once it exists, the first program waits for its kill
+ *							before its next rename or connection
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -25,16 +27,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 static void set_up(void) __attribute__((constructor));
 
 static void kill_if_named(const char *path);
+static void hold_if_due(void);
 
 static long steps = 0;			/* 0 = never */
 static char *last_path = NULL;
+static char *hold_path = NULL;
 static int	(*real_rename) (const char *, const char *) = NULL;
 static int	(*real_unlink) (const char *) = NULL;
+static int	(*real_connect) (int, __CONST_SOCKADDR_ARG, socklen_t) = NULL;
 
 static void
 set_up(void)
@@ -44,14 +50,18 @@ set_up(void)
 	/* a pointer to a function does not fit into one to an object in ISO C */
 	*(void **) &real_rename = dlsym(RTLD_NEXT, "rename");
 	*(void **) &real_unlink = dlsym(RTLD_NEXT, "unlink");
+	*(void **) &real_connect = dlsym(RTLD_NEXT, "connect");
+	if (getenv("PGRAFT_HOLD_WHEN") != NULL)
+		hold_path = strdup(getenv("PGRAFT_HOLD_WHEN"));
 	if (getenv("PGRAFT_KILL_TO") != NULL)
 		last_path = strdup(getenv("PGRAFT_KILL_TO"));
 	if (at != NULL)
 		steps = strtol(at, NULL, 10);
-	if (at == NULL && last_path == NULL)
+	if (at == NULL && last_path == NULL && hold_path == NULL)
 		return;
 	unsetenv("PGRAFT_KILL_AT");
 	unsetenv("PGRAFT_KILL_TO");
+	unsetenv("PGRAFT_HOLD_WHEN");
 	unsetenv("LD_PRELOAD");
 }
 
@@ -74,11 +84,26 @@ kill_if_named(const char *path)
 	kill(getpid(), SIGKILL);
 }
 
+static void
+hold_if_due(void)
+{
+	if (hold_path != NULL && access(hold_path, F_OK) == 0)
+		kill(getpid(), SIGSTOP);
+}
+
+int
+connect(int fd, __CONST_SOCKADDR_ARG address, socklen_t length)
+{
+	hold_if_due();
+	return real_connect(fd, address, length);
+}
+
 int
 rename(const char *from, const char *to)
 {
 	int			result;
 
+	hold_if_due();
 	if ((steps > 0 && --steps == 0) || (last_path != NULL && strcmp(to, last_path) == 0))
 		kill(getpid(), SIGKILL);
 	result = real_rename(from, to);
