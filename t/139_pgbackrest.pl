@@ -13,6 +13,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 plan skip_all => 'there is no pgbackrest; "scripts/install-deps backup" installs it' if system('pgbackrest version >/dev/null 2>&1') != 0;
+my ($release) = `pgbackrest version` =~ /(\d+\.\d+)/;
+my ($major) = `pg_config --version` =~ /(\d+)/;
+plan skip_all => "pgBackRest $release knows no PostgreSQL after 15" if $major > 15 && $release < 2.46;
 
 set_up('pgbackrest');
 my $conf = "$directory/pgbackrest.conf";
@@ -56,7 +59,7 @@ sql($primary, 'INSERT INTO precious VALUES (2)');
 sql($primary, "SELECT pg_create_restore_point('before')");
 sql($primary, 'DROP TABLE precious');
 my $file = sql($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
-wait_until("the new primary archives $file", sub { (ask($primary, "SELECT last_archived_wal >= '$file' FROM pg_stat_archiver") // '') eq 't' });
+wait_until("the new primary archives $file", sub { (ask($primary, "SELECT last_archived_wal >= '$file' COLLATE \"C\" FROM pg_stat_archiver") // '') eq 't' });
 pass('the new primary goes on with the archive');
 
 pgbackrest(1, '--delta', '--type=name', '--target=before', '--target-action=promote', 'restore');

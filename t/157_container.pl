@@ -172,7 +172,7 @@ sub make_machine
 	my ($settings) = slurp_file("$deploy/container/Dockerfile") =~ /^RUN echo '(.*)' \| tee -a \S+postgresql\.conf\.sample/m or die 'the Dockerfile has no settings';
 	my ($sample) = map { "$_/postgresql.conf.sample" } split /\n/, `pg_config --sharedir`;
 
-	make_path("$directory/secrets", map { ("$directory/volume$_", "$directory/tmp$_", "$sockets/$_") } 1 .. 3);
+	make_path("$directory/secrets", map { ("$directory/volume$_", "$sockets/$_") } 1 .. 3);
 	append_to_file("$directory/hosts", "127.0.0.1 localhost\n" .
 		join('', map { "10.77.0.$_ $names[$_ - 1].default.svc.cluster.local " . host_name($_) . " $names[$_ - 1]\n" } 1 .. 3));
 	append_to_file("$directory/sample", slurp_file($sample) . "$settings\n");
@@ -187,10 +187,12 @@ sub make_machine
 
 sub host_name { my ($id) = @_; return $names[ $id - 1 ] =~ s/\..*//r; }
 
+# PostgreSQL has its socket in /run/postgresql or in /tmp, depending on who has built it.  So
+# both are the directory in which ask() looks.
 sub start_container
 {
 	my ($id) = @_;
-	my ($area, $tmp) = ($ENV{PGRAFT_SOURCE} =~ s{/[^/]+$}{}r, "$directory/tmp$id");
+	my ($area, $tmp) = ($ENV{PGRAFT_SOURCE} =~ s{/[^/]+$}{}r, "$sockets/$id");
 
 	# what is staged for this test may lie in /tmp, which is the container's own
 	my $below = $area =~ m{^/tmp(/.*)} ? $1 : '/unused';
@@ -200,6 +202,7 @@ sub start_container
 	  "mkdir -p '$tmp$below'", "mount --bind '$area' '$tmp$below'", "mount --rbind '$tmp' /tmp",
 	  'exec ' . join(' ', command_of_image());
 	$network->add($id);
+	my $logged = (-s "$directory/container$id.log") || 0;
 	my $pid = fork() // die "could not fork: $!";
 
 	if ($pid == 0)
@@ -210,7 +213,7 @@ sub start_container
 		open(STDERR, '>&', \*STDOUT);
 		exec(PgraftNamespaces::inside($id), qw(unshare --mount --uts --ipc --pid --fork --kill-child --mount-proc sh -c), $enter) or POSIX::_exit(127);
 	}
-	$container{$id} = { pid => $pid, said => -s "$directory/container$id.log" // 0 };
+	$container{$id} = { pid => $pid, said => $logged };
 	$container{$id}{first} = wait_until("container $id has a process",
 		sub { -e "/proc/$pid/task/$pid/children" && slurp_file("/proc/$pid/task/$pid/children") =~ /^(\d+)/ ? $1 : undef });
 	return;
@@ -283,6 +286,11 @@ sub all_follow
 			my $id = primary() or return 0;
 			return (ask($id, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'") // 0) == 2;
 		});
+
+	# only then the cluster survives the loss of any member
+	my $complete = "SELECT count(*) FROM pg_stat_pgraft_ha h, pgraft_get_nodes() n"
+	  . " WHERE n.role = 'voter' AND n.node_id = ANY (h.sync_members) AND h.next_sync_members IS NULL";
+	wait_until("member $_ knows that all vote and count for commits", sub { (ask($_, $complete) // 0) == 3 }) for 1 .. 3;
 	return;
 }
 
