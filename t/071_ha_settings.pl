@@ -9,6 +9,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftEventually;
 use PgraftHa;
 use Test::More;
 
@@ -31,7 +32,7 @@ my %high = (
 my $left = "primary_slot_name = 'gone'\nprimary_conninfo = 'host=elsewhere hostaddr=192.0.2.1 port=1'\n" .
 	"recovery_end_command = '/no/such/command'\narchive_cleanup_command = '/no/such/command %r'\nwal_receiver_status_interval = 0\n";
 $left .= "promote_trigger_file = '/'\n" if `pg_config --version` =~ /^PostgreSQL 15/;
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n$left" . settings(%low));
+my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n$left" . settings(%low));
 $cluster->form;
 is($cluster->query($_, 'SHOW archive_cleanup_command'), '', "server $_ removes nothing from the archive") for $cluster->ids;
 $cluster->wait_synchronous(3);
@@ -107,7 +108,7 @@ sub primary_is_lost
 
 	$cluster->wait_synchronous(3);
 	$cluster->kill9($old);
-	my $id = $cluster->wait_primary(not => $old, seconds => 10);
+	my $id = $cluster->wait_primary(not => $old);
 	is($cluster->query($id, 'SELECT count(*) FROM pg_prepared_xacts'), 10, 'the next primary has the prepared transactions');
 	$cluster->query($id, "COMMIT PREPARED 'p1'");
 	$cluster->start_node($old);
@@ -152,7 +153,7 @@ sub everywhere_in_force
 		is($cluster->query($member, "SELECT string_agg(name || ' = ' || setting || chr(10), '' ORDER BY name) FROM pg_settings
 				WHERE name IN ('" . join("', '", @names) . "')"), join('', map { "$_\n" } sort(split(/\n/, settings(%low)))),
 			"all low values are in force on server $member");
-		is($cluster->query($member, "SELECT status FROM pgraft_health WHERE check_name = 'settings'"), 'ok', "no setting of server $member waits for a restart");
+		eventually(sub { $cluster->ask($member, "SELECT status FROM pgraft_health WHERE check_name = 'settings'") }, 'ok', "no setting of server $member waits for a restart");
 	}
 	return;
 }

@@ -9,12 +9,13 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftEventually;
 use PgraftHa;
 use PgraftInit;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 256MB\nshared_buffers = 32MB\nbgwriter_lru_maxpages = 0\n");
+my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\nshared_buffers = 32MB\nbgwriter_lru_maxpages = 0\n");
 $cluster->form;
 my $old = $cluster->wait_primary;
 my @others = grep { $_ != $old } $cluster->ids;
@@ -34,17 +35,19 @@ $publisher->safe_psql('postgres', "ALTER SYSTEM SET synchronous_standby_names = 
 $publisher->reload;
 $publisher->poll_query_until('postgres', "SELECT count(*) = 1 FROM pg_stat_replication WHERE sync_state = 'sync'")
   or die 'the subscriber is not synchronous';
+
+# A worker that confirmed only in its next round would sleep for a second first.  A busy machine
+# delays some commits as long, but not all.
 for my $level ('on', 'remote_apply')
 {
-	my @seconds;
-	for my $n (1 .. 5)
-	{
+	my $prompt = 0;
+
+	eventually(sub {
 		my $since = time();
-		$publisher->safe_psql('postgres', "SET synchronous_commit = $level; INSERT INTO rows SELECT max(n) + 1 FROM rows");
-		push @seconds, time() - $since;
-	}
-	@seconds = sort { $a <=> $b } @seconds;
-	cmp_ok($seconds[2], '<', 0.6, sprintf('synchronous_commit = %s: a commit takes %.0f ms', $level, 1000 * $seconds[2]));
+
+		$publisher->safe_psql('postgres', "SET synchronous_commit = $level; INSERT INTO rows SELECT min(n) - 1 FROM rows");
+		return $prompt = time() - $since < 0.6 ? $prompt + 1 : 0;
+	}, 3, "synchronous_commit = $level: commits in a row do not wait for the worker's next round");
 }
 $publisher->safe_psql('postgres', 'ALTER SYSTEM RESET synchronous_standby_names');
 $publisher->reload;
@@ -59,11 +62,11 @@ $cluster->query($old, 'SELECT pg_reload_conf()');
 my $worker = $cluster->query($old, "SELECT pid FROM pg_stat_subscription WHERE subname = 's'");
 $publisher->safe_psql('postgres', 'INSERT INTO rows VALUES (50)');
 my $row = $publisher->safe_psql('postgres', 'SELECT pg_current_wal_lsn()');
-$cluster->wait_until('the row is applied', sub { $cluster->ask($old, 'SELECT count(*) FROM rows WHERE n = 50') == 1 });
+$cluster->wait_until('the row is applied', sub { ($cluster->ask($old, 'SELECT count(*) FROM rows WHERE n = 50') // -1) == 1 });
 my $commit = $cluster->query($old, 'SELECT pg_current_wal_insert_lsn()');
 $cluster->query($old, "SELECT pg_terminate_backend($worker)");
 $cluster->wait_until('another worker has said what it has', sub {
-	$cluster->ask($old, "SELECT pid <> $worker FROM pg_stat_subscription WHERE subname = 's'") eq 't' &&
+	($cluster->ask($old, "SELECT pid <> $worker FROM pg_stat_subscription WHERE subname = 's'") // '') eq 't' &&
 	  $publisher->safe_psql('postgres', "SELECT write_lsn >= '$row' FROM pg_stat_replication WHERE application_name = 's'") eq 't' });
 my $confirmed = $publisher->safe_psql('postgres', "SELECT confirmed_flush_lsn >= '$row' FROM pg_replication_slots WHERE slot_name = 's'");
 my $flushed = $cluster->query($old, "SELECT pg_current_wal_flush_lsn() >= '$commit'");
@@ -82,7 +85,7 @@ my @receivers = map { $cluster->walreceiver($_) } @others;
 kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 $publisher->safe_psql('postgres', 'INSERT INTO rows SELECT generate_series(101, 110)');
 my $inserted = $publisher->safe_psql('postgres', 'SELECT pg_current_wal_lsn()');
-$cluster->wait_until('the rows are applied', sub { $cluster->ask($old, 'SELECT count(*) FROM rows WHERE n > 100') == 10 });
+$cluster->wait_until('the rows are applied', sub { ($cluster->ask($old, 'SELECT count(*) FROM rows WHERE n > 100') // -1) == 10 });
 $publisher->safe_psql('postgres', 'INSERT INTO elsewhere VALUES (0)');
 ok($publisher->poll_query_until('postgres', sprintf($sent, 'write')), 'the subscriber has received the later rows');
 is($publisher->safe_psql('postgres', "SELECT flush_lsn < '$inserted' AND replay_lsn < '$inserted' AND confirmed_flush_lsn < '$inserted'
@@ -100,7 +103,7 @@ kill('CONT', @receivers);
 
 my $new = $cluster->wait_primary(not => $old);
 $publisher->safe_psql('postgres', 'INSERT INTO rows VALUES (200)');
-$cluster->wait_until('the new primary subscribes', sub { $cluster->ask($new, 'SELECT count(*) FROM rows WHERE n = 200') == 1 });
+$cluster->wait_until('the new primary subscribes', sub { ($cluster->ask($new, 'SELECT count(*) FROM rows WHERE n = 200') // -1) == 1 });
 is($cluster->query($new, 'SELECT count(*) FROM rows'), $publisher->safe_psql('postgres', 'SELECT count(*) FROM rows'),
 	'the new primary has every row');
 ok($publisher->poll_query_until('postgres', sprintf($sent, 'flush')), 'the new primary confirms all rows');

@@ -13,6 +13,7 @@ use CPAN::Meta::YAML;
 use JSON::PP qw(decode_json);
 use PgraftCluster;
 use PgraftCtl qw(:DEFAULT all_follow lock_view);
+use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
@@ -101,7 +102,8 @@ sub as_patronictl
 	like($out, qr/^\+ Cluster: pgraft \($system\) -*\+-[-+]*\+\n\| Member \|\s+Host\s+\|\s+Role\s+\|\s+State\s+\| TL \| Receive LSN \| Lag \| Replay LSN \| Lag \|\n/,
 		'list has the border and the columns of patronictl');
 	like($out, qr/^\| node$primary \W+127\.0\.0\.1:$port{$primary} \W+Leader \W+running \W+\d+ \|\s+\|\s+\|\s+\|\s+\|$/m, 'list names the leader');
-	like($out, qr{^\| node$_ \W+127\.0\.0\.1:$port{$_} \W+Quorum Standby \W+streaming \W+\d+ \| 0/\w+ +\| +0 \| 0/\w+ +\| +0 \|$}m, "list shows what standby $_ has")
+	eventually(sub { (pgraftctl('list', at($primary)))[1] },
+		qr{^\| node$_ \W+127\.0\.0\.1:$port{$_} \W+Quorum Standby \W+streaming \W+\d+ \| 0/\w+ +\| +0 \| 0/\w+ +\| +0 \|$}m, "list shows what standby $_ has")
 	  for $standby, $other;
 	like((pgraftctl('topology', at($primary)))[1], qr/^\| node$primary .*\n\| \+ node\d .*\n\| \+ node\d /m, 'topology has the leader first');
 	like((pgraftctl('status', at($primary)))[1], qr/^\+ Cluster: pgraft \($system\) -/, 'status names the cluster, too');
@@ -109,7 +111,8 @@ sub as_patronictl
 	my $rows = decode_json((pgraftctl('list', '-f', 'json', at($standby)))[1]);
 	my %row = map { $_->{Member} => $_ } @$rows;
 	is_deeply([ sort keys %{ $row{"node$primary"} } ], [qw(Cluster Host Member Role State TL)], 'list -f json leaves out what the leader does not have');
-	is($row{"node$standby"}{'Receive Lag'}, 0, 'a standby knows its own lag');
+	eventually(sub { (grep { $_->{Member} eq "node$standby" } @{ decode_json((pgraftctl('list', '-f', 'json', at($standby)))[1]) })[0]{'Receive Lag'} },
+		0, 'a standby knows its own lag');
 	is($row{"node$other"}{'Receive LSN'}, 'unknown', 'a standby does not invent the position of another one');
 
 	sql($primary, 'SELECT pgraft_pause()');
@@ -145,7 +148,7 @@ sub formats
 
 	my ($out, $start) = ('', time());
 	my $watch = IPC::Run::start([ 'pgraftctl', 'list', '-W', '-f', 'tsv', at($id) ], '<', \'', '>', \$out, IPC::Run::timeout(60));
-	$watch->pump until (() = $out =~ /^Cluster\t/mg) == 2;
+	$watch->pump until (() = $out =~ /^Cluster\t/mg) >= 2;
 	cmp_ok(time() - $start, '>=', 2, 'list -W repeats the output every 2 seconds');
 	$watch->kill_kill;
 	return;
@@ -216,7 +219,8 @@ sub dead_standby
 		is(sql($id, "SELECT state FROM pgraft_ha_members() WHERE node_id = $dead"), 'unreachable', "the view on server $id says so, too");
 		my $since = sql($id, "SELECT extract(epoch FROM '$row->{'No answer since'}'::timestamptz)");
 
-		cmp_ok(abs($since - $killed), '<', 3, "server $id knows since when the dead one does not answer");
+		# the last answer came a little before the kill, and the time is shown in whole seconds
+		ok($since > $killed - 3 && $since < time() + 1, "server $id knows since when the dead one does not answer") or diag("$since, killed at $killed");
 		wait_until("the problems on server $id name it", sub {
 				(pgraftctl('status', at($id)))[1] =~ /^warning: members: .*node$dead \(does not answer since 2\d\d\d-/m });
 		pass("server $id lists the dead member among the problems");

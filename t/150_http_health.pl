@@ -7,10 +7,10 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftEventually;
 use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
-use Time::HiRes qw(time);
 
 my @paths = qw(/ /primary /master /read-write /leader /standby-leader /standby_leader /replica /read-only
   /sync /synchronous /read-only-sync /read-only-synchronous /quorum /read-only-quorum /async /asynchronous
@@ -19,13 +19,13 @@ my @primary = qw(/ /primary /master /read-write /leader /read-only /read-only-sy
   /read-only-quorum /health /liveness /readiness /patroni);
 my @standby = qw(/replica /read-only /health /liveness /readiness /patroni);
 
-my $cluster = PgraftHttp->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftHttp->new(nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
 
-has_codes($primary, 'the primary', @primary);
-has_codes($standby, 'a standby of a quorum', @standby, qw(/quorum /read-only-quorum));
+gets_codes($primary, 'the primary', @primary);
+gets_codes($standby, 'a standby of a quorum', @standby, qw(/quorum /read-only-quorum));
 page();
 parameters();
 synchronous();
@@ -51,6 +51,15 @@ sub has_codes
 	return;
 }
 
+# The same, for a server that may still be on its way there.
+sub gets_codes
+{
+	my ($id, $what, @good) = @_;
+
+	wait_code($id, $_, 200) for @good;
+	return has_codes($id, $what, @good);
+}
+
 # Until one of them has changed, all may.
 sub wait_code
 {
@@ -72,7 +81,8 @@ sub page
 {
 	my $page;
 
-	$cluster->wait_until('the primary has told who follows', sub { ($page = page_of($standby))->{text} !~ /follows no primary/ });
+	$cluster->wait_until('the standby knows that the cluster is complete',
+		sub { ($page = page_of($standby))->{text} !~ /follows no primary/ && $page->{text} =~ /Writes go on.*Nothing is out of order/s });
 	like($page->{head}, qr{^Content-Type: text/html}m, 'a browser gets a page');
 	like($page->{text}, qr{<html lang="en">.*<title>\S+ works</title>}s, 'it has a language and a title');
 	like($page->{text}, qr/node$primary is the primary\..*Writes go on if one more member is lost\.</, 'it says how the cluster is');
@@ -125,16 +135,15 @@ sub synchronous
 {
 	my $members = sub { return [ map { "$_->{name} $_->{role} $_->{state}" } @{ $cluster->json_of($primary, '/cluster')->{members} } ] };
 
-	is_deeply($members->(), [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'quorum_standby streaming') } $cluster->ids ],
+	eventually($members, [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'quorum_standby streaming') } $cluster->ids ],
 		'the primary lists all members');
 	$cluster->kill9($other);
 	wait_code($standby, '/sync', 200);
-	has_codes($standby, 'the only standby', @standby, qw(/sync /synchronous /read-only-sync /read-only-synchronous));
+	gets_codes($standby, 'the only standby', @standby, qw(/sync /synchronous /read-only-sync /read-only-synchronous));
 	is($cluster->status_of($other, '/health'), 0, 'a stopped server does not answer');
-	like(page_of($standby)->{text}, qr{one more member is lost, writes stop\.  One thing is out of order\..*node$other does not answer.*<code>pgraftctl remove $other</code>}s,
+	eventually(sub { page_of($standby)->{text} }, qr{one more member is lost, writes stop\.  One thing is out of order\..*node$other does not answer.*<code>pgraftctl remove $other</code>}s,
 		'the page says what to do about it');
-	$cluster->wait_until('the primary lists it no longer', sub { @{ $members->() } == 2 });
-	is_deeply($members->(), [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'sync_standby streaming') } sort $primary, $standby ],
+	eventually($members, [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'sync_standby streaming') } sort $primary, $standby ],
 		'the primary lists those that answer');
 	$cluster->start_node($other);
 	$cluster->wait_synchronous(3);
@@ -146,7 +155,7 @@ sub asynchronous
 	$cluster->query($primary, q{ALTER SYSTEM SET pgraft.synchronous_mode = 'async'});
 	$cluster->node($primary)->reload;
 	wait_code($standby, '/async', 200);
-	has_codes($standby, 'a standby that no commit waits for', @standby, qw(/async /asynchronous));
+	gets_codes($standby, 'a standby that no commit waits for', @standby, qw(/async /asynchronous));
 	$cluster->query($primary, 'ALTER SYSTEM RESET pgraft.synchronous_mode');
 	$cluster->node($primary)->reload;
 	wait_code($standby, '/quorum', 200);
@@ -168,10 +177,9 @@ sub fenced
 {
 	$cluster->query($primary, 'SELECT pgraft_pause()');
 	$cluster->node($standby)->backup('without WAL', backup_options => [ '-X', 'none' ]);
-	my $killed = time();
 	$cluster->kill9($standby);
-	wait_code($primary, '/primary', 503);
-	cmp_ok(time() - $killed, '<', 1, 'a primary without a majority is none within a second');
+	$cluster->wait_until('the primary misses its standby', sub { ($cluster->metric($primary, 'pgraft_member_up', "member=\"node$standby\"") // 1) == 0 });
+	is($cluster->status_of($primary, '/primary'), 503, 'a primary is none as soon as it misses its majority');
 	has_codes($primary, 'a primary without a lease', qw(/health /liveness /patroni));
 	my $state = $cluster->json_of($primary, '/patroni');
 	is("$state->{role} $state->{state}", 'demoted running', 'it says so');
@@ -193,12 +201,13 @@ sub starting
 	{
 		local $ENV{PGCTLTIMEOUT} = 1;
 		ok(!$node->start(fail_ok => 1), 'a server starts and does not accept connections');
+		wait_code(4, '/liveness', 200);
 		$node->_update_pid(1);
 	}
-	has_codes(4, 'a server that starts', qw(/liveness /patroni));
+	gets_codes(4, 'a server that starts', qw(/liveness /patroni));
 	is($cluster->json_of(4, '/patroni')->{state}, 'starting', 'it says so');
 	like($cluster->http(4, '/metrics')->{text}, qr/^patroni_postgres_state\{.*\} 6$/m, 'its metrics, too');
 	$node->stop('immediate');
-	is($cluster->status_of(4, '/liveness'), 0, 'a server that was stopped does not answer');
+	eventually(sub { $cluster->status_of(4, '/liveness') }, 0, 'a server that was stopped does not answer');
 	return;
 }

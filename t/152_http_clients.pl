@@ -15,11 +15,13 @@ use Test::More;
 use Time::HiRes qw(time);
 
 use constant CROWD => 500;      # connections of one process
+use constant PLACES => 128;     # PGRAFT_HTTPD_MAX_CLIENTS
 
 my $cluster = PgraftHttp->new(nodes => 1);
 my $started;
 
 $cluster->form;
+$cluster->wait_codes(1, '/primary' => 200);
 $started = $cluster->query(1, 'SELECT pg_postmaster_start_time()');
 cost();
 crowd();
@@ -103,17 +105,12 @@ sub crowd
 		push @pids, $pid;
 	}
 	$cluster->wait_until('the crowd is there', sub { 2 == grep { -s "$area/crowd.$_" } @pids });
-	my $longest = 0;
-	my $good = 0;
-	for (1 .. 50)
-	{
-		my $began = time();
 
-		$good += $cluster->status_of(1, '/primary') == 200;
-		$longest = time() - $began if time() - $began > $longest;
-	}
+	# these take all places, and have all their time before them
+	my @silent = map { $cluster->http_connect(1) } 1 .. PLACES;
+	my $good = grep { $cluster->status_of(1, '/primary') == 200 } 1 .. 50;
 	is($good, 50, 'health checks pass while 1,000 connections say nothing');
-	cmp_ok($longest, '<', 1, 'and take no longer');
+	ok(!IO::Select->new($silent[-1])->can_read(0), 'and do not wait until the time of those has ended');
 	close($hold);
 	waitpid($_, 0) for @pids;
 	cmp_ok(own_memory(front()), '<', 3000, 'the process that talks to them has less than 3 MB for itself');
@@ -133,7 +130,7 @@ sub slow
 	{
 		print $slow 'x';
 	}
-	cmp_ok(time() - $began, '<', 8, 'a request must be complete within seconds');
+	ok(scalar IO::Select->new($slow)->can_read(0), 'a request that never ends is cut off, although bytes go on coming');
 	is($cluster->status_of(1, '/primary'), 200, 'others are served');
 	return;
 }
@@ -187,17 +184,25 @@ sub shutdown_at_once
 {
 	my @idle = map { $cluster->http_connect(1) } 1 .. 10;
 	my $front = front();
-	my $began = time();
 
+	# a process that stands still never gets rid of its clients
+	is($cluster->status_of(1, '/primary'), 200, 'the idle clients have been accepted');
+	kill('STOP', $front);
+	ok($cluster->node(1)->stop('fast', fail_ok => 1), 'clients do not hold up a shutdown');
+	kill('KILL', $front);
+	$cluster->start_node(1);
+	$cluster->wait_codes(1, '/primary' => 200);
+
+	@idle = map { $cluster->http_connect(1) } 1 .. 10;
+	$front = front();
 	$cluster->node(1)->stop('fast');
-	cmp_ok(time() - $began, '<', 5, 'clients do not hold up a shutdown');
-	$cluster->wait_until('the process that talks to clients ends', sub { !kill(0, $front) }, 5);
+	$cluster->wait_until('the process that talks to clients ends', sub { !kill(0, $front) });
 	$cluster->start_node(1);
 	$cluster->wait_codes(1, '/primary' => 200);
 
 	$front = front();
 	$cluster->kill9(1);
-	$cluster->wait_until('it ends after a killed postmaster, too', sub { !kill(0, $front) }, 5);
+	$cluster->wait_until('it ends after a killed postmaster, too', sub { !kill(0, $front) });
 	pass('it ends after a killed postmaster, too');
 	return;
 }
@@ -217,5 +222,6 @@ sub missing_library
 	like(slurp_file($node->logfile), qr/"pgraft\.http_port" is set, but the library .* could not be read.*HINT:.*libmicrohttpd/s, 'it says why, and what to do');
 	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pgraft'\n");
 	$cluster->start_node(1);
+	$cluster->wait_codes(1, '/primary' => 200);
 	return;
 }

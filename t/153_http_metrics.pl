@@ -8,6 +8,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
+use PgraftEventually;
 use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -67,16 +68,20 @@ sub values_are_true
 	$cluster->wait_until('all members answer', sub { ($cluster->metric($first, 'pgraft_members_may_fail') // 0) == 1 });
 	is($cluster->metric($first, 'patroni_primary') . $cluster->metric($standby, 'patroni_primary'), '10', 'who is the primary');
 	is($cluster->metric($first, 'patroni_replica') . $cluster->metric($standby, 'patroni_replica'), '01', 'and who is not');
-	is($cluster->metric($standby, 'patroni_quorum_standby'), 1, 'a standby counts for commits');
+	eventually(sub { $cluster->metric($standby, 'patroni_quorum_standby') }, 1, 'a standby counts for commits');
 	is($cluster->metric($first, 'patroni_postgres_server_version'), $cluster->query($first, 'SHOW server_version_num'), 'the version');
 	is($cluster->metric($first, 'pgraft_epoch'), $cluster->query($first, 'SELECT epoch FROM pg_stat_pgraft_ha'), 'the epoch');
 	is($cluster->metric($first, 'pgraft_member_up', "member=\"node$standby\""), 1, 'a member answers');
 	cmp_ok($cluster->metric($first, 'pgraft_certificate_expiry_timestamp_seconds', 'certificate="member"'), '>', time(), 'when the certificate ends');
 
-	my $commits = $cluster->metric($first, 'pgraft_commit_duration_seconds_count');
-	$cluster->query($first, q{SELECT pgraft_kv_put('key' || i, repeat('x', 10000)) FROM generate_series(1, 10) i});
-	is($cluster->metric($first, 'pgraft_commit_duration_seconds_count'), $commits + 10, 'each command is counted');
-	is($cluster->metric($first, 'pgraft_commit_duration_seconds_bucket', 'le="+Inf"'), $commits + 10, 'in a bucket, too');
+	# a command of the cluster itself may come in between
+	eventually(sub {
+		my $before = $cluster->metric($first, 'pgraft_commit_duration_seconds_count');
+
+		$cluster->query($first, q{SELECT pgraft_kv_put('key' || i, repeat('x', 10000)) FROM generate_series(1, 10) i});
+		return [ map { $_ - $before } $cluster->metric($first, 'pgraft_commit_duration_seconds_count'),
+			$cluster->metric($first, 'pgraft_commit_duration_seconds_bucket', 'le="+Inf"') ];
+	}, [ 10, 10 ], 'each command is counted, in a bucket, too');
 	is($cluster->metric($first, 'pgraft_store_keys'), 10, 'keys in the store');
 	cmp_ok($cluster->metric($first, 'pgraft_store_bytes'), '>', 100_000, 'and their size');
 
@@ -110,16 +115,20 @@ sub watch
 sub killed
 {
 	my @others = grep { $_ != $first } $cluster->ids;
+	my $killed = time();
 
 	$cluster->kill9($first);
 	my ($new) = @{ (watch(@others, $first))[-1] };
 	isnt($new, undef, 'another server answers as the primary');
 	$cluster->wait_until('its log tells when it began to accept writes', sub { slurp_file($cluster->node($new)->logfile) =~ /accepts writes as the primary of epoch/ });
-	cmp_ok($cluster->metric($new, 'pgraft_last_failover_duration_seconds'), '<', 10, 'the failover took seconds at most');
+
+	# it counts from the last word of the old primary, at most an election timeout before the kill
+	cmp_ok($cluster->metric($new, 'pgraft_last_failover_duration_seconds'), '<', time() - $killed + 1, 'the failover took no longer than we waited');
 	cmp_ok($cluster->metric($new, 'pgraft_last_failover_duration_seconds'), '>', 0, 'and some time');
 	is($cluster->metric($new, 'pgraft_without_primary_seconds'), '0.000000', 'there is a primary');
-	is($cluster->metric($new, 'pgraft_member_up', "member=\"node$first\""), 0, 'the killed server is down');
-	is($cluster->metric($new, 'pgraft_members_may_fail'), 0, 'no other may fail now');
+	eventually(sub { $cluster->metric($new, 'pgraft_member_up', "member=\"node$first\"") }, 0, 'the killed server is down');
+	eventually(sub { $cluster->metric($new, 'pgraft_members_may_fail') }, 0, 'no other may fail now');
+	$cluster->wait_until('Prometheus has the second primary', sub { grep { $_ eq "node$new 1" } ask_prometheus('patroni_primary') }) if $prometheus;
 	$cluster->start_node($first);
 	$cluster->follows_or_rewound($first);
 	$cluster->wait_synchronous(3);
@@ -200,10 +209,9 @@ sub story
 	$cluster->wait_until('Prometheus has the new primary', sub { ($up) = ask_prometheus('sum(patroni_primary)'); return ($up // '') eq ' 1' });
 	my @were = ask_prometheus('max_over_time(patroni_primary[5m]) == 1');
 	cmp_ok(scalar @were, '>=', 2, 'it has seen another one before');
-	my ($epochs) = ask_prometheus('max(pgraft_epoch) - min(min_over_time(pgraft_epoch[5m]))');
-	cmp_ok($epochs, '>=', 2, 'and the epochs of two failovers');
-	my @alert = ask_prometheus('(max by (scope) (patroni_primary) < 1) and (max by (scope) (patroni_standby_leader) < 1)');
-	is(scalar @alert, 0, 'the usual alert is quiet');
+	eventually(sub { scalar ask_prometheus('max(pgraft_epoch) - min(min_over_time(pgraft_epoch[5m])) >= 2') }, 1, 'and the epochs of two failovers');
+	eventually(sub { scalar ask_prometheus('(max by (scope) (patroni_primary) < 1) and (max by (scope) (patroni_standby_leader) < 1)') },
+		0, 'the usual alert is quiet');
 	$prometheus->kill_kill(grace => 2);
 	return;
 }
