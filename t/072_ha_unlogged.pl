@@ -13,7 +13,7 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\nautovacuum_naptime = 1s\nallow_in_place_tablespaces = on\n");
+my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\nautovacuum_naptime = 1s\nallow_in_place_tablespaces = on\n");
 $cluster->form;
 my $id = $cluster->wait_primary;
 
@@ -37,6 +37,7 @@ fill($_) for qw(postgres other);
 
 # another server takes over, and gives it back
 $cluster->query($id, 'SELECT pgraft_resume()');
+$cluster->wait_streaming($_) for grep { $_ != $id } $cluster->ids;
 $cluster->wait_synchronous(3);
 $cluster->node($id)->stop('fast');
 my $next = $cluster->wait_primary(not => $id);

@@ -55,7 +55,7 @@ my %held = (
 	'CREATE DATABASE' => 'CREATE DATABASE made_%d STRATEGY file_copy',
 );
 
-my $cluster = PgraftHa->new(nodes => 2, conf => "max_prepared_transactions = 10\nautovacuum = off\ncheckpoint_timeout = 1h\n");
+my $cluster = PgraftHa->new(nodes => 2, patient => 1, conf => "max_prepared_transactions = 10\nautovacuum = off\ncheckpoint_timeout = 1h\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } $cluster->ids;

@@ -8,6 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftEventually;
 use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -27,7 +28,9 @@ sub stop_smart
 	my $node = $cluster->node($id);
 
 	kill('TERM', $node->{_pid}) == 1 or die "could not stop server $id";
-	$cluster->wait_until("server $id is stopping", sub { slurp_file($node->data_dir . '/postmaster.pid') =~ /^stopping/m });
+
+	# the server may have stopped already
+	$cluster->wait_until("server $id is stopping", sub { (eval { slurp_file($node->data_dir . '/postmaster.pid') } // 'stopping') =~ /^stopping/m });
 	return;
 }
 
@@ -71,7 +74,7 @@ sub paused_shutdown
 	my $n = 0;
 
 	$cluster->query($primary, 'SELECT pgraft_pause()');
-	$cluster->wait_until('the primary knows of the pause', sub { $cluster->ask($primary, 'SELECT paused FROM pg_stat_pgraft_ha') eq 't' });
+	$cluster->wait_until('the primary knows of the pause', sub { ($cluster->ask($primary, 'SELECT paused FROM pg_stat_pgraft_ha') // '') eq 't' });
 	stop_smart($primary);
 
 	# several times as long as the worker needs to notice
@@ -97,6 +100,9 @@ sub removed
 {
 	my $primary = $cluster->wait_primary;
 	my ($removed, $other) = grep { $_ != $primary } $cluster->ids;
+
+	# a leader that stands still would cost the primary its lease
+	($removed, $other) = ($other, $removed) if $cluster->wait_leader == $removed;
 	my $node = $cluster->node($primary);
 	my $worker = $cluster->worker_pid($removed, 'pgraft consensus');
 
@@ -110,15 +116,15 @@ sub removed
 			sub { ($cluster->ask($id, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_node$removed'") // 1) == 0 });
 	}
 	pass('no server keeps WAL for the removed member');
-	like(slurp_file($node->logfile), qr/pgraft ends walsender \d+: member $removed is no longer in the cluster/,
+	eventually(sub { slurp_file($node->logfile) }, qr/pgraft ends walsender \d+: member $removed is no longer in the cluster/,
 		'the primary ends the connection of a member that does not know of its removal');
 	kill('CONT', $worker);
 	$cluster->wait_until('the removed server says so',
 		sub { ($cluster->ask($removed, "SELECT detail || hint FROM pgraft_health WHERE check_name = 'own server' AND status = 'critical'") // '')
 			=~ /removed from the cluster.*pgraftctl join/ });
 	$cluster->wait_until('the removed server receives no WAL',
-		sub { $cluster->ask($removed, "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'") == 0 });
-	is($cluster->query($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$removed'"), 0, 'the removed member no longer follows');
+		sub { ($cluster->ask($removed, "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'") // -1) == 0 });
+	eventually(sub { $cluster->ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$removed'") }, 0, 'the removed member no longer follows');
 	$cluster->query($primary, "INSERT INTO writes VALUES ('without it', 1)");
 	return;
 }

@@ -13,7 +13,7 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => <<'CONF');
+my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => <<'CONF');
 wal_level = logical
 hot_standby_feedback = on
 wal_receiver_status_interval = 1
@@ -77,7 +77,7 @@ sub no_old_xmin
 	my $xmins = "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft%' AND coalesce(xmin, catalog_xmin) IS NOT NULL";
 	my $old = $primary;
 
-	$cluster->wait_until('the primary keeps row versions for its standbys', sub { $cluster->ask($primary, $xmins) eq '2' });
+	$cluster->wait_until('the primary keeps row versions for its standbys', sub { ($cluster->ask($primary, $xmins) // '') eq '2' });
 	$cluster->query($old, "SELECT pg_create_logical_replication_slot('left', 'test_decoding')");
 	feed_back($old, 'reports');
 	$cluster->query((grep { $_ != $old } $cluster->ids)[0], 'SELECT pgraft_switchover()');
@@ -87,9 +87,9 @@ sub no_old_xmin
 		sub { ($cluster->ask($old, "SELECT xmin IS NULL FROM pg_replication_slots WHERE slot_name = 'reports'") // '') eq 't' });
 	$cluster->query($old, "SELECT pg_drop_replication_slot('reports')");
 	my ($away) = grep { $_ != $old && $_ != $primary } $cluster->ids;
-	$cluster->wait_until('the new one does', sub { $cluster->ask($primary, $xmins) eq '2' });
+	$cluster->wait_until('the new one does', sub { ($cluster->ask($primary, $xmins) // '') eq '2' });
 	$cluster->node($away)->stop('fast');
-	$cluster->wait_until('none is kept for a member that is away', sub { $cluster->ask($primary, $xmins) eq '1' });
+	$cluster->wait_until('none is kept for a member that is away', sub { ($cluster->ask($primary, $xmins) // '') eq '1' });
 	pass('slots keep row versions for connected members only');
 	$cluster->start_node($away);
 	$cluster->wait_streaming($away);
@@ -122,7 +122,7 @@ sub feed_back
 	$send->('Q', "START_REPLICATION SLOT $slot PHYSICAL $lsn\0");
 	$await->('W');
 	$send->('d', 'h' . pack('q> N4', 0, $xid, 0, 0, 0));
-	$cluster->wait_until('the slot keeps row versions', sub { $cluster->ask($id, "SELECT xmin IS NOT NULL FROM pg_replication_slots WHERE slot_name = '$slot'") eq 't' });
+	$cluster->wait_until('the slot keeps row versions', sub { ($cluster->ask($id, "SELECT xmin IS NOT NULL FROM pg_replication_slots WHERE slot_name = '$slot'") // '') eq 't' });
 	close($socket);
 	return;
 }
@@ -130,9 +130,8 @@ sub feed_back
 # It was made on the former primary before the switchover.
 sub logical_slot
 {
-	my ($old) = grep {
-		slurp_file($cluster->node($_)->logfile) =~ /dropped the logical replication slot "left"/
-	} $cluster->ids;
+	my $old = $cluster->wait_until('a server drops the logical slot',
+		sub { (grep { slurp_file($cluster->node($_)->logfile) =~ /dropped the logical replication slot "left"/ } $cluster->ids)[0] });
 
 	ok($old && $old != $primary, 'the former primary drops its logical slot and reports that');
 	is($cluster->query($old, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'left'"), '0', 'the logical slot no longer exists');

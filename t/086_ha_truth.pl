@@ -9,6 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Temp;
+use PgraftEventually;
 use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -143,6 +144,7 @@ sub absent_target
 	$cluster->start_node($other);
 	$cluster->wait_streaming($other);
 	health($primary, 'fault tolerance', 'ok', qr/^1 more member may fail/);
+	health($standby, 'members', 'ok', qr/./);
 	return;
 }
 
@@ -156,7 +158,7 @@ sub frozen_target
 	my $now = $cluster->wait_primary;
 	$cluster->query($now, "INSERT INTO writes VALUES ('after a forced choice that failed', 1)");
 	pass('the cluster gives up a forced target that does not report');
-	like(slurp_file($cluster->node($standby)->logfile, $offset),
+	eventually(sub { slurp_file($cluster->node($standby)->logfile, $offset) },
 		qr/has no primary after.*\n.*waits for reports about the WAL of these members.*\b$other\b/, 'the log names the member for which the cluster waited');
 	$cluster->thaw($other);
 	$cluster->follows_or_rewound($other);

@@ -75,6 +75,9 @@ sub finish_segments
 		push @names, $cluster->query($id, 'SELECT substr(pg_walfile_name(pg_switch_wal()), 9)');
 	}
 	$cluster->query($id, 'CHECKPOINT');
+
+	# only a commit waits until a standby has the end of the last segment
+	$cluster->query($id, "SELECT pg_logical_emit_message(true, 'fill', 'x')");
 	return @names;
 }
 
@@ -175,7 +178,7 @@ sub already_there
 	# a quiet server finds out by itself; until then all WAL since is held
 	$cluster->wait_until('pgraft finds that the refused files were archived already', sub { slurp_file($cluster->node($new)->logfile) =~ /files of the lost primary were already in the archive/ });
 	unlike(slurp_file($cluster->node($new)->logfile, $before{$new}), qr/archive command failed/, 'PostgreSQL sees no failed archive command');
-	$cluster->wait_until('all is archived', sub { $cluster->ask($new, "SELECT status FROM pgraft_health WHERE check_name = 'archive'") eq 'ok' });
+	$cluster->wait_until('all is archived', sub { ($cluster->ask($new, "SELECT status FROM pgraft_health WHERE check_name = 'archive'") // '') eq 'ok' });
 	pass('the archive is complete');
 	$cluster->start_node($old);
 	$cluster->follows_or_rewound($old);
@@ -231,8 +234,11 @@ sub hole
 	$cluster->wait_until('pgraft_health speaks of the hole',
 		sub { ($cluster->ask($new, "SELECT detail FROM pgraft_health WHERE check_name = 'archive' AND status = 'critical'") // '') =~ /gap in the archive/ });
 	pass('the log reports the gap with a hint');
+
+	# without a pause the other member could take over
+	$cluster->query($new, 'SELECT pgraft_pause()');
 	$cluster->node($new)->restart;
-	$cluster->wait_primary;
+	$cluster->query($cluster->wait_primary, 'SELECT pgraft_resume()');
 	my $told = sub { $cluster->ask($_[0], "SELECT count(*) FROM pgraft_health WHERE check_name = 'archive' AND detail LIKE '%gap%'") // '' };
 	$cluster->wait_until('pgraft_health reports the gap after a restart, too', sub { $told->($new) eq '1' });
 

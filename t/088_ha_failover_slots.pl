@@ -38,6 +38,11 @@ is(captured($old), 'one away', 'a change is read on the primary while a standby 
 $cluster->start_node($away);
 $cluster->wait_streaming($away);
 synced($_) for $standby, $away;
+
+# a copy of the slot that is behind would send old changes again
+my $read = $cluster->query($old, "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'capture'");
+$cluster->wait_until("server $standby knows what was read",
+	sub { $cluster->ask($standby, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'capture' AND confirmed_flush_lsn >= '$read'") });
 $cluster->query($old, "INSERT INTO writes VALUES ('unread', 1)");
 $cluster->try_query($standby, "SELECT pgraft_switchover($standby)");
 my $new = $cluster->wait_primary(not => $old);

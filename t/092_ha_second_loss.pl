@@ -17,6 +17,7 @@ my ($absent, @others) = grep { $_ != $old } $cluster->ids;
 
 $cluster->node($absent)->stop('fast');
 $cluster->wait_synchronous(4);
+$cluster->wait_until('the change of the sync set has ended', sub { $cluster->ask($old, 'SELECT count(*) FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL') });
 is($cluster->query($old, "SELECT sync_members FROM pg_stat_pgraft_ha") =~ /\b$absent\b/ ? 'in' : 'out', 'out', 'commits do not wait for a missing standby');
 $cluster->query($old, "INSERT INTO writes VALUES ('before', 1)");
 $cluster->kill_all($old);

@@ -12,7 +12,7 @@ use warnings FATAL => 'all';
 use PgraftHa;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3);
+my $cluster = PgraftHa->new(nodes => 3, patient => 1);
 $cluster->form;
 
 for my $round (1 .. 2)

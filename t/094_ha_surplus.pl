@@ -12,7 +12,7 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\nmax_wal_size = 1GB\n"
+my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\nmax_wal_size = 1GB\n"
 	. "shared_buffers = 64MB\nbgwriter_lru_maxpages = 0\n");
 $cluster->form;
 my $old = $cluster->wait_primary;
@@ -20,6 +20,7 @@ my ($ahead, $behind) = grep { $_ != $old } $cluster->ids;
 my $epoch = $cluster->query($old, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 $cluster->wait_until('commits wait for both standbys', sub { ($cluster->ask($old, 'SHOW synchronous_standby_names') // '') =~ /^ANY 2/ });
+$cluster->wait_until('the change of the sync set has ended', sub { $cluster->ask($old, 'SELECT count(*) FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL') });
 $cluster->query($old, "INSERT INTO writes VALUES ('all have it', 1)");
 my $receiver = $cluster->walreceiver($behind);
 kill('STOP', $receiver) == 1 or die 'could not stop the walreceiver';

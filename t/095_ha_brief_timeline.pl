@@ -92,7 +92,7 @@ sub from_archive
 	my $logged = -s $cluster->node($away)->logfile;
 
 	$cluster->query($primary, 'SELECT pg_switch_wal()');
-	$cluster->wait_until('the segment is archived', sub { -s "$archive/$newest$segment" });
+	$cluster->wait_until('the segment is archived', sub { ((-s "$archive/$newest$segment") || 0) == 16 * 1024 * 1024 });
 	is(unlink(grep { m{/[0-9A-F]{8}$segment$} } glob("$wal/*")) > 0, 1, 'the primary loses the segment');
 	follows($away, 'archived');
 	like(slurp_file($cluster->node($away)->logfile, $logged), qr/restored log file "$newest$segment" from archive/, 'the archive had the segment');

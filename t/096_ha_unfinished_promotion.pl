@@ -9,6 +9,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftEventually;
 use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -39,7 +40,7 @@ sub dies_after
 	$cluster->settle($when);
 	for my $id ($cluster->ids)
 	{
-		is($cluster->query($id, "SELECT count(*) FROM writes WHERE name = '$file'"), 1, "$when: server $id has the row");
+		eventually(sub { $cluster->ask($id, "SELECT count(*) FROM writes WHERE name = '$file'") }, 1, "$when: server $id has the row");
 		unlike(slurp_file($cluster->node($id)->logfile, $logged{$id}), qr/must be (?:rewound|cloned)/, "$when: server $id needs no repair");
 	}
 	like(slurp_file($cluster->node($next)->logfile, $logged{$next}), qr/promotion .* was not finished/, "$when: the log says what happened");

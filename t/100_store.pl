@@ -14,6 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftCluster->new(
+	patient => 1,
 	conf => "pgraft.max_store_size = 4MB\npgraft.request_timeout = 20s\npgraft.snapshot_interval = 2000\n");
 $cluster->start;
 $cluster->form;
@@ -30,11 +31,14 @@ done_testing();
 # Several clients at once, on all members: what is on its way counts, too.
 sub fill_it
 {
-	my @clients = map { background($_, "SELECT count(pgraft_kv_put('$_/' || i, repeat('x', 1000))) FROM generate_series(1, 2000) i") } 1 .. 3;
+	# later parts need keys of these two, whichever client is the fastest
+	$cluster->query(1, "SELECT count(pgraft_kv_put('$_/' || i, repeat('x', 1000))) FROM generate_series(1, 600) i") for 1, 2;
+	my @clients = map { background($_, "SELECT count(pgraft_kv_put('$_/' || i, repeat('x', 1000))) FROM generate_series(601, 6000) i") } 1 .. 3;
 	my @errors = map { $_->{handle}->finish; $_->{err} } @clients;
 
 	is((grep { /53400.*the key-value store is full/ } @errors), 3, 'each client was told that the store is full');
 	is($cluster->status($_, 'worker_state'), 'running', "member $_ continues") for 1 .. 3;
+	$cluster->wait_converged;
 	my ($used, $size) = split /\|/, $cluster->query(1, 'SELECT memory_bytes, max_memory_bytes FROM pgraft_kv_get_stats()');
 	is($size, 4 * 1024 * 1024, 'the store has the configured size');
 	cmp_ok($used, '<=', $size, 'the store does not exceed its size');
@@ -111,8 +115,10 @@ sub restart_full
 {
 	my $state = $cluster->wait_converged;
 
-	$cluster->kill9(2);
-	$cluster->start(2);
+	# an election would add an entry to the log
+	my $follower = $cluster->wait_leader % 3 + 1;
+	$cluster->kill9($follower);
+	$cluster->start($follower);
 	is($cluster->wait_converged, $state, 'a restarted member has the same store, although the store exceeds its setting');
 	return;
 }

@@ -9,6 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -81,8 +82,8 @@ sub copy_beside
 		  . 'pgraft.port = ' . PostgreSQL::Test::Cluster::get_free_port() . "\n");
 	$copy->start;
 	$cluster->wait_voters(3);
-	my $seen = $copy->safe_psql('postgres', "SELECT worker_state || ': ' || failure FROM pg_stat_pgraft");
-	like($seen, qr/^failed: .*was moved or copied/, 'a copy beside its original takes no part in the cluster');
+	my $seen = sub { $copy->safe_psql('postgres', "SELECT worker_state || ': ' || failure FROM pg_stat_pgraft") };
+	eventually($seen, qr/^failed: .*was moved or copied/, 'a copy beside its original takes no part in the cluster');
 	ok(reads(2), 'the original of a copied member continues');
 	$copy->stop('immediate');
 	return;
@@ -99,7 +100,11 @@ sub restored_all
 
 	# people go from machine to machine, and member 1 is faster
 	$cluster->wait_until('the first one finds the others', sub { 3 == grep { state_of($_) =~ /^running/ } 1 .. 3 });
+
+	# with a leader, member 3 would accept its directory by itself
+	$cluster->freeze(1);
 	accept_directory($_) for 2, 3;
+	$cluster->thaw(1);
 	$cluster->wait_until('the members continue', sub { reads(1) });
 	command_like([ 'pgraftctl', 'accept', '--yes', '-D', $cluster->node(1)->data_dir ],
 		qr/Nothing to do/, 'once is enough');

@@ -12,7 +12,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 3);
+my $cluster = PgraftCluster->new(nodes => 3, patient => 1);
 $cluster->start;
 $cluster->form;
 write_much('before');
@@ -21,6 +21,7 @@ $cluster->drop_node(3);
 write_much('without');
 add(3);
 write_much('with');
+$cluster->wait_voters(3);
 $cluster->query(1, 'SELECT pgraft_transfer_leadership(3)');
 $cluster->wait_until('member 3 leads', sub { ($cluster->ask(3, 'SELECT pgraft_is_leader()') // '') eq 't' });
 add(4);

@@ -30,8 +30,13 @@ BEGIN
 	RAISE NOTICE 'the fence is %', CASE WHEN open THEN 'open' ELSE 'closed' END;
 END $$});
 ok($session->heard(qr/looks/, 10), 'a session watches the fence');
-kill('TERM', $cluster->worker_pid(1)) == 1 or die 'could not end the worker';
+
+# no next worker may start before the session has looked
+my $worker = $cluster->worker_pid(1);
+kill('STOP', $cluster->node(1)->{_pid});
+kill('TERM', $worker) == 1 or die 'could not end the worker';
 ok($session->heard(qr/the fence is/, 10), 'the worker has ended');
+kill('CONT', $cluster->node(1)->{_pid});
 like($session->{out}, qr/the fence is closed/, 'the end of the worker closes the fence') or diag($session->{out});
 $session->end;
 $cluster->wait_until('the next worker has a lease', sub { ($cluster->ask(1, 'SELECT accepts_writes FROM pg_stat_pgraft_ha') // '') eq 't' });

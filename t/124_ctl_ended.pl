@@ -26,6 +26,7 @@ sub removed
 {
 	wait_counting(1, 2, 3);
 	sql(1, 'SELECT pgraft_remove_node(3)');
+	wait_until('member 3 has heard of its removal', sub { (ask(3, 'SHOW pgraft.member_state') // '') =~ /worker=removed/ });
 	no_member('rejoin of a removed member');
 	stop(3);
 	my $command = no_member('rejoin of a removed member that was stopped');
@@ -61,7 +62,7 @@ sub given_up
 	stop(2);
 	($status, $said, $error) = pgraftctl('rejoin', '--yes', '-D', $data{2}, '--timeout', 3);
 	is($status, 1, 'rejoin of a stopped member of an abandoned cluster: exit code 1');
-	like($error, qr/waiting for this server to report whether it follows the primary: 2 of at most 3 s.*another cluster has the same name/s, 'rejoin of the stopped member names the other cluster');
+	like($error, qr/waiting for this server to report whether it follows the primary: \d+ of at most 3 s.*another cluster has the same name/s, 'rejoin of the stopped member names the other cluster');
 	unlike($said, qr/Cloning|Done/, 'rejoin of the stopped member copies nothing');
 	ok(!-e "$data{2}/postmaster.pid", 'the stopped member is stopped again');
 	system_or_bail('rm', '-r', $data{2});

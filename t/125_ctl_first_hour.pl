@@ -120,7 +120,7 @@ sub old_lock_file
 	append_to_file($lock, $old =~ s/^\d+/$pid/r);
 	start_run(2);
 	wait_until('"run" starts a server although its old lock file names another process',
-		sub { -e $lock && slurp_file($lock) =~ /\A(?!$pid\b)\d+.*^ready/ms });
+		sub { (eval { slurp_file($lock) } // '') =~ /\A(?!$pid\b)\d+.*^ready/ms });
 	pass('"run" starts a server although its old lock file names another process');
 	unlike(said(2), qr/Is another postmaster/, 'run starts the server without complaints about another postmaster');
 	$sleep->kill_kill;

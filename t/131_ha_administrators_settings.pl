@@ -82,7 +82,9 @@ sub room_for_clients
 		{
 			like($row, qr/On member $lesser max_connections is 100, but on the primary it is 120/, "server $id reports the lower setting of member $lesser");
 			my ($command) = $row =~ /On member $lesser, run "([^"]*)"/;
-			$cluster->query($lesser, $command) if $id == $standby;
+
+			# it may begin its recovery anew, with more room, at this moment
+			$cluster->wait_until("server $lesser takes the command", sub { defined $cluster->ask($lesser, $command) }) if $id == $standby;
 		}
 	}
 	for my $id ($standby, $other)
@@ -113,7 +115,7 @@ sub read_only_sessions
 	$cluster->query($primary, 'ALTER DATABASE archive SET default_transaction_read_only = on');
 	$cluster->wait_synchronous(3);
 	my $early = $cluster->session($primary, 'application_name=early');
-	$cluster->wait_until('there is a session', sub { $cluster->ask($primary, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'early'") eq '1' });
+	$cluster->wait_until('there is a session', sub { ($cluster->ask($primary, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'early'") // '') eq '1' });
 	$cluster->kill9(@others);
 
 	# who comes before that is sent away, too

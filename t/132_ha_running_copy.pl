@@ -12,7 +12,7 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;

@@ -57,7 +57,8 @@ sub delete_rows
 	sql(1, "SELECT pg_create_restore_point('before')");
 	sql(1, 'DROP TABLE precious');
 	my $file = sql(1, 'SELECT pg_walfile_name(pg_switch_wal())');
-	wait_until("$file is archived", sub { -e "$archive/$file" });
+	my $size = sql(1, "SELECT pg_size_bytes(current_setting('wal_segment_size'))");
+	wait_until("all of $file is archived", sub { ((-s "$archive/$file") || 0) == $size });
 	return;
 }
 

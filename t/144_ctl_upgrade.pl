@@ -14,6 +14,7 @@ use warnings FATAL => 'all';
 
 use File::Basename qw(basename dirname);
 use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting);
+use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -188,7 +189,7 @@ sub upgrade_primary
 	succeeds([ 'upgrade', '--yes', '-D', $data{1}, '--to', $new_bin ], qr/runs PostgreSQL $new_major.*is the primary/s, 'upgrade in mode strict');
 	sql(1, $_) for 'ALTER SYSTEM RESET pgraft.synchronous_mode', 'SELECT pg_reload_conf()';
 	is(sql(1, 'SHOW my.paths'), "$new_data{1}/moves $data{1}.stays", 'only the paths of what has moved are changed');
-	like(said(1), qr/was upgraded, and its data is in/, 'the supervisor says where the server is now');
+	eventually(sub { said(1) }, qr/was upgraded, and its data is in/, 'the supervisor says where the server is now');
 	is(sql(1, "SELECT current_setting('server_version_num')::int / 10000"), $new_major, 'the server has the new version');
 	is(sql(1, 'SELECT pgraft_is_primary()'), 't', 'it is the primary');
 	is(sql(1, 'INSERT INTO kept SELECT 3 RETURNING (SELECT sum(n) FROM kept)'), 3, 'it has the rows, and accepts writes');

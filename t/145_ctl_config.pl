@@ -9,6 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCtl qw(:DEFAULT all_follow start_run stop_run said);
+use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -147,7 +148,7 @@ sub differences
 	sql($standby, "ALTER SYSTEM SET work_mem = '9MB'");
 	append_to_file("$data{$standby}/pg_hba.conf", "host all somebody 192.0.2.0/24 md5\n");
 	sql($standby, 'SELECT pg_reload_conf()');
-	wait_until('the member has another value', sub { ask($standby, 'SHOW work_mem') eq '9MB' });
+	wait_until('the member has another value', sub { (ask($standby, 'SHOW work_mem') // '') eq '9MB' });
 	my ($status, $said) = pgraftctl('check', at(1), '-f', 'tsv');
 	is($status, 1, 'check of different members');
 	like($said, qr/^pg_hba\.conf\thost all somebody 192\.0\.2\.0 255\.255\.255\.0 md5\t(?:missing on members \d, \d; present on member $standby|present on member $standby; missing on members \d, \d)\t/m, 'check compares pg_hba.conf');
@@ -223,7 +224,8 @@ sub not_started
 
 	succeeds([ 'config', 'set', at($id), 'ssl=on' ], qr/^Done/, 'config set of a value with which no server starts');
 	refused([ 'restart', '--yes', '--timeout', 2, at($id), $other ], 3, qr/did not report within 2 s/, 'restart with that value');
-	is(-e "$data{$other}/postmaster.pid", undef, 'the member does not start');
+	eventually(sub { slurp_file("$data{$other}.log") }, qr/FATAL: +could not load server certificate/, 'the member does not start');
+	wait_until('its postmaster has ended', sub { !-e "$data{$other}/postmaster.pid" });
 	pgraftctl('config', 'set', '--reset', at($id), 'ssl');
 	system_or_bail('sed', '-i', '/^ssl /d', "$data{$other}/pgraft.cluster.conf");
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");

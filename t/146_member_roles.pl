@@ -11,7 +11,7 @@ use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHttp->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftHttp->new(nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 is($cluster->wait_primary, 1, 'server 1 is the primary');
 $cluster->query(1, 'CREATE TABLE t (i int)');
@@ -73,6 +73,7 @@ sub nobody_by_itself
 	$cluster->start_node(2);
 	set_on($_, 'pgraft.primary_candidate' => 'on', 'pgraft.readers' => 'on') for 1, 3;
 	$cluster->settle('after the failover by hand');
+	wait_tags(1, '||');
 	return;
 }
 
@@ -121,6 +122,7 @@ sub wait_standbys
 	my ($id, $names, $what) = @_;
 
 	$cluster->wait_until($what, sub { ($cluster->ask($id, 'SHOW synchronous_standby_names') // '') eq $names });
+	$cluster->wait_until('the change of the sync set has ended', sub { $cluster->ask($id, 'SELECT count(*) FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL') });
 	pass($what);
 	return;
 }

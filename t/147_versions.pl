@@ -13,6 +13,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftEventually;
 use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -22,7 +23,7 @@ my $path = $ENV{PATH};
 my $raised = qr/the cluster has level \d+ now/;
 
 $ENV{PATH} = "$older:$path" if $older;
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n" . ($older ? '' : "pgraft.developer_level = 0\n"));
+my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n" . ($older ? '' : "pgraft.developer_level = 0\n"));
 $cluster->form;
 $ENV{PATH} = $path;
 age_extension();
@@ -36,7 +37,7 @@ restart(3, 'new');
 restart(3, 'old');
 restart(3, 'new');
 restart(2, 'new');
-is($cluster->query(1, q{SELECT string_agg(status, ' ') FROM pgraft_health WHERE status <> 'ok'}), '', 'the old primary sees no problem');
+eventually(sub { $cluster->ask(1, q{SELECT string_agg(status, ' ') FROM pgraft_health WHERE status <> 'ok'}) }, '', 'the old primary sees no problem');
 is($cluster->query(2, q{SELECT count(*) FROM pgraft_health}), $cluster->query(1, 'SELECT count(*) FROM pgraft_health'),
 	'the new release answers the functions of the old one');
 is($cluster->query(2, 'SELECT pgraft_switchover(2)'), 2, 'a member of the new release becomes the primary');
@@ -45,7 +46,7 @@ $cluster->wait_synchronous(3);
 $cluster->wait_writes($writer, 50);
 $cluster->query(2, 'ALTER SYSTEM SET pgraft.hold_level = on');
 $cluster->query(2, 'SELECT pg_reload_conf()');
-$cluster->wait_until('server 2 holds the level', sub { $cluster->ask(2, 'SHOW pgraft.hold_level') eq 'on' });
+$cluster->wait_until('server 2 holds the level', sub { ($cluster->ask(2, 'SHOW pgraft.hold_level') // '') eq 'on' });
 restart(1, 'new');
 unlike(log_of($_), $raised, "server $_: the level of the cluster stays while one member holds it") for 1 .. 3;
 

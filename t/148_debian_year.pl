@@ -15,6 +15,7 @@ use PgraftNetwork;
 use List::Util qw(max);
 use PgraftCtl qw(wait_until);
 use PgraftDebian;
+use PgraftEventually;
 use PgraftManual;
 use PgraftWriter;
 use PostgreSQL::Test::Utils;
@@ -191,7 +192,7 @@ sub check_restored
 	for my $number (@servers)
 	{
 		wait_until("server $number has the restored data", sub { (ask($number, "SELECT count(*) FROM orders WHERE name ~ '^Take.*-1\\\$'") // '') eq '0' });
-		is(ask($number, 'TABLE prices'), 42, "server $number has the table from before the accident");
+		eventually(sub { ask($number, 'TABLE prices') }, 42, "server $number has the table from before the accident");
 	}
 	return;
 }

@@ -8,11 +8,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use IO::Socket::INET;
+use PgraftEventually;
 use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHttp->new(nodes => 3, tls => 1);
+my $cluster = PgraftHttp->new(nodes => 3, patient => 1, tls => 1);
 my $login = 'admin:a secret';
 my $password_file = PostgreSQL::Test::Utils::tempdir() . '/http_password';
 
@@ -63,7 +64,7 @@ sub access
 	like($reload->(login => 'admin:a secret '), qr/^401 /, 'one with more behind it');
 	like($cluster->http($standby, '/reload', method => 'POST')->{head}, qr/^WWW-Authenticate: Basic realm="Patroni"\r?$/m, 'the answer asks for one');
 	is($reload->(), "202 reload scheduled\n", 'the right one');
-	like(slurp_file($cluster->node($standby)->logfile), qr{HTTP client "127\.0\.0\.1" changes something: /reload}, 'the server log says who it was');
+	eventually(sub { slurp_file($cluster->node($standby)->logfile) }, qr{HTTP client "127\.0\.0\.1" changes something: /reload}, 'the server log says who it was');
 	is($cluster->status_of($standby, '/health'), 200, 'everybody may read');
 	return from_elsewhere();
 }
@@ -84,7 +85,7 @@ sub from_elsewhere
 		like(change($other, 'POST', '/reload'), qr/^403 changes are accepted by https, or from this machine/,
 			'no password is taken that others can hear');
 	}
-	$cluster->wait_synchronous(3);
+	$cluster->settle('before the next change');
 	return;
 }
 
@@ -142,7 +143,7 @@ sub switchover
 		$asked == $old ? 'a switchover that the primary is asked for' : 'a switchover that a standby is asked for');
 	is($cluster->wait_primary, $target, 'it took place');
 	$cluster->wait_codes($old, '/primary' => 503, '/replica' => 200);
-	$cluster->wait_synchronous(3);
+	$cluster->settle('before the next change');
 	return;
 }
 

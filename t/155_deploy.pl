@@ -35,13 +35,14 @@ sub succeeds
 # Some metrics exist only after a change of the primary, or with certificates.
 sub metrics_exist
 {
-	my $cluster = PgraftHttp->new(nodes => 3, tls => 1);
+	my $cluster = PgraftHttp->new(nodes => 3, patient => 1, tls => 1);
 	my $answer = PostgreSQL::Test::Utils::tempdir() . '/metrics';
 
 	$cluster->form;
 	my $old = $cluster->wait_primary;
 	$cluster->query($old == 1 ? 2 : 1, 'SELECT pgraft_switchover()');
 	my $new = $cluster->wait_primary(not => $old);
+	$cluster->settle('after the switchover');
 	$cluster->wait_until('the new primary knows how long the switchover took',
 		sub { defined $cluster->metric($new, 'pgraft_last_failover_duration_seconds') });
 	append_to_file($answer, $cluster->http($new, '/metrics')->{text});

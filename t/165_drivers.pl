@@ -50,6 +50,7 @@ $cluster->wait_until("$_ has repeated what it should", sub { keys %{ heard()->{$
 is_deeply(heard()->{$_}{outcome}, \%repeated, "$_ repeats after the errors that the page names, and after no other") for @drivers;
 is(shop($cluster->wait_primary, q{SELECT count(*) FROM orders WHERE item = 'twice'}), scalar @drivers, 'a repeated row is there once');
 interrupted('a switchover', sub { $cluster->query($_[0] == 1 ? 2 : 1, 'SELECT pgraft_switchover()') });
+$cluster->settle('after the switchover');
 locked_job(sub { interrupted('kill -9', sub { $cluster->kill9($_[0]) }) });
 nothing_lost();
 done_testing();
@@ -264,7 +265,12 @@ sub nothing_lost
 
 		is(scalar @lost, 0, "$driver: each acknowledged row is there") or diag("for example $lost[0]");
 	}
-	$cluster->wait_until("server $_ has the same rows", sub { shop($_, $rows) eq $found }) for $cluster->running;
+
+	# the last commit of a program may end after the program
+	for my $id ($cluster->running)
+	{
+		$cluster->wait_until("server $id has the same rows", sub { shop($id, $rows) eq shop($cluster->wait_primary, $rows) });
+	}
 	return;
 }
 
