@@ -528,16 +528,10 @@ void
 pgraft_conn_fill_header(const PgraftConn *conn, PgraftFrameType type, size_t length,
 						PgraftFrameHeader *header)
 {
-	memset(header, 0, sizeof(*header));
+	pgraft_admission_fill_header(&conn->net->self, conn->is_stranger, conn->id, conn->incarnation,
+								 header);
 	header->length = length;
 	header->type = type;
-	if (conn->is_stranger)
-		return;
-	header->cluster_uid = conn->net->self.cluster_uid;
-	header->from = conn->net->self.node_id;
-	header->to = conn->id;
-	header->from_incarnation = conn->net->self.incarnation;
-	header->to_incarnation = conn->incarnation;
 }
 
 /* Queues a frame; false = out of memory. */
@@ -561,19 +555,10 @@ bool
 pgraft_conn_send_hello(PgraftConn *conn, PgraftFrameType type, bool invite,
 					   PgraftHelloStatus status)
 {
-	const PgraftNetSelf *self = &conn->net->self;
 	unsigned char payload[PGRAFT_HELLO_MAX_BYTES];
 	PgraftHello hello;
 
-	memset(&hello, 0, sizeof(hello));
-	if (!conn->is_stranger)
-	{
-		strlcpy(hello.cluster_id, self->cluster_id, sizeof(hello.cluster_id));
-		strlcpy(hello.name, self->name, sizeof(hello.name));
-		strlcpy(hello.address, self->address, sizeof(hello.address));
-		hello.port = self->port;
-		hello.process = self->process;
-	}
+	pgraft_admission_fill_hello(&conn->net->self, conn->is_stranger, &hello);
 	hello.bulk = conn->bulk;
 	hello.invite = invite;
 	hello.status = status;

@@ -38,6 +38,12 @@
 #define KEEPALIVE_COUNT 3
 #define TLS_FIRST_BYTE 0x16
 
+typedef struct PeerCertificate
+{
+	PgraftConn *conn;
+	char		found[128];		/* its first name, for the log */
+} PeerCertificate;
+
 static PgraftErrorCode open_one(PgraftNet *net, const char *host, PgraftError *error);
 static PgraftErrorCode listen_on(PgraftNet *net, const PgraftAddress *address,
 								 PgraftError *error);
@@ -48,6 +54,7 @@ static void welcome(PgraftNet *net, int fd, const PgraftAddress *address);
 static void evict_oldest(PgraftNet *net, bool pending);
 static bool check_name(PgraftConn *conn, const PgraftFrameHeader *header,
 					   const PgraftHello *hello);
+static bool has_name(void *certificate, const char *name);
 static PgraftHelloStatus judge(PgraftConn *conn, const PgraftFrameHeader *header,
 							   const PgraftHello *hello, char *text, size_t text_size);
 static void admit(PgraftConn *conn);
@@ -408,6 +415,7 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 	PgraftError error;
 	char		text[REASON_SIZE] = "";
 	char		name[RAFT_NAME_SIZE];
+	bool		is_known;
 
 	memset(&error, 0, sizeof(error));
 	if (pgraft_wire_decode_hello(payload, header->length, &hello, &error) != PGRAFT_OK)
@@ -415,7 +423,7 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 		pgraft_conn_end(conn, END_PROTOCOL, "%s", error.message);
 		return;
 	}
-	if (header->from == 0 || header->from == net->self.node_id || hello.status != 0)
+	if (!pgraft_admission_is_possible(net->self.node_id, header, &hello))
 	{
 		pgraft_conn_end(conn, END_PROTOCOL, "impossible greeting from member %u",
 						header->from);
@@ -435,9 +443,8 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 	conn->bulk = hello.bulk;
 	conn->process = hello.process;
 
-	/* the certificate of a member that is known was compared with its name */
-	conn->is_stranger = status != PGRAFT_HELLO_OK &&
-		!net->callbacks.expected_name(net->callbacks.context, header->from, name);
+	is_known = net->callbacks.expected_name(net->callbacks.context, header->from, name);
+	conn->is_stranger = pgraft_admission_is_stranger(status, is_known);
 	if (!pgraft_conn_send_hello(conn, PGRAFT_FRAME_HELLO_REPLY, false, status))
 		pgraft_conn_end(conn, END_MEMORY, "out of memory");
 	else if (status != PGRAFT_HELLO_OK)
@@ -450,35 +457,36 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 /*
  * Ends the connection, and is false, unless the certificate is the sender's and the sender
  * is who it says it is.
- *
- * The name that is expected comes from our configuration, which may be older
- * than the sender's: a member that was away while another one was renamed would
- * refuse the very leader who could tell it.  So a sender may call itself
- * otherwise when its certificate bears both names; that it is the member is
- * shown by the expected one alone.
  */
 static bool
 check_name(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello *hello)
 {
 	PgraftNet  *net = conn->net;
 	char		expected[RAFT_NAME_SIZE] = "";
-	char		found[128];
+	PeerCertificate certificate = {conn, ""};
+	const char *missing;
 
 	if (!net->callbacks.expected_name(net->callbacks.context, header->from, expected))
 		strlcpy(expected, hello->name, sizeof(expected));
 	if (conn->state == CONN_DEAD)
 		return false;
-	if (!pgraft_tls_peer_is(conn, expected, found, sizeof(found)))
+	missing = pgraft_admission_missing_name(expected, hello, has_name, &certificate);
+	if (missing == expected)
 		pgraft_conn_end(conn, END_NAME,
 						"certificate name \"%s\" does not match member name \"%s\"",
-						found, expected);
-	else if (strcmp(expected, hello->name) != 0 &&
-			 !pgraft_tls_peer_is(conn, hello->name, found, sizeof(found)))
+						certificate.found, expected);
+	else if (missing != NULL)
 		pgraft_conn_end(conn, END_NAME, "member %u is \"%s\" but calls itself \"%s\"",
 						header->from, expected, hello->name);
-	else
-		return true;
-	return false;
+	return missing == NULL;
+}
+
+static bool
+has_name(void *certificate, const char *name)
+{
+	PeerCertificate *peer = certificate;
+
+	return pgraft_tls_peer_is(peer->conn, name, peer->found, sizeof(peer->found));
 }
 
 static PgraftHelloStatus

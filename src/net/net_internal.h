@@ -10,6 +10,7 @@
  *		tls.c		OpenSSL: contexts, handshake, names of certificates
  *		peer.c		the members that we dial: back-off, probes, bulk connections
  *		listener.c	accepted connections and their greetings
+ *		admission.c	who may speak: decisions without I/O
  *		twin.c		two processes that run as one member
  *		resolve.c	host names, in a thread
  *		report.c	log lines that a stranger can cause, limited in number
@@ -35,6 +36,7 @@
 
 #include <openssl/ssl.h>
 
+#include "pgraft/admission.h"
 #include "pgraft/net.h"
 
 #define NEVER (~(raft_time) 0)

@@ -132,6 +132,7 @@ typedef struct PgraftNode
 												 * they said themselves that
 												 * they are */
 	int			n_greeted;
+	raft_u64	announced;		/* see PgraftAdmission */
 	PgraftPeerContact contacts[RAFT_MAX_MEMBERS * 2];
 	int			n_contacts;
 	PgraftWireScratch scratch;
@@ -213,11 +214,9 @@ extern bool pgraft_peers_admit_newcomer(PgraftNode *node, raft_id from,
 										const PgraftWireReply *reply);
 
 /* ---- vouch.c ---- */
-extern bool pgraft_check_sender(PgraftNode *node, const PgraftFrameHeader *header,
-								const PgraftHello *hello, char *text, size_t text_size);
+extern void pgraft_ask_who_is(PgraftNode *node, raft_id newcomer);
 extern void pgraft_tell_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request);
-extern bool pgraft_heard_who_is(const PgraftNode *node, raft_id from,
-								const PgraftWireReply *reply, struct raft_member *member);
+extern bool pgraft_heard_who_is(const PgraftWireReply *reply, struct raft_member *member);
 
 /* ---- service.c ---- */
 extern void pgraft_service_propose(PgraftNode *node);

@@ -8,10 +8,8 @@
  * peer's misbehaviour must not end the worker.  They feed the engine and the
  * service tables; nothing is sent from here but answers.
  *
- * A sender is let in if it is a member of this cluster (by the cluster's random number,
- * not by its name) and addresses this very membership (id and incarnation).  Our
- * configuration may be old.  Then another member that is in it must have vouched for the
- * newcomer (vouch.c).  The address that a sender gives for itself is kept.  While we
+ * src/net/admission.c decides who is let in, and this file carries its verdicts out.
+ * The address that a sender gives for itself is kept.  While we
  * replay the log, our configuration may have an address that the sender left long ago, or
  * a membership that has ended, and without answers nothing more would come.
  *
@@ -25,6 +23,7 @@
 
 #include "utils/timestamp.h"
 
+#include "pgraft/admission.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -40,14 +39,13 @@ static PgraftHelloStatus on_hello(void *context, const PgraftFrameHeader *header
 								  char *text, size_t text_size);
 static PgraftHelloStatus admit_unless_twin(PgraftNode *node, const PgraftFrameHeader *header,
 										   const PgraftHello *hello, char *text, size_t text_size);
-static PgraftHelloStatus join_again(PgraftNode *node, const PgraftFrameHeader *header,
-									const PgraftHello *hello, char *text, size_t text_size);
+static bool retire(PgraftNode *node);
 static PgraftHelloStatus accept_invitation(PgraftNode *node, const PgraftFrameHeader *header,
 										   const PgraftHello *hello,
 										   char *text, size_t text_size);
 static void remember_sender(PgraftNode *node, const PgraftFrameHeader *header,
 							const PgraftHello *hello);
-static PgraftNetPeer *get_place(PgraftNetPeer *peers, int *n, raft_id id);
+static PgraftAdmission describe(PgraftNode *node);
 static void use_greeted_place(PgraftNode *node, PgraftNetPeer *peer);
 static int	on_expected_name(void *context, raft_id id, char *name);
 static void say_refused(PgraftNode *node, const struct raft_message *message, int error);
@@ -191,6 +189,7 @@ void
 pgraft_peers_refresh(PgraftNode *node)
 {
 	PgraftNetPeer *peers;
+	PgraftAdmission own;
 	PgraftError error;
 	const struct raft_config *config;
 	struct raft_status status;
@@ -246,37 +245,10 @@ pgraft_peers_refresh(PgraftNode *node)
 			member->old_role == RAFT_ROLE_NONE;
 	}
 
-	/*
-	 * A member that was removed is cut off.  But while this member catches up
-	 * with the log, it passes through older configurations, which had other
-	 * members under the same ids.
-	 */
-	for (i = 0; i < node->n_greeted;)
-	{
-		const PgraftNetPeer *known = &node->greeted[i];
-
-		if (pgraft_is_member(node, known->id))
-		{
-			i++;
-			continue;
-		}
-		if (!raft_membership_ended(node->raft, known->id, known->incarnation))
-			*get_place(node->newcomers, &node->n_newcomers, known->id) = *known;
-		node->greeted[i] = node->greeted[--node->n_greeted];
-	}
-	for (i = 0; i < node->n_newcomers;)
-	{
-		if (pgraft_is_member(node, node->newcomers[i].id))
-		{
-			*get_place(node->greeted, &node->n_greeted, node->newcomers[i].id) = node->newcomers[i];
-			node->newcomers[i] = node->newcomers[--node->n_newcomers];
-		}
-		else if (raft_membership_ended(node->raft, node->newcomers[i].id,
-									   node->newcomers[i].incarnation))
-			node->newcomers[i] = node->newcomers[--node->n_newcomers];	/* has gone again */
-		else
-			peers[n++] = node->newcomers[i++];
-	}
+	own = describe(node);
+	pgraft_admission_follow_config(&own);
+	for (i = 0; i < node->n_newcomers; i++)
+		peers[n++] = node->newcomers[i];
 	memset(&error, 0, sizeof(error));
 	if (pgraft_net_set_peers(node->net, peers, n, &error) != PGRAFT_OK)
 		pgraft_report(LOG, &error);
@@ -288,59 +260,54 @@ pgraft_peers_refresh(PgraftNode *node)
  * ----------------------------------------------------------------
  */
 
+/* The result is valid until the member opens or closes its state. */
+static PgraftAdmission
+describe(PgraftNode *node)
+{
+	PgraftAdmission own = {
+		.raft = node->raft,
+		.cluster_id = pgraft_cluster_id,
+		.cluster_uid = node->identity.cluster_uid,
+		.id = (raft_id) pgraft_node_id,
+		.incarnation = node->identity.incarnation,
+		.failure = node->state == PGRAFT_WORKER_FAILED ? node->failure : NULL,
+		.removed = node->state == PGRAFT_WORKER_REMOVED,
+		.has_data = (node->lost || node->lost_cluster != 0) && pgraft_ha_mode,
+		.data_cluster = node->lost_cluster,
+		.now = node->now,
+		.election_timeout = (raft_time) pgraft_election_timeout,
+		.newcomers = {node->newcomers, &node->n_newcomers},
+		.greeted = {node->greeted, &node->n_greeted},
+		.announced = &node->announced
+	};
+
+	return own;
+}
+
 static PgraftHelloStatus
 on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hello,
 		 const char *remote, char *text, size_t text_size)
 {
 	PgraftNode *node = context;
+	PgraftAdmission own = describe(node);
+	PgraftVerdict verdict = pgraft_admission_judge(&own, header, hello, text, text_size);
 
 	(void) remote;
-	if (strcmp(hello->cluster_id, pgraft_cluster_id) != 0)
-	{
-		snprintf(text, text_size, "it belongs to cluster \"%s\", but this member to \"%s\"",
-				 hello->cluster_id, pgraft_cluster_id);
-		return PGRAFT_HELLO_WRONG_CLUSTER;
-	}
-	if (header->to != (raft_id) pgraft_node_id)
-	{
-		snprintf(text, text_size, "it looks for member %u, but this is member %d",
-				 header->to, pgraft_node_id);
-		return PGRAFT_HELLO_WRONG_MEMBER;
-	}
-	if (node->moved && node->raft == NULL)
+	if (verdict.is_addressed && node->moved && node->raft == NULL)
 		pgraft_moved_greeted(node, header);
-	if (node->state == PGRAFT_WORKER_FAILED)
+	if (verdict.step == PGRAFT_ADMISSION_RETIRE && retire(node))
 	{
-		snprintf(text, text_size, "this member has stopped: %s", node->failure);
-		return PGRAFT_HELLO_BUSY;
+		own = describe(node);
+		verdict = pgraft_admission_judge(&own, header, hello, text, text_size);
 	}
-	if (node->raft == NULL)
+	if (verdict.step == PGRAFT_ADMISSION_JOIN)
 		return accept_invitation(node, header, hello, text, text_size);
-	if (header->cluster_uid != node->identity.cluster_uid)
-	{
-		snprintf(text, text_size,
-				 "it belongs to another cluster that is also named \"%s\"",
-				 pgraft_cluster_id);
+	if (verdict.step == PGRAFT_ADMISSION_NOTE_RIVAL)
 		note_rival();
-		return PGRAFT_HELLO_WRONG_CLUSTER;
-	}
-	if (!(node->state == PGRAFT_WORKER_REMOVED && hello->invite) &&
-		raft_membership_ended(node->raft, header->from, header->from_incarnation))
-	{
-		snprintf(text, text_size, "it was removed from the cluster");
-		return PGRAFT_HELLO_UNKNOWN_MEMBER;
-	}
-	if (!pgraft_check_sender(node, header, hello, text, text_size))
-		return PGRAFT_HELLO_UNPROVEN;
-	if (header->to_incarnation > node->identity.incarnation && hello->invite)
-		return join_again(node, header, hello, text, text_size);
-	if (header->to_incarnation != node->identity.incarnation)
-	{
-		snprintf(text, text_size,
-				 "it looks for incarnation %lu of this member, but this is %lu",
-				 header->to_incarnation, node->identity.incarnation);
-		return PGRAFT_HELLO_WRONG_MEMBER;
-	}
+	if (verdict.step == PGRAFT_ADMISSION_ASK)
+		pgraft_ask_who_is(node, header->from);
+	if (verdict.status != PGRAFT_HELLO_OK)
+		return verdict.status;
 	return admit_unless_twin(node, header, hello, text, text_size);
 }
 
@@ -363,34 +330,20 @@ admit_unless_twin(PgraftNode *node, const PgraftFrameHeader *header, const Pgraf
 	return status;
 }
 
-/*
- * Incarnations are the indexes of committed log entries: a greater one was added after our
- * membership had ended.  A member that still has a leader does not believe that.  If it is
- * true, the leader is silent from now on, and the invitation comes again.
- */
-static PgraftHelloStatus
-join_again(PgraftNode *node, const PgraftFrameHeader *header, const PgraftHello *hello,
-		   char *text, size_t text_size)
+/* Gives up the membership that has ended, so that the member can join again. */
+static bool
+retire(PgraftNode *node)
 {
-	struct raft_status status;
 	PgraftError error;
 
-	raft_status(node->raft, &status);
-	if (!status.removed && status.leader != 0 &&
-		(status.state == RAFT_LEADER ||
-		 node->now < status.leader_contact + (raft_time) pgraft_election_timeout))
-	{
-		snprintf(text, text_size, "it invites this member, which still takes part in the cluster");
-		return PGRAFT_HELLO_BUSY;
-	}
 	memset(&error, 0, sizeof(error));
 	pgraft_service_fail_all(node, "This member was removed from the cluster and is being added again.");
 	if (!pgraft_node_retire(node, &error))
 	{
 		pgraft_node_fail(node, &error, "it could not join again");
-		return PGRAFT_HELLO_BUSY;
+		return false;
 	}
-	return accept_invitation(node, header, hello, text, text_size);
+	return true;
 }
 
 /* A newcomer may speak from now on, if the reply of a member tells who it is. */
@@ -398,26 +351,10 @@ bool
 pgraft_peers_admit_newcomer(PgraftNode *node, raft_id from, const PgraftWireReply *reply)
 {
 	struct raft_member member;
-	PgraftNetPeer *peer;
+	PgraftAdmission own = describe(node);
 
-	if (!pgraft_heard_who_is(node, from, reply, &member))
-		return false;
-	if (pgraft_is_member(node, member.id))
-		return true;
-	peer = get_place(node->newcomers, &node->n_newcomers, member.id);
-	if (peer->incarnation >= member.incarnation)
-		return true;
-	memset(peer, 0, sizeof(*peer));
-	peer->id = member.id;
-	peer->incarnation = member.incarnation;
-	peer->port = member.port;
-	strlcpy(peer->address, member.address, sizeof(peer->address));
-	if (member.name[0] != '\0')
-		strlcpy(peer->name, member.name, sizeof(peer->name));
-	else
-		snprintf(peer->name, sizeof(peer->name), "node%u", member.id);
-	node->peers_changed = true;
-	return true;
+	return pgraft_heard_who_is(reply, &member) &&
+		pgraft_admission_believe(&own, from, &member, &node->peers_changed);
 }
 
 static PgraftHelloStatus
@@ -426,23 +363,6 @@ accept_invitation(PgraftNode *node, const PgraftFrameHeader *header,
 {
 	PgraftError error;
 
-	/* this server could become the primary with data of another cluster */
-	if ((node->lost || node->lost_cluster != 0) && pgraft_ha_mode &&
-		header->cluster_uid != node->lost_cluster)
-	{
-		snprintf(text, text_size, "the data of this member belongs to another cluster of that name");
-		return PGRAFT_HELLO_BLANK;
-	}
-	if (!hello->invite || header->cluster_uid == 0 || header->to_incarnation == 0)
-	{
-		/*
-		 * A voter that lost its state must not come back as if nothing had
-		 * happened: it may have voted or acknowledged entries.
-		 */
-		snprintf(text, text_size,
-				 "this member has no state and was not invited; if it lost its state, remove it and add it again");
-		return PGRAFT_HELLO_BLANK;
-	}
 	memset(&error, 0, sizeof(error));
 	if (!pgraft_node_adopt(node, header->cluster_uid, header->to_incarnation, &error))
 	{
@@ -459,44 +379,12 @@ accept_invitation(PgraftNode *node, const PgraftFrameHeader *header,
 static void
 remember_sender(PgraftNode *node, const PgraftFrameHeader *header, const PgraftHello *hello)
 {
-	PgraftNetPeer *peer;
+	PgraftAdmission own = describe(node);
 
-	if (hello->bulk)
-		return;
-	pgraft_level_greeted(node, header->from, hello->process);
-	peer = pgraft_is_member(node, header->from) ?
-		get_place(node->greeted, &node->n_greeted, header->from) :
-		get_place(node->newcomers, &node->n_newcomers, header->from);
-	if (peer->incarnation > header->from_incarnation)
-		return;
-	memset(peer, 0, sizeof(*peer));
-	peer->id = header->from;
-	peer->incarnation = header->from_incarnation;
-	peer->port = hello->port;
-	strlcpy(peer->name, hello->name, sizeof(peer->name));
-	strlcpy(peer->address, hello->address, sizeof(peer->address));
-	node->peers_changed = true;
-}
-
-/* Returns the member's entry, or makes one.  In a full table the oldest entry goes. */
-static PgraftNetPeer *
-get_place(PgraftNetPeer *peers, int *n, raft_id id)
-{
-	PgraftNetPeer *peer;
-	int			i;
-
-	for (i = 0; i < *n; i++)
-		if (peers[i].id == id)
-			return &peers[i];
-	if (*n == RAFT_MAX_MEMBERS)
-	{
-		memmove(peers, peers + 1, sizeof(PgraftNetPeer) * (RAFT_MAX_MEMBERS - 1));
-		(*n)--;
-	}
-	peer = &peers[(*n)++];
-	memset(peer, 0, sizeof(*peer));
-	peer->id = id;
-	return peer;
+	if (!hello->bulk)
+		pgraft_level_greeted(node, header->from, hello->process);
+	if (pgraft_admission_remember(&own, header, hello))
+		node->peers_changed = true;
 }
 
 /* Prefers the newer incarnation.  For the same incarnation both addresses are tried. */
@@ -531,30 +419,9 @@ use_greeted_place(PgraftNode *node, PgraftNetPeer *peer)
 static int
 on_expected_name(void *context, raft_id id, char *name)
 {
-	PgraftNode *node = context;
-	const struct raft_member *member;
-	int			i;
+	PgraftAdmission own = describe(context);
 
-	if (node->raft == NULL)
-		return 0;
-	member = raft_config_find(raft_get_config(node->raft), id);
-	if (member != NULL)
-	{
-		if (member->name[0] != '\0')
-			strlcpy(name, member->name, RAFT_NAME_SIZE);
-		else
-			snprintf(name, RAFT_NAME_SIZE, "node%u", id);
-		return 1;
-	}
-	for (i = 0; i < node->n_newcomers; i++)
-	{
-		if (node->newcomers[i].id == id)
-		{
-			strlcpy(name, node->newcomers[i].name, RAFT_NAME_SIZE);
-			return 1;
-		}
-	}
-	return 0;
+	return pgraft_admission_expected_name(&own, id, name);
 }
 
 /* ----------------------------------------------------------------

@@ -1,0 +1,91 @@
+/*-------------------------------------------------------------------------
+ *
+ * admission.h
+ *	  Who may speak to a member, and what a caller is told.
+ *
+ * These functions only decide.  They use no socket, file, clock or global variable, so that
+ * the simulator and a fuzz target run the same code as a server.
+ *
+ * A greeting is checked in two steps.  The network layer compares the certificate with the
+ * name that belongs to the sender's id.  Then the host asks for a verdict and carries it out.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_ADMISSION_H
+#define PGRAFT_ADMISSION_H
+
+#include "pgraft/net.h"
+
+/* A table that the host owns, with room for RAFT_MAX_MEMBERS. */
+typedef struct PgraftPeerTable
+{
+	PgraftNetPeer *peers;
+	int		   *n;
+} PgraftPeerTable;
+
+/* What a member knows at this moment.  The host fills it anew after each change. */
+typedef struct PgraftAdmission
+{
+	const struct raft *raft;	/* NULL = blank */
+	const char *cluster_id;
+	raft_u64	cluster_uid;
+	raft_id		id;
+	raft_u64	incarnation;
+	const char *failure;		/* why it has stopped; NULL = it works */
+	bool		removed;
+	bool		has_data;		/* it may join only data_cluster */
+	raft_u64	data_cluster;
+	raft_time	now;
+	raft_time	election_timeout;
+
+	/* The host keeps these between greetings.  They begin as zeros. */
+	PgraftPeerTable newcomers;	/* proven, but not in the configuration */
+	PgraftPeerTable greeted;	/* members, as they described themselves */
+	raft_u64   *announced;		/* the later incarnation under which a known
+								 * member has greeted this one */
+} PgraftAdmission;
+
+typedef enum PgraftAdmissionStep
+{
+	PGRAFT_ADMISSION_NOTHING,
+	PGRAFT_ADMISSION_NOTE_RIVAL,	/* refused: another cluster of this name */
+	PGRAFT_ADMISSION_ASK,		/* refused: ask the members who that is */
+	PGRAFT_ADMISSION_RETIRE,	/* become blank, then judge again */
+	PGRAFT_ADMISSION_JOIN		/* admitted: take the offered membership */
+} PgraftAdmissionStep;
+
+typedef struct PgraftVerdict
+{
+	PgraftHelloStatus status;	/* the answer */
+	PgraftAdmissionStep step;	/* what the host does first */
+	bool		is_addressed;	/* the cluster's name and the id are ours */
+} PgraftVerdict;
+
+typedef bool (*PgraftHasName) (void *certificate, const char *name);
+
+/* ---- for the network layer ---- */
+extern bool pgraft_admission_is_possible(raft_id own_id, const PgraftFrameHeader *header,
+										 const PgraftHello *hello);
+extern const char *pgraft_admission_missing_name(const char *expected, const PgraftHello *hello,
+												 PgraftHasName has_name, void *certificate);
+extern bool pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_known);
+extern void pgraft_admission_fill_header(const PgraftNetSelf *self, bool is_stranger, raft_id to,
+										 raft_u64 to_incarnation, PgraftFrameHeader *header);
+extern void pgraft_admission_fill_hello(const PgraftNetSelf *self, bool is_stranger,
+										PgraftHello *hello);
+
+/* ---- for the host ---- */
+extern bool pgraft_admission_expected_name(const PgraftAdmission *own, raft_id id, char *name);
+extern PgraftVerdict pgraft_admission_judge(const PgraftAdmission *own,
+											const PgraftFrameHeader *header,
+											const PgraftHello *hello, char *text, size_t text_size);
+extern bool pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *header,
+									  const PgraftHello *hello);
+extern void pgraft_admission_follow_config(const PgraftAdmission *own);
+extern const struct raft_member *pgraft_admission_vouch(const struct raft *raft, raft_id id);
+extern bool pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
+									 const struct raft_member *member, bool *changed);
+
+#endif							/* PGRAFT_ADMISSION_H */

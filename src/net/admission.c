@@ -1,0 +1,467 @@
+/*-------------------------------------------------------------------------
+ *
+ * admission.c
+ *	  Decides who may speak to a member; see admission.h.
+ *
+ * A sender is let in if it is a member of this cluster (by the cluster's random number,
+ * not by its name) and addresses this very membership (id and incarnation).
+ *
+ * A member that was away has an old configuration, and the leader may have been added
+ * meanwhile.  The leader's greeting proves nothing: whoever has a certificate of the same
+ * authority could say the same.  So the greeting is refused for the moment, and the
+ * members of the own configuration are asked who that is, with whoever was vouched for
+ * before or has invited this member.  Their connections are proven, and they answer only
+ * with what is committed.  The newcomer greets again within a second.
+ *
+ * A removed member cannot ask, because the others refuse its connections.  But when it is
+ * added again, all members greet it under its new incarnation.  If a member that it knows
+ * has done so, it accepts an invitation to that incarnation from a leader that it does not know.
+ *
+ * If nobody of the old configuration is left, nobody can vouch: such a member must be
+ * removed, and added again without its consensus directory.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/net/admission.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/admission.h"
+
+/* One greeting while it is judged. */
+typedef struct Greeting
+{
+	const PgraftFrameHeader *header;
+	const PgraftHello *hello;
+	char	   *text;
+	size_t		text_size;
+	PgraftAdmissionStep step;
+} Greeting;
+
+static PgraftHelloStatus check_address(const PgraftAdmission *own, Greeting *greeting);
+static PgraftHelloStatus judge_as_blank(const PgraftAdmission *own, Greeting *greeting);
+static PgraftHelloStatus judge_as_member(const PgraftAdmission *own, Greeting *greeting);
+static bool check_sender(const PgraftAdmission *own, Greeting *greeting);
+static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header);
+static bool has_leader(const PgraftAdmission *own);
+static const struct raft_member *find_member(const PgraftAdmission *own, raft_id id);
+static void copy_name(const struct raft_member *member, char *name);
+static PgraftNetPeer *find_place(PgraftPeerTable table, raft_id id);
+static PgraftNetPeer *get_place(PgraftPeerTable table, raft_id id);
+static void drop_place(PgraftPeerTable table, int i);
+
+/* ----------------------------------------------------------------
+ * Certificates and answers
+ * ----------------------------------------------------------------
+ */
+
+/* A greeting that no other member could have sent gets no answer. */
+bool
+pgraft_admission_is_possible(raft_id own_id, const PgraftFrameHeader *header,
+							 const PgraftHello *hello)
+{
+	return header->from != 0 && header->from != own_id && hello->status == 0;
+}
+
+/* Gives the name that the certificate of this id must bear.  False for an unknown id. */
+bool
+pgraft_admission_expected_name(const PgraftAdmission *own, raft_id id, char *name)
+{
+	const struct raft_member *member = find_member(own, id);
+	const PgraftNetPeer *newcomer = find_place(own->newcomers, id);
+
+	if (member != NULL)
+		copy_name(member, name);
+	else if (newcomer != NULL && own->raft != NULL)
+		strlcpy(name, newcomer->name, RAFT_NAME_SIZE);
+	else
+		return false;
+	return true;
+}
+
+/*
+ * Returns a name that the certificate must bear and does not, or NULL.  For an unknown id,
+ * `expected` is the name in the greeting.
+ *
+ * The name that is expected comes from our configuration, which may be older
+ * than the sender's: a member that was away while another one was renamed would
+ * refuse the very leader who could tell it.  So a sender may call itself
+ * otherwise when its certificate bears both names; that it is the member is
+ * shown by the expected one alone.
+ */
+const char *
+pgraft_admission_missing_name(const char *expected, const PgraftHello *hello,
+							  PgraftHasName has_name, void *certificate)
+{
+	if (!has_name(certificate, expected))
+		return expected;
+	if (strcmp(expected, hello->name) != 0 && !has_name(certificate, hello->name))
+		return hello->name;
+	return NULL;
+}
+
+/* A refused caller with a known id is no stranger: its certificate bears the member's name. */
+bool
+pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_known)
+{
+	return status != PGRAFT_HELLO_OK && !name_is_known;
+}
+
+/* Begins the header of a frame.  A stranger gets zeros. */
+void
+pgraft_admission_fill_header(const PgraftNetSelf *self, bool is_stranger, raft_id to,
+							 raft_u64 to_incarnation, PgraftFrameHeader *header)
+{
+	memset(header, 0, sizeof(*header));
+	if (is_stranger)
+		return;
+	header->cluster_uid = self->cluster_uid;
+	header->from = self->node_id;
+	header->to = to;
+	header->from_incarnation = self->incarnation;
+	header->to_incarnation = to_incarnation;
+}
+
+/* Begins a greeting or its answer.  A stranger gets zeros. */
+void
+pgraft_admission_fill_hello(const PgraftNetSelf *self, bool is_stranger, PgraftHello *hello)
+{
+	memset(hello, 0, sizeof(*hello));
+	if (!is_stranger)
+	{
+		strlcpy(hello->cluster_id, self->cluster_id, sizeof(hello->cluster_id));
+		strlcpy(hello->name, self->name, sizeof(hello->name));
+		strlcpy(hello->address, self->address, sizeof(hello->address));
+		hello->port = self->port;
+		hello->process = self->process;
+	}
+}
+
+/* ----------------------------------------------------------------
+ * The verdict
+ * ----------------------------------------------------------------
+ */
+
+/* The certificate was checked before.  `text` may get a reason for the log; it is never sent. */
+PgraftVerdict
+pgraft_admission_judge(const PgraftAdmission *own, const PgraftFrameHeader *header,
+					   const PgraftHello *hello, char *text, size_t text_size)
+{
+	Greeting	greeting = {header, hello, text, text_size, PGRAFT_ADMISSION_NOTHING};
+	PgraftVerdict verdict = {check_address(own, &greeting), PGRAFT_ADMISSION_NOTHING, false};
+
+	if (verdict.status != PGRAFT_HELLO_OK)
+		return verdict;
+	verdict.is_addressed = true;
+	if (own->failure != NULL)
+	{
+		snprintf(text, text_size, "this member has stopped: %s", own->failure);
+		verdict.status = PGRAFT_HELLO_BUSY;
+	}
+	else if (own->raft == NULL)
+		verdict.status = judge_as_blank(own, &greeting);
+	else
+		verdict.status = judge_as_member(own, &greeting);
+	verdict.step = greeting.step;
+	return verdict;
+}
+
+static PgraftHelloStatus
+check_address(const PgraftAdmission *own, Greeting *greeting)
+{
+	if (strcmp(greeting->hello->cluster_id, own->cluster_id) != 0)
+	{
+		snprintf(greeting->text, greeting->text_size,
+				 "it belongs to cluster \"%s\", but this member to \"%s\"",
+				 greeting->hello->cluster_id, own->cluster_id);
+		return PGRAFT_HELLO_WRONG_CLUSTER;
+	}
+	if (greeting->header->to != own->id)
+	{
+		snprintf(greeting->text, greeting->text_size,
+				 "it looks for member %u, but this is member %u", greeting->header->to, own->id);
+		return PGRAFT_HELLO_WRONG_MEMBER;
+	}
+	return PGRAFT_HELLO_OK;
+}
+
+static PgraftHelloStatus
+judge_as_blank(const PgraftAdmission *own, Greeting *greeting)
+{
+	const PgraftFrameHeader *header = greeting->header;
+
+	/* this server could become the primary with data of another cluster */
+	if (own->has_data && header->cluster_uid != own->data_cluster)
+	{
+		snprintf(greeting->text, greeting->text_size,
+				 "the data of this member belongs to another cluster of that name");
+		return PGRAFT_HELLO_BLANK;
+	}
+	if (!greeting->hello->invite || header->cluster_uid == 0 || header->to_incarnation == 0)
+	{
+		/*
+		 * A voter that lost its state must not come back as if nothing had
+		 * happened: it may have voted or acknowledged entries.
+		 */
+		snprintf(greeting->text, greeting->text_size,
+				 "this member has no state and was not invited; if it lost its state, remove it and add it again");
+		return PGRAFT_HELLO_BLANK;
+	}
+	greeting->step = PGRAFT_ADMISSION_JOIN;
+	return PGRAFT_HELLO_OK;
+}
+
+static PgraftHelloStatus
+judge_as_member(const PgraftAdmission *own, Greeting *greeting)
+{
+	const PgraftFrameHeader *header = greeting->header;
+
+	if (header->cluster_uid != own->cluster_uid)
+	{
+		snprintf(greeting->text, greeting->text_size,
+				 "it belongs to another cluster that is also named \"%s\"", own->cluster_id);
+		greeting->step = PGRAFT_ADMISSION_NOTE_RIVAL;
+		return PGRAFT_HELLO_WRONG_CLUSTER;
+	}
+	if (!(own->removed && greeting->hello->invite) &&
+		raft_membership_ended(own->raft, header->from, header->from_incarnation))
+	{
+		snprintf(greeting->text, greeting->text_size, "it was removed from the cluster");
+		return PGRAFT_HELLO_UNKNOWN_MEMBER;
+	}
+	if (!check_sender(own, greeting))
+	{
+		greeting->step = PGRAFT_ADMISSION_ASK;
+		return PGRAFT_HELLO_UNPROVEN;
+	}
+
+	/*
+	 * Incarnations are the indexes of committed log entries: a greater one
+	 * was added after our membership had ended.  A member that still has a
+	 * leader does not believe that.  If it is true, the leader is silent from
+	 * now on, and the invitation comes again.
+	 */
+	if (header->to_incarnation > own->incarnation && greeting->hello->invite)
+	{
+		if (has_leader(own))
+			snprintf(greeting->text, greeting->text_size,
+					 "it invites this member, which still takes part in the cluster");
+		else
+			greeting->step = PGRAFT_ADMISSION_RETIRE;
+		return PGRAFT_HELLO_BUSY;
+	}
+	if (header->to_incarnation != own->incarnation)
+	{
+		snprintf(greeting->text, greeting->text_size,
+				 "it looks for incarnation %lu of this member, but this is %lu",
+				 header->to_incarnation, own->incarnation);
+		return PGRAFT_HELLO_WRONG_MEMBER;
+	}
+	return PGRAFT_HELLO_OK;
+}
+
+/* Returns whether the sender is proven, and notes the incarnation that it announces. */
+static bool
+check_sender(const PgraftAdmission *own, Greeting *greeting)
+{
+	const PgraftFrameHeader *header = greeting->header;
+	bool		is_later = header->to_incarnation > own->incarnation;
+
+	if (is_known(own, header))
+	{
+		if (is_later)
+			*own->announced = header->to_incarnation;
+		return true;
+	}
+	if (own->removed && greeting->hello->invite && is_later)
+	{
+		if (header->to_incarnation == *own->announced)
+			return true;
+		snprintf(greeting->text, greeting->text_size,
+				 "no known member confirms its invitation; if none is left, start this server without its consensus directory");
+	}
+	return false;
+}
+
+/* Members are known, and newcomers for whom a member has vouched. */
+static bool
+is_known(const PgraftAdmission *own, const PgraftFrameHeader *header)
+{
+	const PgraftNetPeer *newcomer = find_place(own->newcomers, header->from);
+
+	return find_member(own, header->from) != NULL ||
+		(newcomer != NULL && newcomer->incarnation == header->from_incarnation);
+}
+
+static bool
+has_leader(const PgraftAdmission *own)
+{
+	struct raft_status status;
+
+	raft_status(own->raft, &status);
+	return !status.removed && status.leader != 0 &&
+		(status.state == RAFT_LEADER || own->now < status.leader_contact + own->election_timeout);
+}
+
+/* ----------------------------------------------------------------
+ * Who is known
+ * ----------------------------------------------------------------
+ */
+
+/*
+ * Keeps the address and the incarnation that an admitted sender gives for itself.  Returns
+ * whether a table was written.
+ */
+bool
+pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *header,
+						  const PgraftHello *hello)
+{
+	PgraftNetPeer *peer;
+
+	if (hello->bulk)
+		return false;
+	peer = get_place(find_member(own, header->from) != NULL ? own->greeted : own->newcomers,
+					 header->from);
+	if (peer->incarnation > header->from_incarnation)
+		return false;
+	memset(peer, 0, sizeof(*peer));
+	peer->id = header->from;
+	peer->incarnation = header->from_incarnation;
+	peer->port = hello->port;
+	strlcpy(peer->name, hello->name, sizeof(peer->name));
+	strlcpy(peer->address, hello->address, sizeof(peer->address));
+	return true;
+}
+
+/*
+ * Updates the tables after the configuration was changed or committed.
+ *
+ * A member that was removed is cut off.  But while this member catches up with the log, it
+ * passes through older configurations, which had other members under the same ids.
+ */
+void
+pgraft_admission_follow_config(const PgraftAdmission *own)
+{
+	int			i;
+
+	for (i = 0; i < *own->greeted.n;)
+	{
+		const PgraftNetPeer *known = &own->greeted.peers[i];
+
+		if (find_member(own, known->id) != NULL)
+		{
+			i++;
+			continue;
+		}
+		if (!raft_membership_ended(own->raft, known->id, known->incarnation))
+			*get_place(own->newcomers, known->id) = *known;
+		drop_place(own->greeted, i);
+	}
+	for (i = 0; i < *own->newcomers.n;)
+	{
+		const PgraftNetPeer *newcomer = &own->newcomers.peers[i];
+
+		if (find_member(own, newcomer->id) != NULL)
+		{
+			*get_place(own->greeted, newcomer->id) = *newcomer;
+			drop_place(own->newcomers, i);
+		}
+		else if (raft_membership_ended(own->raft, newcomer->id, newcomer->incarnation))
+			drop_place(own->newcomers, i);
+		else
+			i++;
+	}
+}
+
+/* Answers the question who that is: a member whose addition is committed, or NULL. */
+const struct raft_member *
+pgraft_admission_vouch(const struct raft *raft, raft_id id)
+{
+	const struct raft_member *member = raft_config_find(raft_get_config(raft), id);
+	struct raft_status status;
+
+	raft_status(raft, &status);
+	return member != NULL && member->incarnation <= status.commit_index ? member : NULL;
+}
+
+/*
+ * Takes the word of `from` for a newcomer, who may speak from now on.  Returns false if that
+ * word does not count.  Sets *changed if a table was written.
+ */
+bool
+pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
+						 const struct raft_member *member, bool *changed)
+{
+	bool		proven = find_member(own, from) != NULL || find_place(own->newcomers, from) != NULL;
+	PgraftNetPeer *peer;
+
+	if (!proven || member->incarnation == 0)
+		return false;
+	if (find_member(own, member->id) != NULL)
+		return true;
+	peer = get_place(own->newcomers, member->id);
+	if (peer->incarnation >= member->incarnation)
+		return true;
+	memset(peer, 0, sizeof(*peer));
+	peer->id = member->id;
+	peer->incarnation = member->incarnation;
+	peer->port = member->port;
+	strlcpy(peer->address, member->address, sizeof(peer->address));
+	copy_name(member, peer->name);
+	*changed = true;
+	return true;
+}
+
+static const struct raft_member *
+find_member(const PgraftAdmission *own, raft_id id)
+{
+	return own->raft != NULL ? raft_config_find(raft_get_config(own->raft), id) : NULL;
+}
+
+static void
+copy_name(const struct raft_member *member, char *name)
+{
+	if (member->name[0] != '\0')
+		strlcpy(name, member->name, RAFT_NAME_SIZE);
+	else
+		snprintf(name, RAFT_NAME_SIZE, "node%u", member->id);
+}
+
+static PgraftNetPeer *
+find_place(PgraftPeerTable table, raft_id id)
+{
+	int			i;
+
+	for (i = 0; i < *table.n; i++)
+		if (table.peers[i].id == id)
+			return &table.peers[i];
+	return NULL;
+}
+
+/* Returns the member's entry, or makes one.  In a full table the oldest entry goes. */
+static PgraftNetPeer *
+get_place(PgraftPeerTable table, raft_id id)
+{
+	PgraftNetPeer *peer = find_place(table, id);
+
+	if (peer != NULL)
+		return peer;
+	if (*table.n == RAFT_MAX_MEMBERS)
+	{
+		memmove(table.peers, table.peers + 1, sizeof(PgraftNetPeer) * (RAFT_MAX_MEMBERS - 1));
+		(*table.n)--;
+	}
+	peer = &table.peers[(*table.n)++];
+	memset(peer, 0, sizeof(*peer));
+	peer->id = id;
+	return peer;
+}
+
+static void
+drop_place(PgraftPeerTable table, int i)
+{
+	table.peers[i] = table.peers[--*table.n];
+}
