@@ -21,6 +21,8 @@
  *		sim_client.c	clients: writes with retry, linearizable reads
  *		sim_history.c	what the clients saw, judged by outsiders' rules
  *		sim_fault.c		what goes wrong, and the operator who changes members
+ *		sim_greet.c		who is admitted: members, and no strangers
+ *		sim_transfer.c	transfers of snapshots go on where they stopped
  *		sim_check.c		the invariants; knows nothing of the engine's inside
  *		sim_check_state.c	the same for recovered and applied state and clients
  *		sim_log.c		the checker's own copies of each member's log
@@ -40,8 +42,10 @@
 #define PGRAFT_SIM_H
 
 #include <setjmp.h>
+#include <stdbool.h>
 #include <stddef.h>
 
+#include "pgraft/net.h"
 #include "pgraft/raft.h"
 #include "pgraft/room.h"
 #include "pgraft/storage.h"
@@ -85,6 +89,9 @@ typedef struct SimChecker SimChecker;
 	X(retries) X(duplicates_suppressed) X(busy) X(held) X(too_large) X(store_full) \
 	X(reads) X(reads_at_deposed) X(reads_answered) X(reads_failed) X(lease_seeds) \
 	X(stall_transfers) X(histories) X(history_operations) \
+	X(members_admitted) X(vouched) X(transfers_resumed) \
+	/* refused strangers, in the order of StrangerKind */ \
+	X(unknown_ids) X(other_names) X(other_clusters) X(old_incarnations) X(false_invitations) \
 	X(recoveries) X(bits_flipped) X(flips_refused)
 
 typedef enum SimStatistic
@@ -228,6 +235,28 @@ typedef struct SimLink
 	SimTime		last_arrival;	/* for links that keep the order */
 } SimLink;
 
+/* What a process keeps for admission.h. */
+typedef struct SimKnown
+{
+	PgraftNetPeer newcomers[RAFT_MAX_MEMBERS];
+	PgraftNetPeer greeted[RAFT_MAX_MEMBERS];
+	int			n_newcomers;
+	int			n_greeted;
+	raft_u64	announced;
+} SimKnown;
+
+/* One end of the transfer of a snapshot. */
+typedef struct SimTransfer
+{
+	raft_u64	life;
+	raft_term	term;
+	raft_u64	to_incarnation;
+	raft_index	index;
+	raft_u64	offset;			/* confirmed bytes */
+	raft_u64	sent;			/* end of the last chunk */
+	SimTime		moved;			/* when the offset last grew */
+} SimTransfer;
+
 struct SimNode
 {
 	int			slot;
@@ -271,6 +300,10 @@ struct SimNode
 
 	SimMessage *inbox[SIM_MAX_INBOX];
 	int			n_inbox;
+
+	SimKnown	known;
+	SimTransfer sending[SIM_MAX_NODES];
+	SimTransfer receiving;
 };
 
 /* ----------------------------------------------------------------
@@ -359,6 +392,7 @@ struct SimWorld
 	const SimOptions *options;
 	raft_u64	seed;
 	raft_u64	random_state;
+	raft_u64	stranger_state; /* the generator of sim_greet.c */
 	SimSettings settings;
 	SimTime		now;
 	SimTime		election_us;	/* T */
@@ -400,6 +434,7 @@ struct SimWorld
 };
 
 /* sim_core.c */
+extern raft_u64 sim_random_from(raft_u64 *state);
 extern raft_u64 sim_random(SimWorld *world);
 extern raft_u64 sim_below(SimWorld *world, raft_u64 n);
 extern raft_u64 sim_range(SimWorld *world, raft_u64 low, raft_u64 high);
@@ -505,6 +540,15 @@ extern void sim_fault_settings(SimWorld *world);
 extern void sim_fault_event(SimWorld *world);
 extern void sim_fault_stop_all(SimWorld *world);
 extern void sim_operator_event(SimWorld *world);
+
+/* sim_greet.c */
+extern void sim_greet_member(SimWorld *world, SimNode *node, const SimMessage *message);
+extern void sim_greet_remember(const SimWorld *world, SimNode *node, const struct raft_message *m);
+extern void sim_greet_stranger(SimWorld *world);
+
+/* sim_transfer.c */
+extern void sim_transfer_sent(SimWorld *world, SimNode *node, const struct raft_message *m);
+extern void sim_transfer_received(const SimWorld *world, SimNode *node, const struct raft_message *m);
 
 /* sim_check.c */
 extern SimChecker *sim_check_create(SimWorld *world);

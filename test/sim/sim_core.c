@@ -42,13 +42,19 @@ sim_alloc(size_t size)
 
 /* splitmix64: every seed, however small, gives an unrelated stream. */
 raft_u64
-sim_random(SimWorld *world)
+sim_random_from(raft_u64 *state)
 {
-	raft_u64	z = (world->random_state += 0x9e3779b97f4a7c15UL);
+	raft_u64	z = (*state += 0x9e3779b97f4a7c15UL);
 
 	z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9UL;
 	z = (z ^ (z >> 27)) * 0x94d049bb133111ebUL;
 	return z ^ (z >> 31);
+}
+
+raft_u64
+sim_random(SimWorld *world)
+{
+	return sim_random_from(&world->random_state);
 }
 
 /* Uniform in [0, n); 0 when n is 0. */

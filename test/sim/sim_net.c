@@ -149,6 +149,7 @@ sim_net_send(SimWorld *world, SimNode *from, SimMessage *message)
 		free(message);
 		return;
 	}
+	sim_transfer_sent(world, from, m);
 	link = &world->links[from->slot][m->to - 1];
 	if (link->blocked || (!world->healing && sim_chance(world, world->settings.loss)))
 	{

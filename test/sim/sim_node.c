@@ -406,6 +406,7 @@ sim_node_start(SimWorld *world, SimNode *node)
 	node->clock_offset = sim_range(world, 1, 1000) * 100 * SIM_MS;
 	node->durable_epoch = 0;
 	node->skip_until = 0;
+	memset(&node->known, 0, sizeof(node->known));
 	memset(&node->room, 0, sizeof(node->room));
 	sim_machine_reset(&node->machine);
 	sim_net_hints(world, node->slot);
@@ -573,12 +574,13 @@ adopt(SimWorld *world, SimNode *node, const SimMessage *message)
 	}
 	node->up = 0;
 	sim_node_start(world, node);
+	sim_greet_remember(world, node, &message->m);
 	return sim_node_running(node);
 }
 
 /*
- * Is this member to begin anew under another incarnation?  The rule of the
- * worker's on_hello(): a leader invites only under a membership whose entry is
+ * Is this member to begin anew under another incarnation?  The rule of
+ * src/net/admission.c: a leader invites only under a membership whose entry is
  * committed, and incarnations are the indexes of these entries, so a greater one
  * was added after ours had ended, and a smaller one ended before ours began.
  */
@@ -603,6 +605,7 @@ sim_node_deliver(SimWorld *world, SimNode *node, SimMessage *message)
 			free(message);
 		return;
 	}
+	sim_greet_member(world, node, message);
 	if (is_invited(node, message) && !adopt(world, node, message))
 	{
 		free(message);
@@ -623,6 +626,7 @@ sim_node_deliver(SimWorld *world, SimNode *node, SimMessage *message)
 		sim_violation(world, "messages", "member %u fails on a %s from %u: %s",
 					  node->id, raft_message_name(message->m.type),
 					  message->m.from, raft_error_text(result));
+	sim_transfer_received(world, node, &message->m);
 	free(message);
 	sim_node_pump(world, node);
 }

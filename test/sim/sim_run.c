@@ -168,6 +168,8 @@ turn(SimWorld *world)
 			member_event(world, &event);
 			break;
 	}
+	if (!world->failed)
+		sim_greet_stranger(world);
 	return 1;
 }
 
@@ -306,6 +308,7 @@ sim_run(raft_u64 seed, const SimOptions *options, raft_u64 *totals,
 	world->options = options;
 	world->seed = seed;
 	world->random_state = seed;
+	world->stranger_state = ~seed;
 	world->trace_hash = 14695981039346656037UL;
 	world->history = history_new();
 	if (setjmp(world->abandon) == 0)
