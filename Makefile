@@ -106,6 +106,7 @@ help:
 #: make unit            unit tests of engine, storage, network
 #: make sim SEEDS=N     N simulator seeds, beginning with FIRST
 #: make sim-mutants     deliberate bugs, each of which the simulator must catch
+#: make fuzz-mutants    deliberate bugs that the inputs of test/fuzz/corpus must catch
 #: make raft-mutants    deliberate bugs that the engine's unit tests must catch
 #: make ha-mutants      deliberate bugs that the model test of the cluster document must catch
 #: make security-mutants  each check of SECURITY.md is taken out, and its test must fail
@@ -370,6 +371,10 @@ sim: $(SIM)
 .PHONY: sim-mutants
 sim-mutants:
 	@test/sim/mutants.sh
+
+.PHONY: fuzz-mutants
+fuzz-mutants:
+	@PG_CONFIG="$(PG_CONFIG)" test/fuzz/mutants.sh
 
 .PHONY: raft-mutants
 raft-mutants:

@@ -118,3 +118,38 @@ seed_write(const char *directory, const char *name, const void *data, size_t len
 		exit(1);
 	}
 }
+
+void
+seed_write_noise(const char *directory)
+{
+	unsigned char seed[300];
+	char		name[] = "noise-0";
+	raft_u64	state = 1;
+	size_t		i;
+
+	for (; name[6] < '8'; name[6]++)
+	{
+		for (i = 0; i < sizeof(seed); i++)
+		{
+			state = state * 6364136223846793005UL + 1442695040888963407UL;
+			seed[i] = (unsigned char) (state >> 56);
+		}
+		seed_write(directory, name, seed, sizeof(seed));
+	}
+}
+
+static void *
+allocate(void *context, size_t size)
+{
+	(void) context;
+	return malloc(size);
+}
+
+static void
+release(void *context, void *pointer)
+{
+	(void) context;
+	free(pointer);
+}
+
+const struct raft_allocator fuzz_allocator = {.allocate = allocate, .release = release};

@@ -51,4 +51,10 @@ extern void *fuzz_allocate(size_t bytes);
 extern void seed_write(const char *directory, const char *name,
 					   const void *data, size_t length);
 
+/* Writes eight seeds of noise, for a target to which all bytes mean something. */
+extern void seed_write_noise(const char *directory);
+
+/* For an engine that never lacks memory. */
+extern const struct raft_allocator fuzz_allocator;
+
 #endif							/* PGRAFT_FUZZ_INPUT_H */
