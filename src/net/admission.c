@@ -49,9 +49,9 @@ static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header
 static bool has_leader(const PgraftAdmission *own);
 static const struct raft_member *find_member(const PgraftAdmission *own, raft_id id);
 static void copy_name(const struct raft_member *member, char *name);
-static PgraftNetPeer *find_place(PgraftPeerTable table, raft_id id);
-static PgraftNetPeer *get_place(PgraftPeerTable table, raft_id id);
-static void drop_place(PgraftPeerTable table, int i);
+static PgraftNetPeer *find_place(const PgraftPeerTable *table, raft_id id);
+static PgraftNetPeer *get_place(const PgraftPeerTable *table, raft_id id);
+static void drop_place(const PgraftPeerTable *table, int i);
 
 /* ----------------------------------------------------------------
  * Certificates and answers
@@ -71,7 +71,7 @@ bool
 pgraft_admission_expected_name(const PgraftAdmission *own, raft_id id, char *name)
 {
 	const struct raft_member *member = find_member(own, id);
-	const PgraftNetPeer *newcomer = find_place(own->newcomers, id);
+	const PgraftNetPeer *newcomer = find_place(&own->newcomers, id);
 
 	if (member != NULL)
 		copy_name(member, name);
@@ -290,7 +290,7 @@ check_sender(const PgraftAdmission *own, Greeting *greeting)
 static bool
 is_known(const PgraftAdmission *own, const PgraftFrameHeader *header)
 {
-	const PgraftNetPeer *newcomer = find_place(own->newcomers, header->from);
+	const PgraftNetPeer *newcomer = find_place(&own->newcomers, header->from);
 
 	return find_member(own, header->from) != NULL ||
 		(newcomer != NULL && newcomer->incarnation == header->from_incarnation);
@@ -323,7 +323,7 @@ pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *h
 
 	if (hello->bulk)
 		return false;
-	peer = get_place(find_member(own, header->from) != NULL ? own->greeted : own->newcomers,
+	peer = get_place(find_member(own, header->from) != NULL ? &own->greeted : &own->newcomers,
 					 header->from);
 	if (peer->incarnation > header->from_incarnation)
 		return false;
@@ -357,8 +357,8 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 			continue;
 		}
 		if (!raft_membership_ended(own->raft, known->id, known->incarnation))
-			*get_place(own->newcomers, known->id) = *known;
-		drop_place(own->greeted, i);
+			*get_place(&own->newcomers, known->id) = *known;
+		drop_place(&own->greeted, i);
 	}
 	for (i = 0; i < *own->newcomers.n;)
 	{
@@ -366,11 +366,11 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 
 		if (find_member(own, newcomer->id) != NULL)
 		{
-			*get_place(own->greeted, newcomer->id) = *newcomer;
-			drop_place(own->newcomers, i);
+			*get_place(&own->greeted, newcomer->id) = *newcomer;
+			drop_place(&own->newcomers, i);
 		}
 		else if (raft_membership_ended(own->raft, newcomer->id, newcomer->incarnation))
-			drop_place(own->newcomers, i);
+			drop_place(&own->newcomers, i);
 		else
 			i++;
 	}
@@ -395,14 +395,14 @@ bool
 pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 						 const struct raft_member *member, bool *changed)
 {
-	bool		proven = find_member(own, from) != NULL || find_place(own->newcomers, from) != NULL;
+	bool		proven = find_member(own, from) != NULL || find_place(&own->newcomers, from) != NULL;
 	PgraftNetPeer *peer;
 
 	if (!proven || member->incarnation == 0)
 		return false;
 	if (find_member(own, member->id) != NULL)
 		return true;
-	peer = get_place(own->newcomers, member->id);
+	peer = get_place(&own->newcomers, member->id);
 	if (peer->incarnation >= member->incarnation)
 		return true;
 	memset(peer, 0, sizeof(*peer));
@@ -431,37 +431,37 @@ copy_name(const struct raft_member *member, char *name)
 }
 
 static PgraftNetPeer *
-find_place(PgraftPeerTable table, raft_id id)
+find_place(const PgraftPeerTable *table, raft_id id)
 {
 	int			i;
 
-	for (i = 0; i < *table.n; i++)
-		if (table.peers[i].id == id)
-			return &table.peers[i];
+	for (i = 0; i < *table->n; i++)
+		if (table->peers[i].id == id)
+			return &table->peers[i];
 	return NULL;
 }
 
 /* Returns the member's entry, or makes one.  In a full table the oldest entry goes. */
 static PgraftNetPeer *
-get_place(PgraftPeerTable table, raft_id id)
+get_place(const PgraftPeerTable *table, raft_id id)
 {
 	PgraftNetPeer *peer = find_place(table, id);
 
 	if (peer != NULL)
 		return peer;
-	if (*table.n == RAFT_MAX_MEMBERS)
+	if (*table->n == RAFT_MAX_MEMBERS)
 	{
-		memmove(table.peers, table.peers + 1, sizeof(PgraftNetPeer) * (RAFT_MAX_MEMBERS - 1));
-		(*table.n)--;
+		memmove(table->peers, table->peers + 1, sizeof(PgraftNetPeer) * (RAFT_MAX_MEMBERS - 1));
+		(*table->n)--;
 	}
-	peer = &table.peers[(*table.n)++];
+	peer = &table->peers[(*table->n)++];
 	memset(peer, 0, sizeof(*peer));
 	peer->id = id;
 	return peer;
 }
 
 static void
-drop_place(PgraftPeerTable table, int i)
+drop_place(const PgraftPeerTable *table, int i)
 {
-	table.peers[i] = table.peers[--*table.n];
+	table->peers[i] = table->peers[--*table->n];
 }
