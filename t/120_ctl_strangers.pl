@@ -48,7 +48,7 @@ is(scalar(grep { /admin/ } @rules), 1, 'pg_hba.conf has one line for the superus
 my $from = "host=localhost port=$port{1} user=admin passfile='" . ("$data{1}.superuser.pgpass" =~ s/'/\\'/gr) . "'";
 succeeds([ 'init', member_options(3), @certificates, '--name', 'app' ], qr/Member 3/, 'the cluster of a stranger');
 my $stranger = invite_from_elsewhere();
-succeeds([ 'join', member_options(2), @certificates, '--from', $from ], qr/Member 2/, 'join');
+succeeds([ 'join', member_options(2), @certificates, '--from', $from ], qr/Member 2/, 'join, whose server refuses the invitation of another cluster');
 ok(!-e $mark, 'join does not run commands in the name of the directory');
 
 # ----------------------------------------------------------------
