@@ -28,6 +28,7 @@ note("from PostgreSQL $old_major to $new_major");
 
 make_cluster();
 look_first();
+foresees_failure();
 leaves_alone();
 killed_and_undone();
 upgrade_primary();
@@ -150,6 +151,25 @@ sub look_first
 	return;
 }
 
+# A newer minor release of the old version can write what the new version does not know.
+sub foresees_failure
+{
+	my @upgrade = ('upgrade', '-D', $data{1}, '--to', $new_bin);
+	my $start = sql(1, 'SELECT pg_postmaster_start_time()');
+	my $before = names();
+
+	sql(1, q{CREATE DATABASE "it's a=b"});
+	system_or_bail('psql', '-Xq', '-h', $sockets, '-p', $port{1}, '-d', q{dbname='it\'s a=b'}, '-c', 'CREATE TABLE odd (n int)',
+		'-c', "UPDATE pg_attribute SET attoptions = attoptions || '{too_new=1}' WHERE attrelid = 'odd'::regclass AND attnum = 1");
+	refused([ @upgrade, '--yes' ], 1, qr/too_new.*cannot restore the schema of database "it's a=b".*newest minor release/s,
+		'upgrade with a table that the new version refuses');
+	is(sql(1, 'SELECT pg_postmaster_start_time()'), $start, 'the server was not stopped');
+	is(names(), $before, 'the trial leaves no file');
+	succeeds([ @upgrade, '--check', '--no-trial' ], qr/Nothing stands in the way/, 'upgrade --check without the trial');
+	sql(1, q{DROP DATABASE "it's a=b"});
+	return;
+}
+
 # Kills the command before it gives a file or directory this name.
 sub killed_before
 {
@@ -157,7 +177,7 @@ sub killed_before
 
 	local $ENV{LD_PRELOAD} = "$ENV{PGRAFT_PRELOAD}/pgraft_kill.so";
 	local $ENV{PGRAFT_KILL_TO} = $path;
-	IPC::Run::run([ 'pgraftctl', 'upgrade', '--yes', '-D', $data{1}, '--to', $new_bin ], '<', \'', '>>', "$directory/killed.log", '2>&1');
+	IPC::Run::run([ 'pgraftctl', 'upgrade', '--yes', '--no-trial', '-D', $data{1}, '--to', $new_bin ], '<', \'', '>>', "$directory/killed.log", '2>&1');
 	is($? & 127, 9, 'upgrade is killed before it makes "' . basename($path) . '"');
 	return;
 }

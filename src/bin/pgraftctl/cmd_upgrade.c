@@ -69,7 +69,7 @@ cmd_upgrade(int argc, char **argv)
 	CtlOwn		own;
 	int			code;
 
-	if (!ctl_parse_for_server(argc, argv, "MYHUtyKI", &options) ||
+	if (!ctl_parse_for_server(argc, argv, "MYHZUtyKI", &options) ||
 		!ctl_check_member(&options, "upgrade"))
 		return CTL_USAGE;
 	if (!ctl_has_data(options.data_directory))
@@ -175,7 +175,8 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_place(options));
 	bool		possible = connection != NULL && ctl_plan_upgrade(upgrade, connection) &&
-		prepare(upgrade, connection) && ctl_run_pg_upgrade(upgrade, true);
+		prepare(upgrade, connection) && ctl_run_pg_upgrade(upgrade, true) &&
+		(options->no_trial || ctl_try_schema(options, upgrade, connection));
 	bool		begun = false;
 
 	if (possible)

@@ -71,6 +71,7 @@ static const OptionText table[] = {
 	{'M', 0, "to", "BINDIR", "directory with the programs of the new PostgreSQL"},
 	{'Y', 0, "new-data", "DIR", "new data directory (default: beside the old one)"},
 	{'H', 0, "transfer", "MODE", "link (default), clone or copy the data files, as pg_upgrade does"},
+	{'Z', 0, "no-trial", NULL, "do not restore the schema in a scratch server first"},
 	{'E', 0, "drop-extension", NULL, "also drop the extension, with its keys"},
 	{'Q', 0, "prefix", "TEXT", "use only keys that begin with TEXT"},
 	{'t', 't', "timeout", "SECONDS", "longest time to wait (default 60)"},
@@ -254,6 +255,9 @@ take(CtlOptions *options, char letter, const char *value)
 		case 'H':
 			options->transfer = value;
 			return strcmp(value, "link") == 0 || strcmp(value, "clone") == 0 || strcmp(value, "copy") == 0;
+		case 'Z':
+			options->no_trial = true;
+			return true;
 		case 'E':
 			options->drop_extension = true;
 			return true;

@@ -109,6 +109,7 @@ typedef struct CtlOptions
 	const char *to;				/* programs of the new PostgreSQL */
 	const char *new_data;
 	const char *transfer;		/* link, clone or copy */
+	bool		no_trial;
 	const char *prefix;			/* of keys; NULL = all */
 	bool		rolling;
 	bool		pending;		/* only servers with settings that wait for a

@@ -6,6 +6,7 @@
  *		cmd_upgrade.c		the command: decides what is to be done, on the primary and on a standby
  *		upgrade_plan.c		looks: what stands in the way, what will happen
  *		upgrade_new.c		the new database beside the old one, and pg_upgrade
+ *		upgrade_trial.c		restores the schema in a scratch server, before anything is stopped
  *		upgrade_settings.c	the member's own files, as the new database needs them
  *		upgrade_switch.c	the note of an upgrade, the switch to the new database, and the way back
  *
@@ -82,6 +83,10 @@ extern bool ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check);
 
 /* Before pg_upgrade: no WAL file of the new database gets a name that the old one used. */
 extern bool ctl_begin_new_timeline(const CtlUpgrade *upgrade, uint32 *timeline);
+
+/* ---- upgrade_trial.c ---- */
+/* Needs the empty new database.  False after a message. */
+extern bool ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection);
 
 /* ---- upgrade_settings.c ---- */
 /* Copies the member's own files into the work directory.  Prints what is left out. */
