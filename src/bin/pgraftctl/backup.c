@@ -253,19 +253,20 @@ end_recovery(const char *data_directory)
 	return good && ctl_run_quietly(argv) == 0;
 }
 
+/* "rejoin" is last: until it is removed, a mending counts as interrupted. */
+const char *const ctl_wal_notes[] = {
+	PGRAFT_PLACES, PGRAFT_RESTORED, PGRAFT_WAL_NOTE, PGRAFT_GIVEN_UP, "promotion", "position", "rejoin", NULL
+};
+
 /* What the server noted about WAL that is no longer there. */
 bool
 ctl_forget_wal(const char *directory)
 {
-	/* "rejoin" last: until then a mending counts as interrupted */
-	static const char *const names[] = {
-		PGRAFT_PLACES, PGRAFT_RESTORED, PGRAFT_WAL_NOTE, PGRAFT_GIVEN_UP, "promotion", "position", "rejoin"
-	};
 	size_t		i;
 
-	for (i = 0; i < lengthof(names); i++)
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
 	{
-		char	   *path = psprintf("%s/%s", directory, names[i]);
+		char	   *path = psprintf("%s/%s", directory, ctl_wal_notes[i]);
 
 		if (unlink(path) != 0 && errno != ENOENT)
 		{

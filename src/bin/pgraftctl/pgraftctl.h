@@ -650,6 +650,9 @@ extern void ctl_let_wal_go(const char *conninfo, const char *slot);
 /* `argv` has room for two more. */
 extern int	ctl_run_with_source(char **argv, int n, const char *prefix, const char *conninfo);
 
+/* Files of the consensus directory that describe the present data.  NULL ends the list. */
+extern const char *const ctl_wal_notes[];
+
 /* Whose WAL a data directory has, when that is no longer true of it. */
 extern bool ctl_forget_wal(const char *consensus_directory);
 

@@ -36,9 +36,6 @@
 #define CONTROL "global/pg_control"
 #define START_OPTIONS "postmaster.opts"
 
-/* Of the consensus directory: what the old database's WAL is. */
-static const char *const about_wal[] = {"ha_state", "position", "promotion", "rejoin"};
-
 /* Beside the data directory. */
 static const char *const beside[] = {"pgpass", "superuser.pgpass", "join"};
 
@@ -228,10 +225,10 @@ set_aside(const char *directory, bool follows)
 {
 	size_t		i;
 
-	for (i = 0; i < lengthof(about_wal); i++)
-		if (!(follows && strcmp(about_wal[i], "ha_state") == 0) &&
-			!move(psprintf("%s/%s", directory, about_wal[i]),
-				  psprintf("%s/%s" ASIDE, directory, about_wal[i])))
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		if (!(follows && strcmp(ctl_wal_notes[i], PGRAFT_WAL_NOTE) == 0) &&
+			!move(psprintf("%s/%s", directory, ctl_wal_notes[i]),
+				  psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i])))
 			return false;
 	return true;
 }
@@ -311,8 +308,8 @@ ctl_forget_old_wal(const CtlUpgrade *upgrade)
 {
 	size_t		i;
 
-	for (i = 0; i < lengthof(about_wal); i++)
-		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, about_wal[i]));
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_notes[i]));
 }
 
 /* pg_upgrade that was killed leaves a server that is for itself alone. */
@@ -332,9 +329,9 @@ put_back(const char *directory)
 	size_t		i;
 
 	(void) unlink(psprintf("%s/" PGRAFT_RESTORED, directory));
-	for (i = 0; i < lengthof(about_wal); i++)
-		if (!move(psprintf("%s/%s" ASIDE, directory, about_wal[i]),
-				  psprintf("%s/%s", directory, about_wal[i])))
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		if (!move(psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i]),
+				  psprintf("%s/%s", directory, ctl_wal_notes[i])))
 			return false;
 	return true;
 }
