@@ -34,6 +34,7 @@ killed_and_undone();
 upgrade_primary();
 old_data_never_wins();
 upgrade_standbys();
+adopted_server_leaves();
 done_testing();
 
 # Directories of the present and of the new PostgreSQL
@@ -261,5 +262,25 @@ sub upgrade_standbys
 	is(sql($_, 'SELECT sum(n) FROM kept'), 6, "server $_ has the rows") for 2, 3;
 	like(readlink("$data{$_}/pg_wal"), qr{/wal$_-$new_major$}, "server $_ has its WAL beside the old") for 1, 2;
 	is(readlink((glob("$data{2}/pg_tblspc/*"))[0]), "$directory/space2", 'a standby keeps the place of its tablespace') if $old_major != $new_major;
+	return;
+}
+
+sub adopted_server_leaves
+{
+	my $old = $data{4} = "$directory/adopted";
+	my ($port, $consensus) = map { PostgreSQL::Test::Cluster::get_free_port() } 1, 2;
+
+	system_or_bail('initdb', '--no-sync', '--auth=trust', '-D', $old);
+	append_to_file("$old/postgresql.conf", "port = $port\nunix_socket_directories = '$sockets'\n");
+	append_to_file("$old/postgresql.auto.conf", "max_wal_senders = '3'\n");
+	my %before = map { $_ => slurp_file("$old/$_") } qw(postgresql.conf postgresql.auto.conf pg_hba.conf);
+
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $old, '-l', "$old.log");
+	succeeds([ 'adopt', '--yes', '-D', $old, '--port', $consensus ], qr/is the primary/, 'adopt');
+	succeeds([ 'upgrade', '--yes', '--no-trial', '-D', $old, '--to', $new_bin ], qr/Done/, 'upgrade of an adopted server');
+	$data{4} = "$old-$new_major";
+	succeeds([ 'leave', '--yes', '-D', $data{4} ], qr/ordinary PostgreSQL/, 'leave after the upgrade');
+	ok(slurp_file("$data{4}/$_") eq $before{$_}, "$_ is as before the adoption") for sort keys %before;
+	is(join(' ', glob("$old*.adopt")), '', 'no record of the adoption is left');
 	return;
 }

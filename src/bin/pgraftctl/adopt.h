@@ -35,6 +35,7 @@ typedef struct CtlRecord
 	char	   *unit;			/* of systemd; "" = none */
 } CtlRecord;
 
+extern char *ctl_record_directory(const char *data_directory);
 extern bool ctl_read_record(const char *data_directory, CtlRecord *record);
 extern bool ctl_begin_record(const char *data_directory, CtlRecord *record, const char *settings);
 extern bool ctl_finish_record(CtlRecord *record);

@@ -330,7 +330,7 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 		update_extensions(upgrade);
 	if ((upgrade->paused && !resume_cluster(&there)) || !ctl_note_upgrade(upgrade, CTL_UPGRADE_DONE))
 		return CTL_FAILED;
-	ctl_forget_old_wal(upgrade);
+	ctl_forget_old_notes(upgrade);
 	printf("Done.  This server runs PostgreSQL %s, with its data in \"%s\", and %s.\n", upgrade->major,
 		   upgrade->new_directory, upgrade->follows ? "follows the primary" : "is the primary");
 	if (upgrade->old_unit[0] != '\0' && upgrade->unit[0] == '\0')

@@ -34,6 +34,12 @@
 static bool write_about(const char *directory, const CtlRecord *record);
 static bool copy_file(const char *from, const char *directory, const char *name);
 
+char *
+ctl_record_directory(const char *data_directory)
+{
+	return psprintf("%s.adopt", data_directory);
+}
+
 /* False after a message; record->exists says whether there is one. */
 bool
 ctl_read_record(const char *data_directory, CtlRecord *record)
@@ -42,7 +48,7 @@ ctl_read_record(const char *data_directory, CtlRecord *record)
 	char	   *text;
 
 	memset(record, 0, sizeof(*record));
-	record->directory = psprintf("%s.adopt", data_directory);
+	record->directory = ctl_record_directory(data_directory);
 	path = psprintf("%s/" ABOUT, record->directory);
 	if (access(path, F_OK) != 0)
 		return true;

@@ -92,6 +92,9 @@ extern bool ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade,
 /* Copies the member's own files into the work directory.  Prints what is left out. */
 extern bool ctl_carry_settings(const CtlUpgrade *upgrade);
 
+/* The text of a configuration file, with the paths and names of the new server. */
+extern char *ctl_adapt_settings(const CtlUpgrade *upgrade, const char *text);
+
 /* From there to where the new server has them. */
 extern bool ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directory);
 
@@ -113,6 +116,6 @@ extern bool ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline);
 extern bool ctl_switch_back(CtlUpgrade *upgrade);
 
 /* When there is no way back any more. */
-extern void ctl_forget_old_wal(const CtlUpgrade *upgrade);
+extern void ctl_forget_old_notes(const CtlUpgrade *upgrade);
 
 #endif							/* PGRAFTCTL_UPGRADE_H */

@@ -167,12 +167,18 @@ adapt_file(const CtlUpgrade *upgrade, const char *path)
 
 	if (!ctl_read_file(path, &text))
 		return false;
-	changed = ctl_at_new_place(upgrade, text);
-	if (upgrade->configuration[0] != '\0')
-		changed = rename_cluster(upgrade, changed);
+	changed = ctl_adapt_settings(upgrade, text);
 	return strcmp(changed, text) == 0 ||
 		(is_copy(upgrade, path) ? ctl_replace_file(path, changed) :
 		 ctl_write_file(path, changed, ctl_file_mode(path)));
+}
+
+char *
+ctl_adapt_settings(const CtlUpgrade *upgrade, const char *text)
+{
+	char	   *changed = ctl_at_new_place(upgrade, text);
+
+	return upgrade->configuration[0] != '\0' ? rename_cluster(upgrade, changed) : changed;
 }
 
 /* Debian's '15/main' and "15-main.pid".  In other settings such words name things that stay. */

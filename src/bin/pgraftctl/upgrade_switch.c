@@ -47,6 +47,7 @@ static bool set_aside(const char *directory, bool follows);
 static bool put_back(const char *directory);
 static bool end_server_of_upgrade(const char *data_directory);
 static bool copy_files_beside(const CtlUpgrade *upgrade);
+static bool copy_record(const CtlUpgrade *upgrade);
 static bool move(const char *from, const char *to);
 static bool remove_tablespaces(const CtlUpgrade *upgrade);
 
@@ -202,7 +203,7 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 	char	   *data = psprintf("%s/data", upgrade->work);
 	char	   *control = psprintf("%s/" CONTROL, upgrade->directory);
 
-	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) ||
+	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_record(upgrade) ||
 		!move(upgrade->consensus, upgrade->new_consensus) ||
 		!set_aside(upgrade->new_consensus, upgrade->follows))
 		return false;
@@ -252,6 +253,42 @@ copy_files_beside(const CtlUpgrade *upgrade)
 	return true;
 }
 
+/* "pgraftctl leave" compares the files in the record of "adopt" with the server's, so both get the new paths. */
+static bool
+copy_record(const CtlUpgrade *upgrade)
+{
+	CtlRecord	old;
+	CtlRecord	copy;
+	char	  **names;
+	char	  **name;
+	bool		done = true;
+
+	if (!ctl_read_record(upgrade->directory, &old))
+		return false;
+	if (!old.exists)
+		return true;
+	copy = old;
+	copy.directory = ctl_record_directory(upgrade->new_directory);
+	copy.main_file = ctl_at_new_place(upgrade, old.main_file);
+	copy.hba_file = ctl_at_new_place(upgrade, old.hba_file);
+	copy.unit = upgrade->unit;
+	if (mkdir(copy.directory, S_IRWXU) != 0 && errno != EEXIST)
+	{
+		pg_log_error("could not create directory \"%s\": %m", copy.directory);
+		return false;
+	}
+	names = ctl_list_directory(old.directory);
+	for (name = names; *name != NULL && done; name++)
+	{
+		char	   *text = ctl_recorded_file(&old, *name);
+
+		done = text != NULL &&
+			ctl_write_file(psprintf("%s/%s", copy.directory, *name), ctl_adapt_settings(upgrade, text), 0600);
+	}
+	ctl_free_list(names);
+	return done && ctl_finish_record(&copy);
+}
+
 /* Nothing to do where it is not, or not any more. */
 static bool
 move(const char *from, const char *to)
@@ -294,6 +331,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 		return false;
 	for (i = 0; i < lengthof(beside); i++)
 		(void) unlink(psprintf("%s.%s", upgrade->new_directory, beside[i]));
+	(void) ctl_remove_tree(ctl_record_directory(upgrade->new_directory));
 	if (upgrade->new_configuration[0] != '\0')
 		(void) ctl_remove_tree(upgrade->new_configuration);
 	if (ctl_remove_work(upgrade))
@@ -304,12 +342,13 @@ ctl_switch_back(CtlUpgrade *upgrade)
 
 /* The new server has its own by now. */
 void
-ctl_forget_old_wal(const CtlUpgrade *upgrade)
+ctl_forget_old_notes(const CtlUpgrade *upgrade)
 {
 	size_t		i;
 
 	for (i = 0; ctl_wal_notes[i] != NULL; i++)
 		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_notes[i]));
+	(void) ctl_remove_tree(ctl_record_directory(upgrade->directory));
 }
 
 /* pg_upgrade that was killed leaves a server that is for itself alone. */
