@@ -93,7 +93,7 @@ EXTRA_CLEAN = build pgraft_http.so libpgraft_raft.a libpgraft_front.a tmp_check 
 # Targets that need no PostgreSQL yet
 # ----------------------------------------------------------------
 
-.PHONY: help deps docs test quick demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade
+.PHONY: help deps docs test quick demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd
 help:
 	@sed -n 's/^#: //p' Makefile
 
@@ -128,6 +128,7 @@ help:
 #: make coverage        line coverage of unit tests and simulator
 #: make test-matrix     make test with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/02*"
 #: make test-major MAJOR=17  make test with the PostgreSQL of another Debian release; DO="tap TAP=t/02*"
+#: make test-systemd    follow the manual on four Debian machines with a real systemd (as root)
 #: make test-upgrade MAJOR=17  test pgraftctl upgrade from this PostgreSQL to that of another Debian release; FROM=17 MAJOR=18
 #: make bench           benchmarks (bench/README.md)
 #: make clean           remove everything that was built
@@ -183,6 +184,9 @@ test-matrix: deps
 
 test-upgrade:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-upgrade $(FROM) "$(MAJOR)"
+
+test-systemd:
+	@scripts/test-systemd
 
 test-major:
 	@scripts/other-major "$(MAJOR)" $(DO)

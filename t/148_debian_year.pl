@@ -77,6 +77,10 @@ END
 
 	# pg_ctlcluster does not pass LD_LIBRARY_PATH on
 	system_or_bail('bash', '-ec', "/sbin/ldconfig -X -C $area/ld.so.cache $from/libraries && mount --bind $area/ld.so.cache /etc/ld.so.cache") if $from;
+
+	# these machines have no systemd: "make test-systemd" has it
+	append_to_file("$area/bin/sudo", qq{#!/bin/sh\n[ "\$1" = systemctl ] && exec pg_ctlcluster "\${3#*@}" "\$2"\n});
+	chmod(0755, "$area/bin/sudo");
 	$ENV{PATH} = "$area/bin:/usr/bin:/bin";
 	delete @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGAPPNAME)};
 	make_machines(\&equip);

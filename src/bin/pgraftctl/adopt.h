@@ -117,6 +117,9 @@ extern char *ctl_manager_command(const char *data_directory, const char *unit,
 								 const char *action);
 extern bool ctl_restart_managed(const char *data_directory, const char *unit, int timeout_seconds);
 
+/* A packaged cluster no longer starts with the machine.  False after a message. */
+extern bool ctl_keep_stopped(const char *data_directory);
+
 /* ---- objects.c ---- */
 extern bool ctl_make_objects(PGconn *connection, const char *place, const char *data_directory,
 							 const char *name);

@@ -198,6 +198,8 @@ go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows)
 	PGconn	   *connection;
 	bool		detached;
 
+	if (follows && !ctl_keep_stopped(directory))
+		return CTL_FAILED;
 	if ((ctl_was_member(directory) && ctl_server_is_running(directory) &&
 		 ctl_stop_server(directory) != CTL_OK) ||
 		!ctl_make_plain(directory, record, follows))

@@ -10,7 +10,8 @@
  *
  * Some servers cannot be restarted from inside: systemd ends all processes of a unit when
  * its main process ends, and a container ends with its first process.  Such a task is
- * refused while the server still runs, and the reason says what to do.
+ * refused while the server still runs, and the reason says what to do.  If sudo allows it,
+ * systemd is asked for the restart instead.
  *
  * The server is started again as it was: with the same arguments, which may name a
  * configuration file elsewhere, and the same log file.
@@ -37,8 +38,8 @@
 
 static bool redirect_output(const char *path);
 static bool lock_or_leave(const char *data_directory, const char *path, bool *locked);
-static char *find_obstacle(const char *data_directory);
-static char *find_unit(pid_t postmaster);
+static char *find_obstacle(const char *data_directory, const PgraftTask *task);
+static bool begin_restart_of(const char *unit);
 static int	restart(const CtlOptions *options);
 static char *first_error(const char *log);
 
@@ -74,7 +75,7 @@ cmd_perform(int argc, char **argv)
 	if (!ctl_take_task(argv[first], &task))
 		return CTL_FAILED;
 	options.yes = options.force = true;
-	obstacle = locked ? find_obstacle(options.data_directory) :
+	obstacle = locked ? find_obstacle(options.data_directory, &task) :
 		pg_strdup("another \"pgraftctl\" works on that server, and does not do this");
 	if (obstacle != NULL)
 	{
@@ -131,7 +132,7 @@ lock_or_leave(const char *data_directory, const char *path, bool *locked)
 
 /* Why the server must not be stopped from here; NULL = it may be. */
 static char *
-find_obstacle(const char *data_directory)
+find_obstacle(const char *data_directory, const PgraftTask *task)
 {
 	pid_t		postmaster = ctl_server_pid(data_directory);
 	char	   *unit;
@@ -140,47 +141,31 @@ find_obstacle(const char *data_directory)
 		return pg_strdup("the server does not run");
 	if (postmaster == 1)
 		return pg_strdup("the server is the first process of a container, which would end with it: restart the container");
-	unit = find_unit(postmaster);
+	unit = task->kind == PGRAFT_TASK_RESTART ? NULL : ctl_unit_led_by(postmaster);
 	if (unit != NULL)
-		return psprintf("systemd would not let the server come back: run \"systemctl restart %s\" there, or use \"pgraftctl run\" in the unit",
+		return psprintf("systemd would end the copy with %s: run \"pgraftctl rejoin --force\" there, or use \"pgraftctl run\" in the unit",
 						unit);
 	return NULL;
 }
 
-/* The service of systemd whose main process this is; NULL = none. */
-static char *
-find_unit(pid_t postmaster)
+/* systemd sends us SIGTERM after the server has ended, and waits until we have noted the outcome. */
+static bool
+begin_restart_of(const char *unit)
 {
-	static const char ending[] = ".service";
-	char	   *groups;
-	char	   *rest;
-	char	   *line;
+	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", "--no-block", unconstify(char *, unit), NULL};
 
-	if (!ctl_read_file(psprintf("/proc/%d/cgroup", (int) postmaster), &groups))
-		return NULL;
-	for (line = strtok_r(groups, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
-	{
-		char	   *unit = strrchr(line, '/');
-		char	   *argv[] = {"systemctl", "show", "--property=MainPID", unit, NULL, NULL};
-		char	   *answer;
-
-		if (unit == NULL || strlen(unit) <= sizeof(ending) ||
-			strcmp(unit + strlen(unit) - strlen(ending), ending) != 0)
-			continue;
-		argv[3] = ++unit;
-		if (strstr(line, "/user@") != NULL)
-			argv[4] = "--user";
-		answer = ctl_capture(argv);
-		if (answer != NULL && strncmp(answer, "MainPID=", 8) == 0 && atol(answer + 8) == postmaster)
-			return unit;
-	}
-	return NULL;
+	(void) signal(SIGTERM, SIG_IGN);
+	if (ctl_capture(argv) != NULL)
+		return true;
+	pg_log_error("sudo does not allow the restart: run \"systemctl restart %s\" there, or use \"pgraftctl run\" in the unit", unit);
+	return false;
 }
 
 static int
 restart(const CtlOptions *options)
 {
 	pid_t		postmaster = ctl_server_pid(options->data_directory);
+	char	   *unit = ctl_unit_led_by(postmaster);
 
 	/* one that would not start again is not stopped */
 	if (!ctl_can_start_again())
@@ -188,12 +173,15 @@ restart(const CtlOptions *options)
 		pg_log_error("the server would not start again with its present settings");
 		return CTL_FAILED;
 	}
-	(void) kill(postmaster, SIGINT);
+	if (unit == NULL)
+		(void) kill(postmaster, SIGINT);
+	else if (!begin_restart_of(unit))
+		return CTL_FAILED;
 
 	/* however long that takes: nobody else would start it */
 	while (ctl_is_server(postmaster, options->data_directory))
 		ctl_pause(LOOK_MS);
-	return ctl_start_server(options->data_directory, NULL, START_SECONDS);
+	return unit != NULL ? CTL_OK : ctl_start_server(options->data_directory, NULL, START_SECONDS);
 }
 
 /* What went wrong, for whoever asked. */

@@ -25,8 +25,12 @@
 #define SYSTEMD_RUNS "/run/systemd/system"
 #define PACKAGED_TOOL "/usr/bin/pg_ctlcluster"
 #define PACKAGED_LOGS "/var/log/postgresql"
+#define UNIT_END_MS 60000
 #define LOOK_AGAIN_MS 100
 
+static pid_t main_process(const char *unit, bool of_user);
+static bool is_started_by(const char *unit, pid_t postmaster);
+static char *start_file(const char *data_directory);
 static bool packaged_cluster(const char *data_directory, char **version, char **name);
 static char *log_file(const char *data_directory);
 static bool wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds);
@@ -51,10 +55,126 @@ ctl_find_unit(const char *data_directory)
 
 		/* a session of a user is in a scope, or in the user's own manager */
 		if (length > strlen("/.service") && strcmp(name + length - strlen(".service"), ".service") == 0 &&
-			strncmp(name, "/user@", 6) != 0 && strncmp(name, "/patroni", 8) != 0)
+			strncmp(name, "/user@", 6) != 0 && strncmp(name, "/patroni", 8) != 0 &&
+			is_started_by(name + 1, ctl_server_pid(data_directory)))
 			return pg_strdup(name + 1);
 	}
 	return pg_strdup("");
+}
+
+/* -1 = systemd does not say, for example without D-Bus. */
+static pid_t
+main_process(const char *unit, bool of_user)
+{
+	char	   *argv[] = {"systemctl", "show", "--property=MainPID", unconstify(char *, unit), of_user ? "--user" : NULL, NULL};
+	char	   *answer = ctl_capture(argv);
+
+	return answer != NULL && strncmp(answer, "MainPID=", 8) == 0 ? (pid_t) atol(answer + 8) : -1;
+}
+
+/* A server that a job of cron has started is in cron.service, whose restart would not help. */
+static bool
+is_started_by(const char *unit, pid_t postmaster)
+{
+	pid_t		first = main_process(unit, false);
+	pid_t	   *child;
+
+	if (first <= 0 || first == postmaster)
+		return true;
+	for (child = ctl_children(first); *child != 0; child++)
+		if (*child == postmaster)
+			return true;
+	return false;
+}
+
+char *
+ctl_unit_led_by(pid_t postmaster)
+{
+	static const char ending[] = ".service";
+	char	   *path = psprintf("/proc/%d/cgroup", (int) postmaster);
+	char	   *groups;
+	char	   *rest;
+	char	   *line;
+
+	if (access(path, R_OK) != 0 || !ctl_read_file(path, &groups))
+		return NULL;
+	for (line = strtok_r(groups, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
+	{
+		char	   *unit = strrchr(line, '/');
+		pid_t		first;
+
+		if (unit == NULL || strlen(unit) <= sizeof(ending) ||
+			strcmp(unit + strlen(unit) - strlen(ending), ending) != 0)
+			continue;
+		first = main_process(++unit, strstr(line, "/user@") != NULL);
+		if (first == postmaster || (first < 0 && strncmp(unit, "postgresql", 10) == 0))
+			return unit;
+	}
+	return NULL;
+}
+
+/* systemd runs ExecStop after the server has ended.  That would stop the next server, too. */
+void
+ctl_wait_for_unit(const char *unit, pid_t ended)
+{
+	char	   *argv[] = {"systemctl", "show", "--property=MainPID,ActiveState", unconstify(char *, unit), NULL};
+	char	   *unnoticed = psprintf("MainPID=%d", (int) ended);
+	int64		end = ctl_now_ms() + UNIT_END_MS;
+	char	   *answer;
+
+	while (ctl_now_ms() < end && (answer = ctl_capture(argv)) != NULL &&
+		   (ctl_has_line(answer, unnoticed) || ctl_has_line(answer, "ActiveState=deactivating")))
+		ctl_pause(LOOK_AGAIN_MS);
+}
+
+/* The start.conf of a packaged cluster that starts with the machine; NULL = another server. */
+static char *
+start_file(const char *data_directory)
+{
+	char	   *version;
+	char	   *name;
+	char	   *path;
+	char	   *text;
+
+	if (!packaged_cluster(data_directory, &version, &name))
+		return NULL;
+	path = psprintf("%s/%s/%s/start.conf", ctl_packaged_directory(), version, name);
+	if (access(path, R_OK) != 0 || !ctl_read_file(path, &text))
+		return path;
+	for (text += strspn(text, " \t\n"); *text == '#'; text += strspn(text, " \t\n"))
+		text += strcspn(text, "\n");
+	return *text == '\0' || strncmp(text, "auto", 4) == 0 ? path : NULL;
+}
+
+bool
+ctl_keep_stopped(const char *data_directory)
+{
+	char	   *path = start_file(data_directory);
+
+	if (path == NULL)
+		return true;
+	printf("Writing \"manual\" into \"%s\", so that the machine does not start this server.\n", path);
+	return ctl_write_file(path, "# auto, manual or disabled: see pg_createcluster(1)\nmanual\n", 0644);
+}
+
+/* "restart" also works while systemd is still busy with the end of the last server. */
+bool
+ctl_start_in_service(const char *data_directory)
+{
+	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", NULL, NULL};
+	char	   *version;
+	char	   *name;
+
+	if (access(SYSTEMD_RUNS, F_OK) != 0 || getenv("PG_CLUSTER_CONF_ROOT") != NULL ||
+		start_file(data_directory) == NULL || !packaged_cluster(data_directory, &version, &name))
+		return false;
+	argv[4] = psprintf("postgresql@%s-%s", version, name);
+	if (ctl_capture(argv) != NULL)
+		return true;
+	pg_log_warning("starting the server outside of its service, because \"sudo -n systemctl restart %s\" failed", argv[4]);
+	pg_log_warning_hint("systemctl cannot stop this server.  To hand it over, run \"pg_ctlcluster %s %s stop && sudo systemctl start %s\".",
+						version, name, argv[4]);
+	return false;
 }
 
 /* The cluster of postgresql-common that has this data directory. */

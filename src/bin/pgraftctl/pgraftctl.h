@@ -213,6 +213,14 @@ extern void ctl_log(enum pg_log_level level, enum pg_log_part part, const char *
 			__attribute__((format(printf, 3, 4)));
 #define pg_log_generic ctl_log
 
+/* ---- managed.c ---- */
+/* The service of systemd whose main process this is; NULL = none. */
+extern char *ctl_unit_led_by(pid_t postmaster);
+extern void ctl_wait_for_unit(const char *unit, pid_t ended);
+
+/* Starts Debian's service for a stopped server.  False: the caller must start the server itself. */
+extern bool ctl_start_in_service(const char *data_directory);
+
 /* ---- start.c ---- */
 /* Settings are "name=value", with a NULL behind the last one; or NULL. */
 extern int	ctl_start_server(const char *data_directory, const char *const *settings,

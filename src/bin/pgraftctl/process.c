@@ -268,9 +268,15 @@ ctl_stop_server(const char *data_directory)
 		"-s", "-m", "fast",
 		"-D", unconstify(char *, data_directory), NULL
 	};
+	pid_t		postmaster = ctl_server_pid(data_directory);
+	char	   *unit = ctl_unit_led_by(postmaster);
 
 	if (ctl_run_quietly(argv) == 0)
+	{
+		if (unit != NULL)
+			ctl_wait_for_unit(unit, postmaster);
 		return CTL_OK;
+	}
 	pg_log_error("could not stop the server in \"%s\"", data_directory);
 	return CTL_FAILED;
 }

@@ -29,6 +29,7 @@ static char **split_arguments(const char *text, size_t length, const char *data_
 static char **last_arguments(const char *data_directory);
 static pid_t launch(const char *data_directory, char *const *argv, const char *log_file);
 static bool wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds);
+static bool is_alive(const char *data_directory, pid_t postmaster);
 static char *recovery_title(pid_t postmaster);
 
 /* How the server was started that ctl_remember_start() saw; NULL = as we do it. */
@@ -114,6 +115,7 @@ int
 ctl_start_server(const char *data_directory, const char *const *settings, int timeout_seconds)
 {
 	char	   *log_file = remembered_log != NULL ? remembered_log : ctl_server_log(data_directory);
+	bool		is_usual = settings == NULL && remembered_argv == NULL && !shares_output;
 	char	   *argv[24];
 	pid_t		postmaster;
 	int			n = 0;
@@ -128,7 +130,8 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 		argv[n++] = unconstify(char *, *settings);
 	}
 	argv[n] = NULL;
-	postmaster = launch(data_directory, remembered_argv != NULL ? remembered_argv : argv, log_file);
+	postmaster = is_usual && ctl_start_in_service(data_directory) ? ctl_server_pid(data_directory) :
+		launch(data_directory, remembered_argv != NULL ? remembered_argv : argv, log_file);
 	if (wait_for_start(data_directory, postmaster, timeout_seconds))
 		return CTL_OK;
 	pg_log_error("could not start the server in \"%s\"", data_directory);
@@ -222,9 +225,8 @@ wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds
 {
 	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
 	char	   *before = pg_strdup("");
-	int			status;
 
-	while (waitpid(postmaster, &status, WNOHANG) == 0 && !ctl_end_requested)
+	while (is_alive(data_directory, postmaster) && !ctl_end_requested)
 	{
 		char	   *now;
 
@@ -240,6 +242,15 @@ wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds
 		ctl_pause(50);
 	}
 	return false;
+}
+
+/* A server that systemd has started is not our child. */
+static bool
+is_alive(const char *data_directory, pid_t postmaster)
+{
+	pid_t		ended = postmaster > 0 ? waitpid(postmaster, NULL, WNOHANG) : -1;
+
+	return ended == 0 || (ended < 0 && ctl_is_server(postmaster, data_directory));
 }
 
 /* It names the WAL segment that is being replayed; "" when there is none. */
