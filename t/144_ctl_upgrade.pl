@@ -162,6 +162,7 @@ sub foresees_failure
 	sql(1, q{CREATE DATABASE "it's a=b"});
 	system_or_bail('psql', '-Xq', '-h', $sockets, '-p', $port{1}, '-d', q{dbname='it\'s a=b'}, '-c', 'CREATE TABLE odd (n int)',
 		'-c', "UPDATE pg_attribute SET attoptions = attoptions || '{too_new=1}' WHERE attrelid = 'odd'::regclass AND attnum = 1");
+	sql(1, q{ALTER DATABASE "it's a=b" SET default_transaction_read_only = on});    # no obstacle
 	refused([ @upgrade, '--yes' ], 1, qr/too_new.*cannot restore the schema of database "it's a=b".*newest minor release/s,
 		'upgrade with a table that the new version refuses');
 	is(sql(1, 'SELECT pg_postmaster_start_time()'), $start, 'the server was not stopped');

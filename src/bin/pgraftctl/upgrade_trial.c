@@ -70,6 +70,7 @@ ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *con
 	/* the directory's own path can be too long for a socket */
 	trial.to = with_option(psprintf("host=/proc/%d/cwd port=" PORT " dbname=template1", (int) trial.postmaster),
 						   "user", upgrade->user);
+	trial.to = with_option(trial.to, "options", "-c default_transaction_read_only=off");
 	restored = wait_until_ready(&trial) && try_roles(&trial) && try_databases(&trial, connection);
 	(void) kill(trial.postmaster, SIGQUIT);
 	while (waitpid(trial.postmaster, NULL, 0) < 0 && errno == EINTR)
