@@ -194,7 +194,7 @@ static int
 go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows)
 {
 	const char *directory = options->data_directory;
-	char	   *unit = record->exists ? record->unit : ctl_find_unit(directory);
+	char	   *unit = record->exists && record->unit[0] != '\0' ? record->unit : ctl_find_unit(directory);
 	PGconn	   *connection;
 	bool		detached;
 
