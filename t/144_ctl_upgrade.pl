@@ -29,11 +29,13 @@ note("from PostgreSQL $old_major to $new_major");
 
 make_cluster();
 look_first();
+foresees_failure();
 leaves_alone();
 killed_and_undone();
 upgrade_primary();
 old_data_never_wins();
 upgrade_standbys();
+adopted_server_leaves();
 done_testing();
 
 # Directories of the present and of the new PostgreSQL
@@ -151,6 +153,26 @@ sub look_first
 	return;
 }
 
+# A newer minor release of the old version can write what the new version does not know.
+sub foresees_failure
+{
+	my @upgrade = ('upgrade', '-D', $data{1}, '--to', $new_bin);
+	my $start = sql(1, 'SELECT pg_postmaster_start_time()');
+	my $before = names();
+
+	sql(1, q{CREATE DATABASE "it's a=b"});
+	system_or_bail('psql', '-Xq', '-h', $sockets, '-p', $port{1}, '-d', q{dbname='it\'s a=b'}, '-c', 'CREATE TABLE odd (n int)',
+		'-c', "UPDATE pg_attribute SET attoptions = attoptions || '{too_new=1}' WHERE attrelid = 'odd'::regclass AND attnum = 1");
+	sql(1, q{ALTER DATABASE "it's a=b" SET default_transaction_read_only = on});    # no obstacle
+	refused([ @upgrade, '--yes' ], 1, qr/too_new.*cannot restore the schema of database "it's a=b".*newest minor release/s,
+		'upgrade with a table that the new version refuses');
+	is(sql(1, 'SELECT pg_postmaster_start_time()'), $start, 'the server was not stopped');
+	is(names(), $before, 'the trial leaves no file');
+	succeeds([ @upgrade, '--check', '--no-trial' ], qr/Nothing stands in the way/, 'upgrade --check without the trial');
+	sql(1, q{DROP DATABASE "it's a=b"});
+	return;
+}
+
 # Kills the command before it gives a file or directory this name.
 sub killed_before
 {
@@ -158,7 +180,7 @@ sub killed_before
 
 	local $ENV{LD_PRELOAD} = "$ENV{PGRAFT_PRELOAD}/pgraft_kill.so";
 	local $ENV{PGRAFT_KILL_TO} = $path;
-	IPC::Run::run([ 'pgraftctl', 'upgrade', '--yes', '-D', $data{1}, '--to', $new_bin ], '<', \'', '>>', "$directory/killed.log", '2>&1');
+	IPC::Run::run([ 'pgraftctl', 'upgrade', '--yes', '--no-trial', '-D', $data{1}, '--to', $new_bin ], '<', \'', '>>', "$directory/killed.log", '2>&1');
 	is($? & 127, 9, 'upgrade is killed before it makes "' . basename($path) . '"');
 	return;
 }
@@ -242,5 +264,25 @@ sub upgrade_standbys
 	is(sql($_, 'SELECT sum(n) FROM kept'), 6, "server $_ has the rows") for 2, 3;
 	like(readlink("$data{$_}/pg_wal"), qr{/wal$_-$new_major$}, "server $_ has its WAL beside the old") for 1, 2;
 	is(readlink((glob("$data{2}/pg_tblspc/*"))[0]), "$directory/space2", 'a standby keeps the place of its tablespace') if $old_major != $new_major;
+	return;
+}
+
+sub adopted_server_leaves
+{
+	my $old = $data{4} = "$directory/adopted";
+	my ($port, $consensus) = map { PostgreSQL::Test::Cluster::get_free_port() } 1, 2;
+
+	system_or_bail('initdb', '--no-sync', '--auth=trust', '-D', $old);
+	append_to_file("$old/postgresql.conf", "port = $port\nunix_socket_directories = '$sockets'\n");
+	append_to_file("$old/postgresql.auto.conf", "max_wal_senders = '3'\n");
+	my %before = map { $_ => slurp_file("$old/$_") } qw(postgresql.conf postgresql.auto.conf pg_hba.conf);
+
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $old, '-l', "$old.log");
+	succeeds([ 'adopt', '--yes', '-D', $old, '--port', $consensus ], qr/is the primary/, 'adopt');
+	succeeds([ 'upgrade', '--yes', '--no-trial', '-D', $old, '--to', $new_bin ], qr/Done/, 'upgrade of an adopted server');
+	$data{4} = "$old-$new_major";
+	succeeds([ 'leave', '--yes', '-D', $data{4} ], qr/ordinary PostgreSQL/, 'leave after the upgrade');
+	ok(slurp_file("$data{4}/$_") eq $before{$_}, "$_ is as before the adoption") for sort keys %before;
+	is(join(' ', glob("$old*.adopt")), '', 'no record of the adoption is left');
 	return;
 }

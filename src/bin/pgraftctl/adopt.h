@@ -35,6 +35,7 @@ typedef struct CtlRecord
 	char	   *unit;			/* of systemd; "" = none */
 } CtlRecord;
 
+extern char *ctl_record_directory(const char *data_directory);
 extern bool ctl_read_record(const char *data_directory, CtlRecord *record);
 extern bool ctl_begin_record(const char *data_directory, CtlRecord *record, const char *settings);
 extern bool ctl_finish_record(CtlRecord *record);
@@ -115,6 +116,9 @@ extern char *ctl_find_unit(const char *data_directory);
 extern char *ctl_manager_command(const char *data_directory, const char *unit,
 								 const char *action);
 extern bool ctl_restart_managed(const char *data_directory, const char *unit, int timeout_seconds);
+
+/* A packaged cluster no longer starts with the machine.  False after a message. */
+extern bool ctl_keep_stopped(const char *data_directory);
 
 /* ---- objects.c ---- */
 extern bool ctl_make_objects(PGconn *connection, const char *place, const char *data_directory,

@@ -194,10 +194,12 @@ static int
 go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows)
 {
 	const char *directory = options->data_directory;
-	char	   *unit = record->exists ? record->unit : ctl_find_unit(directory);
+	char	   *unit = record->exists && record->unit[0] != '\0' ? record->unit : ctl_find_unit(directory);
 	PGconn	   *connection;
 	bool		detached;
 
+	if (follows && !ctl_keep_stopped(directory))
+		return CTL_FAILED;
 	if ((ctl_was_member(directory) && ctl_server_is_running(directory) &&
 		 ctl_stop_server(directory) != CTL_OK) ||
 		!ctl_make_plain(directory, record, follows))

@@ -69,7 +69,7 @@ cmd_upgrade(int argc, char **argv)
 	CtlOwn		own;
 	int			code;
 
-	if (!ctl_parse_for_server(argc, argv, "MYHUtyKI", &options) ||
+	if (!ctl_parse_for_server(argc, argv, "MYHZUtyKI", &options) ||
 		!ctl_check_member(&options, "upgrade"))
 		return CTL_USAGE;
 	if (!ctl_has_data(options.data_directory))
@@ -175,7 +175,8 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_place(options));
 	bool		possible = connection != NULL && ctl_plan_upgrade(upgrade, connection) &&
-		prepare(upgrade, connection) && ctl_run_pg_upgrade(upgrade, true);
+		prepare(upgrade, connection) && ctl_run_pg_upgrade(upgrade, true) &&
+		(options->no_trial || ctl_try_schema(options, upgrade, connection));
 	bool		begun = false;
 
 	if (possible)
@@ -329,7 +330,7 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 		update_extensions(upgrade);
 	if ((upgrade->paused && !resume_cluster(&there)) || !ctl_note_upgrade(upgrade, CTL_UPGRADE_DONE))
 		return CTL_FAILED;
-	ctl_forget_old_wal(upgrade);
+	ctl_forget_old_notes(upgrade);
 	printf("Done.  This server runs PostgreSQL %s, with its data in \"%s\", and %s.\n", upgrade->major,
 		   upgrade->new_directory, upgrade->follows ? "follows the primary" : "is the primary");
 	if (upgrade->old_unit[0] != '\0' && upgrade->unit[0] == '\0')

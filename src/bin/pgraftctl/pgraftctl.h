@@ -109,6 +109,7 @@ typedef struct CtlOptions
 	const char *to;				/* programs of the new PostgreSQL */
 	const char *new_data;
 	const char *transfer;		/* link, clone or copy */
+	bool		no_trial;
 	const char *prefix;			/* of keys; NULL = all */
 	bool		rolling;
 	bool		pending;		/* only servers with settings that wait for a
@@ -211,6 +212,14 @@ extern void ctl_end_error(void);
 extern void ctl_log(enum pg_log_level level, enum pg_log_part part, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
 #define pg_log_generic ctl_log
+
+/* ---- managed.c ---- */
+/* The service of systemd whose main process this is; NULL = none. */
+extern char *ctl_unit_led_by(pid_t postmaster);
+extern void ctl_wait_for_unit(const char *unit, pid_t ended);
+
+/* Starts Debian's service for a stopped server.  False: the caller must start the server itself. */
+extern bool ctl_start_in_service(const char *data_directory);
 
 /* ---- start.c ---- */
 /* Settings are "name=value", with a NULL behind the last one; or NULL. */
@@ -648,6 +657,9 @@ extern void ctl_let_wal_go(const char *conninfo, const char *slot);
 
 /* `argv` has room for two more. */
 extern int	ctl_run_with_source(char **argv, int n, const char *prefix, const char *conninfo);
+
+/* Files of the consensus directory that describe the present data.  NULL ends the list. */
+extern const char *const ctl_wal_notes[];
 
 /* Whose WAL a data directory has, when that is no longer true of it. */
 extern bool ctl_forget_wal(const char *consensus_directory);

@@ -36,9 +36,6 @@
 #define CONTROL "global/pg_control"
 #define START_OPTIONS "postmaster.opts"
 
-/* Of the consensus directory: what the old database's WAL is. */
-static const char *const about_wal[] = {"ha_state", "position", "promotion", "rejoin"};
-
 /* Beside the data directory. */
 static const char *const beside[] = {"pgpass", "superuser.pgpass", "join"};
 
@@ -50,6 +47,7 @@ static bool set_aside(const char *directory, bool follows);
 static bool put_back(const char *directory);
 static bool end_server_of_upgrade(const char *data_directory);
 static bool copy_files_beside(const CtlUpgrade *upgrade);
+static bool copy_record(const CtlUpgrade *upgrade);
 static bool move(const char *from, const char *to);
 static bool remove_tablespaces(const CtlUpgrade *upgrade);
 
@@ -205,7 +203,7 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 	char	   *data = psprintf("%s/data", upgrade->work);
 	char	   *control = psprintf("%s/" CONTROL, upgrade->directory);
 
-	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) ||
+	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_record(upgrade) ||
 		!move(upgrade->consensus, upgrade->new_consensus) ||
 		!set_aside(upgrade->new_consensus, upgrade->follows))
 		return false;
@@ -228,10 +226,10 @@ set_aside(const char *directory, bool follows)
 {
 	size_t		i;
 
-	for (i = 0; i < lengthof(about_wal); i++)
-		if (!(follows && strcmp(about_wal[i], "ha_state") == 0) &&
-			!move(psprintf("%s/%s", directory, about_wal[i]),
-				  psprintf("%s/%s" ASIDE, directory, about_wal[i])))
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		if (!(follows && strcmp(ctl_wal_notes[i], PGRAFT_WAL_NOTE) == 0) &&
+			!move(psprintf("%s/%s", directory, ctl_wal_notes[i]),
+				  psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i])))
 			return false;
 	return true;
 }
@@ -253,6 +251,42 @@ copy_files_beside(const CtlUpgrade *upgrade)
 			return false;
 	}
 	return true;
+}
+
+/* "pgraftctl leave" compares the files in the record of "adopt" with the server's, so both get the new paths. */
+static bool
+copy_record(const CtlUpgrade *upgrade)
+{
+	CtlRecord	old;
+	CtlRecord	copy;
+	char	  **names;
+	char	  **name;
+	bool		done = true;
+
+	if (!ctl_read_record(upgrade->directory, &old))
+		return false;
+	if (!old.exists)
+		return true;
+	copy = old;
+	copy.directory = ctl_record_directory(upgrade->new_directory);
+	copy.main_file = ctl_at_new_place(upgrade, old.main_file);
+	copy.hba_file = ctl_at_new_place(upgrade, old.hba_file);
+	copy.unit = upgrade->unit;
+	if (mkdir(copy.directory, S_IRWXU) != 0 && errno != EEXIST)
+	{
+		pg_log_error("could not create directory \"%s\": %m", copy.directory);
+		return false;
+	}
+	names = ctl_list_directory(old.directory);
+	for (name = names; *name != NULL && done; name++)
+	{
+		char	   *text = ctl_recorded_file(&old, *name);
+
+		done = text != NULL &&
+			ctl_write_file(psprintf("%s/%s", copy.directory, *name), ctl_adapt_settings(upgrade, text), 0600);
+	}
+	ctl_free_list(names);
+	return done && ctl_finish_record(&copy);
 }
 
 /* Nothing to do where it is not, or not any more. */
@@ -297,6 +331,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 		return false;
 	for (i = 0; i < lengthof(beside); i++)
 		(void) unlink(psprintf("%s.%s", upgrade->new_directory, beside[i]));
+	(void) ctl_remove_tree(ctl_record_directory(upgrade->new_directory));
 	if (upgrade->new_configuration[0] != '\0')
 		(void) ctl_remove_tree(upgrade->new_configuration);
 	if (ctl_remove_work(upgrade))
@@ -307,12 +342,13 @@ ctl_switch_back(CtlUpgrade *upgrade)
 
 /* The new server has its own by now. */
 void
-ctl_forget_old_wal(const CtlUpgrade *upgrade)
+ctl_forget_old_notes(const CtlUpgrade *upgrade)
 {
 	size_t		i;
 
-	for (i = 0; i < lengthof(about_wal); i++)
-		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, about_wal[i]));
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_notes[i]));
+	(void) ctl_remove_tree(ctl_record_directory(upgrade->directory));
 }
 
 /* pg_upgrade that was killed leaves a server that is for itself alone. */
@@ -332,9 +368,9 @@ put_back(const char *directory)
 	size_t		i;
 
 	(void) unlink(psprintf("%s/" PGRAFT_RESTORED, directory));
-	for (i = 0; i < lengthof(about_wal); i++)
-		if (!move(psprintf("%s/%s" ASIDE, directory, about_wal[i]),
-				  psprintf("%s/%s", directory, about_wal[i])))
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		if (!move(psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i]),
+				  psprintf("%s/%s", directory, ctl_wal_notes[i])))
 			return false;
 	return true;
 }
