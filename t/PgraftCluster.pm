@@ -25,21 +25,25 @@ use Time::HiRes qw(time usleep);
 
 use constant DEFAULT_DEADLINE => 60;    # seconds
 
+# A lease lasts for half of the election timeout, and an election may begin after that time.
+use constant PATIENT => "pgraft.election_timeout = 3s\n";
+
 # What a test may do to the disk of a member, and what it can count; the order of
 # the fields of struct Control in test/preload/pgraft_disk_faults.c.
-my @disk_fields = qw(stall delay_ms fail_syncs no_space short_writes stall_snapshots
+my @disk_fields = qw(stall delay_ms fail_syncs no_space short_writes stall_snapshots fail_snapshots
   waiting syncs failed retried refused shortened);
 
 # Options: nodes (3), tls (0), conf (text for every postgresql.conf), disk_faults
 # (0; loads a library that makes the members' disks misbehave, see disk()),
-# keep_ports (0; a fresh server of an id listens for SQL where the old one did)
+# keep_ports (0; a fresh server of an id listens for SQL where the old one did),
+# patient (0; leader and primary keep their roles if a process gets no processor for a second)
 sub new
 {
 	my ($class, %options) = @_;
 	my $self = bless {
 		name => $options{name} || 'member',
 		tls => $options{tls},
-		conf => $options{conf} || '',
+		conf => ($options{patient} ? PATIENT : '') . ($options{conf} || ''),
 		disk_faults => $options{disk_faults},
 		keep_ports => $options{keep_ports},
 		nodes => {},
@@ -226,6 +230,20 @@ sub kill9
 	return;
 }
 
+# After kill9() the consensus worker lives on for a moment: it answers members, and writes
+# its files.  This returns when it can do neither.
+sub kill_with_worker
+{
+	my ($self, @ids) = @_;
+	my @workers = map { $self->worker_pid($_) } @ids;
+
+	kill('STOP', @workers);
+	$self->kill9(@ids);
+	kill('KILL', @workers);
+	$self->wait_until('the killed workers are gone', sub { !kill(0, @workers) });
+	return;
+}
+
 # Stops (as with SIGSTOP) the postmaster and the consensus worker of a server.
 sub freeze
 {
@@ -316,6 +334,20 @@ sub disk
 	}
 	close($out);
 	return;
+}
+
+# Calls $start, which starts a pgraftctl that copies a server into $data.  Its pg_basebackup
+# cannot end until the function that is returned is called, so a test cannot miss it.
+sub hold_copy
+{
+	my ($data, $start) = @_;
+	my $holder = bless {}, __PACKAGE__;
+
+	$holder->make_disk('copy', undef, abs_path($data) . '/pgsql_tmp.half');
+	$holder->disk('copy', stall => 1);
+	local %ENV = (%ENV, %{ $holder->{environment}{copy} });
+	$start->();
+	return sub { $holder->disk('copy', stall => 0) };
 }
 
 # one of the counters, or a fault as it is set now
@@ -413,6 +445,29 @@ sub wait_until
 	}
 	$self->describe;
 	croak "timed out while waiting until $what";
+}
+
+# Tests that a server comes to give this answer.  Not for what must hold at once.
+sub eventually_is
+{
+	my ($self, $id, $sql, $expected, $name) = @_;
+	my $answer;
+	local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+	eval { $self->wait_until($name, sub { defined($answer = $self->ask($id, $sql)) && $answer eq $expected }) } or diag($@);
+	return is($answer, $expected, $name);
+}
+
+# Tests that the log of a server comes to match, behind $offset.  A server often shows
+# what it did before it writes the line about it.
+sub eventually_logs
+{
+	my ($self, $id, $pattern, $name, $offset) = @_;
+	my $log;
+	local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+	eval { $self->wait_until($name, sub { ($log = slurp_file($self->node($id)->logfile, $offset)) =~ $pattern }) } or diag($@);
+	return like($log, $pattern, $name);
 }
 
 # Between two looks, which take the processor from the servers.  After a long time a look
@@ -533,8 +588,12 @@ sub wait_converged
 			my %seen;
 			for my $id (@ids)
 			{
-				my $state = $self->ask($id, 'SELECT applied_index, state_hash FROM pgraft_kv_get_stats()');
-				return 0 if !defined $state;
+				# after an election all may stand at the same old index
+				my $state = $self->ask($id,
+					'SELECT applied_index, state_hash FROM pgraft_kv_get_stats() k'
+					  . ' WHERE NOT pgraft_is_leader() OR k.applied_index >= (SELECT last_index FROM pg_stat_pgraft)');
+
+				return 0 if !$state;
 				$seen{$state} = 1;
 			}
 			return keys %seen == 1 ? (keys %seen)[0] : 0;

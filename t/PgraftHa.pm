@@ -117,6 +117,17 @@ sub form
 	$self->wait_primary;
 	$self->join_member($_) for 2 .. $self->{wanted};
 	$self->wait_synchronous($self->{wanted});
+	$self->wait_promoted(1);
+
+	# a test may ask any member first, or take any away
+	for my $id (2 .. $self->{wanted})
+	{
+		$self->wait_until("server $id knows the whole cluster",
+			sub {
+				return $self->has_sync_set($id, $self->{wanted})
+				  && ($self->ask($id, "SELECT count(*) FROM pgraft_get_nodes() WHERE role = 'learner'") // 1) == 0;
+			});
+	}
 	return;
 }
 
@@ -182,6 +193,48 @@ sub wait_primary
 		$options{seconds});
 }
 
+# Until the checkpoint after a promotion is complete.  A server that ends before it starts
+# again as a fenced primary, not as a standby.
+sub wait_promoted
+{
+	my ($self, $id) = @_;
+
+	$self->wait_until("the promotion of server $id is complete", sub { !lstat($self->node($id)->data_dir . '.pgraft/promotion') });
+	return;
+}
+
+# Gives the leadership to the primary, which the cluster does only after a while.  Until then
+# a standby that falls silent may be the leader, and take the primary's lease with it.
+sub let_primary_lead
+{
+	my ($self) = @_;
+
+	$self->wait_until(
+		'the primary leads',
+		sub {
+			my $primary = $self->wait_primary;
+
+			return 1 if ($self->ask($primary, 'SELECT pgraft_is_leader()') // '') eq 't';
+			$self->ask($primary, "SELECT pgraft_transfer_leadership($primary)");
+			return 0;
+		});
+	return;
+}
+
+# Until these servers (all that run) have replayed what the primary has written.
+sub wait_replayed
+{
+	my ($self, @ids) = @_;
+	my $lsn = $self->query($self->wait_primary, 'SELECT pg_current_wal_lsn()');
+
+	for my $id (@ids ? @ids : grep { !$self->{frozen}{$_} } $self->running)
+	{
+		$self->wait_until("server $id has replayed $lsn",
+			sub { ($self->ask($id, "SELECT NOT pg_is_in_recovery() OR pg_last_wal_replay_lsn() >= '$lsn'") // '') eq 't' });
+	}
+	return;
+}
+
 sub wait_streaming
 {
 	my ($self, $id) = @_;
@@ -193,6 +246,10 @@ sub wait_streaming
 			return ($self->ask($primary, "SELECT count(*) FROM pg_stat_replication
 				WHERE application_name = 'node$id' AND state = 'streaming'") // 0) > 0;
 		});
+
+	# a server that was demoted receives WAL before it lets clients in
+	$self->wait_until("server $id accepts connections", sub { ($self->try_query($id, 'SELECT 1', 10))[2] !~ /the database system is/ })
+	  if $self->node($id) && !$self->{frozen}{$id};
 	return;
 }
 
@@ -255,7 +312,20 @@ sub wait_phase
 	return;
 }
 
-# n data members count for commits, on the primary's word
+# Whether a server knows a sync set of n members, and no other set beside it.  The setting
+# alone does not tell: it names the next set as soon as a change begins.
+sub has_sync_set
+{
+	my ($self, $id, $n) = @_;
+	my $names = $self->ask($id,
+		"SELECT current_setting('synchronous_standby_names') FROM pg_stat_pgraft_ha"
+		  . " WHERE next_sync_members IS NULL AND ($n = 1 OR cardinality(sync_members) = $n)");
+
+	return (() = ($names // '') =~ /node\d+/g) == $n - 1;
+}
+
+# n data members count for commits, on the primary's word, so that it can be replaced.  They
+# must stream: one that is away stays in the set for a while, and then leaves it.
 sub wait_synchronous
 {
 	my ($self, $n) = @_;
@@ -264,9 +334,10 @@ sub wait_synchronous
 		"$n members are in the sync set",
 		sub {
 			my $primary = $self->wait_primary;
-			my $names = $self->ask($primary, 'SHOW synchronous_standby_names') // '';
-			my @standbys = $names =~ /node\d+/g;
-			return @standbys == $n - 1;
+			my $streaming = $self->ask($primary,
+				"SELECT count(DISTINCT application_name) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'");
+
+			return ($streaming // 0) >= $n - 1 && $self->has_sync_set($primary, $n);
 		});
 	return;
 }
@@ -288,8 +359,7 @@ sub follows_or_rewound
 			my $now = $self->wait_primary;
 			return ($self->ask($now, "SELECT count(*) FROM pg_stat_replication
 				WHERE application_name = 'node$id' AND state = 'streaming'") // 0) > 0;
-		},
-		30);
+		});
 	return $role if $role eq 'standby';
 	note("server $id has WAL that nobody else has: $role");
 	$self->node($id)->stop('fast');
@@ -468,14 +538,11 @@ sub check_rows
 	my ($self, $what, @record) = @_;
 	my %tried = map { $_->{name} => $_->{outcome} } @record;
 	local $PgraftSql::kept = $PgraftSql::kept || {};
-	my $primary = $self->wait_primary;
-	my $lsn = $self->query($primary, 'SELECT pg_current_wal_lsn()');
 
+	$self->wait_replayed;
 	for my $id ($self->running)
 	{
 		next if $self->{frozen}{$id};
-		$self->wait_until("server $id has replayed $lsn",
-			sub { ($self->ask($id, "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() >= '$lsn' ELSE true END") // '') eq 't' });
 		my %found = map { $_ => 1 } split /\n/, $self->query($id, 'SELECT name FROM writes');
 		my @lost = grep { $tried{$_} eq 'ack' && !$found{$_} } keys %tried;
 		my @refused = grep { $tried{$_} eq 'refused' && $found{$_} } keys %tried;

@@ -52,6 +52,7 @@ typedef struct Control
 	int64_t		short_writes;	/* writes take half of what they are given */
 	int64_t		stall_snapshots;	/* flushes of files of a snapshot that is
 									 * being written wait while this is not 0 */
+	int64_t		fail_snapshots; /* as fail_syncs, for those flushes alone */
 
 	/* written here */
 	int64_t		waiting;		/* flushes that are stalled now, of either
@@ -188,6 +189,8 @@ is_snapshot(int fd)
 static int
 before_sync(int fd)
 {
+	int64_t    *to_fail;
+
 	if (control->stall)
 	{
 		__sync_fetch_and_add(&control->waiting, 1);
@@ -206,9 +209,11 @@ before_sync(int fd)
 		sleep_ns((long) control->delay_ms * 1000000L);
 	if (note_failed_file(fd, 0))
 		__sync_fetch_and_add(&control->retried, 1);
-	if (control->fail_syncs > 0)
+	to_fail = control->fail_snapshots > 0 && is_snapshot(fd) ? &control->fail_snapshots :
+		&control->fail_syncs;
+	if (*to_fail > 0)
 	{
-		__sync_fetch_and_sub(&control->fail_syncs, 1);
+		__sync_fetch_and_sub(to_fail, 1);
 		__sync_fetch_and_add(&control->failed, 1);
 		(void) note_failed_file(fd, 1);
 		errno = EIO;
