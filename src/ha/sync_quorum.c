@@ -458,8 +458,10 @@ adapt_set(const PgraftHaDocument *document)
 	{
 		uint32		id = now->members[i];
 
-		if (!pgraft_ha_set_contains(&next, id) && (id & PGRAFT_HA_GONE) == 0 &&
-			measure_absence(id) < (raft_time) pgraft_election_timeout && is_wanted(document, id))
+		/* measured also while it streams, which ends its last absence */
+		if ((id & PGRAFT_HA_GONE) == 0 &&
+			measure_absence(id) < (raft_time) pgraft_election_timeout &&
+			!pgraft_ha_set_contains(&next, id) && is_wanted(document, id))
 			add_id(&next, id);
 	}
 	k = Min(wanted, next.n - 1);
