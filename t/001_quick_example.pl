@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 4);
+my $cluster = PgraftCluster->new(patient => 1, nodes => 4);
 $cluster->start(1, 2, 3);
 my @port = map { $cluster->port($_) } 0 .. 4;
 
@@ -63,7 +63,7 @@ $cluster->start(4);
 is($cluster->query(3, "SELECT pgraft_add_node(4, '127.0.0.1', $port[4])"), 't', 'a follower accepts the command that adds a member');
 $cluster->query(4, 'CREATE EXTENSION pgraft');
 $cluster->wait_voters(4);
-is($cluster->query(4, "SELECT pgraft_kv_get('greeting', 'local')"), 'hello', 'the fourth server has the data');
+$cluster->eventually_is(4, "SELECT pgraft_kv_get('greeting', 'local')", 'hello', 'the fourth server has the data');
 $cluster->wait_converged;
 pass('all four members have the same state');
 

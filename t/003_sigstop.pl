@@ -13,6 +13,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $cluster = PgraftCluster->new(
+	patient => 1,
 	conf => "pgraft.snapshot_interval = 1000000\npgraft.max_log_entries = 1000000\n");
 $cluster->start;
 $cluster->form;
@@ -33,7 +34,7 @@ for my $round (1 .. 2)
 	note(sprintf 'frozen server %d; server %d leads, seen after %.0f ms', $old, $new, (time() - $frozen_at) * 1000);
 	$cluster->wait_writes($free, 20);
 	cmp_ok($cluster->query($new, 'SELECT pgraft_get_term()'), '>', $term, 'the new leader has a higher term');
-	is($cluster->query($others[0], 'SELECT pgraft_get_leader()'), $new, "server $others[0] knows the new leader");
+	$cluster->eventually_is($others[0], 'SELECT pgraft_get_leader()', $new, "server $others[0] knows the new leader");
 
 	my $thawed_at = time();
 	$cluster->thaw($old);

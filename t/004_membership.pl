@@ -12,6 +12,7 @@ use PgraftCluster;
 use Test::More;
 
 my $cluster = PgraftCluster->new(
+	patient => 1,
 	nodes => 3,
 	conf => "pgraft.snapshot_interval = 100\npgraft.max_log_entries = 20\n");
 $cluster->start;
@@ -30,11 +31,11 @@ $cluster->start(4);
 is($cluster->add(2, 4), 't', 'a fourth server joins');
 $cluster->query(4, 'CREATE EXTENSION pgraft');
 $cluster->wait_voters(4);
+$cluster->wait_converged;
 cmp_ok($cluster->status(4, 'snapshots_installed'), '>=', 1, 'the fourth server caught up through a snapshot');
 is($cluster->query(4, q{SELECT count(*) FROM generate_series(1, 600) AS i
 		WHERE pgraft_kv_get('key' || i, 'local') = repeat('v', i)}),
 	600, 'the fourth server has all keys');
-$cluster->wait_converged;
 pass('all four members have the same state');
 
 # what it got survives its own restart, and so does a snapshot taken by itself
@@ -72,8 +73,8 @@ $cluster->start($leader);
 is($cluster->add($witness, $leader), 't', 'a new server can use the id of the removed member');
 $cluster->query($leader, 'CREATE EXTENSION pgraft');
 $cluster->wait_voters(4);
-is($cluster->query($leader, "SELECT pgraft_kv_get('without', 'local')"), 'it', 'the new server has the key that was written without it');
 $cluster->wait_converged;
+is($cluster->query($leader, "SELECT pgraft_kv_get('without', 'local')"), 'it', 'the new server has the key that was written without it');
 pass('all four members have the same state after the replacement');
 
 # what cannot be done

@@ -15,7 +15,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 3, tls => 1);
+my $cluster = PgraftCluster->new(patient => 1, nodes => 3, tls => 1);
 $cluster->start;
 $cluster->form;
 $cluster->query(1, "SELECT pgraft_kv_put('over', 'tls')");
@@ -42,7 +42,7 @@ my $foreign = PostgreSQL::Test::Utils::tempdir();
 $cluster->make_certificates($foreign, 'node2');
 refused('another authority', sub { s_client('-cert', "$foreign/node2.crt", '-key', "$foreign/node2.key") });
 refused('no certificate', sub { s_client() });
-like(slurp_file($log), qr/refused: .*(did not return a|no) certificate/, 'a client without a certificate is refused in the handshake');
+$cluster->eventually_logs($victim, qr/refused: .*(did not return a|no) certificate/, 'a client without a certificate is refused in the handshake');
 
 # many connections that say nothing: members still get through, old and new
 my @silent = map { IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $port) } 1 .. 100;

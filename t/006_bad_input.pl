@@ -14,8 +14,11 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(nodes => 3, conf => "pgraft.request_timeout = '1500ms'\n");
+my $cluster = PgraftCluster->new(nodes => 3);
 my $timeout = 1.5;
+
+# only for calls that are to fail: the others may need longer on a busy machine
+my $impatient = "SET pgraft.request_timeout = '${timeout}s'";
 
 # ----------------------------------------------------------------
 # settings that keep the server from starting
@@ -89,7 +92,7 @@ for (@failing)
 					sub { $status = $cluster->failure(1); $status =~ $message },
 					15);
 			};
-			my ($ok, $out, $err) = $cluster->try_query(1, 'SELECT pgraft_init()');
+			my ($ok, $out, $err) = $cluster->try_query(1, "$impatient; SELECT pgraft_init()");
 			$cluster->query(1, 'DROP EXTENSION pgraft');
 			return { status => $status, init_ok => $ok, init => $err };
 		});
@@ -121,11 +124,7 @@ $cluster->query(1, "SELECT pgraft_kv_put('here', 'before')");
 $cluster->wait_converged;
 my $leader = $cluster->wait_leader;
 my @others = grep { $_ != $leader } 1 .. 3;
-my @workers = map { $cluster->worker_pid($_) } @others;
-$cluster->kill9(@others);
-
-# they live on for a moment, and would confirm
-kill('KILL', @workers);
+$cluster->kill_with_worker(@others);
 
 # may be sent by a leader that does not know yet, then the outcome is unknown
 my ($ok, $took);
@@ -136,7 +135,7 @@ like($err, qr/unknown/, 'a put with an unknown outcome is reported as unknown') 
 cmp_ok($took, '<', $timeout + 5, 'a put without a quorum ends in time');
 
 # the leader has stepped down: nothing is proposed any more
-$cluster->wait_until('the leader steps down', sub { ($cluster->ask($leader, 'SELECT pgraft_is_leader()') // '') eq 'f' });
+$cluster->wait_until('the leader steps down', sub { ($cluster->ask($leader, "SELECT state = 'leader' FROM pgraft_get_cluster_status()") // '') eq 'f' });
 for my $sql ("SELECT pgraft_kv_put('lost', 'certainly')", "SELECT pgraft_kv_get('here')",
 	"SELECT pgraft_log_append('lost'::text)", "SELECT pgraft_add_node(9, '127.0.0.1', 7009)",
 	"SELECT pgraft_remove_node($others[0])")
@@ -167,7 +166,7 @@ sub timed
 {
 	my ($sql) = @_;
 	my $start = time();
-	my ($done, undef, $error) = $cluster->try_query($leader, $sql);
+	my ($done, undef, $error) = $cluster->try_query($leader, "$impatient; $sql");
 
 	return ($done, time() - $start, $error);
 }

@@ -37,7 +37,7 @@ my ($torn, $damaged) = grep { $_ != $leader } 1 .. 3;
 
 # a second later the last batch would be a smaller one, without an entry
 $cluster->query($torn, "SELECT pgraft_kv_put('after', 'everything')");
-$cluster->kill9($torn);
+$cluster->kill_with_worker($torn);
 my $file = last_segment($cluster->node($torn)->data_dir . '.pgraft');
 my $end = end_of_data($file);
 overwrite($file, $end - 64 - 24, "\0" x (64 + 24));
@@ -50,7 +50,7 @@ like(slurp_file($cluster->node($torn)->logfile, $offset), qr/pgraft removed \d+ 
 	'the log names the removed bytes');
 
 # garbage behind the end: what a crash may leave of a write that was never acknowledged
-$cluster->kill9($torn);
+$cluster->kill_with_worker($torn);
 $file = last_segment($cluster->node($torn)->data_dir . '.pgraft');
 overwrite($file, end_of_data($file) + 64, join('', map { chr(1 + $_ % 255) } 1 .. 3000));
 $cluster->start_node($torn);

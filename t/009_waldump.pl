@@ -163,7 +163,7 @@ cmp_ok($summary->{first_index}, '>', 1, 'the log begins after the snapshot');
 my ($snapshot) = grep { $_->{kind} eq 'snapshot' } reverse @lines;
 is($snapshot->{index}, $summary->{snapshot_index}, 'the record of the snapshot is printed');
 my $damaged = copy_of($directory, 'snapshot');
-my ($file) = glob("$damaged/snapshot-*");
+my ($file) = glob(sprintf('%s/snapshot-%016x-*', $damaged, $summary->{snapshot_index}));
 overwrite($file, (-s $file) / 2, "\xa5\x5a\xa5");
 ($status, $out, $err) = waldump('--verify', $damaged);
 is($status, 1, 'damaged snapshot: exit status');

@@ -49,6 +49,7 @@ for my $name (sort keys %shape)
 	$shape{$name}->($leader, @others);
 	heal($name);
 }
+$cluster->wait_until('the clients have done enough', sub { $writer->acknowledged > 100 && $cluster->recorded > 1000 });
 my @record = $writer->stop;
 cmp_ok(scalar PgraftCluster::acknowledged(@record), '>', 100, 'many writes were acknowledged');
 cmp_ok($cluster->judge_history('after all'), '>', 1000, 'the clients ran many statements');

@@ -15,6 +15,7 @@ use Time::HiRes qw(time);
 use constant TRANSFERS => 30;
 
 my $cluster = PgraftCluster->new(
+	patient => 1,
 	nodes => 3,
 	conf => "pgraft.snapshot_interval = 1000000\npgraft.max_log_entries = 1000000\n");
 $cluster->start;
@@ -45,6 +46,7 @@ for my $round (1 .. TRANSFERS)
 }
 is(scalar keys %terms, TRANSFERS, 'each transfer has its own term');
 
+$cluster->wait_until('the clients have done enough', sub { $cluster->recorded > 300 });
 my @records = map { [ $_->stop ] } @writers;
 my @record = map { @$_ } @records;
 my @failed = grep { $_->{outcome} ne 'ack' } @record;

@@ -14,8 +14,9 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $cluster = PgraftCluster->new(
+	patient => 1,
 	disk_faults => 1,
-	conf => "pgraft.election_timeout = 1s\npgraft.heartbeat_interval = 100ms\n"
+	conf => "pgraft.heartbeat_interval = 100ms\n"
 	  . "pgraft.snapshot_interval = 1000000\npgraft.max_log_entries = 1000000\n");
 $cluster->start;
 $cluster->form;
@@ -45,7 +46,7 @@ sub flush_fails
 	$cluster->disk($failing, fail_syncs => 1);
 	$cluster->wait_until("the $who has stopped", sub { $cluster->failure($failing) =~ /^failed/ });
 	like($cluster->failure($failing), qr/could not fdatasync file "log-\d+": Input\/output error/, "the status of the $who says why");
-	my $new = $cluster->wait_leader(not => $failing, seconds => 5);
+	my $new = $cluster->wait_leader(not => $failing);
 	note(sprintf 'server %d leads, seen %.0f ms after the failure', $new, (time() - $failed_at) * 1000) if $who eq 'leader';
 	is($new, $leader, 'the leader is the same') if $who eq 'follower';
 	$cluster->wait_writes($_, 20) for $stuck, $free;
@@ -76,7 +77,7 @@ sub snapshot_fails
 {
 	my $id = $cluster->wait_leader;
 
-	$cluster->disk($id, fail_syncs => 1);
+	$cluster->disk($id, fail_snapshots => 1);
 	my ($ok, undef, $err) = $cluster->try_query($id, 'SELECT pgraft_snapshot()');
 	ok(!$ok && $err =~ /snapshot/, 'a snapshot that cannot be flushed fails') or diag($err);
 	is($cluster->disk_count($id, 'failed'), 1, 'the error names the failed flush');
@@ -95,7 +96,10 @@ sub writes_are_short
 
 	$cluster->disk($_, short_writes => 1) for 1 .. 3;
 	$cluster->wait_writes($writer, 50);
-	ok($cluster->disk_count($_, 'shortened') > 0, "writes of server $_ are cut short") for 1 .. 3;
+	for my $id (1 .. 3)
+	{
+		ok($cluster->wait_until("server $id writes", sub { $cluster->disk_count($id, 'shortened') > 0 }), "writes of server $id are cut short");
+	}
 	$cluster->kill9(1 .. 3);
 	push @record, $writer->stop;
 	$cluster->disk($_, short_writes => 0) for 1 .. 3;

@@ -50,12 +50,13 @@ is(exists_now($_), 'f', "$_: the command is not carried out later") for qw(early
 # ----------------------------------------------------------------
 $cluster->freeze($_) for @followers;
 my $proposed = $cluster->status($leader, 'proposals');
-$err = failing($leader, "SET pgraft.request_timeout = '500ms'", 'late');
+$err = failing($leader, "SET pgraft.request_timeout = '1500ms'", 'late');
 like($err, qr/ERROR: +40003: .*outcome is unknown/s, 'timeout after the proposal: unknown');
-$err = failing($leader, "SET statement_timeout = '500ms'", 'late_cancel');
+$err = failing($leader, "SET statement_timeout = '1500ms'", 'late_cancel');
 like($err, qr/ERROR: +57014: .*DETAIL: +The outcome is unknown/s, 'statement_timeout after the proposal: unknown');
 
 my $session = waiting_sessions(1, 'late_pg_cancel');
+$cluster->wait_until('the third command is proposed', sub { $cluster->status($leader, 'proposals') >= $proposed + 3 });
 $cluster->query($leader, q{SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE '%late_pg_cancel%' AND pid <> pg_backend_pid()});
 my ($said) = end_sessions($session);
 like($said, qr/ERROR: +57014: .*DETAIL: +The outcome is unknown/s, 'pg_cancel_backend after the proposal: unknown');
@@ -137,7 +138,9 @@ is(scalar(grep { /ERROR/ } end_sessions($all)), 0, 'all waiting calls are served
 # ----------------------------------------------------------------
 # Without a worker
 # ----------------------------------------------------------------
-kill('TERM', $cluster->worker_pid($followers[0]));
+my $ended = $cluster->worker_pid($followers[0]);
+kill('TERM', $ended);
+$cluster->wait_until('the worker has ended', sub { !kill(0, $ended) });
 is(($cluster->try_query($followers[0], q{SELECT pgraft_kv_put('restart', 'x')}))[0], 1,
 	'a call succeeds when the worker returns in time');
 $cluster->make_node(4, "max_worker_processes = 0\n");

@@ -113,6 +113,7 @@ my ($one, $other) = grep { $_ != $leader } $cluster->ids;
 ok($ok, 'a list with one change works') or diag($err);
 ($ok, $out, $err) = change($leader, demoted($leader), promoted($other, 'voter'));
 ok($ok, 'the leader and a learner exchange their roles') or diag($err);
+$cluster->wait_converged;
 is(members($one), join(', ', map { $_ == $leader ? "$_ learner" : "$_ voter" } $cluster->ids), 'the leader and the learner have their new roles');
 isnt($cluster->wait_leader(not => $leader), $leader, 'another member leads after the exchange');
 

@@ -12,7 +12,7 @@ use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(nodes => 3);
+my $cluster = PgraftCluster->new(patient => 1, nodes => 3);
 $cluster->start;
 $cluster->form;
 my $leader = $cluster->wait_leader;
@@ -35,14 +35,16 @@ $cluster->freeze($slow);
 my $started = time();
 $cluster->query($leader, q{SELECT count(pgraft_kv_put('key' || i, repeat('v', 1000))) FROM generate_series(1, 100) AS i});
 $cluster->query($leader, 'SELECT pg_sleep(1)');
-my $after = $cluster->wait_until('the view has seen it', sub { member('lag_entries >= 100', $slow) eq 't' && time() });
+# the view is renewed from time to time: one that counts this entry is from after the sleep
+$cluster->query($leader, q{SELECT pgraft_kv_put('after', 'x')});
+$cluster->wait_until('the view has seen it', sub { member('lag_entries >= 101', $slow) eq 't' });
 my ($entries, $bytes, $ms) = split /\|/, member('lag_entries, lag_bytes, lag_time', $slow);
 my $most = (time() - $started) * 1000 + 1;
 cmp_ok($bytes, '>=', 100 * 1000, 'the frozen follower lacks the bytes written since');
 cmp_ok($bytes, '<', 100 * 1000 + 100 * 200 + 10_000, 'the lag of the frozen follower is not much larger than the written bytes');
 cmp_ok($ms, '>=', 1000, 'the lag time of the frozen follower is at least the time that we waited');
 cmp_ok($ms, '<=', $most, 'the lag time of the frozen follower is at most the time since the first write');
-is(member('lag_bytes', $other), 0, 'the other follower does not lag');
+$cluster->eventually_is($leader, "SELECT lag_bytes FROM pg_stat_pgraft_members WHERE node_id = $other", 0, 'the other follower does not lag');
 is(member('coalesce(lag_bytes, lag_time)', $other, $other), '', 'a follower does not know the lag of others');
 $cluster->thaw($slow);
 $cluster->wait_until('the frozen follower catches up', sub { member('lag_bytes = 0 AND lag_time = 0', $slow) eq 't' });

@@ -14,12 +14,12 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
-use constant T => 1;    # pgraft.election_timeout, in seconds
+use constant T => 2;    # pgraft.election_timeout, in seconds
 use constant KEYS => 1500;
 
 my $cluster = PgraftCluster->new(
 	disk_faults => 1,
-	conf => "pgraft.election_timeout = 1s\npgraft.heartbeat_interval = 100ms\n"
+	conf => "pgraft.election_timeout = 2s\npgraft.heartbeat_interval = 100ms\n"
 	  . "pgraft.snapshot_interval = 1000000\npgraft.max_log_entries = 1000000\n"
 	  . "pgraft.request_timeout = 60s\n");
 $cluster->start;

@@ -66,6 +66,7 @@ sub fixed_place
 	chmod(0555, $volume) or die "could not change \"$volume\": $!";
 	$node->append_conf('postgresql.conf', "pgraft.data_dir = '$volume/state'\n");
 	$cluster->start($id);
+	$cluster->wait_until('the moved member takes part', sub { $cluster->failure($id) =~ /^running/ });
 	for my $round (1 .. 2)
 	{
 		$cluster->query($leader, "SELECT pgraft_remove_node($id)");
