@@ -87,7 +87,7 @@ for my $round (1 .. 2)
 my $primary = $cluster->wait_primary;
 my ($other) = grep { $_ != $primary } $cluster->ids;
 is($cluster->query($primary, 'SELECT pgraft_pause()'), 't', 'the cluster is paused');
-$cluster->wait_until('all know', sub { $cluster->ask($other, 'SELECT paused FROM pg_stat_pgraft_ha') eq 't' });
+$cluster->wait_until('all know', sub { ($cluster->ask($other, 'SELECT paused FROM pg_stat_pgraft_ha') // '') eq 't' });
 my $epoch = $cluster->query($other, 'SELECT epoch FROM pg_stat_pgraft_ha');
 $cluster->kill9($primary);
 $cluster->wait_leader(not => $primary, seconds => 10);

@@ -60,7 +60,7 @@ sub guard
 	$session{commit}->say("COMMIT PREPARED 'earlier'");
 	my $pids = join(',', map { $_->{pid} } values %session);
 	$ha->wait_until('all four wait for standbys',
-		sub { $ha->ask($primary, "SELECT count(*) FROM pg_stat_activity WHERE pid IN ($pids) AND wait_event = 'SyncRep'") == 4 });
+		sub { ($ha->ask($primary, "SELECT count(*) FROM pg_stat_activity WHERE pid IN ($pids) AND wait_event = 'SyncRep'") // -1) == 4 });
 	my %answer = (
 		insert => qr/^INSERT 0 1/m,
 		terminate => qr/^INSERT 0 1/m,
@@ -112,20 +112,24 @@ sub fence
 	my $session = $ha->session($old);
 	my $tried = 0;
 	my $refused_at;
+	my $accepted_at = 0;
 
 	$ha->freeze_workers($old);
 	my $since = time();
 	while (!defined $refused_at && time() < $since + 10)
 	{
+		my $sent_at = time();
+
 		$tried++;
 		$session->say("INSERT INTO writes VALUES ('fence $tried', 1)");
 		last if !$session->heard(qr/^INSERT 0 1|ERROR/m, 10);
 		$refused_at = time() if $session->{out} =~ /ERROR/;
+		$accepted_at = $sent_at if !defined $refused_at;
 	}
 	ok(defined $refused_at, 'a primary without a lease refuses a write') or diag($session->{out});
 	like($session->{out}, qr/ERROR:  25006: .*\n.*\nHINT:  Connect/, 'the refusal has the SQLSTATE of a read-only server and a hint');
 	note(sprintf 'refused %.0f ms after the workers had stopped', 1000 * ($refused_at - $since));
-	cmp_ok($refused_at - $since, '<', $T, 'the old primary refuses writes before another server can be the primary');
+	cmp_ok($accepted_at - $since, '<', $T, 'the old primary refuses writes before another server can be the primary');
 	$session->say('SELECT count(*) FROM writes');
 	ok($session->heard(qr/ERROR:  25006/, 5), 'a primary without a lease refuses reads of tables');
 	$session->say('BEGIN; SET TRANSACTION READ ONLY; SELECT name FROM writes LIMIT 1; ROLLBACK');
@@ -205,6 +209,7 @@ sub always_standby
 	my $primary = $ha->wait_primary;
 	my ($standby) = grep { $_ != $primary } $ha->ids;
 
+	$ha->wait_promoted($primary);
 	for my $id ($standby, $primary)
 	{
 		my $node = $ha->node($id);

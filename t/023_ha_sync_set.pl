@@ -35,6 +35,7 @@ for my $id ($cluster->ids)
 	unlike($names, qr/node$id\b/, "server $id would not wait for itself");
 }
 lost_row(0);
+$cluster->wait_synchronous(3);
 $cluster->node($_)->stop('fast') for reverse $cluster->ids;
 for my $id ($cluster->ids)
 {
@@ -83,8 +84,6 @@ sub two_members
 	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'alone'"), 1, 'the primary has the commit that the standby lacked');
 	$cluster->follows_or_rewound($standby);
 	$cluster->wait_synchronous(2);
-	$cluster->wait_until('the change of the set is complete',
-		sub { $cluster->ask($primary, 'SELECT next_sync_members IS NULL OR cardinality(next_sync_members) = 0 FROM pg_stat_pgraft_ha') eq 't' });
 	$cluster->kill_all($primary);
 	is($cluster->wait_primary(not => $primary, seconds => 20), $standby, 'once it has caught up, the standby is promoted');
 	is($cluster->query($standby, "SELECT count(*) FROM writes WHERE name = 'alone'"), 1, 'the promoted standby has the commit');

@@ -11,6 +11,7 @@ use warnings FATAL => 'all';
 
 use IO::Socket::INET;
 use JSON::PP qw(decode_json);
+use PgraftCluster;
 use PgraftCtl qw(:DEFAULT receiver lock_view);
 use POSIX ();
 use PostgreSQL::Test::Cluster;
@@ -186,8 +187,12 @@ system_or_bail('pg_ctl', 'stop', '-s', '-m', 'fast', '-D', $data{3});
 succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Starting the server .*Nothing to do: this server follows/s, 'rejoin of a stopped standby copies nothing');
 my ($password) = slurp_file("$data{3}.pgpass") =~ /:(\w+)$/m;
 append_to_file("$data{3}/pgraft.conf", "primary_conninfo = 'user=pgraft_node3 application_name=node3 password=$password'\n");
-my $copying = IPC::Run::start([ 'pgraftctl', 'rejoin', '--yes', '--force', '-D', $data{3} ], '<', \'', '>&', \my $copied);
-my $arguments = wait_until('the primary is copied', sub { (grep { /pg_basebackup.*data3\/pgsql_tmp/ } map { arguments_of($_) } glob('/proc/[0-9]*'))[0] });
+
+my ($copying, $copied);
+my $release = PgraftCluster::hold_copy($data{3},
+	sub { $copying = IPC::Run::start([ 'pgraftctl', 'rejoin', '--yes', '--force', '-D', $data{3} ], '<', \'', '>&', \$copied) });
+my $arguments = wait_until('the primary is copied', sub { (grep { /pg_basebackup.*\Q$data{'3'}\E\/pgsql_tmp/ } map { arguments_of($_) } glob('/proc/[0-9]*'))[0] });
+$release->();
 unlike($arguments, qr/$password/, 'a password is not among the arguments of a program');
 $copying->finish;
 is($?, 0, 'rejoin --force of a standby that follows') or diag($copied);

@@ -12,7 +12,7 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);

@@ -54,7 +54,7 @@ sub same_number
 
 		$session->say("INSERT INTO writes VALUES ('$what', 1)");
 		$cluster->wait_until('the row waits for a standby',
-			sub { $cluster->ask($lost, "SELECT wait_event = 'SyncRep' FROM pg_stat_activity WHERE pid = $session->{pid}") eq 't' });
+			sub { ($cluster->ask($lost, "SELECT wait_event = 'SyncRep' FROM pg_stat_activity WHERE pid = $session->{pid}") // '') eq 't' });
 		unlike($session->{out}, qr/^INSERT/m, "$what: server $lost acknowledges nothing that only it has");
 		$session->end;
 	}
@@ -69,6 +69,10 @@ sub same_number
 	$cluster->follows_or_rewound((grep { $_ != $new && $_ != $lost } $cluster->ids)[0]);
 	$cluster->wait_writes($writers[0], 20);
 
+
+	# or its state from before would be taken for the verdict
+	$cluster->wait_until("$what: the first one is missed",
+		sub { ($cluster->ask($new, "SELECT state <> 'streaming' FROM pgraft_ha_member_list() WHERE node_id = $lost") // '') eq 't' });
 	$cluster->pause_at($lost);
 	$cluster->start_node($lost);
 	$cluster->wait_until("$what: the first one is judged",

@@ -70,7 +70,7 @@ sub cut_off
 			$new_at ||= time() if $others_accept->();
 			return $refused_at && $new_at;
 		});
-	my ($new) = $others_accept->();
+	my $new = $cluster->wait_primary(not => $old);
 
 	cmp_ok($last_good // 0, '<', $new_at, "$what: server $old served its last read before another, $new, was seen to be primary");
 	note(sprintf '%s: last read %.0f ms, first refusal %.0f ms, another primary seen %.0f ms after the cut',
@@ -113,9 +113,10 @@ sub standby_cut_off
 	my ($cut, $other) = grep { $_ != $primary } $cluster->ids;
 	my $epoch = $cluster->query($primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
+	$cluster->let_primary_lead;
 	$cluster->split_into([$cut], [ $primary, $other ]);
 	$cluster->wait_until('the standby that is cut off is missed',
-		sub { $cluster->ask($primary, "SELECT state = 'lagging' FROM pgraft_ha_member_list() WHERE node_id = $cut") eq 't' });
+		sub { ($cluster->ask($primary, "SELECT state = 'lagging' FROM pgraft_ha_member_list() WHERE node_id = $cut") // '') eq 't' });
 	$cluster->wait_writes($writers[ $primary - 1 ], 50);
 	my ($ok) = $cluster->try_query($cut, "INSERT INTO writes VALUES ('cut standby', 1)");
 	ok(!$ok, 'a standby that is cut off accepts no write');

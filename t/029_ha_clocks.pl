@@ -16,7 +16,7 @@ use Time::HiRes qw(time usleep);
 
 use constant HOUR => 3600;
 
-my $cluster = PgraftHa->new(nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\npgraft.request_timeout = 2s\n");
+my $cluster = PgraftHa->new(nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
 $cluster->wait_writes($_, 20) for @writers;
@@ -31,14 +31,10 @@ request_ends();
 done_testing();
 
 # A clock that jumps ends replication, after which standbys leave the sync set for a while.
-# Meanwhile nobody could replace the primary.  The document shows that before the settings do.
+# Meanwhile nobody could replace the primary.
 sub wait_whole_set
 {
-	my $whole = "SELECT cardinality(sync_members) = 3 AND next_sync_members IS NULL"
-	  . " AND (SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming') = 2 FROM pg_stat_pgraft_ha";
-
 	$cluster->wait_writes($writers[0], 20);
-	$cluster->wait_until('all members are in the sync set', sub { ($cluster->ask($cluster->wait_primary, $whole) // '') eq 't' });
 	$cluster->wait_synchronous(3);
 	return;
 }
@@ -76,6 +72,7 @@ sub switchovers
 		my $old = $cluster->wait_primary;
 		my ($target, $third) = grep { $_ != $old } $cluster->ids;
 
+		wait_whole_set();
 		$cluster->set_clock($target, $seconds);
 		is($cluster->query($target, "SELECT pgraft_switchover($target)"), $target, "switchover requested on a server whose clock is $seconds s ahead");
 		$cluster->settle('a switchover');
@@ -198,9 +195,9 @@ sub request_ends
 	my $session = $cluster->session($id);
 
 	$cluster->kill_all($_) for $other, $primary;
-	$session->say("SELECT pgraft_kv_put('clock', 'x')");
+	$session->say("SET pgraft.request_timeout = '3s'; SELECT pgraft_kv_put('clock', 'x')");
 	$cluster->wait_until('the request waits',
-		sub { $cluster->ask($id, "SELECT state = 'active' FROM pg_stat_activity WHERE pid = $session->{pid}") eq 't' });
+		sub { ($cluster->ask($id, "SELECT state = 'active' AND query ~ 'kv_put' FROM pg_stat_activity WHERE pid = $session->{pid}") // '') eq 't' });
 	$cluster->set_clock($id, -HOUR());
 	ok($session->heard(qr/ERROR:  (40003|57P03)/, 30), 'a request without a quorum ends although the clock goes back') or diag($session->{out});
 	$session->end;

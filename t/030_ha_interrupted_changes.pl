@@ -61,6 +61,7 @@ sub wait_set
 	$cluster->wait_until(
 		"$what: one of the first servers is the primary",
 		sub { my $primary = $cluster->wait_primary; return $primary <= 3 || (($cluster->try_query(1, 'SELECT pgraft_switchover(1)', 60))[0] && 0); });
+	$cluster->wait_synchronous($n + 1);
 	$cluster->wait_writes($_, 10) for @writers;
 	return;
 }
@@ -191,8 +192,10 @@ sub member_removed
 	# the one that was removed may be the only other that has a commit: without the
 	# old primary nobody can tell
 	my ($other) = grep { $_ != $old } $cluster->running;
+	my $epoch = $cluster->query($old, 'SELECT epoch FROM pg_stat_pgraft_ha');
 	$cluster->kill_all($old);
 	pause_all();
+	$cluster->wait_phase($other, $epoch, qw(sealing assigned steady));
 	$cluster->wait_until('all that are left have reported',
 		sub { ($cluster->ask($other, "SELECT count(*) FROM pgraft_ha_member_list() WHERE reported AND node_id <> $old") // 0) == 2 });
 	is($cluster->query($other, 'SELECT phase FROM pg_stat_pgraft_ha'), 'sealing', "a member was removed, before $step: the cluster waits for the old primary");
@@ -206,5 +209,6 @@ sub member_removed
 	isnt($cluster->wait_primary(not => $old), $old, "a member was removed: the cluster does not wait for it after the change");
 	$cluster->start_node($old);
 	$cluster->follows_or_rewound($old);
+	$cluster->wait_synchronous(3);
 	return;
 }

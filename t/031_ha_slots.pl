@@ -15,7 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # nothing but slots keeps WAL; a half-open connection would last for minutes
-my $cluster = PgraftHa->new(nodes => 3, conf => <<'CONF');
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => <<'CONF');
 wal_keep_size = 0
 min_wal_size = 32MB
 max_wal_size = 64MB
@@ -65,7 +65,7 @@ sub came_back
 	my ($id, $offset, $what) = @_;
 
 	$cluster->wait_streaming($id);
-	is($cluster->query($id, 'SELECT own_role FROM pg_stat_pgraft_ha'), 'standby', "$what: server $id follows the primary");
+	$cluster->eventually_is($id, 'SELECT own_role FROM pg_stat_pgraft_ha', 'standby', "$what: server $id follows the primary");
 	unlike(slurp_file($cluster->node($id)->logfile, $offset), qr/has already been removed/,
 		"$what: the primary had kept all WAL that the standby lacked");
 	return;
@@ -140,6 +140,7 @@ sub half_open
 
 	$cluster->wait_streaming($id);
 	$cluster->node($id)->stop('fast');
+	$cluster->wait_until('the slot is free', sub { ($cluster->ask($primary, "SELECT active $slot") // '') eq 'f' });
 	my $holder = IPC::Run::start([
 		'pg_receivewal', '-D', PostgreSQL::Test::Utils::tempdir(), '--slot', "pgraft_node$id", '-n', '-d',
 		$cluster->node($primary)->connstr . " application_name=node$id options='-c pgraft.standby=$id:$secret'" ], '>&', \my $output);
@@ -149,7 +150,7 @@ sub half_open
 		$cluster->start_node($id);
 		$cluster->wait_streaming($id);
 		$cluster->wait_until('the older connection is ended',
-			sub { $cluster->ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE pid = $held") eq '0' });
+			sub { ($cluster->ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE pid = $held") // '') eq '0' });
 	};
 	my $error = $@;
 
@@ -170,6 +171,7 @@ sub removed
 
 	my $offset = -s $cluster->node($primary)->logfile;
 
+	$cluster->wait_synchronous(3);
 	$cluster->node($gone)->stop('fast');
 	$cluster->query($primary, "SELECT pgraft_remove_node($gone)");
 	for my $id ($primary, @others)
@@ -201,7 +203,7 @@ sub too_few
 	$cluster->wait_streaming($id);
 	$cluster->wait_until('what is missing is said',
 		sub { slurp_file($node->logfile, $offset) =~ /could not keep WAL for a member.*\n.*Raise "max_replication_slots"/ });
-	is($cluster->query($id, "SELECT status FROM pgraft_health WHERE check_name = 'replication slots'"), 'warning',
+	$cluster->eventually_is($id, "SELECT status FROM pgraft_health WHERE check_name = 'replication slots'", 'warning',
 		'pgraft_health reports a missing slot');
 	my @told = slurp_file($node->logfile, $offset) =~ /could not keep WAL for a member/g;
 	is(scalar @told, 1, 'the log reports the missing slot once');

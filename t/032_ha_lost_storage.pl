@@ -12,7 +12,7 @@ use warnings FATAL => 'all';
 use Cwd qw(abs_path);
 use File::Basename qw(dirname);
 use File::Path qw(rmtree);
-use PgraftCtl;
+use PgraftCtl qw(:DEFAULT all_follow);
 use PgraftHa;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -43,12 +43,12 @@ sub disk_full
 		$cluster->make_disk($id, $cluster->node($id), $id == 1 ? "$data/pg_wal" : dirname($data));
 		$cluster->node($id)->stop('fast');
 		$cluster->start_node($id);
-		$cluster->follows_or_rewound($id) if $cluster->wait_primary != $id;
+		$cluster->settle("a restart of server $id");
 	}
 	if ($cluster->wait_primary != 1)
 	{
-		$cluster->wait_synchronous(3);
-		$cluster->query(2, 'SELECT pgraft_switchover(1)');
+		# asked there, because the old primary's sessions end
+		$cluster->query(1, 'SELECT pgraft_switchover(1)');
 	}
 	for my $what ('no space for WAL', 'no space at all')
 	{
@@ -93,10 +93,12 @@ sub data_lost
 	sql(1, 'CREATE TABLE t (n int)');
 	for my $with_consensus (0, 1)
 	{
-		my $old = wait_primary();
+		my $old = all_follow();
 		my ($other, $third) = grep { $_ != $old } 1 .. 3;
 		my $data = $data{$old};
 
+		wait_until('the sync set is whole',
+			sub { (ask($old, 'SELECT cardinality(sync_members) = 3 AND next_sync_members IS NULL FROM pg_stat_pgraft_ha') // '') eq 't' });
 		sql($old, "INSERT INTO t VALUES ($with_consensus)");
 		my ($pid) = slurp_file("$data/postmaster.pid") =~ /^(\d+)/;
 		kill('KILL', $pid, PgraftHa::children($pid));

@@ -41,15 +41,15 @@ $publisher->start;
 $publisher->safe_psql('postgres', 'CREATE TABLE replicated (n int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE replicated');
 $cluster->query($old, "CREATE SUBSCRIPTION s CONNECTION 'host=" . $publisher->host . ' port=' . $publisher->port . " dbname=postgres' PUBLICATION p");
 $publisher->safe_psql('postgres', 'INSERT INTO replicated VALUES (1)');
-$cluster->wait_until('the subscription applies', sub { $cluster->ask($old, 'SELECT count(*) FROM replicated') == 1 });
+$cluster->wait_until('the subscription applies', sub { ($cluster->ask($old, 'SELECT count(*) FROM replicated') // -1) == 1 });
 
 # ----------------------------------------------------------------
 # begun before the fence closes
 # ----------------------------------------------------------------
 
 my %session = map { $_ => $cluster->session($old) } qw(holder locker notifier table idle open prepared prepare block call copy cursor);
-$session{holder}->say('SELECT pg_advisory_lock(7)');
-ok($session{holder}->heard(qr/^$/m, 10), 'a session holds a lock for which others wait');
+$session{holder}->say("SELECT 'held' FROM pg_advisory_lock(7)");
+ok($session{holder}->heard(qr/^held/m, 10), 'a session holds a lock for which others wait');
 $session{open}->say("BEGIN; INSERT INTO writes VALUES ('open', 1)");
 $session{locker}->say("BEGIN; SELECT 'locked' FROM pg_advisory_xact_lock(8)");
 $session{notifier}->say("BEGIN; SELECT 'notified' FROM pg_notify('a', 'b')");
@@ -67,7 +67,7 @@ for my $name (sort keys %begun)
 $session{block}->say(q{DO $$ BEGIN INSERT INTO writes VALUES ('block', 1); PERFORM pg_advisory_lock_shared(7); COMMIT; END $$});
 $session{call}->say("CALL inserts_and_commits('call')");
 $cluster->wait_until('block and procedure have written and wait',
-	sub { $cluster->ask($old, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'advisory'") == 2 });
+	sub { ($cluster->ask($old, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'advisory'") // -1) == 2 });
 
 my $logged = -s $node->logfile;
 $cluster->freeze_workers($old);

@@ -15,7 +15,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, name => 'ours', conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, name => 'ours', conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
@@ -134,6 +134,7 @@ sub include_line_missing
 			} @others;
 		});
 	pass('a server without the include line names it');
+	$cluster->wait_synchronous(3);
 	$cluster->kill_all($old);
 	my $new = $cluster->wait_primary(not => $old);
 	isnt($new, $old, 'one server becomes the primary without the include line');
@@ -270,7 +271,7 @@ sub password_changed
 		sub { slurp_file($cluster->node($id)->logfile, $logged) =~ /could not connect to the primary server.*password authentication failed for user "standby"/ });
 	pass('a standby whose password is wrong says so');
 	$cluster->wait_until('the primary does not count a standby with a wrong password',
-		sub { $cluster->ask($primary, "SELECT state = 'lagging' FROM pgraft_ha_member_list() WHERE node_id = $id") eq 't' });
+		sub { ($cluster->ask($primary, "SELECT state = 'lagging' FROM pgraft_ha_member_list() WHERE node_id = $id") // '') eq 't' });
 	$cluster->wait_writes($writer, 20);
 	pass('commits continue with the other standby');
 	$cluster->node($id)->append_conf('postgresql.conf', "primary_conninfo = 'application_name=node$id user=standby password=other'\n");

@@ -25,7 +25,7 @@ echo "\$PGRAFT_OLD_ROLE>\$PGRAFT_ROLE \$PGRAFT_EPOCH \$PGRAFT_NAME \$PGRAFT_PRIM
 SH
 
 # a command that hangs is left to the test until it says otherwise
-my $cluster = PgraftHa->new(nodes => 3, conf => <<"CONF");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => <<"CONF");
 wal_keep_size = 512MB
 pgraft.on_role_change = 'exec sh $directory/hook.sh'
 pgraft.on_role_change_timeout = 1h
@@ -61,6 +61,7 @@ unlike($seen, qr/\Q$secret\E/, 'the environment has no other variables of the se
 unlike($seen, qr/socket:|anon_inode/, 'the command and its keeper have no socket of the server');
 unlike($seen, qr{SYSV|/dev/zero}, 'the command and its keeper have no shared memory of the server');
 
+wait_ended(1, 'primary');
 switchover(2, 'switchover to server 2');
 wait_told(1, 'demoting>standby');
 wait_told(2, 'standby>primary');
@@ -70,7 +71,7 @@ is(told(2), "standby>primary 2 node2 $port{2}", 'the new primary runs the comman
 $cluster->wait_streaming($_) for 1, 3;
 $cluster->wait_synchronous(3);
 is(told(3), ">standby 1 node3 $port{1}", 'the third server runs the command only for its first role');
-like(slurp_file($cluster->node(2)->logfile), qr/command of "pgraft.on_role_change" for role primary succeeded/,
+$cluster->eventually_logs(2, qr/command of "pgraft.on_role_change" for role primary succeeded/,
 	'the log says that the command ended');
 
 # ----------------------------------------------------------------
@@ -79,6 +80,10 @@ like(slurp_file($cluster->node(2)->logfile), qr/command of "pgraft.on_role_chang
 
 # killed before that checkpoint it would come back as a fenced primary, and be told so
 wait_log(2, qr/the checkpoint after the promotion is complete/, 'that the promotion is complete');
+
+# with WAL that only it has it would be told "rewind"
+$cluster->wait_replayed;
+wait_ended($_, 'standby') for 1, 3;
 append_to_file("$directory/hang", '');
 $cluster->kill9(2);
 my $new = $cluster->wait_primary(not => 2);
@@ -103,6 +108,7 @@ $cluster->kill9(2);
 $cluster->start_node(2);
 $cluster->wait_streaming(2);
 ok(is_hanging(2), 'a server restarts while its old command still runs');
+wait_hanging($target);
 
 unlink("$directory/hang");
 unlink("$directory/fail");
@@ -116,7 +122,7 @@ end_hanging($_) for grep { is_hanging($_) } 1 .. 3;
 # a deadline, a failure
 # ----------------------------------------------------------------
 
-set('pgraft.on_role_change_timeout', '1s');
+set('pgraft.on_role_change_timeout', '2s');
 $cluster->wait_synchronous(3);
 append_to_file("$directory/hang", '');
 my $old = $cluster->wait_primary;
@@ -142,12 +148,14 @@ is($cluster->query($old, 'SELECT pgraft_is_primary()'), 't', 'a failed command d
 
 unlink("$directory/fail");
 wait_told($new, 'demoting>standby');
+wait_ended($new, 'standby');
 my $before = () = all_told($new);
 set('pgraft.on_role_change', '');
 $cluster->wait_synchronous(3);
 switchover($new, 'a switchover without a command');
 $cluster->wait_streaming($old);
 $cluster->wait_primary(not => $old);
+wait_ended($new, 'primary');
 set('pgraft.on_role_change', "exec sh $directory/hook.sh");
 $cluster->wait_synchronous(3);
 switchover($old, 'a switchover with a command after one without');
@@ -186,6 +194,17 @@ sub wait_told
 
 	$cluster->wait_until("server $id is told $roles",
 		sub { my @all = all_told($id); @all > ($from // 0) && $all[-1] =~ /^[a-z]*\Q$roles\E |^\Q$roles\E / });
+	return;
+}
+
+# Until the server is done with the command for that role.  A command that still runs sees
+# files that are meant for the next one, and a role that passes meanwhile is not told.
+sub wait_ended
+{
+	my ($id, $role) = @_;
+	my $file = $cluster->node($id)->data_dir . '.pgraft/role_change';
+
+	$cluster->wait_until("server $id is done with the role $role", sub { slurp_file($file) =~ /role $role epoch \d+ state logged/ });
 	return;
 }
 

@@ -17,6 +17,7 @@ $cluster->form;
 is($cluster->wait_primary, 1, 'server 1 is the primary');
 
 # of two members that have the same, the first in the document is promoted
+$cluster->wait_replayed;
 $cluster->query(1, 'SELECT pgraft_transfer_leadership(2)');
 $cluster->wait_until('server 2 leads', sub { ($cluster->ask(2, 'SELECT pgraft_is_leader()') // '') eq 't' });
 my $term = $cluster->query(2, 'SELECT pgraft_get_term()');

@@ -75,8 +75,8 @@ wait_until('server 2 is started with its settings', sub { (ask(2, 'SHOW wal_log_
 stop_run(1, 'INT');
 like(control(1), qr/cluster state: +shut down/, 'SIGINT shuts the server down');
 like(notifications(), qr/STOPPING=1/, 'systemd is told that the server stops');
-start_server(1);
 $primary = wait_primary(1);
+start_server(1);
 wait_counting($primary, grep { $_ != $primary } 1 .. 3);
 
 # ----------------------------------------------------------------
@@ -98,8 +98,11 @@ for my $id (3, 2)
 {
 	make_primary($id);
 	wait_counting($id, grep { $_ != $id } 1 .. 3);
+	# if it were back before the others have chosen, it would be the primary again
+	kill('STOP', $run{$id});
 	diverge($id);
 	my $new = wait_primary($id);
+	kill('CONT', $run{$id});
 	is(sql($new, "INSERT INTO t VALUES ($id) RETURNING n"), $id, 'another server is the primary');
 	wait_until("server $id is a standby of it",
 		sub { (ask($new, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") // 0) == 1 });
@@ -189,7 +192,8 @@ sub postmaster
 {
 	my ($id) = @_;
 
-	return -e "$data{$id}/postmaster.pid" && slurp_file("$data{$id}/postmaster.pid") =~ /^(\d+)/ ? $1 : undef;
+	# a server that starts removes the file and makes it again
+	return (eval { slurp_file("$data{$id}/postmaster.pid") } // '') =~ /^(\d+)/ ? $1 : undef;
 }
 
 sub make_primary

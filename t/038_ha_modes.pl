@@ -34,10 +34,7 @@ sub set_on_all
 
 	for my $id ($cluster->ids)
 	{
-		my $conf = $cluster->node($id)->data_dir . '/postgresql.conf';
-		my $rest = slurp_file($conf);
-		unlink($conf);
-		append_to_file($conf, "$rest$setting\n");
+		$cluster->node($id)->append_conf('postgresql.conf', $setting);
 		$cluster->node($id)->reload if grep { $_ == $id } $cluster->running;
 	}
 	return;
@@ -104,7 +101,7 @@ sub strict
 	my $session = $cluster->session($primary);
 	$session->say("INSERT INTO writes VALUES ('strict', 1)");
 	$cluster->wait_until('a client waits',
-		sub { $cluster->ask($primary, 'SELECT waiting_clients FROM pg_stat_pgraft_ha') eq '1' });
+		sub { ($cluster->ask($primary, 'SELECT waiting_clients FROM pg_stat_pgraft_ha') // '') eq '1' });
 	$cluster->wait_until('the cluster knows that the standby is gone',
 		sub { ($cluster->ask($other, "SELECT state FROM pgraft_ha_member_list() WHERE node_id = $away") // '') eq 'lagging' });
 	is($cluster->query($other, 'SELECT pgraft_wait_applied(pgraft_get_applied_index() + 1000000, 5000)'), 'f',
@@ -159,7 +156,7 @@ sub async_within
 
 	set_on_all("pgraft.synchronous_mode = 'async'");
 	wait_state(mode => 'async', k => 0);
-	is($cluster->query($old, 'SHOW synchronous_standby_names'), '', 'in mode async no commit waits for a standby');
+	$cluster->eventually_is($old, 'SHOW synchronous_standby_names', '', 'in mode async no commit waits for a standby');
 	lose_primary($old, 'within the bound', 0);
 	my $new = $cluster->wait_primary(not => $old, seconds => 60);
 	is($cluster->query($new, "SELECT count(*) FROM writes WHERE name = 'within the bound'"), 0, 'a row that no standby had is lost');
@@ -212,7 +209,7 @@ sub removed_in_strict
 	my $session = $cluster->session($primary);
 	$session->say("INSERT INTO writes VALUES ('strict, removed', 1)");
 	$cluster->wait_until('a client waits',
-		sub { $cluster->ask($primary, 'SELECT waiting_clients FROM pg_stat_pgraft_ha') eq '1' });
+		sub { ($cluster->ask($primary, 'SELECT waiting_clients FROM pg_stat_pgraft_ha') // '') eq '1' });
 	is($cluster->query($other, 'SELECT pgraft_wait_applied(pgraft_get_applied_index() + 1000000, 3000)'), 'f',
 		'for three election timeouts');
 	ok(!$session->heard(qr/INSERT 0 1/, 0), 'in mode strict a commit waits although a member was removed');

@@ -13,7 +13,7 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3);
+my $cluster = PgraftHa->new(patient => 1, nodes => 3);
 my $scheduled = q{SELECT coalesce(scheduled_target::text, 'any') FROM pg_stat_pgraft_ha WHERE scheduled_at > now()};
 $cluster->form;
 wishes();
@@ -58,6 +58,7 @@ sub wishes
 	is($cluster->query($other, 'SELECT pgraft_cancel_switchover()'), 'f', 'once');
 
 	command_like([ @ctl, '--at', 'tomorrow', $target ], qr/Scheduled/, 'pgraftctl switchover --at');
+	wait_scheduled($target, 'all members know what pgraftctl has scheduled');
 	command_like([ 'pgraftctl', 'status', '-d', $cluster->node($primary)->connstr('postgres') ],
 		qr/switchover to member $target is scheduled for 20\d\d-/, 'pgraftctl status shows the scheduled switchover');
 	command_fails_like([ @ctl, '--at', 'tomorrow', '--cancel' ], qr/cannot be used together/, '--cancel and --at cannot be combined');
@@ -117,7 +118,7 @@ sub paused
 	my $epoch = $cluster->query($primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 	$cluster->query($other, 'SELECT pgraft_pause()');
-	$cluster->query($other, "SELECT pgraft_switchover($other, now() + interval '1 second')");
+	$cluster->query($other, "SELECT pgraft_switchover($other, now() + interval '2 seconds')");
 	$cluster->wait_until('the schedule is empty',
 		sub { ($cluster->ask($other, 'SELECT scheduled_at IS NULL FROM pg_stat_pgraft_ha') // '') eq 't' });
 	is($cluster->query($other, 'SELECT epoch FROM pg_stat_pgraft_ha'), $epoch, 'a switchover that is due during a pause is cancelled');

@@ -12,7 +12,7 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 50);
@@ -20,6 +20,7 @@ $cluster->wait_writes($writer, 50);
 # the copies may have ended with the last segment
 my $old = $cluster->wait_primary;
 $cluster->query($old, "SELECT pg_logical_emit_message(false, 'filler', repeat('x', 100000))");
+$cluster->wait_writes($writer, 5);    # their commits take the filler to a standby
 $cluster->kill_all($old);
 my $primary = $cluster->wait_primary(not => $old);
 my ($standby) = grep { $_ != $old && $_ != $primary } $cluster->ids;

@@ -30,6 +30,7 @@ sub backups
 	my $primary = $cluster->wait_primary;
 
 	$cluster->query($primary, "INSERT INTO writes VALUES ('before', 1)");
+	$cluster->wait_replayed;
 	for my $id ($cluster->ids)
 	{
 		my $node = $cluster->node($id);
@@ -97,6 +98,7 @@ sub standby_restored
 	isnt($cluster->wait_primary, $restored, 'there is a primary when the server with all data returns');
 	is($cluster->follows_or_rewound($restored), 'reclone', 'the restored standby is cloned');
 	$cluster->settle('a restored standby');
+	$cluster->wait_replayed;
 	is($cluster->query($_, "SELECT count(*) FROM writes WHERE name = 'confirmed'"), 1, "server $_ has what was confirmed")
 	  for $cluster->wait_primary, $restored;
 	return;
@@ -113,6 +115,7 @@ sub primary_restored
 	$cluster->start_node($primary);
 	is($cluster->follows_or_rewound($primary), 'reclone', 'a primary whose data was replaced is cloned');
 	$cluster->settle('a restored primary');
+	$cluster->wait_replayed;
 	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'primary'"), 1, 'the cloned former primary has the confirmed row');
 	return;
 }
@@ -120,6 +123,7 @@ sub primary_restored
 sub all_restored
 {
 	insert_and_note('all');
+	my $epoch = $cluster->query($cluster->wait_primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
 	$cluster->kill_all($_) for $cluster->ids;
 	restore($_) for $cluster->ids;
 	my %logged = map { $_ => -s $cluster->node($_)->logfile } $cluster->ids;
@@ -127,7 +131,7 @@ sub all_restored
 	$cluster->wait_until('all say that they are older',
 		sub { return !grep { slurp_file($cluster->node($_)->logfile, $logged{$_}) !~ /the data of this server is older.*pgraft_failover\($_, true\)/s } $cluster->ids });
 	pass('if all servers were restored, all report that and name the next step');
-	$cluster->wait_until('a newer epoch waits', sub { ($cluster->ask(1, "SELECT phase = 'sealing' FROM pg_stat_pgraft_ha") // '') eq 't' });
+	$cluster->wait_phase($_, $epoch, 'sealing') for 1, 2;
 	is($cluster->query(1, 'SELECT count(*) FROM pgraft_ha_member_list() WHERE reported'), 0, 'no restored server is counted');
 
 	is($cluster->query(2, 'SELECT pgraft_failover(2, true)'), 2, 'an operator accepts what is lost');
@@ -135,7 +139,7 @@ sub all_restored
 	is($cluster->query(2, "SELECT string_agg(name, ' ') FROM writes"), 'before', 'the new primary has the data of the backup');
 	$cluster->settle('a restored cluster');
 	$cluster->query(2, "INSERT INTO writes VALUES ('after', 1)");
-	$cluster->wait_until("server $_ has what is written now", sub { $cluster->ask($_, "SELECT count(*) FROM writes WHERE name = 'after'") == 1 }) for $cluster->ids;
+	$cluster->wait_until("server $_ has what is written now", sub { ($cluster->ask($_, "SELECT count(*) FROM writes WHERE name = 'after'") // -1) == 1 }) for $cluster->ids;
 	pass('the other servers follow the new primary');
 	return;
 }

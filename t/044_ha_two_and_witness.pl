@@ -35,7 +35,7 @@ sub data_loss
 	$cluster->kill_all($standby);
 	$cluster->query($primary, "INSERT INTO writes VALUES ('alone', 1)");
 	$cluster->wait_until('the change of the sync set is complete',
-		sub { $cluster->ask($primary, "SELECT sync_members = ARRAY[$primary] AND cardinality(coalesce(next_sync_members, '{}')) = 0 FROM pg_stat_pgraft_ha") eq 't' });
+		sub { ($cluster->ask($primary, "SELECT sync_members = ARRAY[$primary] AND cardinality(coalesce(next_sync_members, '{}')) = 0 FROM pg_stat_pgraft_ha") // '') eq 't' });
 	$cluster->query($primary, "INSERT INTO writes VALUES ('alone again', 1)");
 	$cluster->kill_all($primary);
 	$cluster->start_node($standby);
@@ -58,6 +58,7 @@ sub data_loss
 	$cluster->start_node($primary);
 	isnt($cluster->follows_or_rewound($primary), 'standby', 'the old primary must be rewound or cloned');
 	$cluster->settle('after a forced failover');
+	$cluster->wait_replayed;
 	is($cluster->query($_, "SELECT string_agg(name, ' ') FROM writes"), 'forced', "server $_ has the rows of the new primary") for $cluster->ids;
 	return;
 }
@@ -83,7 +84,7 @@ sub clients_go_away
 	$session{rolled}->say("ROLLBACK PREPARED 'rolled'");
 	my $pids = join(',', map { $_->{pid} } values %session);
 	$cluster->wait_until('all wait for standbys',
-		sub { $cluster->ask($old, "SELECT count(*) FROM pg_stat_activity WHERE pid IN ($pids) AND wait_event = 'SyncRep'") == 3 });
+		sub { ($cluster->ask($old, "SELECT count(*) FROM pg_stat_activity WHERE pid IN ($pids) AND wait_event = 'SyncRep'") // -1) == 3 });
 	for my $name (sort keys %session)
 	{
 		unlike($session{$name}{out}, qr/^(INSERT|COMMIT|ROLLBACK)/m, "$name: nothing is acknowledged");
@@ -107,6 +108,7 @@ sub clients_go_away
 	$cluster->try_query($new, "ROLLBACK PREPARED 'rolled'");
 	$cluster->start_node($old);
 	$cluster->settle('after clients went away');
+	$cluster->wait_replayed;
 	for my $id ($cluster->ids)
 	{
 		$cluster->wait_until("server $id has the outcome", sub { ($cluster->ask($id, "SELECT count(*) FROM writes WHERE name = 'prepared'") // 0) == 1 });

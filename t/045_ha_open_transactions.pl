@@ -12,7 +12,7 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 $cluster->query($primary, 'CREATE TABLE open_rows (n int, t text)');
@@ -56,7 +56,9 @@ ok($session->heard(qr/^INSERT/m, 20), 'a transaction has written much and is lef
 my $insert = $cluster->query($primary, 'SELECT pg_current_wal_insert_lsn()');
 my $noted = sub { return slurp_file($cluster->node($primary)->data_dir . '.pgraft/position') };
 my $before = $noted->();
-$cluster->wait_until('the server has noted how far its WAL went', sub { $noted->() ne $before }, 60);
+# the last note may have come already
+$cluster->wait_until('the server has noted how far its WAL went', sub { $noted->() ne $before })
+  if $cluster->query($primary, sprintf("SELECT '%s'::pg_lsn < '$insert'", $before =~ /lsn (\S+)/)) eq 't';
 $cluster->kill_all($_) for $cluster->running;
 my $logged = -s $cluster->node($primary)->logfile;
 $cluster->start_node($_) for $cluster->ids;

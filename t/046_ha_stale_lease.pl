@@ -50,7 +50,7 @@ for my $stall (0, 1)
 	# lengths of its lease will do
 	my ($stale, $asked) = (0, 0);
 	my $until = time() + 2;
-	while (time() < $until || !$stall)
+	while (time() < $until || !$stall || (!$asked && time() < $until + PgraftCluster::DEFAULT_DEADLINE))
 	{
 		$reader->say("SELECT 'rows ' || count(*) FROM writes WHERE name = 'new $stall'");
 		$reader->heard(qr/^rows \d|ERROR|LOST/m, 10) or die "no answer: $reader->{out}";

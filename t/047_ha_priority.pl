@@ -76,6 +76,8 @@ sub wait_equal
 {
 	my ($id, @standbys) = @_;
 
+	# that checkpoint writes WAL, too
+	$cluster->wait_promoted($id);
 	$cluster->wait_until(
 		'the standbys have all WAL',
 		sub {

@@ -12,7 +12,7 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 
 my $primary = $cluster->wait_primary;
@@ -33,6 +33,9 @@ $cluster->kill_all($apart);
 unlink($node->data_dir . '/postmaster.pid') or die "could not remove the lock file: $!";
 
 is($cluster->query($successor, "SELECT pgraft_switchover($successor)"), $successor, 'another server becomes the primary');
+
+# no majority gives a lease while the old primary becomes a standby
+$cluster->wait_streaming($primary);
 $cluster->query($successor, "INSERT INTO writes VALUES ('after', 1)");
 is($cluster->query($successor, 'SELECT timeline FROM pg_stat_pgraft_ha'), $timeline, 'the new primary has a timeline with the same number');
 is(slurp_file($verdict), "rewind epoch $epoch timeline $timeline\n", 'the stopped server still has the verdict that a rewind is possible');
@@ -53,5 +56,6 @@ unlink($conf);
 append_to_file($conf, $settings);
 $cluster->start_node($apart);
 $cluster->settle('a stale verdict');
+$cluster->wait_replayed;
 is($cluster->query($apart, "SELECT string_agg(name, ' ' ORDER BY name) FROM writes"), 'after before', 'the cloned server has the rows of the cluster');
 done_testing();

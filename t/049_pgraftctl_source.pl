@@ -52,6 +52,7 @@ sub restore
 	$cluster->thaw(1) if $cluster->{frozen}{1};
 	$cluster->settle($what);
 	first_is_primary();
+	$cluster->wait_replayed;
 	return;
 }
 
@@ -141,20 +142,19 @@ sub deposed_meanwhile
 	my ($id) = grep { $_ != 1 } $cluster->ids;
 	my $data = $cluster->node($id)->data_dir;
 	my $out = '';
-	my $copying;
 
 	$cluster->node($id)->stop('fast');
 	rejoined($id,
 		sub {
-			my $run = IPC::Run::start([ 'pgraftctl', 'rejoin', '--yes', '--no-start', '-D', $data ], '>&', \$out);
+			my $run;
+			my $release = PgraftCluster::hold_copy($data,
+				sub { $run = IPC::Run::start([ 'pgraftctl', 'rejoin', '--yes', '--no-start', '-D', $data ], '>&', \$out) });
 
-			# before it has anything
-			while (!$copying)
-			{
-				$run->pump_nb;
-				($copying) = grep { (readlink("/proc/$_/exe") // '') =~ m{/pg_basebackup$} } PgraftHa::children($run->{KIDS}[0]{PID});
-			}
+			# as a rule before it has anything
+			my $copying = $cluster->wait_until('the copy begins',
+				sub { (grep { (readlink("/proc/$_/exe") // '') =~ m{/pg_basebackup$} } PgraftHa::children($run->{KIDS}[0]{PID}))[0] });
 			kill('STOP', $copying) == 1 or die "could not stop process $copying: $!";
+			$release->();
 			my $new = depose('meanwhile');
 			kill('CONT', $copying);
 			$run->finish;
@@ -192,6 +192,7 @@ sub without_lease
 	is($cluster->wait_primary, 1, 'the primary gets a lease when the cloned server returns');
 	$cluster->start_node($_) for @others;
 	$cluster->settle('without a lease');
+	$cluster->wait_replayed;
 	is($cluster->query($id, "SELECT count(*) FROM writes WHERE name = 'without'"), 1, 'the cloned server has the row from the time without a lease');
 	return;
 }

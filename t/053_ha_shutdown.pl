@@ -42,6 +42,9 @@ for my $round (1 .. 3)
 
 my $old = $cluster->wait_primary;
 my $checkpointer = $cluster->query($old, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+
+# in the middle of a checkpoint it would be stopped with locks that others need
+$cluster->wait_promoted($old);
 kill('STOP', $checkpointer) == 1 or die 'could not stop the checkpointer';
 kill('INT', $cluster->node($old)->{_pid});
 my $new = $cluster->wait_primary(not => $old, seconds => 60);

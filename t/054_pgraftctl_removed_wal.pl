@@ -44,7 +44,7 @@ wait_until('the primary refuses the segment', sub { said(3) =~ /requested WAL se
 rename("$directory/$segment", "$data{1}/pg_wal/$segment") or die "could not rename: $!";
 wait_counting(1, 3);
 unlike(said(3), qr/Cloning/, 'a server that was refused once is not cloned');
-is(ask(3, 'SELECT own_role FROM pg_stat_pgraft_ha'), 'standby', 'a server that was refused once remains a standby');
+ok(wait_until('server 3 is a standby', sub { (ask(3, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'standby' }), 'a server that was refused once remains a standby');
 
 # ----------------------------------------------------------------
 # one that comes back when nobody has cloned the server

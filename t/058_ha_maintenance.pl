@@ -48,12 +48,13 @@ sub restart
 	my $epoch = $cluster->query(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 	# before its first checkpoint a primary goes on in the same epoch
-	$cluster->wait_until('the promotion is complete', sub { !-l $cluster->node(3)->data_dir . '.pgraft/promotion' });
+	$cluster->wait_promoted(3);
 	$end->();
 	$cluster->start_node(3);
 	$cluster->wait_phase(1, $epoch, 'steady');
 	is($cluster->query(1, 'SELECT primary_id FROM pg_stat_pgraft_ha'), 3, "$how: server 3 is the primary again");
 	$cluster->wait_streaming($_) for 1, 2;
+	$cluster->wait_synchronous(3);
 	$cluster->wait_writes($writer, 20);
 	return;
 }

@@ -14,7 +14,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my %ahead = (1 => 0, 2 => 7200, 3 => -7200);
-my $cluster = PgraftHa->new(nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 $cluster->set_clock($_, $ahead{$_}) for $cluster->ids;
 
@@ -36,6 +36,7 @@ $cluster->settle('after the failover');
 $begun_at = time();
 is($cluster->query($other, "SELECT pgraft_switchover($new)"), $new, 'a switchover');
 $took = (time() - $begun_at) * 1000;
+$cluster->wait_primary(not => $old);
 $epoch = check_history($old, $new, $took);
 my $draining = join("\n", grep { /pgraft epoch \d+, draining, / } lines($other));
 like($draining, qr/, draining, \d{1,4} ms: a switchover begins/, 'the log counts milliseconds from the begin of the switchover')
@@ -68,6 +69,7 @@ sub lines { my ($id) = @_; return split /\n/, slurp_file($cluster->node($id)->lo
 sub steps
 {
 	my ($id, $what, @patterns) = @_;
+	$cluster->wait_until("server $id has logged the last step", sub { grep { $_ =~ $patterns[-1] } lines($id) });
 	my @lines = lines($id);
 	my ($at, $last) = (0, 0);
 

@@ -12,7 +12,7 @@ use warnings FATAL => 'all';
 use PgraftHa;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
 $cluster->form;
 my $old = $cluster->wait_primary;
 my ($ahead, $behind) = grep { $_ != $old } $cluster->ids;

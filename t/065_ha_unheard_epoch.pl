@@ -14,7 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $archive = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftHa->new(nodes => 3, conf => <<"CONF");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => <<"CONF");
 wal_keep_size = 512MB
 archive_mode = on
 archive_command = 'cp "%p" "$archive/%f.new" && mv "$archive/%f.new" "$archive/%f"'
@@ -33,6 +33,9 @@ my $node = $cluster->node($deaf);
 append_to_file("$archive/open", '');
 my ($worker, $logged, $timeline) = make_deaf($old);
 is($cluster->query($new, "SELECT pgraft_switchover($new)"), $new, 'another server becomes the primary');
+
+# no majority gives a lease while the old primary becomes a standby
+$cluster->wait_streaming($old);
 $cluster->query($new, "INSERT INTO writes VALUES ('archived', 1)");
 my $segment = $cluster->query($new, 'SELECT pg_walfile_name(pg_switch_wal())');
 $cluster->wait_until('the WAL of the new primary is in the archive', sub { -f "$archive/$segment" });
@@ -59,9 +62,11 @@ $cluster->wait_synchronous(3);
 unlink("$archive/open");
 ($worker, $logged, $timeline) = make_deaf($new);
 is($cluster->query($old, "SELECT pgraft_switchover($old)"), $old, 'the first server is the primary again');
+$cluster->wait_streaming($new);
 $cluster->query($old, "INSERT INTO writes VALUES ('unheard', 1)");
 $cluster->wait_until('the standby is offered the new timeline', \&offered);
 is($cluster->query($new, "SELECT pgraft_switchover($new)"), $new, 'the second server is the primary again');
+$cluster->wait_streaming($old);
 $cluster->query($new, "INSERT INTO writes VALUES ('unheard too', 1)");
 is($cluster->query($new, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$deaf' AND state = 'streaming'"), 0,
 	'a standby that does not know the epoch of a primary does not stream from it');
@@ -80,6 +85,7 @@ sub make_deaf
 	my $pid = $cluster->worker_pid($deaf);
 	my @now = (-s $node->logfile, $cluster->query($primary, 'SELECT timeline FROM pg_stat_pgraft_ha'));
 
+	$cluster->let_primary_lead;
 	kill('STOP', $pid) == 1 or die "could not stop the consensus worker of server $deaf";
 	return ($pid, @now);
 }

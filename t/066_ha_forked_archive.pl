@@ -25,8 +25,8 @@ CONF
 $cluster->form;
 
 my $old = $cluster->wait_primary;
-my $worker = go_on_alone($old);
-kill('CONT', $worker);
+go_on_alone($old);
+$cluster->thaw($old);
 must_be_rewound($old, 'after its demotion');
 is($cluster->query($old, 'SHOW restore_command'), qq{cp "$archive/%f" "%p"}, 'the deposed primary keeps its restore_command');
 $cluster->node($old)->stop('fast');
@@ -41,6 +41,7 @@ is($cluster->follows_or_rewound($old), 'rewind', 'the deposed primary must be re
 $old = $cluster->wait_primary;
 go_on_alone($old);
 $cluster->kill_all($old);
+$cluster->thaw($old);
 $cluster->start_node($old);
 must_be_rewound($old, 'killed before it heard of the other');
 $cluster->settle('in the end');
@@ -68,19 +69,19 @@ $cluster->start_node($primary);
 $cluster->settle('with both');
 done_testing();
 
-# Its consensus worker is stopped, so the others replace it; returns its pid.
+# Its workers are stopped, so the others replace it, and it is not demoted before its checkpoint.
 sub go_on_alone
 {
 	my ($id) = @_;
-	my $pid = $cluster->worker_pid($id);
 
 	$cluster->wait_synchronous(3);
-	kill('STOP', $pid) == 1 or die "could not stop the consensus worker of server $id";
+	$cluster->wait_promoted($id);
+	$cluster->freeze_workers($id);
 	my $new = $cluster->wait_primary(not => $id);
 	$cluster->query($id, 'CHECKPOINT');
 	my $timeline = $cluster->query($new, 'SELECT timeline FROM pg_stat_pgraft_ha');
 	$cluster->wait_until('the new timeline is in the archive', sub { -f sprintf('%s/%08X.history', $archive, $timeline) });
-	return $pid;
+	return;
 }
 
 sub newest_history

@@ -9,6 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCtl qw(:DEFAULT start_run stop_run said wait_counting all_follow);
+use PgraftHa;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -38,15 +39,19 @@ CONF
 }
 
 my $alone = all_follow();
-my $worker = sql($alone, 'SELECT worker_pid FROM pg_stat_pgraft');
-kill('STOP', $worker) == 1 or die "could not stop the consensus worker of server $alone";
+wait_until('the promotion is complete', sub { !-l "$data{$alone}.pgraft/promotion" });
+
+# "pgraft ha" would end the session of the checkpoint, and demote the server
+my ($postmaster) = slurp_file("$data{$alone}/postmaster.pid") =~ /^(\d+)/;
+my @workers = grep { (eval { slurp_file("/proc/$_/cmdline") } // '') =~ /pgraft (consensus|ha)\b/ } PgraftHa::children($postmaster);
+kill('STOP', @workers) == 2 or die "could not stop the workers of server $alone";
 my $new = wait_primary($alone);
 sql($alone, 'CHECKPOINT');
 my $history = sprintf('%08X.history', sql($new, 'SELECT timeline FROM pg_stat_pgraft_ha'));
 wait_until('the new timeline is in the archive', sub { -f "$archive/$history" });
-kill('CONT', $worker);
+kill('CONT', @workers);
 wait_counting($new, $alone);
 like(said($alone), qr/cannot follow, repairing it with the primary's data/, 'a primary that continued alone is repaired');
-is(sql($alone, 'SELECT own_role FROM pg_stat_pgraft_ha'), 'standby', 'the repaired server is a standby');
+ok(wait_until('the server has its role', sub { (ask($alone, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'standby' }), 'the repaired server is a standby');
 stop_run($_, 'TERM') for grep({ $_ != $new } 1 .. 3), $new;
 done_testing();
