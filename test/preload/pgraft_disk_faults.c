@@ -189,7 +189,7 @@ is_snapshot(int fd)
 static int
 before_sync(int fd)
 {
-	int64_t    *to_fail;
+	volatile int64_t *to_fail;
 
 	if (control->stall)
 	{
