@@ -153,7 +153,17 @@ static bool
 begin_restart_of(const char *unit)
 {
 	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", "--no-block", unconstify(char *, unit), NULL};
+	char	   *groups;
 
+	/*
+	 * we are in the server's unit; sudo would restart the system's unit of
+	 * that name
+	 */
+	if (ctl_read_file("/proc/self/cgroup", &groups) && strstr(groups, "/user@") != NULL)
+	{
+		pg_log_error("the server is a service of a user: run \"systemctl --user restart %s\" there", unit);
+		return false;
+	}
 	(void) signal(SIGTERM, SIG_IGN);
 	if (ctl_capture(argv) != NULL)
 		return true;

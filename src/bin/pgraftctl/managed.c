@@ -31,6 +31,7 @@
 static pid_t main_process(const char *unit, bool of_user);
 static bool is_started_by(const char *unit, pid_t postmaster);
 static char *start_file(const char *data_directory);
+static bool is_data_of(const char *data_directory, const char *version, const char *name);
 static bool packaged_cluster(const char *data_directory, char **version, char **name);
 static char *log_file(const char *data_directory);
 static bool wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds);
@@ -136,7 +137,7 @@ start_file(const char *data_directory)
 	char	   *path;
 	char	   *text;
 
-	if (!packaged_cluster(data_directory, &version, &name))
+	if (!packaged_cluster(data_directory, &version, &name) || !is_data_of(data_directory, version, name))
 		return NULL;
 	path = psprintf("%s/%s/%s/start.conf", ctl_packaged_directory(), version, name);
 	if (access(path, R_OK) != 0 || !ctl_read_file(path, &text))
@@ -144,6 +145,18 @@ start_file(const char *data_directory)
 	for (text += strspn(text, " \t\n"); *text == '#'; text += strspn(text, " \t\n"))
 		text += strcspn(text, "\n");
 	return *text == '\0' || strncmp(text, "auto", 4) == 0 ? path : NULL;
+}
+
+/* A copy of a data directory names the configuration of its original, whose service is not its own. */
+static bool
+is_data_of(const char *data_directory, const char *version, const char *name)
+{
+	const char *packaged = ctl_packaged_data(psprintf("%s/%s/%s", ctl_packaged_directory(), version, name));
+	struct stat its;
+	struct stat ours;
+
+	return packaged != NULL && stat(packaged, &its) == 0 && stat(data_directory, &ours) == 0 &&
+		its.st_dev == ours.st_dev && its.st_ino == ours.st_ino;
 }
 
 bool
