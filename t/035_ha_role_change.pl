@@ -21,7 +21,7 @@ cd $directory
 { env; ls -l /proc/\$PPID/fd /proc/\$\$/fd; cat /proc/\$PPID/maps; } > seen.\$PGRAFT_NODE_ID 2>&1
 echo "\$PGRAFT_OLD_ROLE>\$PGRAFT_ROLE \$PGRAFT_EPOCH \$PGRAFT_NAME \$PGRAFT_PRIMARY_PORT" >> told.\$PGRAFT_NODE_ID
 [ ! -e fail ] || exit 7
-[ ! -e hang ] || { sleep 100000 & echo \$\$ \$! > pids.\$PGRAFT_NODE_ID.tmp; mv pids.\$PGRAFT_NODE_ID.tmp pids.\$PGRAFT_NODE_ID; wait; }
+[ ! -e hang ] || [ \$PGRAFT_ROLE = rewind ] || { sleep 100000 & echo \$\$ \$! > pids.\$PGRAFT_NODE_ID.tmp; mv pids.\$PGRAFT_NODE_ID.tmp pids.\$PGRAFT_NODE_ID; wait; }
 SH
 
 # a command that hangs is left to the test until it says otherwise
@@ -80,9 +80,6 @@ $cluster->eventually_logs(2, qr/command of "pgraft.on_role_change" for role prim
 
 # killed before that checkpoint it would come back as a fenced primary, and be told so
 wait_log(2, qr/the checkpoint after the promotion is complete/, 'that the promotion is complete');
-
-# with WAL that only it has it would be told "rewind"
-$cluster->wait_replayed;
 wait_ended($_, 'standby') for 1, 3;
 append_to_file("$directory/hang", '');
 $cluster->kill9(2);
@@ -91,8 +88,9 @@ is($cluster->query($new, "INSERT INTO writes VALUES ('while it hangs', 1) RETURN
 wait_told($new, 'standby>primary');
 wait_hanging($new);
 $cluster->start_node(2);
-$cluster->follows_or_rewound(2);
-wait_told(2, 'primary>standby');
+
+# even a query can leave WAL that only the killed server has; "rewind" may be told first then
+wait_told(2, $cluster->follows_or_rewound(2) eq 'rewind' ? '>standby' : 'primary>standby');
 wait_hanging(2);
 $cluster->wait_synchronous(3);
 pass('a killed primary is told when it has become a standby');
