@@ -61,7 +61,11 @@ sub nobody_by_itself
 		sub { ($cluster->ask(2, q{SELECT status || ' ' || detail FROM pgraft_health WHERE check_name = 'fault tolerance'}) // '') =~ /^warning No other member becomes the primary by itself/ });
 	wait_standbys(2, 'ANY 1 ("node1", "node3")', 'commits wait for such members if there are no others');
 	$cluster->query(2, 'INSERT INTO t SELECT generate_series(1, 1000)');
+	my $epoch = $cluster->query(2, 'SELECT epoch FROM pg_stat_pgraft_ha');
 	$cluster->kill9(2);
+
+	# until then the reports are those of the last failover
+	$cluster->wait_until('the next epoch begins', sub { ($cluster->ask(1, 'SELECT epoch FROM pg_stat_pgraft_ha') // 0) > $epoch });
 	$cluster->wait_until('both have reported',
 		sub { ($cluster->ask(1, 'SELECT count(*) FROM pgraft_ha_member_list() WHERE reported') // 0) == 2 });
 	is($cluster->query(1, 'SELECT phase, primary_id FROM pg_stat_pgraft_ha'), 'sealing|', 'no member becomes the primary by itself');
