@@ -91,7 +91,7 @@ sub standby_restored
 		sub { slurp_file($cluster->node($restored)->logfile, $logged) =~ /the data of this server is older than the WAL that it has confirmed.*HINT:  "pgraftctl rejoin/s });
 	pass('a standby whose data was replaced by an old backup reports that');
 	$cluster->wait_until('the other has reported',
-		sub { ($cluster->ask($away, "SELECT reported FROM pgraft_ha_member_list() WHERE node_id = $away") // '') eq 't' });
+		sub { ($cluster->ask($away, "SELECT h.phase <> 'steady' AND m.reported FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m WHERE m.node_id = $away") // '') eq 't' });
 	is($cluster->query($away, "SELECT phase, (SELECT reported FROM pgraft_ha_member_list() WHERE node_id = $restored) FROM pg_stat_pgraft_ha"),
 		'sealing|f', 'a restored server is not counted, so no server is promoted');
 	$cluster->start_node($primary);
