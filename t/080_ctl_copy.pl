@@ -118,6 +118,7 @@ for my $moment ('while it copies', 'when the copy is complete')
 	}
 	kill('KILL', $run->{KIDS}[0]{PID});
 	$disk->disk(2, stall => 0);
+	wait_until('no process of pg_basebackup is left', sub { !program('pg_basebackup') });
 	eval { $run->finish };
 	like($out, qr/removing the old data first/, 'the old data is removed first') if $moment !~ /complete/;
 	start_run(2);

@@ -25,6 +25,7 @@
 
 #include "pqexpbuffer.h"
 
+static void start_sweeper(void);
 static int	run(char *const *argv, PQExpBuffer output, bool with_errors);
 
 /* NULL = where this program is */
@@ -135,6 +136,8 @@ run(char *const *argv, PQExpBuffer output, bool with_errors)
 		 */
 		if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
 			_exit(127);
+		if (strcmp(get_progname(argv[0]), "pg_basebackup") == 0)
+			start_sweeper();
 		if (output != NULL)
 		{
 			int			nothing = open("/dev/null", O_RDWR);
@@ -279,4 +282,26 @@ ctl_stop_server(const char *data_directory)
 	}
 	pg_log_error("could not stop the server in \"%s\"", data_directory);
 	return CTL_FAILED;
+}
+
+/*
+ * Starts a process that kills all children of this one when this one ends.  pg_basebackup
+ * streams WAL in a child, which would outlive its kill -9 and keep the member's slot.
+ */
+static void
+start_sweeper(void)
+{
+	pid_t		watched = getpid();
+	sigset_t	all;
+	int			received;
+
+	if (setpgid(0, 0) != 0 || fork() != 0)
+		return;
+	sigfillset(&all);
+	(void) sigprocmask(SIG_BLOCK, &all, NULL);
+	(void) prctl(PR_SET_PDEATHSIG, SIGTERM);
+	while (getppid() == watched)
+		(void) sigwait(&all, &received);
+	(void) kill(-watched, SIGKILL);
+	_exit(0);
 }
