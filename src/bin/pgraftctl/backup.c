@@ -45,7 +45,7 @@ static bool check_tablespaces(const char *copy);
 
 /* Everybody can read the arguments of a program, and only we its environment. */
 int
-ctl_run_with_source(char **argv, int n, const char *prefix, const char *conninfo)
+ctl_run_with_source(int (*run) (char *const *), char **argv, int n, const char *prefix, const char *conninfo)
 {
 	const char *before = getenv("PGPASSWORD");
 	char	   *kept = before != NULL ? pg_strdup(before) : NULL;
@@ -69,7 +69,7 @@ ctl_run_with_source(char **argv, int n, const char *prefix, const char *conninfo
 	argv[n] = psprintf("%s%s", prefix, text->data);
 	argv[n + 1] = NULL;
 	destroyPQExpBuffer(text);
-	code = ctl_run(argv);
+	code = run(argv);
 	if (kept != NULL)
 		setenv("PGPASSWORD", kept, 1);
 	else
@@ -117,7 +117,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	slot = ctl_hold_wal(conninfo, node_id);
 	argv[4] = ctl_begin_rewind(data_directory);
 	done = argv[4] != NULL &&
-		ctl_run_with_source(argv, 5, "--source-server=",
+		ctl_run_with_source(ctl_run, argv, 5, "--source-server=",
 							psprintf("%s dbname=%s", conninfo, database)) == 0 &&
 		was_rewound(argv[4]) && check_tablespaces(argv[4]);
 	source->deposed = done && !ctl_confirm_primary(source);

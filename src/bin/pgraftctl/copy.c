@@ -96,7 +96,9 @@ ctl_make_copy(const char *data_directory, const char *conninfo, const char *slot
 			argv[n++] = psprintf("--tablespace-mapping=%s=%s",
 								 ctl_escape(plan->spaces[i].location, "="),
 								 ctl_escape(psprintf("%s/" PART, plan->spaces[i].directory), "="));
-	return ctl_run_with_source(argv, n, "--dbname=", conninfo) == 0;
+
+	/* the child that streams WAL would outlive a kill -9, and keep the slot */
+	return ctl_run_with_source(ctl_run_with_sweeper, argv, n, "--dbname=", conninfo) == 0;
 }
 
 char *

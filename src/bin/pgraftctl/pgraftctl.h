@@ -422,6 +422,9 @@ extern const char *ctl_program(void);
 /* argv ends with NULL; the output goes to ours.  Exit code, or -1. */
 extern int	ctl_run(char *const *argv);
 
+/* Like ctl_run(), and the program's children end with the program. */
+extern int	ctl_run_with_sweeper(char *const *argv);
+
 /* The same with the output kept; printed only if it fails. */
 extern int	ctl_run_quietly(char *const *argv);
 
@@ -656,7 +659,7 @@ extern char *ctl_hold_wal(const char *conninfo, const char *node_id);
 extern void ctl_let_wal_go(const char *conninfo, const char *slot);
 
 /* `argv` has room for two more. */
-extern int	ctl_run_with_source(char **argv, int n, const char *prefix, const char *conninfo);
+extern int	ctl_run_with_source(int (*run) (char *const *), char **argv, int n, const char *prefix, const char *conninfo);
 
 /* Files of the consensus directory that describe the present data.  NULL ends the list. */
 extern const char *const ctl_wal_notes[];

@@ -26,7 +26,7 @@
 #include "pqexpbuffer.h"
 
 static void start_sweeper(void);
-static int	run(char *const *argv, PQExpBuffer output, bool with_errors);
+static int	run(char *const *argv, PQExpBuffer output, bool with_errors, bool with_sweeper);
 
 /* NULL = where this program is */
 static const char *programs = NULL;
@@ -83,14 +83,20 @@ ctl_program(void)
 int
 ctl_run(char *const *argv)
 {
-	return run(argv, NULL, true);
+	return run(argv, NULL, true, false);
+}
+
+int
+ctl_run_with_sweeper(char *const *argv)
+{
+	return run(argv, NULL, true, true);
 }
 
 int
 ctl_run_quietly(char *const *argv)
 {
 	PQExpBuffer output = createPQExpBuffer();
-	int			code = run(argv, output, true);
+	int			code = run(argv, output, true, false);
 
 	if (code != 0)
 		fputs(output->data, stderr);
@@ -102,7 +108,7 @@ char *
 ctl_capture(char *const *argv)
 {
 	PQExpBuffer output = createPQExpBuffer();
-	char	   *text = run(argv, output, false) == 0 ? pg_strdup(output->data) : NULL;
+	char	   *text = run(argv, output, false, false) == 0 ? pg_strdup(output->data) : NULL;
 
 	destroyPQExpBuffer(output);
 	return text;
@@ -113,7 +119,7 @@ ctl_capture(char *const *argv)
  * nothing, and its errors are kept, too, or lost.
  */
 static int
-run(char *const *argv, PQExpBuffer output, bool with_errors)
+run(char *const *argv, PQExpBuffer output, bool with_errors, bool with_sweeper)
 {
 	int			ends[2] = {-1, -1};
 	char		buffer[4096];
@@ -136,7 +142,7 @@ run(char *const *argv, PQExpBuffer output, bool with_errors)
 		 */
 		if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
 			_exit(127);
-		if (strcmp(get_progname(argv[0]), "pg_basebackup") == 0)
+		if (with_sweeper)
 			start_sweeper();
 		if (output != NULL)
 		{
@@ -284,10 +290,7 @@ ctl_stop_server(const char *data_directory)
 	return CTL_FAILED;
 }
 
-/*
- * Starts a process that kills all children of this one when this one ends.  pg_basebackup
- * streams WAL in a child, which would outlive its kill -9 and keep the member's slot.
- */
+/* Starts a process that kills all children of this one when this one ends. */
 static void
 start_sweeper(void)
 {
