@@ -9,7 +9,6 @@
 use strict;
 use warnings FATAL => 'all';
 
-use Cwd qw(abs_path);
 use PgraftCluster;
 use PgraftCtl qw(:DEFAULT start_run stop_run said wait_counting);
 use PostgreSQL::Test::Cluster;
@@ -19,8 +18,6 @@ use Test::More;
 die "PGRAFT_PRELOAD is not set: run the tests with make\n" if !$ENV{PGRAFT_PRELOAD};
 set_up('copy');
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass";
-my $half = 'pgsql_tmp.half';
-my $disk = bless({}, 'PgraftCluster');
 
 # ----------------------------------------------------------------
 # a newcomer needs WAL that the primary would have removed
@@ -32,10 +29,10 @@ append_to_file("$data{1}/pgraft.conf", "log_filename = 'server.log'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 wait_primary();
 sql(1, 'CREATE TABLE t (n int)');
-my $join = start_held(\my $joined, 'join', member_options(2), '--from', $from);
+my ($join, $release_join) = start_held(\my $joined, 'join', member_options(2), '--from', $from);
 wait_until('the primary is copied', sub { program('pg_basebackup') });
 is(sql(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_copy2'"), 1, 'a replication slot keeps WAL for the new member');
-$disk->disk(2, stall => 0);
+$release_join->();
 while ($join->pumpable)
 {
 	# each time all WAL goes that nobody holds
@@ -104,7 +101,7 @@ nothing_left();
 for my $moment ('while it copies', 'when the copy is complete')
 {
 	my $out = '';
-	my $run = do
+	my ($run, $release) = do
 	{
 		# the first time without space for two copies, so the old data goes first
 		local %ENV = (%ENV, $moment =~ /complete/ ? () : (LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so", PGRAFT_FREE_MB => 30));
@@ -113,11 +110,11 @@ for my $moment ('while it copies', 'when the copy is complete')
 	wait_until('the primary is copied', sub { program('pg_basebackup') });
 	if ($moment =~ /complete/)
 	{
-		$disk->disk(2, stall => 0);
+		$release->();
 		wait_until('the copy is complete', sub { !program('pg_basebackup') });
 	}
 	kill('KILL', $run->{KIDS}[0]{PID});
-	$disk->disk(2, stall => 0);
+	$release->();
 	wait_until('no process of pg_basebackup is left', sub { !program('pg_basebackup') });
 	eval { $run->finish };
 	like($out, qr/removing the old data first/, 'the old data is removed first') if $moment !~ /complete/;
@@ -150,17 +147,14 @@ refused([ 'rejoin', '--yes', '-D', $data{2} ], 1, qr/is a link to a missing dire
 ok(-e "$data{2}/global/pg_control", 'a refused rejoin removes no data');
 done_testing();
 
-# Starts pgraftctl with a disk that stalls the copy, which could otherwise begin and end between
-# two looks.
+# Starts pgraftctl and holds its copy.  Returns the process, and a function that lets the copy go on.
 sub start_held
 {
 	my ($output, @command) = @_;
+	my $run;
+	my $release = PgraftCluster::hold_copy($data{2}, sub { $run = IPC::Run::start([ 'pgraftctl', @command ], '<', \'', '>&', $output); });
 
-	$disk->make_disk(2, undef, abs_path($data{2}) . "/$half");
-	$disk->disk(2, stall => 1);
-	my %faults = %{ $disk->{environment}{2} };
-	local %ENV = (%ENV, %faults, LD_PRELOAD => join(' ', $faults{LD_PRELOAD}, $ENV{LD_PRELOAD} // ()));
-	return IPC::Run::start([ 'pgraftctl', @command ], '<', \'', '>&', $output);
+	return ($run, $release);
 }
 
 sub nothing_left

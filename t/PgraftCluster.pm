@@ -345,7 +345,8 @@ sub hold_copy
 
 	$holder->make_disk('copy', undef, abs_path($data) . '/pgsql_tmp.half');
 	$holder->disk('copy', stall => 1);
-	local %ENV = (%ENV, %{ $holder->{environment}{copy} });
+	my %faults = %{ $holder->{environment}{copy} };
+	local %ENV = (%ENV, %faults, LD_PRELOAD => join(' ', $faults{LD_PRELOAD}, $ENV{LD_PRELOAD} // ()));
 	$start->();
 	return sub { $holder->disk('copy', stall => 0) };
 }
