@@ -178,8 +178,19 @@ sub copy_of_a_member_elsewhere
 	succeeds([ 'rejoin', '-D', $data{1}, '--force', '--yes' ], qr/Done/, 'rejoin --force of the server of Debian');
 	ok(!-e "$data{1}/postgresql.conf" && !-e "$data{1}/pgraft.conf", 'it does not get the configuration of the other member');
 	wait_counting(2, 1);
+	leave_with_unwritable_configuration();
 	succeeds([ 'switchover', '1', '--yes', '-h', $sockets, '-p', $port{2} ], qr/./, 'switchover back');
 	wait_counting(1, 2);
+	return;
+}
+
+# A standby that leaves must change its start.conf.
+sub leave_with_unwritable_configuration
+{
+	system_or_bail('mount', '--bind', '-o', 'ro', $configuration, $configuration);
+	refused([ 'leave', @shop, '--yes' ], 1, qr/cannot write to directory "\Q$configuration\E"/, 'leave with a read-only configuration');
+	system_or_bail('umount', $configuration);
+	is(sql(2, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the refused standby is still a member');
 	return;
 }
 

@@ -31,6 +31,7 @@
 #define FOLLOWS "standby\n"
 #define IS_PRIMARY "primary\n"
 
+static bool can_change_files(const char *data_directory);
 static bool leave_cluster(const CtlOptions *options, const CtlPast *past, const char *note);
 static bool leave_as_last(const CtlOptions *options, const char *members);
 static bool leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
@@ -73,7 +74,7 @@ cmd_leave(int argc, char **argv)
 			printf("The server in \"%s\" is no member of a cluster.\n", options.data_directory);
 			return CTL_OK;
 		}
-		if (!leave_cluster(&options, &past, note))
+		if (!can_change_files(options.data_directory) || !leave_cluster(&options, &past, note))
 			return CTL_FAILED;
 	}
 	if (!ctl_read_file(note, &text) ||
@@ -83,6 +84,29 @@ cmd_leave(int argc, char **argv)
 	if (code == CTL_OK && unlink(note) != 0)
 		pg_log_warning("could not remove file \"%s\": %m", note);
 	return code;
+}
+
+/*
+ * Files are replaced by a rename, so their directories decide.  Debian's start.conf lies beside
+ * the main file, and the note beside the data directory.  False after a message.
+ */
+static bool
+can_change_files(const char *data_directory)
+{
+	char	   *paths[] = {ctl_main_file(data_directory), pg_strdup(data_directory)};
+	size_t		i;
+
+	for (i = 0; i < lengthof(paths); i++)
+	{
+		get_parent_directory(paths[i]);
+		if (access(paths[i], W_OK | X_OK) == 0)
+			continue;
+		pg_log_error("cannot write to directory \"%s\": %m", paths[i]);
+		pg_log_error_detail("Nothing has changed.");
+		pg_log_error_hint("Let the owner of the server write to that directory, and repeat the command.");
+		return false;
+	}
+	return true;
 }
 
 /* Changes nothing on this server but the note. */
