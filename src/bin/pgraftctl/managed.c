@@ -32,6 +32,8 @@ static pid_t main_process(const char *unit, bool of_user);
 static bool is_started_by(const char *unit, pid_t postmaster);
 static char *start_file(const char *data_directory);
 static bool is_data_of(const char *data_directory, const char *version, const char *name);
+static bool wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds);
+static long pending_job(const char *unit);
 static bool packaged_cluster(const char *data_directory, char **version, char **name);
 static char *log_file(const char *data_directory);
 static bool wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds);
@@ -171,23 +173,67 @@ ctl_keep_stopped(const char *data_directory)
 }
 
 /* "restart" also works while systemd is still busy with the end of the last server. */
-bool
-ctl_start_in_service(const char *data_directory)
+char *
+ctl_start_in_service(const char *data_directory, int timeout_seconds)
 {
-	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", NULL, NULL};
+	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", "--no-block", NULL, NULL};
 	char	   *version;
 	char	   *name;
+	char	   *unit;
 
 	if (access(SYSTEMD_RUNS, F_OK) != 0 || getenv("PG_CLUSTER_CONF_ROOT") != NULL ||
 		start_file(data_directory) == NULL || !packaged_cluster(data_directory, &version, &name))
-		return false;
-	argv[4] = psprintf("postgresql@%s-%s", version, name);
-	if (ctl_capture(argv) != NULL)
-		return true;
-	pg_log_warning("starting the server outside of its service, because \"sudo -n systemctl restart %s\" failed", argv[4]);
+		return NULL;
+	argv[5] = unit = psprintf("postgresql@%s-%s", version, name);
+	if (ctl_capture(argv) != NULL && wait_for_postmaster(data_directory, unit, timeout_seconds))
+		return unit;
+	pg_log_warning("starting the server outside of its service, because \"sudo -n systemctl restart --no-block %s\" did not start it", unit);
 	pg_log_warning_hint("systemctl cannot stop this server.  To hand it over, run \"pg_ctlcluster %s %s stop && sudo systemctl start %s\".",
-						version, name, argv[4]);
-	return false;
+						version, name, unit);
+	return NULL;
+}
+
+/*
+ * False when the service has failed.  At the timeout the program ends, because systemd may
+ * still start the server, and a caller could change the data meanwhile.
+ */
+static bool
+wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds)
+{
+	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+
+	while (!ctl_server_is_running(data_directory) && pending_job(unit) != 0)
+	{
+		if (ctl_now_ms() >= end || ctl_end_requested)
+		{
+			pg_log_error("service %s has not started the server yet", unit);
+			pg_log_error_detail("The outcome is unknown.  systemd goes on with the start.");
+			pg_log_error_hint("See \"systemctl status %s\", and use --timeout to wait longer.", unit);
+			exit(CTL_UNKNOWN);
+		}
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	return ctl_server_is_running(data_directory);
+}
+
+/* systemd knows the main process of a service only when the start is complete. */
+void
+ctl_wait_for_job(const char *unit, int timeout_seconds)
+{
+	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+
+	while (pending_job(unit) > 0 && ctl_now_ms() < end && !ctl_end_requested)
+		ctl_pause(LOOK_AGAIN_MS);
+}
+
+/* The number of the job that starts or stops a unit; 0 = none, -1 = systemd does not say. */
+static long
+pending_job(const char *unit)
+{
+	char	   *argv[] = {"systemctl", "show", "--property=Job", unconstify(char *, unit), NULL};
+	char	   *answer = ctl_capture(argv);
+
+	return answer != NULL && strncmp(answer, "Job=", 4) == 0 ? atol(answer + 4) : -1;
 }
 
 /* The cluster of postgresql-common that has this data directory. */

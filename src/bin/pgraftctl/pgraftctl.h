@@ -218,8 +218,12 @@ extern void ctl_log(enum pg_log_level level, enum pg_log_part part, const char *
 extern char *ctl_unit_led_by(pid_t postmaster);
 extern void ctl_wait_for_unit(const char *unit, pid_t ended);
 
-/* Starts Debian's service for a stopped server.  False: the caller must start the server itself. */
-extern bool ctl_start_in_service(const char *data_directory);
+/*
+ * Starts Debian's service for a stopped server, and returns the unit when there is a postmaster.
+ * NULL: the caller must start the server itself.  Ends the program at the timeout.
+ */
+extern char *ctl_start_in_service(const char *data_directory, int timeout_seconds);
+extern void ctl_wait_for_job(const char *unit, int timeout_seconds);
 
 /* ---- start.c ---- */
 /* Settings are "name=value", with a NULL behind the last one; or NULL. */

@@ -117,6 +117,7 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 	char	   *log_file = remembered_log != NULL ? remembered_log : ctl_server_log(data_directory);
 	bool		is_usual = settings == NULL && remembered_argv == NULL && !shares_output;
 	char	   *argv[24];
+	char	   *unit;
 	pid_t		postmaster;
 	int			n = 0;
 
@@ -130,10 +131,15 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 		argv[n++] = unconstify(char *, *settings);
 	}
 	argv[n] = NULL;
-	postmaster = is_usual && ctl_start_in_service(data_directory) ? ctl_server_pid(data_directory) :
+	unit = is_usual ? ctl_start_in_service(data_directory, timeout_seconds) : NULL;
+	postmaster = unit != NULL ? ctl_server_pid(data_directory) :
 		launch(data_directory, remembered_argv != NULL ? remembered_argv : argv, log_file);
 	if (wait_for_start(data_directory, postmaster, timeout_seconds))
+	{
+		if (unit != NULL)
+			ctl_wait_for_job(unit, timeout_seconds);
 		return CTL_OK;
+	}
 	pg_log_error("could not start the server in \"%s\"", data_directory);
 	if (!shares_output)
 		pg_log_error_hint("See the server log \"%s\".", log_file);
