@@ -11,7 +11,9 @@
  * Some servers cannot be restarted from inside: systemd ends all processes of a unit when
  * its main process ends, and a container ends with its first process.  Such a task is
  * refused while the server still runs, and the reason says what to do.  If sudo allows it,
- * systemd is asked for the restart instead.
+ * systemd is asked for the restart instead.  systemd starts the next server only after this
+ * program has ended, so the task is noted as done when the old server is gone.  No member
+ * learns that too early: only the next server can report the note.
  *
  * The server is started again as it was: with the same arguments, which may name a
  * configuration file elsewhere, and the same log file.
