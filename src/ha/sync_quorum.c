@@ -35,6 +35,8 @@
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
+#include "storage/proc.h"
+#include "storage/standby.h"
 #include "utils/guc.h"
 
 #include "pgraft/cluster_settings.h"
@@ -57,6 +59,8 @@ typedef struct Absence
 
 static char *wanted_names(const PgraftHaDocument *document, PgraftHaSyncSet *awaited);
 static void member_name(uint32 id, char *name);
+static void release_commits(const PgraftHaSyncSet *set);
+static XLogRecPtr oldest_waiting_commit(void);
 static void go_on_with_change(const PgraftHaDocument *document);
 static bool has_confirmed(const PgraftHaSyncSet *set, XLogRecPtr lsn);
 static bool decide_to_take_back(const PgraftHaDocument *document);
@@ -207,8 +211,47 @@ pgraft_ha_watch_sync(const PgraftHaDocument *document)
 	else
 	{
 		change_generation = 0;
+		release_commits(&document->sync);
 		adapt_set(document);
 	}
+}
+
+/*
+ * PostgreSQL releases waiting commits only when a standby sends a message.  If the standbys of
+ * a new set have confirmed a commit before the change, and all clients wait, the next message
+ * comes after wal_receiver_status_interval.  A WAL record makes the standbys answer now.
+ */
+static void
+release_commits(const PgraftHaSyncSet *set)
+{
+	static XLogRecPtr last_turn = InvalidXLogRecPtr;
+	XLogRecPtr	oldest = oldest_waiting_commit();
+
+	if (oldest != InvalidXLogRecPtr && oldest == last_turn && set->k > 0 &&
+		has_confirmed(set, oldest) && !overridden && !pgraft_ha_fenced())
+		XLogFlush(LogStandbySnapshot());
+	last_turn = oldest;
+}
+
+/*
+ * Leaves out commits that only wait for replay.  Takes no lock, because a wrong answer only
+ * costs a WAL record or a turn.
+ */
+static XLogRecPtr
+oldest_waiting_commit(void)
+{
+	XLogRecPtr	released = WalSndCtl->lsn[SYNC_REP_WAIT_FLUSH];
+	XLogRecPtr	oldest = InvalidXLogRecPtr;
+	int			i;
+
+	for (i = 0; i < MaxBackends; i++)
+	{
+		XLogRecPtr	lsn = ProcGlobal->allProcs[i].waitLSN;
+
+		if (lsn > released && (oldest == InvalidXLogRecPtr || lsn < oldest))
+			oldest = lsn;
+	}
+	return oldest;
 }
 
 static void
