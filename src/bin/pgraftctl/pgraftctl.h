@@ -663,7 +663,8 @@ extern char *ctl_hold_wal(const char *conninfo, const char *node_id);
 extern void ctl_let_wal_go(const char *conninfo, const char *slot);
 
 /* `argv` has room for two more. */
-extern int	ctl_run_with_source(int (*run) (char *const *), char **argv, int n, const char *prefix, const char *conninfo);
+extern int	ctl_run_with_source(int (*run) (char *const *), char **argv, int n,
+								const char *prefix, const char *conninfo);
 
 /* Files of the consensus directory that describe the present data.  NULL ends the list. */
 extern const char *const ctl_wal_notes[];
