@@ -38,7 +38,7 @@ $uid = greet(member($other), member($target))->{uid};
 isnt($uid, 0, 'a member with a wrong greeting is told the right identity');
 
 # each part needs the cluster that the part before has left
-for my $part (\&strangers, \&stolen_key, \&repeated_request, \&removed_member, \&unknown_leader, \&revoked_member)
+for my $part (\&strangers, \&stolen_key, \&repeated_request, \&restarted_newcomer, \&removed_member, \&unknown_leader, \&revoked_member)
 {
 	$part->() if Test::More->builder->is_passing;
 }
@@ -94,6 +94,24 @@ sub repeated_request
 	return;
 }
 
+sub restarted_newcomer
+{
+	my $new = { id => 5, incarnation => 50 };
+	my $invite = sub { greet(member($leader), $new, flags => INVITE)->{status} };
+
+	$cluster->make_node(5);
+	$cluster->start(5);
+	$cluster->wait_until('the newcomer follows the invitation', sub { $invite->() == ACCEPTED });
+	$cluster->node(5)->stop;
+	$cluster->start(5);
+	$cluster->wait_until('the newcomer listens', sub { $invite->() != CLOSED });
+	is($invite->(), ACCEPTED, 'a newcomer that restarts before its first entry admits the leader');
+	greet(member($leader), $new, then => heartbeat(FAR_TERM));
+	is(greet($app, $new, flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a newcomer that hears its leader');
+	$cluster->drop_node(5);
+	return;
+}
+
 sub removed_member
 {
 	my $old = member($other);
@@ -102,10 +120,15 @@ sub removed_member
 	$cluster->node($other)->stop;
 	my $open = dial($old, member($leader));
 	ok(is_open($open), 'a member has a connection');
+	my $later = { %$old, incarnation => LATER };
+	is(greet($later, member($target))->{status}, ACCEPTED, 'a member may claim that it was added again');
 	$cluster->query($leader, "SELECT pgraft_remove_node($other)");
 	ok(eval { $cluster->wait_until('the connection ends', sub { !is_open($open) }, 10) }, 'the removal of a member ends its open connections');
 	hang_up($open);
 	is(greet($old, member($leader))->{status}, REMOVED, 'a removed member is refused, and is told why') or return;
+	$cluster->query($leader, "SELECT pgraft_kv_put('after', 'the removal')");
+	$cluster->query($target, "SELECT pgraft_kv_get('after')");
+	is(greet($later, member($target))->{status}, UNPROVEN, 'a removed member that has claimed a later incarnation is refused') or return;
 
 	$cluster->start($other);
 	$cluster->wait_until('the member knows that it was removed', sub { $cluster->failure($other) =~ /^removed/ });

@@ -139,6 +139,10 @@ typedef struct PgraftNetPeer
 	char		other_address[RAFT_ADDRESS_SIZE];
 	unsigned int other_port;
 	int			invite;			/* see PgraftHello */
+
+	/* for admission.c: on whose word a newcomer is believed */
+	raft_id		witness;
+	raft_u64	witness_incarnation;	/* 0 = not from the configuration */
 } PgraftNetPeer;
 
 /*

@@ -13,6 +13,15 @@
  * before or has invited this member.  Their connections are proven, and they answer only
  * with what is committed.  The newcomer greets again within a second.
  *
+ * A member's word must not outlast its membership, because its key may have been stolen.  So
+ * each newcomer has a witness: the member with which the chain of vouching began.  A member
+ * that claims a later incarnation is its own witness, and so is a leader that invites.  A
+ * newcomer is forgotten when its witness is gone, unless the leader is known only through
+ * the same witness.  A true newcomer greets again, and another member vouches for it.
+ *
+ * A member that has no configuration yet has nobody to ask.  While it hears no leader, it
+ * believes an invitation as it did when it was blank.  It has no entries that it could lose.
+ *
  * A removed member cannot ask, because the others refuse its connections.  But when it is
  * added again, all members greet it under its new incarnation.  If a member that it knows
  * has done so, it accepts an invitation to that incarnation from a leader that it does not know.
@@ -47,6 +56,7 @@ static PgraftHelloStatus judge_as_member(const PgraftAdmission *own, Greeting *g
 static bool check_sender(const PgraftAdmission *own, Greeting *greeting);
 static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header);
 static bool has_leader(const PgraftAdmission *own);
+static bool has_lost_witness(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static const struct raft_member *find_member(const PgraftAdmission *own, raft_id id);
 static void copy_name(const struct raft_member *member, char *name);
 static PgraftNetPeer *find_place(const PgraftPeerTable *table, raft_id id);
@@ -276,6 +286,8 @@ check_sender(const PgraftAdmission *own, Greeting *greeting)
 			*own->announced = header->to_incarnation;
 		return true;
 	}
+	if (raft_get_config(own->raft)->n_members == 0 && greeting->hello->invite && !has_leader(own))
+		return true;
 	if (own->removed && greeting->hello->invite && is_later)
 	{
 		if (header->to_incarnation == *own->announced)
@@ -327,8 +339,6 @@ pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *h
 					 header->from);
 	if (peer->incarnation > header->from_incarnation)
 		return false;
-	memset(peer, 0, sizeof(*peer));
-	peer->id = header->from;
 	peer->incarnation = header->from_incarnation;
 	peer->port = hello->port;
 	strlcpy(peer->name, hello->name, sizeof(peer->name));
@@ -337,7 +347,7 @@ pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *h
 }
 
 /*
- * Updates the tables after the configuration was changed or committed.
+ * Updates the tables after the configuration was changed or committed, or the leader has changed.
  *
  * A member that was removed is cut off.  But while this member catches up with the log, it
  * passes through older configurations, which had other members under the same ids.
@@ -349,13 +359,15 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 
 	for (i = 0; i < *own->greeted.n;)
 	{
-		const PgraftNetPeer *known = &own->greeted.peers[i];
+		PgraftNetPeer *known = &own->greeted.peers[i];
 
 		if (find_member(own, known->id) != NULL)
 		{
 			i++;
 			continue;
 		}
+		known->witness = known->id;
+		known->witness_incarnation = 0;
 		if (!raft_membership_ended(own->raft, known->id, known->incarnation))
 			*get_place(&own->newcomers, known->id) = *known;
 		drop_place(&own->greeted, i);
@@ -374,6 +386,27 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 		else
 			i++;
 	}
+	for (i = *own->newcomers.n - 1; i >= 0; i--)
+		if (has_lost_witness(own, &own->newcomers.peers[i]))
+			drop_place(&own->newcomers, i);
+}
+
+/* Without a leader nobody is forgotten: the newcomer may be the only one that can lead. */
+static bool
+has_lost_witness(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
+{
+	const struct raft_member *witness = find_member(own, newcomer->witness);
+	const PgraftNetPeer *leader;
+	struct raft_status status;
+
+	if (witness != NULL &&
+		(newcomer->witness_incarnation == 0 || newcomer->witness_incarnation == witness->incarnation))
+		return false;
+	raft_status(own->raft, &status);
+	if (status.leader == 0 || !raft_config_committed(own->raft))
+		return false;
+	leader = find_place(&own->newcomers, status.leader);
+	return leader == NULL || leader->witness != newcomer->witness;
 }
 
 /* Answers the question who that is: a member whose addition is committed, or NULL. */
@@ -395,22 +428,30 @@ bool
 pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 						 const struct raft_member *member, bool *changed)
 {
-	bool		proven = find_member(own, from) != NULL || find_place(&own->newcomers, from) != NULL;
+	const struct raft_member *witness = find_member(own, from);
+	const PgraftNetPeer *relay = find_place(&own->newcomers, from);
+	bool		proven = witness != NULL || relay != NULL;
+	PgraftNetPeer told = {.id = member->id, .incarnation = member->incarnation, .port = member->port};
 	PgraftNetPeer *peer;
 
 	if (!proven || member->incarnation == 0)
 		return false;
 	if (find_member(own, member->id) != NULL)
 		return true;
+	strlcpy(told.address, member->address, sizeof(told.address));
+	copy_name(member, told.name);
+	told.witness = from;
+	if (witness != NULL)
+		told.witness_incarnation = witness->incarnation;
+	else if (relay != NULL)
+	{
+		told.witness = relay->witness;
+		told.witness_incarnation = relay->witness_incarnation;
+	}
 	peer = get_place(&own->newcomers, member->id);
 	if (peer->incarnation >= member->incarnation)
 		return true;
-	memset(peer, 0, sizeof(*peer));
-	peer->id = member->id;
-	peer->incarnation = member->incarnation;
-	peer->port = member->port;
-	strlcpy(peer->address, member->address, sizeof(peer->address));
-	copy_name(member, peer->name);
+	*peer = told;
 	*changed = true;
 	return true;
 }
@@ -457,6 +498,7 @@ get_place(const PgraftPeerTable *table, raft_id id)
 	peer = &table->peers[(*table->n)++];
 	memset(peer, 0, sizeof(*peer));
 	peer->id = id;
+	peer->witness = id;
 	return peer;
 }
 

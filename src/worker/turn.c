@@ -317,7 +317,7 @@ take_notice(PgraftNode *node, unsigned notices)
 	if (notices == 0 || node->raft == NULL)
 		return;
 	node->notices |= notices;
-	if (notices & (RAFT_NOTICE_CONFIG | RAFT_NOTICE_STATE))
+	if (notices & (RAFT_NOTICE_CONFIG | RAFT_NOTICE_STATE | RAFT_NOTICE_LEADER))
 		node->peers_changed = true;
 	if ((notices & RAFT_NOTICE_REMOVED) && node->state == PGRAFT_WORKER_RUNNING)
 	{

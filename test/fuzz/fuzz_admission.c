@@ -11,6 +11,7 @@
  *
  * - Nobody is admitted unless the configuration or a proven member names the id and a name
  *   of the certificate.  The exceptions are those that SECURITY.md lists.
+ * - When a member leads, nobody is admitted whose witnesses have all left the configuration.
  * - An invitation does nothing to a member that hears its leader.
  * - A refused stranger gets only the kind of refusal, and leaves no trace.
  * - Members are admitted, and so are newcomers for whom a member has vouched.
@@ -51,6 +52,7 @@ typedef struct Facts
 	raft_u64	added_at[IDS];	/* 0 = not in the configuration */
 	unsigned	name[IDS];
 	unsigned	vouched[IDS][INCARNATIONS]; /* a bit for each name */
+	unsigned	witnesses[IDS]; /* a bit for each id whose word may count */
 	bool		announced[INCARNATIONS];
 } Facts;
 
@@ -115,6 +117,8 @@ is_proven(const Caller *caller)
 {
 	const PgraftFrameHeader *header = &caller->header;
 
+	if (!facts.blank && facts.config_index == 0 && caller->hello.invite && facts.now >= facts.led_until)
+		return header->cluster_uid == facts.cluster_uid;
 	return header->cluster_uid == facts.cluster_uid &&
 		is_named(caller, facts.vouched[header->from][header->from_incarnation]) &&
 		(!has_ended(header->from, header->from_incarnation) ||
@@ -327,10 +331,9 @@ greet(Caller *caller)
 	own = describe();
 	(void) pgraft_admission_remember(&own, &caller->header, &caller->hello);
 
-	/*
-	 * a member vouches for its own later incarnation; SECURITY.md names the
-	 * risk
-	 */
+	/* a member is the witness of its later incarnation, and so is an inviter */
+	if (facts.added_at[caller->header.from] != 0 || facts.config_index == 0)
+		facts.witnesses[caller->header.from] |= 1U << caller->header.from;
 	facts.vouched[caller->header.from][caller->header.from_incarnation] |= 1U << caller->name;
 	return true;
 }
@@ -397,7 +400,10 @@ vouch_event(Input *input)
 	(void) pgraft_admission_believe(&own, from, &member, &changed);
 	if (incarnation != 0 && facts.added_at[id] == 0 &&
 		(facts.added_at[from] != 0 || vouched_since(from, 0) != 0))
+	{
 		facts.vouched[id][incarnation] |= caller.certificate;
+		facts.witnesses[id] |= facts.added_at[from] != 0 ? 1U << from : facts.witnesses[from];
+	}
 	demand(greet(&caller) || !must_admit, "a newcomer is refused although a member vouches");
 }
 
@@ -423,6 +429,8 @@ config_event(Input *input)
 	{
 		raft_u64	i;
 
+		if (facts.added_at[id] != 0)
+			facts.witnesses[id] |= 1U << id;
 		for (i = 0; i < INCARNATIONS; i++)
 			if (facts.added_at[id] == 0 && has_ended(id, i))
 				facts.vouched[id][i] = 0;
@@ -430,6 +438,26 @@ config_event(Input *input)
 			   (facts.added_at[id] != 0 && facts.added_at[id] <= facts.commit),
 			   "vouching does not follow what is committed");
 	}
+}
+
+/* Member 2 has begun to lead. */
+static void
+follow_leader(void)
+{
+	PgraftAdmission own = describe();
+	unsigned	members = 0;
+	raft_id		id;
+
+	facts.led_until = facts.now + TIMEOUT;
+	pgraft_admission_follow_config(&own);
+	if (facts.added_at[2] == 0 || facts.commit < facts.config_index || facts.removed)
+		return;
+	for (id = 1; id < IDS; id++)
+		if (facts.added_at[id] != 0)
+			members |= 1U << id;
+	for (id = 1; id < IDS; id++)
+		if ((facts.witnesses[id] & members) == 0)
+			memset(facts.vouched[id], 0, sizeof(facts.vouched[id]));
 }
 
 static void
@@ -442,7 +470,7 @@ heartbeat_event(void)
 	message.from_incarnation = INCARNATIONS;
 	message.to_incarnation = facts.incarnation;
 	if (raft_receive(engine, &message) == RAFT_OK)
-		facts.led_until = facts.now + TIMEOUT;
+		follow_leader();
 }
 
 static void

@@ -199,6 +199,15 @@ must_admit(SimWorld *world, const SimNode *node, const struct raft_message *m)
 	return can_know;
 }
 
+/* Whether the receiver is blank, or has restarted before its first entry. */
+static bool
+awaits_invitation(const SimNode *node, const struct raft_message *m)
+{
+	return node->raft == NULL ||
+		(status_of(node).last_index == 0 && status_of(node).leader == 0 &&
+		 m->to_incarnation == node->incarnation);
+}
+
 /* Greets for the sender of a message that has arrived. */
 void
 sim_greet_member(SimWorld *world, SimNode *node, const SimMessage *message)
@@ -215,7 +224,8 @@ sim_greet_member(SimWorld *world, SimNode *node, const SimMessage *message)
 		SIM_COUNT(world, members_admitted);
 		sim_greet_remember(world, node, m);
 	}
-	else if (node->raft == NULL ? message->invite : must_admit(world, node, m))
+	else if ((message->invite && awaits_invitation(node, m)) ||
+			 (node->raft != NULL && must_admit(world, node, m)))
 		sim_violation(world, "admission", "member %u refuses member %u.%lu with status %d",
 					  node->id, m->from, m->from_incarnation, (int) verdict.status);
 }
@@ -248,8 +258,8 @@ disguise(SimWorld *world, const SimNode *node, StrangerKind kind, SimCaller *cal
 	const struct raft_member *member = find_member(node, caller->header.from);
 	raft_index	config_index = node->raft != NULL ? raft_get_config(node->raft)->index : 0;
 
-	/* a blank server follows any invitation; see SECURITY.md */
-	caller->hello.invite = node->raft != NULL && (kind == FALSE_INVITATION || draw(world, 2) == 0);
+	/* a server without a configuration follows invitations; see SECURITY.md */
+	caller->hello.invite = kind == FALSE_INVITATION || (config_index > 0 && draw(world, 2) == 0);
 	if (kind == FALSE_INVITATION || draw(world, 2) == 0)
 		caller->header.to_incarnation += kind == FALSE_INVITATION ? FAR : 2 * FAR;
 	switch (kind)
