@@ -14,7 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # of include/pgraft/wire.h
-use constant { HELLO => 1, PING => 3, MESSAGE => 5, REQUEST => 6, PROMOTE => 7, HEADER => 56, INVITE => 2 };
+use constant { HELLO => 1, PING => 3, MESSAGE => 5, REQUEST => 6, PROMOTE => 7, HEADER => 56, BULK => 1, INVITE => 2 };
 use constant { CLOSED => -1, ACCEPTED => 0, REMOVED => 4, BUSY => 5, UNPROVEN => 6 };
 use constant { HEARTBEAT => 7, FAR_TERM => 1_000_000, LAST_TERM => 1 << 60, LATER => 1 << 40 };
 
@@ -104,9 +104,13 @@ sub restarted_newcomer
 	$cluster->wait_until('the newcomer follows the invitation', sub { $invite->() == ACCEPTED });
 	$cluster->node(5)->stop;
 	$cluster->start(5);
-	$cluster->wait_until('the newcomer listens', sub { $invite->() != CLOSED });
+	$cluster->wait_until('the newcomer listens', sub { greet($app, $new)->{status} != CLOSED });
+	my @early = map { dial($_, $new, flags => BULK | INVITE) } $app, member($leader, name => 'app');
 	is($invite->(), ACCEPTED, 'a newcomer that restarts before its first entry admits the leader');
 	greet(member($leader), $new, then => heartbeat(FAR_TERM));
+	ok(!is_open($early[0]), 'an application that has invited a newcomer keeps no connection');
+	ok(!is_open($early[1]), 'an application keeps no connection under the id of a member');
+	hang_up($_) for @early;
 	is(greet($app, $new, flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a newcomer that hears its leader');
 	$cluster->drop_node(5);
 	return;
@@ -121,6 +125,7 @@ sub removed_member
 	my $open = dial($old, member($leader));
 	ok(is_open($open), 'a member has a connection');
 	my $later = { %$old, incarnation => LATER };
+	my $claim = dial($later, member($target), flags => BULK);
 	is(greet($later, member($target))->{status}, ACCEPTED, 'a member may claim that it was added again');
 	$cluster->query($leader, "SELECT pgraft_remove_node($other)");
 	ok(eval { $cluster->wait_until('the connection ends', sub { !is_open($open) }, 10) }, 'the removal of a member ends its open connections');
@@ -129,6 +134,8 @@ sub removed_member
 	$cluster->query($leader, "SELECT pgraft_kv_put('after', 'the removal')");
 	$cluster->query($target, "SELECT pgraft_kv_get('after')");
 	is(greet($later, member($target))->{status}, UNPROVEN, 'a removed member that has claimed a later incarnation is refused') or return;
+	ok(!is_open($claim), 'its connection under the later incarnation ends');
+	hang_up($claim);
 
 	$cluster->start($other);
 	$cluster->wait_until('the member knows that it was removed', sub { $cluster->failure($other) =~ /^removed/ });

@@ -143,6 +143,7 @@ typedef struct PgraftNetPeer
 	/* for admission.c: on whose word a newcomer is believed */
 	raft_id		witness;
 	raft_u64	witness_incarnation;	/* 0 = not from the configuration */
+	int			has_greeted;	/* 0 = known only from its witness */
 } PgraftNetPeer;
 
 /*
@@ -172,7 +173,10 @@ extern void pgraft_net_set_self(PgraftNet *net, const PgraftNetSelf *self);
 extern PgraftHelloStatus pgraft_net_find_twin(PgraftNet *net, const PgraftFrameHeader *header,
 											  const PgraftHello *hello);
 
-/* Replaces the list of peers to dial; connections of unchanged ones stay. */
+/*
+ * Replaces the list of peers to dial; connections of unchanged ones stay.  An accepted
+ * connection ends unless the list has its id, with a name that its certificate bears.
+ */
 extern PgraftErrorCode pgraft_net_set_peers(PgraftNet *net, const PgraftNetPeer *peers,
 											int n_peers, PgraftError *error);
 

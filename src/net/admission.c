@@ -19,6 +19,9 @@
  * newcomer is forgotten when its witness is gone, unless the leader is known only through
  * the same witness.  A true newcomer greets again, and another member vouches for it.
  *
+ * A new member replays configurations from before its own addition.  There the leader's id
+ * may have another name.  So until it reaches its addition, it prefers what it was told.
+ *
  * A member that has no configuration yet has nobody to ask.  While it hears no leader, it
  * believes an invitation as it did when it was blank.  It has no entries that it could lose.
  *
@@ -56,6 +59,8 @@ static PgraftHelloStatus judge_as_member(const PgraftAdmission *own, Greeting *g
 static bool check_sender(const PgraftAdmission *own, Greeting *greeting);
 static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header);
 static bool has_leader(const PgraftAdmission *own);
+static bool is_replaying(const PgraftAdmission *own);
+static void settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static bool has_lost_witness(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static const struct raft_member *find_member(const PgraftAdmission *own, raft_id id);
 static void copy_name(const struct raft_member *member, char *name);
@@ -341,6 +346,7 @@ pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *h
 		return false;
 	peer->incarnation = header->from_incarnation;
 	peer->port = hello->port;
+	peer->has_greeted = true;
 	strlcpy(peer->name, hello->name, sizeof(peer->name));
 	strlcpy(peer->address, hello->address, sizeof(peer->address));
 	return true;
@@ -378,7 +384,7 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 
 		if (find_member(own, newcomer->id) != NULL)
 		{
-			*get_place(&own->greeted, newcomer->id) = *newcomer;
+			settle_newcomer(own, newcomer);
 			drop_place(&own->newcomers, i);
 		}
 		else if (raft_membership_ended(own->raft, newcomer->id, newcomer->incarnation))
@@ -389,6 +395,24 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 	for (i = *own->newcomers.n - 1; i >= 0; i--)
 		if (has_lost_witness(own, &own->newcomers.peers[i]))
 			drop_place(&own->newcomers, i);
+}
+
+/* The configuration has the newcomer's id now.  If it names another, the newcomer's word is void. */
+static void
+settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
+{
+	char		name[RAFT_NAME_SIZE];
+	int			i;
+
+	copy_name(find_member(own, newcomer->id), name);
+	if (strcmp(name, newcomer->name) != 0)
+	{
+		for (i = 0; i < *own->newcomers.n; i++)
+			if (own->newcomers.peers[i].witness == newcomer->id)
+				own->newcomers.peers[i].witness = 0;
+	}
+	else if (newcomer->has_greeted)
+		*get_place(&own->greeted, newcomer->id) = *newcomer;
 }
 
 /* Without a leader nobody is forgotten: the newcomer may be the only one that can lead. */
@@ -403,7 +427,7 @@ has_lost_witness(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
 		(newcomer->witness_incarnation == 0 || newcomer->witness_incarnation == witness->incarnation))
 		return false;
 	raft_status(own->raft, &status);
-	if (status.leader == 0 || !raft_config_committed(own->raft))
+	if (status.leader == 0 || !raft_config_committed(own->raft) || is_replaying(own))
 		return false;
 	leader = find_place(&own->newcomers, status.leader);
 	return leader == NULL || leader->witness != newcomer->witness;
@@ -456,10 +480,24 @@ pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 	return true;
 }
 
+/* Whether the configuration is older than this membership. */
+static bool
+is_replaying(const PgraftAdmission *own)
+{
+	return raft_get_config(own->raft)->index < own->incarnation;
+}
+
+/* Returns the configuration's entry, unless this member replays and was told something newer. */
 static const struct raft_member *
 find_member(const PgraftAdmission *own, raft_id id)
 {
-	return own->raft != NULL ? raft_config_find(raft_get_config(own->raft), id) : NULL;
+	const struct raft_member *member =
+		own->raft != NULL ? raft_config_find(raft_get_config(own->raft), id) : NULL;
+	const PgraftNetPeer *told = find_place(&own->newcomers, id);
+
+	if (member != NULL && told != NULL && is_replaying(own) && told->incarnation >= member->incarnation)
+		return NULL;
+	return member;
 }
 
 static void

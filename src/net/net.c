@@ -44,6 +44,7 @@
 static PgraftErrorCode start(PgraftNet *net, PgraftError *error);
 static PgraftErrorCode load_tls(PgraftNet *net, const PgraftNetOptions *options,
 								PgraftTls **tls, PgraftError *error);
+static bool is_from_peer(PgraftConn *conn);
 static void forgive_pause(PgraftNet *net, raft_time now);
 static void run_ready(PgraftNet *net);
 static void run_events(PgraftNet *net);
@@ -230,18 +231,25 @@ pgraft_net_set_peers(PgraftNet *net, const PgraftNetPeer *peers, int n_peers, Pg
 			code = pgraft_error(error, PGRAFT_ERR_NOMEM, "out of memory");
 	}
 	for (peer = net->peers; peer != NULL; peer = peer->next)
-	{
-		if (peer->removed || peer->keep)
-			continue;
-		pgraft_peer_remove(peer);
+		if (!peer->removed && !peer->keep)
+			pgraft_peer_remove(peer);
 
-		/* it has to greet again, and the host decides again */
-		for (conn = net->conns; conn != NULL; conn = conn->next)
-			if (conn->kind == CONN_ACCEPTED && conn->state == CONN_OPEN &&
-				conn->id == peer->config.id)
-				pgraft_conn_end(conn, END_QUIET, "no longer a peer");
-	}
+	/* it has to greet again, and the host decides again */
+	for (conn = net->conns; conn != NULL; conn = conn->next)
+		if (conn->kind == CONN_ACCEPTED && conn->state == CONN_OPEN && !is_from_peer(conn))
+			pgraft_conn_end(conn, END_QUIET, "no longer a peer");
 	return code;
+}
+
+/* The id may have got another owner since the greeting. */
+static bool
+is_from_peer(PgraftConn *conn)
+{
+	const PgraftPeer *peer = pgraft_peer_find(conn->net, conn->id);
+	char		found[RAFT_NAME_SIZE];
+
+	return peer != NULL &&
+		(conn->ssl == NULL || pgraft_tls_peer_is(conn, peer->config.name, found, sizeof(found)));
 }
 
 /* ----------------------------------------------------------------

@@ -208,6 +208,8 @@ pgraft_peers_refresh(PgraftNode *node)
 	if (!node->peers_changed)
 		return;
 	node->peers_changed = false;
+	own = describe(node);
+	pgraft_admission_follow_config(&own);
 	pgraft_room_find_smallest(node);
 	raft_status(node->raft, &status);
 	config = raft_get_config(node->raft);
@@ -245,10 +247,9 @@ pgraft_peers_refresh(PgraftNode *node)
 			member->old_role == RAFT_ROLE_NONE;
 	}
 
-	own = describe(node);
-	pgraft_admission_follow_config(&own);
 	for (i = 0; i < node->n_newcomers; i++)
-		peers[n++] = node->newcomers[i];
+		if (raft_config_find(config, node->newcomers[i].id) == NULL)
+			peers[n++] = node->newcomers[i];
 	memset(&error, 0, sizeof(error));
 	if (pgraft_net_set_peers(node->net, peers, n, &error) != PGRAFT_OK)
 		pgraft_report(LOG, &error);
@@ -343,6 +344,8 @@ retire(PgraftNode *node)
 		pgraft_node_fail(node, &error, "it could not join again");
 		return false;
 	}
+	node->n_greeted = 0;
+	node->n_newcomers = 0;
 	return true;
 }
 

@@ -102,12 +102,21 @@ vouched_since(raft_id id, raft_u64 incarnation)
 	return names;
 }
 
+/* Before its own addition, a member may prefer what it was told about that id. */
+static bool
+may_be_superseded(raft_id id)
+{
+	return facts.config_index < facts.incarnation && vouched_since(id, facts.added_at[id]) != 0;
+}
+
 /* Whether the certificate bears the configured name, or else one of `vouched`. */
 static bool
 is_named(const Caller *caller, unsigned vouched)
 {
 	raft_id		id = caller->header.from;
 
+	if (may_be_superseded(id) && (caller->certificate & vouched) != 0)
+		return true;
 	return !facts.blank &&
 		(caller->certificate & (facts.added_at[id] != 0 ? 1U << facts.name[id] : vouched)) != 0;
 }
@@ -148,7 +157,8 @@ check_verdict(const Caller *caller, PgraftVerdict verdict)
 	if (verdict.status == PGRAFT_HELLO_OK)
 		demand(may_speak || may_join, "a stranger is admitted");
 	else
-		demand(!may_speak || facts.added_at[header->from] == 0, "a member is refused");
+		demand(!may_speak || facts.added_at[header->from] == 0 || may_be_superseded(header->from),
+			   "a member is refused");
 	if (verdict.step == PGRAFT_ADMISSION_RETIRE)
 	{
 		demand(invites && header->cluster_uid == facts.cluster_uid &&
@@ -398,11 +408,11 @@ vouch_event(Input *input)
 		vouched_since(id, incarnation) == 0 && !has_ended(id, incarnation) && !facts.failed;
 
 	(void) pgraft_admission_believe(&own, from, &member, &changed);
-	if (incarnation != 0 && facts.added_at[id] == 0 &&
+	if (incarnation != 0 && (facts.added_at[id] == 0 || may_be_superseded(id)) &&
 		(facts.added_at[from] != 0 || vouched_since(from, 0) != 0))
 	{
 		facts.vouched[id][incarnation] |= caller.certificate;
-		facts.witnesses[id] |= facts.added_at[from] != 0 ? 1U << from : facts.witnesses[from];
+		facts.witnesses[id] |= facts.witnesses[from];
 	}
 	demand(greet(&caller) || !must_admit, "a newcomer is refused although a member vouches");
 }
@@ -450,7 +460,8 @@ follow_leader(void)
 
 	facts.led_until = facts.now + TIMEOUT;
 	pgraft_admission_follow_config(&own);
-	if (facts.added_at[2] == 0 || facts.commit < facts.config_index || facts.removed)
+	if (facts.added_at[2] == 0 || facts.commit < facts.config_index || facts.removed ||
+		facts.config_index < facts.incarnation)
 		return;
 	for (id = 1; id < IDS; id++)
 		if (facts.added_at[id] != 0)

@@ -1,0 +1,188 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_admission.c
+ *	  How long a member believes what it was told about newcomers (src/net/admission.c).
+ *
+ * Member 1 is under test.  Each step gives it a committed configuration and a leader.
+ * fuzz_admission.c tests the verdicts on single greetings.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/admission.h"
+
+#include "tap.h"
+
+#define LATER 1000
+
+static PgraftNetPeer newcomers[RAFT_MAX_MEMBERS];
+static PgraftNetPeer greeted[RAFT_MAX_MEMBERS];
+static int	n_newcomers;
+static int	n_greeted;
+static struct raft *engine;
+static PgraftAdmission own = {.id = 1, .newcomers = {newcomers, &n_newcomers}, .greeted = {greeted, &n_greeted}};
+
+static void *
+allocate(void *context, size_t size)
+{
+	(void) context;
+	return malloc(size);
+}
+
+static void
+release(void *context, void *pointer)
+{
+	(void) context;
+	free(pointer);
+}
+
+static void
+must(int result)
+{
+	if (result == RAFT_OK)
+		return;
+	printf("Bail out!  %s\n", raft_error_text(result));
+	exit(1);
+}
+
+/* `incarnations` has a digit for each id from 1 on, or "-" for no member.  Leader 0 is none. */
+static void
+reach(raft_index index, const char *incarnations, raft_id leader)
+{
+	static const struct raft_allocator allocator = {.allocate = allocate, .release = release};
+	static unsigned char payload[RAFT_CONFIG_MAX_BYTES];
+	struct raft_hard_state state = {1, 0, index};
+	struct raft_callbacks callbacks = {0};
+	struct raft_config config = {0};
+	struct raft_entry entry = {.term = 1, .type = RAFT_ENTRY_NORMAL};
+	struct raft_params params = {.id = 1, .incarnation = own.incarnation, .seed = 1};
+	struct raft_message beat = {.type = RAFT_MSG_HEARTBEAT, .from = leader, .to = 1, .term = 2};
+	raft_id		id;
+
+	for (id = 1; id <= strlen(incarnations); id++)
+	{
+		struct raft_member member = {.id = id, .role = RAFT_VOTER, .target_role = RAFT_VOTER};
+
+		member.incarnation = (raft_u64) (incarnations[id - 1] - '0');
+		if (incarnations[id - 1] != '-')
+			config.members[config.n_members++] = member;
+	}
+	if (engine != NULL)
+		raft_destroy(engine);
+	raft_params_default(&params);
+	must(raft_create(&engine, &params, &allocator, &callbacks));
+	must(raft_restore_hard_state(engine, &state));
+	for (entry.index = 1; entry.index < index; entry.index++)
+		must(raft_restore_entry(engine, &entry));
+	entry.type = RAFT_ENTRY_CONFIG;
+	entry.length = raft_config_encode(&config, payload, sizeof(payload));
+	entry.data = payload;
+	must(raft_restore_entry(engine, &entry));
+	must(raft_start(engine, 1));
+	beat.from_incarnation = LATER;
+	beat.to_incarnation = own.incarnation;
+	if (leader != 0)
+		must(raft_receive(engine, &beat));
+	own.raft = engine;
+	pgraft_admission_follow_config(&own);
+}
+
+static void
+begin(raft_u64 incarnation)
+{
+	n_newcomers = 0;
+	n_greeted = 0;
+	own.raft = NULL;
+	own.incarnation = incarnation;
+}
+
+static void
+admit(raft_id id, raft_u64 incarnation, const char *name)
+{
+	PgraftFrameHeader header = {.from = id, .from_incarnation = incarnation};
+	PgraftHello hello = {0};
+
+	strlcpy(hello.name, name, sizeof(hello.name));
+	(void) pgraft_admission_remember(&own, &header, &hello);
+}
+
+static void
+vouch(raft_id from, raft_id id)
+{
+	struct raft_member member = {.id = id, .incarnation = LATER};
+	bool		changed;
+
+	(void) pgraft_admission_believe(&own, from, &member, &changed);
+}
+
+/* Whether that certificate may speak for the id. */
+static bool
+knows(raft_id id, const char *name)
+{
+	char		expected[RAFT_NAME_SIZE];
+
+	return pgraft_admission_expected_name(&own, id, expected) && strcmp(expected, name) == 0;
+}
+
+static void
+test_removed_witness(void)
+{
+	begin(1);
+	reach(1, "111", 2);
+	vouch(3, 7);
+	vouch(7, 8);
+	vouch(2, 9);
+	admit(3, LATER, "node3");
+	reach(2, "111", 2);
+	ok(knows(7, "node7") && knows(8, "node8"), "a member's word lasts while it is a member");
+	reach(3, "11", 0);
+	ok(knows(7, "node7"), "nobody is forgotten without a leader");
+	reach(3, "11", 8);
+	ok(knows(8, "node8") && knows(7, "node7"), "the witness of the leader still counts");
+	reach(3, "11", 9);
+	ok(!knows(3, "node3") && !knows(7, "node7") && !knows(8, "node8"), "a removed member's word is forgotten");
+	ok(knows(9, "node9"), "the word of other members stays");
+	reach(5, "154", 3);
+	ok(!knows(9, "node9"), "a word does not pass to the next member with that id");
+}
+
+static void
+test_false_announcement(void)
+{
+	begin(1);
+	reach(1, "111", 2);
+	vouch(3, 4);
+	reach(2, "1112", 2);
+	ok(n_greeted == 0 && n_newcomers == 0, "the configuration replaces an address that was only told");
+
+	begin(5);
+	admit(2, LATER, "app");
+	vouch(2, 7);
+	reach(5, "511", 3);
+	ok(knows(2, "node2") && n_greeted == 0, "a false inviter does not take the place of a member");
+	ok(!knows(7, "node7"), "the word of a false inviter is forgotten");
+}
+
+static void
+test_replay(void)
+{
+	begin(9);
+	admit(2, 5, "second");
+	vouch(2, 7);
+	reach(1, "-11", 3);
+	ok(knows(2, "second"), "a new member prefers its inviter to an earlier owner of the id");
+	ok(knows(7, "node7"), "a new member forgets nobody while it replays");
+}
+
+int
+main(void)
+{
+	test_removed_witness();
+	test_false_announcement();
+	test_replay();
+	raft_destroy(engine);
+	return tap_done();
+}
