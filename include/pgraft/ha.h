@@ -308,6 +308,14 @@ extern int64 pgraft_unix_us(void);	/* for the commands' times */
 extern bool pgraft_ha_fenced(void); /* on a server that is not in recovery */
 extern void pgraft_ha_fence_now(void);
 
+/*
+ * Counts what may change the answer to a health check: fences, roles, documents, reloads.
+ * NULL without the HTTP service.  Count after the change, and before acting on it.
+ */
+extern pg_atomic_uint32 *pgraft_ha_role_changes;
+extern void pgraft_ha_map_role_changes(void);
+extern void pgraft_ha_count_role_change(void);
+
 /* Members of another cluster of the same name greeted this one lately.  In any process. */
 extern bool pgraft_ha_hears_rival(void);
 

@@ -6,7 +6,7 @@
  *	"pgraft http"	a background worker (src/http): knows the answers, which come
  *					from shared memory, and never sees a byte that a client sent
  *	its child		(src/httpd, in the library pgraft_http): talks to clients through
- *					libmicrohttpd, and has neither shared memory nor PostgreSQL
+ *					libmicrohttpd, and has nothing of PostgreSQL or its shared memory
  *
  * So what a client can break is the child, which the worker replaces.  The worker
  * keeps the listening sockets: while there is no child, clients wait in their queue.
@@ -121,6 +121,9 @@ typedef struct PgraftHttpAnswer
 	int			type;			/* PgraftHttpType */
 	bool		provisional;	/* to be sent only if the worker ends before
 								 * the next one */
+	/* for health checks; see src/httpd/recall.c */
+	unsigned int role_changes;	/* their count before the worker looked */
+	long long	holds_until;	/* CLOCK_BOOTTIME in us; 0 = do not repeat */
 } PgraftHttpAnswer;
 
 typedef struct PgraftHttpOptions
@@ -134,6 +137,7 @@ typedef struct PgraftHttpOptions
 	const char *key_file;
 	const char *ca_file;
 	const char *crl_file;		/* "" = none */
+	const volatile unsigned int *role_changes;	/* NULL = not counted */
 } PgraftHttpOptions;
 
 /* ---- src/httpd/serve.c ---- */

@@ -34,6 +34,8 @@ pgraft_http_answer(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, S
 	/* a path that nobody knows is a health check that fails, as with Patroni */
 	answer->status = pgraft_http_check(request, view);
 	answer->type = PGRAFT_HTTP_JSON;
+	answer->role_changes = view->role_changes;
+	answer->holds_until = pgraft_http_check_holds_until(view);
 	if (request->method == PGRAFT_HTTP_GET)
 		pgraft_http_say_node(text, view);
 }

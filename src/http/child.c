@@ -6,7 +6,8 @@
  * It is forked from the worker and leaves everything of the server alone: shared memory,
  * descriptors, signal handlers.  Only then does it load the library with libmicrohttpd, so
  * neither that nor GnuTLS is ever in a process that has the server's memory.  If it dies,
- * however badly, PostgreSQL takes no notice: it is not the postmaster's child.
+ * however badly, PostgreSQL takes no notice: it is not the postmaster's child.  It keeps one
+ * shared page, which has the count of role changes and nothing else.
  *
  * The postmaster signals whole process groups, so it has a session of its own; it ends when
  * the worker's end of the socket pair is closed, and the kernel tells it, too.
@@ -23,6 +24,7 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -120,6 +122,9 @@ run_child(int worker, const int *listeners, int n_listeners)
 	options.worker = keep_descriptors(worker, listeners, n_listeners);
 	for (i = 0; i < n_listeners; i++)
 		options.listen[i] = options.worker + 1 + i;
+	if (pgraft_ha_role_changes != NULL &&
+		mprotect(pgraft_ha_role_changes, sizeof(pg_atomic_uint32), PROT_READ) == 0)
+		options.role_changes = &pgraft_ha_role_changes->value;
 	if (pgraft_http_ssl)
 	{
 		options.certificate_file = pgraft_ssl_cert_file;

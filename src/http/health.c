@@ -25,6 +25,9 @@
 /* The consensus worker may be silent for so many election timeouts, as a primary. */
 #define LIVENESS_TIMEOUTS 30
 
+/* No answer is repeated for longer, so a worker that hangs is noticed. */
+#define HOLDS_US USECS_PER_SEC
+
 static bool is_healthy(const PgraftHttpRequest *request, const PgraftHttpView *view,
 					   bool *tags_count);
 static bool is_replica(const PgraftHttpRequest *request, const PgraftHttpView *view);
@@ -40,6 +43,26 @@ pgraft_http_check(const PgraftHttpRequest *request, const PgraftHttpView *view)
 	bool		healthy = is_healthy(request, view, &tags_count);
 
 	return healthy && (!tags_count || has_tags(request, view)) ? HTTP_OK : HTTP_UNAVAILABLE;
+}
+
+/*
+ * Nobody counts a new lease, the end of a start or the end of recovery.  So a server that waits
+ * for one of these is asked each time.
+ */
+int64
+pgraft_http_check_holds_until(const PgraftHttpView *view)
+{
+	int64		limit = pgraft_boottime_us() + HOLDS_US;
+
+	if (view->state != PGRAFT_HTTP_RUNNING)
+		return 0;
+	if (view->role == PGRAFT_HTTP_PRIMARY)
+	{
+		int64		lease_end = (int64) pg_atomic_read_u64(&pgraft_ha_shared->fence_until);
+
+		return Min(lease_end, limit);
+	}
+	return view->recovers && view->local.role == PGRAFT_HA_ROLE_STANDBY ? limit : 0;
 }
 
 /* A path is known by what it contains, in this order. */

@@ -62,6 +62,7 @@ typedef struct PgraftHttpView
 	PgraftHaDocument document;
 	PgraftHaLocal local;
 	bool		confirmed;		/* a majority has been heard lately */
+	uint32		role_changes;	/* their count before the rest was read */
 	raft_time	worker_turned;	/* pgraft_monotonic_ms() when the consensus
 								 * worker was seen to work, or this one began */
 	bool		has_leader;		/* as far as this server knows, somebody
@@ -116,6 +117,12 @@ extern int	pgraft_http_check(const PgraftHttpRequest *request, const PgraftHttpV
 extern int	pgraft_http_check_liveness(const PgraftHttpView *view);
 extern int	pgraft_http_check_readiness(const PgraftHttpRequest *request,
 										const PgraftHttpView *view);
+
+/*
+ * Until when pgraft_http_check() says the same to a request without a query, unless a role
+ * change is counted.  By pgraft_boottime_us(); 0 = it may change at any time.
+ */
+extern int64 pgraft_http_check_holds_until(const PgraftHttpView *view);
 
 /* ---- tags.c ---- */
 /*

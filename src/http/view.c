@@ -50,6 +50,9 @@ pgraft_http_look(void)
 	/* the large parts before that field are brought up to date, or stay empty */
 	memset((char *) &view + offsetof(PgraftHttpView, confirmed), 0,
 		   sizeof(view) - offsetof(PgraftHttpView, confirmed));
+	if (pgraft_ha_role_changes != NULL)
+		view.role_changes = pg_atomic_read_u32(pgraft_ha_role_changes);
+	pg_read_barrier();
 	pgraft_read_status(&view.status);
 	pgraft_read_members(&view.members);
 	view.confirmed = pgraft_is_confirmed(&view.status);

@@ -124,6 +124,7 @@ reload(void)
 	ConfigReloadPending = false;
 	ProcessConfigFile(PGC_SIGHUP);
 	pgraft_http_note_settings();
+	pgraft_ha_count_role_change();	/* tags may have changed */
 	fresh = describe_certificates();
 	if (strcmp(fresh, certificates) == 0 || (child >= 0 && !can_use_certificates()))
 	{

@@ -354,6 +354,7 @@ serve(void *unused, struct MHD_Connection *connection, const char *url, const ch
 	  const char *version, const char *data, size_t *size, void **request)
 {
 	PgraftClient *client = client_of(connection);
+	const PgraftHttpAnswer *known;
 
 	(void) unused;
 	(void) url;
@@ -374,6 +375,13 @@ serve(void *unused, struct MHD_Connection *connection, const char *url, const ch
 			return MHD_NO;
 		*size = 0;
 		return MHD_YES;
+	}
+	known = pgraft_httpd_recall(&client->request);
+	if (known != NULL)
+	{
+		client->status = known->status;
+		client->type = known->type;
+		return send_answer(client);
 	}
 	complete_request(client);
 	return MHD_YES;
@@ -494,6 +502,7 @@ pgraft_httpd_answer(const PgraftHttpAnswer *answer, const char *text, size_t len
 
 		if (client->state != PGRAFT_CLIENT_ASKED || client->request.number != answer->number)
 			continue;
+		pgraft_httpd_remember(&client->request, answer);
 		settle_with(client, answer->status, answer->type, text, length);
 		if (!answer->provisional)
 			release(client);

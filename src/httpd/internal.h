@@ -5,6 +5,7 @@
  *
  *		serve.c			its loop; what it says to the worker
  *		client.c		connections: places, deadlines, one request each
+ *		recall.c		answers to health checks that are still true
  *		certificate.c	whose certificate a client has
  *		parse.c, body.c	pure functions on bytes
  *
@@ -71,6 +72,13 @@ extern void pgraft_httpd_answer_all(void);
 /* Drops those who take too long; returns in how many ms the next one would. */
 extern long long pgraft_httpd_watch_deadlines(void);
 extern int	pgraft_httpd_count_clients(void);
+
+/* ---- recall.c ---- */
+extern const volatile unsigned int *pgraft_httpd_role_changes;	/* NULL = repeat nothing */
+extern void pgraft_httpd_remember(const PgraftHttpRequest *request, const PgraftHttpAnswer *answer);
+
+/* NULL = the worker must be asked */
+extern const PgraftHttpAnswer *pgraft_httpd_recall(const PgraftHttpRequest *request);
 
 /* ---- certificate.c ---- */
 extern bool pgraft_httpd_trust(const char *ca_file, const char *crl_file);

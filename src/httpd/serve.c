@@ -3,10 +3,10 @@
  * serve.c
  *	  The process that talks to HTTP clients.
  *
- * A child of the worker "pgraft http" runs this.  It has no shared memory, no file of the
- * server and none of its signal handlers; it asks the worker whatever a client wants to
- * know.  A fault in libmicrohttpd or GnuTLS ends this process alone, and the worker makes
- * another.
+ * A child of the worker "pgraft http" runs this.  It has none of the server's memory, files
+ * and signal handlers; it asks the worker what a client wants to know, or repeats an answer
+ * (recall.c).  A fault in libmicrohttpd or GnuTLS ends this process alone, and the worker
+ * makes another.
  *
  * It ends with the worker.  Who still waits for an answer then gets what the worker has
  * left for that case: a server that hands over its role ends all of its processes, and
@@ -70,6 +70,7 @@ pgraft_httpd_run(const PgraftHttpOptions *options)
 		tell_worker(options->worker, pgraft_httpd_error);
 		return 1;
 	}
+	pgraft_httpd_role_changes = options->role_changes;
 	while (worker_lives)
 		turn(daemon, options);
 
@@ -169,7 +170,10 @@ hear_worker(int worker, int flags)
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return true;
 	if (n < (ssize_t) sizeof(PgraftHttpAnswer))
+	{
+		pgraft_httpd_role_changes = NULL;	/* its answers end with it */
 		return false;
+	}
 	pgraft_httpd_answer(&message.answer, message.bytes + sizeof(PgraftHttpAnswer),
 						(size_t) n - sizeof(PgraftHttpAnswer));
 	return true;

@@ -19,6 +19,7 @@
  */
 #include "postgres.h"
 
+#include <sys/mman.h>
 #include <time.h>
 
 #include "access/xlog.h"
@@ -36,6 +37,7 @@
 static int64 clock_us(clockid_t clock);
 
 PgraftHaShared *pgraft_ha_shared = NULL;
+pg_atomic_uint32 *pgraft_ha_role_changes = NULL;
 
 static const char *const role_names[] = {
 	"starting", "standby", "sealed", "promoting", "primary", "demoting", "rewind", "failed"
@@ -98,6 +100,31 @@ pgraft_ha_create_shmem(void)
 	LWLockRelease(AddinShmemInitLock);
 }
 
+/*
+ * Called once, in the postmaster.  The count has a page of its own, because the process that
+ * talks to HTTP clients keeps it.  That process is not trusted, so the server must never decide
+ * anything by this page.
+ */
+void
+pgraft_ha_map_role_changes(void)
+{
+	void	   *page = mmap(NULL, sizeof(pg_atomic_uint32), PROT_READ | PROT_WRITE,
+							MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+	if (page == MAP_FAILED)
+		ereport(FATAL,
+				(errmsg("could not map shared memory for the HTTP service: %m")));
+	pgraft_ha_role_changes = page;
+	pg_atomic_init_u32(pgraft_ha_role_changes, 0);
+}
+
+void
+pgraft_ha_count_role_change(void)
+{
+	if (pgraft_ha_role_changes != NULL)
+		(void) pg_atomic_fetch_add_u32(pgraft_ha_role_changes, 1);
+}
+
 void
 pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded)
 {
@@ -107,15 +134,22 @@ pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded)
 					   document, sizeof(PgraftHaDocument));
 	pg_write_barrier();
 	pgraft_ha_shared->document_loaded = loaded;
+	pgraft_ha_count_role_change();
 }
 
 void
 pgraft_ha_publish_local(const PgraftHaLocal *local)
 {
+	const PgraftHaLocal *old = &pgraft_ha_shared->local;
+	bool		role_changes = local->role != old->role || local->maintenance != old->maintenance ||
+		local->promoted_epoch != old->promoted_epoch;
+
 	pgraft_write_block(&pgraft_ha_shared->local_version, &pgraft_ha_shared->local,
 					   local, sizeof(PgraftHaLocal));
 	pg_atomic_write_u64(&pgraft_ha_shared->serving_epoch, local->promoted_epoch);
 	pg_memory_barrier();
+	if (role_changes)
+		pgraft_ha_count_role_change();
 }
 
 void
@@ -222,6 +256,7 @@ pgraft_ha_fence_now(void)
 		   !pg_atomic_compare_exchange_u64(&pgraft_ha_shared->fence_until, &until, now))
 		;
 	pg_memory_barrier();
+	pgraft_ha_count_role_change();
 }
 
 const char *
