@@ -30,6 +30,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "internal.h"
@@ -61,6 +62,8 @@ static bool take_body(PgraftClient *client, const char *data, size_t size);
 static void complete_request(PgraftClient *client);
 static void identify(PgraftClient *client);
 static enum MHD_Result send_answer(PgraftClient *client);
+static void send_status(PgraftClient *client);
+static enum MHD_Result queue_answer(PgraftClient *client);
 static void settle(PgraftClient *client, int status, const char *text);
 static void settle_with(PgraftClient *client, int status, int type, const char *text,
 						size_t length);
@@ -292,7 +295,7 @@ pgraft_httpd_watch_deadlines(void)
 		else
 			drop(client);
 	}
-	return next;
+	return n_places > 0 ? next : -1;
 }
 
 int
@@ -557,6 +560,53 @@ release(PgraftClient *client)
 
 static enum MHD_Result
 send_answer(PgraftClient *client)
+{
+	if (encrypted || client->length > 0 || client->type != PGRAFT_HTTP_JSON ||
+		(client->status != MHD_HTTP_OK && client->status != MHD_HTTP_SERVICE_UNAVAILABLE))
+		return queue_answer(client);
+	send_status(client);
+	return MHD_NO;				/* closes the connection */
+}
+
+/*
+ * Sends the answer to a health check and the end of the stream in one packet.  libmicrohttpd
+ * would send two, which makes a check a quarter more expensive.  The socket's buffer is empty,
+ * so it takes all.
+ */
+static void
+send_status(PgraftClient *client)
+{
+	static char head[256];
+	static size_t length;
+	static time_t made_at;
+	static int	made_for = 0;
+	time_t		now = time(NULL);
+
+	if (made_at != now || made_for != client->status)
+	{
+		struct tm	fields;
+		char		date[64];
+
+		/* PostgreSQL keeps LC_TIME at "C" */
+		(void) strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S GMT", gmtime_r(&now, &fields));
+		length = (size_t) snprintf(head, sizeof(head),
+								   "HTTP/1.1 %s\r\nDate: %s\r\nConnection: close\r\n"
+								   "Content-Type: application/json\r\nCache-Control: no-store\r\n"
+								   "Content-Length: 0\r\n\r\n",
+								   client->status == MHD_HTTP_OK ? "200 OK" : "503 Service Unavailable",
+								   date);
+		made_at = now;
+		made_for = client->status;
+	}
+	(void) send(client->socket, head, length, MSG_MORE | MSG_NOSIGNAL);
+
+	/* close() would discard the answer if the client has sent more */
+	(void) shutdown(client->socket, SHUT_WR);
+	client->state = PGRAFT_CLIENT_DROPPED;
+}
+
+static enum MHD_Result
+queue_answer(PgraftClient *client)
 {
 	static const char *const types[] = {
 		"text/plain; charset=utf-8", "application/json", "text/plain; version=0.0.4; charset=utf-8",

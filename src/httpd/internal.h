@@ -69,7 +69,7 @@ extern void pgraft_httpd_answer(const PgraftHttpAnswer *answer, const char *text
 /* There will be no other answers than those that are there. */
 extern void pgraft_httpd_answer_all(void);
 
-/* Drops those who take too long; returns in how many ms the next one would. */
+/* Drops those who take too long; returns in how many ms the next one would, -1 = no clients. */
 extern long long pgraft_httpd_watch_deadlines(void);
 extern int	pgraft_httpd_count_clients(void);
 

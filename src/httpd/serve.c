@@ -109,7 +109,7 @@ turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options)
 	MHD_UNSIGNED_LONG_LONG due;
 	int			i;
 
-	if (MHD_get_timeout(daemon, &due) == MHD_YES && (long long) due < wait_ms)
+	if (MHD_get_timeout(daemon, &due) == MHD_YES && (wait_ms < 0 || (long long) due < wait_ms))
 		wait_ms = (long long) due;
 	fds[0].fd = options->worker;
 	fds[0].events = POLLIN | (pgraft_httpd_next_to_ask() != NULL ? POLLOUT : 0);
