@@ -73,6 +73,7 @@ sub values_are_true
 	is($cluster->metric($first, 'pgraft_epoch'), $cluster->query($first, 'SELECT epoch FROM pg_stat_pgraft_ha'), 'the epoch');
 	is($cluster->metric($first, 'pgraft_member_up', "member=\"node$standby\""), 1, 'a member answers');
 	cmp_ok($cluster->metric($first, 'pgraft_certificate_expiry_timestamp_seconds', 'certificate="member"'), '>', time(), 'when the certificate ends');
+	replaced_certificate();
 
 	# a command of the cluster itself may come in between
 	eventually(sub {
@@ -93,6 +94,19 @@ sub values_are_true
 		sub { $cluster->metric($first, 'pgraft_standby_lag_bytes', "member=\"node$standby\"") < 100_000 });
 	is($cluster->metric($standby, 'patroni_xlog_paused'), 1, 'the standby says that replay is paused');
 	$cluster->query($standby, 'SELECT pg_wal_replay_resume()');
+	return;
+}
+
+# The file counts, with or without a reload.
+sub replaced_certificate
+{
+	my $file = $cluster->certificates . "/node$first";
+
+	system_or_bail('cp', "$file.crt", "$file.kept");
+	system_or_bail(qw(openssl req -x509 -days 1 -subj /CN=brief -key), "$file.key", '-out', "$file.crt");
+	my $ends = $cluster->metric($first, 'pgraft_certificate_expiry_timestamp_seconds', 'certificate="member"');
+	system_or_bail('cp', "$file.kept", "$file.crt");
+	cmp_ok(abs($ends - time() - 86400), '<', 60, 'the next scrape has the end of a replaced certificate');
 	return;
 }
 

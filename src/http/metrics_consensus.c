@@ -15,6 +15,8 @@
  */
 #include "postgres.h"
 
+#include <sys/stat.h>
+
 #include "postmaster/postmaster.h"
 #include "utils/guc.h"
 
@@ -25,11 +27,20 @@
 
 #include "internal.h"
 
+/* What was found in a file of certificates. */
+typedef struct Expiry
+{
+	const char *label;
+	PgraftExpiryKind kind;
+	struct stat file;
+	int64		ends;			/* seconds since the Unix epoch; 0 = not known */
+} Expiry;
+
 static void say_log(StringInfo text, const PgraftStatus *status);
 static void say_store(StringInfo text, const PgraftStatus *status);
 static void say_members(StringInfo text, PgraftHttpView *view);
 static void say_certificates(StringInfo text);
-static void say_expiry(StringInfo text, const char *what, const char *path, PgraftExpiryKind kind);
+static void say_expiry(StringInfo text, Expiry *expiry, const char *path);
 
 void
 pgraft_http_say_consensus_metrics(StringInfo text, PgraftHttpView *view)
@@ -135,25 +146,41 @@ say_members(StringInfo text, PgraftHttpView *view)
 static void
 say_certificates(StringInfo text)
 {
+	static Expiry of_member = {.label = "member", .kind = PGRAFT_EXPIRY_CERTIFICATE};
+	static Expiry of_authority = {.label = "authority", .kind = PGRAFT_EXPIRY_AUTHORITY};
+	static Expiry of_revoked = {.label = "revoked", .kind = PGRAFT_EXPIRY_CRL};
+	static Expiry of_server = {.label = "server", .kind = PGRAFT_EXPIRY_CERTIFICATE};
 	const char *server = GetConfigOption("ssl_cert_file", true, false);
 
 	if (pgraft_ssl_cert_file[0] == '\0' && !EnableSSL)
 		return;
 	pgraft_metric_head(text, "pgraft_certificate_expiry_timestamp_seconds", "gauge",
 					   "When a certificate or a list of revoked ones ends, in seconds since the Unix epoch.");
-	say_expiry(text, "member", pgraft_ssl_cert_file, PGRAFT_EXPIRY_CERTIFICATE);
-	say_expiry(text, "authority", pgraft_ssl_ca_file, PGRAFT_EXPIRY_AUTHORITY);
-	say_expiry(text, "revoked", pgraft_ssl_crl_file, PGRAFT_EXPIRY_CRL);
+	say_expiry(text, &of_member, pgraft_ssl_cert_file);
+	say_expiry(text, &of_authority, pgraft_ssl_ca_file);
+	say_expiry(text, &of_revoked, pgraft_ssl_crl_file);
 	if (EnableSSL && server != NULL)
-		say_expiry(text, "server", server, PGRAFT_EXPIRY_CERTIFICATE);
+		say_expiry(text, &of_server, server);
 }
 
+/* Parsing certificates costs more than all other metrics, so only a changed file is read. */
 static void
-say_expiry(StringInfo text, const char *what, const char *path, PgraftExpiryKind kind)
+say_expiry(StringInfo text, Expiry *expiry, const char *path)
 {
-	long long	seconds;
+	const struct stat *old = &expiry->file;
+	struct stat file;
+	long long	left;
 
-	if (path[0] != '\0' && pgraft_expiry_of_file(path, kind, &seconds))
-		pgraft_metric_sample(text, "pgraft_certificate_expiry_timestamp_seconds", "certificate", what,
-							 pgraft_unix_us() / 1000000 + seconds);
+	if (path[0] == '\0' || stat(path, &file) != 0)
+		return;
+	if (expiry->ends == 0 || file.st_ino != old->st_ino || file.st_size != old->st_size ||
+		file.st_ctim.tv_sec != old->st_ctim.tv_sec || file.st_ctim.tv_nsec != old->st_ctim.tv_nsec)
+	{
+		expiry->file = file;
+		expiry->ends = pgraft_expiry_of_file(path, expiry->kind, &left) ?
+			pgraft_unix_us() / 1000000 + left : 0;
+	}
+	if (expiry->ends != 0)
+		pgraft_metric_sample(text, "pgraft_certificate_expiry_timestamp_seconds", "certificate",
+							 expiry->label, expiry->ends);
 }
