@@ -168,9 +168,10 @@ sub maintenance
 
 	refused([ 'maintenance', at($id), $id ], 2, qr/maintenance ID on\|off/, 'maintenance without on or off');
 	refused([ 'maintenance', at($id), $primary, 'on' ], 1, qr/member $primary is the primary/, 'maintenance of the primary');
+	is($http->status_of($id, '/replica', method => 'HEAD'), 200, 'load balancers send readers before the maintenance');
 	succeeds([ 'maintenance', at($other), "node$id", 'on' ], qr/^Member $id is in maintenance until "pgraftctl maintenance $id off/, 'maintenance on');
 	wait_until('commits do not wait for the member', sub { $counts->() eq 'f' });
-	is($http->status_of($id, '/replica'), 503, 'load balancers send no readers to a member in maintenance');
+	is($http->status_of($id, '/replica', method => 'HEAD'), 503, 'load balancers send no readers to a member in maintenance');
 	is($http->status_of($other, '/replica'), 200, 'but to the other one');
 	wait_until('all members show it', sub { (ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'maintenance'") // '') =~ /Member $id is in maintenance/ });
 	refused([ 'switchover', '--yes', at($primary), $id ], 1, qr/is in maintenance/, 'switchover to a member in maintenance');

@@ -185,6 +185,7 @@ sub encrypted
 	$cluster->wait_until('the service is encrypted', sub { $cluster->http($id, '/primary', tls => \@tls)->{status} == 200 });
 	pass('the service is encrypted with the certificate of the member');
 	is($cluster->status_of($id, '/primary'), 0, 'and understands nothing else');
+	is(join(' ', map { $cluster->status_of($id, '/primary', method => 'HEAD', tls => \@tls) } 1, 2), '200 200', 'repeated health checks are encrypted, too');
 	like(change($id, 'POST', '/reload', undef, tls => [ @tls, $known->("node$other") ], login => undef), qr/^202 /, 'the certificate of a member needs no password');
 	like(change($id, 'POST', '/reload', undef, tls => [ @tls, $known->('application') ], login => undef), qr/^401 /, 'any other one does');
 	like(change($id, 'POST', '/reload', undef, tls => \@tls), qr/^202 /, 'a password will do');

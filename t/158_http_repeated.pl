@@ -1,0 +1,102 @@
+# Copyright (c) 2026, pgraft contributors
+
+# The process that talks to HTTP clients repeats answers to HEAD and OPTIONS without the worker,
+# but never one that has become untrue.  GET always asks the worker, so it tells the truth here.
+# Takes 9 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftHttp;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $cluster = PgraftHttp->new(nodes => 3, patient => 1);
+$cluster->form;
+my $primary = $cluster->wait_primary;
+my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
+my @stopped;
+
+without_worker($primary, '/primary');
+without_worker($standby, '/replica');
+isolated();
+other_requests();
+follows('a reload', $standby, '/replica', 503, sub { set_tags('noloadbalance') });
+follows('another reload', $standby, '/replica', 200, sub { set_tags('') });
+follows('the loss of the other standby', $standby, '/sync', 200, sub { $cluster->kill9($other) });
+
+# while paused, the primary keeps its role without a lease
+$cluster->query($primary, 'SELECT pgraft_pause()');
+follows('the end of the lease', $primary, '/primary', 503, sub { stop($primary, 'pgraft consensus') });
+follows('a new lease', $primary, '/primary', 200, \&go_on);
+follows('a fence', $primary, '/primary', 503, sub { stop($primary, 'pgraft ha'); $cluster->kill9($standby) });
+go_on();
+done_testing();
+
+sub check { my ($id, $path, %options) = @_; return $cluster->status_of($id, $path, method => 'HEAD', %options); }
+sub stop { push @stopped, $cluster->worker_pid(@_); return kill('STOP', @stopped); }
+sub go_on { return kill('CONT', splice(@stopped)); }
+
+sub set_tags
+{
+	my ($tags) = @_;
+
+	$cluster->node($standby)->append_conf('postgresql.conf', "pgraft.http_tags = '$tags'\n");
+	$cluster->node($standby)->reload;
+	return;
+}
+
+sub without_worker
+{
+	my ($id, $path) = @_;
+
+	$cluster->wait_until("$path is answered while the worker stands still", sub {
+		go_on();
+		check($id, $path);
+		stop($id, 'pgraft http');
+		return check($id, $path, seconds => 0.3) == 200;
+	}, 20);
+	$cluster->wait_until("$path is not answered any more", sub { check($id, $path, seconds => 0.3) == 0 }, 20);
+	go_on();
+	pass("$path is answered without the worker, for a short time");
+	return;
+}
+
+sub isolated
+{
+	my ($child) = PgraftHa::children($cluster->worker_pid($primary, 'pgraft http'));
+
+	unlike(slurp_file("/proc/$child/maps"), qr/^\S+ .w.s /m, 'the process that talks to clients has no writable shared memory');
+	return;
+}
+
+sub other_requests
+{
+	my $lines = sub { return [ sort map { s/^Date: \w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT$/Date/r =~ s/Length: \d+/Length/r } split /\r\n/, $cluster->http($standby, @_)->{head} ] };
+
+	is_deeply($lines->($_, method => 'HEAD'), $lines->($_), "HEAD $_ has the header lines of GET") for qw(/primary /replica);
+	for my $query (qw(tag_zone=b lag=much replication_state=other))
+	{
+		is(join(' ', map { check($standby, $_) } '/replica', "/replica?$query", '/replica'), '200 503 200', "the query $query has an answer of its own");
+	}
+	is(check($standby, '/') . ' ' . check($standby, '/', head => "Accept: text/html\r\n"), '503 200', 'a browser has an answer of its own');
+
+	my $socket = $cluster->http_connect($standby);
+	syswrite($socket, "HEAD /replica HTTP/1.0\r\n\r\n" . 'x' x 20_000);
+	like(PgraftHttp::read_all($socket, 10), qr{^HTTP/1\.1 200 }, 'a client that sends more than its request gets the answer');
+	return;
+}
+
+# HEAD is asked all the time, so that there is an old answer to repeat.
+sub follows
+{
+	my ($what, $id, $path, $code, $change) = @_;
+
+	$cluster->wait_until("$path is not $code before $what", sub { check($id, $path) != $code });
+	$change->();
+	$cluster->wait_until("GET $path is $code after $what", sub { check($id, $path); return $cluster->status_of($id, $path) == $code });
+	is(check($id, $path), $code, "HEAD $path is $code at once after $what");
+	return;
+}
+
+END { go_on(); }
