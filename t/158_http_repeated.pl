@@ -21,15 +21,15 @@ without_worker($primary, '/primary');
 without_worker($standby, '/replica');
 isolated();
 other_requests();
-follows('a reload', $standby, '/replica', 503, sub { set_tags('noloadbalance') });
-follows('another reload', $standby, '/replica', 200, sub { set_tags('') });
-follows('the loss of the other standby', $standby, '/sync', 200, sub { $cluster->kill9($other) });
+follows('a reload', $standby, '/replica', 503, sub { set($standby, q{pgraft.http_tags = 'noloadbalance'}) });
+follows('another reload', $standby, '/replica', 200, sub { set($standby, q{pgraft.http_tags = ''}) });
+follows('a change of the mode', $standby, '/async', 200, sub { set($primary, 'pgraft.synchronous_mode = async') });
 
 # while paused, the primary keeps its role without a lease
 $cluster->query($primary, 'SELECT pgraft_pause()');
 follows('the end of the lease', $primary, '/primary', 503, sub { stop($primary, 'pgraft consensus') });
 follows('a new lease', $primary, '/primary', 200, \&go_on);
-follows('a fence', $primary, '/primary', 503, sub { stop($primary, 'pgraft ha'); $cluster->kill9($standby) });
+follows('a fence', $primary, '/primary', 503, sub { stop($primary, 'pgraft ha'); $cluster->kill9($_) for $standby, $other });
 go_on();
 done_testing();
 
@@ -37,12 +37,12 @@ sub check { my ($id, $path, %options) = @_; return $cluster->status_of($id, $pat
 sub stop { push @stopped, $cluster->worker_pid(@_); return kill('STOP', @stopped); }
 sub go_on { return kill('CONT', splice(@stopped)); }
 
-sub set_tags
+sub set
 {
-	my ($tags) = @_;
+	my ($id, $setting) = @_;
 
-	$cluster->node($standby)->append_conf('postgresql.conf', "pgraft.http_tags = '$tags'\n");
-	$cluster->node($standby)->reload;
+	$cluster->node($id)->append_conf('postgresql.conf', "$setting\n");
+	$cluster->node($id)->reload;
 	return;
 }
 
