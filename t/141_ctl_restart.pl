@@ -62,6 +62,7 @@ sub rolling
 	sql($_, 'SELECT pg_reload_conf()') for 1 .. 3;
 	wait_until("server $_ knows that a setting waits", sub { (ask(1, "SELECT pending_restart FROM pgraft_node_task($_)") // '') eq 't' })
 	  for 1 .. 3;
+	wait_until('list marks all members', sub { (pgraftctl('list', at(3)))[1] =~ /Pending restart(?:.*\| \* ){3}/s });
 
 	my %before = map { $_ => postmaster($_) } 1 .. 3;
 	my $writer = PgraftWriter->new(
@@ -80,6 +81,7 @@ sub rolling
 	like($said, qr/\ARestarting member 2 .*Restarting member 3 .*Done: member ([23]) is the primary.*Restarting member 1 .*Done: no member is left/s,
 		'the standbys are restarted first, and the primary after a switchover') or diag($said);
 	is_deeply([ grep { postmaster($_) == $before{$_} } 1 .. 3 ], [], 'each server was restarted');
+	wait_until('list marks no member', sub { (pgraftctl('list', at(3)))[1] =~ /\A(?!.*Pending restart).*Leader/s });
 	is(sql(2, 'SHOW work_mem'), '5432kB', 'a server keeps the arguments that it was started with');
 	like(slurp_file("$directory/own.log"), qr/ready to accept.*ready to accept/s, 'and its log file');
 

@@ -137,6 +137,8 @@ sub synchronous
 
 	eventually($members, [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'quorum_standby streaming') } $cluster->ids ],
 		'the primary lists all members');
+	eventually(sub { [ map { $_->{api_url} =~ m{:(\d+)/} } @{ $cluster->json_of($primary, '/cluster')->{members} } ] },
+		[ map { $cluster->http_port($_) } $cluster->ids ], 'each member is listed with its own HTTP port');
 	$cluster->kill9($other);
 	wait_code($standby, '/sync', 200);
 	gets_codes($standby, 'the only standby', @standby, qw(/sync /synchronous /read-only-sync /read-only-synchronous));

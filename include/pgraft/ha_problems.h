@@ -29,6 +29,13 @@
 /* Another such word, of the primary: the version of its C library, which sorts text. */
 #define PGRAFT_C_LIBRARY "libc"
 
+/* The port of a member's HTTP service, and whether a setting waits for its restart. */
+#define PGRAFT_HTTP_AT "http"
+#define PGRAFT_WAITS_FOR_RESTART "restart"
+
+/* Returns the value that the member has told for a word.  0 if it has not, or is NULL. */
+extern uint64 pgraft_told_value(const PgraftHaMember *member, const char *word);
+
 typedef enum PgraftProblemUnit
 {
 	PGRAFT_UNIT_NONE,			/* the value is 1 */

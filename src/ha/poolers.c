@@ -89,9 +89,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 static uint32
 count_reached(const PgraftHaMember *member)
 {
-	const char *word = member != NULL ? strstr(member->problems, PGRAFT_REACHES_POOLERS "=") : NULL;
-
-	return word != NULL ? (uint32) strtoul(word + strlen(PGRAFT_REACHES_POOLERS "="), NULL, 10) : 0;
+	return (uint32) pgraft_told_value(member, PGRAFT_REACHES_POOLERS);
 }
 
 /*

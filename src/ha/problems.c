@@ -136,6 +136,10 @@ find_problems(const PgraftHaDocument *document, StringInfo text)
 	/* with "always" each server has an archive of its own */
 	if (is_to_archive() && !XLogArchivingAlways())
 		pgraft_add_problem(text, PGRAFT_ARCHIVES, 1);
+	if (pgraft_ha_turn.local.pending_restart)
+		pgraft_add_problem(text, PGRAFT_WAITS_FOR_RESTART, 1);
+	if (pgraft_http_port != 0)
+		pgraft_add_problem(text, PGRAFT_HTTP_AT, (uint64) pgraft_http_port);
 }
 
 /* Two digits are exact enough to be read, and change seldom. */
@@ -416,14 +420,14 @@ find_sort_order(const PgraftHaDocument *document, StringInfo text)
 {
 	const PgraftHaMember *primary =
 		pgraft_ha_find_member(unconstify(PgraftHaDocument *, document), document->primary);
-	const char *word = primary != NULL ? strstr(primary->problems, PGRAFT_C_LIBRARY "=") : NULL;
+	uint64		of_primary = pgraft_told_value(primary, PGRAFT_C_LIBRARY);
 	uint64		own = c_library_version();
 
 	if (own == 0)
 		return;
 	if (!RecoveryInProgress())
 		pgraft_add_problem(text, PGRAFT_C_LIBRARY, own);
-	else if (word != NULL && strtoul(word + strlen(PGRAFT_C_LIBRARY "="), NULL, 10) != own)
+	else if (of_primary != 0 && of_primary != own)
 		pgraft_add_problem(text, "sorts", 1);
 }
 

@@ -79,6 +79,7 @@ say_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *me
 	PgraftHttpPosition position = pgraft_http_position_of(view, member->id);
 	const char *state = state_of(view, member, leads, &position);
 	const PgraftHaEpoch *epoch = pgraft_ha_find_epoch(&view->document, view->document.primary_epoch);
+	int			http_port = (int) pgraft_told_value(member, PGRAFT_HTTP_AT);
 
 	appendStringInfoChar(text, '{');
 	pgraft_json_string(text, "name", pgraft_http_name_of(view, member->id));
@@ -87,7 +88,7 @@ say_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *me
 	pgraft_json_string(text, "state", state);
 	pgraft_json_string(text, "api_url",
 					   psprintf("%s://%s:%d/patroni", pgraft_http_ssl ? "https" : "http",
-								member->host, pgraft_http_port));
+								member->host, http_port != 0 ? http_port : pgraft_http_port));
 	pgraft_json_string(text, "host", member->host);
 	pgraft_json_number(text, "port", member->port);
 	if (member->id == (uint32) pgraft_node_id)
@@ -96,6 +97,8 @@ say_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *me
 		pgraft_json_number(text, "timeline", epoch->timeline);
 	if (member->id == (uint32) pgraft_node_id)
 		pgraft_json_true(text, "pending_restart", view->pending_restart);
+	else
+		pgraft_json_true(text, "pending_restart", pgraft_told_value(member, PGRAFT_WAITS_FOR_RESTART) != 0);
 	pgraft_http_say_tags(text, view, member->id != (uint32) pgraft_node_id ? member : NULL);
 	if (!leads)
 	{

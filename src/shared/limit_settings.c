@@ -18,6 +18,7 @@
 
 #include "utils/guc.h"
 
+#include "pgraft/ha_problems.h"
 #include "pgraft/limits.h"
 
 static bool check_site(char **newval, void **extra, GucSource source);
@@ -99,6 +100,20 @@ pgraft_read_own_limits(PgraftHaLimitsCommand *own)
  * ----------------------------------------------------------------
  */
 
+uint64
+pgraft_told_value(const PgraftHaMember *member, const char *word)
+{
+	size_t		length = strlen(word);
+	const char *at;
+
+	if (member == NULL)
+		return 0;
+	for (at = member->problems; (at = strstr(at, word)) != NULL; at += length)
+		if ((at == member->problems || at[-1] == ' ') && at[length] == '=')
+			return strtoull(at + length + 1, NULL, 10);
+	return 0;
+}
+
 char *
 pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
@@ -113,7 +128,7 @@ pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *membe
 	if (is_remote && member->id != document->primary)
 		add_tag(&text, "nosync");
 	if (member->delayed)
-		add_tag(&text, strstr(member->problems, "maintenance=") != NULL ? "maintenance" : "delayed");
+		add_tag(&text, pgraft_told_value(member, "maintenance") != 0 ? "maintenance" : "delayed");
 	if (member->site[0] != '\0')
 		add_tag(&text, psprintf("site=%s", member->site));
 	return text.len > 0 ? text.data : NULL;

@@ -27,6 +27,8 @@
  *
  * The value is empty outside HA mode.
  *
+ * SHOW pgraft.pending_restarts has the ids of the members whose settings wait for a restart.
+ *
  * SHOW pgraft.member_tags has the tags of all members that have any, as a JSON object with
  * their ids as names.  The views read it, too: so they work with the library of an older or
  * newer release.
@@ -55,6 +57,7 @@
 
 static const char *show_member_state(void);
 static const char *show_member_tags(void);
+static const char *show_pending_restarts(void);
 static uint64 primary_of(const PgraftHaDocument *document, const PgraftHaLocal *local);
 static bool receives_wal(void);
 static TimeLineID checkpoint_timeline(void);
@@ -62,6 +65,7 @@ static void append_members(StringInfo text, const PgraftHaDocument *document);
 
 static char *member_state = NULL;
 static char *member_tags = NULL;
+static char *pending_restarts = NULL;
 
 void
 pgraft_ha_define_member_state(void)
@@ -80,6 +84,32 @@ pgraft_ha_define_member_state(void)
 							   "",
 							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
 							   NULL, NULL, show_member_tags);
+	DefineCustomStringVariable("pgraft.pending_restarts",
+							   "Shows the members on which a changed setting waits for a restart.",
+							   NULL,
+							   &pending_restarts,
+							   "",
+							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							   NULL, NULL, show_pending_restarts);
+}
+
+static const char *
+show_pending_restarts(void)
+{
+	PgraftHaDocument *document;
+	StringInfoData text;
+	int			i;
+
+	if (pgraft_ha_shared == NULL)
+		return "";
+	document = palloc(sizeof(PgraftHaDocument));
+	pgraft_ha_read_document(document);
+	initStringInfo(&text);
+	for (i = 0; i < document->n_members; i++)
+		if (pgraft_told_value(&document->members[i], PGRAFT_WAITS_FOR_RESTART) != 0)
+			appendStringInfo(&text, "%s%u", text.len > 0 ? "," : "", document->members[i].id);
+	pfree(document);
+	return text.data;
 }
 
 /* No character of a tag means anything in JSON. */

@@ -86,12 +86,17 @@ static void print_problems(const PGresult *problems);
 #define TAGS \
 	", replace(nullif(current_setting('pgraft.member_tags', true), '')::json ->> m.node_id::text, ',', ', ') AS \"Tags\""
 
+/* Likewise. */
+#define PENDING_RESTART \
+	", CASE WHEN m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ','))" \
+	" THEN '*' END AS \"Pending restart\""
+
 #define HA_MEMBERS \
 	"SELECT m.node_id AS \"Member\", m.name AS \"Name\", m.host || ':' || m.port::text AS \"Host\"," \
 	" m.role AS \"Role\", CASE WHEN c.health = 'unreachable' THEN c.health" \
 	" WHEN m.state = 'lagging' THEN 'not streaming' ELSE m.state END AS \"State\"," \
 	TIMELINE " CASE WHEN m.role = 'primary' THEN NULL ELSE m.lag_bytes END AS \"Lag (bytes)\"," \
-	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") TAGS \
+	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") PENDING_RESTART TAGS \
 	" FROM pg_stat_pgraft_ha h, pgraft_ha_members() m" \
 	" LEFT JOIN pg_stat_pgraft_members c ON c.node_id = m.node_id ORDER BY m.node_id"
 
@@ -115,7 +120,7 @@ static void print_problems(const PGresult *problems);
 	" CASE WHEN m.role = 'standby' THEN coalesce(m.receive_lsn::text, 'unknown') END AS \"Receive LSN\"," \
 	" CASE WHEN m.role = 'standby' THEN m.lag_bytes / 1048576 END AS \"" receive_lag "\"," \
 	" CASE WHEN m.role = 'standby' THEN coalesce(m.replay_lsn::text, 'unknown') END AS \"Replay LSN\"," \
-	" CASE WHEN m.role = 'standby' THEN m.replay_lag_bytes / 1048576 END AS \"" replay_lag "\"" TAGS \
+	" CASE WHEN m.role = 'standby' THEN m.replay_lag_bytes / 1048576 END AS \"" replay_lag "\"" PENDING_RESTART TAGS \
 	" FROM pg_stat_pgraft_ha h, pgraft_ha_members() m ORDER BY " order
 
 #define CLUSTER "current_setting('pgraft.cluster_id') AS \"Cluster\","
@@ -240,6 +245,7 @@ show(PGconn *connection, const CtlOptions *options, const View *view)
 		const PGresult *members;
 
 		parts[PART_HA] = ctl_drop_empty_column(parts[PART_HA], "Tags");
+		parts[PART_HA] = ctl_drop_empty_column(parts[PART_HA], "Pending restart");
 		members = parts[ha ? PART_HA : PART_CONSENSUS];
 		if (json)
 			ctl_print_json(PQgetvalue(members, 0, 0), options->format);
