@@ -8,6 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use List::Util qw(any);
 use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting all_follow postmaster);
 use PgraftHttp;
 use PgraftWriter;
@@ -32,9 +33,11 @@ usage();
 rolling();
 supervised();
 broken_standby();
+idle_primary();
 by_http();
 maintenance();
 silent_standby();
+last_of_majority();
 no_primary();
 done_testing();
 
@@ -140,6 +143,25 @@ sub broken_standby
 	return;
 }
 
+# The WAL ends with a segment, as after a base backup, so the primary has nothing to send.
+sub idle_primary
+{
+	my ($id) = standbys();
+	my $primary = wait_primary();
+	my $is_ready = sub {
+		my $end = sql($primary, 'SELECT pg_current_wal_lsn() FROM pg_switch_wal()');
+
+		wait_counting($primary, $id);
+		system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
+		wait_until('the standby is ready', sub { $http->status_of($id, '/readiness') == 200 });
+		return sql($primary, 'SELECT pg_current_wal_lsn()') eq $end;
+	};
+
+	# PostgreSQL writes a record of its own now and then
+	ok((any { $is_ready->() } 1 .. 5), 'a standby of an idle primary becomes ready without new WAL');
+	return;
+}
+
 sub by_http
 {
 	my ($id) = standbys();
@@ -202,6 +224,19 @@ sub silent_standby
 		});
 	is(ask($primary, "SELECT pg_terminate_backend($sender, 20000)"), 't', 'a walsender ends although its member reads nothing');
 	kill('CONT', $receiver);
+	return;
+}
+
+sub last_of_majority
+{
+	my $primary = all_follow();
+	my ($id, $other) = standbys();
+
+	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$other});
+	wait_until('the primary misses the member',
+		sub { (ask($primary, "SELECT state = 'unreachable' AND NOT synchronous FROM pgraft_ha_members() WHERE node_id = $other") // '') eq 't' });
+	refused([ $_, '--yes', at($primary), $id ], 1, qr/member $id is needed/, "$_ while another member is missing") for qw(reinit restart);
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");
 	return;
 }
 

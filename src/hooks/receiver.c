@@ -66,6 +66,7 @@
 #define WAIT_CONNECTED_MS 1		/* and at open_epoch, which is about to come */
 #define SLOT_MS 50				/* between two questions for a newcomer's slot */
 #define SLOT_TRIES 20
+#define STATUS_BYTES 34			/* of a standby status update */
 #define STATUS_SECONDS 10		/* PostgreSQL's default */
 
 static WalReceiverConn *connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS);
@@ -499,9 +500,22 @@ says_removed(const char *message, uint64 segment)
 	return true;
 }
 
+/*
+ * A standby does not know its lag before the primary's first message, and an idle primary may
+ * have nothing to send.  So until then each status update asks for an answer, by its last byte.
+ */
 static void
 send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 {
+	char		asking[STATUS_BYTES];
+
 	check_open();
+	if (pgraft_am_walreceiver() && nbytes == STATUS_BYTES && buffer[0] == 'r' &&
+		WalRcv->latestWalEnd == InvalidXLogRecPtr)
+	{
+		memcpy(asking, buffer, STATUS_BYTES);
+		asking[STATUS_BYTES - 1] = 1;
+		buffer = asking;
+	}
 	(original->walrcv_send) (connection, buffer, nbytes);
 }

@@ -32,6 +32,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_node_task);
 
 static void require_ha(void);
 static PgraftHaDocument *require_data_member(uint32 id);
+static void require_other_votes(uint32 id);
 static void require_other_copies(PgraftHaDocument *document, uint32 id);
 static PgraftCall give_task(uint32 id, uint64 wanted);
 
@@ -77,6 +78,8 @@ pgraft_sql_restart_node(PG_FUNCTION_ARGS)
 				 errmsg("member %u is the primary and is not restarted", id),
 				 errdetail("Its restart would interrupt all clients, and another member would become the primary unless the cluster is paused."),
 				 errhint("Call pgraft_switchover() first, or use \"force\".  \"pgraftctl restart --rolling\" restarts all members, the primary last.")));
+	if (!force)
+		require_other_votes(id);
 	PG_RETURN_INT64((int64) give_task(id, PGRAFT_TASK_RESTART | (force ? PGRAFT_TASK_FORCE : 0)).index);
 }
 
@@ -92,6 +95,7 @@ pgraft_sql_reinit_node(PG_FUNCTION_ARGS)
 				 errmsg("member %u is the primary, and its data is what the others copy", id),
 				 errhint("Call pgraft_switchover() first.")));
 	require_other_copies(document, id);
+	require_other_votes(id);
 	PG_RETURN_INT64((int64) give_task(id, PGRAFT_TASK_REINIT).index);
 }
 
@@ -111,6 +115,40 @@ pgraft_sql_maintain_node(PG_FUNCTION_ARGS)
 				 errhint("Call pgraft_switchover() first.")));
 	PG_RETURN_INT64((int64) give_task(id, begins ? PGRAFT_TASK_MAINTENANCE_ON :
 									  PGRAFT_TASK_MAINTENANCE_OFF).index);
+}
+
+/*
+ * A member does not vote while its server is down.  In a complete cluster of two that cannot be
+ * avoided, and a cluster without a majority has none to lose.
+ */
+static void
+require_other_votes(uint32 id)
+{
+	PgraftStatus status;
+	PgraftMembers *members = palloc(sizeof(PgraftMembers));
+	bool		votes = false;
+	int			present = 0;
+	int			i;
+
+	pgraft_read_status(&status);
+	pgraft_read_members(members);
+	for (i = 0; i < members->n_members; i++)
+	{
+		const PgraftMemberStatus *member = &members->members[i];
+
+		if ((member->member.role != RAFT_VOTER && member->member.role != RAFT_WITNESS) ||
+			!pgraft_member_answers(&status, member))
+			continue;
+		present++;
+		votes = votes || member->member.id == id;
+	}
+	if (votes && present < status.num_voters && present == status.num_voters / 2 + 1)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("member %u is needed for a majority", id),
+				 errdetail("Only %d of %d voters answer.  No server would accept writes while member %u is down.",
+						   present, status.num_voters, id),
+				 errhint("Start or repair the other members first: see pg_stat_pgraft_members.")));
 }
 
 /* Without this member there must still be a primary, or be one, with every commit. */
