@@ -33,6 +33,11 @@ refused([ 'status', '-D', 'x' ], 2, qr/"x"|"-D"/, 'an option of another command'
 refused([ 'init' ], 2, qr/no data directory given/, 'init without a directory');
 refused([ 'init', '-D', "$directory/x", '--node-id', 'one' ], 2, qr/"--node-id": "one".*number from 1/s, 'a node id that is not a number');
 refused([ 'init', '-D', "$directory/x", '--name', 'Node 1' ], 2, qr/invalid member name.*lower-case/s, 'an invalid member name');
+for my $command (qw(init adopt join))
+{
+	refused([ $command, '--cluster-id', $_ ], 2, qr/invalid cluster name/, "$command with the cluster name $_")
+	  for 'my "cl', 'x' x 64;
+}
 refused([ 'init', '-D', $directory ], 1, qr/neither empty nor a data directory/, 'init in a directory with other files')
   if append_to_file("$directory/other", 'x') || 1;
 refused([ 'join', '-D', "$directory/x" ], 2, qr/--from and --node-id are required/, 'join without a source');

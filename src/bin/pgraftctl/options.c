@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "common/string.h"
+#include "pgraft/raft.h"
 
 #define REPEAT_SECONDS 2
 
@@ -85,6 +86,7 @@ static const OptionText table[] = {
 static void show_help(const char *command, const char *allowed);
 static char letter_of(const char *allowed, int c);
 static bool asks_for_json(int argc, char **argv);
+static bool check_cluster_id(const char *value);
 static bool take(CtlOptions *options, char letter, const char *value);
 static bool take_format(const char *value, CtlFormat *format);
 static const char *connection_string(const char *value);
@@ -279,7 +281,7 @@ take(CtlOptions *options, char letter, const char *value)
 			return true;
 		case 'c':
 			options->cluster_id = value;
-			return true;
+			return check_cluster_id(value);
 		case 'T':
 			options->certificates = ctl_absolute_path(value);
 			return true;
@@ -453,4 +455,19 @@ ctl_confirm(const CtlOptions *options, const char *question)
 	yes = answer[0] == 'y' || answer[0] == 'Y';
 	free(answer);
 	return yes;
+}
+
+/* The server does not start with a name that is refused here. */
+static bool
+check_cluster_id(const char *value)
+{
+	const char *p = value;
+
+	while ((unsigned char) *p > ' ' && *p != 0x7f)
+		p++;
+	if (*p == '\0' && p - value < RAFT_NAME_SIZE)
+		return true;
+	pg_log_error("invalid cluster name: \"%s\"", value);
+	pg_log_error_hint("Use at most %d bytes, without blanks or control characters.", RAFT_NAME_SIZE - 1);
+	return false;
 }
