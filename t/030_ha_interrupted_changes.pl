@@ -199,9 +199,13 @@ sub member_removed
 	$cluster->wait_until('all that are left have reported',
 		sub { ($cluster->ask($other, "SELECT count(*) FROM pgraft_ha_member_list() WHERE reported AND node_id <> $old") // 0) == 2 });
 	is($cluster->query($other, 'SELECT phase FROM pg_stat_pgraft_ha'), 'sealing', "a member was removed, before $step: the cluster waits for the old primary");
-	$cluster->pause_at($old);
+	$cluster->pause_at($_, 'sync_end') for $cluster->ids;
 	$cluster->start_node($old);
 	ok($cluster->wait_primary, "a member was removed, before $step: there is a primary when the old one returns");
+
+	# The view hides a removed member, so the set looks the same before the change as after it.
+	$cluster->wait_paused('sync_end', scalar $cluster->wait_primary);
+	pause_all();
 	$cluster->settle("a member was removed, before $step");
 	wait_set("a member was removed, before $step", 1, 2);
 	$old = $cluster->wait_primary;

@@ -753,7 +753,7 @@ sub DESTROY
 	$_->end('KILL') for grep { defined } @{ $self->{writers} };
 	kill('KILL', map { $_->{pid} } grep { defined } @{ $self->{recorders} || [] });
 	kill('CONT', @$_) for values %{ $self->{frozen} || {} };
-	$self->disk($_, stall => 0) for keys %{ $self->{disk} || {} };
+	$self->disk($_, stall => 0) for grep { -e $self->{disk}{$_} } keys %{ $self->{disk} || {} };
 	return;
 }
 

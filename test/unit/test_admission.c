@@ -23,7 +23,11 @@ static PgraftNetPeer greeted[RAFT_MAX_MEMBERS];
 static int	n_newcomers;
 static int	n_greeted;
 static struct raft *engine;
-static PgraftAdmission own = {.id = 1, .newcomers = {newcomers, &n_newcomers}, .greeted = {greeted, &n_greeted}};
+static PgraftAdmission own = {
+	.id = 1,
+	.newcomers = {newcomers, &n_newcomers},
+	.greeted = {greeted, &n_greeted}
+};
 
 static void *
 allocate(void *context, size_t size)
