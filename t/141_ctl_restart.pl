@@ -22,6 +22,9 @@ my $http = bless({ http => { map { $_ => PostgreSQL::Test::Cluster::get_free_por
 
 set_up('restart');
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
+
+# The tools and the servers inherit it, but members must log in with their own passwords.
+($ENV{PGPASSWORD}) = slurp_file("$data{1}.superuser.pgpass") =~ /([^:\n]+)$/;
 succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 	qr/follows the primary/, "join of member $_") for 2, 3;
 sql(1, 'CREATE TABLE writes (name text, value bigint)');

@@ -288,6 +288,7 @@ ctl_member_conninfo(const CtlOptions *options, const char *name)
 
 	ctl_append_option(text, "user", psprintf("pgraft_%s", name));
 	ctl_append_option(text, "passfile", ctl_passfile(options->data_directory));
+	ctl_append_option(text, "password", "");
 	ctl_append_option(text, "application_name", name);
 	if (options->certificates != NULL)
 	{

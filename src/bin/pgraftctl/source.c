@@ -338,9 +338,10 @@ void
 ctl_append_option(PQExpBuffer text, const char *keyword, const char *value)
 {
 	/* commands that are printed have enough quotes */
-	const char *quote = strpbrk(value, " \t\n\r\f\v'\\") != NULL ? "'" : "";
+	const char *quote = value[0] == '\0' || strpbrk(value, " \t\n\r\f\v'\\") != NULL ? "'" : "";
 
-	if (value[0] == '\0')
+	/* an empty password makes libpq prefer the password file to PGPASSWORD */
+	if (value[0] == '\0' && strcmp(keyword, "password") != 0)
 		return;
 	appendPQExpBuffer(text, "%s%s=%s", text->len > 0 ? " " : "", keyword, quote);
 	for (; *value != '\0'; value++)
