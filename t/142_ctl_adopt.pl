@@ -155,6 +155,11 @@ sub standby_that_was_there
 	my @join = ('join', '-D', $data{3}, '--node-id', 3, '--port', $consensus_port{3}, '--from', from());
 
 	wait_until('the standby has replayed the restart', sub { ask(3, "SELECT 1 FROM pg_stat_wal_receiver, orders HAVING count(*) = " . sql(1, 'SELECT count(*) FROM orders')) });
+
+	# as right after a restart of the primary
+	sql(3, "ALTER SYSTEM SET primary_conninfo = ''");
+	sql(3, 'SELECT pg_reload_conf()');
+	wait_until('the standby does not stream', sub { sql(3, 'SELECT count(*) FROM pg_stat_wal_receiver') == 0 });
 	my ($status, $said, $error) = pgraftctl(@join);
 
 	is($status, 0, 'a standby of the adopted server joins') or diag($said, $error);

@@ -58,7 +58,8 @@ ctl_look_at_standby(CtlOptions *options, const CtlSource *source, CtlStandby *st
 	unmanaged = ctl_check_no_manager(directory, own);
 	if (own == NULL)
 		return unmanaged;
-	standby->slot = ctl_query_text(own, "SELECT slot_name FROM pg_catalog.pg_stat_wal_receiver", 0, NULL, &code);
+	standby->slot = ctl_query_text(own, "SELECT pg_catalog.current_setting('primary_slot_name')"
+								   " WHERE pg_catalog.pg_is_in_recovery()", 0, NULL, &code);
 
 	/* ALTER SYSTEM's file loses these lines in any case */
 	standby->lines = ctl_query(own, "SELECT sourcefile, sourceline, name FROM pg_catalog.pg_file_settings"
