@@ -204,7 +204,7 @@ choose_directories(const char *data_directory, CtlPlan *plan)
 		if (length <= 0 && !ctl_directory_is_empty(version))
 		{
 			pg_log_error("the directory of a tablespace is in use: \"%s\"", version);
-			pg_log_error_hint("If the directory is left over from a lost server, remove it.  Servers on one machine cannot share it.");
+			pg_log_error_hint("Servers on one machine cannot share it, so join from another machine.  Move the directory away only if no server uses it, not even the primary.");
 			return false;
 		}
 	}
