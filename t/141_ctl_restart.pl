@@ -239,7 +239,8 @@ sub last_of_majority
 	wait_until('the primary misses the member',
 		sub { (ask($primary, "SELECT state = 'unreachable' AND NOT synchronous FROM pgraft_ha_members() WHERE node_id = $other") // '') eq 't' });
 	refused([ $_, '--yes', at($primary), $id ], 1, qr/member $id is needed/, "$_ while another member is missing") for qw(reinit restart);
-	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");
+	succeeds([ 'rejoin', '--yes', '--force', '-D', $data{$other}, '--from', "host=127.0.0.1 port=$port{$primary} user=$user" ],
+		qr/^Done/m, 'rejoin as the superuser, with the password from the environment');
 	return;
 }
 

@@ -64,6 +64,8 @@ typedef struct Candidates
 
 static void explain_login(const Candidates *candidates);
 static bool take_apart(const char *conninfo, Parts *parts, PQExpBuffer reasons);
+static char *merge_logins(const char *own, const char *given);
+static const char *find_value(const PQconninfoOption *options, const char *keyword);
 static void add_candidates(Candidates *candidates, const Parts *parts);
 static void append_reason(Candidates *candidates, const char *address, const char *reason);
 static bool ask_candidate(Candidates *candidates, const char *address, const char *login,
@@ -104,7 +106,7 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 		 */
 		for (i = 0; i < candidates.n && !found && !ctl_end_requested; i++)
 			found = ask_candidate(&candidates, candidates.address[i],
-								  psprintf("%s %s", credentials, parts.login), source);
+								  merge_logins(credentials, parts.login), source);
 		if (candidates.fenced.connection == NULL)
 			fenced_since = 0;
 		else if (fenced_since == 0)
@@ -285,6 +287,40 @@ take_apart(const char *conninfo, Parts *parts, PQExpBuffer reasons)
 	destroyPQExpBuffer(login);
 	PQconninfoFree(options);
 	return true;
+}
+
+/* What is given wins.  A member's own password is of no use to another user. */
+static char *
+merge_logins(const char *own, const char *given)
+{
+	PQconninfoOption *of_own = PQconninfoParse(own, NULL);
+	PQconninfoOption *of_given = PQconninfoParse(given, NULL);
+	const char *member = find_value(of_own, "user");
+	const char *user = find_value(of_given, "user");
+	const PQconninfoOption *option;
+	PQExpBufferData text;
+
+	initPQExpBuffer(&text);
+	if (member == NULL || user == NULL || strcmp(member, user) == 0 || find_value(of_own, "password") == NULL)
+		appendPQExpBufferStr(&text, own);
+	else
+		for (option = of_own; option->keyword != NULL; option++)
+			if (option->val != NULL && strcmp(option->keyword, "password") != 0 &&
+				strcmp(option->keyword, "passfile") != 0)
+				ctl_append_option(&text, option->keyword, option->val);
+	appendPQExpBuffer(&text, " %s", given);
+	PQconninfoFree(of_own);
+	PQconninfoFree(of_given);
+	return text.data;
+}
+
+static const char *
+find_value(const PQconninfoOption *options, const char *keyword)
+{
+	for (; options != NULL && options->keyword != NULL; options++)
+		if (strcmp(options->keyword, keyword) == 0)
+			return options->val;
+	return NULL;
 }
 
 /* Each host, in their order; the default where none is named. */
