@@ -42,7 +42,9 @@ ctl_connect(const CtlOptions *options)
 	int64		end = ctl_now_ms() + RECONNECT_MS;
 	PGconn	   *connection = connect_anywhere(options);
 
-	while (PQstatus(connection) != CONNECTION_OK && is_starting(options) && ctl_now_ms() < end)
+	/* a change of the role can end a session right after its login, too */
+	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end &&
+		   (PQparameterStatus(connection, "server_version") != NULL || is_starting(options)))
 	{
 		PQfinish(connection);
 		ctl_pause(RETRY_MS);
