@@ -51,6 +51,9 @@ sub during_switchovers
 			my ($status, $out, $error) = pgraftctl('status', at($old));
 
 			$asked++;
+
+			# the server warns a session that it ends, and the command connects again
+			$error =~ s/^WARNING:  terminating connection because this server becomes a standby\n//mg;
 			push @false, "exit code $status:\n$out$error" if $status != 0 || $error ne '' || (() = $out =~ /node[123] /g) < 3;
 			$switchover->pump_nb;
 		}
