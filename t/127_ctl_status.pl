@@ -52,7 +52,7 @@ sub during_switchovers
 
 			$asked++;
 
-			# the server warns a session that it ends, and the command connects again
+			# libpq prints a warning that arrives with the end of the login, before a program can say otherwise
 			$error =~ s/^WARNING:  terminating connection because this server becomes a standby\n//mg;
 			push @false, "exit code $status:\n$out$error" if $status != 0 || $error ne '' || (() = $out =~ /node[123] /g) < 3;
 			$switchover->pump_nb;

@@ -68,8 +68,11 @@ static void
 print_notice(void *arg, const PGresult *notice)
 {
 	const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
+	const char *state = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
 
 	(void) arg;
+	if (state != NULL && strcmp(state, "57P01") == 0)	/* admin_shutdown */
+		return;
 	if (severity == NULL || strcmp(severity, "FATAL") != 0)
 		fputs(PQresultErrorMessage(notice), stderr);
 }
