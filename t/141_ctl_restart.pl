@@ -202,6 +202,9 @@ sub maintenance
 	is($http->status_of($other, '/replica'), 200, 'but to the other one');
 	wait_until('all members show it', sub { (ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'maintenance'") // '') =~ /Member $id is in maintenance/ });
 	refused([ 'switchover', '--yes', at($primary), $id ], 1, qr/is in maintenance/, 'switchover to a member in maintenance');
+	succeeds([ 'maintenance', at($other), $other, 'on' ], qr/is in maintenance/, 'maintenance of both standbys');
+	refused([ 'switchover', '--yes', at($primary) ], 1, qr/each standby is delayed, in maintenance/, 'switchover without a candidate');
+	succeeds([ 'maintenance', at($other), $other, 'off' ], qr/has ended/, 'one standby returns');
 	succeeds([ 'switchover', '--yes', at($primary) ], qr/member $other is the primary/, 'a switchover chooses another member');
 	succeeds([ 'maintenance', at($id), $id, 'off' ], qr/^The maintenance of member $id has ended/, 'maintenance off');
 	wait_counting($other, $id);

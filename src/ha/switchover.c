@@ -142,6 +142,7 @@ choose_target(const PgraftHaDocument *document)
 
 	if (document->switchover_target != 0)
 		return check_standby(document->switchover_target) ? document->switchover_target : 0;
+	strlcpy(handover.reason, "each standby is delayed, in maintenance, or needs a repair", sizeof(handover.reason));
 	for (i = 0; i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
@@ -159,7 +160,10 @@ choose_target(const PgraftHaDocument *document)
 			best_has = has;
 		}
 	}
-	return best != NULL ? best->id : 0;
+	if (best == NULL)
+		return 0;
+	handover.reason[0] = '\0';
+	return best->id;
 }
 
 /*
