@@ -89,6 +89,7 @@ sub refusals
 		'pgraft.heartbeat_interval=1min' => qr/at most a third/,
 		'pgraft.max_entry_size=16MB' => qr/"pgraft\.cache_size" .* at least twice/,
 		'pgraft.ssl_ca_file=ca.crt' => qr/must be set together/,
+		'ssl=on' => qr/could not read file "server\.crt"/,
 		'wal_level=minimal' => qr/must be "replica" or "logical"/,
 		'max_wal_senders=1' => qr/must be at least 2/);
 
@@ -127,12 +128,15 @@ sub away
 	like($error, qr/could not connect to member $absent.*member $absent applies the change as soon as it can/s, 'the missing member is named');
 	($status, $said) = pgraftctl('check', at($primary));
 	is($status, 1, 'a member that does not answer is a difference');
-	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '-c superuser_reserved_connections=30');
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '-c superuser_reserved_connections=30 -c geqo=on');
 	wait_until('the member has the new value', sub { (ask($absent, 'SHOW work_mem') // '') eq '6MB' });
 	pass('a member that was away gets the new value');
 	refused([ 'config', 'set', at($primary), 'max_connections=25' ], 1,
 		qr/greater than the number of reserved connections, which is 30.*member $absent refused the change, and no member was changed/s,
 		'a change that one member refuses');
+	(undef, $said, $error) = pgraftctl('config', 'set', at($primary), 'geqo=off');
+	like("$error$said", qr/member $absent keeps the value of geqo from the command line.*not in force on all members/s, 'a value that a command line overrules is not called in force');
+	pgraftctl('config', 'set', at($primary), '--reset', 'geqo');
 	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '');
 	all_follow();
 	is(sql(1, "SELECT value FROM pgraft_common_settings() WHERE name = 'max_connections'"), 130, 'it is not stored');
@@ -216,12 +220,17 @@ sub lowered
 	return;
 }
 
-# PostgreSQL looks for a certificate when it starts, and there is none.
+# PostgreSQL looks for a certificate when it starts, and the files have none.
 sub not_started
 {
 	my $id = all_follow();
 	my ($other) = grep { $_ != $id } 1 .. 3;
+	my @files = map { ("$data{$_}/server.crt", "$data{$_}/server.key") } 1 .. 3;
 
+	append_to_file($_, '') for @files;
+	chmod(0644, @files);
+	refused([ 'config', 'set', at($id), 'ssl=on' ], 1, qr/wrong owner or permissions/, 'config set with a key that everybody can read');
+	chmod(0600, @files);
 	succeeds([ 'config', 'set', at($id), 'ssl=on' ], qr/^Done/, 'config set of a value with which no server starts');
 	refused([ 'restart', '--yes', '--timeout', 2, at($id), $other ], 3, qr/did not report within 2 s/, 'restart with that value');
 	eventually(sub { slurp_file("$data{$other}.log") }, qr/FATAL: +could not load server certificate/, 'the member does not start');

@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "access/xlog.h"
@@ -42,6 +43,8 @@ typedef struct OwnerRule
 
 static const struct config_generic *require_setting(const char *name);
 static void check_own_settings(const ConfigVariable *common);
+static void check_certificates(const List *lines);
+static const char *require_file(const List *lines, const char *name, const char *by_default);
 static const char *next_value(const List *lines, const char *name);
 static int	next_number(const List *lines, const char *name, int by_default);
 static void check_libraries(const char *list);
@@ -304,7 +307,49 @@ check_own_settings(const ConfigVariable *common)
 	pgraft_check_ssl_files(cert, next_value(lines, "pgraft.ssl_key_file"), next_value(lines, "pgraft.ssl_ca_file"));
 	if (next_number(lines, "pgraft.http_port", 0) != 0)
 		pgraft_check_http(parse_bool(next_value(lines, "pgraft.http_ssl"), &ssl) && ssl, cert);
+	check_certificates(lines);
 	FreeConfigVariables(own);
+}
+
+/* A reload only logs that these files cannot be used.  The next start ends there. */
+static void
+check_certificates(const List *lines)
+{
+	const char *key;
+	struct stat file;
+	bool		ssl;
+
+	if (!parse_bool(next_value(lines, "ssl"), &ssl) || !ssl)
+		return;
+	(void) require_file(lines, "ssl_cert_file", "server.crt");
+	(void) require_file(lines, "ssl_ca_file", "");
+	(void) require_file(lines, "ssl_crl_file", "");
+	(void) require_file(lines, "ssl_dh_params_file", "");
+	key = require_file(lines, "ssl_key_file", "server.key");
+
+	/* PostgreSQL's rule: only a key of root may be read by its group */
+	if (stat(key, &file) != 0 || (file.st_uid != 0 && file.st_uid != geteuid()) ||
+		(file.st_mode & (file.st_uid == 0 ? 0037 : 0077)) != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_CONFIG_FILE_ERROR),
+				 errmsg("private key file \"%s\" has the wrong owner or permissions", key),
+				 errhint("Give it to the server's user, with mode 0600.")));
+}
+
+/* Returns the path, which is "" if no such file is wanted. */
+static const char *
+require_file(const List *lines, const char *name, const char *by_default)
+{
+	const char *path = next_value(lines, name);
+
+	if (path[0] == '\0')
+		path = by_default;
+	if (path[0] != '\0' && access(path, R_OK) != 0)
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not read file \"%s\", which \"%s\" names: %m", path, name),
+				 errhint("Install it on each member first.")));
+	return path;
 }
 
 /* The server's command line counts, or else the last line; "" = nothing sets it. */

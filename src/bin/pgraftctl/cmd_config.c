@@ -43,7 +43,8 @@ static int	store(PGconn *connection, const CtlOptions *options, const Changes *c
 				  int n);
 static bool wait_for_settings(const CtlMember *member, const CtlOptions *options, const char *revision);
 static void remove_own_values(const CtlMember *member, const Changes *changes);
-static int	finish(const CtlOptions *options, const CtlMember *members, int n);
+static bool report_overruled(const CtlMember *member, const Changes *changes);
+static int	finish(const CtlOptions *options, const Changes *changes, const CtlMember *members, int n);
 static int	edit(PGconn *connection, const CtlOptions *options);
 static char *write_file(const PGresult *present);
 static bool run_editor(const char *path);
@@ -241,7 +242,7 @@ store(PGconn *connection, const CtlOptions *options, const Changes *changes, Ctl
 		else
 			remove_own_values(&members[i], changes);
 	}
-	return finish(options, members, n);
+	return finish(options, changes, members, n);
 }
 
 /* The session reads the files again with the next question after the server has been told to. */
@@ -294,11 +295,32 @@ remove_own_values(const CtlMember *member, const Changes *changes)
 	PQclear(loaded);
 }
 
+/* True after a warning: the server's command line wins over all files. */
+static bool
+report_overruled(const CtlMember *member, const Changes *changes)
+{
+	PGresult   *own = ctl_ask_with(member->connection,
+								   "SELECT s.name FROM unnest($1::text[], $2::text[]) c (name, value)"
+								   " JOIN pg_settings s ON lower(s.name) = lower(c.name)"
+								   " WHERE s.source = 'command line' AND c.value NOT IN (s.setting, current_setting(s.name))",
+								   2, changes->parameters, ASK_SECONDS);
+	int			i;
+
+	for (i = 0; i < PQntuples(own); i++)
+		pg_log_warning("member %s keeps the value of %s from the command line of its server", member->id,
+					   PQgetvalue(own, i, 0));
+	if (i > 0)
+		pg_log_warning_hint("Stop that server, and start it without the option.");
+	PQclear(own);
+	return i > 0;
+}
+
 /* Says what waits for a restart, or restarts these members. */
 static int
-finish(const CtlOptions *options, const CtlMember *members, int n)
+finish(const CtlOptions *options, const Changes *changes, const CtlMember *members, int n)
 {
 	bool		waits = false;
+	bool		overruled = false;
 	bool		all = true;
 	int			i;
 
@@ -306,7 +328,7 @@ finish(const CtlOptions *options, const CtlMember *members, int n)
 	{
 		PGresult   *names = !members[i].answers ? NULL :
 			ctl_ask(members[i].connection, "SELECT string_agg(name, ', ' ORDER BY name) FROM pg_settings"
-					" WHERE pending_restart AND source <> 'override'", ASK_SECONDS);
+					" WHERE pending_restart AND source NOT IN ('override', 'command line')", ASK_SECONDS);
 
 		if (PQntuples(names) == 1 && !PQgetisnull(names, 0, 0))
 		{
@@ -314,10 +336,14 @@ finish(const CtlOptions *options, const CtlMember *members, int n)
 			waits = true;
 		}
 		PQclear(names);
+		if (members[i].answers && report_overruled(&members[i], changes))
+			overruled = true;
 		all = all && members[i].answers;
 	}
 	fflush(stdout);
-	if (!waits)
+	if (!waits && overruled)
+		printf("The change is stored, but it is not in force on all members.\n");
+	else if (!waits)
 		printf("Done: the change is in force%s.\n", all ? "" : " on the members that answer");
 	else if (options->restart)
 		return ctl_restart_pending(options);
