@@ -54,6 +54,7 @@ $ENV{PGUSER} = $user;
 make_shop();
 my $before = fingerprint();
 
+changes_that_wait();
 look_first();
 adopt_under_load();
 adopt_again();
@@ -97,6 +98,24 @@ sub fingerprint
 }
 
 sub starts { return scalar(() = slurp_file($log) =~ /starting PostgreSQL/g); }
+
+# Nobody has reloaded the files.
+sub changes_that_wait
+{
+	my $file = "$data{1}/postgresql.auto.conf";
+	my $length = -s $file;
+	my @check = ('adopt', @shop, '--check', '--port', $consensus_port{1});
+
+	append_to_file($file, "shared_preload_libraries = 'auto_explain, auth_delay'\nmax_connections = 111\n");
+	my (undef, $plan) = pgraftctl(@check);
+	like($plan, qr/shared_preload_libraries = 'auto_explain, auth_delay, pgraft'/, 'a library that waits for a restart stays');
+	like($plan, qr/earlier changes wait for a restart.*max_connections = '111' +\(now '100'\)/s, 'the plan shows what else the restart brings');
+	like($plan, qr/Files that change:.*\Q$file\E/s, 'the plan names the file of ALTER SYSTEM');
+	append_to_file($file, "port = $port{2}\n");
+	refused(\@check, 1, qr/a change of "port" waits for a restart/, 'adopt of a server whose port would change');
+	truncate($file, $length) or die "could not truncate \"$file\": $!";
+	return;
+}
 
 sub look_first
 {

@@ -31,6 +31,11 @@
 #define LEAST_SLOTS 10
 #define LEAST_WORKERS 8
 
+/* Lines of the files that wait for a restart, also if nobody has reloaded them */
+#define WAITING \
+	" FROM pg_catalog.pg_file_settings f JOIN pg_catalog.pg_settings s ON lower(s.name) = lower(f.name)" \
+	" WHERE f.error IS NOT NULL AND s.context = 'postmaster' AND s.source NOT IN ('command line', 'override')"
+
 static void check_server(const CtlOptions *options, const char *name, CtlRecord *record,
 						 CtlChanges *changes);
 static void check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *changes);
@@ -43,9 +48,11 @@ static void raise_setting(CtlChanges *changes, const char *name, long least);
 static void keep_limit(CtlChanges *changes, const char *name);
 static void print_plan(const CtlOptions *options, const CtlRecord *record, const char *restart,
 					   const CtlChanges *changes);
+static void print_waiting(const CtlChanges *changes);
 static void print_kept(const CtlChanges *changes);
 static void obstruct(CtlChanges *changes, const char *what, const char *hint);
 static char *ask(const CtlChanges *changes, const char *sql, const char *parameter);
+static char *next_setting(const CtlChanges *changes, const char *name);
 static char *setting(const CtlChanges *changes, const char *name);
 
 bool
@@ -66,6 +73,11 @@ ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record, cons
 	}
 	options->user = pg_strdup(PQuser(changes->connection));
 	options->postgres_port = (int) strtol(setting(changes, "port"), NULL, 10);
+
+	/* a copy of the files does not tell the next member */
+	if (changes->repeats_options)
+		options->socket_directory = ask(changes, "SELECT setting FROM pg_catalog.pg_settings"
+										" WHERE name = $1 AND source = 'command line'", "unix_socket_directories");
 	record->main_file = setting(changes, "config_file");
 	record->hba_file = setting(changes, "hba_file");
 	changes->settings = pg_strdup("");
@@ -114,6 +126,9 @@ check_server(const CtlOptions *options, const char *name, CtlRecord *record, Ctl
 	if (strcmp(ask(changes, "SELECT pg_catalog.pg_is_in_recovery()::text WHERE $1 <> ''", "now"), "true") == 0)
 		obstruct(changes, "this server is a standby",
 				 "First run this command where the primary is.  Then \"pgraftctl join\" makes this server a member without a new copy.");
+	if (strcmp(next_setting(changes, "port"), setting(changes, "port")) != 0)
+		obstruct(changes, "a change of \"port\" waits for a restart",
+				 "Restart the server first, or take that change back.");
 	if (!ctl_check_members_port(options, name))
 		changes->possible = false;
 }
@@ -172,7 +187,7 @@ check_agents(void)
 static void
 plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 {
-	char	   *libraries = setting(changes, "shared_preload_libraries");
+	char	   *libraries = next_setting(changes, "shared_preload_libraries");
 
 	if (options->postgres_address == NULL)
 		options->postgres_address = options->address;
@@ -188,8 +203,8 @@ plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 	change(changes, "pgraft.postgres_address", options->postgres_address);
 	change(changes, "primary_conninfo", psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
 	change(changes, "listen_addresses",
-		   ctl_with_address(setting(changes, "listen_addresses"), options->postgres_address));
-	if (strcmp(setting(changes, "wal_level"), "minimal") == 0)
+		   ctl_with_address(next_setting(changes, "listen_addresses"), options->postgres_address));
+	if (strcmp(next_setting(changes, "wal_level"), "minimal") == 0)
 		change(changes, "wal_level", "replica");
 	if (strcmp(setting(changes, "data_checksums"), "on") != 0)
 		change(changes, "wal_log_hints", "on");
@@ -242,7 +257,8 @@ change(CtlChanges *changes, const char *name, const char *value)
 	char	   *present = ask(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1", name);
 	char	   *source = ask(changes, "SELECT source FROM pg_catalog.pg_settings WHERE name = $1", name);
 
-	if (present != NULL && strcmp(present, value) == 0 && strncmp(name, "pgraft.", 7) != 0)
+	if (present != NULL && strcmp(present, value) == 0 && strncmp(name, "pgraft.", 7) != 0 &&
+		strcmp(next_setting(changes, name), value) == 0)
 		return;
 	if (changes->repeats_options && source != NULL && strcmp(source, "command line") == 0 &&
 		!ctl_sets(changes->redundant, name))
@@ -278,7 +294,7 @@ keep_options(CtlChanges *changes)
 static void
 raise_setting(CtlChanges *changes, const char *name, long least)
 {
-	if (strtol(setting(changes, name), NULL, 10) < least)
+	if (strtol(next_setting(changes, name), NULL, 10) < least)
 		change(changes, name, psprintf("%ld", least));
 }
 
@@ -290,7 +306,7 @@ keep_limit(CtlChanges *changes, const char *name)
 							" AND EXISTS (SELECT FROM pg_catalog.pg_stat_replication)", name);
 
 	if (value != NULL && !ctl_sets(changes->settings, name))
-		changes->settings = psprintf("%s%s = %s\n", changes->settings, name, ctl_quote_setting(value));
+		changes->settings = psprintf("%s%s = %s\n", changes->settings, name, ctl_quote_setting(next_setting(changes, name)));
 }
 
 /* ----------------------------------------------------------------
@@ -303,6 +319,8 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 		   const CtlChanges *changes)
 {
 	const char *line = changes->settings;
+	char	   *auto_file = psprintf("%s/postgresql.auto.conf", options->data_directory);
+	char	   *automatic;
 	char	   *standbys = ask(changes, "SELECT string_agg(application_name, ', ') FROM pg_catalog.pg_stat_replication"
 							   " WHERE $1 <> ''", "now");
 
@@ -321,14 +339,28 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 		printf("\n");
 		line += length + 1;
 	}
+	print_waiting(changes);
 	print_kept(changes);
 	printf("\nFiles that change:\n  %s\n  %s\n", record->main_file, record->hba_file);
+	if (access(auto_file, F_OK) == 0 && ctl_read_file(auto_file, &automatic) &&
+		strcmp(automatic, ctl_without_settings(automatic, changes->settings)) != 0)
+		printf("  %s\n", auto_file);
 	printf("New files have names that begin with \"%s.\", and \"%s\".\n", options->data_directory,
 		   ctl_member_file(options->data_directory));
 	printf("In the database \"postgres\": the extension pgraft, and roles whose names begin with \"pgraft_\".\n");
 	if (standbys != NULL)
 		printf("These standbys follow the server.  Make them members with \"pgraftctl join\" afterwards: %s\n", standbys);
 	printf("\nThe server is restarted once, with: %s\n", restart);
+}
+
+static void
+print_waiting(const CtlChanges *changes)
+{
+	char	   *lines = ask(changes, "SELECT string_agg(format('  %s = %L    (now %L)', s.name, f.setting,"
+							" pg_catalog.current_setting(s.name)), $1 ORDER BY s.name)" WAITING, "\n");
+
+	if (lines != NULL)
+		printf("\nThese earlier changes wait for a restart, and come into force with this one:\n\n%s\n", lines);
 }
 
 /* Those that people ask about first. */
@@ -344,7 +376,7 @@ print_kept(const CtlChanges *changes)
 	printf("\nAll other settings stay as they are, for example:\n\n");
 	for (i = 0; i < lengthof(names); i++)
 		if (!ctl_sets(changes->settings, names[i]))
-			printf("  %s = %s\n", names[i], ctl_quote_setting(setting(changes, names[i])));
+			printf("  %s = %s\n", names[i], ctl_quote_setting(next_setting(changes, names[i])));
 }
 
 /* One value; NULL when there is none. */
@@ -354,6 +386,15 @@ ask(const CtlChanges *changes, const char *sql, const char *parameter)
 	int			code;
 
 	return ctl_query_text(changes->connection, sql, 1, &parameter, &code);
+}
+
+/* The value that the server would have after a restart. */
+static char *
+next_setting(const CtlChanges *changes, const char *name)
+{
+	char	   *value = ask(changes, "SELECT f.setting" WAITING " AND s.name = $1 ORDER BY f.seqno DESC LIMIT 1", name);
+
+	return value != NULL ? value : setting(changes, name);
 }
 
 static char *

@@ -28,6 +28,8 @@
 
 #include "pgraft/copy.h"
 
+#define MAX_NAME_LENGTH (NAMEDATALEN - sizeof("pgraft_"))	/* to fit into its
+															 * role's */
 #define DEFAULT_WAL_MB 1024
 #define LEAST_WAL_MB 32
 #define DEBIAN_DATA "/var/lib/postgresql/"
@@ -266,6 +268,12 @@ ctl_check_member(const CtlOptions *options, const char *command)
 	{
 		pg_log_error("invalid role: \"%s\"", options->role);
 		pg_log_error_hint("Use voter, learner or witness.");
+		return false;
+	}
+	if (options->name != NULL && (options->name[0] == '\0' || strlen(options->name) > MAX_NAME_LENGTH))
+	{
+		pg_log_error("invalid member name: \"%s\"", options->name);
+		pg_log_error_hint("Use 1 to %zu characters.", MAX_NAME_LENGTH);
 		return false;
 	}
 	if (options->name != NULL)
@@ -516,7 +524,8 @@ ctl_local_conninfo(const CtlOptions *options)
 char *
 ctl_local_place(const CtlOptions *options)
 {
-	char	   *directories = ctl_read_setting(options->data_directory, "unix_socket_directories");
+	char	   *directories = options->socket_directory != NULL ? pg_strdup(options->socket_directory) :
+		ctl_read_setting(options->data_directory, "unix_socket_directories");
 	PQExpBuffer text = createPQExpBuffer();
 
 	if (directories == NULL || directories[0] == '\0')
