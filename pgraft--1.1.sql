@@ -1180,7 +1180,7 @@ CREATE VIEW pgraft_health AS
 			THEN 'Replay is paused, and PostgreSQL asks for new WAL only when it replays.  "SELECT pg_wal_replay_resume()" resumes replay.'
 			WHEN pg_catalog.current_setting('recovery_min_apply_delay') <> '0'
 			THEN 'Replay is delayed, and PostgreSQL asks for new WAL only when it has replayed what is there.  "ALTER SYSTEM SET recovery_min_apply_delay = 0" and "SELECT pg_reload_conf()" remove the delay.'
-			ELSE 'The server log says why this server cannot receive WAL from the primary.' END
+			ELSE 'The server log says why this server cannot receive WAL from the primary.  If its password is refused, repeat the "pgraftctl join" command that made the member.' END
 	FROM ha, seen
 	UNION ALL
 	SELECT 'fence', CASE WHEN own_role = 'primary' AND NOT accepts_writes THEN 'critical' ELSE 'ok' END,

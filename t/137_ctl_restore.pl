@@ -3,7 +3,7 @@
 # A table was dropped.  The whole cluster is stopped, one member is restored to the moment
 # before, and started first: the others follow it, with nothing but "pgraftctl run".  Then
 # the same happens while the other members work, and "pgraftctl restore" decides.
-# Takes 21 s.
+# Takes 41 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -54,8 +54,34 @@ restore_member('second');
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the restored data/, 'restore while the other members work');
 everywhere('second');
 ok(!-e "$data{1}.pgraft/restored", 'the wish has ended with its fulfilment');
-stop_run($_, 'TERM') for 2, 3;
+before_the_roles();
+stop_run(2, 'TERM');
 done_testing();
+
+# At the target no member had its present role.  Member 2 has a supervisor, and member 3 has none.
+sub before_the_roles
+{
+	my $advice = qr/To make it again, run: (pgraftctl join .*)/;
+
+	stop_run(3, 'TERM');
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log");
+	wait_counting(1, 2, 3);
+	sql(1, "SET application_name = pgraftctl; ALTER ROLE pgraft_node$_ PASSWORD 'older'") for 1, 2, 3;
+	drop_table('third');
+	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
+	restore_member('third');
+	succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary/, 'restore to a time with other passwords');
+	command_ok([ 'psql', '-Xw', '-c', 'IDENTIFY_SYSTEM', "host=127.0.0.1 port=$port{1} user=pgraft_node1 passfile=$data{1}.pgpass replication=true" ],
+		'the restored member can log in');
+	wait_until('the supervisor names a command', sub { said(2) =~ $advice });
+	command_ok([ 'sh', '-c', (said(2) =~ $advice)[0] ], 'the command of the supervisor works as printed');
+	my (undef, undef, $error) = pgraftctl('rejoin', '--yes', '--timeout', 5, '-D', $data{3});
+	like($error, $advice, 'rejoin names the command, too');
+	command_fails_like([ 'sh', '-c', ($error =~ $advice)[0] ], qr/can log in.*run: pgraftctl rejoin/s, 'join makes the role, and leaves the data alone');
+	succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Done/, 'rejoin with the new role');
+	everywhere('third');
+	return;
+}
 
 # A backup is older than the table's end.
 sub drop_table

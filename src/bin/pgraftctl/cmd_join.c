@@ -30,6 +30,7 @@
 #include <unistd.h>
 
 #include "common/file_perm.h"
+#include "fe_utils/string_utils.h"
 
 #include "pgraft/claim.h"
 
@@ -46,6 +47,7 @@ static bool inherit_configuration(const CtlOptions *options, const CtlSource *so
 static bool make_role(const CtlOptions *options, const char *name, const CtlSource *source);
 static bool start_member(const CtlOptions *options, const char *name, const CtlPast *past,
 						 const CtlSource *source);
+static bool refuse_unrepaired(const CtlOptions *options, const CtlPast *past);
 static bool note_cluster(const CtlOptions *options, const CtlPast *past);
 static bool forget_settings(const char *data_directory, const char *const *names);
 static int	add_member(const CtlOptions *options, const char *name, PGconn *connection);
@@ -251,8 +253,9 @@ fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *
 	const char *directory = options->data_directory;
 	bool		filled;
 
+	/* a restore to an earlier time may have taken the role away */
 	if (past->is_complete)
-		return true;
+		return !ctl_has_role(directory, name) || make_role(options, name, source);
 	if (!ctl_server_is_running(directory))
 		ctl_discard_half_restore(directory);
 	filled = has_control_file(directory) && !past->is_foreign;
@@ -422,7 +425,8 @@ start_member(const CtlOptions *options, const char *name, const CtlPast *past,
 	connection = open_database(source);
 	if (connection != NULL)
 		code = add_member(options, name, connection);
-	follows = code == CTL_OK && wait_until_it_follows(options, name, source->login, connection);
+	follows = code == CTL_OK && !refuse_unrepaired(options, past) &&
+		wait_until_it_follows(options, name, source->login, connection);
 	if (connection != NULL)
 		PQfinish(connection);
 	if (code == CTL_FAILED && !past->is_complete &&
@@ -430,6 +434,23 @@ start_member(const CtlOptions *options, const char *name, const CtlPast *past,
 		pg_log_info("the server in \"%s\" was stopped; to continue, repeat the command, with the same or other options",
 					options->data_directory);
 	return follows;
+}
+
+/* True after a message: the server has said that it cannot follow, and no supervisor repairs it. */
+static bool
+refuse_unrepaired(const CtlOptions *options, const CtlPast *past)
+{
+	PQExpBuffer directory;
+
+	if (!past->is_complete || access(psprintf("%s/rejoin", past->directory), F_OK) != 0 ||
+		!ctl_try_lock_supervisor(options->data_directory))
+		return false;
+	directory = createPQExpBuffer();
+	appendShellString(directory, options->data_directory);
+	pg_log_error("this member can log in, but cannot follow the primary with its present data");
+	pg_log_error_hint("To repair it, run: %s rejoin -D %s", ctl_program(), directory->data);
+	destroyPQExpBuffer(directory);
+	return true;
 }
 
 /* Exit code. */

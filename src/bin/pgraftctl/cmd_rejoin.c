@@ -115,7 +115,7 @@ ctl_rejoin(const CtlOptions *options, bool running)
 	{
 		if (source.rival != NULL)
 			ctl_report_rival(options->data_directory, source.rival);
-		else if (!source.ended)
+		else if (!source.ended && !source.refuses_login)
 			pg_log_error_hint("Name the primary with --from, for example --from 'host=10.0.0.2 port=5432'.");
 		return CTL_FAILED;
 	}
@@ -504,6 +504,7 @@ ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource 
 static bool
 find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
 {
+	static bool was_refused = false;	/* a supervisor asks again and again */
 	char	   *consensus_directory = ctl_consensus_directory(options->data_directory);
 	char	   *hosts_file = psprintf("%s/hosts", consensus_directory);
 	char	   *credentials = ctl_read_login(options->data_directory);
@@ -526,7 +527,13 @@ find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *so
 	if (!ctl_find_primary(hosts, credentials, seconds,
 						  stopped ? ctl_confirmed_epoch(consensus_directory) : 0,
 						  past.cluster_uid, source))
+	{
+		if (source->refuses_login && !was_refused)
+			ctl_report_lost_login(options->data_directory);
+		was_refused = source->refuses_login;
 		return false;
+	}
+	was_refused = false;
 	if (!ctl_check_counted(options->data_directory, source))
 	{
 		ctl_forget_source(source);

@@ -58,3 +58,11 @@ ctl_report_rival(const char *data_directory, const char *place)
 	pg_log_warning_hint("If you have abandoned the cluster of this server, stop the server, empty \"%s\", and run: %s",
 						data_directory, ctl_join_command(data_directory, place));
 }
+
+/* Only a superuser can make the role, and "join" comes as one. */
+void
+ctl_report_lost_login(const char *data_directory)
+{
+	pg_log_error_hint("The role of this member may be missing or have an older password, as after a restore.  To make it again, run: %s",
+					  ctl_join_command(data_directory, NULL));
+}

@@ -552,6 +552,8 @@ typedef struct CtlSource
 	char	   *incarnations;
 	char	   *rival;			/* where another cluster's primary was found;
 								 * or NULL */
+	bool		refuses_login;	/* none was found, and a server has refused
+								 * the password */
 	bool		ended;			/* the cluster does not count the server to be
 								 * mended */
 } CtlSource;
@@ -801,6 +803,7 @@ extern void ctl_drop_role(PGconn *connection, const char *drop);
 /* Whether the cluster of that primary counts this server; a message when it does not. */
 extern bool ctl_check_counted(const char *data_directory, const CtlSource *source);
 extern void ctl_report_removed(const char *data_directory);
+extern void ctl_report_lost_login(const char *data_directory);
 extern void ctl_report_rival(const char *data_directory, const char *place);
 
 /* ---- cmd_switchover.c ---- */

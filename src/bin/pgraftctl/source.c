@@ -62,6 +62,7 @@ typedef struct Candidates
 	CtlSource	fenced;			/* the best without a lease, if there is one */
 } Candidates;
 
+static bool was_password_refused(const Candidates *candidates);
 static void explain_login(const Candidates *candidates);
 static bool take_apart(const char *conninfo, Parts *parts, PQExpBuffer reasons);
 static char *merge_logins(const char *own, const char *given);
@@ -133,6 +134,7 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 			pg_free(said);
 			said = pg_strdup(candidates.reasons->data);
 		}
+		source->refuses_login = !found && was_password_refused(&candidates);
 		destroyPQExpBuffer(candidates.reasons);
 		source->rival = candidates.rival;
 		if (found)
@@ -172,15 +174,23 @@ ctl_find_rival(const char *from, const char *credentials, const char *cluster)
 }
 
 /*
- * Somebody who joins comes as the superuser, and from another machine.  The reasons may be
- * in any language.  libpq knows about the password, unless it has tried again without TLS.
+ * The reasons may be in any language.  libpq knows about the password, unless it has tried again
+ * without TLS.
  */
+static bool
+was_password_refused(const Candidates *candidates)
+{
+	return candidates->wants_password ||
+		strstr(candidates->reasons->data, "password authentication failed") != NULL;
+}
+
+/* Somebody who joins comes as the superuser, and from another machine. */
 static void
 explain_login(const Candidates *candidates)
 {
 	const char *reasons = candidates->reasons->data;
 
-	if (candidates->wants_password || strstr(reasons, "password authentication failed") != NULL)
+	if (was_password_refused(candidates))
 		pg_log_error_hint("The superuser's password is on the machine of the first member, in the file DIR.superuser.pgpass beside the data directory DIR.  Copy this file to the same place beside your data directory, readable only by you, or name it with passfile=FILE in --from.");
 	else if (strstr(reasons, "pg_hba.conf") != NULL)
 		pg_log_error_hint("Add a line for this host and role to \"pg_hba.conf\" of that server, and run \"pg_ctl reload\" there.");
