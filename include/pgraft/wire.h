@@ -94,10 +94,13 @@ typedef enum PgraftHelloStatus
 	PGRAFT_HELLO_BUSY,
 	PGRAFT_HELLO_UNPROVEN,		/* who the sender is has to be found out: to
 								 * be asked again soon */
-	PGRAFT_HELLO_TWIN			/* another server runs with the sender's
+	PGRAFT_HELLO_TWIN,			/* another server runs with the sender's
 								 * identity */
+	PGRAFT_HELLO_REPLACED		/* "recover" has replaced the sender's
+								 * cluster.  An older release takes this
+								 * refusal for a malformed one. */
 } PgraftHelloStatus;
-#define PGRAFT_HELLO_STATUS_MAX PGRAFT_HELLO_TWIN
+#define PGRAFT_HELLO_STATUS_MAX PGRAFT_HELLO_REPLACED
 
 #define PGRAFT_HELLO_MAX_BYTES 1024
 extern size_t pgraft_wire_encode_hello(unsigned char *buffer, const PgraftHello *hello);

@@ -47,6 +47,7 @@ static bool refuse_older_data(void);
 static bool has_older_database(void);
 static long await_upgrade(void);
 static long stop_following(int verdict);
+static void forget_verdict(void);
 static long report_demotion(void);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
@@ -272,6 +273,9 @@ promote(void)
 	{
 		if (!pg_strong_random(&here->promotion_tag, sizeof(here->promotion_tag)) || here->promotion_tag == 0)
 			here->promotion_tag = 1;
+
+		/* an operator may have chosen a member that could not follow */
+		forget_verdict();
 		ereport(LOG,
 				(errmsg("pgraft promotes this server for epoch %llu after %lld ms",
 						(unsigned long long) epoch, pgraft_ha_elapsed_ms())));
@@ -346,12 +350,11 @@ follow(void)
 								  Max(here->local.lsn, pgraft_ha_needed_position(&backup_ended)));
 	if (verdict == PGRAFT_HA_MEMBER_STREAMING)
 	{
-		pgraft_ha_write_verdict(verdict, here->document.epoch, here->local.timeline);
+		forget_verdict();
 		promotion.epoch = entry->epoch;
 		promotion.tag = entry->tag;
 		promotion.timeline = entry->timeline;
 		pgraft_ha_open_seal(&promotion, primary->host, primary->port);
-		here->local.failure[0] = '\0';
 		pgraft_ha_publish();
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_STANDBY, "");
 		ereport(LOG,
@@ -419,10 +422,7 @@ go_on_following(void)
 		return stop_following(PGRAFT_HA_MEMBER_RECLONE);
 	}
 	if (here->local.role == PGRAFT_HA_ROLE_REWIND)
-	{
-		pgraft_ha_write_verdict(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch, here->local.timeline);
-		here->local.failure[0] = '\0';
-	}
+		forget_verdict();
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_STANDBY, "");
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_note_position(GetXLogReplayRecPtr(NULL), false);
@@ -517,6 +517,13 @@ stop_following(int verdict)
 		(void) pgraft_ha_try_propose(&command);
 	}
 	return CALM_MS;
+}
+
+static void
+forget_verdict(void)
+{
+	pgraft_ha_write_verdict(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch, here->local.timeline);
+	here->local.failure[0] = '\0';
 }
 
 /* The document takes this server for the primary, but the server is a standby now. */

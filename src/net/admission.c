@@ -32,6 +32,10 @@
  * If nobody of the old configuration is left, nobody can vouch: such a member must be
  * removed, and added again without its consensus directory.
  *
+ * The number of a new cluster is random.  "recover" keeps its upper 24 bits, adds one to the next
+ * 8, and draws the lower 32 anew.  So every later member recognises the clusters that were
+ * before, without a list of them.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -42,6 +46,10 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/admission.h"
+
+#define FAMILY_SHIFT 40
+#define GENERATION_SHIFT 32
+#define GENERATIONS 256
 
 /* One greeting while it is judged. */
 typedef struct Greeting
@@ -56,6 +64,7 @@ typedef struct Greeting
 static PgraftHelloStatus check_address(const PgraftAdmission *own, Greeting *greeting);
 static PgraftHelloStatus judge_as_blank(const PgraftAdmission *own, Greeting *greeting);
 static PgraftHelloStatus judge_as_member(const PgraftAdmission *own, Greeting *greeting);
+static bool has_replaced(raft_u64 cluster_uid, raft_u64 other);
 static bool check_sender(const PgraftAdmission *own, Greeting *greeting);
 static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header);
 static bool has_leader(const PgraftAdmission *own);
@@ -239,7 +248,8 @@ judge_as_member(const PgraftAdmission *own, Greeting *greeting)
 		snprintf(greeting->text, greeting->text_size,
 				 "it belongs to another cluster that is also named \"%s\"", own->cluster_id);
 		greeting->step = PGRAFT_ADMISSION_NOTE_RIVAL;
-		return PGRAFT_HELLO_WRONG_CLUSTER;
+		return has_replaced(own->cluster_uid, header->cluster_uid) ?
+			PGRAFT_HELLO_REPLACED : PGRAFT_HELLO_WRONG_CLUSTER;
 	}
 	if (!(own->removed && greeting->hello->invite) &&
 		raft_membership_ended(own->raft, header->from, header->from_incarnation))
@@ -276,6 +286,26 @@ judge_as_member(const PgraftAdmission *own, Greeting *greeting)
 		return PGRAFT_HELLO_WRONG_MEMBER;
 	}
 	return PGRAFT_HELLO_OK;
+}
+
+/* Returns the number of the cluster that "recover" makes of this one.  It is never 0. */
+raft_u64
+pgraft_admission_next_cluster(raft_u64 cluster_uid, raft_u64 chance)
+{
+	raft_u64	family = cluster_uid >> FAMILY_SHIFT;
+	raft_u64	generation = ((cluster_uid >> GENERATION_SHIFT) + 1) % GENERATIONS;
+
+	return family << FAMILY_SHIFT | generation << GENERATION_SHIFT | Max((uint32) chance, 1);
+}
+
+/* Generations wrap around, so half of them count as earlier. */
+static bool
+has_replaced(raft_u64 cluster_uid, raft_u64 other)
+{
+	raft_u64	distance = ((cluster_uid >> GENERATION_SHIFT) - (other >> GENERATION_SHIFT)) % GENERATIONS;
+
+	return cluster_uid >> FAMILY_SHIFT == other >> FAMILY_SHIFT &&
+		distance > 0 && distance < GENERATIONS / 2;
 }
 
 /* Returns whether the sender is proven, and notes the incarnation that it announces. */

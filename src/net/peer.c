@@ -565,6 +565,8 @@ pgraft_hello_status_text(PgraftHelloStatus status)
 			return "the receiver must first check the identity of the sender";
 		case PGRAFT_HELLO_TWIN:
 			return "another server runs with the sender's identity";
+		case PGRAFT_HELLO_REPLACED:
+			return "the sender's cluster was replaced";
 	}
 	return "refused";
 }

@@ -5,7 +5,7 @@
  *	  directory.
  *
  * The identity file is renamed into place after all other files of a new directory
- * are durable.  Later only its level grows.  While a directory is being made, a file "creating"
+ * are durable.  Later it is replaced whole.  While a directory is being made, a file "creating"
  * says that its contents may be deleted.  Log files without either file have lost
  * their identity.  They contain promises (votes, acknowledged entries), so they are
  * refused and never overwritten.
@@ -29,7 +29,8 @@
  *	 56	64	cluster id, padded with zeros, at least one
  *	120	 8	birth of the directory in ns, 0 = the file system does not say
  *	128	 4	level of the cluster (include/pgraft/version.h), in version 2
- *	132	.	zeros
+ *	132	 4	member that belongs to the cluster which has replaced this one, or 0
+ *	136	.	zeros
  *	252	 4	CRC of bytes 0 to 251
  *
  * This file is read before all others.  So a release that cannot read the level stops here,
@@ -123,6 +124,7 @@ decode_identity(const unsigned char *buffer, const char *path,
 		return pgraft_corrupt(error, path, 8, "format version is not supported");
 	memset(identity, 0, sizeof(*identity));
 	identity->level = (int) level;
+	identity->replaced_by = pgraft_get32(buffer + 132);
 	identity->node_id = pgraft_get32(buffer + 12);
 	identity->cluster_uid = pgraft_get64(buffer + 16);
 	identity->incarnation = pgraft_get64(buffer + 24);
@@ -259,6 +261,7 @@ write_identity(PgraftIo *io, const char *directory, const PgraftIdentity *identi
 		   strnlen(identity->cluster_id, sizeof(identity->cluster_id) - 1));
 	pgraft_put64(buffer + 120, birth);
 	pgraft_put32(buffer + 128, (uint32) identity->level);
+	pgraft_put32(buffer + 132, identity->replaced_by);
 	pgraft_put32(buffer + 252, pgraft_crc32c(buffer, 252));
 
 	fd = io->open(io, temporary, O_RDWR | O_CREAT | O_TRUNC);

@@ -34,6 +34,17 @@ static raft_index wanted = 0;	/* 0 = not told yet */
 static raft_time asked_at = 0;	/* 0 = not under way */
 static PgraftQuestion question; /* to the leader, which may be this member */
 
+/* A running worker replays its log again, as after "recover".  Old documents pass by then. */
+void
+pgraft_ha_catch_up_anew(void)
+{
+	caught_up = false;
+	wanted = 0;
+	asked_at = 0;
+	memset(&question, 0, sizeof(question));
+	pgraft_ha_state_set_loaded(false);
+}
+
 /* Returns when to look again. */
 raft_time
 pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status)

@@ -18,6 +18,7 @@
  *		join.c, initial.c	how a blank server becomes a member
  *		recover.c		a new cluster of this member alone
  *		moved.c, lost.c, removed.c	a directory that was moved, is missing, has ended
+ *		replaced.c	a member of the cluster that was before "recover"
  *		disk.c, log_size.c, room.c	what to do when there is little space
  *		peers.c, contact.c, vouch.c	other members: connections, silence, newcomers
  *		operations.c	the table of requests on their way
@@ -182,6 +183,13 @@ extern void pgraft_node_open_later(PgraftNode *node, const PgraftError *error);
 extern void pgraft_node_join_later(PgraftNode *node, const PgraftError *error);
 extern bool pgraft_node_open(PgraftNode *node, PgraftError *error);
 
+/* ---- replaced.c ---- */
+extern void pgraft_replaced_begin(void);
+extern void pgraft_replaced_told(PgraftNode *node, raft_id peer);
+extern bool pgraft_replaced_ignores(const PgraftNode *node, const struct raft_message *message);
+extern void pgraft_replaced_watch(PgraftNode *node);
+extern void pgraft_replaced_wait(PgraftNode *node);
+
 /* ---- removed.c ---- */
 extern void pgraft_remove_old_memberships(PgraftNode *node);
 
@@ -205,6 +213,8 @@ extern bool pgraft_start_snapshot(PgraftNode *node, raft_index *index, PgraftErr
 
 /* ---- peers.c ---- */
 extern void pgraft_peers_open(PgraftNode *node);
+extern bool pgraft_peers_should_listen(const PgraftNode *node);
+extern void pgraft_peers_note_rival(void);
 extern void pgraft_peers_refresh(PgraftNode *node);
 extern void pgraft_peers_self_changed(PgraftNode *node);
 extern void pgraft_peers_reload(PgraftNode *node);
@@ -458,6 +468,7 @@ extern raft_time pgraft_ha_deadline(void);
 extern bool pgraft_ha_ask_leader(PgraftNode *node, const struct raft_status *status,
 								 uint64 token);
 extern raft_time pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status);
+extern void pgraft_ha_catch_up_anew(void);
 extern void pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good,
 										raft_index index);
 

@@ -32,6 +32,7 @@
 #define STOP_PATIENCE_MS 1000	/* for a write that is under way */
 #define OPEN_RETRY_MS 1000		/* while there is no space to open the log */
 
+static void resume_membership(PgraftNode *node, const PgraftError *moved);
 static void found_cluster(PgraftNode *node);
 static bool create_engine(PgraftNode *node, PgraftError *error);
 static bool check_identity(PgraftNode *node, const PgraftIdentity *identity,
@@ -77,7 +78,6 @@ pgraft_node_begin(PgraftNode *node)
 	PgraftError error;
 	PgraftErrorCode code;
 	PgraftIdentity identity;
-	PgraftError moved;
 
 	memset(&error, 0, sizeof(error));
 	node->state = PGRAFT_WORKER_BLANK;
@@ -112,19 +112,28 @@ pgraft_node_begin(PgraftNode *node)
 	node->identity = identity;
 	if (code == PGRAFT_OK)
 		node->moved = false;	/* an operator may have said so */
-	else if (!pgraft_moved_begin(node, &error))
-	{
+	if (identity.replaced_by != 0)
+		pgraft_replaced_wait(node);
+	else if (code != PGRAFT_OK && !pgraft_moved_begin(node, &error))
 		pgraft_moved_wait(node, &error);
-		return;
-	}
-	moved = error;
-	if (check_identity(node, &identity, &error) && pgraft_node_open(node, &error))
+	else
+		resume_membership(node, &error);
+}
+
+/* `moved` says why the directory is not at home, if it is not. */
+static void
+resume_membership(PgraftNode *node, const PgraftError *moved)
+{
+	PgraftError error;
+
+	memset(&error, 0, sizeof(error));
+	if (check_identity(node, &node->identity, &error) && pgraft_node_open(node, &error))
 	{
 		node->open_again_at = 0;
 		if (node->moved && !node->moved_found && !pgraft_moved_is_alone(node))
 		{
 			(void) pgraft_node_close(node);
-			pgraft_moved_wait(node, &moved);
+			pgraft_moved_wait(node, moved);
 			return;
 		}
 		pgraft_peers_self_changed(node);
@@ -187,6 +196,9 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 {
 	PgraftRecovery recovery;
 	PgraftStorageStats stats;
+
+	pgraft_replaced_begin();
+	pgraft_ha_catch_up_anew();
 
 	/* the engine must exist before recovery feeds it */
 	if (!create_engine(node, error))

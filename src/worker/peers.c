@@ -54,7 +54,6 @@ static int	on_frame(void *context, const PgraftFrameHeader *header,
 static void on_peer_up(void *context, raft_id peer);
 static void on_peer_down(void *context, raft_id peer, int refused);
 static void on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status);
-static void note_rival(void);
 static void on_log(void *context, PgraftNetLogLevel level, const char *message);
 
 /* ----------------------------------------------------------------
@@ -103,6 +102,13 @@ fill_options(const PgraftNode *node, PgraftNetOptions *options)
 	options->seed = pgraft_random_u64();
 }
 
+/* A member that has stopped does not, unless it waits to be found (moved.c). */
+bool
+pgraft_peers_should_listen(const PgraftNode *node)
+{
+	return pgraft_node_id != 0 && (node->state != PGRAFT_WORKER_FAILED || node->moved);
+}
+
 /* Tries again every second when the port is taken or a certificate is wrong. */
 void
 pgraft_peers_open(PgraftNode *node)
@@ -111,8 +117,7 @@ pgraft_peers_open(PgraftNode *node)
 	PgraftNetCallbacks callbacks;
 	PgraftError error;
 
-	if (node->net != NULL || pgraft_node_id == 0 ||
-		(node->state == PGRAFT_WORKER_FAILED && !node->moved) || node->now < node->net_retry_at)
+	if (node->net != NULL || !pgraft_peers_should_listen(node) || node->now < node->net_retry_at)
 		return;
 
 	options = palloc(sizeof(PgraftNetOptions));
@@ -304,7 +309,7 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 	if (verdict.step == PGRAFT_ADMISSION_JOIN)
 		return accept_invitation(node, header, hello, text, text_size);
 	if (verdict.step == PGRAFT_ADMISSION_NOTE_RIVAL)
-		note_rival();
+		pgraft_peers_note_rival();
 	if (verdict.step == PGRAFT_ADMISSION_ASK)
 		pgraft_ask_who_is(node, header->from);
 	if (verdict.status != PGRAFT_HELLO_OK)
@@ -458,7 +463,7 @@ on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *pa
 				return 1;
 			}
 			pgraft_moved_note_commit(node, &message);
-			if (!pgraft_moved_ignores(node, &message))
+			if (!pgraft_moved_ignores(node, &message) && !pgraft_replaced_ignores(node, &message))
 				say_refused(node, &message, raft_receive(node->raft, &message));
 			return 0;
 		case PGRAFT_FRAME_REQUEST:
@@ -528,7 +533,8 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 		"", "it belongs to another cluster", "it is another member",
 		"it has no state and takes no part", "this member was removed from the cluster",
 		"it is not able to take part now", "it must first check the identity of this member",
-		"another server runs with this member's identity"
+		"another server runs with this member's identity",
+		"it belongs to another cluster, which \"pgraftctl recover\" has made of this one"
 	};
 	PgraftNode *node = context;
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
@@ -540,8 +546,10 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 				 errhint("If it lost its state, remove it and add it again.") : 0));
 	contact->up = false;
 	contact->refused = true;
-	if (status == PGRAFT_HELLO_WRONG_CLUSTER)
-		note_rival();
+	if (status == PGRAFT_HELLO_REPLACED)
+		pgraft_replaced_told(node, peer);
+	if (status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED)
+		pgraft_peers_note_rival();
 	if (status == PGRAFT_HELLO_TWIN && node->raft != NULL)
 		node->is_copy = true;
 	if (status == PGRAFT_HELLO_UNKNOWN_MEMBER && node->raft != NULL && pgraft_is_member(node, peer))
@@ -549,8 +557,8 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 }
 
 /* After "recover" the old members may have a primary, too.  pgraft_health says so. */
-static void
-note_rival(void)
+void
+pgraft_peers_note_rival(void)
 {
 	if (pgraft_ha_mode)
 		pg_atomic_write_u64(&pgraft_ha_shared->rival_heard, (uint64) pgraft_monotonic_ms());

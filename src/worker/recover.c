@@ -6,8 +6,8 @@
  *
  * Two entries are added to its log: a configuration that has this member alone, and a
  * revision well above all that the lost members can have given out.  The cluster gets
- * a new random number first.  So members of the old one that turn up again are
- * refused as strangers.  A crash between the two steps leaves a member without a majority, as
+ * a new number first.  So members of the old one that turn up again are refused, and stop
+ * (replaced.c).  A crash between the two steps leaves a member without a majority, as
  * before, and the command can be given again.
  *
  * What was in the log without a majority's confirmation becomes part of the store.
@@ -23,6 +23,7 @@
  */
 #include "postgres.h"
 
+#include "pgraft/admission.h"
 #include "pgraft/command.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
@@ -167,7 +168,7 @@ make_cluster(PgraftNode *node, PgraftError *error)
 		pgraft_error(error, PGRAFT_ERR_IO, "the disk does not answer");
 		return false;
 	}
-	identity.cluster_uid = pgraft_random_u64();
+	identity.cluster_uid = pgraft_admission_next_cluster(identity.cluster_uid, pgraft_random_u64());
 	if (pgraft_storage_write_identity(&node->io, node->directory, &identity, error) != PGRAFT_OK ||
 		!append_beginning(node, &self, stats.revision + REVISIONS_SKIPPED, error))
 	{

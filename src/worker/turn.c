@@ -110,7 +110,8 @@ write_update(PgraftNode *node, const struct raft_update *update)
 static void
 send_message(PgraftNode *node, const struct raft_message *message)
 {
-	if (node->net != NULL && !pgraft_moved_ignores(node, message))
+	if (node->net != NULL && !pgraft_moved_ignores(node, message) &&
+		!pgraft_replaced_ignores(node, message))
 		(void) pgraft_net_send_message(node->net, message);
 }
 
@@ -567,6 +568,7 @@ pgraft_turn_housekeeping(PgraftNode *node)
 
 	pgraft_node_watch_disk(node);
 	pgraft_moved_watch(node);
+	pgraft_replaced_watch(node);
 	if (node->raft == NULL || node->installing)
 		return;
 	raft_status(node->raft, &status);

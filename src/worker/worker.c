@@ -155,7 +155,7 @@ run_turn(void)
 		raft_tick(node.raft, node.now);
 	if (node.net != NULL)
 		pgraft_net_poll(node.net, node.now);
-	if (node.state == PGRAFT_WORKER_FAILED && !node.moved && node.net != NULL)
+	if (node.net != NULL && !pgraft_peers_should_listen(&node))
 	{
 		/*
 		 * peers must not take a member that does nothing for one that is
@@ -206,7 +206,7 @@ sleep_time(void)
 		deadline = Min(deadline, raft_next_deadline(node.raft));
 	if (node.net != NULL)
 		deadline = Min(deadline, pgraft_net_next_deadline(node.net));
-	else if (pgraft_node_id != 0)
+	else if (pgraft_peers_should_listen(&node))
 		deadline = Min(deadline, node.net_retry_at);
 	deadline = Min(deadline, pgraft_service_deadline(&node));
 	deadline = Min(deadline, pgraft_ha_deadline());

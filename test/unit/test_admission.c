@@ -181,12 +181,41 @@ test_replay(void)
 	ok(knows(7, "node7"), "a new member forgets nobody while it replays");
 }
 
+static bool
+says_replaced(raft_u64 cluster_uid, raft_u64 caller)
+{
+	PgraftFrameHeader header = {.cluster_uid = caller, .from = 2, .to = 1};
+	PgraftHello hello = {0};
+	char		text[128];
+
+	own.cluster_id = "";
+	own.cluster_uid = cluster_uid;
+	return pgraft_admission_judge(&own, &header, &hello, text, sizeof(text)).status == PGRAFT_HELLO_REPLACED;
+}
+
+static void
+test_replaced_cluster(void)
+{
+	raft_u64	first = 0x123456FF00000007; /* its generation wraps around */
+	raft_u64	second = pgraft_admission_next_cluster(first, ~(raft_u64) 0);
+
+	begin(1);
+	reach(1, "1", 0);
+	ok(says_replaced(second, first), "a recovered cluster tells the one before");
+	ok(says_replaced(pgraft_admission_next_cluster(second, 5), first), "it does so after another recovery");
+	ok(!says_replaced(first, second), "an old cluster does not stop the recovered one");
+	ok(!says_replaced(second, pgraft_admission_next_cluster(first, 5)), "two recoveries of one cluster do not stop each other");
+	ok(!says_replaced(second, 0x654321FF00000007), "an unrelated cluster is not stopped");
+	ok(pgraft_admission_next_cluster(0xFF00000001, 0) != 0, "no cluster gets the number of a blank member");
+}
+
 int
 main(void)
 {
 	test_removed_witness();
 	test_false_announcement();
 	test_replay();
+	test_replaced_cluster();
 	raft_destroy(engine);
 	return tap_done();
 }

@@ -8,6 +8,9 @@
  * can do that.  Then an operator must confirm that no other server uses them.  The
  * server may run: it reads the identity file every second.
  *
+ * The same command lets a member go on whose cluster "recover" has replaced by mistake
+ * (src/worker/replaced.c).
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -49,14 +52,21 @@ cmd_accept(int argc, char **argv)
 	memset(&error, 0, sizeof(error));
 	pgraft_io_posix(&io);
 	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
-	if (code == PGRAFT_OK)
+	if (code == PGRAFT_OK && identity.replaced_by == 0)
 	{
 		printf("Nothing to do: \"%s\" was not moved.\n", directory);
 		return CTL_OK;
 	}
-	if (code == PGRAFT_ERR_CLONE)
+	if (code == PGRAFT_OK || code == PGRAFT_ERR_CLONE)
 	{
-		if (!ctl_confirm(&options,
+		if (identity.replaced_by != 0 &&
+			!ctl_confirm(&options,
+						 psprintf("\"pgraftctl recover\" has replaced this cluster, and member %u belongs to the new one.  The old one lacks what was written there.  Are all members of the new cluster stopped for good?",
+								  identity.replaced_by)))
+			return CTL_FAILED;
+		identity.replaced_by = 0;
+		if (code == PGRAFT_ERR_CLONE &&
+			!ctl_confirm(&options,
 						 psprintf("Two servers with the state of member %u would damage cluster \"%s\".  Is \"%s\" the newest copy, and the only one in use?",
 								  identity.node_id, identity.cluster_id, directory)))
 			return CTL_FAILED;

@@ -1,0 +1,171 @@
+/*-------------------------------------------------------------------------
+ *
+ * replaced.c
+ *	  A member that returns after "pgraftctl recover" has replaced its cluster.
+ *
+ * A majority of such members could elect a second primary.  So each member of the new cluster
+ * tells them in its refusal.  The answer comes on a connection that was dialed to a member of
+ * the own configuration, whose certificate was checked.
+ *
+ * A cluster that has worked all the time must go on.  Somebody may have cut off one member, and
+ * recovered it for a drill.  So:
+ *
+ *	1. Only a member that has just returned listens.  It has started lately, or has lately been
+ *	   without a leader for longer than an election takes.
+ *	2. It then neither votes nor stands for election.  It may follow a leader, and forgets what
+ *	   it was told when it no longer counts as just returned.
+ *	3. It stops if it finds no leader, or if it is the leader itself.  The identity file records
+ *	   that, because the new cluster may be out of reach at the next start.
+ *
+ * "pgraftctl accept" takes the record back.  No data is changed here.
+ *
+ * Event loop only.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/worker/replaced.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/timestamp.h"
+
+#include "pgraft/settings.h"
+
+#include "internal.h"
+
+#define LOOK_AGAIN_MS 1000
+#define RECONNECT_MS 1000		/* between two attempts to reach a member */
+
+/* A dial that hangs ends after 5 s.  The next one must have its answer in this time. */
+#define RETURNING_MS 10000
+
+static raft_time election_span(void);
+static void note_leader(PgraftNode *node, const struct raft_status *status);
+static void stop_member(PgraftNode *node);
+
+static raft_time leader_seen = 0;
+static raft_time returning_until = 0;
+static raft_id told_by = 0;		/* 0 = nobody, or it is forgotten */
+static raft_time told_at = 0;
+
+/*
+ * The member opens its log.  A new worker of a server that has run for long does not return from
+ * anywhere: each switchover restarts the processes of the old primary.
+ */
+void
+pgraft_replaced_begin(void)
+{
+	static bool is_first = true;
+
+	if (is_first && TimestampDifferenceExceeds(PgStartTime, MyStartTimestamp, RETURNING_MS))
+		leader_seen = pgraft_monotonic_ms();
+	else
+		leader_seen = 0;
+	is_first = false;
+	told_by = 0;
+}
+
+/* `peer` has refused us as a member of the cluster that it has replaced. */
+void
+pgraft_replaced_told(PgraftNode *node, raft_id peer)
+{
+	if (told_by != 0 || !pgraft_is_member(node, peer))
+		return;
+	told_by = peer;
+	told_at = node->now;
+}
+
+/* Whether this message must be dropped, be it our own or another member's. */
+bool
+pgraft_replaced_ignores(const PgraftNode *node, const struct raft_message *message)
+{
+	return told_by != 0 && node->now < returning_until &&
+		(message->type == RAFT_MSG_PREVOTE || message->type == RAFT_MSG_VOTE ||
+		 message->type == RAFT_MSG_TIMEOUT_NOW);
+}
+
+/* Once per turn. */
+void
+pgraft_replaced_watch(PgraftNode *node)
+{
+	struct raft_status status;
+
+	if (node->raft == NULL)
+		return;
+	raft_status(node->raft, &status);
+	note_leader(node, &status);
+	if (node->now >= returning_until || !pgraft_is_member(node, told_by))
+		told_by = 0;
+	else if (status.state == RAFT_LEADER || node->now >= Max(told_at, leader_seen) + election_span())
+		stop_member(node);
+}
+
+/* The member counts as failed until the identity file changes. */
+void
+pgraft_replaced_wait(PgraftNode *node)
+{
+	char	   *message = psprintf("\"pgraftctl recover\" has replaced the cluster of this server, and member %u belongs to the new one",
+								   node->identity.replaced_by);
+
+	if (strcmp(node->failure, message) != 0)
+		ereport(LOG,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("%s", message),
+				 errdetail("This member has stopped, so that the old cluster does not elect a leader.  Its data is unchanged."),
+				 errhint("Stop this server, empty its directories, and let it join the new cluster.  To keep the old cluster instead, stop all members of the new one, and run: pgraftctl accept -D %s",
+						 pgraft_ha_data_argument())));
+	strlcpy(node->failure, message, sizeof(node->failure));
+	node->state = PGRAFT_WORKER_FAILED;
+	node->moved = false;
+	node->open_again_at = node->now + LOOK_AGAIN_MS;
+	pgraft_peers_note_rival();
+}
+
+/* In this time a member finds the leader of a cluster that works, also across a failover. */
+static raft_time
+election_span(void)
+{
+	return 4 * (raft_time) pgraft_election_timeout + RECONNECT_MS;
+}
+
+/* The gap is measured first, so a leader notices that its machine was suspended. */
+static void
+note_leader(PgraftNode *node, const struct raft_status *status)
+{
+	if (leader_seen == 0 || node->now >= leader_seen + election_span())
+		returning_until = node->now + RETURNING_MS;
+	if (status->state == RAFT_LEADER)
+		leader_seen = node->now;
+	else if (status->leader != 0)
+		leader_seen = status->leader_contact;
+}
+
+static void
+stop_member(PgraftNode *node)
+{
+	PgraftError error;
+	PgraftErrorCode code;
+
+	if (pgraft_ha_shared != NULL)
+		pgraft_ha_fence_now();
+	node->identity.replaced_by = told_by;
+	memset(&error, 0, sizeof(error));
+
+	/* a moved directory must not become the original by this */
+	if (node->moved)
+		code = pgraft_storage_disown(&node->io, node->directory, &node->identity, &error);
+	else
+		code = pgraft_storage_write_identity(&node->io, node->directory, &node->identity, &error);
+	if (code != PGRAFT_OK)
+	{
+		pgraft_node_fail(node, &error, "\"pgraftctl recover\" has replaced its cluster");
+		return;
+	}
+	pgraft_replaced_wait(node);
+	pgraft_service_fail_all(node, node->failure);
+	(void) pgraft_node_close(node);
+}

@@ -1,0 +1,99 @@
+# Copyright (c) 2026, pgraft contributors
+
+# Members that return after "pgraftctl recover" stop, and elect no second primary.  A cluster
+# that has worked all the time goes on.
+# Takes 41 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftHa;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $stopped = "SELECT status FROM pgraft_health WHERE check_name = 'worker' AND detail LIKE '%has replaced the cluster%member 2 belongs%'";
+my $cluster = PgraftHa->new(conf => "pgraft.election_timeout = 1s\n");
+
+$cluster->form;
+$cluster->query(1, 'CREATE TABLE kept AS SELECT 1 AS a');
+recover_after_epochs();
+old_members_return();
+operator_takes_it_back();
+working_cluster_goes_on();
+suspended_cluster_stops();
+done_testing();
+
+# The worker replays its log, and stays long in the first epoch.
+sub recover_after_epochs
+{
+	my $node = $cluster->node(2);
+
+	$cluster->query(1, "SELECT count(pgraft_kv_put('key', repeat('x', 20000))) FROM generate_series(1, 400)");
+	$cluster->query(2, 'SELECT pgraft_switchover(3)');
+	$cluster->wait_synchronous(3);
+	$cluster->query(3, 'INSERT INTO kept VALUES (2)');
+	$cluster->eventually_is(2, 'SELECT sum(a) FROM kept', 3, 'the survivor has WAL of the second epoch');
+	$cluster->kill_all($_) for 1, 3;
+	command_ok([ qw(pgraftctl recover --yes -D), $node->data_dir ], 'recover');
+	ok(slurp_file($node->logfile) !~ /cannot follow the primary/, 'the survivor does not act on an epoch that its worker replays');
+	return;
+}
+
+sub old_members_return
+{
+	my %logged = map { $_ => -s $cluster->node($_)->logfile } 1, 3;
+
+	$cluster->start_node($_) for 1, 3;
+	$cluster->eventually_is($_, $stopped, 'critical', "old member $_ stops, and says why") for 1, 3;
+	unlike(slurp_file($cluster->node($_)->logfile, $logged{$_}), qr/became leader|follows leader/, "old member $_ never had a leader") for 1, 3;
+	ok(!($cluster->try_query($_, 'INSERT INTO kept VALUES (10)', 10))[0], "old member $_ accepts no write") for 1, 3;
+	ok(($cluster->try_query(2, 'INSERT INTO kept VALUES (100)', 10))[0], 'the new cluster is undisturbed');
+
+	$cluster->kill_all($_) for 1, 2, 3;
+	$cluster->start_node($_) for 1, 3;
+	$cluster->eventually_is($_, $stopped, 'critical', "old member $_ remembers it while the new cluster is down") for 1, 3;
+	cmp_ok($cluster->query(1, 'SELECT loop_turns FROM pg_stat_pgraft'), '<', 1000, 'a worker that has stopped sleeps');
+	return;
+}
+
+sub operator_takes_it_back
+{
+	for my $id (1, 3)
+	{
+		my ($command) = slurp_file($cluster->node($id)->logfile) =~ /HINT: .* run: (pgraftctl accept .*)/;
+
+		command_fails_like([ 'sh', '-c', $command ], qr/--yes/, "accept of member $id asks first");
+		command_ok([ 'sh', '-c', "$command --yes" ], "the command in the log of member $id works");
+	}
+	is($cluster->query($cluster->wait_primary, 'SELECT sum(a) FROM kept'), 3, 'the old cluster goes on with its data');
+	return;
+}
+
+# As after a drill with a member that was cut off.
+sub working_cluster_goes_on
+{
+	my $primary = $cluster->wait_primary;
+	my $standby = 4 - $primary;
+	my $began = time;
+
+	$cluster->wait_until('the members no longer count as just returned', sub { time > $began + 11 });
+	$cluster->start_node(2);
+	$cluster->eventually_is($_, "SELECT DISTINCT status FROM pgraft_health WHERE check_name = 'cluster identity'", 'critical', "member $_ reports the other cluster") for 1, 3;
+	$cluster->query($standby, "SELECT pgraft_switchover($standby)");
+	$cluster->wait_until('the new primary leads', sub { $cluster->ask($standby, "SELECT pgraft_transfer_leadership($standby)") });
+	is($cluster->query($standby, $stopped), '', 'a cluster that has worked meanwhile goes on, and can elect');
+	return;
+}
+
+sub suspended_cluster_stops
+{
+	my $began;
+
+	$cluster->eventually_is($_, 'SELECT pgraft_get_leader() IS NOT NULL', 't', "member $_ has a leader") for 1, 3;
+	$cluster->freeze_all($_) for 1, 3;
+	$began = time;
+	$cluster->wait_until('more time has passed than an election takes', sub { time > $began + 6 });
+	$cluster->thaw($_) for 1, 3;
+	$cluster->eventually_is($_, $stopped, 'critical', "member $_ stops after its machine was suspended") for 1, 3;
+	return;
+}
