@@ -20,29 +20,32 @@ recover_after_epochs();
 old_members_return();
 operator_takes_it_back();
 working_cluster_goes_on();
-suspended_cluster_stops();
+frozen_cluster_stops();
 done_testing();
 
-# The worker replays its log, and stays long in the first epoch.
+# The worker replays its log.  It logs the changes of a document that the server may act on.
 sub recover_after_epochs
 {
 	my $node = $cluster->node(2);
 
-	$cluster->query(1, "SELECT count(pgraft_kv_put('key', repeat('x', 20000))) FROM generate_series(1, 400)");
 	$cluster->query(2, 'SELECT pgraft_switchover(3)');
 	$cluster->wait_synchronous(3);
 	$cluster->query(3, 'INSERT INTO kept VALUES (2)');
 	$cluster->eventually_is(2, 'SELECT sum(a) FROM kept', 3, 'the survivor has WAL of the second epoch');
 	$cluster->kill_all($_) for 1, 3;
+	my $logged = -s $node->logfile;
 	command_ok([ qw(pgraftctl recover --yes -D), $node->data_dir ], 'recover');
-	ok(slurp_file($node->logfile) !~ /cannot follow the primary/, 'the survivor does not act on an epoch that its worker replays');
+	ok(slurp_file($node->logfile, $logged) !~ /LOG: +pgraft epoch 1,|cannot follow the primary/, 'the survivor does not act on an epoch that its worker replays');
 	return;
 }
 
 sub old_members_return
 {
 	my %logged = map { $_ => -s $cluster->node($_)->logfile } 1, 3;
+	my $places = join(',', map { "node$_=localhost:" . $cluster->port($_) } 1 .. 3);
 
+	# this one knows two addresses of the survivor
+	$cluster->node(3)->append_conf('postgresql.conf', "pgraft.initial_cluster = '$places'");
 	$cluster->start_node($_) for 1, 3;
 	$cluster->eventually_is($_, $stopped, 'critical', "old member $_ stops, and says why") for 1, 3;
 	unlike(slurp_file($cluster->node($_)->logfile, $logged{$_}), qr/became leader|follows leader/, "old member $_ never had a leader") for 1, 3;
@@ -85,7 +88,7 @@ sub working_cluster_goes_on
 	return;
 }
 
-sub suspended_cluster_stops
+sub frozen_cluster_stops
 {
 	my $began;
 
@@ -94,6 +97,6 @@ sub suspended_cluster_stops
 	$began = time;
 	$cluster->wait_until('more time has passed than an election takes', sub { time > $began + 6 });
 	$cluster->thaw($_) for 1, 3;
-	$cluster->eventually_is($_, $stopped, 'critical', "member $_ stops after its machine was suspended") for 1, 3;
+	$cluster->eventually_is($_, $stopped, 'critical', "member $_ stops after it was frozen") for 1, 3;
 	return;
 }

@@ -670,7 +670,12 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 	}
 	peer->n_failed++;
 	round_failed(peer, reason);
-	if (why == END_GREETING && !elsewhere && !peer->removed)
+
+	/*
+	 * a member of the cluster that has replaced ours accepts us at neither
+	 * place
+	 */
+	if (why == END_GREETING && (!elsewhere || conn->refusal == PGRAFT_HELLO_REPLACED) && !peer->removed)
 	{
 		int			retry = conn->refusal == PGRAFT_HELLO_UNPROVEN ? UNPROVEN_RETRY_MS : REFUSED_RETRY_MS;
 

@@ -186,7 +186,7 @@ extern bool pgraft_node_open(PgraftNode *node, PgraftError *error);
 /* ---- replaced.c ---- */
 extern void pgraft_replaced_begin(void);
 extern void pgraft_replaced_told(PgraftNode *node, raft_id peer);
-extern bool pgraft_replaced_ignores(const PgraftNode *node, const struct raft_message *message);
+extern bool pgraft_replaced_ignores(const struct raft_message *message);
 extern void pgraft_replaced_watch(PgraftNode *node);
 extern void pgraft_replaced_wait(PgraftNode *node);
 

@@ -463,7 +463,7 @@ on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *pa
 				return 1;
 			}
 			pgraft_moved_note_commit(node, &message);
-			if (!pgraft_moved_ignores(node, &message) && !pgraft_replaced_ignores(node, &message))
+			if (!pgraft_moved_ignores(node, &message) && !pgraft_replaced_ignores(&message))
 				say_refused(node, &message, raft_receive(node->raft, &message));
 			return 0;
 		case PGRAFT_FRAME_REQUEST:

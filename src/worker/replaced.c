@@ -13,7 +13,7 @@
  *	1. Only a member that has just returned listens.  It has started lately, or has lately been
  *	   without a leader for longer than an election takes.
  *	2. It then neither votes nor stands for election.  It may follow a leader, and forgets what
- *	   it was told when it no longer counts as just returned.
+ *	   it was told if it still hears one when it no longer counts as just returned.
  *	3. It stops if it finds no leader, or if it is the leader itself.  The identity file records
  *	   that, because the new cluster may be out of reach at the next start.
  *
@@ -44,7 +44,7 @@
 #define RETURNING_MS 10000
 
 static raft_time election_span(void);
-static void note_leader(PgraftNode *node, const struct raft_status *status);
+static void note_absence(const PgraftNode *node);
 static void stop_member(PgraftNode *node);
 
 static raft_time leader_seen = 0;
@@ -73,7 +73,8 @@ pgraft_replaced_begin(void)
 void
 pgraft_replaced_told(PgraftNode *node, raft_id peer)
 {
-	if (told_by != 0 || !pgraft_is_member(node, peer))
+	note_absence(node);
+	if (told_by != 0 || node->now >= returning_until || !pgraft_is_member(node, peer))
 		return;
 	told_by = peer;
 	told_at = node->now;
@@ -81,9 +82,9 @@ pgraft_replaced_told(PgraftNode *node, raft_id peer)
 
 /* Whether this message must be dropped, be it our own or another member's. */
 bool
-pgraft_replaced_ignores(const PgraftNode *node, const struct raft_message *message)
+pgraft_replaced_ignores(const struct raft_message *message)
 {
-	return told_by != 0 && node->now < returning_until &&
+	return told_by != 0 &&
 		(message->type == RAFT_MSG_PREVOTE || message->type == RAFT_MSG_VOTE ||
 		 message->type == RAFT_MSG_TIMEOUT_NOW);
 }
@@ -97,8 +98,12 @@ pgraft_replaced_watch(PgraftNode *node)
 	if (node->raft == NULL)
 		return;
 	raft_status(node->raft, &status);
-	note_leader(node, &status);
-	if (node->now >= returning_until || !pgraft_is_member(node, told_by))
+	note_absence(node);
+	if (status.state == RAFT_LEADER)
+		leader_seen = node->now;
+	else if (status.leader != 0)
+		leader_seen = status.leader_contact;
+	if (leader_seen >= returning_until || !pgraft_is_member(node, told_by))
 		told_by = 0;
 	else if (status.state == RAFT_LEADER || node->now >= Max(told_at, leader_seen) + election_span())
 		stop_member(node);
@@ -132,16 +137,17 @@ election_span(void)
 	return 4 * (raft_time) pgraft_election_timeout + RECONNECT_MS;
 }
 
-/* The gap is measured first, so a leader notices that its machine was suspended. */
+/* The engine's clock stands still while the machine is suspended, so another one is asked, too. */
 static void
-note_leader(PgraftNode *node, const struct raft_status *status)
+note_absence(const PgraftNode *node)
 {
-	if (leader_seen == 0 || node->now >= leader_seen + election_span())
+	static raft_time looked_at = 0;
+	raft_time	since_boot = (raft_time) (pgraft_boottime_us() / 1000);
+
+	if (leader_seen == 0 || node->now >= leader_seen + election_span() ||
+		(looked_at != 0 && since_boot >= looked_at + election_span()))
 		returning_until = node->now + RETURNING_MS;
-	if (status->state == RAFT_LEADER)
-		leader_seen = node->now;
-	else if (status->leader != 0)
-		leader_seen = status->leader_contact;
+	looked_at = since_boot;
 }
 
 static void

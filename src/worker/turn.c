@@ -111,7 +111,7 @@ static void
 send_message(PgraftNode *node, const struct raft_message *message)
 {
 	if (node->net != NULL && !pgraft_moved_ignores(node, message) &&
-		!pgraft_replaced_ignores(node, message))
+		!pgraft_replaced_ignores(message))
 		(void) pgraft_net_send_message(node->net, message);
 }
 
