@@ -103,7 +103,7 @@ sub starts { return scalar(() = slurp_file($log) =~ /starting PostgreSQL/g); }
 sub changes_that_wait
 {
 	my $file = "$data{1}/postgresql.auto.conf";
-	my $length = -s $file;
+	my $original = slurp_file($file);
 	my @check = ('adopt', @shop, '--check', '--port', $consensus_port{1});
 
 	append_to_file($file, "shared_preload_libraries = 'auto_explain, auth_delay'\nmax_connections = 111\n");
@@ -113,7 +113,9 @@ sub changes_that_wait
 	like($plan, qr/Files that change:.*\Q$file\E/s, 'the plan names the file of ALTER SYSTEM');
 	append_to_file($file, "port = $port{2}\n");
 	refused(\@check, 1, qr/a change of "port" waits for a restart/, 'adopt of a server whose port would change');
-	truncate($file, $length) or die "could not truncate \"$file\": $!";
+	truncate($file, 0) or die "could not truncate \"$file\": $!";
+	succeeds(\@check, qr/shared_preload_libraries = 'pgraft'/, 'adopt --check after a library was removed');
+	append_to_file($file, $original);
 	return;
 }
 

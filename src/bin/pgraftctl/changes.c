@@ -31,10 +31,16 @@
 #define LEAST_SLOTS 10
 #define LEAST_WORKERS 8
 
-/* Lines of the files that wait for a restart, also if nobody has reloaded them */
+/*
+ * Names and values that wait for a restart, also if nobody has reloaded the files: lines that
+ * were changed, and lines that were removed.
+ */
 #define WAITING \
-	" FROM pg_catalog.pg_file_settings f JOIN pg_catalog.pg_settings s ON lower(s.name) = lower(f.name)" \
-	" WHERE f.error IS NOT NULL AND s.context = 'postmaster' AND s.source NOT IN ('command line', 'override')"
+	" FROM (SELECT s.name, coalesce(f.setting, s.boot_val) AS value FROM pg_catalog.pg_settings s" \
+	" LEFT JOIN (SELECT DISTINCT ON (lower(name)) * FROM pg_catalog.pg_file_settings" \
+	" ORDER BY lower(name), seqno DESC) f ON lower(f.name) = lower(s.name)" \
+	" WHERE s.context = 'postmaster' AND s.source NOT IN ('command line', 'override')" \
+	" AND (f.error IS NOT NULL OR f.name IS NULL AND s.source = 'configuration file' AND s.setting <> s.boot_val)) s"
 
 static void check_server(const CtlOptions *options, const char *name, CtlRecord *record,
 						 CtlChanges *changes);
@@ -356,7 +362,7 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 static void
 print_waiting(const CtlChanges *changes)
 {
-	char	   *lines = ask(changes, "SELECT string_agg(format('  %s = %L    (now %L)', s.name, f.setting,"
+	char	   *lines = ask(changes, "SELECT string_agg(format('  %s = %L    (now %L)', s.name, s.value,"
 							" pg_catalog.current_setting(s.name)), $1 ORDER BY s.name)" WAITING, "\n");
 
 	if (lines != NULL)
@@ -392,7 +398,7 @@ ask(const CtlChanges *changes, const char *sql, const char *parameter)
 static char *
 next_setting(const CtlChanges *changes, const char *name)
 {
-	char	   *value = ask(changes, "SELECT f.setting" WAITING " AND s.name = $1 ORDER BY f.seqno DESC LIMIT 1", name);
+	char	   *value = ask(changes, "SELECT s.value" WAITING " WHERE s.name = $1", name);
 
 	return value != NULL ? value : setting(changes, name);
 }
