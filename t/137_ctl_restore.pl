@@ -30,6 +30,7 @@ for my $id (2, 3)
 wait_counting(1, 2, 3);
 refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/was not restored to a point in time.*recovery\.signal/s, 'restore of a server that was not restored');
 
+sql(1, "SET application_name = pgraftctl; ALTER ROLE pgraft_node1 PASSWORD 'older'");
 drop_table('first');
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$_}) for 2, 3, 1;
 restore_member('first');
@@ -41,6 +42,7 @@ wait_until('the restored server answers', sub { defined ask(1, 'SELECT pg_is_in_
 @held = ();
 start_run($_) for 2, 3;
 everywhere('first');
+wait_until('the supervisor has made the role of the restored member', \&can_log_in);
 like(said(1), qr/no other member runs: the cluster will continue with this data/, 'the supervisor says why the restored data counts');
 
 drop_table('second');
@@ -71,8 +73,7 @@ sub before_the_roles
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 	restore_member('third');
 	succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary/, 'restore to a time with other passwords');
-	command_ok([ 'psql', '-Xw', '-c', 'IDENTIFY_SYSTEM', "host=127.0.0.1 port=$port{1} user=pgraft_node1 passfile=$data{1}.pgpass replication=true" ],
-		'the restored member can log in');
+	ok(can_log_in(), 'the restored member can log in');
 	wait_until('the supervisor names a command', sub { said(2) =~ $advice });
 	command_ok([ 'sh', '-c', (said(2) =~ $advice)[0] ], 'the command of the supervisor works as printed');
 	my (undef, undef, $error) = pgraftctl('rejoin', '--yes', '--timeout', 5, '-D', $data{3});
@@ -81,6 +82,11 @@ sub before_the_roles
 	succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Done/, 'rejoin with the new role');
 	everywhere('third');
 	return;
+}
+
+sub can_log_in
+{
+	return run_log([ 'psql', '-Xw', '-c', 'IDENTIFY_SYSTEM', "host=127.0.0.1 port=$port{1} user=pgraft_node1 passfile=$data{1}.pgpass replication=true" ]);
 }
 
 # A backup is older than the table's end.

@@ -487,6 +487,9 @@ ctl_make_role(PGconn *connection, const char *data_directory, const char *name)
 		return false;
 	}
 
+	/* the standbys that a commit would wait for may lack their roles */
+	PQclear(ctl_query(connection, "SET synchronous_commit = local", 0, NULL, &code));
+
 	/* the server, and so its log, sees only what it stores */
 	literal = PQescapeLiteral(connection, identifier, strlen(identifier));
 	PQclear(ctl_query(connection,

@@ -34,7 +34,6 @@
 static bool recover_to_target(const CtlOptions *options);
 static bool find_restored(const char *data_directory, uint32 *timeline);
 static int	wait_for_role(const CtlOptions *options);
-static void renew_login(const char *data_directory);
 static bool has_leader(const char *data_directory);
 
 int
@@ -141,7 +140,7 @@ wait_for_role(const CtlOptions *options)
 		ctl_look_at_own(directory, &own);
 		if (own.is_primary)
 		{
-			renew_login(directory);
+			ctl_renew_login(directory);
 			printf("Done.  This server is the primary, with the restored data.\n");
 			return CTL_OK;
 		}
@@ -158,30 +157,6 @@ wait_for_role(const CtlOptions *options)
 	pg_log_error("the data is restored, but this server did not become the primary in time");
 	pg_log_error_hint("See pgraft_health on this server.  The wish stays, so the server goes on trying.");
 	return CTL_FAILED;
-}
-
-/*
- * This member may have joined after the recovery target.  It would miss its role only after the
- * next failover.  The commit may wait for standbys, so it is made only if it is needed.
- */
-static void
-renew_login(const char *data_directory)
-{
-	char	   *name = ctl_read_setting(data_directory, "pgraft.name");
-	char	   *host = ctl_read_setting(data_directory, "pgraft.postgres_address");
-	PGconn	   *own = ctl_connect_to_own(data_directory);
-
-	if (PQstatus(own) == CONNECTION_OK && name != NULL && host != NULL && ctl_has_role(data_directory, name))
-	{
-		PGconn	   *member = ctl_connect_within(psprintf("%s host='%s' port=%s replication=true",
-														 ctl_read_login(data_directory), host, PQport(own)),
-												ANSWER_SECONDS);
-
-		if (PQstatus(member) != CONNECTION_OK && !ctl_make_role(own, data_directory, name))
-			pg_log_warning("this member may be unable to log in when it is a standby");
-		PQfinish(member);
-	}
-	PQfinish(own);
 }
 
 /* Unknown counts as yes: this server ends all sessions when it changes its role. */

@@ -43,6 +43,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "pgraft/restored.h"
+
 #define LOOK_INTERVAL_MS 1000
 #define TAKEN_OVER_MS 50		/* between two looks whether such a server has
 								 * ended */
@@ -65,6 +67,7 @@ typedef struct Life
 	PgraftTask	task;			/* for which it was stopped; id 0 = for none */
 	int			status;			/* of waitpid() */
 	char	   *said;			/* the role, or why it is not known */
+	bool		restores;		/* its data is to become the cluster's */
 } Life;
 
 static int	check(const CtlOptions *options);
@@ -232,6 +235,8 @@ live(const CtlOptions *options, Life *life)
 {
 	pid_t		postmaster = ctl_server_pid(options->data_directory);
 
+	life->restores = access(psprintf("%s/recovery.signal", options->data_directory), F_OK) == 0 ||
+		access(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(options->data_directory)), F_OK) == 0;
 	life->taken_over = ctl_is_server(postmaster, options->data_directory);
 	if (life->taken_over)
 		pg_log_info("taking over the server in \"%s\", process %d", options->data_directory,
@@ -313,6 +318,11 @@ look(const CtlOptions *options, pid_t postmaster, Life *life)
 	stuck = own.role != NULL && (strcmp(own.role, "reclone") == 0 || strcmp(own.role, "rewind") == 0);
 	restored = stuck && ctl_was_restored(options->data_directory, own.timeline);
 	tell(options, &own, stuck, restored, life);
+	if (life->restores && own.is_primary)
+	{
+		life->restores = false;
+		ctl_renew_login(options->data_directory);
+	}
 	if (stuck && !restored && ctl_now_ms() >= next_mending)
 		life->mend = find_source(options, &life->source);
 	if (own.silent && ctl_is_replaced(options->data_directory))

@@ -399,6 +399,7 @@ extern void ctl_append_argument(PQExpBuffer text, const char *name, const char *
 extern bool ctl_was_restored(const char *data_directory, uint32 timeline);
 extern void ctl_report_restored(const char *data_directory);
 extern bool ctl_wish_restored(const char *data_directory, bool always, uint32 timeline);
+extern void ctl_renew_login(const char *data_directory);
 extern void ctl_look_for_restore(const char *data_directory);
 
 /* ---- task.c: path is that of the file ---- */
