@@ -31,7 +31,17 @@ still_managed();
 does_not_start();
 killed_and_undone();
 killed_until_it_is_a_member();
+port_of_the_command_line();
 done_testing();
+
+sub port_of_the_command_line
+{
+	system_or_bail('sed', '-i', '/^port\|^unix_socket/d', "$data{1}/postgresql.conf");
+	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log", '-o', "-p $port{1} -k $sockets");
+	succeeds([@adopt], qr/is the primary, on port @{[ $port{1} ]}\..*--from 'host=\Q$sockets\E port=@{[ $port{1} ]} /s, 'adopt of a server whose port is an option');
+	command_like([ 'postgres', '-D', $data{1}, '-C', 'port' ], qr/^@{[ $port{1} ]}$/, 'a start without options has that port');
+	return;
+}
 
 sub fingerprint
 {

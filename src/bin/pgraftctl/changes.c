@@ -79,11 +79,6 @@ ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record, cons
 	}
 	options->user = pg_strdup(PQuser(changes->connection));
 	options->postgres_port = (int) strtol(setting(changes, "port"), NULL, 10);
-
-	/* a copy of the files does not tell the next member */
-	if (changes->repeats_options)
-		options->socket_directory = ask(changes, "SELECT setting FROM pg_catalog.pg_settings"
-										" WHERE name = $1 AND source = 'command line'", "unix_socket_directories");
 	record->main_file = setting(changes, "config_file");
 	record->hba_file = setting(changes, "hba_file");
 	changes->settings = pg_strdup("");
@@ -275,20 +270,19 @@ change(CtlChanges *changes, const char *name, const char *value)
 
 /*
  * A server may have options that its files lack.  pg_ctl repeats them at a restart, but
- * the packager's way to start a server does not know them.
+ * the packager's way to start a server does not know them, nor does "pgraftctl run".
  */
 static void
 keep_options(CtlChanges *changes)
 {
+	const char *of_packager = changes->repeats_options ? "" : "unix_socket_directories";
 	int			code;
 	PGresult   *rows;
 	int			i;
 
-	if (changes->repeats_options)
-		return;
 	rows = ctl_query(changes->connection, "SELECT name, setting FROM pg_catalog.pg_settings"
 					 " WHERE source = 'command line' AND context <> 'internal'"
-					 " AND name !~ '_file$' AND name NOT IN ('data_directory', 'unix_socket_directories')", 0, NULL, &code);
+					 " AND name !~ '_file$' AND name NOT IN ('data_directory', $1)", 1, &of_packager, &code);
 	for (i = 0; i < PQntuples(rows); i++)
 		if (!ctl_sets(changes->settings, PQgetvalue(rows, i, 0)) &&
 			!ctl_sets(changes->redundant, PQgetvalue(rows, i, 0)))

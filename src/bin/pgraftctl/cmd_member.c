@@ -527,8 +527,7 @@ ctl_local_conninfo(const CtlOptions *options)
 char *
 ctl_local_place(const CtlOptions *options)
 {
-	char	   *directories = options->socket_directory != NULL ? pg_strdup(options->socket_directory) :
-		ctl_read_setting(options->data_directory, "unix_socket_directories");
+	char	   *directories = ctl_read_setting(options->data_directory, "unix_socket_directories");
 	PQExpBuffer text = createPQExpBuffer();
 
 	if (directories == NULL || directories[0] == '\0')
