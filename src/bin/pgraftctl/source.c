@@ -36,6 +36,8 @@
 								 * then */
 #define STILL_PRIMARY_MS 5000	/* for a lease that is late, or a broken
 								 * connection */
+#define REFUSED_MS 10000		/* the server that refuses the password may be
+								 * an outdated one */
 #define CONNECT_OPTIONS "target_session_attrs=any"
 
 /* A connection string, taken apart. */
@@ -80,7 +82,8 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 				 const char *cluster, CtlSource *source)
 {
 	static char *said = NULL;
-	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+	int64		began = ctl_now_ms();
+	int64		end = began + (int64) seconds * 1000;
 	int64		fenced_since = 0;
 	CtlWait		wait;
 
@@ -122,7 +125,8 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 		}
 		else
 			ctl_forget_source(&candidates.fenced);
-		again = !found && candidates.answered && !ctl_end_requested && ctl_now_ms() < end;
+		again = !found && candidates.answered && !ctl_end_requested &&
+			ctl_now_ms() < (was_password_refused(&candidates) ? Min(end, began + REFUSED_MS) : end);
 		if (again)
 			ctl_say_waiting(&wait, "a primary", candidates.reasons->data, seconds);
 		else if (!found && (said == NULL || strcmp(said, candidates.reasons->data) != 0))
