@@ -1127,7 +1127,9 @@ CREATE VIEW pgraft_health AS
 		CASE WHEN worker_state = 'running' THEN 'ok' WHEN majority = 'awaited' THEN 'warning' ELSE 'critical' END AS status,
 		coalesce(nullif(failure, ''), 'The worker is '
 			|| CASE WHEN worker_state <> 'running' AND majority = 'awaited' THEN 'starting' ELSE worker_state END || '.') AS detail,
-		CASE WHEN worker_state <> 'running' AND majority <> 'awaited' THEN 'See the server log.' END AS hint
+		CASE WHEN failure LIKE '% has replaced the cluster %'
+			THEN 'Stop this server and its supervisor, empty its directories, and let it join the new cluster.  The server log says how to keep the old one.'
+			WHEN worker_state <> 'running' AND majority <> 'awaited' THEN 'See the server log.' END AS hint
 	FROM pgraft_stat(), pgraft_majority() AS majority
 	UNION ALL
 	SELECT 'leader', CASE WHEN leader IS NOT NULL THEN 'ok' WHEN majority = 'awaited' THEN 'warning' ELSE 'critical' END,
@@ -1237,7 +1239,7 @@ CREATE VIEW pgraft_health AS
 			WHEN may_fail = 0 AND by_hand THEN 'No other member becomes the primary by itself: the loss of the primary stops all writes.'
 			WHEN may_fail = 0 THEN 'No more members may fail: the loss of one can stop all writes.'
 			ELSE may_fail || CASE may_fail WHEN 1 THEN ' more member may fail.' ELSE ' more members may fail at the same time.' END END,
-		CASE WHEN own_role = 'failed' OR majority = 'awaited' THEN NULL
+		CASE WHEN own_role = 'failed' OR majority = 'awaited' OR pgraft_get_worker_state() = 'failed' THEN NULL
 			WHEN majority = 'lost' THEN 'Start the missing members.  If they are lost for good, "pgraftctl recover -D '
 				|| data_argument || '" makes a new cluster from this member.'
 			WHEN NOT confirmed THEN 'Start the missing members.'

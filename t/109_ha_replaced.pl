@@ -7,12 +7,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $stopped = "SELECT status FROM pgraft_health WHERE check_name = 'worker' AND detail LIKE '%has replaced the cluster%member 2 belongs%'";
-my $cluster = PgraftHa->new(conf => "pgraft.election_timeout = 1s\n");
+my $cluster = PgraftHttp->new(conf => "pgraft.election_timeout = 1s\n");
 
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE kept AS SELECT 1 AS a');
@@ -55,6 +55,9 @@ sub old_members_return
 	$cluster->kill_all($_) for 1, 2, 3;
 	$cluster->start_node($_) for 1, 3;
 	$cluster->eventually_is($_, $stopped, 'critical', "old member $_ remembers it while the new cluster is down") for 1, 3;
+	$cluster->wait_until('the old member answers load balancers', sub { $cluster->status_of(1, '/liveness') == 200 });
+	is($cluster->status_of(1, '/replica'), 503, 'load balancers send no readers to an old member');
+	unlike($cluster->query(1, 'SELECT hint FROM pgraft_health'), qr/Start the missing members/, 'nobody is advised to start more old members');
 	cmp_ok($cluster->query(1, 'SELECT loop_turns FROM pg_stat_pgraft'), '<', 1000, 'a worker that has stopped sleeps');
 	return;
 }

@@ -48,6 +48,8 @@ typedef struct PgraftStatus
 {
 	int			worker_state;	/* PgraftWorkerState */
 	int			worker_pid;		/* 0 = none */
+	bool		replaced;		/* "recover" has made another cluster of this
+								 * one */
 	char		failure[512];	/* worker_state FAILED, or the last refusal to
 								 * start; "" = none */
 	raft_u64	cluster_uid;

@@ -67,7 +67,8 @@ pgraft_http_look(void)
 	view.pending_restart = pending_restart;
 	view.recovers = RecoveryInProgress();
 	view.state = view.recovers && !HotStandbyActive() ? PGRAFT_HTTP_STARTING :
-		view.local.role == PGRAFT_HA_ROLE_REWIND || view.local.role == PGRAFT_HA_ROLE_FAILED ?
+		view.local.role == PGRAFT_HA_ROLE_REWIND || view.local.role == PGRAFT_HA_ROLE_FAILED ||
+		view.status.replaced ?
 		PGRAFT_HTTP_START_FAILED : PGRAFT_HTTP_RUNNING;
 	view.role = find_role(&view);
 	view.has_leader = knows_leader(&view);

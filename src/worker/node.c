@@ -110,6 +110,7 @@ pgraft_node_begin(PgraftNode *node)
 		return;
 	}
 	node->identity = identity;
+	node->status.replaced = false;
 	if (code == PGRAFT_OK)
 		node->moved = false;	/* an operator may have said so */
 	if (identity.replaced_by != 0)

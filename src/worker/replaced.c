@@ -121,10 +121,11 @@ pgraft_replaced_wait(PgraftNode *node)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("%s", message),
 				 errdetail("This member has stopped, so that the old cluster does not elect a leader.  Its data is unchanged."),
-				 errhint("Stop this server, empty its directories, and let it join the new cluster.  To keep the old cluster instead, stop all members of the new one, and run: pgraftctl accept -D %s",
+				 errhint("Save what only this server has.  Then stop it, empty its directories, and let it join the new cluster.  To keep the old cluster instead, stop and empty all members of the new one, and run: pgraftctl accept -D %s",
 						 pgraft_ha_data_argument())));
 	strlcpy(node->failure, message, sizeof(node->failure));
 	node->state = PGRAFT_WORKER_FAILED;
+	node->status.replaced = true;
 	node->moved = false;
 	node->open_again_at = node->now + LOOK_AGAIN_MS;
 	pgraft_peers_note_rival();

@@ -61,7 +61,7 @@ cmd_accept(int argc, char **argv)
 	{
 		if (identity.replaced_by != 0 &&
 			!ctl_confirm(&options,
-						 psprintf("\"pgraftctl recover\" has replaced this cluster, and member %u belongs to the new one.  The old one lacks what was written there.  Are all members of the new cluster stopped for good?",
+						 psprintf("\"pgraftctl recover\" has replaced this cluster, and member %u belongs to the new one.  The old one lacks what was written there.  One of its members that starts again is a second primary, and can stop the old cluster.  Are they all stopped, and their directories emptied?",
 								  identity.replaced_by)))
 			return CTL_FAILED;
 		identity.replaced_by = 0;
