@@ -41,11 +41,20 @@ ctl_connect(const CtlOptions *options)
 {
 	int64		end = ctl_now_ms() + RECONNECT_MS;
 	PGconn	   *connection = connect_anywhere(options);
+	bool		has_spare_try = true;
 
-	/* a change of the role can end a session right after its login, too */
-	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end &&
-		   (PQparameterStatus(connection, "server_version") != NULL || is_starting(options)))
+	/*
+	 * A change of the role can end a session during or right after its login.
+	 * The change can be over before we ask about it, so one failure proves
+	 * nothing.
+	 */
+	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end)
 	{
+		bool		changes = PQparameterStatus(connection, "server_version") != NULL || is_starting(options);
+
+		if (!changes && (!has_spare_try || ctl_now_ms() >= end))
+			break;
+		has_spare_try = changes;
 		PQfinish(connection);
 		ctl_pause(RETRY_MS);
 		connection = connect_anywhere(options);
