@@ -77,8 +77,11 @@ sub step
 	do
 	{
 		($status, $said) = run_in($block->{where}, $block->{text});
-		my %line = map { pattern($_) => 1 } split /\n/, $said;
-		@missing = grep { !$line{ pattern($_) } } @{ $block->{wanted} };
+		my %lines;
+
+		# the lines of two standbys differ only in numbers, and both must be there
+		$lines{ pattern($_) }++ for split /\n/, $said;
+		@missing = grep { --$lines{ pattern($_) } < 0 } @{ $block->{wanted} };
 	} while (($status ne '0' || @missing) && $block->{text} =~ $looks && time() < $end);
 
 	print $said;    # into the log of the test
