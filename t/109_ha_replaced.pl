@@ -32,9 +32,15 @@ sub recover_after_epochs
 	$cluster->wait_synchronous(3);
 	$cluster->query(3, 'INSERT INTO kept VALUES (2)');
 	$cluster->eventually_is(2, 'SELECT sum(a) FROM kept', 3, 'the survivor has WAL of the second epoch');
-	$cluster->kill_all($_) for 1, 3;
 	my $logged = -s $node->logfile;
-	command_ok([ qw(pgraftctl recover --yes -D), $node->data_dir ], 'recover');
+
+	# the command comes while the survivor still believes in its majority
+	$cluster->freeze_all($_) for 1, 3;
+	my $command = IPC::Run::start([ qw(pgraftctl failover 2 --allow-data-loss --yes -h), $node->host, '-p', $node->port ], '>&', \my $said);
+	$cluster->wait_until('the command waits for the cluster',
+		sub { $cluster->ask(2, "SELECT 1 FROM pg_stat_activity WHERE backend_type = 'client backend' AND wait_event_type = 'Extension'") });
+	$cluster->kill_frozen($_) for 1, 3;
+	ok($command->finish, 'a forced failover just after the loss of the majority recovers') or diag($said);
 	ok(slurp_file($node->logfile, $logged) !~ /LOG: +pgraft epoch 1,|cannot follow the primary/, 'the survivor does not act on an epoch that its worker replays');
 	return;
 }

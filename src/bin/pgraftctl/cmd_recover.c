@@ -28,7 +28,10 @@
 
 #define COMMAND_SECONDS 60
 #define ANSWER_SECONDS 5
+#define NOTICE_LOSS_MS 10000	/* connections to a machine without power have
+								 * ended by then */
 
+static bool confirms_read(PGconn *connection);
 static int	make_cluster(PGconn *connection, const CtlOptions *options);
 static int	become_primary(PGconn *connection, const CtlOptions *options);
 
@@ -136,15 +139,42 @@ ctl_recovery_has_died(const char *data_directory)
 		access(psprintf("%s/recovery.signal", data_directory), F_OK) == 0;
 }
 
+/*
+ * Whether the target is this member, and has no majority.  A member believes in the others for a
+ * while after their end, and has no leader during each election.
+ * Only a linearizable read proves that they are there.
+ */
 bool
 ctl_has_lost_majority(PGconn *connection, const char *target)
 {
-	int			code;
-	char	   *lost = ctl_query_text(connection,
-									  "SELECT pgraft_get_leader() IS NULL AND may_fail < 0 AND $1::int = current_setting('pgraft.node_id')::int"
-									  " FROM pgraft_resilience()", 1, &target, &code);
+	static const char *const question =
+		"SELECT pgraft_get_leader() IS NULL AND may_fail < 0 FROM pgraft_resilience()"
+		" WHERE $1::int = current_setting('pgraft.node_id')::int";
+	int64		end = ctl_now_ms() + NOTICE_LOSS_MS;
 
-	return lost != NULL && strcmp(lost, "t") == 0;
+	while (!confirms_read(connection))
+	{
+		int			code;
+		PGresult   *lost = ctl_read(connection, question, 1, &target, &code);
+		bool		is_target = PQntuples(lost) == 1;
+		bool		is_lost = is_target && PQgetvalue(lost, 0, 0)[0] == 't';
+
+		PQclear(lost);
+		if (is_lost || !is_target || ctl_now_ms() >= end || ctl_end_requested)
+			return is_lost;
+		ctl_pause(200);
+	}
+	return false;
+}
+
+static bool
+confirms_read(PGconn *connection)
+{
+	PGresult   *result = ctl_ask(connection, "SELECT pgraft_kv_exists('any')", COMMAND_SECONDS);
+	bool		confirmed = PQresultStatus(result) == PGRES_TUPLES_OK;
+
+	PQclear(result);
+	return confirmed;
 }
 
 int
