@@ -1,8 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
-# The process that talks to HTTP clients repeats answers to HEAD and OPTIONS without the worker,
-# but never one that has become untrue.  GET always asks the worker, so it tells the truth here.
-# Takes 9 s.
+# The process that talks to HTTP clients repeats answers to health checks without the worker, but
+# never one that has become untrue.  GET in HTTP/1.1 always asks the worker, so it tells the truth here.
+# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -17,8 +17,11 @@ my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
 my @stopped;
 
-without_worker($primary, '/primary');
-without_worker($standby, '/replica');
+without_worker($primary, 'HEAD /primary HTTP/1.1', 'Host: db');
+without_worker($primary, 'OPTIONS / HTTP/1.0', 'content-length: 0');
+without_worker($standby, 'GET /replica HTTP/1.0');
+always_fresh($_) for 'GET /replica HTTP/1.1', 'GET /patroni HTTP/1.0', 'HEAD /replica?lag=1GB HTTP/1.0';
+same_beginning();
 isolated();
 other_requests();
 follows('a reload', $standby, '/replica', 503, sub { set($standby, q{pgraft.http_tags = 'noloadbalance'}) });
@@ -46,19 +49,55 @@ sub set
 	return;
 }
 
+sub send_lines
+{
+	my ($id, $seconds, @lines) = @_;
+	my $socket = $cluster->http_connect($id);
+
+	syswrite($socket, join("\r\n", @lines, '', ''));
+	return PgraftHttp::parse_answer(PgraftHttp::read_all($socket, $seconds));
+}
+
+# Returns the worker's answer, and the next one while the worker stands still.
+sub ask_twice
+{
+	my ($id, @lines) = @_;
+
+	go_on();
+	push @stopped, $cluster->worker_pid($id, 'pgraft http');
+	my $first = send_lines($id, 10, @lines);
+	kill('STOP', @stopped);
+	return ($first, send_lines($id, 0.3, @lines));
+}
+
 sub without_worker
 {
-	my ($id, $path) = @_;
+	my ($id, @lines) = @_;
+	my @answers;
 
-	$cluster->wait_until("$path is answered while the worker stands still", sub {
-		go_on();
-		check($id, $path);
-		stop($id, 'pgraft http');
-		return check($id, $path, seconds => 0.3) == 200;
-	}, 20);
-	$cluster->wait_until("$path is not answered any more", sub { check($id, $path, seconds => 0.3) == 0 }, 20);
+	$cluster->wait_until("$lines[0] is answered while the worker stands still", sub { @answers = ask_twice($id, @lines); $answers[1]{status} == 200 }, 20);
+	$cluster->wait_until("$lines[0] is not answered any more", sub { send_lines($id, 0.3, @lines)->{status} == 0 }, 20);
 	go_on();
-	pass("$path is answered without the worker, for a short time");
+	$_->{head} = [ sort map { s/^Date: \w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT$/Date/r } split /\r\n/, $_->{head} ] for @answers;
+	is_deeply($answers[1], $answers[0], "$lines[0] gets the same answer without the worker, for a short time");
+	return;
+}
+
+sub always_fresh
+{
+	my ($line) = @_;
+
+	is(join(' ', map { $_->{status} } ask_twice($standby, $line, 'Host: db')), '200 0', "$line needs the worker each time");
+	go_on();
+	return;
+}
+
+sub same_beginning
+{
+	my @lines = ('HEAD / HTTP/1.0', 'Cookie: ' . 'x' x 2000);
+
+	is(join(' ', map { send_lines($standby, 10, @lines, "Accept: $_")->{status} } 'text/html', '*/*', 'text/html'),
+		'200 503 200', 'requests that only begin alike have their own answers');
 	return;
 }
 

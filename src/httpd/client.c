@@ -30,7 +30,6 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "internal.h"
@@ -59,10 +58,9 @@ static enum MHD_Result serve(void *unused, struct MHD_Connection *connection, co
 static bool take_headers(PgraftClient *client, const char *method);
 static int	method_of_name(const char *name);
 static bool take_body(PgraftClient *client, const char *data, size_t size);
+static bool is_opening_all(const PgraftClient *client);
 static void complete_request(PgraftClient *client);
 static void identify(PgraftClient *client);
-static enum MHD_Result send_answer(PgraftClient *client);
-static void send_status(PgraftClient *client);
 static enum MHD_Result queue_answer(PgraftClient *client);
 static void settle(PgraftClient *client, int status, const char *text);
 static void settle_with(PgraftClient *client, int status, int type, const char *text,
@@ -179,6 +177,7 @@ pgraft_httpd_accept(struct MHD_Daemon *daemon, int listener)
 	struct sockaddr_storage address;
 	socklen_t	length = sizeof(address);
 	PgraftClient *client = find_place(daemon);
+	PgraftOpening opening = {0};
 	int			fd;
 
 	if (client == NULL)
@@ -186,7 +185,13 @@ pgraft_httpd_accept(struct MHD_Daemon *daemon, int listener)
 	fd = accept4(listener, (struct sockaddr *) &address, &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	if (fd < 0)
 		return;
+	if (!encrypted && pgraft_httpd_repeat_answer(fd, &opening))
+	{
+		(void) close(fd);
+		return;
+	}
 	memset(client, 0, offsetof(PgraftClient, body));
+	client->opening = opening;
 	client->state = PGRAFT_CLIENT_SPEAKS;
 	client->socket = fd;
 	client->deadline = pgraft_httpd_now() + SPEAK_MS;
@@ -357,20 +362,18 @@ serve(void *unused, struct MHD_Connection *connection, const char *url, const ch
 	  const char *version, const char *data, size_t *size, void **request)
 {
 	PgraftClient *client = client_of(connection);
-	const PgraftHttpAnswer *known;
 
 	(void) unused;
 	(void) url;
-	(void) version;
 	(void) request;
 	if (client == NULL || client->state == PGRAFT_CLIENT_DROPPED)
 		return MHD_NO;
 	if (client->status != 0)
-		return send_answer(client);
+		return queue_answer(client);
 	if (!client->greeted)
 	{
 		client->greeted = true;
-		return take_headers(client, method) ? MHD_YES : send_answer(client);
+		return take_headers(client, method) ? MHD_YES : queue_answer(client);
 	}
 	if (*size > 0)
 	{
@@ -379,13 +382,8 @@ serve(void *unused, struct MHD_Connection *connection, const char *url, const ch
 		*size = 0;
 		return MHD_YES;
 	}
-	known = pgraft_httpd_recall(&client->request);
-	if (known != NULL)
-	{
-		client->status = known->status;
-		client->type = known->type;
-		return send_answer(client);
-	}
+	client->speaks_1_0 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0;
+	client->opening_is_all = is_opening_all(client);
 	complete_request(client);
 	return MHD_YES;
 }
@@ -439,6 +437,17 @@ take_body(PgraftClient *client, const char *data, size_t size)
 	memcpy(client->body + client->body_length, data, size);
 	client->body_length += size;
 	return true;
+}
+
+static bool
+is_opening_all(const PgraftClient *client)
+{
+	const union MHD_ConnectionInfo *info =
+		MHD_get_connection_info(client->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
+
+	return info != NULL && info->header_size == client->opening.length && client->body_length == 0 &&
+		MHD_lookup_connection_value(client->connection, MHD_HEADER_KIND,
+									MHD_HTTP_HEADER_TRANSFER_ENCODING) == NULL;
 }
 
 static void
@@ -505,8 +514,8 @@ pgraft_httpd_answer(const PgraftHttpAnswer *answer, const char *text, size_t len
 
 		if (client->state != PGRAFT_CLIENT_ASKED || client->request.number != answer->number)
 			continue;
-		pgraft_httpd_remember(&client->request, answer);
 		settle_with(client, answer->status, answer->type, text, length);
+		pgraft_httpd_remember(client, answer);
 		if (!answer->provisional)
 			release(client);
 	}
@@ -556,53 +565,6 @@ release(PgraftClient *client)
 	client->state = PGRAFT_CLIENT_ANSWERED;
 	client->deadline = pgraft_httpd_now() + LISTEN_MS;
 	MHD_resume_connection(client->connection);
-}
-
-static enum MHD_Result
-send_answer(PgraftClient *client)
-{
-	if (encrypted || client->length > 0 || client->type != PGRAFT_HTTP_JSON ||
-		(client->status != MHD_HTTP_OK && client->status != MHD_HTTP_SERVICE_UNAVAILABLE))
-		return queue_answer(client);
-	send_status(client);
-	return MHD_NO;				/* closes the connection */
-}
-
-/*
- * Sends the answer to a health check and the end of the stream in one packet.  libmicrohttpd
- * would send two, which makes a check a quarter more expensive.  The socket's buffer is empty,
- * so it takes all.
- */
-static void
-send_status(PgraftClient *client)
-{
-	static char head[256];
-	static size_t length;
-	static time_t made_at;
-	static int	made_for = 0;
-	time_t		now = time(NULL);
-
-	if (made_at != now || made_for != client->status)
-	{
-		struct tm	fields;
-		char		date[64];
-
-		/* PostgreSQL keeps LC_TIME at "C" */
-		(void) strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S GMT", gmtime_r(&now, &fields));
-		length = (size_t) snprintf(head, sizeof(head),
-								   "HTTP/1.1 %s\r\nDate: %s\r\nConnection: close\r\n"
-								   "Content-Type: application/json\r\nCache-Control: no-store\r\n"
-								   "Content-Length: 0\r\n\r\n",
-								   client->status == MHD_HTTP_OK ? "200 OK" : "503 Service Unavailable",
-								   date);
-		made_at = now;
-		made_for = client->status;
-	}
-	(void) send(client->socket, head, length, MSG_MORE | MSG_NOSIGNAL);
-
-	/* close() would discard the answer if the client has sent more */
-	(void) shutdown(client->socket, SHUT_WR);
-	client->state = PGRAFT_CLIENT_DROPPED;
 }
 
 static enum MHD_Result

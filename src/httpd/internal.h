@@ -35,6 +35,13 @@ typedef enum PgraftClientState
 	PGRAFT_CLIENT_DROPPED		/* until libmicrohttpd lets go of it */
 } PgraftClientState;
 
+/* What a client had sent when it was accepted, or the start of that. */
+typedef struct PgraftOpening
+{
+	size_t		length;
+	char		bytes[512];
+} PgraftOpening;
+
 typedef struct PgraftClient
 {
 	PgraftClientState state;
@@ -42,6 +49,9 @@ typedef struct PgraftClient
 	long long	deadline;		/* pgraft_httpd_now() */
 	struct MHD_Connection *connection;
 	bool		greeted;		/* the headers of its request are there */
+	bool		speaks_1_0;		/* the version of HTTP */
+	bool		opening_is_all; /* of its request, and no more */
+	PgraftOpening opening;
 	PgraftHttpRequest request;
 	size_t		body_length;
 	/* what it is told */
@@ -75,10 +85,12 @@ extern int	pgraft_httpd_count_clients(void);
 
 /* ---- recall.c ---- */
 extern const volatile unsigned int *pgraft_httpd_role_changes;	/* NULL = repeat nothing */
-extern void pgraft_httpd_remember(const PgraftHttpRequest *request, const PgraftHttpAnswer *answer);
 
-/* NULL = the worker must be asked */
-extern const PgraftHttpAnswer *pgraft_httpd_recall(const PgraftHttpRequest *request);
+/* The client has the status and the text of this answer. */
+extern void pgraft_httpd_remember(const PgraftClient *client, const PgraftHttpAnswer *answer);
+
+/* Fills *opening.  True: the client is answered.  False: the socket is as it was. */
+extern bool pgraft_httpd_repeat_answer(int fd, PgraftOpening *opening);
 
 /* ---- certificate.c ---- */
 extern bool pgraft_httpd_trust(const char *ca_file, const char *crl_file);

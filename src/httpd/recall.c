@@ -8,8 +8,12 @@
  * The answer is repeated until that time has come or the count has moved.  A primary's answer
  * ends with its lease, and each fence moves the count.
  *
- * Only HEAD and OPTIONS without a query are answered here.  The text for GET has WAL
- * positions, and a query may ask for the lag: both change all the time.
+ * A load balancer sends the same bytes each time, and the same bytes mean the same.  So this
+ * file parses nothing: it compares a request with those that libmicrohttpd has read before.
+ * Encrypted requests do not enter; their handshake costs far more than the worker.
+ *
+ * A query may ask for the lag, so its answer is never repeated.  The text for GET has WAL
+ * positions.  It is repeated only briefly, and only for HTTP/1.0, which load balancers speak.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,72 +23,135 @@
  *-------------------------------------------------------------------------
  */
 #define _GNU_SOURCE
+#include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
 
 #include "internal.h"
 
-#define N_PATHS 8
+#define N_PLACES 16
+#define MAX_RESPONSE 2048		/* the smallest socket buffer takes it at once */
+#define TEXT_HOLDS_US 250000
 
 typedef struct Remembered
 {
-	char		path[PGRAFT_HTTP_PATH_SIZE];
-	PgraftHttpAnswer answer;
+	unsigned int role_changes;
+	long long	holds_until;	/* boottime_us() */
+	size_t		response_length;
+	PgraftOpening request;
+	char		response[MAX_RESPONSE];
 } Remembered;
 
-static bool is_plain_check(const PgraftHttpRequest *request);
-static bool still_holds(const PgraftHttpAnswer *answer);
+static bool is_plain_check(const PgraftClient *client);
+static bool format_response(Remembered *place, const PgraftClient *client);
+static const Remembered *find_answer(const PgraftOpening *request);
+static bool still_holds(const Remembered *place);
+static long long boottime_us(void);
 
-static Remembered remembered[N_PATHS];
+static Remembered remembered[N_PLACES];
 
 const volatile unsigned int *pgraft_httpd_role_changes = NULL;
 
-/* While all places hold true answers, the worker is asked for further paths. */
+/* While all places hold true answers, the worker is asked for further requests. */
 void
-pgraft_httpd_remember(const PgraftHttpRequest *request, const PgraftHttpAnswer *answer)
+pgraft_httpd_remember(const PgraftClient *client, const PgraftHttpAnswer *answer)
 {
-	int			i;
+	Remembered *place = remembered;
+	long long	text_end = boottime_us() + TEXT_HOLDS_US;
 
-	if (!is_plain_check(request) || !still_holds(answer))
+	if (answer->holds_until == 0 || !is_plain_check(client) || find_answer(&client->opening) != NULL)
 		return;
-	for (i = 0; i < N_PATHS; i++)
-		if (strcmp(remembered[i].path, request->path) == 0 || !still_holds(&remembered[i].answer))
-		{
-			memcpy(remembered[i].path, request->path, sizeof(remembered[i].path));
-			remembered[i].answer = *answer;
+	while (still_holds(place))
+		if (++place == remembered + N_PLACES)
 			return;
-		}
+	place->holds_until = 0;
+	if (!format_response(place, client))
+		return;
+	place->request = client->opening;
+	place->role_changes = answer->role_changes;
+	place->holds_until = client->length > 0 && text_end < answer->holds_until ?
+		text_end : answer->holds_until;
 }
 
-const PgraftHttpAnswer *
-pgraft_httpd_recall(const PgraftHttpRequest *request)
-{
-	int			i;
-
-	if (!is_plain_check(request))
-		return NULL;
-	for (i = 0; i < N_PATHS; i++)
-		if (strcmp(remembered[i].path, request->path) == 0 && still_holds(&remembered[i].answer))
-			return &remembered[i].answer;
-	return NULL;
-}
-
-/* Whether the answer depends on nothing in the request but its path. */
+/* Whether the opening was the whole request, and only a change of role changes its status. */
 static bool
-is_plain_check(const PgraftHttpRequest *request)
+is_plain_check(const PgraftClient *client)
 {
-	return (request->method == PGRAFT_HTTP_HEAD || request->method == PGRAFT_HTTP_OPTIONS) &&
-		!request->wants_page && !request->bad_query && !request->lag_given &&
+	const PgraftHttpRequest *request = &client->request;
+
+	return client->opening_is_all &&
+		(request->method == PGRAFT_HTTP_HEAD || request->method == PGRAFT_HTTP_OPTIONS ||
+		 (request->method == PGRAFT_HTTP_GET && client->speaks_1_0)) &&
+		!request->bad_query && !request->lag_given &&
 		!request->write_mode && request->replication_state[0] == '\0' && request->n_tags == 0;
 }
 
+/* False if it does not fit. */
 static bool
-still_holds(const PgraftHttpAnswer *answer)
+format_response(Remembered *place, const PgraftClient *client)
+{
+	time_t		now = time(NULL);
+	struct tm	fields;
+	char		date[64];
+
+	/* PostgreSQL keeps LC_TIME at "C" */
+	(void) strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S GMT", gmtime_r(&now, &fields));
+	place->response_length =
+		(size_t) snprintf(place->response, sizeof(place->response),
+						  "HTTP/1.1 %d %s\r\nDate: %s\r\nConnection: close\r\n"
+						  "Content-Type: application/json\r\nCache-Control: no-store\r\n"
+						  "Content-Length: %zu\r\n\r\n%.*s",
+						  client->status, MHD_get_reason_phrase_for((unsigned int) client->status),
+						  date, client->length, (int) client->length,
+						  client->length > 0 ? client->text : "");
+	return place->response_length < sizeof(place->response);
+}
+
+bool
+pgraft_httpd_repeat_answer(int fd, PgraftOpening *opening)
+{
+	ssize_t		n = recv(fd, opening->bytes, sizeof(opening->bytes), MSG_PEEK);
+	const Remembered *known;
+
+	opening->length = n > 0 ? (size_t) n : 0;
+	known = find_answer(opening);
+	if (known == NULL)
+		return false;
+
+	/* to close with unread bytes would reset the connection */
+	(void) recv(fd, opening->bytes, opening->length, 0);
+
+	/* one packet has the answer and the end of the stream */
+	(void) send(fd, known->response, known->response_length, MSG_MORE | MSG_NOSIGNAL);
+	(void) shutdown(fd, SHUT_WR);
+	return true;
+}
+
+static const Remembered *
+find_answer(const PgraftOpening *request)
+{
+	const Remembered *place;
+
+	for (place = remembered; place < remembered + N_PLACES; place++)
+		if (place->request.length == request->length &&
+			memcmp(place->request.bytes, request->bytes, request->length) == 0 && still_holds(place))
+			return place;
+	return NULL;
+}
+
+static bool
+still_holds(const Remembered *place)
+{
+	return pgraft_httpd_role_changes != NULL && *pgraft_httpd_role_changes == place->role_changes &&
+		boottime_us() < place->holds_until;
+}
+
+static long long
+boottime_us(void)
 {
 	struct timespec now;
 
-	if (pgraft_httpd_role_changes == NULL || *pgraft_httpd_role_changes != answer->role_changes)
-		return false;
 	clock_gettime(CLOCK_BOOTTIME, &now);
-	return (long long) now.tv_sec * 1000000 + now.tv_nsec / 1000 < answer->holds_until;
+	return (long long) now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }

@@ -109,7 +109,7 @@ turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options)
 	MHD_UNSIGNED_LONG_LONG due;
 	int			i;
 
-	if (MHD_get_timeout(daemon, &due) == MHD_YES && (wait_ms < 0 || (long long) due < wait_ms))
+	if (wait_ms > 0 && MHD_get_timeout(daemon, &due) == MHD_YES && (long long) due < wait_ms)
 		wait_ms = (long long) due;
 	fds[0].fd = options->worker;
 	fds[0].events = POLLIN | (pgraft_httpd_next_to_ask() != NULL ? POLLOUT : 0);
@@ -127,6 +127,8 @@ turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options)
 	for (i = 0; i < options->n_listen; i++)
 		if (fds[2 + i].revents != 0)
 			pgraft_httpd_accept(daemon, options->listen[i]);
+	if (fds[1].revents == 0 && pgraft_httpd_count_clients() == 0)
+		return;
 	(void) MHD_run(daemon);
 
 	/* a client that is alone gets its answer without the cost of another turn */
