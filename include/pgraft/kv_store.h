@@ -42,6 +42,10 @@ extern void pgraft_kv_store_set(const PgraftKvRecord *record);
 /* Revisions and version of a key; false = no such key.  Copies no bytes. */
 extern bool pgraft_kv_store_find(const char *key, uint32 key_length, PgraftKvRecord *record);
 
+/* Loads the processor's cache for up to so many keys.  The worker needs no lock for it. */
+#define PGRAFT_KV_PREFETCH_KEYS 32
+extern void pgraft_kv_store_prefetch(const PgraftKvRecord *keys, int n);
+
 extern bool pgraft_kv_store_delete(const char *key, uint32 key_length);
 
 /* Prefix length 0 deletes everything.  Returns how many keys went. */
@@ -65,11 +69,10 @@ extern bool pgraft_kv_image_next(void);
 extern void pgraft_kv_image_end(void);
 
 /*
- * What storing an entry takes, in bytes of pgraft.max_store_size: `whole` if its
- * key is new; returns how much more than the key takes now, at least 0.
+ * What storing an entry takes, in bytes of pgraft.max_store_size.  The growth is how much more
+ * than the key takes now, at least 0.  The whole is what a new key takes.
  */
-extern uint64 pgraft_kv_store_growth(const char *key, uint32 key_length, uint32 value_length,
-									 uint64 *whole);
+extern uint64 pgraft_kv_store_growth(const char *key, uint32 key_length, uint32 value_length);
 extern uint64 pgraft_kv_store_whole(uint32 key_length, uint32 value_length);
 extern uint64 pgraft_kv_store_used(void);
 

@@ -39,6 +39,9 @@ extern void pgraft_state_reset(void);
  */
 extern bool pgraft_state_apply(const struct raft_entry *entry, PgraftApplyResult *result);
 
+/* Makes the first of n entries faster to apply, and returns how many.  Changes nothing. */
+extern size_t pgraft_state_prefetch(const struct raft_entry *entries, size_t n);
+
 /* Whether an entry or a snapshot could not be used because a newer release wrote it. */
 extern bool pgraft_state_is_newer(void);
 

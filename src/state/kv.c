@@ -277,13 +277,12 @@ pgraft_kv_store_digest(void)
 }
 
 uint64
-pgraft_kv_store_growth(const char *key, uint32 key_length, uint32 value_length, uint64 *whole)
+pgraft_kv_store_growth(const char *key, uint32 key_length, uint32 value_length)
 {
 	KvRef		ref = pgraft_kv_find(key, key_length);
 	uint32		needed = count_blocks(key_length, value_length);
 	uint32		has = ref != 0 ? pgraft_kv_own_sums(pgraft_kv_node(ref)).blocks : 0;
 
-	*whole = pgraft_kv_store_whole(key_length, value_length);
 	return needed > has ? (uint64) (needed - has) * KV_BLOCK_BYTES : 0;
 }
 

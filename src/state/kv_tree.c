@@ -28,6 +28,7 @@
 #include "kv_internal.h"
 
 static int	compare_key(const KvNode *node, const char *key, uint32 key_length, bool as_prefix);
+static pg_attribute_always_inline void prefetch_block(KvRef ref);
 static void add_sums(KvSums *sums, KvSums more);
 static void subtract_sums(KvSums *sums, KvSums less);
 static void unlink_child(KvNode *node, KvRef *link);
@@ -81,6 +82,53 @@ pgraft_kv_find(const char *key, uint32 key_length)
 		ref = order < 0 ? node->right : node->left;
 	}
 	return ref;
+}
+
+/*
+ * A search in a large tree mostly waits for memory, and cannot know its next node earlier.
+ * Several searches that take turns wait at the same time.
+ */
+void
+pgraft_kv_store_prefetch(const PgraftKvRecord *keys, int n)
+{
+	KvRef		at[PGRAFT_KV_PREFETCH_KEYS];
+	int			searching = pgraft_kv_root->tree != 0 ? n : 0;
+	int			i;
+
+	Assert(n <= PGRAFT_KV_PREFETCH_KEYS);
+	for (i = 0; i < n; i++)
+		at[i] = pgraft_kv_root->tree;
+	for (i = 0; searching > 0; i = i + 1 < n ? i + 1 : 0)
+	{
+		const KvNode *node;
+		int			order;
+
+		if (at[i] == 0)
+			continue;
+		node = pgraft_kv_node(at[i]);
+		order = compare_key(node, keys[i].key, keys[i].key_length, false);
+
+		/* a change of the node needs its value, and both children's sums */
+		if (order >= 0)
+			prefetch_block(node->left);
+		if (order <= 0)
+			prefetch_block(node->right);
+		if (order == 0)
+			prefetch_block(node->next);
+		at[i] = order == 0 ? 0 : order < 0 ? node->right : node->left;
+		if (at[i] == 0)
+			searching--;
+	}
+}
+
+/* Inline, or GCC drops the calls of a function that seems to do nothing. */
+static pg_attribute_always_inline void
+prefetch_block(KvRef ref)
+{
+	if (ref == 0)
+		return;
+	__builtin_prefetch(pgraft_kv_node(ref));
+	__builtin_prefetch(pgraft_kv_node(ref)->bytes);
 }
 
 KvRef

@@ -79,6 +79,29 @@ pgraft_state_reset(void)
 	pgraft_kv_store_unlock();
 }
 
+size_t
+pgraft_state_prefetch(const struct raft_entry *entries, size_t n)
+{
+	PgraftKvRecord keys[PGRAFT_KV_PREFETCH_KEYS];
+	int			n_keys = 0;
+	size_t		i;
+
+	for (i = 0; i < Min(n, lengthof(keys)); i++)
+	{
+		PgraftCommand command;
+
+		if (entries[i].type != RAFT_ENTRY_NORMAL ||
+			!pgraft_command_decode(entries[i].data, entries[i].length, &command) ||
+			command.key_length == 0)
+			continue;
+		keys[n_keys].key = command.key;
+		keys[n_keys++].key_length = command.key_length;
+	}
+	if (n_keys > 1)
+		pgraft_kv_store_prefetch(keys, n_keys);
+	return i;
+}
+
 /*
  * An entry at or below the applied index has been applied, perhaps by the
  * snapshot; it is reported as a duplicate and changes nothing.

@@ -33,6 +33,7 @@
 #include "internal.h"
 
 static bool is_put(const PgraftCommand *command);
+static uint64 estimate_growth(const PgraftCommand *put, uint64 on_the_way);
 
 static PgraftRoom room;
 
@@ -42,18 +43,27 @@ is_put(const PgraftCommand *command)
 	return command->kind == PGRAFT_COMMAND_KV_PUT || command->kind == PGRAFT_COMMAND_KV_CAS;
 }
 
+/* In bytes, never too few.  The search for the key is spared while a new key would fit. */
+static uint64
+estimate_growth(const PgraftCommand *put, uint64 on_the_way)
+{
+	uint64		whole = pgraft_kv_store_whole(put->key_length, put->value_length);
+
+	if (pgraft_kv_store_used() + on_the_way + whole <= pgraft_kv_store_limit())
+		return whole;
+	return pgraft_kv_store_growth(put->key, put->key_length, put->value_length);
+}
+
 /* Spares the way to the leader if the value does not even fit into this member's store. */
 PgraftResult
 pgraft_room_check_own(const void *data, size_t length)
 {
 	PgraftCommand command;
 	uint64		growth;
-	uint64		whole;
 
 	if (!pgraft_command_decode(data, length, &command) || !is_put(&command))
 		return PGRAFT_RESULT_OK;
-	growth = pgraft_kv_store_growth(command.key, command.key_length, command.value_length,
-									&whole);
+	growth = estimate_growth(&command, 0);
 	return growth > 0 && pgraft_kv_store_used() + growth > pgraft_kv_store_limit() ?
 		PGRAFT_RESULT_STORE_FULL : PGRAFT_RESULT_OK;
 }
@@ -74,8 +84,8 @@ pgraft_room_reserve(PgraftNode *node, const void *data, size_t length, uint64 *r
 	if (!pgraft_command_decode(data, length, &command) || !is_put(&command))
 		return PGRAFT_RESULT_OK;
 	raft_status(node->raft, &status);
-	growth = pgraft_kv_store_growth(command.key, command.key_length, command.value_length,
-									&whole);
+	growth = estimate_growth(&command, room.on_the_way);
+	whole = pgraft_kv_store_whole(command.key_length, command.value_length);
 	switch (pgraft_room_take(&room, &status, pgraft_kv_store_used(), pgraft_kv_store_limit(),
 							 growth, whole))
 	{

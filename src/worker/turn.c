@@ -282,6 +282,7 @@ write_hint(PgraftNode *node, bool sync)
 static void
 apply_update(PgraftNode *node, const struct raft_update *update)
 {
+	size_t		prefetched = 0;
 	size_t		i;
 
 	if (update->n_apply == 0)
@@ -290,6 +291,8 @@ apply_update(PgraftNode *node, const struct raft_update *update)
 	{
 		PgraftApplyResult result;
 
+		if (i == prefetched)
+			prefetched += pgraft_state_prefetch(&update->apply[i], update->n_apply - i);
 		memset(&result, 0, sizeof(result));
 		if (!pgraft_state_apply(&update->apply[i], &result))
 		{
