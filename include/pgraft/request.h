@@ -20,6 +20,7 @@
 #ifndef PGRAFT_REQUEST_H
 #define PGRAFT_REQUEST_H
 
+#include "pgraft/bell.h"
 #include "pgraft/shmem.h"
 #include "port/atomics.h"
 #include "storage/condition_variable.h"
@@ -88,6 +89,7 @@ typedef struct PgraftShared
 	int		   *free_slots;		/* stack of n_free */
 	int		   *ring;			/* n_slots numbers, ring_count used */
 	PgraftSlot *slots;
+	PgraftBell	answered;		/* sleepers have the numbers of their slots */
 } PgraftShared;
 
 extern PgraftShared *pgraft_shared; /* NULL when not preloaded */
@@ -127,5 +129,8 @@ extern bool pgraft_slot_proposed(PgraftSlot *slot);
  * backend has gone.  The worker must not touch the slot afterwards.
  */
 extern void pgraft_slot_answer(PgraftSlot *slot);
+
+/* Wakes the backends that were answered.  Without it, they wake some milliseconds later. */
+extern void pgraft_queue_wake_answered(void);
 
 #endif							/* PGRAFT_REQUEST_H */

@@ -212,8 +212,10 @@ pgraft_flush_submit(PgraftFlush *flush, PgraftJob *job)
 	pthread_mutex_lock(&flush->mutex);
 	list_add(&flush->waiting, item);
 	flush->unfinished++;
-	pthread_cond_signal(&flush->work);
 	pthread_mutex_unlock(&flush->mutex);
+
+	/* not earlier, or the thread would wake only to wait for the mutex */
+	pthread_cond_signal(&flush->work);
 	return true;
 }
 

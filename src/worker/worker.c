@@ -43,6 +43,7 @@ static void set_up_process(void);
 static void worker_exit(int code, Datum arg);
 static void event_loop(void);
 static void run_turn(void);
+static bool still_leads(void);
 static long sleep_time(void);
 static void wait_for_events(void);
 static void rebuild_wait_set(void);
@@ -104,6 +105,7 @@ worker_exit(int code, Datum arg)
 		pgraft_ha_fence_now();
 	pgraft_queue_detach_worker(0, (Datum) 0);
 	pgraft_service_fail_all(&node, "The consensus worker of this server ended.");
+	pgraft_queue_wake_answered();
 	pgraft_node_end(&node);
 	memset(&node.status.raft, 0, sizeof(node.status.raft));
 	node.status.worker_state = PGRAFT_WORKER_STOPPED;
@@ -165,6 +167,9 @@ run_turn(void)
 		node.net = NULL;
 	}
 
+	/* one message then has the new commit index and the new entries */
+	if (still_leads())
+		pgraft_service_propose(&node);
 	do
 	{
 		pgraft_turn_updates(&node);
@@ -188,10 +193,23 @@ run_turn(void)
 
 	if (node.net != NULL)
 		pgraft_net_flush(node.net);
+	pgraft_queue_wake_answered();
 	pgraft_turn_housekeeping(&node);
 	pgraft_turn_snapshot(&node);
 	pgraft_publish(&node, false);
 	show_state();
+}
+
+/* Whether this member leads in the same term as at the end of the last turn. */
+static bool
+still_leads(void)
+{
+	struct raft_status status;
+
+	if (node.raft == NULL || node.status.raft.state != RAFT_LEADER)
+		return false;
+	raft_status(node.raft, &status);
+	return status.state == RAFT_LEADER && status.term == node.status.raft.term;
 }
 
 static long

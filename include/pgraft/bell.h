@@ -1,0 +1,42 @@
+/*-------------------------------------------------------------------------
+ *
+ * bell.h
+ *	  Wakes many processes with one system call.
+ *
+ * A latch costs its setter one signal for each sleeper, and each sleeper that wakes may take
+ * the setter's processor.  A bell wakes 32 sleepers at once.  It knows nothing of the
+ * postmaster's death, and a signal just before the wait does not end it.  So a process waits
+ * here only briefly, and then on its latch.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_BELL_H
+#define PGRAFT_BELL_H
+
+#include "pgraft/platform.h"
+
+#define PGRAFT_BELL_GROUPS 32
+
+/* In shared memory, with zeros at first.  Only one process marks and rings. */
+typedef struct PgraftBell
+{
+	uint32		rings[PGRAFT_BELL_GROUPS];	/* futex words */
+	uint32		marked[PGRAFT_BELL_GROUPS]; /* a bit for each sleeper */
+} PgraftBell;
+
+/* A sleeper (any number from 0) takes a ticket before it looks whether it has to wait. */
+extern uint32 pgraft_bell_ticket(const PgraftBell *bell, int sleeper);
+
+/*
+ * Returns when the bell has rung for the sleeper since it took the ticket, and at the latest
+ * after timeout_ms.  It may return earlier, for example after a signal.
+ */
+extern void pgraft_bell_wait(PgraftBell *bell, int sleeper, uint32 ticket, int timeout_ms);
+
+/* The next ring is for this sleeper, too. */
+extern void pgraft_bell_mark(PgraftBell *bell, int sleeper);
+extern void pgraft_bell_ring(PgraftBell *bell);
+
+#endif							/* PGRAFT_BELL_H */

@@ -1,0 +1,96 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_bell.c
+ *	  The bell wakes other processes, and no ring is lost.
+ *
+ * A sleeper that is not woken waits for an hour, so its alarm ends it first.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/bell.h"
+
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "tap.h"
+
+#define HOUR_MS (3600 * 1000)
+#define PATIENCE_SECONDS 30
+
+static PgraftBell *bell;
+
+static pid_t
+start_sleeper(int sleeper, uint32 ticket, int timeout_ms)
+{
+	pid_t		pid = fork();
+
+	if (pid != 0)
+		return pid;
+	alarm(PATIENCE_SECONDS);
+	pgraft_bell_wait(bell, sleeper, ticket, timeout_ms);
+	_exit(0);
+}
+
+/* Waits until the process sleeps or has ended; true for the first. */
+static bool
+await_sleep(pid_t pid)
+{
+	char		path[64];
+	char		state = 'R';
+
+	snprintf(path, sizeof(path), "/proc/%d/stat", (int) pid);
+	while (state != 'S' && state != 'Z')
+	{
+		FILE	   *file = fopen(path, "r");
+
+		if (file == NULL)
+			return false;
+		if (fscanf(file, "%*d %*s %c", &state) != 1)
+			state = 'Z';
+		fclose(file);
+	}
+	return state == 'S';
+}
+
+/* True if it has woken before its alarm. */
+static bool
+await_end(pid_t pid)
+{
+	int			status;
+
+	return waitpid(pid, &status, 0) == pid && status == 0;
+}
+
+int
+main(void)
+{
+	static const int sleepers[] = {1, 0, 31, 32, 1023, 65000};
+	pid_t		pids[lengthof(sleepers)];
+	uint32		ticket;
+	size_t		i;
+
+	bell = mmap(NULL, sizeof(*bell), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	for (i = 0; i < lengthof(sleepers); i++)
+	{
+		pids[i] = start_sleeper(sleepers[i], pgraft_bell_ticket(bell, sleepers[i]), HOUR_MS);
+		ok(await_sleep(pids[i]), "a process sleeps while nobody rings");
+	}
+	for (i = 1; i < lengthof(sleepers); i++)
+		pgraft_bell_mark(bell, sleepers[i]);
+	pgraft_bell_ring(bell);
+	for (i = 1; i < lengthof(sleepers); i++)
+		ok(await_end(pids[i]), "one ring wakes each that was marked");
+	ok(await_sleep(pids[0]), "their neighbour sleeps on");
+
+	ticket = pgraft_bell_ticket(bell, sleepers[0]);
+	pgraft_bell_mark(bell, sleepers[0]);
+	pgraft_bell_ring(bell);
+	ok(await_end(pids[0]), "the next ring wakes it");
+	ok(await_end(start_sleeper(sleepers[0], ticket, HOUR_MS)),
+	   "a ring between the ticket and the wait is not lost");
+	ok(await_end(start_sleeper(0, pgraft_bell_ticket(bell, 0), 1)), "a wait ends with its time");
+	return tap_done();
+}
