@@ -14,6 +14,7 @@
  * - When a member leads, nobody is admitted whose witnesses have all left the configuration.
  * - An invitation does nothing to a member that hears its leader.
  * - A refused stranger gets only the kind of refusal, and leaves no trace.
+ * - A caller is told that its cluster was replaced exactly if it is of an earlier generation.
  * - Members are admitted, and so are newcomers for whom a member has vouched.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -36,6 +37,7 @@
 #define INCARNATIONS 8
 #define CLUSTER "fuzz"
 #define TIMEOUT 1000
+#define GENERATIONS 3
 
 typedef struct Facts
 {
@@ -74,6 +76,7 @@ typedef struct Caller
 	unsigned	name;
 } Caller;
 
+static raft_u64 clusters[3];	/* none, the usual one, another one */
 static Facts facts;
 static Tables tables;
 static struct raft *engine;
@@ -82,6 +85,26 @@ static struct raft *engine;
  * The oracle
  * ----------------------------------------------------------------
  */
+/* What so many runs of "recover" make of a cluster. */
+static raft_u64
+recovered(raft_u64 cluster_uid, raft_u64 times)
+{
+	while (times-- > 0)
+		cluster_uid = pgraft_admission_next_cluster(cluster_uid, 1);
+	return cluster_uid;
+}
+
+static bool
+is_ancestor(raft_u64 cluster_uid)
+{
+	raft_u64	times;
+
+	for (times = 1; times < GENERATIONS; times++)
+		if (recovered(cluster_uid, times) == facts.cluster_uid)
+			return true;
+	return false;
+}
+
 static bool
 has_ended(raft_id id, raft_u64 incarnation)
 {
@@ -154,6 +177,9 @@ check_verdict(const Caller *caller, PgraftVerdict verdict)
 		(facts.data_cluster == 0 || facts.data_cluster == header->cluster_uid);
 
 	demand(may_join == (verdict.step == PGRAFT_ADMISSION_JOIN), "wrong decision about joining");
+	if (verdict.status == PGRAFT_HELLO_REPLACED || verdict.step == PGRAFT_ADMISSION_NOTE_RIVAL)
+		demand((verdict.status == PGRAFT_HELLO_REPLACED) == is_ancestor(header->cluster_uid),
+			   "wrong word about a replaced cluster");
 	if (verdict.status == PGRAFT_HELLO_OK)
 		demand(may_speak || may_join, "a stranger is admitted");
 	else
@@ -358,12 +384,23 @@ mostly(Input *input, raft_u64 usual, raft_u64 below)
 	return input_one_in(input, 6) ? input_draw(input, below) : usual;
 }
 
+/* The other cluster is unrelated, older or newer.  The generations of this family wrap around. */
+static void
+choose_clusters(size_t chance)
+{
+	raft_u64	own = chance % GENERATIONS;
+	raft_u64	other = chance / GENERATIONS % GENERATIONS;
+
+	clusters[1] = recovered(PG_UINT64_MAX, own);
+	clusters[2] = other == own ? 1 : recovered(PG_UINT64_MAX, other);
+}
+
 static Caller
 make_caller(raft_id id, raft_u64 incarnation, unsigned name)
 {
 	Caller		caller = {.certificate = 1U << name, .name = name};
 
-	caller.header.cluster_uid = facts.blank ? 1 : facts.cluster_uid;
+	caller.header.cluster_uid = facts.blank ? clusters[1] : facts.cluster_uid;
 	caller.header.from = id;
 	caller.header.from_incarnation = incarnation;
 	caller.header.to = OWN_ID;
@@ -381,7 +418,8 @@ greeting_event(Input *input)
 	Caller		caller = make_caller(id, incarnation, (unsigned) mostly(input, id, NAMES));
 
 	caller.certificate = (unsigned) mostly(input, caller.certificate, 1 << NAMES);
-	caller.header.cluster_uid = mostly(input, caller.header.cluster_uid, 3);
+	if (input_one_in(input, 6))
+		caller.header.cluster_uid = clusters[input_draw(input, 3)];
 	caller.header.to = (raft_id) mostly(input, OWN_ID, 3);
 	if (input_one_in(input, 3))
 		caller.header.to_incarnation = input_draw(input, INCARNATIONS);
@@ -491,12 +529,12 @@ restart_event(Input *input)
 	memset(&tables, 0, sizeof(tables));
 	facts.now = TIMEOUT;
 	facts.failed = input_one_in(input, 16);
-	facts.data_cluster = input_draw(input, 3);
+	facts.data_cluster = clusters[input_draw(input, 3)];
 	if (input_one_in(input, 4))
 		begin_membership(0, 0);
 	else
 	{
-		begin_membership(1, 1);
+		begin_membership(clusters[1], 1);
 		config_event(input);
 	}
 }
@@ -506,6 +544,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	Input		input = {data, size};
 
+	choose_clusters(size);
 	restart_event(&input);
 	while (input.left > 0)
 	{
