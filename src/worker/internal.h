@@ -46,6 +46,8 @@
 #include "pgraft/storage.h"
 #include "pgraft/version.h"
 
+#define PGRAFT_RECONNECT_MS 1000	/* between two attempts to reach a member */
+
 /* ----------------------------------------------------------------
  * The member
  * ----------------------------------------------------------------

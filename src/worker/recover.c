@@ -32,7 +32,6 @@
 #include "internal.h"
 
 #define REVISIONS_SKIPPED UINT64CONST(1000000000)
-#define RECONNECT_MS 1000		/* between two attempts to reach a member */
 
 /* Where the log ends */
 typedef struct LogEnd
@@ -121,7 +120,7 @@ listens_longer(PgraftNode *node, const struct raft_status *status, const PgraftO
 	raft_time	waited = node->now - op->started;
 
 	return waited < op->timeout / 2 &&
-		(waited < 2 * (raft_time) pgraft_election_timeout + RECONNECT_MS ||
+		(waited < 2 * (raft_time) pgraft_election_timeout + PGRAFT_RECONNECT_MS ||
 		 believes_in_majority(node, status));
 }
 

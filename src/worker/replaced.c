@@ -38,7 +38,6 @@
 #include "internal.h"
 
 #define LOOK_AGAIN_MS 1000
-#define RECONNECT_MS 1000		/* between two attempts to reach a member */
 
 /* A dial that hangs ends after 5 s.  The next one must have its answer in this time. */
 #define RETURNING_MS 10000
@@ -135,7 +134,7 @@ pgraft_replaced_wait(PgraftNode *node)
 static raft_time
 election_span(void)
 {
-	return 4 * (raft_time) pgraft_election_timeout + RECONNECT_MS;
+	return 4 * (raft_time) pgraft_election_timeout + PGRAFT_RECONNECT_MS;
 }
 
 /* The engine's clock stands still while the machine is suspended, so another one is asked, too. */
