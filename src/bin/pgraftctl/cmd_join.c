@@ -440,16 +440,12 @@ start_member(const CtlOptions *options, const char *name, const CtlPast *past,
 static bool
 refuse_unrepaired(const CtlOptions *options, const CtlPast *past)
 {
-	PQExpBuffer directory;
-
 	if (!past->is_complete || access(psprintf("%s/rejoin", past->directory), F_OK) != 0 ||
 		!ctl_try_lock_supervisor(options->data_directory))
 		return false;
-	directory = createPQExpBuffer();
-	appendShellString(directory, options->data_directory);
 	pg_log_error("this member can log in, but cannot follow the primary with its present data");
-	pg_log_error_hint("To repair it, run: %s rejoin -D %s", ctl_program(), directory->data);
-	destroyPQExpBuffer(directory);
+	pg_log_error_hint("To repair it, run: %s rejoin -D %s", ctl_program(),
+					  ctl_shell_word(options->data_directory));
 	return true;
 }
 

@@ -28,7 +28,6 @@ static bool is_loopback(const char *address);
 static void print_local(const CtlOptions *options, const char *login);
 static void print_remote(const CtlOptions *options, const char *login);
 static char *next_directory(const CtlOptions *options);
-static char *shell_word(const char *text);
 static void print_command(const CtlOptions *options, const char *directory, const char *address,
 						  int port, int postgres_port, const char *from);
 
@@ -73,7 +72,7 @@ print_remote(const CtlOptions *options, const char *login)
 	printf("\nTo add a member on another machine:\n");
 	if (access(psprintf("%s/%s.crt", certificates, name), F_OK) != 0)
 		printf("%d. Make the new member's certificate on this machine:\n"
-			   "  %s tls %s %s\n", step++, ctl_program(), shell_word(certificates), name);
+			   "  %s tls %s %s\n", step++, ctl_program(), ctl_shell_word(certificates), name);
 	if (passfile == NULL)
 		printf("%d. Let the superuser log in from the other machine: set a password with \\password in psql, add this\n"
 			   "   line to \"%s\" on this machine, and run \"pg_ctl reload\":\n"
@@ -92,8 +91,8 @@ print_remote(const CtlOptions *options, const char *login)
 						   options->postgres_port, login));
 }
 
-static char *
-shell_word(const char *text)
+char *
+ctl_shell_word(const char *text)
 {
 	PQExpBuffer word = createPQExpBuffer();
 

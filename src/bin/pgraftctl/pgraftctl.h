@@ -755,6 +755,9 @@ extern char *ctl_listen_addresses(const char *address);
 /* ---- next.c ---- */
 extern void ctl_print_next(const CtlOptions *options, const char *login);
 
+/* Quotes a word of a command that is printed for the user.  The result is never freed. */
+extern char *ctl_shell_word(const char *text);
+
 /* ---- trust.c ---- */
 extern bool ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection);
 
