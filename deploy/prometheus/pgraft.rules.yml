@@ -49,6 +49,16 @@ groups:
           description: The leader of the consensus has not heard from this member for a minute.
           action: Start the server. If its machine is lost, run "pgraftctl join" with its --node-id on a new one.
 
+      # nobody misses a server that was removed, or whose cluster was replaced
+      - alert: PgraftMemberStopped
+        expr: pgraft_consensus_running == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Server {{ $labels.name }} runs, but takes no part in cluster {{ $labels.scope }}
+          description: It has failed, was removed, has lost its consensus directory, or belongs to a cluster that was replaced.
+          action: Run "pgraftctl status" on that server. It names the cause, and a way to solve it.
+
       # a member without a majority counts only itself
       - alert: PgraftNoSpareMember
         expr: min by (scope) (pgraft_members_may_fail and pgraft_majority == 1) < 1

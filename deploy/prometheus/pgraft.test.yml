@@ -12,6 +12,7 @@ tests:
       - {series: 'pgraft_majority{scope="fine", name="a"}', values: '1+0x11 stale _x4 1+0x400'}
       - {series: 'pgraft_majority{scope="fine", name="b"}', values: '1+0x11 0 1+0x400'}
       - {series: 'pgraft_majority{scope="fine", name="d"}', values: '0+0x400'}
+      - {series: 'pgraft_consensus_running{scope="fine", name="a"}', values: '1+0x11 stale _x4 0 1+0x400'}
       - {series: 'pgraft_leader{scope="fine", name="a"}', values: '1+0x11 stale _x4 0+0x400'}
       - {series: 'pgraft_leader{scope="fine", name="b"}', values: '0+0x12 1+0x400'}
       - {series: 'pgraft_member_up{scope="fine", name="b", member="a"}', values: '1+0x11 0+0x4 1+0x400'}
@@ -53,6 +54,9 @@ tests:
       - {series: 'pgraft_member_up{scope="missing", name="a", member="c"}', values: '1+0x11 0+0x400'}
       - {series: 'pgraft_member_up{scope="missing", name="b", member="c"}', values: '1+0x400'}
 
+      # an old member after "pgraftctl recover": the new cluster does not miss it
+      - {series: 'pgraft_consensus_running{scope="stopped", name="a"}', values: '1+0x11 0+0x400'}
+
       - {series: 'pgraft_majority{scope="no spare", name="a"}', values: '1+0x400'}
       - {series: 'pgraft_members_may_fail{scope="no spare", name="a"}', values: '1+0x11 0+0x400'}
 
@@ -78,6 +82,7 @@ tests:
           - {labels: '{alertname="PgraftNoMetrics", scope="no metrics"}', value: 180}
           - {labels: '{alertname="PgraftCommitsWait", scope="commits"}', value: 130}
           - {labels: '{alertname="PgraftMemberMissing", scope="missing"}', value: 180}
+          - {labels: '{alertname="PgraftMemberStopped", scope="stopped"}', value: 180}
           - {labels: '{alertname="PgraftNoSpareMember", scope="no spare"}', value: 180}
           - {labels: '{alertname="PgraftProblem", scope="problem"}', value: 180}
           - {labels: '{alertname="PgraftPaused", scope="paused"}', value: 3720}
