@@ -31,6 +31,8 @@ $cluster->query($old, q{
 	SELECT nextval('numbers');
 	SELECT lo_from_bytea(4711, 'x');
 	CREATE FUNCTION inserts(text) RETURNS void LANGUAGE sql AS $$ INSERT INTO writes VALUES ($1, 1) $$;
+	CREATE PROCEDURE takes_lock(INOUT n bigint) LANGUAGE plpgsql AS $$
+		DECLARE granted text; BEGIN granted := pg_advisory_lock_shared(7); n := 1; END $$;
 	CREATE PROCEDURE inserts_and_commits(text) LANGUAGE plpgsql AS $$
 		BEGIN INSERT INTO writes VALUES ($1, 1); PERFORM pg_advisory_lock_shared(7); COMMIT; END $$});
 
@@ -47,7 +49,7 @@ $cluster->wait_until('the subscription applies', sub { ($cluster->ask($old, 'SEL
 # begun before the fence closes
 # ----------------------------------------------------------------
 
-my %session = map { $_ => $cluster->session($old) } qw(holder locker notifier table idle open prepared prepare block call copy cursor);
+my %session = map { $_ => $cluster->session($old) } qw(holder locker notifier table idle open prepared prepare block call copy cursor numbers locks waiter caller);
 $session{holder}->say("SELECT 'held' FROM pg_advisory_lock(7)");
 ok($session{holder}->heard(qr/^held/m, 10), 'a session holds a lock for which others wait');
 $session{open}->say("BEGIN; INSERT INTO writes VALUES ('open', 1)");
@@ -58,7 +60,9 @@ $session{prepared}->say("BEGIN; INSERT INTO writes VALUES ('prepared', 1); PREPA
 $session{prepare}->say("BEGIN; INSERT INTO writes VALUES ('prepare', 1)");
 $session{copy}->say("BEGIN; COPY writes FROM STDIN;\ncopy\t1\n\\.\nSELECT 'copied'");
 $session{cursor}->say("BEGIN; INSERT INTO writes VALUES ('cursor', 1); SAVEPOINT a");
-my %begun = (open => qr/^INSERT 0 1/m, prepared => qr/^PREPARE TRANSACTION/m, prepare => qr/^INSERT 0 1/m, copy => qr/^copied/m, cursor => qr/^SAVEPOINT/m,
+$session{numbers}->say("BEGIN; DECLARE c CURSOR FOR SELECT 'number', nextval('numbers') FROM generate_series(1, 100); FETCH c");
+$session{locks}->say("BEGIN; DECLARE c CURSOR FOR SELECT 'lock', pg_try_advisory_lock(g) FROM generate_series(100, 200) g; FETCH c");
+my %begun = (numbers => qr/^number/m, locks => qr/^lock/m, open => qr/^INSERT 0 1/m, prepared => qr/^PREPARE TRANSACTION/m, prepare => qr/^INSERT 0 1/m, copy => qr/^copied/m, cursor => qr/^SAVEPOINT/m,
 	locker => qr/^locked/m, notifier => qr/^notified/m, table => qr/^LOCK TABLE/m);
 for my $name (sort keys %begun)
 {
@@ -66,8 +70,10 @@ for my $name (sort keys %begun)
 }
 $session{block}->say(q{DO $$ BEGIN INSERT INTO writes VALUES ('block', 1); PERFORM pg_advisory_lock_shared(7); COMMIT; END $$});
 $session{call}->say("CALL inserts_and_commits('call')");
-$cluster->wait_until('block and procedure have written and wait',
-	sub { ($cluster->ask($old, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'advisory'") // -1) == 2 });
+$session{waiter}->say('BEGIN; SELECT pg_advisory_lock_shared(7)');
+$session{caller}->say('BEGIN; CALL takes_lock(NULL)');
+$cluster->wait_until('block, procedures and query wait for the lock',
+	sub { ($cluster->ask($old, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'advisory'") // -1) == 4 });
 
 my $logged = -s $node->logfile;
 $cluster->freeze_workers($old);
@@ -83,6 +89,8 @@ is($cluster->query($old, 'SELECT pg_is_in_recovery()'), 'f', 'the old primary ha
 my %late = (
 	idle => "INSERT INTO writes VALUES ('idle', 1)",
 	open => 'COMMIT',
+	numbers => 'FETCH 40 FROM c',
+	locks => 'FETCH 40 FROM c',
 	locker => 'COMMIT',
 	notifier => 'COMMIT',
 	table => 'COMMIT',
@@ -100,6 +108,10 @@ $session{holder}->say('SELECT pg_advisory_unlock(7)');
 for my $name (qw(block call))
 {
 	ok($session{$name}->heard($refused, 10), "$name: the commit inside is refused") or diag($session{$name}{out});
+}
+for my $name (qw(waiter caller))
+{
+	ok($session{$name}->heard($refused, 10), "$name: a lock that is granted after the lease is refused") or diag($session{$name}{out});
 }
 
 # each in a new session

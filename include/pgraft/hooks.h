@@ -170,6 +170,18 @@ extern bool pgraft_ha_note_reliance(struct Node *statement);
 extern bool pgraft_ha_transaction_relies(void);
 extern void pgraft_ha_forget_reliance(void);
 
+/* Raises ERROR 25006 if something was noted in this transaction, and the lease has ended. */
+extern void pgraft_ha_check_reliance(void);
+
+/* ---- candidates.c: whom PostgreSQL may take for a synchronous standby ---- */
+extern void pgraft_ha_install_candidates(void);
+
+/* In synchronous_standby_names, this and an id hold the place of a removed member. */
+#define PGRAFT_HA_REMOVED_NAME "pgraft removed "
+
+/* In a walsender whose client has proved that it is a member. */
+extern void pgraft_ha_become_candidate(void);
+
 /* ---- senders.c ---- */
 extern void pgraft_ha_define_standby(void);
 

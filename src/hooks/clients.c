@@ -37,7 +37,6 @@
 
 #include "access/xact.h"
 #include "access/xlog.h"
-#include "executor/executor.h"
 #include "libpq/auth.h"
 #include "libpq/pqsignal.h"
 #include "miscadmin.h"
@@ -62,11 +61,9 @@ static int64 without_lease_since(void);
 static bool may_look(const char *user);
 static void end_at_once(SIGNAL_ARGS) pg_attribute_noreturn();
 static void give_setting_back(void);
-static void run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS);
 static void add_hint(void *arg);
 
 static ClientAuthentication_hook_type previous_authentication = NULL;
-static ExecutorRun_hook_type previous_executor_run = NULL;
 
 /* This session was told that it is read-only, because the server had no lease. */
 static bool looks_on = false;
@@ -80,8 +77,6 @@ pgraft_ha_install_clients(void)
 		return;
 	previous_authentication = ClientAuthentication_hook;
 	ClientAuthentication_hook = admit_client;
-	previous_executor_run = ExecutorRun_hook;
-	ExecutorRun_hook = run_executor;
 }
 
 /* ----------------------------------------------------------------
@@ -228,16 +223,6 @@ give_setting_back(void)
 	setting->source = source;
 	SetConfigOption(READ_ONLY, pgraft_bool_part(setting)->reset_val ? "on" : "off", setting->reset_scontext,
 					source);
-}
-
-static void
-run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS)
-{
-	pgraft_ha_before_statement();
-	if (previous_executor_run)
-		previous_executor_run(PGRAFT_EXECUTOR_RUN_ARGUMENTS);
-	else
-		standard_ExecutorRun(PGRAFT_EXECUTOR_RUN_ARGUMENTS);
 }
 
 static void

@@ -36,6 +36,7 @@
 #include "pgraft/hooks.h"
 
 static void start_executor(QueryDesc *query, int flags);
+static void run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS);
 static void process_utility(PlannedStmt *statement, const char *query_string,
 							bool read_only_tree, ProcessUtilityContext context,
 							ParamListInfo parameters, QueryEnvironment *environment,
@@ -45,6 +46,7 @@ static bool touches_tables(const PlannedStmt *statement);
 static bool utility_is_fenced(PlannedStmt *statement);
 
 static ExecutorStart_hook_type previous_executor_start = NULL;
+static ExecutorRun_hook_type previous_executor_run = NULL;
 static ProcessUtility_hook_type previous_process_utility = NULL;
 
 void
@@ -54,6 +56,8 @@ pgraft_ha_install_fence(void)
 		return;
 	previous_executor_start = ExecutorStart_hook;
 	ExecutorStart_hook = start_executor;
+	previous_executor_run = ExecutorRun_hook;
+	ExecutorRun_hook = run_executor;
 	previous_process_utility = ProcessUtility_hook;
 	ProcessUtility_hook = process_utility;
 	RegisterXactCallback(check_transaction, NULL);
@@ -75,6 +79,19 @@ start_executor(QueryDesc *query, int flags)
 		standard_ExecutorStart(query, flags);
 }
 
+/* Each FETCH comes here, too.  A cursor that only reads tables goes on with its old snapshot. */
+static void
+run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS)
+{
+	pgraft_ha_before_statement();
+	pgraft_ha_check_reliance();
+	if (previous_executor_run)
+		previous_executor_run(PGRAFT_EXECUTOR_RUN_ARGUMENTS);
+	else
+		standard_ExecutorRun(PGRAFT_EXECUTOR_RUN_ARGUMENTS);
+	pgraft_ha_check_reliance();
+}
+
 static void
 process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
 				ProcessUtilityContext context, ParamListInfo parameters,
@@ -82,6 +99,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 				QueryCompletion *completion)
 {
 	bool		relies = pgraft_ha_note_reliance(statement->utilityStmt);
+	bool		runs_code = IsA(statement->utilityStmt, CallStmt) || IsA(statement->utilityStmt, DoStmt);
 
 	pgraft_ha_before_statement();
 	if (pgraft_ha_fenced() && (relies || utility_is_fenced(statement)))
@@ -92,6 +110,13 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	else
 		standard_ProcessUtility(statement, query_string, read_only_tree, context,
 								parameters, environment, destination, completion);
+
+	/*
+	 * LOCK TABLE may have waited, and PL/pgSQL calls functions without the
+	 * executor
+	 */
+	if (relies || runs_code)
+		pgraft_ha_check_reliance();
 }
 
 /* Catalogs, views and functions do not count as tables. */

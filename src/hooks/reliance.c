@@ -9,6 +9,10 @@
  * more, since another server may do the same.  Functions are checked in a hook that every
  * call passes, the "fast path" of libpq's large objects included.
  *
+ * That hook runs when a call is prepared.  A cursor, a loop or a wait for a lock can make the
+ * call much later.  So the transaction remembers that it has prepared one, and fence.c asks
+ * before and after each part of its work.
+ *
  * A session that took a lock before the fence closed is refused at COMMIT: until then it was
  * to be the only holder.
  *
@@ -35,11 +39,12 @@
 
 static void access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
 static bool needs_primary(Oid function);
+static bool has_name_that_needs_primary(Oid function);
 static bool holds_advisory_lock(void);
 
 static object_access_hook_type previous_object_access = NULL;
 
-/* This transaction has locked a table or will notify others. */
+/* This transaction has locked a table, will notify others, or has prepared such a call. */
 static bool relies = false;
 
 void
@@ -55,19 +60,32 @@ access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 	if (previous_object_access)
 		previous_object_access(access, class_id, object_id, sub_id, arg);
 
-	if (object_id == F_PG_NOTIFY && access == OAT_FUNCTION_EXECUTE)
-		relies = true;
-	if (object_id == F_PG_BACKUP_START && access == OAT_FUNCTION_EXECUTE)
+	if (access != OAT_FUNCTION_EXECUTE || object_id >= FirstNormalObjectId)
+		return;
+	if (object_id == F_PG_BACKUP_START)
 		pgraft_ha_note_backup();
 
-	/* workers of a parallel query were checked with their leader */
-	if (access == OAT_FUNCTION_EXECUTE && object_id < FirstNormalObjectId &&
-		!IsParallelWorker() && pgraft_ha_fenced() && needs_primary(object_id))
-		pgraft_ha_refuse();
+	/* workers of a parallel query are checked with their leader */
+	if (!IsParallelWorker() && needs_primary(object_id))
+	{
+		relies = true;
+		pgraft_ha_check_reliance();
+	}
+}
+
+/* Each operator of each query comes here, so a session looks up a name only once. */
+static bool
+needs_primary(Oid function)
+{
+	static int8 known[FirstNormalObjectId]; /* 0 = not yet */
+
+	if (known[function] == 0)
+		known[function] = has_name_that_needs_primary(function) ? 1 : -1;
+	return known[function] > 0;
 }
 
 static bool
-needs_primary(Oid function)
+has_name_that_needs_primary(Oid function)
 {
 	static const char *const prefixes[] = {
 		"nextval", "setval", "lo_", "loread", "lowrite", "pg_advisory_lock", "pg_advisory_xact_lock",
@@ -90,6 +108,13 @@ pgraft_ha_note_reliance(struct Node *statement)
 		return false;
 	relies = true;
 	return true;
+}
+
+void
+pgraft_ha_check_reliance(void)
+{
+	if (relies && pgraft_ha_fenced())
+		pgraft_ha_refuse();
 }
 
 bool
