@@ -937,7 +937,7 @@ fence refused.';
 CREATE TYPE pgraft_ha_member_list_row AS (
 	node_id integer, name text, host text, port integer, role text, state text,
 	synchronous boolean, priority integer, reported boolean, wal_epoch bigint, timeline bigint,
-	lsn pg_lsn, delayed boolean);
+	lsn pg_lsn, delayed boolean, sender_pid integer);
 CREATE FUNCTION pgraft_ha_member_list()
 RETURNS SETOF pgraft_ha_member_list_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_ha_member_list'
@@ -945,7 +945,8 @@ LANGUAGE C VOLATILE PARALLEL SAFE ROWS 5;
 COMMENT ON FUNCTION pgraft_ha_member_list() IS
 'Returns the members that can become the primary, as in the cluster document.
 See also pgraft_ha_members().  A member is delayed if it has recovery_min_apply_delay, or
-is in maintenance.
+is in maintenance.  sender_pid is the process in pg_stat_replication of this server that
+serves the member, or null.  Any program can use a member''s application_name.
 SQLSTATE 55000: not preloaded.';
 
 CREATE FUNCTION pgraft_resilience(OUT confirmed boolean, OUT may_fail integer, OUT data_argument text)
@@ -1023,8 +1024,7 @@ BEGIN ATOMIC
 				s.replay_lsn AS replayed, s.replay_lag, s.state AS status
 			FROM pg_catalog.pg_stat_replication s
 			WHERE NOT pg_catalog.pg_is_in_recovery()
-				AND s.application_name OPERATOR(pg_catalog.=) m.name
-			ORDER BY s.backend_start DESC LIMIT 1)
+				AND s.pid OPERATOR(pg_catalog.=) m.sender_pid)
 			UNION ALL
 			SELECT w.latest_end_lsn, w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL, w.status
 			FROM pg_catalog.pg_stat_wal_receiver w

@@ -2,7 +2,7 @@
 
 # Commits wait for members, even if PostgreSQL counts other synchronous standbys.  The
 # test overrides synchronous_standby_names on the running primary, and receives WAL with a
-# program that uses a member's name.
+# program that uses a member's name.  Such a program makes no commit visible, either.
 # A member that is away counts for an election timeout.
 # Takes 11 s.
 
@@ -33,18 +33,23 @@ $cluster->query($primary, 'SELECT pg_reload_conf()');
 $cluster->wait_until('the health view says so', sub { ($cluster->ask($primary, $health) // '') =~ /^critical: .*overridden synchronous_standby_names/ });
 is($cluster->query($primary, 'SHOW synchronous_standby_names'), '', 'the value of synchronous_standby_names waits for no standby');
 waits_for_members('overridden');
+waits_for_archiver();
 $cluster->query($primary, 'ALTER SYSTEM RESET synchronous_standby_names');
 $cluster->query($primary, 'SELECT pg_reload_conf()');
 $cluster->wait_until('synchronous_standby_names has its right value again', sub { ($cluster->ask($primary, $health) // '') =~ /^ok/ });
 
-my $node = $cluster->node($primary);
-my $impostor = IPC::Run::start(
-	[ 'pg_receivewal', '--synchronous', '-D', PostgreSQL::Test::Utils::tempdir(), '-d', $node->connstr('postgres') . " application_name=node$others[0]" ],
-	'>', \my $out, '2>', \my $err);
-$cluster->wait_until('PostgreSQL takes it for a synchronous standby', sub {
-	($cluster->ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$others[0]' AND sync_state = 'quorum' AND flush_lsn IS NOT NULL") // 0) == 2;
+my $impostor = receive_as("node$others[0]");
+$cluster->wait_until('the program receives WAL', sub {
+	($cluster->ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$others[0]' AND flush_lsn IS NOT NULL") // 0) == 2;
 });
-waits_for_members('impostor');
+waits_for_members('impostor', sub {
+	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'impostor'"), 0, 'no other session sees a row that only the program has');
+	is($cluster->query($primary, "SELECT lag_bytes > 0 FROM pg_stat_pgraft_ha_members WHERE node_id = $others[0]"), 't', 'the view shows the lag of the member, not that of the program');
+});
+$cluster->query($primary, 'SELECT pg_reload_conf()');
+waits_for_members('reloaded', sub {
+	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'reloaded'"), 0, 'a reload does not make the program count');
+});
 is($cluster->query($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$others[0]'"), 2,
 	'the connection of a program does not end the connection of the member');
 $impostor->signal('INT');
@@ -56,10 +61,32 @@ $cluster->wait_synchronous(2);
 cmp_ok(time() - $stopped_at, '>=', 4, 'a standby that is away for the second time counts for an election timeout, too');
 done_testing();
 
+sub receive_as
+{
+	my ($name) = @_;
+
+	return IPC::Run::start(
+		[ 'pg_receivewal', '--synchronous', '-D', PostgreSQL::Test::Utils::tempdir(), '-d', $cluster->node($primary)->connstr('postgres') . " application_name=$name" ],
+		'>&', \my $said);
+}
+
+# Barman's manual tells administrators to do this.  It is a mistake here, but must not stop all commits.
+sub waits_for_archiver
+{
+	my $archiver = receive_as('barman');
+
+	$cluster->query($primary, "ALTER SYSTEM SET synchronous_standby_names = 'barman'");
+	$cluster->query($primary, 'SELECT pg_reload_conf()');
+	$cluster->eventually_is($primary, "SELECT sync_state FROM pg_stat_replication WHERE application_name = 'barman'", 'sync', 'a program with a name of its own can be synchronous');
+	$archiver->signal('INT');
+	$archiver->finish;
+	return;
+}
+
 # no member receives, then all do again
 sub waits_for_members
 {
-	my ($name) = @_;
+	my ($name, $meanwhile) = @_;
 	my @receivers = map { $cluster->walreceiver($_) } @others;
 	my $session = $cluster->session($primary);
 
@@ -68,6 +95,7 @@ sub waits_for_members
 	$cluster->wait_until('the commit waits',
 		sub { ($cluster->ask($primary, "SELECT count(*) FROM pg_stat_activity WHERE pid = $session->{pid} AND wait_event = 'SyncRep'") // -1) == 1 });
 	ok(!$session->heard(qr/^INSERT 0 1/m, 2), "$name: a commit that no member has is not acknowledged");
+	$meanwhile->() if $meanwhile;
 	kill('CONT', @receivers);
 	ok($session->heard(qr/^INSERT 0 1/m, 10), "$name: the commit is acknowledged as soon as a member has it");
 	$session->end;

@@ -291,6 +291,9 @@ extern void pgraft_ha_read_document(PgraftHaDocument *document);
  */
 extern void pgraft_ha_refresh_document(PgraftHaDocument *document, uint32 *version);
 extern void pgraft_ha_read_local(PgraftHaLocal *local);
+
+/* The walsender whose client has proved that it is this member; 0 = none. */
+extern pid_t pgraft_ha_sender_of(uint32 member);
 extern void pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded);
 extern void pgraft_ha_publish_local(const PgraftHaLocal *local);
 

@@ -208,7 +208,7 @@ extern void pgraft_ha_set_awaited(const PgraftHaSyncSet *awaited);
 /* In the walreceiver: "options" by which its connection proves whose it is. */
 extern char *pgraft_ha_own_options(void);
 
-/* On the primary, each turn: members that connected before it knew their secret count. */
+/* On the primary, each turn: members that connected before it knew their secret connect again. */
 extern void pgraft_ha_admit_members(PgraftHaDocument *document);
 
 /* ---- half_record.c ---- */

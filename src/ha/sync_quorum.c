@@ -136,7 +136,7 @@ wanted_names(const PgraftHaDocument *document, PgraftHaSyncSet *awaited)
 		 * changes
 		 */
 		if ((id & PGRAFT_HA_GONE) != 0)
-			snprintf(name, sizeof(name), "pgraft removed %u", id & ~PGRAFT_HA_GONE);
+			snprintf(name, sizeof(name), PGRAFT_HA_REMOVED_NAME "%u", id & ~PGRAFT_HA_GONE);
 		else
 			member_name(id, name);
 		appendStringInfo(&text, "%s\"%s\"", awaited->n > 0 ? ", " : "", name);

@@ -10,10 +10,10 @@
  * none.  So nothing relies on names alone.  A member's walreceiver says who it is and proves
  * it by that member's secret (pgraft.standby in its startup packet, secret.c).  Its newest
  * connection takes the place of the one before.  Each commit is counted once more by members
- * (guard.c).
+ * (guard.c).  PostgreSQL's own wait is kept from others in candidates.c.
  *
- * A newcomer may connect before this server has its fingerprint.  Its claim is kept,
- * and it counts once the fingerprint is there.
+ * A newcomer may connect before this server has its fingerprint.  Its claim is kept.  Once
+ * the fingerprint is there, that connection is ended, and the next one counts.
  *
  * Processes:
  *	walreceiver		names itself
@@ -61,7 +61,6 @@ static pid_t place_sender(uint64 sender);
 static void end_older(pid_t older, uint64 newer);
 static uint64 sender_at(int place);
 static void forget_sender(int code, Datum arg);
-static pid_t sender_of(uint32 member);
 static XLogRecPtr position_of(uint32 member, int wait_mode);
 
 static char *standby = NULL;	/* pgraft.standby: member:secret */
@@ -133,6 +132,8 @@ register_sender(const char *value, void *extra)
 		pgraft_ha_shared->claims[i] = claim;
 	}
 	SpinLockRelease(&pgraft_ha_shared->senders_lock);
+	if (proved)
+		pgraft_ha_become_candidate();
 	end_older(older, claim.sender);
 }
 
@@ -207,7 +208,7 @@ pgraft_ha_admit_members(PgraftHaDocument *document)
 	{
 		PgraftHaClaim *place = &pgraft_ha_shared->claims[i];
 		PgraftHaClaim claim;
-		pid_t		older = 0;
+		bool		is_there;
 
 		SpinLockAcquire(&pgraft_ha_shared->senders_lock);
 		claim = *place;
@@ -215,13 +216,14 @@ pgraft_ha_admit_members(PgraftHaDocument *document)
 		if (claim.sender == 0 || !is_proved(document, &claim))
 			continue;
 		SpinLockAcquire(&pgraft_ha_shared->senders_lock);
-		if (place->sender == claim.sender)
-		{
+		is_there = place->sender == claim.sender;
+		if (is_there)
 			place->sender = 0;
-			older = place_sender(claim.sender);
-		}
 		SpinLockRelease(&pgraft_ha_shared->senders_lock);
-		end_older(older, claim.sender);
+		if (is_there && kill((pid_t) (uint32) claim.sender, SIGTERM) == 0)
+			ereport(LOG,
+					(errmsg("pgraft ends walsender %d: the secret of member %u is known now, and its next connection counts",
+							(int) (uint32) claim.sender, (uint32) (claim.sender >> 32))));
 	}
 }
 
@@ -243,26 +245,10 @@ forget_sender(int code, Datum arg)
 	SpinLockRelease(&pgraft_ha_shared->senders_lock);
 }
 
-/* 0 = nobody */
-static pid_t
-sender_of(uint32 member)
-{
-	int			i;
-
-	for (i = 0; i < (int) lengthof(pgraft_ha_shared->senders); i++)
-	{
-		uint64		sender = pg_atomic_read_u64(&pgraft_ha_shared->senders[i]);
-
-		if (sender >> 32 == member)
-			return (pid_t) (uint32) sender;
-	}
-	return 0;
-}
-
 static XLogRecPtr
 position_of(uint32 member, int wait_mode)
 {
-	pid_t		pid = sender_of(member);
+	pid_t		pid = pgraft_ha_sender_of(member);
 	XLogRecPtr	position = InvalidXLogRecPtr;
 	int			i;
 

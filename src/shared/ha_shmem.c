@@ -274,3 +274,18 @@ pgraft_ha_hears_rival(void)
 
 	return heard != 0 && pgraft_monotonic_ms() - (raft_time) heard < RIVAL_MS;
 }
+
+pid_t
+pgraft_ha_sender_of(uint32 member)
+{
+	int			i;
+
+	for (i = 0; i < (int) lengthof(pgraft_ha_shared->senders); i++)
+	{
+		uint64		sender = pg_atomic_read_u64(&pgraft_ha_shared->senders[i]);
+
+		if (sender >> 32 == member)
+			return (pid_t) (uint32) sender;
+	}
+	return 0;
+}

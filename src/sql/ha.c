@@ -605,6 +605,7 @@ pgraft_sql_ha_member_list(PG_FUNCTION_ARGS)
 	{
 		const PgraftHaMember *member = &document->members[i];
 		bool		is_primary = member->id == document->primary;
+		pid_t		sender = pgraft_ha_sender_of(member->id);
 		char		name[RAFT_NAME_SIZE];
 		PgraftRow	row;
 
@@ -634,6 +635,10 @@ pgraft_sql_ha_member_list(PG_FUNCTION_ARGS)
 			pgraft_row_null(&row);
 		}
 		pgraft_row_bool(&row, member->delayed);
+		if (sender != 0)
+			pgraft_row_int(&row, (int) sender);
+		else
+			pgraft_row_null(&row);
 		pgraft_row_store(&row, fcinfo);
 	}
 	return (Datum) 0;
