@@ -64,7 +64,8 @@ ROLLBACK does not undo this command.
 SQLSTATE 55000: not preloaded, pgraft.node_id not set, removed from its cluster, or its
                 consensus directory is missing
          57P03: worker not running
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_recover()
 RETURNS boolean
@@ -76,7 +77,8 @@ Data that this member lacks is lost.  The new cluster refuses the members of the
 ROLLBACK does not undo this command.
 SQLSTATE 55000: not preloaded, not a member, or the cluster has a majority
          57P03: worker not running
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_add_node(node_id integer, address text, port integer,
 	role text DEFAULT 'voter', name text DEFAULT NULL)
@@ -96,7 +98,8 @@ SQLSTATE 22023: bad argument
          55006: another change is pending
          55000: not a member of a cluster
          57P03: no leader
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_remove_node(node_id integer)
 RETURNS boolean
@@ -111,7 +114,8 @@ SQLSTATE 22023: bad argument
          55000: last voter of the cluster, or this server is not a member of a cluster
          55006: another change is pending
          57P03: no leader
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_update_node(node_id integer, address text, port integer,
 	name text DEFAULT NULL)
@@ -128,7 +132,8 @@ SQLSTATE 22023: bad argument
          55006: another change is pending
          55000: not a member of a cluster
          57P03: no leader
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_promote_learner(node_id integer)
 RETURNS boolean
@@ -143,7 +148,8 @@ SQLSTATE 22023: bad argument, or the member is not a learner
          55006: another change is pending
          55000: not a member of a cluster
          57P03: no leader
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_change_members(changes jsonb)
 RETURNS boolean
@@ -165,7 +171,8 @@ SQLSTATE 22023: bad list, or the change does not fit the member
          55000: no voter would be left, a new member did not catch up in time,
                 or this server is not a member of a cluster
          57P03: no leader
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_transfer_leadership(node_id integer DEFAULT NULL)
 RETURNS boolean
@@ -177,7 +184,8 @@ SQLSTATE 22023: bad argument
          42704: no such member
          55000: not a member of a cluster
          57P03: no leader
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_step_down()
 RETURNS boolean
@@ -187,7 +195,8 @@ COMMENT ON FUNCTION pgraft_step_down() IS
 'Makes the leader a follower, so that the others elect a new leader.
 SQLSTATE 55000: not a member of a cluster
          57P03: no leader
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 -- ----------------------------------------------------------------
 -- State of the cluster.  These functions read shared memory and work on each server.
@@ -721,7 +730,8 @@ SQLSTATE 55000: not in HA mode, refused (with the reason), or given up
          22023: at is not in the future
          42704: no such member
          57014: not finished in time
-         57P03: no leader.';
+         57P03: no leader
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_cancel_switchover()
 RETURNS boolean
@@ -731,7 +741,8 @@ COMMENT ON FUNCTION pgraft_cancel_switchover() IS
 'Cancels the switchover that pgraft_switchover() has scheduled.
 Returns false if no switchover was scheduled.
 SQLSTATE 55000: not in HA mode
-         57P03: no leader.';
+         57P03: no leader
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_failover(target integer DEFAULT NULL, allow_data_loss boolean DEFAULT false)
 RETURNS integer
@@ -747,7 +758,8 @@ SQLSTATE 55000: not in HA mode, refused, or another member became the primary
          22023: target without allow_data_loss
          42704: no such member
          57014: not finished in time; the failover continues
-         57P03: no leader.';
+         57P03: no leader
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_fence()
 RETURNS boolean
@@ -757,7 +769,8 @@ COMMENT ON FUNCTION pgraft_fence() IS
 'Ends the primary''s epoch, also while the cluster is paused.
 The primary acknowledges no more transactions, and the cluster chooses a new primary.
 SQLSTATE 55000: not in HA mode, or refused
-         57P03: no leader.';
+         57P03: no leader
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_pause()
 RETURNS boolean
@@ -769,7 +782,8 @@ A primary that is restarted becomes the primary again.  Manual failovers and swi
 still work, commits still stop waiting for missing standbys, and "pgraftctl run" still
 starts and repairs its server.  Returns false if the cluster was paused already.
 SQLSTATE 55000: not in HA mode
-         57P03: no leader.';
+         57P03: no leader
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_resume()
 RETURNS boolean
@@ -779,7 +793,8 @@ COMMENT ON FUNCTION pgraft_resume() IS
 'Ends the pause that pgraft_pause() began.
 Returns false if the cluster was not paused.
 SQLSTATE 55000: not in HA mode
-         57P03: no leader.';
+         57P03: no leader
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_restart_node(node_id integer, force boolean DEFAULT false)
 RETURNS bigint
@@ -793,7 +808,8 @@ SQLSTATE 55000: not in HA mode, or refused (with the reason)
          22023: invalid node id
          42704: no such member
          57P03: the member does not answer
-         40003: outcome unknown.';
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
 
 CREATE FUNCTION pgraft_reinit_node(node_id integer)
 RETURNS bigint

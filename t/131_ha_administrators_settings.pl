@@ -22,6 +22,7 @@ my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
 
 connection_string();
 room_for_clients();
+read_only_transactions();
 read_only_sessions();
 member_passwords();
 done_testing();
@@ -155,5 +156,24 @@ sub member_passwords
 	}
 	($ok) = $cluster->try_query($id, qq{SET application_name = 'pgraftctl'; ALTER ROLE "pgraft_$name" PASSWORD 'wanted'});
 	ok($ok, 'the command of the hint allows the change');
+	return;
+}
+
+# On a standby every transaction is read-only.  What counts is whether somebody has asked for that.
+sub read_only_transactions
+{
+	my $primary = $cluster->wait_primary;
+	my ($standby) = grep { $_ != $primary } $cluster->ids;
+
+	for my $id ($primary, $standby)
+	{
+		for my $wish ('BEGIN READ ONLY', 'SET default_transaction_read_only = on; COMMIT')
+		{
+			like(($cluster->try_query($id, "$wish; SELECT pgraft_$_"))[2], qr/25006/, "\"$wish\" on server $id refuses pgraft_$_")
+			  for "kv_put('asked', 'x')", 'resume()', 'remove_node(9)', "change_members('[]')", 'restart_node(9)';
+		}
+		is($cluster->query($id, "BEGIN READ ONLY; SELECT pgraft_connection_string() <> ''; COMMIT; SELECT pgraft_kv_put('asked', 'no') > 0"),
+			"t\nt", "server $id answers questions in such a transaction, and accepts a put after it");
+	}
 	return;
 }

@@ -72,8 +72,7 @@ pgraft_sql_change_members(PG_FUNCTION_ARGS)
 	PgraftCall	call;
 	int			n;
 
-	pgraft_require_preloaded();
-	pgraft_refuse_parallel();
+	pgraft_require_may_change();
 	pgraft_argument_required(fcinfo, 0, "changes");
 	changes = palloc0(sizeof(struct raft_change) * RAFT_MAX_MEMBERS);
 	n = read_changes(PG_GETARG_JSONB_P(0), changes);

@@ -50,7 +50,6 @@ PG_FUNCTION_INFO_V1(pgraft_sql_wait_applied);
 
 static PgraftCall request(PgraftRequestKind kind, uint64 argument,
 						  const struct raft_member *member);
-static void begin_change(void);
 
 /* ----------------------------------------------------------------
  * Changes
@@ -63,7 +62,7 @@ pgraft_sql_init(PG_FUNCTION_ARGS)
 {
 	bool		anyway = !PG_ARGISNULL(0) && PG_GETARG_BOOL(0);
 
-	begin_change();
+	pgraft_require_may_change();
 	PG_RETURN_BOOL(request(PGRAFT_REQUEST_INIT, anyway ? 1 : 0, NULL).flag != 0);
 }
 
@@ -74,7 +73,7 @@ pgraft_sql_recover(PG_FUNCTION_ARGS)
 	PgraftCall	call;
 
 	(void) fcinfo;
-	begin_change();
+	pgraft_require_may_change();
 	memset(&call, 0, sizeof(call));
 	call.kind = PGRAFT_REQUEST_RECOVER;
 	call.timeout_ms = Max(pgraft_request_timeout, RECOVER_MS);
@@ -87,7 +86,7 @@ pgraft_sql_add_node(PG_FUNCTION_ARGS)
 {
 	struct raft_member member;
 
-	begin_change();
+	pgraft_require_may_change();
 	memset(&member, 0, sizeof(member));
 	member.id = pgraft_argument_node_id(fcinfo, 0);
 	pgraft_argument_address(fcinfo, 1, member.address);
@@ -102,7 +101,7 @@ pgraft_sql_add_node(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_remove_node(PG_FUNCTION_ARGS)
 {
-	begin_change();
+	pgraft_require_may_change();
 	(void) request(PGRAFT_REQUEST_REMOVE_MEMBER, pgraft_argument_node_id(fcinfo, 0), NULL);
 	PG_RETURN_BOOL(true);
 }
@@ -112,7 +111,7 @@ pgraft_sql_update_node(PG_FUNCTION_ARGS)
 {
 	struct raft_member member;
 
-	begin_change();
+	pgraft_require_may_change();
 	memset(&member, 0, sizeof(member));
 	member.id = pgraft_argument_node_id(fcinfo, 0);
 	pgraft_argument_address(fcinfo, 1, member.address);
@@ -127,7 +126,7 @@ pgraft_sql_update_node(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_promote_learner(PG_FUNCTION_ARGS)
 {
-	begin_change();
+	pgraft_require_may_change();
 	(void) request(PGRAFT_REQUEST_PROMOTE_MEMBER, pgraft_argument_node_id(fcinfo, 0), NULL);
 	PG_RETURN_BOOL(true);
 }
@@ -138,7 +137,7 @@ pgraft_sql_transfer_leadership(PG_FUNCTION_ARGS)
 {
 	raft_id		target = 0;
 
-	begin_change();
+	pgraft_require_may_change();
 	if (!PG_ARGISNULL(0))
 		target = pgraft_argument_node_id(fcinfo, 0);
 	(void) request(PGRAFT_REQUEST_TRANSFER, target, NULL);
@@ -149,16 +148,9 @@ Datum
 pgraft_sql_step_down(PG_FUNCTION_ARGS)
 {
 	(void) fcinfo;
-	begin_change();
+	pgraft_require_may_change();
 	(void) request(PGRAFT_REQUEST_STEP_DOWN, 0, NULL);
 	PG_RETURN_BOOL(true);
-}
-
-static void
-begin_change(void)
-{
-	pgraft_require_preloaded();
-	pgraft_refuse_parallel();
 }
 
 static PgraftCall

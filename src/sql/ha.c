@@ -109,8 +109,10 @@ require_document(void)
 static PgraftHaDocument *
 begin_wish(PgraftHaCommand *command, PgraftHaCommandKind kind)
 {
-	PgraftHaDocument *document = require_document();
+	PgraftHaDocument *document;
 
+	pgraft_require_may_change();
+	document = require_document();
 	memset(command, 0, sizeof(*command));
 	command->kind = kind;
 	command->epoch = document->epoch;

@@ -22,16 +22,15 @@
 #include "access/htup_details.h"
 #include "access/parallel.h"
 #include "access/xact.h"
-#include "access/xlog.h"
 #include "catalog/namespace.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/guc_tables.h"
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
 #include "pgraft/compat.h"
-#include "pgraft/ha.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 
@@ -39,6 +38,7 @@
 
 static char *plain_text(FunctionCallInfo fcinfo, int n, const char *name, size_t size);
 static void check_size(size_t length, const char *name);
+static bool wants_read_only(void);
 static void fit_row(PgraftRow *row, TupleDesc descriptor);
 
 /* ----------------------------------------------------------------
@@ -369,16 +369,46 @@ pgraft_prepare_read(bool linearizable)
 }
 
 /*
- * As PostgreSQL does for nextval().  On a standby, and under the fence, every
- * transaction is read-only without anybody having asked for it; the cluster's own
- * state can be changed there.
+ * Whether somebody has asked for a read-only transaction.  On a standby each transaction is
+ * one.  A session that came during a fence has a default from src/hooks/clients.c, which hides
+ * the session's own.  Neither keeps the cluster's state from being changed.
  */
+static bool
+wants_read_only(void)
+{
+	static struct config_generic *present = NULL;
+	static struct config_generic *usual = NULL;
+
+	if (!XactReadOnly)
+		return false;
+	if (present == NULL)
+	{
+		usual = pgraft_find_setting("default_transaction_read_only");
+		present = pgraft_find_setting("transaction_read_only");
+	}
+	return present->source == PGC_S_SESSION ||
+		(usual->source == PGC_S_INTERACTIVE ? pgraft_bool_part(usual)->reset_val : DefaultXactReadOnly);
+}
+
+/* As PostgreSQL does for nextval(). */
 void
 pgraft_refuse_read_only(const PgraftCommand *command)
 {
-	if (XactReadOnly && !RecoveryInProgress() && !pgraft_ha_fenced())
+	if (wants_read_only())
 		PreventCommandIfReadOnly(command->kind == PGRAFT_COMMAND_LOG ? "pgraft_log_append()" :
 								 psprintf("pgraft_%s()", pgraft_command_kind_name(command->kind)));
+}
+
+void
+pgraft_require_may_change(void)
+{
+	pgraft_require_preloaded();
+	pgraft_refuse_parallel();
+	if (wants_read_only())
+		ereport(ERROR,
+				(errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+				 errmsg("cannot change the cluster in a read-only transaction"),
+				 errhint("End the transaction, and run \"SET default_transaction_read_only = off\".")));
 }
 
 PgraftCall

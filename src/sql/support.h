@@ -69,6 +69,9 @@ extern void pgraft_prepare_read(bool linearizable);
 /* ERROR in a transaction that is read-only, as pgraft_propose() has it. */
 extern void pgraft_refuse_read_only(const PgraftCommand *command);
 
+/* Before a change of members or roles: ERROR without preloading, in parallel, or if read-only. */
+extern void pgraft_require_may_change(void);
+
 /* Proposes; the worker answers once this member has applied it. */
 extern PgraftCall pgraft_propose(const PgraftCommand *command);
 

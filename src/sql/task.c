@@ -54,6 +54,7 @@ require_data_member(uint32 id)
 {
 	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
 
+	pgraft_require_may_change();
 	require_ha();
 	pgraft_ha_read_document(document);
 	if (pgraft_ha_find_member(document, id) == NULL)
