@@ -23,6 +23,7 @@ majority_is_lost();
 old_members_turn_up();
 one_of_two_moved();
 dump_and_restore();
+survivor_was_copied();
 done_testing();
 
 sub directory_is_missing
@@ -170,5 +171,22 @@ sub dump_and_restore
 	print $out substr($text, 0, length($text) - 5);
 	close($out);
 	command_fails_like([ qw(pgraftctl kv restore --yes), @server, $file ], qr/not complete/, 'an incomplete file is refused');
+	return;
+}
+
+# All machines are lost, and one member is restored from a copy.
+sub survivor_was_copied
+{
+	my $node = $cluster->node(2);
+	my $directory = $node->data_dir . '.pgraft';
+
+	$cluster->eventually_is(2, "SELECT pgraft_kv_get('a')", 'precious', 'the member has the keys');
+	$cluster->node($_)->stop('immediate') for 1, 2;
+	rename($directory, "$directory.lost") or die "could not rename: $!";
+	system_or_bail('cp', '-a', "$directory.lost", $directory);
+	$cluster->start_node(2);
+	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $node->data_dir ], 'recover makes a cluster of a copied directory');
+	$node->restart;
+	$cluster->eventually_is(2, "SELECT pgraft_kv_get('a')", 'precious', 'that cluster has the keys, also after a restart');
 	return;
 }

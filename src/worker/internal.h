@@ -150,6 +150,7 @@ extern bool pgraft_moved_begin(PgraftNode *node, const PgraftError *error);
 extern void pgraft_moved_wait(PgraftNode *node, const PgraftError *error);
 extern bool pgraft_moved_is_alone(const PgraftNode *node);
 extern void pgraft_moved_greeted(PgraftNode *node, const PgraftFrameHeader *header);
+extern void pgraft_moved_open(PgraftNode *node);
 extern void pgraft_moved_note_commit(PgraftNode *node, const struct raft_message *message);
 extern bool pgraft_moved_ignores(const PgraftNode *node, const struct raft_message *message);
 extern void pgraft_moved_watch(PgraftNode *node);

@@ -93,6 +93,18 @@ pgraft_moved_greeted(PgraftNode *node, const PgraftFrameHeader *header)
 	node->open_again_at = node->now;
 }
 
+/*
+ * "recover" needs the log, although nobody has looked for this member.  The member still does not
+ * vote.  The directory is at home when the new cluster's identity is written.
+ */
+void
+pgraft_moved_open(PgraftNode *node)
+{
+	node->moved_found = true;
+	pgraft_node_begin(node);
+	node->now = pgraft_monotonic_ms();	/* the log may be long */
+}
+
 /* Whether the cluster has two voters. */
 static bool
 is_one_of_two(const PgraftNode *node)

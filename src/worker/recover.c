@@ -77,7 +77,8 @@ pgraft_recover_step(PgraftNode *node, PgraftOperation *op)
 		return;
 	if (has_heard_majority(node, &status, op->started) || believes_in_majority(node, &status))
 	{
-		pgraft_operation_answer(node, op, PGRAFT_RESULT_NOT_ALONE, NULL);
+		pgraft_operation_answer(node, op, PGRAFT_RESULT_NOT_ALONE, node->moved ?
+								"This member's directory was moved or copied.  If those of the others were, too, \"pgraftctl accept\" on each lets them elect a leader." : NULL);
 		return;
 	}
 	if (!pgraft_slot_set_proposed(pgraft_operation_slot(op)))

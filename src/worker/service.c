@@ -193,6 +193,11 @@ step_operation(PgraftNode *node, PgraftOperation *op)
 {
 	struct raft_status status;
 
+	if (op->kind == PGRAFT_REQUEST_RECOVER && node->moved && node->state == PGRAFT_WORKER_FAILED)
+	{
+		pgraft_moved_open(node);
+		op->started = node->now;
+	}
 	if (node->state == PGRAFT_WORKER_FAILED)
 	{
 		pgraft_operation_fail(node, op, node->failure);

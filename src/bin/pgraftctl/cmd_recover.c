@@ -194,7 +194,7 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 		return code;
 	pg_log_warning("this member will continue alone, as a new cluster with its own data");
 	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
-						  lost != NULL ? lost : "(none)");
+						  lost != NULL ? lost : "all others");
 	if (!ctl_confirm(options, "Are the other members lost for good?"))
 		return CTL_FAILED;
 	code = make_cluster(connection, options);
