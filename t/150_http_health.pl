@@ -113,6 +113,8 @@ sub parameters
 	$conf->reload;
 	$cluster->wait_codes($standby, %codes);
 	is_deeply($cluster->json_of($standby, '/patroni')->{tags}, { zone => 'a', backup => JSON::PP::true }, 'a member shows its tags');
+	like(($cluster->try_query($standby, q{ALTER SYSTEM SET pgraft.http_tags = 'zone=a, nofailover=true'}))[2], qr/no effect.*primary_candidate/s,
+		'a tag that would promise what does not hold is refused');
 
 	# replay that stands still lags, what was received does not
 	$cluster->query($standby, 'SELECT pg_wal_replay_pause()');

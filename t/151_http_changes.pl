@@ -82,7 +82,7 @@ sub from_elsewhere
 		$cluster->node($other)->restart;
 		local $cluster->{http_address} = $address;
 		$cluster->wait_until('the service answers', sub { $cluster->status_of($other, '/health') });
-		like(change($other, 'POST', '/reload'), qr/^403 changes are accepted by https, or from this machine/,
+		like(change($other, 'POST', '/reload'), qr/^403 changes are accepted by https, or at a loopback address/,
 			'no password is taken that others can hear');
 	}
 	$cluster->settle('before the next change');
@@ -106,6 +106,7 @@ sub faults
 		[ "{$leader, \"scheduled_at\": \"2099-01-01T12:00\"}", qr/^400 Timezone information is mandatory/ ],
 		[ "{$leader, \"scheduled_at\": \"2001-01-01T12:00Z\"}", qr/^422 / ],
 		[ "{$leader, \"scheduled_at\": \"2099-13-01T12:00Z\"}", qr/^422 / ],
+		[ "{$leader, \"scheduled_at\": \"junk\"}", qr/^422 / ],
 		[ '{"leader": "' . ('x' x 5000) . '"}', qr/^413 / ]);
 
 	for my $case (@cases)

@@ -46,7 +46,7 @@ pgraft_http_admit(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, St
 	answer->type = PGRAFT_HTTP_TEXT;
 	if (!request->encrypted && !request->local)
 	{
-		appendStringInfoString(text, "changes are accepted by https, or from this machine: see \"pgraft.http_ssl\"\n");
+		appendStringInfoString(text, "changes are accepted by https, or at a loopback address: see \"pgraft.http_ssl\"\n");
 		return false;
 	}
 	if (!read_secret(secret))

@@ -163,13 +163,14 @@ static TimestampTz
 parse_time(const char *text)
 {
 	size_t		date = strcspn(text, "T ");
+	Datum		moment = DirectFunctionCall3(timestamptz_in, CStringGetDatum(text),
+											 ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1));
 
 	if (strpbrk(text + date, "Zz+-") == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("Timezone information is mandatory for the scheduled switchover")));
-	return DatumGetTimestampTz(DirectFunctionCall3(timestamptz_in, CStringGetDatum(text),
-												   ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1)));
+	return DatumGetTimestampTz(moment);
 }
 
 /* ----------------------------------------------------------------

@@ -89,6 +89,13 @@ check_tags(char **newval, void **extra, GucSource source)
 			GUC_check_errdetail("A tag has a name, and no quote or backslash.");
 			return false;
 		}
+		tag[strcspn(tag, "= ")] = '\0';
+		if (strcmp(tag, "nofailover") == 0 || strcmp(tag, "nosync") == 0)
+		{
+			GUC_check_errdetail("The tag \"%s\" would be shown, but would have no effect.", tag);
+			GUC_check_errhint("Set \"pgraft.primary_candidate\" to off instead.");
+			return false;
+		}
 	}
 	pfree(copy);
 	return true;
