@@ -1104,7 +1104,8 @@ COMMENT ON VIEW pgraft_history IS
 'The newest 64 epochs, oldest first: the reason for each, the old and the new primary, and
 the start of the timeline.
 duration is in milliseconds.  A failover lasts from the moment when the new primary
-learned that the old one was lost until its promotion.  A switchover begins when the old
+learned that the old one was lost until its promotion, with all epochs that came to
+nothing in between.  A switchover begins when the old
 primary stops accepting writes (or when it is a standby, if its sessions did not end in
 time).  duration is measured with one clock, but began_at and ended_at come from the clocks
 of different servers.  It is null if it is unknown.  promoted is false if no server was

@@ -122,6 +122,8 @@ typedef struct PgraftHaShared
 	pg_atomic_uint64 begun_at;	/* pgraft_monotonic_ms() when this server
 								 * learned of the epoch, or of a switchover in
 								 * it */
+	pg_atomic_uint64 vacant_at; /* the same, of the first epoch since there
+								 * was a primary */
 
 	/* this server: written by "pgraft ha" */
 	pg_atomic_uint32 local_version;

@@ -325,7 +325,8 @@ typedef struct PgraftHaPromotedCommand
 	uint32		timeline;
 	uint64		fork_lsn;		/* where that timeline begins */
 	uint64		tag;
-	int64		known_for;		/* microseconds since it learned of the epoch */
+	int64		known_for;		/* microseconds since it learned that there is
+								 * no primary */
 	uint64		system_identifier;	/* of its data, which are the cluster's
 									 * from now on; 0 = as before */
 } PgraftHaPromotedCommand;

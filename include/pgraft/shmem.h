@@ -66,6 +66,11 @@ typedef struct PgraftStatus
 	raft_time	missed_since;	/* pgraft_monotonic_ms() when a leader was
 								 * last known, or the worker began to look; 0
 								 * = does not look */
+	raft_time	confirmed_at;	/* pgraft_monotonic_ms() when a majority was
+								 * last heard, as leader or through one; 0 =
+								 * never */
+	raft_time	primary_seen;	/* the same for a primary that worked; at
+								 * first, when the worker started */
 	TimestampTz reset_at;
 	TimestampTz leader_since;	/* when the current leader became known; 0 =
 								 * none */

@@ -155,7 +155,8 @@ become_primary(void)
 	command.as.promoted.timeline = timeline;
 	command.as.promoted.fork_lsn = fork;
 	command.as.promoted.tag = here->wal.tag;
-	command.as.promoted.known_for = pgraft_ha_elapsed_ms() * 1000;
+	command.as.promoted.known_for =
+		(int64) (pgraft_monotonic_ms() - pg_atomic_read_u64(&pgraft_ha_shared->vacant_at)) * 1000;
 	command.as.promoted.system_identifier = GetSystemIdentifier();
 	(void) pgraft_ha_try_propose(&command);
 	return SOON_MS;

@@ -111,6 +111,9 @@ extern int64 pgraft_http_unix_us(TimestampTz moment);
 /* When this server last heard that a majority agrees; seconds since the Unix epoch, 0 = never. */
 extern int64 pgraft_http_last_confirmed(const PgraftHttpView *view);
 
+/* For how long this server has known of no primary that works; 0 only while there is one. */
+extern int64 pgraft_http_vacancy_ms(const PgraftHttpView *view);
+
 /* ---- health.c ---- */
 /* HTTP status of a health check. */
 extern int	pgraft_http_check(const PgraftHttpRequest *request, const PgraftHttpView *view);

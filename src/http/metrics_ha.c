@@ -12,15 +12,12 @@
  */
 #include "postgres.h"
 
-#include "utils/timestamp.h"
-
 #include "pgraft/ha_problems.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
 
 static void say_lease(StringInfo text, const PgraftHttpView *view);
-static int64 time_without_primary(const PgraftHttpView *view);
 static void say_failover(StringInfo text, const PgraftHaDocument *document);
 static void say_standbys(StringInfo text, const PgraftHttpView *view);
 static void say_lag(StringInfo text, const PgraftHttpView *view, const char *name,
@@ -40,7 +37,7 @@ pgraft_http_say_ha_metrics(StringInfo text, const PgraftHttpView *view)
 		pgraft_metric_head(text, "pgraft_without_primary_seconds", "gauge",
 						   "For how long this server has known of no primary that works; 0 while there is one.");
 		pgraft_metric_seconds(text, "pgraft_without_primary_seconds", NULL, NULL,
-							  time_without_primary(view));
+							  pgraft_http_vacancy_ms(view) * 1000);
 	}
 	say_failover(text, document);
 	say_standbys(text, view);
@@ -64,23 +61,6 @@ say_lease(StringInfo text, const PgraftHttpView *view)
 	pgraft_metric_counter(text, "pgraft_commits_guarded_total",
 						  "Commits whose client was not told of success, since no standby confirmed them.",
 						  pg_atomic_read_u64(&pgraft_ha_shared->guarded));
-}
-
-/* In microseconds.  Either an epoch has no primary yet, or nobody confirms that there is one. */
-static int64
-time_without_primary(const PgraftHttpView *view)
-{
-	const PgraftHaDocument *document = &view->document;
-	const PgraftMemberStatus *primary = pgraft_http_status_of(view, document->primary);
-	int64		seen = pgraft_http_last_confirmed(view);
-
-	if (view->has_leader)
-		return 0;
-	if (view->confirmed && primary != NULL && document->phase == PGRAFT_HA_STEADY)
-		return Max(GetCurrentTimestamp() - primary->last_contact, 0);
-	if (view->confirmed || seen == 0)
-		return (int64) pgraft_ha_elapsed_ms() * 1000;
-	return Max(pgraft_unix_us() - seen * 1000000, 0);
 }
 
 /* The newest one that was measured. */

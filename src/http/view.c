@@ -209,12 +209,19 @@ pgraft_http_member_of(const PgraftHttpView *view, const char *name)
 int64
 pgraft_http_last_confirmed(const PgraftHttpView *view)
 {
-	raft_time	heard = view->status.raft.state == RAFT_LEADER ?
-		view->status.raft.quorum_contact : view->status.raft.leader_contact;
+	raft_time	heard = view->status.confirmed_at;
 
 	if (heard == 0)
 		return 0;
-	return pgraft_unix_us() / 1000000 - (int64) (pgraft_monotonic_ms() - heard) / 1000;
+	return (pgraft_unix_us() / 1000 - (int64) (pgraft_monotonic_ms() - heard)) / 1000;
+}
+
+int64
+pgraft_http_vacancy_ms(const PgraftHttpView *view)
+{
+	raft_time	seen = view->status.primary_seen != 0 ? view->status.primary_seen : view->worker_turned;
+
+	return view->has_leader ? 0 : Max((int64) (pgraft_monotonic_ms() - seen), 1);
 }
 
 int64

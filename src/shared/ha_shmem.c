@@ -61,6 +61,7 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u32(&pgraft_ha_shared->document_version, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->local_version, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->begun_at, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->vacant_at, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->fence_until, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->fence_epoch, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->lease_awaited, 0);

@@ -110,9 +110,11 @@ note_begin(void)
 {
 	if (begun_epoch == document.epoch && begun_switchover == document.switchover_serial)
 		return;
+	begun_at = pgraft_monotonic_ms();
+	if (pgraft_ha_shared != NULL && document.primary_epoch >= begun_epoch)
+		pg_atomic_write_u64(&pgraft_ha_shared->vacant_at, begun_at);
 	begun_epoch = document.epoch;
 	begun_switchover = document.switchover_serial;
-	begun_at = pgraft_monotonic_ms();
 	if (pgraft_ha_shared != NULL)
 		pg_atomic_write_u64(&pgraft_ha_shared->begun_at, begun_at);
 }

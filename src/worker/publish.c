@@ -22,6 +22,7 @@
 #define MEMBERS_INTERVAL_MS 50
 
 static void reset_counters(PgraftNode *node);
+static void note_contacts(PgraftNode *node);
 static void publish_members(PgraftNode *node);
 static void fill_member(PgraftNode *node, PgraftMemberStatus *target,
 						const struct raft_member *member,
@@ -80,6 +81,7 @@ pgraft_publish(PgraftNode *node, bool force)
 				status->num_voters++;
 		status->config_index = config->index;
 		status->store_loaded = !node->installing;
+		note_contacts(node);
 	}
 	else
 	{
@@ -196,6 +198,28 @@ reset_counters(PgraftNode *node)
 	status->snapshots_installed = 0;
 	status->loop_turns = 0;
 	status->reset_at = GetCurrentTimestamp();
+}
+
+/* These times outlast changes of leader, and epochs that come to nothing. */
+static void
+note_contacts(PgraftNode *node)
+{
+	PgraftStatus *status = &node->status;
+	const PgraftHaDocument *document = pgraft_ha_state_document();
+
+	status->confirmed_at = Max(status->confirmed_at,
+							   Max(status->raft.quorum_contact, status->raft.leader_contact));
+	if (pgraft_ha_shared == NULL || !pgraft_is_confirmed(status) ||
+		(document->phase != PGRAFT_HA_STEADY && document->phase != PGRAFT_HA_DRAINING))
+		return;
+	if (document->primary != node->identity.node_id)
+	{
+		if (pgraft_is_member(node, document->primary))
+			status->primary_seen = Max(status->primary_seen,
+									   pgraft_contact(node, document->primary)->last_frame);
+	}
+	else if ((int64) pg_atomic_read_u64(&pgraft_ha_shared->fence_until) > pgraft_boottime_us())
+		status->primary_seen = node->now;
 }
 
 static void

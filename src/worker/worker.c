@@ -64,6 +64,7 @@ pgraft_consensus_main(Datum main_arg)
 	node.status.started_at = GetCurrentTimestamp();
 	node.status.reset_at = node.status.started_at;
 	node.status.began = node.now;
+	node.status.primary_seen = node.now;
 	pgraft_service_begin(&node);
 	before_shmem_exit(worker_exit, (Datum) 0);
 	pgraft_publish(&node, true);
