@@ -190,7 +190,7 @@ sub fenced
 	ok($state->{cluster_unlocked} && $state->{pause}, 'and that there is no primary, and a pause');
 	like(page_of($primary)->{text}, qr{primary</td><td [^>]*>accepts no writes<}, 'its page does not say that it accepts writes');
 	$cluster->wait_until('the page does not claim to know the cluster',
-		sub { page_of($primary)->{text} =~ m{<title>\S+ is not known</title>.*hears no majority}s });
+		sub { page_of($primary)->{text} =~ m{<title>\S+ is out of reach</title>.*hears no majority}s });
 	return;
 }
 

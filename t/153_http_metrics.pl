@@ -143,6 +143,7 @@ sub killed
 	eventually(sub { $cluster->metric($new, 'pgraft_member_up', "member=\"node$first\"") }, 0, 'the killed server is down');
 	eventually(sub { $cluster->metric($new, 'pgraft_members_may_fail') }, 0, 'no other may fail now');
 	$cluster->wait_until('Prometheus has the second primary', sub { grep { $_ eq "node$new 1" } ask_prometheus('patroni_primary') }) if $prometheus;
+	$cluster->wait_until('an alert of deploy/ is pending', sub { ask_prometheus('ALERTS{alertname="PgraftNoSpareMember"}') > 0 }) if $prometheus;
 	$cluster->start_node($first);
 	$cluster->follows_or_rewound($first);
 	$cluster->wait_synchronous(3);
@@ -192,6 +193,8 @@ sub start_prometheus
 	my $targets = join(', ', map { "'127.0.0.1:" . $cluster->http_port($_) . "'" } $cluster->ids);
 
 	append_to_file("$area/prometheus.yml", <<"CONF");
+global: {evaluation_interval: 200ms}
+rule_files: ['$ENV{PGRAFT_SOURCE}/deploy/prometheus/pgraft.rules.yml']
 scrape_configs:
   - job_name: pgraft
     scrape_interval: 200ms
@@ -226,6 +229,9 @@ sub story
 	eventually(sub { scalar ask_prometheus('max(pgraft_epoch) - min(min_over_time(pgraft_epoch[5m])) >= 2') }, 1, 'and the epochs of two failovers');
 	eventually(sub { scalar ask_prometheus('(max by (scope) (patroni_primary) < 1) and (max by (scope) (patroni_standby_leader) < 1)') },
 		0, 'the usual alert is quiet');
+
+	# the machine's disk may be nearly full
+	eventually(sub { join(', ', ask_prometheus('ALERTS{kind!~".*disk"}')) }, '', 'no alert of deploy/ is pending in a cluster that is well again');
 	$prometheus->kill_kill(grace => 2);
 	return;
 }

@@ -4,8 +4,10 @@
 groups:
   - name: pgraft
     rules:
+      # a server that restarts again and again counts from its last start
       - alert: PgraftNoPrimary
-        expr: min by (scope) (pgraft_without_primary_seconds) > 10
+        expr: min by (scope) (pgraft_without_primary_seconds) > 0
+        for: 10s
         labels: {severity: critical}
         annotations:
           summary: Cluster {{ $labels.scope }} has no primary
@@ -86,6 +88,15 @@ groups:
           summary: Cluster {{ $labels.scope }} has been in maintenance for an hour
           description: During maintenance there is no failover.
           action: Run "pgraftctl resume" when the maintenance is over.
+
+      - alert: PgraftStandbyDoesNotFollow
+        expr: patroni_postgres_streaming == 0 and patroni_replica == 1 and pgraft_without_primary_seconds == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Standby {{ $labels.name }} of cluster {{ $labels.scope }} receives no WAL from the primary
+          description: Its data grows old, and no commit can rely on it.
+          action: Run "pgraftctl status" on that server. It says whether the standby must be repaired, and how.
 
       - alert: PgraftStandbyLags
         expr: max by (scope, member) (pgraft_standby_replay_lag_bytes) > 100e6

@@ -26,6 +26,7 @@ tests:
       - {series: 'pgraft_sync_standbys{scope="fine", name="b"}', values: '1+0x400'}
       - {series: 'patroni_postgres_streaming{scope="fine", name="b"}', values: '1+0x11 0+0x400'}
       - {series: 'patroni_postgres_streaming{scope="fine", name="c"}', values: '1+0x400'}
+      - {series: 'patroni_replica{scope="fine", name="b"}', values: '1+0x12 0+0x400'}
       - {series: 'pgraft_epoch{scope="fine", name="b"}', values: '1+0x11 2+0x400'}
       - {series: 'patroni_is_paused{scope="fine", name="b"}', values: '0+0x11 1+0x300 0+0x100'}
       - {series: 'pgraft_standby_replay_lag_bytes{scope="fine", name="b", member="c"}', values: '0+0x11 200000000+0x20 0+0x400'}
@@ -37,7 +38,7 @@ tests:
       - {series: 'patroni_is_paused{scope="patroni", name="a"}', values: '1+0x400'}
 
       - {series: 'pgraft_without_primary_seconds{scope="no primary", name="a"}', values: '0+0x11 11+10x400'}
-      - {series: 'pgraft_without_primary_seconds{scope="no primary", name="b"}', values: '0+0x11 12+10x400'}
+      - {series: 'pgraft_without_primary_seconds{scope="no primary", name="b"}', values: '0+0x11 3+0x400'}
 
       - {series: 'pgraft_majority{scope="no majority", name="a"}', values: '1+0x11 0+0x400'}
 
@@ -65,6 +66,10 @@ tests:
       - {series: 'pgraft_epoch{scope="paused", name="a"}', values: '1+0x400'}
       - {series: 'patroni_is_paused{scope="paused", name="a"}', values: '0+0x11 1+0x400'}
 
+      - {series: 'patroni_replica{scope="rewind", name="a"}', values: '1+0x400'}
+      - {series: 'patroni_postgres_streaming{scope="rewind", name="a"}', values: '1+0x11 0+0x400'}
+      - {series: 'pgraft_without_primary_seconds{scope="rewind", name="a"}', values: '0+0x400'}
+
       - {series: 'pgraft_standby_replay_lag_bytes{scope="lag", name="a", member="b"}', values: '0+0x11 200000000+0x400'}
 
       - {series: 'pgraft_store_bytes{scope="store", name="a"}', values: '79+0x11 81+0x400'}
@@ -77,7 +82,7 @@ tests:
       - expr: min by (alertname, scope) (min_over_time(timestamp(ALERTS{alertstate="firing"})[2h:10s]))
         eval_time: 63m
         exp_samples:
-          - {labels: '{alertname="PgraftNoPrimary", scope="no primary"}', value: 120}
+          - {labels: '{alertname="PgraftNoPrimary", scope="no primary"}', value: 130}
           - {labels: '{alertname="PgraftNoMajority", scope="no majority"}', value: 130}
           - {labels: '{alertname="PgraftNoMetrics", scope="no metrics"}', value: 180}
           - {labels: '{alertname="PgraftCommitsWait", scope="commits"}', value: 130}
@@ -86,6 +91,7 @@ tests:
           - {labels: '{alertname="PgraftNoSpareMember", scope="no spare"}', value: 180}
           - {labels: '{alertname="PgraftProblem", scope="problem"}', value: 180}
           - {labels: '{alertname="PgraftPaused", scope="paused"}', value: 3720}
+          - {labels: '{alertname="PgraftStandbyDoesNotFollow", scope="rewind"}', value: 180}
           - {labels: '{alertname="PgraftStandbyLags", scope="lag"}', value: 420}
           - {labels: '{alertname="PgraftStoreFull", scope="store"}', value: 180}
           - {labels: '{alertname="PgraftCertificateExpires", scope="certificate"}', value: 130}

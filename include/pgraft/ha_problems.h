@@ -29,8 +29,10 @@
 /* Another such word, of the primary: the version of its C library, which sorts text. */
 #define PGRAFT_C_LIBRARY "libc"
 
-/* The port of a member's HTTP service, and whether a setting waits for its restart. */
+/* Another such word: the port of a member's HTTP service. */
 #define PGRAFT_HTTP_AT "http"
+
+/* The problem of a member that has a setting which waits for its restart. */
 #define PGRAFT_WAITS_FOR_RESTART "restart"
 
 /* Returns the value that the member has told for a word.  0 if it has not, or is NULL. */

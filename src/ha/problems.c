@@ -34,9 +34,11 @@
 #include "storage/fd.h"
 #include "storage/lwlock.h"
 #include "utils/guc.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/ha_problems.h"
+#include "pgraft/overruled.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -73,6 +75,7 @@ static void find_archiver(StringInfo text);
 static bool is_to_archive(void);
 static void find_logical_slots(StringInfo text);
 static void find_settings(StringInfo text);
+static void find_overruled(StringInfo text);
 static uint64 rounded(uint64 value);
 
 void
@@ -128,6 +131,7 @@ find_problems(const PgraftHaDocument *document, StringInfo text)
 	find_replay(text);
 	find_logical_slots(text);
 	find_settings(text);
+	find_overruled(text);
 	find_sort_order(document, text);
 	if (pgraft_ha_turn.local.maintenance)
 		pgraft_add_problem(text, "maintenance", 1);
@@ -140,6 +144,22 @@ find_problems(const PgraftHaDocument *document, StringInfo text)
 		pgraft_add_problem(text, PGRAFT_WAITS_FOR_RESTART, 1);
 	if (pgraft_http_port != 0)
 		pgraft_add_problem(text, PGRAFT_HTTP_AT, (uint64) pgraft_http_port);
+}
+
+/* This reads the configuration files, so it is done once for each reload. */
+static void
+find_overruled(StringInfo text)
+{
+	static TimestampTz counted_for = -1;
+	static int	lines = 0;
+
+	if (counted_for != PgReloadTime)
+	{
+		counted_for = PgReloadTime;
+		lines = list_length(pgraft_find_overruled());
+	}
+	if (lines > 0)
+		pgraft_add_problem(text, "overruled", (uint64) lines);
 }
 
 /* Two digits are exact enough to be read, and change seldom. */

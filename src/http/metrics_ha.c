@@ -123,23 +123,15 @@ say_lag(StringInfo text, const PgraftHttpView *view, const char *name, const cha
 	}
 }
 
-/* As this server says itself, see ha_problems.h: words KIND=VALUE. */
+/* As this server says itself.  Its text also has words that are no problems. */
 static void
 say_problems(StringInfo text, const char *problems)
 {
 	char	   *rest = pstrdup(problems);
-	char	   *word;
+	PgraftProblem problem;
 
 	pgraft_metric_head(text, "pgraft_problem", "gauge",
 					   "1 for each thing that is out of order on this server; pgraft_health says more.");
-	while ((word = strsep(&rest, " ")) != NULL)
-	{
-		char	   *equals = strchr(word, '=');
-
-		if (equals == NULL)
-			continue;
-		*equals = '\0';
-		if (strcmp(word, PGRAFT_ARCHIVES) != 0 && strcmp(word, PGRAFT_C_LIBRARY) != 0)
-			pgraft_metric_sample(text, "pgraft_problem", "kind", word, 1);
-	}
+	while (pgraft_next_problem(&rest, &problem))
+		pgraft_metric_sample(text, "pgraft_problem", "kind", problem.kind->name, 1);
 }

@@ -15,9 +15,12 @@
 
 #include <time.h>
 
+#include "utils/guc.h"
+
 #include "pgraft/ha_problems.h"
 #include "pgraft/limits.h"
 #include "pgraft/settings.h"
+#include "pgraft/state_machine.h"
 
 #include "internal.h"
 #include "page_frame.h"
@@ -43,6 +46,7 @@ static const char *state_of(const PgraftHttpView *view, const PgraftHaMember *da
 							const char **level);
 static const char *lag_of(const PgraftHttpView *view, uint32 member);
 static void find_troubles(Troubles *troubles, const PgraftHttpView *view);
+static void find_own_troubles(Troubles *troubles, const PgraftHttpView *view);
 static void find_troubles_of(Troubles *troubles, const PgraftHttpView *view,
 							 const PgraftMemberStatus *member);
 static void add_trouble(Troubles *troubles, bool critical, const char *member, const char *detail,
@@ -86,7 +90,7 @@ pgraft_http_say_page(StringInfo text, PgraftHttpView *view)
 static const char *
 describe_cluster(const PgraftHttpView *view)
 {
-	return view->has_leader ? "works" : view->confirmed ? "has no primary" : "is not known";
+	return view->has_leader ? "works" : view->confirmed ? "has no primary" : "is out of reach";
 }
 
 /* ----------------------------------------------------------------
@@ -116,7 +120,6 @@ describe_primary(PgraftHttpView *view, int spare, const Troubles *troubles)
 					psprintf("  %d things are out of order.", troubles->n));
 }
 
-/* The time counts from when this server learned that a failover or a switchover had begun. */
 static char *
 describe_vacancy(const PgraftHttpView *view)
 {
@@ -132,7 +135,7 @@ describe_vacancy(const PgraftHttpView *view)
 						"%s is the primary, and accepts no writes now." :
 						"%s was the primary, and does not answer.", pgraft_http_name_of(view, document->primary));
 	return psprintf("There is no primary.  The members are choosing one, for %.1f s now.",
-					(double) pgraft_ha_elapsed_ms() / 1000);
+					(double) pgraft_http_vacancy_ms(view) / 1000);
 }
 
 /* Without a leader nothing can be decided, even if all members are there. */
@@ -175,9 +178,11 @@ say_member(StringInfo text, const PgraftHttpView *view, const PgraftMemberStatus
 	const PgraftHaMember *data =
 		pgraft_ha_find_member(unconstify(PgraftHaDocument *, &view->document), member->member.id);
 	bool		leads = member->member.id == view->document.primary;
+	bool		led = member->member.id == view->document.old_primary &&
+		view->document.primary_epoch != view->document.epoch;
 	const char *level = "good";
 	const char *state = state_of(view, data, pgraft_member_answers(&view->status, member), &level);
-	const char *role = data == NULL ? "witness" : !leads ? "standby" :
+	const char *role = data == NULL ? "witness" : !leads ? (led ? "was the primary" : "standby") :
 		view->document.phase == PGRAFT_HA_ASSIGNED ? "is being promoted" :
 		view->confirmed && pgraft_http_answers(view, data->id) ? "primary" : "was the primary";
 	const char *tags = data != NULL ? pgraft_member_tags(&view->document, data) : NULL;
@@ -185,7 +190,8 @@ say_member(StringInfo text, const PgraftHttpView *view, const PgraftMemberStatus
 	begin_row(text, member->member.name);
 	append_cell(text, "Role", tags != NULL ? psprintf("%s (%s)", role, tags) : role);
 	appendStringInfo(text, "<td role=\"cell\" data-name=\"State\" class=\"%s\">%s</td>", level, state);
-	append_cell(text, "Behind the primary", data == NULL || leads ? "" : lag_of(view, member->member.id));
+	append_cell(text, "Behind the primary",
+				data == NULL || leads || !view->has_leader ? "" : lag_of(view, member->member.id));
 	append_cell(text, "Address", data != NULL ? psprintf("%s:%u", data->host, data->port) :
 				psprintf("%s:%u", member->member.address, member->member.port));
 	appendStringInfoString(text, "</tr>\n");
@@ -243,6 +249,7 @@ find_troubles(Troubles *troubles, const PgraftHttpView *view)
 	troubles->n = 0;
 	initStringInfo(&troubles->critical);
 	initStringInfo(&troubles->warnings);
+	find_own_troubles(troubles, view);
 	for (i = 0; i < view->members.n_members; i++)
 		find_troubles_of(troubles, view, &view->members.members[i]);
 	if (view->confirmed && !view->has_leader)
@@ -252,6 +259,35 @@ find_troubles(Troubles *troubles, const PgraftHttpView *view)
 	if (view->document.paused)
 		add_trouble(troubles, false, "The cluster", "is in maintenance: no failover happens by itself",
 					"\"pgraftctl resume\" ends it.");
+}
+
+/* What pgraft_health knows of this server, and members do not tell each other. */
+static void
+find_own_troubles(Troubles *troubles, const PgraftHttpView *view)
+{
+	const char *disabled = GetConfigOption("pgraft.developer_disable", false, false);
+	PgraftKvStats store;
+
+	if (view->status.failure[0] != '\0')
+		add_trouble(troubles, view->status.worker_state != PGRAFT_WORKER_RUNNING, "This server",
+					psprintf("reports: %s", view->status.failure), "Its server log says more.");
+	if (view->local.failure[0] != '\0' && view->local.role != PGRAFT_HA_ROLE_REWIND)
+		add_trouble(troubles, true, "This server", psprintf("reports: %s", view->local.failure),
+					"\"pgraftctl status\" on this machine says what to do.");
+	if (disabled[0] != '\0')
+		add_trouble(troubles, true, "This server", "can lose acknowledged transactions",
+					"Remove \"pgraft.developer_disable\" from its settings, and restart it.");
+	if (view->role == PGRAFT_HTTP_PRIMARY && view->document.mode != PGRAFT_HA_ASYNC &&
+		view->document.n_members <= view->document.wanted_k)
+		add_trouble(troubles, false, "The cluster", "has fewer standbys than commits should wait for",
+					"Add a member, or lower \"pgraft.synchronous_standbys\".");
+	if (!view->status.store_loaded)
+		return;
+	pgraft_kv_get_stats(&store);
+	if (store.memory_bytes >= 0.8 * store.limit_bytes)
+		add_trouble(troubles, false, "The key-value store",
+					psprintf("uses %d %% of its room", (int) (100 * store.memory_bytes / store.limit_bytes)),
+					"Delete keys, or raise \"pgraft.max_store_size\" on all members.  Puts that do not fit are refused.");
 }
 
 static void
@@ -265,7 +301,7 @@ find_troubles_of(Troubles *troubles, const PgraftHttpView *view, const PgraftMem
 
 	if (!pgraft_member_answers(&view->status, member))
 	{
-		add_trouble(troubles, true, name, "does not answer", view->confirmed || reaches_majority(view) ?
+		add_trouble(troubles, !view->has_leader, name, "does not answer", view->confirmed || reaches_majority(view) ?
 					psprintf("Start its server.  If it is lost for good, \"pgraftctl remove %u\" takes it out of the cluster.",
 							 member->member.id) :
 					pgraft_find_majority(&view->status) != PGRAFT_MAJORITY_LOST ?
@@ -278,7 +314,9 @@ find_troubles_of(Troubles *troubles, const PgraftHttpView *view, const PgraftMem
 		return;
 	if (data->state == PGRAFT_HA_MEMBER_REWIND || data->state == PGRAFT_HA_MEMBER_RECLONE)
 		add_trouble(troubles, true, name, "cannot follow the primary",
-					psprintf("\"pgraftctl rejoin\" on that machine repairs it.  \"pgraftctl reinit %u\" replaces its data from anywhere.",
+					data->id == (uint32) pgraft_node_id ?
+					psprintf("\"pgraftctl rejoin -D %s\" on this machine repairs it.", pgraft_ha_data_argument()) :
+					psprintf("\"pgraftctl reinit %u\" replaces its data.  Its own status page names a command that may copy less.",
 							 data->id));
 	else if (view->has_leader && data->id != view->document.primary &&
 			 data->state != PGRAFT_HA_MEMBER_STREAMING)

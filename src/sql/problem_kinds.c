@@ -23,6 +23,11 @@
 
 #define WEEK (7 * 86400)
 
+/* Detail and hint for one of the settings of standby_settings.c */
+#define DIFFERS(setting) \
+	"has " setting " = %s, and the primary has another value", \
+	"\"pgraftctl config set " setting "=VALUE\" sets one value on all members, and \"pgraftctl restart --rolling\" puts it in force."
+
 static const PgraftProblemKind *find_kind(const char *name);
 static bool is_critical(const PgraftProblemKind *kind, int64 value);
 static char *value_text(const PgraftProblemKind *kind, int64 value);
@@ -112,6 +117,15 @@ const PgraftProblemKind pgraft_problem_kinds[] = {
 		"replays WAL with a configured delay of %s",
 		"To remove the delay, run \"ALTER SYSTEM SET recovery_min_apply_delay = 0\" and \"SELECT pg_reload_conf()\" on that member."
 	},
+	{"connections", "settings", PGRAFT_UNIT_COUNT, 0, DIFFERS("max_connections")},
+	{"workers", "settings", PGRAFT_UNIT_COUNT, 0, DIFFERS("max_worker_processes")},
+	{"senders", "settings", PGRAFT_UNIT_COUNT, 0, DIFFERS("max_wal_senders")},
+	{"prepared", "settings", PGRAFT_UNIT_COUNT, 0, DIFFERS("max_prepared_transactions")},
+	{"locks", "settings", PGRAFT_UNIT_COUNT, 0, DIFFERS("max_locks_per_transaction")},
+	{"overruled", "settings", PGRAFT_UNIT_COUNT, 0,
+		"has lines (%s) in its configuration files that have no effect",
+		"\"SELECT * FROM pgraft_overruled_settings()\" on that member shows the lines, and what to do."
+	},
 	{"sorts", "sort order", PGRAFT_UNIT_NONE, 0,
 		"has another version of the C library than the primary, and may sort text differently",
 		"If that member becomes the primary, queries can miss rows, because indexes on text are in the order of the old primary.  Install the same release of the operating system on all members.  If that is not possible, run \"REINDEX DATABASE\" in each database right after the change of the primary."
@@ -135,6 +149,10 @@ const PgraftProblemKind pgraft_problem_kinds[] = {
 	{"no_poolers", "connection poolers", PGRAFT_UNIT_NONE, 0,
 		"has no \"pgraft.poolers\", although other members have",
 		"Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" there as on the others, and run \"SELECT pg_reload_conf()\"."
+	},
+	{PGRAFT_WAITS_FOR_RESTART, "settings", PGRAFT_UNIT_NONE, 0,
+		"has a setting that waits for a restart",
+		"\"pgraftctl restart --rolling --pending\" restarts the members that need it, one after the other."
 	}
 };
 
