@@ -157,6 +157,7 @@ sub dump_and_restore
 	is($cluster->query(1, "SELECT pgraft_kv_get('dir/a') = \$v\$$value\$v\$ AND pgraft_kv_get('dir/b') = ''"), 't', 'restored values are equal to the dumped ones');
 	command_like([ qw(pgraftctl kv restore --yes), @server, $file ], qr/Restored 4 keys/, 'all keys are restored');
 	is($cluster->query(1, "SELECT min(mod_revision) > $revision FROM pgraft_kv_list()"), 't', 'restored keys have higher revisions than all earlier ones');
+	$revision = $cluster->query(1, "SELECT pgraft_kv_put('dir/a', 'after the dump')");
 
 	# into a cluster that has seen less
 	my ($other) = PgraftCluster->new(nodes => 1, name => 'other');
@@ -164,7 +165,12 @@ sub dump_and_restore
 	$other->form;
 	command_like([ qw(pgraftctl kv restore --yes -h), $other->node(1)->host, '-p', $other->node(1)->port, $file ],
 		qr/Restored 4 keys/, 'another cluster takes it');
-	is($other->query(1, "SELECT min(mod_revision) > $revision FROM pgraft_kv_list()"), 't', 'keys that were restored into another cluster have higher revisions');
+	is($other->query(1, "SELECT min(mod_revision) > $revision FROM pgraft_kv_list()"), 't', 'keys that were restored into another cluster have higher revisions than the first cluster gave out after the dump');
+
+	# as if that cluster were lost, too
+	$revision = $other->query(1, "SELECT pgraft_kv_put('dir/a', 'after the restore')");
+	command_ok([ qw(pgraftctl kv restore --yes), @server, $file ], 'the dump is restored once more');
+	is($cluster->query(1, "SELECT min(mod_revision) > $revision FROM pgraft_kv_list()"), 't', 'a later restore does not repeat the revisions of an earlier one');
 
 	my $text = slurp_file($file);
 	open(my $out, '>', $file) or die "could not open \"$file\": $!";

@@ -25,6 +25,9 @@
 #define PGRAFT_VERSION "1.0.0"
 #define PGRAFT_RELEASE_SIZE 24	/* of such a text, with the terminating NUL */
 
+/* A store that is recovered or restored skips the revisions that a lost cluster may have given out. */
+#define PGRAFT_REVISIONS_SKIPPED 1000000000
+
 /* Level 0 is what members had that knew of no levels. */
 enum PgraftLevels
 {

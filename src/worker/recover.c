@@ -28,10 +28,9 @@
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
+#include "pgraft/version.h"
 
 #include "internal.h"
-
-#define REVISIONS_SKIPPED UINT64CONST(1000000000)
 
 /* Where the log ends */
 typedef struct LogEnd
@@ -170,7 +169,7 @@ make_cluster(PgraftNode *node, PgraftError *error)
 	}
 	identity.cluster_uid = pgraft_admission_next_cluster(identity.cluster_uid, pgraft_random_u64());
 	if (pgraft_storage_write_identity(&node->io, node->directory, &identity, error) != PGRAFT_OK ||
-		!append_beginning(node, &self, stats.revision + REVISIONS_SKIPPED, error))
+		!append_beginning(node, &self, stats.revision + PGRAFT_REVISIONS_SKIPPED, error))
 	{
 		pgraft_node_fail(node, error, "its new cluster could not be made");
 		return false;

@@ -14,10 +14,14 @@
  * if a large store changes during the list, the result is inconsistent. pgraftctl
  * notices that and tries again.
  *
- * A restore first raises the cluster's revision to that of the dump.  So a client that
- * remembers an earlier revision of a key sees that the key has changed.  Keys that are
- * not in the dump stay.  Each key is written by its own command, so an interrupted
- * restore must be repeated from the beginning.
+ * A restore first raises the cluster's revision far above that of the dump, because the
+ * dumped cluster has given out more revisions since.  So a client that remembers an
+ * earlier revision of a key sees that the key has changed.  The same dump may have been
+ * restored before, into a cluster that is lost now, too.  Therefore the new revision is
+ * also above the clock's microseconds, which grow faster than any cluster's revisions.
+ *
+ * Keys that are not in the dump stay.  Each key is written by its own command, so an
+ * interrupted restore must be repeated from the beginning.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -31,6 +35,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pgraft/version.h"
+
 #define ONE_REVISION_KEYS 100000	/* up to so many the server needs no
 									 * second look */
 
@@ -40,6 +46,7 @@ static bool write_dump(const char *path, const PGresult *keys, const char *prefi
 					   const char *revision);
 static char *next_line(char **rest);
 static int	restore(PGconn *connection, const CtlOptions *options, char *text);
+static int	raise_revision(PGconn *connection, const char *last_line);
 
 int
 cmd_kv_dump(int argc, char **argv)
@@ -210,10 +217,7 @@ restore(PGconn *connection, const CtlOptions *options, char *text)
 		pg_log_error("the dump is not complete");
 		return CTL_FAILED;
 	}
-	parameters[0] = last;
-	answer = ctl_query_text(connection,
-							"SELECT pgraft_kv_raise_revision(($1::json->>'revision')::bigint)", 1,
-							parameters, &code);
+	code = raise_revision(connection, last);
 	(void) next_line(&text);
 	while (code == CTL_OK && lines-- > 0 && (line = next_line(&text)) != NULL)
 	{
@@ -229,5 +233,17 @@ restore(PGconn *connection, const CtlOptions *options, char *text)
 		printf("Restored %d keys.\n", restored);
 	else
 		pg_log_error_detail("%d keys were restored before the error.", restored);
+	return code;
+}
+
+static int
+raise_revision(PGconn *connection, const char *last_line)
+{
+	const char *parameters[2] = {last_line, CppAsString2(PGRAFT_REVISIONS_SKIPPED)};
+	int			code;
+
+	PQclear(ctl_query(connection,
+					  "SELECT pgraft_kv_raise_revision($2::bigint + greatest(($1::json->>'revision')::bigint,"
+					  " (extract(epoch FROM clock_timestamp()) * 1000000)::bigint))", 2, parameters, &code));
 	return code;
 }
