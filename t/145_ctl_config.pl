@@ -29,6 +29,7 @@ editor();
 lost_store();
 together();
 lowered();
+full_store();
 not_started();
 left();
 done_testing();
@@ -209,7 +210,7 @@ sub lowered
 		sql($id, 'ALTER SYSTEM SET pgraft.synchronous_site = other');
 		sql($id, 'SELECT pg_reload_conf()');
 	}
-	succeeds([ 'config', 'set', '--yes', '--restart', at(1), 'max_connections=40' ],
+	succeeds([ 'config', 'set', '--yes', '--restart', at(1), 'max_connections=40', 'pgraft.max_store_size=1MB' ],
 		qr/Restarting member \d .*Restarting member \d .*is the primary.*Restarting member/s, 'config set --restart of a lower value');
 	is_deeply([ everywhere('max_connections') ], [ (40) x 3 ], 'the lower value is in force everywhere');
 	for my $id (1 .. 3)
@@ -217,6 +218,22 @@ sub lowered
 		sql($id, 'ALTER SYSTEM RESET pgraft.synchronous_site');
 		sql($id, 'SELECT pg_reload_conf()');
 	}
+	return;
+}
+
+# lowered() has made the store small.  The new value needs more room than any key that was refused.
+sub full_store
+{
+	my $id = all_follow();
+	my ($other) = grep { $_ != $id } 1 .. 3;
+	my $fill = q{DO $$ BEGIN FOR i IN 1 .. 100 LOOP PERFORM pgraft_kv_put('%1$d/' || i, repeat('x', %1$d)); END LOOP;
+		EXCEPTION WHEN configuration_limit_exceeded THEN END $$};
+
+	sql($id, sprintf($fill, $_)) for 100000, 2000, 1;
+	is(sql($id, 'SELECT memory_bytes = max_memory_bytes FROM pgraft_kv_get_stats()'), 't', 'clients fill the store, and leave the reserve alone');
+	succeeds([ 'config', 'set', at($other), 'search_path=' . 'public,' x 100 . 'public' ], qr/^Done/, 'config set in a full store');
+	succeeds([ 'config', 'set', '--yes', '--restart', at($id), '--reset', 'search_path', 'pgraft.max_store_size' ],
+		qr/Restarting member/, 'config set that makes a full store larger');
 	return;
 }
 

@@ -76,11 +76,17 @@ extern uint64 pgraft_kv_store_growth(const char *key, uint32 key_length, uint32 
 extern uint64 pgraft_kv_store_whole(uint32 key_length, uint32 value_length);
 extern uint64 pgraft_kv_store_used(void);
 
-/* From where on puts are refused: "pgraft.max_store_size", or less (see below). */
+/* Each member's store has so many bytes for the settings of the cluster, which no client can use. */
+#define PGRAFT_KV_RESERVE (1024 * 1024)
+
+/* From where on clients' puts are refused: "pgraft.max_store_size", or less (see below). */
 extern uint64 pgraft_kv_store_limit(void);
 
-/* How large this server's store can get. */
+/* How large this server's store can get, with the reserve. */
 extern uint64 pgraft_kv_store_capacity(void);
+
+/* The same for the smallest store of all members. */
+extern uint64 pgraft_kv_store_common_capacity(void);
 
 /* Of the other members, `id` has the smallest store; PG_UINT64_MAX = none is known. */
 extern void pgraft_kv_store_set_smallest(uint32 id, uint64 capacity);

@@ -9,8 +9,8 @@
  * sessions.
  *
  * The root and all blocks (kv_memory.c) are in the main shared memory segment, with
- * room for at least "pgraft.max_store_size".  The entries are in the order of their
- * keys (kv_tree.c).
+ * room for at least "pgraft.max_store_size" and pgraft's own reserve.  The entries are in
+ * the order of their keys (kv_tree.c).
  *
  * Locks
  *	- One lock protects the whole store.  The worker holds it in exclusive mode while
@@ -66,6 +66,7 @@ typedef struct KvShared
 	KvRoot		root;
 } KvShared;
 
+static uint32 count_all_blocks(void);
 static uint32 count_blocks(uint32 key_length, uint32 value_length);
 static KvSums sums_of_record(const PgraftKvRecord *record);
 static KvSums store_sums(void);
@@ -85,10 +86,16 @@ static bool too_small = false;
 Size
 pgraft_kv_shmem_size(void)
 {
-	Size		blocks = (Size) pgraft_reserved_store_size() * BLOCKS_PER_MB;
+	Size		blocks = count_all_blocks();
 
 	return add_size(MAXALIGN(sizeof(KvShared)) + KV_BLOCK_BYTES,
 					mul_size(blocks, KV_BLOCK_BYTES));
+}
+
+static uint32
+count_all_blocks(void)
+{
+	return (uint32) pgraft_reserved_store_size() * BLOCKS_PER_MB + PGRAFT_KV_RESERVE / KV_BLOCK_BYTES;
 }
 
 /*
@@ -112,7 +119,7 @@ pgraft_kv_shmem_init(void *root_memory, bool found)
 		LWLockInitialize(&shared->turnstile, shared->tranche_id);
 		LWLockInitialize(&shared->lock, shared->tranche_id);
 		pgraft_kv_root->blocks = (KvBlock *) TYPEALIGN(KV_BLOCK_BYTES, blocks);
-		pgraft_kv_root->n_blocks = (uint32) pgraft_reserved_store_size() * BLOCKS_PER_MB;
+		pgraft_kv_root->n_blocks = count_all_blocks();
 		pgraft_kv_memory_reset();
 	}
 	pgraft_name_tranche(shared->tranche_id, "PgraftKeyValue");
@@ -301,8 +308,17 @@ pgraft_kv_store_used(void)
 uint64
 pgraft_kv_store_limit(void)
 {
-	return Min((uint64) pgraft_max_store_size * 1024 * 1024,
-			   pg_atomic_read_u64(&shared->smallest));
+	uint64		room = pgraft_kv_store_common_capacity();
+
+	return Min((uint64) pgraft_max_store_size * 1024 * 1024, room - Min(room, PGRAFT_KV_RESERVE));
+}
+
+uint64
+pgraft_kv_store_common_capacity(void)
+{
+	uint64		smallest = pg_atomic_read_u64(&shared->smallest);
+
+	return Min(pgraft_kv_store_capacity(), smallest);
 }
 
 uint64

@@ -15,6 +15,9 @@
  * apply the log when it returns.  Older members say nothing and limit nobody.  The same
  * message says what the sender can read (level.c).
  *
+ * Clients cannot use the last PGRAFT_KV_RESERVE bytes of the smallest store.  So the settings
+ * of the cluster can be changed in a full store, and older members can apply that, too.
+ *
  * room_count.c counts.  Event loop only.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -26,6 +29,7 @@
  */
 #include "postgres.h"
 
+#include "pgraft/cluster_settings.h"
 #include "pgraft/kv_store.h"
 #include "pgraft/question.h"
 #include "pgraft/room.h"
@@ -33,6 +37,7 @@
 #include "internal.h"
 
 static bool is_put(const PgraftCommand *command);
+static bool fits_into_reserve(const PgraftCommand *put);
 static uint64 estimate_growth(const PgraftCommand *put, uint64 on_the_way);
 
 static PgraftRoom room;
@@ -43,7 +48,24 @@ is_put(const PgraftCommand *command)
 	return command->kind == PGRAFT_COMMAND_KV_PUT || command->kind == PGRAFT_COMMAND_KV_CAS;
 }
 
-/* In bytes, never too few.  The search for the key is spared while a new key would fit. */
+/*
+ * The reserve is for one key, so commands that are on their way cannot take it.  The store may
+ * have grown into the reserve under an older leader, or before a smaller member came.
+ */
+static bool
+fits_into_reserve(const PgraftCommand *put)
+{
+	return put->key_length == strlen(PGRAFT_SETTINGS_KEY) &&
+		memcmp(put->key, PGRAFT_SETTINGS_KEY, put->key_length) == 0 &&
+		pgraft_kv_store_whole(put->key_length, put->value_length) <= PGRAFT_KV_RESERVE &&
+		pgraft_kv_store_used() + pgraft_kv_store_growth(put->key, put->key_length, put->value_length) <=
+		pgraft_kv_store_common_capacity();
+}
+
+/*
+ * What a put needs of the clients' room: in bytes, never too few.  The search for the key is
+ * spared while a new key would fit.
+ */
 static uint64
 estimate_growth(const PgraftCommand *put, uint64 on_the_way)
 {
@@ -51,6 +73,8 @@ estimate_growth(const PgraftCommand *put, uint64 on_the_way)
 
 	if (pgraft_kv_store_used() + on_the_way + whole <= pgraft_kv_store_limit())
 		return whole;
+	if (fits_into_reserve(put))
+		return 0;
 	return pgraft_kv_store_growth(put->key, put->key_length, put->value_length);
 }
 
