@@ -1,7 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
-# pgraftctl kv in shell scripts: exit codes, output that can be read back, and help.
-# Takes 2 s.
+# pgraftctl kv in shell scripts: exit codes, output that can be read back, and help.  A large store is
+# listed with little memory.
+# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -11,7 +12,7 @@ use PgraftCtl qw(pgraftctl refused);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 1);
+my $cluster = PgraftCluster->new(nodes => 1, conf => "pgraft.max_store_size = 64MB\n");
 $cluster->start;
 $cluster->form;
 my @at = ('-h', $cluster->node(1)->host, '-p', $cluster->node(1)->port);
@@ -52,6 +53,9 @@ is(slurp_file($file), $dump, 'a refused dump does not change the file');
 kv('dump', '--yes', @at, $file);
 isnt(slurp_file($file), $dump, 'dump --yes replaces the file');
 
+$cluster->query(1, "SELECT count(pgraft_kv_put('m/' || i, repeat('x', 100000))) FROM generate_series(1, 300) i");
+list_with_little_memory();
+
 # each hint names a command that exists
 for my $command (qw(get put del ls dump restore))
 {
@@ -67,3 +71,14 @@ for my $command (($out =~ /^Commands:\n(.*?)\n\n/ms)[0] =~ /^  ([a-z]+) /mg)
 	like($out, qr/^Usage:\n  pgraftctl $command .*\n\n[A-Z]/, "$command --help describes the command");
 }
 done_testing();
+
+sub list_with_little_memory
+{
+	my $said = $cluster->node(1)->safe_psql('postgres',
+		"SET work_mem = '1MB'; SELECT sum(length(value)) FROM pgraft_kv WHERE key > 'm'; SELECT pg_read_file('/proc/self/status')");
+	my %kb = $said =~ /^(\w+):\s+(\d+) kB$/mg;
+
+	like($said, qr/\A30000000$/m, 'the view has all values of a large store');
+	cmp_ok($kb{VmHWM} - $kb{RssShmem} - $kb{RssFile}, '<', 15000, 'a session does not copy the store into its own memory');
+	return;
+}

@@ -84,6 +84,7 @@ typedef struct PgraftKvEntry
 
 extern bool pgraft_kv_lookup(const char *key, uint32 key_length, PgraftKvEntry *entry);
 extern bool pgraft_kv_key_exists(const char *key, uint32 key_length);
+extern bool pgraft_kv_prefix_exists(const char *prefix, uint32 prefix_length);
 
 typedef struct PgraftKvRange
 {
@@ -95,9 +96,22 @@ typedef struct PgraftKvRange
 	int64		limit;			/* so many at most; < 0 = all */
 } PgraftKvRange;
 
-/* Entries of the range, sorted by key (bytewise); palloc'd array. */
-extern PgraftKvEntry *pgraft_kv_scan(const PgraftKvRange *range, bool want_values,
-									 int *n_entries);
+/* Takes the entries of a scan.  Its functions are called without a lock, and may raise errors. */
+typedef struct PgraftKvReader
+{
+	bool		want_values;
+	void		(*entry) (void *arg, const PgraftKvEntry *entry);	/* must copy it */
+	void		(*restart) (void *arg); /* forgets all entries so far */
+	void	   *arg;
+	uint64		revision;		/* out: of the state that was read */
+	uint64		applied_index;	/* out: the same */
+} PgraftKvReader;
+
+/*
+ * Reads the entries of the range, sorted by key (bytewise).  False if they mix revisions,
+ * which only a very large result can.
+ */
+extern bool pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader);
 
 /* src/sql/kv_plan.c: a condition on the key makes the view pgraft_kv a look-up. */
 extern void pgraft_kv_install_hook(void);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * kv.c
- *	  SQL functions of the key-value store.
+ *	  SQL functions of the key-value store, except for lists (kv_list.c).
  *
  * Called in backends.  Each write is a command in the replicated log.  It returns when
  * this member has applied the command, so a session reads its own writes even with
@@ -38,8 +38,6 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_raise_revision);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_get);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_entry);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_exists);
-PG_FUNCTION_INFO_V1(pgraft_sql_kv_list_keys);
-PG_FUNCTION_INFO_V1(pgraft_sql_kv_list);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_get_stats);
 PG_FUNCTION_INFO_V1(pgraft_sql_store_memory);
 
@@ -47,8 +45,6 @@ static PgraftCall propose_delete(PgraftCommandKind kind, PgraftBytes key);
 static bool is_there(const PgraftCommand *command);
 static PgraftCall propose_kv(PgraftCommandKind kind, PgraftBytes key,
 							 PgraftBytes value, uint64 expected);
-static PgraftKvRange argument_range(FunctionCallInfo fcinfo, int after);
-static int64 argument_limit(FunctionCallInfo fcinfo, int n);
 
 static const PgraftBytes no_bytes = {"", 0};
 
@@ -166,17 +162,9 @@ propose_delete(PgraftCommandKind kind, PgraftBytes key)
 static bool
 is_there(const PgraftCommand *command)
 {
-	PgraftKvRange range;
-	int			n;
-
 	if (command->kind == PGRAFT_COMMAND_KV_DELETE)
 		return pgraft_kv_key_exists(command->key, command->key_length);
-	memset(&range, 0, sizeof(range));
-	range.prefix = command->key;
-	range.prefix_length = command->key_length;
-	range.limit = 1;
-	(void) pgraft_kv_scan(&range, false, &n);
-	return n > 0;
+	return pgraft_kv_prefix_exists(command->key, command->key_length);
 }
 
 static PgraftCall
@@ -240,96 +228,6 @@ pgraft_sql_kv_exists(PG_FUNCTION_ARGS)
 
 	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 1));
 	PG_RETURN_BOOL(pgraft_kv_key_exists(key.data, key.length));
-}
-
-Datum
-pgraft_sql_kv_list_keys(PG_FUNCTION_ARGS)
-{
-	PgraftKvRange range = argument_range(fcinfo, 3);
-	PgraftKvEntry *entries;
-	int			n_entries;
-	int			i;
-
-	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 2));
-	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
-	entries = pgraft_kv_scan(&range, false, &n_entries);
-	for (i = 0; i < n_entries; i++)
-	{
-		PgraftRow	row;
-
-		pgraft_row_begin(&row);
-		pgraft_row_datum(&row, PointerGetDatum(pgraft_utf8_to_text(entries[i].key,
-																   entries[i].key_length)));
-		pgraft_row_store(&row, fcinfo);
-		CHECK_FOR_INTERRUPTS();
-	}
-	return (Datum) 0;
-}
-
-Datum
-pgraft_sql_kv_list(PG_FUNCTION_ARGS)
-{
-	PgraftKvRange range = argument_range(fcinfo, 3);
-	PgraftKvEntry *entries;
-	int			n_entries;
-	int			i;
-
-	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 2));
-	InitMaterializedSRF(fcinfo, 0);
-	entries = pgraft_kv_scan(&range, true, &n_entries);
-	for (i = 0; i < n_entries; i++)
-	{
-		PgraftKvEntry *entry = &entries[i];
-		PgraftRow	row;
-
-		pgraft_row_begin(&row);
-		pgraft_row_datum(&row, PointerGetDatum(pgraft_utf8_to_text(entry->key, entry->key_length)));
-		pgraft_row_datum(&row, PointerGetDatum(pgraft_utf8_to_text(entry->value, entry->value_length)));
-		pgraft_row_u64(&row, entry->create_revision);
-		pgraft_row_u64(&row, entry->mod_revision);
-		pgraft_row_u64(&row, entry->version);
-		pgraft_row_store(&row, fcinfo);
-		CHECK_FOR_INTERRUPTS();
-	}
-	return (Datum) 0;
-}
-
-/* Arguments 0 and 1 are prefix and limit; after may be NULL. */
-static PgraftKvRange
-argument_range(FunctionCallInfo fcinfo, int after)
-{
-	PgraftBytes prefix = pgraft_argument_text(fcinfo, 0, "prefix");
-	PgraftKvRange range;
-
-	memset(&range, 0, sizeof(range));
-	range.prefix = prefix.data;
-	range.prefix_length = prefix.length;
-	range.limit = argument_limit(fcinfo, 1);
-	if (!PG_ARGISNULL(after))
-	{
-		PgraftBytes key = pgraft_argument_text(fcinfo, after, "after");
-
-		range.after = key.data;
-		range.after_length = key.length;
-	}
-	return range;
-}
-
-/* NULL = no limit */
-static int64
-argument_limit(FunctionCallInfo fcinfo, int n)
-{
-	int64		limit;
-
-	if (PG_ARGISNULL(n))
-		return -1;
-	limit = PG_GETARG_INT64(n);
-	if (limit < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("argument \"%s\" must not be negative", "limit"),
-				 errhint("Use null for no limit.")));
-	return limit;
 }
 
 Datum

@@ -19,6 +19,7 @@
 
 #include "pgraft/command.h"
 #include "pgraft/shmem.h"
+#include "pgraft/state_machine.h"
 
 /* Bytes in UTF-8 (or raw, of a bytea), NUL-terminated, palloc'd. */
 typedef struct PgraftBytes
@@ -111,6 +112,9 @@ extern void pgraft_row_store(PgraftRow *row, FunctionCallInfo fcinfo);
 
 /* Of a function that returns one row. */
 extern Datum pgraft_row_result(PgraftRow *row, FunctionCallInfo fcinfo);
+
+/* ---- kv_list.c: makes entries the rows of a function that called InitMaterializedSRF() ---- */
+extern PgraftKvReader pgraft_row_reader(FunctionCallInfo fcinfo, bool want_values);
 
 /* ---- health.c: what each other member that is there says is out of order with it ---- */
 typedef void (*PgraftReportReader) (FunctionCallInfo fcinfo, uint32 id, const char *text);

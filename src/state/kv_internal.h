@@ -78,6 +78,7 @@ typedef struct KvRoot
 	KvRef		discarded;		/* trees whose blocks are not yet free */
 	uint32		fresh;			/* blocks from here on were never used */
 	uint32		n_blocks;
+	uint32		resets;			/* how often all blocks were freed at once */
 	KvBlock    *blocks;			/* block 1 is the first; the same address in
 								 * all processes */
 } KvRoot;

@@ -47,6 +47,7 @@ pgraft_kv_memory_reset(void)
 	pgraft_kv_root->free_blocks = 0;
 	pgraft_kv_root->discarded = 0;
 	pgraft_kv_root->fresh = 1;
+	pgraft_kv_root->resets++;
 }
 
 /* Used blocks first: the store takes no more pages than it once needed. */

@@ -4,9 +4,9 @@
  *	  Reads many entries of the key-value store at once.
  *
  * Called in any backend. kv.c describes the locks and what survives a crash.  A scan
- * holds the lock for one piece at a time, and allocates memory between the pieces.  The
- * cost of a scan depends on its result, not on the size of the store.  It ends before the keys
- * that belong to pgraft itself.
+ * holds the lock for one piece at a time, and hands each piece to its reader without the
+ * lock.  So it needs memory for one piece only.  The cost of a scan depends on its result,
+ * not on the size of the store.  It ends before the keys that belong to pgraft itself.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -28,10 +28,10 @@
 #define PIECE_ENTRIES 1000
 #define PIECE_BYTES (256 * 1024)
 
-/* Scans that met a change start again this often... */
-#define SCAN_ATTEMPTS 4
+/* A scan that met a change so often keeps the writer out... */
+#define UNLOCKED_ATTEMPTS 3
 
-/* ...and then keep the writer out, unless that would take too long. */
+/* ...unless that would take too long. */
 #define LOCKED_ENTRIES 100000
 #define LOCKED_BYTES (16 * 1024 * 1024)
 
@@ -41,7 +41,7 @@ typedef struct ScanBuffer
 	char	   *bytes;
 	Size		used;
 	Size		capacity;
-	PgraftKvEntry *entries;		/* key and value hold offsets until the end */
+	PgraftKvEntry *entries;
 	int			n_entries;
 	int			max_entries;
 } ScanBuffer;
@@ -50,11 +50,12 @@ typedef struct ScanBuffer
 typedef struct Scan
 {
 	const PgraftKvRange *range;
-	bool		want_values;
-	bool		take_newer;		/* also keys made since the walk began */
-	uint64		revision;		/* published when it began */
-	uint64		deletes;		/* the same */
+	PgraftKvReader *reader;
+	uint64		deletes;		/* published when it began */
+	uint32		resets;			/* of the store's memory until then */
 	bool		disturbed;		/* the result is not the state of then */
+	int64		n_entries;		/* of the result so far */
+	uint64		bytes;			/* their keys and values */
 	Size		needed;			/* room for the entry that did not fit */
 	bool		begun;
 	uint32		position_length;
@@ -63,78 +64,114 @@ typedef struct Scan
 } Scan;
 
 static void scan_range(Scan *scan, bool locked);
+static bool is_large(const Scan *scan);
+static void note_changes(Scan *scan);
 static bool scan_piece(Scan *scan, int max_entries, Size max_bytes);
-static KvRef first_of_piece(Scan *scan);
+static KvRef first_of_piece(const Scan *scan);
+static bool take_node(Scan *scan, const KvNode *node);
 static bool copy_node(Scan *scan, const KvNode *node);
-static void grow_buffer(ScanBuffer *buffer, Size needed);
+static void hand_over(Scan *scan);
+static void make_room(ScanBuffer *buffer, int entries, Size bytes);
 
 /*
  * A small result is read under one lock.  A larger one meets writers.  It aims
  * at the state of the revision published when it began: keys created later are
  * left out.  A key of then that was overwritten or deleted before the walk
  * reached it cannot be shown as it was; such a walk is repeated.  After
- * SCAN_ATTEMPTS the writer is kept out for one walk.  A very large result is not
+ * UNLOCKED_ATTEMPTS the writer is kept out for one walk.  A very large result is not
  * worth that delay: there each entry is true at some moment of the call.
  */
-PgraftKvEntry *
-pgraft_kv_scan(const PgraftKvRange *range, bool want_values, int *n_entries)
+bool
+pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader)
 {
 	Scan		scan;
-	ScanBuffer *buffer = &scan.buffer;
-	int			attempt;
-	int			i;
+	int			attempts = 0;
 
 	memset(&scan, 0, sizeof(scan));
 	scan.range = range;
-	scan.want_values = want_values;
-	grow_buffer(buffer, 8192);
-	for (attempt = 1; attempt <= SCAN_ATTEMPTS; attempt++)
+	scan.reader = reader;
+	make_room(&scan.buffer, 64, 8192);
+	for (;;)
 	{
-		bool		last = (attempt == SCAN_ATTEMPTS);
-
-		scan.take_newer = last;
-		if (last)
-			grow_buffer(buffer, 0);
-		scan_range(&scan, last && buffer->n_entries <= LOCKED_ENTRIES &&
-				   buffer->used <= LOCKED_BYTES);
-		if (!scan.disturbed)
+		scan_range(&scan, attempts++ >= UNLOCKED_ATTEMPTS);
+		if (!scan.disturbed || is_large(&scan))
 			break;
+		reader->restart(reader->arg);
 	}
-
-	for (i = 0; i < buffer->n_entries; i++)
-	{
-		PgraftKvEntry *entry = &buffer->entries[i];
-
-		entry->key = buffer->bytes + (Size) entry->key;
-		if (want_values)
-			entry->value = buffer->bytes + (Size) entry->value;
-	}
-	*n_entries = buffer->n_entries;
-	return buffer->entries;
+	pfree(scan.buffer.bytes);
+	pfree(scan.buffer.entries);
+	return !scan.disturbed;
 }
 
-/* One walk; with locked, in one piece if the buffer has the room. */
+bool
+pgraft_kv_prefix_exists(const char *prefix, uint32 prefix_length)
+{
+	KvRef		ref;
+	bool		exists;
+
+	pgraft_kv_read_lock();
+	ref = pgraft_kv_seek(prefix, prefix_length, false);
+	exists = ref != 0 && pgraft_kv_begins_with(pgraft_kv_node(ref), prefix, prefix_length);
+	pgraft_kv_read_unlock();
+	return exists;
+}
+
+/* One walk; with locked, in one piece unless the result has doubled since the last walk. */
 static void
 scan_range(Scan *scan, bool locked)
 {
+	ScanBuffer *buffer = &scan->buffer;
 	bool		more = true;
 
+	if (locked)
+		make_room(buffer, 2 * (int) scan->n_entries, 2 * (scan->bytes + 2 * scan->n_entries));
 	scan->begun = false;
 	scan->disturbed = false;
-	scan->buffer.used = 0;
-	scan->buffer.n_entries = 0;
+	scan->n_entries = 0;
+	scan->bytes = 0;
 	while (more)
 	{
+		int			entries;
+
 		scan->needed = 0;
 		pgraft_kv_read_lock();
+		note_changes(scan);
 		more = scan_piece(scan, locked ? 2 * LOCKED_ENTRIES : PIECE_ENTRIES,
 						  locked ? 2 * LOCKED_BYTES : PIECE_BYTES);
 		pgraft_kv_read_unlock();
+		scan->begun = true;
 
-		CHECK_FOR_INTERRUPTS();
+		entries = buffer->n_entries;
+		hand_over(scan);
 		if (scan->needed > 0)
-			grow_buffer(&scan->buffer, scan->needed);
+			make_room(buffer, 2 * entries, 2 * buffer->used + scan->needed);
+		buffer->used = 0;
+		CHECK_FOR_INTERRUPTS();
 	}
+}
+
+static bool
+is_large(const Scan *scan)
+{
+	return scan->n_entries > LOCKED_ENTRIES || scan->bytes > LOCKED_BYTES;
+}
+
+/* What was deleted since the last piece may have been in the range. */
+static void
+note_changes(Scan *scan)
+{
+	PgraftKvStats stats;
+
+	pgraft_kv_read_stats(&stats);
+	if (scan->begun)
+	{
+		scan->disturbed |= (stats.deletes != scan->deletes || pgraft_kv_root->resets != scan->resets);
+		return;
+	}
+	scan->reader->revision = stats.revision;
+	scan->reader->applied_index = stats.applied_index;
+	scan->deletes = stats.deletes;
+	scan->resets = pgraft_kv_root->resets;
 }
 
 /*
@@ -145,47 +182,33 @@ static bool
 scan_piece(Scan *scan, int max_entries, Size max_bytes)
 {
 	const PgraftKvRange *range = scan->range;
-	ScanBuffer *buffer = &scan->buffer;
-	Size		began_at = buffer->used;
 	KvRef		ref = first_of_piece(scan);
 
 	for (; ref != 0; ref = pgraft_kv_next(ref))
 	{
 		const KvNode *node = pgraft_kv_node(ref);
-		bool		newer = node->create_revision > scan->revision && !scan->take_newer;
 
-		if ((range->limit >= 0 && buffer->n_entries >= range->limit) ||
+		if ((range->limit >= 0 && scan->n_entries >= range->limit) ||
 			!pgraft_kv_begins_with(node, range->prefix, range->prefix_length) ||
 			pgraft_kv_begins_with(node, PGRAFT_OWN_KEYS, 1))
 			return false;
-		if (max_entries-- == 0 || buffer->used - began_at >= max_bytes ||
-			(!newer && !copy_node(scan, node)))
+		if (max_entries-- == 0 || scan->buffer.used >= max_bytes || !take_node(scan, node))
 		{
 			scan->position_length = node->key_length;
 			pgraft_kv_copy(node, 0, scan->position, node->key_length);
 			return true;
 		}
-		scan->disturbed |= (!newer && node->mod_revision > scan->revision);
 	}
 	return false;
 }
 
 static KvRef
-first_of_piece(Scan *scan)
+first_of_piece(const Scan *scan)
 {
 	const PgraftKvRange *range = scan->range;
-	PgraftKvStats stats;
 
-	pgraft_kv_read_stats(&stats);
 	if (scan->begun)
-	{
-		/* what was deleted meanwhile may have been in the range */
-		scan->disturbed |= (stats.deletes != scan->deletes);
 		return pgraft_kv_seek(scan->position, scan->position_length, false);
-	}
-	scan->begun = true;
-	scan->revision = stats.revision;
-	scan->deletes = stats.deletes;
 	if (range->after != NULL)
 	{
 		int			order = memcmp(range->after, range->prefix,
@@ -197,13 +220,24 @@ first_of_piece(Scan *scan)
 	return pgraft_kv_seek(range->prefix, range->prefix_length, false);
 }
 
-/* False when there is no room. */
+/* False when there is no room.  A key that is newer than the walk is left out. */
+static bool
+take_node(Scan *scan, const KvNode *node)
+{
+	if (node->create_revision > scan->reader->revision && !scan->disturbed)
+		return true;
+	if (!copy_node(scan, node))
+		return false;
+	scan->disturbed |= (node->mod_revision > scan->reader->revision);
+	return true;
+}
+
 static bool
 copy_node(Scan *scan, const KvNode *node)
 {
 	ScanBuffer *buffer = &scan->buffer;
 	Size		key_length = node->key_length;
-	Size		value_length = scan->want_values ? node->value_length : 0;
+	Size		value_length = scan->reader->want_values ? node->value_length : 0;
 	PgraftKvEntry *entry;
 
 	if (buffer->n_entries == buffer->max_entries ||
@@ -215,40 +249,54 @@ copy_node(Scan *scan, const KvNode *node)
 
 	entry = &buffer->entries[buffer->n_entries++];
 	memset(entry, 0, sizeof(*entry));
-	entry->key = (char *) buffer->used;
+	entry->key = buffer->bytes + buffer->used;
 	entry->key_length = node->key_length;
 	entry->create_revision = node->create_revision;
 	entry->mod_revision = node->mod_revision;
 	entry->version = node->version;
-	pgraft_kv_copy(node, 0, buffer->bytes + buffer->used, node->key_length);
-	buffer->bytes[buffer->used + key_length] = '\0';
+	pgraft_kv_copy(node, 0, entry->key, node->key_length);
+	entry->key[key_length] = '\0';
 	buffer->used += key_length + 1;
 
-	if (scan->want_values)
+	if (scan->reader->want_values)
 	{
-		entry->value = (char *) buffer->used;
+		entry->value = buffer->bytes + buffer->used;
 		entry->value_length = node->value_length;
-		pgraft_kv_copy(node, node->key_length, buffer->bytes + buffer->used,
-					   node->value_length);
-		buffer->bytes[buffer->used + value_length] = '\0';
+		pgraft_kv_copy(node, node->key_length, entry->value, node->value_length);
+		entry->value[value_length] = '\0';
 		buffer->used += value_length + 1;
 	}
+	scan->n_entries++;
+	scan->bytes += key_length + value_length;
 	return true;
 }
 
-/* Twice the room, and so much more. */
 static void
-grow_buffer(ScanBuffer *buffer, Size needed)
+hand_over(Scan *scan)
 {
-	buffer->capacity = buffer->capacity * 2 + needed;
-	buffer->max_entries = Max(buffer->max_entries * 2, 64);
-	if (buffer->bytes == NULL)
+	int			i;
+
+	for (i = 0; i < scan->buffer.n_entries; i++)
+		scan->reader->entry(scan->reader->arg, &scan->buffer.entries[i]);
+	scan->buffer.n_entries = 0;
+}
+
+/* For at least so much.  The buffer's contents are lost. */
+static void
+make_room(ScanBuffer *buffer, int entries, Size bytes)
+{
+	if (entries > buffer->max_entries)
 	{
-		buffer->bytes = palloc(buffer->capacity);
-		buffer->entries = palloc(buffer->max_entries * sizeof(PgraftKvEntry));
-		return;
+		if (buffer->entries != NULL)
+			pfree(buffer->entries);
+		buffer->entries = palloc(entries * sizeof(PgraftKvEntry));
+		buffer->max_entries = entries;
 	}
-	buffer->bytes = repalloc_huge(buffer->bytes, buffer->capacity);
-	buffer->entries = repalloc_huge(buffer->entries,
-									(Size) buffer->max_entries * sizeof(PgraftKvEntry));
+	if (bytes > buffer->capacity)
+	{
+		if (buffer->bytes != NULL)
+			pfree(buffer->bytes);
+		buffer->bytes = palloc(bytes);
+		buffer->capacity = bytes;
+	}
 }

@@ -1,0 +1,154 @@
+/*-------------------------------------------------------------------------
+ *
+ * kv_list.c
+ *	  SQL functions that return many keys of the key-value store.
+ *
+ * Called in backends.  Rows go into the function's tuple store as they are read, and
+ * PostgreSQL moves that to a temporary file beyond work_mem.  So a large list takes little
+ * memory.  kv.c describes the levels of consistency.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/kv_list.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/tuplestore.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/state_machine.h"
+
+#include "support.h"
+
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_list_keys);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_list);
+
+static void list_range(FunctionCallInfo fcinfo, const PgraftKvRange *range, bool want_values);
+static void store_entry(void *arg, const PgraftKvEntry *entry);
+static void forget_entries(void *arg);
+static PgraftKvRange argument_range(FunctionCallInfo fcinfo, int after);
+static int64 argument_limit(FunctionCallInfo fcinfo, int n);
+
+Datum
+pgraft_sql_kv_list_keys(PG_FUNCTION_ARGS)
+{
+	PgraftKvRange range = argument_range(fcinfo, 3);
+
+	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 2));
+	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
+	list_range(fcinfo, &range, false);
+	return (Datum) 0;
+}
+
+Datum
+pgraft_sql_kv_list(PG_FUNCTION_ARGS)
+{
+	PgraftKvRange range = argument_range(fcinfo, 3);
+
+	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 2));
+	InitMaterializedSRF(fcinfo, 0);
+	list_range(fcinfo, &range, true);
+	return (Datum) 0;
+}
+
+static void
+list_range(FunctionCallInfo fcinfo, const PgraftKvRange *range, bool want_values)
+{
+	PgraftKvReader reader = pgraft_row_reader(fcinfo, want_values);
+
+	(void) pgraft_kv_scan(range, &reader);
+
+	/* the worker may have begun to load a snapshot meanwhile */
+	if (reader.applied_index == 0)
+		pgraft_prepare_read(false);
+}
+
+PgraftKvReader
+pgraft_row_reader(FunctionCallInfo fcinfo, bool want_values)
+{
+	PgraftKvReader reader;
+
+	memset(&reader, 0, sizeof(reader));
+	reader.want_values = want_values;
+	reader.entry = store_entry;
+	reader.restart = forget_entries;
+	reader.arg = fcinfo;
+	return reader;
+}
+
+static void
+store_entry(void *arg, const PgraftKvEntry *entry)
+{
+	static MemoryContext row_context = NULL;
+	MemoryContext old_context;
+	PgraftRow	row;
+
+	if (row_context == NULL)
+		row_context = AllocSetContextCreate(TopMemoryContext, "pgraft key-value row",
+											ALLOCSET_DEFAULT_SIZES);
+	old_context = MemoryContextSwitchTo(row_context);
+	pgraft_row_begin(&row);
+	pgraft_row_datum(&row, PointerGetDatum(pgraft_utf8_to_text(entry->key, entry->key_length)));
+	if (entry->value != NULL)
+	{
+		pgraft_row_datum(&row, PointerGetDatum(pgraft_utf8_to_text(entry->value, entry->value_length)));
+		pgraft_row_u64(&row, entry->create_revision);
+		pgraft_row_u64(&row, entry->mod_revision);
+		pgraft_row_u64(&row, entry->version);
+	}
+	pgraft_row_store(&row, (FunctionCallInfo) arg);
+	MemoryContextSwitchTo(old_context);
+	MemoryContextReset(row_context);
+	CHECK_FOR_INTERRUPTS();
+}
+
+static void
+forget_entries(void *arg)
+{
+	FunctionCallInfo fcinfo = arg;
+
+	tuplestore_clear(((ReturnSetInfo *) fcinfo->resultinfo)->setResult);
+}
+
+/* Arguments 0 and 1 are prefix and limit; after may be NULL. */
+static PgraftKvRange
+argument_range(FunctionCallInfo fcinfo, int after)
+{
+	PgraftBytes prefix = pgraft_argument_text(fcinfo, 0, "prefix");
+	PgraftKvRange range;
+
+	memset(&range, 0, sizeof(range));
+	range.prefix = prefix.data;
+	range.prefix_length = prefix.length;
+	range.limit = argument_limit(fcinfo, 1);
+	if (!PG_ARGISNULL(after))
+	{
+		PgraftBytes key = pgraft_argument_text(fcinfo, after, "after");
+
+		range.after = key.data;
+		range.after_length = key.length;
+	}
+	return range;
+}
+
+/* NULL = no limit */
+static int64
+argument_limit(FunctionCallInfo fcinfo, int n)
+{
+	int64		limit;
+
+	if (PG_ARGISNULL(n))
+		return -1;
+	limit = PG_GETARG_INT64(n);
+	if (limit < 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("argument \"%s\" must not be negative", "limit"),
+				 errhint("Use null for no limit.")));
+	return limit;
+}
