@@ -574,6 +574,17 @@ state at one revision.  Only a result of more than 100000 keys or 16 MB may mix
 neighbouring revisions, if keys are overwritten or deleted meanwhile.
 SQLSTATE: like pgraft_kv_get(); also 22023 for a negative limit.';
 
+CREATE FUNCTION pgraft_kv_entries(keys text[], consistency text DEFAULT 'linearizable')
+RETURNS SETOF pgraft_kv_list_row
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_entries'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_entries(text[], text) IS
+'Returns those of the given keys that exist, with values and revisions, in the order of
+their bytes.
+The result is the state at one revision.  Only more than 100000 keys or 16 MB may mix
+neighbouring revisions, if keys are overwritten or deleted meanwhile.
+SQLSTATE: like pgraft_kv_get(), but null, empty and overlong keys are not found.';
+
 CREATE TYPE pgraft_kv_get_stats_row AS (
 	keys bigint, bytes bigint, revision bigint, puts bigint, deletes bigint,
 	cas_succeeded bigint, cas_failed bigint, duplicates bigint, log_entries bigint,
@@ -709,7 +720,9 @@ SQLSTATE 55000: not preloaded.';
 CREATE VIEW pgraft_kv AS
 	SELECT * FROM pgraft_kv_list('', NULL, 'local', NULL);
 COMMENT ON VIEW pgraft_kv IS
-'All keys in this member''s copy of the store.';
+'All keys in this member''s copy of the store.
+The conditions key = ..., key IN (...), key LIKE ''prefix%'' and starts_with(key, ...) read
+only the keys that they need.';
 
 -- ----------------------------------------------------------------
 -- High availability (pgraft.mode = 'ha')
@@ -1406,7 +1419,8 @@ REVOKE EXECUTE ON FUNCTION
 	pgraft_kv_entry(text, text),
 	pgraft_kv_exists(text, text),
 	pgraft_kv_list_keys(text, bigint, text, text),
-	pgraft_kv_list(text, bigint, text, text)
+	pgraft_kv_list(text, bigint, text, text),
+	pgraft_kv_entries(text[], text)
 FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION
 	pgraft_log_get_entry(bigint),
@@ -1415,7 +1429,8 @@ GRANT EXECUTE ON FUNCTION
 	pgraft_kv_entry(text, text),
 	pgraft_kv_exists(text, text),
 	pgraft_kv_list_keys(text, bigint, text, text),
-	pgraft_kv_list(text, bigint, text, text)
+	pgraft_kv_list(text, bigint, text, text),
+	pgraft_kv_entries(text[], text)
 TO pgraft_reader;
 GRANT SELECT ON pgraft_kv TO pgraft_reader;
 

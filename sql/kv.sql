@@ -62,6 +62,46 @@ EXECUTE look_up(NULL);
 RESET plan_cache_mode;
 SELECT pgraft_kv_list_keys('p/1');
 
+-- a prefix, a limit and a list of keys cost what they return
+CREATE FUNCTION pg_temp.read_by(query text, OUT call text, OUT keys text) LANGUAGE plpgsql AS $$
+DECLARE
+	plan jsonb;
+BEGIN
+	EXECUTE 'EXPLAIN (VERBOSE, FORMAT JSON) SELECT key FROM ' || query INTO plan;
+	call := jsonb_path_query_first(plan, '$.**."Function Call"') #>> '{}';
+	call := regexp_replace(call, '::\w+(\[\])?', '', 'g');
+	EXECUTE 'SELECT string_agg(key, '' '') FROM (SELECT key FROM ' || query || ') AS q' INTO keys;
+END
+$$;
+\pset format unaligned
+SELECT query, r.* FROM unnest(ARRAY[
+	$$pgraft_kv LIMIT 1$$,
+	$$pgraft_kv LIMIT 2 OFFSET 1$$,
+	$$pgraft_kv_list('p/') LIMIT 2$$,
+	$$pgraft_kv WHERE key LIKE 'p/1%'$$,
+	$$pgraft_kv WHERE key LIKE 'p/%' LIMIT 2$$,
+	$$pgraft_kv WHERE key LIKE 'p\%%'$$,
+	$$pgraft_kv WHERE key LIKE 'p_2' LIMIT 1$$,
+	$$pgraft_kv WHERE starts_with(key, 'p/') LIMIT 2$$,
+	$$pgraft_kv WHERE key ^@ 'p/1'$$,
+	$$pgraft_kv WHERE key IN ('q', 'p/', NULL, 'a', 'q', '')$$,
+	$$pgraft_kv_entries(NULL)$$]) AS query, pg_temp.read_by(query) AS r;
+-- these need more keys than they return
+SELECT query, r.* FROM unnest(ARRAY[
+	$$pgraft_kv ORDER BY key DESC LIMIT 1$$,
+	$$pgraft_kv WHERE value = 'value of q' LIMIT 1$$,
+	$$pgraft_kv WHERE key LIKE 'p/%' AND value LIKE '%2' LIMIT 1$$,
+	$$pgraft_kv WHERE key LIKE 'p%x' LIMIT 1$$,
+	$$pgraft_kv WHERE key ILIKE 'p/1'$$,
+	$$pgraft_kv WHERE starts_with('qq', key)$$,
+	$$pgraft_kv WHERE key = ALL ('{}') LIMIT 1$$,
+	$$pgraft_kv JOIN (VALUES ('q'), ('r')) AS v(key) USING (key) LIMIT 1$$,
+	$$(SELECT max(key) AS key FROM pgraft_kv LIMIT 1) AS m$$,
+	$$(SELECT ordinality::text AS key FROM pgraft_kv_list() WITH ORDINALITY WHERE key = 'b') AS o$$]) AS query,
+	pg_temp.read_by(query) AS r;
+\pset format aligned
+SELECT key, value FROM pgraft_kv_entries(ARRAY['q', 'absent', 'a', repeat('p', 3000)]);
+
 -- one revision for a whole prefix
 SELECT revision FROM pgraft_kv_get_stats() \gset
 SELECT pgraft_kv_delete_prefix('p/');

@@ -94,6 +94,9 @@ typedef struct PgraftKvRange
 								 * them */
 	uint32		after_length;
 	int64		limit;			/* so many at most; < 0 = all */
+	char	  **keys;			/* unless NULL, these instead of all that:
+								 * sorted, each once */
+	int			n_keys;
 } PgraftKvRange;
 
 /* Takes the entries of a scan.  Its functions are called without a lock, and may raise errors. */
@@ -113,7 +116,7 @@ typedef struct PgraftKvReader
  */
 extern bool pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader);
 
-/* src/sql/kv_plan.c: a condition on the key makes the view pgraft_kv a look-up. */
+/* src/sql/kv_plan.c: a query on the view pgraft_kv reads only the keys that it needs. */
 extern void pgraft_kv_install_hook(void);
 
 typedef struct PgraftKvStats

@@ -16,7 +16,11 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
+#include "lib/qunique.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/tuplestore.h"
 
@@ -27,11 +31,13 @@
 
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_list_keys);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_list);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_entries);
 
 static void list_range(FunctionCallInfo fcinfo, const PgraftKvRange *range, bool want_values);
 static void store_entry(void *arg, const PgraftKvEntry *entry);
 static void forget_entries(void *arg);
 static PgraftKvRange argument_range(FunctionCallInfo fcinfo, int after);
+static PgraftKvRange argument_keys(FunctionCallInfo fcinfo);
 static int64 argument_limit(FunctionCallInfo fcinfo, int n);
 
 Datum
@@ -51,6 +57,17 @@ pgraft_sql_kv_list(PG_FUNCTION_ARGS)
 	PgraftKvRange range = argument_range(fcinfo, 3);
 
 	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 2));
+	InitMaterializedSRF(fcinfo, 0);
+	list_range(fcinfo, &range, true);
+	return (Datum) 0;
+}
+
+Datum
+pgraft_sql_kv_entries(PG_FUNCTION_ARGS)
+{
+	PgraftKvRange range = argument_keys(fcinfo);
+
+	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 1));
 	InitMaterializedSRF(fcinfo, 0);
 	list_range(fcinfo, &range, true);
 	return (Datum) 0;
@@ -133,6 +150,33 @@ argument_range(FunctionCallInfo fcinfo, int after)
 		range.after = key.data;
 		range.after_length = key.length;
 	}
+	return range;
+}
+
+/* Argument 0, as = ANY takes it: a null matches nothing, and neither does a text that is no key. */
+static PgraftKvRange
+argument_keys(FunctionCallInfo fcinfo)
+{
+	PgraftKvRange range;
+	Datum	   *elements = NULL;
+	bool	   *nulls = NULL;
+	int			n = 0;
+	int			i;
+
+	if (!PG_ARGISNULL(0))
+		deconstruct_array(PG_GETARG_ARRAYTYPE_P(0), TEXTOID, -1, false, TYPALIGN_INT,
+						  &elements, &nulls, &n);
+	memset(&range, 0, sizeof(range));
+	range.keys = palloc(sizeof(char *) * (n + 1));
+	for (i = 0; i < n; i++)
+		if (!nulls[i])
+		{
+			char	   *key = TextDatumGetCString(elements[i]);
+
+			range.keys[range.n_keys++] = pg_server_to_any(key, (int) strlen(key), PG_UTF8);
+		}
+	qsort(range.keys, range.n_keys, sizeof(char *), pg_qsort_strcmp);
+	range.n_keys = (int) qunique(range.keys, range.n_keys, sizeof(char *), pg_qsort_strcmp);
 	return range;
 }
 

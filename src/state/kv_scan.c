@@ -58,6 +58,7 @@ typedef struct Scan
 	uint64		bytes;			/* their keys and values */
 	Size		needed;			/* room for the entry that did not fit */
 	bool		begun;
+	int			next_key;		/* of the range's keys */
 	uint32		position_length;
 	char		position[PGRAFT_KEY_MAX];	/* key where the next piece begins */
 	ScanBuffer	buffer;
@@ -67,6 +68,7 @@ static void scan_range(Scan *scan, bool locked);
 static bool is_large(const Scan *scan);
 static void note_changes(Scan *scan);
 static bool scan_piece(Scan *scan, int max_entries, Size max_bytes);
+static bool look_up_piece(Scan *scan, int max_entries, Size max_bytes);
 static KvRef first_of_piece(const Scan *scan);
 static bool take_node(Scan *scan, const KvNode *node);
 static bool copy_node(Scan *scan, const KvNode *node);
@@ -121,6 +123,8 @@ static void
 scan_range(Scan *scan, bool locked)
 {
 	ScanBuffer *buffer = &scan->buffer;
+	int			max_entries = locked ? 2 * LOCKED_ENTRIES : PIECE_ENTRIES;
+	Size		max_bytes = locked ? 2 * LOCKED_BYTES : PIECE_BYTES;
 	bool		more = true;
 
 	if (locked)
@@ -129,6 +133,7 @@ scan_range(Scan *scan, bool locked)
 	scan->disturbed = false;
 	scan->n_entries = 0;
 	scan->bytes = 0;
+	scan->next_key = 0;
 	while (more)
 	{
 		int			entries;
@@ -136,8 +141,10 @@ scan_range(Scan *scan, bool locked)
 		scan->needed = 0;
 		pgraft_kv_read_lock();
 		note_changes(scan);
-		more = scan_piece(scan, locked ? 2 * LOCKED_ENTRIES : PIECE_ENTRIES,
-						  locked ? 2 * LOCKED_BYTES : PIECE_BYTES);
+		if (scan->range->keys != NULL)
+			more = look_up_piece(scan, max_entries, max_bytes);
+		else
+			more = scan_piece(scan, max_entries, max_bytes);
 		pgraft_kv_read_unlock();
 		scan->begun = true;
 
@@ -153,7 +160,8 @@ scan_range(Scan *scan, bool locked)
 static bool
 is_large(const Scan *scan)
 {
-	return scan->n_entries > LOCKED_ENTRIES || scan->bytes > LOCKED_BYTES;
+	return scan->n_entries > LOCKED_ENTRIES || scan->bytes > LOCKED_BYTES ||
+		scan->range->n_keys > LOCKED_ENTRIES;
 }
 
 /* What was deleted since the last piece may have been in the range. */
@@ -198,6 +206,26 @@ scan_piece(Scan *scan, int max_entries, Size max_bytes)
 			pgraft_kv_copy(node, 0, scan->position, node->key_length);
 			return true;
 		}
+	}
+	return false;
+}
+
+/* Like scan_piece(), for a range that names its keys. */
+static bool
+look_up_piece(Scan *scan, int max_entries, Size max_bytes)
+{
+	for (; scan->next_key < scan->range->n_keys; scan->next_key++)
+	{
+		const char *key = scan->range->keys[scan->next_key];
+		KvRef		ref;
+
+		if (key[0] == PGRAFT_OWN_KEYS[0])
+			return false;
+		if (max_entries-- == 0 || scan->buffer.used >= max_bytes)
+			return true;
+		ref = pgraft_kv_find(key, (uint32) strlen(key));
+		if (ref != 0 && !take_node(scan, pgraft_kv_node(ref)))
+			return true;
 	}
 	return false;
 }
