@@ -585,6 +585,21 @@ The result is the state at one revision.  Only more than 100000 keys or 16 MB ma
 neighbouring revisions, if keys are overwritten or deleted meanwhile.
 SQLSTATE: like pgraft_kv_get(), but null, empty and overlong keys are not found.';
 
+CREATE FUNCTION pgraft_kv_dump(prefix text DEFAULT '', timeout_ms integer DEFAULT 60000)
+RETURNS SETOF pgraft_kv_list_row
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_dump'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_dump(text, integer) IS
+'Returns the keys that begin with prefix at exactly one revision, in no order.
+The result has all earlier committed writes.  Its last row has no key, and has that revision
+as mod_revision.  If more than 100000 keys or 16 MB change while they are read, the function
+waits up to timeout_ms for a snapshot of this member.  "pgraftctl kv dump" calls it.
+SQLSTATE: like pgraft_kv_get(); also
+         22023: negative timeout
+         53100: too little disk space for a snapshot
+         57P03: no snapshot within timeout_ms
+         58030, XX001: the snapshot cannot be read.';
+
 CREATE TYPE pgraft_kv_get_stats_row AS (
 	keys bigint, bytes bigint, revision bigint, puts bigint, deletes bigint,
 	cas_succeeded bigint, cas_failed bigint, duplicates bigint, log_entries bigint,
@@ -1420,7 +1435,8 @@ REVOKE EXECUTE ON FUNCTION
 	pgraft_kv_exists(text, text),
 	pgraft_kv_list_keys(text, bigint, text, text),
 	pgraft_kv_list(text, bigint, text, text),
-	pgraft_kv_entries(text[], text)
+	pgraft_kv_entries(text[], text),
+	pgraft_kv_dump(text, integer)
 FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION
 	pgraft_log_get_entry(bigint),
@@ -1430,7 +1446,8 @@ GRANT EXECUTE ON FUNCTION
 	pgraft_kv_exists(text, text),
 	pgraft_kv_list_keys(text, bigint, text, text),
 	pgraft_kv_list(text, bigint, text, text),
-	pgraft_kv_entries(text[], text)
+	pgraft_kv_entries(text[], text),
+	pgraft_kv_dump(text, integer)
 TO pgraft_reader;
 GRANT SELECT ON pgraft_kv TO pgraft_reader;
 

@@ -102,6 +102,10 @@ SELECT query, r.* FROM unnest(ARRAY[
 \pset format aligned
 SELECT key, value FROM pgraft_kv_entries(ARRAY['q', 'absent', 'a', repeat('p', 3000)]);
 
+-- the last row of a dump has the revision of the store
+SELECT * FROM pgraft_kv_dump('p/1');
+SELECT * FROM pgraft_kv_dump('absent');
+
 -- one revision for a whole prefix
 SELECT revision FROM pgraft_kv_get_stats() \gset
 SELECT pgraft_kv_delete_prefix('p/');

@@ -1,12 +1,13 @@
 # Copyright (c) 2026, pgraft contributors
 
 # pgraftctl kv in shell scripts: exit codes, output that can be read back, and help.  A large store is
-# listed with little memory.
+# listed with little memory, and dumped at one revision while a client writes.
 # Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';
 
+use IPC::Run;
 use PgraftCluster;
 use PgraftCtl qw(pgraftctl refused);
 use PostgreSQL::Test::Utils;
@@ -55,6 +56,7 @@ isnt(slurp_file($file), $dump, 'dump --yes replaces the file');
 
 $cluster->query(1, "SELECT count(pgraft_kv_put('m/' || i, repeat('x', 100000))) FROM generate_series(1, 300) i");
 list_with_little_memory();
+dump_while_a_client_writes();
 
 # each hint names a command that exists
 for my $command (qw(get put del ls dump restore))
@@ -80,5 +82,43 @@ sub list_with_little_memory
 
 	like($said, qr/\A30000000$/m, 'the view has all values of a large store');
 	cmp_ok($kb{VmHWM} - $kb{RssShmem} - $kb{RssFile}, '<', 15000, 'a session does not copy the store into its own memory');
+	return;
+}
+
+# The client changes the first and the last key in turn.  So these have the two newest revisions.
+sub dump_while_a_client_writes
+{
+	my $writer = IPC::Run::start([ 'psql', '-X', @at, '-d', 'postgres', '-c',
+			q{DO $$ BEGIN LOOP PERFORM pgraft_kv_put('a', ''), pgraft_kv_put('z', ''); END LOOP; END $$} ], '>&', \my $ignored);
+
+	$cluster->query(1, 'CREATE ROLE reader LOGIN IN ROLE pgraft_reader');
+	$cluster->wait_until('the client writes', sub { $cluster->query(1, "SELECT pgraft_kv_exists('z')") eq 't' });
+	my $acknowledged = $cluster->query(1, "SELECT mod_revision FROM pgraft_kv_entry('z')");
+	kv('dump', '--yes', @at, $file);
+	my $text = slurp_file($file);
+	my @revisions = sort { $a <=> $b } $text =~ /^\{"key" : "[az]".* (\d+)\}$/mg;
+	my ($revision) = $text =~ /^\{"keys":304,"revision":(\d+)\}\n\z/m;
+	my @keys = $text =~ /^\{"key" : "(.*?)"/mg;
+
+	is_deeply(\@revisions, [ $revision - 1, $revision ], 'a large dump is the store at the revision that it names');
+	cmp_ok($revision, '>=', $acknowledged, 'the dump has what was acknowledged before');
+	is_deeply(\@keys, [ 'a', 'b', 'd', (sort map { "m/$_" } 1 .. 300), 'z' ], 'the dump has each key once, in order');
+	like(kv('dump', '--yes', '-U', 'reader', '-d', 'postgres', '--prefix', 'm/1', @at, $file), qr/^Wrote 111 keys/, 'a reader dumps a prefix');
+	is($cluster->query(1, "SELECT count(*) FROM pgraft_kv_list(after => 'm/5')"), 55, 'a list that the client disturbs has each key once');
+	few_snapshots();
+	$cluster->query(1, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'DO %BEGIN LOOP%'");
+	$writer->finish;
+	return;
+}
+
+# A slow machine allows more snapshots, so it cannot make this test fail.
+sub few_snapshots
+{
+	my $count = 'SELECT snapshots_taken - extract(epoch FROM clock_timestamp()) FROM pg_stat_pgraft';
+	my $before = $cluster->query(1, $count);
+
+	$cluster->query(1, q{DO $$ BEGIN FOR i IN 1 .. 8 LOOP
+		BEGIN PERFORM pgraft_kv_dump('', 100); EXCEPTION WHEN cannot_connect_now THEN END; END LOOP; END $$});
+	cmp_ok($cluster->query(1, $count) - $before, '<=', 3, 'dumps cause at most one snapshot a second');
 	return;
 }

@@ -103,6 +103,7 @@ typedef struct PgraftKvRange
 typedef struct PgraftKvReader
 {
 	bool		want_values;
+	bool		one_revision;	/* has no use for a result that mixes them */
 	void		(*entry) (void *arg, const PgraftKvEntry *entry);	/* must copy it */
 	void		(*restart) (void *arg); /* forgets all entries so far */
 	void	   *arg;
@@ -115,6 +116,16 @@ typedef struct PgraftKvReader
  * which only a very large result can.
  */
 extern bool pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader);
+
+/*
+ * Like pgraft_kv_scan(), but from the data of a snapshot and in no order (state_image.c).  Only
+ * the range's prefix counts.  read() gives the next bytes of the data, or raises an error.
+ */
+extern void pgraft_state_scan_image(void (*read) (void *arg, void *to, size_t length), void *arg,
+									const PgraftKvRange *range, PgraftKvReader *reader);
+
+/* Whether a dump may ask for a snapshot now.  If so, no other one may for pause_ms. */
+extern bool pgraft_kv_claim_snapshot(uint64 pause_ms);
 
 /* src/sql/kv_plan.c: a query on the view pgraft_kv reads only the keys that it needs. */
 extern void pgraft_kv_install_hook(void);

@@ -302,6 +302,22 @@ extern PgraftErrorCode pgraft_storage_load_snapshot(PgraftStorage *storage,
 																	size_t length),
 													void *arg, PgraftError *error);
 
+/*
+ * Reads the data of one snapshot in any process, without the storage.  open gives
+ * PGRAFT_ERR_NOT_FOUND if the snapshot was replaced; once open, it stays readable.  read
+ * checks each block against its CRC; *data is valid until the next call, and *length is 0
+ * behind the last block.
+ */
+struct PgraftSnapshotReader;
+extern PgraftErrorCode pgraft_snapshot_open(PgraftIo *io, const char *directory,
+											raft_index index, raft_term term,
+											struct PgraftSnapshotReader **reader,
+											PgraftError *error);
+extern PgraftErrorCode pgraft_snapshot_read_block(PgraftIo *io, struct PgraftSnapshotReader *reader,
+												  size_t block, const unsigned char **data,
+												  size_t *length, PgraftError *error);
+extern void pgraft_snapshot_close(PgraftIo *io, struct PgraftSnapshotReader *reader);
+
 /* ----------------------------------------------------------------
  * Statistics
  * ----------------------------------------------------------------

@@ -63,6 +63,8 @@ typedef struct KvShared
 	pg_atomic_uint64 smallest;	/* capacity of the other members' smallest
 								 * store */
 	pg_atomic_uint32 smallest_id;	/* whose that is */
+	pg_atomic_uint64 next_dump; /* pgraft_monotonic_ms() from when a dump may
+								 * ask for a snapshot */
 	KvRoot		root;
 } KvShared;
 
@@ -116,6 +118,7 @@ pgraft_kv_shmem_init(void *root_memory, bool found)
 		pg_atomic_init_u64(&shared->change_count, 0);
 		pg_atomic_init_u64(&shared->smallest, PG_UINT64_MAX);
 		pg_atomic_init_u32(&shared->smallest_id, 0);
+		pg_atomic_init_u64(&shared->next_dump, 0);
 		LWLockInitialize(&shared->turnstile, shared->tranche_id);
 		LWLockInitialize(&shared->lock, shared->tranche_id);
 		pgraft_kv_root->blocks = (KvBlock *) TYPEALIGN(KV_BLOCK_BYTES, blocks);
@@ -440,6 +443,15 @@ pgraft_kv_key_exists(const char *key, uint32 key_length)
 	ref = pgraft_kv_find(key, key_length);
 	pgraft_kv_read_unlock();
 	return ref != 0;
+}
+
+bool
+pgraft_kv_claim_snapshot(uint64 pause_ms)
+{
+	uint64		next = pg_atomic_read_u64(&shared->next_dump);
+	uint64		now = pgraft_monotonic_ms();
+
+	return now >= next && pg_atomic_compare_exchange_u64(&shared->next_dump, &next, now + pause_ms);
 }
 
 void

@@ -147,6 +147,8 @@ scan_range(Scan *scan, bool locked)
 			more = scan_piece(scan, max_entries, max_bytes);
 		pgraft_kv_read_unlock();
 		scan->begun = true;
+		if (scan->reader->one_revision && scan->disturbed && is_large(scan))
+			return;
 
 		entries = buffer->n_entries;
 		hand_over(scan);

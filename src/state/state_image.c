@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * state_image.c
- *	  Saves the replicated state to a snapshot, and loads it from one.
+ *	  Saves the replicated state to a snapshot, and loads it from one.  Backends read
+ *	  the keys of a snapshot for a dump.
  *
  * Saving happens in steps, so that the event loop is never blocked for longer than one
  * step.  Still the snapshot has the state as it was at one index.  Counters, the
@@ -45,10 +46,12 @@
  */
 #include "postgres.h"
 
+#include "miscadmin.h"
 #include "portability/instr_time.h"
 #include "utils/memutils.h"
 
 #include "pgraft/bytes.h"
+#include "pgraft/cluster_settings.h"
 #include "pgraft/ha.h"
 #include "pgraft/kv_store.h"
 #include "pgraft/session.h"
@@ -480,4 +483,53 @@ load_next_phase(void)
 		loader.phase = LOAD_KEYS;
 	if (loader.phase == LOAD_KEYS && loader.keys_left == 0)
 		loader.phase = LOAD_TRAILER;
+}
+
+/* ----------------------------------------------------------------
+ * Reading the keys, in a backend
+ *
+ * The worker has written or loaded this snapshot, so this library knows its format.
+ * ----------------------------------------------------------------
+ */
+
+void
+pgraft_state_scan_image(void (*read) (void *arg, void *to, size_t length), void *arg,
+						const PgraftKvRange *range, PgraftKvReader *reader)
+{
+	unsigned char header[HEADER_BYTES];
+	unsigned char fixed[KEY_BYTES];
+	StringInfoData bytes;
+	size_t		skipped;
+	uint64		keys;
+
+	initStringInfo(&bytes);
+	read(arg, header, HEADER_BYTES);
+	reader->applied_index = pgraft_get_u64(header + 8);
+	reader->revision = pgraft_get_u64(header + 16);
+	skipped = pgraft_get_u32(header + 56) + pgraft_get_u64(header + 40) * SESSION_BYTES;
+	enlargeStringInfo(&bytes, (int) skipped);
+	read(arg, bytes.data, skipped);
+	for (keys = pgraft_get_u64(header + 48); keys > 0; keys--)
+	{
+		PgraftKvEntry entry;
+
+		read(arg, fixed, KEY_BYTES);
+		entry.key_length = pgraft_get_u32(fixed);
+		entry.value_length = pgraft_get_u32(fixed + 4);
+		entry.create_revision = pgraft_get_u64(fixed + 8);
+		entry.mod_revision = pgraft_get_u64(fixed + 16);
+		entry.version = pgraft_get_u64(fixed + 24);
+		enlargeStringInfo(&bytes, (int) (entry.key_length + entry.value_length + 1));
+		entry.key = bytes.data;
+		entry.value = entry.key + entry.key_length + 1;
+		read(arg, entry.key, entry.key_length);
+		read(arg, entry.value, entry.value_length);
+		entry.key[entry.key_length] = '\0';
+		entry.value[entry.value_length] = '\0';
+		if (entry.key[0] != PGRAFT_OWN_KEYS[0] &&
+			strncmp(entry.key, range->prefix, range->prefix_length) == 0)
+			reader->entry(reader->arg, &entry);
+		CHECK_FOR_INTERRUPTS();
+	}
+	pfree(bytes.data);
 }

@@ -33,7 +33,7 @@
  *
  * A writer belongs to one thread at a time.  The writer of a local snapshot belongs to
  * the loop, then to saver.c, then to the loop again.  The writer of an incoming
- * snapshot belongs to the flush thread.  Readers belong to the loop.
+ * snapshot belongs to the flush thread.  The storage's readers belong to the loop.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -447,4 +447,59 @@ pgraft_snapshot_verify(PgraftIo *io, const char *directory,
 	}
 	free(block);
 	return code;
+}
+
+/* ----------------------------------------------------------------
+ * Reading in other processes
+ * ----------------------------------------------------------------
+ */
+
+PgraftErrorCode
+pgraft_snapshot_open(PgraftIo *io, const char *directory, raft_index index, raft_term term,
+					 PgraftSnapshotReader **reader, PgraftError *error)
+{
+	PgraftSnapshotReader *opened = calloc(1, sizeof(PgraftSnapshotReader));
+	PgraftErrorCode code;
+
+	if (opened == NULL)
+		return pgraft_error(error, PGRAFT_ERR_NOMEM, "out of memory");
+	opened->index = index;
+	opened->term = term;
+	code = pgraft_snapshot_reader_open(io, directory, opened, error);
+	if (code == PGRAFT_OK && (opened->buffer = malloc(PGRAFT_SNAPSHOT_BLOCK_BYTES)) == NULL)
+		code = pgraft_error(error, PGRAFT_ERR_NOMEM, "out of memory");
+	if (code == PGRAFT_OK)
+		*reader = opened;
+	else
+		pgraft_snapshot_close(io, opened);
+	return code;
+}
+
+PgraftErrorCode
+pgraft_snapshot_read_block(PgraftIo *io, PgraftSnapshotReader *reader, size_t block,
+						   const unsigned char **data, size_t *length, PgraftError *error)
+{
+	char		name[PGRAFT_NAME_BYTES];
+	raft_u64	offset = block * PGRAFT_SNAPSHOT_BLOCK_BYTES;
+	PgraftErrorCode code;
+
+	*data = reader->buffer;
+	*length = 0;
+	if (block >= reader->n_blocks)
+		return PGRAFT_OK;
+	pgraft_snapshot_name(name, reader->index, reader->term);
+	*length = Min(reader->length - offset, PGRAFT_SNAPSHOT_BLOCK_BYTES);
+	code = pgraft_read_at(io, reader->fd, name, reader->buffer, *length,
+						  (off_t) (reader->data_offset + offset), error);
+	if (code == PGRAFT_OK && pgraft_crc32c(reader->buffer, *length) != reader->table[block])
+		code = pgraft_corrupt(error, name, reader->data_offset + offset,
+							  "snapshot block checksum does not match");
+	return code;
+}
+
+void
+pgraft_snapshot_close(PgraftIo *io, PgraftSnapshotReader *reader)
+{
+	pgraft_snapshot_reader_close(io, reader);
+	free(reader);
 }

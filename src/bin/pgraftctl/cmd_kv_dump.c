@@ -9,10 +9,8 @@
  *		{"key":"...","value":"...","revision":N}	for each key, in the order of bytes
  *		{"keys":N,"revision":N}
  *
- * The last line shows that the file is complete.  It has the revision of the store, and
- * no key has a higher one.  The server lists the store as it was at one revision.  Only
- * if a large store changes during the list, the result is inconsistent. pgraftctl
- * notices that and tries again.
+ * The last line shows that the file is complete.  The dump is the store at exactly the
+ * revision in that line (src/sql/kv_dump.c).  Each row goes to the file as it arrives.
  *
  * A restore first raises the cluster's revision far above that of the dump, because the
  * dumped cluster has given out more revisions since.  So a client that remembers an
@@ -37,13 +35,16 @@
 
 #include "pgraft/version.h"
 
-#define ONE_REVISION_KEYS 100000	/* up to so many the server needs no
-									 * second look */
+/* What the last line of a dump says. */
+typedef struct DumpEnd
+{
+	long long	keys;
+	char	   *revision;
+} DumpEnd;
 
-static PGresult *list_keys(PGconn *connection, const CtlOptions *options, char **revision,
-						   int *code);
-static bool write_dump(const char *path, const PGresult *keys, const char *prefix,
-					   const char *revision);
+static int	write_dump(PGconn *connection, const CtlOptions *options, const char *path, DumpEnd *end);
+static int	write_lines(PGconn *connection, const CtlOptions *options, FILE *file, DumpEnd *end);
+static int	write_keys(PGconn *connection, FILE *file, DumpEnd *end);
 static char *next_line(char **rest);
 static int	restore(PGconn *connection, const CtlOptions *options, char *text);
 static int	raise_revision(PGconn *connection, const char *last_line);
@@ -54,9 +55,7 @@ cmd_kv_dump(int argc, char **argv)
 	CtlOptions	options;
 	int			first = ctl_parse(argc, argv, "dhpUtQy", &options);
 	PGconn	   *connection;
-	PGresult   *keys;
-	char	   *revision = NULL;
-	char	   *prefix = NULL;
+	DumpEnd		end = {0, NULL};
 	int			code;
 
 	if (first < 0)
@@ -74,75 +73,89 @@ cmd_kv_dump(int argc, char **argv)
 	if (connection == NULL)
 		return CTL_FAILED;
 	(void) PQsetClientEncoding(connection, "UTF8");
-	keys = list_keys(connection, &options, &revision, &code);
-	if (keys != NULL)
-		prefix = ctl_query_text(connection, "SELECT to_json(coalesce($1::text, ''))::text", 1,
-								&options.prefix, &code);
-	if (code == CTL_OK && !write_dump(argv[first], keys, prefix, revision))
-		code = CTL_FAILED;
+	code = write_dump(connection, &options, argv[first], &end);
 	if (code == CTL_OK)
-		printf("Wrote %d keys at revision %s.\n", PQntuples(keys), revision);
-	PQclear(keys);
+		printf("Wrote %lld keys at revision %s.\n", end.keys, end.revision);
 	PQfinish(connection);
 	return code;
 }
 
-/* NULL after a message. */
-static PGresult *
-list_keys(PGconn *connection, const CtlOptions *options, char **revision, int *code)
-{
-	static const char *const ask_revision = "SELECT revision FROM pgraft_kv_get_stats()";
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
-
-	do
-	{
-		char	   *before = ctl_query_text(connection, ask_revision, 0, NULL, code);
-		PGresult   *keys = *code != CTL_OK ? NULL :
-			ctl_query(connection,
-					  "SELECT json_build_object('key', key, 'value', value, 'revision', mod_revision)::text"
-					  " FROM pgraft_kv_list(coalesce($1::text, ''))", 1, &options->prefix, code);
-
-		if (keys == NULL)
-			return NULL;
-		*revision = ctl_query_text(connection, ask_revision, 0, NULL, code);
-		if (*code == CTL_OK &&
-			(PQntuples(keys) <= ONE_REVISION_KEYS || strcmp(before, *revision) == 0))
-			return keys;
-		PQclear(keys);
-	} while (*code == CTL_OK && ctl_now_ms() < end && !ctl_end_requested);
-	if (*code == CTL_OK)
-	{
-		pg_log_error("the key-value store changed during each attempt to read it");
-		pg_log_error_hint("Dump parts of the store with --prefix, or try again when no client writes.");
-		*code = CTL_FAILED;
-	}
-	return NULL;
-}
-
 /* There is an old file until the new one is whole and on disk. */
-static bool
-write_dump(const char *path, const PGresult *keys, const char *prefix, const char *revision)
+static int
+write_dump(PGconn *connection, const CtlOptions *options, const char *path, DumpEnd *end)
 {
 	char	   *temporary = psprintf("%s.tmp", path);
 	FILE	   *file = fopen(temporary, "w");
 	bool		written;
-	int			i;
+	int			code;
 
 	if (file == NULL)
 	{
 		pg_log_error("could not create file \"%s\": %m", temporary);
-		return false;
+		return CTL_FAILED;
 	}
 	(void) fchmod(fileno(file), 0600);
-	fprintf(file, "{\"pgraft_kv_dump\":1,\"prefix\":%s}\n", prefix);
-	for (i = 0; i < PQntuples(keys); i++)
-		fprintf(file, "%s\n", PQgetvalue(keys, i, 0));
-	fprintf(file, "{\"keys\":%d,\"revision\":%s}\n", PQntuples(keys), revision);
+	code = write_lines(connection, options, file, end);
 	written = fflush(file) == 0 && !ferror(file) && fsync(fileno(file)) == 0;
-	written = fclose(file) == 0 && written && rename(temporary, path) == 0;
-	if (!written)
+	written = fclose(file) == 0 && written;
+	if (code == CTL_OK && (!written || rename(temporary, path) != 0))
+	{
 		pg_log_error("could not write file \"%s\": %m", path);
-	return written;
+		code = CTL_FAILED;
+	}
+	if (code != CTL_OK)
+		(void) unlink(temporary);
+	return code;
+}
+
+static int
+write_lines(PGconn *connection, const CtlOptions *options, FILE *file, DumpEnd *end)
+{
+	static const char *const query =
+		"SELECT key IS NULL, CASE WHEN key IS NULL THEN mod_revision::text"
+		" ELSE json_build_object('key', key, 'value', value, 'revision', mod_revision)::text END"
+		" FROM pgraft_kv_dump(coalesce($1::text, ''), $2::integer) ORDER BY convert_to(key, 'UTF8')";
+	const char *parameters[2] = {options->prefix, psprintf("%d", options->timeout_seconds * 1000)};
+	int			code;
+	char	   *prefix = ctl_query_text(connection, "SELECT to_json(coalesce($1::text, ''))::text", 1,
+										parameters, &code);
+
+	if (code != CTL_OK)
+		return code;
+	fprintf(file, "{\"pgraft_kv_dump\":1,\"prefix\":%s}\n", prefix);
+	if (!PQsendQueryParams(connection, ctl_full_names(connection, query), 2, NULL, parameters, NULL, NULL, 0))
+	{
+		ctl_report(connection, NULL, &code);
+		return code;
+	}
+	(void) PQsetSingleRowMode(connection);
+	code = write_keys(connection, file, end);
+	if (code == CTL_OK)
+		fprintf(file, "{\"keys\":%lld,\"revision\":%s}\n", end->keys, end->revision);
+	return code;
+}
+
+static int
+write_keys(PGconn *connection, FILE *file, DumpEnd *end)
+{
+	PGresult   *row;
+	int			code = CTL_OK;
+
+	while (PQresultStatus(row = PQgetResult(connection)) == PGRES_SINGLE_TUPLE)
+	{
+		if (PQgetvalue(row, 0, 0)[0] == 't')
+			end->revision = pg_strdup(PQgetvalue(row, 0, 1));
+		else
+		{
+			fprintf(file, "%s\n", PQgetvalue(row, 0, 1));
+			end->keys++;
+		}
+		PQclear(row);
+	}
+	if (PQresultStatus(row) != PGRES_TUPLES_OK)
+		ctl_report(connection, row, &code);
+	PQclear(row);
+	return code;
 }
 
 int
