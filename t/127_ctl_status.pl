@@ -33,6 +33,7 @@ defaults_of_role();
 dead_standby();
 members_by_name();
 nobody_to_ask();
+restarted_alone();
 without_ha_mode();
 done_testing();
 
@@ -256,6 +257,29 @@ sub nobody_to_ask
 	like($error, qr/error: the server did not answer: .*(refused|No such file)/s, 'status says that the server is gone');
 	$watch->kill_kill;
 	refused([ 'status', at($id) ], 1, qr/connection to server/, 'status of a dead server');
+	return;
+}
+
+# Scripts read the output during an outage, too.
+sub restarted_alone
+{
+	my ($id) = grep { defined ask($_, 'SELECT 1') } 1 .. 3;
+	my (%said, @calls);
+
+	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-m', 'immediate', '-D', $data{$id}, '-l', "$directory/restart.log");
+
+	# at the same time, because each call waits for the server to find its cluster
+	for my $command ('list', 'topology')
+	{
+		push @calls, IPC::Run::start([ 'pgraftctl', $command, '-f', $_, at($id) ], '<', \'', '>', \$said{$command}{$_}) for qw(pretty tsv json);
+	}
+	$_->finish for @calls;
+	for my $command ('list', 'topology')
+	{
+		like($said{$command}{pretty}, qr/^\| Member +\|\s+Host\s+\|.* Replay LSN /m, "$command has its usual columns after a restart without a majority");
+		like($said{$command}{tsv}, qr/^Cluster\tMember\tHost\tRole\tState\tTL\t.*^pgraft\tnode$id\t/ms, "$command -f tsv has them, too");
+		is(scalar @{ decode_json($said{$command}{json}) }, ($said{$command}{tsv} =~ tr/\n//) - 1, "$command -f json has as many rows");
+	}
 	return;
 }
 

@@ -51,6 +51,7 @@ typedef struct View
 	const char *notes;			/* a text, and a command that belongs to it */
 	bool		notes_below;
 	bool		problems;
+	bool		fixed_columns;	/* also while the cluster is not found */
 } View;
 
 static int	watch(int argc, char **argv, const View *view);
@@ -171,7 +172,8 @@ static const View list_view = {
 	.ha_json = ROWS_WITHOUT_NULLS(LIST_ROWS),
 	.consensus_json = "SELECT " ROWS_AS_JSON(CONSENSUS_MEMBERS),
 	.notes = LIST_NOTES,
-	.notes_below = true
+	.notes_below = true,
+	.fixed_columns = true
 };
 
 static const View topology_view = {
@@ -180,7 +182,8 @@ static const View topology_view = {
 	.ha_json = ROWS_WITHOUT_NULLS(LISTED(CLUSTER, " m.name", "Receive Lag", "Replay Lag", "m.role, m.name")),
 	.consensus_json = "SELECT " ROWS_AS_JSON(CONSENSUS_MEMBERS),
 	.notes = LIST_NOTES,
-	.notes_below = true
+	.notes_below = true,
+	.fixed_columns = true
 };
 
 int
@@ -241,7 +244,7 @@ show(PGconn *connection, const CtlOptions *options, const View *view)
 	{
 		/* a server that has not found its cluster still knows the consensus */
 		bool		is_known = PQgetvalue(state, 0, STATE_LOADED)[0] == 't';
-		bool		ha = json ? !PQgetisnull(state, 0, STATE_LOADED) : is_known;
+		bool		ha = json || view->fixed_columns ? !PQgetisnull(state, 0, STATE_LOADED) : is_known;
 		const PGresult *members;
 
 		parts[PART_HA] = ctl_drop_empty_column(parts[PART_HA], "Tags");
