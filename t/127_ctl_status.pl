@@ -28,6 +28,7 @@ restart_between_questions();
 as_patronictl();
 formats();
 errors_as_json();
+other_database();
 units_of_history();
 defaults_of_role();
 dead_standby();
@@ -174,6 +175,16 @@ sub errors_as_json
 		like(decode_json($error)->{error}, qr/\Q$message\E/, 'one object on stderr says why');
 	}
 	refused([ 'list', '-f', 'xml' ], 2, qr/unrecognized format: "xml".*hint: Use pretty, json, yaml or tsv/s, 'an unknown format');
+	return;
+}
+
+sub other_database
+{
+	my $id = wait_primary();
+	my (undef, undef, $error) = pgraftctl('list', '-d', 'template1', at($id));
+
+	like($error, qr/hint: .*"-d postgres"/, 'list in a database without the extension names the database that has it');
+	unlike($error, qr/CREATE EXTENSION/, 'and does not advise a second extension');
 	return;
 }
 

@@ -25,6 +25,7 @@
 #define N_PARAMETERS 9
 
 static PGconn *connect_anywhere(const CtlOptions *options);
+static PGconn *find_extension(const CtlOptions *options, PGconn *connection);
 static bool is_starting(const CtlOptions *options);
 static PGconn *connect_to(const CtlOptions *options, const char *database);
 static void fill_parameters(const CtlOptions *options, const char *database,
@@ -34,6 +35,7 @@ static bool has_extension(PGconn *connection);
 static PGconn *finish_connect(PGconn *connection);
 static bool may_ask_again(PGconn *connection, int64 end);
 static int	report_unread(PGconn *connection, const PGresult *result);
+static void hint_at_extension(PGconn *connection);
 
 /* A server that changes its role, or starts, lets nobody in for a moment. */
 PGconn *
@@ -79,13 +81,20 @@ is_starting(const CtlOptions *options)
 static PGconn *
 connect_anywhere(const CtlOptions *options)
 {
-	bool		named = names_database(options->conninfo);
-	PGconn	   *connection = connect_to(options, named ? NULL : "postgres");
+	if (names_database(options->conninfo))
+		return connect_to(options, NULL);
+	return find_extension(options, connect_to(options, "postgres"));
+}
+
+/* Returns the connection, or closes it and returns one to a better database. */
+static PGconn *
+find_extension(const CtlOptions *options, PGconn *connection)
+{
 	PGconn	   *other;
 	PGresult   *names;
 	int			i;
 
-	if (named || has_extension(connection))
+	if (has_extension(connection))
 		return connection;
 	other = connect_to(options, "template1");
 	names = PQstatus(other) != CONNECTION_OK ? NULL :
@@ -402,8 +411,30 @@ ctl_report(PGconn *connection, const PGresult *result, int *code)
 	if (hint != NULL && strcmp(state, "42883") != 0)
 		pg_log_error_hint("%s", hint);
 	else if (strcmp(state, "42883") == 0 || strcmp(state, "42P01") == 0)
+		hint_at_extension(connection);
+}
+
+/* A function or a view is missing.  Most often the user has named another database. */
+static void
+hint_at_extension(PGconn *connection)
+{
+	CtlOptions	same = {0};
+	PGconn	   *other = NULL;
+
+	if (!ctl_knows_schema(connection))
+	{
+		same.conninfo = ctl_login(PQconninfo(connection), true);
+		same.host = PQhost(connection);
+		same.port = PQport(connection);
+		other = find_extension(&same, connect_to(&same, "postgres"));
+	}
+	if (has_extension(other) && strcmp(PQdb(other), PQdb(connection)) != 0)
+		pg_log_error_hint("The extension is not in database \"%s\".  Connect to the database that has it, with \"-d %s\".",
+						  PQdb(connection), ctl_shell_word(PQdb(other)));
+	else
 		pg_log_error_hint("If the extension is missing, run \"CREATE EXTENSION pgraft\" in the database that you connect to.  "
 						  "If it is older than pgraftctl, restart all servers and run \"ALTER EXTENSION pgraft UPDATE\".");
+	PQfinish(other);
 }
 
 char *

@@ -46,6 +46,12 @@ ctl_find_schema(PGconn *connection)
 	PQclear(result);
 }
 
+bool
+ctl_knows_schema(PGconn *connection)
+{
+	return PQinstanceData(connection, keep_schema) != NULL;
+}
+
 /* libpq keeps data for a connection only with a function like this. */
 static int
 keep_schema(PGEventId event, void *info, void *pass_through)

@@ -248,6 +248,7 @@ extern void ctl_settle_session(PGconn *connection, int seconds);
 /* ---- names.c ---- */
 /* Notes where the extension is. */
 extern void ctl_find_schema(PGconn *connection);
+extern bool ctl_knows_schema(PGconn *connection);
 
 /* The query with the schema before the extension's functions and views. */
 extern char *ctl_full_names(PGconn *connection, const char *sql);
