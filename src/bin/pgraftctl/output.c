@@ -31,6 +31,7 @@ static void print_key(const char *key, int length);
 static void print_tsv(const PGresult *rows);
 static void print_tsv_value(const char *value);
 static void print_with_title(const char *table, const char *title);
+static void append_part(const char *key, char **text);
 static void append_json_string(PQExpBuffer text, const char *value);
 
 /* ----------------------------------------------------------------
@@ -243,6 +244,10 @@ print_tsv_value(const char *value)
 /* What has been said so far of the last error; NULL = errors are text. */
 static PQExpBuffer error = NULL;
 
+/* An error can have several of each, but an object has each key once. */
+static char *details = NULL;
+static char *hints = NULL;
+
 void
 ctl_say_errors_as_json(void)
 {
@@ -279,22 +284,42 @@ ctl_log(enum pg_log_level level, enum pg_log_part part, const char *format,...)
 	while (length > 0 && text[length - 1] == '\n')
 		text[--length] = '\0';
 	if (part == PG_LOG_PRIMARY)
+	{
 		ctl_end_error();
-	appendPQExpBufferStr(error, error->len == 0 ? "{" : ", ");
-	append_json_string(error, part == PG_LOG_DETAIL ? "detail" : part == PG_LOG_HINT ? "hint" :
-					   level == PG_LOG_ERROR ? "error" : level == PG_LOG_WARNING ? "warning" : "info");
-	appendPQExpBufferStr(error, ": ");
-	append_json_string(error, text);
-	pg_free(text);
+		append_part(level == PG_LOG_ERROR ? "error" : level == PG_LOG_WARNING ? "warning" : "info", &text);
+	}
+	else
+	{
+		char	  **all = part == PG_LOG_DETAIL ? &details : &hints;
+		char	   *earlier = *all;
+
+		*all = earlier != NULL ? psprintf("%s\n%s", earlier, text) : pg_strdup(text);
+		pg_free(earlier);
+		pg_free(text);
+	}
 }
 
 void
 ctl_end_error(void)
 {
+	append_part("detail", &details);
+	append_part("hint", &hints);
 	if (error == NULL || error->len == 0)
 		return;
 	fprintf(stderr, "%s}\n", error->data);
 	resetPQExpBuffer(error);
+}
+
+/* Moves the text, if there is one, into the object of the last error. */
+static void
+append_part(const char *key, char **text)
+{
+	if (*text == NULL)
+		return;
+	appendPQExpBuffer(error, "%s\"%s\": ", error->len == 0 ? "{" : ", ", key);
+	append_json_string(error, *text);
+	pg_free(*text);
+	*text = NULL;
 }
 
 static void
