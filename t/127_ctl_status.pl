@@ -29,6 +29,7 @@ as_patronictl();
 formats();
 errors_as_json();
 other_database();
+tags();
 units_of_history();
 defaults_of_role();
 dead_standby();
@@ -187,6 +188,19 @@ sub other_database
 
 	like($error, qr/hint: .*"-d postgres"/, 'list in a database without the extension names the database that has it');
 	unlike($error, qr/CREATE EXTENSION/, 'and does not advise a second extension');
+	return;
+}
+
+sub tags
+{
+	my $primary = all_follow();
+	my ($id) = grep { $_ != $primary } 1 .. 3;
+	my $tags = "SELECT tags FROM pgraft_ha_members() WHERE node_id = $id";
+
+	sql($primary, "SELECT pgraft_maintain_node($id, true)");
+	is(wait_until('the member has a tag', sub { ask($primary, $tags) }), 'maintenance', 'the first tag of a member in maintenance says so');
+	sql($primary, "SELECT pgraft_maintain_node($id, false)");
+	wait_until('the member has no tag', sub { ask($primary, "$tags AND tags IS NOT NULL") eq '' });
 	return;
 }
 

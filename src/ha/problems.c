@@ -83,11 +83,17 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 {
 	static raft_time looked = 0;
 	static raft_time told = 0;
+	static bool was_in_maintenance = false;
 	const PgraftHaMember *me = pgraft_ha_find_member(unconstify(PgraftHaDocument *, document),
 													 (uint32) pgraft_node_id);
 	PgraftHaLocal *local = &pgraft_ha_turn.local;
 	PgraftHaCommand command;
 	StringInfoData text;
+
+	/* the member stands back in this turn, and would pass for a delayed one */
+	if (local->maintenance && !was_in_maintenance)
+		looked = told = 0;
+	was_in_maintenance = local->maintenance;
 
 	/* while clients wait for a primary nothing else is looked at */
 	if (document->phase != PGRAFT_HA_STEADY || pgraft_monotonic_ms() - looked < LOOK_MS)
