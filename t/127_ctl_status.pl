@@ -199,6 +199,7 @@ sub tags
 
 	sql($primary, "SELECT pgraft_maintain_node($id, true)");
 	is(wait_until('the member has a tag', sub { ask($primary, $tags) }), 'maintenance', 'the first tag of a member in maintenance says so');
+	like((pgraftctl('list', '-f', 'tsv', at($primary)))[1], qr/\tReplay Lag\tTags\n/, 'the column "Tags" brings no empty column "Pending restart"');
 	sql($primary, "SELECT pgraft_maintain_node($id, false)");
 	wait_until('the member has no tag', sub { ask($primary, "$tags AND tags IS NOT NULL") eq '' });
 	return;

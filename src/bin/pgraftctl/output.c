@@ -175,31 +175,40 @@ print_with_title(const char *table, const char *title)
 PGresult *
 ctl_drop_empty_column(PGresult *rows, const char *name)
 {
-	int			last = PQnfields(rows) - 1;
+	int			kept = PQnfields(rows) - 1;
+	int			empty = 0;
 	PGresAttDesc *columns;
 	PGresult   *copy;
 	int			i;
 	int			j;
 
-	if (last < 1 || strcmp(PQfname(rows, last), name) != 0)
+	while (empty <= kept && strcmp(PQfname(rows, empty), name) != 0)
+		empty++;
+	if (kept < 1 || empty > kept)
 		return rows;
 	for (i = 0; i < PQntuples(rows); i++)
-		if (!PQgetisnull(rows, i, last))
+		if (!PQgetisnull(rows, i, empty))
 			return rows;
-	columns = pg_malloc0(sizeof(PGresAttDesc) * last);
-	for (j = 0; j < last; j++)
+	columns = pg_malloc0(sizeof(PGresAttDesc) * kept);
+	for (j = 0; j < kept; j++)
 	{
-		columns[j].name = PQfname(rows, j);
-		columns[j].typid = PQftype(rows, j);	/* numbers stand on the right */
+		int			from = j < empty ? j : j + 1;
+
+		columns[j].name = PQfname(rows, from);
+		columns[j].typid = PQftype(rows, from); /* numbers stand on the right */
 	}
 	copy = PQcopyResult(rows, 0);
-	if (copy == NULL || !PQsetResultAttrs(copy, last, columns))
+	if (copy == NULL || !PQsetResultAttrs(copy, kept, columns))
 		pg_fatal("out of memory");
 	for (i = 0; i < PQntuples(rows); i++)
-		for (j = 0; j < last; j++)
-			if (!PQsetvalue(copy, i, j, PQgetvalue(rows, i, j),
-							PQgetisnull(rows, i, j) ? -1 : PQgetlength(rows, i, j)))
+		for (j = 0; j < kept; j++)
+		{
+			int			from = j < empty ? j : j + 1;
+
+			if (!PQsetvalue(copy, i, j, PQgetvalue(rows, i, from),
+							PQgetisnull(rows, i, from) ? -1 : PQgetlength(rows, i, from)))
 				pg_fatal("out of memory");
+		}
 	pg_free(columns);
 	PQclear(rows);
 	return copy;

@@ -201,7 +201,7 @@ extern void ctl_print_json(const char *json, CtlFormat format);
 extern void ctl_print_rows(PGconn *connection, const PGresult *rows, CtlFormat format,
 						   const char *title);
 
-/* The same rows without their last column, if it has that name and no value.  Frees `rows` then. */
+/* The same rows without the column of that name, if it has no value.  Frees `rows` then. */
 extern PGresult *ctl_drop_empty_column(PGresult *rows, const char *name);
 
 /* From now on each error, warning or remark is a line with one object, on stderr. */
