@@ -212,6 +212,8 @@ sub units_of_history
 	like($out, qr/switchover .* \b\d+[ ]ms\b/x, 'history prints durations in milliseconds');
 	my ($first) = @{ decode_json((pgraftctl('history', '--json', at(1)))[1]) };
 	like($first->{duration}, qr/^[\d.]+$/, 'history --json prints durations as numbers');
+	like($out, qr/switchover .* node2 /, 'history names the new primary');
+	is($first->{new_primary_name}, 'node1', 'history --json names it, too');
 	return;
 }
 

@@ -47,11 +47,16 @@ static const char *const drop_role =
 " JOIN pg_catalog.pg_roles r ON r.rolname = 'pgraft_' || n.name AND r.rolreplication AND NOT r.rolsuper"
 " WHERE n.node_id = $1::int";
 
+/* A member that was removed has no name any more. */
+#define NEW_PRIMARY_NAME \
+	"(SELECT m.name FROM pg_stat_pgraft_members m WHERE m.node_id = new_primary) AS new_primary_name"
+
 int
 cmd_history(int argc, char **argv)
 {
-	return ctl_show(argc, argv, "SELECT * FROM pgraft_history",
-					"SELECT epoch, reason, old_primary, new_primary, promoted, began_at, ended_at,"
+	return ctl_show(argc, argv, "SELECT *, " NEW_PRIMARY_NAME " FROM pgraft_history",
+					"SELECT epoch, reason, old_primary, new_primary, " NEW_PRIMARY_NAME ","
+					" promoted, began_at, ended_at,"
 					" round(duration)::text || ' ms' AS duration, timeline, fork_lsn,"
 					" CASE reason WHEN '" PGRAFT_HA_LOSS_ACCEPTED "' THEN 'unknown'"
 					" ELSE possible_loss::text || ' bytes' END AS possible_loss FROM pgraft_history");
