@@ -17,6 +17,7 @@
  */
 #include "pgraftctl.h"
 
+#include <arpa/inet.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -30,13 +31,15 @@
 
 #define VALID_SECONDS (10L * 365 * 24 * 3600)
 #define SERIAL_BITS 120
+#define HOST_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 
+static char *alternative_names(const char *name, char *addresses);
 static bool make_authority(const char *directory);
-static bool make_member(const char *directory, const char *name, X509 *authority,
-						EVP_PKEY *authority_key);
+static bool make_member(const char *directory, const char *name, const char *alternatives,
+						X509 *authority, EVP_PKEY *authority_key);
 static EVP_PKEY *make_key(void);
-static X509 *make_certificate(const char *name, EVP_PKEY *key, X509 *issuer,
-							  EVP_PKEY *issuer_key);
+static X509 *make_certificate(const char *name, const char *alternatives, EVP_PKEY *key,
+							  X509 *issuer, EVP_PKEY *issuer_key);
 static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *value);
 static bool write_pem(const char *path, EVP_PKEY *key, X509 *certificate);
 static bool load_authority(const char *directory, X509 **authority, EVP_PKEY **key);
@@ -69,17 +72,50 @@ cmd_tls(int argc, char **argv)
 		return CTL_FAILED;
 	for (i = first + 1; i < argc; i++)
 	{
-		if (argv[i][0] == '\0' || strpbrk(argv[i], "/ ,") != NULL || strlen(argv[i]) > 63)
+		char	   *addresses = pg_strdup(argv[i]);
+		char	   *name = strsep(&addresses, "=");
+		char	   *alternatives;
+
+		if (name[0] == '\0' || strpbrk(name, "/ ,") != NULL || strlen(name) > 63)
 		{
-			pg_log_error("invalid member name: \"%s\"", argv[i]);
+			pg_log_error("invalid member name: \"%s\"", name);
 			return CTL_USAGE;
 		}
-		if (!make_member(directory, argv[i], authority, key))
+		if ((alternatives = alternative_names(name, addresses)) == NULL)
+			return CTL_USAGE;
+		if (!make_member(directory, name, alternatives, authority, key))
 			return CTL_FAILED;
 	}
 	printf("Certificates are in \"%s\".  Each member needs ca.crt and its own .crt and .key file;\n"
 		   "do not copy ca.key to the servers.\n", directory);
 	return CTL_OK;
+}
+
+/*
+ * Returns the member's name and its addresses in OpenSSL's notation, or NULL after an error.
+ * Members look for the name, and clients for the address that they have connected to.
+ */
+static char *
+alternative_names(const char *name, char *addresses)
+{
+	char	   *names = psprintf("DNS:%s", name);
+	char	   *address;
+
+	while ((address = strsep(&addresses, ",")) != NULL)
+	{
+		struct in6_addr bytes;
+		bool		is_numeric = inet_pton(AF_INET, address, &bytes) == 1 ||
+			inet_pton(AF_INET6, address, &bytes) == 1;
+
+		if (!is_numeric && (address[0] == '\0' || address[strspn(address, HOST_LETTERS)] != '\0'))
+		{
+			pg_log_error("invalid address of member \"%s\": \"%s\"", name, address);
+			pg_log_error_hint("Use IP addresses or host names, without a port.");
+			return NULL;
+		}
+		names = psprintf("%s,%s:%s", names, is_numeric ? "IP" : "DNS", address);
+	}
+	return names;
 }
 
 static bool
@@ -93,11 +129,12 @@ make_authority(const char *directory)
 	key = make_key();
 	return write_pem(path, key, NULL) &&
 		write_pem(psprintf("%s/ca.crt", directory), NULL,
-				  make_certificate("pgraft trial authority", key, NULL, key));
+				  make_certificate("pgraft trial authority", NULL, key, NULL, key));
 }
 
 static bool
-make_member(const char *directory, const char *name, X509 *authority, EVP_PKEY *authority_key)
+make_member(const char *directory, const char *name, const char *alternatives, X509 *authority,
+			EVP_PKEY *authority_key)
 {
 	char	   *path = psprintf("%s/%s.key", directory, name);
 	EVP_PKEY   *key;
@@ -110,7 +147,7 @@ make_member(const char *directory, const char *name, X509 *authority, EVP_PKEY *
 	key = make_key();
 	return write_pem(path, key, NULL) &&
 		write_pem(psprintf("%s/%s.crt", directory, name), NULL,
-				  make_certificate(name, key, authority, authority_key));
+				  make_certificate(name, alternatives, key, authority, authority_key));
 }
 
 static EVP_PKEY *
@@ -129,7 +166,8 @@ make_key(void)
 
 /* issuer NULL: an authority, signed by itself. */
 static X509 *
-make_certificate(const char *name, EVP_PKEY *key, X509 *issuer, EVP_PKEY *issuer_key)
+make_certificate(const char *name, const char *alternatives, EVP_PKEY *key, X509 *issuer,
+				 EVP_PKEY *issuer_key)
 {
 	X509	   *certificate = X509_new();
 	BIGNUM	   *serial = BN_new();
@@ -157,7 +195,7 @@ make_certificate(const char *name, EVP_PKEY *key, X509 *issuer, EVP_PKEY *issuer
 		good = add_extension(certificate, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
 			add_extension(certificate, issuer, NID_key_usage, "critical,digitalSignature") &&
 			add_extension(certificate, issuer, NID_ext_key_usage, "serverAuth,clientAuth") &&
-			add_extension(certificate, issuer, NID_subject_alt_name, psprintf("DNS:%s", name));
+			add_extension(certificate, issuer, NID_subject_alt_name, alternatives);
 	if (!good || X509_sign(certificate, issuer_key, EVP_sha256()) == 0)
 		pg_fatal("could not make the certificate of \"%s\": %s", name,
 				 ERR_error_string(ERR_get_error(), NULL));

@@ -54,6 +54,7 @@ static const Command commands[] = {
 	},
 	{"tls", "DIR NAME...", "make certificates for a trial", cmd_tls,
 		"Makes a certificate authority in DIR, and a certificate and a key for each NAME.\n"
+		"With NAME=ADDRESS,... clients can verify the certificate at these addresses.\n"
 		"Use DIR for the option --certificates of init and join.\n"
 	},
 	{"status", "", "show members, roles, timelines, lag and problems", cmd_status,
