@@ -4,7 +4,8 @@
 -- the client waits while there is none.  docs/poolers.md has the configuration.
 --
 -- The argument is a list of NAME=ADDRESS:PORT.  NAME is that of a "server" line; at
--- ADDRESS:PORT that member answers health checks.
+-- ADDRESS:PORT that member answers health checks.  For a member with pgraft.http_ssl, write
+-- NAME=https://ADDRESS:PORT.
 
 local ANSWER_SECONDS = 0.2
 local PAUSE_SECONDS = 0.01
@@ -16,8 +17,10 @@ local clusters = {}
 local function parse(argument)
 	local cluster = {latest = 1}
 
-	for name, host, port in argument:gmatch("([^=,]+)=([^,]+):(%d+)") do
-		cluster[#cluster + 1] = {name = name, host = host, port = tonumber(port)}
+	for name, address, port in argument:gmatch("([^=,]+)=([^,]+):(%d+)") do
+		local host = address:gsub("^https://", "")
+
+		cluster[#cluster + 1] = {name = name, host = host, port = tonumber(port), tls = host ~= address}
 	end
 	return cluster
 end
@@ -25,10 +28,11 @@ end
 -- Returns whether the member is the primary, and whether it has answered.
 local function ask(member)
 	local socket = core.tcp()
+	local connect = member.tls and socket.connect_ssl or socket.connect
 	local answer
 
 	socket:settimeout(ANSWER_SECONDS)
-	if socket:connect(member.host, member.port) then
+	if connect(socket, member.host, member.port) then
 		socket:send("HEAD /primary HTTP/1.0\r\n\r\n")
 		answer = socket:receive("*l")
 	end
