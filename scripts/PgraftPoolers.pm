@@ -22,7 +22,8 @@ sub missing
 
 # Options: directory, for files; source, of pgraft; members, a list of [PostgreSQL's port,
 # port for HTTP]; ports, a hash of two free ones, write (HAProxy) and pool (PgBouncer);
-# user, whose connections need no password (the one that runs this)
+# user, whose connections need no password (the one that runs this); authority, the file
+# ca.crt if the servers have certificates; https, true if they have pgraft.http_ssl
 sub new
 {
 	my ($class, %options) = @_;
@@ -30,7 +31,13 @@ sub new
 	my $manual = read_file("$options{source}/docs/poolers.md");
 	my ($haproxy, $pgbouncer) = map { $manual =~ /^```$_\n(.*?)^```$/ms } qw(haproxy pgbouncer);
 	my $user = $options{user} // getpwuid($>);
+	my ($login, $password) = map { $manual =~ /^($_ .*\n)/m ? $1 : '' } 'host shop', '"shop"';
 
+	$haproxy = with_https($haproxy, $manual) if $options{https};
+	$haproxy =~ s{/etc/haproxy/ca\.crt}{$options{authority}};
+	$pgbouncer =~ s/^server_tls_.*\n//mg if !$options{authority};
+	$pgbouncer =~ s{/etc/pgbouncer/ca\.crt}{$options{authority}};
+	$login =~ s/10\.77\.0\.0/127.0.0.0/;
 	$haproxy =~ s/10\.77\.0\.(\d):5432 check port 8008/127.0.0.1:$self->{members}[$1 - 1][0] check port $self->{members}[$1 - 1][1]/g;
 	$haproxy =~ s/10\.77\.0\.(\d):8008/127.0.0.1:$self->{members}[$1 - 1][1]/g;
 	$haproxy =~ s/127\.0\.0\.1:5000/127.0.0.1:$self->{ports}{write}/;
@@ -41,11 +48,25 @@ sub new
 	$pgbouncer =~ s{/etc/pgbouncer}{$options{directory}}g;
 	$self->write_file('haproxy.cfg', $haproxy);
 	$self->write_file('pgbouncer.ini', $pgbouncer . "unix_socket_dir =\n");
-	$self->write_file('pg_hba.conf', "host pgbouncer pgraft 127.0.0.1/32 scram-sha-256\nhost all all 127.0.0.1/32 trust\n");
-	$self->write_file('userlist.txt', "\"pgraft\" \"@{[ PASSWORD ]}\"\n\"$user\" \"\"\n");
+	$self->write_file('pg_hba.conf', "host pgbouncer pgraft 127.0.0.1/32 scram-sha-256\n${login}host all all 127.0.0.1/32 trust\n");
+	$self->write_file('userlist.txt', "\"pgraft\" \"@{[ PASSWORD ]}\"\n\"$user\" \"\"\n$password");
 	$self->start('haproxy', '-db', '-f', "$options{directory}/haproxy.cfg");
 	$self->start('pgbouncer', "$options{directory}/pgbouncer.ini");
 	return $self;
+}
+
+# The configuration with the two lines that the manual has for pgraft.http_ssl
+sub with_https
+{
+	my ($haproxy, $manual) = @_;
+	my ($checks) = $manual =~ /^( +default-server check-ssl .*\n)/m;
+	my ($finder) = $manual =~ m{^( +tcp-request content .*https://.*\n)}m;
+
+	$haproxy =~ s/^ +default-server .*\n\K/$checks/m;
+
+	# without the last rule, the checks would hide a script that finds no primary
+	$haproxy =~ s/^ +tcp-request content .*\n/$finder    tcp-request content reject unless { var(txn.primary) -m found }\n/m;
+	return $haproxy;
 }
 
 # For "pgraft.poolers" of the members; the password file is write_password()'s.

@@ -2,8 +2,8 @@
 
 # HAProxy and PgBouncer with the configurations that docs/load-balancers.md shows: clients that
 # know one address only write again soon after a kill -9 and after a switchover, and nothing is
-# lost.  Also with the configuration that everybody has for Patroni.
-# Takes 6 s.
+# lost.  Also with the configuration that everybody has for Patroni, and with pgraft.http_ssl.
+# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -28,15 +28,17 @@ my $manual = slurp_file("$ENV{PGRAFT_SOURCE}/docs/load-balancers.md");
 my $area = PostgreSQL::Test::Utils::tempdir();
 my %port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } qw(write read pool patroni);
 my @balancers;
-my $cluster = PgraftHttp->new(nodes => 3, conf => "listen_addresses = '127.0.0.1'\n");
+my $cluster = PgraftHttp->new(nodes => 3, tls => 1, conf => "listen_addresses = '127.0.0.1'\n");
 
 $cluster->form;
+$cluster->require_tls('shop');
 start_haproxy('haproxy', block('haproxy'));
 start_haproxy('patroni', patroni_configuration());
 start_pgbouncer();
-routes();
+routes(qw(write pool patroni));
 interrupted('kill -9', sub { $cluster->kill9($_[0]) });
 interrupted('a switchover', sub { $cluster->query($_[0] == 1 ? 2 : 1, 'SELECT pgraft_switchover()') });
+encrypted();
 done_testing();
 
 sub block
@@ -96,6 +98,7 @@ sub start_pgbouncer
 
 	$conf =~ s/port=5000/port=$port{write}/;
 	$conf =~ s/6432/$port{pool}/;
+	$conf =~ s{/etc/pgbouncer/ca\.crt}{$cluster->certificates . '/ca.crt'}e;
 	$conf =~ s{/etc/pgbouncer}{$area}g;
 	append_to_file("$area/pgbouncer.ini", $conf . "unix_socket_dir =\n");
 	append_to_file("$area/pg_hba.conf", "host all all 127.0.0.1/32 trust\n");
@@ -116,11 +119,12 @@ sub ask_port
 
 sub routes
 {
+	my @ways = @_;
 	my $primary = $cluster->wait_primary;
 	my $which = "SELECT current_setting('pgraft.node_id')";
 	my %seen;
 
-	for my $name (qw(write pool patroni))
+	for my $name (@ways)
 	{
 		$cluster->wait_until("something answers on the port \"$name\"", sub { (ask_port($port{$name}, $which) // '') eq $primary }, 20);
 	}
@@ -166,6 +170,27 @@ sub interrupted
 	cmp_ok($longest{pool}, '<', $longest{direct} + LONGER, "$what, by PgBouncer and HAProxy: the same");
 	$cluster->start_node($old) if !defined $cluster->node($old)->{_pid};
 	$cluster->settle($what, map { $_->record } values %writer);
+	return;
+}
+
+sub encrypted
+{
+	my $directory = $cluster->certificates;
+	my ($checks) = $manual =~ /^( +default-server check-ssl .*\n)/m;
+
+	unlink(glob("$directory/node1.*"));
+	command_fails_like([ 'pgraftctl', 'tls', $directory, 'node1=10.77.0.1:8008' ], qr/invalid address/, 'pgraftctl tls refuses an address with a port');
+	command_ok([ 'pgraftctl', 'tls', $directory, 'node1=db1.example.com,127.0.0.1,::1' ], 'pgraftctl tls takes addresses');
+	$cluster->encrypt_http;
+	is($cluster->status_of(1, '/liveness', tls => [ '-CAfile', "$directory/ca.crt", '-verify_return_error', @$_ ]), 200, "the certificate is valid for $_->[1]")
+	  for [ '-verify_ip', '127.0.0.1' ], [ '-verify_hostname', 'db1.example.com' ], [ '-verify_hostname', 'node1' ];
+
+	$_->kill_kill(grace => 1) for splice(@balancers);
+	start_haproxy('encrypted', block('haproxy') =~ s/^ +default-server .*\n\K/$checks/mr =~ s{/etc/haproxy}{$directory}r);
+	routes('write');
+
+	my $probe = slurp_file("$ENV{PGRAFT_SOURCE}/deploy/container/pgraft") =~ s/8008/$cluster->http_port(1)/ger;
+	command_ok([ 'bash', '-c', $probe, 'pgraft', 'alive' ], 'the liveness probe of the container image passes with pgraft.http_ssl');
 	return;
 }
 

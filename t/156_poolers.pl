@@ -3,8 +3,8 @@
 # Clients behind PgBouncer, with HAProxy before the servers, as docs/poolers.md has them:
 # no transaction fails in a switchover, and after the loss of the primary only those fail
 # that it was working on.  A pooler that is frozen holds up a switchover for a bounded time,
-# and whoever becomes the primary lets the poolers go on.
-# Takes 19 s.
+# and whoever becomes the primary lets the poolers go on.  The recipe also works with TLS.
+# Takes 23 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -27,7 +27,7 @@ use constant {
 
 my $area = PostgreSQL::Test::Utils::tempdir();
 my %port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } qw(write pool);
-my $cluster = PgraftHttp->new(nodes => 3, conf => <<"CONF");
+my $cluster = PgraftHttp->new(nodes => 3, tls => 1, conf => <<"CONF");
 listen_addresses = '127.0.0.1'
 pgraft.poolers = '@{[ PgraftPoolers::conninfo($area, $port{pool}) ]}'
 pgraft.pooler_timeout = @{[ BOUND_SECONDS ]}s
@@ -35,22 +35,30 @@ CONF
 
 PgraftPoolers::write_password($area, 'wrong');
 $cluster->form;
-my $poolers = PgraftPoolers->new(
-	directory => $area, source => $ENV{PGRAFT_SOURCE}, ports => \%port,
-	members => [ map { [ $cluster->node($_)->port, $cluster->http_port($_) ] } 1 .. 3 ]);
+$cluster->require_tls('shop');
+my $poolers = start_poolers();
 
+application();
 passwords();
 switchovers();
 one_member_lacks_them();
 frozen();
 killed_while_paused();
 killed();
+encrypted_checks();
 given_up();
 done_testing();
 
 # ----------------------------------------------------------------
 # Help
 # ----------------------------------------------------------------
+
+sub start_poolers
+{
+	return PgraftPoolers->new(
+		directory => $area, source => $ENV{PGRAFT_SOURCE}, ports => \%port, authority => $cluster->certificates . '/ca.crt',
+		members => [ map { [ $cluster->node($_)->port, $cluster->http_port($_) ] } 1 .. 3 ], @_);
+}
 
 # until pgraft_health says so on the primary
 sub wait_health
@@ -121,6 +129,19 @@ sub log_of { my ($id, $from) = @_; return slurp_file($cluster->node($id)->logfil
 # ----------------------------------------------------------------
 # Tests
 # ----------------------------------------------------------------
+
+# The role and the database of docs/machines.md
+sub application
+{
+	my @psql = ('psql', '-XAtc', 'SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()',
+		$poolers->connection('pool') . ' dbname=shop user=shop password=change-me connect_timeout=20');
+	my $said;
+
+	$cluster->query($cluster->wait_primary, $_) for "CREATE ROLE shop LOGIN PASSWORD 'change-me'", 'CREATE DATABASE shop OWNER shop';
+	$cluster->wait_until('PgBouncer listens', sub { IPC::Run::run(\@psql, '>&', \$said) || $said !~ /Connection refused/ });
+	is($said, "t\n", 'PgBouncer logs in to servers that require TLS');
+	return;
+}
 
 sub passwords
 {
@@ -229,6 +250,22 @@ sub killed
 	is_deeply([ grep { $_ > 1 } failures(@writers) ], [], 'after the loss of the primary only statements under way fail');
 	$cluster->start_node($old);
 	$cluster->settle('a kill');
+	return;
+}
+
+# HAProxy and its script ask by HTTPS.
+sub encrypted_checks
+{
+	undef $poolers;
+	$cluster->encrypt_http;
+	$poolers = start_poolers(https => 1);
+	$cluster->wait_until('the new pooler works', sub { IPC::Run::run([ 'psql', '-Xc', 'SELECT', $poolers->connection('pool') . ' connect_timeout=5' ], '>&', \my $said) });
+	wait_health('ok', qr/No member/);
+	my @writers = start_writers('encrypted');
+
+	switch();
+	$cluster->wait_writes($_, 10) for @writers;
+	is_deeply([ failures(@writers) ], [ (0) x WRITERS ], 'with pgraft.http_ssl no statement fails in a switchover');
 	return;
 }
 

@@ -34,6 +34,44 @@ CONF
 	return;
 }
 
+# As on servers that pgraftctl makes with certificates, $user logs in by TCP only with TLS.
+sub require_tls
+{
+	my ($self, $user) = @_;
+	my $directory = $self->certificates;
+
+	for my $id ($self->ids)
+	{
+		my $node = $self->node($id);
+		my $file = $node->data_dir . '/pg_hba.conf';
+		my $others = PostgreSQL::Test::Utils::slurp_file($file);
+
+		unlink($file);
+		$node->append_conf('pg_hba.conf', "hostnossl all $user all reject\nhostssl all $user all scram-sha-256\n$others");
+		$node->append_conf('postgresql.conf', "ssl = on\nssl_cert_file = '$directory/node$id.crt'\nssl_key_file = '$directory/node$id.key'\n");
+		$node->reload;
+		$self->wait_until("server $id offers TLS", sub { ($self->ask($id, 'SHOW ssl') // '') eq 'on' });
+	}
+	return;
+}
+
+# Sets pgraft.http_ssl on all servers.
+sub encrypt_http
+{
+	my ($self) = @_;
+
+	for my $id ($self->ids)
+	{
+		$self->node($id)->append_conf('postgresql.conf', "pgraft.http_ssl = on\n");
+		$self->node($id)->reload;
+	}
+	for my $id ($self->ids)
+	{
+		$self->wait_until("server $id encrypts HTTP", sub { $self->status_of($id, '/liveness', tls => []) == 200 });
+	}
+	return;
+}
+
 sub http_port { my ($self, $id) = @_; return $self->{http}{$id}; }
 
 # An open connection, or undef when it is refused.
