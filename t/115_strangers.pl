@@ -16,7 +16,7 @@ use Test::More;
 # of include/pgraft/wire.h
 use constant { HELLO => 1, PING => 3, MESSAGE => 5, REQUEST => 6, PROMOTE => 7, HEADER => 56, BULK => 1, INVITE => 2 };
 use constant { CLOSED => -1, ACCEPTED => 0, REMOVED => 4, BUSY => 5, UNPROVEN => 6 };
-use constant { HEARTBEAT => 7, FAR_TERM => 1_000_000, LAST_TERM => 1 << 60, LATER => 1 << 40 };
+use constant { HEARTBEAT => 7, FAR_TERM => 1_000_000, DATED_TERM => 1 << 33, LAST_TERM => 1 << 60, LATER => 1 << 40 };
 
 $SIG{PIPE} = 'IGNORE';
 
@@ -38,7 +38,7 @@ $uid = greet(member($other), member($target))->{uid};
 isnt($uid, 0, 'a member with a wrong greeting is told the right identity');
 
 # each part needs the cluster that the part before has left
-for my $part (\&strangers, \&stolen_key, \&repeated_request, \&restarted_newcomer, \&removed_member, \&unknown_leader, \&revoked_member)
+for my $part (\&strangers, \&stolen_key, \&repeated_request, \&restarted_newcomer, \&removed_member, \&unknown_leader, \&revoked_member, \&high_term)
 {
 	$part->() if Test::More->builder->is_passing;
 }
@@ -175,6 +175,15 @@ sub revoked_member
 		'the revocation of a certificate ends its open connections');
 	is(greet(member($other), member(4))->{status}, CLOSED, 'a revoked certificate is refused');
 	$cluster->query(4, "SELECT pgraft_kv_put('without', 'it')");
+	return;
+}
+
+# Members catch up with each other after an attack because the date limits their terms.
+sub high_term
+{
+	greet(member(4), member($target), then => heartbeat(DATED_TERM));
+	ok(eval { $cluster->wait_until('the term rises', sub { $cluster->query($target, 'SELECT pgraft_get_term()') >= DATED_TERM }, 10) },
+		'a member takes a term that the date allows');
 	return;
 }
 

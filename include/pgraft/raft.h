@@ -442,6 +442,12 @@ int			raft_bootstrap_entry(const struct raft_member *first_voter,
  */
 void		raft_tick(struct raft *raft, raft_time now);
 
+/*
+ * Tells the date of the last raft_tick(), in milliseconds since 1970.  It may jump.  The
+ * date only limits terms above 2^32, which nobody but an attacker causes (src/raft/term.c).
+ */
+void		raft_set_date(struct raft *raft, raft_time date);
+
 /* Moment of the next raft_tick() that can change something. */
 raft_time	raft_next_deadline(const struct raft *raft);
 

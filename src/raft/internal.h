@@ -8,6 +8,7 @@
  *		status.c		looking in
  *		update.c		assembly of struct raft_update, durability bookkeeping
  *		election.c		PreVote, votes, terms
+ *		term.c			which higher terms a member takes
  *		replication.c	AppendEntries and heartbeats, both sides; commit rule
  *		progress.c		what a leader knows of each follower
  *		membership.c	when the configuration changes, and what follows
@@ -33,12 +34,6 @@
 
 #define RAFT_NEVER ((raft_time) 3600000)	/* "far away", added to now */
 #define RAFT_MAX_NUMBER (ULONG_MAX / 4) /* terms and indexes from outside */
-
-/*
- * Elections that a member can have missed.  One message with a term near the end of all
- * numbers would be the last election for ever, on every disk.
- */
-#define RAFT_MAX_TERM_STEP (1UL << 24)
 #define RAFT_ROUND_HISTORY 64	/* rounds whose send time is remembered */
 #define RAFT_MAX_PENDING_READS 4096
 #define RAFT_APPLY_ENTRIES 1024 /* per update */
@@ -280,6 +275,12 @@ struct raft
 	raft_time	heartbeat_due;
 	raft_time	upkeep_due;		/* unlike heartbeats, not put off by reads */
 
+	/* the limit of terms (term.c) */
+	raft_time	date;
+	raft_time	date_told_at;
+	raft_term	term_reached;	/* the limit grows from here without a date */
+	raft_time	term_reached_at;
+
 	/* leader */
 	raft_index	term_start;		/* own first entry of this term */
 	size_t		uncommitted_bytes;
@@ -389,6 +390,11 @@ void		raft_handle_prevote(struct raft *raft, const struct raft_message *message)
 void		raft_handle_vote(struct raft *raft, const struct raft_message *message);
 void		raft_handle_vote_reply(struct raft *raft, const struct raft_message *message);
 int			raft_must_refuse_vote(const struct raft *raft, const struct raft_message *message);
+
+/* term.c */
+void		raft_note_term(struct raft *raft);
+int			raft_term_is_possible(const struct raft *raft, raft_term term);
+int			raft_believes_term(const struct raft *raft, const struct raft_message *message);
 
 /* replication.c */
 int			raft_leader_append(struct raft *raft, int type, size_t length, const unsigned char *data);

@@ -121,6 +121,8 @@ raft_may_campaign(const struct raft *raft)
 
 	if (raft->removed || raft_disk_is_stalled(raft))
 		return 0;
+	if (!raft_term_is_possible(raft, raft->term + 1))
+		return 0;
 	if (raft_self(raft) != NULL && raft_config_is_voter(&raft->config, raft->params.id))
 		return 1;
 	if (!raft->has_previous || raft->config.index <= raft->commit)
@@ -166,6 +168,7 @@ raft_tick(struct raft *raft, raft_time now)
 	/* a clock that steps back is a host's bug; time stands still for us then */
 	if (now > raft->now)
 		raft->now = now;
+	raft_note_term(raft);
 	if (raft->state == RAFT_LEADER)
 	{
 		raft_leader_tick(raft);
@@ -257,10 +260,6 @@ check_message(struct raft *raft, const struct raft_message *message)
 	if (message->term == 0 || message->term > RAFT_MAX_NUMBER ||
 		message->index > RAFT_MAX_NUMBER)
 		return RAFT_E_INVALID;
-
-	/* a newcomer has no term yet */
-	if (raft->term > 0 && message->term > raft->term + RAFT_MAX_TERM_STEP)
-		return RAFT_E_INVALID;
 	if (message->to != raft->params.id || message->from == raft->params.id ||
 		message->from == 0 || message->to_incarnation != raft->params.incarnation)
 		return RAFT_E_INVALID;
@@ -298,6 +297,8 @@ refuse_ended_membership(struct raft *raft, const struct raft_message *message)
 static int
 handle_higher_term(struct raft *raft, const struct raft_message *message)
 {
+	if (!raft_believes_term(raft, message))
+		return RAFT_E_INVALID;
 	switch (message->type)
 	{
 		case RAFT_MSG_PREVOTE:

@@ -16,6 +16,8 @@
  */
 #include "postgres.h"
 
+#include <time.h>
+
 #include "libpq/pqsignal.h"
 #include "miscadmin.h"
 #include "pgstat.h"
@@ -155,7 +157,10 @@ run_turn(void)
 	/* what is durable is said before the engine looks at how long it took */
 	pgraft_turn_take_flushed(&node);
 	if (node.raft != NULL)
+	{
 		raft_tick(node.raft, node.now);
+		raft_set_date(node.raft, (raft_time) Max(time(NULL), 0) * 1000);
+	}
 	if (node.net != NULL)
 		pgraft_net_poll(node.net, node.now);
 	if (node.net != NULL && !pgraft_peers_should_listen(&node))

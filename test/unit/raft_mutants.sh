@@ -22,7 +22,7 @@ trap 'exit 130' INT TERM
 includes="-Iinclude -Isrc/raft -Itest/unit -isystem $($PG_CONFIG --includedir-server)"
 
 # the small ones first, garbage, which takes longest, last
-topics="votes progress roles election hints transfer read stall restart snapshot sending replication
+topics="votes terms progress roles election hints transfer read stall restart snapshot sending replication
 	commit conflicts membership joint removed confchange quorum log log_history config upkeep arguments
 	scenarios garbage"
 
