@@ -19,7 +19,7 @@
  *		recover.c		a new cluster of this member alone
  *		moved.c, lost.c, removed.c	a directory that was moved, is missing, has ended
  *		replaced.c	a member of the cluster that was before "recover"
- *		disk.c, log_size.c, room.c	what to do when there is little space
+ *		disk.c, room.c	what to do when there is little space
  *		peers.c, contact.c, vouch.c	other members: connections, silence, newcomers
  *		operations.c	the table of requests on their way
  *		service.c		requests of this server's sessions
@@ -40,6 +40,7 @@
 #include "pgraft/flush.h"
 #include "pgraft/ha.h"
 #include "pgraft/held.h"
+#include "pgraft/log_size.h"
 #include "pgraft/net.h"
 #include "pgraft/raft.h"
 #include "pgraft/request.h"
@@ -118,6 +119,7 @@ typedef struct PgraftNode
 	bool		snapshot_cancelled; /* it is to be dropped then */
 	PgraftJob  *snapshot_job;	/* records a finished one in the log */
 	struct raft_snapshot_meta *snapshot_meta;
+	PgraftLogSizes log_sizes;
 	unsigned int notices;		/* RAFT_NOTICE_* since the last publishing */
 	raft_id		logged_leader;
 	raft_term	logged_term;
@@ -269,17 +271,6 @@ extern void pgraft_level_step(PgraftNode *node);
 
 /* Why an entry or a snapshot cannot be used that a newer release wrote. */
 extern void pgraft_level_error(PgraftError *error, const char *what, raft_index index);
-
-/* ---- log_size.c ---- */
-typedef struct PgraftLogSize
-{
-	uint64		bytes;
-	uint64		entries;		/* a large one counts as several */
-} PgraftLogSize;
-
-extern void pgraft_log_size_add(const struct raft_entry *entry);
-extern PgraftLogSize pgraft_log_size_since(raft_index index);
-extern raft_index pgraft_log_size_within(raft_index index, PgraftLogSize limit);
 
 /* ---- lag.c ---- */
 extern void pgraft_lag_sample(PgraftNode *node, const struct raft_status *status,

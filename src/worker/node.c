@@ -200,6 +200,7 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 
 	pgraft_replaced_begin();
 	pgraft_ha_catch_up_anew();
+	memset(&node->log_sizes, 0, sizeof(node->log_sizes));
 
 	/* the engine must exist before recovery feeds it */
 	if (!create_engine(node, error))

@@ -44,10 +44,11 @@ static void apply_update(PgraftNode *node, const struct raft_update *update);
 static void take_notice(PgraftNode *node, unsigned notices);
 static void log_state(PgraftNode *node);
 static void load_installed(PgraftNode *node);
-static bool snapshot_is_due(const struct raft_status *status);
-static raft_index entries_to_keep(raft_index index);
+static bool snapshot_is_due(const PgraftNode *node, const struct raft_status *status);
+static raft_index entries_to_keep(const PgraftNode *node, raft_index index);
 static void finish_snapshot(PgraftNode *node, const PgraftFlushDone *done,
 							const PgraftError *error);
+static void forget_log(PgraftNode *node, raft_index first_kept);
 static void note_snapshot_failure(PgraftNode *node, const PgraftError *error);
 static void cancel_snapshot(PgraftNode *node);
 static PgraftJob *write_hint(PgraftNode *node, bool sync);
@@ -309,7 +310,7 @@ apply_update(PgraftNode *node, const struct raft_update *update)
 			return;
 		}
 		node->status.entries_applied++;
-		pgraft_log_size_add(&update->apply[i]);
+		pgraft_log_size_add(&node->log_sizes, &update->apply[i]);
 		pgraft_service_applied(node, &update->apply[i], &result);
 	}
 	raft_applied(node->raft, update->apply[update->n_apply - 1].index);
@@ -488,8 +489,8 @@ finish_snapshot(PgraftNode *node, const PgraftFlushDone *done, const PgraftError
 	snapshot_failure_said = false;
 	pgraft_snapshot_publish(done->snapshot);
 	if (raft_compact(node->raft, node->snapshot_meta,
-					 entries_to_keep(index), &first_kept) == RAFT_OK)
-		pgraft_storage_forget(node->storage, first_kept);
+					 entries_to_keep(node, index), &first_kept) == RAFT_OK)
+		forget_log(node, first_kept);
 	node->status.snapshots_taken++;
 	elog(DEBUG1, "pgraft took a snapshot at index %lu, log begins at %lu",
 		 index, first_kept);
@@ -498,19 +499,26 @@ finish_snapshot(PgraftNode *node, const PgraftFlushDone *done, const PgraftError
 	node->snapshot_job = write_hint(node, true);
 }
 
+static void
+forget_log(PgraftNode *node, raft_index first_kept)
+{
+	pgraft_storage_forget(node->storage, first_kept);
+	pgraft_log_size_forget(&node->log_sizes, first_kept);
+}
+
 /*
  * A snapshot costs what the store takes, so that of a large one waits until the log
  * has grown by as much.
  */
 static bool
-snapshot_is_due(const struct raft_status *status)
+snapshot_is_due(const PgraftNode *node, const struct raft_status *status)
 {
 	PgraftLogSize log;
 	uint64		store = pgraft_kv_store_used();
 
 	if (status->applied_index <= status->snapshot_index)
 		return false;
-	log = pgraft_log_size_since(status->snapshot_index);
+	log = pgraft_log_size_since(&node->log_sizes, status->snapshot_index);
 	return Max(log.entries, status->applied_index - status->snapshot_index) >=
 		(uint64) pgraft_snapshot_interval &&
 		(store <= SMALL_STORE || log.bytes >= store);
@@ -521,15 +529,15 @@ snapshot_is_due(const struct raft_status *status)
  * large store takes is served better by the log, however many entries that are.
  */
 static raft_index
-entries_to_keep(raft_index index)
+entries_to_keep(const PgraftNode *node, raft_index index)
 {
 	PgraftLogSize wanted = {PG_UINT64_MAX, (uint64) pgraft_max_log_entries};
 	PgraftLogSize cheap = {pgraft_kv_store_used() / 2, PG_UINT64_MAX};
 	raft_index	keep = Min((raft_index) pgraft_max_log_entries,
-						   pgraft_log_size_within(index, wanted));
+						   pgraft_log_size_within(&node->log_sizes, index, wanted));
 
 	if (pgraft_kv_store_used() > SMALL_STORE)
-		keep = Max(keep, pgraft_log_size_within(index, cheap));
+		keep = Max(keep, pgraft_log_size_within(&node->log_sizes, index, cheap));
 	return keep;
 }
 
@@ -578,7 +586,7 @@ pgraft_turn_housekeeping(PgraftNode *node)
 	watch_leader(node, &status);
 	if (node->snapshot == NULL && node->snapshot_job == NULL &&
 		node->now >= snapshot_retry_at && !node->disk_full &&
-		snapshot_is_due(&status))
+		snapshot_is_due(node, &status))
 	{
 		PgraftError error;
 		raft_index	index;
