@@ -31,6 +31,7 @@ store_changes_meanwhile();
 $cluster->wait_converged;
 $cluster->check_record('at the end', @record);
 large_entries();
+log_of_the_last_start();
 done_testing();
 
 # 40 entries are far fewer than the settings say, but have the bytes of 10,000.
@@ -46,6 +47,23 @@ sub large_entries
 	$cluster->query($leader, "SELECT count(pgraft_kv_put('status', repeat('x', 1000000))) FROM generate_series(1, 40)");
 	ok($cluster->wait_until('the log is cut', sub { $cluster->status($leader, "first_index > $index + 10") eq 't' }),
 		'a few large entries lead to a snapshot, and are not kept');
+	return;
+}
+
+# The log that a member finds at its start counts like any other.
+sub log_of_the_last_start
+{
+	my $id = $cluster->wait_leader;
+
+	$cluster->query($id, 'SELECT pgraft_snapshot()');
+	$cluster->query($id, "SELECT count(pgraft_kv_put('status', repeat('x', 1000000))) FROM generate_series(1, 3)");
+	my $index = $cluster->query($id, 'SELECT pgraft_snapshot()');
+	$cluster->node($id)->stop('fast');
+	$cluster->start($id);
+	$cluster->wait_leader;
+	$cluster->query($id, "SELECT count(pgraft_kv_put('status', repeat('x', 1000000))) FROM generate_series(1, 3)");
+	$cluster->query($id, 'SELECT pgraft_snapshot()');
+	cmp_ok($cluster->status($id, 'first_index'), '>=', $index - 2, 'the first snapshot after a start removes large entries from before the start');
 	return;
 }
 

@@ -477,7 +477,10 @@ restore_hard_state(void *context, const struct raft_hard_state *state)
 static int
 restore_entry(void *context, const struct raft_entry *entry)
 {
-	return raft_restore_entry(((PgraftNode *) context)->raft, entry);
+	PgraftNode *node = context;
+
+	pgraft_log_size_add(&node->log_sizes, entry);
+	return raft_restore_entry(node->raft, entry);
 }
 
 static int
