@@ -3,7 +3,7 @@
 # A member writes snapshots of its own store.  A snapshot may take long, but no other
 # operation waits for it.  It shows the store as it was at one index, although the store
 # changes meanwhile.
-# Takes 20 s.
+# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -32,6 +32,7 @@ $cluster->wait_converged;
 $cluster->check_record('at the end', @record);
 large_entries();
 log_of_the_last_start();
+silent_member();
 done_testing();
 
 # 40 entries are far fewer than the settings say, but have the bytes of 10,000.
@@ -64,6 +65,27 @@ sub log_of_the_last_start
 	$cluster->query($id, "SELECT count(pgraft_kv_put('status', repeat('x', 1000000))) FROM generate_series(1, 3)");
 	$cluster->query($id, 'SELECT pgraft_snapshot()');
 	cmp_ok($cluster->status($id, 'first_index'), '>=', $index - 2, 'the first snapshot after a start removes large entries from before the start');
+	return;
+}
+
+# The leader begins to send a snapshot to a member that is frozen.
+sub silent_member
+{
+	my $leader = $cluster->wait_leader;
+	my ($silent) = grep { $_ != $leader } 1 .. 3;
+
+	$cluster->node($leader)->append_conf('postgresql.conf', "pgraft.snapshot_interval = 1000\npgraft.max_log_entries = 1000\n");
+	$cluster->node($leader)->reload;
+	$cluster->wait_converged;
+	$cluster->freeze($silent);
+	my $put = sub { $cluster->query($leader, "SELECT count(pgraft_kv_put('status', repeat('x', 1000000))) FROM generate_series(1, $_[0])") };
+	$cluster->wait_until('the member needs a snapshot',
+		sub { $put->(5); $cluster->query($leader, "SELECT state FROM pgraft_stat_members() WHERE node_id = $silent") eq 'snapshot' });
+	$put->(20);
+	ok(eval { $cluster->wait_until('the log is cut', sub { $cluster->status($leader, 'first_index + 15 > last_index') eq 't' }, 10 * T) },
+		'the log is not kept for a silent member, although no further snapshot is taken');
+	$cluster->thaw($silent);
+	$cluster->wait_converged;
 	return;
 }
 

@@ -532,6 +532,13 @@ int			raft_snapshot_begin(struct raft *raft, struct raft_snapshot_meta *meta);
 int			raft_compact(struct raft *raft, const struct raft_snapshot_meta *meta,
 						 raft_index retain, raft_index *first_kept);
 
+/*
+ * Forgets what raft_compact() has kept for followers that no longer need it.  For a follower
+ * that has stopped, at most `retain_for_stopped` entries before the snapshot stay.  The host
+ * calls this from time to time, and drops everything before the index that is returned.
+ */
+raft_index	raft_trim_log(struct raft *raft, raft_index retain, raft_index retain_for_stopped);
+
 /* ----------------------------------------------------------------
  * The update
  * ----------------------------------------------------------------

@@ -194,7 +194,10 @@ append_accepted(struct raft *raft, struct raft_peer *peer,
 				const struct raft_message *message)
 {
 	if (message->index > peer->match)
+	{
 		peer->match = message->index;
+		peer->transfer_moved = raft->now;
+	}
 	if (peer->next <= peer->match)
 		peer->next = peer->match + 1;
 	switch (peer->progress)

@@ -6,7 +6,8 @@
  *
  * A transfer that has begun is finished, whatever newer snapshots there are: the
  * host keeps the one that is sent readable, and the log behind it is kept, so that
- * a follower arrives however much is written meanwhile.
+ * a follower arrives however much is written meanwhile.  For a follower that has
+ * stopped, the host limits that log.
  *
  * Several chunks are on their way at a time, outside the window of entries and
  * limited to a rate.  Each answer names the next byte that the follower wants, so
@@ -32,13 +33,14 @@
 #define CHUNK_PATIENCE 16		/* T: the longest time to wait for an answer */
 #define TRANSFER_PATIENCE 64	/* T: one that does not move keeps nothing
 								 * back */
+#define STOPPED_AFTER 2			/* T: without more of a snapshot or the log */
 #define CATCH_UP_PATIENCE 10	/* T: after a transfer, and four times its
 								 * length */
 #define MAX_CHUNK_BYTES (64 * 1024 * 1024)
 
 static int	transfer_moves(const struct raft *raft, const struct raft_peer *peer);
 static void release_snapshot(struct raft *raft);
-static raft_index without_needed(const struct raft *raft, raft_index index);
+static raft_index without_needed(const struct raft *raft, raft_index index, raft_index oldest);
 static raft_time chunk_moment(const struct raft *raft, const struct raft_peer *peer);
 static int	send_chunk(struct raft *raft, int position);
 static void chunk_sent(struct raft *raft, struct raft_peer *peer, size_t n, raft_u64 total);
@@ -70,23 +72,29 @@ int
 raft_compact(struct raft *raft, const struct raft_snapshot_meta *meta,
 			 raft_index retain, raft_index *first_kept)
 {
-	raft_index	index;
-
 	*first_kept = raft->log.base_index + 1;
 	if (meta->index <= raft->snapshot.index)
 		return RAFT_OK;			/* one from the leader was newer */
 	if (meta->index > raft->applied)
 		return RAFT_E_INVALID;
 	raft->snapshot = *meta;
-	index = without_needed(raft, meta->index > retain ? meta->index - retain : 0);
+	*first_kept = raft_trim_log(raft, retain, meta->index);
+	return RAFT_OK;
+}
+
+raft_index
+raft_trim_log(struct raft *raft, raft_index retain, raft_index retain_for_stopped)
+{
+	raft_index	last = raft->snapshot.index;
+	raft_index	index = without_needed(raft, last > retain ? last - retain : 0,
+									   last > retain_for_stopped ? last - retain_for_stopped : 0);
 
 	/* what is not durable yet is needed by the batch that writes it */
 	if (index > raft->durable)
 		index = raft->durable;
 	if (index > raft->log.base_index)
 		raft_log_compact(&raft->log, index);
-	*first_kept = raft->log.base_index + 1;
-	return RAFT_OK;
+	return raft->log.base_index + 1;
 }
 
 /* ----------------------------------------------------------------
@@ -111,6 +119,7 @@ transfer_moves(const struct raft *raft, const struct raft_peer *peer)
 {
 	return peer->id != raft->params.id && peer->progress == RAFT_PROGRESS_SNAPSHOT &&
 		peer->snapshot_index == raft->sending.index &&
+		peer->snapshot_index >= raft->log.base_index &&
 		raft->now - peer->transfer_moved <=
 		TRANSFER_PATIENCE * raft->params.election_timeout_ms;
 }
@@ -136,10 +145,11 @@ release_snapshot(struct raft *raft)
  * Not more than `index` may be forgotten, and nothing that a follower needs next:
  * what is behind the snapshot that it is getting, and, while it catches up after
  * that, what it does not have yet.  Both have an end, or a follower that is too
- * slow would fill the disk.
+ * slow would fill the disk.  A follower that has stopped holds back nothing if it
+ * needs more than the entries behind `oldest`.
  */
 static raft_index
-without_needed(const struct raft *raft, raft_index index)
+without_needed(const struct raft *raft, raft_index index, raft_index oldest)
 {
 	int			i;
 
@@ -148,7 +158,11 @@ without_needed(const struct raft *raft, raft_index index)
 	for (i = 0; i < raft->config.n_members; i++)
 	{
 		const struct raft_peer *peer = &raft->peers[i];
+		raft_index	has = peer->progress == RAFT_PROGRESS_SNAPSHOT ? peer->snapshot_index : peer->match;
 
+		if (has < oldest &&
+			raft->now - peer->transfer_moved > STOPPED_AFTER * raft->params.election_timeout_ms)
+			continue;
 		if (transfer_moves(raft, peer) && peer->snapshot_index < index)
 			index = peer->snapshot_index;
 		else if (peer->id != raft->params.id && peer->progress != RAFT_PROGRESS_SNAPSHOT &&
@@ -372,6 +386,7 @@ transfer_complete(struct raft *raft, struct raft_peer *peer)
 {
 	if (peer->snapshot_index > peer->match)
 		peer->match = peer->snapshot_index;
+	peer->transfer_moved = raft->now;
 	peer->keep_log_until = raft->now + 4 * (raft->now - peer->transfer_begun) +
 		CATCH_UP_PATIENCE * raft->params.election_timeout_ms;
 	if (peer->match >= raft->log.base_index)

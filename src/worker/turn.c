@@ -32,6 +32,7 @@
 #define SNAPSHOT_STEP_US 1000	/* serialising a snapshot, per turn */
 #define SMALL_STORE ((uint64) 4 * 1024 * 1024)	/* a snapshot costs next to
 												 * nothing */
+#define TRIM_INTERVAL_MS 250
 #define HINT_INTERVAL_MS 1000	/* commit hint on disk is at most this old */
 
 static raft_u64 write_update(PgraftNode *node, const struct raft_update *update);
@@ -48,6 +49,7 @@ static bool snapshot_is_due(const PgraftNode *node, const struct raft_status *st
 static raft_index entries_to_keep(const PgraftNode *node, raft_index index);
 static void finish_snapshot(PgraftNode *node, const PgraftFlushDone *done,
 							const PgraftError *error);
+static void trim_log(PgraftNode *node, const struct raft_status *status);
 static void forget_log(PgraftNode *node, raft_index first_kept);
 static void note_snapshot_failure(PgraftNode *node, const PgraftError *error);
 static void cancel_snapshot(PgraftNode *node);
@@ -499,6 +501,31 @@ finish_snapshot(PgraftNode *node, const PgraftFlushDone *done, const PgraftError
 	node->snapshot_job = write_hint(node, true);
 }
 
+/*
+ * Drops the log that was kept for a follower, also when no snapshot follows.  A follower that
+ * has stopped and lacks twice the store's size is served better by a new snapshot.
+ */
+static void
+trim_log(PgraftNode *node, const struct raft_status *status)
+{
+	static raft_time trim_at = 0;
+	PgraftLogSize limit = {2 * pgraft_kv_store_used(), PG_UINT64_MAX};
+	raft_index	index = status->snapshot_index;
+	raft_index	first_kept;
+
+	if (node->now < trim_at || node->disk_full)
+		return;
+	trim_at = node->now + TRIM_INTERVAL_MS;
+	first_kept = raft_trim_log(node->raft, entries_to_keep(node, index),
+							   pgraft_log_size_within(&node->log_sizes, index, limit));
+	if (first_kept <= status->first_index)
+		return;
+	forget_log(node, first_kept);
+
+	/* segments go when a durable batch says so */
+	(void) write_hint(node, true);
+}
+
 static void
 forget_log(PgraftNode *node, raft_index first_kept)
 {
@@ -584,6 +611,7 @@ pgraft_turn_housekeeping(PgraftNode *node)
 		return;
 	raft_status(node->raft, &status);
 	watch_leader(node, &status);
+	trim_log(node, &status);
 	if (node->snapshot == NULL && node->snapshot_job == NULL &&
 		node->now >= snapshot_retry_at && !node->disk_full &&
 		snapshot_is_due(node, &status))

@@ -19,10 +19,9 @@ static raft_id leader;
 static raft_id behind;			/* needs a snapshot */
 
 /* A member comes back to a leader whose log does not reach back to it. */
-static Cluster *
-begin(raft_u64 seed, size_t snapshot_bytes, raft_time latency)
+static void
+begin_with(Cluster *cluster, size_t snapshot_bytes, raft_time latency)
 {
-	Cluster    *cluster = cluster_create(seed);
 	int			i;
 
 	cluster->params.snapshot_chunk_bytes = CHUNK;
@@ -37,6 +36,14 @@ begin(raft_u64 seed, size_t snapshot_bytes, raft_time latency)
 	cluster_run(cluster, 10 * latency);
 	is_u64(cluster_snapshot(cluster, leader, 0), RAFT_OK,
 		   "the leader takes a snapshot while a member is down");
+}
+
+static Cluster *
+begin(raft_u64 seed, size_t snapshot_bytes, raft_time latency)
+{
+	Cluster    *cluster = cluster_create(seed);
+
+	begin_with(cluster, snapshot_bytes, latency);
 	return cluster;
 }
 
@@ -147,6 +154,81 @@ an_absent_member_keeps_nothing(void)
 	ok(cluster_restart(cluster, behind) == RAFT_OK, "a member that was away for long starts again");
 	ok(cluster_wait_applied(cluster, cluster->max_commit, 40 * T),
 	   "a member that was away for long gets the newest state");
+	NO_RULE_BROKEN(cluster);
+	cluster_destroy(cluster);
+}
+
+/* Load, while the host keeps 100 entries for a member that has stopped. */
+static void
+load_and_trim(Cluster *cluster, raft_time milliseconds)
+{
+	raft_time	end = cluster->now + milliseconds;
+
+	while (cluster->now < end)
+	{
+		load(cluster, 50);
+		(void) raft_trim_log(cluster->nodes[leader].raft, 0, 100);
+	}
+}
+
+static void
+a_stopped_member_keeps_little(void)
+{
+	Cluster    *cluster = begin(9, 10000, 10);
+	raft_index	first = cluster_status(cluster, leader)->first_index;
+
+	come_back(cluster);
+	cluster_run(cluster, 100);
+	cluster_isolate(cluster, behind);
+	load(cluster, 100);
+	cluster_run(cluster, 3 * T);
+	is_u64(raft_trim_log(cluster->nodes[leader].raft, 0, 100), first,
+		   "a little log is kept for a member that has stopped");
+	load(cluster, T);
+	ok(raft_trim_log(cluster->nodes[leader].raft, 0, 100) + 100 > cluster->max_commit,
+	   "much log is not kept for a member that has stopped");
+	cluster_heal(cluster);
+	ok(cluster_wait_applied(cluster, cluster->max_commit, 20 * T), "the member catches up when it goes on");
+	is_u64(cluster->nodes[behind].installs, 1, "a snapshot whose log is gone is not sent to its end");
+	NO_RULE_BROKEN(cluster);
+	cluster_destroy(cluster);
+}
+
+/* Both the snapshot and the log behind it take several election timeouts. */
+static void
+a_slow_member_keeps_its_log(void)
+{
+	Cluster    *cluster = cluster_create(10);
+
+	cluster->params.max_inflight_messages = 1;
+	cluster->params.max_message_entries = 8;
+	begin_with(cluster, 300000, 10);
+	come_back(cluster);
+	load_and_trim(cluster, 15 * T);
+	is_u64(cluster->nodes[behind].installs, 1, "a slow member that goes on needs one snapshot");
+	ok(cluster->nodes[behind].applied + 50 > cluster->max_commit, "a slow member that goes on arrives at the log's end");
+	NO_RULE_BROKEN(cluster);
+	cluster_destroy(cluster);
+}
+
+/* Each round trip takes longer than the leader needs to replace its snapshot. */
+static void
+a_stopped_member_goes_on_under_load(void)
+{
+	Cluster    *cluster = begin(11, 10000, 100);
+	raft_time	end;
+
+	come_back(cluster);
+	cluster_run(cluster, T);
+	cluster_isolate(cluster, behind);
+	cluster_run(cluster, 3 * T);
+	cluster_heal(cluster);
+	for (end = cluster->now + 20 * T; cluster->now < end && !installed(cluster, NULL);)
+	{
+		load(cluster, 50);
+		(void) raft_trim_log(cluster->nodes[leader].raft, 0, 0);
+	}
+	ok(installed(cluster, NULL), "a member that had stopped gets a snapshot under load");
 	NO_RULE_BROKEN(cluster);
 	cluster_destroy(cluster);
 }
@@ -309,6 +391,9 @@ main(void)
 	newer_snapshots_do_not_interrupt();
 	it_catches_up_after_it();
 	an_absent_member_keeps_nothing();
+	a_stopped_member_keeps_little();
+	a_slow_member_keeps_its_log();
+	a_stopped_member_goes_on_under_load();
 	several_chunks_are_on_their_way();
 	a_slow_link();
 	a_late_first_chunk();
