@@ -3,12 +3,13 @@
 # A removed member learns that it was removed.  The test covers a learner, which asks for
 # no votes, and a leader that removed itself, also after a restart.  Both can be added
 # again.
-# Takes 3 s.
+# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftCluster->new(
@@ -39,10 +40,35 @@ sub learner
 	ok($cluster->wait_until('the learner knows that it was removed', removed(3), 15), 'a removed learner knows that it was removed');
 	my (undef, undef, $err) = $cluster->try_query(3, "SELECT pgraft_kv_get('a')");
 	like($err, qr/removed/, 'a command on a removed learner fails with the reason');
+
+	# the log of a learner that was down does not have its removal
+	$cluster->query($cluster->wait_leader, "SELECT pgraft_add_node(3, '127.0.0.1', " . $cluster->port(3) . ", role => 'learner')");
+	$cluster->wait_until('the learner follows', sub { ($cluster->ask(3, "SELECT pgraft_kv_exists('a')") // '') eq 'f' });
 	$cluster->node(3)->stop('fast');
+	$cluster->query($cluster->wait_leader, 'SELECT pgraft_remove_node(3)');
 	$cluster->start(3);
-	ok($cluster->wait_until('the learner is told again', removed(3), 15), 'a removed learner knows after a restart that it was removed');
+	ok($cluster->wait_until('the learner is told', removed(3), 15), 'a learner that was removed while it was down is told');
+	$cluster->node($_)->stop('fast') for 1 .. 3;
+	is(state_after_start(3), 'removed', 'a removed learner remembers its removal when nobody can tell it again');
+
+	# a stolen key could have said it
+	$cluster->node(3)->stop('fast');
+	command_ok([ 'pgraftctl', 'accept', '--yes', '-D', $cluster->node(3)->data_dir ], 'pgraftctl accept takes the record back');
+	is(state_after_start(3), 'running', 'the learner has forgotten its removal');
+	$cluster->start($_) for 1, 2;
+	ok($cluster->wait_until('the learner is told again', removed(3), 15), 'a true removal is told again');
 	return;
+}
+
+sub state_after_start
+{
+	my ($id) = @_;
+	my $state;
+
+	$cluster->start($id);
+	$cluster->wait_until('the member has opened its log',
+		sub { ($state = $cluster->ask($id, 'SELECT pgraft_get_worker_state()') // '') =~ /^(running|removed)$/ });
+	return $state;
 }
 
 sub leader

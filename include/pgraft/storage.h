@@ -98,6 +98,8 @@ typedef struct PgraftIdentity
 								 * applied the log (version.h) */
 	raft_id		replaced_by;	/* who has said that "recover" has replaced
 								 * this cluster; 0 = nobody */
+	bool		removed;		/* the member knows that its membership has
+								 * ended */
 } PgraftIdentity;
 
 /* ----------------------------------------------------------------

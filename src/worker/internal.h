@@ -169,6 +169,8 @@ extern void pgraft_use_initial_place(PgraftNetPeer *peer);
 /* ---- node.c ---- */
 extern void pgraft_node_begin(PgraftNode *node);
 extern void pgraft_node_fail(PgraftNode *node, const PgraftError *error, const char *what);
+extern bool pgraft_node_save_identity(PgraftNode *node, PgraftError *error);
+extern void pgraft_node_note_removal(PgraftNode *node);
 
 /* False: the disk does not answer, and keeps the storage open. */
 extern bool pgraft_node_close(PgraftNode *node);

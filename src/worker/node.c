@@ -187,6 +187,35 @@ check_identity(PgraftNode *node, const PgraftIdentity *identity, PgraftError *er
 	return true;
 }
 
+/* Writes the identity file.  A moved directory does not become the original by this. */
+bool
+pgraft_node_save_identity(PgraftNode *node, PgraftError *error)
+{
+	if (node->moved)
+		return pgraft_storage_disown(&node->io, node->directory, &node->identity, error) == PGRAFT_OK;
+	return pgraft_storage_write_identity(&node->io, node->directory, &node->identity, error) == PGRAFT_OK;
+}
+
+/*
+ * The membership has ended.  The log may not say so, and the others may be out of reach at the
+ * next start.  So the identity file records it.
+ */
+void
+pgraft_node_note_removal(PgraftNode *node)
+{
+	PgraftError error;
+
+	node->state = PGRAFT_WORKER_REMOVED;
+	ereport(LOG,
+			(errmsg("pgraft member %u was removed from its cluster", node->identity.node_id)));
+	if (node->identity.removed)
+		return;
+	node->identity.removed = true;
+	memset(&error, 0, sizeof(error));
+	if (!pgraft_node_save_identity(node, &error))
+		pgraft_report(LOG, &error); /* the others tell it again after a start */
+}
+
 /* ----------------------------------------------------------------
  * Opening
  * ----------------------------------------------------------------
@@ -245,6 +274,11 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 	pgraft_lost_note_member(node);
 	node->notices = RAFT_NOTICE_STATE | RAFT_NOTICE_LEADER | RAFT_NOTICE_CONFIG;
 	node->peers_changed = true;
+	if (node->identity.removed)
+	{
+		raft_told_removed(node->raft, node->identity.node_id);
+		pgraft_node_note_removal(node);
+	}
 	return true;
 }
 

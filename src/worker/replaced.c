@@ -154,19 +154,12 @@ static void
 stop_member(PgraftNode *node)
 {
 	PgraftError error;
-	PgraftErrorCode code;
 
 	if (pgraft_ha_shared != NULL)
 		pgraft_ha_fence_now();
 	node->identity.replaced_by = told_by;
 	memset(&error, 0, sizeof(error));
-
-	/* a moved directory must not become the original by this */
-	if (node->moved)
-		code = pgraft_storage_disown(&node->io, node->directory, &node->identity, &error);
-	else
-		code = pgraft_storage_write_identity(&node->io, node->directory, &node->identity, &error);
-	if (code != PGRAFT_OK)
+	if (!pgraft_node_save_identity(node, &error))
 	{
 		pgraft_node_fail(node, &error, "\"pgraftctl recover\" has replaced its cluster");
 		return;

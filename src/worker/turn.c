@@ -327,12 +327,7 @@ take_notice(PgraftNode *node, unsigned notices)
 	if (notices & (RAFT_NOTICE_CONFIG | RAFT_NOTICE_STATE | RAFT_NOTICE_LEADER))
 		node->peers_changed = true;
 	if ((notices & RAFT_NOTICE_REMOVED) && node->state == PGRAFT_WORKER_RUNNING)
-	{
-		node->state = PGRAFT_WORKER_REMOVED;
-		ereport(LOG,
-				(errmsg("pgraft member %u was removed from its cluster",
-						node->identity.node_id)));
-	}
+		pgraft_node_note_removal(node);
 	if (notices & (RAFT_NOTICE_STATE | RAFT_NOTICE_LEADER))
 	{
 		log_state(node);

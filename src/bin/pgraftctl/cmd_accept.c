@@ -9,7 +9,7 @@
  * server may run: it reads the identity file every second.
  *
  * The same command lets a member go on whose cluster "recover" has replaced by mistake
- * (src/worker/replaced.c).
+ * (src/worker/replaced.c), or that was told of a removal by somebody with a stolen key.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -24,6 +24,8 @@
 
 #include "pgraft/storage.h"
 
+static bool confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to);
+
 int
 cmd_accept(int argc, char **argv)
 {
@@ -33,6 +35,7 @@ cmd_accept(int argc, char **argv)
 	PgraftIdentity identity;
 	PgraftErrorCode code;
 	char	   *directory;
+	bool		was_removed = false;
 
 	if (!ctl_parse_for_server(argc, argv, "y", &options))
 		return CTL_USAGE;
@@ -52,24 +55,18 @@ cmd_accept(int argc, char **argv)
 	memset(&error, 0, sizeof(error));
 	pgraft_io_posix(&io);
 	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
-	if (code == PGRAFT_OK && identity.replaced_by == 0)
+	if (code == PGRAFT_OK && identity.replaced_by == 0 && !identity.removed)
 	{
 		printf("Nothing to do: \"%s\" was not moved.\n", directory);
 		return CTL_OK;
 	}
 	if (code == PGRAFT_OK || code == PGRAFT_ERR_CLONE)
 	{
-		if (identity.replaced_by != 0 &&
-			!ctl_confirm(&options,
-						 psprintf("\"pgraftctl recover\" has replaced this cluster, and member %u belongs to the new one.  The old one lacks what was written there.  One of its members that starts again is a second primary, and can stop the old cluster.  Are they all stopped, and their directories emptied?",
-								  identity.replaced_by)))
+		if (!confirm(&options, &identity, code == PGRAFT_ERR_CLONE ? directory : NULL))
 			return CTL_FAILED;
+		was_removed = identity.removed;
 		identity.replaced_by = 0;
-		if (code == PGRAFT_ERR_CLONE &&
-			!ctl_confirm(&options,
-						 psprintf("Two servers with the state of member %u would damage cluster \"%s\".  Is \"%s\" the newest copy, and the only one in use?",
-								  identity.node_id, identity.cluster_id, directory)))
-			return CTL_FAILED;
+		identity.removed = false;
 		memset(&error, 0, sizeof(error));
 		code = pgraft_storage_write_identity(&io, directory, &identity, &error);
 	}
@@ -80,6 +77,29 @@ cmd_accept(int argc, char **argv)
 			pg_log_error_hint("%s", error.hint);
 		return CTL_FAILED;
 	}
-	printf("Accepted.  If the server is running, it returns to the cluster within a second.\n");
+	if (was_removed)
+		printf("Accepted.  If the server is running, restart it.\n");
+	else
+		printf("Accepted.  If the server is running, it returns to the cluster within a second.\n");
 	return CTL_OK;
+}
+
+/* Asks one question for each record that is taken back.  `moved_to` is NULL for a directory at home. */
+static bool
+confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to)
+{
+	if (identity->replaced_by != 0 &&
+		!ctl_confirm(options,
+					 psprintf("\"pgraftctl recover\" has replaced this cluster, and member %u belongs to the new one.  The old one lacks what was written there.  One of its members that starts again is a second primary, and can stop the old cluster.  Are they all stopped, and their directories emptied?",
+							  identity->replaced_by)))
+		return false;
+	if (identity->removed &&
+		!ctl_confirm(options,
+					 psprintf("Member %u was told that it was removed from its cluster.  If that is true, the other members will tell it again.  Should it forget its removal?",
+							  identity->node_id)))
+		return false;
+	return moved_to == NULL ||
+		ctl_confirm(options,
+					psprintf("Two servers with the state of member %u would damage cluster \"%s\".  Is \"%s\" the newest copy, and the only one in use?",
+							 identity->node_id, identity->cluster_id, moved_to));
 }
