@@ -89,7 +89,7 @@ typedef struct SimChecker SimChecker;
 	X(retries) X(duplicates_suppressed) X(busy) X(held) X(too_large) X(store_full) \
 	X(reads) X(reads_at_deposed) X(reads_answered) X(reads_failed) X(lease_seeds) \
 	X(stall_transfers) X(histories) X(history_operations) \
-	X(members_admitted) X(vouched) X(transfers_resumed) \
+	X(members_admitted) X(vouched) X(transfers_resumed) X(logs_trimmed) \
 	/* refused strangers, in the order of StrangerKind */ \
 	X(unknown_ids) X(other_names) X(other_clusters) X(old_incarnations) X(false_invitations) \
 	X(recoveries) X(bits_flipped) X(flips_refused)
@@ -547,6 +547,7 @@ extern void sim_greet_remember(const SimWorld *world, SimNode *node, const struc
 extern void sim_greet_stranger(SimWorld *world);
 
 /* sim_transfer.c */
+extern void sim_transfer_trim_log(SimWorld *world, SimNode *node);
 extern void sim_transfer_sent(SimWorld *world, SimNode *node, const struct raft_message *m);
 extern void sim_transfer_received(const SimWorld *world, SimNode *node, const struct raft_message *m);
 

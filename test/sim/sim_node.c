@@ -136,7 +136,9 @@ sim_node_timer(SimWorld *world, SimNode *node)
 	if (!sim_node_running(node))
 		return;
 	sim_node_tick(world, node);
-	sim_node_pump(world, node);
+	sim_transfer_trim_log(world, node);
+	if (!sim_node_check_disk(world, node))
+		sim_node_pump(world, node);
 }
 
 void

@@ -14,6 +14,8 @@
 
 #define MOVING 8				/* election timeouts in which a leader must
 								 * not give up */
+#define STOPPED 1				/* the same, for a follower that holds back
+								 * much log */
 
 static int
 is_same_transfer(const SimTransfer *transfer, const SimNode *node, const struct raft_message *m)
@@ -74,6 +76,28 @@ sim_transfer_sent(SimWorld *world, SimNode *node, const struct raft_message *m)
 		check_chunk(world, node, m);
 	else if (m->type == RAFT_MSG_SNAPSHOT_REPLY && !m->reject)
 		check_answer(world, node, m);
+}
+
+/* As the worker does between snapshots.  A follower that has stopped may lose its log by that. */
+void
+sim_transfer_trim_log(SimWorld *world, SimNode *node)
+{
+	struct raft_status before;
+	raft_index	first_kept;
+	size_t		i;
+
+	raft_status(node->raft, &before);
+	first_kept = raft_trim_log(node->raft, world->settings.retain, 2 * world->settings.retain);
+	if (first_kept <= before.first_index)
+		return;
+	SIM_COUNT(world, logs_trimmed);
+	sim_trace(world, "TRIM %u keeps from %lu", node->id, first_kept);
+	pgraft_storage_forget(node->storage, first_kept);
+	for (i = 0; i < sizeof(node->sending) / sizeof(node->sending[0]); i++)
+		if (first_kept > node->sending[i].index + 1 &&
+			world->now > node->sending[i].moved + STOPPED * world->election_us)
+			node->sending[i].term = 0;	/* its next chunk begins another
+										 * transfer */
 }
 
 /* Only a message of the follower may change how far the leader thinks it is. */
