@@ -10,7 +10,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
-use List::Util qw(max);
+use List::Util qw(max sum0);
 use PgraftHttp;
 use PgraftPoolers;
 use PostgreSQL::Test::Utils;
@@ -245,9 +245,11 @@ sub killed
 	my $old = $cluster->wait_primary;
 	my @writers = start_writers('killed');
 
+	# Backends do not die in one instant.  A writer that has lost one can get another that still lives.
+	my $backends = $cluster->query($old, "SELECT count(*) FROM pg_stat_activity WHERE query ~ '^INSERT INTO writes' AND pid <> pg_backend_pid()");
 	$cluster->kill_all($old);
 	$cluster->wait_writes($_, 10) for @writers;
-	is_deeply([ grep { $_ > 1 } failures(@writers) ], [], 'after the loss of the primary only statements under way fail');
+	cmp_ok(sum0(failures(@writers)), '<=', max($backends, WRITERS), 'after the loss of the primary only statements under way fail');
 	$cluster->start_node($old);
 	$cluster->settle('a kill');
 	return;
