@@ -172,8 +172,10 @@ sub read_only_transactions
 			like(($cluster->try_query($id, "$wish; SELECT pgraft_$_"))[2], qr/25006/, "\"$wish\" on server $id refuses pgraft_$_")
 			  for "kv_put('asked', 'x')", 'resume()', 'remove_node(9)', "change_members('[]')", 'restart_node(9)';
 		}
-		is($cluster->query($id, "BEGIN READ ONLY; SELECT pgraft_connection_string() <> ''; COMMIT; SELECT pgraft_kv_put('asked', 'no') > 0"),
+		is($cluster->query($id, "BEGIN; SET TRANSACTION READ ONLY; SELECT pgraft_connection_string() <> ''; COMMIT; SELECT pgraft_kv_put('asked', 'no') > 0"),
 			"t\nt", "server $id answers questions in such a transaction, and accepts a put after it");
 	}
+	like(($cluster->try_query($primary, "BEGIN READ ONLY; COMMIT AND CHAIN; SELECT pgraft_kv_put('asked', 'x')"))[2], qr/25006/,
+		'a chained transaction on the primary stays read-only');
 	return;
 }

@@ -21,6 +21,7 @@
 #include "access/detoast.h"
 #include "access/htup_details.h"
 #include "access/parallel.h"
+#include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "mb/pg_wchar.h"
@@ -31,6 +32,7 @@
 #include "utils/tuplestore.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/ha.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 
@@ -371,7 +373,8 @@ pgraft_prepare_read(bool linearizable)
 /*
  * Whether somebody has asked for a read-only transaction.  On a standby each transaction is
  * one.  A session that came during a fence has a default from src/hooks/clients.c, which hides
- * the session's own.  Neither keeps the cluster's state from being changed.
+ * the session's own.  Neither keeps the cluster's state from being changed, so there the
+ * settings must tell.  A setting has a stack only if the present transaction has set it.
  */
 static bool
 wants_read_only(void)
@@ -381,12 +384,14 @@ wants_read_only(void)
 
 	if (!XactReadOnly)
 		return false;
+	if (!TransactionStartedDuringRecovery() && !pgraft_ha_fenced())
+		return true;
 	if (present == NULL)
 	{
 		usual = pgraft_find_setting("default_transaction_read_only");
 		present = pgraft_find_setting("transaction_read_only");
 	}
-	return present->source == PGC_S_SESSION ||
+	return present->stack != NULL ||
 		(usual->source == PGC_S_INTERACTIVE ? pgraft_bool_part(usual)->reset_val : DefaultXactReadOnly);
 }
 
