@@ -23,6 +23,7 @@ majority_is_lost();
 old_members_turn_up();
 one_of_two_moved();
 dump_and_restore();
+copy_stays_apart();
 survivor_was_copied();
 done_testing();
 
@@ -177,6 +178,30 @@ sub dump_and_restore
 	print $out substr($text, 0, length($text) - 5);
 	close($out);
 	command_fails_like([ qw(pgraftctl kv restore --yes), @server, $file ], qr/not complete/, 'an incomplete file is refused');
+	return;
+}
+
+# The original is down, and could not defend its identity.  The copy must not vote in its place.
+sub copy_stays_apart
+{
+	my $node = $cluster->node(2);
+	my $directory = $node->data_dir . '.pgraft';
+	my $settings = $node->data_dir . '/postgresql.auto.conf';
+	my $before = slurp_file($settings);
+	my $identity = $cluster->query(1, 'SELECT cluster_uid FROM pg_stat_pgraft');
+
+	$node->stop;
+	system_or_bail('cp', '-a', $directory, "$directory.copy");
+	append_to_file($settings, "pgraft.data_dir = '$directory.copy'\npgraft.port = " . PostgreSQL::Test::Cluster::get_free_port() . "\n");
+	$cluster->start_node(2);
+	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $node->data_dir ], 'a copy at another address becomes a cluster of its own');
+	isnt($cluster->query(2, 'SELECT cluster_uid FROM pg_stat_pgraft'), $identity, 'the copy is no member of the old cluster');
+
+	$node->stop;
+	unlink($settings) or die "could not remove \"$settings\": $!";
+	append_to_file($settings, $before);
+	$cluster->start_node(2);
+	$cluster->eventually_is(2, "SELECT pgraft_kv_put('original', 'back') > 0", 't', 'the original goes on in the old cluster');
 	return;
 }
 

@@ -26,6 +26,7 @@ $cluster->wait_voters(2);
 
 learner();
 leader();
+survivor();
 done_testing();
 
 sub removed
@@ -57,6 +58,22 @@ sub learner
 	is(state_after_start(3), 'running', 'the learner has forgotten its removal');
 	$cluster->start($_) for 1, 2;
 	ok($cluster->wait_until('the learner is told again', removed(3), 15), 'a true removal is told again');
+	return;
+}
+
+# Nobody else is left, and its own log does not have its removal.
+sub survivor
+{
+	my $leader = $cluster->wait_leader;
+	my $last = $leader % 3 + 1;
+
+	$cluster->node($last)->stop('fast');
+	$cluster->query($leader, "SELECT pgraft_remove_node($last)");
+	$cluster->start($last);
+	$cluster->wait_until('the member is told', removed($last), 15);
+	$cluster->kill9($_) for grep { $_ != $last } 1 .. 3;
+	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $cluster->node($last)->data_dir ], 'a member that was told of its removal can be the survivor');
+	is($cluster->ask($last, "SELECT pgraft_kv_put('a', 'b') > 0"), 't', 'its new cluster works');
 	return;
 }
 

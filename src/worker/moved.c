@@ -94,15 +94,15 @@ pgraft_moved_greeted(PgraftNode *node, const PgraftFrameHeader *header)
 }
 
 /*
- * "recover" needs the log, although nobody has looked for this member.  The member still does not
- * vote.  The directory is at home when the new cluster's identity is written.
+ * Opens the log for "recover", although nobody has looked for this member.  The caller must
+ * close it in the same turn: once a copy has dialed the others, they take it for the member.
  */
 void
 pgraft_moved_open(PgraftNode *node)
 {
 	node->moved_found = true;
 	pgraft_node_begin(node);
-	node->now = pgraft_monotonic_ms();	/* the log may be long */
+	node->moved_found = false;
 }
 
 /* Whether the cluster has two voters. */

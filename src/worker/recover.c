@@ -10,6 +10,9 @@
  * (replaced.c).  A crash between the two steps leaves a member without a majority, as
  * before, and the command can be given again.
  *
+ * A moved directory that nobody has found (moved.c) speaks to nobody before it has its new
+ * number.  It may be a copy, which must not vote in the old cluster.
+ *
  * What was in the log without a majority's confirmation becomes part of the store.
  *
  * Event loop only.
@@ -39,6 +42,9 @@ typedef struct LogEnd
 	struct raft_hard_state hard_state;
 } LogEnd;
 
+static void recover_moved(PgraftNode *node, PgraftOperation *op);
+static void carry_out(PgraftNode *node, PgraftOperation *op);
+static raft_time time_to_listen(const PgraftOperation *op);
 static bool has_heard_majority(PgraftNode *node, const struct raft_status *status, raft_time since);
 static bool believes_in_majority(PgraftNode *node, const struct raft_status *status);
 static bool listens_longer(PgraftNode *node, const struct raft_status *status,
@@ -58,11 +64,13 @@ void
 pgraft_recover_step(PgraftNode *node, PgraftOperation *op)
 {
 	struct raft_status status;
-	PgraftError error;
 
 	if (node->raft == NULL)
 	{
-		pgraft_operation_answer(node, op, PGRAFT_RESULT_NOT_INITIALIZED, node->failure);
+		if (node->moved)
+			recover_moved(node, op);
+		else
+			pgraft_operation_answer(node, op, PGRAFT_RESULT_NOT_INITIALIZED, node->failure);
 		return;
 	}
 	raft_status(node->raft, &status);
@@ -80,6 +88,36 @@ pgraft_recover_step(PgraftNode *node, PgraftOperation *op)
 								"This member's directory was moved or copied.  If those of the others were, too, \"pgraftctl accept\" on each lets them elect a leader." : NULL);
 		return;
 	}
+	carry_out(node, op);
+}
+
+/* If the others come to this address meanwhile, the member opens its log and hears them. */
+static void
+recover_moved(PgraftNode *node, PgraftOperation *op)
+{
+	if (node->now - op->started < time_to_listen(op))
+		return;
+	pgraft_moved_open(node);
+	if (node->raft == NULL)
+	{
+		pgraft_operation_fail(node, op, node->failure);
+		return;
+	}
+	carry_out(node, op);
+
+	/* the directory is at home unless that has failed */
+	if (node->moved && node->raft != NULL)
+	{
+		(void) pgraft_node_close(node);
+		pgraft_node_begin(node);
+	}
+}
+
+static void
+carry_out(PgraftNode *node, PgraftOperation *op)
+{
+	PgraftError error;
+
 	if (!pgraft_slot_set_proposed(pgraft_operation_slot(op)))
 	{
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_UNKNOWN, NULL);
@@ -119,9 +157,14 @@ listens_longer(PgraftNode *node, const struct raft_status *status, const PgraftO
 {
 	raft_time	waited = node->now - op->started;
 
-	return waited < op->timeout / 2 &&
-		(waited < 2 * (raft_time) pgraft_election_timeout + PGRAFT_RECONNECT_MS ||
-		 believes_in_majority(node, status));
+	return waited < time_to_listen(op) ||
+		(waited < op->timeout / 2 && believes_in_majority(node, status));
+}
+
+static raft_time
+time_to_listen(const PgraftOperation *op)
+{
+	return Min(op->timeout / 2, 2 * (raft_time) pgraft_election_timeout + PGRAFT_RECONNECT_MS);
 }
 
 /* Whether a majority of the voters is connected and has spoken, this member included. */
@@ -168,6 +211,7 @@ make_cluster(PgraftNode *node, PgraftError *error)
 		return false;
 	}
 	identity.cluster_uid = pgraft_admission_next_cluster(identity.cluster_uid, pgraft_random_u64());
+	identity.removed = false;
 	if (pgraft_storage_write_identity(&node->io, node->directory, &identity, error) != PGRAFT_OK ||
 		!append_beginning(node, &self, stats.revision + PGRAFT_REVISIONS_SKIPPED, error))
 	{

@@ -193,10 +193,10 @@ step_operation(PgraftNode *node, PgraftOperation *op)
 {
 	struct raft_status status;
 
-	if (op->kind == PGRAFT_REQUEST_RECOVER && node->moved && node->state == PGRAFT_WORKER_FAILED)
+	if (op->kind == PGRAFT_REQUEST_RECOVER && (node->state != PGRAFT_WORKER_FAILED || node->moved))
 	{
-		pgraft_moved_open(node);
-		op->started = node->now;
+		pgraft_recover_step(node, op);
+		return;
 	}
 	if (node->state == PGRAFT_WORKER_FAILED)
 	{
@@ -206,11 +206,6 @@ step_operation(PgraftNode *node, PgraftOperation *op)
 	if (op->kind == PGRAFT_REQUEST_INIT)
 	{
 		step_init(node, op);
-		return;
-	}
-	if (op->kind == PGRAFT_REQUEST_RECOVER)
-	{
-		pgraft_recover_step(node, op);
 		return;
 	}
 	if (node->raft == NULL)
