@@ -100,6 +100,9 @@ typedef struct PgraftIdentity
 								 * this cluster; 0 = nobody */
 	bool		removed;		/* the member knows that its membership has
 								 * ended */
+	raft_id		smaller_id;		/* the member with the smallest store, if that
+								 * is smaller than this one's; else 0 */
+	raft_u64	smaller_bytes;	/* the room of that store */
 } PgraftIdentity;
 
 /* ----------------------------------------------------------------

@@ -12,8 +12,8 @@
  * Members can have different settings and memory.  So each member tells every other how
  * large its store can get, as the first message on each connection, and none lets in more
  * than the smallest store can hold.  A member that is away counts, too, because it must
- * apply the log when it returns.  Older members say nothing and limit nobody.  The same
- * message says what the sender can read (level.c).
+ * apply the log when it returns.  The identity file remembers it across restarts.  Older members
+ * say nothing and limit nobody.  The same message says what the sender can read (level.c).
  *
  * Clients cannot use the last PGRAFT_KV_RESERVE bytes of the smallest store.  So the settings
  * of the cluster can be changed in a full store, and older members can apply that, too.
@@ -39,6 +39,7 @@
 static bool is_put(const PgraftCommand *command);
 static bool fits_into_reserve(const PgraftCommand *put);
 static uint64 estimate_growth(const PgraftCommand *put, uint64 on_the_way);
+static void record_smaller(PgraftNode *node, raft_id id, uint64 bytes);
 
 static PgraftRoom room;
 
@@ -192,6 +193,8 @@ pgraft_room_find_smallest(PgraftNode *node)
 	raft_id		id = 0;
 	int			i;
 
+	if (node->identity.smaller_id != 0 && pgraft_contact(node, node->identity.smaller_id)->store_bytes == 0)
+		pgraft_contact(node, node->identity.smaller_id)->store_bytes = node->identity.smaller_bytes;
 	for (i = 0; i < node->n_contacts; i++)
 	{
 		const PgraftPeerContact *contact = &node->contacts[i];
@@ -204,4 +207,23 @@ pgraft_room_find_smallest(PgraftNode *node)
 		}
 	}
 	pgraft_kv_store_set_smallest(id, smallest);
+	if (smallest < pgraft_kv_store_capacity())
+		record_smaller(node, id, smallest);
+	else
+		record_smaller(node, 0, 0);
+}
+
+/* Members that are alike never write here. */
+static void
+record_smaller(PgraftNode *node, raft_id id, uint64 bytes)
+{
+	PgraftError error;
+
+	if (node->identity.smaller_id == id && node->identity.smaller_bytes == bytes)
+		return;
+	node->identity.smaller_id = id;
+	node->identity.smaller_bytes = bytes;
+	memset(&error, 0, sizeof(error));
+	if (!pgraft_node_save_identity(node, &error))
+		pgraft_report(LOG, &error);
 }
