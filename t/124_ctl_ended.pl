@@ -8,17 +8,21 @@
 use strict;
 use warnings FATAL => 'all';
 
+use IPC::Run;
 use PgraftCtl qw(:DEFAULT wait_counting);
+use PgraftEventually;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('ended');
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass";
+my $roles = "SELECT status, detail, hint FROM pgraft_health WHERE check_name = 'login roles'";
 
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 succeeds([ 'join', member_options($_), '--from', $from ], qr/Member $_/, "join of member $_") for 2, 3;
 removed();
+stolen();
 given_up();
 done_testing();
 
@@ -27,11 +31,34 @@ sub removed
 	wait_counting(1, 2, 3);
 	sql(1, 'SELECT pgraft_remove_node(3)');
 	wait_until('member 3 has heard of its removal', sub { (ask(3, 'SHOW pgraft.member_state') // '') =~ /worker=removed/ });
+	eventually(sub { ask(1, $roles) }, qr/^warning.*pgraft_node3.*"DROP ROLE pgraft_node3"/, 'pgraft_health names the role that the removed member can log in with');
 	no_member('rejoin of a removed member');
 	stop(3);
 	my $command = no_member('rejoin of a removed member that was stopped');
 	run_as_printed($command, 3);
 	is(sql(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 3, 'the removed server is a member again');
+	eventually(sub { ask(1, $roles) }, qr/^ok/, 'its role is in order again');
+	return;
+}
+
+# Dropping a role ends none of its sessions.
+sub stolen
+{
+	my $sessions = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'thief'";
+
+	wait_counting(1, 2, 3);
+	my @thieves = map {
+		IPC::Run::start([ 'psql', '-X', '-c', 'SELECT pg_sleep(600)', '-d',
+			"host=127.0.0.1 port=$port{$_} dbname=postgres user=pgraft_node3 passfile=$data{3}.pgpass application_name=thief" ], '>&', \my $said)
+	} 1, 2;
+	wait_until("the thief has a session on server $_", sub { sql($_, $sessions) == 1 }) for 1, 2;
+	succeeds([ 'remove', '3', '--yes', '-d', connection(1) ], qr/Removed/, 'remove');
+	is(sql($_, $sessions), 0, "remove ends the sessions of the member's role on server $_") for 1, 2;
+	$_->kill_kill(grace => 1) for @thieves;
+
+	wait_until('member 3 has heard of its removal', sub { (ask(3, 'SHOW pgraft.member_state') // '') =~ /worker=removed/ });
+	stop(3);
+	run_as_printed(no_member('rejoin after pgraftctl remove'), 3);
 	return;
 }
 

@@ -17,6 +17,7 @@
 #include "pgraft/ha_document.h"
 
 #define LEASE_MS 3000			/* for the primary to get its lease back */
+#define END_SECONDS 30
 
 /* A parameter after the arguments that comes from an option. */
 typedef enum LastParameter
@@ -39,13 +40,16 @@ typedef struct Call
 } Call;
 
 static int	call(int argc, char **argv, const Call *what);
+static void end_sessions(PGconn *connection, const char *role);
 static bool has_state(const PGresult *result, const char *state);
 
-/* The statement that drops the role which "pgraftctl join" made for that member. */
-static const char *const drop_role =
-"SELECT pg_catalog.format('DROP ROLE %I', r.rolname) FROM pgraft_get_nodes() n"
-" JOIN pg_catalog.pg_roles r ON r.rolname = 'pgraft_' || n.name AND r.rolreplication AND NOT r.rolsuper"
-" WHERE n.node_id = $1::int";
+/* The role which "pgraftctl join" made for a member. */
+#define FROM_LOGIN_ROLE \
+	" FROM pgraft_get_nodes() n" \
+	" JOIN pg_catalog.pg_roles r ON r.rolname = 'pgraft_' || n.name AND r.rolreplication AND NOT r.rolsuper" \
+	" WHERE n.node_id = $1::int"
+
+static const char *const drop_role = "SELECT pg_catalog.format('DROP ROLE %I', r.rolname)" FROM_LOGIN_ROLE;
 
 /* A member that was removed has no name any more. */
 #define NEW_PRIMARY_NAME \
@@ -188,6 +192,7 @@ cmd_remove(int argc, char **argv)
 	int			first = ctl_parse(argc, argv, "dhpUy", &options);
 	PGconn	   *connection;
 	const char *member;
+	char	   *role;
 	int			code;
 
 	if (first < 0)
@@ -209,9 +214,37 @@ cmd_remove(int argc, char **argv)
 		PQfinish(connection);
 		return CTL_FAILED;
 	}
-	code = ctl_remove_member(connection, member, "Removed.");
+	role = ctl_query_text(connection, "SELECT r.oid" FROM_LOGIN_ROLE, 1, &member, &code);
+	if (code == CTL_OK)
+		code = ctl_remove_member(connection, member, "Removed.");
+	if (code == CTL_OK && role != NULL)
+		end_sessions(connection, role);
 	PQfinish(connection);
 	return code;
+}
+
+/* Sessions outlive their role.  On a stolen machine they would go on reading WAL and files. */
+static void
+end_sessions(PGconn *connection, const char *role)
+{
+	char	   *end = psprintf("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity"
+							   " WHERE usesysid = %s AND pid <> pg_backend_pid()", role);
+	CtlMember  *members;
+	int			n = ctl_connect_members(connection, &members);
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		PGresult   *result = members[i].answers ? ctl_ask(members[i].connection, end, END_SECONDS) : NULL;
+
+		if (PQresultStatus(result) != PGRES_TUPLES_OK)
+		{
+			pg_log_warning("the removed member may still have sessions on member %s", members[i].id);
+			pg_log_warning_hint("If that server runs, run \"%s\" there.", end);
+		}
+		PQclear(result);
+	}
+	ctl_close_members(members, n);
 }
 
 int
