@@ -502,6 +502,7 @@ on_peer_up(void *context, raft_id peer)
 
 	contact->up = true;
 	contact->refused = false;
+	node->members_published = 0;	/* sessions decide by who answers */
 	if (node->raft == NULL)
 		return;
 	pgraft_room_tell(node, peer);
@@ -516,7 +517,10 @@ on_peer_down(void *context, raft_id peer, int refused)
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
 
 	if (contact->up)
+	{
 		contact->last_up = node->now;
+		node->members_published = 0;
+	}
 	contact->up = false;
 	contact->refused = refused != 0;
 	if (node->raft == NULL)

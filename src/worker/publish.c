@@ -4,7 +4,7 @@
  *	  Copies what the event loop knows into shared memory, for the views.
  *
  * The status block goes out at every turn; the bigger members block when
- * leader or membership changed, and otherwise at most every 50 ms.
+ * leader, membership or a connection changed, and otherwise at most every 50 ms.
  *
  * Copyright (c) 2026, pgraft contributors
  *
