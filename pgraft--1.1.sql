@@ -1342,19 +1342,17 @@ CREATE VIEW pgraft_health AS
 			FROM ha CROSS JOIN pgraft_overruled_settings() o) settings
 		HAVING EXISTS (SELECT FROM ha)
 	UNION ALL
-	SELECT 'login roles', CASE WHEN count(role) > 0 THEN 'warning' ELSE 'ok' END,
-		coalesce('Servers that are no members can still log in, as ' || string_agg(role, ', ' ORDER BY role) || '.',
-			'Only members have roles for replication.'),
+	SELECT 'login roles', 'warning', 'Servers that are no members can still log in, as ' || string_agg(role, ', ' ORDER BY role) || '.',
 		'Unless such a server is joining now, run "DROP ROLE ' || string_agg(role, ', ' ORDER BY role) || '" here.  Then end the sessions of these roles on each server, with '
 			|| '"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usesysid > 0 AND usename IS NULL".'
-	FROM ha LEFT JOIN (SELECT pg_catalog.quote_ident(r.rolname) AS role
+	FROM ha, (SELECT pg_catalog.quote_ident(r.rolname) AS role
 			FROM pg_catalog.pg_roles g JOIN pg_catalog.pg_auth_members a ON a.roleid = g.oid
 				JOIN pg_catalog.pg_roles r ON r.oid = a.member
 			WHERE g.rolname = 'pgraft_replication' AND r.rolname ~ '^pgraft_' AND r.rolcanlogin
 				AND r.rolname NOT IN (SELECT ('pgraft_' || name)::name FROM pgraft_stat_members())
 				-- a server that is being copied has its role before it is a member
-				AND NOT EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE active AND slot_name ~ '^pgraft_copy')) roles ON true
-	WHERE accepts_writes GROUP BY accepts_writes
+				AND NOT EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE active AND slot_name ~ '^pgraft_copy')) roles
+	WHERE accepts_writes HAVING count(*) > 0
 	UNION ALL
 	SELECT 'developer settings', CASE WHEN setting = '' THEN 'ok' ELSE 'critical' END,
 		CASE WHEN setting = '' THEN 'All mechanisms that keep data safe are active.'
@@ -1363,7 +1361,7 @@ CREATE VIEW pgraft_health AS
 	FROM ha, pg_catalog.current_setting('pgraft.developer_disable') AS setting;
 COMMENT ON VIEW pgraft_health IS
 'What is in order on this member and in the cluster as it sees it, one row a check:
-status is ok, warning or critical.
+status is ok, warning or critical.  "login roles" appears only on the primary, and only as a warning.
 Outside HA mode only worker, leader, key-value store and certificates.';
 
 -- ----------------------------------------------------------------

@@ -37,7 +37,7 @@ sub removed
 	my $command = no_member('rejoin of a removed member that was stopped');
 	run_as_printed($command, 3);
 	is(sql(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 3, 'the removed server is a member again');
-	eventually(sub { ask(1, $roles) }, qr/^ok/, 'its role is in order again');
+	eventually(sub { ask(1, "SELECT count(*) FROM ($roles) r") }, 0, 'its role is in order again');
 	return;
 }
 
