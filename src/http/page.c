@@ -286,7 +286,8 @@ find_own_troubles(Troubles *troubles, const PgraftHttpView *view)
 	pgraft_kv_get_stats(&store);
 	if (store.memory_bytes >= 0.8 * store.limit_bytes)
 		add_trouble(troubles, false, "The key-value store",
-					psprintf("uses %d %% of its room", (int) (100 * store.memory_bytes / store.limit_bytes)),
+					psprintf("uses %d %% of its room",
+							 (int) (100 * store.memory_bytes / Max(store.limit_bytes, 1))),
 					"Delete keys, or raise \"pgraft.max_store_size\" on all members.  Puts that do not fit are refused.");
 }
 
