@@ -259,6 +259,9 @@ sub killed
 sub encrypted_checks
 {
 	undef $poolers;
+
+	# else "ok" below could be what the members said of the old pooler
+	wait_health('warning', qr/Member 1 gets no answer.*member 2 gets no answer.*member 3 gets no answer/);
 	$cluster->encrypt_http;
 	$poolers = start_poolers(https => 1);
 	$cluster->wait_until('the new pooler works', sub { IPC::Run::run([ 'psql', '-Xc', 'SELECT', $poolers->connection('pool') . ' connect_timeout=5' ], '>&', \my $said) });
