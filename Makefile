@@ -32,8 +32,8 @@ DATA_built = $(OLDER_SQL:%=$(BUILD)/sql/pgraft--%--$(SQL_VERSION).sql)
 PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"
 
 RAFT_SOURCES = $(wildcard src/raft/*.c)
-FRONT_SOURCES = $(wildcard src/common/*.c src/storage/*.c src/net/*.c src/document/*.c)
-SERVER_SOURCES = $(FRONT_SOURCES) $(wildcard src/*.c src/shared/*.c src/state/*.c src/worker/*.c src/ha/*.c src/hooks/*.c src/sql/*.c src/http/*.c src/poolers/*.c)
+FRONT_SOURCES = $(wildcard src/common/*.c src/storage/*.c src/net/*.c src/document/*.c src/policy/*.c)
+SERVER_SOURCES = $(FRONT_SOURCES) $(wildcard src/*.c src/shared/*.c src/state/*.c src/worker/*.c src/ha/*.c src/hooks/*.c src/health/*.c src/sql/*.c src/http/*.c src/poolers/*.c)
 # the process that talks to HTTP clients is a library of its own, and has some pure files
 HTTPD_SOURCES = $(wildcard src/httpd/*.c)
 HTTPD_PURE = src/httpd/parse.c src/httpd/body.c
@@ -69,6 +69,8 @@ FUZZ_SHARED = $(filter-out $(BUILD)/fuzz/fuzz_% $(BUILD)/fuzz/replay.o,$(FUZZ_OB
 FUZZ_REPLAYS = $(patsubst test/fuzz/%.c,$(BUILD)/unit/%,$(FUZZ_SOURCES))
 SIM_OBJS = $(patsubst test/sim/%.c,$(BUILD)/sim/%.o,$(wildcard test/sim/*.c))
 SIM = $(if $(SIM_OBJS),$(BUILD)/sim/pgraft_sim)
+HA_SIM_OBJS = $(patsubst test/ha_sim/%.c,$(BUILD)/ha_sim/%.o,$(wildcard test/ha_sim/*.c))
+HA_SIM = $(if $(HA_SIM_OBJS),$(BUILD)/sim/pgraft_ha_sim)
 # a client that tests, demo and benchmarks share, and that of the torture test
 WRITER = $(BUILD)/bench/writer
 TORTURE_CLIENT = $(BUILD)/torture/torture_client
@@ -106,6 +108,7 @@ help:
 #: make unit            unit tests of engine, storage, network
 #: make sim SEEDS=N     N simulator seeds, beginning with FIRST
 #: make sim-mutants     deliberate bugs, each of which the simulator must catch
+#: make policy-mutants  deliberate bugs in the decisions of HA mode that their simulator must catch
 #: make fuzz-mutants    deliberate bugs that the inputs of test/fuzz/corpus must catch
 #: make raft-mutants    deliberate bugs that the engine's unit tests must catch
 #: make ha-mutants      deliberate bugs that the model test of the cluster document must catch
@@ -339,6 +342,14 @@ $(BUILD)/sim/%.o: test/sim/%.c
 $(BUILD)/sim/pgraft_sim: $(SIM_OBJS) $(HISTORY_OBJS) $(FRONT_LIB) $(RAFT_LIB)
 	$(CC) $(CFLAGS) -o $@ $(SIM_OBJS) $(HISTORY_OBJS) $(FRONT_LIB) $(RAFT_LIB) $(LDFLAGS) $(FRONT_LIBS)
 
+$(BUILD)/ha_sim/%.o: test/ha_sim/%.c
+	@$(MAKEDIR)
+	$(CC) $(CFLAGS) -Itest/sim $(FRONT_CPPFLAGS) -c -o $@ $<
+
+$(BUILD)/sim/pgraft_ha_sim: $(HA_SIM_OBJS) $(FRONT_LIB) $(RAFT_LIB)
+	@$(MAKEDIR)
+	$(CC) $(CFLAGS) -o $@ $^ $(LDFLAGS) $(FRONT_LIBS)
+
 # their functions take the place of others, and from 16 on CFLAGS would hide them
 $(BUILD)/preload/%.so: test/preload/%.c
 	@$(MAKEDIR)
@@ -358,7 +369,7 @@ $(BUILD)/fuzz/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(FUZZ_LINK)
 .SECONDARY: $(UNIT_TESTS:=.o) $(FUZZ_OBJS)
 
 .PHONY: build-tests unit fuzz-replay sim installcheck tap torture test-run demo-run bench bench-programs
-build-tests: all examples $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(WRITER) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
+build-tests: all examples $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
 
 RUN_TESTS = PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" REGRESS="$(REGRESS)" TAP="$(TAP)" \
 	scripts/run-tests --seeds $(SEEDS) --first $(FIRST)
@@ -369,12 +380,16 @@ unit: examples $(UNIT_TESTS) $(FUZZ_REPLAYS)
 fuzz-replay: $(FUZZ_REPLAYS)
 	@$(RUN_TESTS) fuzz-replay
 
-sim: $(SIM)
+sim: $(SIM) $(HA_SIM)
 	@$(RUN_TESTS) sim
 
 .PHONY: sim-mutants
 sim-mutants:
 	@test/sim/mutants.sh
+
+.PHONY: policy-mutants
+policy-mutants:
+	@PG_CONFIG="$(PG_CONFIG)" test/ha_sim/mutants.sh
 
 .PHONY: fuzz-mutants
 fuzz-mutants:
@@ -461,7 +476,7 @@ SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-fram
 test-sanitize:
 	@$(MAKE) --no-print-directory BUILD=build/sanitize EXTRA_CFLAGS="$(SANITIZE)" sanitize-run
 .PHONY: sanitize-run
-sanitize-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM)
+sanitize-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM)
 	@ASAN_OPTIONS=abort_on_error=0 $(RUN_TESTS) --slow 4 unit sim
 
 # assertions on, and the compiler's own flags: those of PG_CONFIG may be gcc's
@@ -478,13 +493,13 @@ fuzz-run: $(patsubst test/fuzz/%.c,$(BUILD)/fuzz/%,$(FUZZ_SOURCES))
 coverage:
 	@$(MAKE) --no-print-directory BUILD=build/coverage EXTRA_CFLAGS="--coverage -O0" coverage-run
 .PHONY: coverage-run
-coverage-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM)
+coverage-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM)
 	@find $(BUILD) -name '*.gcda' -delete
 	@$(RUN_TESTS) unit sim
 	@scripts/coverage-report $(BUILD)
 
 -include $(OBJS:.o=.d) $(HTTPD_OBJS:.o=.d) $(RAFT_OBJS:.o=.d) $(FRONT_OBJS:.o=.d) $(UNIT_HELPERS:.o=.d) \
-	$(UNIT_TESTS:=.d) $(FUZZ_OBJS:.o=.d) $(HISTORY_OBJS:.o=.d) $(SIM_OBJS:.o=.d) $(PROGRAMS:=.d) $(CTL_OBJS:.o=.d) $(BENCH_PROGRAMS:=.d) $(PATIENT:.o=.d) $(TORTURE_CLIENT:=.d) $(EXAMPLES:=.d)
+	$(UNIT_TESTS:=.d) $(FUZZ_OBJS:.o=.d) $(HISTORY_OBJS:.o=.d) $(SIM_OBJS:.o=.d) $(HA_SIM_OBJS:.o=.d) $(PROGRAMS:=.d) $(CTL_OBJS:.o=.d) $(BENCH_PROGRAMS:=.d) $(PATIENT:.o=.d) $(TORTURE_CLIENT:=.d) $(EXAMPLES:=.d)
 
 else
 

@@ -145,6 +145,27 @@ typedef struct PgraftHaShared
 										 * member may be there; by the
 										 * consensus worker */
 
+	/* What the policy has concluded (policy.h); by the consensus worker. */
+	pg_atomic_uint32 resignation;	/* PgraftResignation */
+	pg_atomic_uint32 superseded;	/* boolean: a newer epoch is known */
+	pg_atomic_uint32 replaceable;	/* boolean: another primary can exist */
+	pg_atomic_uint32 wait_limit;	/* ms that sessions wait for a lease */
+	pg_atomic_uint32 keeps_standbys;	/* boolean: commits must not stop
+										 * waiting for standbys */
+	pg_atomic_uint32 ailment;	/* PgraftHaCause, of this server */
+	pg_atomic_uint32 unreached; /* a member whose PostgreSQL port this server
+								 * cannot reach; 0 = none */
+	pg_atomic_uint32 asks_primary;	/* boolean: the walreceiver is to ask for
+									 * a keepalive message */
+
+	/* What other processes observe for the policy. */
+	pg_atomic_uint64 acknowledged;	/* end of the newest commit that may have
+									 * been acknowledged (senders.c) */
+	pg_atomic_uint64 primary_heard; /* pgraft_monotonic_ms() of the
+									 * walreceiver's last message */
+	pg_atomic_uint32 standbys_late; /* boolean: commits wait for standbys that
+									 * confirm nothing; by "pgraft ha" */
+
 	/*
 	 * The seal.  The walreceiver may receive and acknowledge only while
 	 * open_epoch is the epoch that it connected for.  Sealing = open_epoch :=
@@ -267,6 +288,8 @@ extern int	pgraft_synchronous_standbys;	/* wanted k */
 extern int	pgraft_synchronous_mode;	/* PgraftHaSyncMode */
 extern int	pgraft_maximum_lag; /* bytes, of mode async */
 extern int	pgraft_failover_priority;
+extern int	pgraft_failover_timeout;	/* ms */
+extern int	pgraft_stall_timeout;	/* ms */
 extern char *pgraft_postgres_address;	/* "" = pgraft.address */
 extern char *pgraft_on_role_change; /* "" = none */
 extern int	pgraft_on_role_change_timeout;	/* ms */

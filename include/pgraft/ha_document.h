@@ -27,6 +27,10 @@
  *	report		what a sealed member says of its WAL: it has the WAL of primary
  *				epoch `wal_epoch` up to `lsn`, and will acknowledge nothing of
  *				an older epoch any more.
+ *	ailment		why a member that answers could not work as the primary.  Such a
+ *				member is chosen last, and such a primary resigns.
+ *	strike		a recent failover for silence or an ailment.  Each one doubles the
+ *				timeouts.
  *
  * The course of a failover: BEGIN_EPOCH -> phase SEALING, every data member
  * seals itself and sends REPORT -> applying the report that completes the
@@ -105,6 +109,37 @@ typedef enum PgraftHaMemberState
 
 extern const char *pgraft_ha_member_state_name(int state);
 
+/* Why an epoch began.  These numbers are in the log: add new ones at the end. */
+typedef enum PgraftHaCause
+{
+	PGRAFT_HA_CAUSE_NONE = 0,	/* not recorded; as an ailment: none */
+	PGRAFT_HA_CAUSE_FIRST,
+	PGRAFT_HA_CAUSE_SWITCHOVER,
+	PGRAFT_HA_CAUSE_OPERATOR,
+	PGRAFT_HA_CAUSE_DEAD,
+	PGRAFT_HA_CAUSE_RESTARTED,
+	PGRAFT_HA_CAUSE_REMOVED,
+	PGRAFT_HA_CAUSE_NOT_PROMOTED,
+	/* from here on, each failover is a strike */
+	PGRAFT_HA_CAUSE_SILENT,
+	PGRAFT_HA_CAUSE_WORKER_HANGS,
+	/* from here on, each is an ailment, too */
+	PGRAFT_HA_CAUSE_DISK_HANGS,
+	PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
+	PGRAFT_HA_CAUSE_UNREACHABLE,
+	PGRAFT_HA_CAUSE_NO_SPACE
+} PgraftHaCause;
+
+#define PGRAFT_HA_LAST_CAUSE PGRAFT_HA_CAUSE_NO_SPACE
+#define PGRAFT_HA_MAX_STRIKES 3
+
+/* Returns a stable code such as "disk_hangs"; "unknown" for PGRAFT_HA_CAUSE_NONE. */
+extern const char *pgraft_ha_cause_name(int cause);
+
+/* Returns the cause as the reason of an epoch: "the primary was silent". */
+extern const char *pgraft_ha_cause_text(int cause);
+extern bool pgraft_ha_is_ailment(int cause);
+
 /* What a member is not for: bits of PgraftHaMember.limits. */
 #define PGRAFT_HA_NEVER_PRIMARY 0x01	/* unless an operator forces it */
 #define PGRAFT_HA_NO_READERS 0x02	/* clients that only read go elsewhere */
@@ -145,6 +180,7 @@ typedef struct PgraftHaMember
 	uint32		limits;			/* PGRAFT_HA_NEVER_PRIMARY and others */
 	int			sites;			/* PgraftHaSites, while it is the primary */
 	char		site[PGRAFT_HA_SITE_SIZE];	/* where it stands; "" = not said */
+	int			ailment;		/* PgraftHaCause, as the leader has recorded */
 	/* its report for document.epoch */
 	bool		reported;
 	int64		replay_time;	/* microseconds that it needs to replay what
@@ -162,8 +198,10 @@ typedef struct PgraftHaEpoch
 	uint64		epoch;
 	int64		began_at;		/* microseconds since the Unix epoch */
 	int64		ended_at;		/* promoted, or given up; 0 = under way */
-	int64		duration;		/* microseconds without a primary, never from
-								 * two clocks' difference; 0 = not known */
+	int64		duration;		/* microseconds without a working primary,
+								 * never from two clocks' difference; 0 = not
+								 * known */
+	int			cause;			/* PgraftHaCause */
 	uint32		old_primary;	/* 0 = none */
 	uint32		new_primary;	/* 0 = none was chosen */
 	bool		promoted;		/* false: this epoch came to nothing (yet) */
@@ -219,6 +257,19 @@ typedef struct PgraftHaDocument
 	uint32		scheduled_target;	/* 0 = best */
 	uint32		force_target;	/* SEALING: becomes primary once it reported,
 								 * whatever others have; 0 = no such thing */
+	/* a primary that has resigned, until the next promotion */
+	bool		resigned;
+	uint64		acknowledged_lsn;	/* end of its last acknowledged commit; 0
+									 * = it has acknowledged none */
+	uint32		successor;		/* SEALING: its report is awaited; 0 = none */
+
+	/*
+	 * patience; use pgraft_ha_failover_timeout() and
+	 * pgraft_ha_stall_timeout()
+	 */
+	uint32		failover_timeout;	/* milliseconds */
+	uint32		stall_timeout;	/* milliseconds; 0 = neither is recorded */
+	uint32		strikes;
 	int			n_members;
 	PgraftHaMember members[PGRAFT_HA_MAX_MEMBERS];	/* ascending id */
 	int			n_history;
@@ -270,8 +321,16 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_CANCEL_SCHEDULE,
 	PGRAFT_HA_SWITCHOVER_TARGET,
 	PGRAFT_HA_PROBLEMS,
-	PGRAFT_HA_LIMITS
+	PGRAFT_HA_LIMITS,
+	/* since the level PGRAFT_SINCE_PATIENCE */
+	PGRAFT_HA_TIMEOUTS,
+	PGRAFT_HA_FORGIVE,
+	PGRAFT_HA_AILMENT,
+	PGRAFT_HA_RESIGN,
+	PGRAFT_HA_OUTAGE
 } PgraftHaCommandKind;
+
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_OUTAGE
 
 /* The reason of an epoch, where members do something else because of it. */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
@@ -308,6 +367,8 @@ typedef struct PgraftHaMemberCommand
 typedef struct PgraftHaBeginEpochCommand
 {
 	bool		forced;			/* also while the cluster is paused */
+	int			cause;			/* PgraftHaCause; none = an operator's wish */
+	int64		undetected_for; /* microseconds since the primary last worked */
 	char		reason[PGRAFT_HA_REASON_SIZE];
 } PgraftHaBeginEpochCommand;
 
@@ -458,6 +519,44 @@ typedef struct PgraftHaLimitsCommand
 	char		site[PGRAFT_HA_REASON_SIZE];
 } PgraftHaLimitsCommand;
 
+/* The primary, `member`, records its timeouts.  Other values forgive all strikes. */
+typedef struct PgraftHaTimeoutsCommand
+{
+	uint32		failover_timeout;	/* milliseconds */
+	uint32		stall_timeout;
+} PgraftHaTimeoutsCommand;
+
+/* The primary has worked for a while, so one strike is forgiven. */
+typedef struct PgraftHaForgiveCommand
+{
+	uint32		strikes;		/* of the document: a copy forgives no other */
+} PgraftHaForgiveCommand;
+
+/* The leader records what keeps `member` from working as the primary. */
+typedef struct PgraftHaAilmentCommand
+{
+	int			ailment;		/* PgraftHaCause; none = it has recovered */
+} PgraftHaAilmentCommand;
+
+/*
+ * The primary, `member`, is sick.  It is fenced, and acknowledges nothing of this epoch any
+ * more.  Begins epoch + 1, in which the report of one member with its last acknowledged commit
+ * suffices.  This is no report: a server whose disk hangs does not know where its WAL will end.
+ */
+typedef struct PgraftHaResignCommand
+{
+	int			ailment;		/* PgraftHaCause */
+	uint32		successor;		/* has every acknowledged commit, as it seems */
+	uint64		acknowledged_lsn;	/* see PgraftHaDocument */
+	int64		sick_for;		/* microseconds */
+} PgraftHaResignCommand;
+
+/* A member has seen the outage before this epoch last longer than the history says. */
+typedef struct PgraftHaOutageCommand
+{
+	int64		duration;		/* microseconds */
+} PgraftHaOutageCommand;
+
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -488,6 +587,11 @@ typedef struct PgraftHaCommand
 		PgraftHaSwitchoverTargetCommand switchover_target;
 		PgraftHaProblemsCommand problems;
 		PgraftHaLimitsCommand limits;
+		PgraftHaTimeoutsCommand timeouts;
+		PgraftHaForgiveCommand forgive;
+		PgraftHaAilmentCommand ailment;
+		PgraftHaResignCommand resign;
+		PgraftHaOutageCommand outage;
 	}			as;				/* the one that is named like the kind */
 } PgraftHaCommand;
 
@@ -511,6 +615,20 @@ extern PgraftHaVerdict pgraft_ha_document_apply(PgraftHaDocument *document,
 
 /* Whether the reports suffice for every sync set in force. */
 extern bool pgraft_ha_reports_suffice(const PgraftHaDocument *document);
+
+/*
+ * Whether WAL of `wal_epoch` up to `lsn` has every acknowledged commit, if the last one of the
+ * newest promoted primary ends at `acknowledged_lsn` (0 = it has acknowledged none).
+ */
+extern bool pgraft_ha_has_acknowledged(const PgraftHaDocument *document, uint64 acknowledged_lsn,
+									   uint64 wal_epoch, uint64 lsn);
+
+/*
+ * Return the timeouts in force, in milliseconds: what the primary has recorded, doubled for each
+ * strike.  The caller's own setting applies until a primary has recorded one.
+ */
+extern raft_time pgraft_ha_failover_timeout(const PgraftHaDocument *document, raft_time own);
+extern raft_time pgraft_ha_stall_timeout(const PgraftHaDocument *document, raft_time own);
 
 /* Whom the reports choose; 0 = nobody. */
 extern uint32 pgraft_ha_choose(const PgraftHaDocument *document);
@@ -579,6 +697,8 @@ typedef enum PgraftHaVoucher
 extern PgraftHaVoucher pgraft_ha_voucher(const PgraftHaDocument *document,
 										 const PgraftHaMember *member);
 
+/* Both return NULL if there is no such data member. */
+extern const PgraftHaMember *pgraft_ha_known_member(const PgraftHaDocument *document, uint32 id);
 extern PgraftHaMember *pgraft_ha_find_member(PgraftHaDocument *document, uint32 id);
 extern const PgraftHaEpoch *pgraft_ha_find_epoch(const PgraftHaDocument *document,
 												 uint64 epoch);

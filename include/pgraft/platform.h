@@ -17,7 +17,32 @@
 #ifndef PGRAFT_PLATFORM_H
 #define PGRAFT_PLATFORM_H
 
-#ifdef FRONTEND
+#if defined(PGRAFT_STRICT_C89)
+
+/*
+ * scripts/lint compiles src/document and src/policy this way, too.  That proves that they are
+ * C89, and need no more of PostgreSQL than these names.
+ */
+#include <stddef.h>
+#include <string.h>
+
+typedef unsigned char bool;
+typedef unsigned int uint32;
+typedef unsigned long uint64;
+typedef long int64;
+
+#define true 1
+#define false 0
+#define inline __inline__
+#define INT64CONST(x) (x##L)
+#define UINT64CONST(x) (x##UL)
+#define Max(x, y) ((x) > (y) ? (x) : (y))
+#define Min(x, y) ((x) < (y) ? (x) : (y))
+#define lengthof(array) (sizeof(array) / sizeof((array)[0]))
+#define StaticAssertDecl(condition, text) extern void static_assertion(int fails[(condition) ? 1 : -1])
+extern size_t strlcpy(char *to, const char *from, size_t size);
+
+#elif defined(FRONTEND)
 #include "postgres_fe.h"
 #else
 #include "postgres.h"

@@ -113,6 +113,7 @@ typedef struct PgraftMemberStatus
 								 * our connection */
 	int			level;			/* the greatest that it can read (version.h) */
 	char		release[PGRAFT_RELEASE_SIZE];	/* "" = not known */
+	raft_time	election_timeout;	/* its setting; 0 = not known */
 	int			has_net;		/* boolean: false for this member itself */
 	PgraftNetPeerStats net;
 } PgraftMemberStatus;

@@ -34,6 +34,8 @@ enum PgraftLevels
 	PGRAFT_SINCE_LEVELS = 1,	/* 1.0.0: a member stops at an entry that it
 								 * cannot read, and does not skip it */
 	PGRAFT_SINCE_LIMITS,		/* 1.0.0: members say what they are not for */
+	PGRAFT_SINCE_PATIENCE,		/* timeouts, ailments and causes are in the
+								 * document; a sick primary resigns */
 	PGRAFT_LEVELS_END			/* new ones go before this line */
 };
 

@@ -19,6 +19,8 @@
  *	- If that one is not to lead (limits.c), another is chosen only if n - k reports
  *	  of each set say no more than its own: one of these has the commit, so it has
  *	  the commit, too.
+ *	- A primary that resigns says where its last acknowledged commit ends, and acknowledges
+ *	  nothing afterwards.  One report that reaches so far suffices then (sickness.c).
  *
  * A chosen primary that dies before PROMOTED may have promoted itself: its WAL
  * of that epoch then holds nothing acknowledged.  If it reports to a later
@@ -35,6 +37,8 @@
  *-------------------------------------------------------------------------
  */
 #include "pgraft/platform.h"
+
+#include "pgraft/version.h"
 
 #include "internal.h"
 
@@ -77,33 +81,41 @@ static PgraftHaVerdict apply_force(PgraftHaDocument *document,
 								   const PgraftHaCommand *command, const char **why);
 static void member_is_gone(PgraftHaDocument *document, uint32 id);
 
+/* In the order of PgraftHaCommandKind. */
 static const Transition transitions[] = {
-	[PGRAFT_HA_MEMBER] = {"member", ANY_PHASE, false, false, false, apply_member},
-	[PGRAFT_HA_FORGET] = {"forget", ANY_PHASE, false, true, false, apply_forget},
-	[PGRAFT_HA_BEGIN_EPOCH] = {"begin_epoch", ANY_PHASE, true, false, false, apply_begin},
-	[PGRAFT_HA_REPORT] = {"report", IN(PGRAFT_HA_SEALING), true, true, false, apply_report},
-	[PGRAFT_HA_PROMOTED] = {"promoted", IN(PGRAFT_HA_ASSIGNED), true, true, true, apply_promoted},
-	[PGRAFT_HA_SYNC_BEGIN] = {"sync_begin", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_sync_begin},
-	[PGRAFT_HA_SYNC_END] = {"sync_end", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_sync_end},
-	[PGRAFT_HA_MEMBER_STATE] = {"member_state", AFTER_FIRST, true, true, false, apply_member_state},
-	[PGRAFT_HA_SWITCHOVER] = {"switchover", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_switchover},
-	[PGRAFT_HA_DEMOTED] = {"demoted", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_demoted},
-	[PGRAFT_HA_SWITCHOVER_ABORT] = {"switchover_abort", IN(PGRAFT_HA_SEALING) | IN(PGRAFT_HA_DRAINING), true, false, false, pgraft_ha_apply_abort},
-	[PGRAFT_HA_PAUSE] = {"pause", ANY_PHASE, false, false, false, apply_pause},
-	[PGRAFT_HA_RESUME] = {"resume", ANY_PHASE, false, false, false, apply_pause},
-	[PGRAFT_HA_FORCE] = {"force", AFTER_FIRST, true, true, false, apply_force},
-	[PGRAFT_HA_DRAINED] = {"drained", IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_drained},
-	[PGRAFT_HA_POSITIONS] = {"positions", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_positions},
-	[PGRAFT_HA_MODE] = {"mode", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_mode},
-	[PGRAFT_HA_ACCEPT_LAG] = {"accept_lag", IN(PGRAFT_HA_SEALING), true, false, false, pgraft_ha_apply_accept_lag},
-	[PGRAFT_HA_SCHEDULE] = {"schedule", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_schedule},
-	[PGRAFT_HA_CANCEL_SCHEDULE] = {"cancel_schedule", ANY_PHASE, false, false, false, pgraft_ha_apply_cancel_schedule},
-	[PGRAFT_HA_SWITCHOVER_TARGET] = {"switchover_target", IN(PGRAFT_HA_DRAINING), true, true, false, pgraft_ha_apply_switchover_target},
-	[PGRAFT_HA_PROBLEMS] = {"problems", ANY_PHASE, false, true, false, pgraft_ha_apply_problems},
-	[PGRAFT_HA_LIMITS] = {"limits", ANY_PHASE, false, true, false, pgraft_ha_apply_limits}
+	{NULL, 0, false, false, false, NULL},
+	{"member", ANY_PHASE, false, false, false, apply_member},
+	{"forget", ANY_PHASE, false, true, false, apply_forget},
+	{"begin_epoch", ANY_PHASE, true, false, false, apply_begin},
+	{"report", IN(PGRAFT_HA_SEALING), true, true, false, apply_report},
+	{"promoted", IN(PGRAFT_HA_ASSIGNED), true, true, true, apply_promoted},
+	{"sync_begin", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_sync_begin},
+	{"sync_end", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_sync_end},
+	{"member_state", AFTER_FIRST, true, true, false, apply_member_state},
+	{"switchover", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_switchover},
+	{"demoted", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_demoted},
+	{"switchover_abort", IN(PGRAFT_HA_SEALING) | IN(PGRAFT_HA_DRAINING), true, false, false, pgraft_ha_apply_abort},
+	{"pause", ANY_PHASE, false, false, false, apply_pause},
+	{"resume", ANY_PHASE, false, false, false, apply_pause},
+	{"force", AFTER_FIRST, true, true, false, apply_force},
+	{"drained", IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_drained},
+	{"positions", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_positions},
+	{"mode", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_mode},
+	{"accept_lag", IN(PGRAFT_HA_SEALING), true, false, false, pgraft_ha_apply_accept_lag},
+	{"schedule", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_schedule},
+	{"cancel_schedule", ANY_PHASE, false, false, false, pgraft_ha_apply_cancel_schedule},
+	{"switchover_target", IN(PGRAFT_HA_DRAINING), true, true, false, pgraft_ha_apply_switchover_target},
+	{"problems", ANY_PHASE, false, true, false, pgraft_ha_apply_problems},
+	{"limits", ANY_PHASE, false, true, false, pgraft_ha_apply_limits},
+	{"timeouts", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_timeouts},
+	{"forgive", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_forgive},
+	{"ailment", AFTER_FIRST, false, true, false, pgraft_ha_apply_ailment},
+	{"resign", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_resign},
+	{"outage", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_outage}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
+StaticAssertDecl(N_KINDS == PGRAFT_HA_LAST_KIND + 1, "each kind needs a transition");
 
 const char *
 pgraft_ha_command_name(int kind)
@@ -129,6 +141,11 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 	if (command->kind < PGRAFT_HA_MEMBER || command->kind >= N_KINDS)
 	{
 		*why = "this release does not know the command";
+		return PGRAFT_HA_REFUSED;
+	}
+	if (command->kind >= PGRAFT_HA_TIMEOUTS && document->level < PGRAFT_SINCE_PATIENCE)
+	{
+		*why = "the cluster does not have the level of the command";
 		return PGRAFT_HA_REFUSED;
 	}
 	transition = &transitions[command->kind];
@@ -293,6 +310,8 @@ member_is_gone(PgraftHaDocument *document, uint32 id)
 		pgraft_ha_end_switchover(document);
 	if (document->force_target == id)
 		document->force_target = 0;
+	if (document->successor == id)
+		document->successor = 0;
 	if (document->scheduled_target == id)
 		pgraft_ha_end_schedule(document);
 }
@@ -340,6 +359,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 {
 	bool		forced = command->as.begin_epoch.forced;
 	const char *reason = command->as.begin_epoch.reason;
+	int			cause = command->as.begin_epoch.cause;
 
 	if (document->phase == PGRAFT_HA_NONE)
 	{
@@ -348,7 +368,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 			*why = "there is no such data member";
 			return PGRAFT_HA_REFUSED;
 		}
-		pgraft_ha_begin_epoch(document, command, reason);
+		pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_FIRST, reason);
 		pgraft_ha_assign(document, command->member);
 
 		/* nobody else may be chosen before it says what it has */
@@ -366,7 +386,11 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 		*why = "an epoch is being begun already";
 		return PGRAFT_HA_STALE;
 	}
-	pgraft_ha_begin_epoch(document, command, reason);
+	if (cause <= PGRAFT_HA_CAUSE_NONE || cause > PGRAFT_HA_LAST_CAUSE)
+		cause = PGRAFT_HA_CAUSE_OPERATOR;
+	pgraft_ha_begin_epoch(document, command, cause, reason);
+	if (document->level >= PGRAFT_SINCE_PATIENCE)
+		pgraft_ha_current_entry(document)->duration += Max(command->as.begin_epoch.undetected_for, 0);
 	*why = "a new epoch begins: the members seal themselves and report";
 	return PGRAFT_HA_DONE;
 }
@@ -445,6 +469,8 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 		document->sync_generation++;
 	}
 	document->force_target = 0;
+	document->resigned = false;
+	document->acknowledged_lsn = 0;
 	pgraft_ha_inherit_archive(document, member);
 	pgraft_ha_end_switchover(document);
 	pgraft_ha_include_primary(document, &document->sync, document->primary);
@@ -465,7 +491,8 @@ apply_force(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 {
 	const char *reason = command->as.force.reason;
 
-	pgraft_ha_begin_epoch(document, command, reason[0] != '\0' ? reason : "forced by an operator");
+	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR,
+						  reason[0] != '\0' ? reason : "forced by an operator");
 	document->force_target = command->member;
 	*why = "a new epoch begins: an operator has chosen the primary and accepts what is lost";
 	return PGRAFT_HA_DONE;

@@ -80,5 +80,11 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 	if (document->scheduled_at == 0 ? document->scheduled_target != 0 :
 		document->phase != PGRAFT_HA_STEADY)
 		return "a switchover is scheduled only while there is a primary";
+	if (document->strikes > PGRAFT_HA_MAX_STRIKES)
+		return "the strikes are within their limit";
+	if (document->successor != 0 && (!document->resigned || document->phase != PGRAFT_HA_SEALING))
+		return "a successor is awaited only after a resignation";
+	if (document->resigned ? document->primary_epoch == document->epoch : document->acknowledged_lsn != 0)
+		return "a resignation ends with the next promotion";
 	return NULL;
 }

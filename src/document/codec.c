@@ -16,8 +16,7 @@
  * Pure functions over bytes, no allocation.  Each value has one encoding: decode accepts
  * exactly what encode writes, but for slots that a kind of command does not use.
  *
- * Integers are little-endian.  A text is its length in 2 bytes and the bytes,
- * of which none is zero.  A sync set is k and n in 1 byte each, then n ids in
+ * Integers and texts are as in fields.h.  A sync set is k and n in 1 byte each, then n ids in
  * 4 bytes each, ascending; one with the bit PGRAFT_HA_GONE may occur twice.
  *
  * Command, format 1
@@ -80,6 +79,12 @@
  *	1	limits					1	sites
  *	text site
  *
+ * Since level PGRAFT_SINCE_PATIENCE, then
+ *	4	failover_timeout		4	stall_timeout
+ *	1	strikes					1	resigned, 0 or 1
+ *	4	successor				8	acknowledged_lsn
+ *	1	ailment of each member; then 1 for the cause of each epoch
+ *
  * There is no checksum: log records, frames and snapshots carry theirs.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -91,7 +96,7 @@
  */
 #include "pgraft/platform.h"
 
-#include "pgraft/bytes.h"
+#include "pgraft/fields.h"
 #include "pgraft/ha_document.h"
 #include "pgraft/version.h"
 
@@ -104,9 +109,9 @@
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE)
-#define EPOCH_BYTES (86 + 2 + PGRAFT_HA_REASON_SIZE)
-#define DOCUMENT_BYTES (128 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 1)
+#define EPOCH_BYTES (87 + 2 + PGRAFT_HA_REASON_SIZE)
+#define DOCUMENT_BYTES (128 + 22 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
@@ -160,6 +165,8 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_MEMBER, member.fingerprint, reason)},
 	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.forced, forced)},
 	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.reason, reason)},
+	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.cause, port)},
+	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.undetected_for, patience)},
 	PLACES_OF_WAL(PGRAFT_HA_REPORT, report.wal),
 	{PLACE(PGRAFT_HA_REPORT, report.replay_time, patience)},
 	{PLACE(PGRAFT_HA_PROMOTED, promoted.timeline, timeline)},
@@ -193,28 +200,23 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_PROBLEMS, problems.problems, reason)},
 	{PLACE(PGRAFT_HA_LIMITS, limits.limits, port)},
 	{PLACE(PGRAFT_HA_LIMITS, limits.sites, state)},
-	{PLACE(PGRAFT_HA_LIMITS, limits.site, reason)}
+	{PLACE(PGRAFT_HA_LIMITS, limits.site, reason)},
+	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.failover_timeout, port)},
+	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.stall_timeout, timeline)},
+	{PLACE(PGRAFT_HA_FORGIVE, forgive.strikes, port)},
+	{PLACE(PGRAFT_HA_AILMENT, ailment.ailment, port)},
+	{PLACE(PGRAFT_HA_RESIGN, resign.ailment, port)},
+	{PLACE(PGRAFT_HA_RESIGN, resign.successor, timeline)},
+	{PLACE(PGRAFT_HA_RESIGN, resign.acknowledged_lsn, lsn)},
+	{PLACE(PGRAFT_HA_RESIGN, resign.sick_for, patience)},
+	{PLACE(PGRAFT_HA_OUTAGE, outage.duration, patience)}
 };
 
-/* Reads until something is wrong; from then on every value is 0. */
-typedef struct Reader
-{
-	const unsigned char *data;
-	size_t		left;
-	bool		good;
-} Reader;
-
-static unsigned char *put_u8(unsigned char *out, unsigned int value);
-static unsigned char *put_u32(unsigned char *out, uint32 value);
-static unsigned char *put_u64(unsigned char *out, uint64 value);
-static unsigned char *put_text(unsigned char *out, const char *text);
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
 static unsigned char *put_member(unsigned char *out, const PgraftHaMember *member);
 static unsigned char *put_epoch(unsigned char *out, const PgraftHaEpoch *entry);
-static unsigned int take_u8(Reader *reader, unsigned int limit);
-static uint32 take_u32(Reader *reader);
-static uint64 take_u64(Reader *reader);
-static void take_text(Reader *reader, char *text, size_t size);
+static unsigned char *put_patience(unsigned char *out, const PgraftHaDocument *document);
+static void take_patience(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member);
 static void take_epoch(Reader *reader, PgraftHaEpoch *entry);
@@ -302,7 +304,7 @@ pgraft_ha_command_encode(const PgraftHaCommand *command, unsigned char *buffer)
 bool
 pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data, size_t length)
 {
-	Reader		reader = {data, length, true};
+	Reader		reader = begin_reading(data, length);
 	unsigned int format;
 	Slots		slots;
 	int			i;
@@ -310,7 +312,7 @@ pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data, si
 	memset(command, 0, sizeof(*command));
 	memset(&slots, 0, sizeof(slots));
 	format = take_u8(&reader, COMMAND_FORMAT_POSITIONS + PGRAFT_LEVEL);
-	command->kind = (int) take_u8(&reader, PGRAFT_HA_LIMITS);
+	command->kind = (int) take_u8(&reader, PGRAFT_HA_LAST_KIND);
 	command->level = (int) Max(format, COMMAND_FORMAT_POSITIONS) - COMMAND_FORMAT_POSITIONS;
 	if (!reader.good || format != format_of_command(command))
 		return false;
@@ -387,6 +389,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_u8(out, (unsigned int) document->members[i].sites);
 		out = put_text(out, document->members[i].site);
 	}
+	if (document->level >= PGRAFT_SINCE_PATIENCE)
+		out = put_patience(out, document);
 	return (size_t) (out - buffer);
 }
 
@@ -394,7 +398,7 @@ bool
 pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 						  size_t length)
 {
-	Reader		reader = {data, length, true};
+	Reader		reader = begin_reading(data, length);
 	unsigned int format = take_u8(&reader, DOCUMENT_FORMAT + PGRAFT_LEVEL);
 	int			i;
 
@@ -441,6 +445,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		member->sites = (int) take_u8(&reader, PGRAFT_HA_SITES_OTHER);
 		take_text(&reader, member->site, sizeof(member->site));
 	}
+	if (document->level >= PGRAFT_SINCE_PATIENCE)
+		take_patience(&reader, document);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 
@@ -530,6 +536,41 @@ take_epoch(Reader *reader, PgraftHaEpoch *entry)
 }
 
 static unsigned char *
+put_patience(unsigned char *out, const PgraftHaDocument *document)
+{
+	int			i;
+
+	out = put_u32(out, document->failover_timeout);
+	out = put_u32(out, document->stall_timeout);
+	out = put_u8(out, document->strikes);
+	out = put_u8(out, document->resigned ? 1 : 0);
+	out = put_u32(out, document->successor);
+	out = put_u64(out, document->acknowledged_lsn);
+	for (i = 0; i < document->n_members; i++)
+		out = put_u8(out, (unsigned int) document->members[i].ailment);
+	for (i = 0; i < document->n_history; i++)
+		out = put_u8(out, (unsigned int) document->history[i].cause);
+	return out;
+}
+
+static void
+take_patience(Reader *reader, PgraftHaDocument *document)
+{
+	int			i;
+
+	document->failover_timeout = take_u32(reader);
+	document->stall_timeout = take_u32(reader);
+	document->strikes = take_u8(reader, PGRAFT_HA_MAX_STRIKES);
+	document->resigned = take_u8(reader, 1) != 0;
+	document->successor = take_u32(reader);
+	document->acknowledged_lsn = take_u64(reader);
+	for (i = 0; i < document->n_members; i++)
+		document->members[i].ailment = (int) take_u8(reader, PGRAFT_HA_LAST_CAUSE);
+	for (i = 0; i < document->n_history; i++)
+		document->history[i].cause = (int) take_u8(reader, PGRAFT_HA_LAST_CAUSE);
+}
+
+static unsigned char *
 put_set(unsigned char *out, const PgraftHaSyncSet *set)
 {
 	int			i;
@@ -558,102 +599,4 @@ take_set(Reader *reader, PgraftHaSyncSet *set)
 	}
 	if (set->n == 0 ? set->k != 0 : set->k >= set->n)
 		reader->good = false;
-}
-
-static unsigned char *
-put_text(unsigned char *out, const char *text)
-{
-	size_t		length = strlen(text);
-
-	out = put_u8(out, (unsigned int) (length & 0xFF));
-	out = put_u8(out, (unsigned int) (length >> 8));
-	memcpy(out, text, length);
-	return out + length;
-}
-
-static void
-take_text(Reader *reader, char *text, size_t size)
-{
-	size_t		length = take_u8(reader, 0xFF);
-
-	length |= (size_t) take_u8(reader, 0xFF) << 8;
-	if (!reader->good || length >= size || length > reader->left ||
-		memchr(reader->data, '\0', length) != NULL)
-	{
-		reader->good = false;
-		return;
-	}
-	memcpy(text, reader->data, length);
-	text[length] = '\0';
-	reader->data += length;
-	reader->left -= length;
-}
-
-static unsigned char *
-put_u8(unsigned char *out, unsigned int value)
-{
-	*out = (unsigned char) value;
-	return out + 1;
-}
-
-static unsigned char *
-put_u32(unsigned char *out, uint32 value)
-{
-	pgraft_put_u32(out, value);
-	return out + 4;
-}
-
-static unsigned char *
-put_u64(unsigned char *out, uint64 value)
-{
-	pgraft_put_u64(out, value);
-	return out + 8;
-}
-
-static unsigned int
-take_u8(Reader *reader, unsigned int limit)
-{
-	unsigned int value;
-
-	if (!reader->good || reader->left < 1 || reader->data[0] > limit)
-	{
-		reader->good = false;
-		return 0;
-	}
-	value = reader->data[0];
-	reader->data++;
-	reader->left--;
-	return value;
-}
-
-static uint32
-take_u32(Reader *reader)
-{
-	uint32		value;
-
-	if (!reader->good || reader->left < 4)
-	{
-		reader->good = false;
-		return 0;
-	}
-	value = pgraft_get_u32(reader->data);
-	reader->data += 4;
-	reader->left -= 4;
-	return value;
-}
-
-static uint64
-take_u64(Reader *reader)
-{
-	uint64		value;
-
-	if (!reader->good || reader->left < 8)
-	{
-		reader->good = false;
-		return 0;
-	}
-	value = pgraft_get_u64(reader->data);
-	reader->data += 8;
-	reader->left -= 8;
-	return value;
 }

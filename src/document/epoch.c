@@ -19,16 +19,24 @@
 #define REPLAY_TIME_LONG 1000000	/* microseconds; less does not matter
 									 * beside priority */
 
+typedef enum Choice
+{
+	ALL_MEMBERS,
+	CANDIDATES,					/* those that may lead */
+	HEALTHY_CANDIDATES			/* and have no ailment */
+} Choice;
+
 static bool has_what_counts(const PgraftHaDocument *document, const PgraftHaMember *member,
 							const PgraftHaMember *best);
-static const PgraftHaMember *find_best(const PgraftHaDocument *document, bool may_lead);
+static bool has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member);
+static const PgraftHaMember *find_best(const PgraftHaDocument *document, Choice among);
 static uint32 choose_successor(const PgraftHaDocument *document);
 static bool is_spare(const PgraftHaDocument *document, const PgraftHaMember *member);
 static bool takes_long(const PgraftHaMember *member);
 
 void
 pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command,
-					  const char *reason)
+					  int cause, const char *reason)
 {
 	PgraftHaEpoch entry;
 	int			i;
@@ -43,10 +51,12 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 	entry.old_primary = document->old_primary;
 	strlcpy(entry.reason, reason, sizeof(entry.reason));
 	pgraft_ha_push_history(document, &entry);
+	pgraft_ha_note_cause(document, cause);
 
 	document->phase = PGRAFT_HA_SEALING;
 	document->primary = 0;
 	document->force_target = 0;
+	document->successor = 0;
 	pgraft_ha_end_switchover(document);
 	pgraft_ha_end_schedule(document);
 	for (i = 0; i < document->n_members; i++)
@@ -86,6 +96,7 @@ pgraft_ha_assign(PgraftHaDocument *document, uint32 id)
 
 	document->phase = PGRAFT_HA_ASSIGNED;
 	document->primary = id;
+	document->successor = 0;
 	entry->new_primary = id;
 	entry->base_epoch = member->wal_epoch;
 	entry->base_lsn = member->lsn;
@@ -106,21 +117,35 @@ pgraft_ha_choose(const PgraftHaDocument *document)
 		best = pgraft_ha_known_member(document, document->force_target);
 		return best != NULL && best->reported ? best->id : 0;
 	}
-	if (!pgraft_ha_reports_suffice(document))
-		return 0;
 	if (document->switchover_from != 0)
-		return choose_successor(document);
-	best = find_best(document, true);
-	return best != NULL && pgraft_ha_lacks_nothing(document, best) ? best->id : 0;
+		return pgraft_ha_reports_suffice(document) ? choose_successor(document) : 0;
+	best = pgraft_ha_known_member(document, document->successor);
+	if (best != NULL && !best->reported)
+		return 0;
+	if (!has_every_commit(document, best))
+		best = find_best(document, HEALTHY_CANDIDATES);
+	if (!has_every_commit(document, best))
+		best = find_best(document, CANDIDATES);
+	return has_every_commit(document, best) ? best->id : 0;
+}
+
+/* Whether the reports, or the word of a primary that has resigned, prove it.  False for NULL. */
+static bool
+has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member)
+{
+	return member != NULL &&
+		(pgraft_ha_lacks_nothing(document, member) ||
+		 (document->resigned &&
+		  pgraft_ha_has_acknowledged(document, document->acknowledged_lsn, member->wal_epoch, member->lsn)));
 }
 
 /*
- * Of those that reported, or only of those of them that may lead; NULL = there is none.
+ * Returns the best of those members that have reported; NULL = there is none.
  * What only a delayed member outside the sets has was never acknowledged, and is not worth
  * waiting for its replay.
  */
 static const PgraftHaMember *
-find_best(const PgraftHaDocument *document, bool may_lead)
+find_best(const PgraftHaDocument *document, Choice among)
 {
 	const PgraftHaMember *best = NULL;
 	int			i;
@@ -130,7 +155,8 @@ find_best(const PgraftHaDocument *document, bool may_lead)
 		const PgraftHaMember *member = &document->members[i];
 
 		if (member->reported && !is_spare(document, member) &&
-			(!may_lead || pgraft_ha_may_lead(document, member)) &&
+			(among == ALL_MEMBERS || pgraft_ha_may_lead(document, member)) &&
+			(among != HEALTHY_CANDIDATES || member->ailment == PGRAFT_HA_CAUSE_NONE) &&
 			pgraft_ha_is_better(document, member, best))
 			best = member;
 	}
@@ -141,7 +167,7 @@ find_best(const PgraftHaDocument *document, bool may_lead)
 static uint32
 choose_successor(const PgraftHaDocument *document)
 {
-	const PgraftHaMember *best = find_best(document, false);
+	const PgraftHaMember *best = find_best(document, ALL_MEMBERS);
 	const PgraftHaMember *other = NULL;
 	int			i;
 
@@ -206,6 +232,8 @@ pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
 	if (b == NULL)
 		return true;
 	order = pgraft_ha_compare_reports(a, b);
+	if (order == 0)
+		order = (b->ailment != PGRAFT_HA_CAUSE_NONE) - (a->ailment != PGRAFT_HA_CAUSE_NONE);
 	if (order == 0)
 		order = (int) b->delayed - (int) a->delayed;
 	if (order == 0)

@@ -4,7 +4,8 @@
  *	  What the files of the cluster document share, and nobody else sees.
  *
  *		apply.c			table of transitions
- *		switchover.c, mode.c, sync.c, health.c, limits.c	what their commands change
+ *		switchover.c, mode.c, sync.c, health.c, limits.c,
+ *		patience.c, sickness.c	what their commands change
  *		epoch.c			when an epoch begins, whom it gets
  *		history.c		epochs of the past, and whose WAL fits
  *		sets.c, members.c	looking things up
@@ -89,6 +90,30 @@ extern PgraftHaVerdict pgraft_ha_apply_limits(PgraftHaDocument *document,
 											  const PgraftHaCommand *command,
 											  const char **why);
 
+/* ---- patience.c ---- */
+extern PgraftHaVerdict pgraft_ha_apply_timeouts(PgraftHaDocument *document,
+												const PgraftHaCommand *command,
+												const char **why);
+extern PgraftHaVerdict pgraft_ha_apply_forgive(PgraftHaDocument *document,
+											   const PgraftHaCommand *command,
+											   const char **why);
+
+/* ---- sickness.c ---- */
+extern PgraftHaVerdict pgraft_ha_apply_ailment(PgraftHaDocument *document,
+											   const PgraftHaCommand *command,
+											   const char **why);
+extern PgraftHaVerdict pgraft_ha_apply_resign(PgraftHaDocument *document,
+											  const PgraftHaCommand *command,
+											  const char **why);
+
+/* ---- causes.c ---- */
+extern PgraftHaVerdict pgraft_ha_apply_outage(PgraftHaDocument *document,
+											  const PgraftHaCommand *command,
+											  const char **why);
+
+/* Records the cause of the epoch that has just begun, and counts a strike for it. */
+extern void pgraft_ha_note_cause(PgraftHaDocument *document, int cause);
+
 /* ---- epoch.c ---- */
 /* > 0: a has more than b */
 extern int	pgraft_ha_compare_reports(const PgraftHaMember *a, const PgraftHaMember *b);
@@ -102,7 +127,7 @@ extern void pgraft_ha_assign(PgraftHaDocument *document, uint32 id);
 
 /* To SEALING of the next one. */
 extern void pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command,
-								  const char *reason);
+								  int cause, const char *reason);
 
 /* While sealing: assigns the primary if the reports say who it is. */
 extern bool pgraft_ha_settle(PgraftHaDocument *document);
@@ -112,9 +137,6 @@ extern void pgraft_ha_end_schedule(PgraftHaDocument *document);
 /* ---- members.c ---- */
 /* The primary was known to have that at that time. */
 extern void pgraft_ha_note_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time);
-
-/* NULL = no such data member */
-extern const PgraftHaMember *pgraft_ha_known_member(const PgraftHaDocument *document, uint32 id);
 
 /* ---- sets.c ---- */
 /* Makes a set contain a primary that has everything. */

@@ -125,7 +125,7 @@ pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *lag)
 
 	*lag = 0;
 	if (document->phase != PGRAFT_HA_SEALING || document->mode != PGRAFT_HA_ASYNC ||
-		document->force_target != 0 || document->switchover_from != 0 ||
+		document->force_target != 0 || document->switchover_from != 0 || document->successor != 0 ||
 		document->sync.k > 0 || document->next_sync.k > 0)
 		return 0;
 	for (i = 0; i < document->n_members; i++)

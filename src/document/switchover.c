@@ -179,12 +179,13 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
 	   const char *reason, int64 stopped_for, const char **why)
 {
 	bool		planned = document->phase == PGRAFT_HA_DRAINING;
+	int			cause = planned ? PGRAFT_HA_CAUSE_SWITCHOVER : PGRAFT_HA_CAUSE_RESTARTED;
 	uint32		target = document->switchover_target;
 	int64		patience = document->switchover_patience;
 	PgraftHaMember *member;
 
-	pgraft_ha_begin_epoch(document, command, planned ? "switchover" :
-						  reason[0] != '\0' ? reason : "the primary was restarted");
+	pgraft_ha_begin_epoch(document, command, cause,
+						  !planned && reason[0] != '\0' ? reason : pgraft_ha_cause_text(cause));
 	if (planned)
 	{
 		document->switchover_target = target;

@@ -193,6 +193,7 @@ serve(void)
 		(void) pgraft_ha_finish_promotion(false);
 	pgraft_ha_admit_members(&here->document);
 	pgraft_ha_watch_sync(&here->document);
+	pgraft_ha_release_commits();
 	report_members();
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_watch_archive();

@@ -35,7 +35,7 @@ static bool is_complete(void);
 static void recognize_wal(TimeLineID timeline, bool complete);
 static bool waits_for_last_wal(void);
 static long seal_and_report(void);
-static bool lets_others_report(void);
+static bool lets_others_report(const PgraftHaMember *me);
 static int64 replay_time(void);
 static long promote(void);
 static void hurry_replay(void);
@@ -185,15 +185,18 @@ waits_for_last_wal(void)
 /*
  * A member that has the most WAL and cannot promote itself would be chosen for ever, if its
  * report and one other suffice.  So after its second failure it reports later than others,
- * one of whom may have as much.  Mode async waits longer than that for reports.
+ * one of whom may have as much.  So does a member with an ailment.  Mode async waits longer
+ * than that for reports.
  */
 static bool
-lets_others_report(void)
+lets_others_report(const PgraftHaMember *me)
 {
-	int			failed = pgraft_ha_times_failed(&here->document, (uint32) pgraft_node_id);
+	int			failed = pgraft_ha_times_failed(&here->document, me->id);
+	long long	delay = Min(failed - 1, MAX_HOLD) * (long long) pgraft_election_timeout;
 
-	return failed > 1 && here->document.force_target != (uint32) pgraft_node_id &&
-		pgraft_ha_elapsed_ms() < Min(failed - 1, MAX_HOLD) * (long long) pgraft_election_timeout;
+	if (me->ailment != PGRAFT_HA_CAUSE_NONE && here->document.switchover_target != me->id)
+		delay = Max(delay, pgraft_election_timeout / 4);
+	return here->document.force_target != me->id && pgraft_ha_elapsed_ms() < delay;
 }
 
 static long
@@ -223,7 +226,7 @@ seal_and_report(void)
 		return CALM_MS;
 	}
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, "waiting for the choice of a primary");
-	if (me == NULL || me->reported || pgraft_ha_pauses_at("report") || lets_others_report())
+	if (me == NULL || me->reported || pgraft_ha_pauses_at("report") || lets_others_report(me))
 		return NEAR_MS;
 	pgraft_ha_note_position(here->local.lsn, true);
 	memset(&command, 0, sizeof(command));
@@ -539,6 +542,7 @@ report_demotion(void)
 	{
 		memset(&command, 0, sizeof(command));
 		command.kind = PGRAFT_HA_BEGIN_EPOCH;
+		command.as.begin_epoch.cause = PGRAFT_HA_CAUSE_RESTARTED;
 		strlcpy(command.as.begin_epoch.reason, "the primary was replaced by older data",
 				sizeof(command.as.begin_epoch.reason));
 		(void) pgraft_ha_try_propose(&command);

@@ -212,15 +212,19 @@ extern uint64 pgraft_ha_wal_size(void);
 /* Each turn, after pgraft_ha_apply_sync(): max_slot_wal_keep_size. */
 extern void pgraft_ha_watch_space(const PgraftHaDocument *document);
 
-/* ---- sync_quorum.c ---- */
+/* ---- standby_names.c ---- */
 /* Brings synchronous_standby_names to what the document wants; true = in force. */
 extern bool pgraft_ha_apply_sync(const PgraftHaDocument *document);
 
-/* On the primary: changes of the sync set. */
-extern void pgraft_ha_watch_sync(const PgraftHaDocument *document);
-
 /* Whether somebody has overridden synchronous_standby_names for some seconds. */
 extern bool pgraft_ha_sync_is_overridden(void);
+
+/* On the primary, each turn: ends the wait of commits that enough standbys have. */
+extern void pgraft_ha_release_commits(void);
+
+/* ---- sync_quorum.c ---- */
+/* On the primary: changes of the sync set. */
+extern void pgraft_ha_watch_sync(const PgraftHaDocument *document);
 extern bool pgraft_ha_is_followed(const PgraftHaDocument *document, XLogRecPtr fork);
 
 /* ---- limits.c ---- */

@@ -105,16 +105,21 @@ after_transaction(XactEvent event, void *arg)
 	 */
 	if (ProcDiePending)
 		InterruptPending = true;
-	if (whereToSendOutput != DestRemote || RecoveryInProgress() || !SyncRepRequested())
+	if (RecoveryInProgress() || !SyncRepRequested())
 		return;
 	if (event == XACT_EVENT_COMMIT)
 	{
 		/* a reader that pruned a page has written WAL, but nothing to lose */
-		if (TransactionIdIsValid(GetTopTransactionIdIfAny()) && wrote_wal() &&
-			!wait_for_members(XactLastCommitEnd, wait_mode(true)))
+		if (!TransactionIdIsValid(GetTopTransactionIdIfAny()) || !wrote_wal())
+			return;
+
+		/* a background worker has no client, but others can see its commit */
+		if (whereToSendOutput != DestRemote)
+			(void) pgraft_ha_is_confirmed(XactLastCommitEnd, wait_mode(true));
+		else if (!wait_for_members(XactLastCommitEnd, wait_mode(true)))
 			withhold_answer();
 	}
-	else
+	else if (whereToSendOutput == DestRemote)
 	{
 		XLogRecPtr	flushed = GetFlushRecPtr(NULL);
 		int			mode = wait_mode(false);

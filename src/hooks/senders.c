@@ -42,6 +42,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/policy.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 
@@ -62,6 +63,7 @@ static void end_older(pid_t older, uint64 newer);
 static uint64 sender_at(int place);
 static void forget_sender(int code, Datum arg);
 static XLogRecPtr position_of(uint32 member, int wait_mode);
+static bool standbys_have(XLogRecPtr lsn, int wait_mode);
 
 static char *standby = NULL;	/* pgraft.standby: member:secret */
 static emit_log_hook_type previous_log_hook = NULL;
@@ -356,11 +358,29 @@ pgraft_ha_set_awaited(const PgraftHaSyncSet *awaited)
 }
 
 /*
- * Only positions greater than the newest confirmed one need a look.  What another set has
- * confirmed before counts, because a change of sets waits for all of that.
+ * A primary that resigns first says so, and then reads what it has acknowledged.  This function
+ * does both in the other order.  So the primary's word covers each commit that passes here.
  */
 bool
 pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode)
+{
+	uint64		newest;
+
+	if (!standbys_have(lsn, wait_mode))
+		return false;
+	newest = pg_atomic_read_u64(&pgraft_ha_shared->acknowledged);
+	while (newest < lsn && !pg_atomic_compare_exchange_u64(&pgraft_ha_shared->acknowledged, &newest, lsn))
+		;
+	pg_memory_barrier();
+	return pg_atomic_read_u32(&pgraft_ha_shared->resignation) == PGRAFT_RESIGNATION_NONE;
+}
+
+/*
+ * Only positions greater than the newest confirmed one need a look.  What another set has
+ * confirmed before counts, because a change of sets waits for all of that.
+ */
+static bool
+standbys_have(XLogRecPtr lsn, int wait_mode)
 {
 	pg_atomic_uint64 *newest = &pgraft_ha_shared->confirmed[wait_mode];
 	XLogRecPtr	have[PGRAFT_HA_MAX_MEMBERS];	/* greatest first */

@@ -40,6 +40,7 @@
 /* PostgreSQL's launcher for subscriptions comes first, then "pgraft consensus" and "pgraft ha". */
 #define WORKERS 3
 #define HTTP_WORKERS 2			/* the service, and a change that it makes */
+#define MAX_TIMEOUT_MS (3600 * 1000)
 #define SLOT_DIR "pg_replslot"
 
 typedef enum PgraftMode
@@ -48,6 +49,7 @@ typedef enum PgraftMode
 	PGRAFT_MODE_HA
 } PgraftMode;
 
+static void define_timeouts(void);
 static void raise_low_settings(void);
 static void raise_to(const char *name, int value, int needed);
 static int	count_slots(void);
@@ -67,6 +69,8 @@ int			pgraft_synchronous_standbys = 1;
 int			pgraft_synchronous_mode = PGRAFT_HA_QUORUM;
 int			pgraft_maximum_lag = 1024 * 1024;
 int			pgraft_failover_priority = 0;
+int			pgraft_failover_timeout = 3000;
+int			pgraft_stall_timeout = 10000;
 char	   *pgraft_postgres_address = NULL;
 char	   *pgraft_on_role_change = NULL;
 int			pgraft_on_role_change_timeout = 10000;
@@ -98,9 +102,29 @@ static const char *const pauses[] = {
 	"sync_begin", "sync_barrier", "sync_end"
 };
 
+static void
+define_timeouts(void)
+{
+	DefineCustomIntVariable("pgraft.failover_timeout",
+							"Sets how long the primary may be silent before another member replaces it.",
+							"At least pgraft.election_timeout applies.  If set to zero, a silent primary is replaced as soon as a majority has noticed it.  The primary's setting applies.",
+							&pgraft_failover_timeout,
+							3000, 0, MAX_TIMEOUT_MS,
+							PGC_SIGHUP, GUC_UNIT_MS,
+							NULL, NULL, NULL);
+	DefineCustomIntVariable("pgraft.stall_timeout",
+							"Sets how long the primary may be unable to work before another member replaces it.",
+							"This covers a hung disk or postmaster, an unreachable PostgreSQL port, and a full disk.  The primary's setting applies.",
+							&pgraft_stall_timeout,
+							10000, 1000, MAX_TIMEOUT_MS,
+							PGC_SIGHUP, GUC_UNIT_MS,
+							NULL, NULL, NULL);
+}
+
 void
 pgraft_ha_define_settings(void)
 {
+	define_timeouts();
 	DefineCustomEnumVariable("pgraft.mode",
 							 "Sets whether pgraft also decides which server is the PostgreSQL primary.",
 							 "With \"ha\", every start enters standby mode, and the cluster promotes one server.",

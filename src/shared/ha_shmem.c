@@ -34,6 +34,7 @@
 
 #define RIVAL_MS 30000			/* members greet more often than that */
 
+static void init_policy(void);
 static int64 clock_us(clockid_t clock);
 
 PgraftHaShared *pgraft_ha_shared = NULL;
@@ -72,6 +73,7 @@ pgraft_ha_create_shmem(void)
 		for (i = 0; i < (int) lengthof(pgraft_ha_shared->confirmed); i++)
 			pg_atomic_init_u64(&pgraft_ha_shared->confirmed[i], 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->others_may_decide, 0);
+		init_policy();
 		pg_atomic_init_u64(&pgraft_ha_shared->open_epoch, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->upstream_epoch, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->waiting_receiver, 0);
@@ -99,6 +101,22 @@ pgraft_ha_create_shmem(void)
 		SpinLockInit(&pgraft_ha_shared->latch_lock);
 	}
 	LWLockRelease(AddinShmemInitLock);
+}
+
+static void
+init_policy(void)
+{
+	pg_atomic_init_u32(&pgraft_ha_shared->resignation, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->superseded, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->replaceable, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->wait_limit, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->keeps_standbys, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->ailment, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->unreached, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->asks_primary, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->standbys_late, 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged, 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->primary_heard, 0);
 }
 
 /*

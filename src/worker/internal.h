@@ -66,6 +66,7 @@ typedef struct PgraftPeerContact
 	int			level;			/* the greatest that this process can read; 0
 								 * also if it has not said so */
 	char		release[PGRAFT_RELEASE_SIZE];	/* the same */
+	raft_time	election_timeout;	/* as it has said last; 0 = it has not */
 } PgraftPeerContact;
 
 typedef struct PgraftNode
@@ -259,7 +260,7 @@ extern void pgraft_room_note(PgraftNode *node, raft_id peer, uint64 bytes);
 extern void pgraft_room_find_smallest(PgraftNode *node);
 
 /* ---- level.c ---- */
-#define PGRAFT_LEVEL_BYTES (4 + PGRAFT_RELEASE_SIZE)
+#define PGRAFT_LEVEL_BYTES (4 + PGRAFT_RELEASE_SIZE + 4)
 
 /* Writes what this member can read, for the message of room.c; returns the bytes. */
 extern size_t pgraft_level_encode(unsigned char *buffer);

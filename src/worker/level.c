@@ -42,8 +42,10 @@ static void raise_level(PgraftNode *node, const struct raft_status *status, int 
  *
  *	 0	4	the greatest level that the sender can read
  *	 4		its release, as text
+ *		1	NUL; older senders end before it
+ *		4	its election timeout in milliseconds, which limits leases
  *
- * A newer sender may add a NUL and more data.
+ * A newer sender may add more data.
  * ----------------------------------------------------------------
  */
 
@@ -51,18 +53,23 @@ size_t
 pgraft_level_encode(unsigned char *buffer)
 {
 	pgraft_put_u32(buffer, (uint32) (pgraft_hold_level ? pgraft_cluster_level() : pgraft_readable_level));
-	memcpy(buffer + 4, PGRAFT_VERSION, strlen(PGRAFT_VERSION));
-	return 4 + strlen(PGRAFT_VERSION);
+	memcpy(buffer + 4, PGRAFT_VERSION, sizeof(PGRAFT_VERSION));
+	pgraft_put_u32(buffer + 4 + sizeof(PGRAFT_VERSION), (uint32) pgraft_election_timeout);
+	return 4 + sizeof(PGRAFT_VERSION) + 4;
 }
 
 void
 pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *request)
 {
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
+	const unsigned char *end;
 	char	   *c;
 
 	if (request->length < 4)
 		return;
+	end = memchr(request->data + 4, '\0', request->length - 4);
+	if (end != NULL && request->data + request->length - end > 4)
+		contact->election_timeout = pgraft_get_u32(end + 1);
 	contact->level = (int) Min(pgraft_get_u32(request->data), PG_INT16_MAX);
 	memset(contact->release, 0, sizeof(contact->release));
 	memcpy(contact->release, request->data + 4,

@@ -1,0 +1,90 @@
+/*-------------------------------------------------------------------------
+ *
+ * causes.c
+ *	  Why epochs began, and for how long clients had no primary.
+ *
+ * Pure like apply.c.  Below the level PGRAFT_SINCE_PATIENCE no cause is recorded, because a
+ * snapshot would not have it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/document/causes.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/version.h"
+
+#include "internal.h"
+
+/* In the order of PgraftHaCause. */
+static const struct
+{
+	const char *name;
+	const char *text;
+}			causes[] = {
+	{"unknown", ""},
+	{"first", "the first primary"},
+	{"switchover", "switchover"},
+	{"operator", "forced by an operator"},
+	{"dead", PGRAFT_HA_PROCESS_GONE},
+	{"restarted", "the primary was restarted"},
+	{"removed", "the primary is no longer a member"},
+	{"not_promoted", "the chosen primary was not promoted in time"},
+	{"silent", "the primary was silent"},
+	{"worker_hangs", "the primary's consensus worker did not answer"},
+	{"disk_hangs", "the primary's disk did not answer"},
+	{"postmaster_hangs", "the primary's postmaster did not answer"},
+	{"unreachable", "the primary's PostgreSQL port was unreachable"},
+	{"no_space", "the primary's disk was full"}
+};
+
+StaticAssertDecl(lengthof(causes) == PGRAFT_HA_LAST_CAUSE + 1, "each cause needs a name");
+
+const char *
+pgraft_ha_cause_name(int cause)
+{
+	return causes[cause > 0 && cause <= PGRAFT_HA_LAST_CAUSE ? cause : 0].name;
+}
+
+const char *
+pgraft_ha_cause_text(int cause)
+{
+	return causes[cause > 0 && cause <= PGRAFT_HA_LAST_CAUSE ? cause : 0].text;
+}
+
+bool
+pgraft_ha_is_ailment(int cause)
+{
+	return cause >= PGRAFT_HA_CAUSE_DISK_HANGS && cause <= PGRAFT_HA_LAST_CAUSE;
+}
+
+/* An epoch that came to nothing hands on the time before it: clients have waited since then. */
+void
+pgraft_ha_note_cause(PgraftHaDocument *document, int cause)
+{
+	PgraftHaEpoch *entry = pgraft_ha_current_entry(document);
+	const PgraftHaEpoch *before = pgraft_ha_find_epoch(document, document->epoch - 1);
+
+	if (document->level < PGRAFT_SINCE_PATIENCE)
+		return;
+	entry->cause = cause;
+	if (before != NULL && !before->promoted)
+		entry->duration = before->duration;
+	else if (cause >= PGRAFT_HA_CAUSE_SILENT && document->strikes < PGRAFT_HA_MAX_STRIKES)
+		document->strikes++;
+}
+
+PgraftHaVerdict
+pgraft_ha_apply_outage(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+{
+	PgraftHaEpoch *entry = pgraft_ha_current_entry(document);
+
+	(void) why;
+	if (command->as.outage.duration <= entry->duration)
+		return PGRAFT_HA_UNCHANGED;
+	entry->duration = command->as.outage.duration;
+	return PGRAFT_HA_DONE;
+}

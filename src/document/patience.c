@@ -1,0 +1,61 @@
+/*-------------------------------------------------------------------------
+ *
+ * patience.c
+ *	  The timeouts of the cluster: how long it waits for a silent or a sick primary.
+ *
+ * Pure like apply.c.  The primary records its settings, so that every leader waits equally long.
+ * Each strike (causes.c) doubles both timeouts.  A cluster in which the trouble follows the
+ * primary therefore stops moving it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/document/patience.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+PgraftHaVerdict
+pgraft_ha_apply_timeouts(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+{
+	const PgraftHaTimeoutsCommand *said = &command->as.timeouts;
+
+	if (said->stall_timeout == 0)
+	{
+		*why = "the stall timeout is missing";
+		return PGRAFT_HA_REFUSED;
+	}
+	if (document->failover_timeout == said->failover_timeout &&
+		document->stall_timeout == said->stall_timeout)
+		return PGRAFT_HA_UNCHANGED;
+	document->failover_timeout = said->failover_timeout;
+	document->stall_timeout = said->stall_timeout;
+	document->strikes = 0;
+	*why = "the primary's failover timeout and stall timeout apply";
+	return PGRAFT_HA_DONE;
+}
+
+PgraftHaVerdict
+pgraft_ha_apply_forgive(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+{
+	if (document->strikes == 0 || document->strikes != command->as.forgive.strikes)
+		return PGRAFT_HA_UNCHANGED;
+	document->strikes--;
+	*why = "the primary has been stable: the raised timeouts are halved";
+	return PGRAFT_HA_DONE;
+}
+
+raft_time
+pgraft_ha_failover_timeout(const PgraftHaDocument *document, raft_time own)
+{
+	return (document->stall_timeout != 0 ? document->failover_timeout : own) << document->strikes;
+}
+
+raft_time
+pgraft_ha_stall_timeout(const PgraftHaDocument *document, raft_time own)
+{
+	return (document->stall_timeout != 0 ? document->stall_timeout : own) << document->strikes;
+}

@@ -1,0 +1,78 @@
+/*-------------------------------------------------------------------------
+ *
+ * sickness.c
+ *	  Members that answer but cannot work as the primary, and a primary that resigns.
+ *
+ * Pure like apply.c.
+ *
+ * Why one report suffices after a resignation: the primary has every commit that was acknowledged
+ * before its promotion, and says where the last one of its own ends.  A member that has its WAL
+ * up to there has all of them.  If it has acknowledged none, the WAL that it was chosen with
+ * is enough.  So a new primary that no standby ever reached can be replaced, too.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/document/sickness.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+PgraftHaVerdict
+pgraft_ha_apply_ailment(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+{
+	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
+	int			ailment = command->as.ailment.ailment;
+
+	if (ailment != PGRAFT_HA_CAUSE_NONE && !pgraft_ha_is_ailment(ailment))
+	{
+		*why = "this release does not know the ailment";
+		return PGRAFT_HA_REFUSED;
+	}
+	if (member->ailment == ailment)
+		return PGRAFT_HA_UNCHANGED;
+	member->ailment = ailment;
+	*why = ailment == PGRAFT_HA_CAUSE_NONE ? "a member can work as the primary again" :
+		"a member cannot work as the primary: see pgraft_health";
+	(void) pgraft_ha_settle(document);
+	return PGRAFT_HA_DONE;
+}
+
+/* Also applies while the cluster is paused: the primary has stopped, and cannot take that back. */
+PgraftHaVerdict
+pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+{
+	const PgraftHaResignCommand *said = &command->as.resign;
+
+	if (!pgraft_ha_is_ailment(said->ailment))
+	{
+		*why = "this release does not know the ailment";
+		return PGRAFT_HA_REFUSED;
+	}
+	pgraft_ha_find_member(document, command->member)->ailment = said->ailment;
+	pgraft_ha_begin_epoch(document, command, said->ailment, pgraft_ha_cause_text(said->ailment));
+	pgraft_ha_current_entry(document)->duration = Max(said->sick_for, 0);
+	document->resigned = true;
+	document->acknowledged_lsn = said->acknowledged_lsn;
+	if (pgraft_ha_known_member(document, said->successor) != NULL)
+		document->successor = said->successor;
+	*why = "a new epoch begins: the primary cannot work, and has resigned";
+	return PGRAFT_HA_DONE;
+}
+
+bool
+pgraft_ha_has_acknowledged(const PgraftHaDocument *document, uint64 acknowledged_lsn,
+						   uint64 wal_epoch, uint64 lsn)
+{
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, document->primary_epoch);
+
+	if (entry == NULL)
+		return false;
+	if (wal_epoch == entry->epoch)
+		return lsn >= Max(acknowledged_lsn, entry->fork_lsn);
+	return acknowledged_lsn == 0 && entry->base_epoch != 0 && entry->base_lsn != 0 &&
+		wal_epoch == entry->base_epoch && lsn >= entry->base_lsn;
+}
