@@ -80,6 +80,11 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 	if (document->scheduled_at == 0 ? document->scheduled_target != 0 :
 		document->phase != PGRAFT_HA_STEADY)
 		return "a switchover is scheduled only while there is a primary";
+	for (i = 0; i < document->n_members; i++)
+	{
+		if (document->members[i].ailment != PGRAFT_HA_CAUSE_NONE && !pgraft_ha_is_ailment(document->members[i].ailment))
+			return "each ailment of a member is a known one";
+	}
 	if (document->strikes > PGRAFT_HA_MAX_STRIKES)
 		return "the strikes are within their limit";
 	if (document->successor != 0 && (!document->resigned || document->phase != PGRAFT_HA_SEALING))

@@ -57,7 +57,7 @@ pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *comman
 	pgraft_ha_current_entry(document)->duration = Max(said->sick_for, 0);
 	document->resigned = true;
 	document->acknowledged_lsn = said->acknowledged_lsn;
-	if (pgraft_ha_known_member(document, said->successor) != NULL)
+	if (said->successor != command->member && pgraft_ha_known_member(document, said->successor) != NULL)
 		document->successor = said->successor;
 	*why = "a new epoch begins: the primary cannot work, and has resigned";
 	return PGRAFT_HA_DONE;

@@ -26,6 +26,7 @@ typedef enum FieldType
 	MODE,
 	STATE,
 	SITES,
+	CAUSE,
 	KEPT						/* "ID:LSN,ID:LSN" */
 } FieldType;
 
@@ -53,6 +54,8 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_MEMBER, member, system_identifier, U64),
 	FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch, forced, FLAG),
+	FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch, cause, CAUSE),
+	FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch, undetected_for, I64),
 	FIELD(PGRAFT_HA_REPORT, report, wal, WAL),
 	FIELD(PGRAFT_HA_REPORT, report, replay_time, I64),
 	FIELD(PGRAFT_HA_PROMOTED, promoted, timeline, U32),
@@ -85,7 +88,16 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_PROBLEMS, problems, problems, SHORT_TEXT),
 	FIELD(PGRAFT_HA_LIMITS, limits, limits, U32),
 	FIELD(PGRAFT_HA_LIMITS, limits, site, SHORT_TEXT),
-	FIELD(PGRAFT_HA_LIMITS, limits, sites, SITES)
+	FIELD(PGRAFT_HA_LIMITS, limits, sites, SITES),
+	FIELD(PGRAFT_HA_TIMEOUTS, timeouts, failover_timeout, U32),
+	FIELD(PGRAFT_HA_TIMEOUTS, timeouts, stall_timeout, U32),
+	FIELD(PGRAFT_HA_FORGIVE, forgive, strikes, U32),
+	FIELD(PGRAFT_HA_AILMENT, ailment, ailment, CAUSE),
+	FIELD(PGRAFT_HA_RESIGN, resign, ailment, CAUSE),
+	FIELD(PGRAFT_HA_RESIGN, resign, successor, U32),
+	FIELD(PGRAFT_HA_RESIGN, resign, acknowledged_lsn, U64),
+	FIELD(PGRAFT_HA_RESIGN, resign, sick_for, I64),
+	FIELD(PGRAFT_HA_OUTAGE, outage, duration, I64)
 };
 
 static int	find_kind(const char *name);
@@ -97,6 +109,7 @@ static const Field *first_field(int kind);
 static bool set_field(PgraftHaCommand *command, const Field *field, const char *value);
 static bool read_number(const char **text, uint64 *number);
 static bool read_name(const char *text, const char *(*name_of) (int), int *value);
+static const char *name_of_cause(int cause);
 static bool read_kept(const char *text, PgraftHaPositionsCommand *positions);
 
 const char *
@@ -164,7 +177,8 @@ comes_from_primary(int kind)
 {
 	return kind == PGRAFT_HA_PROMOTED || kind == PGRAFT_HA_SYNC_BEGIN ||
 		kind == PGRAFT_HA_SYNC_END || kind == PGRAFT_HA_DEMOTED || kind == PGRAFT_HA_DRAINED ||
-		kind == PGRAFT_HA_POSITIONS || kind == PGRAFT_HA_MODE;
+		kind == PGRAFT_HA_POSITIONS || kind == PGRAFT_HA_MODE || kind == PGRAFT_HA_TIMEOUTS ||
+		kind == PGRAFT_HA_RESIGN;
 }
 
 static void
@@ -319,6 +333,8 @@ set_field(PgraftHaCommand *command, const Field *field, const char *value)
 			return read_name(value, pgraft_ha_member_state_name, place);
 		case SITES:
 			return read_name(value, pgraft_ha_sites_name, place);
+		case CAUSE:
+			return read_name(value, name_of_cause, place);
 		case KEPT:
 			return read_kept(value, &command->as.positions);
 	}
@@ -361,6 +377,12 @@ read_name(const char *text, const char *(*name_of) (int), int *value)
 		return false;
 	*value = (int) number;
 	return true;
+}
+
+static const char *
+name_of_cause(int cause)
+{
+	return cause == PGRAFT_HA_CAUSE_NONE ? "none" : cause <= PGRAFT_HA_LAST_CAUSE ? pgraft_ha_cause_name(cause) : "?";
 }
 
 /* Timeline and tag are those of the epoch's promotion unless they are given. */

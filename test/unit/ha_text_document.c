@@ -34,6 +34,7 @@ static void list_items(const PgraftHaDocument *document, Items *items);
 static void list_reports(const PgraftHaDocument *document, Items *items);
 static void list_members(const PgraftHaDocument *document, Items *items);
 static void list_switchover(const PgraftHaDocument *document, Items *items);
+static void list_patience(const PgraftHaDocument *document, Items *items);
 static Item *add(Items *items, const char *name);
 static void add_text(Items *items, const char *name, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
@@ -93,6 +94,8 @@ ha_text_of_history(const PgraftHaEpoch *entry, char *text)
 {
 	text[0] = '\0';
 	append(text, "\"%s\", %u to %u", entry->reason, entry->old_primary, entry->new_primary);
+	if (entry->cause != PGRAFT_HA_CAUSE_NONE)
+		append(text, " (%s)", pgraft_ha_cause_name(entry->cause));
 	if (entry->base_lsn != 0)
 		append(text, " with %llu/%llu", (unsigned long long) entry->base_epoch,
 			   (unsigned long long) entry->base_lsn);
@@ -128,7 +131,21 @@ list_items(const PgraftHaDocument *document, Items *items)
 			 document->wanted_k, (unsigned long long) document->maximum_lag);
 	if (document->primary_lsn != 0)
 		add_text(items, "primary at", "%llu", (unsigned long long) document->primary_lsn);
+	list_patience(document, items);
 	list_members(document, items);
+}
+
+static void
+list_patience(const PgraftHaDocument *document, Items *items)
+{
+	if (document->stall_timeout != 0)
+		add_text(items, "timeouts", "%u %u", document->failover_timeout, document->stall_timeout);
+	if (document->strikes != 0)
+		add_text(items, "strikes", "%u", document->strikes);
+	if (document->resigned)
+		add_text(items, "resignation", "at %llu", (unsigned long long) document->acknowledged_lsn);
+	if (document->successor != 0)
+		add_text(items, "successor", "%u", document->successor);
 }
 
 static void
@@ -198,6 +215,9 @@ list_members(const PgraftHaDocument *document, Items *items)
 		snprintf(name, sizeof(name), "%u limits", member->id);
 		add_text(items, name, "%u site=\"%s\" sites=%s", member->limits, member->site,
 				 pgraft_ha_sites_name(member->sites));
+		items->items[items->n - 1].of_member = true;
+		snprintf(name, sizeof(name), "%u ailment", member->id);
+		add_text(items, name, "%s", member->ailment != 0 ? pgraft_ha_cause_name(member->ailment) : "none");
 		items->items[items->n - 1].of_member = true;
 		snprintf(name, sizeof(name), "%u says", member->id);
 		add_text(items, name, "\"%s\"", member->problems);

@@ -149,7 +149,41 @@ static const Sample samples[] = {
 	.site = "site"}},
 	"01170002 a0a1a2a3 00000000 c0c1c2c3 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
-	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 00000000040073697465"}
+	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 00000000040073697465"},
+	{{.kind = PGRAFT_HA_TIMEOUTS, COMMON, .level = PGRAFT_SINCE_PATIENCE,
+	.as.timeouts = {PORT, TIMELINE}},
+	"05180000 a0a1a2a3 00000000 c0c1c2c3 d0d1d2d3 "
+	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
+	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 000000000000"},
+	{{.kind = PGRAFT_HA_FORGIVE, COMMON, .level = PGRAFT_SINCE_PATIENCE,
+	.as.forgive = {PORT}},
+	"05190000 a0a1a2a3 00000000 c0c1c2c3 00000000 "
+	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
+	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 000000000000"},
+	{{.kind = PGRAFT_HA_AILMENT, COMMON, .level = PGRAFT_SINCE_PATIENCE,
+	.as.ailment = {PRIORITY}},
+	"051a0000 a0a1a2a3 00000000 b0b1b2b3 00000000 "
+	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
+	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 000000000000"},
+	{{.kind = PGRAFT_HA_RESIGN, COMMON, .level = PGRAFT_SINCE_PATIENCE,
+	.as.resign = {.ailment = PRIORITY, .successor = TIMELINE, .acknowledged_lsn = LSN, .sick_for = PATIENCE}},
+	"051b0000 a0a1a2a3 00000000 b0b1b2b3 d0d1d2d3 "
+	"1011121314151617 2021222324252627 0000000000000000 4041424344454647 0000000000000000 "
+	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 98999a9b9c9d9e9f 000000000000"},
+	{{.kind = PGRAFT_HA_OUTAGE, COMMON, .level = PGRAFT_SINCE_PATIENCE,
+	.as.outage = {PATIENCE}},
+	"051c0000 a0a1a2a3 00000000 00000000 00000000 "
+	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
+	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 98999a9b9c9d9e9f 000000000000"}
+};
+
+/* Commands that a level has given more fields. */
+static const Sample later_samples[] = {
+	{{.kind = PGRAFT_HA_BEGIN_EPOCH, COMMON, .level = PGRAFT_SINCE_PATIENCE,
+	.as.begin_epoch = {.cause = PRIORITY, .undetected_for = PATIENCE}},
+	"05030000 a0a1a2a3 00000000 b0b1b2b3 00000000 "
+	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
+	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 98999a9b9c9d9e9f 000000000000"}
 };
 
 /* Writes the bytes as the table has them. */
@@ -413,6 +447,40 @@ test_limits(void)
 	test_damaged_document();
 }
 
+static void
+test_patience(void)
+{
+	PgraftHaCommand command;
+
+	begin_quorum(1);
+	document.level = PGRAFT_SINCE_PATIENCE;
+	command = make(PGRAFT_HA_TIMEOUTS, 1);
+	command.as.timeouts = (PgraftHaTimeoutsCommand) {PORT, TIMELINE};
+	(void) apply(command);
+	command = make(PGRAFT_HA_RESIGN, 1);
+	command.as.resign = (PgraftHaResignCommand) {PGRAFT_HA_CAUSE_NO_SPACE, 2, LSN, 7};
+	ok(apply(command) == PGRAFT_HA_DONE && document.stall_timeout == TIMELINE && document_survives(),
+	   "a document with timeouts, a strike and a resignation is read as it was written");
+	test_damaged_document();
+	document.members[0].ailment = PGRAFT_HA_CAUSE_SILENT;
+	ok(!document_survives(), "a document is refused if a member has a cause that is no ailment");
+}
+
+/* A member that restarts from a snapshot must have the same document as the others. */
+static void
+test_failover_before_patience(void)
+{
+	PgraftHaCommand command;
+
+	begin_quorum(1);
+	document.level = PGRAFT_SINCE_LIMITS;
+	command = make(PGRAFT_HA_BEGIN_EPOCH, 0);
+	command.as.begin_epoch.cause = PGRAFT_HA_CAUSE_SILENT;
+	command.as.begin_epoch.undetected_for = 7;
+	ok(apply(command) == PGRAFT_HA_DONE && document_survives(),
+	   "below its level, a failover records nothing that a snapshot would lack");
+}
+
 int
 main(void)
 {
@@ -423,6 +491,13 @@ main(void)
 		test_sample(&samples[i]);
 		test_damage(&samples[i]);
 	}
+	for (i = 0; i < (int) lengthof(later_samples); i++)
+	{
+		test_sample(&later_samples[i]);
+		test_damage(&later_samples[i]);
+	}
+	test_patience();
+	test_failover_before_patience();
 	test_levels();
 	test_unused_slots();
 	test_documents();

@@ -37,6 +37,8 @@
  * These are no commands:
  *
  *	cluster N [SET]	begins anew with N members, of which 1 is the primary of epoch 1
+ *	level N			gives the document that level (version.h); it begins without one
+ *	patience		the timeouts in force for a member whose own are 100 and 200
  *	judge WAL		what a member with that WAL must do
  *	shared WAL		up to where its WAL is also the primary's
  *	last_wal ID		whether that member may wait for the last WAL of a lost primary
@@ -81,8 +83,8 @@ typedef struct Line
 
 static Line lines[MAX_LINES];	/* of the present scenario */
 static int	n_lines;
-static bool kinds_done[PGRAFT_HA_LIMITS + 1];	/* that changed a document
-												 * somewhere */
+static bool kinds_done[PGRAFT_HA_LAST_KIND + 1];	/* that changed a document
+													 * somewhere */
 
 static void read_line(char *text, int number);
 static void split_step(Line *line);
@@ -117,9 +119,9 @@ main(int argc, char **argv)
 		return tap_done();
 
 	run_directory(directory != NULL ? directory : "test/document", rewrite);
-	for (kind = PGRAFT_HA_MEMBER; kind <= PGRAFT_HA_LIMITS && kinds_done[kind]; kind++)
+	for (kind = PGRAFT_HA_MEMBER; kind <= PGRAFT_HA_LAST_KIND && kinds_done[kind]; kind++)
 		;
-	if (!ok(kind > PGRAFT_HA_LIMITS, "each kind of command changes the document in some scenario"))
+	if (!ok(kind > PGRAFT_HA_LAST_KIND, "each kind of command changes the document in some scenario"))
 		printf("#   no scenario has \"%s\"\n", pgraft_ha_command_name(kind));
 	return tap_done();
 }
@@ -430,6 +432,11 @@ ask(const char *text, char *answer)
 		else
 			snprintf(answer, HA_TEXT_SIZE, "%u lacks %llu", id, (unsigned long long) number);
 	}
+	else if (strncmp(text, "level ", 6) == 0)
+		document.level = atoi(argument);
+	else if (strcmp(text, "patience") == 0)
+		snprintf(answer, HA_TEXT_SIZE, "%llu %llu", (unsigned long long) pgraft_ha_failover_timeout(&document, 100),
+				 (unsigned long long) pgraft_ha_stall_timeout(&document, 200));
 	else if (strncmp(text, "judge ", 6) == 0 && ha_text_to_wal(argument, &wal))
 	{
 		int			state = pgraft_ha_judge_wal(&document, wal.epoch, wal.tag, wal.timeline, wal.lsn);
