@@ -73,6 +73,7 @@ HA_SIM_OBJS = $(patsubst test/ha_sim/%.c,$(BUILD)/ha_sim/%.o,$(wildcard test/ha_
 HA_SIM = $(if $(HA_SIM_OBJS),$(BUILD)/sim/pgraft_ha_sim)
 # a client that tests, demo and benchmarks share, and that of the torture test
 WRITER = $(BUILD)/bench/writer
+SESSION = $(BUILD)/bench/session
 TORTURE_CLIENT = $(BUILD)/torture/torture_client
 # libraries that tests load into servers
 PRELOADS = $(patsubst test/preload/%.c,$(BUILD)/preload/%.so,$(wildcard test/preload/*.c))
@@ -369,7 +370,7 @@ $(BUILD)/fuzz/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(FUZZ_LINK)
 .SECONDARY: $(UNIT_TESTS:=.o) $(FUZZ_OBJS)
 
 .PHONY: build-tests unit fuzz-replay sim installcheck tap torture test-run demo-run bench bench-programs
-build-tests: all examples $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
+build-tests: all examples $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
 
 RUN_TESTS = PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" REGRESS="$(REGRESS)" TAP="$(TAP)" \
 	scripts/run-tests --seeds $(SEEDS) --first $(FIRST)
@@ -410,10 +411,10 @@ security-mutants: all
 installcheck:
 	@$(RUN_TESTS) --installed regress
 
-tap: all $(WRITER) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
+tap: all $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
 	@$(RUN_TESTS) tap
 
-torture: all $(WRITER) $(HISTORY_CHECK) $(TORTURE_CLIENT)
+torture: all $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
 	@exec env PG_CONFIG="$(PG_CONFIG)" MINUTES="$(MINUTES)" scripts/torture
 
 test-run:
@@ -451,7 +452,7 @@ $(BUILD)/bench/engine: bench/engine.c $(RAFT_LIB)
 	@$(MAKEDIR)
 	$(CC) -O2 -g $(WARNINGS) $(COPT) -Iinclude -MMD -MP -o $@ $< $(RAFT_LIB)
 
-bench-programs: $(BENCH_PROGRAMS)
+bench-programs: $(BENCH_PROGRAMS) $(PRELOADS)
 
 bench: all bench-programs
 	@PG_CONFIG="$(PG_CONFIG)" bench/run

@@ -26,6 +26,7 @@ use constant {
 	FLOOR_NUMBERS => 100,
 };
 
+# With "preload", the path of pgraft_disk_faults.so, disk() can make the disks fail.
 # Options: area, writer, servers (3), network, tls (without network), conf (text for
 # postgresql.conf), prepare (SQL for the database), later (ids of those that may join), tell (is called with the seconds and the words of each command)
 sub new
@@ -57,6 +58,7 @@ sub make_member
 	my $user = getpwuid($>);
 	my @options;
 
+	push @options, '--role', 'witness' if $server->{witness};
 	push @options, '--address', $server->{address} if $self->{network};
 	push @options, '--certificates', "$self->{directory}/tls" if $self->{tls};
 	if ($id != 1 || $from)
@@ -162,6 +164,7 @@ sub bare
 		directory => "$options{area}{directory}/$options{name}",
 		bindir => $options{area}{bindir},
 		writer => $options{writer},
+		preload => $options{preload},
 		network => $network,
 		owner => $$,
 		servers => {},
@@ -202,7 +205,40 @@ sub places
 sub at
 {
 	my ($self, $id) = @_;
-	return $self->{network} ? PgraftNamespaces::inside($self->{servers}{$id}{number}) : ();
+	my @place = $self->{network} ? PgraftNamespaces::inside($self->{servers}{$id}{number}) : ();
+
+	return @place if !$self->{preload};
+	my $control = "$self->{directory}/disk$id";
+	$self->disk($id, 'healthy') if !-e $control;
+	return (@place, 'env', "LD_PRELOAD=$self->{preload}", "PGRAFT_FAULT_CONTROL=$control",
+		"PGRAFT_FAULT_DIRECTORY=$self->{servers}{$id}{data}", 'PGRAFT_FAULT_BESIDE=.pgraft');
+}
+
+# Positions and values in struct Control of test/preload/pgraft_disk_faults.c
+my %disks = (healthy => {}, hung => { 0 => 1 }, slow => { 1 => 3000 }, hung_wal => { 13 => 1 }, full => { 3 => 2, 14 => 1 });
+
+sub disk
+{
+	my ($self, $id, $state) = @_;
+	my $file = "$self->{directory}/disk$id";
+
+	# servers have it mapped, so it must not shrink
+	open(my $out, -e $file ? '+<' : '>', $file) or die "could not write \"$file\": $!\n";
+	print $out pack('q*', map { $disks{$state}{$_} // 0 } 0 .. 511);
+	close($out);
+	return;
+}
+
+# No replication and no probe passes between this server and the other members.
+sub block_postgres_port
+{
+	my ($self, $id) = @_;
+	my $own = $self->server($id);
+	my @others = map { $self->server($_) } grep { $_ != $id } $self->ids;
+
+	$self->{network}->block_port($own->{number}, $own->{port}, map { $_->{number} } @others);
+	$self->{network}->block_port($_->{number}, $_->{port}, $own->{number}) for @others;
+	return;
 }
 
 # for us: through the socket, whatever the network is like

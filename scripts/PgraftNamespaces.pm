@@ -51,7 +51,8 @@ sub new
 	$ENV{PATH} = "$ENV{PATH}:/usr/sbin:/sbin";
 	run(qw(mount -t tmpfs tmpfs /run));
 	run(qw(ip link set lo up));
-	run(qw(ip link add bridge0 type bridge));
+	# without an address of its own, it would lose that of a port that is unplugged
+	run(qw(ip link add bridge0 address 02:00:00:00:00:fe type bridge));
 	run(qw(ip address add), address(CLIENTS) . '/24', qw(dev bridge0));
 	run(qw(ip link set bridge0 up));
 	# what a server that was taken off the bridge still sends
@@ -107,6 +108,26 @@ sub deafen
 	my @where = $to == CLIENTS ? () : inside($to);
 
 	run(@where, qw(iptables -w -A INPUT -s), join(',', map { address($_) } @from), qw(-j DROP)) if @from;
+	return;
+}
+
+# The numbers @from no longer reach that TCP port of $to.
+sub block_port
+{
+	my ($self, $to, $port, @from) = @_;
+
+	run(inside($to, qw(iptables -w -A INPUT -p tcp --dport), $port, '-s', join(',', map { address($_) } @from), qw(-j DROP)));
+	return;
+}
+
+# Drops all packets to these servers, or ends that.  One process does it, so all change at once.
+sub drop_all
+{
+	my ($self, $drops, @numbers) = @_;
+
+	open(my $tc, '|-', qw(tc -batch -)) or die "could not run tc: $!\n";
+	print $tc $drops ? "qdisc add dev member$_ root pfifo limit 0\n" : "qdisc del dev member$_ root\n" for @numbers;
+	close($tc) or die "tc failed\n";
 	return;
 }
 

@@ -9,6 +9,7 @@
  * nothing at all:
  *
  *		PGRAFT_FAULT_DIRECTORY	absolute path; files below it are concerned
+ *		PGRAFT_FAULT_BESIDE		optional; so are those below that path with this suffix
  *		PGRAFT_FAULT_CONTROL	file of the struct Control below, at least
  *								CONTROL_BYTES long, mapped by every process
  *
@@ -33,6 +34,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
@@ -62,12 +64,18 @@ typedef struct Control
 	int64_t		retried;		/* of a file that had failed before */
 	int64_t		refused;		/* writes that got ENOSPC */
 	int64_t		shortened;		/* writes that were cut */
+
+	/* written by the test, too */
+	int64_t		stall_wal;		/* as stall, for files in pg_wal alone */
+	int64_t		no_room;		/* statvfs() finds nothing free */
 } Control;
 
 static void set_up(void) __attribute__((constructor));
 static void *next_function(const char *name);
 static int	concerns(int fd);
 static int	file_name(int fd, char *path);
+static int	is_below(const char *path);
+static int	is_wal(int fd);
 static int	is_snapshot(int fd);
 static int	before_sync(int fd);
 static int	note_failed_file(int fd, int add);
@@ -78,6 +86,7 @@ static void sleep_ns(long ns);
 static volatile Control *control = NULL;
 static char directory[PATH_MAX];
 static size_t directory_length;
+static char beside[PATH_MAX];
 
 /* files whose flush has failed, in this process */
 static ino_t failed_files[FAILED_FILES];
@@ -96,6 +105,7 @@ set_up(void)
 {
 	const char *path = getenv("PGRAFT_FAULT_CONTROL");
 	const char *below = getenv("PGRAFT_FAULT_DIRECTORY");
+	const char *suffix = getenv("PGRAFT_FAULT_BESIDE");
 	void	   *mapped;
 	int			fd;
 
@@ -112,6 +122,8 @@ set_up(void)
 	strcpy(directory, below);
 	strcat(directory, "/");
 	directory_length = strlen(directory);
+	if (suffix != NULL && directory_length + strlen(suffix) < sizeof(beside))
+		strcat(strcat(strcpy(beside, below), suffix), "/");
 	fd = open(path, O_RDWR | O_CLOEXEC);
 	if (fd < 0)
 		abort();				/* a test without its faults would prove
@@ -138,15 +150,26 @@ static int
 concerns(int fd)
 {
 	char		path[PATH_MAX];
-	int			length;
 
 	if (control == NULL || fd < 0)
 		return 0;
-	length = file_name(fd, path);
+	return file_name(fd, path) > 0 && is_below(path);
+}
 
-	/* the directory itself is flushed, too */
-	return length > 0 && (size_t) length + 1 >= directory_length &&
-		memcmp(path, directory, directory_length) == 0;
+/* The path ends with a slash, so the directory itself counts, too. */
+static int
+is_below(const char *path)
+{
+	return strncmp(path, directory, directory_length) == 0 ||
+		(beside[0] != '\0' && strncmp(path, beside, strlen(beside)) == 0);
+}
+
+static int
+is_wal(int fd)
+{
+	char		path[PATH_MAX];
+
+	return file_name(fd, path) > 0 && strstr(path, "/pg_wal/") != NULL;
 }
 
 /* With a slash behind it; returns the length without that, or -1. */
@@ -205,6 +228,8 @@ before_sync(int fd)
 			sleep_ns(POLL_NS);
 		__sync_fetch_and_sub(&control->waiting, 1);
 	}
+	while (control->stall_wal && is_wal(fd))
+		sleep_ns(POLL_NS);
 	if (control->delay_ms > 0)
 		sleep_ns((long) control->delay_ms * 1000000L);
 	if (note_failed_file(fd, 0))
@@ -356,4 +381,22 @@ posix_fallocate(int fd, off_t offset, off_t length)
 	if (concerns(fd) && refuse_write(fd, offset + length))
 		return ENOSPC;
 	return real_fallocate(fd, offset, length);
+}
+
+int
+statvfs(const char *path, struct statvfs *result)
+{
+	int			(*real_statvfs) (const char *, struct statvfs *);
+	char		whole[PATH_MAX + 1];
+
+	*(void **) &real_statvfs = next_function("statvfs");
+	if (real_statvfs(path, result) != 0)
+		return -1;
+	if (control != NULL && control->no_room && realpath(path, whole) != NULL &&
+		is_below(strcat(whole, "/")))
+	{
+		result->f_bfree -= result->f_bavail;
+		result->f_bavail = 0;
+	}
+	return 0;
 }
