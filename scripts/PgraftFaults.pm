@@ -1,7 +1,8 @@
 # PgraftFaults.pm
 #
 # The faults of the torture test.  Each does its harm at once and puts what ends
-# it on $lab->{undo}; what is left is put right by PgraftTorture::settle.
+# it on $lab->{undo}; what is left is put right by PgraftTorture::settle.  It notes in
+# $lab->{states} which members it harms (PgraftProgress).
 
 package PgraftFaults;
 
@@ -16,8 +17,16 @@ use Time::HiRes qw(time usleep);
 my @faults = (
 	[ 'kill', 'kill -9 of a postmaster', 4, \&kill_postmaster ],
 	[ 'power', 'kill -9 of all processes of a server at once', 4, \&power_off ],
-	[ 'freeze', 'SIGSTOP of all processes of a server for up to 4 s', 4, \&freeze ],
-	[ 'worker', 'SIGSTOP of the consensus worker alone for up to 4 s', 2, \&freeze_worker ],
+	[ 'freeze', 'SIGSTOP of all processes of a server', 4, \&freeze ],
+	[ 'worker', 'SIGSTOP of the consensus worker alone', 2, \&freeze_worker ],
+	[ 'standbys', 'SIGSTOP of all processes of all standbys', 2, \&freeze_standbys ],
+	[ 'postmaster', 'SIGSTOP of a postmaster alone', 2, \&freeze_postmaster ],
+	[ 'receiver', 'SIGSTOP of a walreceiver', 3, \&freeze_receiver ],
+	[ 'disk', 'no flush completes on a server', 3, sub { return break_disk(@_, 'hung'); } ],
+	[ 'wal', 'no flush of WAL completes on a server', 2, sub { return break_disk(@_, 'hung_wal'); } ],
+	[ 'full', 'the disk of a server is full', 1, sub { return break_disk(@_, 'full'); } ],
+	[ 'port', "PostgreSQL's port is blocked between a server and the other members", 3, \&block_port, 'network' ],
+	[ 'link', 'one member does not hear one other', 2, \&cut_link, 'network' ],
 	[ 'crash', 'kill -9 of a backend, after which PostgreSQL reinitialises', 3, \&crash_backend ],
 	[ 'fast', 'fast shutdown', 2, sub { return shut_down(@_, 'fast'); } ],
 	[ 'immediate', 'immediate shutdown', 2, sub { return shut_down(@_, 'immediate'); } ],
@@ -77,6 +86,7 @@ sub one_of
 		$drawn -= $fault->[2];
 		next if $drawn >= 0;
 		my $whom = $fault->[3]->($lab);
+		harm($lab, 'impaired', $lab->ids) if $fault->[0] =~ /^(paused|anew|blackout|size|settings)$/;
 		$lab->{times}{ $fault->[0] }++;
 		return [ $fault->[0], $whom ];
 	}
@@ -86,10 +96,19 @@ sub one_of
 # the primary as of the last time that all was well, or now and then another
 sub victim
 {
-	my ($lab) = @_;
-	my @others = grep { $_ != $lab->{primary} } $lab->ids;
+	my ($lab, $state) = @_;
+	my $id = rand() < 0.7 ? $lab->{primary} : standby($lab);
 
-	return rand() < 0.7 ? $lab->{primary} : $others[ rand @others ];
+	harm($lab, $state // 'impaired', $id);
+	return $id;
+}
+
+sub harm
+{
+	my ($lab, $state, @ids) = @_;
+
+	$lab->{states}{$_} = $state for grep { ($lab->{states}{$_} // '') ne 'impaired' } @ids;
+	return;
 }
 
 sub standby
@@ -137,7 +156,7 @@ sub freeze
 	stop_processes($lab, $lab->processes($id)) if $lab->up($id);
 	# those that it had just started
 	stop_processes($lab, $lab->processes($id)) if $lab->up($id);
-	return on($lab, $id) . thaw_later($lab);
+	return on($lab, $id);
 }
 
 sub freeze_worker
@@ -147,7 +166,7 @@ sub freeze_worker
 	my $pid = $lab->up($id) ? $lab->worker_pid($id) : undef;
 
 	stop_processes($lab, $pid) if $pid;
-	return on($lab, $id) . thaw_later($lab);
+	return on($lab, $id);
 }
 
 sub stop_processes
@@ -159,13 +178,42 @@ sub stop_processes
 	return;
 }
 
-sub thaw_later
+sub freeze_standbys
 {
 	my ($lab) = @_;
-	my $more = rand() < 0.5 ? rand(2) : 0;
+	my @ids = grep { $_ != $lab->{primary} } $lab->ids;
 
-	push @{ $lab->{undo} }, sub { usleep(1e6 * $more); $lab->thaw_everything; };
-	return sprintf(' (+%.1f s)', $more);
+	harm($lab, 'impaired', @ids);
+	stop_processes($lab, $lab->processes($_)) for grep { $lab->up($_) } @ids;
+	return "@ids";
+}
+
+sub freeze_postmaster
+{
+	my ($lab) = @_;
+	my $id = victim($lab);
+
+	stop_processes($lab, $lab->up($id) || ());
+	return on($lab, $id);
+}
+
+sub freeze_receiver
+{
+	my ($lab) = @_;
+	my $id = standby($lab);
+
+	harm($lab, 'unreplicated', $id);
+	stop_processes($lab, $lab->ask($id, 'SELECT pid FROM pg_stat_wal_receiver') || ());
+	return on($lab, $id);
+}
+
+sub break_disk
+{
+	my ($lab, $state) = @_;
+	my $id = victim($lab);
+
+	$lab->disk($id, $state);
+	return on($lab, $id);
 }
 
 sub crash_backend
@@ -200,7 +248,6 @@ sub cut_from_all
 	my $id = victim($lab);
 
 	$lab->cut($id);
-	push @{ $lab->{undo} }, sub { $lab->heal; };
 	return on($lab, $id);
 }
 
@@ -210,8 +257,30 @@ sub cut_from_members
 	my $id = victim($lab);
 
 	$lab->cut($id, grep { $_ != $id } $lab->ids);
-	push @{ $lab->{undo} }, sub { $lab->heal; };
 	return on($lab, $id);
+}
+
+sub block_port
+{
+	my ($lab) = @_;
+	my $id = victim($lab, 'unreplicated');
+
+	$lab->block_postgres_port($id);
+	return on($lab, $id);
+}
+
+# Without the standby at one end, all others still hear each other.
+sub cut_link
+{
+	my ($lab) = @_;
+	my $id = standby($lab);
+	my @others = grep { $_ != $id } $lab->ids;
+	my @ends = ($id, $others[ rand @others ]);
+
+	@ends = reverse @ends if rand() < 0.5;
+	harm($lab, 'impaired', $id);
+	$lab->cut_one_way(@ends);
+	return "from $ends[1] to $ends[0]";
 }
 
 sub cut_one_way
@@ -229,7 +298,6 @@ sub cut_one_way
 	{
 		$lab->cut_one_way($_, $id) for @others;
 	}
-	push @{ $lab->{undo} }, sub { $lab->heal; };
 	return on($lab, $id) . ($deaf ? ' is deaf' : ' is mute');
 }
 
@@ -252,6 +320,7 @@ sub promote_by_hand
 	my ($lab) = @_;
 	my $id = standby($lab);
 
+	harm($lab, 'impaired', $id);
 	eval { $lab->run($lab->at($id), "$lab->{bindir}/pg_ctl", '-D', $lab->server($id)->{data}, '-W', 'promote') } if $lab->up($id);
 	return $id;
 }
@@ -283,7 +352,8 @@ sub end_waits
 	}
 	my $dies = rand() < 0.6;
 	$lab->kill_all($primary) if $dies && $lab->up($primary);
-	push @{ $lab->{undo} }, sub { $lab->thaw_everything; };
+	harm($lab, 'unreplicated', grep { $_ != $primary } $lab->ids);
+	harm($lab, 'impaired', $primary) if $dies;
 	return keys(%seen) . ' waits' . ($dies ? ", then power off of primary $primary" : '');
 }
 

@@ -20,6 +20,7 @@ use Scalar::Util qw(weaken);
 use PgraftFaults;
 use PgraftHaLab;
 use PgraftLife;
+use PgraftProgress;
 use PgraftVerdict;
 use PgraftWriter;
 use POSIX ();
@@ -35,6 +36,9 @@ use constant {
 	PATIENCE_SECONDS => 10,
 	SETTLE_SECONDS => 120,
 	MOST_SERVERS => 5,
+	# shorter than the defaults, for more faults a minute
+	FAILOVER_SECONDS => 2,
+	STALL_SECONDS => 4,
 	# exit status
 	INTERRUPTED => 130,
 };
@@ -47,7 +51,9 @@ CREATE FUNCTION own_epoch() RETURNS bigint LANGUAGE sql SECURITY DEFINER
 ALTER TABLE writes ADD epoch bigint DEFAULT own_epoch();
 CREATE TABLE pairs (name text, part int, epoch bigint DEFAULT own_epoch(), PRIMARY KEY (name, part));
 CREATE TABLE registers (key text PRIMARY KEY, value text);
-GRANT SELECT, INSERT, UPDATE ON writes, pairs, registers TO client
+CREATE TABLE probes (filler text);
+ALTER TABLE probes ALTER filler SET STORAGE PLAIN;
+GRANT SELECT, INSERT, UPDATE ON probes, writes, pairs, registers TO client
 SQL
 
 # Those of @known, a list of [name, what it is], that @names choose: these alone, or,
@@ -77,7 +83,8 @@ sub new
 	my @later = ($options{servers} + 1 .. MOST_SERVERS);
 	my $self = $class->SUPER::new(
 		area => $options{area}, network => $options{network}, servers => $options{servers},
-		later => \@later, name => 'torture', writer => "$options{programs}/bench/writer", prepare => "$prepare;$PgraftLife::prepare");
+		later => \@later, name => 'torture', preload => "$options{programs}/preload/pgraft_disk_faults.so",
+		writer => "$options{programs}/bench/writer", prepare => "$prepare;$PgraftLife::prepare");
 	$self->{$_} = $options{$_} for qw(programs minutes check_minutes seed only life disable);
 	$self->{patience} = PATIENCE_SECONDS;
 	$self->{segment} = 0;
@@ -141,6 +148,7 @@ sub run_all
 	{
 		$self->{failed} = 1;
 		print "\nFAILED at ", POSIX::strftime('%H:%M:%S', gmtime), " UTC, seed $self->{seed}: $@";
+		$self->repair;
 		$self->judge_primary if @{ $self->{clients} || [] } && !$self->{judging};
 	}
 	$self->print_summary;
@@ -186,10 +194,34 @@ sub start_clients
 	$self->start_client('registers', "$segment.register$_") for 1 .. REGISTER_CLIENTS;
 	$self->start_client('registers', "$segment.reader$_", '--read-only') for 1 .. READERS;
 	$self->start_client('two-phase', "$segment.two$_") for 1 .. TWO_PHASE_CLIENTS;
+	$self->query($primary, 'TRUNCATE probes');
+	$self->start_probes;
 	PgraftLife::start($self, @{ $self->{life} });
 	for my $client (grep { $_->{kind} eq 'set' } @{ $self->{clients} })
 	{
 		$self->wait_until("$client->{prefix} writes", sub { $client->acknowledged > 0 });
+	}
+	return;
+}
+
+# Each server has a client that connects for each commit, and needs a new page for it.  So a
+# hung postmaster and a full disk stop it, and no other server delays it.
+sub start_probes
+{
+	my ($self) = @_;
+	my %places = (%{ $self->{left} }, %{ $self->{servers} });
+
+	for my $id (sort keys %places)
+	{
+		local $self->{servers}{$id} = $places{$id};
+		my $probe = PgraftWriter->new(
+			program => "$self->{programs}/bench/session", file => "$self->{directory}/s$self->{segment}.probe$id", prefix => 'login',
+			options => [ 400, "INSERT INTO probes VALUES (repeat('x', 7000))" ], ports => { $places{$id}{port} => $id }, servers => [],
+			string => $self->client_connection($id) . ' target_session_attrs=read-write tcp_user_timeout=2000 keepalives_idle=1 keepalives_interval=1');
+
+		$probe->{kind} = 'probe';
+		push @{ $self->{clients} }, $probe;
+		push @{ $self->{writers} }, $probe;
 	}
 	return;
 }
@@ -205,7 +237,7 @@ sub start_client
 		program => $is_set ? $self->{writer} : "$self->{programs}/torture/torture_client",
 		file => "$self->{directory}/$prefix",
 		prefix => $prefix,
-		options => [ @options, '--pause', 10, '--connect-timeout', 200, '--answer-timeout', 1000 ],
+		options => [ @options, '--pause', 25, '--connect-timeout', 200, '--answer-timeout', 1000 ],
 		servers => [ map { [ $_, $self->client_connection($_) . " target_session_attrs=read-write application_name=$prefix" ] } $self->ids ]);
 
 	$client->{kind} = $kind;
@@ -228,26 +260,121 @@ sub one_round
 
 	$self->{undo} = [];
 	$self->{rewound} = {};
+	$self->{states} = {};
+	$self->forgive if !defined $self->{forgiven_epoch} || rand() < 0.8;
+	my $before = $self->document;
+	my $strikes = $before ? $before->{epoch} - $self->{forgiven_epoch} : PgraftProgress::MOST_STRIKES;
+
 	push @what, PgraftFaults::inflict($self);
-	if (rand() < 0.25 || $self->{wants_another})
+	if (rand() < 0.5 || $self->{wants_another})
 	{
-		usleep(rand(1_000_000));
+		rand() < 0.5 && $before ? $self->await_reaction($before) : usleep(rand(1_000_000));
 		push @what, PgraftFaults::inflict_another($self);
 	}
 	$self->{wants_another} = 0;
-	usleep(rand(2_000_000));
-	$_->() for @{ $self->{undo} };
-	my $undone = time();
-	$self->settle;
+	my $bound = PgraftProgress::bound(STALL_SECONDS, $strikes, scalar @what);
+	my $faults = join(' + ', map { "$_->[0] $_->[1]" } @what);
+	my $undone;
+
+	eval {
+		$self->hold($bound, STALL_SECONDS * 2**min($strikes, PgraftProgress::MOST_STRIKES)) if rand() < 0.6;
+		usleep(rand(2_000_000));
+		$self->repair;
+		$_->() for @{ $self->{undo} };
+		$undone = time();
+		$self->settle;
+		$self->{states} = {};
+		$self->hold($bound, 0, $self->{repaired_at});
+		1;
+	} or die "after $faults: $@";
 
 	my $outage = $self->longest_gap($start, \%seen);
 	push @{ $self->{outages}{ join(' + ', map { $_->[0] } @what) } }, $outage;
 	my @rewound = sort keys %{ $self->{rewound} };
 	printf "%7.1f s  %-62s no row for %5.0f ms, settled after %4.1f s%s\n", $start - $self->{started},
-	  join(' + ', map { "$_->[0] $_->[1]" } @what), $outage, time() - $undone, @rewound ? ", @rewound rewound" : '';
+	  $faults, $outage, time() - $undone, @rewound ? ", @rewound rewound" : '';
 	die "server @rewound had to be rewound, although nothing was done but to move the primary\n"
 	  if @rewound && !grep { $_->[0] !~ /^(switchover|calm)$/ } @what;
 	return;
+}
+
+# Another value of a timeout forgives all strikes.  So there are at most as many strikes as
+# there were epochs since then.
+sub forgive
+{
+	my ($self) = @_;
+	my $stall_ms = 1000 * STALL_SECONDS - $self->{pardons}++ % 2;
+
+	for my $id ($self->ids)
+	{
+		$self->ask($id, "ALTER SYSTEM SET pgraft.$_") for 'failover_timeout = ' . 1000 * FAILOVER_SECONDS, "stall_timeout = $stall_ms";
+		$self->ask($id, 'SELECT pg_reload_conf()');
+	}
+	$self->{forgiven_epoch} = $self->query($self->primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
+	return;
+}
+
+sub states
+{
+	my ($self) = @_;
+	return { map { $_ => $self->{states}{$_} // 'healthy' } $self->ids };
+}
+
+# The cluster document as PgraftProgress needs it, from the first member that is not impaired
+# and answers.
+sub document
+{
+	my ($self) = @_;
+
+	for my $id (grep { $self->states->{$_} ne 'impaired' } $self->ids)
+	{
+		my $row = $self->ask($id, "SELECT epoch, sync_generation, coalesce(primary_id, old_primary_id, 0), phase = 'steady',
+			sync_standbys || sync_members, next_sync_standbys || next_sync_members FROM pg_stat_pgraft_ha") or next;
+		my ($epoch, $generation, $primary, $steady, @sets) = split /\|/, $row;
+
+		return { epoch => $epoch, generation => $generation, primary => $primary, steady => $steady eq 't',
+			sets => [ grep { @$_ } map { [/(\d+)/g] } @sets ] };
+	}
+	return;
+}
+
+# Returns when a new epoch has begun or the sync set changes, or when that is overdue.
+sub await_reaction
+{
+	my ($self, $before) = @_;
+	my $end = time() + STALL_SECONDS + 1;
+
+	while (time() < $end)
+	{
+		my $now = $self->document or return;
+
+		$self->{primary} = $now->{primary} if $self->{servers}{ $now->{primary} };
+		return if grep { $now->{$_} ne $before->{$_} } qw(epoch generation);
+		usleep(50_000);
+	}
+	return;
+}
+
+# Lets the faults last until commits flow again or cannot proceed, and judges the stalls since
+# $from.  A harmed primary may still commit, so its commits count only after $detection seconds.
+sub hold
+{
+	my ($self, $bound, $detection, $from) = @_;
+	my $states = $self->states;
+	my $begun = time();
+
+	$from //= $begun;
+	while (1)
+	{
+		my $now = time();
+		my @commits = grep { $_->{outcome} eq 'ack' } map { $_->record } grep { $_->{kind} eq 'probe' } @{ $self->{clients} };
+		my $document = $self->document;
+
+		return if $document ? !PgraftProgress::could_proceed($states, $document) : %{ $self->{states} };
+		PgraftProgress::judge($from, $now, $bound, map { $_->{end} } @commits);
+		return if grep { $_->{start} > $begun + (($states->{ $_->{server} } // '') eq 'healthy' ? 0 : $detection + 1) } @commits;
+		usleep(250_000);
+	}
 }
 
 # the longest time without an acknowledged row since the round began, in ms
@@ -268,8 +395,6 @@ sub settle
 {
 	my ($self) = @_;
 
-	$self->heal if $self->{network};
-	$self->thaw_everything;
 	$self->bring_back($_) for $self->ids;
 	$self->wait_until(
 		'the cluster is not paused',
@@ -285,6 +410,7 @@ sub settle
 		$self->set_standbys($_, 1) for $self->ids;
 		$self->{standbys_changed} = 0;
 	}
+	$self->{repaired_at} = time();
 	$self->add_anew;
 	return $self->{primary} = $self->settled(SETTLE_SECONDS);
 }
@@ -396,10 +522,12 @@ sub kill_all
 	return $self->SUPER::kill_all($id);
 }
 
-sub thaw_everything
+sub repair
 {
 	my ($self) = @_;
 
+	$self->heal if $self->{network};
+	$self->disk($_, 'healthy') for $self->ids;
 	for my $pid (keys %{ $self->{stopped} })
 	{
 		kill('CONT', $pid);
@@ -532,6 +660,7 @@ sub shut_down
 	my ($self) = @_;
 
 	$self->end_supervisor($_) for $self->ids;
+	$self->disk($_, 'healthy') for $self->ids;
 	kill('CONT', $self->all_processes);
 	for my $id ($self->ids)
 	{

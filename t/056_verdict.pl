@@ -10,6 +10,7 @@ use warnings FATAL => 'all';
 
 use File::Basename qw(dirname);
 use PgraftInit;
+use PgraftProgress;
 use PgraftSql;
 use PgraftVerdict;
 use PgraftWriter;
@@ -127,6 +128,35 @@ SQL
 ok(!eval { PgraftVerdict::indexes($lab); 1; }, 'an index that lacks rows is detected');
 like($@, qr/pg_amcheck/, 'pg_amcheck reports the broken index');
 $node->stop;
+
+# ----------------------------------------------------------------
+# Progress: the states of members 1, 2, ..., of which 1 is the primary
+# ----------------------------------------------------------------
+
+my %states = (h => 'healthy', u => 'unreplicated', i => 'impaired');
+for my $case (
+	[ 'the primary is lost', 1, 'ihh', 1, [ 1, 2, 3 ] ],
+	[ 'no majority is left', 0, 'hii', 1, [ 1, 2, 3 ] ],
+	[ 'no standby receives WAL', 1, 'huu', 1, [ 1, 2, 3 ] ],
+	[ 'the lost primary committed alone', 0, 'ihh', 1, [0] ],
+	[ 'a standby that hangs may have the only copy', 0, 'iuh', 1, [ 1, 2, 3 ] ],
+	[ 'two of five are lost, and commits had three copies', 1, 'iihhh', 1, [ 2, 2 .. 5 ] ],
+	[ 'a pending set has fewer copies', 0, 'iihhh', 1, [ 2, 2 .. 5 ], [ 1, 2 .. 5 ] ],
+	[ 'a primary without replication commits alone', 1, 'uhh', 1, [0] ],
+	[ 'a member without replication is not promoted yet', 0, 'uhh', 0, [0] ])
+{
+	my ($what, $expected, $letters, $steady, @sets) = @$case;
+	my %members = map { $_ => $states{ substr($letters, $_ - 1, 1) } } 1 .. length($letters);
+
+	is(PgraftProgress::could_proceed(\%members, { primary => 1, steady => $steady, sets => \@sets }), $expected, "could proceed: $what");
+}
+is_deeply([ map { PgraftProgress::bound(4, @$_) } [ 0, 1 ], [ 0, 2 ], [ 1, 1 ], [ 5, 2 ] ], [ 18, 26, 22, 78 ], 'strikes double the timeout up to 8 times');
+is(PgraftProgress::judge(100, 130, 18, 10, 118, 200), 18, 'a stall counts only while commits could proceed');
+for my $commits ([], [119], [111], [ 101, 125 ])
+{
+	eval { PgraftProgress::judge(100, 130, 18, @$commits) };
+	like($@, qr/^no commit for \d+.0 s although commits could proceed/, "a stall is detected with commits at (@$commits)");
+}
 done_testing();
 
 sub good
