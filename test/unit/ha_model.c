@@ -9,6 +9,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "ha_model.h"
 
 #define SYSTEM_IDENTIFIER 77
@@ -34,6 +36,7 @@ void
 begin_model(void)
 {
 	pgraft_ha_document_init(&document);
+	document.level = PGRAFT_LEVEL;
 	memset(servers, 0, sizeof(servers));
 	n_writes = 0;
 	n_flight = 0;
@@ -201,6 +204,7 @@ commit_command(const PgraftHaCommand *command)
 	static unsigned int applied = 0;
 	bool		compare = ++applied % 64 == 0 || command->kind == PGRAFT_HA_ACCEPT_LAG;
 	bool		sealing = document.phase == PGRAFT_HA_SEALING;
+	uint32		successor = document.successor;
 	bool		restarted = command->kind == PGRAFT_HA_DEMOTED && document.paused &&
 		document.phase == PGRAFT_HA_STEADY;
 
@@ -230,9 +234,11 @@ commit_command(const PgraftHaCommand *command)
 		(command->kind == PGRAFT_HA_REPORT || command->kind == PGRAFT_HA_DEMOTED ||
 		 command->kind == PGRAFT_HA_DRAINED ||
 		 command->kind == PGRAFT_HA_SWITCHOVER_ABORT || command->kind == PGRAFT_HA_FORGET ||
-		 command->kind == PGRAFT_HA_MEMBER || command->kind == PGRAFT_HA_LIMITS))
+		 command->kind == PGRAFT_HA_MEMBER || command->kind == PGRAFT_HA_LIMITS ||
+		 command->kind == PGRAFT_HA_AILMENT))
 	{
-		if (sealing && document.force_target == 0 && document.switchover_from == 0)
+		if (sealing && document.force_target == 0 && document.switchover_from == 0 &&
+			document.primary != successor)
 			check_limits(pgraft_ha_find_member(&document, document.primary));
 		if (document.force_target != 0)
 			void_below = document.epoch;	/* the loss was accepted */
@@ -247,6 +253,8 @@ commit_command(const PgraftHaCommand *command)
 	recorded = Max(recorded, primary_lsn(command));
 	if (command->kind == PGRAFT_HA_SWITCHOVER)
 		totals.switchovers++;
+	if (command->kind == PGRAFT_HA_RESIGN)
+		totals.resignations++;
 	if (command->kind == PGRAFT_HA_SYNC_END)
 		totals.sync_changes++;
 }
@@ -332,6 +340,34 @@ limit_server(uint32 id, bool at_all)
 		command.as.limits.site[0] = one_in(2) ? 'a' : 'b';
 	}
 	commit_command(&command);
+}
+
+void
+fall_sick(uint32 id)
+{
+	Server	   *server = &servers[id];
+	PgraftHaCommand command;
+	uint32		successor = (uint32) below(n_servers + 1);
+	int			i;
+
+	if (!server->up || server->running_epoch == 0 || !server->leased)
+	{
+		prepare(&command, PGRAFT_HA_AILMENT, id);
+		command.as.ailment.ailment = one_in(2) ? PGRAFT_HA_CAUSE_NO_SPACE : PGRAFT_HA_CAUSE_NONE;
+		propose(&command);
+		return;
+	}
+	server->resigned = true;
+	prepare(&command, PGRAFT_HA_RESIGN, id);
+	command.epoch = server->running_epoch;
+	command.as.resign.ailment = PGRAFT_HA_CAUSE_DISK_HANGS;
+	command.as.resign.successor = successor;
+	for (i = server->fork; i < server->length; i++)
+	{
+		if (writes[server->wal[i]].acked)
+			command.as.resign.acknowledged_lsn = writes[server->wal[i]].end;
+	}
+	propose(&command);
 }
 
 void
@@ -430,7 +466,7 @@ acknowledge(uint32 id)
 	bool		by_current;
 	int			i;
 
-	if (!server->up || server->running_epoch == 0 || !server->leased || server->drained != 0)
+	if (!server->up || server->running_epoch == 0 || !server->leased || server->drained != 0 || server->resigned)
 		return;
 	by_current = server->next.n == 0 || (server->barrier == 0 && one_in(2));
 	for (i = server->fork; i < server->length; i++)

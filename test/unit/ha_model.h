@@ -60,6 +60,7 @@ typedef struct Server
 	uint64		running_tag;
 	int			fork;			/* length before the promotion */
 	bool		leased;			/* saw PROMOTED of that epoch */
+	bool		resigned;		/* acknowledges nothing of that epoch any more */
 	uint64		drained;		/* switchover for which it stopped; 0 = none */
 	PgraftHaSyncSet current;	/* what it acknowledges by: either, until
 								 * commits */
@@ -79,6 +80,7 @@ typedef struct Totals
 	uint64		rewinds;
 	uint64		cuts;			/* members that dropped the end of their WAL */
 	uint64		switchovers;
+	uint64		resignations;
 	uint64		sync_changes;
 	uint64		restarts;		/* while paused */
 	uint64		lagged;
@@ -130,6 +132,9 @@ extern void limit_server(uint32 id, bool at_all);
 
 /* A REPORT, DEMOTED or DRAINED, which say where the server's WAL ends. */
 extern void send_wal_end(int kind, uint32 id);
+
+/* A member gets or loses an ailment; a primary resigns for it. */
+extern void fall_sick(uint32 id);
 
 /* ---- replication ---- */
 extern void replicate(uint32 id);

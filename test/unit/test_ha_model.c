@@ -43,6 +43,7 @@ promote(uint32 id)
 	server->running_epoch = document.epoch;
 	server->running_tag = next_random() | 1;
 	server->leased = false;
+	server->resigned = false;
 	server->drained = 0;
 	server->timeline++;
 	append(server, document.epoch);
@@ -348,6 +349,8 @@ one_step(void)
 		change_sync_set(document.primary);
 	if (limited && document.phase == PGRAFT_HA_STEADY && document.sync.k > 0 && one_in(40))
 		lose_primary();
+	if (one_in(100))
+		fall_sick(id);
 	if (choice < 34)
 		look_at_document(id);
 	else if (choice < 52)
@@ -432,7 +435,7 @@ check_liveness(void)
 			prepare(&command, PGRAFT_HA_SWITCHOVER_ABORT, 0);
 			commit_command(&command);
 		}
-		if (document.force_target != 0 && round % 8 == 7)
+		if ((document.force_target != 0 || document.successor != 0) && round % 8 == 7)
 		{
 			/* a person takes back what cannot be */
 			prepare(&command, PGRAFT_HA_BEGIN_EPOCH, 0);
@@ -518,7 +521,7 @@ main(int argc, char **argv)
 	ok(totals.acked > (uint64) schedules && totals.promotions > (uint64) schedules / 4 &&
 	   totals.silent > 0 && totals.rewinds > 0 && totals.switchovers > 0 && totals.sync_changes > 0 &&
 	   totals.restarts > 0 && totals.cuts > 0 && totals.lagged > totals.lagged_losses &&
-	   totals.lagged_losses > 0 && totals.passed_over > 0,
+	   totals.lagged_losses > 0 && totals.passed_over > 0 && totals.resignations > 0,
 	   "the schedules went everywhere");
 	return tap_done();
 }
