@@ -292,14 +292,9 @@ drain(void)
 			strlcpy(command.as.switchover_abort.reason, reason,
 					sizeof(command.as.switchover_abort.reason));
 			(void) pgraft_ha_try_propose(&command);
-			return NEAR_MS;
-		case PGRAFT_HA_HANDOVER_DEMOTES:
 			break;
 	}
-
-	/* the report of this server is to cover all of its WAL */
-	XLogFlush(pgraft_ha_end_of_records());
-	return end_as_primary("switchover", SOON_MS);
+	return NEAR_MS;
 }
 
 /*

@@ -158,7 +158,6 @@ typedef enum PgraftHaHandover
 	PGRAFT_HA_HANDOVER_STOPS,	/* must be fenced from now on */
 	PGRAFT_HA_HANDOVER_DONE,	/* the target has everything up to *end:
 								 * DRAINED */
-	PGRAFT_HA_HANDOVER_DEMOTES, /* sessions do not end: demotion first */
 	PGRAFT_HA_HANDOVER_GIVEN_UP /* no target is there in time: see *reason */
 } PgraftHaHandover;
 

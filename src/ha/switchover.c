@@ -19,7 +19,7 @@
  *				is promoted, or at once if that one needs it as a standby
  *
  * What is written between the last look and the demotion is WAL that nobody
- * waits for: no session is left, and the fence lets nobody commit.  It makes
+ * waits for: the fence lets nobody commit, and nobody can flush.  At worst it makes
  * this server rewind, nothing is lost with it.
  *
  * What survives a crash: nothing in here; a server that comes back begins anew
@@ -55,8 +55,8 @@
 								 * replays */
 #define STILL_MS 3000			/* without any replay, though there is
 								 * something to do */
-#define SESSIONS_MS 300			/* then the demotion ends what is left of them */
-#define CATCH_UP_MS 3000		/* for the last of the WAL */
+#define SESSIONS_MS 300			/* sessions that take longer to end are left */
+#define CATCH_UP_MS 3000		/* for the last of the WAL, once it is flushed */
 
 typedef struct Handover
 {
@@ -72,6 +72,7 @@ typedef struct Handover
 	int			n_sessions;
 	XLogRecPtr	end;			/* where it ended: nothing behind it is on
 								 * disk */
+	raft_time	held_at;		/* when that end was flushed */
 	int			other_standbys; /* that follow besides the target */
 	XLogRecPtr	applied;		/* by the target, and when that changed last */
 	raft_time	moved_at;
@@ -280,6 +281,9 @@ measure_standstill(const PgraftHaDocument *document, raft_time now)
  * A commit that passed the fence before it was closed is acknowledged or ended
  * before the end of the WAL is read; with k = 0 nobody but this server has it.
  * Sessions that begin later cannot commit, so they need not be waited for.
+ *
+ * A session may be stopped, or wait for a slow disk.  The handover continues without it:
+ * hold_wal() flushes a commit record that it has inserted, and lets no later one reach the disk.
  */
 static PgraftHaHandover
 stop_and_hand_over(const PgraftHaDocument *document, raft_time now, XLogRecPtr *end)
@@ -295,9 +299,9 @@ stop_and_hand_over(const PgraftHaDocument *document, raft_time now, XLogRecPtr *
 											   (Size) MaxBackends * sizeof(pid_t));
 		handover.n_sessions = pgraft_ha_signal_sessions(handover.sessions);
 	}
-	if (pgraft_ha_count_sessions(handover.sessions, handover.n_sessions) > 0)
-		return now - handover.since >= SESSIONS_MS ?
-			PGRAFT_HA_HANDOVER_DEMOTES : PGRAFT_HA_HANDOVER_STOPS;
+	if (now - handover.since < SESSIONS_MS &&
+		pgraft_ha_count_sessions(handover.sessions, handover.n_sessions) > 0)
+		return PGRAFT_HA_HANDOVER_STOPS;
 
 	if (!hold_wal())
 		return PGRAFT_HA_HANDOVER_STOPS;
@@ -307,7 +311,7 @@ stop_and_hand_over(const PgraftHaDocument *document, raft_time now, XLogRecPtr *
 		handover.other_standbys = count_other_standbys(document);
 		return PGRAFT_HA_HANDOVER_DONE;
 	}
-	if (now - handover.since < CATCH_UP_MS)
+	if (now < handover.held_at + CATCH_UP_MS)
 		return PGRAFT_HA_HANDOVER_STOPS;
 	snprintf(handover.reason, sizeof(handover.reason), "member %u did not confirm the last WAL",
 			 document->switchover_target);
@@ -333,6 +337,7 @@ hold_wal(void)
 	XLogFlush(end);
 	LWLockAcquire(WALWriteLock, LW_EXCLUSIVE);
 	handover.end = end;
+	handover.held_at = pgraft_monotonic_ms();
 	if (GetFlushRecPtr(NULL) <= end)
 		return true;
 	LWLockRelease(WALWriteLock);
