@@ -55,14 +55,17 @@ static bool
 run(PGconn *connection, const char *sql)
 {
 	long		start = now_us();
-	int			port = atoi(PQport(connection));
+	char	   *port = pg_strdup(PQport(connection));
 	PGresult   *result = PQexec(connection, sql);
 	const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
-	bool		good = PQresultStatus(result) == PGRES_COMMAND_OK || PQresultStatus(result) == PGRES_TUPLES_OK;
+	bool		good = PQresultStatus(result) == PGRES_COMMAND_OK ||
+		PQresultStatus(result) == PGRES_TUPLES_OK;
 
-	printf("%s %s - 0 %ld %ld %d %s\n", good ? "ack" : PQstatus(connection) == CONNECTION_OK ? "error" : "ended",
+	printf("%s %s - 0 %ld %ld %s %s\n",
+		   good ? "ack" : PQstatus(connection) == CONNECTION_OK ? "error" : "ended",
 		   kind, start, now_us(), port, good ? "00000" : state != NULL ? state : "08006");
 	PQclear(result);
+	pg_free(port);
 	return good;
 }
 
@@ -91,7 +94,7 @@ main(int argc, char **argv)
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	signal(SIGUSR1, request_commit);
 	kind = argv[4];
-	pause_us = atol(argv[5]) * 1000;
+	pause_us = strtol(argv[5], NULL, 10) * 1000;
 	for (;;)
 	{
 		long		start = now_us();

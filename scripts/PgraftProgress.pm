@@ -32,7 +32,7 @@ sub bound
 # $states has each member as "healthy" (no fault touches it), "unreplicated" (it votes and
 # serves, but WAL does not pass) or "impaired" (nothing is expected of it).  $document has
 # primary (or the old one while there is none), steady, and sets: for the sync set and a pending
-# one, [standbys that a commit waits for, members].
+# one, [standbys that a commit waits for, members with the primary].
 #
 # Commits could proceed if a majority votes, and either the primary works or each commit
 # has waited for at least one healthy member.
@@ -47,7 +47,7 @@ sub could_proceed
 	{
 		my ($waited_for, @members) = @$set;
 
-		return 0 if $waited_for <= grep { ($states->{$_} // 'impaired') ne 'healthy' } @members;
+		return 0 if $waited_for < grep { ($states->{$_} // 'impaired') ne 'healthy' } @members;
 	}
 	return @{ $document->{sets} } ? 1 : 0;
 }

@@ -135,15 +135,15 @@ $node->stop;
 
 my %states = (h => 'healthy', u => 'unreplicated', i => 'impaired');
 for my $case (
-	[ 'the primary is lost', 1, 'ihh', 1, [ 1, 2, 3 ] ],
-	[ 'no majority is left', 0, 'hii', 1, [ 1, 2, 3 ] ],
-	[ 'no standby receives WAL', 1, 'huu', 1, [ 1, 2, 3 ] ],
-	[ 'the lost primary committed alone', 0, 'ihh', 1, [0] ],
-	[ 'a standby that hangs may have the only copy', 0, 'iuh', 1, [ 1, 2, 3 ] ],
-	[ 'two of five are lost, and commits had three copies', 1, 'iihhh', 1, [ 2, 2 .. 5 ] ],
-	[ 'a pending set has fewer copies', 0, 'iihhh', 1, [ 2, 2 .. 5 ], [ 1, 2 .. 5 ] ],
-	[ 'a primary without replication commits alone', 1, 'uhh', 1, [0] ],
-	[ 'a member without replication is not promoted yet', 0, 'uhh', 0, [0] ])
+	[ 'the primary is lost', 1, 'ihh', 1, [ 1, 1 .. 3 ] ],
+	[ 'no majority is left', 0, 'hii', 1, [ 1, 1 .. 3 ] ],
+	[ 'no standby receives WAL', 1, 'huu', 1, [ 1, 1 .. 3 ] ],
+	[ 'the lost primary committed alone', 0, 'ihh', 1, [ 0, 1 ] ],
+	[ 'a standby that hangs may have the only copy', 0, 'iuh', 1, [ 1, 1 .. 3 ] ],
+	[ 'two of five are lost, and commits had three copies', 1, 'iihhh', 1, [ 2, 1 .. 5 ] ],
+	[ 'a pending set has fewer copies', 0, 'iihhh', 1, [ 2, 1 .. 5 ], [ 1, 1 .. 5 ] ],
+	[ 'a primary without replication commits alone', 1, 'uhh', 1, [ 0, 1 ] ],
+	[ 'a member without replication is not promoted yet', 0, 'uhh', 0, [ 0, 1 ] ])
 {
 	my ($what, $expected, $letters, $steady, @sets) = @$case;
 	my %members = map { $_ => $states{ substr($letters, $_ - 1, 1) } } 1 .. length($letters);
