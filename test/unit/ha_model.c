@@ -466,7 +466,8 @@ acknowledge(uint32 id)
 	bool		by_current;
 	int			i;
 
-	if (!server->up || server->running_epoch == 0 || !server->leased || server->drained != 0 || server->resigned)
+	if (!server->up || server->running_epoch == 0 || !server->leased || server->drained != 0 ||
+		server->resigned)
 		return;
 	by_current = server->next.n == 0 || (server->barrier == 0 && one_in(2));
 	for (i = server->fork; i < server->length; i++)
