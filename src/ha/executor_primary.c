@@ -33,7 +33,6 @@ static void complete_wal_note(void);
 static long become_primary(void);
 static long serve(void);
 static raft_time measure_isolation(void);
-static void report_members(void);
 static long drain(void);
 static void stop_serving(const char *reason);
 static long give_up_role(const char *reason);
@@ -194,7 +193,6 @@ serve(void)
 	pgraft_ha_admit_members(&here->document);
 	pgraft_ha_watch_sync(&here->document);
 	pgraft_ha_release_commits();
-	report_members();
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_watch_archive();
 	pgraft_ha_note_primary_position();
@@ -218,35 +216,6 @@ measure_isolation(void)
 	else if (fenced_since == 0)
 		fenced_since = now;
 	return fenced_since != 0 ? now - fenced_since : 0;
-}
-
-/* Tells the cluster which standbys stream, as the primary sees it. */
-static void
-report_members(void)
-{
-	static raft_time told[PGRAFT_HA_MAX_MEMBERS];
-	int			i;
-
-	for (i = 0; i < here->document.n_members; i++)
-	{
-		const PgraftHaMember *member = &here->document.members[i];
-		bool		streams;
-		PgraftHaCommand command;
-
-		if (member->id == (uint32) pgraft_node_id)
-			continue;
-		streams = pgraft_ha_standby_flush(member->id) != InvalidXLogRecPtr;
-		if (streams == (member->state == PGRAFT_HA_MEMBER_STREAMING) ||
-			(!streams && member->state != PGRAFT_HA_MEMBER_STREAMING) ||
-			!pgraft_ha_begin_telling(&told[i]))
-			continue;
-		memset(&command, 0, sizeof(command));
-		command.kind = PGRAFT_HA_MEMBER_STATE;
-		command.member = member->id;
-		command.incarnation = member->incarnation;
-		command.as.member_state.state = streams ? PGRAFT_HA_MEMBER_STREAMING : PGRAFT_HA_MEMBER_LAGGING;
-		(void) pgraft_ha_try_propose(&command);
-	}
 }
 
 /*

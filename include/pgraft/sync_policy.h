@@ -1,0 +1,83 @@
+/*-------------------------------------------------------------------------
+ *
+ * sync_policy.h
+ *	  The primary's decisions about its sync set (src/policy/sync_set.c).
+ *
+ * Pure: observations and time go in, a proposal comes out.  The worker "pgraft ha" is one host,
+ * the simulator in test/ha_sim another.  Times are monotonic milliseconds.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_SYNC_POLICY_H
+#define PGRAFT_SYNC_POLICY_H
+
+#include "pgraft/ha_document.h"
+
+/* A standby is silent once flushed WAL has stayed unconfirmed for so long. */
+#define PGRAFT_SYNC_SILENT_MS 2000
+
+typedef struct PgraftSyncLink
+{
+	uint64		confirmed;		/* flushed there; 0 = it does not stream */
+	bool		reads_disk;		/* its walsender waits for the primary's disk */
+} PgraftSyncLink;
+
+typedef struct PgraftSyncInput
+{
+	raft_time	now;
+	const PgraftHaDocument *document;	/* in phase STEADY; commits already
+										 * wait for its newest set */
+	int			wanted;			/* standbys that commits are to wait for */
+	raft_time	election_timeout;
+	bool		has_lease;
+	bool		disk_hangs;		/* the primary's own */
+	bool		keeps_standbys; /* commits must not wait for fewer */
+	uint64		flushed;		/* end of the primary's durable WAL */
+	PgraftSyncLink links[PGRAFT_HA_MAX_MEMBERS];	/* like document->members */
+} PgraftSyncInput;
+
+typedef struct PgraftSyncActions
+{
+	bool		proposes;		/* repeated while it is still due */
+	PgraftHaCommand command;	/* SYNC_BEGIN or SYNC_END */
+	bool		standbys_late;	/* too few standbys confirm commits */
+
+	/* PgraftHaMemberState that each of document->members should have */
+	int			states[PGRAFT_HA_MAX_MEMBERS];
+} PgraftSyncActions;
+
+/* The durations count since the standby last confirmed WAL, or had all of it. */
+typedef struct PgraftSyncStandby
+{
+	uint32		id;
+	uint64		confirmed;
+	bool		owes;			/* it lacked flushed WAL at the last step */
+	raft_time	late_for;		/* lacking WAL, or not connected */
+	raft_time	silent_for;		/* connected, lacking WAL, and to blame */
+	raft_time	absent_for;		/* not connected */
+	raft_time	silent_at;		/* when it was last seen silent; 0 = never */
+	raft_time	probation;		/* it stays out for so long after that */
+} PgraftSyncStandby;
+
+/* What the policy remembers.  All zeros at first. */
+typedef struct PgraftSyncPolicy
+{
+	uint64		epoch;
+	raft_time	last_step;
+	raft_time	unsettled_at;	/* last step without a lease, or after a pause */
+	uint64		generation;		/* of the change that has the barrier */
+	uint64		barrier;		/* what the next set must confirm */
+	PgraftSyncStandby standbys[PGRAFT_HA_MAX_MEMBERS];	/* like
+														 * document->members */
+} PgraftSyncPolicy;
+
+extern void pgraft_sync_step(PgraftSyncPolicy *policy, const PgraftSyncInput *input,
+							 PgraftSyncActions *actions);
+
+/* Whether k standbys of the set have confirmed `lsn`.  Reads only the document and the links. */
+extern bool pgraft_sync_has_confirmed(const PgraftSyncInput *input, const PgraftHaSyncSet *set,
+									  uint64 lsn);
+
+#endif							/* PGRAFT_SYNC_POLICY_H */

@@ -1,0 +1,361 @@
+/*-------------------------------------------------------------------------
+ *
+ * sync_set.c
+ *	  Decides which standbys the commits of a primary wait for.
+ *
+ * A standby belongs to the sync set while it confirms WAL.  It leaves when it is silent, or has
+ * had no connection for the election timeout.  A set with members that are away needs the
+ * reports of all others at the next failover, and then no second member may be lost.
+ *
+ * A change of the set takes two committed steps.  SYNC_BEGIN puts the next set beside the old
+ * one; both count for failovers, and from then on commits wait for the next.  SYNC_END follows
+ * when enough members of the next set have everything that the primary had flushed by then: so
+ * what the old set has acknowledged is with the next, too.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/sync_set.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/sync_policy.h"
+
+#define JOIN_LAG (16 * 1024 * 1024) /* a standby joins once it is as close */
+#define LATE_MS 300				/* without a confirmation; then others hear of
+								 * it */
+#define PAUSE_MS 500			/* between two steps: the primary was paused */
+#define SETTLE_MS 300			/* for standbys to answer after an outage */
+#define PROBATION_MS 5000		/* after the second silence; it doubles */
+#define RELAPSE_MS 60000		/* an older silence is forgotten */
+
+/* How much a member is wanted in the set; the best come first. */
+typedef enum Rank
+{
+	RANK_GOOD,
+	RANK_RESERVE,				/* it should not be the next primary */
+	RANK_LAST_RESORT,			/* it only keeps commits from waiting for
+								 * fewer */
+	RANK_NONE
+} Rank;
+
+static void observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input);
+static void observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input,
+							const PgraftSyncLink *link, raft_time elapsed);
+static bool is_silent(const PgraftSyncStandby *standby);
+static bool confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place);
+static bool may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place);
+static bool is_standby_in(const PgraftHaDocument *document, const PgraftHaSyncSet *set, int place);
+static const PgraftHaSyncSet *awaited_set(const PgraftHaDocument *document);
+static bool standbys_are_late(const PgraftSyncPolicy *policy, const PgraftSyncInput *input);
+static bool can_confirm(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
+						const PgraftHaSyncSet *set);
+static int	fewest_standbys(const PgraftSyncInput *input);
+static Rank rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place);
+static bool choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
+					   PgraftHaSyncSet *next);
+static void continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input,
+							PgraftSyncActions *actions);
+static void propose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
+						const PgraftHaSyncSet *next, PgraftSyncActions *actions);
+
+void
+pgraft_sync_step(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions)
+{
+	const PgraftHaDocument *document = input->document;
+	PgraftHaSyncSet next;
+	int			i;
+
+	memset(actions, 0, sizeof(*actions));
+	observe(policy, input);
+	actions->standbys_late = standbys_are_late(policy, input);
+	for (i = 0; i < document->n_members; i++)
+	{
+		actions->states[i] = document->members[i].state;
+		if (document->members[i].id == document->primary)
+			continue;
+		if (confirms(policy, input, i))
+			actions->states[i] = PGRAFT_HA_MEMBER_STREAMING;
+		else if (actions->states[i] == PGRAFT_HA_MEMBER_STREAMING)
+			actions->states[i] = PGRAFT_HA_MEMBER_LAGGING;
+	}
+	if (document->next_sync.n > 0)
+		continue_change(policy, input, actions);
+	else if (choose_set(policy, input, &next))
+		propose_set(policy, input, &next, actions);
+}
+
+bool
+pgraft_sync_has_confirmed(const PgraftSyncInput *input, const PgraftHaSyncSet *set, uint64 lsn)
+{
+	int			have = 0;
+	int			i;
+
+	for (i = 0; i < input->document->n_members; i++)
+		if (is_standby_in(input->document, set, i) && input->links[i].confirmed >= lsn)
+			have++;
+	return have >= set->k;
+}
+
+/* ----------------------------------------------------------------
+ * Which standbys make progress
+ * ----------------------------------------------------------------
+ */
+
+static void
+observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input)
+{
+	const PgraftHaDocument *document = input->document;
+	PgraftSyncStandby known[PGRAFT_HA_MAX_MEMBERS];
+	raft_time	elapsed;
+	int			i;
+	int			j;
+
+	if (policy->epoch != document->epoch)
+	{
+		memset(policy, 0, sizeof(*policy));
+		policy->epoch = document->epoch;
+		policy->last_step = input->now;
+	}
+	elapsed = input->now - policy->last_step;
+	policy->last_step = input->now;
+	if (!input->has_lease || elapsed > PAUSE_MS)
+		policy->unsettled_at = input->now;
+
+	/* a pause of the primary is no silence of its standbys */
+	elapsed = Min(elapsed, PAUSE_MS);
+
+	/* members change their places when others come or go */
+	memcpy(known, policy->standbys, sizeof(known));
+	memset(policy->standbys, 0, sizeof(policy->standbys));
+	for (i = 0; i < document->n_members; i++)
+	{
+		policy->standbys[i].id = document->members[i].id;
+		for (j = 0; j < PGRAFT_HA_MAX_MEMBERS; j++)
+			if (known[j].id == document->members[i].id)
+				policy->standbys[i] = known[j];
+		observe_standby(&policy->standbys[i], input, &input->links[i], elapsed);
+	}
+}
+
+/* Only a confirmation resets the durations.  A new connection proves nothing. */
+static void
+observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input, const PgraftSyncLink *link,
+				raft_time elapsed)
+{
+	bool		was_silent = is_silent(standby);
+
+	if (link->confirmed == 0)
+	{
+		standby->late_for += elapsed;
+		standby->absent_for += elapsed;
+		return;
+	}
+	if (link->confirmed > standby->confirmed || link->confirmed >= input->flushed)
+		standby->late_for = standby->silent_for = standby->absent_for = 0;
+	else if (standby->owes)
+	{
+		standby->late_for += elapsed;
+		if (input->has_lease && !input->disk_hangs && !link->reads_disk)
+			standby->silent_for += elapsed;
+	}
+	standby->confirmed = link->confirmed;
+	standby->owes = link->confirmed < input->flushed;
+	if (!is_silent(standby))
+		return;
+
+	/* each return of a standby that keeps falling silent would stall commits */
+	if (!was_silent)
+		standby->probation = standby->silent_at == 0 || input->now - standby->silent_at > standby->probation + RELAPSE_MS ?
+			0 : Min(Max(2 * standby->probation, PROBATION_MS), RELAPSE_MS);
+	standby->silent_at = input->now;
+}
+
+static bool
+is_silent(const PgraftSyncStandby *standby)
+{
+	return standby->silent_for >= PGRAFT_SYNC_SILENT_MS;
+}
+
+static bool
+confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
+{
+	return input->links[place].confirmed != 0 && !is_silent(&policy->standbys[place]);
+}
+
+/* Whether it has lost its connection so recently that it keeps its place. */
+static bool
+may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
+{
+	const PgraftSyncStandby *standby = &policy->standbys[place];
+
+	return input->links[place].confirmed == 0 && !is_silent(standby) &&
+		standby->absent_for < input->election_timeout;
+}
+
+static bool
+is_standby_in(const PgraftHaDocument *document, const PgraftHaSyncSet *set, int place)
+{
+	uint32		id = document->members[place].id;
+
+	return id != document->primary && pgraft_ha_set_contains(set, id);
+}
+
+static const PgraftHaSyncSet *
+awaited_set(const PgraftHaDocument *document)
+{
+	return document->next_sync.n > 0 ? &document->next_sync : &document->sync;
+}
+
+static bool
+standbys_are_late(const PgraftSyncPolicy *policy, const PgraftSyncInput *input)
+{
+	const PgraftHaSyncSet *set = awaited_set(input->document);
+	int			prompt = 0;
+	int			i;
+
+	for (i = 0; i < input->document->n_members; i++)
+		if (is_standby_in(input->document, set, i) && policy->standbys[i].late_for < LATE_MS)
+			prompt++;
+	return prompt < set->k;
+}
+
+/* Whether k standbys of the set confirm WAL, or may do so again in a moment. */
+static bool
+can_confirm(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, const PgraftHaSyncSet *set)
+{
+	int			able = 0;
+	int			i;
+
+	for (i = 0; i < input->document->n_members; i++)
+		if (is_standby_in(input->document, set, i) &&
+			(confirms(policy, input, i) || may_return(policy, input, i)))
+			able++;
+	return able >= set->k;
+}
+
+/* ----------------------------------------------------------------
+ * Which set commits should wait for
+ * ----------------------------------------------------------------
+ */
+
+/* Returns the smallest k that a new set may have. */
+static int
+fewest_standbys(const PgraftSyncInput *input)
+{
+	const PgraftHaDocument *document = input->document;
+
+	if (document->mode == PGRAFT_HA_STRICT)
+		return Min(input->wanted, Max(document->sync.k, document->next_sync.k));
+	return input->keeps_standbys ? Min(input->wanted, awaited_set(document)->k) : 0;
+}
+
+static Rank
+rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
+{
+	const PgraftHaDocument *document = input->document;
+	const PgraftSyncStandby *standby = &policy->standbys[place];
+	PgraftHaVoucher voucher = pgraft_ha_voucher(document, &document->members[place]);
+
+	if (standby->id == document->primary || voucher == PGRAFT_HA_VOUCHES_NEVER ||
+		!confirms(policy, input, place))
+		return RANK_NONE;
+	if (!is_standby_in(document, awaited_set(document), place))
+	{
+		if (standby->confirmed + JOIN_LAG < input->flushed)
+			return fewest_standbys(input) > 0 ? RANK_LAST_RESORT : RANK_NONE;
+		if (input->now - standby->silent_at < standby->probation)
+			return RANK_LAST_RESORT;
+	}
+	return voucher == PGRAFT_HA_VOUCHES ? RANK_GOOD : RANK_RESERVE;
+}
+
+/* Returns false if no permitted set has enough standbys that confirm WAL now. */
+static bool
+choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftHaSyncSet *next)
+{
+	const PgraftHaDocument *document = input->document;
+	const PgraftHaSyncSet *awaited = awaited_set(document);
+	int			ranked[RANK_NONE + 1] = {0};
+	Rank		worst = RANK_GOOD;
+	int			confirming;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		ranked[rank_of(policy, input, i)]++;
+	confirming = ranked[RANK_GOOD];
+	if (confirming < input->wanted)
+	{
+		worst = RANK_RESERVE;
+		confirming += ranked[worst];
+	}
+	if (confirming < Min(input->wanted, Max(awaited->k, fewest_standbys(input))))
+	{
+		worst = RANK_LAST_RESORT;
+		confirming += ranked[worst];
+	}
+
+	memset(next, 0, sizeof(*next));
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		bool		stays = is_standby_in(document, awaited, i) && may_return(policy, input, i) &&
+			(worst != RANK_GOOD || pgraft_ha_voucher(document, member) == PGRAFT_HA_VOUCHES);
+
+		if (member->id == document->primary || stays || rank_of(policy, input, i) <= worst)
+			next->members[next->n++] = member->id;
+	}
+	next->k = Min(input->wanted, next->n - 1);
+	return confirming >= next->k && next->k >= fewest_standbys(input);
+}
+
+static void
+continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions)
+{
+	const PgraftHaDocument *document = input->document;
+	PgraftHaSyncSet next;
+
+	if (policy->generation != document->sync_generation)
+	{
+		policy->generation = document->sync_generation;
+		policy->barrier = input->flushed;
+	}
+	if (pgraft_sync_has_confirmed(input, &document->next_sync, policy->barrier))
+	{
+		actions->proposes = true;
+		actions->command.kind = PGRAFT_HA_SYNC_END;
+		actions->command.as.sync_end.generation = document->sync_generation;
+		actions->command.as.sync_end.primary_lsn = input->flushed;
+		return;
+	}
+	if (can_confirm(policy, input, &document->next_sync))
+		return;
+	if (pgraft_sync_has_confirmed(input, &document->sync, policy->barrier) &&
+		document->sync.k >= fewest_standbys(input))
+		propose_set(policy, input, &document->sync, actions);
+	else if (choose_set(policy, input, &next) && next.k == 0)
+		propose_set(policy, input, &next, actions);
+}
+
+static void
+propose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, const PgraftHaSyncSet *next,
+			PgraftSyncActions *actions)
+{
+	const PgraftHaSyncSet *awaited = awaited_set(input->document);
+
+	if (next->k == awaited->k &&
+		(next->k == 0 ||
+		 (next->n == awaited->n &&
+		  memcmp(next->members, awaited->members, (size_t) next->n * sizeof(next->members[0])) == 0)))
+		return;
+
+	/* what cost the primary its lease may have held up its standbys, too */
+	if ((next->k < awaited->k || next->n < awaited->n) && input->now - policy->unsettled_at < SETTLE_MS)
+		return;
+	actions->proposes = true;
+	actions->command.kind = PGRAFT_HA_SYNC_BEGIN;
+	actions->command.as.sync_begin.generation = input->document->sync_generation;
+	actions->command.as.sync_begin.next = *next;
+}
