@@ -3,7 +3,7 @@
 # A switchover from a primary whose sessions do not end in time: one ignores the signal, or
 # commits wait for a slow disk.  The primary must not crash itself before it has handed over,
 # because the others would then fail over to any member.
-# Takes 12 s.
+# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -14,15 +14,18 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(patient => 1, nodes => 3, disk_faults => 1, conf => "fsync = on\nwal_keep_size = 512MB\n");
+my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\n");
 
-# the faults of server 1 concern its data directory, too
-$cluster->{environment}{1}{PGRAFT_FAULT_DIRECTORY} = abs_path(dirname($cluster->node(1)->data_dir));
+# this disk has the data directory and the consensus directory
+$cluster->make_disk(1, $cluster->node(1), abs_path(dirname($cluster->node(1)->data_dir)));
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
 $cluster->wait_synchronous(3);
 
+my $syncs = $cluster->disk_count(1, 'syncs');
+$cluster->wait_writes($writer, 20);
+cmp_ok($cluster->disk_count(1, 'syncs'), '>=', $syncs + 10, 'the commits of server 1 reach the faulty disk');
 $cluster->disk(1, delay_ms => 500);
 switch_over('a slow disk', 1, 3, sub { $cluster->disk(1, delay_ms => 0) });
 
