@@ -26,6 +26,10 @@ $cluster->wait_synchronous(3);
 my $syncs = $cluster->disk_count(1, 'syncs');
 $cluster->wait_writes($writer, 20);
 cmp_ok($cluster->disk_count(1, 'syncs'), '>=', $syncs + 10, 'the commits of server 1 reach the faulty disk');
+
+# with several writers, some commit waits for more than one flush
+my @more = map { $cluster->start_sql_writer("m$_", answer_timeout => 10_000) } 1 .. 4;
+$cluster->wait_writes($_, 1) for @more;
 $cluster->disk(1, delay_ms => 500);
 switch_over('a slow disk', 1, 3, sub { $cluster->disk(1, delay_ms => 0) });
 
@@ -35,7 +39,7 @@ $cluster->wait_until('a session waits for its program',
 	sub { ($cluster->ask(3, "SELECT query LIKE 'COPY%' AND state = 'active' FROM pg_stat_activity WHERE pid = $deaf->{pid}") // '') eq 't' });
 switch_over('a session that does not end', 3, 2, sub { });
 
-$cluster->check_rows('in the end', $writer->stop);
+$cluster->check_rows('in the end', map { $_->stop } $writer, @more);
 done_testing();
 
 sub switch_over
