@@ -394,7 +394,8 @@ typedef struct PgraftHaPromotedCommand
 
 /*
  * The primary, `member`, begins to replace the sync set.  While another change is under
- * way only k = 0 is accepted, or the set that was to be replaced.
+ * way, the two sets in force are merged.  Below the level PGRAFT_SINCE_PATIENCE only k = 0 is
+ * accepted then, or the set that was to be replaced.
  */
 typedef struct PgraftHaSyncBeginCommand
 {

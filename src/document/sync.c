@@ -15,8 +15,11 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
+static bool merge_sets(PgraftHaDocument *document);
 static bool sets_equal(const PgraftHaSyncSet *a, const PgraftHaSyncSet *b);
 
 PgraftHaVerdict
@@ -75,7 +78,8 @@ pgraft_ha_apply_sync_begin(PgraftHaDocument *document, const PgraftHaCommand *co
 	 * What was acknowledged under the set that is dropped here is certainly
 	 * on the primary: without whose report nothing can be chosen when k = 0.
 	 */
-	if (document->next_sync.n > 0 && next.k > 0)
+	if (document->next_sync.n > 0 && next.k > 0 &&
+		(document->level < PGRAFT_SINCE_PATIENCE || !merge_sets(document)))
 	{
 		*why = "another change of the sync set is under way";
 		return PGRAFT_HA_REFUSED;
@@ -105,6 +109,33 @@ pgraft_ha_apply_sync_end(PgraftHaDocument *document, const PgraftHaCommand *comm
 	/* so that what the old set vouched for counts when lag is accepted */
 	pgraft_ha_note_primary_lsn(document, command->as.sync_end.primary_lsn, command->time);
 	return PGRAFT_HA_DONE;
+}
+
+/*
+ * Makes the old set cover the pending one, so that another change can take its place.  A commit
+ * that either set has acknowledged is on k + 1 members of their union, with the smaller k.
+ * Returns false, and changes nothing, if the union has too many members.
+ */
+static bool
+merge_sets(PgraftHaDocument *document)
+{
+	PgraftHaSyncSet merged = document->sync;
+	PgraftHaSyncSet unmatched = document->sync; /* a member that is gone may
+												 * count twice */
+	int			i;
+
+	merged.k = Min(document->sync.k, document->next_sync.k);
+	for (i = 0; merged.k > 0 && i < document->next_sync.n; i++)
+	{
+		if (pgraft_ha_set_remove(&unmatched, document->next_sync.members[i]))
+			continue;
+		if (merged.n == PGRAFT_HA_MAX_MEMBERS)
+			return false;
+		pgraft_ha_set_add(&merged, document->next_sync.members[i]);
+	}
+	pgraft_ha_include_primary(document, &merged, document->primary);
+	document->sync = merged;
+	return true;
 }
 
 static bool

@@ -10,7 +10,8 @@
  * A change of the set takes two committed steps.  SYNC_BEGIN puts the next set beside the old
  * one; both count for failovers, and from then on commits wait for the next.  SYNC_END follows
  * when enough members of the next set have everything that the primary had flushed by then: so
- * what the old set has acknowledged is with the next, too.
+ * what the old set has acknowledged is with the next, too.  A change that cannot complete is
+ * replaced by one that can.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -22,6 +23,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/sync_policy.h"
+#include "pgraft/version.h"
 
 #define JOIN_LAG (16 * 1024 * 1024) /* a standby joins once it is as close */
 #define LATE_MS 300				/* without a confirmation; then others hear of
@@ -58,6 +60,8 @@ static bool choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *in
 					   PgraftHaSyncSet *next);
 static void continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 							PgraftSyncActions *actions);
+static bool choose_detour(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
+						  PgraftHaSyncSet *next);
 static void propose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 						const PgraftHaSyncSet *next, PgraftSyncActions *actions);
 
@@ -330,13 +334,28 @@ continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSy
 		actions->command.as.sync_end.primary_lsn = input->flushed;
 		return;
 	}
-	if (can_confirm(policy, input, &document->next_sync))
+	if (can_confirm(policy, input, &document->next_sync) || !choose_set(policy, input, &next))
 		return;
-	if (pgraft_sync_has_confirmed(input, &document->sync, policy->barrier) &&
-		document->sync.k >= fewest_standbys(input))
-		propose_set(policy, input, &document->sync, actions);
-	else if (choose_set(policy, input, &next) && next.k == 0)
-		propose_set(policy, input, &next, actions);
+	if (document->level < PGRAFT_SINCE_PATIENCE && !choose_detour(policy, input, &next))
+		return;
+	propose_set(policy, input, &next, actions);
+}
+
+/*
+ * Members of an older release accept only two replacements of a pending change: the old set, and
+ * the primary alone.  Another change then leads to the wanted set.
+ */
+static bool
+choose_detour(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftHaSyncSet *next)
+{
+	const PgraftHaDocument *document = input->document;
+
+	*next = document->sync;
+	if (next->k >= fewest_standbys(input) && pgraft_sync_has_confirmed(input, next, policy->barrier))
+		return true;
+	memset(next, 0, sizeof(*next));
+	next->members[next->n++] = document->primary;
+	return fewest_standbys(input) == 0;
 }
 
 static void
