@@ -21,6 +21,7 @@ raised();
 my $primary = all_follow();
 my ($standby, $absent) = grep { $_ != $primary } 1 .. 3;
 change_one();
+of_the_primary();
 refusals();
 own_key();
 away();
@@ -69,6 +70,20 @@ sub change_one
 	succeeds([ 'config', 'show', at(3), 'Work_Mem', 'port' ], qr/\| port .* on member 1; .*\| work_mem /s, 'config show of two settings');
 	succeeds([ 'config', 'set', at(2), '--reset', 'timezone' ], qr/^Done/, 'config set --reset');
 	isnt(sql($_, 'SHOW timezone'), 'Asia/Tokyo', "member $_ has the value of its files again") for 1 .. 3;
+	return;
+}
+
+sub of_the_primary
+{
+	my %values = ('pgraft.synchronous_standbys' => '2', 'pgraft.failover_timeout' => '20s', 'pgraft.stall_timeout' => '1min');
+	my @names = sort keys %values;
+
+	is_deeply([ everywhere('pgraft.synchronous_standbys') ], [ ('majority') x 3 ], 'each member of a new cluster asks for a majority');
+	succeeds([ 'settings', at(3) ], qr/\| \Q$_\E +\| \w+ +\| cluster: the primary's value applies/, "pgraftctl settings shows $_") for @names;
+	succeeds([ 'config', 'set', at(2), map { "$_=$values{$_}" } @names ], qr/^Done/, 'config set of values that the primary decides');
+	is_deeply([ everywhere($_) ], [ ($values{$_}) x 3 ], "each member has the new $_") for @names;
+	succeeds([ 'config', 'set', at(2), map { ('--reset', $_) } @names ], qr/^Done/, 'config set --reset of these values');
+	is_deeply([ everywhere('pgraft.synchronous_standbys') ], [ ('majority') x 3 ], 'the value of init is back');
 	return;
 }
 

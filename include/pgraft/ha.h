@@ -284,7 +284,6 @@ extern PgraftHaShared *pgraft_ha_shared;	/* NULL: not in HA mode */
 
 /* ---- ha_settings.c ---- */
 extern bool pgraft_ha_mode;		/* pgraft.mode = 'ha', fixed at start */
-extern int	pgraft_synchronous_standbys;	/* wanted k */
 extern int	pgraft_synchronous_mode;	/* PgraftHaSyncMode */
 extern int	pgraft_maximum_lag; /* bytes, of mode async */
 extern int	pgraft_failover_priority;
@@ -295,6 +294,9 @@ extern char *pgraft_on_role_change; /* "" = none */
 extern int	pgraft_on_role_change_timeout;	/* ms */
 extern void pgraft_ha_define_settings(void);
 extern void pgraft_ha_apply_settings(void);
+
+/* pgraft.synchronous_standbys as a number, for the members of this document and in any mode. */
+extern int	pgraft_ha_wanted_standbys(const PgraftHaDocument *document);
 
 /* Whether pgraft.developer_disable names "seal", "fence", "guard", "standby", "sync". */
 extern bool pgraft_ha_disabled(const char *mechanism);

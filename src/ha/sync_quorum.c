@@ -140,7 +140,7 @@ report_members(const PgraftHaDocument *document, const int *states)
 static int
 wanted_standbys(const PgraftHaDocument *document)
 {
-	return document->mode == PGRAFT_HA_ASYNC ? 0 : pgraft_synchronous_standbys;
+	return document->mode == PGRAFT_HA_ASYNC ? 0 : pgraft_ha_wanted_standbys(document);
 }
 
 /*
@@ -153,13 +153,13 @@ record_mode(const PgraftHaDocument *document)
 	PgraftHaCommand command;
 
 	if (document->mode == pgraft_synchronous_mode &&
-		document->wanted_k == pgraft_synchronous_standbys &&
+		document->wanted_k == pgraft_ha_wanted_standbys(document) &&
 		document->maximum_lag == (uint64) pgraft_maximum_lag)
 		return true;
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_HA_MODE;
 	command.as.mode.mode = pgraft_synchronous_mode;
-	command.as.mode.wanted_k = pgraft_synchronous_standbys;
+	command.as.mode.wanted_k = pgraft_ha_wanted_standbys(document);
 	command.as.mode.maximum_lag = (uint64) pgraft_maximum_lag;
 	command.as.mode.primary_lsn = GetFlushRecPtr(NULL);
 	(void) pgraft_ha_try_propose(&command);

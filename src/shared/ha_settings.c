@@ -41,6 +41,7 @@
 #define WORKERS 3
 #define HTTP_WORKERS 2			/* the service, and a change that it makes */
 #define MAX_TIMEOUT_MS (3600 * 1000)
+#define MAJORITY (-1)			/* in place of a number of standbys */
 #define SLOT_DIR "pg_replslot"
 
 typedef enum PgraftMode
@@ -50,6 +51,9 @@ typedef enum PgraftMode
 } PgraftMode;
 
 static void define_timeouts(void);
+static bool parse_standbys(const char *text, int *number);
+static bool check_standbys(char **newval, void **extra, GucSource source);
+static void assign_standbys(const char *newval, void *extra);
 static void raise_low_settings(void);
 static void raise_to(const char *name, int value, int needed);
 static int	count_slots(void);
@@ -65,7 +69,6 @@ static bool check_known(const char *list, const char *const *known, size_t n_kno
 static bool names(const char *list, const char *name);
 
 bool		pgraft_ha_mode = false;
-int			pgraft_synchronous_standbys = 1;
 int			pgraft_synchronous_mode = PGRAFT_HA_QUORUM;
 int			pgraft_maximum_lag = 1024 * 1024;
 int			pgraft_failover_priority = 0;
@@ -76,6 +79,8 @@ char	   *pgraft_on_role_change = NULL;
 int			pgraft_on_role_change_timeout = 10000;
 
 static int	mode = PGRAFT_MODE_CONSENSUS;
+static char *standbys_text = NULL;
+static int	standbys = 1;
 static char *settings_revision = NULL;
 static char *developer_disable = NULL;
 static char *developer_pause_at = NULL;
@@ -132,13 +137,13 @@ pgraft_ha_define_settings(void)
 							 PGRAFT_MODE_CONSENSUS, modes,
 							 PGC_POSTMASTER, 0,
 							 NULL, NULL, NULL);
-	DefineCustomIntVariable("pgraft.synchronous_standbys",
-							"Sets how many standbys must have a transaction before its commit is acknowledged.",
-							"If fewer standbys are connected for longer than pgraft.election_timeout, commits wait for fewer standbys.",
-							&pgraft_synchronous_standbys,
-							1, 0, RAFT_MAX_MEMBERS - 1,
-							PGC_SIGHUP, 0,
-							NULL, NULL, NULL);
+	DefineCustomStringVariable("pgraft.synchronous_standbys",
+							   "Sets how many standbys must have a transaction before its commit is acknowledged.",
+							   "A number, or \"majority\" for as many standbys as form a majority of the data members with the primary.  The primary's setting applies.",
+							   &standbys_text,
+							   "1",
+							   PGC_SIGHUP, 0,
+							   check_standbys, assign_standbys, NULL);
 	DefineCustomEnumVariable("pgraft.synchronous_mode",
 							 "Sets what happens to commits when too few standbys are connected.",
 							 "With \"quorum\", commits wait for fewer standbys; with \"strict\", commits wait until enough standbys are connected; with \"async\", commits never wait, and a failover may lose some.  The primary's setting applies.",
@@ -202,6 +207,60 @@ pgraft_ha_define_settings(void)
 							   "",
 							   PGC_SIGHUP, GUC_NOT_IN_SAMPLE | GUC_LIST_INPUT,
 							   check_pause_at, NULL, NULL);
+}
+
+static bool
+parse_standbys(const char *text, int *number)
+{
+	*number = MAJORITY;
+	return pg_strcasecmp(text, "majority") == 0 ||
+		(parse_int(text, number, 0, NULL) && *number >= 0 && *number < RAFT_MAX_MEMBERS);
+}
+
+static bool
+check_standbys(char **newval, void **extra, GucSource source)
+{
+	int			number;
+
+	(void) extra;
+	(void) source;
+	if (parse_standbys(*newval, &number))
+		return true;
+	GUC_check_errdetail("The value must be \"majority\" or a number from 0 to %d.", RAFT_MAX_MEMBERS - 1);
+	return false;
+}
+
+static void
+assign_standbys(const char *newval, void *extra)
+{
+	(void) extra;
+	(void) parse_standbys(newval, &standbys);
+}
+
+/*
+ * A majority leaves out members whose site never counts for commits: the loss of one of the
+ * others would stop mode strict.  It asks for no member that counts only in need, such as a
+ * delayed one.  It is at least one standby, so mode strict never commits alone by it.
+ */
+int
+pgraft_ha_wanted_standbys(const PgraftHaDocument *document)
+{
+	int			regular = 0;
+	int			in_need = 0;
+	int			i;
+
+	if (standbys != MAJORITY)
+		return standbys;
+	for (i = 0; i < document->n_members; i++)
+	{
+		PgraftHaVoucher voucher = pgraft_ha_voucher(document, &document->members[i]);
+
+		if (document->members[i].id == document->primary)
+			continue;
+		regular += voucher == PGRAFT_HA_VOUCHES;
+		in_need += voucher == PGRAFT_HA_VOUCHES_IN_NEED;
+	}
+	return Max(Min((1 + regular + in_need) / 2, regular), 1);
 }
 
 /* After the values are known. */

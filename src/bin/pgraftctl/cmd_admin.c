@@ -51,6 +51,10 @@ static bool has_state(const PGresult *result, const char *state);
 
 static const char *const drop_role = "SELECT pg_catalog.format('DROP ROLE %I', r.rolname)" FROM_LOGIN_ROLE;
 
+/* The primary's values apply, and "pgraftctl settings" shows their defaults, too. */
+#define PRIMARY_SETTINGS \
+	"'pgraft.synchronous_standbys', 'pgraft.synchronous_mode', 'pgraft.failover_timeout', 'pgraft.stall_timeout'"
+
 /* A member that was removed has no name any more. */
 #define NEW_PRIMARY_NAME \
 	"(SELECT m.name FROM pg_stat_pgraft_members m WHERE m.node_id = new_primary) AS new_primary_name"
@@ -75,15 +79,15 @@ cmd_settings(int argc, char **argv)
 {
 	return ctl_show(argc, argv,
 					"SELECT name AS \"Setting\", current_setting(name) AS \"Value\","
-					" CASE WHEN name IN ('pgraft.synchronous_standbys', 'pgraft.synchronous_mode',"
-					" 'pgraft.maximum_lag_on_failover', 'pgraft.synchronous_site') THEN 'cluster: the primary''s value applies'"
+					" CASE WHEN name IN (" PRIMARY_SETTINGS ", 'pgraft.maximum_lag_on_failover',"
+					" 'pgraft.synchronous_site') THEN 'cluster: the primary''s value applies'"
 					" WHEN name IN ('pgraft.cluster_id', 'wal_segment_size', 'data_checksums')"
 					" THEN 'cluster: all members need the same'"
 					" WHEN sourcefile LIKE '%/" PGRAFT_CLUSTER_CONF "' THEN 'cluster: pgraftctl config'"
 					" ELSE 'member' END AS \"Belongs to\","
 					" coalesce(sourcefile || ':' || sourceline, source) AS \"Set in\""
 					" FROM pg_catalog.pg_settings WHERE source NOT IN ('default', 'client', 'session')"
-					" OR name IN ('pgraft.synchronous_standbys', 'pgraft.synchronous_mode', 'wal_segment_size')"
+					" OR name IN (" PRIMARY_SETTINGS ", 'wal_segment_size')"
 					" UNION ALL SELECT split_part(item, '=', 1), substr(item, strpos(item, '=') + 1),"
 					" 'cluster: replicated', concat_ws(' ', 'ALTER', 'ROLE ' || r.rolname, 'DATABASE ' || d.datname)"
 					" FROM pg_catalog.pg_db_role_setting s"

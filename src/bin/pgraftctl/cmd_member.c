@@ -38,6 +38,7 @@
 static bool check_configuration(const char *directory);
 static bool check_directory(const CtlOptions *options);
 static bool prepare(const CtlOptions *options, const char *name, const CtlPast *past);
+static bool ask_for_majority(const char *directory);
 static bool make_way_for_init(const CtlOptions *options, const char *name, CtlPast *past);
 static int	make_cluster(const CtlOptions *options, const char *name);
 static bool make_cluster_directory(const CtlOptions *options);
@@ -120,8 +121,20 @@ prepare(const CtlOptions *options, const char *name, const CtlPast *past)
 	return
 		ctl_note_progress(options, name, administrator_login(options), false) &&
 		make_cluster_directory(options) &&
+		ask_for_majority(options->data_directory) &&
 		ctl_write_configuration(options, name) &&
 		prepare_database(options, name, past);
+}
+
+/*
+ * Unless the database has a value, as the backup of a cluster does.  Members that join copy
+ * postgresql.conf, and each other way to set the value overrides this line.
+ */
+static bool
+ask_for_majority(const char *directory)
+{
+	return ctl_read_setting(directory, "pgraft.synchronous_standbys") != NULL ||
+		ctl_append_once(ctl_main_file(directory), "pgraft.synchronous_standbys = majority");
 }
 
 /* An existing database stays where its clients look for it. */
