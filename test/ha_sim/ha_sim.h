@@ -71,6 +71,7 @@ typedef struct World
 	int			wanted;
 	raft_time	election_timeout;
 	bool		calm;			/* only disturbances that must change nothing */
+	bool		aims;			/* faults prefer changes of the sync set */
 	Server		servers[MAX_SERVERS];
 	PgraftHaDocument document;
 	raft_time	primary_seen;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_check.c
- *	  Checks progress, calm and truth.  Each promotion checks safety.
+ *	  Checks safety, progress, calm and truth.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -24,6 +24,17 @@ check_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCommand
 	if ((input->keeps_standbys || world->mode == PGRAFT_HA_STRICT) &&
 		command->as.sync_begin.next.k < world->awaited.k)
 		world->violation = "safety: commits are to wait for fewer standbys";
+}
+
+/* Whether any reports that suffice for the set include one with every acknowledged commit. */
+static bool
+protects_commits(const World *world, const PgraftHaSyncSet *set)
+{
+	int			have = 0;
+
+	for (int i = 0; i < set->n; i++)
+		have += world->servers[set->members[i] - 1].shared >= world->acknowledged;
+	return have > set->k;
 }
 
 static bool
@@ -49,6 +60,12 @@ check_tick(World *world, bool committed)
 	int			healthy = 0;
 	int			needed = 0;
 
+	if (world->acknowledged > 0 && !protects_commits(world, &document->sync) &&
+		!protects_commits(world, &document->next_sync))
+		world->violation = "safety: a failover could miss an acknowledged commit";
+	for (int i = 0; i < world->n_data; i++)
+		if (can_receive(world, &world->servers[i]))
+			world->servers[i].stuck_for = 0;
 	if (primary == NULL || suffers(world, primary, FAULT_DISK))
 	{
 		world->stalled_for = world->hidden_for = 0;
@@ -63,7 +80,7 @@ check_tick(World *world, bool committed)
 		healthy += can_receive(world, standby);
 		if (suffers(world, standby, FAULT_SLOW))
 			bound = PROGRESS_MS + SLOW_FLUSH_MS;
-		standby->stuck_for = can_receive(world, standby) ? 0 : standby->stuck_for + TICK_MS;
+		standby->stuck_for += TICK_MS;
 		if (standby->stuck_for > 2 * PROGRESS_MS && document->members[i].state == PGRAFT_HA_MEMBER_STREAMING)
 			world->violation = "truth: a silent standby is shown as streaming";
 	}

@@ -48,12 +48,37 @@ disturb(World *world)
 	world->next_fault = world->now + 8000;
 }
 
+/* A change takes so little time that faults at random times seldom meet one. */
+static void
+interrupt_change(World *world)
+{
+	Server	   *primary = serving_primary(world);
+
+	if (primary == NULL || (primary->proposal.kind != PGRAFT_HA_SYNC_BEGIN &&
+							primary->proposal.kind != PGRAFT_HA_SYNC_END) || draw(world, 0, 3) != 0)
+		return;
+	if (draw(world, 0, 1) == 0)
+		begin_fault(world, primary, FAULT_CRASH, draw(world, 100, 8000));
+
+	/* the proposal is lost, as when the leader changes */
+	primary->proposal.kind = 0;
+	for (int i = 0; i < world->n_data; i++)
+		if (draw(world, 0, 2) == 0)
+		{
+			Fault		fault = draw(world, 0, 1) == 0 ? FAULT_DISK : FAULT_CUT;
+
+			begin_fault(world, &world->servers[i], fault, draw(world, 2000, 12000));
+		}
+}
+
 void
 inject_faults(World *world)
 {
 	Server	   *server;
 	Fault		fault;
 
+	if (world->aims && !world->calm && world->now > WARM_MS)
+		interrupt_change(world);
 	if (world->now < world->next_fault)
 		return;
 	if (world->calm)

@@ -63,6 +63,7 @@ run_seed(unsigned long seed)
 	memset(&world, 0, sizeof(world));
 	world.random_state = seed * UINT64CONST(0x9e3779b97f4a7c15);
 	world.next_fault = WARM_MS;
+	world.aims = seed % 4 == 1;
 	draw_cluster(&world);
 	form_cluster(&world);
 	for (world.now = TICK_MS; world.now < RUN_MS && world.violation == NULL; world.now += TICK_MS)
