@@ -172,7 +172,8 @@ observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input, const 
 
 	/* each return of a standby that keeps falling silent would stall commits */
 	if (!was_silent)
-		standby->probation = standby->silent_at == 0 || input->now - standby->silent_at > standby->probation + RELAPSE_MS ?
+		standby->probation = standby->silent_at == 0 ||
+			input->now - standby->silent_at > standby->probation + RELAPSE_MS ?
 			0 : Min(Max(2 * standby->probation, PROBATION_MS), RELAPSE_MS);
 	standby->silent_at = input->now;
 }

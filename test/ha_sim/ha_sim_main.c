@@ -78,7 +78,8 @@ run_seed(unsigned long seed)
 	}
 	for (unsigned long i = world.trace_lines - Min(world.trace_lines, TRACE_LINES); i < world.trace_lines; i++)
 		puts(world.trace[i % TRACE_LINES]);
-	printf("%d servers, %d with data, mode %s, %d wanted, level %d, at %lu ms\n", world.n_servers, world.n_data,
+	printf("%d servers, %d with data, mode %s, %d wanted, level %d, at %lu ms\n",
+		   world.n_servers, world.n_data,
 		   pgraft_ha_mode_name(world.mode), world.wanted, world.document.level, (unsigned long) world.now);
 	printf("seed %lu: %s\n%lu passed, 1 failed\n", seed, world.violation, passed);
 	exit(1);

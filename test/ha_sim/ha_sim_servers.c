@@ -204,9 +204,16 @@ take_step(World *world, Server *server)
 	else if (document->phase == PGRAFT_HA_SEALING)
 	{
 		if (writes && !document->members[server->id - 1].reported)
-			propose(world, server, PGRAFT_HA_REPORT)->as.report.wal = (PgraftHaWalEnd) {server->wal_epoch, server->wal_epoch, (uint32) server->wal_epoch, server->lsn};
+		{
+			PgraftHaWalEnd *wal = &propose(world, server, PGRAFT_HA_REPORT)->as.report.wal;
+
+			wal->epoch = wal->tag = server->wal_epoch;
+			wal->timeline = (uint32) server->wal_epoch;
+			wal->lsn = server->lsn;
+		}
 	}
-	else if (document->phase == PGRAFT_HA_ASSIGNED && is_named && writes && server->wal_epoch < document->epoch)
+	else if (document->phase == PGRAFT_HA_ASSIGNED && is_named && writes &&
+			 server->wal_epoch < document->epoch)
 		promote(world, server);
 	else if (document->phase != PGRAFT_HA_NONE && world->now - world->primary_seen > FAILOVER_MS)
 		propose(world, server, PGRAFT_HA_BEGIN_EPOCH);
