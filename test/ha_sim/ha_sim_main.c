@@ -76,7 +76,8 @@ run_seed(unsigned long seed)
 		passed++;
 		return;
 	}
-	for (unsigned long i = world.trace_lines - Min(world.trace_lines, TRACE_LINES); i < world.trace_lines; i++)
+	for (unsigned long i = world.trace_lines - Min(world.trace_lines, TRACE_LINES);
+		 i < world.trace_lines; i++)
 		puts(world.trace[i % TRACE_LINES]);
 	printf("%d servers, %d with data, mode %s, %d wanted, level %d, at %lu ms\n",
 		   world.n_servers, world.n_data,
