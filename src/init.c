@@ -182,7 +182,7 @@ install_ha(void)
 	runs_ha = true;
 	pgraft_ha_install_fence();
 	pgraft_ha_install_guard();
-	pgraft_ha_install_candidates();
+	pgraft_ha_install_commit_wait();
 	pgraft_ha_install_seal();
 	pgraft_ha_install_conninfo();
 	pgraft_ha_install_replay();

@@ -130,7 +130,7 @@ sub include_line_missing
 		sub {
 			return !grep {
 				slurp_file($cluster->node($_)->logfile, $cluster->{logged}{$_}) !~
-				  /"synchronous_standby_names" does not have the value that the cluster needs.*HINT:  The last line of ".*" must be: include_if_exists = '.*pgraft.auto.conf'/s
+				  /the settings in "pgraft.auto.conf" are not in force.*HINT:  The last line of ".*" must be: include_if_exists = '.*pgraft.auto.conf'/s
 			} @others;
 		});
 	pass('a server without the include line names it');

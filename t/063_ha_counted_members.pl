@@ -19,7 +19,7 @@ $cluster->form;
 
 my $primary = $cluster->wait_primary;
 my @others = grep { $_ != $primary } $cluster->ids;
-my $health = "SELECT status || ': ' || detail FROM pgraft_health WHERE check_name = 'own server'";
+my $health = "SELECT status || ': ' || detail FROM pgraft_health WHERE check_name = 'settings'";
 
 # an absence that is long over at the end of this test
 $cluster->node($others[1])->stop('fast');
@@ -30,13 +30,15 @@ $cluster->wait_synchronous(3);
 
 $cluster->query($primary, "ALTER SYSTEM SET synchronous_standby_names = ''");
 $cluster->query($primary, 'SELECT pg_reload_conf()');
-$cluster->wait_until('the health view says so', sub { ($cluster->ask($primary, $health) // '') =~ /^critical: .*overridden synchronous_standby_names/ });
-is($cluster->query($primary, 'SHOW synchronous_standby_names'), '', 'the value of synchronous_standby_names waits for no standby');
-waits_for_members('overridden');
+$cluster->wait_until('the health view says so', sub { ($cluster->ask($primary, $health) // '') =~ /^warning: .*synchronous_standby_names in .*has no effect/ });
+like($cluster->query($primary, 'SHOW synchronous_standby_names'), qr/^ANY 1 \(/, 'synchronous_standby_names still shows the sync set');
+waits_for_members('overridden', sub {
+	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'overridden'"), 0, 'no other session sees a row that no standby has');
+});
 waits_for_archiver();
 $cluster->query($primary, 'ALTER SYSTEM RESET synchronous_standby_names');
 $cluster->query($primary, 'SELECT pg_reload_conf()');
-$cluster->wait_until('synchronous_standby_names has its right value again', sub { ($cluster->ask($primary, $health) // '') =~ /^ok/ });
+$cluster->wait_until('the warning is gone', sub { ($cluster->ask($primary, $health) // '') =~ /^ok/ });
 
 my $impostor = receive_as("node$others[0]");
 $cluster->wait_until('the program receives WAL', sub {
@@ -77,7 +79,11 @@ sub waits_for_archiver
 
 	$cluster->query($primary, "ALTER SYSTEM SET synchronous_standby_names = 'barman'");
 	$cluster->query($primary, 'SELECT pg_reload_conf()');
-	$cluster->eventually_is($primary, "SELECT sync_state FROM pg_stat_replication WHERE application_name = 'barman'", 'sync', 'a program with a name of its own can be synchronous');
+	$cluster->eventually_is($primary, "SELECT sync_state FROM pg_stat_replication WHERE application_name = 'barman' AND flush_lsn IS NOT NULL",
+		'async', 'a program with a name of its own is not synchronous');
+	waits_for_members('archived', sub {
+		is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'archived'"), 0, 'that program makes no commit visible');
+	});
 	$archiver->signal('INT');
 	$archiver->finish;
 	return;

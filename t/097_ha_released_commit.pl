@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A commit that waits for a lost standby ends when the next sync set has it.  PostgreSQL looks
-# at waiting commits only when a standby sends a message.  Here no standby has a reason for one.
+# A commit that waits for a lost standby ends when the next sync set has it.  That must not
+# depend on a message of a standby: here no standby has a reason for one.
 # Takes 5 s.
 
 use strict;

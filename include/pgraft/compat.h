@@ -71,17 +71,19 @@ pgraft_wait_event(void)
 #endif
 
 /*
- * 15.13, 16.9 and 17.5 replaced the flag sync_standbys_defined of WalSndCtl
- * with a set of bits.  Older minor releases may skip the synchronous wait
- * shortly after a start.  The includer includes walsender_private.h.
+ * The queue of commits that wait for standbys, which 16 made a dlist; NULL = it is empty.  The
+ * includer includes walsender_private.h and proc.h.
  */
-#if PG_VERSION_NUM >= 170005 || \
-	(PG_VERSION_NUM >= 160009 && PG_VERSION_NUM < 170000) || \
-	(PG_VERSION_NUM >= 150013 && PG_VERSION_NUM < 160000)
-#define pgraft_sync_standbys_defined() \
-	((WalSndCtl->sync_standbys_status & SYNC_STANDBY_DEFINED) != 0)
+#if PG_VERSION_NUM >= 160000
+#define pgraft_first_waiter(mode) \
+	(dlist_is_empty(&WalSndCtl->SyncRepQueue[mode]) ? NULL : \
+	 dlist_head_element(PGPROC, syncRepLinks, &WalSndCtl->SyncRepQueue[mode]))
+#define pgraft_remove_waiter(session) dlist_delete_thoroughly(&(session)->syncRepLinks)
 #else
-#define pgraft_sync_standbys_defined() (WalSndCtl->sync_standbys_defined)
+#define pgraft_first_waiter(mode) \
+	((PGPROC *) SHMQueueNext(&WalSndCtl->SyncRepQueue[mode], &WalSndCtl->SyncRepQueue[mode], \
+							 offsetof(PGPROC, syncRepLinks)))
+#define pgraft_remove_waiter(session) SHMQueueDelete(&(session)->syncRepLinks)
 #endif
 
 /* 17 named the one event of that kind, and 19 gave it the name of what is waited for. */

@@ -160,7 +160,7 @@ typedef struct PgraftHaShared
 
 	/* What other processes observe for the policy. */
 	pg_atomic_uint64 acknowledged;	/* end of the newest commit that may have
-									 * been acknowledged (senders.c) */
+									 * been acknowledged (commit_wait.c) */
 	pg_atomic_uint64 primary_heard; /* pgraft_monotonic_ms() of the
 									 * walreceiver's last message */
 	pg_atomic_uint32 standbys_late; /* boolean: commits wait for standbys that

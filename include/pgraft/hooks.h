@@ -173,24 +173,29 @@ extern void pgraft_ha_forget_reliance(void);
 /* Raises ERROR 25006 if something was noted in this transaction, and the lease has ended. */
 extern void pgraft_ha_check_reliance(void);
 
-/* ---- candidates.c: whom PostgreSQL may take for a synchronous standby ---- */
-extern void pgraft_ha_install_candidates(void);
+/* ---- commit_wait.c; wait_mode is as in syncrep.h ---- */
+extern void pgraft_ha_install_commit_wait(void);
 
-/* In synchronous_standby_names, this and an id hold the place of a removed member. */
-#define PGRAFT_HA_REMOVED_NAME "pgraft removed "
+/* In "pgraft ha", each turn: from now on commits wait for the sync set of this document. */
+extern void pgraft_ha_apply_sync(const PgraftHaDocument *document);
 
-/* In a walsender whose client has proved that it is a member. */
-extern void pgraft_ha_become_candidate(void);
+/* Whether so many members as the cluster wants have the WAL before lsn. */
+extern bool pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode);
+
+/*
+ * The same for WAL that the caller is about to acknowledge: the next primary must have it.
+ * False while this primary resigns.
+ */
+extern bool pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode);
+
+/* Waits until that is true; false when the wait was cut short. */
+extern bool pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode);
 
 /* ---- senders.c ---- */
 extern void pgraft_ha_define_standby(void);
 
-/* Whether so many members as the cluster wants have the WAL before lsn; wait_mode as in
- * syncrep.h. */
-extern bool pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode);
-
-/* Waits until so many members have it; false when the wait was cut short. */
-extern bool pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode);
+/* What that member has confirmed, for each wait mode; Invalid = it does not stream. */
+extern void pgraft_ha_standby_positions(uint32 member, XLogRecPtr *positions);
 
 /* Flush position of the walsender of that member; Invalid = it does not stream. */
 extern XLogRecPtr pgraft_ha_standby_flush(uint32 member);
@@ -201,9 +206,6 @@ extern XLogRecPtr pgraft_ha_standby_apply(uint32 member);
 /* On the primary, each second: ends connections of servers that are no members; true if
  * there was one. */
 extern bool pgraft_ha_end_strangers(PgraftHaDocument *document);
-
-/* From now on commits wait for k of these members, which do not include this server. */
-extern void pgraft_ha_set_awaited(const PgraftHaSyncSet *awaited);
 
 /* In the walreceiver: "options" by which its connection proves whose it is. */
 extern char *pgraft_ha_own_options(void);

@@ -5,13 +5,13 @@
  *	  right while the cluster changes.
  *
  * The values are in another file, which this one includes and which no backup takes along.
- * A restored copy has no standbys, and its commits would wait for the cluster's.  Before that
+ * They describe this server's disk and standbys, not those of a restored copy.  Before that
  * it includes what all members have in common (cluster_conf.c).
  *
  * Called by "pgraft ha" alone.  postgresql.conf must include the file as its last
  * line.  ALTER SYSTEM comes later and wins.  A value that an administrator wrote into
- * postgresql.conf, or a file that it includes, would lose: who sets anything here but
- * synchronous_standby_names asks pgraft_ha_is_set_by_hand() first.
+ * postgresql.conf, or a file that it includes, would lose: who sets anything here
+ * asks pgraft_ha_is_set_by_hand() first.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -45,7 +45,6 @@ static void read_settings(void);
 static bool includes_values(void);
 
 static AutoSetting settings[] = {
-	{"synchronous_standby_names", NULL},
 	{"max_slot_wal_keep_size", NULL},
 	{"synchronized_standby_slots", NULL}
 };
@@ -107,7 +106,7 @@ pgraft_ha_set_auto(const char *name, const char *value)
 	setting->value = value == NULL ? NULL : MemoryContextStrdup(TopMemoryContext, value);
 }
 
-bool
+void
 pgraft_ha_write_auto(void)
 {
 	StringInfoData text;
@@ -121,7 +120,7 @@ pgraft_ha_write_auto(void)
 	if (written != NULL && strcmp(written, text.data) == 0)
 	{
 		pfree(text.data);
-		return false;
+		return;
 	}
 	pgraft_ha_create_file(PGRAFT_AUTO_VALUES, text.data);
 	if (written == NULL && !includes_values())
@@ -136,12 +135,11 @@ pgraft_ha_write_auto(void)
 	 * included
 	 */
 	if (kill(PostmasterPid, SIGHUP) != 0)
-		return false;
+		return;
 	if (written != NULL)
 		pfree(written);
 	written = MemoryContextStrdup(TopMemoryContext, text.data);
 	pfree(text.data);
-	return true;
 }
 
 /* Not if it is missing, or from an earlier release. */

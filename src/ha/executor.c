@@ -52,6 +52,7 @@
 
 #define REMIND_MS 2000
 #define ERROR_PAUSE_MS 100
+#define RETRY_FILES_MS 2000
 
 PGDLLEXPORT void pgraft_ha_main(Datum main_arg);
 
@@ -63,7 +64,7 @@ static long take_step(void);
 static void look_for_removal(void);
 static long leave_cluster(void);
 static bool is_primary_of_epoch(void);
-static void note_override(void);
+static void update_files(void);
 static void announce_member(void);
 static bool stands_back(void);
 static void write_hosts_file(void);
@@ -258,24 +259,21 @@ take_step(void)
 	}
 
 	/*
-	 * before new standby names could release a commit of a server that is no
+	 * before a new sync set could release a commit of a server that is no
 	 * primary
 	 */
 	if (!RecoveryInProgress() && !is_primary_of_epoch())
 		return pgraft_ha_primary_step();
-	if (pgraft_ha_apply_sync(&here->document) &&
-		here->local.sync_generation != here->document.sync_generation)
+	pgraft_ha_apply_sync(&here->document);
+	if (here->local.sync_generation != here->document.sync_generation)
 	{
 		here->local.sync_generation = here->document.sync_generation;
 		pgraft_ha_publish();
 	}
-	pgraft_ha_watch_space(&here->document);
-	pgraft_ha_watch_settings(&here->document);
+	update_files();
 	pgraft_ha_watch_problems(&here->document);
-	note_override();
 	announce_member();
 	pgraft_ha_announce_limits(&here->document);
-	write_hosts_file();
 	return RecoveryInProgress() ? pgraft_ha_standby_step() : pgraft_ha_primary_step();
 }
 
@@ -322,20 +320,33 @@ is_primary_of_epoch(void)
 		here->document.primary == (uint32) pgraft_node_id && here->wal.epoch == here->document.epoch;
 }
 
-/*
- * For pgraft_health.  Commits wait for enough members even if the setting is overridden, but
- * other sessions see them before that.
- */
+/* On a full disk this fails.  Commits and failovers do not depend on it, so the turn goes on. */
 static void
-note_override(void)
+update_files(void)
 {
-	static const char *const text = "somebody has overridden synchronous_standby_names";
-	bool		told = strcmp(here->local.failure, text) == 0;
+	static raft_time failed_at = 0;
+	MemoryContext context = CurrentMemoryContext;
 
-	if (told == pgraft_ha_sync_is_overridden() || (!told && here->local.failure[0] != '\0'))
+	if (failed_at != 0 && pgraft_monotonic_ms() - failed_at < RETRY_FILES_MS)
 		return;
-	strlcpy(here->local.failure, told ? "" : text, sizeof(here->local.failure));
-	pgraft_ha_publish();
+	PG_TRY();
+	{
+		pgraft_ha_write_auto();
+		pgraft_ha_watch_space(&here->document);
+		pgraft_ha_watch_settings(&here->document);
+		write_hosts_file();
+		failed_at = 0;
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(context);
+		if (failed_at == 0)
+			EmitErrorReport();
+		FlushErrorState();
+		LWLockReleaseAll();
+		failed_at = pgraft_monotonic_ms();
+	}
+	PG_END_TRY();
 }
 
 /* Tells the cluster where this server is, once it is a member. */

@@ -192,7 +192,6 @@ serve(void)
 		(void) pgraft_ha_finish_promotion(false);
 	pgraft_ha_admit_members(&here->document);
 	pgraft_ha_watch_sync(&here->document);
-	pgraft_ha_release_commits();
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_watch_archive();
 	pgraft_ha_note_primary_position();

@@ -261,17 +261,6 @@ promote(void)
 
 	if (pgraft_ha_pauses_at("promote"))
 		return NEAR_MS;
-
-	/*
-	 * an overridden setting never comes in force, but the guard makes commits
-	 * wait
-	 */
-	if (here->local.sync_generation != here->document.sync_generation &&
-		!pgraft_ha_sync_is_overridden())
-	{
-		pgraft_ha_set_role(PGRAFT_HA_ROLE_PROMOTING, "waiting for synchronous_standby_names");
-		return SOON_MS;
-	}
 	if (here->local.role != PGRAFT_HA_ROLE_PROMOTING || here->promotion_tag == 0)
 	{
 		if (!pg_strong_random(&here->promotion_tag, sizeof(here->promotion_tag)) || here->promotion_tag == 0)

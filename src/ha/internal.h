@@ -191,8 +191,8 @@ extern void pgraft_ha_set_auto(const char *name, const char *value);
 /* NULL = the file does not have it. */
 extern const char *pgraft_ha_get_auto(const char *name);
 
-/* Writes the file and has it read.  True when something was changed; raises ERROR. */
-extern bool pgraft_ha_write_auto(void);
+/* Writes the file and has it read, if something was changed; raises ERROR. */
+extern void pgraft_ha_write_auto(void);
 
 /* Whether postgresql.conf, or a file that it includes, sets this elsewhere. */
 extern bool pgraft_ha_is_set_by_hand(const char *name);
@@ -208,18 +208,8 @@ extern bool pgraft_ha_disk_space(const char *path, uint64 *total, uint64 *availa
 /* Bytes of all segments in pg_wal. */
 extern uint64 pgraft_ha_wal_size(void);
 
-/* Each turn, after pgraft_ha_apply_sync(): max_slot_wal_keep_size. */
+/* Each turn: chooses max_slot_wal_keep_size. */
 extern void pgraft_ha_watch_space(const PgraftHaDocument *document);
-
-/* ---- standby_names.c ---- */
-/* Brings synchronous_standby_names to what the document wants; true = in force. */
-extern bool pgraft_ha_apply_sync(const PgraftHaDocument *document);
-
-/* Whether somebody has overridden synchronous_standby_names for some seconds. */
-extern bool pgraft_ha_sync_is_overridden(void);
-
-/* On the primary, each turn: ends the wait of commits that enough standbys have. */
-extern void pgraft_ha_release_commits(void);
 
 /* ---- sync_quorum.c ---- */
 /* On the primary: changes of the sync set. */

@@ -24,8 +24,12 @@
 
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
+#include "miscadmin.h"
 #include "storage/fd.h"
+#include "utils/guc_tables.h"
 
+#include "pgraft/cluster_settings.h"
+#include "pgraft/compat.h"
 #include "pgraft/shmem.h"
 
 #include "internal.h"
@@ -35,7 +39,7 @@
 #define MEGABYTE ((uint64) 1024 * 1024)
 
 static uint64 bound_for_slots(void);
-static bool set_bound(uint64 megabytes);
+static void check_in_force(void);
 
 bool
 pgraft_ha_disk_space(const char *path, uint64 *total, uint64 *available)
@@ -83,33 +87,28 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 	present = pgraft_ha_get_auto(SETTING);
 	bound = present != NULL ? strtoul(present, NULL, 10) : 0;
 	wanted = pgraft_ha_is_set_by_hand(SETTING) ? 0 : bound_for_slots();
+	if (bound != 0)
+		check_in_force();
 	if (wanted != 0 && bound != 0 && wanted >= bound - bound / 8 && wanted <= bound + bound / 2)
 		return;
-	if (wanted != bound && !set_bound(wanted))
-		(void) set_bound(bound);
+	pgraft_ha_set_auto(SETTING, wanted == 0 ? NULL : psprintf("%lluMB", (unsigned long long) wanted));
 }
 
-/* False when the disk is so full that the file cannot be written: no other step fails for it. */
-static bool
-set_bound(uint64 megabytes)
+/* The file has had a value since the last look, or since before the server started. */
+static void
+check_in_force(void)
 {
-	MemoryContext context = CurrentMemoryContext;
-	volatile bool done = false;
+	static bool was_missing = false;
+	bool		missing = pgraft_find_setting(SETTING)->source == PGC_S_DEFAULT;
 
-	pgraft_ha_set_auto(SETTING,
-					   megabytes == 0 ? NULL : psprintf("%lluMB", (unsigned long long) megabytes));
-	PG_TRY();
-	{
-		(void) pgraft_ha_write_auto();
-		done = true;
-	}
-	PG_CATCH();
-	{
-		MemoryContextSwitchTo(context);
-		FlushErrorState();
-	}
-	PG_END_TRY();
-	return done;
+	if (missing && !was_missing)
+		ereport(LOG,
+				(errcode(ERRCODE_CONFIG_FILE_ERROR),
+				 errmsg("the settings in \"%s\" are not in force", PGRAFT_AUTO_CONF),
+				 errdetail("Nothing limits the WAL that replication slots hold, and \"pgraftctl config\" has no effect on this server."),
+				 errhint("The last line of \"%s\" must be: include_if_exists = '%s/%s'.  No configuration file may have an error.",
+						 ConfigFileName, DataDir, PGRAFT_AUTO_CONF)));
+	was_missing = missing;
 }
 
 /*

@@ -9,10 +9,6 @@
  * the commit's, and where it is short the client loses its connection without
  * an answer: its outcome is unknown, which is the truth.
  *
- * PostgreSQL also acknowledges when its own setting asks for less than the cluster
- * does, or for others.  So members are counted here once more (senders.c), and
- * waited for.
- *
  * PostgreSQL waits only for a transaction that has an id and wrote WAL before its
  * commit record.  NOTIFY, txid_current() and writes to temporary or unlogged tables
  * lose nothing with the commit record, which is not even flushed for them.  The guard
@@ -42,8 +38,6 @@
 #include "miscadmin.h"
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
-#include "replication/walsender_private.h"
-#include "storage/lwlock.h"
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
@@ -62,7 +56,6 @@ static void process_utility(PlannedStmt *statement, const char *query_string,
 							DestReceiver *destination, QueryCompletion *completion);
 static bool wrote_wal(void);
 static int	wait_mode(bool commit);
-static bool quorum_has(XLogRecPtr lsn, int mode);
 static bool wait_for_quorum(XLogRecPtr lsn, int mode);
 static bool wait_for_members(XLogRecPtr lsn, int mode);
 static void withhold_answer(void);
@@ -121,10 +114,14 @@ after_transaction(XactEvent event, void *arg)
 	}
 	else if (whereToSendOutput == DestRemote)
 	{
-		XLogRecPtr	flushed = GetFlushRecPtr(NULL);
 		int			mode = wait_mode(false);
 
-		if (!wait_for_quorum(flushed, mode) || !wait_for_members(flushed, mode))
+		/*
+		 * The flushed WAL may end within another record, which a successor of
+		 * this primary need not have.  One whose last whole record ends after
+		 * the start of the PREPARE has all of it.
+		 */
+		if (!wait_for_quorum(GetFlushRecPtr(NULL), mode) || !wait_for_members(ProcLastRecPtr + 1, mode))
 			withhold_answer();
 	}
 }
@@ -183,21 +180,6 @@ wait_mode(bool commit)
 }
 
 /*
- * When commits are to wait for no standby any more, the checkpointer wakes the sessions that
- * wait before it says so.  It holds the lock for both.
- */
-static bool
-quorum_has(XLogRecPtr lsn, int mode)
-{
-	bool		has;
-
-	LWLockAcquire(SyncRepLock, LW_SHARED);
-	has = WalSndCtl->lsn[mode] >= lsn || !pgraft_sync_standbys_defined();
-	LWLockRelease(SyncRepLock);
-	return has;
-}
-
-/*
  * Where the record of a PREPARE ends is kept nowhere, so this waits for a
  * position that is certainly not before it: PREPARE has flushed its record, and
  * everything flushed is sent.  As a rule it is reached already.
@@ -207,22 +189,22 @@ wait_for_quorum(XLogRecPtr lsn, int mode)
 {
 	int			waits = PREPARE_WAIT_MS * 1000 / PREPARE_POLL_US;
 
-	if (quorum_has(lsn, mode))
+	if (pgraft_ha_standbys_have(lsn, mode))
 		return true;
 	while (!ProcDiePending && !QueryCancelPending && waits-- > 0)
 	{
-		if (quorum_has(lsn, mode))
+		if (pgraft_ha_standbys_have(lsn, mode))
 			return true;
 		pg_usleep(PREPARE_POLL_US);
 	}
 	return false;
 }
 
-/* If PostgreSQL's own wait was cancelled, this does not start another. */
+/* Waits only while the primary resigns: a cancelled wait for standbys is not begun again. */
 static bool
 wait_for_members(XLogRecPtr lsn, int mode)
 {
-	return quorum_has(lsn, mode) && pgraft_ha_wait_confirmed(lsn, mode);
+	return pgraft_ha_standbys_have(lsn, mode) && pgraft_ha_wait_confirmed(lsn, mode);
 }
 
 static void

@@ -1,16 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * senders.c
- *	  Which walsender serves which member, and what those members have confirmed
- *	  that commits wait for.
+ *	  Knows which walsender serves which member, and what that member has confirmed.
  *
  * PostgreSQL tells its synchronous standbys apart by application_name.  So a connection that
  * broke unseen and the one that took its place are two standbys, and any program that calls
- * itself like a member is one.  If somebody overrides synchronous_standby_names, there may be
- * none.  So nothing relies on names alone.  A member's walreceiver says who it is and proves
- * it by that member's secret (pgraft.standby in its startup packet, secret.c).  Its newest
- * connection takes the place of the one before.  Each commit is counted once more by members
- * (guard.c).  PostgreSQL's own wait is kept from others in candidates.c.
+ * itself like a member is one.  So nothing relies on names.  A member's walreceiver says who it
+ * is and proves it by that member's secret (pgraft.standby in its startup packet, secret.c).
+ * Its newest connection takes the place of the one before.  Commits wait for these walsenders
+ * only (commit_wait.c).
  *
  * A newcomer may connect before this server has its fingerprint.  Its claim is kept.  Once
  * the fingerprint is there, that connection is ended, and the next one counts.
@@ -18,8 +16,7 @@
  * Processes:
  *	walreceiver		names itself
  *	walsender		registers itself when it has authenticated its client
- *	"pgraft ha"		says for whom commits wait; asks how far a member is
- *	every backend	waits until enough members have its commit
+ *	"pgraft ha"		asks how far a member is
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -33,27 +30,17 @@
 #include <signal.h>
 
 #include "miscadmin.h"
-#include "pgstat.h"
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
 #include "storage/ipc.h"
-#include "storage/pmsignal.h"
 #include "utils/guc.h"
 
 #include "pgraft/hooks.h"
-#include "pgraft/policy.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 
-#define POLL_US 500				/* between two looks at what is confirmed, at
-								 * first */
-#define POLL_LONG_US 10000
-#define SHORT_POLLS 100
 #define STRANGER_MS 3000		/* for a newcomer to announce itself */
-
-StaticAssertDecl(lengthof(((PgraftHaShared *) 0)->confirmed) == NUM_SYNC_REP_WAIT_MODE,
-				 "there is another kind of wait");
 
 static void register_sender(const char *value, void *extra);
 static void end_without_waiting(ErrorData *error);
@@ -62,16 +49,9 @@ static pid_t place_sender(uint64 sender);
 static void end_older(pid_t older, uint64 newer);
 static uint64 sender_at(int place);
 static void forget_sender(int code, Datum arg);
-static XLogRecPtr position_of(uint32 member, int wait_mode);
-static bool standbys_have(XLogRecPtr lsn, int wait_mode);
 
 static char *standby = NULL;	/* pgraft.standby: member:secret */
 static emit_log_hook_type previous_log_hook = NULL;
-
-/* ----------------------------------------------------------------
- * Who is served
- * ----------------------------------------------------------------
- */
 
 void
 pgraft_ha_define_standby(void)
@@ -134,8 +114,6 @@ register_sender(const char *value, void *extra)
 		pgraft_ha_shared->claims[i] = claim;
 	}
 	SpinLockRelease(&pgraft_ha_shared->senders_lock);
-	if (proved)
-		pgraft_ha_become_candidate();
 	end_older(older, claim.sender);
 }
 
@@ -247,24 +225,28 @@ forget_sender(int code, Datum arg)
 	SpinLockRelease(&pgraft_ha_shared->senders_lock);
 }
 
-static XLogRecPtr
-position_of(uint32 member, int wait_mode)
+void
+pgraft_ha_standby_positions(uint32 member, XLogRecPtr *positions)
 {
 	pid_t		pid = pgraft_ha_sender_of(member);
-	XLogRecPtr	position = InvalidXLogRecPtr;
+	bool		found = pid == 0;
 	int			i;
 
-	for (i = 0; pid != 0 && i < max_wal_senders; i++)
+	memset(positions, 0, NUM_SYNC_REP_WAIT_MODE * sizeof(XLogRecPtr));
+	for (i = 0; !found && i < max_wal_senders; i++)
 	{
 		WalSnd	   *walsnd = &WalSndCtl->walsnds[i];
 
 		SpinLockAcquire(&walsnd->mutex);
-		if (walsnd->pid == pid && walsnd->state == WALSNDSTATE_STREAMING)
-			position = wait_mode == SYNC_REP_WAIT_WRITE ? walsnd->write :
-				wait_mode == SYNC_REP_WAIT_APPLY ? walsnd->apply : walsnd->flush;
+		found = walsnd->pid == pid;
+		if (found && walsnd->state == WALSNDSTATE_STREAMING)
+		{
+			positions[SYNC_REP_WAIT_WRITE] = walsnd->write;
+			positions[SYNC_REP_WAIT_FLUSH] = walsnd->flush;
+			positions[SYNC_REP_WAIT_APPLY] = walsnd->apply;
+		}
 		SpinLockRelease(&walsnd->mutex);
 	}
-	return position;
 }
 
 /* The senders have the first places, the claims the others. */
@@ -328,115 +310,17 @@ pgraft_ha_end_strangers(PgraftHaDocument *document)
 XLogRecPtr
 pgraft_ha_standby_flush(uint32 member)
 {
-	return position_of(member, SYNC_REP_WAIT_FLUSH);
+	XLogRecPtr	positions[NUM_SYNC_REP_WAIT_MODE];
+
+	pgraft_ha_standby_positions(member, positions);
+	return positions[SYNC_REP_WAIT_FLUSH];
 }
 
 XLogRecPtr
 pgraft_ha_standby_apply(uint32 member)
 {
-	return position_of(member, SYNC_REP_WAIT_APPLY);
-}
+	XLogRecPtr	positions[NUM_SYNC_REP_WAIT_MODE];
 
-/* ----------------------------------------------------------------
- * For whom commits wait
- * ----------------------------------------------------------------
- */
-
-void
-pgraft_ha_set_awaited(const PgraftHaSyncSet *awaited)
-{
-	if (memcmp(&pgraft_ha_shared->awaited, awaited, sizeof(*awaited)) == 0)
-		return;
-	pgraft_write_block(&pgraft_ha_shared->awaited_version, &pgraft_ha_shared->awaited,
-					   awaited, sizeof(*awaited));
-
-	/*
-	 * commits that went by the set before are flushed when sync_quorum.c
-	 * reads its barrier
-	 */
-	pg_memory_barrier();
-}
-
-/*
- * A primary that resigns first says so, and then reads what it has acknowledged.  This function
- * does both in the other order.  So the primary's word covers each commit that passes here.
- */
-bool
-pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode)
-{
-	uint64		newest;
-
-	if (!standbys_have(lsn, wait_mode))
-		return false;
-	newest = pg_atomic_read_u64(&pgraft_ha_shared->acknowledged);
-	while (newest < lsn && !pg_atomic_compare_exchange_u64(&pgraft_ha_shared->acknowledged, &newest, lsn))
-		;
-	pg_memory_barrier();
-	return pg_atomic_read_u32(&pgraft_ha_shared->resignation) == PGRAFT_RESIGNATION_NONE;
-}
-
-/*
- * Only positions greater than the newest confirmed one need a look.  What another set has
- * confirmed before counts, because a change of sets waits for all of that.
- */
-static bool
-standbys_have(XLogRecPtr lsn, int wait_mode)
-{
-	pg_atomic_uint64 *newest = &pgraft_ha_shared->confirmed[wait_mode];
-	XLogRecPtr	have[PGRAFT_HA_MAX_MEMBERS];	/* greatest first */
-	PgraftHaSyncSet awaited;
-	PgraftHaSyncSet still;
-	uint64		known = pg_atomic_read_u64(newest);
-	int			i;
-
-	if (known >= lsn)
-		return true;
-	pgraft_read_block(&pgraft_ha_shared->awaited_version, &pgraft_ha_shared->awaited,
-					  &awaited, sizeof(awaited));
-	if (awaited.k == 0)
-		return true;
-	for (i = 0; i < awaited.n; i++)
-	{
-		XLogRecPtr	position = position_of(awaited.members[i], wait_mode);
-		int			place = i;
-
-		for (; place > 0 && have[place - 1] < position; place--)
-			have[place] = have[place - 1];
-		have[place] = position;
-	}
-
-	/*
-	 * if the set has changed meanwhile, the positions prove nothing for the
-	 * new one
-	 */
-	pgraft_read_block(&pgraft_ha_shared->awaited_version, &pgraft_ha_shared->awaited,
-					  &still, sizeof(still));
-	if (memcmp(&still, &awaited, sizeof(still)) != 0)
-		return false;
-	while (known < have[awaited.k - 1] &&
-		   !pg_atomic_compare_exchange_u64(newest, &known, have[awaited.k - 1]))
-		;
-	return have[awaited.k - 1] >= lsn;
-}
-
-/*
- * As a rule PostgreSQL has waited before, and this returns at once.  False when the
- * session is to end or was cancelled.
- */
-bool
-pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode)
-{
-	int			polls = 0;
-	bool		confirmed = pgraft_ha_is_confirmed(lsn, wait_mode);
-
-	if (confirmed)
-		return true;
-	pgstat_report_wait_start(WAIT_EVENT_SYNC_REP);
-	while (!confirmed && !ProcDiePending && !QueryCancelPending && PostmasterIsAlive())
-	{
-		pg_usleep(polls++ < SHORT_POLLS ? POLL_US : POLL_LONG_US);
-		confirmed = pgraft_ha_is_confirmed(lsn, wait_mode);
-	}
-	pgstat_report_wait_end();
-	return confirmed;
+	pgraft_ha_standby_positions(member, positions);
+	return positions[SYNC_REP_WAIT_APPLY];
 }

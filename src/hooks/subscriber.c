@@ -7,7 +7,7 @@
  * confirms what its own server has flushed, and after a failover that server's last
  * rows are gone from both.  So the confirmation waits as a client's commit does: the
  * flush and the apply position go out only as far as the members that commits wait for
- * have this server's WAL (senders.c).
+ * have this server's WAL (commit_wait.c).
  *
  * The worker sends its positions through WalReceiverFunctions, where they are replaced.
  * Each flush position of the publisher is remembered with the local one that was reached

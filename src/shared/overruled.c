@@ -2,9 +2,9 @@
  *
  * overruled.c
  *	  Finds settings of the administrator that have no effect, because a file that
- *	  pgraft or pgraftctl writes is read later.
+ *	  pgraftctl writes is read later, or because the cluster decides.
  *
- * pgraft.conf says which member this server is, and pgraft.auto.conf for whom commits
+ * pgraft.conf says which member this server is, and the cluster document for whom commits
  * wait.  PostgreSQL takes the last value of each name and says nothing of the others.  So
  * the server log names them at each start and after a reload, and pgraft_health shows them
  * as long as they are there.  No value is shown, since some values are secret.
@@ -26,6 +26,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
+#include "pgraft/ha.h"
 #include "pgraft/overruled.h"
 
 #define MEMBER_CONF "pgraft.conf"
@@ -51,18 +52,20 @@ pgraft_find_overruled(void)
 	{
 		const ConfigVariable *later;
 		PgraftOverruled *overruled;
+		bool		names_standbys;
 
 		/* an error has neither name nor value */
 		if (item->ignore || is_in(item, MEMBER_CONF) || is_in(item, AUTO_CONF))
 			continue;
 		later = find_later(item);
-		if (!overrules(later, item) || is_set_again(item))
+		names_standbys = pgraft_ha_mode && pg_strcasecmp(item->name, STANDBY_NAMES) == 0;
+		if (!(names_standbys || overrules(later, item)) || is_set_again(item))
 			continue;
 		overruled = palloc(sizeof(*overruled));
 		overruled->name = pstrdup(item->name);
 		overruled->file = pstrdup(item->filename);
 		overruled->line = item->sourceline;
-		overruled->advice = is_in(later, AUTO_CONF) ?
+		overruled->advice = names_standbys ?
 			pstrdup("Set \"pgraft.synchronous_standbys\" and \"pgraft.synchronous_mode\" instead.") :
 			psprintf(pg_strcasecmp(item->name, LIBRARIES) == 0 ?
 					 "Add the libraries to the list in \"%s\", line %d." :
@@ -123,8 +126,8 @@ is_set_again(const ConfigVariable *item)
 /*
  * "pgraftctl" adds pgraft to the libraries that a database has, and keeps those.
  *
- * An administrator who sets a name twice in other files sees that there.  Of the settings in
- * pgraft.auto.conf all but one give way to the administrator's by themselves.
+ * An administrator who sets a name twice in other files sees that there.  The settings in
+ * pgraft.auto.conf give way to the administrator's by themselves.
  */
 static bool
 overrules(const ConfigVariable *later, const ConfigVariable *item)
@@ -132,8 +135,7 @@ overrules(const ConfigVariable *later, const ConfigVariable *item)
 	if (strcmp(later->value, item->value) == 0 ||
 		(pg_strcasecmp(item->name, LIBRARIES) == 0 && strstr(later->value, item->value) != NULL))
 		return false;
-	return is_in(later, MEMBER_CONF) ||
-		(is_in(later, AUTO_CONF) && pg_strcasecmp(item->name, STANDBY_NAMES) == 0);
+	return is_in(later, MEMBER_CONF);
 }
 
 /* Each one once, until another one comes; a new process knows what the postmaster has said. */
@@ -162,7 +164,9 @@ pgraft_tell_overruled(void)
 					(errcode(ERRCODE_CONFIG_FILE_ERROR),
 					 errmsg("the setting \"%s\" in \"%s\", line %d, has no effect", one->name,
 							one->file, one->line),
-					 errdetail("A file that is read later sets another value."),
+					 errdetail(pg_strcasecmp(one->name, STANDBY_NAMES) == 0 ?
+							   "The cluster chooses the synchronous standbys." :
+							   "A file that is read later sets another value."),
 					 errhint("%s", one->advice)));
 		}
 		if (told != NULL)

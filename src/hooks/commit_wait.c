@@ -1,0 +1,354 @@
+/*-------------------------------------------------------------------------
+ *
+ * commit_wait.c
+ *	  Ends PostgreSQL's synchronous wait when the sync set of the document has a commit.
+ *
+ * PostgreSQL keeps a commit invisible while it waits.  Its own rule for ending the wait is of no
+ * use here.  The rule goes by application_name, which any program can have.  And each walsender
+ * and the checkpointer have their own copy of synchronous_standby_names, which changes only by a
+ * reload: late during a checkpoint, and never while a configuration file has an error.
+ *
+ * So the setting is fixed at a value with which each commit waits and PostgreSQL releases none.
+ * This file moves the positions in WalSndCtl and wakes the sessions, by the members that
+ * "pgraft ha" has named (senders.c knows their walsenders).  Both happen under SyncRepLock, so
+ * no process acts on an older set.  Without synchronous standbys the positions are infinite.
+ * Until "pgraft ha" has named a set they are zero.
+ *
+ * SHOW synchronous_standby_names and pg_stat_replication.sync_state describe the present set.
+ *
+ * Processes:
+ *	"pgraft ha"		names the set, and releases what the new set has
+ *	walsender		releases what its member has confirmed
+ *	every backend	asks whether its commit is confirmed (guard.c)
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/commit_wait.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+#undef ENABLE_GSS
+
+#include "access/xlog.h"
+#include "lib/stringinfo.h"
+#include "libpq/libpq.h"
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "replication/syncrep.h"
+#include "replication/walsender.h"
+#include "replication/walsender_private.h"
+#include "storage/pmsignal.h"
+#include "storage/proc.h"
+#include "utils/guc_tables.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/hooks.h"
+#include "pgraft/policy.h"
+#include "pgraft/request.h"
+#include "pgraft/settings.h"
+
+#define SETTING "synchronous_standby_names"
+#define NEVER_ENOUGH "ANY 1000000 (pgraft)" /* more than max_wal_senders can
+											 * be */
+#define EVERYTHING PG_UINT64_MAX
+
+#define POLL_US 500				/* between two looks at what is confirmed, at
+								 * first */
+#define POLL_LONG_US 10000
+#define SHORT_POLLS 100
+
+StaticAssertDecl(lengthof(((PgraftHaShared *) 0)->confirmed) == NUM_SYNC_REP_WAIT_MODE,
+				 "there is another kind of wait");
+
+static void find_awaited(const PgraftHaDocument *document, PgraftHaSyncSet *awaited);
+static void change_awaited(const PgraftHaSyncSet *awaited);
+static void read_awaited(PgraftHaSyncSet *awaited);
+static bool is_send_pending(void);
+static void look_at_reply(void);
+static void release_commits(void);
+static void set_confirmed(int wait_mode, XLogRecPtr lsn);
+static bool mark_sender(WalSnd *sender, const PgraftHaSyncSet *awaited);
+static const char *show_names(void);
+
+static const PQcommMethods *original = NULL;
+static PQcommMethods wrapped;
+
+void
+pgraft_ha_install_commit_wait(void)
+{
+	SetConfigOption(SETTING, NEVER_ENOUGH, PGC_POSTMASTER, PGC_S_OVERRIDE);
+	pgraft_string_part(pgraft_find_setting(SETTING))->show_hook = show_names;
+	original = PqCommMethods;
+	wrapped = *original;
+	wrapped.is_send_pending = is_send_pending;
+	PqCommMethods = &wrapped;
+}
+
+/* ----------------------------------------------------------------
+ * For whom commits wait
+ * ----------------------------------------------------------------
+ */
+
+void
+pgraft_ha_apply_sync(const PgraftHaDocument *document)
+{
+	PgraftHaSyncSet awaited;
+	int			i;
+
+	find_awaited(document, &awaited);
+	if (memcmp(&pgraft_ha_shared->awaited, &awaited, sizeof(awaited)) != 0 ||
+		(awaited.k == 0 && !pgraft_ha_standbys_have(EVERYTHING, SYNC_REP_WAIT_FLUSH)))
+		change_awaited(&awaited);
+	for (i = 0; i < max_wal_senders && !RecoveryInProgress(); i++)
+		(void) mark_sender(&WalSndCtl->walsnds[i], &awaited);
+}
+
+/* In mode strict a removed member keeps its place until the set changes. */
+static void
+find_awaited(const PgraftHaDocument *document, PgraftHaSyncSet *awaited)
+{
+	const PgraftHaSyncSet *set = document->next_sync.n > 0 ? &document->next_sync :
+		&document->sync;
+	int			i;
+
+	memset(awaited, 0, sizeof(*awaited));
+	if (set->k == 0 || pgraft_ha_disabled("sync"))
+		return;
+	for (i = 0; i < set->n; i++)
+	{
+		uint32		id = set->members[i];
+
+		if (id != (uint32) pgraft_node_id &&
+			((id & PGRAFT_HA_GONE) == 0 || document->mode == PGRAFT_HA_STRICT))
+			awaited->members[awaited->n++] = id;
+	}
+	awaited->k = Min(set->k, awaited->n);
+}
+
+/*
+ * What the set before has confirmed stays confirmed.  For the empty set that is all flushed WAL,
+ * since a commit is flushed before it waits.  A change of the set ends only when the next set has
+ * what was flushed after this call (sync_quorum.c).
+ */
+static void
+change_awaited(const PgraftHaSyncSet *awaited)
+{
+	int			mode;
+
+	LWLockAcquire(SyncRepLock, LW_EXCLUSIVE);
+	pgraft_write_block(&pgraft_ha_shared->awaited_version, &pgraft_ha_shared->awaited,
+					   awaited, sizeof(*awaited));
+	for (mode = 0; mode < NUM_SYNC_REP_WAIT_MODE; mode++)
+	{
+		if (awaited->k == 0)
+			set_confirmed(mode, EVERYTHING);
+		else if (WalSndCtl->lsn[mode] == EVERYTHING)
+			set_confirmed(mode, RecoveryInProgress() ? InvalidXLogRecPtr : GetFlushRecPtr(NULL));
+	}
+	if (!RecoveryInProgress())
+		release_commits();
+	LWLockRelease(SyncRepLock);
+}
+
+static void
+read_awaited(PgraftHaSyncSet *awaited)
+{
+	pgraft_read_block(&pgraft_ha_shared->awaited_version, &pgraft_ha_shared->awaited,
+					  awaited, sizeof(*awaited));
+}
+
+/* ----------------------------------------------------------------
+ * The end of the wait
+ * ----------------------------------------------------------------
+ */
+
+/* A walsender asks this right after it has read its client's replies, and before it sleeps. */
+static bool
+is_send_pending(void)
+{
+	if (MyWalSnd != NULL && !am_db_walsender && !am_cascading_walsender)
+		look_at_reply();
+	return original->is_send_pending();
+}
+
+/* Only this process writes the positions and the state, so it reads them without the lock. */
+static void
+look_at_reply(void)
+{
+	static WalSnd seen;
+	PgraftHaSyncSet awaited;
+
+	if (seen.write == MyWalSnd->write && seen.flush == MyWalSnd->flush &&
+		seen.apply == MyWalSnd->apply && seen.state == MyWalSnd->state &&
+		seen.sync_standby_priority == MyWalSnd->sync_standby_priority)
+		return;
+	seen = *MyWalSnd;
+
+	/* spares PostgreSQL its own count of the standbys, which is never enough */
+	SyncRepConfig = NULL;
+	read_awaited(&awaited);
+	if (!mark_sender(MyWalSnd, &awaited) ||
+		(pgraft_ha_standbys_have(seen.write, SYNC_REP_WAIT_WRITE) &&
+		 pgraft_ha_standbys_have(seen.flush, SYNC_REP_WAIT_FLUSH) &&
+		 pgraft_ha_standbys_have(seen.apply, SYNC_REP_WAIT_APPLY)))
+		return;
+	LWLockAcquire(SyncRepLock, LW_EXCLUSIVE);
+	release_commits();
+	LWLockRelease(SyncRepLock);
+}
+
+/* Under SyncRepLock. */
+static void
+release_commits(void)
+{
+	const PgraftHaSyncSet *awaited = &pgraft_ha_shared->awaited;
+	XLogRecPtr	have[NUM_SYNC_REP_WAIT_MODE][PGRAFT_HA_MAX_MEMBERS];	/* greatest first */
+	int			mode;
+	int			i;
+
+	for (i = 0; i < awaited->n; i++)
+	{
+		XLogRecPtr	positions[NUM_SYNC_REP_WAIT_MODE];
+
+		pgraft_ha_standby_positions(awaited->members[i], positions);
+		for (mode = 0; mode < NUM_SYNC_REP_WAIT_MODE; mode++)
+		{
+			int			place = i;
+
+			for (; place > 0 && have[mode][place - 1] < positions[mode]; place--)
+				have[mode][place] = have[mode][place - 1];
+			have[mode][place] = positions[mode];
+		}
+	}
+	for (mode = 0; mode < NUM_SYNC_REP_WAIT_MODE && awaited->k > 0; mode++)
+		if (have[mode][awaited->k - 1] > WalSndCtl->lsn[mode])
+			set_confirmed(mode, have[mode][awaited->k - 1]);
+}
+
+/*
+ * Under SyncRepLock.  The queue is ordered by position.  A session reads its state without the
+ * lock, and must have left the queue by then.
+ */
+static void
+set_confirmed(int wait_mode, XLogRecPtr lsn)
+{
+	PGPROC	   *session;
+
+	WalSndCtl->lsn[wait_mode] = lsn;
+	pg_atomic_write_u64(&pgraft_ha_shared->confirmed[wait_mode], lsn);
+	while ((session = pgraft_first_waiter(wait_mode)) != NULL && session->waitLSN <= lsn)
+	{
+		pgraft_remove_waiter(session);
+		pg_write_barrier();
+		session->syncRepState = SYNC_REP_WAIT_COMPLETE;
+		SetLatch(&session->procLatch);
+	}
+}
+
+bool
+pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode)
+{
+	return pg_atomic_read_u64(&pgraft_ha_shared->confirmed[wait_mode]) >= lsn;
+}
+
+/*
+ * A primary that resigns first says so, and then reads what it has acknowledged.  This function
+ * does both in the other order.  So the primary's word covers each commit that passes here.
+ */
+bool
+pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode)
+{
+	uint64		newest;
+
+	if (!pgraft_ha_standbys_have(lsn, wait_mode))
+		return false;
+	newest = pg_atomic_read_u64(&pgraft_ha_shared->acknowledged);
+	while (newest < lsn && !pg_atomic_compare_exchange_u64(&pgraft_ha_shared->acknowledged, &newest, lsn))
+		;
+	pg_memory_barrier();
+	return pg_atomic_read_u32(&pgraft_ha_shared->resignation) == PGRAFT_RESIGNATION_NONE;
+}
+
+/*
+ * As a rule PostgreSQL has waited before, and this returns at once.  False when the
+ * session is to end or was cancelled.
+ */
+bool
+pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode)
+{
+	int			polls = 0;
+	bool		confirmed = pgraft_ha_is_confirmed(lsn, wait_mode);
+
+	if (confirmed)
+		return true;
+	pgstat_report_wait_start(WAIT_EVENT_SYNC_REP);
+	while (!confirmed && !ProcDiePending && !QueryCancelPending && PostmasterIsAlive())
+	{
+		pg_usleep(polls++ < SHORT_POLLS ? POLL_US : POLL_LONG_US);
+		confirmed = pgraft_ha_is_confirmed(lsn, wait_mode);
+	}
+	pgstat_report_wait_end();
+	return confirmed;
+}
+
+/* ----------------------------------------------------------------
+ * What PostgreSQL shows
+ * ----------------------------------------------------------------
+ */
+
+/*
+ * True if commits wait for the member of this walsender.  The priority only shows that in
+ * pg_stat_replication.  A reload resets it.
+ */
+static bool
+mark_sender(WalSnd *sender, const PgraftHaSyncSet *awaited)
+{
+	bool		counts = false;
+	int			i;
+
+	SpinLockAcquire(&sender->mutex);
+	for (i = 0; i < awaited->n && sender->pid != 0 && !counts; i++)
+		counts = pgraft_ha_sender_of(awaited->members[i]) == sender->pid;
+	sender->sync_standby_priority = counts ? 1 : 0;
+	SpinLockRelease(&sender->mutex);
+	return counts;
+}
+
+/* The value with which PostgreSQL would wait for the same standbys. */
+static const char *
+show_names(void)
+{
+	PgraftHaSyncSet awaited;
+	PgraftMembers *members;
+	StringInfoData text;
+	int			i;
+
+	if (pgraft_ha_shared == NULL)
+		return "";
+	read_awaited(&awaited);
+	if (awaited.k == 0)
+		return "";
+	members = palloc(sizeof(PgraftMembers));
+	pgraft_read_members(members);
+	initStringInfo(&text);
+	appendStringInfo(&text, "ANY %d (", awaited.k);
+	for (i = 0; i < awaited.n; i++)
+	{
+		uint32		id = awaited.members[i];
+		const char *name = psprintf((id & PGRAFT_HA_GONE) != 0 ? "pgraft removed %u" : "node%u",
+									id & ~PGRAFT_HA_GONE);
+		int			j;
+
+		for (j = 0; j < members->n_members; j++)
+			if (members->members[j].member.id == id)
+				name = members->members[j].member.name;
+		appendStringInfo(&text, "%s\"%s\"", i > 0 ? ", " : "", name);
+	}
+	appendStringInfoChar(&text, ')');
+	pfree(members);
+	return text.data;
+}
