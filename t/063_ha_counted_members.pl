@@ -14,7 +14,8 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 256MB\npgraft.election_timeout = 5s\n");
+# in mode strict, commits go on waiting for standbys that are silent
+my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 256MB\npgraft.election_timeout = 5s\npgraft.synchronous_mode = strict\n");
 $cluster->form;
 
 my $primary = $cluster->wait_primary;

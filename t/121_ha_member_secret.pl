@@ -13,7 +13,9 @@ use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 2, conf => "log_connections = on\nlog_replication_commands = on\npgraft.election_timeout = 5s\n");
+# in mode strict, commits go on waiting for a standby that is silent
+my $cluster = PgraftHa->new(nodes => 2,
+	conf => "log_connections = on\nlog_replication_commands = on\npgraft.election_timeout = 5s\npgraft.synchronous_mode = strict\n");
 $cluster->form;
 
 my $primary = $cluster->wait_primary;
