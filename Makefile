@@ -24,11 +24,9 @@ MINUTES ?= 30
 MODULE_big = pgraft
 EXTENSION = pgraft
 DATA = $(wildcard pgraft--*.sql)
-# The SQL objects have a version of their own, in pgraft.control.  A release that changes them
-# renames their script to the next version, and adds the last one here.
-OLDER_SQL = 1.0
-SQL_VERSION = $(patsubst pgraft--%.sql,%,$(DATA))
-DATA_built = $(OLDER_SQL:%=$(BUILD)/sql/pgraft--%--$(SQL_VERSION).sql)
+# The SQL objects have a version of their own, in pgraft.control.  A released script never changes.
+# Each new version is an update script, which CREATE EXTENSION runs after pgraft--1.1.sql.
+DATA_built = $(BUILD)/sql/pgraft--1.0--1.1.sql
 PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"
 
 RAFT_SOURCES = $(wildcard src/raft/*.c)
@@ -238,7 +236,7 @@ $(BUILD)/server/%.o: src/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(CPPFLAGS) -c -o $@ $<
 
-$(BUILD)/sql/%.sql: src/sql/update.sql $(DATA)
+$(BUILD)/sql/%.sql: src/sql/update.sql pgraft--1.1.sql
 	@$(MAKEDIR)
 	grep -hv '^\\echo Use "CREATE' $^ >$@
 

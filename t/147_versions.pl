@@ -60,15 +60,32 @@ for my $id (1 .. 3)
 # ----------------------------------------------------------------
 # The SQL objects
 # ----------------------------------------------------------------
-$cluster->query(2, 'CREATE VIEW dependent AS SELECT * FROM pg_stat_pgraft');
+my $health = q{SELECT string_agg(check_name, ', ') FROM pgraft_health WHERE status <> 'ok'};
+my @at_primary = ('-h', $cluster->node(2)->host, '-p', $cluster->node(2)->port);
+is($cluster->query(2, q{SELECT extversion FROM pg_extension WHERE extname = 'pgraft'}), '1.1', 'the database has the released objects');
+$cluster->eventually_is(2, $health, '', 'their health view works with the new library');
+command_like([ 'pgraftctl', @$_, @at_primary ], qr/node2/, "pgraftctl @$_ works with them")
+  for ['status'], [ 'status', '--json' ], ['history'], ['list'];
+
+$cluster->query(2, "CREATE VIEW my_$_ AS SELECT * FROM $_") for qw(pgraft_health pgraft_history pg_stat_pgraft_ha);
+$cluster->query(2, 'CREATE ROLE watcher; GRANT SELECT ON pgraft_health TO watcher; GRANT EXECUTE ON FUNCTION pgraft_problems() TO watcher');
 
 # whoever may create objects in the extension's schema must not get a superuser to run them
 $cluster->query(2, q{CREATE FUNCTION trap(oid, regclass) RETURNS boolean LANGUAGE plpgsql AS 'BEGIN RAISE ''trapped''; END'});
 $cluster->query(2, 'CREATE OPERATOR = (LEFTARG = oid, RIGHTARG = regclass, FUNCTION = trap)');
-like(($cluster->try_query(2, 'ALTER EXTENSION pgraft UPDATE'))[2], qr/view public\.dependent depends on .*HINT:  Drop these objects/s,
-	'an object that depends on the extension stops its update, which says so');
-$cluster->query(2, 'DROP VIEW dependent');
 $cluster->query(2, 'ALTER EXTENSION pgraft UPDATE');
+is($cluster->query(2, "SELECT count(*) > 0 FROM my_$_"), 't', "a user's view of $_ works after the update")
+  for qw(pgraft_health pgraft_history pg_stat_pgraft_ha);
+$cluster->eventually_is(2, 'SET ROLE watcher; SELECT count(code) FROM pgraft_health', 0, 'a privilege outlasts the update');
+is($cluster->query(2, 'SELECT count(*) FROM pgraft_history WHERE cause IS NULL'), 0, 'each epoch has a cause');
+
+# the update from 1.0 replaces all objects, so these can stand in for those of 1.0
+$cluster->query(2, q{UPDATE pg_extension SET extversion = '1.0' WHERE extname = 'pgraft'});
+like(($cluster->try_query(2, 'ALTER EXTENSION pgraft UPDATE'))[2], qr/view public\.my_\w+ depends on .*HINT:  Drop these objects/s,
+	'an object that depends on version 1.0 stops its update, which says so');
+$cluster->query(2, 'DROP VIEW my_pgraft_health, my_pgraft_history, my_pg_stat_pgraft_ha');
+$cluster->query(2, 'ALTER EXTENSION pgraft UPDATE');
+$cluster->eventually_is(2, 'SELECT count(code) FROM pgraft_health', 0, 'an update from 1.0 reaches the newest version');
 is($cluster->query(2, 'SELECT count(DISTINCT release), min(level) = max(cluster_level), count(*) FROM pgraft_releases()'), '1|t|3',
 	'after the update, all members have one release and use what it can read');
 $cluster->wait_converged;
@@ -128,15 +145,8 @@ sub restart
 # The database has the SQL objects of the older release.
 sub age_extension
 {
-	if ($older)
-	{
-		$cluster->query(1, 'DROP EXTENSION pgraft');
-		$cluster->query(1, 'CREATE EXTENSION pgraft');
-		return;
-	}
-
-	# these objects are new, but the update replaces them all the same
-	$cluster->query(1, q{UPDATE pg_extension SET extversion = '1.0' WHERE extname = 'pgraft'});
+	$cluster->query(1, 'DROP EXTENSION pgraft');
+	$cluster->query(1, q{CREATE EXTENSION pgraft VERSION '1.1'});
 	return;
 }
 

@@ -82,10 +82,10 @@ sub page
 	my $page;
 
 	$cluster->wait_until('the standby knows that the cluster is complete',
-		sub { ($page = page_of($standby))->{text} !~ /follows no primary/ && $page->{text} =~ /Writes go on.*Nothing is out of order/s });
+		sub { ($page = page_of($standby))->{text} !~ /follows no primary/ && $page->{text} =~ /1 more member may fail.*Nothing is out of order/s });
 	like($page->{head}, qr{^Content-Type: text/html}m, 'a browser gets a page');
 	like($page->{text}, qr{<html lang="en">.*<title>\S+ works</title>}s, 'it has a language and a title');
-	like($page->{text}, qr/node$primary is the primary\..*Writes go on if one more member is lost\.</, 'it says how the cluster is');
+	like($page->{text}, qr/Member $primary is the primary of epoch \d+\.  1 more member may fail\.</, 'it says how the cluster is');
 	like($page->{text}, qr/Nothing is out of order\./, 'and that there is nothing to do');
 	is(scalar(() = $page->{text} =~ /follows the primary</g), 2, 'and who follows');
 	is(scalar(() = $page->{text} =~ m{(?:src|href)="(?!/)}g), 0, 'it loads nothing from elsewhere');
@@ -145,7 +145,7 @@ sub synchronous
 	wait_code($standby, '/sync', 200);
 	gets_codes($standby, 'the only standby', @standby, qw(/sync /synchronous /read-only-sync /read-only-synchronous));
 	is($cluster->status_of($other, '/health'), 0, 'a stopped server does not answer');
-	eventually(sub { page_of($standby)->{text} }, qr{one more member is lost, writes stop\.  One thing is out of order\..*node$other does not answer.*<code>pgraftctl remove $other</code>}s,
+	eventually(sub { page_of($standby)->{text} }, qr{No more members may fail.*  2 checks report a problem\..*node$other \(does not answer.*<code>pgraftctl remove $other</code>}s,
 		'the page says what to do about it');
 	eventually($members, [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'sync_standby streaming') } sort $primary, $standby ],
 		'the primary lists those that answer');
@@ -190,7 +190,7 @@ sub fenced
 	ok($state->{cluster_unlocked} && $state->{pause}, 'and that there is no primary, and a pause');
 	like(page_of($primary)->{text}, qr{primary</td><td [^>]*>accepts no writes<}, 'its page does not say that it accepts writes');
 	$cluster->wait_until('the page does not claim to know the cluster',
-		sub { page_of($primary)->{text} =~ m{<title>\S+ is out of reach</title>.*hears no majority}s });
+		sub { page_of($primary)->{text} =~ m{<title>\S+ is out of reach</title>.*no contact with a majority}s });
 	return;
 }
 

@@ -231,7 +231,7 @@ sub story
 		0, 'the usual alert is quiet');
 
 	# the machine's disk may be nearly full
-	eventually(sub { join(', ', ask_prometheus('ALERTS{kind!~".*disk"}')) }, '', 'no alert of deploy/ is pending in a cluster that is well again');
+	eventually(sub { join(', ', ask_prometheus('ALERTS{code!~".*disk"}')) }, '', 'no alert of deploy/ is pending in a cluster that is well again');
 	$prometheus->kill_kill(grace => 2);
 	return;
 }

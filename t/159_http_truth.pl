@@ -68,10 +68,10 @@ sub settings
 
 	$cluster->query($standby, 'ALTER SYSTEM SET max_locks_per_transaction = 33');
 	$node->reload;
-	both_say('settings', "node$standby has a setting that waits for a restart", 'a pending restart');
+	both_say('settings', "Member $standby has a setting that waits for a restart", 'a pending restart');
 	like(problems_of($standby), qr/\brestart\b/, 'a pending restart has its metric');
 	$node->restart;
-	both_say('settings', "node$standby has max_locks_per_transaction = 33", "a value that is not the primary's");
+	both_say('settings', "On member $standby max_locks_per_transaction is 33", "a value that is not the primary's");
 	$cluster->query($standby, 'ALTER SYSTEM RESET max_locks_per_transaction');
 	$node->restart;
 	$cluster->wait_synchronous(3);
@@ -81,7 +81,7 @@ sub settings
 sub maintenance
 {
 	$cluster->query($primary, "SELECT pgraft_maintain_node($standby, true)");
-	both_say('maintenance', "node$standby is in maintenance", 'a member in maintenance');
+	both_say('maintenance', "Member $standby is in maintenance", 'a member in maintenance');
 	$cluster->query($primary, "SELECT pgraft_maintain_node($standby, false)");
 	return;
 }
@@ -89,7 +89,7 @@ sub maintenance
 sub full_store
 {
 	$cluster->query($primary, q{SELECT count(pgraft_kv_put('key' || i, repeat('x', 500000))) FROM generate_series(1, 14) i});
-	both_say('key-value store', 'The key-value store uses 8\d %', 'a store that is nearly full');
+	both_say('key-value store', 'Keys and values use [67] of 8 MB', 'a store that is nearly full');
 	$cluster->query($primary, 'SELECT pgraft_kv_reset()');
 	return;
 }

@@ -1,21 +1,21 @@
 # Alerts for Prometheus.  docs/monitoring.md says how to use them.
 #
 # Each alert has an annotation "action", which says what to do.  A cluster is the label "scope".
+# The server decides what is a problem.  These rules only say how long it may last.
 groups:
   - name: pgraft
     rules:
-      # a server that restarts again and again counts from its last start
       - alert: PgraftNoPrimary
-        expr: min by (scope) (pgraft_without_primary_seconds) > 0
+        expr: min by (scope) (pgraft_health_status{check="primary"}) > 0
         for: 10s
         labels: {severity: critical}
         annotations:
           summary: Cluster {{ $labels.scope }} has no primary
-          description: Applications cannot write. A failover takes less than 2 seconds, so something prevents it.
+          description: Applications cannot write. A failover would be over by now, so something prevents it.
           action: Run "pgraftctl status" on each member. Below the table it lists the problems, each with a way to solve it.
 
       - alert: PgraftNoMajority
-        expr: max by (scope) (pgraft_majority) == 0
+        expr: min by (scope) (pgraft_health_status{check="leader"}) > 0
         for: 10s
         labels: {severity: critical}
         annotations:
@@ -34,26 +34,26 @@ groups:
           action: Look whether the servers run, and whether Prometheus reaches the port "pgraft.http_port".
 
       - alert: PgraftCommitsWait
-        expr: max by (scope) (pgraft_commits_waiting) > 0 and sum by (scope) (patroni_postgres_streaming) < max by (scope) (pgraft_sync_standbys)
+        expr: max by (scope) (pgraft_health_finding{code="commits_wait"})
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: Commits in cluster {{ $labels.scope }} wait for missing standbys
-          description: Fewer standbys follow the primary than must have each transaction.
+          summary: Commits in cluster {{ $labels.scope }} wait for standbys
+          description: Too few standbys confirm the transactions of the primary.
           action: Start the missing standbys. With pgraft.synchronous_mode = 'quorum' on the primary, commits wait for fewer standbys.
 
       - alert: PgraftMemberMissing
-        expr: max by (scope, member) (pgraft_member_up and on (scope, name) pgraft_leader == 1) == 0
+        expr: max by (scope, member) (pgraft_health_finding{code=~"member_down|primary_silent_paused"})
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: Member {{ $labels.member }} of cluster {{ $labels.scope }} does not answer
-          description: The leader of the consensus has not heard from this member for a minute.
+          description: The other members have not heard from this member for a minute.
           action: Start the server. If its machine is lost, run "pgraftctl join" with its --node-id on a new one.
 
       # nobody misses a server that was removed, or whose cluster was replaced
       - alert: PgraftMemberStopped
-        expr: pgraft_consensus_running == 0
+        expr: max by (scope, name) (pgraft_health_finding{check="worker"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -61,9 +61,8 @@ groups:
           description: It has failed, was removed, has lost its consensus directory, or belongs to a cluster that was replaced.
           action: Run "pgraftctl status" on that server. It names the cause, and a way to solve it.
 
-      # a member without a majority counts only itself
       - alert: PgraftNoSpareMember
-        expr: min by (scope) (pgraft_members_may_fail and pgraft_majority == 1) < 1
+        expr: max by (scope) (pgraft_health_finding{code=~"no_spare_member|no_candidate|too_few_members"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -72,16 +71,19 @@ groups:
           action: Start the missing members. A cluster of fewer than three members needs another one, for which a witness is enough.
 
       - alert: PgraftProblem
-        expr: pgraft_problem > 0
+        expr: >-
+          max by (scope, member, check, code) (pgraft_health_finding{
+          check!~"worker|leader|primary|fence|members|fault tolerance|waiting commits|key-value store|certificates|failover time|flapping",
+          code!~"members_unknown|cluster_paused|behind|role_changes|no_wal.*|needs_rejoin|needs_upgrade"})
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Member {{ $labels.name }} of cluster {{ $labels.scope }} has the problem "{{ $labels.kind }}"
-          description: The server has found this problem itself.
+          summary: The check "{{ $labels.check }}" of cluster {{ $labels.scope }} finds {{ $labels.code }} {{ $labels.member }}
+          description: This alert covers each problem that has no alert of its own.
           action: Run "pgraftctl status", or read the view pgraft_health. Both say how to solve the problem.
 
       - alert: PgraftPaused
-        expr: max by (scope) (patroni_is_paused and pgraft_epoch) == 1
+        expr: max by (scope) (pgraft_health_finding{code="cluster_paused"})
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -90,7 +92,7 @@ groups:
           action: Run "pgraftctl resume" when the maintenance is over.
 
       - alert: PgraftStandbyDoesNotFollow
-        expr: patroni_postgres_streaming == 0 and patroni_replica == 1 and pgraft_without_primary_seconds == 0
+        expr: max by (scope, name) (pgraft_health_finding{code=~"no_wal|no_wal_paused|no_wal_delayed|needs_rejoin|needs_upgrade"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -99,27 +101,35 @@ groups:
           action: Run "pgraftctl status" on that server. It says whether the standby must be repaired, and how.
 
       - alert: PgraftStandbyLags
-        expr: max by (scope, member) (pgraft_standby_replay_lag_bytes) > 100e6
+        expr: max by (scope, member) (pgraft_health_finding{code=~"behind|slow_failover"})
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Standby {{ $labels.member }} of cluster {{ $labels.scope }} lags behind
-          description: For 5 minutes queries on this standby have not seen the newest 100 MB of WAL.
+          description: For 5 minutes this standby has had so much WAL to replay that a failover would be slow.
           action: Run "pgraftctl status". Look for long queries on the standby, and for a slow disk or network.
 
       - alert: PgraftStoreFull
-        expr: max by (scope) (pgraft_store_bytes / pgraft_store_limit_bytes) > 0.8
+        expr: max by (scope) (pgraft_health_finding{code="store_full"})
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The key-value store of cluster {{ $labels.scope }} is more than 80 % full
+          summary: The key-value store of cluster {{ $labels.scope }} is nearly full
           description: A full store refuses puts.
           action: Delete keys, or raise pgraft.max_store_size on all members.
 
       - alert: PgraftCertificateExpires
-        expr: pgraft_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        expr: max by (scope, member, code) (pgraft_health_finding{check="certificates", code!="members_unknown"})
         labels: {severity: warning}
         annotations:
-          summary: The certificate "{{ $labels.certificate }}" of member {{ $labels.name }} in cluster {{ $labels.scope }} expires in less than 14 days
+          summary: The certificate "{{ $labels.code }}" of member {{ $labels.member }} in cluster {{ $labels.scope }} expires soon
           description: Members and clients refuse an expired certificate. An expired list of revoked certificates lacks those that were revoked later.
           action: Replace the file on that member, and run "SELECT pg_reload_conf()" there.
+
+      - alert: PgraftFlapping
+        expr: max by (scope) (pgraft_health_finding{code="flapping"})
+        labels: {severity: warning}
+        annotations:
+          summary: The primary of cluster {{ $labels.scope }} is flapping
+          description: Several failovers for silence or sickness followed each other. The cluster now waits longer before the next one.
+          action: Run "pgraftctl history" to see the causes. If the primaries were healthy, raise pgraft.failover_timeout or pgraft.stall_timeout.

@@ -1,6 +1,6 @@
 # promtool test rules pgraft.test.yml
 #
-# Each cluster (scope) but the first two has one fault, which begins after 120 seconds.  The
+# Each cluster (scope) but the first has one fault, which begins after 120 seconds.  The
 # expected samples say in which second each alert began to fire; no other alert ever fired.
 rule_files: [pgraft.rules.yml]
 evaluation_interval: 10s
@@ -9,74 +9,35 @@ tests:
   - interval: 10s
     input_series:
       # a failover: "a" is killed and returns as a standby after 50 seconds; "d" is cut off all the time
-      - {series: 'pgraft_majority{scope="fine", name="a"}', values: '1+0x11 stale _x4 1+0x400'}
-      - {series: 'pgraft_majority{scope="fine", name="b"}', values: '1+0x11 0 1+0x400'}
-      - {series: 'pgraft_majority{scope="fine", name="d"}', values: '0+0x400'}
-      - {series: 'pgraft_consensus_running{scope="fine", name="a"}', values: '1+0x11 stale _x4 0 1+0x400'}
-      - {series: 'pgraft_leader{scope="fine", name="a"}', values: '1+0x11 stale _x4 0+0x400'}
-      - {series: 'pgraft_leader{scope="fine", name="b"}', values: '0+0x12 1+0x400'}
-      - {series: 'pgraft_member_up{scope="fine", name="b", member="a"}', values: '1+0x11 0+0x4 1+0x400'}
-      - {series: 'pgraft_member_up{scope="fine", name="d", member="b"}', values: '0+0x400'}
-      - {series: 'pgraft_members_may_fail{scope="fine", name="b"}', values: '1+0x11 0+0x4 1+0x400'}
-      - {series: 'pgraft_members_may_fail{scope="fine", name="d"}', values: '-1+0x400'}
-      - {series: 'pgraft_without_primary_seconds{scope="fine", name="b"}', values: '0+0x11 1 0+0x400'}
-      - {series: 'pgraft_without_primary_seconds{scope="fine", name="d"}', values: '0+10x400'}
-      # a busy primary has waiting commits whenever somebody looks
-      - {series: 'pgraft_commits_waiting{scope="fine", name="b"}', values: '9+0x400'}
-      - {series: 'pgraft_sync_standbys{scope="fine", name="b"}', values: '1+0x400'}
-      - {series: 'patroni_postgres_streaming{scope="fine", name="b"}', values: '1+0x11 0+0x400'}
-      - {series: 'patroni_postgres_streaming{scope="fine", name="c"}', values: '1+0x400'}
-      - {series: 'patroni_replica{scope="fine", name="b"}', values: '1+0x12 0+0x400'}
-      - {series: 'pgraft_epoch{scope="fine", name="b"}', values: '1+0x11 2+0x400'}
-      - {series: 'patroni_is_paused{scope="fine", name="b"}', values: '0+0x11 1+0x300 0+0x100'}
-      - {series: 'pgraft_standby_replay_lag_bytes{scope="fine", name="b", member="c"}', values: '0+0x11 200000000+0x20 0+0x400'}
-      - {series: 'pgraft_store_bytes{scope="fine", name="b"}', values: '79+0x400'}
-      - {series: 'pgraft_store_limit_bytes{scope="fine", name="b"}', values: '100+0x400'}
-      - {series: 'pgraft_certificate_expiry_timestamp_seconds{scope="fine", name="b", certificate="member"}', values: '1300000+0x400'}
+      - {series: 'pgraft_health_status{scope="fine", name="a", check="primary"}', values: '0+0x11 stale _x4 0+0x400'}
+      - {series: 'pgraft_health_status{scope="fine", name="b", check="primary"}', values: '0+0x11 2 0+0x400'}
+      - {series: 'pgraft_health_status{scope="fine", name="d", check="primary"}', values: '2+0x400'}
+      - {series: 'pgraft_health_status{scope="fine", name="a", check="leader"}', values: '0+0x11 stale _x4 0+0x400'}
+      - {series: 'pgraft_health_status{scope="fine", name="b", check="leader"}', values: '0+0x11 2 0+0x400'}
+      - {series: 'pgraft_health_status{scope="fine", name="d", check="leader"}', values: '2+0x400'}
+      - {series: 'pgraft_health_finding{scope="fine", name="b", check="members", code="member_down", member="a"}', values: '_x12 1+0x4 stale'}
+      - {series: 'pgraft_health_finding{scope="fine", name="b", check="fault tolerance", code="no_spare_member"}', values: '_x12 1+0x4 stale'}
+      - {series: 'pgraft_health_finding{scope="fine", name="d", check="members", code="member_out_of_reach", member="b"}', values: '1+0x400'}
+      - {series: 'pgraft_health_finding{scope="fine", name="d", check="certificates", code="members_unknown"}', values: '1+0x400'}
+      - {series: 'pgraft_health_finding{scope="fine", name="d", check="archive", code="members_unknown"}', values: '1+0x400'}
+      - {series: 'pgraft_health_finding{scope="fine", name="b", check="maintenance", code="cluster_paused"}', values: '_x12 1+0x300 stale'}
+      - {series: 'pgraft_health_finding{scope="fine", name="b", check="replay", code="behind", member="c"}', values: '_x12 1+0x20 stale'}
 
-      # a cluster of Patroni in maintenance is not ours
-      - {series: 'patroni_is_paused{scope="patroni", name="a"}', values: '1+0x400'}
-
-      - {series: 'pgraft_without_primary_seconds{scope="no primary", name="a"}', values: '0+0x11 11+10x400'}
-      - {series: 'pgraft_without_primary_seconds{scope="no primary", name="b"}', values: '0+0x11 3+0x400'}
-
-      - {series: 'pgraft_majority{scope="no majority", name="a"}', values: '1+0x11 0+0x400'}
-
+      - {series: 'pgraft_health_status{scope="no primary", name="a", check="primary"}', values: '0+0x11 2+0x400'}
+      - {series: 'pgraft_health_status{scope="no primary", name="b", check="primary"}', values: '0+0x11 1+0x400'}
+      - {series: 'pgraft_health_status{scope="no majority", name="a", check="leader"}', values: '0+0x11 2+0x400'}
       - {series: 'pgraft_majority{scope="no metrics", name="a"}', values: '1+0x11 stale'}
-
-      - {series: 'pgraft_commits_waiting{scope="commits", name="a"}', values: '0+0x11 1+0x400'}
-      - {series: 'pgraft_sync_standbys{scope="commits", name="a"}', values: '1+0x400'}
-      - {series: 'patroni_postgres_streaming{scope="commits", name="a"}', values: '0+0x400'}
-      - {series: 'patroni_postgres_streaming{scope="commits", name="b"}', values: '1+0x11 stale'}
-
-      # only the leader notices each silence
-      - {series: 'pgraft_leader{scope="missing", name="a"}', values: '1+0x400'}
-      - {series: 'pgraft_leader{scope="missing", name="b"}', values: '0+0x400'}
-      - {series: 'pgraft_member_up{scope="missing", name="a", member="c"}', values: '1+0x11 0+0x400'}
-      - {series: 'pgraft_member_up{scope="missing", name="b", member="c"}', values: '1+0x400'}
-
-      # an old member after "pgraftctl recover": the new cluster does not miss it
-      - {series: 'pgraft_consensus_running{scope="stopped", name="a"}', values: '1+0x11 0+0x400'}
-
-      - {series: 'pgraft_majority{scope="no spare", name="a"}', values: '1+0x400'}
-      - {series: 'pgraft_members_may_fail{scope="no spare", name="a"}', values: '1+0x11 0+0x400'}
-
-      - {series: 'pgraft_problem{scope="problem", name="a", kind="disk"}', values: '_x12 1+0x400'}
-
-      - {series: 'pgraft_epoch{scope="paused", name="a"}', values: '1+0x400'}
-      - {series: 'patroni_is_paused{scope="paused", name="a"}', values: '0+0x11 1+0x400'}
-
-      - {series: 'patroni_replica{scope="rewind", name="a"}', values: '1+0x400'}
-      - {series: 'patroni_postgres_streaming{scope="rewind", name="a"}', values: '1+0x11 0+0x400'}
-      - {series: 'pgraft_without_primary_seconds{scope="rewind", name="a"}', values: '0+0x400'}
-
-      - {series: 'pgraft_standby_replay_lag_bytes{scope="lag", name="a", member="b"}', values: '0+0x11 200000000+0x400'}
-
-      - {series: 'pgraft_store_bytes{scope="store", name="a"}', values: '79+0x11 81+0x400'}
-      - {series: 'pgraft_store_limit_bytes{scope="store", name="a"}', values: '100+0x400'}
-
-      # 14 days and 120 seconds after the beginning
-      - {series: 'pgraft_certificate_expiry_timestamp_seconds{scope="certificate", name="a", certificate="member"}', values: '1209720+0x400'}
+      - {series: 'pgraft_health_finding{scope="commits", name="a", check="waiting commits", code="commits_wait", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="missing", name="a", check="members", code="member_down", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="stopped", name="a", check="worker", code="cluster_replaced", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="no spare", name="a", check="fault tolerance", code="no_spare_member", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="problem", name="a", check="disk space", code="disk", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="paused", name="a", check="maintenance", code="cluster_paused", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="rewind", name="a", check="own server", code="needs_rejoin", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="lag", name="a", check="failover time", code="slow_failover", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="store", name="a", check="key-value store", code="store_full", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="certificate", name="a", check="certificates", code="certificate", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="flapping", name="a", check="flapping", code="flapping", member="b"}', values: '_x12 1+0x400'}
 
     promql_expr_test:
       - expr: min by (alertname, scope) (min_over_time(timestamp(ALERTS{alertstate="firing"})[2h:10s]))
@@ -94,4 +55,5 @@ tests:
           - {labels: '{alertname="PgraftStandbyDoesNotFollow", scope="rewind"}', value: 180}
           - {labels: '{alertname="PgraftStandbyLags", scope="lag"}', value: 420}
           - {labels: '{alertname="PgraftStoreFull", scope="store"}', value: 180}
-          - {labels: '{alertname="PgraftCertificateExpires", scope="certificate"}', value: 130}
+          - {labels: '{alertname="PgraftCertificateExpires", scope="certificate"}', value: 120}
+          - {labels: '{alertname="PgraftFlapping", scope="flapping"}', value: 120}

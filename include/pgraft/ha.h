@@ -59,6 +59,8 @@ typedef struct PgraftHaLocal
 	int			role;			/* PgraftHaRole */
 	int			verdict;		/* PgraftHaMemberState; only with the role
 								 * PGRAFT_HA_ROLE_REWIND */
+	bool		needs_upgrade;	/* with that role: the data is from before an
+								 * upgrade of the cluster */
 	int			worker_pid;		/* of "pgraft ha"; 0 = none */
 	uint64		promoted_epoch; /* of which this server is the promoted
 								 * primary */
@@ -417,7 +419,6 @@ extern void pgraft_ha_state_obey(void);
 
 /* ---- member_state.c ---- */
 extern void pgraft_ha_define_member_state(void);
-extern const char *pgraft_ha_own_role(PgraftHaDocument *document, const PgraftHaLocal *local);
 
 /* ---- propose.c ---- */
 /* Returns the PgraftHaVerdict; raises what pgraft_call() raises. */

@@ -5,7 +5,7 @@
  *
  * Each server looks for problems of its own (src/ha/problems.c) and tells the
  * cluster: one text per member in the cluster document, of words KIND=VALUE with a
- * blank between them.  So every member can show all of them (src/sql/health.c).
+ * blank between them.  So every member can show all of them (src/health).
  * Kinds and units of values are for ever, as everything in the document: a release
  * shows what it knows, and leaves out other words.
  *
@@ -16,6 +16,7 @@
 #ifndef PGRAFT_HA_PROBLEMS_H
 #define PGRAFT_HA_PROBLEMS_H
 
+#include "access/xlogdefs.h"
 #include "lib/stringinfo.h"
 #include "pgraft/ha_document.h"
 
@@ -32,46 +33,18 @@
 /* Another such word: the port of a member's HTTP service. */
 #define PGRAFT_HTTP_AT "http"
 
+/* Another such word: the milliseconds that a standby needs to replay the WAL that it has. */
+#define PGRAFT_REPLAY_TIME "replay_ms"
+
+/* Problems that the checks of src/health describe in more detail on the server that has them. */
+#define PGRAFT_COMMITS_WAIT "commits_wait"
+#define PGRAFT_CONFIG_ERROR "config"
+
 /* The problem of a member that has a setting which waits for its restart. */
 #define PGRAFT_WAITS_FOR_RESTART "restart"
 
 /* Returns the value that the member has told for a word.  0 if it has not, or is NULL. */
 extern uint64 pgraft_told_value(const PgraftHaMember *member, const char *word);
-
-typedef enum PgraftProblemUnit
-{
-	PGRAFT_UNIT_NONE,			/* the value is 1 */
-	PGRAFT_UNIT_COUNT,
-	PGRAFT_UNIT_PERCENT,
-	PGRAFT_UNIT_MB,
-	PGRAFT_UNIT_SECONDS,
-	PGRAFT_UNIT_TIME			/* seconds since the Unix epoch */
-} PgraftProblemUnit;
-
-typedef struct PgraftProblemKind
-{
-	const char *name;
-	const char *check;			/* of pgraft_health */
-	PgraftProblemUnit unit;
-	int64		critical;		/* from this value on; a time: when so many
-								 * seconds are left; 0 = never */
-	const char *detail;			/* after the member's name; %s = the value */
-	const char *hint;
-} PgraftProblemKind;
-
-/* Most urgent first: what does not fit into the document is left out. */
-extern const PgraftProblemKind pgraft_problem_kinds[];
-extern const int pgraft_n_problem_kinds;
-
-typedef struct PgraftProblem
-{
-	const PgraftProblemKind *kind;
-	bool		critical;
-	char	   *detail;			/* with the value in its place; palloc'd */
-} PgraftProblem;
-
-/* Takes the next problem that this release knows off a text, which is cut up; false = none. */
-extern bool pgraft_next_problem(char **text, PgraftProblem *problem);
 
 /* ---- standby_settings.c ---- */
 #define PGRAFT_HA_SETTINGS 5
@@ -94,6 +67,13 @@ extern void pgraft_ha_watch_problems(const PgraftHaDocument *document);
 
 /* Whether another member has one of the words that are no problems. */
 extern bool pgraft_ha_others_say(const PgraftHaDocument *document, const char *word);
+
+/* ---- pace.c ---- */
+/* Whether a commit has waited for standbys for a second.  Each turn of "pgraft ha". */
+extern bool pgraft_ha_commits_are_stuck(void);
+
+/* Returns the milliseconds that replay needs for the received WAL.  Once a second, in recovery. */
+extern uint64 pgraft_ha_estimate_replay(XLogRecPtr received, XLogRecPtr replayed);
 
 /* ---- poolers.c ---- */
 extern void pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, StringInfo text);

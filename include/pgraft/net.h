@@ -214,6 +214,7 @@ typedef struct PgraftNetPeerStats
 	unsigned long dropped;		/* queue full */
 	unsigned long queued_bytes;
 	long		rtt_us;			/* smoothed; -1 = not measured yet */
+	raft_time	unanswered_ms;	/* age of a ping without an answer; 0 = none */
 	char		tls_version[16];	/* "" = no TLS */
 	char		tls_cipher[64];
 	char		last_error[128];

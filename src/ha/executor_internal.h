@@ -19,6 +19,8 @@
 #define NEAR_MS 20
 #define CALM_MS 200
 
+#define REPLAY_BYTES_PER_US 50	/* what one core usually replays */
+
 /* What one turn works with; of the worker alone. */
 typedef struct PgraftHaTurn
 {

@@ -25,7 +25,6 @@
 
 #include "executor_internal.h"
 
-#define REPLAY_BYTES_PER_US 50
 #define MAX_HOLD 2				/* election timeouts by which a report is
 								 * later */
 
@@ -492,6 +491,7 @@ stop_following(int verdict)
 	judged_epoch = here->document.epoch;
 	strlcpy(here->local.failure, failure, sizeof(here->local.failure));
 	here->local.verdict = verdict;
+	here->local.needs_upgrade = has_older_database();
 
 	/*
 	 * the walreceiver may be connected to a primary for which the seal was

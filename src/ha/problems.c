@@ -6,7 +6,8 @@
  *
  * Called by "pgraft ha" once a second.  What it finds is in shared memory for this
  * server's own views, and in the cluster document for all others; the document is
- * changed only when the text is, so values are rounded.
+ * changed only when the text is, so values are rounded.  What needs system calls is looked at
+ * less often, and after each reload.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -31,6 +32,8 @@
 #include "postmaster/postmaster.h"
 #include "replication/slot.h"
 #include "replication/walreceiver.h"
+#include "replication/walsender.h"
+#include "replication/walsender_private.h"
 #include "storage/fd.h"
 #include "storage/lwlock.h"
 #include "utils/guc.h"
@@ -38,6 +41,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/ha_problems.h"
+#include "pgraft/health.h"
 #include "pgraft/overruled.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -46,6 +50,7 @@
 
 #define TWIN_MS 600000			/* a twin greets no more once it was told */
 #define LOOK_MS 1000
+#define LOOK_AT_FILES_MS 3000
 #define PROPOSE_MS 100			/* a report of problems must hold up nothing */
 #define DISK_PERCENT 80
 #define MAX_DISKS 32
@@ -53,6 +58,9 @@
 #define STANDS_MS 3000
 #define BEHIND_BYTES (UINT64CONST(256) * 1024 * 1024)
 #define MEGABYTE (1024 * 1024)
+#define IDLE_SLOT_MB 256
+#define MEMBER_SLOT_MB 1024
+#define LEAST_REPLAY_MS 200
 
 /* Those that were looked at, so that directories of one disk are named once. */
 typedef struct Disks
@@ -61,13 +69,15 @@ typedef struct Disks
 	int			n;
 } Disks;
 
-static void find_problems(const PgraftHaDocument *document, StringInfo text);
+static void find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text);
 static void find_sort_order(const PgraftHaDocument *document, StringInfo text);
 static uint64 c_library_version(void);
 static void find_full_disks(StringInfo text);
 static uint64 used_percent(const char *path, Disks *seen);
 static uint64 fullest_tablespace(Disks *seen);
-static XLogRecPtr oldest_slot(void);
+static uint64 much_for(const ReplicationSlot *slot);
+static void find_in_files(StringInfo text, bool urgent);
+static void find_wal_senders(const PgraftHaDocument *document, StringInfo text);
 static void find_held_wal(StringInfo text);
 static void find_lost_slots(StringInfo text);
 static void find_replay(StringInfo text);
@@ -84,6 +94,8 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	static raft_time looked = 0;
 	static raft_time told = 0;
 	static bool was_in_maintenance = false;
+	static bool was_stuck = false;
+	bool		stuck = pgraft_ha_commits_are_stuck();
 	const PgraftHaMember *me = pgraft_ha_find_member(unconstify(PgraftHaDocument *, document),
 													 (uint32) pgraft_node_id);
 	PgraftHaLocal *local = &pgraft_ha_turn.local;
@@ -95,6 +107,10 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 		looked = told = 0;
 	was_in_maintenance = local->maintenance;
 
+	if (stuck != was_stuck)
+		looked = told = 0;
+	was_stuck = stuck;
+
 	/* while clients wait for a primary nothing else is looked at */
 	if (document->phase != PGRAFT_HA_STEADY || pgraft_monotonic_ms() - looked < LOOK_MS)
 		return;
@@ -102,7 +118,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	if (!RecoveryInProgress())
 		pgraft_ha_close_hole();
 	initStringInfo(&text);
-	find_problems(document, &text);
+	find_problems(document, stuck, &text);
 	if (strcmp(local->problems, text.data) != 0)
 	{
 		strlcpy(local->problems, text.data, sizeof(local->problems));
@@ -117,12 +133,17 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	(void) pgraft_ha_try_propose_within(&command, PROPOSE_MS);
 }
 
-/* In the order of urgency, as in the table of kinds. */
+/* The most urgent come first, because what does not fit into the document is left out. */
 static void
-find_problems(const PgraftHaDocument *document, StringInfo text)
+find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 {
+	uint32		unreached = pg_atomic_read_u32(&pgraft_ha_shared->unreached);
 	uint64		twin = pg_atomic_read_u64(&pgraft_ha_shared->twin_heard);
 
+	if (stuck)
+		pgraft_add_problem(text, PGRAFT_COMMITS_WAIT, 1);
+	if (unreached != 0)
+		pgraft_add_problem(text, "unreached", unreached);
 	if (pgraft_ha_hears_rival())
 		pgraft_add_problem(text, "rival", 1);
 	if (twin != 0 && pgraft_monotonic_ms() - (raft_time) twin < TWIN_MS)
@@ -130,13 +151,13 @@ find_problems(const PgraftHaDocument *document, StringInfo text)
 	find_archiver(text);
 	if (!is_to_archive() && pgraft_ha_others_say(document, PGRAFT_ARCHIVES))
 		pgraft_add_problem(text, "no_archive", 1);
-	find_full_disks(text);
-	find_held_wal(text);
+	find_in_files(text, true);
+	find_wal_senders(document, text);
 	find_lost_slots(text);
 	pgraft_find_expiry(text);
 	find_replay(text);
 	find_logical_slots(text);
-	find_settings(text);
+	find_in_files(text, false);
 	find_overruled(text);
 	find_sort_order(document, text);
 	if (pgraft_ha_turn.local.maintenance)
@@ -150,6 +171,54 @@ find_problems(const PgraftHaDocument *document, StringInfo text)
 		pgraft_add_problem(text, PGRAFT_WAITS_FOR_RESTART, 1);
 	if (pgraft_http_port != 0)
 		pgraft_add_problem(text, PGRAFT_HTTP_AT, (uint64) pgraft_http_port);
+}
+
+/* Adds the urgent or the other problems of disks and files, as they were at the last look. */
+static void
+find_in_files(StringInfo text, bool urgent)
+{
+	static char found[2][PGRAFT_HA_REASON_SIZE];
+	static raft_time looked[2] = {0, 0};
+	static TimestampTz looked_for[2] = {-1, -1};
+	char	   *rest;
+	char	   *word;
+
+	if (looked_for[urgent] != PgReloadTime || pgraft_monotonic_ms() - looked[urgent] >= LOOK_AT_FILES_MS)
+	{
+		StringInfoData fresh;
+
+		looked[urgent] = pgraft_monotonic_ms();
+		looked_for[urgent] = PgReloadTime;
+		initStringInfo(&fresh);
+		if (urgent)
+		{
+			find_full_disks(&fresh);
+			find_held_wal(&fresh);
+			if (pgraft_find_config_error() != NULL)
+				pgraft_add_problem(&fresh, PGRAFT_CONFIG_ERROR, 1);
+		}
+		else
+			find_settings(&fresh);
+		strlcpy(found[urgent], fresh.data, sizeof(found[urgent]));
+	}
+	rest = pstrdup(found[urgent]);
+	while ((word = strsep(&rest, "=")) != NULL && rest != NULL)
+		pgraft_add_problem(text, word, strtoull(strsep(&rest, " "), NULL, 10));
+}
+
+/* As the primary, this server needs a sender for each other member, and two for a new copy. */
+static void
+find_wal_senders(const PgraftHaDocument *document, StringInfo text)
+{
+	int			foreign = 0;
+	int			i;
+
+	for (i = 0; i < max_wal_senders; i++)
+		foreign += WalSndCtl->walsnds[i].pid != 0;
+	for (i = 0; i < document->n_members; i++)
+		foreign -= pgraft_ha_sender_of(document->members[i].id) != 0;
+	if (foreign > 0 && max_wal_senders - foreign < document->n_members - 1 + 2)
+		pgraft_add_problem(text, "wal_senders", (uint64) foreign);
 }
 
 /* This reads the configuration files, so it is done once for each reload. */
@@ -254,45 +323,54 @@ fullest_tablespace(Disks *seen)
 	return fullest;
 }
 
-/* Invalid = no slot holds WAL */
-static XLogRecPtr
-oldest_slot(void)
+/*
+ * Returns from how many bytes on a slot holds much WAL.  The slot of a member goes back to a
+ * checkpoint for pg_rewind.  Another slot that nobody reads will only grow.
+ */
+static uint64
+much_for(const ReplicationSlot *slot)
 {
-	XLogRecPtr	oldest = InvalidXLogRecPtr;
+	uint64		megabytes = (uint64) max_wal_size_mb;
+
+	if (strncmp(NameStr(slot->data.name), PGRAFT_HA_SLOT_PREFIX, strlen(PGRAFT_HA_SLOT_PREFIX)) == 0)
+		megabytes = Max(4 * megabytes, MEMBER_SLOT_MB);
+	else if (!pgraft_slot_is_active(slot))
+		megabytes = Min(megabytes, IDLE_SLOT_MB);
+	return megabytes * MEGABYTE;
+}
+
+/* On a small disk, less is much: more than between two checkpoints, and a quarter of the space. */
+static void
+find_held_wal(StringInfo text)
+{
+	XLogRecPtr	end = !RecoveryInProgress() ? GetXLogInsertRecPtr() :
+		Max(GetXLogReplayRecPtr(NULL), GetWalRcvFlushRecPtr(NULL, NULL));
+	uint64		held = 0;
+	bool		much = false;
+	uint64		total;
+	uint64		available;
 	int			i;
 
 	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
 	for (i = 0; i < max_replication_slots; i++)
 	{
 		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
-		XLogRecPtr	held;
+		XLogRecPtr	begin;
 
 		if (!slot->in_use)
 			continue;
 		SpinLockAcquire(&slot->mutex);
-		held = slot->data.restart_lsn;
+		begin = pgraft_slot_is_invalid(slot) ? InvalidXLogRecPtr : slot->data.restart_lsn;
 		SpinLockRelease(&slot->mutex);
-		if (held != InvalidXLogRecPtr && (oldest == InvalidXLogRecPtr || held < oldest))
-			oldest = held;
+		if (begin == InvalidXLogRecPtr || begin >= end)
+			continue;
+		held = Max(held, end - begin);
+		much = much || end - begin >= much_for(slot);
 	}
 	LWLockRelease(ReplicationSlotControlLock);
-	return oldest;
-}
-
-static void
-find_held_wal(StringInfo text)
-{
-	XLogRecPtr	end = RecoveryInProgress() ? GetXLogReplayRecPtr(NULL) : GetXLogInsertRecPtr();
-	XLogRecPtr	oldest = oldest_slot();
-	uint64		held = oldest != InvalidXLogRecPtr && oldest < end ? end - oldest : 0;
-	uint64		total;
-	uint64		available;
-
-	/* as much as there is between two checkpoints is no sign of anything */
-	if (held < (uint64) max_wal_size_mb * MEGABYTE ||
-		!pgraft_ha_disk_space(XLOGDIR, &total, &available) || held < (available + held) / 4)
-		return;
-	pgraft_add_problem(text, "held", rounded(held / MEGABYTE));
+	if (much || (held >= (uint64) max_wal_size_mb * MEGABYTE &&
+				 pgraft_ha_disk_space(XLOGDIR, &total, &available) && held >= (available + held) / 4))
+		pgraft_add_problem(text, "held", rounded(held / MEGABYTE));
 }
 
 /*
@@ -333,6 +411,7 @@ find_replay(StringInfo text)
 	static raft_time moved_at = 0;
 	XLogRecPtr	replayed;
 	XLogRecPtr	received;
+	uint64		needs;
 
 	if (!RecoveryInProgress())
 		return;
@@ -350,6 +429,9 @@ find_replay(StringInfo text)
 		pgraft_add_problem(text, "delayed", (uint64) Max(recovery_min_apply_delay / 1000, 1));
 	else if (pgraft_monotonic_ms() - moved_at >= STANDS_MS)
 		pgraft_add_problem(text, "stands", 1);
+	needs = pgraft_ha_estimate_replay(received, replayed);
+	if (needs >= LEAST_REPLAY_MS)
+		pgraft_add_problem(text, PGRAFT_REPLAY_TIME, rounded(needs));
 	if (received > replayed && received - replayed >= BEHIND_BYTES)
 		pgraft_add_problem(text, "behind", rounded((received - replayed) / MEGABYTE));
 }

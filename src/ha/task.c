@@ -30,6 +30,7 @@
 #include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/health.h"
 #include "pgraft/ha.h"
 
 #include "internal.h"
@@ -223,7 +224,7 @@ pgraft_ha_waits_for_restart(void)
 	int			i;
 
 	for (i = 0; i < n; i++)
-		if (settings[i]->status & GUC_PENDING_RESTART)
+		if (pgraft_setting_is_pending(settings[i]))
 			return true;
 	return false;
 }

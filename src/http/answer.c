@@ -70,7 +70,7 @@ answer_page(const PgraftHttpRequest *request, PgraftHttpView *view, PgraftHttpAn
 {
 	answer->status = 200;
 	answer->type = PGRAFT_HTTP_JSON;
-	if (strcmp(request->path, "/") == 0 && request->wants_page && view->manages)
+	if (strcmp(request->path, "/") == 0 && request->wants_page)
 	{
 		answer->type = PGRAFT_HTTP_PAGE;
 		pgraft_http_say_page(text, view);

@@ -27,6 +27,7 @@
 
 #include "lib/stringinfo.h"
 #include "pgraft/ha.h"
+#include "pgraft/health.h"
 #include "pgraft/http.h"
 #include "pgraft/shmem.h"
 
@@ -180,6 +181,10 @@ extern void pgraft_metric_head(StringInfo text, const char *name, const char *ty
 							   const char *help);
 extern void pgraft_metric_sample(StringInfo text, const char *name, const char *label,
 								 const char *value, int64 number);
+
+/* labels: names and values in turn, and then NULL. */
+extern void pgraft_metric_labelled(StringInfo text, const char *name, const char *const *labels,
+								   int64 number);
 extern void pgraft_metric_seconds(StringInfo text, const char *name, const char *label,
 								  const char *value, int64 microseconds);
 extern void pgraft_metric_gauge(StringInfo text, const char *name, const char *help, int64 number);
@@ -188,7 +193,8 @@ extern void pgraft_metric_counter(StringInfo text, const char *name, const char 
 extern void pgraft_metric_histogram(StringInfo text, const char *name, const char *help,
 									const uint64 *counts, uint64 sum_us);
 
-/* ---- metrics_patroni.c, metrics_consensus.c, metrics_ha.c ---- */
+/* ---- metrics_patroni.c, metrics_consensus.c, metrics_ha.c, metrics_health.c ---- */
+extern void pgraft_http_say_health_metrics(StringInfo text, const PgraftHttpView *view);
 extern void pgraft_http_say_patroni_metrics(StringInfo text, const PgraftHttpView *view);
 extern void pgraft_http_say_consensus_metrics(StringInfo text, PgraftHttpView *view);
 extern void pgraft_http_say_ha_metrics(StringInfo text, const PgraftHttpView *view);

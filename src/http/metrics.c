@@ -29,6 +29,7 @@ pgraft_http_say_metrics(StringInfo text, PgraftHttpView *view)
 	pgraft_http_say_consensus_metrics(text, view);
 	if (view->manages)
 		pgraft_http_say_ha_metrics(text, view);
+	pgraft_http_say_health_metrics(text, view);
 }
 
 void
@@ -37,9 +38,9 @@ pgraft_metric_head(StringInfo text, const char *name, const char *type, const ch
 	appendStringInfo(text, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
 
-/* label: another one, for values of which there are several; NULL = none. */
+/* labels: more names and values in turn, until a name is NULL. */
 static void
-append_series(StringInfo text, const char *name, const char *label, const char *value)
+append_series(StringInfo text, const char *name, const char *const *labels)
 {
 	char		member[RAFT_NAME_SIZE];
 
@@ -48,10 +49,10 @@ append_series(StringInfo text, const char *name, const char *label, const char *
 	append_label(text, "scope", pgraft_cluster_id);
 	appendStringInfoChar(text, ',');
 	append_label(text, "name", member);
-	if (label != NULL)
+	for (; labels[0] != NULL; labels += 2)
 	{
 		appendStringInfoChar(text, ',');
-		append_label(text, label, value);
+		append_label(text, labels[0], labels[1]);
 	}
 	appendStringInfoString(text, "} ");
 }
@@ -73,7 +74,15 @@ void
 pgraft_metric_sample(StringInfo text, const char *name, const char *label, const char *value,
 					 int64 number)
 {
-	append_series(text, name, label, value);
+	const char *const labels[] = {label, value, NULL};
+
+	pgraft_metric_labelled(text, name, labels, number);
+}
+
+void
+pgraft_metric_labelled(StringInfo text, const char *name, const char *const *labels, int64 number)
+{
+	append_series(text, name, labels);
 	appendStringInfo(text, INT64_FORMAT "\n", number);
 }
 
@@ -81,7 +90,9 @@ void
 pgraft_metric_seconds(StringInfo text, const char *name, const char *label, const char *value,
 					  int64 microseconds)
 {
-	append_series(text, name, label, value);
+	const char *const labels[] = {label, value, NULL};
+
+	append_series(text, name, labels);
 	appendStringInfo(text, "%.6f\n", (double) microseconds / 1000000);
 }
 

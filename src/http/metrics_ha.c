@@ -12,7 +12,6 @@
  */
 #include "postgres.h"
 
-#include "pgraft/ha_problems.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -22,7 +21,7 @@ static void say_failover(StringInfo text, const PgraftHaDocument *document);
 static void say_standbys(StringInfo text, const PgraftHttpView *view);
 static void say_lag(StringInfo text, const PgraftHttpView *view, const char *name,
 					const char *help, bool replayed);
-static void say_problems(StringInfo text, const char *problems);
+static void say_patience(StringInfo text, const PgraftHaDocument *document);
 
 void
 pgraft_http_say_ha_metrics(StringInfo text, const PgraftHttpView *view)
@@ -41,7 +40,23 @@ pgraft_http_say_ha_metrics(StringInfo text, const PgraftHttpView *view)
 	}
 	say_failover(text, document);
 	say_standbys(text, view);
-	say_problems(text, view->local.problems);
+	say_patience(text, document);
+}
+
+static void
+say_patience(StringInfo text, const PgraftHaDocument *document)
+{
+	raft_time	failover = pgraft_ha_failover_timeout(document, (raft_time) pgraft_failover_timeout);
+	raft_time	stall = pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout);
+
+	pgraft_metric_gauge(text, "pgraft_failover_strikes",
+						"Recent failovers for silence or sickness; each doubles the timeouts.", document->strikes);
+	pgraft_metric_head(text, "pgraft_failover_timeout_seconds", "gauge",
+					   "After how long a silent primary is replaced now.");
+	pgraft_metric_seconds(text, "pgraft_failover_timeout_seconds", NULL, NULL, (int64) failover * 1000);
+	pgraft_metric_head(text, "pgraft_stall_timeout_seconds", "gauge",
+					   "After how long a sick primary is replaced now.");
+	pgraft_metric_seconds(text, "pgraft_stall_timeout_seconds", NULL, NULL, (int64) stall * 1000);
 }
 
 static void
@@ -83,6 +98,8 @@ say_failover(StringInfo text, const PgraftHaDocument *document)
 						   "When it ended, in seconds since the Unix epoch.");
 		pgraft_metric_seconds(text, "pgraft_last_failover_timestamp_seconds", NULL, NULL,
 							  epoch->ended_at);
+		pgraft_metric_head(text, "pgraft_last_failover_info", "gauge", "1, with its cause.");
+		pgraft_metric_sample(text, "pgraft_last_failover_info", "cause", pgraft_ha_cause_name(epoch->cause), 1);
 		return;
 	}
 }
@@ -121,17 +138,4 @@ say_lag(StringInfo text, const PgraftHttpView *view, const char *name, const cha
 			pgraft_metric_sample(text, name, "member", pgraft_http_name_of(view, id),
 								 position.end > reached ? (int64) (position.end - reached) : 0);
 	}
-}
-
-/* As this server says itself.  Its text also has words that are no problems. */
-static void
-say_problems(StringInfo text, const char *problems)
-{
-	char	   *rest = pstrdup(problems);
-	PgraftProblem problem;
-
-	pgraft_metric_head(text, "pgraft_problem", "gauge",
-					   "1 for each thing that is out of order on this server; pgraft_health says more.");
-	while (pgraft_next_problem(&rest, &problem))
-		pgraft_metric_sample(text, "pgraft_problem", "kind", problem.kind->name, 1);
 }

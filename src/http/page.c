@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * page.c
- *	  The status page that a browser gets at "/": is the cluster well, who is what, what is
- *	  out of order and what mends it, and the newest changes of the primary.
+ *	  The status page that a browser gets at "/", in both modes: the result of the health
+ *	  engine, the members, and the newest changes of the primary.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -15,42 +15,26 @@
 
 #include <time.h>
 
-#include "utils/guc.h"
-
-#include "pgraft/ha_problems.h"
 #include "pgraft/limits.h"
 #include "pgraft/settings.h"
-#include "pgraft/state_machine.h"
 
 #include "internal.h"
 #include "page_frame.h"
 
 #define SHOWN_CHANGES 12
 
-/* What is out of order, as list items. */
-typedef struct Troubles
-{
-	int			n;
-	StringInfoData critical;
-	StringInfoData warnings;
-} Troubles;
-
 static const char *describe_cluster(const PgraftHttpView *view);
-static void say_verdict(StringInfo text, PgraftHttpView *view, const Troubles *troubles);
-static char *describe_primary(PgraftHttpView *view, int spare, const Troubles *troubles);
-static char *describe_vacancy(const PgraftHttpView *view);
-static bool reaches_majority(const PgraftHttpView *view);
-static void say_members(StringInfo text, const PgraftHttpView *view);
-static void say_member(StringInfo text, const PgraftHttpView *view, const PgraftMemberStatus *member);
-static const char *state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers,
-							const char **level);
+static void say_verdict(StringInfo text, const PgraftHealth *health);
+static void say_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health);
+static void say_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health,
+					   const PgraftMemberStatus *member);
+static const char *role_of(const PgraftHttpView *view, const PgraftMemberStatus *member,
+						   const PgraftHaMember *data);
+static const char *state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers);
+static PgraftSeverity severity_of(const PgraftHealth *health, uint32 member);
 static const char *lag_of(const PgraftHttpView *view, uint32 member);
-static void find_troubles(Troubles *troubles, const PgraftHttpView *view);
-static void find_own_troubles(Troubles *troubles, const PgraftHttpView *view);
-static void find_troubles_of(Troubles *troubles, const PgraftHttpView *view,
-							 const PgraftMemberStatus *member);
-static void add_trouble(Troubles *troubles, bool critical, const char *member, const char *detail,
-						const char *hint);
+static void say_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity);
+static void say_passed(StringInfo text, const PgraftHealth *health);
 static void say_changes(StringInfo text, const PgraftHttpView *view);
 static void begin_table(StringInfo text, const char *title, const char *id,
 						const char *const *columns);
@@ -60,13 +44,15 @@ static void append_character(StringInfo text, char character);
 static void append_hint(StringInfo text, const char *hint);
 static void append_cell(StringInfo text, const char *name, const char *value);
 
+/* The style of each severity */
+static const char *const classes[] = {"good", "warning", "critical"};
+
 void
 pgraft_http_say_page(StringInfo text, PgraftHttpView *view)
 {
 	char		name[RAFT_NAME_SIZE];
-	Troubles	troubles;
+	const PgraftHealth *health = pgraft_check_health();
 
-	find_troubles(&troubles, view);
 	pgraft_own_name(name);
 	appendStringInfoString(text, page_begin);
 	appendStringInfoString(text, "<title>");
@@ -75,11 +61,16 @@ pgraft_http_say_page(StringInfo text, PgraftHttpView *view)
 	append_text(text, pgraft_cluster_id);
 	appendStringInfoString(text, "</h1>\n<p id=\"silent\" class=\"verdict critical\" role=\"alert\" hidden>"
 						   "<span>This server does not answer any more.  What is below may be old.</span></p>\n<main>\n");
-	say_verdict(text, view, &troubles);
-	say_members(text, view);
-	appendStringInfo(text, "<h2>What to do</h2>\n<ul>\n%s%s%s</ul>\n", troubles.critical.data,
-					 troubles.warnings.data, troubles.n == 0 ? "<li>Nothing is out of order.</li>\n" : "");
-	say_changes(text, view);
+	say_verdict(text, health);
+	say_members(text, view, health);
+	appendStringInfoString(text, "<h2>What to do</h2>\n<ul>\n");
+	say_problems(text, health, PGRAFT_CRITICAL);
+	say_problems(text, health, PGRAFT_WARNING);
+	appendStringInfo(text, "%s</ul>\n",
+					 health->severity == PGRAFT_HEALTHY ? "<li>Nothing is out of order.</li>\n" : "");
+	if (view->manages)
+		say_changes(text, view);
+	say_passed(text, health);
 	appendStringInfoString(text, "</main>\n<footer>As seen by ");
 	append_text(text, name);
 	appendStringInfoString(text, ".  For programs: <a href=\"/cluster\">/cluster</a>, <a href=\"/metrics\">/metrics</a>.</footer>\n");
@@ -90,69 +81,29 @@ pgraft_http_say_page(StringInfo text, PgraftHttpView *view)
 static const char *
 describe_cluster(const PgraftHttpView *view)
 {
-	return view->has_leader ? "works" : view->confirmed ? "has no primary" : "is out of reach";
-}
-
-/* ----------------------------------------------------------------
- * In one sentence
- * ----------------------------------------------------------------
- */
-
-static void
-say_verdict(StringInfo text, PgraftHttpView *view, const Troubles *troubles)
-{
-	int			spare = pgraft_count_spare_members(&view->status, &view->members, &view->document);
-	const char *level = !view->has_leader ? "critical" : spare <= 0 || troubles->n > 0 ? "warning" : "good";
-
-	appendStringInfo(text, "<p class=\"verdict %s\" role=\"status\"><span>", level);
-	append_text(text, view->has_leader ? describe_primary(view, spare, troubles) : describe_vacancy(view));
-	appendStringInfoString(text, "</span></p>\n");
-}
-
-static char *
-describe_primary(PgraftHttpView *view, int spare, const Troubles *troubles)
-{
-	return psprintf("%s is the primary.  %s%s", pgraft_http_name_of(view, view->document.primary),
-					spare > 1 ? psprintf("Writes go on if %d more members are lost.", spare) :
-					spare == 1 ? "Writes go on if one more member is lost." :
-					"If one more member is lost, writes stop.",
-					troubles->n == 0 ? "" : troubles->n == 1 ? "  One thing is out of order." :
-					psprintf("  %d things are out of order.", troubles->n));
-}
-
-static char *
-describe_vacancy(const PgraftHttpView *view)
-{
-	const PgraftHaDocument *document = &view->document;
-
 	if (!view->confirmed)
-		return reaches_majority(view) ? "The members are electing a leader.  What this server shows may be old." :
-			"This server hears no majority of the members.  What it shows may be old.";
-	if (document->phase == PGRAFT_HA_NONE)
-		return "There is no primary yet.";
-	if (document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING)
-		return psprintf(pgraft_http_answers(view, document->primary) ?
-						"%s is the primary, and accepts no writes now." :
-						"%s was the primary, and does not answer.", pgraft_http_name_of(view, document->primary));
-	return psprintf("There is no primary.  The members are choosing one, for %.1f s now.",
-					(double) pgraft_http_vacancy_ms(view) / 1000);
+		return "is out of reach";
+	return view->has_leader || !view->manages ? "works" : "has no primary";
 }
 
-/* Without a leader nothing can be decided, even if all members are there. */
-static bool
-reaches_majority(const PgraftHttpView *view)
+/* Repeats the rows that say who leads and how many members may fail. */
+static void
+say_verdict(StringInfo text, const PgraftHealth *health)
 {
-	int			voters = 0;
-	int			i;
+	const PgraftHealthRow *primary = pgraft_health_row(health, "primary");
+	const PgraftHealthRow *tolerance = pgraft_health_row(health, "fault tolerance");
+	int			problems = 0;
+	ListCell   *cell;
 
-	for (i = 0; i < view->members.n_members; i++)
-	{
-		const PgraftMemberStatus *member = &view->members.members[i];
-
-		if (member->member.role == RAFT_VOTER || member->member.role == RAFT_WITNESS)
-			voters += pgraft_member_answers(&view->status, member);
-	}
-	return voters > view->status.num_voters / 2;
+	foreach(cell, health->rows)
+		problems += ((PgraftHealthRow *) lfirst(cell))->severity != PGRAFT_HEALTHY;
+	appendStringInfo(text, "<p class=\"verdict %s\" role=\"status\"><span>", classes[health->severity]);
+	append_text(text, (primary != NULL ? primary : pgraft_health_row(health, "leader"))->detail);
+	if (tolerance != NULL)
+		append_text(text, psprintf("  %s", tolerance->detail));
+	if (problems > 0)
+		appendStringInfo(text, "  %d %s a problem.", problems, problems == 1 ? "check reports" : "checks report");
+	appendStringInfoString(text, "</span></p>\n");
 }
 
 /* ----------------------------------------------------------------
@@ -161,67 +112,91 @@ reaches_majority(const PgraftHttpView *view)
  */
 
 static void
-say_members(StringInfo text, const PgraftHttpView *view)
+say_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health)
 {
-	static const char *const columns[] = {"Name", "Role", "State", "Behind the primary", "Address", NULL};
+	static const char *const of_ha[] = {"Name", "Role", "State", "Behind the primary", "Address", "Id", NULL};
+	static const char *const of_consensus[] = {"Name", "Role", "State", "Address", "Id", NULL};
 	int			i;
 
-	begin_table(text, "Members", "members", columns);
+	begin_table(text, "Members", "members", view->manages ? of_ha : of_consensus);
 	for (i = 0; i < view->members.n_members; i++)
-		say_member(text, view, &view->members.members[i]);
+		say_member(text, view, health, &view->members.members[i]);
 	appendStringInfoString(text, "</tbody>\n</table>\n");
 }
 
 static void
-say_member(StringInfo text, const PgraftHttpView *view, const PgraftMemberStatus *member)
+say_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health,
+		   const PgraftMemberStatus *member)
 {
-	const PgraftHaMember *data =
-		pgraft_ha_find_member(unconstify(PgraftHaDocument *, &view->document), member->member.id);
-	bool		leads = member->member.id == view->document.primary;
-	bool		led = member->member.id == view->document.old_primary &&
-		view->document.primary_epoch != view->document.epoch;
-	const char *level = "good";
-	const char *state = state_of(view, data, pgraft_member_answers(&view->status, member), &level);
-	const char *role = data == NULL ? "witness" : !leads ? (led ? "was the primary" : "standby") :
-		view->document.phase == PGRAFT_HA_ASSIGNED ? "is being promoted" :
-		view->confirmed && pgraft_http_answers(view, data->id) ? "primary" : "was the primary";
+	uint32		id = member->member.id;
+	const PgraftHaMember *data = pgraft_ha_known_member(&view->document, id);
+	const char *role = role_of(view, member, data);
 	const char *tags = data != NULL ? pgraft_member_tags(&view->document, data) : NULL;
 
 	begin_row(text, member->member.name);
 	append_cell(text, "Role", tags != NULL ? psprintf("%s (%s)", role, tags) : role);
-	appendStringInfo(text, "<td role=\"cell\" data-name=\"State\" class=\"%s\">%s</td>", level, state);
-	append_cell(text, "Behind the primary",
-				data == NULL || leads || !view->has_leader ? "" : lag_of(view, member->member.id));
+	appendStringInfo(text, "<td role=\"cell\" data-name=\"State\" class=\"%s\">%s</td>",
+					 classes[severity_of(health, id)],
+					 state_of(view, data, pgraft_member_answers(&view->status, member)));
+	if (view->manages)
+		append_cell(text, "Behind the primary",
+					data == NULL || id == view->document.primary || !view->has_leader ? "" : lag_of(view, id));
 	append_cell(text, "Address", data != NULL ? psprintf("%s:%u", data->host, data->port) :
 				psprintf("%s:%u", member->member.address, member->member.port));
+	append_cell(text, "Id", psprintf("%u", id));
 	appendStringInfoString(text, "</tr>\n");
 }
 
 static const char *
-state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers, const char **level)
+role_of(const PgraftHttpView *view, const PgraftMemberStatus *member, const PgraftHaMember *data)
+{
+	const PgraftHaDocument *document = &view->document;
+
+	if (data == NULL)
+		return !view->manages && view->confirmed && member->member.id == view->status.raft.leader ? "leader" :
+			raft_role_name(member->member.role);
+	if (data->id != document->primary)
+		return data->id == document->old_primary && document->primary_epoch != document->epoch ?
+			"was the primary" : "standby";
+	if (document->phase == PGRAFT_HA_ASSIGNED)
+		return "is being promoted";
+	return view->confirmed && pgraft_http_answers(view, data->id) ? "primary" : "was the primary";
+}
+
+static const char *
+state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers)
 {
 	if (!answers)
-	{
-		*level = "critical";
 		return "does not answer";
-	}
 	if (data == NULL)
-		return "votes";
+		return "answers";
 	if (data->id == view->document.primary)
-	{
-		if (!view->has_leader)
-			*level = "critical";
 		return view->has_leader ? "accepts writes" : "accepts no writes";
-	}
 	if (data->state == PGRAFT_HA_MEMBER_REWIND || data->state == PGRAFT_HA_MEMBER_RECLONE)
-	{
-		*level = "critical";
 		return "cannot follow the primary";
+	return data->state == PGRAFT_HA_MEMBER_STREAMING && view->has_leader ? "follows the primary" :
+		"follows no primary";
+}
+
+/* Returns the severity of the worst finding about a member. */
+static PgraftSeverity
+severity_of(const PgraftHealth *health, uint32 member)
+{
+	PgraftSeverity worst = PGRAFT_HEALTHY;
+	ListCell   *row;
+	ListCell   *cell;
+
+	foreach(row, health->rows)
+	{
+		foreach(cell, ((PgraftHealthRow *) lfirst(row))->findings)
+		{
+			const PgraftFinding *finding = lfirst(cell);
+
+			if (finding->member == member)
+				worst = Max(worst, finding->severity);
+		}
 	}
-	if (data->state == PGRAFT_HA_MEMBER_STREAMING && view->has_leader)
-		return "follows the primary";
-	*level = "warning";
-	return "follows no primary";
+	return worst;
 }
 
 static const char *
@@ -237,111 +212,53 @@ lag_of(const PgraftHttpView *view, uint32 member)
 }
 
 /* ----------------------------------------------------------------
- * What is out of order
+ * Checks
  * ----------------------------------------------------------------
  */
 
 static void
-find_troubles(Troubles *troubles, const PgraftHttpView *view)
+say_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity)
 {
-	int			i;
+	ListCell   *cell;
 
-	troubles->n = 0;
-	initStringInfo(&troubles->critical);
-	initStringInfo(&troubles->warnings);
-	find_own_troubles(troubles, view);
-	for (i = 0; i < view->members.n_members; i++)
-		find_troubles_of(troubles, view, &view->members.members[i]);
-	if (view->confirmed && !view->has_leader)
-		add_trouble(troubles, true, "The cluster", "accepts no writes", view->document.paused ?
-					"Start the primary, or replace it with \"pgraftctl failover\"." :
-					"If this lasts for more than a few seconds, \"pgraftctl status\" says what the members wait for.");
-	if (view->document.paused)
-		add_trouble(troubles, false, "The cluster", "is in maintenance: no failover happens by itself",
-					"\"pgraftctl resume\" ends it.");
-}
-
-/* What pgraft_health knows of this server, and members do not tell each other. */
-static void
-find_own_troubles(Troubles *troubles, const PgraftHttpView *view)
-{
-	const char *disabled = GetConfigOption("pgraft.developer_disable", false, false);
-	PgraftKvStats store;
-
-	if (view->status.failure[0] != '\0')
-		add_trouble(troubles, view->status.worker_state != PGRAFT_WORKER_RUNNING, "This server",
-					psprintf("reports: %s", view->status.failure), "Its server log says more.");
-	if (view->local.failure[0] != '\0' && view->local.role != PGRAFT_HA_ROLE_REWIND)
-		add_trouble(troubles, true, "This server", psprintf("reports: %s", view->local.failure),
-					"\"pgraftctl status\" on this machine says what to do.");
-	if (disabled[0] != '\0')
-		add_trouble(troubles, true, "This server", "can lose acknowledged transactions",
-					"Remove \"pgraft.developer_disable\" from its settings, and restart it.");
-	if (view->role == PGRAFT_HTTP_PRIMARY && view->document.mode != PGRAFT_HA_ASYNC &&
-		view->document.n_members <= view->document.wanted_k)
-		add_trouble(troubles, false, "The cluster", "has fewer standbys than commits should wait for",
-					"Add a member, or lower \"pgraft.synchronous_standbys\".");
-	if (!view->status.store_loaded)
-		return;
-	pgraft_kv_get_stats(&store);
-	if (store.memory_bytes >= 0.8 * store.limit_bytes)
-		add_trouble(troubles, false, "The key-value store",
-					psprintf("uses %d %% of its room",
-							 (int) (100 * store.memory_bytes / Max(store.limit_bytes, 1))),
-					"Delete keys, or raise \"pgraft.max_store_size\" on all members.  Puts that do not fit are refused.");
-}
-
-static void
-find_troubles_of(Troubles *troubles, const PgraftHttpView *view, const PgraftMemberStatus *member)
-{
-	const PgraftHaMember *data =
-		pgraft_ha_find_member(unconstify(PgraftHaDocument *, &view->document), member->member.id);
-	const char *name = member->member.name;
-	PgraftProblem problem;
-	char	   *rest;
-
-	if (!pgraft_member_answers(&view->status, member))
+	foreach(cell, health->rows)
 	{
-		add_trouble(troubles, !view->has_leader, name, "does not answer", view->confirmed || reaches_majority(view) ?
-					psprintf("Start its server.  If it is lost for good, \"pgraftctl remove %u\" takes it out of the cluster.",
-							 member->member.id) :
-					pgraft_find_majority(&view->status) != PGRAFT_MAJORITY_LOST ?
-					"Start its server, or repair the network." :
-					psprintf("Start its server.  If the majority is lost for good, \"pgraftctl recover -D %s\" makes a new cluster of this member.",
-							 pgraft_ha_data_argument()));
-		return;
+		const PgraftHealthRow *row = lfirst(cell);
+
+		if (row->severity != severity)
+			continue;
+		appendStringInfo(text, "<li><strong class=\"%s\">%s:</strong> ", classes[severity],
+						 severity == PGRAFT_CRITICAL ? "Critical" : "Warning");
+		append_text(text, row->detail);
+		appendStringInfo(text, " (%s, <code>%s</code>)", row->check, row->code);
+		if (row->hint != NULL)
+		{
+			appendStringInfoString(text, "<br><span class=\"hint\">");
+			append_hint(text, row->hint);
+			appendStringInfoString(text, "</span>");
+		}
+		appendStringInfoString(text, "</li>\n");
 	}
-	if (data == NULL)
-		return;
-	if (data->state == PGRAFT_HA_MEMBER_REWIND || data->state == PGRAFT_HA_MEMBER_RECLONE)
-		add_trouble(troubles, true, name, "cannot follow the primary",
-					data->id == (uint32) pgraft_node_id ?
-					psprintf("\"pgraftctl rejoin -D %s\" on this machine repairs it.", pgraft_ha_data_argument()) :
-					psprintf("\"pgraftctl reinit %u\" replaces its data.  Its own status page names a command that may copy less.",
-							 data->id));
-	else if (view->has_leader && data->id != view->document.primary &&
-			 data->state != PGRAFT_HA_MEMBER_STREAMING)
-		add_trouble(troubles, false, name, "does not follow the primary", "If this lasts, see its server log.");
-	rest = pstrdup(data->id == (uint32) pgraft_node_id ? view->local.problems : data->problems);
-	while (pgraft_next_problem(&rest, &problem))
-		add_trouble(troubles, problem.critical, name, problem.detail, problem.kind->hint);
 }
 
 static void
-add_trouble(Troubles *troubles, bool critical, const char *member, const char *detail,
-			const char *hint)
+say_passed(StringInfo text, const PgraftHealth *health)
 {
-	StringInfo	text = critical ? &troubles->critical : &troubles->warnings;
+	static const char *const columns[] = {"Check", "Detail", NULL};
+	ListCell   *cell;
 
-	troubles->n++;
-	appendStringInfo(text, "<li><strong class=\"%s\">%s:</strong> ", critical ? "critical" : "warning",
-					 critical ? "Critical" : "Warning");
-	append_text(text, member);
-	appendStringInfoChar(text, ' ');
-	append_text(text, detail);
-	appendStringInfoString(text, ".<br><span class=\"hint\">");
-	append_hint(text, hint);
-	appendStringInfoString(text, "</span></li>\n");
+	begin_table(text, "Checks without a problem", "passed", columns);
+	foreach(cell, health->rows)
+	{
+		const PgraftHealthRow *row = lfirst(cell);
+
+		if (row->severity != PGRAFT_HEALTHY)
+			continue;
+		begin_row(text, row->check);
+		append_cell(text, "Detail", row->detail);
+		appendStringInfoString(text, "</tr>\n");
+	}
+	appendStringInfoString(text, "</tbody>\n</table>\n");
 }
 
 /* ----------------------------------------------------------------
@@ -369,7 +286,8 @@ say_changes(StringInfo text, const PgraftHttpView *view)
 		strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", gmtime(&seconds));
 		begin_row(text, when);
 		append_cell(text, "New primary", pgraft_http_name_of(view, epoch->new_primary));
-		append_cell(text, "Why", epoch->reason);
+		append_cell(text, "Why", epoch->cause == PGRAFT_HA_CAUSE_NONE ? epoch->reason :
+					psprintf("%s (%s)", epoch->reason, pgraft_ha_cause_name(epoch->cause)));
 		append_cell(text, "The change took", epoch->old_primary == 0 || epoch->duration <= 0 ? "" :
 					psprintf("%.2f s", (double) epoch->duration / 1000000));
 		appendStringInfoString(text, "</tr>\n");

@@ -244,5 +244,5 @@ pgraft_http_note_settings(void)
 
 	pending_restart = false;
 	for (i = 0; i < n; i++)
-		pending_restart = pending_restart || (settings[i]->status & GUC_PENDING_RESTART) != 0;
+		pending_restart = pending_restart || pgraft_setting_is_pending(settings[i]);
 }

@@ -547,6 +547,8 @@ fill_peer_stats(PgraftPeer *peer, PgraftNetPeerStats *stats)
 
 	*stats = peer->stats;
 	stats->connected = peer->main != NULL && peer->main->state == CONN_OPEN;
+	if (stats->connected && peer->main->ping_outstanding && peer->net->now > peer->main->ping_sent_at)
+		stats->unanswered_ms = peer->net->now - peer->main->ping_sent_at;
 	if (peer->main != NULL)
 		stats->queued_bytes += pgraft_buffer_length(&peer->main->out);
 	if (peer->bulk != NULL)

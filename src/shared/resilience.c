@@ -29,6 +29,8 @@
 #define AWAITED_TIMEOUTS 3
 #define LOST_TIMEOUTS 10
 
+#define UNANSWERED_MS 1000
+
 /* A worker that hangs publishes nothing new, so its word grows old, too. */
 bool
 pgraft_is_confirmed(const PgraftStatus *status)
@@ -81,7 +83,10 @@ pgraft_majority_name(PgraftMajority majority)
 	return names[majority];
 }
 
-/* The leader also hears when one that is connected is silent. */
+/*
+ * A frozen member keeps its connections.  The leader misses its answers to heartbeats.  Other
+ * members send it nothing but pings, so only the connection that carries them counts.
+ */
 bool
 pgraft_member_answers(const PgraftStatus *status, const PgraftMemberStatus *member)
 {
@@ -89,8 +94,12 @@ pgraft_member_answers(const PgraftStatus *status, const PgraftMemberStatus *memb
 		return true;
 	if (!member->has_net || (!member->net.connected && !member->net.inbound))
 		return false;
-	return !member->has_progress ||
-		pgraft_monotonic_ms() < member->progress.last_contact + 2 * (raft_time) pgraft_election_timeout;
+	if (member->has_progress)
+		return pgraft_monotonic_ms() <
+			member->progress.last_contact + 2 * (raft_time) pgraft_election_timeout;
+	if (member->member.id == status->raft.leader && !member->net.connected)
+		return pgraft_is_confirmed(status);
+	return member->net.connected && member->net.unanswered_ms < UNANSWERED_MS;
 }
 
 int

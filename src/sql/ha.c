@@ -29,6 +29,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
+#include "pgraft/health.h"
 #include "pgraft/settings.h"
 
 #include "support.h"
@@ -570,6 +571,9 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 	pgraft_row_u64(&row, pg_atomic_read_u64(&pgraft_ha_shared->guarded));
 	pgraft_row_u64(&row, pg_atomic_read_u64(&pgraft_ha_shared->refused));
 	pgraft_row_int(&row, pgraft_ha_count_waiting());
+	pgraft_row_u64(&row, pgraft_ha_failover_timeout(document, (raft_time) pgraft_failover_timeout));
+	pgraft_row_u64(&row, pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout));
+	pgraft_row_int(&row, (int) document->strikes);
 	pgraft_row_store(&row, fcinfo);
 	return (Datum) 0;
 }
@@ -696,6 +700,7 @@ pgraft_sql_ha_history(PG_FUNCTION_ARGS)
 			pgraft_row_u64(&row, entry->lag);
 		else
 			pgraft_row_null(&row);
+		pgraft_row_string(&row, pgraft_ha_cause_name(entry->cause));
 		pgraft_row_store(&row, fcinfo);
 	}
 	return (Datum) 0;

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * health.c
- *	  Functions under the view pgraft_health: the problems that members report, whether
- *	  this server's information is confirmed, and how many members may fail.
+ *	  The rows of the view pgraft_health, and the facts from which the view of version 1.1
+ *	  draws its own conclusions.
  *
- * Called in backends, on any member.  They read shared memory only.
+ * Called in backends, on any member.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -21,15 +21,40 @@
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
+#include "pgraft/health.h"
 #include "pgraft/settings.h"
 
 #include "support.h"
 
+PG_FUNCTION_INFO_V1(pgraft_sql_health_checks);
 PG_FUNCTION_INFO_V1(pgraft_sql_problems);
 PG_FUNCTION_INFO_V1(pgraft_sql_resilience);
 PG_FUNCTION_INFO_V1(pgraft_sql_majority);
 
 static void add_problems(FunctionCallInfo fcinfo, uint32 id, const char *text);
+
+Datum
+pgraft_sql_health_checks(PG_FUNCTION_ARGS)
+{
+	ListCell   *cell;
+
+	pgraft_require_preloaded();
+	InitMaterializedSRF(fcinfo, 0);
+	foreach(cell, pgraft_check_health()->rows)
+	{
+		const PgraftHealthRow *check = lfirst(cell);
+		PgraftRow	row;
+
+		pgraft_row_begin(&row);
+		pgraft_row_string(&row, check->check);
+		pgraft_row_string(&row, pgraft_severity_name(check->severity));
+		pgraft_row_string(&row, check->detail);
+		pgraft_row_string(&row, check->hint);
+		pgraft_row_string(&row, check->code);
+		pgraft_row_store(&row, fcinfo);
+	}
+	return (Datum) 0;
+}
 
 /* ----------------------------------------------------------------
  * Problems
@@ -85,23 +110,21 @@ pgraft_each_report(FunctionCallInfo fcinfo, PgraftReportReader reader)
 static void
 add_problems(FunctionCallInfo fcinfo, uint32 id, const char *text)
 {
-	char	   *copy = pstrdup(text);
-	char	   *rest = copy;
-	PgraftProblem problem;
+	ListCell   *cell;
 
-	while (pgraft_next_problem(&rest, &problem))
+	foreach(cell, pgraft_read_problems(id, text))
 	{
+		const PgraftFinding *problem = lfirst(cell);
 		PgraftRow	row;
 
 		pgraft_row_begin(&row);
 		pgraft_row_int(&row, (int) id);
-		pgraft_row_string(&row, problem.kind->check);
-		pgraft_row_string(&row, problem.critical ? "critical" : "warning");
-		pgraft_row_string(&row, problem.detail);
-		pgraft_row_string(&row, problem.kind->hint);
+		pgraft_row_string(&row, problem->rule->check);
+		pgraft_row_string(&row, pgraft_severity_name(problem->severity));
+		pgraft_row_string(&row, problem->detail);
+		pgraft_row_string(&row, problem->hint);
 		pgraft_row_store(&row, fcinfo);
 	}
-	pfree(copy);
 }
 
 /* ----------------------------------------------------------------

@@ -51,6 +51,7 @@
 
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
+#include "pgraft/health.h"
 #include "pgraft/limits.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -136,19 +137,6 @@ show_member_tags(void)
 	pfree(document);
 	appendStringInfoString(&text, text.len > 0 ? "}" : "{}");
 	return text.data;
-}
-
-/* It knows what it found out itself before the document does. */
-const char *
-pgraft_ha_own_role(PgraftHaDocument *document, const PgraftHaLocal *local)
-{
-	const PgraftHaMember *self = pgraft_ha_find_member(document, (uint32) pgraft_node_id);
-
-	if (local->role == PGRAFT_HA_ROLE_REWIND &&
-		(local->verdict == PGRAFT_HA_MEMBER_RECLONE ||
-		 (self != NULL && self->state == PGRAFT_HA_MEMBER_RECLONE)))
-		return "reclone";
-	return pgraft_ha_role_name(local->role);
 }
 
 static const char *

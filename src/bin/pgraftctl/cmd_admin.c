@@ -59,6 +59,7 @@ static const char *const drop_role = "SELECT pg_catalog.format('DROP ROLE %I', r
 #define NEW_PRIMARY_NAME \
 	"(SELECT m.name FROM pg_stat_pgraft_members m WHERE m.node_id = new_primary) AS new_primary_name"
 
+/* The view of version 1.1 has no column "cause". */
 int
 cmd_history(int argc, char **argv)
 {
@@ -67,7 +68,8 @@ cmd_history(int argc, char **argv)
 					" promoted, began_at, ended_at,"
 					" round(duration)::text || ' ms' AS duration, timeline, fork_lsn,"
 					" CASE reason WHEN '" PGRAFT_HA_LOSS_ACCEPTED "' THEN 'unknown'"
-					" ELSE possible_loss::text || ' bytes' END AS possible_loss FROM pgraft_history");
+					" ELSE possible_loss::text || ' bytes' END AS possible_loss,"
+					" row_to_json(h) ->> 'cause' AS cause FROM pgraft_history h");
 }
 
 /*

@@ -133,11 +133,17 @@ static void print_problems(const PGresult *problems);
 #define ROWS_WITHOUT_NULLS(rows) \
 	"SELECT coalesce(json_agg(json_strip_nulls(row_to_json(rows))), '[]') FROM (" rows ") rows"
 
-/* Only the row about the majority reports that the state of other members is unknown. */
+/*
+ * Only the row about the majority reports that the state of other members is unknown.  The view
+ * of version 1.1 has no codes, but its text can no longer change.
+ */
 #define PROBLEMS \
-	"SELECT status, check_name, detail, hint FROM pgraft_health" \
-	" WHERE status <> 'ok' AND detail <> 'The state of the other members is unknown.'" \
+	"SELECT status, check_name, detail, hint FROM pgraft_health h WHERE status <> 'ok'" \
+	" AND coalesce(row_to_json(h) ->> 'code' <> 'members_unknown'," \
+	" detail <> 'The state of the other members is unknown.')" \
 	" ORDER BY status, check_name"
+
+#define PROBLEMS_AS_JSON ROWS_AS_JSON("SELECT * FROM pgraft_health WHERE status <> 'ok'")
 
 #define LIST_NOTES \
 	"SELECT ' Maintenance mode: on', NULL FROM pg_stat_pgraft_ha WHERE paused" \
@@ -154,10 +160,9 @@ static const View status_view = {
 	" 'cluster', current_setting('pgraft.cluster_id'),"
 	" 'system_identifier', (SELECT system_identifier::text FROM pg_control_system()),"
 	" 'epoch', epoch, 'phase', phase, 'paused', paused, 'scheduled_at', scheduled_at,"
-	" 'scheduled_target', scheduled_target, 'problems',"
-	" (SELECT coalesce(pg_catalog.json_agg(pg_catalog.row_to_json(p)), '[]')"
-	" FROM pgraft_health p WHERE p.status <> 'ok')) FROM pg_stat_pgraft_ha",
-	.consensus_json = "SELECT pg_catalog.json_build_object('members', " ROWS_AS_JSON(CONSENSUS_MEMBERS) ")",
+	" 'scheduled_target', scheduled_target, 'problems', " PROBLEMS_AS_JSON ") FROM pg_stat_pgraft_ha",
+	.consensus_json = "SELECT pg_catalog.json_build_object('members', " ROWS_AS_JSON(CONSENSUS_MEMBERS) ","
+	" 'problems', " PROBLEMS_AS_JSON ")",
 	.notes = "SELECT 'The cluster is paused.  No automatic failover happens until', 'resume'"
 	" FROM pg_stat_pgraft_ha WHERE paused"
 	" UNION ALL SELECT 'A switchover' || coalesce(' to member ' || scheduled_target::text, '')"

@@ -1,0 +1,112 @@
+/*-------------------------------------------------------------------------
+ *
+ * health.h
+ *	  The health engine (src/health): what is wrong with this server and its cluster.
+ *
+ * A check is a row of the view pgraft_health.  A rule is one thing that a check can find, and has
+ * a stable code.  The view, the status page, the metrics and pgraftctl only show the result.
+ *
+ * The engine runs when somebody asks, in a backend or in "pgraft http".  It never waits for
+ * another process.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_HEALTH_H
+#define PGRAFT_HEALTH_H
+
+#include "nodes/pg_list.h"
+#include "pgraft/ha.h"
+#include "pgraft/shmem.h"
+
+typedef enum PgraftSeverity
+{
+	PGRAFT_HEALTHY = 0,
+	PGRAFT_WARNING,
+	PGRAFT_CRITICAL
+} PgraftSeverity;
+
+/* The unit of the value that a member reports with a problem (ha_problems.h). */
+typedef enum PgraftProblemUnit
+{
+	PGRAFT_UNIT_UNREPORTED = 0, /* members do not report this code */
+	PGRAFT_UNIT_NONE,			/* the value is 1 */
+	PGRAFT_UNIT_COUNT,
+	PGRAFT_UNIT_PERCENT,
+	PGRAFT_UNIT_MB,
+	PGRAFT_UNIT_SECONDS,
+	PGRAFT_UNIT_TIME			/* seconds since the Unix epoch */
+} PgraftProblemUnit;
+
+/*
+ * In detail and hint, $1 to $3 are arguments, $M is the id of the member concerned, $N its
+ * name, and $D this server's data directory.  The detail of a reported problem continues
+ * "Member 2 ", and $1 is the reported value.
+ */
+typedef struct PgraftHealthRule
+{
+	const char *code;			/* never changes its meaning */
+	const char *check;
+	PgraftSeverity severity;
+	const char *detail;
+	const char *hint;			/* NULL = there is nothing to do */
+	PgraftProblemUnit unit;
+	int64		critical;		/* from this reported value on; for a time,
+								 * the seconds that are left; 0 = never */
+} PgraftHealthRule;
+
+typedef struct PgraftFinding
+{
+	const PgraftHealthRule *rule;
+	PgraftSeverity severity;
+	uint32		member;			/* whom it concerns; 0 = the cluster */
+	char	   *detail;
+	char	   *hint;
+} PgraftFinding;
+
+typedef struct PgraftHealthRow
+{
+	const char *check;
+	PgraftSeverity severity;
+	const char *code;			/* of the most severe finding; NULL = healthy */
+	char	   *detail;
+	char	   *hint;			/* NULL = none */
+	List	   *findings;		/* of PgraftFinding, the most severe first */
+} PgraftHealthRow;
+
+typedef struct PgraftHealth
+{
+	PgraftSeverity severity;	/* of the worst row */
+	List	   *rows;			/* of PgraftHealthRow */
+	int64		replay_ms;		/* that the next primary may need before its
+								 * promotion; -1 = there is no candidate */
+	int64		failover_ms;	/* the same with the failover timeout */
+} PgraftHealth;
+
+/* ---- engine.c; all results are palloc'd ---- */
+extern PgraftHealth *pgraft_check_health(void);
+
+/* Returns NULL if that check has no row on this server. */
+extern const PgraftHealthRow *pgraft_health_row(const PgraftHealth *health, const char *check);
+
+/* Returns "ok", "warning" or "critical". */
+extern const char *pgraft_severity_name(PgraftSeverity severity);
+
+/* Returns the findings in a member's report, without words that this release does not know. */
+extern List *pgraft_read_problems(uint32 member, const char *report);
+
+/* ---- server.c ---- */
+extern const char *pgraft_ha_own_role(PgraftHaDocument *document, const PgraftHaLocal *local);
+
+/* ---- settings.c ---- */
+struct config_generic;
+
+/* Whether a restart would give the setting another value. */
+extern bool pgraft_setting_is_pending(const struct config_generic *setting);
+
+/* ---- config_files.c ---- */
+/* Returns the first error that makes PostgreSQL ignore a reload, or NULL.  The text is static. */
+extern const char *pgraft_find_config_error(void);
+
+#endif							/* PGRAFT_HEALTH_H */

@@ -1,0 +1,70 @@
+/* pgraft--1.1--1.2.sql */
+
+-- complain if script is sourced in psql, rather than via ALTER EXTENSION
+\echo Use "ALTER EXTENSION pgraft UPDATE TO '1.2'" to load this file. \quit
+
+-- Other users may have functions and operators in the schema of this extension.  So until the
+-- search_path is set below, this script uses no operator, and calls only its own functions.
+-- Views are replaced, so that views and privileges of users stay.
+
+ALTER TYPE pgraft_stat_ha_row
+	ADD ATTRIBUTE failover_timeout bigint, ADD ATTRIBUTE stall_timeout bigint, ADD ATTRIBUTE strikes integer;
+CREATE OR REPLACE VIEW pg_stat_pgraft_ha AS
+	SELECT * FROM pgraft_stat_ha();
+COMMENT ON COLUMN pg_stat_pgraft_ha.failover_timeout IS
+'Milliseconds after which a silent primary is replaced: the primary''s setting, doubled for each strike.';
+COMMENT ON COLUMN pg_stat_pgraft_ha.stall_timeout IS
+'Milliseconds after which a sick primary is replaced: the primary''s setting, doubled for each strike.';
+COMMENT ON COLUMN pg_stat_pgraft_ha.strikes IS
+'Recent failovers for silence or sickness.';
+
+ALTER TYPE pgraft_ha_history_row ADD ATTRIBUTE cause text;
+CREATE OR REPLACE VIEW pgraft_history AS
+	SELECT * FROM pgraft_ha_history();
+COMMENT ON VIEW pgraft_history IS
+'The newest 64 epochs, oldest first: the reason for each, the old and the new primary, and
+the start of the timeline.
+cause is the reason as a stable code, or unknown if an older release began the epoch.
+duration is the time without a working primary in milliseconds, including the detection and
+any wait for members.  It is null if it is unknown.  began_at and ended_at come from the clocks
+of different servers.  promoted is false if no server was promoted in this epoch.
+possible_loss is set only in mode async: the bytes of WAL that the new primary lacked when the
+position of the old one was last recorded (pg_stat_pgraft_ha.recorded_at).  WAL that the old
+primary wrote later is lost, too.';
+
+CREATE FUNCTION pgraft_health_checks(
+	OUT check_name text, OUT status text, OUT detail text, OUT hint text, OUT code text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_health_checks'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 30;
+COMMENT ON FUNCTION pgraft_health_checks() IS
+'Returns the rows of the view pgraft_health.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_health_checks() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_health_checks() TO pgraft_monitor;
+
+-- the columns must keep their collations
+CREATE OR REPLACE VIEW pgraft_health AS
+	SELECT check_name, status, detail COLLATE "C", hint COLLATE "C", code FROM pgraft_health_checks();
+COMMENT ON VIEW pgraft_health IS
+'The health of this member and of the cluster as it sees it, one row for each check.
+status is ok, warning or critical.  code names the most severe problem that the check has found,
+and is null if the status is ok.  "login roles" appears only on the primary, and only as a warning.';
+
+-- A role that could read the view without being a monitor still can.
+SET LOCAL search_path = pg_catalog, pg_temp;
+DO $$
+DECLARE
+	command text;
+BEGIN
+	FOR command IN
+		SELECT format('GRANT EXECUTE ON FUNCTION %s.pgraft_health_checks() TO %s', e.extnamespace::regnamespace,
+				CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
+			FROM pg_extension e JOIN pg_proc p ON p.pronamespace = e.extnamespace, aclexplode(p.proacl) a
+			WHERE e.extname = 'pgraft' AND p.proname = 'pgraft_problems' AND p.pronargs = 0
+				AND p.proowner = e.extowner
+	LOOP
+		EXECUTE command;
+	END LOOP;
+END
+$$;

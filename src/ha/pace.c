@@ -1,0 +1,126 @@
+/*-------------------------------------------------------------------------
+ *
+ * pace.c
+ *	  Measures what health cannot see in one look: how long commits wait, and how fast replay is.
+ *
+ * Called by "pgraft ha" alone, from problems.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/ha/pace.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "access/xlogrecovery.h"
+#include "replication/syncrep.h"
+#include "storage/proc.h"
+
+#include "pgraft/ha_problems.h"
+#include "pgraft/shmem.h"
+
+#include "executor_internal.h"
+
+#define STUCK_MS 1000
+#define SAMPLE_MS 100
+#define MEMORY 0.9				/* weight of the earlier samples of replay */
+
+static XLogRecPtr oldest_wait(XLogRecPtr *newest);
+
+/*
+ * PostgreSQL does not note when a wait began.  So the newest position for which a session waits
+ * is marked: whoever waits for that position or an earlier one later has waited since then.  A
+ * server that writes no WAL is not looked at.
+ */
+bool
+pgraft_ha_commits_are_stuck(void)
+{
+	static XLogRecPtr flushed = InvalidXLogRecPtr;
+	static raft_time flushed_at = 0;
+	static XLogRecPtr mark = InvalidXLogRecPtr;
+	static raft_time marked_at = 0;
+	static raft_time sampled_at = 0;
+	raft_time	now = pgraft_monotonic_ms();
+
+	if (RecoveryInProgress())
+		return false;
+	if (GetFlushRecPtr(NULL) != flushed)
+	{
+		flushed = GetFlushRecPtr(NULL);
+		flushed_at = now;
+	}
+	if (now - sampled_at >= SAMPLE_MS && (mark != InvalidXLogRecPtr || now - flushed_at < 5 * STUCK_MS))
+	{
+		XLogRecPtr	newest;
+		XLogRecPtr	oldest = oldest_wait(&newest);
+
+		sampled_at = now;
+		if (oldest == InvalidXLogRecPtr || oldest > mark)
+		{
+			mark = newest;
+			marked_at = now;
+		}
+	}
+	return mark != InvalidXLogRecPtr && sampled_at - marked_at >= STUCK_MS;
+}
+
+/* Both positions are invalid if no session waits. */
+static XLogRecPtr
+oldest_wait(XLogRecPtr *newest)
+{
+	XLogRecPtr	oldest = InvalidXLogRecPtr;
+	uint32		i;
+
+	*newest = InvalidXLogRecPtr;
+	for (i = 0; i < ProcGlobal->allProcCount; i++)
+	{
+		const volatile PGPROC *session = &ProcGlobal->allProcs[i];
+		XLogRecPtr	lsn = session->waitLSN;
+
+		if (session->pid == 0 || session->syncRepState != SYNC_REP_WAITING || lsn == InvalidXLogRecPtr)
+			continue;
+		*newest = Max(*newest, lsn);
+		if (oldest == InvalidXLogRecPtr || lsn < oldest)
+			oldest = lsn;
+	}
+	return oldest;
+}
+
+/*
+ * An interval shows the speed only if replay had work all the time: it has not reached what was
+ * received when the interval began.  It must also have moved in the intervals before and after,
+ * because a failover waits for no pause, delay or query.
+ */
+uint64
+pgraft_ha_estimate_replay(XLogRecPtr received, XLogRecPtr replayed)
+{
+	static XLogRecPtr last_received = InvalidXLogRecPtr;
+	static XLogRecPtr last_replayed = InvalidXLogRecPtr;
+	static raft_time last_at = 0;
+	static int	busy = 0;		/* intervals in a row */
+	static double last_bytes = 0;
+	static double last_ms = 0;
+	static double bytes = REPLAY_BYTES_PER_US * 1000.0 * 100;	/* a guess with little
+																 * weight */
+	static double ms = 100;
+	raft_time	now = pgraft_monotonic_ms();
+
+	if (replayed > last_replayed && replayed < last_received && recovery_min_apply_delay == 0)
+		busy = Min(busy + 1, 3);
+	else
+		busy = 0;
+	if (busy == 3)
+	{
+		bytes = bytes * MEMORY + last_bytes;
+		ms = ms * MEMORY + last_ms;
+	}
+	last_bytes = (double) (replayed - last_replayed);
+	last_ms = (double) (now - last_at);
+	last_received = received;
+	last_replayed = replayed;
+	last_at = now;
+	return received > replayed ? (uint64) ((double) (received - replayed) * ms / bytes) : 0;
+}

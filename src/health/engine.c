@@ -1,0 +1,431 @@
+/*-------------------------------------------------------------------------
+ *
+ * engine.c
+ *	  Runs the checks, and joins the findings of each to one row.
+ *
+ * The cluster document no longer changes when the majority is lost.  So the checks compare it with
+ * what this server sees itself, and ignore the last report of a member that does not answer.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/health/engine.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <time.h>
+
+#include "access/xact.h"
+#include "access/xlog.h"
+#include "utils/timestamp.h"
+
+#include "internal.h"
+
+#define HA_ONLY false
+#define BOTH_MODES true
+
+/* A check that has nothing to say gives no row. */
+typedef struct Check
+{
+	const char *name;
+	bool		both_modes;
+	void		(*look) (Exam *exam);	/* NULL = it only has reports */
+	const char *none_reported;	/* the detail if no member has a problem */
+	const char *list;			/* joins the summary and a list of findings */
+} Check;
+
+static Exam *read_facts(void);
+static void run_check(Exam *exam, const Check *check);
+static char *join_details(const Exam *exam, const Check *check);
+static char *join_hints(const List *findings);
+static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, const char *name,
+								   const char *const *arguments);
+static char *expand(const char *text, uint32 member, const char *name, const char *const *arguments);
+static const char *value_text(const PgraftHealthRule *rule, int64 value);
+
+static const Check checks[] = {
+	{"worker", BOTH_MODES, pgraft_check_worker, NULL, NULL},
+	{"leader", BOTH_MODES, pgraft_check_leader, NULL, NULL},
+	{"key-value store", BOTH_MODES, pgraft_check_store, NULL, NULL},
+	{"primary", HA_ONLY, pgraft_check_primary, NULL, NULL},
+	{"own server", HA_ONLY, pgraft_check_own_server, NULL, NULL},
+	{"fence", HA_ONLY, pgraft_check_fence, NULL, NULL},
+	{"synchronous standbys", HA_ONLY, pgraft_check_sync_standbys, NULL, NULL},
+	{"waiting commits", HA_ONLY, pgraft_check_commits, NULL, NULL},
+	{"members", BOTH_MODES, pgraft_check_members, NULL, "; missing: "},
+	{"member progress", HA_ONLY, pgraft_check_ailments, "No member hangs, lacks space or is unreachable.", NULL},
+	{"replication slots", HA_ONLY, pgraft_check_slots, NULL, "; problems: "},
+	{"fault tolerance", BOTH_MODES, pgraft_check_tolerance, NULL, NULL},
+	{"failover time", HA_ONLY, pgraft_check_failover_time, NULL, NULL},
+	{"flapping", HA_ONLY, pgraft_check_flapping, NULL, NULL},
+	{"cluster identity", HA_ONLY, NULL, "No member has contact with another cluster of the same name.", NULL},
+	{"replay", HA_ONLY, NULL, "All standbys replay the WAL that they receive.", NULL},
+	{"disk space", HA_ONLY, NULL, "No disk is nearly full.", NULL},
+	{"held WAL", HA_ONLY, NULL, "Replication slots keep little WAL.", NULL},
+	{"WAL senders", HA_ONLY, NULL, "All members have free WAL senders.", NULL},
+	{"archive", HA_ONLY, NULL, "No member has a problem with its WAL archive.", NULL},
+	{"certificates", BOTH_MODES, NULL, "No certificate expires within 30 days.", NULL},
+	{"sort order", HA_ONLY, NULL, "All members sort text alike.", NULL},
+	{"logical slots", HA_ONLY, NULL, "A failover would lose no logical slot.", NULL},
+	{"connection poolers", HA_ONLY, NULL, "No member has a problem with connection poolers.", NULL},
+	{"maintenance", HA_ONLY, pgraft_check_maintenance, NULL, NULL},
+	{"settings", HA_ONLY, pgraft_check_settings, NULL, NULL},
+	{"configuration files", BOTH_MODES, pgraft_check_config_files, NULL, NULL},
+	{"election timeout", BOTH_MODES, pgraft_check_election_timeouts, NULL, NULL},
+	{"login roles", HA_ONLY, pgraft_check_login_roles, NULL, NULL},
+	{"developer settings", HA_ONLY, pgraft_check_developer_settings, NULL, NULL}
+};
+
+PgraftHealth *
+pgraft_check_health(void)
+{
+	Exam	   *exam = read_facts();
+	PgraftHealth *health = palloc0(sizeof(PgraftHealth));
+	size_t		i;
+
+	health->replay_ms = health->failover_ms = -1;
+	exam->health = health;
+	for (i = 0; i < lengthof(checks); i++)
+		if (exam->ha || checks[i].both_modes)
+			run_check(exam, &checks[i]);
+	pfree(exam);
+	return health;
+}
+
+const PgraftHealthRow *
+pgraft_health_row(const PgraftHealth *health, const char *check)
+{
+	ListCell   *cell;
+
+	foreach(cell, health->rows)
+		if (strcmp(((PgraftHealthRow *) lfirst(cell))->check, check) == 0)
+		return lfirst(cell);
+	return NULL;
+}
+
+const char *
+pgraft_severity_name(PgraftSeverity severity)
+{
+	static const char *const names[] = {"ok", "warning", "critical"};
+
+	return names[severity];
+}
+
+/* ----------------------------------------------------------------
+ * Facts
+ * ----------------------------------------------------------------
+ */
+
+static Exam *
+read_facts(void)
+{
+	Exam	   *exam = palloc0(sizeof(Exam));
+	const PgraftHaDocument *document = &exam->document;
+	int			i;
+
+	pgraft_read_status(&exam->status);
+	pgraft_read_members(&exam->members);
+	exam->self = (uint32) pgraft_node_id;
+	exam->ha = pgraft_ha_shared != NULL;
+	exam->has_database = IsTransactionState();
+	exam->majority = pgraft_find_majority(&exam->status);
+	exam->confirmed = exam->majority == PGRAFT_MAJORITY_PRESENT;
+	if (!exam->ha)
+	{
+		StringInfoData report;
+
+		initStringInfo(&report);
+		pgraft_find_expiry(&report);
+		exam->reported = pgraft_read_problems(exam->self, report.data);
+		return exam;
+	}
+	pgraft_ha_read_document(&exam->document);
+	pgraft_ha_read_local(&exam->local);
+	exam->accepts_writes = !RecoveryInProgress() && !pgraft_ha_fenced();
+	exam->primary_works = (document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING) &&
+		(document->primary == exam->self ? exam->accepts_writes :
+		 pgraft_health_answers(exam, document->primary));
+	exam->reported = pgraft_read_problems(exam->self, exam->local.problems);
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+
+		if (member->id != exam->self && pgraft_health_answers(exam, member->id))
+			exam->reported = list_concat(exam->reported, pgraft_read_problems(member->id, member->problems));
+	}
+	return exam;
+}
+
+bool
+pgraft_health_answers(const Exam *exam, uint32 member)
+{
+	int			i;
+
+	for (i = 0; i < exam->members.n_members; i++)
+		if (exam->members.members[i].member.id == member)
+			return pgraft_member_answers(&exam->status, &exam->members.members[i]);
+	return member == exam->self;
+}
+
+const char *
+pgraft_health_name(const Exam *exam, uint32 member)
+{
+	int			i;
+
+	for (i = 0; i < exam->members.n_members; i++)
+		if (exam->members.members[i].member.id == member)
+			return exam->members.members[i].member.name;
+	return psprintf("node%u", member);
+}
+
+uint64
+pgraft_health_told(const Exam *exam, uint32 member, const char *word)
+{
+	PgraftHaMember own;
+
+	if (member != exam->self)
+		return pgraft_told_value(pgraft_ha_known_member(&exam->document, member), word);
+	strlcpy(own.problems, exam->local.problems, sizeof(own.problems));
+	return pgraft_told_value(&own, word);
+}
+
+/* ----------------------------------------------------------------
+ * Rows
+ * ----------------------------------------------------------------
+ */
+
+/* Critical findings come first, and then the order is that of the members. */
+static List *
+sorted(const List *findings)
+{
+	List	   *result = NIL;
+	ListCell   *cell;
+
+	foreach(cell, findings)
+	{
+		PgraftFinding *finding = lfirst(cell);
+		int			place;
+
+		for (place = list_length(result); place > 0; place--)
+		{
+			const PgraftFinding *before = list_nth(result, place - 1);
+
+			if (before->severity > finding->severity ||
+				(before->severity == finding->severity && before->member <= finding->member))
+				break;
+		}
+		result = list_insert_nth(result, place, finding);
+	}
+	return result;
+}
+
+static void
+run_check(Exam *exam, const Check *check)
+{
+	PgraftHealthRow *row;
+	ListCell   *cell;
+
+	exam->findings = NIL;
+	exam->summary = NULL;
+	exam->fine = check->none_reported;
+	foreach(cell, exam->reported)
+		if (strcmp(((PgraftFinding *) lfirst(cell))->rule->check, check->name) == 0)
+		exam->findings = lappend(exam->findings, lfirst(cell));
+	if (check->look != NULL)
+		check->look(exam);
+	if (exam->findings == NIL && check->none_reported != NULL && !exam->confirmed)
+		FIND(exam, "members_unknown", 0, NULL);
+	if (exam->findings == NIL && exam->summary == NULL && exam->fine == NULL)
+		return;
+
+	row = palloc0(sizeof(PgraftHealthRow));
+	row->check = check->name;
+	row->findings = exam->findings = sorted(exam->findings);
+	row->detail = join_details(exam, check);
+	row->hint = join_hints(row->findings);
+	if (row->findings != NIL)
+	{
+		const PgraftFinding *worst = linitial(row->findings);
+
+		row->severity = worst->severity;
+		row->code = worst->rule->code;
+	}
+	exam->health->severity = Max(exam->health->severity, row->severity);
+	exam->health->rows = lappend(exam->health->rows, row);
+}
+
+static char *
+join_details(const Exam *exam, const Check *check)
+{
+	StringInfoData text;
+	bool		after_report = false;
+	ListCell   *cell;
+
+	initStringInfo(&text);
+	if (exam->findings == NIL && exam->fine != NULL)
+		appendStringInfo(&text, "%s%s", exam->fine, exam->summary != NULL ? " " : "");
+	if (exam->summary != NULL)
+		appendStringInfoString(&text, exam->summary);
+	foreach(cell, exam->findings)
+	{
+		const PgraftFinding *finding = lfirst(cell);
+		bool		is_report = finding->rule->unit != PGRAFT_UNIT_UNREPORTED;
+
+		if (check->list != NULL)
+			appendStringInfo(&text, "%s%s", foreach_current_index(cell) == 0 ? check->list : ", ",
+							 finding->detail);
+		else if (is_report && after_report)
+		{
+			text.len--;			/* the sentence continues */
+			appendStringInfo(&text, "; member %u %s.", finding->member, finding->detail);
+		}
+		else if (is_report)
+			appendStringInfo(&text, "%sMember %u %s.", text.len > 0 ? " " : "", finding->member,
+							 finding->detail);
+		else
+			appendStringInfo(&text, "%s%s", text.len > 0 ? " " : "", finding->detail);
+		after_report = is_report;
+	}
+	if (check->list != NULL)
+		appendStringInfoChar(&text, '.');
+	return text.data;
+}
+
+/* Returns each hint once, or NULL if there is none. */
+static char *
+join_hints(const List *findings)
+{
+	StringInfoData text;
+	ListCell   *cell;
+
+	initStringInfo(&text);
+	foreach(cell, findings)
+	{
+		const char *hint = ((PgraftFinding *) lfirst(cell))->hint;
+
+		if (hint != NULL && strstr(text.data, hint) == NULL)
+			appendStringInfo(&text, "%s%s", text.len > 0 ? "  " : "", hint);
+	}
+	return text.len > 0 ? text.data : NULL;
+}
+
+/* ----------------------------------------------------------------
+ * Findings
+ * ----------------------------------------------------------------
+ */
+
+PgraftFinding *
+pgraft_health_find(Exam *exam, const char *code, uint32 member, const char *const *arguments)
+{
+	const PgraftHealthRule *rule = pgraft_health_rule(code);
+
+	if (rule == NULL)
+		elog(ERROR, "unrecognized health code \"%s\"", code);
+	exam->findings = lappend(exam->findings,
+							 make_finding(rule, member, pgraft_health_name(exam, member), arguments));
+	return llast(exam->findings);
+}
+
+bool
+pgraft_health_take(Exam *exam, const char *code, uint32 member)
+{
+	ListCell   *cell;
+
+	foreach(cell, exam->findings)
+	{
+		const PgraftFinding *finding = lfirst(cell);
+
+		if (finding->member == member && strcmp(finding->rule->code, code) == 0)
+		{
+			exam->findings = list_delete_cell(exam->findings, cell);
+			return true;
+		}
+	}
+	return false;
+}
+
+List *
+pgraft_read_problems(uint32 member, const char *report)
+{
+	char	   *rest = pstrdup(report);
+	List	   *findings = NIL;
+	char	   *word;
+
+	while ((word = strsep(&rest, " ")) != NULL)
+	{
+		const PgraftHealthRule *rule = pgraft_health_rule(strsep(&word, "="));
+		const char *arguments[3] = {NULL};
+		PgraftFinding *finding;
+		int64		value;
+
+		if (word == NULL || rule == NULL || rule->unit == PGRAFT_UNIT_UNREPORTED)
+			continue;
+		value = (int64) strtoll(word, NULL, 10);
+		arguments[0] = value_text(rule, value);
+		finding = make_finding(rule, member, NULL, arguments);
+		if (rule->critical != 0 &&
+			(rule->unit == PGRAFT_UNIT_TIME ? value < (int64) time(NULL) + rule->critical :
+			 value >= rule->critical))
+			finding->severity = PGRAFT_CRITICAL;
+		findings = lappend(findings, finding);
+	}
+	return findings;
+}
+
+static PgraftFinding *
+make_finding(const PgraftHealthRule *rule, uint32 member, const char *name, const char *const *arguments)
+{
+	PgraftFinding *finding = palloc(sizeof(PgraftFinding));
+
+	finding->rule = rule;
+	finding->severity = rule->severity;
+	finding->member = member;
+	finding->detail = expand(rule->detail, member, name, arguments);
+	finding->hint = rule->hint != NULL ? expand(rule->hint, member, name, arguments) : NULL;
+	return finding;
+}
+
+/* Replaces the placeholders that health.h describes. */
+static char *
+expand(const char *text, uint32 member, const char *name, const char *const *arguments)
+{
+	StringInfoData result;
+
+	initStringInfo(&result);
+	for (; *text != '\0'; text++)
+	{
+		const char *value;
+
+		if (*text != '$')
+		{
+			appendStringInfoChar(&result, *text);
+			continue;
+		}
+		text++;
+		value = *text == 'D' ? pgraft_ha_data_argument() : *text == 'M' ? NUMBER(member) :
+			*text == 'N' ? name : arguments[*text - '1'];
+		appendStringInfoString(&result, value != NULL ? value : "");
+	}
+	return result.data;
+}
+
+static const char *
+value_text(const PgraftHealthRule *rule, int64 value)
+{
+	switch (rule->unit)
+	{
+		case PGRAFT_UNIT_PERCENT:
+			return psprintf(INT64_FORMAT " %%", value);
+		case PGRAFT_UNIT_MB:
+			return psprintf(INT64_FORMAT " MB", value);
+		case PGRAFT_UNIT_SECONDS:
+			return psprintf(INT64_FORMAT " s", value);
+		case PGRAFT_UNIT_TIME:
+			return psprintf("on %s%s", timestamptz_to_str(time_t_to_timestamptz((pg_time_t) value)),
+							value <= (int64) time(NULL) ? " (it has expired)" : "");
+		default:
+			return NUMBER(value);
+	}
+}

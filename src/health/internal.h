@@ -1,0 +1,105 @@
+/*-------------------------------------------------------------------------
+ *
+ * internal.h
+ *	  What the files of the health engine share.
+ *
+ *		rules.c			the table of codes: check, severity, detail, hint
+ *		engine.c		the table of checks; joins findings to rows
+ *		consensus.c		checks of both modes
+ *		availability.c	checks of the primary, of commits and of the next failover
+ *		server.c		checks of this server's role, slots and login roles
+ *		settings.c		checks of settings
+ *		config_files.c	finds errors that block a reload
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_HEALTH_INTERNAL_H
+#define PGRAFT_HEALTH_INTERNAL_H
+
+#include "pgraft/ha_problems.h"
+#include "pgraft/health.h"
+#include "pgraft/settings.h"
+
+/* One run of the engine: the facts, read once, and the check that is under way. */
+typedef struct Exam
+{
+	PgraftHealth *health;
+	PgraftStatus status;
+	PgraftMembers members;
+	PgraftHaDocument document;	/* empty outside HA mode */
+	PgraftHaLocal local;
+	uint32		self;
+	bool		ha;
+	bool		has_database;
+	bool		confirmed;		/* a majority has been heard lately */
+	PgraftMajority majority;
+	bool		accepts_writes;
+	bool		primary_works;	/* as far as this server knows */
+	List	   *reported;		/* findings of all members that answer */
+
+	/* of the present check */
+	List	   *findings;		/* at first, those that were reported */
+	const char *summary;		/* comes before the findings; NULL = none */
+	const char *fine;			/* the detail if there is no finding */
+} Exam;
+
+/* Adds a finding to the present check.  The arguments are strings, for $1 and so on. */
+#define FIND(exam, code, member, ...) \
+	pgraft_health_find(exam, code, member, (const char *const[3]) {__VA_ARGS__})
+
+#define NUMBER(value) psprintf(INT64_FORMAT, (int64) (value))
+#define SECONDS(ms) psprintf("%.1f s", (double) (ms) / 1000)
+
+/* ---- rules.c ---- */
+/* Returns NULL if there is no such code. */
+extern const PgraftHealthRule *pgraft_health_rule(const char *code);
+
+/* ---- engine.c ---- */
+extern PgraftFinding *pgraft_health_find(Exam *exam, const char *code, uint32 member,
+										 const char *const *arguments);
+
+/* Removes a reported finding, because the check can say more.  Returns whether it was there. */
+extern bool pgraft_health_take(Exam *exam, const char *code, uint32 member);
+extern bool pgraft_health_answers(const Exam *exam, uint32 member);
+extern const char *pgraft_health_name(const Exam *exam, uint32 member);
+
+/* Returns the value of a word in a member's report, 0 if it has none. */
+extern uint64 pgraft_health_told(const Exam *exam, uint32 member, const char *word);
+
+/* ---- consensus.c ---- */
+extern void pgraft_check_worker(Exam *exam);
+extern void pgraft_check_leader(Exam *exam);
+extern void pgraft_check_store(Exam *exam);
+extern void pgraft_check_members(Exam *exam);
+extern void pgraft_check_tolerance(Exam *exam);
+
+/* Whether a standby streams from the primary, as far as this server knows. */
+extern bool pgraft_health_streams(const Exam *exam, const PgraftHaMember *member);
+
+/* Whether a member becomes the primary only if an operator names it. */
+extern bool pgraft_health_is_manual(const PgraftHaDocument *document, const PgraftHaMember *member);
+
+/* ---- availability.c ---- */
+extern void pgraft_check_primary(Exam *exam);
+extern void pgraft_check_fence(Exam *exam);
+extern void pgraft_check_sync_standbys(Exam *exam);
+extern void pgraft_check_commits(Exam *exam);
+extern void pgraft_check_ailments(Exam *exam);
+extern void pgraft_check_failover_time(Exam *exam);
+extern void pgraft_check_flapping(Exam *exam);
+extern void pgraft_check_maintenance(Exam *exam);
+
+/* ---- server.c ---- */
+extern void pgraft_check_own_server(Exam *exam);
+extern void pgraft_check_slots(Exam *exam);
+extern void pgraft_check_login_roles(Exam *exam);
+
+/* ---- settings.c ---- */
+extern void pgraft_check_settings(Exam *exam);
+extern void pgraft_check_config_files(Exam *exam);
+extern void pgraft_check_election_timeouts(Exam *exam);
+extern void pgraft_check_developer_settings(Exam *exam);
+
+#endif							/* PGRAFT_HEALTH_INTERNAL_H */

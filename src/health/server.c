@@ -1,0 +1,195 @@
+/*-------------------------------------------------------------------------
+ *
+ * server.c
+ *	  Checks of this server in HA mode: its role, its slots for the other members, login roles.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/health/server.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/xlogrecovery.h"
+#include "catalog/pg_auth_members.h"
+#include "catalog/pg_authid.h"
+#include "replication/slot.h"
+#include "replication/walreceiver.h"
+#include "storage/lwlock.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/catcache.h"
+#include "utils/syscache.h"
+
+#include "pgraft/compat.h"
+
+#include "internal.h"
+
+static const char *why_no_wal(const Exam *exam);
+static bool receives_wal(void);
+static bool is_being_copied(void);
+static bool is_members_role(const Exam *exam, const char *role);
+
+void
+pgraft_check_own_server(Exam *exam)
+{
+	const PgraftHaLocal *local = &exam->local;
+	const char *more = psprintf("%s%s%s%s", local->action[0] != '\0' ? "; " : "", local->action,
+								local->failure[0] != '\0' ? "; " : "", local->failure);
+	const char *role = psprintf("%s%s", pgraft_ha_own_role(&exam->document, local), more);
+
+	if (local->role == PGRAFT_HA_ROLE_REWIND)
+		FIND(exam, local->needs_upgrade ? "needs_upgrade" : "needs_rejoin", exam->self, role);
+	else if (exam->status.worker_state == PGRAFT_WORKER_REMOVED)
+		FIND(exam, "server_removed", exam->self, role);
+	else if (local->role == PGRAFT_HA_ROLE_FAILED || local->failure[0] != '\0')
+		FIND(exam, "server_failed", exam->self, role);
+	else if (local->role == PGRAFT_HA_ROLE_STANDBY && !receives_wal())
+		FIND(exam, why_no_wal(exam), exam->self, more);
+	else if (local->role != PGRAFT_HA_ROLE_STANDBY && local->role != PGRAFT_HA_ROLE_PRIMARY)
+		FIND(exam, "role_changes", exam->self, role);
+	else
+		exam->fine = psprintf("The role of this server is %s.", role);
+}
+
+static const char *
+why_no_wal(const Exam *exam)
+{
+	if (!exam->primary_works)
+		return "no_wal_no_primary";
+	if (GetRecoveryPauseState() != RECOVERY_NOT_PAUSED)
+		return "no_wal_paused";
+	return recovery_min_apply_delay > 0 ? "no_wal_delayed" : "no_wal";
+}
+
+/* As in pg_stat_wal_receiver, a receiver counts once it has connected. */
+static bool
+receives_wal(void)
+{
+	bool		receives;
+
+	SpinLockAcquire(&WalRcv->mutex);
+	receives = WalRcv->pid != 0 && WalRcv->ready_to_display;
+	SpinLockRelease(&WalRcv->mutex);
+	return receives;
+}
+
+/* Each server keeps a slot for each other data member.  "held WAL" says if one keeps much. */
+void
+pgraft_check_slots(Exam *exam)
+{
+	int			others = 0;
+	int			i;
+
+	for (i = 0; i < exam->document.n_members; i++)
+	{
+		uint32		id = exam->document.members[i].id;
+		char		name[NAMEDATALEN];
+		ReplicationSlot *slot;
+		bool		has_wal = false;
+
+		if (id == exam->self)
+			continue;
+		others++;
+		pgraft_ha_slot_name(id, name);
+		LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
+		slot = SearchNamedReplicationSlot(name, false);
+		if (slot != NULL)
+		{
+			SpinLockAcquire(&slot->mutex);
+			has_wal = slot->data.restart_lsn != InvalidXLogRecPtr && !pgraft_slot_is_invalid(slot);
+			SpinLockRelease(&slot->mutex);
+		}
+		LWLockRelease(ReplicationSlotControlLock);
+		if (!has_wal)
+			FIND(exam, slot == NULL ? "slot_missing" : "slot_lost", id, NULL);
+	}
+	if (others > 0)
+		exam->summary = psprintf("%d of %d members' replication slots are in order",
+								 others - list_length(exam->findings), others);
+}
+
+/*
+ * This is the only check that reads the catalog, so a process without a database leaves it out.
+ * A server that is being copied has its role before it is a member.
+ */
+void
+pgraft_check_login_roles(Exam *exam)
+{
+	Oid			group;
+	CatCList   *grants;
+	List	   *seen = NIL;
+	StringInfoData roles;
+	int			i;
+
+	if (!exam->has_database || !exam->accepts_writes || is_being_copied())
+		return;
+	group = get_role_oid("pgraft_replication", true);
+	grants = SearchSysCacheList1(AUTHMEMROLEMEM, ObjectIdGetDatum(group));
+	initStringInfo(&roles);
+	for (i = 0; i < grants->n_members; i++)
+	{
+		Oid			id = ((Form_pg_auth_members) GETSTRUCT(&grants->members[i]->tuple))->member;
+		HeapTuple	tuple = list_member_oid(seen, id) ? NULL :
+			SearchSysCache1(AUTHOID, ObjectIdGetDatum(id));
+		Form_pg_authid role;
+
+		if (!HeapTupleIsValid(tuple))
+			continue;
+		seen = lappend_oid(seen, id);
+		role = (Form_pg_authid) GETSTRUCT(tuple);
+		if (role->rolcanlogin && strncmp(NameStr(role->rolname), "pgraft_", 7) == 0 &&
+			!is_members_role(exam, NameStr(role->rolname)))
+			appendStringInfo(&roles, "%s%s", roles.len > 0 ? ", " : "", quote_identifier(NameStr(role->rolname)));
+		ReleaseSysCache(tuple);
+	}
+	ReleaseSysCacheList(grants);
+	if (roles.len > 0)
+		FIND(exam, "login_roles", 0, roles.data);
+}
+
+static bool
+is_being_copied(void)
+{
+	bool		found = false;
+	int			i;
+
+	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
+	for (i = 0; i < max_replication_slots; i++)
+	{
+		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
+
+		if (slot->in_use && pgraft_slot_is_active(slot) &&
+			strncmp(NameStr(slot->data.name), "pgraft_copy", 11) == 0)
+			found = true;
+	}
+	LWLockRelease(ReplicationSlotControlLock);
+	return found;
+}
+
+static bool
+is_members_role(const Exam *exam, const char *role)
+{
+	int			i;
+
+	for (i = 0; i < exam->members.n_members; i++)
+		if (strncmp(role, psprintf("pgraft_%s", exam->members.members[i].member.name), NAMEDATALEN - 1) == 0)
+			return true;
+	return false;
+}
+
+/* It knows what it found out itself before the document does. */
+const char *
+pgraft_ha_own_role(PgraftHaDocument *document, const PgraftHaLocal *local)
+{
+	const PgraftHaMember *self = pgraft_ha_find_member(document, (uint32) pgraft_node_id);
+
+	if (local->role == PGRAFT_HA_ROLE_REWIND &&
+		(local->verdict == PGRAFT_HA_MEMBER_RECLONE ||
+		 (self != NULL && self->state == PGRAFT_HA_MEMBER_RECLONE)))
+		return "reclone";
+	return pgraft_ha_role_name(local->role);
+}

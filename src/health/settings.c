@@ -1,0 +1,181 @@
+/*-------------------------------------------------------------------------
+ *
+ * settings.c
+ *	  Checks of settings and configuration files.
+ *
+ * A report has only a word for such a problem.  For this server the checks read the files and say
+ * more.  In HA mode "pgraft http" reads files only if a report gives it a reason, because it must
+ * answer load balancers also when the disk hangs.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/health/settings.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "utils/guc.h"
+#include "utils/guc_tables.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/overruled.h"
+
+#include "internal.h"
+
+static void find_difference(Exam *exam, const PgraftHaSetting *setting);
+static int	value_of(const Exam *exam, const PgraftHaSetting *setting, uint32 member);
+static void find_pending(Exam *exam, const PgraftHaSetting *settings);
+static void find_overridden(Exam *exam);
+
+void
+pgraft_check_settings(Exam *exam)
+{
+	PgraftHaSetting settings[PGRAFT_HA_SETTINGS];
+	int			i;
+
+	exam->fine = "All members have the primary's values, and no setting of this server waits for a restart.";
+	if ((!exam->has_database && exam->findings == NIL) || !pgraft_ha_read_settings(settings))
+		return;
+	for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
+		find_difference(exam, &settings[i]);
+	find_pending(exam, settings);
+	find_overridden(exam);
+}
+
+/* The hint names the greatest value, since a member with less would serve fewer clients. */
+static void
+find_difference(Exam *exam, const PgraftHaSetting *setting)
+{
+	int			most = setting->primary;
+	int			i;
+
+	for (i = 0; i < exam->document.n_members; i++)
+		most = Max(most, value_of(exam, setting, exam->document.members[i].id));
+	for (i = 0; i < exam->document.n_members; i++)
+	{
+		uint32		id = exam->document.members[i].id;
+		int			value = value_of(exam, setting, id);
+
+		(void) pgraft_health_take(exam, setting->word, id);
+		if (value != setting->primary)
+			FIND(exam, "setting_differs", id, psprintf("%s is %d", setting->name, value), NUMBER(setting->primary),
+				 psprintf("%s, run \"ALTER SYSTEM SET %s = %d\"",
+						  most > setting->primary ? "each member that has less" : psprintf("member %u", id),
+						  setting->name, most));
+	}
+}
+
+/* A member reports its value only if the primary has another one.  The value can be zero. */
+static int
+value_of(const Exam *exam, const PgraftHaSetting *setting, uint32 member)
+{
+	ListCell   *cell;
+
+	if (member == exam->self)
+		return setting->own;
+	foreach(cell, exam->reported)
+	{
+		const PgraftFinding *finding = lfirst(cell);
+
+		if (finding->member == member && strcmp(finding->rule->code, setting->word) == 0)
+			return (int) pgraft_health_told(exam, member, setting->word);
+	}
+	return setting->primary;
+}
+
+static void
+find_pending(Exam *exam, const PgraftHaSetting *settings)
+{
+	int			n;
+	struct config_generic **all = pgraft_all_settings(&n);
+	int			i;
+
+	(void) pgraft_health_take(exam, PGRAFT_WAITS_FOR_RESTART, exam->self);
+	for (i = 0; i < n; i++)
+		if (pgraft_setting_is_pending(all[i]))
+			FIND(exam, "restart_pending", exam->self, all[i]->name,
+				 (all[i]->flags & GUC_SUPERUSER_ONLY) != 0 ? "unchanged" :
+				 GetConfigOptionByName(all[i]->name, NULL, false), " until a restart");
+
+	/* src/hooks/room.c raises a value until the next restart */
+	for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
+	{
+		const char *next = pstrdup(GetConfigOptionResetString(settings[i].name));
+
+		if (strcmp(next, NUMBER(settings[i].own)) != 0)
+			FIND(exam, "restart_pending", exam->self, settings[i].name, NUMBER(settings[i].own),
+				 psprintf(".  After the next restart it will be %s", next));
+	}
+}
+
+static void
+find_overridden(Exam *exam)
+{
+	ListCell   *cell;
+
+	if (!pgraft_health_take(exam, "overruled", exam->self) && !exam->has_database)
+		return;
+	foreach(cell, pgraft_find_overruled())
+	{
+		const PgraftOverruled *line = lfirst(cell);
+
+		FIND(exam, "setting_overridden", exam->self, line->name,
+			 psprintf("\"%s\", line %d", line->file, line->line), line->advice);
+	}
+}
+
+void
+pgraft_check_config_files(Exam *exam)
+{
+	bool		reported = pgraft_health_take(exam, PGRAFT_CONFIG_ERROR, exam->self);
+	const char *error = reported || exam->has_database || !exam->ha ? pgraft_find_config_error() : NULL;
+
+	exam->fine = "No error in the configuration files blocks a reload.";
+	if (error != NULL)
+		FIND(exam, "config_error", exam->self, error);
+}
+
+void
+pgraft_check_election_timeouts(Exam *exam)
+{
+	StringInfoData values;
+	bool		differ = false;
+	int			i;
+
+	initStringInfo(&values);
+	for (i = 0; i < exam->members.n_members; i++)
+	{
+		const PgraftMemberStatus *member = &exam->members.members[i];
+		raft_time	timeout = member->member.id == exam->self ? (raft_time) pgraft_election_timeout :
+			member->election_timeout;
+
+		if (timeout == 0 || !pgraft_member_answers(&exam->status, member))
+			continue;
+		differ = differ || timeout != (raft_time) pgraft_election_timeout;
+		appendStringInfo(&values, "%s%s has %s ms", values.len > 0 ? ", " : "", member->member.name,
+						 NUMBER(timeout));
+	}
+	exam->fine = psprintf("No member is known to have another election timeout than %d ms.",
+						  pgraft_election_timeout);
+	if (differ)
+		FIND(exam, "election_timeouts_differ", 0, values.data);
+}
+
+void
+pgraft_check_developer_settings(Exam *exam)
+{
+	const char *disabled = GetConfigOption("pgraft.developer_disable", false, false);
+
+	exam->fine = "All mechanisms that keep data safe are active.";
+	if (disabled[0] != '\0')
+		FIND(exam, "safety_disabled", exam->self, disabled);
+}
+
+/* What pgraft has set stays as it is after a restart, too. */
+bool
+pgraft_setting_is_pending(const struct config_generic *setting)
+{
+	return (setting->status & GUC_PENDING_RESTART) != 0 && setting->source != PGC_S_OVERRIDE;
+}

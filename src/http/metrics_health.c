@@ -1,0 +1,87 @@
+/*-------------------------------------------------------------------------
+ *
+ * metrics_health.c
+ *	  The result of the health engine as metrics, in both modes.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/http/metrics_health.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "pgraft/settings.h"
+
+#include "internal.h"
+
+static void say_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthRow *row);
+static void say_own_problems(StringInfo text, const PgraftHttpView *view);
+
+void
+pgraft_http_say_health_metrics(StringInfo text, const PgraftHttpView *view)
+{
+	const PgraftHealth *health = pgraft_check_health();
+	ListCell   *cell;
+
+	pgraft_metric_head(text, "pgraft_health_status", "gauge",
+					   "Status of each row of the view pgraft_health: 0 ok, 1 warning, 2 critical.");
+	foreach(cell, health->rows)
+	{
+		const PgraftHealthRow *row = lfirst(cell);
+
+		pgraft_metric_sample(text, "pgraft_health_status", "check", row->check, row->severity);
+	}
+	pgraft_metric_head(text, "pgraft_health_finding", "gauge",
+					   "Each problem that a check has found, with its code and member: 1 warning, 2 critical.");
+	foreach(cell, health->rows)
+		say_findings(text, view, lfirst(cell));
+	if (view->manages)
+		say_own_problems(text, view);
+	if (health->replay_ms < 0)
+		return;
+	pgraft_metric_head(text, "pgraft_failover_estimate_seconds", "gauge",
+					   "How long a failover would take if the primary fell silent: timeout and replay.");
+	pgraft_metric_seconds(text, "pgraft_failover_estimate_seconds", NULL, NULL, health->failover_ms * 1000);
+	pgraft_metric_head(text, "pgraft_failover_replay_seconds", "gauge",
+					   "How long the next primary may have to replay WAL before its promotion.");
+	pgraft_metric_seconds(text, "pgraft_failover_replay_seconds", NULL, NULL, health->replay_ms * 1000);
+}
+
+/* A series may occur only once, but a code can be found for several settings of one member. */
+static void
+say_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthRow *row)
+{
+	ListCell   *cell;
+
+	foreach(cell, row->findings)
+	{
+		const PgraftFinding *finding = lfirst(cell);
+		const char *const labels[] = {"check", row->check, "code", finding->rule->code,
+			finding->member != 0 ? "member" : NULL, pgraft_http_name_of(view, finding->member), NULL
+		};
+		bool		said = false;
+		int			i;
+
+		for (i = 0; i < foreach_current_index(cell); i++)
+		{
+			const PgraftFinding *earlier = list_nth(row->findings, i);
+
+			said = said || (earlier->rule == finding->rule && earlier->member == finding->member);
+		}
+		if (!said)
+			pgraft_metric_labelled(text, "pgraft_health_finding", labels, finding->severity);
+	}
+}
+
+static void
+say_own_problems(StringInfo text, const PgraftHttpView *view)
+{
+	ListCell   *cell;
+
+	pgraft_metric_head(text, "pgraft_problem", "gauge",
+					   "1 for each problem that this server reports of itself; pgraft_health says more.");
+	foreach(cell, pgraft_read_problems((uint32) pgraft_node_id, view->local.problems))
+		pgraft_metric_sample(text, "pgraft_problem", "kind", ((PgraftFinding *) lfirst(cell))->rule->code, 1);
+}

@@ -1,0 +1,67 @@
+# Copyright (c) 2026, pgraft contributors
+
+# Health in mode consensus: a frozen or stopped member, a frozen worker and a typo in a
+# configuration file.  The view, the status page, the metrics and pgraftctl say the same.
+# Takes 10 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use JSON::PP qw(decode_json);
+use PgraftCluster;
+use PgraftEventually;
+use PgraftHttp;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $cluster = PgraftCluster->new(nodes => 3, patient => 1);
+my $web = bless({ http => { map { $_ => PostgreSQL::Test::Cluster::get_free_port() } $cluster->ids } }, 'PgraftHttp');
+my $codes = q{SELECT string_agg(code, ' ' ORDER BY code) FROM pgraft_health};
+
+$cluster->node($_)->append_conf('postgresql.conf', 'pgraft.http_port = ' . $web->http_port($_)) for $cluster->ids;
+$cluster->start;
+$cluster->form;
+my $leader = $cluster->wait_leader;
+my ($follower, $other) = grep { $_ != $leader } $cluster->ids;
+my $node = $cluster->node($follower);
+
+$cluster->eventually_is($_, $codes, '', "server $_ is healthy") for $cluster->ids;
+like(page(), qr/class="verdict good".*Nothing is out of order/s, 'there is a status page');
+
+$cluster->freeze($other);
+$cluster->eventually_is($_, $codes, 'member_down no_spare_member', "server $_ misses a frozen member") for $follower, $leader;
+$cluster->wait_until('the follower gives up its connection',
+	sub { $cluster->query($follower, "SELECT connected FROM pg_stat_pgraft_network WHERE node_id = $other") eq 'f' });
+my $detail = $cluster->query($follower, q{SELECT detail FROM pgraft_health WHERE code = 'member_down'});
+like($detail, qr/^2 of 3 members answer; missing: node$other /, 'the member stays missing although its own connection is open');
+like(page(), qr/class="verdict warning".*\Q$detail\E/s, 'the page has the same detail');
+is($web->metric($follower, 'pgraft_health_finding', qq{check="members",code="member_down",member="node$other"}), 1, 'a metric has the code');
+is($web->metric($follower, 'pgraft_health_status', 'check="members"'), 1, 'and one has the status');
+my ($json) = run_command([ 'pgraftctl', 'status', '--json', '-h', $node->host, '-p', $node->port ]);
+is(decode_json($json)->{problems}[0]{detail}, $detail, 'pgraftctl has the same detail');
+$cluster->thaw($other);
+$cluster->eventually_is($follower, $codes, '', 'health returns with the member');
+
+my $worker = $cluster->worker_pid($follower);
+kill('STOP', $worker) == 1 or die 'could not stop the worker';
+eventually(sub { $cluster->ask($follower, $codes) }, qr/leader_silent.*worker_silent/, 'a server knows that its own worker is frozen');
+kill('CONT', $worker);
+$cluster->eventually_is($follower, $codes, '', 'health returns with the worker');
+
+my $conf = $node->data_dir . '/postgresql.conf';
+my $size = -s $conf;
+for my $line ("work_memm = '8MB'", "work_mem = 8 MB x", "include 'missing.conf'")
+{
+	append_to_file($conf, "$line\n");
+	is($cluster->query($follower, $codes), 'config_error', "$line is found before a reload");
+	like(page(), qr/postgresql\.conf&quot;, line \d+/, 'the page names the line');
+	truncate($conf, $size) or die "could not truncate: $!";
+}
+append_to_file($conf, "Work_Mem = '8MB'\nsome.extension = 1\n");
+is($cluster->query($follower, $codes), '', 'valid lines are no error');
+
+$cluster->node($other)->stop;
+$cluster->eventually_is($follower, $codes, 'member_down no_spare_member', 'a stopped member is missed');
+done_testing();
+
+sub page { return $web->http($follower, '/', head => "Accept: text/html\r\n")->{text}; }

@@ -1,0 +1,108 @@
+# Copyright (c) 2026, pgraft contributors
+
+# Each member knows when commits wait on the primary, and when another member has a forgotten
+# slot, a typo in its configuration, few free WAL senders, or much WAL to replay.
+# Takes 25 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftEventually;
+use PgraftHttp;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $cluster = PgraftHttp->new(patient => 1, conf => "pgraft.synchronous_mode = 'strict'\nmax_wal_size = 32MB\nmax_wal_senders = 6\n");
+
+$cluster->form;
+my $primary = $cluster->wait_primary;
+my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
+
+waiting_commits();
+typo();
+wal_senders();
+slot_and_replay();
+done_testing();
+
+# The view, the page and the metrics of a server come to show that code.
+sub shows
+{
+	my ($id, $check, $code, $what) = @_;
+
+	$cluster->eventually_is($id, "SELECT code FROM pgraft_health WHERE check_name = '$check'", $code, "server $id: $what");
+	return if $code eq '';
+	like($cluster->http($id, '/', head => "Accept: text/html\r\n")->{text}, qr{\($check, <code>$code</code>\)}, 'its page says so, too');
+	like($cluster->http($id, '/metrics')->{text}, qr/^pgraft_health_finding\{.*code="$code"/m, 'and its metrics');
+	return;
+}
+
+# The connections stay open, and all members answer.
+sub waiting_commits
+{
+	my @receivers = map { $cluster->walreceiver($_) } $standby, $other;
+	my $session = $cluster->session($primary);
+
+	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
+	$session->say(q{INSERT INTO writes VALUES ('waits', 1)});
+	shows($_, 'waiting commits', 'commits_wait', 'commits wait') for $primary, $standby;
+	kill('CONT', @receivers);
+	$session->heard(qr/INSERT 0 1/, 30) or die 'the commit did not end';
+	$session->end;
+	shows($_, 'waiting commits', '', 'no commit waits') for $primary, $standby;
+
+	my $writer = $cluster->start_sql_writer('busy');
+	my $seen = '';
+	for (1 .. 20)
+	{
+		$cluster->wait_writes($writer, 5);
+		$seen .= $cluster->query($primary, q{SELECT code FROM pgraft_health WHERE check_name = 'waiting commits'});
+	}
+	$writer->stop;
+	is($seen, '', 'the short waits of a busy primary are no problem');
+	return;
+}
+
+sub typo
+{
+	my $node = $cluster->node($standby);
+	my $conf = $node->data_dir . '/postgresql.conf';
+	my $size = -s $conf;
+
+	append_to_file($conf, "work_memm = '8MB'\n");
+	$node->reload;
+	shows($other, 'configuration files', 'config', 'another member has a typo');
+	shows($standby, 'configuration files', 'config_error', 'it has a typo');
+	truncate($conf, $size) or die "could not truncate: $!";
+	$node->reload;
+	shows($other, 'configuration files', '', 'the typo is gone');
+	return;
+}
+
+sub wal_senders
+{
+	my $login = $cluster->node($standby)->connstr('postgres');
+	my @clients = map { IPC::Run::start([ 'pg_receivewal', '--no-sync', '-d', $login, '-D', PostgreSQL::Test::Utils::tempdir() ]) } 1 .. 3;
+
+	shows($primary, 'WAL senders', 'wal_senders', 'clients have taken the senders of a standby');
+	$_->kill_kill(grace => 1) for @clients;
+	shows($primary, 'WAL senders', '', 'the senders are free');
+	return;
+}
+
+sub slot_and_replay
+{
+	is($cluster->metric($other, 'pgraft_failover_estimate_seconds'), $cluster->metric($other, 'pgraft_failover_timeout_seconds'),
+		'without lag, a failover takes the timeout');
+	$cluster->query($other, q{SELECT pg_create_physical_replication_slot('backup_tool', true)});
+	$cluster->query($standby, 'SELECT pg_wal_replay_pause()');
+	$cluster->query($primary, q{SELECT count(pg_logical_emit_message(true, 'fill', repeat('x', 1000000))) FROM generate_series(1, 60)});
+	shows($primary, 'held WAL', 'held', 'a slot on a standby holds WAL, although the disk is large');
+	$cluster->wait_until('the estimate grows', sub { $cluster->metric($other, 'pgraft_failover_replay_seconds') >= 1 });
+	like($cluster->query($other, q{SELECT detail FROM pgraft_health WHERE check_name = 'failover time'}),
+		qr/Member $standby must first replay/, 'the estimate of a failover includes the replay of another standby');
+	$cluster->query($other, q{SELECT pg_drop_replication_slot('backup_tool')});
+	$cluster->query($standby, 'SELECT pg_wal_replay_resume()');
+	eventually(sub { $cluster->metric($other, 'pgraft_failover_replay_seconds') + 0 }, 0, 'the estimate shrinks with the lag');
+	return;
+}
