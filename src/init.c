@@ -131,14 +131,20 @@ install_shmem_hooks(void)
 static void
 request_shared_memory(void)
 {
+	/*
+	 * first: it raises MaxBackends, by which other libraries size their
+	 * memory
+	 */
+	if (runs_ha)
+		pgraft_ha_request_room(false);
 	if (previous_request_hook)
 		previous_request_hook();
 	RequestAddinShmemSpace(pgraft_shmem_size());
 	RequestAddinShmemSpace(pgraft_kv_shmem_size());
 	if (runs_ha)
 	{
-		pgraft_ha_request_room(false);
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
+		RequestAddinShmemSpace(pgraft_ha_places_size());
 	}
 	if (runs_http)
 		RequestAddinShmemSpace(pgraft_http_shmem_size());
@@ -157,6 +163,7 @@ start_shared_memory(void)
 	if (!runs_ha)
 		return;
 	pgraft_ha_create_shmem();
+	pgraft_ha_create_places();
 
 	/* here, because it runs before each startup process and in no other mode */
 	if (!IsUnderPostmaster)
@@ -192,4 +199,5 @@ install_ha(void)
 	pgraft_ha_install_subscriber();
 	pgraft_ha_install_clients();
 	pgraft_ha_install_member_roles();
+	pgraft_ha_install_places();
 }

@@ -191,8 +191,22 @@ extern bool pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode);
 /* Waits until that is true; false when the wait was cut short. */
 extern bool pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode);
 
+/* ---- sender_places.c ---- */
+/* So many walsenders can authenticate their clients while max_wal_senders others work. */
+#define PGRAFT_HA_SPARE_SENDERS 8
+
+/* How the names of the roles begin with which members log in. */
+#define PGRAFT_HA_LOGIN_PREFIX "pgraft_"
+
+extern void pgraft_ha_install_places(void);
+extern Size pgraft_ha_places_size(void);
+extern void pgraft_ha_create_places(void);
+
 /* ---- senders.c ---- */
 extern void pgraft_ha_define_standby(void);
+
+/* The member whose secret is in these "options" of a connection, which may be NULL; 0 = none. */
+extern uint32 pgraft_ha_proved_member(const char *options);
 
 /* What that member has confirmed, for each wait mode; Invalid = it does not stream. */
 extern void pgraft_ha_standby_positions(uint32 member, XLogRecPtr *positions);

@@ -31,7 +31,6 @@
 #include "pgraft/hooks.h"
 #include "pgraft/shmem.h"
 
-#define ROLE_PREFIX "pgraft_"
 #define PROGRAM "pgraftctl"
 
 static void process_utility(PlannedStmt *statement, const char *query_string,
@@ -106,13 +105,13 @@ belongs_to_member(const char *role)
 	 * a role without a password lets nobody log in: a dump may just have made
 	 * it anew
 	 */
-	if (strncmp(role, ROLE_PREFIX, strlen(ROLE_PREFIX)) != 0 || !has_password(role))
+	if (strncmp(role, PGRAFT_HA_LOGIN_PREFIX, strlen(PGRAFT_HA_LOGIN_PREFIX)) != 0 || !has_password(role))
 		return false;
 	members = palloc(sizeof(PgraftMembers));
 	pgraft_read_members(members);
 	for (i = 0; i < members->n_members && !found; i++)
 	{
-		char	   *name = psprintf(ROLE_PREFIX "%s", members->members[i].member.name);
+		char	   *name = psprintf(PGRAFT_HA_LOGIN_PREFIX "%s", members->members[i].member.name);
 
 		truncate_identifier(name, (int) strlen(name), false);
 		found = strcmp(role, name) == 0;

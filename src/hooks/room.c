@@ -23,6 +23,8 @@
  * pg_control is put right after that.  The comparison at a change of the primary's settings
  * does not happen.
  *
+ * MaxBackends always includes some spare walsenders (sender_places.c).
+ *
  * When the primary has more by now than this server has room for, replay goes on until
  * the room is used up, which may be never.  The startup process then waits with its
  * error, which would end the server, and "pgraft ha" has shared memory made anew, with
@@ -127,7 +129,7 @@ pgraft_ha_request_room(bool short_of_room)
 
 	if (set_backends == 0)
 	{
-		set_backends = MaxBackends;
+		set_backends = Min(MaxBackends + PGRAFT_HA_SPARE_SENDERS, (int) MAX_BACKENDS);
 		set_prepared = max_prepared_xacts;
 		set_locks = max_locks_per_xact;
 	}

@@ -43,7 +43,8 @@
 #define STRANGER_MS 3000		/* for a newcomer to announce itself */
 
 static void register_sender(const char *value, void *extra);
-static void end_without_waiting(ErrorData *error);
+static bool read_claim(const char *value, PgraftHaClaim *claim);
+static bool is_proved_now(const PgraftHaClaim *claim);
 static bool is_proved(PgraftHaDocument *document, const PgraftHaClaim *claim);
 static pid_t place_sender(uint64 sender);
 static void end_older(pid_t older, uint64 newer);
@@ -51,7 +52,6 @@ static uint64 sender_at(int place);
 static void forget_sender(int code, Datum arg);
 
 static char *standby = NULL;	/* pgraft.standby: member:secret */
-static emit_log_hook_type previous_log_hook = NULL;
 
 void
 pgraft_ha_define_standby(void)
@@ -65,8 +65,6 @@ pgraft_ha_define_standby(void)
 							   GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL |
 							   GUC_SUPERUSER_ONLY,
 							   NULL, register_sender, NULL);
-	previous_log_hook = emit_log_hook;
-	emit_log_hook = end_without_waiting;
 }
 
 char *
@@ -82,26 +80,15 @@ pgraft_ha_own_options(void)
 static void
 register_sender(const char *value, void *extra)
 {
-	unsigned long member;
-	char	   *rest;
 	PgraftHaClaim claim;
-	PgraftHaDocument *document;
 	pid_t		older = 0;
 	bool		proved;
 	int			i;
 
 	(void) extra;
-	if (value == NULL || value[0] == '\0' || !am_walsender || pgraft_ha_shared == NULL)
+	if (value == NULL || !am_walsender || pgraft_ha_shared == NULL || !read_claim(value, &claim))
 		return;
-	member = strtoul(value, &rest, 10);
-	if (member == 0 || member > PG_INT32_MAX || *rest != ':')
-		return;
-	claim.sender = (uint64) member << 32 | (uint32) MyProcPid;
-	pgraft_ha_fingerprint(rest + 1, claim.fingerprint);
-	document = palloc(sizeof(PgraftHaDocument));
-	pgraft_ha_read_document(document);
-	proved = is_proved(document, &claim);
-	pfree(document);
+	proved = is_proved_now(&claim);
 	on_shmem_exit(forget_sender, (Datum) 0);
 	SpinLockAcquire(&pgraft_ha_shared->senders_lock);
 	if (proved)
@@ -117,18 +104,42 @@ register_sender(const char *value, void *extra)
 	end_older(older, claim.sender);
 }
 
-/*
- * A walsender that is ended tells its client why, and waits for that without a time limit.  If the
- * member's machine is lost and the socket is full, it would keep the slot, and hold up a shutdown.
- */
-static void
-end_without_waiting(ErrorData *error)
+uint32
+pgraft_ha_proved_member(const char *options)
 {
-	if (error->elevel == FATAL && am_walsender && standby[0] != '\0' &&
-		error->sqlerrcode == ERRCODE_ADMIN_SHUTDOWN)
-		error->output_to_client = false;
-	if (previous_log_hook != NULL)
-		previous_log_hook(error);
+	const char *value = options != NULL ? strstr(options, PGRAFT_HA_STANDBY "=") : NULL;
+	PgraftHaClaim claim;
+
+	if (value == NULL)
+		return 0;
+	value += strlen(PGRAFT_HA_STANDBY "=");
+	return read_claim(pnstrdup(value, strcspn(value, " ")), &claim) && is_proved_now(&claim) ?
+		(uint32) (claim.sender >> 32) : 0;
+}
+
+static bool
+read_claim(const char *value, PgraftHaClaim *claim)
+{
+	char	   *rest;
+	unsigned long member = strtoul(value, &rest, 10);
+
+	if (member == 0 || member > PG_INT32_MAX || *rest != ':')
+		return false;
+	claim->sender = (uint64) member << 32 | (uint32) MyProcPid;
+	pgraft_ha_fingerprint(rest + 1, claim->fingerprint);
+	return true;
+}
+
+static bool
+is_proved_now(const PgraftHaClaim *claim)
+{
+	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
+	bool		proved;
+
+	pgraft_ha_read_document(document);
+	proved = is_proved(document, claim);
+	pfree(document);
+	return proved;
 }
 
 static bool

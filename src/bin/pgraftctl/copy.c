@@ -87,8 +87,9 @@ ctl_make_copy(const char *data_directory, const char *conninfo, const char *slot
 	argv[n++] = "--checkpoint=fast";
 	argv[n++] = "--label=" PGRAFT_COPY_LABEL;
 	argv[n++] = "--wal-method=stream";
-	if (slot != NULL)
-		argv[n++] = psprintf("--slot=%s", slot);
+
+	/* if no slot was free for the copy, none is free for a temporary one */
+	argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
 	if (exists(data_directory, "pg_wal"))
 		argv[n++] = psprintf("--waldir=%s/pg_wal/" PART, data_directory);
 	for (i = 0; i < plan->n; i++)

@@ -1,0 +1,263 @@
+/*-------------------------------------------------------------------------
+ *
+ * sender_places.c
+ *	  Gives members a WAL sender even if other clients have taken all of max_wal_senders.
+ *
+ * PostgreSQL refuses a walsender for which no process structure is free, before it knows the
+ * client.  So there are some more structures (room.c), and the limit is applied here instead:
+ * after authentication, and before the walsender takes one of the max_wal_senders entries of
+ * WalSndCtl.  Each walsender must hold a place until it has freed that entry.
+ *
+ * No place is kept empty, so other clients can use all that members do not need.  If none is
+ * free, a member ends its own older connection, or else the newest client of the lowest rank.
+ * Everybody else is refused, as by PostgreSQL.
+ *
+ * Runs in walsenders, on the primary and on standbys.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/sender_places.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+#undef ENABLE_GSS
+
+#include <signal.h>
+
+#include "libpq/auth.h"
+#include "miscadmin.h"
+#include "replication/walsender.h"
+#include "storage/ipc.h"
+#include "storage/latch.h"
+#include "storage/lwlock.h"
+#include "storage/shmem.h"
+#include "storage/spin.h"
+#include "utils/acl.h"
+#include "utils/guc.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/hooks.h"
+#include "pgraft/shmem.h"
+
+#define LOOK_MS 2				/* between two looks for a free place */
+#define ENDING_MS 1000			/* for a walsender to end; then another is
+								 * ended */
+#define ATTEMPTS 3
+
+typedef enum Rank
+{
+	RANK_OTHER,
+	RANK_COPY,					/* has a member's role: pgraftctl copies this
+								 * server */
+	RANK_MEMBER					/* has a member's secret */
+} Rank;
+
+typedef struct Place
+{
+	pid_t		pid;			/* 0 = free */
+	Rank		rank;
+	uint32		member;			/* of RANK_MEMBER */
+	raft_time	since;
+	raft_time	ended_at;		/* when it was told to end; 0 = it was not */
+} Place;
+
+typedef struct Places
+{
+	slock_t		lock;
+	Place		at[FLEXIBLE_ARRAY_MEMBER];	/* max_wal_senders */
+} Places;
+
+static void admit_sender(Port *port, int status);
+static bool has_member_role(const char *user);
+static bool take_place(const Place *mine);
+static bool is_ending(raft_time now);
+static bool end_another(const Place *mine);
+static bool yields_before(const Place *place, const Place *other, const Place *mine);
+static void leave_place(int code, Datum arg);
+static void end_without_waiting(ErrorData *error);
+
+static ClientAuthentication_hook_type previous_authentication = NULL;
+static emit_log_hook_type previous_log_hook = NULL;
+static Places *places = NULL;
+static Place *own_place = NULL;
+
+void
+pgraft_ha_install_places(void)
+{
+	previous_authentication = ClientAuthentication_hook;
+	ClientAuthentication_hook = admit_sender;
+	previous_log_hook = emit_log_hook;
+	emit_log_hook = end_without_waiting;
+}
+
+Size
+pgraft_ha_places_size(void)
+{
+	return MAXALIGN(offsetof(Places, at) + (Size) max_wal_senders * sizeof(Place));
+}
+
+void
+pgraft_ha_create_places(void)
+{
+	bool		found;
+
+	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
+	places = ShmemInitStruct("pgraft walsenders", pgraft_ha_places_size(), &found);
+	if (!found)
+	{
+		memset(places, 0, pgraft_ha_places_size());
+		SpinLockInit(&places->lock);
+	}
+	LWLockRelease(AddinShmemInitLock);
+}
+
+static void
+admit_sender(Port *port, int status)
+{
+	Place		mine = {MyProcPid, RANK_OTHER, 0, 0, 0};
+	int			attempts = 0;
+
+	if (previous_authentication)
+		previous_authentication(port, status);
+	if (status != STATUS_OK || !am_walsender)
+		return;
+	mine.since = pgraft_monotonic_ms();
+	if (!am_db_walsender)
+	{
+		mine.member = pgraft_ha_proved_member(port->cmdline_options);
+		mine.rank = mine.member != 0 ? RANK_MEMBER :
+			has_member_role(port->user_name) ? RANK_COPY : RANK_OTHER;
+	}
+
+	/* registered before PostgreSQL's own callback, so it runs after that */
+	on_shmem_exit(leave_place, (Datum) 0);
+	while (!take_place(&mine))
+	{
+		if (mine.rank == RANK_OTHER ||
+			(!is_ending(pgraft_monotonic_ms()) && (attempts++ == ATTEMPTS || !end_another(&mine))))
+			ereport(FATAL,
+					(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
+					 errmsg("number of requested standby connections exceeds \"max_wal_senders\" (currently %d)",
+							max_wal_senders),
+					 errhint("Raise \"max_wal_senders\".  Each other member of the cluster needs one WAL sender, and two while it is copied.")));
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, LOOK_MS,
+						 pgraft_wait_event());
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+	}
+}
+
+/* A server that joins is no member yet.  PostgreSQL checks the right to replicate only later. */
+static bool
+has_member_role(const char *user)
+{
+	return strncmp(user, PGRAFT_HA_LOGIN_PREFIX, strlen(PGRAFT_HA_LOGIN_PREFIX)) == 0 &&
+		has_rolreplication(get_role_oid(user, true));
+}
+
+static bool
+take_place(const Place *mine)
+{
+	int			i;
+
+	SpinLockAcquire(&places->lock);
+	for (i = 0; i < max_wal_senders && own_place == NULL; i++)
+	{
+		if (places->at[i].pid != 0)
+			continue;
+		own_place = &places->at[i];
+		*own_place = *mine;
+	}
+	SpinLockRelease(&places->lock);
+	return own_place != NULL;
+}
+
+/* Whether a place is free, or will be in a moment. */
+static bool
+is_ending(raft_time now)
+{
+	bool		found = false;
+	int			i;
+
+	SpinLockAcquire(&places->lock);
+	for (i = 0; i < max_wal_senders && !found; i++)
+		found = places->at[i].pid == 0 ||
+			(places->at[i].ended_at != 0 && places->at[i].ended_at + ENDING_MS > now);
+	SpinLockRelease(&places->lock);
+	return found;
+}
+
+/* False if no walsender has to yield to this one. */
+static bool
+end_another(const Place *mine)
+{
+	raft_time	now = pgraft_monotonic_ms();
+	Place	   *chosen = NULL;
+	pid_t		pid = 0;
+	int			i;
+
+	SpinLockAcquire(&places->lock);
+	for (i = 0; i < max_wal_senders; i++)
+		if (yields_before(&places->at[i], chosen, mine))
+			chosen = &places->at[i];
+	if (chosen != NULL)
+	{
+		chosen->ended_at = now;
+		pid = chosen->pid;
+	}
+	SpinLockRelease(&places->lock);
+	if (pid != 0 && kill(pid, SIGTERM) == 0)
+		ereport(LOG,
+				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
+				 errmsg("pgraft ends walsender %d: a member needs its place", (int) pid),
+				 errdetail("All %d WAL senders are in use.", max_wal_senders),
+				 errhint("Raise \"max_wal_senders\".")));
+	return pid != 0;
+}
+
+/* Whether `place` has to yield to `mine`, and rather than `other`, which may be NULL. */
+static bool
+yields_before(const Place *place, const Place *other, const Place *mine)
+{
+	if (place->pid == 0 || place->ended_at != 0)
+		return false;
+	if (place->rank == RANK_MEMBER)
+		return place->member == mine->member;
+	if (place->rank >= mine->rank)
+		return false;
+	return other == NULL ||
+		(other->rank != RANK_MEMBER &&
+		 (place->rank != other->rank ? place->rank < other->rank : place->since > other->since));
+}
+
+static void
+leave_place(int code, Datum arg)
+{
+	(void) code;
+	(void) arg;
+	if (own_place == NULL)
+		return;
+	SpinLockAcquire(&places->lock);
+	own_place->pid = 0;
+	SpinLockRelease(&places->lock);
+	own_place = NULL;
+}
+
+/*
+ * A walsender that is ended tells its client why, and waits for that without a time limit.  If the
+ * client's machine is lost and the socket is full, it would keep a place or a slot that a member
+ * needs, and hold up a shutdown.
+ */
+static void
+end_without_waiting(ErrorData *error)
+{
+	if (error->elevel == FATAL && error->sqlerrcode == ERRCODE_ADMIN_SHUTDOWN && own_place != NULL &&
+		(own_place->ended_at != 0 || GetConfigOption(PGRAFT_HA_STANDBY, false, false)[0] != '\0'))
+		error->output_to_client = false;
+	if (previous_log_hook != NULL)
+		previous_log_hook(error);
+}

@@ -1,0 +1,100 @@
+# Copyright (c) 2026, pgraft contributors
+
+# Members get a WAL sender although other clients have taken all of max_wal_senders: to be
+# copied, to reconnect, and to follow a new primary.  The others keep what no member needs.
+# Takes 15 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftCtl qw(:DEFAULT all_follow wait_counting receiver);
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+use constant SENDERS => 3;
+
+my @clients;
+END { local $?; $_->kill_kill(grace => 1) for @clients; }
+
+set_up('senders');
+succeeds([ 'init', member_options(1), '--no-start' ], qr/is the primary/, 'init');
+append_to_file("$data{1}/postgresql.conf", 'max_wal_senders = ' . SENDERS . "\nmax_replication_slots = 3\npgraft.election_timeout = 3s\n");
+system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+wait_primary();
+add_member(2);
+wait_counting(1, 2);
+
+fill(1, 1);
+my $said = '';
+ok(!IPC::Run::run([ 'psql', '-X', '-c', 'IDENTIFY_SYSTEM', connection(1) . ' replication=database' ], '>&', \$said), 'one more client is refused');
+like($said, qr/exceeds "max_wal_senders" \(currently 3\).*HINT:  Raise "max_wal_senders"/s, 'it is told why');
+reconnects(1, 2);
+
+wait_until('only the slot of member 2 is left', sub { sql(1, "SELECT string_agg(slot_name, ' ') FROM pg_replication_slots") eq 'pgraft_node2' });
+sql(1, "SELECT pg_create_physical_replication_slot('other' || n) FROM generate_series(1, 2) n");
+add_member(3);
+like(slurp_file("$data{1}.log"), qr/pgraft ends walsender \d+: a member needs its place/, 'the log says why clients were ended');
+sql(1, "SELECT pg_drop_replication_slot('other' || n) FROM generate_series(1, 2) n");
+my $old = all_follow();
+my @standbys = grep { $_ != $old } 1 .. 3;
+
+fill($_, 0) for @standbys;
+system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$old});
+my $new = wait_primary($old);
+wait_counting($new, grep { $_ != $new } @standbys);
+is(others($new), SENDERS - 1, 'the standby follows the new primary, and only one client had to go');
+done_testing();
+
+sub add_member
+{
+	my ($id) = @_;
+
+	succeeds([ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
+		qr/follows the primary/, "join of member $id");
+	return;
+}
+
+sub others
+{
+	my ($id) = @_;
+
+	return sql($id, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'other'");
+}
+
+sub receive
+{
+	my ($id, $login) = @_;
+
+	push @clients,
+	  IPC::Run::start([ 'pg_receivewal', '--no-loop', '--no-sync', '-D', PostgreSQL::Test::Utils::tempdir(), '-d', connection($id) . " $login" ],
+		'>&', \my $output);
+	return;
+}
+
+sub fill
+{
+	my ($id, $members) = @_;
+
+	receive($id, 'application_name=other') for 1 .. SENDERS - $members;
+	wait_until("clients have all WAL senders of server $id that no member uses", sub { others($id) == SENDERS - $members });
+	return;
+}
+
+# A program with the member's secret stands for a connection that broke without the primary's knowledge.
+sub reconnects
+{
+	my ($primary, $id) = @_;
+	my $secret = slurp_file("$data{$id}.pgraft/standby_secret");
+	my $receiver = receiver($id);
+	my $names = "SELECT string_agg(application_name, ' ' ORDER BY application_name) FROM pg_stat_replication";
+
+	kill('STOP', $receiver);
+	receive($primary, "application_name=dead options='-c pgraft.standby=$id:$secret'");
+	my $replaced = eval { wait_until('the dead connection has the place', sub { sql($primary, $names) eq 'dead other other' }) };
+	kill('CONT', $receiver);
+	die $@ if !$replaced;
+	wait_counting($primary, $id);
+	is(sql($primary, $names), "node$id other other", 'a member takes the place of its own older connection');
+	return;
+}
