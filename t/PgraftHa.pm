@@ -80,7 +80,8 @@ sub set_clock
 	return;
 }
 
-# What differs between members comes after what a backup brought along.
+# What differs between members comes after what a backup brought along.  A silent primary is
+# replaced at once, unless the test sets pgraft.failover_timeout.
 sub configure
 {
 	my ($self, $id, $conf) = @_;
@@ -98,6 +99,7 @@ pgraft.port = $self->{ports}{$id}
 pgraft.postgres_address = '@{[ $node->host ]}'
 primary_conninfo = 'application_name=node$id'
 max_worker_processes = 16
+pgraft.failover_timeout = 0
 $self->{conf}
 CONF
 	$node->append_conf('postgresql.conf', $self->tls_conf("node$id")) if $self->{tls};

@@ -8,8 +8,8 @@
  *
  *	postmaster		start.c: every start and every crash reinitialisation
  *					enters standby mode (shmem_startup_hook)
- *	consensus		apply.c (applies), failover.c (the Raft leader decides
- *					when a new epoch begins), lease.c (renews the fence lease)
+ *	consensus		cluster_document.c (applies), policy_host.c (runs src/policy:
+ *					when a new epoch begins, and the lease)
  *	"pgraft ha"		executor.c: brings this server to what the document wants:
  *					seal, report, promote, demote, sync_quorum.c
  *	"pgraft poolers" tells connection poolers to pause, and to go on (src/poolers)
@@ -33,8 +33,10 @@
 #include "lib/stringinfo.h"
 #include "pgraft/ha_document.h"
 #include "pgraft/member_files.h"
+#include "pgraft/policy.h"
 #include "pgraft/task.h"
 #include "port/atomics.h"
+#include "storage/condition_variable.h"
 #include "storage/latch.h"
 #include "storage/spin.h"
 
@@ -139,10 +141,10 @@ typedef struct PgraftHaShared
 	 */
 	pg_atomic_uint64 fence_until;
 	pg_atomic_uint64 fence_epoch;
-	pg_atomic_uint64 lease_awaited; /* when the first client came to a fenced
-									 * server that has had no lease yet,
-									 * CLOCK_BOOTTIME in microseconds; 0 =
-									 * none came */
+	pg_atomic_uint64 lease_awaited; /* when a process first missed the lease,
+									 * on the same clock; counts only if it is
+									 * later than fence_until */
+	ConditionVariable lease_changed;	/* sessions wait for a lease */
 	pg_atomic_uint32 others_may_decide; /* boolean: a majority without this
 										 * member may be there; by the
 										 * consensus worker */
@@ -339,6 +341,12 @@ extern int64 pgraft_boottime_us(void);	/* CLOCK_BOOTTIME */
 extern int64 pgraft_unix_us(void);	/* for the commands' times */
 extern bool pgraft_ha_fenced(void); /* on a server that is not in recovery */
 extern void pgraft_ha_fence_now(void);
+
+/* Returns what sessions of this server do now.  *state, if not NULL, says why. */
+extern PgraftAdmit pgraft_ha_admit(PgraftLeaseState *state);
+
+/* Notes that commits up to there may have been acknowledged.  A full barrier. */
+extern void pgraft_ha_note_acknowledged(XLogRecPtr lsn);
 
 /*
  * Counts what may change the answer to a health check: fences, roles, documents, reloads.

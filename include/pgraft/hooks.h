@@ -81,7 +81,12 @@ extern void pgraft_ha_refuse_claimed_data(void);	/* raises ERROR if it is
 
 /* ---- fence.c ---- */
 extern void pgraft_ha_install_fence(void);
-extern void pgraft_ha_refuse(void) pg_attribute_noreturn();
+
+/* Waits while the lease may return, but only until it has been missed for so many milliseconds. */
+extern PgraftAdmit pgraft_ha_await_lease(raft_time at_most);
+
+/* Waits for the lease, and raises ERROR 25006 if it does not return. */
+extern void pgraft_ha_require_lease(void);
 
 /* ---- guard.c ---- */
 extern void pgraft_ha_install_guard(void);

@@ -40,7 +40,7 @@
  * ----------------------------------------------------------------
  */
 #define PGRAFT_PULSE_NEVER 0xFFFFFFFFu
-#define PGRAFT_PULSE_MAX_BYTES (32 + 8 * PGRAFT_HA_MAX_MEMBERS)
+#define PGRAFT_PULSE_MAX_BYTES (40 + 8 * PGRAFT_HA_MAX_MEMBERS)
 
 typedef struct PgraftPulsePort
 {
@@ -56,6 +56,8 @@ typedef struct PgraftPulse
 	uint32		ailing_for;		/* ms */
 	uint32		primary_heard_ago;	/* ms since its walreceiver got a message,
 									 * or PGRAFT_PULSE_NEVER */
+	uint32		worked_ago;		/* ms since it last knew of a working primary,
+								 * or PGRAFT_PULSE_NEVER */
 	uint64		wal_epoch;		/* what WAL it has as a standby; 0 = none */
 	uint64		wal_lsn;
 	int			n_ports;		/* those that it has tried */
@@ -101,6 +103,8 @@ typedef struct PgraftPolicyServer
 	bool		managed;		/* it runs in HA mode */
 	uint64		promoted_epoch; /* it serves as the primary of that epoch */
 	uint64		promoted_tag;
+	uint64		leased_epoch;	/* it has had a lease for that epoch since it
+								 * started */
 	int			resignation;	/* PgraftResignation, as last carried out */
 	uint64		acknowledged_lsn;	/* end of its newest acknowledged commit;
 									 * read after `resignation` */
@@ -249,23 +253,22 @@ typedef struct PgraftPolicy
 	PgraftPolicyHeard heard[RAFT_MAX_MEMBERS];
 	PgraftPulse sent;
 	raft_time	sent_at;
-	raft_time	alarmed_since;
 
-	/* as a sick primary */
-	int			ailment;
-	raft_time	sick_since;
+	/* its own health */
+	raft_index	durable_index;	/* of the consensus log */
+	raft_time	durable_at;		/* when that last advanced */
 	uint64		earlier_lsn;	/* what it had acknowledged a moment ago */
 	uint64		later_lsn;
 	raft_time	sampled_at;
 	raft_time	trial_at;		/* when its last trial began */
-	uint32		successor;
+	PgraftHaResignCommand resignation;
 
 	/* the outage under way, or the last one */
-	raft_term	working_term;	/* of the leader that was heard last */
-	uint64		working_changes;
 	raft_time	worked_at;		/* when a primary last seemed to work */
-	bool		saw_vacancy;
-	uint64		outage_epoch;	/* which ended it; 0 = nothing to tell */
+	raft_time	contact_at;		/* last contact while there was a primary */
+	raft_time	contact_since;	/* without a gap */
+	bool		is_vacant;
+	uint64		outage_epoch;	/* which ended it */
 	raft_time	outage;
 } PgraftPolicy;
 

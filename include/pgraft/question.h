@@ -19,6 +19,9 @@
 
 #include "pgraft/raft.h"
 
+/* The token of a request whose answer nobody waits for. */
+#define PGRAFT_NO_QUESTION ((uint64) PG_UINT32_MAX)
+
 typedef struct PgraftQuestion
 {
 	raft_id		asked;			/* 0 = no question is open */

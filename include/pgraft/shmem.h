@@ -212,8 +212,9 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_TASK,		/* argument = id of the member that is asked,
 								 * argument2 = PgraftTaskKind (task.h); index
 								 * out = id of the task */
-	PGRAFT_REQUEST_HAS_ROOM		/* between members only (room.c); argument =
+	PGRAFT_REQUEST_HAS_ROOM,	/* between members only (room.c); argument =
 								 * bytes of the sender's store */
+	PGRAFT_REQUEST_PULSE		/* between members only; data = PgraftPulse */
 } PgraftRequestKind;
 
 /* Members tell each other these numbers: none is used for something else later. */

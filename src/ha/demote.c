@@ -180,8 +180,8 @@ pgraft_ha_send_clients_away(void)
 	pid_t	   *pids;
 	int			n;
 
-	if (!pgraft_ha_fenced() || ended == 0 || ended == done || pgraft_ha_disabled("fence") ||
-		pgraft_boottime_us() - (int64) ended < (int64) pgraft_election_timeout * 1000)
+	if (pgraft_ha_admit(NULL) != PGRAFT_ADMIT_DISMISS || ended == 0 || ended == done ||
+		pgraft_ha_disabled("fence"))
 		return;
 	done = ended;
 	pids = palloc((Size) MaxBackends * sizeof(pid_t));

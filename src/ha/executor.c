@@ -50,7 +50,6 @@
 
 #include "executor_internal.h"
 
-#define REMIND_MS 2000
 #define ERROR_PAUSE_MS 100
 #define RETRY_FILES_MS 2000
 
@@ -59,7 +58,6 @@ PGDLLEXPORT void pgraft_ha_main(Datum main_arg);
 static void set_up(void);
 static void at_exit(int code, Datum arg);
 static long run_turn(void);
-static void remind_postmaster(void);
 static long take_step(void);
 static void look_for_removal(void);
 static long leave_cluster(void);
@@ -193,22 +191,7 @@ run_turn(void)
 	pgraft_ha_tell_role(&here->local, &here->document);
 	if (here->loaded)
 		pgraft_ha_tell_wait(&here->document, &here->local);
-	remind_postmaster();
 	return pause;
-}
-
-/*
- * A change of role ends the archiver and the worker that synchronises logical slots.  The
- * postmaster starts neither within ten seconds of its last start.  Without new connections
- * it would try again only after a minute.
- */
-static void
-remind_postmaster(void)
-{
-	static raft_time reminded = 0;
-
-	if (pgraft_monotonic_ms() - reminded >= REMIND_MS && kill(PostmasterPid, SIGUSR1) == 0)
-		reminded = pgraft_monotonic_ms();
 }
 
 /* What the postmaster began before recovery is completed once recovery has begun. */

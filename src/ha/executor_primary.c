@@ -32,7 +32,6 @@ static bool await_successor(void);
 static void complete_wal_note(void);
 static long become_primary(void);
 static long serve(void);
-static raft_time measure_isolation(void);
 static long drain(void);
 static void stop_serving(const char *reason);
 static long give_up_role(const char *reason);
@@ -40,11 +39,13 @@ static long end_as_primary(const char *reason, long wait_ms);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 static raft_time stopped_at = 0;	/* it accepts no writes since then */
-static raft_time fenced_since = 0;	/* while it serves; 0 = it has a lease */
 
 long
 pgraft_ha_primary_step(void)
 {
+	PgraftHaWalEnd promotion;
+	const char *reason;
+
 	if (here->wal.epoch != 0 && here->wal.timeline == 0)
 		complete_wal_note();
 	if (here->removed)
@@ -59,15 +60,11 @@ pgraft_ha_primary_step(void)
 		stop_serving("waiting for the next primary");
 		return NEAR_MS;
 	}
-	if (here->document.phase == PGRAFT_HA_SEALING || here->document.primary != (uint32) pgraft_node_id)
-		return give_up_role(here->document.switchover_from == (uint32) pgraft_node_id ? "switchover" :
-							here->wal.epoch < here->document.epoch && here->local.promoted_epoch != 0 ?
-							"the cluster has begun a newer epoch" :
-							"it is not the cluster's primary");
-
-	/* a promotion by hand was not for this epoch */
-	if (here->wal.epoch != here->document.epoch)
-		return give_up_role("it was not promoted for this epoch");
+	pgraft_ha_fill_wal_end(&promotion);
+	promotion.timeline = GetWALInsertionTimeLine();
+	reason = pgraft_policy_demotion(&here->document, (uint32) pgraft_node_id, &promotion);
+	if (reason != NULL)
+		return give_up_role(reason);
 	if (here->document.phase == PGRAFT_HA_ASSIGNED)
 		return become_primary();
 	if (here->document.phase == PGRAFT_HA_DRAINING)
@@ -170,19 +167,15 @@ serve(void)
 	pgraft_ha_release_wal();
 	if (here->local.promoted_epoch != here->document.epoch)
 	{
+		/* after a crash, nothing else tells what this server has acknowledged */
+		pgraft_ha_note_acknowledged(GetFlushRecPtr(NULL));
 		here->local.promoted_epoch = here->document.epoch;
 		pgraft_ha_publish();
 	}
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_PRIMARY, "");
 	entry = pgraft_ha_find_epoch(&here->document, here->document.epoch);
-	if (entry != NULL && entry->promoted && entry->timeline != GetWALInsertionTimeLine())
-		return give_up_role("it was promoted by hand: its timeline is not the timeline of the epoch");
-	if (entry != NULL && entry->promoted && entry->tag != here->wal.tag)
-		return give_up_role("the cluster has recorded another promotion of it");
 	if (entry != NULL && entry->promoted)
 		pgraft_ha_end_restore();
-	if (measure_isolation() >= 2 * (raft_time) pgraft_election_timeout)
-		return give_up_role("no majority has confirmed its role for too long");
 	pgraft_ha_send_clients_away();
 	pgraft_ha_watch_shutdown(&here->document);
 	pgraft_ha_take_over_archive(&here->document);
@@ -199,25 +192,6 @@ serve(void)
 }
 
 /*
- * For how long this server has had no lease while others may be a majority.  After two
- * election timeouts one of them will have taken over.  Clients that still reach this
- * server would wait for standbys that do not come, or take it for a primary and get
- * nothing but refusals; a standby sends them on.
- */
-static raft_time
-measure_isolation(void)
-{
-	raft_time	now = pgraft_monotonic_ms();
-
-	if (!pgraft_ha_fenced() || here->document.paused || pgraft_ha_disabled("fence") ||
-		pg_atomic_read_u32(&pgraft_ha_shared->others_may_decide) == 0)
-		fenced_since = 0;
-	else if (fenced_since == 0)
-		fenced_since = now;
-	return fenced_since != 0 ? now - fenced_since : 0;
-}
-
-/*
  * One step of a switchover.  Once this server has said its last word, it stays fenced until
  * the document has gone on or the switchover was given up.
  */
@@ -229,7 +203,6 @@ drain(void)
 	uint32		target;
 	const char *reason;
 
-	fenced_since = 0;			/* begins anew if the switchover is given up */
 	switch (pgraft_ha_hand_over(&here->document, &end, &target, &reason))
 	{
 		case PGRAFT_HA_HANDOVER_PREPARES:

@@ -174,7 +174,8 @@ role_to_tell(const PgraftHaLocal *local, const PgraftHaDocument *document)
 	switch (local->role)
 	{
 		case PGRAFT_HA_ROLE_PRIMARY:
-			return HOOK_PRIMARY;
+			/* a virtual IP must leave a primary that may have been replaced */
+			return pgraft_ha_admit(NULL) == PGRAFT_ADMIT_DISMISS ? HOOK_DEMOTING : HOOK_PRIMARY;
 		case PGRAFT_HA_ROLE_DEMOTING:
 			return HOOK_DEMOTING;
 		case PGRAFT_HA_ROLE_REWIND:

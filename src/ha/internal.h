@@ -8,7 +8,7 @@
  *	- Each turn takes a step towards what the cluster document wants.  Every step can be
  *	  taken again, so nothing is lost with the process.
  *	- Nothing in here decides who is the primary (src/document does), and nothing raises the
- *	  fence (the consensus worker does, src/worker/lease.c).
+ *	  fence (the consensus worker does, src/worker/policy_host.c).
  *	- Changes of the cluster are proposed as commands of the cluster document, through role.c.
  *
  * Where to look
@@ -123,7 +123,7 @@ extern void pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork);
 extern bool pgraft_ha_finish_promotion(bool anybodys);
 
 /* ---- demote.c ---- */
-/* On a primary, each turn: ends the sessions once its lease has been gone for a moment. */
+/* On a primary, each turn: ends the sessions once another primary can have replaced it. */
 extern void pgraft_ha_send_clients_away(void);
 
 /*

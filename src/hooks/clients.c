@@ -7,16 +7,13 @@
  * server sends it on: by 57P03 ("cannot connect now"), after which libpq tries the next
  * host, or by a session that says it is read-only.
  *
- * A server that is out of recovery and has no lease refuses new connections.  Not at once:
- * a primary may lose its lease while the cluster elects another leader, and a new one has
- * none yet.  So a newcomer waits for pgraft.election_timeout after the lease ended, or after
- * the first newcomer came to a server that never had one.  A healthy majority has a leader
- * again by then.  After the same time "pgraft ha" ends the sessions that are there
- * (pgraft_ha_send_clients_away).  A server that has given up its role refuses at once.
+ * On a server that is out of recovery and has no lease, a new connection waits as a statement
+ * does (fence.c), and is then refused.  A server that has given up its role refuses at once.
  *
- * Superusers and roles that may watch pgraft are let in, since somebody must look at such
- * a server.  Applications may use such a role, too: their session says that it is
- * read-only, and target_session_attrs=read-write goes on to the next host.
+ * Superusers and roles that may watch pgraft are let in after a moment, since somebody must look
+ * at such a server.  Applications may use such a role, too.  While the lease may return, their
+ * statements wait.  After that their session says that it is read-only, and
+ * target_session_attrs=read-write goes on to the next host.
  *
  * The demotion ends the server's processes as a crash does (demote.c).  Sessions that have
  * not ended by then tell their client of the demotion, not of a crash.
@@ -41,7 +38,6 @@
 #include "libpq/pqsignal.h"
 #include "miscadmin.h"
 #include "replication/walsender.h"
-#include "storage/latch.h"
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "utils/acl.h"
@@ -52,12 +48,10 @@
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
 
-#define LOOK_MS 2				/* between two looks at the lease */
+#define ONLOOKER_MS 500			/* a superuser waits for the lease */
 #define READ_ONLY "default_transaction_read_only"
 
 static void admit_client(Port *port, int status);
-static bool wait_for_lease(void);
-static int64 without_lease_since(void);
 static bool may_look(const char *user);
 static void end_at_once(SIGNAL_ARGS) pg_attribute_noreturn();
 static void give_setting_back(void);
@@ -87,15 +81,25 @@ pgraft_ha_install_clients(void)
 static void
 admit_client(Port *port, int status)
 {
+	PgraftAdmit admit;
+	bool		looks;
+
 	if (previous_authentication)
 		previous_authentication(port, status);
 	if (status != STATUS_OK || pgraft_ha_shared == NULL || (am_walsender && !am_db_walsender))
 		return;
 	if (!am_walsender)
 		pqsignal(SIGQUIT, end_at_once);
-	if (wait_for_lease())
+	if (!pgraft_ha_fenced())
 		return;
-	if (!may_look(port->user_name))
+	looks = may_look(port->user_name);
+	admit = pgraft_ha_await_lease(looks ? ONLOOKER_MS : PG_UINT32_MAX);
+
+	/* a server that has had no lease since its start is most likely deposed */
+	if (admit == PGRAFT_ADMIT_SERVE ||
+		(admit == PGRAFT_ADMIT_WAIT && pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch) != 0))
+		return;
+	if (!looks)
 		ereport(FATAL,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errmsg("this server is not the primary of its cluster now"),
@@ -108,44 +112,6 @@ admit_client(Port *port, int status)
 	 */
 	SetConfigOption(READ_ONLY, "on", PGC_USERSET, PGC_S_INTERACTIVE);
 	looks_on = true;
-}
-
-/* Waits while this server may still get a lease soon.  False if it has none then. */
-static bool
-wait_for_lease(void)
-{
-	while (pgraft_ha_fenced())
-	{
-		PgraftHaLocal local;
-
-		pgraft_ha_read_local(&local);
-		if (local.role == PGRAFT_HA_ROLE_DEMOTING ||
-			pgraft_boottime_us() - without_lease_since() >= (int64) pgraft_election_timeout * 1000)
-			return false;
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, LOOK_MS,
-						 pgraft_wait_event());
-		ResetLatch(MyLatch);
-		CHECK_FOR_INTERRUPTS();
-	}
-	return true;
-}
-
-/*
- * Many clients come again and again while the cluster has no majority.  If each of them
- * waited for itself, they would use up the connections, and the operator's session, which
- * waits like theirs, would come in late on a busy machine.
- */
-static int64
-without_lease_since(void)
-{
-	uint64		ended = pg_atomic_read_u64(&pgraft_ha_shared->fence_until);
-	uint64		awaited = 0;
-	uint64		now = (uint64) pgraft_boottime_us();
-
-	if (ended != 0)
-		return (int64) ended;
-	return pg_atomic_compare_exchange_u64(&pgraft_ha_shared->lease_awaited, &awaited, now) ?
-		(int64) now : (int64) awaited;
 }
 
 /* The roles of members have pgraft_monitor, too.  PostgreSQL refuses unknown roles itself. */

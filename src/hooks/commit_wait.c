@@ -262,14 +262,9 @@ pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode)
 bool
 pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode)
 {
-	uint64		newest;
-
 	if (!pgraft_ha_standbys_have(lsn, wait_mode))
 		return false;
-	newest = pg_atomic_read_u64(&pgraft_ha_shared->acknowledged);
-	while (newest < lsn && !pg_atomic_compare_exchange_u64(&pgraft_ha_shared->acknowledged, &newest, lsn))
-		;
-	pg_memory_barrier();
+	pgraft_ha_note_acknowledged(lsn);
 	return pg_atomic_read_u32(&pgraft_ha_shared->resignation) == PGRAFT_RESIGNATION_NONE;
 }
 

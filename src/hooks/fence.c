@@ -9,7 +9,8 @@
  * transaction that has an id or holds locks once more before it commits.  Reads of
  * tables are refused, too, because after the lease another server may have newer rows;
  * catalogs and most functions stay readable, so that an administrator can look
- * (reliance.c has the others).
+ * (reliance.c has the others).  Before a statement or a commit is refused, it waits for
+ * the lease to return (src/policy/sessions.c).
  *
  * The check and the commit record are not one atomic step.  What makes an
  * acknowledgement impossible after another promotion is the seal of the
@@ -34,6 +35,8 @@
 #include "tcop/utility.h"
 
 #include "pgraft/hooks.h"
+
+#define LOOK_MS 100
 
 static void start_executor(QueryDesc *query, int flags);
 static void run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS);
@@ -72,7 +75,7 @@ start_executor(QueryDesc *query, int flags)
 	/* workers of a parallel query were checked with their leader */
 	if (!IsParallelWorker() && (flags & EXEC_FLAG_EXPLAIN_ONLY) == 0 &&
 		pgraft_ha_fenced() && touches_tables(query->plannedstmt))
-		pgraft_ha_refuse();
+		pgraft_ha_require_lease();
 	if (previous_executor_start)
 		previous_executor_start(query, flags);
 	else
@@ -103,7 +106,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 
 	pgraft_ha_before_statement();
 	if (pgraft_ha_fenced() && (relies || utility_is_fenced(statement)))
-		pgraft_ha_refuse();
+		pgraft_ha_require_lease();
 	if (previous_process_utility)
 		previous_process_utility(statement, query_string, read_only_tree, context,
 								 parameters, environment, destination, completion);
@@ -174,14 +177,30 @@ check_transaction(XactEvent event, void *arg)
 	}
 	if (pgraft_ha_fenced() &&
 		(TransactionIdIsValid(GetTopTransactionIdIfAny()) || pgraft_ha_transaction_relies()))
-		pgraft_ha_refuse();
+		pgraft_ha_require_lease();
+}
+
+/* The consensus worker wakes all waiters with a new lease; they notice other changes by looking. */
+PgraftAdmit
+pgraft_ha_await_lease(raft_time at_most)
+{
+	PgraftLeaseState state;
+	PgraftAdmit admit;
+
+	while ((admit = pgraft_ha_admit(&state)) == PGRAFT_ADMIT_WAIT && state.missed_for < at_most)
+		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, LOOK_MS, pgraft_wait_event());
+	ConditionVariableCancelSleep();
+	return admit;
 }
 
 void
-pgraft_ha_refuse(void)
+pgraft_ha_require_lease(void)
 {
-	uint64		epoch = pg_atomic_read_u64(&pgraft_ha_shared->fence_epoch);
+	uint64		epoch;
 
+	if (pgraft_ha_await_lease(PG_UINT32_MAX) == PGRAFT_ADMIT_SERVE)
+		return;
+	epoch = pg_atomic_read_u64(&pgraft_ha_shared->fence_epoch);
 	pg_atomic_fetch_add_u64(&pgraft_ha_shared->refused, 1);
 	ereport(ERROR,
 			(errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),

@@ -61,6 +61,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
+#include "pgraft/shmem.h"
 
 #define WAIT_MS 5				/* between two looks at whom to follow */
 #define WAIT_CONNECTED_MS 1		/* and at open_epoch, which is about to come */
@@ -99,6 +100,9 @@ static WalReceiverFunctionsType wrapped;
 /* in the walreceiver: for which epoch it connected, and from where on it asked for WAL */
 static uint64 connected_epoch = 0;
 static XLogRecPtr asked_from = InvalidXLogRecPtr;
+
+/* its last status update, which asks for an answer; all zeros before the first */
+static char question[STATUS_BYTES];
 
 void
 pgraft_ha_install_seal(void)
@@ -270,6 +274,7 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	if (has_whole_timeline(timeline, promotion.timeline))
 		return false;
 	asked_from = options->startpoint;
+	question[0] = '\0';
 	if (timeline == promotion.timeline)
 		note_epoch(&promotion);
 
@@ -438,6 +443,11 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	/* 0 keeps this server from confirming anything, and commits wait for it */
 	if (wal_receiver_status_interval == 0)
 		wal_receiver_status_interval = STATUS_SECONDS;
+	if (pg_atomic_read_u32(&pgraft_ha_shared->asks_primary) != 0 && question[0] != '\0')
+	{
+		pg_atomic_write_u32(&pgraft_ha_shared->asks_primary, 0);
+		(original->walrcv_send) (connection, question, STATUS_BYTES);
+	}
 	PG_TRY();
 	{
 		length = (original->walrcv_receive) (connection, buffer, wait_fd);
@@ -449,6 +459,9 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
+
+	if (length > 0)
+		pg_atomic_write_u64(&pgraft_ha_shared->primary_heard, pgraft_monotonic_ms());
 
 	/* WAL, and no keepalive */
 	if (length > 0 && (*buffer)[0] == 'w' &&
@@ -507,15 +520,13 @@ says_removed(const char *message, uint64 segment)
 static void
 send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 {
-	char		asking[STATUS_BYTES];
-
 	check_open();
-	if (pgraft_am_walreceiver() && nbytes == STATUS_BYTES && buffer[0] == 'r' &&
-		WalRcv->latestWalEnd == InvalidXLogRecPtr)
+	if (pgraft_am_walreceiver() && nbytes == STATUS_BYTES && buffer[0] == 'r')
 	{
-		memcpy(asking, buffer, STATUS_BYTES);
-		asking[STATUS_BYTES - 1] = 1;
-		buffer = asking;
+		memcpy(question, buffer, STATUS_BYTES);
+		question[STATUS_BYTES - 1] = 1;
+		if (WalRcv->latestWalEnd == InvalidXLogRecPtr)
+			buffer = question;
 	}
 	(original->walrcv_send) (connection, buffer, nbytes);
 }

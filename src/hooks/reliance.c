@@ -114,7 +114,7 @@ void
 pgraft_ha_check_reliance(void)
 {
 	if (relies && pgraft_ha_fenced())
-		pgraft_ha_refuse();
+		pgraft_ha_require_lease();
 }
 
 bool

@@ -30,6 +30,7 @@
 
 #include "pgraft/ha.h"
 #include "pgraft/request.h"
+#include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
 #define RIVAL_MS 30000			/* members greet more often than that */
@@ -106,6 +107,7 @@ pgraft_ha_create_shmem(void)
 static void
 init_policy(void)
 {
+	ConditionVariableInit(&pgraft_ha_shared->lease_changed);
 	pg_atomic_init_u32(&pgraft_ha_shared->resignation, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->superseded, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->replaceable, 0);
@@ -262,6 +264,50 @@ pgraft_ha_fenced(void)
 	 */
 	return pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch) == 0 ||
 		(uint64) pgraft_boottime_us() >= pg_atomic_read_u64(&pgraft_ha_shared->fence_until);
+}
+
+/*
+ * The wait counts from when the lease was first missed, not from its end.  So a server that was
+ * paused waits as long as any other, and all of its clients get their errors at the same time
+ * instead of using up the connections.
+ */
+PgraftAdmit
+pgraft_ha_admit(PgraftLeaseState *state)
+{
+	PgraftLeaseState own;
+	PgraftHaLocal local;
+	uint64		now;
+	uint64		missed;
+
+	if (state == NULL)
+		state = &own;
+	memset(state, 0, sizeof(*state));
+	state->has_lease = !pgraft_ha_fenced();
+	if (state->has_lease)
+		return pgraft_policy_admit(state);
+	now = (uint64) pgraft_boottime_us();
+	missed = pg_atomic_read_u64(&pgraft_ha_shared->lease_awaited);
+	if (missed <= pg_atomic_read_u64(&pgraft_ha_shared->fence_until) &&
+		pg_atomic_compare_exchange_u64(&pgraft_ha_shared->lease_awaited, &missed, now))
+		missed = now;
+	pgraft_ha_read_local(&local);
+	state->superseded = local.role == PGRAFT_HA_ROLE_DEMOTING ||
+		pg_atomic_read_u32(&pgraft_ha_shared->superseded) != 0;
+	state->replaceable = pg_atomic_read_u32(&pgraft_ha_shared->replaceable) != 0;
+	state->missed_for = (now - Min(now, missed)) / 1000;
+	state->wait_limit = Max(pg_atomic_read_u32(&pgraft_ha_shared->wait_limit),
+							(uint32) pgraft_election_timeout);
+	return pgraft_policy_admit(state);
+}
+
+void
+pgraft_ha_note_acknowledged(XLogRecPtr lsn)
+{
+	uint64		newest = pg_atomic_read_u64(&pgraft_ha_shared->acknowledged);
+
+	while (newest < lsn && !pg_atomic_compare_exchange_u64(&pgraft_ha_shared->acknowledged, &newest, lsn))
+		;
+	pg_memory_barrier();
 }
 
 /* The lease ends now, unless it has ended before: fence_until says since when. */

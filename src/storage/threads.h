@@ -22,18 +22,13 @@
 #include <time.h>
 
 #include "pgraft/flush.h"
+#include "pgraft/thread.h"
 
 /* ----------------------------------------------------------------
  * threads.c
  * ----------------------------------------------------------------
  */
 
-/* 0, or the error number. */
-extern int	pgraft_thread_start(pthread_t *thread, void *(*start) (void *), void *arg);
-
-/* A condition whose deadlines are on the monotonic clock. */
-extern bool pgraft_condition_init(pthread_cond_t *condition);
-extern void pgraft_deadline_after(struct timespec *until, int ms);
 extern long pgraft_ms_between(const struct timespec *from, const struct timespec *until);
 
 /* Wakes the loop through its event descriptor. */

@@ -71,22 +71,15 @@ pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status)
 bool
 pgraft_ha_ask_leader(PgraftNode *node, const struct raft_status *status, uint64 token)
 {
-	PgraftWireRequest request;
-	unsigned char *buffer;
-	size_t		length;
-
 	if (status->state == RAFT_LEADER)
 		return raft_read(node->raft, token) == RAFT_OK;
-	if (node->net == NULL)
-		return false;
-	memset(&request, 0, sizeof(request));
-	request.request = token;
-	request.kind = PGRAFT_REQUEST_READ_BARRIER;
-	length = pgraft_wire_request_bytes(&request);
-	buffer = palloc(length);
-	pgraft_wire_encode_request(buffer, &request);
-	return pgraft_net_send_frame(node->net, status->leader, PGRAFT_FRAME_REQUEST, buffer,
-								 length);
+	return pgraft_send_request(node, status->leader, PGRAFT_REQUEST_READ_BARRIER, token, NULL, 0);
+}
+
+bool
+pgraft_ha_is_caught_up(void)
+{
+	return caught_up;
 }
 
 /* Takes an answer, if it belongs to the question of this file. */

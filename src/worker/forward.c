@@ -151,6 +151,11 @@ pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 		pgraft_tell_who_is(node, header->from, &request);
 		return 0;
 	}
+	if (request.kind == PGRAFT_REQUEST_PULSE)
+	{
+		pgraft_ha_hear_pulse(node, header->from, &request);
+		return 0;
+	}
 	if (request.kind == PGRAFT_REQUEST_TASK)
 	{
 		pgraft_task_requested(node, header->from, &request);
@@ -262,6 +267,19 @@ begin_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *reques
 			op->timeout = request->argument;
 	}
 	op->again = (request->kind & PGRAFT_FORWARD_AGAIN) != 0;
+}
+
+bool
+pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data, size_t length)
+{
+	PgraftWireRequest request = {.request = token, .kind = kind, .length = length, .data = data};
+	size_t		bytes = pgraft_wire_request_bytes(&request);
+	unsigned char *buffer = reserve_frame(bytes);
+
+	if (node->net == NULL || peer == 0)
+		return false;
+	pgraft_wire_encode_request(buffer, &request);
+	return pgraft_net_send_frame(node->net, peer, PGRAFT_FRAME_REQUEST, buffer, bytes);
 }
 
 void

@@ -10,7 +10,8 @@
  *	  shared memory, and raises the fence.
  *	- Callbacks of the network raise no errors.  An error elsewhere ends the process, which
  *	  starts again from what is on disk.
- *	- Raft's rules are in src/raft, and the choice of a primary is in src/document.
+ *	- Raft's rules are in src/raft, the choice of a primary is in src/document, and when to
+ *	  replace one is in src/policy.
  *
  *		worker.c		process: start, event loop, signals, end
  *		turn.c			carries out the engine's updates
@@ -26,7 +27,8 @@
  *		forward.c		requests between members
  *		level.c			what all members can read
  *		members.c, change_members.c	requests that change members or the leader
- *		catchup.c, failover.c, lease.c	HA mode: when an epoch begins, who may write
+ *		catchup.c, policy_host.c	HA mode: runs src/policy, and carries out its actions
+ *		vitals.c, prober.c, hang_up.c	HA mode: this server, other ports, stuck clients
  *		publish.c, lag.c, report.c	status for the views, lines for the log
  *
  * Copyright (c) 2026, pgraft contributors
@@ -42,6 +44,7 @@
 #include "pgraft/held.h"
 #include "pgraft/log_size.h"
 #include "pgraft/net.h"
+#include "pgraft/policy.h"
 #include "pgraft/raft.h"
 #include "pgraft/request.h"
 #include "pgraft/storage.h"
@@ -385,6 +388,10 @@ extern PgraftResult pgraft_result_of_raft(int error);
 /* ---- forward.c ---- */
 extern bool pgraft_is_own_removal(const PgraftNode *node, const PgraftOperation *op);
 extern bool pgraft_forward(PgraftNode *node, PgraftOperation *op);
+
+/* Sends a request that belongs to no operation; its token is a question's (question.h). */
+extern bool pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data,
+								size_t length);
 extern void pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request,
 							  PgraftResult result, raft_index index, const char *detail);
 
@@ -451,10 +458,12 @@ extern int	pgraft_member_change(PgraftNode *node, PgraftOperation *op,
 extern void pgraft_member_go_on(PgraftNode *node, PgraftOperation *op, int result,
 								PgraftPhase phase);
 
-/* ---- failover.c ---- */
+/* ---- policy_host.c ---- */
 /* Once per turn, after the updates: leader's decisions, lease. */
 extern void pgraft_ha_step(PgraftNode *node);
 extern raft_time pgraft_ha_deadline(void);
+extern void pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft_index index);
+extern void pgraft_ha_hear_pulse(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
 /* ---- catchup.c ---- */
 /*
@@ -466,12 +475,21 @@ extern bool pgraft_ha_ask_leader(PgraftNode *node, const struct raft_status *sta
 								 uint64 token);
 extern raft_time pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status);
 extern void pgraft_ha_catch_up_anew(void);
+extern bool pgraft_ha_is_caught_up(void);
 extern void pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good,
 										raft_index index);
 
-/* ---- lease.c ---- */
-/* Raises the fence of this server; returns when to look again */
-extern raft_time pgraft_ha_renew_lease(PgraftNode *node, const struct raft_status *status);
-extern void pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft_index index);
+/* ---- vitals.c ---- */
+/* Updates *server, which the caller keeps between turns. */
+extern void pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed);
+extern void pgraft_ask_primary_for_keepalive(void);
+
+/* ---- prober.c ---- */
+/* Aims the probes at the input's peers, and adds the results to the input. */
+extern void pgraft_prober_observe(PgraftPolicyInput *input);
+extern void pgraft_prober_hurry(bool hurry);
+
+/* ---- hang_up.c ---- */
+extern void pgraft_hang_up_stuck_clients(raft_time now);
 
 #endif							/* PGRAFT_WORKER_INTERNAL_H */

@@ -1,0 +1,171 @@
+/*-------------------------------------------------------------------------
+ *
+ * ailments.c
+ *	  Which members answer but could not work as the primary.
+ *
+ * A member observes its own disks and its postmaster, and tells the others in its pulses.  Whether
+ * its PostgreSQL port can be reached only the others know.  It is unreachable if a data member
+ * fails to reach it and no member succeeds: one broken link proves nothing about either end.
+ *
+ * The leader records ailments that last in the document, so that such a member is chosen last.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/ailments.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+#define SUSPECT_MS 1000			/* a member tells of an ailment after that */
+#define CONFIRMED_MS 2000		/* and it is recorded and shown after that */
+
+static void consider(Step *step, int cause, raft_time since);
+static raft_time unreachable_for(const Step *step, raft_id id);
+static int	confirmed(Ailment ailment);
+
+void
+pgraft_policy_observe_self(Step *step)
+{
+	PgraftPolicy *policy = step->policy;
+	const PgraftPolicyInput *in = step->in;
+	int			i;
+
+	if (policy->durable_index != step->status.durable_index)
+	{
+		policy->durable_index = step->status.durable_index;
+		policy->durable_at = step->now;
+	}
+	step->observed.cause = PGRAFT_HA_CAUSE_NONE;
+	step->observed.lasted = 0;
+	if (!in->server.managed)
+		return;
+	consider(step, PGRAFT_HA_CAUSE_DISK_HANGS, in->server.disk_stuck_since);
+	consider(step, PGRAFT_HA_CAUSE_POSTMASTER_HANGS, in->server.postmaster_stuck_since);
+	consider(step, PGRAFT_HA_CAUSE_NO_SPACE, in->server.full_since);
+
+	/*
+	 * a slow disk lets writes of the log wait long, too, but it completes
+	 * some
+	 */
+	if (step->status.disk_waiting_since != 0 && !in->log_is_full)
+		consider(step, PGRAFT_HA_CAUSE_DISK_HANGS, Max(step->status.disk_waiting_since, policy->durable_at));
+	step->out->ailment = confirmed(pgraft_policy_ailment_of(step, step->status.id));
+	for (i = 0; i < in->n_peers; i++)
+	{
+		const PgraftPolicyPeer *peer = &in->peers[i];
+
+		if (peer->up && peer->port_missed_since != 0 &&
+			step->now >= Max(peer->port_missed_since, policy->awake_since) + CONFIRMED_MS)
+			step->out->unreached = peer->id;
+	}
+}
+
+/* The oldest ailment counts.  A pause of the whole machine is none. */
+static void
+consider(Step *step, int cause, raft_time since)
+{
+	raft_time	from = Max(since, step->policy->awake_since);
+
+	if (since != 0 && step->now >= from + Max(SUSPECT_MS, step->observed.lasted + 1))
+	{
+		step->observed.cause = cause;
+		step->observed.lasted = step->now - from;
+	}
+}
+
+Ailment
+pgraft_policy_ailment_of(const Step *step, raft_id id)
+{
+	const PgraftPolicyHeard *heard = pgraft_policy_heard(step, id);
+	raft_time	unreachable = unreachable_for(step, id);
+	Ailment		ailment = {PGRAFT_HA_CAUSE_NONE, 0};
+
+	if (id == step->status.id)
+		ailment = step->observed;
+	else if (pgraft_policy_is_fresh(step, heard))
+	{
+		ailment.cause = heard->pulse.ailment;
+		ailment.lasted = heard->pulse.ailing_for;
+	}
+	if (unreachable > ailment.lasted)
+	{
+		ailment.cause = PGRAFT_HA_CAUSE_UNREACHABLE;
+		ailment.lasted = unreachable;
+	}
+	return ailment;
+}
+
+/* Returns for how long no member has reached that member's port; 0 = it is not known to be so. */
+static raft_time
+unreachable_for(const Step *step, raft_id id)
+{
+	const PgraftPolicyPeer *peer = pgraft_policy_peer(step, id);
+	raft_time	shortest = 0;
+	int			i;
+	int			j;
+
+	if (peer->port_tried && peer->port_missed_since == 0)
+		return 0;
+	if (peer->port_tried && step->in->server.managed)
+		shortest = step->now - Min(step->now, peer->port_missed_since);
+	for (i = 0; i < RAFT_MAX_MEMBERS && step->policy->heard[i].from != 0; i++)
+	{
+		const PgraftPolicyHeard *heard = &step->policy->heard[i];
+
+		for (j = 0; pgraft_policy_is_fresh(step, heard) && j < heard->pulse.n_ports; j++)
+		{
+			const PgraftPulsePort *port = &heard->pulse.ports[j];
+
+			if (port->member != id)
+				continue;
+			if (port->missed_for == 0)
+				return 0;
+
+			/* a witness may be kept from the databases on purpose */
+			if (pgraft_ha_known_member(step->document, heard->from) != NULL &&
+				(shortest == 0 || port->missed_for < shortest))
+				shortest = port->missed_for;
+		}
+	}
+	return Min(shortest, step->now - step->policy->awake_since);
+}
+
+static int
+confirmed(Ailment ailment)
+{
+	return ailment.lasted >= CONFIRMED_MS ? ailment.cause : PGRAFT_HA_CAUSE_NONE;
+}
+
+/*
+ * What is recorded of a member that does not answer stays.  A healthy member sends no pulse, so
+ * a leader must have listened for a while before it takes that for a recovery.
+ */
+bool
+pgraft_policy_decide_ailment(Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	bool		has_listened = step->now >= Max(step->policy->leading.since, step->policy->awake_since) +
+		PULSE_FRESH_MS;
+	int			i;
+
+	for (i = 0; document->phase != PGRAFT_HA_NONE && i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		Ailment		ailment = pgraft_policy_ailment_of(step, member->id);
+
+		if (ailment.cause == member->ailment || confirmed(ailment) != ailment.cause ||
+			(ailment.cause == PGRAFT_HA_CAUSE_NONE && !has_listened) ||
+			!pgraft_policy_answers(step, member->id))
+			continue;
+		step->out->command.kind = PGRAFT_HA_AILMENT;
+		step->out->command.member = member->id;
+		step->out->command.incarnation = member->incarnation;
+		step->out->command.as.ailment.ailment = ailment.cause;
+		return true;
+	}
+	return false;
+}

@@ -1,0 +1,220 @@
+/*-------------------------------------------------------------------------
+ *
+ * failover.c
+ *	  When the leader replaces a primary that is dead or silent, and how patient it is.
+ *
+ * A dead primary is replaced at once: its connection broke and a new one was refused, or it was
+ * restarted.  A silent one gets the failover timeout.  While its standbys still hear from it, only
+ * its consensus worker is out of order, and it gets the stall timeout.
+ *
+ * Why the old primary's lease has ended before an epoch begins for silence: a lease is shorter than
+ * half of any member's election timeout (lease.c).  This leader has granted none for an election
+ * timeout.  An earlier leader's lease has ended as long after this leader's election; the old
+ * leader's own lease had ended before a majority voted against it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/failover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+#define PROMOTION_BOUND_MS 10000	/* an assigned primary must be promoted by
+									 * then */
+#define HANDOVER_BOUND_MS 4000	/* the same for the target of a switchover */
+#define REPLAY_PATIENCE 10		/* times as long as it had estimated for its
+								 * replay */
+#define FORGIVE_MS (5 * 60 * 1000)
+
+static bool decide_first(Step *step);
+static bool detect_loss(Step *step);
+static bool detect_lost_role(Step *step);
+static bool detect_silence(Step *step, const struct raft_peer_status *peer);
+static bool others_can_choose(const Step *step);
+static raft_time promotion_bound(const Step *step);
+static bool begin_epoch(Step *step, int cause, raft_time worked_at, const char *reason);
+
+bool
+pgraft_policy_decide_failover(Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+
+	if (document->phase == PGRAFT_HA_NONE)
+		return decide_first(step);
+	if (document->paused || document->primary == 0)
+		return false;
+	if (detect_loss(step))
+		return true;
+	return document->phase == PGRAFT_HA_ASSIGNED && pgraft_policy_is_due(step, promotion_bound(step)) &&
+		begin_epoch(step, PGRAFT_HA_CAUSE_NOT_PROMOTED, 0, NULL);
+}
+
+/* pgraft_init() ran where the first leader is. */
+static bool
+decide_first(Step *step)
+{
+	if (!step->in->server.managed || !step->status.own_term_committed ||
+		pgraft_ha_known_member(step->document, step->status.id) == NULL)
+		return false;
+	step->out->command.member = step->status.id;
+	return begin_epoch(step, PGRAFT_HA_CAUSE_FIRST, 0, NULL);
+}
+
+static bool
+detect_loss(Step *step)
+{
+	raft_id		primary = step->document->primary;
+	const PgraftPolicyPeer *contact = pgraft_policy_peer(step, primary);
+	struct raft_peer_status peer;
+
+	if (primary == step->status.id)
+		return detect_lost_role(step);
+	if (raft_peer_status(step->in->raft, primary, &peer) != RAFT_OK)
+		return begin_epoch(step, PGRAFT_HA_CAUSE_REMOVED, 0, NULL);
+
+	/* for a switchover it may restart as a standby first */
+	if (!peer.connected && step->document->phase != PGRAFT_HA_DRAINING)
+		return begin_epoch(step, PGRAFT_HA_CAUSE_DEAD, Max(contact->last_frame, contact->last_up), NULL);
+	return detect_silence(step, &peer);
+}
+
+/* The document takes this server for the primary, but it was restarted. */
+static bool
+detect_lost_role(Step *step)
+{
+	const PgraftPolicyServer *server = &step->in->server;
+
+	if (step->document->phase != PGRAFT_HA_STEADY)
+		return false;
+	if (!server->managed)
+		return begin_epoch(step, PGRAFT_HA_CAUSE_RESTARTED, 0, "the primary was started without HA mode");
+	return server->promoted_epoch != step->document->epoch && server->leased_epoch != step->document->epoch &&
+		pgraft_policy_is_due(step, step->policy->leading.phase_since + step->in->election_timeout) &&
+		begin_epoch(step, PGRAFT_HA_CAUSE_RESTARTED, 0, NULL);
+}
+
+static bool
+detect_silence(Step *step, const struct raft_peer_status *peer)
+{
+	const PgraftPolicy *policy = step->policy;
+	raft_time	election = step->in->election_timeout;
+	raft_time	patience = pgraft_policy_has_primary(step) ? pgraft_policy_failover_timeout(step) : 0;
+	raft_time	heard = Max(peer->last_contact, policy->leading.since);
+	raft_time	counted = heard;
+	raft_time	lost_at = heard + election;
+	int			cause = PGRAFT_HA_CAUSE_SILENT;
+
+	/*
+	 * It led, and its silence caused this election.  But this member may have
+	 * been cut off, so only as much of that silence counts as an election
+	 * proves.
+	 */
+	if (peer->id == policy->leading.silent_leader && heard == policy->leading.since)
+	{
+		heard = Min(heard, pgraft_policy_peer(step, peer->id)->last_frame);
+		lost_at = counted;
+		counted = Max(heard, counted - Min(counted, election));
+	}
+	counted = Max(counted, policy->awake_since);
+	if (patience == 0)
+		lost_at = Max(lost_at, policy->awake_since + election / 2);
+	else
+	{
+		raft_time	stalled_at = counted + Max(patience, pgraft_policy_stall_timeout(step));
+
+		lost_at = Max(counted, policy->primary_alive) + patience;
+		if (lost_at > stalled_at)
+		{
+			lost_at = stalled_at;
+			cause = PGRAFT_HA_CAUSE_WORKER_HANGS;
+		}
+	}
+	return pgraft_policy_is_due(step, lost_at) && others_can_choose(step) &&
+		begin_epoch(step, cause, heard, NULL);
+}
+
+/*
+ * An epoch that must wait for the silent primary's report would only send that server through
+ * crash recovery when it returns.
+ */
+static bool
+others_can_choose(const Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	uint32		alive[PGRAFT_HA_MAX_MEMBERS];
+	int			n = 0;
+	int			i;
+
+	if (!pgraft_policy_has_primary(step))
+		return true;
+	for (i = 0; i < document->n_members; i++)
+	{
+		uint32		id = document->members[i].id;
+
+		if (id != document->primary && pgraft_policy_answers(step, id))
+			alive[n++] = id;
+	}
+	return pgraft_ha_spare_members(document, alive, n) >= 0;
+}
+
+/* A member that has reported much to replay gets longer.  The target of a switchover has nothing. */
+static raft_time
+promotion_bound(const Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaMember *member = pgraft_ha_known_member(document, document->primary);
+	raft_time	bound = document->switchover_from != 0 ? HANDOVER_BOUND_MS : PROMOTION_BOUND_MS;
+
+	return step->policy->leading.phase_since + Max(bound, 5 * step->in->election_timeout) +
+		(raft_time) (member->replay_time / 1000 * REPLAY_PATIENCE);
+}
+
+/* Returns true.  worked_at: 0 = not known.  reason: NULL = that of the cause. */
+static bool
+begin_epoch(Step *step, int cause, raft_time worked_at, const char *reason)
+{
+	PgraftHaBeginEpochCommand *begin = &step->out->command.as.begin_epoch;
+
+	step->out->command.kind = PGRAFT_HA_BEGIN_EPOCH;
+	begin->cause = cause;
+	if (worked_at != 0 && pgraft_policy_has_primary(step))
+		begin->undetected_for = (int64) (step->now - worked_at) * 1000;
+	strlcpy(begin->reason, reason != NULL ? reason : pgraft_ha_cause_text(cause), sizeof(begin->reason));
+	return true;
+}
+
+bool
+pgraft_policy_decide_forgive(Step *step)
+{
+	const PgraftPolicyLeadership *leading = &step->policy->leading;
+
+	if (step->document->strikes == 0 || step->document->phase != PGRAFT_HA_STEADY ||
+		!pgraft_policy_is_due(step, Max(leading->strikes_since, leading->phase_since) + FORGIVE_MS))
+		return false;
+	step->out->command.kind = PGRAFT_HA_FORGIVE;
+	step->out->command.as.forgive.strikes = step->document->strikes;
+	return true;
+}
+
+/* The cluster goes by the settings of its primary. */
+bool
+pgraft_policy_decide_timeouts(Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftPolicyInput *in = step->in;
+	PgraftHaCommand *command = &step->out->command;
+
+	if (document->phase != PGRAFT_HA_STEADY || document->primary != step->status.id || !in->loaded ||
+		in->server.promoted_epoch != document->epoch ||
+		(document->failover_timeout == in->failover_timeout && document->stall_timeout == in->stall_timeout))
+		return false;
+	command->kind = PGRAFT_HA_TIMEOUTS;
+	command->member = step->status.id;
+	command->as.timeouts.failover_timeout = (uint32) in->failover_timeout;
+	command->as.timeouts.stall_timeout = (uint32) in->stall_timeout;
+	return true;
+}

@@ -1,0 +1,133 @@
+/*-------------------------------------------------------------------------
+ *
+ * leadership.c
+ *	  What a leader remembers of its term, and when it transfers the leadership.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/leadership.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+#define TRANSFER_RETRY_MS 30000 /* leadership to the primary, tried again */
+
+static void begin_leading(Step *step);
+static bool lacks_lease(Step *step);
+static bool primary_should_lead(Step *step);
+
+void
+pgraft_policy_watch_leadership(Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	PgraftPolicyLeadership *leading = &step->policy->leading;
+
+	if (step->status.state != RAFT_LEADER)
+	{
+		leading->term = 0;
+		if (step->status.leader != 0)
+			step->policy->last_leader = step->status.leader;
+		return;
+	}
+	if (leading->term != step->status.term)
+		begin_leading(step);
+	if (document->switchover_from == 0)
+		leading->switchover = 0;
+	else if (leading->switchover != document->switchover_serial)
+	{
+		leading->switchover = document->switchover_serial;
+		leading->switchover_since = step->now;
+	}
+	if (leading->strikes != document->strikes)
+	{
+		leading->strikes = document->strikes;
+		leading->strikes_since = step->now;
+	}
+	if (leading->phase_since == 0 || leading->phase != document->phase || leading->epoch != document->epoch)
+	{
+		leading->phase = document->phase;
+		leading->epoch = document->epoch;
+		leading->phase_since = step->now;
+	}
+}
+
+/*
+ * A handover goes from a leader that was just heard; an election does not.  But a leader
+ * whose heartbeats were late may have voted in that election: it is not silent.  One whose
+ * connection broke may have been restarted since.
+ */
+static void
+begin_leading(Step *step)
+{
+	PgraftPolicy *policy = step->policy;
+	const PgraftPolicyPeer *last = pgraft_policy_peer(step, policy->last_leader);
+	raft_time	half = step->in->election_timeout / 2;
+
+	memset(&policy->leading, 0, sizeof(policy->leading));
+	policy->leading.term = step->status.term;
+	policy->leading.since = step->now;
+	if (step->now - step->status.leader_contact >= half &&
+		(step->now - last->last_frame >= half || last->last_up >= step->status.leader_contact))
+		policy->leading.silent_leader = last->id;
+	policy->last_leader = step->status.id;
+}
+
+void
+pgraft_policy_move_leadership(Step *step)
+{
+	if (step->document->phase != PGRAFT_HA_STEADY || step->status.transfer_target != 0 ||
+		!step->status.own_term_committed)
+		return;
+	if (step->document->primary == step->status.id)
+		step->out->transfers = lacks_lease(step);
+	else if (primary_should_lead(step))
+	{
+		step->policy->leading.transferred_at = step->now;
+		step->out->transfers = true;
+		step->out->transfer_target = step->document->primary;
+	}
+}
+
+/*
+ * A leader that gave up handing over has no lease for the rest of its term: the
+ * word that it sent may arrive at any time.  When it becomes the primary itself,
+ * it could never work.  As a follower it gets a lease by asking; later it gets
+ * the leadership back, in a new term.
+ */
+static bool
+lacks_lease(Step *step)
+{
+	raft_time	half = step->in->election_timeout / 2;
+
+	return step->status.lease_until == 0 && step->now - step->status.quorum_contact < half &&
+		pgraft_policy_is_due(step, step->policy->leading.since + half);
+}
+
+/*
+ * With both in one place a failure of either costs one detection, not two.  But there is no
+ * leader, and so no lease, until the primary's disk has recorded its vote.
+ */
+static bool
+primary_should_lead(Step *step)
+{
+	const PgraftPolicyLeadership *leading = &step->policy->leading;
+	raft_id		primary = step->document->primary;
+	const PgraftPolicyHeard *heard = pgraft_policy_heard(step, primary);
+	const struct raft_member *member = raft_config_find(raft_get_config(step->in->raft), primary);
+	raft_time	calm = leading->phase_since + 2 * step->in->election_timeout;
+	struct raft_peer_status peer;
+
+	if (leading->transferred_at != 0)
+		calm = Max(calm, leading->transferred_at + TRANSFER_RETRY_MS);
+	if (heard != NULL && heard->ailed_at != 0)
+		calm = Max(calm, heard->ailed_at + TRANSFER_RETRY_MS);
+	return !step->document->paused && !step->in->log_is_full && pgraft_policy_is_due(step, calm) &&
+		member != NULL && member->role == RAFT_VOTER &&
+		raft_peer_status(step->in->raft, primary, &peer) == RAFT_OK && peer.connected &&
+		peer.progress == RAFT_PROGRESS_REPLICATE && peer.match_index == step->status.last_index &&
+		step->now - peer.last_contact < step->in->election_timeout / 2;
+}

@@ -1,0 +1,152 @@
+/*-------------------------------------------------------------------------
+ *
+ * lease.c
+ *	  The lease: until when this server, as the primary, may work without hearing more
+ *	  of the cluster.
+ *
+ * A lease is shorter than half of the smallest election timeout of any member, because no other
+ * leader is elected sooner after a member last heard of its leader.  Patience with a silent
+ * primary comes from waiting (sessions.c), never from a longer lease.  It counts
+ *
+ *	as leader		from the moment at which the newest round that a quorum has
+ *					answered was sent
+ *	as follower		from the moment at which it asked the leader a question that the
+ *					leader has answered: up to where the log is committed, which must be
+ *					applied here.  That it hears the leader alone proves nothing: the
+ *					leader may not hear it, and have chosen another primary.
+ *
+ * The engine's clock stands still while the machine is suspended.  So after a pause only
+ * leases count that began later.  No acknowledged transaction depends on any of this
+ * (src/hooks/receiver.c); what clients of a deposed primary still read does.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/lease.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+#define DRIFT_PERCENT 1			/* clocks of two machines may differ by that
+								 * much */
+
+static bool is_promoted_primary(const Step *step);
+static raft_time shortest_timeout(const Step *step);
+static int64 lease_as_leader(Step *step, raft_time timeout);
+static int64 lease_as_follower(Step *step, raft_time timeout);
+
+void
+pgraft_policy_renew_lease(Step *step)
+{
+	const PgraftPolicyInput *in = step->in;
+	PgraftPolicyLease *lease = &step->policy->lease;
+	raft_time	half = in->election_timeout / 2;
+	raft_time	timeout;
+
+	if (lease->last_step != 0 && in->boottime - lease->last_step > (int64) half * 1000)
+		lease->untrusted_until = in->clock + half;
+	lease->last_step = in->boottime;
+
+	/* without a connected majority nothing can be confirmed */
+	if (!is_promoted_primary(step) || step->out->resignation != PGRAFT_RESIGNATION_NONE ||
+		!pgraft_policy_is_majority(step, CONNECTED_WITH_SELF))
+	{
+		step->out->ends_lease = true;
+		return;
+	}
+	timeout = shortest_timeout(step);
+	step->out->lease_until = step->status.state == RAFT_LEADER ? lease_as_leader(step, timeout) :
+		lease_as_follower(step, timeout);
+	(void) pgraft_policy_is_due(step, step->now + Min(in->heartbeat_interval, timeout / 3));
+}
+
+/* The epoch may know this server by another promotion than the one that it runs. */
+static bool
+is_promoted_primary(const Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaEpoch *entry;
+
+	if (!step->in->loaded || !pgraft_policy_has_primary(step) || document->primary != step->status.id ||
+		step->in->server.promoted_epoch != document->epoch)
+		return false;
+	entry = pgraft_ha_find_epoch(document, document->epoch);
+	return entry != NULL && entry->tag == step->in->server.promoted_tag;
+}
+
+/* A member tells its timeout before it answers anything.  One of an older release does not. */
+static raft_time
+shortest_timeout(const Step *step)
+{
+	raft_time	timeout = step->in->election_timeout;
+	int			i;
+
+	for (i = 0; i < step->in->n_peers; i++)
+	{
+		if (step->in->peers[i].election_timeout != 0)
+			timeout = Min(timeout, step->in->peers[i].election_timeout);
+	}
+	return timeout;
+}
+
+/* Returns the end of a leader's lease; 0 = it has none. */
+static int64
+lease_as_leader(Step *step, raft_time timeout)
+{
+	const struct raft_status *status = &step->status;
+	PgraftPolicyLease *lease = &step->policy->lease;
+	raft_time	surplus = (step->in->election_timeout - timeout + 1) / 2;
+
+	lease->confirmed_at = lease->answered_at = 0;
+	lease->asked = 0;
+
+	/* what an earlier leader has committed must be known here */
+	if (!status->own_term_committed || status->applied_index < status->commit_index ||
+		status->lease_until <= step->in->clock + surplus || status->lease_until <= lease->untrusted_until)
+		return 0;
+	return step->in->boottime + (int64) (status->lease_until - surplus - step->in->clock) * 1000;
+}
+
+/* Asks the leader if that is due.  Returns the end of a follower's lease; 0 = it has none. */
+static int64
+lease_as_follower(Step *step, raft_time timeout)
+{
+	const struct raft_status *status = &step->status;
+	PgraftPolicyLease *lease = &step->policy->lease;
+	int64		now = step->in->boottime;
+	int64		length = (int64) timeout * 1000 / 2 / 100 * (100 - DRIFT_PERCENT);
+	int64		interval = (int64) Min(step->in->heartbeat_interval, timeout / 3) * 1000;
+	bool		due = lease->asked == 0 ? now - lease->asked_at >= interval :
+		lease->asked != status->leader || lease->asked_term != status->term ||
+		now - lease->asked_at >= length;
+
+	if (lease->answered_at != 0 && status->applied_index >= lease->answered_index)
+	{
+		lease->confirmed_at = Max(lease->confirmed_at, lease->answered_at);
+		lease->answered_at = 0;
+	}
+	if (due && status->leader != 0)
+	{
+		lease->asked = status->leader;
+		lease->asked_term = status->term;
+		lease->asked_at = now;
+		step->out->asks_leader = true;
+	}
+	return lease->confirmed_at != 0 && lease->confirmed_at + length > now ? lease->confirmed_at + length : 0;
+}
+
+void
+pgraft_policy_lease_answered(PgraftPolicy *policy, bool good, raft_index index)
+{
+	PgraftPolicyLease *lease = &policy->lease;
+
+	if (lease->asked != 0 && good)
+	{
+		lease->answered_at = lease->asked_at;
+		lease->answered_index = index;
+	}
+	lease->asked = 0;
+}

@@ -1,0 +1,92 @@
+/*-------------------------------------------------------------------------
+ *
+ * outage.c
+ *	  For how long clients had no primary.
+ *
+ * The history adds the time that the leader took to notice a loss to the time that the promoted
+ * server has known of it.  That is too little if this server was down meanwhile, or if there was
+ * no majority.  So each member remembers when a primary last seemed to work.  A member that was
+ * cut off has an older time than others, so all take the newest one from the pulses.  After the
+ * promotion the leader corrects the history.  If all members were down, nobody knows.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/outage.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+#define CORRECTION_MS 500		/* a smaller error is not worth a log entry */
+
+static void note_contact(Step *step);
+
+void
+pgraft_policy_watch_outage(Step *step)
+{
+	PgraftPolicy *policy = step->policy;
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(step->document, step->document->epoch);
+
+	if (!step->in->loaded || entry == NULL)
+		return;
+	if (!pgraft_policy_has_primary(step))
+	{
+		raft_time	undetected = (raft_time) (entry->duration / 1000);
+
+		if (!policy->is_vacant && policy->worked_at != 0 && undetected < step->now)
+			policy->worked_at = Min(policy->worked_at, step->now - undetected);
+		policy->is_vacant = true;
+		return;
+	}
+	if (policy->is_vacant)
+	{
+		policy->is_vacant = false;
+		policy->outage_epoch = entry->epoch;
+		policy->outage = policy->worked_at != 0 ? step->now - policy->worked_at : 0;
+		policy->worked_at = step->now;
+	}
+	note_contact(step);
+}
+
+/*
+ * A leader that begins no epoch vouches for the primary.  After a gap that holds only once it
+ * has had the time to notice a loss.
+ */
+static void
+note_contact(Step *step)
+{
+	PgraftPolicy *policy = step->policy;
+	raft_time	gap = 2 * step->in->election_timeout;
+	raft_time	contact = step->status.state == RAFT_LEADER ? step->status.quorum_contact :
+		step->status.leader_contact;
+
+	if (contact <= policy->contact_at)
+		return;
+	if (contact - policy->contact_at > gap)
+		policy->contact_since = contact;
+	policy->contact_at = contact;
+	if (contact <= policy->worked_at + gap)
+		policy->worked_at = Max(policy->worked_at, contact);
+	else if (contact - policy->contact_since >= gap + pgraft_policy_failover_timeout(step))
+		policy->worked_at = contact;
+	else if (step->in->server.leased_epoch == step->document->epoch &&
+			 step->document->primary == step->status.id)
+		policy->worked_at = contact;
+}
+
+bool
+pgraft_policy_decide_outage(Step *step)
+{
+	const PgraftPolicy *policy = step->policy;
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(step->document, step->document->epoch);
+
+	if (step->document->phase != PGRAFT_HA_STEADY || policy->outage_epoch != step->document->epoch ||
+		policy->outage < (raft_time) (entry->duration / 1000) + CORRECTION_MS)
+		return false;
+	step->out->command.kind = PGRAFT_HA_OUTAGE;
+	step->out->command.as.outage.duration = (int64) policy->outage * 1000;
+	return true;
+}

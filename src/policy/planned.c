@@ -1,0 +1,203 @@
+/*-------------------------------------------------------------------------
+ *
+ * planned.c
+ *	  What the leader does about changes that somebody has planned: it begins scheduled
+ *	  switchovers, aborts those that take too long, stops waiting for a chosen member, and
+ *	  forgets removed ones.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/planned.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+#define FORCED_MS 10000			/* a member that was forced must have reported
+								 * by then */
+#define HANDOVER_MS 2000		/* from the old primary's last word to the
+								 * next */
+#define SCHEDULE_LATE_MS (5 * 60 * 1000)	/* later than that it does not
+											 * begin */
+
+static bool decide_chosen(Step *step);
+static bool decide_lag(Step *step);
+static bool somebody_may_report(const Step *step);
+static bool decide_schedule(Step *step);
+static bool decide_switchover(Step *step);
+static raft_time give_up_at(const Step *step, raft_id target, raft_time bound);
+static bool decide_forget(Step *step);
+
+bool
+pgraft_policy_decide_planned(Step *step)
+{
+	return step->document->phase != PGRAFT_HA_NONE &&
+		(decide_chosen(step) || decide_lag(step) || decide_schedule(step) || decide_switchover(step) ||
+		 decide_forget(step));
+}
+
+/*
+ * Stops waiting for the report of a member that an operator or a sick primary has chosen.  The
+ * next epoch is an ordinary one, so the primary that worked before may come back.
+ */
+static bool
+decide_chosen(Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	PgraftHaBeginEpochCommand *begin = &step->out->command.as.begin_epoch;
+	raft_time	since = step->policy->leading.phase_since;
+	bool		forced = document->force_target != 0;
+	raft_id		chosen = forced ? document->force_target : document->successor;
+	raft_time	bound = since + (forced ? FORCED_MS : HANDOVER_MS);
+
+	if (document->phase != PGRAFT_HA_SEALING || chosen == 0 ||
+		!pgraft_policy_is_due(step, Max(since + 2 * step->in->election_timeout,
+										give_up_at(step, chosen, bound))))
+		return false;
+	step->out->command.kind = PGRAFT_HA_BEGIN_EPOCH;
+	begin->forced = true;		/* also while paused: there is no primary now */
+	begin->cause = PGRAFT_HA_CAUSE_NOT_PROMOTED;
+	strlcpy(begin->reason, forced ? "the member that an operator chose did not report" :
+			"the successor of a sick primary did not take over", sizeof(begin->reason));
+	return true;
+}
+
+/*
+ * Mode async: takes the best member that has reported, although the reports do not suffice.
+ * Members whose processes are there get a while to report.  One of them may be the old
+ * primary, with which nothing is lost.
+ */
+static bool
+decide_lag(Step *step)
+{
+	raft_time	election = step->in->election_timeout;
+	uint64		lag;
+
+	if (pgraft_ha_choose_lagged(step->document, &lag) == 0 ||
+		!pgraft_policy_is_due(step, step->policy->leading.phase_since +
+							  (somebody_may_report(step) ? 3 * election : election / 2)))
+		return false;
+	step->out->command.kind = PGRAFT_HA_ACCEPT_LAG;
+	return true;
+}
+
+static bool
+somebody_may_report(const Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		struct raft_peer_status peer;
+
+		if (member->reported || member->state == PGRAFT_HA_MEMBER_REWIND ||
+			member->state == PGRAFT_HA_MEMBER_RECLONE)
+			continue;
+		if (member->id == step->status.id ? step->in->server.managed :
+			raft_peer_status(step->in->raft, member->id, &peer) == RAFT_OK && peer.connected)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * A switchover whose time has come.  Nobody expects one long afterwards, and one
+ * that cannot begin is not tried again and again.
+ */
+static bool
+decide_schedule(Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	PgraftHaCommand *command = &step->out->command;
+	PgraftHaDocument copy;
+	const char *why = "the cluster is paused";
+	int64		wait = document->scheduled_at - step->in->date;
+
+	if (document->scheduled_at == 0 ||
+		(wait > 0 && !pgraft_policy_is_due(step, step->now + (raft_time) (wait / 1000 + 1))))
+		return false;
+	command->kind = PGRAFT_HA_SWITCHOVER;
+	command->member = document->scheduled_target;
+	command->as.switchover.patience = PGRAFT_HA_SWITCHOVER_PATIENCE;
+	command->as.switchover.serial = document->switchover_serial;
+	copy = *document;
+	if (wait < -(int64) SCHEDULE_LATE_MS * 1000)
+		why = "the cluster had no leader at the scheduled time";
+	else if (!document->paused && pgraft_ha_document_apply(&copy, command, &why) == PGRAFT_HA_DONE)
+		return true;
+	command->kind = PGRAFT_HA_CANCEL_SCHEDULE;
+	step->out->remark = why;
+	return true;
+}
+
+/*
+ * Aborts a switchover.  Once the primary has stopped there is none, and the
+ * target has little to do: much less patience is due then.
+ */
+static bool
+decide_switchover(Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftPolicyLeadership *leading = &step->policy->leading;
+	PgraftHaSwitchoverAbortCommand *given_up = &step->out->command.as.switchover_abort;
+	raft_time	bound;
+
+	if (document->switchover_from == 0)
+		return false;
+	if (document->phase == PGRAFT_HA_DRAINING)
+		bound = leading->switchover_since + (raft_time) (document->switchover_patience / 1000);
+	else if (document->phase == PGRAFT_HA_SEALING)
+		bound = give_up_at(step, document->switchover_target,
+						   leading->phase_since + Max(HANDOVER_MS, 2 * step->in->election_timeout));
+	else
+		return false;
+	if (!pgraft_policy_is_due(step, bound))
+		return false;
+	step->out->command.kind = PGRAFT_HA_SWITCHOVER_ABORT;
+	strlcpy(given_up->reason, document->phase == PGRAFT_HA_DRAINING ?
+			"the primary was not ready to hand over in time" : "the target did not take over in time",
+			sizeof(given_up->reason));
+	return true;
+}
+
+/* Returns `bound`, or the earlier moment at which the target counts as lost unless it is heard. */
+static raft_time
+give_up_at(const Step *step, raft_id target, raft_time bound)
+{
+	struct raft_peer_status peer;
+
+	if (target == 0 || target == step->status.id)
+		return bound;
+	if (raft_peer_status(step->in->raft, target, &peer) != RAFT_OK || !peer.connected)
+		return step->now;
+	return Min(bound, Max(peer.last_contact, step->policy->leading.since) + step->in->election_timeout);
+}
+
+/* A member that was removed from the cluster is no data member either. */
+static bool
+decide_forget(Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const struct raft_config *config = raft_get_config(step->in->raft);
+	int			i;
+
+	if (!raft_config_committed(step->in->raft))
+		return false;
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+
+		if (member->id == document->primary || raft_config_find(config, member->id) != NULL)
+			continue;
+		step->out->command.kind = PGRAFT_HA_FORGET;
+		step->out->command.member = member->id;
+		step->out->command.incarnation = member->incarnation;
+		return true;
+	}
+	return false;
+}

@@ -1,0 +1,160 @@
+/*-------------------------------------------------------------------------
+ *
+ * resign.c
+ *	  A primary that has been sick for the stall timeout resigns, if a healthy member
+ *	  has every acknowledged commit.  Otherwise it stays.
+ *
+ * The primary decides this itself, because only it knows what it has acknowledged.  That number
+ * grows while it works, so it first stops for a trial: it is fenced and acknowledges nothing, and
+ * its sessions wait.  If a member then has everything, the resignation is final and is proposed
+ * until the epoch has ended.  If none has within a moment, the primary continues.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/resign.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+#define SAMPLE_MS 1000			/* a successor must be as close for a trial */
+#define TRIAL_LEAST_MS (PULSE_MS + 50)	/* for a new pulse of each member */
+#define TRIAL_MOST_MS 1500
+
+static void sample_acknowledged(Step *step);
+static bool may_resign(const Step *step, Ailment ailment);
+static int	continue_trial(Step *step, Ailment ailment);
+static raft_id find_successor(const Step *step, uint64 acknowledged_lsn);
+static bool is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b);
+
+bool
+pgraft_policy_decide_resign(Step *step)
+{
+	PgraftPolicy *policy = step->policy;
+	const PgraftHaDocument *document = step->document;
+	const PgraftPolicyServer *server = &step->in->server;
+	PgraftPolicyActions *out = step->out;
+	Ailment		ailment;
+
+	if (server->resignation == PGRAFT_RESIGNATION_FINAL)
+		out->resignation = PGRAFT_RESIGNATION_FINAL;
+	if (!step->in->loaded || !pgraft_policy_has_primary(step) || document->primary != step->status.id ||
+		Max(server->promoted_epoch, server->leased_epoch) != document->epoch)
+		return false;
+	sample_acknowledged(step);
+	ailment = pgraft_policy_ailment_of(step, step->status.id);
+	if (server->resignation != PGRAFT_RESIGNATION_FINAL && may_resign(step, ailment))
+	{
+		/* commits without standbys would leave no member that can take over */
+		out->keeps_standbys = (ailment.cause == PGRAFT_HA_CAUSE_UNREACHABLE ||
+							   ailment.cause == PGRAFT_HA_CAUSE_POSTMASTER_HANGS) &&
+			find_successor(step, server->acknowledged_lsn) != 0;
+		out->resignation = continue_trial(step, ailment);
+	}
+	if (out->resignation != PGRAFT_RESIGNATION_FINAL)
+		return false;
+	out->command.kind = PGRAFT_HA_RESIGN;
+	out->command.member = step->status.id;
+	out->command.as.resign = policy->resignation;
+	out->command.as.resign.acknowledged_lsn = server->acknowledged_lsn;
+
+	/* an earlier process has resigned, and its reason is gone with it */
+	if (policy->resignation.ailment == PGRAFT_HA_CAUSE_NONE)
+		out->command.as.resign.ailment = ailment.cause != PGRAFT_HA_CAUSE_NONE ? ailment.cause :
+			PGRAFT_HA_CAUSE_DISK_HANGS;
+	else
+		out->command.as.resign.sick_for += (int64) (step->now - policy->trial_at) * 1000;
+	return true;
+}
+
+static void
+sample_acknowledged(Step *step)
+{
+	PgraftPolicy *policy = step->policy;
+
+	if (step->now - policy->sampled_at < SAMPLE_MS)
+		return;
+	policy->sampled_at = step->now;
+	policy->earlier_lsn = policy->later_lsn;
+	policy->later_lsn = step->in->server.acknowledged_lsn;
+}
+
+/* A server with a broken disk or postmaster does not come back, so the others must do without it. */
+static bool
+may_resign(const Step *step, Ailment ailment)
+{
+	return ailment.cause != PGRAFT_HA_CAUSE_NONE && step->document->level >= PGRAFT_SINCE_PATIENCE &&
+		!step->document->paused && step->status.leader != 0 &&
+		pgraft_policy_is_majority(step, ailment.cause == PGRAFT_HA_CAUSE_UNREACHABLE ? CONNECTED_WITH_SELF :
+								  CONNECTED_WITHOUT_SELF);
+}
+
+/* Returns the PgraftResignation of this step. */
+static int
+continue_trial(Step *step, Ailment ailment)
+{
+	PgraftPolicy *policy = step->policy;
+	raft_time	timeout = pgraft_policy_stall_timeout(step);
+	raft_id		successor;
+
+	if (step->in->server.resignation == PGRAFT_RESIGNATION_NONE)
+	{
+		if (!pgraft_policy_is_due(step, step->now + timeout - Min(timeout, ailment.lasted)) ||
+			(policy->trial_at != 0 && step->now < policy->trial_at + TRIAL_MOST_MS + timeout) ||
+			find_successor(step, policy->earlier_lsn) == 0)
+			return PGRAFT_RESIGNATION_NONE;
+		policy->trial_at = step->now;
+		policy->resignation.ailment = ailment.cause;
+		policy->resignation.sick_for = (int64) ailment.lasted * 1000;
+	}
+	if (!pgraft_policy_is_due(step, policy->trial_at + TRIAL_LEAST_MS))
+		return PGRAFT_RESIGNATION_TRIAL;
+	if (policy->trial_at == 0 || pgraft_policy_is_due(step, policy->trial_at + TRIAL_MOST_MS))
+		return PGRAFT_RESIGNATION_NONE;
+	successor = find_successor(step, step->in->server.acknowledged_lsn);
+	policy->resignation.successor = successor;
+	return successor != 0 ? PGRAFT_RESIGNATION_FINAL : PGRAFT_RESIGNATION_TRIAL;
+}
+
+/* Returns the best healthy member whose last pulse shows all commits up to there; 0 = none. */
+static raft_id
+find_successor(const Step *step, uint64 acknowledged_lsn)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaMember *best = NULL;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		const PgraftPolicyHeard *heard = pgraft_policy_heard(step, member->id);
+
+		if (member->id == step->status.id || !pgraft_policy_is_fresh(step, heard) ||
+			member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
+			(!pgraft_ha_may_lead(document, member) && member->id != document->switchover_target) ||
+			pgraft_policy_ailment_of(step, member->id).cause != PGRAFT_HA_CAUSE_NONE ||
+			!pgraft_ha_has_acknowledged(document, acknowledged_lsn, heard->pulse.wal_epoch,
+										heard->pulse.wal_lsn))
+			continue;
+		if (member->id == document->switchover_target)
+			return member->id;
+		if (best == NULL || is_preferred(step, member, best))
+			best = member;
+	}
+	return best != NULL ? best->id : 0;
+}
+
+/* More WAL comes before priority: a standby that has more than its primary must be rewound. */
+static bool
+is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b)
+{
+	uint64		has_a = pgraft_policy_heard(step, a->id)->pulse.wal_lsn;
+	uint64		has_b = pgraft_policy_heard(step, b->id)->pulse.wal_lsn;
+
+	if (a->delayed != b->delayed)
+		return b->delayed;
+	return has_a != has_b ? has_a > has_b : a->priority > b->priority;
+}

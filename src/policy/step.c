@@ -1,0 +1,122 @@
+/*-------------------------------------------------------------------------
+ *
+ * step.c
+ *	  One step of the policy on one member.
+ *
+ * A step proposes at most one command, and changes nothing else in the cluster.  Who becomes the
+ * primary follows from the document, on every member alike.  So a leader that is deposed in the
+ * middle leaves nothing undone, and a proposal that comes too late changes nothing.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/step.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+static void notice_own_pause(Step *step);
+static bool decide(Step *step);
+static bool is_repetition(Step *step);
+
+void
+pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftPolicyActions *actions)
+{
+	Step		step;
+
+	memset(actions, 0, sizeof(*actions));
+	step.policy = policy;
+	step.in = input;
+	step.out = actions;
+	step.document = input->document;
+	step.now = input->now;
+	raft_status(input->raft, &step.status);
+	actions->command.epoch = step.document->epoch;
+	actions->command.time = input->date;
+
+	notice_own_pause(&step);
+	pgraft_policy_watch_leadership(&step);
+	pgraft_policy_observe_self(&step);
+	pgraft_policy_watch_outage(&step);
+	if (decide(&step))
+		actions->proposes = !is_repetition(&step);
+	else if (policy->leading.term != 0)
+		pgraft_policy_move_leadership(&step);
+	pgraft_policy_renew_lease(&step);
+	pgraft_policy_judge_sessions(&step);
+	pgraft_policy_pulse(&step);
+}
+
+/*
+ * A member that did not run cannot know who was silent or stuck meanwhile.  Steps are asked for
+ * a little less often than heartbeats may come, so that they wake no idle member.
+ */
+static void
+notice_own_pause(Step *step)
+{
+	PgraftPolicy *policy = step->policy;
+	raft_time	interval = step->in->election_timeout * 2 / 5;
+
+	if (policy->last_step == 0 || step->now - policy->last_step > interval + Max(interval / 4, PULSE_MS))
+		policy->awake_since = step->now;
+	policy->last_step = step->now;
+	step->out->next_step = step->now + Min(interval, 2 * PULSE_MS);
+}
+
+/* In the order of urgency. */
+static bool
+decide(Step *step)
+{
+	bool		leads = step->policy->leading.term != 0;
+
+	if (pgraft_policy_decide_resign(step))
+		return true;
+	if (leads && (pgraft_policy_decide_failover(step) || pgraft_policy_decide_planned(step)))
+		return true;
+	if (step->document->level < PGRAFT_SINCE_PATIENCE)
+		return false;
+	if (leads && (pgraft_policy_decide_ailment(step) || pgraft_policy_decide_outage(step) ||
+				  pgraft_policy_decide_forgive(step)))
+		return true;
+	return pgraft_policy_decide_timeouts(step);
+}
+
+/*
+ * A command is proposed once for each state of the document and each leader: that leader will
+ * apply or refuse it.  Other changes of the document, as of the primary's position each second,
+ * are no reason to repeat it.  A command that was sent to the leader may have been lost.
+ */
+static bool
+is_repetition(Step *step)
+{
+	PgraftPolicyProposal *last = &step->policy->proposed;
+	const PgraftHaCommand *command = &step->out->command;
+	const PgraftHaDocument *document = step->document;
+	raft_time	patience = step->status.state == RAFT_LEADER ? 2 * step->in->election_timeout :
+		step->in->election_timeout / 2;
+
+	if (last->kind == command->kind && last->member == command->member &&
+		last->phase == document->phase && last->epoch == document->epoch &&
+		last->switchover == document->switchover_serial && last->term == step->status.term &&
+		!pgraft_policy_is_due(step, last->at + patience))
+		return true;
+	last->kind = command->kind;
+	last->member = command->member;
+	last->phase = document->phase;
+	last->epoch = document->epoch;
+	last->switchover = document->switchover_serial;
+	last->term = step->status.term;
+	last->at = step->now;
+	return false;
+}
+
+void
+pgraft_policy_not_sent(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftPolicyActions *actions)
+{
+	if (actions->proposes)
+		policy->proposed.kind = 0;
+	actions->next_step = Min(actions->next_step, input->now + input->heartbeat_interval);
+}

@@ -1,0 +1,108 @@
+/*-------------------------------------------------------------------------
+ *
+ * hang_up.c
+ *	  Ends the connections of sessions that are stuck on a primary that has been replaced.
+ *
+ * A session that waits for a hung disk reacts to no signal, and "pgraft ha" may wait for that disk,
+ * too.  The kernel keeps the connection alive, so the client would never look for the new primary.
+ * The consensus worker therefore takes a copy of the session's socket and shuts it down.  That
+ * needs Linux 5.6 and the right to trace the process.  Without them the client has to time out.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/worker/hang_up.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "libpq/pqcomm.h"
+#include "miscadmin.h"
+#include "postmaster/postmaster.h"
+#include "storage/proc.h"
+
+#include "pgraft/compat.h"
+
+#include "internal.h"
+
+#define LOOK_MS 200
+#define MAX_DESCRIPTOR 64		/* a session gets its socket before its files */
+
+static void hang_up(int pid);
+static bool is_client_socket(int fd);
+
+/* Only on a server whose disk hangs: elsewhere "pgraft ha" ends sessions with a message. */
+void
+pgraft_hang_up_stuck_clients(raft_time now)
+{
+	static raft_time looked = 0;
+	uint32		i;
+
+	if (pg_atomic_read_u32(&pgraft_ha_shared->ailment) != PGRAFT_HA_CAUSE_DISK_HANGS ||
+		pg_atomic_read_u32(&pgraft_ha_shared->superseded) == 0 || now - looked < LOOK_MS)
+		return;
+	looked = now;
+	for (i = 0; i < ProcGlobal->allProcCount; i++)
+	{
+		const PGPROC *process = &ProcGlobal->allProcs[i];
+		uint32		wait_class = process->wait_event_info & 0xFF000000;
+		int			pid = process->pid;
+
+		/*
+		 * a session that waits for its client gets an error at its next
+		 * statement
+		 */
+		if (pid != 0 && OidIsValid(process->databaseId) && wait_class != 0 && wait_class != PG_WAIT_CLIENT)
+			hang_up(pid);
+	}
+}
+
+static void
+hang_up(int pid)
+{
+#ifdef SYS_pidfd_getfd
+	int			process = (int) syscall(SYS_pidfd_open, pid, 0);
+	int			number;
+
+	for (number = STDERR_FILENO + 1; process >= 0 && number < MAX_DESCRIPTOR; number++)
+	{
+		int			fd = (int) syscall(SYS_pidfd_getfd, process, number, 0);
+
+		if (fd < 0)
+			continue;
+		if (is_client_socket(fd))
+		{
+			(void) shutdown(fd, SHUT_RDWR);
+			number = MAX_DESCRIPTOR;
+		}
+		close(fd);
+	}
+	if (process >= 0)
+		close(process);
+#endif
+	(void) kill(pid, SIGTERM);
+}
+
+static bool
+is_client_socket(int fd)
+{
+	struct sockaddr_storage own;
+	socklen_t	length = sizeof(own) - 1;
+
+	memset(&own, 0, sizeof(own));
+	if (getsockname(fd, (struct sockaddr *) &own, &length) != 0)
+		return false;
+	if (own.ss_family == AF_UNIX)
+		return strstr(((struct sockaddr_un *) &own)->sun_path + 1, ".s.PGSQL.") != NULL;
+
+	/* the port is at the same place in both families */
+	return (own.ss_family == AF_INET || own.ss_family == AF_INET6) &&
+		ntohs(((struct sockaddr_in *) &own)->sin_port) == PostPortNumber;
+}

@@ -1,0 +1,279 @@
+/*-------------------------------------------------------------------------
+ *
+ * policy_host.c
+ *	  Runs the policy of HA mode (src/policy) once per turn, and carries out its actions.
+ *
+ * Nothing else raises the fence, so a worker that is stopped or starved closes it by doing nothing.
+ * A witness runs the policy, too: it may lead, and it probes ports.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/worker/policy_host.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "pgraft/question.h"
+#include "pgraft/settings.h"
+
+#include "internal.h"
+
+#define LOOK_AGAIN_MS 3600000
+
+static void observe(PgraftNode *node);
+static void carry_out_lease(PgraftNode *node, const struct raft_status *status);
+static void raise_fence(uint64 until, uint64 epoch);
+static void publish_conclusions(void);
+static bool propose(PgraftNode *node, const struct raft_status *status);
+static void log_command(PgraftNode *node, const PgraftHaCommand *command);
+static bool transfer(PgraftNode *node);
+static void send_pulse(PgraftNode *node);
+
+static PgraftPolicy policy;
+static PgraftPolicyInput input;
+static PgraftPolicyActions actions;
+static PgraftQuestion question; /* for the lease, as a follower */
+static raft_time next_look = 0;
+
+void
+pgraft_ha_step(PgraftNode *node)
+{
+	struct raft_status status;
+
+	next_look = node->now + LOOK_AGAIN_MS;
+	if (node->raft == NULL || node->installing ||
+		(pgraft_ha_shared == NULL && pgraft_ha_state_document()->changes == 0))
+		return;
+	raft_status(node->raft, &status);
+	pgraft_ha_state_obey();
+	next_look = pgraft_ha_catch_up(node, &status);
+	observe(node);
+	pgraft_policy_step(&policy, &input, &actions);
+	if (pgraft_ha_shared != NULL)
+	{
+		publish_conclusions();
+		carry_out_lease(node, &status);
+		pgraft_hang_up_stuck_clients(node->now);
+	}
+	if ((actions.proposes && !propose(node, &status)) || (actions.transfers && !transfer(node)))
+		pgraft_policy_not_sent(&policy, &input, &actions);
+	pgraft_prober_hurry(actions.alarmed);
+	if (actions.sends_pulse)
+		send_pulse(node);
+	next_look = Min(next_look, actions.next_step);
+}
+
+/* Until then the loop may sleep, as far as HA mode is concerned. */
+raft_time
+pgraft_ha_deadline(void)
+{
+	return next_look;
+}
+
+static void
+observe(PgraftNode *node)
+{
+	const struct raft_config *config = raft_get_config(node->raft);
+	int			i;
+
+	input.now = node->now;
+	input.boottime = pgraft_boottime_us();
+	input.clock = pgraft_monotonic_ms();
+	input.date = pgraft_unix_us();
+	input.raft = node->raft;
+	input.document = pgraft_ha_state_document();
+	input.loaded = node->state == PGRAFT_WORKER_RUNNING && pgraft_ha_is_caught_up();
+	input.log_is_full = node->disk_full;
+	input.election_timeout = (raft_time) pgraft_election_timeout;
+	input.heartbeat_interval = (raft_time) pgraft_heartbeat_interval;
+	input.failover_timeout = (raft_time) pgraft_failover_timeout;
+	input.stall_timeout = (raft_time) pgraft_stall_timeout;
+	if (pgraft_ha_shared != NULL)
+		pgraft_observe_server(&input.server, node->now, actions.alarmed);
+	input.n_peers = 0;
+	for (i = 0; i < config->n_members; i++)
+	{
+		const PgraftPeerContact *contact;
+		PgraftPolicyPeer *peer = &input.peers[input.n_peers];
+
+		if (config->members[i].id == node->identity.node_id)
+			continue;
+		contact = pgraft_contact(node, config->members[i].id);
+		peer->id = contact->id;
+		peer->up = contact->up;
+		peer->refused = contact->refused;
+		peer->last_frame = contact->last_frame;
+		peer->last_up = contact->last_up;
+		peer->election_timeout = contact->election_timeout;
+		input.n_peers++;
+	}
+	pgraft_prober_observe(&input);
+}
+
+/* ----------------------------------------------------------------
+ * The lease
+ * ----------------------------------------------------------------
+ */
+
+static void
+carry_out_lease(PgraftNode *node, const struct raft_status *status)
+{
+	bool		ends = actions.ends_lease;
+
+	if (actions.lease_until > 0)
+	{
+		raise_fence((uint64) actions.lease_until, input.document->epoch);
+
+		/* "pgraft ha" may have given up the role meanwhile */
+		ends = pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch) != input.document->epoch;
+	}
+	if (ends && (int64) pg_atomic_read_u64(&pgraft_ha_shared->fence_until) > input.boottime)
+		pgraft_ha_fence_now();
+	if (actions.asks_leader)
+	{
+		question.asked = 0;		/* each has a token of its own */
+		pgraft_question_ask(&question, status->leader, status->term, pgraft_random_u64());
+		if (!pgraft_ha_ask_leader(node, status, question.token))
+			pgraft_ha_lease_answered(question.asked, question.token, false, 0);
+	}
+}
+
+void
+pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft_index index)
+{
+	if (!pgraft_question_answered(&question, from, token))
+		return;
+	question.asked = 0;
+	pgraft_policy_lease_answered(&policy, good, index);
+}
+
+static void
+raise_fence(uint64 until, uint64 epoch)
+{
+	bool		is_first = pg_atomic_read_u64(&pgraft_ha_shared->fence_epoch) != epoch;
+
+	if (until <= pg_atomic_read_u64(&pgraft_ha_shared->fence_until))
+		return;
+	pg_atomic_write_u64(&pgraft_ha_shared->fence_epoch, epoch);
+	pg_write_barrier();
+	pg_atomic_write_u64(&pgraft_ha_shared->fence_until, until);
+	pg_memory_barrier();
+	ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
+	if (is_first)
+		ereport(LOG,
+				(errmsg("pgraft: this server accepts writes as the primary of epoch %llu after %lld ms",
+						(unsigned long long) epoch, pgraft_ha_elapsed_ms())));
+}
+
+static void
+publish_conclusions(void)
+{
+	PgraftHaShared *shared = pgraft_ha_shared;
+
+	pg_atomic_write_u32(&shared->resignation, (uint32) actions.resignation);
+	pg_atomic_write_u32(&shared->superseded, actions.superseded);
+	pg_atomic_write_u32(&shared->replaceable, actions.replaceable);
+	pg_atomic_write_u32(&shared->others_may_decide, actions.others_are_majority);
+	pg_atomic_write_u32(&shared->wait_limit, (uint32) actions.wait_limit);
+	pg_atomic_write_u32(&shared->keeps_standbys, actions.keeps_standbys);
+	pg_atomic_write_u32(&shared->ailment, (uint32) actions.ailment);
+	pg_atomic_write_u32(&shared->unreached, actions.unreached);
+
+	/* before the next step reads what was acknowledged (commit_wait.c) */
+	pg_memory_barrier();
+}
+
+/* ----------------------------------------------------------------
+ * Commands and pulses
+ * ----------------------------------------------------------------
+ */
+
+static bool
+propose(PgraftNode *node, const struct raft_status *status)
+{
+	StringInfoData buffer;
+	bool		sent;
+
+	initStringInfo(&buffer);
+	pgraft_ha_encode_entry(&buffer, &actions.command);
+	if (status->state == RAFT_LEADER)
+	{
+		struct raft_proposal proposal = {(size_t) buffer.len, (const unsigned char *) buffer.data};
+		raft_index	index;
+		raft_term	term;
+
+		sent = raft_propose(node->raft, &proposal, 1, &index, &term) == RAFT_OK;
+	}
+	else
+		sent = pgraft_send_request(node, status->leader, PGRAFT_REQUEST_PROPOSE, PGRAFT_NO_QUESTION,
+								   buffer.data, (size_t) buffer.len);
+	pfree(buffer.data);
+	if (sent)
+		log_command(node, &actions.command);
+	return sent;
+}
+
+/* A resignation is logged when it is applied: the server log may be on the disk that hangs. */
+static void
+log_command(PgraftNode *node, const PgraftHaCommand *command)
+{
+	const PgraftHaBeginEpochCommand *begin = &command->as.begin_epoch;
+
+	if (command->kind == PGRAFT_HA_CANCEL_SCHEDULE)
+		ereport(LOG,
+				(errmsg("pgraft cancels the scheduled switchover: %s", actions.remark)));
+	else if (command->kind == PGRAFT_HA_BEGIN_EPOCH && begin->undetected_for == 0)
+		ereport(LOG,
+				(errmsg("pgraft member %u begins epoch %llu: %s", node->identity.node_id,
+						(unsigned long long) command->epoch + 1, begin->reason)));
+	else if (command->kind == PGRAFT_HA_BEGIN_EPOCH)
+		ereport(LOG,
+				(errmsg("pgraft member %u begins epoch %llu: %s, last heard from member %u %lld ms ago",
+						node->identity.node_id, (unsigned long long) command->epoch + 1, begin->reason,
+						input.document->primary, (long long) (begin->undetected_for / 1000))));
+}
+
+static bool
+transfer(PgraftNode *node)
+{
+	if (raft_transfer(node->raft, actions.transfer_target) != RAFT_OK)
+		return false;
+	if (actions.transfer_target == 0)
+		ereport(LOG,
+				(errmsg("pgraft member %u, the primary, transfers leadership, because it has no lease since an earlier transfer failed",
+						node->identity.node_id)));
+	else
+		ereport(DEBUG1,
+				(errmsg_internal("pgraft transfers leadership to the primary, member %u",
+								 actions.transfer_target)));
+	return true;
+}
+
+/* Members of an older release get none. */
+static void
+send_pulse(PgraftNode *node)
+{
+	unsigned char bytes[PGRAFT_PULSE_MAX_BYTES];
+	size_t		length = pgraft_pulse_encode(&actions.pulse, bytes);
+	int			i;
+
+	for (i = 0; i < input.n_peers; i++)
+	{
+		if (input.peers[i].up && pgraft_contact(node, input.peers[i].id)->level >= PGRAFT_SINCE_PATIENCE)
+			(void) pgraft_send_request(node, input.peers[i].id, PGRAFT_REQUEST_PULSE, PGRAFT_NO_QUESTION,
+									   bytes, length);
+	}
+	if (pgraft_ha_shared != NULL)
+		pgraft_ask_primary_for_keepalive();
+}
+
+void
+pgraft_ha_hear_pulse(PgraftNode *node, raft_id from, const PgraftWireRequest *request)
+{
+	PgraftPulse pulse;
+
+	if (pgraft_pulse_decode(&pulse, request->data, request->length))
+		pgraft_policy_hear(&policy, from, &pulse, node->now);
+}

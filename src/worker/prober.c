@@ -1,0 +1,301 @@
+/*-------------------------------------------------------------------------
+ *
+ * prober.c
+ *	  A thread that tries the PostgreSQL ports of the other members, and looks whether this
+ *	  server's disks are full.  Both can block, so the event loop only reads the results.
+ *
+ * A probe is half of a TCP handshake: it is reset before its last packet is sent.  So the other
+ * postmaster accepts nothing, forks nothing and logs nothing.  Members with a Unix socket as
+ * their address are not probed.
+ *
+ * The thread calls no PostgreSQL code.  All that it shares with the loop is behind one mutex.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/worker/prober.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <dirent.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <pthread.h>
+#include <sys/socket.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "pgraft/settings.h"
+#include "pgraft/thread.h"
+
+#include "internal.h"
+
+#define CALM_MS 2000			/* between two rounds */
+#define ALARMED_MS 200
+#define LEAST_WAIT_MS 500		/* for an answer; longer with a long election
+								 * timeout */
+#define RESOLVE_MS 30000		/* a host name is looked up again */
+#define RESOLVE_MISSED_MS 2000	/* sooner if its port does not answer */
+#define MAX_ADDRESSES 4			/* of one host name */
+#define FULL_BYTES (1024 * 1024)
+
+typedef struct Target
+{
+	uint32		id;				/* 0 = this place is free */
+	uint32		port;
+	char		host[PGRAFT_HA_HOST_SIZE];
+	uint64		serial;			/* changes with the three above */
+	raft_time	tried_at;		/* when its last probe ended */
+	raft_time	missed_since;
+} Target;
+
+/* The thread's own. */
+typedef struct Probe
+{
+	Target		target;
+	struct addrinfo *addresses;
+	uint64		resolved_serial;
+	raft_time	resolved_at;
+	bool		tried;
+	bool		reached;
+} Probe;
+
+static void aim(Target *target, const PgraftHaMember *member);
+static void *run(void *arg);
+static void run_round(Probe *probes, int wait_ms);
+static void resolve(Probe *probe, raft_time now);
+static int	begin_connecting(Probe *probe, const struct addrinfo *address);
+static bool has_full_disk(void);
+static bool is_full(const char *path);
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t wake;
+static bool started = false;
+static Target targets[RAFT_MAX_MEMBERS];	/* in the order of the policy's
+											 * peers */
+static bool hurries = false;
+static raft_time full_since = 0;
+
+/* ----------------------------------------------------------------
+ * The event loop
+ * ----------------------------------------------------------------
+ */
+
+/* Only members whose consensus worker is connected are probed, so a restart is no failure. */
+void
+pgraft_prober_observe(PgraftPolicyInput *input)
+{
+	raft_time	fresh = 2 * CALM_MS + input->election_timeout;
+	pthread_t	thread;
+	int			i;
+
+	if (!started)
+	{
+		if (!pgraft_condition_init(&wake) || pgraft_thread_start(&thread, run, NULL) != 0)
+			ereport(ERROR,
+					(errcode(ERRCODE_INSUFFICIENT_RESOURCES),
+					 errmsg("could not start the thread that probes other members")));
+		started = true;
+	}
+	pthread_mutex_lock(&lock);
+	for (i = 0; i < RAFT_MAX_MEMBERS; i++)
+	{
+		PgraftPolicyPeer *peer = &input->peers[i];
+		Target	   *target = &targets[i];
+
+		aim(target, i < input->n_peers && peer->up ?
+			pgraft_ha_known_member(input->document, peer->id) : NULL);
+		peer->port_tried = target->tried_at != 0 && input->now < target->tried_at + fresh;
+		peer->port_missed_since = peer->port_tried ? target->missed_since : 0;
+	}
+	input->server.full_since = full_since;
+	pthread_mutex_unlock(&lock);
+}
+
+/* Under the lock.  member: NULL = at nobody. */
+static void
+aim(Target *target, const PgraftHaMember *member)
+{
+	if (member != NULL && (member->host[0] == '/' || member->host[0] == '@'))
+		member = NULL;
+	if (member == NULL ? target->id == 0 :
+		target->id == member->id && target->port == member->port && strcmp(target->host, member->host) == 0)
+		return;
+	target->id = member != NULL ? member->id : 0;
+	target->port = member != NULL ? member->port : 0;
+	strlcpy(target->host, member != NULL ? member->host : "", sizeof(target->host));
+	target->serial++;
+	target->tried_at = target->missed_since = 0;
+	pthread_cond_signal(&wake);
+}
+
+void
+pgraft_prober_hurry(bool hurry)
+{
+	if (hurry == hurries)
+		return;
+	pthread_mutex_lock(&lock);
+	hurries = hurry;
+	pthread_cond_signal(&wake);
+	pthread_mutex_unlock(&lock);
+}
+
+/* ----------------------------------------------------------------
+ * The thread
+ * ----------------------------------------------------------------
+ */
+
+/* Ends with the process.  The two settings that it reads never change. */
+static void *
+run(void *arg)
+{
+	static Probe probes[RAFT_MAX_MEMBERS];
+
+	pthread_mutex_lock(&lock);
+	for (;;)
+	{
+		raft_time	began = pgraft_monotonic_ms();
+		struct timespec until;
+		bool		full;
+		int			i;
+
+		for (i = 0; i < RAFT_MAX_MEMBERS; i++)
+			probes[i].target = targets[i];
+		pthread_mutex_unlock(&lock);
+		full = pgraft_ha_mode && has_full_disk();
+		run_round(probes, Max(LEAST_WAIT_MS, pgraft_election_timeout / 2));
+		pthread_mutex_lock(&lock);
+		full_since = !full ? 0 : full_since != 0 ? full_since : began;
+		for (i = 0; i < RAFT_MAX_MEMBERS; i++)
+		{
+			if (!probes[i].tried || probes[i].target.serial != targets[i].serial)
+				continue;
+			targets[i].tried_at = pgraft_monotonic_ms();
+			if (probes[i].reached || targets[i].missed_since == 0)
+				targets[i].missed_since = probes[i].reached ? 0 : began;
+		}
+		pgraft_deadline_after(&until, hurries ? ALARMED_MS : CALM_MS);
+		(void) pthread_cond_timedwait(&wake, &lock, &until);
+	}
+	return arg;
+}
+
+/* Tries all addresses of all targets at once, and waits until each target has an answer. */
+static void
+run_round(Probe *probes, int wait_ms)
+{
+	struct pollfd sockets[RAFT_MAX_MEMBERS * MAX_ADDRESSES];
+	Probe	   *owners[RAFT_MAX_MEMBERS * MAX_ADDRESSES];
+	raft_time	now = pgraft_monotonic_ms();
+	raft_time	until;
+	int			n = 0;
+	int			i;
+
+	for (i = 0; i < RAFT_MAX_MEMBERS; i++)
+		resolve(&probes[i], now);
+	for (i = 0; i < RAFT_MAX_MEMBERS; i++)
+	{
+		const struct addrinfo *address = probes[i].addresses;
+		int			j;
+
+		for (j = 0; address != NULL && j < MAX_ADDRESSES; j++, address = address->ai_next)
+		{
+			sockets[n].fd = begin_connecting(&probes[i], address);
+			sockets[n].events = POLLOUT;
+			owners[n] = &probes[i];
+			n += sockets[n].fd >= 0;
+		}
+	}
+	until = pgraft_monotonic_ms() + (raft_time) wait_ms;
+	while (n > 0)
+	{
+		now = pgraft_monotonic_ms();
+		if (poll(sockets, (nfds_t) n, (int) (until - Min(until, now))) < 0)
+			continue;
+		for (i = 0; i < n; i++)
+			owners[i]->reached = owners[i]->reached || sockets[i].revents == POLLOUT;
+		for (i = n - 1; i >= 0; i--)
+		{
+			if (sockets[i].revents == 0 && !owners[i]->reached && now < until)
+				continue;
+			close(sockets[i].fd);
+			sockets[i] = sockets[--n];
+			owners[i] = owners[n];
+		}
+	}
+}
+
+/* Begins a round for that probe.  A name that cannot be resolved is a port that is not reached. */
+static void
+resolve(Probe *probe, raft_time now)
+{
+	struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+	char		port[16];
+
+	if (probe->resolved_serial != probe->target.serial ||
+		now - probe->resolved_at >= (probe->reached ? RESOLVE_MS : RESOLVE_MISSED_MS))
+	{
+		if (probe->addresses != NULL)
+			freeaddrinfo(probe->addresses);
+		snprintf(port, sizeof(port), "%u", probe->target.port);
+		if (probe->target.id == 0 || getaddrinfo(probe->target.host, port, &hints, &probe->addresses) != 0)
+			probe->addresses = NULL;
+		probe->resolved_serial = probe->target.serial;
+		probe->resolved_at = now;
+	}
+	probe->tried = probe->target.id != 0 && probe->addresses == NULL;
+	probe->reached = false;
+}
+
+/* Returns the socket, or -1.  A lack of sockets here says nothing of the other member. */
+static int
+begin_connecting(Probe *probe, const struct addrinfo *address)
+{
+	static const struct linger reset = {1, 0};
+	static const int off = 0;
+	int			fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return -1;
+	probe->tried = true;
+	(void) setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+	(void) setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &off, sizeof(off));
+	if (connect(fd, address->ai_addr, address->ai_addrlen) == 0 || errno == EINPROGRESS)
+		return fd;
+	close(fd);
+	return -1;
+}
+
+static bool
+has_full_disk(void)
+{
+	DIR		   *directory = opendir("pg_tblspc");
+	bool		full = is_full("base") || is_full("pg_wal");
+	const struct dirent *entry;
+
+	while (directory != NULL && (entry = readdir(directory)) != NULL)
+	{
+		char		path[MAXPGPATH];
+
+		snprintf(path, sizeof(path), "pg_tblspc/%s", entry->d_name);
+		full = full || (entry->d_name[0] != '.' && is_full(path));
+	}
+	if (directory != NULL)
+		closedir(directory);
+	return full;
+}
+
+/* Some file systems count no inodes, or no blocks. */
+static bool
+is_full(const char *path)
+{
+	struct statvfs disk;
+
+	return statvfs(path, &disk) == 0 &&
+		((disk.f_blocks > 0 && (uint64) disk.f_bavail * disk.f_frsize < FULL_BYTES) ||
+		 (disk.f_files > 0 && disk.f_favail == 0));
+}
