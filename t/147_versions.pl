@@ -30,6 +30,14 @@ age_extension();
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 50);
 
+# the older release raises the cluster to its own level first
+if ($older)
+{
+	$cluster->wait_until("server $_ has the older level", sub { log_of($_) =~ $raised }) for 1 .. 3;
+	my $level = $cluster->query(1, 'SELECT max(level) FROM pgraft_releases()');
+	$raised = qr/the cluster has level (?!$level )\d+ now/;
+}
+
 # ----------------------------------------------------------------
 # A rolling upgrade
 # ----------------------------------------------------------------
@@ -98,7 +106,7 @@ for my $id (1, 3)
 {
 	start_as($id, 'old');
 	$cluster->wait_until("the worker of server $id stops", sub { ($cluster->ask($id, 'SELECT pgraft_get_worker_state()') // '') eq 'failed' });
-	like($cluster->failure($id), $older ? qr/format version is not supported/ : qr/was written by a newer release of pgraft than/,
+	like($cluster->failure($id), qr/was written by a newer release of pgraft than/,
 		"server $id refuses with the older release what the newer one wrote");
 	start_as($id, 'new');
 	$cluster->wait_streaming($id);

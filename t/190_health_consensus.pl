@@ -2,7 +2,7 @@
 
 # Health in mode consensus: a frozen or stopped member, a frozen worker and a typo in a
 # configuration file.  The view, the status page, the metrics and pgraftctl say the same.
-# Takes 10 s.
+# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -29,11 +29,14 @@ $cluster->eventually_is($_, $codes, '', "server $_ is healthy") for $cluster->id
 like(page(), qr/class="verdict good".*Nothing is out of order/s, 'there is a status page');
 
 $cluster->freeze($other);
+my $connected = $cluster->wait_until('the follower notices', sub {
+		$cluster->ask($follower, "SELECT connected FROM pg_stat_pgraft_network, pgraft_health WHERE node_id = $other AND code = 'member_down'") });
+is($connected, 't', 'a follower notices the silence before it gives up the connection');
 $cluster->eventually_is($_, $codes, 'member_down no_spare_member', "server $_ misses a frozen member") for $follower, $leader;
 $cluster->wait_until('the follower gives up its connection',
 	sub { $cluster->query($follower, "SELECT connected FROM pg_stat_pgraft_network WHERE node_id = $other") eq 'f' });
 my $detail = $cluster->query($follower, q{SELECT detail FROM pgraft_health WHERE code = 'member_down'});
-like($detail, qr/^2 of 3 members answer; missing: node$other /, 'the member stays missing although its own connection is open');
+like($detail, qr/^2 of 3 members answer; missing: node$other /, 'the member stays missing');
 like(page(), qr/class="verdict warning".*\Q$detail\E/s, 'the page has the same detail');
 is($web->metric($follower, 'pgraft_health_finding', qq{check="members",code="member_down",member="node$other"}), 1, 'a metric has the code');
 is($web->metric($follower, 'pgraft_health_status', 'check="members"'), 1, 'and one has the status');
@@ -62,6 +65,10 @@ is($cluster->query($follower, $codes), '', 'valid lines are no error');
 
 $cluster->node($other)->stop;
 $cluster->eventually_is($follower, $codes, 'member_down no_spare_member', 'a stopped member is missed');
+
+$cluster->node($other)->append_conf('postgresql.conf', 'pgraft.election_timeout = 20s');
+$cluster->start_node($other);
+$cluster->eventually_is($_, $codes, 'election_timeouts_differ', "server $_ knows that election timeouts differ") for $follower, $other;
 done_testing();
 
 sub page { return $web->http($follower, '/', head => "Accept: text/html\r\n")->{text}; }

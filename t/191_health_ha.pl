@@ -2,7 +2,7 @@
 
 # Each member knows when commits wait on the primary, and when another member has a forgotten
 # slot, a typo in its configuration, few free WAL senders, or much WAL to replay.
-# Takes 25 s.
+# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';
