@@ -1,0 +1,52 @@
+# Copyright (c) 2026, pgraft contributors
+
+# Health names a standby whose postmaster hangs, and a primary that flaps.  History, page and
+# metrics have the cause of a failover, and the timeouts in force.
+# Takes 14 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftEventually;
+use PgraftHttp;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $cluster = PgraftHttp->new(conf => "pgraft.election_timeout = 1s\npgraft.failover_timeout = 1s\npgraft.stall_timeout = 3s\nwal_keep_size = 512MB\n");
+my $row = q{SELECT concat_ws(' ', status, code, detail) FROM pgraft_health WHERE check_name = };
+
+$cluster->form;
+my $primary = $cluster->wait_primary;
+my ($standby) = grep { $_ != $primary } $cluster->ids;
+my ($postmaster) = slurp_file($cluster->node($standby)->data_dir . '/postmaster.pid') =~ /^(\d+)/;
+
+kill('STOP', $postmaster) == 1 or die 'could not stop the postmaster';
+eventually(sub { $cluster->ask($primary, "$row 'member progress'") }, qr/^warning postmaster_hangs Member $standby has/, 'a hung postmaster of a standby is a warning');
+kill('CONT', $postmaster);
+eventually(sub { $cluster->ask($primary, "$row 'member progress'") }, qr/^ok/, 'the warning ends');
+
+my $old = silence_primary();
+like($cluster->query($primary, "$row 'flapping'"), qr/^ok One recent failover.* after 2\.0 s/, 'one failover is no flapping');
+$cluster->start_node($old);
+$cluster->follows_or_rewound($old);
+$cluster->wait_synchronous(3);
+silence_primary();
+like($cluster->query($primary, "$row 'flapping'"), qr/^warning flapping .* after 4\.0 s.* after 12\.0 s/, 'two are, and health says how patient the cluster is');
+is($cluster->query($primary, 'SELECT strikes, failover_timeout, stall_timeout FROM pg_stat_pgraft_ha'), '2|4000|12000', 'the view has the timeouts in force');
+is(join(' ', map { 0 + $cluster->metric($primary, "pgraft_$_") } qw(failover_strikes failover_timeout_seconds stall_timeout_seconds)),
+	'2 4 12', 'so have the metrics');
+is($cluster->query($primary, 'SELECT cause FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 'silent', 'the history has the cause');
+is($cluster->metric($primary, 'pgraft_last_failover_info', 'cause="silent"'), 1, 'so has a metric');
+like($cluster->http($primary, '/', head => "Accept: text/html\r\n")->{text}, qr/\(silent\)</, 'and the page');
+done_testing();
+
+# Returns the old primary, which is killed once it has been replaced.
+sub silence_primary
+{
+	my $silent = $primary;
+
+	$cluster->freeze_all($silent);
+	$primary = $cluster->wait_primary(not => $silent);
+	$cluster->kill_frozen($silent);
+	return $silent;
+}
