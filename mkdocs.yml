@@ -59,6 +59,7 @@ nav:
       - Move from another tool: moving.md
       - Containers and Kubernetes: containers.md
       - Everyday operation: operating.md
+      - Failover and timeouts: failover.md
       - Roles of members: roles.md
       - Backups: backups.md
       - Upgrade pgraft: upgrading-pgraft.md
