@@ -89,7 +89,7 @@ sub cut_off
 	ok(!$open->heard(qr/^COMMIT/m, 0.2), "$what: server $old does not commit a transaction from before the cut");
 
 	# clients that reach it must not wait for the network to come back
-	$cluster->wait_until("$what: server $old is demoted", sub { ($cluster->ask($old, 'SELECT pg_is_in_recovery()') // '') eq 't' });
+	$cluster->eventually_is($old, 'SHOW transaction_read_only', 'on', "$what: server $old sends new clients on");
 	ok($hung->heard(qr/LOST|ERROR|^INSERT/m, 20), "$what: the client that wrote right after the cut gets an answer");
 	$cluster->heal;
 	$cluster->settle($what);

@@ -1,0 +1,95 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A primary that answers but cannot work is replaced: its disk hangs, its postmaster hangs, or
+# nobody reaches its PostgreSQL port.  It stays while no other member has every acknowledged
+# commit.  An unreachable standby is named beforehand, and is chosen last.
+# Takes 45 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use Cwd qw(abs_path);
+use PgraftHaNetwork;
+use Test::More;
+
+my $cluster = PgraftHaNetwork->new(patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\npgraft.stall_timeout = 2s\n");
+$cluster->make_disk(1, $cluster->node(1), abs_path($cluster->node(1)->data_dir) . '/pg_wal');
+$cluster->form;
+my $writer = $cluster->start_sql_writer('w');
+$cluster->wait_writes($writer, 20);
+
+my $stuck = $cluster->session(1);
+$cluster->disk(1, stall => 1);
+$stuck->say("INSERT INTO writes VALUES ('stuck', 1)");
+my $primary = replaced(1, 'disk_hangs');
+ok($stuck->heard(qr/LOST/, 30), 'a client that waits for the hung disk loses its connection');
+$cluster->disk(1, stall => 0);
+$stuck->end;
+$cluster->settle('after a hung disk');
+
+my $postmaster = $cluster->node($primary)->{_pid};
+kill('STOP', $postmaster);
+$cluster->{frozen}{$primary} = [$postmaster];
+my $old = $primary;
+$primary = replaced($old, 'postmaster_hangs');
+$cluster->thaw($old);
+$cluster->settle('after a hung postmaster');
+$cluster->check_rows('after two resignations', $writer->stop);
+
+# the standby with the highest priority is unreachable
+my ($unreachable, $other) = grep { $_ != $primary } $cluster->ids;
+$cluster->node($unreachable)->append_conf('postgresql.conf', "pgraft.failover_priority = 100\n");
+$cluster->node($unreachable)->reload;
+block_port($unreachable);
+$cluster->eventually_is($primary, "SELECT status FROM pgraft_health WHERE code = 'port_unreachable'", 'warning', 'an unreachable standby is named');
+
+# the primary is unreachable, too, and has a commit that no standby has
+set_mode('async');
+block_port($primary);
+$cluster->query($primary, "INSERT INTO writes VALUES ('only here', 1)");
+$cluster->eventually_is($other, "SELECT count(*) FROM pgraft_health WHERE code = 'port_unreachable' AND status = 'critical'",
+	1, 'health is critical while the primary is unreachable');
+$cluster->node($primary)->append_conf('postgresql.conf', "pgraft.stall_timeout = 1s\n");
+$cluster->node($primary)->reload;
+$cluster->eventually_is($other, 'SELECT stall_timeout FROM pg_stat_pgraft_ha', 1000, 'its stall timeout has passed');
+$cluster->eventually_is($other, "SELECT state FROM pgraft_ha_member_list() WHERE node_id = $other", 'lagging', 'the standbys are silent');
+is($cluster->query($other, 'SELECT max(epoch) FROM pgraft_history'), 3, 'a sick primary stays while only it has a commit');
+
+# with the commit on the standbys, it resigns in favour of the one that can be reached
+PgraftNetwork::run(PgraftNetwork::inside($primary, qw(iptables -w -F INPUT)));
+set_mode('quorum');
+$cluster->wait_synchronous(3);
+$cluster->wait_replayed;
+block_port($primary);
+is(replaced($primary, 'unreachable'), $other, 'the unreachable standby is passed over');
+is($cluster->query($other, "SELECT count(*) FROM writes WHERE name = 'only here'"), 1, 'the new primary has the commit');
+done_testing();
+
+sub replaced
+{
+	my ($sick, $cause) = @_;
+	my $next = $cluster->wait_primary(not => $sick);
+
+	is($cluster->query($next, 'SELECT cause, duration >= 1000 FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
+		"$cause|t", "$cause: the primary is replaced, and the history has the cause and the wait");
+	return $next;
+}
+
+sub block_port
+{
+	my ($id) = @_;
+
+	PgraftNetwork::run(PgraftNetwork::inside($id, qw(iptables -w -A INPUT -p tcp --dport), $cluster->node($id)->port, qw(-j DROP)));
+	return;
+}
+
+sub set_mode
+{
+	my ($mode) = @_;
+
+	$cluster->node($primary)->append_conf('postgresql.conf', "pgraft.synchronous_mode = $mode\n");
+	$cluster->node($primary)->reload;
+	$cluster->wait_until("the mode is $mode",
+		sub { ($cluster->ask($primary, 'SELECT sync_mode, sync_standbys > 0, next_sync_members FROM pg_stat_pgraft_ha') // '') eq ($mode eq 'async' ? 'async|f|' : 'quorum|t|') });
+	return;
+}

@@ -1,0 +1,38 @@
+# Copyright (c) 2026, pgraft contributors
+
+# The history counts an outage from its begin, also if the promoted server was down meanwhile.
+# A primary with a longer election timeout than the others has no longer lease.
+# Takes 15 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftHa;
+use Test::More;
+use Time::HiRes qw(time);
+
+my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->form;
+$cluster->query(1, 'CREATE TABLE t (n int)');
+$cluster->let_primary_lead;
+
+# two servers fail, and the old primary returns
+$cluster->kill_all($_) for 1, 2;
+my $began = time();
+$cluster->eventually_is(3, 'SELECT pgraft_get_leader() > 0 IS TRUE', 'f', 'no majority is left');
+$cluster->wait_until('the outage has lasted for 3 s', sub { time() - $began > 3 });
+$cluster->node(1)->append_conf('postgresql.conf', "pgraft.failover_priority = 10\n");
+$cluster->start_node(1);
+my $primary = $cluster->wait_primary;
+$cluster->eventually_is($primary, 'SELECT duration >= 3000 FROM pgraft_history ORDER BY epoch DESC LIMIT 1',
+	't', 'the duration includes the wait for a majority');
+
+$cluster->node(2)->append_conf('postgresql.conf', "pgraft.election_timeout = 10min\n");
+$cluster->start_node(2);
+$cluster->settle('with a longer election timeout');
+is($cluster->ask(2, 'SELECT pgraft_switchover(2)', 60), 2, 'the member with the longer timeout becomes the primary');
+$cluster->settle('after the switchover');
+$cluster->freeze_all($_) for 1, 3;
+$cluster->eventually_is(2, 'SELECT pgraft_is_primary()', 'f', 'its lease follows the timeout of the others');
+$cluster->thaw($_) for 1, 3;
+done_testing();
