@@ -165,6 +165,8 @@ typedef struct PgraftHaShared
 	/* What other processes observe for the policy. */
 	pg_atomic_uint64 acknowledged;	/* end of the newest commit that may have
 									 * been acknowledged (commit_wait.c) */
+	pg_atomic_uint64 handed_over;	/* in a switchover: no commit behind it is
+									 * acknowledged; 0 = there is none */
 	pg_atomic_uint64 primary_heard; /* pgraft_monotonic_ms() of the
 									 * walreceiver's last message */
 	pg_atomic_uint32 standbys_late; /* boolean: commits wait for standbys that

@@ -126,6 +126,7 @@ pgraft_ha_hand_over(const PgraftHaDocument *document, XLogRecPtr *end, uint32 *t
 void
 pgraft_ha_release_wal(void)
 {
+	pg_atomic_write_u64(&pgraft_ha_shared->handed_over, 0);
 	if (LWLockHeldByMe(WALWriteLock))
 		LWLockRelease(WALWriteLock);
 }
@@ -338,10 +339,16 @@ hold_wal(void)
 	LWLockAcquire(WALWriteLock, LW_EXCLUSIVE);
 	handover.end = end;
 	handover.held_at = pgraft_monotonic_ms();
-	if (GetFlushRecPtr(NULL) <= end)
-		return true;
-	LWLockRelease(WALWriteLock);
-	return false;
+	if (GetFlushRecPtr(NULL) > end)
+	{
+		LWLockRelease(WALWriteLock);
+		return false;
+	}
+
+	/* an error or the end of this process would release the lock */
+	pg_atomic_write_u64(&pgraft_ha_shared->handed_over, end);
+	pg_memory_barrier();
+	return true;
 }
 
 /* Standbys that every set in force counts, besides the target. */

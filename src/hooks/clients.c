@@ -31,6 +31,8 @@
 #undef ENABLE_GSS
 
 #include <signal.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "access/xact.h"
 #include "access/xlog.h"
@@ -43,6 +45,7 @@
 #include "utils/acl.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
+#include "utils/relcache.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
@@ -52,6 +55,7 @@
 #define READ_ONLY "default_transaction_read_only"
 
 static void admit_client(Port *port, int status);
+static bool cannot_write_cache(void);
 static bool may_look(const char *user);
 static void end_at_once(SIGNAL_ARGS) pg_attribute_noreturn();
 static void give_setting_back(void);
@@ -90,6 +94,11 @@ admit_client(Port *port, int status)
 		return;
 	if (!am_walsender)
 		pqsignal(SIGQUIT, end_at_once);
+	if (RecoveryInProgress() && cannot_write_cache())
+		ereport(FATAL,
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errmsg("this standby cannot accept connections because its disk is full"),
+				 pgraft_ha_hint_primary()));
 	if (!pgraft_ha_fenced())
 		return;
 	looks = may_look(port->user_name);
@@ -112,6 +121,19 @@ admit_client(Port *port, int status)
 	 */
 	SetConfigOption(READ_ONLY, "on", PGC_USERSET, PGC_S_INTERACTIVE);
 	looks_on = true;
+}
+
+/*
+ * After each start the first login writes a cache file, and fails on a full disk.  That comes
+ * after the authentication, when libpq no longer tries the next host.
+ */
+static bool
+cannot_write_cache(void)
+{
+	struct statvfs disk;
+
+	return access("global/" RELCACHE_INIT_FILENAME, F_OK) != 0 && statvfs("global", &disk) == 0 &&
+		disk.f_blocks > 0 && disk.f_bavail == 0;
 }
 
 /* The roles of members have pgraft_monitor, too.  PostgreSQL refuses unknown roles itself. */

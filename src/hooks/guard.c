@@ -54,6 +54,7 @@ static void process_utility(PlannedStmt *statement, const char *query_string,
 							bool read_only_tree, ProcessUtilityContext context,
 							ParamListInfo parameters, QueryEnvironment *environment,
 							DestReceiver *destination, QueryCompletion *completion);
+static void note_local_commit(void);
 static bool wrote_wal(void);
 static int	wait_mode(bool commit);
 static bool wait_for_quorum(XLogRecPtr lsn, int mode);
@@ -98,8 +99,15 @@ after_transaction(XactEvent event, void *arg)
 	 */
 	if (ProcDiePending)
 		InterruptPending = true;
-	if (RecoveryInProgress() || !SyncRepRequested())
+	if (RecoveryInProgress())
 		return;
+	if (!SyncRepRequested())
+	{
+		if (event == XACT_EVENT_COMMIT && whereToSendOutput == DestRemote &&
+			TransactionIdIsValid(GetTopTransactionIdIfAny()) && wrote_wal())
+			note_local_commit();
+		return;
+	}
 	if (event == XACT_EVENT_COMMIT)
 	{
 		/* a reader that pruned a page has written WAL, but nothing to lose */
@@ -124,6 +132,16 @@ after_transaction(XactEvent event, void *arg)
 		if (!wait_for_quorum(GetFlushRecPtr(NULL), mode) || !wait_for_members(ProcLastRecPtr + 1, mode))
 			withhold_answer();
 	}
+}
+
+/*
+ * A commit with synchronous_commit = local or off may be lost in a failover.  But a sick primary
+ * must not resign to a member that lacks any amount of them.
+ */
+static void
+note_local_commit(void)
+{
+	pgraft_ha_note_acknowledged(XactLastCommitEnd - Min(XactLastCommitEnd, (XLogRecPtr) pgraft_maximum_lag));
 }
 
 /*

@@ -87,13 +87,22 @@ static bool
 detect_lost_role(Step *step)
 {
 	const PgraftPolicyServer *server = &step->in->server;
+	raft_time	since = step->policy->leading.phase_since;
 
 	if (step->document->phase != PGRAFT_HA_STEADY)
 		return false;
 	if (!server->managed)
 		return begin_epoch(step, PGRAFT_HA_CAUSE_RESTARTED, 0, "the primary was started without HA mode");
-	return server->promoted_epoch != step->document->epoch && server->leased_epoch != step->document->epoch &&
-		pgraft_policy_is_due(step, step->policy->leading.phase_since + step->in->election_timeout) &&
+	if (server->promoted_epoch == step->document->epoch)
+		return false;
+
+	/* it has stopped for a switchover that was aborted, and may be slow */
+	if (server->leased_epoch == step->document->epoch)
+		return pgraft_policy_is_due(step, since + pgraft_policy_stall_timeout(step)) &&
+			others_can_choose(step) &&
+			begin_epoch(step, PGRAFT_HA_CAUSE_WORKER_HANGS, since,
+						"the primary did not resume after a switchover");
+	return pgraft_policy_is_due(step, since + step->in->election_timeout) &&
 		begin_epoch(step, PGRAFT_HA_CAUSE_RESTARTED, 0, NULL);
 }
 

@@ -118,6 +118,7 @@ init_policy(void)
 	pg_atomic_init_u32(&pgraft_ha_shared->asks_primary, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->standbys_late, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged, 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->handed_over, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->primary_heard, 0);
 }
 

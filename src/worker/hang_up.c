@@ -36,7 +36,8 @@
 #define MAX_DESCRIPTOR 64		/* a session gets its socket before its files */
 
 static void hang_up(int pid);
-static bool is_client_socket(int fd);
+static bool is_socket(int pid, int number) pg_attribute_unused();
+static bool is_client_socket(int fd) pg_attribute_unused();
 
 /* Only on a server whose disk hangs: elsewhere "pgraft ha" ends sessions with a message. */
 void
@@ -73,7 +74,7 @@ hang_up(int pid)
 
 	for (number = STDERR_FILENO + 1; process >= 0 && number < MAX_DESCRIPTOR; number++)
 	{
-		int			fd = (int) syscall(SYS_pidfd_getfd, process, number, 0);
+		int			fd = is_socket(pid, number) ? (int) syscall(SYS_pidfd_getfd, process, number, 0) : -1;
 
 		if (fd < 0)
 			continue;
@@ -88,6 +89,17 @@ hang_up(int pid)
 		close(process);
 #endif
 	(void) kill(pid, SIGTERM);
+}
+
+/* Closing a copy of a file would wait for the disk on some file systems. */
+static bool
+is_socket(int pid, int number)
+{
+	char		path[64];
+	char		link[sizeof("socket:") - 1];
+
+	snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, number);
+	return readlink(path, link, sizeof(link)) == sizeof(link) && memcmp(link, "socket:", sizeof(link)) == 0;
 }
 
 static bool

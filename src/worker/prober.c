@@ -229,21 +229,29 @@ run_round(Probe *probes, int wait_ms)
 	}
 }
 
-/* Begins a round for that probe.  A name that cannot be resolved is a port that is not reached. */
+/*
+ * Begins a round for that probe.  While a name cannot be resolved, its last addresses are tried:
+ * an outage of DNS says nothing of the member.  Without any, its port is not reached.
+ */
 static void
 resolve(Probe *probe, raft_time now)
 {
 	struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+	bool		is_new = probe->resolved_serial != probe->target.serial;
+	struct addrinfo *found;
 	char		port[16];
 
-	if (probe->resolved_serial != probe->target.serial ||
-		now - probe->resolved_at >= (probe->reached ? RESOLVE_MS : RESOLVE_MISSED_MS))
+	if (is_new || now - probe->resolved_at >= (probe->reached ? RESOLVE_MS : RESOLVE_MISSED_MS))
 	{
-		if (probe->addresses != NULL)
-			freeaddrinfo(probe->addresses);
 		snprintf(port, sizeof(port), "%u", probe->target.port);
-		if (probe->target.id == 0 || getaddrinfo(probe->target.host, port, &hints, &probe->addresses) != 0)
-			probe->addresses = NULL;
+		if (probe->target.id == 0 || getaddrinfo(probe->target.host, port, &hints, &found) != 0)
+			found = NULL;
+		if (is_new || found != NULL)
+		{
+			if (probe->addresses != NULL)
+				freeaddrinfo(probe->addresses);
+			probe->addresses = found;
+		}
 		probe->resolved_serial = probe->target.serial;
 		probe->resolved_at = now;
 	}

@@ -163,7 +163,7 @@ keep_waiter(Waiter *waiter, bool (*is_wanted) (uint32 event))
 	uint32		i;
 
 	if (waiter->pid != 0 && processes[waiter->place].pid == waiter->pid &&
-		processes[waiter->place].wait_event_info == waiter->event)
+		processes[waiter->place].wait_event_info == waiter->event && is_wanted(waiter->event))
 		return true;
 	waiter->pid = 0;
 	for (i = 0; i < n && waiter->pid == 0; i++)
@@ -183,10 +183,12 @@ writes_wal(uint32 event)
 		event == WAIT_EVENT_WAL_INIT_WRITE || event == WAIT_EVENT_WAL_INIT_SYNC;
 }
 
+/* A switchover holds that lock on purpose. */
 static bool
 awaits_wal(uint32 event)
 {
-	return event == (PG_WAIT_LWLOCK | WALWriteLock->tranche);
+	return event == (PG_WAIT_LWLOCK | WALWriteLock->tranche) &&
+		pg_atomic_read_u64(&pgraft_ha_shared->handed_over) == 0;
 }
 
 /* Not the flush of a whole file, which takes long on a disk that is only slow. */
