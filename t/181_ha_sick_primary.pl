@@ -49,17 +49,18 @@ block_port($primary);
 $cluster->query($primary, "INSERT INTO writes VALUES ('only here', 1)");
 $cluster->eventually_is($other, "SELECT count(*) FROM pgraft_health WHERE code = 'port_unreachable' AND status = 'critical'",
 	1, 'health is critical while the primary is unreachable');
-$cluster->node($primary)->append_conf('postgresql.conf', "pgraft.stall_timeout = 1s\n");
-$cluster->node($primary)->reload;
-$cluster->eventually_is($other, 'SELECT stall_timeout FROM pg_stat_pgraft_ha', 1000, 'its stall timeout has passed');
+set_stall_timeout(1000);
 $cluster->eventually_is($other, "SELECT state FROM pgraft_ha_member_list() WHERE node_id = $other", 'lagging', 'the standbys are silent');
 is($cluster->query($other, 'SELECT max(epoch) FROM pgraft_history'), 3, 'a sick primary stays while only it has a commit');
 
 # with the commit on the standbys, it resigns in favour of the one that can be reached
-PgraftNetwork::run(PgraftNetwork::inside($primary, qw(iptables -w -F INPUT)));
+set_stall_timeout(600_000);
+PgraftNetwork::run(PgraftNetwork::inside($primary, qw(iptables -w -F)));
 set_mode('quorum');
 $cluster->wait_synchronous(3);
 $cluster->wait_replayed;
+$cluster->eventually_is($primary, "SELECT count(*) FROM pgraft_health WHERE status = 'critical'", 0, 'the primary has recovered');
+set_stall_timeout(2000);
 block_port($primary);
 is(replaced($primary, 'unreachable'), $other, 'the unreachable standby is passed over');
 is($cluster->query($other, "SELECT count(*) FROM writes WHERE name = 'only here'"), 1, 'the new primary has the commit');
@@ -79,7 +80,19 @@ sub block_port
 {
 	my ($id) = @_;
 
-	PgraftNetwork::run(PgraftNetwork::inside($id, qw(iptables -w -A INPUT -p tcp --dport), $cluster->node($id)->port, qw(-j DROP)));
+	PgraftNetwork::run(PgraftNetwork::inside($id, qw(iptables -w -p tcp -A), @$_, $cluster->node($id)->port, qw(-j DROP)))
+	  for [qw(OUTPUT --sport)], [qw(INPUT --dport)];
+	return;
+}
+
+sub set_stall_timeout
+{
+	my ($ms) = @_;
+
+	$cluster->node($primary)->append_conf('postgresql.conf', "pgraft.stall_timeout = $ms\n");
+	$cluster->node($primary)->reload;
+	$cluster->wait_until("the stall timeout is $ms ms",
+		sub { ($cluster->ask($other, 'SELECT stall_timeout FROM pg_stat_pgraft_ha') // 0) == $ms });
 	return;
 }
 

@@ -36,6 +36,8 @@
 
 #include "access/xact.h"
 #include "access/xlog.h"
+#include "catalog/pg_database.h"
+#include "commands/dbcommands.h"
 #include "libpq/auth.h"
 #include "libpq/pqsignal.h"
 #include "miscadmin.h"
@@ -52,10 +54,11 @@
 #include "pgraft/settings.h"
 
 #define ONLOOKER_MS 500			/* a superuser waits for the lease */
+#define CACHE_BYTES (256 * 1024)	/* for the files of the relation cache */
 #define READ_ONLY "default_transaction_read_only"
 
 static void admit_client(Port *port, int status);
-static bool cannot_write_cache(void);
+static bool cannot_write_cache(const char *database);
 static bool may_look(const char *user);
 static void end_at_once(SIGNAL_ARGS) pg_attribute_noreturn();
 static void give_setting_back(void);
@@ -94,7 +97,7 @@ admit_client(Port *port, int status)
 		return;
 	if (!am_walsender)
 		pqsignal(SIGQUIT, end_at_once);
-	if (RecoveryInProgress() && cannot_write_cache())
+	if (RecoveryInProgress() && !am_walsender && cannot_write_cache(port->database_name))
 		ereport(FATAL,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errmsg("this standby cannot accept connections because its disk is full"),
@@ -128,12 +131,15 @@ admit_client(Port *port, int status)
  * after the authentication, when libpq no longer tries the next host.
  */
 static bool
-cannot_write_cache(void)
+cannot_write_cache(const char *database)
 {
 	struct statvfs disk;
 
-	return access("global/" RELCACHE_INIT_FILENAME, F_OK) != 0 && statvfs("global", &disk) == 0 &&
-		disk.f_blocks > 0 && disk.f_bavail == 0;
+	if (statvfs("base", &disk) != 0 || disk.f_blocks == 0 ||
+		(uint64) disk.f_bavail * disk.f_frsize >= CACHE_BYTES)
+		return false;
+	return !criticalSharedRelcachesBuilt ||
+		access(psprintf("base/%u/" RELCACHE_INIT_FILENAME, get_database_oid(database, true)), F_OK) != 0;
 }
 
 /* The roles of members have pgraft_monitor, too.  PostgreSQL refuses unknown roles itself. */
