@@ -93,7 +93,9 @@ pgraft_policy_ailment_of(const Step *step, raft_id id)
 	}
 	if (unreachable > ailment.lasted)
 	{
-		ailment.cause = PGRAFT_HA_CAUSE_UNREACHABLE;
+		/* a hung postmaster is the reason why its port does not answer */
+		if (ailment.cause != PGRAFT_HA_CAUSE_POSTMASTER_HANGS)
+			ailment.cause = PGRAFT_HA_CAUSE_UNREACHABLE;
 		ailment.lasted = unreachable;
 	}
 	return ailment;
