@@ -34,6 +34,7 @@ static bool decide_first(Step *step);
 static bool detect_loss(Step *step);
 static bool detect_lost_role(Step *step);
 static bool detect_silence(Step *step, const struct raft_peer_status *peer);
+static bool begin_after_silence(Step *step, int cause, raft_time heard);
 static bool others_can_choose(const Step *step);
 static raft_time promotion_bound(const Step *step);
 static bool begin_epoch(Step *step, int cause, raft_time worked_at, const char *reason);
@@ -143,7 +144,28 @@ detect_silence(Step *step, const struct raft_peer_status *peer)
 		}
 	}
 	return pgraft_policy_is_due(step, lost_at) && others_can_choose(step) &&
-		begin_epoch(step, cause, heard, NULL);
+		begin_after_silence(step, cause, heard);
+}
+
+/* Finds out for the history why and since when the primary is silent.  Returns true. */
+static bool
+begin_after_silence(Step *step, int cause, raft_time heard)
+{
+	raft_id		primary = step->document->primary;
+	raft_time	last_frame = pgraft_policy_peer(step, primary)->last_frame;
+	Ailment		ailment = pgraft_policy_ailment_of(step, primary);
+
+	/* another member, such as a witness, has led for a moment in between */
+	if (heard == step->policy->leading.since && last_frame + 2 * step->in->election_timeout >= heard)
+		heard = Min(heard, last_frame);
+
+	/* a member cannot answer a new leader until its disk has the new term */
+	if (ailment.cause == PGRAFT_HA_CAUSE_DISK_HANGS)
+	{
+		cause = ailment.cause;
+		heard = Min(heard, step->now - Min(step->now, ailment.lasted));
+	}
+	return begin_epoch(step, cause, heard, NULL);
 }
 
 /*
