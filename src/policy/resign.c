@@ -52,7 +52,8 @@ pgraft_policy_decide_resign(Step *step)
 		out->keeps_standbys = (ailment.cause == PGRAFT_HA_CAUSE_UNREACHABLE ||
 							   ailment.cause == PGRAFT_HA_CAUSE_POSTMASTER_HANGS) &&
 			find_successor(step, server->acknowledged_lsn) != 0;
-		out->resignation = continue_trial(step, ailment);
+		if (step->status.leader != 0)
+			out->resignation = continue_trial(step, ailment);
 	}
 	if (out->resignation != PGRAFT_RESIGNATION_FINAL)
 		return false;
@@ -87,7 +88,7 @@ static bool
 may_resign(const Step *step, Ailment ailment)
 {
 	return ailment.cause != PGRAFT_HA_CAUSE_NONE && step->document->level >= PGRAFT_SINCE_PATIENCE &&
-		!step->document->paused && step->status.leader != 0 &&
+		!step->document->paused &&
 		pgraft_policy_is_majority(step, ailment.cause == PGRAFT_HA_CAUSE_UNREACHABLE ? CONNECTED_WITH_SELF :
 								  CONNECTED_WITHOUT_SELF);
 }
