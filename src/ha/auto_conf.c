@@ -112,6 +112,7 @@ pgraft_ha_write_auto(void)
 	StringInfoData text;
 	size_t		i;
 
+	read_settings();
 	initStringInfo(&text);
 	appendStringInfoString(&text, "# Written by pgraft; changes are overwritten.\n");
 	for (i = 0; i < lengthof(settings); i++)
