@@ -1,8 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
 # Clients find the primary themselves.  A standby names the primary.  A server that lost
-# its lease refuses new clients with an error that makes libpq try the next host, and ends
-# its existing sessions.  No client mistakes a switchover for a crash.
+# its lease refuses new clients with an error that makes libpq try the next host.  It ends
+# its existing sessions if another primary can exist.  No client mistakes a switchover for a crash.
 # Takes 19 s.
 
 use strict;
@@ -124,7 +124,9 @@ sub nobody_else
 	my $session = $cluster->session($primary);
 
 	$cluster->kill9(@others);
-	ended($session, 'a session on a primary without a majority');
+	$cluster->wait_until('the lease ends', sub { ($cluster->ask($primary, 'SELECT pgraft_is_primary()') // '') eq 'f' });
+	$session->say('SELECT count(*) FROM writes');
+	ok($session->heard(qr/ERROR:  25006/, 30), 'a statement on a primary without a majority is refused after the wait');
 	my (undef, $error) = connects('app', 'any', 'SELECT 1', $primary);
 	like($error, qr/this server is not the primary of its cluster now/, 'a primary without a majority refuses an application');
 	my $early = $cluster->session($primary);
@@ -136,7 +138,9 @@ sub nobody_else
 	$cluster->wait_until('an application is let in again', sub { connects('app', 'read-write', 'SELECT 1', $primary) eq '1' });
 	$early->say("SELECT 'again'; INSERT INTO writes VALUES ('early', 1)");
 	ok($early->heard(qr/^INSERT 0 1/m, 10), 'the session of the superuser can write when there is a majority') or diag($early->{out});
-	$early->end;
+	$session->say("INSERT INTO writes VALUES ('stayed', 1)");
+	ok($session->heard(qr/^INSERT 0 1/m, 10), 'a session stays while no other primary can exist') or diag($session->{out});
+	$_->end for $early, $session;
 	$cluster->settle('with a majority again');
 	return;
 }
@@ -170,7 +174,7 @@ sub switchover
 }
 
 # All members lost their power in the middle of a promotion, and one is back: a primary
-# that never had a lease.  Only the first client waits to see whether it gets one.
+# that never had a lease.  Only the first clients wait to see whether it gets one.
 sub all_lost
 {
 	my $old = $cluster->wait_primary;
@@ -186,7 +190,9 @@ sub all_lost
 	like(slurp_file($cluster->node($new)->logfile), qr/starts this server as a fenced primary/, 'the server starts as a primary without a lease');
 	$connect_timeout = 3;
 	$cluster->wait_until('a superuser with little patience is let in', sub { connects($superuser, 'any', 'SELECT 1', $new) eq '1' });
-	my (undef, $error) = connects('app', 'any', 'SELECT 1', $new);
+	my $error;
+	$cluster->wait_until('the wait for a lease is over',
+		sub { ($error = (connects('app', 'any', 'SELECT 1', $new))[1]) !~ /timeout expired/ });
 	like($error, qr/this server is not the primary of its cluster now/, 'an application with little patience is refused');
 	return;
 }
