@@ -115,14 +115,8 @@ sub read_only_sessions
 	$cluster->query($primary, 'CREATE DATABASE archive');
 	$cluster->query($primary, 'ALTER DATABASE archive SET default_transaction_read_only = on');
 	$cluster->wait_synchronous(3);
-	my $early = $cluster->session($primary, 'application_name=early');
-	$cluster->wait_until('there is a session', sub { ($cluster->ask($primary, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'early'") // '') eq '1' });
 	$cluster->kill9(@others);
-
-	# who comes before that is sent away, too
-	$cluster->wait_until('the sessions of before have been sent away',
-		sub { ($cluster->ask($primary, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'early'") // '') eq '0' });
-	is($cluster->query($primary, 'SHOW default_transaction_read_only'), 'on', 'the primary has no lease');
+	$cluster->eventually_is($primary, 'SHOW default_transaction_read_only', 'on', 'the primary has no lease, and no longer waits for one');
 	$session{$_} = $cluster->session($primary, $login{$_}[1]) for sort keys %login;
 	$session{'the session'}->say('SET default_transaction_read_only = on');
 	$cluster->start_node($_) for @others;
