@@ -58,7 +58,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_ha_history);
 /* With libpq's defaults a client waits for hours when the primary's machine is gone. */
 #define CLIENT_TIMEOUTS \
 	" connect_timeout=2 tcp_user_timeout=3000" \
-	" keepalives_idle=3 keepalives_interval=1 keepalives_count=3"
+	" keepalives_idle=1 keepalives_interval=1 keepalives_count=3"
 
 static PgraftHaDocument *require_document(void);
 static PgraftHaDocument *begin_wish(PgraftHaCommand *command, PgraftHaCommandKind kind);
