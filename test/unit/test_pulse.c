@@ -1,0 +1,90 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_pulse.c
+ *	  The bytes of a pulse, which members of different releases exchange.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  test/unit/test_pulse.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/policy.h"
+
+#include "tap.h"
+
+#define ALARMED_AT 0
+#define AILMENT_AT 1
+#define N_PORTS_AT 30
+#define PORT_BYTES 8
+
+static void
+fill(PgraftPulse *pulse, int n_ports)
+{
+	memset(pulse, 0, sizeof(*pulse));
+	pulse->alarmed = true;
+	pulse->ailment = PGRAFT_HA_CAUSE_NO_SPACE;
+	pulse->ailing_for = 0x01020304;
+	pulse->primary_heard_ago = PGRAFT_PULSE_NEVER;
+	pulse->worked_ago = 5;
+	pulse->wal_epoch = UINT64CONST(0x0102030405060708);
+	pulse->wal_lsn = UINT64CONST(0xf1f2f3f4f5f6f7f8);
+	pulse->n_ports = n_ports;
+	for (int i = 0; i < n_ports; i++)
+	{
+		pulse->ports[i].member = (uint32) i + 1;
+		pulse->ports[i].missed_for = (uint32) i * 1000;
+	}
+}
+
+static void
+test_round_trip(int n_ports)
+{
+	unsigned char bytes[2 * PGRAFT_PULSE_MAX_BYTES] = {0};
+	PgraftPulse sent;
+	PgraftPulse got;
+	size_t		length;
+	size_t		accepted = 0;
+
+	fill(&sent, n_ports);
+	length = pgraft_pulse_encode(&sent, bytes);
+	is_u64(length, N_PORTS_AT + 1 + PORT_BYTES * (size_t) n_ports, "a pulse has the documented length");
+	ok(length <= PGRAFT_PULSE_MAX_BYTES, "a pulse with %d ports fits its buffer", n_ports);
+	ok(pgraft_pulse_decode(&got, bytes, length) && memcmp(&got, &sent, sizeof(got)) == 0,
+	   "a pulse with %d ports arrives unchanged", n_ports);
+	ok(pgraft_pulse_decode(&got, bytes, length + 9) && memcmp(&got, &sent, sizeof(got)) == 0,
+	   "bytes that a newer release appends are ignored");
+	for (size_t shorter = 0; shorter < length; shorter++)
+		accepted += pgraft_pulse_decode(&got, bytes, shorter);
+	is_u64(accepted, 0, "every truncated pulse is refused");
+}
+
+static bool
+decodes_with(size_t place, int value)
+{
+	unsigned char bytes[4096] = {0};
+	PgraftPulse pulse;
+
+	fill(&pulse, 2);
+	(void) pgraft_pulse_encode(&pulse, bytes);
+	bytes[place] = (unsigned char) value;
+	return pgraft_pulse_decode(&pulse, bytes, sizeof(bytes));
+}
+
+int
+main(void)
+{
+	test_round_trip(0);
+	test_round_trip(1);
+	test_round_trip(PGRAFT_HA_MAX_MEMBERS);
+	ok(decodes_with(ALARMED_AT, 0), "a member need not be alarmed");
+	ok(!decodes_with(ALARMED_AT, 2), "an alarm other than 0 or 1 is refused");
+	ok(decodes_with(AILMENT_AT, PGRAFT_HA_CAUSE_NONE), "a member need not have an ailment");
+	ok(!decodes_with(AILMENT_AT, PGRAFT_HA_CAUSE_SILENT), "a cause that is no ailment is refused");
+	ok(!decodes_with(AILMENT_AT, PGRAFT_HA_LAST_CAUSE + 1), "an unknown ailment is refused");
+	ok(!decodes_with(N_PORTS_AT, PGRAFT_HA_MAX_MEMBERS + 1), "more ports than members are refused");
+	return tap_done();
+}
