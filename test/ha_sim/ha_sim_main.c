@@ -11,14 +11,13 @@
  */
 #include "ha_sim.h"
 
-#include "pgraft/version.h"
-
 #define SEEDS_FOR_STATISTICS 100
 
 unsigned long statistics[N_STATISTICS];
 
 static const char *const statistic_names[N_STATISTICS] = {
-	"commits", "failovers", "changes", "replaced_changes", "late_ticks"
+	"commits", "failovers", "resignations", "losses", "disturbances", "changes", "replaced_changes",
+	"late_ticks", "pulses"
 };
 static unsigned long passed = 0;
 
@@ -45,14 +44,24 @@ trace(World *world, const char *format,...)
 static void
 draw_cluster(World *world)
 {
+	bool		is_uniform = draw(world, 0, 1) == 0;
+
 	world->n_data = (int) draw(world, 2, MAX_SERVERS);
 	world->n_servers = world->n_data + (world->n_data % 2 == 0 ? (int) draw(world, 0, 1) : 0);
+	if (world->plan == PLAN_LOSS)
+		world->n_servers = Max(world->n_servers, 3);
 	world->mode = draw(world, 0, 1) == 0 ? PGRAFT_HA_STRICT : PGRAFT_HA_QUORUM;
 	world->wanted = draw(world, 0, 1) == 0 ? 1 : world->n_data / 2;
-	world->election_timeout = draw(world, 1000, 2000);
-	world->calm = draw(world, 0, 7) == 0;
+	world->failover_timeout = draw(world, 0, 2) == 0 ? 0 : 3000;
+	world->stall_timeout = draw(world, 0, 1) == 0 ? 5000 : 10000;
+	for (int i = 0; i < world->n_servers; i++)
+	{
+		world->servers[i].election_timeout = is_uniform ? 1000 : draw(world, 6, 20) * 100;
+		world->longest_election = Max(world->longest_election, world->servers[i].election_timeout);
+	}
 	pgraft_ha_document_init(&world->document);
-	world->document.level = draw(world, 0, 4) == 0 ? PGRAFT_SINCE_PATIENCE - 1 : PGRAFT_LEVEL;
+	world->document.level = world->plan <= PLAN_AIMED && draw(world, 0, 2) == 0 ?
+		PGRAFT_SINCE_PATIENCE - 1 : PGRAFT_LEVEL;
 }
 
 static void
@@ -62,8 +71,7 @@ run_seed(unsigned long seed)
 
 	memset(&world, 0, sizeof(world));
 	world.random_state = seed * UINT64CONST(0x9e3779b97f4a7c15);
-	world.next_fault = WARM_MS;
-	world.aims = seed % 4 == 1;
+	world.plan = (Plan) (seed % (PLAN_LOSS + 1));
 	draw_cluster(&world);
 	form_cluster(&world);
 	for (world.now = TICK_MS; world.now < RUN_MS && world.violation == NULL; world.now += TICK_MS)
@@ -71,6 +79,8 @@ run_seed(unsigned long seed)
 		inject_faults(&world);
 		run_servers(&world);
 	}
+	for (int i = 0; i < world.n_servers; i++)
+		stop_worker(&world.servers[i]);
 	if (world.violation == NULL)
 	{
 		passed++;
@@ -82,7 +92,10 @@ run_seed(unsigned long seed)
 	printf("%d servers, %d with data, mode %s, %d wanted, level %d, at %lu ms\n",
 		   world.n_servers, world.n_data,
 		   pgraft_ha_mode_name(world.mode), world.wanted, world.document.level, (unsigned long) world.now);
-	printf("seed %lu: %s\n%lu passed, 1 failed\n", seed, world.violation, passed);
+	printf("failover timeout %lu, stall timeout %lu, election timeouts", world.failover_timeout, world.stall_timeout);
+	for (int i = 0; i < world.n_servers; i++)
+		printf(" %lu", world.servers[i].election_timeout);
+	printf("\nseed %lu: %s\n%lu passed, 1 failed\n", seed, world.violation, passed);
 	exit(1);
 }
 

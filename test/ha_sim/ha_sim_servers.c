@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_servers.c
- *	  Models the servers: WAL, replication, commits, and the steps of "pgraft ha".
+ *	  Models the servers: WAL, replication, sessions, and the steps of "pgraft ha".
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -9,283 +9,351 @@
  */
 #include "ha_sim.h"
 
-#define FAILOVER_MS 3000
 #define COMMIT_BYTES 100
+#define RETRY_MS 400			/* for a proposal that may be lost */
 
-bool
-suffers(const World *world, const Server *server, Fault fault)
+uint64
+wal_of_epoch(const World *world, uint64 wal_epoch, uint64 lsn, uint64 epoch)
 {
-	return server->until[fault] > world->now;
-}
-
-static bool
-runs(const World *world, const Server *server)
-{
-	return !suffers(world, server, FAULT_CRASH) && !suffers(world, server, FAULT_PAUSE);
+	for (; wal_epoch > epoch; wal_epoch = world->forks[wal_epoch].base_epoch)
+		lsn = Min(lsn, world->forks[wal_epoch].lsn);
+	return wal_epoch == epoch ? lsn : 0;
 }
 
 bool
-can_receive(const World *world, const Server *server)
+can_receive(const World *world, const Server *primary, const Server *standby)
 {
-	return runs(world, server) && !suffers(world, server, FAULT_RECEIVER) &&
-		!suffers(world, server, FAULT_DISK) && !suffers(world, server, FAULT_CUT);
+	return can_write(world, standby) && !suffers(world, standby, FAULT_RECEIVER) &&
+		!suffers(world, standby, FAULT_CUT) && !suffers(world, primary, FAULT_PORT) &&
+		link_is_open(world, primary, standby) && link_is_open(world, standby, primary);
 }
 
-static bool
-has_majority(const World *world)
+bool
+follows(const Server *standby, uint64 epoch)
 {
-	int			running = 0;
+	const Memory *memory = &standby->memory;
 
-	for (int i = 0; i < world->n_servers; i++)
-		running += runs(world, &world->servers[i]);
-	return running > world->n_servers / 2;
+	return memory->input.loaded && memory->input.server.promoted_epoch == 0 &&
+		memory->document.epoch == epoch && memory->document.phase == PGRAFT_HA_STEADY;
 }
 
-static Server *
-running_primary(World *world)
+Server *
+serving_primary(World *world)
 {
 	Server	   *primary;
 
 	if (world->document.phase != PGRAFT_HA_STEADY)
 		return NULL;
 	primary = &world->servers[world->document.primary - 1];
-	return primary->promoted == world->document.epoch && runs(world, primary) ? primary : NULL;
-}
-
-Server *
-serving_primary(World *world)
-{
-	return has_majority(world) ? running_primary(world) : NULL;
-}
-
-static unsigned int
-bits_of(const PgraftHaSyncSet *set)
-{
-	unsigned int bits = 0;
-
-	for (int i = 0; i < set->n; i++)
-		bits |= 1u << (set->members[i] - 1);
-	return bits;
-}
-
-static void
-apply(World *world, const PgraftHaCommand *proposed)
-{
-	PgraftHaDocument *document = &world->document;
-	unsigned char bytes[PGRAFT_HA_COMMAND_MAX];
-	PgraftHaCommand command;
-	bool		was_changing = document->next_sync.n > 0;
-	const char *why = "";
-	PgraftHaVerdict verdict;
-
-	if (!pgraft_ha_command_decode(&command, bytes, pgraft_ha_command_encode(proposed, bytes)))
-	{
-		world->violation = "safety: a command cannot be decoded";
-		return;
-	}
-	verdict = pgraft_ha_document_apply(document, &command, &why);
-	trace(world, "%s of %u: %s (sync %d of 0x%x, next %d of 0x%x)", pgraft_ha_command_name(command.kind),
-		  command.member, why, document->sync.k, bits_of(&document->sync), document->next_sync.k,
-		  bits_of(&document->next_sync));
-	if (pgraft_ha_document_check(document) != NULL)
-		world->violation = pgraft_ha_document_check(document);
-	if (verdict == PGRAFT_HA_DONE && command.kind == PGRAFT_HA_SYNC_BEGIN)
-		statistics[was_changing ? STAT_REPLACED_CHANGES : STAT_CHANGES]++;
+	return runs(world, primary) && has_lease(world, primary) ? primary : NULL;
 }
 
 /* The caller adds the fields of the kind. */
-static PgraftHaCommand *
-propose(World *world, Server *server, int kind)
+static PgraftHaCommand
+make_command(const World *world, const Server *server, int kind)
 {
-	PgraftHaCommand *command = &server->proposal;
+	PgraftHaCommand command;
 
-	memset(command, 0, sizeof(*command));
-	command->kind = kind;
-	command->epoch = world->document.epoch;
-	command->member = server->id;
-	command->incarnation = 1;
-	command->time = (int64) world->now * 1000;
-	command->level = world->document.level;
-	server->proposal_due = world->now + draw(world, 0, 60);
+	memset(&command, 0, sizeof(command));
+	command.kind = kind;
+	command.epoch = server->memory.document.epoch;
+	command.member = server->id;
+	command.incarnation = 1;
+	command.time = (int64) world->now * 1000;
+	command.level = world->document.level;
 	return command;
+}
+
+static void
+propose(World *world, Server *server, const PgraftHaCommand *command)
+{
+	if (server->memory.proposal != 0)
+		return;
+	server->memory.proposal = register_command(world, command);
+	server->memory.proposal_sent = false;
+	server->memory.proposed_at = world->now;
 }
 
 void
 form_cluster(World *world)
 {
-	for (int i = 0; i < world->n_servers; i++)
-		world->servers[i].id = (uint32) i + 1;
-	for (int i = 0; i < world->n_data; i++)
-	{
-		PgraftHaCommand *command = propose(world, &world->servers[i], PGRAFT_HA_MEMBER);
+	PgraftHaCommand command;
 
-		command->as.member.system_identifier = 1;
-		command->as.member.port = 5432;
-		command->as.member.host[0] = 'h';
-		apply(world, command);
-		command->kind = 0;
-		world->servers[i].lsn = world->servers[i].shared = COMMIT_BYTES;
+	reset_network();
+	for (int i = 0; i < world->n_servers; i++)
+	{
+		Server	   *server = &world->servers[i];
+
+		server->id = (uint32) i + 1;
+		server->clock = draw(world, 10000, 1000000);
+		server->log.hard_state.term = server->log.hard_state.commit = server->log.last = 1;
+		server->lsn = COMMIT_BYTES;
+		command = make_command(world, server, PGRAFT_HA_MEMBER);
+		command.as.member.system_identifier = 1;
+		command.as.member.port = 5432;
+		command.as.member.host[0] = 'h';
+		if (i < world->n_data)
+			check_command(world, &command);
 	}
-	propose(world, &world->servers[0], PGRAFT_HA_BEGIN_EPOCH);
+	command = make_command(world, &world->servers[0], PGRAFT_HA_BEGIN_EPOCH);
+	check_command(world, &command);
+	world->first_document = world->document;
+}
+
+static PgraftHaWalEnd
+wal_end(const Server *server)
+{
+	PgraftHaWalEnd wal = {server->wal_epoch, server->wal_epoch, (uint32) server->wal_epoch, server->lsn};
+
+	return wal;
 }
 
 static void
 promote(World *world, Server *server)
 {
-	uint64		epoch = world->document.epoch;
-	PgraftHaCommand *command = propose(world, server, PGRAFT_HA_PROMOTED);
+	Memory	   *memory = &server->memory;
+	uint64		epoch = memory->document.epoch;
 
-	if (server->shared < world->acknowledged)
-		world->violation = "safety: the new primary lacks an acknowledged commit";
-	for (int i = 0; i < world->n_data; i++)
-	{
-		world->servers[i].shared = Min(world->servers[i].shared, server->shared);
-		world->servers[i].confirmed = 0;
-		world->servers[i].stuck_for = 0;
-	}
-	command->as.promoted.timeline = (uint32) epoch;
-	command->as.promoted.tag = epoch;
-	command->as.promoted.fork_lsn = server->lsn;
-	server->promoted = server->wal_epoch = epoch;
-	server->shared = server->lsn += COMMIT_BYTES;
-	world->awaited.k = -1;
-	statistics[STAT_FAILOVERS] += epoch > 1;
+	if (epoch >= MAX_EPOCHS)
+		abort();
+	check_promotion(world, server);
+	world->forks[epoch].base_epoch = server->wal_epoch;
+	world->forks[epoch].lsn = memory->fork_lsn = server->lsn;
+	world->newest_promotion = Max(world->newest_promotion, epoch);
+	memory->input.server.promoted_epoch = memory->input.server.promoted_tag = server->wal_epoch = epoch;
+	server->lsn += COMMIT_BYTES;
 }
 
 static void
 watch_sync(World *world, Server *primary)
 {
-	const PgraftHaDocument *document = &world->document;
+	Memory	   *memory = &primary->memory;
+	const PgraftHaDocument *document = &memory->document;
 	PgraftSyncInput input = {0};
 	PgraftSyncActions actions;
+	PgraftHaCommand command;
 
-	world->awaited = document->next_sync.n > 0 ? document->next_sync : document->sync;
-	input.now = world->now;
+	input.now = primary->clock;
 	input.document = document;
 	input.wanted = world->wanted;
-	input.election_timeout = world->election_timeout;
-	input.has_lease = has_majority(world);
-	input.keeps_standbys = suffers(world, primary, FAULT_KEEPS);
+	input.election_timeout = primary->election_timeout;
+	input.has_lease = has_lease(world, primary);
+	input.disk_hangs = memory->actions.ailment == PGRAFT_HA_CAUSE_DISK_HANGS;
+	input.keeps_standbys = memory->actions.keeps_standbys;
 	input.flushed = primary->lsn;
 	for (int i = 0; i < world->n_data; i++)
 	{
-		input.links[i].confirmed = world->servers[i].confirmed;
-		input.links[i].reads_disk = suffers(world, primary, FAULT_DISK);
+		input.links[i].confirmed = memory->confirmed[i];
+		input.links[i].reads_disk = disk_hangs(world, primary);
 	}
-	pgraft_sync_step(&world->policy, &input, &actions);
-	world->standbys_late = actions.standbys_late;
+	pgraft_sync_step(&memory->sync, &input, &actions);
+	memory->input.server.standbys_late = actions.standbys_late;
 	if (document->mode != world->mode || document->wanted_k != world->wanted)
 	{
-		propose(world, primary, PGRAFT_HA_MODE)->as.mode.mode = world->mode;
-		primary->proposal.as.mode.wanted_k = world->wanted;
+		command = make_command(world, primary, PGRAFT_HA_MODE);
+		command.as.mode.mode = world->mode;
+		command.as.mode.wanted_k = world->wanted;
+		propose(world, primary, &command);
 	}
 	else if (actions.proposes)
 	{
 		check_proposal(world, &input, &actions.command);
-		propose(world, primary, actions.command.kind)->as = actions.command.as;
+		command = make_command(world, primary, actions.command.kind);
+		command.as = actions.command.as;
+		propose(world, primary, &command);
 	}
-	for (int i = 0; i < world->n_data && primary->proposal.kind == 0; i++)
+	for (int i = 0; i < world->n_data; i++)
 		if (actions.states[i] != document->members[i].state)
 		{
-			propose(world, primary, PGRAFT_HA_MEMBER_STATE)->member = document->members[i].id;
-			primary->proposal.as.member_state.state = actions.states[i];
+			command = make_command(world, primary, PGRAFT_HA_MEMBER_STATE);
+			command.member = document->members[i].id;
+			command.as.member_state.state = actions.states[i];
+			propose(world, primary, &command);
 		}
 }
 
+/* A demotion restarts the server, which needs its postmaster and its disk. */
 static void
-take_step(World *world, Server *server)
+step_as_primary(World *world, Server *server)
 {
-	const PgraftHaDocument *document = &world->document;
-	bool		writes = (int) server->id <= world->n_data && !suffers(world, server, FAULT_DISK);
-	bool		is_named = document->primary == server->id;
+	Memory	   *memory = &server->memory;
+	PgraftHaWalEnd promotion = wal_end(server);
+	PgraftHaCommand command;
 
-	if (server == running_primary(world))
-		watch_sync(world, server);
-	else if (document->phase == PGRAFT_HA_SEALING)
+	if (pgraft_policy_demotion(&memory->document, server->id, &promotion) != NULL)
 	{
-		if (writes && !document->members[server->id - 1].reported)
-		{
-			PgraftHaWalEnd *wal = &propose(world, server, PGRAFT_HA_REPORT)->as.report.wal;
-
-			wal->epoch = wal->tag = server->wal_epoch;
-			wal->timeline = (uint32) server->wal_epoch;
-			wal->lsn = server->lsn;
-		}
+		if (can_write(world, server) && !suffers(world, server, FAULT_POSTMASTER))
+			begin_fault(world, server, FAULT_CRASH, draw(world, 100, 600));
 	}
-	else if (document->phase == PGRAFT_HA_ASSIGNED && is_named && writes &&
-			 server->wal_epoch < document->epoch)
+	else if (memory->document.phase == PGRAFT_HA_STEADY)
+		watch_sync(world, server);
+	else
+	{
+		command = make_command(world, server, PGRAFT_HA_PROMOTED);
+		command.as.promoted.timeline = promotion.timeline;
+		command.as.promoted.tag = promotion.tag;
+		command.as.promoted.fork_lsn = memory->fork_lsn;
+		propose(world, server, &command);
+	}
+}
+
+static void
+step_as_standby(World *world, Server *server)
+{
+	const PgraftHaDocument *document = &server->memory.document;
+	PgraftHaCommand command;
+
+	if (!server->memory.input.loaded || disk_hangs(world, server))
+		return;
+	if (document->phase == PGRAFT_HA_SEALING && !document->members[server->id - 1].reported)
+	{
+		command = make_command(world, server, PGRAFT_HA_REPORT);
+		command.as.report.wal = wal_end(server);
+		propose(world, server, &command);
+	}
+	else if (document->primary != server->id)
+		return;
+	else if (document->phase == PGRAFT_HA_STEADY)
+	{
+		command = make_command(world, server, PGRAFT_HA_DEMOTED);
+		command.as.demoted.wal = wal_end(server);
+		propose(world, server, &command);
+	}
+	else if (server->wal_epoch < document->epoch && can_write(world, server) &&
+			 !suffers(world, server, FAULT_POSTMASTER))
 		promote(world, server);
-	else if (document->phase != PGRAFT_HA_NONE && world->now - world->primary_seen > FAILOVER_MS)
-		propose(world, server, PGRAFT_HA_BEGIN_EPOCH);
 }
 
 /* A standby is rewound when it first receives, and each flush brings it up to date. */
 static void
-replicate(World *world, const Server *primary, Server *standby)
+replicate(World *world, Server *primary, Server *standby)
 {
-	if (suffers(world, standby, FAULT_CRASH) || suffers(world, standby, FAULT_CUT))
-		standby->confirmed = 0;
-	else if (!can_receive(world, standby) || suffers(world, primary, FAULT_DISK))
+	Memory	   *memory = &standby->memory;
+	uint64	   *confirmed = &primary->memory.confirmed[standby->id - 1];
+
+	if (suffers(world, standby, FAULT_CUT) || !follows(standby, primary->wal_epoch))
+		*confirmed = 0;
+	else if (!can_receive(world, primary, standby))
 		return;
-	else if (standby->confirmed == 0)
-		standby->confirmed = draw(world, 0, 3) == 0 ? standby->shared : 0;
-	else if (!suffers(world, standby, FAULT_SLOW) || world->now - standby->flushed_at >= SLOW_FLUSH_MS)
+	else if (*confirmed == 0)
+	{
+		uint64		shared = wal_of_epoch(world, primary->wal_epoch, primary->lsn, standby->wal_epoch);
+
+		if (port_answers(world, standby, primary) && draw(world, 0, 3) == 0)
+			*confirmed = Max(Min(standby->lsn, shared), 1);
+	}
+	else if (*confirmed == primary->lsn || disk_hangs(world, primary))
+	{
+		if (memory->actions.sends_pulse && !suffers(world, standby, FAULT_WORKER))
+			memory->input.server.primary_heard = standby->clock;
+	}
+	else if (!suffers(world, standby, FAULT_SLOW) || world->now - memory->flushed_at >= SLOW_FLUSH_MS)
 	{
 		standby->wal_epoch = primary->wal_epoch;
-		standby->confirmed = standby->shared = standby->lsn = primary->lsn;
-		standby->flushed_at = world->now;
+		*confirmed = standby->lsn = primary->lsn;
+		memory->flushed_at = world->now;
+		memory->input.server.primary_heard = standby->clock;
 	}
 }
 
-/* Returns whether a client has got an acknowledgement. */
-static bool
-commit(World *world, Server *primary)
+static PgraftAdmit
+admit(World *world, Server *primary)
 {
-	uint64		before = world->acknowledged;
+	Memory	   *memory = &primary->memory;
+	PgraftLeaseState state;
 
-	if (suffers(world, primary, FAULT_DISK) || world->awaited.k < 0)
-		return false;
-	primary->shared = primary->lsn += COMMIT_BYTES;
-	if (world->awaited.k == 0)
-		world->acknowledged = primary->lsn;
+	if (memory->missed_at <= memory->lease_until)
+		memory->missed_at = world->now;
+	state.has_lease = has_lease(world, primary);
+	state.superseded = memory->actions.superseded;
+	state.replaceable = memory->actions.replaceable;
+	state.missed_for = world->now - memory->missed_at;
+	state.wait_limit = memory->actions.wait_limit;
+	return pgraft_policy_admit(&state);
+}
+
+/* Clients write all the time.  A commit waits for the newest sync set that the primary knows. */
+static void
+serve_clients(World *world, Server *primary)
+{
+	Memory	   *memory = &primary->memory;
+	const PgraftHaDocument *document = &memory->document;
+	const PgraftHaSyncSet *awaited = document->next_sync.n > 0 ? &document->next_sync : &document->sync;
+	PgraftAdmit admitted = admit(world, primary);
+	uint64		newest = 0;
+
+	check_admission(world, primary, admitted);
+	if (admitted != PGRAFT_ADMIT_SERVE || !can_write(world, primary))
+		return;
+	primary->lsn += COMMIT_BYTES;
+	if (awaited->k == 0)
+		newest = primary->lsn;
 	for (int i = 0; i < world->n_data; i++)
 	{
-		uint64		lsn = world->servers[i].confirmed;
+		uint64		lsn = memory->confirmed[i];
 		int			have = 0;
 
-		for (int j = 0; j < world->awaited.n; j++)
-			have += world->servers[world->awaited.members[j] - 1].confirmed >= lsn;
-		if (have >= world->awaited.k && world->servers[i].wal_epoch == primary->wal_epoch)
-			world->acknowledged = Max(world->acknowledged, lsn);
+		for (int j = 0; lsn > newest && j < awaited->n; j++)
+			have += memory->confirmed[awaited->members[j] - 1] >= lsn;
+		if (have >= awaited->k)
+			newest = Max(newest, lsn);
 	}
-	statistics[STAT_COMMITS] += world->acknowledged > before;
-	return world->acknowledged > before;
+	if (newest > Max(memory->input.server.acknowledged_lsn, memory->fork_lsn + COMMIT_BYTES))
+	{
+		memory->input.server.acknowledged_lsn = newest;
+		check_commit(world, primary, newest);
+	}
+}
+
+static void
+watch(const Server *server, bool stuck, raft_time *since)
+{
+	if (!stuck)
+		*since = 0;
+	else if (*since == 0)
+		*since = server->clock;
+}
+
+static void
+run_postgres(World *world, Server *server)
+{
+	Memory	   *memory = &server->memory;
+	PgraftPolicyServer *vitals = &memory->input.server;
+
+	watch(server, disk_hangs(world, server), &vitals->disk_stuck_since);
+	watch(server, suffers(world, server, FAULT_POSTMASTER), &vitals->postmaster_stuck_since);
+	watch(server, suffers(world, server, FAULT_FULL), &vitals->full_since);
+	vitals->wal_epoch = vitals->promoted_epoch == 0 ? server->wal_epoch : 0;
+	vitals->wal_lsn = server->lsn;
+	if (world->now >= memory->proposed_at + RETRY_MS && memory->proposal_sent)
+		memory->proposal = 0;
+	if (vitals->promoted_epoch == 0)
+	{
+		step_as_standby(world, server);
+		return;
+	}
+	for (int i = 0; i < world->n_data; i++)
+		if (&world->servers[i] != server)
+			replicate(world, server, &world->servers[i]);
+	serve_clients(world, server);
+	step_as_primary(world, server);
 }
 
 void
 run_servers(World *world)
 {
-	Server	   *primary;
-
-	if (running_primary(world) != NULL || !has_majority(world) || world->document.phase == PGRAFT_HA_SEALING)
-		world->primary_seen = world->now;
+	for (int i = 0; i < world->n_servers; i++)
+		if (!world->servers[i].suspends || !suffers(world, &world->servers[i], FAULT_PAUSE))
+			world->servers[i].clock += TICK_MS;
 	for (int i = 0; i < world->n_servers; i++)
 	{
 		Server	   *server = &world->servers[i];
 
 		if (!runs(world, server))
 			continue;
-		if (server->proposal.kind != 0 && server->proposal_due <= world->now && has_majority(world))
-		{
-			apply(world, &server->proposal);
-			server->proposal.kind = 0;
-		}
-		if (server->proposal.kind == 0)
-			take_step(world, server);
+		run_worker(world, server);
+		if (i < world->n_data)
+			run_postgres(world, server);
 	}
-	primary = running_primary(world);
-	for (int i = 0; primary != NULL && i < world->n_data; i++)
-		if (&world->servers[i] != primary)
-			replicate(world, primary, &world->servers[i]);
-	check_tick(world, serving_primary(world) != NULL && commit(world, primary));
+	check_tick(world);
 }

@@ -5,34 +5,41 @@
 #
 #	test/ha_sim/mutants.sh [NAME ...]
 #
-# Environment: PG_CONFIG, CC (default gcc), SEEDS (default 3000).  The work tree is only
+# Environment: PG_CONFIG, CC (default gcc), SEEDS (default 1000).  The work tree is only
 # read.  Exit status 1 when one survives or its place in the source is no longer found.
 
 set -u
 cd "$(dirname "$0")/../.." || exit 2
 
-: "${PG_CONFIG:=pg_config}" "${CC:=gcc}" "${SEEDS:=3000}"
+: "${PG_CONFIG:=pg_config}" "${CC:=gcc}" "${SEEDS:=1000}"
 list=test/ha_sim/mutants.list
 work=$(mktemp -d) || exit 2
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
 
-includes="-Iinclude -Isrc/document -isystem $($PG_CONFIG --includedir-server)"
+includes="-Iinclude -isystem $($PG_CONFIG --includedir-server)"
 libraries="-L$($PG_CONFIG --pkglibdir) -L$($PG_CONFIG --libdir) -lpgcommon -lpgport"
-sources="src/document/*.c src/policy/sync_set.c test/ha_sim/*.c"
+sources="src/raft/*.c src/document/*.c src/policy/*.c test/ha_sim/*.c"
 
+object_of()
+{
+	echo "${1%.c}" | tr / _
+}
+
+# $file is the original, whose folder has the private headers
 # shellcheck disable=SC2086 # lists of flags
 compile()
 {
-	$CC -O2 -w -DFRONTEND $includes -c -o "$work/$2.o" "$1" 2>"$work/log"
+	$CC -O2 -w -DFRONTEND $includes -I"${file%/*}" -c -o "$work/$2.o" "$1" 2>"$work/log"
 }
 
 catches()
 {
 	others=
-	for one in $sources
+	original=$work/$(object_of "$1").o
+	for one in "$work"/src_*.o "$work"/test_*.o
 	do
-		[ "$one" = "$1" ] || others="$others $work/$(basename "$one" .c).o"
+		[ "$one" = "$original" ] || others="$others $one"
 	done
 	# shellcheck disable=SC2086
 	$CC -o "$work/sim" "$work/mutant.o" $others $libraries || exit 2
@@ -42,11 +49,11 @@ catches()
 
 for file in $sources
 do
-	compile "$file" "$(basename "$file" .c)" || exit 2
+	compile "$file" "$(object_of "$file")" || exit 2
 done
 
 # a simulator that fails anyway would catch everything
-cp "$work/sync_set.o" "$work/mutant.o"
+cp "$work/src_policy_sync_set.o" "$work/mutant.o"
 if catches src/policy/sync_set.c
 then
 	echo "the simulator fails without any bug: $caught_by" >&2

@@ -1,0 +1,113 @@
+/*-------------------------------------------------------------------------
+ *
+ * ha_sim_network.c
+ *	  Models the connections between members.
+ *
+ * Packets keep their order, as with TCP.  They wait while a link is cut or the receiver is paused,
+ * and are lost when too many wait or either end crashes.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "ha_sim.h"
+
+static Queue links[MAX_SERVERS][MAX_SERVERS];
+static Queue unflushed[MAX_SERVERS];	/* these wait for the sender's disk */
+static Packet lost;
+
+static Packet *
+append(Queue *queue)
+{
+	return queue->tail - queue->head == QUEUE_PACKETS ? &lost :
+		&queue->packets[queue->tail++ % QUEUE_PACKETS];
+}
+
+static void
+close_place(int place)
+{
+	unflushed[place].head = unflushed[place].tail = 0;
+	for (int i = 0; i < MAX_SERVERS; i++)
+		links[i][place].head = links[i][place].tail = links[place][i].head = links[place][i].tail = 0;
+}
+
+void
+reset_network(void)
+{
+	for (int i = 0; i < MAX_SERVERS; i++)
+		close_place(i);
+}
+
+void
+close_connections(const Server *server)
+{
+	close_place((int) server->id - 1);
+}
+
+bool
+link_is_open(const World *world, const Server *from, const Server *to)
+{
+	return !(suffers(world, from, FAULT_LINK) && (from->mute_to >> (to->id - 1) & 1) != 0) &&
+		!(suffers(world, to, FAULT_LINK) && (to->deaf_to >> (from->id - 1) & 1) != 0);
+}
+
+bool
+port_answers(const World *world, const Server *from, const Server *to)
+{
+	return runs(world, to) && !suffers(world, to, FAULT_PORT) && !suffers(world, to, FAULT_POSTMASTER) &&
+		link_is_open(world, from, to) && link_is_open(world, to, from);
+}
+
+Packet *
+send_packet(World *world, const Server *from, raft_id to, PacketKind kind)
+{
+	Packet	   *packet = suffers(world, &world->servers[to - 1], FAULT_CRASH) ? &lost :
+		append(&links[from->id - 1][to - 1]);
+
+	packet->kind = kind;
+	return packet;
+}
+
+void
+send_messages(World *world, const Server *from, const struct raft_message *messages, size_t n,
+			  bool after_flush)
+{
+	for (size_t i = 0; i < n; i++)
+	{
+		Packet	   *packet = after_flush ? append(&unflushed[from->id - 1]) :
+			send_packet(world, from, messages[i].to, PACKET_RAFT);
+
+		packet->kind = PACKET_RAFT;
+		packet->message = messages[i];
+		for (size_t j = 0; j < messages[i].n_entries; j++)
+			packet->as.entries[j] = copy_entry(&messages[i].entries[j]);
+	}
+}
+
+void
+release_messages(World *world, const Server *from)
+{
+	Queue	   *queue = &unflushed[from->id - 1];
+
+	while (queue->head != queue->tail)
+	{
+		const Packet *packet = &queue->packets[queue->head++ % QUEUE_PACKETS];
+
+		*send_packet(world, from, packet->message.to, PACKET_RAFT) = *packet;
+	}
+}
+
+const Packet *
+receive_packet(World *world, const Server *from, const Server *to)
+{
+	Queue	   *queue = &links[from->id - 1][to->id - 1];
+	const Packet *packet = &queue->packets[queue->head % QUEUE_PACKETS];
+
+	if (queue->head == queue->tail || !link_is_open(world, from, to))
+		return NULL;
+
+	/* starting over keeps few packets in the processor's cache */
+	if (++queue->head == queue->tail)
+		queue->head = queue->tail = 0;
+	return packet;
+}
