@@ -116,7 +116,9 @@ sub read_only_sessions
 	$cluster->query($primary, 'ALTER DATABASE archive SET default_transaction_read_only = on');
 	$cluster->wait_synchronous(3);
 	$cluster->kill9(@others);
-	$cluster->eventually_is($primary, 'SHOW default_transaction_read_only', 'on', 'the primary has no lease, and no longer waits for one');
+	$cluster->wait_until('the primary no longer waits for a lease',
+		sub { (($cluster->try_query($primary, 'SHOW default_transaction_read_only'))[1] // '') eq 'on' });
+	is($cluster->query($primary, 'SELECT accepts_writes FROM pg_stat_pgraft_ha'), 'f', 'the primary has no lease');
 	$session{$_} = $cluster->session($primary, $login{$_}[1]) for sort keys %login;
 	$session{'the session'}->say('SET default_transaction_read_only = on');
 	$cluster->start_node($_) for @others;
