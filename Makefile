@@ -23,10 +23,11 @@ MINUTES ?= 30
 
 MODULE_big = pgraft
 EXTENSION = pgraft
-DATA = $(wildcard pgraft--*.sql)
-# The SQL objects have a version of their own, in pgraft.control.  A released script never changes.
-# Each new version is an update script, which CREATE EXTENSION runs after pgraft--1.1.sql.
-DATA_built = $(BUILD)/sql/pgraft--1.0--1.1.sql
+# The SQL objects have a version of their own.  CONTRIBUTING.md says how they change.
+SQL_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" pgraft.control)
+SQL_TOPICS = begin roles membership cluster log kv statistics ha settings ha_views health end
+DATA = $(wildcard extension/released/pgraft--*.sql extension/pgraft--*.sql)
+DATA_built = $(if $(filter %/pgraft--$(SQL_VERSION).sql,$(DATA)),,$(BUILD)/sql/pgraft--$(SQL_VERSION).sql)
 PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"
 
 RAFT_SOURCES = $(wildcard src/raft/*.c)
@@ -236,9 +237,9 @@ $(BUILD)/server/%.o: src/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(CPPFLAGS) -c -o $@ $<
 
-$(BUILD)/sql/%.sql: src/sql/update.sql pgraft--1.1.sql
+$(BUILD)/sql/pgraft--$(SQL_VERSION).sql: $(SQL_TOPICS:%=extension/src/%.sql)
 	@$(MAKEDIR)
-	grep -hv '^\\echo Use "CREATE' $^ >$@
+	awk 'FNR == 1 && NR > 1 { print "" } { print }' $^ >$@
 
 # exactly what PostgreSQL looks up by name; everything else stays inside
 $(EXPORTS): $(SERVER_SOURCES) scripts/make-exports

@@ -17,7 +17,8 @@ FROM postgresql AS build
 RUN apt-get update && apt-get install -y --no-install-recommends \
 	gcc libc6-dev make libssl-dev libmicrohttpd-dev postgresql-server-dev-all
 WORKDIR /src
-COPY Makefile pgraft.control pgraft--*.sql ./
+COPY Makefile pgraft.control ./
+COPY extension extension
 COPY include include
 COPY scripts scripts
 COPY src src

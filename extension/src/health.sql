@@ -1,0 +1,34 @@
+-- ----------------------------------------------------------------
+-- Health checks.  Their rules are in src/health.
+-- ----------------------------------------------------------------
+CREATE FUNCTION pgraft_problems(
+	OUT node_id integer, OUT check_name text, OUT status text, OUT detail text, OUT hint text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_problems'
+LANGUAGE C VOLATILE PARALLEL SAFE ROWS 5;
+COMMENT ON FUNCTION pgraft_problems() IS
+'Returns the problems that the members have reported.  See also pgraft_health.
+Outside HA mode, returns only problems with this server''s certificates.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_problems() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_problems() TO pgraft_monitor;
+
+CREATE FUNCTION pgraft_health_checks(
+	OUT check_name text, OUT status text, OUT detail text, OUT hint text, OUT code text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_health_checks'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 30;
+COMMENT ON FUNCTION pgraft_health_checks() IS
+'Returns the rows of the view pgraft_health.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_health_checks() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_health_checks() TO pgraft_monitor;
+
+-- the columns have the collations of version 1.1
+CREATE VIEW pgraft_health AS
+	SELECT check_name, status, detail COLLATE "C", hint COLLATE "C", code FROM pgraft_health_checks();
+COMMENT ON VIEW pgraft_health IS
+'The health of this member and of the cluster as it sees it, one row for each check.
+status is ok, warning or critical.  code names the most severe problem that the check has found,
+and is null if the status is ok.  "login roles" appears only on the primary, and only as a warning.';
+GRANT SELECT ON pgraft_health TO pgraft_monitor;

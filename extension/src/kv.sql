@@ -1,0 +1,224 @@
+-- ----------------------------------------------------------------
+-- The key-value store
+-- ----------------------------------------------------------------
+CREATE FUNCTION pgraft_kv_put(key text, value text)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_put'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_put(text, text) IS
+'Sets a key and returns the new revision of the store.
+ROLLBACK does not undo this command.
+SQLSTATE 22004: null argument
+         22023: empty key
+         54000: key longer than 1024 bytes or command larger than pgraft.max_entry_size
+         55000: not a member of a cluster
+         57P03: no leader
+         40003: outcome unknown
+         53400: request queue or store full ("pgraft.max_store_size")
+         25006: READ ONLY transaction
+         53100: disk full.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_put(text, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_put(text, text) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_cas(key text, expected_revision bigint, value text)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_cas'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_cas(text, bigint, text) IS
+'Sets a key if its last change has the expected revision.  0 means that the key must not
+exist.
+Returns the new revision, or null if the revision was another one.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put(); also 22023 for a negative revision.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_cas(text, bigint, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_cas(text, bigint, text) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_delete(key text)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_delete'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_delete(text) IS
+'Deletes a key, and returns false if the key did not exist.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_delete(text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_delete(text) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_delete_prefix(prefix text)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_delete_prefix'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_delete_prefix(text) IS
+'Deletes the keys that begin with prefix, and returns their number.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_delete_prefix(text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_delete_prefix(text) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_reset()
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_reset'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_reset() IS
+'Deletes all keys, and returns their number.  Revisions continue to increase.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_reset() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_reset() TO pgraft_admin;
+
+CREATE FUNCTION pgraft_kv_raise_revision(revision bigint)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_raise_revision'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_raise_revision(bigint) IS
+'Raises the revision of the store to at least this value, and returns the new revision.
+"pgraftctl kv restore" calls this function before it restores keys.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put(); also 22023 for a negative revision.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_raise_revision(bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_raise_revision(bigint) TO pgraft_admin;
+
+CREATE FUNCTION pgraft_kv_get(key text, consistency text DEFAULT 'linearizable')
+RETURNS text
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_get'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_get(text, text) IS
+'Returns the value of a key, or null if the key does not exist.
+With consistency "linearizable", asks the leader first and sees all earlier committed
+writes.  With "local", reads the copy of this member.
+SQLSTATE 22004: null argument
+         22023: empty key or unrecognized consistency
+         54000: key longer than 1024 bytes
+         22P05: no equivalent in the database''s encoding
+         55000: not a member of a cluster
+         57P03: no leader, or the store is not loaded yet.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_get(text, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_get(text, text) TO pgraft_reader;
+
+CREATE FUNCTION pgraft_kv_entry(
+	key text,
+	consistency text DEFAULT 'linearizable',
+	OUT value text,
+	OUT create_revision bigint,
+	OUT mod_revision bigint,
+	OUT version bigint)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_entry'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 1;
+COMMENT ON FUNCTION pgraft_kv_entry(text, text) IS
+'Returns the value and revisions of a key in one row, or no row if the key does not exist.
+version counts the puts since the creation of the key.
+SQLSTATE: like pgraft_kv_get().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_entry(text, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_entry(text, text) TO pgraft_reader;
+
+CREATE FUNCTION pgraft_kv_exists(key text, consistency text DEFAULT 'linearizable')
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_exists'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_exists(text, text) IS
+'Returns whether a key exists.
+SQLSTATE: like pgraft_kv_get().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_exists(text, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_exists(text, text) TO pgraft_reader;
+
+CREATE FUNCTION pgraft_kv_list_keys(prefix text DEFAULT '', "limit" bigint DEFAULT NULL,
+	consistency text DEFAULT 'linearizable', after text DEFAULT NULL)
+RETURNS SETOF text
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_list_keys'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_list_keys(text, bigint, text, text) IS
+'Returns the keys that begin with prefix, in the order of their bytes.
+To get the next page, set after to the last key of the previous page.  The result is the
+state at one revision.  Only a result of more than 100000 keys or 16 MB may mix
+neighbouring revisions, if keys are overwritten or deleted meanwhile.
+SQLSTATE: like pgraft_kv_get(); also 22023 for a negative limit.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_list_keys(text, bigint, text, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_list_keys(text, bigint, text, text) TO pgraft_reader;
+
+CREATE TYPE pgraft_kv_list_row AS (
+	key text, value text, create_revision bigint, mod_revision bigint, version bigint);
+CREATE FUNCTION pgraft_kv_list(prefix text DEFAULT '', "limit" bigint DEFAULT NULL,
+	consistency text DEFAULT 'linearizable', after text DEFAULT NULL)
+RETURNS SETOF pgraft_kv_list_row
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_list'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_list(text, bigint, text, text) IS
+'Returns the keys that begin with prefix, with values and revisions, in the order of
+their bytes.
+To get the next page, set after to the last key of the previous page.  The result is the
+state at one revision.  Only a result of more than 100000 keys or 16 MB may mix
+neighbouring revisions, if keys are overwritten or deleted meanwhile.
+SQLSTATE: like pgraft_kv_get(); also 22023 for a negative limit.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_list(text, bigint, text, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_list(text, bigint, text, text) TO pgraft_reader;
+
+CREATE FUNCTION pgraft_kv_entries(keys text[], consistency text DEFAULT 'linearizable')
+RETURNS SETOF pgraft_kv_list_row
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_entries'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_entries(text[], text) IS
+'Returns those of the given keys that exist, with values and revisions, in the order of
+their bytes.
+The result is the state at one revision.  Only more than 100000 keys or 16 MB may mix
+neighbouring revisions, if keys are overwritten or deleted meanwhile.
+SQLSTATE: like pgraft_kv_get(), but null, empty and overlong keys are not found.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_entries(text[], text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_entries(text[], text) TO pgraft_reader;
+
+CREATE FUNCTION pgraft_kv_dump(prefix text DEFAULT '', timeout_ms integer DEFAULT 60000)
+RETURNS SETOF pgraft_kv_list_row
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_dump'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_dump(text, integer) IS
+'Returns the keys that begin with prefix at exactly one revision, in no order.
+The result has all earlier committed writes.  Its last row has no key, and has that revision
+as mod_revision.  If more than 100000 keys or 16 MB change while they are read, the function
+waits up to timeout_ms for a snapshot of this member.  "pgraftctl kv dump" calls it.
+SQLSTATE: like pgraft_kv_get(); also
+         22023: negative timeout
+         53100: too little disk space for a snapshot
+         57P03: no snapshot within timeout_ms
+         58030, XX001: the snapshot cannot be read.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_dump(text, integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_dump(text, integer) TO pgraft_reader;
+
+CREATE TYPE pgraft_kv_get_stats_row AS (
+	keys bigint, bytes bigint, revision bigint, puts bigint, deletes bigint,
+	cas_succeeded bigint, cas_failed bigint, duplicates bigint, log_entries bigint,
+	sessions bigint, applied_index bigint, state_hash text, memory_bytes bigint,
+	max_memory_bytes bigint);
+CREATE FUNCTION pgraft_kv_get_stats()
+RETURNS pgraft_kv_get_stats_row
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_get_stats'
+LANGUAGE C VOLATILE PARALLEL SAFE;
+COMMENT ON FUNCTION pgraft_kv_get_stats() IS
+'Returns statistics of this member''s store.
+Members with the same applied_index have the same state_hash.  The columns from puts to
+duplicates count since the start of the worker.  memory_bytes is the part of
+"pgraft.max_store_size" that the keys use.
+SQLSTATE 55000: not a member of a cluster
+         57P03: the store is not loaded yet.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_get_stats() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_get_stats() TO pgraft_monitor;
+
+CREATE FUNCTION pgraft_store_memory(OUT used bigint, OUT size bigint, OUT smallest integer)
+RETURNS record
+AS 'MODULE_PATHNAME', 'pgraft_sql_store_memory'
+LANGUAGE C VOLATILE PARALLEL SAFE;
+COMMENT ON FUNCTION pgraft_store_memory() IS
+'Returns the memory that the keys use on this member, and the limit, in bytes.  The limit is
+"pgraft.max_store_size", unless another member has room for less: then smallest is its id.
+See also pgraft_health.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_store_memory() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_store_memory() TO pgraft_monitor;
+
+-- reads the copy of this member, so that the view never waits for the cluster
+CREATE VIEW pgraft_kv AS
+	SELECT * FROM pgraft_kv_list('', NULL, 'local', NULL);
+COMMENT ON VIEW pgraft_kv IS
+'All keys in this member''s copy of the store.
+The conditions key = ..., key IN (...), key LIKE ''prefix%'' and starts_with(key, ...) read
+only the keys that they need.';
+GRANT SELECT ON pgraft_kv TO pgraft_reader;

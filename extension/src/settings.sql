@@ -1,0 +1,69 @@
+-- ----------------------------------------------------------------
+-- Settings of PostgreSQL that the members have in common
+-- ----------------------------------------------------------------
+CREATE FUNCTION pgraft_check_settings(names text[], new_values text[])
+RETURNS void
+AS 'MODULE_PATHNAME', 'pgraft_sql_check_settings'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_check_settings(text[], text[]) IS
+'Checks whether this server could work with new values of settings, and changes nothing.
+The arguments are those of pgraft_set_settings().
+SQLSTATE 22023: a value is wrong
+         42501: the role may not use ALTER SYSTEM for a setting
+         42704: no such setting
+         55P02: the setting cannot have one value for all members
+         55000: not in HA mode, or not preloaded.';
+
+CREATE FUNCTION pgraft_set_settings(names text[], new_values text[])
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_set_settings'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_set_settings(text[], text[]) IS
+'Changes settings of PostgreSQL on all members, and returns the revision of the key-value store.
+If a value is null, the value in each member''s own files counts again.  Members that are away
+get the values when they are back.  A member has them if its pgraft.settings_revision is the
+returned revision.  "pgraftctl config" uses this function.
+SQLSTATE: like pgraft_check_settings(); also those of pgraft_kv_put().';
+
+CREATE FUNCTION pgraft_common_settings(OUT name text, OUT value text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_common_settings'
+LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 10;
+COMMENT ON FUNCTION pgraft_common_settings() IS
+'Returns the settings that pgraft_set_settings() has set for all members.
+Only superusers and members of pg_read_all_settings may call this function.
+SQLSTATE: like pgraft_kv_get().';
+
+CREATE FUNCTION pgraft_setting_owner(name text)
+RETURNS text
+AS 'MODULE_PATHNAME', 'pgraft_sql_setting_owner'
+LANGUAGE C VOLATILE PARALLEL SAFE;
+COMMENT ON FUNCTION pgraft_setting_owner(text) IS
+'Returns whose a setting of PostgreSQL is.
+common: all members should have the same value.  any: members may have different values.
+member: each member needs its own value.  pgraft: pgraft sets the value.
+SQLSTATE 22004: null argument.';
+
+CREATE FUNCTION pgraft_ha_settings(
+	OUT node_id integer, OUT name text, OUT value integer, OUT primary_value integer)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_ha_settings'
+LANGUAGE C VOLATILE PARALLEL SAFE ROWS 5;
+COMMENT ON FUNCTION pgraft_ha_settings() IS
+'Returns the settings that should be at least as high on a standby as on the primary.
+Shows all such settings of this server, and those of other members that differ from the
+primary''s.  No rows outside HA mode.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_ha_settings() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_ha_settings() TO pgraft_monitor;
+
+CREATE FUNCTION pgraft_overruled_settings(OUT name text, OUT file text, OUT line integer, OUT advice text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_overruled_settings'
+LANGUAGE C VOLATILE PARALLEL SAFE ROWS 1;
+COMMENT ON FUNCTION pgraft_overruled_settings() IS
+'Returns the lines of this server''s configuration files that have no effect, because
+pgraft.conf or pgraft.auto.conf is read later and has another value.  No rows outside HA mode.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_overruled_settings() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_overruled_settings() TO pgraft_monitor;

@@ -1,0 +1,79 @@
+# Copyright (c) 2026, pgraft contributors
+
+# An update from the SQL objects of each release gives what a new installation gives.  From
+# version 1.1 on, the views and privileges of users survive the update.
+# Takes 3 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftCluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+# Each object of the extension with its definition, privileges and comments
+use constant OBJECTS => q{
+	SET search_path = pg_catalog;
+	SELECT concat_ws(' | ', pg_describe_object(d.classid, d.objid, 0),
+			pg_get_functiondef(p.oid), pg_get_viewdef(c.oid), c.reloptions,
+			ARRAY(SELECT item::text FROM unnest(coalesce(p.proacl, c.relacl, t.typacl)) item ORDER BY 1),
+			ARRAY(SELECT item::text FROM pg_init_privs i, unnest(initprivs) item
+				WHERE i.classoid = d.classid AND i.objoid = d.objid ORDER BY 1),
+			ARRAY(SELECT concat_ws(' ', attnum, attname, atttypid::regtype, attcollation::regcollation, attacl)
+				FROM pg_attribute WHERE attrelid = coalesce(c.oid, t.typrelid) AND attnum > 0 ORDER BY attnum),
+			ARRAY(SELECT objsubid || ' ' || description FROM pg_description
+				WHERE classoid = d.classid AND objoid = d.objid ORDER BY objsubid)) COLLATE "C"
+		FROM pg_depend d JOIN pg_extension e ON e.oid = d.refobjid AND e.extname = 'pgraft'
+			LEFT JOIN pg_proc p ON d.classid = 'pg_proc'::regclass AND p.oid = d.objid
+			LEFT JOIN pg_class c ON d.classid = 'pg_class'::regclass AND c.oid = d.objid
+			LEFT JOIN pg_type t ON d.classid = 'pg_type'::regclass AND t.oid = d.objid
+		WHERE d.deptype = 'e' ORDER BY 1};
+
+my $cluster = PgraftCluster->new(nodes => 1);
+$cluster->start;
+$cluster->form;
+my $node = $cluster->node(1);
+my @released = map { /pgraft--([\d.]+)\.sql$/ } glob("$ENV{PGRAFT_SOURCE}/extension/released/*.sql");
+my @new = objects('postgres');
+
+cmp_ok(scalar @released, '>=', 2, 'the released scripts are there');
+for my $version (@released)
+{
+	my $database = install("plain $version", $version);
+
+	$node->safe_psql($database, 'ALTER EXTENSION pgraft UPDATE');
+	is_deeply([ objects($database) ], \@new, "the update from $version equals a new installation");
+}
+
+$node->safe_psql('postgres', 'CREATE ROLE watcher');
+for my $version (grep { $_ ne '1.0' } @released)
+{
+	my $database = install("used $version", $version);
+	my @views = split /\n/, $node->safe_psql($database, q{SELECT viewname FROM pg_views WHERE schemaname = 'public'});
+
+	$node->safe_psql($database, join('', map { "CREATE VIEW my_$_ AS SELECT * FROM $_;" } @views)
+		  . 'GRANT SELECT ON ALL TABLES IN SCHEMA public TO watcher; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO watcher');
+	$node->safe_psql($database, 'ALTER EXTENSION pgraft UPDATE');
+	is(($node->psql($database, "SET ROLE watcher; SELECT * FROM $_; SELECT * FROM my_$_"))[2], '',
+		"$version: a user's privilege on $_ and a view of it survive the update")
+	  for @views;
+}
+done_testing();
+
+# Creates a database with that version of the extension, and returns its name.
+sub install
+{
+	my ($name, $version) = @_;
+
+	$name =~ s/\W/_/g;
+	$node->safe_psql('postgres', "CREATE DATABASE $name");
+	$node->safe_psql($name, "CREATE EXTENSION pgraft VERSION '$version'");
+	return $name;
+}
+
+sub objects
+{
+	my ($database) = @_;
+
+	return split /\n/, $node->safe_psql($database, OBJECTS);
+}
