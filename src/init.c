@@ -156,6 +156,7 @@ start_shared_memory(void)
 {
 	if (previous_startup_hook)
 		previous_startup_hook();
+	pgraft_check_shared_layouts(runs_ha || runs_http);
 	pgraft_create_shmem();
 	create_store();
 	if (runs_http)
@@ -187,6 +188,7 @@ static void
 install_ha(void)
 {
 	runs_ha = true;
+	pgraft_check_table_layouts();
 	pgraft_ha_install_fence();
 	pgraft_ha_install_guard();
 	pgraft_ha_install_commit_wait();

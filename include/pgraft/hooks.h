@@ -196,6 +196,31 @@ extern bool pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode);
 /* Waits until that is true; false when the wait was cut short. */
 extern bool pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode);
 
+/* ---- layout.c: both raise FATAL ---- */
+extern void pgraft_check_table_layouts(void);	/* before the hooks of HA mode
+												 * are installed */
+extern void pgraft_check_shared_layouts(bool uses_walsenders);	/* shmem_startup_hook */
+
+/* ---- walsenders.c, also in consensus mode ---- */
+typedef struct PgraftWalsender
+{
+	int			place;			/* less than max_wal_senders */
+	pid_t		pid;
+	const char *state;			/* as in pg_stat_replication */
+	bool		streams;
+	int			priority;		/* sync_priority of pg_stat_replication */
+	XLogRecPtr	positions[3];	/* that its client has confirmed, for each
+								 * wait mode */
+} PgraftWalsender;
+
+/* Both return false if there is no such walsender. */
+extern bool pgraft_read_walsender(int place, PgraftWalsender *sender);
+extern bool pgraft_read_own_walsender(PgraftWalsender *sender);
+extern void pgraft_set_walsender_priority(const PgraftWalsender *sender, int priority);
+
+/* Under SyncRepLock: commits up to lsn wait no longer, and later ones do. */
+extern void pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn);
+
 /* ---- sender_places.c ---- */
 /* So many walsenders can authenticate their clients while max_wal_senders others work. */
 #define PGRAFT_HA_SPARE_SENDERS 8

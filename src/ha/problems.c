@@ -33,7 +33,6 @@
 #include "replication/slot.h"
 #include "replication/walreceiver.h"
 #include "replication/walsender.h"
-#include "replication/walsender_private.h"
 #include "storage/fd.h"
 #include "storage/lwlock.h"
 #include "utils/guc.h"
@@ -210,11 +209,12 @@ find_in_files(StringInfo text, bool urgent)
 static void
 find_wal_senders(const PgraftHaDocument *document, StringInfo text)
 {
+	PgraftWalsender sender;
 	int			foreign = 0;
 	int			i;
 
 	for (i = 0; i < max_wal_senders; i++)
-		foreign += WalSndCtl->walsnds[i].pid != 0;
+		foreign += pgraft_read_walsender(i, &sender);
 	for (i = 0; i < document->n_members; i++)
 		foreign -= pgraft_ha_sender_of(document->members[i].id) != 0;
 	if (foreign > 0 && max_wal_senders - foreign < document->n_members - 1 + 2)

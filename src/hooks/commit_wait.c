@@ -9,7 +9,7 @@
  * reload: late during a checkpoint, and never while a configuration file has an error.
  *
  * So the setting is fixed at a value with which each commit waits and PostgreSQL releases none.
- * This file moves the positions in WalSndCtl and wakes the sessions, by the members that
+ * This file moves the positions and wakes the sessions (walsenders.c), by the members that
  * "pgraft ha" has named (senders.c knows their walsenders).  Both happen under SyncRepLock, so
  * no process acts on an older set.  Without synchronous standbys the positions are infinite.
  * Until "pgraft ha" has named a set they are zero.
@@ -40,9 +40,8 @@
 #include "pgstat.h"
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
-#include "replication/walsender_private.h"
+#include "storage/lwlock.h"
 #include "storage/pmsignal.h"
-#include "storage/proc.h"
 #include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
@@ -71,7 +70,7 @@ static bool is_send_pending(void);
 static void look_at_reply(void);
 static void release_commits(void);
 static void set_confirmed(int wait_mode, XLogRecPtr lsn);
-static bool mark_sender(WalSnd *sender, const PgraftHaSyncSet *awaited);
+static bool mark_sender(const PgraftWalsender *sender, const PgraftHaSyncSet *awaited);
 static const char *show_names(void);
 
 static const PQcommMethods *original = NULL;
@@ -97,6 +96,7 @@ void
 pgraft_ha_apply_sync(const PgraftHaDocument *document)
 {
 	PgraftHaSyncSet awaited;
+	PgraftWalsender sender;
 	int			i;
 
 	find_awaited(document, &awaited);
@@ -104,7 +104,8 @@ pgraft_ha_apply_sync(const PgraftHaDocument *document)
 		(awaited.k == 0 && !pgraft_ha_standbys_have(EVERYTHING, SYNC_REP_WAIT_FLUSH)))
 		change_awaited(&awaited);
 	for (i = 0; i < max_wal_senders && !RecoveryInProgress(); i++)
-		(void) mark_sender(&WalSndCtl->walsnds[i], &awaited);
+		if (pgraft_read_walsender(i, &sender))
+			(void) mark_sender(&sender, &awaited);
 }
 
 /* In mode strict a removed member keeps its place until the set changes. */
@@ -146,7 +147,7 @@ change_awaited(const PgraftHaSyncSet *awaited)
 	{
 		if (awaited->k == 0)
 			set_confirmed(mode, EVERYTHING);
-		else if (WalSndCtl->lsn[mode] == EVERYTHING)
+		else if (pgraft_ha_standbys_have(EVERYTHING, mode))
 			set_confirmed(mode, RecoveryInProgress() ? InvalidXLogRecPtr : GetFlushRecPtr(NULL));
 	}
 	if (!RecoveryInProgress())
@@ -170,31 +171,28 @@ read_awaited(PgraftHaSyncSet *awaited)
 static bool
 is_send_pending(void)
 {
-	if (MyWalSnd != NULL && !am_db_walsender && !am_cascading_walsender)
+	if (am_walsender && !am_db_walsender && !am_cascading_walsender)
 		look_at_reply();
 	return original->is_send_pending();
 }
 
-/* Only this process writes the positions and the state, so it reads them without the lock. */
 static void
 look_at_reply(void)
 {
-	static WalSnd seen;
+	static PgraftWalsender seen;
+	PgraftWalsender now;
 	PgraftHaSyncSet awaited;
 
-	if (seen.write == MyWalSnd->write && seen.flush == MyWalSnd->flush &&
-		seen.apply == MyWalSnd->apply && seen.state == MyWalSnd->state &&
-		seen.sync_standby_priority == MyWalSnd->sync_standby_priority)
+	if (!pgraft_read_own_walsender(&now) ||
+		(memcmp(seen.positions, now.positions, sizeof(now.positions)) == 0 &&
+		 seen.streams == now.streams && seen.priority == now.priority))
 		return;
-	seen = *MyWalSnd;
-
-	/* spares PostgreSQL its own count of the standbys, which is never enough */
-	SyncRepConfig = NULL;
+	seen = now;
 	read_awaited(&awaited);
-	if (!mark_sender(MyWalSnd, &awaited) ||
-		(pgraft_ha_standbys_have(seen.write, SYNC_REP_WAIT_WRITE) &&
-		 pgraft_ha_standbys_have(seen.flush, SYNC_REP_WAIT_FLUSH) &&
-		 pgraft_ha_standbys_have(seen.apply, SYNC_REP_WAIT_APPLY)))
+	if (!mark_sender(&now, &awaited) ||
+		(pgraft_ha_standbys_have(now.positions[SYNC_REP_WAIT_WRITE], SYNC_REP_WAIT_WRITE) &&
+		 pgraft_ha_standbys_have(now.positions[SYNC_REP_WAIT_FLUSH], SYNC_REP_WAIT_FLUSH) &&
+		 pgraft_ha_standbys_have(now.positions[SYNC_REP_WAIT_APPLY], SYNC_REP_WAIT_APPLY)))
 		return;
 	LWLockAcquire(SyncRepLock, LW_EXCLUSIVE);
 	release_commits();
@@ -225,28 +223,16 @@ release_commits(void)
 		}
 	}
 	for (mode = 0; mode < NUM_SYNC_REP_WAIT_MODE && awaited->k > 0; mode++)
-		if (have[mode][awaited->k - 1] > WalSndCtl->lsn[mode])
+		if (!pgraft_ha_standbys_have(have[mode][awaited->k - 1], mode))
 			set_confirmed(mode, have[mode][awaited->k - 1]);
 }
 
-/*
- * Under SyncRepLock.  The queue is ordered by position.  A session reads its state without the
- * lock, and must have left the queue by then.
- */
+/* Under SyncRepLock.  A session that is woken finds its commit confirmed. */
 static void
 set_confirmed(int wait_mode, XLogRecPtr lsn)
 {
-	PGPROC	   *session;
-
-	WalSndCtl->lsn[wait_mode] = lsn;
 	pg_atomic_write_u64(&pgraft_ha_shared->confirmed[wait_mode], lsn);
-	while ((session = pgraft_first_waiter(wait_mode)) != NULL && session->waitLSN <= lsn)
-	{
-		pgraft_remove_waiter(session);
-		pg_write_barrier();
-		session->syncRepState = SYNC_REP_WAIT_COMPLETE;
-		SetLatch(&session->procLatch);
-	}
+	pgraft_end_commit_waits(wait_mode, lsn);
 }
 
 bool
@@ -304,16 +290,15 @@ pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode)
  * pg_stat_replication.  A reload resets it.
  */
 static bool
-mark_sender(WalSnd *sender, const PgraftHaSyncSet *awaited)
+mark_sender(const PgraftWalsender *sender, const PgraftHaSyncSet *awaited)
 {
 	bool		counts = false;
 	int			i;
 
-	SpinLockAcquire(&sender->mutex);
-	for (i = 0; i < awaited->n && sender->pid != 0 && !counts; i++)
+	for (i = 0; i < awaited->n && !counts; i++)
 		counts = pgraft_ha_sender_of(awaited->members[i]) == sender->pid;
-	sender->sync_standby_priority = counts ? 1 : 0;
-	SpinLockRelease(&sender->mutex);
+	if (sender->priority != (int) counts)
+		pgraft_set_walsender_priority(sender, (int) counts);
 	return counts;
 }
 

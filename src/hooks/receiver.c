@@ -5,7 +5,7 @@
  *	  is open, and from the server that was named with it.
  *
  * The walreceiver calls libpq through a table of functions, which this file
- * replaces in the postmaster by one that asks shared memory first
+ * replaces in the postmaster by ones that ask shared memory first
  * (pgraft_ha_shared->open_epoch).  So no configuration file has to be written
  * and read again before a standby follows another server, and none can let an
  * acknowledgement through.  Only the physical walreceiver is concerned; logical
@@ -94,8 +94,9 @@ static void check_open(void);
 static void note_epoch(const PgraftHaWal *promotion);
 static void stop_waiting(int code, Datum arg);
 
-static WalReceiverFunctionsType *original = NULL;
-static WalReceiverFunctionsType wrapped;
+/* The table is changed in place: this server's may be longer than a copy would be. */
+static WalReceiverFunctionsType replaced;
+static const WalReceiverFunctionsType *const original = &replaced;
 
 /* in the walreceiver: for which epoch it connected, and from where on it asked for WAL */
 static uint64 connected_epoch = 0;
@@ -108,15 +109,13 @@ void
 pgraft_ha_install_seal(void)
 {
 	load_file("libpqwalreceiver", false);
-	original = WalReceiverFunctions;
-	wrapped = *original;
-	wrapped.walrcv_connect = connect_to_upstream;
-	wrapped.walrcv_get_conninfo = get_conninfo;
-	wrapped.walrcv_identify_system = identify_system;
-	wrapped.walrcv_startstreaming = start_streaming;
-	wrapped.walrcv_receive = receive;
-	wrapped.walrcv_send = send_bytes;
-	WalReceiverFunctions = &wrapped;
+	replaced = *WalReceiverFunctions;
+	WalReceiverFunctions->walrcv_connect = connect_to_upstream;
+	WalReceiverFunctions->walrcv_get_conninfo = get_conninfo;
+	WalReceiverFunctions->walrcv_identify_system = identify_system;
+	WalReceiverFunctions->walrcv_startstreaming = start_streaming;
+	WalReceiverFunctions->walrcv_receive = receive;
+	WalReceiverFunctions->walrcv_send = send_bytes;
 }
 
 /* ----------------------------------------------------------------

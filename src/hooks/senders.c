@@ -32,7 +32,6 @@
 #include "miscadmin.h"
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
-#include "replication/walsender_private.h"
 #include "storage/ipc.h"
 #include "utils/guc.h"
 
@@ -240,23 +239,17 @@ void
 pgraft_ha_standby_positions(uint32 member, XLogRecPtr *positions)
 {
 	pid_t		pid = pgraft_ha_sender_of(member);
-	bool		found = pid == 0;
+	PgraftWalsender sender;
 	int			i;
 
-	memset(positions, 0, NUM_SYNC_REP_WAIT_MODE * sizeof(XLogRecPtr));
-	for (i = 0; !found && i < max_wal_senders; i++)
+	memset(positions, 0, sizeof(sender.positions));
+	for (i = 0; pid != 0 && i < max_wal_senders; i++)
 	{
-		WalSnd	   *walsnd = &WalSndCtl->walsnds[i];
-
-		SpinLockAcquire(&walsnd->mutex);
-		found = walsnd->pid == pid;
-		if (found && walsnd->state == WALSNDSTATE_STREAMING)
-		{
-			positions[SYNC_REP_WAIT_WRITE] = walsnd->write;
-			positions[SYNC_REP_WAIT_FLUSH] = walsnd->flush;
-			positions[SYNC_REP_WAIT_APPLY] = walsnd->apply;
-		}
-		SpinLockRelease(&walsnd->mutex);
+		if (!pgraft_read_walsender(i, &sender) || sender.pid != pid)
+			continue;
+		if (sender.streams)
+			memcpy(positions, sender.positions, sizeof(sender.positions));
+		return;
 	}
 }
 

@@ -40,7 +40,6 @@
 #include "replication/logicalworker.h"
 #include "replication/syncrep.h"
 #include "replication/walreceiver.h"
-#include "replication/worker_internal.h"
 #include "storage/latch.h"
 #include "utils/timestamp.h"
 
@@ -78,8 +77,9 @@ static void send_status(WalReceiverConn *connection);
 static uint64 get_number(const char *at);
 static void set_number(char *at, uint64 value);
 
-static WalReceiverFunctionsType *original = NULL;
-static WalReceiverFunctionsType wrapped;
+/* The table is changed in place: this server's may be longer than a copy would be. */
+static WalReceiverFunctionsType replaced;
+static const WalReceiverFunctionsType *const original = &replaced;
 
 /* of this worker's only stream */
 static char status[STATUS_SIZE];	/* as the worker has sent it last */
@@ -96,20 +96,17 @@ pgraft_ha_install_subscriber(void)
 {
 	if (pgraft_ha_disabled("guard"))
 		return;
-	original = WalReceiverFunctions;
-	wrapped = *original;
-	wrapped.walrcv_exec = execute;
-	wrapped.walrcv_receive = receive;
-	wrapped.walrcv_send = send_bytes;
-	WalReceiverFunctions = &wrapped;
+	replaced = *WalReceiverFunctions;
+	WalReceiverFunctions->walrcv_exec = execute;
+	WalReceiverFunctions->walrcv_receive = receive;
+	WalReceiverFunctions->walrcv_send = send_bytes;
 }
 
-/* The commits of such a worker are asynchronous. */
+/* Among the workers, only those that copy tables send queries.  Their commits are asynchronous. */
 static WalRcvExecResult *
 execute(WalReceiverConn *connection, const char *query, const int n_types, const Oid *types)
 {
-	if (IsLogicalWorker() && pgraft_ha_shared != NULL && am_tablesync_worker() &&
-		XactLastCommitEnd != InvalidXLogRecPtr)
+	if (IsLogicalWorker() && pgraft_ha_shared != NULL && XactLastCommitEnd != InvalidXLogRecPtr)
 	{
 		XLogFlush(XactLastCommitEnd);
 		(void) pgraft_ha_wait_confirmed(XactLastCommitEnd, SYNC_REP_WAIT_FLUSH);

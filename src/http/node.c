@@ -19,19 +19,19 @@
 #include "common/ip.h"
 #include "miscadmin.h"
 #include "replication/walsender.h"
-#include "replication/walsender_private.h"
 #include "utils/backend_status.h"
 #include "utils/guc.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/hooks.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
 
 static void say_xlog(StringInfo text, const PgraftHttpView *view);
 static void say_replication(StringInfo text, const PgraftHttpView *view);
-static void say_sender(StringInfo text, const PgraftHttpView *view, const WalSnd *sender);
+static void say_sender(StringInfo text, const PgraftHttpView *view, const PgraftWalsender *sender);
 static void say_client(StringInfo text, pid_t pid);
 static uint32 member_of_sender(pid_t pid);
 
@@ -119,13 +119,9 @@ say_replication(StringInfo text, const PgraftHttpView *view)
 
 	for (i = 0; i < max_wal_senders; i++)
 	{
-		WalSnd	   *place = &WalSndCtl->walsnds[i];
-		WalSnd		sender;
+		PgraftWalsender sender;
 
-		SpinLockAcquire(&place->mutex);
-		sender = *place;
-		SpinLockRelease(&place->mutex);
-		if (sender.pid == 0)
+		if (!pgraft_read_walsender(i, &sender))
 			continue;
 		if (!found)
 		{
@@ -142,18 +138,17 @@ say_replication(StringInfo text, const PgraftHttpView *view)
 }
 
 static void
-say_sender(StringInfo text, const PgraftHttpView *view, const WalSnd *sender)
+say_sender(StringInfo text, const PgraftHttpView *view, const PgraftWalsender *sender)
 {
-	static const char *const states[] = {"startup", "backup", "catchup", "streaming", "stopping"};
 	static const char *const kinds[] = {"async", "quorum", "sync"};
 	uint32		member = member_of_sender(sender->pid);
 	PgraftHttpSync sync = member != 0 ? pgraft_http_sync_of(view, member) : PGRAFT_HTTP_ASYNC;
 
 	appendStringInfoChar(text, '{');
 	say_client(text, sender->pid);
-	pgraft_json_string(text, "state", states[sender->state]);
+	pgraft_json_string(text, "state", sender->state);
 	pgraft_json_string(text, "sync_state", kinds[sync]);
-	pgraft_json_number(text, "sync_priority", (uint64) sender->sync_standby_priority);
+	pgraft_json_number(text, "sync_priority", (uint64) sender->priority);
 	appendStringInfoChar(text, '}');
 }
 

@@ -1,0 +1,105 @@
+/*-------------------------------------------------------------------------
+ *
+ * walsenders.c
+ *	  Reads and writes what PostgreSQL keeps about walsenders and waiting commits.
+ *
+ * That memory is private to PostgreSQL, and minor versions have changed it.  No function of
+ * PostgreSQL tells a walsender's state without a catalog, or ends a commit's wait by another
+ * rule than application_name.  So this one file knows the memory, and layout.c verifies at each
+ * start that it is as this file expects.  The flags in WalSndCtl are left to PostgreSQL: 15.13
+ * changed their meaning in place, which no check could notice.
+ *
+ * Runs in walsenders and in pgraft's workers.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/walsenders.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "replication/walsender.h"
+#include "replication/walsender_private.h"
+#include "storage/proc.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/hooks.h"
+
+StaticAssertDecl(lengthof(((PgraftWalsender *) 0)->positions) == NUM_SYNC_REP_WAIT_MODE,
+				 "there is another kind of wait");
+
+static void describe(const WalSnd *entry, PgraftWalsender *sender);
+
+bool
+pgraft_read_walsender(int place, PgraftWalsender *sender)
+{
+	WalSnd	   *entry = &WalSndCtl->walsnds[place];
+
+	SpinLockAcquire(&entry->mutex);
+	describe(entry, sender);
+	SpinLockRelease(&entry->mutex);
+	return sender->pid != 0;
+}
+
+/* Only this process writes its positions and its state, so it needs no lock. */
+bool
+pgraft_read_own_walsender(PgraftWalsender *sender)
+{
+	if (MyWalSnd == NULL)
+		return false;
+	describe(MyWalSnd, sender);
+	return true;
+}
+
+static void
+describe(const WalSnd *entry, PgraftWalsender *sender)
+{
+	static const char *const states[] = {
+		[WALSNDSTATE_STARTUP] = "startup",
+		[WALSNDSTATE_BACKUP] = "backup",
+		[WALSNDSTATE_CATCHUP] = "catchup",
+		[WALSNDSTATE_STREAMING] = "streaming",
+		[WALSNDSTATE_STOPPING] = "stopping"
+	};
+
+	sender->place = (int) (entry - WalSndCtl->walsnds);
+	sender->pid = entry->pid;
+	sender->state = (size_t) entry->state < lengthof(states) ? states[entry->state] : "unknown";
+	sender->streams = entry->state == WALSNDSTATE_STREAMING;
+	sender->priority = entry->sync_standby_priority;
+	sender->positions[SYNC_REP_WAIT_WRITE] = entry->write;
+	sender->positions[SYNC_REP_WAIT_FLUSH] = entry->flush;
+	sender->positions[SYNC_REP_WAIT_APPLY] = entry->apply;
+}
+
+void
+pgraft_set_walsender_priority(const PgraftWalsender *sender, int priority)
+{
+	WalSnd	   *entry = &WalSndCtl->walsnds[sender->place];
+
+	SpinLockAcquire(&entry->mutex);
+	if (entry->pid == sender->pid)
+		entry->sync_standby_priority = priority;
+	SpinLockRelease(&entry->mutex);
+}
+
+/*
+ * The queue is ordered by position.  A session reads its state without the lock, and must have
+ * left the queue by then.
+ */
+void
+pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn)
+{
+	PGPROC	   *session;
+
+	WalSndCtl->lsn[wait_mode] = lsn;
+	while ((session = pgraft_first_waiter(wait_mode)) != NULL && session->waitLSN <= lsn)
+	{
+		pgraft_remove_waiter(session);
+		pg_write_barrier();
+		session->syncRepState = SYNC_REP_WAIT_COMPLETE;
+		SetLatch(&session->procLatch);
+	}
+}
