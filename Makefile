@@ -76,6 +76,8 @@ SESSION = $(BUILD)/bench/session
 TORTURE_CLIENT = $(BUILD)/torture/torture_client
 # libraries that tests load into servers
 PRELOADS = $(patsubst test/preload/%.c,$(BUILD)/preload/%.so,$(wildcard test/preload/*.c))
+# builds of pgraft for servers whose private structures differ
+LAYOUTS = $(patsubst test/layouts/%.sed,$(BUILD)/preload/layouts/%/pgraft$(DLSUFFIX),$(wildcard test/layouts/*.sed))
 PROGRAMS = $(patsubst src/bin/%.c,$(BUILD)/bin/%,$(wildcard src/bin/*.c)) $(BUILD)/bin/pgraftctl
 CTL_OBJS = $(patsubst src/bin/%.c,$(BUILD)/ctl/%.o,$(wildcard src/bin/pgraftctl/*.c))
 
@@ -132,6 +134,7 @@ help:
 #: make coverage        line coverage of unit tests and simulator
 #: make test-matrix     make test with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/02*"
 #: make test-major MAJOR=17  make test with the PostgreSQL of another Debian release; DO="tap TAP=t/02*"
+#: make test-minor OLD=15.11  a build for that minor version on this PostgreSQL, or on NEW=15.18; TAP="t/02*"
 #: make test-systemd    follow the manual on four Debian machines with a real systemd (as root)
 #: make test-upgrade MAJOR=17  test pgraftctl upgrade from this PostgreSQL to that of another Debian release; FROM=17 MAJOR=18
 #: make bench           benchmarks (bench/README.md)
@@ -191,6 +194,10 @@ test-upgrade:
 
 test-systemd:
 	@scripts/test-systemd
+
+.PHONY: test-minor
+test-minor:
+	@PG_CONFIG="$(PG_CONFIG)" scripts/test-minor "$(OLD)" $(NEW)
 
 test-major:
 	@scripts/other-major "$(MAJOR)" $(DO)
@@ -355,6 +362,16 @@ $(BUILD)/preload/%.so: test/preload/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -fPIC -fvisibility=default -shared -o $@ $< -ldl
 
+# Only the file that compares the layouts is compiled with the changed headers.
+LAYOUT_HEADERS = access/xlog_internal.h replication/walreceiver.h replication/walsender_private.h \
+	storage/proc.h utils/guc_tables.h
+$(BUILD)/preload/layouts/%/pgraft$(DLSUFFIX): test/layouts/%.sed $(shlib)
+	@for header in $(LAYOUT_HEADERS); do \
+		mkdir -p $(@D)/$${header%/*} && sed -f $< $(includedir_server)/$$header >$(@D)/$$header || exit 1; \
+	done
+	$(CC) -I$(@D) $(CFLAGS) $(CPPFLAGS) -c -o $(@D)/layout.o src/hooks/layout.c
+	$(CC) $(CFLAGS) -shared -s -o $@ $(@D)/layout.o $(filter-out %/hooks/layout.o,$(OBJS)) $(LDFLAGS) $(SHLIB_LINK)
+
 $(BUILD)/fuzz/%.o: test/fuzz/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -Itest/fuzz -Itest/unit $(FRONT_CPPFLAGS) -c -o $@ $<
@@ -369,7 +386,7 @@ $(BUILD)/fuzz/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(FUZZ_LINK)
 .SECONDARY: $(UNIT_TESTS:=.o) $(FUZZ_OBJS)
 
 .PHONY: build-tests unit fuzz-replay sim installcheck tap torture test-run demo-run bench bench-programs
-build-tests: all examples $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
+build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
 
 RUN_TESTS = PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" REGRESS="$(REGRESS)" TAP="$(TAP)" \
 	scripts/run-tests --seeds $(SEEDS) --first $(FIRST)
@@ -410,7 +427,7 @@ security-mutants: all
 installcheck:
 	@$(RUN_TESTS) --installed regress
 
-tap: all $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
+tap: all $(LAYOUTS) $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
 	@$(RUN_TESTS) tap
 
 torture: all $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)

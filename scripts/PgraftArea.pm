@@ -115,6 +115,9 @@ sub stage
 
 	run('make', '-s', '-C', $source, 'install', "DESTDIR=$stage",
 		"PG_CONFIG=$self->{pg_config}");
+
+	# scripts/test-minor brings another build
+	run('cp', $ENV{PGRAFT_LIBRARY}, "$stage$lib/") if $ENV{PGRAFT_LIBRARY};
 	$self->{bindir} = "$stage$bin";
 	return;
 }

@@ -27,6 +27,7 @@
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
 #include "storage/proc.h"
+#include "storage/shmem.h"
 #include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
@@ -40,6 +41,7 @@ static bool is_empty_list(const void *head);
 static bool processes_agree(void);
 static bool receiver_agrees(void);
 static bool commit_queues_agree(void);
+static bool sender_sizes_agree(void);
 static bool senders_agree(void);
 
 void
@@ -60,7 +62,7 @@ pgraft_check_shared_layouts(bool uses_walsenders)
 	require(ProcGlobal->allProcs[MaxBackends - 1].procgloballist == &ProcGlobal->walsenderFreeProcs,
 			"PROC_HDR");
 	require(commit_queues_agree(), "WalSndCtlData");
-	require(senders_agree(), "WalSnd");
+	require(sender_sizes_agree() && senders_agree(), "WalSnd");
 }
 
 static void
@@ -119,7 +121,33 @@ commit_queues_agree(void)
 	return true;
 }
 
-/* Describes a synchronous standby in the last entry, and asks PostgreSQL what it finds. */
+/* PostgreSQL raises an error if its structure of that name has another size. */
+static bool
+sender_sizes_agree(void)
+{
+	MemoryContext context = CurrentMemoryContext;
+	volatile bool agrees = true;
+	bool		found;
+
+	PG_TRY();
+	{
+		(void) ShmemInitStruct("Wal Sender Ctl",
+							   offsetof(WalSndCtlData, walsnds) + (Size) max_wal_senders * sizeof(WalSnd), &found);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(context);
+		FlushErrorState();
+		agrees = false;
+	}
+	PG_END_TRY();
+	return agrees;
+}
+
+/*
+ * Describes a synchronous standby in the last entry, and asks PostgreSQL what it finds.  The
+ * sizes must agree, or PostgreSQL could take the state for a spinlock that is held.
+ */
 static bool
 senders_agree(void)
 {

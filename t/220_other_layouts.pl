@@ -1,0 +1,44 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A build of pgraft meets a server whose private structures differ, as after a minor update.
+# test/layouts changes PostgreSQL's headers for such builds.  The server refuses to start and
+# says what to do.  It starts if the change moves nothing that pgraft uses.
+# Takes 3 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use File::Basename qw(basename);
+use PgraftHa;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $cluster = PgraftHa->new(nodes => 1, name => 'layout');
+my $node = $cluster->node(1);
+my @changed = grep { /-/ } map { basename($_) } glob("$ENV{PGRAFT_PRELOAD}/layouts/*");
+
+cmp_ok(scalar @changed, '>', 0, 'there are builds for other layouts');
+for my $build (@changed)
+{
+	my ($structure) = split /-/, $build;
+	my $offset = -s $node->logfile // 0;
+
+	use_build($build);
+	ok(!$node->start(fail_ok => 1), "$build: the server does not start") or $node->stop('immediate');
+	like(slurp_file($node->logfile, $offset),
+		qr/FATAL: .* does not fit .*\n.*DETAIL:  The structure $structure differs .*\n.*HINT:  Rebuild pgraft/,
+		"$build: the log names the structure and the remedy");
+}
+
+use_build('harmless');
+ok($node->start(fail_ok => 1), 'a harmless change: the server starts');
+$node->stop('immediate');
+done_testing();
+
+sub use_build
+{
+	my ($build) = @_;
+
+	$node->append_conf('postgresql.conf', "dynamic_library_path = '$ENV{PGRAFT_PRELOAD}/layouts/$build:\$libdir'");
+	return;
+}

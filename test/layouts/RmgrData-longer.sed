@@ -1,0 +1,2 @@
+# A resource manager has one more callback.
+s/^} RmgrData;/void *added; &/

@@ -1,0 +1,2 @@
+# A setting has one more field.
+s/^	int			sourceline;/& int64 added;/
