@@ -126,13 +126,13 @@ static bool
 sender_sizes_agree(void)
 {
 	MemoryContext context = CurrentMemoryContext;
+	Size		size = offsetof(WalSndCtlData, walsnds) + (Size) max_wal_senders * sizeof(WalSnd);
 	volatile bool agrees = true;
 	bool		found;
 
 	PG_TRY();
 	{
-		(void) ShmemInitStruct("Wal Sender Ctl",
-							   offsetof(WalSndCtlData, walsnds) + (Size) max_wal_senders * sizeof(WalSnd), &found);
+		(void) ShmemInitStruct("Wal Sender Ctl", size, &found);
 	}
 	PG_CATCH();
 	{
