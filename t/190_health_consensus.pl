@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Health in mode consensus: a frozen or stopped member, a frozen worker and a typo in a
-# configuration file.  The view, the status page, the metrics and pgraftctl say the same.
+# Health in mode consensus: a frozen or stopped member, a frozen worker, a forgotten slot and a typo
+# in a configuration file.  The view, the status page, the metrics and pgraftctl say the same.
 # Takes 15 s.
 
 use strict;
@@ -14,7 +14,7 @@ use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 3, patient => 1);
+my $cluster = PgraftCluster->new(nodes => 3, patient => 1, conf => "wal_level = replica\nmax_wal_size = 32MB\n");
 my $web = bless({ http => { map { $_ => PostgreSQL::Test::Cluster::get_free_port() } $cluster->ids } }, 'PgraftHttp');
 my $codes = q{SELECT string_agg(code, ' ' ORDER BY code) FROM pgraft_health};
 
@@ -62,6 +62,12 @@ for my $line ("work_memm = '8MB'", "work_mem = 8 MB x", "include 'missing.conf'"
 }
 append_to_file($conf, "Work_Mem = '8MB'\nsome.extension = 1\n");
 is($cluster->query($follower, $codes), '', 'valid lines are no error');
+
+$cluster->query($follower, q{SELECT pg_create_physical_replication_slot('backup_tool', true)});
+$cluster->query($follower, q{SELECT count(pg_logical_emit_message(true, 'fill', repeat('x', 1000000))) FROM generate_series(1, 40)});
+is($cluster->query($follower, $codes), 'held', 'a slot holds much WAL');
+is($web->metric($follower, 'pgraft_health_status', 'check="held WAL"'), 1, 'the metrics say so, too');
+$cluster->query($follower, q{SELECT pg_drop_replication_slot('backup_tool')});
 
 $cluster->node($other)->stop;
 $cluster->eventually_is($follower, $codes, 'member_down no_spare_member', 'a stopped member is missed');

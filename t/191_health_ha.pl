@@ -1,8 +1,9 @@
 # Copyright (c) 2026, pgraft contributors
 
 # Each member knows when commits wait on the primary, and when another member has a forgotten
-# slot, a typo in its configuration, few free WAL senders, or much WAL to replay.
-# Takes 11 s.
+# slot, a typo in its configuration, few free WAL senders, or much WAL to replay.  The metrics name
+# a login role that is no member's.
+# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -22,6 +23,7 @@ my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
 waiting_commits();
 typo();
 wal_senders();
+login_roles();
 slot_and_replay();
 done_testing();
 
@@ -90,10 +92,37 @@ sub wal_senders
 	return;
 }
 
+# The page and the metrics come from a process that cannot read the catalog.
+sub login_roles
+{
+	my $session = $cluster->session($primary);
+	my $status = sub { $cluster->metric($primary, 'pgraft_health_status', 'check="login roles"') };
+
+	for ([ 'CREATE ROLE pgraft_replication; CREATE ROLE pgraft_node1 LOGIN IN ROLE pgraft_replication', undef ],
+		[ 'BEGIN; CREATE ROLE pgraft_gone LOGIN IN ROLE pgraft_replication; ROLLBACK', undef ],
+		[ 'CREATE ROLE pgraft_gone LOGIN IN ROLE pgraft_replication', 1 ],
+		[ 'ALTER ROLE pgraft_gone NOLOGIN', undef ], [ 'ALTER ROLE pgraft_gone LOGIN', 1 ])
+	{
+		my ($sql, $wanted) = @$_;
+
+		$session->say("$sql; SELECT 'done'");
+		$session->heard(qr/^done$/m, 30) or die "no answer: $session->{out}";
+		is($status->(), $wanted, "the metrics follow $sql");
+	}
+	$session->end;
+	shows($primary, 'login roles', 'login_roles', 'a server that is no member can log in');
+	$cluster->query($standby, "SELECT pgraft_switchover($standby)");
+	($primary, $standby) = ($standby, $primary);
+	$cluster->settle('after a switchover');
+	eventually($status, 1, 'the next primary has that metric, too');
+	return;
+}
+
 sub slot_and_replay
 {
-	is($cluster->metric($other, 'pgraft_failover_estimate_seconds'), $cluster->metric($other, 'pgraft_failover_timeout_seconds'),
-		'without lag, a failover takes the timeout');
+	eventually(sub { $cluster->metric($other, 'pgraft_failover_estimate_seconds') * 1000 },
+		$cluster->query($other, q{SELECT setting FROM pg_settings WHERE name = 'pgraft.election_timeout'}),
+		'without lag and without a failover timeout, a failover takes the election timeout');
 	$cluster->query($other, q{SELECT pg_create_physical_replication_slot('backup_tool', true)});
 	$cluster->query($standby, 'SELECT pg_wal_replay_pause()');
 	$cluster->query($primary, q{SELECT count(pg_logical_emit_message(true, 'fill', repeat('x', 1000000))) FROM generate_series(1, 60)});

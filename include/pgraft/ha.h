@@ -83,7 +83,26 @@ typedef struct PgraftHaLocal
 	PgraftTask	task;			/* the last one (src/ha/task.c) */
 	bool		pending_restart;	/* a setting waits for a restart */
 	bool		maintenance;	/* of this member */
+	bool		has_left;		/* it was removed, and has stopped following */
 } PgraftHaLocal;
+
+/* How the names of the roles begin with which members log in. */
+#define PGRAFT_HA_LOGIN_PREFIX "pgraft_"
+
+/* Members of pgraft_replication that can log in.  More than fit are left out. */
+typedef struct PgraftLoginRoles
+{
+	int			n;
+	NameData	names[2 * RAFT_MAX_MEMBERS];
+} PgraftLoginRoles;
+
+typedef struct PgraftLoginRolesCopy
+{
+	slock_t		lock;
+	uint64		changes;		/* counts transactions that changed roles */
+	bool		is_checked;		/* a login has read the catalog since */
+	PgraftLoginRoles roles;
+} PgraftLoginRolesCopy;
 
 /* Where the data of unlogged tables is (unlogged.c). */
 typedef enum PgraftHaUnlogged
@@ -284,6 +303,8 @@ typedef struct PgraftHaShared
 								 * prevented */
 	pg_atomic_uint64 refused;	/* statements and commits that the fence
 								 * refused */
+
+	PgraftLoginRolesCopy login_roles;
 } PgraftHaShared;
 
 extern PgraftHaShared *pgraft_ha_shared;	/* NULL: not in HA mode */
@@ -436,5 +457,20 @@ extern int	pgraft_ha_propose(const PgraftHaCommand *command, int timeout_ms);
 
 /* Appends the encoded log entry */
 extern void pgraft_ha_encode_entry(StringInfo buffer, const PgraftHaCommand *command);
+
+/* ---- src/shared/login_roles.c ---- */
+/* Reads the catalog, in a transaction. */
+extern void pgraft_read_login_roles(PgraftLoginRoles *roles);
+
+/* Reads the copy, in any process. */
+extern void pgraft_recall_login_roles(PgraftLoginRoles *roles);
+
+/* These two write the copy: after a commit, and at a login. */
+extern void pgraft_note_changed_login_roles(const PgraftLoginRoles *roles);
+extern void pgraft_refresh_login_roles(void);
+
+/* ---- src/shared/disk_space.c ---- */
+/* In bytes.  Returns false if the size is not known. */
+extern bool pgraft_ha_disk_space(const char *path, uint64 *total, uint64 *available);
 
 #endif							/* PGRAFT_HA_H */

@@ -82,7 +82,11 @@ extern void pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, Str
 /* Any process: certificates of this server that expire soon. */
 extern void pgraft_find_expiry(StringInfo text);
 
+/* ---- report.c ---- */
 /* Adds "name=value"; what does not fit is left out. */
 extern void pgraft_add_problem(StringInfo text, const char *name, uint64 value);
+
+/* Returns the value with two significant digits, so that a report seldom changes. */
+extern uint64 pgraft_round_for_report(uint64 value);
 
 #endif							/* PGRAFT_HA_PROBLEMS_H */

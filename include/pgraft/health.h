@@ -16,6 +16,7 @@
 #ifndef PGRAFT_HEALTH_H
 #define PGRAFT_HEALTH_H
 
+#include "lib/stringinfo.h"
 #include "nodes/pg_list.h"
 #include "pgraft/ha.h"
 #include "pgraft/shmem.h"
@@ -95,6 +96,13 @@ extern const char *pgraft_severity_name(PgraftSeverity severity);
 
 /* Returns the findings in a member's report, without words that this release does not know. */
 extern List *pgraft_read_problems(uint32 member, const char *report);
+
+/* Returns this server's report in mode consensus, where no worker keeps one. */
+extern char *pgraft_find_consensus_problems(void);
+
+/* ---- slots.c; both add to a report ---- */
+extern void pgraft_find_held_wal(StringInfo text);
+extern void pgraft_find_lost_slots(StringInfo text);
 
 /* ---- server.c ---- */
 extern const char *pgraft_ha_own_role(PgraftHaDocument *document, const PgraftHaLocal *local);

@@ -225,9 +225,6 @@ extern void pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn);
 /* So many walsenders can authenticate their clients while max_wal_senders others work. */
 #define PGRAFT_HA_SPARE_SENDERS 8
 
-/* How the names of the roles begin with which members log in. */
-#define PGRAFT_HA_LOGIN_PREFIX "pgraft_"
-
 extern void pgraft_ha_install_places(void);
 extern Size pgraft_ha_places_size(void);
 extern void pgraft_ha_create_places(void);

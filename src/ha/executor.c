@@ -72,8 +72,6 @@ static void complete_start(const PgraftHaDocument *document);
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 static raft_time last_announced = 0;
 
-static const char *const removed_text = "removed from the cluster";
-
 /* ----------------------------------------------------------------
  * Process
  * ----------------------------------------------------------------
@@ -267,9 +265,10 @@ look_for_removal(void)
 
 	pgraft_read_status(&status);
 	here->removed = status.worker_state == PGRAFT_WORKER_REMOVED;
-	if (!here->removed && strcmp(here->local.failure, removed_text) == 0)
+	if (!here->removed && here->local.has_left)
 	{
 		/* it is a member once more */
+		here->local.has_left = false;
 		here->local.failure[0] = '\0';
 		pgraft_ha_publish();
 	}
@@ -282,9 +281,10 @@ leave_cluster(void)
 	XLogRecPtr	lsn;
 	TimeLineID	timeline;
 
-	if (strcmp(here->local.failure, removed_text) != 0)
+	if (!here->local.has_left)
 	{
-		strlcpy(here->local.failure, removed_text, sizeof(here->local.failure));
+		here->local.has_left = true;
+		strlcpy(here->local.failure, "removed from the cluster", sizeof(here->local.failure));
 		ereport(LOG,
 				(errmsg("this server was removed from its cluster, and no longer follows the primary"),
 				 errhint("Stop this server.  To make it a member again, empty \"%s\" and repeat the \"pgraftctl join\" command that made the member.  Its options are in \"%s.join\".",

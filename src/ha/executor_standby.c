@@ -486,7 +486,8 @@ stop_following(int verdict)
 		verdict == PGRAFT_HA_MEMBER_RECLONE ? "must be cloned again" : "must be rewound";
 	PgraftHaCommand command;
 
-	if (judged_epoch != here->document.epoch || strcmp(here->local.failure, failure) != 0)
+	if (judged_epoch != here->document.epoch || here->local.failure[0] == '\0' ||
+		here->local.verdict != verdict || here->local.needs_upgrade != has_older_database())
 		pgraft_ha_write_verdict(verdict, here->document.epoch, here->local.timeline);
 	judged_epoch = here->document.epoch;
 	strlcpy(here->local.failure, failure, sizeof(here->local.failure));

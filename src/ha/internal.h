@@ -202,9 +202,6 @@ extern bool pgraft_ha_is_set_by_hand(const char *name);
 extern void pgraft_ha_watch_settings(const PgraftHaDocument *document);
 
 /* ---- space.c ---- */
-/* Space of the file system with that path, in bytes; false = not known. */
-extern bool pgraft_ha_disk_space(const char *path, uint64 *total, uint64 *available);
-
 /* Bytes of all segments in pg_wal. */
 extern uint64 pgraft_ha_wal_size(void);
 

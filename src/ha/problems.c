@@ -57,8 +57,6 @@
 #define STANDS_MS 3000
 #define BEHIND_BYTES (UINT64CONST(256) * 1024 * 1024)
 #define MEGABYTE (1024 * 1024)
-#define IDLE_SLOT_MB 256
-#define MEMBER_SLOT_MB 1024
 #define LEAST_REPLAY_MS 200
 
 /* Those that were looked at, so that directories of one disk are named once. */
@@ -74,18 +72,14 @@ static uint64 c_library_version(void);
 static void find_full_disks(StringInfo text);
 static uint64 used_percent(const char *path, Disks *seen);
 static uint64 fullest_tablespace(Disks *seen);
-static uint64 much_for(const ReplicationSlot *slot);
 static void find_in_files(StringInfo text, bool urgent);
 static void find_wal_senders(const PgraftHaDocument *document, StringInfo text);
-static void find_held_wal(StringInfo text);
-static void find_lost_slots(StringInfo text);
 static void find_replay(StringInfo text);
 static void find_archiver(StringInfo text);
 static bool is_to_archive(void);
 static void find_logical_slots(StringInfo text);
 static void find_settings(StringInfo text);
 static void find_overruled(StringInfo text);
-static uint64 rounded(uint64 value);
 
 void
 pgraft_ha_watch_problems(const PgraftHaDocument *document)
@@ -152,7 +146,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, "no_archive", 1);
 	find_in_files(text, true);
 	find_wal_senders(document, text);
-	find_lost_slots(text);
+	pgraft_find_lost_slots(text);
 	pgraft_find_expiry(text);
 	find_replay(text);
 	find_logical_slots(text);
@@ -192,7 +186,7 @@ find_in_files(StringInfo text, bool urgent)
 		if (urgent)
 		{
 			find_full_disks(&fresh);
-			find_held_wal(&fresh);
+			pgraft_find_held_wal(&fresh);
 			if (pgraft_find_config_error() != NULL)
 				pgraft_add_problem(&fresh, PGRAFT_CONFIG_ERROR, 1);
 		}
@@ -235,17 +229,6 @@ find_overruled(StringInfo text)
 	}
 	if (lines > 0)
 		pgraft_add_problem(text, "overruled", (uint64) lines);
-}
-
-/* Two digits are exact enough to be read, and change seldom. */
-static uint64
-rounded(uint64 value)
-{
-	uint64		unit = 1;
-
-	while (value / unit >= 100)
-		unit *= 10;
-	return value / unit * unit;
 }
 
 /* ----------------------------------------------------------------
@@ -323,82 +306,6 @@ fullest_tablespace(Disks *seen)
 	return fullest;
 }
 
-/*
- * Returns from how many bytes on a slot holds much WAL.  The slot of a member goes back to a
- * checkpoint for pg_rewind.  Another slot that nobody reads will only grow.
- */
-static uint64
-much_for(const ReplicationSlot *slot)
-{
-	uint64		megabytes = (uint64) max_wal_size_mb;
-
-	if (strncmp(NameStr(slot->data.name), PGRAFT_HA_SLOT_PREFIX, strlen(PGRAFT_HA_SLOT_PREFIX)) == 0)
-		megabytes = Max(4 * megabytes, MEMBER_SLOT_MB);
-	else if (!pgraft_slot_is_active(slot))
-		megabytes = Min(megabytes, IDLE_SLOT_MB);
-	return megabytes * MEGABYTE;
-}
-
-/* On a small disk, less is much: more than between two checkpoints, and a quarter of the space. */
-static void
-find_held_wal(StringInfo text)
-{
-	XLogRecPtr	end = !RecoveryInProgress() ? GetXLogInsertRecPtr() :
-		Max(GetXLogReplayRecPtr(NULL), GetWalRcvFlushRecPtr(NULL, NULL));
-	uint64		held = 0;
-	bool		much = false;
-	uint64		total;
-	uint64		available;
-	int			i;
-
-	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
-	for (i = 0; i < max_replication_slots; i++)
-	{
-		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
-		XLogRecPtr	begin;
-
-		if (!slot->in_use)
-			continue;
-		SpinLockAcquire(&slot->mutex);
-		begin = pgraft_slot_is_invalid(slot) ? InvalidXLogRecPtr : slot->data.restart_lsn;
-		SpinLockRelease(&slot->mutex);
-		if (begin == InvalidXLogRecPtr || begin >= end)
-			continue;
-		held = Max(held, end - begin);
-		much = much || end - begin >= much_for(slot);
-	}
-	LWLockRelease(ReplicationSlotControlLock);
-	if (much || (held >= (uint64) max_wal_size_mb * MEGABYTE &&
-				 pgraft_ha_disk_space(XLOGDIR, &total, &available) && held >= (available + held) / 4))
-		pgraft_add_problem(text, "held", rounded(held / MEGABYTE));
-}
-
-/*
- * Slots that are no member's.  The bound of space.c holds for them, too, which PostgreSQL does
- * not have by itself.
- */
-static void
-find_lost_slots(StringInfo text)
-{
-	uint64		n = 0;
-	int			i;
-
-	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
-	for (i = 0; i < max_replication_slots; i++)
-	{
-		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
-
-		if (!slot->in_use || strncmp(NameStr(slot->data.name), "pgraft_", 7) == 0)
-			continue;
-		SpinLockAcquire(&slot->mutex);
-		n += pgraft_slot_is_invalid(slot);
-		SpinLockRelease(&slot->mutex);
-	}
-	LWLockRelease(ReplicationSlotControlLock);
-	if (n > 0)
-		pgraft_add_problem(text, "lost_slots", n);
-}
-
 /* ----------------------------------------------------------------
  * Recovery, archive, logical replication
  * ----------------------------------------------------------------
@@ -431,9 +338,9 @@ find_replay(StringInfo text)
 		pgraft_add_problem(text, "stands", 1);
 	needs = pgraft_ha_estimate_replay(received, replayed);
 	if (needs >= LEAST_REPLAY_MS)
-		pgraft_add_problem(text, PGRAFT_REPLAY_TIME, rounded(needs));
+		pgraft_add_problem(text, PGRAFT_REPLAY_TIME, pgraft_round_for_report(needs));
 	if (received > replayed && received - replayed >= BEHIND_BYTES)
-		pgraft_add_problem(text, "behind", rounded((received - replayed) / MEGABYTE));
+		pgraft_add_problem(text, "behind", pgraft_round_for_report((received - replayed) / MEGABYTE));
 }
 
 /* The archiver works on the primary only, unless archive_mode is always. */
@@ -459,7 +366,7 @@ find_archiver(StringInfo text)
 	archived = pgraft_ha_archived_until();
 	flushed = GetFlushRecPtr(NULL);
 	if (flushed > archived && flushed - archived >= (uint64) max_wal_size_mb * MEGABYTE)
-		pgraft_add_problem(text, "unarchived", rounded((flushed - archived) / MEGABYTE));
+		pgraft_add_problem(text, "unarchived", pgraft_round_for_report((flushed - archived) / MEGABYTE));
 }
 
 static bool

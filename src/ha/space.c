@@ -20,8 +20,6 @@
  */
 #include "postgres.h"
 
-#include <sys/statvfs.h>
-
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "miscadmin.h"
@@ -40,20 +38,6 @@
 
 static uint64 bound_for_slots(void);
 static void check_in_force(void);
-
-bool
-pgraft_ha_disk_space(const char *path, uint64 *total, uint64 *available)
-{
-	struct statvfs disk;
-
-	if (statvfs(path, &disk) != 0)
-		return false;
-
-	/* without what only root may use */
-	*available = (uint64) disk.f_bavail * disk.f_frsize;
-	*total = *available + (uint64) (disk.f_blocks - disk.f_bfree) * disk.f_frsize;
-	return true;
-}
 
 uint64
 pgraft_ha_wal_size(void)

@@ -197,10 +197,13 @@ is_candidate(const Exam *exam, const PgraftHaMember *member, bool delayed)
 		!pgraft_health_is_manual(&exam->document, member) && pgraft_health_answers(exam, member->id);
 }
 
+/* Silence is never noticed sooner than an election would notice it. */
 static raft_time
 failover_timeout(const Exam *exam)
 {
-	return pgraft_ha_failover_timeout(&exam->document, (raft_time) pgraft_failover_timeout);
+	raft_time	timeout = pgraft_ha_failover_timeout(&exam->document, (raft_time) pgraft_failover_timeout);
+
+	return Max(timeout, (raft_time) pgraft_election_timeout);
 }
 
 /* One failover is no flapping, but the row still says how patient the cluster is. */

@@ -63,7 +63,7 @@ static const Check checks[] = {
 	{"cluster identity", HA_ONLY, NULL, "No member has contact with another cluster of the same name.", NULL},
 	{"replay", HA_ONLY, NULL, "All standbys replay the WAL that they receive.", NULL},
 	{"disk space", HA_ONLY, NULL, "No disk is nearly full.", NULL},
-	{"held WAL", HA_ONLY, NULL, "Replication slots keep little WAL.", NULL},
+	{"held WAL", BOTH_MODES, NULL, "Replication slots keep little WAL.", NULL},
 	{"WAL senders", HA_ONLY, NULL, "All members have free WAL senders.", NULL},
 	{"archive", HA_ONLY, NULL, "No member has a problem with its WAL archive.", NULL},
 	{"certificates", BOTH_MODES, NULL, "No certificate expires within 30 days.", NULL},
@@ -134,11 +134,7 @@ read_facts(void)
 	exam->confirmed = exam->majority == PGRAFT_MAJORITY_PRESENT;
 	if (!exam->ha)
 	{
-		StringInfoData report;
-
-		initStringInfo(&report);
-		pgraft_find_expiry(&report);
-		exam->reported = pgraft_read_problems(exam->self, report.data);
+		exam->reported = pgraft_read_problems(exam->self, pgraft_find_consensus_problems());
 		return exam;
 	}
 	pgraft_ha_read_document(&exam->document);
@@ -156,6 +152,18 @@ read_facts(void)
 			exam->reported = list_concat(exam->reported, pgraft_read_problems(member->id, member->problems));
 	}
 	return exam;
+}
+
+char *
+pgraft_find_consensus_problems(void)
+{
+	StringInfoData report;
+
+	initStringInfo(&report);
+	pgraft_find_held_wal(&report);
+	pgraft_find_lost_slots(&report);
+	pgraft_find_expiry(&report);
+	return report.data;
 }
 
 bool

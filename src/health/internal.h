@@ -8,6 +8,7 @@
  *		consensus.c		checks of both modes
  *		availability.c	checks of the primary, of commits and of the next failover
  *		server.c		checks of this server's role, slots and login roles
+ *		slots.c			finds slots that hold much WAL, or have lost it
  *		settings.c		checks of settings
  *		config_files.c	finds errors that block a reload
  *

@@ -12,17 +12,11 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "access/xlogrecovery.h"
-#include "catalog/pg_auth_members.h"
-#include "catalog/pg_authid.h"
 #include "replication/slot.h"
 #include "replication/walreceiver.h"
 #include "storage/lwlock.h"
-#include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/catcache.h"
-#include "utils/syscache.h"
 
 #include "pgraft/compat.h"
 
@@ -113,42 +107,29 @@ pgraft_check_slots(Exam *exam)
 }
 
 /*
- * This is the only check that reads the catalog, so a process without a database leaves it out.
- * A server that is being copied has its role before it is a member.
+ * A process without a database goes by what sessions have last read.  A server that is being
+ * copied has its role before it is a member.
  */
 void
 pgraft_check_login_roles(Exam *exam)
 {
-	Oid			group;
-	CatCList   *grants;
-	List	   *seen = NIL;
-	StringInfoData roles;
+	PgraftLoginRoles roles;
+	StringInfoData strangers;
 	int			i;
 
-	if (!exam->has_database || !exam->accepts_writes || is_being_copied())
+	if (!exam->accepts_writes || is_being_copied())
 		return;
-	group = get_role_oid("pgraft_replication", true);
-	grants = SearchSysCacheList1(AUTHMEMROLEMEM, ObjectIdGetDatum(group));
-	initStringInfo(&roles);
-	for (i = 0; i < grants->n_members; i++)
-	{
-		Oid			id = ((Form_pg_auth_members) GETSTRUCT(&grants->members[i]->tuple))->member;
-		HeapTuple	tuple = list_member_oid(seen, id) ? NULL :
-			SearchSysCache1(AUTHOID, ObjectIdGetDatum(id));
-		Form_pg_authid role;
-
-		if (!HeapTupleIsValid(tuple))
-			continue;
-		seen = lappend_oid(seen, id);
-		role = (Form_pg_authid) GETSTRUCT(tuple);
-		if (role->rolcanlogin && strncmp(NameStr(role->rolname), "pgraft_", 7) == 0 &&
-			!is_members_role(exam, NameStr(role->rolname)))
-			appendStringInfo(&roles, "%s%s", roles.len > 0 ? ", " : "", quote_identifier(NameStr(role->rolname)));
-		ReleaseSysCache(tuple);
-	}
-	ReleaseSysCacheList(grants);
-	if (roles.len > 0)
-		FIND(exam, "login_roles", 0, roles.data);
+	if (exam->has_database)
+		pgraft_read_login_roles(&roles);
+	else
+		pgraft_recall_login_roles(&roles);
+	initStringInfo(&strangers);
+	for (i = 0; i < roles.n; i++)
+		if (!is_members_role(exam, NameStr(roles.names[i])))
+			appendStringInfo(&strangers, "%s%s", strangers.len > 0 ? ", " : "",
+							 quote_identifier(NameStr(roles.names[i])));
+	if (strangers.len > 0)
+		FIND(exam, "login_roles", 0, strangers.data);
 }
 
 static bool

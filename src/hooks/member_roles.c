@@ -12,6 +12,8 @@
  * rule for all roles may let passwords expire.  So only pgraftctl changes these roles, and
  * whoever takes its name in application_name: this prevents an accident, not an attack.
  *
+ * Logins and changes of roles also keep the copy of src/shared/login_roles.c up to date.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -21,7 +23,13 @@
  */
 #include "postgres.h"
 
+/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+#undef ENABLE_GSS
+
+#include "access/xact.h"
+#include "access/xlog.h"
 #include "catalog/pg_authid.h"
+#include "libpq/auth.h"
 #include "parser/scansup.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
@@ -37,18 +45,64 @@ static void process_utility(PlannedStmt *statement, const char *query_string,
 							bool read_only_tree, ProcessUtilityContext context,
 							ParamListInfo parameters, QueryEnvironment *environment,
 							DestReceiver *destination, QueryCompletion *completion);
+static void after_login(Port *port, int status);
+static void after_transaction(XactEvent event, void *arg);
+static bool changes_roles(Node *statement);
 static void check_statement(Node *statement);
 static void refuse_for_member(const char *role);
 static bool belongs_to_member(const char *role);
 static bool has_password(const char *role);
 
 static ProcessUtility_hook_type previous_process_utility = NULL;
+static ClientAuthentication_hook_type previous_authentication = NULL;
+static bool roles_changed = false;	/* in this transaction */
 
 void
 pgraft_ha_install_member_roles(void)
 {
 	previous_process_utility = ProcessUtility_hook;
 	ProcessUtility_hook = process_utility;
+	previous_authentication = ClientAuthentication_hook;
+	ClientAuthentication_hook = after_login;
+	RegisterXactCallback(after_transaction, NULL);
+}
+
+/* The standbys log in to each new primary, so it has a copy even without clients. */
+static void
+after_login(Port *port, int status)
+{
+	if (previous_authentication)
+		previous_authentication(port, status);
+	if (status == STATUS_OK && pgraft_ha_shared != NULL && !RecoveryInProgress())
+		pgraft_refresh_login_roles();
+}
+
+/* The catalog can be read only before the commit. */
+static void
+after_transaction(XactEvent event, void *arg)
+{
+	static PgraftLoginRoles roles;
+
+	(void) arg;
+	if (!roles_changed || pgraft_ha_shared == NULL)
+		return;
+	if (event == XACT_EVENT_PRE_COMMIT)
+	{
+		CommandCounterIncrement();
+		pgraft_read_login_roles(&roles);
+		return;
+	}
+	if (event == XACT_EVENT_COMMIT)
+		pgraft_note_changed_login_roles(&roles);
+	roles_changed = false;
+}
+
+static bool
+changes_roles(Node *statement)
+{
+	return IsA(statement, CreateRoleStmt) || IsA(statement, AlterRoleStmt) || IsA(statement, DropRoleStmt) ||
+		IsA(statement, GrantRoleStmt) ||
+		(IsA(statement, RenameStmt) && ((RenameStmt *) statement)->renameType == OBJECT_ROLE);
 }
 
 static void
@@ -58,6 +112,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 				QueryCompletion *completion)
 {
 	check_statement(statement->utilityStmt);
+	roles_changed = roles_changed || changes_roles(statement->utilityStmt);
 	if (previous_process_utility)
 		previous_process_utility(statement, query_string, read_only_tree, context,
 								 parameters, environment, destination, completion);

@@ -31,18 +31,6 @@
 static void find_expiry_of(StringInfo text, const char *name, const char *path,
 						   PgraftExpiryKind kind);
 
-/* A word that does not fit is left out: half of one would mean something else. */
-void
-pgraft_add_problem(StringInfo text, const char *name, uint64 value)
-{
-	char	   *word = psprintf("%s%s=%llu", text->len > 0 ? " " : "", name,
-								(unsigned long long) value);
-
-	if (text->len + strlen(word) < PGRAFT_HA_REASON_SIZE)
-		appendStringInfoString(text, word);
-	pfree(word);
-}
-
 void
 pgraft_find_expiry(StringInfo text)
 {

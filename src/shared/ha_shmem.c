@@ -100,6 +100,7 @@ pgraft_ha_create_shmem(void)
 		SpinLockInit(&pgraft_ha_shared->upstream_lock);
 		SpinLockInit(&pgraft_ha_shared->senders_lock);
 		SpinLockInit(&pgraft_ha_shared->latch_lock);
+		SpinLockInit(&pgraft_ha_shared->login_roles.lock);
 	}
 	LWLockRelease(AddinShmemInitLock);
 }

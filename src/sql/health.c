@@ -69,15 +69,12 @@ Datum
 pgraft_sql_problems(PG_FUNCTION_ARGS)
 {
 	PgraftHaLocal local;
-	StringInfoData text;
 
 	pgraft_require_preloaded();
 	InitMaterializedSRF(fcinfo, 0);
 	if (pgraft_ha_shared == NULL)
 	{
-		initStringInfo(&text);
-		pgraft_find_expiry(&text);
-		add_problems(fcinfo, (uint32) pgraft_node_id, text.data);
+		add_problems(fcinfo, (uint32) pgraft_node_id, pgraft_find_consensus_problems());
 		return (Datum) 0;
 	}
 	pgraft_ha_read_local(&local);
