@@ -190,7 +190,9 @@ install_ha(void)
 	runs_ha = true;
 	pgraft_check_table_layouts();
 	pgraft_ha_install_fence();
+	pgraft_ha_install_precommit();
 	pgraft_ha_install_guard();
+	pgraft_ha_install_decoding();
 	pgraft_ha_install_commit_wait();
 	pgraft_ha_install_seal();
 	pgraft_ha_install_conninfo();

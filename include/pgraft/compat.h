@@ -264,6 +264,20 @@ pgraft_replace_setting(char **value, const char *text)
 #define PGRAFT_EXECUTOR_RUN_ARGUMENTS query, direction, count, execute_once
 #endif
 
+/* 17 can also ask for stronger modes.  The includer includes lock.h. */
+#if PG_VERSION_NUM >= 170000
+#define pgraft_holds_lock(tag, mode) LockHeldByMe((tag), (mode), false)
+#else
+#define pgraft_holds_lock(tag, mode) LockHeldByMe((tag), (mode))
+#endif
+
+/* 19 gives the callbacks of the system cache an enum.  The includer includes syscache.h. */
+#if PG_VERSION_NUM >= 190000
+#define PgraftCacheId SysCacheIdentifier
+#else
+#define PgraftCacheId int
+#endif
+
 /* 19 renamed the flag. */
 #if PG_VERSION_NUM < 190000
 #define CHECKPOINT_FAST CHECKPOINT_IMMEDIATE

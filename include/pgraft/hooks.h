@@ -88,6 +88,22 @@ extern PgraftAdmit pgraft_ha_await_lease(raft_time at_most);
 /* Waits for the lease, and raises ERROR 25006 if it does not return. */
 extern void pgraft_ha_require_lease(void);
 
+/*
+ * Returns whether the sync set has the WAL before lsn, and pauses for a moment if not.  *looks is
+ * 0 at first.  Raises ERROR if the statement is cancelled, or if the lease does not return.
+ */
+extern bool pgraft_ha_look_at_standbys(XLogRecPtr lsn, int *looks);
+
+/* ---- precommit.c ---- */
+extern void pgraft_ha_install_precommit(void);
+
+/* ---- sequences.c ---- */
+/* Before a commit: waits until the sync set has the numbers that this transaction has drawn. */
+extern void pgraft_ha_await_sequences(void);
+
+/* ---- decoding.c ---- */
+extern void pgraft_ha_install_decoding(void);
+
 /* ---- guard.c ---- */
 extern void pgraft_ha_install_guard(void);
 
@@ -173,6 +189,7 @@ extern void pgraft_ha_install_reliance(void);
 struct Node;
 extern bool pgraft_ha_note_reliance(struct Node *statement);
 extern bool pgraft_ha_transaction_relies(void);
+extern bool pgraft_ha_calls_sequences(void);
 extern void pgraft_ha_forget_reliance(void);
 
 /* Raises ERROR 25006 if something was noted in this transaction, and the lease has ended. */

@@ -6,9 +6,9 @@
  *
  * Checked by every backend itself, so that a stopped or starving worker cannot
  * leave a deposed primary open.  A statement is checked when it starts, and a
- * transaction that has an id or holds locks once more before it commits.  Reads of
- * tables are refused, too, because after the lease another server may have newer rows;
- * catalogs and most functions stay readable, so that an administrator can look
+ * transaction that has an id or holds locks once more before it commits (precommit.c).
+ * Reads of tables are refused, too, because after the lease another server may have newer
+ * rows; catalogs and most functions stay readable, so that an administrator can look
  * (reliance.c has the others).  Before a statement or a commit is refused, it waits for
  * the lease to return (src/policy/sessions.c).
  *
@@ -28,15 +28,19 @@
 
 #include "access/parallel.h"
 #include "access/transam.h"
-#include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/pg_class.h"
 #include "executor/executor.h"
+#include "miscadmin.h"
+#include "replication/syncrep.h"
+#include "storage/latch.h"
 #include "tcop/utility.h"
 
 #include "pgraft/hooks.h"
 
 #define LOOK_MS 100
+#define QUICK_LOOKS 100			/* at standbys, a millisecond apart */
+#define SLOW_LOOK_MS 10
 
 static void start_executor(QueryDesc *query, int flags);
 static void run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS);
@@ -44,7 +48,6 @@ static void process_utility(PlannedStmt *statement, const char *query_string,
 							bool read_only_tree, ProcessUtilityContext context,
 							ParamListInfo parameters, QueryEnvironment *environment,
 							DestReceiver *destination, QueryCompletion *completion);
-static void check_transaction(XactEvent event, void *arg);
 static bool touches_tables(const PlannedStmt *statement);
 static bool utility_is_fenced(PlannedStmt *statement);
 
@@ -63,7 +66,6 @@ pgraft_ha_install_fence(void)
 	ExecutorRun_hook = run_executor;
 	previous_process_utility = ProcessUtility_hook;
 	ProcessUtility_hook = process_utility;
-	RegisterXactCallback(check_transaction, NULL);
 	pgraft_ha_install_reliance();
 }
 
@@ -165,21 +167,6 @@ utility_is_fenced(PlannedStmt *statement)
 	return GetCommandLogLevel(tree) <= LOGSTMT_MOD;
 }
 
-static void
-check_transaction(XactEvent event, void *arg)
-{
-	(void) arg;
-	if (event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PARALLEL_PRE_COMMIT &&
-		event != XACT_EVENT_PRE_PREPARE)
-	{
-		pgraft_ha_forget_reliance();
-		return;
-	}
-	if (pgraft_ha_fenced() &&
-		(TransactionIdIsValid(GetTopTransactionIdIfAny()) || pgraft_ha_transaction_relies()))
-		pgraft_ha_require_lease();
-}
-
 /* The consensus worker wakes all waiters with a new lease; they notice other changes by looking. */
 PgraftAdmit
 pgraft_ha_await_lease(raft_time at_most)
@@ -210,4 +197,23 @@ pgraft_ha_require_lease(void)
 					   (unsigned long long) epoch) :
 			 errdetail("The cluster has not made this server the primary since it started."),
 			 pgraft_ha_hint_primary()));
+}
+
+/*
+ * Standbys confirm nothing more to a primary that was replaced, so this wait ends with the wait
+ * for the lease.  A primary that shuts down has no lease, but its standbys still confirm.
+ */
+bool
+pgraft_ha_look_at_standbys(XLogRecPtr lsn, int *looks)
+{
+	if (pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH))
+		return true;
+	*looks = Min(*looks + 1, QUICK_LOOKS);
+	ResetLatch(MyLatch);
+	CHECK_FOR_INTERRUPTS();
+	if (pgraft_ha_admit(NULL) != PGRAFT_ADMIT_WAIT)
+		pgraft_ha_require_lease();
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+					 *looks < QUICK_LOOKS ? 1 : SLOW_LOOK_MS, WAIT_EVENT_SYNC_REP);
+	return false;
 }

@@ -46,6 +46,7 @@ static object_access_hook_type previous_object_access = NULL;
 
 /* This transaction has locked a table, will notify others, or has prepared such a call. */
 static bool relies = false;
+static bool calls_sequences = false;
 
 void
 pgraft_ha_install_reliance(void)
@@ -64,6 +65,8 @@ access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 		return;
 	if (object_id == F_PG_BACKUP_START)
 		pgraft_ha_note_backup();
+	if (object_id == F_NEXTVAL || object_id == F_CURRVAL || object_id == F_LASTVAL)
+		calls_sequences = true;
 
 	/* workers of a parallel query are checked with their leader */
 	if (!IsParallelWorker() && needs_primary(object_id))
@@ -123,10 +126,16 @@ pgraft_ha_transaction_relies(void)
 	return relies || holds_advisory_lock();
 }
 
+bool
+pgraft_ha_calls_sequences(void)
+{
+	return calls_sequences;
+}
+
 void
 pgraft_ha_forget_reliance(void)
 {
-	relies = false;
+	relies = calls_sequences = false;
 }
 
 static bool

@@ -1,0 +1,168 @@
+/*-------------------------------------------------------------------------
+ *
+ * precommit.c
+ *	  Runs the checks that can still refuse a commit, before any other library acts on that commit.
+ *
+ * A foreign data wrapper commits its remote transaction in a callback before the local commit.  If
+ * the fence refused after that, "nothing was done" would be false.  PostgreSQL calls the newest
+ * callback first, and a wrapper registers its callback when it first connects.  So a transaction
+ * gets a new callback of pgraft after each statement that may have used a wrapper, after its
+ * first write, and at COMMIT.  The first callback that runs makes the checks.
+ *
+ * One callback stays for the life of the process.  It is older than the others, so it can remove
+ * them while PostgreSQL walks through the list.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/precommit.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "access/xlog.h"
+#include "catalog/pg_class.h"
+#include "executor/executor.h"
+#include "tcop/utility.h"
+
+#include "pgraft/hooks.h"
+
+static void finish_executor(QueryDesc *query);
+static void process_utility(PlannedStmt *statement, const char *query_string,
+							bool read_only_tree, ProcessUtilityContext context,
+							ParamListInfo parameters, QueryEnvironment *environment,
+							DestReceiver *destination, QueryCompletion *completion);
+static bool uses_wrapper(const QueryDesc *query);
+static void get_ahead(void);
+static void check_first(XactEvent event, void *arg);
+static void check_last(XactEvent event, void *arg);
+static bool is_before_commit(XactEvent event);
+
+static ExecutorFinish_hook_type previous_executor_finish = NULL;
+static ProcessUtility_hook_type previous_process_utility = NULL;
+static bool awaits_sequences = false;
+
+/* of this transaction */
+static int64 n_ahead = 0;		/* how often check_first() is registered */
+static bool used_wrapper = false;
+static bool is_checked = false;
+
+void
+pgraft_ha_install_precommit(void)
+{
+	if (pgraft_ha_disabled("fence"))
+		return;
+	awaits_sequences = !pgraft_ha_disabled("guard");
+	previous_executor_finish = ExecutorFinish_hook;
+	ExecutorFinish_hook = finish_executor;
+	previous_process_utility = ProcessUtility_hook;
+	ProcessUtility_hook = process_utility;
+	RegisterXactCallback(check_last, NULL);
+}
+
+/* The statements of deferred triggers come here, too. */
+static void
+finish_executor(QueryDesc *query)
+{
+	if (previous_executor_finish)
+		previous_executor_finish(query);
+	else
+		standard_ExecutorFinish(query);
+	if (uses_wrapper(query))
+	{
+		used_wrapper = true;
+		get_ahead();
+	}
+	else if (n_ahead == 0 && TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		get_ahead();
+}
+
+/* COPY and TRUNCATE reach foreign tables without the executor. */
+static void
+process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
+				ProcessUtilityContext context, ParamListInfo parameters,
+				QueryEnvironment *environment, DestReceiver *destination,
+				QueryCompletion *completion)
+{
+	Node	   *tree = statement->utilityStmt;
+	bool		may_use_wrapper = IsA(tree, CopyStmt) || IsA(tree, TruncateStmt);
+	bool		commits = IsA(tree, TransactionStmt) &&
+		(((TransactionStmt *) tree)->kind == TRANS_STMT_COMMIT ||
+		 ((TransactionStmt *) tree)->kind == TRANS_STMT_PREPARE);
+
+	if (previous_process_utility)
+		previous_process_utility(statement, query_string, read_only_tree, context,
+								 parameters, environment, destination, completion);
+	else
+		standard_ProcessUtility(statement, query_string, read_only_tree, context,
+								parameters, environment, destination, completion);
+	used_wrapper = used_wrapper || may_use_wrapper;
+	if (may_use_wrapper || commits)
+		get_ahead();
+}
+
+/* A partition that a row was routed to is not in the range table. */
+static bool
+uses_wrapper(const QueryDesc *query)
+{
+	ListCell   *cell;
+
+	foreach(cell, query->plannedstmt->rtable)
+		if (lfirst_node(RangeTblEntry, cell)->relkind == RELKIND_FOREIGN_TABLE)
+		return true;
+	foreach(cell, query->estate->es_tuple_routing_result_relations)
+		if (((ResultRelInfo *) lfirst(cell))->ri_FdwRoutine != NULL)
+		return true;
+	return false;
+}
+
+static void
+get_ahead(void)
+{
+	RegisterXactCallback(check_first, NULL);
+	n_ahead++;
+}
+
+/*
+ * A transaction that has an id and wrote WAL waits for its commit record, which comes after the
+ * records of its sequences.  An identity column draws numbers without a function call.
+ */
+static void
+check_first(XactEvent event, void *arg)
+{
+	bool		has_id;
+
+	(void) arg;
+	if (is_checked || !is_before_commit(event))
+		return;
+	is_checked = true;
+	has_id = TransactionIdIsValid(GetTopTransactionIdIfAny());
+	if (event == XACT_EVENT_PRE_COMMIT && awaits_sequences &&
+		(has_id ? XactLastRecEnd == InvalidXLogRecPtr : used_wrapper || pgraft_ha_calls_sequences()))
+		pgraft_ha_await_sequences();
+	if (pgraft_ha_fenced() && (has_id || pgraft_ha_transaction_relies()))
+		pgraft_ha_require_lease();
+}
+
+static void
+check_last(XactEvent event, void *arg)
+{
+	if (is_before_commit(event))
+	{
+		check_first(event, arg);
+		return;
+	}
+	for (; n_ahead > 0; n_ahead--)
+		UnregisterXactCallback(check_first, NULL);
+	used_wrapper = is_checked = false;
+	pgraft_ha_forget_reliance();
+}
+
+static bool
+is_before_commit(XactEvent event)
+{
+	return event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PARALLEL_PRE_COMMIT ||
+		event == XACT_EVENT_PRE_PREPARE;
+}
