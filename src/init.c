@@ -27,6 +27,7 @@
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
+#include "pgraft/store_size.h"
 
 PG_MODULE_MAGIC;
 
@@ -76,6 +77,7 @@ _PG_init(void)
 
 	install_shmem_hooks();
 	pgraft_kv_install_hook();
+	pgraft_install_store_size();
 
 	/* a server that pg_upgrade has started must not speak for the member */
 	if (!IsBinaryUpgrade)

@@ -9,6 +9,7 @@ use warnings FATAL => 'all';
 
 use IO::Handle;
 use IPC::Run;
+use PgraftChecksum qw(crc32c);
 use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -274,17 +275,4 @@ sub heartbeat
 	my ($claimed) = @_;
 
 	return pack('CCSSSQQ', HEARTBEAT, 0, 0, 1 | 1 << 4, 0, $claimed, 1);
-}
-
-sub crc32c
-{
-	my ($bytes) = @_;
-	my $crc = 0xffffffff;
-
-	for my $byte (unpack('C*', $bytes))
-	{
-		$crc ^= $byte;
-		$crc = $crc >> 1 ^ ($crc & 1 ? 0x82F63B78 : 0) for 1 .. 8;
-	}
-	return $crc ^ 0xffffffff;
 }

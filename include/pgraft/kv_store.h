@@ -82,7 +82,7 @@ extern uint64 pgraft_kv_store_used(void);
 /* From where on clients' puts are refused: "pgraft.max_store_size", or less (see below). */
 extern uint64 pgraft_kv_store_limit(void);
 
-/* How large this server's store can get, with the reserve. */
+/* How large the leader may let this server's store get, with the reserve. */
 extern uint64 pgraft_kv_store_capacity(void);
 
 /* The same for the smallest store of all members. */

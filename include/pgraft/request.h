@@ -72,6 +72,8 @@ typedef struct PgraftShared
 	pg_atomic_uint32 reset_requested;
 	pg_atomic_uint32 status_waiters;
 	pg_atomic_uint32 level;		/* of the cluster; the worker writes */
+	pg_atomic_uint32 store_size;	/* default of pgraft.max_store_size; 0 =
+									 * as at the server's start */
 	ConditionVariable status_changed;
 	PgraftStatus status;
 	PgraftMembers members;

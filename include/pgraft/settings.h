@@ -27,7 +27,6 @@ extern int	pgraft_snapshot_interval;	/* applied entries between snapshots */
 extern int	pgraft_batch_size;	/* proposals taken into one write */
 extern int	pgraft_max_entry_size;	/* kB: limit of one command */
 extern int	pgraft_cache_size;	/* kB: entry cache */
-extern int	pgraft_max_store_size;	/* MB: memory of the key-value store */
 extern int	pgraft_request_timeout; /* ms */
 extern int	pgraft_max_requests;	/* slots of the request queue */
 extern bool pgraft_fast_detection;
@@ -69,12 +68,6 @@ extern char *pgraft_http_library(void);
 
 /* ERROR if the service cannot work. */
 extern void pgraft_check_http(bool ssl, const char *cert);
-
-/* In MB: what pgraft.max_store_size is when nobody sets it (store_size.c). */
-extern int	pgraft_default_store_size(void);
-
-/* What is there for a store that others have let grow, or an earlier setting. */
-extern int	pgraft_reserved_store_size(void);
 
 /* This member's name, pgraft.name or its default; buffer of RAFT_NAME_SIZE. */
 extern void pgraft_own_name(char *buffer);

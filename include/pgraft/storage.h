@@ -103,7 +103,12 @@ typedef struct PgraftIdentity
 	raft_id		smaller_id;		/* the member with the smallest store, if that
 								 * is smaller than this one's; else 0 */
 	raft_u64	smaller_bytes;	/* the room of that store */
+	uint32		store_size;		/* default of pgraft.max_store_size in MB, or
+								 * one of the following */
 } PgraftIdentity;
+
+#define PGRAFT_STORE_SIZE_FORMER 0	/* an older release wrote the file */
+#define PGRAFT_STORE_SIZE_UNKNOWN 0xFFFFFFFFU	/* no member has said it yet */
 
 /* ----------------------------------------------------------------
  * Opening

@@ -24,6 +24,7 @@
 #include "pgraft/pooler_settings.h"
 #include "pgraft/member_files.h"
 #include "pgraft/settings.h"
+#include "pgraft/store_size.h"
 #include "pgraft/version.h"
 
 static void check_combinations(void);
@@ -47,7 +48,6 @@ int			pgraft_snapshot_interval = 10000;
 int			pgraft_batch_size = 256;
 int			pgraft_max_entry_size = 1024;
 int			pgraft_cache_size = 4096;
-int			pgraft_max_store_size = 0;
 int			pgraft_request_timeout = 5000;
 int			pgraft_max_requests = 256;
 bool		pgraft_fast_detection = true;
@@ -190,13 +190,6 @@ define_log_settings(void)
 							PGRAFT_DEFAULT_CACHE_SIZE, 64, 1024 * 1024,
 							PGC_POSTMASTER, GUC_UNIT_KB,
 							NULL, NULL, NULL);
-	DefineCustomIntVariable("pgraft.max_store_size",
-							"Sets the shared memory for the key-value store.",
-							"Puts that do not fit are refused.  The default depends on the machine's memory.",
-							&pgraft_max_store_size,
-							pgraft_default_store_size(), 1, 256 * 1024,
-							PGC_POSTMASTER, GUC_UNIT_MB,
-							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.max_requests",
 							"Sets how many sessions can wait for the cluster's answer at once.",
 							NULL,
@@ -269,6 +262,7 @@ pgraft_define_settings(void)
 	define_identity_settings();
 	define_timing_settings();
 	define_log_settings();
+	pgraft_define_store_size();
 	define_tls_settings();
 	define_level_settings();
 	pgraft_ha_define_settings();

@@ -105,6 +105,7 @@ lay_out(char *base)
 	pg_atomic_init_u32(&shared->reset_requested, 0);
 	pg_atomic_init_u32(&shared->status_waiters, 0);
 	pg_atomic_init_u32(&shared->level, 0);
+	pg_atomic_init_u32(&shared->store_size, 0);
 	ConditionVariableInit(&shared->status_changed);
 	ConditionVariableInit(&shared->slot_freed);
 	SpinLockInit(&shared->mutex);

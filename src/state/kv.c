@@ -8,17 +8,17 @@
  * shows their sums.  state_machine.c has the rules of commands, revisions and
  * sessions.
  *
- * The root and all blocks (kv_memory.c) are in the main shared memory segment, with
- * room for at least "pgraft.max_store_size" and pgraft's own reserve.  The entries are in
- * the order of their keys (kv_tree.c).
+ * The root and the blocks (kv_memory.c) are in the main shared memory segment, with room for
+ * "pgraft.max_store_size" and pgraft's own reserve.  A store that is larger nevertheless
+ * continues in the overflow (kv_overflow.c).  The entries are in the order of their keys (kv_tree.c).
  *
  * Locks
  *	- One lock protects the whole store.  The worker holds it in exclusive mode while
  *	  it applies one command and shows the result.  The cost of a command does not
  *	  depend on the number of keys.  Readers hold the lock in shared mode for one
  *	  look-up, or for a piece of a scan.
- *	- No process waits for anything else or allocates memory while it holds the lock.
- *	  So the worker waits for a reader only as long as one copy takes.
+ *	- No process waits for anything else or allocates memory while it holds the lock,
+ *	  except for the overflow.  So the worker waits for a reader only as long as one copy takes.
  *	- New readers could get the lock before a waiting writer as long as another reader
  *	  has it.  So all processes first take the turnstile lock, and a writer keeps it
  *	  until it has the store's lock.
@@ -45,12 +45,11 @@
 
 #include "pgraft/bytes.h"
 #include "pgraft/compat.h"
-#include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/store_size.h"
 
 #include "kv_internal.h"
 
-#define BLOCKS_PER_MB (1024 * 1024 / KV_BLOCK_BYTES)
 #define FIRST_VALUE_BYTES 1024	/* a lookup has room for, before it knows */
 
 typedef struct KvShared
@@ -68,7 +67,8 @@ typedef struct KvShared
 	KvRoot		root;
 } KvShared;
 
-static uint32 count_all_blocks(void);
+static uint32 blocks_with_reserve(int megabytes);
+static void make_room(uint32 blocks);
 static uint32 count_blocks(uint32 key_length, uint32 value_length);
 static KvSums sums_of_record(const PgraftKvRecord *record);
 static KvSums store_sums(void);
@@ -88,16 +88,18 @@ static bool too_small = false;
 Size
 pgraft_kv_shmem_size(void)
 {
-	Size		blocks = count_all_blocks();
+	Size		blocks = blocks_with_reserve(pgraft_reserved_store_size());
 
 	return add_size(MAXALIGN(sizeof(KvShared)) + KV_BLOCK_BYTES,
 					mul_size(blocks, KV_BLOCK_BYTES));
 }
 
 static uint32
-count_all_blocks(void)
+blocks_with_reserve(int megabytes)
 {
-	return (uint32) pgraft_reserved_store_size() * BLOCKS_PER_MB + PGRAFT_KV_RESERVE / KV_BLOCK_BYTES;
+	if (!pgraft_kv_overflow_exists())
+		megabytes = Min(megabytes, pgraft_reserved_store_size());
+	return (uint32) megabytes * KV_BLOCKS_PER_MB + PGRAFT_KV_RESERVE / KV_BLOCK_BYTES;
 }
 
 /*
@@ -122,7 +124,8 @@ pgraft_kv_shmem_init(void *root_memory, bool found)
 		LWLockInitialize(&shared->turnstile, shared->tranche_id);
 		LWLockInitialize(&shared->lock, shared->tranche_id);
 		pgraft_kv_root->blocks = (KvBlock *) TYPEALIGN(KV_BLOCK_BYTES, blocks);
-		pgraft_kv_root->n_blocks = count_all_blocks();
+		pgraft_kv_root->n_blocks = blocks_with_reserve(pgraft_reserved_store_size());
+		pgraft_kv_overflow_create();
 		pgraft_kv_memory_reset();
 	}
 	pgraft_name_tranche(shared->tranche_id, "PgraftKeyValue");
@@ -158,13 +161,8 @@ pgraft_kv_store_set(const PgraftKvRecord *record)
 
 	if (ref != 0)
 		blocks -= pgraft_kv_own_sums(pgraft_kv_node(ref)).blocks;
-	too_small = (blocks > pgraft_kv_root->n_blocks);
-	if (too_small)
-		ereport(ERROR,
-				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("the key-value store of the cluster is larger than \"pgraft.max_store_size\" (%d MB) of this member",
-						pgraft_max_store_size),
-				 errhint("Set \"pgraft.max_store_size\" to at least the value of the other members, and restart this server.")));
+	if (blocks > pgraft_kv_root->n_blocks + pgraft_kv_root->n_overflow)
+		make_room(blocks);
 
 	if (ref != 0)
 	{
@@ -185,6 +183,20 @@ pgraft_kv_store_set(const PgraftKvRecord *record)
 	node->create_revision = record->create_revision;
 	node->mod_revision = record->mod_revision;
 	node->version = record->version;
+}
+
+static void
+make_room(uint32 blocks)
+{
+	too_small = true;			/* until it has worked */
+	if (blocks > blocks_with_reserve(pgraft_largest_store_size()))
+		ereport(ERROR,
+				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				 errmsg("the key-value store of the cluster is larger than \"pgraft.max_store_size\" (%d MB) of this member",
+						pgraft_store_size()),
+				 errhint("Set \"pgraft.max_store_size\" to at least the value of the other members, and restart this server.")));
+	pgraft_kv_overflow_grow(blocks - pgraft_kv_root->n_blocks);
+	too_small = false;
 }
 
 static uint32
@@ -270,6 +282,8 @@ void
 pgraft_kv_store_empty(void)
 {
 	pgraft_kv_memory_reset();
+	pgraft_kv_overflow_empty();
+	too_small = false;
 }
 
 uint64
@@ -313,7 +327,7 @@ pgraft_kv_store_limit(void)
 {
 	uint64		room = pgraft_kv_store_common_capacity();
 
-	return Min((uint64) pgraft_max_store_size * 1024 * 1024, room - Min(room, PGRAFT_KV_RESERVE));
+	return Min((uint64) pgraft_store_size() * 1024 * 1024, room - Min(room, PGRAFT_KV_RESERVE));
 }
 
 uint64
@@ -327,7 +341,7 @@ pgraft_kv_store_common_capacity(void)
 uint64
 pgraft_kv_store_capacity(void)
 {
-	return (uint64) pgraft_kv_root->n_blocks * KV_BLOCK_BYTES;
+	return (uint64) blocks_with_reserve(pgraft_offered_store_size()) * KV_BLOCK_BYTES;
 }
 
 void
@@ -340,7 +354,7 @@ pgraft_kv_store_set_smallest(uint32 id, uint64 capacity)
 uint32
 pgraft_kv_limited_by(void)
 {
-	return pgraft_kv_store_limit() < (uint64) pgraft_max_store_size * 1024 * 1024 ?
+	return pgraft_kv_store_limit() < (uint64) pgraft_store_size() * 1024 * 1024 ?
 		pg_atomic_read_u32(&shared->smallest_id) : 0;
 }
 
@@ -378,6 +392,8 @@ pgraft_kv_read_lock(void)
 	LWLockAcquire(&shared->turnstile, LW_SHARED);
 	LWLockRelease(&shared->turnstile);
 	LWLockAcquire(&shared->lock, LW_SHARED);
+	if (pgraft_kv_root->n_overflow > 0)
+		pgraft_kv_overflow_attach();
 }
 
 void

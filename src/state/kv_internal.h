@@ -2,8 +2,8 @@
  *
  * kv_internal.h
  *	  Internal declarations of the key-value store's shared memory, for kv_memory.c
- *	  (blocks), kv_tree.c (order of keys), kv.c (single entries), kv_scan.c (lists) and
- *	  kv_image.c (snapshots).  No other file includes this header.
+ *	  (blocks), kv_overflow.c (more blocks), kv_tree.c (order of keys), kv.c (single entries),
+ *	  kv_scan.c (lists) and kv_image.c (snapshots).  No other file includes this header.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -15,6 +15,7 @@
 #include "pgraft/kv_store.h"
 
 #define KV_BLOCK_BYTES 128
+#define KV_BLOCKS_PER_MB (1024 * 1024 / KV_BLOCK_BYTES)
 
 /* The number of a block; 0 = none. */
 typedef uint32 KvRef;
@@ -77,7 +78,8 @@ typedef struct KvRoot
 	KvRef		free_blocks;	/* chained by next */
 	KvRef		discarded;		/* trees whose blocks are not yet free */
 	uint32		fresh;			/* blocks from here on were never used */
-	uint32		n_blocks;
+	uint32		n_blocks;		/* in the main segment */
+	uint32		n_overflow;		/* the blocks after those */
 	uint32		resets;			/* how often all blocks were freed at once */
 	KvBlock    *blocks;			/* block 1 is the first; the same address in
 								 * all processes */
@@ -86,11 +88,16 @@ typedef struct KvRoot
 /* In shared memory, at the same address in all processes. */
 extern KvRoot *pgraft_kv_root;
 
+/* Where this process has mapped the overflow; NULL = nowhere yet. */
+extern KvBlock *pgraft_kv_overflow;
+
 static inline KvBlock *
 pgraft_kv_block(KvRef ref)
 {
-	Assert(ref >= 1 && ref <= pgraft_kv_root->n_blocks);
-	return &pgraft_kv_root->blocks[ref - 1];
+	const KvRoot *root = pgraft_kv_root;
+
+	Assert(ref >= 1 && ref <= root->n_blocks + root->n_overflow);
+	return ref <= root->n_blocks ? &root->blocks[ref - 1] : &pgraft_kv_overflow[ref - 1 - root->n_blocks];
 }
 
 static inline KvNode *
@@ -137,6 +144,19 @@ extern void pgraft_kv_copy(const KvNode *node, uint32 offset, char *to, uint32 l
 
 /* Makes the node's bytes those of key and value, with as many blocks as that takes. */
 extern void pgraft_kv_write(KvNode *node, const PgraftKvRecord *record);
+
+/* ---- kv_overflow.c ---- */
+
+/* In the postmaster, whenever it creates shared memory. */
+extern void pgraft_kv_overflow_create(void);
+extern bool pgraft_kv_overflow_exists(void);
+
+/* With the store's lock.  Both raise an error if the system has no memory. */
+extern void pgraft_kv_overflow_attach(void);
+extern void pgraft_kv_overflow_grow(uint32 n_blocks);
+
+/* Returns all of its memory to the system. */
+extern void pgraft_kv_overflow_empty(void);
 
 /* ---- kv_tree.c ---- */
 

@@ -7,9 +7,10 @@
  * is lost between entries, and a block count shows whether an entry fits.  That is why
  * the leader can refuse a put before any member has to apply it.
  *
- * All blocks are in the main shared memory segment, whose size is fixed when the server
- * starts.  The operating system provides a page when it is first used.  So neither
- * /dev/shm nor its limit can keep a member from applying an entry.
+ * The first blocks are in the main shared memory segment, whose size is fixed when the
+ * server starts.  Further ones are in the overflow (kv_overflow.c).  The operating system
+ * provides a page when it is first used.  So neither /dev/shm nor its limit can keep a member
+ * from applying an entry.
  *
  * Deleted trees are kept until their blocks are needed, so deleting a million keys costs
  * no more than deleting one.
@@ -67,7 +68,7 @@ pgraft_kv_take_block(void)
 		ref = root->fresh++;
 
 		/* the sums are wrong: a crash is better than somebody else's memory */
-		if (ref > root->n_blocks)
+		if (ref > root->n_blocks + root->n_overflow)
 			abort();
 	}
 	pgraft_kv_block(ref)->more.next = 0;

@@ -33,7 +33,8 @@
  *	136	 4	1 if the member knows that it was removed, or 0
  *	140	 4	member whose key-value store is the smallest, and smaller than this one's; or 0
  *	144	 8	room of that store in bytes
- *	152	.	zeros
+ *	152	 4	default of pgraft.max_store_size in MB; 0 = that of older releases, all ones = unknown
+ *	156	.	zeros
  *	252	 4	CRC of bytes 0 to 251
  *
  * This file is read before all others.  So a release that cannot read the level stops here,
@@ -131,6 +132,7 @@ decode_identity(const unsigned char *buffer, const char *path,
 	identity->removed = pgraft_get32(buffer + 136) != 0;
 	identity->smaller_id = pgraft_get32(buffer + 140);
 	identity->smaller_bytes = pgraft_get64(buffer + 144);
+	identity->store_size = pgraft_get32(buffer + 152);
 	identity->node_id = pgraft_get32(buffer + 12);
 	identity->cluster_uid = pgraft_get64(buffer + 16);
 	identity->incarnation = pgraft_get64(buffer + 24);
@@ -271,6 +273,7 @@ write_identity(PgraftIo *io, const char *directory, const PgraftIdentity *identi
 	pgraft_put32(buffer + 136, identity->removed ? 1 : 0);
 	pgraft_put32(buffer + 140, identity->smaller_id);
 	pgraft_put64(buffer + 144, identity->smaller_bytes);
+	pgraft_put32(buffer + 152, identity->store_size);
 	pgraft_put32(buffer + 252, pgraft_crc32c(buffer, 252));
 
 	fd = io->open(io, temporary, O_RDWR | O_CREAT | O_TRUNC);

@@ -260,13 +260,14 @@ extern void pgraft_room_applied(const PgraftCommand *command);
 extern void pgraft_room_tell(PgraftNode *node, raft_id peer);
 extern void pgraft_room_tell_all(PgraftNode *node);
 extern void pgraft_room_note(PgraftNode *node, raft_id peer, uint64 bytes);
+extern void pgraft_room_inherit(PgraftNode *node, uint32 limit, uint32 by_default);
 extern void pgraft_room_find_smallest(PgraftNode *node);
 
 /* ---- level.c ---- */
-#define PGRAFT_LEVEL_BYTES (4 + PGRAFT_RELEASE_SIZE + 4)
+#define PGRAFT_LEVEL_BYTES (4 + PGRAFT_RELEASE_SIZE + 12)
 
 /* Writes what this member can read, for the message of room.c; returns the bytes. */
-extern size_t pgraft_level_encode(unsigned char *buffer);
+extern size_t pgraft_level_encode(const PgraftNode *node, unsigned char *buffer);
 extern void pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 
 /* A process of that member greets, which may be of another release than the last one. */

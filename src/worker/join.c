@@ -19,6 +19,7 @@
 #include "postgres.h"
 
 #include "pgraft/settings.h"
+#include "pgraft/store_size.h"
 
 #include "internal.h"
 
@@ -57,6 +58,7 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 	identity.cluster_uid = pgraft_random_u64();
 	identity.node_id = (raft_id) pgraft_node_id;
 	identity.incarnation = 1;
+	identity.store_size = (uint32) pgraft_default_store_size(PGRAFT_STORE_SIZE_UNKNOWN);
 	identity.member_uid = pgraft_random_u64();
 	strlcpy(identity.cluster_id, pgraft_cluster_id, sizeof(identity.cluster_id));
 	if (pgraft_storage_create(&node->io, node->directory, &node->storage_options, &identity,
@@ -97,6 +99,7 @@ pgraft_node_adopt(PgraftNode *node, raft_u64 cluster_uid, raft_u64 incarnation,
 	identity.cluster_uid = cluster_uid;
 	identity.node_id = (raft_id) pgraft_node_id;
 	identity.incarnation = incarnation;
+	identity.store_size = PGRAFT_STORE_SIZE_UNKNOWN;
 	identity.member_uid = pgraft_random_u64();
 	strlcpy(identity.cluster_id, pgraft_cluster_id, sizeof(identity.cluster_id));
 	if (pgraft_storage_create(&node->io, node->directory, &node->storage_options, &identity,

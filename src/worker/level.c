@@ -30,6 +30,7 @@
 #include "pgraft/bytes.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
+#include "pgraft/store_size.h"
 
 #include "internal.h"
 
@@ -44,31 +45,42 @@ static void raise_level(PgraftNode *node, const struct raft_status *status, int 
  *	 4		its release, as text
  *		1	NUL; older senders end before it
  *		4	its election timeout in milliseconds, which limits leases
+ *		4	the limit of its store in MB, and
+ *		4	its default for that limit, as in PgraftIdentity.store_size
  *
  * A newer sender may add more data.
  * ----------------------------------------------------------------
  */
 
 size_t
-pgraft_level_encode(unsigned char *buffer)
+pgraft_level_encode(const PgraftNode *node, unsigned char *buffer)
 {
+	unsigned char *rest = buffer + 4 + sizeof(PGRAFT_VERSION);
+
 	pgraft_put_u32(buffer, (uint32) (pgraft_hold_level ? pgraft_cluster_level() : pgraft_readable_level));
 	memcpy(buffer + 4, PGRAFT_VERSION, sizeof(PGRAFT_VERSION));
-	pgraft_put_u32(buffer + 4 + sizeof(PGRAFT_VERSION), (uint32) pgraft_election_timeout);
-	return 4 + sizeof(PGRAFT_VERSION) + 4;
+	pgraft_put_u32(rest, (uint32) pgraft_election_timeout);
+	pgraft_put_u32(rest + 4, (uint32) pgraft_store_size());
+	pgraft_put_u32(rest + 8, node->identity.store_size);
+	return 4 + sizeof(PGRAFT_VERSION) + 12;
 }
 
 void
 pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *request)
 {
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
-	const unsigned char *end;
+	const unsigned char *end = request->length < 4 ? NULL :
+		memchr(request->data + 4, '\0', request->length - 4);
+	ptrdiff_t	rest = end != NULL ? request->data + request->length - (end + 1) : 0;
 	char	   *c;
 
+	if (rest >= 12)
+		pgraft_room_inherit(node, pgraft_get_u32(end + 5), pgraft_get_u32(end + 9));
+	else
+		pgraft_room_inherit(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
 	if (request->length < 4)
 		return;
-	end = memchr(request->data + 4, '\0', request->length - 4);
-	if (end != NULL && request->data + request->length - end > 4)
+	if (rest >= 4)
 		contact->election_timeout = pgraft_get_u32(end + 1);
 	contact->level = (int) Min(pgraft_get_u32(request->data), PG_INT16_MAX);
 	memset(contact->release, 0, sizeof(contact->release));

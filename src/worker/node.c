@@ -26,6 +26,7 @@
 
 #include "pgraft/kv_store.h"
 #include "pgraft/settings.h"
+#include "pgraft/store_size.h"
 
 #include "internal.h"
 
@@ -245,6 +246,7 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 	if (pgraft_storage_open(&node->io, node->directory, &node->storage_options, &recovery,
 							&node->identity, &node->storage, error) != PGRAFT_OK)
 		return false;
+	pgraft_use_store_size(node->identity.store_size);
 	if (!pgraft_node_load_snapshot(node, error))
 		return false;
 	node->flush = pgraft_flush_start(node->storage, error);
@@ -435,7 +437,7 @@ pgraft_node_load_snapshot(PgraftNode *node, PgraftError *error)
 	else if (!whole && pgraft_kv_store_too_small())
 		pgraft_error(error, PGRAFT_ERR_CONFIG,
 					 "the key-value store does not fit into \"pgraft.max_store_size\" (%d MB)",
-					 pgraft_max_store_size);
+					 pgraft_store_size());
 	pfree(meta);
 	return whole;
 }

@@ -15,6 +15,9 @@
  * apply the log when it returns.  The identity file remembers it across restarts.  Older members
  * say nothing and limit nobody.  The same message says what the sender can read (level.c).
  *
+ * A member that joins takes the limit of the first member that it hears, normally the leader,
+ * as its own default (src/shared/store_size.c).
+ *
  * Clients cannot use the last PGRAFT_KV_RESERVE bytes of the smallest store.  So the settings
  * of the cluster can be changed in a full store, and older members can apply that, too.
  *
@@ -33,6 +36,7 @@
 #include "pgraft/kv_store.h"
 #include "pgraft/question.h"
 #include "pgraft/room.h"
+#include "pgraft/store_size.h"
 
 #include "internal.h"
 
@@ -157,7 +161,7 @@ pgraft_room_tell(PgraftNode *node, raft_id peer)
 	Assert(pgraft_question_token(request.request));
 	request.kind = PGRAFT_REQUEST_HAS_ROOM;
 	request.argument = pgraft_kv_store_capacity();
-	request.length = pgraft_level_encode(readable);
+	request.length = pgraft_level_encode(node, readable);
 	request.data = readable;
 	Assert(pgraft_wire_request_bytes(&request) <= sizeof(buffer));
 	pgraft_wire_encode_request(buffer, &request);
@@ -183,6 +187,28 @@ pgraft_room_note(PgraftNode *node, raft_id peer, uint64 bytes)
 {
 	pgraft_contact(node, peer)->store_bytes = bytes;
 	pgraft_room_find_smallest(node);
+}
+
+/*
+ * Another member has said its limit and its default.  A newcomer with a setting of its own takes
+ * the default, so that all members agree when the setting is removed everywhere.
+ */
+void
+pgraft_room_inherit(PgraftNode *node, uint32 limit, uint32 by_default)
+{
+	uint32		size = pgraft_store_size_is_set() ? by_default : limit;
+	PgraftError error;
+
+	if (node->identity.store_size != PGRAFT_STORE_SIZE_UNKNOWN || by_default == PGRAFT_STORE_SIZE_UNKNOWN)
+		return;
+	if (size == PGRAFT_STORE_SIZE_FORMER)
+		size = (uint32) pgraft_default_store_size(size);
+	node->identity.store_size = size;
+	pgraft_use_store_size(size);
+	memset(&error, 0, sizeof(error));
+	if (!pgraft_node_save_identity(node, &error))
+		pgraft_report(LOG, &error); /* the others say it again after a start */
+	pgraft_room_tell_all(node);
 }
 
 /* After a member's word, and after a change of the members. */

@@ -25,6 +25,7 @@
 #include "pgraft/kv_store.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
+#include "pgraft/store_size.h"
 
 #include "internal.h"
 
@@ -307,7 +308,7 @@ apply_update(PgraftNode *node, const struct raft_update *update)
 			else
 				pgraft_error(&error, PGRAFT_ERR_CONFIG,
 							 "the key-value store does not fit into \"pgraft.max_store_size\" (%d MB) at log entry %lu",
-							 pgraft_max_store_size, update->apply[i].index);
+							 pgraft_store_size(), update->apply[i].index);
 			pgraft_node_fail(node, &error, "its copy of the store would differ");
 			return;
 		}

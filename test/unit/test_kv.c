@@ -22,9 +22,11 @@
 #define N_KEYS 600
 #define VALUE_MAX 1000
 
-static KvBlock blocks[N_BLOCKS];
+static KvBlock blocks[N_BLOCKS / 4];
+static KvBlock overflow[N_BLOCKS - N_BLOCKS / 4];
 static KvRoot root;
 KvRoot	   *pgraft_kv_root = &root;
+KvBlock    *pgraft_kv_overflow = overflow;
 
 /* What the store should have: one value per number, 0 = no such key. */
 typedef struct Model
@@ -316,7 +318,8 @@ int
 main(void)
 {
 	root.blocks = blocks;
-	root.n_blocks = N_BLOCKS;
+	root.n_blocks = lengthof(blocks);
+	root.n_overflow = lengthof(overflow);
 	pgraft_kv_memory_reset();
 	srand(4711);
 	pg_prng_seed(&pg_global_prng_state, 4711);
