@@ -53,7 +53,8 @@ pgraft_policy_watch_outage(Step *step)
 
 /*
  * A leader that begins no epoch vouches for the primary.  After a gap that holds only once it
- * has had the time to notice a loss.
+ * has had the time to notice a loss.  A member that loses a leader before that, soon after its
+ * start, knows no better time than that of the loss.
  */
 static void
 note_contact(Step *step)
@@ -63,6 +64,8 @@ note_contact(Step *step)
 	raft_time	contact = step->status.state == RAFT_LEADER ? step->status.quorum_contact :
 		step->status.leader_contact;
 
+	if (policy->worked_at == 0 && step->now > policy->contact_at + gap)
+		policy->worked_at = policy->contact_at;
 	if (contact <= policy->contact_at)
 		return;
 	if (contact - policy->contact_at > gap)
