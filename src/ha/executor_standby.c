@@ -274,6 +274,7 @@ promote(void)
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_PROMOTING, "waiting for the end of recovery");
 	hurry_replay();
 	pgraft_ha_drop_left_slots(&here->document);
+	pgraft_ha_keep_wal_for_rewinds(&here->document);
 	(void) pgraft_ha_promote(epoch, here->promotion_tag);
 	if (here->wal.epoch != epoch)
 		(void) pgraft_ha_read_wal(&here->wal);

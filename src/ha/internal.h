@@ -220,6 +220,7 @@ extern void pgraft_ha_announce_limits(const PgraftHaDocument *document);
 /* ---- slots.c ---- */
 /* On a primary that serves and on a standby that follows, each turn. */
 extern void pgraft_ha_watch_slots(PgraftHaDocument *document);
+extern void pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document);
 extern bool pgraft_ha_slot_is_active(const char *name);
 
 /* Says in the log why it cannot, if so. */

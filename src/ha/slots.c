@@ -156,6 +156,29 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 		move_slot(name, position);
 }
 
+/*
+ * Before a promotion.  A member that must be rewound replays from the redo point of its last
+ * common checkpoint, and pg_rewind takes that WAL from the new primary.  A standby has all WAL
+ * since its last restartpoint, which is not later.
+ */
+void
+pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document)
+{
+	XLogRecPtr	redo = GetRedoRecPtr();
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		char		name[NAMEDATALEN];
+		SlotState	slot;
+
+		pgraft_ha_slot_name(document->members[i].id, name);
+		slot = slot_state(name);
+		if (slot.exists && !slot.active && slot.restart_lsn > redo)
+			move_slot(name, redo);
+	}
+}
+
 static SlotState
 slot_state(const char *name)
 {
@@ -229,21 +252,21 @@ move_slot(const char *name, XLogRecPtr position)
 
 	PG_TRY();
 	{
-		bool		moved = false;
+		XLogRecPtr	before;
 
 		pgraft_acquire_slot(name);
 		SpinLockAcquire(&MyReplicationSlot->mutex);
-		if (MyReplicationSlot->data.restart_lsn != InvalidXLogRecPtr &&
-			MyReplicationSlot->data.restart_lsn != position)
-		{
+		before = MyReplicationSlot->data.restart_lsn;
+		if (before != InvalidXLogRecPtr)
 			MyReplicationSlot->data.restart_lsn = position;
-			moved = true;
-		}
 		SpinLockRelease(&MyReplicationSlot->mutex);
-		if (moved)
+		if (before != InvalidXLogRecPtr && before != position)
 		{
 			ReplicationSlotMarkDirty();
-			ReplicationSlotSave();
+
+			/* a step back releases no WAL, and the next checkpoint saves it */
+			if (position > before)
+				ReplicationSlotSave();
 			ReplicationSlotsComputeRequiredLSN();
 		}
 		ReplicationSlotRelease();

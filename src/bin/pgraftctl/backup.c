@@ -41,6 +41,7 @@ static char *find_database(const char *conninfo);
 static bool may_read_files(PGconn *connection);
 static bool end_recovery(const char *data_directory);
 static bool was_rewound(const char *copy);
+static bool has_first_segment(const char *copy, const char *label);
 static bool check_tablespaces(const char *copy);
 
 /* Everybody can read the arguments of a program, and only we its environment. */
@@ -312,7 +313,30 @@ was_rewound(const char *copy)
 	char	   *path = psprintf("%s/backup_label", copy);
 	char	   *label;
 
-	return access(path, F_OK) == 0 && ctl_read_file(path, &label) && strstr(label, "pg_rewind") != NULL;
+	return access(path, F_OK) == 0 && ctl_read_file(path, &label) && strstr(label, "pg_rewind") != NULL &&
+		has_first_segment(copy, label);
+}
+
+/* pg_rewind removes WAL that the source lacks, even that in which recovery must begin. */
+static bool
+has_first_segment(const char *copy, const char *label)
+{
+	char		first[25];
+	char	  **names;
+	char	  **name;
+	bool		found = false;
+
+	if (sscanf(label, "START WAL LOCATION: %*X/%*X (file %24s", first) != 1)
+		return false;
+
+	/* of any timeline: the label names that of the checkpoint record */
+	names = ctl_list_directory(psprintf("%s/pg_wal", copy));
+	for (name = names; *name != NULL && !found; name++)
+		found = strlen(*name) == 24 && strcmp(*name + 8, first + 8) == 0;
+	ctl_free_list(names);
+	if (!found)
+		pg_log_warning("the primary no longer has WAL segment %s, which a rewound server needs", first);
+	return found;
 }
 
 /*
