@@ -58,7 +58,7 @@ PGDLLEXPORT void pgraft_ha_main(Datum main_arg);
 static void set_up(void);
 static void at_exit(int code, Datum arg);
 static long run_turn(void);
-static long take_step(void);
+static long take_step(bool in_recovery);
 static void look_for_removal(void);
 static long leave_cluster(void);
 static bool is_primary_of_epoch(void);
@@ -67,7 +67,7 @@ static void announce_member(void);
 static bool stands_back(void);
 static void write_hosts_file(void);
 static void reread_wal_note(void);
-static void complete_start(const PgraftHaDocument *document);
+static void complete_start(const PgraftHaDocument *document, bool in_recovery);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 static raft_time last_announced = 0;
@@ -157,6 +157,7 @@ at_exit(int code, Datum arg)
 static long
 run_turn(void)
 {
+	bool		in_recovery;
 	long		pause;
 
 	if (ConfigReloadPending)
@@ -180,9 +181,12 @@ run_turn(void)
 	pg_read_barrier();
 	pgraft_ha_read_document(&here->document);
 	reread_wal_note();
-	complete_start(&here->document);
+
+	/* asked once, or a demotion could precede what the end of recovery needs */
+	in_recovery = RecoveryInProgress();
+	complete_start(&here->document, in_recovery);
 	pgraft_ha_watch_poolers();
-	pause = take_step();
+	pause = take_step(in_recovery);
 	if (here->document.phase == PGRAFT_HA_STEADY && here->wal.epoch == here->document.epoch &&
 		(here->local.role == PGRAFT_HA_ROLE_PRIMARY || here->local.role == PGRAFT_HA_ROLE_STANDBY))
 		pgraft_ha_mark_data(&here->wal);
@@ -194,13 +198,13 @@ run_turn(void)
 
 /* What the postmaster began before recovery is completed once recovery has begun. */
 static void
-complete_start(const PgraftHaDocument *document)
+complete_start(const PgraftHaDocument *document, bool in_recovery)
 {
 	pgraft_ha_watch_room(document);
 	if (!pgraft_ha_recovery_has_begun())
 		return;
 	pgraft_ha_restore_control_file();
-	if (!RecoveryInProgress())
+	if (!in_recovery)
 	{
 		pgraft_ha_complete_unlogged();
 		pgraft_ha_note_restored();
@@ -227,11 +231,11 @@ reread_wal_note(void)
 
 /* Returns in how many milliseconds to look again, unless woken before. */
 static long
-take_step(void)
+take_step(bool in_recovery)
 {
 	look_for_removal();
 	if (here->removed)
-		return RecoveryInProgress() ? leave_cluster() : pgraft_ha_primary_step();
+		return in_recovery ? leave_cluster() : pgraft_ha_primary_step();
 	if (!here->loaded)
 	{
 		if (here->local.role != PGRAFT_HA_ROLE_PRIMARY)
@@ -243,7 +247,7 @@ take_step(void)
 	 * before a new sync set could release a commit of a server that is no
 	 * primary
 	 */
-	if (!RecoveryInProgress() && !is_primary_of_epoch())
+	if (!in_recovery && !is_primary_of_epoch())
 		return pgraft_ha_primary_step();
 	pgraft_ha_apply_sync(&here->document);
 	if (here->local.sync_generation != here->document.sync_generation)
@@ -255,7 +259,9 @@ take_step(void)
 	pgraft_ha_watch_problems(&here->document);
 	announce_member();
 	pgraft_ha_announce_limits(&here->document);
-	return RecoveryInProgress() ? pgraft_ha_standby_step() : pgraft_ha_primary_step();
+	if (in_recovery != RecoveryInProgress())
+		return 0;
+	return in_recovery ? pgraft_ha_standby_step() : pgraft_ha_primary_step();
 }
 
 static void
