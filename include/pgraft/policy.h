@@ -245,6 +245,7 @@ typedef struct PgraftPolicy
 	raft_time	awake_since;	/* end of this member's last own pause */
 	raft_id		last_leader;	/* before this member led */
 	raft_time	primary_alive;	/* last sign of life at any walreceiver */
+	raft_time	irreplaceable_at;	/* when the others last could not elect */
 	PgraftPolicyLeadership leading;
 	PgraftPolicyLease lease;
 	PgraftPolicyProposal proposed;

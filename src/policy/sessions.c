@@ -6,6 +6,7 @@
  * Such a server must answer nothing, but it need not refuse: most leases return within a moment.
  * So sessions wait for as long as the others would wait for this server, and a little longer.
  * After that they get errors.  They are ended only if another primary exists or can exist.
+ * Members that return usually bring the lease back, so they get the same time for that.
  *
  * The server is demoted only when it knows of another epoch.  It cannot tell whether the others
  * are away or have replaced it, and crash recovery would empty its caches and unlogged tables.
@@ -38,7 +39,10 @@ pgraft_policy_judge_sessions(Step *step)
 	out->superseded = out->resignation == PGRAFT_RESIGNATION_FINAL ||
 		(served != 0 && served < step->document->epoch);
 	out->others_are_majority = pgraft_policy_is_majority(step, NOT_DOWN_WITHOUT_SELF);
-	out->replaceable = out->others_are_majority && !step->document->paused && is_replaceable(step);
+	if (!out->others_are_majority || step->document->paused || !is_replaceable(step))
+		step->policy->irreplaceable_at = step->now;
+	out->replaceable = step->policy->irreplaceable_at == 0 ||
+		step->now >= step->policy->irreplaceable_at + out->wait_limit;
 }
 
 /* Whether the members that are not known to be down can choose a primary without this one. */

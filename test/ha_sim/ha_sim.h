@@ -140,6 +140,7 @@ typedef struct Memory
 	/* of PostgreSQL */
 	raft_time	lease_until;	/* by the world's clock, like the next three */
 	raft_time	missed_at;
+	raft_time	alone_at;
 	raft_time	flushed_at;
 	raft_time	proposed_at;
 	uint32		proposal;		/* "pgraft ha" waits for it; 0 = none */

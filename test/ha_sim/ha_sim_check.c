@@ -149,6 +149,8 @@ check_admission(World *world, const Server *server, PgraftAdmit admit)
 		world->violation = "progress: a primary that others can replace keeps its sessions";
 	if (admit == PGRAFT_ADMIT_DISMISS && world->n_servers == 2 && !memory->actions.superseded)
 		world->violation = "calm: sessions end although no other primary can exist";
+	if (admit == PGRAFT_ADMIT_DISMISS && !memory->actions.superseded && world->now < memory->alone_at + 1000)
+		world->violation = "calm: members that return end the sessions";
 	if (admit != PGRAFT_ADMIT_DISMISS && memory->document.epoch > server->wal_epoch)
 		world->violation = "progress: a primary that knows of a newer epoch keeps its sessions";
 }

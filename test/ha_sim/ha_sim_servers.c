@@ -269,6 +269,8 @@ admit(World *world, Server *primary)
 	state.replaceable = memory->actions.replaceable;
 	state.missed_for = world->now - memory->missed_at;
 	state.wait_limit = memory->actions.wait_limit;
+	if (!memory->actions.others_are_majority && !suffers(world, primary, FAULT_WORKER))
+		memory->alone_at = world->now;
 	return pgraft_policy_admit(&state);
 }
 
