@@ -21,6 +21,7 @@
 #include "internal.h"
 
 #define CORRECTION_MS 500		/* a smaller error is not worth a log entry */
+#define GAP(step) (2 * (step)->in->election_timeout)
 
 static void note_contact(Step *step);
 
@@ -32,6 +33,10 @@ pgraft_policy_watch_outage(Step *step)
 
 	if (!step->in->loaded || entry == NULL)
 		return;
+
+	/* a loss soon after this member's start: it knows no better time */
+	if (policy->worked_at == 0 && step->now > policy->contact_at + GAP(step))
+		policy->worked_at = policy->contact_at;
 	if (!pgraft_policy_has_primary(step))
 	{
 		raft_time	undetected = (raft_time) (entry->duration / 1000);
@@ -53,19 +58,16 @@ pgraft_policy_watch_outage(Step *step)
 
 /*
  * A leader that begins no epoch vouches for the primary.  After a gap that holds only once it
- * has had the time to notice a loss.  A member that loses a leader before that, soon after its
- * start, knows no better time than that of the loss.
+ * has had the time to notice a loss.
  */
 static void
 note_contact(Step *step)
 {
 	PgraftPolicy *policy = step->policy;
-	raft_time	gap = 2 * step->in->election_timeout;
+	raft_time	gap = GAP(step);
 	raft_time	contact = step->status.state == RAFT_LEADER ? step->status.quorum_contact :
 		step->status.leader_contact;
 
-	if (policy->worked_at == 0 && step->now > policy->contact_at + gap)
-		policy->worked_at = policy->contact_at;
 	if (contact <= policy->contact_at)
 		return;
 	if (contact - policy->contact_at > gap)
