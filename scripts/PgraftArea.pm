@@ -89,10 +89,11 @@ sub config
 # {bindir} holds postgres, psql, ...  The server finds its other directories
 # relative to its own program, so they only have to lie the same way; all that
 # a program does not look at itself can be a link to the original.
+# Options: source (another tree than this one), name (of the copy's directory).
 sub stage
 {
-	my ($self) = @_;
-	my $stage = "$self->{directory}/stage";
+	my ($self, %options) = @_;
+	my $stage = "$self->{directory}/" . ($options{name} // 'stage');
 	my ($bin, $lib, $share) = map { $self->config($_) } qw(bindir pkglibdir sharedir);
 
 	make_path("$stage$bin", "$stage$lib", "$stage$share/extension");
@@ -113,7 +114,7 @@ sub stage
 	unlink(glob("$stage$lib/pgraft*.so"), glob("$stage$share/extension/pgraft*"));
 	link_all("$lib/bitcode", "$stage$lib/bitcode") if !-e "$stage$lib/bitcode" && -d "$lib/bitcode";
 
-	run('make', '-s', '-C', $source, 'install', "DESTDIR=$stage",
+	run('make', '-s', '-C', $options{source} // $source, 'install', "DESTDIR=$stage",
 		"PG_CONFIG=$self->{pg_config}");
 
 	# scripts/test-minor brings another build

@@ -20,6 +20,7 @@ our $build = $ENV{BUILD} || 'build';
 # option "network", the name of the program, it does so inside a network of its own
 # (PgraftNamespaces) if that is possible here; then $work gets it as $area->{network}.
 # The option "bring" lists further directories of the source tree that it needs.
+# The option "before" is called with the area before the privileges are dropped.
 sub main
 {
 	my ($work, %options) = @_;
@@ -35,6 +36,7 @@ sub main
 	}
 	$area = PgraftArea->new(kind => 'bench');
 	print_machine($area);
+	$options{before}->($area) if $options{before};
 	$area->stage;
 	$area->bring('scripts', "$build/bench", $options{network} // (), @{ $options{bring} || [] });
 	if ($options{network} && !($refusal = $area->network_refusal))

@@ -28,7 +28,8 @@ use constant {
 
 # With "preload", the path of pgraft_disk_faults.so, disk() can make the disks fail.
 # Options: area, writer, servers (3), network, tls (without network), conf (text for
-# postgresql.conf), prepare (SQL for the database), later (ids of those that may join), tell (is called with the seconds and the words of each command)
+# postgresql.conf), prepare (SQL for the database), later (ids of those that may join), tell (is called with the seconds and the words of each command),
+# initdb (the first server has initdb's defaults, such as WAL segments of 16 MB)
 sub new
 {
 	my ($class, %options) = @_;
@@ -38,6 +39,7 @@ sub new
 	$self->{tls} = $self->{network} || $options{tls};
 	$self->{tell} = $options{tell};
 	$self->timed("$self->{bindir}/pgraftctl", 'tls', "$self->{directory}/tls", @names) if $self->{tls};
+	$self->run("$self->{bindir}/initdb", '-D', $self->server(1)->{data}, '-A', 'trust') if $options{initdb};
 	for my $id ($self->ids)
 	{
 		$self->make_member($id);

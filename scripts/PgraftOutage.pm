@@ -1,0 +1,134 @@
+# PgraftOutage.pm
+#
+# One failover or switchover of a PgraftHaLab, as its writers see it.
+
+package PgraftOutage;
+
+use strict;
+use warnings FATAL => 'all';
+
+use List::Util qw(max min);
+use PgraftConditions;
+use Time::HiRes qw(time usleep);
+
+# what a client waits for must not be what it waits for by its own settings
+our %patience = ('--answer-timeout' => 300, '--first-answer-timeout' => 1500, '--connect-timeout' => 1000, '--avoid' => 2000, '--retry-pause' => 20);
+
+# $how is kill, freeze, partition or switchover.  Options: writers (their number), and a condition
+# (PgraftConditions), which holds from before the event until there is a new primary.
+sub measure
+{
+	my ($lab, $how, $name, %options) = @_;
+	my $condition = $options{condition};
+	my $old = $lab->settled;
+	my @writers = map { $lab->start_table_writer("$name-$_", %patience) } 1 .. $options{writers};
+	my ($start, $first);
+
+	$lab->wait_until("$_->{file} writes", sub { $_->acknowledged >= 20 }) for @writers;
+	my $undo = $condition ? $condition->{begin}->($lab, $old) : sub { };
+	usleep(rand(100_000));
+	$start = inflict($lab, $how, $old);
+	$lab->wait_until(
+		'another server acknowledges a row',
+		sub {
+			$first = min(map { $_->{end} } grep { $_->{outcome} eq 'ack' && $_->{server} != $old } map { $_->record } @writers);
+			$undo->() if !defined $first && $condition && time() > $start + PgraftConditions::PATIENCE_SECONDS;
+			return defined $first;
+		});
+	$undo->();
+	die "server $old was no primary any more when it was to fail\n" if $first < $start;
+	my $new = $lab->primary($old);
+	$lab->start($old) if $how eq 'kill';
+	$lab->thaw($old) if $how eq 'freeze';
+	if ($how eq 'partition')
+	{
+		$lab->heal;
+		$lab->server($old)->{running} = 1;
+	}
+	$lab->settled;
+	my @record = map { $_->stop } @writers;
+	my @acknowledged = grep { $_->{outcome} eq 'ack' } @record;
+	my @end = sort { $a <=> $b } map { $_->{end} } @acknowledged;
+	my @near = grep { $_ >= $start - 1 && $_ <= $first + 1 } @end;
+
+	return (
+		outage => $first - $start,
+		gap => max(map { $near[$_] - $near[ $_ - 1 ] } 1 .. $#near),
+		twice => scalar(grep { $_->{server} == $old && $_->{end} > $first } @acknowledged),
+		acknowledged => [ map { $_->{name} } @acknowledged ],
+		start => $start, new => $new);
+}
+
+# the time when it began
+sub inflict
+{
+	my ($lab, $how, $old) = @_;
+	my $start = time();
+
+	return $lab->kill9($old) if $how eq 'kill';
+	if ($how eq 'partition')
+	{
+		# the command takes effect at its end
+		$lab->cut($old);
+		$start = time();
+		$lab->server($old)->{running} = 0;
+	}
+	elsif ($how eq 'freeze')
+	{
+		$lab->freeze($old);
+	}
+	else
+	{
+		my ($target) = grep { $_ != $old } $lab->ids;
+		$lab->query($target, "SELECT pgraft_switchover($target)");
+	}
+	return $start;
+}
+
+# where the time of the median and of the worst round went, by the log of the new
+# primary
+sub print_phases
+{
+	my ($lab, $shown_levels, @rounds) = @_;
+	my @sorted = sort { $a->{outage} <=> $b->{outage} } @rounds;
+	my @shown = ([ 'median', $sorted[ $#sorted / 2 ] ], [ 'worst', $sorted[-1] ]);
+
+	shift @shown if @rounds == 1;
+	for my $which (@shown)
+	{
+		my ($name, $event) = @$which;
+
+		printf "  the %s round, %.1f ms, in the logs of its new primary, server %d, and of the others (ms from the fault):\n",
+		  $name, $event->{outage} * 1000, $event->{new};
+		my @lines = map {
+			my $id = $_;
+			map { [ $id, @$_ ] } $lab->log_between($id, $event->{start} - 0.05, $event->{start} + $event->{outage} + 0.05)
+		} $lab->ids;
+		for my $line (sort { $a->[1] <=> $b->[1] } @lines)
+		{
+			my ($id, $time, $text) = @$line;
+			printf "    %7.0f  %s %s\n", ($time - $event->{start}) * 1000, $id == $event->{new} ? "$id>" : "$id ", $text
+			  if $text =~ /^$shown_levels:/ && $text !~ /^LOG:  (unexpected EOF|could not|checkpoint complete)/;
+		}
+	}
+	return;
+}
+
+sub check_rows
+{
+	my ($lab, $twice, @acknowledged) = @_;
+	my $lost = 0;
+
+	for my $id ($lab->ids)
+	{
+		$lab->wait_replayed($id);
+		my %found = map { $_ => 1 } split /\n/, $lab->query($id, 'SELECT name FROM writes');
+		$lost += grep { !$found{$_} } @acknowledged;
+	}
+	printf "  acknowledged rows %d, lost %d, acknowledged by the old primary after the new one's first %d\n\n",
+	  scalar @acknowledged, $lost, $twice;
+	die "acknowledged rows were lost, or two servers were primary at a time\n" if $lost > 0 || $twice > 0;
+	return;
+}
+
+1;
