@@ -109,7 +109,9 @@ pgraft_ha_main(Datum main_arg)
 	while (!ShutdownRequestPending)
 	{
 		long		pause = run_turn();
+		long		until_retry = pgraft_ha_hasten_reconnect();
 
+		pause = Min(pause, until_retry);
 		MemoryContextReset(context);
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause,
 						 pgraft_wait_event());

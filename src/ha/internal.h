@@ -14,7 +14,7 @@
  * Where to look
  *		the process and its turns	executor.c, role.c
  *		the steps					executor_standby.c, executor_primary.c
- *		what WAL this server has	seal.c, wal_end.c, timeline.c, position.c
+ *		what WAL this server has	seal.c, reconnect.c, wal_end.c, timeline.c, position.c
  *		changes of its role			promote.c, demote.c, switchover.c, shutdown.c
  *		for whom commits wait		sync_quorum.c
  *		WAL for other members		slots.c, reservations.c, logical_slots.c, space.c
@@ -80,6 +80,10 @@ extern bool pgraft_ha_wal_is_removed(uint64 epoch);
 
 /* Lets the receiver follow that server, the primary by that promotion. */
 extern void pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port);
+
+/* ---- reconnect.c ---- */
+/* After each turn.  Returns in how many milliseconds it wants to be called again. */
+extern long pgraft_ha_hasten_reconnect(void);
 
 /* ---- timeline.c: which promotion began a timeline, by the WAL itself ---- */
 /*

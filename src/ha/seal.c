@@ -22,14 +22,13 @@
 #include "replication/walreceiver.h"
 #include "storage/spin.h"
 
+#include "pgraft/shmem.h"
+
 #include "internal.h"
 
-/*
- * Refusals until WAL counts as removed, wal_retrieve_retry_interval apart.  An
- * archive that fails for a while may still have it.
- */
-#define REMOVED_TIMES 3
-#define REMOVED_TIMES_WITH_ARCHIVE 3000 /* minutes */
+#define REMOVED_TIMES 3			/* refusals until WAL counts as removed */
+#define ARCHIVE_MS 300000		/* an archive that fails for a while may still
+								 * have it */
 
 static pid_t walreceiver_pid(void);
 static bool has_archive(void);
@@ -140,9 +139,22 @@ pgraft_ha_was_refused(uint64 epoch)
 bool
 pgraft_ha_wal_is_removed(uint64 epoch)
 {
-	return pg_atomic_read_u32(&pgraft_ha_shared->removed_times) >=
-		(has_archive() ? REMOVED_TIMES_WITH_ARCHIVE : REMOVED_TIMES) &&
-		pg_atomic_read_u64(&pgraft_ha_shared->removed_epoch) == epoch;
+	static uint64 refused_epoch = 0;	/* 0 = nothing is refused */
+	static uint64 refused_segment = 0;
+	static raft_time since = 0;
+	uint64		segment = pg_atomic_read_u64(&pgraft_ha_shared->removed_segment);
+
+	if (pg_atomic_read_u32(&pgraft_ha_shared->removed_times) < REMOVED_TIMES ||
+		pg_atomic_read_u64(&pgraft_ha_shared->removed_epoch) != epoch)
+	{
+		refused_epoch = 0;
+		return false;
+	}
+	if (refused_epoch != epoch || refused_segment != segment)
+		since = pgraft_monotonic_ms();
+	refused_epoch = epoch;
+	refused_segment = segment;
+	return !has_archive() || pgraft_monotonic_ms() - since >= ARCHIVE_MS;
 }
 
 void

@@ -7,7 +7,7 @@
  * server.  primary_conninfo may have each form that libpq takes: keywords and values, or a
  * URI.  So libpq reads it, and the cluster's host and port replace those in it.  What libpq
  * cannot read is refused where it is set: a server that follows nobody would say so only in
- * its log.
+ * its log.  An empty value is replaced, because PostgreSQL would start no walreceiver.
  *
  * Runs where the setting is checked, and in the walreceiver.
  *
@@ -28,6 +28,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/settings.h"
 
 #define HINT "Use a value such as \"user=standby sslmode=verify-full\" or \"postgresql://standby@/postgres?sslmode=verify-full\"; pgraft adds the host."
 
@@ -37,11 +38,14 @@ static void append_option(StringInfo text, const char *keyword, const char *valu
 static bool is_decided(const char *keyword);
 
 static GucStringCheckHook next_check = NULL;
+static char for_empty[RAFT_NAME_SIZE + 64];
 
 void
 pgraft_ha_install_conninfo(void)
 {
-	struct config_string *setting = pgraft_string_part(pgraft_find_setting("primary_conninfo"));
+	struct config_generic *entry = pgraft_find_setting("primary_conninfo");
+	struct config_string *setting = pgraft_string_part(entry);
+	char		name[RAFT_NAME_SIZE];
 	char	   *fault = find_fault(PrimaryConnInfo);
 
 	/* no check hook has seen the present value yet */
@@ -53,6 +57,10 @@ pgraft_ha_install_conninfo(void)
 				 errhint(HINT)));
 	next_check = setting->check_hook;
 	setting->check_hook = check_conninfo;
+	pgraft_own_name(name);
+	snprintf(for_empty, sizeof(for_empty), "application_name=%s dbname=postgres", name);
+	if (PrimaryConnInfo == NULL || PrimaryConnInfo[0] == '\0')
+		SetConfigOption("primary_conninfo", for_empty, PGC_POSTMASTER, entry->source);
 }
 
 /* The message does not show the value, which may have a password in it. */
@@ -61,8 +69,10 @@ check_conninfo(char **newval, void **extra, GucSource source)
 {
 	char	   *fault = find_fault(*newval);
 
+	if (*newval == NULL || (*newval)[0] == '\0')
+		pgraft_replace_setting(newval, for_empty);
 	if (fault == NULL)
-		return next_check == NULL || next_check(newval, extra, source);
+		return *newval != NULL && (next_check == NULL || next_check(newval, extra, source));
 	GUC_check_errmsg("invalid value for parameter \"%s\"", "primary_conninfo");
 	GUC_check_errdetail("%s", fault);
 	GUC_check_errhint(HINT);

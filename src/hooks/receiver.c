@@ -163,7 +163,7 @@ get_conninfo(WalReceiverConn *connection)
 	return conninfo;
 }
 
-/* Waits, because an error each 100 ms would fill the log while there is no primary. */
+/* Waits, because an error for each attempt would fill the log while there is no primary. */
 static uint64
 wait_for_upstream(void)
 {

@@ -67,7 +67,6 @@ static const OwnerRule rules[] = {
 	{"primary_slot_name", PGRAFT_SETTING_PGRAFT, "pgraft makes a slot for each standby."},
 	{"hot_standby", PGRAFT_SETTING_PGRAFT, BY_FAILOVERS},
 	{"restart_after_crash", PGRAFT_SETTING_PGRAFT, BY_FAILOVERS},
-	{"wal_retrieve_retry_interval", PGRAFT_SETTING_PGRAFT, BY_FAILOVERS},
 	{"recovery_end_command", PGRAFT_SETTING_PGRAFT, BY_ROLE},
 	{"archive_cleanup_command", PGRAFT_SETTING_PGRAFT, BY_ROLE},
 	{"promote_trigger_file", PGRAFT_SETTING_PGRAFT, "Use \"pgraftctl switchover\"."},

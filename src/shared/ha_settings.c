@@ -59,6 +59,7 @@ static void raise_to(const char *name, int value, int needed);
 static int	count_slots(void);
 static void ignore_left_settings(void);
 static void take_slots_along(void);
+static bool is_turned_off(const char *name);
 static void set_defaults(void);
 static void force(const char *name, const char *value);
 static void override(const char *name, const char *value);
@@ -267,8 +268,6 @@ pgraft_ha_wanted_standbys(const PgraftHaDocument *document)
 void
 pgraft_ha_apply_settings(void)
 {
-	char		name[RAFT_NAME_SIZE];
-
 	pgraft_ha_mode = (mode == PGRAFT_MODE_HA && pgraft_node_id != 0);
 	if (mode == PGRAFT_MODE_HA && pgraft_node_id == 0)
 		ereport(ERROR,
@@ -304,14 +303,6 @@ pgraft_ha_apply_settings(void)
 	set_defaults();
 	raise_low_settings();
 	ignore_left_settings();
-
-	/* a standby asks again so often for a primary that it can follow */
-	force("wal_retrieve_retry_interval", "100ms");
-
-	/* without any, no walreceiver is started; receiver.c adds whom to follow */
-	pgraft_own_name(name);
-	if (PrimaryConnInfo == NULL || PrimaryConnInfo[0] == '\0')
-		override("primary_conninfo", psprintf("application_name=%s dbname=postgres", name));
 	if (PGRAFT_SYNCS_SLOTS && wal_level >= WAL_LEVEL_LOGICAL)
 		take_slots_along();
 	if (IsPostmasterEnvironment && !IsUnderPostmaster)
@@ -412,17 +403,28 @@ ignore_left_settings(void)
 
 /*
  * Logical slots that were made with failover = true are copied to the standbys, unless an
- * administrator has set any of this.  A standby's own slot is the one that receiver.c names.
+ * administrator has turned off a part of that.  The rest would only do harm then: feedback holds
+ * back vacuum, and without it the postmaster complains about each attempt to copy.
+ * A standby's own slot is the one that receiver.c names.
  */
 static void
 take_slots_along(void)
 {
 	char		slot[NAMEDATALEN];
 
+	if (is_turned_off("sync_replication_slots") || is_turned_off("hot_standby_feedback"))
+		return;
 	pgraft_ha_slot_name((uint32) pgraft_node_id, slot);
 	SetConfigOption("sync_replication_slots", "on", PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
 	SetConfigOption("hot_standby_feedback", "on", PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
 	SetConfigOption("primary_slot_name", slot, PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
+}
+
+static bool
+is_turned_off(const char *name)
+{
+	return pgraft_find_setting(name)->source >= PGC_S_FILE &&
+		strcmp(GetConfigOption(name, false, false), "off") == 0;
 }
 
 /* For what no administrator can choose otherwise, who is told. */
