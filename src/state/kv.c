@@ -41,6 +41,7 @@
 #include "miscadmin.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
+#include "storage/shmem.h"
 #include "utils/memutils.h"
 
 #include "pgraft/bytes.h"
