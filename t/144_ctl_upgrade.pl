@@ -13,12 +13,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Basename qw(basename dirname);
-use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting);
+use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting upgrade_programs);
 use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my ($old_bin, $new_bin) = programs();
+my ($old_bin, $new_bin) = upgrade_programs();
 plan skip_all => 'the tested programs are not in a directory of their own' if !$new_bin;
 $ENV{PATH} = "$old_bin:$ENV{PATH}";
 
@@ -37,26 +37,6 @@ old_data_never_wins();
 upgrade_standbys();
 adopted_server_leaves();
 done_testing();
-
-# Directories of the present and of the new PostgreSQL
-sub programs
-{
-	chomp(my $tested = `pg_config --bindir`);
-	my ($stage, $inside) = $tested =~ m{^(.*/stage)(/.+)$} or return;
-	my $from = $ENV{PGRAFT_UPGRADE_FROM};
-
-	if ($from)
-	{
-		$ENV{LD_LIBRARY_PATH} = "$from/libraries";
-		return ((glob("$from/usr/lib/postgresql/*/bin"))[0], $tested);
-	}
-
-	# programs look for their files beside the place that a link leads to, so these are no
-	# symbolic links
-	my $copy = "$PostgreSQL::Test::Utils::tmp_check/other";
-	system_or_bail('cp', '-al', $stage, $copy);
-	return ($tested, "$copy$inside");
-}
 
 sub make_cluster
 {

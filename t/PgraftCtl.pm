@@ -21,7 +21,7 @@ use Time::HiRes qw(time);
 
 our @EXPORT = qw($directory $sockets $user %data %port %consensus_port
   set_up member_options connection pgraftctl refused succeeds ask sql wait_until wait_primary);
-our @EXPORT_OK = qw(%run start_run stop_run said wait_counting all_follow receiver lock_view postmaster);
+our @EXPORT_OK = qw(%run start_run stop_run said wait_counting all_follow receiver lock_view postmaster upgrade_programs);
 
 our ($directory, $sockets, $user, %data, %port, %consensus_port);
 
@@ -60,6 +60,26 @@ END
 		system('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$id});
 	}
 	$? = $status;
+}
+
+# Directories of the present and of the new PostgreSQL
+sub upgrade_programs
+{
+	chomp(my $tested = `pg_config --bindir`);
+	my ($stage, $inside) = $tested =~ m{^(.*/stage)(/.+)$} or return;
+	my $from = $ENV{PGRAFT_UPGRADE_FROM};
+
+	if ($from)
+	{
+		$ENV{LD_LIBRARY_PATH} = "$from/libraries";
+		return ((glob("$from/usr/lib/postgresql/*/bin"))[0], $tested);
+	}
+
+	# programs look for their files beside the place that a link leads to, so these are no
+	# symbolic links
+	my $copy = "$PostgreSQL::Test::Utils::tmp_check/other";
+	system_or_bail('cp', '-al', $stage, $copy);
+	return ($tested, "$copy$inside");
 }
 
 sub member_options

@@ -332,7 +332,6 @@ extern bool pgraft_ha_disabled(const char *mechanism);
  * now; says so in the log once. */
 extern bool pgraft_ha_pauses_at(const char *step);
 
-#define PGRAFT_HA_SLOT_PREFIX "pgraft_node" /* all such names are ours */
 /* Writes NAMEDATALEN bytes. */
 extern void pgraft_ha_slot_name(uint32 member, char *name);
 

@@ -16,6 +16,9 @@
 /* A member's own files begin with this name if they are inside its data directory. */
 #define PGRAFT_OWN_INSIDE "pgsql_tmp.member"
 
+/* A member's replication slot has this name and its id.  All such names are ours. */
+#define PGRAFT_HA_SLOT_PREFIX "pgraft_node"
+
 /* Files of the consensus directory; src/shared/local_state.c describes them. */
 #define PGRAFT_WAL_NOTE "ha_state"
 #define PGRAFT_GIVEN_UP "given_up"

@@ -7,7 +7,7 @@
  *
  *		1. look, with a new database in a work directory	nothing has changed
  *		2. the note (upgrade_switch.c), and the cluster is paused
- *		3. stop the server, and run pg_upgrade
+ *		3. stop the server, run pg_upgrade, and add what it leaves behind
  *		4. settings and consensus directory move to the new database
  *		5. the first start of the new server				no way back from here on
  *		6. extensions, end of the pause, statistics
@@ -43,7 +43,7 @@ static bool go_on(const CtlOptions *options, CtlUpgrade *upgrade, int *code);
 static int	upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool prepare(const CtlUpgrade *upgrade, PGconn *connection);
 static bool pause_cluster(CtlUpgrade *upgrade, PGconn *connection);
-static bool convert(CtlUpgrade *upgrade);
+static bool convert(CtlUpgrade *upgrade, int seconds);
 static int	upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection);
 static bool leave_old_data(CtlUpgrade *upgrade);
@@ -52,9 +52,6 @@ static bool start_new_server(const CtlOptions *options, const CtlUpgrade *upgrad
 static bool wait_until(const CtlOptions *options, bool (*condition) (const char *data_directory),
 					   const char *what);
 static bool follows(const char *data_directory);
-static char *place_without_standbys(const CtlUpgrade *upgrade);
-static void update_extensions(const CtlUpgrade *upgrade);
-static void analyze(const CtlUpgrade *upgrade);
 static bool resume_cluster(const CtlOptions *options);
 static int	undo(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool is_supervised(const char *data_directory);
@@ -175,6 +172,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_place(options));
 	bool		possible = connection != NULL && ctl_plan_upgrade(upgrade, connection) &&
+		ctl_plan_replication(ctl_running_place(options), connection) &&
 		prepare(upgrade, connection) && ctl_run_pg_upgrade(upgrade, true) &&
 		(options->no_trial || ctl_try_schema(options, upgrade, connection));
 	bool		begun = false;
@@ -184,7 +182,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 	if (possible && !options->check && ctl_confirm(options, "Stop the server and upgrade it now?"))
 		begun = pause_cluster(upgrade, connection);
 	PQfinish(connection);
-	if (begun && convert(upgrade))
+	if (begun && convert(upgrade, options->timeout_seconds))
 		return finish(options, upgrade);
 	if (upgrade->exists)
 		(void) undo(options, upgrade);
@@ -200,7 +198,8 @@ prepare(const CtlUpgrade *upgrade, PGconn *connection)
 	printf("\nAsking the new PostgreSQL ...\n");
 	fflush(stdout);
 	return ctl_make_work(upgrade) && ctl_make_new_database(upgrade, connection) &&
-		ctl_carry_settings(upgrade) && ctl_check_new_programs(upgrade);
+		ctl_carry_settings(upgrade) && ctl_carry_origin_limit(upgrade, connection) &&
+		ctl_check_new_programs(upgrade);
 }
 
 /* From the note on, a call that does not come to its end is undone. */
@@ -221,8 +220,9 @@ pause_cluster(CtlUpgrade *upgrade, PGconn *connection)
 }
 
 static bool
-convert(CtlUpgrade *upgrade)
+convert(CtlUpgrade *upgrade, int seconds)
 {
+	CtlReplication *replication;
 	uint32		timeline;
 
 	printf("Stopping the server, and running pg_upgrade ...\n");
@@ -233,7 +233,9 @@ convert(CtlUpgrade *upgrade)
 	/* a server that has served since its last start does not have it */
 	if (unlink(psprintf("%s/standby.signal", upgrade->directory)) != 0 && errno != ENOENT)
 		return false;
-	return ctl_begin_new_timeline(upgrade, &timeline) && ctl_run_pg_upgrade(upgrade, false) &&
+	return ctl_read_replication(upgrade, seconds, &replication) &&
+		ctl_begin_new_timeline(upgrade, &timeline) && ctl_run_pg_upgrade(upgrade, false) &&
+		ctl_write_replication(upgrade, seconds, replication) &&
 		ctl_switch_databases(upgrade, timeline) && ctl_new_server_can_start(upgrade) &&
 		ctl_note_upgrade(upgrade, CTL_UPGRADE_STARTED);
 }
@@ -254,6 +256,8 @@ upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 		upgrade->user = pg_strdup(PQuser(connection));
 	possible = connection != NULL && check_primary(options, upgrade, connection) &&
 		prepare(upgrade, connection);
+	if (possible)
+		ctl_plan_standby_slots(connection);
 	PQfinish(connection);
 	if (possible)
 		printf("The standby will run PostgreSQL %s, with a new copy of the primary in \"%s\".\nNothing stands in the way.\n",
@@ -317,6 +321,7 @@ static int
 finish(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	CtlOptions	there = *options;
+	bool		updated;
 
 	there.data_directory = upgrade->new_directory;
 	ctl_use_programs(upgrade->bindir);
@@ -326,8 +331,7 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 		pg_log_error_hint("See the server log, and repeat the command to finish the upgrade.");
 		return CTL_FAILED;
 	}
-	if (!upgrade->follows)
-		update_extensions(upgrade);
+	updated = upgrade->follows || ctl_update_extensions(upgrade);
 	if ((upgrade->paused && !resume_cluster(&there)) || !ctl_note_upgrade(upgrade, CTL_UPGRADE_DONE))
 		return CTL_FAILED;
 	ctl_forget_old_notes(upgrade);
@@ -338,7 +342,9 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 	printf("When you no longer need the old data, remove \"%s\".\n", upgrade->directory);
 	fflush(stdout);
 	if (!upgrade->follows)
-		analyze(upgrade);
+		ctl_analyze(upgrade);
+	if (!updated)
+		pg_log_warning("could not update all extensions; see the messages above");
 	(void) ctl_remove_work(upgrade);
 	return CTL_OK;
 }
@@ -393,47 +399,6 @@ follows(const char *data_directory)
 
 	ctl_look_at_own(data_directory, &own);
 	return own.follows;
-}
-
-/* No standby follows the new primary yet.  In mode strict a commit would wait for one. */
-static char *
-place_without_standbys(const CtlUpgrade *upgrade)
-{
-	return psprintf("%s dbname=postgres options='-c synchronous_commit=local'", ctl_own_place(upgrade->new_directory));
-}
-
-/* pg_upgrade has written the script if there is something to do. */
-static void
-update_extensions(const CtlUpgrade *upgrade)
-{
-	char	   *script = psprintf("%s/update_extensions.sql", upgrade->work);
-	char	   *place = place_without_standbys(upgrade);
-	char	   *argv[] = {
-		ctl_find_program("psql"), "-X", "-q", "-U", upgrade->user, "-d", place, "-f", script, NULL
-	};
-
-	if (access(script, F_OK) != 0)
-		return;
-	printf("Updating extensions ...\n");
-	fflush(stdout);
-	if (ctl_run(argv) != 0)
-		pg_log_warning("could not update all extensions; use ALTER EXTENSION ... UPDATE");
-}
-
-/* The server works already, but without statistics it may choose bad plans. */
-static void
-analyze(const CtlUpgrade *upgrade)
-{
-	char	   *place = place_without_standbys(upgrade);
-	char	   *argv[] = {
-		ctl_find_program("vacuumdb"), "--all", "--analyze-in-stages", "--quiet", "-U", upgrade->user,
-		psprintf("--maintenance-db=%s", place), NULL
-	};
-
-	printf("Collecting statistics for the planner.  The server can be used meanwhile ...\n");
-	fflush(stdout);
-	if (ctl_run(argv) != 0)
-		pg_log_warning("could not collect all statistics; run \"vacuumdb --all --analyze-in-stages\"");
 }
 
 static bool

@@ -7,6 +7,9 @@
  *		upgrade_plan.c		looks: what stands in the way, what will happen
  *		upgrade_new.c		the new database beside the old one, and pg_upgrade
  *		upgrade_trial.c		restores the schema in a scratch server, before anything is stopped
+ *		upgrade_private.c	a server that only this command can reach
+ *		upgrade_replication.c	subscriptions, origins and slots, which pg_upgrade leaves behind
+ *		upgrade_refresh.c	extensions and statistics of the new primary
  *		upgrade_settings.c	the member's own files, as the new database needs them
  *		upgrade_switch.c	the note of an upgrade, the switch to the new database, and the way back
  *
@@ -84,6 +87,46 @@ extern bool ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check);
 /* Before pg_upgrade: no WAL file of the new database gets a name that the old one used. */
 extern bool ctl_begin_new_timeline(const CtlUpgrade *upgrade, uint32 *timeline);
 
+/* ---- upgrade_private.c ---- */
+typedef struct CtlPrivateServer
+{
+	pid_t		postmaster;
+	char	   *place;			/* connection string */
+	bool		durable;		/* false = its data is thrown away */
+} CtlPrivateServer;
+
+/* directory: of the configuration.  False after a message. */
+extern bool ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *directory,
+							  bool durable, int seconds, CtlPrivateServer *server);
+
+/* False if it did not end well. */
+extern bool ctl_stop_private(const CtlPrivateServer *server);
+
+/* A connection string with one more option. */
+extern char *ctl_with_option(const char *place, const char *name, const char *value);
+
+/* ---- upgrade_replication.c ---- */
+typedef struct CtlReplication CtlReplication;
+
+/* Prints what becomes of the running primary's.  False after a message. */
+extern bool ctl_plan_replication(const char *place, PGconn *connection);
+extern void ctl_plan_standby_slots(PGconn *connection);
+
+/* Gives the new server room for the replication origins.  After ctl_carry_settings(). */
+extern bool ctl_carry_origin_limit(const CtlUpgrade *upgrade, PGconn *connection);
+
+/* Before and after pg_upgrade, with both servers stopped.  False after a message. */
+extern bool ctl_read_replication(const CtlUpgrade *upgrade, int seconds, CtlReplication **state);
+extern bool ctl_write_replication(const CtlUpgrade *upgrade, int seconds, const CtlReplication *state);
+
+/* ---- upgrade_refresh.c ---- */
+/* False after a message about each one that failed. */
+extern bool ctl_update_extensions(const CtlUpgrade *upgrade);
+
+/* Whether the new pg_upgrade brings the planner's statistics along. */
+extern bool ctl_keeps_statistics(const CtlUpgrade *upgrade);
+extern void ctl_analyze(const CtlUpgrade *upgrade);
+
 /* ---- upgrade_trial.c ---- */
 /* Needs the empty new database.  False after a message. */
 extern bool ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection);
@@ -91,6 +134,9 @@ extern bool ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade,
 /* ---- upgrade_settings.c ---- */
 /* Copies the member's own files into the work directory.  Prints what is left out. */
 extern bool ctl_carry_settings(const CtlUpgrade *upgrade);
+
+/* Appends a line to the copy of postgresql.conf. */
+extern bool ctl_add_setting(const CtlUpgrade *upgrade, const char *line);
 
 /* The text of a configuration file, with the paths and names of the new server. */
 extern char *ctl_adapt_settings(const CtlUpgrade *upgrade, const char *text);

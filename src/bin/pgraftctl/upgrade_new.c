@@ -174,7 +174,9 @@ needed_settings(const CtlUpgrade *upgrade, PGconn *connection)
 					  ctl_quote_setting(ask(connection, "SHOW shared_preload_libraries")),
 					  ask(connection, "SHOW wal_level"), slots, ask(connection, "SHOW max_locks_per_transaction"));
 	if (strtol(upgrade->major, NULL, 10) >= 18)
-		appendPQExpBuffer(text, "max_active_replication_origins = %s\n", slots);
+		appendPQExpBuffer(text, "max_active_replication_origins = %s\n",
+						  PQserverVersion(connection) >= 180000 ?
+						  ask(connection, "SHOW max_active_replication_origins") : slots);
 	return text->data;
 }
 
@@ -239,6 +241,9 @@ ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check)
 	argv[n++] = psprintf("--old-datadir=%s",
 						 upgrade->configuration[0] != '\0' ? upgrade->configuration : upgrade->directory);
 	argv[n++] = psprintf("--new-datadir=%s/data", upgrade->work);
+
+	/* before version 17, subscriptions would change the data while it is read */
+	argv[n++] = "--old-options=-c max_logical_replication_workers=0";
 	argv[n++] = psprintf("--socketdir=%s", upgrade->sockets);
 	argv[n++] = psprintf("--username=%s", upgrade->user);
 	argv[n++] = psprintf("--jobs=%ld", Max(sysconf(_SC_NPROCESSORS_ONLN), 1));

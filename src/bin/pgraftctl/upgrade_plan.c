@@ -344,8 +344,6 @@ check_space(const CtlUpgrade *upgrade, PGconn *connection)
 static void
 print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	char	   *slots = ask(connection, "SELECT pg_catalog.string_agg(slot_name, ', ') FROM pg_catalog.pg_replication_slots"
-							" WHERE slot_type = 'logical' AND NOT temporary");
 	char	   *others = ask(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pgraft_ha_members() WHERE role <> 'primary'");
 
 	printf("The server in \"%s\" runs PostgreSQL %s, and is the primary.\n", upgrade->directory, ask(connection, "SHOW server_version"));
@@ -365,7 +363,11 @@ print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 		printf("Until the new server starts, all can be undone.\n");
 	if (others[0] != '\0')
 		printf("Afterwards, run this command for each of the other members, which copies the primary anew: %s\n", others);
-	if (slots[0] != '\0' && PQserverVersion(connection) < 170000)
-		pg_log_warning("these logical replication slots will be lost, because PostgreSQL keeps them only from version 17 on: %s", slots);
+	printf("\npg_upgrade does not carry over:\n\n  %s, which this command collects afterwards\n",
+		   ctl_keeps_statistics(upgrade) ? "extended statistics for the planner" : "statistics for the planner");
+	printf("  the counters in the views pg_stat_*, which begin at zero\n");
+	if (strcmp(ask(connection, "SHOW track_commit_timestamp"), "on") == 0)
+		printf("  the commit timestamps of earlier transactions\n");
+	printf("  files that were added to the old programs, such as dictionaries for text search\n\n");
 	fflush(stdout);
 }

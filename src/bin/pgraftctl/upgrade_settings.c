@@ -36,6 +36,7 @@ static bool copy_own_files(const CtlUpgrade *upgrade, const char *from, const ch
 static bool adapt_tree(const CtlUpgrade *upgrade, const char *directory);
 static bool is_settings_file(const char *name);
 static bool adapt_file(const CtlUpgrade *upgrade, const char *path);
+static bool write_copy(const CtlUpgrade *upgrade, const char *path, const char *text);
 static char *rename_cluster(const CtlUpgrade *upgrade, const char *text);
 static char *look(const CtlUpgrade *upgrade);
 static int	leave_unknown_out(const CtlUpgrade *upgrade, char *answer);
@@ -158,7 +159,6 @@ is_settings_file(const char *name)
 	return length > 5 && strcmp(name + length - 5, ".conf") == 0;
 }
 
-/* A link to a file that must change becomes a file, because the old server still reads the target. */
 static bool
 adapt_file(const CtlUpgrade *upgrade, const char *path)
 {
@@ -168,9 +168,25 @@ adapt_file(const CtlUpgrade *upgrade, const char *path)
 	if (!ctl_read_file(path, &text))
 		return false;
 	changed = ctl_adapt_settings(upgrade, text);
-	return strcmp(changed, text) == 0 ||
-		(is_copy(upgrade, path) ? ctl_replace_file(path, changed) :
-		 ctl_write_file(path, changed, ctl_file_mode(path)));
+	return strcmp(changed, text) == 0 || write_copy(upgrade, path, changed);
+}
+
+/* A link to a file that must change becomes a file, because the old server still reads the target. */
+static bool
+write_copy(const CtlUpgrade *upgrade, const char *path, const char *text)
+{
+	return is_copy(upgrade, path) ? ctl_replace_file(path, text) : ctl_write_file(path, text, ctl_file_mode(path));
+}
+
+bool
+ctl_add_setting(const CtlUpgrade *upgrade, const char *line)
+{
+	char	   *path = psprintf("%s/%s/postgresql.conf", upgrade->work,
+								upgrade->configuration[0] != '\0' ? "etc" : "own");
+	char	   *text;
+
+	printf("  PostgreSQL %s gets the setting %s.\n", upgrade->major, line);
+	return ctl_read_file(path, &text) && write_copy(upgrade, path, psprintf("%s\n%s\n", text, line));
 }
 
 char *
