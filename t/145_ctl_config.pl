@@ -24,6 +24,7 @@ change_one();
 of_the_primary();
 refusals();
 own_key();
+risks();
 away();
 differences();
 editor();
@@ -34,6 +35,24 @@ full_store();
 not_started();
 left();
 done_testing();
+
+# Without a terminal the question is an error.
+sub risks
+{
+	for my $setting (qw(synchronous_commit=off Synchronous_Commit=LOCAL fsync=f full_page_writes=0))
+	{
+		refused([ 'config', 'set', at(1), 'work_mem=9MB', $setting ], 1, qr/warning: with .*Acknowledged commits can be lost.*--yes/s, "config set $setting");
+	}
+	{
+		local $ENV{EDITOR} = 'echo fsync = off >>';
+		my (undef, undef, $error) = pgraftctl('config', 'edit', '--yes', at(1));
+		like($error, qr/warning: with fsync = off/, 'config edit names the risk, too');
+	}
+	is_deeply([ everywhere('synchronous_commit') ], [ ('on') x 3 ], 'a refused change is not made');
+	succeeds([ 'config', 'set', at(1), 'fsync=on', 'synchronous_commit=remote_apply' ], qr/Done/, 'config set of safe values');
+	succeeds([ 'config', 'set', at(1), '--reset', 'fsync', 'synchronous_commit' ], qr/Done/, 'config set --reset of these');
+	return;
+}
 
 sub add_member
 {

@@ -33,6 +33,9 @@ sub make_node
 	my $node = PostgreSQL::Test::Cluster->new("$self->{name}$id");
 	PgraftInit::init($node, 'ha', allows_streaming => 1);
 
+	# PostgreSQL's test modules turn it off, which is not healthy
+	$node->append_conf('postgresql.conf', 'fsync = on');
+
 	# a client that gave up while its commit waits keeps its place
 	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pgraft'\nlog_statement = none\nmax_connections = 100\n");
 	$self->{nodes}{$id} = $node;

@@ -299,6 +299,16 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 poolers_working;	/* how many; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;
 	pg_atomic_uint32 poolers_refusing;
+	pg_atomic_uint32 commits_locally;	/* boolean: a session did so by a
+										 * setting of its role or database;
+										 * "pgraft ha" resets it */
+
+	/*
+	 * Logical decoding on a standby (confirmed.c): the WAL that it wants the
+	 * primary to confirm, 0 = none, and the greatest answer.
+	 */
+	pg_atomic_uint64 decoding_wants;
+	pg_atomic_uint64 decoding_may;
 	pg_atomic_uint64 guarded;	/* false acknowledgements that guard.c
 								 * prevented */
 	pg_atomic_uint64 refused;	/* statements and commits that the fence
@@ -344,6 +354,15 @@ extern void pgraft_ha_read_document(PgraftHaDocument *document);
  */
 extern void pgraft_ha_refresh_document(PgraftHaDocument *document, uint32 *version);
 extern void pgraft_ha_read_local(PgraftHaLocal *local);
+
+/* Whether so many members as the cluster wants have the WAL before lsn (commit_wait.c). */
+extern bool pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode);
+
+/*
+ * The same for WAL that the caller is about to acknowledge: the next primary must have it.
+ * False while this primary resigns.
+ */
+extern bool pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode);
 
 /* The walsender whose client has proved that it is this member; 0 = none. */
 extern pid_t pgraft_ha_sender_of(uint32 member);

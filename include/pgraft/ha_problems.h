@@ -39,6 +39,8 @@
 /* Problems that the checks of src/health describe in more detail on the server that has them. */
 #define PGRAFT_COMMITS_WAIT "commits_wait"
 #define PGRAFT_CONFIG_ERROR "config"
+#define PGRAFT_LOCAL_COMMIT "local_commit"
+#define PGRAFT_LOCAL_SESSIONS "local_sessions"
 
 /* The problem of a member that has a setting which waits for its restart. */
 #define PGRAFT_WAITS_FOR_RESTART "restart"
@@ -67,6 +69,9 @@ extern void pgraft_ha_watch_problems(const PgraftHaDocument *document);
 
 /* Whether another member has one of the words that are no problems. */
 extern bool pgraft_ha_others_say(const PgraftHaDocument *document, const char *word);
+
+/* ---- durability.c ---- */
+extern void pgraft_ha_find_unsafe_settings(const PgraftHaDocument *document, StringInfo text);
 
 /* ---- pace.c ---- */
 /* Whether a commit has waited for standbys for a second.  Each turn of "pgraft ha". */

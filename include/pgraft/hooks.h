@@ -93,6 +93,7 @@ extern void pgraft_ha_require_lease(void);
  * 0 at first.  Raises ERROR if the statement is cancelled, or if the lease does not return.
  */
 extern bool pgraft_ha_look_at_standbys(XLogRecPtr lsn, int *looks);
+extern void pgraft_ha_pause_between_looks(int *looks);
 
 /* ---- precommit.c ---- */
 extern void pgraft_ha_install_precommit(void);
@@ -201,16 +202,7 @@ extern void pgraft_ha_install_commit_wait(void);
 /* In "pgraft ha", each turn: from now on commits wait for the sync set of this document. */
 extern void pgraft_ha_apply_sync(const PgraftHaDocument *document);
 
-/* Whether so many members as the cluster wants have the WAL before lsn. */
-extern bool pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode);
-
-/*
- * The same for WAL that the caller is about to acknowledge: the next primary must have it.
- * False while this primary resigns.
- */
-extern bool pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode);
-
-/* Waits until that is true; false when the wait was cut short. */
+/* Waits until pgraft_ha_is_confirmed(); false when the wait was cut short. */
 extern bool pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode);
 
 /* ---- layout.c: both raise FATAL ---- */

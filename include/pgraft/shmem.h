@@ -170,6 +170,9 @@ extern bool pgraft_wait_for_status(uint64 index, bool leader, int timeout_ms);
  */
 extern int	pgraft_cluster_level(void);
 
+/* Returns false if there is no consensus worker. */
+extern bool pgraft_wake_worker(void);
+
 extern void pgraft_set_cluster_level(int level);
 
 /* Counters start again from zero (reset_at = now). */
@@ -214,7 +217,9 @@ typedef enum PgraftRequestKind
 								 * out = id of the task */
 	PGRAFT_REQUEST_HAS_ROOM,	/* between members only (room.c); argument =
 								 * bytes of the sender's store */
-	PGRAFT_REQUEST_PULSE		/* between members only; data = PgraftPulse */
+	PGRAFT_REQUEST_PULSE,		/* between members only; data = PgraftPulse */
+	PGRAFT_REQUEST_ASK_CONFIRMED,	/* between members only (confirmed.c) */
+	PGRAFT_REQUEST_CONFIRMED	/* the answer */
 } PgraftRequestKind;
 
 /* Members tell each other these numbers: none is used for something else later. */

@@ -98,6 +98,7 @@ pgraft_check_sync_standbys(Exam *exam)
 						  pgraft_ha_mode_name(document->mode));
 	if (document->mode != PGRAFT_HA_ASYNC && set->k < document->wanted_k)
 		FIND(exam, "few_sync_standbys", 0, exam->fine);
+	pgraft_find_local_commits(exam);
 }
 
 /*

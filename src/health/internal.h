@@ -103,4 +103,7 @@ extern void pgraft_check_config_files(Exam *exam);
 extern void pgraft_check_election_timeouts(Exam *exam);
 extern void pgraft_check_developer_settings(Exam *exam);
 
+/* Adds the settings with which commits wait for no standby to the present check. */
+extern void pgraft_find_local_commits(Exam *exam);
+
 #endif							/* PGRAFT_HEALTH_INTERNAL_H */

@@ -16,8 +16,19 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/pg_db_role_setting.h"
+#include "catalog/pg_type.h"
+#include "commands/dbcommands.h"
+#include "miscadmin.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/overruled.h"
@@ -28,6 +39,9 @@ static void find_difference(Exam *exam, const PgraftHaSetting *setting);
 static int	value_of(const Exam *exam, const PgraftHaSetting *setting, uint32 member);
 static void find_pending(Exam *exam, const PgraftHaSetting *settings);
 static void find_overridden(Exam *exam);
+static void find_local_defaults(Exam *exam);
+static bool commits_locally(ArrayType *settings);
+static void find_local_default(Exam *exam, Oid database_id, Oid role_id);
 
 void
 pgraft_check_settings(Exam *exam)
@@ -124,6 +138,93 @@ find_overridden(Exam *exam)
 		FIND(exam, "setting_overridden", exam->self, line->name,
 			 psprintf("\"%s\", line %d", line->file, line->line), line->advice);
 	}
+}
+
+/* Mode strict promises that no commit is on one server alone. */
+void
+pgraft_find_local_commits(Exam *exam)
+{
+	ListCell   *cell;
+	int			i;
+
+	if (exam->has_database && exam->document.mode != PGRAFT_HA_ASYNC)
+	{
+		for (i = 0; i < exam->document.n_members; i++)
+			(void) pgraft_health_take(exam, PGRAFT_LOCAL_SESSIONS, exam->document.members[i].id);
+		find_local_defaults(exam);
+	}
+	foreach(cell, exam->findings)
+	{
+		PgraftFinding *finding = lfirst(cell);
+
+		if (exam->document.mode == PGRAFT_HA_STRICT && strcmp(finding->rule->code, "few_sync_standbys") != 0)
+			finding->severity = PGRAFT_CRITICAL;
+	}
+}
+
+/* This catalog is the same in all databases and on all members. */
+static void
+find_local_defaults(Exam *exam)
+{
+	Relation	catalog = table_open(DbRoleSettingRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	HeapTuple	tuple;
+
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		Form_pg_db_role_setting row = (Form_pg_db_role_setting) GETSTRUCT(tuple);
+		bool		is_null;
+		Datum		settings = heap_getattr(tuple, Anum_pg_db_role_setting_setconfig,
+											RelationGetDescr(catalog), &is_null);
+
+		if (!is_null && commits_locally(DatumGetArrayTypeP(settings)))
+			find_local_default(exam, row->setdatabase, row->setrole);
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+}
+
+/* The elements are "name=value", with the value as it was typed. */
+static bool
+commits_locally(ArrayType *settings)
+{
+	Datum	   *elements;
+	int			n;
+	int			i;
+
+	deconstruct_array(settings, TEXTOID, -1, false, TYPALIGN_INT, &elements, NULL, &n);
+	for (i = 0; i < n; i++)
+	{
+		char	   *value = TextDatumGetCString(elements[i]);
+		const char *name = strsep(&value, "=");
+		bool		waits;
+
+		if (value != NULL && pg_strcasecmp(name, "synchronous_commit") == 0)
+			return parse_bool(value, &waits) ? !waits : pg_strcasecmp(value, "local") == 0;
+	}
+	return false;
+}
+
+/* No role and no database is ALTER ROLE ALL.  Either may have been dropped a moment ago. */
+static void
+find_local_default(Exam *exam, Oid database_id, Oid role_id)
+{
+	const char *database = OidIsValid(database_id) ? get_database_name(database_id) : "";
+	const char *role = OidIsValid(role_id) ? GetUserNameFromId(role_id, true) : "";
+
+	if (database == NULL || role == NULL)
+		return;
+	database = quote_identifier(database);
+	role = quote_identifier(role);
+	if (OidIsValid(role_id) && OidIsValid(database_id))
+		FIND(exam, "local_default", 0, psprintf("role %s in database %s", role, database),
+			 psprintf("ROLE %s IN DATABASE %s", role, database));
+	else if (OidIsValid(database_id))
+		FIND(exam, "local_default", 0, psprintf("database %s", database), psprintf("DATABASE %s", database));
+	else if (OidIsValid(role_id))
+		FIND(exam, "local_default", 0, psprintf("role %s", role), psprintf("ROLE %s", role));
+	else
+		FIND(exam, "local_default", 0, "all roles", "ROLE ALL");
 }
 
 void

@@ -235,29 +235,6 @@ set_confirmed(int wait_mode, XLogRecPtr lsn)
 	pgraft_end_commit_waits(wait_mode, lsn);
 }
 
-bool
-pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode)
-{
-	return pg_atomic_read_u64(&pgraft_ha_shared->confirmed[wait_mode]) >= lsn;
-}
-
-/*
- * A primary that resigns first says so, and then reads what it has acknowledged.  This function
- * does both in the other order.  So the primary's word covers each commit that passes here.
- */
-bool
-pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode)
-{
-	uint64		handed_over;
-
-	if (!pgraft_ha_standbys_have(lsn, wait_mode))
-		return false;
-	pgraft_ha_note_acknowledged(lsn);
-	handed_over = pg_atomic_read_u64(&pgraft_ha_shared->handed_over);
-	return (handed_over == 0 || lsn <= handed_over) &&
-		pg_atomic_read_u32(&pgraft_ha_shared->resignation) == PGRAFT_RESIGNATION_NONE;
-}
-
 /*
  * As a rule PostgreSQL has waited before, and this returns at once.  False when the
  * session is to end or was cancelled.

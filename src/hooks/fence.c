@@ -208,12 +208,18 @@ pgraft_ha_look_at_standbys(XLogRecPtr lsn, int *looks)
 {
 	if (pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH))
 		return true;
+	if (pgraft_ha_admit(NULL) != PGRAFT_ADMIT_WAIT)
+		pgraft_ha_require_lease();
+	pgraft_ha_pause_between_looks(looks);
+	return false;
+}
+
+void
+pgraft_ha_pause_between_looks(int *looks)
+{
 	*looks = Min(*looks + 1, QUICK_LOOKS);
 	ResetLatch(MyLatch);
 	CHECK_FOR_INTERRUPTS();
-	if (pgraft_ha_admit(NULL) != PGRAFT_ADMIT_WAIT)
-		pgraft_ha_require_lease();
 	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
 					 *looks < QUICK_LOOKS ? 1 : SLOW_LOOK_MS, WAIT_EVENT_SYNC_REP);
-	return false;
 }

@@ -41,6 +41,7 @@
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
+#include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
@@ -141,6 +142,14 @@ after_transaction(XactEvent event, void *arg)
 static void
 note_local_commit(void)
 {
+	static const struct config_generic *setting = NULL;
+
+	/* src/ha/durability.c reports this, unless the session has chosen itself */
+	if (setting == NULL)
+		setting = pgraft_find_setting("synchronous_commit");
+	if (setting->source >= PGC_S_GLOBAL && setting->source <= PGC_S_DATABASE_USER &&
+		pg_atomic_read_u32(&pgraft_ha_shared->commits_locally) == 0)
+		pg_atomic_write_u32(&pgraft_ha_shared->commits_locally, 1);
 	pgraft_ha_note_acknowledged(XactLastCommitEnd - Min(XactLastCommitEnd, (XLogRecPtr) pgraft_maximum_lag));
 }
 

@@ -355,10 +355,20 @@ pgraft_reset_statistics(void)
 {
 	pgraft_require_preloaded();
 	pg_atomic_write_u32(&pgraft_shared->reset_requested, 1);
+	(void) pgraft_wake_worker();
+}
+
+bool
+pgraft_wake_worker(void)
+{
+	Latch	   *latch;
+
 	SpinLockAcquire(&pgraft_shared->mutex);
-	if (pgraft_shared->worker_latch != NULL)
-		SetLatch(pgraft_shared->worker_latch);
+	latch = pgraft_shared->worker_latch;
 	SpinLockRelease(&pgraft_shared->mutex);
+	if (latch != NULL)
+		SetLatch(latch);
+	return latch != NULL;
 }
 
 const char *

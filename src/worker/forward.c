@@ -156,6 +156,11 @@ pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 		pgraft_ha_hear_pulse(node, header->from, &request);
 		return 0;
 	}
+	if (request.kind == PGRAFT_REQUEST_ASK_CONFIRMED || request.kind == PGRAFT_REQUEST_CONFIRMED)
+	{
+		pgraft_hear_confirmed(node, header->from, &request);
+		return 0;
+	}
 	if (request.kind == PGRAFT_REQUEST_TASK)
 	{
 		pgraft_task_requested(node, header->from, &request);

@@ -39,6 +39,7 @@ typedef struct Changes
 static void complete_changes(Changes *changes);
 static char *array_of(char *const *texts, int n);
 static int	change(PGconn *connection, const CtlOptions *options, Changes *changes);
+static bool confirm_risks(const CtlOptions *options, const Changes *changes);
 static int	store(PGconn *connection, const CtlOptions *options, const Changes *changes, CtlMember *members,
 				  int n);
 static bool wait_for_settings(const CtlMember *member, const CtlOptions *options, const char *revision);
@@ -209,6 +210,8 @@ change(PGconn *connection, const CtlOptions *options, Changes *changes)
 	PQclear(ctl_query(connection, check, 2, changes->parameters, &code));
 	if (code != CTL_OK)
 		return code;
+	if (!confirm_risks(options, changes))
+		return CTL_FAILED;
 	n = ctl_connect_members(connection, &members);
 	if (n < 0)
 		return CTL_FAILED;
@@ -221,6 +224,37 @@ change(PGconn *connection, const CtlOptions *options, Changes *changes)
 		code = store(connection, options, changes, members, n);
 	ctl_close_members(members, n);
 	return code;
+}
+
+/* The server has accepted the values, so a beginning of "off", "false" or "no" means off. */
+static bool
+confirm_risks(const CtlOptions *options, const Changes *changes)
+{
+	static const char *const risks[][2] = {
+		{"synchronous_commit", "commits wait for no standby, so a failover can lose them"},
+		{"fsync", "a power loss can destroy commits that a member has confirmed"},
+		{"full_page_writes", "a power loss can corrupt data, and pg_rewind does not work"}
+	};
+	bool		found = false;
+	size_t		risk;
+	int			i;
+
+	for (i = 0; i < changes->n; i++)
+	{
+		const char *value = changes->values[i];
+
+		if (value == NULL || (strspn(value, "0FfNn") == 0 && pg_strncasecmp(value, "of", 2) != 0 &&
+							  pg_strcasecmp(value, "local") != 0))
+			continue;
+		for (risk = 0; risk < lengthof(risks); risk++)
+		{
+			if (pg_strcasecmp(changes->names[i], risks[risk][0]) != 0)
+				continue;
+			pg_log_warning("with %s = %s, %s", risks[risk][0], value, risks[risk][1]);
+			found = true;
+		}
+	}
+	return !found || ctl_confirm(options, "Acknowledged commits can be lost with this change.  Continue?");
 }
 
 static int
