@@ -110,7 +110,7 @@ help:
 #: make unit            unit tests of engine, storage, network
 #: make sim SEEDS=N     N simulator seeds, beginning with FIRST
 #: make sim-mutants     deliberate bugs, each of which the simulator must catch
-#: make policy-mutants  deliberate bugs in the decisions of HA mode that their simulator must catch
+#: make policy-mutants  deliberate bugs in the decisions of HA mode that their tests must catch
 #: make fuzz-mutants    deliberate bugs that the inputs of test/fuzz/corpus must catch
 #: make raft-mutants    deliberate bugs that the engine's unit tests must catch
 #: make ha-mutants      deliberate bugs that the model test of the cluster document must catch
@@ -351,7 +351,7 @@ $(BUILD)/sim/pgraft_sim: $(SIM_OBJS) $(HISTORY_OBJS) $(FRONT_LIB) $(RAFT_LIB)
 
 $(BUILD)/ha_sim/%.o: test/ha_sim/%.c
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) -Itest/sim $(FRONT_CPPFLAGS) -c -o $@ $<
+	$(CC) $(CFLAGS) -Itest/unit $(FRONT_CPPFLAGS) -c -o $@ $<
 
 $(BUILD)/sim/pgraft_ha_sim: $(HA_SIM_OBJS) $(FRONT_LIB) $(RAFT_LIB)
 	@$(MAKEDIR)

@@ -29,6 +29,7 @@
 #include "pgraft/admission.h"
 
 #include "input.h"
+#include "plain_allocator.h"
 
 #define OWN_ID 1
 #define IDS 6
@@ -279,7 +280,7 @@ start_engine(void)
 	params.max_entry_bytes = 1024;
 	params.cache_bytes = 4096;
 	params.max_inflight_messages = 1;
-	demand(raft_create(&engine, &params, &fuzz_allocator, &callbacks) == RAFT_OK &&
+	demand(raft_create(&engine, &params, &plain_allocator, &callbacks) == RAFT_OK &&
 		   raft_restore_hard_state(engine, &state) == RAFT_OK, "no engine");
 	for (id = 1; id < IDS; id++)
 		if (facts.added_at[id] != 0)

@@ -19,6 +19,7 @@
 #include "pgraft/platform.h"
 
 #include "input.h"
+#include "plain_allocator.h"
 
 #define LEADER 0
 #define LEARNER 1
@@ -228,7 +229,7 @@ begin(size_t chunk_bytes)
 		params.max_message_entries = ENTRIES;
 		params.max_inflight_messages = 4;
 		params.snapshot_chunk_bytes = chunk_bytes;
-		demand(raft_create(&pair.engines[who], &params, &fuzz_allocator, &callbacks) == RAFT_OK,
+		demand(raft_create(&pair.engines[who], &params, &plain_allocator, &callbacks) == RAFT_OK,
 			   "no engine");
 	}
 	demand(raft_restore_snapshot(pair.engines[LEADER], &pair.meta) == RAFT_OK &&

@@ -137,19 +137,3 @@ seed_write_noise(const char *directory)
 		seed_write(directory, name, seed, sizeof(seed));
 	}
 }
-
-static void *
-allocate(void *context, size_t size)
-{
-	(void) context;
-	return malloc(size);
-}
-
-static void
-release(void *context, void *pointer)
-{
-	(void) context;
-	free(pointer);
-}
-
-const struct raft_allocator fuzz_allocator = {.allocate = allocate, .release = release};

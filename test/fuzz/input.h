@@ -54,7 +54,4 @@ extern void seed_write(const char *directory, const char *name,
 /* Writes eight seeds of noise, for a target to which all bytes mean something. */
 extern void seed_write_noise(const char *directory);
 
-/* For an engine that never lacks memory. */
-extern const struct raft_allocator fuzz_allocator;
-
 #endif							/* PGRAFT_FUZZ_INPUT_H */

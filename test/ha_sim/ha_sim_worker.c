@@ -10,6 +10,7 @@
  *-------------------------------------------------------------------------
  */
 #include "ha_sim.h"
+#include "plain_allocator.h"
 
 #define HEARTBEAT_MS 100
 #define PROBE_CALM_MS 2000
@@ -33,20 +34,6 @@ register_command(World *world, const PgraftHaCommand *command)
 									   pgraft_ha_command_encode(&copy, bytes)))
 		world->violation = "safety: a command cannot be decoded";
 	return world->n_commands;
-}
-
-static void *
-allocate(void *context, size_t size)
-{
-	(void) context;
-	return malloc(size);
-}
-
-static void
-release(void *context, void *pointer)
-{
-	(void) context;
-	free(pointer);
 }
 
 static struct raft_entry
@@ -77,7 +64,6 @@ read_entries(void *context, raft_index first, size_t max_entries, size_t max_byt
 static void
 start_worker(World *world, Server *server)
 {
-	const struct raft_allocator allocator = {NULL, allocate, release};
 	struct raft_callbacks callbacks = {.context = server, .read_entries = read_entries};
 	struct raft_params params = {.id = server->id, .incarnation = 1, .seed = draw(world, 1, 1000000)};
 	struct raft_snapshot_meta first = {.index = 1, .term = 1, .config = {.index = 1}};
@@ -98,7 +84,7 @@ start_worker(World *world, Server *server)
 	params.election_timeout_ms = memory->input.election_timeout = server->election_timeout;
 	params.heartbeat_interval_ms = memory->input.heartbeat_interval = HEARTBEAT_MS;
 	params.max_message_entries = PACKET_ENTRIES;
-	good = raft_create(&memory->raft, &params, &allocator, &callbacks) == RAFT_OK &&
+	good = raft_create(&memory->raft, &params, &plain_allocator, &callbacks) == RAFT_OK &&
 		raft_restore_hard_state(memory->raft, &server->log.hard_state) == RAFT_OK &&
 		raft_restore_snapshot(memory->raft, &first) == RAFT_OK &&
 		raft_restore_log_start(memory->raft, first.index, first.term) == RAFT_OK;

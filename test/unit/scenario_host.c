@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "plain_allocator.h"
 #include "scenario_host.h"
 #include "scenario_text.h"
 
@@ -26,20 +27,6 @@ static void take_updates(Host *host);
  * What the engine calls
  * ----------------------------------------------------------------
  */
-
-static void *
-allocate(void *context, size_t size)
-{
-	(void) context;
-	return malloc(size);
-}
-
-static void
-release(void *context, void *pointer)
-{
-	(void) context;
-	free(pointer);
-}
 
 /* Only what was on disk at the start ever leaves the engine's cache. */
 static int
@@ -350,7 +337,6 @@ void
 host_start(Host *host, const Start *start)
 {
 	struct raft_hard_state hard_state = start->hard_state;
-	struct raft_allocator allocator = {NULL, allocate, release};
 	struct raft_callbacks callbacks;
 	struct raft_params params;
 	size_t		i;
@@ -371,7 +357,7 @@ host_start(Host *host, const Start *start)
 		hard_state.term = host->entries[host->n_entries - 1].term;
 
 	host->now = 10000;
-	error = raft_create(&host->raft, &params, &allocator, &callbacks);
+	error = raft_create(&host->raft, &params, &plain_allocator, &callbacks);
 	if (error == RAFT_OK)
 		error = raft_restore_hard_state(host->raft, &hard_state);
 	for (i = 0; error == RAFT_OK && i < host->n_entries; i++)

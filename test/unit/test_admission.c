@@ -14,6 +14,7 @@
 
 #include "pgraft/admission.h"
 
+#include "plain_allocator.h"
 #include "tap.h"
 
 #define LATER 1000
@@ -29,20 +30,6 @@ static PgraftAdmission own = {
 	.greeted = {greeted, &n_greeted}
 };
 
-static void *
-allocate(void *context, size_t size)
-{
-	(void) context;
-	return malloc(size);
-}
-
-static void
-release(void *context, void *pointer)
-{
-	(void) context;
-	free(pointer);
-}
-
 static void
 must(int result)
 {
@@ -56,7 +43,6 @@ must(int result)
 static void
 reach(raft_index index, const char *incarnations, raft_id leader)
 {
-	static const struct raft_allocator allocator = {.allocate = allocate, .release = release};
 	static unsigned char payload[RAFT_CONFIG_MAX_BYTES];
 	struct raft_hard_state state = {1, 0, index};
 	struct raft_callbacks callbacks = {0};
@@ -77,7 +63,7 @@ reach(raft_index index, const char *incarnations, raft_id leader)
 	if (engine != NULL)
 		raft_destroy(engine);
 	raft_params_default(&params);
-	must(raft_create(&engine, &params, &allocator, &callbacks));
+	must(raft_create(&engine, &params, &plain_allocator, &callbacks));
 	must(raft_restore_hard_state(engine, &state));
 	for (entry.index = 1; entry.index < index; entry.index++)
 		must(raft_restore_entry(engine, &entry));

@@ -13,24 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "plain_allocator.h"
 #include "tap.h"
 #include "pgraft/raft.h"
 
-static void *
-allocate(void *context, size_t size)
-{
-	(void) context;
-	return malloc(size);
-}
-
-static void
-release(void *context, void *pointer)
-{
-	(void) context;
-	free(pointer);
-}
-
-static const struct raft_allocator allocator = {NULL, allocate, release};
 static const struct raft_callbacks callbacks;
 
 static struct raft_params
@@ -51,7 +37,7 @@ try_params(const struct raft_params *params, int wanted, const char *name)
 {
 	struct raft *raft = NULL;
 
-	is_u64(raft_create(&raft, params, &allocator, &callbacks), wanted, name);
+	is_u64(raft_create(&raft, params, &plain_allocator, &callbacks), wanted, name);
 	ok((raft != NULL) == (wanted == RAFT_OK),
 	   "an engine is made only from parameters that are accepted");
 	raft_destroy(raft);
@@ -102,7 +88,7 @@ test_lone_leader(void)
 	member.id = 1;
 	is_u64(raft_bootstrap_entry(&member, &entry, payload), RAFT_OK,
 		   "the first entry of a new cluster can be made");
-	is_u64(raft_create(&raft, &params, &allocator, &callbacks), RAFT_OK,
+	is_u64(raft_create(&raft, &params, &plain_allocator, &callbacks), RAFT_OK,
 		   "an engine can be made from good parameters");
 	is_u64(raft_restore_hard_state(raft, &state), RAFT_OK, "an engine takes its hard state back");
 	state.term = 0;

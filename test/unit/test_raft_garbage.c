@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "plain_allocator.h"
 #include "tap.h"
 #include "raft_fixture.h"
 
@@ -63,20 +64,6 @@ one_in(raft_u64 n)
  * The host
  * ----------------------------------------------------------------
  */
-
-static void *
-allocate(void *context, size_t size)
-{
-	(void) context;
-	return malloc(size);
-}
-
-static void
-release(void *context, void *pointer)
-{
-	(void) context;
-	free(pointer);
-}
 
 static int
 read_entries(void *context, raft_index first, size_t max_entries, size_t max_bytes,
@@ -210,7 +197,6 @@ static void
 create(int n)
 {
 	struct raft_params params;
-	struct raft_allocator allocator;
 	struct raft_callbacks callbacks;
 	struct raft_hard_state state = {1, 0, 0};
 	struct raft_config config;
@@ -235,15 +221,12 @@ create(int n)
 	callbacks.read_entries = read_entries;
 	callbacks.read_snapshot = read_snapshot;
 	callbacks.assertion_failed = assertion_failed;
-	allocator.context = NULL;
-	allocator.allocate = allocate;
-	allocator.release = release;
 	now = 1000;
 	epochs_done = epochs_given = 0;
 	to_apply = 0;
 	for (i = 0; i < STORED; i++)
 		stored[i].entry.index = 0;
-	if (raft_create(&raft, &params, &allocator, &callbacks) != RAFT_OK)
+	if (raft_create(&raft, &params, &plain_allocator, &callbacks) != RAFT_OK)
 		exit(1);
 	if (n > 0)
 	{

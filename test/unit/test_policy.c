@@ -1,0 +1,348 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_policy.c
+ *	  Rules of src/policy for situations that the simulator of HA mode does not reach, or
+ *	  where its bounds are too wide to notice a mistake.
+ *
+ * Three real engines run in memory.  Member 1 is the primary.  The document stays as it is:
+ * proposals are counted, not applied.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  test/unit/test_policy.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/policy.h"
+#include "pgraft/version.h"
+
+#include "ha_fixture.h"
+#include "raft_fixture.h"
+#include "tap.h"
+
+#define MEMBERS 3
+#define PRIMARY 1
+#define ELECTION_MS 1000
+#define FAILOVER_MS 3000
+#define STALL_MS 10000
+#define STEP_MS 10
+#define ACKNOWLEDGED 1000
+
+typedef struct Host
+{
+	PgraftPolicy policy;
+	PgraftPolicyInput input;
+	PgraftPolicyActions actions;
+	int64		suspended_us;	/* the engine's clock has missed that much */
+	bool		pulses;
+	PgraftPulse pulse;			/* that it sends to the primary */
+	int			proposals;		/* of the watched kind */
+	PgraftHaCommand proposal;	/* the last one */
+	int			transfers;		/* to any member */
+} Host;
+
+static Cluster *cluster = NULL;
+static Host hosts[MEMBERS + 1];
+static Host *const primary = &hosts[PRIMARY];
+static int	watched_kind;
+
+static void
+step(raft_id id)
+{
+	Host	   *host = &hosts[id];
+
+	host->input.now = host->input.clock = cluster->now;
+	host->input.boottime = host->input.date = (int64) cluster->now * 1000 + host->suspended_us;
+	for (int i = 0; i < host->input.n_peers; i++)
+	{
+		PgraftPolicyPeer *peer = &host->input.peers[i];
+
+		if (cluster->cut[peer->id][id])
+			continue;
+		peer->last_frame = cluster->now;
+		if (hosts[peer->id].pulses)
+			pgraft_policy_hear(&host->policy, peer->id, &hosts[peer->id].pulse, cluster->now);
+	}
+	pgraft_policy_step(&host->policy, &host->input, &host->actions);
+	host->input.server.resignation = host->actions.resignation;
+	host->transfers += host->actions.transfers && host->actions.transfer_target == 0;
+	if (host->actions.proposes && host->actions.command.kind == watched_kind)
+	{
+		host->proposals++;
+		host->proposal = host->actions.command;
+	}
+}
+
+static void
+run(raft_time milliseconds)
+{
+	for (raft_time passed = 0; passed < milliseconds; passed += STEP_MS)
+	{
+		cluster_run(cluster, STEP_MS);
+		for (raft_id id = 1; id <= MEMBERS; id++)
+			step(id);
+	}
+}
+
+/* Returns how long it took until that member proposed a command; more than a minute = never. */
+static raft_time
+time_to_proposal(raft_id id)
+{
+	raft_time	began = cluster->now;
+
+	while (hosts[id].proposals == 0 && cluster->now - began <= 60000)
+		run(STEP_MS);
+	return cluster->now - began;
+}
+
+static bool
+is_about(raft_time got, raft_time wanted)
+{
+	if (got + 200 >= wanted && got <= wanted + 200)
+		return true;
+	printf("#   got %lu ms, wanted about %lu ms\n", (unsigned long) got, (unsigned long) wanted);
+	return false;
+}
+
+static void
+begin_host(raft_id id)
+{
+	PgraftPolicyInput *input = &hosts[id].input;
+
+	input->raft = cluster->nodes[id].raft;
+	input->document = &document;
+	input->loaded = input->server.managed = true;
+	input->election_timeout = ELECTION_MS;
+	input->heartbeat_interval = cluster->params.heartbeat_interval_ms;
+	input->failover_timeout = document.failover_timeout;
+	input->stall_timeout = document.stall_timeout;
+	for (raft_id other = 1; other <= MEMBERS; other++)
+		if (other != id)
+			input->peers[input->n_peers++] = (PgraftPolicyPeer) {.id = other, .up = true};
+	hosts[id].pulse = (PgraftPulse) {.primary_heard_ago = PGRAFT_PULSE_NEVER, .worked_ago = PGRAFT_PULSE_NEVER,
+									 .wal_epoch = document.epoch, .wal_lsn = ACKNOWLEDGED};
+}
+
+static void
+transfer(raft_id from, raft_id to)
+{
+	if (raft_transfer(cluster->nodes[from].raft, to) != RAFT_OK)
+		abort();
+	cluster_flush(cluster, from);
+}
+
+/* A healthy cluster, whose proposals of that kind are counted. */
+static void
+begin(raft_id leader, uint32 failover_timeout, int kind)
+{
+	if (cluster != NULL)
+		cluster_destroy(cluster);
+	cluster = cluster_create(1);
+	cluster->params.election_timeout_ms = ELECTION_MS;
+	cluster_start(cluster, MEMBERS);
+	if (cluster_elect(cluster) != leader)
+		transfer(cluster_leader(cluster), leader);
+	cluster_run(cluster, ELECTION_MS);
+	begin_quorum(1);
+	document.level = PGRAFT_SINCE_PATIENCE;
+	document.failover_timeout = failover_timeout;
+	document.stall_timeout = STALL_MS;
+	watched_kind = kind;
+	memset(hosts, 0, sizeof(hosts));
+	for (raft_id id = 1; id <= MEMBERS; id++)
+		begin_host(id);
+	primary->input.server.promoted_epoch = primary->input.server.leased_epoch = document.epoch;
+	primary->input.server.promoted_tag = pgraft_ha_find_epoch(&document, document.epoch)->tag;
+	primary->input.server.acknowledged_lsn = ACKNOWLEDGED;
+	run(2 * STALL_MS);
+	if (cluster_leader(cluster) != leader || hosts[leader].proposals != 0)
+		abort();
+}
+
+static raft_id
+await_other_leader(void)
+{
+	while (cluster_leader(cluster) <= PRIMARY)
+		run(STEP_MS);
+	return cluster_leader(cluster);
+}
+
+/* The policy takes no step during cluster_run(). */
+static void
+test_own_pause(void)
+{
+	begin(2, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
+	cluster_isolate(cluster, PRIMARY);
+	cluster_run(cluster, 2 * FAILOVER_MS);
+	ok(is_about(time_to_proposal(2), FAILOVER_MS), "a leader does not count its own pause as the primary's silence");
+
+	begin(2, 0, PGRAFT_HA_BEGIN_EPOCH);
+	cluster_isolate(cluster, PRIMARY);
+	cluster_run(cluster, 2 * FAILOVER_MS);
+	ok(is_about(time_to_proposal(2), ELECTION_MS / 2), "without a failover timeout it still listens after its pause");
+
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
+	hosts[2].pulses = true;
+	primary->input.server.disk_stuck_since = cluster->now;
+	cluster_run(cluster, 2 * STALL_MS);
+	ok(time_to_proposal(PRIMARY) >= STALL_MS, "a write that waited during a pause of the machine is no hung disk");
+
+	begin(2, FAILOVER_MS, PGRAFT_HA_AILMENT);
+	hosts[2].input.peers[0].port_tried = true;
+	hosts[2].input.peers[0].port_missed_since = cluster->now;
+	cluster_run(cluster, 2 * STALL_MS);
+	ok(is_about(time_to_proposal(2), 2000), "a probe that was open during a pause proves no unreachable port");
+}
+
+static void
+test_suspension(void)
+{
+	begin(PRIMARY, FAILOVER_MS, 0);
+	ok(primary->actions.lease_until > primary->input.boottime, "a primary that leads has a lease");
+	primary->suspended_us = INT64CONST(60000000);
+	step(PRIMARY);
+	is_u64(primary->actions.lease_until, 0, "answers from before a suspension give no lease after it");
+	run(ELECTION_MS / 2);
+	ok(primary->actions.lease_until > primary->input.boottime, "new answers give a lease");
+}
+
+static void
+test_silence_across_election(void)
+{
+	raft_time	began;
+	raft_time	counts;
+	raft_id		leader;
+
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
+	cluster_isolate(cluster, PRIMARY);
+	began = cluster_status(cluster, 2)->leader_contact;
+	hosts[2].input.peers[0].last_frame = hosts[3].input.peers[0].last_frame = began;
+	leader = await_other_leader();
+	counts = Min(cluster->now - began, ELECTION_MS);
+	ok(is_about(time_to_proposal(leader), FAILOVER_MS - counts),
+	   "the silence that caused an election counts for the failover");
+
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
+	cluster_isolate(cluster, PRIMARY);
+	cluster_isolate(cluster, 2);
+	run(2 * FAILOVER_MS);
+	cluster_heal(cluster);
+	cluster_isolate(cluster, PRIMARY);
+	leader = await_other_leader();
+	ok(is_about(time_to_proposal(leader), FAILOVER_MS - ELECTION_MS),
+	   "a leader that was cut off counts only the silence that its election proves");
+}
+
+static void
+test_repetition(void)
+{
+	Host	   *leader = &hosts[2];
+
+	begin(2, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
+	cluster_isolate(cluster, PRIMARY);
+	(void) time_to_proposal(2);
+	pgraft_policy_not_sent(&leader->policy, &leader->input, &leader->actions);
+	run(STEP_MS);
+	is_u64(leader->proposals, 2, "a command that was not sent is retried at once");
+	run(ELECTION_MS);
+	is_u64(leader->proposals, 2, "a command that is on its way is not repeated");
+	run(ELECTION_MS + STEP_MS);
+	is_u64(leader->proposals, 3, "a command that has had no effect is repeated");
+}
+
+/* Member 2 has more WAL than member 3. */
+static void
+begin_sick_primary(void)
+{
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
+	hosts[2].pulses = hosts[3].pulses = true;
+	hosts[2].pulse.wal_lsn++;
+	primary->input.server.full_since = cluster->now;
+}
+
+static raft_id
+successor(void)
+{
+	(void) time_to_proposal(PRIMARY);
+	return primary->proposal.as.resign.successor;
+}
+
+static void
+test_successor(void)
+{
+	begin_sick_primary();
+	is_u64(successor(), 2, "the successor of a sick primary is the member with the most WAL");
+
+	begin_sick_primary();
+	hosts[2].pulse.ailment = PGRAFT_HA_CAUSE_DISK_HANGS;
+	is_u64(successor(), 3, "a sick member is no successor");
+
+	begin_sick_primary();
+	hosts[2].pulse.ailment = hosts[3].pulse.ailment = PGRAFT_HA_CAUSE_NO_SPACE;
+	is_u64(successor(), 0, "a primary with a full disk stays while no standby has space");
+
+	begin_sick_primary();
+	is_u64(plain(PGRAFT_HA_SWITCHOVER, 3), PGRAFT_HA_DONE, "a switchover begins");
+	is_u64(successor(), 3, "a primary that falls sick in a switchover resigns in favour of the target");
+}
+
+static void
+test_failed_transfer(void)
+{
+	begin(PRIMARY, FAILOVER_MS, 0);
+	is_u64(primary->transfers, 0, "a primary with a lease keeps the leadership");
+	cluster_isolate(cluster, 2);
+	transfer(PRIMARY, 2);
+	run(3 * ELECTION_MS);
+	ok(cluster_leader(cluster) == PRIMARY && primary->actions.lease_until == 0,
+	   "a leader has no lease after a failed transfer");
+	ok(primary->transfers > 0, "so the primary gives the leadership to any member");
+}
+
+/* It stopped serving for the handover, and the document is steady again. */
+static void
+test_aborted_switchover(void)
+{
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
+	(void) plain(PGRAFT_HA_SWITCHOVER, 3);
+	primary->input.server.promoted_epoch = 0;
+	run(STEP_MS);
+	is_u64(plain(PGRAFT_HA_SWITCHOVER_ABORT, 0), PGRAFT_HA_DONE, "a switchover is aborted after the primary has stopped");
+	run(STEP_MS);
+	ok(primary->actions.ends_lease, "the primary gets no lease before it has resumed");
+	ok(is_about(time_to_proposal(PRIMARY), STALL_MS), "a primary that does not resume is replaced after the stall timeout");
+	is_u64(primary->proposal.as.begin_epoch.cause, PGRAFT_HA_CAUSE_WORKER_HANGS, "the cause is its worker");
+}
+
+/* The target may be promoted at any moment, even if the abort is applied first. */
+static void
+test_abort_after_handover(void)
+{
+	PgraftHaWalEnd promotion = {.epoch = 1, .timeline = 2, .tag = 11};
+
+	begin(PRIMARY, FAILOVER_MS, 0);
+	(void) plain(PGRAFT_HA_SWITCHOVER, 3);
+	is_u64(apply(make_drained(PRIMARY, ACKNOWLEDGED)), PGRAFT_HA_DONE, "the primary hands over");
+	is_u64(plain(PGRAFT_HA_SWITCHOVER_ABORT, 0), PGRAFT_HA_DONE, "the switchover is aborted after that");
+	run(ELECTION_MS);
+	ok(primary->actions.ends_lease && primary->actions.superseded, "the old primary does not resume");
+	ok(pgraft_policy_demotion(&document, PRIMARY, &promotion) != NULL, "it becomes a standby");
+}
+
+int
+main(void)
+{
+	test_own_pause();
+	test_suspension();
+	test_silence_across_election();
+	test_repetition();
+	test_successor();
+	test_failed_transfer();
+	test_aborted_switchover();
+	test_abort_after_handover();
+	cluster_destroy(cluster);
+	return tap_done();
+}
