@@ -364,6 +364,9 @@ extern bool pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode);
  */
 extern bool pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode);
 
+/* Whether a switchover has fixed the end of the WAL before that position. */
+extern bool pgraft_ha_is_behind_handover(XLogRecPtr lsn);
+
 /* The walsender whose client has proved that it is this member; 0 = none. */
 extern pid_t pgraft_ha_sender_of(uint32 member);
 extern void pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded);

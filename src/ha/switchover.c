@@ -334,21 +334,24 @@ hold_wal(void)
 
 	if (LWLockHeldByMe(WALWriteLock))
 		return true;
+
+	/*
+	 * The lock alone does not stop acknowledgements: an error releases it,
+	 * and an asynchronous commit does not need it.  A commit that has not
+	 * seen the first position ends before the second.
+	 */
+	pg_atomic_write_u64(&pgraft_ha_shared->handed_over, pgraft_ha_end_of_records());
+	pg_memory_barrier();
 	end = pgraft_ha_end_of_records();
+	pg_atomic_write_u64(&pgraft_ha_shared->handed_over, end);
 	XLogFlush(end);
 	LWLockAcquire(WALWriteLock, LW_EXCLUSIVE);
 	handover.end = end;
 	handover.held_at = pgraft_monotonic_ms();
-	if (GetFlushRecPtr(NULL) > end)
-	{
-		LWLockRelease(WALWriteLock);
-		return false;
-	}
-
-	/* an error or the end of this process would release the lock */
-	pg_atomic_write_u64(&pgraft_ha_shared->handed_over, end);
-	pg_memory_barrier();
-	return true;
+	if (GetFlushRecPtr(NULL) <= end)
+		return true;
+	LWLockRelease(WALWriteLock);
+	return false;
 }
 
 /* Standbys that every set in force counts, besides the target. */

@@ -137,7 +137,7 @@ after_transaction(XactEvent event, void *arg)
 
 /*
  * A commit with synchronous_commit = local or off may be lost in a failover.  But a sick primary
- * must not resign to a member that lacks any amount of them.
+ * must not resign to a member that lacks any amount of them, and a switchover loses none.
  */
 static void
 note_local_commit(void)
@@ -151,6 +151,8 @@ note_local_commit(void)
 		pg_atomic_read_u32(&pgraft_ha_shared->commits_locally) == 0)
 		pg_atomic_write_u32(&pgraft_ha_shared->commits_locally, 1);
 	pgraft_ha_note_acknowledged(XactLastCommitEnd - Min(XactLastCommitEnd, (XLogRecPtr) pgraft_maximum_lag));
+	if (pgraft_ha_is_behind_handover(XactLastCommitEnd))
+		withhold_answer();
 }
 
 /*

@@ -325,14 +325,19 @@ pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode)
 bool
 pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode)
 {
-	uint64		handed_over;
-
 	if (!pgraft_ha_standbys_have(lsn, wait_mode))
 		return false;
 	pgraft_ha_note_acknowledged(lsn);
-	handed_over = pg_atomic_read_u64(&pgraft_ha_shared->handed_over);
-	return (handed_over == 0 || lsn <= handed_over) &&
+	return !pgraft_ha_is_behind_handover(lsn) &&
 		pg_atomic_read_u32(&pgraft_ha_shared->resignation) == PGRAFT_RESIGNATION_NONE;
+}
+
+bool
+pgraft_ha_is_behind_handover(XLogRecPtr lsn)
+{
+	uint64		handed_over = pg_atomic_read_u64(&pgraft_ha_shared->handed_over);
+
+	return handed_over != 0 && lsn > handed_over;
 }
 
 /* The lease ends now, unless it has ended before: fence_until says since when. */
