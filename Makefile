@@ -360,7 +360,7 @@ $(BUILD)/sim/pgraft_ha_sim: $(HA_SIM_OBJS) $(FRONT_LIB) $(RAFT_LIB)
 # their functions take the place of others, and from 16 on CFLAGS would hide them
 $(BUILD)/preload/%.so: test/preload/%.c
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) -fPIC -fvisibility=default -shared -o $@ $< -ldl
+	$(CC) $(CFLAGS) -fPIC -fvisibility=default -D_GNU_SOURCE -isystem $(includedir_server) -shared -o $@ $< -ldl
 
 # Only the file that compares the layouts is compiled with the changed headers.
 LAYOUT_HEADERS = access/xlog_internal.h replication/walreceiver.h replication/walsender_private.h \

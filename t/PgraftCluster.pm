@@ -31,7 +31,7 @@ use constant PATIENT => "pgraft.election_timeout = 3s\n";
 # What a test may do to the disk of a member, and what it can count; the order of
 # the fields of struct Control in test/preload/pgraft_disk_faults.c.
 my @disk_fields = qw(stall delay_ms fail_syncs no_space short_writes stall_snapshots fail_snapshots
-  waiting syncs failed retried refused shortened);
+  waiting syncs failed retried refused shortened stall_wal no_room);
 
 # Options: nodes (3), tls (0), conf (text for every postgresql.conf), disk_faults
 # (0; loads a library that makes the members' disks misbehave, see disk()),
