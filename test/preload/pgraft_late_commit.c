@@ -26,9 +26,7 @@
 
 PG_MODULE_MAGIC;
 
-#if PG_VERSION_NUM < 160000
 void		_PG_init(void);
-#endif
 
 static void
 before_commit(XactEvent event, void *arg)

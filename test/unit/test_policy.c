@@ -122,8 +122,9 @@ begin_host(raft_id id)
 	for (raft_id other = 1; other <= MEMBERS; other++)
 		if (other != id)
 			input->peers[input->n_peers++] = (PgraftPolicyPeer) {.id = other, .up = true};
-	hosts[id].pulse = (PgraftPulse) {.primary_heard_ago = PGRAFT_PULSE_NEVER, .worked_ago = PGRAFT_PULSE_NEVER,
-									 .wal_epoch = document.epoch, .wal_lsn = ACKNOWLEDGED};
+	hosts[id].pulse.primary_heard_ago = hosts[id].pulse.worked_ago = PGRAFT_PULSE_NEVER;
+	hosts[id].pulse.wal_epoch = document.epoch;
+	hosts[id].pulse.wal_lsn = ACKNOWLEDGED;
 }
 
 static void
