@@ -606,6 +606,9 @@ typedef enum PgraftHaVerdict
 
 extern void pgraft_ha_document_init(PgraftHaDocument *document);
 
+/* Applies the log entry that raises the cluster's level. */
+extern void pgraft_ha_document_set_level(PgraftHaDocument *document, int level);
+
 /*
  * Applies one committed command.  *why (static storage) says what became of
  * it, for the log: one line per transition, "" when there is nothing to tell.
@@ -711,7 +714,7 @@ extern const char *pgraft_ha_document_check(const PgraftHaDocument *document);
 /*
  * Bytes in log and snapshot, described at the top of codec.c.  encode
  * returns the length (the buffer has *_MAX bytes); decode returns false for
- * what encode cannot have written.
+ * what no release can have written.
  */
 extern size_t pgraft_ha_command_encode(const PgraftHaCommand *command, unsigned char *buffer);
 extern bool pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data,

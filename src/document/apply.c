@@ -129,6 +129,26 @@ pgraft_ha_document_init(PgraftHaDocument *document)
 	memset(document, 0, sizeof(*document));
 }
 
+/*
+ * The first release, which had no levels, did not record why a switchover was given up, and did
+ * not pass kept_lsn on at a promotion.  So a member that has loaded a snapshot of that release
+ * can differ in these fields from one that has replayed its log.  They are cleared when the cluster
+ * leaves level 0.  The primary then records the positions again.
+ */
+void
+pgraft_ha_document_set_level(PgraftHaDocument *document, int level)
+{
+	int			i;
+
+	if (document->level == 0 && level >= PGRAFT_SINCE_PATIENCE)
+	{
+		memset(document->given_up, 0, sizeof(document->given_up));
+		for (i = 0; i < document->n_members; i++)
+			document->members[i].kept_lsn = 0;
+	}
+	document->level = level;
+}
+
 PgraftHaVerdict
 pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *command,
 						 const char **why)

@@ -14,7 +14,8 @@
  * knows is refused, and the member stops (state_machine.c).
  *
  * Pure functions over bytes, no allocation.  Each value has one encoding: decode accepts
- * exactly what encode writes, but for slots that a kind of command does not use.
+ * exactly what encode writes, but for slots that a kind of command does not use, and for
+ * document format 2.
  *
  * Integers and texts are as in fields.h.  A sync set is k and n in 1 byte each, then n ids in
  * 4 bytes each, ascending; one with the bit PGRAFT_HA_GONE may occur twice.
@@ -41,7 +42,7 @@
  * field of a kind is in which slot.  The other slots are written as zero, and are not
  * looked at when a command is read: older logs may have something in them.
  *
- * Document, format 3 + L, in a cluster of level L (no release wrote 1 or 2)
+ * Document, format 3 + L, in a cluster of level L
  *	1	format					1	phase
  *	1	paused, 0 or 1			1	mode
  *	8	system_identifier		8	epoch
@@ -85,6 +86,9 @@
  *	4	successor				8	acknowledged_lsn
  *	1	ailment of each member; then 1 for the cause of each epoch
  *
+ * Document, format 2: as format 3, without given_up, and without delayed, replay_time, problems and
+ * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
+ *
  * There is no checksum: log records, frames and snapshots carry theirs.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -102,6 +106,7 @@
 
 #define COMMAND_FORMAT 1
 #define COMMAND_FORMAT_POSITIONS 2
+#define DOCUMENT_FORMAT_FIRST 2
 #define DOCUMENT_FORMAT 3
 
 /* The largest that encode can write must fit into what callers provide. */
@@ -218,7 +223,7 @@ static unsigned char *put_epoch(unsigned char *out, const PgraftHaEpoch *entry);
 static unsigned char *put_patience(unsigned char *out, const PgraftHaDocument *document);
 static void take_patience(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
-static void take_member(Reader *reader, PgraftHaMember *member);
+static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
 static void take_epoch(Reader *reader, PgraftHaEpoch *entry);
 static unsigned int format_of_command(const PgraftHaCommand *command);
 static void fields_to_slots(const PgraftHaCommand *command, Slots *slots);
@@ -403,9 +408,9 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	int			i;
 
 	memset(document, 0, sizeof(*document));
-	if (format < DOCUMENT_FORMAT)
+	if (format < DOCUMENT_FORMAT_FIRST)
 		return false;
-	document->level = (int) format - DOCUMENT_FORMAT;
+	document->level = (int) Max(format, DOCUMENT_FORMAT) - DOCUMENT_FORMAT;
 	document->phase = (int) take_u8(&reader, PGRAFT_HA_DRAINING);
 	document->paused = take_u8(&reader, 1) != 0;
 	document->mode = (int) take_u8(&reader, PGRAFT_HA_ASYNC);
@@ -428,12 +433,13 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	document->primary_lsn = take_u64(&reader);
 	document->primary_lsn_at = (int64) take_u64(&reader);
 	document->wanted_k = (int) take_u32(&reader);
-	take_text(&reader, document->given_up, sizeof(document->given_up));
+	if (format > DOCUMENT_FORMAT_FIRST)
+		take_text(&reader, document->given_up, sizeof(document->given_up));
 	take_set(&reader, &document->sync);
 	take_set(&reader, &document->next_sync);
 	document->n_members = (int) take_u8(&reader, PGRAFT_HA_MAX_MEMBERS);
 	for (i = 0; i < document->n_members; i++)
-		take_member(&reader, &document->members[i]);
+		take_member(&reader, &document->members[i], format);
 	document->n_history = (int) take_u8(&reader, PGRAFT_HA_HISTORY);
 	for (i = 0; i < document->n_history; i++)
 		take_epoch(&reader, &document->history[i]);
@@ -476,7 +482,7 @@ put_member(unsigned char *out, const PgraftHaMember *member)
 }
 
 static void
-take_member(Reader *reader, PgraftHaMember *member)
+take_member(Reader *reader, PgraftHaMember *member, unsigned int format)
 {
 	member->id = take_u32(reader);
 	member->state = (int) take_u8(reader, PGRAFT_HA_MEMBER_RECLONE);
@@ -488,6 +494,11 @@ take_member(Reader *reader, PgraftHaMember *member)
 	member->wal_epoch = take_u64(reader);
 	member->lsn = take_u64(reader);
 	member->kept_lsn = take_u64(reader);
+	if (format == DOCUMENT_FORMAT_FIRST)
+	{
+		take_text(reader, member->host, sizeof(member->host));
+		return;
+	}
 	member->delayed = take_u8(reader, 1) != 0;
 	member->replay_time = (int64) take_u64(reader);
 	take_text(reader, member->host, sizeof(member->host));

@@ -66,13 +66,19 @@ pgraft_ha_define_standby(void)
 							   NULL, register_sender, NULL);
 }
 
+/*
+ * In the first release pgraft.standby is an integer, and such a primary would log the secret as an
+ * invalid value.  So a harmless value comes first, at which that primary ends the connection.  Later
+ * releases ignore it.  Its name is in capitals, because they search the options for the other one.
+ */
 char *
 pgraft_ha_own_options(void)
 {
 	char		secret[PGRAFT_HA_SECRET_SIZE];
 
 	pgraft_ha_own_secret(secret);
-	return psprintf("-c " PGRAFT_HA_STANDBY "=%d:%s", pgraft_node_id, secret);
+	return psprintf("-c PGRAFT.STANDBY=upgrade_pgraft_on_all_members -c " PGRAFT_HA_STANDBY "=%d:%s",
+					pgraft_node_id, secret);
 }
 
 /* Not a word about a wrong value: it may be a member's secret. */

@@ -60,7 +60,7 @@ static PgraftCall request(PgraftRequestKind kind, uint64 argument,
 Datum
 pgraft_sql_init(PG_FUNCTION_ARGS)
 {
-	bool		anyway = !PG_ARGISNULL(0) && PG_GETARG_BOOL(0);
+	bool		anyway = pgraft_has_argument(fcinfo, 0) && PG_GETARG_BOOL(0);
 
 	pgraft_require_may_change();
 	PG_RETURN_BOOL(request(PGRAFT_REQUEST_INIT, anyway ? 1 : 0, NULL).flag != 0);
@@ -138,7 +138,7 @@ pgraft_sql_transfer_leadership(PG_FUNCTION_ARGS)
 	raft_id		target = 0;
 
 	pgraft_require_may_change();
-	if (!PG_ARGISNULL(0))
+	if (pgraft_has_argument(fcinfo, 0))
 		target = pgraft_argument_node_id(fcinfo, 0);
 	(void) request(PGRAFT_REQUEST_TRANSFER, target, NULL);
 	PG_RETURN_BOOL(true);

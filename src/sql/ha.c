@@ -269,12 +269,12 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 	PgraftHaCommand command;
 	PgraftHaDocument *document = begin_wish(&command, PGRAFT_HA_SWITCHOVER);
 
-	if (!PG_ARGISNULL(0))
+	if (pgraft_has_argument(fcinfo, 0))
 	{
 		command.member = pgraft_argument_node_id(fcinfo, 0);
 		require_member(document, command.member);
 	}
-	if (!PG_ARGISNULL(1))
+	if (pgraft_has_argument(fcinfo, 1))
 	{
 		TimestampTz at = PG_GETARG_TIMESTAMPTZ(1);
 
@@ -314,7 +314,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 	PgraftHaCommand command;
 	PgraftHaDocument *document = begin_wish(&command, PGRAFT_HA_BEGIN_EPOCH);
 
-	if (!PG_ARGISNULL(1) && PG_GETARG_BOOL(1))
+	if (pgraft_has_argument(fcinfo, 1) && PG_GETARG_BOOL(1))
 	{
 		pgraft_argument_required(fcinfo, 0, "target");
 		command.kind = PGRAFT_HA_FORCE;
@@ -323,7 +323,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 		require_report(document, command.member);
 		strlcpy(command.as.force.reason, PGRAFT_HA_LOSS_ACCEPTED, sizeof(command.as.force.reason));
 	}
-	else if (!PG_ARGISNULL(0))
+	else if (pgraft_has_argument(fcinfo, 0))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("a failover without loss of data cannot choose its target"),
@@ -452,7 +452,7 @@ Datum
 pgraft_sql_connection_string(PG_FUNCTION_ARGS)
 {
 	PgraftHaDocument *document = require_document();
-	char	   *mode = PG_ARGISNULL(0) ? pstrdup("any") : text_to_cstring(PG_GETARG_TEXT_PP(0));
+	char	   *mode = pgraft_has_argument(fcinfo, 0) ? text_to_cstring(PG_GETARG_TEXT_PP(0)) : pstrdup("any");
 	bool		one = strcmp(mode, "primary") == 0;
 	bool		for_writes = strcmp(mode, "read-write") == 0;
 	StringInfoData hosts;

@@ -143,7 +143,7 @@ argument_range(FunctionCallInfo fcinfo, int after)
 	range.prefix = prefix.data;
 	range.prefix_length = prefix.length;
 	range.limit = argument_limit(fcinfo, 1);
-	if (!PG_ARGISNULL(after))
+	if (pgraft_has_argument(fcinfo, after))
 	{
 		PgraftBytes key = pgraft_argument_text(fcinfo, after, "after");
 
@@ -163,7 +163,7 @@ argument_keys(FunctionCallInfo fcinfo)
 	int			n = 0;
 	int			i;
 
-	if (!PG_ARGISNULL(0))
+	if (pgraft_has_argument(fcinfo, 0))
 		deconstruct_array(PG_GETARG_ARRAYTYPE_P(0), TEXTOID, -1, false, TYPALIGN_INT,
 						  &elements, &nulls, &n);
 	memset(&range, 0, sizeof(range));
@@ -186,7 +186,7 @@ argument_limit(FunctionCallInfo fcinfo, int n)
 {
 	int64		limit;
 
-	if (PG_ARGISNULL(n))
+	if (!pgraft_has_argument(fcinfo, n))
 		return -1;
 	limit = PG_GETARG_INT64(n);
 	if (limit < 0)

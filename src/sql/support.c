@@ -51,7 +51,7 @@ static void fit_row(PgraftRow *row, TupleDesc descriptor);
 void
 pgraft_argument_required(FunctionCallInfo fcinfo, int n, const char *name)
 {
-	if (PG_ARGISNULL(n))
+	if (!pgraft_has_argument(fcinfo, n))
 		ereport(ERROR,
 				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
 				 errmsg("argument \"%s\" must not be null", name)));
@@ -124,7 +124,7 @@ void
 pgraft_argument_name(FunctionCallInfo fcinfo, int n, char *name)
 {
 	name[0] = '\0';
-	if (!PG_ARGISNULL(n))
+	if (pgraft_has_argument(fcinfo, n))
 		strlcpy(name, plain_text(fcinfo, n, "name", RAFT_NAME_SIZE), RAFT_NAME_SIZE);
 }
 
@@ -172,7 +172,7 @@ pgraft_argument_timeout(FunctionCallInfo fcinfo, int n)
 {
 	int32		timeout_ms;
 
-	if (PG_ARGISNULL(n))
+	if (!pgraft_has_argument(fcinfo, n))
 		return pgraft_request_timeout;
 	timeout_ms = PG_GETARG_INT32(n);
 	if (timeout_ms < 0)

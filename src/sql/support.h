@@ -28,6 +28,16 @@ typedef struct PgraftBytes
 	uint32		length;
 } PgraftBytes;
 
+/*
+ * Returns whether argument n is there and not NULL.  A database may have the declaration of an
+ * older release, which lacks the later arguments.  So call this instead of PG_ARGISNULL().
+ */
+static inline bool
+pgraft_has_argument(FunctionCallInfo fcinfo, int n)
+{
+	return n < PG_NARGS() && !PG_ARGISNULL(n);
+}
+
 /* ERROR 22004 when argument n is NULL; name is its SQL name. */
 extern void pgraft_argument_required(FunctionCallInfo fcinfo, int n, const char *name);
 

@@ -70,7 +70,7 @@ Datum
 pgraft_sql_restart_node(PG_FUNCTION_ARGS)
 {
 	uint32		id = pgraft_argument_node_id(fcinfo, 0);
-	bool		force = !PG_ARGISNULL(1) && PG_GETARG_BOOL(1);
+	bool		force = pgraft_has_argument(fcinfo, 1) && PG_GETARG_BOOL(1);
 	PgraftHaDocument *document = require_data_member(id);
 
 	if (document->primary == id && !force)

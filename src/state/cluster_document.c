@@ -98,9 +98,7 @@ pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *verdict)
 void
 pgraft_ha_state_set_level(int level)
 {
-	if (document.level == level)
-		return;
-	document.level = level;
+	pgraft_ha_document_set_level(&document, level);
 	publish();
 }
 
@@ -225,6 +223,12 @@ pgraft_ha_state_load(const unsigned char *data, size_t length)
 	note_begin();
 	pgraft_ha_state_obey();
 	publish();
+
+	/*
+	 * The snapshot's hash covers these bytes, which may have an older format.
+	 * pgraft_ha_state_set_level() follows, and hashes the present format.
+	 */
+	digest = pgraft_digest_bytes(1, data, length);
 	return true;
 }
 

@@ -26,6 +26,7 @@
  *		service.c		requests of this server's sessions
  *		forward.c		requests between members
  *		level.c			what all members can read
+ *		first_release.c	members that are too old to work with
  *		members.c, change_members.c	requests that change members or the leader
  *		catchup.c, policy_host.c	HA mode: runs src/policy, and carries out its actions
  *		vitals.c, prober.c, hang_up.c	HA mode: this server, other ports, stuck clients
@@ -70,6 +71,10 @@ typedef struct PgraftPeerContact
 								 * also if it has not said so */
 	char		release[PGRAFT_RELEASE_SIZE];	/* the same */
 	raft_time	election_timeout;	/* as it has said last; 0 = it has not */
+	raft_time	unnamed_since;	/* first frame of a process that had not named
+								 * its release; 0 = none */
+	bool		is_first_release;	/* that process runs the first release */
+	bool		was_reported;	/* and the server log has said so */
 } PgraftPeerContact;
 
 typedef struct PgraftNode
@@ -263,8 +268,23 @@ extern void pgraft_room_note(PgraftNode *node, raft_id peer, uint64 bytes);
 extern void pgraft_room_inherit(PgraftNode *node, uint32 limit, uint32 by_default);
 extern void pgraft_room_find_smallest(PgraftNode *node);
 
+/* ---- first_release.c ---- */
+
+/* Returns whether this member exchanges messages with that one, as far as its release is concerned. */
+extern bool pgraft_release_fits(PgraftNode *node, raft_id peer);
+
+/* Learns the sender's release from a frame.  Returns false if the frame must be ignored. */
+extern bool pgraft_release_admits(PgraftNode *node, const PgraftFrameHeader *header,
+								  const unsigned char *payload);
+
+/* Writes what to do if a connected member is ignored for its release.  Else leaves the text alone. */
+extern void pgraft_release_trouble(PgraftNode *node, char *text, size_t size);
+
 /* ---- level.c ---- */
 #define PGRAFT_LEVEL_BYTES (4 + PGRAFT_RELEASE_SIZE + 12)
+
+/* The token of the request in which a member names its release.  It is the token of no question. */
+#define PGRAFT_RELEASE_TOKEN PG_UINT32_MAX
 
 /* Writes what this member can read, for the message of room.c; returns the bytes. */
 extern size_t pgraft_level_encode(const PgraftNode *node, unsigned char *buffer);

@@ -5,7 +5,7 @@
  *
  * During an upgrade members of two releases work together.  Each member tells every other the
  * greatest level that its library can read, in the first message on each connection (room.c).
- * Older members say nothing, which is level 0.
+ * Members of the first release say nothing, which is level 0 (first_release.c).
  *
  * The leader raises the cluster's level to the greatest that all members can read: voters,
  * learners and witnesses.  It does so only while all of them are connected, because a member
@@ -105,6 +105,9 @@ pgraft_level_greeted(PgraftNode *node, raft_id peer, raft_u64 process)
 	contact->process = process;
 	contact->level = 0;
 	contact->release[0] = '\0';
+	contact->unnamed_since = 0;
+	contact->is_first_release = false;
+	contact->was_reported = false;
 }
 
 /* ----------------------------------------------------------------

@@ -444,7 +444,7 @@ on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *pa
 	struct raft_message message;
 	PgraftError error;
 
-	if (node->raft == NULL)
+	if (node->raft == NULL || !pgraft_release_admits(node, header, payload))
 		return 0;
 	pgraft_contact(node, header->from)->last_frame = node->now;
 	switch (header->type)

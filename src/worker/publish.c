@@ -54,6 +54,8 @@ pgraft_publish(PgraftNode *node, bool force)
 	status->worker_pid = MyProcPid;
 	status->turned_at = node->now;
 	strlcpy(status->failure, node->failure, sizeof(status->failure));
+	if (node->failure[0] == '\0')
+		pgraft_release_trouble(node, status->failure, sizeof(status->failure));
 	status->cluster_uid = node->storage != NULL ? node->identity.cluster_uid : 0;
 	pgraft_own_name(status->name);
 	if (node->raft != NULL)

@@ -145,9 +145,7 @@ pgraft_room_applied(const PgraftCommand *command)
 
 /*
  * Tells a member how large this server's store can get, and what this server can read.
- * Nothing waits for an answer.  An
- * older member answers that it does not lead, or does not understand.  The token is one of no
- * question, so that answer is ignored.
+ * Only a member of the first release answers (first_release.c).
  */
 void
 pgraft_room_tell(PgraftNode *node, raft_id peer)
@@ -157,7 +155,7 @@ pgraft_room_tell(PgraftNode *node, raft_id peer)
 	unsigned char readable[PGRAFT_LEVEL_BYTES];
 
 	memset(&request, 0, sizeof(request));
-	request.request = PG_UINT32_MAX;
+	request.request = PGRAFT_RELEASE_TOKEN;
 	Assert(pgraft_question_token(request.request));
 	request.kind = PGRAFT_REQUEST_HAS_ROOM;
 	request.argument = pgraft_kv_store_capacity();

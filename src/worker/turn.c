@@ -115,7 +115,7 @@ static void
 send_message(PgraftNode *node, const struct raft_message *message)
 {
 	if (node->net != NULL && !pgraft_moved_ignores(node, message) &&
-		!pgraft_replaced_ignores(message))
+		!pgraft_replaced_ignores(message) && pgraft_release_fits(node, message->to))
 		(void) pgraft_net_send_message(node->net, message);
 }
 

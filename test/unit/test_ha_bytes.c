@@ -400,6 +400,27 @@ test_document_levels(void)
 	ok(!pgraft_ha_document_decode(&decoded, buffer, length), "a document of a newer level is refused");
 }
 
+/* A member with a snapshot of the first release must not differ from one that replays its log. */
+static void
+test_leaving_level_zero(void)
+{
+	static PgraftHaDocument loaded;
+
+	begin_quorum(1);
+	loaded = document;
+	strlcpy(document.given_up, "it took too long", sizeof(document.given_up));
+	document.members[0].kept_lsn = LSN;
+	pgraft_ha_document_set_level(&document, PGRAFT_SINCE_PATIENCE);
+	pgraft_ha_document_set_level(&loaded, PGRAFT_SINCE_PATIENCE);
+	ok(memcmp(&loaded, &document, sizeof(document)) == 0, "documents of level 0 become equal");
+
+	begin_quorum(1);
+	document.members[0].kept_lsn = LSN;
+	pgraft_ha_document_set_level(&document, PGRAFT_SINCE_LIMITS);
+	pgraft_ha_document_set_level(&document, PGRAFT_SINCE_PATIENCE);
+	is_u64(document.members[0].kept_lsn, LSN, "the levels of the second release keep all fields");
+}
+
 static void
 test_documents(void)
 {
@@ -502,6 +523,7 @@ main(void)
 	test_unused_slots();
 	test_documents();
 	test_document_levels();
+	test_leaving_level_zero();
 	for (i = 0; i < (int) lengthof(samples) && samples[i].command.kind == i + 1; i++)
 		;
 	ok(i == (int) lengthof(samples) && strcmp(pgraft_ha_command_name(i + 1), "?") == 0,

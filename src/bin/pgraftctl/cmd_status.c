@@ -135,12 +135,15 @@ static void print_problems(const PGresult *problems);
 
 /*
  * Only the row about the majority reports that the state of other members is unknown.  The view
- * of version 1.1 has no codes, but its text can no longer change.
+ * of version 1.1 has no codes, but its text can no longer change.  Up to that version, the view calls
+ * a running worker "ok" even if it reports a failure.
  */
 #define PROBLEMS \
 	"SELECT status, check_name, detail, hint FROM pgraft_health h WHERE status <> 'ok'" \
 	" AND coalesce(row_to_json(h) ->> 'code' <> 'members_unknown'," \
 	" detail <> 'The state of the other members is unknown.')" \
+	" UNION ALL SELECT 'warning', check_name, detail, hint FROM pgraft_health" \
+	" WHERE check_name = 'worker' AND status = 'ok' AND detail = (SELECT failure FROM pg_stat_pgraft)" \
 	" ORDER BY status, check_name"
 
 #define PROBLEMS_AS_JSON ROWS_AS_JSON("SELECT * FROM pgraft_health WHERE status <> 'ok'")

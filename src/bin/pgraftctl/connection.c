@@ -407,27 +407,31 @@ ctl_report(PGconn *connection, const PGresult *result, int *code)
 	if (detail != NULL)
 		pg_log_error_detail("%s", detail);
 
-	/* PostgreSQL's own hint speaks of type casts */
-	if (hint != NULL && strcmp(state, "42883") != 0)
+	/* PostgreSQL's own hint speaks of type casts, or of similar columns */
+	if (hint != NULL && strcmp(state, "42883") != 0 && strcmp(state, "42703") != 0)
 		pg_log_error_hint("%s", hint);
-	else if (strcmp(state, "42883") == 0 || strcmp(state, "42P01") == 0)
+	else if (strcmp(state, "42883") == 0 || strcmp(state, "42703") == 0 || strcmp(state, "42P01") == 0)
 		hint_at_extension(connection);
 }
 
-/* A function or a view is missing.  Most often the user has named another database. */
+/* Says what to do about a missing function, view or column. */
 static void
 hint_at_extension(PGconn *connection)
 {
 	CtlOptions	same = {0};
-	PGconn	   *other = NULL;
+	PGconn	   *other;
 
-	if (!ctl_knows_schema(connection))
+	if (ctl_knows_schema(connection))
 	{
-		same.conninfo = ctl_login(PQconninfo(connection), true);
-		same.host = PQhost(connection);
-		same.port = PQport(connection);
-		other = find_extension(&same, connect_to(&same, "postgres"));
+		pg_log_error_hint("This command needs newer SQL objects.  Restart all servers with this release of pgraft, "
+						  "then run \"ALTER EXTENSION pgraft UPDATE\" on the primary, in database \"%s\".",
+						  PQdb(connection));
+		return;
 	}
+	same.conninfo = ctl_login(PQconninfo(connection), true);
+	same.host = PQhost(connection);
+	same.port = PQport(connection);
+	other = find_extension(&same, connect_to(&same, "postgres"));
 	if (has_extension(other) && strcmp(PQdb(other), PQdb(connection)) != 0)
 		pg_log_error_hint("The extension is not in database \"%s\".  Connect to the database that has it, with \"-d %s\".",
 						  PQdb(connection), ctl_shell_word(PQdb(other)));
