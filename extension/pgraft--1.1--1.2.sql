@@ -53,14 +53,18 @@ COMMENT ON VIEW pgraft_health IS
 status is ok, warning or critical.  code names the most severe problem that the check has found,
 and is null if the status is ok.  "login roles" appears only on the primary, and only as a warning.';
 
--- A role that could read the view without being a monitor still can.
+-- A role that could read the view without being a monitor still can.  PostgreSQL records the
+-- grants of a script as initial privileges, which pg_dump leaves out.  So that record is restored.
 SET LOCAL search_path = pg_catalog, pg_temp;
 DO $$
 DECLARE
+	checks regprocedure := (SELECT extnamespace::regnamespace || '.pgraft_health_checks()'
+		FROM pg_extension WHERE extname = 'pgraft');
+	initial aclitem[] := (SELECT proacl FROM pg_proc WHERE oid = checks);
 	command text;
 BEGIN
 	FOR command IN
-		SELECT format('GRANT EXECUTE ON FUNCTION %s.pgraft_health_checks() TO %s', e.extnamespace::regnamespace,
+		SELECT format('GRANT EXECUTE ON FUNCTION %s TO %s', checks,
 				CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END)
 			FROM pg_extension e JOIN pg_proc p ON p.pronamespace = e.extnamespace, aclexplode(p.proacl) a
 			WHERE e.extname = 'pgraft' AND p.proname = 'pgraft_problems' AND p.pronargs = 0
@@ -68,5 +72,12 @@ BEGIN
 	LOOP
 		EXECUTE command;
 	END LOOP;
+	UPDATE pg_init_privs SET initprivs = initial WHERE classoid = 'pg_proc'::regclass AND objoid = checks;
+
+	-- since PostgreSQL 17 each role in that record has a dependency
+	DELETE FROM pg_shdepend
+		WHERE dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
+			AND classid = 'pg_proc'::regclass AND objid = checks AND deptype = 'i'
+			AND refobjid NOT IN (SELECT grantee FROM aclexplode(initial));
 END
 $$;

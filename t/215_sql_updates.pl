@@ -57,7 +57,17 @@ for my $version (grep { $_ ne '1.0' } @released)
 	is(($node->psql($database, "SET ROLE watcher; SELECT * FROM $_; SELECT * FROM my_$_"))[2], '',
 		"$version: a user's privilege on $_ and a view of it survive the update")
 	  for @views;
+
+	# PostgreSQL takes a privilege that an update grants for one of the extension's own, and does not dump it
+	my ($dump) = run_command([ 'pg_dump', '-s', '-d', $node->connstr($database) ]);
+	ok($dump =~ /^GRANT .* public\.pgraft_health_checks\(.* TO watcher;/m ? 1 : 0,
+		"$version: a dump has the privilege that the update has passed on");
 }
+
+my $oldest = install('blocked', '1.0');
+$node->safe_psql($oldest, 'CREATE VIEW mine AS SELECT * FROM pgraft_health');
+like(($node->psql($oldest, 'ALTER EXTENSION pgraft UPDATE'))[2], qr/view public\.mine depends on .*HINT:  Drop these objects/s,
+	'an object that depends on version 1.0 stops its update, which says so');
 done_testing();
 
 # Creates a database with that version of the extension, and returns its name.
