@@ -116,7 +116,7 @@ help:
 #: make ha-mutants      deliberate bugs that the model test of the cluster document must catch
 #: make security-mutants  each check of SECURITY.md is taken out, and its test must fail
 #: make tap             only the TAP tests with clusters; TAP="t/001*.pl" selects some
-#: make test-older      a rolling upgrade from the commit in test/older-release, under load
+#: make test-older      upgrades from the real builds of the releases in test/releases/list; needs the git history
 #: make fuzz            libFuzzer on each target of test/fuzz; FUZZ_SECONDS=60
 #: make fuzz-replay     only the inputs of test/fuzz/corpus, without libFuzzer
 #: make drivers         the manual's page about drivers, tried with all of them (installs Java, Node.js, PHP)
@@ -184,7 +184,7 @@ docs:
 .PHONY: test-older
 test-older: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/older-release "$(BUILD)/older"
-	@PGRAFT_OLDER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/147*" tap
+	@PGRAFT_OLDER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/147* t/219*" tap
 
 test-matrix: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-matrix $(DO)

@@ -6,7 +6,7 @@
 # the log begin when all members can read them, and not while pgraft.hold_level is on.  From
 # then on the older release refuses the log and says why.
 #
-# "make test-older" runs this test with the library of an older commit (test/older-release).
+# "make test-older" runs this test with the library of the last release (test/releases/list).
 # Without it, the older members are of this release, but read only what an older one reads.
 # Takes 7 s.
 
@@ -15,10 +15,11 @@ use warnings FATAL => 'all';
 
 use PgraftEventually;
 use PgraftHa;
+use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $older = $ENV{PGRAFT_OLDER} ? install_older() : undef;
+my $older = $ENV{PGRAFT_OLDER} ? PgraftRelease::install((PgraftRelease::all())[-1]) : undef;
 my $path = $ENV{PATH};
 my $raised = qr/the cluster has level \d+ now/;
 
@@ -87,13 +88,6 @@ is($cluster->query(2, "SELECT count(*) > 0 FROM my_$_"), 't', "a user's view of 
 $cluster->eventually_is(2, 'SET ROLE watcher; SELECT count(code) FROM pgraft_health', 0, 'a privilege outlasts the update');
 is($cluster->query(2, 'SELECT count(*) FROM pgraft_history WHERE cause IS NULL'), 0, 'each epoch has a cause');
 
-# the update from 1.0 replaces all objects, so these can stand in for those of 1.0
-$cluster->query(2, q{UPDATE pg_extension SET extversion = '1.0' WHERE extname = 'pgraft'});
-like(($cluster->try_query(2, 'ALTER EXTENSION pgraft UPDATE'))[2], qr/view public\.my_\w+ depends on .*HINT:  Drop these objects/s,
-	'an object that depends on version 1.0 stops its update, which says so');
-$cluster->query(2, 'DROP VIEW my_pgraft_health, my_pgraft_history, my_pg_stat_pgraft_ha');
-$cluster->query(2, 'ALTER EXTENSION pgraft UPDATE');
-$cluster->eventually_is(2, 'SELECT count(code) FROM pgraft_health', 0, 'an update from 1.0 reaches the newest version');
 is($cluster->query(2, 'SELECT count(DISTINCT release), min(level) = max(cluster_level), count(*) FROM pgraft_releases()'), '1|t|3',
 	'after the update, all members have one release and use what it can read');
 $cluster->wait_converged;
@@ -156,19 +150,4 @@ sub age_extension
 	$cluster->query(1, 'DROP EXTENSION pgraft');
 	$cluster->query(1, q{CREATE EXTENSION pgraft VERSION '1.1'});
 	return;
-}
-
-# A copy of the installation with the older library; returns its directory of programs
-sub install_older
-{
-	my $copy = PostgreSQL::Test::Utils::tempdir() . '/older';
-	my ($bin) = split /:/, $ENV{PATH};
-
-	system_or_bail('cp', '-al', $ENV{PGRAFT_STAGE}, $copy);
-	$bin =~ s/^\Q$ENV{PGRAFT_STAGE}\E/$copy/ or die "\"$bin\" is not in \"$ENV{PGRAFT_STAGE}\"";
-	my ($library, $share) = map { my $directory = `$bin/pg_config --$_`; chomp $directory; $directory } qw(pkglibdir sharedir);
-	unlink("$library/pgraft.so", glob("$share/extension/pgraft*"));
-	system_or_bail('cp', "$ENV{PGRAFT_OLDER}/pgraft.so", $library);
-	system_or_bail('cp', "$ENV{PGRAFT_OLDER}/pgraft.control", glob("$ENV{PGRAFT_OLDER}/pgraft--*.sql"), "$share/extension");
-	return $bin;
 }

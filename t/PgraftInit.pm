@@ -48,12 +48,12 @@ sub try_to_start
 	return $node->start(fail_ok => 1) && defined $node->{_pid} ? 1 : 0;
 }
 
-# Gives a data directory another system identifier, made as initdb makes it.
+# Gives a data directory another system identifier, by default one made as initdb makes it.
 sub identify
 {
-	my ($directory) = @_;
+	my ($directory, $number) = @_;
 	my ($seconds, $microseconds) = Time::HiRes::gettimeofday();
-	my $identifier = pack('Q', $seconds << 32 | $microseconds << 12 | $$ & 0xFFF);
+	my $identifier = pack('Q', $number // ($seconds << 32 | $microseconds << 12 | $$ & 0xFFF));
 	my ($segment) = glob("$directory/pg_wal/" . '[0-9A-F]' x 24);
 
 	change(

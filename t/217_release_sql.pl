@@ -1,0 +1,35 @@
+# Copyright (c) 2026, pgraft contributors
+
+# The SQL tests of each release pass with its SQL objects and the present library.
+# Takes 15 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftRelease;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+for my $release (PgraftRelease::all())
+{
+	my $directory = "$release->{directory}/sql";
+
+	for my $result (PgraftRelease::run_sql_tests($release, $directory))
+	{
+		my ($name, $output) = @$result;
+		my $recorded = "$directory/$name.out";
+
+		is(differences($recorded, $output, '-U0') =~ s/^(?:@@|---|\+\+\+) .*\n//mgr, PgraftRelease::superseded($release, $name), "$release->{name}: $name")
+		  or diag(differences($recorded, $output, '-U3'));
+	}
+}
+done_testing();
+
+sub differences
+{
+	my ($file, $text, $context) = @_;
+
+	IPC::Run::run([ 'diff', $context, $file, '-' ], '<', \$text, '>&', \my $differences);
+	return $differences;
+}
