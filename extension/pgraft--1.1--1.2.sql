@@ -30,8 +30,8 @@ cause is the reason as a stable code, or unknown if an older release began the e
 duration is the time without a working primary in milliseconds, including the detection and
 any wait for members.  It is null if it is unknown.  began_at and ended_at come from the clocks
 of different servers.  promoted is false if no server was promoted in this epoch.
-possible_loss is set only in mode async: the bytes of WAL that the new primary lacked when the
-position of the old one was last recorded (pg_stat_pgraft_ha.recorded_at).  WAL that the old
+possible_loss is set only in mode async, and if an operator accepted a loss.  It is the bytes of
+WAL that the new primary is known to lack (see pg_stat_pgraft_ha.recorded_at).  WAL that the old
 primary wrote later is lost, too.';
 
 CREATE FUNCTION pgraft_health_checks(

@@ -72,6 +72,10 @@ typedef struct PgraftHaLocal
 	uint32		timeline;
 	uint64		lsn;			/* newest durable WAL, 0 = not known yet */
 	bool		lsn_known;
+	uint64		lost_lsn;		/* it had WAL up to there, and has less; 0 =
+								 * no loss is known */
+	bool		recovery_checked;	/* the end of recovery was compared with
+									 * the position note */
 	uint64		sync_generation;	/* of the document, in force here */
 	TimestampTz role_since;
 	char		action[128];	/* what it is doing or waiting for; "" =
@@ -216,6 +220,10 @@ typedef struct PgraftHaShared
 
 	/* first WAL of open_epoch was received: wal_epoch may be recorded */
 	pg_atomic_uint64 received_epoch;
+
+	/* position_note.c: `confirmed` and `overwritten` of PgraftOwnWal */
+	pg_atomic_uint64 noted_lsn;
+	pg_atomic_uint32 noted_overwritten;
 
 	/*
 	 * Written by the walreceiver: how often in a row the primary of

@@ -211,7 +211,9 @@ typedef struct PgraftHaEpoch
 	uint64		base_epoch;		/* whose WAL the new primary had when it was
 								 * chosen */
 	uint64		base_lsn;		/* and up to where; 0 = not known */
-	bool		lagged;			/* chosen in mode async without enough reports */
+	bool		lagged;			/* chosen without enough reports: in mode
+								 * async, or by an operator who accepted a
+								 * loss */
 	uint64		lag;			/* and how many bytes it then lacked of what
 								 * the old primary was last known to have */
 	char		reason[PGRAFT_HA_REASON_SIZE];
@@ -684,6 +686,12 @@ extern uint64 pgraft_ha_shared_wal(const PgraftHaDocument *document, uint64 wal_
  */
 extern int	pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive,
 									int n);
+
+/* Returns the value of a word in the member's problems (ha_problems.h).  0 if it has none, or is NULL. */
+extern uint64 pgraft_told_value(const PgraftHaMember *member, const char *word);
+
+/* The problem of a member that has less WAL than it confirmed.  Its value is the confirmed position. */
+#define PGRAFT_LOST_WAL "lost_wal"
 
 /*
  * Whether that member may become the primary without an operator who names it.

@@ -45,9 +45,6 @@
 /* The problem of a member that has a setting which waits for its restart. */
 #define PGRAFT_WAITS_FOR_RESTART "restart"
 
-/* Returns the value that the member has told for a word.  0 if it has not, or is NULL. */
-extern uint64 pgraft_told_value(const PgraftHaMember *member, const char *word);
-
 /* ---- standby_settings.c ---- */
 #define PGRAFT_HA_SETTINGS 5
 

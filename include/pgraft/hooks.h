@@ -263,6 +263,26 @@ extern char *pgraft_ha_own_options(void);
 /* On the primary, each turn: members that connected before it knew their secret connect again. */
 extern void pgraft_ha_admit_members(PgraftHaDocument *document);
 
+/* ---- position_note.c: how far the WAL of this data directory has reached ---- */
+extern void pgraft_ha_load_position(void);	/* in the postmaster */
+
+/* Returns the note, which may be from before a restart; Invalid = there is none. */
+extern XLogRecPtr pgraft_ha_noted_position(void);
+
+/* Raises the note to the end of a record that is flushed.  Waits for no disk. */
+extern void pgraft_ha_note_position(XLogRecPtr lsn);
+
+/* In "pgraft ha": makes the note durable, at once or now and then. */
+extern void pgraft_ha_flush_position(bool at_once);
+
+/* Sets the note durably, also to less.  No other process may raise it meanwhile. */
+extern void pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten);
+
+/* ---- confirmed.c: in the walreceiver ---- */
+/* For each message from the primary, and after each standby status update. */
+extern void pgraft_ha_note_received(const char *message, int length);
+extern void pgraft_ha_note_confirmed(const char *status);
+
 /* ---- half_record.c ---- */
 /*
  * In the walreceiver: does not return when it was asked to begin behind the start of

@@ -315,4 +315,18 @@ extern PgraftAdmit pgraft_policy_admit(const PgraftLeaseState *state);
 extern const char *pgraft_policy_demotion(const PgraftHaDocument *document, uint32 id,
 										  const PgraftHaWalEnd *promotion);
 
+/* What a member knows of its own WAL. */
+typedef struct PgraftOwnWal
+{
+	uint64		end;			/* of the records that can be read */
+	uint64		confirmed;		/* end of the last record that it had on disk */
+	bool		overwritten;	/* it has left recovery before that record,
+								 * and has written new WAL there */
+} PgraftOwnWal;
+
+extern bool pgraft_policy_has_lost_wal(const PgraftOwnWal *wal);
+
+/* Whether member `id` may report this WAL, follow a primary with it, or be the primary. */
+extern bool pgraft_policy_wal_counts(const PgraftHaDocument *document, uint32 id, const PgraftOwnWal *wal);
+
 #endif							/* PGRAFT_POLICY_H */

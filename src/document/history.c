@@ -15,6 +15,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 static bool in_lineage(const PgraftHaDocument *document, uint64 epoch);
@@ -211,6 +213,29 @@ pgraft_ha_judge_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
 	if (number_clashes)
 		return PGRAFT_HA_MEMBER_RECLONE;
 	return forked_before ? PGRAFT_HA_MEMBER_REWIND : PGRAFT_HA_MEMBER_STREAMING;
+}
+
+/*
+ * Records how much WAL the new primary lacks of the most that any member is known to have had.
+ * Members that are away may have more.
+ */
+void
+pgraft_ha_note_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
+{
+	PgraftHaEpoch *entry = pgraft_ha_current_entry(document);
+	uint64		most = Max(document->primary_lsn, fork_lsn);
+	int			i;
+
+	if (document->level < PGRAFT_SINCE_PATIENCE || strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) != 0)
+		return;
+	for (i = 0; i < document->n_members; i++)
+	{
+		uint64		confirmed = pgraft_told_value(&document->members[i], PGRAFT_LOST_WAL);
+
+		most = Max(most, Max(confirmed, document->members[i].lsn));
+	}
+	entry->lagged = true;
+	entry->lag = most - fork_lsn;
 }
 
 uint64

@@ -71,6 +71,7 @@ extern PgraftHaVerdict pgraft_ha_apply_sync_end(PgraftHaDocument *document,
 /* Of document.epoch, which must be > 0. */
 extern PgraftHaEpoch *pgraft_ha_current_entry(PgraftHaDocument *document);
 extern void pgraft_ha_push_history(PgraftHaDocument *document, const PgraftHaEpoch *entry);
+extern void pgraft_ha_note_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn);
 
 /* 0 = of none that is known. */
 extern uint64 pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint32 timeline);

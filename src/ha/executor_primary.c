@@ -46,6 +46,7 @@ pgraft_ha_primary_step(void)
 	PgraftHaWalEnd promotion;
 	const char *reason;
 
+	pgraft_ha_check_recovery_end();
 	if (here->wal.epoch != 0 && here->wal.timeline == 0)
 		complete_wal_note();
 	if (here->removed)
@@ -65,6 +66,8 @@ pgraft_ha_primary_step(void)
 	reason = pgraft_policy_demotion(&here->document, (uint32) pgraft_node_id, &promotion);
 	if (reason != NULL)
 		return give_up_role(reason);
+	if (!pgraft_ha_recovery_counts())
+		return give_up_role("its recovery ended before the WAL that it has confirmed");
 	if (here->document.phase == PGRAFT_HA_ASSIGNED)
 		return become_primary();
 	if (here->document.phase == PGRAFT_HA_DRAINING)
@@ -140,6 +143,7 @@ become_primary(void)
 	if (pgraft_ha_pauses_at("promoted"))
 		return NEAR_MS;
 	pgraft_ha_find_fork(&timeline, &fork);
+	pgraft_ha_accept_loss(fork);
 	if (here->local.promoted_epoch != here->document.epoch)
 		pgraft_ha_keep_brief_timelines(timeline, fork);
 	here->local.timeline = timeline;

@@ -29,6 +29,8 @@
 								 * later */
 
 static bool seal_and_find_end(void);
+static bool lacks_first_record(void);
+static bool has_lost_its_start(void);
 static bool settle_archive(XLogRecPtr end);
 static bool is_complete(void);
 static void recognize_wal(TimeLineID timeline, bool complete);
@@ -42,7 +44,8 @@ static long await_primary(void);
 static long follow(void);
 static void drop_surplus(void);
 static long go_on_following(void);
-static bool refuse_older_data(void);
+static long refuse_lost_wal(void);
+static long decline_role(int cause);
 static bool has_older_database(void);
 static long await_upgrade(void);
 static long stop_following(int verdict);
@@ -102,9 +105,9 @@ seal_and_find_end(void)
 	if (!pgraft_ha_seal(here->document.epoch, &lsn, &timeline) || !settle_archive(lsn))
 	{
 		/* a restored backup may lack even the WAL that recovery begins with */
-		if (GetXLogReplayRecPtr(&timeline) == InvalidXLogRecPtr &&
-			pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) != 0)
+		if (lacks_first_record())
 			pgraft_ha_open_archive();
+		(void) GetXLogReplayRecPtr(&timeline);
 		recognize_wal(timeline, false);
 		here->local.lsn_known = false;
 		return false;
@@ -119,6 +122,21 @@ seal_and_find_end(void)
 	here->local.timeline = timeline;
 	here->local.lsn_known = true;
 	return true;
+}
+
+/* Recovery asks for a walreceiver before it has replayed anything. */
+static bool
+lacks_first_record(void)
+{
+	return pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) != 0 &&
+		GetXLogReplayRecPtr(NULL) == InvalidXLogRecPtr;
+}
+
+/* Such a server never finds the end of its WAL. */
+static bool
+has_lost_its_start(void)
+{
+	return lacks_first_record() && !pgraft_ha_wal_counts(InvalidXLogRecPtr);
 }
 
 /*
@@ -209,12 +227,12 @@ seal_and_report(void)
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_STANDBY, "receiving the last WAL of the old primary");
 		return SOON_MS;
 	}
-	if (!seal_and_find_end())
+	if (!seal_and_find_end() && !has_lost_its_start())
 	{
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, "looking for the end of the local WAL");
 		return SOON_MS;
 	}
-	if (refuse_older_data())
+	if (!here->local.lsn_known || !pgraft_ha_wal_counts(here->local.lsn))
 	{
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, "not counted: its data is older than the WAL that it has confirmed");
 		return CALM_MS;
@@ -227,7 +245,8 @@ seal_and_report(void)
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, "waiting for the choice of a primary");
 	if (me == NULL || me->reported || pgraft_ha_pauses_at("report") || lets_others_report(me))
 		return NEAR_MS;
-	pgraft_ha_note_position(here->local.lsn, true);
+	pgraft_ha_note_position(here->local.lsn);
+	pgraft_ha_flush_position(true);
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_HA_REPORT;
 	pgraft_ha_fill_wal_end(&command.as.report.wal);
@@ -260,6 +279,8 @@ promote(void)
 
 	if (pgraft_ha_pauses_at("promote"))
 		return NEAR_MS;
+	if (!pgraft_ha_recovery_counts())
+		return decline_role(PGRAFT_HA_CAUSE_NOT_PROMOTED);
 	if (here->local.role != PGRAFT_HA_ROLE_PROMOTING || here->promotion_tag == 0)
 	{
 		if (!pg_strong_random(&here->promotion_tag, sizeof(here->promotion_tag)) || here->promotion_tag == 0)
@@ -330,13 +351,13 @@ follow(void)
 		same = pgraft_ha_shared->upstream_port == primary->port &&
 			strcmp(pgraft_ha_shared->upstream_host, primary->host) == 0;
 		SpinLockRelease(&pgraft_ha_shared->upstream_lock);
-		if (same)
+		if (same && !pgraft_ha_replay_meets_damage())
 			return go_on_following();
 	}
 	if (!seal_and_find_end())
-		return SOON_MS;
-	if (refuse_older_data())
-		return stop_following(PGRAFT_HA_MEMBER_RECLONE);
+		return has_lost_its_start() ? refuse_lost_wal() : SOON_MS;
+	if (!pgraft_ha_wal_counts(here->local.lsn))
+		return refuse_lost_wal();
 	verdict = pgraft_ha_judge_wal(&here->document, here->wal.epoch, here->wal.tag,
 								  here->local.timeline,
 								  Max(here->local.lsn, pgraft_ha_needed_position(&backup_ended)));
@@ -387,8 +408,7 @@ drop_surplus(void)
 	 * no acknowledged commit relies on what this server had confirmed behind
 	 * that position
 	 */
-	pgraft_ha_forget_position();
-	pgraft_ha_note_position(end, true);
+	pgraft_ha_replace_position(end, false);
 	pgraft_ha_start_anew(psprintf("it has WAL up to %X/%X, and the new primary up to %X/%X",
 								  LSN_FORMAT_ARGS(here->local.lsn), LSN_FORMAT_ARGS(end)));
 }
@@ -417,37 +437,38 @@ go_on_following(void)
 		forget_verdict();
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_STANDBY, "");
 	pgraft_ha_watch_slots(&here->document);
-	pgraft_ha_note_position(GetXLogReplayRecPtr(NULL), false);
+	pgraft_ha_note_position(GetXLogReplayRecPtr(NULL));
+	pgraft_ha_flush_position(false);
 	return CALM_MS;
 }
 
 /*
- * True, after a message, when the local WAL ends before what this server once had.  The end
- * must be known.
+ * The data files may have changes of the lost WAL, which pg_rewind would not find.  What is left
+ * may still have commits that an operator gave up.
  */
-static bool
-refuse_older_data(void)
+static long
+refuse_lost_wal(void)
 {
-	static bool complained = false;
-	XLogRecPtr	had = pgraft_ha_noted_position();
+	uint64		loss = pgraft_ha_epoch_of_loss(&here->document, here->wal.epoch);
 
-	if (had == InvalidXLogRecPtr || here->local.lsn >= had)
-		return false;
-	if (here->document.phase == PGRAFT_HA_SEALING && here->document.force_target == (uint32) pgraft_node_id)
-	{
-		/* an operator wants what it has */
-		pgraft_ha_forget_position();
-		return false;
-	}
-	if (!complained)
-		ereport(LOG,
-				(errmsg("the data of this server is older than the WAL that it has confirmed, as after the restore of a backup"),
-				 errdetail("Its WAL ends at %X/%X on timeline %u, but it had WAL up to at least %X/%X.",
-						   LSN_FORMAT_ARGS(here->local.lsn), here->local.timeline, LSN_FORMAT_ARGS(had)),
-				 errhint("\"pgraftctl rejoin -D %s\" clones it from the primary.  If no member has newer data, \"SELECT pgraft_failover(%d, true)\" makes this server the primary with its present data.",
-						 pgraft_ha_data_argument(), pgraft_node_id)));
-	complained = true;
-	return true;
+	if (loss != 0)
+		pgraft_ha_note_given_up(loss);
+	return stop_following(PGRAFT_HA_MEMBER_RECLONE);
+}
+
+/* The document takes this server for the primary, but its WAL does not count. */
+static long
+decline_role(int cause)
+{
+	PgraftHaCommand command;
+
+	memset(&command, 0, sizeof(command));
+	command.kind = PGRAFT_HA_BEGIN_EPOCH;
+	command.as.begin_epoch.cause = cause;
+	strlcpy(command.as.begin_epoch.reason, "the primary has lost WAL, or was replaced by older data",
+			sizeof(command.as.begin_epoch.reason));
+	(void) pgraft_ha_try_propose(&command);
+	return CALM_MS;
 }
 
 /*
@@ -527,19 +548,14 @@ report_demotion(void)
 	PgraftHaCommand command;
 
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, "looking for the end of the local WAL");
-	if (!seal_and_find_end() || pgraft_ha_pauses_at("demoted"))
+	if (!seal_and_find_end())
+		return has_lost_its_start() ? decline_role(PGRAFT_HA_CAUSE_RESTARTED) : SOON_MS;
+	if (pgraft_ha_pauses_at("demoted"))
 		return SOON_MS;
-	if (refuse_older_data())
-	{
-		memset(&command, 0, sizeof(command));
-		command.kind = PGRAFT_HA_BEGIN_EPOCH;
-		command.as.begin_epoch.cause = PGRAFT_HA_CAUSE_RESTARTED;
-		strlcpy(command.as.begin_epoch.reason, "the primary was replaced by older data",
-				sizeof(command.as.begin_epoch.reason));
-		(void) pgraft_ha_try_propose(&command);
-		return CALM_MS;
-	}
-	pgraft_ha_note_position(here->local.lsn, true);
+	if (!pgraft_ha_wal_counts(here->local.lsn))
+		return decline_role(PGRAFT_HA_CAUSE_RESTARTED);
+	pgraft_ha_note_position(here->local.lsn);
+	pgraft_ha_flush_position(true);
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_HA_DEMOTED;
 	pgraft_ha_fill_wal_end(&command.as.demoted.wal);

@@ -36,9 +36,23 @@
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 
-/* ---- position.c: how far the WAL of this data directory once went ---- */
-/* Notes that the WAL on disk goes up to lsn: now and then, or at once. */
-extern void pgraft_ha_note_position(XLogRecPtr lsn, bool at_once);
+/* ---- position.c ---- */
+/*
+ * Whether this server counts with WAL that ends there.  A loss is logged once, and becomes one of
+ * the member's problems.
+ */
+extern bool pgraft_ha_wal_counts(XLogRecPtr end);
+
+/* Each turn out of recovery, before anything else.  Compares once. */
+extern void pgraft_ha_check_recovery_end(void);
+
+/* False if a recovery of this data has ever ended early, unless an operator wants the data. */
+extern bool pgraft_ha_recovery_counts(void);
+
+/* For a server that was promoted at `fork`, and counts: what it has lost is given up. */
+extern void pgraft_ha_accept_loss(XLogRecPtr fork);
+
+/* Each turn of a primary that serves. */
 extern void pgraft_ha_note_primary_position(void);
 
 /* Where the last record of WAL ends, on a server that is out of recovery. */
@@ -50,10 +64,6 @@ extern XLogRecPtr pgraft_ha_end_of_records(void);
  * before the end of its backup was replayed.
  */
 extern XLogRecPtr pgraft_ha_needed_position(bool *backup_ended);
-
-/* The position that was noted last, maybe before a restart; Invalid = none. */
-extern XLogRecPtr pgraft_ha_noted_position(void);
-extern void pgraft_ha_forget_position(void);
 
 /* ---- seal.c ---- */
 /*
@@ -112,6 +122,12 @@ extern bool pgraft_ha_recognize_timeline(const PgraftHaDocument *document, TimeL
  * meanwhile.  False when the end is not known yet: then it is to be called again.
  */
 extern bool pgraft_ha_find_end(XLogRecPtr *lsn, TimeLineID *timeline);
+
+/* Makes the next search begin at the replayed position again. */
+extern void pgraft_ha_forget_end(void);
+
+/* Whether replay stands before a record that this server has confirmed and cannot read. */
+extern bool pgraft_ha_replay_meets_damage(void);
 
 /* ---- promote.c ---- */
 /* Asks for the promotion; true once this server is out of recovery. */

@@ -1,28 +1,15 @@
 /*-------------------------------------------------------------------------
  *
  * position.c
- *	  Notices that this server's data went back in time: somebody put an old
- *	  backup in its place.
+ *	  Compares this server's WAL with what it has confirmed, and with what its data files need.
  *
- * Called by "pgraft ha" alone.
+ * Called by "pgraft ha" alone.  src/hooks/position_note.c knows what was confirmed, and
+ * src/policy/own_wal.c decides what follows from a loss.
  *
- * Such a server would still report the epoch that it followed, and lacks commits
- * that it once confirmed; an election that counts on it could lose them.  So how
- * far its WAL went is noted from time to time where a restored data directory does
- * not bring it back, in the consensus directory.  A server whose WAL ends before
- * the note may not report and must be cloned, unless an operator makes it the
- * primary with what it has.
- *
- * The note is the end of a record that is on disk, and may be some seconds behind.
- * (The flushed position is not: it may lie within a record, and recovery ends
- * before that.)
- *
- * Format: the file "position", one line of text,
- *
- *		pgraft-position 1 lsn <hi>/<lo>
- *
- * written under another name, flushed and renamed.  pgraftctl removes it with the
- * data that it is about.
+ * A standby compares whenever it has found the end of its WAL.  But damage can come later, or lie in a
+ * part that the search has skipped.  Recovery then ends early without a word.  So a server compares
+ * once more when it has left recovery, before it accepts writes.  New WAL takes the place of the
+ * lost one from then on, and the note records that.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -35,6 +22,7 @@
 
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
+#include "access/xlogrecovery.h"
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
@@ -43,103 +31,95 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
-#include "internal.h"
+#include "executor_internal.h"
 
-#define POSITION_FILE "position"
-#define NOTE_MS 2000			/* between two notes of a server that works */
+static PgraftOwnWal own_wal(XLogRecPtr end);
 
-static XLogRecPtr read_note(void);
+static PgraftHaTurn *const here = &pgraft_ha_turn;
 
-static bool known = false;		/* was the file read? */
-static XLogRecPtr noted = InvalidXLogRecPtr;
-static raft_time noted_at = 0;
-static XLogRecPtr candidate = InvalidXLogRecPtr;	/* of a primary: not
-													 * flushed yet */
-static bool complained = false;
-
-static XLogRecPtr
-read_note(void)
+static PgraftOwnWal
+own_wal(XLogRecPtr end)
 {
-	char	   *path = pgraft_ha_path(POSITION_FILE);
-	FILE	   *file = fopen(path, "r");
-	unsigned int hi;
-	unsigned int lo;
-	XLogRecPtr	found = InvalidXLogRecPtr;
+	PgraftOwnWal wal;
 
-	if (file == NULL && errno != ENOENT)
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not open file \"%s\": %m", path)));
-	if (file != NULL)
-	{
-		if (fscanf(file, "pgraft-position 1 lsn %X/%X", &hi, &lo) == 2)
-			found = (XLogRecPtr) hi << 32 | lo;
-		else
-			ereport(LOG,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("file \"%s\" is damaged", path)));
-		fclose(file);
-	}
-	pfree(path);
-	return found;
+	wal.end = end;
+	wal.confirmed = pgraft_ha_noted_position();
+	wal.overwritten = pg_atomic_read_u32(&pgraft_ha_shared->noted_overwritten) != 0;
+	return wal;
 }
 
-XLogRecPtr
-pgraft_ha_noted_position(void)
+bool
+pgraft_ha_wal_counts(XLogRecPtr end)
 {
-	if (!known)
-		noted = read_note();
-	known = true;
-	return noted;
+	PgraftOwnWal wal = own_wal(end);
+	XLogRecPtr	lost = pgraft_policy_has_lost_wal(&wal) ? wal.confirmed : InvalidXLogRecPtr;
+
+	if (lost != InvalidXLogRecPtr && here->local.lost_lsn == InvalidXLogRecPtr)
+		ereport(LOG,
+				(errcode(ERRCODE_DATA_CORRUPTED),
+				 errmsg("the data of this server is older than the WAL that it has confirmed"),
+				 errdetail("It had WAL up to at least %X/%X, but its intact WAL ends %s.  WAL was damaged or deleted, or a backup was restored.",
+						   LSN_FORMAT_ARGS(lost),
+						   end != InvalidXLogRecPtr && end < lost ?
+						   psprintf("at %X/%X", LSN_FORMAT_ARGS(end)) : "earlier"),
+				 errhint("\"pgraftctl rejoin -D %s\" clones it from the primary.  If no member has newer data, \"SELECT pgraft_failover(%d, true)\" makes this server the primary with its present data.",
+						 pgraft_ha_data_argument(), pgraft_node_id)));
+	if (lost != here->local.lost_lsn)
+	{
+		here->local.lost_lsn = lost;
+		pgraft_ha_publish();
+	}
+	return pgraft_policy_wal_counts(&here->document, (uint32) pgraft_node_id, &wal);
+}
+
+/* A server that has started without recovery has replayed nothing. */
+void
+pgraft_ha_check_recovery_end(void)
+{
+	PgraftOwnWal wal = own_wal(GetXLogReplayRecPtr(NULL));
+
+	if (here->local.recovery_checked)
+		return;
+	if (wal.end != InvalidXLogRecPtr && pgraft_policy_has_lost_wal(&wal))
+	{
+		pgraft_ha_replace_position(wal.confirmed, true);
+		(void) pgraft_ha_wal_counts(wal.end);
+	}
+	here->local.recovery_checked = true;
+	pgraft_ha_publish();
+}
+
+/* The end of the WAL does not tell any more, because the server has written since. */
+bool
+pgraft_ha_recovery_counts(void)
+{
+	return !own_wal(InvalidXLogRecPtr).overwritten || pgraft_ha_wal_counts(InvalidXLogRecPtr);
 }
 
 void
-pgraft_ha_note_position(XLogRecPtr lsn, bool at_once)
+pgraft_ha_accept_loss(XLogRecPtr fork)
 {
-	MemoryContext context = CurrentMemoryContext;
-	char	   *path;
-	char	   *line;
-
-	if (lsn <= pgraft_ha_noted_position() ||
-		(!at_once && pgraft_monotonic_ms() - noted_at < NOTE_MS))
+	if (here->local.lost_lsn == InvalidXLogRecPtr)
 		return;
-	path = pgraft_ha_path(POSITION_FILE);
-	line = psprintf("pgraft-position 1 lsn %X/%X\n", LSN_FORMAT_ARGS(lsn));
-	noted_at = pgraft_monotonic_ms();
-	PG_TRY();
-	{
-		pgraft_ha_create_file(path, line);
-		noted = lsn;
-		complained = false;
-	}
-	PG_CATCH();
-	{
-		/* a full disk keeps no member out of an election */
-		MemoryContextSwitchTo(context);
-		if (!complained)
-			EmitErrorReport();
-		complained = true;
-		FlushErrorState();
-	}
-	PG_END_TRY();
-	pfree(line);
-	pfree(path);
+	pgraft_ha_replace_position(fork, false);
+	here->local.lost_lsn = InvalidXLogRecPtr;
+	pgraft_ha_publish();
 }
 
-/*
- * Notes the position of a server that is out of recovery: the end of a record, once that was
- * flushed.
- */
+/* The flushed position may lie within a record, so the end of a record waits until it is flushed. */
 void
 pgraft_ha_note_primary_position(void)
 {
-	if (candidate != InvalidXLogRecPtr && GetFlushRecPtr(NULL) >= candidate)
+	static XLogRecPtr candidate = InvalidXLogRecPtr;
+	XLogRecPtr	end = pgraft_ha_end_of_records();
+	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
+
+	if (flushed >= candidate)
 	{
-		pgraft_ha_note_position(candidate, false);
-		candidate = InvalidXLogRecPtr;
+		pgraft_ha_note_position(flushed >= end ? end : candidate);
+		candidate = end;
 	}
-	if (candidate == InvalidXLogRecPtr)
-		candidate = pgraft_ha_end_of_records();
+	pgraft_ha_flush_position(false);
 }
 
 /*
@@ -174,15 +154,4 @@ pgraft_ha_needed_position(bool *backup_ended)
 	*backup_ended = good && control->backupStartPoint == InvalidXLogRecPtr;
 	pfree(control);
 	return needed;
-}
-
-void
-pgraft_ha_forget_position(void)
-{
-	char	   *path = pgraft_ha_path(POSITION_FILE);
-
-	pgraft_ha_remove_file(path);
-	noted = InvalidXLogRecPtr;
-	known = true;
-	pfree(path);
 }

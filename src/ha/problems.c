@@ -88,6 +88,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	static raft_time told = 0;
 	static bool was_in_maintenance = false;
 	static bool was_stuck = false;
+	static XLogRecPtr had_lost = InvalidXLogRecPtr;
 	bool		stuck = pgraft_ha_commits_are_stuck();
 	const PgraftHaMember *me = pgraft_ha_find_member(unconstify(PgraftHaDocument *, document),
 													 (uint32) pgraft_node_id);
@@ -100,12 +101,17 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 		looked = told = 0;
 	was_in_maintenance = local->maintenance;
 
-	if (stuck != was_stuck)
+	if (stuck != was_stuck || local->lost_lsn != had_lost)
 		looked = told = 0;
 	was_stuck = stuck;
+	had_lost = local->lost_lsn;
 
-	/* while clients wait for a primary nothing else is looked at */
-	if (document->phase != PGRAFT_HA_STEADY || pgraft_monotonic_ms() - looked < LOOK_MS)
+	/*
+	 * while clients wait for a primary, only a reason for that is worth the
+	 * time
+	 */
+	if ((document->phase != PGRAFT_HA_STEADY && local->lost_lsn <= pgraft_told_value(me, PGRAFT_LOST_WAL)) ||
+		pgraft_monotonic_ms() - looked < LOOK_MS)
 		return;
 	looked = pgraft_monotonic_ms();
 	if (!RecoveryInProgress())
@@ -133,6 +139,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 	uint32		unreached = pg_atomic_read_u32(&pgraft_ha_shared->unreached);
 	uint64		twin = pg_atomic_read_u64(&pgraft_ha_shared->twin_heard);
 
+	if (pgraft_ha_turn.local.lost_lsn != InvalidXLogRecPtr)
+		pgraft_add_problem(text, PGRAFT_LOST_WAL, pgraft_ha_turn.local.lost_lsn);
 	if (stuck)
 		pgraft_add_problem(text, PGRAFT_COMMITS_WAIT, 1);
 	if (unreached != 0)

@@ -160,6 +160,7 @@ pgraft_ha_wal_is_removed(uint64 epoch)
 void
 pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port)
 {
+	pgraft_ha_forget_end();
 	set_upstream(promotion->epoch, host, port);
 	SpinLockAcquire(&pgraft_ha_shared->upstream_lock);
 	pgraft_ha_shared->open_timeline = promotion->timeline;

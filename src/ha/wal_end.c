@@ -12,10 +12,11 @@
  * replayed position to the end of the timeline, then on with the next timeline in
  * the history.  A record counts when all of it is there and its checksum is right.
  * Segments that are used again have other addresses in their pages and end the
- * search, and so does the beginning of a record whose rest never came.
+ * search, and so does the beginning of a record whose rest never came.  So does
+ * damage, which position.c tells from the end.
  *
- * Called by "pgraft ha" alone, while no walreceiver writes and the archive is
- * closed: nothing can be added meanwhile.
+ * Called by "pgraft ha" alone.  It searches while no walreceiver writes and the
+ * archive is closed: nothing can be added meanwhile.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -40,12 +41,14 @@
 #include "internal.h"
 
 /*
- * Streamed WAL was whole when it came.  If there is more than this, only its last part is
- * read.
+ * If more than this was streamed and not replayed, only its last part is read.  Damage before
+ * that part matters only if this member is chosen, and then its recovery ends early (position.c).
  */
 #define SKIP_BYTES (64 * 1024 * 1024)
 #define LAST_PART (4 * 1024 * 1024)
 #define TURN_MS 50				/* for one call */
+#define STILL_MS 1000			/* without replay, before the next record is
+								 * read */
 #define RECORDS_BETWEEN_LOOKS 256
 
 static List *timelines_from(TimeLineID timeline);
@@ -84,7 +87,46 @@ pgraft_ha_find_end(XLogRecPtr *lsn, TimeLineID *timeline)
 	list_free_deep(timelines);
 	*lsn = reached;
 	*timeline = reached_timeline;
-	return true;
+
+	/* a restartpoint may have removed the segment in which the search was */
+	return GetXLogReplayRecPtr(NULL) <= reached;
+}
+
+void
+pgraft_ha_forget_end(void)
+{
+	reached = InvalidXLogRecPtr;
+	reached_timeline = 0;
+}
+
+/* A walreceiver may run: it changes nothing before the noted position. */
+bool
+pgraft_ha_replay_meets_damage(void)
+{
+	static XLogRecPtr seen = InvalidXLogRecPtr;
+	static raft_time since = 0;
+	TimeLineID	timeline;
+	XLogRecPtr	replayed = GetXLogReplayRecPtr(&timeline);
+	bool		readable = false;
+	ListCell   *cell;
+
+	if (replayed != seen || replayed >= pgraft_ha_noted_position())
+		since = pgraft_monotonic_ms();
+	seen = replayed;
+	if (pgraft_monotonic_ms() - since < STILL_MS)
+		return false;
+	since = pgraft_monotonic_ms();
+	foreach(cell, timelines_from(timeline))
+	{
+		XLogReaderRoutine routine;
+		XLogReaderState *reader = pgraft_ha_open_wal(&routine, &((TimeLineHistoryEntry *) lfirst(cell))->tli);
+		char	   *error;
+
+		XLogBeginRead(reader, pgraft_ha_record_after(replayed));
+		readable = readable || XLogReadRecord(reader, &error) != NULL;
+		XLogReaderFree(reader);
+	}
+	return !readable;
 }
 
 /*

@@ -430,6 +430,14 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Replace the file on that member, and run \"SELECT pg_reload_conf()\" there.  Standbys and "
 		"clients that verify certificates refuse an expired one.",
 	},
+	{.code = "lost_wal", .check = "replay", .severity = PGRAFT_CRITICAL,
+		.unit = PGRAFT_UNIT_NONE,
+		.detail = "has less WAL than it has confirmed, and does not count for a failover: its WAL was "
+		"damaged or deleted, or a backup replaced its data",
+		.hint = "Check the disk of that member.  While there is a primary, \"pgraftctl rejoin\" there clones it "
+		"again.  Otherwise start the members that are away.  If they are lost, \"pgraftctl failover $M "
+		"--allow-data-loss\" continues with what that member has, and shows whether another one has more.",
+	},
 	{.code = "paused", .check = "replay", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.detail = "has paused replay",

@@ -462,6 +462,8 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	if (length > 0)
 		pg_atomic_write_u64(&pgraft_ha_shared->primary_heard, pgraft_monotonic_ms());
 
+	pgraft_ha_note_received(*buffer, length);
+
 	/* WAL, and no keepalive */
 	if (length > 0 && (*buffer)[0] == 'w' &&
 		pg_atomic_read_u32(&pgraft_ha_shared->removed_times) != 0)
@@ -519,8 +521,10 @@ says_removed(const char *message, uint64 segment)
 static void
 send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 {
+	bool		is_status = pgraft_am_walreceiver() && nbytes == STATUS_BYTES && buffer[0] == 'r';
+
 	check_open();
-	if (pgraft_am_walreceiver() && nbytes == STATUS_BYTES && buffer[0] == 'r')
+	if (is_status)
 	{
 		memcpy(question, buffer, STATUS_BYTES);
 		question[STATUS_BYTES - 1] = 1;
@@ -528,4 +532,6 @@ send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 			buffer = question;
 	}
 	(original->walrcv_send) (connection, buffer, nbytes);
+	if (is_status && pgraft_ha_shared != NULL)
+		pgraft_ha_note_confirmed(buffer);
 }

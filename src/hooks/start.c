@@ -84,6 +84,7 @@ pgraft_ha_force_standby(void)
 {
 	bool		as_standby;
 
+	pgraft_ha_load_position();
 	enter_standby_mode();
 	as_standby = access(STANDBY_SIGNAL, F_OK) == 0;
 	pgraft_ha_keep_unlogged(as_standby);

@@ -100,20 +100,6 @@ pgraft_read_own_limits(PgraftHaLimitsCommand *own)
  * ----------------------------------------------------------------
  */
 
-uint64
-pgraft_told_value(const PgraftHaMember *member, const char *word)
-{
-	size_t		length = strlen(word);
-	const char *at;
-
-	if (member == NULL)
-		return 0;
-	for (at = member->problems; (at = strstr(at, word)) != NULL; at += length)
-		if ((at == member->problems || at[-1] == ' ') && at[length] == '=')
-			return strtoull(at + length + 1, NULL, 10);
-	return 0;
-}
-
 char *
 pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *member)
 {

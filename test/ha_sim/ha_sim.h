@@ -45,6 +45,7 @@ typedef enum Fault
 	FAULT_RECEIVER,				/* the walreceiver hangs */
 	FAULT_SLOW,					/* each flush takes SLOW_FLUSH_MS */
 	FAULT_CUT,					/* its replication connections are refused */
+	FAULT_DAMAGE,				/* its WAL is readable only up to `intact` */
 	N_FAULTS
 } Fault;
 
@@ -67,6 +68,7 @@ typedef enum Statistic
 	STAT_REPLACED_CHANGES,
 	STAT_LATE_TICKS,
 	STAT_PULSES,
+	STAT_DAMAGES,
 	N_STATISTICS
 } Statistic;
 
@@ -161,6 +163,8 @@ typedef struct Server
 	unsigned int mute_to;
 	uint64		wal_epoch;
 	uint64		lsn;			/* end of its durable WAL */
+	uint64		intact;			/* see FAULT_DAMAGE */
+	bool		overwritten;	/* it was promoted with that damage */
 	raft_time	stuck_for;		/* it confirms nothing to a working primary */
 	Log			log;
 	Log			durable;		/* while a batch is unflushed */
@@ -197,6 +201,7 @@ typedef struct World
 	raft_time	failover_timeout;
 	raft_time	stall_timeout;
 	Plan		plan;
+	bool		damages;		/* members lose WAL during failovers */
 	Server		servers[MAX_SERVERS];
 	PgraftHaDocument first_document;
 	uint32		n_commands;

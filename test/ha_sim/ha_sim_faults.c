@@ -14,7 +14,7 @@
 
 static const char *const fault_names[N_FAULTS] = {
 	"crash", "pause", "paused worker", "cut link", "hung disk", "hung WAL disk", "full disk",
-	"hung postmaster", "blocked port", "hung walreceiver", "slow disk", "refused connection"
+	"hung postmaster", "blocked port", "hung walreceiver", "slow disk", "refused connection", "damaged WAL"
 };
 
 void
@@ -177,12 +177,33 @@ interrupt_failover(World *world, uint32 chosen)
 	world->next_fault = world->now + 20000;
 }
 
+/* The damage ends when somebody puts the files back.  It hits the member that matters most. */
+static void
+damage_wal(World *world)
+{
+	Server	   *victim = &world->servers[0];
+
+	for (int i = 0; i < world->n_data; i++)
+		if (world->document.primary != 0 ? world->servers[i].id == world->document.primary :
+			runs(world, &world->servers[i]) && world->servers[i].lsn > victim->lsn)
+			victim = &world->servers[i];
+	if (suffers(world, victim, FAULT_DAMAGE) || victim->memory.input.server.promoted_epoch != 0)
+		return;
+	victim->intact = victim->lsn - draw(world, 1, Min(victim->lsn - 1, 5000));
+	victim->overwritten = false;
+	begin_fault(world, victim, FAULT_DAMAGE, draw(world, 1000, 15000));
+	statistics[STAT_DAMAGES]++;
+}
+
 /* Called when the first server has applied the command. */
 void
 aim_at_command(World *world, const PgraftHaCommand *command)
 {
 	const PgraftHaDocument *document = &world->document;
 
+	if (world->damages && document->phase != PGRAFT_HA_STEADY && world->now >= WARM_MS &&
+		world->now < HEAL_MS && draw(world, 0, 5) == 0)
+		damage_wal(world);
 	if (world->plan != PLAN_AIMED || world->now < Max(WARM_MS, world->next_aim) || world->now >= HEAL_MS ||
 		draw(world, 0, 3) != 0)
 		return;
@@ -198,7 +219,7 @@ static void
 begin_any_fault(World *world)
 {
 	Server	   *server = draw_server(world);
-	Fault		fault = (Fault) draw(world, 0, N_FAULTS - 1);
+	Fault		fault = (Fault) draw(world, 0, FAULT_CUT);
 
 	if (world->plan == PLAN_AIMED && draw(world, 0, 3) != 0)
 		fault = draw(world, 0, 3) == 0 ? FAULT_CRASH : (Fault) draw(world, FAULT_RECEIVER, FAULT_CUT);

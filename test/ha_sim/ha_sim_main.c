@@ -17,7 +17,7 @@ unsigned long statistics[N_STATISTICS];
 
 static const char *const statistic_names[N_STATISTICS] = {
 	"commits", "failovers", "resignations", "losses", "disturbances", "changes", "replaced_changes",
-	"late_ticks", "pulses"
+	"late_ticks", "pulses", "damages"
 };
 static unsigned long passed = 0;
 
@@ -72,6 +72,7 @@ run_seed(unsigned long seed)
 	memset(&world, 0, sizeof(world));
 	world.random_state = seed * UINT64CONST(0x9e3779b97f4a7c15);
 	world.plan = (Plan) (seed % (PLAN_LOSS + 1));
+	world.damages = world.plan <= PLAN_AIMED && seed % 3 == 0;
 	draw_cluster(&world);
 	form_cluster(&world);
 	for (world.now = TICK_MS; world.now < RUN_MS && world.violation == NULL; world.now += TICK_MS)

@@ -24,7 +24,8 @@ bool
 can_receive(const World *world, const Server *primary, const Server *standby)
 {
 	return can_write(world, standby) && !suffers(world, standby, FAULT_RECEIVER) &&
-		!suffers(world, standby, FAULT_CUT) && !suffers(world, primary, FAULT_PORT) &&
+		!suffers(world, standby, FAULT_CUT) && !suffers(world, standby, FAULT_DAMAGE) &&
+		!suffers(world, primary, FAULT_PORT) &&
 		link_is_open(world, primary, standby) && link_is_open(world, standby, primary);
 }
 
@@ -108,6 +109,28 @@ wal_end(const Server *server)
 	return wal;
 }
 
+/* After a promotion, new WAL covers the place of the damage. */
+static PgraftOwnWal
+own_wal(const World *world, const Server *server)
+{
+	PgraftOwnWal wal = {server->lsn, server->lsn, false};
+
+	if (suffers(world, server, FAULT_DAMAGE))
+	{
+		wal.overwritten = server->overwritten;
+		wal.end = wal.overwritten ? server->lsn : server->intact;
+	}
+	return wal;
+}
+
+static bool
+wal_counts(const World *world, const Server *server)
+{
+	PgraftOwnWal wal = own_wal(world, server);
+
+	return pgraft_policy_wal_counts(&server->memory.document, server->id, &wal);
+}
+
 static void
 promote(World *world, Server *server)
 {
@@ -116,6 +139,13 @@ promote(World *world, Server *server)
 
 	if (epoch >= MAX_EPOCHS)
 		abort();
+	if (suffers(world, server, FAULT_DAMAGE))
+	{
+		server->overwritten = true;
+		if (!wal_counts(world, server))
+			return;
+		server->lsn = server->intact;
+	}
 	check_promotion(world, server);
 	world->forks[epoch].base_epoch = server->wal_epoch;
 	world->forks[epoch].lsn = memory->fork_lsn = server->lsn;
@@ -209,14 +239,23 @@ step_as_standby(World *world, Server *server)
 	{
 		command = make_command(world, server, PGRAFT_HA_REPORT);
 		command.as.report.wal = wal_end(server);
-		propose(world, server, &command);
+		command.as.report.wal.lsn = own_wal(world, server).end;
+		if (wal_counts(world, server))
+			propose(world, server, &command);
 	}
 	else if (document->primary != server->id)
 		return;
+	else if (!wal_counts(world, server) && (document->phase == PGRAFT_HA_STEADY || server->overwritten))
+	{
+		command = make_command(world, server, PGRAFT_HA_BEGIN_EPOCH);
+		command.as.begin_epoch.cause = PGRAFT_HA_CAUSE_RESTARTED;
+		propose(world, server, &command);
+	}
 	else if (document->phase == PGRAFT_HA_STEADY)
 	{
 		command = make_command(world, server, PGRAFT_HA_DEMOTED);
 		command.as.demoted.wal = wal_end(server);
+		command.as.demoted.wal.lsn = own_wal(world, server).end;
 		propose(world, server, &command);
 	}
 	else if (server->wal_epoch < document->epoch && can_write(world, server) &&

@@ -1,0 +1,171 @@
+/*-------------------------------------------------------------------------
+ *
+ * position_note.c
+ *	  Notes how far the WAL on this server's disk has reached.
+ *
+ * Damaged or deleted WAL looks like the end of the WAL, and so does an old backup.  Only a note
+ * outside the data directory can tell the difference (src/ha/position.c compares the two).
+ *
+ * The note is always the end of a whole record that was flushed, so an intact server never has
+ * less.  It is in shared memory and in a file.  The walreceiver raises it after each confirmation,
+ * and a walsender after it has released commits.  Both overwrite the file without a flush, which
+ * is enough for any crash of processes.  "pgraft ha" flushes the file each second.
+ *
+ * Format: the file "position" in the consensus directory, one line of fixed length,
+ *
+ *		pgraft-position 1 lsn <hi>/<lo> overwritten <0 or 1>
+ *
+ * Older releases neither write nor read the last two words.  pgraftctl removes the file with the
+ * data that it is about.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/position_note.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "common/file_perm.h"
+#include "storage/fd.h"
+
+#include "pgraft/hooks.h"
+#include "pgraft/shmem.h"
+
+#define POSITION_FILE "position"
+#define FLUSH_MS 1000
+
+static bool write_note(void);
+static void close_note(void);
+
+static int	note_file = -1;
+
+/* An empty file was created just before a power loss. */
+void
+pgraft_ha_load_position(void)
+{
+	char	   *path = pgraft_ha_path(POSITION_FILE);
+	FILE	   *file = fopen(path, "r");
+	unsigned int hi = 0;
+	unsigned int lo = 0;
+	unsigned int overwritten = 0;
+
+	if (file == NULL && errno != ENOENT)
+		ereport(LOG,
+				(errcode_for_file_access(),
+				 errmsg("could not open file \"%s\": %m", path)));
+	if (file != NULL)
+	{
+		int			found = fscanf(file, "pgraft-position 1 lsn %X/%X overwritten %u", &hi, &lo, &overwritten);
+
+		if (found != EOF && found < 2)
+		{
+			hi = 0;
+			ereport(LOG,
+					(errcode(ERRCODE_DATA_CORRUPTED),
+					 errmsg("file \"%s\" is damaged", path)));
+		}
+		fclose(file);
+	}
+	pg_atomic_init_u64(&pgraft_ha_shared->noted_lsn, (XLogRecPtr) hi << 32 | lo);
+	pg_atomic_init_u32(&pgraft_ha_shared->noted_overwritten, overwritten != 0);
+	pfree(path);
+}
+
+XLogRecPtr
+pgraft_ha_noted_position(void)
+{
+	return pg_atomic_read_u64(&pgraft_ha_shared->noted_lsn);
+}
+
+/* A write that fails is repeated and reported by the next flush. */
+void
+pgraft_ha_note_position(XLogRecPtr lsn)
+{
+	uint64		noted = pgraft_ha_noted_position();
+
+	while (noted < lsn)
+		if (pg_atomic_compare_exchange_u64(&pgraft_ha_shared->noted_lsn, &noted, lsn))
+		{
+			(void) write_note();
+			return;
+		}
+}
+
+void
+pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten)
+{
+	pg_atomic_write_u64(&pgraft_ha_shared->noted_lsn, lsn);
+	pg_atomic_write_u32(&pgraft_ha_shared->noted_overwritten, overwritten);
+	pgraft_ha_flush_position(true);
+}
+
+/* Flushes whatever "fsync" is set to.  A full disk keeps no member out of an election. */
+void
+pgraft_ha_flush_position(bool at_once)
+{
+	static XLogRecPtr flushed = InvalidXLogRecPtr;
+	static raft_time tried_at = 0;
+	static bool failed = false;
+	XLogRecPtr	noted = pgraft_ha_noted_position();
+	bool		good;
+
+	if (!at_once && (noted == flushed || pgraft_monotonic_ms() - tried_at < FLUSH_MS))
+		return;
+	tried_at = pgraft_monotonic_ms();
+	good = write_note() && fdatasync(note_file) == 0;
+	if (!good && !failed)
+		ereport(LOG,
+				(errcode_for_file_access(),
+				 errmsg("could not write file \"%s\": %m", pgraft_ha_path(POSITION_FILE))));
+	failed = !good;
+
+	/* the consensus directory may be replaced while the server runs */
+	close_note();
+	if (good && flushed == InvalidXLogRecPtr)
+		(void) fsync_fname_ext(pgraft_ha_path("."), true, false, LOG);
+	if (good)
+		flushed = noted;
+}
+
+/* Several processes may write at once.  The last one sees that its line is outdated. */
+static bool
+write_note(void)
+{
+	XLogRecPtr	lsn;
+
+	if (note_file < 0)
+	{
+		char	   *path = pgraft_ha_path(POSITION_FILE);
+
+		note_file = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
+		pfree(path);
+	}
+	if (note_file < 0)
+		return false;
+	do
+	{
+		char		line[64];
+		int			length;
+
+		lsn = pgraft_ha_noted_position();
+		length = snprintf(line, sizeof(line), "pgraft-position 1 lsn %08X/%08X overwritten %u\n",
+						  LSN_FORMAT_ARGS(lsn), pg_atomic_read_u32(&pgraft_ha_shared->noted_overwritten));
+		errno = ENOSPC;			/* for a short write */
+		if (pwrite(note_file, line, (size_t) length, 0) != length)
+			return false;
+	} while (lsn != pgraft_ha_noted_position());
+	return true;
+}
+
+static void
+close_note(void)
+{
+	if (note_file >= 0)
+		close(note_file);
+	note_file = -1;
+}

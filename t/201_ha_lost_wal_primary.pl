@@ -1,0 +1,77 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A server has lost WAL that it needs as the primary: it returns from a crash without its last
+# commit, or its WAL is damaged after it was chosen.  It does not become the primary, unless an
+# operator accepts the loss.  The history then records it.
+# Takes 20 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftLostWal;
+use Test::More;
+
+my $cluster = PgraftLostWal->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->form;
+
+old_primary_returns();
+damaged_after_choice();
+done_testing();
+
+# With "pgraft ha" stopped, only the walsender can have noted the commit.
+sub old_primary_returns
+{
+	my ($old, $complete, $behind) = $cluster->roles;
+
+	$cluster->let_primary_lead;
+	$cluster->kill_all($behind);
+	kill('STOP', $cluster->worker_pid($old, 'pgraft ha'));
+	my $place = $cluster->commit_row('returns');
+	$cluster->wait_replayed($complete);
+	$cluster->kill_all($_) for $complete, $old;
+	$cluster->damage($old, $place, 'garbage');
+	$cluster->start_node($_) for $old, $behind;
+	$cluster->cluster_waits($old, $behind, 'an old primary');
+
+	$cluster->start_node($complete);
+	is($cluster->wait_primary, $complete, 'the member with all commits is promoted');
+	is($cluster->has_row($complete, 'returns'), 1, 'it has the commit');
+	is($cluster->follows_or_rewound($old), 'reclone', 'the old primary is cloned');
+	$cluster->settle('after the clone');
+	return;
+}
+
+sub damaged_after_choice
+{
+	my ($old, $chosen, $behind) = $cluster->roles;
+
+	$cluster->let_primary_lead;
+	$cluster->pause_replay($chosen);
+	$cluster->pause_at($chosen, 'promote');
+	$cluster->kill_all($behind);
+	my $place = $cluster->commit_row('chosen');
+	$cluster->kill_all($old);
+	$cluster->start_node($behind);
+	$cluster->wait_paused('promote', $chosen);
+	$cluster->damage($chosen, $place, 'garbage');
+	$cluster->pause_at($chosen);
+	$cluster->cluster_waits($chosen, $behind, 'a promotion that ends early');
+
+	like($cluster->query($behind, "SELECT hint FROM pgraft_health WHERE code = 'lost_wal'"),
+		qr/"pgraftctl failover $chosen --allow-data-loss"/, 'health names the way out');
+	is($cluster->query($behind, "SELECT pgraft_failover($chosen, true)"), $chosen, 'an operator accepts the loss');
+	is($cluster->has_row($cluster->wait_primary, 'chosen'), 0, 'the commit is gone');
+	is($cluster->query($chosen, 'SELECT possible_loss IS NOT NULL FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
+		't', 'the history records possible loss');
+
+	$cluster->wait_streaming($behind);
+	$cluster->wait_synchronous(2);
+	$cluster->wait_promoted($chosen);
+	$cluster->query($chosen, "INSERT INTO writes VALUES ('afterwards', 1)");
+	$cluster->kill_all($chosen);
+	$cluster->start_node($chosen);
+	is($cluster->has_row($cluster->wait_primary, 'afterwards'), 1, 'the next failover needs no operator');
+	$cluster->wait_synchronous(2);
+	is($cluster->query($chosen, "SELECT count(*) FROM pgraft_health WHERE code = 'lost_wal'"), 0, 'the member counts again');
+	return;
+}
