@@ -134,6 +134,8 @@ SQL
 
 # What the servers do themselves; other processes have to be there for it.
 push @parts,
+  [ 'sequences', 'clients draw numbers in transactions that write nothing, and none gets one twice' ],
+  [ 'consumer', 'a logical replication client streams the changes, and sees no row that is lost' ],
   [ 'archiving', 'the archive has every segment, whoever was primary' ],
   [ 'subscription', 'the cluster subscribes to a server outside, and lacks none of its rows' ];
 
@@ -151,6 +153,7 @@ INSERT INTO counters SELECT i FROM generate_series(1, 2000) i;
 CREATE TABLE copied (text text);
 ALTER TABLE copied ALTER text SET STORAGE EXTERNAL;
 CREATE TABLE made (id int);
+CREATE SEQUENCE numbers;
 CREATE UNLOGGED TABLE passing (id int, text text)
 SQL
 
@@ -170,6 +173,29 @@ sub start
 	}
 	start_reports($lab) if grep { $_ eq 'reports' } @names;
 	start_feed($lab) if grep { $_ eq 'subscription' } @names;
+	start_observer($lab, 'numbers', '', '--pause', 25) if grep { $_ eq 'sequences' } @names;
+	start_consumer($lab) if grep { $_ eq 'consumer' } @names;
+	return;
+}
+
+# The consumer and its writer still reach a primary that is cut off from the network.
+sub start_consumer
+{
+	my ($lab) = @_;
+
+	start_one($lab, 'set', 'producer', "INSERT INTO writes VALUES ('\@', 1)\n", servers($lab, 'read-write', $lab->ids), '--pause', 25);
+	start_observer($lab, 'changes', 'replication=database', '--answer-timeout', ANSWER_MS);
+	return;
+}
+
+# A client in that mode of torture_client, which PgraftVerdict judges.
+sub start_observer
+{
+	my ($lab, $mode, $login, @options) = @_;
+	my $servers = [ map { [ $_, $lab->connection($_) . " target_session_attrs=read-write $login" ] } $lab->ids ];
+	my $client = start_client($lab, $mode, $mode, $servers, '--mode', $mode, @options);
+
+	$lab->wait_until("the client for $mode gets some", sub { $client->acknowledged > 0 });
 	return;
 }
 
@@ -225,23 +251,29 @@ sub servers
 sub start_one
 {
 	my ($lab, $kind, $name, $acts, $servers, @options) = @_;
-	my $prefix = "s$lab->{segment}.$name";
 	my $file = "$lab->{directory}/$name.acts";
 
 	open(my $out, '>', $file) or die "could not write \"$file\": $!\n";
 	print $out $acts;
 	close($out);
+	return start_client($lab, $kind, $name, $servers, '--mode', 'acts', '--acts', $file, '--seed', int(rand(1_000_000)), @options);
+}
+
+sub start_client
+{
+	my ($lab, $kind, $name, $servers, @options) = @_;
+	my $prefix = "s$lab->{segment}.$name";
 	my $client = PgraftWriter->new(
 		program => "$lab->{programs}/torture/torture_client",
 		file => "$lab->{directory}/$prefix",
 		prefix => $prefix,
-		options => [ '--mode', 'acts', '--acts', $file, '--seed', int(rand(1_000_000)), '--connect-timeout', 500, @options ],
+		options => [ '--connect-timeout', 500, @options ],
 		servers => [ map { [ $_->[0], "$_->[1] application_name=$prefix" ] } @$servers ]);
 
 	$client->{kind} = $kind;
 	push @{ $lab->{clients} }, $client;
 	push @{ $lab->{writers} }, $client;
-	return;
+	return $client;
 }
 
 # ----------------------------------------------------------------

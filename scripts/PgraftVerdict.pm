@@ -44,7 +44,7 @@ sub judge_clients
 {
 	my ($lab, $primary) = @_;
 	my @rows = rows($lab, $primary);
-	my @figures = (scalar(@rows) . ' rows', two_phase($lab, $primary));
+	my @figures = (scalar(@rows) . ' rows', two_phase($lab, $primary), numbers($lab, $primary), changes($lab, $primary));
 	my @operations = operations($lab);
 	my @answers = with_epochs(@rows, grep { defined $_->{end} } @operations);
 
@@ -169,6 +169,39 @@ sub one_primary_at_a_time
 	}
 	complain('two servers acknowledged at a time', @wrong);
 	return;
+}
+
+# ----------------------------------------------------------------
+# Sequences and logical decoding
+# ----------------------------------------------------------------
+
+# The client draws one number after the other, so each is greater than the one before.
+sub numbers
+{
+	my ($lab, $id) = @_;
+	my @drawn = record($lab, 'numbers') or return;
+	my @wrong;
+
+	for my $entry (@drawn)
+	{
+		push @wrong, text($entry, ", after $lab->{last_number}") if $entry->{name} <= ($lab->{last_number} // 0);
+		$lab->{last_number} = max($entry->{name}, $lab->{last_number} // 0);
+	}
+	complain('a sequence went back behind committed numbers', @wrong);
+	complain("server $id would give out committed numbers again", $lab->{last_number})
+	  if $lab->query($id, 'SELECT last_value FROM numbers') < $lab->{last_number};
+	return scalar(@drawn) . ' numbers';
+}
+
+# Each row that the logical consumer saw is there, whatever its writer was told.
+sub changes
+{
+	my ($lab, $id) = @_;
+	my @seen = record($lab, 'changes') or return;
+	my %found = map { $_ => 1 } split /\n/, $lab->query($id, 'SELECT name FROM writes');
+
+	complain("server $id lacks rows that the logical consumer got", map { text($_) } grep { !$found{ $_->{name} } } @seen);
+	return scalar(@seen) . ' decoded rows';
 }
 
 # ----------------------------------------------------------------

@@ -29,6 +29,7 @@ CREATE EXTENSION amcheck;
 CREATE VIEW pgraft_history AS SELECT 1 AS epoch;
 CREATE TABLE writes (name text PRIMARY KEY, value bigint, epoch bigint);
 CREATE TABLE pairs (name text, part int, PRIMARY KEY (name, part));
+CREATE SEQUENCE numbers;
 CREATE TABLE registers (key text PRIMARY KEY, value text)
 SQL
 
@@ -46,6 +47,20 @@ bad('the old primary acknowledges after the new one', qr/two servers acknowledge
 	"INSERT INTO writes VALUES ('s1.a-0', 0, 2), ('s1.a-1', 1, 1)", set => $two_epochs);
 bad('two servers are primary of one epoch', qr/two servers acknowledged at a time.*whose primary was server 1/,
 	"INSERT INTO writes VALUES ('s1.a-0', 0, 1), ('s1.a-1', 1, 1)", set => $two_epochs);
+
+# ----------------------------------------------------------------
+# Sequences and logical decoding
+# ----------------------------------------------------------------
+
+my $drawn = "ack number 34 0 10ms 20ms 0 00000\nack number 68 0 30ms 40ms 0 00000\n";
+good('numbers grow across a failover', "SELECT setval('numbers', 100)", numbers => "${drawn}ack number 100 0 50ms 60ms 1 00000\n");
+bad('the next primary repeats a number', qr/went back behind committed numbers: 1, .*68 .* server 2, after 68/, "SELECT setval('numbers', 100)",
+	numbers => "${drawn}ack number 68 0 50ms 60ms 1 00000\n");
+bad('it would repeat one', qr/would give out committed numbers again: 1, for example 68/, "SELECT setval('numbers', 67)", numbers => $drawn);
+
+my $decoded = "ack change s1.a-0 0 10ms 10ms 0 00000\n";
+good('the consumer got a row that is there', "INSERT INTO writes VALUES ('s1.a-0', 0, 1)", changes => $decoded);
+bad('it got a row that is lost', qr/lacks rows that the logical consumer got: 1, .*s1.a-0/, '', changes => $decoded);
 
 # ----------------------------------------------------------------
 # Two-phase commit

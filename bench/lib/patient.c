@@ -174,6 +174,10 @@ patient_result(PGconn *connection, long deadline, bool commits_at_end)
 				return result;
 			}
 
+			/* nothing follows until the stream has ended */
+			if (result == NULL && PQresultStatus(next) == PGRES_COPY_BOTH)
+				return next;
+
 			/*
 			 * The first is the answer, unless the commit failed after it;
 			 * what follows an error adds nothing.

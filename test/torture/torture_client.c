@@ -3,7 +3,8 @@
  * torture_client.c
  *	  Clients of the torture test that do more than insert rows.
  *
- *		torture_client --mode registers|two-phase|acts --output FILE --prefix NAME
+ *		torture_client --mode registers|two-phase|numbers|changes|acts
+ *					   --output FILE --prefix NAME
  *					   [--seed N] [--keys N] [--key-prefix TEXT] [--read-only] [--acts FILE]
  *					   [--pause MS] [--connect-timeout MS] [--answer-timeout MS]
  *					   CONNINFO...
@@ -29,6 +30,13 @@
  * outcome was carried out.  The file is a record as of bench/writer.c, of the
  * kinds prepare, commit and rollback.
  *
+ * numbers: draws from the sequence "numbers".  A transaction that rolls back writes the
+ * sequence's WAL record, and the next one commits a number.  The file is a record of the kind
+ * "number", whose names are the numbers.
+ *
+ * changes: streams from a temporary logical slot.  The file is a record of the kind "change",
+ * with the name of each row that it saw inserted into the table "writes".
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -39,6 +47,7 @@
 #include "postgres_fe.h"
 
 #include <getopt.h>
+#include <poll.h>
 #include <signal.h>
 
 #include "patient.h"
@@ -55,10 +64,21 @@ typedef enum Mode
 {
 	MODE_REGISTERS,
 	MODE_TWO_PHASE,
+	MODE_NUMBERS,
+	MODE_CHANGES,
 	MODE_ACTS
 } Mode;
 
 #define MAX_STATEMENTS 100
+#define INSERTED "table public.writes: INSERT: name[text]:'"
+
+/* Messages of the replication protocol: their sizes, and where the positions begin. */
+#define DATA_HEADER 25
+#define KEEPALIVE_SIZE 18
+#define KEEPALIVE_END 1
+#define STATUS_SIZE 34
+#define STATUS_WRITE 1
+#define STATUS_FLUSH 9
 
 typedef struct Client
 {
@@ -89,6 +109,7 @@ typedef struct Client
 static volatile sig_atomic_t stop_requested = 0;
 
 static void parse_options(int argc, char **argv, Client *client);
+static Mode find_mode(const char *name);
 static void usage(void);
 static void read_acts(Client *client, const char *file);
 static bool have_connection(Client *client);
@@ -100,6 +121,9 @@ static bool read_register(Client *client, const char *key, char *value, size_t s
 static void compare_and_set(Client *client, const char *key, const char *expected);
 static const char *epoch_of(const PGresult *result, int column);
 static void two_phases(Client *client);
+static void draw_number(Client *client);
+static void consume(Client *client);
+static bool take_message(Client *client, const char *message, int length);
 static void act(Client *client);
 static void record_phase(Client *client, const char *kind, long start, Outcome outcome);
 
@@ -136,6 +160,10 @@ main(int argc, char **argv)
 			use_register(&client);
 		else if (client.mode == MODE_TWO_PHASE)
 			two_phases(&client);
+		else if (client.mode == MODE_NUMBERS)
+			draw_number(&client);
+		else if (client.mode == MODE_CHANGES)
+			consume(&client);
 		else
 			act(&client);
 		if (client.pause_ms > 0)
@@ -200,9 +228,8 @@ parse_options(int argc, char **argv, Client *client)
 		else
 			usage();
 	}
-	client->mode = strcmp(mode, "registers") == 0 ? MODE_REGISTERS :
-		strcmp(mode, "two-phase") == 0 ? MODE_TWO_PHASE : MODE_ACTS;
-	if (client->mode == MODE_ACTS && (strcmp(mode, "acts") != 0 || client->n_statements == 0))
+	client->mode = find_mode(mode);
+	if (client->mode == MODE_ACTS && client->n_statements == 0)
 		usage();
 	client->servers = argv + optind;
 	client->n_servers = argc - optind;
@@ -217,11 +244,24 @@ parse_options(int argc, char **argv, Client *client)
 	setvbuf(client->output, NULL, _IOLBF, 0);
 }
 
+static Mode
+find_mode(const char *name)
+{
+	static const char *const names[] = {"registers", "two-phase", "numbers", "changes", "acts"};
+	size_t		i;
+
+	for (i = 0; i < lengthof(names); i++)
+		if (strcmp(name, names[i]) == 0)
+			return (Mode) i;
+	usage();
+	return MODE_ACTS;
+}
+
 static void
 usage(void)
 {
-	fprintf(stderr, "usage: torture_client --mode registers|two-phase|acts --output FILE --prefix NAME"
-			" [--seed N] [--keys N] [--key-prefix TEXT] [--read-only] [--acts FILE] [--pause MS]"
+	fprintf(stderr, "usage: torture_client --mode registers|two-phase|numbers|changes|acts --output FILE"
+			" --prefix NAME [--seed N] [--keys N] [--key-prefix TEXT] [--read-only] [--acts FILE] [--pause MS]"
 			" [--connect-timeout MS] [--answer-timeout MS] CONNINFO...\n");
 	exit(2);
 }
@@ -410,6 +450,80 @@ two_phases(Client *client)
 	record_phase(client, client->rolls_back ? "rollback" : "commit", start, outcome);
 	if (outcome == OUTCOME_ACK || strcmp(client->state, "42704") == 0)
 		client->pending[0] = '\0';
+}
+
+/* ----------------------------------------------------------------
+ * Sequences and logical decoding
+ * ----------------------------------------------------------------
+ */
+
+/* One WAL record covers 32 numbers.  So a number has a new record after 33 others. */
+static void
+draw_number(Client *client)
+{
+	PGresult   *result;
+	long		start;
+
+	if (run(client, "BEGIN; SELECT count(nextval('numbers')) FROM generate_series(1, 33); ROLLBACK",
+			0, NULL, &result) != OUTCOME_ACK)
+		return;
+	PQclear(result);
+	start = patient_now_us();
+	if (run(client, "SELECT nextval('numbers')", 0, NULL, &result) != OUTCOME_ACK)
+		return;
+	strlcpy(client->pending, PQgetvalue(result, 0, 0), sizeof(client->pending));
+	PQclear(result);
+	record_phase(client, "number", start, OUTCOME_ACK);
+}
+
+/* Returns when the server is silent or the stream ends. */
+static void
+consume(Client *client)
+{
+	PGconn	   *connection = client->connection;
+	struct pollfd input = {PQsocket(connection), POLLIN, 0};
+	char		sql[128];
+	PGresult   *result;
+	bool		streams;
+
+	snprintf(sql, sizeof(sql), "CREATE_REPLICATION_SLOT consumer%d TEMPORARY LOGICAL test_decoding",
+			 PQbackendPID(connection));
+	if (run(client, sql, 0, NULL, &result) != OUTCOME_ACK)
+		return;
+	PQclear(result);
+	snprintf(sql, sizeof(sql), "START_REPLICATION SLOT consumer%d LOGICAL 0/0", PQbackendPID(connection));
+	result = !PQsendQuery(connection, sql) ? NULL :
+		patient_result(connection, patient_now_us() + client->answer_timeout_ms * 1000, false);
+	streams = PQresultStatus(result) == PGRES_COPY_BOTH;
+	PQclear(result);
+	while (streams && !stop_requested)
+	{
+		char	   *message = NULL;
+		int			length = PQgetCopyData(connection, &message, true);
+
+		if (length == 0)
+			streams = poll(&input, 1, (int) client->answer_timeout_ms) > 0 && PQconsumeInput(connection);
+		else
+			streams = length > 0 && take_message(client, message, length);
+		PQfreemem(message);
+	}
+	give_up(client);
+}
+
+/* A server that shuts down waits until its client has confirmed everything. */
+static bool
+take_message(Client *client, const char *message, int length)
+{
+	char		status[STATUS_SIZE] = {'r'};
+
+	if (message[0] == 'w' && length > DATA_HEADER &&
+		sscanf(message + DATA_HEADER, INSERTED "%127[^']", client->pending) == 1)
+		record_phase(client, "change", patient_now_us(), OUTCOME_ACK);
+	if (message[0] != 'k' || length < KEEPALIVE_SIZE)
+		return true;
+	memcpy(status + STATUS_WRITE, message + KEEPALIVE_END, sizeof(uint64));
+	memcpy(status + STATUS_FLUSH, message + KEEPALIVE_END, sizeof(uint64));
+	return PQputCopyData(client->connection, status, STATUS_SIZE) >= 0 && PQflush(client->connection) >= 0;
 }
 
 /* ----------------------------------------------------------------
