@@ -60,6 +60,7 @@ nav:
       - Containers and Kubernetes: containers.md
       - Everyday operation: operating.md
       - Failover and timeouts: failover.md
+      - Durability: durability.md
       - Roles of members: roles.md
       - Backups: backups.md
       - Upgrade pgraft: upgrading-pgraft.md
