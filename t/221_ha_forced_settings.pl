@@ -39,6 +39,7 @@ pass('both standbys follow the new primary');
 
 # ---- a subscription that fails
 
+my $conflict = qr/duplicate key|conflict=insert_exists/;
 my $publisher = PostgreSQL::Test::Cluster->new('publisher');
 PgraftInit::init($publisher, 'plain', allows_streaming => 'logical');
 $publisher->start;
@@ -47,7 +48,7 @@ $cluster->query($primary, 'CREATE TABLE rows AS SELECT 1 AS n; ALTER TABLE rows 
 $cluster->query($primary,
 	"CREATE SUBSCRIPTION s CONNECTION 'host=" . $publisher->host . ' port=' . $publisher->port . " dbname=postgres' PUBLICATION p WITH (copy_data = false)");
 $publisher->safe_psql('postgres', 'INSERT INTO rows VALUES (1)');
-$cluster->eventually_logs($primary, qr/duplicate key/, 'the subscription fails');
+$cluster->eventually_logs($primary, $conflict, 'the subscription fails');
 
 # ---- a full disk
 
@@ -65,7 +66,7 @@ $cluster->wait_until(
 reload_with($other, "primary_conninfo = 'user=nobody_here'");
 $cluster->wait_until('the refused standby tries again and again', sub { count_in_log($other, qr/role "nobody_here" does not exist/) >= 24 });
 cmp_ok(count_in_log(1, $full), '<=', 8, 'the standby with the full disk has given up after some attempts');
-cmp_ok(count_in_log($primary, qr/duplicate key/), '<=', 2, 'the subscription waits for the interval');
+cmp_ok(count_in_log($primary, $conflict), '<=', 2, 'the subscription waits for the interval');
 
 reload_with($other, "primary_conninfo = ''");
 $cluster->wait_streaming($other);
