@@ -175,7 +175,8 @@ adapt_file(const CtlUpgrade *upgrade, const char *path)
 static bool
 write_copy(const CtlUpgrade *upgrade, const char *path, const char *text)
 {
-	return is_copy(upgrade, path) ? ctl_replace_file(path, text) : ctl_write_file(path, text, ctl_file_mode(path));
+	return is_copy(upgrade, path) ? ctl_replace_file(path, text) :
+		ctl_write_file(path, text, ctl_file_mode(path));
 }
 
 bool
