@@ -77,5 +77,6 @@ nav:
       - Settings: settings.md
       - pgraftctl: pgraftctl.md
       - TLS and privileges: security.md
+      - Certificates: certificates.md
       - What an attacker can do: threats.md
       - Claims and their tests: claims.md

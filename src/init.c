@@ -82,6 +82,7 @@ _PG_init(void)
 	/* a server that pg_upgrade has started must not speak for the member */
 	if (!IsBinaryUpgrade)
 	{
+		pgraft_install_certificate_hook();
 		register_worker("pgraft consensus", "pgraft_consensus_main");
 		if (pgraft_ha_mode)
 		{

@@ -97,16 +97,19 @@ sub values_are_true
 	return;
 }
 
-# The file counts, with or without a reload.
+# The certificate in use counts.  t/232 reloads.
 sub replaced_certificate
 {
 	my $file = $cluster->certificates . "/node$first";
+	my @expiry = ($first, 'pgraft_certificate_expiry_timestamp_seconds', 'certificate="member"');
+	my $before = $cluster->metric(@expiry);
 
 	system_or_bail('cp', "$file.crt", "$file.kept");
 	system_or_bail(qw(openssl req -x509 -days 1 -subj /CN=brief -key), "$file.key", '-out', "$file.crt");
-	my $ends = $cluster->metric($first, 'pgraft_certificate_expiry_timestamp_seconds', 'certificate="member"');
+	is($cluster->metric(@expiry), $before, 'a replaced file does not change the expiry of the certificate in use');
+	is($cluster->metric($first, 'pgraft_certificate_reload_pending', 'setting="pgraft.ssl_cert_file"'), 1,
+		'the next scrape names the replaced file');
 	system_or_bail('cp', "$file.kept", "$file.crt");
-	cmp_ok(abs($ends - time() - 86400), '<', 60, 'the next scrape has the end of a replaced certificate');
 	return;
 }
 

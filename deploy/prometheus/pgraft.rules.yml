@@ -73,8 +73,8 @@ groups:
       - alert: PgraftProblem
         expr: >-
           max by (scope, member, check, code) (pgraft_health_finding{
-          check!~"worker|leader|primary|fence|members|fault tolerance|waiting commits|key-value store|certificates|failover time|flapping",
-          code!~"members_unknown|cluster_paused|behind|role_changes|no_wal.*|needs_rejoin|needs_upgrade"})
+          check!~"worker|leader|primary|fence|members|fault tolerance|waiting commits|key-value store|failover time|flapping",
+          code!~"members_unknown|certificate|authority|crl|server_certificate|cluster_paused|behind|role_changes|no_wal.*|needs_rejoin|needs_upgrade"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -119,7 +119,7 @@ groups:
           action: Delete keys, or raise pgraft.max_store_size on all members.
 
       - alert: PgraftCertificateExpires
-        expr: max by (scope, member, code) (pgraft_health_finding{check="certificates", code!="members_unknown"})
+        expr: max by (scope, member, code) (pgraft_health_finding{code=~"certificate|authority|crl|server_certificate"})
         labels: {severity: warning}
         annotations:
           summary: The certificate "{{ $labels.code }}" of member {{ $labels.member }} in cluster {{ $labels.scope }} expires soon

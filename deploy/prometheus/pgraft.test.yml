@@ -37,6 +37,7 @@ tests:
       - {series: 'pgraft_health_finding{scope="lag", name="a", check="failover time", code="slow_failover", member="b"}', values: '_x12 1+0x400'}
       - {series: 'pgraft_health_finding{scope="store", name="a", check="key-value store", code="store_full", member="b"}', values: '_x12 1+0x400'}
       - {series: 'pgraft_health_finding{scope="certificate", name="a", check="certificates", code="certificate", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="renewal", name="a", check="certificates", code="tls_refused", member="b"}', values: '_x12 1+0x400'}
       - {series: 'pgraft_health_finding{scope="flapping", name="a", check="flapping", code="flapping", member="b"}', values: '_x12 1+0x400'}
 
     promql_expr_test:
@@ -56,4 +57,5 @@ tests:
           - {labels: '{alertname="PgraftStandbyLags", scope="lag"}', value: 420}
           - {labels: '{alertname="PgraftStoreFull", scope="store"}', value: 180}
           - {labels: '{alertname="PgraftCertificateExpires", scope="certificate"}', value: 120}
+          - {labels: '{alertname="PgraftProblem", scope="renewal"}', value: 180}
           - {labels: '{alertname="PgraftFlapping", scope="flapping"}', value: 120}

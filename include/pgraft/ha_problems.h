@@ -81,8 +81,8 @@ extern uint64 pgraft_ha_estimate_replay(XLogRecPtr received, XLogRecPtr replayed
 extern void pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, StringInfo text);
 
 /* ---- certificates.c ---- */
-/* Any process: certificates of this server that expire soon. */
-extern void pgraft_find_expiry(StringInfo text);
+/* Any process: what is wrong with this server's certificates, or soon will be. */
+extern void pgraft_find_certificate_problems(StringInfo text);
 
 /* ---- report.c ---- */
 /* Adds "name=value"; what does not fit is left out. */

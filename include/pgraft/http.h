@@ -12,7 +12,7 @@
  * keeps the listening sockets: while there is no child, clients wait in their queue.
  *
  * Both ends of a socket pair (SOCK_SEQPACKET) send whole messages: PgraftHttpRequest,
- * of a fixed size, one way, PgraftHttpAnswer with its text the other way.
+ * with the client's names, one way, PgraftHttpAnswer with its text the other way.
  *
  * Plain C, without PostgreSQL's headers.
  *
@@ -34,7 +34,8 @@
 #define PGRAFT_HTTP_VALUE_SIZE 128
 #define PGRAFT_HTTP_MESSAGE_SIZE 256
 #define PGRAFT_HTTP_MAX_TAGS 8
-#define PGRAFT_HTTP_MAX_NAMES 8 /* of one certificate */
+#define PGRAFT_HTTP_MAX_CHAIN (100 * 1024)	/* bytes, as between members; also
+											 * bounds the names */
 #define PGRAFT_HTTP_MAX_LISTEN 16
 #define PGRAFT_HTTP_MAX_TEXT (128 * 1024)	/* of an answer */
 
@@ -99,8 +100,9 @@ typedef struct PgraftHttpRequest
 	char		user[PGRAFT_HTTP_NAME_SIZE];	/* Basic authentication; "" =
 												 * none */
 	char		password[PGRAFT_HTTP_VALUE_SIZE];
-	int			n_names;		/* of a certificate that the authority signed */
-	char		names[PGRAFT_HTTP_MAX_NAMES][PGRAFT_HTTP_VALUE_SIZE];
+	const char *names;			/* of a trusted certificate, each with a NUL;
+								 * the worker sets both */
+	size_t		names_length;
 	PgraftHttpBody body;
 	char		message[PGRAFT_HTTP_MESSAGE_SIZE];	/* number = 0 */
 } PgraftHttpRequest;
@@ -126,6 +128,9 @@ typedef struct PgraftHttpAnswer
 	long long	holds_until;	/* CLOCK_BOOTTIME in us; 0 = do not repeat */
 } PgraftHttpAnswer;
 
+/* Verifies a client's chain in the child: see pgraft_tls_identify(). */
+typedef size_t (*PgraftHttpIdentify) (const unsigned char *chain, size_t length, char *names, size_t size);
+
 typedef struct PgraftHttpOptions
 {
 	size_t		size;			/* of this struct: both libraries are of one
@@ -133,10 +138,10 @@ typedef struct PgraftHttpOptions
 	int			worker;			/* our end of the socket pair */
 	int			n_listen;
 	int			listen[PGRAFT_HTTP_MAX_LISTEN]; /* non-blocking */
-	const char *certificate_file;	/* NULL = no TLS */
-	const char *key_file;
-	const char *ca_file;
-	const char *crl_file;		/* "" = none */
+	char	   *certificate;	/* PEM; NULL = no TLS */
+	char	   *key;
+	char	   *authorities;
+	PgraftHttpIdentify identify;
 	const volatile unsigned int *role_changes;	/* NULL = not counted */
 } PgraftHttpOptions;
 

@@ -68,6 +68,10 @@ typedef struct PgraftNetOptions
 	char		ssl_key_file[1024];
 	char		ssl_ca_file[1024];
 	char		ssl_crl_file[1024]; /* "" = none */
+	char		known_as[RAFT_NAME_SIZE];	/* the cluster's name for this
+											 * member; "" = not known */
+	bool		binds_logins;	/* standbys bind SCRAM logins to the
+								 * certificate */
 	size_t		max_frame_bytes;	/* larger frames end the connection */
 	size_t		max_queue_bytes;	/* per connection; beyond it sends are
 									 * dropped (Raft repeats them) and counted */
@@ -180,10 +184,7 @@ extern PgraftHelloStatus pgraft_net_find_twin(PgraftNet *net, const PgraftFrameH
 extern PgraftErrorCode pgraft_net_set_peers(PgraftNet *net, const PgraftNetPeer *peers,
 											int n_peers, PgraftError *error);
 
-/* Whether the files of `options` (ssl_*) can be used; nothing is kept of them. */
-extern PgraftErrorCode pgraft_net_check_tls(const PgraftNetOptions *options, PgraftError *error);
-
-/* New TLS material (SIGHUP): used for new handshakes; on error the old stays. */
+/* New TLS material (SIGHUP): used for new handshakes; on error the old stays (tls.h). */
 extern PgraftErrorCode pgraft_net_reload_tls(PgraftNet *net, const PgraftNetOptions *options,
 											 PgraftError *error);
 
@@ -229,19 +230,6 @@ typedef struct PgraftNetStats
 	unsigned long pending;		/* now */
 } PgraftNetStats;
 extern void pgraft_net_stats(PgraftNet *net, PgraftNetStats *stats);
-
-/* ---- expiry.c ---- */
-typedef enum PgraftExpiryKind
-{
-	PGRAFT_EXPIRY_CERTIFICATE,	/* a certificate and its chain: the earliest
-								 * counts */
-	PGRAFT_EXPIRY_AUTHORITY,	/* the latest does: a new one lies beside the
-								 * old one */
-	PGRAFT_EXPIRY_CRL
-} PgraftExpiryKind;
-
-/* How many seconds are left, < 0 = it has expired.  False when the file does not tell. */
-extern bool pgraft_expiry_of_file(const char *path, PgraftExpiryKind kind, long long *seconds);
 
 /* ---- probe.c ---- */
 typedef enum PgraftProbe

@@ -21,6 +21,7 @@
 #define PGRAFT_REQUEST_H
 
 #include "pgraft/bell.h"
+#include "pgraft/certificates.h"
 #include "pgraft/shmem.h"
 #include "port/atomics.h"
 #include "storage/condition_variable.h"
@@ -77,6 +78,8 @@ typedef struct PgraftShared
 	ConditionVariable status_changed;
 	PgraftStatus status;
 	PgraftMembers members;
+	pg_atomic_uint32 certificates_version;
+	PgraftCertificateStatus certificates;
 
 	/* queue */
 	slock_t		mutex;			/* free list, ring, worker_latch */

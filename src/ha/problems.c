@@ -155,7 +155,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 	find_in_files(text, true);
 	find_wal_senders(document, text);
 	pgraft_find_lost_slots(text);
-	pgraft_find_expiry(text);
+	pgraft_find_certificate_problems(text);
 	pgraft_ha_find_unsafe_settings(document, text);
 	find_replay(text);
 	find_logical_slots(text);

@@ -66,7 +66,7 @@ static const Check checks[] = {
 	{"held WAL", BOTH_MODES, NULL, "Replication slots keep little WAL.", NULL},
 	{"WAL senders", HA_ONLY, NULL, "All members have free WAL senders.", NULL},
 	{"archive", HA_ONLY, NULL, "No member has a problem with its WAL archive.", NULL},
-	{"certificates", BOTH_MODES, NULL, "No certificate expires within 30 days.", NULL},
+	{"certificates", BOTH_MODES, pgraft_check_certificates, "No certificate expires within 30 days.", NULL},
 	{"sort order", HA_ONLY, NULL, "All members sort text alike.", NULL},
 	{"logical slots", HA_ONLY, NULL, "A failover would lose no logical slot.", NULL},
 	{"connection poolers", HA_ONLY, NULL, "No member has a problem with connection poolers.", NULL},
@@ -162,7 +162,7 @@ pgraft_find_consensus_problems(void)
 	initStringInfo(&report);
 	pgraft_find_held_wal(&report);
 	pgraft_find_lost_slots(&report);
-	pgraft_find_expiry(&report);
+	pgraft_find_certificate_problems(&report);
 	return report.data;
 }
 
@@ -433,6 +433,10 @@ value_text(const PgraftHealthRule *rule, int64 value)
 		case PGRAFT_UNIT_TIME:
 			return psprintf("on %s%s", timestamptz_to_str(time_t_to_timestamptz((pg_time_t) value)),
 							value <= (int64) time(NULL) ? " (it has expired)" : "");
+		case PGRAFT_UNIT_TLS_FAULT:
+			return pgraft_tls_fault_text(value);
+		case PGRAFT_UNIT_TLS_FILES:
+			return pgraft_tls_files_text(value, false);
 		default:
 			return NUMBER(value);
 	}

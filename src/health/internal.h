@@ -10,6 +10,7 @@
  *		server.c		checks of this server's role, slots and login roles
  *		slots.c			finds slots that hold much WAL, or have lost it
  *		settings.c		checks of settings
+ *		certificates.c	describes problems with certificates
  *		config_files.c	finds errors that block a reload
  *
  * Copyright (c) 2026, pgraft contributors
@@ -96,6 +97,11 @@ extern void pgraft_check_maintenance(Exam *exam);
 extern void pgraft_check_own_server(Exam *exam);
 extern void pgraft_check_slots(Exam *exam);
 extern void pgraft_check_login_roles(Exam *exam);
+
+/* ---- certificates.c ---- */
+extern void pgraft_check_certificates(Exam *exam);
+extern const char *pgraft_tls_fault_text(int64 fault);
+extern const char *pgraft_tls_files_text(int64 files, bool as_paths);
 
 /* ---- settings.c ---- */
 extern void pgraft_check_settings(Exam *exam);

@@ -72,13 +72,13 @@ static bool
 is_member(const PgraftHttpRequest *request)
 {
 	PgraftMembers *members = palloc(sizeof(PgraftMembers));
-	int			i;
+	const char *name;
 	int			j;
 
 	pgraft_read_members(members);
-	for (i = 0; i < request->n_names; i++)
+	for (name = request->names; name < request->names + request->names_length; name += strlen(name) + 1)
 		for (j = 0; j < members->n_members; j++)
-			if (strcmp(request->names[i], members->members[j].member.name) == 0)
+			if (strcmp(name, members->members[j].member.name) == 0)
 				return true;
 	return false;
 }

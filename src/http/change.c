@@ -96,7 +96,7 @@ pgraft_http_change(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, S
 		ereport(LOG,
 				(errmsg("HTTP client \"%s\" changes something: %s", request->address, request->path),
 				 errdetail("It is known as \"%s\".",
-						   request->n_names > 0 ? request->names[0] : request->user)));
+						   request->names_length > 0 ? request->names : request->user)));
 }
 
 static void

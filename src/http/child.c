@@ -37,22 +37,26 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
+#include "pgraft/tls.h"
 
 #include "internal.h"
 
 #define FIRST_FD 3				/* behind standard input, output and error */
 
 static void run_child(int worker, const int *listeners, int n_listeners) pg_attribute_noreturn();
+static size_t identify(const unsigned char *chain, size_t length, char *names, size_t size);
 static int	keep_descriptors(int worker, const int *listeners, int n_listeners);
 static void close_from(int first);
 static void say_and_exit(int worker, const char *message) pg_attribute_noreturn();
+
+static const PgraftTls *certificates = NULL;
 
 /*
  * Returns the worker's end of the connection to it; -1, after a message, if there is none.
  * When that is closed, the child tells its clients what it can, and ends.
  */
 int
-pgraft_http_start_child(const int *listeners, int n_listeners)
+pgraft_http_start_child(const int *listeners, int n_listeners, const PgraftTls *tls)
 {
 	const struct timeval patience = {1, 0};
 	int			pair[2];
@@ -76,6 +80,7 @@ pgraft_http_start_child(const int *listeners, int n_listeners)
 	 */
 	sigfillset(&all);
 	sigprocmask(SIG_SETMASK, &all, &before);
+	certificates = tls;
 	child = fork();
 	if (child == 0)
 		run_child(pair[1], listeners, n_listeners);
@@ -125,12 +130,14 @@ run_child(int worker, const int *listeners, int n_listeners)
 	if (pgraft_ha_role_changes != NULL &&
 		mprotect(pgraft_ha_role_changes, sizeof(pg_atomic_uint32), PROT_READ) == 0)
 		options.role_changes = &pgraft_ha_role_changes->value;
-	if (pgraft_http_ssl)
+	if (certificates != NULL)
 	{
-		options.certificate_file = pgraft_ssl_cert_file;
-		options.key_file = pgraft_ssl_key_file;
-		options.ca_file = pgraft_ssl_ca_file;
-		options.crl_file = pgraft_ssl_crl_file;
+		options.certificate = pgraft_tls_export(certificates, PGRAFT_TLS_CERTIFICATE);
+		options.key = pgraft_tls_export(certificates, PGRAFT_TLS_KEY);
+		options.authorities = pgraft_tls_export(certificates, PGRAFT_TLS_CA);
+		options.identify = identify;
+		if (options.certificate == NULL || options.key == NULL || options.authorities == NULL)
+			say_and_exit(options.worker, NULL);
 	}
 
 	library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
@@ -138,6 +145,12 @@ run_child(int worker, const int *listeners, int n_listeners)
 	if (run != NULL)
 		_exit(run(&options));
 	say_and_exit(options.worker, dlerror());
+}
+
+static size_t
+identify(const unsigned char *chain, size_t length, char *names, size_t size)
+{
+	return pgraft_tls_identify(certificates, chain, length, names, size);
 }
 
 /*

@@ -226,7 +226,10 @@ extern void pgraft_http_forget_change(void);
 extern int	pgraft_http_listen(int *listeners);
 
 /* ---- child.c ---- */
-extern int	pgraft_http_start_child(const int *listeners, int n_listeners);
+struct PgraftTls;
+
+/* tls: NULL = no encryption */
+extern int	pgraft_http_start_child(const int *listeners, int n_listeners, const struct PgraftTls *tls);
 
 /* ---- worker.c ---- */
 extern void pgraft_http_send(const PgraftHttpAnswer *answer, const char *text, size_t length);

@@ -15,32 +15,17 @@
  */
 #include "postgres.h"
 
-#include <sys/stat.h>
-
-#include "postmaster/postmaster.h"
-#include "utils/guc.h"
-
-#include "pgraft/net.h"
+#include "pgraft/certificates.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 #include "pgraft/version.h"
 
 #include "internal.h"
 
-/* What was found in a file of certificates. */
-typedef struct Expiry
-{
-	const char *label;
-	PgraftExpiryKind kind;
-	struct stat file;
-	int64		ends;			/* seconds since the Unix epoch; 0 = not known */
-} Expiry;
-
 static void say_log(StringInfo text, const PgraftStatus *status);
 static void say_store(StringInfo text, const PgraftStatus *status);
 static void say_members(StringInfo text, PgraftHttpView *view);
 static void say_certificates(StringInfo text);
-static void say_expiry(StringInfo text, Expiry *expiry, const char *path);
 
 void
 pgraft_http_say_consensus_metrics(StringInfo text, PgraftHttpView *view)
@@ -146,41 +131,29 @@ say_members(StringInfo text, PgraftHttpView *view)
 static void
 say_certificates(StringInfo text)
 {
-	static Expiry of_member = {.label = "member", .kind = PGRAFT_EXPIRY_CERTIFICATE};
-	static Expiry of_authority = {.label = "authority", .kind = PGRAFT_EXPIRY_AUTHORITY};
-	static Expiry of_revoked = {.label = "revoked", .kind = PGRAFT_EXPIRY_CRL};
-	static Expiry of_server = {.label = "server", .kind = PGRAFT_EXPIRY_CERTIFICATE};
-	const char *server = GetConfigOption("ssl_cert_file", true, false);
+	static const char *const labels[PGRAFT_WATCHED_FILES] = {"member", NULL, "authority", "revoked", "server"};
+	PgraftCertificateStatus status;
+	uint32		changed;
+	int			file;
 
-	if (pgraft_ssl_cert_file[0] == '\0' && !EnableSSL)
+	pgraft_read_certificates(&status);
+	if (status.in_use.files[PGRAFT_TLS_CERTIFICATE] == 0 && status.server.file == 0)
 		return;
 	pgraft_metric_head(text, "pgraft_certificate_expiry_timestamp_seconds", "gauge",
-					   "When a certificate or a list of revoked ones ends, in seconds since the Unix epoch.");
-	say_expiry(text, &of_member, pgraft_ssl_cert_file);
-	say_expiry(text, &of_authority, pgraft_ssl_ca_file);
-	say_expiry(text, &of_revoked, pgraft_ssl_crl_file);
-	if (EnableSSL && server != NULL)
-		say_expiry(text, &of_server, server);
-}
-
-/* Parsing certificates costs more than all other metrics, so only a changed file is read. */
-static void
-say_expiry(StringInfo text, Expiry *expiry, const char *path)
-{
-	const struct stat *old = &expiry->file;
-	struct stat file;
-	long long	left;
-
-	if (path[0] == '\0' || stat(path, &file) != 0)
-		return;
-	if (expiry->ends == 0 || file.st_ino != old->st_ino || file.st_size != old->st_size ||
-		file.st_ctim.tv_sec != old->st_ctim.tv_sec || file.st_ctim.tv_nsec != old->st_ctim.tv_nsec)
+					   "When a certificate or a revocation list in use expires, in seconds since the Unix epoch.");
+	for (file = 0; file < PGRAFT_WATCHED_FILES; file++)
 	{
-		expiry->file = file;
-		expiry->ends = pgraft_expiry_of_file(path, expiry->kind, &left) ?
-			pgraft_unix_us() / 1000000 + left : 0;
+		int64		ends = file == PGRAFT_SERVER_FILE ? status.server.ends : status.in_use.ends[file];
+
+		if (ends != 0)
+			pgraft_metric_sample(text, "pgraft_certificate_expiry_timestamp_seconds", "certificate",
+								 labels[file], ends);
 	}
-	if (expiry->ends != 0)
-		pgraft_metric_sample(text, "pgraft_certificate_expiry_timestamp_seconds", "certificate",
-							 expiry->label, expiry->ends);
+	changed = pgraft_changed_certificates(&status);
+	pgraft_metric_head(text, "pgraft_certificate_reload_pending", "gauge",
+					   "Whether the file of a setting differs from what is in use.");
+	for (file = 0; file < PGRAFT_WATCHED_FILES; file++)
+		if (pgraft_certificate_path(file)[0] != '\0')
+			pgraft_metric_sample(text, "pgraft_certificate_reload_pending", "setting",
+								 pgraft_certificate_setting(file), (changed >> file) & 1);
 }

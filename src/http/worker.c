@@ -22,7 +22,6 @@
 #include "postgres.h"
 
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "libpq/pqsignal.h"
@@ -35,8 +34,8 @@
 #include "utils/memutils.h"
 #include "utils/timeout.h"
 
+#include "pgraft/certificates.h"
 #include "pgraft/compat.h"
-#include "pgraft/net.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -51,8 +50,7 @@ PGDLLEXPORT void pgraft_http_main(Datum main_arg);
 static void set_up(void);
 static void give_up_request(void);
 static void reload(void);
-static bool can_use_certificates(void);
-static char *describe_certificates(void);
+static bool load_certificates(void);
 static long keep_service(void);
 static void lose_child(void);
 static bool wait_for_events(long timeout_ms);
@@ -67,8 +65,7 @@ static int	child = -1;			/* socket; -1 = there is none */
 static bool child_changed = true;	/* the wait set has another one, whatever
 									 * its number */
 static raft_time child_started = 0;
-static char *certificates = NULL;	/* which the child has; see
-									 * describe_certificates() */
+static PgraftTls *certificates = NULL;	/* in use; NULL = none */
 static TimeoutId request_timeout;
 static MemoryContext request_context;
 
@@ -101,7 +98,6 @@ set_up(void)
 	BackgroundWorkerUnblockSignals();
 	request_timeout = RegisterTimeout(USER_TIMEOUT, give_up_request);
 	request_context = AllocSetContextCreate(TopMemoryContext, "pgraft http", ALLOCSET_DEFAULT_SIZES);
-	certificates = describe_certificates();
 	pgraft_http_note_settings();
 	pgraft_http_forget_change();
 	MemoryContextSwitchTo(request_context);
@@ -115,78 +111,48 @@ give_up_request(void)
 	InterruptPending = true;
 }
 
-/* The process that talks to clients has read the certificates, so others need another one. */
+/* The process that talks to clients has a copy of the certificates, so others need another one. */
 static void
 reload(void)
 {
-	char	   *fresh;
-
 	ConfigReloadPending = false;
 	ProcessConfigFile(PGC_SIGHUP);
 	pgraft_http_note_settings();
 	pgraft_ha_count_role_change();	/* tags may have changed */
-	fresh = describe_certificates();
-	if (strcmp(fresh, certificates) == 0 || (child >= 0 && !can_use_certificates()))
-	{
-		pfree(fresh);
-		return;
-	}
-	if (child >= 0)
+	if (load_certificates() && child >= 0)
 	{
 		lose_child();
 		child_started = 0;
 	}
-	pfree(certificates);
-	certificates = fresh;
 }
 
-/* Those of now may be half of a new pair.  The old ones serve until the next reload. */
+/* Returns whether the certificates in use have changed. */
 static bool
-can_use_certificates(void)
+load_certificates(void)
 {
-	PgraftNetOptions options;
-	PgraftError error;
+	static uint64 files[PGRAFT_TLS_FILES];
+	PgraftNetOptions options = {0};
+	PgraftTlsReport report = {0};
+	PgraftTls  *fresh = NULL;
+	bool		changed;
 
-	if (!pgraft_http_ssl)
-		return true;
-	memset(&options, 0, sizeof(options));
-	memset(&error, 0, sizeof(error));
-	strlcpy(options.ssl_cert_file, pgraft_ssl_cert_file, sizeof(options.ssl_cert_file));
-	strlcpy(options.ssl_key_file, pgraft_ssl_key_file, sizeof(options.ssl_key_file));
-	strlcpy(options.ssl_ca_file, pgraft_ssl_ca_file, sizeof(options.ssl_ca_file));
-	strlcpy(options.ssl_crl_file, pgraft_ssl_crl_file, sizeof(options.ssl_crl_file));
-	if (pgraft_net_check_tls(&options, &error) == PGRAFT_OK)
-		return true;
-	ereport(LOG,
-			(errmsg("the HTTP service keeps its certificates, because the new ones cannot be used: %s",
-					error.message)));
-	return false;
-}
-
-/* In TopMemoryContext. */
-static char *
-describe_certificates(void)
-{
-	const char *const files[] = {
-		pgraft_ssl_cert_file, pgraft_ssl_key_file, pgraft_ssl_ca_file, pgraft_ssl_crl_file
-	};
-	StringInfoData text;
-	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-	size_t		i;
-
-	initStringInfo(&text);
-	for (i = 0; pgraft_http_ssl && i < lengthof(files); i++)
+	pgraft_fill_tls_options(&options);
+	if (pgraft_http_ssl && (fresh = pgraft_tls_load(&options, certificates, &report)) == NULL)
 	{
-		struct stat status;
-
-		if (stat(files[i], &status) != 0)
-			memset(&status, 0, sizeof(status));
-		appendStringInfo(&text, "%s %lu %ld %ld.%ld\n", files[i], (unsigned long) status.st_ino,
-						 (long) status.st_size, (long) status.st_mtim.tv_sec,
-						 (long) status.st_mtim.tv_nsec);
+		if (certificates != NULL)
+			ereport(LOG,
+					(errmsg("the HTTP service keeps its certificates, because the new ones cannot be used: %s",
+							report.error.message)));
+		else
+			ereport(LOG,
+					(errmsg("the HTTP service cannot start: %s", report.error.message)));
+		return certificates == NULL;
 	}
-	MemoryContextSwitchTo(old);
-	return text.data;
+	changed = memcmp(files, report.files, sizeof(files)) != 0;
+	memcpy(files, report.files, sizeof(files));
+	pgraft_tls_free(certificates);
+	certificates = fresh;
+	return changed;
 }
 
 /* ----------------------------------------------------------------
@@ -211,7 +177,10 @@ keep_service(void)
 		if (child_started != 0 && now - child_started < CHILD_AGAIN_MS)
 			return (long) (child_started + CHILD_AGAIN_MS - now);
 		child_started = now;
-		child = pgraft_http_start_child(listeners, n_listeners);
+		if (certificates == NULL)
+			(void) load_certificates();
+		if (certificates != NULL || !pgraft_http_ssl)
+			child = pgraft_http_start_child(listeners, n_listeners, certificates);
 		child_changed = true;
 		if (child < 0)
 			return CHILD_AGAIN_MS;
@@ -272,17 +241,23 @@ static void
 hear_child(void)
 {
 	static PgraftHttpRequest request;
-	ssize_t		n = recv(child, &request, sizeof(request), MSG_DONTWAIT);
+	static char names[PGRAFT_HTTP_MAX_CHAIN + 1];
+	struct iovec parts[2] = {{&request, sizeof(request)}, {names, sizeof(names) - 1}};
+	struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+	ssize_t		n = recvmsg(child, &message, MSG_DONTWAIT);
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
-	if (n != (ssize_t) sizeof(request))
+	if (n < (ssize_t) sizeof(request))
 	{
 		ereport(LOG,
 				(errmsg("the process that talks to HTTP clients has ended, and is made anew")));
 		lose_child();
 		return;
 	}
+	request.names = names;
+	request.names_length = (size_t) n - sizeof(request);
+	names[request.names_length] = '\0';
 	terminate_strings(&request);
 	if (request.number != 0)
 		handle(&request);
@@ -313,10 +288,7 @@ terminate_strings(PgraftHttpRequest *request)
 		TERMINATE(request->tags[i].name);
 		TERMINATE(request->tags[i].value);
 	}
-	for (i = 0; i < PGRAFT_HTTP_MAX_NAMES; i++)
-		TERMINATE(request->names[i]);
 	request->n_tags = Min(Max(request->n_tags, 0), PGRAFT_HTTP_MAX_TAGS);
-	request->n_names = Min(Max(request->n_names, 0), PGRAFT_HTTP_MAX_NAMES);
 }
 
 static void

@@ -38,10 +38,7 @@
 #define LISTEN_MS 10000
 #define WORKER_MS 90000			/* longer than a switchover may take */
 #define CONNECTION_MEMORY (16 * 1024)	/* also bounds the headers */
-#define MAX_FILE (256 * 1024)
 
-static char *read_file(const char *path);
-static bool load_certificates(const PgraftHttpOptions *options, struct MHD_OptionItem *items);
 static void note_error(void *unused, const char *format, va_list arguments)
 			__attribute__((format(printf, 2, 0)));
 static void follow_connection(void *unused, struct MHD_Connection *connection,
@@ -83,19 +80,22 @@ char		pgraft_httpd_error[PGRAFT_HTTP_MESSAGE_SIZE] = "";
 struct MHD_Daemon *
 pgraft_httpd_start(const PgraftHttpOptions *options)
 {
-	struct MHD_OptionItem tls[4];
+	struct MHD_OptionItem tls[] = {
+		{MHD_OPTION_HTTPS_MEM_CERT, 0, options->certificate},
+		{MHD_OPTION_HTTPS_MEM_KEY, 0, options->key},
+		{MHD_OPTION_HTTPS_MEM_TRUST, 0, options->authorities},
+		{MHD_OPTION_END, 0, NULL}
+	};
 	unsigned int flags = MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME |
 		MHD_USE_ERROR_LOG | MHD_USE_TURBO;
 	struct MHD_Daemon *daemon;
 
-	memset(tls, 0, sizeof(tls));	/* MHD_OPTION_END */
-	encrypted = options->certificate_file != NULL;
+	encrypted = options->certificate != NULL;
 	if (encrypted)
-	{
 		flags |= MHD_USE_TLS;
-		if (!load_certificates(options, tls))
-			return NULL;
-	}
+	else
+		tls[0].option = MHD_OPTION_END;
+	pgraft_httpd_trust(options->identify);
 	daemon = MHD_start_daemon(flags, 0, NULL, NULL, serve, NULL,
 							  MHD_OPTION_EXTERNAL_LOGGER, note_error, NULL,
 							  MHD_OPTION_URI_LOG_CALLBACK, take_target, NULL,
@@ -106,52 +106,6 @@ pgraft_httpd_start(const PgraftHttpOptions *options)
 							  MHD_OPTION_END);
 	started = true;
 	return daemon;
-}
-
-static bool
-load_certificates(const PgraftHttpOptions *options, struct MHD_OptionItem *items)
-{
-	const char *const files[] = {options->certificate_file, options->key_file, options->ca_file};
-	int			i;
-
-	items[0].option = MHD_OPTION_HTTPS_MEM_CERT;
-	items[1].option = MHD_OPTION_HTTPS_MEM_KEY;
-	items[2].option = MHD_OPTION_HTTPS_MEM_TRUST;
-	for (i = 0; i < 3; i++)
-	{
-		items[i].ptr_value = read_file(files[i]);
-		if (items[i].ptr_value == NULL)
-		{
-			snprintf(pgraft_httpd_error, sizeof(pgraft_httpd_error),
-					 "could not read file \"%s\"", files[i]);
-			return false;
-		}
-	}
-	if (pgraft_httpd_trust(options->ca_file, options->crl_file))
-		return true;
-	snprintf(pgraft_httpd_error, sizeof(pgraft_httpd_error),
-			 "could not load CA file \"%s\" with the list of revoked certificates \"%s\"",
-			 options->ca_file, options->crl_file);
-	return false;
-}
-
-/* For as long as the process lives; NULL = not readable. */
-static char *
-read_file(const char *path)
-{
-	FILE	   *file = fopen(path, "r");
-	char	   *contents = file != NULL ? malloc(MAX_FILE) : NULL;
-	size_t		length = contents != NULL ? fread(contents, 1, MAX_FILE - 1, file) : 0;
-
-	if (file != NULL)
-		fclose(file);
-	if (length == 0)
-	{
-		free(contents);
-		return NULL;
-	}
-	contents[length] = '\0';
-	return contents;
 }
 
 /* Why there is no daemon.  Later messages are about what clients do. */
@@ -483,8 +437,6 @@ identify(PgraftClient *client)
 
 	(void) getnameinfo(address, length, client->request.address, sizeof(client->request.address),
 					   NULL, 0, NI_NUMERICHOST);
-	if (encrypted)
-		pgraft_httpd_read_names(client->connection, &client->request);
 }
 
 PgraftClient *

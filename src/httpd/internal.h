@@ -93,9 +93,9 @@ extern void pgraft_httpd_remember(const PgraftClient *client, const PgraftHttpAn
 extern bool pgraft_httpd_repeat_answer(int fd, PgraftOpening *opening);
 
 /* ---- certificate.c ---- */
-extern bool pgraft_httpd_trust(const char *ca_file, const char *crl_file);
+extern void pgraft_httpd_trust(PgraftHttpIdentify function);
 
-/* The names in the client's certificate, if it has one that can be trusted. */
-extern void pgraft_httpd_read_names(struct MHD_Connection *connection, PgraftHttpRequest *request);
+/* Writes the names of a trusted client into PGRAFT_HTTP_MAX_CHAIN bytes.  Returns their length. */
+extern size_t pgraft_httpd_read_names(const PgraftClient *client, char *names);
 
 #endif							/* PGRAFT_HTTPD_INTERNAL_H */

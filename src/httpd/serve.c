@@ -148,8 +148,13 @@ ask_worker(int worker)
 
 	while ((client = pgraft_httpd_next_to_ask()) != NULL)
 	{
-		if (send(worker, &client->request, sizeof(client->request),
-				 MSG_DONTWAIT | MSG_NOSIGNAL) != (ssize_t) sizeof(client->request))
+		static char names[PGRAFT_HTTP_MAX_CHAIN];
+		struct iovec parts[2] = {
+			{&client->request, sizeof(client->request)}, {names, pgraft_httpd_read_names(client, names)}
+		};
+		struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+
+		if (sendmsg(worker, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 			break;
 		client->state = PGRAFT_CLIENT_ASKED;
 		asked = true;

@@ -1,11 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * expiry.c
- *	  Finds the expiry date of the certificates or revocation lists in a file.
+ *	  Finds when a member's chain and its revocation lists are valid.
  *
- * Reads the file each time, because OpenSSL will read it again at the next start or
- * reload.  Called in processes with a single thread.  Leaves OpenSSL's error queue
- * empty.
+ * A chain ends with its first link that expires.  Other certificates in the files do not count,
+ * such as the old root during a CA rotation.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -16,59 +15,66 @@
  */
 #include "pgraft/platform.h"
 
-#include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/x509.h>
+#include <time.h>
 
-#include "pgraft/net.h"
+#include "tls_internal.h"
 
-static bool seconds_left(const ASN1_TIME *end, long long *seconds);
+static int64 end_in_ca_file(const PgraftCertificates *authorities, X509 *link);
+static void take_earlier(int64 *earliest, int64 end);
 
-bool
-pgraft_expiry_of_file(const char *path, PgraftExpiryKind kind, long long *seconds)
+void
+pgraft_expiry_describe(const PgraftTls *tls, PgraftTlsReport *report)
 {
-	BIO		   *file = BIO_new_file(path, "r");
-	bool		found = false;
-	long long	left;
+	const PgraftCredentials *credentials = &tls->credentials;
+	int			i;
 
-	while (file != NULL)
+	for (i = 0; i < sk_X509_num(tls->chain); i++)
 	{
-		X509_CRL   *list = NULL;
-		X509	   *certificate = NULL;
-		bool		known;
+		X509	   *link = sk_X509_value(tls->chain, i);
+		int64		trusted_until = end_in_ca_file(credentials->authorities, link);
 
-		if (kind == PGRAFT_EXPIRY_CRL)
-			list = PEM_read_bio_X509_CRL(file, NULL, NULL, NULL);
-		else
-			certificate = PEM_read_bio_X509(file, NULL, NULL, NULL);
-		if (list == NULL && certificate == NULL)
-			break;
-		known = seconds_left(list != NULL ? X509_CRL_get0_nextUpdate(list) :
-							 X509_get0_notAfter(certificate), &left);
-
-		/*
-		 * a chain ends with its first link, a choice of authorities with its
-		 * last
-		 */
-		if (known && (!found || (kind == PGRAFT_EXPIRY_AUTHORITY ? left > *seconds : left < *seconds)))
-			*seconds = left;
-		found = found || known;
-		X509_CRL_free(list);
-		X509_free(certificate);
+		report->begins = Max(report->begins, pgraft_expiry_time(X509_get0_notBefore(link)));
+		take_earlier(&report->ends[PGRAFT_TLS_CA], trusted_until);
+		if (i == 0 || trusted_until == 0)
+			take_earlier(&report->ends[PGRAFT_TLS_CERTIFICATE], pgraft_expiry_time(X509_get0_notAfter(link)));
 	}
-	BIO_free(file);
-	ERR_clear_error();
-	return found;
+	for (i = 0; i < sk_X509_CRL_num(credentials->lists); i++)
+		take_earlier(&report->ends[PGRAFT_TLS_CRL],
+					 pgraft_expiry_time(X509_CRL_get0_nextUpdate(sk_X509_CRL_value(credentials->lists, i))));
 }
 
-static bool
-seconds_left(const ASN1_TIME *end, long long *seconds)
+int64
+pgraft_expiry_time(const ASN1_TIME *time)
 {
-	int			days;
-	int			rest;
+	struct tm	fields;
 
-	if (end == NULL || ASN1_TIME_diff(&days, &rest, NULL, end) != 1)
-		return false;
-	*seconds = (long long) days * 86400 + rest;
-	return true;
+	return time != NULL && ASN1_TIME_to_tm(time, &fields) == 1 ? (int64) timegm(&fields) : 0;
+}
+
+/*
+ * Returns 0 if the CA file does not have the link.  A CA that was renewed with the same name and
+ * key may be there twice, and then the later certificate takes over.
+ */
+static int64
+end_in_ca_file(const PgraftCertificates *authorities, X509 *link)
+{
+	int64		latest = 0;
+	int			i;
+
+	for (i = 0; i < sk_X509_num(authorities); i++)
+	{
+		X509	   *authority = sk_X509_value(authorities, i);
+
+		if (X509_subject_name_cmp(authority, link) == 0 &&
+			ASN1_STRING_cmp(X509_get0_pubkey_bitstr(authority), X509_get0_pubkey_bitstr(link)) == 0)
+			latest = Max(latest, pgraft_expiry_time(X509_get0_notAfter(authority)));
+	}
+	return latest;
+}
+
+static void
+take_earlier(int64 *earliest, int64 end)
+{
+	if (end != 0 && (*earliest == 0 || end < *earliest))
+		*earliest = end;
 }

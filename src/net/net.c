@@ -42,8 +42,9 @@
 #define LONG_PAUSE_MS 1000
 
 static PgraftErrorCode start(PgraftNet *net, PgraftError *error);
-static PgraftErrorCode load_tls(PgraftNet *net, const PgraftNetOptions *options,
-								PgraftTls **tls, PgraftError *error);
+static bool wants_tls(const PgraftNetOptions *options);
+static PgraftErrorCode load_tls(PgraftNet *net, const PgraftNetOptions *options, bool is_reload,
+								PgraftError *error);
 static bool is_from_peer(PgraftConn *conn);
 static void forgive_pause(PgraftNet *net, raft_time now);
 static void run_ready(PgraftNet *net);
@@ -102,21 +103,58 @@ start(PgraftNet *net, PgraftError *error)
 	if (net->epoll_fd < 0)
 		return pgraft_error(error, PGRAFT_ERR_IO, "could not create an epoll descriptor: %s",
 							strerror(errno));
-	code = load_tls(net, &net->options, &net->tls, error);
+	code = load_tls(net, &net->options, false, error);
 	if (code != PGRAFT_OK)
 		return code;
 	return pgraft_listener_open(net, error);
 }
 
-static PgraftErrorCode
-load_tls(PgraftNet *net, const PgraftNetOptions *options, PgraftTls **tls, PgraftError *error)
+static bool
+wants_tls(const PgraftNetOptions *options)
 {
-	char		warning[REASON_SIZE * 2];
-	PgraftErrorCode code = pgraft_tls_load(tls, options, warning, sizeof(warning), error);
+	return options->ssl_cert_file[0] != '\0' || options->ssl_key_file[0] != '\0' ||
+		options->ssl_ca_file[0] != '\0';
+}
 
-	if (code == PGRAFT_OK && warning[0] != '\0')
-		pgraft_net_log(net, PGRAFT_NET_WARNING, "%s", warning);
-	return code;
+/* Replaces net->tls, or keeps it and notes why. */
+static PgraftErrorCode
+load_tls(PgraftNet *net, const PgraftNetOptions *options, bool is_reload, PgraftError *error)
+{
+	PgraftTlsReport *report = &net->tls_refused;
+	PgraftTls  *tls = NULL;
+
+	memset(report, 0, sizeof(*report));
+	if (wants_tls(options))
+		tls = pgraft_tls_load(options, net->tls, report);
+	if (is_reload && wants_tls(options) != (net->tls != NULL))
+	{
+		pgraft_tls_free(tls);
+		tls = NULL;
+		report->fault = PGRAFT_TLS_SWITCHED;
+		pgraft_error(&report->error, PGRAFT_ERR_CONFIG, "TLS cannot be switched %s while the member runs",
+					 net->tls == NULL ? "on" : "off");
+		pgraft_error_hint(&report->error, "Restart the server.");
+	}
+	if (tls == NULL && report->fault != PGRAFT_TLS_FINE)
+	{
+		if (error != NULL)
+			*error = report->error;
+		return PGRAFT_ERR_CONFIG;
+	}
+	if (report->fault != PGRAFT_TLS_FINE)
+		pgraft_net_log(net, PGRAFT_NET_WARNING, "%s", report->error.message);
+	pgraft_tls_free(net->tls);
+	net->tls = tls;
+	net->tls_in_use = *report;
+	memset(report, 0, sizeof(*report));
+	return PGRAFT_OK;
+}
+
+void
+pgraft_net_tls_reports(PgraftNet *net, PgraftTlsReport *in_use, PgraftTlsReport *refused)
+{
+	*in_use = net->tls_in_use;
+	*refused = net->tls_refused;
 }
 
 void
@@ -146,31 +184,19 @@ PgraftErrorCode
 pgraft_net_reload_tls(PgraftNet *net, const PgraftNetOptions *options, PgraftError *error)
 {
 	PgraftNetOptions wanted = *options;
-	PgraftTls  *tls;
 	PgraftConn *conn;
 	PgraftErrorCode code;
 	char		reason[REASON_SIZE];
-	bool		with_tls = options->ssl_cert_file[0] != '\0' ||
-		options->ssl_key_file[0] != '\0' || options->ssl_ca_file[0] != '\0';
 
-	if (with_tls != (net->tls != NULL))
-	{
-		pgraft_error(error, PGRAFT_ERR_CONFIG, "TLS cannot be switched %s while the member runs",
-					 with_tls ? "on" : "off");
-		pgraft_error_hint(error, "Restart the server.");
-		return PGRAFT_ERR_CONFIG;
-	}
 	wanted.self = net->self;
-	code = load_tls(net, &wanted, &tls, error);
+	code = load_tls(net, &wanted, true, error);
 	if (code != PGRAFT_OK)
 		return code;
-	pgraft_tls_free(net->tls);
-	net->tls = tls;
 
 	/* who was let in before, or was dialed, may have been revoked */
 	for (conn = net->conns; conn != NULL; conn = conn->next)
 		if (conn->ssl != NULL && conn->state == CONN_OPEN &&
-			!pgraft_tls_is_still_valid(tls, conn, reason, sizeof(reason)))
+			!pgraft_tls_is_still_valid(net->tls, conn, reason, sizeof(reason)))
 			pgraft_conn_end(conn, END_TLS, "its certificate is no longer valid: %s", reason);
 	return PGRAFT_OK;
 }

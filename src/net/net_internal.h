@@ -37,7 +37,7 @@
 #include <openssl/ssl.h>
 
 #include "pgraft/admission.h"
-#include "pgraft/net.h"
+#include "pgraft/tls.h"
 
 #define NEVER (~(raft_time) 0)
 #define REMOTE_TEXT_SIZE 64		/* numeric address without port */
@@ -152,7 +152,6 @@ typedef struct PgraftAddress
 } PgraftAddress;
 
 typedef struct PgraftPeer PgraftPeer;
-typedef struct PgraftTls PgraftTls;
 typedef struct PgraftResolver PgraftResolver;
 typedef struct PgraftReport PgraftReport;
 
@@ -287,6 +286,8 @@ struct PgraftNet
 	bool		accept_paused;
 
 	PgraftTls  *tls;			/* NULL = plaintext */
+	PgraftTlsReport tls_in_use;
+	PgraftTlsReport tls_refused;
 	PgraftConn *conns;
 	PgraftPeer *peers;
 	PgraftSource resolver_source;
@@ -342,9 +343,6 @@ extern void pgraft_conn_run_deadlines(PgraftConn *conn);
 extern void pgraft_conn_mark_ready(PgraftConn *conn);
 
 /* tls.c */
-extern PgraftErrorCode pgraft_tls_load(PgraftTls **tls, const PgraftNetOptions *options,
-									   char *warning, size_t warning_size, PgraftError *error);
-extern void pgraft_tls_free(PgraftTls *tls);
 extern bool pgraft_tls_start(PgraftConn *conn, bool is_server);
 extern PgraftIo pgraft_tls_handshake(PgraftConn *conn);
 extern PgraftIo pgraft_tls_read(PgraftConn *conn, unsigned char *data, size_t size, size_t *n_read);

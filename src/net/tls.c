@@ -1,8 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * tls.c
- *	  OpenSSL: contexts from certificate, key, CA and CRL files, non-blocking handshake,
- *	  reading and writing, and the names in a certificate.
+ *	  OpenSSL: contexts for a set of files, non-blocking handshake, reading and writing.
  *
  * Members use mutual TLS 1.2 or later: each side verifies the other's chain against
  * ssl_ca_file (and ssl_crl_file). peer.c and listener.c decide which name the
@@ -11,10 +10,10 @@
  * The contexts are separate from those of the PostgreSQL server.  These functions run in
  * the thread of the event loop, and the process must ignore SIGPIPE.  OpenSSL's error
  * queue is emptied before each call and read right after it.  No longjmp() passes
- * through OpenSSL, because its only callback is the one for passphrases, which refuses.
+ * through OpenSSL, because no callback raises an error.
  *
- * New files (SIGHUP) create a new PgraftTls.  Connections keep references to the
- * contexts with which they began.
+ * New files (SIGHUP) create a new PgraftTls, unless they are worse than those in use.
+ * Connections keep references to the contexts with which they began.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -27,97 +26,47 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include <openssl/err.h>
-#include <openssl/ssl.h>
-#include <openssl/x509v3.h>
 
 #include "net_internal.h"
+#include "tls_internal.h"
 
 /* TLS 1.2 only: forward secrecy and authenticated encryption, nothing else. */
 #define TLS12_CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20:DHE+AESGCM"
 
-#define FOUND_NAME_SIZE 128
-
-struct PgraftTls
-{
-	SSL_CTX    *server;
-	SSL_CTX    *client;
-};
-
-static PgraftErrorCode check_key_permissions(const char *file, PgraftError *error);
-static SSL_CTX *make_context(const SSL_METHOD *method, const PgraftNetOptions *options,
-							 PgraftError *error);
-static PgraftErrorCode load_files(SSL_CTX *context, const PgraftNetOptions *options,
-								  PgraftError *error);
-static PgraftErrorCode load_crl(SSL_CTX *context, const char *file, PgraftError *error);
-static int	tolerate_old_list(int valid, X509_STORE_CTX *check);
-static bool is_key_mismatch(void);
-static int	refuse_passphrase(char *buffer, int size, int writing, void *asked);
-static void check_own_certificate(SSL_CTX *context, const PgraftNetOptions *options,
-								  char *warning, size_t warning_size);
-static const char *queued_error(void);
+static bool open_files(PgraftTls *tls, PgraftTlsReport *report);
+static void examine(PgraftTls *tls, PgraftTlsReport *report);
+static bool is_worse(const PgraftTls *tls, PgraftTlsFault fault, const PgraftTls *in_use);
+static SSL_CTX *make_context(const SSL_METHOD *method, const PgraftTls *tls, PgraftError *error);
+static bool use_credentials(SSL_CTX *context, const PgraftCredentials *credentials);
+static int	refuse_everything(const SSL *ssl, const SSL_CTX *context, int operation, int bits, int nid,
+							  void *other, void *extra);
 static PgraftIo failed(PgraftConn *conn, int result, const char *what);
-static bool certificate_has_name(X509 *certificate, const char *name,
-								 char *found, size_t found_size);
-static bool name_equals(const ASN1_STRING *value, const char *name,
-						char *found, size_t found_size);
 
 /* ----------------------------------------------------------------
  * Contexts
  * ----------------------------------------------------------------
  */
 
-/*
- * warning: what is suspicious about the own certificate, "" = nothing.
- */
-PgraftErrorCode
-pgraft_tls_load(PgraftTls **tls, const PgraftNetOptions *options,
-				char *warning, size_t warning_size, PgraftError *error)
+PgraftTls *
+pgraft_tls_load(const PgraftNetOptions *options, const PgraftTls *in_use, PgraftTlsReport *report)
 {
-	PgraftTls  *loaded;
-	PgraftErrorCode code;
+	PgraftTls  *tls = calloc(1, sizeof(PgraftTls));
 
-	warning[0] = '\0';
-	*tls = NULL;
-	if (options->ssl_cert_file[0] == '\0' && options->ssl_key_file[0] == '\0' &&
-		options->ssl_ca_file[0] == '\0')
-		return PGRAFT_OK;
-	if (options->ssl_cert_file[0] == '\0' || options->ssl_key_file[0] == '\0' ||
-		options->ssl_ca_file[0] == '\0')
-		return pgraft_error(error, PGRAFT_ERR_CONFIG,
-							"certificate, key and CA file must be set together");
-	code = check_key_permissions(options->ssl_key_file, error);
-	if (code != PGRAFT_OK)
-		return code;
-
-	loaded = calloc(1, sizeof(PgraftTls));
-	if (loaded == NULL)
-		return pgraft_error(error, PGRAFT_ERR_NOMEM, "out of memory");
-	loaded->server = make_context(TLS_server_method(), options, error);
-	if (loaded->server != NULL)
-		loaded->client = make_context(TLS_client_method(), options, error);
-	if (loaded->client == NULL)
+	memset(report, 0, sizeof(*report));
+	if (tls == NULL)
 	{
-		pgraft_tls_free(loaded);
-		return PGRAFT_ERR_CONFIG;
+		report->fault = TLS_FAULT(&report->error, PGRAFT_TLS_UNUSABLE, "out of memory");
+		return NULL;
 	}
-	check_own_certificate(loaded->client, options, warning, warning_size);
-	*tls = loaded;
-	return PGRAFT_OK;
-}
-
-PgraftErrorCode
-pgraft_net_check_tls(const PgraftNetOptions *options, PgraftError *error)
-{
-	PgraftTls  *tls;
-	char		warning[256];
-	PgraftErrorCode code = pgraft_tls_load(&tls, options, warning, sizeof(warning), error);
-
+	tls->options = *options;
+	if (open_files(tls, report))
+	{
+		examine(tls, report);
+		if (in_use == NULL || !is_worse(tls, report->fault, in_use))
+			return tls;
+	}
 	pgraft_tls_free(tls);
-	return code;
+	return NULL;
 }
 
 void
@@ -127,47 +76,54 @@ pgraft_tls_free(PgraftTls *tls)
 		return;
 	SSL_CTX_free(tls->server);
 	SSL_CTX_free(tls->client);
+	sk_X509_pop_free(tls->chain, X509_free);
+	pgraft_credentials_free(&tls->credentials);
 	free(tls);
 }
 
-/*
- * The server's own rule: nobody but the owner can use the key; a key of root
- * may be readable by a group, so that one file can serve several users.
- */
-static PgraftErrorCode
-check_key_permissions(const char *file, PgraftError *error)
+static bool
+open_files(PgraftTls *tls, PgraftTlsReport *report)
 {
-	struct stat status;
-	mode_t		forbidden;
+	report->fault = pgraft_credentials_read(&tls->credentials, &tls->options, report->files, &report->error);
+	if (report->fault != PGRAFT_TLS_FINE)
+		return false;
+	tls->server = make_context(TLS_server_method(), tls, &report->error);
+	if (tls->server != NULL)
+		tls->client = make_context(TLS_client_method(), tls, &report->error);
+	if (tls->client == NULL)
+		report->fault = PGRAFT_TLS_UNUSABLE;
+	return tls->client != NULL;
+}
 
-	if (stat(file, &status) != 0)
-		return pgraft_error(error, PGRAFT_ERR_CONFIG,
-							"could not access private key file \"%s\": %s",
-							file, strerror(errno));
-	if (!S_ISREG(status.st_mode))
-		return pgraft_error(error, PGRAFT_ERR_CONFIG,
-							"private key file \"%s\" is not a regular file", file);
-	if (status.st_uid != geteuid() && status.st_uid != 0)
-		return pgraft_error(error, PGRAFT_ERR_CONFIG,
-							"private key file \"%s\" must be owned by the database user or root",
-							file);
-	if (status.st_uid == geteuid())
-		forbidden = S_IRWXG | S_IRWXO;
-	else
-		forbidden = S_IWGRP | S_IXGRP | S_IRWXO;
-	if ((status.st_mode & forbidden) != 0)
-	{
-		pgraft_error(error, PGRAFT_ERR_CONFIG,
-					 "private key file \"%s\" has group or world access", file);
-		pgraft_error_detail(error,
-							"File must have permissions u=rw (0600) or less if owned by the database user, or permissions u=rw,g=r (0640) or less if owned by root.");
-		return PGRAFT_ERR_CONFIG;
-	}
-	return PGRAFT_OK;
+static void
+examine(PgraftTls *tls, PgraftTlsReport *report)
+{
+	report->fault = pgraft_verify_own(tls, &tls->chain, &report->error);
+	pgraft_expiry_describe(tls, report);
+	report->lacks_list = tls->credentials.lists != NULL && report->fault != PGRAFT_TLS_UNTRUSTED &&
+		!pgraft_verify_has_list(tls->credentials.lists, tls->chain);
+	if (report->fault != PGRAFT_TLS_FINE || !report->lacks_list)
+		return;
+	report->fault = TLS_FAULT(&report->error, PGRAFT_TLS_NO_LIST,
+							  "certificate revocation list file \"%s\" has no list of the CA that issued certificate file \"%s\"",
+							  tls->options.ssl_crl_file, tls->options.ssl_cert_file);
+	pgraft_error_hint(&report->error, "Append that CA's list to the file.");
+}
+
+/*
+ * A fault that both sets have does not count.  Otherwise a member with an expired certificate
+ * could not load a new revocation list.  A missing list counts only if the set in use has it.
+ */
+static bool
+is_worse(const PgraftTls *tls, PgraftTlsFault fault, const PgraftTls *in_use)
+{
+	if (fault == PGRAFT_TLS_NO_LIST)
+		return pgraft_verify_has_list(in_use->credentials.lists, tls->chain);
+	return fault != PGRAFT_TLS_FINE && fault != pgraft_verify_own(in_use, NULL, NULL);
 }
 
 static SSL_CTX *
-make_context(const SSL_METHOD *method, const PgraftNetOptions *options, PgraftError *error)
+make_context(const SSL_METHOD *method, const PgraftTls *tls, PgraftError *error)
 {
 	static const unsigned char session_context[] = "pgraft";
 	uint64		ssl_options = SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION |
@@ -179,7 +135,7 @@ make_context(const SSL_METHOD *method, const PgraftNetOptions *options, PgraftEr
 	if (context == NULL)
 	{
 		pgraft_error(error, PGRAFT_ERR_CONFIG, "could not create a TLS context: %s",
-					 queued_error());
+					 pgraft_tls_queued_error());
 		return NULL;
 	}
 
@@ -201,153 +157,74 @@ make_context(const SSL_METHOD *method, const PgraftNetOptions *options, PgraftEr
 		SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
 		SSL_CTX_set_cipher_list(context, TLS12_CIPHERS) != 1)
 		pgraft_error(error, PGRAFT_ERR_CONFIG, "could not set up a TLS context: %s",
-					 queued_error());
-	else if (load_files(context, options, error) == PGRAFT_OK)
+					 pgraft_tls_queued_error());
+	else if (!use_credentials(context, &tls->credentials))
+		pgraft_error(error, PGRAFT_ERR_CONFIG, "could not load certificate file \"%s\": %s",
+					 tls->options.ssl_cert_file, pgraft_tls_queued_error());
+	else
 		return context;
 	SSL_CTX_free(context);
 	return NULL;
 }
 
-static PgraftErrorCode
-load_files(SSL_CTX *context, const PgraftNetOptions *options, PgraftError *error)
-{
-	STACK_OF(X509_NAME) *names;
-	bool		asked = false;
-
-	SSL_CTX_set_default_passwd_cb(context, refuse_passphrase);
-	SSL_CTX_set_default_passwd_cb_userdata(context, &asked);
-
-	ERR_clear_error();
-	if (SSL_CTX_use_certificate_chain_file(context, options->ssl_cert_file) != 1)
-		return pgraft_error(error, PGRAFT_ERR_CONFIG,
-							"could not load certificate file \"%s\": %s",
-							options->ssl_cert_file, queued_error());
-	ERR_clear_error();
-	if (SSL_CTX_use_PrivateKey_file(context, options->ssl_key_file, SSL_FILETYPE_PEM) != 1 &&
-		!is_key_mismatch())
-	{
-		pgraft_error(error, PGRAFT_ERR_CONFIG,
-					 "could not load private key file \"%s\": %s", options->ssl_key_file,
-					 asked ? "it is protected by a passphrase" : queued_error());
-		if (asked)
-			pgraft_error_hint(error, "Remove the passphrase from the key; nobody can type it at start.");
-		return PGRAFT_ERR_CONFIG;
-	}
-	SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
-	ERR_clear_error();
-	if (SSL_CTX_check_private_key(context) != 1)
-		return pgraft_error(error, PGRAFT_ERR_CONFIG,
-							"private key file \"%s\" does not match certificate file \"%s\"",
-							options->ssl_key_file, options->ssl_cert_file);
-	ERR_clear_error();
-	names = SSL_load_client_CA_file(options->ssl_ca_file);
-	if (names == NULL ||
-		SSL_CTX_load_verify_locations(context, options->ssl_ca_file, NULL) != 1)
-	{
-		sk_X509_NAME_pop_free(names, X509_NAME_free);
-		return pgraft_error(error, PGRAFT_ERR_CONFIG,
-							"could not load CA file \"%s\": %s",
-							options->ssl_ca_file, queued_error());
-	}
-	SSL_CTX_set_client_CA_list(context, names); /* takes them over */
-	if (options->ssl_crl_file[0] != '\0')
-		return load_crl(context, options->ssl_crl_file, error);
-	return PGRAFT_OK;
-}
-
-static PgraftErrorCode
-load_crl(SSL_CTX *context, const char *file, PgraftError *error)
-{
-	X509_STORE *store = SSL_CTX_get_cert_store(context);
-	X509_LOOKUP *lookup;
-
-	ERR_clear_error();
-	lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
-	if (lookup == NULL || X509_load_crl_file(lookup, file, X509_FILETYPE_PEM) < 1)
-		return pgraft_error(error, PGRAFT_ERR_CONFIG,
-							"could not load certificate revocation list file \"%s\": %s",
-							file, queued_error());
-	X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
-	X509_STORE_set_verify_cb(store, tolerate_old_list);
-	return PGRAFT_OK;
-}
-
-/*
- * A list that should have been replaced still tells whose certificates are revoked.  If it
- * refused everybody, all members would lose each other at the same time.  pgraft_health
- * warns before.
- */
-static int
-tolerate_old_list(int valid, X509_STORE_CTX *check)
-{
-	if (valid || X509_STORE_CTX_get_error(check) != X509_V_ERR_CRL_HAS_EXPIRED)
-		return valid;
-	X509_STORE_CTX_set_error(check, X509_V_OK);
-	return 1;
-}
-
-/* OpenSSL compares with the certificate already when it loads a key. */
 static bool
-is_key_mismatch(void)
+use_credentials(SSL_CTX *context, const PgraftCredentials *credentials)
 {
-	unsigned long code = ERR_peek_error();
+	bool		used = SSL_CTX_use_certificate(context, sk_X509_value(credentials->own, 0)) == 1;
+	int			i;
 
-	return ERR_GET_LIB(code) == ERR_LIB_X509 &&
-		(ERR_GET_REASON(code) == X509_R_KEY_VALUES_MISMATCH ||
-		 ERR_GET_REASON(code) == X509_R_KEY_TYPE_MISMATCH);
+	for (i = 1; used && i < sk_X509_num(credentials->own); i++)
+		used = SSL_CTX_add1_chain_cert(context, sk_X509_value(credentials->own, i)) == 1;
+	return used && SSL_CTX_use_PrivateKey(context, credentials->key) == 1 &&
+		pgraft_verify_fill_store(SSL_CTX_get_cert_store(context), credentials);
 }
 
-/* Nobody is there to answer, and a prompt would stop the loop. */
-static int
-refuse_passphrase(char *buffer, int size, int writing, void *asked)
+/* ----------------------------------------------------------------
+ * Other users of the same files
+ * ----------------------------------------------------------------
+ */
+
+char *
+pgraft_tls_export(const PgraftTls *tls, PgraftTlsFile file)
 {
-	(void) writing;
-	if (size > 0)
-		buffer[0] = '\0';
-	if (asked != NULL)
-		*(bool *) asked = true;
-	return 0;
-}
+	/* as in OpenSSL, a lone certificate is completed from the CA file */
+	const PgraftCertificates *certificates = file == PGRAFT_TLS_CA ? tls->credentials.authorities :
+		sk_X509_num(tls->credentials.own) > 1 ? tls->credentials.own : tls->chain;
+	BIO		   *output = BIO_new(BIO_s_secmem());
+	bool		written = output != NULL && file != PGRAFT_TLS_CRL;
+	char	   *data = NULL;
+	long		length;
+	int			i;
 
-static void
-check_own_certificate(SSL_CTX *context, const PgraftNetOptions *options,
-					  char *warning, size_t warning_size)
-{
-	X509	   *own = SSL_CTX_get0_certificate(context);
-	char		found[FOUND_NAME_SIZE];
-
-	if (own == NULL)
-		return;
-	if (X509_cmp_current_time(X509_get0_notAfter(own)) < 0)
-		snprintf(warning, warning_size, "certificate file \"%s\" has expired",
-				 options->ssl_cert_file);
-	else if (X509_cmp_current_time(X509_get0_notBefore(own)) > 0)
-		snprintf(warning, warning_size, "certificate file \"%s\" is not yet valid",
-				 options->ssl_cert_file);
-	else if (!certificate_has_name(own, options->self.name, found, sizeof(found)))
-		snprintf(warning, warning_size,
-				 "certificate file \"%s\" is for \"%s\", but this member is \"%s\": others will refuse it",
-				 options->ssl_cert_file, found, options->self.name);
-}
-
-/* Text of the oldest queued error, which names the cause; empties the queue. */
-static const char *
-queued_error(void)
-{
-	unsigned long code = ERR_peek_error();
-	const char *reason = ERR_reason_error_string(code);
-
-	if (code == 0)
-		reason = "no error reported";
-#ifdef ERR_SYSTEM_ERROR
-	else if (ERR_SYSTEM_ERROR(code))
-		reason = strerror(ERR_GET_REASON(code));
-#else
-	else if (ERR_GET_LIB(code) == ERR_LIB_SYS)
-		reason = strerror(ERR_GET_REASON(code));
-#endif
+	if (written && file == PGRAFT_TLS_KEY)
+		written = PEM_write_bio_PrivateKey(output, tls->credentials.key, NULL, NULL, 0, NULL, NULL) == 1;
+	for (i = 0; written && file != PGRAFT_TLS_KEY && i < sk_X509_num(certificates); i++)
+		written = PEM_write_bio_X509(output, sk_X509_value(certificates, i)) == 1;
+	length = written ? BIO_get_mem_data(output, &data) : 0;
+	data = length > 0 ? strndup(data, (size_t) length) : NULL;
+	BIO_free(output);
 	ERR_clear_error();
-	return reason != NULL ? reason : "unrecognized TLS error";
+	return data;
+}
+
+void
+pgraft_tls_refuse_certificates(void *context)
+{
+	SSL_CTX_set_security_callback(context, refuse_everything);
+}
+
+/* The error comes before OpenSSL's own, which would speak of a weak key. */
+static int
+refuse_everything(const SSL *ssl, const SSL_CTX *context, int operation, int bits, int nid, void *other,
+				  void *extra)
+{
+	(void) ssl, (void) context, (void) operation, (void) bits, (void) nid, (void) other, (void) extra;
+#ifdef ERR_raise
+	ERR_raise(ERR_LIB_SSL, SSL_R_CERTIFICATE_VERIFY_FAILED);
+#else
+	SSLerr(0, SSL_R_CERTIFICATE_VERIFY_FAILED);
+#endif
+	return 0;
 }
 
 /* ----------------------------------------------------------------
@@ -468,7 +345,7 @@ failed(PgraftConn *conn, int result, const char *what)
 				 X509_verify_cert_error_string(verdict));
 	}
 	else
-		snprintf(conn->reason, sizeof(conn->reason), "%s: %s", what, queued_error());
+		snprintf(conn->reason, sizeof(conn->reason), "%s: %s", what, pgraft_tls_queued_error());
 	return IO_FAILED;
 }
 
@@ -491,7 +368,7 @@ pgraft_tls_peer_is(PgraftConn *conn, const char *name, char *found, size_t found
 	snprintf(found, found_size, "none");
 	if (certificate == NULL)
 		return false;
-	result = certificate_has_name(certificate, name, found, found_size);
+	result = pgraft_verify_name(certificate, name, found, found_size);
 	X509_free(certificate);
 	return result;
 }
@@ -522,57 +399,4 @@ pgraft_tls_is_still_valid(PgraftTls *tls, PgraftConn *conn, char *reason, size_t
 	X509_free(certificate);
 	ERR_clear_error();
 	return valid;
-}
-
-static bool
-certificate_has_name(X509 *certificate, const char *name, char *found, size_t found_size)
-{
-	GENERAL_NAMES *names;
-	X509_NAME  *subject = X509_get_subject_name(certificate);
-	bool		result = false;
-	int			at = -1;
-	int			i;
-
-	found[0] = '\0';
-	while (!result && (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0)
-		result = name_equals(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)),
-							 name, found, found_size);
-
-	names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
-	for (i = 0; !result && i < sk_GENERAL_NAME_num(names); i++)
-	{
-		const GENERAL_NAME *alternative = sk_GENERAL_NAME_value(names, i);
-
-		if (alternative->type == GEN_DNS)
-			result = name_equals(alternative->d.dNSName, name, found, found_size);
-	}
-	GENERAL_NAMES_free(names);
-	ERR_clear_error();
-	if (found[0] == '\0')
-		strlcpy(found, "none", found_size);
-	return result && name[0] != '\0';
-}
-
-static bool
-name_equals(const ASN1_STRING *value, const char *name, char *found, size_t found_size)
-{
-	unsigned char *text = NULL;
-	int			length = ASN1_STRING_to_UTF8(&text, value);
-	size_t		i;
-	bool		result;
-
-	if (length < 0)
-		return false;
-
-	/* by length: a NUL inside must not cut the comparison short */
-	result = (size_t) length == strlen(name) && memcmp(text, name, (size_t) length) == 0;
-	if (found[0] == '\0')
-	{
-		/* it goes into our log: no control characters */
-		for (i = 0; i < (size_t) length && i < found_size - 1; i++)
-			found[i] = text[i] >= 0x20 && text[i] < 0x7f ? (char) text[i] : '?';
-		found[i] = '\0';
-	}
-	OPENSSL_free(text);
-	return result;
 }

@@ -102,6 +102,7 @@ lay_out(char *base)
 
 	pg_atomic_init_u32(&shared->status_version, 0);
 	pg_atomic_init_u32(&shared->members_version, 0);
+	pg_atomic_init_u32(&shared->certificates_version, 0);
 	pg_atomic_init_u32(&shared->reset_requested, 0);
 	pg_atomic_init_u32(&shared->status_waiters, 0);
 	pg_atomic_init_u32(&shared->level, 0);

@@ -24,6 +24,7 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/admission.h"
+#include "pgraft/certificates.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -34,6 +35,7 @@
 
 static void fill_self(const PgraftNode *node, PgraftNetSelf *self);
 static void fill_options(const PgraftNode *node, PgraftNetOptions *options);
+static void publish_certificates(PgraftNode *node, const PgraftNetOptions *options, bool reloaded);
 static PgraftHelloStatus on_hello(void *context, const PgraftFrameHeader *header,
 								  const PgraftHello *hello, const char *remote,
 								  char *text, size_t text_size);
@@ -78,14 +80,17 @@ fill_self(const PgraftNode *node, PgraftNetSelf *self)
 static void
 fill_options(const PgraftNode *node, PgraftNetOptions *options)
 {
+	const struct raft_config *config = node->raft != NULL ? raft_get_config(node->raft) : NULL;
+	int			i;
+
 	memset(options, 0, sizeof(*options));
 	fill_self(node, &options->self);
 	strlcpy(options->listen_address, pgraft_listen_address, sizeof(options->listen_address));
 	options->listen_port = (unsigned) pgraft_port;
-	strlcpy(options->ssl_cert_file, pgraft_ssl_cert_file, sizeof(options->ssl_cert_file));
-	strlcpy(options->ssl_key_file, pgraft_ssl_key_file, sizeof(options->ssl_key_file));
-	strlcpy(options->ssl_ca_file, pgraft_ssl_ca_file, sizeof(options->ssl_ca_file));
-	strlcpy(options->ssl_crl_file, pgraft_ssl_crl_file, sizeof(options->ssl_crl_file));
+	pgraft_fill_tls_options(options);
+	for (i = 0; config != NULL && i < config->n_members; i++)
+		if (config->members[i].id == options->self.node_id)
+			strlcpy(options->known_as, config->members[i].name, sizeof(options->known_as));
 
 	/*
 	 * whatever another member's pgraft.max_entry_size lets in must arrive
@@ -100,6 +105,20 @@ fill_options(const PgraftNode *node, PgraftNetOptions *options)
 	options->ping_interval_ms = 1000;
 	options->tcp_user_timeout_ms = (unsigned) pgraft_election_timeout * 4;
 	options->seed = pgraft_random_u64();
+}
+
+/* A member that could not open its port shows the files that it has tried. */
+static void
+publish_certificates(PgraftNode *node, const PgraftNetOptions *options, bool reloaded)
+{
+	PgraftCertificateStatus status = {.known = true};
+
+	if (node->net != NULL)
+		pgraft_net_tls_reports(node->net, &status.in_use, &status.refused);
+	else if (options->ssl_cert_file[0] != '\0' && pgraft_peers_should_listen(node))
+		pgraft_tls_free(pgraft_tls_load(options, NULL, &status.in_use));
+	status.server = pgraft_server_certificate(reloaded);
+	pgraft_publish_certificates(&status);
 }
 
 /* A member that has stopped does not, unless it waits to be found (moved.c). */
@@ -151,6 +170,7 @@ pgraft_peers_open(PgraftNode *node)
 			node->failure[0] = '\0';
 		node->peers_changed = true;
 	}
+	publish_certificates(node, options, false);
 	pfree(options);
 }
 
@@ -158,21 +178,26 @@ pgraft_peers_open(PgraftNode *node)
 void
 pgraft_peers_reload(PgraftNode *node)
 {
-	PgraftNetOptions *options;
+	PgraftNetOptions *options = palloc(sizeof(PgraftNetOptions));
 	PgraftError error;
 
 	node->peers_changed = true;
-	if (node->net == NULL)
-	{
-		node->net_retry_at = 0;
-		return;
-	}
-	options = palloc(sizeof(PgraftNetOptions));
-	pgraft_room_tell_all(node);
 	fill_options(node, options);
-	memset(&error, 0, sizeof(error));
-	if (pgraft_net_reload_tls(node->net, options, &error) != PGRAFT_OK)
-		pgraft_report(LOG, &error);
+	if (node->net == NULL)
+		node->net_retry_at = 0;
+	else
+	{
+		pgraft_room_tell_all(node);
+		if (pgraft_net_reload_tls(node->net, options, &error) != PGRAFT_OK)
+		{
+			char	   *cause = pstrdup(error.detail);
+
+			pgraft_error_detail(&error, "%s%sThe member keeps the certificates that it has in use.", cause,
+								cause[0] != '\0' ? "  " : "");
+			pgraft_report(LOG, &error);
+		}
+	}
+	publish_certificates(node, options, true);
 	pfree(options);
 }
 

@@ -760,6 +760,8 @@ extern void ctl_print_next(const CtlOptions *options, const char *login);
 extern char *ctl_shell_word(const char *text);
 
 /* ---- trust.c ---- */
+struct PgraftNetOptions;
+extern bool ctl_check_certificates(const CtlOptions *options, const char *name, struct PgraftNetOptions *wanted);
 extern bool ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection);
 
 /* ---- known.c ---- */

@@ -28,7 +28,6 @@
 #define LAST_RESORT "/tmp"		/* as PostgreSQL has it where no packager
 								 * chose another */
 
-static void take_warning(void *context, PgraftNetLogLevel level, const char *message);
 static bool check_postgres_port(const CtlOptions *options);
 static int	try_port(const char *host, int port);
 static bool uses_already(const CtlOptions *options, const char *setting, int port);
@@ -52,7 +51,6 @@ ctl_check_members_port(const CtlOptions *options, const char *name)
 	PgraftError error;
 	PgraftErrorCode code;
 	PgraftNet  *net;
-	char	   *warning = NULL;
 
 	memset(&wanted, 0, sizeof(wanted));
 	memset(&callbacks, 0, sizeof(callbacks));
@@ -61,38 +59,23 @@ ctl_check_members_port(const CtlOptions *options, const char *name)
 	strlcpy(wanted.self.address, options->address, sizeof(wanted.self.address));
 	wanted.listen_port = (unsigned int) options->consensus_port;
 	wanted.max_frame_bytes = MAX_FRAME_BYTES;
-	if (options->certificates != NULL)
-	{
-		snprintf(wanted.ssl_cert_file, sizeof(wanted.ssl_cert_file), "%s/%s.crt", options->certificates, name);
-		snprintf(wanted.ssl_key_file, sizeof(wanted.ssl_key_file), "%s/%s.key", options->certificates, name);
-		snprintf(wanted.ssl_ca_file, sizeof(wanted.ssl_ca_file), "%s/ca.crt", options->certificates);
-	}
-	callbacks.context = &warning;
-	callbacks.log = take_warning;
+	if (options->certificates != NULL && !ctl_check_certificates(options, name, &wanted))
+		return false;
 	code = pgraft_net_create(&net, &wanted, &callbacks, 0, &error);
 	if (code == PGRAFT_OK)
 		pgraft_net_destroy(net);
 	if (code == PGRAFT_ERR_IN_USE && uses_already(options, "pgraft.port", options->consensus_port))
 		code = PGRAFT_OK;
-	if (code == PGRAFT_OK && warning == NULL)
+	if (code == PGRAFT_OK)
 		return true;
-	pg_log_error("%s", code != PGRAFT_OK ? error.message : warning);
+	pg_log_error("%s", error.message);
 	if (code == PGRAFT_ERR_IN_USE)
 		pg_log_error_hint("Choose another --port, or stop the server that uses this one.");
 	else if (options->certificates != NULL)
-		pg_log_error_hint("\"%s\" must contain \"ca.crt\", \"%s.crt\" and \"%s.key\" (for a trial, \"pgraftctl tls\" makes them), and --address must be an address of this machine.",
-						  options->certificates, name, name);
+		pg_log_error_hint("--address must be an address of this machine.");
 	else
 		pg_log_error_hint("Use --certificates with an address that other machines can reach, or omit --address for a trial on one machine.");
 	return false;
-}
-
-/* Of a certificate that the others would refuse. */
-static void
-take_warning(void *context, PgraftNetLogLevel level, const char *message)
-{
-	if (level == PGRAFT_NET_WARNING)
-		*(char **) context = pg_strdup(message);
 }
 
 /* PostgreSQL only warns when one of several addresses cannot be had. */

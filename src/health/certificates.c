@@ -1,0 +1,94 @@
+/*-------------------------------------------------------------------------
+ *
+ * certificates.c
+ *	  Describes the problems with certificates that members report.
+ *
+ * A report has only numbers.  The server that has the problem adds its paths and its message.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/health/certificates.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "pgraft/certificates.h"
+
+#include "internal.h"
+
+static void add_cause(PgraftFinding *finding, const PgraftError *error);
+
+void
+pgraft_check_certificates(Exam *exam)
+{
+	PgraftCertificateStatus status;
+	ListCell   *cell;
+
+	pgraft_read_certificates(&status);
+	foreach(cell, exam->findings)
+	{
+		PgraftFinding *finding = lfirst(cell);
+		const char *code = finding->rule->code;
+		const char *paths;
+
+		if (finding->member != exam->self)
+			continue;
+		if (strcmp(code, PGRAFT_TLS_FAULT_WORD) == 0)
+			add_cause(finding, &status.in_use.error);
+		else if (strcmp(code, PGRAFT_TLS_REFUSED_WORD) == 0)
+			add_cause(finding, &status.refused.error);
+		else if (strcmp(code, PGRAFT_TLS_RELOAD_WORD) == 0 &&
+				 (paths = pgraft_tls_files_text(pgraft_changed_certificates(&status), true))[0] != '\0')
+			finding->detail = psprintf("%s: %s", finding->detail, paths);
+	}
+}
+
+static void
+add_cause(PgraftFinding *finding, const PgraftError *error)
+{
+	if (error->message[0] != '\0')
+		finding->detail = psprintf("%s: %s", finding->detail, error->message);
+	if (error->hint[0] != '\0')
+		finding->hint = psprintf("%s  %s", error->hint, finding->hint);
+}
+
+const char *
+pgraft_tls_fault_text(int64 fault)
+{
+	static const char *const texts[] = {
+		[PGRAFT_TLS_UNUSABLE] = "a file is unusable",
+		[PGRAFT_TLS_OTHER_KEY] = "the key does not match",
+		[PGRAFT_TLS_UNTRUSTED] = "no valid chain to a root CA",
+		[PGRAFT_TLS_PURPOSE] = "serverAuth or clientAuth is missing",
+		[PGRAFT_TLS_NAME] = "the member's name is missing",
+		[PGRAFT_TLS_REVOKED] = "a certificate is revoked",
+		[PGRAFT_TLS_EXPIRED] = "a certificate has expired",
+		[PGRAFT_TLS_NOT_YET_VALID] = "a certificate is not yet valid",
+		[PGRAFT_TLS_NO_BINDING] = "the signature algorithm allows no SCRAM channel binding",
+		[PGRAFT_TLS_NO_LIST] = "the revocation list of the issuing CA is missing",
+		[PGRAFT_TLS_SWITCHED] = "switching TLS needs a restart",
+	};
+
+	return fault > 0 && fault < (int64) lengthof(texts) ? texts[fault] : "see its server log";
+}
+
+/* Lists the settings of the files, or this server's paths.  Each appears once. */
+const char *
+pgraft_tls_files_text(int64 files, bool as_paths)
+{
+	StringInfoData text;
+	int			file;
+
+	initStringInfo(&text);
+	for (file = 0; file < PGRAFT_WATCHED_FILES; file++)
+	{
+		const char *name = as_paths ? pgraft_certificate_path(file) : pgraft_certificate_setting(file);
+		char	   *quoted = psprintf("\"%s\"", name);
+
+		if ((files & (1 << file)) != 0 && name[0] != '\0' && strstr(text.data, quoted) == NULL)
+			appendStringInfo(&text, "%s%s", text.len > 0 ? ", " : "", quoted);
+	}
+	return text.data;
+}

@@ -1,0 +1,82 @@
+/*-------------------------------------------------------------------------
+ *
+ * tls_internal.h
+ *	  What the files for TLS share.
+ *
+ *	credentials.c	reads and parses the files
+ *	verify.c		verifies chains, names and revocation
+ *	expiry.c		finds when a chain and its revocation lists are valid
+ *	tls.c			makes contexts, decides about a reload, and runs connections
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_TLS_INTERNAL_H
+#define PGRAFT_TLS_INTERNAL_H
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include "pgraft/tls.h"
+
+/* pg_bsd_indent cannot lay out declarations with STACK_OF(). */
+typedef STACK_OF(X509) PgraftCertificates;
+typedef STACK_OF(X509_CRL) PgraftLists;
+
+typedef struct PgraftCredentials
+{
+	PgraftCertificates *own;	/* the member's certificate comes first */
+	EVP_PKEY   *key;
+	PgraftCertificates *authorities;
+	PgraftLists *lists;
+	bool		has_stray_mark[PGRAFT_TLS_FILES];	/* a byte order mark hides
+													 * a certificate */
+} PgraftCredentials;
+
+struct PgraftTls
+{
+	SSL_CTX    *server;
+	SSL_CTX    *client;
+	PgraftCredentials credentials;
+	PgraftCertificates *chain;	/* as far as it could be built */
+	PgraftNetOptions options;
+};
+
+/* Sets the error's message, and gives the fault. */
+#define TLS_FAULT(error, fault, ...) (pgraft_error(error, PGRAFT_ERR_CONFIG, __VA_ARGS__), (fault))
+
+/* ---- credentials.c ---- */
+/* Both leave something to free, also after a fault. */
+extern PgraftTlsFault pgraft_credentials_read(PgraftCredentials *credentials, const PgraftNetOptions *options,
+											  uint64 *fingerprints, PgraftError *error);
+extern PgraftTlsFault pgraft_credentials_parse(PgraftCredentials *credentials, const PgraftTlsText *texts,
+											   PgraftError *error);
+extern void pgraft_credentials_free(PgraftCredentials *credentials);
+
+/* Returns the text of OpenSSL's oldest queued error, which names the cause.  Empties the queue. */
+extern const char *pgraft_tls_queued_error(void);
+
+/* ---- verify.c ---- */
+/* Returns false if memory is short. */
+extern bool pgraft_verify_fill_store(X509_STORE *store, const PgraftCredentials *credentials);
+
+/* Verifies a member's own files as of now.  *chain gets the chain that was built, unless NULL. */
+extern PgraftTlsFault pgraft_verify_own(const PgraftTls *tls, PgraftCertificates **chain, PgraftError *error);
+
+/* Whether one of the lists is from the CA that issued the chain's first certificate. */
+extern bool pgraft_verify_has_list(const PgraftLists *lists, const PgraftCertificates *chain);
+
+/* found gets the certificate's first name, fit to be logged. */
+extern bool pgraft_verify_name(X509 *certificate, const char *name, char *found, size_t found_size);
+
+/* ---- expiry.c ---- */
+/* Returns seconds since the Unix epoch, 0 for NULL. */
+extern int64 pgraft_expiry_time(const ASN1_TIME *time);
+
+/* Fills begins and ends. */
+extern void pgraft_expiry_describe(const PgraftTls *tls, PgraftTlsReport *report);
+
+#endif							/* PGRAFT_TLS_INTERNAL_H */
