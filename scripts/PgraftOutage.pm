@@ -80,7 +80,8 @@ sub inflict
 	else
 	{
 		my ($target) = grep { $_ != $old } $lab->ids;
-		$lab->query($target, "SELECT pgraft_switchover($target)");
+		# one that is aborted, because a busy target lags, has disturbed nobody
+		$lab->wait_until('a switchover succeeds', sub { $start = time(); $lab->ask($target, "SELECT pgraft_switchover($target)") });
 	}
 	return $start;
 }

@@ -244,6 +244,9 @@ typedef struct PgraftHaShared
 	/* boolean: the crash that ends all processes is a demotion (demote.c) */
 	pg_atomic_uint32 demotes;
 
+	/* sessions that have exited because the postmaster died */
+	pg_atomic_uint32 orphans;
+
 	/*
 	 * senders.c: member << 32 | pid of its walsender, 0 = free.  Claims are
 	 * those that have not proved yet that they are that member's.

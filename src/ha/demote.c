@@ -32,6 +32,7 @@
 #include "storage/latch.h"
 #include "storage/lwlock.h"
 #include "utils/backend_status.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
@@ -41,9 +42,11 @@
 #define SESSION_WAIT_MS 200		/* for sessions to end; the crash ends the
 								 * others */
 #define SESSION_LOOK_MS 5
+#define DORMANT_MS 1000
 #define DEMOTION_STATUS 2		/* neither 0 nor 1: a crash */
 
 static bool is_session(const LocalPgBackendStatus *local);
+static bool is_dormant(const PgBackendStatus *session);
 static void start_anew(void) pg_attribute_noreturn();
 static int	compare_pids(const void *a, const void *b);
 
@@ -64,8 +67,15 @@ is_session(const LocalPgBackendStatus *local)
 	}
 }
 
+static bool
+is_dormant(const PgBackendStatus *session)
+{
+	return session->st_state == STATE_IDLE &&
+		TimestampDifferenceExceeds(session->st_state_start_timestamp, GetCurrentTimestamp(), DORMANT_MS);
+}
+
 int
-pgraft_ha_signal_sessions(pid_t *pids)
+pgraft_ha_signal_sessions(pid_t *pids, bool also_dormant)
 {
 	int			n = 0;
 	int			entries;
@@ -77,7 +87,8 @@ pgraft_ha_signal_sessions(pid_t *pids)
 	{
 		const LocalPgBackendStatus *local = pgraft_local_beentry(i);
 
-		if (local == NULL || local->backendStatus.st_procpid == MyProcPid || !is_session(local))
+		if (local == NULL || local->backendStatus.st_procpid == MyProcPid || !is_session(local) ||
+			(!also_dormant && is_dormant(&local->backendStatus)))
 			continue;
 		pgraft_ha_end_session(local->backendStatus.st_procpid);
 		pids[n++] = local->backendStatus.st_procpid;
@@ -119,7 +130,7 @@ void
 pgraft_ha_end_sessions(void)
 {
 	pid_t	   *pids = palloc((size_t) MaxBackends * sizeof(pid_t));
-	int			n = pgraft_ha_signal_sessions(pids);
+	int			n = pgraft_ha_signal_sessions(pids, true);
 	int			waited;
 
 	for (waited = 0; waited < SESSION_WAIT_MS; waited += SESSION_LOOK_MS)
@@ -185,7 +196,7 @@ pgraft_ha_send_clients_away(void)
 		return;
 	done = ended;
 	pids = palloc((Size) MaxBackends * sizeof(pid_t));
-	n = pgraft_ha_signal_sessions(pids);
+	n = pgraft_ha_signal_sessions(pids, true);
 	pfree(pids);
 	if (n > 0)
 		ereport(LOG,

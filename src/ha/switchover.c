@@ -12,7 +12,7 @@
  *				to be complete, and a target that follows closely
  *	pause		connection poolers let transactions end and begin no others, for a
  *				bounded time; clients without a pooler go on writing
- *	stop		the caller has fenced this server; all sessions end, also those in the
+ *	stop		the caller has fenced this server; busy sessions end, also those in the
  *				middle of a commit
  *	hand over	the target confirms all that was flushed, and the caller says so to
  *				the cluster (DRAINED); this server demotes itself once the target
@@ -281,7 +281,8 @@ measure_standstill(const PgraftHaDocument *document, raft_time now)
 /*
  * A commit that passed the fence before it was closed is acknowledged or ended
  * before the end of the WAL is read; with k = 0 nobody but this server has it.
- * Sessions that begin later cannot commit, so they need not be waited for.
+ * Sessions that begin later cannot commit, so they need not be waited for.  Neither can dormant
+ * ones.  They end with the demotion, because the exit of hundreds of processes takes its time.
  *
  * A session may be stopped, or wait for a slow disk.  The handover continues without it:
  * hold_wal() flushes a commit record that it has inserted, and lets no later one reach the disk.
@@ -298,7 +299,7 @@ stop_and_hand_over(const PgraftHaDocument *document, raft_time now, XLogRecPtr *
 	{
 		handover.sessions = MemoryContextAlloc(TopMemoryContext,
 											   (Size) MaxBackends * sizeof(pid_t));
-		handover.n_sessions = pgraft_ha_signal_sessions(handover.sessions);
+		handover.n_sessions = pgraft_ha_signal_sessions(handover.sessions, false);
 	}
 	if (now - handover.since < SESSIONS_MS &&
 		pgraft_ha_count_sessions(handover.sessions, handover.n_sessions) > 0)

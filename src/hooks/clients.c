@@ -31,6 +31,7 @@
 #undef ENABLE_GSS
 
 #include <signal.h>
+#include <sys/socket.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -42,6 +43,8 @@
 #include "libpq/pqsignal.h"
 #include "miscadmin.h"
 #include "replication/walsender.h"
+#include "storage/ipc.h"
+#include "storage/pmsignal.h"
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "utils/acl.h"
@@ -55,12 +58,15 @@
 
 #define ONLOOKER_MS 500			/* a superuser waits for the lease */
 #define CACHE_BYTES (256 * 1024)	/* for the files of the relation cache */
+#define PROMPT_ORPHANS 32
+#define YIELD_MS 500
 #define READ_ONLY "default_transaction_read_only"
 
 static void admit_client(Port *port, int status);
 static bool cannot_write_cache(const char *database);
 static bool may_look(const char *user);
 static void end_at_once(SIGNAL_ARGS) pg_attribute_noreturn();
+static void yield_to_failover(int code, Datum arg);
 static void give_setting_back(void);
 static void add_hint(void *arg);
 
@@ -96,7 +102,10 @@ admit_client(Port *port, int status)
 	if (status != STATUS_OK || pgraft_ha_shared == NULL || (am_walsender && !am_db_walsender))
 		return;
 	if (!am_walsender)
+	{
 		pqsignal(SIGQUIT, end_at_once);
+		before_shmem_exit(yield_to_failover, (Datum) 0);
+	}
 	if (RecoveryInProgress() && !am_walsender && cannot_write_cache(port->database_name))
 		ereport(FATAL,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
@@ -178,6 +187,28 @@ end_at_once(SIGNAL_ARGS)
 		whereToSendOutput = DestNone;
 	}
 	quickdie(PGRAFT_SIGNAL_ARGUMENTS);
+}
+
+/*
+ * When the postmaster dies, all sessions exit at once, and each takes milliseconds of processor
+ * time to unmap its memory.  The consensus worker, whose exit starts the failover, would wait
+ * behind hundreds of them.  So all but the first disconnect their client, and exit later.
+ */
+static void
+yield_to_failover(int code, Datum arg)
+{
+	struct timespec left = {0, YIELD_MS * 1000000L};
+
+	(void) code;
+	(void) arg;
+
+	/* PostmasterIsAlive() waits for a signal that comes later than the wakeup */
+	if (PostmasterIsAliveInternal() ||
+		pg_atomic_fetch_add_u32(&pgraft_ha_shared->orphans, 1) < PROMPT_ORPHANS)
+		return;
+	(void) shutdown(MyProcPort->sock, SHUT_RDWR);
+	while (nanosleep(&left, &left) != 0 && errno == EINTR)
+		;
 }
 
 /* ----------------------------------------------------------------
