@@ -333,6 +333,27 @@ test_abort_after_handover(void)
 	ok(pgraft_policy_demotion(&document, PRIMARY, &promotion) != NULL, "it becomes a standby");
 }
 
+/* The history knows only the milliseconds between the commands.  The leader has seen 5 s. */
+static void
+test_outage(bool just_started)
+{
+	begin(3, FAILOVER_MS, PGRAFT_HA_OUTAGE);
+	if (just_started)
+	{
+		for (raft_id id = 1; id <= MEMBERS; id++)
+			memset(&hosts[id].policy, 0, sizeof(PgraftPolicy));
+		run(ELECTION_MS / 2);
+	}
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	run(5000);
+	(void) report(2, 1, ACKNOWLEDGED + 1);
+	(void) report(3, 1, ACKNOWLEDGED);
+	is_u64(promoted(2, 3, ACKNOWLEDGED + 1, 12), PGRAFT_HA_DONE, "a member is promoted after 5 s");
+	(void) time_to_proposal(3);
+	ok(is_about((raft_time) hosts[3].proposal.as.outage.duration / 1000, 5000),
+	   just_started ? "a leader that had just started corrects the duration" : "the leader corrects the duration");
+}
+
 int
 main(void)
 {
@@ -344,6 +365,8 @@ main(void)
 	test_failed_transfer();
 	test_aborted_switchover();
 	test_abort_after_handover();
+	test_outage(false);
+	test_outage(true);
 	cluster_destroy(cluster);
 	return tap_done();
 }
