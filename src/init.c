@@ -201,7 +201,7 @@ install_ha(void)
 	pgraft_ha_install_conninfo();
 	pgraft_ha_install_replay();
 	pgraft_ha_install_tablespaces();
-	pgraft_ha_install_archive_gate();
+	pgraft_ha_install_archive_module();
 	pgraft_ha_install_room();
 	pgraft_ha_install_subscriber();
 	pgraft_ha_install_clients();

@@ -246,11 +246,60 @@ pgraft_replace_setting(char **value, const char *text)
 	(ProcGlobal->walsenderFreeProcs = (PGPROC *) ProcGlobal->walsenderFreeProcs->links.next)
 #endif
 
-/* Room for archive_command with names in place of its %p and %f; what is longer is cut off. */
+/*
+ * 16 gave an archive module a state, which is the first argument of each callback.  It also made
+ * archive_command and archive_library exclude each other.
+ */
 #if PG_VERSION_NUM >= 160000
-#define PGRAFT_ARCHIVE_COMMAND_SIZE MaxAllocSize
+#include "archive/shell_archive.h"
+
+typedef struct PgraftArchiveModule
+{
+	ArchiveModuleCallbacks callbacks;
+	ArchiveModuleState state;
+} PgraftArchiveModule;
+
+#define PGRAFT_ARCHIVE_SETTINGS_EXCLUDE true
+#define PGRAFT_ARCHIVE_STATE_ONLY ArchiveModuleState *state
+#define PGRAFT_ARCHIVE_STATE_AND ArchiveModuleState *state,
+#define PGRAFT_ARCHIVE_STATE_OF(module) (&(module)->state)
+#define PGRAFT_ARCHIVE_MODULE_INIT const ArchiveModuleCallbacks *_PG_archive_module_init(void)
+#define pgraft_return_archive_callbacks(own) return (own)
+#define pgraft_archive_file(module, file, path) \
+	(module)->callbacks.archive_file_cb(&(module)->state, file, path)
+
+static inline void
+pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
+{
+	memset(module, 0, sizeof(*module));
+	module->callbacks = *init();
+	if (module->callbacks.startup_cb != NULL)
+		module->callbacks.startup_cb(&module->state);
+}
 #else
-#define PGRAFT_ARCHIVE_COMMAND_SIZE MAXPGPATH
+#include "postmaster/pgarch.h"
+
+typedef struct PgraftArchiveModule
+{
+	ArchiveModuleCallbacks callbacks;
+} PgraftArchiveModule;
+
+extern PGDLLEXPORT void _PG_archive_module_init(ArchiveModuleCallbacks *callbacks);
+
+#define PGRAFT_ARCHIVE_SETTINGS_EXCLUDE false
+#define PGRAFT_ARCHIVE_STATE_ONLY void
+#define PGRAFT_ARCHIVE_STATE_AND
+#define PGRAFT_ARCHIVE_STATE_OF(module)
+#define PGRAFT_ARCHIVE_MODULE_INIT void _PG_archive_module_init(ArchiveModuleCallbacks *callbacks)
+#define pgraft_return_archive_callbacks(own) (*callbacks = *(own))
+#define pgraft_archive_file(module, file, path) (module)->callbacks.archive_file_cb(file, path)
+
+static inline void
+pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
+{
+	memset(module, 0, sizeof(*module));
+	init(&module->callbacks);
+}
 #endif
 
 /* ExecutorRun: 18 removed execute_once.  The includer includes executor.h. */

@@ -275,6 +275,7 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 claim_removed; /* boolean: by one of them */
 	pg_atomic_uint32 replay_hurries;	/* boolean: replay waits for no query
 										 * (replay.c); written by "pgraft ha" */
+	pg_atomic_uint32 archives;	/* PgraftHaArchives; written by "pgraft ha" */
 
 	/*
 	 * room.c: pg_control's true settings, while shared memory has lower ones;

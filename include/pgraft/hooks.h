@@ -147,22 +147,26 @@ extern void pgraft_ha_open_archive(void);
 /* There is one, and recovery may ask it. */
 extern bool pgraft_ha_archive_is_open(void);
 
-/*
- * For the check hook of a shell command: puts it between `begin` and `end`, if it is not
- * there yet.  False = out of memory.
- */
-extern bool pgraft_ha_wrap_command(char **value, const char *begin, const char *end);
-
-/* For the show hook: returns what the administrator wrote. */
-extern const char *pgraft_ha_unwrap_command(const char *value, const char *begin, const char *end);
-
 /* ---- archive_gate.c ---- */
-extern void pgraft_ha_install_archive_gate(void);
-extern void pgraft_ha_close_own_archive(void);
-extern void pgraft_ha_open_own_archive(void);
+/* What this server may archive.  It holds until the next start of the server's processes. */
+typedef enum PgraftHaArchives
+{
+	PGRAFT_HA_ARCHIVES_NOTHING = 0,
+	PGRAFT_HA_ARCHIVES_RECEIVED,	/* it follows the primary */
+	PGRAFT_HA_ARCHIVES_ALL		/* it is the primary, and is followed */
+} PgraftHaArchives;
 
-/* The shell around archive_command says which file in doubt was refused. */
-extern bool pgraft_ha_archive_is_wrapped(void);
+extern void pgraft_ha_open_own_archive(PgraftHaArchives what);
+
+/* In the archiver: calls `archive` if the file may be archived.  True = the file is done. */
+extern bool pgraft_ha_pass_archive_gate(const char *file, const char *path,
+										bool (*archive) (const char *file, const char *path));
+
+/* ---- archive_module.c ---- */
+extern void pgraft_ha_install_archive_module(void);
+
+/* Archiving is on, and there is a command or a library. */
+extern bool pgraft_ha_is_set_to_archive(void);
 
 /* ---- subscriber.c ---- */
 extern void pgraft_ha_install_subscriber(void);

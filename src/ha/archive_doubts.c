@@ -11,7 +11,7 @@
  * refused for ever, before all others.
  *
  * Each file in doubt has an empty file of its name in the directory "pgraft.doubts".  The
- * shell around archive_command (archive_gate.c) removes it when the archive accepts the
+ * archiver (archive_gate.c) removes it when the archive accepts the
  * file, and otherwise tells PostgreSQL that the file is archived.  So what is in the
  * directory was refused as soon as PostgreSQL calls it archived.
  *
@@ -20,11 +20,6 @@
  * once more, and another segment must be accepted.  Those that were refused twice between
  * accepted ones are in the archive.  When it refuses a later segment, all begins
  * again.  A quiet server finishes a segment for this.
- *
- * An archive library, or a command that is too long for the shell around it, does not
- * tell.  PostgreSQL's statistics name the last file that was refused; that takes a few
- * seconds for each file.  One that was accepted then counts as refused and is archived
- * once more, which the manual asks of a library to accept.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -276,15 +271,9 @@ take_archiver_result(void)
 	archiver = pgstat_fetch_stat_archiver();
 	accepted = archiver->archived_count != archived &&
 		IsXLogFileName(archiver->last_archived_wal) && !is_doubt(archiver->last_archived_wal);
-	refused = archiver->failed_count != failed;
+	refused = archiver->failed_count != failed && !is_doubt(archiver->last_failed_wal);
 	archived = archiver->archived_count;
 	failed = archiver->failed_count;
-	if (refused && !pgraft_ha_archive_is_wrapped() && is_doubt(archiver->last_failed_wal))
-	{
-		XLogArchiveForceDone(archiver->last_failed_wal);
-		pgraft_ha_wake_archiver();
-		refused = false;
-	}
 
 	/*
 	 * a failure after the last success says nothing of files that were

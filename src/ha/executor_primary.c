@@ -184,7 +184,7 @@ serve(void)
 	pgraft_ha_watch_shutdown(&here->document);
 	pgraft_ha_take_over_archive(&here->document);
 	if (entry != NULL && entry->promoted && pgraft_ha_is_followed(&here->document, entry->fork_lsn))
-		pgraft_ha_open_own_archive();
+		pgraft_ha_open_own_archive(PGRAFT_HA_ARCHIVES_ALL);
 	if (!pgraft_ha_pauses_at("checkpoint"))
 		(void) pgraft_ha_finish_promotion(false);
 	pgraft_ha_admit_members(&here->document);

@@ -436,6 +436,7 @@ go_on_following(void)
 	if (here->local.role == PGRAFT_HA_ROLE_REWIND)
 		forget_verdict();
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_STANDBY, "");
+	pgraft_ha_open_own_archive(PGRAFT_HA_ARCHIVES_RECEIVED);
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_note_position(GetXLogReplayRecPtr(NULL));
 	pgraft_ha_flush_position(false);

@@ -76,7 +76,6 @@ static void find_in_files(StringInfo text, bool urgent);
 static void find_wal_senders(const PgraftHaDocument *document, StringInfo text);
 static void find_replay(StringInfo text);
 static void find_archiver(StringInfo text);
-static bool is_to_archive(void);
 static void find_logical_slots(StringInfo text);
 static void find_settings(StringInfo text);
 static void find_overruled(StringInfo text);
@@ -150,7 +149,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 	if (twin != 0 && pgraft_monotonic_ms() - (raft_time) twin < TWIN_MS)
 		pgraft_add_problem(text, "twin", pg_atomic_read_u32(&pgraft_ha_shared->twin_of));
 	find_archiver(text);
-	if (!is_to_archive() && pgraft_ha_others_say(document, PGRAFT_ARCHIVES))
+	if (!pgraft_ha_is_set_to_archive() && pgraft_ha_others_say(document, PGRAFT_ARCHIVES))
 		pgraft_add_problem(text, "no_archive", 1);
 	find_in_files(text, true);
 	find_wal_senders(document, text);
@@ -167,7 +166,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 	pgraft_ha_find_pooler_problems(document, text);
 
 	/* with "always" each server has an archive of its own */
-	if (is_to_archive() && !XLogArchivingAlways())
+	if (pgraft_ha_is_set_to_archive() && !XLogArchivingAlways())
 		pgraft_add_problem(text, PGRAFT_ARCHIVES, 1);
 	if (pgraft_ha_turn.local.pending_restart)
 		pgraft_add_problem(text, PGRAFT_WAITS_FOR_RESTART, 1);
@@ -376,12 +375,6 @@ find_archiver(StringInfo text)
 	flushed = GetFlushRecPtr(NULL);
 	if (flushed > archived && flushed - archived >= (uint64) max_wal_size_mb * MEGABYTE)
 		pgraft_add_problem(text, "unarchived", pgraft_round_for_report((flushed - archived) / MEGABYTE));
-}
-
-static bool
-is_to_archive(void)
-{
-	return XLogArchivingActive() && (XLogArchiveCommand[0] != '\0' || XLogArchiveLibrary[0] != '\0');
 }
 
 /*

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * archive_gate.c
- *	  Only the cluster's primary archives.
+ *	  No timeline that the cluster never chose reaches the archive.
  *
  * PostgreSQL asks the archive which timelines there are before it gives a new one its
  * number.  pgraft cannot wait for an archive there (replay.c).  So two timelines can get one
@@ -9,22 +9,18 @@
  * or whose promotion nobody heard of.  If the archive had the wrong one, no file of the true
  * one could be archived, and standbys would read the wrong history.
  *
- * archive_command is kept in a shell that first waits a moment for the file
- * "pgraft.archives" in the data directory, and fails without it; PostgreSQL tries
- * again.  The file is there from when the cluster has this server for its primary, and
- * enough standbys are on its timeline for the next primary to know of it, until the next
- * start.  What a server archives when it is shut down as the primary is part of
- * the cluster's history.  Everybody who looks at the setting sees what the administrator
- * wrote.
+ * So each file passes this gate (archive_module.c), which is closed at each start.  It opens
+ * when the cluster has this server for its primary, and enough standbys are on its timeline for
+ * the next primary to know of it.  What a server archives when it is shut down as the primary is
+ * part of the cluster's history.
  *
- * The same shell knows which files the archive may have already (archive_doubts.c).  It
+ * With archive_mode = always standbys archive, too.  The gate of a standby opens when it follows
+ * the primary, because all its WAL is the cluster's then.  A request to promote the standby
+ * closes the gate before PostgreSQL writes any file of the promotion.
+ *
+ * The gate also knows which files the archive may have already (archive_doubts.c).  It
  * forgets one that the archive accepts, and lets one that is refused pass for archived.  A
- * command that a signal ended, or that is not there, refuses nothing.
- *
- * PostgreSQL 15 has room for 1024 bytes: a command that is almost as long stays as it is.
- *
- * With archive_mode = always each server archives to a place of its own, and nothing is
- * done here.  Nothing is done with archive_library either.
+ * command that a signal ended, or that is not there, refuses nothing: it ends the archiver.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -38,92 +34,102 @@
 #include <unistd.h>
 
 #include "access/xlog.h"
-#include "access/xlog_internal.h"
-#include "access/xlogarchive.h"
+#include "access/xlogrecovery.h"
 #include "postmaster/pgarch.h"
-#include "utils/guc.h"
-#include "utils/guc_tables.h"
 
-#include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 
-#define GATE_FILE "pgraft.archives"
-#define COMMAND_BEGIN \
-	": pgraft; d=" PGRAFT_DOUBTS "/%f; n=0; until [ -e " GATE_FILE " ]; do [ $((n+=1)) -le 10 ] || exit 1; sleep 0.1; done; (\n"
-#define COMMAND_END \
-	"\n) && { [ ! -e \"$d\" ] || rm \"$d\"; } || { s=$?; [ $s -lt 126 ] && [ -e \"$d\" ] || exit $s; }"
+#define LOOKS 100				/* at a closed gate; a promotion opens it soon */
+#define LOOK_US 10000
 
-static bool wrap_command(char **newval, void **extra, GucSource source);
-static const char *show_command(void);
+static bool is_open(void);
+static bool offer_doubt(const char *file, const char *path,
+						bool (*archive) (const char *file, const char *path));
+static void hide_refusal(ErrorData *report);
 
-static GucStringCheckHook next_check = NULL;
-static GucShowHook next_show = NULL;
+static emit_log_hook_type next_emit_log = NULL;
 
+/* In "pgraft ha", each turn. */
 void
-pgraft_ha_install_archive_gate(void)
+pgraft_ha_open_own_archive(PgraftHaArchives what)
 {
-	struct config_generic *setting = pgraft_find_setting("archive_command");
-	struct config_string *command = pgraft_string_part(setting);
-
-	if (XLogArchivingAlways())
-		return;
-	next_check = command->check_hook;
-	next_show = command->show_hook;
-	command->check_hook = wrap_command;
-	command->show_hook = show_command;
-
-	/* no check hook has seen the present value yet */
-	if (XLogArchiveCommand != NULL && XLogArchiveCommand[0] != '\0')
-		SetConfigOption("archive_command", pstrdup(XLogArchiveCommand), PGC_POSTMASTER,
-						setting->source);
-}
-
-static bool
-wrap_command(char **newval, void **extra, GucSource source)
-{
-	if (next_check != NULL && !next_check(newval, extra, source))
-		return false;
-	if (*newval != NULL &&
-		strlen(*newval) + strlen(COMMAND_BEGIN) + strlen(COMMAND_END) + 3 * MAXFNAMELEN >
-		PGRAFT_ARCHIVE_COMMAND_SIZE)
-		return true;
-	return pgraft_ha_wrap_command(newval, COMMAND_BEGIN, COMMAND_END);
-}
-
-static const char *
-show_command(void)
-{
-	const char *command = next_show != NULL ? next_show() : XLogArchiveCommand;
-
-	return pgraft_ha_unwrap_command(command, COMMAND_BEGIN, COMMAND_END);
+	if (XLogArchivingActive() && pg_atomic_exchange_u32(&pgraft_ha_shared->archives, what) != what)
+		PgArchWakeup();
 }
 
 bool
-pgraft_ha_archive_is_wrapped(void)
+pgraft_ha_pass_archive_gate(const char *file, const char *path,
+							bool (*archive) (const char *file, const char *path))
 {
-	return XLogArchiveLibrary[0] == '\0' &&
-		strncmp(XLogArchiveCommand, COMMAND_BEGIN, strlen(COMMAND_BEGIN)) == 0;
-}
+	char		doubt[MAXPGPATH];
+	int			looks;
 
-/* In the postmaster, before anything is archived. */
-void
-pgraft_ha_close_own_archive(void)
-{
-	if (unlink(GATE_FILE) != 0 && errno != ENOENT)
-		ereport(FATAL,
+	for (looks = 0; !is_open(); looks++)
+	{
+		if (looks == LOOKS)
+		{
+			ereport(LOG,
+					(errmsg("pgraft does not archive \"%s\" yet", file),
+					 errdetail("It is not known that the timeline of this server is the cluster's.")));
+			return false;
+		}
+		pg_usleep(LOOK_US);
+	}
+	snprintf(doubt, sizeof(doubt), "%s/%s", PGRAFT_DOUBTS, file);
+	if (access(doubt, F_OK) != 0)
+		return archive(file, path);
+	if (offer_doubt(file, path, archive) && unlink(doubt) != 0 && errno != ENOENT)
+		ereport(LOG,
 				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", GATE_FILE)));
+				 errmsg("could not remove file \"%s\": %m", doubt)));
+	return true;
 }
 
-/* On the cluster's primary, each turn. */
-void
-pgraft_ha_open_own_archive(void)
+static bool
+is_open(void)
 {
-	static bool open = false;
+	uint32		what = pg_atomic_read_u32(&pgraft_ha_shared->archives);
 
-	if (open || !XLogArchivingActive())
-		return;
-	pgraft_ha_create_file(GATE_FILE, "");
-	open = true;
-	PgArchWakeup();
+	return what == PGRAFT_HA_ARCHIVES_ALL ||
+		(what == PGRAFT_HA_ARCHIVES_RECEIVED && RecoveryInProgress() && !PromoteIsTriggered());
+}
+
+/*
+ * Whether the archive accepts the file.  From PostgreSQL 17 on, a library refuses with an error.
+ * PostgreSQL must clean up after that, so its next attempt gets the answer.
+ */
+static bool
+offer_doubt(const char *file, const char *path,
+			bool (*archive) (const char *file, const char *path))
+{
+	static char unanswered[MAX_XFN_CHARS + 1] = "";
+	volatile bool accepted = false;
+
+	if (strcmp(unanswered, file) != 0)
+	{
+		strlcpy(unanswered, file, sizeof(unanswered));
+		next_emit_log = emit_log_hook;
+		emit_log_hook = hide_refusal;
+		PG_TRY();
+		{
+			accepted = archive(file, path);
+		}
+		PG_FINALLY();
+		{
+			emit_log_hook = next_emit_log;
+		}
+		PG_END_TRY();
+	}
+	unanswered[0] = '\0';
+	return accepted;
+}
+
+/* This refusal is expected.  "archive command failed" in the log would alarm somebody. */
+static void
+hide_refusal(ErrorData *report)
+{
+	if (report->elevel == LOG)
+		report->output_to_server = false;
+	else if (next_emit_log != NULL)
+		next_emit_log(report);
 }

@@ -25,9 +25,9 @@
  * "pgraft.archive_closed" in the data directory: while that is there, the archive has
  * nothing.  Nor has it a timeline history file that start.c has set aside.  A command
  * that runs already is killed, and the shell around it says that the file was not
- * found; PostgreSQL would end the server if the command itself were seen to be killed.
- * So a command that a signal ended, or that does not exist, means "not found" in HA
- * mode, too.  Everybody who looks at the setting sees what the administrator wrote.
+ * found.  While the archive is open, the shell passes on the command's exit code.  So a
+ * command that a signal ended, or that cannot be executed, ends the server and not the
+ * recovery.  Everybody who looks at the setting sees what the administrator wrote.
  *
  * The archive is closed at the start of a server that has been a member before, and
  * from each seal on.  It is opened when the primary no longer has the WAL that this
@@ -72,7 +72,7 @@
 #define CLOSED_FILE "pgraft.archive_closed"
 #define COMMAND_BEGIN ": pgraft; [ ! -e " CLOSED_FILE " ] && " \
 	"[ ! -e \"pg_wal/%f" PGRAFT_HA_FORKED "\" ] || exit 1; (\n"
-#define COMMAND_END "\n) || exit 1"
+#define COMMAND_END "\n) || { s=$?; [ ! -e " CLOSED_FILE " ] || s=1; exit $s; }"
 #define MAX_PROCESSES 65536
 #define STILL_MS 500			/* without any replay, before sessions are
 								 * ended */
@@ -84,6 +84,7 @@ static void prepare_startup_process(void);
 static void change_pace(SIGNAL_ARGS);
 static bool wrap_command(char **newval, void **extra, GucSource source);
 static const char *show_command(void);
+static bool is_wrapped(const char *command);
 static pid_t find_startup_process(void);
 static raft_time measure_standstill(void);
 static int	end_stuck_sessions(pid_t startup);
@@ -298,38 +299,33 @@ holds_up(const PGPROC *session, uint32 replay_waits_for)
 static bool
 wrap_command(char **newval, void **extra, GucSource source)
 {
+	char	   *wrapped;
+
 	if (next_check != NULL && !next_check(newval, extra, source))
 		return false;
-	return pgraft_ha_wrap_command(newval, COMMAND_BEGIN, COMMAND_END);
+	if (*newval == NULL || (*newval)[0] == '\0' || is_wrapped(*newval))
+		return true;
+	wrapped = psprintf("%s%s%s", COMMAND_BEGIN, *newval, COMMAND_END);
+	pgraft_replace_setting(newval, wrapped);
+	pfree(wrapped);
+	return *newval != NULL;
 }
 
 static const char *
 show_command(void)
 {
-	return pgraft_ha_unwrap_command(recoveryRestoreCommand, COMMAND_BEGIN, COMMAND_END);
+	const char *command = recoveryRestoreCommand != NULL ? recoveryRestoreCommand : "";
+
+	if (!is_wrapped(command))
+		return command;
+	command += strlen(COMMAND_BEGIN);
+	return pnstrdup(command, strlen(command) - strlen(COMMAND_END));
 }
 
-bool
-pgraft_ha_wrap_command(char **value, const char *begin, const char *end)
+static bool
+is_wrapped(const char *command)
 {
-	char	   *wrapped;
-
-	if (*value == NULL || (*value)[0] == '\0' || strncmp(*value, begin, strlen(begin)) == 0)
-		return true;
-	wrapped = psprintf("%s%s%s", begin, *value, end);
-	pgraft_replace_setting(value, wrapped);
-	pfree(wrapped);
-	return *value != NULL;
-}
-
-const char *
-pgraft_ha_unwrap_command(const char *value, const char *begin, const char *end)
-{
-	size_t		skipped = strlen(begin);
-
-	if (value == NULL || strncmp(value, begin, skipped) != 0)
-		return value != NULL ? value : "";
-	return pnstrdup(value + skipped, strlen(value) - skipped - strlen(end));
+	return strncmp(command, COMMAND_BEGIN, strlen(COMMAND_BEGIN)) == 0;
 }
 
 bool

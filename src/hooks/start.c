@@ -53,6 +53,7 @@
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 #include "common/file_perm.h"
+#include "common/string.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
 
@@ -71,6 +72,7 @@ static bool decide_on_target(void);
 static bool is_to_follow(void);
 static void make_durable(const char *path);
 static void set_foreign_timelines_aside(void);
+static void forget_foreign_timelines(void);
 static void decide_on_archive(void);
 static bool came_from_primary(void);
 static bool continues_own_wal(TimeLineID timeline, const ControlFileData *control);
@@ -102,7 +104,6 @@ enter_standby_mode(void)
 	pfree(marker);
 
 	pgraft_ha_refuse_half_rewind();
-	pgraft_ha_close_own_archive();
 
 	/* a request that was left behind would promote this server by itself */
 	if (unlink(PROMOTE_SIGNAL) == 0)
@@ -116,6 +117,7 @@ enter_standby_mode(void)
 	if (decide_on_target())
 	{
 		pgraft_ha_open_archive();
+		forget_foreign_timelines();
 		return;
 	}
 	decide_on_archive();
@@ -271,6 +273,19 @@ set_foreign_timelines_aside(void)
 						   newest)));
 	}
 	pfree(control);
+}
+
+/* A restore begins at an earlier checkpoint, and must see every timeline of the archive. */
+static void
+forget_foreign_timelines(void)
+{
+	DIR		   *directory = AllocateDir(XLOGDIR);
+	struct dirent *entry;
+
+	while ((entry = ReadDir(directory, XLOGDIR)) != NULL)
+		if (pg_str_endswith(entry->d_name, ".history" PGRAFT_HA_FORKED))
+			(void) durable_unlink(psprintf(XLOGDIR "/%s", entry->d_name), FATAL);
+	FreeDir(directory);
 }
 
 /* Whether recovery could reach the timeline from this server's last checkpoint. */

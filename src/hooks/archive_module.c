@@ -1,0 +1,182 @@
+/*-------------------------------------------------------------------------
+ *
+ * archive_module.c
+ *	  pgraft is the archiver's module, and passes each file on to the administrator's command or
+ *	  library.
+ *
+ * So one gate (archive_gate.c) stands before both.  PostgreSQL has no hook for this.  Its archiver
+ * reads the variables XLogArchiveLibrary and XLogArchiveCommand, which say "pgraft" and "" here.
+ * The settings archive_library and archive_command are pointed to variables of this file instead.
+ * They are set, reloaded and shown as ever.
+ *
+ * PostgreSQL restarts the archiver when archive_library changes, but does not see that change
+ * any more.  So the next file shuts the old module down and starts the new one.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/archive_module.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "fmgr.h"
+#include "utils/guc.h"
+#include "utils/guc_tables.h"
+#include "utils/memutils.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/hooks.h"
+
+static void take_over(const char *name, char **variable, char **own, char *value);
+static void load_module(void);
+static bool is_configured(PGRAFT_ARCHIVE_STATE_ONLY);
+static bool archive_file(PGRAFT_ARCHIVE_STATE_AND const char *file, const char *path);
+static bool pass_on(const char *file, const char *path);
+static void shut_down(PGRAFT_ARCHIVE_STATE_ONLY);
+
+static char own_name[] = "pgraft";
+static char no_command[] = "";
+
+/* The values of the two settings; NULL = this server does not archive in HA mode. */
+static char *library = NULL;
+static char *command = NULL;
+
+/* In the archiver: the administrator's module, and the value of "library" that named it. */
+static PgraftArchiveModule module;
+static char *loaded = NULL;
+
+void
+pgraft_ha_install_archive_module(void)
+{
+	if (!XLogArchivingActive())
+		return;
+	take_over("archive_library", &XLogArchiveLibrary, &library, own_name);
+	take_over("archive_command", &XLogArchiveCommand, &command, no_command);
+}
+
+static void
+take_over(const char *name, char **variable, char **own, char *value)
+{
+	struct config_string *setting = pgraft_string_part(pgraft_find_setting(name));
+
+	if (setting->variable != variable)
+		ereport(FATAL,
+				(errmsg("this PostgreSQL stores the setting \"%s\" differently from the one that pgraft was built for", name),
+				 errhint("Rebuild pgraft for this server.")));
+	*own = *variable;
+	*variable = value;
+	setting->variable = own;
+
+	/* PostgreSQL's hook would show its own variable */
+	setting->show_hook = NULL;
+}
+
+bool
+pgraft_ha_is_set_to_archive(void)
+{
+	return library != NULL && (library[0] != '\0' || command[0] != '\0');
+}
+
+/* ----------------------------------------------------------------
+ * In the archiver
+ * ----------------------------------------------------------------
+ */
+
+PGRAFT_ARCHIVE_MODULE_INIT
+{
+	static const ArchiveModuleCallbacks own = {
+		.check_configured_cb = is_configured,
+		.archive_file_cb = archive_file,
+		.shutdown_cb = shut_down
+	};
+
+	/* also when the administrator's setting leads back here */
+	static bool called = false;
+
+	if (called || library == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("pgraft is no library for \"archive_library\""),
+				 errhint("Name the library of your backup tool, or use \"archive_command\".")));
+	called = true;
+	load_module();
+	pgraft_return_archive_callbacks(&own);
+}
+
+/* Unless it is loaded. */
+static void
+load_module(void)
+{
+	ArchiveModuleInit init = shell_archive_init;
+	MemoryContext context;
+
+	if (PGRAFT_ARCHIVE_SETTINGS_EXCLUDE && library[0] != '\0' && command[0] != '\0')
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("\"archive_command\" and \"archive_library\" are both set"),
+				 errhint("Set one of them to ''.")));
+	if (loaded != NULL && strcmp(loaded, library) == 0)
+		return;
+	shut_down(PGRAFT_ARCHIVE_STATE_OF(&module));
+	context = MemoryContextSwitchTo(TopMemoryContext);
+	if (library[0] != '\0')
+		init = (ArchiveModuleInit) load_external_function(library, "_PG_archive_module_init", true, NULL);
+	pgraft_start_archive_module(&module, init);
+	if (module.callbacks.archive_file_cb == NULL)
+		ereport(ERROR,
+				(errmsg("archive library \"%s\" has no function that archives a file", library)));
+	loaded = pstrdup(library);
+	MemoryContextSwitchTo(context);
+}
+
+/* PostgreSQL asks this before each file. */
+static bool
+is_configured(PGRAFT_ARCHIVE_STATE_ONLY)
+{
+	bool		configured;
+
+	load_module();
+	XLogArchiveCommand = command;
+	configured = module.callbacks.check_configured_cb == NULL ||
+		module.callbacks.check_configured_cb(PGRAFT_ARCHIVE_STATE_OF(&module));
+	XLogArchiveCommand = no_command;
+	return configured;
+}
+
+static bool
+archive_file(PGRAFT_ARCHIVE_STATE_AND const char *file, const char *path)
+{
+	return pgraft_ha_pass_archive_gate(file, path, pass_on);
+}
+
+static bool
+pass_on(const char *file, const char *path)
+{
+	volatile bool archived = false;
+
+	XLogArchiveCommand = command;
+	PG_TRY();
+	{
+		archived = pgraft_archive_file(&module, file, path);
+	}
+	PG_FINALLY();
+	{
+		XLogArchiveCommand = no_command;
+	}
+	PG_END_TRY();
+	return archived;
+}
+
+static void
+shut_down(PGRAFT_ARCHIVE_STATE_ONLY)
+{
+	if (loaded == NULL)
+		return;
+	pfree(loaded);
+	loaded = NULL;
+	if (module.callbacks.shutdown_cb != NULL)
+		module.callbacks.shutdown_cb(PGRAFT_ARCHIVE_STATE_OF(&module));
+}
