@@ -24,6 +24,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "catalog/pg_control.h"
@@ -379,6 +380,26 @@ ctl_mend(const CtlOptions *options, CtlSource *source)
 	}
 	ctl_forget_source(source);
 	return mended ? CTL_OK : CTL_FAILED;
+}
+
+/* The postmaster writes postmaster.opts when it starts.  An older verdict may be outdated. */
+void
+ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
+{
+	char	   *path = rejoin_file(data_directory);
+	char	   *options = psprintf("%s/postmaster.opts", data_directory);
+	char	   *verdict = NULL;
+	struct stat recorded;
+	struct stat started;
+
+	if (stat(path, &recorded) == 0 && stat(options, &started) == 0 &&
+		(recorded.st_mtime != started.st_mtime ? recorded.st_mtime > started.st_mtime :
+		 recorded.st_mtim.tv_nsec > started.st_mtim.tv_nsec) &&
+		ctl_read_file(path, &verdict) && sscanf(verdict, "reclone epoch %*u timeline %u", &own->timeline) == 1)
+		own->role = "reclone";
+	pg_free(verdict);
+	pg_free(options);
+	pg_free(path);
 }
 
 bool

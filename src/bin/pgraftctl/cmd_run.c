@@ -310,7 +310,11 @@ look(const CtlOptions *options, pid_t postmaster, Life *life)
 	bool		restored;
 
 	ctl_look_at_own(options->data_directory, &own);
-	if (ctl_end_requested || (!own.answers && own.reason == NULL))
+
+	/* a server that has lost WAL may never become consistent */
+	if (!own.answers && own.reason == NULL)
+		ctl_read_own_verdict(options->data_directory, &own);
+	if (ctl_end_requested || (!own.answers && own.reason == NULL && own.role == NULL))
 		return;
 	if (own.answers && !life->ready)
 		notify_systemd("READY=1");

@@ -705,6 +705,9 @@ extern int	ctl_mend(const CtlOptions *options, CtlSource *source);
 extern bool ctl_can_mend(const CtlOptions *options, const CtlSource *source);
 extern bool ctl_mending_was_interrupted(const char *data_directory);
 
+/* Sets the role of a server that accepts no connections, if it has recorded that it must be cloned. */
+extern void ctl_read_own_verdict(const char *data_directory, CtlOwn *own);
+
 /* Before a rewind, which nobody can use until it has come to its end. */
 extern bool ctl_note_mending(const char *data_directory);
 
