@@ -10,6 +10,8 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Path qw(remove_tree);
+use PgraftDamage;
+use PgraftVerdict;
 use Time::HiRes qw(time usleep);
 
 # Name, what it is, how likely, who does it.  'network' needs PgraftNamespaces;
@@ -41,6 +43,9 @@ my @faults = (
 	[ 'client', 'the same with kill -9 of the client, and another takes its place', 2, sub { return end_waits(@_, 'kill'); } ],
 	[ 'paused', 'the primary dies while the cluster is paused', 1, \&die_while_paused, 'alone' ],
 	[ 'anew', 'a standby is removed, loses its data and joins anew', 1, \&lose_data, 'alone' ],
+	[ 'damaged', 'WAL that only one standby has confirmed is damaged there, then the primary may lose power', 2,
+		sub { return lose_wal(@_, grep { $_ ne 'deleted' } PgraftDamage::forms()); }, 'alone' ],
+	[ 'deleted', 'the same with a deleted WAL segment', 1, sub { return lose_wal(@_, 'deleted'); }, 'alone' ],
 	[ 'blackout', 'all servers lose power during a failover', 2, \&blackout, 'alone' ],
 	[ 'size', 'two more members join, or two leave for good', 1, \&change_size, 'alone' ],
 	[ 'restart', 'pg_ctl restart, fast or immediate', 2, sub { return restart(@_, rand() < 0.5 ? 'fast' : 'immediate'); } ],
@@ -236,6 +241,60 @@ sub shut_down
 	kill($mode eq 'fast' ? 'INT' : 'QUIT', $pid);
 	$lab->server($id)->{ending} = $pid;
 	return on($lab, $id);
+}
+
+# ----------------------------------------------------------------
+# WAL
+# ----------------------------------------------------------------
+
+# Replay is paused, so the damage lies in WAL that the standby needs.  $lab->{damages} tells the
+# verdict where the server's log must name the loss.
+sub lose_wal
+{
+	my ($lab, @forms) = @_;
+	my ($primary, $id, $form) = ($lab->{primary}, standby($lab), $forms[ rand @forms ]);
+	my ($crashes, $dies) = (rand() < 0.5, rand() < 0.7);
+	my $place = confirm_alone($lab, $id) or return "$id confirmed nothing";
+	my $log = "$lab->{directory}/server$id.log";
+
+	harm($lab, 'impaired', $id, $dies ? $primary : ());
+	push @{ $lab->{damages} }, { id => $id, what => "$form at $place", log => $log, from => -s $log };
+	$lab->kill_all($id) if $crashes;
+	PgraftDamage::damage($lab->server($id)->{data}, $place, $form);
+	$lab->kill_all($primary) if $dies;
+	$lab->supervise($id) if $crashes;
+
+	# it may accept no connections before it is cloned, and that needs a primary
+	push @{ $lab->{undo} }, sub {
+		if (!PgraftVerdict::names_loss($lab->{damages}[-1]))
+		{
+			$lab->kill_all($id) if $lab->up($id);
+		}
+		$lab->bring_back($_) for grep { $_ != $id } $lab->ids;
+		$lab->wait_until("server $id is repaired", sub { $lab->supervised($id) or $lab->supervise($id); $lab->ask($id, 'SELECT 1'); }, 120);
+	};
+	return "$form on $id" . ($crashes ? ' after a crash' : '') . ($dies ? ", power off of $primary" : '');
+}
+
+# Returns the place of a record that this standby has confirmed and not replayed, and that the
+# others lack.  Clients commit meanwhile.
+sub confirm_alone
+{
+	my ($lab, $id) = @_;
+	my $primary = $lab->{primary};
+	my $senders = 'FROM pg_stat_replication r JOIN pg_stat_pgraft_members m ON m.name = r.application_name WHERE m.node_id';
+
+	$lab->query($id, 'SELECT pg_wal_replay_pause()');
+	$lab->wait_until("server $id pauses", sub { $lab->query($id, 'SELECT pg_get_wal_replay_pause_state()') eq 'paused' });
+	harm($lab, 'unreplicated', grep { $_ != $primary } $lab->ids);
+	stop_processes($lab, split /\n/, $lab->query($primary, "SELECT r.pid $senders <> $id"));
+	my $place = $lab->query($primary, 'SELECT * FROM pg_walfile_name_offset(pg_current_wal_insert_lsn())');
+	usleep(rand(1_000_000));
+	my $end = $lab->query($primary, "SELECT pg_logical_emit_message(true, 'damage', '')");
+
+	return $place if eval { $lab->wait_until("server $id confirms", sub { $lab->ask($primary, "SELECT 1 $senders = $id AND flush_lsn >= '$end'") }, 10) };
+	$lab->ask($id, 'SELECT pg_wal_replay_resume()');
+	return;
 }
 
 # ----------------------------------------------------------------

@@ -35,6 +35,7 @@ sub judge
 	$lab->wait_replayed($_) for $lab->ids;
 	push @figures, same_data($lab);
 	same_origin($lab);
+	push @figures, lost_wal($lab);
 	indexes($lab);
 	return @figures;
 }
@@ -458,6 +459,27 @@ sub same_origin
 	}
 	die "history files of timeline $timeline differ: " . join('; ', map { "@$_" } values %said) . "\n" if keys %said > 1;
 	return;
+}
+
+# Each member whose WAL was damaged has noticed that, and no failover has given up commits.
+sub lost_wal
+{
+	my ($lab) = @_;
+	my @damages = splice(@{ $lab->{damages} //= [] }) or return;
+
+	complain('damaged WAL went unnoticed', map { "$_->{what} on server $_->{id}" } grep { !names_loss($_) } @damages);
+	complain('epochs with possible loss', split /\n/,
+		$lab->query($lab->primary, 'SELECT epoch FROM pgraft_history WHERE possible_loss IS NOT NULL'));
+	return @damages . ' losses of WAL noticed';
+}
+
+sub names_loss
+{
+	my ($damage) = @_;
+
+	open(my $in, '<', $damage->{log}) or die "could not read \"$damage->{log}\": $!\n";
+	seek($in, $damage->{from}, 0);
+	return scalar grep { /older than the WAL that it has confirmed/ } <$in>;
 }
 
 sub indexes

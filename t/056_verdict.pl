@@ -26,7 +26,7 @@ $node->start;
 sql('postgres', 'CREATE DATABASE other');
 sql($_, <<'SQL') for @databases;
 CREATE EXTENSION amcheck;
-CREATE VIEW pgraft_history AS SELECT 1 AS epoch;
+CREATE VIEW pgraft_history AS SELECT 1 AS epoch, NULL::bigint AS possible_loss;
 CREATE TABLE writes (name text PRIMARY KEY, value bigint, epoch bigint);
 CREATE TABLE pairs (name text, part int, PRIMARY KEY (name, part));
 CREATE SEQUENCE numbers;
@@ -135,6 +135,13 @@ sql('other', 'CREATE TABLE more (a int)');
 ok(!eval { PgraftVerdict::judge($lab); 1; }, 'an additional table on one member is detected');
 like($@, qr/^the list of tables differs/, 'the difference between the lists of tables is named');
 
+my $log = "$lab->{directory}/log";
+append_to_file($log, "LOG:  the data of this server is older than the WAL that it has confirmed\n");
+is(judge_damage(0), '1 losses of WAL noticed', 'a loss of WAL that the member has logged is accepted');
+like(judge_damage(-s $log), qr/^damaged WAL went unnoticed: 1, for example zeros on server 2/, 'an earlier message does not count for it');
+sql('postgres', 'CREATE OR REPLACE VIEW pgraft_history AS SELECT 1 AS epoch, 0::bigint AS possible_loss');
+like(judge_damage(0), qr/^epochs with possible loss: 1/, 'a failover with possible loss is detected');
+
 sql('postgres', <<'SQL');
 CREATE FUNCTION same(text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN $1; END';
 CREATE INDEX spoilt ON writes (same(name));
@@ -173,6 +180,15 @@ for my $commits ([], [119], [111], [ 101, 125 ])
 	like($@, qr/^no commit for \d+.0 s although commits could proceed/, "a stall is detected with commits at (@$commits)");
 }
 done_testing();
+
+# The figure or the complaint for damage that came when the log had that length.
+sub judge_damage
+{
+	my ($from) = @_;
+
+	$lab->{damages} = [ { id => 2, what => 'zeros', log => $log, from => $from } ];
+	return eval { (PgraftVerdict::lost_wal($lab))[0] } // $@;
+}
 
 sub good
 {
