@@ -154,7 +154,8 @@ write_note(void)
 
 		lsn = pgraft_ha_noted_position();
 		length = snprintf(line, sizeof(line), "pgraft-position 1 lsn %08X/%08X overwritten %u\n",
-						  LSN_FORMAT_ARGS(lsn), pg_atomic_read_u32(&pgraft_ha_shared->noted_overwritten));
+						  (uint32) (lsn >> 32), (uint32) lsn,
+						  pg_atomic_read_u32(&pgraft_ha_shared->noted_overwritten));
 		errno = ENOSPC;			/* for a short write */
 		if (pwrite(note_file, line, (size_t) length, 0) != length)
 			return false;
