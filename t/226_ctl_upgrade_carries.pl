@@ -26,10 +26,14 @@ my $odd = q{it's a=b};
 my $publisher = "host=$sockets port=$port{2} dbname=postgres";
 my $rows = 'SELECT string_agg(n::text, \',\' ORDER BY n) FROM fed';
 
+# A copy of conda-forge's programs still uses the original's directories.
+my ($share) = run_command([ "$new_bin/pg_config", '--sharedir' ]);
+my $can_install = -w "$share/extension";
+
 make_servers();
 refuses_half_a_copy();
 subscribe();
-add_extensions();
+add_extensions() if $can_install;
 upgrade();
 goes_on();
 done_testing();
@@ -94,8 +98,6 @@ sub subscribe
 # The database has version 1 of both, and the new installation version 2.  The first update fails.
 sub add_extensions
 {
-	my ($share) = run_command([ "$new_bin/pg_config", '--sharedir' ]);
-
 	for my $name ('t226_broken', 't226_good')
 	{
 		append_to_file("$share/extension/$name.control", "default_version = '2'\n");
@@ -118,8 +120,12 @@ sub upgrade
 	like($said, qr/does not carry over:.*statistics.*pg_stat_.*commit timestamps/s, 'the plan names what is lost');
 	like($error, qr/physical replication slots will lose .*: archiver$/m, 'the plan names the physical slot');
 	like($error, qr/logical replication slots will be lost.*: capture$/m, 'the plan names the logical slot') if $old_major < 17;
-	like($error, qr/could not update extension "t226_broken" in database "$odd".*division by zero/, 'the failed update is reported');
-	is(in_odd(q{SELECT extversion FROM pg_extension WHERE extname = 't226_good'}), 2, 'the next extension is updated nevertheless');
+  SKIP:
+	{
+		skip 'the test cannot install extensions', 2 if !$can_install;
+		like($error, qr/could not update extension "t226_broken" in database "$odd".*division by zero/, 'the failed update is reported');
+		is(in_odd(q{SELECT extversion FROM pg_extension WHERE extname = 't226_good'}), 2, 'the next extension is updated nevertheless');
+	}
 	return;
 }
 
