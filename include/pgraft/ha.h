@@ -308,7 +308,7 @@ typedef struct PgraftHaShared
 	 */
 	pg_atomic_uint64 pause_asked;
 	pg_atomic_uint64 pause_done;
-	pg_atomic_uint32 poolers_working;	/* how many; by "pgraft poolers" */
+	pg_atomic_uint32 poolers_working;	/* processes; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;
 	pg_atomic_uint32 poolers_refusing;
 	pg_atomic_uint32 commits_locally;	/* boolean: a session did so by a

@@ -17,6 +17,8 @@
  */
 #include "postgres.h"
 
+#include <unistd.h>
+
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 
@@ -30,6 +32,7 @@
 #define START_AGAIN_MS 1000
 #define UNKNOWN_MS 5000			/* longer than the first attempt to connect */
 
+static bool has_poolers(void);
 static uint32 count_reached(const PgraftHaMember *member);
 
 void
@@ -39,7 +42,7 @@ pgraft_ha_watch_poolers(void)
 	raft_time	now = pgraft_monotonic_ms();
 	BackgroundWorker worker;
 
-	if (pgraft_poolers[0] == '\0' || (started != 0 && now - started < START_AGAIN_MS) ||
+	if (!has_poolers() || (started != 0 && now - started < START_AGAIN_MS) ||
 		pgraft_ha_has_pooler_process())
 		return;
 	started = now;
@@ -52,6 +55,17 @@ pgraft_ha_watch_poolers(void)
 	strlcpy(worker.bgw_name, "pgraft poolers", BGW_MAXLEN);
 	strlcpy(worker.bgw_type, "pgraft poolers", BGW_MAXLEN);
 	(void) RegisterDynamicBackgroundWorker(&worker, NULL);
+}
+
+/* In the setting, or paused from before.  A server without poolers asks its disk only once. */
+static bool
+has_poolers(void)
+{
+	static bool may_have = true;
+
+	may_have = pgraft_poolers[0] != '\0' ||
+		(may_have && access(pgraft_ha_path(PGRAFT_PAUSED_POOLERS), F_OK) == 0);
+	return may_have;
 }
 
 bool
@@ -85,7 +99,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 	return true;
 }
 
-/* How many poolers the member has said that it reaches. */
+/* How many processes of poolers the member has said that it reaches. */
 static uint32
 count_reached(const PgraftHaMember *member)
 {

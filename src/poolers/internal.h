@@ -8,7 +8,8 @@
  *	- Nobody waits for this process without a bound of its own, so a pooler that hangs
  *	  holds up nothing else.  Only the look-up of a host name can block it.
  *	- Nothing in here decides when poolers pause: "pgraft ha" asks for it in shared memory.
- *	  A server that serves as the primary always lets them go on.
+ *	  A server that serves as the primary always lets them go on.  So does each other server
+ *	  after a switchover that it has seen.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,12 +19,14 @@
 #define PGRAFT_POOLERS_INTERNAL_H
 
 #include "libpq-fe.h"
+#include "nodes/pg_list.h"
 
 #include "pgraft/raft.h"
 
 typedef enum PgraftPoolerQuestion
 {
 	PGRAFT_POOLER_NOTHING = 0,
+	PGRAFT_POOLER_IDENTIFY,
 	PGRAFT_POOLER_PING,
 	PGRAFT_POOLER_PAUSE,
 	PGRAFT_POOLER_RESUME
@@ -46,34 +49,88 @@ typedef enum PgraftPoolerHealth
 	PGRAFT_POOLER_REFUSES		/* the password or the rights are wrong */
 } PgraftPoolerHealth;
 
-typedef struct PgraftPooler
+/* The connection to one process of a pooler. */
+typedef struct PgraftConsole
 {
-	char	   *conninfo;
-	char	   *name;			/* host and port, for the log */
-	PGconn	   *connection;		/* NULL = there is none */
+	const char *name;			/* of its pooler */
+	PGconn	   *connection;		/* NULL = it has ended */
+	int			failure;		/* PgraftPoolerHealth; UNKNOWN = there was
+								 * none */
+	char		reason[256];	/* of the failure */
 	bool		connected;		/* it can be asked */
+	bool		identified;
+	char	   *clients;		/* of the console at the login; NULL = the
+								 * pooler does not say */
 	int			waits_for;		/* WL_SOCKET_READABLE or WRITEABLE */
-	int			health;			/* PgraftPoolerHealth */
 	int			question;		/* PgraftPoolerQuestion, not answered yet */
 	PgraftPoolerWish asked;		/* the wish that the question is for */
 	PgraftPoolerWish done;		/* the last one that came true */
 	raft_time	asked_at;
-	raft_time	next;			/* without a connection: when to try again */
 	raft_time	ping_at;
 	raft_time	again_at;		/* when to say RESUME once more; 0 = never */
+} PgraftConsole;
+
+/* What one connection string leads to. */
+typedef struct PgraftPooler
+{
+	char	   *conninfo;
+	char	   *name;			/* host and port, for the log */
+	List	   *consoles;		/* one for each process that was found */
+	PgraftConsole *scout;		/* a new connection; NULL = none */
+	int			repeats;		/* scouts in a row that found a known process */
+	raft_time	scout_at;
+	int			health;			/* PgraftPoolerHealth */
+	bool		may_be_paused;	/* by a switchover, as far as this server
+								 * knows */
+	raft_time	unlisted_at;	/* since when "pgraft.poolers" lacks it; 0 =
+								 * it is there */
 } PgraftPooler;
 
-/* ---- pooler.c ---- */
+/* ---- console.c ---- */
+/* In TopMemoryContext.  It may have failed already. */
+extern PgraftConsole *pgraft_console_open(const char *conninfo, const char *name, raft_time now);
+extern void pgraft_console_free(PgraftConsole *console);
+
 /*
  * Takes the next step that is due towards the wish.  Returns when to call this again, unless
  * the socket says something before.
  */
+extern raft_time pgraft_console_tend(PgraftConsole *console, const PgraftPoolerWish *wish,
+									 raft_time now);
+
+/* The socket is ready. */
+extern void pgraft_console_hear(PgraftConsole *console, raft_time now);
+extern bool pgraft_console_has(const PgraftConsole *console, const PgraftPoolerWish *wish);
+
+/* Both are identified, and `older` was open when `newer` asked. */
+extern bool pgraft_console_is_same_process(const PgraftConsole *older, const PgraftConsole *newer);
+
+/* ---- pooler.c ---- */
+/* In TopMemoryContext. */
+extern PgraftPooler *pgraft_pooler_create(const char *conninfo);
+extern void pgraft_pooler_free(PgraftPooler *pooler);
+
+/* As pgraft_console_tend(), for all its processes. */
 extern raft_time pgraft_pooler_tend(PgraftPooler *pooler, const PgraftPoolerWish *wish,
 									raft_time now);
 
-/* The socket is ready. */
-extern void pgraft_pooler_hear(PgraftPooler *pooler, raft_time now);
+/* The wish has come true in each process that answers. */
 extern bool pgraft_pooler_has(const PgraftPooler *pooler, const PgraftPoolerWish *wish);
-extern void pgraft_pooler_close(PgraftPooler *pooler);
+
+/* All its processes answer, and it is most unlikely that there is another one. */
+extern bool pgraft_pooler_is_known(const PgraftPooler *pooler);
+
+/* ---- list.c ---- */
+extern List *pgraft_pooler_list;	/* of PgraftPooler */
+
+/* At the start of the process: adds the poolers that an earlier one may have left paused. */
+extern void pgraft_poolers_recall(void);
+extern void pgraft_poolers_read_settings(raft_time now);
+
+/* Notes that all that answer may be paused from now on.  durably: this server pauses them. */
+extern void pgraft_poolers_expect_pause(bool durably);
+
+/* Forgets what needs no RESUME any more.  `wish` is the present one. */
+extern void pgraft_poolers_settle(const PgraftPoolerWish *wish, raft_time now);
 
 #endif							/* PGRAFT_POOLERS_INTERNAL_H */
