@@ -64,12 +64,23 @@ sub paused
 	return join(' ', grep { (((slurp_file("$area/$_/log") =~ /(PAUSE|RESUME) command issued/g)[-1]) // '') eq 'PAUSE' } sort keys %place);
 }
 
+sub health_is
+{
+	my ($wanted, $name) = @_;
+
+	$cluster->eventually_is($cluster->wait_primary, "SELECT status || ': ' || detail FROM pgraft_health WHERE check_name = 'connection poolers'", $wanted, $name);
+	return;
+}
+
+# The others have heard that the member reaches all processes, when it no longer says that it reaches fewer.
 sub wait_reached
 {
-	my ($id, $n) = @_;
+	my ($id) = @_;
 
-	$cluster->wait_until("member $id says that it reaches $n processes",
-		sub { ($cluster->ask($cluster->wait_primary, "SELECT problems FROM pgraft_stat_ha_members() WHERE node_id = $id") // '') =~ ($n ? qr/\breaches=$n\b/ : qr/no_poolers/) });
+	set_poolers($id, conninfo('own'));
+	health_is(qr/^warning: Member $id reaches fewer than the 3 pooler processes[^;]*$/, "pgraft_health says that member $id lacks processes");
+	set_poolers($id, conninfo('shared'));
+	health_is(qr/^ok/, 'and then that it has all');
 	return;
 }
 
@@ -97,7 +108,7 @@ sub hold_switchover
 
 sub several_processes
 {
-	wait_reached($_, 3) for 1 .. 3;
+	wait_reached(2);
 	my $session = hold_switchover(1, 2);
 	is(paused(), "@shared", 'all processes on one port pause');
 	$cluster->pause_at(1);
@@ -111,8 +122,7 @@ sub several_processes
 sub other_poolers
 {
 	set_poolers(2, conninfo('own'));
-	wait_reached(2, 1);
-	wait_reached(1, 3);
+	health_is(qr/^warning: Member 2 reaches fewer[^;]*$/, 'the primary has another pooler');
 	my $session = hold_switchover(2, 1);
 	is(paused(), 'd', 'a pooler that only the old primary names pauses');
 	set_poolers(2, '');
@@ -126,8 +136,7 @@ sub other_poolers
 
 sub successor_has_none
 {
-	wait_reached(2, 0);
-	wait_reached($_, 3) for 1, 3;
+	health_is(qr/^warning: Member 2 has no "pgraft.poolers"[^;]*$/, 'one member has no poolers');
 	my $session = hold_switchover(1, 3);
 	is(paused(), "@shared", 'the poolers pause for a switchover to a member that knows them');
 	$cluster->node(3)->append_conf('postgresql.conf', "pgraft.primary_candidate = off\npgraft.poolers = ''\n");

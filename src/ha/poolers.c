@@ -34,6 +34,7 @@
 
 static bool has_poolers(void);
 static uint32 count_reached(const PgraftHaMember *member);
+static uint32 most_reached_by_others(const PgraftHaDocument *document);
 
 void
 pgraft_ha_watch_poolers(void)
@@ -106,6 +107,18 @@ count_reached(const PgraftHaMember *member)
 	return (uint32) pgraft_told_value(member, PGRAFT_REACHES_POOLERS);
 }
 
+static uint32
+most_reached_by_others(const PgraftHaDocument *document)
+{
+	uint32		most = 0;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		if (document->members[i].id != (uint32) pgraft_node_id)
+			most = Max(most, count_reached(&document->members[i]));
+	return most;
+}
+
 /*
  * A server that has just started, as one that has handed over, knows nothing of the poolers
  * for a moment.  What it said before holds until then.  If there is still no process for them
@@ -139,6 +152,8 @@ pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, StringInfo text
 		pgraft_add_problem(text, "poolers", silent);
 	if (refusing > 0)
 		pgraft_add_problem(text, "pooler_login", refusing);
+	if (working > 0 && silent + refusing == 0 && working < most_reached_by_others(document))
+		pgraft_add_problem(text, "few_poolers", most_reached_by_others(document));
 	if (working > 0)
 		pgraft_add_problem(text, PGRAFT_REACHES_POOLERS, working);
 }

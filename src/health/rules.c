@@ -554,6 +554,12 @@ static const PgraftHealthRule rules[] = {
 		"(.pgpass) of that server's operating system user.  The server log of that member names the "
 		"poolers, and has the error.",
 	},
+	{.code = "few_poolers", .check = "connection poolers", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_COUNT,
+		.detail = "reaches fewer than the $1 pooler processes that another member reaches",
+		.hint = "Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" there as on "
+		"the others, and run \"SELECT pg_reload_conf()\".",
+	},
 	{.code = "no_poolers", .check = "connection poolers", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.detail = "has no \"pgraft.poolers\", although other members have",

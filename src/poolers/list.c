@@ -87,7 +87,7 @@ find_or_add(const char *conninfo)
 
 	foreach(cell, pgraft_pooler_list)
 		if (strcmp(((PgraftPooler *) lfirst(cell))->conninfo, conninfo) == 0)
-			return lfirst(cell);
+		return lfirst(cell);
 	context = MemoryContextSwitchTo(TopMemoryContext);
 	pgraft_pooler_list = lappend(pgraft_pooler_list, pgraft_pooler_create(conninfo));
 	MemoryContextSwitchTo(context);

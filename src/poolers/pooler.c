@@ -115,7 +115,7 @@ pgraft_pooler_has(const PgraftPooler *pooler, const PgraftPoolerWish *wish)
 
 	foreach(cell, pooler->consoles)
 		if (!pgraft_console_has(lfirst(cell), wish))
-			return false;
+		return false;
 	return true;
 }
 
@@ -174,9 +174,13 @@ take_find(PgraftPooler *pooler, PgraftConsole *scout, raft_time now)
 	}
 	else
 		pgraft_console_free(scout);
+	if (is_new && list_length(pooler->consoles) > 1)
+		ereport(LOG,
+				(errmsg("pooler \"%s\" has at least %d processes", pooler->name, list_length(pooler->consoles))));
 	pooler->repeats = is_new ? 0 : pooler->repeats + 1;
 	beyond = pooler->repeats - repeats_needed(pooler);
-	pooler->scout_at = now + (beyond < 0 ? SEARCH_MS : Min((raft_time) SEARCH_MS * beyond * beyond, SLOWEST_MS));
+	pooler->scout_at = now +
+		(beyond < 0 ? SEARCH_MS : Min((raft_time) SEARCH_MS * beyond * beyond, SLOWEST_MS));
 
 	/* one process that answers says nothing of another that did not */
 	if (pooler->health > PGRAFT_POOLER_WORKS && !pgraft_pooler_is_known(pooler))

@@ -159,7 +159,8 @@ take_turn(raft_time now)
 		raft_time	step;
 
 		/* a standby leaves a pause of the administrator alone */
-		if (wish.what == PGRAFT_POOLER_PAUSE ? pooler->unlisted_at != 0 : !is_primary && !pooler->may_be_paused)
+		if (wish.what == PGRAFT_POOLER_PAUSE ? pooler->unlisted_at != 0 :
+			!is_primary && !pooler->may_be_paused)
 			own.what = PGRAFT_POOLER_NOTHING;
 		step = pgraft_pooler_tend(pooler, &own, now);
 		next = Min(next, step);
@@ -266,7 +267,8 @@ wait_for_events(long timeout_ms)
 		PgraftConsole *console = lfirst(cell);
 
 		if (console->connection != NULL)
-			AddWaitEventToSet(wait_set, (uint32) console->waits_for, PQsocket(console->connection), NULL, console);
+			AddWaitEventToSet(wait_set, (uint32) console->waits_for, PQsocket(console->connection),
+							  NULL, console);
 	}
 	n = WaitEventSetWait(wait_set, timeout_ms, events, n, pgraft_wait_event());
 	FreeWaitEventSet(wait_set);
