@@ -68,7 +68,8 @@ sub health_is
 {
 	my ($wanted, $name) = @_;
 
-	$cluster->eventually_is($cluster->wait_primary, "SELECT status || ': ' || detail FROM pgraft_health WHERE check_name = 'connection poolers'", $wanted, $name);
+	eventually(sub { $cluster->ask($cluster->wait_primary, "SELECT status || ': ' || detail FROM pgraft_health WHERE check_name = 'connection poolers'") // '' },
+		$wanted, $name);
 	return;
 }
 

@@ -51,7 +51,8 @@ typedef enum PgraftHaRole
 	PGRAFT_HA_ROLE_DEMOTING,
 	PGRAFT_HA_ROLE_REWIND,		/* stopped following: must be rewound or
 								 * cloned */
-	PGRAFT_HA_ROLE_FAILED		/* see failure */
+	PGRAFT_HA_ROLE_FAILED,		/* see failure */
+	PGRAFT_HA_ROLE_WITNESS		/* votes, and receives no WAL */
 } PgraftHaRole;
 
 extern const char *pgraft_ha_role_name(int role);

@@ -60,4 +60,10 @@ extern bool pgraft_ha_begin_telling(raft_time *last);
 /* Where the local WAL ends, which must be known. */
 extern void pgraft_ha_fill_wal_end(PgraftHaWalEnd *end);
 
+/* ---- witness.c ---- */
+extern bool pgraft_ha_is_witness(void);
+
+/* Returns in how many milliseconds to look again. */
+extern long pgraft_ha_witness_step(void);
+
 #endif							/* PGRAFT_EXECUTOR_INTERNAL_H */

@@ -76,6 +76,8 @@ pgraft_ha_standby_step(void)
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_STARTING, "recovering to the configured target");
 		return CALM_MS;
 	}
+	if (pgraft_ha_is_witness())
+		return pgraft_ha_witness_step();
 	if (pgraft_ha_demand_restored())
 		return NEAR_MS;
 	if (has_older_database())

@@ -43,7 +43,8 @@ pgraft_check_own_server(Exam *exam)
 		FIND(exam, "server_failed", exam->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_STANDBY && !receives_wal())
 		FIND(exam, why_no_wal(exam), exam->self, more);
-	else if (local->role != PGRAFT_HA_ROLE_STANDBY && local->role != PGRAFT_HA_ROLE_PRIMARY)
+	else if (local->role != PGRAFT_HA_ROLE_STANDBY && local->role != PGRAFT_HA_ROLE_PRIMARY &&
+			 local->role != PGRAFT_HA_ROLE_WITNESS)
 		FIND(exam, "role_changes", exam->self, role);
 	else
 		exam->fine = psprintf("The role of this server is %s.", role);

@@ -82,7 +82,7 @@ pgraft_http_look(void)
 static PgraftHttpRole
 find_role(const PgraftHttpView *view)
 {
-	if (!view->manages ||
+	if (!view->manages || view->local.role == PGRAFT_HA_ROLE_WITNESS ||
 		(view->document.phase == PGRAFT_HA_NONE && pgraft_ha_shared->document_loaded))
 		return PGRAFT_HTTP_UNINITIALIZED;
 	if (view->recovers || view->local.role == PGRAFT_HA_ROLE_PROMOTING)

@@ -178,7 +178,7 @@ give_up_at(const Step *step, raft_id target, raft_time bound)
 	return Min(bound, Max(peer.last_contact, step->policy->leading.since) + step->in->election_timeout);
 }
 
-/* A member that was removed from the cluster is no data member either. */
+/* A member that was removed from the cluster, or was made a witness, is no data member. */
 static bool
 decide_forget(Step *step)
 {
@@ -191,8 +191,9 @@ decide_forget(Step *step)
 	for (i = 0; i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
+		const struct raft_member *voter = raft_config_find(config, member->id);
 
-		if (member->id == document->primary || raft_config_find(config, member->id) != NULL)
+		if (member->id == document->primary || (voter != NULL && voter->role != RAFT_WITNESS))
 			continue;
 		step->out->command.kind = PGRAFT_HA_FORGET;
 		step->out->command.member = member->id;

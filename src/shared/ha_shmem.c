@@ -42,7 +42,7 @@ PgraftHaShared *pgraft_ha_shared = NULL;
 pg_atomic_uint32 *pgraft_ha_role_changes = NULL;
 
 static const char *const role_names[] = {
-	"starting", "standby", "sealed", "promoting", "primary", "demoting", "rewind", "failed"
+	"starting", "standby", "sealed", "promoting", "primary", "demoting", "rewind", "failed", "witness"
 };
 
 void

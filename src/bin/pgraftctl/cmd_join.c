@@ -43,6 +43,7 @@ static bool begin(CtlOptions *options, const char *name, CtlSource *source, CtlP
 static bool has_control_file(const char *data_directory);
 static bool fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *past,
 								CtlSource *source);
+static bool fill_witness(const CtlOptions *options, const CtlPast *past, const CtlSource *source);
 static bool inherit_configuration(const CtlOptions *options, const CtlSource *source);
 static bool make_role(const CtlOptions *options, const char *name, const CtlSource *source);
 static bool start_member(const CtlOptions *options, const char *name, const CtlPast *past,
@@ -113,7 +114,8 @@ ctl_join(CtlOptions *options)
 		return CTL_FAILED;
 	joined = ctl_look_at_standby(options, &source, &standby) &&
 		begin(options, name, &source, &past) &&
-		fill_data_directory(options, name, &past, &source) &&
+		(ctl_joins_as_witness(options) ? fill_witness(options, &past, &source) :
+		 fill_data_directory(options, name, &past, &source)) &&
 		inherit_configuration(options, &source) &&
 		ctl_forget_old_primary(&standby) &&
 		ctl_write_configuration(options, name) &&
@@ -126,8 +128,8 @@ ctl_join(CtlOptions *options)
 	ctl_forget_source(&source);
 	if (!joined)
 		return CTL_FAILED;
-	printf("Member %d (\"%s\") follows the primary, on port %d.\n", options->node_id, name,
-		   options->postgres_port);
+	printf("Member %d (\"%s\") %s, on port %d.\n", options->node_id, name,
+		   ctl_joins_as_witness(options) ? "is a witness" : "follows the primary", options->postgres_port);
 	return CTL_OK;
 }
 
@@ -302,6 +304,20 @@ fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *
 	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_forget_places(directory);
 }
 
+static bool
+fill_witness(const CtlOptions *options, const CtlPast *past, const CtlSource *source)
+{
+	PGconn	   *connection;
+	bool		made;
+
+	if (has_control_file(options->data_directory) && !past->is_foreign)
+		return true;
+	connection = open_database(source);
+	made = connection != NULL && ctl_make_witness(options->data_directory, past->directory, connection);
+	PQfinish(connection);
+	return made;
+}
+
 /* A server that has one need not ask. */
 static bool
 inherit_configuration(const CtlOptions *options, const CtlSource *source)
@@ -425,8 +441,11 @@ start_member(const CtlOptions *options, const char *name, const CtlPast *past,
 	connection = open_database(source);
 	if (connection != NULL)
 		code = add_member(options, name, connection);
-	follows = code == CTL_OK && !refuse_unrepaired(options, past) &&
-		wait_until_it_follows(options, name, source->login, connection);
+	if (ctl_joins_as_witness(options))
+		follows = code == CTL_OK && ctl_wait_until_witness(options, connection);
+	else
+		follows = code == CTL_OK && !refuse_unrepaired(options, past) &&
+			wait_until_it_follows(options, name, source->login, connection);
 	if (connection != NULL)
 		PQfinish(connection);
 	if (code == CTL_FAILED && !past->is_complete &&

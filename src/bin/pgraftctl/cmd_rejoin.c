@@ -36,6 +36,7 @@
 #define RIVAL_MS 5000			/* in which a cluster with a majority has a
 								 * primary */
 
+static int	rejoin_witness(const CtlOptions *options, bool running);
 static bool may_follow(const CtlOptions *options);
 static bool try_to_start(const CtlOptions *options);
 static int	start(const CtlOptions *options);
@@ -83,6 +84,8 @@ cmd_rejoin(int argc, char **argv)
 		return CTL_FAILED;
 	}
 	running = ctl_server_is_running(options.data_directory);
+	if (ctl_is_witness(options.data_directory))
+		return rejoin_witness(&options, running);
 	completed = !running && ctl_copy_is_complete(options.data_directory);
 	if (!running && !ctl_finish_copy(options.data_directory,
 									 ctl_consensus_directory(options.data_directory)))
@@ -139,6 +142,27 @@ ctl_rejoin(const CtlOptions *options, bool running)
 	if (running && !options->no_start && !ctl_mending_was_interrupted(options->data_directory))
 		(void) ctl_start_server(options->data_directory, NULL, options->timeout_seconds);
 	return CTL_FAILED;
+}
+
+/* It only has to run. */
+static int
+rejoin_witness(const CtlOptions *options, bool running)
+{
+	CtlOwn		own;
+
+	if ((options->force || ctl_mending_was_interrupted(options->data_directory)) &&
+		ctl_refuse_witness(options->data_directory))
+		return CTL_FAILED;
+	if (!running)
+		return start(options);
+	ctl_look_at_own(options->data_directory, &own);
+	if (own.removed)
+	{
+		ctl_report_removed(options->data_directory);
+		return CTL_FAILED;
+	}
+	printf("Nothing to do: this server is a witness.\n");
+	return CTL_OK;
 }
 
 /*
@@ -297,7 +321,8 @@ is_settled(const CtlOwn *own)
 {
 	return own->role == NULL ? own->answers :
 		own->is_primary || own->follows || strcmp(own->role, "rewind") == 0 ||
-		strcmp(own->role, "reclone") == 0 || strcmp(own->role, "failed") == 0;
+		strcmp(own->role, "reclone") == 0 || strcmp(own->role, "failed") == 0 ||
+		strcmp(own->role, "witness") == 0;
 }
 
 /*
@@ -510,7 +535,8 @@ ctl_unlock_supervisor(void)
 bool
 ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
 {
-	if (!find_primary(options, seconds, stopped, source))
+	memset(source, 0, sizeof(*source));
+	if (ctl_refuse_witness(options->data_directory) || !find_primary(options, seconds, stopped, source))
 		return false;
 	if (wait_for_checkpoint(source, options->timeout_seconds))
 		return true;

@@ -58,7 +58,7 @@ cmd_restore(int argc, char **argv)
 		ctl_report_no_data(directory);
 		return CTL_FAILED;
 	}
-	if (!ctl_regain_settings(directory) || !ctl_read_past(directory, &past))
+	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) || !ctl_read_past(directory, &past))
 		return CTL_FAILED;
 	if (past.node_id == 0)
 	{

@@ -249,20 +249,23 @@ static int
 upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_place(options));
+	bool		is_witness = ctl_is_witness(options->data_directory);
 	bool		possible;
 
 	upgrade->user = upgrade->sockets = pg_strdup("");
 	if (connection != NULL)
 		upgrade->user = pg_strdup(PQuser(connection));
-	possible = connection != NULL && check_primary(options, upgrade, connection) &&
+	possible = connection != NULL && (is_witness || check_primary(options, upgrade, connection)) &&
 		prepare(upgrade, connection);
 	if (possible)
 		ctl_plan_standby_slots(connection);
 	PQfinish(connection);
 	if (possible)
-		printf("The standby will run PostgreSQL %s, with a new copy of the primary in \"%s\".\nNothing stands in the way.\n",
-			   upgrade->major, upgrade->new_directory);
-	if (possible && !options->check && ctl_confirm(options, "Stop this standby and copy the primary now?") &&
+		printf("The %s will run PostgreSQL %s, with %s in \"%s\".\nNothing stands in the way.\n",
+			   is_witness ? "witness" : "standby", upgrade->major,
+			   is_witness ? "an empty database" : "a new copy of the primary", upgrade->new_directory);
+	if (possible && !options->check &&
+		ctl_confirm(options, is_witness ? "Restart this witness now?" : "Stop this standby and copy the primary now?") &&
 		ctl_note_upgrade(upgrade, CTL_UPGRADE_BEGUN) && leave_old_data(upgrade))
 		return finish(options, upgrade);
 	if (upgrade->exists)
@@ -306,7 +309,9 @@ check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *conn
 static bool
 leave_old_data(CtlUpgrade *upgrade)
 {
-	return ctl_empty_new_database(upgrade) &&
+	return (ctl_is_witness(upgrade->directory) ?
+			ctl_prepare_witness(ctl_program_of(upgrade->bindir, "postgres"), psprintf("%s/data", upgrade->work)) :
+			ctl_empty_new_database(upgrade)) &&
 		ctl_stop_server(upgrade->directory) == CTL_OK && ctl_switch_databases(upgrade, 0) &&
 		ctl_note_upgrade(upgrade, CTL_UPGRADE_STARTED);
 }
@@ -336,7 +341,8 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 		return CTL_FAILED;
 	ctl_forget_old_notes(upgrade);
 	printf("Done.  This server runs PostgreSQL %s, with its data in \"%s\", and %s.\n", upgrade->major,
-		   upgrade->new_directory, upgrade->follows ? "follows the primary" : "is the primary");
+		   upgrade->new_directory, !upgrade->follows ? "is the primary" :
+		   ctl_is_witness(upgrade->new_directory) ? "is a witness" : "follows the primary");
 	if (upgrade->old_unit[0] != '\0' && upgrade->unit[0] == '\0')
 		printf("Change the service \"%s\": it must start PostgreSQL %s with this directory.\n", upgrade->old_unit, upgrade->major);
 	printf("When you no longer need the old data, remove \"%s\".\n", upgrade->directory);
@@ -398,7 +404,7 @@ follows(const char *data_directory)
 	CtlOwn		own;
 
 	ctl_look_at_own(data_directory, &own);
-	return own.follows;
+	return own.follows || (own.role != NULL && strcmp(own.role, "witness") == 0);
 }
 
 static bool

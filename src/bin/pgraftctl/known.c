@@ -35,6 +35,7 @@
 
 static bool check_cluster(CtlOptions *options, PGconn *connection);
 static bool check_data(const CtlOptions *options, PGconn *connection, CtlPast *past);
+static bool check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past);
 static char *noted_cluster(const char *data_directory);
 static bool check_past(const CtlOptions *options, PGconn *connection, CtlPast *past);
 static bool check_place(const CtlOptions *options, const char *name, PGconn *connection,
@@ -52,6 +53,7 @@ ctl_check_join(CtlOptions *options, const char *name, PGconn *connection, CtlPas
 	return check_cluster(options, connection) &&
 		(options->certificates == NULL || ctl_check_trust(options, name, connection)) &&
 		check_past(options, connection, past) &&
+		ctl_settle_role(options, connection, past) &&
 		check_data(options, connection, past) &&
 		check_place(options, name, connection, past) &&
 		!find_living_member(options, connection, past);
@@ -147,6 +149,8 @@ check_data(const CtlOptions *options, PGconn *connection, CtlPast *past)
 	parameters[1] = noted_cluster(directory);
 	same_database = is_true(connection, "SELECT system_identifier = $1::numeric FROM pg_catalog.pg_control_system()",
 							1, parameters);
+	if (ctl_joins_as_witness(options))
+		return check_witness_data(options, same_database, past);
 	if (same_database &&
 		is_true(connection, "SELECT $2::text IS NULL OR cluster_uid = $2 FROM pgraft_stat() WHERE $1::text IS NOT NULL",
 				2, parameters))
@@ -163,6 +167,24 @@ check_data(const CtlOptions *options, PGconn *connection, CtlPast *past)
 		pg_log_error_hint("To make a new member here, empty \"%s\" and remove \"%s\" first.", directory,
 						  past->directory);
 	return false;
+}
+
+/* A witness keeps the database that it has.  A copy that an unfinished call made is replaced. */
+static bool
+check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past)
+{
+	bool		goes_on = past->is_member && past->node_id == options->node_id;
+
+	if (past->unfinished && !past->keeps_data)
+		past->is_foreign = same_database || !goes_on;
+	else if (!goes_on)
+	{
+		pg_log_error("directory \"%s\" has a database, but a witness begins without data", options->data_directory);
+		pg_log_error_hint("To make a witness here, stop that server, empty \"%s\" and remove \"%s\" first.",
+						  options->data_directory, past->directory);
+		return false;
+	}
+	return true;
 }
 
 /* The number of the cluster that a data directory belongs to; NULL = none. */

@@ -51,6 +51,7 @@ ctl_note_member(const CtlOptions *options, const char *name, const char *login)
 	ctl_append_argument(text, "socket-directory", options->socket_directory);
 	ctl_append_argument(text, "cluster-id", options->cluster_id);
 	ctl_append_argument(text, "certificates", options->certificates);
+	ctl_append_argument(text, "role", ctl_joins_as_witness(options) ? options->role : NULL);
 	appendPQExpBuffer(text, "\n%s\n", login);
 	written = ctl_write_file(pgraft_own_path(options->data_directory, "join"), text->data, 0600);
 	destroyPQExpBuffer(text);
@@ -170,7 +171,7 @@ read_options(const char *data_directory, CtlOptions *options)
 	line = take_line(&rest);
 	while (*line != '\0' && argc < MAX_ARGUMENTS - 1)
 		argv[argc++] = take_word(&line);
-	if (ctl_parse(argc, argv, "DinaPApkcT", options) < 0)
+	if (ctl_parse(argc, argv, "DinaPApkcTr", options) < 0)
 		return false;
 	options->data_directory = data_directory;
 	return true;

@@ -293,6 +293,7 @@ take(CtlOptions *options, char letter, const char *value)
 			return true;
 		case 'r':
 			options->role = value;
+			options->role_given = true;
 			return true;
 		case 's':
 			options->password = ctl_read_password(value);

@@ -92,6 +92,7 @@ typedef struct CtlOptions
 	const char *with;			/* a command that restores a backup; NULL =
 								 * copy the primary */
 	const char *role;
+	bool		role_given;
 	const char *password;		/* of the superuser; NULL = not given */
 	const char *networks;		/* whose clients may log in; NULL = none */
 	const char *members;		/* conninfo of all members to be; NULL = not
@@ -801,6 +802,18 @@ extern bool ctl_is_free(const char *data_directory);
 /* When the cluster knows it at another address; exit code. */
 extern bool ctl_forget_places(const char *data_directory);
 extern int	ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection);
+
+/* ---- witness.c ---- */
+/* As its server has noted.  The second function reports it as an error. */
+extern bool ctl_is_witness(const char *data_directory);
+extern bool ctl_refuse_witness(const char *data_directory);
+extern bool ctl_joins_as_witness(const CtlOptions *options);
+
+/* Each of these returns false after a message. */
+extern bool ctl_settle_role(CtlOptions *options, PGconn *primary, const CtlPast *past);
+extern bool ctl_make_witness(const char *data_directory, const char *consensus_directory, PGconn *primary);
+extern bool ctl_prepare_witness(const char *postgres, const char *data_directory);
+extern bool ctl_wait_until_witness(const CtlOptions *options, PGconn *primary);
 
 /* ---- cmd_admin.c ---- */
 /* With the role that join made for it; exit code. */

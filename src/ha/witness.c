@@ -1,0 +1,88 @@
+/*-------------------------------------------------------------------------
+ *
+ * witness.c
+ *	  A witness votes, and receives no WAL from the primary or from the archive.
+ *
+ * Its server runs in HA mode all the same.  So it is read-only, and no client that looks for the
+ * primary writes to it.
+ *
+ * The list of members says who is a witness.  A file in the consensus directory repeats it for
+ * pgraftctl, which must not copy the primary to a witness that is stopped.
+ *
+ * Called by "pgraft ha" alone.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/ha/witness.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <unistd.h>
+
+#include "access/xlog.h"
+#include "miscadmin.h"
+
+#include "pgraft/settings.h"
+#include "pgraft/shmem.h"
+#include "pgraft/witness.h"
+
+#include "executor_internal.h"
+
+static PgraftHaTurn *const here = &pgraft_ha_turn;
+
+/* A data member that is made a witness does its work until the document has forgotten it. */
+bool
+pgraft_ha_is_witness(void)
+{
+	static int	noted = -1;
+	bool		is_witness = false;
+
+	if (noted < 0)
+		noted = access(pgraft_ha_path(PGRAFT_WITNESS_FILE), F_OK) == 0;
+	if (pgraft_ha_find_member(&here->document, (uint32) pgraft_node_id) == NULL)
+	{
+		PgraftMembers *members = palloc(sizeof(PgraftMembers));
+		int			i;
+
+		is_witness = noted;
+		pgraft_read_members(members);
+		for (i = 0; i < members->n_members; i++)
+			if (members->members[i].member.id == (raft_id) pgraft_node_id)
+				is_witness = members->members[i].member.role == RAFT_WITNESS ||
+					members->members[i].member.target_role == RAFT_WITNESS;
+		pfree(members);
+	}
+	if (is_witness && !noted)
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_WITNESS_FILE), "");
+	else if (!is_witness && noted)
+		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_WITNESS_FILE));
+	noted = is_witness;
+	return is_witness;
+}
+
+long
+pgraft_ha_witness_step(void)
+{
+	bool		has_copy = here->document.system_identifier == GetSystemIdentifier();
+	XLogRecPtr	lsn;
+	TimeLineID	timeline;
+
+	(void) pgraft_ha_seal(0, &lsn, &timeline);
+	(void) pgraft_ha_close_archive();
+	if (here->local.role != PGRAFT_HA_ROLE_WITNESS)
+	{
+		/* it may have been judged before it knew its role */
+		pgraft_ha_write_verdict(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch, here->local.timeline);
+		here->local.failure[0] = '\0';
+		if (has_copy)
+			ereport(LOG,
+					(errmsg("this server is a witness, but has an old copy of the cluster's data"),
+					 errhint("To remove the copy, stop this server, empty \"%s\" and repeat the \"pgraftctl join\" command that made the member.",
+							 DataDir)));
+	}
+	pgraft_ha_set_role(PGRAFT_HA_ROLE_WITNESS, has_copy ? "it has an old copy of the data" : "");
+	return CALM_MS;
+}

@@ -1,0 +1,99 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A witness that pgraftctl makes votes, and has no copy of the data.  No command brings it one.
+# A standby that is made a witness receives no more WAL, and its copy can be removed.
+# Takes 25 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use File::Path qw(rmtree);
+use PgraftCtl qw(:DEFAULT start_run stop_run said wait_counting);
+use PgraftEventually;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+set_up('witness');
+succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
+append_to_file("$data{1}/postgresql.conf", "pgraft.stall_timeout = 11s\n");
+sql(1, $_) for 'SELECT pg_reload_conf()', 'CREATE TABLE private AS SELECT 1 AS n';
+my @from = ('--from', "host=127.0.0.1,127.0.0.1 port=$port{1},$port{2} user=$user passfile=$data{1}.superuser.pgpass");
+succeeds([ 'join', member_options(2), @from ], qr/Member 2/, 'join of a standby');
+
+joins();
+commands();
+upgrade();
+former_standby();
+done_testing();
+
+sub is_empty_witness
+{
+	my ($id, $what) = @_;
+
+	eventually(sub { ask($id, "SELECT own_role, to_regclass('private') IS NULL FROM pg_stat_pgraft_ha") // '' }, 'witness|t', "$what: the witness has no data");
+	return;
+}
+
+sub joins
+{
+	refused([ 'join', member_options(3), @from, '--role', 'witness', '--with', 'true' ], 1, qr/witness has no data.*Omit --with/s, 'a witness from a backup');
+	succeeds([ 'join', member_options(3), @from, '--role', 'witness' ], qr/Member 3 .* is a witness/, 'join of a witness');
+	is_empty_witness(3, 'after join');
+	is(sql(1, "SELECT to_regrole('pgraft_node3') IS NULL"), 't', 'it has no role on the primary');
+	is(sql(3, 'SHOW pgraft.stall_timeout'), '11s', 'it has the timeouts of the primary');
+	is(sql(3, 'SHOW transaction_read_only'), 'on', 'no client takes it for the primary');
+	wait_counting(1, 2);
+	eventually(sub { ask(3, "SELECT string_agg(check_name || ': ' || detail, ' ') FROM pgraft_health WHERE status <> 'ok' AND check_name IN ('own server', 'members', 'primary')") // 'no answer' },
+		'', 'its health is ok');
+	refused([ 'join', member_options(3), @from, '--role', 'voter' ], 1, qr/member 3 is a witness/, 'join of the witness as a voter');
+	return;
+}
+
+sub commands
+{
+	succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Nothing to do/, 'rejoin of a witness that runs');
+	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
+	refused([ 'rejoin', '--yes', '--force', '-D', $data{3} ], 1, qr/is a witness/, 'rejoin --force');
+	refused([ 'restore', '--yes', '-D', $data{3} ], 1, qr/is a witness/, 'restore');
+	succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Done/, 'rejoin of a witness that is stopped');
+	is_empty_witness(3, 'after rejoin');
+
+	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
+	rmtree([ $data{3}, "$data{3}.pgraft" ]);
+	succeeds([ 'join', member_options(3), @from ], qr/is a witness/, 'join without --role, after the loss of its machine');
+	start_run(3);
+	wait_counting(1, 2);
+	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{1});
+	is(wait_primary(1), 2, 'its vote allows a failover');
+	is_empty_witness(3, 'under a supervisor');
+	unlike(said(3), qr/repair/, 'the supervisor has nothing to repair');
+	stop_run(3, 'TERM');
+	succeeds([ 'rejoin', '--yes', '-D', $data{$_} ], qr/./, "rejoin of member $_") for 3, 1;
+	wait_counting(2, 1);
+	return;
+}
+
+sub upgrade
+{
+	chomp(my $bindir = `pg_config --bindir`);
+	my ($stage, $inside) = $bindir =~ m{^(.*/stage)(/.+)$} or return note('an upgrade needs the staged PostgreSQL of "make tap"');
+
+	system_or_bail('cp', '-al', $stage, "$directory/other");
+	succeeds([ 'upgrade', '--yes', '-D', $data{3}, '--to', "$directory/other$inside", '--new-data', "$directory/new3" ], qr/Done.*is a witness/, 'upgrade');
+	$data{3} = "$directory/new3";
+	is_empty_witness(3, 'after the upgrade');
+	return;
+}
+
+# The witnesses of older releases are in this state, too.
+sub former_standby
+{
+	sql(2, "SELECT pgraft_change_members('[$_]')") for '{"action": "demote", "node_id": 1}', '{"action": "promote", "node_id": 1, "role": "witness"}';
+	eventually(sub { ask(1, 'SELECT own_role, action, (SELECT count(*) FROM pg_stat_wal_receiver WHERE status = $$streaming$$) FROM pg_stat_pgraft_ha') // '' },
+		'witness|it has an old copy of the data|0', 'a witness with a copy says so, and receives no WAL');
+	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
+	rmtree($data{1});
+	succeeds([ 'join', member_options(1), @from ], qr/is a witness/, 'join after the copy was removed');
+	is_empty_witness(1, 'without its copy');
+	return;
+}
