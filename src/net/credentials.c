@@ -112,7 +112,8 @@ pgraft_tls_expiry_of_pair(const char *certificate_file, const char *key_file)
 
 		earliest = PG_INT64_MAX;
 		for (i = 0; i < sk_X509_num(credentials.own); i++)
-			earliest = Min(earliest, pgraft_expiry_time(X509_get0_notAfter(sk_X509_value(credentials.own, i))));
+			earliest = Min(earliest,
+						   pgraft_expiry_time(X509_get0_notAfter(sk_X509_value(credentials.own, i))));
 	}
 	free_text(&texts[PGRAFT_TLS_CERTIFICATE]);
 	free_text(&texts[PGRAFT_TLS_KEY]);
@@ -261,7 +262,8 @@ parse_certificates(PgraftCredentials *credentials, const PgraftTlsText *texts, P
 
 	*(file == PGRAFT_TLS_CA ? &credentials->authorities : &credentials->own) = all;
 	ERR_clear_error();
-	while (input != NULL && (certificate = PEM_read_bio_X509_AUX(input, NULL, refuse_passphrase, NULL)) != NULL)
+	while (input != NULL &&
+		   (certificate = PEM_read_bio_X509_AUX(input, NULL, refuse_passphrase, NULL)) != NULL)
 	{
 		if (sk_X509_push(all, certificate) < 1)
 			X509_free(certificate);
@@ -391,7 +393,7 @@ hint_conversion(const char *path, const char *command, PgraftError *error)
 	size_t		length = 0;
 
 	for (; *path != '\0' && length + 5 < sizeof(word); path++)
-		length += (size_t) (*path == '\'' ? sprintf(word + length, "'\\''") : sprintf(word + length, "%c", *path));
+		length += (size_t) snprintf(word + length, 5, *path == '\'' ? "'\\'%c" : "%c", *path);
 	pgraft_error_hint(error, "\"openssl %s -inform DER -in '%.*s'\" prints the file in PEM format.",
 					  command, (int) length, word);
 }

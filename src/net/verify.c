@@ -224,7 +224,8 @@ check_purpose(Trial *trial, bool as_client, PgraftError *error)
 	X509_STORE_CTX *check = X509_STORE_CTX_new();
 	PgraftTlsFault fault = PGRAFT_TLS_FINE;
 
-	if (check == NULL || X509_STORE_CTX_init(check, trial->store, trial->certificate, trial->intermediates) != 1 ||
+	if (check == NULL ||
+		X509_STORE_CTX_init(check, trial->store, trial->certificate, trial->intermediates) != 1 ||
 		X509_STORE_CTX_set_default(check, as_client ? "ssl_client" : "ssl_server") != 1)
 	{
 		X509_STORE_CTX_free(check);
@@ -277,12 +278,14 @@ explain(const Trial *trial, X509_STORE_CTX *check, bool as_client, PgraftError *
 		case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 		case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
 			pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" has no chain to a root in CA file \"%s\": the certificate of CA \"%s\" is missing",
-						 trial->certificate_file, trial->ca_file, label_of(X509_get_issuer_name(culprit), label));
+						 trial->certificate_file, trial->ca_file,
+						 label_of(X509_get_issuer_name(culprit), label));
 			pgraft_error_hint(error, "Put the root CA into the CA file, and append each intermediate CA to the certificate file.");
 			return PGRAFT_TLS_UNTRUSTED;
 		default:
 			pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" does not verify against CA file \"%s\" at \"%s\": %s",
-						 trial->certificate_file, trial->ca_file, label, X509_verify_cert_error_string(verdict));
+						 trial->certificate_file, trial->ca_file, label,
+						 X509_verify_cert_error_string(verdict));
 			return PGRAFT_TLS_UNTRUSTED;
 	}
 }
@@ -297,7 +300,8 @@ check_dates(const Trial *trial, PgraftError *error)
 	{
 		X509	   *link = sk_X509_value(trial->chain, i);
 		bool		expired = pgraft_expiry_time(X509_get0_notAfter(link)) <= now;
-		time_t		limit = (time_t) pgraft_expiry_time(expired ? X509_get0_notAfter(link) : X509_get0_notBefore(link));
+		time_t		limit = (time_t) pgraft_expiry_time(expired ? X509_get0_notAfter(link) :
+														X509_get0_notBefore(link));
 		struct tm	fields;
 		char		date[32];
 		char		label[LABEL_SIZE];
@@ -461,7 +465,8 @@ visit_names(X509 *certificate, NameVisitor visit, void *argument)
 	int			at = -1;
 	int			i;
 
-	while (!ended && (at = X509_NAME_get_index_by_NID(unconstify(X509_NAME *, subject), NID_commonName, at)) >= 0)
+	while (!ended &&
+		   (at = X509_NAME_get_index_by_NID(unconstify(X509_NAME *, subject), NID_commonName, at)) >= 0)
 		ended = visit_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)), visit, argument);
 
 	names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);

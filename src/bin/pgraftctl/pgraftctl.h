@@ -765,7 +765,8 @@ extern char *ctl_shell_word(const char *text);
 
 /* ---- trust.c ---- */
 struct PgraftNetOptions;
-extern bool ctl_check_certificates(const CtlOptions *options, const char *name, struct PgraftNetOptions *wanted);
+extern bool ctl_check_certificates(const CtlOptions *options, const char *name,
+								   struct PgraftNetOptions *wanted);
 extern bool ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection);
 
 /* ---- known.c ---- */

@@ -102,7 +102,8 @@ take_remote(const PGresult *result, int column, PgraftTlsText *text)
 {
 	text->path = PQgetvalue(result, 0, column);
 	if (!PQgetisnull(result, 0, column + 1))
-		text->data = (char *) PQunescapeBytea((unsigned char *) PQgetvalue(result, 0, column + 1), &text->length);
+		text->data = (char *) PQunescapeBytea((unsigned char *) PQgetvalue(result, 0, column + 1),
+											  &text->length);
 }
 
 /* Files of the primary that cannot be parsed are not those that it has in use. */
