@@ -122,6 +122,7 @@ sub gives_way
 	my $old = $cluster->wait_primary;
 	my ($best, $third) = grep { $_ != $old } $cluster->ids;
 	my $epoch = $cluster->query($old, 'SELECT epoch FROM pg_stat_pgraft_ha');
+	my $chosen = "SELECT count(*) FROM pgraft_history WHERE epoch > $epoch AND new_primary = $best";
 	my $receiver = $cluster->walreceiver($third);
 
 	kill('STOP', $receiver) == 1 or die 'could not stop the walreceiver';
@@ -130,14 +131,16 @@ sub gives_way
 	$cluster->kill_all($old);
 	$cluster->wait_sealed($epoch, $third);
 	kill('CONT', $receiver);
-	for (1 .. 2)
+	$cluster->wait_paused('promote', $best);
+
+	# if it leads after its restart, it continues in the same epoch
+	while ($cluster->query($best, $chosen) < 3)
 	{
-		$cluster->wait_paused('promote', $best);
 		$cluster->kill_all($best);
 		$cluster->pause_at($best, 'promote');
 		$cluster->start_node($best);
+		$cluster->wait_paused('promote', $best);
 	}
-	$cluster->wait_paused('promote', $best);
 	$cluster->start_node($old);
 	$cluster->wait_until("server $old takes part", sub { ($cluster->ask($old, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'sealed' });
 	my $worker = $cluster->worker_pid($old, 'pgraft ha');
@@ -148,8 +151,7 @@ sub gives_way
 	$cluster->wait_sealed($last, $best);
 	kill('CONT', $worker);
 	is($cluster->wait_primary, $old, 'the old primary is promoted');
-	is($cluster->query($old, "SELECT count(*) FROM pgraft_history WHERE epoch > $epoch AND new_primary = $best"), 3,
-		'a server that could not be promoted lets others report first');
+	is($cluster->query($old, $chosen), 3, 'a server that could not be promoted lets others report first');
 	$cluster->pause_at($best);
 	$cluster->settle('a server that gave way');
 	return;
