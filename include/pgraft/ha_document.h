@@ -527,6 +527,7 @@ typedef struct PgraftHaTimeoutsCommand
 {
 	uint32		failover_timeout;	/* milliseconds */
 	uint32		stall_timeout;
+	bool		keeps_strikes;	/* only the primary has changed, no setting */
 } PgraftHaTimeoutsCommand;
 
 /* The primary has worked for a while, so one strike is forgiven. */

@@ -246,6 +246,7 @@ typedef struct PgraftPolicy
 	raft_id		last_leader;	/* before this member led */
 	raft_time	primary_alive;	/* last sign of life at any walreceiver */
 	raft_time	irreplaceable_at;	/* when the others last could not elect */
+	uint64		timeouts_epoch; /* in which its own timeouts were recorded */
 	PgraftPolicyLeadership leading;
 	PgraftPolicyLease lease;
 	PgraftPolicyProposal proposed;

@@ -208,6 +208,7 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_LIMITS, limits.site, reason)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.failover_timeout, port)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.stall_timeout, timeline)},
+	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.keeps_strikes, forced)},
 	{PLACE(PGRAFT_HA_FORGIVE, forgive.strikes, port)},
 	{PLACE(PGRAFT_HA_AILMENT, ailment.ailment, port)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.ailment, port)},

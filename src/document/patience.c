@@ -33,7 +33,8 @@ pgraft_ha_apply_timeouts(PgraftHaDocument *document, const PgraftHaCommand *comm
 		return PGRAFT_HA_UNCHANGED;
 	document->failover_timeout = said->failover_timeout;
 	document->stall_timeout = said->stall_timeout;
-	document->strikes = 0;
+	if (!said->keeps_strikes)
+		document->strikes = 0;
 	*why = "the primary's failover timeout and stall timeout apply";
 	return PGRAFT_HA_DONE;
 }

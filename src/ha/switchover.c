@@ -80,7 +80,7 @@ typedef struct Handover
 } Handover;
 
 static uint32 choose_target(const PgraftHaDocument *document);
-static bool check_standby(uint32 member);
+static bool check_standby(const PgraftHaDocument *document, uint32 member);
 static bool is_close(XLogRecPtr has);
 static raft_time measure_standstill(const PgraftHaDocument *document, raft_time now);
 static bool hold_wal(void);
@@ -143,7 +143,7 @@ choose_target(const PgraftHaDocument *document)
 	int			i;
 
 	if (document->switchover_target != 0)
-		return check_standby(document->switchover_target) ? document->switchover_target : 0;
+		return check_standby(document, document->switchover_target) ? document->switchover_target : 0;
 	strlcpy(handover.reason, "each standby is delayed, in maintenance, or needs a repair", sizeof(handover.reason));
 	for (i = 0; i < document->n_members; i++)
 	{
@@ -153,7 +153,7 @@ choose_target(const PgraftHaDocument *document)
 		if (member->id == (uint32) pgraft_node_id || member->delayed ||
 			!pgraft_ha_may_lead(document, member) ||
 			member->state == PGRAFT_HA_MEMBER_REWIND ||
-			member->state == PGRAFT_HA_MEMBER_RECLONE || !check_standby(member->id))
+			member->state == PGRAFT_HA_MEMBER_RECLONE || !check_standby(document, member->id))
 			continue;
 		if (best == NULL || member->priority > best->priority ||
 			(member->priority == best->priority && has > best_has))
@@ -173,9 +173,11 @@ choose_target(const PgraftHaDocument *document)
  * the handover says what the member lacks.
  */
 static bool
-check_standby(uint32 member)
+check_standby(const PgraftHaDocument *document, uint32 member)
 {
-	const char *lacks = !is_close(pgraft_ha_standby_flush(member)) ?
+	const PgraftHaMember *known = pgraft_ha_known_member(document, member);
+	const char *lacks = known != NULL && known->ailment != PGRAFT_HA_CAUSE_NONE ? "is sick" :
+		!is_close(pgraft_ha_standby_flush(member)) ?
 		"does not follow the primary closely" :
 		!is_close(pgraft_ha_standby_apply(member)) ? "does not replay the WAL that it receives" : NULL;
 

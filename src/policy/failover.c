@@ -240,10 +240,15 @@ pgraft_policy_decide_timeouts(Step *step)
 	PgraftHaCommand *command = &step->out->command;
 
 	if (document->phase != PGRAFT_HA_STEADY || document->primary != step->status.id || !in->loaded ||
-		in->server.promoted_epoch != document->epoch ||
-		(document->failover_timeout == in->failover_timeout && document->stall_timeout == in->stall_timeout))
+		in->server.promoted_epoch != document->epoch)
 		return false;
+	if (document->failover_timeout == in->failover_timeout && document->stall_timeout == in->stall_timeout)
+	{
+		step->policy->timeouts_epoch = document->epoch;
+		return false;
+	}
 	command->kind = PGRAFT_HA_TIMEOUTS;
+	command->as.timeouts.keeps_strikes = step->policy->timeouts_epoch != document->epoch;
 	command->member = step->status.id;
 	command->as.timeouts.failover_timeout = (uint32) in->failover_timeout;
 	command->as.timeouts.stall_timeout = (uint32) in->stall_timeout;

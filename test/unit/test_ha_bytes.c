@@ -476,7 +476,7 @@ test_patience(void)
 	begin_quorum(1);
 	document.level = PGRAFT_SINCE_PATIENCE;
 	command = make(PGRAFT_HA_TIMEOUTS, 1);
-	command.as.timeouts = (PgraftHaTimeoutsCommand) {PORT, TIMELINE};
+	command.as.timeouts = (PgraftHaTimeoutsCommand) {PORT, TIMELINE, false};
 	(void) apply(command);
 	command = make(PGRAFT_HA_RESIGN, 1);
 	command.as.resign = (PgraftHaResignCommand) {PGRAFT_HA_CAUSE_NO_SPACE, 2, LSN, 7};

@@ -333,6 +333,18 @@ test_abort_after_handover(void)
 	ok(pgraft_policy_demotion(&document, PRIMARY, &promotion) != NULL, "it becomes a standby");
 }
 
+static void
+test_timeouts(void)
+{
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_TIMEOUTS);
+	primary->input.failover_timeout = 2 * FAILOVER_MS;
+	run(STEP_MS);
+	ok(primary->proposals == 1 && !primary->proposal.as.timeouts.keeps_strikes, "a changed setting forgives the strikes");
+	memset(&primary->policy, 0, sizeof(PgraftPolicy));
+	run(STEP_MS);
+	ok(primary->proposals == 2 && primary->proposal.as.timeouts.keeps_strikes, "a new primary's own timeouts do not");
+}
+
 /* The history knows only the milliseconds between the commands.  The leader has seen 5 s. */
 static void
 test_outage(bool just_started)
@@ -365,6 +377,7 @@ main(void)
 	test_failed_transfer();
 	test_aborted_switchover();
 	test_abort_after_handover();
+	test_timeouts();
 	test_outage(false);
 	test_outage(true);
 	cluster_destroy(cluster);
