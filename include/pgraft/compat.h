@@ -260,8 +260,8 @@ typedef struct PgraftArchiveModule
 } PgraftArchiveModule;
 
 #define PGRAFT_ARCHIVE_SETTINGS_EXCLUDE true
-#define PGRAFT_ARCHIVE_STATE_ONLY ArchiveModuleState *state
-#define PGRAFT_ARCHIVE_STATE_AND ArchiveModuleState *state,
+#define PGRAFT_ARCHIVE_STATE_ONLY ArchiveModuleState *state pg_attribute_unused()
+#define PGRAFT_ARCHIVE_STATE_AND PGRAFT_ARCHIVE_STATE_ONLY,
 #define PGRAFT_ARCHIVE_STATE_OF(module) (&(module)->state)
 #define PGRAFT_ARCHIVE_MODULE_INIT const ArchiveModuleCallbacks *_PG_archive_module_init(void)
 #define pgraft_return_archive_callbacks(own) return (own)
