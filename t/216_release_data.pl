@@ -7,6 +7,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftChecksum qw(crc32c);
 use PgraftCluster;
 use PgraftInit;
 use PgraftRelease;
@@ -88,7 +89,7 @@ sub claim
 
 	substr($identity, 48, 8) = pack('Q<', (stat $directory)[1]);
 	substr($identity, 120, 8) = pack('Q<', 0);
-	substr($identity, 252, 4) = pack('L<', PgraftInit::crc32c(substr($identity, 0, 252)));
+	substr($identity, 252, 4) = pack('L<', crc32c(substr($identity, 0, 252)));
 	unlink("$directory/identity");
 	append_to_file("$directory/identity", $identity);
 	return;

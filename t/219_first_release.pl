@@ -11,8 +11,8 @@ use warnings FATAL => 'all';
 
 use IO::Select;
 use IO::Socket::INET;
+use PgraftChecksum qw(crc32c);
 use PgraftHa;
-use PgraftInit;
 use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -78,9 +78,9 @@ sub played_member
 sub send_frame
 {
 	my ($socket, $type, $body) = @_;
-	my $header = pack('a4CCS<L<L<Q<L<L<Q<Q<L<', 'PGRF', 1, $type, 0, length($body), PgraftInit::crc32c($body), @address, 0);
+	my $header = pack('a4CCS<L<L<Q<L<L<Q<Q<L<', 'PGRF', 1, $type, 0, length($body), crc32c($body), @address, 0);
 
-	syswrite($socket, $header . pack('L<', PgraftInit::crc32c($header)) . $body) or die "could not send: $!";
+	syswrite($socket, $header . pack('L<', crc32c($header)) . $body) or die "could not send: $!";
 	return;
 }
 

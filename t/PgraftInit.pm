@@ -12,6 +12,7 @@ package PgraftInit;
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftChecksum qw(crc32c);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Time::HiRes ();
@@ -100,20 +101,6 @@ sub checksum_position
 		$crc = crc32c($next, $crc);
 	}
 	die "pg_control has no checksum\n";
-}
-
-# of $bytes, and of those before them that had the checksum $crc
-sub crc32c
-{
-	my ($bytes, $crc) = @_;
-
-	$crc = ($crc // 0) ^ 0xFFFFFFFF;
-	for my $byte (unpack('C*', $bytes))
-	{
-		$crc ^= $byte;
-		$crc = $crc & 1 ? $crc >> 1 ^ 0x82F63B78 : $crc >> 1 for 1 .. 8;
-	}
-	return $crc ^ 0xFFFFFFFF;
 }
 
 1;
