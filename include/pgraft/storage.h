@@ -103,7 +103,7 @@ typedef struct PgraftIdentity
 	raft_id		smaller_id;		/* the member with the smallest store, if that
 								 * is smaller than this one's; else 0 */
 	raft_u64	smaller_bytes;	/* the room of that store */
-	uint32		store_size;		/* default of pgraft.max_store_size in MB, or
+	unsigned int store_size;	/* default of pgraft.max_store_size in MB, or
 								 * one of the following */
 } PgraftIdentity;
 
