@@ -317,8 +317,8 @@ typedef struct PgraftHaShared
 										 * "pgraft ha" resets it */
 
 	/*
-	 * Logical decoding on a standby (confirmed.c): the WAL that it wants the
-	 * primary to confirm, 0 = none, and the greatest answer.
+	 * Logical decoding on a standby (standby_decoding.c): the WAL that it
+	 * wants the primary to confirm, 0 = none, and the greatest answer.
 	 */
 	pg_atomic_uint64 decoding_wants;
 	pg_atomic_uint64 decoding_may;

@@ -7,7 +7,7 @@
  * lose it then.  So decoding waits at each record that hands a transaction or a message to the
  * output plugin.  The wait is in the resource managers' decoding functions, which every plugin
  * passes, in a walsender and in the SQL functions alike.  A standby asks the primary
- * (src/worker/confirmed.c).
+ * (src/worker/standby_decoding.c).
  *
  * The changes of a transaction in progress may be streamed earlier.  A client discards them if
  * the commit does not follow.

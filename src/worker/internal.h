@@ -486,7 +486,7 @@ extern raft_time pgraft_ha_deadline(void);
 extern void pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft_index index);
 extern void pgraft_ha_hear_pulse(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
-/* ---- confirmed.c ---- */
+/* ---- standby_decoding.c ---- */
 extern void pgraft_ask_confirmed(PgraftNode *node); /* once per turn */
 extern void pgraft_hear_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 

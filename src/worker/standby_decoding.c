@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * confirmed.c
+ * standby_decoding.c
  *	  A standby asks the primary how much of its WAL the sync set has.
  *
  * From PostgreSQL 16 on, a standby can serve logical replication clients (src/hooks/decoding.c).
@@ -15,7 +15,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/worker/confirmed.c
+ *	  src/worker/standby_decoding.c
  *
  *-------------------------------------------------------------------------
  */
