@@ -2,7 +2,7 @@
 
 # A switchover loses no acknowledged commit, whatever synchronous_commit is.  A session that has
 # passed the fence and commits after the handover gets no answer.  Its wait for the lock that the
-# handover holds is no hung disk.
+# handover holds is no hung disk.  An idle session with an advisory lock ends before the handover.
 # Takes 10 s.
 
 use strict;
@@ -42,9 +42,16 @@ for my $level (@levels)
 }
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
+my %idle = map { $_ => $cluster->session(1, "application_name=$_") } qw(dormant holder);
+my $idle = "FROM pg_stat_activity WHERE application_name IN ('dormant', 'holder') AND state = 'idle' AND state_change < now() - interval '1 s'";
+$idle{holder}->say("SELECT pg_advisory_lock(1), 'locked'");
+$idle{holder}->heard(qr/locked/, 30) or die "could not take the lock: $idle{holder}{out}";
+$cluster->wait_until('two sessions have been idle for a second', sub { $cluster->query(1, "SELECT count(*) $idle") == 2 });
 my $operator = $cluster->session(2);
 $operator->say('SELECT pgraft_switchover(2)');
 $cluster->wait_paused('drained', 1);
+$cluster->eventually_is(1, "SELECT application_name $idle", 'dormant', 'of the idle sessions, the holder of an advisory lock has ended');
+$_->end for values %idle;
 unlink($hold) or die "could not remove \"$hold\": $!";
 
 # health names the oldest ailment of a member

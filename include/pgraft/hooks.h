@@ -197,6 +197,9 @@ extern bool pgraft_ha_transaction_relies(void);
 extern bool pgraft_ha_calls_sequences(void);
 extern void pgraft_ha_forget_reliance(void);
 
+struct LockData;
+extern bool pgraft_ha_holds_advisory_lock(const struct LockData *locks, pid_t pid);
+
 /* Raises ERROR 25006 if something was noted in this transaction, and the lease has ended. */
 extern void pgraft_ha_check_reliance(void);
 

@@ -30,6 +30,7 @@
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
+#include "storage/lock.h"
 #include "storage/lwlock.h"
 #include "utils/backend_status.h"
 #include "utils/timestamp.h"
@@ -46,7 +47,7 @@
 #define DEMOTION_STATUS 2		/* neither 0 nor 1: a crash */
 
 static bool is_session(const LocalPgBackendStatus *local);
-static bool is_dormant(const PgBackendStatus *session);
+static bool is_dormant(const PgBackendStatus *session, const LockData *locks);
 static void start_anew(void) pg_attribute_noreturn();
 static int	compare_pids(const void *a, const void *b);
 
@@ -67,16 +68,19 @@ is_session(const LocalPgBackendStatus *local)
 	}
 }
 
+/* The holder of an advisory lock must end before the next primary can grant that lock. */
 static bool
-is_dormant(const PgBackendStatus *session)
+is_dormant(const PgBackendStatus *session, const LockData *locks)
 {
 	return session->st_state == STATE_IDLE &&
-		TimestampDifferenceExceeds(session->st_state_start_timestamp, GetCurrentTimestamp(), DORMANT_MS);
+		TimestampDifferenceExceeds(session->st_state_start_timestamp, GetCurrentTimestamp(), DORMANT_MS) &&
+		!pgraft_ha_holds_advisory_lock(locks, session->st_procpid);
 }
 
 int
 pgraft_ha_signal_sessions(pid_t *pids, bool also_dormant)
 {
+	const LockData *locks = also_dormant ? NULL : GetLockStatusData();
 	int			n = 0;
 	int			entries;
 	int			i;
@@ -88,7 +92,7 @@ pgraft_ha_signal_sessions(pid_t *pids, bool also_dormant)
 		const LocalPgBackendStatus *local = pgraft_local_beentry(i);
 
 		if (local == NULL || local->backendStatus.st_procpid == MyProcPid || !is_session(local) ||
-			(!also_dormant && is_dormant(&local->backendStatus)))
+			(!also_dormant && is_dormant(&local->backendStatus, locks)))
 			continue;
 		pgraft_ha_end_session(local->backendStatus.st_procpid);
 		pids[n++] = local->backendStatus.st_procpid;

@@ -150,7 +150,7 @@ extern void pgraft_ha_send_clients_away(void);
  * Tells sessions of clients to end, and background workers that have written
  * something.  Returns how many there are; their process ids go to pids, which
  * has room for MaxBackends.  A dormant session has been idle for a second, outside
- * a transaction.
+ * a transaction, and holds no advisory lock.
  */
 extern int	pgraft_ha_signal_sessions(pid_t *pids, bool also_dormant);
 

@@ -40,7 +40,6 @@
 static void access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
 static bool needs_primary(Oid function);
 static bool has_name_that_needs_primary(Oid function);
-static bool holds_advisory_lock(void);
 
 static object_access_hook_type previous_object_access = NULL;
 
@@ -123,7 +122,7 @@ pgraft_ha_check_reliance(void)
 bool
 pgraft_ha_transaction_relies(void)
 {
-	return relies || holds_advisory_lock();
+	return relies || pgraft_ha_holds_advisory_lock(GetLockStatusData(), MyProcPid);
 }
 
 bool
@@ -138,15 +137,14 @@ pgraft_ha_forget_reliance(void)
 	relies = calls_sequences = false;
 }
 
-static bool
-holds_advisory_lock(void)
+bool
+pgraft_ha_holds_advisory_lock(const LockData *locks, pid_t pid)
 {
-	LockData   *locks = GetLockStatusData();
 	bool		holds = false;
 	int			i;
 
 	for (i = 0; i < locks->nelements; i++)
-		holds = holds || (locks->locks[i].pid == MyProcPid && locks->locks[i].holdMask != 0 &&
+		holds = holds || (locks->locks[i].pid == pid && locks->locks[i].holdMask != 0 &&
 						  locks->locks[i].locktag.locktag_type == LOCKTAG_ADVISORY);
 	return holds;
 }
