@@ -38,6 +38,17 @@ after_crash('the last segment deleted', $last, 'deleted');
 after_crash('the header of a segment damaged', "$last_segment|0", 'garbage');
 after_crash('the segment of the checkpoint deleted', $first, 'deleted');
 
+# it is chosen first, and the same epoch may continue after its restart
+repair();
+$cluster->pause_at($damaged, 'promote');
+$cluster->start_node($damaged);
+$cluster->wait_paused('promote', $damaged);
+$cluster->kill_all($damaged);
+$cluster->pause_at($damaged);
+$cluster->damage($damaged, $last, 'deleted');
+$cluster->start_unready($damaged);
+$cluster->cluster_waits($damaged, $behind, 'a segment deleted after the choice');
+
 repair();
 $cluster->start_node($damaged);
 is($cluster->wait_primary, $damaged, 'the standby is promoted when its WAL is intact again');

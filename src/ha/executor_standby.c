@@ -283,6 +283,15 @@ promote(void)
 		return NEAR_MS;
 	if (!pgraft_ha_recovery_counts())
 		return decline_role(PGRAFT_HA_CAUSE_NOT_PROMOTED);
+
+	/* after a restart it may have less WAL than it has reported */
+	if (here->local.role != PGRAFT_HA_ROLE_PROMOTING)
+	{
+		if (!here->local.lsn_known && !seal_and_find_end() && !has_lost_its_start())
+			return SOON_MS;
+		if (!here->local.lsn_known || !pgraft_ha_wal_counts(here->local.lsn))
+			return decline_role(PGRAFT_HA_CAUSE_NOT_PROMOTED);
+	}
 	if (here->local.role != PGRAFT_HA_ROLE_PROMOTING || here->promotion_tag == 0)
 	{
 		if (!pg_strong_random(&here->promotion_tag, sizeof(here->promotion_tag)) || here->promotion_tag == 0)
