@@ -1,6 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A witness that pgraftctl makes votes, and has no copy of the data.  No command brings it one.
+# Its health has no false warning, and "config set" says that it is left out.
 # A standby that is made a witness receives no more WAL, and its copy can be removed.
 # Takes 25 s.
 
@@ -15,12 +16,15 @@ use Test::More;
 
 set_up('witness');
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-append_to_file("$data{1}/postgresql.conf", "pgraft.stall_timeout = 11s\n");
-sql(1, $_) for 'SELECT pg_reload_conf()', 'CREATE TABLE private AS SELECT 1 AS n';
+append_to_file("$data{1}/postgresql.conf", "pgraft.stall_timeout = 11s\narchive_mode = on\narchive_command = 'true'\n");
+system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$directory/restart.log");
+wait_primary();
+sql(1, 'CREATE TABLE private AS SELECT 1 AS n');
 my @from = ('--from', "host=127.0.0.1,127.0.0.1 port=$port{1},$port{2} user=$user passfile=$data{1}.superuser.pgpass");
 succeeds([ 'join', member_options(2), @from ], qr/Member 2/, 'join of a standby');
 
 joins();
+health();
 commands();
 upgrade();
 former_standby();
@@ -43,9 +47,35 @@ sub joins
 	is(sql(3, 'SHOW pgraft.stall_timeout'), '11s', 'it has the timeouts of the primary');
 	is(sql(3, 'SHOW transaction_read_only'), 'on', 'no client takes it for the primary');
 	wait_counting(1, 2);
-	eventually(sub { ask(3, "SELECT string_agg(check_name || ': ' || detail, ' ') FROM pgraft_health WHERE status <> 'ok' AND check_name IN ('own server', 'members', 'primary')") // 'no answer' },
-		'', 'its health is ok');
 	refused([ 'join', member_options(3), @from, '--role', 'voter' ], 1, qr/member 3 is a witness/, 'join of the witness as a voter');
+	return;
+}
+
+# Other tests may fill the disk.
+sub warnings_of
+{
+	my ($id) = @_;
+
+	return ask($id, "SELECT coalesce(string_agg(check_name || ': ' || detail, ' '), '') FROM pgraft_health WHERE status <> 'ok' AND check_name <> 'disk space'") // 'no answer';
+}
+
+sub health
+{
+	my @witness = ('-h', $sockets, '-p', $port{3});
+	my @primary = ('-h', $sockets, '-p', $port{1});
+	my $number = sql(1, 'SELECT system_identifier FROM pg_control_system()');
+
+	succeeds([ 'status', @witness ], qr/Cluster: \S+ \($number\)/, 'status on the witness has the number of the cluster');
+	succeeds([ 'status', @witness, '--json' ], qr/"system_identifier" *: *"$number"/, 'status as JSON');
+	succeeds([ 'config', 'set', @primary, 'work_mem=5MB' ], qr/Member 3 is a witness.*pgraft\.conf.*work_mem = '5MB'\n.*in force on the data members/s,
+		'config set names the witness');
+	succeeds([ 'config', 'set', @primary, '--reset', 'work_mem' ], qr/Member 3 is a witness.*no line for work_mem/s, 'config set --reset');
+	is(sql(3, 'SELECT count(*) FROM pgraft_ha_settings() WHERE primary_value IS NOT NULL'), '0', 'the witness claims no values of the primary');
+
+	sql(3, $_) for "ALTER SYSTEM SET max_connections = 133", 'SELECT pg_reload_conf()';
+	eventually(sub { warnings_of(3) }, qr/max_connections is still/, 'the witness reports a problem of its own');
+	sql(3, $_) for 'ALTER SYSTEM RESET max_connections', 'SELECT pg_reload_conf()';
+	eventually(sub { warnings_of($_) }, '', "member $_ has no warning") for 1, 3;
 	return;
 }
 

@@ -131,12 +131,16 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	(void) pgraft_ha_try_propose_within(&command, PROPOSE_MS);
 }
 
-/* The most urgent come first, because what does not fit into the document is left out. */
+/*
+ * The most urgent come first, because what does not fit into the document is left out.  A witness
+ * never becomes the primary, so it need not be like the primary.
+ */
 static void
 find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 {
 	uint32		unreached = pg_atomic_read_u32(&pgraft_ha_shared->unreached);
 	uint64		twin = pg_atomic_read_u64(&pgraft_ha_shared->twin_heard);
+	bool		has_data = !pgraft_ha_is_witness();
 
 	if (pgraft_ha_turn.local.lost_lsn != InvalidXLogRecPtr)
 		pgraft_add_problem(text, PGRAFT_LOST_WAL, pgraft_ha_turn.local.lost_lsn);
@@ -149,21 +153,27 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 	if (twin != 0 && pgraft_monotonic_ms() - (raft_time) twin < TWIN_MS)
 		pgraft_add_problem(text, "twin", pg_atomic_read_u32(&pgraft_ha_shared->twin_of));
 	find_archiver(text);
-	if (!pgraft_ha_is_set_to_archive() && pgraft_ha_others_say(document, PGRAFT_ARCHIVES))
+	if (has_data && !pgraft_ha_is_set_to_archive() && pgraft_ha_others_say(document, PGRAFT_ARCHIVES))
 		pgraft_add_problem(text, "no_archive", 1);
 	find_in_files(text, true);
-	find_wal_senders(document, text);
+	if (has_data)
+		find_wal_senders(document, text);
 	pgraft_find_lost_slots(text);
 	pgraft_find_certificate_problems(text);
-	pgraft_ha_find_unsafe_settings(document, text);
-	find_replay(text);
-	find_logical_slots(text);
-	find_in_files(text, false);
+	if (has_data)
+	{
+		pgraft_ha_find_unsafe_settings(document, text);
+		find_replay(text);
+		find_logical_slots(text);
+		find_in_files(text, false);
+	}
 	find_overruled(text);
-	find_sort_order(document, text);
+	if (has_data)
+		find_sort_order(document, text);
 	if (pgraft_ha_turn.local.maintenance)
 		pgraft_add_problem(text, "maintenance", 1);
-	pgraft_ha_find_pooler_problems(document, text);
+	if (has_data)
+		pgraft_ha_find_pooler_problems(document, text);
 
 	/* with "always" each server has an archive of its own */
 	if (pgraft_ha_is_set_to_archive() && !XLogArchivingAlways())

@@ -72,13 +72,15 @@ receives_wal(void)
 	return receives;
 }
 
-/* Each server keeps a slot for each other data member.  "held WAL" says if one keeps much. */
+/* Each data member keeps a slot for each other one.  "held WAL" says if one keeps much. */
 void
 pgraft_check_slots(Exam *exam)
 {
 	int			others = 0;
 	int			i;
 
+	if (exam->local.role == PGRAFT_HA_ROLE_WITNESS)
+		return;
 	for (i = 0; i < exam->document.n_members; i++)
 	{
 		uint32		id = exam->document.members[i].id;

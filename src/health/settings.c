@@ -50,10 +50,11 @@ pgraft_check_settings(Exam *exam)
 	int			i;
 
 	exam->fine = "All members have the primary's values, and no setting of this server waits for a restart.";
-	if ((!exam->has_database && exam->findings == NIL) || !pgraft_ha_read_settings(settings))
+	if (!exam->has_database && exam->findings == NIL)
 		return;
-	for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
-		find_difference(exam, &settings[i]);
+	if (pgraft_ha_read_settings(settings))
+		for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
+			find_difference(exam, &settings[i]);
 	find_pending(exam, settings);
 	find_overridden(exam);
 }
@@ -147,7 +148,8 @@ pgraft_find_local_commits(Exam *exam)
 	ListCell   *cell;
 	int			i;
 
-	if (exam->has_database && exam->document.mode != PGRAFT_HA_ASYNC)
+	if (exam->has_database && exam->local.role != PGRAFT_HA_ROLE_WITNESS &&
+		exam->document.mode != PGRAFT_HA_ASYNC)
 	{
 		for (i = 0; i < exam->document.n_members; i++)
 			(void) pgraft_health_take(exam, PGRAFT_LOCAL_SESSIONS, exam->document.members[i].id);
@@ -162,7 +164,7 @@ pgraft_find_local_commits(Exam *exam)
 	}
 }
 
-/* This catalog is the same in all databases and on all members. */
+/* This catalog is the same in all databases and on all data members. */
 static void
 find_local_defaults(Exam *exam)
 {

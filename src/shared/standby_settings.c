@@ -25,18 +25,21 @@
 #include "replication/walsender.h"
 #include "storage/lock.h"
 
+#include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
 
 #define READ_TRIES 20
 
 /*
- * False when the file was damaged.  Whoever writes it holds its lock until the disk has it,
- * and nobody here wants to wait for that: half of a new version is read again.
+ * False when only this server's own values are known: the file was damaged, or this is a witness,
+ * which gets no WAL.  Whoever writes the file holds its lock until the disk has it, and nobody
+ * here wants to wait for that: half of a new version is read again.
  */
 bool
 pgraft_ha_read_settings(PgraftHaSetting *settings)
 {
 	ControlFileData *control = NULL;
+	PgraftHaLocal local;
 	bool		good = false;
 	int			tries;
 
@@ -53,5 +56,8 @@ pgraft_ha_read_settings(PgraftHaSetting *settings)
 	settings[4] = (PgraftHaSetting) {"locks", "max_locks_per_transaction",
 									 max_locks_per_xact, control->max_locks_per_xact};
 	pfree(control);
-	return good;
+	if (pgraft_ha_shared == NULL)
+		return good;
+	pgraft_ha_read_local(&local);
+	return good && local.role != PGRAFT_HA_ROLE_WITNESS;
 }

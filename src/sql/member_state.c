@@ -29,6 +29,8 @@
  *
  * SHOW pgraft.pending_restarts has the ids of the members whose settings wait for a restart.
  *
+ * SHOW pgraft.system_identifier has that of the cluster's data, which a witness does not have.
+ *
  * SHOW pgraft.member_tags has the tags of all members that have any, as a JSON object with
  * their ids as names.  The views read it, too: so they work with the library of an older or
  * newer release.
@@ -59,6 +61,7 @@
 static const char *show_member_state(void);
 static const char *show_member_tags(void);
 static const char *show_pending_restarts(void);
+static const char *show_system_identifier(void);
 static uint64 primary_of(const PgraftHaDocument *document, const PgraftHaLocal *local);
 static bool receives_wal(void);
 static TimeLineID checkpoint_timeline(void);
@@ -67,6 +70,7 @@ static void append_members(StringInfo text, const PgraftHaDocument *document);
 static char *member_state = NULL;
 static char *member_tags = NULL;
 static char *pending_restarts = NULL;
+static char *system_identifier = NULL;
 
 void
 pgraft_ha_define_member_state(void)
@@ -92,6 +96,33 @@ pgraft_ha_define_member_state(void)
 							   "",
 							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
 							   NULL, NULL, show_pending_restarts);
+	DefineCustomStringVariable("pgraft.system_identifier",
+							   "Shows the system identifier of the cluster's data, also on a witness.",
+							   NULL,
+							   &system_identifier,
+							   "",
+							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							   NULL, NULL, show_system_identifier);
+}
+
+static const char *
+show_system_identifier(void)
+{
+	uint64		identifier = GetSystemIdentifier();
+	PgraftHaLocal local;
+
+	if (pgraft_ha_shared == NULL)
+		return psprintf(UINT64_FORMAT, identifier);
+	pgraft_ha_read_local(&local);
+	if (local.role == PGRAFT_HA_ROLE_WITNESS)
+	{
+		PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
+
+		pgraft_ha_read_document(document);
+		identifier = document->system_identifier;
+		pfree(document);
+	}
+	return identifier != 0 ? psprintf(UINT64_FORMAT, identifier) : "unknown";
 }
 
 static const char *

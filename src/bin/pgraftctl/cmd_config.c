@@ -45,7 +45,9 @@ static int	store(PGconn *connection, const CtlOptions *options, const Changes *c
 static bool wait_for_settings(const CtlMember *member, const CtlOptions *options, const char *revision);
 static void remove_own_values(const CtlMember *member, const Changes *changes);
 static bool report_overruled(const CtlMember *member, const Changes *changes);
-static int	finish(const CtlOptions *options, const Changes *changes, const CtlMember *members, int n);
+static bool report_witnesses(PGconn *connection, const Changes *changes);
+static int	finish(const CtlOptions *options, const Changes *changes, const CtlMember *members, int n,
+				   bool has_witness);
 static int	edit(PGconn *connection, const CtlOptions *options);
 static char *write_file(const PGresult *present);
 static bool run_editor(const char *path);
@@ -276,7 +278,7 @@ store(PGconn *connection, const CtlOptions *options, const Changes *changes, Ctl
 		else
 			remove_own_values(&members[i], changes);
 	}
-	return finish(options, changes, members, n);
+	return finish(options, changes, members, n, report_witnesses(connection, changes));
 }
 
 /* The session reads the files again with the next question after the server has been told to. */
@@ -349,9 +351,38 @@ report_overruled(const CtlMember *member, const Changes *changes)
 	return i > 0;
 }
 
+/* True if there is a witness.  It keeps its own settings (src/ha/cluster_conf.c). */
+static bool
+report_witnesses(PGconn *connection, const Changes *changes)
+{
+	int			code;
+	PGresult   *witnesses = ctl_read(connection, "SELECT node_id, name FROM pg_stat_pgraft_members"
+									 " WHERE role = 'witness' ORDER BY node_id", 0, NULL, &code);
+	int			n = PQntuples(witnesses);
+	int			i;
+
+	for (i = 0; i < n; i++)
+		printf("Member %s is a witness (%s), and does not get this change.\n", PQgetvalue(witnesses, i, 0),
+			   PQgetvalue(witnesses, i, 1));
+	PQclear(witnesses);
+	if (n == 0)
+		return false;
+	printf("A witness needs pgraft's timeouts, limits and certificate settings, but no tuning for data.\n"
+		   "If it needs this change, edit \"pgraft.conf\" in its data directory to have:\n");
+	for (i = 0; i < changes->n; i++)
+	{
+		if (changes->values[i] != NULL)
+			printf("    %s = %s\n", changes->names[i], ctl_quote_setting(changes->values[i]));
+		else
+			printf("    # no line for %s\n", changes->names[i]);
+	}
+	printf("Then run \"SELECT pg_reload_conf()\" there, or restart it if the setting needs that.\n");
+	return true;
+}
+
 /* Says what waits for a restart, or restarts these members. */
 static int
-finish(const CtlOptions *options, const Changes *changes, const CtlMember *members, int n)
+finish(const CtlOptions *options, const Changes *changes, const CtlMember *members, int n, bool has_witness)
 {
 	bool		waits = false;
 	bool		overruled = false;
@@ -377,6 +408,8 @@ finish(const CtlOptions *options, const Changes *changes, const CtlMember *membe
 	fflush(stdout);
 	if (!waits && overruled)
 		printf("The change is stored, but it is not in force on all members.\n");
+	else if (!waits && has_witness)
+		printf("Done: the change is in force on the data members%s.\n", all ? "" : " that answer");
 	else if (!waits)
 		printf("Done: the change is in force%s.\n", all ? "" : " on the members that answer");
 	else if (options->restart)

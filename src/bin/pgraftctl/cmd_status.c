@@ -61,10 +61,14 @@ static int	read_state(PGconn *connection, const CtlOptions *options, const View 
 static void print_notes(const CtlOptions *options, const PGresult *notes);
 static void print_problems(const PGresult *problems);
 
+/* A witness has a database of its own.  Older libraries lack the setting. */
+#define SYSTEM_IDENTIFIER \
+	"coalesce(current_setting('pgraft.system_identifier', true), (SELECT system_identifier::text FROM pg_control_system()))"
+
 #define STATE \
 	"SELECT h.loaded AND worker = 'running', worker IN ('stopped', 'starting', 'running')," \
-	" 'Cluster: ' || current_setting('pgraft.cluster_id') || ' (' || s.system_identifier || ')'" \
-	" FROM pg_control_system() s, pgraft_get_worker_state() AS worker LEFT JOIN pg_stat_pgraft_ha h ON true"
+	" 'Cluster: ' || current_setting('pgraft.cluster_id') || ' (' || " SYSTEM_IDENTIFIER " || ')'" \
+	" FROM pgraft_get_worker_state() AS worker LEFT JOIN pg_stat_pgraft_ha h ON true"
 
 #define SINCE(health, last_contact) \
 	" CASE WHEN " health " = 'unreachable' THEN date_trunc('second', " last_contact ") END AS \"No answer since\""
@@ -161,7 +165,7 @@ static const View status_view = {
 	.tsv = HA_MEMBERS,
 	.ha_json = "SELECT pg_catalog.json_build_object('members', " ROWS_AS_JSON(HA_MEMBERS) ","
 	" 'cluster', current_setting('pgraft.cluster_id'),"
-	" 'system_identifier', (SELECT system_identifier::text FROM pg_control_system()),"
+	" 'system_identifier', " SYSTEM_IDENTIFIER ","
 	" 'epoch', epoch, 'phase', phase, 'paused', paused, 'scheduled_at', scheduled_at,"
 	" 'scheduled_target', scheduled_target, 'problems', " PROBLEMS_AS_JSON ") FROM pg_stat_pgraft_ha",
 	.consensus_json = "SELECT pg_catalog.json_build_object('members', " ROWS_AS_JSON(CONSENSUS_MEMBERS) ","
