@@ -45,6 +45,10 @@ seek($file, $page, 0);
 print $file "\0" x (16 * 1024 * 1024 - $page);
 close($file) or die "could not write \"$segment\": $!";
 
+# such a standby has confirmed nothing behind the fork
+system_or_bail('sed', '-i', sprintf('s|lsn [0-9A-F/]*|lsn %08X/%08X|', hex($high), hex($low)),
+	$node->data_dir . '.pgraft/position');
+
 my $logged = -s $node->logfile;
 $cluster->start_node($standby);
 $cluster->wait_streaming($standby);

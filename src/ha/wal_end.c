@@ -193,9 +193,9 @@ read_to_end(TimeLineID timeline, XLogRecPtr limit, raft_time until)
 }
 
 /*
- * Whether the record that ends at `reached` began there.  A segment that is used once
- * more has good records of its former life behind the new ones: those name a
- * predecessor that lies a segment back at least, as only a huge one truly does.
+ * Whether the record that ends at `reached` began there.  Intact records from an earlier use of
+ * a segment may lie behind the new ones.  A near predecessor that cannot be read may have been
+ * removed by a restartpoint.
  */
 static bool
 comes_after(XLogRecPtr previous, TimeLineID timeline)
@@ -205,11 +205,14 @@ comes_after(XLogRecPtr previous, TimeLineID timeline)
 	char	   *error;
 	bool		right;
 
-	if (previous >= reached || reached - previous < (XLogRecPtr) wal_segment_size)
-		return previous < reached;
+	if (previous >= reached || previous == InvalidXLogRecPtr)
+		return false;
 	reader = pgraft_ha_open_wal(&routine, &timeline);
 	XLogBeginRead(reader, previous);
-	right = XLogReadRecord(reader, &error) != NULL && reader->EndRecPtr == reached;
+	if (XLogReadRecord(reader, &error) != NULL)
+		right = pgraft_ha_record_after(reader->EndRecPtr) == pgraft_ha_record_after(reached);
+	else
+		right = reached - previous < (XLogRecPtr) wal_segment_size;
 	XLogReaderFree(reader);
 	return right;
 }
