@@ -96,6 +96,7 @@ sub waits_for_members
 	my ($name, $meanwhile) = @_;
 	my @receivers = map { $cluster->walreceiver($_) } @others;
 	my $session = $cluster->session($primary);
+	my $streaming = "SELECT count(*) FROM pgraft_ha_member_list() WHERE state = 'streaming'";
 
 	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 	$session->say("INSERT INTO writes VALUES ('$name', 1)");
@@ -103,8 +104,10 @@ sub waits_for_members
 		sub { ($cluster->ask($primary, "SELECT count(*) FROM pg_stat_activity WHERE pid = $session->{pid} AND wait_event = 'SyncRep'") // -1) == 1 });
 	ok(!$session->heard(qr/^INSERT 0 1/m, 2), "$name: a commit that no member has is not acknowledged");
 	$meanwhile->() if $meanwhile;
+	$cluster->wait_until('both standbys count as silent', sub { ($cluster->ask($primary, $streaming) // -1) == 0 });
 	kill('CONT', @receivers);
 	ok($session->heard(qr/^INSERT 0 1/m, 10), "$name: the commit is acknowledged as soon as a member has it");
+	$cluster->wait_until('both standbys confirm again', sub { ($cluster->ask($primary, $streaming) // -1) == 2 });
 	$session->end;
 	return;
 }
