@@ -80,8 +80,18 @@ sub inflict
 	else
 	{
 		my ($target) = grep { $_ != $old } $lab->ids;
-		# one that is aborted, because a busy target lags, has disturbed nobody
-		$lab->wait_until('a switchover succeeds', sub { $start = time(); $lab->ask($target, "SELECT pgraft_switchover($target)") });
+		my $epoch = $lab->query($target, 'SELECT epoch FROM pg_stat_pgraft_ha');
+		my $was_aborted = "SELECT epoch = $epoch AND phase = 'steady' FROM pg_stat_pgraft_ha";
+
+		# Not on the target, where the call's snapshot would conflict with the replay of updates.
+		# A switchover that is aborted, because a busy target lags, has disturbed nobody.
+		$lab->wait_until(
+			'a switchover succeeds',
+			sub {
+				$start = time();
+				$lab->ask($old, "SELECT pgraft_switchover($target)");
+				return ($lab->ask($target, $was_aborted) // 'f') eq 'f';
+			});
 	}
 	return $start;
 }
