@@ -79,7 +79,7 @@ PRELOADS = $(patsubst test/preload/%.c,$(BUILD)/preload/%.so,$(wildcard test/pre
 # builds of pgraft for servers whose private structures differ
 LAYOUTS = $(patsubst test/layouts/%.sed,$(BUILD)/preload/layouts/%/pgraft$(DLSUFFIX),$(wildcard test/layouts/*.sed))
 PROGRAMS = $(patsubst src/bin/%.c,$(BUILD)/bin/%,$(wildcard src/bin/*.c)) $(BUILD)/bin/pgraftctl
-CTL_OBJS = $(patsubst src/bin/%.c,$(BUILD)/ctl/%.o,$(wildcard src/bin/pgraftctl/*.c))
+CTL_OBJS = $(patsubst src/bin/%.c,$(BUILD)/ctl/%.o,$(wildcard src/bin/pgraftctl/*.c src/bin/pgraftctl/*/*.c))
 
 # pg_regress, in this order: what must be tried before pgraft_init() comes first
 REGRESS = $(shell cat sql/schedule 2>/dev/null || \
@@ -237,8 +237,10 @@ all: $(PROGRAMS) $(HTTP_MODULE)
 MAKEDIR = mkdir -p $(@D)
 
 .PHONY: graph
-graph: pgraft.so $(HTTP_MODULE)
-	@scripts/symbol-graph $(BUILD)
+graph: all
+	@scripts/symbol-graph $(BUILD) server
+	@echo
+	@scripts/symbol-graph $(BUILD) pgraftctl
 
 $(BUILD)/server/%.o: src/%.c
 	@$(MAKEDIR)
@@ -293,7 +295,7 @@ $(BUILD)/bin/%: src/bin/%.c $(FRONT_LIB) $(RAFT_LIB)
 
 $(BUILD)/ctl/%.o: src/bin/%.c
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -I$(includedir) -c -o $@ $<
+	$(CC) $(CFLAGS) -iquote src/bin/pgraftctl $(FRONT_CPPFLAGS) -I$(includedir) -c -o $@ $<
 
 $(BUILD)/bin/pgraftctl: $(CTL_OBJS) $(FRONT_LIB) $(RAFT_LIB)
 	@$(MAKEDIR)

@@ -1,0 +1,178 @@
+/*-------------------------------------------------------------------------
+ *
+ * comparison.c
+ *	  Asks all members that have a database the same question, and compares the answers.
+ *
+ * Each member answers with one JSON object.  The server that we are connected to compares
+ * them, so the rules of a comparison are a query, and the output has all formats.
+ *
+ * We log in to each member as to the first one.  A member that does not let us in is reported,
+ * and its answer is missing.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/comparison.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/options.h"
+#include "cli/output.h"
+#include "cluster/comparison.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/primary.h"
+
+#define ANSWER_SECONDS 10
+
+static PGconn *connect_to(const CtlMember *member, const char *login, const char *host, const char *port);
+static bool is_member(PGconn *connection, const CtlMember *member);
+
+int
+ctl_connect_members(PGconn *connection, CtlMember **members)
+{
+	int			code;
+	PGresult   *rows = ctl_read(connection, "SELECT node_id, name, host, port,"
+								" node_id = current_setting('pgraft.node_id')::int"
+								" FROM pgraft_ha_member_list() ORDER BY node_id", 0, NULL, &code);
+	char	   *login = ctl_login(PQconninfo(connection), true);
+	int			n = PQntuples(rows);
+	int			i;
+
+	if (rows == NULL)
+		return -1;
+	if (n == 0)
+		pg_log_error("the cluster has no members that can become the primary");
+	*members = pg_malloc0(sizeof(CtlMember) * (size_t) (n + 1));
+	for (i = 0; i < n; i++)
+	{
+		CtlMember  *member = &(*members)[i];
+		const char *port = PQgetvalue(rows, i, 3);
+		bool		own = PQgetvalue(rows, i, 4)[0] == 't';
+
+		member->id = PQgetvalue(rows, i, 0);
+
+		/*
+		 * the way that we know is the best one; members on one machine have
+		 * one socket directory
+		 */
+		member->connection = own ? connect_to(member, login, PQhost(connection), PQport(connection)) :
+			connect_to(member, login, PQgetvalue(rows, i, 2), port);
+		if (!own && PQstatus(member->connection) != CONNECTION_OK && PQhost(connection)[0] == '/')
+		{
+			PGconn	   *other = connect_to(member, login, PQhost(connection), port);
+
+			if (PQstatus(other) == CONNECTION_OK)
+			{
+				PQfinish(member->connection);
+				member->connection = other;
+			}
+			else
+				PQfinish(other);
+		}
+		member->answers = PQstatus(member->connection) == CONNECTION_OK;
+		if (!member->answers)
+		{
+			pg_log_warning("could not connect to member %s", member->id);
+			pg_log_warning_detail("%s", member->connection != NULL ? ctl_reason(member->connection) :
+								  "Another server answers at its address.");
+			if (PQconnectionNeedsPassword(member->connection))
+				pg_log_warning_hint("Put the password of \"%s\" into ~/.pgpass on this machine.", PQuser(connection));
+		}
+	}
+	return n > 0 ? n : -1;
+}
+
+/* NULL if there is another server than that member's. */
+static PGconn *
+connect_to(const CtlMember *member, const char *login, const char *host, const char *port)
+{
+	PQExpBuffer conninfo = createPQExpBuffer();
+	PGconn	   *connection;
+
+	appendPQExpBufferStr(conninfo, login);
+	ctl_append_option(conninfo, "host", host);
+	ctl_append_option(conninfo, "port", port);
+	connection = ctl_try_connect(conninfo->data);
+	destroyPQExpBuffer(conninfo);
+	if (PQstatus(connection) == CONNECTION_OK && !is_member(connection, member))
+	{
+		PQfinish(connection);
+		return NULL;
+	}
+	return connection;
+}
+
+static bool
+is_member(PGconn *connection, const CtlMember *member)
+{
+	PGresult   *id = ctl_ask(connection, "SELECT current_setting('pgraft.node_id', true)", ANSWER_SECONDS);
+	bool		same = PQntuples(id) == 1 && strcmp(PQgetvalue(id, 0, 0), member->id) == 0;
+
+	PQclear(id);
+	return same;
+}
+
+void
+ctl_close_members(CtlMember *members, int n)
+{
+	int			i;
+
+	for (i = 0; i < n; i++)
+		PQfinish(members[i].connection);
+}
+
+/* As a literal for a query on that connection. */
+char *
+ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, const char *sql)
+{
+	PQExpBuffer answers = createPQExpBuffer();
+	char	   *literal;
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		char	   *answer;
+		int			code;
+
+		if (!members[i].answers)
+			continue;
+		answer = ctl_query_text(members[i].connection, sql, 0, NULL, &code);
+		if (answer == NULL)
+		{
+			destroyPQExpBuffer(answers);
+			return NULL;
+		}
+		appendPQExpBuffer(answers, "%s%s", answers->len > 0 ? "," : "[", answer);
+		pg_free(answer);
+	}
+	appendPQExpBufferStr(answers, answers->len > 0 ? "]" : "[]");
+	literal = PQescapeLiteral(connection, answers->data, answers->len);
+	destroyPQExpBuffer(answers);
+	return literal;
+}
+
+int
+ctl_print_found(PGconn *connection, const char *sql, CtlFormat format, const char *nothing, int *n)
+{
+	bool		json = format == CTL_JSON || format == CTL_YAML;
+	PGresult   *result;
+	int			code;
+
+	if (json)
+		sql = psprintf("SELECT coalesce(pg_catalog.json_agg(pg_catalog.row_to_json(rows)), '[]'), count(*) FROM (%s) rows", sql);
+	result = ctl_read(connection, sql, 0, NULL, &code);
+	if (result == NULL)
+		return code;
+	*n = json ? (int) strtol(PQgetvalue(result, 0, 1), NULL, 10) : PQntuples(result);
+	if (json)
+		ctl_print_json(PQgetvalue(result, 0, 0), format);
+	else if (*n == 0 && format == CTL_PRETTY)
+		printf("%s\n", nothing);
+	else
+		ctl_print_rows(connection, result, format, NULL);
+	PQclear(result);
+	return CTL_OK;
+}

@@ -1,0 +1,256 @@
+/*-------------------------------------------------------------------------
+ *
+ * deadline.c
+ *	  Connects to servers that may not answer, with a deadline for connections and
+ *	  answers.
+ *
+ * A frozen server, or one whose machine is gone, accepts a connection and leaves it
+ * open.  No function here waits for such a server for ever, or after somebody asked
+ * pgraftctl to end.  So a supervisor can always be stopped.  Deadlines use the monotonic
+ * clock.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/deadline.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <poll.h>
+#include <time.h>
+
+#include "cluster/deadline.h"
+#include "cluster/schema.h"
+#include "cluster/session.h"
+#include "util/spawn.h"
+
+#define FIRST_WORD_MS 2000		/* what takes less needs no explanation */
+#define NEXT_WORD_MS 5000
+#define SLICE_MS 100			/* a signal just before a wait holds us up so
+								 * long */
+
+static bool can_ask(PGconn *connection);
+static PGresult *take_answer(PGconn *connection, int seconds);
+static bool await_result(PGconn *connection, int64 deadline);
+static bool wait_for_server(PGconn *connection, int events, int64 deadline);
+
+int64
+ctl_now_ms(void)
+{
+	struct timespec now;
+
+	if (clock_gettime(CLOCK_MONOTONIC, &now) != 0)
+		pg_fatal("could not read the clock: %m");
+	return (int64) now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+int64
+ctl_unix_us(void)
+{
+	struct timespec now;
+
+	if (clock_gettime(CLOCK_REALTIME, &now) != 0)
+		pg_fatal("could not read the clock: %m");
+	return (int64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+void
+ctl_pause(int ms)
+{
+	int64		end = ctl_now_ms() + ms;
+	int64		left;
+
+	while (!ctl_end_requested && (left = end - ctl_now_ms()) > 0)
+		if (poll(NULL, 0, (int) Min(left, SLICE_MS)) < 0)
+			return;
+}
+
+void
+ctl_say_waiting(CtlWait *wait, const char *what, const char *reason, int seconds)
+{
+	int64		now = ctl_now_ms();
+
+	if (wait->began == 0)
+		wait->began = wait->said = now;
+	if (now - wait->said < (wait->said == wait->began ? FIRST_WORD_MS : NEXT_WORD_MS))
+		return;
+	wait->said = now;
+	pg_log_info("waiting for %s: %d of at most %d s", what, (int) ((now - wait->began) / 1000), seconds);
+	if (reason != NULL)
+		pg_log_info_detail("%s", reason);
+}
+
+PGconn *
+ctl_connect_within(const char *conninfo, int seconds)
+{
+	const char *keywords[] = {"dbname", "fallback_application_name", NULL};
+	const char *values[] = {conninfo, "pgraftctl", NULL};
+	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
+	PGconn	   *connection = PQconnectStartParams(keywords, values, 1);
+	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
+
+	if (connection == NULL)
+		pg_fatal("out of memory");
+	while (PQstatus(connection) != CONNECTION_BAD && status != PGRES_POLLING_OK &&
+		   status != PGRES_POLLING_FAILED &&
+		   wait_for_server(connection, status == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline))
+		status = PQconnectPoll(connection);
+	ctl_settle_session(connection, (int) ((deadline - ctl_now_ms()) / 1000) + 1);
+	return connection;
+}
+
+PGresult *
+ctl_ask(PGconn *connection, const char *sql, int seconds)
+{
+	char	   *full;
+	int			sent;
+
+	if (!can_ask(connection))
+		return NULL;
+	full = ctl_full_names(connection, sql);
+	sent = PQsendQuery(connection, full);
+	pg_free(full);
+	return sent ? take_answer(connection, seconds) : NULL;
+}
+
+PGresult *
+ctl_ask_with(PGconn *connection, const char *sql, int n_params, const char *const *params,
+			 int seconds)
+{
+	char	   *full;
+	int			sent;
+
+	if (!can_ask(connection))
+		return NULL;
+	full = ctl_full_names(connection, sql);
+	sent = PQsendQueryParams(connection, full, n_params, NULL, params, NULL, NULL, 0);
+	pg_free(full);
+	return sent ? take_answer(connection, seconds) : NULL;
+}
+
+/*
+ * A server that still owes an answer is silent; libpq would call it our mistake.  Of a
+ * connection that is broken it would forget why.
+ */
+static bool
+can_ask(PGconn *connection)
+{
+	return PQstatus(connection) == CONNECTION_OK &&
+		PQtransactionStatus(connection) != PQTRANS_ACTIVE;
+}
+
+static PGresult *
+take_answer(PGconn *connection, int seconds)
+{
+	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
+	PGresult   *answer = NULL;
+	PGresult   *next;
+
+	while (await_result(connection, deadline))
+	{
+		next = PQgetResult(connection);
+		if (next == NULL)
+			return answer;
+		PQclear(answer);
+		answer = next;
+	}
+	PQclear(answer);
+	return NULL;
+}
+
+/* An answer that is no set of rows is the last one. */
+int
+ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers)
+{
+	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
+	char	   *full;
+	int			found = 0;
+	int			sent;
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		PQclear(answers[i]);
+		answers[i] = NULL;
+	}
+	if (!can_ask(connection))
+		return 0;
+	full = ctl_full_names(connection, sql);
+	sent = PQsendQuery(connection, full);
+	pg_free(full);
+	while (sent && await_result(connection, deadline))
+	{
+		PGresult   *next = PQgetResult(connection);
+
+		if (next == NULL)
+			break;
+		if (found < n)
+			answers[found++] = next;
+		else
+			PQclear(next);
+	}
+	return found;
+}
+
+PGresult *
+ctl_next_result(PGconn *connection, int seconds)
+{
+	return await_result(connection, ctl_now_ms() + (int64) seconds * 1000) ? PQgetResult(connection) : NULL;
+}
+
+/* Whether PQgetResult() would not wait; false when it is time to give up. */
+static bool
+await_result(PGconn *connection, int64 deadline)
+{
+	for (;;)
+	{
+		int			unsent = PQflush(connection);
+
+		if (unsent == 0 && !PQisBusy(connection))
+			return true;
+		if (unsent < 0 ||
+			!wait_for_server(connection, unsent > 0 ? POLLIN | POLLOUT : POLLIN, deadline) ||
+			!PQconsumeInput(connection))
+			return false;
+	}
+}
+
+/* False when it is time to give up. */
+static bool
+wait_for_server(PGconn *connection, int events, int64 deadline)
+{
+	struct pollfd server;
+	int64		left;
+
+	server.fd = PQsocket(connection);
+	server.events = (short) events;
+	while (!ctl_end_requested && (left = deadline - ctl_now_ms()) > 0)
+	{
+		int			ready = poll(&server, 1, (int) Min(left, SLICE_MS));
+
+		if (ready > 0)
+			return true;
+		if (ready < 0 && errno != EINTR)
+			return false;
+	}
+	return false;
+}
+
+/* It took a connection and did not answer in time; libpq still waits for it. */
+bool
+ctl_is_silent(PGconn *connection)
+{
+	return PQstatus(connection) == CONNECTION_OK ?
+		PQtransactionStatus(connection) == PQTRANS_ACTIVE :
+		PQstatus(connection) != CONNECTION_BAD;
+}
+
+const char *
+ctl_reason(PGconn *connection)
+{
+	const char *message = PQerrorMessage(connection);
+
+	return message[0] == '\0' || ctl_is_silent(connection) ? "it does not answer" : message;
+}

@@ -1,0 +1,37 @@
+/*-------------------------------------------------------------------------
+ *
+ * local_member.h
+ *	  The interface of local_member.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_CLUSTER_LOCAL_MEMBER_H
+#define PGRAFTCTL_CLUSTER_LOCAL_MEMBER_H
+
+typedef struct CtlOwn
+{
+	bool		answers;		/* it accepts connections, perhaps not ours */
+	bool		silent;			/* it takes one and says nothing */
+	char	   *role;			/* as of pg_stat_pgraft_ha; NULL = it does not
+								 * say */
+	char	   *reason;			/* why not; NULL = it starts, ends or is about
+								 * to */
+	uint32		timeline;		/* of its WAL */
+	bool		is_primary;		/* with a lease */
+	bool		follows;		/* receives WAL */
+	bool		removed;		/* see CtlState */
+	bool		rival;
+} CtlOwn;
+
+extern PGconn *ctl_connect_to_own(const char *data_directory);
+extern char *ctl_own_place(const char *data_directory);
+
+/* Like ctl_command(). */
+extern char *ctl_own_command(const char *data_directory, const char *command);
+extern void ctl_look_at_own(const char *data_directory, CtlOwn *own);
+extern bool ctl_is_ready(const char *data_directory);
+extern bool ctl_has_started(const char *data_directory);
+
+#endif							/* PGRAFTCTL_CLUSTER_LOCAL_MEMBER_H */

@@ -1,0 +1,120 @@
+/*-------------------------------------------------------------------------
+ *
+ * member_state.c
+ *	  Asks a server for its state (SHOW pgraft.member_state, src/sql/member_state.c).
+ *
+ * SHOW needs no extension, no schema and no privilege.  It also works on a replication
+ * connection if the database "postgres" is missing or nobody may connect to it.  So
+ * pgraftctl can ask servers with hardened databases, and with databases that were loaded
+ * from another cluster.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/member_state.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/deadline.h"
+#include "cluster/member_state.h"
+#include "util/spawn.h"
+
+#define CONNECT_SECONDS 5
+#define MAX_PATIENCE 4
+
+static int	patience = 1;
+
+static char *value_of(const char *text, const char *name);
+
+/*
+ * After a search in which nobody was found and somebody said nothing, the next one waits
+ * longer for each server.  Where a busy server needs long for a login, the same limit
+ * would fail for ever, and each attempt would make the server busier.
+ */
+void
+ctl_adapt_patience(bool found, bool somebody_silent)
+{
+	if (found)
+		patience = 1;
+	else if (somebody_silent)
+		patience = Min(patience * 2, MAX_PATIENCE);
+}
+
+/*
+ * To a database if there is one for us, or else for replication.  Open or not, without
+ * a message; never NULL.  `conninfo` may name another database than "postgres".
+ */
+PGconn *
+ctl_connect_to_member(const char *conninfo)
+{
+	PGconn	   *connection = ctl_connect_within(psprintf("dbname=postgres %s", conninfo),
+												CONNECT_SECONDS * patience);
+	PGconn	   *other;
+
+	/* one that says nothing would say nothing once more */
+	if (PQstatus(connection) == CONNECTION_OK || ctl_is_silent(connection) ||
+		ctl_end_requested)
+		return connection;
+	other = ctl_connect_within(psprintf("%s replication=true", conninfo), CONNECT_SECONDS * patience);
+	if (PQstatus(other) == CONNECTION_OK)
+	{
+		PQfinish(connection);
+		return other;
+	}
+	PQfinish(other);
+	return connection;
+}
+
+/* False when it does not say; the reason is then state->reason. */
+bool
+ctl_ask_state(PGconn *connection, int seconds, CtlState *state)
+{
+	PGresult   *result = PQstatus(connection) == CONNECTION_OK ?
+		ctl_ask(connection, "SHOW pgraft.member_state", seconds) : NULL;
+	const char *text;
+
+	memset(state, 0, sizeof(*state));
+	if (PQresultStatus(result) != PGRES_TUPLES_OK || PQntuples(result) != 1)
+		state->reason = pg_strdup(ctl_reason(connection));
+	else if ((text = PQgetvalue(result, 0, 0))[0] == '\0')
+		state->reason = pg_strdup("it does not run in HA mode");
+	else
+	{
+		state->node = value_of(text, "node");
+		state->role = value_of(text, "role");
+		state->writes = strcmp(value_of(text, "writes"), "on") == 0;
+		state->follows = strcmp(value_of(text, "follows"), "on") == 0;
+		state->primary_of = strtou64(value_of(text, "primary_of"), NULL, 10);
+		state->timeline = (uint32) strtoul(value_of(text, "timeline"), NULL, 10);
+		state->checkpoint_timeline = (uint32) strtoul(value_of(text, "checkpoint_timeline"), NULL, 10);
+		state->cluster = value_of(text, "cluster");
+		state->removed = strcmp(value_of(text, "worker"), "removed") == 0;
+		state->rival = strcmp(value_of(text, "rival"), "on") == 0;
+		state->ids = value_of(text, "ids");
+		state->incarnations = value_of(text, "incarnations");
+		state->hosts = value_of(text, "hosts");
+		state->ports = value_of(text, "ports");
+	}
+	PQclear(result);
+	return state->reason == NULL;
+}
+
+/* "" when there is none */
+static char *
+value_of(const char *text, const char *name)
+{
+	size_t		length = strlen(name);
+
+	while (*text != '\0')
+	{
+		size_t		part = strcspn(text, " ");
+
+		if (part > length && text[length] == '=' && strncmp(text, name, length) == 0)
+			return pnstrdup(text + length + 1, part - length - 1);
+		text += part;
+		text += strspn(text, " ");
+	}
+	return pg_strdup("");
+}

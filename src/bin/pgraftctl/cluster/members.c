@@ -1,0 +1,66 @@
+/*-------------------------------------------------------------------------
+ *
+ * members.c
+ *	  Finds members of the cluster by number or name, and connects to each of them.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/members.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/members.h"
+#include "cluster/primary.h"
+
+#define ANSWER_SECONDS 5
+
+char *
+ctl_find_member(PGconn *connection, const char *id_or_name)
+{
+	int			code;
+	PGresult   *found = ctl_read(connection,
+								 "SELECT min(node_id) FILTER (WHERE node_id::text = $1),"
+								 " min(node_id) FILTER (WHERE name = $1),"
+								 " string_agg(format('%s (%s)', node_id, name), ', ' ORDER BY node_id)"
+								 " FROM pgraft_get_nodes()", 1, &id_or_name, &code);
+	char	   *id = NULL;
+
+	if (found == NULL)
+		return NULL;
+	if (!PQgetisnull(found, 0, 0) || !PQgetisnull(found, 0, 1))
+		id = pg_strdup(PQgetvalue(found, 0, PQgetisnull(found, 0, 0) ? 1 : 0));
+	else
+	{
+		pg_log_error("there is no member \"%s\"", id_or_name);
+		if (!PQgetisnull(found, 0, 2))
+			pg_log_error_detail("The members are: %s.", PQgetvalue(found, 0, 2));
+	}
+	PQclear(found);
+	return id;
+}
+
+char *
+ctl_ask_member(const char *login, const char *host, const char *port, const char *sql)
+{
+	PQExpBuffer conninfo = createPQExpBuffer();
+	PGconn	   *connection;
+	PGresult   *result;
+	char	   *answer = NULL;
+
+	appendPQExpBufferStr(conninfo, login);
+	ctl_append_option(conninfo, "host", host);
+	ctl_append_option(conninfo, "port", port);
+	connection = ctl_try_connect(conninfo->data);
+	destroyPQExpBuffer(conninfo);
+	result = ctl_ask(connection, sql, ANSWER_SECONDS);
+	if (PQntuples(result) == 1 && !PQgetisnull(result, 0, 0))
+		answer = pg_strdup(PQgetvalue(result, 0, 0));
+	PQclear(result);
+	PQfinish(connection);
+	return answer;
+}

@@ -1,0 +1,20 @@
+/*-------------------------------------------------------------------------
+ *
+ * members.h
+ *	  The interface of members.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_CLUSTER_MEMBERS_H
+#define PGRAFTCTL_CLUSTER_MEMBERS_H
+
+/* The number of a member; NULL after a message. */
+extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
+
+/* The only value that a member answers; NULL when it does not answer, or with none. */
+extern char *ctl_ask_member(const char *login, const char *host, const char *port,
+							const char *sql);
+
+#endif							/* PGRAFTCTL_CLUSTER_MEMBERS_H */

@@ -1,0 +1,123 @@
+/*-------------------------------------------------------------------------
+ *
+ * objects.c
+ *	  Makes what members need in the databases, and drops it: roles, the extension, and
+ *	  slots.
+ *
+ * A member connects to the PostgreSQL servers of other members with its own role,
+ * pgraft_NAME.  All these roles belong to pgraft_replication, which has the privileges
+ * that pg_rewind needs.  pg_hba.conf names this role.
+ *
+ * The functions that pg_rewind needs are granted in template1, too, because new
+ * databases are copies of template1, and the database "postgres" can be dropped.
+ *
+ * The server is an ordinary one at that time, or one of no cluster: as a member it would
+ * be read-only until its cluster has made it the primary.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/objects.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/objects.h"
+#include "operations/init.h"
+
+#define GRANT_FILES \
+	"GRANT EXECUTE ON FUNCTION pg_catalog.pg_ls_dir(text, boolean, boolean)," \
+	" pg_catalog.pg_stat_file(text, boolean), pg_catalog.pg_read_binary_file(text)," \
+	" pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean) TO pgraft_replication"
+
+/* Statements that drop a role, with what was granted to it in this database. */
+#define DROP_ROLES(names) \
+	"SELECT pg_catalog.format('DROP OWNED BY %1$I; DROP ROLE %1$I', rolname) FROM pg_catalog.pg_roles" \
+	" WHERE rolname IN (" names ")"
+
+/* Once, in the first member's database; every clone has it. */
+static const char *const preparation[] = {
+	"CREATE EXTENSION IF NOT EXISTS pgraft SCHEMA public",
+	"DO $$ BEGIN IF to_regrole('pgraft_replication') IS NULL THEN"
+	" CREATE ROLE pgraft_replication NOLOGIN; END IF; END $$",
+	GRANT_FILES,
+	"GRANT CONNECT ON DATABASE postgres, template1 TO pgraft_replication",
+	"GRANT pgraft_monitor TO pgraft_replication"
+};
+
+static void run_each(PGconn *connection, const char *query);
+
+/* place: the connection string without a database.  False after a message. */
+bool
+ctl_make_objects(PGconn *connection, const char *place, const char *data_directory,
+				 const char *name)
+{
+	PGconn	   *template;
+	bool		good = true;
+	size_t		i;
+	int			code;
+
+	for (i = 0; good && i < lengthof(preparation); i++)
+	{
+		PQclear(ctl_query(connection, preparation[i], 0, NULL, &code));
+		good = code == CTL_OK;
+	}
+	if (!good || !ctl_make_role(connection, data_directory, name))
+		return false;
+	template = ctl_connect_string(psprintf("%s dbname=template1", place));
+	if (template == NULL)
+		return false;
+	PQclear(ctl_query(template, GRANT_FILES, 0, NULL, &code));
+	PQfinish(template);
+	return code == CTL_OK;
+}
+
+/*
+ * Of a server that belongs to no cluster any more.  Slots of members would keep WAL for
+ * ever.  What cannot be dropped is reported, and hurts nobody.
+ */
+void
+ctl_drop_objects(PGconn *connection, const char *place, bool with_extension)
+{
+	PGconn	   *template = ctl_connect_within(psprintf("%s dbname=template1", place), 5);
+
+	if (PQstatus(template) == CONNECTION_OK)
+		run_each(template, "SELECT 'DROP OWNED BY pgraft_replication' FROM pg_catalog.pg_roles"
+				 " WHERE rolname = 'pgraft_replication'");
+	PQfinish(template);
+	run_each(connection, "SELECT pg_catalog.format('SELECT pg_catalog.pg_drop_replication_slot(%L)', slot_name)"
+			 " FROM pg_catalog.pg_replication_slots"
+			 " WHERE slot_name ~ '^pgraft_' AND slot_type = 'physical' AND NOT active");
+	run_each(connection, "SELECT pg_catalog.format('DROP ROLE %I', m.rolname) FROM pg_catalog.pg_auth_members a"
+			 " JOIN pg_catalog.pg_roles m ON m.oid = a.member"
+			 " JOIN pg_catalog.pg_roles g ON g.oid = a.roleid"
+			 " WHERE g.rolname = 'pgraft_replication' AND m.rolname ~ '^pgraft_'"
+			 " AND m.rolreplication AND NOT m.rolsuper");
+	run_each(connection, DROP_ROLES("'pgraft_replication'"));
+	if (!with_extension)
+		return;
+	run_each(connection, "SELECT 'DROP EXTENSION pgraft' FROM pg_catalog.pg_extension WHERE extname = 'pgraft'");
+	run_each(connection, DROP_ROLES("'pgraft_monitor', 'pgraft_reader', 'pgraft_writer', 'pgraft_admin'"));
+}
+
+/* The query's rows are statements. */
+static void
+run_each(PGconn *connection, const char *query)
+{
+	PGresult   *statements = PQexec(connection, query);
+	int			i;
+
+	for (i = 0; i < PQntuples(statements); i++)
+	{
+		const char *statement = PQgetvalue(statements, i, 0);
+		PGresult   *result = PQexec(connection, statement);
+
+		if (PQresultStatus(result) != PGRES_COMMAND_OK && PQresultStatus(result) != PGRES_TUPLES_OK)
+			pg_log_warning("\"%s\" failed: %s", statement, PQresultErrorMessage(result));
+		PQclear(result);
+	}
+	PQclear(statements);
+}

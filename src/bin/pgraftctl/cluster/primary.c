@@ -1,0 +1,489 @@
+/*-------------------------------------------------------------------------
+ *
+ * primary.c
+ *	  Finds the server that is the cluster's primary, and checks after the copy whether it
+ *	  still is.
+ *
+ * A server that is out of recovery and accepts connections need not be the primary.  A
+ * deposed primary stays like that, fenced, until it hears of the new one.  A copy of
+ * such a server could lack acknowledged commits, but would count in elections under the
+ * old membership.  So pgraftctl asks each host whether it may write now, which needs a
+ * lease.  The answer is true only for that moment, so pgraftctl asks again after the
+ * copy.  If the server is then the primary of the same epoch, it was the primary all the
+ * time.
+ *
+ * If most members are away because they wait for a copy, no server can have a lease.
+ * Then a primary without a lease is good enough if its epoch is not older than the
+ * newest epoch whose WAL the member has confirmed: it has everything that the member is
+ * counted for.  A former primary that was alone for so long that it is a standby now is
+ * good enough, too, if it knows of no other primary.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/primary.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pqexpbuffer.h"
+
+#include "cluster/deadline.h"
+#include "cluster/member_state.h"
+#include "cluster/primary.h"
+#include "util/spawn.h"
+
+#define MAX_CANDIDATES 64
+#define LOOK_AGAIN_MS 200
+#define ANSWER_SECONDS 5
+#define FENCED_MS 5000			/* as a rule somebody has been promoted by
+								 * then */
+#define STILL_PRIMARY_MS 5000	/* for a lease that is late, or a broken
+								 * connection */
+#define REFUSED_MS 10000		/* the server that refuses the password may be
+								 * an outdated one */
+#define CONNECT_OPTIONS "target_session_attrs=any"
+
+/* A connection string, taken apart. */
+typedef struct Parts
+{
+	char	   *hosts;			/* lists; "" when not given */
+	char	   *addresses;
+	char	   *ports;
+	char	   *login;			/* all else that is of use to connect */
+} Parts;
+
+/* Servers to be asked: "host=... port=..." each. */
+typedef struct Candidates
+{
+	int			n;
+	char	   *address[MAX_CANDIDATES];
+	bool		answered;		/* one of them did */
+	bool		silent;			/* one of them said nothing */
+	bool		wants_password; /* one had none from us, or a wrong one */
+	PQExpBuffer reasons;		/* why none will do */
+	uint64		confirmed;		/* see CtlSource */
+	const char *cluster;		/* whose primary is wanted; NULL = any */
+	char	   *rival;
+	CtlSource	fenced;			/* the best without a lease, if there is one */
+} Candidates;
+
+static bool was_password_refused(const Candidates *candidates);
+static void explain_login(const Candidates *candidates);
+static bool take_apart(const char *conninfo, Parts *parts, PQExpBuffer reasons);
+static char *merge_logins(const char *own, const char *given);
+static const char *find_value(const PQconninfoOption *options, const char *keyword);
+static void add_candidates(Candidates *candidates, const Parts *parts);
+static void append_reason(Candidates *candidates, const char *address, const char *reason);
+static bool ask_candidate(Candidates *candidates, const char *address, const char *login,
+						  CtlSource *source);
+static void take_source(CtlSource *source, PGconn *connection, const char *login,
+						const char *address, const CtlState *state);
+
+/* Once more only while somebody answers: else nobody is about to be promoted. */
+bool
+ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 confirmed,
+				 const char *cluster, CtlSource *source)
+{
+	static char *said = NULL;
+	int64		began = ctl_now_ms();
+	int64		end = began + (int64) seconds * 1000;
+	int64		fenced_since = 0;
+	CtlWait		wait;
+
+	memset(&wait, 0, sizeof(wait));
+	memset(source, 0, sizeof(*source));
+	for (;;)
+	{
+		Candidates	candidates;
+		Parts		parts;
+		bool		found = false;
+		bool		again;
+		int			i;
+
+		memset(&candidates, 0, sizeof(candidates));
+		candidates.reasons = createPQExpBuffer();
+		candidates.confirmed = confirmed;
+		candidates.cluster = cluster;
+		if (take_apart(from, &parts, candidates.reasons))
+			add_candidates(&candidates, &parts);
+
+		/*
+		 * the list grows meanwhile: whoever answers names the members that it
+		 * knows
+		 */
+		for (i = 0; i < candidates.n && !found && !ctl_end_requested; i++)
+			found = ask_candidate(&candidates, candidates.address[i],
+								  merge_logins(credentials, parts.login), source);
+		if (candidates.fenced.connection == NULL)
+			fenced_since = 0;
+		else if (fenced_since == 0)
+			fenced_since = ctl_now_ms();
+		if (!found && fenced_since != 0 &&
+			ctl_now_ms() >= Min(end, fenced_since + FENCED_MS))
+		{
+			pg_log_info("no server has a lease, using the primary of epoch %llu at %s",
+						(unsigned long long) candidates.fenced.epoch, candidates.fenced.address);
+			*source = candidates.fenced;
+			found = true;
+		}
+		else
+			ctl_forget_source(&candidates.fenced);
+		again = !found && candidates.answered && !ctl_end_requested &&
+			ctl_now_ms() < (was_password_refused(&candidates) ? Min(end, began + REFUSED_MS) : end);
+		if (again)
+			ctl_say_waiting(&wait, "a primary", candidates.reasons->data, seconds);
+		else if (!found && (said == NULL || strcmp(said, candidates.reasons->data) != 0))
+		{
+			pg_log_error("could not find a running primary");
+			pg_log_error_detail("%s", candidates.reasons->data);
+			if (credentials[0] == '\0')
+				explain_login(&candidates);
+			pg_free(said);
+			said = pg_strdup(candidates.reasons->data);
+		}
+		source->refuses_login = !found && was_password_refused(&candidates);
+		destroyPQExpBuffer(candidates.reasons);
+		source->rival = candidates.rival;
+		if (found)
+		{
+			source->from = pg_strdup(from);
+			source->confirmed = confirmed;
+		}
+		if (!again)
+		{
+			ctl_adapt_patience(found, candidates.silent);
+			return found;
+		}
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+}
+
+/* Where the primary of another cluster than this one is; NULL when none answers. */
+char *
+ctl_find_rival(const char *from, const char *credentials, const char *cluster)
+{
+	Candidates	candidates;
+	Parts		parts;
+	CtlSource	own;
+	int			i;
+
+	memset(&candidates, 0, sizeof(candidates));
+	candidates.reasons = createPQExpBuffer();
+	candidates.cluster = cluster;
+	if (take_apart(from, &parts, candidates.reasons))
+		add_candidates(&candidates, &parts);
+	for (i = 0; i < candidates.n && candidates.rival == NULL && !ctl_end_requested; i++)
+		if (ask_candidate(&candidates, candidates.address[i],
+						  psprintf("%s %s", credentials, parts.login), &own))
+			ctl_forget_source(&own);
+	destroyPQExpBuffer(candidates.reasons);
+	return candidates.rival;
+}
+
+/*
+ * The reasons may be in any language.  libpq knows about the password, unless it has tried again
+ * without TLS.
+ */
+static bool
+was_password_refused(const Candidates *candidates)
+{
+	return candidates->wants_password ||
+		strstr(candidates->reasons->data, "password authentication failed") != NULL;
+}
+
+/* Somebody who joins comes as the superuser, and from another machine. */
+static void
+explain_login(const Candidates *candidates)
+{
+	const char *reasons = candidates->reasons->data;
+
+	if (was_password_refused(candidates))
+		pg_log_error_hint("The superuser's password is on the machine of the first member, in the file DIR.superuser.pgpass beside the data directory DIR.  Copy this file to the same place beside your data directory, readable only by you, or name it with passfile=FILE in --from.");
+	else if (strstr(reasons, "pg_hba.conf") != NULL)
+		pg_log_error_hint("Add a line for this host and role to \"pg_hba.conf\" of that server, and run \"pg_ctl reload\" there.");
+}
+
+void
+ctl_forget_source(CtlSource *source)
+{
+	if (source->connection != NULL)
+		PQfinish(source->connection);
+	memset(source, 0, sizeof(*source));
+}
+
+/*
+ * New connections, since the one of before may have gone with the server's role,
+ * or be to another server than who listens there now.
+ */
+bool
+ctl_confirm_primary(const CtlSource *source)
+{
+	int64		end = ctl_now_ms() + STILL_PRIMARY_MS;
+	char	   *conninfo = psprintf("%s %s " CONNECT_OPTIONS, source->login, source->address);
+
+	for (;;)
+	{
+		PGconn	   *connection = ctl_connect_to_member(conninfo);
+		CtlState	state;
+		bool		said = ctl_ask_state(connection, ANSWER_SECONDS, &state);
+		bool		primary = said && state.writes && state.primary_of != 0;
+		bool		same = said && state.primary_of == source->epoch;
+
+		PQfinish(connection);
+		if (primary && same)
+			return true;
+		if (ctl_end_requested)
+			return false;
+		if ((primary && !same) || ctl_now_ms() >= end)
+		{
+			CtlSource	other;
+
+			/* fenced, as long as nobody else is the primary */
+			if (same && source->confirmed != 0 &&
+				source->epoch >= source->confirmed)
+			{
+				if (!ctl_find_primary(source->from, source->login, 0, 0, source->cluster, &other))
+					return true;
+				ctl_forget_source(&other);
+			}
+			pg_log_info("the server at %s is no longer the primary of epoch %llu",
+						source->address, (unsigned long long) source->epoch);
+			return false;
+		}
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+}
+
+bool
+ctl_check_major(const char *data_directory, const CtlSource *source)
+{
+	int			version = source->connection != NULL ? PQserverVersion(source->connection) : 0;
+
+	if (version == 0 || version / 10000 == PG_VERSION_NUM / 10000)
+		return true;
+	pg_log_error("the primary runs PostgreSQL %d, and this server PostgreSQL " PG_MAJORVERSION, version / 10000);
+	pg_log_error_hint("Run \"%s upgrade -D '%s' --to BINDIR\" with the directory of the programs of PostgreSQL %d.",
+					  ctl_program(), data_directory, version / 10000);
+	return false;
+}
+
+/* ----------------------------------------------------------------
+ * Candidates
+ * ----------------------------------------------------------------
+ */
+
+static bool
+take_apart(const char *conninfo, Parts *parts, PQExpBuffer reasons)
+{
+	char	   *error = NULL;
+	PQconninfoOption *options = PQconninfoParse(conninfo, &error);
+	PQconninfoOption *option;
+	PQExpBuffer login = createPQExpBuffer();
+
+	memset(parts, 0, sizeof(*parts));
+	parts->hosts = parts->addresses = parts->ports = pg_strdup("");
+	if (options == NULL)
+	{
+		appendPQExpBufferStr(reasons, error != NULL ? error : "out of memory");
+		return false;
+	}
+	for (option = options; option->keyword != NULL; option++)
+	{
+		if (option->val == NULL)
+			continue;
+		if (strcmp(option->keyword, "host") == 0)
+			parts->hosts = pg_strdup(option->val);
+		else if (strcmp(option->keyword, "hostaddr") == 0)
+			parts->addresses = pg_strdup(option->val);
+		else if (strcmp(option->keyword, "port") == 0)
+			parts->ports = pg_strdup(option->val);
+		else
+			ctl_append_option(login, option->keyword, option->val);
+	}
+	parts->login = pg_strdup(login->data);
+	destroyPQExpBuffer(login);
+	PQconninfoFree(options);
+	return true;
+}
+
+/* What is given wins.  A member's own password is of no use to another user. */
+static char *
+merge_logins(const char *own, const char *given)
+{
+	PQconninfoOption *of_own = PQconninfoParse(own, NULL);
+	PQconninfoOption *of_given = PQconninfoParse(given, NULL);
+	const char *member = find_value(of_own, "user");
+	const char *user = find_value(of_given, "user");
+	const PQconninfoOption *option;
+	PQExpBufferData text;
+
+	initPQExpBuffer(&text);
+	if (member == NULL || user == NULL || strcmp(member, user) == 0 || find_value(of_own, "password") == NULL)
+		appendPQExpBufferStr(&text, own);
+	else
+		for (option = of_own; option->keyword != NULL; option++)
+			if (option->val != NULL && strcmp(option->keyword, "password") != 0 &&
+				strcmp(option->keyword, "passfile") != 0)
+				ctl_append_option(&text, option->keyword, option->val);
+	appendPQExpBuffer(&text, " %s", given);
+	PQconninfoFree(of_own);
+	PQconninfoFree(of_given);
+	return text.data;
+}
+
+static const char *
+find_value(const PQconninfoOption *options, const char *keyword)
+{
+	for (; options != NULL && options->keyword != NULL; options++)
+		if (strcmp(options->keyword, keyword) == 0)
+			return options->val;
+	return NULL;
+}
+
+/* Each host, in their order; the default where none is named. */
+static void
+add_candidates(Candidates *candidates, const Parts *parts)
+{
+	int			n = Max(ctl_count_items(parts->ports),
+						Max(ctl_count_items(parts->hosts), ctl_count_items(parts->addresses)));
+	int			i;
+
+	for (i = 0; i < n && candidates->n < MAX_CANDIDATES; i++)
+	{
+		PQExpBuffer text = createPQExpBuffer();
+		int			known = 0;
+
+		ctl_append_option(text, "host", ctl_item_of(parts->hosts, i));
+		ctl_append_option(text, "hostaddr", ctl_item_of(parts->addresses, i));
+		ctl_append_option(text, "port", ctl_item_of(parts->ports, i));
+		while (known < candidates->n && strcmp(candidates->address[known], text->data) != 0)
+			known++;
+		if (known == candidates->n)
+			candidates->address[candidates->n++] = pg_strdup(text->data);
+		destroyPQExpBuffer(text);
+	}
+}
+
+int
+ctl_count_items(const char *list)
+{
+	int			n = 1;
+
+	for (; *list != '\0'; list++)
+		n += *list == ',';
+	return n;
+}
+
+/* One item stands for all places, as libpq has it for ports. */
+char *
+ctl_item_of(const char *list, int position)
+{
+	const char *comma;
+
+	if (ctl_count_items(list) == 1)
+		return pg_strdup(list);
+	while (position-- > 0 && (comma = strchr(list, ',')) != NULL)
+		list = comma + 1;
+	return pnstrdup(list, strcspn(list, ","));
+}
+
+void
+ctl_append_option(PQExpBuffer text, const char *keyword, const char *value)
+{
+	/* commands that are printed have enough quotes */
+	const char *quote = value[0] == '\0' || strpbrk(value, " \t\n\r\f\v'\\") != NULL ? "'" : "";
+
+	/* an empty password makes libpq prefer the password file to PGPASSWORD */
+	if (value[0] == '\0' && strcmp(keyword, "password") != 0)
+		return;
+	appendPQExpBuffer(text, "%s%s=%s", text->len > 0 ? " " : "", keyword, quote);
+	for (; *value != '\0'; value++)
+	{
+		if (*value == '\'' || *value == '\\')
+			appendPQExpBufferChar(text, '\\');
+		appendPQExpBufferChar(text, *value);
+	}
+	appendPQExpBufferStr(text, quote);
+}
+
+/* The first line of it. */
+static void
+append_reason(Candidates *candidates, const char *address, const char *reason)
+{
+	appendPQExpBuffer(candidates->reasons, "%s%s: %.*s", candidates->reasons->len > 0 ? "\n" : "",
+					  address, (int) strcspn(reason, "\n"), reason);
+}
+
+static bool
+ask_candidate(Candidates *candidates, const char *address, const char *login,
+			  CtlSource *source)
+{
+	PGconn	   *connection = ctl_connect_to_member(psprintf("%s %s " CONNECT_OPTIONS, login, address));
+	CtlState	state;
+	Parts		parts;
+
+	if (PQstatus(connection) != CONNECTION_OK)
+	{
+		candidates->silent = candidates->silent || ctl_is_silent(connection);
+		candidates->wants_password = candidates->wants_password ||
+			PQconnectionNeedsPassword(connection) || PQconnectionUsedPassword(connection);
+		append_reason(candidates, address, ctl_reason(connection));
+		PQfinish(connection);
+		return false;
+	}
+	candidates->answered = true;
+	if (ctl_ask_state(connection, ANSWER_SECONDS, &state) && state.writes && state.primary_of != 0 &&
+		candidates->cluster != NULL && strcmp(candidates->cluster, state.cluster) != 0)
+	{
+		append_reason(candidates, address, "it is the primary of another cluster with the same name");
+		candidates->rival = pg_strdup(address);
+		PQfinish(connection);
+		return false;
+	}
+	if (state.reason == NULL && state.writes && state.primary_of != 0)
+	{
+		take_source(source, connection, login, address, &state);
+		return true;
+	}
+	append_reason(candidates, address, state.reason != NULL ? state.reason : "it is not the primary");
+	if (state.reason == NULL && state.hosts[0] != '\0')
+	{
+		memset(&parts, 0, sizeof(parts));
+		parts.hosts = state.hosts;
+		parts.addresses = "";
+		parts.ports = state.ports;
+		add_candidates(candidates, &parts);
+	}
+	if (state.reason == NULL && state.primary_of != 0 && candidates->confirmed != 0 &&
+		state.primary_of >= candidates->confirmed && state.primary_of > candidates->fenced.epoch)
+	{
+		ctl_forget_source(&candidates->fenced);
+		take_source(&candidates->fenced, connection, login, address, &state);
+	}
+	else
+		PQfinish(connection);
+	return false;
+}
+
+static void
+take_source(CtlSource *source, PGconn *connection, const char *login, const char *address,
+			const CtlState *state)
+{
+	int			i;
+
+	source->connection = connection;
+	source->login = pg_strdup(login);
+	source->address = pg_strdup(address);
+	source->tcp_address = source->address;
+	source->epoch = state->primary_of;
+	source->node = state->node;
+	source->cluster = state->cluster;
+	source->ids = state->ids;
+	source->incarnations = state->incarnations;
+	for (i = 0; i < ctl_count_items(state->ids); i++)
+		if (strcmp(ctl_item_of(state->ids, i), state->node) == 0)
+			source->tcp_address = psprintf("host=%s port=%s", ctl_item_of(state->hosts, i),
+										   ctl_item_of(state->ports, i));
+}

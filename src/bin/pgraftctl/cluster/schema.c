@@ -1,0 +1,112 @@
+/*-------------------------------------------------------------------------
+ *
+ * schema.c
+ *	  Adds the schema to the names of the extension's functions and views.
+ *
+ * The extension may be in any schema, and other users may have functions and operators
+ * in the same schema.  If that schema were in the search path, PostgreSQL could call
+ * such a function instead of its own one, as the superuser who runs pgraftctl.  So the
+ * search path contains only PostgreSQL's schema (cluster/session.c), and each query names the
+ * extension's schema.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/schema.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <ctype.h>
+
+#include "libpq-events.h"
+
+#include "cluster/deadline.h"
+#include "cluster/schema.h"
+
+#define ANSWER_SECONDS 5
+
+static int	keep_schema(PGEventId event, void *info, void *pass_through);
+static bool is_ours(const char *sql, const char *name, size_t length);
+static bool is_part(char c);
+
+/* Again after CREATE EXTENSION. */
+void
+ctl_find_schema(PGconn *connection)
+{
+	PGresult   *result;
+
+	if (PQstatus(connection) != CONNECTION_OK)
+		return;
+	result = ctl_ask(connection, "SELECT quote_ident(n.nspname) FROM pg_extension e"
+					 " JOIN pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'", ANSWER_SECONDS);
+	if (PQntuples(result) == 1)
+	{
+		(void) PQregisterEventProc(connection, keep_schema, "schema of pgraft", NULL);
+		(void) PQsetInstanceData(connection, keep_schema, pg_strdup(PQgetvalue(result, 0, 0)));
+	}
+	PQclear(result);
+}
+
+bool
+ctl_knows_schema(PGconn *connection)
+{
+	return PQinstanceData(connection, keep_schema) != NULL;
+}
+
+/* libpq keeps data for a connection only with a function like this. */
+static int
+keep_schema(PGEventId event, void *info, void *pass_through)
+{
+	(void) pass_through;
+	if (event == PGEVT_CONNDESTROY)
+		pg_free(PQinstanceData(((PGEventConnDestroy *) info)->conn, keep_schema));
+	return 1;
+}
+
+char *
+ctl_full_names(PGconn *connection, const char *sql)
+{
+	const char *schema = PQinstanceData(connection, keep_schema);
+	PQExpBuffer text = createPQExpBuffer();
+	const char *p = sql;
+	char	   *full;
+
+	while (*p != '\0')
+	{
+		size_t		length = 0;
+
+		if (*p == '\'' || *p == '"')
+			length = 1 + strcspn(p + 1, *p == '"' ? "\"" : "'") + 1;
+		else
+			while (is_part(p[length]))
+				length++;
+		length = Min(Max(length, 1), strlen(p));
+		if (schema != NULL && is_ours(sql, p, length))
+			appendPQExpBuffer(text, "%s.", schema);
+		appendBinaryPQExpBuffer(text, p, length);
+		p += length;
+	}
+	if (PQExpBufferDataBroken(*text))
+		pg_fatal("out of memory");
+	full = pg_strdup(text->data);
+	destroyPQExpBuffer(text);
+	return full;
+}
+
+/* A function has its arguments behind it, a view FROM before it; roles have neither. */
+static bool
+is_ours(const char *sql, const char *name, size_t length)
+{
+	if (strncmp(name, "pg_stat_pgraft", 14) == 0)
+		return true;
+	return strncmp(name, "pgraft_", 7) == 0 &&
+		(name[length] == '(' || (name - sql >= 5 && strncmp(name - 5, "FROM ", 5) == 0));
+}
+
+static bool
+is_part(char c)
+{
+	return isalnum((unsigned char) c) || c == '_' || c == '$' || c == '.';
+}

@@ -1,0 +1,20 @@
+/*-------------------------------------------------------------------------
+ *
+ * schema.h
+ *	  The interface of schema.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_CLUSTER_SCHEMA_H
+#define PGRAFTCTL_CLUSTER_SCHEMA_H
+
+/* Notes where the extension is. */
+extern void ctl_find_schema(PGconn *connection);
+extern bool ctl_knows_schema(PGconn *connection);
+
+/* The query with the schema before the extension's functions and views. */
+extern char *ctl_full_names(PGconn *connection, const char *sql);
+
+#endif							/* PGRAFTCTL_CLUSTER_SCHEMA_H */

@@ -1,0 +1,96 @@
+/*-------------------------------------------------------------------------
+ *
+ * session.c
+ *	  Sets what pgraftctl's queries rely on.
+ *
+ * A role or a database can have its own defaults for each session: a time limit for
+ * statements, the isolation level, the format of dates.  A standby even refuses all
+ * queries of a session whose isolation level is serializable.  So every new session begins
+ * with the values that pgraftctl expects, whoever logs in.  Only time limits that the
+ * connection string itself sets ("options") are the user's wish for this command.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/session.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/deadline.h"
+#include "cluster/session.h"
+
+#define SETTINGS \
+	"SET search_path = pg_catalog, pg_temp;" \
+	"SET default_transaction_isolation = 'read committed';" \
+	"SET default_transaction_read_only = off;" \
+	"SET default_transaction_deferrable = off;" \
+	"SET row_security = on;" \
+	"SET jit = off;" \
+	"SET client_min_messages = notice;" \
+	"SET standard_conforming_strings = on;" \
+	"SET quote_all_identifiers = off;" \
+	"SET bytea_output = hex;" \
+	"SET extra_float_digits = 1;" \
+	"SET DateStyle = 'ISO, YMD';" \
+	"SET IntervalStyle = postgres;"
+
+#define TIME_LIMITS \
+	"SET statement_timeout = 0;" \
+	"SET lock_timeout = 0;" \
+	"SET idle_session_timeout = 0;" \
+	"SET idle_in_transaction_session_timeout = 0;"
+
+static void print_notice(void *arg, const PGresult *notice);
+static bool is_for_replication(PGconn *connection);
+
+/*
+ * The settings are in a transaction of their own, because the isolation level counts from the
+ * next one on.  They need no snapshot, so a standby accepts them at any level.
+ */
+void
+ctl_settle_session(PGconn *connection, int seconds)
+{
+	const char *limits = PQserverVersion(connection) >= 170000 ?
+		TIME_LIMITS "SET transaction_timeout = 0;" : TIME_LIMITS;
+
+	(void) PQsetNoticeReceiver(connection, print_notice, NULL);
+	if (PQstatus(connection) != CONNECTION_OK || is_for_replication(connection))
+		return;
+	if (PQoptions(connection) != NULL && strstr(PQoptions(connection), "_timeout") != NULL)
+		limits = "";
+	PQclear(ctl_ask(connection, psprintf("%s%s", SETTINGS, limits), seconds));
+}
+
+/*
+ * A server that changes its role ends idle sessions, which libpq would print at once.  The
+ * next question finds that out, and asks again or says so.
+ */
+static void
+print_notice(void *arg, const PGresult *notice)
+{
+	const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
+	const char *state = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
+
+	(void) arg;
+	if (state != NULL && strcmp(state, "57P01") == 0)	/* admin_shutdown */
+		return;
+	if (severity == NULL || strcmp(severity, "FATAL") != 0)
+		fputs(PQresultErrorMessage(notice), stderr);
+}
+
+/* Such a connection has no database, and takes no SET. */
+static bool
+is_for_replication(PGconn *connection)
+{
+	PQconninfoOption *options = PQconninfo(connection);
+	PQconninfoOption *option;
+	bool		found = false;
+
+	for (option = options; option != NULL && option->keyword != NULL; option++)
+		found = found || (strcmp(option->keyword, "replication") == 0 && option->val != NULL &&
+						  option->val[0] != '\0');
+	PQconninfoFree(options);
+	return found;
+}

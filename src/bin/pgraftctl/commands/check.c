@@ -1,0 +1,137 @@
+/*-------------------------------------------------------------------------
+ *
+ * check.c
+ *	  pgraftctl check: shows what differs between the members and should not.
+ *
+ * After a failover clients get the configuration of another server.  So this command compares
+ * settings, rules of pg_hba.conf, versions, files of extensions, and sort orders.  What must
+ * differ, or may, is left out: pgraft_setting_owner() knows the settings.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/commands/check.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/options.h"
+#include "cluster/comparison.h"
+#include "cluster/connection.h"
+#include "commands/commands.h"
+
+static bool require_superuser(PGconn *connection);
+static int	compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
+
+/*
+ * By kind, then by name.  Of a setting that a session of pgraftctl has changed, the value that
+ * other sessions begin with counts.  Where pgraft has raised a value, it is null.
+ */
+static const char *const facts_query =
+"SELECT json_build_object('id', current_setting('pgraft.node_id')::int, 'primary', pgraft_is_primary(),"
+" 'facts', json_build_object("
+"'setting', (SELECT json_object_agg(name, CASE WHEN source = 'override' THEN NULL"
+" WHEN setting = reset_val THEN current_setting(name) ELSE reset_val END)"
+" FROM pg_settings WHERE pgraft_setting_owner(name) = 'common' AND context <> 'internal'"
+" AND name NOT LIKE 'transaction\\_%'),"
+"'pg_hba.conf', (SELECT json_object_agg(rule, 'present') FROM hba),"
+"'order', (SELECT json_build_object('the rules', md5(string_agg(rule, ' ' ORDER BY number))) FROM hba),"
+"'version', json_build_object('PostgreSQL', current_setting('server_version'), 'pgraft', pgraft_get_version()),"
+"'extension', (SELECT json_object_agg(name, 'version ' || default_version) FROM pg_available_extensions),"
+"'library', (SELECT json_object_agg(file, 'present') FROM pg_config, pg_ls_dir(setting) file"
+" WHERE name = 'PKGLIBDIR' AND file LIKE '%.so'),"
+"'sort order', (SELECT json_object_agg(datname, concat_ws(' ', datcollate, 'of',"
+" CASE datlocprovider WHEN 'i' THEN 'ICU' WHEN 'c' THEN 'the C library' ELSE 'PostgreSQL' END,"
+" pg_database_collation_actual_version(oid))) FROM pg_database)))"
+" FROM (SELECT 1) one";
+
+static const char *const hba_query =
+"WITH hba AS (SELECT ordinality AS number, coalesce('error: ' || error, concat_ws(' ', type,"
+" array_to_string(database, ','), array_to_string(user_name, ','), address, netmask, auth_method,"
+" array_to_string(options, ' '))) AS rule FROM pg_hba_file_rules() WITH ORDINALITY) ";
+
+/* $1 the answers, $2 how "pgraftctl config set" is called. */
+static const char *const comparison =
+"WITH member AS (SELECT (answer->>'id')::int AS id, (answer->>'primary')::boolean AS is_primary, answer->'facts' AS facts"
+" FROM json_array_elements(%s::json) answer),"
+" fact AS (SELECT id, kind.key AS kind, item.key AS name, item.value FROM member, json_each(facts) kind,"
+" json_each_text(CASE WHEN json_typeof(kind.value) = 'object' THEN kind.value ELSE '{}' END) item),"
+" seen AS (SELECT e.kind, e.name, coalesce(f.value, 'missing') AS value, bool_or(m.is_primary) AS is_primary,"
+" min(m.id) AS first, CASE WHEN count(*) > 1 THEN 'members ' ELSE 'member ' END || string_agg(m.id::text, ', ' ORDER BY m.id) AS ids"
+" FROM (SELECT kind, name FROM fact GROUP BY 1, 2 HAVING count(*) = count(value)) e CROSS JOIN member m"
+" LEFT JOIN fact f ON f.id = m.id AND f.kind = e.kind AND f.name = e.name GROUP BY 1, 2, 3),"
+" differing AS (SELECT kind, name, string_agg(CASE value WHEN '' THEN 'empty' ELSE value END || ' on ' || ids, '; ' ORDER BY first) AS difference,"
+" max(value) FILTER (WHERE is_primary) AS value FROM seen GROUP BY 1, 2 HAVING count(*) > 1)"
+" SELECT CASE kind WHEN 'order' THEN 'pg_hba.conf' ELSE kind END AS \"What\", name AS \"Name\","
+" CASE kind WHEN 'order' THEN 'not in the same order on all members' ELSE difference END AS \"Difference\","
+" CASE WHEN kind = 'setting' THEN 'Run \"' || %s || ' ''' || replace(name || '=' || coalesce(value, '...'), '''', '''\\''''') || '''\".'"
+" WHEN kind IN ('pg_hba.conf', 'order') THEN 'Change the file on that member, and run \"SELECT pg_reload_conf()\" there.'"
+" WHEN kind = 'version' THEN 'Install the same version on all members, and run \"pgraftctl restart --rolling\".'"
+" WHEN kind = 'sort order' THEN 'Install the same C library and ICU on all members.  Indexes on text can be wrong: see REINDEX.'"
+" ELSE 'Install the same packages on all members.' END AS \"What to do\""
+" FROM differing d WHERE kind <> 'order' OR NOT EXISTS (SELECT FROM differing o WHERE o.kind = 'pg_hba.conf')"
+" ORDER BY kind COLLATE \"C\", name COLLATE \"C\"";
+
+int
+cmd_check(int argc, char **argv)
+{
+	CtlOptions	options;
+	PGconn	   *connection;
+	CtlMember  *members = NULL;
+	int			n = -1;
+	int			code = CTL_FAILED;
+	int			first = ctl_parse(argc, argv, "dhpUoj", &options);
+
+	if (first < 0)
+		return CTL_USAGE;
+	if (argc > first)
+	{
+		pg_log_error("\"pgraftctl check\" takes no arguments");
+		ctl_try_help(argv[0]);
+		return CTL_USAGE;
+	}
+	connection = ctl_connect(&options);
+	if (connection == NULL)
+		return CTL_FAILED;
+	if (require_superuser(connection))
+		n = ctl_connect_members(connection, &members);
+	if (n > 0)
+		code = compare(connection, &options, members, n);
+	ctl_close_members(members, n);
+	PQfinish(connection);
+	return code;
+}
+
+/* Nobody else may read pg_hba.conf. */
+static bool
+require_superuser(PGconn *connection)
+{
+	const char *is_superuser = PQparameterStatus(connection, "is_superuser");
+
+	if (is_superuser != NULL && strcmp(is_superuser, "on") == 0)
+		return true;
+	pg_log_error("role \"%s\" is not a superuser", PQuser(connection));
+	pg_log_error_hint("Name a superuser with --username.");
+	return false;
+}
+
+/* Exit code 0 = all members answer, and are alike. */
+static int
+compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n)
+{
+	char	   *answers = ctl_ask_everybody(connection, members, n, psprintf("%s%s", hba_query, facts_query));
+	char	   *command = ctl_command(options, "config set");
+	int			differences = 0;
+	int			code;
+	int			i;
+
+	if (answers == NULL)
+		return CTL_FAILED;
+	code = ctl_print_found(connection, psprintf(comparison, answers,
+												PQescapeLiteral(connection, command, strlen(command))),
+						   options->format, "The members that answer are alike.", &differences);
+	for (i = 0; i < n; i++)
+		differences += !members[i].answers;
+	return code != CTL_OK ? code : differences > 0 ? CTL_FAILED : CTL_OK;
+}

@@ -1,0 +1,135 @@
+/*-------------------------------------------------------------------------
+ *
+ * claim.c
+ *	  Checks whether a server would start as the member that its data belongs to, and which
+ *	  libraries it needs for that.
+ *
+ * Otherwise PostgreSQL refuses to start (src/hooks/claim.c), but cannot explain the
+ * reason.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/datadir/claim.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "pgraft/claim.h"
+
+#include "datadir/claim.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+
+#define LIBRARIES "shared_preload_libraries"
+
+static bool is_claimed(const char *data_directory);
+static bool names_pgraft(const char *libraries);
+static char *libraries_in(const char *path);
+
+bool
+ctl_check_claim(const char *data_directory)
+{
+	char	   *libraries;
+	char	   *mode;
+
+	if (!is_claimed(data_directory))
+		return true;
+	libraries = ctl_read_setting(data_directory, "shared_preload_libraries");
+	if (libraries == NULL)
+		return true;			/* the settings cannot be read, and the server
+								 * says why */
+	mode = ctl_read_setting(data_directory, "pgraft.mode");
+	if (names_pgraft(libraries) && mode != NULL && pg_strcasecmp(mode, "ha") == 0)
+		return true;
+	pg_log_error("the data in \"%s\" belongs to a member of an HA cluster, but the server would start without HA mode",
+				 data_directory);
+	pg_log_error_detail("\"shared_preload_libraries\" is \"%s\" and \"pgraft.mode\" is \"%s\".",
+						libraries, mode != NULL ? mode : "");
+	pg_log_error_hint("Add \"pgraft\" to \"shared_preload_libraries\" and set \"pgraft.mode\" to \"ha\", also in \"%s/postgresql.auto.conf\".",
+					  data_directory);
+	return false;
+}
+
+static bool
+is_claimed(const char *data_directory)
+{
+	char	   *path = psprintf("%s/%s", data_directory, PGRAFT_CLAIM_FILE);
+	char	   *text = NULL;
+	bool		claimed = access(path, F_OK) == 0 && ctl_read_file(path, &text) &&
+		strncmp(text, PGRAFT_CLAIM_WORDS, strlen(PGRAFT_CLAIM_WORDS)) == 0;
+
+	pg_free(text);
+	pg_free(path);
+	return claimed;
+}
+
+/* Also as "$libdir/pgraft" or a path of its own, among others. */
+static bool
+names_pgraft(const char *libraries)
+{
+	char	   *copy = pg_strdup(libraries);
+	char	   *rest = NULL;
+	char	   *item;
+	bool		found = false;
+
+	for (item = strtok_r(copy, ", \"", &rest); item != NULL; item = strtok_r(NULL, ", \"", &rest))
+	{
+		const char *slash = strrchr(item, '/');
+		const char *name = slash != NULL ? slash + 1 : item;
+
+		found = found || strcmp(name, "pgraft") == 0 || strcmp(name, "pgraft.so") == 0;
+	}
+	pg_free(copy);
+	return found;
+}
+
+/* What a file sets, as pgraftctl and ALTER SYSTEM write it; NULL = nothing. */
+static char *
+libraries_in(const char *path)
+{
+	char	   *text;
+	char	   *line;
+
+	if (access(path, F_OK) != 0 || !ctl_read_file(path, &text))
+		return NULL;
+	line = strstr(text, "\n" LIBRARIES " = '");
+	if (line == NULL)
+		return NULL;
+	line = strchr(line, '\'') + 1;
+	return pnstrdup(line, strcspn(line, "'\n"));
+}
+
+/*
+ * What pgraft.conf is to preload: the same as before, or first all that the database has.
+ * It may not work without those libraries.
+ */
+char *
+ctl_libraries(const char *data_directory)
+{
+	char	   *libraries = libraries_in(ctl_member_file(data_directory));
+
+	if (libraries == NULL)
+		libraries = ctl_read_setting(data_directory, LIBRARIES);
+	if (libraries == NULL || libraries[0] == '\0')
+		return pg_strdup("pgraft");
+	return names_pgraft(libraries) ? libraries : psprintf("%s, pgraft", libraries);
+}
+
+/* False after a message: what ALTER SYSTEM has set wins over pgraft.conf. */
+bool
+ctl_check_libraries(const char *data_directory)
+{
+	char	   *path = psprintf("%s/postgresql.auto.conf", data_directory);
+	char	   *libraries = libraries_in(path);
+
+	if (libraries == NULL || names_pgraft(libraries))
+		return true;
+	pg_log_error("the server in \"%s\" would start without pgraft", data_directory);
+	pg_log_error_detail("\"%s\" sets \"" LIBRARIES "\" to \"%s\".", path, libraries);
+	pg_log_error_hint("Add \"pgraft\" to that list, and repeat the command.");
+	return false;
+}

@@ -1,0 +1,395 @@
+/*-------------------------------------------------------------------------
+ *
+ * copy.c
+ *	  Replaces the data in a data directory by a copy of the primary, on the disks that
+ *	  the member has.
+ *
+ * A data directory, pg_wal and the directory of a tablespace can each be a mount point
+ * or a link.  So their contents are replaced, not the directories themselves.  Each
+ * directory gets its part of the copy in a subdirectory on its own file system:
+ *
+ *		DIR/pgsql_tmp.half				a copy that is being made
+ *		DIR/pgsql_tmp.whole				the copy is complete; the old data is being removed
+ *		DIR/pgsql_tmp.moving			the old data is removed; the copy is being moved up
+ *		DIR/pg_wal/pgsql_tmp.pgraft		WAL of the copy
+ *		LOCATION/pgsql_tmp.pgraft		a tablespace of the copy
+ *
+ * PostgreSQL takes files with such names for temporary files, so base backups do not
+ * contain them.  The name of the subdirectory shows the next step.  So ctl_finish_copy()
+ * can continue after an interruption at any point.  From the first removal until the
+ * last move the file global/pg_control is missing, and without it no server starts.
+ *
+ * pg_rewind makes a directory equal to the source's.  It would overwrite or remove the
+ * member's own files, and fail if it cannot read a file, such as lost+found.  So the
+ * data is moved to DIR/pgsql_tmp.rewind for the rewind, and back afterwards.
+ *
+ * If there is too little space for the old data and the copy, the old data is removed
+ * first.  If the copy would not fit even then, pgraftctl reports that and changes
+ * nothing.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/datadir/copy.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "catalog/catversion.h"
+#include "common/file_perm.h"
+#include "common/file_utils.h"
+#include "common/relpath.h"
+
+#include "pgraft/claim.h"
+#include "pgraft/copy.h"
+
+#include "datadir/copy.h"
+#include "datadir/member_settings.h"
+#include "datadir/own_files.h"
+#include "datadir/paths.h"
+#include "operations/clone.h"
+#include "operations/copy_plan.h"
+#include "util/spawn.h"
+#include "util/trees.h"
+
+#define HALF "pgsql_tmp.half"
+#define WHOLE "pgsql_tmp.whole"
+#define MOVING "pgsql_tmp.moving"
+#define REWIND "pgsql_tmp.rewind"
+#define PART "pgsql_tmp.pgraft"
+
+static bool rename_copy(const char *data_directory, const char *from, const char *to);
+static void discard_copy(const char *data_directory);
+static void remove_data(const char *data_directory, const char *log_directory);
+static void remove_tablespaces(const char *directory);
+static bool move_up(const char *data_directory, const char *copy, const char *log_directory);
+static bool move_part(const char *link, bool keep_link);
+static char *read_link(const char *path);
+static char *parent_of_part(const char *target);
+static bool exists(const char *directory, const char *name);
+
+/*
+ * Makes a copy beside the old data, with that removed first if remove_old.  What the
+ * copy needs from its source comes from `plan`.
+ */
+bool
+ctl_make_copy(const char *data_directory, const char *conninfo, const char *slot,
+			  const CtlPlan *plan, bool remove_old)
+{
+	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 17));
+	char	   *copy = psprintf("%s/" HALF, data_directory);
+	int			n = 0;
+	int			i;
+
+	ctl_discard_copy(data_directory, plan);
+	if (remove_old)
+		remove_data(data_directory, ctl_log_directory(data_directory));
+	argv[n++] = ctl_find_program("pg_basebackup");
+	argv[n++] = "-D";
+	argv[n++] = copy;
+	argv[n++] = "--no-password";
+	argv[n++] = "-P";
+	argv[n++] = "--checkpoint=fast";
+	argv[n++] = "--label=" PGRAFT_COPY_LABEL;
+	argv[n++] = "--wal-method=stream";
+
+	/* if no slot was free for the copy, none is free for a temporary one */
+	argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
+	if (exists(data_directory, "pg_wal"))
+		argv[n++] = psprintf("--waldir=%s/pg_wal/" PART, data_directory);
+	for (i = 0; i < plan->n; i++)
+		if (plan->spaces[i].location != NULL)
+			argv[n++] = psprintf("--tablespace-mapping=%s=%s",
+								 ctl_escape(plan->spaces[i].location, "="),
+								 ctl_escape(psprintf("%s/" PART, plan->spaces[i].directory), "="));
+
+	/* the child that streams WAL would outlive a kill -9, and keep the slot */
+	return ctl_run_with_source(ctl_run_with_sweeper, argv, n, "--dbname=", conninfo) == 0;
+}
+
+char *
+ctl_half_copy(const char *data_directory)
+{
+	return psprintf("%s/" HALF, data_directory);
+}
+
+/* The copy is good: from now on it takes the place of the old data. */
+bool
+ctl_accept_copy(const char *data_directory, const char *consensus_directory)
+{
+	if (!ctl_write_auto(psprintf("%s/" HALF, data_directory)))
+		return false;
+
+	/* by that list it would be taken for a copy if it is at a new place */
+	(void) unlink(psprintf("%s/" HALF "/" PGRAFT_DATA_PLACES, data_directory));
+	if (!rename_copy(data_directory, HALF, WHOLE))
+		return false;
+	return ctl_finish_copy(data_directory, consensus_directory);
+}
+
+/* With what its tablespaces have of it, to which it may have no links yet. */
+void
+ctl_discard_copy(const char *data_directory, const CtlPlan *plan)
+{
+	int			i;
+
+	for (i = 0; i < plan->n; i++)
+		if (plan->spaces[i].location != NULL)
+			(void) ctl_remove_tree(psprintf("%s/" PART, plan->spaces[i].directory));
+	discard_copy(data_directory);
+}
+
+/*
+ * Whatever an interruption left: a half copy goes, a complete one takes its place.
+ * False after a message.
+ */
+bool
+ctl_finish_copy(const char *data_directory, const char *consensus_directory)
+{
+	char	   *copy = psprintf("%s/" MOVING, data_directory);
+	char	   *log_directory;
+
+	/* "begun" in the consensus directory says that it must be cloned */
+	if (exists(data_directory, REWIND) && !ctl_end_rewind(data_directory, false))
+		return false;
+	if (exists(data_directory, HALF))
+		discard_copy(data_directory);
+	if (!exists(data_directory, WHOLE) && !exists(data_directory, MOVING))
+		return true;
+	log_directory = ctl_log_directory(data_directory);
+	if (exists(data_directory, WHOLE))
+	{
+		remove_data(data_directory, log_directory);
+		if (!rename_copy(data_directory, WHOLE, MOVING))
+			return false;
+	}
+	if (!move_up(data_directory, copy, log_directory) ||
+		!ctl_forget_wal(consensus_directory))
+		return false;
+
+	/* what is left in there is the source's and has another name here */
+	if (!ctl_remove_tree(copy))
+		pg_log_warning("could not remove all of \"%s\"", copy);
+	return fsync_fname(data_directory, true) == 0;
+}
+
+/* Also where an interrupted copy is, which ctl_finish_copy() completes. */
+bool
+ctl_has_data(const char *data_directory)
+{
+	return exists(data_directory, "PG_VERSION") || exists(data_directory, REWIND) ||
+		ctl_copy_is_complete(data_directory);
+}
+
+/* What was done before is on disk then, and so is the name. */
+static bool
+rename_copy(const char *data_directory, const char *from, const char *to)
+{
+	if (fsync_fname(data_directory, true) == 0 &&
+		rename(psprintf("%s/%s", data_directory, from), psprintf("%s/%s", data_directory, to)) == 0 &&
+		fsync_fname(data_directory, true) == 0)
+		return true;
+	pg_log_error("could not rename \"%s\" to \"%s\" in \"%s\": %m", from, to, data_directory);
+	return false;
+}
+
+/* Moves the data to where pg_rewind finds nothing else.  Returns that; NULL after a message. */
+char *
+ctl_begin_rewind(const char *data_directory)
+{
+	char	   *place = psprintf("%s/" REWIND, data_directory);
+	char	   *log_directory = ctl_log_directory(data_directory);
+	char	  **names = ctl_list_directory(data_directory);
+	char	  **name;
+	bool		done = mkdir(place, pg_dir_create_mode) == 0 &&
+		symlink(psprintf("%s/pg_wal", data_directory), psprintf("%s/pg_wal", place)) == 0;
+
+	if (!done)
+		pg_log_error("could not create directory \"%s\": %m", place);
+	for (name = names; *name != NULL && done; name++)
+		if (ctl_is_data(*name, log_directory) && strcmp(*name, "pg_wal") != 0 &&
+			strncmp(*name, "pgsql_tmp", 9) != 0)
+			done = ctl_move_tree(psprintf("%s/%s", data_directory, *name),
+								 psprintf("%s/%s", place, *name));
+	ctl_free_list(names);
+	if (done)
+		return place;
+	(void) ctl_end_rewind(data_directory, false);
+	return NULL;
+}
+
+/* Brings the data back, rewound or not. */
+bool
+ctl_end_rewind(const char *data_directory, bool rewound)
+{
+	char	   *place = psprintf("%s/" REWIND, data_directory);
+
+	/* from here on it only has to be moved, also after an interruption */
+	if (rewound)
+		return rename_copy(data_directory, REWIND, MOVING);
+	if (!move_up(data_directory, place, ctl_log_directory(data_directory)))
+		return false;
+	(void) ctl_remove_tree(place);
+	return true;
+}
+
+bool
+ctl_copy_is_complete(const char *data_directory)
+{
+	return exists(data_directory, WHOLE) || exists(data_directory, MOVING);
+}
+
+static void
+discard_copy(const char *data_directory)
+{
+	char	   *copy = psprintf("%s/" HALF, data_directory);
+	char	   *spaces = psprintf("%s/pg_tblspc", copy);
+	char	  **names = ctl_list_directory(spaces);
+	char	  **name;
+
+	for (name = names; *name != NULL; name++)
+	{
+		char	   *target = read_link(psprintf("%s/%s", spaces, *name));
+
+		if (target != NULL && parent_of_part(target) != NULL)
+			(void) ctl_remove_tree(target);
+	}
+	ctl_free_list(names);
+	(void) ctl_remove_tree(psprintf("%s/pg_wal/" PART, data_directory));
+	if (!ctl_remove_tree(copy) && exists(data_directory, HALF))
+		pg_log_warning("could not remove all of \"%s\"", copy);
+}
+
+/*
+ * All that is data, the control file first.  The version stays: without it nobody
+ * would take the directory for one that is to be filled.  Until there is a copy the links to
+ * tablespaces stay, too: only they say where this member has them, and an interrupted copy
+ * begins anew.
+ */
+static void
+remove_data(const char *data_directory, const char *log_directory)
+{
+	char	  **names;
+	char	  **name;
+
+	if (unlink(psprintf("%s/global/pg_control", data_directory)) == 0)
+		(void) fsync_fname(psprintf("%s/global", data_directory), true);
+	remove_tablespaces(psprintf("%s/pg_tblspc", data_directory));
+	ctl_empty_directory(psprintf("%s/pg_wal", data_directory), PART);
+	names = ctl_list_directory(data_directory);
+	for (name = names; *name != NULL; name++)
+		if (ctl_is_data(*name, log_directory) && strcmp(*name, "PG_VERSION") != 0 &&
+			strcmp(*name, "pg_wal") != 0 && strcmp(*name, HALF) != 0 && strcmp(*name, WHOLE) != 0 &&
+			(strcmp(*name, "pg_tblspc") != 0 || exists(data_directory, WHOLE)))
+			(void) ctl_remove_tree(psprintf("%s/%s", data_directory, *name));
+	ctl_free_list(names);
+}
+
+/* Their contents of this version; the directories belong to the administrator. */
+static void
+remove_tablespaces(const char *directory)
+{
+	char	  **names = ctl_list_directory(directory);
+	char	  **name;
+
+	for (name = names; *name != NULL; name++)
+	{
+		char	   *target = read_link(psprintf("%s/%s", directory, *name));
+
+		if (target != NULL)
+			(void) ctl_remove_tree(psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, target));
+	}
+	ctl_free_list(names);
+}
+
+/*
+ * Each step can be repeated; global, with the control file, comes last.  A server whose
+ * configuration is elsewhere may not find another member's here: it would run as that one.
+ * The file of ALTER SYSTEM is in the data directory of each server.
+ */
+static bool
+move_up(const char *data_directory, const char *copy, const char *log_directory)
+{
+	char	   *spaces = psprintf("%s/pg_tblspc", copy);
+	char	  **names = ctl_list_directory(spaces);
+	char	  **name;
+	bool		outside = ctl_is_configured_outside(data_directory);
+	bool		moved = move_part(psprintf("%s/pg_wal", copy), false);
+
+	/*
+	 * that of a rewind has stayed where it was, and the link to it may name a
+	 * place from which the data directory was moved since; a directory stays
+	 */
+	if (moved)
+		(void) unlink(psprintf("%s/pg_wal", copy));
+	for (name = names; *name != NULL && moved; name++)
+		moved = move_part(psprintf("%s/%s", spaces, *name), true);
+	ctl_free_list(names);
+	names = ctl_list_directory(copy);
+	for (name = names; *name != NULL && moved; name++)
+		if (strcmp(*name, "global") != 0 && strcmp(*name, log_directory) != 0 &&
+			(ctl_is_data(*name, log_directory) ||
+			 ((!outside || strcmp(*name, "postgresql.auto.conf") == 0) && !exists(data_directory, *name))))
+			moved = ctl_move_tree(psprintf("%s/%s", copy, *name),
+								  psprintf("%s/%s", data_directory, *name));
+	ctl_free_list(names);
+	return moved && fsync_fname(data_directory, true) == 0 &&
+		ctl_move_tree(psprintf("%s/global", copy), psprintf("%s/global", data_directory)) &&
+		fsync_fname(data_directory, true) == 0;
+}
+
+/*
+ * A link of the copy to its part in another directory: the part goes up there, the link
+ * then names that directory or is removed.
+ */
+static bool
+move_part(const char *link, bool keep_link)
+{
+	char	   *target = read_link(link);
+	char	   *parent = target != NULL ? parent_of_part(target) : NULL;
+	char	   *fresh = psprintf("%s.new", link);
+
+	if (parent == NULL)
+		return true;			/* an ordinary directory, or done before */
+	if (!ctl_move_contents(target, parent) || fsync_fname(parent, true) != 0)
+		return false;
+	if (!keep_link)
+		return unlink(link) == 0;
+	(void) unlink(fresh);
+	if (symlink(parent, fresh) == 0 && rename(fresh, link) == 0)
+		return true;
+	pg_log_error("could not create symbolic link \"%s\": %m", link);
+	return false;
+}
+
+/* NULL when it is none. */
+static char *
+read_link(const char *path)
+{
+	char		target[MAXPGPATH];
+	ssize_t		length = readlink(path, target, sizeof(target) - 1);
+
+	return length > 0 ? pnstrdup(target, length) : NULL;
+}
+
+/* NULL when the target of a link is no part of a copy. */
+static char *
+parent_of_part(const char *target)
+{
+	const char *slash = strrchr(target, '/');
+
+	return slash != NULL && strcmp(slash + 1, PART) == 0 ?
+		pnstrdup(target, slash - target) : NULL;
+}
+
+static bool
+exists(const char *directory, const char *name)
+{
+	struct stat status;
+
+	return lstat(psprintf("%s/%s", directory, name), &status) == 0;
+}

@@ -1,0 +1,42 @@
+/*-------------------------------------------------------------------------
+ *
+ * identity.h
+ *	  The interface of identity.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_DATADIR_IDENTITY_H
+#define PGRAFTCTL_DATADIR_IDENTITY_H
+
+#include "cli/options.h"
+
+typedef struct CtlPast
+{
+	bool		unfinished;		/* init or join began and did not come to its
+								 * end */
+	bool		keeps_data;		/* and found a database that it did not make */
+	char	   *directory;		/* consensus directory */
+	int			node_id;		/* whose state is in there; 0 = nobody's */
+	uint64		incarnation;
+	uint64		member_uid;
+	char	   *cluster_uid;
+	char	   *cluster_id;
+	/* filled in by ctl_check_join() */
+	bool		is_member;		/* the cluster counts that one */
+	bool		is_foreign;		/* an unfinished call copied another database */
+	/* by the commands */
+	char	   *wanted_uid;		/* join: the cluster's number */
+	bool		is_complete;	/* it is the member that it is to be, and
+								 * whole */
+} CtlPast;
+
+extern bool ctl_read_past(const char *data_directory, CtlPast *past);
+
+/* Before anything is changed, and when all is done. */
+extern bool ctl_note_progress(const CtlOptions *options, const char *name, const char *login,
+							  bool finished);
+extern bool ctl_set_aside(CtlPast *past);
+
+#endif							/* PGRAFTCTL_DATADIR_IDENTITY_H */

@@ -1,0 +1,491 @@
+/*-------------------------------------------------------------------------
+ *
+ * member_settings.c
+ *	  Writes a member's configuration files and password file.
+ *
+ * The settings of one member are in DATADIR/pgraft.conf, which postgresql.conf includes.
+ * A base backup or a rewind brings another member's file, so the file is written again
+ * afterwards.  Passwords are stored beside the data directory, where no backup copies
+ * them.  Each file is written under another name, flushed and renamed, so it is either
+ * complete or missing.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/datadir/member_settings.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/file_utils.h"
+#include "pqexpbuffer.h"
+
+#include "pgraft/cluster_settings.h"
+
+#include "cli/options.h"
+#include "cluster/primary.h"
+#include "conf/merge.h"
+#include "datadir/claim.h"
+#include "datadir/hba_file.h"
+#include "datadir/identity.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "operations/host_checks.h"
+#include "util/spawn.h"
+
+#define PASSWORD_BYTES 24
+
+static void append_setting(PQExpBuffer buffer, const char *name, const char *value);
+static void report_lost_link(const char *path, const char *target);
+
+bool
+ctl_read_file(const char *path, char **contents)
+{
+	FILE	   *file = fopen(path, "r");
+	PQExpBufferData buffer;
+	char		piece[4096];
+	size_t		n;
+
+	if (file == NULL)
+	{
+		pg_log_error("could not open file \"%s\": %m", path);
+		return false;
+	}
+	initPQExpBuffer(&buffer);
+	while ((n = fread(piece, 1, sizeof(piece), file)) > 0)
+		appendBinaryPQExpBuffer(&buffer, piece, n);
+	if (ferror(file) || PQExpBufferBroken(&buffer))
+	{
+		pg_log_error("could not read file \"%s\": %m", path);
+		fclose(file);
+		termPQExpBuffer(&buffer);
+		return false;
+	}
+	fclose(file);
+	*contents = pg_strdup(buffer.data);
+	termPQExpBuffer(&buffer);
+	return true;
+}
+
+bool
+ctl_write_file(const char *path, const char *contents, int mode)
+{
+	char	   *temporary = psprintf("%s.tmp", path);
+	size_t		length = strlen(contents);
+	char		target[MAXPGPATH];
+	ssize_t		target_length = readlink(path, target, sizeof(target) - 1);
+	int			fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, mode);
+
+	if (fd < 0 || write(fd, contents, length) != (ssize_t) length || fsync(fd) != 0 ||
+		close(fd) != 0)
+	{
+		pg_log_error("could not write file \"%s\": %m", temporary);
+		return false;
+	}
+	if (durable_rename(temporary, path) != 0)
+		return false;
+	if (target_length > 0)
+		report_lost_link(path, pnstrdup(target, target_length));
+	return true;
+}
+
+/* A base backup leaves links out, so each member needs the file itself. */
+static void
+report_lost_link(const char *path, const char *target)
+{
+	pg_log_warning("\"%s\" was a link to \"%s\", and is a file now", path, target);
+	pg_log_warning_detail("Later changes of \"%s\" have no effect on this server.", target);
+}
+
+/* Not in a comment, nor as a part of another line. */
+bool
+ctl_has_line(const char *text, const char *line)
+{
+	size_t		length = strlen(line);
+	const char *found = text;
+
+	while ((found = strstr(found, line)) != NULL)
+	{
+		if ((found == text || found[-1] == '\n') && strchr("\r\n", found[length]) != NULL)
+			return true;		/* strchr finds the end of the text, too */
+		found += length;
+	}
+	return false;
+}
+
+/*
+ * A file that somebody else has made keeps its permissions, and its place behind a link.
+ */
+bool
+ctl_replace_file(const char *path, const char *contents)
+{
+	char		real[PATH_MAX];
+	char	   *temporary;
+	size_t		length = strlen(contents);
+	struct stat status;
+	int			fd;
+
+	if (realpath(path, real) == NULL || stat(real, &status) != 0)
+	{
+		pg_log_error("could not open file \"%s\": %m", path);
+		return false;
+	}
+	temporary = psprintf("%s.tmp", real);
+	fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, 0600);
+	if (fd < 0 || write(fd, contents, length) != (ssize_t) length ||
+		fchmod(fd, status.st_mode & 07777) != 0 || fsync(fd) != 0 || close(fd) != 0)
+	{
+		pg_log_error("could not write file \"%s\": %m", temporary);
+		return false;
+	}
+	return durable_rename(temporary, real) == 0;
+}
+
+/* For a file that is written anew; others than its owner may need to read it. */
+int
+ctl_file_mode(const char *path)
+{
+	struct stat status;
+
+	return stat(path, &status) == 0 ? (int) (status.st_mode & 0777) : 0600;
+}
+
+/* Appends a line to a text file unless the file has it. */
+bool
+ctl_append_once(const char *path, const char *line)
+{
+	char	   *contents;
+	char	   *longer;
+	bool		written;
+
+	if (!ctl_read_file(path, &contents))
+		return false;
+	if (ctl_has_line(contents, line))
+		return true;
+	longer = psprintf("%s\n%s\n", contents, line);
+	written = ctl_write_file(path, longer, ctl_file_mode(path));
+	pg_free(longer);
+	pg_free(contents);
+	return written;
+}
+
+bool
+ctl_directory_is_empty(const char *path)
+{
+	DIR		   *directory = opendir(path);
+	struct dirent *entry;
+	bool		empty = true;
+
+	if (directory == NULL)
+		return errno == ENOENT;
+	while ((entry = readdir(directory)) != NULL)
+		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+			empty = false;
+	closedir(directory);
+	return empty;
+}
+
+char *
+ctl_absolute_path(const char *path)
+{
+	char	   *absolute = make_absolute_path(path);
+
+	if (absolute == NULL)
+		pg_fatal("could not find out the current directory: %m");
+	canonicalize_path(absolute);
+	return absolute;
+}
+
+char *
+ctl_random_password(void)
+{
+	unsigned char bytes[PASSWORD_BYTES];
+	char	   *text = pg_malloc(PASSWORD_BYTES * 2 + 1);
+	int			i;
+
+	if (!pg_strong_random(bytes, sizeof(bytes)))
+		pg_fatal("could not generate a random password");
+	for (i = 0; i < PASSWORD_BYTES; i++)
+		snprintf(text + i * 2, 3, "%02x", bytes[i]);
+	return text;
+}
+
+/* As initdb reads one. */
+char *
+ctl_read_password(const char *path)
+{
+	char	   *text;
+
+	if (!ctl_read_file(path, &text))
+		return NULL;
+	text[strcspn(text, "\r\n")] = '\0';
+	if (text[0] != '\0')
+		return text;
+	pg_log_error("file \"%s\" has no password in its first line", path);
+	return NULL;
+}
+
+char *
+ctl_quote_setting(const char *value)
+{
+	PQExpBuffer buffer = createPQExpBuffer();
+	char	   *quoted;
+
+	appendPQExpBufferChar(buffer, '\'');
+	for (; *value != '\0'; value++)
+	{
+		if (*value == '\'' || *value == '\\')
+			appendPQExpBufferChar(buffer, *value);
+		appendPQExpBufferChar(buffer, *value);
+	}
+	appendPQExpBufferChar(buffer, '\'');
+	quoted = pg_strdup(buffer->data);
+	destroyPQExpBuffer(buffer);
+	return quoted;
+}
+
+static void
+append_setting(PQExpBuffer buffer, const char *name, const char *value)
+{
+	char	   *quoted = ctl_quote_setting(value);
+
+	appendPQExpBuffer(buffer, "%s = %s\n", name, quoted);
+	pg_free(quoted);
+}
+
+char *
+ctl_member_name(const CtlOptions *options)
+{
+	if (options->name != NULL)
+		return pg_strdup(options->name);
+	return psprintf("node%d", options->node_id);
+}
+
+char *
+ctl_passfile(const char *data_directory)
+{
+	return pgraft_own_path(data_directory, "pgpass");
+}
+
+bool
+ctl_write_passfile(const char *data_directory, const char *user, const char *password)
+{
+	char	   *path = ctl_passfile(data_directory);
+	char	   *line = ctl_passfile_line(user, password);
+	bool		written = ctl_write_file(path, line, 0600);
+
+	pg_free(line);
+	pg_free(path);
+	return written;
+}
+
+char *
+ctl_passfile_line(const char *user, const char *password)
+{
+	return psprintf("*:*:*:%s:%s\n", ctl_escape(user, ":\\"), ctl_escape(password, ":\\"));
+}
+
+/* How a member logs in to another's PostgreSQL, wherever that is. */
+char *
+ctl_member_conninfo(const CtlOptions *options, const char *name)
+{
+	PQExpBuffer text = createPQExpBuffer();
+
+	ctl_append_option(text, "user", psprintf("pgraft_%s", name));
+	ctl_append_option(text, "passfile", ctl_passfile(options->data_directory));
+	ctl_append_option(text, "password", "");
+	ctl_append_option(text, "application_name", name);
+	if (options->certificates != NULL)
+	{
+		ctl_append_option(text, "sslmode", "verify-ca");
+		ctl_append_option(text, "sslrootcert", psprintf("%s/ca.crt", options->certificates));
+	}
+	return text->data;
+}
+
+static void
+append_certificates(PQExpBuffer text, const char *directory, const char *name)
+{
+	char	   *certificate = psprintf("%s/%s.crt", directory, name);
+	char	   *key = psprintf("%s/%s.key", directory, name);
+	char	   *authority = psprintf("%s/ca.crt", directory);
+
+	append_setting(text, "pgraft.ssl_cert_file", certificate);
+	append_setting(text, "pgraft.ssl_key_file", key);
+	append_setting(text, "pgraft.ssl_ca_file", authority);
+	append_setting(text, "ssl", "on");
+	append_setting(text, "ssl_cert_file", certificate);
+	append_setting(text, "ssl_key_file", key);
+	append_setting(text, "ssl_ca_file", authority);
+}
+
+/* Of lines in pg_hba.conf: where there are certificates nobody logs in without TLS. */
+const char *
+ctl_host_type(const CtlOptions *options)
+{
+	return options->certificates != NULL ? "hostssl" : "host";
+}
+
+/* What is in pgraft.conf of this member. */
+static char *
+member_settings(const CtlOptions *options, const char *name)
+{
+	PQExpBuffer text = createPQExpBuffer();
+	const char *postgres_address = options->postgres_address != NULL ?
+		options->postgres_address : options->address;
+
+	appendPQExpBufferStr(text, "# Written by pgraftctl: what makes this server a member of its cluster.\n"
+						 "# You can change the values, and add other settings.\n");
+	append_setting(text, "shared_preload_libraries", ctl_libraries(options->data_directory));
+	append_setting(text, "pgraft.mode", "ha");
+	append_setting(text, "pgraft.cluster_id", options->cluster_id);
+	appendPQExpBuffer(text, "pgraft.node_id = %d\n", options->node_id);
+	append_setting(text, "pgraft.name", name);
+	append_setting(text, "pgraft.address", options->address);
+	appendPQExpBuffer(text, "pgraft.port = %d\n", options->consensus_port);
+	append_setting(text, "pgraft.postgres_address", postgres_address);
+	append_setting(text, "listen_addresses", options->listen_addresses != NULL ?
+				   options->listen_addresses : ctl_listen_addresses(postgres_address));
+	appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
+	if (options->socket_directory != NULL)
+		append_setting(text, "unix_socket_directories", options->socket_directory);
+
+	/*
+	 * a database is needed to synchronise logical slots, which PostgreSQL 17
+	 * and later do
+	 */
+	append_setting(text, "primary_conninfo",
+				   psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
+	if (options->certificates != NULL)
+		append_certificates(text, options->certificates, name);
+	return text->data;
+}
+
+/*
+ * The library has good defaults for what a primary with standbys needs, and administrators
+ * can set it anywhere.  But a database may come with settings that allow no standby.
+ */
+static char *
+needed_settings(const char *data_directory)
+{
+	const char *level = ctl_read_setting(data_directory, "wal_level");
+	const char *senders = ctl_read_setting(data_directory, "max_wal_senders");
+
+	return psprintf("%s%s", level != NULL && strcmp(level, "minimal") == 0 ? "wal_level = 'replica'\n" : "",
+					senders != NULL && strtol(senders, NULL, 10) < 2 ? "max_wal_senders = '16'\n" : "");
+}
+
+/* Whether pgraft.conf has all that pgraftctl would write.  Administrators may have added more. */
+bool
+ctl_is_configured(const CtlOptions *options, const char *name)
+{
+	char	   *path = ctl_member_file(options->data_directory);
+	char	   *wanted = member_settings(options, name);
+	char	   *rest = NULL;
+	char	   *line;
+	char	   *text;
+
+	if (access(path, F_OK) != 0 || !ctl_read_file(path, &text))
+		return false;
+	for (line = strtok_r(wanted, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
+		if (line[0] != '#' && !ctl_has_line(text, line))
+			return false;
+	return true;
+}
+
+/* Whether pgraft.conf is this member's, and not of a backup or the source of a copy. */
+static bool
+is_own(const CtlOptions *options)
+{
+	CtlPast		past;
+
+	return ctl_read_past(options->data_directory, &past) && past.node_id == options->node_id;
+}
+
+/* The server itself writes that file, into its data directory. */
+char *
+ctl_include_auto(const char *data_directory)
+{
+	return psprintf("include_if_exists = %s", ctl_is_configured_outside(data_directory) ?
+					ctl_quote_setting(psprintf("%s/pgraft.auto.conf", data_directory)) : "'pgraft.auto.conf'");
+}
+
+/*
+ * In a copy of the primary's data.  An earlier release had the primary's list of synchronous
+ * standbys there.  The settings that all members have in common count from the first start on.
+ */
+bool
+ctl_write_auto(const char *data_directory)
+{
+	return ctl_write_file(psprintf("%s/" PGRAFT_AUTO_CONF, data_directory), PGRAFT_AUTO_CONF_TEXT, 0600);
+}
+
+/*
+ * pgraft.conf of this member, and the lines that make postgresql.conf read it.
+ * pgraft.auto.conf comes last: the server itself writes it.
+ *
+ * A server that runs is stopped before its settings change.  So one that runs has what is
+ * in the files, also when this is interrupted.
+ */
+bool
+ctl_write_configuration(const CtlOptions *options, const char *name)
+{
+	char	   *own = ctl_member_file(options->data_directory);
+	char	   *main_file = ctl_main_file(options->data_directory);
+	char	   *text = member_settings(options, name);
+	char	   *old;
+
+	if (ctl_server_is_running(options->data_directory) && !ctl_is_configured(options, name) &&
+		ctl_stop_server(options->data_directory) != CTL_OK)
+		return false;
+	if (access(own, F_OK) != 0)
+		text = psprintf("%s%s%s", text, options->limits != NULL ? options->limits : "",
+						needed_settings(options->data_directory));
+	else if (ctl_read_file(own, &old))
+		text = ctl_merge_settings(text, old, is_own(options));
+	else
+		return false;
+	return ctl_write_file(own, text, 0600) &&
+		ctl_append_once(main_file, "include = 'pgraft.conf'") &&
+		ctl_append_once(main_file, ctl_include_auto(options->data_directory)) &&
+		ctl_admit_members(options);
+}
+
+/* The value of a setting as the server of that directory would see it; NULL = none. */
+char *
+ctl_read_setting(const char *data_directory, const char *name)
+{
+	char	   *argv[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
+	int			n = ctl_add_configuration(argv, 3, data_directory);
+	char	   *value;
+
+	argv[n++] = "-C";
+	argv[n++] = unconstify(char *, name);
+	value = ctl_capture(argv);
+	if (value != NULL)
+		value[strcspn(value, "\n")] = '\0';
+	return value;
+}
+
+/* With a backslash before each of these characters. */
+char *
+ctl_escape(const char *text, const char *characters)
+{
+	char	   *escaped = pg_malloc(strlen(text) * 2 + 1);
+	char	   *p = escaped;
+
+	for (; *text != '\0'; text++)
+	{
+		if (strchr(characters, *text) != NULL)
+			*p++ = '\\';
+		*p++ = *text;
+	}
+	*p = '\0';
+	return escaped;
+}

@@ -1,0 +1,169 @@
+/*-------------------------------------------------------------------------
+ *
+ * paths.c
+ *	  Finds the configuration of a server.
+ *
+ * PostgreSQL's own place is the data directory.  Debian and Ubuntu keep the files in
+ * /etc/postgresql/VERSION/NAME, and others name them on the server's command line.  So a
+ * data directory without "postgresql.conf" is looked up in the options of its last start,
+ * which are lost when its data is replaced, then in the record of its adoption, and then among
+ * the clusters of postgresql-common.
+ *
+ * This file only looks.  Whoever starts "postgres" for such a directory takes its options
+ * from here.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/datadir/paths.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "datadir/adopt_record.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "util/spawn.h"
+#include "util/trees.h"
+
+#define MAIN_FILE "postgresql.conf"
+#define PACKAGED "/etc/postgresql"
+#define OPTION "config_file="
+#define LONG_OPTION "config-file="	/* as Patroni spells it */
+
+static char *file_of_last_start(const char *data_directory);
+static char *recorded_file(const char *data_directory);
+static char *packaged_file(const char *data_directory);
+
+/* The path that it has, or would have inside the data directory. */
+char *
+ctl_main_file(const char *data_directory)
+{
+	char	   *inside = psprintf("%s/" MAIN_FILE, data_directory);
+	char	   *found;
+
+	if (access(inside, F_OK) == 0 || access(data_directory, F_OK) != 0)
+		return inside;
+	found = file_of_last_start(data_directory);
+	if (found == NULL)
+		found = recorded_file(data_directory);
+	if (found == NULL)
+		found = packaged_file(data_directory);
+	return found != NULL ? found : inside;
+}
+
+bool
+ctl_is_configured_outside(const char *data_directory)
+{
+	return strcmp(ctl_main_file(data_directory), psprintf("%s/" MAIN_FILE, data_directory)) != 0;
+}
+
+/* The file of the member's own settings, beside the main one. */
+char *
+ctl_member_file(const char *data_directory)
+{
+	char	   *directory = ctl_main_file(data_directory);
+
+	get_parent_directory(directory);
+	return psprintf("%s/pgraft.conf", directory);
+}
+
+/* Options of "postgres" that say where it is; returns the new length of argv. */
+int
+ctl_add_configuration(char **argv, int n, const char *data_directory)
+{
+	if (ctl_is_configured_outside(data_directory))
+	{
+		argv[n++] = "-c";
+		argv[n++] = psprintf(OPTION "%s", ctl_main_file(data_directory));
+	}
+	return n;
+}
+
+/* Each option stands in quotes.  NULL when none names a file that is there. */
+static char *
+file_of_last_start(const char *data_directory)
+{
+	char	   *path = psprintf("%s/postmaster.opts", data_directory);
+	char	   *text;
+	char	   *found;
+
+	if (access(path, F_OK) != 0 || !ctl_read_file(path, &text) ||
+		((found = strstr(text, OPTION)) == NULL && (found = strstr(text, LONG_OPTION)) == NULL))
+		return NULL;
+	found += strcspn(found, "=") + 1;
+	found[strcspn(found, "\"\n")] = '\0';
+	return access(found, F_OK) == 0 ? found : NULL;
+}
+
+/* Where it was when the server was adopted. */
+static char *
+recorded_file(const char *data_directory)
+{
+	CtlRecord	record;
+
+	return ctl_read_record(data_directory, &record) && record.exists &&
+		access(record.main_file, F_OK) == 0 ? record.main_file : NULL;
+}
+
+char *
+ctl_packaged_directory(void)
+{
+	const char *root = getenv("PG_CLUSTER_CONF_ROOT");
+
+	return pg_strdup(root != NULL && root[0] != '\0' ? root : PACKAGED);
+}
+
+/* Whether postgresql-common has the cluster VERSION/NAME. */
+bool
+ctl_is_packaged(const char *cluster)
+{
+	return access(psprintf("%s/%s/" MAIN_FILE, ctl_packaged_directory(), cluster), F_OK) == 0;
+}
+
+/* The cluster whose data is there.  A data directory that is still empty has no version. */
+static char *
+packaged_file(const char *data_directory)
+{
+	char	   *root = ctl_packaged_directory();
+	char	  **versions = ctl_list_directory(root);
+	char	  **version;
+	char	   *found = NULL;
+
+	for (version = versions; *version != NULL && found == NULL; version++)
+	{
+		char	  **names = ctl_list_directory(psprintf("%s/%s", root, *version));
+		char	  **name;
+
+		for (name = names; *name != NULL && found == NULL; name++)
+		{
+			char	   *directory = psprintf("%s/%s/%s", root, *version, *name);
+			char	   *data = ctl_packaged_data(directory);
+
+			if (data != NULL && strcmp(data, data_directory) == 0)
+				found = psprintf("%s/" MAIN_FILE, directory);
+		}
+		ctl_free_list(names);
+	}
+	ctl_free_list(versions);
+	return found;
+}
+
+/* The data directory that the configuration in `directory` names; NULL = none. */
+char *
+ctl_packaged_data(const char *directory)
+{
+	char	   *argv[] = {
+		ctl_find_program("postgres"), "-D", unconstify(char *, directory), "-C", "data_directory", NULL
+	};
+	char	   *data = access(psprintf("%s/" MAIN_FILE, directory), R_OK) == 0 ? ctl_capture(argv) : NULL;
+
+	if (data == NULL)
+		return NULL;
+	data[strcspn(data, "\n")] = '\0';
+	canonicalize_path(data);
+	return data;
+}

@@ -1,0 +1,21 @@
+/*-------------------------------------------------------------------------
+ *
+ * paths.h
+ *	  The interface of paths.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_DATADIR_PATHS_H
+#define PGRAFTCTL_DATADIR_PATHS_H
+
+extern char *ctl_main_file(const char *data_directory);
+extern bool ctl_is_configured_outside(const char *data_directory);
+extern char *ctl_member_file(const char *data_directory);
+extern int	ctl_add_configuration(char **argv, int n, const char *data_directory);
+extern char *ctl_packaged_directory(void);
+extern char *ctl_packaged_data(const char *directory);
+extern bool ctl_is_packaged(const char *cluster);
+
+#endif							/* PGRAFTCTL_DATADIR_PATHS_H */

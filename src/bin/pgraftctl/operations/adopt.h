@@ -1,0 +1,21 @@
+/*-------------------------------------------------------------------------
+ *
+ * adopt.h
+ *	  The interface of adopt.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_OPERATIONS_ADOPT_H
+#define PGRAFTCTL_OPERATIONS_ADOPT_H
+
+#include "cli/options.h"
+
+/* False after a message. */
+extern bool ctl_wait_until_primary(const CtlOptions *options);
+
+/* A superuser's connection string of the running server, through its socket. */
+extern char *ctl_running_place(const CtlOptions *options);
+
+#endif							/* PGRAFTCTL_OPERATIONS_ADOPT_H */

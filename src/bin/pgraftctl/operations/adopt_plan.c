@@ -1,0 +1,418 @@
+/*-------------------------------------------------------------------------
+ *
+ * adopt_plan.c
+ *	  Looks at a running server that is to become the first member of a cluster: which
+ *	  settings must change, and what stands in the way.
+ *
+ * The running server is asked, not its files: it may have options on its command line, and
+ * files may have changed since it started.  Everything that a member does not need otherwise
+ * keeps its value.  Numbers are only raised.
+ *
+ * This file changes nothing.  It prints the plan, and makes the text of pgraft.conf.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/adopt_plan.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "catalog/catversion.h"
+
+#include "cli/options.h"
+#include "cluster/connection.h"
+#include "conf/edits.h"
+#include "datadir/adopt_record.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "operations/adopt.h"
+#include "operations/adopt_plan.h"
+#include "operations/host_checks.h"
+#include "operations/other_managers.h"
+#include "util/trees.h"
+
+/*
+ * PostgreSQL's defaults, which are enough for five members.  More would make standbys that are
+ * there pause: they need at least the primary's numbers.
+ */
+#define LEAST_SENDERS 10
+#define LEAST_SLOTS 10
+#define LEAST_WORKERS 8
+
+/*
+ * Names and values that wait for a restart, also if nobody has reloaded the files: lines that
+ * were changed, and lines that were removed.
+ */
+#define WAITING \
+	" FROM (SELECT s.name, coalesce(f.setting, s.boot_val) AS value FROM pg_catalog.pg_settings s" \
+	" LEFT JOIN (SELECT DISTINCT ON (lower(name)) * FROM pg_catalog.pg_file_settings" \
+	" ORDER BY lower(name), seqno DESC) f ON lower(f.name) = lower(s.name)" \
+	" WHERE s.context = 'postmaster' AND s.source NOT IN ('command line', 'override')" \
+	" AND (f.error IS NOT NULL OR f.name IS NULL AND s.source = 'configuration file' AND s.setting <> s.boot_val)) s"
+
+static void check_server(const CtlOptions *options, const char *name, CtlRecord *record,
+						 CtlChanges *changes);
+static void check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *changes);
+static void check_agents(void);
+static void plan_settings(CtlOptions *options, const char *name, CtlChanges *changes);
+static void plan_certificates(const CtlOptions *options, const char *name, CtlChanges *changes);
+static void change(CtlChanges *changes, const char *name, const char *value);
+static void keep_options(CtlChanges *changes);
+static void raise_setting(CtlChanges *changes, const char *name, long least);
+static void keep_limit(CtlChanges *changes, const char *name);
+static void print_plan(const CtlOptions *options, const CtlRecord *record, const char *restart,
+					   const CtlChanges *changes);
+static void print_waiting(const CtlChanges *changes);
+static void print_kept(const CtlChanges *changes);
+static void obstruct(CtlChanges *changes, const char *what, const char *hint);
+static char *ask(const CtlChanges *changes, const char *sql, const char *parameter);
+static char *next_setting(const CtlChanges *changes, const char *name);
+static char *setting(const CtlChanges *changes, const char *name);
+
+bool
+ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record, const char *restart,
+				  CtlChanges *changes)
+{
+	memset(changes, 0, sizeof(*changes));
+	changes->possible = true;
+	changes->repeats_options = strncmp(restart, "pg_ctl ", 7) == 0;
+	changes->connection = ctl_connect_string(ctl_running_place(options));
+	if (changes->connection == NULL)
+		return false;
+	if (strcmp(setting(changes, "is_superuser"), "on") != 0)
+	{
+		pg_log_error("role \"%s\" is not a superuser", PQuser(changes->connection));
+		pg_log_error_hint("Name a superuser with --username.");
+		return false;
+	}
+	options->user = pg_strdup(PQuser(changes->connection));
+	options->postgres_port = (int) strtol(setting(changes, "port"), NULL, 10);
+	record->main_file = setting(changes, "config_file");
+	record->hba_file = setting(changes, "hba_file");
+	changes->settings = pg_strdup("");
+	changes->redundant = ctl_redundant_options(options->data_directory);
+	plan_settings(options, name, changes);
+	print_plan(options, record, restart, changes);
+	check_server(options, name, record, changes);
+	check_files(options, record, changes);
+	if (ctl_check_no_manager(options->data_directory, changes->connection))
+		check_agents();
+	else
+		changes->possible = false;
+	if (changes->possible)
+		printf("\nNothing stands in the way.\n");
+	fflush(stdout);
+	return true;
+}
+
+/* ----------------------------------------------------------------
+ * What stands in the way
+ * ----------------------------------------------------------------
+ */
+
+static void
+obstruct(CtlChanges *changes, const char *what, const char *hint)
+{
+	changes->possible = false;
+	fflush(stdout);
+	pg_log_error("%s", what);
+	pg_log_error_hint("%s", hint);
+}
+
+static void
+check_server(const CtlOptions *options, const char *name, CtlRecord *record, CtlChanges *changes)
+{
+	char	   *format = ask(changes, "SELECT catalog_version_no::text FROM pg_catalog.pg_control_system() WHERE $1 <> ''", "now");
+
+	record->had_extension = ask(changes, "SELECT extname FROM pg_catalog.pg_extension WHERE extname = $1", "pgraft") != NULL;
+	if (format == NULL || strtol(format, NULL, 10) != CATALOG_VERSION_NO)
+		obstruct(changes, psprintf("this pgraftctl belongs to another version than PostgreSQL %s, which the server runs",
+								   setting(changes, "server_version")),
+				 "Install pgraft for the server's version, and use the pgraftctl from there.");
+	else if (ask(changes, "SELECT name FROM pg_catalog.pg_available_extensions WHERE name = $1", "pgraft") == NULL)
+		obstruct(changes, "pgraft is not installed where this server looks for extensions",
+				 "Run \"make install\" with PG_CONFIG set to the pg_config of this server.");
+	if (strcmp(ask(changes, "SELECT pg_catalog.pg_is_in_recovery()::text WHERE $1 <> ''", "now"), "true") == 0)
+		obstruct(changes, "this server is a standby",
+				 "First run this command where the primary is.  Then \"pgraftctl join\" makes this server a member without a new copy.");
+	if (strcmp(next_setting(changes, "port"), setting(changes, "port")) != 0)
+		obstruct(changes, "a change of \"port\" waits for a restart",
+				 "Restart the server first, or take that change back.");
+	if (!ctl_check_members_port(options, name))
+		changes->possible = false;
+}
+
+static void
+check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *changes)
+{
+	char	   *directories[3];
+	int			i;
+
+	directories[0] = pg_strdup(record->main_file);
+	directories[1] = pg_strdup(record->hba_file);
+	directories[2] = pg_strdup(options->data_directory);
+	for (i = 0; i < (int) lengthof(directories); i++)
+	{
+		get_parent_directory(directories[i]);
+		if (access(directories[i], W_OK | X_OK) != 0)
+			obstruct(changes, psprintf("cannot write to directory \"%s\": %s", directories[i], strerror(errno)),
+					 "Run this command as the owner of the server, and give that user the directory.");
+	}
+}
+
+/* They change settings back, and promote servers.  They may be there for another server. */
+static void
+check_agents(void)
+{
+	static const char *const agents[] = {"patroni", "pg_autoctl", "repmgrd", "stolon-keeper"};
+	char	  **names = ctl_list_directory("/proc");
+	char	  **name;
+
+	for (name = names; *name != NULL; name++)
+	{
+		char	   *path = psprintf("/proc/%s/comm", *name);
+		FILE	   *file = **name >= '1' && **name <= '9' ? fopen(path, "r") : NULL;
+		char		program[32] = "";
+		size_t		i;
+
+		if (file == NULL)
+			continue;
+		if (fgets(program, sizeof(program), file) != NULL)
+			program[strcspn(program, "\n")] = '\0';
+		fclose(file);
+		for (i = 0; i < lengthof(agents); i++)
+			if (strcmp(program, agents[i]) == 0)
+				pg_log_warning("\"%s\" runs on this machine (process %s); if it manages this server, stop it for good first",
+							   program, *name);
+	}
+	ctl_free_list(names);
+}
+
+/* ----------------------------------------------------------------
+ * What changes
+ * ----------------------------------------------------------------
+ */
+
+static void
+plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
+{
+	char	   *libraries = next_setting(changes, "shared_preload_libraries");
+
+	if (options->postgres_address == NULL)
+		options->postgres_address = options->address;
+	if (strstr(libraries, "pgraft") == NULL)
+		libraries = libraries[0] == '\0' ? pg_strdup("pgraft") : psprintf("%s, pgraft", libraries);
+	change(changes, "shared_preload_libraries", libraries);
+	change(changes, "pgraft.mode", "ha");
+	change(changes, "pgraft.cluster_id", options->cluster_id);
+	change(changes, "pgraft.node_id", psprintf("%d", options->node_id));
+	change(changes, "pgraft.name", name);
+	change(changes, "pgraft.address", options->address);
+	change(changes, "pgraft.port", psprintf("%d", options->consensus_port));
+	change(changes, "pgraft.postgres_address", options->postgres_address);
+	change(changes, "primary_conninfo", psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
+	change(changes, "listen_addresses",
+		   ctl_with_address(next_setting(changes, "listen_addresses"), options->postgres_address));
+	if (strcmp(next_setting(changes, "wal_level"), "minimal") == 0)
+		change(changes, "wal_level", "replica");
+	if (strcmp(setting(changes, "data_checksums"), "on") != 0)
+		change(changes, "wal_log_hints", "on");
+	raise_setting(changes, "max_wal_senders", LEAST_SENDERS);
+	raise_setting(changes, "max_replication_slots", LEAST_SLOTS);
+	raise_setting(changes, "max_worker_processes", LEAST_WORKERS);
+	keep_limit(changes, "max_wal_senders");
+	keep_limit(changes, "max_worker_processes");
+	if (options->certificates != NULL)
+		plan_certificates(options, name, changes);
+	keep_options(changes);
+}
+
+/* Members check each other's certificate, also for the WAL. */
+static void
+plan_certificates(const CtlOptions *options, const char *name, CtlChanges *changes)
+{
+	char	   *certificate = psprintf("%s/%s.crt", options->certificates, name);
+	char	   *key = psprintf("%s/%s.key", options->certificates, name);
+	char	   *authority = psprintf("%s/ca.crt", options->certificates);
+
+	change(changes, "pgraft.ssl_cert_file", certificate);
+	change(changes, "pgraft.ssl_key_file", key);
+	change(changes, "pgraft.ssl_ca_file", authority);
+	change(changes, "ssl", "on");
+	change(changes, "ssl_cert_file", certificate);
+	change(changes, "ssl_key_file", key);
+	change(changes, "ssl_ca_file", authority);
+}
+
+char *
+ctl_with_address(const char *present, const char *address)
+{
+	char	   *copy = pg_strdup(present);
+	char	   *rest = NULL;
+	char	   *item;
+	bool		loopback = strcmp(address, "127.0.0.1") == 0 || strcmp(address, "::1") == 0;
+
+	for (item = strtok_r(copy, ", ", &rest); item != NULL; item = strtok_r(NULL, ", ", &rest))
+		if (strcmp(item, "*") == 0 || strcmp(item, address) == 0 || strcmp(item, "0.0.0.0") == 0 ||
+			(loopback && strcmp(item, "localhost") == 0))
+			return pg_strdup(present);
+	return present[0] == '\0' ? pg_strdup(address) : psprintf("%s,%s", present, address);
+}
+
+/* Nothing to do for one that has the value already. */
+static void
+change(CtlChanges *changes, const char *name, const char *value)
+{
+	char	   *present = ask(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1", name);
+	char	   *source = ask(changes, "SELECT source FROM pg_catalog.pg_settings WHERE name = $1", name);
+
+	if (present != NULL && strcmp(present, value) == 0 && strncmp(name, "pgraft.", 7) != 0 &&
+		strcmp(next_setting(changes, name), value) == 0)
+		return;
+	if (changes->repeats_options && source != NULL && strcmp(source, "command line") == 0 &&
+		!ctl_sets(changes->redundant, name))
+		obstruct(changes, psprintf("\"%s\" is set on the command line of the server", name),
+				 "Move the setting to \"postgresql.conf\", and restart the server without that option.");
+	changes->settings = psprintf("%s%s = %s\n", changes->settings, name, ctl_quote_setting(value));
+}
+
+/*
+ * A server may have options that its files lack.  pg_ctl repeats them at a restart, but
+ * the packager's way to start a server does not know them, nor does "pgraftctl run".
+ */
+static void
+keep_options(CtlChanges *changes)
+{
+	const char *of_packager = changes->repeats_options ? "" : "unix_socket_directories";
+	int			code;
+	PGresult   *rows;
+	int			i;
+
+	rows = ctl_query(changes->connection, "SELECT name, setting FROM pg_catalog.pg_settings"
+					 " WHERE source = 'command line' AND context <> 'internal'"
+					 " AND name !~ '_file$' AND name NOT IN ('data_directory', $1)", 1, &of_packager, &code);
+	for (i = 0; i < PQntuples(rows); i++)
+		if (!ctl_sets(changes->settings, PQgetvalue(rows, i, 0)) &&
+			!ctl_sets(changes->redundant, PQgetvalue(rows, i, 0)))
+			changes->settings = psprintf("%s%s = %s\n", changes->settings, PQgetvalue(rows, i, 0),
+										 ctl_quote_setting(PQgetvalue(rows, i, 1)));
+	PQclear(rows);
+}
+
+static void
+raise_setting(CtlChanges *changes, const char *name, long least)
+{
+	if (strtol(next_setting(changes, name), NULL, 10) < least)
+		change(changes, name, psprintf("%ld", least));
+}
+
+/* pgraft's default is higher than PostgreSQL's.  Standbys without pgraft would stop replaying. */
+static void
+keep_limit(CtlChanges *changes, const char *name)
+{
+	char	   *value = ask(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1 AND source = 'default'"
+							" AND EXISTS (SELECT FROM pg_catalog.pg_stat_replication)", name);
+
+	if (value != NULL && !ctl_sets(changes->settings, name))
+		changes->settings = psprintf("%s%s = %s\n", changes->settings, name, ctl_quote_setting(next_setting(changes, name)));
+}
+
+/* ----------------------------------------------------------------
+ * The plan, for people
+ * ----------------------------------------------------------------
+ */
+
+static void
+print_plan(const CtlOptions *options, const CtlRecord *record, const char *restart,
+		   const CtlChanges *changes)
+{
+	const char *line = changes->settings;
+	char	   *auto_file = psprintf("%s/postgresql.auto.conf", options->data_directory);
+	char	   *automatic;
+	char	   *standbys = ask(changes, "SELECT string_agg(application_name, ', ') FROM pg_catalog.pg_stat_replication"
+							   " WHERE $1 <> ''", "now");
+
+	printf("The server in \"%s\" runs PostgreSQL %s on port %d.\n", options->data_directory,
+		   setting(changes, "server_version"), options->postgres_port);
+	printf("As member %d of cluster \"%s\" it needs these settings:\n\n", options->node_id, options->cluster_id);
+	while (*line != '\0')
+	{
+		size_t		length = strcspn(line, "\n");
+		char	   *name = pnstrdup(line, strcspn(line, " "));
+		char	   *present = ask(changes, "SELECT pg_catalog.current_setting($1, true)", name);
+
+		printf("  %.*s", (int) length, line);
+		if (present != NULL && present[0] != '\0' && strncmp(name, "pgraft.", 7) != 0)
+			printf("    (now '%s')", present);
+		printf("\n");
+		line += length + 1;
+	}
+	print_waiting(changes);
+	print_kept(changes);
+	printf("\nFiles that change:\n  %s\n  %s\n", record->main_file, record->hba_file);
+	if (access(auto_file, F_OK) == 0 && ctl_read_file(auto_file, &automatic) &&
+		strcmp(automatic, ctl_without_settings(automatic, changes->settings)) != 0)
+		printf("  %s\n", auto_file);
+	printf("New files have names that begin with \"%s.\", and \"%s\".\n", options->data_directory,
+		   ctl_member_file(options->data_directory));
+	printf("In the database \"postgres\": the extension pgraft, and roles whose names begin with \"pgraft_\".\n");
+	if (standbys != NULL)
+		printf("These standbys follow the server.  Make them members with \"pgraftctl join\" afterwards: %s\n", standbys);
+	printf("\nThe server is restarted once, with: %s\n", restart);
+}
+
+static void
+print_waiting(const CtlChanges *changes)
+{
+	char	   *lines = ask(changes, "SELECT string_agg(format('  %s = %L    (now %L)', s.name, s.value,"
+							" pg_catalog.current_setting(s.name)), $1 ORDER BY s.name)" WAITING, "\n");
+
+	if (lines != NULL)
+		printf("\nThese earlier changes wait for a restart, and come into force with this one:\n\n%s\n", lines);
+}
+
+/* Those that people ask about first. */
+static void
+print_kept(const CtlChanges *changes)
+{
+	static const char *const names[] = {
+		"port", "unix_socket_directories", "listen_addresses", "wal_level", "max_connections",
+		"archive_mode", "archive_command"
+	};
+	size_t		i;
+
+	printf("\nAll other settings stay as they are, for example:\n\n");
+	for (i = 0; i < lengthof(names); i++)
+		if (!ctl_sets(changes->settings, names[i]))
+			printf("  %s = %s\n", names[i], ctl_quote_setting(next_setting(changes, names[i])));
+}
+
+/* One value; NULL when there is none. */
+static char *
+ask(const CtlChanges *changes, const char *sql, const char *parameter)
+{
+	int			code;
+
+	return ctl_query_text(changes->connection, sql, 1, &parameter, &code);
+}
+
+/* The value that the server would have after a restart. */
+static char *
+next_setting(const CtlChanges *changes, const char *name)
+{
+	char	   *value = ask(changes, "SELECT s.value" WAITING " WHERE s.name = $1", name);
+
+	return value != NULL ? value : setting(changes, name);
+}
+
+static char *
+setting(const CtlChanges *changes, const char *name)
+{
+	char	   *value = ask(changes, "SELECT pg_catalog.current_setting($1)", name);
+
+	return value != NULL ? value : pg_strdup("");
+}

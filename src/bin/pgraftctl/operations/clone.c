@@ -1,0 +1,372 @@
+/*-------------------------------------------------------------------------
+ *
+ * clone.c
+ *	  Fills or repairs a data directory from a running server, with pg_basebackup or
+ *	  pg_rewind.
+ *
+ * The member's own files stay (datadir/own_files.c).  The consensus directory lies outside the data
+ * directory and is not changed, except for its notes about the replaced WAL.
+ *
+ * A replication slot on the source keeps the WAL for this member from before the copy
+ * until the member follows.  Then the source drops the slot itself
+ * (src/ha/reservations.c).
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/clone.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "catalog/pg_control.h"
+#include "common/controldata_utils.h"
+
+#include "pgraft/copy.h"
+#include "pgraft/restored.h"
+
+#include "cluster/deadline.h"
+#include "cluster/primary.h"
+#include "datadir/copy.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "operations/clone.h"
+#include "operations/copy_plan.h"
+#include "util/spawn.h"
+#include "util/trees.h"
+
+/*
+ * Under the member's own name the stream of a base backup would count as that
+ * standby: commits would be acknowledged that are nowhere but in a half copy, and
+ * the server would end one of the two connections as a rival of the other.
+ */
+#define NOT_A_STANDBY "application_name=pgraftctl"
+#define ANSWER_SECONDS 30
+
+static char *find_database(const char *conninfo);
+static bool may_read_files(PGconn *connection);
+static bool end_recovery(const char *data_directory);
+static bool was_rewound(const char *copy);
+static bool has_first_segment(const char *copy, const char *label);
+static bool check_tablespaces(const char *copy);
+
+/* Everybody can read the arguments of a program, and only we its environment. */
+int
+ctl_run_with_source(int (*run) (char *const *), char **argv, int n, const char *prefix, const char *conninfo)
+{
+	const char *before = getenv("PGPASSWORD");
+	char	   *kept = before != NULL ? pg_strdup(before) : NULL;
+	char	   *error = NULL;
+	PQconninfoOption *options = PQconninfoParse(conninfo, &error);
+	PQconninfoOption *option;
+	PQExpBuffer text = createPQExpBuffer();
+	int			code;
+
+	if (options == NULL)
+	{
+		pg_log_error("%s", error != NULL ? error : "out of memory");
+		return -1;
+	}
+	for (option = options; option->keyword != NULL; option++)
+		if (option->val != NULL && strcmp(option->keyword, "password") == 0)
+			setenv("PGPASSWORD", option->val, 1);
+		else if (option->val != NULL)
+			ctl_append_option(text, option->keyword, option->val);
+	PQconninfoFree(options);
+	argv[n] = psprintf("%s%s", prefix, text->data);
+	argv[n + 1] = NULL;
+	destroyPQExpBuffer(text);
+	code = run(argv);
+	if (kept != NULL)
+		setenv("PGPASSWORD", kept, 1);
+	else
+		unsetenv("PGPASSWORD");
+	return code;
+}
+
+bool
+ctl_clone(const char *data_directory, const char *consensus_directory, const char *node_id,
+		  CtlSource *source)
+{
+	char	   *conninfo = psprintf("%s " NOT_A_STANDBY, source->conninfo);
+	CtlPlan		plan;
+	bool		remove_old;
+	bool		copied;
+	char	   *slot;
+
+	if (!ctl_plan_copy(data_directory, conninfo, &plan, &remove_old))
+		return false;
+	if (remove_old)
+		pg_log_info("not enough space for two copies in \"%s\", removing the old data first",
+					data_directory);
+	slot = ctl_hold_wal(conninfo, node_id);
+	copied = ctl_make_copy(data_directory, conninfo, slot, &plan, remove_old);
+	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
+	if (copied && !source->deposed && !ctl_end_requested)
+		return ctl_accept_copy(data_directory, consensus_directory);
+	ctl_discard_copy(data_directory, &plan);
+	ctl_let_wal_go(conninfo, slot);
+	return false;
+}
+
+bool
+ctl_rewind(const char *data_directory, const char *consensus_directory, const char *node_id,
+		   CtlSource *source)
+{
+	char	   *conninfo = psprintf("%s " NOT_A_STANDBY, source->conninfo);
+	char	   *database = find_database(conninfo);
+	char	   *argv[16] = {ctl_find_program("pg_rewind"), "-P", "--no-ensure-shutdown", "-D"};
+	char	   *slot;
+	bool		done;
+
+	if (database == NULL || !end_recovery(data_directory))
+		return false;
+	slot = ctl_hold_wal(conninfo, node_id);
+	argv[4] = ctl_begin_rewind(data_directory);
+	done = argv[4] != NULL &&
+		ctl_run_with_source(ctl_run, argv, 5, "--source-server=",
+							psprintf("%s dbname=%s", conninfo, database)) == 0 &&
+		was_rewound(argv[4]) && check_tablespaces(argv[4]);
+	source->deposed = done && !ctl_confirm_primary(source);
+	done = done && !source->deposed;
+	if (!done)
+		ctl_let_wal_go(conninfo, slot);
+
+	done = done && ctl_write_auto(argv[4]);
+
+	/* by that list it would be taken for a copy if it is at a new place */
+	if (done)
+		(void) unlink(psprintf("%s/" PGRAFT_DATA_PLACES, argv[4]));
+	return argv[4] != NULL && ctl_end_rewind(data_directory, done) &&
+		done && ctl_finish_copy(data_directory, consensus_directory);
+}
+
+/* NULL when the source has no slot left: it may have the WAL all the same. */
+char *
+ctl_hold_wal(const char *conninfo, const char *node_id)
+{
+	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
+	char	   *slot = psprintf("pgraft_copy%s", node_id);
+	PGresult   *result = NULL;
+
+	if (PQstatus(connection) == CONNECTION_OK)
+	{
+		/* of a copy that was interrupted */
+		PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
+		result = ctl_ask(connection, psprintf("CREATE_REPLICATION_SLOT %s PHYSICAL RESERVE_WAL", slot),
+						 ANSWER_SECONDS);
+	}
+	if (PQresultStatus(result) != PGRES_TUPLES_OK)
+	{
+		pg_log_warning("the primary does not keep WAL for this member during the copy: %s",
+					   ctl_reason(connection));
+		slot = NULL;
+	}
+	PQclear(result);
+	PQfinish(connection);
+	return slot;
+}
+
+void
+ctl_let_wal_go(const char *conninfo, const char *slot)
+{
+	PGconn	   *connection;
+
+	if (slot == NULL)
+		return;
+	connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
+	if (PQstatus(connection) == CONNECTION_OK)
+		PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
+	PQfinish(connection);
+}
+
+/* ----------------------------------------------------------------
+ * Rewinding
+ * ----------------------------------------------------------------
+ */
+
+/*
+ * pg_rewind reads the source's files by functions, through any database where the
+ * member's role may call them.  NULL after a message when there is none.
+ */
+static char *
+find_database(const char *conninfo)
+{
+	static const char *const first[] = {"postgres", "template1"};
+	PGresult   *names = NULL;
+	char	   *found = NULL;
+	int			i;
+
+	for (i = 0; i < (int) lengthof(first) + PQntuples(names) && found == NULL; i++)
+	{
+		const char *name = i < (int) lengthof(first) ? first[i] :
+			PQgetvalue(names, i - (int) lengthof(first), 0);
+		PQExpBuffer text = createPQExpBuffer();
+		PGconn	   *connection;
+
+		ctl_append_option(text, "dbname", name);
+		connection = ctl_connect_within(psprintf("%s %s", conninfo, text->data), ANSWER_SECONDS);
+		if (may_read_files(connection))
+			found = pg_strdup(text->data + strlen("dbname="));
+		else if (names == NULL && PQstatus(connection) == CONNECTION_OK)
+			names = ctl_ask(connection, "SELECT datname FROM pg_catalog.pg_database"
+							" WHERE datallowconn AND NOT datistemplate", ANSWER_SECONDS);
+		PQfinish(connection);
+		destroyPQExpBuffer(text);
+	}
+	PQclear(names);
+	if (found == NULL)
+		pg_log_info("the role of this member may not read the primary's files in any database");
+	return found;
+}
+
+static bool
+may_read_files(PGconn *connection)
+{
+	PGresult   *result = PQstatus(connection) == CONNECTION_OK ?
+		ctl_ask(connection, "SELECT pg_catalog.has_function_privilege("
+				"'pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'EXECUTE')"
+				" AND pg_catalog.has_function_privilege("
+				"'pg_catalog.pg_stat_file(text, boolean)', 'EXECUTE')", ANSWER_SECONDS) : NULL;
+	bool		may = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't';
+
+	PQclear(result);
+	return may;
+}
+
+/*
+ * pg_rewind wants a server that was shut down.  It would see to that itself, but finds
+ * no configuration where the data is by then.
+ */
+static bool
+end_recovery(const char *data_directory)
+{
+	char	   *signal_file = psprintf("%s/standby.signal", data_directory);
+	char	   *argv[9] = {
+		ctl_find_program("postgres"), "--single", "-F", "-D", unconstify(char *, data_directory)
+	};
+	bool		good;
+	ControlFileData *control = get_controlfile(data_directory, &good);
+
+	/* a single-user server refuses to be a standby */
+	if (unlink(signal_file) != 0 && errno != ENOENT)
+	{
+		pg_log_error("could not remove file \"%s\": %m", signal_file);
+		return false;
+	}
+	if (good && (control->state == DB_SHUTDOWNED || control->state == DB_SHUTDOWNED_IN_RECOVERY))
+		return true;
+	argv[ctl_add_configuration(argv, 5, data_directory)] = "template1";
+	return good && ctl_run_quietly(argv) == 0;
+}
+
+/* "rejoin" is last: until it is removed, a mending counts as interrupted. */
+const char *const ctl_wal_notes[] = {
+	PGRAFT_PLACES, PGRAFT_RESTORED, PGRAFT_WAL_NOTE, PGRAFT_GIVEN_UP, "promotion", "position", "rejoin", NULL
+};
+
+/* What the server noted about WAL that is no longer there. */
+bool
+ctl_forget_wal(const char *directory)
+{
+	size_t		i;
+
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+	{
+		char	   *path = psprintf("%s/%s", directory, ctl_wal_notes[i]);
+
+		if (unlink(path) != 0 && errno != ENOENT)
+		{
+			pg_log_error("could not remove file \"%s\": %m", path);
+			return false;
+		}
+	}
+	return true;
+}
+
+/*
+ * Noted before the first WAL of an epoch is confirmed (local_state.c).  One that is
+ * damaged says nothing.
+ */
+uint64
+ctl_confirmed_epoch(const char *consensus_directory)
+{
+	char	   *path = psprintf("%s/" PGRAFT_WAL_NOTE, consensus_directory);
+	char	   *line;
+	PgraftHaWal wal;
+
+	return access(path, F_OK) == 0 && ctl_read_file(path, &line) &&
+		pgraft_parse_wal_note(line, &wal) == PGRAFT_NOTE_GOOD ? wal.epoch : 0;
+}
+
+char *
+ctl_consensus_directory(const char *data_directory)
+{
+	char	   *set = ctl_read_setting(data_directory, "pgraft.data_dir");
+
+	if (set != NULL && set[0] != '\0')
+		return set;
+	return pgraft_own_path(data_directory, "pgraft");
+}
+
+/*
+ * pg_rewind looks at what a standby has replayed.  If the WAL behind the fork was only
+ * received, it changes nothing and reports success.  After a rewind there is a backup label.
+ */
+static bool
+was_rewound(const char *copy)
+{
+	char	   *path = psprintf("%s/backup_label", copy);
+	char	   *label;
+
+	return access(path, F_OK) == 0 && ctl_read_file(path, &label) && strstr(label, "pg_rewind") != NULL &&
+		has_first_segment(copy, label);
+}
+
+/* pg_rewind removes WAL that the source lacks, even that in which recovery must begin. */
+static bool
+has_first_segment(const char *copy, const char *label)
+{
+	char		first[25];
+	char	  **names;
+	char	  **name;
+	bool		found = false;
+
+	if (sscanf(label, "START WAL LOCATION: %*X/%*X (file %24s", first) != 1)
+		return false;
+
+	/* of any timeline: the label names that of the checkpoint record */
+	names = ctl_list_directory(psprintf("%s/pg_wal", copy));
+	for (name = names; *name != NULL && !found; name++)
+		found = strlen(*name) == 24 && strcmp(*name + 8, first + 8) == 0;
+	ctl_free_list(names);
+	if (!found)
+		pg_log_warning("the primary no longer has WAL segment %s, which a rewound server needs", first);
+	return found;
+}
+
+/*
+ * pg_rewind makes a link to itself of a tablespace that lies in the data directory
+ * (allow_in_place_tablespaces), and says that it is done.  Recovery would end there.
+ */
+static bool
+check_tablespaces(const char *copy)
+{
+	char	   *spaces = psprintf("%s/pg_tblspc", copy);
+	char	  **names = ctl_list_directory(spaces);
+	char	  **name;
+	bool		complete = true;
+
+	for (name = names; *name != NULL && complete; name++)
+	{
+		complete = access(psprintf("%s/%s", spaces, *name), F_OK) == 0;
+		if (!complete)
+			pg_log_warning("after the rewind the link \"%s/%s\" points to a missing directory", spaces, *name);
+	}
+	ctl_free_list(names);
+	return complete;
+}

@@ -1,0 +1,47 @@
+/*-------------------------------------------------------------------------
+ *
+ * clone.h
+ *	  The interface of clone.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_OPERATIONS_CLONE_H
+#define PGRAFTCTL_OPERATIONS_CLONE_H
+
+#include "cluster/primary.h"
+
+/*
+ * Replaces the data of a stopped server, or fills an empty directory, by a copy of
+ * `source`, whose conninfo is set; node_id: of the member.  False after a message,
+ * with source->deposed when another source may do.
+ */
+extern bool ctl_clone(const char *data_directory, const char *consensus_directory,
+					  const char *node_id, CtlSource *source);
+
+/* False, perhaps after a message, when it must be cloned instead. */
+extern bool ctl_rewind(const char *data_directory, const char *consensus_directory,
+					   const char *node_id, CtlSource *source);
+
+/* Names a new replication slot on the source, or NULL: it may have the WAL all the same. */
+extern char *ctl_hold_wal(const char *conninfo, const char *node_id);
+extern void ctl_let_wal_go(const char *conninfo, const char *slot);
+
+/* `argv` has room for two more. */
+extern int	ctl_run_with_source(int (*run) (char *const *), char **argv, int n,
+								const char *prefix, const char *conninfo);
+
+/* Files of the consensus directory that describe the present data.  NULL ends the list. */
+extern const char *const ctl_wal_notes[];
+
+/* Whose WAL a data directory has, when that is no longer true of it. */
+extern bool ctl_forget_wal(const char *consensus_directory);
+
+/* The newest epoch whose WAL the server confirmed; 0 when it has not noted any. */
+extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
+
+/* pgraft.data_dir, or where it is without that setting. */
+extern char *ctl_consensus_directory(const char *data_directory);
+
+#endif							/* PGRAFTCTL_OPERATIONS_CLONE_H */

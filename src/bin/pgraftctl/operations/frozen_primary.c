@@ -1,0 +1,109 @@
+/*-------------------------------------------------------------------------
+ *
+ * frozen_primary.c
+ *	  Kills a frozen primary: its processes exist and keep the connections of their
+ *	  clients, but do not answer, for example because the machine was suspended or the
+ *	  disk hangs.
+ *
+ * Clients cannot notice that, because the kernel still acknowledges their packets.  Once
+ * another member is the primary, the frozen server can acknowledge no commit, so killing
+ * it loses nothing.  A server that is only slow keeps its lease, and no other member
+ * replaces it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/frozen_primary.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "catalog/pg_control.h"
+#include "common/controldata_utils.h"
+
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/member_state.h"
+#include "datadir/member_settings.h"
+#include "operations/clone.h"
+#include "operations/frozen_primary.h"
+#include "util/spawn.h"
+
+#define ANSWER_SECONDS 2
+
+static bool is_newer_primary(const char *conninfo, const char *own_node, uint64 own_epoch);
+
+bool
+ctl_is_replaced(const char *data_directory)
+{
+	char	   *consensus_directory = ctl_consensus_directory(data_directory);
+	char	   *credentials = ctl_read_login(data_directory);
+	char	   *id = ctl_read_setting(data_directory, "pgraft.node_id");
+	char	   *address = ctl_read_setting(data_directory, "pgraft.postgres_address");
+	char	   *own_place;
+	char	   *text;
+	char	   *host;
+	char	   *port;
+	bool		good;
+	bool		replaced = false;
+
+	if (id == NULL ||
+		get_controlfile(data_directory, &good)->state != DB_IN_PRODUCTION ||
+		access(psprintf("%s/hosts", consensus_directory), F_OK) != 0 ||
+		!ctl_read_file(psprintf("%s/hosts", consensus_directory), &text))
+		return false;
+	if (address == NULL || address[0] == '\0')
+		address = ctl_read_setting(data_directory, "pgraft.address");
+	own_place = psprintf("host=%s port=%s", address != NULL ? address : "",
+						 ctl_read_setting(data_directory, "port"));
+	text[strcspn(text, "\n")] = '\0';
+	port = strstr(text, " port=");
+	if (strncmp(text, "host=", 5) != 0 || port == NULL)
+		return false;
+	*port = '\0';
+	host = text + 5;
+	port += 6;
+	while (!replaced && !ctl_end_requested && *host != '\0' && *port != '\0')
+	{
+		int			host_length = (int) strcspn(host, ",");
+		int			port_length = (int) strcspn(port, ",");
+
+		char	   *place = psprintf("host=%.*s port=%.*s", host_length, host, port_length, port);
+
+		/* it would only cost time to ask the frozen one */
+		replaced = strcmp(place, own_place) != 0 &&
+			is_newer_primary(psprintf("%s %s", credentials, place), id,
+							 ctl_confirmed_epoch(consensus_directory));
+		host += host_length + (host[host_length] == ',');
+		port += port_length + (port[port_length] == ',');
+	}
+	return replaced;
+}
+
+static bool
+is_newer_primary(const char *conninfo, const char *own_node, uint64 own_epoch)
+{
+	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
+	CtlState	state;
+	bool		newer = ctl_ask_state(connection, ANSWER_SECONDS, &state) && state.writes &&
+		strcmp(state.node, own_node) != 0 && state.primary_of > own_epoch;
+
+	PQfinish(connection);
+	return newer;
+}
+
+/* Stopped first, so that it starts no more processes; they do not outlive it. */
+void
+ctl_end_frozen(pid_t postmaster)
+{
+	pid_t	   *child;
+
+	(void) kill(postmaster, SIGSTOP);
+	child = ctl_children(postmaster);
+	(void) kill(postmaster, SIGKILL);
+	for (; *child != 0; child++)
+		(void) kill(*child, SIGKILL);
+}

@@ -1,0 +1,20 @@
+/*-------------------------------------------------------------------------
+ *
+ * host_checks.h
+ *	  The interface of host_checks.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_OPERATIONS_HOST_CHECKS_H
+#define PGRAFTCTL_OPERATIONS_HOST_CHECKS_H
+
+#include "cli/options.h"
+
+extern bool ctl_check_place(CtlOptions *options, const char *name);
+extern bool ctl_check_members_port(const CtlOptions *options, const char *name);
+extern int	ctl_free_port(int port);
+extern char *ctl_listen_addresses(const char *address);
+
+#endif							/* PGRAFTCTL_OPERATIONS_HOST_CHECKS_H */

@@ -1,0 +1,594 @@
+/*-------------------------------------------------------------------------
+ *
+ * init.c
+ *	  pgraftctl init: makes the first member of a cluster.  "pgraftctl join" (operations/join.c)
+ *	  uses some of these functions.
+ *
+ * A member connects to the PostgreSQL servers of other members with its own role
+ * (cluster/objects.c).  The role's password is generated here and stored beside the data directory.
+ *
+ * Both commands can be repeated after a failure.  They recognise finished steps and skip
+ * them.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/init.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "common/file_perm.h"
+#include "common/username.h"
+
+#include "pgraft/copy.h"
+
+#include "cli/options.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/objects.h"
+#include "cluster/primary.h"
+#include "commands/commands.h"
+#include "datadir/claim.h"
+#include "datadir/copy.h"
+#include "datadir/hba_file.h"
+#include "datadir/identity.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "operations/empty_directory.h"
+#include "operations/host_checks.h"
+#include "operations/init.h"
+#include "operations/join.h"
+#include "operations/join_checks.h"
+#include "operations/join_instructions.h"
+#include "operations/repair.h"
+#include "server/service.h"
+#include "server/start.h"
+#include "util/spawn.h"
+
+#define MAX_NAME_LENGTH (NAMEDATALEN - sizeof("pgraft_"))	/* to fit into its
+															 * role's */
+#define DEFAULT_WAL_MB 1024
+#define LEAST_WAL_MB 32
+#define DEBIAN_DATA "/var/lib/postgresql/"
+#define DEBIAN_CONFIGURATION "/etc/postgresql/"
+
+static bool check_configuration(const char *directory);
+static bool check_directory(const CtlOptions *options);
+static bool prepare(const CtlOptions *options, const char *name, const CtlPast *past);
+static bool ask_for_majority(const char *directory);
+static bool make_way_for_init(const CtlOptions *options, const char *name, CtlPast *past);
+static int	make_cluster(const CtlOptions *options, const char *name);
+static bool make_cluster_directory(const CtlOptions *options);
+static bool run_initdb(const CtlOptions *options, char *directory);
+static int	largest_wal(const char *data_directory);
+static char *administrator(const CtlOptions *options);
+static bool check_administrator(const CtlOptions *options);
+static char *administrator_passfile(const CtlOptions *options);
+static bool admit_administrator(const CtlOptions *options, const char *directory);
+static char *administrator_login(const CtlOptions *options);
+static bool prepare_database(const CtlOptions *options, const char *name, const CtlPast *past);
+static PGconn *wait_for_server(const CtlOptions *options, const char *conninfo);
+
+int
+cmd_init(int argc, char **argv)
+{
+	CtlOptions	options;
+	CtlPast		past;
+	char	   *name;
+	int			code;
+
+	if (ctl_parse(argc, argv, "DinaPApkcTUsemSt", &options) < 0)
+		return CTL_USAGE;
+	if (options.node_id == 0)
+		options.node_id = 1;
+	if (options.cluster_id == NULL)
+		options.cluster_id = "pgraft";
+	if (!ctl_check_member(&options, "init") || !check_administrator(&options))
+		return CTL_USAGE;
+	name = ctl_member_name(&options);
+	ctl_keep_port(&options);
+	if (!ctl_read_past(options.data_directory, &past) || !check_directory(&options) ||
+		!ctl_check_place(&options, name) || !make_way_for_init(&options, name, &past) ||
+		(!past.is_complete && !prepare(&options, name, &past)))
+		return CTL_FAILED;
+	if (!ctl_server_is_running(options.data_directory) &&
+		ctl_start_server(options.data_directory, NULL, options.timeout_seconds) != CTL_OK)
+		return CTL_FAILED;
+	code = past.is_complete ? CTL_OK : make_cluster(&options, name);
+	if (code == CTL_FAILED && ctl_stop_server(options.data_directory) == CTL_OK)
+		pg_log_info("the server in \"%s\" was stopped; to continue, repeat the command, with the same or other options",
+					options.data_directory);
+	if (code != CTL_OK ||
+		!ctl_note_progress(&options, name, administrator_login(&options), true) ||
+		(options.no_start && ctl_stop_server(options.data_directory) != CTL_OK))
+		return CTL_FAILED;
+	printf(past.is_complete ? "Member %d (\"%s\") of cluster \"%s\" exists already, on port %d.\n" :
+		   "Member %d (\"%s\") is the primary of cluster \"%s\", on port %d.\n",
+		   options.node_id, name, options.cluster_id, options.postgres_port);
+	if (options.members == NULL)
+		ctl_print_next(&options, administrator_login(&options));
+	return CTL_OK;
+}
+
+/* PostgreSQL lets no role with these characters own an extension, and initdb makes one. */
+static bool
+check_administrator(const CtlOptions *options)
+{
+	if (options->user == NULL || strpbrk(options->user, "\"$'\\") == NULL ||
+		ctl_has_data(options->data_directory))
+		return true;
+	pg_log_error("the name of the first superuser must not contain a quote, \"$\" or a backslash: %s", options->user);
+	pg_log_error_hint("Make the database with another name, and create this role with CREATE ROLE.");
+	return false;
+}
+
+/*
+ * A database that is ready to become the first member.  A supervisor that waits for it
+ * leaves the directory alone until this process has ended.
+ */
+static bool
+prepare(const CtlOptions *options, const char *name, const CtlPast *past)
+{
+	if (!ctl_make_parent(options) || !ctl_lock_supervisor(options->data_directory) ||
+		!ctl_check_no_member_runs(options->members))
+		return false;
+
+	/* of the cluster that a restored backup comes from */
+	(void) unlink(psprintf("%s/" PGRAFT_DATA_PLACES, options->data_directory));
+	return
+		ctl_note_progress(options, name, administrator_login(options), false) &&
+		make_cluster_directory(options) &&
+		ask_for_majority(options->data_directory) &&
+		ctl_write_configuration(options, name) &&
+		prepare_database(options, name, past);
+}
+
+/*
+ * Unless the database has a value, as the backup of a cluster does.  Members that join copy
+ * postgresql.conf, and each other way to set the value overrides this line.
+ */
+static bool
+ask_for_majority(const char *directory)
+{
+	return ctl_read_setting(directory, "pgraft.synchronous_standbys") != NULL ||
+		ctl_append_once(ctl_main_file(directory), "pgraft.synchronous_standbys = majority");
+}
+
+/* An existing database stays where its clients look for it. */
+void
+ctl_keep_port(CtlOptions *options)
+{
+	char	   *port = options->port == NULL ? ctl_read_setting(options->data_directory, "port") : NULL;
+
+	if (port != NULL)
+		options->postgres_port = (int) strtol(port, NULL, 10);
+}
+
+/* Some packagers keep it elsewhere.  Every member needs it in the data directory. */
+static bool
+check_configuration(const char *directory)
+{
+	char	   *packaged = "the directory that has it";
+
+	if (access(psprintf("%s/global/pg_control", directory), F_OK) != 0 ||
+		access(psprintf("%s/postgresql.conf", directory), F_OK) == 0)
+		return true;
+	if (strncmp(directory, DEBIAN_DATA, strlen(DEBIAN_DATA)) == 0)
+		packaged = psprintf("\"" DEBIAN_CONFIGURATION "%s\"", directory + strlen(DEBIAN_DATA));
+	pg_log_error("the database in \"%s\" has its configuration elsewhere", directory);
+	pg_log_error_hint("Copy all files from %s to \"%s\".  In the copy of \"postgresql.conf\", remove \"data_directory\", \"hba_file\" and \"ident_file\".  Then repeat the command.",
+					  packaged, directory);
+	return false;
+}
+
+static bool
+check_directory(const CtlOptions *options)
+{
+	if (!check_configuration(options->data_directory) || !ctl_check_libraries(options->data_directory))
+		return false;
+	if (ctl_has_data(options->data_directory) || ctl_is_free(options->data_directory))
+		return true;
+	pg_log_error("directory \"%s\" is neither empty nor a data directory", options->data_directory);
+	return false;
+}
+
+/*
+ * Whether this can become the first member.  What an unfinished call left is stopped, and
+ * set aside when it does not fit; a member that others may count on is left alone.
+ */
+static bool
+make_way_for_init(const CtlOptions *options, const char *name, CtlPast *past)
+{
+	const char *directory = options->data_directory;
+	bool		has_data = ctl_has_data(directory);
+	bool		running = ctl_server_is_running(directory);
+	bool		same = past->node_id == options->node_id && has_data &&
+		strcmp(past->cluster_id, options->cluster_id) == 0;
+
+	past->is_complete = same && !past->unfinished && ctl_is_configured(options, name);
+	if (past->is_complete)
+		return true;
+	if (past->unfinished && (past->node_id == 0 || ctl_is_alone(past)))
+		return (!running || ctl_stop_server(directory) == CTL_OK) &&
+			(same || past->node_id == 0 || ctl_set_aside(past));
+	if (past->node_id == 0 && !running)
+		return true;
+	if (past->node_id == 0)
+	{
+		pg_log_error("the server in \"%s\" is running", directory);
+		pg_log_error_detail("\"pgraftctl adopt\" makes a running database a member, and keeps its settings.");
+		pg_log_error_hint("Stop the server with \"pg_ctl stop -D '%s'\", and repeat the command, which changes the settings and starts the server again.", directory);
+	}
+	else if (same)
+	{
+		pg_log_error("the server in \"%s\" is member %d of cluster \"%s\" already, with other settings",
+					 directory, past->node_id, past->cluster_id);
+		pg_log_error_hint("Change the settings in \"%s/pgraft.conf\", and restart the server.", directory);
+	}
+	else
+	{
+		pg_log_error("directory \"%s\" has the state of member %d of cluster \"%s\"", past->directory, past->node_id,
+					 past->cluster_id);
+		if (has_data)
+			pg_log_error_hint("To make a new cluster from this database, stop its server, and remove \"%s\" and \"%s/pg_replslot/pgraft.member\".",
+							  past->directory, directory);
+		else
+			pg_log_error_hint("If the data of this member was lost, \"pgraftctl join\" copies it from the primary.  To make a new cluster, remove \"%s\".",
+							  past->directory);
+	}
+	return false;
+}
+
+/* It has noted where the members are, and there is only one. */
+bool
+ctl_is_alone(const CtlPast *past)
+{
+	char	   *path = psprintf("%s/hosts", past->directory);
+	char	   *hosts;
+
+	return access(path, F_OK) != 0 || (ctl_read_file(path, &hosts) && strchr(hosts, ',') == NULL);
+}
+
+/* Exit code. */
+static int
+make_cluster(const CtlOptions *options, const char *name)
+{
+	PGconn	   *connection = wait_for_server(options, ctl_local_conninfo(options));
+	int			code = CTL_OK;
+
+	if (connection == NULL)
+		return CTL_FAILED;
+	pg_free(ctl_query_text(connection, "SELECT pgraft_init()", 0, NULL, &code));
+	if (code == CTL_OK &&
+		!ctl_wait_until(connection, "SELECT pgraft_is_primary()", options->timeout_seconds,
+						"this server to become the primary"))
+		code = CTL_FAILED;
+
+	/* an unfinished call may have begun with another name or address */
+	if (code == CTL_OK)
+		code = ctl_move_member(options, name, connection);
+	if (code == CTL_OK && !ctl_has_role(options->data_directory, name))
+	{
+		ctl_forget_old_role(options, name, connection);
+		code = ctl_make_role(connection, options->data_directory, name) ? CTL_OK : CTL_FAILED;
+	}
+	PQfinish(connection);
+	return code;
+}
+
+bool
+ctl_check_member(const CtlOptions *options, const char *command)
+{
+	const char *p;
+
+	if (options->data_directory == NULL)
+	{
+		pg_log_error("no data directory given");
+		ctl_try_help(command);
+		return false;
+	}
+	if (geteuid() == 0)
+	{
+		pg_log_error("cannot be run as root");
+		pg_log_error_hint("Run the command as the user who will own the server process.");
+		return false;
+	}
+	if (strcmp(options->role, "voter") != 0 && strcmp(options->role, "learner") != 0 &&
+		strcmp(options->role, "witness") != 0)
+	{
+		pg_log_error("invalid role: \"%s\"", options->role);
+		pg_log_error_hint("Use voter, learner or witness.");
+		return false;
+	}
+	if (options->name != NULL && (options->name[0] == '\0' || strlen(options->name) > MAX_NAME_LENGTH))
+	{
+		pg_log_error("invalid member name: \"%s\"", options->name);
+		pg_log_error_hint("Use 1 to %zu characters.", MAX_NAME_LENGTH);
+		return false;
+	}
+	if (options->name != NULL)
+		for (p = options->name; *p != '\0'; p++)
+			if (!((*p >= 'a' && *p <= 'z') || (*p >= '0' && *p <= '9') || *p == '_' || *p == '-'))
+			{
+				pg_log_error("invalid member name: \"%s\"", options->name);
+				pg_log_error_hint("Use lower-case letters, digits, \"_\" and \"-\".");
+				return false;
+			}
+	return true;
+}
+
+/* Where passwords lie, too, and before the data directory is made. */
+bool
+ctl_make_parent(const CtlOptions *options)
+{
+	char	   *parent = pg_strdup(options->data_directory);
+
+	get_parent_directory(parent);
+	if (pg_mkdir_p(parent, 0700) == 0)
+		return true;
+	pg_log_error("could not create directory \"%s\": %m", parent);
+	return false;
+}
+
+/*
+ * Unless there is a database.  It is made beside its place, as a copy is (datadir/copy.c): so what
+ * an interruption leaves is either nothing or whole, and a mount point will do.
+ */
+static bool
+make_cluster_directory(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	char	   *half = ctl_half_copy(directory);
+	char	   *consensus_directory = pgraft_own_path(directory, "pgraft");
+
+	if (!ctl_server_is_running(directory) && !ctl_finish_copy(directory, consensus_directory))
+		return false;
+	if (ctl_has_data(directory))
+		return true;
+	if (mkdir(directory, pg_dir_create_mode) != 0 && errno != EEXIST)
+	{
+		pg_log_error("could not create directory \"%s\": %m", directory);
+		return false;
+	}
+	printf("Creating a database in \"%s\" ...\n", directory);
+
+	/*
+	 * initdb makes max_wal_size smaller with the segments.  So it does with
+	 * min_wal_size, which is right: a promotion renames every segment that
+	 * was kept for later.
+	 */
+	return run_initdb(options, half) && admit_administrator(options, half) &&
+		ctl_append_once(psprintf("%s/postgresql.conf", half),
+						psprintf("max_wal_size = %dMB", largest_wal(half))) &&
+		ctl_accept_copy(directory, consensus_directory) &&
+		chmod(directory, PG_DIR_MODE_OWNER) == 0;
+}
+
+static bool
+run_initdb(const CtlOptions *options, char *directory)
+{
+	char	   *argv[16];
+	char	   *password = psprintf("%s.password", options->data_directory);
+	const char *text = options->password != NULL ? options->password : ctl_random_password();
+	int			n = 0;
+	bool		made;
+
+	argv[n++] = ctl_find_program("initdb");
+	argv[n++] = "-D";
+	argv[n++] = directory;
+	argv[n++] = "--auth-host=scram-sha-256";
+	argv[n++] = "--auth-local=peer";
+
+	/*
+	 * A promotion copies the last segment, and each standby receives it anew,
+	 * before the next commit can be acknowledged: with segments of 16 MB that
+	 * is the longest part of a failover.
+	 */
+	argv[n++] = "--wal-segsize=4";
+	argv[n++] = psprintf("--username=%s", administrator(options));
+	argv[n++] = psprintf("--pwfile=%s", password);
+	argv[n] = NULL;
+	made = ctl_write_file(password, text, 0600) && ctl_run_quietly(argv) == 0;
+	if (unlink(password) != 0 && errno != ENOENT)
+	{
+		pg_log_error("could not remove file \"%s\": %m", password);
+		return false;
+	}
+	return made && ctl_write_file(administrator_passfile(options),
+								  ctl_passfile_line(administrator(options), text), 0600);
+}
+
+/*
+ * Joining members' commands log in as the superuser, from machines beside this one.  On
+ * this one the user who runs the server is the superuser, whatever that role is called.
+ */
+static bool
+admit_administrator(const CtlOptions *options, const char *directory)
+{
+	char	   *hba = psprintf("%s/pg_hba.conf", directory);
+	char	   *role = administrator(options);
+	char	   *error = NULL;
+	const char *user = get_user_name(&error);
+	char	   *others;
+
+	if (user == NULL)
+		pg_fatal("%s", error);
+	if (strcmp(user, role) != 0 &&
+		(!ctl_append_once(psprintf("%s/pg_ident.conf", directory),
+						  psprintf("pgraft %s %s", ctl_quote_name(user), ctl_quote_name(role))) ||
+		 !ctl_read_file(hba, &others) ||
+		 !ctl_write_file(hba, psprintf("local all %s peer map=pgraft\n%s", ctl_quote_name(role), others), 0600)))
+		return false;
+	if (options->certificates != NULL && !ctl_require_tls(hba))
+		return false;
+	return ctl_append_once(hba, psprintf("%s postgres %s samenet scram-sha-256",
+										 ctl_host_type(options), ctl_quote_name(role))) &&
+		ctl_admit_networks(options, hba);
+}
+
+/*
+ * In MB: PostgreSQL's default where an eighth of the disk is as much.  So much WAL is
+ * there between two checkpoints, whatever slots hold.
+ */
+static int
+largest_wal(const char *data_directory)
+{
+	struct statvfs disk;
+
+	if (statvfs(data_directory, &disk) != 0)
+		return DEFAULT_WAL_MB;
+	return (int) Min(Max((uint64) disk.f_bavail * disk.f_frsize / (8 * 1024 * 1024), LEAST_WAL_MB),
+					 DEFAULT_WAL_MB);
+}
+
+/* The superuser that init makes. */
+static char *
+administrator(const CtlOptions *options)
+{
+	char	   *error = NULL;
+	const char *user;
+
+	if (options->user != NULL)
+		return pg_strdup(options->user);
+	user = get_user_name(&error);
+	if (user == NULL)
+		pg_fatal("%s", error);
+	return pg_strdup(user);
+}
+
+static char *
+administrator_passfile(const CtlOptions *options)
+{
+	return pgraft_own_path(options->data_directory, "superuser.pgpass");
+}
+
+/* A part of a connection string.  Of an existing database nobody told us the password. */
+static char *
+administrator_login(const CtlOptions *options)
+{
+	PQExpBuffer login = createPQExpBuffer();
+
+	ctl_append_option(login, "user", administrator(options));
+	if (!ctl_has_data(options->data_directory) || access(administrator_passfile(options), F_OK) == 0)
+		ctl_append_option(login, "passfile", administrator_passfile(options));
+	return login->data;
+}
+
+/*
+ * A server in HA mode is read-only until its cluster has made it the primary,
+ * so the extension is created before it takes part in one.
+ */
+static bool
+prepare_database(const CtlOptions *options, const char *name, const CtlPast *past)
+{
+	static const char *const apart[] = {
+		"pgraft.node_id=0", "pgraft.mode=consensus", "listen_addresses=", NULL
+	};
+	PGconn	   *connection;
+	bool		good;
+
+	/* each start in HA mode leaves that file, and comes after this */
+	if (past->node_id != 0 ||
+		access(psprintf("%s/standby.signal", options->data_directory), F_OK) == 0)
+		return true;
+	if (ctl_start_server(options->data_directory, apart, options->timeout_seconds) != CTL_OK)
+		return false;
+	connection = wait_for_server(options, ctl_local_conninfo(options));
+	good = connection != NULL &&
+		ctl_make_objects(connection, ctl_local_conninfo(options), options->data_directory, name);
+	if (connection != NULL)
+		PQfinish(connection);
+	return ctl_stop_server(options->data_directory) == CTL_OK && good;
+}
+
+bool
+ctl_make_role(PGconn *connection, const char *data_directory, const char *name)
+{
+	char	   *role = psprintf("pgraft_%s", name);
+	char	   *password = ctl_random_password();
+	char	   *identifier = PQescapeIdentifier(connection, role, strlen(role));
+	char	   *encrypted = PQencryptPasswordConn(connection, password, role, "scram-sha-256");
+	char	   *literal;
+	int			code;
+
+	if (identifier == NULL || encrypted == NULL)
+	{
+		pg_log_error("%s", PQerrorMessage(connection));
+		return false;
+	}
+
+	/* the standbys that a commit would wait for may lack their roles */
+	PQclear(ctl_query(connection, "SET synchronous_commit = local", 0, NULL, &code));
+
+	/* the server, and so its log, sees only what it stores */
+	literal = PQescapeLiteral(connection, identifier, strlen(identifier));
+	PQclear(ctl_query(connection,
+					  psprintf("DO $do$ BEGIN IF to_regrole(%s) IS NULL THEN"
+							   " CREATE ROLE %s LOGIN REPLICATION IN ROLE pgraft_replication; END IF; END $do$",
+							   literal, identifier), 0, NULL, &code));
+	PQfreemem(literal);
+	literal = PQescapeLiteral(connection, encrypted, strlen(encrypted));
+
+	/* the server lets nobody else change it (member_roles.c) */
+	if (code == CTL_OK)
+		PQclear(ctl_query(connection, "SET application_name = 'pgraftctl'", 0, NULL, &code));
+	if (code == CTL_OK)
+		PQclear(ctl_query(connection, psprintf("ALTER ROLE %s PASSWORD %s", identifier, literal),
+						  0, NULL, &code));
+	PQfreemem(identifier);
+	PQfreemem(encrypted);
+	PQfreemem(literal);
+	return code == CTL_OK && ctl_write_passfile(data_directory, role, password);
+}
+
+/* Through the socket, as the user who runs us. */
+char *
+ctl_local_conninfo(const CtlOptions *options)
+{
+	PQExpBuffer text = createPQExpBuffer();
+
+	appendPQExpBufferStr(text, ctl_local_place(options));
+	ctl_append_option(text, "dbname", "postgres");
+	if (options->user != NULL)
+		ctl_append_option(text, "user", options->user);
+	return text->data;
+}
+
+char *
+ctl_local_place(const CtlOptions *options)
+{
+	char	   *directories = ctl_read_setting(options->data_directory, "unix_socket_directories");
+	PQExpBuffer text = createPQExpBuffer();
+
+	if (directories == NULL || directories[0] == '\0')
+		directories = pg_strdup("localhost");
+	directories[strcspn(directories, ",")] = '\0';
+	ctl_append_option(text, "host", directories);
+	ctl_append_option(text, "port", psprintf("%d", options->postgres_port));
+	return text->data;
+}
+
+static PGconn *
+wait_for_server(const CtlOptions *options, const char *conninfo)
+{
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+
+	while (PQping(conninfo) != PQPING_OK)
+	{
+		if (ctl_now_ms() >= end)
+		{
+			pg_log_error("the server in \"%s\" does not accept connections",
+						 options->data_directory);
+			pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
+			return NULL;
+		}
+		pg_usleep(50000);
+	}
+	return ctl_connect_string(conninfo);
+}

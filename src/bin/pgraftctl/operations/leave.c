@@ -1,0 +1,357 @@
+/*-------------------------------------------------------------------------
+ *
+ * leave.c
+ *	  pgraftctl leave: a member becomes an ordinary PostgreSQL server again.
+ *
+ *		the last member		goes on as the primary that it is, after one restart
+ *		a standby			leaves the cluster, is promoted apart from all clients, and stays
+ *							stopped: clients that look for a primary among all servers would
+ *							find two
+ *		another primary		is refused; after a switchover it is a standby
+ *
+ * The promotion gives the copy a timeline of its own, so that its WAL is never taken for that
+ * of the cluster.
+ *
+ * The file DIR.leave is there from when the cluster does not count the server any more until
+ * all is done.  A call that finds it goes on.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/leave.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "cli/options.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "cluster/objects.h"
+#include "cluster/primary.h"
+#include "commands/admin.h"
+#include "commands/commands.h"
+#include "datadir/adopt_record.h"
+#include "datadir/identity.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "operations/adopt.h"
+#include "operations/init.h"
+#include "operations/plain_server.h"
+#include "operations/repair.h"
+#include "server/locate.h"
+#include "server/service.h"
+#include "server/start.h"
+#include "util/spawn.h"
+
+#define LOOK_AGAIN_MS 50
+#define ANSWER_SECONDS 30
+#define FOLLOWS "standby\n"
+#define IS_PRIMARY "primary\n"
+
+static bool can_change_files(const char *data_directory);
+static bool leave_cluster(const CtlOptions *options, const CtlPast *past, const char *note);
+static bool leave_as_last(const CtlOptions *options, const char *members);
+static bool leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
+							 PGconn *connection);
+static bool keep_supervisor_away(const char *data_directory);
+static PGconn *connect_to_primary(const CtlOptions *options);
+static int	go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows);
+static bool promote_apart(const CtlOptions *options);
+static bool detach_subscriptions(PGconn *connection, const char *place);
+static bool wait_until_ready(const CtlOptions *options);
+static void report(const CtlOptions *options, const char *start, bool follows);
+
+int
+cmd_leave(int argc, char **argv)
+{
+	CtlOptions	options;
+	CtlRecord	record;
+	CtlPast		past;
+	char	   *note;
+	char	   *text;
+	int			code;
+
+	if (!ctl_parse_for_server(argc, argv, "fUtyE", &options) ||
+		!ctl_check_member(&options, "leave"))
+		return CTL_USAGE;
+	note = psprintf("%s.leave", options.data_directory);
+	if (!ctl_read_record(options.data_directory, &record) ||
+		!ctl_read_past(options.data_directory, &past))
+		return CTL_FAILED;
+
+	/*
+	 * also if "adopt" was killed right before it could say so: its keys are
+	 * kept
+	 */
+	record.finished = true;
+	if (access(note, F_OK) != 0)
+	{
+		if (past.node_id == 0)
+		{
+			printf("The server in \"%s\" is no member of a cluster.\n", options.data_directory);
+			return CTL_OK;
+		}
+		if (!can_change_files(options.data_directory) || !leave_cluster(&options, &past, note))
+			return CTL_FAILED;
+	}
+	if (!ctl_read_file(note, &text) ||
+		(strcmp(text, FOLLOWS) == 0 && !keep_supervisor_away(options.data_directory)))
+		return CTL_FAILED;
+	code = go_on_alone(&options, &record, strcmp(text, FOLLOWS) == 0);
+	if (code == CTL_OK && unlink(note) != 0)
+		pg_log_warning("could not remove file \"%s\": %m", note);
+	return code;
+}
+
+/*
+ * Files are replaced by a rename, so their directories decide.  Debian's start.conf lies beside
+ * the main file, and the note beside the data directory.  False after a message.
+ */
+static bool
+can_change_files(const char *data_directory)
+{
+	char	   *paths[] = {ctl_main_file(data_directory), pg_strdup(data_directory)};
+	size_t		i;
+
+	for (i = 0; i < lengthof(paths); i++)
+	{
+		get_parent_directory(paths[i]);
+		if (access(paths[i], W_OK | X_OK) == 0)
+			continue;
+		pg_log_error("cannot write to directory \"%s\": %m", paths[i]);
+		pg_log_error_detail("Nothing has changed.");
+		pg_log_error_hint("Let the owner of the server write to that directory, and repeat the command.");
+		return false;
+	}
+	return true;
+}
+
+/* Changes nothing on this server but the note. */
+static bool
+leave_cluster(const CtlOptions *options, const CtlPast *past, const char *note)
+{
+	const char *directory = options->data_directory;
+	PGconn	   *connection;
+	CtlOwn		own;
+	char	   *members;
+	bool		left;
+	int			code;
+
+	ctl_look_at_own(directory, &own);
+	if (own.role == NULL)
+	{
+		pg_log_error("the server in \"%s\" does not say what it is: %s", directory,
+					 own.reason != NULL ? own.reason : "it does not run");
+		pg_log_error_hint("Start the server, and repeat the command.");
+		return false;
+	}
+	connection = ctl_connect_string(ctl_running_place(options));
+	if (connection == NULL)
+		return false;
+	members = ctl_query_text(connection, "SELECT pg_catalog.string_agg(node_id::text, ', ') FROM pgraft_get_nodes()"
+							 " WHERE node_id <> pg_catalog.current_setting('pgraft.node_id')::int", 0, NULL, &code);
+	left = code == CTL_OK &&
+		(own.is_primary ? leave_as_last(options, members) :
+		 leave_as_standby(options, past, &own, connection));
+	PQfinish(connection);
+	return left && ctl_write_file(note, own.is_primary ? IS_PRIMARY : FOLLOWS, 0600);
+}
+
+/* members: the others; NULL = none */
+static bool
+leave_as_last(const CtlOptions *options, const char *members)
+{
+	if (members == NULL)
+		return ctl_confirm(options, "Restart this server as an ordinary PostgreSQL, without a cluster?");
+	pg_log_error("the server in \"%s\" is the primary of a cluster that has other members: %s",
+				 options->data_directory, members);
+	pg_log_error_hint("Make another server the primary with \"%s\", and repeat the command.  To end the cluster, let the other members leave first.",
+					  ctl_own_command(options->data_directory, "switchover"));
+	return false;
+}
+
+static bool
+leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
+				 PGconn *connection)
+{
+	char	   *id = psprintf("%d", past->node_id);
+	PGconn	   *primary;
+	int			code;
+
+	if (!keep_supervisor_away(options->data_directory) ||
+		!ctl_confirm(options, psprintf("Remove member %s from the cluster, and stop its server?", id)))
+		return false;
+	if (own->removed)
+		return true;
+	primary = connect_to_primary(options);
+	code = ctl_remove_member(primary != NULL ? primary : connection, id,
+							 psprintf("Member %s has left the cluster.", id));
+	PQfinish(primary);
+	return code == CTL_OK;
+}
+
+/* A supervisor would start the promoted server, and clients would find two primaries. */
+static bool
+keep_supervisor_away(const char *data_directory)
+{
+	static bool locked = false;
+
+	locked = locked || ctl_try_lock_supervisor(data_directory);
+	if (locked)
+		return true;
+	pg_log_error("\"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\", and would start the server again",
+				 data_directory);
+	pg_log_error_hint("Stop and disable that service, and repeat the command.  A server that is still a member must run for that: start it with \"%s\".",
+					  ctl_manager_command(data_directory, "", "start"));
+	return false;
+}
+
+/*
+ * Only there can the member's login role be dropped.  NULL when it does not let us in.  --from
+ * can say how to log in.
+ */
+static PGconn *
+connect_to_primary(const CtlOptions *options)
+{
+	CtlSource	source;
+	PQExpBuffer text = createPQExpBuffer();
+	PGconn	   *connection;
+
+	if (!ctl_find_source(options, options->timeout_seconds, false, &source))
+		return NULL;
+	appendPQExpBuffer(text, "%s %s dbname=postgres", options->from != NULL ? source.login : "", source.address);
+	if (options->user != NULL)
+		ctl_append_option(text, "user", options->user);
+	ctl_forget_source(&source);
+	connection = ctl_try_connect(text->data);
+	if (PQstatus(connection) == CONNECTION_OK)
+		return connection;
+	PQfinish(connection);
+	return NULL;
+}
+
+/* Each step can be repeated.  Exit code. */
+static int
+go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows)
+{
+	const char *directory = options->data_directory;
+	char	   *unit = record->exists && record->unit[0] != '\0' ? record->unit : ctl_find_unit(directory);
+	PGconn	   *connection;
+	bool		detached;
+
+	if (follows && !ctl_keep_stopped(directory))
+		return CTL_FAILED;
+	if ((ctl_was_member(directory) && ctl_server_is_running(directory) &&
+		 ctl_stop_server(directory) != CTL_OK) ||
+		!ctl_make_plain(directory, record, follows))
+		return CTL_FAILED;
+	if (follows ? !promote_apart(options) :
+		!ctl_server_is_running(directory) &&
+		!ctl_restart_managed(directory, unit, options->timeout_seconds))
+		return CTL_FAILED;
+	connection = ctl_connect_string(ctl_running_place(options));
+	if (connection == NULL)
+		return CTL_FAILED;
+	detached = !follows || detach_subscriptions(connection, ctl_running_place(options));
+	ctl_drop_objects(connection, ctl_running_place(options), options->drop_extension);
+	PQfinish(connection);
+	if ((follows && ctl_stop_server(directory) != CTL_OK) || !detached || !ctl_remove_record(record))
+		return CTL_FAILED;
+	report(options, ctl_manager_command(directory, unit, "start"), follows);
+	return CTL_OK;
+}
+
+/* Reachable through its socket only, and without an effect on the cluster's archive and subscriptions. */
+static bool
+promote_apart(const CtlOptions *options)
+{
+	static const char *const apart[] = {
+		"listen_addresses=", "hot_standby=off", "archive_mode=off", "primary_conninfo=",
+		"restore_command=", "synchronous_standby_names=", "max_logical_replication_workers=0", NULL
+	};
+	char	   *directory = unconstify(char *, options->data_directory);
+	char	   *argv[] = {
+		ctl_find_program("pg_ctl"), "promote", "-s", "-w", "-t", psprintf("%d", options->timeout_seconds),
+		"-D", directory, NULL
+	};
+	bool		follows = access(psprintf("%s/standby.signal", directory), F_OK) == 0;
+
+	if (!ctl_server_is_running(directory) &&
+		ctl_start_server(directory, apart, options->timeout_seconds) != CTL_OK)
+		return false;
+	return (!follows || ctl_run_quietly(argv) == 0) && wait_until_ready(options);
+}
+
+/*
+ * The slots at the publishers belong to the cluster.  The copy would take changes from them that
+ * the cluster then never gets, and its DROP SUBSCRIPTION would drop them.  False after a message.
+ */
+static bool
+detach_subscriptions(PGconn *connection, const char *place)
+{
+	int			code;
+	PGresult   *rows = ctl_query(connection, "SELECT d.datname, pg_catalog.quote_ident(s.subname)"
+								 " FROM pg_catalog.pg_subscription s JOIN pg_catalog.pg_database d ON d.oid = s.subdbid"
+								 " WHERE s.subslotname IS NOT NULL", 0, NULL, &code);
+	int			i;
+
+	for (i = 0; i < PQntuples(rows) && code == CTL_OK; i++)
+	{
+		const char *name = PQgetvalue(rows, i, 1);
+		PQExpBuffer text = createPQExpBuffer();
+		PGconn	   *database;
+		PGresult   *result;
+
+		ctl_append_option(text, "dbname", PQgetvalue(rows, i, 0));
+		database = ctl_connect_within(psprintf("%s %s", place, text->data), ANSWER_SECONDS);
+		result = PQstatus(database) != CONNECTION_OK ? NULL :
+			PQexec(database, psprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %s SET (slot_name = NONE)", name, name));
+		code = PQresultStatus(result) == PGRES_COMMAND_OK ? CTL_OK : CTL_FAILED;
+		if (code == CTL_OK)
+			printf("Subscription %s is disabled in this copy, because its slot belongs to the cluster.\n", name);
+		else
+			pg_log_error("could not disable subscription %s: %s", name, ctl_reason(database));
+		PQclear(result);
+		PQfinish(database);
+		destroyPQExpBuffer(text);
+	}
+	PQclear(rows);
+	return code == CTL_OK;
+}
+
+/* pg_ctl looks at the control file, which is a moment ahead. */
+static bool
+wait_until_ready(const CtlOptions *options)
+{
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+
+	while (!ctl_is_ready(options->data_directory))
+	{
+		if (ctl_now_ms() >= end || ctl_end_requested)
+		{
+			pg_log_error("the server in \"%s\" does not accept connections", options->data_directory);
+			pg_log_error_hint("See the server log \"%s\", and repeat the command.", ctl_server_log(options->data_directory));
+			return false;
+		}
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	return true;
+}
+
+static void
+report(const CtlOptions *options, const char *start, bool follows)
+{
+	if (!follows)
+	{
+		printf("The server in \"%s\" is an ordinary PostgreSQL now.\n", options->data_directory);
+		return;
+	}
+	printf("The data in \"%s\" belongs to an ordinary PostgreSQL now, which accepts writes.  It is stopped.\n"
+		   "Before you start it, remove it from the connection strings of the cluster's clients, and let it\n"
+		   "archive its WAL to another place than the cluster's.  To start it, run:\n  %s\n",
+		   options->data_directory, start);
+}

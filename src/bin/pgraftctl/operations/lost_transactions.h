@@ -1,0 +1,21 @@
+/*-------------------------------------------------------------------------
+ *
+ * lost_transactions.h
+ *	  The interface of lost_transactions.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_OPERATIONS_LOST_TRANSACTIONS_H
+#define PGRAFTCTL_OPERATIONS_LOST_TRANSACTIONS_H
+
+#include "cli/options.h"
+
+extern bool ctl_will_keep_given_up(const CtlOptions *options);
+
+/* True also if there is nothing to keep, false after a message.  Keeping needs a stopped server. */
+extern bool ctl_can_keep_given_up(const CtlOptions *options);
+extern bool ctl_keep_given_up(const CtlOptions *options);
+
+#endif							/* PGRAFTCTL_OPERATIONS_LOST_TRANSACTIONS_H */

@@ -1,0 +1,124 @@
+/*-------------------------------------------------------------------------
+ *
+ * other_managers.c
+ *	  Deals with another tool for high availability that has managed a server so far.
+ *
+ * Such a tool changes settings back and promotes servers.  So a server cannot become a
+ * member while its tool runs.
+ *
+ * Patroni writes some settings to "postgresql.conf" and also passes them as options.  Each
+ * restart would repeat the options, and no later change of these settings would count.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/other_managers.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "cluster/connection.h"
+#include "datadir/member_settings.h"
+#include "operations/other_managers.h"
+#include "util/spawn.h"
+
+#define LONG_OPTION " \"--"
+
+static bool is_child_of(pid_t pid, const char *program);
+static char *read_or_empty(const char *path);
+static char *options_file(const char *data_directory);
+
+/*
+ * Patroni and repmgrd keep a session open, also during a pause.  pg_autoctl is the parent of
+ * the postmaster.  Without a connection only that one is found.
+ */
+bool
+ctl_check_no_manager(const char *data_directory, PGconn *connection)
+{
+	const char *manager = NULL;
+	int			code = CTL_OK;
+
+	if (is_child_of(ctl_server_pid(data_directory), "pg_autoctl"))
+		manager = "pg_autoctl";
+	else if (connection != NULL)
+		manager = ctl_query_text(connection, "SELECT CASE WHEN application_name ~ '^Patroni' THEN 'Patroni' ELSE 'repmgrd' END"
+								 " FROM pg_catalog.pg_stat_activity WHERE datname IS NOT NULL"
+								 " AND application_name ~ '^(Patroni( heartbeat| restapi)?|repmgrd?)$' LIMIT 1", 0, NULL, &code);
+	if (manager == NULL)
+		return code == CTL_OK;
+	fflush(stdout);
+	pg_log_error("%s still manages the server in \"%s\"", manager, data_directory);
+	pg_log_error_hint("Stop it on all machines as the manual says in \"Move from another tool\".  Other ways can cause a failover.");
+	return false;
+}
+
+static bool
+is_child_of(pid_t pid, const char *program)
+{
+	const char *line = strstr(read_or_empty(psprintf("/proc/%d/status", (int) pid)), "\nPPid:");
+	long		parent = line != NULL ? strtol(line + strlen("\nPPid:"), NULL, 10) : 0;
+
+	return ctl_has_line(read_or_empty(psprintf("/proc/%ld/comm", parent)), program);
+}
+
+static char *
+read_or_empty(const char *path)
+{
+	char	   *text;
+
+	return access(path, R_OK) == 0 && ctl_read_file(path, &text) ? text : pg_strdup("");
+}
+
+/* "pg_ctl restart" takes the options from there.  Each stands in quotes. */
+static char *
+options_file(const char *data_directory)
+{
+	return psprintf("%s/postmaster.opts", data_directory);
+}
+
+/* The options that say where the files are stay. */
+char *
+ctl_redundant_options(const char *data_directory)
+{
+	const char *option = read_or_empty(options_file(data_directory));
+	PQExpBuffer found = createPQExpBuffer();
+
+	while ((option = strstr(option, LONG_OPTION)) != NULL)
+	{
+		char	   *name;
+		char	   *value;
+
+		option += strlen(LONG_OPTION);
+		name = pnstrdup(option, strspn(option, "abcdefghijklmnopqrstuvwxyz_"));
+		if (option[strlen(name)] != '=' || strcmp(name, "config_file") == 0 || strcmp(name, "data_directory") == 0)
+			continue;
+		value = ctl_read_setting(data_directory, name);
+		if (value != NULL && strstr(option, psprintf("%s=%s\"", name, value)) == option)
+			appendPQExpBuffer(found, "%s=%s\n", name, value);
+	}
+	return found->data;
+}
+
+/* This needs no way back, because the server gets the same values without them. */
+bool
+ctl_forget_options(const char *data_directory, const char *redundant)
+{
+	char	   *text;
+
+	if (*redundant == '\0')
+		return true;
+	if (!ctl_read_file(options_file(data_directory), &text))
+		return false;
+	for (; *redundant != '\0'; redundant += strcspn(redundant, "\n") + 1)
+	{
+		char	   *option = psprintf(LONG_OPTION "%.*s\"", (int) strcspn(redundant, "\n"), redundant);
+		const char *found = strstr(text, option);
+
+		if (found != NULL)
+			text = psprintf("%.*s%s", (int) (found - text), text, found + strlen(option));
+	}
+	return ctl_replace_file(options_file(data_directory), text);
+}

@@ -1,0 +1,205 @@
+/*-------------------------------------------------------------------------
+ *
+ * pitr.c
+ *	  Finds out whether an administrator restored a server to a point in time, and whether
+ *	  the cluster is to continue with that data.
+ *
+ * PostgreSQL ends such a recovery with a new timeline, and writes into the timeline's
+ * history why it ended there.  No promotion by pgraft has a recovery target.  So the
+ * history tells a deliberate restore from an old copy, whoever started the server.
+ *
+ * Somebody who stops the whole cluster, restores one member as PostgreSQL's manual says, and
+ * starts it first, wants the others to follow it.  So "pgraftctl run" sees to that, but only
+ * if each member's address refuses a connection: then nobody works with newer data.  An
+ * address that does not answer proves nothing, since the network may be down.  In all other
+ * cases an operator decides, by "pgraftctl restore".
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/pitr.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "pgraft/copy.h"
+#include "pgraft/net.h"
+#include "pgraft/restored.h"
+
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "datadir/member_settings.h"
+#include "operations/clone.h"
+#include "operations/init.h"
+#include "operations/join_checks.h"
+#include "operations/pitr.h"
+#include "util/spawn.h"
+
+#define NO_TARGET "no recovery target specified"
+#define ANSWER_MS 2000
+
+static const char *last_reason(char *history);
+static bool ends_at_target(const char *data_directory);
+static bool all_are_down(const char *consensus_directory);
+
+bool
+ctl_was_restored(const char *data_directory, uint32 timeline)
+{
+	char	   *path = psprintf("%s/pg_wal/%08X.history", data_directory, timeline);
+	char	   *history = NULL;
+	const char *reason;
+	bool		restored;
+
+	if (access(path, F_OK) != 0 || !ctl_read_file(path, &history))
+		return false;
+	reason = last_reason(history);
+	restored = reason != NULL && strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
+	pg_free(history);
+	pg_free(path);
+	return restored;
+}
+
+/* A line for each older timeline: its number, where it ended, and why.  NULL = there is none. */
+static const char *
+last_reason(char *history)
+{
+	const char *reason = NULL;
+	char	   *rest = NULL;
+	char	   *line;
+
+	for (line = strtok_r(history, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
+	{
+		char	   *end = strchr(line, '\t');
+		char	   *why = end != NULL ? strchr(end + 1, '\t') : NULL;
+
+		if (why != NULL)
+			reason = why + 1;
+	}
+	return reason;
+}
+
+void
+ctl_report_restored(const char *data_directory)
+{
+	pg_log_warning("the server in \"%s\" was restored to a point in time, but the cluster continues with other data",
+				   data_directory);
+	pg_log_warning_detail("The restored data can be read.  It is not replaced automatically.");
+	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D '%s'\".  To give the restored data up, stop this supervisor and run \"%s rejoin -D '%s'\".",
+						ctl_program(), data_directory, ctl_program(), data_directory);
+}
+
+/*
+ * For src/ha/restored.c.  always: whatever the other members do.  timeline: on which the data
+ * was restored, 0 = recovery is still to come.  False after a message.
+ */
+bool
+ctl_wish_restored(const char *data_directory, bool always, uint32 timeline)
+{
+	return ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(data_directory)),
+						  psprintf(PGRAFT_RESTORED_LINE,
+								   always ? PGRAFT_RESTORED_ALWAYS : PGRAFT_RESTORED_ALONE, timeline),
+						  0600);
+}
+
+/*
+ * This member may have joined after the recovery target.  It would miss its role only after the
+ * next failover.
+ */
+void
+ctl_renew_login(const char *data_directory)
+{
+	char	   *name = ctl_read_setting(data_directory, "pgraft.name");
+	char	   *host = ctl_read_setting(data_directory, "pgraft.postgres_address");
+	PGconn	   *own = ctl_connect_to_own(data_directory);
+
+	if (PQstatus(own) == CONNECTION_OK && name != NULL && host != NULL && ctl_has_role(data_directory, name))
+	{
+		PGconn	   *member = ctl_connect_within(psprintf("%s host='%s' port=%s replication=true",
+														 ctl_read_login(data_directory), host, PQport(own)),
+												ANSWER_MS / 1000);
+
+		if (PQstatus(member) != CONNECTION_OK && !ctl_make_role(own, data_directory, name))
+			pg_log_warning("this member may be unable to log in when it is a standby");
+		PQfinish(member);
+	}
+	PQfinish(own);
+}
+
+/* Before "pgraftctl run" starts a server. */
+void
+ctl_look_for_restore(const char *data_directory)
+{
+	char	   *directory;
+	char	   *wish;
+	char	   *text;
+
+	if (access(psprintf("%s/recovery.signal", data_directory), F_OK) != 0 || !ends_at_target(data_directory))
+		return;
+	directory = ctl_consensus_directory(data_directory);
+	wish = psprintf("%s/" PGRAFT_RESTORED, directory);
+	if (access(psprintf("%s/" PGRAFT_PLACES, directory), F_OK) != 0)
+		return;
+
+	/* one with a timeline is about data that was restored before */
+	if (access(wish, F_OK) == 0 && (!ctl_read_file(wish, &text) || strstr(text, " timeline 0\n") != NULL))
+		return;
+	if (all_are_down(directory))
+	{
+		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member runs: the cluster will continue with this data",
+					data_directory);
+		(void) ctl_wish_restored(data_directory, false, 0);
+		return;
+	}
+	pg_log_warning("the data in \"%s\" is restored to a point in time, but other members may be running with newer data",
+				   data_directory);
+	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D '%s'\".",
+						ctl_program(), data_directory);
+}
+
+static bool
+ends_at_target(const char *data_directory)
+{
+	static const char *const names[] = {
+		"recovery_target", "recovery_target_name", "recovery_target_time", "recovery_target_xid",
+		"recovery_target_lsn"
+	};
+	bool		set = false;
+	size_t		i;
+
+	for (i = 0; i < lengthof(names) && !set; i++)
+	{
+		char	   *value = ctl_read_setting(data_directory, names[i]);
+
+		set = value != NULL && value[0] != '\0';
+	}
+	return set;
+}
+
+/* This server, which does not run yet, is one of them. */
+static bool
+all_are_down(const char *consensus_directory)
+{
+	char	   *text;
+	char	   *rest = NULL;
+	char	   *line;
+	bool		down;
+
+	if (!ctl_read_file(psprintf("%s/" PGRAFT_PLACES, consensus_directory), &text))
+		return false;
+	line = strtok_r(text, "\n", &rest);
+	down = line != NULL && strncmp(line, PGRAFT_PLACES_BEGIN, strlen(line)) == 0;
+	while (down && (line = strtok_r(NULL, "\n", &rest)) != NULL)
+	{
+		unsigned int port;
+		int			at = 0;
+
+		down = sscanf(line, "%*u %u %n", &port, &at) == 1 && at > 0 &&
+			pgraft_probe_postgres(line + at, port, ANSWER_MS) == PGRAFT_PROBE_REFUSES;
+	}
+	pg_free(text);
+	return down;
+}

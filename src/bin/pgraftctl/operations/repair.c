@@ -1,0 +1,644 @@
+/*-------------------------------------------------------------------------
+ *
+ * repair.c
+ *	  pgraftctl rejoin: repairs a server that cannot follow the primary.  "pgraftctl run"
+ *	  (operations/supervisor.c) uses some of these functions.
+ *
+ * A rewind can be interrupted at any point, and leaves data that cannot be used.  So the
+ * file "rejoin" in the consensus directory contains "begun" during a rewind.  After an
+ * interruption the next call clones.
+ *
+ * If two different timelines have the same number, pg_rewind takes them for one
+ * timeline, does nothing and reports success.  The server records whether a rewind is
+ * possible, for the epoch that it knows (local_state.c).  This file compares the
+ * timeline numbers as well.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/repair.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "catalog/pg_control.h"
+#include "common/controldata_utils.h"
+
+#include "cli/options.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "cluster/member_state.h"
+#include "cluster/primary.h"
+#include "commands/commands.h"
+#include "datadir/copy.h"
+#include "datadir/identity.h"
+#include "datadir/member_note.h"
+#include "datadir/member_settings.h"
+#include "operations/clone.h"
+#include "operations/copy_plan.h"
+#include "operations/ended_membership.h"
+#include "operations/lost_transactions.h"
+#include "operations/repair.h"
+#include "operations/witness.h"
+#include "server/locate.h"
+#include "server/start.h"
+#include "util/spawn.h"
+
+#define BEGUN "begun\n"
+#define ANSWER_SECONDS 5
+#define LOOK_AGAIN_MS 200
+#define RIVAL_MS 5000			/* in which a cluster with a majority has a
+								 * primary */
+
+static int	rejoin_witness(const CtlOptions *options, bool running);
+static bool may_follow(const CtlOptions *options);
+static bool try_to_start(const CtlOptions *options);
+static int	start(const CtlOptions *options);
+static bool decide_to_copy(const CtlOptions *options, int *code);
+static bool wait_until_settled(const CtlOptions *options, CtlOwn *own);
+static bool examine_follower(const CtlOptions *options, CtlOwn *own, int *code);
+static bool look_for_rival(const CtlOptions *options);
+static bool is_settled(const CtlOwn *own);
+static bool refuse_itself(const CtlOptions *options, const CtlSource *source);
+static void refuse_primary(const CtlOptions *options);
+static bool may_rewind(const char *data_directory, const CtlSource *source);
+static bool rewinding_will_do(const char *data_directory, const char *verdict,
+							  const CtlSource *source);
+static bool find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
+static bool wait_for_checkpoint(CtlSource *source, int seconds);
+static char *rejoin_file(const char *data_directory);
+
+static int	supervisor_lock = -1;
+
+int
+cmd_rejoin(int argc, char **argv)
+{
+	CtlOptions	options;
+	bool		running;
+	bool		started;
+	bool		completed;
+	int			code;
+
+	if (!ctl_parse_for_server(argc, argv, "ftSyF", &options))
+		return CTL_USAGE;
+	if (options.data_directory == NULL)
+	{
+		pg_log_error("no data directory given");
+		ctl_try_help("rejoin");
+		return CTL_USAGE;
+	}
+	if (!ctl_has_data(options.data_directory))
+	{
+		ctl_report_no_data(options.data_directory);
+		return CTL_FAILED;
+	}
+	if (!ctl_lock_supervisor(options.data_directory))
+	{
+		pg_log_error_hint("That command repairs the server.");
+		return CTL_FAILED;
+	}
+	running = ctl_server_is_running(options.data_directory);
+	if (ctl_is_witness(options.data_directory))
+		return rejoin_witness(&options, running);
+	completed = !running && ctl_copy_is_complete(options.data_directory);
+	if (!running && !ctl_finish_copy(options.data_directory,
+									 ctl_consensus_directory(options.data_directory)))
+		return CTL_FAILED;
+	if (completed)
+		return start(&options);
+	started = !running && may_follow(&options) && try_to_start(&options);
+	code = ctl_rejoin(&options, running || started);
+
+	/* what this command began for nothing does not stay */
+	if (started && code != CTL_OK && ctl_server_is_running(options.data_directory))
+		(void) ctl_stop_server(options.data_directory);
+	return code;
+}
+
+int
+ctl_rejoin(const CtlOptions *options, bool running)
+{
+	CtlSource	source;
+	int			code;
+
+	if (running && !decide_to_copy(options, &code))
+		return code;
+	if (!ctl_confirm(options, ctl_will_keep_given_up(options) ?
+					 "This server will get the data of the primary, and keep a copy of its own.  Continue?" :
+					 "Data that only this server has will be lost.  Continue?"))
+		return CTL_FAILED;
+
+	/* a server that runs goes on until there is somebody to copy */
+	if (!ctl_find_source(options, options->timeout_seconds, !running, &source))
+	{
+		if (source.rival != NULL)
+			ctl_report_rival(options->data_directory, source.rival);
+		else if (!source.ended && !source.refuses_login)
+			pg_log_error_hint("Name the primary with --from, for example --from 'host=10.0.0.2 port=5432'.");
+		return CTL_FAILED;
+	}
+
+	if (source.rival != NULL)
+		ctl_report_rival(options->data_directory, source.rival);
+
+	/* there may have been no primary before, and this server be it now */
+	if (running && refuse_itself(options, &source))
+		return CTL_FAILED;
+	if (running && !decide_to_copy(options, &code))
+		return code;
+	if (running && (!ctl_can_mend(options, &source) ||
+					ctl_stop_server(options->data_directory) != CTL_OK))
+		return CTL_FAILED;
+	if (ctl_mend(options, &source) == CTL_OK)
+		return start(options);
+
+	/* with its old data it can still be read */
+	if (running && !options->no_start && !ctl_mending_was_interrupted(options->data_directory))
+		(void) ctl_start_server(options->data_directory, NULL, options->timeout_seconds);
+	return CTL_FAILED;
+}
+
+/* It only has to run. */
+static int
+rejoin_witness(const CtlOptions *options, bool running)
+{
+	CtlOwn		own;
+
+	if ((options->force || ctl_mending_was_interrupted(options->data_directory)) &&
+		ctl_refuse_witness(options->data_directory))
+		return CTL_FAILED;
+	if (!running)
+		return start(options);
+	ctl_look_at_own(options->data_directory, &own);
+	if (own.removed)
+	{
+		ctl_report_removed(options->data_directory);
+		return CTL_FAILED;
+	}
+	printf("Nothing to do: this server is a witness.\n");
+	return CTL_OK;
+}
+
+/*
+ * Nothing says that a stopped server cannot follow.  It says so itself once it runs; a copy
+ * for nothing takes hours.
+ */
+static bool
+may_follow(const CtlOptions *options)
+{
+	return !options->force && !options->no_start &&
+		access(rejoin_file(options->data_directory), F_OK) != 0 &&
+		!ctl_mending_was_interrupted(options->data_directory);
+}
+
+/* Whether it runs afterwards, also when it does not accept connections yet. */
+static bool
+try_to_start(const CtlOptions *options)
+{
+	printf("Starting the server in \"%s\", which says whether it can follow ...\n", options->data_directory);
+	fflush(stdout);
+	return ctl_start_server(options->data_directory, NULL, options->timeout_seconds) == CTL_OK ||
+		ctl_server_is_running(options->data_directory);
+}
+
+static int
+start(const CtlOptions *options)
+{
+	if (!options->no_start &&
+		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
+		return CTL_FAILED;
+	printf("Done.\n");
+	return CTL_OK;
+}
+
+/*
+ * Whether a server that runs is to be stopped and copied; if not, *code is for that.
+ * One that does not say so may only be starting, with data that is good.
+ */
+static bool
+decide_to_copy(const CtlOptions *options, int *code)
+{
+	CtlOwn		own;
+	bool		known = options->force || wait_until_settled(options, &own);
+
+	*code = CTL_FAILED;
+	if (options->force)
+		ctl_look_at_own(options->data_directory, &own);
+	if (own.is_primary)
+	{
+		refuse_primary(options);
+		if (own.rival)
+			(void) look_for_rival(options);
+	}
+	else if (own.removed)
+		ctl_report_removed(options->data_directory);
+	else if (options->force)
+		return true;
+	else if (own.follows)
+		return examine_follower(options, &own, code);
+	else if (known && own.role != NULL)
+		return true;
+	else if (!own.answers && own.reason == NULL &&
+			 access(rejoin_file(options->data_directory), F_OK) == 0)
+		return true;			/* it takes no connections, but has recorded
+								 * that it cannot follow */
+	else if (own.rival && look_for_rival(options))
+		pg_log_error("the cluster of the server in \"%s\" has no primary", options->data_directory);
+	else
+	{
+		pg_log_error("could not find out whether the server in \"%s\" needs a repair: %s",
+					 options->data_directory,
+					 own.role != NULL ? psprintf("its role is \"%s\"", own.role) :
+					 own.reason != NULL ? own.reason : "it does not accept connections");
+		pg_log_error_hint("Use --force to copy the primary anyway.");
+	}
+	return false;
+}
+
+static bool
+wait_until_settled(const CtlOptions *options, CtlOwn *own)
+{
+	int64		begin = ctl_now_ms();
+	CtlWait		wait;
+
+	memset(&wait, 0, sizeof(wait));
+	for (;;)
+	{
+		int64		waited = ctl_now_ms() - begin;
+
+		ctl_look_at_own(options->data_directory, own);
+
+		/*
+		 * what is left of a cluster that was given up has no majority, and
+		 * never will
+		 */
+		if (is_settled(own) || ctl_end_requested || (own->rival && waited >= RIVAL_MS) ||
+			waited >= (int64) options->timeout_seconds * 1000)
+			return is_settled(own);
+		ctl_say_waiting(&wait, "this server to report whether it follows the primary",
+						own->role != NULL ? psprintf("Its role is \"%s\".", own->role) : own->reason,
+						options->timeout_seconds);
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+}
+
+/*
+ * A server may receive WAL from a primary that does not count it, or that died just now.
+ * False with a code, or true: the next primary is one that it cannot follow.
+ */
+static bool
+examine_follower(const CtlOptions *options, CtlOwn *own, int *code)
+{
+	CtlSource	source;
+	bool		found = find_primary(options, options->timeout_seconds, false, &source);
+
+	if (!found && source.rival != NULL)
+		ctl_report_rival(options->data_directory, source.rival);
+	if (!found)
+		return false;
+	ctl_forget_source(&source);
+	ctl_look_at_own(options->data_directory, own);
+	if (own->role != NULL && !own->follows && !own->is_primary && is_settled(own))
+		return true;
+	printf("Nothing to do: this server follows the primary.\n");
+	fflush(stdout);
+	if (own->rival)
+		(void) look_for_rival(options);
+	*code = CTL_OK;
+	return false;
+}
+
+/* False when there is none that answers, else after a message. */
+static bool
+look_for_rival(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	char	   *hosts_file = psprintf("%s/hosts", ctl_consensus_directory(directory));
+	char	   *credentials = ctl_read_login(directory);
+	char	   *hosts;
+	char	   *place;
+	CtlPast		past;
+
+	if (access(hosts_file, F_OK) != 0 || !ctl_read_file(hosts_file, &hosts) ||
+		!ctl_read_past(directory, &past) || past.node_id == 0)
+		return false;
+	hosts[strcspn(hosts, "\n")] = '\0';
+	place = ctl_find_rival(hosts, credentials, past.cluster_uid);
+	if (place != NULL)
+		ctl_report_rival(directory, place);
+	return place != NULL;
+}
+
+/* Waiting would not change what it is. */
+static bool
+is_settled(const CtlOwn *own)
+{
+	return own->role == NULL ? own->answers :
+		own->is_primary || own->follows || strcmp(own->role, "rewind") == 0 ||
+		strcmp(own->role, "reclone") == 0 || strcmp(own->role, "failed") == 0 ||
+		strcmp(own->role, "witness") == 0;
+}
+
+/*
+ * True, after a message, when the source is this server itself: its address is in every
+ * list, and it need not have told us what it is.
+ */
+static bool
+refuse_itself(const CtlOptions *options, const CtlSource *source)
+{
+	char	   *own = ctl_read_setting(options->data_directory, "pgraft.node_id");
+
+	if (own == NULL || strcmp(own, source->node) != 0)
+		return false;
+	refuse_primary(options);
+	return true;
+}
+
+static void
+refuse_primary(const CtlOptions *options)
+{
+	pg_log_error("the server in \"%s\" is the primary", options->data_directory);
+	pg_log_error_hint("To make another server the primary, run \"%s\".",
+					  ctl_own_command(options->data_directory, "switchover"));
+}
+
+bool
+ctl_can_mend(const CtlOptions *options, const CtlSource *source)
+{
+	CtlPlan		plan;
+	bool		remove_old;
+
+	return ctl_check_major(options->data_directory, source) && ctl_can_keep_given_up(options) &&
+		((!options->force && may_rewind(options->data_directory, source)) ||
+		 ctl_plan_copy(options->data_directory, source->conninfo, &plan, &remove_old));
+}
+
+int
+ctl_mend(const CtlOptions *options, CtlSource *source)
+{
+	const char *directory = options->data_directory;
+	char	   *consensus_directory = ctl_consensus_directory(directory);
+	char	   *id = ctl_read_setting(directory, "pgraft.node_id");
+	bool		mended = false;
+	bool		again = true;
+
+	if (id == NULL)
+		pg_log_error("could not read the configuration in \"%s\"", directory);
+	if (id == NULL || !ctl_check_major(directory, source) || !ctl_keep_given_up(options))
+	{
+		ctl_forget_source(source);
+		return CTL_FAILED;
+	}
+	if (!options->force && may_rewind(directory, source))
+	{
+		printf("Rewinding \"%s\" ...\n", directory);
+		if (!ctl_note_mending(directory))
+			return CTL_FAILED;
+		mended = ctl_rewind(directory, consensus_directory, id, source);
+		if (!mended)
+			pg_log_info("the rewind failed, cloning instead");
+	}
+	while (!mended && again && !ctl_end_requested)
+	{
+		/* a switchover need not wait for us */
+		if (source->connection != NULL)
+			PQfinish(source->connection);
+		source->connection = NULL;
+		if (!source->deposed)
+		{
+			printf("Cloning \"%s\" ...\n", directory);
+			mended = ctl_clone(directory, consensus_directory, id, source);
+		}
+		again = !mended && source->deposed;
+		if (again)
+		{
+			ctl_forget_source(source);
+			again = !ctl_end_requested &&
+				ctl_find_source(options, options->timeout_seconds, true, source);
+		}
+	}
+	ctl_forget_source(source);
+	return mended ? CTL_OK : CTL_FAILED;
+}
+
+/* The postmaster writes postmaster.opts when it starts.  An older verdict may be outdated. */
+void
+ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
+{
+	char	   *path = rejoin_file(data_directory);
+	char	   *options = psprintf("%s/postmaster.opts", data_directory);
+	char	   *verdict = NULL;
+	struct stat recorded;
+	struct stat started;
+
+	if (stat(path, &recorded) == 0 && stat(options, &started) == 0 &&
+		(recorded.st_mtime != started.st_mtime ? recorded.st_mtime > started.st_mtime :
+		 recorded.st_mtim.tv_nsec > started.st_mtim.tv_nsec) &&
+		ctl_read_file(path, &verdict) && sscanf(verdict, "reclone epoch %*u timeline %u", &own->timeline) == 1)
+		own->role = "reclone";
+	pg_free(verdict);
+	pg_free(options);
+	pg_free(path);
+}
+
+bool
+ctl_mending_was_interrupted(const char *data_directory)
+{
+	char	   *path = rejoin_file(data_directory);
+	char	   *verdict = NULL;
+
+	/* or the old data was removed for a copy that did not come */
+	return access(psprintf("%s/global/pg_control", data_directory), F_OK) != 0 ||
+		(access(path, F_OK) == 0 && ctl_read_file(path, &verdict) &&
+		 strcmp(verdict, BEGUN) == 0);
+}
+
+/*
+ * Whether rewinding will do.  A rewind that does not come to its end leaves nothing that
+ * could be rewound.
+ */
+static bool
+may_rewind(const char *data_directory, const CtlSource *source)
+{
+	char	   *path = rejoin_file(data_directory);
+	char	   *verdict = NULL;
+
+	if (access(path, F_OK) != 0)
+	{
+		pg_log_info("this server has not recorded whether a rewind is possible");
+		return false;
+	}
+	return !ctl_mending_was_interrupted(data_directory) && ctl_read_file(path, &verdict) &&
+		rewinding_will_do(data_directory, verdict, source);
+}
+
+bool
+ctl_note_mending(const char *data_directory)
+{
+	return ctl_write_file(rejoin_file(data_directory), BEGUN, 0600);
+}
+
+static bool
+rewinding_will_do(const char *data_directory, const char *verdict, const CtlSource *source)
+{
+	unsigned long long epoch;
+	TimeLineID	own;
+	TimeLineID	timeline = source->timeline;
+	ControlFileData *control;
+	bool		intact;
+
+	if (sscanf(verdict, "rewind epoch %llu timeline %u", &epoch, &own) != 2)
+		return false;
+	if (epoch != source->epoch)
+	{
+		pg_log_info("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
+					epoch, (unsigned long long) source->epoch);
+		return false;
+	}
+	control = get_controlfile(data_directory, &intact);
+	if (!intact)
+		return false;
+	if (timeline != own && timeline != control->checkPointCopy.ThisTimeLineID &&
+		timeline != control->minRecoveryPointTLI)
+		return true;
+	pg_log_info("this server and the primary have different timelines with the same number, %u: cloning instead",
+				timeline);
+	return false;
+}
+
+static char *
+rejoin_file(const char *data_directory)
+{
+	return psprintf("%s/rejoin", ctl_consensus_directory(data_directory));
+}
+
+/* One of run, rejoin and whoever fills the directory at a time, for as long as this process lives. */
+bool
+ctl_lock_supervisor(const char *data_directory)
+{
+	if (ctl_try_lock_supervisor(data_directory))
+		return true;
+	pg_log_error("another \"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\"",
+				 data_directory);
+	return false;
+}
+
+/* The same without that message. */
+bool
+ctl_try_lock_supervisor(const char *data_directory)
+{
+	char	   *path = psprintf("%s.lock", data_directory);
+
+	supervisor_lock = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0600);
+	if (supervisor_lock < 0)
+		pg_fatal("could not open file \"%s\": %m", path);
+	pg_free(path);
+	if (flock(supervisor_lock, LOCK_EX | LOCK_NB) == 0)
+		return true;
+	ctl_unlock_supervisor();
+	return false;
+}
+
+void
+ctl_unlock_supervisor(void)
+{
+	close(supervisor_lock);
+	supervisor_lock = -1;
+}
+
+bool
+ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
+{
+	memset(source, 0, sizeof(*source));
+	if (ctl_refuse_witness(options->data_directory) || !find_primary(options, seconds, stopped, source))
+		return false;
+	if (wait_for_checkpoint(source, options->timeout_seconds))
+		return true;
+	ctl_forget_source(source);
+	return false;
+}
+
+/*
+ * --from, or the hosts that this server noted last: the one among them that is
+ * the primary.  User and password of the copy are those of primary_conninfo.
+ */
+static bool
+find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
+{
+	static bool was_refused = false;	/* a supervisor asks again and again */
+	char	   *consensus_directory = ctl_consensus_directory(options->data_directory);
+	char	   *hosts_file = psprintf("%s/hosts", consensus_directory);
+	char	   *credentials = ctl_read_login(options->data_directory);
+	char	   *hosts;
+	CtlPast		past;
+
+	memset(source, 0, sizeof(*source));
+	if (!ctl_read_past(options->data_directory, &past))
+		return false;
+	if (options->from != NULL)
+		hosts = pg_strdup(options->from);
+	else if (access(hosts_file, F_OK) != 0)
+	{
+		pg_log_error("could not find a running primary");
+		return false;
+	}
+	else if (!ctl_read_file(hosts_file, &hosts))
+		return false;
+	hosts[strcspn(hosts, "\n")] = '\0';
+	if (!ctl_find_primary(hosts, credentials, seconds,
+						  stopped ? ctl_confirmed_epoch(consensus_directory) : 0,
+						  past.cluster_uid, source))
+	{
+		if (source->refuses_login && !was_refused)
+			ctl_report_lost_login(options->data_directory);
+		was_refused = source->refuses_login;
+		return false;
+	}
+	was_refused = false;
+	if (!ctl_check_counted(options->data_directory, source))
+	{
+		ctl_forget_source(source);
+		source->ended = true;
+		return false;
+	}
+
+	/* from now on it will be */
+	source->confirmed = ctl_confirmed_epoch(consensus_directory);
+	source->conninfo = psprintf("%s %s", credentials, source->address);
+	return true;
+}
+
+/*
+ * pg_rewind takes the source's timeline from its last checkpoint; before a new primary's
+ * first one it would find that nothing needs to be done.
+ */
+static bool
+wait_for_checkpoint(CtlSource *source, int seconds)
+{
+	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+	CtlState	state;
+	CtlWait		wait;
+
+	memset(&wait, 0, sizeof(wait));
+	while (ctl_ask_state(source->connection, ANSWER_SECONDS, &state) && !ctl_end_requested)
+	{
+		source->timeline = state.checkpoint_timeline;
+		if (state.checkpoint_timeline == state.timeline)
+			return true;
+		if (ctl_now_ms() >= end)
+			break;
+		ctl_say_waiting(&wait, "the new primary's first checkpoint", NULL, seconds);
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	if (!ctl_end_requested)
+		pg_log_error("gave up waiting for the new primary's first checkpoint%s%s",
+					 state.reason != NULL ? ": " : "", state.reason != NULL ? state.reason : "");
+	return false;
+}

@@ -1,0 +1,375 @@
+/*-------------------------------------------------------------------------
+ *
+ * restart.c
+ *	  pgraftctl restart, reinit and maintenance: restart the server of any member, copy its
+ *	  data anew, or keep it from becoming the primary, from anywhere.
+ *
+ * The member that we are connected to passes the request on, and answers how far that is.
+ * It may be the one that restarts: then the questions go on in a new session.
+ *
+ * A rolling restart takes the standbys first.  Each member must work again, and count for
+ * commits as before, before the next one is stopped.  The primary comes last, after a
+ * switchover.  Which member is the primary is asked anew each time.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/restart.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/options.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/members.h"
+#include "commands/commands.h"
+#include "operations/restart.h"
+#include "operations/switchover.h"
+#include "util/spawn.h"
+
+#define ANSWER_SECONDS 5
+#define LOOK_MS 50
+
+/* A member of a rolling restart. */
+typedef struct Member
+{
+	char	   *id;
+	char	   *synchronous;	/* commits counted it at the beginning: "t" */
+	bool		done;
+} Member;
+
+static int	call(int argc, char **argv, const char *letters, const char *sql, const char *question,
+				 const char *done);
+static int	give_task(PGconn *connection, const CtlOptions *options, const char *sql, const char *id,
+					  const char *synchronous);
+static int	wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
+							const char *task, const char *synchronous);
+static int	give_up(const CtlOptions *options, const char *id, const char *task);
+static int	restart_all(const CtlOptions *options);
+static int	restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n);
+static int	switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
+static Member *choose_next(Member *members, int n, const char *primary);
+static char *read_text(PGconn *connection, const char *sql, const char *parameter);
+
+static const char *const restart_query = "SELECT pgraft_restart_node($1::int, $2::boolean)";
+
+int
+cmd_restart(int argc, char **argv)
+{
+	CtlOptions	options;
+	int			first = ctl_parse(argc, argv, "dhpUytGRN", &options);
+
+	if (first < 0)
+		return CTL_USAGE;
+	if (!options.rolling && !options.pending)
+		return call(argc, argv, "dhpUytGRN", restart_query,
+					"This ends all sessions on that server.  Continue?", "Done: member %s was restarted.\n");
+	if (!options.rolling || options.force || argc > first)
+	{
+		pg_log_error("%s", !options.rolling ? "option --pending needs --rolling" :
+					 "option --rolling cannot be used together with --force or a member");
+		ctl_try_help(argv[0]);
+		return CTL_USAGE;
+	}
+	if (!ctl_confirm(&options, "This restarts all members, one after the other, and switches over.  Continue?"))
+		return CTL_FAILED;
+	return restart_all(&options);
+}
+
+int
+cmd_reinit(int argc, char **argv)
+{
+	return call(argc, argv, "dhpUyt", "SELECT pgraft_reinit_node($1::int) WHERE $2::boolean IS NOT NULL",
+				"This replaces all data of that server by a copy of the primary's.  Continue?",
+				"Done: member %s has a new copy of the primary's data, and follows the primary.\n");
+}
+
+int
+cmd_maintenance(int argc, char **argv)
+{
+	CtlOptions	options;
+	int			first = ctl_parse(argc, argv, "dhpUt", &options);
+	bool		begins = first >= 0 && argc - first == 2 && strcmp(argv[first + 1], "on") == 0;
+	PGconn	   *connection;
+	char	   *id;
+	int			code = CTL_FAILED;
+
+	if (first < 0)
+		return CTL_USAGE;
+	if (argc - first != 2 || (!begins && strcmp(argv[first + 1], "off") != 0))
+	{
+		pg_log_error("wrong arguments: \"pgraftctl maintenance ID on|off\"");
+		ctl_try_help(argv[0]);
+		return CTL_USAGE;
+	}
+	if ((connection = ctl_connect(&options)) == NULL)
+		return CTL_FAILED;
+	id = ctl_find_member(connection, argv[first]);
+	options.force = begins;
+	if (id != NULL)
+		code = give_task(connection, &options, "SELECT pgraft_maintain_node($1::int, $2::boolean)", id, NULL);
+	if (code == CTL_OK && begins)
+		printf("Member %s is in maintenance until \"%s\".\n", id,
+			   ctl_command(&options, psprintf("maintenance %s off", id)));
+	else if (code == CTL_OK)
+		printf("The maintenance of member %s has ended.\n", id);
+	PQfinish(connection);
+	return code;
+}
+
+/* One member, by its number or name. */
+static int
+call(int argc, char **argv, const char *letters, const char *sql, const char *question,
+	 const char *done)
+{
+	CtlOptions	options;
+	int			first = ctl_parse(argc, argv, letters, &options);
+	PGconn	   *connection;
+	char	   *id;
+	int			code = CTL_FAILED;
+
+	if (first < 0)
+		return CTL_USAGE;
+	if (argc - first != 1)
+	{
+		pg_log_error("wrong number of arguments: \"pgraftctl %s ID\"", argv[0]);
+		ctl_try_help(argv[0]);
+		return CTL_USAGE;
+	}
+	if (!ctl_confirm(&options, question) || (connection = ctl_connect(&options)) == NULL)
+		return CTL_FAILED;
+	id = ctl_find_member(connection, argv[first]);
+	if (id != NULL)
+		code = give_task(connection, &options, sql, id, "f");
+	if (code == CTL_OK)
+		printf(done, id);
+	PQfinish(connection);
+	return code;
+}
+
+/*
+ * Until the member works again.  synchronous: "t" = and commits count it; NULL = the task
+ * stops nothing, and only has to be done.  $2 of the statement is the option --force.
+ */
+static int
+give_task(PGconn *connection, const CtlOptions *options, const char *sql, const char *id,
+		  const char *synchronous)
+{
+	const char *parameters[2] = {id, options->force ? "t" : "f"};
+	int			code;
+	char	   *task = ctl_query_text(connection, sql, 2, parameters, &code);
+
+	return task != NULL ? wait_for_member(connection, options, id, task, synchronous) : code;
+}
+
+/* task: NULL = there is none, and the member should only work. */
+static int
+wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, const char *task,
+				const char *synchronous)
+{
+	const char *parameters[3] = {id, task, synchronous};
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	CtlWait		wait;
+
+	memset(&wait, 0, sizeof(wait));
+	do
+	{
+		PGresult   *result = ctl_ask_with(connection,
+										  "SELECT ($2::bigint IS NULL OR t.task = $2::bigint AND t.state = 'done')"
+										  " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean)),"
+										  " CASE WHEN t.task = $2::bigint AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
+										  " FROM pgraft_node_task($1::int) t, pgraft_ha_member_list() m WHERE m.node_id = $1::int",
+										  3, parameters, ANSWER_SECONDS);
+		const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+		bool		works = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't';
+		char	   *reason = PQntuples(result) == 1 && !PQgetisnull(result, 0, 1) ?
+			pg_strdup(PQgetvalue(result, 0, 1)) : NULL;
+
+		/* the SQL objects are of an older release */
+		if (state != NULL && strcmp(state, "42883") == 0)
+		{
+			int			code;
+
+			ctl_report(connection, result, &code);
+			PQclear(result);
+			return code;
+		}
+		PQclear(result);
+		if (works)
+			return CTL_OK;
+		if (reason != NULL)
+		{
+			pg_log_error("member %s could not do it: %s", id, reason);
+			return CTL_FAILED;
+		}
+		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
+			ctl_reset(connection);
+		ctl_say_waiting(&wait, psprintf("member %s to work", id), NULL, options->timeout_seconds);
+		ctl_pause(LOOK_MS);
+	} while (ctl_now_ms() < end && !ctl_end_requested);
+	return give_up(options, id, task);
+}
+
+static int
+give_up(const CtlOptions *options, const char *id, const char *task)
+{
+	if (task == NULL)
+	{
+		pg_log_error("member %s does not work, or does not follow the primary closely", id);
+		pg_log_error_detail("No other member is restarted.");
+		pg_log_error_hint("Repair that member first: see \"%s\".", ctl_command(options, "status"));
+		return CTL_FAILED;
+	}
+	pg_log_error("member %s did not report within %d s that it works again", id, options->timeout_seconds);
+	pg_log_error_detail("The outcome is unknown.  What was begun goes on.");
+	pg_log_error_hint("See \"%s\", and use --timeout to wait longer.", ctl_command(options, "status"));
+	return CTL_UNKNOWN;
+}
+
+/* ----------------------------------------------------------------
+ * Rolling restart
+ * ----------------------------------------------------------------
+ */
+
+int
+ctl_restart_pending(const CtlOptions *options)
+{
+	CtlOptions	all = *options;
+
+	all.pending = true;
+	all.yes = true;
+	return restart_all(&all);
+}
+
+static int
+restart_all(const CtlOptions *options)
+{
+	PGconn	   *connection = ctl_connect(options);
+	PGresult   *rows;
+	Member	   *members;
+	int			code;
+	int			i;
+
+	if (connection == NULL)
+		return CTL_FAILED;
+	rows = ctl_read(connection, "SELECT node_id, synchronous FROM pgraft_ha_member_list() ORDER BY node_id",
+					0, NULL, &code);
+	if (rows != NULL && PQntuples(rows) == 0)
+	{
+		pg_log_error("the cluster has no members that can become the primary");
+		code = CTL_FAILED;
+	}
+	else if (rows != NULL)
+	{
+		members = pg_malloc0(sizeof(Member) * PQntuples(rows));
+		for (i = 0; i < PQntuples(rows); i++)
+		{
+			members[i].id = PQgetvalue(rows, i, 0);
+			members[i].synchronous = PQgetvalue(rows, i, 1);
+		}
+		code = restart_members(connection, options, members, PQntuples(rows));
+	}
+	PQclear(rows);
+	PQfinish(connection);
+	return code;
+}
+
+static int
+restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n)
+{
+	for (;;)
+	{
+		char	   *primary;
+		char	   *pending;
+		Member	   *next;
+		int			code = CTL_OK;
+		int			i;
+
+		for (i = 0; i < n && code == CTL_OK; i++)
+			code = wait_for_member(connection, options, members[i].id, NULL, members[i].synchronous);
+		if (code != CTL_OK)
+			return code;
+		primary = read_text(connection, "SELECT coalesce(pgraft_get_primary(), 0) WHERE $1::int IS NULL", NULL);
+		if (primary == NULL)
+			return CTL_FAILED;
+		if (strcmp(primary, "0") == 0)
+			continue;			/* a failover began after the last look */
+		next = choose_next(members, n, primary);
+		if (next == NULL)
+			break;
+		pending = options->pending ?
+			read_text(connection, "SELECT pending_restart FROM pgraft_node_task($1::int)", next->id) : "t";
+		if (pending == NULL)
+			return CTL_FAILED;
+		next->done = pending[0] != 't';
+		if (next->done)
+			printf("Member %s needs no restart.\n", next->id);
+		else if (strcmp(next->id, primary) == 0)
+			code = switch_over(connection, options, members, n);
+		else
+		{
+			printf("Restarting member %s ...\n", next->id);
+			fflush(stdout);
+			code = give_task(connection, options, restart_query, next->id, next->synchronous);
+			next->done = true;
+		}
+		if (code != CTL_OK)
+			return code;
+	}
+	printf("Done: no member is left to restart.\n");
+	return CTL_OK;
+}
+
+/*
+ * Whether commits count a member with a site or another tag depends on who is the primary.  So
+ * such a member only has to work from here on.  Older releases have no column for tags.
+ */
+static int
+switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n)
+{
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		char	   *tags = read_text(connection, "SELECT pg_catalog.to_jsonb(m) ->> 'tags' FROM pgraft_ha_members() m"
+									 " WHERE node_id = $1::int", members[i].id);
+
+		if (tags == NULL)
+			return CTL_FAILED;
+		if (tags[0] != '\0')
+			members[i].synchronous = "f";
+	}
+	return ctl_switch_over(connection, options);
+}
+
+/* A standby, or the primary if that is the last one; NULL = none. */
+static Member *
+choose_next(Member *members, int n, const char *primary)
+{
+	Member	   *last = NULL;
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		if (members[i].done)
+			continue;
+		if (strcmp(members[i].id, primary) != 0)
+			return &members[i];
+		last = &members[i];
+	}
+	return last;
+}
+
+/* In a new session if the last one has ended; NULL after a message. */
+static char *
+read_text(PGconn *connection, const char *sql, const char *parameter)
+{
+	int			code;
+	PGresult   *result = ctl_read(connection, sql, 1, &parameter, &code);
+	char	   *text = PQntuples(result) == 1 ? pg_strdup(PQgetvalue(result, 0, 0)) : NULL;
+
+	PQclear(result);
+	return text;
+}

@@ -1,0 +1,195 @@
+/*-------------------------------------------------------------------------
+ *
+ * restore.c
+ *	  pgraftctl restore: lets the cluster continue with the data of a member that was
+ *	  restored to a point in time.
+ *
+ * The administrator, or a backup tool, has restored a backup into the member's data directory
+ * and made recovery.signal.  This command leaves a wish in the consensus directory, starts
+ * the server and waits until recovery has ended.  The server does the rest
+ * (src/ha/restored.c): it becomes the primary as soon as there is a majority.
+ *
+ * So the command can come before the other members are started, and can be repeated.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/restore.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "catalog/pg_control.h"
+#include "common/controldata_utils.h"
+
+#include "pgraft/restored.h"
+
+#include "cli/options.h"
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "cluster/schema.h"
+#include "commands/commands.h"
+#include "datadir/copy.h"
+#include "datadir/identity.h"
+#include "datadir/member_note.h"
+#include "operations/clone.h"
+#include "operations/pitr.h"
+#include "operations/recover.h"
+#include "operations/witness.h"
+#include "server/locate.h"
+#include "server/start.h"
+#include "util/spawn.h"
+
+#define ANSWER_SECONDS 5
+#define ALONE_MS 3000			/* without a leader, until the others count as
+								 * absent */
+
+static bool recover_to_target(const CtlOptions *options);
+static bool find_restored(const char *data_directory, uint32 *timeline);
+static int	wait_for_role(const CtlOptions *options);
+static bool has_leader(const char *data_directory);
+
+int
+cmd_restore(int argc, char **argv)
+{
+	CtlOptions	options;
+	const char *directory;
+	CtlPast		past;
+	uint32		timeline;
+
+	if (!ctl_parse_for_server(argc, argv, "ty", &options))
+		return CTL_USAGE;
+	directory = options.data_directory;
+	if (directory == NULL)
+	{
+		pg_log_error("no data directory given");
+		ctl_try_help("restore");
+		return CTL_USAGE;
+	}
+	if (!ctl_has_data(directory))
+	{
+		ctl_report_no_data(directory);
+		return CTL_FAILED;
+	}
+	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) || !ctl_read_past(directory, &past))
+		return CTL_FAILED;
+	if (past.node_id == 0)
+	{
+		pg_log_error("the server in \"%s\" is not a member of a cluster", directory);
+		pg_log_error_hint("To make a new cluster from its database, let the server end its recovery, stop it, and run \"%s init -D '%s'\".",
+						  ctl_program(), directory);
+		return CTL_FAILED;
+	}
+	if (!find_restored(directory, &timeline))
+	{
+		pg_log_error("the data in \"%s\" was not restored to a point in time", directory);
+		pg_log_error_hint("Stop the server, restore a backup into this directory with \"recovery.signal\" and a recovery target, and repeat the command.");
+		return CTL_FAILED;
+	}
+	if (!ctl_confirm(&options, "All members will continue with this data, and lose what is newer.  Continue?") ||
+		!ctl_wish_restored(directory, true, timeline))
+		return CTL_FAILED;
+	if (recover_to_target(&options))
+		return wait_for_role(&options);
+	if (ctl_recovery_has_died(directory))
+	{
+		/*
+		 * the next backup in this directory may be restored for another
+		 * purpose
+		 */
+		(void) unlink(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(directory)));
+		pg_log_error("recovery has failed, and the other members keep their data");
+		pg_log_error_hint("Check the recovery target and \"restore_command\", restore the backup again, and repeat the command.");
+	}
+	return CTL_FAILED;
+}
+
+/* False after a message. */
+static bool
+recover_to_target(const CtlOptions *options)
+{
+	PGconn	   *connection;
+	bool		reached;
+
+	if (!ctl_server_is_running(options->data_directory) &&
+		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
+		return false;
+	connection = ctl_wait_for_own(options);
+	reached = connection != NULL && ctl_has_reached_target(connection, options);
+	PQfinish(connection);
+	return reached;
+}
+
+/* Whether recovery has ended at a target, on that timeline, or will (0). */
+static bool
+find_restored(const char *data_directory, uint32 *timeline)
+{
+	bool		running = ctl_server_is_running(data_directory);
+	bool		follows = running && access(psprintf("%s/standby.signal", data_directory), F_OK) == 0;
+	CtlOwn		own;
+	bool		good;
+
+	*timeline = 0;
+	if (!follows && access(psprintf("%s/recovery.signal", data_directory), F_OK) == 0)
+		return true;
+	memset(&own, 0, sizeof(own));
+	if (running)
+		ctl_look_at_own(data_directory, &own);
+	*timeline = own.timeline != 0 ? own.timeline :
+		get_controlfile(data_directory, &good)->checkPointCopy.ThisTimeLineID;
+	return ctl_was_restored(data_directory, *timeline);
+}
+
+static int
+wait_for_role(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		led_at = ctl_now_ms();
+	CtlOwn		own;
+
+	while (!ctl_end_requested && ctl_now_ms() < end)
+	{
+		ctl_look_at_own(directory, &own);
+		if (own.is_primary)
+		{
+			ctl_renew_login(directory);
+			printf("Done.  This server is the primary, with the restored data.\n");
+			return CTL_OK;
+		}
+		if (has_leader(directory))
+			led_at = ctl_now_ms();
+		else if (own.role != NULL && strcmp(own.role, "sealed") == 0 && ctl_now_ms() - led_at >= ALONE_MS)
+		{
+			printf("The data is restored.  Start the other members now, with \"pgraftctl run\" or \"pgraftctl rejoin\".\n"
+				   "This server becomes the primary when a majority runs, and the others take over its data.\n");
+			return CTL_OK;
+		}
+		ctl_pause(200);
+	}
+	pg_log_error("the data is restored, but this server did not become the primary in time");
+	pg_log_error_hint("See pgraft_health on this server.  The wish stays, so the server goes on trying.");
+	return CTL_FAILED;
+}
+
+/* Unknown counts as yes: this server ends all sessions when it changes its role. */
+static bool
+has_leader(const char *data_directory)
+{
+	PGconn	   *connection = ctl_connect_to_own(data_directory);
+	PGresult   *result = NULL;
+	bool		none;
+
+	if (PQstatus(connection) == CONNECTION_OK)
+	{
+		ctl_find_schema(connection);
+		result = ctl_ask(connection, "SELECT pgraft_get_leader() IS NULL", ANSWER_SECONDS);
+	}
+	none = PQntuples(result) == 1 && strcmp(PQgetvalue(result, 0, 0), "t") == 0;
+	PQclear(result);
+	PQfinish(connection);
+	return !none;
+}

@@ -1,0 +1,502 @@
+/*-------------------------------------------------------------------------
+ *
+ * supervisor.c
+ *	  pgraftctl run: supervises one server automatically.
+ *
+ * This process is the parent of the postmaster, in a container (also as its first
+ * process) or in a systemd unit of Type=notify.  It starts the server and restarts it
+ * after it has ended.  Once a second it asks the server for its role.  If the role is
+ * "rewind" or "reclone", it waits for a primary, stops the server, repairs the data and
+ * starts the server again.  SIGTERM and SIGINT end the server (fast shutdown) and the
+ * supervisor.  SIGHUP is passed on to the server.
+ *
+ * With --node-id it also fills an empty data directory, as soon as there is a primary to copy
+ * (operations/empty_directory.c).
+ *
+ * If the server runs already, the supervisor takes it over.  This happens after
+ * "pgraftctl init" and "join", after a manual "pg_ctl restart", and after a supervisor
+ * was killed.  Such a server is not a child of this process, so the supervisor watches
+ * its process id.
+ *
+ * It does not repair a server that an administrator restored to a point in time.  That data
+ * is older than the cluster's on purpose, and a repair would throw it away.
+ *
+ * It restarts the server, or copies its data anew, when the cluster asks for that (datadir/task.c).
+ *
+ * The supervisor kills a frozen primary after another server has taken its place.
+ * Otherwise clients would wait for the frozen server as long as it keeps their
+ * connections.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/supervisor.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "pgraft/restored.h"
+
+#include "cli/options.h"
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "cluster/primary.h"
+#include "commands/commands.h"
+#include "datadir/claim.h"
+#include "datadir/copy.h"
+#include "datadir/member_note.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "datadir/task.h"
+#include "operations/clone.h"
+#include "operations/empty_directory.h"
+#include "operations/frozen_primary.h"
+#include "operations/init.h"
+#include "operations/pitr.h"
+#include "operations/repair.h"
+#include "operations/upgrade.h"
+#include "server/locate.h"
+#include "util/spawn.h"
+
+#define LOOK_INTERVAL_MS 1000
+#define TAKEN_OVER_MS 50		/* between two looks whether such a server has
+								 * ended */
+#define FIRST_BACKOFF_MS 100
+#define MAX_BACKOFF_MS 30000
+#define MAX_MEND_BACKOFF_MS 600000	/* each attempt may copy the database */
+#define HOPELESS_MS 60000		/* between two looks for space */
+#define RESTART_MS 1500			/* in which "pg_ctl restart" starts a server
+								 * that it ended */
+#define NOT_EXECUTED 127
+
+/* What one life of the server showed. */
+typedef struct Life
+{
+	bool		taken_over;		/* it is not our child */
+	bool		ready;			/* it accepted connections */
+	bool		mend;			/* stopped for that */
+	CtlSource	source;			/* from there */
+	bool		restart;		/* stopped to be started again at once */
+	PgraftTask	task;			/* for which it was stopped; id 0 = for none */
+	int			status;			/* of waitpid() */
+	char	   *said;			/* the role, or why it is not known */
+	bool		restores;		/* its data is to become the cluster's */
+} Life;
+
+static int	check(const CtlOptions *options);
+static void live(const CtlOptions *options, Life *life);
+static bool collect_children(const CtlOptions *options, pid_t postmaster, Life *life);
+static void look(const CtlOptions *options, pid_t postmaster, Life *life);
+static void tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Life *life);
+static bool find_source(const CtlOptions *options, CtlSource *source);
+static void look_for_task(const CtlOptions *options, Life *life);
+static bool mend(const CtlOptions *options, Life *life);
+static void wait_for_restart(const char *data_directory);
+static pid_t start_postmaster(const char *data_directory);
+static void notify_systemd(const char *state);
+static void install_handlers(void);
+static void take_signal(int signal_number);
+
+/* No mending before then, and how long the next failure puts it off. */
+static int64 next_mending = 0;
+static int	mend_backoff = LOOK_INTERVAL_MS;
+
+static char *task_file;
+
+static volatile sig_atomic_t reload_requested = 0;
+static char *notify_socket = NULL;
+
+int
+cmd_run(int argc, char **argv)
+{
+	CtlOptions	options;
+	int			backoff = FIRST_BACKOFF_MS;
+	int			code;
+
+	if (!ctl_parse_for_server(argc, argv, "finaPApkcTsrt", &options))
+		return CTL_USAGE;
+	code = check(&options);
+	if (code != CTL_OK)
+		return code;
+	/* a server that notifies, too, waits for whoever reads there too slowly */
+	if (getenv("NOTIFY_SOCKET") != NULL)
+		notify_socket = pg_strdup(getenv("NOTIFY_SOCKET"));
+	unsetenv("NOTIFY_SOCKET");
+	install_handlers();
+	if (options.node_id != 0)
+	{
+		notify_systemd("STATUS=looking for a primary, if there is no data");
+		ctl_unlock_supervisor();
+		if (!ctl_wait_for_member(&options))
+			return ctl_end_requested ? CTL_OK : CTL_FAILED;
+	}
+	task_file = psprintf("%s/%s", ctl_consensus_directory(options.data_directory), PGRAFT_TASK_FILE);
+
+	/* one that was joined when the end was requested may be running */
+	while (!ctl_end_requested || ctl_server_is_running(options.data_directory))
+	{
+		Life		life;
+
+		memset(&life, 0, sizeof(life));
+
+		if (!ctl_await_upgrade(&options))
+			break;
+
+		/* half a rewind is nothing to start from */
+		if (ctl_server_is_running(options.data_directory))
+			live(&options, &life);
+		else if (!ctl_finish_copy(options.data_directory, ctl_consensus_directory(options.data_directory)))
+			life.mend = false;
+		else if (ctl_mending_was_interrupted(options.data_directory))
+			life.mend = ctl_now_ms() >= next_mending &&
+				ctl_find_source(&options, 0, true, &life.source);
+		else if (!ctl_regain_settings(options.data_directory) || !ctl_check_claim(options.data_directory))
+			return CTL_FAILED;
+		else
+			live(&options, &life);
+		if (ctl_end_requested)
+			break;
+		if (life.ready)
+			backoff = FIRST_BACKOFF_MS;
+		if (life.restart)
+			continue;
+		if (life.mend)
+		{
+			notify_systemd("STATUS=repairing the server with the primary's data");
+			if (mend(&options, &life))
+				continue;
+		}
+		else if (WIFEXITED(life.status) && WEXITSTATUS(life.status) == NOT_EXECUTED)
+			return CTL_FAILED;
+		else if (life.ready && life.status == 0)
+			wait_for_restart(options.data_directory);
+		if (ctl_end_requested)
+			break;
+		if (ctl_server_is_running(options.data_directory))
+			continue;
+		pg_log_warning("the server in \"%s\" is not running, trying again in %.1f s",
+					   options.data_directory, backoff / 1000.0);
+		ctl_pause(backoff);
+		backoff = Min(backoff * 2, MAX_BACKOFF_MS);
+	}
+	pg_log_info("the supervisor and the server in \"%s\" have ended", options.data_directory);
+	return CTL_OK;
+}
+
+/* Exit code.  With data in the directory this process has the supervisor's lock afterwards. */
+static int
+check(const CtlOptions *options)
+{
+	bool		has_data = options->data_directory != NULL && ctl_has_data(options->data_directory);
+
+	if (options->data_directory == NULL)
+	{
+		pg_log_error("no data directory given");
+		ctl_try_help("run");
+		return CTL_USAGE;
+	}
+	if (options->node_id != 0 && options->from == NULL)
+	{
+		pg_log_error("option --node-id needs --from");
+		ctl_try_help("run");
+		return CTL_USAGE;
+	}
+	if (options->node_id != 0 && !ctl_check_member(options, "run"))
+		return CTL_USAGE;
+	if (!has_data && options->node_id == 0)
+	{
+		ctl_report_no_data(options->data_directory);
+		return CTL_FAILED;
+	}
+	return !has_data || ctl_lock_supervisor(options->data_directory) ? CTL_OK : CTL_FAILED;
+}
+
+static bool
+mend(const CtlOptions *options, Life *life)
+{
+	CtlOptions	how = *options;
+	bool		mended;
+
+	how.force = life->task.id != 0;
+	mended = ctl_mend(&how, &life->source) == CTL_OK;
+	if (life->task.id != 0)
+		ctl_note_task(task_file, &life->task, mended ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
+					  mended ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
+	if (mended)
+	{
+		mend_backoff = LOOK_INTERVAL_MS;
+		return true;
+	}
+	next_mending = ctl_now_ms() + mend_backoff;
+	mend_backoff = Min(mend_backoff * 2, MAX_MEND_BACKOFF_MS);
+	return false;
+}
+
+/* Somebody has shut the server down, perhaps to start it again. */
+static void
+wait_for_restart(const char *data_directory)
+{
+	int64		end = ctl_now_ms() + RESTART_MS;
+
+	while (!ctl_end_requested && ctl_now_ms() < end && !ctl_server_is_running(data_directory))
+		ctl_pause(50);
+}
+
+/* From the start of the server, or from when it was found, until it has ended. */
+static void
+live(const CtlOptions *options, Life *life)
+{
+	pid_t		postmaster = ctl_server_pid(options->data_directory);
+
+	life->restores = access(psprintf("%s/recovery.signal", options->data_directory), F_OK) == 0 ||
+		access(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(options->data_directory)), F_OK) == 0;
+	life->taken_over = ctl_is_server(postmaster, options->data_directory);
+	if (life->taken_over)
+		pg_log_info("taking over the server in \"%s\", process %d", options->data_directory,
+					(int) postmaster);
+	else
+		postmaster = start_postmaster(options->data_directory);
+	while (!collect_children(options, postmaster, life))
+	{
+		if (ctl_end_requested || life->mend || life->restart)
+		{
+			if (ctl_end_requested)
+				notify_systemd("STOPPING=1");
+			kill(postmaster, SIGINT);
+
+			/* the end of a child ends this pause */
+			pg_usleep((life->taken_over ? TAKEN_OVER_MS : LOOK_INTERVAL_MS) * 1000);
+			continue;
+		}
+		if (reload_requested)
+		{
+			reload_requested = 0;
+			kill(postmaster, SIGHUP);
+		}
+		if (ctl_server_pid(options->data_directory) == postmaster)
+		{
+			look(options, postmaster, life);
+			if (!life->mend)
+				look_for_task(options, life);
+		}
+		if (!life->mend && !life->restart)
+			ctl_pause(LOOK_INTERVAL_MS);
+	}
+	if (life->restart)
+		ctl_note_task(task_file, &life->task, PGRAFT_TASK_DONE, "");
+	pg_free(life->said);
+}
+
+/*
+ * True when the postmaster has ended.  Children that others have left to us are collected,
+ * too: we may be a container's first process.
+ */
+static bool
+collect_children(const CtlOptions *options, pid_t postmaster, Life *life)
+{
+	pid_t		child;
+	int			any;
+
+	while ((child = waitpid(-1, &any, WNOHANG)) > 0)
+		if (child == postmaster)
+		{
+			life->status = any;
+			return true;
+		}
+	if (life->taken_over)
+		return !ctl_is_server(postmaster, options->data_directory);
+	return child < 0 && errno == ECHILD;
+}
+
+/*
+ * Asks the server for its role, and for a source of its data when it cannot follow.
+ *
+ * systemd is told that it is ready when it accepts connections, even if not ours:
+ * clients can work then, and to end a good server for that would help nobody.  But
+ * the log says that we do not look after it.
+ */
+static void
+look(const CtlOptions *options, pid_t postmaster, Life *life)
+{
+	CtlOwn		own;
+	bool		stuck;
+	bool		restored;
+
+	ctl_look_at_own(options->data_directory, &own);
+
+	/* a server that has lost WAL may never become consistent */
+	if (!own.answers && own.reason == NULL)
+		ctl_read_own_verdict(options->data_directory, &own);
+	if (ctl_end_requested || (!own.answers && own.reason == NULL && own.role == NULL))
+		return;
+	if (own.answers && !life->ready)
+		notify_systemd("READY=1");
+	life->ready = life->ready || own.answers;
+	stuck = own.role != NULL && (strcmp(own.role, "reclone") == 0 || strcmp(own.role, "rewind") == 0);
+	restored = stuck && ctl_was_restored(options->data_directory, own.timeline);
+	tell(options, &own, stuck, restored, life);
+	if (life->restores && own.is_primary)
+	{
+		life->restores = false;
+		ctl_renew_login(options->data_directory);
+	}
+	if (stuck && !restored && ctl_now_ms() >= next_mending)
+		life->mend = find_source(options, &life->source);
+	if (own.silent && ctl_is_replaced(options->data_directory))
+	{
+		pg_log_warning("the server in \"%s\" does not answer and was replaced as the primary, killing it",
+					   options->data_directory);
+		ctl_end_frozen(postmaster);
+	}
+}
+
+static void
+tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Life *life)
+{
+	char	   *status = own->role != NULL ? own->role :
+		psprintf("its role is not known: %.*s", (int) strcspn(own->reason, "\n"), own->reason);
+
+	if (life->said != NULL && strcmp(life->said, status) == 0)
+		return;
+	notify_systemd(psprintf("STATUS=%s", status));
+	if (restored)
+		ctl_report_restored(options->data_directory);
+	else if (stuck)
+		pg_log_info("the server in \"%s\" cannot follow, repairing it with the primary's data",
+					options->data_directory);
+	else if (own->role == NULL)
+		pg_log_warning("the server in \"%s\" can only be restarted, not repaired: %s",
+					   options->data_directory, status);
+	else if (life->said != NULL && strncmp(life->said, "its role", 8) == 0)
+		pg_log_info("the role of the server in \"%s\" is known now: %s", options->data_directory, status);
+	pg_free(life->said);
+	life->said = pg_strdup(status);
+}
+
+/* What cannot work is found out while the server still serves reads. */
+static bool
+find_source(const CtlOptions *options, CtlSource *source)
+{
+	if (!ctl_find_source(options, 0, false, source))
+		return false;
+	if (ctl_can_mend(options, source))
+		return true;
+	ctl_forget_source(source);
+	next_mending = ctl_now_ms() + HOPELESS_MS;
+	return false;
+}
+
+/* What cannot work is refused while the server still serves. */
+static void
+look_for_task(const CtlOptions *options, Life *life)
+{
+	CtlOptions	how = *options;
+	PgraftTask *task = &life->task;
+
+	if (!ctl_take_task(task_file, task))
+		return;
+	pg_log_info("the cluster asks for the task \"%s\" of the server in \"%s\"",
+				pgraft_task_kind_name(task->kind), options->data_directory);
+	how.force = true;
+	if (task->kind == PGRAFT_TASK_RESTART)
+		life->restart = ctl_read_setting(options->data_directory, "port") != NULL;
+	else if (ctl_find_source(&how, 0, false, &life->source))
+	{
+		life->mend = ctl_can_mend(&how, &life->source);
+		if (!life->mend)
+			ctl_forget_source(&life->source);
+	}
+	if (life->restart || life->mend)
+		return;
+	ctl_note_task(task_file, task, PGRAFT_TASK_FAILED, task->kind == PGRAFT_TASK_RESTART ?
+				  "the server would not start again with its present settings" :
+				  "there is no primary to copy: see the output of \"pgraftctl run\" on that machine");
+	memset(task, 0, sizeof(*task));
+}
+
+static pid_t
+start_postmaster(const char *data_directory)
+{
+	pid_t		child;
+
+	ctl_look_for_restore(data_directory);
+	pg_log_info("starting the server in \"%s\"", data_directory);
+	fflush(NULL);
+	ctl_excuse_old_lock(data_directory);
+	child = fork();
+	if (child < 0)
+		pg_fatal("could not fork: %m");
+	if (child == 0)
+	{
+		char	   *argv[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
+		int			nothing = open("/dev/null", O_RDONLY);
+
+		if (nothing >= 0)
+			(void) dup2(nothing, STDIN_FILENO);
+		(void) ctl_add_configuration(argv, 3, data_directory);
+		execvp(argv[0], argv);
+		fprintf(stderr, "could not execute \"%s\": %s\n", argv[0], strerror(errno));
+		_exit(NOT_EXECUTED);
+	}
+	return child;
+}
+
+static void
+install_handlers(void)
+{
+	struct sigaction action;
+
+	memset(&action, 0, sizeof(action));
+	action.sa_handler = take_signal;
+	sigaction(SIGTERM, &action, NULL);
+	sigaction(SIGINT, &action, NULL);
+	sigaction(SIGHUP, &action, NULL);
+
+	/* a child's end ends the pause between two looks, and nothing else */
+	action.sa_flags = SA_RESTART;
+	sigaction(SIGCHLD, &action, NULL);
+}
+
+static void
+take_signal(int signal_number)
+{
+	if (signal_number == SIGHUP)
+		reload_requested = 1;
+	else if (signal_number != SIGCHLD)
+	{
+		ctl_end_requested = 1;
+		if (ctl_running_program > 0)
+			(void) kill(ctl_running_program, SIGTERM);
+	}
+}
+
+/* sd_notify(3) without its library: one datagram. */
+static void
+notify_systemd(const char *state)
+{
+	const char *path = notify_socket;
+	struct sockaddr_un address;
+	int			fd;
+
+	if (path == NULL || strlen(path) >= sizeof(address.sun_path))
+		return;
+	memset(&address, 0, sizeof(address));
+	address.sun_family = AF_UNIX;
+	strlcpy(address.sun_path, path, sizeof(address.sun_path));
+	if (path[0] == '@')
+		address.sun_path[0] = '\0';
+	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return;
+	(void) sendto(fd, state, strlen(state), MSG_DONTWAIT, (struct sockaddr *) &address,
+				  offsetof(struct sockaddr_un, sun_path) + strlen(path));
+	close(fd);
+}

@@ -1,0 +1,335 @@
+/*-------------------------------------------------------------------------
+ *
+ * switchover.c
+ *	  pgraftctl switchover and failover: changes the primary, with or without the old one.
+ *
+ * If pgraftctl is connected to the old primary, its session ends with the primary's
+ * role.  So pgraftctl reads the list of members first, and asks them afterwards for the
+ * outcome.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/switchover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/options.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/members.h"
+#include "commands/commands.h"
+#include "operations/recover.h"
+#include "operations/switchover.h"
+
+#define COMMAND_SECONDS 60		/* the server answers after 40 s, if it can */
+#define OUTCOME_MS 60000		/* the cluster gives a switchover up after 30
+								 * s */
+#define LOOK_MS 200
+
+/* What was asked for, and of whom. */
+typedef struct Change
+{
+	const CtlOptions *options;
+	const char *sql;
+	const char *target;			/* NULL = whoever is best */
+	bool		another;		/* the old primary again means that it failed */
+	PGresult   *before;			/* epoch, primary, host and port: a row for
+								 * each member */
+} Change;
+
+static bool take_target(int argc, char **argv, int first, const char **target);
+static PGconn *connect_for(Change *change);
+static int	change_primary(PGconn *connection, Change *change);
+static int	find_out(PGconn *lost, const Change *change);
+static int	judge(const Change *change, const char *primary);
+static bool confirm_loss(PGconn *connection, const CtlOptions *options, const char *target);
+static void ask_positions(PGconn *connection, PGresult *members, const char **parameters);
+static uint64 position_of(const char *text);
+
+/*
+ * $1 the member that is to be the primary, $2 up to where it has WAL, $3 who of the others
+ * has most, $4 up to where; null where nobody answered.  The server that is asked may know
+ * the second all the same.
+ */
+static const char *const loss_query =
+"WITH target AS (SELECT coalesce($2::pg_lsn,"
+" CASE WHEN NOT pg_is_in_recovery() THEN (SELECT max(s.flush_lsn) FROM pg_stat_replication s"
+" WHERE s.application_name = m.name)"
+" WHEN m.node_id = h.node_id THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())"
+" END) AS lsn FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m WHERE m.node_id = $1::int)"
+" SELECT 'member ' || $1 || ' has WAL up to ' || coalesce(t.lsn::text, 'an unknown position')"
+" || '; the last primary had WAL up to at least ' || coalesce(h.recorded_lsn::text || ' '"
+" || extract(epoch FROM now() - h.recorded_at)::int::text || ' s ago', 'an unknown position')"
+" || coalesce(', ' || nullif(greatest(pg_wal_lsn_diff(h.recorded_lsn, t.lsn), 0), 0::numeric)::text"
+" || ' bytes more', '')"
+" || coalesce('; member ' || $3 || ' has ' || nullif(greatest(pg_wal_lsn_diff($4::pg_lsn, t.lsn), 0), 0::numeric)::text"
+" || ' bytes more, so a failover to it would lose less', '')"
+" || coalesce('; members that have not reported: ' ||"
+" (SELECT string_agg(o.node_id::text, ', ' ORDER BY o.node_id)"
+" FROM pgraft_ha_member_list() o WHERE h.phase = 'sealing' AND NOT o.reported), '')"
+" FROM pg_stat_pgraft_ha h LEFT JOIN target t ON true";
+
+static const char *const position_query =
+"SELECT CASE WHEN pg_is_in_recovery()"
+" THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())"
+" ELSE pg_current_wal_flush_lsn() END";
+
+int
+cmd_switchover(int argc, char **argv)
+{
+	CtlOptions	options;
+	Change		change = {&options, "SELECT pgraft_switchover($1::int)", NULL, true, NULL};
+	const char *parameters[2];
+	int			first = ctl_parse(argc, argv, "dhpUyWX", &options);
+	PGconn	   *connection;
+	int			code;
+
+	if (first < 0 || !take_target(argc, argv, first, &change.target))
+		return CTL_USAGE;
+	if (options.cancel && (options.at != NULL || change.target != NULL))
+	{
+		pg_log_error("option --cancel cannot be used together with %s",
+					 options.at != NULL ? "--at" : "a member");
+		ctl_try_help(argv[0]);
+		return CTL_USAGE;
+	}
+	if (!options.cancel && options.at == NULL &&
+		!ctl_confirm(&options, "This ends all sessions on the primary.  Continue?"))
+		return CTL_FAILED;
+	connection = connect_for(&change);
+	if (connection == NULL)
+		return CTL_FAILED;
+	parameters[0] = change.target;
+	parameters[1] = options.at;
+	if (options.cancel)
+		code = ctl_run_function(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, "Cancelled.");
+	else if (options.at != NULL)
+		code = ctl_run_function(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)",
+								2, parameters, "Scheduled.");
+	else
+		code = change_primary(connection, &change);
+	PQfinish(connection);
+	return code;
+}
+
+int
+ctl_switch_over(PGconn *connection, const CtlOptions *options)
+{
+	Change		change = {options, "SELECT pgraft_switchover($1::int)", NULL, true, NULL};
+
+	return change_primary(connection, &change);
+}
+
+int
+cmd_failover(int argc, char **argv)
+{
+	CtlOptions	options;
+	Change		change = {&options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", NULL, false, NULL};
+	int			first = ctl_parse(argc, argv, "dhpUyL", &options);
+	PGconn	   *connection;
+	int			code = CTL_FAILED;
+
+	if (first < 0 || !take_target(argc, argv, first, &change.target))
+		return CTL_USAGE;
+	if (options.allow_data_loss != (change.target != NULL))
+	{
+		if (options.allow_data_loss)
+			pg_log_error("option --allow-data-loss needs the member that will become the primary");
+		else
+		{
+			pg_log_error("a failover without loss of data cannot choose its target");
+			pg_log_error_detail("The member with the newest data becomes the primary.");
+			pg_log_error_hint("Omit the member, or run \"%s\" if the primary works.  With --allow-data-loss, member %s becomes the primary even if it lacks data.",
+							  ctl_command(&options, psprintf("switchover %s", change.target)), change.target);
+		}
+		return CTL_USAGE;
+	}
+	if (!options.allow_data_loss &&
+		!ctl_confirm(&options, "The old primary may still be alive.  Choose a new one?"))
+		return CTL_FAILED;
+	connection = connect_for(&change);
+	if (connection == NULL)
+		return CTL_FAILED;
+	if (options.allow_data_loss && ctl_has_lost_majority(connection, change.target))
+		code = ctl_recover(connection, &options);
+	else if (!options.allow_data_loss || confirm_loss(connection, &options, change.target))
+		code = change_primary(connection, &change);
+	PQfinish(connection);
+	return code;
+}
+
+static bool
+take_target(int argc, char **argv, int first, const char **target)
+{
+	if (argc - first > 1)
+	{
+		pg_log_error("wrong number of arguments: \"pgraftctl %s [ID]\"", argv[0]);
+		ctl_try_help(argv[0]);
+		return false;
+	}
+	*target = argc > first ? argv[first] : NULL;
+	return true;
+}
+
+/* A target that was given by its name has its number afterwards. */
+static PGconn *
+connect_for(Change *change)
+{
+	PGconn	   *connection = ctl_connect(change->options);
+
+	if (connection == NULL || change->target == NULL)
+		return connection;
+	change->target = ctl_find_member(connection, change->target);
+	if (change->target != NULL)
+		return connection;
+	PQfinish(connection);
+	return NULL;
+}
+
+static int
+change_primary(PGconn *connection, Change *change)
+{
+	PGresult   *result;
+	int			code;
+
+	change->before = ctl_query(connection,
+							   "SELECT h.epoch, h.primary_id, m.host, m.port"
+							   " FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, &code);
+	if (change->before == NULL)
+		return code;
+	result = ctl_ask_with(connection, change->sql, 1, &change->target, COMMAND_SECONDS);
+	if (PQresultStatus(result) == PGRES_TUPLES_OK)
+		code = judge(change, PQgetvalue(result, 0, 0));
+	else if ((result == NULL || PQstatus(connection) != CONNECTION_OK) &&
+			 PQntuples(change->before) > 0)
+		code = find_out(connection, change);
+	else
+		ctl_report(connection, result, &code);
+	PQclear(result);
+	PQclear(change->before);
+	return code;
+}
+
+/*
+ * From the server that we were connected to, which comes back as a standby, or from
+ * another member: the primary, once that is settled in a newer epoch.  In the old one the
+ * command may still take effect.
+ */
+static int
+find_out(PGconn *lost, const Change *change)
+{
+	int64		end = ctl_now_ms() + OUTCOME_MS;
+	char	   *login = ctl_login(PQconninfo(lost), true);
+	char	   *outcome = psprintf("SELECT primary_id FROM pg_stat_pgraft_ha WHERE phase = 'steady'"
+								   " AND epoch > %s", PQgetvalue(change->before, 0, 0));
+	char	   *primary;
+	int			i;
+
+	do
+	{
+		primary = ctl_ask_member(login, PQhost(lost), PQport(lost), outcome);
+		for (i = 0; i < PQntuples(change->before) && primary == NULL; i++)
+			primary = ctl_ask_member(login, PQgetvalue(change->before, i, 2),
+									 PQgetvalue(change->before, i, 3), outcome);
+		if (primary != NULL)
+			return judge(change, primary);
+		ctl_pause(LOOK_MS);
+	} while (ctl_now_ms() < end);
+	pg_log_error("the connection was lost, and no member knows of a new primary");
+	pg_log_error_detail("The outcome of the command is unknown.");
+	pg_log_error_hint("Check the cluster with \"%s\".", ctl_command(change->options, "status"));
+	return CTL_UNKNOWN;
+}
+
+static int
+judge(const Change *change, const char *primary)
+{
+	bool		same = PQntuples(change->before) > 0 &&
+		strcmp(primary, PQgetvalue(change->before, 0, 1)) == 0;
+
+	if (change->target != NULL ? atol(change->target) == atol(primary) : !same || !change->another)
+	{
+		printf("Done: member %s is the primary.\n", primary);
+		return CTL_OK;
+	}
+	if (change->target != NULL)
+		pg_log_error("member %s did not become the primary", change->target);
+	else
+		pg_log_error("the switchover was given up");
+	pg_log_error_detail("Member %s is the primary.", primary);
+	return CTL_FAILED;
+}
+
+/*
+ * Says what a primary by force costs, as far as anybody knows, and asks.  Each member
+ * that answers is asked itself; what it reported counts only during the election that
+ * it was for.
+ */
+static bool
+confirm_loss(PGconn *connection, const CtlOptions *options, const char *target)
+{
+	int			code;
+	const char *parameters[4] = {target, NULL, NULL, NULL};
+	PGresult   *members = ctl_query(connection,
+									"SELECT m.node_id, m.host, m.port,"
+									" CASE WHEN h.phase IN ('sealing', 'assigned') THEN m.lsn END"
+									" FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, &code);
+	char	   *warning;
+
+	if (members == NULL)
+		return false;
+	ask_positions(connection, members, parameters);
+	warning = ctl_query_text(connection, loss_query, 4, parameters, &code);
+	PQclear(members);
+	if (code != CTL_OK || warning == NULL)
+		return false;
+	pg_log_warning("%s", warning);
+	pg_free(warning);
+	return ctl_confirm(options, "Data that this member lacks is lost for good, except in the copies that other members keep.  Continue?");
+}
+
+/*
+ * parameters: the target's id; to them come its position, who of the others has most WAL,
+ * and up to where.
+ */
+static void
+ask_positions(PGconn *connection, PGresult *members, const char **parameters)
+{
+	char	   *login = ctl_login(PQconninfo(connection), true);
+	uint64		most = 0;
+	int			i;
+
+	for (i = 0; i < PQntuples(members); i++)
+	{
+		char	   *position = PQgetisnull(members, i, 3) ?
+			ctl_ask_member(login, PQgetvalue(members, i, 1), PQgetvalue(members, i, 2), position_query) :
+			pg_strdup(PQgetvalue(members, i, 3));
+		uint64		lsn;
+
+		if (position == NULL)
+			continue;
+		lsn = position_of(position);
+		if (atol(PQgetvalue(members, i, 0)) == atol(parameters[0]))
+			parameters[1] = position;
+		else if (lsn > most)
+		{
+			most = lsn;
+			parameters[2] = PQgetvalue(members, i, 0);
+			parameters[3] = position;
+		}
+	}
+	pg_free(login);
+}
+
+static uint64
+position_of(const char *text)
+{
+	unsigned int hi = 0;
+	unsigned int lo = 0;
+
+	(void) sscanf(text, "%X/%X", &hi, &lo);
+	return (uint64) hi << 32 | lo;
+}

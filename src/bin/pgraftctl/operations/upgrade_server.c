@@ -1,0 +1,126 @@
+/*-------------------------------------------------------------------------
+ *
+ * upgrade_server.c
+ *	  Runs a server that only this command can reach, in pg_upgrade's mode.
+ *
+ * Such a server trusts each client, so its only socket is in its data directory.  It has no
+ * background workers, because a subscription would go on reading from its publisher.  pgraft
+ * does nothing in it (src/init.c).  It ends when this process ends.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/upgrade_server.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cluster/deadline.h"
+#include "cluster/primary.h"
+#include "datadir/member_settings.h"
+#include "operations/upgrade_new.h"
+#include "operations/upgrade_server.h"
+#include "operations/upgrade_switch.h"
+#include "util/spawn.h"
+
+#define LOOK_AGAIN_MS 20
+#define PORT "5432"				/* only names the socket */
+
+static pid_t start_postmaster(char *const *argv, const char *log_file);
+static bool wait_until_ready(const CtlPrivateServer *server, int seconds);
+
+bool
+ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *directory, bool durable,
+				  int seconds, CtlPrivateServer *server)
+{
+	char	   *log_file = psprintf("%s/private.log", upgrade->work);
+	char	   *hba_file = psprintf("%s/private_hba.conf", upgrade->work);
+	char	   *argv[] = {
+		ctl_program_of(bindir, "postgres"), "-b", "-D", unconstify(char *, directory), "-p", PORT,
+		"--listen_addresses=", "--unix_socket_directories=.", "--unix_socket_permissions=0700",
+		psprintf("--hba_file=%s", hba_file), "--max_worker_processes=0", "--max_slot_wal_keep_size=-1",
+		"--synchronous_standby_names=", "--logging_collector=off", "--log_destination=stderr",
+		durable ? NULL : "--fsync=off", "--full_page_writes=off", NULL
+	};
+	char	   *log;
+
+	if (!ctl_write_file(hba_file, "local all all trust\n", 0600))
+		return false;
+	server->postmaster = start_postmaster(argv, log_file);
+	server->durable = durable;
+
+	/* the directory's own path can be too long for a socket */
+	server->place = ctl_with_option(psprintf("host=/proc/%d/cwd hostaddr='' port=" PORT " dbname=template1",
+											 (int) server->postmaster), "user", upgrade->user);
+	server->place = ctl_with_option(server->place, "options", "-c default_transaction_read_only=off");
+	if (wait_until_ready(server, seconds))
+		return true;
+	(void) ctl_stop_private(server);
+	pg_log_error("could not start a temporary server in \"%s\"", directory);
+	if (ctl_read_file(log_file, &log))
+		pg_log_error_detail("%s", log);
+	return false;
+}
+
+static pid_t
+start_postmaster(char *const *argv, const char *log_file)
+{
+	pid_t		parent = getpid();
+	pid_t		child;
+	int			log;
+
+	fflush(NULL);
+	child = fork();
+	if (child < 0)
+		pg_fatal("could not fork: %m");
+	if (child > 0)
+		return child;
+	log = open(log_file, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
+	if (log >= 0 && dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0 &&
+		prctl(PR_SET_PDEATHSIG, SIGINT) == 0 && getppid() == parent)
+		execv(argv[0], argv);
+	_exit(127);
+}
+
+static bool
+wait_until_ready(const CtlPrivateServer *server, int seconds)
+{
+	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+	char	   *alive = psprintf("/proc/%d/cwd", (int) server->postmaster);
+
+	while (ctl_now_ms() < end && !ctl_end_requested && (access(alive, F_OK) == 0 || errno != ENOENT))
+	{
+		if (PQping(server->place) == PQPING_OK)
+			return true;
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	return false;
+}
+
+bool
+ctl_stop_private(const CtlPrivateServer *server)
+{
+	int			status = -1;
+
+	(void) kill(server->postmaster, server->durable ? SIGINT : SIGQUIT);
+	while (waitpid(server->postmaster, &status, 0) < 0 && errno == EINTR)
+		;
+	return status == 0;
+}
+
+char *
+ctl_with_option(const char *place, const char *name, const char *value)
+{
+	PQExpBuffer text = createPQExpBuffer();
+
+	appendPQExpBufferStr(text, place);
+	ctl_append_option(text, name, value);
+	return text->data;
+}

@@ -1,0 +1,414 @@
+/*-------------------------------------------------------------------------
+ *
+ * upgrade_switch.c
+ *	  The note of an upgrade, the switch from the old database to the new one, and the way
+ *	  back.
+ *
+ * The note is the file DIR.upgrade, beside the old data directory.  It is there before the
+ * first change, and stays when all is done: then it says where the server is now.  It is removed
+ * when DIR has a database again that can be started.
+ *
+ * The consensus directory makes a server the member that it is.  It moves to the new database
+ * with one rename, and keeps its inode, so the member still trusts it.  Files in it that speak
+ * of the old database's WAL are set aside.
+ *
+ * The old database cannot be started afterwards, because its control file has another name.
+ * pg_upgrade does the same with --link.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/upgrade_switch.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <ctype.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/file_utils.h"
+
+#include "pgraft/restored.h"
+
+#include "datadir/adopt_record.h"
+#include "datadir/member_settings.h"
+#include "operations/clone.h"
+#include "operations/upgrade_new.h"
+#include "operations/upgrade_settings.h"
+#include "operations/upgrade_switch.h"
+#include "util/spawn.h"
+#include "util/trees.h"
+
+#define ASIDE ".before-upgrade"
+#define CONTROL "global/pg_control"
+#define START_OPTIONS "postmaster.opts"
+
+/* Beside the data directory. */
+static const char *const beside[] = {"pgpass", "superuser.pgpass", "join"};
+
+static char *note_file(const char *data_directory);
+static char *replace_path(const char *text, const char *from, const char *to);
+static bool is_part_of_name(char c);
+static bool put_start_options_back(const CtlUpgrade *upgrade);
+static bool set_aside(const char *directory, bool follows);
+static bool put_back(const char *directory);
+static bool end_server_of_upgrade(const char *data_directory);
+static bool copy_files_beside(const CtlUpgrade *upgrade);
+static bool copy_record(const CtlUpgrade *upgrade);
+static bool move(const char *from, const char *to);
+static bool remove_tablespaces(const CtlUpgrade *upgrade);
+
+static char *
+note_file(const char *data_directory)
+{
+	return psprintf("%s.upgrade", data_directory);
+}
+
+char *
+ctl_at_new_place(const CtlUpgrade *upgrade, const char *text)
+{
+	char	   *changed = replace_path(text, upgrade->directory, upgrade->new_directory);
+	size_t		i;
+
+	changed = replace_path(changed, psprintf("%s.pgraft", upgrade->directory),
+						   psprintf("%s.pgraft", upgrade->new_directory));
+	for (i = 0; i < lengthof(beside); i++)
+		changed = replace_path(changed, psprintf("%s.%s", upgrade->directory, beside[i]),
+							   psprintf("%s.%s", upgrade->new_directory, beside[i]));
+	return upgrade->configuration[0] == '\0' ? changed :
+		replace_path(changed, upgrade->configuration, upgrade->new_configuration);
+}
+
+/* Not where a longer name goes on, or has begun. */
+static char *
+replace_path(const char *text, const char *from, const char *to)
+{
+	PQExpBuffer changed = createPQExpBuffer();
+	size_t		length = strlen(from);
+	const char *begin = text;
+	const char *found;
+
+	while ((found = strstr(text, from)) != NULL)
+	{
+		bool		whole = !is_part_of_name(found[length]) &&
+			(found == begin || !is_part_of_name(found[-1]));
+
+		appendBinaryPQExpBuffer(changed, text, found - text);
+		appendPQExpBufferStr(changed, whole ? to : from);
+		text = found + length;
+	}
+	appendPQExpBufferStr(changed, text);
+	return changed->data;
+}
+
+static bool
+is_part_of_name(char c)
+{
+	return isalnum((unsigned char) c) || IS_HIGHBIT_SET(c) || c == '_' || c == '-' || c == '.';
+}
+
+/* False after a message; upgrade->exists says whether there is one. */
+bool
+ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade)
+{
+	char	   *path = note_file(data_directory);
+	char	   *text;
+
+	memset(upgrade, 0, sizeof(*upgrade));
+	upgrade->directory = pg_strdup(data_directory);
+	if (access(path, F_OK) != 0)
+		return true;
+	if (!ctl_read_file(path, &text))
+		return false;
+	if (strtol(ctl_noted_value(text, "state"), NULL, 10) == CTL_UPGRADE_DONE &&
+		access(psprintf("%s/" CONTROL, data_directory), F_OK) == 0)
+		return ctl_forget_upgrade(upgrade);
+	upgrade->exists = true;
+	upgrade->state = (CtlUpgradeState) strtol(ctl_noted_value(text, "state"), NULL, 10);
+	upgrade->follows = strcmp(ctl_noted_value(text, "follows"), "yes") == 0;
+	upgrade->paused = strcmp(ctl_noted_value(text, "paused"), "yes") == 0;
+	upgrade->new_directory = ctl_noted_value(text, "new_directory");
+	upgrade->work = psprintf("%s.upgrade-work", upgrade->new_directory);
+	upgrade->bindir = ctl_noted_value(text, "bindir");
+	upgrade->old_bindir = ctl_noted_value(text, "old_bindir");
+	upgrade->old_major = ctl_noted_value(text, "old_major");
+	upgrade->major = ctl_noted_value(text, "major");
+	upgrade->mode = ctl_noted_value(text, "mode");
+	upgrade->user = ctl_noted_value(text, "user");
+	upgrade->old_unit = ctl_noted_value(text, "old_unit");
+	upgrade->unit = ctl_noted_value(text, "unit");
+	upgrade->configuration = ctl_noted_value(text, "configuration");
+	upgrade->new_configuration = ctl_noted_value(text, "new_configuration");
+	upgrade->consensus = ctl_noted_value(text, "consensus");
+	upgrade->new_consensus = ctl_noted_value(text, "new_consensus");
+	return true;
+}
+
+bool
+ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state)
+{
+	PQExpBuffer text = createPQExpBuffer();
+
+	appendPQExpBuffer(text, "state %d\nfollows %s\npaused %s\n", (int) state,
+					  upgrade->follows ? "yes" : "no", upgrade->paused ? "yes" : "no");
+	appendPQExpBuffer(text, "new_directory %s\nbindir %s\nold_bindir %s\n", upgrade->new_directory,
+					  upgrade->bindir, upgrade->old_bindir);
+	appendPQExpBuffer(text, "old_major %s\nmajor %s\nmode %s\nuser %s\n", upgrade->old_major,
+					  upgrade->major, upgrade->mode, upgrade->user);
+	appendPQExpBuffer(text, "old_unit %s\nunit %s\n", upgrade->old_unit, upgrade->unit);
+	appendPQExpBuffer(text, "configuration %s\nnew_configuration %s\n", upgrade->configuration,
+					  upgrade->new_configuration);
+	appendPQExpBuffer(text, "consensus %s\nnew_consensus %s\n", upgrade->consensus,
+					  upgrade->new_consensus);
+	upgrade->state = state;
+	upgrade->exists = true;
+	return ctl_write_file(note_file(upgrade->directory), text->data, 0600);
+}
+
+bool
+ctl_forget_upgrade(CtlUpgrade *upgrade)
+{
+	char	   *path = note_file(upgrade->directory);
+
+	upgrade->exists = false;
+	if (unlink(path) == 0)
+		return fsync_parent_path(path) == 0;
+	if (errno == ENOENT)
+		return true;
+	pg_log_error("could not remove file \"%s\": %m", path);
+	return false;
+}
+
+/* ----------------------------------------------------------------
+ * There, with a stopped server
+ * ----------------------------------------------------------------
+ */
+
+bool
+ctl_keep_start_options(const CtlUpgrade *upgrade)
+{
+	char	   *text;
+
+	return ctl_read_file(psprintf("%s/" START_OPTIONS, upgrade->directory), &text) &&
+		ctl_write_file(psprintf("%s/" START_OPTIONS, upgrade->work), text, 0600);
+}
+
+static bool
+put_start_options_back(const CtlUpgrade *upgrade)
+{
+	char	   *kept = psprintf("%s/" START_OPTIONS, upgrade->work);
+	char	   *text;
+
+	return access(kept, F_OK) != 0 ||
+		(ctl_read_file(kept, &text) &&
+		 ctl_write_file(psprintf("%s/" START_OPTIONS, upgrade->directory), text, 0600));
+}
+
+bool
+ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
+{
+	char	   *data = psprintf("%s/data", upgrade->work);
+	char	   *control = psprintf("%s/" CONTROL, upgrade->directory);
+
+	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_record(upgrade) ||
+		!move(upgrade->consensus, upgrade->new_consensus) ||
+		!set_aside(upgrade->new_consensus, upgrade->follows))
+		return false;
+	if (timeline != 0 &&
+		!ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, upgrade->new_consensus),
+						psprintf(PGRAFT_RESTORED_LINE, PGRAFT_RESTORED_UPGRADE, timeline), 0600))
+		return false;
+
+	/* of the server that pg_upgrade has started: a restart would repeat them */
+	(void) unlink(psprintf("%s/" START_OPTIONS, data));
+	return move(control, psprintf("%s.old", control)) && move(data, upgrade->new_directory);
+}
+
+/*
+ * A standby remembers the epoch that it has confirmed until it has its copy.  The primary may have
+ * no lease while this member is away, and only that epoch allows a copy then (cluster/primary.c).
+ */
+static bool
+set_aside(const char *directory, bool follows)
+{
+	size_t		i;
+
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		if (!(follows && strcmp(ctl_wal_notes[i], PGRAFT_WAL_NOTE) == 0) &&
+			!move(psprintf("%s/%s", directory, ctl_wal_notes[i]),
+				  psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i])))
+			return false;
+	return true;
+}
+
+static bool
+copy_files_beside(const CtlUpgrade *upgrade)
+{
+	size_t		i;
+
+	for (i = 0; i < lengthof(beside); i++)
+	{
+		char	   *path = psprintf("%s.%s", upgrade->directory, beside[i]);
+		char	   *text;
+
+		if (access(path, F_OK) == 0 &&
+			(!ctl_read_file(path, &text) ||
+			 !ctl_write_file(psprintf("%s.%s", upgrade->new_directory, beside[i]),
+							 ctl_at_new_place(upgrade, text), 0600)))
+			return false;
+	}
+	return true;
+}
+
+/* "pgraftctl leave" compares the files in the record of "adopt" with the server's, so both get the new paths. */
+static bool
+copy_record(const CtlUpgrade *upgrade)
+{
+	CtlRecord	old;
+	CtlRecord	copy;
+	char	  **names;
+	char	  **name;
+	bool		done = true;
+
+	if (!ctl_read_record(upgrade->directory, &old))
+		return false;
+	if (!old.exists)
+		return true;
+	copy = old;
+	copy.directory = ctl_record_directory(upgrade->new_directory);
+	copy.main_file = ctl_at_new_place(upgrade, old.main_file);
+	copy.hba_file = ctl_at_new_place(upgrade, old.hba_file);
+	copy.unit = upgrade->unit;
+	if (mkdir(copy.directory, S_IRWXU) != 0 && errno != EEXIST)
+	{
+		pg_log_error("could not create directory \"%s\": %m", copy.directory);
+		return false;
+	}
+	names = ctl_list_directory(old.directory);
+	for (name = names; *name != NULL && done; name++)
+	{
+		char	   *text = ctl_recorded_file(&old, *name);
+
+		done = text != NULL &&
+			ctl_write_file(psprintf("%s/%s", copy.directory, *name), ctl_adapt_settings(upgrade, text), 0600);
+	}
+	ctl_free_list(names);
+	return done && ctl_finish_record(&copy);
+}
+
+/* Nothing to do where it is not, or not any more. */
+static bool
+move(const char *from, const char *to)
+{
+	struct stat status;
+
+	/* the marker of a promotion is a link to nothing */
+	if (strcmp(from, to) == 0 || lstat(from, &status) != 0)
+		return true;
+	if (rename(from, to) == 0 && fsync_parent_path(to) == 0 && fsync_parent_path(from) == 0)
+		return true;
+	pg_log_error("could not rename \"%s\" to \"%s\": %m", from, to);
+	return false;
+}
+
+/* ----------------------------------------------------------------
+ * And back
+ * ----------------------------------------------------------------
+ */
+
+bool
+ctl_switch_back(CtlUpgrade *upgrade)
+{
+	char	   *control = psprintf("%s/" CONTROL, upgrade->directory);
+	size_t		i;
+
+	if (!end_server_of_upgrade(upgrade->directory) ||
+		!end_server_of_upgrade(psprintf("%s/data", upgrade->work)))
+		return false;
+
+	/* it is the new database, which has never served anybody */
+	if (access(upgrade->work, F_OK) == 0 && access(psprintf("%s/data", upgrade->work), F_OK) != 0 &&
+		!ctl_directory_is_empty(upgrade->new_directory) &&
+		!move(upgrade->new_directory, psprintf("%s/data", upgrade->work)))
+		return false;
+	if (access(upgrade->consensus, F_OK) != 0 && !move(upgrade->new_consensus, upgrade->consensus))
+		return false;
+	if (!put_back(upgrade->consensus) || !move(psprintf("%s.old", control), control) ||
+		!put_start_options_back(upgrade) || !remove_tablespaces(upgrade))
+		return false;
+	for (i = 0; i < lengthof(beside); i++)
+		(void) unlink(psprintf("%s.%s", upgrade->new_directory, beside[i]));
+	(void) ctl_remove_tree(ctl_record_directory(upgrade->new_directory));
+	if (upgrade->new_configuration[0] != '\0')
+		(void) ctl_remove_tree(upgrade->new_configuration);
+	if (ctl_remove_work(upgrade))
+		return true;
+	pg_log_error("could not remove directory \"%s\": %m", upgrade->work);
+	return false;
+}
+
+/* The new server has its own by now. */
+void
+ctl_forget_old_notes(const CtlUpgrade *upgrade)
+{
+	size_t		i;
+
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_notes[i]));
+	(void) ctl_remove_tree(ctl_record_directory(upgrade->directory));
+}
+
+/* pg_upgrade that was killed leaves a server that is for itself alone. */
+static bool
+end_server_of_upgrade(const char *data_directory)
+{
+	char	   *path = psprintf("%s/" START_OPTIONS, data_directory);
+	char	   *text;
+
+	return !ctl_server_is_running(data_directory) || !ctl_read_file(path, &text) ||
+		strstr(text, "\"-b\"") == NULL || ctl_stop_server(data_directory) == CTL_OK;
+}
+
+static bool
+put_back(const char *directory)
+{
+	size_t		i;
+
+	(void) unlink(psprintf("%s/" PGRAFT_RESTORED, directory));
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		if (!move(psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i]),
+				  psprintf("%s/%s", directory, ctl_wal_notes[i])))
+			return false;
+	return true;
+}
+
+/* The new server has made a directory of its own in each.  pg_upgrade refuses one that is there. */
+static bool
+remove_tablespaces(const CtlUpgrade *upgrade)
+{
+	char	   *links = psprintf("%s/pg_tblspc", upgrade->directory);
+	char	   *beginning = psprintf("PG_%s_", upgrade->major);
+	char	  **names = ctl_list_directory(links);
+	char	  **name;
+	bool		removed = true;
+
+	if (strcmp(upgrade->major, upgrade->old_major) == 0)
+		return true;
+	for (name = names; *name != NULL; name++)
+	{
+		char	   *space = psprintf("%s/%s", links, *name);
+		char	  **versions = ctl_list_directory(space);
+		char	  **version;
+
+		for (version = versions; *version != NULL; version++)
+			if (strncmp(*version, beginning, strlen(beginning)) == 0)
+				removed = ctl_remove_tree(psprintf("%s/%s", space, *version)) && removed;
+		ctl_free_list(versions);
+	}
+	ctl_free_list(names);
+	if (!removed)
+		pg_log_error("could not remove the new server's directories in the tablespaces: %m");
+	return removed;
+}

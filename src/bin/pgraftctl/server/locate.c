@@ -1,0 +1,169 @@
+/*-------------------------------------------------------------------------
+ *
+ * locate.c
+ *	  Finds the server on this machine that a command line means, and the pgraftctl for it.
+ *
+ * Each PostgreSQL version has its own pgraftctl, and the search path leads to the one that
+ * was installed last.  Before a major upgrade that is not the one of the running server.  So a
+ * command that works on a data directory goes on as the pgraftctl of that directory's version.
+ *
+ * This file changes nothing on the disk.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/server/locate.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "cli/options.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "server/locate.h"
+#include "util/spawn.h"
+
+#define PACKAGED_DATA "/var/lib/postgresql"
+
+static bool is_cluster_name(const char *text);
+static char *major_of_server(const CtlOptions *options);
+static void exec_program_of(const char *major, const char *data_directory, char **argv);
+static char *program_of_last_start(const char *data_directory);
+static bool take_cluster(CtlOptions *options, bool may_be_new);
+
+bool
+ctl_parse_for_server(int argc, char **argv, const char *allowed, CtlOptions *options)
+{
+	char	   *major;
+
+	if (ctl_parse(argc, argv, psprintf("DC%s", allowed), options) < 0)
+		return false;
+	if (options->packaged != NULL && !is_cluster_name(options->packaged))
+	{
+		pg_log_error("invalid value for --cluster: \"%s\"", options->packaged);
+		pg_log_error_hint("Use version and name as \"pg_lsclusters\" shows them, for example --cluster " PG_MAJORVERSION "/main.");
+		return false;
+	}
+
+	/* root must not run a program that the server's user can choose */
+	major = major_of_server(options);
+	if (major != NULL && strcmp(major, PG_MAJORVERSION) != 0 && geteuid() != 0)
+	{
+		exec_program_of(major, options->data_directory, argv);
+		pg_log_error("the server has PostgreSQL %s, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, major);
+		pg_log_error_hint("Install pgraft for PostgreSQL %s, and use the pgraftctl beside its programs.", major);
+		return false;
+	}
+	return options->packaged == NULL || take_cluster(options, strcmp(argv[0], "join") == 0);
+}
+
+/* VERSION/NAME */
+static bool
+is_cluster_name(const char *text)
+{
+	const char *slash = text + strspn(text, "0123456789");
+
+	return slash > text && *slash == '/' && strchr("-.", slash[1]) == NULL && strchr(slash + 1, '/') == NULL;
+}
+
+/* NULL = unknown, for example in a directory that is still empty. */
+static char *
+major_of_server(const CtlOptions *options)
+{
+	const char *text = options->packaged;
+	size_t		digits;
+
+	if (text == NULL && options->data_directory != NULL)
+	{
+		char	   *path = psprintf("%s/PG_VERSION", options->data_directory);
+		char	   *contents;
+
+		if (access(path, R_OK) == 0 && ctl_read_file(path, &contents))
+			text = contents;
+	}
+	digits = text != NULL ? strspn(text, "0123456789") : 0;
+	return digits > 0 ? pnstrdup(text, digits) : NULL;
+}
+
+/* Returns only if there is no such program.  Packages have the version in their paths. */
+static void
+exec_program_of(const char *major, const char *data_directory, char **argv)
+{
+	char	   *own = ctl_find_program("pgraftctl");
+	char	   *programs[] = {
+		ctl_with_major(own, PG_MAJORVERSION, major), program_of_last_start(data_directory)
+	};
+	size_t		i;
+
+	for (i = 0; i < lengthof(programs); i++)
+		if (programs[i] != NULL && strcmp(programs[i], own) != 0)
+		{
+			argv[-1] = programs[i]; /* of main() */
+			execv(programs[i], argv - 1);
+		}
+}
+
+/* The pgraftctl beside the program that ran the server last; NULL = none. */
+static char *
+program_of_last_start(const char *data_directory)
+{
+	char	   *path = data_directory != NULL ? psprintf("%s/postmaster.opts", data_directory) : NULL;
+	char	   *text;
+	char	   *arguments;
+
+	if (path == NULL || access(path, R_OK) != 0 || !ctl_read_file(path, &text))
+		return NULL;
+	arguments = strstr(text, " \"");
+	if (arguments != NULL)
+		*arguments = '\0';
+	get_parent_directory(text);
+	return realpath(psprintf("%s/pgraftctl", text), NULL);
+}
+
+char *
+ctl_with_major(const char *path, const char *old_major, const char *major)
+{
+	size_t		length = strlen(old_major);
+	const char *found = path;
+
+	while ((found = strstr(found, old_major)) != NULL)
+	{
+		if (found > path && strchr("/@-", found[-1]) != NULL && strchr("/-.", found[length]) != NULL)
+			return psprintf("%.*s%s%s", (int) (found - path), path, major, found + length);
+		found += length;
+	}
+	return pg_strdup(path);
+}
+
+/* Fills in the data directory from --cluster. */
+static bool
+take_cluster(CtlOptions *options, bool may_be_new)
+{
+	char	   *directory = psprintf("%s/%s", ctl_packaged_directory(), options->packaged);
+	char	   *data;
+
+	if (may_be_new && !ctl_is_packaged(options->packaged))
+	{
+		if (options->data_directory == NULL)
+			options->data_directory = psprintf(PACKAGED_DATA "/%s", options->packaged);
+		return true;
+	}
+	data = ctl_packaged_data(directory);
+	if (data == NULL)
+	{
+		pg_log_error("there is no configuration of PostgreSQL in \"%s\" that can be read", directory);
+		pg_log_error_hint("\"pg_lsclusters\" shows the clusters.  Run the command as the user who owns the server.");
+		return false;
+	}
+	if (options->data_directory != NULL && strcmp(options->data_directory, data) != 0)
+	{
+		pg_log_error("cluster %s has its data in \"%s\", not in \"%s\"", options->packaged, data, options->data_directory);
+		pg_log_error_hint("Omit --pgdata or --cluster.");
+		return false;
+	}
+	options->data_directory = data;
+	return true;
+}

@@ -1,0 +1,395 @@
+/*-------------------------------------------------------------------------
+ *
+ * service.c
+ *	  Restarts a server in the way in which its administrator would.
+ *
+ *		systemd				the unit that the postmaster runs in, whatever its name is
+ *		postgresql-common	pg_ctlcluster, if the configuration is in /etc/postgresql
+ *		otherwise			as "pg_ctl restart" does, but without its shell
+ *
+ * Only root may restart a unit.  If sudo asks for a password, the administrator restarts the
+ * server, and the command waits for that.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/server/service.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "datadir/member_note.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "server/service.h"
+#include "server/start.h"
+#include "util/spawn.h"
+
+#define SYSTEMD_RUNS "/run/systemd/system"
+#define PACKAGED_TOOL "/usr/bin/pg_ctlcluster"
+#define PACKAGED_LOGS "/var/log/postgresql"
+#define UNIT_END_MS 60000
+#define LOOK_AGAIN_MS 100
+
+static pid_t main_process(const char *unit, bool of_user);
+static bool is_started_by(const char *unit, pid_t postmaster);
+static char *start_file(const char *data_directory);
+static bool is_data_of(const char *data_directory, const char *version, const char *name);
+static bool wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds);
+static long pending_job(const char *unit);
+static bool packaged_cluster(const char *data_directory, char **version, char **name);
+static char *log_file(const char *data_directory);
+static bool wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds);
+
+/* The service whose control group the running postmaster is in; "" = none. */
+char *
+ctl_find_unit(const char *data_directory)
+{
+	char	   *path = psprintf("/proc/%d/cgroup", (int) ctl_server_pid(data_directory));
+	char	   *text;
+	char	   *line;
+	char	   *rest = NULL;
+
+	if (access(SYSTEMD_RUNS, F_OK) != 0 || access(path, R_OK) != 0 || !ctl_read_file(path, &text))
+		return pg_strdup("");
+
+	/* an agent that has been stopped can leave the server in its own unit */
+	for (line = strtok_r(text, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
+	{
+		const char *name = strrchr(line, '/');
+		size_t		length = name != NULL ? strlen(name) : 0;
+
+		/* a session of a user is in a scope, or in the user's own manager */
+		if (length > strlen("/.service") && strcmp(name + length - strlen(".service"), ".service") == 0 &&
+			strncmp(name, "/user@", 6) != 0 && strncmp(name, "/patroni", 8) != 0 &&
+			is_started_by(name + 1, ctl_server_pid(data_directory)))
+			return pg_strdup(name + 1);
+	}
+	return pg_strdup("");
+}
+
+/* -1 = systemd does not say, for example without D-Bus. */
+static pid_t
+main_process(const char *unit, bool of_user)
+{
+	char	   *argv[] = {"systemctl", "show", "--property=MainPID", unconstify(char *, unit), of_user ? "--user" : NULL, NULL};
+	char	   *answer = ctl_capture(argv);
+
+	return answer != NULL && strncmp(answer, "MainPID=", 8) == 0 ? (pid_t) atol(answer + 8) : -1;
+}
+
+/* A server that a job of cron has started is in cron.service, whose restart would not help. */
+static bool
+is_started_by(const char *unit, pid_t postmaster)
+{
+	pid_t		first = main_process(unit, false);
+	pid_t	   *child;
+
+	if (first <= 0 || first == postmaster)
+		return true;
+	for (child = ctl_children(first); *child != 0; child++)
+		if (*child == postmaster)
+			return true;
+	return false;
+}
+
+char *
+ctl_unit_led_by(pid_t postmaster)
+{
+	static const char ending[] = ".service";
+	char	   *path = psprintf("/proc/%d/cgroup", (int) postmaster);
+	char	   *groups;
+	char	   *rest;
+	char	   *line;
+
+	if (access(path, R_OK) != 0 || !ctl_read_file(path, &groups))
+		return NULL;
+	for (line = strtok_r(groups, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
+	{
+		char	   *unit = strrchr(line, '/');
+		pid_t		first;
+
+		if (unit == NULL || strlen(unit) <= sizeof(ending) ||
+			strcmp(unit + strlen(unit) - strlen(ending), ending) != 0)
+			continue;
+		first = main_process(++unit, strstr(line, "/user@") != NULL);
+		if (first == postmaster || (first < 0 && strncmp(unit, "postgresql", 10) == 0))
+			return unit;
+	}
+	return NULL;
+}
+
+/* systemd runs ExecStop after the server has ended.  That would stop the next server, too. */
+void
+ctl_wait_for_unit(const char *unit, pid_t ended)
+{
+	char	   *argv[] = {"systemctl", "show", "--property=MainPID,ActiveState", unconstify(char *, unit), NULL};
+	char	   *unnoticed = psprintf("MainPID=%d", (int) ended);
+	int64		end = ctl_now_ms() + UNIT_END_MS;
+	char	   *answer;
+
+	while (ctl_now_ms() < end && (answer = ctl_capture(argv)) != NULL &&
+		   (ctl_has_line(answer, unnoticed) || ctl_has_line(answer, "ActiveState=deactivating")))
+		ctl_pause(LOOK_AGAIN_MS);
+}
+
+/* The start.conf of a packaged cluster that starts with the machine; NULL = another server. */
+static char *
+start_file(const char *data_directory)
+{
+	char	   *version;
+	char	   *name;
+	char	   *path;
+	char	   *text;
+
+	if (!packaged_cluster(data_directory, &version, &name) || !is_data_of(data_directory, version, name))
+		return NULL;
+	path = psprintf("%s/%s/%s/start.conf", ctl_packaged_directory(), version, name);
+	if (access(path, R_OK) != 0 || !ctl_read_file(path, &text))
+		return path;
+	for (text += strspn(text, " \t\n"); *text == '#'; text += strspn(text, " \t\n"))
+		text += strcspn(text, "\n");
+	return *text == '\0' || strncmp(text, "auto", 4) == 0 ? path : NULL;
+}
+
+/* A copy of a data directory names the configuration of its original, whose service is not its own. */
+static bool
+is_data_of(const char *data_directory, const char *version, const char *name)
+{
+	const char *packaged = ctl_packaged_data(psprintf("%s/%s/%s", ctl_packaged_directory(), version, name));
+	struct stat its;
+	struct stat ours;
+
+	return packaged != NULL && stat(packaged, &its) == 0 && stat(data_directory, &ours) == 0 &&
+		its.st_dev == ours.st_dev && its.st_ino == ours.st_ino;
+}
+
+bool
+ctl_keep_stopped(const char *data_directory)
+{
+	char	   *path = start_file(data_directory);
+
+	if (path == NULL)
+		return true;
+	printf("Writing \"manual\" into \"%s\", so that the machine does not start this server.\n", path);
+	return ctl_write_file(path, "# auto, manual or disabled: see pg_createcluster(1)\nmanual\n", 0644);
+}
+
+/* "restart" also works while systemd is still busy with the end of the last server. */
+char *
+ctl_start_in_service(const char *data_directory, int timeout_seconds)
+{
+	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", "--no-block", NULL, NULL};
+	char	   *version;
+	char	   *name;
+	char	   *unit;
+
+	if (access(SYSTEMD_RUNS, F_OK) != 0 || getenv("PG_CLUSTER_CONF_ROOT") != NULL ||
+		start_file(data_directory) == NULL || !packaged_cluster(data_directory, &version, &name))
+		return NULL;
+	argv[5] = unit = psprintf("postgresql@%s-%s", version, name);
+	if (ctl_capture(argv) != NULL && wait_for_postmaster(data_directory, unit, timeout_seconds))
+		return unit;
+	pg_log_warning("starting the server outside of its service, because \"sudo -n systemctl restart --no-block %s\" did not start it", unit);
+	pg_log_warning_hint("systemctl cannot stop this server.  To hand it over, run \"pg_ctlcluster %s %s stop && sudo systemctl start %s\".",
+						version, name, unit);
+	return NULL;
+}
+
+/*
+ * False when the service has failed.  At the timeout the program ends, because systemd may
+ * still start the server, and a caller could change the data meanwhile.
+ */
+static bool
+wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds)
+{
+	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+
+	while (!ctl_server_is_running(data_directory) && pending_job(unit) != 0)
+	{
+		if (ctl_now_ms() >= end || ctl_end_requested)
+		{
+			pg_log_error("service %s has not started the server yet", unit);
+			pg_log_error_detail("The outcome is unknown.  systemd goes on with the start.");
+			pg_log_error_hint("See \"systemctl status %s\", and use --timeout to wait longer.", unit);
+			exit(CTL_UNKNOWN);
+		}
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	return ctl_server_is_running(data_directory);
+}
+
+/* systemd knows the main process of a service only when the start is complete. */
+void
+ctl_wait_for_job(const char *unit, int timeout_seconds)
+{
+	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+
+	while (pending_job(unit) > 0 && ctl_now_ms() < end && !ctl_end_requested)
+		ctl_pause(LOOK_AGAIN_MS);
+}
+
+/* The number of the job that starts or stops a unit; 0 = none, -1 = systemd does not say. */
+static long
+pending_job(const char *unit)
+{
+	char	   *argv[] = {"systemctl", "show", "--property=Job", unconstify(char *, unit), NULL};
+	char	   *answer = ctl_capture(argv);
+
+	return answer != NULL && strncmp(answer, "Job=", 4) == 0 ? atol(answer + 4) : -1;
+}
+
+/* The cluster of postgresql-common that has this data directory. */
+static bool
+packaged_cluster(const char *data_directory, char **version, char **name)
+{
+	char	   *root = ctl_packaged_directory();
+	char	   *file = ctl_main_file(data_directory);
+	char	   *slash;
+
+	if (access(PACKAGED_TOOL, X_OK) != 0 || strncmp(file, root, strlen(root)) != 0 ||
+		file[strlen(root)] != '/')
+		return false;
+	*version = file + strlen(root) + 1;
+	slash = strchr(*version, '/');
+	if (slash == NULL)
+		return false;
+	*slash = '\0';
+	*name = slash + 1;
+	slash = strchr(*name, '/');
+	if (slash == NULL || strcmp(slash, "/postgresql.conf") != 0)
+		return false;
+	*slash = '\0';
+	return true;
+}
+
+/* The log file of a server that we start.  A packaged cluster has its own, or a link to it. */
+char *
+ctl_server_log(const char *data_directory)
+{
+	char	   *version;
+	char	   *name;
+
+	if (packaged_cluster(data_directory, &version, &name))
+	{
+		char	   *link = psprintf("%s/%s/%s/log", ctl_packaged_directory(), version, name);
+
+		if (access(link, W_OK) == 0)
+			return link;
+		if (access(PACKAGED_LOGS, W_OK) == 0)
+			return psprintf(PACKAGED_LOGS "/postgresql-%s-%s.log", version, name);
+	}
+	return psprintf("%s.log", data_directory);
+}
+
+/* For people.  action: "start" or "restart". */
+char *
+ctl_manager_command(const char *data_directory, const char *unit, const char *action)
+{
+	char	   *version;
+	char	   *name;
+	PQExpBuffer text;
+
+	if (unit[0] != '\0')
+		return psprintf("sudo systemctl %s %s", action, unit);
+	if (packaged_cluster(data_directory, &version, &name))
+		return psprintf("pg_ctlcluster %s %s %s", version, name, action);
+	text = createPQExpBuffer();
+	appendPQExpBuffer(text, "pg_ctl %s", action);
+	ctl_append_argument(text, "pgdata", data_directory);
+	ctl_append_argument(text, "log", psprintf("%s.log", data_directory));
+	return text->data;
+}
+
+/* Also starts a server that is stopped.  False after a message. */
+bool
+ctl_restart_managed(const char *data_directory, const char *unit, int timeout_seconds)
+{
+	pid_t		old = ctl_server_is_running(data_directory) ? ctl_server_pid(data_directory) : 0;
+	char	   *argv[16];
+	int			n = 0;
+	char	   *log = NULL;
+	char	   *version;
+	char	   *name;
+
+	if (unit[0] != '\0')
+	{
+		argv[n++] = "sudo";
+		argv[n++] = "-n";
+		argv[n++] = "systemctl";
+		argv[n++] = "restart";
+		argv[n++] = unconstify(char *, unit);
+	}
+	else if (packaged_cluster(data_directory, &version, &name))
+	{
+		argv[n++] = PACKAGED_TOOL;
+		argv[n++] = version;
+		argv[n++] = name;
+		argv[n++] = "restart";
+	}
+	else
+	{
+		log = log_file(data_directory);
+		argv[n++] = ctl_find_program("pg_ctl");
+		argv[n++] = "stop";
+		argv[n++] = "-s";
+		argv[n++] = "-w";
+		argv[n++] = "-t";
+		argv[n++] = psprintf("%d", timeout_seconds);
+		argv[n++] = "-D";
+		argv[n++] = unconstify(char *, data_directory);
+	}
+	argv[n] = NULL;
+	if (log != NULL && (old == 0 || ctl_run_quietly(argv) == 0))
+		ctl_repeat_last_start(data_directory, log, timeout_seconds);
+	if (log == NULL && ctl_run_quietly(argv) != 0 && unit[0] != '\0')
+		pg_log_info("run this command in another terminal, which this one waits for: %s",
+					ctl_manager_command(data_directory, unit, "restart"));
+	else
+		timeout_seconds = 1;	/* it has been waited for */
+	if (wait_for_restart(data_directory, old, timeout_seconds))
+		return true;
+	pg_log_error("could not restart the server in \"%s\"", data_directory);
+	return false;
+}
+
+/* The one that the server writes now, if that is a file. */
+static char *
+log_file(const char *data_directory)
+{
+	char		target[MAXPGPATH];
+	struct stat status;
+	ssize_t		length = readlink(psprintf("/proc/%d/fd/2", (int) ctl_server_pid(data_directory)),
+								  target, sizeof(target) - 1);
+
+	if (length > 0)
+	{
+		target[length] = '\0';
+		if (stat(target, &status) == 0 && S_ISREG(status.st_mode))
+			return pg_strdup(target);
+	}
+	return psprintf("%s.log", data_directory);
+}
+
+static bool
+wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds)
+{
+	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+
+	while (!ctl_end_requested)
+	{
+		if (ctl_server_is_running(data_directory) && ctl_server_pid(data_directory) != old &&
+			ctl_has_started(data_directory))
+			return true;
+		if (ctl_now_ms() >= end)
+			break;
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	return false;
+}

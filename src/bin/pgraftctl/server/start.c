@@ -1,0 +1,286 @@
+/*-------------------------------------------------------------------------
+ *
+ * start.c
+ *	  Starts a server in the background.
+ *
+ * "pg_ctl start" would use a shell.  If the names of the data directory or the log file
+ * contain $(...) or `...`, the shell would run that as a command.
+ *
+ * A server that was started in another way can be started like that again: its process
+ * shows its arguments and its log file.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/server/start.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "server/service.h"
+#include "server/start.h"
+#include "util/spawn.h"
+
+#define MAX_ARGUMENTS_SIZE 65536
+
+static char **split_arguments(const char *text, size_t length, const char *data_directory);
+static char **last_arguments(const char *data_directory);
+static pid_t launch(const char *data_directory, char *const *argv, const char *log_file);
+static bool wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds);
+static bool is_alive(const char *data_directory, pid_t postmaster);
+static char *recovery_title(pid_t postmaster);
+
+/* How the server was started that ctl_remember_start() saw; NULL = as we do it. */
+static char **remembered_argv = NULL;
+static char *remembered_log = NULL;
+
+static bool shares_output = false;
+
+void
+ctl_share_output(void)
+{
+	shares_output = true;
+}
+
+void
+ctl_remember_start(const char *data_directory)
+{
+	int			postmaster = (int) ctl_server_pid(data_directory);
+	FILE	   *file = fopen(psprintf("/proc/%d/cmdline", postmaster), "r");
+	char	   *text = pg_malloc(MAX_ARGUMENTS_SIZE);
+	char		log[MAXPGPATH];
+	struct stat status;
+	size_t		length = 0;
+	ssize_t		n;
+
+	if (file != NULL)
+	{
+		length = fread(text, 1, MAX_ARGUMENTS_SIZE - 1, file);
+		fclose(file);
+	}
+	text[length] = '\0';
+	remembered_argv = length > 0 ? split_arguments(text, length, data_directory) : NULL;
+
+	/* a pipe leads to processes that end with the server */
+	n = readlink(psprintf("/proc/%d/fd/%d", postmaster, STDERR_FILENO), log, sizeof(log) - 1);
+	log[Max(n, 0)] = '\0';
+	remembered_log = n > 0 && stat(log, &status) == 0 && S_ISREG(status.st_mode) ? pg_strdup(log) : NULL;
+}
+
+/* Arguments end with a NUL each.  Where a relative path began, nobody knows any more. */
+static char **
+split_arguments(const char *text, size_t length, const char *data_directory)
+{
+	char	  **argv = pg_malloc0(sizeof(char *) * (length + 1));
+	const char *end = text + length;
+	int			n = 0;
+
+	for (; text < end; text += strlen(text) + 1)
+	{
+		bool		is_place = n > 0 && strcmp(argv[n - 1], "-D") == 0;
+
+		if (is_place && !is_absolute_path(text))
+			argv[n++] = pg_strdup(data_directory);
+		else if (strncmp(text, "-D", 2) == 0 && text[2] != '\0' && !is_absolute_path(text + 2))
+			argv[n++] = psprintf("-D%s", data_directory);
+		else
+			argv[n++] = pg_strdup(text);
+	}
+	if (!is_absolute_path(argv[0]))
+		argv[0] = ctl_find_program("postgres");
+	return argv;
+}
+
+/* Whether the settings can be read that the remembered server would start with. */
+bool
+ctl_can_start_again(void)
+{
+	char	  **argv;
+	int			n = 0;
+
+	if (remembered_argv == NULL)
+		return true;
+	while (remembered_argv[n] != NULL)
+		n++;
+	argv = pg_malloc0(sizeof(char *) * (n + 3));
+	memcpy(argv, remembered_argv, sizeof(char *) * n);
+	argv[n] = "-C";
+	argv[n + 1] = "port";
+	return ctl_run_quietly(argv) == 0;
+}
+
+int
+ctl_start_server(const char *data_directory, const char *const *settings, int timeout_seconds)
+{
+	char	   *log_file = remembered_log != NULL ? remembered_log : ctl_server_log(data_directory);
+	bool		is_usual = settings == NULL && remembered_argv == NULL && !shares_output;
+	char	   *argv[24];
+	char	   *unit;
+	pid_t		postmaster;
+	int			n = 0;
+
+	argv[n++] = ctl_find_program("postgres");
+	argv[n++] = "-D";
+	argv[n++] = unconstify(char *, data_directory);
+	n = ctl_add_configuration(argv, n, data_directory);
+	for (; settings != NULL && *settings != NULL; settings++)
+	{
+		argv[n++] = "-c";
+		argv[n++] = unconstify(char *, *settings);
+	}
+	argv[n] = NULL;
+	unit = is_usual ? ctl_start_in_service(data_directory, timeout_seconds) : NULL;
+	postmaster = unit != NULL ? ctl_server_pid(data_directory) :
+		launch(data_directory, remembered_argv != NULL ? remembered_argv : argv, log_file);
+	if (wait_for_start(data_directory, postmaster, timeout_seconds))
+	{
+		if (unit != NULL)
+			ctl_wait_for_job(unit, timeout_seconds);
+		return CTL_OK;
+	}
+	pg_log_error("could not start the server in \"%s\"", data_directory);
+	if (!shares_output)
+		pg_log_error_hint("See the server log \"%s\".", log_file);
+	return CTL_FAILED;
+}
+
+void
+ctl_repeat_last_start(const char *data_directory, const char *log_file, int timeout_seconds)
+{
+	char	  **argv = last_arguments(data_directory);
+
+	/* the options need not name the directory */
+	(void) setenv("PGDATA", data_directory, 1);
+	if (argv != NULL &&
+		!wait_for_start(data_directory, launch(data_directory, argv, log_file), timeout_seconds))
+		pg_log_info("see the server log \"%s\"", log_file);
+}
+
+/* The file has the program, and each argument in double quotes.  It escapes nothing. */
+static char **
+last_arguments(const char *data_directory)
+{
+	PQExpBuffer words = createPQExpBuffer();
+	const char *separator = " \"";
+	size_t		length = strlen(data_directory);
+	char	   *text;
+
+	if (!ctl_read_file(psprintf("%s/postmaster.opts", data_directory), &text))
+		return NULL;
+	while (*text != '\0' && strcmp(text, "\n") != 0 && strcmp(text, "\"\n") != 0)
+	{
+		/* quotes in the directory's name separate nothing */
+		if (strncmp(text, data_directory, length) == 0)
+		{
+			appendPQExpBufferStr(words, data_directory);
+			text += length;
+		}
+		else if (strncmp(text, separator, strlen(separator)) == 0)
+		{
+			appendPQExpBufferChar(words, '\0');
+			text += strlen(separator);
+			separator = "\" \"";
+		}
+		else
+			appendPQExpBufferChar(words, *text++);
+	}
+	return split_arguments(words->data, words->len + 1, data_directory);
+}
+
+/* In a session of its own, so that signals from the terminal do not reach it. */
+static pid_t
+launch(const char *data_directory, char *const *argv, const char *log_file)
+{
+	pid_t		child;
+	int			input;
+	int			log;
+
+	fflush(NULL);
+	ctl_excuse_old_lock(data_directory);
+	child = fork();
+	if (child < 0)
+		pg_fatal("could not fork: %m");
+	if (child > 0)
+		return child;
+	input = open("/dev/null", O_RDONLY);
+	log = shares_output ? dup(STDERR_FILENO) : open(log_file, O_WRONLY | O_CREAT | O_APPEND, 0600);
+	if (input < 0 || log < 0)
+	{
+		pg_log_error("could not open file \"%s\": %m", log < 0 ? log_file : "/dev/null");
+		_exit(1);
+	}
+	(void) dup2(input, STDIN_FILENO);
+	(void) dup2(log, STDOUT_FILENO);
+	(void) dup2(log, STDERR_FILENO);
+	close(input);
+	close(log);
+	if (setsid() >= 0)
+		execvp(argv[0], argv);
+	fprintf(stderr, "could not execute \"%s\": %s\n", argv[0], strerror(errno));
+	_exit(127);
+}
+
+/*
+ * A copy has to replay what was written while it was made, which may take hours.  So
+ * the time only counts while the server gets no further.
+ */
+static bool
+wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds)
+{
+	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+	char	   *before = pg_strdup("");
+
+	while (is_alive(data_directory, postmaster) && !ctl_end_requested)
+	{
+		char	   *now;
+
+		if (ctl_server_pid(data_directory) == postmaster && ctl_has_started(data_directory))
+			return true;
+		now = recovery_title(postmaster);
+		if (strcmp(now, before) != 0)
+			end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+		else if (ctl_now_ms() >= end)
+			return false;
+		pg_free(before);
+		before = now;
+		ctl_pause(50);
+	}
+	return false;
+}
+
+/* A server that systemd has started is not our child. */
+static bool
+is_alive(const char *data_directory, pid_t postmaster)
+{
+	pid_t		ended = postmaster > 0 ? waitpid(postmaster, NULL, WNOHANG) : -1;
+
+	return ended == 0 || (ended < 0 && ctl_is_server(postmaster, data_directory));
+}
+
+/* It names the WAL segment that is being replayed; "" when there is none. */
+static char *
+recovery_title(pid_t postmaster)
+{
+	pid_t	   *child;
+
+	for (child = ctl_children(postmaster); *child != 0; child++)
+	{
+		char	   *path = psprintf("/proc/%d/cmdline", (int) *child);
+		char	   *title = NULL;
+
+		if (access(path, R_OK) == 0 && ctl_read_file(path, &title) &&
+			strstr(title, " recovering ") != NULL)
+			return title;
+	}
+	return pg_strdup("");
+}

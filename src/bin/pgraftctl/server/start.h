@@ -1,0 +1,28 @@
+/*-------------------------------------------------------------------------
+ *
+ * start.h
+ *	  The interface of start.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_SERVER_START_H
+#define PGRAFTCTL_SERVER_START_H
+
+/* Settings are "name=value", with a NULL behind the last one; or NULL. */
+extern int	ctl_start_server(const char *data_directory, const char *const *settings,
+							 int timeout_seconds);
+
+/* The server runs.  From now on it is started again as it was started before. */
+extern void ctl_remember_start(const char *data_directory);
+extern bool ctl_can_start_again(void);
+
+/* Starts a stopped server with the options in postmaster.opts.  The caller checks that it runs. */
+extern void ctl_repeat_last_start(const char *data_directory, const char *log_file,
+								  int timeout_seconds);
+
+/* Servers that are started from now on write their log where we write ours. */
+extern void ctl_share_output(void);
+
+#endif							/* PGRAFTCTL_SERVER_START_H */

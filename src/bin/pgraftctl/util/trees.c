@@ -1,0 +1,189 @@
+/*-------------------------------------------------------------------------
+ *
+ * trees.c
+ *	  Removes, moves, flushes and measures directory trees.
+ *
+ * A data directory can contain entries that its user cannot remove, such as a directory
+ * of root or a mount point.  Such an entry stays where it is, and moved files go beside
+ * it or into it.  Symbolic links are never followed.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/util/trees.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <dirent.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/file_utils.h"
+
+#include "util/trees.h"
+
+static bool is_directory(const char *path);
+
+/* Names of the entries, the last one NULL; none when it is no directory. */
+char	  **
+ctl_list_directory(const char *path)
+{
+	DIR		   *directory = opendir(path);
+	struct dirent *entry;
+	int			n = 0;
+	int			room = 64;
+	char	  **names = pg_malloc(sizeof(char *) * room);
+
+	while (directory != NULL && (entry = readdir(directory)) != NULL)
+	{
+		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+			continue;
+		if (n + 1 == room)
+			names = pg_realloc(names, sizeof(char *) * (room *= 2));
+		names[n++] = pg_strdup(entry->d_name);
+	}
+	if (directory != NULL)
+		closedir(directory);
+	names[n] = NULL;
+	return names;
+}
+
+void
+ctl_free_list(char **names)
+{
+	char	  **name;
+
+	for (name = names; *name != NULL; name++)
+		pg_free(*name);
+	pg_free(names);
+}
+
+static bool
+is_directory(const char *path)
+{
+	struct stat status;
+
+	return lstat(path, &status) == 0 && S_ISDIR(status.st_mode);
+}
+
+/* False when something of it is still there. */
+bool
+ctl_remove_tree(const char *path)
+{
+	if (!is_directory(path))
+		return unlink(path) == 0 || errno == ENOENT;
+	ctl_empty_directory(path, NULL);
+	return rmdir(path) == 0;
+}
+
+/* All but the entry `except`. */
+void
+ctl_empty_directory(const char *path, const char *except)
+{
+	char	  **names = ctl_list_directory(path);
+	char	  **name;
+
+	for (name = names; *name != NULL; name++)
+	{
+		char	   *inner = psprintf("%s/%s", path, *name);
+
+		if (except == NULL || strcmp(*name, except) != 0)
+			(void) ctl_remove_tree(inner);
+		pg_free(inner);
+	}
+	ctl_free_list(names);
+}
+
+/*
+ * Where `to` could not be removed before, `from` is merged into it.  Can be done again
+ * after an interruption.  False after a message.
+ */
+bool
+ctl_move_tree(const char *from, const char *to)
+{
+	if (rename(from, to) == 0)
+		return true;
+	if (errno == ENOENT && !is_directory(from))
+		return true;			/* moved before */
+	if (!is_directory(from) || !is_directory(to))
+	{
+		pg_log_error("could not rename \"%s\" to \"%s\": %m", from, to);
+		return false;
+	}
+	return ctl_move_contents(from, to);
+}
+
+/* Everything in one directory into another one; the first is removed. */
+bool
+ctl_move_contents(const char *from, const char *to)
+{
+	char	  **names = ctl_list_directory(from);
+	char	  **name;
+	bool		moved = true;
+
+	for (name = names; *name != NULL && moved; name++)
+	{
+		char	   *inner = psprintf("%s/%s", from, *name);
+		char	   *target = psprintf("%s/%s", to, *name);
+
+		moved = ctl_move_tree(inner, target);
+		pg_free(inner);
+		pg_free(target);
+	}
+	ctl_free_list(names);
+	if (moved && rmdir(from) != 0 && errno != ENOENT)
+	{
+		pg_log_error("could not remove directory \"%s\": %m", from);
+		return false;
+	}
+	return moved;
+}
+
+/* Flushes files and directories to the disk.  False after a message. */
+bool
+ctl_sync_tree(const char *path)
+{
+	struct stat status;
+	char	  **names;
+	char	  **name;
+	bool		done = true;
+
+	if (lstat(path, &status) == 0 && !S_ISDIR(status.st_mode))
+	{
+		/* opened like a directory, because the file may be read-only */
+		return !S_ISREG(status.st_mode) || fsync_fname(path, true) == 0;
+	}
+	names = ctl_list_directory(path);
+	for (name = names; *name != NULL && done; name++)
+		done = ctl_sync_tree(psprintf("%s/%s", path, *name));
+	ctl_free_list(names);
+	return done && fsync_fname(path, true) == 0;
+}
+
+/* Bytes on disk. */
+uint64
+ctl_tree_size(const char *path)
+{
+	struct stat status;
+	char	  **names;
+	char	  **name;
+	uint64		size;
+
+	if (lstat(path, &status) != 0)
+		return 0;
+	size = (uint64) status.st_blocks * 512;
+	if (!S_ISDIR(status.st_mode))
+		return size;
+	names = ctl_list_directory(path);
+	for (name = names; *name != NULL; name++)
+	{
+		char	   *inner = psprintf("%s/%s", path, *name);
+
+		size += ctl_tree_size(inner);
+		pg_free(inner);
+	}
+	ctl_free_list(names);
+	return size;
+}
