@@ -80,6 +80,9 @@ PRELOADS = $(patsubst test/preload/%.c,$(BUILD)/preload/%.so,$(wildcard test/pre
 LAYOUTS = $(patsubst test/layouts/%.sed,$(BUILD)/preload/layouts/%/pgraft$(DLSUFFIX),$(wildcard test/layouts/*.sed))
 PROGRAMS = $(patsubst src/bin/%.c,$(BUILD)/bin/%,$(wildcard src/bin/*.c)) $(BUILD)/bin/pgraftctl
 CTL_OBJS = $(patsubst src/bin/%.c,$(BUILD)/ctl/%.o,$(wildcard src/bin/pgraftctl/*.c src/bin/pgraftctl/*/*.c))
+# pgraftctl without main(), for the unit tests and fuzz targets that include pgraftctl.h
+CTL_LIB = $(BUILD)/ctl/libpgraftctl.a
+CTL_TESTS := $(basename $(notdir $(shell grep -ls '"pgraftctl.h"' test/unit/test_*.c test/fuzz/fuzz_*.c)))
 
 # pg_regress, in this order: what must be tried before pgraft_init() comes first
 REGRESS = $(shell cat sql/schedule 2>/dev/null || \
@@ -293,13 +296,20 @@ $(BUILD)/bin/%: src/bin/%.c $(FRONT_LIB) $(RAFT_LIB)
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -o $@ $< $(FRONT_LIB) $(RAFT_LIB) $(LDFLAGS) $(FRONT_LIBS)
 
+CTL_CPPFLAGS = -iquote src/bin/pgraftctl $(FRONT_CPPFLAGS)
+CTL_LIBS = -L$(pkglibdir) -lpgfeutils $(libpq_pgport)
+
 $(BUILD)/ctl/%.o: src/bin/%.c
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) -iquote src/bin/pgraftctl $(FRONT_CPPFLAGS) -I$(includedir) -c -o $@ $<
+	$(CC) $(CFLAGS) $(CTL_CPPFLAGS) -c -o $@ $<
 
 $(BUILD)/bin/pgraftctl: $(CTL_OBJS) $(FRONT_LIB) $(RAFT_LIB)
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) -o $@ $^ $(LDFLAGS) -L$(pkglibdir) -lpgfeutils $(libpq_pgport) $(FRONT_LIBS)
+	$(CC) $(CFLAGS) -o $@ $^ $(LDFLAGS) $(CTL_LIBS) $(FRONT_LIBS)
+
+$(CTL_LIB): $(filter-out %/main.o,$(CTL_OBJS))
+	@rm -f $@
+	$(AR) rcs $@ $^
 
 # on Debian, a link in PREFIX/bin puts pgraftctl on the search path
 PREFIX ?= /usr/local
@@ -323,7 +333,7 @@ uninstall-programs:
 
 $(BUILD)/unit/%.o: test/unit/%.c
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) -Itest/unit -Itest/history $(FRONT_CPPFLAGS) -c -o $@ $<
+	$(CC) $(CFLAGS) -Itest/unit -Itest/history $(CTL_CPPFLAGS) -c -o $@ $<
 
 $(BUILD)/history/%.o: test/history/%.c
 	@$(MAKEDIR)
@@ -341,8 +351,11 @@ $(UNIT_LIB): $(UNIT_HELPERS) $(HISTORY_OBJS)
 	@rm -f $@
 	$(AR) rcs $@ $^
 
+$(CTL_TESTS:%=$(BUILD)/unit/%) $(CTL_TESTS:%=$(BUILD)/fuzz/%): $(CTL_LIB)
+CTL_LINK = $(if $(filter $(CTL_LIB),$^),$(CTL_LIB) $(FRONT_LIB) $(RAFT_LIB) $(CTL_LIBS))
+
 $(BUILD)/unit/test_%: $(BUILD)/unit/test_%.o $(UNIT_LIB) $(FRONT_LIB) $(RAFT_LIB)
-	$(CC) $(CFLAGS) -o $@ $< $(UNIT_LIB) $(FRONT_LIB) $(RAFT_LIB) $(LDFLAGS) $(FRONT_LIBS)
+	$(CC) $(CFLAGS) -o $@ $< $(UNIT_LIB) $(FRONT_LIB) $(RAFT_LIB) $(LDFLAGS) $(CTL_LINK) $(FRONT_LIBS)
 
 $(BUILD)/sim/%.o: test/sim/%.c
 	@$(MAKEDIR)
@@ -376,14 +389,14 @@ $(BUILD)/preload/layouts/%/pgraft$(DLSUFFIX): test/layouts/%.sed $(shlib)
 
 $(BUILD)/fuzz/%.o: test/fuzz/%.c
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) -Itest/fuzz -Itest/unit $(FRONT_CPPFLAGS) -c -o $@ $<
+	$(CC) $(CFLAGS) -Itest/fuzz -Itest/unit $(CTL_CPPFLAGS) -c -o $@ $<
 
 FUZZ_LINK = $(FUZZ_SHARED) $(UNIT_LIB) $(FRONT_LIB) $(RAFT_LIB)
 $(BUILD)/unit/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(BUILD)/fuzz/replay.o $(FUZZ_LINK)
-	$(CC) $(CFLAGS) -o $@ $< $(BUILD)/fuzz/replay.o $(FUZZ_LINK) $(LDFLAGS) $(FRONT_LIBS)
+	$(CC) $(CFLAGS) -o $@ $< $(BUILD)/fuzz/replay.o $(FUZZ_LINK) $(LDFLAGS) $(CTL_LINK) $(FRONT_LIBS)
 
 $(BUILD)/fuzz/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(FUZZ_LINK)
-	$(CC) $(CFLAGS) -fsanitize=fuzzer -o $@ $< $(FUZZ_LINK) $(FRONT_LIBS)
+	$(CC) $(CFLAGS) -fsanitize=fuzzer -o $@ $< $(FUZZ_LINK) $(CTL_LINK) $(FRONT_LIBS)
 
 .SECONDARY: $(UNIT_TESTS:=.o) $(FUZZ_OBJS)
 

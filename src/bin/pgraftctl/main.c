@@ -221,8 +221,6 @@ static const Command subcommands[] = {
 
 static int	run_subcommand(int argc, char **argv, const char *names);
 
-const char *ctl_argv0;
-
 static void
 usage(void)
 {

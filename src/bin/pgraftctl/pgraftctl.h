@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * pgraftctl.h
- *	  What each file of pgraftctl includes first: exit codes and messages.
+ *	  What each file of pgraftctl includes first: exit codes, and the basics of util/.
  *
  * ARCHITECTURE.md describes the folders.  Each calls only those below it.
  *
@@ -19,11 +19,16 @@
 
 #include <signal.h>
 
-#include "common/logging.h"
 #include "libpq-fe.h"
 #include "pgraft/member_files.h"
 #include "pgraft/task.h"
 #include "pqexpbuffer.h"
+
+#include "util/clock.h"
+#include "util/conninfo.h"
+#include "util/files.h"
+#include "util/log.h"
+#include "util/text.h"
 
 /* exit codes, documented in --help */
 #define CTL_OK 0
@@ -33,10 +38,5 @@
 #define CTL_MISSING 4			/* there is no such key */
 
 extern const char *ctl_argv0;
-
-/* All messages of pgraftctl come here. */
-extern void ctl_log(enum pg_log_level level, enum pg_log_part part, const char *format,...)
-			__attribute__((format(printf, 3, 4)));
-#define pg_log_generic ctl_log
 
 #endif							/* PGRAFTCTL_H */

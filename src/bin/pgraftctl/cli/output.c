@@ -24,9 +24,6 @@
 #include "cli/options.h"
 #include "cli/output.h"
 
-/* this file implements what pgraftctl.h puts in its place */
-#undef pg_log_generic
-
 static const char *print_yaml(const char *p, int indent, bool after_key);
 static const char *skip_blanks(const char *p);
 static const char *scalar_end(const char *p);
@@ -34,8 +31,6 @@ static void print_key(const char *key, int length);
 static void print_tsv(const PGresult *rows);
 static void print_tsv_value(const char *value);
 static void print_with_title(const char *table, const char *title);
-static void append_part(const char *key, char **text);
-static void append_json_string(PQExpBuffer text, const char *value);
 
 /* ----------------------------------------------------------------
  * JSON and YAML
@@ -246,108 +241,4 @@ print_tsv_value(const char *value)
 		else
 			putchar(*value);
 	}
-}
-
-/* ----------------------------------------------------------------
- * Errors
- * ----------------------------------------------------------------
- */
-
-/* What has been said so far of the last error; NULL = errors are text. */
-static PQExpBuffer error = NULL;
-
-/* An error can have several of each, but an object has each key once. */
-static char *details = NULL;
-static char *hints = NULL;
-
-void
-ctl_say_errors_as_json(void)
-{
-	if (error != NULL)
-		return;
-	error = createPQExpBuffer();
-	(void) atexit(ctl_end_error);
-}
-
-/* Detail and hint follow in calls of their own, so that the object ends with the next one. */
-void
-ctl_log(enum pg_log_level level, enum pg_log_part part, const char *format,...)
-{
-	int			save_errno = errno; /* for %m */
-	va_list		arguments;
-	char	   *text;
-	int			length;
-
-	if (error == NULL)
-	{
-		va_start(arguments, format);
-		pg_log_generic_v(level, part, format, arguments);
-		va_end(arguments);
-		return;
-	}
-	va_start(arguments, format);
-	length = vsnprintf(NULL, 0, format, arguments);
-	va_end(arguments);
-	text = pg_malloc((size_t) length + 1);
-	errno = save_errno;
-	va_start(arguments, format);
-	(void) vsnprintf(text, (size_t) length + 1, format, arguments);
-	va_end(arguments);
-	while (length > 0 && text[length - 1] == '\n')
-		text[--length] = '\0';
-	if (part == PG_LOG_PRIMARY)
-	{
-		ctl_end_error();
-		append_part(level == PG_LOG_ERROR ? "error" : level == PG_LOG_WARNING ? "warning" : "info", &text);
-	}
-	else
-	{
-		char	  **all = part == PG_LOG_DETAIL ? &details : &hints;
-		char	   *earlier = *all;
-
-		*all = earlier != NULL ? psprintf("%s\n%s", earlier, text) : pg_strdup(text);
-		pg_free(earlier);
-		pg_free(text);
-	}
-}
-
-void
-ctl_end_error(void)
-{
-	append_part("detail", &details);
-	append_part("hint", &hints);
-	if (error == NULL || error->len == 0)
-		return;
-	fprintf(stderr, "%s}\n", error->data);
-	resetPQExpBuffer(error);
-}
-
-/* Moves the text, if there is one, into the object of the last error. */
-static void
-append_part(const char *key, char **text)
-{
-	if (*text == NULL)
-		return;
-	appendPQExpBuffer(error, "%s\"%s\": ", error->len == 0 ? "{" : ", ", key);
-	append_json_string(error, *text);
-	pg_free(*text);
-	*text = NULL;
-}
-
-static void
-append_json_string(PQExpBuffer text, const char *value)
-{
-	appendPQExpBufferChar(text, '"');
-	for (; *value != '\0'; value++)
-	{
-		if (*value == '"' || *value == '\\')
-			appendPQExpBuffer(text, "\\%c", *value);
-		else if (*value == '\n')
-			appendPQExpBufferStr(text, "\\n");
-		else if ((unsigned char) *value < ' ')
-			appendPQExpBuffer(text, "\\u%04x", (unsigned) *value);
-		else
-			appendPQExpBufferChar(text, *value);
-	}
-	appendPQExpBufferChar(text, '"');
 }

@@ -21,8 +21,4 @@ extern void ctl_print_rows(PGconn *connection, const PGresult *rows, CtlFormat f
 /* The same rows without the column of that name, if it has no value.  Frees `rows` then. */
 extern PGresult *ctl_drop_empty_column(PGresult *rows, const char *name);
 
-/* From now on each error, warning or remark is a line with one object, on stderr. */
-extern void ctl_say_errors_as_json(void);
-extern void ctl_end_error(void);
-
 #endif							/* PGRAFTCTL_CLI_OUTPUT_H */

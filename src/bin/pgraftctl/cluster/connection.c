@@ -236,29 +236,6 @@ ctl_try_connect(const char *conninfo)
 }
 
 char *
-ctl_login(PQconninfoOption *options, bool with_password)
-{
-	static const char *const places[] = {"host", "hostaddr", "port", "target_session_attrs"};
-	PQconninfoOption *option;
-	PQExpBuffer text = createPQExpBuffer();
-
-	if (options == NULL)
-		pg_fatal("out of memory");
-	for (option = options; option->keyword != NULL; option++)
-	{
-		size_t		i = 0;
-
-		while (i < lengthof(places) && strcmp(option->keyword, places[i]) != 0)
-			i++;
-		if (i == lengthof(places) && option->val != NULL &&
-			(with_password || strcmp(option->dispchar, "*") != 0))
-			ctl_append_option(text, option->keyword, option->val);
-	}
-	PQconninfoFree(options);
-	return text->data;
-}
-
-char *
 ctl_read_login(const char *data_directory)
 {
 	char	   *conninfo = ctl_read_setting(data_directory, "primary_conninfo");

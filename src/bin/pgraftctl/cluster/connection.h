@@ -60,12 +60,6 @@ extern void ctl_report(PGconn *connection, const PGresult *result, int *code);
 extern int	ctl_run_function(PGconn *connection, const char *sql, int n_params,
 							 const char *const *params, const char *done);
 
-/*
- * What a connection is made with but where to, as a part of a connection string.
- * Frees the options.
- */
-extern char *ctl_login(PQconninfoOption *options, bool with_password);
-
 /* The same of that server's primary_conninfo; "" = it says nothing. */
 extern char *ctl_read_login(const char *data_directory);
 

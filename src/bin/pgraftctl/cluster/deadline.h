@@ -10,27 +10,6 @@
 #ifndef PGRAFTCTL_CLUSTER_DEADLINE_H
 #define PGRAFTCTL_CLUSTER_DEADLINE_H
 
-/* By a clock that nobody sets. */
-extern int64 ctl_now_ms(void);
-
-/* Microseconds since the Unix epoch. */
-extern int64 ctl_unix_us(void);
-
-/* Or until a signal comes. */
-extern void ctl_pause(int ms);
-
-typedef struct CtlWait			/* zeroed before the first call */
-{
-	int64		began;
-	int64		said;
-} CtlWait;
-
-/*
- * To be called again and again while somebody waits: says so every some seconds.  The
- * reason why it takes so long may be NULL.
- */
-extern void ctl_say_waiting(CtlWait *wait, const char *what, const char *reason, int seconds);
-
 /* Open or not, without a message; never NULL. */
 extern PGconn *ctl_connect_within(const char *conninfo, int seconds);
 

@@ -33,7 +33,6 @@
 #define LOGIN "application_name='pgraftctl run' target_session_attrs=any"
 
 static char *lock_file_line(const char *data_directory, int number);
-static char *place_of(const char *host, const char *port);
 
 /* Accepts connections. */
 bool
@@ -90,7 +89,7 @@ ctl_look_at_own(const char *data_directory, CtlOwn *own)
 
 		/* it may be there and refuse us, or only start anew */
 		own->answers = PQconnectionNeedsPassword(connection) ||
-			(!own->silent && PQping(psprintf("%s connect_timeout=2", place_of(PQhost(connection), PQport(connection)))) == PQPING_OK);
+			(!own->silent && PQping(psprintf("%s connect_timeout=2", ctl_place(PQhost(connection), PQport(connection)))) == PQPING_OK);
 		if (own->answers || own->silent)
 			own->reason = pg_strdup(ctl_reason(connection));
 	}
@@ -112,7 +111,7 @@ ctl_connect_to_own(const char *data_directory)
 
 	if (!ctl_is_ready(data_directory))
 		return NULL;
-	connection = ctl_connect_to_member(psprintf("%s " LOGIN, place_of(sockets[0] != '\0' ? sockets : "localhost", port)));
+	connection = ctl_connect_to_member(psprintf("%s " LOGIN, ctl_place(sockets[0] != '\0' ? sockets : "localhost", port)));
 	if (PQstatus(connection) == CONNECTION_OK || ctl_is_silent(connection))
 		return connection;
 	credentials = ctl_read_login(data_directory);
@@ -128,19 +127,8 @@ ctl_own_place(const char *data_directory)
 {
 	char	   *sockets = lock_file_line(data_directory, LOCK_FILE_LINE_SOCKET_DIR);
 
-	return place_of(sockets[0] != '\0' ? sockets : "localhost",
-					lock_file_line(data_directory, LOCK_FILE_LINE_PORT));
-}
-
-/* A directory may have any name. */
-static char *
-place_of(const char *host, const char *port)
-{
-	PQExpBuffer text = createPQExpBuffer();
-
-	ctl_append_option(text, "host", host);
-	ctl_append_option(text, "port", port);
-	return text->data;
+	return ctl_place(sockets[0] != '\0' ? sockets : "localhost",
+					 lock_file_line(data_directory, LOCK_FILE_LINE_PORT));
 }
 
 char *

@@ -366,48 +366,6 @@ add_candidates(Candidates *candidates, const Parts *parts)
 	}
 }
 
-int
-ctl_count_items(const char *list)
-{
-	int			n = 1;
-
-	for (; *list != '\0'; list++)
-		n += *list == ',';
-	return n;
-}
-
-/* One item stands for all places, as libpq has it for ports. */
-char *
-ctl_item_of(const char *list, int position)
-{
-	const char *comma;
-
-	if (ctl_count_items(list) == 1)
-		return pg_strdup(list);
-	while (position-- > 0 && (comma = strchr(list, ',')) != NULL)
-		list = comma + 1;
-	return pnstrdup(list, strcspn(list, ","));
-}
-
-void
-ctl_append_option(PQExpBuffer text, const char *keyword, const char *value)
-{
-	/* commands that are printed have enough quotes */
-	const char *quote = value[0] == '\0' || strpbrk(value, " \t\n\r\f\v'\\") != NULL ? "'" : "";
-
-	/* an empty password makes libpq prefer the password file to PGPASSWORD */
-	if (value[0] == '\0' && strcmp(keyword, "password") != 0)
-		return;
-	appendPQExpBuffer(text, "%s%s=%s", text->len > 0 ? " " : "", keyword, quote);
-	for (; *value != '\0'; value++)
-	{
-		if (*value == '\'' || *value == '\\')
-			appendPQExpBufferChar(text, '\\');
-		appendPQExpBufferChar(text, *value);
-	}
-	appendPQExpBufferStr(text, quote);
-}
-
 /* The first line of it. */
 static void
 append_reason(Candidates *candidates, const char *address, const char *reason)

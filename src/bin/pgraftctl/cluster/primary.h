@@ -54,14 +54,7 @@ extern char *ctl_find_rival(const char *from, const char *credentials, const cha
 extern bool ctl_confirm_primary(const CtlSource *source);
 extern void ctl_forget_source(CtlSource *source);
 
-/* Lists of hosts or ports: one item stands for all positions. */
-extern int	ctl_count_items(const char *list);
-extern char *ctl_item_of(const char *list, int position);
-
 /* False after a message: the source runs another PostgreSQL than ours, as after an upgrade. */
 extern bool ctl_check_major(const char *data_directory, const CtlSource *source);
-
-/* One more option of a connection string, quoted; none when the value is "". */
-extern void ctl_append_option(PQExpBuffer text, const char *keyword, const char *value);
 
 #endif							/* PGRAFTCTL_CLUSTER_PRIMARY_H */

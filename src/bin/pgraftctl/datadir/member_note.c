@@ -66,15 +66,6 @@ ctl_note_member(const CtlOptions *options, const char *name, const char *login)
 }
 
 void
-ctl_append_argument(PQExpBuffer text, const char *name, const char *value)
-{
-	if (value == NULL)
-		return;
-	appendPQExpBuffer(text, " --%s ", name);
-	appendShellString(text, value);
-}
-
-void
 ctl_report_no_data(const char *data_directory)
 {
 	pg_log_error("\"%s\" is not a data directory", data_directory);

@@ -22,7 +22,4 @@ extern void ctl_report_no_data(const char *data_directory);
 /* The command that makes its server a member again; place: of a primary, NULL = as noted. */
 extern char *ctl_join_command(const char *data_directory, const char *place);
 
-/* One more option of a command, quoted for a shell; none when the value is NULL. */
-extern void ctl_append_argument(PQExpBuffer text, const char *name, const char *value);
-
 #endif							/* PGRAFTCTL_DATADIR_MEMBER_NOTE_H */

@@ -18,8 +18,6 @@
  */
 #include "pgraftctl.h"
 
-#include <dirent.h>
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -42,66 +40,6 @@
 #define PASSWORD_BYTES 24
 
 static void append_setting(PQExpBuffer buffer, const char *name, const char *value);
-static void report_lost_link(const char *path, const char *target);
-
-bool
-ctl_read_file(const char *path, char **contents)
-{
-	FILE	   *file = fopen(path, "r");
-	PQExpBufferData buffer;
-	char		piece[4096];
-	size_t		n;
-
-	if (file == NULL)
-	{
-		pg_log_error("could not open file \"%s\": %m", path);
-		return false;
-	}
-	initPQExpBuffer(&buffer);
-	while ((n = fread(piece, 1, sizeof(piece), file)) > 0)
-		appendBinaryPQExpBuffer(&buffer, piece, n);
-	if (ferror(file) || PQExpBufferBroken(&buffer))
-	{
-		pg_log_error("could not read file \"%s\": %m", path);
-		fclose(file);
-		termPQExpBuffer(&buffer);
-		return false;
-	}
-	fclose(file);
-	*contents = pg_strdup(buffer.data);
-	termPQExpBuffer(&buffer);
-	return true;
-}
-
-bool
-ctl_write_file(const char *path, const char *contents, int mode)
-{
-	char	   *temporary = psprintf("%s.tmp", path);
-	size_t		length = strlen(contents);
-	char		target[MAXPGPATH];
-	ssize_t		target_length = readlink(path, target, sizeof(target) - 1);
-	int			fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, mode);
-
-	if (fd < 0 || write(fd, contents, length) != (ssize_t) length || fsync(fd) != 0 ||
-		close(fd) != 0)
-	{
-		pg_log_error("could not write file \"%s\": %m", temporary);
-		return false;
-	}
-	if (durable_rename(temporary, path) != 0)
-		return false;
-	if (target_length > 0)
-		report_lost_link(path, pnstrdup(target, target_length));
-	return true;
-}
-
-/* A base backup leaves links out, so each member needs the file itself. */
-static void
-report_lost_link(const char *path, const char *target)
-{
-	pg_log_warning("\"%s\" was a link to \"%s\", and is a file now", path, target);
-	pg_log_warning_detail("Later changes of \"%s\" have no effect on this server.", target);
-}
 
 /* Not in a comment, nor as a part of another line. */
 bool
@@ -117,43 +55,6 @@ ctl_has_line(const char *text, const char *line)
 		found += length;
 	}
 	return false;
-}
-
-/*
- * A file that somebody else has made keeps its permissions, and its place behind a link.
- */
-bool
-ctl_replace_file(const char *path, const char *contents)
-{
-	char		real[PATH_MAX];
-	char	   *temporary;
-	size_t		length = strlen(contents);
-	struct stat status;
-	int			fd;
-
-	if (realpath(path, real) == NULL || stat(real, &status) != 0)
-	{
-		pg_log_error("could not open file \"%s\": %m", path);
-		return false;
-	}
-	temporary = psprintf("%s.tmp", real);
-	fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, 0600);
-	if (fd < 0 || write(fd, contents, length) != (ssize_t) length ||
-		fchmod(fd, status.st_mode & 07777) != 0 || fsync(fd) != 0 || close(fd) != 0)
-	{
-		pg_log_error("could not write file \"%s\": %m", temporary);
-		return false;
-	}
-	return durable_rename(temporary, real) == 0;
-}
-
-/* For a file that is written anew; others than its owner may need to read it. */
-int
-ctl_file_mode(const char *path)
-{
-	struct stat status;
-
-	return stat(path, &status) == 0 ? (int) (status.st_mode & 0777) : 0600;
 }
 
 /* Appends a line to a text file unless the file has it. */
@@ -173,33 +74,6 @@ ctl_append_once(const char *path, const char *line)
 	pg_free(longer);
 	pg_free(contents);
 	return written;
-}
-
-bool
-ctl_directory_is_empty(const char *path)
-{
-	DIR		   *directory = opendir(path);
-	struct dirent *entry;
-	bool		empty = true;
-
-	if (directory == NULL)
-		return errno == ENOENT;
-	while ((entry = readdir(directory)) != NULL)
-		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-			empty = false;
-	closedir(directory);
-	return empty;
-}
-
-char *
-ctl_absolute_path(const char *path)
-{
-	char	   *absolute = make_absolute_path(path);
-
-	if (absolute == NULL)
-		pg_fatal("could not find out the current directory: %m");
-	canonicalize_path(absolute);
-	return absolute;
 }
 
 char *
@@ -471,21 +345,4 @@ ctl_read_setting(const char *data_directory, const char *name)
 	if (value != NULL)
 		value[strcspn(value, "\n")] = '\0';
 	return value;
-}
-
-/* With a backslash before each of these characters. */
-char *
-ctl_escape(const char *text, const char *characters)
-{
-	char	   *escaped = pg_malloc(strlen(text) * 2 + 1);
-	char	   *p = escaped;
-
-	for (; *text != '\0'; text++)
-	{
-		if (strchr(characters, *text) != NULL)
-			*p++ = '\\';
-		*p++ = *text;
-	}
-	*p = '\0';
-	return escaped;
 }

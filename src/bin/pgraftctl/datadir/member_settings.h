@@ -12,27 +12,20 @@
 
 #include "cli/options.h"
 
-extern bool ctl_read_file(const char *path, char **contents);
-extern bool ctl_write_file(const char *path, const char *contents, int mode);
-extern int	ctl_file_mode(const char *path);
-extern bool ctl_replace_file(const char *path, const char *contents);
 extern char *ctl_include_auto(const char *data_directory);
 extern bool ctl_write_auto(const char *data_directory);
 extern bool ctl_has_line(const char *text, const char *line);
 extern bool ctl_append_once(const char *path, const char *line);
-extern bool ctl_directory_is_empty(const char *path);	/* or missing */
 extern char *ctl_random_password(void);
 
 /* The first line of a file; NULL after a message. */
 extern char *ctl_read_password(const char *path);
-extern char *ctl_absolute_path(const char *path);
 extern char *ctl_quote_setting(const char *value);
 extern char *ctl_member_conninfo(const CtlOptions *options, const char *name);
 extern const char *ctl_host_type(const CtlOptions *options);
 extern bool ctl_write_configuration(const CtlOptions *options, const char *name);
 extern bool ctl_is_configured(const CtlOptions *options, const char *name);
 extern char *ctl_read_setting(const char *data_directory, const char *name);
-extern char *ctl_escape(const char *text, const char *characters);
 extern char *ctl_passfile(const char *data_directory);
 
 /* For any server. */

@@ -99,15 +99,6 @@ print_remote(const CtlOptions *options, const char *login)
 						   options->postgres_port, login));
 }
 
-char *
-ctl_shell_word(const char *text)
-{
-	PQExpBuffer word = createPQExpBuffer();
-
-	appendShellString(word, text);
-	return word->data;
-}
-
 /* /srv/1 is followed by /srv/2, and /srv/data by /srv/data2. */
 static char *
 next_directory(const CtlOptions *options)

@@ -14,7 +14,4 @@
 
 extern void ctl_print_next(const CtlOptions *options, const char *login);
 
-/* Quotes a word of a command that is printed for the user.  The result is never freed. */
-extern char *ctl_shell_word(const char *text);
-
 #endif							/* PGRAFTCTL_OPERATIONS_JOIN_INSTRUCTIONS_H */

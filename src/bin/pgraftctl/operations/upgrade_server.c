@@ -114,13 +114,3 @@ ctl_stop_private(const CtlPrivateServer *server)
 		;
 	return status == 0;
 }
-
-char *
-ctl_with_option(const char *place, const char *name, const char *value)
-{
-	PQExpBuffer text = createPQExpBuffer();
-
-	appendPQExpBufferStr(text, place);
-	ctl_append_option(text, name, value);
-	return text->data;
-}

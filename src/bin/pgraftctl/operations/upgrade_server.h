@@ -26,7 +26,4 @@ extern bool ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, con
 /* False if it did not end well. */
 extern bool ctl_stop_private(const CtlPrivateServer *server);
 
-/* A connection string with one more option. */
-extern char *ctl_with_option(const char *place, const char *name, const char *value);
-
 #endif							/* PGRAFTCTL_OPERATIONS_UPGRADE_SERVER_H */

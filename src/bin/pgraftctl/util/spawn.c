@@ -25,7 +25,6 @@
 
 #include "pqexpbuffer.h"
 
-#include "datadir/member_settings.h"
 #include "server/service.h"
 #include "util/spawn.h"
 #include "util/trees.h"
@@ -36,8 +35,8 @@ static int	run(char *const *argv, PQExpBuffer output, bool with_errors, bool wit
 /* NULL = where this program is */
 static const char *programs = NULL;
 
+const char *ctl_argv0 = "pgraftctl";
 volatile sig_atomic_t ctl_running_program = 0;
-volatile sig_atomic_t ctl_end_requested = 0;
 
 char *
 ctl_find_program(const char *name)

@@ -13,8 +13,6 @@
 /* The program that ctl_run() waits for, 0 = none: for a handler of signals. */
 extern volatile sig_atomic_t ctl_running_program;
 
-/* Set by such a handler: what repeats itself gives up. */
-extern volatile sig_atomic_t ctl_end_requested;
 extern char *ctl_find_program(const char *name);
 
 /* From now on they are looked for in that directory. */

@@ -1,0 +1,67 @@
+/*-------------------------------------------------------------------------
+ *
+ * clock.c
+ *	  Reads the clocks, and waits.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/util/clock.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <poll.h>
+#include <time.h>
+
+#define FIRST_WORD_MS 2000		/* what takes less needs no explanation */
+#define NEXT_WORD_MS 5000
+
+volatile sig_atomic_t ctl_end_requested = 0;
+
+int64
+ctl_now_ms(void)
+{
+	struct timespec now;
+
+	if (clock_gettime(CLOCK_MONOTONIC, &now) != 0)
+		pg_fatal("could not read the clock: %m");
+	return (int64) now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+int64
+ctl_unix_us(void)
+{
+	struct timespec now;
+
+	if (clock_gettime(CLOCK_REALTIME, &now) != 0)
+		pg_fatal("could not read the clock: %m");
+	return (int64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+void
+ctl_pause(int ms)
+{
+	int64		end = ctl_now_ms() + ms;
+	int64		left;
+
+	while (!ctl_end_requested && (left = end - ctl_now_ms()) > 0)
+		if (poll(NULL, 0, (int) Min(left, CTL_SLICE_MS)) < 0)
+			return;
+}
+
+void
+ctl_say_waiting(CtlWait *wait, const char *what, const char *reason, int seconds)
+{
+	int64		now = ctl_now_ms();
+
+	if (wait->began == 0)
+		wait->began = wait->said = now;
+	if (now - wait->said < (wait->said == wait->began ? FIRST_WORD_MS : NEXT_WORD_MS))
+		return;
+	wait->said = now;
+	pg_log_info("waiting for %s: %d of at most %d s", what, (int) ((now - wait->began) / 1000), seconds);
+	if (reason != NULL)
+		pg_log_info_detail("%s", reason);
+}

@@ -1,0 +1,71 @@
+/*-------------------------------------------------------------------------
+ *
+ * text.c
+ *	  Quotes words for the shell, and reads comma-separated lists.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/util/text.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "fe_utils/string_utils.h"
+
+char *
+ctl_shell_word(const char *text)
+{
+	PQExpBuffer word = createPQExpBuffer();
+
+	appendShellString(word, text);
+	return word->data;
+}
+
+void
+ctl_append_argument(PQExpBuffer text, const char *name, const char *value)
+{
+	if (value == NULL)
+		return;
+	appendPQExpBuffer(text, " --%s ", name);
+	appendShellString(text, value);
+}
+
+char *
+ctl_escape(const char *text, const char *characters)
+{
+	char	   *escaped = pg_malloc(strlen(text) * 2 + 1);
+	char	   *p = escaped;
+
+	for (; *text != '\0'; text++)
+	{
+		if (strchr(characters, *text) != NULL)
+			*p++ = '\\';
+		*p++ = *text;
+	}
+	*p = '\0';
+	return escaped;
+}
+
+char *
+ctl_item_of(const char *list, int position)
+{
+	const char *comma;
+
+	if (ctl_count_items(list) == 1)
+		return pg_strdup(list);
+	while (position-- > 0 && (comma = strchr(list, ',')) != NULL)
+		list = comma + 1;
+	return pnstrdup(list, strcspn(list, ","));
+}
+
+int
+ctl_count_items(const char *list)
+{
+	int			n = 1;
+
+	for (; *list != '\0'; list++)
+		n += *list == ',';
+	return n;
+}

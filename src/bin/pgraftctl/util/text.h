@@ -1,0 +1,28 @@
+/*-------------------------------------------------------------------------
+ *
+ * text.h
+ *	  Quotes words for the shell, and reads comma-separated lists.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_UTIL_TEXT_H
+#define PGRAFTCTL_UTIL_TEXT_H
+
+/* Returns the text as one word of a shell command that is printed for the user. */
+extern char *ctl_shell_word(const char *text);
+
+/* Appends " --name value" to such a command.  Appends nothing if the value is NULL. */
+extern void ctl_append_argument(PQExpBuffer text, const char *name, const char *value);
+
+/* Returns the text with a backslash before each of these characters. */
+extern char *ctl_escape(const char *text, const char *characters);
+
+/* Counts the items of a comma-separated list.  An empty list has one empty item. */
+extern int	ctl_count_items(const char *list);
+
+/* Returns an item, counting from 0.  A single item stands for all positions, as in libpq's list of ports. */
+extern char *ctl_item_of(const char *list, int position);
+
+#endif							/* PGRAFTCTL_UTIL_TEXT_H */
