@@ -26,6 +26,7 @@
 
 #include "cli/options.h"
 #include "commands/commands.h"
+#include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "server/locate.h"
 

@@ -51,8 +51,7 @@
 #include "datadir/member_settings.h"
 #include "datadir/own_files.h"
 #include "datadir/paths.h"
-#include "operations/clone.h"
-#include "operations/copy_plan.h"
+#include "datadir/wal_notes.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 
@@ -72,43 +71,25 @@ static char *read_link(const char *path);
 static char *parent_of_part(const char *target);
 static bool exists(const char *directory, const char *name);
 
-/*
- * Makes a copy beside the old data, with that removed first if remove_old.  What the
- * copy needs from its source comes from `plan`.
- */
-bool
-ctl_make_copy(const char *data_directory, const char *conninfo, const char *slot,
-			  const CtlPlan *plan, bool remove_old)
+char	  **
+ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old)
 {
-	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 17));
-	char	   *copy = psprintf("%s/" HALF, data_directory);
+	char	  **places = pg_malloc0(sizeof(char *) * (plan->n + 3));
 	int			n = 0;
 	int			i;
 
 	ctl_discard_copy(data_directory, plan);
 	if (remove_old)
 		remove_data(data_directory, ctl_log_directory(data_directory));
-	argv[n++] = ctl_find_program("pg_basebackup");
-	argv[n++] = "-D";
-	argv[n++] = copy;
-	argv[n++] = "--no-password";
-	argv[n++] = "-P";
-	argv[n++] = "--checkpoint=fast";
-	argv[n++] = "--label=" PGRAFT_COPY_LABEL;
-	argv[n++] = "--wal-method=stream";
-
-	/* if no slot was free for the copy, none is free for a temporary one */
-	argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
+	places[n++] = psprintf("--pgdata=%s/" HALF, data_directory);
 	if (exists(data_directory, "pg_wal"))
-		argv[n++] = psprintf("--waldir=%s/pg_wal/" PART, data_directory);
+		places[n++] = psprintf("--waldir=%s/pg_wal/" PART, data_directory);
 	for (i = 0; i < plan->n; i++)
 		if (plan->spaces[i].location != NULL)
-			argv[n++] = psprintf("--tablespace-mapping=%s=%s",
-								 ctl_escape(plan->spaces[i].location, "="),
-								 ctl_escape(psprintf("%s/" PART, plan->spaces[i].directory), "="));
-
-	/* the child that streams WAL would outlive a kill -9, and keep the slot */
-	return ctl_run_with_source(ctl_run_with_sweeper, argv, n, "--dbname=", conninfo) == 0;
+			places[n++] = psprintf("--tablespace-mapping=%s=%s",
+								   ctl_escape(plan->spaces[i].location, "="),
+								   ctl_escape(psprintf("%s/" PART, plan->spaces[i].directory), "="));
+	return places;
 }
 
 char *
@@ -117,7 +98,6 @@ ctl_half_copy(const char *data_directory)
 	return psprintf("%s/" HALF, data_directory);
 }
 
-/* The copy is good: from now on it takes the place of the old data. */
 bool
 ctl_accept_copy(const char *data_directory, const char *consensus_directory)
 {
@@ -143,10 +123,6 @@ ctl_discard_copy(const char *data_directory, const CtlPlan *plan)
 	discard_copy(data_directory);
 }
 
-/*
- * Whatever an interruption left: a half copy goes, a complete one takes its place.
- * False after a message.
- */
 bool
 ctl_finish_copy(const char *data_directory, const char *consensus_directory)
 {
@@ -177,7 +153,6 @@ ctl_finish_copy(const char *data_directory, const char *consensus_directory)
 	return fsync_fname(data_directory, true) == 0;
 }
 
-/* Also where an interrupted copy is, which ctl_finish_copy() completes. */
 bool
 ctl_has_data(const char *data_directory)
 {
@@ -197,7 +172,6 @@ rename_copy(const char *data_directory, const char *from, const char *to)
 	return false;
 }
 
-/* Moves the data to where pg_rewind finds nothing else.  Returns that; NULL after a message. */
 char *
 ctl_begin_rewind(const char *data_directory)
 {
@@ -222,7 +196,6 @@ ctl_begin_rewind(const char *data_directory)
 	return NULL;
 }
 
-/* Brings the data back, rewound or not. */
 bool
 ctl_end_rewind(const char *data_directory, bool rewound)
 {

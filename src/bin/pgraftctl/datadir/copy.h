@@ -10,21 +10,50 @@
 #ifndef PGRAFTCTL_DATADIR_COPY_H
 #define PGRAFTCTL_DATADIR_COPY_H
 
-#include "operations/copy_plan.h"
+/* A tablespace of the source. */
+typedef struct CtlSpace
+{
+	char	   *oid;
+	char	   *location;		/* there; NULL = the data directory */
+	char	   *directory;		/* here */
+	uint64		size;
+} CtlSpace;
 
-extern bool ctl_make_copy(const char *data_directory, const char *conninfo, const char *slot,
-						  const CtlPlan *plan, bool remove_old);
+typedef struct CtlPlan
+{
+	int			n;
+	CtlSpace   *spaces;
+	uint64		segment_size;
+} CtlPlan;
 
-/* Where it is made, until it is accepted. */
+/*
+ * Makes room for a copy beside the old data, or removes that data first.  Returns the options that
+ * tell pg_basebackup where to write.  NULL ends the list.
+ */
+extern char **ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old);
+
+/* Returns the directory of the copy until it is accepted. */
 extern char *ctl_half_copy(const char *data_directory);
+
+/* Replaces the old data by the copy.  Returns false after an error message. */
 extern bool ctl_accept_copy(const char *data_directory, const char *consensus_directory);
+
+/* Removes a copy that was not accepted, with its tablespaces. */
 extern void ctl_discard_copy(const char *data_directory, const CtlPlan *plan);
+
+/* Removes half a copy, or moves a complete one into place.  Returns false after an error message. */
 extern bool ctl_finish_copy(const char *data_directory, const char *consensus_directory);
 
-/* An interruption left one that only has to take its place. */
+/* Returns true if an interruption has left a copy that only has to be moved into place. */
 extern bool ctl_copy_is_complete(const char *data_directory);
+
+/* Moves the data to where pg_rewind finds nothing else.  Returns that directory, or NULL after an error message. */
 extern char *ctl_begin_rewind(const char *data_directory);
+
+/* Moves the data back, or leaves that to ctl_finish_copy() if it was rewound.  Returns false after an error message. */
 extern bool ctl_end_rewind(const char *data_directory, bool rewound);
+
+/* Returns true if the directory has a database, or a copy that ctl_finish_copy() completes. */
 extern bool ctl_has_data(const char *data_directory);
 
 #endif							/* PGRAFTCTL_DATADIR_COPY_H */

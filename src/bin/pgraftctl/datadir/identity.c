@@ -28,7 +28,7 @@
 #include "datadir/identity.h"
 #include "datadir/member_note.h"
 #include "datadir/member_settings.h"
-#include "operations/clone.h"
+#include "datadir/wal_notes.h"
 #include "util/trees.h"
 
 #define UNFINISHED "\nunfinished\n"

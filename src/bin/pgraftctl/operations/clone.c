@@ -26,8 +26,8 @@
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 
+#include "pgraft/claim.h"
 #include "pgraft/copy.h"
-#include "pgraft/restored.h"
 
 #include "cluster/deadline.h"
 #include "cluster/primary.h"
@@ -47,6 +47,7 @@
 #define NOT_A_STANDBY "application_name=pgraftctl"
 #define ANSWER_SECONDS 30
 
+static bool run_base_backup(char **places, int n_places, const char *conninfo, const char *slot);
 static char *find_database(const char *conninfo);
 static bool may_read_files(PGconn *connection);
 static bool end_recovery(const char *data_directory);
@@ -104,13 +105,35 @@ ctl_clone(const char *data_directory, const char *consensus_directory, const cha
 		pg_log_info("not enough space for two copies in \"%s\", removing the old data first",
 					data_directory);
 	slot = ctl_hold_wal(conninfo, node_id);
-	copied = ctl_make_copy(data_directory, conninfo, slot, &plan, remove_old);
+	copied = run_base_backup(ctl_begin_copy(data_directory, &plan, remove_old), plan.n + 2, conninfo, slot);
 	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
 	if (copied && !source->deposed && !ctl_end_requested)
 		return ctl_accept_copy(data_directory, consensus_directory);
 	ctl_discard_copy(data_directory, &plan);
 	ctl_let_wal_go(conninfo, slot);
 	return false;
+}
+
+static bool
+run_base_backup(char **places, int n_places, const char *conninfo, const char *slot)
+{
+	char	  **argv = pg_malloc0(sizeof(char *) * (n_places + 9));
+	int			n = 0;
+
+	argv[n++] = ctl_find_program("pg_basebackup");
+	argv[n++] = "--no-password";
+	argv[n++] = "-P";
+	argv[n++] = "--checkpoint=fast";
+	argv[n++] = "--label=" PGRAFT_COPY_LABEL;
+	argv[n++] = "--wal-method=stream";
+
+	/* if no slot was free for the copy, none is free for a temporary one */
+	argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
+	while (*places != NULL)
+		argv[n++] = *places++;
+
+	/* the child that streams WAL would outlive a kill -9, and keep the slot */
+	return ctl_run_with_source(ctl_run_with_sweeper, argv, n, "--dbname=", conninfo) == 0;
 }
 
 bool
@@ -262,55 +285,6 @@ end_recovery(const char *data_directory)
 		return true;
 	argv[ctl_add_configuration(argv, 5, data_directory)] = "template1";
 	return good && ctl_run_quietly(argv) == 0;
-}
-
-/* "rejoin" is last: until it is removed, a mending counts as interrupted. */
-const char *const ctl_wal_notes[] = {
-	PGRAFT_PLACES, PGRAFT_RESTORED, PGRAFT_WAL_NOTE, PGRAFT_GIVEN_UP, "promotion", "position", "rejoin", NULL
-};
-
-/* What the server noted about WAL that is no longer there. */
-bool
-ctl_forget_wal(const char *directory)
-{
-	size_t		i;
-
-	for (i = 0; ctl_wal_notes[i] != NULL; i++)
-	{
-		char	   *path = psprintf("%s/%s", directory, ctl_wal_notes[i]);
-
-		if (unlink(path) != 0 && errno != ENOENT)
-		{
-			pg_log_error("could not remove file \"%s\": %m", path);
-			return false;
-		}
-	}
-	return true;
-}
-
-/*
- * Noted before the first WAL of an epoch is confirmed (local_state.c).  One that is
- * damaged says nothing.
- */
-uint64
-ctl_confirmed_epoch(const char *consensus_directory)
-{
-	char	   *path = psprintf("%s/" PGRAFT_WAL_NOTE, consensus_directory);
-	char	   *line;
-	PgraftHaWal wal;
-
-	return access(path, F_OK) == 0 && ctl_read_file(path, &line) &&
-		pgraft_parse_wal_note(line, &wal) == PGRAFT_NOTE_GOOD ? wal.epoch : 0;
-}
-
-char *
-ctl_consensus_directory(const char *data_directory)
-{
-	char	   *set = ctl_read_setting(data_directory, "pgraft.data_dir");
-
-	if (set != NULL && set[0] != '\0')
-		return set;
-	return pgraft_own_path(data_directory, "pgraft");
 }
 
 /*

@@ -32,16 +32,4 @@ extern void ctl_let_wal_go(const char *conninfo, const char *slot);
 extern int	ctl_run_with_source(int (*run) (char *const *), char **argv, int n,
 								const char *prefix, const char *conninfo);
 
-/* Files of the consensus directory that describe the present data.  NULL ends the list. */
-extern const char *const ctl_wal_notes[];
-
-/* Whose WAL a data directory has, when that is no longer true of it. */
-extern bool ctl_forget_wal(const char *consensus_directory);
-
-/* The newest epoch whose WAL the server confirmed; 0 when it has not noted any. */
-extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
-
-/* pgraft.data_dir, or where it is without that setting. */
-extern char *ctl_consensus_directory(const char *data_directory);
-
 #endif							/* PGRAFTCTL_OPERATIONS_CLONE_H */

@@ -28,7 +28,7 @@
 #include "cluster/deadline.h"
 #include "cluster/member_state.h"
 #include "datadir/member_settings.h"
-#include "operations/clone.h"
+#include "datadir/wal_notes.h"
 #include "operations/frozen_primary.h"
 #include "util/spawn.h"
 

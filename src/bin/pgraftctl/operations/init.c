@@ -38,6 +38,7 @@
 #include "datadir/copy.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
+#include "datadir/lock.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "operations/empty_directory.h"

@@ -36,6 +36,7 @@
 #include "commands/commands.h"
 #include "datadir/adopt_record.h"
 #include "datadir/identity.h"
+#include "datadir/lock.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "operations/adopt.h"

@@ -30,9 +30,8 @@
 
 #include "cli/options.h"
 #include "datadir/member_settings.h"
-#include "operations/clone.h"
+#include "datadir/wal_notes.h"
 #include "operations/lost_transactions.h"
-#include "operations/repair.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 

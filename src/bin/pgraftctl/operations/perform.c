@@ -36,6 +36,7 @@
 #include "cli/options.h"
 #include "cluster/deadline.h"
 #include "commands/commands.h"
+#include "datadir/lock.h"
 #include "datadir/member_settings.h"
 #include "datadir/task.h"
 #include "operations/repair.h"

@@ -34,6 +34,7 @@
 #include "datadir/identity.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
+#include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/plain_server.h"
 #include "util/trees.h"

@@ -4,10 +4,6 @@
  *	  pgraftctl rejoin: repairs a server that cannot follow the primary.  "pgraftctl run"
  *	  (operations/supervisor.c) uses some of these functions.
  *
- * A rewind can be interrupted at any point, and leaves data that cannot be used.  So the
- * file "rejoin" in the consensus directory contains "begun" during a rewind.  After an
- * interruption the next call clones.
- *
  * If two different timelines have the same number, pg_rewind takes them for one
  * timeline, does nothing and reports success.  The server records whether a rewind is
  * possible, for the epoch that it knows (local_state.c).  This file compares the
@@ -22,8 +18,6 @@
  */
 #include "pgraftctl.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -39,8 +33,10 @@
 #include "commands/commands.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
+#include "datadir/lock.h"
 #include "datadir/member_note.h"
 #include "datadir/member_settings.h"
+#include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/copy_plan.h"
 #include "operations/ended_membership.h"
@@ -51,7 +47,6 @@
 #include "server/start.h"
 #include "util/spawn.h"
 
-#define BEGUN "begun\n"
 #define ANSWER_SECONDS 5
 #define LOOK_AGAIN_MS 200
 #define RIVAL_MS 5000			/* in which a cluster with a majority has a
@@ -73,9 +68,6 @@ static bool rewinding_will_do(const char *data_directory, const char *verdict,
 							  const CtlSource *source);
 static bool find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
 static bool wait_for_checkpoint(CtlSource *source, int seconds);
-static char *rejoin_file(const char *data_directory);
-
-static int	supervisor_lock = -1;
 
 int
 cmd_rejoin(int argc, char **argv)
@@ -194,7 +186,7 @@ static bool
 may_follow(const CtlOptions *options)
 {
 	return !options->force && !options->no_start &&
-		access(rejoin_file(options->data_directory), F_OK) != 0 &&
+		access(ctl_verdict_file(options->data_directory), F_OK) != 0 &&
 		!ctl_mending_was_interrupted(options->data_directory);
 }
 
@@ -246,7 +238,7 @@ decide_to_copy(const CtlOptions *options, int *code)
 	else if (known && own.role != NULL)
 		return true;
 	else if (!own.answers && own.reason == NULL &&
-			 access(rejoin_file(options->data_directory), F_OK) == 0)
+			 access(ctl_verdict_file(options->data_directory), F_OK) == 0)
 		return true;			/* it takes no connections, but has recorded
 								 * that it cannot follow */
 	else if (own.rival && look_for_rival(options))
@@ -432,7 +424,7 @@ ctl_mend(const CtlOptions *options, CtlSource *source)
 void
 ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
 {
-	char	   *path = rejoin_file(data_directory);
+	char	   *path = ctl_verdict_file(data_directory);
 	char	   *options = psprintf("%s/postmaster.opts", data_directory);
 	char	   *verdict = NULL;
 	struct stat recorded;
@@ -448,18 +440,6 @@ ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
 	pg_free(path);
 }
 
-bool
-ctl_mending_was_interrupted(const char *data_directory)
-{
-	char	   *path = rejoin_file(data_directory);
-	char	   *verdict = NULL;
-
-	/* or the old data was removed for a copy that did not come */
-	return access(psprintf("%s/global/pg_control", data_directory), F_OK) != 0 ||
-		(access(path, F_OK) == 0 && ctl_read_file(path, &verdict) &&
-		 strcmp(verdict, BEGUN) == 0);
-}
-
 /*
  * Whether rewinding will do.  A rewind that does not come to its end leaves nothing that
  * could be rewound.
@@ -467,7 +447,7 @@ ctl_mending_was_interrupted(const char *data_directory)
 static bool
 may_rewind(const char *data_directory, const CtlSource *source)
 {
-	char	   *path = rejoin_file(data_directory);
+	char	   *path = ctl_verdict_file(data_directory);
 	char	   *verdict = NULL;
 
 	if (access(path, F_OK) != 0)
@@ -477,12 +457,6 @@ may_rewind(const char *data_directory, const CtlSource *source)
 	}
 	return !ctl_mending_was_interrupted(data_directory) && ctl_read_file(path, &verdict) &&
 		rewinding_will_do(data_directory, verdict, source);
-}
-
-bool
-ctl_note_mending(const char *data_directory)
-{
-	return ctl_write_file(rejoin_file(data_directory), BEGUN, 0600);
 }
 
 static bool
@@ -511,46 +485,6 @@ rewinding_will_do(const char *data_directory, const char *verdict, const CtlSour
 	pg_log_info("this server and the primary have different timelines with the same number, %u: cloning instead",
 				timeline);
 	return false;
-}
-
-static char *
-rejoin_file(const char *data_directory)
-{
-	return psprintf("%s/rejoin", ctl_consensus_directory(data_directory));
-}
-
-/* One of run, rejoin and whoever fills the directory at a time, for as long as this process lives. */
-bool
-ctl_lock_supervisor(const char *data_directory)
-{
-	if (ctl_try_lock_supervisor(data_directory))
-		return true;
-	pg_log_error("another \"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\"",
-				 data_directory);
-	return false;
-}
-
-/* The same without that message. */
-bool
-ctl_try_lock_supervisor(const char *data_directory)
-{
-	char	   *path = psprintf("%s.lock", data_directory);
-
-	supervisor_lock = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0600);
-	if (supervisor_lock < 0)
-		pg_fatal("could not open file \"%s\": %m", path);
-	pg_free(path);
-	if (flock(supervisor_lock, LOCK_EX | LOCK_NB) == 0)
-		return true;
-	ctl_unlock_supervisor();
-	return false;
-}
-
-void
-ctl_unlock_supervisor(void)
-{
-	close(supervisor_lock);
-	supervisor_lock = -1;
 }
 
 bool

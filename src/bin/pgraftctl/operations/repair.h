@@ -14,11 +14,6 @@
 #include "cluster/local_member.h"
 #include "cluster/primary.h"
 
-/* A message and false when another process of pgraftctl has it. */
-extern bool ctl_lock_supervisor(const char *data_directory);
-extern bool ctl_try_lock_supervisor(const char *data_directory);
-extern void ctl_unlock_supervisor(void);
-
 /*
  * The primary, with its connection string; looks for `seconds`, false after a
  * message.  `stopped`: our server is, which the primary's lease may lack.
@@ -34,12 +29,8 @@ extern int	ctl_mend(const CtlOptions *options, CtlSource *source);
 
 /* Asked while the server still serves reads; false after a message. */
 extern bool ctl_can_mend(const CtlOptions *options, const CtlSource *source);
-extern bool ctl_mending_was_interrupted(const char *data_directory);
 
 /* Sets the role of a server that accepts no connections, if it has recorded that it must be cloned. */
 extern void ctl_read_own_verdict(const char *data_directory, CtlOwn *own);
-
-/* Before a rewind, which nobody can use until it has come to its end. */
-extern bool ctl_note_mending(const char *data_directory);
 
 #endif							/* PGRAFTCTL_OPERATIONS_REPAIR_H */

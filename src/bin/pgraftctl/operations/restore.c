@@ -35,6 +35,7 @@
 #include "datadir/copy.h"
 #include "datadir/identity.h"
 #include "datadir/member_note.h"
+#include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/pitr.h"
 #include "operations/recover.h"

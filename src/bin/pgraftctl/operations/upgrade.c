@@ -42,6 +42,7 @@
 #include "commands/commands.h"
 #include "datadir/copy.h"
 #include "datadir/member_note.h"
+#include "datadir/wal_notes.h"
 #include "operations/adopt.h"
 #include "operations/init.h"
 #include "operations/repair.h"

@@ -26,6 +26,7 @@
 #include "cluster/connection.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
+#include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_plan.h"

@@ -34,6 +34,7 @@
 
 #include "datadir/adopt_record.h"
 #include "datadir/member_settings.h"
+#include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_settings.h"

@@ -29,6 +29,7 @@
 #include "datadir/identity.h"
 #include "datadir/member_note.h"
 #include "datadir/member_settings.h"
+#include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/witness.h"
 #include "server/service.h"

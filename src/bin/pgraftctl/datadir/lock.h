@@ -1,0 +1,22 @@
+/*-------------------------------------------------------------------------
+ *
+ * lock.h
+ *	  The interface of lock.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_DATADIR_LOCK_H
+#define PGRAFTCTL_DATADIR_LOCK_H
+
+/* Takes the lock until this process exits.  Returns false after an error message if another one has it. */
+extern bool ctl_lock_supervisor(const char *data_directory);
+
+/* Like ctl_lock_supervisor(), without the message. */
+extern bool ctl_try_lock_supervisor(const char *data_directory);
+
+/* Releases the lock. */
+extern void ctl_unlock_supervisor(void);
+
+#endif							/* PGRAFTCTL_DATADIR_LOCK_H */
