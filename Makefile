@@ -118,7 +118,7 @@ help:
 #: make raft-mutants    deliberate bugs that the engine's unit tests must catch
 #: make ha-mutants      deliberate bugs that the model test of the cluster document must catch
 #: make security-mutants  each check of SECURITY.md is taken out, and its test must fail
-#: make tap             only the TAP tests with clusters; TAP="t/001*.pl" selects some
+#: make tap             only the TAP tests with clusters; TAP=t/ctl or TAP=lost_wal selects some
 #: make test-older      upgrades from the real builds of the releases in test/releases/list; needs the git history
 #: make fuzz            libFuzzer on each target of test/fuzz; FUZZ_SECONDS=60
 #: make fuzz-replay     only the inputs of test/fuzz/corpus, without libFuzzer
@@ -135,9 +135,9 @@ help:
 #: make docs            the manual, into build/site
 #: make test-sanitize   unit tests and simulator under ASan and UBSan
 #: make coverage        line coverage of unit tests and simulator
-#: make test-matrix     make test with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/02*"
-#: make test-major MAJOR=17  make test with the PostgreSQL of another Debian release; DO="tap TAP=t/02*"
-#: make test-minor OLD=15.11  a build for that minor version on this PostgreSQL, or on NEW=15.18; TAP="t/02*"
+#: make test-matrix     make test with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/failover"
+#: make test-major MAJOR=17  make test with the PostgreSQL of another Debian release; DO="tap TAP=t/failover"
+#: make test-minor OLD=15.11  a build for that minor version on this PostgreSQL, or on NEW=15.18; TAP="t/failover"
 #: make test-systemd    follow the manual on four Debian machines with a real systemd (as root)
 #: make test-upgrade MAJOR=17  test pgraftctl upgrade from this PostgreSQL to that of another Debian release; FROM=17 MAJOR=18
 #: make bench           benchmarks (bench/README.md)
@@ -150,19 +150,19 @@ test: deps
 	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" test-run
 
 quick:
-	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" SEEDS=20 FRESH=0 TAP="t/001* t/020* t/047*" JOBS=3 test-run
+	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" SEEDS=20 FRESH=0 TAP="t/consensus/001* t/failover/020* t/failover/047*" JOBS=3 test-run
 
 demo: deps
 	@$(MAKE) --no-print-directory -s -j$$(nproc) PG_CONFIG="$(PG_CONFIG)" demo-run
 
 drivers:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps drivers
-	@PGRAFT_DRIVERS=all $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/165*" tap
+	@PGRAFT_DRIVERS=all $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/clients/165*" tap
 
 .PHONY: test-neighbours
 test-neighbours: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps neighbours
-	@PGRAFT_NEIGHBOURS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/17[0-5]*)" JOBS=$(or $(JOBS),1) tap
+	@PGRAFT_NEIGHBOURS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/migration/17* t/backup/173* t/clients/174*)" JOBS=$(or $(JOBS),1) tap
 
 lint:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps lint
@@ -187,7 +187,7 @@ docs:
 .PHONY: test-older
 test-older: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/older-release "$(BUILD)/older"
-	@PGRAFT_OLDER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/147* t/219*" tap
+	@PGRAFT_OLDER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/releases/147* t/releases/219*" tap
 
 test-matrix: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-matrix $(DO)

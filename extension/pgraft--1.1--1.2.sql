@@ -3,7 +3,7 @@
 -- complain if script is sourced in psql, rather than via ALTER EXTENSION
 \echo Use "ALTER EXTENSION pgraft UPDATE TO '1.2'" to load this file. \quit
 
--- The result must equal a new installation (t/215), so make each change in extension/src, too.
+-- The result must equal a new installation (t/releases/215), so make each change in extension/src, too.
 --
 -- Other users may have functions and operators in the schema of this extension.  So until the
 -- search_path is set below, this script uses no operator, and calls only its own functions.

@@ -120,7 +120,7 @@ sub start
 	my ($program) = @_;
 	my ($titles, $file, $command) = @$program;
 	my $directory = "$area/" . $titles->[0] =~ s/\W//gr;
-	my $text = slurp_file("$ENV{PGRAFT_SOURCE}/t/drivers/$file");
+	my $text = slurp_file("$ENV{PGRAFT_SOURCE}/t/clients/drivers/$file");
 	my $blocks = '';
 
 	for my $driver (@$titles)

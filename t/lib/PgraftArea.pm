@@ -24,7 +24,7 @@ use POSIX ();
 
 use constant TEST_USER => 'pgraft-test';
 
-our $source = dirname(dirname(abs_path(__FILE__)));
+our $source = dirname(dirname(dirname(abs_path(__FILE__))));
 
 # make, prove or another parent in a terminal may have set these
 delete @ENV{qw(MAKEFLAGS MAKELEVEL MFLAGS PGDATA PGHOST PGPORT PGUSER PGDATABASE PGSERVICE PGOPTIONS)};

@@ -16,7 +16,7 @@ use Test::More;
 
 only_on_request();
 set_up('patroni');
-my $major = $ENV{PGRAFT_PACKAGED};    # set by t/175
+my $major = $ENV{PGRAFT_PACKAGED};    # set by t/migration/175
 $sockets = '/var/run/postgresql' if $major;
 my %api_port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } 1 .. 3;
 my ($etcd, $peer) = map { '127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port() } 1, 2;

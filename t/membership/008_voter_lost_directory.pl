@@ -8,8 +8,6 @@
 use strict;
 use warnings FATAL => 'all';
 
-use FindBin;
-use lib $FindBin::Bin;
 use PgraftCluster;
 use File::Path qw(rmtree);
 use PostgreSQL::Test::Utils;

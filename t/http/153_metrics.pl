@@ -97,7 +97,7 @@ sub values_are_true
 	return;
 }
 
-# The certificate in use counts.  t/232 reloads.
+# The certificate in use counts.  t/security/232 reloads.
 sub replaced_certificate
 {
 	my $file = $cluster->certificates . "/node$first";

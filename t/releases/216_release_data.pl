@@ -108,7 +108,7 @@ sub check_state
 	return;
 }
 
-# The SQL tests of the release (t/217) do not run in HA mode.
+# The SQL tests of the release (t/releases/217) do not run in HA mode.
 sub check_old_objects
 {
 	my @at_member = ('-d', $node->connstr('postgres'));

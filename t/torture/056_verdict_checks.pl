@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Tests the checks of the torture test (scripts/PgraftVerdict.pm) with handmade records.
+# Tests the checks of the torture test (t/lib/PgraftVerdict.pm) with handmade records.
 # Good records pass, and each kind of wrong answer is detected.  Two databases of one
 # server stand for two members.
 # Takes 9 s.
