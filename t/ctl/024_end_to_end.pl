@@ -54,14 +54,15 @@ refused([ 'rejoin', '--yes', '-D', "$directory/x" ], 1, qr/no data directory|not
 refused([ 'status', '-h', $sockets, '-p', $port{1} ], 1, qr/connection to server/, 'status of a server that does not run');
 
 # what each command takes, by its long name
-my $connect = 'dbname host pg-port username';
+my $connect = 'dbname host pg-port port username';
 my %option = (
 	init => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates username timeout password-file networks members no-start',
 	adopt => 'pgdata cluster node-id name address port pg-address cluster-id certificates username timeout yes check undo',
-	leave => 'pgdata cluster from username timeout yes drop-extension',
+	leave => 'pgdata cluster from host port dbname username timeout yes drop-extension',
 	restore => 'pgdata cluster timeout yes',
-	join => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates from with role timeout cluster password-file',
+	join => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates from host username dbname with role timeout cluster password-file',
 	tls => '',
+	help => '',
 	status => "$connect watch repeat format json",
 	list => "$connect watch repeat format json",
 	topology => "$connect watch repeat format json",
@@ -80,15 +81,15 @@ my %option = (
 	pause => $connect,
 	resume => $connect,
 	kv => $connect,
-	rejoin => 'pgdata cluster from timeout no-start yes force',
-	run => 'pgdata cluster from timeout node-id name address port pg-address pg-port socket-directory cluster-id certificates password-file role',
+	rejoin => 'pgdata cluster from host port username dbname timeout no-start yes force',
+	run => 'pgdata cluster from host username dbname timeout node-id name address port pg-address pg-port socket-directory cluster-id certificates password-file role',
 	upgrade => 'pgdata cluster to new-data transfer no-trial username timeout yes check undo',
 	check => "$connect format json",
 	config => $connect,
 	accept => 'pgdata cluster yes',
 	recover => 'pgdata cluster timeout yes');
 my ($code, $out) = pgraftctl('--help');
-is_deeply([ sort +($out =~ /^Commands:\n(.*?)\n\n/ms)[0] =~ /^  ([a-z]+) /mg ], [ sort keys %option ], '--help names every command');
+is_deeply([ sort $out =~ /^  (?!pgraftctl)([a-z]+) /mg ], [ sort keys %option ], '--help names every command');
 for my $command (sort keys %option)
 {
 	($code, $out) = pgraftctl($command, '--help');

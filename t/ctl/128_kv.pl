@@ -67,7 +67,7 @@ for my $command (qw(get put del ls dump restore))
 }
 refused([ 'kv', 'nonsense' ], 2, qr/needs one of get, put.*Try "pgraftctl kv --help"/s, 'kv with an unknown subcommand');
 ($status, $out) = pgraftctl('--help');
-for my $command (($out =~ /^Commands:\n(.*?)\n\n/ms)[0] =~ /^  ([a-z]+) /mg)
+for my $command ($out =~ /^  (?!pgraftctl)([a-z]+) /mg)
 {
 	($status, $out) = pgraftctl($command, '--help');
 	like($out, qr/^Usage:\n  pgraftctl $command .*\n\n[A-Z]/, "$command --help describes the command");

@@ -122,7 +122,7 @@ sub commands_in_help
 	my $help = (pgraftctl('--help'))[1];
 	my @lines;
 
-	while ($help =~ /^  ([a-z][a-z-]*) +([a-z]+\|[a-z|]+)?/mg)
+	while ($help =~ /^  (?!pgraftctl)([a-z][a-z-]*) +([a-z]+\|[a-z|]+)?/mg)
 	{
 		my ($command, $subcommands) = ($1, $2 // '');
 

@@ -43,18 +43,18 @@ sub reference
 {
 	my $settings = slurp_file("$ENV{PGRAFT_SOURCE}/docs/settings.md");
 	my $commands = slurp_file("$ENV{PGRAFT_SOURCE}/docs/pgraftctl.md");
-	my ($help) = `pgraftctl --help` =~ /^Commands:\n(.*?)\n\n/ms;
+	my $help = `pgraftctl --help`;
 	my @lacking;
 
 	my $listed = (run_in('one machine', "psql -h /tmp -p 5433 postgres -Atc \"SELECT name FROM pg_settings WHERE name ~ '^pgraft[.](?!developer_|member_)'\"\n"))[1];
 	cmp_ok(scalar(split /\n/, $listed), '>', 25, 'the server has settings');
 	is_deeply([ grep { index($settings, "| `$_` |") < 0 } split /\n/, $listed ], [], 'settings.md describes each setting');
-	for my $command ($help =~ /^  ([a-z]+) /mg)
+	for my $command ($help =~ /^  (?!pgraftctl)([a-z]+) /mg)
 	{
 		my ($section) = $commands =~ /^### $command\n(.*?)(?=^##|\z)/ms;
 		my @options = `pgraftctl $command --help` =~ /^  (?:-.,|   ) (--[a-z-]+)/mg;
 
-		push @lacking, map { "$command $_" } grep { index($section // '', $_) < 0 } grep { !/^--(?:help|dbname|host|pg-port|username)$/ } @options;
+		push @lacking, map { "$command $_" } grep { index($section // '', $_) < 0 } grep { !/^--(?:help|dbname|host|pg-port|port|username)$/ } @options;
 		push @lacking, $command if !defined $section;
 	}
 	is_deeply(\@lacking, [], 'pgraftctl.md describes each command and option');

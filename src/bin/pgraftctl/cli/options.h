@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * options.h
- *	  The interface of options.c.
+ *	  The options that several commands share, and the values that they set.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -9,6 +9,8 @@
  */
 #ifndef PGRAFTCTL_CLI_OPTIONS_H
 #define PGRAFTCTL_CLI_OPTIONS_H
+
+#include "cli/command.h"
 
 typedef enum CtlFormat
 {
@@ -20,6 +22,9 @@ typedef enum CtlFormat
 
 typedef struct CtlOptions
 {
+	char	  **command_line;	/* argv of main() */
+	char	  **arguments;		/* the words that are no options; NULL follows */
+	int			n_arguments;
 	const char *conninfo;		/* -d */
 	const char *host;
 	const char *port;
@@ -27,7 +32,7 @@ typedef struct CtlOptions
 	const char *data_directory; /* -D */
 	CtlFormat	format;
 	bool		yes;
-	double		watch_seconds;	/* 0 = once */
+	int			watch_ms;		/* 0 = once */
 	/* a member to be */
 	int			node_id;
 	const char *name;
@@ -51,9 +56,6 @@ typedef struct CtlOptions
 								 * given */
 	bool		no_start;
 	bool		force;
-	bool		allow_data_loss;
-	const char *at;				/* of a switchover; NULL = now */
-	bool		cancel;
 	const char *packaged;		/* VERSION/NAME of a cluster of
 								 * postgresql-common */
 	bool		check;
@@ -64,25 +66,70 @@ typedef struct CtlOptions
 	const char *transfer;		/* link, clone or copy */
 	bool		no_trial;
 	const char *prefix;			/* of keys; NULL = all */
-	bool		rolling;
-	bool		pending;		/* only servers with settings that wait for a
-								 * restart */
 	bool		restart;		/* after a change of settings */
-	bool		reset;
 	int			timeout_seconds;
 } CtlOptions;
 
-/*
- * Parses the options named by `allowed` (a string of short option letters, see
- * cli/options.c).  Returns the index of the first argument that is no option, or
- * -1 after a message.  With a + before the letters options end at that argument.
- */
-extern int	ctl_parse(int argc, char **argv, const char *allowed, CtlOptions *options);
+extern const CtlOption ctl_opt_help;
+extern const CtlOption ctl_opt_dbname;
+extern const CtlOption ctl_opt_host;
+extern const CtlOption ctl_opt_server_port;
+extern const CtlOption ctl_opt_psql_port;
+extern const CtlOption ctl_opt_username;
+extern const CtlOption ctl_opt_format;
+extern const CtlOption ctl_opt_json;
+extern const CtlOption ctl_opt_watch;
+extern const CtlOption ctl_opt_repeat;
+extern const CtlOption ctl_opt_pgdata;
+extern const CtlOption ctl_opt_cluster;
+extern const CtlOption ctl_opt_node_id;
+extern const CtlOption ctl_opt_name;
+extern const CtlOption ctl_opt_address;
+extern const CtlOption ctl_opt_consensus_port;
+extern const CtlOption ctl_opt_pg_address;
+extern const CtlOption ctl_opt_pg_port;
+extern const CtlOption ctl_opt_socket_directory;
+extern const CtlOption ctl_opt_cluster_id;
+extern const CtlOption ctl_opt_certificates;
+extern const CtlOption ctl_opt_password_file;
+extern const CtlOption ctl_opt_role;
+extern const CtlOption ctl_opt_from;
+extern const CtlOption ctl_opt_from_host;
+extern const CtlOption ctl_opt_from_port;
+extern const CtlOption ctl_opt_from_username;
+extern const CtlOption ctl_opt_from_dbname;
+extern const CtlOption ctl_opt_no_start;
+extern const CtlOption ctl_opt_check;
+extern const CtlOption ctl_opt_timeout;
+extern const CtlOption ctl_opt_yes;
 
-/* "pgraftctl COMMAND" for the server that the options name: can be pasted into a shell. */
+/* psql's options, for a command that works through any member. */
+#define CTL_OPTS_CONNECTION \
+	&ctl_opt_dbname, &ctl_opt_host, &ctl_opt_server_port, &ctl_opt_psql_port, &ctl_opt_username
+
+#define CTL_OPTS_FORMAT &ctl_opt_format, &ctl_opt_json
+
+/* The options that name a server on this machine, for ctl_locate_server(). */
+#define CTL_OPTS_SERVER &ctl_opt_pgdata, &ctl_opt_cluster
+
+/* The options that describe a new member. */
+#define CTL_OPTS_MEMBER \
+	&ctl_opt_node_id, &ctl_opt_name, &ctl_opt_address, &ctl_opt_consensus_port, &ctl_opt_pg_address, \
+	&ctl_opt_cluster_id, &ctl_opt_certificates
+
+/* --from, and psql's options for its parts.  The port is missing, because a new member has its own. */
+#define CTL_OPTS_FROM &ctl_opt_from, &ctl_opt_from_host, &ctl_opt_from_dbname
+
+/* Sets all options to their defaults. */
+extern void ctl_default_options(CtlOptions *options);
+
+/* Turns "HOST" or "HOST:PORT" into a connection string.  Returns a connection string unchanged. */
+extern const char *ctl_host_conninfo(const char *value);
+
+/* Returns "pgraftctl COMMAND" with the connection options, ready to be pasted into a shell. */
 extern char *ctl_command(const CtlOptions *options, const char *command);
 
-/* Asks on the terminal unless --yes was given; false without a terminal. */
+/* Asks on the terminal, unless --yes was given.  Returns false after an error line. */
 extern bool ctl_confirm(const CtlOptions *options, const char *question);
 
 #endif							/* PGRAFTCTL_CLI_OPTIONS_H */

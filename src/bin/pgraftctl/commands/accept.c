@@ -20,8 +20,6 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
 #include "pgraft/storage.h"
 
 #include "cli/options.h"
@@ -30,12 +28,27 @@
 #include "operations/clone.h"
 #include "server/locate.h"
 
+static int	run(CtlOptions *options);
 static bool confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to);
 
-int
-cmd_accept(int argc, char **argv)
+const CtlCommand ctl_cmd_accept = {
+	.name = "accept",
+	.group = CTL_GROUP_SERVER,
+	.required = "-D DIR",
+	.summary = "confirm that a moved consensus directory is the original",
+	.details = "Lets a member vote again after its consensus directory was moved or restored.  First "
+	"make sure that no other server uses a copy of this directory.\n"
+	"It also lets a member continue whose cluster `recover` has replaced by mistake.  A "
+	"member that was told of its removal forgets that at its next start.",
+	.example = "accept -D /srv/pg/data",
+	.see = "[disaster recovery](recovery.md)",
+	.options = {CTL_OPTS_SERVER, &ctl_opt_yes},
+	.run = run
+};
+
+static int
+run(CtlOptions *options)
 {
-	CtlOptions	options;
 	PgraftIo	io;
 	PgraftError error;
 	PgraftIdentity identity;
@@ -43,21 +56,11 @@ cmd_accept(int argc, char **argv)
 	char	   *directory;
 	bool		was_removed = false;
 
-	if (!ctl_parse_for_server(argc, argv, "y", &options))
+	if (!ctl_locate_server(options, false))
 		return CTL_USAGE;
-	if (options.data_directory == NULL)
-	{
-		pg_log_error("no data directory given");
-		ctl_try_help("accept");
-		return CTL_USAGE;
-	}
-	if (geteuid() == 0)
-	{
-		pg_log_error("cannot be run as root");
-		pg_log_error_hint("Run the command as the user who owns \"%s\".", options.data_directory);
+	if (!ctl_check_not_root())
 		return CTL_FAILED;
-	}
-	directory = ctl_consensus_directory(options.data_directory);
+	directory = ctl_consensus_directory(options->data_directory);
 	memset(&error, 0, sizeof(error));
 	pgraft_io_posix(&io);
 	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
@@ -68,7 +71,7 @@ cmd_accept(int argc, char **argv)
 	}
 	if (code == PGRAFT_OK || code == PGRAFT_ERR_CLONE)
 	{
-		if (!confirm(&options, &identity, code == PGRAFT_ERR_CLONE ? directory : NULL))
+		if (!confirm(options, &identity, code == PGRAFT_ERR_CLONE ? directory : NULL))
 			return CTL_FAILED;
 		was_removed = identity.removed;
 		identity.replaced_by = 0;

@@ -21,6 +21,7 @@
 #include "cluster/connection.h"
 #include "commands/commands.h"
 
+static int	run(CtlOptions *options);
 static bool require_superuser(PGconn *connection);
 static int	compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
 
@@ -73,31 +74,34 @@ static const char *const comparison =
 " FROM differing d WHERE kind <> 'order' OR NOT EXISTS (SELECT FROM differing o WHERE o.kind = 'pg_hba.conf')"
 " ORDER BY kind COLLATE \"C\", name COLLATE \"C\"";
 
-int
-cmd_check(int argc, char **argv)
+const CtlCommand ctl_cmd_check = {
+	.name = "check",
+	.group = CTL_GROUP_SHOW,
+	.summary = "show what differs between the members",
+	.details = "Compares settings, rules of `pg_hba.conf`, versions, files of extensions, and collations"
+	" of the members that have data.  Each row says what to do.  The command needs a "
+	"superuser.\n"
+	"Exit status 0 means that all members answer and are alike, and 1 that they are not.",
+	.example = "check -h db1 -U postgres",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.run = run
+};
+
+static int
+run(CtlOptions *options)
 {
-	CtlOptions	options;
 	PGconn	   *connection;
 	CtlMember  *members = NULL;
 	int			n = -1;
 	int			code = CTL_FAILED;
-	int			first = ctl_parse(argc, argv, "dhpUoj", &options);
 
-	if (first < 0)
-		return CTL_USAGE;
-	if (argc > first)
-	{
-		pg_log_error("\"pgraftctl check\" takes no arguments");
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	connection = ctl_connect(&options);
+	connection = ctl_connect(options);
 	if (connection == NULL)
 		return CTL_FAILED;
 	if (require_superuser(connection))
 		n = ctl_connect_members(connection, &members);
 	if (n > 0)
-		code = compare(connection, &options, members, n);
+		code = compare(connection, options, members, n);
 	ctl_close_members(members, n);
 	PQfinish(connection);
 	return code;

@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * commands.h
- *	  The commands of pgraftctl.
+ *	  The commands of pgraftctl.  Each is declared in the file of its name, and listed in
+ *	  main.c.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -10,49 +11,38 @@
 #ifndef PGRAFTCTL_COMMANDS_COMMANDS_H
 #define PGRAFTCTL_COMMANDS_COMMANDS_H
 
-extern void ctl_try_help(const char *command);
+#include "cli/options.h"
 
-/* Usage and description of a command. */
-extern void ctl_describe(const char *command);
-extern int	cmd_init(int argc, char **argv);
-extern int	cmd_adopt(int argc, char **argv);
-extern int	cmd_leave(int argc, char **argv);
-extern int	cmd_join(int argc, char **argv);
-extern int	cmd_tls(int argc, char **argv);
-extern int	cmd_status(int argc, char **argv);
-extern int	cmd_list(int argc, char **argv);
-extern int	cmd_topology(int argc, char **argv);
-extern int	cmd_members(int argc, char **argv);
-extern int	cmd_history(int argc, char **argv);
-extern int	cmd_settings(int argc, char **argv);
-extern int	cmd_config(int argc, char **argv);
-extern int	cmd_config_show(int argc, char **argv);
-extern int	cmd_config_set(int argc, char **argv);
-extern int	cmd_config_edit(int argc, char **argv);
-extern int	cmd_check(int argc, char **argv);
-extern int	cmd_add(int argc, char **argv);
-extern int	cmd_remove(int argc, char **argv);
-extern int	cmd_switchover(int argc, char **argv);
-extern int	cmd_failover(int argc, char **argv);
-extern int	cmd_restart(int argc, char **argv);
-extern int	cmd_reinit(int argc, char **argv);
-extern int	cmd_maintenance(int argc, char **argv);
-extern int	cmd_perform(int argc, char **argv);
-extern int	cmd_pause(int argc, char **argv);
-extern int	cmd_resume(int argc, char **argv);
-extern int	cmd_kv(int argc, char **argv);
-extern int	cmd_kv_get(int argc, char **argv);
-extern int	cmd_kv_put(int argc, char **argv);
-extern int	cmd_kv_del(int argc, char **argv);
-extern int	cmd_kv_ls(int argc, char **argv);
-extern int	cmd_kv_dump(int argc, char **argv);
-extern int	cmd_kv_restore(int argc, char **argv);
-extern int	cmd_log(int argc, char **argv);
-extern int	cmd_rejoin(int argc, char **argv);
-extern int	cmd_run(int argc, char **argv);
-extern int	cmd_accept(int argc, char **argv);
-extern int	cmd_recover(int argc, char **argv);
-extern int	cmd_restore(int argc, char **argv);
-extern int	cmd_upgrade(int argc, char **argv);
+extern const CtlCommand ctl_cmd_accept;
+extern const CtlCommand ctl_cmd_add;
+extern const CtlCommand ctl_cmd_adopt;
+extern const CtlCommand ctl_cmd_check;
+extern const CtlCommand ctl_cmd_config;
+extern const CtlCommand ctl_cmd_failover;
+extern const CtlCommand ctl_cmd_history;
+extern const CtlCommand ctl_cmd_init;
+extern const CtlCommand ctl_cmd_join;
+extern const CtlCommand ctl_cmd_kv;
+extern const CtlCommand ctl_cmd_leave;
+extern const CtlCommand ctl_cmd_list;
+extern const CtlCommand ctl_cmd_log;
+extern const CtlCommand ctl_cmd_maintenance;
+extern const CtlCommand ctl_cmd_members;
+extern const CtlCommand ctl_cmd_pause;
+extern const CtlCommand ctl_cmd_perform;
+extern const CtlCommand ctl_cmd_recover;
+extern const CtlCommand ctl_cmd_reinit;
+extern const CtlCommand ctl_cmd_rejoin;
+extern const CtlCommand ctl_cmd_remove;
+extern const CtlCommand ctl_cmd_restart;
+extern const CtlCommand ctl_cmd_restore;
+extern const CtlCommand ctl_cmd_resume;
+extern const CtlCommand ctl_cmd_run;
+extern const CtlCommand ctl_cmd_settings;
+extern const CtlCommand ctl_cmd_status;
+extern const CtlCommand ctl_cmd_switchover;
+extern const CtlCommand ctl_cmd_tls;
+extern const CtlCommand ctl_cmd_topology;
+extern const CtlCommand ctl_cmd_upgrade;
 
 #endif							/* PGRAFTCTL_COMMANDS_COMMANDS_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * kv.c
- *	  pgraftctl kv get, put, del and ls: reads and writes single keys, and lists keys.
+ *	  pgraftctl kv: read and write keys.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,104 +12,183 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/options.h"
 #include "cluster/connection.h"
 #include "commands/commands.h"
+#include "operations/kv_dump.h"
 
-static PGconn *begin(int argc, char **argv, const char **parameters, int least, int most,
-					 int *code);
+static int	run_get(CtlOptions *options);
+static int	run_put(CtlOptions *options);
+static int	run_del(CtlOptions *options);
+static int	run_ls(CtlOptions *options);
+static int	run_dump(CtlOptions *options);
+static int	run_restore(CtlOptions *options);
+static int	change(const CtlOptions *options, const char *sql, const char *done);
+static PGresult *look_up(const CtlOptions *options, const char *sql, int *code);
 
-int
-cmd_kv_get(int argc, char **argv)
+static const CtlOption prefix = {
+	.name = "prefix", .argument = "TEXT",
+	.text = "use only keys that begin with `TEXT`",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, prefix)
+};
+
+static const CtlCommand ctl_cmd_kv_get = {
+	.name = "kv get",
+	.arguments = "KEY",
+	.summary = "print the value of a key",
+	.details = "Prints the value of a key.  If the key does not exist, the exit status is 4.",
+	.example = "kv get -h db1 app/limit",
+	.options = {CTL_OPTS_CONNECTION},
+	.run = run_get
+};
+
+static const CtlCommand ctl_cmd_kv_put = {
+	.name = "kv put",
+	.arguments = "KEY VALUE",
+	.ends_with_value = true,
+	.summary = "set a key",
+	.details = "Sets a key, and prints the new revision of the store.  `VALUE` may begin with a dash.  "
+	"If it could be an option of this command, put `--` before `KEY`.",
+	.example = "kv put -h db1 app/limit -1",
+	.options = {CTL_OPTS_CONNECTION},
+	.run = run_put
+};
+
+static const CtlCommand ctl_cmd_kv_del = {
+	.name = "kv del",
+	.arguments = "KEY",
+	.summary = "delete a key",
+	.details = "Deletes a key.  A missing key is not an error.",
+	.example = "kv del -h db1 app/limit",
+	.options = {CTL_OPTS_CONNECTION},
+	.run = run_del
+};
+
+static const CtlCommand ctl_cmd_kv_ls = {
+	.name = "kv ls",
+	.arguments = "[PREFIX]",
+	.summary = "print the keys",
+	.details = "Prints all keys, or the keys that begin with `PREFIX`, one per line.",
+	.example = "kv ls -h db1 app/",
+	.options = {CTL_OPTS_CONNECTION},
+	.run = run_ls
+};
+
+static const CtlCommand ctl_cmd_kv_dump = {
+	.name = "kv dump",
+	.arguments = "FILE",
+	.summary = "write all keys to a file",
+	.details = "Writes a consistent copy of all keys to `FILE`, with one JSON object per line.  An "
+	"existing file is overwritten only after a confirmation or with `--yes`.",
+	.example = "kv dump -h db1 keys.json",
+	.options = {CTL_OPTS_CONNECTION, &prefix, &ctl_opt_timeout, &ctl_opt_yes},
+	.run = run_dump
+};
+
+static const CtlCommand ctl_cmd_kv_restore = {
+	.name = "kv restore",
+	.arguments = "FILE",
+	.summary = "write the keys of a dump back to the store",
+	.details = "Writes the keys of a dump back to the store, with revisions higher than all earlier "
+	"ones.  Keys that are not in the dump are left unchanged.",
+	.example = "kv restore -h db1 keys.json",
+	.options = {CTL_OPTS_CONNECTION, &prefix, &ctl_opt_yes},
+	.run = run_restore
+};
+
+static const CtlCommand *const subcommands[] = {
+	&ctl_cmd_kv_get, &ctl_cmd_kv_put, &ctl_cmd_kv_del, &ctl_cmd_kv_ls,
+	&ctl_cmd_kv_dump, &ctl_cmd_kv_restore, NULL
+};
+
+const CtlCommand ctl_cmd_kv = {
+	.name = "kv",
+	.group = CTL_GROUP_OTHER,
+	.summary = "read and write keys",
+	.details = "Reads and writes the cluster's key-value store.  The connection options can stand before"
+	" or after the subcommand.",
+	.example = "kv -h db1 ls",
+	.options = {CTL_OPTS_CONNECTION},
+	.subcommands = subcommands
+};
+
+static int
+run_get(CtlOptions *options)
 {
-	const char *parameters[1];
 	int			code;
-	PGconn	   *connection = begin(argc, argv, parameters, 1, 1, &code);
-	PGresult   *value;
+	PGresult   *value = look_up(options, "SELECT pgraft_kv_get($1)", &code);
 
-	if (connection == NULL)
-		return code;
-	value = ctl_read(connection, "SELECT pgraft_kv_get($1)", 1, parameters, &code);
 	if (value != NULL && PQgetisnull(value, 0, 0))
 	{
-		pg_log_error("there is no key \"%s\"", parameters[0]);
+		pg_log_error("there is no key \"%s\"", options->arguments[0]);
 		code = CTL_MISSING;
 	}
 	else if (value != NULL)
 		puts(PQgetvalue(value, 0, 0));
 	PQclear(value);
-	PQfinish(connection);
 	return code;
 }
 
-int
-cmd_kv_put(int argc, char **argv)
+static int
+run_put(CtlOptions *options)
 {
-	const char *parameters[2];
-	int			code;
-	PGconn	   *connection = begin(argc, argv, parameters, 2, 2, &code);
-
-	if (connection == NULL)
-		return code;
-	code = ctl_run_function(connection, "SELECT pgraft_kv_put($1, $2)", 2, parameters, NULL);
-	PQfinish(connection);
-	return code;
+	return change(options, "SELECT pgraft_kv_put($1, $2)", NULL);
 }
 
-int
-cmd_kv_del(int argc, char **argv)
+static int
+run_del(CtlOptions *options)
 {
-	const char *parameters[1];
-	int			code;
-	PGconn	   *connection = begin(argc, argv, parameters, 1, 1, &code);
-
-	if (connection == NULL)
-		return code;
-	code = ctl_run_function(connection, "SELECT pgraft_kv_delete($1)", 1, parameters, "Deleted.");
-	PQfinish(connection);
-	return code;
+	return change(options, "SELECT pgraft_kv_delete($1)", "Deleted.");
 }
 
-int
-cmd_kv_ls(int argc, char **argv)
+static int
+run_ls(CtlOptions *options)
 {
-	const char *parameters[1];
 	int			code;
-	PGconn	   *connection = begin(argc, argv, parameters, 0, 1, &code);
-	PGresult   *keys;
+	PGresult   *keys = look_up(options, "SELECT pgraft_kv_list_keys(coalesce($1, ''))", &code);
 	int			i;
 
-	if (connection == NULL)
-		return code;
-	keys = ctl_read(connection, "SELECT pgraft_kv_list_keys(coalesce($1, ''))", 1, parameters, &code);
 	for (i = 0; i < PQntuples(keys); i++)
 		puts(PQgetvalue(keys, i, 0));
 	PQclear(keys);
+	return code;
+}
+
+static int
+run_dump(CtlOptions *options)
+{
+	return ctl_kv_dump(options, options->arguments[0]);
+}
+
+static int
+run_restore(CtlOptions *options)
+{
+	return ctl_kv_restore(options, options->arguments[0]);
+}
+
+/* Runs a function whose parameters are the arguments.  Prints `done`, or else the result. */
+static int
+change(const CtlOptions *options, const char *sql, const char *done)
+{
+	PGconn	   *connection = ctl_connect(options);
+	int			code = CTL_FAILED;
+
+	if (connection != NULL)
+		code = ctl_run_function(connection, sql, options->n_arguments,
+								(const char *const *) options->arguments, done);
 	PQfinish(connection);
 	return code;
 }
 
-/* Missing arguments are null.  NULL after a message, with the exit code. */
-static PGconn *
-begin(int argc, char **argv, const char **parameters, int least, int most, int *code)
+/* Runs a query whose parameter is the first argument, or null.  Returns NULL after an error. */
+static PGresult *
+look_up(const CtlOptions *options, const char *sql, int *code)
 {
-	CtlOptions	options;
-	int			first = ctl_parse(argc, argv, "dhpU", &options);
-	PGconn	   *connection;
-	int			i;
+	PGconn	   *connection = ctl_connect(options);
+	PGresult   *rows = NULL;
 
-	*code = CTL_USAGE;
-	if (first < 0)
-		return NULL;
-	if (argc - first < least || argc - first > most)
-	{
-		pg_log_error("wrong number of arguments");
-		ctl_try_help(argv[0]);
-		return NULL;
-	}
-	for (i = 0; i < most; i++)
-		parameters[i] = first + i < argc ? argv[first + i] : NULL;
-	connection = ctl_connect(&options);
-	*code = connection == NULL ? CTL_FAILED : CTL_OK;
-	return connection;
+	*code = CTL_FAILED;
+	if (connection != NULL)
+		rows = ctl_read(connection, sql, 1, (const char *const *) options->arguments, code);
+	PQfinish(connection);
+	return rows;
 }

@@ -30,6 +30,7 @@
 #include "pgraft/storage.h"
 
 #include "cli/options.h"
+#include "cli/parser.h"
 #include "datadir/member_note.h"
 #include "datadir/member_settings.h"
 #include "operations/join.h"
@@ -158,18 +159,23 @@ take_word(char **rest)
 static bool
 read_options(const char *data_directory, CtlOptions *options)
 {
+	static const CtlCommand syntax = {
+		.options = {
+			&ctl_opt_pgdata, CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role
+		}
+	};
 	char	   *noted = pgraft_own_path(data_directory, "join");
-	char	   *argv[MAX_ARGUMENTS] = {"restore"};
+	char	   *argv[MAX_ARGUMENTS] = {NULL};
 	char	   *line;
 	char	   *rest;
-	int			argc = 1;
+	int			argc = 0;
 
 	if (access(noted, F_OK) != 0 || !ctl_read_file(noted, &rest))
 		return false;
 	line = take_line(&rest);
 	while (*line != '\0' && argc < MAX_ARGUMENTS - 1)
 		argv[argc++] = take_word(&line);
-	if (ctl_parse(argc, argv, "DinaPApkcTr", options) < 0)
+	if (ctl_parse(&syntax, argv, options) == NULL)
 		return false;
 	options->data_directory = data_directory;
 	return true;

@@ -90,21 +90,6 @@ ctl_random_password(void)
 	return text;
 }
 
-/* As initdb reads one. */
-char *
-ctl_read_password(const char *path)
-{
-	char	   *text;
-
-	if (!ctl_read_file(path, &text))
-		return NULL;
-	text[strcspn(text, "\r\n")] = '\0';
-	if (text[0] != '\0')
-		return text;
-	pg_log_error("file \"%s\" has no password in its first line", path);
-	return NULL;
-}
-
 char *
 ctl_quote_setting(const char *value)
 {

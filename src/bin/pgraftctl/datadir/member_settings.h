@@ -18,8 +18,6 @@ extern bool ctl_has_line(const char *text, const char *line);
 extern bool ctl_append_once(const char *path, const char *line);
 extern char *ctl_random_password(void);
 
-/* The first line of a file; NULL after a message. */
-extern char *ctl_read_password(const char *path);
 extern char *ctl_quote_setting(const char *value);
 extern char *ctl_member_conninfo(const CtlOptions *options, const char *name);
 extern const char *ctl_host_type(const CtlOptions *options);

@@ -41,7 +41,6 @@
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
-#include "commands/commands.h"
 #include "conf/edits.h"
 #include "datadir/adopt_record.h"
 #include "datadir/copy.h"
@@ -74,53 +73,44 @@ static char *login(const CtlOptions *options);
 static int	undo(const CtlOptions *options, CtlRecord *record);
 
 int
-cmd_adopt(int argc, char **argv)
+ctl_adopt(CtlOptions *options)
 {
-	CtlOptions	options;
 	CtlRecord	record;
 	CtlPast		past;
 
-	if (!ctl_parse_for_server(argc, argv, "inaPAcTUtyKO", &options))
-		return CTL_USAGE;
-	if (options.node_id == 0)
-		options.node_id = 1;
-	if (options.cluster_id == NULL)
-		options.cluster_id = "pgraft";
-	if (!ctl_check_member(&options, "adopt"))
-		return CTL_USAGE;
-	if (!ctl_has_data(options.data_directory))
+	if (!ctl_has_data(options->data_directory))
 	{
-		pg_log_error("\"%s\" is not a data directory", options.data_directory);
+		pg_log_error("\"%s\" is not a data directory", options->data_directory);
 		pg_log_error_hint("To make a new database, use \"pgraftctl init\".");
 		return CTL_FAILED;
 	}
-	if (!ctl_read_record(options.data_directory, &record) ||
-		!ctl_read_past(options.data_directory, &past))
+	if (!ctl_read_record(options->data_directory, &record) ||
+		!ctl_read_past(options->data_directory, &past))
 		return CTL_FAILED;
 
 	/* others have joined, and this server need not be the primary any more */
 	if (record.exists && !record.finished && past.node_id != 0 && !ctl_is_alone(&past) &&
 		!ctl_finish_record(&record))
 		return CTL_FAILED;
-	if (options.undo && (!record.exists || record.finished))
+	if (options->undo && (!record.exists || record.finished))
 	{
 		printf("There is no unfinished adoption.%s\n",
 			   record.finished ? "  \"pgraftctl leave\" makes this member an ordinary server again." : "");
 		return CTL_OK;
 	}
-	if (options.undo)
-		return undo(&options, &record);
-	if (record.exists && !record.finished && !options.check)
+	if (options->undo)
+		return undo(options, &record);
+	if (record.exists && !record.finished && !options->check)
 	{
 		pg_log_info("an earlier adoption of this server was interrupted");
 		if (ctl_has_includes(record.main_file))
-			return finish(&options, &record);
-		if (undo(&options, &record) != CTL_OK || !ctl_read_record(options.data_directory, &record))
+			return finish(options, &record);
+		if (undo(options, &record) != CTL_OK || !ctl_read_record(options->data_directory, &record))
 			return CTL_FAILED;
 	}
 	else if (past.node_id != 0)
-		return refuse_member(&options, &past) ? CTL_OK : CTL_FAILED;
-	return adopt(&options, ctl_member_name(&options), &record);
+		return refuse_member(options, &past) ? CTL_OK : CTL_FAILED;
+	return adopt(options, ctl_member_name(options), &record);
 }
 
 /* True for one that is a whole member: a second call changes nothing. */

@@ -29,9 +29,8 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "cli/options.h"
-#include "commands/commands.h"
 #include "datadir/member_settings.h"
+#include "operations/certificates.h"
 
 #define VALID_SECONDS (10L * 365 * 24 * 3600)
 #define SERIAL_BITS 120
@@ -49,24 +48,14 @@ static bool write_pem(const char *path, EVP_PKEY *key, X509 *certificate);
 static bool load_authority(const char *directory, X509 **authority, EVP_PKEY **key);
 
 int
-cmd_tls(int argc, char **argv)
+ctl_make_certificates(const char *path, char *const *names, int n)
 {
-	CtlOptions	options;
-	int			first = ctl_parse(argc, argv, "", &options);
 	char	   *directory;
 	X509	   *authority;
 	EVP_PKEY   *key;
 	int			i;
 
-	if (first < 0)
-		return CTL_USAGE;
-	if (argc - first < 2)
-	{
-		pg_log_error("a directory and at least one member name are needed");
-		pg_log_error_hint("For example: pgraftctl tls /etc/pgraft node1 node2 node3");
-		return CTL_USAGE;
-	}
-	directory = ctl_absolute_path(argv[first]);
+	directory = ctl_absolute_path(path);
 	if (mkdir(directory, 0700) != 0 && errno != EEXIST)
 	{
 		pg_log_error("could not create directory \"%s\": %m", directory);
@@ -74,9 +63,9 @@ cmd_tls(int argc, char **argv)
 	}
 	if (!make_authority(directory) || !load_authority(directory, &authority, &key))
 		return CTL_FAILED;
-	for (i = first + 1; i < argc; i++)
+	for (i = 0; i < n; i++)
 	{
-		char	   *addresses = pg_strdup(argv[i]);
+		char	   *addresses = pg_strdup(names[i]);
 		char	   *name = strsep(&addresses, "=");
 		char	   *alternatives;
 

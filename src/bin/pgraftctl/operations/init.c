@@ -33,7 +33,6 @@
 #include "cluster/deadline.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
-#include "commands/commands.h"
 #include "datadir/claim.h"
 #include "datadir/copy.h"
 #include "datadir/hba_file.h"
@@ -52,8 +51,6 @@
 #include "server/start.h"
 #include "util/spawn.h"
 
-#define MAX_NAME_LENGTH (NAMEDATALEN - sizeof("pgraft_"))	/* to fit into its
-															 * role's */
 #define DEFAULT_WAL_MB 1024
 #define LEAST_WAL_MB 32
 #define DEBIAN_DATA "/var/lib/postgresql/"
@@ -77,43 +74,36 @@ static bool prepare_database(const CtlOptions *options, const char *name, const 
 static PGconn *wait_for_server(const CtlOptions *options, const char *conninfo);
 
 int
-cmd_init(int argc, char **argv)
+ctl_init(CtlOptions *options)
 {
-	CtlOptions	options;
 	CtlPast		past;
 	char	   *name;
 	int			code;
 
-	if (ctl_parse(argc, argv, "DinaPApkcTUsemSt", &options) < 0)
+	if (!check_administrator(options))
 		return CTL_USAGE;
-	if (options.node_id == 0)
-		options.node_id = 1;
-	if (options.cluster_id == NULL)
-		options.cluster_id = "pgraft";
-	if (!ctl_check_member(&options, "init") || !check_administrator(&options))
-		return CTL_USAGE;
-	name = ctl_member_name(&options);
-	ctl_keep_port(&options);
-	if (!ctl_read_past(options.data_directory, &past) || !check_directory(&options) ||
-		!ctl_check_place(&options, name) || !make_way_for_init(&options, name, &past) ||
-		(!past.is_complete && !prepare(&options, name, &past)))
+	name = ctl_member_name(options);
+	ctl_keep_port(options);
+	if (!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
+		!ctl_check_place(options, name) || !make_way_for_init(options, name, &past) ||
+		(!past.is_complete && !prepare(options, name, &past)))
 		return CTL_FAILED;
-	if (!ctl_server_is_running(options.data_directory) &&
-		ctl_start_server(options.data_directory, NULL, options.timeout_seconds) != CTL_OK)
+	if (!ctl_server_is_running(options->data_directory) &&
+		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
 		return CTL_FAILED;
-	code = past.is_complete ? CTL_OK : make_cluster(&options, name);
-	if (code == CTL_FAILED && ctl_stop_server(options.data_directory) == CTL_OK)
+	code = past.is_complete ? CTL_OK : make_cluster(options, name);
+	if (code == CTL_FAILED && ctl_stop_server(options->data_directory) == CTL_OK)
 		pg_log_info("the server in \"%s\" was stopped; to continue, repeat the command, with the same or other options",
-					options.data_directory);
+					options->data_directory);
 	if (code != CTL_OK ||
-		!ctl_note_progress(&options, name, administrator_login(&options), true) ||
-		(options.no_start && ctl_stop_server(options.data_directory) != CTL_OK))
+		!ctl_note_progress(options, name, administrator_login(options), true) ||
+		(options->no_start && ctl_stop_server(options->data_directory) != CTL_OK))
 		return CTL_FAILED;
 	printf(past.is_complete ? "Member %d (\"%s\") of cluster \"%s\" exists already, on port %d.\n" :
 		   "Member %d (\"%s\") is the primary of cluster \"%s\", on port %d.\n",
-		   options.node_id, name, options.cluster_id, options.postgres_port);
-	if (options.members == NULL)
-		ctl_print_next(&options, administrator_login(&options));
+		   options->node_id, name, options->cluster_id, options->postgres_port);
+	if (options->members == NULL)
+		ctl_print_next(options, administrator_login(options));
 	return CTL_OK;
 }
 
@@ -281,47 +271,6 @@ make_cluster(const CtlOptions *options, const char *name)
 	}
 	PQfinish(connection);
 	return code;
-}
-
-bool
-ctl_check_member(const CtlOptions *options, const char *command)
-{
-	const char *p;
-
-	if (options->data_directory == NULL)
-	{
-		pg_log_error("no data directory given");
-		ctl_try_help(command);
-		return false;
-	}
-	if (geteuid() == 0)
-	{
-		pg_log_error("cannot be run as root");
-		pg_log_error_hint("Run the command as the user who will own the server process.");
-		return false;
-	}
-	if (strcmp(options->role, "voter") != 0 && strcmp(options->role, "learner") != 0 &&
-		strcmp(options->role, "witness") != 0)
-	{
-		pg_log_error("invalid role: \"%s\"", options->role);
-		pg_log_error_hint("Use voter, learner or witness.");
-		return false;
-	}
-	if (options->name != NULL && (options->name[0] == '\0' || strlen(options->name) > MAX_NAME_LENGTH))
-	{
-		pg_log_error("invalid member name: \"%s\"", options->name);
-		pg_log_error_hint("Use 1 to %zu characters.", MAX_NAME_LENGTH);
-		return false;
-	}
-	if (options->name != NULL)
-		for (p = options->name; *p != '\0'; p++)
-			if (!((*p >= 'a' && *p <= 'z') || (*p >= '0' && *p <= '9') || *p == '_' || *p == '-'))
-			{
-				pg_log_error("invalid member name: \"%s\"", options->name);
-				pg_log_error_hint("Use lower-case letters, digits, \"_\" and \"-\".");
-				return false;
-			}
-	return true;
 }
 
 /* Where passwords lie, too, and before the data directory is made. */

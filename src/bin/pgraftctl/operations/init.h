@@ -13,7 +13,10 @@
 #include "cli/options.h"
 #include "datadir/identity.h"
 
-extern bool ctl_check_member(const CtlOptions *options, const char *command);
+/* Makes the first member of a new cluster, or completes an earlier attempt.  Returns the exit code. */
+extern int	ctl_init(CtlOptions *options);
+
+/* Creates the parent of the data directory.  Returns false after an error. */
 extern bool ctl_make_parent(const CtlOptions *options);
 
 /* The role by which the member connects to the others; its password is made anew. */

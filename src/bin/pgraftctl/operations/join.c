@@ -39,7 +39,6 @@
 #include "cluster/deadline.h"
 #include "cluster/primary.h"
 #include "cluster/schema.h"
-#include "commands/commands.h"
 #include "conf/merge.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
@@ -90,30 +89,6 @@ static const char *const moved[] = {"shared_preload_libraries", NULL};
 
 /* Of a standby that becomes a member with its own data. */
 static const char *const followed[] = {"primary_", "synchronous_standby_names", NULL};
-
-int
-cmd_join(int argc, char **argv)
-{
-	CtlOptions	options;
-
-	if (!ctl_parse_for_server(argc, argv, "inaPApkcTfsBrt", &options))
-		return CTL_USAGE;
-	if (options.from == NULL || options.node_id == 0)
-	{
-		pg_log_error("options --from and --node-id are required");
-		ctl_try_help("join");
-		return CTL_USAGE;
-	}
-	if (!ctl_check_member(&options, "join"))
-		return CTL_USAGE;
-
-	/* a supervisor that waits for a primary would fill the directory, too */
-	if (!ctl_has_data(options.data_directory) &&
-		access(psprintf("%s.lock", options.data_directory), F_OK) == 0 &&
-		!ctl_lock_supervisor(options.data_directory))
-		return CTL_FAILED;
-	return ctl_join(&options);
-}
 
 int
 ctl_join(CtlOptions *options)

@@ -31,11 +31,11 @@
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
-#include "commands/admin.h"
 #include "datadir/identity.h"
 #include "datadir/member_settings.h"
 #include "operations/certificate_checks.h"
 #include "operations/join_checks.h"
+#include "operations/removal.h"
 #include "operations/witness.h"
 #include "util/spawn.h"
 

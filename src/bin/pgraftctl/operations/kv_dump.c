@@ -38,8 +38,8 @@
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/schema.h"
-#include "commands/commands.h"
 #include "datadir/member_settings.h"
+#include "operations/kv_dump.h"
 
 /* What the last line of a dump says. */
 typedef struct DumpEnd
@@ -56,30 +56,20 @@ static int	restore(PGconn *connection, const CtlOptions *options, char *text);
 static int	raise_revision(PGconn *connection, const char *last_line);
 
 int
-cmd_kv_dump(int argc, char **argv)
+ctl_kv_dump(const CtlOptions *options, const char *file)
 {
-	CtlOptions	options;
-	int			first = ctl_parse(argc, argv, "dhpUtQy", &options);
 	PGconn	   *connection;
 	DumpEnd		end = {0, NULL};
 	int			code;
 
-	if (first < 0)
-		return CTL_USAGE;
-	if (argc - first != 1)
-	{
-		pg_log_error("wrong number of arguments: \"pgraftctl kv dump FILE\"");
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	if (access(argv[first], F_OK) == 0 &&
-		!ctl_confirm(&options, psprintf("File \"%s\" exists.  Overwrite it?", argv[first])))
+	if (access(file, F_OK) == 0 &&
+		!ctl_confirm(options, psprintf("File \"%s\" exists.  Overwrite it?", file)))
 		return CTL_FAILED;
-	connection = ctl_connect(&options);
+	connection = ctl_connect(options);
 	if (connection == NULL)
 		return CTL_FAILED;
 	(void) PQsetClientEncoding(connection, "UTF8");
-	code = write_dump(connection, &options, argv[first], &end);
+	code = write_dump(connection, options, file, &end);
 	if (code == CTL_OK)
 		printf("Wrote %lld keys at revision %s.\n", end.keys, end.revision);
 	PQfinish(connection);
@@ -165,36 +155,26 @@ write_keys(PGconn *connection, FILE *file, DumpEnd *end)
 }
 
 int
-cmd_kv_restore(int argc, char **argv)
+ctl_kv_restore(const CtlOptions *options, const char *file)
 {
-	CtlOptions	options;
-	int			first = ctl_parse(argc, argv, "dhpUyQ", &options);
 	PGconn	   *connection;
 	char	   *text;
 	int			code;
 
-	if (first < 0)
-		return CTL_USAGE;
-	if (argc - first != 1)
-	{
-		pg_log_error("wrong number of arguments: \"pgraftctl kv restore FILE\"");
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	if (!ctl_read_file(argv[first], &text))
+	if (!ctl_read_file(file, &text))
 		return CTL_FAILED;
 	if (strncmp(text, "{\"pgraft_kv_dump\":1,", 20) != 0)
 	{
-		pg_log_error("file \"%s\" is not a dump of a key-value store", argv[first]);
+		pg_log_error("file \"%s\" is not a dump of a key-value store", file);
 		return CTL_FAILED;
 	}
-	if (!ctl_confirm(&options, "This overwrites the keys that are in the dump.  Continue?"))
+	if (!ctl_confirm(options, "This overwrites the keys that are in the dump.  Continue?"))
 		return CTL_FAILED;
-	connection = ctl_connect(&options);
+	connection = ctl_connect(options);
 	if (connection == NULL)
 		return CTL_FAILED;
 	(void) PQsetClientEncoding(connection, "UTF8");
-	code = restore(connection, &options, text);
+	code = restore(connection, options, text);
 	PQfinish(connection);
 	return code;
 }

@@ -32,8 +32,6 @@
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
-#include "commands/admin.h"
-#include "commands/commands.h"
 #include "datadir/adopt_record.h"
 #include "datadir/identity.h"
 #include "datadir/lock.h"
@@ -41,7 +39,9 @@
 #include "datadir/paths.h"
 #include "operations/adopt.h"
 #include "operations/init.h"
+#include "operations/leave.h"
 #include "operations/plain_server.h"
+#include "operations/removal.h"
 #include "operations/repair.h"
 #include "server/locate.h"
 #include "server/service.h"
@@ -67,21 +67,17 @@ static bool wait_until_ready(const CtlOptions *options);
 static void report(const CtlOptions *options, const char *start, bool follows);
 
 int
-cmd_leave(int argc, char **argv)
+ctl_leave(CtlOptions *options)
 {
-	CtlOptions	options;
 	CtlRecord	record;
 	CtlPast		past;
 	char	   *note;
 	char	   *text;
 	int			code;
 
-	if (!ctl_parse_for_server(argc, argv, "fUtyE", &options) ||
-		!ctl_check_member(&options, "leave"))
-		return CTL_USAGE;
-	note = psprintf("%s.leave", options.data_directory);
-	if (!ctl_read_record(options.data_directory, &record) ||
-		!ctl_read_past(options.data_directory, &past))
+	note = psprintf("%s.leave", options->data_directory);
+	if (!ctl_read_record(options->data_directory, &record) ||
+		!ctl_read_past(options->data_directory, &past))
 		return CTL_FAILED;
 
 	/*
@@ -93,16 +89,16 @@ cmd_leave(int argc, char **argv)
 	{
 		if (past.node_id == 0)
 		{
-			printf("The server in \"%s\" is no member of a cluster.\n", options.data_directory);
+			printf("The server in \"%s\" is no member of a cluster.\n", options->data_directory);
 			return CTL_OK;
 		}
-		if (!can_change_files(options.data_directory) || !leave_cluster(&options, &past, note))
+		if (!can_change_files(options->data_directory) || !leave_cluster(options, &past, note))
 			return CTL_FAILED;
 	}
 	if (!ctl_read_file(note, &text) ||
-		(strcmp(text, FOLLOWS) == 0 && !keep_supervisor_away(options.data_directory)))
+		(strcmp(text, FOLLOWS) == 0 && !keep_supervisor_away(options->data_directory)))
 		return CTL_FAILED;
-	code = go_on_alone(&options, &record, strcmp(text, FOLLOWS) == 0);
+	code = go_on_alone(options, &record, strcmp(text, FOLLOWS) == 0);
 	if (code == CTL_OK && unlink(note) != 0)
 		pg_log_warning("could not remove file \"%s\": %m", note);
 	return code;

@@ -35,10 +35,10 @@
 
 #include "cli/options.h"
 #include "cluster/deadline.h"
-#include "commands/commands.h"
 #include "datadir/lock.h"
 #include "datadir/member_settings.h"
 #include "datadir/task.h"
+#include "operations/perform.h"
 #include "operations/repair.h"
 #include "server/service.h"
 #include "server/start.h"
@@ -57,53 +57,43 @@ static int	restart(const CtlOptions *options);
 static char *first_error(const char *log);
 
 int
-cmd_perform(int argc, char **argv)
+ctl_perform(CtlOptions *options, const char *file)
 {
-	CtlOptions	options;
-	int			first = ctl_parse(argc, argv, "D", &options);
 	PgraftTask	task;
 	char	   *log;
 	char	   *obstacle;
 	bool		locked;
 	int			code;
 
-	if (first < 0)
-		return CTL_USAGE;
-	if (options.data_directory == NULL || argc - first != 1)
+	if (!ctl_task_waits(file))
 	{
-		pg_log_error("\"pgraftctl perform\" needs a data directory and the file of a task");
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	if (!ctl_task_waits(argv[first]))
-	{
-		pg_log_error("nothing was asked of the server in \"%s\"", options.data_directory);
+		pg_log_error("nothing was asked of the server in \"%s\"", options->data_directory);
 		return CTL_FAILED;
 	}
-	log = psprintf("%s.log", argv[first]);
+	log = psprintf("%s.log", file);
 	if (!redirect_output(log))
 		return CTL_FAILED;
-	if (!lock_or_leave(options.data_directory, argv[first], &locked))
+	if (!lock_or_leave(options->data_directory, file, &locked))
 		return CTL_OK;
-	if (!ctl_take_task(argv[first], &task))
+	if (!ctl_take_task(file, &task))
 		return CTL_FAILED;
-	options.yes = options.force = true;
-	obstacle = locked ? find_obstacle(options.data_directory, &task) :
+	options->yes = options->force = true;
+	obstacle = locked ? find_obstacle(options->data_directory, &task) :
 		pg_strdup("another \"pgraftctl\" works on that server, and does not do this");
 	if (obstacle != NULL)
 	{
-		ctl_note_task(argv[first], &task, PGRAFT_TASK_FAILED, obstacle);
+		ctl_note_task(file, &task, PGRAFT_TASK_FAILED, obstacle);
 		return CTL_FAILED;
 	}
-	ctl_remember_start(options.data_directory);
+	ctl_remember_start(options->data_directory);
 
 	/* if pg_ctl gave up after a minute, nobody would start the server again */
 	(void) setenv("PGCTLTIMEOUT", STOP_SECONDS, 1);
-	code = task.kind == PGRAFT_TASK_RESTART ? restart(&options) : ctl_rejoin(&options, true);
+	code = task.kind == PGRAFT_TASK_RESTART ? restart(options) : ctl_rejoin(options, true);
 	if (code == CTL_OK)
-		ctl_note_task(argv[first], &task, PGRAFT_TASK_DONE, "");
+		ctl_note_task(file, &task, PGRAFT_TASK_DONE, "");
 	else
-		ctl_note_task(argv[first], &task, PGRAFT_TASK_FAILED, first_error(log));
+		ctl_note_task(file, &task, PGRAFT_TASK_FAILED, first_error(log));
 	return code;
 }
 

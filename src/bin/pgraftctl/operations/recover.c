@@ -31,7 +31,6 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/schema.h"
-#include "commands/commands.h"
 #include "datadir/copy.h"
 #include "datadir/member_note.h"
 #include "operations/recover.h"
@@ -50,32 +49,23 @@ static int	make_cluster(PGconn *connection, const CtlOptions *options);
 static int	become_primary(PGconn *connection, const CtlOptions *options);
 
 int
-cmd_recover(int argc, char **argv)
+ctl_recover_server(CtlOptions *options)
 {
-	CtlOptions	options;
 	PGconn	   *connection;
 	int			code;
 
-	if (!ctl_parse_for_server(argc, argv, "ty", &options))
-		return CTL_USAGE;
-	if (options.data_directory == NULL)
+	if (!ctl_has_data(options->data_directory))
 	{
-		pg_log_error("no data directory given");
-		ctl_try_help("recover");
-		return CTL_USAGE;
-	}
-	if (!ctl_has_data(options.data_directory))
-	{
-		ctl_report_no_data(options.data_directory);
+		ctl_report_no_data(options->data_directory);
 		return CTL_FAILED;
 	}
-	if (!ctl_server_is_running(options.data_directory) &&
-		ctl_start_server(options.data_directory, NULL, options.timeout_seconds) != CTL_OK)
+	if (!ctl_server_is_running(options->data_directory) &&
+		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
 		return CTL_FAILED;
-	connection = ctl_wait_for_own(&options);
+	connection = ctl_wait_for_own(options);
 	if (connection == NULL)
 		return CTL_FAILED;
-	code = ctl_has_reached_target(connection, &options) ? ctl_recover(connection, &options) : CTL_FAILED;
+	code = ctl_has_reached_target(connection, options) ? ctl_recover(connection, options) : CTL_FAILED;
 	PQfinish(connection);
 	if (code == CTL_OK)
 		printf("Done.  To add members, run \"pgraftctl join\" with empty directories.\n");

@@ -26,4 +26,7 @@ extern bool ctl_has_lost_majority(PGconn *connection, const char *target);
 /* After asking: the server is a cluster of its own, and in HA mode the primary. */
 extern int	ctl_recover(PGconn *connection, const CtlOptions *options);
 
+/* Starts the server if necessary, and creates a new cluster from it.  Returns the exit code. */
+extern int	ctl_recover_server(CtlOptions *options);
+
 #endif							/* PGRAFTCTL_OPERATIONS_RECOVER_H */

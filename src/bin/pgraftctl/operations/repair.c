@@ -30,7 +30,6 @@
 #include "cluster/local_member.h"
 #include "cluster/member_state.h"
 #include "cluster/primary.h"
-#include "commands/commands.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
 #include "datadir/lock.h"
@@ -70,47 +69,38 @@ static bool find_primary(const CtlOptions *options, int seconds, bool stopped, C
 static bool wait_for_checkpoint(CtlSource *source, int seconds);
 
 int
-cmd_rejoin(int argc, char **argv)
+ctl_repair_server(CtlOptions *options)
 {
-	CtlOptions	options;
 	bool		running;
 	bool		started;
 	bool		completed;
 	int			code;
 
-	if (!ctl_parse_for_server(argc, argv, "ftSyF", &options))
-		return CTL_USAGE;
-	if (options.data_directory == NULL)
+	if (!ctl_has_data(options->data_directory))
 	{
-		pg_log_error("no data directory given");
-		ctl_try_help("rejoin");
-		return CTL_USAGE;
-	}
-	if (!ctl_has_data(options.data_directory))
-	{
-		ctl_report_no_data(options.data_directory);
+		ctl_report_no_data(options->data_directory);
 		return CTL_FAILED;
 	}
-	if (!ctl_lock_supervisor(options.data_directory))
+	if (!ctl_lock_supervisor(options->data_directory))
 	{
 		pg_log_error_hint("That command repairs the server.");
 		return CTL_FAILED;
 	}
-	running = ctl_server_is_running(options.data_directory);
-	if (ctl_is_witness(options.data_directory))
-		return rejoin_witness(&options, running);
-	completed = !running && ctl_copy_is_complete(options.data_directory);
-	if (!running && !ctl_finish_copy(options.data_directory,
-									 ctl_consensus_directory(options.data_directory)))
+	running = ctl_server_is_running(options->data_directory);
+	if (ctl_is_witness(options->data_directory))
+		return rejoin_witness(options, running);
+	completed = !running && ctl_copy_is_complete(options->data_directory);
+	if (!running && !ctl_finish_copy(options->data_directory,
+									 ctl_consensus_directory(options->data_directory)))
 		return CTL_FAILED;
 	if (completed)
-		return start(&options);
-	started = !running && may_follow(&options) && try_to_start(&options);
-	code = ctl_rejoin(&options, running || started);
+		return start(options);
+	started = !running && may_follow(options) && try_to_start(options);
+	code = ctl_rejoin(options, running || started);
 
 	/* what this command began for nothing does not stay */
-	if (started && code != CTL_OK && ctl_server_is_running(options.data_directory))
-		(void) ctl_stop_server(options.data_directory);
+	if (started && code != CTL_OK && ctl_server_is_running(options->data_directory))
+		(void) ctl_stop_server(options->data_directory);
 	return code;
 }
 

@@ -33,4 +33,7 @@ extern bool ctl_can_mend(const CtlOptions *options, const CtlSource *source);
 /* Sets the role of a server that accepts no connections, if it has recorded that it must be cloned. */
 extern void ctl_read_own_verdict(const char *data_directory, CtlOwn *own);
 
+/* Rewinds or clones a server, running or not, if it cannot stream.  Returns the exit code. */
+extern int	ctl_repair_server(CtlOptions *options);
+
 #endif							/* PGRAFTCTL_OPERATIONS_REPAIR_H */

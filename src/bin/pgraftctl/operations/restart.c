@@ -24,7 +24,6 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/members.h"
-#include "commands/commands.h"
 #include "operations/restart.h"
 #include "operations/switchover.h"
 #include "util/spawn.h"
@@ -40,126 +39,49 @@ typedef struct Member
 	bool		done;
 } Member;
 
-static int	call(int argc, char **argv, const char *letters, const char *sql, const char *question,
-				 const char *done);
-static int	give_task(PGconn *connection, const CtlOptions *options, const char *sql, const char *id,
+static int	give_task(PGconn *connection, const CtlOptions *options, CtlRequest request, const char *id,
 					  const char *synchronous);
 static int	wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
 							const char *task, const char *synchronous);
 static int	give_up(const CtlOptions *options, const char *id, const char *task);
-static int	restart_all(const CtlOptions *options);
-static int	restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n);
+static int	restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
+							bool only_pending);
 static int	switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
 static Member *choose_next(Member *members, int n, const char *primary);
 static char *read_text(PGconn *connection, const char *sql, const char *parameter);
 
-static const char *const restart_query = "SELECT pgraft_restart_node($1::int, $2::boolean)";
+/* $1 is the member, and $2 is the option --force. */
+static const char *const task_queries[] = {
+	[CTL_REQUEST_RESTART] = "SELECT pgraft_restart_node($1::int, $2::boolean)",
+	[CTL_REQUEST_REINIT] = "SELECT pgraft_reinit_node($1::int) WHERE $2::boolean IS NOT NULL",
+	[CTL_REQUEST_MAINTENANCE_ON] = "SELECT pgraft_maintain_node($1::int, true) WHERE $2::boolean IS NOT NULL",
+	[CTL_REQUEST_MAINTENANCE_OFF] = "SELECT pgraft_maintain_node($1::int, false) WHERE $2::boolean IS NOT NULL"
+};
 
 int
-cmd_restart(int argc, char **argv)
+ctl_request(const CtlOptions *options, CtlRequest request, const char *member, char **id)
 {
-	CtlOptions	options;
-	int			first = ctl_parse(argc, argv, "dhpUytGRN", &options);
-
-	if (first < 0)
-		return CTL_USAGE;
-	if (!options.rolling && !options.pending)
-		return call(argc, argv, "dhpUytGRN", restart_query,
-					"This ends all sessions on that server.  Continue?", "Done: member %s was restarted.\n");
-	if (!options.rolling || options.force || argc > first)
-	{
-		pg_log_error("%s", !options.rolling ? "option --pending needs --rolling" :
-					 "option --rolling cannot be used together with --force or a member");
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	if (!ctl_confirm(&options, "This restarts all members, one after the other, and switches over.  Continue?"))
-		return CTL_FAILED;
-	return restart_all(&options);
-}
-
-int
-cmd_reinit(int argc, char **argv)
-{
-	return call(argc, argv, "dhpUyt", "SELECT pgraft_reinit_node($1::int) WHERE $2::boolean IS NOT NULL",
-				"This replaces all data of that server by a copy of the primary's.  Continue?",
-				"Done: member %s has a new copy of the primary's data, and follows the primary.\n");
-}
-
-int
-cmd_maintenance(int argc, char **argv)
-{
-	CtlOptions	options;
-	int			first = ctl_parse(argc, argv, "dhpUt", &options);
-	bool		begins = first >= 0 && argc - first == 2 && strcmp(argv[first + 1], "on") == 0;
-	PGconn	   *connection;
-	char	   *id;
+	bool		stops = request == CTL_REQUEST_RESTART || request == CTL_REQUEST_REINIT;
+	PGconn	   *connection = ctl_connect(options);
 	int			code = CTL_FAILED;
 
-	if (first < 0)
-		return CTL_USAGE;
-	if (argc - first != 2 || (!begins && strcmp(argv[first + 1], "off") != 0))
-	{
-		pg_log_error("wrong arguments: \"pgraftctl maintenance ID on|off\"");
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	if ((connection = ctl_connect(&options)) == NULL)
-		return CTL_FAILED;
-	id = ctl_find_member(connection, argv[first]);
-	options.force = begins;
-	if (id != NULL)
-		code = give_task(connection, &options, "SELECT pgraft_maintain_node($1::int, $2::boolean)", id, NULL);
-	if (code == CTL_OK && begins)
-		printf("Member %s is in maintenance until \"%s\".\n", id,
-			   ctl_command(&options, psprintf("maintenance %s off", id)));
-	else if (code == CTL_OK)
-		printf("The maintenance of member %s has ended.\n", id);
-	PQfinish(connection);
-	return code;
-}
-
-/* One member, by its number or name. */
-static int
-call(int argc, char **argv, const char *letters, const char *sql, const char *question,
-	 const char *done)
-{
-	CtlOptions	options;
-	int			first = ctl_parse(argc, argv, letters, &options);
-	PGconn	   *connection;
-	char	   *id;
-	int			code = CTL_FAILED;
-
-	if (first < 0)
-		return CTL_USAGE;
-	if (argc - first != 1)
-	{
-		pg_log_error("wrong number of arguments: \"pgraftctl %s ID\"", argv[0]);
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	if (!ctl_confirm(&options, question) || (connection = ctl_connect(&options)) == NULL)
-		return CTL_FAILED;
-	id = ctl_find_member(connection, argv[first]);
-	if (id != NULL)
-		code = give_task(connection, &options, sql, id, "f");
-	if (code == CTL_OK)
-		printf(done, id);
+	if (connection != NULL && (*id = ctl_find_member(connection, member)) != NULL)
+		code = give_task(connection, options, request, *id, stops ? "f" : NULL);
 	PQfinish(connection);
 	return code;
 }
 
 /*
- * Until the member works again.  synchronous: "t" = and commits count it; NULL = the task
- * stops nothing, and only has to be done.  $2 of the statement is the option --force.
+ * Waits until the member works again, and with synchronous = "t" until commits count it.  NULL means
+ * that the task stops nothing, and only has to be done.
  */
 static int
-give_task(PGconn *connection, const CtlOptions *options, const char *sql, const char *id,
+give_task(PGconn *connection, const CtlOptions *options, CtlRequest request, const char *id,
 		  const char *synchronous)
 {
 	const char *parameters[2] = {id, options->force ? "t" : "f"};
 	int			code;
-	char	   *task = ctl_query_text(connection, sql, 2, parameters, &code);
+	char	   *task = ctl_query_text(connection, task_queries[request], 2, parameters, &code);
 
 	return task != NULL ? wait_for_member(connection, options, id, task, synchronous) : code;
 }
@@ -234,17 +156,7 @@ give_up(const CtlOptions *options, const char *id, const char *task)
  */
 
 int
-ctl_restart_pending(const CtlOptions *options)
-{
-	CtlOptions	all = *options;
-
-	all.pending = true;
-	all.yes = true;
-	return restart_all(&all);
-}
-
-static int
-restart_all(const CtlOptions *options)
+ctl_restart_all(const CtlOptions *options, bool only_pending)
 {
 	PGconn	   *connection = ctl_connect(options);
 	PGresult   *rows;
@@ -269,7 +181,7 @@ restart_all(const CtlOptions *options)
 			members[i].id = PQgetvalue(rows, i, 0);
 			members[i].synchronous = PQgetvalue(rows, i, 1);
 		}
-		code = restart_members(connection, options, members, PQntuples(rows));
+		code = restart_members(connection, options, members, PQntuples(rows), only_pending);
 	}
 	PQclear(rows);
 	PQfinish(connection);
@@ -277,7 +189,7 @@ restart_all(const CtlOptions *options)
 }
 
 static int
-restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n)
+restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n, bool only_pending)
 {
 	for (;;)
 	{
@@ -299,7 +211,7 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		next = choose_next(members, n, primary);
 		if (next == NULL)
 			break;
-		pending = options->pending ?
+		pending = only_pending ?
 			read_text(connection, "SELECT pending_restart FROM pgraft_node_task($1::int)", next->id) : "t";
 		if (pending == NULL)
 			return CTL_FAILED;
@@ -312,7 +224,7 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		{
 			printf("Restarting member %s ...\n", next->id);
 			fflush(stdout);
-			code = give_task(connection, options, restart_query, next->id, next->synchronous);
+			code = give_task(connection, options, CTL_REQUEST_RESTART, next->id, next->synchronous);
 			next->done = true;
 		}
 		if (code != CTL_OK)
@@ -341,7 +253,7 @@ switch_over(PGconn *connection, const CtlOptions *options, Member *members, int 
 		if (tags[0] != '\0')
 			members[i].synchronous = "f";
 	}
-	return ctl_switch_over(connection, options);
+	return ctl_switch_over(connection, options, NULL);
 }
 
 /* A standby, or the primary if that is the last one; NULL = none. */

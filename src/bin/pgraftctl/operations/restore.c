@@ -31,7 +31,6 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/schema.h"
-#include "commands/commands.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
 #include "datadir/member_note.h"
@@ -39,6 +38,7 @@
 #include "operations/clone.h"
 #include "operations/pitr.h"
 #include "operations/recover.h"
+#include "operations/restore.h"
 #include "operations/witness.h"
 #include "server/locate.h"
 #include "server/start.h"
@@ -54,22 +54,12 @@ static int	wait_for_role(const CtlOptions *options);
 static bool has_leader(const char *data_directory);
 
 int
-cmd_restore(int argc, char **argv)
+ctl_restore(CtlOptions *options)
 {
-	CtlOptions	options;
-	const char *directory;
+	const char *directory = options->data_directory;
 	CtlPast		past;
 	uint32		timeline;
 
-	if (!ctl_parse_for_server(argc, argv, "ty", &options))
-		return CTL_USAGE;
-	directory = options.data_directory;
-	if (directory == NULL)
-	{
-		pg_log_error("no data directory given");
-		ctl_try_help("restore");
-		return CTL_USAGE;
-	}
 	if (!ctl_has_data(directory))
 	{
 		ctl_report_no_data(directory);
@@ -90,11 +80,11 @@ cmd_restore(int argc, char **argv)
 		pg_log_error_hint("Stop the server, restore a backup into this directory with \"recovery.signal\" and a recovery target, and repeat the command.");
 		return CTL_FAILED;
 	}
-	if (!ctl_confirm(&options, "All members will continue with this data, and lose what is newer.  Continue?") ||
+	if (!ctl_confirm(options, "All members will continue with this data, and lose what is newer.  Continue?") ||
 		!ctl_wish_restored(directory, true, timeline))
 		return CTL_FAILED;
-	if (recover_to_target(&options))
-		return wait_for_role(&options);
+	if (recover_to_target(options))
+		return wait_for_role(options);
 	if (ctl_recovery_has_died(directory))
 	{
 		/*

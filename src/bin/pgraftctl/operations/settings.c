@@ -26,12 +26,13 @@
 #include <unistd.h>
 
 #include "cli/options.h"
+#include "cli/parser.h"
 #include "cluster/comparison.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
-#include "commands/commands.h"
 #include "datadir/member_settings.h"
 #include "operations/restart.h"
+#include "operations/settings.h"
 #include "util/spawn.h"
 
 #define ASK_SECONDS 10
@@ -96,32 +97,28 @@ static const char *const show_query =
 " ELSE c.name IS NOT NULL OR s.differs END ORDER BY lower(s.name) COLLATE \"C\"";
 
 int
-cmd_config_show(int argc, char **argv)
+ctl_config_show(const CtlOptions *options)
 {
-	CtlOptions	options;
 	PGconn	   *connection;
 	CtlMember  *members = NULL;
 	char	   *answers = NULL;
 	char	   *names;
-	int			first = ctl_parse(argc, argv, "dhpUoj", &options);
 	int			found = 0;
 	int			code = CTL_FAILED;
 	int			n;
 
-	if (first < 0)
-		return CTL_USAGE;
-	connection = ctl_connect(&options);
+	connection = ctl_connect(options);
 	if (connection == NULL)
 		return CTL_FAILED;
 	n = ctl_connect_members(connection, &members);
-	names = array_of(argv + first, argc - first);
+	names = array_of(options->arguments, options->n_arguments);
 	names = PQescapeLiteral(connection, names, strlen(names));
 	if (n > 0)
 		answers = ctl_ask_everybody(connection, members, n, facts_query);
 	if (answers != NULL)
-		code = ctl_print_found(connection, psprintf(show_query, answers, names, names), options.format,
+		code = ctl_print_found(connection, psprintf(show_query, answers, names, names), options->format,
 							   "No setting is set for all members, and none differs.", &found);
-	if (code == CTL_OK && found < argc - first)
+	if (code == CTL_OK && found < options->n_arguments)
 	{
 		pg_log_error("some of these settings do not exist");
 		code = CTL_FAILED;
@@ -137,43 +134,35 @@ cmd_config_show(int argc, char **argv)
  */
 
 int
-cmd_config_set(int argc, char **argv)
+ctl_config_set(const CtlOptions *options, bool reset)
 {
-	CtlOptions	options;
 	Changes		changes;
 	PGconn	   *connection;
-	int			first = ctl_parse(argc, argv, "dhpUytgz", &options);
 	int			code;
 	int			i;
 
-	if (first < 0)
-		return CTL_USAGE;
 	memset(&changes, 0, sizeof(changes));
-	changes.names = pg_malloc0(sizeof(char *) * (size_t) (argc + 1));
-	changes.values = pg_malloc0(sizeof(char *) * (size_t) (argc + 1));
-	for (i = first; i < argc; i++)
+	changes.names = pg_malloc0(sizeof(char *) * (size_t) options->n_arguments);
+	changes.values = pg_malloc0(sizeof(char *) * (size_t) options->n_arguments);
+	for (i = 0; i < options->n_arguments; i++)
 	{
-		char	   *equals = strchr(argv[i], '=');
+		char	   *equals = strchr(options->arguments[i], '=');
 
-		if ((equals == NULL) != options.reset)
+		if ((equals == NULL) != reset)
 			break;
-		changes.names[changes.n] = pnstrdup(argv[i], strcspn(argv[i], "="));
+		changes.names[changes.n] = pnstrdup(options->arguments[i], strcspn(options->arguments[i], "="));
 		changes.values[changes.n++] = equals != NULL ? equals + 1 : NULL;
 	}
-	if (i < argc || changes.n == 0)
-	{
-		pg_log_error("wrong arguments: \"pgraftctl %s\"",
-					 options.reset ? "config set --reset NAME..." : "config set NAME=VALUE...");
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	if (options.restart &&
-		!ctl_confirm(&options, "This restarts the members that need it, one after the other, and can switch over.  Continue?"))
+	if (i < options->n_arguments)
+		return ctl_wrong_usage("wrong arguments: \"pgraftctl %s\"",
+							   reset ? "config set --reset NAME..." : "config set NAME=VALUE...");
+	if (options->restart &&
+		!ctl_confirm(options, "This restarts the members that need it, one after the other, and can switch over.  Continue?"))
 		return CTL_FAILED;
-	connection = ctl_connect(&options);
+	connection = ctl_connect(options);
 	if (connection == NULL)
 		return CTL_FAILED;
-	code = change(connection, &options, &changes);
+	code = change(connection, options, &changes);
 	PQfinish(connection);
 	return code;
 }
@@ -422,7 +411,7 @@ finish(const CtlOptions *options, const Changes *changes, const CtlMember *membe
 	else if (!waits)
 		printf("Done: the change is in force%s.\n", all ? "" : " on the members that answer");
 	else if (options->restart)
-		return ctl_restart_pending(options);
+		return ctl_restart_all(options, true);
 	else
 		printf("To restart these members one after the other, run \"%s\".\n",
 			   ctl_command(options, "restart --rolling --pending"));
@@ -435,25 +424,15 @@ finish(const CtlOptions *options, const Changes *changes, const CtlMember *membe
  */
 
 int
-cmd_config_edit(int argc, char **argv)
+ctl_config_edit(const CtlOptions *options)
 {
-	CtlOptions	options;
 	PGconn	   *connection;
-	int			first = ctl_parse(argc, argv, "dhpUytg", &options);
 	int			code;
 
-	if (first < 0)
-		return CTL_USAGE;
-	if (argc > first)
-	{
-		pg_log_error("\"pgraftctl config edit\" takes no arguments");
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	connection = ctl_connect(&options);
+	connection = ctl_connect(options);
 	if (connection == NULL)
 		return CTL_FAILED;
-	code = edit(connection, &options);
+	code = edit(connection, options);
 	PQfinish(connection);
 	return code;
 }

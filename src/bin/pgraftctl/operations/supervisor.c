@@ -49,7 +49,6 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/primary.h"
-#include "commands/commands.h"
 #include "datadir/claim.h"
 #include "datadir/copy.h"
 #include "datadir/lock.h"
@@ -64,6 +63,7 @@
 #include "operations/init.h"
 #include "operations/pitr.h"
 #include "operations/repair.h"
+#include "operations/supervisor.h"
 #include "operations/upgrade.h"
 #include "server/locate.h"
 #include "util/spawn.h"
@@ -117,15 +117,12 @@ static volatile sig_atomic_t reload_requested = 0;
 static char *notify_socket = NULL;
 
 int
-cmd_run(int argc, char **argv)
+ctl_supervise(CtlOptions *options)
 {
-	CtlOptions	options;
 	int			backoff = FIRST_BACKOFF_MS;
 	int			code;
 
-	if (!ctl_parse_for_server(argc, argv, "finaPApkcTsrt", &options))
-		return CTL_USAGE;
-	code = check(&options);
+	code = check(options);
 	if (code != CTL_OK)
 		return code;
 	/* a server that notifies, too, waits for whoever reads there too slowly */
@@ -133,37 +130,37 @@ cmd_run(int argc, char **argv)
 		notify_socket = pg_strdup(getenv("NOTIFY_SOCKET"));
 	unsetenv("NOTIFY_SOCKET");
 	install_handlers();
-	if (options.node_id != 0)
+	if (options->node_id != 0)
 	{
 		notify_systemd("STATUS=looking for a primary, if there is no data");
 		ctl_unlock_supervisor();
-		if (!ctl_wait_for_member(&options))
+		if (!ctl_wait_for_member(options))
 			return ctl_end_requested ? CTL_OK : CTL_FAILED;
 	}
-	task_file = psprintf("%s/%s", ctl_consensus_directory(options.data_directory), PGRAFT_TASK_FILE);
+	task_file = psprintf("%s/%s", ctl_consensus_directory(options->data_directory), PGRAFT_TASK_FILE);
 
 	/* one that was joined when the end was requested may be running */
-	while (!ctl_end_requested || ctl_server_is_running(options.data_directory))
+	while (!ctl_end_requested || ctl_server_is_running(options->data_directory))
 	{
 		Life		life;
 
 		memset(&life, 0, sizeof(life));
 
-		if (!ctl_await_upgrade(&options))
+		if (!ctl_await_upgrade(options))
 			break;
 
 		/* half a rewind is nothing to start from */
-		if (ctl_server_is_running(options.data_directory))
-			live(&options, &life);
-		else if (!ctl_finish_copy(options.data_directory, ctl_consensus_directory(options.data_directory)))
+		if (ctl_server_is_running(options->data_directory))
+			live(options, &life);
+		else if (!ctl_finish_copy(options->data_directory, ctl_consensus_directory(options->data_directory)))
 			life.mend = false;
-		else if (ctl_mending_was_interrupted(options.data_directory))
+		else if (ctl_mending_was_interrupted(options->data_directory))
 			life.mend = ctl_now_ms() >= next_mending &&
-				ctl_find_source(&options, 0, true, &life.source);
-		else if (!ctl_regain_settings(options.data_directory) || !ctl_check_claim(options.data_directory))
+				ctl_find_source(options, 0, true, &life.source);
+		else if (!ctl_regain_settings(options->data_directory) || !ctl_check_claim(options->data_directory))
 			return CTL_FAILED;
 		else
-			live(&options, &life);
+			live(options, &life);
 		if (ctl_end_requested)
 			break;
 		if (life.ready)
@@ -173,23 +170,23 @@ cmd_run(int argc, char **argv)
 		if (life.mend)
 		{
 			notify_systemd("STATUS=repairing the server with the primary's data");
-			if (mend(&options, &life))
+			if (mend(options, &life))
 				continue;
 		}
 		else if (WIFEXITED(life.status) && WEXITSTATUS(life.status) == NOT_EXECUTED)
 			return CTL_FAILED;
 		else if (life.ready && life.status == 0)
-			wait_for_restart(options.data_directory);
+			wait_for_restart(options->data_directory);
 		if (ctl_end_requested)
 			break;
-		if (ctl_server_is_running(options.data_directory))
+		if (ctl_server_is_running(options->data_directory))
 			continue;
 		pg_log_warning("the server in \"%s\" is not running, trying again in %.1f s",
-					   options.data_directory, backoff / 1000.0);
+					   options->data_directory, backoff / 1000.0);
 		ctl_pause(backoff);
 		backoff = Min(backoff * 2, MAX_BACKOFF_MS);
 	}
-	pg_log_info("the supervisor and the server in \"%s\" have ended", options.data_directory);
+	pg_log_info("the supervisor and the server in \"%s\" have ended", options->data_directory);
 	return CTL_OK;
 }
 
@@ -197,22 +194,8 @@ cmd_run(int argc, char **argv)
 static int
 check(const CtlOptions *options)
 {
-	bool		has_data = options->data_directory != NULL && ctl_has_data(options->data_directory);
+	bool		has_data = ctl_has_data(options->data_directory);
 
-	if (options->data_directory == NULL)
-	{
-		pg_log_error("no data directory given");
-		ctl_try_help("run");
-		return CTL_USAGE;
-	}
-	if (options->node_id != 0 && options->from == NULL)
-	{
-		pg_log_error("option --node-id needs --from");
-		ctl_try_help("run");
-		return CTL_USAGE;
-	}
-	if (options->node_id != 0 && !ctl_check_member(options, "run"))
-		return CTL_USAGE;
 	if (!has_data && options->node_id == 0)
 	{
 		ctl_report_no_data(options->data_directory);

@@ -20,7 +20,6 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/members.h"
-#include "commands/commands.h"
 #include "operations/recover.h"
 #include "operations/switchover.h"
 
@@ -40,8 +39,6 @@ typedef struct Change
 								 * each member */
 } Change;
 
-static bool take_target(int argc, char **argv, int first, const char **target);
-static PGconn *connect_for(Change *change);
 static int	change_primary(PGconn *connection, Change *change);
 static int	find_out(PGconn *lost, const Change *change);
 static int	judge(const Change *change, const char *primary);
@@ -78,115 +75,23 @@ static const char *const position_query =
 " ELSE pg_current_wal_flush_lsn() END";
 
 int
-cmd_switchover(int argc, char **argv)
+ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target)
 {
-	CtlOptions	options;
-	Change		change = {&options, "SELECT pgraft_switchover($1::int)", NULL, true, NULL};
-	const char *parameters[2];
-	int			first = ctl_parse(argc, argv, "dhpUyWX", &options);
-	PGconn	   *connection;
-	int			code;
-
-	if (first < 0 || !take_target(argc, argv, first, &change.target))
-		return CTL_USAGE;
-	if (options.cancel && (options.at != NULL || change.target != NULL))
-	{
-		pg_log_error("option --cancel cannot be used together with %s",
-					 options.at != NULL ? "--at" : "a member");
-		ctl_try_help(argv[0]);
-		return CTL_USAGE;
-	}
-	if (!options.cancel && options.at == NULL &&
-		!ctl_confirm(&options, "This ends all sessions on the primary.  Continue?"))
-		return CTL_FAILED;
-	connection = connect_for(&change);
-	if (connection == NULL)
-		return CTL_FAILED;
-	parameters[0] = change.target;
-	parameters[1] = options.at;
-	if (options.cancel)
-		code = ctl_run_function(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, "Cancelled.");
-	else if (options.at != NULL)
-		code = ctl_run_function(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)",
-								2, parameters, "Scheduled.");
-	else
-		code = change_primary(connection, &change);
-	PQfinish(connection);
-	return code;
-}
-
-int
-ctl_switch_over(PGconn *connection, const CtlOptions *options)
-{
-	Change		change = {options, "SELECT pgraft_switchover($1::int)", NULL, true, NULL};
+	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL};
 
 	return change_primary(connection, &change);
 }
 
 int
-cmd_failover(int argc, char **argv)
+ctl_fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 {
-	CtlOptions	options;
-	Change		change = {&options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", NULL, false, NULL};
-	int			first = ctl_parse(argc, argv, "dhpUyL", &options);
-	PGconn	   *connection;
-	int			code = CTL_FAILED;
+	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL};
 
-	if (first < 0 || !take_target(argc, argv, first, &change.target))
-		return CTL_USAGE;
-	if (options.allow_data_loss != (change.target != NULL))
-	{
-		if (options.allow_data_loss)
-			pg_log_error("option --allow-data-loss needs the member that will become the primary");
-		else
-		{
-			pg_log_error("a failover without loss of data cannot choose its target");
-			pg_log_error_detail("The member with the newest data becomes the primary.");
-			pg_log_error_hint("Omit the member, or run \"%s\" if the primary works.  With --allow-data-loss, member %s becomes the primary even if it lacks data.",
-							  ctl_command(&options, psprintf("switchover %s", change.target)), change.target);
-		}
-		return CTL_USAGE;
-	}
-	if (!options.allow_data_loss &&
-		!ctl_confirm(&options, "The old primary may still be alive.  Choose a new one?"))
+	if (target != NULL && ctl_has_lost_majority(connection, target))
+		return ctl_recover(connection, options);
+	if (target != NULL && !confirm_loss(connection, options, target))
 		return CTL_FAILED;
-	connection = connect_for(&change);
-	if (connection == NULL)
-		return CTL_FAILED;
-	if (options.allow_data_loss && ctl_has_lost_majority(connection, change.target))
-		code = ctl_recover(connection, &options);
-	else if (!options.allow_data_loss || confirm_loss(connection, &options, change.target))
-		code = change_primary(connection, &change);
-	PQfinish(connection);
-	return code;
-}
-
-static bool
-take_target(int argc, char **argv, int first, const char **target)
-{
-	if (argc - first > 1)
-	{
-		pg_log_error("wrong number of arguments: \"pgraftctl %s [ID]\"", argv[0]);
-		ctl_try_help(argv[0]);
-		return false;
-	}
-	*target = argc > first ? argv[first] : NULL;
-	return true;
-}
-
-/* A target that was given by its name has its number afterwards. */
-static PGconn *
-connect_for(Change *change)
-{
-	PGconn	   *connection = ctl_connect(change->options);
-
-	if (connection == NULL || change->target == NULL)
-		return connection;
-	change->target = ctl_find_member(connection, change->target);
-	if (change->target != NULL)
-		return connection;
-	PQfinish(connection);
-	return NULL;
+	return change_primary(connection, &change);
 }
 
 static int

@@ -12,7 +12,13 @@
 
 #include "cli/options.h"
 
-/* To whoever is best; exit code. */
-extern int	ctl_switch_over(PGconn *connection, const CtlOptions *options);
+/* Switches over to the member with this number, or with NULL to the best one.  Returns the exit code. */
+extern int	ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target);
+
+/*
+ * Fails over to the member with the newest data.  With a target, it promotes that member after a
+ * confirmation, even if data is lost.  Returns the exit code.
+ */
+extern int	ctl_fail_over(PGconn *connection, const CtlOptions *options, const char *target);
 
 #endif							/* PGRAFTCTL_OPERATIONS_SWITCHOVER_H */

@@ -35,11 +35,11 @@
 #include <unistd.h>
 
 #include "cli/options.h"
+#include "cli/parser.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/primary.h"
-#include "commands/commands.h"
 #include "datadir/copy.h"
 #include "datadir/member_note.h"
 #include "datadir/wal_notes.h"
@@ -85,50 +85,42 @@ static void undo_if_abandoned(CtlUpgrade *upgrade);
 static void supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade);
 
 int
-cmd_upgrade(int argc, char **argv)
+ctl_upgrade(CtlOptions *options)
 {
-	CtlOptions	options;
 	CtlUpgrade	upgrade;
 	CtlOwn		own;
 	int			code;
 
-	if (!ctl_parse_for_server(argc, argv, "MYHZUtyKI", &options) ||
-		!ctl_check_member(&options, "upgrade"))
-		return CTL_USAGE;
-	if (!ctl_has_data(options.data_directory))
+	if (!ctl_has_data(options->data_directory))
 	{
-		ctl_report_no_data(options.data_directory);
+		ctl_report_no_data(options->data_directory);
 		return CTL_FAILED;
 	}
-	if (!lock_upgrade(options.data_directory) || !ctl_read_upgrade(options.data_directory, &upgrade))
+	if (!lock_upgrade(options->data_directory) || !ctl_read_upgrade(options->data_directory, &upgrade))
 		return CTL_FAILED;
-	if (upgrade.exists && go_on(&options, &upgrade, &code))
+	if (upgrade.exists && go_on(options, &upgrade, &code))
 		return code;
-	if (options.undo)
+	if (options->undo)
 	{
 		printf("There is no unfinished upgrade.\n");
 		return CTL_OK;
 	}
-	if (options.to == NULL)
-	{
-		pg_log_error("option --to is required");
-		ctl_try_help("upgrade");
-		return CTL_USAGE;
-	}
-	if (!check_own_files(options.data_directory))
+	if (options->to == NULL)
+		return ctl_wrong_usage("option --to is required");
+	if (!check_own_files(options->data_directory))
 		return CTL_FAILED;
-	ctl_look_at_own(options.data_directory, &own);
+	ctl_look_at_own(options->data_directory, &own);
 	if (own.role == NULL)
 	{
-		pg_log_error("the server in \"%s\" does not say what it is: %s", options.data_directory,
+		pg_log_error("the server in \"%s\" does not say what it is: %s", options->data_directory,
 					 own.reason != NULL ? own.reason : "it does not run");
 		pg_log_error_hint("Start the server, and repeat the command.");
 		return CTL_FAILED;
 	}
-	if (!ctl_plan_places(&options, &upgrade))
+	if (!ctl_plan_places(options, &upgrade))
 		return CTL_FAILED;
 	upgrade.follows = !own.is_primary;
-	return own.is_primary ? upgrade_primary(&options, &upgrade) : upgrade_standby(&options, &upgrade);
+	return own.is_primary ? upgrade_primary(options, &upgrade) : upgrade_standby(options, &upgrade);
 }
 
 static bool

@@ -19,4 +19,7 @@
  */
 extern bool ctl_await_upgrade(const CtlOptions *options);
 
+/* Upgrades a server to a new major version, or resumes or undoes that.  Returns the exit code. */
+extern int	ctl_upgrade(CtlOptions *options);
+
 #endif							/* PGRAFTCTL_OPERATIONS_UPGRADE_H */

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "cli/options.h"
+#include "cli/parser.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "server/locate.h"
@@ -35,12 +36,15 @@ static char *program_of_last_start(const char *data_directory);
 static bool take_cluster(CtlOptions *options, bool may_be_new);
 
 bool
-ctl_parse_for_server(int argc, char **argv, const char *allowed, CtlOptions *options)
+ctl_locate_server(CtlOptions *options, bool may_be_new)
 {
 	char	   *major;
 
-	if (ctl_parse(argc, argv, psprintf("DC%s", allowed), options) < 0)
+	if (options->data_directory == NULL && options->packaged == NULL)
+	{
+		(void) ctl_wrong_usage("no data directory given");
 		return false;
+	}
 	if (options->packaged != NULL && !is_cluster_name(options->packaged))
 	{
 		pg_log_error("invalid value for --cluster: \"%s\"", options->packaged);
@@ -52,12 +56,22 @@ ctl_parse_for_server(int argc, char **argv, const char *allowed, CtlOptions *opt
 	major = major_of_server(options);
 	if (major != NULL && strcmp(major, PG_MAJORVERSION) != 0 && geteuid() != 0)
 	{
-		exec_program_of(major, options->data_directory, argv);
+		exec_program_of(major, options->data_directory, options->command_line);
 		pg_log_error("the server has PostgreSQL %s, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, major);
 		pg_log_error_hint("Install pgraft for PostgreSQL %s, and use the pgraftctl beside its programs.", major);
 		return false;
 	}
-	return options->packaged == NULL || take_cluster(options, strcmp(argv[0], "join") == 0);
+	return options->packaged == NULL || take_cluster(options, may_be_new);
+}
+
+bool
+ctl_check_not_root(void)
+{
+	if (geteuid() != 0)
+		return true;
+	pg_log_error("cannot be run as root");
+	pg_log_error_hint("Run the command as the user who owns the server process, or who will own it.");
+	return false;
 }
 
 /* VERSION/NAME */
@@ -101,8 +115,8 @@ exec_program_of(const char *major, const char *data_directory, char **argv)
 	for (i = 0; i < lengthof(programs); i++)
 		if (programs[i] != NULL && strcmp(programs[i], own) != 0)
 		{
-			argv[-1] = programs[i]; /* of main() */
-			execv(programs[i], argv - 1);
+			argv[0] = programs[i];
+			execv(programs[i], argv);
 		}
 }
 

@@ -13,11 +13,14 @@
 #include "cli/options.h"
 
 /*
- * ctl_parse() for a command that works on a server of this machine: --pgdata and --cluster
- * are allowed, too.  Does not return if the pgraftctl of another PostgreSQL version takes over.
- * False after a message.
+ * Finds the data directory that --pgdata or --cluster names.  With may_be_new, the packaged cluster
+ * need not exist yet.  Does not return if the pgraftctl of another PostgreSQL version takes over.
+ * Returns false after an error of usage.
  */
-extern bool ctl_parse_for_server(int argc, char **argv, const char *allowed, CtlOptions *options);
+extern bool ctl_locate_server(CtlOptions *options, bool may_be_new);
+
+/* Returns false after an error if the user is root, as whom PostgreSQL does not run. */
+extern bool ctl_check_not_root(void);
 
 /* A path or a unit's name with another major version, where the old one stands alone. */
 extern char *ctl_with_major(const char *path, const char *old_major, const char *major);

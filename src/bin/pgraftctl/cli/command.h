@@ -1,0 +1,105 @@
+/*-------------------------------------------------------------------------
+ *
+ * command.h
+ *	  The declaration of a command and of its options.
+ *
+ * The parser, the help, the reference page, the man page and the completion scripts all read
+ * these declarations.  In their texts, `backquotes` mark what the user types, and a newline
+ * begins a paragraph.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_CLI_COMMAND_H
+#define PGRAFTCTL_CLI_COMMAND_H
+
+#define CTL_MAX_OPTIONS 28
+
+struct CtlOptions;
+
+/* What the parser stores for an option.  The comments name the type of the target. */
+typedef enum CtlValueKind
+{
+	CTL_VALUE_NONE = 0,			/* no target: only take() gets the value */
+	CTL_VALUE_FLAG,				/* bool */
+	CTL_VALUE_TEXT,				/* const char * */
+	CTL_VALUE_PATH,				/* const char *, an absolute path */
+	CTL_VALUE_NUMBER,			/* int, from 1 to the maximum */
+	CTL_VALUE_SECONDS			/* int, a duration that is rounded up */
+} CtlValueKind;
+
+typedef struct CtlOption
+{
+	const char *name;			/* without the dashes */
+	char		letter;			/* 0 = no short form */
+	const char *argument;		/* its name in the help; NULL = takes none */
+	const char *text;
+	const char *choices;		/* "one|two", in any case; NULL = any value */
+	CtlValueKind kind;
+	int			maximum;
+
+	/*
+	 * The target is a variable of the command, or else this offset in
+	 * CtlOptions.
+	 */
+	void	   *variable;
+	size_t		field;
+
+	/*
+	 * Checks or converts the value after it was stored.  Returns false after
+	 * an error.
+	 */
+	bool		(*take) (struct CtlOptions *options, const char *value);
+
+	/*
+	 * The option was added to a released command, so it takes no abbreviation
+	 * from another.
+	 */
+	bool		is_newer;
+
+	/*
+	 * The option chooses the format of errors, so it is read before all
+	 * others.
+	 */
+	bool		is_early;
+} CtlOption;
+
+typedef enum CtlGroup
+{
+	CTL_GROUP_SHOW = 0,
+	CTL_GROUP_MEMBERS,
+	CTL_GROUP_PRIMARY,
+	CTL_GROUP_REMOTE,
+	CTL_GROUP_SERVER,
+	CTL_GROUP_OTHER,
+	CTL_N_GROUPS
+} CtlGroup;
+
+typedef struct CtlCommand
+{
+	const char *name;			/* "kv put" for a subcommand */
+	CtlGroup	group;
+	const char *required;		/* options for the synopsis, as "-D DIR" */
+
+	/*
+	 * The parser counts these words: "[A]" is optional, and "A..." can be
+	 * repeated.
+	 */
+	const char *arguments;
+	bool		ends_with_value;	/* the last argument may begin with a dash */
+	const char *summary;
+	const char *details;
+	const char *example;		/* what follows "pgraftctl " */
+	const char *see;			/* links for the reference page, in Markdown */
+	const CtlOption *options[CTL_MAX_OPTIONS + 1];
+
+	/*
+	 * A command has either a handler, which returns the exit code, or
+	 * subcommands up to a NULL.
+	 */
+	int			(*run) (struct CtlOptions *options);
+	const struct CtlCommand *const *subcommands;
+} CtlCommand;
+
+#endif							/* PGRAFTCTL_CLI_COMMAND_H */

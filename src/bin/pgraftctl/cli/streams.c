@@ -1,0 +1,96 @@
+/*-------------------------------------------------------------------------
+ *
+ * streams.c
+ *	  Reads files that the user names.  The name "-" means standard input or output.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cli/streams.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/streams.h"
+
+#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
+
+static const char *described(const char *path);
+
+bool
+ctl_is_stream(const char *path)
+{
+	return strcmp(path, "-") == 0;
+}
+
+FILE *
+ctl_open_input(const char *path)
+{
+	FILE	   *file = ctl_is_stream(path) ? stdin : fopen(path, "r");
+
+	if (file == NULL)
+		pg_log_error("could not open file \"%s\": %m", path);
+	return file;
+}
+
+char *
+ctl_read_input(const char *path)
+{
+	FILE	   *file = ctl_open_input(path);
+	PQExpBufferData text;
+	char		block[8192];
+	size_t		n;
+	bool		is_text = true;
+	bool		failed;
+
+	if (file == NULL)
+		return NULL;
+	initPQExpBuffer(&text);
+	while (is_text && (n = fread(block, 1, sizeof(block), file)) > 0)
+	{
+		is_text = memchr(block, '\0', n) == NULL;
+		appendBinaryPQExpBuffer(&text, block, n);
+	}
+	failed = ferror(file) != 0;
+	if (failed)
+		pg_log_error("could not read %s: %m", described(path));
+	if (file != stdin)
+		(void) fclose(file);
+	if (PQExpBufferDataBroken(text))
+		pg_fatal("out of memory");
+	if (!is_text)
+	{
+		pg_log_error("%s contains zero bytes", described(path));
+		pg_log_error_hint("If the text is in UTF-16, save it as UTF-8.");
+	}
+	if (failed || !is_text)
+	{
+		termPQExpBuffer(&text);
+		return NULL;
+	}
+	if (strncmp(text.data, BYTE_ORDER_MARK, 3) == 0)
+		memmove(text.data, text.data + 3, text.len - 2);
+	return text.data;
+}
+
+/* Blanks belong to the password, as they do for initdb. */
+char *
+ctl_read_password(const char *path)
+{
+	char	   *text = ctl_read_input(path);
+
+	if (text == NULL)
+		return NULL;
+	text[strcspn(text, "\r\n")] = '\0';
+	if (text[0] != '\0')
+		return text;
+	pg_log_error("%s has no password in its first line", described(path));
+	return NULL;
+}
+
+static const char *
+described(const char *path)
+{
+	return ctl_is_stream(path) ? "standard input" : psprintf("file \"%s\"", path);
+}

@@ -1,0 +1,42 @@
+/*-------------------------------------------------------------------------
+ *
+ * pause.c
+ *	  pgraftctl pause: stop automatic failovers for maintenance.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/commands/pause.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/connection.h"
+#include "commands/commands.h"
+
+static int	run(CtlOptions *options);
+
+const CtlCommand ctl_cmd_pause = {
+	.name = "pause",
+	.group = CTL_GROUP_PRIMARY,
+	.summary = "stop automatic failovers for maintenance",
+	.details = "Stops automatic failovers and scheduled switchovers until `pgraftctl resume`.",
+	.example = "pause -h db1",
+	.options = {CTL_OPTS_CONNECTION},
+	.run = run
+};
+
+static int
+run(CtlOptions *options)
+{
+	PGconn	   *connection = ctl_connect(options);
+	int			code;
+
+	if (connection == NULL)
+		return CTL_FAILED;
+	code = ctl_run_function(connection, "SELECT pgraft_pause()", 0, NULL,
+							psprintf("Paused.  No automatic failover happens until \"%s\".", ctl_command(options, "resume")));
+	PQfinish(connection);
+	return code;
+}

@@ -1,0 +1,46 @@
+/*-------------------------------------------------------------------------
+ *
+ * reinit.c
+ *	  pgraftctl reinit: replace the data of a standby by a new copy.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/commands/reinit.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "commands/commands.h"
+#include "operations/restart.h"
+
+static int	run(CtlOptions *options);
+
+const CtlCommand ctl_cmd_reinit = {
+	.name = "reinit",
+	.group = CTL_GROUP_REMOTE,
+	.arguments = "ID",
+	.summary = "replace the data of a standby by a new copy",
+	.details = "Replaces the data of a standby by a new copy of the primary's data, from any machine, "
+	"and waits until the standby streams.  Use this if a standby is broken.\n"
+	"`ID` is the number or the name of a member.",
+	.example = "reinit -h db1 node3 --timeout 30min",
+	.see = "[repair a standby from anywhere](operating.md#repair-a-standby-from-anywhere)",
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_timeout, &ctl_opt_yes},
+	.run = run
+};
+
+static int
+run(CtlOptions *options)
+{
+	char	   *id;
+	int			code;
+
+	if (!ctl_confirm(options, "This replaces all data of that server by a copy of the primary's.  Continue?"))
+		return CTL_FAILED;
+	code = ctl_request(options, CTL_REQUEST_REINIT, options->arguments[0], &id);
+	if (code == CTL_OK)
+		printf("Done: member %s has a new copy of the primary's data, and follows the primary.\n", id);
+	return code;
+}

@@ -1,0 +1,81 @@
+/*-------------------------------------------------------------------------
+ *
+ * switchover.c
+ *	  pgraftctl switchover: make another server the primary, now or at a given time.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/commands/switchover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/parser.h"
+#include "cluster/connection.h"
+#include "cluster/members.h"
+#include "commands/commands.h"
+#include "operations/switchover.h"
+
+static int	run(CtlOptions *options);
+
+static const char *at = NULL;
+static bool cancel = false;
+
+static const CtlOption at_option = {
+	.name = "at", .argument = "TIME",
+	.text = "schedule the switchover",
+	.kind = CTL_VALUE_TEXT, .variable = &at
+};
+
+static const CtlOption cancel_option = {
+	.name = "cancel",
+	.text = "cancel the scheduled switchover",
+	.kind = CTL_VALUE_FLAG, .variable = &cancel
+};
+
+const CtlCommand ctl_cmd_switchover = {
+	.name = "switchover",
+	.group = CTL_GROUP_PRIMARY,
+	.arguments = "[ID]",
+	.summary = "make another server the primary, now or at a given time",
+	.details = "Makes another server the primary, and the old primary a standby, without loss of data.  "
+	"Sessions on the old primary are terminated.  Without `ID`, the standby with the most WAL"
+	" becomes the primary.\n"
+	"`ID` is the number or the name of a member.",
+	.example = "switchover -h db1 node2 --at '2030-01-31 23:00 Europe/Berlin'",
+	.options = {CTL_OPTS_CONNECTION, &at_option, &cancel_option, &ctl_opt_yes},
+	.run = run
+};
+
+static int
+run(CtlOptions *options)
+{
+	const char *target = options->arguments[0];
+	PGconn	   *connection;
+	int			code;
+
+	if (cancel && (at != NULL || target != NULL))
+		return ctl_wrong_usage("option --cancel cannot be used together with %s", at != NULL ? "--at" : "a member");
+	if (!cancel && at == NULL && !ctl_confirm(options, "This ends all sessions on the primary.  Continue?"))
+		return CTL_FAILED;
+	connection = ctl_connect(options);
+	if (connection == NULL)
+		return CTL_FAILED;
+	if (target != NULL && (target = ctl_find_member(connection, target)) == NULL)
+		code = CTL_FAILED;
+	else if (cancel)
+		code = ctl_run_function(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, "Cancelled.");
+	else if (at != NULL)
+	{
+		const char *parameters[] = {target, at};
+
+		code = ctl_run_function(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)",
+								2, parameters, "Scheduled.");
+	}
+	else
+		code = ctl_switch_over(connection, options, target);
+	PQfinish(connection);
+	return code;
+}
