@@ -24,7 +24,6 @@
 #define LIBRARIES "shared_preload_libraries"
 
 static char *without_appended(const char *text, const char *line);
-static char *without_line(const char *text, const char *line);
 static size_t name_length(const char *line);
 static const char *find_setting(const char *settings, const char *name, size_t length);
 static bool is_managed(const char *settings, const char *line);
@@ -66,42 +65,6 @@ without_appended(const char *text, const char *line)
 	/* somebody has written directly before and behind it */
 	joint = *rest != '\0' && found > text && found[-1] != '\n' ? "\n" : "";
 	return psprintf("%.*s%s%s", (int) (found - text), text, joint, rest);
-}
-
-/* What ctl_admit_members() has put before the other lines, with or without certificates. */
-char *
-ctl_without_members(const char *hba)
-{
-	static const char *const lines[] = {
-		"host replication +pgraft_replication all scram-sha-256",
-		"host all +pgraft_replication all scram-sha-256",
-		"hostssl replication +pgraft_replication all scram-sha-256",
-		"hostssl all +pgraft_replication all scram-sha-256"
-	};
-	char	   *text = pg_strdup(hba);
-	size_t		i;
-
-	for (i = 0; i < lengthof(lines); i++)
-		text = without_line(text, lines[i]);
-	return text;
-}
-
-static char *
-without_line(const char *text, const char *line)
-{
-	size_t		length = strlen(line);
-	const char *at = text;
-
-	while (*at != '\0')
-	{
-		size_t		part = strcspn(at, "\n");
-		const char *next = at + part + (at[part] == '\n');
-
-		if (part == length && strncmp(at, line, length) == 0)
-			return psprintf("%.*s%s", (int) (at - text), text, next);
-		at = next;
-	}
-	return pg_strdup(text);
 }
 
 static size_t

@@ -13,7 +13,6 @@
 extern char *ctl_with_includes(const char *text, const char *data_directory);
 extern char *ctl_without_includes(const char *text, const char *data_directory);
 extern bool ctl_has_includes(const char *main_file);
-extern char *ctl_without_members(const char *hba);
 extern char *ctl_with_settings(const char *automatic, const char *settings);
 extern char *ctl_without_settings(const char *automatic, const char *settings);
 extern char *ctl_with_settings_back(const char *automatic, const char *original,

@@ -1,9 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * hba_file.c
- *	  Edits pg_hba.conf: members can log in to each other, clients from the networks that
- *	  "pgraftctl init" was given, too, and clients of a server with certificates need TLS
- *	  unless they connect through its socket.
+ *	  Reads and writes a member's pg_hba.conf.  conf/hba.c edits the text.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -14,87 +12,13 @@
  */
 #include "pgraftctl.h"
 
-#include <arpa/inet.h>
+#include "common/username.h"
 
-#include "cli/options.h"
-#include "cluster/primary.h"
+#include "conf/hba.h"
 #include "datadir/hba_file.h"
 #include "datadir/member_settings.h"
 
-static bool is_network(const char *text);
-
-/* Of a file that initdb has made: its lines keep their columns. */
-bool
-ctl_require_tls(const char *hba)
-{
-	static const char with_or_without[] = "\nhost    ";
-	static const char only_with[] = "\nhostssl ";
-	char	   *text;
-	char	   *line;
-
-	if (!ctl_read_file(hba, &text))
-		return false;
-	for (line = text; (line = strstr(line, with_or_without)) != NULL; line++)
-		memcpy(line, only_with, strlen(only_with));
-	return ctl_write_file(hba, text, 0600);
-}
-
-/* A server does not start with a line that it cannot read. */
-bool
-ctl_check_networks(const char *networks)
-{
-	int			i;
-
-	for (i = 0; i < ctl_count_items(networks); i++)
-		if (!is_network(ctl_item_of(networks, i)))
-		{
-			pg_log_error("not a network: \"%s\"", ctl_item_of(networks, i));
-			pg_log_error_hint("Use networks like 10.0.0.0/8 or fd00::/8, separated by commas, or \"samenet\" or \"all\".");
-			return false;
-		}
-	return true;
-}
-
-static bool
-is_network(const char *text)
-{
-	const char *slash = strchr(text, '/');
-	unsigned char address[16];
-	char	   *end;
-	long		bits;
-
-	if (slash == NULL)
-		return strcmp(text, "all") == 0 || strcmp(text, "samenet") == 0;
-	bits = strtol(slash + 1, &end, 10);
-	text = pnstrdup(text, slash - text);
-	return slash[1] >= '0' && slash[1] <= '9' && *end == '\0' &&
-		((inet_pton(AF_INET, text, address) == 1 && bits <= 32) ||
-		 (inet_pton(AF_INET6, text, address) == 1 && bits <= 128));
-}
-
-bool
-ctl_admit_networks(const CtlOptions *options, const char *hba)
-{
-	bool		admitted = true;
-	int			i;
-
-	for (i = 0; options->networks != NULL && admitted && i < ctl_count_items(options->networks); i++)
-		admitted = ctl_append_once(hba, psprintf("%s all all %s scram-sha-256", ctl_host_type(options),
-												 ctl_item_of(options->networks, i)));
-	return admitted;
-}
-
-char *
-ctl_quote_name(const char *name)
-{
-	PQExpBuffer text = createPQExpBuffer();
-
-	appendPQExpBufferChar(text, '"');
-	for (; *name != '\0'; name++)
-		appendPQExpBuffer(text, *name == '"' ? "%c\"" : "%c", *name);
-	appendPQExpBufferChar(text, '"');
-	return text->data;
-}
+static const char *host_type(const CtlOptions *options);
 
 char *
 ctl_hba_file(const char *data_directory)
@@ -104,24 +28,65 @@ ctl_hba_file(const char *data_directory)
 	return path != NULL && path[0] != '\0' ? path : psprintf("%s/pg_hba.conf", data_directory);
 }
 
-/*
- * Members log in to each other with passwords.  The first line that fits decides, and a line
- * of the administrator for all roles may want LDAP or a certificate, or refuse them.  So
- * these come first.  They concern no other role.
- */
+/* Where there are certificates, nobody logs in without TLS. */
+static const char *
+host_type(const CtlOptions *options)
+{
+	return options->certificates != NULL ? "hostssl" : "host";
+}
+
 bool
 ctl_admit_members(const CtlOptions *options)
 {
 	char	   *path = ctl_hba_file(options->data_directory);
-	char	   *replication = psprintf("%s replication +pgraft_replication all scram-sha-256",
-									   ctl_host_type(options));
-	char	   *queries = psprintf("%s all +pgraft_replication all scram-sha-256",
-								   ctl_host_type(options));
 	char	   *text;
+	char	   *wanted;
 
 	if (!ctl_read_file(path, &text))
 		return false;
-	if (ctl_has_line(text, replication) && ctl_has_line(text, queries))
-		return true;
-	return ctl_write_file(path, psprintf("%s\n%s\n%s", replication, queries, text), ctl_file_mode(path));
+	wanted = ctl_hba_with_members(text, host_type(options));
+	return strcmp(wanted, text) == 0 || ctl_write_file(path, wanted, ctl_file_mode(path));
+}
+
+bool
+ctl_check_networks(const char *networks)
+{
+	int			i;
+
+	for (i = 0; i < ctl_count_items(networks); i++)
+		if (!ctl_hba_is_network(ctl_item_of(networks, i)))
+		{
+			pg_log_error("not a network: \"%s\"", ctl_item_of(networks, i));
+			pg_log_error_hint("Use networks like 10.0.0.0/8 or fd00::/8, separated by commas, or \"samenet\" or \"all\".");
+			return false;
+		}
+	return true;
+}
+
+bool
+ctl_admit_clients(const CtlOptions *options, const char *directory, const char *superuser)
+{
+	char	   *hba_path = psprintf("%s/pg_hba.conf", directory);
+	char	   *ident_path = psprintf("%s/pg_ident.conf", directory);
+	const char *user = get_user_name_or_exit("pgraftctl");
+	const char *type = host_type(options);
+	char	   *role = ctl_quote_name(superuser);
+	char	   *hba;
+	char	   *ident;
+	int			i;
+
+	if (!ctl_read_file(hba_path, &hba) || !ctl_read_file(ident_path, &ident))
+		return false;
+	if (strcmp(user, superuser) != 0)
+	{
+		ident = ctl_hba_append(ident, psprintf("pgraft %s %s", ctl_quote_name(user), role));
+		hba = ctl_hba_insert(hba, psprintf("local all %s peer map=pgraft", role), 1);
+	}
+	if (options->certificates != NULL)
+		hba = ctl_hba_with_tls(hba);
+	hba = ctl_hba_append(hba, psprintf("%s postgres %s samenet scram-sha-256", type, role));
+	for (i = 0; options->networks != NULL && i < ctl_count_items(options->networks); i++)
+		hba = ctl_hba_append(hba, psprintf("%s all all %s scram-sha-256", type, ctl_item_of(options->networks, i)));
+	return ctl_write_file(ident_path, ident, ctl_file_mode(ident_path)) &&
+		ctl_write_file(hba_path, hba, ctl_file_mode(hba_path));
 }

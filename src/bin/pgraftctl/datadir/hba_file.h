@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * hba_file.h
- *	  The interface of hba_file.c.
+ *	  Changes a member's pg_hba.conf.  Each function that returns false has printed an error.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,16 +12,20 @@
 
 #include "cli/options.h"
 
-/* The file that the server reads, wherever it is. */
+/* Returns the path of the file that the server reads, wherever it is. */
 extern char *ctl_hba_file(const char *data_directory);
 
-/* A name as pg_hba.conf and pg_ident.conf want it: in quotes, never a keyword. */
-extern char *ctl_quote_name(const char *name);
+/* Lets the members log in to the server in options->data_directory. */
 extern bool ctl_admit_members(const CtlOptions *options);
-extern bool ctl_require_tls(const char *hba);
 
-/* A list as --networks has it: false after a message.  Then the lines that admit them. */
+/* Checks the value of --networks, because a server does not start with an invalid rule. */
 extern bool ctl_check_networks(const char *networks);
-extern bool ctl_admit_networks(const CtlOptions *options, const char *hba);
+
+/*
+ * Completes the files that initdb has written to a directory.  The superuser may log in from the
+ * machine's own networks, and as this program's user through the socket.  Clients may log in from
+ * options->networks.  With certificates, all rules for TCP require TLS.
+ */
+extern bool ctl_admit_clients(const CtlOptions *options, const char *directory, const char *superuser);
 
 #endif							/* PGRAFTCTL_DATADIR_HBA_FILE_H */

@@ -184,13 +184,6 @@ append_certificates(PQExpBuffer text, const char *directory, const char *name)
 	append_setting(text, "ssl_ca_file", authority);
 }
 
-/* Of lines in pg_hba.conf: where there are certificates nobody logs in without TLS. */
-const char *
-ctl_host_type(const CtlOptions *options)
-{
-	return options->certificates != NULL ? "hostssl" : "host";
-}
-
 /* What is in pgraft.conf of this member. */
 static char *
 member_settings(const CtlOptions *options, const char *name)

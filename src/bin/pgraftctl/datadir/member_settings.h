@@ -20,7 +20,6 @@ extern char *ctl_random_password(void);
 
 extern char *ctl_quote_setting(const char *value);
 extern char *ctl_member_conninfo(const CtlOptions *options, const char *name);
-extern const char *ctl_host_type(const CtlOptions *options);
 extern bool ctl_write_configuration(const CtlOptions *options, const char *name);
 extern bool ctl_is_configured(const CtlOptions *options, const char *name);
 extern char *ctl_read_setting(const char *data_directory, const char *name);

@@ -68,7 +68,6 @@ static int	largest_wal(const char *data_directory);
 static char *administrator(const CtlOptions *options);
 static bool check_administrator(const CtlOptions *options);
 static char *administrator_passfile(const CtlOptions *options);
-static bool admit_administrator(const CtlOptions *options, const char *directory);
 static char *administrator_login(const CtlOptions *options);
 static bool prepare_database(const CtlOptions *options, const char *name, const CtlPast *past);
 static PGconn *wait_for_server(const CtlOptions *options, const char *conninfo);
@@ -313,7 +312,7 @@ make_cluster_directory(const CtlOptions *options)
 	 * min_wal_size, which is right: a promotion renames every segment that
 	 * was kept for later.
 	 */
-	return run_initdb(options, half) && admit_administrator(options, half) &&
+	return run_initdb(options, half) && ctl_admit_clients(options, half, administrator(options)) &&
 		ctl_append_once(psprintf("%s/postgresql.conf", half),
 						psprintf("max_wal_size = %dMB", largest_wal(half))) &&
 		ctl_accept_copy(directory, consensus_directory) &&
@@ -352,34 +351,6 @@ run_initdb(const CtlOptions *options, char *directory)
 	}
 	return made && ctl_write_file(administrator_passfile(options),
 								  ctl_passfile_line(administrator(options), text), 0600);
-}
-
-/*
- * Joining members' commands log in as the superuser, from machines beside this one.  On
- * this one the user who runs the server is the superuser, whatever that role is called.
- */
-static bool
-admit_administrator(const CtlOptions *options, const char *directory)
-{
-	char	   *hba = psprintf("%s/pg_hba.conf", directory);
-	char	   *role = administrator(options);
-	char	   *error = NULL;
-	const char *user = get_user_name(&error);
-	char	   *others;
-
-	if (user == NULL)
-		pg_fatal("%s", error);
-	if (strcmp(user, role) != 0 &&
-		(!ctl_append_once(psprintf("%s/pg_ident.conf", directory),
-						  psprintf("pgraft %s %s", ctl_quote_name(user), ctl_quote_name(role))) ||
-		 !ctl_read_file(hba, &others) ||
-		 !ctl_write_file(hba, psprintf("local all %s peer map=pgraft\n%s", ctl_quote_name(role), others), 0600)))
-		return false;
-	if (options->certificates != NULL && !ctl_require_tls(hba))
-		return false;
-	return ctl_append_once(hba, psprintf("%s postgres %s samenet scram-sha-256",
-										 ctl_host_type(options), ctl_quote_name(role))) &&
-		ctl_admit_networks(options, hba);
 }
 
 /*

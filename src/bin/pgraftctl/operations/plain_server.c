@@ -29,6 +29,7 @@
 #include "pgraft/cluster_settings.h"
 
 #include "conf/edits.h"
+#include "conf/hba.h"
 #include "datadir/adopt_record.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
@@ -139,7 +140,7 @@ restore_others(const char *data_directory, const CtlRecord *record, const char *
 	char	   *hba;
 
 	if (!ctl_read_file(hba_file, &hba) ||
-		!change_file(hba_file, hba, ctl_without_members(hba)))
+		!change_file(hba_file, hba, ctl_hba_without_cluster(hba)))
 		return false;
 	if (written != NULL && original != NULL &&
 		(!ctl_read_file(auto_file, &automatic) ||
