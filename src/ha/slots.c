@@ -63,7 +63,6 @@ static void make_slot(const char *name);
 static void move_slot(const char *name, XLogRecPtr position);
 static void drop_orphans(PgraftHaDocument *document, bool being_freed);
 static void clean_up_after_error(MemoryContext context, const char *name);
-static void tell_positions(const PgraftHaDocument *document);
 static bool has_moved(const PgraftHaMember *member, XLogRecPtr position);
 
 /* a limit is complained of once, not each second */
@@ -99,7 +98,7 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 	pgraft_ha_watch_failover_slots(document);
 	pgraft_ha_watch_reservations(document);
 	if (!RecoveryInProgress())
-		tell_positions(document);
+		pgraft_ha_tell_positions(document, false);
 }
 
 static void
@@ -375,8 +374,8 @@ drop_orphans(PgraftHaDocument *document, bool being_freed)
  * ----------------------------------------------------------------
  */
 
-static void
-tell_positions(const PgraftHaDocument *document)
+void
+pgraft_ha_tell_positions(const PgraftHaDocument *document, bool before_handover)
 {
 	static raft_time told = 0;
 	raft_time	now = pgraft_monotonic_ms();
@@ -400,7 +399,7 @@ tell_positions(const PgraftHaDocument *document)
 		if (member->id == (uint32) pgraft_node_id)
 		{
 			position = pgraft_ha_archived_until();
-			archives = position < flushed && has_moved(member, position);
+			archives = XLogArchivingActive() && !XLogArchivingAlways() && has_moved(member, position);
 		}
 		else
 		{
@@ -413,8 +412,8 @@ tell_positions(const PgraftHaDocument *document)
 		positions->members[positions->n] = member->id;
 		positions->kept_lsn[positions->n++] = position;
 	}
-	if ((!moved && !archives) ||
-		now - told < (raft_time) (async || archives ? TELL_OFTEN_MS : TELL_MS))
+	if (before_handover ? !archives :
+		(!moved && !archives) || now - told < (raft_time) (async || archives ? TELL_OFTEN_MS : TELL_MS))
 		return;
 	told = now;
 	(void) pgraft_ha_try_propose(&command);

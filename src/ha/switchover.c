@@ -117,6 +117,7 @@ pgraft_ha_hand_over(const PgraftHaDocument *document, XLogRecPtr *end, uint32 *t
 		handover.began = GetXLogInsertRecPtr();
 		handover.old_checkpoint = newest_checkpoint();
 		RequestCheckpoint(CHECKPOINT_FAST | CHECKPOINT_FORCE);
+		pgraft_ha_tell_positions(document, true);
 	}
 	*reason = handover.reason;
 	return handover.stopped ? stop_and_hand_over(document, now, end) :

@@ -47,6 +47,11 @@ sub not_set_up
 		$cluster->node($id)->reload;
 		$cluster->wait_until("member $id has no archive", sub { $shown->($old) =~ /^warning: .*ember $id does not archive WAL as the primary/ });
 	}
+
+	# the next primary learns of this segment only by the switchover
+	finish_segments($old, 1);
+	$cluster->wait_until('the primary has archived all finished segments',
+		sub { ($cluster->ask($old, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") // '') eq '0' });
 	$cluster->query($others[0], 'SELECT pgraft_switchover()');
 	my $new = $cluster->wait_primary(not => $old);
 	$cluster->wait_until('the new primary has none', sub { $shown->($old) =~ /ember $new does not archive WAL as the primary/ });
@@ -59,6 +64,8 @@ sub not_set_up
 	}
 	$cluster->wait_until('all members would archive', sub { $shown->($old) =~ /^ok: / });
 	pass('pgraft_health names members that are not set up to archive');
+	$cluster->wait_promoted($new);
+	unlike(slurp_file($cluster->node($new)->logfile), qr/may not have archived/, 'after a switchover no archived segment is in doubt');
 	$cluster->wait_synchronous(3);
 	return;
 }
