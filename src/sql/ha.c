@@ -290,6 +290,7 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 	}
 	command.as.switchover.patience = PGRAFT_HA_SWITCHOVER_PATIENCE;
 	command.as.switchover.serial = document->switchover_serial;
+	pgraft_release_snapshot(fcinfo);
 	carry_out(document, &command);
 
 	/* on the old primary the session ends here, with its server's demotion */
@@ -335,6 +336,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 		strlcpy(command.as.begin_epoch.reason, "failover by an operator",
 				sizeof(command.as.begin_epoch.reason));
 	}
+	pgraft_release_snapshot(fcinfo);
 	carry_out(document, &command);
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, FAILOVER_SECONDS));
 }

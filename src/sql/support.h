@@ -123,6 +123,12 @@ extern void pgraft_row_store(PgraftRow *row, FunctionCallInfo fcinfo);
 /* Of a function that returns one row. */
 extern Datum pgraft_row_result(PgraftRow *row, FunctionCallInfo fcinfo);
 
+/*
+ * ---- snapshot.c: the statement's snapshot no longer holds up replay, if this call is the whole
+ * statement.  The caller must read no table afterwards. ----
+ */
+extern void pgraft_release_snapshot(FunctionCallInfo fcinfo);
+
 /* ---- kv_list.c: makes entries the rows of a function that called InitMaterializedSRF() ---- */
 extern PgraftKvReader pgraft_row_reader(FunctionCallInfo fcinfo, bool want_values);
 

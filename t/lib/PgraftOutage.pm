@@ -83,7 +83,6 @@ sub inflict
 		my $epoch = $lab->query($target, 'SELECT epoch FROM pg_stat_pgraft_ha');
 		my $was_aborted = "SELECT epoch = $epoch AND phase = 'steady' FROM pg_stat_pgraft_ha";
 
-		# Not on the target, where the call's snapshot would conflict with the replay of updates.
 		# A switchover that is aborted, because a busy target lags, has disturbed nobody.
 		$lab->wait_until(
 			'a switchover succeeds',

@@ -1,0 +1,54 @@
+/*-------------------------------------------------------------------------
+ *
+ * snapshot.c
+ *	  Lets a function that waits on a standby give up its statement's snapshot.
+ *
+ * Replay waits for each snapshot that needs rows which the primary has removed.  A function that waits
+ * for something that depends on replay would wait for itself.
+ *
+ * PostgreSQL keeps the snapshot until the statement ends.  But a statement that is only the call of
+ * a C function reads nothing with it, so the session can stop showing it to other processes.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/snapshot.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "access/xlog.h"
+#include "storage/proc.h"
+#include "tcop/pquery.h"
+#include "utils/snapmgr.h"
+
+#include "support.h"
+
+static bool is_whole_statement(FunctionCallInfo fcinfo);
+
+void
+pgraft_release_snapshot(FunctionCallInfo fcinfo)
+{
+	if (!RecoveryInProgress() || IsolationUsesXactSnapshot() || !is_whole_statement(fcinfo))
+		return;
+
+	/* an open cursor has a snapshot of its own */
+	InvalidateCatalogSnapshot();
+	if (ThereAreNoPriorRegisteredSnapshots())
+		MyProc->xmin = InvalidTransactionId;
+}
+
+/* Returns whether the client has sent "SELECT function(arguments)", with this very call. */
+static bool
+is_whole_statement(FunctionCallInfo fcinfo)
+{
+	const Plan *plan;
+
+	if (fcinfo->flinfo == NULL || ActivePortal == NULL || ActivePortal->queryDesc == NULL)
+		return false;
+	plan = ActivePortal->queryDesc->plannedstmt->planTree;
+	return IsA(plan, Result) && outerPlan(plan) == NULL && list_length(plan->targetlist) == 1 &&
+		(Node *) linitial_node(TargetEntry, plan->targetlist)->expr == (Node *) fcinfo->flinfo->fn_expr;
+}
