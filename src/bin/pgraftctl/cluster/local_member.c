@@ -27,6 +27,7 @@
 #include "cluster/member_state.h"
 #include "cluster/primary.h"
 #include "datadir/member_settings.h"
+#include "util/conninfo.h"
 
 #define ANSWER_SECONDS 2		/* a server that is frozen is to be noticed
 								 * soon */
@@ -160,4 +161,39 @@ lock_file_line(const char *data_directory, int number)
 		line += *line == '\n';
 	}
 	return pnstrdup(line, strcspn(line, "\n"));
+}
+
+char *
+ctl_local_place(const CtlOptions *options)
+{
+	char	   *directories = ctl_read_setting(options->data_directory, "unix_socket_directories");
+	PQExpBuffer text = createPQExpBuffer();
+
+	if (directories == NULL || directories[0] == '\0')
+		directories = pg_strdup("localhost");
+	directories[strcspn(directories, ",")] = '\0';
+	ctl_append_option(text, "host", directories);
+	ctl_append_option(text, "port", psprintf("%d", options->postgres_port));
+	return text->data;
+}
+
+char *
+ctl_local_conninfo(const CtlOptions *options)
+{
+	PQExpBuffer text = createPQExpBuffer();
+
+	appendPQExpBufferStr(text, ctl_local_place(options));
+	ctl_append_option(text, "dbname", "postgres");
+	if (options->user != NULL)
+		ctl_append_option(text, "user", options->user);
+	return text->data;
+}
+
+void
+ctl_keep_port(CtlOptions *options)
+{
+	char	   *port = options->port == NULL ? ctl_read_setting(options->data_directory, "port") : NULL;
+
+	if (port != NULL)
+		options->postgres_port = (int) strtol(port, NULL, 10);
 }

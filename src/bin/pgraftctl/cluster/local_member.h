@@ -10,6 +10,8 @@
 #ifndef PGRAFTCTL_CLUSTER_LOCAL_MEMBER_H
 #define PGRAFTCTL_CLUSTER_LOCAL_MEMBER_H
 
+#include "cli/options.h"
+
 typedef struct CtlOwn
 {
 	bool		answers;		/* it accepts connections, perhaps not ours */
@@ -33,5 +35,14 @@ extern char *ctl_own_command(const char *data_directory, const char *command);
 extern void ctl_look_at_own(const char *data_directory, CtlOwn *own);
 extern bool ctl_is_ready(const char *data_directory);
 extern bool ctl_has_started(const char *data_directory);
+
+/* Returns the socket directory and port of the member's own server, as a connection string. */
+extern char *ctl_local_place(const CtlOptions *options);
+
+/* Returns the same with database and role, for a superuser's connection. */
+extern char *ctl_local_conninfo(const CtlOptions *options);
+
+/* Takes the port of an existing database unless --pg-port was given, so that clients find it. */
+extern void ctl_keep_port(CtlOptions *options);
 
 #endif							/* PGRAFTCTL_CLUSTER_LOCAL_MEMBER_H */

@@ -26,7 +26,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/objects.h"
-#include "operations/init.h"
+#include "datadir/member_settings.h"
 
 #define GRANT_FILES \
 	"GRANT EXECUTE ON FUNCTION pg_catalog.pg_ls_dir(text, boolean, boolean)," \
@@ -120,4 +120,44 @@ run_each(PGconn *connection, const char *query)
 		PQclear(result);
 	}
 	PQclear(statements);
+}
+
+bool
+ctl_make_role(PGconn *connection, const char *data_directory, const char *name)
+{
+	char	   *role = psprintf("pgraft_%s", name);
+	char	   *password = ctl_random_password();
+	char	   *identifier = PQescapeIdentifier(connection, role, strlen(role));
+	char	   *encrypted = PQencryptPasswordConn(connection, password, role, "scram-sha-256");
+	char	   *literal;
+	int			code;
+
+	if (identifier == NULL || encrypted == NULL)
+	{
+		pg_log_error("%s", PQerrorMessage(connection));
+		return false;
+	}
+
+	/* the standbys that a commit would wait for may lack their roles */
+	PQclear(ctl_query(connection, "SET synchronous_commit = local", 0, NULL, &code));
+
+	/* the server, and so its log, sees only what it stores */
+	literal = PQescapeLiteral(connection, identifier, strlen(identifier));
+	PQclear(ctl_query(connection,
+					  psprintf("DO $do$ BEGIN IF to_regrole(%s) IS NULL THEN"
+							   " CREATE ROLE %s LOGIN REPLICATION IN ROLE pgraft_replication; END IF; END $do$",
+							   literal, identifier), 0, NULL, &code));
+	PQfreemem(literal);
+	literal = PQescapeLiteral(connection, encrypted, strlen(encrypted));
+
+	/* the server lets nobody else change it (member_roles.c) */
+	if (code == CTL_OK)
+		PQclear(ctl_query(connection, "SET application_name = 'pgraftctl'", 0, NULL, &code));
+	if (code == CTL_OK)
+		PQclear(ctl_query(connection, psprintf("ALTER ROLE %s PASSWORD %s", identifier, literal),
+						  0, NULL, &code));
+	PQfreemem(identifier);
+	PQfreemem(encrypted);
+	PQfreemem(literal);
+	return code == CTL_OK && ctl_write_passfile(data_directory, role, password);
 }

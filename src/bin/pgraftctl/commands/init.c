@@ -14,6 +14,7 @@
 
 #include "cli/parser.h"
 #include "commands/commands.h"
+#include "datadir/copy.h"
 #include "datadir/hba_file.h"
 #include "operations/init.h"
 #include "server/locate.h"
@@ -21,6 +22,45 @@
 static int	run(CtlOptions *options);
 static bool take_networks(CtlOptions *options, const char *value);
 static bool take_members(CtlOptions *options, const char *value);
+
+static CtlNewDatabase database;
+
+static const CtlOption encoding = {
+	.name = "encoding", .letter = 'E', .argument = "ENCODING",
+	.text = "encoding of a new database (default: that of the locale, and UTF8 for the locale C)",
+	.kind = CTL_VALUE_TEXT, .variable = &database.encoding, .is_newer = true
+};
+
+static const CtlOption locale = {
+	.name = "locale", .argument = "LOCALE",
+	.text = "locale of a new database (default: from the environment)",
+	.kind = CTL_VALUE_TEXT, .variable = &database.locale, .is_newer = true
+};
+
+static const CtlOption locale_provider = {
+	.name = "locale-provider", .argument = "NAME",
+	.text = "`libc`, `icu`, or from PostgreSQL 17 on `builtin`",
+	.kind = CTL_VALUE_TEXT, .variable = &database.locale_provider,
+	.choices = "libc|icu|builtin", .is_newer = true
+};
+
+static const CtlOption icu_locale = {
+	.name = "icu-locale", .argument = "LOCALE",
+	.text = "ICU locale of a new database",
+	.kind = CTL_VALUE_TEXT, .variable = &database.icu_locale, .is_newer = true
+};
+
+static const CtlOption checksums = {
+	.name = "data-checksums",
+	.text = "use checksums on data pages (default from PostgreSQL 18 on)",
+	.kind = CTL_VALUE_FLAG, .variable = &database.checksums, .is_newer = true
+};
+
+static const CtlOption no_checksums = {
+	.name = "no-data-checksums",
+	.text = "use no checksums on data pages",
+	.kind = CTL_VALUE_FLAG, .variable = &database.no_checksums, .is_newer = true
+};
 
 static const CtlOption superuser = {
 	.name = "username", .letter = 'U', .argument = "NAME",
@@ -56,7 +96,8 @@ const CtlCommand ctl_cmd_init = {
 	.see = "[what is checked of certificates](certificates.md#what-is-checked)",
 	.options = {
 		&ctl_opt_pgdata, CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &superuser,
-		&ctl_opt_password_file, &networks, &members, &ctl_opt_no_start, &ctl_opt_timeout
+		&ctl_opt_password_file, &networks, &members, &encoding, &locale, &locale_provider, &icu_locale,
+		&checksums, &no_checksums, &ctl_opt_no_start, &ctl_opt_timeout
 	},
 	.run = run
 };
@@ -66,11 +107,17 @@ run(CtlOptions *options)
 {
 	if (options->data_directory == NULL)
 		return ctl_wrong_usage("no data directory given");
+	if (database.checksums && database.no_checksums)
+		return ctl_wrong_usage("options --data-checksums and --no-data-checksums cannot be used together");
+	if (ctl_has_data(options->data_directory) &&
+		(database.encoding != NULL || database.locale != NULL || database.locale_provider != NULL ||
+		 database.icu_locale != NULL || database.checksums || database.no_checksums))
+		pg_log_warning("the existing database in \"%s\" keeps its encoding, locale and checksums", options->data_directory);
 	if (options->node_id == 0)
 		options->node_id = 1;
 	if (options->cluster_id == NULL)
 		options->cluster_id = "pgraft";
-	return ctl_check_not_root() ? ctl_init(options) : CTL_USAGE;
+	return ctl_check_not_root() ? ctl_init(options, &database) : CTL_USAGE;
 }
 
 static bool

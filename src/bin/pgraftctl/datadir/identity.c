@@ -29,6 +29,7 @@
 #include "datadir/member_note.h"
 #include "datadir/member_settings.h"
 #include "datadir/wal_notes.h"
+#include "util/files.h"
 #include "util/trees.h"
 
 #define UNFINISHED "\nunfinished\n"
@@ -135,4 +136,13 @@ static char *
 note_file(const char *data_directory)
 {
 	return pgraft_own_path(data_directory, "join");
+}
+
+bool
+ctl_is_alone(const CtlPast *past)
+{
+	char	   *path = psprintf("%s/hosts", past->directory);
+	char	   *hosts;
+
+	return access(path, F_OK) != 0 || (ctl_read_file(path, &hosts) && strchr(hosts, ',') == NULL);
 }

@@ -39,4 +39,7 @@ extern bool ctl_note_progress(const CtlOptions *options, const char *name, const
 							  bool finished);
 extern bool ctl_set_aside(CtlPast *past);
 
+/* Returns true if the member of that state has noted no other member. */
+extern bool ctl_is_alone(const CtlPast *past);
+
 #endif							/* PGRAFTCTL_DATADIR_IDENTITY_H */

@@ -167,3 +167,15 @@ ctl_packaged_data(const char *directory)
 	canonicalize_path(data);
 	return data;
 }
+
+bool
+ctl_make_parent(const char *data_directory)
+{
+	char	   *parent = pg_strdup(data_directory);
+
+	get_parent_directory(parent);
+	if (pg_mkdir_p(parent, 0700) == 0)
+		return true;
+	pg_log_error("could not create directory \"%s\": %m", parent);
+	return false;
+}

@@ -18,4 +18,7 @@ extern char *ctl_packaged_directory(void);
 extern char *ctl_packaged_data(const char *directory);
 extern bool ctl_is_packaged(const char *cluster);
 
+/* Creates the parent of the data directory.  Returns false after an error. */
+extern bool ctl_make_parent(const char *data_directory);
+
 #endif							/* PGRAFTCTL_DATADIR_PATHS_H */

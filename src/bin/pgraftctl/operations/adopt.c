@@ -51,7 +51,6 @@
 #include "datadir/paths.h"
 #include "operations/adopt.h"
 #include "operations/adopt_plan.h"
-#include "operations/init.h"
 #include "operations/join_instructions.h"
 #include "operations/other_managers.h"
 #include "operations/plain_server.h"

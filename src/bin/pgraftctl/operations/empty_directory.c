@@ -26,10 +26,10 @@
 #include "datadir/identity.h"
 #include "datadir/lock.h"
 #include "datadir/member_settings.h"
+#include "datadir/paths.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/empty_directory.h"
-#include "operations/init.h"
 #include "operations/join.h"
 #include "server/start.h"
 #include "util/spawn.h"
@@ -113,7 +113,7 @@ ctl_wait_for_member(const CtlOptions *options)
 	int			backoff = LOOK_AGAIN_MS;
 
 	ctl_share_output();
-	if (!ctl_make_parent(options))
+	if (!ctl_make_parent(options->data_directory))
 		return false;
 	while (!ctl_end_requested)
 	{

@@ -1,14 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * init.c
- *	  pgraftctl init: makes the first member of a cluster.  "pgraftctl join" (operations/join.c)
- *	  uses some of these functions.
+ *	  Creates the first member of a cluster.
  *
  * A member connects to the PostgreSQL servers of other members with its own role
  * (cluster/objects.c).  The role's password is generated here and stored beside the data directory.
  *
- * Both commands can be repeated after a failure.  They recognise finished steps and skip
- * them.
+ * The command can be retried after a failure.  It recognises finished steps and skips them.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,6 +17,7 @@
  */
 #include "pgraftctl.h"
 
+#include <locale.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -31,6 +30,7 @@
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
 #include "datadir/claim.h"
@@ -58,12 +58,14 @@
 
 static bool check_configuration(const char *directory);
 static bool check_directory(const CtlOptions *options);
-static bool prepare(const CtlOptions *options, const char *name, const CtlPast *past);
+static bool prepare(const CtlOptions *options, const CtlNewDatabase *database, const char *name,
+					const CtlPast *past);
 static bool ask_for_majority(const char *directory);
 static bool make_way_for_init(const CtlOptions *options, const char *name, CtlPast *past);
 static int	make_cluster(const CtlOptions *options, const char *name);
-static bool make_cluster_directory(const CtlOptions *options);
-static bool run_initdb(const CtlOptions *options, char *directory);
+static bool make_cluster_directory(const CtlOptions *options, const CtlNewDatabase *database);
+static bool run_initdb(const CtlOptions *options, const CtlNewDatabase *database, char *directory);
+static int	add_database_options(char **argv, int n, const CtlNewDatabase *database);
 static int	largest_wal(const char *data_directory);
 static char *administrator(const CtlOptions *options);
 static bool check_administrator(const CtlOptions *options);
@@ -73,7 +75,7 @@ static bool prepare_database(const CtlOptions *options, const char *name, const 
 static PGconn *wait_for_server(const CtlOptions *options, const char *conninfo);
 
 int
-ctl_init(CtlOptions *options)
+ctl_init(CtlOptions *options, const CtlNewDatabase *database)
 {
 	CtlPast		past;
 	char	   *name;
@@ -85,7 +87,7 @@ ctl_init(CtlOptions *options)
 	ctl_keep_port(options);
 	if (!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
 		!ctl_check_place(options, name) || !make_way_for_init(options, name, &past) ||
-		(!past.is_complete && !prepare(options, name, &past)))
+		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;
 	if (!ctl_server_is_running(options->data_directory) &&
 		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
@@ -123,9 +125,9 @@ check_administrator(const CtlOptions *options)
  * leaves the directory alone until this process has ended.
  */
 static bool
-prepare(const CtlOptions *options, const char *name, const CtlPast *past)
+prepare(const CtlOptions *options, const CtlNewDatabase *database, const char *name, const CtlPast *past)
 {
-	if (!ctl_make_parent(options) || !ctl_lock_supervisor(options->data_directory) ||
+	if (!ctl_make_parent(options->data_directory) || !ctl_lock_supervisor(options->data_directory) ||
 		!ctl_check_no_member_runs(options->members))
 		return false;
 
@@ -133,7 +135,7 @@ prepare(const CtlOptions *options, const char *name, const CtlPast *past)
 	(void) unlink(psprintf("%s/" PGRAFT_DATA_PLACES, options->data_directory));
 	return
 		ctl_note_progress(options, name, administrator_login(options), false) &&
-		make_cluster_directory(options) &&
+		make_cluster_directory(options, database) &&
 		ask_for_majority(options->data_directory) &&
 		ctl_write_configuration(options, name) &&
 		prepare_database(options, name, past);
@@ -148,16 +150,6 @@ ask_for_majority(const char *directory)
 {
 	return ctl_read_setting(directory, "pgraft.synchronous_standbys") != NULL ||
 		ctl_append_once(ctl_main_file(directory), "pgraft.synchronous_standbys = majority");
-}
-
-/* An existing database stays where its clients look for it. */
-void
-ctl_keep_port(CtlOptions *options)
-{
-	char	   *port = options->port == NULL ? ctl_read_setting(options->data_directory, "port") : NULL;
-
-	if (port != NULL)
-		options->postgres_port = (int) strtol(port, NULL, 10);
 }
 
 /* Some packagers keep it elsewhere.  Every member needs it in the data directory. */
@@ -235,16 +227,6 @@ make_way_for_init(const CtlOptions *options, const char *name, CtlPast *past)
 	return false;
 }
 
-/* It has noted where the members are, and there is only one. */
-bool
-ctl_is_alone(const CtlPast *past)
-{
-	char	   *path = psprintf("%s/hosts", past->directory);
-	char	   *hosts;
-
-	return access(path, F_OK) != 0 || (ctl_read_file(path, &hosts) && strchr(hosts, ',') == NULL);
-}
-
 /* Exit code. */
 static int
 make_cluster(const CtlOptions *options, const char *name)
@@ -272,25 +254,12 @@ make_cluster(const CtlOptions *options, const char *name)
 	return code;
 }
 
-/* Where passwords lie, too, and before the data directory is made. */
-bool
-ctl_make_parent(const CtlOptions *options)
-{
-	char	   *parent = pg_strdup(options->data_directory);
-
-	get_parent_directory(parent);
-	if (pg_mkdir_p(parent, 0700) == 0)
-		return true;
-	pg_log_error("could not create directory \"%s\": %m", parent);
-	return false;
-}
-
 /*
  * Unless there is a database.  It is made beside its place, as a copy is (datadir/copy.c): so what
  * an interruption leaves is either nothing or whole, and a mount point will do.
  */
 static bool
-make_cluster_directory(const CtlOptions *options)
+make_cluster_directory(const CtlOptions *options, const CtlNewDatabase *database)
 {
 	const char *directory = options->data_directory;
 	char	   *half = ctl_half_copy(directory);
@@ -312,7 +281,8 @@ make_cluster_directory(const CtlOptions *options)
 	 * min_wal_size, which is right: a promotion renames every segment that
 	 * was kept for later.
 	 */
-	return run_initdb(options, half) && ctl_admit_clients(options, half, administrator(options)) &&
+	return run_initdb(options, database, half) &&
+		ctl_admit_clients(options, half, administrator(options)) &&
 		ctl_append_once(psprintf("%s/postgresql.conf", half),
 						psprintf("max_wal_size = %dMB", largest_wal(half))) &&
 		ctl_accept_copy(directory, consensus_directory) &&
@@ -320,9 +290,9 @@ make_cluster_directory(const CtlOptions *options)
 }
 
 static bool
-run_initdb(const CtlOptions *options, char *directory)
+run_initdb(const CtlOptions *options, const CtlNewDatabase *database, char *directory)
 {
-	char	   *argv[16];
+	char	   *argv[24];
 	char	   *password = psprintf("%s.password", options->data_directory);
 	const char *text = options->password != NULL ? options->password : ctl_random_password();
 	int			n = 0;
@@ -340,6 +310,7 @@ run_initdb(const CtlOptions *options, char *directory)
 	 * is the longest part of a failover.
 	 */
 	argv[n++] = "--wal-segsize=4";
+	n = add_database_options(argv, n, database);
 	argv[n++] = psprintf("--username=%s", administrator(options));
 	argv[n++] = psprintf("--pwfile=%s", password);
 	argv[n] = NULL;
@@ -351,6 +322,35 @@ run_initdb(const CtlOptions *options, char *directory)
 	}
 	return made && ctl_write_file(administrator_passfile(options),
 								  ctl_passfile_line(administrator(options), text), 0600);
+}
+
+/*
+ * With the locale C, which is that of a service without LANG, initdb would choose SQL_ASCII.  Such a
+ * database accepts any bytes as text, and nobody can convert it later.
+ */
+static int
+add_database_options(char **argv, int n, const CtlNewDatabase *database)
+{
+	const char *locale = database->locale != NULL && database->locale[0] != '\0' ?
+		database->locale : setlocale(LC_CTYPE, NULL);
+
+	if (database->encoding != NULL && database->encoding[0] != '\0')
+		argv[n++] = psprintf("--encoding=%s", database->encoding);
+	else if (locale == NULL || pg_strcasecmp(locale, "C") == 0 || pg_strcasecmp(locale, "POSIX") == 0)
+		argv[n++] = "--encoding=UTF8";
+	if (database->locale != NULL)
+		argv[n++] = psprintf("--locale=%s", database->locale);
+	if (database->locale_provider != NULL)
+		argv[n++] = psprintf("--locale-provider=%s", database->locale_provider);
+	if (database->icu_locale != NULL)
+		argv[n++] = psprintf("--icu-locale=%s", database->icu_locale);
+	if (database->checksums)
+		argv[n++] = "--data-checksums";
+
+	/* before PostgreSQL 18 this is the default, and initdb lacks the option */
+	if (database->no_checksums && strtol(PG_MAJORVERSION, NULL, 10) >= 18)
+		argv[n++] = "--no-data-checksums";
+	return n;
 }
 
 /*
@@ -426,73 +426,6 @@ prepare_database(const CtlOptions *options, const char *name, const CtlPast *pas
 	if (connection != NULL)
 		PQfinish(connection);
 	return ctl_stop_server(options->data_directory) == CTL_OK && good;
-}
-
-bool
-ctl_make_role(PGconn *connection, const char *data_directory, const char *name)
-{
-	char	   *role = psprintf("pgraft_%s", name);
-	char	   *password = ctl_random_password();
-	char	   *identifier = PQescapeIdentifier(connection, role, strlen(role));
-	char	   *encrypted = PQencryptPasswordConn(connection, password, role, "scram-sha-256");
-	char	   *literal;
-	int			code;
-
-	if (identifier == NULL || encrypted == NULL)
-	{
-		pg_log_error("%s", PQerrorMessage(connection));
-		return false;
-	}
-
-	/* the standbys that a commit would wait for may lack their roles */
-	PQclear(ctl_query(connection, "SET synchronous_commit = local", 0, NULL, &code));
-
-	/* the server, and so its log, sees only what it stores */
-	literal = PQescapeLiteral(connection, identifier, strlen(identifier));
-	PQclear(ctl_query(connection,
-					  psprintf("DO $do$ BEGIN IF to_regrole(%s) IS NULL THEN"
-							   " CREATE ROLE %s LOGIN REPLICATION IN ROLE pgraft_replication; END IF; END $do$",
-							   literal, identifier), 0, NULL, &code));
-	PQfreemem(literal);
-	literal = PQescapeLiteral(connection, encrypted, strlen(encrypted));
-
-	/* the server lets nobody else change it (member_roles.c) */
-	if (code == CTL_OK)
-		PQclear(ctl_query(connection, "SET application_name = 'pgraftctl'", 0, NULL, &code));
-	if (code == CTL_OK)
-		PQclear(ctl_query(connection, psprintf("ALTER ROLE %s PASSWORD %s", identifier, literal),
-						  0, NULL, &code));
-	PQfreemem(identifier);
-	PQfreemem(encrypted);
-	PQfreemem(literal);
-	return code == CTL_OK && ctl_write_passfile(data_directory, role, password);
-}
-
-/* Through the socket, as the user who runs us. */
-char *
-ctl_local_conninfo(const CtlOptions *options)
-{
-	PQExpBuffer text = createPQExpBuffer();
-
-	appendPQExpBufferStr(text, ctl_local_place(options));
-	ctl_append_option(text, "dbname", "postgres");
-	if (options->user != NULL)
-		ctl_append_option(text, "user", options->user);
-	return text->data;
-}
-
-char *
-ctl_local_place(const CtlOptions *options)
-{
-	char	   *directories = ctl_read_setting(options->data_directory, "unix_socket_directories");
-	PQExpBuffer text = createPQExpBuffer();
-
-	if (directories == NULL || directories[0] == '\0')
-		directories = pg_strdup("localhost");
-	directories[strcspn(directories, ",")] = '\0';
-	ctl_append_option(text, "host", directories);
-	ctl_append_option(text, "port", psprintf("%d", options->postgres_port));
-	return text->data;
 }
 
 static PGconn *

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * init.h
- *	  The interface of init.c.
+ *	  Creates the first member of a cluster.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -11,23 +11,19 @@
 #define PGRAFTCTL_OPERATIONS_INIT_H
 
 #include "cli/options.h"
-#include "datadir/identity.h"
 
-/* Makes the first member of a new cluster, or completes an earlier attempt.  Returns the exit code. */
-extern int	ctl_init(CtlOptions *options);
+/* What initdb is told about a new database.  NULL and false leave its defaults. */
+typedef struct CtlNewDatabase
+{
+	const char *encoding;
+	const char *locale;
+	const char *locale_provider;
+	const char *icu_locale;
+	bool		checksums;
+	bool		no_checksums;
+} CtlNewDatabase;
 
-/* Creates the parent of the data directory.  Returns false after an error. */
-extern bool ctl_make_parent(const CtlOptions *options);
-
-/* The role by which the member connects to the others; its password is made anew. */
-extern bool ctl_make_role(PGconn *connection, const char *data_directory, const char *name);
-
-/* Its own server, through the socket, as the user who runs us. */
-extern char *ctl_local_conninfo(const CtlOptions *options);
-extern char *ctl_local_place(const CtlOptions *options);
-extern void ctl_keep_port(CtlOptions *options);
-
-/* Whether the member of that state has noted no other one. */
-extern bool ctl_is_alone(const CtlPast *past);
+/* Creates the first member of a new cluster, or completes an earlier attempt.  Returns the exit code. */
+extern int	ctl_init(CtlOptions *options, const CtlNewDatabase *database);
 
 #endif							/* PGRAFTCTL_OPERATIONS_INIT_H */

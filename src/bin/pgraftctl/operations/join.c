@@ -37,6 +37,8 @@
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "cluster/objects.h"
 #include "cluster/primary.h"
 #include "cluster/schema.h"
 #include "conf/merge.h"
@@ -49,7 +51,6 @@
 #include "operations/clone.h"
 #include "operations/host_checks.h"
 #include "operations/inherited_settings.h"
-#include "operations/init.h"
 #include "operations/join.h"
 #include "operations/join_backup.h"
 #include "operations/join_checks.h"
@@ -200,7 +201,7 @@ begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past)
 		pg_log_error_hint("Its settings are in \"%s\".", ctl_member_file(directory));
 		good = false;
 	}
-	good = good && ctl_make_parent(options) &&
+	good = good && ctl_make_parent(options->data_directory) &&
 		ctl_make_packaged(options, connection) &&
 		(past->is_complete || ctl_note_progress(options, name, login, false)) &&
 		ctl_make_room(options, name, connection, past);

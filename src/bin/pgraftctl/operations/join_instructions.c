@@ -22,10 +22,10 @@
 #include "fe_utils/string_utils.h"
 
 #include "cli/options.h"
+#include "cluster/local_member.h"
 #include "datadir/hba_file.h"
 #include "datadir/member_note.h"
 #include "operations/host_checks.h"
-#include "operations/init.h"
 #include "operations/join_instructions.h"
 #include "util/spawn.h"
 

@@ -38,7 +38,6 @@
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "operations/adopt.h"
-#include "operations/init.h"
 #include "operations/leave.h"
 #include "operations/plain_server.h"
 #include "operations/removal.h"

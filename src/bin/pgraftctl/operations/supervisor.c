@@ -60,7 +60,6 @@
 #include "operations/clone.h"
 #include "operations/empty_directory.h"
 #include "operations/frozen_primary.h"
-#include "operations/init.h"
 #include "operations/pitr.h"
 #include "operations/repair.h"
 #include "operations/supervisor.h"

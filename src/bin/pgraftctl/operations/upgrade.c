@@ -44,7 +44,6 @@
 #include "datadir/member_note.h"
 #include "datadir/wal_notes.h"
 #include "operations/adopt.h"
-#include "operations/init.h"
 #include "operations/repair.h"
 #include "operations/upgrade.h"
 #include "operations/upgrade_new.h"
