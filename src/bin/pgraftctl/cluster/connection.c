@@ -22,7 +22,7 @@
 #include "cluster/primary.h"
 #include "cluster/schema.h"
 #include "cluster/session.h"
-#include "datadir/member_settings.h"
+#include "datadir/config_files.h"
 #include "operations/join_instructions.h"
 #include "util/spawn.h"
 

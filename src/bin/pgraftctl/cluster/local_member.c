@@ -26,7 +26,7 @@
 #include "cluster/local_member.h"
 #include "cluster/member_state.h"
 #include "cluster/primary.h"
-#include "datadir/member_settings.h"
+#include "datadir/config_files.h"
 #include "util/conninfo.h"
 
 #define ANSWER_SECONDS 2		/* a server that is frozen is to be noticed

@@ -30,7 +30,6 @@
 #include "common/file_utils.h"
 
 #include "datadir/adopt_record.h"
-#include "datadir/member_settings.h"
 #include "util/trees.h"
 
 #define ABOUT "about"
@@ -108,6 +107,7 @@ bool
 ctl_begin_record(const char *data_directory, CtlRecord *record, const char *settings)
 {
 	char	   *fresh = psprintf("%s.new", record->directory);
+	char	   *automatic = psprintf("%s/postgresql.auto.conf", data_directory);
 
 	(void) ctl_remove_tree(fresh);
 	if (mkdir(fresh, S_IRWXU) != 0)
@@ -117,7 +117,7 @@ ctl_begin_record(const char *data_directory, CtlRecord *record, const char *sett
 	}
 	if (!copy_file(record->main_file, fresh, "postgresql.conf") ||
 		!copy_file(record->hba_file, fresh, "pg_hba.conf") ||
-		!copy_file(psprintf("%s/postgresql.auto.conf", data_directory), fresh, "postgresql.auto.conf") ||
+		(access(automatic, F_OK) == 0 && !copy_file(automatic, fresh, "postgresql.auto.conf")) ||
 		!ctl_write_file(psprintf("%s/pgraft.conf", fresh), settings, 0600) ||
 		!write_about(fresh, record))
 	{

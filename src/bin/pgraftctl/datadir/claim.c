@@ -20,15 +20,13 @@
 
 #include "pgraft/claim.h"
 
+#include "conf/member_text.h"
+#include "conf/syntax.h"
 #include "datadir/claim.h"
-#include "datadir/member_settings.h"
+#include "datadir/config_files.h"
 #include "datadir/paths.h"
 
 #define LIBRARIES "shared_preload_libraries"
-
-static bool is_claimed(const char *data_directory);
-static bool names_pgraft(const char *libraries);
-static char *libraries_in(const char *path);
 
 bool
 ctl_check_claim(const char *data_directory)
@@ -36,14 +34,14 @@ ctl_check_claim(const char *data_directory)
 	char	   *libraries;
 	char	   *mode;
 
-	if (!is_claimed(data_directory))
+	if (!ctl_is_claimed(data_directory))
 		return true;
 	libraries = ctl_read_setting(data_directory, "shared_preload_libraries");
 	if (libraries == NULL)
 		return true;			/* the settings cannot be read, and the server
 								 * says why */
 	mode = ctl_read_setting(data_directory, "pgraft.mode");
-	if (names_pgraft(libraries) && mode != NULL && pg_strcasecmp(mode, "ha") == 0)
+	if (ctl_names_pgraft(libraries) && mode != NULL && pg_strcasecmp(mode, "ha") == 0)
 		return true;
 	pg_log_error("the data in \"%s\" belongs to a member of an HA cluster, but the server would start without HA mode",
 				 data_directory);
@@ -54,8 +52,8 @@ ctl_check_claim(const char *data_directory)
 	return false;
 }
 
-static bool
-is_claimed(const char *data_directory)
+bool
+ctl_is_claimed(const char *data_directory)
 {
 	char	   *path = psprintf("%s/%s", data_directory, PGRAFT_CLAIM_FILE);
 	char	   *text = NULL;
@@ -67,42 +65,6 @@ is_claimed(const char *data_directory)
 	return claimed;
 }
 
-/* Also as "$libdir/pgraft" or a path of its own, among others. */
-static bool
-names_pgraft(const char *libraries)
-{
-	char	   *copy = pg_strdup(libraries);
-	char	   *rest = NULL;
-	char	   *item;
-	bool		found = false;
-
-	for (item = strtok_r(copy, ", \"", &rest); item != NULL; item = strtok_r(NULL, ", \"", &rest))
-	{
-		const char *slash = strrchr(item, '/');
-		const char *name = slash != NULL ? slash + 1 : item;
-
-		found = found || strcmp(name, "pgraft") == 0 || strcmp(name, "pgraft.so") == 0;
-	}
-	pg_free(copy);
-	return found;
-}
-
-/* What a file sets, as pgraftctl and ALTER SYSTEM write it; NULL = nothing. */
-static char *
-libraries_in(const char *path)
-{
-	char	   *text;
-	char	   *line;
-
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &text))
-		return NULL;
-	line = strstr(text, "\n" LIBRARIES " = '");
-	if (line == NULL)
-		return NULL;
-	line = strchr(line, '\'') + 1;
-	return pnstrdup(line, strcspn(line, "'\n"));
-}
-
 /*
  * What pgraft.conf is to preload: the same as before, or first all that the database has.
  * It may not work without those libraries.
@@ -110,13 +72,11 @@ libraries_in(const char *path)
 char *
 ctl_libraries(const char *data_directory)
 {
-	char	   *libraries = libraries_in(ctl_member_file(data_directory));
+	char	   *libraries = ctl_conf_get(ctl_read_or_empty(ctl_member_file(data_directory)), LIBRARIES);
 
 	if (libraries == NULL)
 		libraries = ctl_read_setting(data_directory, LIBRARIES);
-	if (libraries == NULL || libraries[0] == '\0')
-		return pg_strdup("pgraft");
-	return names_pgraft(libraries) ? libraries : psprintf("%s, pgraft", libraries);
+	return ctl_with_pgraft(libraries != NULL ? libraries : "");
 }
 
 /* False after a message: what ALTER SYSTEM has set wins over pgraft.conf. */
@@ -124,9 +84,9 @@ bool
 ctl_check_libraries(const char *data_directory)
 {
 	char	   *path = psprintf("%s/postgresql.auto.conf", data_directory);
-	char	   *libraries = libraries_in(path);
+	char	   *libraries = ctl_conf_get(ctl_read_or_empty(path), LIBRARIES);
 
-	if (libraries == NULL || names_pgraft(libraries))
+	if (libraries == NULL || ctl_names_pgraft(libraries))
 		return true;
 	pg_log_error("the server in \"%s\" would start without pgraft", data_directory);
 	pg_log_error_detail("\"%s\" sets \"" LIBRARIES "\" to \"%s\".", path, libraries);

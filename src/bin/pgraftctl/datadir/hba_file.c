@@ -15,8 +15,10 @@
 #include "common/username.h"
 
 #include "conf/hba.h"
+#include "datadir/config_files.h"
 #include "datadir/hba_file.h"
-#include "datadir/member_settings.h"
+#include "util/files.h"
+#include "util/text.h"
 
 static const char *host_type(const CtlOptions *options);
 

@@ -27,7 +27,6 @@
 #include "cli/options.h"
 #include "datadir/identity.h"
 #include "datadir/member_note.h"
-#include "datadir/member_settings.h"
 #include "datadir/wal_notes.h"
 #include "util/files.h"
 #include "util/trees.h"

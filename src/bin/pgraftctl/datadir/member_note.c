@@ -31,6 +31,8 @@
 
 #include "cli/options.h"
 #include "cli/parser.h"
+#include "conf/member_text.h"
+#include "datadir/config_files.h"
 #include "datadir/member_note.h"
 #include "datadir/member_settings.h"
 #include "operations/join.h"
@@ -124,14 +126,14 @@ ctl_regain_settings(const char *data_directory)
 		return true;			/* it is no member's, or the server says more */
 	if (!ctl_read_file(settings, &text))
 		return false;
-	if (ctl_has_line(text, psprintf("pgraft.node_id = %u", identity.node_id)) ||
+	if (ctl_has_settings(text, psprintf("pgraft.node_id = %u", identity.node_id)) ||
 		!read_options(data_directory, &options) || options.node_id != (int) identity.node_id)
 		return true;
 	if (options.cluster_id == NULL)
 		options.cluster_id = pg_strdup(identity.cluster_id);
 	pg_log_info("the restored backup has the settings of another member, writing those of member %d again",
 				options.node_id);
-	return ctl_write_configuration(&options, ctl_member_name(&options)) && ctl_forget_places(data_directory);
+	return ctl_write_configuration(&options, ctl_member_name(&options)) && ctl_forget_settings(data_directory, ctl_places);
 }
 
 /* Takes off the quotes that appendShellString() has put on. */

@@ -18,6 +18,7 @@
  */
 #include "pgraftctl.h"
 
+#include <netdb.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -28,53 +29,20 @@
 
 #include "cli/options.h"
 #include "cluster/primary.h"
-#include "conf/merge.h"
+#include "conf/member_text.h"
+#include "conf/passfile.h"
+#include "conf/syntax.h"
 #include "datadir/claim.h"
+#include "datadir/config_files.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
-#include "operations/host_checks.h"
 #include "util/spawn.h"
 
 #define PASSWORD_BYTES 24
 
 static void append_setting(PQExpBuffer buffer, const char *name, const char *value);
-
-/* Not in a comment, nor as a part of another line. */
-bool
-ctl_has_line(const char *text, const char *line)
-{
-	size_t		length = strlen(line);
-	const char *found = text;
-
-	while ((found = strstr(found, line)) != NULL)
-	{
-		if ((found == text || found[-1] == '\n') && strchr("\r\n", found[length]) != NULL)
-			return true;		/* strchr finds the end of the text, too */
-		found += length;
-	}
-	return false;
-}
-
-/* Appends a line to a text file unless the file has it. */
-bool
-ctl_append_once(const char *path, const char *line)
-{
-	char	   *contents;
-	char	   *longer;
-	bool		written;
-
-	if (!ctl_read_file(path, &contents))
-		return false;
-	if (ctl_has_line(contents, line))
-		return true;
-	longer = psprintf("%s\n%s\n", contents, line);
-	written = ctl_write_file(path, longer, ctl_file_mode(path));
-	pg_free(longer);
-	pg_free(contents);
-	return written;
-}
 
 char *
 ctl_random_password(void)
@@ -90,32 +58,10 @@ ctl_random_password(void)
 	return text;
 }
 
-char *
-ctl_quote_setting(const char *value)
-{
-	PQExpBuffer buffer = createPQExpBuffer();
-	char	   *quoted;
-
-	appendPQExpBufferChar(buffer, '\'');
-	for (; *value != '\0'; value++)
-	{
-		if (*value == '\'' || *value == '\\')
-			appendPQExpBufferChar(buffer, *value);
-		appendPQExpBufferChar(buffer, *value);
-	}
-	appendPQExpBufferChar(buffer, '\'');
-	quoted = pg_strdup(buffer->data);
-	destroyPQExpBuffer(buffer);
-	return quoted;
-}
-
 static void
 append_setting(PQExpBuffer buffer, const char *name, const char *value)
 {
-	char	   *quoted = ctl_quote_setting(value);
-
-	appendPQExpBuffer(buffer, "%s = %s\n", name, quoted);
-	pg_free(quoted);
+	appendPQExpBufferStr(buffer, ctl_conf_entry(name, value));
 }
 
 char *
@@ -142,12 +88,6 @@ ctl_write_passfile(const char *data_directory, const char *user, const char *pas
 	pg_free(line);
 	pg_free(path);
 	return written;
-}
-
-char *
-ctl_passfile_line(const char *user, const char *password)
-{
-	return psprintf("*:*:*:%s:%s\n", ctl_escape(user, ":\\"), ctl_escape(password, ":\\"));
 }
 
 /* How a member logs in to another's PostgreSQL, wherever that is. */
@@ -184,6 +124,33 @@ append_certificates(PQExpBuffer text, const char *directory, const char *name)
 	append_setting(text, "ssl_ca_file", authority);
 }
 
+/*
+ * Where PostgreSQL listens: at "localhost", too.  An address twice would make it ask in its
+ * log, at each start, whether another server is running.
+ */
+static char *
+listen_addresses(const char *address)
+{
+	struct addrinfo hints;
+	struct addrinfo *local = NULL;
+	struct addrinfo *own = NULL;
+	struct addrinfo *item;
+	bool		same = false;
+
+	memset(&hints, 0, sizeof(hints));
+	hints.ai_socktype = SOCK_STREAM;
+	if (getaddrinfo("localhost", NULL, &hints, &local) == 0 &&
+		getaddrinfo(address, NULL, &hints, &own) == 0)
+		for (item = local; item != NULL; item = item->ai_next)
+			same = same || (item->ai_addrlen == own->ai_addrlen &&
+							memcmp(item->ai_addr, own->ai_addr, own->ai_addrlen) == 0);
+	if (local != NULL)
+		freeaddrinfo(local);
+	if (own != NULL)
+		freeaddrinfo(own);
+	return same ? pg_strdup("localhost") : psprintf("localhost,%s", address);
+}
+
 /* What is in pgraft.conf of this member. */
 static char *
 member_settings(const CtlOptions *options, const char *name)
@@ -203,7 +170,7 @@ member_settings(const CtlOptions *options, const char *name)
 	appendPQExpBuffer(text, "pgraft.port = %d\n", options->consensus_port);
 	append_setting(text, "pgraft.postgres_address", postgres_address);
 	append_setting(text, "listen_addresses", options->listen_addresses != NULL ?
-				   options->listen_addresses : ctl_listen_addresses(postgres_address));
+				   options->listen_addresses : listen_addresses(postgres_address));
 	appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
 	if (options->socket_directory != NULL)
 		append_setting(text, "unix_socket_directories", options->socket_directory);
@@ -233,22 +200,10 @@ needed_settings(const char *data_directory)
 					senders != NULL && strtol(senders, NULL, 10) < 2 ? "max_wal_senders = '16'\n" : "");
 }
 
-/* Whether pgraft.conf has all that pgraftctl would write.  Administrators may have added more. */
 bool
 ctl_is_configured(const CtlOptions *options, const char *name)
 {
-	char	   *path = ctl_member_file(options->data_directory);
-	char	   *wanted = member_settings(options, name);
-	char	   *rest = NULL;
-	char	   *line;
-	char	   *text;
-
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &text))
-		return false;
-	for (line = strtok_r(wanted, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
-		if (line[0] != '#' && !ctl_has_line(text, line))
-			return false;
-	return true;
+	return ctl_has_settings(ctl_read_or_empty(ctl_member_file(options->data_directory)), member_settings(options, name));
 }
 
 /* Whether pgraft.conf is this member's, and not of a backup or the source of a copy. */
@@ -258,14 +213,6 @@ is_own(const CtlOptions *options)
 	CtlPast		past;
 
 	return ctl_read_past(options->data_directory, &past) && past.node_id == options->node_id;
-}
-
-/* The server itself writes that file, into its data directory. */
-char *
-ctl_include_auto(const char *data_directory)
-{
-	return psprintf("include_if_exists = %s", ctl_is_configured_outside(data_directory) ?
-					ctl_quote_setting(psprintf("%s/pgraft.auto.conf", data_directory)) : "'pgraft.auto.conf'");
 }
 
 /*
@@ -303,24 +250,9 @@ ctl_write_configuration(const CtlOptions *options, const char *name)
 		text = ctl_merge_settings(text, old, is_own(options));
 	else
 		return false;
-	return ctl_write_file(own, text, 0600) &&
-		ctl_append_once(main_file, "include = 'pgraft.conf'") &&
-		ctl_append_once(main_file, ctl_include_auto(options->data_directory)) &&
+	if (!ctl_write_file(own, text, 0600) || !ctl_read_file(main_file, &old))
+		return false;
+	text = ctl_with_includes(old, options->data_directory);
+	return (strcmp(text, old) == 0 || ctl_write_file(main_file, text, ctl_file_mode(main_file))) &&
 		ctl_admit_members(options);
-}
-
-/* The value of a setting as the server of that directory would see it; NULL = none. */
-char *
-ctl_read_setting(const char *data_directory, const char *name)
-{
-	char	   *argv[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
-	int			n = ctl_add_configuration(argv, 3, data_directory);
-	char	   *value;
-
-	argv[n++] = "-C";
-	argv[n++] = unconstify(char *, name);
-	value = ctl_capture(argv);
-	if (value != NULL)
-		value[strcspn(value, "\n")] = '\0';
-	return value;
 }

@@ -24,7 +24,6 @@
 #include <unistd.h>
 
 #include "datadir/adopt_record.h"
-#include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "util/spawn.h"
 #include "util/trees.h"

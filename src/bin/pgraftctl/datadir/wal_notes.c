@@ -21,7 +21,7 @@
 #include "pgraft/copy.h"
 #include "pgraft/restored.h"
 
-#include "datadir/member_settings.h"
+#include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
 #include "util/files.h"
 

@@ -41,8 +41,9 @@
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
-#include "conf/edits.h"
+#include "conf/member_text.h"
 #include "datadir/adopt_record.h"
+#include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
@@ -102,7 +103,7 @@ ctl_adopt(CtlOptions *options)
 	if (record.exists && !record.finished && !options->check)
 	{
 		pg_log_info("an earlier adoption of this server was interrupted");
-		if (ctl_has_includes(record.main_file))
+		if (ctl_has_includes(options->data_directory))
 			return finish(options, &record);
 		if (undo(options, &record) != CTL_OK || !ctl_read_record(options->data_directory, &record))
 			return CTL_FAILED;
@@ -116,7 +117,7 @@ ctl_adopt(CtlOptions *options)
 static bool
 refuse_member(const CtlOptions *options, const CtlPast *past)
 {
-	if (ctl_has_includes(ctl_main_file(options->data_directory)))
+	if (ctl_has_includes(options->data_directory))
 	{
 		printf("This server is member %d of cluster \"%s\" already.  Its settings are in \"%s\".\n",
 			   past->node_id, past->cluster_id, ctl_member_file(options->data_directory));
@@ -196,6 +197,8 @@ edit_automatic(const char *data_directory, const char *settings,
 	char	   *text;
 	char	   *edited;
 
+	if (access(path, F_OK) != 0)
+		return true;
 	if (!ctl_read_file(path, &text))
 		return false;
 	edited = edit(text, settings);
@@ -306,15 +309,4 @@ undo(const CtlOptions *options, CtlRecord *record)
 		return CTL_FAILED;
 	printf("The server in \"%s\" is the PostgreSQL that it was.\n", directory);
 	return CTL_OK;
-}
-
-char *
-ctl_running_place(const CtlOptions *options)
-{
-	PQExpBuffer text = createPQExpBuffer();
-
-	appendPQExpBuffer(text, "%s dbname=postgres", ctl_own_place(options->data_directory));
-	if (options->user != NULL)
-		ctl_append_option(text, "user", options->user);
-	return text->data;
 }

@@ -15,9 +15,6 @@
 /* False after a message. */
 extern bool ctl_wait_until_primary(const CtlOptions *options);
 
-/* A superuser's connection string of the running server, through its socket. */
-extern char *ctl_running_place(const CtlOptions *options);
-
 /* Makes a running server the first member of a new cluster, or undoes that.  Returns the exit code. */
 extern int	ctl_adopt(CtlOptions *options);
 

@@ -19,20 +19,26 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "catalog/catversion.h"
 
+#include "pgraft/cluster_settings.h"
+
 #include "cli/options.h"
 #include "cluster/connection.h"
-#include "conf/edits.h"
+#include "conf/member_text.h"
+#include "conf/syntax.h"
 #include "datadir/adopt_record.h"
+#include "datadir/config_files.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
-#include "operations/adopt.h"
 #include "operations/adopt_plan.h"
 #include "operations/host_checks.h"
 #include "operations/other_managers.h"
+#include "operations/plain_server.h"
+#include "util/files.h"
 #include "util/trees.h"
 
 /*
@@ -57,6 +63,7 @@
 static void check_server(const CtlOptions *options, const char *name, CtlRecord *record,
 						 CtlChanges *changes);
 static void check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *changes);
+static void check_configuration(const char *directory, const CtlRecord *record, CtlChanges *changes);
 static void check_agents(void);
 static void plan_settings(CtlOptions *options, const char *name, CtlChanges *changes);
 static void plan_certificates(const CtlOptions *options, const char *name, CtlChanges *changes);
@@ -99,6 +106,7 @@ ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record, cons
 	print_plan(options, record, restart, changes);
 	check_server(options, name, record, changes);
 	check_files(options, record, changes);
+	check_configuration(options->data_directory, record, changes);
 	if (ctl_check_no_manager(options->data_directory, changes->connection))
 		check_agents();
 	else
@@ -164,6 +172,34 @@ check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *chan
 	}
 }
 
+/* A member writes some files of its own, and the server must survive the restart. */
+static void
+check_configuration(const char *directory, const CtlRecord *record, CtlChanges *changes)
+{
+	char	   *own[] = {
+		ctl_member_file(directory), psprintf("%s/" PGRAFT_AUTO_CONF, directory),
+		psprintf("%s/" PGRAFT_CLUSTER_CONF, directory), ctl_passfile(directory), pgraft_own_path(directory, "join")
+	};
+	CtlConfiguration configuration = {0};
+	struct stat status;
+	size_t		i;
+
+	/* what an interrupted adoption has left is ours */
+	for (i = 0; i < lengthof(own) && !record->exists; i++)
+		if (lstat(own[i], &status) == 0)
+			obstruct(changes, psprintf("file \"%s\" exists, and a member needs that name for a file of its own", own[i]),
+					 "Rename the file, also in each line that includes it, and repeat the command.");
+	ctl_read_configuration(directory, &configuration);
+	if (changes->possible && !record->exists && configuration.paths.head != NULL)
+		obstruct(changes, psprintf("\"%s\" already includes \"pgraft.conf\" or \"" PGRAFT_AUTO_CONF "\"", configuration.paths.head->val),
+				 "Remove that line, and repeat the command.");
+	if (!ctl_is_same_file(record->main_file, ctl_main_file(directory)))
+		obstruct(changes, psprintf("the server reads \"%s\", but pgraftctl finds \"%s\"", record->main_file, ctl_main_file(directory)),
+				 "Rename the file that the server does not read, and repeat the command.");
+	else if (!ctl_check_configuration(directory, &configuration) || !ctl_check_login_rules(changes->connection))
+		changes->possible = false;
+}
+
 /* They change settings back, and promote servers.  They may be there for another server. */
 static void
 check_agents(void)
@@ -204,9 +240,7 @@ plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 
 	if (options->postgres_address == NULL)
 		options->postgres_address = options->address;
-	if (strstr(libraries, "pgraft") == NULL)
-		libraries = libraries[0] == '\0' ? pg_strdup("pgraft") : psprintf("%s, pgraft", libraries);
-	change(changes, "shared_preload_libraries", libraries);
+	change(changes, "shared_preload_libraries", ctl_with_pgraft(libraries));
 	change(changes, "pgraft.mode", "ha");
 	change(changes, "pgraft.cluster_id", options->cluster_id);
 	change(changes, "pgraft.node_id", psprintf("%d", options->node_id));
@@ -274,10 +308,10 @@ change(CtlChanges *changes, const char *name, const char *value)
 		strcmp(next_setting(changes, name), value) == 0)
 		return;
 	if (changes->repeats_options && source != NULL && strcmp(source, "command line") == 0 &&
-		!ctl_sets(changes->redundant, name))
+		ctl_conf_get(changes->redundant, name) == NULL)
 		obstruct(changes, psprintf("\"%s\" is set on the command line of the server", name),
 				 "Move the setting to \"postgresql.conf\", and restart the server without that option.");
-	changes->settings = psprintf("%s%s = %s\n", changes->settings, name, ctl_quote_setting(value));
+	changes->settings = psprintf("%s%s", changes->settings, ctl_conf_entry(name, value));
 }
 
 /*
@@ -296,10 +330,10 @@ keep_options(CtlChanges *changes)
 					 " WHERE source = 'command line' AND context <> 'internal'"
 					 " AND name !~ '_file$' AND name NOT IN ('data_directory', $1)", 1, &of_packager, &code);
 	for (i = 0; i < PQntuples(rows); i++)
-		if (!ctl_sets(changes->settings, PQgetvalue(rows, i, 0)) &&
-			!ctl_sets(changes->redundant, PQgetvalue(rows, i, 0)))
-			changes->settings = psprintf("%s%s = %s\n", changes->settings, PQgetvalue(rows, i, 0),
-										 ctl_quote_setting(PQgetvalue(rows, i, 1)));
+		if (ctl_conf_get(changes->settings, PQgetvalue(rows, i, 0)) == NULL &&
+			ctl_conf_get(changes->redundant, PQgetvalue(rows, i, 0)) == NULL)
+			changes->settings = psprintf("%s%s", changes->settings,
+										 ctl_conf_entry(PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1)));
 	PQclear(rows);
 }
 
@@ -317,8 +351,8 @@ keep_limit(CtlChanges *changes, const char *name)
 	char	   *value = ask(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1 AND source = 'default'"
 							" AND EXISTS (SELECT FROM pg_catalog.pg_stat_replication)", name);
 
-	if (value != NULL && !ctl_sets(changes->settings, name))
-		changes->settings = psprintf("%s%s = %s\n", changes->settings, name, ctl_quote_setting(next_setting(changes, name)));
+	if (value != NULL && ctl_conf_get(changes->settings, name) == NULL)
+		changes->settings = psprintf("%s%s", changes->settings, ctl_conf_entry(name, next_setting(changes, name)));
 }
 
 /* ----------------------------------------------------------------
@@ -330,32 +364,29 @@ static void
 print_plan(const CtlOptions *options, const CtlRecord *record, const char *restart,
 		   const CtlChanges *changes)
 {
-	const char *line = changes->settings;
+	CtlConfLine line = {0};
 	char	   *auto_file = psprintf("%s/postgresql.auto.conf", options->data_directory);
-	char	   *automatic;
+	char	   *automatic = ctl_read_or_empty(auto_file);
 	char	   *standbys = ask(changes, "SELECT string_agg(application_name, ', ') FROM pg_catalog.pg_stat_replication"
 							   " WHERE $1 <> ''", "now");
 
 	printf("The server in \"%s\" runs PostgreSQL %s on port %d.\n", options->data_directory,
 		   setting(changes, "server_version"), options->postgres_port);
 	printf("As member %d of cluster \"%s\" it needs these settings:\n\n", options->node_id, options->cluster_id);
-	while (*line != '\0')
+	while (ctl_conf_next(changes->settings, &line))
 	{
-		size_t		length = strcspn(line, "\n");
-		char	   *name = pnstrdup(line, strcspn(line, " "));
+		char	   *name = ctl_conf_name(&line);
 		char	   *present = ask(changes, "SELECT pg_catalog.current_setting($1, true)", name);
 
-		printf("  %.*s", (int) length, line);
+		printf("  %s = %.*s", name, line.value_length, line.value);
 		if (present != NULL && present[0] != '\0' && strncmp(name, "pgraft.", 7) != 0)
 			printf("    (now '%s')", present);
 		printf("\n");
-		line += length + 1;
 	}
 	print_waiting(changes);
 	print_kept(changes);
 	printf("\nFiles that change:\n  %s\n  %s\n", record->main_file, record->hba_file);
-	if (access(auto_file, F_OK) == 0 && ctl_read_file(auto_file, &automatic) &&
-		strcmp(automatic, ctl_without_settings(automatic, changes->settings)) != 0)
+	if (strcmp(automatic, ctl_without_settings(automatic, changes->settings)) != 0)
 		printf("  %s\n", auto_file);
 	printf("New files have names that begin with \"%s.\", and \"%s\".\n", options->data_directory,
 		   ctl_member_file(options->data_directory));
@@ -387,8 +418,8 @@ print_kept(const CtlChanges *changes)
 
 	printf("\nAll other settings stay as they are, for example:\n\n");
 	for (i = 0; i < lengthof(names); i++)
-		if (!ctl_sets(changes->settings, names[i]))
-			printf("  %s = %s\n", names[i], ctl_quote_setting(next_setting(changes, names[i])));
+		if (ctl_conf_get(changes->settings, names[i]) == NULL)
+			printf("  %s", ctl_conf_entry(names[i], next_setting(changes, names[i])));
 }
 
 /* One value; NULL when there is none. */

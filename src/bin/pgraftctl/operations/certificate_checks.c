@@ -20,7 +20,6 @@
 
 #include "cli/options.h"
 #include "cluster/deadline.h"
-#include "datadir/member_settings.h"
 #include "operations/certificate_checks.h"
 
 #define ANSWER_SECONDS 5

@@ -29,7 +29,6 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "datadir/member_settings.h"
 #include "operations/certificates.h"
 
 #define VALID_SECONDS (10L * 365 * 24 * 3600)

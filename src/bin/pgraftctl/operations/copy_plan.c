@@ -29,7 +29,6 @@
 #include "common/relpath.h"
 
 #include "cluster/deadline.h"
-#include "datadir/member_settings.h"
 #include "datadir/own_files.h"
 #include "operations/copy_plan.h"
 #include "util/spawn.h"

@@ -27,7 +27,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/member_state.h"
-#include "datadir/member_settings.h"
+#include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
 #include "operations/frozen_primary.h"
 #include "util/spawn.h"

@@ -25,7 +25,7 @@
 #include "pgraft/net.h"
 
 #include "cli/options.h"
-#include "datadir/member_settings.h"
+#include "datadir/config_files.h"
 #include "operations/certificate_checks.h"
 #include "operations/host_checks.h"
 #include "util/spawn.h"
@@ -101,33 +101,6 @@ check_postgres_port(const CtlOptions *options)
 	else
 		pg_log_error_hint("Use an address of this machine for --address or --pg-address.");
 	return false;
-}
-
-/*
- * Where PostgreSQL listens: at "localhost", too.  An address twice would make it ask in its
- * log, at each start, whether another server is running.
- */
-char *
-ctl_listen_addresses(const char *address)
-{
-	struct addrinfo hints;
-	struct addrinfo *local = NULL;
-	struct addrinfo *own = NULL;
-	struct addrinfo *item;
-	bool		same = false;
-
-	memset(&hints, 0, sizeof(hints));
-	hints.ai_socktype = SOCK_STREAM;
-	if (getaddrinfo("localhost", NULL, &hints, &local) == 0 &&
-		getaddrinfo(address, NULL, &hints, &own) == 0)
-		for (item = local; item != NULL; item = item->ai_next)
-			same = same || (item->ai_addrlen == own->ai_addrlen &&
-							memcmp(item->ai_addr, own->ai_addr, own->ai_addrlen) == 0);
-	if (local != NULL)
-		freeaddrinfo(local);
-	if (own != NULL)
-		freeaddrinfo(own);
-	return same ? pg_strdup("localhost") : psprintf("localhost,%s", address);
 }
 
 /* The first from there on that nobody uses on this machine. */

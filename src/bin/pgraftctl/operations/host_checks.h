@@ -15,6 +15,5 @@
 extern bool ctl_check_place(CtlOptions *options, const char *name);
 extern bool ctl_check_members_port(const CtlOptions *options, const char *name);
 extern int	ctl_free_port(int port);
-extern char *ctl_listen_addresses(const char *address);
 
 #endif							/* PGRAFTCTL_OPERATIONS_HOST_CHECKS_H */

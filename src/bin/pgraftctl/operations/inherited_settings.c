@@ -26,7 +26,7 @@
 
 #include "cli/options.h"
 #include "cluster/connection.h"
-#include "datadir/member_settings.h"
+#include "conf/syntax.h"
 #include "datadir/paths.h"
 #include "operations/inherited_settings.h"
 #include "operations/join.h"
@@ -63,7 +63,7 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 		return false;
 	appendPQExpBufferStr(text, "# Values of the primary from which this server was copied.  You may change them.\n");
 	for (i = 0; i < PQntuples(rows); i++)
-		appendPQExpBuffer(text, "%s = %s\n", PQgetvalue(rows, i, 0), ctl_quote_setting(PQgetvalue(rows, i, 1)));
+		appendPQExpBufferStr(text, ctl_conf_entry(PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1)));
 	PQclear(rows);
 
 	/* last, because it says that the others are there */

@@ -33,7 +33,9 @@
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
+#include "conf/passfile.h"
 #include "datadir/claim.h"
+#include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
@@ -49,6 +51,7 @@
 #include "operations/repair.h"
 #include "server/service.h"
 #include "server/start.h"
+#include "util/files.h"
 #include "util/spawn.h"
 
 #define DEFAULT_WAL_MB 1024
@@ -149,7 +152,7 @@ static bool
 ask_for_majority(const char *directory)
 {
 	return ctl_read_setting(directory, "pgraft.synchronous_standbys") != NULL ||
-		ctl_append_once(ctl_main_file(directory), "pgraft.synchronous_standbys = majority");
+		ctl_add_settings(ctl_main_file(directory), "pgraft.synchronous_standbys = majority");
 }
 
 /* Some packagers keep it elsewhere.  Every member needs it in the data directory. */
@@ -283,8 +286,8 @@ make_cluster_directory(const CtlOptions *options, const CtlNewDatabase *database
 	 */
 	return run_initdb(options, database, half) &&
 		ctl_admit_clients(options, half, administrator(options)) &&
-		ctl_append_once(psprintf("%s/postgresql.conf", half),
-						psprintf("max_wal_size = %dMB", largest_wal(half))) &&
+		ctl_add_settings(psprintf("%s/postgresql.conf", half),
+						 psprintf("max_wal_size = %dMB", largest_wal(half))) &&
 		ctl_accept_copy(directory, consensus_directory) &&
 		chmod(directory, PG_DIR_MODE_OWNER) == 0;
 }

@@ -41,7 +41,8 @@
 #include "cluster/objects.h"
 #include "cluster/primary.h"
 #include "cluster/schema.h"
-#include "conf/merge.h"
+#include "conf/member_text.h"
+#include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
 #include "datadir/lock.h"
@@ -80,7 +81,6 @@ static bool start_member(const CtlOptions *options, const char *name, const CtlP
 						 const CtlSource *source);
 static bool refuse_unrepaired(const CtlOptions *options, const CtlPast *past);
 static bool note_cluster(const CtlOptions *options, const CtlPast *past);
-static bool forget_settings(const char *data_directory, const char *const *names);
 static int	add_member(const CtlOptions *options, const char *name, PGconn *connection);
 static bool wait_until_it_follows(const CtlOptions *options, const char *name, const char *login,
 								  PGconn *connection);
@@ -89,7 +89,7 @@ static bool wait_until_it_follows(const CtlOptions *options, const char *name, c
 static const char *const moved[] = {"shared_preload_libraries", NULL};
 
 /* Of a standby that becomes a member with its own data. */
-static const char *const followed[] = {"primary_", "synchronous_standby_names", NULL};
+static const char *const followed[] = {"primary_*", "synchronous_standby_names", NULL};
 
 int
 ctl_join(CtlOptions *options)
@@ -125,7 +125,7 @@ ctl_join(CtlOptions *options)
 		inherit_configuration(options, &source) &&
 		ctl_forget_old_primary(&standby) &&
 		ctl_write_configuration(options, name) &&
-		(past.is_complete || forget_settings(options->data_directory, moved)) &&
+		(past.is_complete || ctl_forget_settings(options->data_directory, moved)) &&
 		note_cluster(options, &past) &&
 		start_member(options, name, &past, &source) &&
 		ctl_note_progress(options, name, ctl_login(PQconninfoParse(options->from, NULL), false), true);
@@ -270,7 +270,7 @@ fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *
 	if (filled && !make_role(options, name, source))
 		return false;
 	if (filled && !past->unfinished)
-		return forget_settings(directory, followed);
+		return ctl_forget_settings(directory, followed);
 	if (mkdir(directory, pg_dir_create_mode) != 0 && errno != EEXIST)
 	{
 		pg_log_error("could not create directory \"%s\": %m", directory);
@@ -307,7 +307,7 @@ fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *
 				return false;
 		}
 	}
-	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_forget_places(directory);
+	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_forget_settings(directory, ctl_places);
 }
 
 static bool
@@ -366,42 +366,6 @@ make_role(const CtlOptions *options, const char *name, const CtlSource *source)
 	if (connection != NULL)
 		PQfinish(connection);
 	return made;
-}
-
-/*
- * A newcomer begins with the primary's ALTER SYSTEM, which wins over every file, but not
- * with where that one is and whom it follows.
- */
-bool
-ctl_forget_places(const char *data_directory)
-{
-	return forget_settings(data_directory, ctl_places);
-}
-
-/* names: how the settings begin that may not stay in ALTER SYSTEM's file; NULL = end. */
-static bool
-forget_settings(const char *data_directory, const char *const *names)
-{
-	char	   *path = psprintf("%s/postgresql.auto.conf", data_directory);
-	PQExpBuffer kept = createPQExpBuffer();
-	char	   *line;
-	bool		written;
-
-	if (access(path, F_OK) != 0)
-		return true;
-	if (!ctl_read_file(path, &line))
-		return false;
-	while (*line != '\0')
-	{
-		int			length = (int) strcspn(line, "\n");
-
-		if (!ctl_is_one_of(line, names))
-			appendPQExpBuffer(kept, "%.*s\n", length, line);
-		line += length + (line[length] == '\n');
-	}
-	written = ctl_write_file(path, kept->data, 0600);
-	destroyPQExpBuffer(kept);
-	return written;
 }
 
 bool

@@ -21,8 +21,6 @@ extern const char *ctl_from_with_password(const CtlOptions *options);
 /* Missing, or with nothing in it that anybody has made. */
 extern bool ctl_is_free(const char *data_directory);
 
-/* When the cluster knows it at another address; exit code. */
-extern bool ctl_forget_places(const char *data_directory);
 extern int	ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection);
 
 #endif							/* PGRAFTCTL_OPERATIONS_JOIN_H */

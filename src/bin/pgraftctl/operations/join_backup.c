@@ -35,7 +35,6 @@
 #include "cli/options.h"
 #include "cluster/deadline.h"
 #include "cluster/primary.h"
-#include "datadir/member_settings.h"
 #include "operations/clone.h"
 #include "operations/join.h"
 #include "operations/join_backup.h"

@@ -22,10 +22,10 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/primary.h"
-#include "conf/edits.h"
+#include "conf/syntax.h"
+#include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
-#include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "operations/adopt_plan.h"
 #include "operations/join_standby.h"
@@ -38,7 +38,6 @@
 
 static PGconn *connect_as_superuser(const char *login, const char *place);
 static char *limits_of_primary(PGconn *own, const CtlSource *source);
-static bool comment_out(const char *path, long number);
 static void report_slots(PGconn *connection, const char *server);
 
 /* Clients may use each of these addresses.  A member that has moved gets new ones. */
@@ -67,7 +66,7 @@ ctl_look_at_standby(CtlOptions *options, const CtlSource *source, CtlStandby *st
 	int			code;
 
 	memset(standby, 0, sizeof(*standby));
-	if (!ctl_server_is_running(directory) || ctl_has_includes(ctl_main_file(directory)))
+	if (!ctl_server_is_running(directory) || ctl_has_includes(directory))
 		return true;
 	own = connect_as_superuser(source->login, ctl_own_place(directory));
 	unmanaged = ctl_check_no_manager(directory, own);
@@ -125,8 +124,10 @@ ctl_forget_old_primary(const CtlStandby *standby)
 	for (i = 0; i < PQntuples(standby->lines); i++)
 	{
 		const char *path = PQgetvalue(standby->lines, i, 0);
+		int			number = (int) strtol(PQgetvalue(standby->lines, i, 1), NULL, 10);
+		char	   *text;
 
-		if (!comment_out(path, strtol(PQgetvalue(standby->lines, i, 1), NULL, 10)))
+		if (!ctl_read_file(path, &text) || !ctl_replace_file(path, ctl_conf_comment_out(text, number, "")))
 		{
 			pg_log_error_hint("Remove \"%s\" from \"%s\", and repeat the command.", PQgetvalue(standby->lines, i, 2), path);
 			return false;
@@ -134,22 +135,6 @@ ctl_forget_old_primary(const CtlStandby *standby)
 		printf("Made a comment of \"%s\" in \"%s\".\n", PQgetvalue(standby->lines, i, 2), path);
 	}
 	return true;
-}
-
-static bool
-comment_out(const char *path, long number)
-{
-	char	   *text;
-	const char *line;
-
-	if (!ctl_read_file(path, &text))
-		return false;
-	for (line = text; number > 1; number--)
-	{
-		line += strcspn(line, "\n");
-		line += *line == '\n';
-	}
-	return ctl_replace_file(path, psprintf("%.*s#%s", (int) (line - text), text, line));
 }
 
 void

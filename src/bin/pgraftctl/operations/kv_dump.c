@@ -38,7 +38,6 @@
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/schema.h"
-#include "datadir/member_settings.h"
 #include "operations/kv_dump.h"
 
 /* What the last line of a dump says. */

@@ -33,11 +33,10 @@
 #include "cluster/objects.h"
 #include "cluster/primary.h"
 #include "datadir/adopt_record.h"
+#include "datadir/hba_file.h"
 #include "datadir/identity.h"
 #include "datadir/lock.h"
-#include "datadir/member_settings.h"
 #include "datadir/paths.h"
-#include "operations/adopt.h"
 #include "operations/leave.h"
 #include "operations/plain_server.h"
 #include "operations/removal.h"
@@ -52,7 +51,7 @@
 #define FOLLOWS "standby\n"
 #define IS_PRIMARY "primary\n"
 
-static bool can_change_files(const char *data_directory);
+static bool can_change_files(const char *data_directory, const CtlRecord *record);
 static bool leave_cluster(const CtlOptions *options, const CtlPast *past, const char *note);
 static bool leave_as_last(const CtlOptions *options, const char *members);
 static bool leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
@@ -91,7 +90,7 @@ ctl_leave(CtlOptions *options)
 			printf("The server in \"%s\" is no member of a cluster.\n", options->data_directory);
 			return CTL_OK;
 		}
-		if (!can_change_files(options->data_directory) || !leave_cluster(options, &past, note))
+		if (!can_change_files(options->data_directory, &record) || !leave_cluster(options, &past, note))
 			return CTL_FAILED;
 	}
 	if (!ctl_read_file(note, &text) ||
@@ -103,27 +102,12 @@ ctl_leave(CtlOptions *options)
 	return code;
 }
 
-/*
- * Files are replaced by a rename, so their directories decide.  Debian's start.conf lies beside
- * the main file, and the note beside the data directory.  False after a message.
- */
+/* Debian's start.conf lies beside the main file, and the note beside the data directory. */
 static bool
-can_change_files(const char *data_directory)
+can_change_files(const char *data_directory, const CtlRecord *record)
 {
-	char	   *paths[] = {ctl_main_file(data_directory), pg_strdup(data_directory)};
-	size_t		i;
-
-	for (i = 0; i < lengthof(paths); i++)
-	{
-		get_parent_directory(paths[i]);
-		if (access(paths[i], W_OK | X_OK) == 0)
-			continue;
-		pg_log_error("cannot write to directory \"%s\": %m", paths[i]);
-		pg_log_error_detail("Nothing has changed.");
-		pg_log_error_hint("Let the owner of the server write to that directory, and repeat the command.");
-		return false;
-	}
-	return true;
+	return ctl_can_replace(ctl_member_file(data_directory)) && ctl_can_replace(psprintf("%s.leave", data_directory)) &&
+		ctl_check_plain(data_directory, record) && ctl_can_replace(ctl_hba_file(data_directory));
 }
 
 /* Changes nothing on this server but the note. */
@@ -150,7 +134,7 @@ leave_cluster(const CtlOptions *options, const CtlPast *past, const char *note)
 		return false;
 	members = ctl_query_text(connection, "SELECT pg_catalog.string_agg(node_id::text, ', ') FROM pgraft_get_nodes()"
 							 " WHERE node_id <> pg_catalog.current_setting('pgraft.node_id')::int", 0, NULL, &code);
-	left = code == CTL_OK &&
+	left = code == CTL_OK && ctl_check_login_rules(connection) &&
 		(own.is_primary ? leave_as_last(options, members) :
 		 leave_as_standby(options, past, &own, connection));
 	PQfinish(connection);

@@ -29,7 +29,7 @@
 #include "common/relpath.h"
 
 #include "cli/options.h"
-#include "datadir/member_settings.h"
+#include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
 #include "operations/lost_transactions.h"
 #include "util/spawn.h"

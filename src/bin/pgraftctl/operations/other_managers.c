@@ -21,14 +21,15 @@
 #include <unistd.h>
 
 #include "cluster/connection.h"
-#include "datadir/member_settings.h"
+#include "conf/syntax.h"
+#include "datadir/config_files.h"
 #include "operations/other_managers.h"
 #include "util/spawn.h"
+#include "util/text.h"
 
 #define LONG_OPTION " \"--"
 
 static bool is_child_of(pid_t pid, const char *program);
-static char *read_or_empty(const char *path);
 static char *options_file(const char *data_directory);
 
 /*
@@ -58,18 +59,10 @@ ctl_check_no_manager(const char *data_directory, PGconn *connection)
 static bool
 is_child_of(pid_t pid, const char *program)
 {
-	const char *line = strstr(read_or_empty(psprintf("/proc/%d/status", (int) pid)), "\nPPid:");
+	const char *line = strstr(ctl_read_or_empty(psprintf("/proc/%d/status", (int) pid)), "\nPPid:");
 	long		parent = line != NULL ? strtol(line + strlen("\nPPid:"), NULL, 10) : 0;
 
-	return ctl_has_line(read_or_empty(psprintf("/proc/%ld/comm", parent)), program);
-}
-
-static char *
-read_or_empty(const char *path)
-{
-	char	   *text;
-
-	return access(path, R_OK) == 0 && ctl_read_file(path, &text) ? text : pg_strdup("");
+	return ctl_has_line(ctl_read_or_empty(psprintf("/proc/%ld/comm", parent)), program);
 }
 
 /* "pg_ctl restart" takes the options from there.  Each stands in quotes. */
@@ -83,7 +76,7 @@ options_file(const char *data_directory)
 char *
 ctl_redundant_options(const char *data_directory)
 {
-	const char *option = read_or_empty(options_file(data_directory));
+	const char *option = ctl_read_or_empty(options_file(data_directory));
 	PQExpBuffer found = createPQExpBuffer();
 
 	while ((option = strstr(option, LONG_OPTION)) != NULL)
@@ -97,7 +90,7 @@ ctl_redundant_options(const char *data_directory)
 			continue;
 		value = ctl_read_setting(data_directory, name);
 		if (value != NULL && strstr(option, psprintf("%s=%s\"", name, value)) == option)
-			appendPQExpBuffer(found, "%s=%s\n", name, value);
+			appendPQExpBufferStr(found, ctl_conf_entry(name, value));
 	}
 	return found->data;
 }
@@ -106,15 +99,16 @@ ctl_redundant_options(const char *data_directory)
 bool
 ctl_forget_options(const char *data_directory, const char *redundant)
 {
+	CtlConfLine line = {0};
 	char	   *text;
 
 	if (*redundant == '\0')
 		return true;
 	if (!ctl_read_file(options_file(data_directory), &text))
 		return false;
-	for (; *redundant != '\0'; redundant += strcspn(redundant, "\n") + 1)
+	while (ctl_conf_next(redundant, &line))
 	{
-		char	   *option = psprintf(LONG_OPTION "%.*s\"", (int) strcspn(redundant, "\n"), redundant);
+		char	   *option = psprintf(LONG_OPTION "%s=%s\"", ctl_conf_name(&line), ctl_conf_value(&line));
 		const char *found = strstr(text, option);
 
 		if (found != NULL)

@@ -36,7 +36,6 @@
 #include "cli/options.h"
 #include "cluster/deadline.h"
 #include "datadir/lock.h"
-#include "datadir/member_settings.h"
 #include "datadir/task.h"
 #include "operations/perform.h"
 #include "operations/repair.h"

@@ -33,7 +33,7 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
-#include "datadir/member_settings.h"
+#include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/join_checks.h"

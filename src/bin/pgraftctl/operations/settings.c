@@ -30,7 +30,7 @@
 #include "cluster/comparison.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
-#include "datadir/member_settings.h"
+#include "conf/syntax.h"
 #include "operations/restart.h"
 #include "operations/settings.h"
 #include "util/spawn.h"
@@ -370,7 +370,7 @@ report_witnesses(PGconn *connection, const Changes *changes)
 	for (i = 0; i < changes->n; i++)
 	{
 		if (changes->values[i] != NULL)
-			printf("    %s = %s\n", changes->names[i], ctl_quote_setting(changes->values[i]));
+			printf("    %s", ctl_conf_entry(changes->names[i], changes->values[i]));
 		else
 			printf("    # no line for %s\n", changes->names[i]);
 	}
@@ -480,7 +480,7 @@ write_file(const PGresult *present)
 	appendPQExpBufferStr(text, "# Settings of PostgreSQL for all members, as in postgresql.conf: name = 'value'\n"
 						 "# Without a line here, the value in each member's own files counts.\n");
 	for (i = 0; i < PQntuples(present); i++)
-		appendPQExpBuffer(text, "%s = %s\n", PQgetvalue(present, i, 0), ctl_quote_setting(PQgetvalue(present, i, 1)));
+		appendPQExpBufferStr(text, ctl_conf_entry(PQgetvalue(present, i, 0), PQgetvalue(present, i, 1)));
 
 	/* other users can make files and links in that directory */
 	fd = mkstemps(path, strlen(".conf"));
@@ -603,7 +603,7 @@ find_differences(const PGresult *present, Changes *changes)
 		if (j >= 0 && strcmp(wanted.values[j], PQgetvalue(present, i, 1)) == 0)
 			wanted.values[j] = NULL;	/* the same as before */
 		else
-			printf("-%s = %s\n", PQgetvalue(present, i, 0), ctl_quote_setting(PQgetvalue(present, i, 1)));
+			printf("-%s", ctl_conf_entry(PQgetvalue(present, i, 0), PQgetvalue(present, i, 1)));
 		if (j < 0)
 			changes->names[changes->n++] = PQgetvalue(present, i, 0);
 	}
@@ -611,7 +611,7 @@ find_differences(const PGresult *present, Changes *changes)
 	{
 		if (wanted.values[j] == NULL)
 			continue;
-		printf("+%s = %s\n", wanted.names[j], ctl_quote_setting(wanted.values[j]));
+		printf("+%s", ctl_conf_entry(wanted.names[j], wanted.values[j]));
 		changes->names[changes->n] = wanted.names[j];
 		changes->values[changes->n++] = wanted.values[j];
 	}

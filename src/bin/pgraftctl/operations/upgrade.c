@@ -44,6 +44,7 @@
 #include "datadir/member_note.h"
 #include "datadir/wal_notes.h"
 #include "operations/adopt.h"
+#include "operations/plain_server.h"
 #include "operations/repair.h"
 #include "operations/upgrade.h"
 #include "operations/upgrade_new.h"

@@ -27,7 +27,8 @@
 #include "common/file_perm.h"
 
 #include "cluster/connection.h"
-#include "datadir/member_settings.h"
+#include "conf/syntax.h"
+#include "datadir/config_files.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_switch.h"
 #include "util/spawn.h"
@@ -166,7 +167,7 @@ ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 		argv[n++] = "--allow-group-access";
 	argv[n] = NULL;
 	return ctl_run_quietly(argv) == 0 &&
-		ctl_append_once(psprintf("%s/postgresql.conf", data), needed_settings(upgrade, connection));
+		ctl_add_settings(psprintf("%s/postgresql.conf", data), needed_settings(upgrade, connection));
 }
 
 /* Extensions may work only with their library preloaded.  Slots are taken along from 17 on. */
@@ -176,9 +177,9 @@ needed_settings(const CtlUpgrade *upgrade, PGconn *connection)
 	PQExpBuffer text = createPQExpBuffer();
 	char	   *slots = ask(connection, "SHOW max_replication_slots");
 
-	appendPQExpBuffer(text, "shared_preload_libraries = %s\nwal_level = %s\nmax_replication_slots = %s\n"
+	appendPQExpBuffer(text, "%swal_level = %s\nmax_replication_slots = %s\n"
 					  "max_locks_per_transaction = %s\n",
-					  ctl_quote_setting(ask(connection, "SHOW shared_preload_libraries")),
+					  ctl_conf_entry("shared_preload_libraries", ask(connection, "SHOW shared_preload_libraries")),
 					  ask(connection, "SHOW wal_level"), slots, ask(connection, "SHOW max_locks_per_transaction"));
 	if (strtol(upgrade->major, NULL, 10) >= 18)
 		appendPQExpBuffer(text, "max_active_replication_origins = %s\n",

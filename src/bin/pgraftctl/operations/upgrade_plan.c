@@ -24,7 +24,6 @@
 
 #include "cli/options.h"
 #include "cluster/connection.h"
-#include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"

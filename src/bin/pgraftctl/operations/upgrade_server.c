@@ -24,7 +24,6 @@
 
 #include "cluster/deadline.h"
 #include "cluster/primary.h"
-#include "datadir/member_settings.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_server.h"
 #include "operations/upgrade_switch.h"

@@ -28,7 +28,7 @@
 
 #include "pgraft/cluster_settings.h"
 
-#include "conf/merge.h"
+#include "conf/syntax.h"
 #include "datadir/member_settings.h"
 #include "datadir/own_files.h"
 #include "operations/upgrade_new.h"
@@ -46,7 +46,7 @@ static bool adapt_tree(const CtlUpgrade *upgrade, const char *directory);
 static bool is_settings_file(const char *name);
 static bool adapt_file(const CtlUpgrade *upgrade, const char *path);
 static bool write_copy(const CtlUpgrade *upgrade, const char *path, const char *text);
-static char *rename_cluster(const CtlUpgrade *upgrade, const char *text);
+static char *rename_cluster(const CtlUpgrade *upgrade, char *text);
 static char *look(const CtlUpgrade *upgrade);
 static int	leave_unknown_out(const CtlUpgrade *upgrade, char *answer);
 static bool is_copy(const CtlUpgrade *upgrade, const char *path);
@@ -196,7 +196,7 @@ ctl_add_setting(const CtlUpgrade *upgrade, const char *line)
 	char	   *text;
 
 	printf("  PostgreSQL %s gets the setting %s.\n", upgrade->major, line);
-	return ctl_read_file(path, &text) && write_copy(upgrade, path, psprintf("%s\n%s\n", text, line));
+	return ctl_read_file(path, &text) && write_copy(upgrade, path, ctl_conf_append(text, line));
 }
 
 char *
@@ -209,27 +209,19 @@ ctl_adapt_settings(const CtlUpgrade *upgrade, const char *text)
 
 /* Debian's '15/main' and "15-main.pid".  In other settings such words name things that stay. */
 static char *
-rename_cluster(const CtlUpgrade *upgrade, const char *text)
+rename_cluster(const CtlUpgrade *upgrade, char *text)
 {
-	static const char *const names[] = {"cluster_name", "external_pid_file", NULL};
 	const char *name = last_dir_separator(upgrade->configuration) + 1;
-	PQExpBuffer changed = createPQExpBuffer();
+	char	   *cluster = ctl_conf_get(text, "cluster_name");
+	char	   *pid_file = ctl_conf_get(text, "external_pid_file");
+	const char *slash = pid_file != NULL ? last_dir_separator(pid_file) : NULL;
 
-	while (*text != '\0')
-	{
-		char	   *line = pnstrdup(text, strcspn(text, "\n") + 1);
-		char	   *found = strstr(line, psprintf("'%s/%s'", upgrade->old_major, name));
-
-		if (found == NULL)
-			found = strstr(line, psprintf("/%s-%s.pid'", upgrade->old_major, name));
-		if (found != NULL && ctl_is_one_of(line, names))
-			appendPQExpBuffer(changed, "%.*s%s%s", (int) (found + 1 - line), line, upgrade->major,
-							  found + 1 + strlen(upgrade->old_major));
-		else
-			appendPQExpBufferStr(changed, line);
-		text += strlen(line);
-	}
-	return changed->data;
+	if (cluster != NULL && strcmp(cluster, psprintf("%s/%s", upgrade->old_major, name)) == 0)
+		text = ctl_conf_replace(text, "cluster_name", psprintf("%s/%s", upgrade->major, name));
+	if (slash != NULL && strcmp(slash, psprintf("/%s-%s.pid", upgrade->old_major, name)) == 0)
+		text = ctl_conf_replace(text, "external_pid_file",
+								psprintf("%.*s/%s-%s.pid", (int) (slash - pid_file), pid_file, upgrade->major, name));
+	return text;
 }
 
 /* ----------------------------------------------------------------
@@ -293,23 +285,14 @@ is_copy(const CtlUpgrade *upgrade, const char *path)
 		path_is_prefix_of_path(work, real);
 }
 
+/* One line stays one line, because PostgreSQL names the others by their numbers. */
 static bool
 comment_out(const char *path, int number, const char *major)
 {
 	char	   *text;
-	char	   *line;
 
-	if (!ctl_read_file(path, &text))
-		return false;
-	for (line = text; number > 1 && *line != '\0'; number--)
-	{
-		line += strcspn(line, "\n");
-		line += *line == '\n';
-	}
-
-	/* one line stays one line, since others are named by their numbers */
-	return ctl_replace_file(path, psprintf("%.*s# not a setting of PostgreSQL %s: %s", (int) (line - text), text,
-										   major, line));
+	return ctl_read_file(path, &text) &&
+		ctl_replace_file(path, ctl_conf_comment_out(text, number, psprintf(" not a setting of PostgreSQL %s: ", major)));
 }
 
 /* ----------------------------------------------------------------

@@ -33,7 +33,6 @@
 #include "pgraft/restored.h"
 
 #include "datadir/adopt_record.h"
-#include "datadir/member_settings.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/upgrade_new.h"

@@ -21,6 +21,7 @@
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "operations/adopt.h"
+#include "operations/plain_server.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_server.h"
 #include "operations/upgrade_switch.h"

@@ -25,10 +25,10 @@
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
 #include "datadir/member_note.h"
-#include "datadir/member_settings.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/witness.h"
@@ -138,7 +138,7 @@ inherit_numbers(const char *directory, PGconn *primary)
 									   0, NULL, &code);
 
 	return code == CTL_OK &&
-		(lines == NULL || lines[0] == '\0' || ctl_append_once(psprintf("%s/postgresql.conf", directory), lines));
+		(lines == NULL || ctl_add_settings(psprintf("%s/postgresql.conf", directory), lines));
 }
 
 /* Until the cluster counts its vote, and the server knows what it is.  False after a message. */

@@ -22,7 +22,6 @@
 
 #include "cli/options.h"
 #include "cli/parser.h"
-#include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "server/locate.h"
 #include "util/spawn.h"

@@ -25,11 +25,11 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "datadir/member_note.h"
-#include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"
+#include "util/text.h"
 
 #define SYSTEMD_RUNS "/run/systemd/system"
 #define PACKAGED_TOOL "/usr/bin/pg_ctlcluster"

@@ -25,7 +25,6 @@
 
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
-#include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "server/service.h"
 #include "server/start.h"

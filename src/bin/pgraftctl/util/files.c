@@ -22,6 +22,9 @@
 
 #include "common/file_utils.h"
 
+#include "util/files.h"
+#include "util/text.h"
+
 static void report_lost_link(const char *path, const char *target);
 
 bool
@@ -141,4 +144,32 @@ ctl_absolute_path(const char *path)
 		pg_fatal("could not find out the current directory: %m");
 	canonicalize_path(absolute);
 	return absolute;
+}
+
+bool
+ctl_is_same_file(const char *path, const char *other)
+{
+	struct stat first;
+	struct stat second;
+
+	return stat(path, &first) == 0 && stat(other, &second) == 0 &&
+		first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+bool
+ctl_append_once(const char *path, const char *line)
+{
+	char	   *contents;
+	char	   *longer;
+	bool		written;
+
+	if (!ctl_read_file(path, &contents))
+		return false;
+	if (ctl_has_line(contents, line))
+		return true;
+	longer = psprintf("%s\n%s\n", contents, line);
+	written = ctl_write_file(path, longer, ctl_file_mode(path));
+	pg_free(longer);
+	pg_free(contents);
+	return written;
 }

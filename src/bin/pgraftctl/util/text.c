@@ -14,6 +14,8 @@
 
 #include "fe_utils/string_utils.h"
 
+#include "util/text.h"
+
 char *
 ctl_shell_word(const char *text)
 {
@@ -68,4 +70,19 @@ ctl_count_items(const char *list)
 	for (; *list != '\0'; list++)
 		n += *list == ',';
 	return n;
+}
+
+bool
+ctl_has_line(const char *text, const char *line)
+{
+	size_t		length = strlen(line);
+	const char *found = text;
+
+	while ((found = strstr(found, line)) != NULL)
+	{
+		if ((found == text || found[-1] == '\n') && strchr("\r\n", found[length]) != NULL)
+			return true;		/* strchr finds the end of the text, too */
+		found += length;
+	}
+	return false;
 }

@@ -25,4 +25,7 @@ extern int	ctl_count_items(const char *list);
 /* Returns an item, counting from 0.  A single item stands for all positions, as in libpq's list of ports. */
 extern char *ctl_item_of(const char *list, int position);
 
+/* Returns whether the text has exactly this line. */
+extern bool ctl_has_line(const char *text, const char *line);
+
 #endif							/* PGRAFTCTL_UTIL_TEXT_H */

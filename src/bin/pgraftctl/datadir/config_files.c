@@ -1,0 +1,330 @@
+/*-------------------------------------------------------------------------
+ *
+ * config_files.c
+ *	  Reads and edits a server's configuration files.
+ *
+ * conf/syntax.c handles the text of one file.  Here include directives are followed as PostgreSQL
+ * follows them, so pgraft's own lines are found in any spelling and in any file.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/datadir/config_files.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "pgraft/claim.h"
+#include "pgraft/cluster_settings.h"
+
+#include "conf/member_text.h"
+#include "conf/syntax.h"
+#include "datadir/config_files.h"
+#include "datadir/paths.h"
+#include "util/files.h"
+#include "util/spawn.h"
+#include "util/trees.h"
+
+#define AUTOMATIC "postgresql.auto.conf"
+#define MAX_DEPTH 10			/* as in PostgreSQL */
+
+typedef struct Reader
+{
+	CtlConfiguration *result;
+	PQExpBuffer settings;
+	char	   *member_file;
+	char	   *auto_file;
+	char	   *common_file;
+} Reader;
+
+static void read_file(Reader *reader, const char *path, int depth);
+static char *without_own_includes(Reader *reader, const char *path, char *text);
+static void read_entries(Reader *reader, const char *path, const char *text, int depth);
+static void read_directory(Reader *reader, const char *directory, int depth);
+static char *included_path(const char *path, const CtlConfLine *line);
+static bool is_same_name(const char *path, const char *other);
+static bool try_start(const char *data_directory, const char *settings);
+
+/* ----------------------------------------------------------------
+ * Include directives
+ * ----------------------------------------------------------------
+ */
+
+void
+ctl_read_configuration(const char *data_directory, CtlConfiguration *configuration)
+{
+	char	   *automatic = psprintf("%s/" AUTOMATIC, data_directory);
+	Reader		reader = {
+		configuration, createPQExpBuffer(), ctl_member_file(data_directory),
+		psprintf("%s/" PGRAFT_AUTO_CONF, data_directory), psprintf("%s/" PGRAFT_CLUSTER_CONF, data_directory)
+	};
+
+	if (ctl_conf_has_mark(ctl_read_or_empty(reader.member_file)))
+		configuration->marked = reader.member_file;
+	if (ctl_conf_has_mark(ctl_read_or_empty(automatic)))
+		configuration->marked = automatic;
+	read_file(&reader, ctl_main_file(data_directory), 0);
+	read_entries(&reader, automatic,
+				 configuration->automatic != NULL ? configuration->automatic : ctl_read_or_empty(automatic), 0);
+	configuration->settings = reader.settings->data;
+}
+
+/* PostgreSQL reports a file that is missing, or nested too deeply (ctl_check_configuration). */
+static void
+read_file(Reader *reader, const char *path, int depth)
+{
+	char	   *text = ctl_read_or_empty(path);
+	char	   *plain = without_own_includes(reader, path, text);
+
+	if (ctl_is_same_file(path, reader->member_file) || ctl_is_same_file(path, reader->auto_file) ||
+		ctl_is_same_file(path, reader->common_file))
+		reader->result->other_way = pg_strdup(path);
+	if (ctl_conf_has_mark(text))
+		reader->result->marked = pg_strdup(path);
+	if (plain != text)
+	{
+		simple_string_list_append(&reader->result->paths, path);
+		simple_string_list_append(&reader->result->texts, plain);
+	}
+	if (depth <= MAX_DEPTH)
+		read_entries(reader, path, plain, depth);
+}
+
+/* Returns `text` itself if it has none.  The last line goes first, because it was appended last. */
+static char *
+without_own_includes(Reader *reader, const char *path, char *text)
+{
+	CtlConfiguration *result = reader->result;
+	int			limit = PG_INT32_MAX;
+
+	for (;;)
+	{
+		CtlConfLine line = {0};
+		CtlConfLine last = {0};
+		const char *entries;
+		bool		member;
+
+		while (ctl_conf_next(text, &line) && line.number < limit)
+			if (ctl_conf_is_include(&line) && (is_same_name(included_path(path, &line), reader->member_file) ||
+											   is_same_name(included_path(path, &line), reader->auto_file)))
+				last = line;
+		if (last.number == 0)
+			return text;
+		limit = last.number;
+		member = is_same_name(included_path(path, &last), reader->member_file);
+		result->includes_member |= member;
+		result->includes_auto |= !member;
+		entries = member ? result->for_member : result->for_common;
+		text = entries == NULL || entries[0] == '\0' ? ctl_conf_take_back(text, &last) :
+			psprintf("%s%s", ctl_conf_append(pnstrdup(text, last.start - text), entries), last.end);
+	}
+}
+
+static void
+read_entries(Reader *reader, const char *path, const char *text, int depth)
+{
+	CtlConfLine line = {0};
+
+	while (ctl_conf_next(text, &line))
+	{
+		if (ctl_conf_is(&line, "include_dir"))
+			read_directory(reader, included_path(path, &line), depth + 1);
+		else if (ctl_conf_is_include(&line))
+			read_file(reader, included_path(path, &line), depth + 1);
+		else if (line.name != NULL)
+			appendPQExpBuffer(reader->settings, "%.*s = %.*s\n", line.name_length, line.name,
+							  line.value_length, line.value);
+	}
+}
+
+static void
+read_directory(Reader *reader, const char *directory, int depth)
+{
+	char	  **names = ctl_list_directory(directory);
+	size_t		n = 0;
+	size_t		i;
+
+	while (names[n] != NULL)
+		n++;
+	qsort(names, n, sizeof(char *), pg_qsort_strcmp);
+	for (i = 0; i < n; i++)
+	{
+		const char *suffix = strrchr(names[i], '.');
+
+		if (names[i][0] != '.' && suffix != NULL && strcmp(suffix, ".conf") == 0)
+			read_file(reader, psprintf("%s/%s", directory, names[i]), depth);
+	}
+	ctl_free_list(names);
+}
+
+/* A relative path begins in the directory of the file that has the directive. */
+static char *
+included_path(const char *path, const CtlConfLine *line)
+{
+	char	   *included = ctl_conf_value(line);
+
+	if (is_absolute_path(included))
+		return included;
+	included = psprintf("%s/../%s", path, included);
+	canonicalize_path(included);
+	return included;
+}
+
+/* Returns whether both are one name in one directory.  The file need not exist. */
+static bool
+is_same_name(const char *path, const char *other)
+{
+	const char *name = last_dir_separator(path);
+	const char *other_name = last_dir_separator(other);
+
+	return name != NULL && other_name != NULL && strcmp(name, other_name) == 0 &&
+		ctl_is_same_file(pnstrdup(path, name + 1 - path), pnstrdup(other, other_name + 1 - other));
+}
+
+bool
+ctl_has_includes(const char *data_directory)
+{
+	CtlConfiguration configuration = {0};
+
+	ctl_read_configuration(data_directory, &configuration);
+	return configuration.includes_member &&
+		ctl_conf_get(ctl_read_or_empty(ctl_member_file(data_directory)), "pgraft.node_id") != NULL;
+}
+
+/* pgraft.auto.conf comes last.  The server itself writes it, into its data directory. */
+char *
+ctl_with_includes(const char *text, const char *data_directory)
+{
+	CtlConfiguration present = {0};
+	char	   *auto_file = ctl_is_configured_outside(data_directory) ?
+		psprintf("%s/" PGRAFT_AUTO_CONF, data_directory) : PGRAFT_AUTO_CONF;
+
+	ctl_read_configuration(data_directory, &present);
+	text = ctl_conf_append(text, present.includes_member ? "" : ctl_conf_entry("include", "pgraft.conf"));
+	return ctl_conf_append(text, present.includes_auto ? "" : ctl_conf_entry("include_if_exists", auto_file));
+}
+
+/* ----------------------------------------------------------------
+ * Single files
+ * ----------------------------------------------------------------
+ */
+
+char *
+ctl_read_or_empty(const char *path)
+{
+	struct stat status;
+	char	   *text;
+
+	return stat(path, &status) == 0 && !S_ISDIR(status.st_mode) && access(path, R_OK) == 0 &&
+		ctl_read_file(path, &text) ? text : pg_strdup("");
+}
+
+bool
+ctl_add_settings(const char *path, const char *entries)
+{
+	char	   *text;
+
+	return ctl_read_file(path, &text) &&
+		(ctl_has_settings(text, entries) || ctl_write_file(path, ctl_conf_append(text, entries), ctl_file_mode(path)));
+}
+
+bool
+ctl_forget_settings(const char *data_directory, const char *const *patterns)
+{
+	char	   *path = psprintf("%s/" AUTOMATIC, data_directory);
+	char	   *text;
+
+	return access(path, F_OK) != 0 ||
+		(ctl_read_file(path, &text) && ctl_write_file(path, ctl_conf_remove(text, patterns), ctl_file_mode(path)));
+}
+
+/* ----------------------------------------------------------------
+ * What PostgreSQL says of them
+ * ----------------------------------------------------------------
+ */
+
+char *
+ctl_read_setting(const char *data_directory, const char *name)
+{
+	char	   *argv[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
+	int			n = ctl_add_configuration(argv, 3, data_directory);
+	char	   *value;
+
+	argv[n++] = "-C";
+	argv[n++] = unconstify(char *, name);
+	value = ctl_capture(argv);
+	if (value != NULL)
+		value[strcspn(value, "\n")] = '\0';
+	return value;
+}
+
+bool
+ctl_check_configuration(const char *data_directory, const CtlConfiguration *configuration)
+{
+	char	   *argv[8] = {ctl_find_program("postgres"), "-C", "port", "-D", unconstify(char *, data_directory)};
+
+	(void) ctl_add_configuration(argv, 5, data_directory);
+	fflush(stdout);
+	if (configuration->marked != NULL)
+	{
+		pg_log_error("line 1 of \"%s\" begins with a byte order mark, which PostgreSQL cannot read", configuration->marked);
+		pg_log_error_hint("Save the file as UTF-8 without a byte order mark, and repeat the command.");
+		return false;
+	}
+	if (ctl_run_quietly(argv) == 0 && try_start(data_directory, configuration->settings))
+		return true;
+	pg_log_error("the server in \"%s\" would not start again with its configuration files", data_directory);
+	pg_log_error_hint("Fix what PostgreSQL reports above, and repeat the command.");
+	return false;
+}
+
+/*
+ * For "-C shared_memory_size", PostgreSQL goes through its start until it would create shared
+ * memory: it compares settings, and loads libraries and certificates.  It locks the data
+ * directory for that, so it gets a directory of links, in which relative paths still work.
+ */
+static bool
+try_start(const char *data_directory, const char *settings)
+{
+	const char *temporary = getenv("TMPDIR");
+	char	   *directory = psprintf("%s/pgraft-start-XXXXXX", temporary != NULL && temporary[0] == '/' ? temporary : "/tmp");
+	char	  **names = ctl_list_directory(data_directory);
+	char	  **name;
+	bool		starts;
+
+	if (mkdtemp(directory) == NULL)
+	{
+		pg_log_error("could not create directory \"%s\": %m", directory);
+		return false;
+	}
+	starts = ctl_write_file(psprintf("%s/postgresql.conf", directory), settings, 0600) &&
+		ctl_write_file(psprintf("%s/" AUTOMATIC, directory), "", 0600);
+	for (name = names; *name != NULL && starts; name++)
+	{
+		if (strcmp(*name, "postmaster.pid") == 0 || strcmp(*name, PGRAFT_CLAIM_FILE) == 0 ||
+			symlink(psprintf("%s/%s", data_directory, *name), psprintf("%s/%s", directory, *name)) == 0 || errno == EEXIST)
+			continue;
+		pg_log_error("could not create a link in \"%s\": %m", directory);
+		starts = false;
+	}
+	if (starts)
+	{
+		char	   *argv[] = {
+			ctl_find_program("postgres"), "-C", "shared_memory_size", "-D", directory,
+			"-c", psprintf("data_directory=%s", directory), NULL
+		};
+
+		starts = ctl_run_quietly(argv) == 0;
+	}
+	ctl_free_list(names);
+	names = ctl_list_directory(directory);
+	for (name = names; *name != NULL; name++)
+		(void) unlink(psprintf("%s/%s", directory, *name));
+	(void) rmdir(directory);
+	ctl_free_list(names);
+	return starts;
+}

@@ -1,0 +1,59 @@
+/*-------------------------------------------------------------------------
+ *
+ * config_files.h
+ *	  Reads and edits a server's configuration files.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_DATADIR_CONFIG_FILES_H
+#define PGRAFTCTL_DATADIR_CONFIG_FILES_H
+
+#include "fe_utils/simple_list.h"
+
+/* The files of a server as they would be without pgraft's files. */
+typedef struct CtlConfiguration
+{
+	/* The caller sets these three, or leaves them NULL. */
+	const char *for_member;		/* entries that replace pgraft.conf */
+	const char *for_common;		/* entries that replace pgraft.auto.conf */
+	const char *automatic;		/* a new text of postgresql.auto.conf */
+
+	char	   *settings;		/* all entries, in the order of reading */
+	bool		includes_member;	/* a file includes pgraft.conf */
+	bool		includes_auto;	/* a file includes pgraft.auto.conf */
+	SimpleStringList paths;		/* these files */
+	SimpleStringList texts;		/* their texts without such lines */
+	char	   *other_way;		/* a path that still leads to pgraft's files */
+	char	   *marked;			/* a file with a byte order mark */
+} CtlConfiguration;
+
+/* Reads postgresql.conf, all that it includes, and postgresql.auto.conf.  Changes nothing. */
+extern void ctl_read_configuration(const char *data_directory, CtlConfiguration *configuration);
+
+/*
+ * Asks PostgreSQL whether it can read the present files, and whether it would start with the
+ * settings of that configuration.  The server may run.  Returns false after an error message.
+ */
+extern bool ctl_check_configuration(const char *data_directory, const CtlConfiguration *configuration);
+
+/* Returns whether the configuration includes a pgraft.conf with the settings of a member. */
+extern bool ctl_has_includes(const char *data_directory);
+
+/* Returns the text of postgresql.conf with those include lines of a member that are missing. */
+extern char *ctl_with_includes(const char *text, const char *data_directory);
+
+/* Returns the text of a file, or "" if it cannot be read. */
+extern char *ctl_read_or_empty(const char *path);
+
+/* Appends entries to a file unless they are in force there.  Returns false after an error message. */
+extern bool ctl_add_settings(const char *path, const char *entries);
+
+/* Removes entries from postgresql.auto.conf, by patterns.  Returns false after an error message. */
+extern bool ctl_forget_settings(const char *data_directory, const char *const *patterns);
+
+/* Returns the value with which the server of that directory would start, or NULL. */
+extern char *ctl_read_setting(const char *data_directory, const char *name);
+
+#endif							/* PGRAFTCTL_DATADIR_CONFIG_FILES_H */

@@ -1,0 +1,154 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_conf.c
+ *	  The reader and the editors of configuration text (src/bin/pgraftctl/conf).
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  test/unit/test_conf.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "conf/member_text.h"
+#include "conf/passfile.h"
+#include "conf/syntax.h"
+
+#include "tap.h"
+
+#define MARK "\xEF\xBB\xBF"
+
+/* Frees `got`. */
+static void
+is_text(char *got, const char *wanted, const char *name)
+{
+	if (!ok(got != NULL && wanted != NULL ? strcmp(got, wanted) == 0 : got == wanted, "%s", name))
+		printf("#   got [%s]\n", got != NULL ? got : "NULL");
+	pg_free(got);
+}
+
+static void
+test_values(void)
+{
+	static const char *const cases[][3] = {
+		{"a = 1\n", "1", "a plain entry"},
+		{" \tA\t5MB", "5MB", "indentation, capitals, no equals sign and no final newline"},
+		{"a='x'\r\n", "x", "CRLF"},
+		{MARK "a = on # off\n", "on", "a byte order mark and a comment"},
+		{"a = 'it''s # \\'so\\''", "it's # 'so'", "quotes within quotes"},
+		{"a = '\\t\\\\\\101\\1011\\q'", "\t\\AA1q", "backslash escapes"},
+		{"a = ''", "", "an empty value"},
+		{"a = 1\nab = 2\nA = 3\n#a = 4\n", "3", "the last entry wins"},
+		{"a = -1.5e3", "-1.5e3", "a real number"},
+		{"a = Europe/Berlin", "Europe/Berlin", "a word with a slash"},
+		{"a.b = 1\nba = 2\n", NULL, "other names do not match"}
+	};
+	size_t		i;
+
+	for (i = 0; i < lengthof(cases); i++)
+		is_text(ctl_conf_get(cases[i][0], "a"), cases[i][1], cases[i][2]);
+}
+
+static void
+test_errors(void)
+{
+	static const char *const cases[][3] = {
+		{"a", "value is missing", NULL},
+		{"a = # none", "value is missing", NULL},
+		{"a = 'x\\'", "closing quote is missing", NULL},
+		{"a = 'x';", "follows the closing quote", NULL},
+		{"a = 5 MB", "needs single quotes", NULL},
+		{"a = \"x\"", "needs single quotes", NULL},
+		{"a = 1.5min", "needs single quotes", "1.5min"},
+		{"a = server.crt", "needs single quotes", "server.crt"},
+		{"a: 1", "name of a setting", NULL},
+		{"[section]", "name of a setting", NULL}
+	};
+	size_t		i;
+
+	for (i = 0; i < lengthof(cases); i++)
+	{
+		char	   *text = psprintf("# comment\r\n\n%s\n", cases[i][0]);
+		CtlConfLine line = {0};
+
+		while (ctl_conf_next(text, &line) && line.error == NULL)
+			continue;
+		ok(line.number == 3 && line.error != NULL && strstr(line.error, cases[i][1]) != NULL,
+		   "error %zu has its line and its cause: %s", i, cases[i][1]);
+		is_text(ctl_conf_get(text, "a"), cases[i][2], "only a value of one word is still read");
+		pg_free(text);
+	}
+}
+
+static void
+test_editors(void)
+{
+	static const char *const names[] = {"a", "p_*", NULL};
+	static const char *const texts[] = {"", "a = 1", "a = 1\n", "a = 1\r\n", "a = 1\r\nb = 2", "\n\n", MARK};
+	size_t		i;
+
+	is_text(ctl_conf_entry("a", "it's\\\n"), "a = 'it''s\\\\\\n'\n", "an entry is quoted");
+	is_text(ctl_conf_replace("  A 1 # why\r\nb = 2\r\na='3'", "a", "x"), "  A 'x' # why\r\nb = 2\r\na='x'",
+			"only the values are replaced");
+	is_text(ctl_conf_remove(MARK " A = 1\r\n#a = 2\r\nab = 3\r\nP_x 4", names), MARK "#a = 2\r\nab = 3\r\n",
+			"only the entries are removed");
+	is_text(ctl_conf_comment_out("a = 1\r\n b = 2\r\n", 2, " old:"), "a = 1\r\n# old: b = 2\r\n", "a line becomes a comment");
+	is_text(ctl_conf_append("a = 1\r\n", "b = 2\nc = 3"), "a = 1\r\n\r\nb = 2\r\nc = 3\r\n", "new lines end as the others do");
+	for (i = 0; i < lengthof(texts); i++)
+	{
+		char	   *longer = ctl_conf_append(texts[i], "z = 1\n");
+		CtlConfLine line = {0};
+
+		while (ctl_conf_next(longer, &line) && !ctl_conf_is(&line, "z"))
+			continue;
+		is_text(ctl_conf_take_back(longer, &line), texts[i], "an appended line is taken back to the byte");
+		pg_free(longer);
+	}
+}
+
+static void
+test_libraries(void)
+{
+	is_text(ctl_without_pgraft("a, pgraft, b"), "a, b", "pgraft leaves the middle of a list");
+	is_text(ctl_without_pgraft("\"$libdir/pgraft" DLSUFFIX "\", b"), "b", "pgraft is found with a path and quotes");
+	is_text(ctl_without_pgraft("pgraft_tools,pgraft"), "pgraft_tools", "a longer name is another library");
+	is_text(ctl_with_pgraft("my_pgraft"), "my_pgraft, pgraft", "pgraft is added beside a similar name");
+	is_text(ctl_with_pgraft(" "), "pgraft", "pgraft is added to an empty list");
+}
+
+static void
+test_member(void)
+{
+	const char *settings = "shared_preload_libraries = 'a, pgraft'\nwal_level = 'replica'\n";
+	const char *original = "  Shared_Preload_Libraries a # mine\r\nwork_mem = 1MB\r\n\tprimary_slot_name = s";
+
+	is_text(ctl_with_settings(original, settings),
+			"  Shared_Preload_Libraries 'a, pgraft' # mine\r\nwork_mem = 1MB\r\n\tprimary_slot_name = s",
+			"the file of ALTER SYSTEM gets the member's values");
+	is_text(ctl_without_settings(original, settings), "work_mem = 1MB\r\n", "then it loses these entries");
+	is_text(ctl_with_settings_back("work_mem = 1MB\r\n", original, settings), original, "they come back to the byte");
+	is_text(ctl_with_settings_back("PRIMARY_SLOT_NAME = t", original, settings),
+			"PRIMARY_SLOT_NAME = t\n  Shared_Preload_Libraries a # mine\n", "later changes stay");
+	is_text(ctl_settings_to_keep(" WAL_LEVEL logical\r\n wal_level replica\r\n  PGRAFT.mode = ha\r\n work_mem 2MB\r\n"
+								 "\tshared_preload_libraries='pgraft,b'", settings),
+			" work_mem 2MB\nshared_preload_libraries = 'b'\n", "a server that leaves keeps only what was added");
+	is_text(ctl_merge_settings("port = 1\n", " PORT 2\r\n  ssl_key_file = k\r\n# mine\r\nportal.x = 1\r\nwal_log_hints = on\r\n", false),
+			"port = 1\n# mine\nportal.x = 1\n", "a copy of pgraft.conf loses the places of its source");
+	ok(ctl_has_settings(" WAL_LEVEL replica\r\nshared_preload_libraries='a, pgraft'", settings) &&
+	   !ctl_has_settings("wal_level = replica\nwal_level = logical\n", "wal_level = replica\n"),
+	   "settings are compared by their values");
+	is_text(ctl_passfile_line("a:b", "c\\:"), "*:*:*:a\\:b:c\\\\\\:\n", "a password line is escaped");
+}
+
+int
+main(void)
+{
+	test_values();
+	test_errors();
+	test_editors();
+	test_libraries();
+	test_member();
+	return tap_done();
+}
