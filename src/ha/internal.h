@@ -243,8 +243,9 @@ extern void pgraft_ha_announce_limits(const PgraftHaDocument *document);
 extern void pgraft_ha_watch_slots(PgraftHaDocument *document);
 
 /*
- * Tells the cluster from where on the members and the archive need WAL, at intervals.  Before a handover
- * it tells the archive's progress at once: the next primary would report a gap for archived WAL that it lacks.
+ * Tells the cluster from where on the members and the archive need WAL, at intervals.  Before a
+ * handover it tells the archive's progress at once.  Otherwise the next primary would report a gap for
+ * archived WAL that it lacks.
  */
 extern void pgraft_ha_tell_positions(const PgraftHaDocument *document, bool before_handover);
 extern void pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document);

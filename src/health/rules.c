@@ -458,7 +458,8 @@ static const PgraftHealthRule rules[] = {
 		.detail = "has less WAL than it has confirmed, and does not count for a failover: its WAL was "
 		"damaged or deleted, or a backup replaced its data",
 		.hint = "Check the disk of that member.  While there is a primary, \"pgraftctl rejoin\" there clones it "
-		"again.  Otherwise start the members that are away.  If they are lost, \"pgraftctl failover $M "
+		"again.  Otherwise start the members that are down, or copy intact segments into its pg_wal and "
+		"restart it.  If no intact WAL is left, \"pgraftctl failover $M "
 		"--allow-data-loss\" continues with what that member has, and shows whether another one has more.",
 	},
 	{.code = "paused", .check = "replay", .severity = PGRAFT_WARNING,
