@@ -20,6 +20,7 @@
 #include "cli/help.h"
 #include "cli/parser.h"
 #include "commands/commands.h"
+#include "util/environment.h"
 
 static int	run_help(CtlOptions *options);
 
@@ -80,6 +81,7 @@ main(int argc, char **argv)
 	pg_logging_init(argv[0]);
 	set_pglocale_pgservice(argv[0], PG_TEXTDOMAIN("pgraftctl"));
 	ctl_argv0 = argv[0];
+	ctl_set_environment_aside();
 	if (argc < 2)
 		return ctl_wrong_usage("no command given");
 	if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-?") == 0)

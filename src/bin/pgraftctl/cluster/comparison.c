@@ -24,10 +24,11 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/primary.h"
+#include "cluster/query.h"
 
 #define ANSWER_SECONDS 10
 
-static PGconn *connect_to(const CtlMember *member, const char *login, const char *host, const char *port);
+static PGconn *connect_to(const CtlMember *member, const char *login, const char *place);
 static bool is_member(PGconn *connection, const CtlMember *member);
 
 int
@@ -37,7 +38,7 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 	PGresult   *rows = ctl_read(connection, "SELECT node_id, name, host, port,"
 								" node_id = current_setting('pgraft.node_id')::int"
 								" FROM pgraft_ha_member_list() ORDER BY node_id", 0, NULL, &code);
-	char	   *login = ctl_login(PQconninfo(connection), true);
+	char	   *login = ctl_login_of(connection);
 	int			n = PQntuples(rows);
 	int			i;
 
@@ -58,11 +59,11 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 		 * the way that we know is the best one; members on one machine have
 		 * one socket directory
 		 */
-		member->connection = own ? connect_to(member, login, PQhost(connection), PQport(connection)) :
-			connect_to(member, login, PQgetvalue(rows, i, 2), port);
+		member->connection = own ? connect_to(member, login, ctl_place_of(connection)) :
+			connect_to(member, login, ctl_place(PQgetvalue(rows, i, 2), port));
 		if (!own && PQstatus(member->connection) != CONNECTION_OK && PQhost(connection)[0] == '/')
 		{
-			PGconn	   *other = connect_to(member, login, PQhost(connection), port);
+			PGconn	   *other = connect_to(member, login, ctl_place(PQhost(connection), port));
 
 			if (PQstatus(other) == CONNECTION_OK)
 			{
@@ -87,16 +88,10 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 
 /* NULL if there is another server than that member's. */
 static PGconn *
-connect_to(const CtlMember *member, const char *login, const char *host, const char *port)
+connect_to(const CtlMember *member, const char *login, const char *place)
 {
-	PQExpBuffer conninfo = createPQExpBuffer();
-	PGconn	   *connection;
+	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, place), ANSWER_SECONDS);
 
-	appendPQExpBufferStr(conninfo, login);
-	ctl_append_option(conninfo, "host", host);
-	ctl_append_option(conninfo, "port", port);
-	connection = ctl_try_connect(conninfo->data);
-	destroyPQExpBuffer(conninfo);
 	if (PQstatus(connection) == CONNECTION_OK && !is_member(connection, member))
 	{
 		PQfinish(connection);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * connection.h
- *	  The interface of connection.c.
+ *	  Opens all connections of pgraftctl.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,55 +12,40 @@
 
 #include "cli/options.h"
 
-/* NULL after a message. */
+/* Lost sessions are opened again for so long.  A server that changes its role is back within a second. */
+#define CTL_RECONNECT_MS 10000
+
+/*
+ * Opens the user's first connection, which the options and the PG* variables choose.  If they
+ * name no database, it finds one with the extension.  Returns NULL after an error message.
+ */
 extern PGconn *ctl_connect(const CtlOptions *options);
+
+/* Like ctl_connect(), to the server of a connection string alone. */
+extern PGconn *ctl_connect_to_extension(const char *conninfo);
+
+/*
+ * Tries once to connect to one server, and prints no message.  Never returns NULL: see PQstatus(),
+ * ctl_is_silent() and ctl_reason().  Returns early if ctl_end_requested is set.
+ */
+extern PGconn *ctl_connect_within(const char *conninfo, int seconds);
+
+/* Like ctl_connect_within(), with a long deadline.  Returns NULL after an error message. */
 extern PGconn *ctl_connect_string(const char *conninfo);
 
-/* Within a few seconds: open or not, without a message; never NULL. */
-extern PGconn *ctl_try_connect(const char *conninfo);
-
-/* A result with rows, or NULL after a message (*code set by SQLSTATE). */
-extern PGresult *ctl_query(PGconn *connection, const char *sql, int n_params,
-						   const char *const *params, int *code);
-
-/* The first column of the first row, palloc'd; NULL after a message or if null. */
-extern char *ctl_query_text(PGconn *connection, const char *sql, int n_params,
-							const char *const *params, int *code);
-
-/*
- * Repeats a query until its only value is true.  False after a message when it
- * fails or `seconds` have passed.
- */
-extern bool ctl_wait_until(PGconn *connection, const char *sql, int seconds,
-						   const char *waiting_for);
-
-/*
- * Like ctl_query(), for a question that changes nothing.  If the session ends, as all do
- * when a server's role changes, the question is asked again in a new one.
- */
-extern PGresult *ctl_read(PGconn *connection, const char *sql, int n_params,
-						  const char *const *params, int *code);
-
-/* Connects again. */
+/* Closes the connection and opens it again. */
 extern void ctl_reset(PGconn *connection);
 
-/*
- * The same for several questions, which are asked together: the answers come from one
- * session.  Exit code; no answers after a message.
- */
-extern int	ctl_read_all(PGconn *connection, const char *const *questions, int n, PGresult **answers);
+/* Returns whether a server accepts connections, within a few seconds. */
+extern PGPing ctl_ping(const char *conninfo);
 
-/* Reads rows and prints them; as JSON and YAML they are an array of objects. */
-extern int	ctl_print_query(PGconn *connection, const char *sql, CtlFormat format);
+/* Returns the options with which the user of a connection can log in to other members. */
+extern char *ctl_login_of(PGconn *connection);
 
-/* Prints what is wrong; *code is set by SQLSTATE. */
-extern void ctl_report(PGconn *connection, const PGresult *result, int *code);
+/* Returns the options that lead to the same server again. */
+extern char *ctl_place_of(PGconn *connection);
 
-/* Runs a statement whose only column is printed on success. */
-extern int	ctl_run_function(PGconn *connection, const char *sql, int n_params,
-							 const char *const *params, const char *done);
-
-/* The same of that server's primary_conninfo; "" = it says nothing. */
-extern char *ctl_read_login(const char *data_directory);
+/* Returns the name of a database of that server that has the extension, or NULL. */
+extern char *ctl_find_extension(PGconn *connection);
 
 #endif							/* PGRAFTCTL_CLUSTER_CONNECTION_H */

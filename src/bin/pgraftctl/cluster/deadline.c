@@ -1,8 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * deadline.c
- *	  Connects to servers that may not answer, with a deadline for connections and
- *	  answers.
+ *	  Waits for the answers of a server, with a deadline.
  *
  * A frozen server, or one whose machine is gone, accepts a connection and leaves it
  * open.  No function here waits for such a server for ever, or after somebody asked
@@ -22,60 +21,22 @@
 
 #include "cluster/deadline.h"
 #include "cluster/schema.h"
-#include "cluster/session.h"
-#include "util/spawn.h"
 
-static bool can_ask(PGconn *connection);
+static bool send_query(PGconn *connection, const char *sql, int n_params, const char *const *params);
 static PGresult *take_answer(PGconn *connection, int seconds);
 static bool await_result(PGconn *connection, int64 deadline);
-static bool wait_for_server(PGconn *connection, int events, int64 deadline);
-
-PGconn *
-ctl_connect_within(const char *conninfo, int seconds)
-{
-	const char *keywords[] = {"dbname", "fallback_application_name", NULL};
-	const char *values[] = {conninfo, "pgraftctl", NULL};
-	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
-	PGconn	   *connection = PQconnectStartParams(keywords, values, 1);
-	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
-
-	if (connection == NULL)
-		pg_fatal("out of memory");
-	while (PQstatus(connection) != CONNECTION_BAD && status != PGRES_POLLING_OK &&
-		   status != PGRES_POLLING_FAILED &&
-		   wait_for_server(connection, status == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline))
-		status = PQconnectPoll(connection);
-	ctl_settle_session(connection, (int) ((deadline - ctl_now_ms()) / 1000) + 1);
-	return connection;
-}
 
 PGresult *
 ctl_ask(PGconn *connection, const char *sql, int seconds)
 {
-	char	   *full;
-	int			sent;
-
-	if (!can_ask(connection))
-		return NULL;
-	full = ctl_full_names(connection, sql);
-	sent = PQsendQuery(connection, full);
-	pg_free(full);
-	return sent ? take_answer(connection, seconds) : NULL;
+	return ctl_ask_with(connection, sql, 0, NULL, seconds);
 }
 
 PGresult *
 ctl_ask_with(PGconn *connection, const char *sql, int n_params, const char *const *params,
 			 int seconds)
 {
-	char	   *full;
-	int			sent;
-
-	if (!can_ask(connection))
-		return NULL;
-	full = ctl_full_names(connection, sql);
-	sent = PQsendQueryParams(connection, full, n_params, NULL, params, NULL, NULL, 0);
-	pg_free(full);
-	return sent ? take_answer(connection, seconds) : NULL;
+	return send_query(connection, sql, n_params, params) ? take_answer(connection, seconds) : NULL;
 }
 
 /*
@@ -83,10 +44,18 @@ ctl_ask_with(PGconn *connection, const char *sql, int n_params, const char *cons
  * connection that is broken it would forget why.
  */
 static bool
-can_ask(PGconn *connection)
+send_query(PGconn *connection, const char *sql, int n_params, const char *const *params)
 {
-	return PQstatus(connection) == CONNECTION_OK &&
-		PQtransactionStatus(connection) != PQTRANS_ACTIVE;
+	char	   *full;
+	int			sent;
+
+	if (PQstatus(connection) != CONNECTION_OK || PQtransactionStatus(connection) == PQTRANS_ACTIVE)
+		return false;
+	full = ctl_full_names(connection, sql);
+	sent = n_params == 0 ? PQsendQuery(connection, full) :
+		PQsendQueryParams(connection, full, n_params, NULL, params, NULL, NULL, 0);
+	pg_free(full);
+	return sent != 0;
 }
 
 static PGresult *
@@ -113,9 +82,7 @@ int
 ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers)
 {
 	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
-	char	   *full;
 	int			found = 0;
-	int			sent;
 	int			i;
 
 	for (i = 0; i < n; i++)
@@ -123,12 +90,9 @@ ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **
 		PQclear(answers[i]);
 		answers[i] = NULL;
 	}
-	if (!can_ask(connection))
+	if (!send_query(connection, sql, 0, NULL))
 		return 0;
-	full = ctl_full_names(connection, sql);
-	sent = PQsendQuery(connection, full);
-	pg_free(full);
-	while (sent && await_result(connection, deadline))
+	while (await_result(connection, deadline))
 	{
 		PGresult   *next = PQgetResult(connection);
 
@@ -159,15 +123,14 @@ await_result(PGconn *connection, int64 deadline)
 		if (unsent == 0 && !PQisBusy(connection))
 			return true;
 		if (unsent < 0 ||
-			!wait_for_server(connection, unsent > 0 ? POLLIN | POLLOUT : POLLIN, deadline) ||
+			!ctl_await_socket(connection, unsent > 0 ? POLLIN | POLLOUT : POLLIN, deadline) ||
 			!PQconsumeInput(connection))
 			return false;
 	}
 }
 
-/* False when it is time to give up. */
-static bool
-wait_for_server(PGconn *connection, int events, int64 deadline)
+bool
+ctl_await_socket(PGconn *connection, int events, int64 deadline)
 {
 	struct pollfd server;
 	int64		left;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * deadline.h
- *	  The interface of deadline.c.
+ *	  Waits for the answers of a server, with a deadline.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -10,25 +10,27 @@
 #ifndef PGRAFTCTL_CLUSTER_DEADLINE_H
 #define PGRAFTCTL_CLUSTER_DEADLINE_H
 
-/* Open or not, without a message; never NULL. */
-extern PGconn *ctl_connect_within(const char *conninfo, int seconds);
-
 /*
- * The answer, good or bad, to one statement.  NULL when there is none in time: the
- * connection is of no use then.
+ * Sends a query and returns its last result, which may be an error.  Returns NULL if none comes
+ * in time; the connection is of no use then.  Prints no message.
  */
 extern PGresult *ctl_ask(PGconn *connection, const char *sql, int seconds);
 extern PGresult *ctl_ask_with(PGconn *connection, const char *sql, int n_params,
 							  const char *const *params, int seconds);
 
-/* The same for n statements in one string; how many answers came. */
+/* Like ctl_ask(), for n statements in one string.  Returns the number of results that came. */
 extern int	ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers);
+
+/* Returns the next result of a query that was sent, or NULL if none comes in time. */
+extern PGresult *ctl_next_result(PGconn *connection, int seconds);
+
+/* Waits for these events of poll().  Returns false at the deadline, or if ctl_end_requested is set. */
+extern bool ctl_await_socket(PGconn *connection, int events, int64 deadline);
+
+/* Returns true if the server has neither answered nor refused in time. */
 extern bool ctl_is_silent(PGconn *connection);
 
-/* Why it is not open, or has no answer. */
+/* Returns why the connection is not open, or a query has no answer. */
 extern const char *ctl_reason(PGconn *connection);
-
-/* What the server says next; NULL when that is nothing in time. */
-extern PGresult *ctl_next_result(PGconn *connection, int seconds);
 
 #endif							/* PGRAFTCTL_CLUSTER_DEADLINE_H */

@@ -27,28 +27,13 @@
 #include "cluster/member_state.h"
 #include "cluster/primary.h"
 #include "datadir/config_files.h"
+#include "server/postmaster.h"
 #include "util/conninfo.h"
 
 #define ANSWER_SECONDS 2		/* a server that is frozen is to be noticed
 								 * soon */
 #define LOGIN "application_name='pgraftctl run' target_session_attrs=any"
 
-static char *lock_file_line(const char *data_directory, int number);
-
-/* Accepts connections. */
-bool
-ctl_is_ready(const char *data_directory)
-{
-	return strcmp(lock_file_line(data_directory, LOCK_FILE_LINE_PM_STATUS), PM_STATUS_READY) == 0;
-}
-
-/* Or is a standby that takes none. */
-bool
-ctl_has_started(const char *data_directory)
-{
-	return ctl_is_ready(data_directory) ||
-		strcmp(lock_file_line(data_directory, LOCK_FILE_LINE_PM_STATUS), PM_STATUS_STANDBY) == 0;
-}
 
 /* The connection is kept for the next time. */
 void
@@ -90,7 +75,7 @@ ctl_look_at_own(const char *data_directory, CtlOwn *own)
 
 		/* it may be there and refuse us, or only start anew */
 		own->answers = PQconnectionNeedsPassword(connection) ||
-			(!own->silent && PQping(psprintf("%s connect_timeout=2", ctl_place(PQhost(connection), PQport(connection)))) == PQPING_OK);
+			(!own->silent && ctl_ping(psprintf("%s connect_timeout=2", ctl_place_of(connection))) == PQPING_OK);
 		if (own->answers || own->silent)
 			own->reason = pg_strdup(ctl_reason(connection));
 	}
@@ -105,8 +90,8 @@ ctl_look_at_own(const char *data_directory, CtlOwn *own)
 PGconn *
 ctl_connect_to_own(const char *data_directory)
 {
-	char	   *port = lock_file_line(data_directory, LOCK_FILE_LINE_PORT);
-	char	   *sockets = lock_file_line(data_directory, LOCK_FILE_LINE_SOCKET_DIR);
+	char	   *port = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PORT);
+	char	   *sockets = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_SOCKET_DIR);
 	char	   *credentials;
 	PGconn	   *connection;
 
@@ -126,10 +111,10 @@ ctl_connect_to_own(const char *data_directory)
 char *
 ctl_own_place(const char *data_directory)
 {
-	char	   *sockets = lock_file_line(data_directory, LOCK_FILE_LINE_SOCKET_DIR);
+	char	   *sockets = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_SOCKET_DIR);
 
 	return ctl_place(sockets[0] != '\0' ? sockets : "localhost",
-					 lock_file_line(data_directory, LOCK_FILE_LINE_PORT));
+					 ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PORT));
 }
 
 char *
@@ -138,29 +123,26 @@ ctl_own_command(const char *data_directory, const char *command)
 	CtlOptions	options;
 
 	memset(&options, 0, sizeof(options));
-	options.host = lock_file_line(data_directory, LOCK_FILE_LINE_SOCKET_DIR);
-	options.port = lock_file_line(data_directory, LOCK_FILE_LINE_PORT);
+	options.host = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_SOCKET_DIR);
+	options.port = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PORT);
 	if (options.host[0] == '\0')
 		options.host = "localhost";
 	return ctl_command(&options, command);
 }
 
-/* "" when there is none */
-static char *
-lock_file_line(const char *data_directory, int number)
+char *
+ctl_read_login(const char *data_directory)
 {
-	char	   *path = psprintf("%s/postmaster.pid", data_directory);
-	char	   *contents;
-	const char *line;
+	char	   *conninfo = ctl_read_setting(data_directory, "primary_conninfo");
+	char	   *reason = NULL;
+	PQconninfoOption *options = PQconninfoParse(conninfo != NULL ? conninfo : "", &reason);
 
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &contents))
-		return pg_strdup("");
-	for (line = contents; number > 1 && *line != '\0'; number--)
-	{
-		line += strcspn(line, "\n");
-		line += *line == '\n';
-	}
-	return pnstrdup(line, strcspn(line, "\n"));
+	if (options != NULL)
+		return ctl_login(options, true);
+	pg_log_warning("\"primary_conninfo\" of \"%s\" is not used: %s", data_directory,
+				   reason != NULL ? reason : "out of memory");
+	PQfreemem(reason);
+	return pg_strdup("");
 }
 
 char *

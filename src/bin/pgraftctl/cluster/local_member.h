@@ -33,8 +33,9 @@ extern char *ctl_own_place(const char *data_directory);
 /* Like ctl_command(). */
 extern char *ctl_own_command(const char *data_directory, const char *command);
 extern void ctl_look_at_own(const char *data_directory, CtlOwn *own);
-extern bool ctl_is_ready(const char *data_directory);
-extern bool ctl_has_started(const char *data_directory);
+
+/* Returns primary_conninfo without the options that choose a server, or "". */
+extern char *ctl_read_login(const char *data_directory);
 
 /* Returns the socket directory and port of the member's own server, as a connection string. */
 extern char *ctl_local_place(const CtlOptions *options);

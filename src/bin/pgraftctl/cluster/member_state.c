@@ -17,6 +17,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/member_state.h"
 #include "util/spawn.h"

@@ -16,6 +16,7 @@
 #include "cluster/deadline.h"
 #include "cluster/members.h"
 #include "cluster/primary.h"
+#include "cluster/query.h"
 
 #define ANSWER_SECONDS 5
 
@@ -47,17 +48,10 @@ ctl_find_member(PGconn *connection, const char *id_or_name)
 char *
 ctl_ask_member(const char *login, const char *host, const char *port, const char *sql)
 {
-	PQExpBuffer conninfo = createPQExpBuffer();
-	PGconn	   *connection;
-	PGresult   *result;
+	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, ctl_place(host, port)), ANSWER_SECONDS);
+	PGresult   *result = ctl_ask(connection, sql, ANSWER_SECONDS);
 	char	   *answer = NULL;
 
-	appendPQExpBufferStr(conninfo, login);
-	ctl_append_option(conninfo, "host", host);
-	ctl_append_option(conninfo, "port", port);
-	connection = ctl_try_connect(conninfo->data);
-	destroyPQExpBuffer(conninfo);
-	result = ctl_ask(connection, sql, ANSWER_SECONDS);
 	if (PQntuples(result) == 1 && !PQgetisnull(result, 0, 0))
 		answer = pg_strdup(PQgetvalue(result, 0, 0));
 	PQclear(result);

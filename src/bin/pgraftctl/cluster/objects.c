@@ -26,6 +26,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/objects.h"
+#include "cluster/query.h"
 #include "datadir/member_settings.h"
 
 #define GRANT_FILES \

@@ -73,7 +73,6 @@ static bool was_password_refused(const Candidates *candidates);
 static void explain_login(const Candidates *candidates);
 static bool take_apart(const char *conninfo, Parts *parts, PQExpBuffer reasons);
 static char *merge_logins(const char *own, const char *given);
-static const char *find_value(const PQconninfoOption *options, const char *keyword);
 static void add_candidates(Candidates *candidates, const Parts *parts);
 static void append_reason(Candidates *candidates, const char *address, const char *reason);
 static bool ask_candidate(Candidates *candidates, const char *address, const char *login,
@@ -312,34 +311,12 @@ take_apart(const char *conninfo, Parts *parts, PQExpBuffer reasons)
 static char *
 merge_logins(const char *own, const char *given)
 {
-	PQconninfoOption *of_own = PQconninfoParse(own, NULL);
-	PQconninfoOption *of_given = PQconninfoParse(given, NULL);
-	const char *member = find_value(of_own, "user");
-	const char *user = find_value(of_given, "user");
-	const PQconninfoOption *option;
-	PQExpBufferData text;
+	const char *member = ctl_option_of(own, "user");
+	const char *user = ctl_option_of(given, "user");
 
-	initPQExpBuffer(&text);
-	if (member == NULL || user == NULL || strcmp(member, user) == 0 || find_value(of_own, "password") == NULL)
-		appendPQExpBufferStr(&text, own);
-	else
-		for (option = of_own; option->keyword != NULL; option++)
-			if (option->val != NULL && strcmp(option->keyword, "password") != 0 &&
-				strcmp(option->keyword, "passfile") != 0)
-				ctl_append_option(&text, option->keyword, option->val);
-	appendPQExpBuffer(&text, " %s", given);
-	PQconninfoFree(of_own);
-	PQconninfoFree(of_given);
-	return text.data;
-}
-
-static const char *
-find_value(const PQconninfoOption *options, const char *keyword)
-{
-	for (; options != NULL && options->keyword != NULL; options++)
-		if (strcmp(options->keyword, keyword) == 0)
-			return options->val;
-	return NULL;
+	if (member != NULL && user != NULL && strcmp(member, user) != 0 && ctl_option_of(own, "password") != NULL)
+		own = ctl_without_option(ctl_without_option(own, "password"), "passfile");
+	return psprintf("%s %s", own, given);
 }
 
 /* Each host, in their order; the default where none is named. */

@@ -22,31 +22,18 @@
 
 #include "libpq-events.h"
 
-#include "cluster/deadline.h"
 #include "cluster/schema.h"
-
-#define ANSWER_SECONDS 5
 
 static int	keep_schema(PGEventId event, void *info, void *pass_through);
 static bool is_ours(const char *sql, const char *name, size_t length);
 static bool is_part(char c);
 
-/* Again after CREATE EXTENSION. */
 void
-ctl_find_schema(PGconn *connection)
+ctl_note_schema(PGconn *connection, const char *schema)
 {
-	PGresult   *result;
-
-	if (PQstatus(connection) != CONNECTION_OK)
-		return;
-	result = ctl_ask(connection, "SELECT quote_ident(n.nspname) FROM pg_extension e"
-					 " JOIN pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'", ANSWER_SECONDS);
-	if (PQntuples(result) == 1)
-	{
-		(void) PQregisterEventProc(connection, keep_schema, "schema of pgraft", NULL);
-		(void) PQsetInstanceData(connection, keep_schema, pg_strdup(PQgetvalue(result, 0, 0)));
-	}
-	PQclear(result);
+	(void) PQregisterEventProc(connection, keep_schema, "schema of pgraft", NULL);
+	pg_free(PQinstanceData(connection, keep_schema));
+	(void) PQsetInstanceData(connection, keep_schema, pg_strdup(schema));
 }
 
 bool

@@ -11,10 +11,12 @@
 #define PGRAFTCTL_CLUSTER_SCHEMA_H
 
 /* Notes where the extension is. */
-extern void ctl_find_schema(PGconn *connection);
 extern bool ctl_knows_schema(PGconn *connection);
 
 /* The query with the schema before the extension's functions and views. */
 extern char *ctl_full_names(PGconn *connection, const char *sql);
+
+/* Stores the quoted name of the extension's schema with the connection. */
+extern void ctl_note_schema(PGconn *connection, const char *schema);
 
 #endif							/* PGRAFTCTL_CLUSTER_SCHEMA_H */

@@ -19,6 +19,7 @@
 #include "pgraftctl.h"
 
 #include "cluster/deadline.h"
+#include "cluster/schema.h"
 #include "cluster/session.h"
 
 #define SETTINGS \
@@ -42,6 +43,9 @@
 	"SET idle_session_timeout = 0;" \
 	"SET idle_in_transaction_session_timeout = 0;"
 
+#define ANSWER_SECONDS 5
+
+static void find_schema(PGconn *connection, int seconds);
 static void print_notice(void *arg, const PGresult *notice);
 static bool is_for_replication(PGconn *connection);
 
@@ -61,6 +65,24 @@ ctl_settle_session(PGconn *connection, int seconds)
 	if (PQoptions(connection) != NULL && strstr(PQoptions(connection), "_timeout") != NULL)
 		limits = "";
 	PQclear(ctl_ask(connection, psprintf("%s%s", SETTINGS, limits), seconds));
+	find_schema(connection, seconds);
+}
+
+void
+ctl_find_schema(PGconn *connection)
+{
+	find_schema(connection, ANSWER_SECONDS);
+}
+
+static void
+find_schema(PGconn *connection, int seconds)
+{
+	PGresult   *result = ctl_ask(connection, "SELECT quote_ident(n.nspname) FROM pg_extension e"
+								 " JOIN pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'", seconds);
+
+	if (PQntuples(result) == 1)
+		ctl_note_schema(connection, PQgetvalue(result, 0, 0));
+	PQclear(result);
 }
 
 /*
@@ -84,13 +106,5 @@ print_notice(void *arg, const PGresult *notice)
 static bool
 is_for_replication(PGconn *connection)
 {
-	PQconninfoOption *options = PQconninfo(connection);
-	PQconninfoOption *option;
-	bool		found = false;
-
-	for (option = options; option != NULL && option->keyword != NULL; option++)
-		found = found || (strcmp(option->keyword, "replication") == 0 && option->val != NULL &&
-						  option->val[0] != '\0');
-	PQconninfoFree(options);
-	return found;
+	return ctl_option_of(ctl_login(PQconninfo(connection), false), "replication") != NULL;
 }

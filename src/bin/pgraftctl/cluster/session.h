@@ -10,7 +10,10 @@
 #ifndef PGRAFTCTL_CLUSTER_SESSION_H
 #define PGRAFTCTL_CLUSTER_SESSION_H
 
-/* At the start of each session: whatever the defaults of the role and the database are. */
+/* Overrides the defaults of the role and the database in a new session, and finds the extension. */
 extern void ctl_settle_session(PGconn *connection, int seconds);
+
+/* Looks up the schema of the extension again, after CREATE EXTENSION. */
+extern void ctl_find_schema(PGconn *connection);
 
 #endif							/* PGRAFTCTL_CLUSTER_SESSION_H */

@@ -14,6 +14,7 @@
 
 #include "cli/values.h"
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "commands/commands.h"
 
 static int	run(CtlOptions *options);

@@ -13,6 +13,7 @@
 #include "pgraftctl.h"
 
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "commands/commands.h"
 
 static int	run(CtlOptions *options);

@@ -15,6 +15,7 @@
 #include "cli/parser.h"
 #include "cluster/connection.h"
 #include "cluster/members.h"
+#include "cluster/query.h"
 #include "commands/commands.h"
 #include "operations/switchover.h"
 

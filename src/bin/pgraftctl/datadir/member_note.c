@@ -37,6 +37,7 @@
 #include "datadir/member_settings.h"
 #include "operations/join.h"
 #include "operations/witness.h"
+#include "server/postmaster.h"
 #include "util/spawn.h"
 
 #define MAX_ARGUMENTS 64

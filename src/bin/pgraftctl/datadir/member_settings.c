@@ -38,6 +38,8 @@
 #include "datadir/identity.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
+#include "server/postmaster.h"
+#include "server/start.h"
 #include "util/spawn.h"
 
 #define PASSWORD_BYTES 24

@@ -56,7 +56,9 @@
 #include "operations/other_managers.h"
 #include "operations/plain_server.h"
 #include "server/locate.h"
+#include "server/postmaster.h"
 #include "server/service.h"
+#include "server/start.h"
 #include "util/spawn.h"
 
 #define LOOK_AGAIN_MS 100

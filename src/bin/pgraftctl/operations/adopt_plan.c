@@ -28,6 +28,7 @@
 
 #include "cli/options.h"
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "conf/member_text.h"
 #include "conf/syntax.h"
 #include "datadir/adopt_record.h"

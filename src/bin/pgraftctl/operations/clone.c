@@ -29,6 +29,7 @@
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
 
+#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/primary.h"
 #include "datadir/copy.h"
@@ -54,40 +55,6 @@ static bool end_recovery(const char *data_directory);
 static bool was_rewound(const char *copy);
 static bool has_first_segment(const char *copy, const char *label);
 static bool check_tablespaces(const char *copy);
-
-/* Everybody can read the arguments of a program, and only we its environment. */
-int
-ctl_run_with_source(int (*run) (char *const *), char **argv, int n, const char *prefix, const char *conninfo)
-{
-	const char *before = getenv("PGPASSWORD");
-	char	   *kept = before != NULL ? pg_strdup(before) : NULL;
-	char	   *error = NULL;
-	PQconninfoOption *options = PQconninfoParse(conninfo, &error);
-	PQconninfoOption *option;
-	PQExpBuffer text = createPQExpBuffer();
-	int			code;
-
-	if (options == NULL)
-	{
-		pg_log_error("%s", error != NULL ? error : "out of memory");
-		return -1;
-	}
-	for (option = options; option->keyword != NULL; option++)
-		if (option->val != NULL && strcmp(option->keyword, "password") == 0)
-			setenv("PGPASSWORD", option->val, 1);
-		else if (option->val != NULL)
-			ctl_append_option(text, option->keyword, option->val);
-	PQconninfoFree(options);
-	argv[n] = psprintf("%s%s", prefix, text->data);
-	argv[n + 1] = NULL;
-	destroyPQExpBuffer(text);
-	code = run(argv);
-	if (kept != NULL)
-		setenv("PGPASSWORD", kept, 1);
-	else
-		unsetenv("PGPASSWORD");
-	return code;
-}
 
 bool
 ctl_clone(const char *data_directory, const char *consensus_directory, const char *node_id,
@@ -118,6 +85,7 @@ static bool
 run_base_backup(char **places, int n_places, const char *conninfo, const char *slot)
 {
 	char	  **argv = pg_malloc0(sizeof(char *) * (n_places + 9));
+	CtlChild	child = {0};
 	int			n = 0;
 
 	argv[n++] = ctl_find_program("pg_basebackup");
@@ -131,9 +99,11 @@ run_base_backup(char **places, int n_places, const char *conninfo, const char *s
 	argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
 	while (*places != NULL)
 		argv[n++] = *places++;
+	argv[n] = psprintf("--dbname=%s", ctl_pass_connection(&child, conninfo));
 
 	/* the child that streams WAL would outlive a kill -9, and keep the slot */
-	return ctl_run_with_source(ctl_run_with_sweeper, argv, n, "--dbname=", conninfo) == 0;
+	child.lifetime = CTL_TREE_DIES_WITH_US;
+	return ctl_run_child(&child, argv) == 0;
 }
 
 bool
@@ -143,6 +113,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	char	   *conninfo = psprintf("%s " NOT_A_STANDBY, source->conninfo);
 	char	   *database = find_database(conninfo);
 	char	   *argv[16] = {ctl_find_program("pg_rewind"), "-P", "--no-ensure-shutdown", "-D"};
+	CtlChild	child = {0};
 	char	   *slot;
 	bool		done;
 
@@ -150,9 +121,9 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 		return false;
 	slot = ctl_hold_wal(conninfo, node_id);
 	argv[4] = ctl_begin_rewind(data_directory);
-	done = argv[4] != NULL &&
-		ctl_run_with_source(ctl_run, argv, 5, "--source-server=",
-							psprintf("%s dbname=%s", conninfo, database)) == 0 &&
+	argv[5] = psprintf("--source-server=%s",
+					   ctl_pass_connection(&child, psprintf("%s dbname=%s", conninfo, database)));
+	done = argv[4] != NULL && ctl_run_child(&child, argv) == 0 &&
 		was_rewound(argv[4]) && check_tablespaces(argv[4]);
 	source->deposed = done && !ctl_confirm_primary(source);
 	done = done && !source->deposed;

@@ -28,8 +28,4 @@ extern bool ctl_rewind(const char *data_directory, const char *consensus_directo
 extern char *ctl_hold_wal(const char *conninfo, const char *node_id);
 extern void ctl_let_wal_go(const char *conninfo, const char *slot);
 
-/* `argv` has room for two more. */
-extern int	ctl_run_with_source(int (*run) (char *const *), char **argv, int n,
-								const char *prefix, const char *conninfo);
-
 #endif							/* PGRAFTCTL_OPERATIONS_CLONE_H */

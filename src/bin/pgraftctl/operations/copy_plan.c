@@ -28,6 +28,7 @@
 #include "common/file_perm.h"
 #include "common/relpath.h"
 
+#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "datadir/own_files.h"
 #include "operations/copy_plan.h"

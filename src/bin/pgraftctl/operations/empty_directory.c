@@ -31,6 +31,7 @@
 #include "operations/clone.h"
 #include "operations/empty_directory.h"
 #include "operations/join.h"
+#include "server/postmaster.h"
 #include "server/start.h"
 #include "util/spawn.h"
 

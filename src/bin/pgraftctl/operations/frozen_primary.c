@@ -26,6 +26,7 @@
 
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/local_member.h"
 #include "cluster/member_state.h"
 #include "datadir/config_files.h"
 #include "datadir/wal_notes.h"

@@ -28,6 +28,7 @@
 #include "datadir/config_files.h"
 #include "operations/certificate_checks.h"
 #include "operations/host_checks.h"
+#include "server/postmaster.h"
 #include "util/spawn.h"
 
 #define MAX_FRAME_BYTES 65536	/* nobody is greeted */

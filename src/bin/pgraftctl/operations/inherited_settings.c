@@ -26,6 +26,7 @@
 
 #include "cli/options.h"
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/paths.h"
 #include "operations/inherited_settings.h"

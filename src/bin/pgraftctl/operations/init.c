@@ -33,6 +33,7 @@
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
+#include "cluster/query.h"
 #include "conf/passfile.h"
 #include "datadir/claim.h"
 #include "datadir/config_files.h"
@@ -49,6 +50,7 @@
 #include "operations/join_checks.h"
 #include "operations/join_instructions.h"
 #include "operations/repair.h"
+#include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/files.h"
@@ -436,7 +438,7 @@ wait_for_server(const CtlOptions *options, const char *conninfo)
 {
 	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
 
-	while (PQping(conninfo) != PQPING_OK)
+	while (ctl_ping(conninfo) != PQPING_OK)
 	{
 		if (ctl_now_ms() >= end)
 		{

@@ -40,7 +40,9 @@
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
+#include "cluster/query.h"
 #include "cluster/schema.h"
+#include "cluster/session.h"
 #include "conf/member_text.h"
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
@@ -60,6 +62,7 @@
 #include "operations/repair.h"
 #include "operations/witness.h"
 #include "server/locate.h"
+#include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"
@@ -148,33 +151,22 @@ const char *
 ctl_from_with_password(const CtlOptions *options)
 {
 	char	   *path = pgraft_own_path(options->data_directory, "superuser.pgpass");
-	PQconninfoOption *parts = PQconninfoParse(options->from, NULL);
-	PQconninfoOption *part;
-	PQExpBuffer text = createPQExpBuffer();
+	char	   *from = ctl_choose_server(options->from);
+	char	   *complete = ctl_complete_conninfo(from);
 	char	   *line;
-	char		user[NAMEDATALEN] = "";
+	char		user[NAMEDATALEN];
 
-	if (parts == NULL ||
-		(options->password == NULL &&
-		 (access(path, R_OK) != 0 || !ctl_read_file(path, &line) ||
-		  sscanf(line, "*:*:*:%63[^:]", user) != 1 || getenv("PGPASSWORD") != NULL)))
-		return options->from;
-	for (part = parts; part->keyword != NULL; part++)
-	{
-		if (part->val != NULL && (strcmp(part->keyword, "password") == 0 || strcmp(part->keyword, "passfile") == 0))
-			return options->from;
-		if (part->val != NULL && strcmp(part->keyword, "user") == 0)
-			user[0] = '\0';
-		if (part->val != NULL)
-			ctl_append_option(text, part->keyword, part->val);
-	}
-	PQconninfoFree(parts);
-	ctl_append_option(text, "user", user);
+	if (!ctl_is_conninfo(from) || ctl_option_of(complete, "password") != NULL ||
+		ctl_option_of(complete, "passfile") != NULL)
+		return from;
 	if (options->password != NULL)
-		ctl_append_option(text, "password", options->password);
-	else
-		ctl_append_option(text, "passfile", path);
-	return text->data;
+		return ctl_with_option(from, "password", options->password);
+	if (getenv("PGPASSWORD") != NULL || access(path, R_OK) != 0 || !ctl_read_file(path, &line) ||
+		sscanf(line, "*:*:*:%63[^:]", user) != 1)
+		return from;
+	if (ctl_option_of(complete, "user") == NULL)
+		from = ctl_with_option(from, "user", user);
+	return ctl_with_option(from, "passfile", path);
 }
 
 /* All that can be said against it, and then the first changes. */
@@ -223,12 +215,8 @@ has_control_file(const char *data_directory)
 static PGconn *
 open_database(const CtlSource *source)
 {
-	CtlOptions	options;
-	PGconn	   *connection;
+	PGconn	   *connection = ctl_connect_to_extension(psprintf("%s %s", source->login, source->address));
 
-	memset(&options, 0, sizeof(options));
-	options.conninfo = psprintf("%s %s", source->login, source->address);
-	connection = ctl_connect(&options);
 	if (connection == NULL || make_extension(connection))
 		return connection;
 	PQfinish(connection);

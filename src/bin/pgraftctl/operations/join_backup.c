@@ -33,6 +33,7 @@
 #include "pgraft/copy.h"
 
 #include "cli/options.h"
+#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/primary.h"
 #include "operations/clone.h"
@@ -65,6 +66,7 @@ ctl_fill_with(const CtlOptions *options, const CtlSource *source)
 	const char *directory = options->data_directory;
 	char	   *marker = psprintf("%s.filling", directory);
 	char	   *argv[] = {"/bin/sh", "-c", unconstify(char *, options->with), NULL};
+	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT};
 	char	   *id = psprintf("%d", options->node_id);
 	char	   *slot;
 	int			code;
@@ -76,18 +78,17 @@ ctl_fill_with(const CtlOptions *options, const CtlSource *source)
 	}
 	if (!ctl_write_file(marker, "", 0600))
 		return false;
-	setenv("PGDATA", directory, 1);
-	setenv("PGRAFT_CLUSTER", options->cluster_id, 1);
-	setenv("PGRAFT_MEMBER", id, 1);
-	setenv("PGRAFT_PRIMARY", source->conninfo, 1);
+	ctl_pass_variable(&child, "PGDATA", directory);
+	ctl_pass_variable(&child, "PGRAFT_CLUSTER", options->cluster_id);
+	ctl_pass_variable(&child, "PGRAFT_MEMBER", id);
+	ctl_pass_variable(&child, "PGRAFT_PRIMARY", ctl_complete_conninfo(source->conninfo));
 
 	/*
 	 * the backup's own WAL is in the archive, and what comes now on the
 	 * primary
 	 */
 	slot = ctl_hold_wal(source->conninfo, id);
-	code = ctl_run(argv);
-	unsetenv("PGDATA");
+	code = ctl_run_child(&child, argv);
 	if (code != 0)
 		pg_log_error("the command of --with failed with exit code %d: %s", code, options->with);
 	if (code == 0 && check_database(directory, source->conninfo))

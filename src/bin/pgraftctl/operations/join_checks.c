@@ -31,12 +31,15 @@
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/query.h"
 #include "datadir/identity.h"
 #include "datadir/member_settings.h"
 #include "operations/certificate_checks.h"
 #include "operations/join_checks.h"
 #include "operations/removal.h"
 #include "operations/witness.h"
+#include "server/postmaster.h"
+#include "server/start.h"
 #include "util/spawn.h"
 
 #define SILENT_MS 8000			/* a machine that lost power is connected for

@@ -22,6 +22,7 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/primary.h"
+#include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
@@ -30,6 +31,7 @@
 #include "operations/adopt_plan.h"
 #include "operations/join_standby.h"
 #include "operations/other_managers.h"
+#include "server/postmaster.h"
 #include "util/spawn.h"
 
 #define ANSWER_SECONDS 10

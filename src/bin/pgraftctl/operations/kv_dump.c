@@ -37,6 +37,7 @@
 
 #include "cli/options.h"
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "cluster/schema.h"
 #include "operations/kv_dump.h"
 

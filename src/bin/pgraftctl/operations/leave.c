@@ -32,6 +32,7 @@
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
+#include "cluster/query.h"
 #include "datadir/adopt_record.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
@@ -42,6 +43,7 @@
 #include "operations/removal.h"
 #include "operations/repair.h"
 #include "server/locate.h"
+#include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"
@@ -207,7 +209,7 @@ connect_to_primary(const CtlOptions *options)
 	if (options->user != NULL)
 		ctl_append_option(text, "user", options->user);
 	ctl_forget_source(&source);
-	connection = ctl_try_connect(text->data);
+	connection = ctl_connect_within(text->data, ANSWER_SECONDS);
 	if (PQstatus(connection) == CONNECTION_OK)
 		return connection;
 	PQfinish(connection);

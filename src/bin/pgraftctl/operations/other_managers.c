@@ -21,9 +21,11 @@
 #include <unistd.h>
 
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
 #include "operations/other_managers.h"
+#include "server/postmaster.h"
 #include "util/spawn.h"
 #include "util/text.h"
 

@@ -39,6 +39,7 @@
 #include "datadir/task.h"
 #include "operations/perform.h"
 #include "operations/repair.h"
+#include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"

@@ -31,6 +31,7 @@
 
 #include "cluster/connection.h"
 #include "cluster/local_member.h"
+#include "cluster/query.h"
 #include "conf/hba.h"
 #include "conf/member_text.h"
 #include "conf/syntax.h"

@@ -30,11 +30,13 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
+#include "cluster/query.h"
 #include "cluster/schema.h"
 #include "datadir/copy.h"
 #include "datadir/member_note.h"
 #include "operations/recover.h"
 #include "server/locate.h"
+#include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"
@@ -87,10 +89,7 @@ ctl_wait_for_own(const CtlOptions *options)
 		connection = ctl_connect_to_own(options->data_directory);
 	}
 	if (PQstatus(connection) == CONNECTION_OK)
-	{
-		ctl_find_schema(connection);
 		return connection;
-	}
 	pg_log_error("could not connect to the server in \"%s\": %s", options->data_directory,
 				 connection != NULL ? ctl_reason(connection) : "it does not accept connections");
 	pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));

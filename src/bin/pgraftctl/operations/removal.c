@@ -16,6 +16,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/members.h"
+#include "cluster/query.h"
 #include "operations/removal.h"
 
 #define LEASE_MS 3000			/* for the primary to get its lease back */

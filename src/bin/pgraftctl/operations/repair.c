@@ -43,6 +43,7 @@
 #include "operations/repair.h"
 #include "operations/witness.h"
 #include "server/locate.h"
+#include "server/postmaster.h"
 #include "server/start.h"
 #include "util/spawn.h"
 
@@ -507,7 +508,7 @@ find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *so
 	if (!ctl_read_past(options->data_directory, &past))
 		return false;
 	if (options->from != NULL)
-		hosts = pg_strdup(options->from);
+		hosts = ctl_choose_server(options->from);
 	else if (access(hosts_file, F_OK) != 0)
 	{
 		pg_log_error("could not find a running primary");

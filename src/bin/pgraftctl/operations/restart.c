@@ -24,6 +24,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/members.h"
+#include "cluster/query.h"
 #include "operations/restart.h"
 #include "operations/switchover.h"
 #include "util/spawn.h"

@@ -41,6 +41,7 @@
 #include "operations/restore.h"
 #include "operations/witness.h"
 #include "server/locate.h"
+#include "server/postmaster.h"
 #include "server/start.h"
 #include "util/spawn.h"
 
@@ -175,10 +176,7 @@ has_leader(const char *data_directory)
 	bool		none;
 
 	if (PQstatus(connection) == CONNECTION_OK)
-	{
-		ctl_find_schema(connection);
 		result = ctl_ask(connection, "SELECT pgraft_get_leader() IS NULL", ANSWER_SECONDS);
-	}
 	none = PQntuples(result) == 1 && strcmp(PQgetvalue(result, 0, 0), "t") == 0;
 	PQclear(result);
 	PQfinish(connection);

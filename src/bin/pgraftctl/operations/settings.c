@@ -30,6 +30,7 @@
 #include "cluster/comparison.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/query.h"
 #include "conf/syntax.h"
 #include "operations/restart.h"
 #include "operations/settings.h"

@@ -23,6 +23,7 @@
 #include "cli/output.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/query.h"
 #include "operations/status.h"
 
 #define LOAD_MS 3000

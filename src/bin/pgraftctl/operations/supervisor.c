@@ -65,6 +65,7 @@
 #include "operations/supervisor.h"
 #include "operations/upgrade.h"
 #include "server/locate.h"
+#include "server/postmaster.h"
 #include "util/spawn.h"
 
 #define LOOK_INTERVAL_MS 1000
@@ -76,7 +77,6 @@
 #define HOPELESS_MS 60000		/* between two looks for space */
 #define RESTART_MS 1500			/* in which "pg_ctl restart" starts a server
 								 * that it ended */
-#define NOT_EXECUTED 127
 
 /* What one life of the server showed. */
 typedef struct Life
@@ -128,6 +128,7 @@ ctl_supervise(CtlOptions *options)
 	if (getenv("NOTIFY_SOCKET") != NULL)
 		notify_socket = pg_strdup(getenv("NOTIFY_SOCKET"));
 	unsetenv("NOTIFY_SOCKET");
+	ctl_share_environment();
 	install_handlers();
 	if (options->node_id != 0)
 	{
@@ -172,7 +173,7 @@ ctl_supervise(CtlOptions *options)
 			if (mend(options, &life))
 				continue;
 		}
-		else if (WIFEXITED(life.status) && WEXITSTATUS(life.status) == NOT_EXECUTED)
+		else if (WIFEXITED(life.status) && WEXITSTATUS(life.status) == CTL_NOT_EXECUTED)
 			return CTL_FAILED;
 		else if (life.ready && life.status == 0)
 			wait_for_restart(options->data_directory);
@@ -409,28 +410,13 @@ look_for_task(const CtlOptions *options, Life *life)
 static pid_t
 start_postmaster(const char *data_directory)
 {
-	pid_t		child;
+	char	   *argv[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
+	CtlChild	child = {.lifetime = CTL_OUTLIVES_US};
 
 	ctl_look_for_restore(data_directory);
 	pg_log_info("starting the server in \"%s\"", data_directory);
-	fflush(NULL);
-	ctl_excuse_old_lock(data_directory);
-	child = fork();
-	if (child < 0)
-		pg_fatal("could not fork: %m");
-	if (child == 0)
-	{
-		char	   *argv[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
-		int			nothing = open("/dev/null", O_RDONLY);
-
-		if (nothing >= 0)
-			(void) dup2(nothing, STDIN_FILENO);
-		(void) ctl_add_configuration(argv, 3, data_directory);
-		execvp(argv[0], argv);
-		fprintf(stderr, "could not execute \"%s\": %s\n", argv[0], strerror(errno));
-		_exit(NOT_EXECUTED);
-	}
-	return child;
+	(void) ctl_add_configuration(argv, 3, data_directory);
+	return ctl_spawn_postmaster(&child, argv, data_directory);
 }
 
 static void
@@ -455,11 +441,7 @@ take_signal(int signal_number)
 	if (signal_number == SIGHUP)
 		reload_requested = 1;
 	else if (signal_number != SIGCHLD)
-	{
 		ctl_end_requested = 1;
-		if (ctl_running_program > 0)
-			(void) kill(ctl_running_program, SIGTERM);
-	}
 }
 
 /* sd_notify(3) without its library: one datagram. */

@@ -20,6 +20,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/members.h"
+#include "cluster/query.h"
 #include "operations/recover.h"
 #include "operations/switchover.h"
 
@@ -127,7 +128,7 @@ static int
 find_out(PGconn *lost, const Change *change)
 {
 	int64		end = ctl_now_ms() + OUTCOME_MS;
-	char	   *login = ctl_login(PQconninfo(lost), true);
+	char	   *login = ctl_login_of(lost);
 	char	   *outcome = psprintf("SELECT primary_id FROM pg_stat_pgraft_ha WHERE phase = 'steady'"
 								   " AND epoch > %s", PQgetvalue(change->before, 0, 0));
 	char	   *primary;
@@ -203,7 +204,7 @@ confirm_loss(PGconn *connection, const CtlOptions *options, const char *target)
 static void
 ask_positions(PGconn *connection, PGresult *members, const char **parameters)
 {
-	char	   *login = ctl_login(PQconninfo(connection), true);
+	char	   *login = ctl_login_of(connection);
 	uint64		most = 0;
 	int			i;
 

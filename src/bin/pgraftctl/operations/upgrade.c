@@ -40,6 +40,7 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/primary.h"
+#include "cluster/query.h"
 #include "datadir/copy.h"
 #include "datadir/member_note.h"
 #include "datadir/wal_notes.h"
@@ -56,6 +57,7 @@
 #include "operations/upgrade_trial.h"
 #include "operations/witness.h"
 #include "server/locate.h"
+#include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"
@@ -526,7 +528,6 @@ supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade)
 
 	pg_log_info("the server was upgraded, and its data is in \"%s\" now", upgrade->new_directory);
 	pg_log_info("change the service that runs this command to \"%s run -D '%s'\"", argv[0], upgrade->new_directory);
-	fflush(NULL);
-	execv(argv[0], argv);
+	ctl_exec(argv);
 	pg_log_error("could not execute \"%s\": %m", argv[0]);
 }

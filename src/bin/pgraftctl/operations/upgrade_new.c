@@ -27,6 +27,7 @@
 #include "common/file_perm.h"
 
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
 #include "operations/upgrade_new.h"

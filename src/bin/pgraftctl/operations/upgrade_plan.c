@@ -24,6 +24,7 @@
 
 #include "cli/options.h"
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"

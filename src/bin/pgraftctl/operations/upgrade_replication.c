@@ -23,6 +23,7 @@
 #include "pgraftctl.h"
 
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "operations/upgrade_server.h"
 #include "operations/upgrade_replication.h"
 #include "operations/upgrade_settings.h"

@@ -16,24 +16,21 @@
  */
 #include "pgraftctl.h"
 
-#include <fcntl.h>
-#include <signal.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/primary.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_server.h"
 #include "operations/upgrade_switch.h"
+#include "server/postmaster.h"
 #include "util/spawn.h"
 
 #define LOOK_AGAIN_MS 20
 #define PORT "5432"				/* only names the socket */
 
-static pid_t start_postmaster(char *const *argv, const char *log_file);
-static bool wait_until_ready(const CtlPrivateServer *server, int seconds);
+static bool wait_until_ready(CtlPrivateServer *server, int seconds);
 
 bool
 ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *directory, bool durable,
@@ -52,12 +49,15 @@ ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *dir
 
 	if (!ctl_write_file(hba_file, "local all all trust\n", 0600))
 		return false;
-	server->postmaster = start_postmaster(argv, log_file);
+	(void) unlink(log_file);
+	server->postmaster = (CtlChild) {.output = CTL_OUTPUT_LOGGED, .log_file = log_file};
+	server->postmaster.lifetime = CTL_STOPS_WITH_US;
+	(void) ctl_spawn_postmaster(&server->postmaster, argv, directory);
 	server->durable = durable;
 
 	/* the directory's own path can be too long for a socket */
-	server->place = ctl_with_option(psprintf("host=/proc/%d/cwd hostaddr='' port=" PORT " dbname=template1",
-											 (int) server->postmaster), "user", upgrade->user);
+	server->place = ctl_with_option(psprintf("host=/proc/%d/cwd port=" PORT " dbname=template1",
+											 (int) server->postmaster.pid), "user", upgrade->user);
 	server->place = ctl_with_option(server->place, "options", "-c default_transaction_read_only=off");
 	if (wait_until_ready(server, seconds))
 		return true;
@@ -68,48 +68,19 @@ ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *dir
 	return false;
 }
 
-static pid_t
-start_postmaster(char *const *argv, const char *log_file)
-{
-	pid_t		parent = getpid();
-	pid_t		child;
-	int			log;
-
-	fflush(NULL);
-	child = fork();
-	if (child < 0)
-		pg_fatal("could not fork: %m");
-	if (child > 0)
-		return child;
-	log = open(log_file, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600);
-	if (log >= 0 && dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0 &&
-		prctl(PR_SET_PDEATHSIG, SIGINT) == 0 && getppid() == parent)
-		execv(argv[0], argv);
-	_exit(127);
-}
-
 static bool
-wait_until_ready(const CtlPrivateServer *server, int seconds)
+wait_until_ready(CtlPrivateServer *server, int seconds)
 {
 	int64		end = ctl_now_ms() + (int64) seconds * 1000;
-	char	   *alive = psprintf("/proc/%d/cwd", (int) server->postmaster);
 
-	while (ctl_now_ms() < end && !ctl_end_requested && (access(alive, F_OK) == 0 || errno != ENOENT))
-	{
-		if (PQping(server->place) == PQPING_OK)
+	while (ctl_now_ms() < end && !ctl_end_requested && !ctl_await_child(&server->postmaster, LOOK_AGAIN_MS))
+		if (ctl_ping(server->place) == PQPING_OK)
 			return true;
-		ctl_pause(LOOK_AGAIN_MS);
-	}
 	return false;
 }
 
 bool
-ctl_stop_private(const CtlPrivateServer *server)
+ctl_stop_private(CtlPrivateServer *server)
 {
-	int			status = -1;
-
-	(void) kill(server->postmaster, server->durable ? SIGINT : SIGQUIT);
-	while (waitpid(server->postmaster, &status, 0) < 0 && errno == EINTR)
-		;
-	return status == 0;
+	return ctl_end_child(&server->postmaster, server->durable ? SIGINT : SIGQUIT) == 0;
 }

@@ -11,10 +11,11 @@
 #define PGRAFTCTL_OPERATIONS_UPGRADE_SERVER_H
 
 #include "operations/upgrade_switch.h"
+#include "util/spawn.h"
 
 typedef struct CtlPrivateServer
 {
-	pid_t		postmaster;
+	CtlChild	postmaster;
 	char	   *place;			/* connection string */
 	bool		durable;		/* false = its data is thrown away */
 } CtlPrivateServer;
@@ -24,6 +25,6 @@ extern bool ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, con
 							  bool durable, int seconds, CtlPrivateServer *server);
 
 /* False if it did not end well. */
-extern bool ctl_stop_private(const CtlPrivateServer *server);
+extern bool ctl_stop_private(CtlPrivateServer *server);
 
 #endif							/* PGRAFTCTL_OPERATIONS_UPGRADE_SERVER_H */

@@ -38,6 +38,8 @@
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_settings.h"
 #include "operations/upgrade_switch.h"
+#include "server/postmaster.h"
+#include "server/start.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 

@@ -20,6 +20,7 @@
 
 #include "cli/options.h"
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "operations/adopt.h"
 #include "operations/plain_server.h"
 #include "operations/upgrade_new.h"

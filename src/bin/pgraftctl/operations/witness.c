@@ -25,6 +25,7 @@
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/query.h"
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"

@@ -115,7 +115,7 @@ exec_program_of(const char *major, const char *data_directory, char **argv)
 		if (programs[i] != NULL && strcmp(programs[i], own) != 0)
 		{
 			argv[0] = programs[i];
-			execv(programs[i], argv);
+			ctl_exec(argv);
 		}
 }
 

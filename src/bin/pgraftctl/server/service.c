@@ -26,6 +26,7 @@
 #include "cluster/local_member.h"
 #include "datadir/member_note.h"
 #include "datadir/paths.h"
+#include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * start.c
- *	  Starts a server in the background.
+ *	  Starts a server in the background, and stops it.
  *
  * "pg_ctl start" would use a shell.  If the names of the data directory or the log file
  * contain $(...) or `...`, the shell would run that as a command.
@@ -18,14 +18,12 @@
  */
 #include "pgraftctl.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
 #include "datadir/paths.h"
+#include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"
@@ -42,6 +40,7 @@ static char *recovery_title(pid_t postmaster);
 /* How the server was started that ctl_remember_start() saw; NULL = as we do it. */
 static char **remembered_argv = NULL;
 static char *remembered_log = NULL;
+static char *remembered_directory = NULL;
 
 static bool shares_output = false;
 
@@ -68,6 +67,8 @@ ctl_remember_start(const char *data_directory)
 		fclose(file);
 	}
 	text[length] = '\0';
+	ctl_keep_server_environment(postmaster);
+	remembered_directory = pg_strdup(data_directory);
 	remembered_argv = length > 0 ? split_arguments(text, length, data_directory) : NULL;
 
 	/* a pipe leads to processes that end with the server */
@@ -104,6 +105,7 @@ split_arguments(const char *text, size_t length, const char *data_directory)
 bool
 ctl_can_start_again(void)
 {
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
 	char	  **argv;
 	int			n = 0;
 
@@ -115,7 +117,10 @@ ctl_can_start_again(void)
 	memcpy(argv, remembered_argv, sizeof(char *) * n);
 	argv[n] = "-C";
 	argv[n + 1] = "port";
-	return ctl_run_quietly(argv) == 0;
+	(void) ctl_spawn_postmaster(&child, argv, remembered_directory);
+	if (ctl_wait_for_child(&child) != 0)
+		fputs(child.text.data, stderr);
+	return child.code == 0;
 }
 
 int
@@ -158,8 +163,6 @@ ctl_repeat_last_start(const char *data_directory, const char *log_file, int time
 {
 	char	  **argv = last_arguments(data_directory);
 
-	/* the options need not name the directory */
-	(void) setenv("PGDATA", data_directory, 1);
 	if (argv != NULL &&
 		!wait_for_start(data_directory, launch(data_directory, argv, log_file), timeout_seconds))
 		pg_log_info("see the server log \"%s\"", log_file);
@@ -196,37 +199,13 @@ last_arguments(const char *data_directory)
 	return split_arguments(words->data, words->len + 1, data_directory);
 }
 
-/* In a session of its own, so that signals from the terminal do not reach it. */
 static pid_t
 launch(const char *data_directory, char *const *argv, const char *log_file)
 {
-	pid_t		child;
-	int			input;
-	int			log;
+	CtlChild	child = {.output = CTL_OUTPUT_LOGGED, .lifetime = CTL_DETACHED};
 
-	fflush(NULL);
-	ctl_excuse_old_lock(data_directory);
-	child = fork();
-	if (child < 0)
-		pg_fatal("could not fork: %m");
-	if (child > 0)
-		return child;
-	input = open("/dev/null", O_RDONLY);
-	log = shares_output ? dup(STDERR_FILENO) : open(log_file, O_WRONLY | O_CREAT | O_APPEND, 0600);
-	if (input < 0 || log < 0)
-	{
-		pg_log_error("could not open file \"%s\": %m", log < 0 ? log_file : "/dev/null");
-		_exit(1);
-	}
-	(void) dup2(input, STDIN_FILENO);
-	(void) dup2(log, STDOUT_FILENO);
-	(void) dup2(log, STDERR_FILENO);
-	close(input);
-	close(log);
-	if (setsid() >= 0)
-		execvp(argv[0], argv);
-	fprintf(stderr, "could not execute \"%s\": %s\n", argv[0], strerror(errno));
-	_exit(127);
+	child.log_file = shares_output ? NULL : log_file;
+	return ctl_spawn_postmaster(&child, argv, data_directory);
 }
 
 /*
@@ -282,4 +261,25 @@ recovery_title(pid_t postmaster)
 			return title;
 	}
 	return pg_strdup("");
+}
+
+int
+ctl_stop_server(const char *data_directory)
+{
+	char	   *argv[] = {
+		ctl_find_program("pg_ctl"), "stop", "-w",
+		"-s", "-m", "fast",
+		"-D", unconstify(char *, data_directory), NULL
+	};
+	pid_t		postmaster = ctl_server_pid(data_directory);
+	char	   *unit = ctl_unit_led_by(postmaster);
+
+	if (ctl_run_quietly(argv) == 0)
+	{
+		if (unit != NULL)
+			ctl_wait_for_unit(unit, postmaster);
+		return CTL_OK;
+	}
+	pg_log_error("could not stop the server in \"%s\"", data_directory);
+	return CTL_FAILED;
 }

@@ -25,4 +25,7 @@ extern void ctl_repeat_last_start(const char *data_directory, const char *log_fi
 /* Servers that are started from now on write their log where we write ours. */
 extern void ctl_share_output(void);
 
+/* Stops a server with a fast shutdown and waits for it.  Returns an exit code. */
+extern int	ctl_stop_server(const char *data_directory);
+
 #endif							/* PGRAFTCTL_SERVER_START_H */

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * spawn.c
- *	  Runs other programs: initdb, pg_ctl, pg_basebackup and pg_rewind.
+ *	  Starts other programs, watches them and ends them.
  *
- * pgraftctl looks for programs first in its own directory, then in PATH.  It starts no
- * shell, so arguments need no quoting.
+ * This is the only file of pgraftctl that forks.  It looks for programs first in pgraftctl's
+ * own directory, then in PATH.  It starts no shell, so arguments need no quoting.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,26 +17,30 @@
 
 #include <ctype.h>
 #include <fcntl.h>
-#include <signal.h>
+#include <poll.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "pqexpbuffer.h"
-
-#include "server/service.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 
+#define CONNECT_TIMEOUT "30"
+#define LONGEST_NAP_MS 20
+#define GRACE_MS 5000			/* between a signal and SIGKILL */
+
+static void become_child(const CtlChild *child, char *const *argv, pid_t parent, int pipe_end);
+static bool tie_to_parent(CtlLifetime lifetime, pid_t parent);
 static void start_sweeper(void);
-static int	run(char *const *argv, PQExpBuffer output, bool with_errors, bool with_sweeper);
+static bool redirect(const CtlChild *child, int pipe_end);
+static bool read_output(CtlChild *child);
+static bool reap(CtlChild *child);
 
 /* NULL = where this program is */
 static const char *programs = NULL;
 
 const char *ctl_argv0 = "pgraftctl";
-volatile sig_atomic_t ctl_running_program = 0;
 
 char *
 ctl_find_program(const char *name)
@@ -84,161 +88,268 @@ ctl_program(void)
 	return ctl_argv0;
 }
 
-int
-ctl_run(char *const *argv)
+void
+ctl_pass_variable(CtlChild *child, const char *name, const char *value)
 {
-	return run(argv, NULL, true, false);
+	if (child->n_variables == (int) lengthof(child->variables))
+		pg_fatal("too many environment variables");
+	child->variables[child->n_variables++] = psprintf("%s=%s", name, value);
+}
+
+/* Everybody can read the arguments of a program, and only its user the environment. */
+char *
+ctl_pass_connection(CtlChild *child, const char *conninfo)
+{
+	char	   *complete = ctl_complete_conninfo(conninfo);
+	char	   *password = ctl_option_of(complete, "password");
+
+	if (password != NULL)
+		ctl_pass_variable(child, "PGPASSWORD", password);
+
+	/* a child does not retry, so it waits longer for a busy server */
+	if (ctl_option_of(conninfo, "connect_timeout") == NULL && ctl_is_conninfo(complete))
+		complete = ctl_with_option(complete, "connect_timeout", CONNECT_TIMEOUT);
+	return ctl_without_option(complete, "password");
+}
+
+void
+ctl_spawn(CtlChild *child, char *const *argv)
+{
+	int			ends[2] = {-1, -1};
+	pid_t		parent = getpid();
+	sigset_t	all;
+	sigset_t	before;
+
+	if ((child->output == CTL_OUTPUT_KEPT || child->output == CTL_OUTPUT_ANSWER) &&
+		(pipe2(ends, O_CLOEXEC) != 0 || fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0))
+		pg_fatal("could not create pipe: %m");
+	fflush(NULL);
+
+	/* a handler of ours must not swallow a signal for the child */
+	sigfillset(&all);
+	(void) sigprocmask(SIG_BLOCK, &all, &before);
+	child->pid = fork();
+	if (child->pid < 0)
+		pg_fatal("could not fork: %m");
+	if (child->pid == 0)
+	{
+		struct sigaction action;
+
+		for (int i = 1; i < NSIG; i++)
+			if (sigaction(i, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+				(void) signal(i, SIG_DFL);
+		(void) sigprocmask(SIG_SETMASK, &before, NULL);
+		become_child(child, argv, parent, ends[1]);
+	}
+	(void) sigprocmask(SIG_SETMASK, &before, NULL);
+	child->has_exited = false;
+	child->pipe = ends[0];
+	if (child->pipe >= 0)
+	{
+		close(ends[1]);
+		initPQExpBuffer(&child->text);
+	}
+}
+
+static void
+become_child(const CtlChild *child, char *const *argv, pid_t parent, int pipe_end)
+{
+	if (!tie_to_parent(child->lifetime, parent) || !redirect(child, pipe_end))
+		_exit(CTL_NOT_EXECUTED);
+	ctl_restore_environment(child->environment);
+	for (int i = 0; i < child->n_variables; i++)
+		(void) putenv(child->variables[i]);
+	execvp(argv[0], argv);
+	fprintf(stderr, "could not execute \"%s\": %s\n", argv[0], strerror(errno));
+	_exit(CTL_NOT_EXECUTED);
+}
+
+static bool
+tie_to_parent(CtlLifetime lifetime, pid_t parent)
+{
+	if (lifetime == CTL_OUTLIVES_US)
+		return true;
+	if (lifetime == CTL_DETACHED)
+		return setsid() >= 0;
+	if (prctl(PR_SET_PDEATHSIG, lifetime == CTL_STOPS_WITH_US ? SIGINT : SIGKILL) != 0 || getppid() != parent)
+		return false;
+	if (lifetime == CTL_TREE_DIES_WITH_US)
+		start_sweeper();
+	return true;
+}
+
+/* Starts a process that kills all children of this one when this one ends. */
+static void
+start_sweeper(void)
+{
+	pid_t		watched = getpid();
+	sigset_t	all;
+	int			received;
+
+	if (setpgid(0, 0) != 0 || fork() != 0)
+		return;
+	sigfillset(&all);
+	(void) sigprocmask(SIG_BLOCK, &all, NULL);
+	(void) prctl(PR_SET_PDEATHSIG, SIGTERM);
+	while (getppid() == watched)
+		(void) sigwait(&all, &received);
+	(void) kill(-watched, SIGKILL);
+	_exit(0);
+}
+
+/* Only a program that shares our output and ends with us may read our input. */
+static bool
+redirect(const CtlChild *child, int pipe_end)
+{
+	int			nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
+	int			output = pipe_end;
+
+	if (child->output == CTL_OUTPUT_OURS)
+		return child->lifetime != CTL_OUTLIVES_US || nothing < 0 || dup2(nothing, STDIN_FILENO) >= 0;
+	if (child->output == CTL_OUTPUT_LOGGED)
+		output = child->log_file == NULL ? STDERR_FILENO :
+			open(child->log_file, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	if (nothing < 0 || output < 0)
+	{
+		pg_log_error("could not open file \"%s\": %m", output < 0 ? child->log_file : "/dev/null");
+		return false;
+	}
+	return dup2(nothing, STDIN_FILENO) >= 0 && dup2(output, STDOUT_FILENO) >= 0 &&
+		dup2(child->output == CTL_OUTPUT_ANSWER ? nothing : output, STDERR_FILENO) >= 0;
+}
+
+/* The end of the output proves nothing: the child can close it, or leave it to a process that stays. */
+bool
+ctl_await_child(CtlChild *child, int ms)
+{
+	int64		end = ctl_now_ms() + ms;
+	int			nap = 1;
+
+	while (!reap(child))
+	{
+		struct pollfd output = {.fd = child->pipe, .events = POLLIN};
+		int64		left = end - ctl_now_ms();
+
+		if (poll(&output, 1, (int) Max(Min(left, nap), 0)) > 0)
+		{
+			(void) read_output(child);
+			nap = 1;
+		}
+		else
+			nap = Min(nap + 1, LONGEST_NAP_MS);
+		if (left <= 0)
+			return false;
+	}
+	return true;
+}
+
+/* Reads as much as a pipe holds.  Returns false if nothing was there. */
+static bool
+read_output(CtlChild *child)
+{
+	char		buffer[65536];
+	ssize_t		n = child->pipe >= 0 ? read(child->pipe, buffer, sizeof(buffer)) : -1;
+
+	if (n > 0)
+		appendBinaryPQExpBuffer(&child->text, buffer, (size_t) n);
+	else if (n == 0)
+	{
+		close(child->pipe);
+		child->pipe = -1;
+	}
+	return n > 0;
+}
+
+static bool
+reap(CtlChild *child)
+{
+	int			status = 0;
+	pid_t		found;
+
+	if (child->has_exited)
+		return true;
+	found = waitpid(child->pid, &status, WNOHANG);
+	if (found == 0)
+		return false;
+	child->has_exited = true;
+	child->code = found > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+	while (read_output(child))
+		;
+	if (child->pipe >= 0)
+		close(child->pipe);
+	child->pipe = -1;
+	return true;
 }
 
 int
-ctl_run_with_sweeper(char *const *argv)
+ctl_wait_for_child(CtlChild *child)
 {
-	return run(argv, NULL, true, true);
+	while (!ctl_end_requested)
+		if (ctl_await_child(child, CTL_SLICE_MS))
+			return child->code;
+	return ctl_end_child(child, SIGTERM);
+}
+
+int
+ctl_end_child(CtlChild *child, int signal_number)
+{
+	if (!reap(child))
+		(void) kill(child->pid, signal_number);
+
+	/* a server's shutdown takes as long as its checkpoint */
+	while (!ctl_await_child(child, GRACE_MS))
+		if (child->environment != CTL_SERVER_ENVIRONMENT)
+			(void) kill(child->pid, SIGKILL);
+	return child->code;
+}
+
+int
+ctl_run_child(CtlChild *child, char *const *argv)
+{
+	ctl_spawn(child, argv);
+	return ctl_wait_for_child(child);
+}
+
+int
+ctl_run(char *const *argv)
+{
+	CtlChild	child = {.output = CTL_OUTPUT_OURS};
+
+	return ctl_run_child(&child, argv);
 }
 
 int
 ctl_run_quietly(char *const *argv)
 {
-	PQExpBuffer output = createPQExpBuffer();
-	int			code = run(argv, output, true, false);
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
 
-	if (code != 0)
-		fputs(output->data, stderr);
-	destroyPQExpBuffer(output);
-	return code;
+	if (ctl_run_child(&child, argv) != 0)
+		fputs(child.text.data, stderr);
+	termPQExpBuffer(&child.text);
+	return child.code;
 }
 
 char *
 ctl_capture(char *const *argv)
 {
-	PQExpBuffer output = createPQExpBuffer();
-	char	   *text = run(argv, output, false, false) == 0 ? pg_strdup(output->data) : NULL;
+	CtlChild	child = {.output = CTL_OUTPUT_ANSWER};
+	char	   *text = ctl_run_child(&child, argv) == 0 ? pg_strdup(child.text.data) : NULL;
 
-	destroyPQExpBuffer(output);
+	termPQExpBuffer(&child.text);
 	return text;
 }
 
-/*
- * With output == NULL the program writes to our own terminal.  Otherwise it reads
- * nothing, and its errors are kept, too, or lost.
- */
-static int
-run(char *const *argv, PQExpBuffer output, bool with_errors, bool with_sweeper)
+void
+ctl_exec(char *const *argv)
 {
-	int			ends[2] = {-1, -1};
-	char		buffer[4096];
-	int			status;
-	ssize_t		n;
-	pid_t		parent = getpid();
-	pid_t		child;
+	int			save_errno;
 
 	fflush(NULL);
-	if (output != NULL && pipe(ends) != 0)
-		pg_fatal("could not create pipe: %m");
-	child = fork();
-	if (child < 0)
-		pg_fatal("could not fork: %m");
-	if (child == 0)
-	{
-		/*
-		 * one that goes on without us would write into the next attempt's
-		 * copy
-		 */
-		if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
-			_exit(127);
-		if (with_sweeper)
-			start_sweeper();
-		if (output != NULL)
-		{
-			int			nothing = open("/dev/null", O_RDWR);
-
-			(void) dup2(nothing, STDIN_FILENO);
-			(void) dup2(ends[1], STDOUT_FILENO);
-			(void) dup2(with_errors ? ends[1] : nothing, STDERR_FILENO);
-			close(ends[0]);
-			close(ends[1]);
-		}
-		execvp(argv[0], argv);
-		fprintf(stderr, "could not execute \"%s\": %s\n", argv[0], strerror(errno));
-		_exit(127);
-	}
-	ctl_running_program = child;
-
-	/* the handler may have come before it could know whom to end */
-	if (ctl_end_requested)
-		(void) kill(child, SIGTERM);
-	if (output != NULL)
-	{
-		close(ends[1]);
-
-		/* a server that pg_ctl starts has its output elsewhere, so this ends */
-		while ((n = read(ends[0], buffer, sizeof(buffer))) > 0)
-			appendBinaryPQExpBuffer(output, buffer, n);
-		close(ends[0]);
-	}
-	while (waitpid(child, &status, 0) < 0)
-		if (errno != EINTR)
-			pg_fatal("could not wait for \"%s\": %m", argv[0]);
-	ctl_running_program = 0;
-	return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-}
-
-pid_t
-ctl_server_pid(const char *data_directory)
-{
-	char	   *path = psprintf("%s/postmaster.pid", data_directory);
-	char	   *contents;
-	long		pid = 0;
-
-	if (access(path, F_OK) == 0 && ctl_read_file(path, &contents))
-	{
-		pid = strtol(contents, NULL, 10);
-		pg_free(contents);
-	}
-	pg_free(path);
-	return (pid_t) pid;
-}
-
-bool
-ctl_server_is_running(const char *data_directory)
-{
-	return ctl_is_server(ctl_server_pid(data_directory), data_directory);
-}
-
-/*
- * A lock file that was left behind may name another process by now, or one that has
- * ended and was not waited for.  A postmaster works in its data directory.
- */
-bool
-ctl_is_server(pid_t pid, const char *data_directory)
-{
-	struct stat own;
-	struct stat its;
-
-	/* one of another user (EPERM) could not open the directory */
-	if (pid <= 0 || kill(pid, 0) != 0)
-		return false;
-	if (stat(data_directory, &own) != 0)
-		return true;
-	if (stat(psprintf("/proc/%d/cwd", (int) pid), &its) != 0)
-		return errno != ENOENT || access("/proc/self/cwd", F_OK) != 0;
-	return own.st_dev == its.st_dev && own.st_ino == its.st_ino;
-}
-
-/*
- * PostgreSQL takes any process of the number in an old lock file for a server, and does not
- * start: as after the restart of a container, where the same numbers come again.  Only its
- * parents it knows better.  So the one that is no server is called a grandparent.  The lock
- * file stays: it leads to shared memory that processes of the old server may still use.
- */
-void
-ctl_excuse_old_lock(const char *data_directory)
-{
-	pid_t		pid = ctl_server_pid(data_directory);
-
-	if (pid <= 0 || ctl_is_server(pid, data_directory))
-		pid = getppid();
-	(void) setenv("PG_GRANDPARENT_PID", psprintf("%d", (int) pid), 1);
+	ctl_restore_environment(CTL_USER_ENVIRONMENT);
+	execv(argv[0], argv);
+	save_errno = errno;
+	ctl_set_environment_aside();
+	errno = save_errno;
 }
 
 pid_t *
@@ -271,44 +382,4 @@ ctl_children(pid_t parent)
 	}
 	ctl_free_list(names);
 	return children;
-}
-
-int
-ctl_stop_server(const char *data_directory)
-{
-	char	   *argv[] = {
-		ctl_find_program("pg_ctl"), "stop", "-w",
-		"-s", "-m", "fast",
-		"-D", unconstify(char *, data_directory), NULL
-	};
-	pid_t		postmaster = ctl_server_pid(data_directory);
-	char	   *unit = ctl_unit_led_by(postmaster);
-
-	if (ctl_run_quietly(argv) == 0)
-	{
-		if (unit != NULL)
-			ctl_wait_for_unit(unit, postmaster);
-		return CTL_OK;
-	}
-	pg_log_error("could not stop the server in \"%s\"", data_directory);
-	return CTL_FAILED;
-}
-
-/* Starts a process that kills all children of this one when this one ends. */
-static void
-start_sweeper(void)
-{
-	pid_t		watched = getpid();
-	sigset_t	all;
-	int			received;
-
-	if (setpgid(0, 0) != 0 || fork() != 0)
-		return;
-	sigfillset(&all);
-	(void) sigprocmask(SIG_BLOCK, &all, NULL);
-	(void) prctl(PR_SET_PDEATHSIG, SIGTERM);
-	while (getppid() == watched)
-		(void) sigwait(&all, &received);
-	(void) kill(-watched, SIGKILL);
-	_exit(0);
 }

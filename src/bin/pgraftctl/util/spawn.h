@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * spawn.h
- *	  The interface of spawn.c.
+ *	  Starts other programs, watches them and ends them.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -10,39 +10,98 @@
 #ifndef PGRAFTCTL_UTIL_SPAWN_H
 #define PGRAFTCTL_UTIL_SPAWN_H
 
-/* The program that ctl_run() waits for, 0 = none: for a handler of signals. */
-extern volatile sig_atomic_t ctl_running_program;
+#include "util/environment.h"
 
+/* The exit code of a child whose program could not be executed. */
+#define CTL_NOT_EXECUTED 127
+
+typedef enum CtlOutput
+{
+	CTL_OUTPUT_OURS = 0,		/* passed through */
+	CTL_OUTPUT_KEPT,			/* stdout and stderr go to text */
+	CTL_OUTPUT_ANSWER,			/* stdout goes to text, stderr is discarded */
+	CTL_OUTPUT_LOGGED			/* both go to log_file, or to our stderr */
+} CtlOutput;
+
+/* What happens to a child when pgraftctl exits or is killed. */
+typedef enum CtlLifetime
+{
+	CTL_DIES_WITH_US = 0,		/* else it would disturb the next attempt */
+	CTL_TREE_DIES_WITH_US,		/* its own children also die when it exits */
+	CTL_STOPS_WITH_US,			/* it gets SIGINT, a fast shutdown */
+	CTL_OUTLIVES_US,
+	CTL_DETACHED				/* the terminal's signals miss it, too */
+} CtlLifetime;
+
+typedef struct CtlChild
+{
+	/* The caller sets these.  Zero is the default. */
+	CtlOutput	output;
+	const char *log_file;
+	CtlLifetime lifetime;
+	CtlEnvironment environment;
+
+	/* The caller may read these. */
+	pid_t		pid;
+	bool		has_exited;
+	int			code;			/* the exit code, or -1 after a signal */
+	PQExpBufferData text;		/* the output so far, if it is kept */
+
+	/* private */
+	int			pipe;
+	int			n_variables;
+	char	   *variables[8];
+} CtlChild;
+
+/* Returns the path of a program of PostgreSQL, or only its name if PATH must find it. */
 extern char *ctl_find_program(const char *name);
 
-/* From now on they are looked for in that directory. */
+/* Makes ctl_find_program() use this directory from now on. */
 extern void ctl_use_programs(const char *directory);
 
-/* As this program was called, for commands that are printed. */
+/* Returns the name under which the user can call pgraftctl, for commands that are printed. */
 extern const char *ctl_program(void);
 
-/* argv ends with NULL; the output goes to ours.  Exit code, or -1. */
+/* Adds an environment variable for a child that is not started yet. */
+extern void ctl_pass_variable(CtlChild *child, const char *name, const char *value);
+
+/*
+ * Returns the connection string for an argument of such a child, with a deadline and
+ * keepalives.  The password goes into the child's environment instead.
+ */
+extern char *ctl_pass_connection(CtlChild *child, const char *conninfo);
+
+/* Starts a program and returns at once.  argv ends with NULL. */
+extern void ctl_spawn(CtlChild *child, char *const *argv);
+
+/* Reads the child's output for up to ms milliseconds.  Returns true as soon as it has exited. */
+extern bool ctl_await_child(CtlChild *child, int ms);
+
+/* Waits until the child exits, and returns its code.  Terminates it if ctl_end_requested is set. */
+extern int	ctl_wait_for_child(CtlChild *child);
+
+/*
+ * Sends a signal, waits until the child exits, and returns its code.  A child that ignores
+ * the signal is killed after some seconds, unless it is a server.
+ */
+extern int	ctl_end_child(CtlChild *child, int signal_number);
+
+/* Calls ctl_spawn() and ctl_wait_for_child(). */
+extern int	ctl_run_child(CtlChild *child, char *const *argv);
+
+/* Runs a program with our input and output, and returns its code. */
 extern int	ctl_run(char *const *argv);
 
-/* Like ctl_run(), and the program's children end with the program. */
-extern int	ctl_run_with_sweeper(char *const *argv);
-
-/* The same with the output kept; printed only if it fails. */
+/* Like ctl_run(), but prints the output only if the program fails. */
 extern int	ctl_run_quietly(char *const *argv);
 
-/* Its children, the last one 0. */
-extern pid_t *ctl_children(pid_t parent);
-
-/* What it prints; NULL when it fails. */
+/* Runs a program and returns its stdout.  Returns NULL if it fails, without a message. */
 extern char *ctl_capture(char *const *argv);
 
-/* What its lock file says; 0 = none. */
-extern pid_t ctl_server_pid(const char *data_directory);
-extern bool ctl_server_is_running(const char *data_directory);
-extern bool ctl_is_server(pid_t pid, const char *data_directory);
+/* Replaces this process by another pgraftctl, with the user's environment.  Returns only with errno. */
+extern void ctl_exec(char *const *argv);
 
-/* Before a server is started. */
-extern void ctl_excuse_old_lock(const char *data_directory);
-extern int	ctl_stop_server(const char *data_directory);
+/* Returns the children of any process.  The last element is 0. */
+extern pid_t *ctl_children(pid_t parent);
 
 #endif							/* PGRAFTCTL_UTIL_SPAWN_H */

@@ -1,0 +1,251 @@
+/*-------------------------------------------------------------------------
+ *
+ * query.c
+ *	  Runs queries and reports their errors.
+ *
+ * Errors are reported with the server's detail and hint.  The SQLSTATE determines the exit
+ * code, so that a script can tell "failed" from "unknown".
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/query.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/output.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/query.h"
+#include "cluster/schema.h"
+
+#define READ_SECONDS 60
+#define RETRY_MS 100
+
+static bool may_ask_again(PGconn *connection, int64 end);
+static int	report_unread(PGconn *connection, const PGresult *result);
+static void hint_at_extension(PGconn *connection);
+
+PGresult *
+ctl_query(PGconn *connection, const char *sql, int n_params, const char *const *params,
+		  int *code)
+{
+	char	   *full = ctl_full_names(connection, sql);
+	PGresult   *result = PQexecParams(connection, full, n_params, NULL, params, NULL, NULL, 0);
+
+	pg_free(full);
+	*code = CTL_OK;
+	if (PQresultStatus(result) == PGRES_TUPLES_OK || PQresultStatus(result) == PGRES_COMMAND_OK)
+		return result;
+	ctl_report(connection, result, code);
+	PQclear(result);
+	return NULL;
+}
+
+PGresult *
+ctl_read(PGconn *connection, const char *sql, int n_params, const char *const *params, int *code)
+{
+	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
+	PGresult   *result;
+
+	/* the last question may still have no answer */
+	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
+		ctl_reset(connection);
+	result = ctl_ask_with(connection, sql, n_params, params, READ_SECONDS);
+	while (may_ask_again(connection, end))
+	{
+		PQclear(result);
+		result = ctl_ask_with(connection, sql, n_params, params, READ_SECONDS);
+	}
+	*code = CTL_OK;
+	if (PQresultStatus(result) == PGRES_TUPLES_OK)
+		return result;
+	*code = report_unread(connection, result);
+	PQclear(result);
+	return NULL;
+}
+
+int
+ctl_read_all(PGconn *connection, const char *const *questions, int n, PGresult **answers)
+{
+	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
+	PQExpBuffer sql = createPQExpBuffer();
+	int			code = CTL_OK;
+	int			i;
+
+	for (i = 0; i < n; i++)
+		appendPQExpBuffer(sql, "%s;", questions[i]);
+	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
+		ctl_reset(connection);
+	i = ctl_ask_all(connection, sql->data, READ_SECONDS, n, answers);
+	while (may_ask_again(connection, end))
+		i = ctl_ask_all(connection, sql->data, READ_SECONDS, n, answers);
+	if (i < n || PQresultStatus(answers[n - 1]) != PGRES_TUPLES_OK)
+	{
+		code = report_unread(connection, i > 0 ? answers[i - 1] : NULL);
+		for (i = 0; i < n; i++)
+		{
+			PQclear(answers[i]);
+			answers[i] = NULL;
+		}
+	}
+	destroyPQExpBuffer(sql);
+	return code;
+}
+
+/* Connects again if the session has ended, until the time is over. */
+static bool
+may_ask_again(PGconn *connection, int64 end)
+{
+	if (PQstatus(connection) == CONNECTION_OK || ctl_now_ms() >= end || ctl_end_requested)
+		return false;
+	ctl_pause(RETRY_MS);
+	ctl_reset(connection);
+	return true;
+}
+
+/* Returns the exit code. */
+static int
+report_unread(PGconn *connection, const PGresult *result)
+{
+	int			code = CTL_FAILED;
+
+	if (result != NULL && PQstatus(connection) == CONNECTION_OK)
+		ctl_report(connection, result, &code);
+	else
+	{
+		pg_log_error("the server did not answer: %s", ctl_reason(connection));
+		pg_log_error_hint("Connect to another member.");
+	}
+	return code;
+}
+
+void
+ctl_report(PGconn *connection, const PGresult *result, int *code)
+{
+	const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+	const char *primary = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+	const char *detail = PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL);
+	const char *hint = PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
+
+	*code = CTL_FAILED;
+	if (state == NULL)
+	{
+		/* the connection broke: nobody knows what became of the statement */
+		*code = CTL_UNKNOWN;
+		pg_log_error("%s", PQerrorMessage(connection));
+		pg_log_error_detail("The outcome of the command is unknown.");
+		return;
+	}
+
+	/* also what was only waited for in vain: it goes on */
+	if (strcmp(state, "40003") == 0 || strcmp(state, "57014") == 0)
+		*code = CTL_UNKNOWN;
+	pg_log_error("%s", primary != NULL ? primary : PQerrorMessage(connection));
+	if (detail != NULL)
+		pg_log_error_detail("%s", detail);
+
+	/* PostgreSQL's own hint speaks of type casts, or of similar columns */
+	if (hint != NULL && strcmp(state, "42883") != 0 && strcmp(state, "42703") != 0)
+		pg_log_error_hint("%s", hint);
+	else if (strcmp(state, "42883") == 0 || strcmp(state, "42703") == 0 || strcmp(state, "42P01") == 0)
+		hint_at_extension(connection);
+}
+
+/* Says what to do about a missing function, view or column. */
+static void
+hint_at_extension(PGconn *connection)
+{
+	char	   *database;
+
+	if (ctl_knows_schema(connection))
+	{
+		pg_log_error_hint("This command needs newer SQL objects.  Restart all servers with this release of pgraft, "
+						  "then run \"ALTER EXTENSION pgraft UPDATE\" on the primary, in database \"%s\".",
+						  PQdb(connection));
+		return;
+	}
+	database = ctl_find_extension(connection);
+	if (database != NULL && strcmp(database, PQdb(connection)) != 0)
+		pg_log_error_hint("The extension is not in database \"%s\".  Connect to the database that has it, with \"-d %s\".",
+						  PQdb(connection), ctl_shell_word(database));
+	else
+		pg_log_error_hint("If the extension is missing, run \"CREATE EXTENSION pgraft\" in the database that you connect to.  "
+						  "If it is older than pgraftctl, restart all servers and run \"ALTER EXTENSION pgraft UPDATE\".");
+}
+
+char *
+ctl_query_text(PGconn *connection, const char *sql, int n_params, const char *const *params,
+			   int *code)
+{
+	PGresult   *result = ctl_query(connection, sql, n_params, params, code);
+	char	   *text = NULL;
+
+	if (result == NULL)
+		return NULL;
+	if (PQntuples(result) > 0 && !PQgetisnull(result, 0, 0))
+		text = pg_strdup(PQgetvalue(result, 0, 0));
+	PQclear(result);
+	return text;
+}
+
+int
+ctl_print_query(PGconn *connection, const char *sql, CtlFormat format)
+{
+	bool		json = format == CTL_JSON || format == CTL_YAML;
+	PGresult   *result;
+	int			code;
+
+	if (json)
+		sql = psprintf("SELECT coalesce(pg_catalog.json_agg(pg_catalog.row_to_json(rows)), '[]') FROM (%s) rows", sql);
+	result = ctl_read(connection, sql, 0, NULL, &code);
+	if (result != NULL && json)
+		ctl_print_json(PQgetvalue(result, 0, 0), format);
+	else if (result != NULL)
+		ctl_print_rows(connection, result, format, NULL);
+	PQclear(result);
+	return code;
+}
+
+int
+ctl_run_function(PGconn *connection, const char *sql, int n_params, const char *const *params,
+				 const char *done)
+{
+	int			code;
+	char	   *text = ctl_query_text(connection, sql, n_params, params, &code);
+
+	if (code != CTL_OK)
+		return code;
+	if (text != NULL && strcmp(text, "f") == 0)
+		printf("Nothing to do.\n");
+	else if (done != NULL)
+		printf("%s\n", done);
+	else
+		printf("%s\n", text != NULL ? text : "");
+	return CTL_OK;
+}
+
+bool
+ctl_wait_until(PGconn *connection, const char *sql, int seconds, const char *waiting_for)
+{
+	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+
+	for (;;)
+	{
+		PGresult   *result = ctl_ask(connection, sql, (int) ((end - ctl_now_ms()) / 1000) + 1);
+		bool		answered = PQresultStatus(result) == PGRES_TUPLES_OK;
+		bool		is_true = answered && PQntuples(result) > 0 && PQgetvalue(result, 0, 0)[0] == 't';
+		int			code;
+
+		if (!answered && !ctl_end_requested && ctl_now_ms() < end)
+			ctl_report(connection, result, &code);
+		else if (!is_true && !ctl_end_requested && ctl_now_ms() >= end)
+			pg_log_error("gave up waiting for %s", waiting_for);
+		PQclear(result);
+		if (is_true || !answered || ctl_end_requested || ctl_now_ms() >= end)
+			return is_true;
+		ctl_pause(50);
+	}
+}
