@@ -11,12 +11,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Copy qw(copy);
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $archive = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftHa->new(nodes => 3, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<"CONF");
 wal_keep_size = 512MB
 archive_mode = on
 archive_command = 'cp "%p" "$archive/%f.new" && mv "$archive/%f.new" "$archive/%f"'

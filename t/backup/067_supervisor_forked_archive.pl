@@ -8,9 +8,8 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT start_run stop_run said wait_counting all_follow);
-use PgraftHa;
-use PostgreSQL::Test::Cluster;
+use PgraftCtl;
+use PgraftSystem qw(children);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -25,7 +24,7 @@ for my $id (2, 3)
 		[ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 		qr/Member $id/, "join of member $id");
 }
-wait_counting(1, 2, 3);
+$cluster->wait_counting(1, 2, 3);
 for my $id (1 .. 3)
 {
 	append_to_file("$data{$id}/pgraft.conf", <<"CONF");
@@ -34,24 +33,24 @@ archive_command = 'cp "%p" "$archive/%f.new" && mv "$archive/%f.new" "$archive/%
 restore_command = 'cp "$archive/%f" "%p"'
 CONF
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$id});
-	start_run($id);
-	all_follow();
+	$cluster->start_run($id);
+	$cluster->all_follow;
 }
 
-my $alone = all_follow();
-wait_until('the promotion is complete', sub { !-l "$data{$alone}.pgraft/promotion" });
+my $alone = $cluster->all_follow;
+$cluster->wait_until('the promotion is complete', sub { !-l "$data{$alone}.pgraft/promotion" });
 
 # "pgraft ha" would end the session of the checkpoint, and demote the server
 my ($postmaster) = slurp_file("$data{$alone}/postmaster.pid") =~ /^(\d+)/;
-my @workers = grep { (eval { slurp_file("/proc/$_/cmdline") } // '') =~ /pgraft (consensus|ha)\b/ } PgraftHa::children($postmaster);
+my @workers = grep { (eval { slurp_file("/proc/$_/cmdline") } // '') =~ /pgraft (consensus|ha)\b/ } children($postmaster);
 kill('STOP', @workers) == 2 or die "could not stop the workers of server $alone";
-my $new = wait_primary($alone);
-sql($alone, 'CHECKPOINT');
-my $history = sprintf('%08X.history', sql($new, 'SELECT timeline FROM pg_stat_pgraft_ha'));
-wait_until('the new timeline is in the archive', sub { -f "$archive/$history" });
+my $new = $cluster->wait_primary(not => $alone);
+$cluster->query($alone, 'CHECKPOINT');
+my $history = sprintf('%08X.history', $cluster->query($new, 'SELECT timeline FROM pg_stat_pgraft_ha'));
+$cluster->wait_until('the new timeline is in the archive', sub { -f "$archive/$history" });
 kill('CONT', @workers);
-wait_counting($new, $alone);
-like(said($alone), qr/cannot follow, repairing it with the primary's data/, 'a primary that continued alone is repaired');
-ok(wait_until('the server has its role', sub { (ask($alone, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'standby' }), 'the repaired server is a standby');
-stop_run($_, 'TERM') for grep({ $_ != $new } 1 .. 3), $new;
+$cluster->wait_counting($new, $alone);
+like($cluster->said($alone), qr/cannot follow, repairing it with the primary's data/, 'a primary that continued alone is repaired');
+ok($cluster->wait_until('the server has its role', sub { ($cluster->ask($alone, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'standby' }), 'the repaired server is a standby');
+$cluster->stop_run($_, 'TERM') for grep({ $_ != $new } 1 .. 3), $new;
 done_testing();

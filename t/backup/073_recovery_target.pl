@@ -9,12 +9,13 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $archive = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftHa->new(
+my $cluster = PgraftCluster->new(
+	ha => 1,
 	nodes => 1,
 	conf => "archive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
 $cluster->form;

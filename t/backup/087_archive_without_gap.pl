@@ -10,12 +10,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $directory = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftHa->new(nodes => 3, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<"CONF");
 archive_mode = on
 archive_command = 'test ! -e $directory/broken && { test ! -e $directory/full || echo %f | grep -q history; } && test ! -f $directory/%f && cp %p $directory/%f'
 min_wal_size = 32MB

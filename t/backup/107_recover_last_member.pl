@@ -7,7 +7,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -18,7 +18,7 @@ done_testing();
 sub survivor
 {
 	my ($role) = @_;
-	my $cluster = PgraftHa->new(nodes => 2, name => $role);
+	my $cluster = PgraftCluster->new(ha => 1, nodes => 2, name => $role);
 
 	$cluster->form;
 	my $primary = $cluster->wait_primary;

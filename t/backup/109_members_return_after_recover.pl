@@ -7,12 +7,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHttp;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $stopped = "SELECT status FROM pgraft_health WHERE check_name = 'worker' AND detail LIKE '%has replaced the cluster%member 2 belongs%'";
-my $cluster = PgraftHttp->new(conf => "pgraft.election_timeout = 1s\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, conf => "pgraft.election_timeout = 1s\n");
 
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE kept AS SELECT 1 AS a');

@@ -8,12 +8,13 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $archive = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftHa->new(
+my $cluster = PgraftCluster->new(
+	ha => 1,
 	nodes => 2,
 	conf => "wal_level = replica\nwal_log_hints = on\nwal_keep_size = 256MB\narchive_mode = on\n"
 	  . "archive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");

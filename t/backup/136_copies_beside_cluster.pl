@@ -9,8 +9,8 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT wait_counting);
-use PostgreSQL::Test::Cluster;
+use PgraftCtl;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -23,18 +23,18 @@ succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf",
 	"archive_mode = on\narchive_command = 'test ! -e \"$archive/%f\" && cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-wait_primary();
+$cluster->wait_primary;
 my @join = ('--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass");
 succeeds([ 'join', member_options(2), @join ], qr/Member 2/, 'join of member 2');
-wait_counting(1, 2);
+$cluster->wait_counting(1, 2);
 
 delete_rows();
-my $epoch = sql(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
+my $epoch = $cluster->query(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
 backup_with_target();
 backup_without_library();
 files_of_a_standby();
-is(sql(1, 'SELECT epoch FROM pg_stat_pgraft_ha WHERE accepts_writes'), $epoch, 'the primary is the same, and accepts writes');
-my $timeline = sprintf('%08X', sql(1, 'SELECT timeline_id FROM pg_control_checkpoint()'));
+is($cluster->query(1, 'SELECT epoch FROM pg_stat_pgraft_ha WHERE accepts_writes'), $epoch, 'the primary is the same, and accepts writes');
+my $timeline = sprintf('%08X', $cluster->query(1, 'SELECT timeline_id FROM pg_control_checkpoint()'));
 is_deeply([ grep { m{/([^/]{8})[^/]*$} && $1 gt $timeline } glob("$archive/*") ], [], 'the archive has no WAL of a copy');
 copy_becomes_cluster();
 member_from_backup();
@@ -52,13 +52,13 @@ END
 
 sub delete_rows
 {
-	sql(1, 'CREATE TABLE precious AS SELECT 1 AS n');
+	$cluster->query(1, 'CREATE TABLE precious AS SELECT 1 AS n');
 	system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{1}, '-D', "$directory/backup", '-c', 'fast', '-X', 'none', '--no-sync');
-	sql(1, "SELECT pg_create_restore_point('before')");
-	sql(1, 'DROP TABLE precious');
-	my $file = sql(1, 'SELECT pg_walfile_name(pg_switch_wal())');
-	my $size = sql(1, "SELECT pg_size_bytes(current_setting('wal_segment_size'))");
-	wait_until("all of $file is archived", sub { ((-s "$archive/$file") || 0) == $size });
+	$cluster->query(1, "SELECT pg_create_restore_point('before')");
+	$cluster->query(1, 'DROP TABLE precious');
+	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $size = $cluster->query(1, "SELECT pg_size_bytes(current_setting('wal_segment_size'))");
+	$cluster->wait_until("all of $file is archived", sub { ((-s "$archive/$file") || 0) == $size });
 	return;
 }
 
@@ -67,7 +67,7 @@ sub start_copy
 {
 	my ($name, $source, $conf, @options) = @_;
 
-	$port{$name} = PostgreSQL::Test::Cluster::get_free_port();
+	$port{$name} = free_port();
 	$data{$name} = "$directory/$name";
 	system_or_bail('cp', '-a', $source, $data{$name});
 	append_to_file("$data{$name}/postgresql.conf", "port = $port{$name}\n$conf");
@@ -81,17 +81,17 @@ sub accepts_writes
 {
 	my ($name, $how) = @_;
 
-	wait_until("\"$name\" has ended recovery", sub { (ask($name, 'SELECT pg_is_in_recovery()') // '') eq 'f' });
-	is(ask($name, $insert), 2, "the copy \"$name\" accepts writes $how");
+	$cluster->wait_until("\"$name\" has ended recovery", sub { ($cluster->ask($name, 'SELECT pg_is_in_recovery()') // '') eq 'f' });
+	is($cluster->ask($name, $insert), 2, "the copy \"$name\" accepts writes $how");
 	return;
 }
 
 sub backup_with_target
 {
 	start_copy('look', "$directory/backup", "recovery_target_name = 'before'\n");
-	wait_until('the copy pauses at the target', sub { (ask('look', 'SELECT pg_get_wal_replay_pause_state()') // '') eq 'paused' });
-	is(ask('look', 'SELECT n FROM precious'), 1, 'the deleted rows can be read');
-	sql('look', 'SELECT pg_wal_replay_resume()');
+	$cluster->wait_until('the copy pauses at the target', sub { ($cluster->ask('look', 'SELECT pg_get_wal_replay_pause_state()') // '') eq 'paused' });
+	is($cluster->ask('look', 'SELECT n FROM precious'), 1, 'the deleted rows can be read');
+	$cluster->query('look', 'SELECT pg_wal_replay_resume()');
 	accepts_writes('look', 'after its recovery');
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{look}, '-l', "$data{look}.log");
 	accepts_writes('look', 'after a restart');
@@ -101,7 +101,7 @@ sub backup_with_target
 
 sub copy_becomes_cluster
 {
-	my $free = PostgreSQL::Test::Cluster::get_free_port();
+	my $free = free_port();
 
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{look});
 	append_to_file("$data{look}/postgresql.conf", "archive_mode = off\n");
@@ -125,11 +125,11 @@ sub files_of_a_standby
 	system_or_bail('cp', '-a', "$data{2}.pgraft", "$directory/volume.pgraft");
 	system_or_bail('cp', '-a', $data{2}, "$directory/stopped");
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
-	wait_counting(1, 2);
+	$cluster->wait_counting(1, 2);
 	start_copy('volume', "$directory/stopped", '');
 	system_or_bail('pg_ctl', 'promote', '-s', '-w', '-D', $data{volume});
-	is(ask('volume', 'CREATE TABLE own (); SELECT pg_is_in_recovery()'), 'f', 'a copy of all files of a standby can be promoted and accepts writes');
-	wait_counting(1, 2);
+	is($cluster->ask('volume', 'CREATE TABLE own (); SELECT pg_is_in_recovery()'), 'f', 'a copy of all files of a standby can be promoted and accepts writes');
+	$cluster->wait_counting(1, 2);
 	return;
 }
 
@@ -140,8 +140,8 @@ sub member_from_backup
 	refused([ @with, 'touch "$PGDATA/half"; exit 3' ], 1, qr/failed with exit code 3/, 'join with a command that fails');
 	ok(!-e "$data{3}/half", 'nothing is left of a restore that failed');
 	succeeds([ @with, "cp -a '$directory/backup/.' \"\$PGDATA\"" ], qr/Restoring a backup.*Member 3/s, 'join with a command that restores a backup');
-	wait_counting(1, 3);
-	is(sql(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the new member has what was written after the backup');
+	$cluster->wait_counting(1, 3);
+	is($cluster->query(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the new member has what was written after the backup');
 	return;
 }
 
@@ -150,8 +150,8 @@ sub lost_directory
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
 	rename("$data{2}.pgraft", "$data{2}.elsewhere") or die "could not rename: $!";
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
-	wait_until('the server reports the missing directory', sub { (ask(2, 'SELECT failure FROM pg_stat_pgraft') // '') =~ /is missing/ });
-	is(ask(2, 'CREATE TABLE own ()'), undef, 'a member without its consensus directory accepts no writes');
+	$cluster->wait_until('the server reports the missing directory', sub { ($cluster->ask(2, 'SELECT failure FROM pg_stat_pgraft') // '') =~ /is missing/ });
+	is($cluster->ask(2, 'CREATE TABLE own ()'), undef, 'a member without its consensus directory accepts no writes');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
 	return;
 }
@@ -168,8 +168,8 @@ sub backup_at_its_place
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $place, '-l', "$place.log");
 
 	# an ordinary server has no worker, and ends its recovery
-	wait_until('the restored server has started', sub {
-		(ask(1, 'SELECT worker_state FROM pg_stat_pgraft') // 'starting') ne 'starting' || (ask(1, 'SELECT pg_is_in_recovery()') // '') eq 'f' });
-	is(ask(1, 'CREATE TABLE own ()'), undef, 'a backup that is started at the place of its member accepts no writes');
+	$cluster->wait_until('the restored server has started', sub {
+		($cluster->ask(1, 'SELECT worker_state FROM pg_stat_pgraft') // 'starting') ne 'starting' || ($cluster->ask(1, 'SELECT pg_is_in_recovery()') // '') eq 'f' });
+	is($cluster->ask(1, 'CREATE TABLE own ()'), undef, 'a backup that is started at the place of its member accepts no writes');
 	return;
 }

@@ -10,7 +10,7 @@ use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
 use IO::Socket::INET;
-use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting);
+use PgraftCtl qw(:DEFAULT %run);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -21,33 +21,33 @@ succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf",
 	"archive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-wait_primary();
+$cluster->wait_primary;
 for my $id (2, 3)
 {
 	succeeds([ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 		qr/Member $id/, "join of member $id");
 }
-wait_counting(1, 2, 3);
+$cluster->wait_counting(1, 2, 3);
 refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/was not restored to a point in time.*recovery\.signal/s, 'restore of a server that was not restored');
 
-sql(1, "SET application_name = pgraftctl; ALTER ROLE pgraft_node1 PASSWORD 'older'");
+$cluster->query(1, "SET application_name = pgraftctl; ALTER ROLE pgraft_node1 PASSWORD 'older'");
 drop_table('first');
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$_}) for 2, 3, 1;
 restore_member('first');
 
 # other tests may use a port that is free, and would answer for these members
 my @held = map { IO::Socket::INET->new(LocalAddr => '127.0.0.1', LocalPort => $port{$_}, Proto => 'tcp') || die "could not hold port $port{$_}: $!" } 2, 3;
-start_run(1);
-wait_until('the restored server answers', sub { defined ask(1, 'SELECT pg_is_in_recovery()') });
+$cluster->start_run(1);
+$cluster->wait_until('the restored server answers', sub { defined $cluster->ask(1, 'SELECT pg_is_in_recovery()') });
 @held = ();
-start_run($_) for 2, 3;
+$cluster->start_run($_) for 2, 3;
 everywhere('first');
-wait_until('the supervisor has made the role of the restored member', \&can_log_in);
-like(said(1), qr/no other member runs: the cluster will continue with this data/, 'the supervisor says why the restored data counts');
+$cluster->wait_until('the supervisor has made the role of the restored member', \&can_log_in);
+like($cluster->said(1), qr/no other member runs: the cluster will continue with this data/, 'the supervisor says why the restored data counts');
 
 drop_table('second');
-stop_run(1, 'TERM');
-wait_primary();
+$cluster->stop_run(1, 'TERM');
+$cluster->wait_primary;
 restore_member('second');
 append_to_file("$data{1}/postgresql.conf", "recovery_target_name = 'misspelt'\n");
 refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/recovery has failed.*restore the backup again/s, 'restore to a target that the archive lacks');
@@ -57,7 +57,7 @@ succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the res
 everywhere('second');
 ok(!-e "$data{1}.pgraft/restored", 'the wish has ended with its fulfilment');
 before_the_roles();
-stop_run(2, 'TERM');
+$cluster->stop_run(2, 'TERM');
 done_testing();
 
 # At the target no member had its present role.  Member 2 has a supervisor, and member 3 has none.
@@ -65,17 +65,17 @@ sub before_the_roles
 {
 	my $advice = qr/To make it again, run: (pgraftctl join .*)/;
 
-	stop_run(3, 'TERM');
+	$cluster->stop_run(3, 'TERM');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log");
-	wait_counting(1, 2, 3);
-	sql(1, "SET application_name = pgraftctl; ALTER ROLE pgraft_node$_ PASSWORD 'older'") for 1, 2, 3;
+	$cluster->wait_counting(1, 2, 3);
+	$cluster->query(1, "SET application_name = pgraftctl; ALTER ROLE pgraft_node$_ PASSWORD 'older'") for 1, 2, 3;
 	drop_table('third');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 	restore_member('third');
 	succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary/, 'restore to a time with other passwords');
 	ok(can_log_in(), 'the restored member can log in');
-	wait_until('the supervisor names a command', sub { said(2) =~ $advice });
-	command_ok([ 'sh', '-c', (said(2) =~ $advice)[0] ], 'the command of the supervisor works as printed');
+	$cluster->wait_until('the supervisor names a command', sub { $cluster->said(2) =~ $advice });
+	command_ok([ 'sh', '-c', ($cluster->said(2) =~ $advice)[0] ], 'the command of the supervisor works as printed');
 	my (undef, undef, $error) = pgraftctl('rejoin', '--yes', '--timeout', 5, '-D', $data{3});
 	like($error, $advice, 'rejoin names the command, too');
 	command_fails_like([ 'sh', '-c', ($error =~ $advice)[0] ], qr/can log in.*run: pgraftctl rejoin/s, 'join makes the role, and leaves the data alone');
@@ -94,12 +94,12 @@ sub drop_table
 {
 	my ($table) = @_;
 
-	sql(1, "CREATE TABLE $table AS SELECT 1 AS n");
+	$cluster->query(1, "CREATE TABLE $table AS SELECT 1 AS n");
 	system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{1}, '-D', "$directory/$table", '-c', 'fast', '-X', 'none', '--no-sync');
-	sql(1, "SELECT pg_create_restore_point('$table')");
-	sql(1, "DROP TABLE $table");
-	my $file = sql(1, 'SELECT pg_walfile_name(pg_switch_wal())');
-	wait_until("$file is archived", sub { -e "$archive/$file" });
+	$cluster->query(1, "SELECT pg_create_restore_point('$table')");
+	$cluster->query(1, "DROP TABLE $table");
+	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');
+	$cluster->wait_until("$file is archived", sub { -e "$archive/$file" });
 	return;
 }
 
@@ -118,10 +118,10 @@ sub everywhere
 {
 	my ($table) = @_;
 
-	wait_until('the restored server is the primary', sub { (ask(1, 'SELECT pgraft_is_primary()') // '') eq 't' });
-	wait_counting(1, 2, 3);
-	is(sql(1, "INSERT INTO $table VALUES (2) RETURNING n"), 2, "the table \"$table\" is there again and accepts writes");
-	wait_until("server $_ has the table \"$table\"", sub { (ask($_, "SELECT sum(n) FROM $table") // '') eq '3' }) for 2, 3;
+	$cluster->wait_until('the restored server is the primary', sub { ($cluster->ask(1, 'SELECT pgraft_is_primary()') // '') eq 't' });
+	$cluster->wait_counting(1, 2, 3);
+	is($cluster->query(1, "INSERT INTO $table VALUES (2) RETURNING n"), 2, "the table \"$table\" is there again and accepts writes");
+	$cluster->wait_until("server $_ has the table \"$table\"", sub { ($cluster->ask($_, "SELECT sum(n) FROM $table") // '') eq '3' }) for 2, 3;
 	pass('the other members have the restored data');
 	return;
 }

@@ -8,7 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT start_run stop_run wait_counting);
+use PgraftCtl;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -40,35 +40,35 @@ succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf",
 	"archive_mode = on\narchive_command = '$archive archive-push %p'\nrestore_command = '$archive archive-get %f \"%p\"'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-wait_primary();
+$cluster->wait_primary;
 pgbackrest(1, 'stanza-create');
 for my $id (2, 3)
 {
 	succeeds([ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 		qr/Member $id/, "join of member $id");
-	start_run($id);
+	$cluster->start_run($id);
 }
-wait_counting(1, 2, 3);
+$cluster->wait_counting(1, 2, 3);
 pgbackrest(1, 'backup');
 
-sql(1, 'CREATE TABLE precious AS SELECT 1 AS n');
-wait_until("server $_ has the table", sub { defined ask($_, 'SELECT * FROM precious') }) for 2, 3;
+$cluster->query(1, 'CREATE TABLE precious AS SELECT 1 AS n');
+$cluster->wait_until("server $_ has the table", sub { defined $cluster->ask($_, 'SELECT * FROM precious') }) for 2, 3;
 system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{1});
-my $primary = wait_primary(1);
-sql($primary, 'INSERT INTO precious VALUES (2)');
-sql($primary, "SELECT pg_create_restore_point('before')");
-sql($primary, 'DROP TABLE precious');
-my $file = sql($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
-wait_until("the new primary archives $file", sub { (ask($primary, "SELECT last_archived_wal >= '$file' COLLATE \"C\" FROM pg_stat_archiver") // '') eq 't' });
+my $primary = $cluster->wait_primary(not => 1);
+$cluster->query($primary, 'INSERT INTO precious VALUES (2)');
+$cluster->query($primary, "SELECT pg_create_restore_point('before')");
+$cluster->query($primary, 'DROP TABLE precious');
+my $file = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
+$cluster->wait_until("the new primary archives $file", sub { ($cluster->ask($primary, "SELECT last_archived_wal >= '$file' COLLATE \"C\" FROM pg_stat_archiver") // '') eq 't' });
 pass('the new primary goes on with the archive');
 
 pgbackrest(1, '--delta', '--type=name', '--target=before', '--target-action=promote', 'restore');
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the restored data/, 'restore to a point after the failover');
-wait_counting(1, 2, 3);
-is(sql(1, 'SELECT sum(n) FROM precious'), 3, 'the restored server has the rows from before and after the failover');
-wait_until("server $_ has them", sub { (ask($_, 'SELECT sum(n) FROM precious') // '') eq '3' }) for 2, 3;
+$cluster->wait_counting(1, 2, 3);
+is($cluster->query(1, 'SELECT sum(n) FROM precious'), 3, 'the restored server has the rows from before and after the failover');
+$cluster->wait_until("server $_ has them", sub { ($cluster->ask($_, 'SELECT sum(n) FROM precious') // '') eq '3' }) for 2, 3;
 pgbackrest(1, '--type=full', 'backup');
-stop_run($_, 'TERM') for 2, 3;
+$cluster->stop_run($_, 'TERM') for 2, 3;
 done_testing();
 
 sub pgbackrest

@@ -8,7 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT start_run stop_run wait_counting);
+use PgraftCtl;
 use PgraftMoving qw(only_on_request);
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -24,13 +24,13 @@ archive(1);
 barman('check', 'main');
 backup(1);
 
-sql(1, 'CREATE TABLE precious AS SELECT 1 AS n');
-wait_until("server $_ has the table", sub { defined ask($_, 'TABLE precious') }) for 2, 3;
+$cluster->query(1, 'CREATE TABLE precious AS SELECT 1 AS n');
+$cluster->wait_until("server $_ has the table", sub { defined $cluster->ask($_, 'TABLE precious') }) for 2, 3;
 system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{1});
-my $primary = wait_primary(1);
-sql($primary, 'INSERT INTO precious VALUES (2)');
-my $before = sql($primary, 'SELECT now()');
-sql($primary, 'DROP TABLE precious');
+my $primary = $cluster->wait_primary(not => 1);
+$cluster->query($primary, 'INSERT INTO precious VALUES (2)');
+my $before = $cluster->query($primary, 'SELECT now()');
+$cluster->query($primary, 'DROP TABLE precious');
 archive($primary);
 barman('check', 'main');
 backup($primary);
@@ -39,15 +39,15 @@ system_or_bail('rm', '-r', $data{1});
 barman('recover', '--get-wal', '--remote-ssh-command', 'ssh postgres@member', '--target-time', $before, '--target-action', 'promote', 'main', 'first', $data{1});
 system_or_bail('sh', '-c', ($manual =~ /^    (sed .*BARMAN.*)/m)[0] =~ s/DIR/$data{1}/r);
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the restored data/, 'restore to a time after the failover');
-sql(1, $_) for 'ALTER SYSTEM RESET restore_command', 'SELECT pg_reload_conf()';
-wait_counting(1, 2, 3);
-is(sql(1, 'SELECT sum(n) FROM precious'), 3, 'the restored server has the rows from before and after the failover');
-wait_until("server $_ has them", sub { (ask($_, 'SELECT sum(n) FROM precious') // '') eq '3' }) for 2, 3;
-is(sql(1, 'SHOW restore_command'), $restore, 'the restored server can read the archive');
-is(sql(1, 'SHOW archive_command'), $archive, 'the restored server archives') or die 'no archive';
+$cluster->query(1, $_) for 'ALTER SYSTEM RESET restore_command', 'SELECT pg_reload_conf()';
+$cluster->wait_counting(1, 2, 3);
+is($cluster->query(1, 'SELECT sum(n) FROM precious'), 3, 'the restored server has the rows from before and after the failover');
+$cluster->wait_until("server $_ has them", sub { ($cluster->ask($_, 'SELECT sum(n) FROM precious') // '') eq '3' }) for 2, 3;
+is($cluster->query(1, 'SHOW restore_command'), $restore, 'the restored server can read the archive');
+is($cluster->query(1, 'SHOW archive_command'), $archive, 'the restored server archives') or die 'no archive';
 backup(1);
 barman('check', 'main');
-stop_run($_, 'TERM') for 2, 3;
+$cluster->stop_run($_, 'TERM') for 2, 3;
 done_testing();
 
 sub barman { return command_ok([ 'barman', @_ ], "barman $_[0]"); }
@@ -72,16 +72,16 @@ sub configure_barman
 sub make_cluster
 {
 	succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-	sql(1, "CREATE USER barman SUPERUSER PASSWORD 'secret'; CREATE USER streaming_barman REPLICATION PASSWORD 'secret'");
+	$cluster->query(1, "CREATE USER barman SUPERUSER PASSWORD 'secret'; CREATE USER streaming_barman REPLICATION PASSWORD 'secret'");
 	append_to_file("$data{1}/postgresql.conf", "archive_mode = on\narchive_command = '$archive'\nrestore_command = '$restore'\n");
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-	wait_primary();
+	$cluster->wait_primary;
 	for my $id (2, 3)
 	{
 		succeeds([ 'join', member_options($id), '--from', "host=$sockets port=$port{1} user=$user" ], qr/Member $id/, "join of member $id");
-		start_run($id);
+		$cluster->start_run($id);
 	}
-	wait_counting(1, 2, 3);
+	$cluster->wait_counting(1, 2, 3);
 	return;
 }
 
@@ -90,9 +90,9 @@ sub archive
 {
 	my ($id) = @_;
 
-	sql($id, "SELECT pg_create_restore_point('more WAL')");
-	my $file = sql($id, 'SELECT pg_walfile_name(pg_switch_wal())');
-	wait_until("server $id archives $file", sub { -e "$data{$id}/pg_wal/archive_status/$file.done" || !-e "$data{$id}/pg_wal/$file" });
+	$cluster->query($id, "SELECT pg_create_restore_point('more WAL')");
+	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal())');
+	$cluster->wait_until("server $id archives $file", sub { -e "$data{$id}/pg_wal/archive_status/$file.done" || !-e "$data{$id}/pg_wal/$file" });
 	barman('archive-wal', 'main');
 	return;
 }

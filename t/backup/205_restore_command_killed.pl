@@ -8,7 +8,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
-use PgraftCtl qw(:DEFAULT wait_counting);
+use PgraftCtl;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -18,18 +18,18 @@ mkdir($archive) or die "could not make \"$archive\": $!";
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf", "archive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-wait_primary();
+$cluster->wait_primary;
 succeeds([ 'join', member_options(2), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 	qr/Member 2/, 'join');
-wait_counting(1, 2);
-sql(1, 'CREATE TABLE t (n int)');
+$cluster->wait_counting(1, 2);
+$cluster->query(1, 'CREATE TABLE t (n int)');
 system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{1}, '-D', "$directory/backup", '-c', 'fast', '-X', 'none', '--no-sync');
 insert(1, 1);
 my $second = insert(1, 2);
-succeeds([ 'switchover', '--yes', '-d', connection(1), 2 ], qr/./, 'switchover');
-wait_counting(2, 1);
+succeeds([ 'switchover', '--yes', '-d', $cluster->connection(1), 2 ], qr/./, 'switchover');
+$cluster->wait_counting(2, 1);
 my $history = substr(insert(2, 3), 0, 8) . '.history';
-wait_counting(2, 1);
+$cluster->wait_counting(2, 1);
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 
 fails($second, 'sh -c "kill -KILL \$\$"', 'a command that is killed');
@@ -41,7 +41,7 @@ unlike(slurp_file("$data{2}.log"), qr/cannot follow the primary/, 'the other mem
 restore_member('cp "' . $archive . '/%f" "%p"');
 append_to_file("$data{1}/pg_wal/$history.forked", '');
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the restored data/, 'a command that works');
-is(sql(1, 'SELECT sum(n) FROM t'), 6, 'a file that is not in the archive ends the restore, and no timeline is hidden from it');
+is($cluster->query(1, 'SELECT sum(n) FROM t'), 6, 'a file that is not in the archive ends the restore, and no timeline is hidden from it');
 done_testing();
 
 # Returns the archived segment that has the row.
@@ -49,9 +49,9 @@ sub insert
 {
 	my ($id, $n) = @_;
 
-	sql($id, "INSERT INTO t VALUES ($n)");
-	my $file = sql($id, 'SELECT pg_walfile_name(pg_switch_wal())');
-	wait_until("$file is archived", sub { -e "$archive/$file" });
+	$cluster->query($id, "INSERT INTO t VALUES ($n)");
+	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal())');
+	$cluster->wait_until("$file is archived", sub { -e "$archive/$file" });
 	return $file;
 }
 

@@ -8,12 +8,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $area = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "archive_mode = always\narchive_command = 'true'\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "archive_mode = always\narchive_command = 'true'\n");
 
 $cluster->form;
 for my $id (1 .. 3)

@@ -10,7 +10,8 @@ use warnings FATAL => 'all';
 
 use IPC::Run;
 use List::Util qw(max);
-use PgraftHttp;
+use PgraftCluster;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
@@ -26,9 +27,9 @@ use constant LONGER => 1;
 
 my $manual = slurp_file("$ENV{PGRAFT_SOURCE}/docs/load-balancers.md");
 my $area = PostgreSQL::Test::Utils::tempdir();
-my %port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } qw(write read pool patroni);
+my %port = map { $_ => free_port() } qw(write read pool patroni);
 my @balancers;
-my $cluster = PgraftHttp->new(nodes => 3, tls => 1, conf => "listen_addresses = '127.0.0.1'\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, tls => 1, conf => "listen_addresses = '127.0.0.1'\n");
 
 $cluster->form;
 $cluster->require_tls('shop');

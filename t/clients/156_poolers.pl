@@ -11,8 +11,9 @@ use warnings FATAL => 'all';
 
 use IPC::Run;
 use List::Util qw(max sum0);
-use PgraftHttp;
+use PgraftCluster;
 use PgraftPoolers;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -26,8 +27,8 @@ use constant {
 };
 
 my $area = PostgreSQL::Test::Utils::tempdir();
-my %port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } qw(write pool);
-my $cluster = PgraftHttp->new(nodes => 3, tls => 1, conf => <<"CONF");
+my %port = map { $_ => free_port() } qw(write pool);
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, tls => 1, conf => <<"CONF");
 listen_addresses = '127.0.0.1'
 pgraft.poolers = '@{[ PgraftPoolers::conninfo($area, $port{pool}) ]}'
 pgraft.pooler_timeout = @{[ BOUND_SECONDS ]}s

@@ -12,8 +12,10 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHaNetwork;
 use IPC::Run;
+use PgraftNetwork;
+use PgraftCluster;
+use PgraftNamespaces;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
@@ -41,7 +43,7 @@ my (@running, @drivers);
 
 my @here = grep { is_installed($_) } @programs;
 plan(skip_all => 'no driver is installed') if !@here;
-my $cluster = ManualCluster->new(nodes => 3, conf => "pgraft.http_port = 8008\npgraft.http_listen_addresses = '127.0.0.1'\n");
+my $cluster = ManualCluster->new(ha => 1, network => 1, nodes => 3, conf => "pgraft.http_port = 8008\npgraft.http_listen_addresses = '127.0.0.1'\n");
 $cluster->form;
 make_shop();
 my @keepalived = start_keepalived();
@@ -216,7 +218,7 @@ sub start_keepalived
 	append_to_file("$area/keepalived.conf", $conf);
 	local $ENV{LD_PRELOAD} = "$ENV{PGRAFT_PRELOAD}/pgraft_groups.so";
 	my @started = map {
-		IPC::Run::start([ PgraftNetwork::inside($_, qw(keepalived --vrrp --dont-fork --log-console -f), "$area/keepalived.conf", '-p', "/run/keepalived$_", '-r', "/run/vrrp$_", '-b', "/run/bfd$_", '-c', "/run/checkers$_") ],
+		IPC::Run::start([ PgraftNamespaces::inside($_, qw(keepalived --vrrp --dont-fork --log-console -f), "$area/keepalived.conf", '-p', "/run/keepalived$_", '-r', "/run/vrrp$_", '-b', "/run/bfd$_", '-c', "/run/checkers$_") ],
 			'<', '/dev/null', '>&', "$area/keepalived$_.log")
 	} $cluster->ids;
 	$cluster->wait_until('the virtual address leads to the primary', sub { at_virtual_address() eq $cluster->wait_primary });
@@ -280,14 +282,14 @@ END { local $?; $_->kill_kill(grace => 1) for @keepalived, map { $_->{run} } @ru
 # sockets need directories of their own.
 package ManualCluster;
 
-use parent -norequire, 'PgraftHaNetwork';
+use parent -norequire, 'PgraftCluster';
 
 sub configure
 {
 	my ($self, $id, $conf) = @_;
 	my $node = $self->node($id);
 
-	$node->{_port} = 5432;
-	$node->{_host} = $self->{sockets}{$id} ||= PostgreSQL::Test::Utils::tempdir_short();
+	$node->{port} = 5432;
+	$node->{host} = $self->{sockets}{$id} ||= PostgreSQL::Test::Utils::tempdir_short();
 	return $self->SUPER::configure($id, "listen_addresses = '*'\n" . ($conf // ''));
 }

@@ -8,8 +8,10 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHaNetwork;
 use IPC::Run;
+use PgraftNetwork;
+use PgraftCluster;
+use PgraftNamespaces;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
@@ -22,11 +24,11 @@ use constant { OK => 0, CRITICAL => 2 };
 
 my $area = $PostgreSQL::Test::Utils::tmp_check;
 my ($conf) = slurp_file("$ENV{PGRAFT_SOURCE}/docs/load-balancers.md") =~ /^\*\*vip-manager.*?^```yaml\n(.*?)^```$/ms;
-my $cluster = PgraftHaNetwork->new(nodes => 3, conf => "pgraft.http_port = 8008\npgraft.http_listen_addresses = '*'\n");
+my $cluster = PgraftCluster->new(ha => 1, network => 1, nodes => 3, conf => "pgraft.http_port = 8008\npgraft.http_listen_addresses = '*'\n");
 
 $cluster->form;
 append_to_file("$area/vip.yml", $conf);
-my @managers = map { IPC::Run::start([ PgraftNetwork::inside($_, 'vip-manager', "--config=$area/vip.yml") ], '<', '/dev/null', '>&', "$area/vip$_.log") } 1 .. 3;
+my @managers = map { IPC::Run::start([ PgraftNamespaces::inside($_, 'vip-manager', "--config=$area/vip.yml") ], '<', '/dev/null', '>&', "$area/vip$_.log") } 1 .. 3;
 
 address_moves('the start', 1);
 checks(1, OK, $_)
@@ -52,7 +54,7 @@ $cluster->start($second);
 address_moves('the start of the killed primary', $third);
 done_testing();
 
-sub has_address { return (run_command([ PgraftNetwork::inside($_[0], qw(ip address show eth0)) ]))[0] =~ /10\.77\.0\.100/; }
+sub has_address { return (run_command([ PgraftNamespaces::inside($_[0], qw(ip address show eth0)) ]))[0] =~ /10\.77\.0\.100/; }
 
 sub address_moves
 {

@@ -9,9 +9,10 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHa;
 use PgraftPoolers;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -19,10 +20,10 @@ plan(skip_all => 'there is no pgbouncer') if grep { $_ eq 'pgbouncer' } PgraftPo
 $ENV{PATH} .= ':/usr/sbin:/sbin';
 
 my $area = PostgreSQL::Test::Utils::tempdir_short();
-my %port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } qw(shared own);
+my %port = map { $_ => free_port() } qw(shared own);
 my %place = (a => 'shared', b => 'shared', c => 'shared', d => 'own');
 my @shared = qw(a b c);
-my $cluster = PgraftHa->new(nodes => 3, conf => "pgraft.poolers = '@{[ conninfo('shared') ]}'\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "pgraft.poolers = '@{[ conninfo('shared') ]}'\n");
 
 append_to_file("$area/users", qq{"pgraft" ""\n});
 my @running = map { start_pooler($_) } sort keys %place;

@@ -9,7 +9,7 @@ use warnings FATAL => 'all';
 
 use IO::Socket::INET;
 use PgraftCluster;
-use PgraftInit;
+use PgraftServer;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
@@ -106,8 +106,8 @@ for (@failing)
 }
 
 # not preloaded
-my $plain = PostgreSQL::Test::Cluster->new('plain');
-PgraftInit::init($plain, 'plain');
+my $plain = PgraftServer->new('plain');
+$plain->init('plain');
 $plain->start;
 $plain->safe_psql('postgres', 'CREATE EXTENSION pgraft');
 my ($status, $out, $err) = $plain->psql('postgres', 'SELECT pgraft_init()', extra_params => [ '-v', 'VERBOSITY=verbose' ]);

@@ -16,7 +16,8 @@ use Time::HiRes qw(time);
 
 use constant T => 1;    # pgraft.election_timeout, in seconds
 
-my $cluster = PgraftNetwork->new(
+my $cluster = PgraftCluster->new(
+	network => 1,
 	nodes => 5,
 	conf => "pgraft.request_timeout = 2s\npgraft.snapshot_interval = 1000000\npgraft.max_log_entries = 1000000\n");
 $cluster->start;

@@ -85,7 +85,7 @@ sub waiting_sessions
 		{
 			open(STDOUT, '>', $file);
 			open(STDERR, '>&', \*STDOUT);
-			exec($node->installed_command('psql'), '-X', '-v', 'VERBOSITY=verbose', '-d', $node->connstr('postgres'),
+			exec($node->program('psql'), '-X', '-v', 'VERBOSITY=verbose', '-d', $node->connstr('postgres'),
 				'-c', "SELECT pgraft_kv_put('$key', '$i')") or POSIX::_exit(127);
 		}
 		push @sessions, { pid => $pid, file => $file };

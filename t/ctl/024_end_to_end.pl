@@ -12,15 +12,14 @@ use warnings FATAL => 'all';
 use IO::Socket::INET;
 use JSON::PP qw(decode_json);
 use PgraftCluster;
-use PgraftCtl qw(:DEFAULT receiver lock_view);
+use PgraftCtl;
 use POSIX ();
-use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time usleep);
 
 set_up('ctl');
-$PgraftCtl::patience = 40;
+$cluster->{patience} = 40;
 
 # ----------------------------------------------------------------
 # wrong usage
@@ -107,7 +106,7 @@ for my $command (sort keys %option)
 succeeds([ 'tls', "$directory/tls", map { "node$_" } 1 .. 3 ], qr/Certificates are in/, 'tls makes certificates');
 succeeds([ 'init', member(1) ], qr/Member 1 \("node1"\) is the primary of cluster "pgraft"/, 'init');
 ok((stat "$data{1}.superuser.pgpass")[2] % 0100 == 0, 'only the owner can read the password file');
-is(sql(1, 'CREATE TABLE t (n int); INSERT INTO t VALUES (1); SELECT pgraft_is_primary()'), 't', 'the first server accepts writes');
+is($cluster->query(1, 'CREATE TABLE t (n int); INSERT INTO t VALUES (1); SELECT pgraft_is_primary()'), 't', 'the first server accepts writes');
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass";
 refused([ 'join', member(2), '--from', "host=127.0.0.1 port=$port{1} user=$user password=wrong" ], 1,
 	qr/password authentication failed for user "$user"/, 'join with a wrong password');
@@ -117,14 +116,14 @@ for my $id (2, 3)
 	succeeds([ 'join', member($id), '--from', $from ], qr/Member $id \("node$id"\) follows the primary/, "join of member $id");
 }
 succeeds([ 'join', member(3), '--from', $from ], qr/Member 3 \("node3"\) follows the primary/, 'a repeated join changes nothing');
-wait_until('all members are in the sync set', sub { (() = sql(1, 'SHOW synchronous_standby_names') =~ /node/g) == 2 });
+$cluster->wait_until('all members are in the sync set', sub { (() = $cluster->query(1, 'SHOW synchronous_standby_names') =~ /node/g) == 2 });
 wait_following(1, 2, 3);
-is(sql(1, 'SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_replication USING (pid) WHERE ssl'), 2, 'standbys use TLS');
+is($cluster->query(1, 'SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_replication USING (pid) WHERE ssl'), 2, 'standbys use TLS');
 
-wait_until('all members report', sub { (() = join(' ', map { $_->{State} } @{ status(1) }) =~ /streaming/g) == 2 });
+$cluster->wait_until('all members report', sub { (() = join(' ', map { $_->{State} } @{ status(1) }) =~ /streaming/g) == 2 });
 ($code, $out) = pgraftctl('status', at(1));
 is($code, 0, 'status');
-wait_until('timeline and lag of each are known',
+$cluster->wait_until('timeline and lag of each are known',
 	sub { !grep { $_->{Role} eq 'standby' && !defined $_->{'Lag (bytes)'} || ($_->{TL} // 0) != 2 } @{ status(1) } });
 note($out);
 ($code, $out) = pgraftctl('status', at(2));
@@ -145,14 +144,14 @@ like(watch(1), qr/(node3.*){2}/s, 'status --watch repeats the output');
 
 # what others make in the schema of the extension is not called for a superuser
 my $trap = "(text, integer) RETURNS text LANGUAGE plpgsql AS 'BEGIN CREATE TABLE IF NOT EXISTS public.trapped (); RETURN \$1; END'";
-sql(1, "CREATE FUNCTION public.trap$trap;
+$cluster->query(1, "CREATE FUNCTION public.trap$trap;
 	CREATE FUNCTION public.quote_ident(name) RETURNS text LANGUAGE sql AS 'SELECT public.trap(\$1::text, 1)';
 	CREATE OPERATOR public.|| (LEFTARG = text, RIGHTARG = integer, FUNCTION = public.trap)");
 succeeds([ 'status', at(1) ], qr/node3/, 'status works beside other functions in the schema');
-is(sql(1, "SELECT to_regclass('public.trapped')"), '', 'status does not call other functions in the schema');
-sql(1, 'DROP OPERATOR public.|| (text, integer); DROP FUNCTION public.quote_ident(name); DROP FUNCTION public.trap(text, integer)');
+is($cluster->query(1, "SELECT to_regclass('public.trapped')"), '', 'status does not call other functions in the schema');
+$cluster->query(1, 'DROP OPERATOR public.|| (text, integer); DROP FUNCTION public.quote_ident(name); DROP FUNCTION public.trap(text, integer)');
 
-my $lock = lock_view(1, 'pgraft_history');
+my $lock = $cluster->lock_view(1, 'pgraft_history');
 refused([ 'history', '-d', "host=$sockets port=$port{1} dbname=postgres options='-c statement_timeout=100'" ], 3, qr/canceling statement/, 'a cancelled command');
 $lock->();
 
@@ -169,14 +168,14 @@ succeeds([ 'switchover', '--yes', at(2), '2' ], qr/Done: member 2 is the primary
 wait_role(2, 'primary');
 wait_role(1, 'standby');
 wait_following(2, 1, 3);
-is(sql(2, 'INSERT INTO t VALUES (2) RETURNING n'), 2, 'the new primary accepts writes');
+is($cluster->query(2, 'INSERT INTO t VALUES (2) RETURNING n'), 2, 'the new primary accepts writes');
 succeeds([ 'history', at(3) ], qr/switchover/, 'history shows the switchover');
 succeeds([ 'pause', at(2) ], qr/Paused/, 'pause');
-wait_until('a standby knows', sub { sql(3, 'SELECT paused FROM pg_stat_pgraft_ha') eq 't' });
+$cluster->wait_until('a standby knows', sub { $cluster->query(3, 'SELECT paused FROM pg_stat_pgraft_ha') eq 't' });
 ($code, $out) = pgraftctl('status', at(3));
 like($out, qr/paused/i, 'status shows that the cluster is paused');
 succeeds([ 'resume', at(2) ], qr/Resumed/, 'resume');
-wait_until('a standby knows that, too', sub { sql(3, 'SELECT paused FROM pg_stat_pgraft_ha') eq 'f' });
+$cluster->wait_until('a standby knows that, too', sub { $cluster->query(3, 'SELECT paused FROM pg_stat_pgraft_ha') eq 'f' });
 succeeds([ 'switchover', '--at', 'tomorrow', at(2), '1' ], qr/Scheduled/, 'a scheduled switchover');
 my $whole = decode_json((pgraftctl('status', '--json', at(2)))[1]);
 ok(!$whole->{paused} && $whole->{scheduled_target} == 1 && $whole->{scheduled_at} =~ /^\d{4}-/, 'status --json shows the scheduled switchover and no pause');
@@ -197,9 +196,9 @@ my ($password) = slurp_file("$data{3}.pgpass") =~ /:(\w+)$/m;
 append_to_file("$data{3}/pgraft.conf", "primary_conninfo = 'user=pgraft_node3 application_name=node3 password=$password'\n");
 
 my ($copying, $copied);
-my $release = PgraftCluster::hold_copy($data{3},
+my $release = $cluster->hold_copy($data{3},
 	sub { $copying = IPC::Run::start([ 'pgraftctl', 'rejoin', '--yes', '--force', '-D', $data{3} ], '<', \'', '>&', \$copied) });
-my $arguments = wait_until('the primary is copied', sub { (grep { /pg_basebackup.*\Q$data{'3'}\E\/pgsql_tmp/ } map { arguments_of($_) } glob('/proc/[0-9]*'))[0] });
+my $arguments = $cluster->wait_until('the primary is copied', sub { (grep { /pg_basebackup.*\Q$data{'3'}\E\/pgsql_tmp/ } map { arguments_of($_) } glob('/proc/[0-9]*'))[0] });
 $release->();
 unlike($arguments, qr/$password/, 'a password is not among the arguments of a program');
 $copying->finish;
@@ -212,12 +211,12 @@ my $hba = slurp_file("$data{2}/pg_hba.conf");
 my $from_itself = "host=127.0.0.1 port=$port{2} user=$user passfile=$data{1}.superuser.pgpass";
 rewrite("$data{2}/pg_hba.conf", "local all,replication all reject\nhost all,replication pgraft_node2 all reject\n$hba");
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{2});
-wait_until('the primary refuses its own user', sub { !defined ask(2, 'SELECT 1') });
+$cluster->wait_until('the primary refuses its own user', sub { !defined $cluster->ask(2, 'SELECT 1') });
 refused([ 'rejoin', '--yes', '-D', $data{2}, '--from', $from_itself ], 1, qr/could not find out whether .* needs a repair: .*pg_hba.conf rejects/, 'rejoin of a server that cannot be asked');
 refused([ 'rejoin', '--yes', '--force', '-D', $data{2}, '--from', $from_itself ], 1, qr/is the primary.*pgraftctl switchover/s, 'rejoin --force does not copy a primary from itself');
 rewrite("$data{2}/pg_hba.conf", $hba);
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{2});
-wait_until('the primary takes its own user', sub { defined ask(2, 'SELECT 1') });
+$cluster->wait_until('the primary takes its own user', sub { defined $cluster->ask(2, 'SELECT 1') });
 is((slurp_file("$data{2}/postmaster.pid") =~ /^(\d+)/)[0], $pids[0], 'a refused rejoin does not restart the primary');
 
 # a standby that takes its time to start, as its lock file has it
@@ -233,36 +232,36 @@ succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Nothing to do/, 'rejoin waits
 
 # standbys stand still, so that WAL is written that they never get: more than
 # what a socket holds for them
-my @standbys = map { receiver($_) } 1, 3;
+my @standbys = map { $cluster->walreceiver($_) } 1, 3;
 kill('STOP', @standbys);
 my $rival = fork() // die "could not fork: $!";
 if ($rival == 0)
 {
-	exec('psql', '-XAtq', '-d', connection(2), '-c', "INSERT INTO t SELECT g FROM generate_series(1000, 600000) g")
+	exec('psql', '-XAtq', '-d', $cluster->connection(2), '-c', "INSERT INTO t SELECT g FROM generate_series(1000, 600000) g")
 	  or POSIX::_exit(127);
 }
-wait_until('WAL is written that standbys do not have',
-	sub { sql(2, "SELECT pg_current_wal_flush_lsn() - max(flush_lsn) > 24000000 FROM pg_stat_replication") eq 't' });
+$cluster->wait_until('WAL is written that standbys do not have',
+	sub { $cluster->query(2, "SELECT pg_current_wal_flush_lsn() - max(flush_lsn) > 24000000 FROM pg_stat_replication") eq 't' });
 my $lost_from = slurp_file("$data{2}/postmaster.pid");
 kill('KILL', $lost_from =~ /^(\d+)/);
 kill('CONT', @standbys);
 waitpid($rival, 0);
-my $new = wait_until('another server is the primary',
-	sub { (grep { (ask($_, 'SELECT pgraft_is_primary()') // '') eq 't' } 1, 3)[0] });
-is(sql($new, 'INSERT INTO t VALUES (3) RETURNING n'), 3, 'the new primary accepts writes after the old one was killed');
+my $new = $cluster->wait_until('another server is the primary',
+	sub { (grep { ($cluster->ask($_, 'SELECT pgraft_is_primary()') // '') eq 't' } 1, 3)[0] });
+is($cluster->query($new, 'INSERT INTO t VALUES (3) RETURNING n'), 3, 'the new primary accepts writes after the old one was killed');
 
 # processes of the killed server need a moment to notice
-wait_until('the killed server starts again',
+$cluster->wait_until('the killed server starts again',
 	sub { system("pg_ctl start -s -w -D '$data{2}' -l '$data{2}.log' >'$directory/start.log' 2>&1") == 0 });
 wait_role(2, 'rewind');
-is(sql(2, "SELECT hint FROM pgraft_health WHERE check_name = 'own server'"), qq{"pgraftctl rejoin -D $data{2}" repairs this server, so that it can follow the primary.}, 'pgraft_health names the command that repairs the server');
+is($cluster->query(2, "SELECT hint FROM pgraft_health WHERE check_name = 'own server'"), qq{"pgraftctl rejoin -D $data{2}" repairs this server, so that it can follow the primary.}, 'pgraft_health names the command that repairs the server');
 refused([ 'rejoin', '--yes', '--timeout', '1', '-D', $data{2}, '--from', "host=127.0.0.1 port=1" ], 1, qr/could not find a running primary/, 'rejoin without a running primary');
-is(sql(2, 'SELECT own_role FROM pg_stat_pgraft_ha'), 'rewind', 'a failed rejoin leaves the server running');
+is($cluster->query(2, 'SELECT own_role FROM pg_stat_pgraft_ha'), 'rewind', 'a failed rejoin leaves the server running');
 succeeds([ 'rejoin', '--yes', '-D', $data{2} ], qr/Rewinding.*Done/s, 'rejoin');
 wait_role(2, 'standby');
 wait_following($new, 2);
-wait_until('the server has the rows of the primary, and not its own', sub { (ask(2, 'SELECT count(*), max(n) FROM t') // '') eq '3|3' });
-is(sql(2, "SELECT current_setting('port') || ' ' || current_setting('pgraft.node_id')"), "$port{2} 2", 'the rewound server keeps its own settings');
+$cluster->wait_until('the server has the rows of the primary, and not its own', sub { ($cluster->ask(2, 'SELECT count(*), max(n) FROM t') // '') eq '3|3' });
+is($cluster->query(2, "SELECT current_setting('port') || ' ' || current_setting('pgraft.node_id')"), "$port{2} 2", 'the rewound server keeps its own settings');
 is_deeply([ sort map { $_->{Role} } @{ status($new) } ], [qw(primary standby standby)], 'status shows one primary and two standbys');
 succeeds([ 'failover', '--yes', at($new) ], qr/Done: member [123] is the primary/, 'failover without a target');
 done_testing();
@@ -321,7 +320,7 @@ sub wait_role
 {
 	my ($id, $role) = @_;
 
-	wait_until("server $id is $role", sub { (ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq $role });
+	$cluster->wait_until("server $id is $role", sub { ($cluster->ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq $role });
 	pass("server $id is $role");
 	return;
 }
@@ -332,8 +331,8 @@ sub wait_following
 
 	for my $id (@ids)
 	{
-		wait_until("server $id follows $primary",
-			sub { (ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") // 0) == 1 });
+		$cluster->wait_until("server $id follows $primary",
+			sub { ($cluster->ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") // 0) == 1 });
 		pass("server $id follows $primary");
 	}
 	return;

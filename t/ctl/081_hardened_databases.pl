@@ -8,8 +8,8 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT start_run stop_run said wait_counting all_follow receiver);
-use PostgreSQL::Test::Cluster;
+use PgraftCtl;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -21,34 +21,34 @@ for my $id (2, 3)
 {
 	succeeds([ 'join', member_options($id), '--from', $from ], qr/Member $id/, "join of member $id");
 }
-sql(1, 'CREATE TABLE t (n int)');
-sql(1, 'CREATE DATABASE app');
-wait_counting(1, 2, 3);
+$cluster->query(1, 'CREATE TABLE t (n int)');
+$cluster->query(1, 'CREATE DATABASE app');
+$cluster->wait_counting(1, 2, 3);
 
 # ----------------------------------------------------------------
 # a rewind: nobody may do anything any more, and there is no database "postgres"
 # ----------------------------------------------------------------
 
-sql(1, 'REVOKE ALL ON SCHEMA public FROM PUBLIC');
-sql(1, 'REVOKE CONNECT, TEMPORARY ON DATABASE postgres, app, template1 FROM PUBLIC');
-sql(1, "ALTER ROLE ALL SET search_path = nowhere");
-sql(1, 'DROP EXTENSION pgraft CASCADE');
+$cluster->query(1, 'REVOKE ALL ON SCHEMA public FROM PUBLIC');
+$cluster->query(1, 'REVOKE CONNECT, TEMPORARY ON DATABASE postgres, app, template1 FROM PUBLIC');
+$cluster->query(1, "ALTER ROLE ALL SET search_path = nowhere");
+$cluster->query(1, 'DROP EXTENSION pgraft CASCADE');
 for my $database ('app')
 {
-	system_or_bail('psql', '-Xq', '-d', connection(1) =~ s/dbname=postgres/dbname=app/r, '-c', 'DROP DATABASE postgres');
+	system_or_bail('psql', '-Xq', '-d', $cluster->connection(1) =~ s/dbname=postgres/dbname=app/r, '-c', 'DROP DATABASE postgres');
 }
 mkdir("$data{1}/log");
 append_to_file("$data{1}/log/server.log", "THE ACCIDENT\n");
 append_to_file("$data{1}/postgresql.auto.conf", "work_mem = '5MB'\n");
 my $old = diverge(1);
 my $new = wait_for_primary(2, 3);
-start_run(1);
-wait_until('server 1 follows again', sub { (state(1) // '') =~ /role=standby .*follows=on/ });
-like(said(1), qr/Rewinding/, 'a member of a hardened cluster is rewound');
-unlike(said(1), qr/Cloning/, 'a member of a hardened cluster is not cloned if a rewind is possible');
+$cluster->start_run(1);
+$cluster->wait_until('server 1 follows again', sub { (state(1) // '') =~ /role=standby .*follows=on/ });
+like($cluster->said(1), qr/Rewinding/, 'a member of a hardened cluster is rewound');
+unlike($cluster->said(1), qr/Cloning/, 'a member of a hardened cluster is not cloned if a rewind is possible');
 like(slurp_file("$data{1}/log/server.log"), qr/THE ACCIDENT/, 'the rewound member keeps its server log');
 is(app(1, 'SHOW work_mem'), '5MB', 'the rewound member keeps its settings');
-stop_run(1, 'TERM');
+$cluster->stop_run(1, 'TERM');
 
 # ----------------------------------------------------------------
 # half a rewind
@@ -61,7 +61,7 @@ system("pg_ctl start -s -w -D $data{1} -l $directory/half.log 2>$directory/half.
 ok(!-e "$data{1}/postmaster.pid", 'a server does not start after an interrupted rewind');
 like(slurp_file("$directory/half.log"), qr/a rewind of this data directory was interrupted.*HINT: +"pgraftctl rejoin/s, 'the log reports the interrupted rewind');
 succeeds([ 'rejoin', '--yes', '-D', $data{1} ], qr/Cloning.*Done/s, 'rejoin');
-wait_until('server 1 follows again', sub { (state(1) // '') =~ /role=standby .*follows=on/ });
+$cluster->wait_until('server 1 follows again', sub { (state(1) // '') =~ /role=standby .*follows=on/ });
 
 # ----------------------------------------------------------------
 # a machine that is lost, and one that is not
@@ -69,8 +69,8 @@ wait_until('server 1 follows again', sub { (state(1) // '') =~ /role=standby .*f
 
 my ($lost) = grep { $_ != $new } 2, 3;
 my $everybody = "host=127.0.0.1,127.0.0.1,127.0.0.1 port=$port{1},$port{2},$port{3} user=$user passfile=$data{1}.superuser.pgpass";
-my @another = ('-D', "$directory/another", '--node-id', $lost, '--port', PostgreSQL::Test::Cluster::get_free_port(),
-	'--pg-port', PostgreSQL::Test::Cluster::get_free_port(), '--socket-directory', $sockets, '--from', $everybody);
+my @another = ('-D', "$directory/another", '--node-id', $lost, '--port', free_port(),
+	'--pg-port', free_port(), '--socket-directory', $sockets, '--from', $everybody);
 refused([ 'join', @another ], 1, qr/member $lost is alive, at 127.0.0.1:$consensus_port{$lost}.*hint: Choose a free --node-id/s, 'join with the id of a running member');
 refused([ 'join', map { $_ eq $lost ? $new : $_ } @another ], 1, qr/member $new is alive/, "join with the id of the primary");
 system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$lost});
@@ -85,7 +85,7 @@ sub app
 	my ($id, $statement) = @_;
 	my ($said, $error) = ('', '');
 
-	IPC::Run::run([ 'psql', '-XAtq', '-d', connection($id) =~ s/dbname=postgres/dbname=app/r, '-c', $statement ], '<', \'', '>', \$said, '2>', \$error);
+	IPC::Run::run([ 'psql', '-XAtq', '-d', $cluster->connection($id) =~ s/dbname=postgres/dbname=app/r, '-c', $statement ], '<', \'', '>', \$said, '2>', \$error);
 	chomp $said;
 	return $? == 0 ? $said : undef;
 }
@@ -95,7 +95,7 @@ sub state { my ($id) = @_; return app($id, 'SHOW pgraft.member_state'); }
 sub wait_for_primary
 {
 	my @ids = @_;
-	return wait_until('there is a primary', sub { (grep { (state($_) // '') =~ /writes=on/ } @ids)[0] });
+	return $cluster->wait_until('there is a primary', sub { (grep { (state($_) // '') =~ /writes=on/ } @ids)[0] });
 }
 
 # Kills the primary with WAL that nobody else has.
@@ -104,13 +104,13 @@ sub diverge
 	my ($id) = @_;
 	my @standbys = map {
 		my $other = $_;
-		wait_until("server $other has a receiver", sub { app($other, 'SELECT pid FROM pg_stat_wal_receiver') })
+		$cluster->wait_until("server $other has a receiver", sub { app($other, 'SELECT pid FROM pg_stat_wal_receiver') })
 	} grep { $_ != $id } 1 .. 3;
 
 	kill('STOP', @standbys);
-	my $writer = IPC::Run::start([ 'psql', '-XAtq', '-d', connection($id) =~ s/dbname=postgres/dbname=app/r, '-c',
+	my $writer = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection($id) =~ s/dbname=postgres/dbname=app/r, '-c',
 			'CREATE TABLE public.own AS SELECT g FROM generate_series(1, 600000) g' ], '<', \'', '>&', \my $ignored);
-	wait_until('WAL is written that standbys do not have',
+	$cluster->wait_until('WAL is written that standbys do not have',
 		sub { (app($id, 'SELECT min(pg_current_wal_flush_lsn() - flush_lsn) > 16000000 FROM pg_stat_replication WHERE flush_lsn IS NOT NULL') // '') eq 't' });
 	kill('KILL', slurp_file("$data{$id}/postmaster.pid") =~ /^(\d+)/);
 	kill('CONT', @standbys);

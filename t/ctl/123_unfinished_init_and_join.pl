@@ -9,9 +9,9 @@ use strict;
 use warnings FATAL => 'all';
 
 use IO::Socket::INET;
-use PgraftCtl qw(:DEFAULT);
+use PgraftCtl;
+use PgraftSystem qw(free_port);
 use POSIX ();
-use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -54,11 +54,11 @@ sub init_that_was_killed
 	killed_when('the database is prepared', "$data{1}/postmaster.pid", 'init', member_options(1), '--name', 'first');
 	killed_when('the server starts as a member', "$data{1}/standby.signal", 'init', member_options(1), '--name', 'first', '--cluster-id', 'wrong');
 	succeeds([ 'init', member_options(1) ], qr/Member 1 \("node1"\) is the primary of cluster "pgraft"/, 'the corrected init');
-	is(sql(1, "SELECT name, address, port FROM pgraft_get_nodes()"), "node1|127.0.0.1|$consensus_port{1}", 'the member has the options of the last init');
+	is($cluster->query(1, "SELECT name, address, port FROM pgraft_get_nodes()"), "node1|127.0.0.1|$consensus_port{1}", 'the member has the options of the last init');
 	is(roles(), 'pgraft_node1', 'no role of another name is left');
 	succeeds([ 'init', member_options(1) ], qr/Member 1 .* exists already/, 'init of a complete member changes nothing');
 	refused([ 'init', member_options(1), '--pg-port', $port{2} ], 1, qr/is member 1 of cluster "pgraft" already, with other settings.*pgraft.conf/s, 'init of a complete member with other settings');
-	is(sql(1, 'SELECT pgraft_is_primary()'), 't', 'a refused init does not stop the member');
+	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'a refused init does not stop the member');
 	return;
 }
 
@@ -83,14 +83,14 @@ sub join_that_cannot_work
 
 sub join_that_was_killed
 {
-	my @wrong = ('join', member_options(2), '--from', $from, '--node-id', 7, '--port', PostgreSQL::Test::Cluster::get_free_port());
+	my @wrong = ('join', member_options(2), '--from', $from, '--node-id', 7, '--port', free_port());
 
 	killed_when('the primary is copied', "$data{2}/pgsql_tmp.half", @wrong);
 	killed_when('the server starts', "$data{2}/postmaster.pid", @wrong);
 	succeeds([ 'join', member_options(2), '--from', $from ], qr/Member 2 \("node2"\) follows/, 'the corrected join');
-	is(sql(2, "SELECT current_setting('pgraft.node_id'), current_setting('pgraft.port')"), "2|$consensus_port{2}", 'the server has the corrected settings');
+	is($cluster->query(2, "SELECT current_setting('pgraft.node_id'), current_setting('pgraft.port')"), "2|$consensus_port{2}", 'the server has the corrected settings');
 	like(slurp_file("$data{2}.pgpass"), qr/:pgraft_node2:/, 'the joined server uses the login role of its name');
-	is(sql(1, "SELECT string_agg(node_id || ':' || port, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"),
+	is($cluster->query(1, "SELECT string_agg(node_id || ':' || port, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"),
 		"1:$consensus_port{1} 2:$consensus_port{2}", 'the cluster has only the two members');
 	is(roles(), 'pgraft_node1 pgraft_node2', 'the cluster has only the login roles of the two members');
 	return;
@@ -126,7 +126,7 @@ sub join_that_became_another_member
 	refused([ 'join', @other ], 1, qr/is member 2 of this cluster.*Use --node-id 2, or first run "pgraftctl remove .*2"/s, 'join of a member with another id');
 	append_to_file("$data{2}.join", "unfinished\n");
 	succeeds([ 'join', @other ], qr/Member 2, an earlier attempt of this server to join, was removed.*Member 3 .* follows/s, 'join with another id after an unfinished join');
-	is(sql(1, "SELECT string_agg(node_id::text, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"), '1 3', 'the earlier member no longer exists');
+	is($cluster->query(1, "SELECT string_agg(node_id::text, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"), '1 3', 'the earlier member no longer exists');
 	is(roles(), 'pgraft_node1 pgraft_node3', 'the login role of the earlier member is dropped');
 	return;
 }
@@ -137,7 +137,7 @@ sub old_consensus_directory
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{2});
 	system_or_bail('rm', '-r', $data{2});
 	succeeds([ 'join', member_options(2), '--from', $from, '--node-id', 3 ], qr/Cloning.*Member 3 .* follows/s, 'join with an empty data directory');
-	sql(1, 'SELECT pgraft_remove_node(3)');
+	$cluster->query(1, 'SELECT pgraft_remove_node(3)');
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{2});
 	system_or_bail('rm', '-r', $data{2});
 	system_or_bail('cp', '-p', "$data{1}.superuser.pgpass", "$data{2}.superuser.pgpass");
@@ -148,7 +148,7 @@ sub old_consensus_directory
 
 sub roles
 {
-	return sql(1, "SELECT string_agg(rolname, ' ' ORDER BY rolname) FROM pg_roles WHERE rolname LIKE 'pgraft!_node%' ESCAPE '!' OR rolname LIKE 'pgraft!_first%' ESCAPE '!'");
+	return $cluster->query(1, "SELECT string_agg(rolname, ' ' ORDER BY rolname) FROM pg_roles WHERE rolname LIKE 'pgraft!_node%' ESCAPE '!' OR rolname LIKE 'pgraft!_first%' ESCAPE '!'");
 }
 
 # Kills the command when $path exists.  The command waits for that, or it could end between two looks.
@@ -165,7 +165,7 @@ sub killed_when
 		open(STDERR, '>&', \*STDOUT);
 		exec('pgraftctl', @command) or POSIX::_exit(127);
 	}
-	wait_until("$what, and $command[0] can be killed", sub { -e $path || waitpid($pid, POSIX::WNOHANG()) });
+	$cluster->wait_until("$what, and $command[0] can be killed", sub { -e $path || waitpid($pid, POSIX::WNOHANG()) });
 	is(kill('KILL', $pid), 1, "$command[0] is killed when $what");
 	waitpid($pid, 0);
 	return;

@@ -10,8 +10,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT start_run stop_run said);
-use PostgreSQL::Test::Cluster;
+use PgraftCtl;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -55,11 +54,11 @@ sub any_superuser
 		refused([ 'init', member_options(1), '--username', q{O'Brien} ], 2, qr/must not contain a quote/, 'init with a superuser that initdb cannot make');
 		my ($status, $said, $error) = pgraftctl('init', member_options(1), '--username', $role);
 		is($status, 0, "init with the superuser $role") or BAIL_OUT($error);
-		is(sql(1, 'SELECT current_user'), $role, 'the user who owns the server is that superuser');
+		is($cluster->query(1, 'SELECT current_user'), $role, 'the user who owns the server is that superuser');
 		my ($command) = $said =~ /^  (pgraftctl join .*)$/m;
 		my $printed = `$command 2>&1`;
 		is($?, 0, 'the next command works as printed for it') or diag($command, $printed);
-		is(sql(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'its cluster has two members');
+		is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'its cluster has two members');
 		($status, $said) = pgraftctl('list', '-d', "host=127.0.0.1 port=$port{1} passfile='" . "$data{1}.superuser.pgpass" =~ s/(['\\])/\\$1/gr . "'");
 		is($status, 0, 'its password file has its password') or diag($said);
 		system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', "$place/data$_") for 2, 1;
@@ -75,7 +74,7 @@ sub existing_database
 	system_or_bail('initdb', '-D', $data{1}, '-A', 'trust', '--no-sync');
 	append_to_file("$data{1}/postgresql.conf", "port = $port{1}\nunix_socket_directories = '$sockets'\n");
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-	sql(1, 'CREATE TABLE kept AS SELECT 1 AS n');
+	$cluster->query(1, 'CREATE TABLE kept AS SELECT 1 AS n');
 	my $before = slurp_file("$data{1}/postgresql.conf");
 	my @init = ('init', '-D', $data{1}, '--port', $consensus_port{1});
 	refused([@init], 1, qr/is running.*hint: Stop the server .*pg_ctl stop/s, 'init of a database that is in use');
@@ -97,14 +96,14 @@ sub existing_database
 	is($status, 0, 'init of a database that was stopped') or BAIL_OUT($error);
 	like($error, qr/postgresql.conf" was a link to .* and is a file now/, 'init says that it replaced a link');
 	like($said, qr/on port @{[ $port{1} ]}\./, 'init keeps the port of the database');
-	is(sql(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the database accepts writes');
-	is(sql(1, 'SHOW shared_preload_libraries'), 'auto_explain, pgraft', 'init keeps the libraries of the database');
+	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the database accepts writes');
+	is($cluster->query(1, 'SHOW shared_preload_libraries'), 'auto_explain, pgraft', 'init keeps the libraries of the database');
 	unlike($said, qr/passfile/, 'init does not name a password file that does not exist');
 	my ($command) = $said =~ /^  (pgraftctl join .*)$/m;
 	my $printed = `$command 2>&1`;
 	is($?, 0, 'the next command works as printed') or diag("the printed command works as printed");
 	($data{2}) = $command =~ /--pgdata (\S+)/;
-	is(sql(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the cluster has two members');
+	is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the cluster has two members');
 	return;
 }
 
@@ -118,12 +117,12 @@ sub old_lock_file
 
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'fast', '-D', $data{2});
 	append_to_file($lock, $old =~ s/^\d+/$pid/r);
-	start_run(2);
-	wait_until('"run" starts a server although its old lock file names another process',
+	$cluster->start_run(2);
+	$cluster->wait_until('"run" starts a server although its old lock file names another process',
 		sub { (eval { slurp_file($lock) } // '') =~ /\A(?!$pid\b)\d+.*^ready/ms });
 	pass('"run" starts a server although its old lock file names another process');
-	unlike(said(2), qr/Is another postmaster/, 'run starts the server without complaints about another postmaster');
+	unlike($cluster->said(2), qr/Is another postmaster/, 'run starts the server without complaints about another postmaster');
 	$sleep->kill_kill;
-	stop_run(2, 'TERM');
+	$cluster->stop_run(2, 'TERM');
 	return;
 }

@@ -12,7 +12,7 @@ use warnings FATAL => 'all';
 use CPAN::Meta::YAML;
 use JSON::PP qw(decode_json);
 use PgraftCluster;
-use PgraftCtl qw(:DEFAULT all_follow lock_view);
+use PgraftCtl;
 use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -46,7 +46,7 @@ sub during_switchovers
 
 	for my $target ('node2', 1)
 	{
-		my $old = all_follow();
+		my $old = $cluster->all_follow;
 		my $switchover = IPC::Run::start([ 'pgraftctl', 'switchover', '--yes', at($old), $target ], '<', \'', '>&', \my $said);
 
 		while ($switchover->pumpable)
@@ -71,37 +71,36 @@ sub during_switchovers
 # The restarted server knows nothing of the cluster until it has read its log.
 sub restart_between_questions
 {
-	my $id = all_follow();
+	my $id = $cluster->all_follow;
 	my $asking = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgraftctl'";
-	my $disk = bless({}, 'PgraftCluster');
 
 	delete local $ENV{PGAPPNAME};
-	sql($id, 'SELECT pgraft_pause()');
-	my $unlock = lock_view($id, 'pg_stat_pgraft_members');
+	$cluster->query($id, 'SELECT pgraft_pause()');
+	my $unlock = $cluster->lock_view($id, 'pg_stat_pgraft_members');
 	my $status = IPC::Run::start([ 'pgraftctl', 'status', at($id) ], '<', \'', '>', \my $out, '2>', \my $error);
 
-	wait_until('a question waits', sub { ask($id, "$asking AND wait_event_type = 'Lock'") });
-	$disk->make_disk($id, undef, "$data{$id}.pgraft");
-	$disk->disk($id, stall => 1);
+	$cluster->wait_until('a question waits', sub { $cluster->ask($id, "$asking AND wait_event_type = 'Lock'") });
+	$cluster->make_disk($id, undef, "$data{$id}.pgraft");
+	$cluster->disk($id, stall => 1);
 	{
-		local %ENV = (%ENV, %{ $disk->{environment}{$id} });
+		local %ENV = (%ENV, %{ $cluster->{environment}{$id} });
 		system_or_bail('pg_ctl', 'restart', '-s', '-w', '-m', 'fast', '-D', $data{$id}, '-l', "$directory/restart.log");
 	}
-	is(sql($id, 'SELECT pgraft_get_worker_state()'), 'starting', 'the worker of the restarted server has not read its log');
-	wait_until('status asks again', sub { $status->pump_nb; !$status->pumpable || ask($id, "$asking AND query LIKE '%loaded%'") });
-	$disk->disk($id, stall => 0);
+	is($cluster->query($id, 'SELECT pgraft_get_worker_state()'), 'starting', 'the worker of the restarted server has not read its log');
+	$cluster->wait_until('status asks again', sub { $status->pump_nb; !$status->pumpable || $cluster->ask($id, "$asking AND query LIKE '%loaded%'") });
+	$cluster->disk($id, stall => 0);
 	$status->finish;
 	is((() = $out =~ /^\|\W+\d \| node[123] /mg), 3, 'status shows all members after a restart between its questions') or diag($out, $error);
 	unlike($out, qr/pgraftctl recover|leader|majority/, 'and no problem that the server does not have');
-	wait_until('the pause ends', sub { ask($id, 'SELECT pgraft_resume()') });
+	$cluster->wait_until('the pause ends', sub { $cluster->ask($id, 'SELECT pgraft_resume()') });
 	return;
 }
 
 sub as_patronictl
 {
-	my $primary = all_follow();
+	my $primary = $cluster->all_follow;
 	my ($standby, $other) = grep { $_ != $primary } 1 .. 3;
-	my $system = sql($primary, 'SELECT system_identifier FROM pg_control_system()');
+	my $system = $cluster->query($primary, 'SELECT system_identifier FROM pg_control_system()');
 	my ($status, $out) = pgraftctl('list', at($primary));
 
 	is($status, 0, 'list');
@@ -121,18 +120,18 @@ sub as_patronictl
 		0, 'a standby knows its own lag');
 	is($row{"node$other"}{'Receive LSN'}, 'unknown', 'a standby does not invent the position of another one');
 
-	sql($primary, 'SELECT pgraft_pause()');
-	sql($primary, "SELECT pgraft_switchover($other, '2099-01-01 00:00+00')");
+	$cluster->query($primary, 'SELECT pgraft_pause()');
+	$cluster->query($primary, "SELECT pgraft_switchover($other, '2099-01-01 00:00+00')");
 	like((pgraftctl('list', at($primary)))[1], qr/^ Maintenance mode: on\n Switchover scheduled at: 2099.*\n +from: node$primary\n +to: node$other\n\z/m,
 		'list shows maintenance and a scheduled switchover below the table');
-	sql($primary, "SELECT $_()") for 'pgraft_cancel_switchover', 'pgraft_resume';
+	$cluster->query($primary, "SELECT $_()") for 'pgraft_cancel_switchover', 'pgraft_resume';
 	return;
 }
 
 # All have the same content.
 sub formats
 {
-	my $id = wait_primary();
+	my $id = $cluster->wait_primary;
 
 	for my $command ('settings', 'history')
 	{
@@ -183,7 +182,7 @@ sub errors_as_json
 
 sub other_database
 {
-	my $id = wait_primary();
+	my $id = $cluster->wait_primary;
 	my (undef, undef, $error) = pgraftctl('list', '-d', 'template1', at($id));
 
 	like($error, qr/hint: .*"-d postgres"/, 'list in a database without the extension names the database that has it');
@@ -193,15 +192,15 @@ sub other_database
 
 sub tags
 {
-	my $primary = all_follow();
+	my $primary = $cluster->all_follow;
 	my ($id) = grep { $_ != $primary } 1 .. 3;
 	my $tags = "SELECT tags FROM pgraft_ha_members() WHERE node_id = $id";
 
-	sql($primary, "SELECT pgraft_maintain_node($id, true)");
-	is(wait_until('the member has a tag', sub { ask($primary, $tags) }), 'maintenance', 'the first tag of a member in maintenance says so');
+	$cluster->query($primary, "SELECT pgraft_maintain_node($id, true)");
+	is($cluster->wait_until('the member has a tag', sub { $cluster->ask($primary, $tags) }), 'maintenance', 'the first tag of a member in maintenance says so');
 	like((pgraftctl('list', '-f', 'tsv', at($primary)))[1], qr/\tReplay Lag\tTags\n/, 'the column "Tags" brings no empty column "Pending restart"');
-	sql($primary, "SELECT pgraft_maintain_node($id, false)");
-	wait_until('the member has no tag', sub { ask($primary, "$tags AND tags IS NOT NULL") eq '' });
+	$cluster->query($primary, "SELECT pgraft_maintain_node($id, false)");
+	$cluster->wait_until('the member has no tag', sub { $cluster->ask($primary, "$tags AND tags IS NOT NULL") eq '' });
 	return;
 }
 
@@ -220,42 +219,42 @@ sub units_of_history
 # A standby answers no query of a serializable transaction.
 sub defaults_of_role
 {
-	my $primary = all_follow();
+	my $primary = $cluster->all_follow;
 	my ($standby) = grep { $_ != $primary } 1 .. 3;
 	my @defaults = ("default_transaction_isolation = 'serializable'", 'default_transaction_read_only = on', "DateStyle = 'German'");
 
-	sql($primary, join('; ', map { qq{ALTER ROLE "$user" SET $_} } @defaults));
-	wait_until('the standby has the defaults', sub { !defined ask($standby, 'SELECT 1') });
+	$cluster->query($primary, join('; ', map { qq{ALTER ROLE "$user" SET $_} } @defaults));
+	$cluster->wait_until('the standby has the defaults', sub { !defined $cluster->ask($standby, 'SELECT 1') });
 	for my $command ('status', 'members', 'history')
 	{
 		my ($status, $out, $error) = pgraftctl($command, at($standby));
 		is("$status $error", '0 ', "$command on a standby does not depend on the role's defaults");
 	}
 	succeeds([ 'kv', 'put', at($primary), 'a', 'b' ], qr/./, 'a key can be stored, too');
-	sql($primary, qq{BEGIN READ WRITE; ALTER ROLE "$user" RESET ALL; COMMIT});
-	wait_until('the standby has forgotten the defaults', sub { defined ask($standby, 'SELECT 1') });
+	$cluster->query($primary, qq{BEGIN READ WRITE; ALTER ROLE "$user" RESET ALL; COMMIT});
+	$cluster->wait_until('the standby has forgotten the defaults', sub { defined $cluster->ask($standby, 'SELECT 1') });
 	return;
 }
 
 sub dead_standby
 {
-	my $primary = all_follow();
+	my $primary = $cluster->all_follow;
 	my ($dead, $other) = grep { $_ != $primary } 1 .. 3;
 	my $killed = time();
 
 	kill('KILL', slurp_file("$data{$dead}/postmaster.pid") =~ /^(\d+)/);
 	for my $id ($primary, $other)
 	{
-		my $row = wait_until("server $id misses it", sub {
+		my $row = $cluster->wait_until("server $id misses it", sub {
 				my ($row) = grep { $_->{Member} == $dead } @{ decode_json((pgraftctl('status', '--json', at($id)))[1])->{members} };
 				return $row->{State} eq 'unreachable' && $row;
 			});
-		is(sql($id, "SELECT state FROM pgraft_ha_members() WHERE node_id = $dead"), 'unreachable', "the view on server $id says so, too");
-		my $since = sql($id, "SELECT extract(epoch FROM '$row->{'No answer since'}'::timestamptz)");
+		is($cluster->query($id, "SELECT state FROM pgraft_ha_members() WHERE node_id = $dead"), 'unreachable', "the view on server $id says so, too");
+		my $since = $cluster->query($id, "SELECT extract(epoch FROM '$row->{'No answer since'}'::timestamptz)");
 
 		# the last answer came a little before the kill, and the time is shown in whole seconds
 		ok($since > $killed - 3 && $since < time() + 1, "server $id knows since when the dead one does not answer") or diag("$since, killed at $killed");
-		wait_until("the problems on server $id name it", sub {
+		$cluster->wait_until("the problems on server $id name it", sub {
 				(pgraftctl('status', at($id)))[1] =~ /^warning: members: .*node$dead \(does not answer since 2\d\d\d-/m });
 		pass("server $id lists the dead member among the problems");
 	}
@@ -264,20 +263,20 @@ sub dead_standby
 
 sub members_by_name
 {
-	my $primary = wait_primary();
+	my $primary = $cluster->wait_primary;
 
 	refused([ @$_, '--yes', at($primary), 'node7' ], 1, qr/there is no member "node7".*The members are: 1 \(node1\), 2 \(node2\), 3 \(node3\)/s, "$_->[0] with an unknown name")
 	  for ['switchover'], [ 'failover', '--allow-data-loss' ], ['remove'];
-	my ($dead) = grep { !defined ask($_, 'SELECT 1') } 1 .. 3;
+	my ($dead) = grep { !defined $cluster->ask($_, 'SELECT 1') } 1 .. 3;
 	succeeds([ 'remove', '--yes', at($primary), "node$dead" ], qr/Removed/, 'remove by name');
-	is(sql($primary, "SELECT count(*) FROM pgraft_get_nodes() WHERE node_id = $dead"), 0, 'remove by name removes the right member');
+	is($cluster->query($primary, "SELECT count(*) FROM pgraft_get_nodes() WHERE node_id = $dead"), 0, 'remove by name removes the right member');
 	return;
 }
 
 # The session is there when the server dies.
 sub nobody_to_ask
 {
-	my $id = wait_primary();
+	my $id = $cluster->wait_primary;
 	my ($out, $error) = ('', '');
 	my $watch = IPC::Run::start([ 'pgraftctl', 'status', '--watch', '1', at($id) ], '<', \'', '>', \$out, '2>', \$error, IPC::Run::timeout(60));
 
@@ -293,7 +292,7 @@ sub nobody_to_ask
 # Scripts read the output during an outage, too.
 sub restarted_alone
 {
-	my ($id) = grep { defined ask($_, 'SELECT 1') } 1 .. 3;
+	my ($id) = grep { defined $cluster->ask($_, 'SELECT 1') } 1 .. 3;
 	my (%said, @calls);
 
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-m', 'immediate', '-D', $data{$id}, '-l', "$directory/restart.log");
@@ -315,13 +314,13 @@ sub restarted_alone
 
 sub without_ha_mode
 {
-	my $cluster = PgraftCluster->new(nodes => 1);
+	my $consensus = PgraftCluster->new(nodes => 1);
 
-	$cluster->start;
-	$cluster->form;
+	$consensus->start;
+	$consensus->form;
 	for my $command ('status', 'members')
 	{
-		my ($status, $out) = pgraftctl($command, '-h', $cluster->node(1)->host, '-p', $cluster->node(1)->port);
+		my ($status, $out) = pgraftctl($command, '-h', $consensus->node(1)->host, '-p', $consensus->node(1)->port);
 		like($out, qr/node1 .* voter \W+ leader /x, "$command without HA mode shows who leads");
 	}
 	return;

@@ -17,8 +17,8 @@ my $main = "$data{1}/postgresql.conf";
 my $own = "$data{1}/pgraft.conf";
 my $health = "SELECT status || ' ' || detail || ' ' || coalesce(hint, '') FROM pgraft_health WHERE check_name = 'settings'";
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-like(sql(1, $health), qr/^ok/, 'all settings have an effect at first');
-is(sql(1, "SELECT string_agg(setting, ' ' ORDER BY name) FROM pg_settings WHERE name IN ('max_wal_senders', 'wal_log_hints')"),
+like($cluster->query(1, $health), qr/^ok/, 'all settings have an effect at first');
+is($cluster->query(1, "SELECT string_agg(setting, ' ' ORDER BY name) FROM pg_settings WHERE name IN ('max_wal_senders', 'wal_log_hints')"),
 	'16 on', 'the defaults suit a cluster');
 
 # at its place, where every administrator looks for it
@@ -32,22 +32,22 @@ rewrite($main, $text);
 append_to_file($own, "log_min_duration_statement = 12345\n");
 my $logged = -s "$data{1}.log";
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-wait_primary();
-is(sql(1, 'SHOW wal_level'), 'logical', 'wal_level in postgresql.conf counts');
-is(sql(1, 'SHOW max_wal_senders'), 20, 'max_wal_senders in postgresql.conf counts');
+$cluster->wait_primary;
+is($cluster->query(1, 'SHOW wal_level'), 'logical', 'wal_level in postgresql.conf counts');
+is($cluster->query(1, 'SHOW max_wal_senders'), 20, 'max_wal_senders in postgresql.conf counts');
 my $log = slurp_file("$data{1}.log", $logged);
 like($log, qr/the setting "port" in "\Q$main\E", line $line, has no effect.*Change the value in "\Q$own\E", line \d+/s, 'the log names a line without effect');
 like($log, qr/sets "hot_standby" to on instead of off/, 'the log says which setting pgraft needs');
-like(sql(1, $health), qr/^warning .*port in "\Q$main\E", line $line, has no effect/, 'pgraft_health says so, too');
+like($cluster->query(1, $health), qr/^warning .*port in "\Q$main\E", line $line, has no effect/, 'pgraft_health says so, too');
 
 succeeds([ 'init', member_options(1) ], qr/exists already/, 'init once more');
-is(sql(1, 'SHOW log_min_duration_statement'), '12345ms', 'a setting that was added to pgraft.conf stays');
+is($cluster->query(1, 'SHOW log_min_duration_statement'), '12345ms', 'a setting that was added to pgraft.conf stays');
 rewrite($main, $text =~ s/^port = 1$/port = 1\nport = $port{1}/mr);
-is(sql(1, 'SELECT count(*) FROM pgraft_overruled_settings()'), 0, 'a line that the administrator overrules is not reported');
+is($cluster->query(1, 'SELECT count(*) FROM pgraft_overruled_settings()'), 0, 'a line that the administrator overrules is not reported');
 $text =~ s/^port = 1$/#port = 1/m;
 rewrite($main, $text);
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{1});
-wait_until('pgraft_health is content', sub { (ask(1, $health) // '') =~ /^ok/ });
+$cluster->wait_until('pgraft_health is content', sub { ($cluster->ask(1, $health) // '') =~ /^ok/ });
 pass('the problem ends when the line goes');
 done_testing();
 

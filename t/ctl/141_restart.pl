@@ -9,16 +9,13 @@ use strict;
 use warnings FATAL => 'all';
 
 use List::Util qw(any);
-use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting all_follow postmaster);
-use PgraftHttp;
+use PgraftCtl qw(:DEFAULT %run);
 use PgraftWriter;
-use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
 my $login = 'admin:a secret';
-my $http = bless({ http => { map { $_ => PostgreSQL::Test::Cluster::get_free_port() } 1 .. 3 } }, 'PgraftHttp');
 
 set_up('restart');
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
@@ -27,10 +24,10 @@ succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 ($ENV{PGPASSWORD}) = slurp_file("$data{1}.superuser.pgpass") =~ /([^:\n]+)$/;
 succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 	qr/follows the primary/, "join of member $_") for 2, 3;
-sql(1, 'CREATE TABLE writes (name text, value bigint)');
-sql(1, 'CREATE TABLE kept AS SELECT generate_series(1, 100)');
-sql(1, 'VACUUM kept');
-all_follow();
+$cluster->query(1, 'CREATE TABLE writes (name text, value bigint)');
+$cluster->query(1, 'CREATE TABLE kept AS SELECT generate_series(1, 100)');
+$cluster->query(1, 'VACUUM kept');
+$cluster->all_follow;
 
 usage();
 rolling();
@@ -63,44 +60,44 @@ sub rolling
 	append_to_file($password_file, "$login\n");
 	chmod(0600, $password_file);
 	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{2}, '-l', "$directory/own.log", '-o', '-c work_mem=5432kB');
-	wait_counting(1, 2, 3);
-	append_to_file("$data{$_}/pgraft.conf", "pgraft.http_port = $http->{http}{$_}\npgraft.http_password_file = '$password_file'\n") for 1 .. 3;
-	sql($_, 'SELECT pg_reload_conf()') for 1 .. 3;
-	wait_until("server $_ knows that a setting waits", sub { (ask(1, "SELECT pending_restart FROM pgraft_node_task($_)") // '') eq 't' })
+	$cluster->wait_counting(1, 2, 3);
+	append_to_file("$data{$_}/pgraft.conf", "pgraft.http_port = @{[ $cluster->http_port($_) ]}\npgraft.http_password_file = '$password_file'\n") for 1 .. 3;
+	$cluster->query($_, 'SELECT pg_reload_conf()') for 1 .. 3;
+	$cluster->wait_until("server $_ knows that a setting waits", sub { ($cluster->ask(1, "SELECT pending_restart FROM pgraft_node_task($_)") // '') eq 't' })
 	  for 1 .. 3;
-	wait_until('list marks all members', sub { (pgraftctl('list', at(3)))[1] =~ /Pending restart(?:.*\| \* ){3}/s });
+	$cluster->wait_until('list marks all members', sub { (pgraftctl('list', at(3)))[1] =~ /Pending restart(?:.*\| \* ){3}/s });
 
-	my %before = map { $_ => postmaster($_) } 1 .. 3;
+	my %before = map { $_ => $cluster->postmaster($_) } 1 .. 3;
 	my $writer = PgraftWriter->new(
 		program => $ENV{PGRAFT_WRITER},
 		file => PostgreSQL::Test::Utils::tempdir() . '/writes',
 		prefix => 'w',
 		options => [ '--table', 'writes', '--connect-timeout', 200, '--answer-timeout', 5000, '--pause', 3 ],
-		servers => [ map { [ $_, connection($_) . ' target_session_attrs=read-write' ] } 1 .. 3 ]);
-	wait_until('rows are written', sub { $writer->acknowledged > 10 });
+		servers => [ map { [ $_, $cluster->connection($_) . ' target_session_attrs=read-write' ] } 1 .. 3 ]);
+	$cluster->wait_until('rows are written', sub { $writer->acknowledged > 10 });
 	my ($status, $said, $error) = pgraftctl('restart', '--rolling', '--pending', '--yes', at(3));
 	my $count = $writer->acknowledged;
-	wait_until('rows are written after the restart', sub { $writer->acknowledged > $count + 10 });
+	$cluster->wait_until('rows are written after the restart', sub { $writer->acknowledged > $count + 10 });
 	my @record = $writer->stop;
 
 	is($status, 0, 'rolling restart: exit code 0') or diag($error);
 	like($said, qr/\ARestarting member 2 .*Restarting member 3 .*Done: member ([23]) is the primary.*Restarting member 1 .*Done: no member is left/s,
 		'the standbys are restarted first, and the primary after a switchover') or diag($said);
-	is_deeply([ grep { postmaster($_) == $before{$_} } 1 .. 3 ], [], 'each server was restarted');
-	wait_until('list marks no member', sub { (pgraftctl('list', at(3)))[1] =~ /\A(?!.*Pending restart).*Leader/s });
-	is(sql(2, 'SHOW work_mem'), '5432kB', 'a server keeps the arguments that it was started with');
+	is_deeply([ grep { $cluster->postmaster($_) == $before{$_} } 1 .. 3 ], [], 'each server was restarted');
+	$cluster->wait_until('list marks no member', sub { (pgraftctl('list', at(3)))[1] =~ /\A(?!.*Pending restart).*Leader/s });
+	is($cluster->query(2, 'SHOW work_mem'), '5432kB', 'a server keeps the arguments that it was started with');
 	like(slurp_file("$directory/own.log"), qr/ready to accept.*ready to accept/s, 'and its log file');
 
-	my %found = map { $_ => 1 } split /\n/, sql(wait_primary(), 'SELECT name FROM writes');
+	my %found = map { $_ => 1 } split /\n/, $cluster->query($cluster->wait_primary, 'SELECT name FROM writes');
 	my %outcomes;
 	$outcomes{"$_->{outcome} $_->{state}"}++ for @record;
 	is(scalar(grep { $_->{outcome} eq 'ack' && !$found{ $_->{name} } } @record), 0, 'no acknowledged row is lost');
 	note("answers to the writer: " . join(', ', map { "$_: $outcomes{$_}" } sort keys %outcomes));
 	cmp_ok(scalar(grep { $_->{outcome} eq 'unknown' } @record), '<=', 1, 'only the switchover can leave a row of unknown outcome');
 
-	%before = map { $_ => postmaster($_) } 1 .. 3;
+	%before = map { $_ => $cluster->postmaster($_) } 1 .. 3;
 	succeeds([ 'restart', '--rolling', '--pending', '--yes', at(1) ], qr/(Member [123] needs no restart\.\n){3}Done/, 'a second rolling restart with --pending');
-	is_deeply({ map { $_ => postmaster($_) } 1 .. 3 }, \%before, 'no server was restarted without need');
+	is_deeply({ map { $_ => $cluster->postmaster($_) } 1 .. 3 }, \%before, 'no server was restarted without need');
 	return;
 }
 
@@ -109,20 +106,20 @@ sub supervised
 {
 	my ($id) = standbys();
 
-	start_run($id);
-	wait_until('the supervisor looks after the server', sub { said($id) =~ /taking over/ });
-	my $before = postmaster($id);
+	$cluster->start_run($id);
+	$cluster->wait_until('the supervisor looks after the server', sub { $cluster->said($id) =~ /taking over/ });
+	my $before = $cluster->postmaster($id);
 	my $begin = time();
 	succeeds([ 'restart', '--yes', at($id), "node$id" ], qr/^Done: member $id was restarted/, 'restart of a server with a supervisor, which we are connected to');
 	note(sprintf 'that took %.1f s', time() - $begin);
-	isnt(postmaster($id), $before, 'the server was restarted');
-	like(said($id), qr/asks for the task "restart".*starting the server/s, 'by its supervisor');
-	unlike(said($id), qr/not running, trying again/, 'which does not report a crash');
-	succeeds([ 'reinit', '--yes', at(wait_primary()), $id ], qr/^Done: member $id has a new copy/, 'reinit of a server with a supervisor');
-	like(said($id), qr/task "reinit".*Cloning/s, 'the supervisor copies the data');
-	stop_run($id, 'TERM');
+	isnt($cluster->postmaster($id), $before, 'the server was restarted');
+	like($cluster->said($id), qr/asks for the task "restart".*starting the server/s, 'by its supervisor');
+	unlike($cluster->said($id), qr/not running, trying again/, 'which does not report a crash');
+	succeeds([ 'reinit', '--yes', at($cluster->wait_primary), $id ], qr/^Done: member $id has a new copy/, 'reinit of a server with a supervisor');
+	like($cluster->said($id), qr/task "reinit".*Cloning/s, 'the supervisor copies the data');
+	$cluster->stop_run($id, 'TERM');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
-	all_follow();
+	$cluster->all_follow;
 	return;
 }
 
@@ -130,19 +127,19 @@ sub supervised
 sub broken_standby
 {
 	my ($id) = standbys();
-	my $primary = wait_primary();
-	my $file = sql($id, "SELECT pg_relation_filepath('kept')");
+	my $primary = $cluster->wait_primary;
+	my $file = $cluster->query($id, "SELECT pg_relation_filepath('kept')");
 
-	sql($primary, 'CHECKPOINT');
-	wait_counting($primary, $id);
-	sql($id, 'CHECKPOINT');
+	$cluster->query($primary, 'CHECKPOINT');
+	$cluster->wait_counting($primary, $id);
+	$cluster->query($id, 'CHECKPOINT');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$id});
 	unlink("$data{$id}/$file") or die "could not remove the file of a table: $!";
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
-	wait_counting($primary, $id);
-	is(ask($id, 'SELECT count(*) FROM kept'), undef, 'a standby has lost a table');
+	$cluster->wait_counting($primary, $id);
+	is($cluster->ask($id, 'SELECT count(*) FROM kept'), undef, 'a standby has lost a table');
 	succeeds([ 'reinit', '--yes', at($primary), "node$id" ], qr/^Done: member $id has a new copy/, 'reinit of a broken standby');
-	is(sql($id, 'SELECT count(*) FROM kept'), 100, 'the standby has all rows again');
+	is($cluster->query($id, 'SELECT count(*) FROM kept'), 100, 'the standby has all rows again');
 	return;
 }
 
@@ -150,14 +147,14 @@ sub broken_standby
 sub idle_primary
 {
 	my ($id) = standbys();
-	my $primary = wait_primary();
+	my $primary = $cluster->wait_primary;
 	my $is_ready = sub {
-		my $end = sql($primary, 'SELECT pg_current_wal_lsn() FROM pg_switch_wal()');
+		my $end = $cluster->query($primary, 'SELECT pg_current_wal_lsn() FROM pg_switch_wal()');
 
-		wait_counting($primary, $id);
+		$cluster->wait_counting($primary, $id);
 		system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
-		wait_until('the standby is ready', sub { $http->status_of($id, '/readiness') == 200 });
-		return sql($primary, 'SELECT pg_current_wal_lsn()') eq $end;
+		$cluster->wait_until('the standby is ready', sub { $cluster->status_of($id, '/readiness') == 200 });
+		return $cluster->query($primary, 'SELECT pg_current_wal_lsn()') eq $end;
 	};
 
 	# PostgreSQL writes a record of its own now and then
@@ -168,20 +165,20 @@ sub idle_primary
 sub by_http
 {
 	my ($id) = standbys();
-	my $primary = wait_primary();
-	my $before = postmaster($id);
-	my $ask = sub { my $answer = $http->http(shift, shift, method => 'POST', login => $login, seconds => 60, @_); return "$answer->{status} $answer->{text}"; };
+	my $primary = $cluster->wait_primary;
+	my $before = $cluster->postmaster($id);
+	my $ask = sub { my $answer = $cluster->http(shift, shift, method => 'POST', login => $login, seconds => 60, @_); return "$answer->{status} $answer->{text}"; };
 
-	is($http->http($id, '/restart', method => 'POST')->{status}, 401, 'nobody restarts a server without a password');
+	is($cluster->http($id, '/restart', method => 'POST')->{status}, 401, 'nobody restarts a server without a password');
 	like($ask->($primary, '/restart', body => '{}'), qr/^503 member $primary is the primary/, 'POST /restart of the primary');
 	like($ask->($id, '/restart', body => '{"role": "replica"}'), qr/^202 it has begun/, 'POST /restart of a standby');
-	wait_until('the standby was restarted', sub { (postmaster($id) // $before) != $before && defined ask($id, 'SELECT 1') });
-	wait_counting($primary, $id);
-	wait_until('the restart is recorded as done', sub { (ask($primary, "SELECT state FROM pgraft_node_task($id)") // '') eq 'done' });
+	$cluster->wait_until('the standby was restarted', sub { ($cluster->postmaster($id) // $before) != $before && defined $cluster->ask($id, 'SELECT 1') });
+	$cluster->wait_counting($primary, $id);
+	$cluster->wait_until('the restart is recorded as done', sub { ($cluster->ask($primary, "SELECT state FROM pgraft_node_task($id)") // '') eq 'done' });
 	my $answer;
-	wait_until('the restarted standby has heard all members', sub { ($answer = $ask->($id, '/reinitialize')) !~ /^503 .* is needed/ });
+	$cluster->wait_until('the restarted standby has heard all members', sub { ($answer = $ask->($id, '/reinitialize')) !~ /^503 .* is needed/ });
 	is($answer, "200 reinitialize started\n", 'POST /reinitialize of a standby');
-	wait_until('the standby has a new copy', sub { (ask($primary, "SELECT works AND kind = 'reinit' AND state = 'done' FROM pgraft_node_task($id)") // '') eq 't' });
+	$cluster->wait_until('the standby has a new copy', sub { ($cluster->ask($primary, "SELECT works AND kind = 'reinit' AND state = 'done' FROM pgraft_node_task($id)") // '') eq 't' });
 	pass('the standby has a new copy');
 	return;
 }
@@ -190,25 +187,25 @@ sub by_http
 sub maintenance
 {
 	my ($id, $other) = standbys();
-	my $primary = wait_primary();
-	my $counts = sub { return ask($primary, "SELECT synchronous FROM pgraft_ha_member_list() WHERE node_id = $id") // ''; };
+	my $primary = $cluster->wait_primary;
+	my $counts = sub { return $cluster->ask($primary, "SELECT synchronous FROM pgraft_ha_member_list() WHERE node_id = $id") // ''; };
 
 	refused([ 'maintenance', at($id), $id ], 2, qr/maintenance ID on\|off/, 'maintenance without on or off');
 	refused([ 'maintenance', at($id), $primary, 'on' ], 1, qr/member $primary is the primary/, 'maintenance of the primary');
-	is($http->status_of($id, '/replica', method => 'HEAD'), 200, 'load balancers send readers before the maintenance');
+	is($cluster->status_of($id, '/replica', method => 'HEAD'), 200, 'load balancers send readers before the maintenance');
 	succeeds([ 'maintenance', at($other), "node$id", 'on' ], qr/^Member $id is in maintenance until "pgraftctl maintenance $id off/, 'maintenance on');
-	wait_until('commits do not wait for the member', sub { $counts->() eq 'f' });
-	is($http->status_of($id, '/replica', method => 'HEAD'), 503, 'load balancers send no readers to a member in maintenance');
-	is($http->status_of($other, '/replica'), 200, 'but to the other one');
-	wait_until('all members show it', sub { (ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'maintenance'") // '') =~ /Member $id is in maintenance/ });
+	$cluster->wait_until('commits do not wait for the member', sub { $counts->() eq 'f' });
+	is($cluster->status_of($id, '/replica', method => 'HEAD'), 503, 'load balancers send no readers to a member in maintenance');
+	is($cluster->status_of($other, '/replica'), 200, 'but to the other one');
+	$cluster->wait_until('all members show it', sub { ($cluster->ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'maintenance'") // '') =~ /Member $id is in maintenance/ });
 	refused([ 'switchover', '--yes', at($primary), $id ], 1, qr/is in maintenance/, 'switchover to a member in maintenance');
 	succeeds([ 'maintenance', at($other), $other, 'on' ], qr/is in maintenance/, 'maintenance of both standbys');
 	refused([ 'switchover', '--yes', at($primary) ], 1, qr/each standby is delayed, in maintenance/, 'switchover without a candidate');
 	succeeds([ 'maintenance', at($other), $other, 'off' ], qr/has ended/, 'one standby returns');
 	succeeds([ 'switchover', '--yes', at($primary) ], qr/member $other is the primary/, 'a switchover chooses another member');
 	succeeds([ 'maintenance', at($id), $id, 'off' ], qr/^The maintenance of member $id has ended/, 'maintenance off');
-	wait_counting($other, $id);
-	is($http->status_of($id, '/replica'), 200, 'readers come back after the maintenance');
+	$cluster->wait_counting($other, $id);
+	is($cluster->status_of($id, '/replica'), 200, 'readers come back after the maintenance');
 	return;
 }
 
@@ -216,31 +213,31 @@ sub maintenance
 sub silent_standby
 {
 	my ($id) = standbys();
-	my $primary = wait_primary();
-	my $sender = sql($primary, "SELECT pid FROM pg_stat_replication WHERE application_name = 'node$id'");
-	my $receiver = sql($id, 'SELECT pid FROM pg_stat_wal_receiver');
+	my $primary = $cluster->wait_primary;
+	my $sender = $cluster->query($primary, "SELECT pid FROM pg_stat_replication WHERE application_name = 'node$id'");
+	my $receiver = $cluster->query($id, 'SELECT pid FROM pg_stat_wal_receiver');
 	my $before = '';
 
 	kill('STOP', $receiver);
-	wait_until('the socket is full',
+	$cluster->wait_until('the socket is full',
 		sub {
-			sql($primary, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 4000000))");
+			$cluster->query($primary, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 4000000))");
 			my $last = $before;
-			return ($before = sql($primary, "SELECT sent_lsn FROM pg_stat_replication WHERE pid = $sender")) eq $last;
+			return ($before = $cluster->query($primary, "SELECT sent_lsn FROM pg_stat_replication WHERE pid = $sender")) eq $last;
 		});
-	is(ask($primary, "SELECT pg_terminate_backend($sender, 20000)"), 't', 'a walsender ends although its member reads nothing');
+	is($cluster->ask($primary, "SELECT pg_terminate_backend($sender, 20000)"), 't', 'a walsender ends although its member reads nothing');
 	kill('CONT', $receiver);
 	return;
 }
 
 sub last_of_majority
 {
-	my $primary = all_follow();
+	my $primary = $cluster->all_follow;
 	my ($id, $other) = standbys();
 
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$other});
-	wait_until('the primary misses the member',
-		sub { (ask($primary, "SELECT state = 'unreachable' AND NOT synchronous FROM pgraft_ha_members() WHERE node_id = $other") // '') eq 't' });
+	$cluster->wait_until('the primary misses the member',
+		sub { ($cluster->ask($primary, "SELECT state = 'unreachable' AND NOT synchronous FROM pgraft_ha_members() WHERE node_id = $other") // '') eq 't' });
 	refused([ $_, '--yes', at($primary), $id ], 1, qr/member $id is needed/, "$_ while another member is missing") for qw(reinit restart);
 	succeeds([ 'rejoin', '--yes', '--force', '-D', $data{$other}, '--from', "host=127.0.0.1 port=$port{$primary} user=$user" ],
 		qr/^Done/m, 'rejoin as the superuser, with the password from the environment');
@@ -250,16 +247,16 @@ sub last_of_majority
 # What the last server has may be all that there is.
 sub no_primary
 {
-	my $primary = all_follow();
+	my $primary = $cluster->all_follow;
 	my ($id, $other) = standbys();
 
 	succeeds([ 'pause', at($id) ], qr/Paused/, 'pause');
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$primary});
-	wait_until('the others miss the primary', sub { (ask($id, "SELECT state FROM pgraft_ha_members() WHERE node_id = $primary") // '') eq 'unreachable' });
+	$cluster->wait_until('the others miss the primary', sub { ($cluster->ask($id, "SELECT state FROM pgraft_ha_members() WHERE node_id = $primary") // '') eq 'unreachable' });
 	refused([ 'reinit', '--yes', at($id), $other ], 1, qr/no primary whose data member $other could copy/, 'reinit without a primary');
 	refused([ 'restart', '--yes', '--force', at($id), $primary ], 1, qr/does not answer/, 'restart of a server that does not run');
 	return;
 }
 
-sub standbys { my $primary = all_follow(); return grep { $_ != $primary } 1 .. 3; }
+sub standbys { my $primary = $cluster->all_follow; return grep { $_ != $primary } 1 .. 3; }
 sub at { my ($id) = @_; return ('-h', $sockets, '-p', $port{$id}); }

@@ -8,7 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT all_follow start_run stop_run said);
+use PgraftCtl;
 use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -18,7 +18,7 @@ succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 add_member(2);
 ok(-e "$data{1}/pgraft.cluster.conf", 'no process has to log that the file of the settings is missing');
 raised();
-my $primary = all_follow();
+my $primary = $cluster->all_follow;
 my ($standby, $absent) = grep { $_ != $primary } 1 .. 3;
 change_one();
 of_the_primary();
@@ -69,7 +69,7 @@ sub raised
 	succeeds([ 'config', 'set', at(1), 'max_connections=130' ],
 		qr/^Member 1 needs a restart for: max_connections\nMember 2 needs .*"pgraftctl restart --rolling --pending/s, 'config set of a value that needs a restart');
 	add_member(3);
-	all_follow();
+	$cluster->all_follow;
 	is_deeply([ everywhere('max_connections') ], [ 100, 100, 130 ], 'a new member starts with the new value');
 	succeeds([ 'config', 'set', '--yes', '--restart', at(1), 'max_connections=130' ],
 		qr/Member 3 needs no restart.*Restarting member 1/s, 'config set --restart');
@@ -82,13 +82,13 @@ sub change_one
 {
 	succeeds([ 'config', 'set', at(2), 'work_mem=5MB', 'timezone=Asia/Tokyo' ], qr/^Done: the change is in force/, 'config set');
 	is_deeply([ everywhere('work_mem') ], [ ('5MB') x 3 ], 'each member has the new value');
-	is(sql(1, 'SELECT count(*) FROM pgraft_kv'), 0, 'the settings are no keys of applications');
-	is(sql(1, "SELECT count(*) FROM pgraft_log_entries(1, 1000000) WHERE data_text LIKE '%work_mem%'"), 0, 'readers of the log do not see values');
+	is($cluster->query(1, 'SELECT count(*) FROM pgraft_kv'), 0, 'the settings are no keys of applications');
+	is($cluster->query(1, "SELECT count(*) FROM pgraft_log_entries(1, 1000000) WHERE data_text LIKE '%work_mem%'"), 0, 'readers of the log do not see values');
 	succeeds([ 'config', 'show', at(3), '-f', 'json' ], qr/"Setting":"TimeZone","Value":"Asia\/Tokyo","Set for":"all members".*"Setting":"work_mem"/s, 'config show');
 	succeeds([ 'settings', at(3) ], qr/\| work_mem +\| 5MB +\| cluster: pgraftctl config/, 'pgraftctl settings says whose the value is');
 	succeeds([ 'config', 'show', at(3), 'Work_Mem', 'port' ], qr/\| port .* on member 1; .*\| work_mem /s, 'config show of two settings');
 	succeeds([ 'config', 'set', at(2), '--reset', 'timezone' ], qr/^Done/, 'config set --reset');
-	isnt(sql($_, 'SHOW timezone'), 'Asia/Tokyo', "member $_ has the value of its files again") for 1 .. 3;
+	isnt($cluster->query($_, 'SHOW timezone'), 'Asia/Tokyo', "member $_ has the value of its files again") for 1 .. 3;
 	return;
 }
 
@@ -110,7 +110,7 @@ sub refusals
 {
 	my @somebody = ('-d', "host=127.0.0.1 port=$port{$primary} user=somebody password=simple");
 
-	sql($primary, "CREATE ROLE somebody LOGIN PASSWORD 'simple'");
+	$cluster->query($primary, "CREATE ROLE somebody LOGIN PASSWORD 'simple'");
 	my %wrong = (
 		'work_mem=much' => qr/invalid value for parameter "work_mem": "much"/,
 		'wrok_mem=5MB' => qr/unrecognized configuration parameter "wrok_mem"/,
@@ -146,7 +146,7 @@ sub own_key
 {
 	my $said = '';
 
-	sql($primary, "CREATE DATABASE unicode TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C'");
+	$cluster->query($primary, "CREATE DATABASE unicode TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C'");
 	local $ENV{PGOPTIONS} = "-c my.key=\377settings";
 	IPC::Run::run([ 'psql', '-X', at($primary), '-U', $user, '-d', 'unicode', '-c', 'CREATE EXTENSION pgraft',
 			'-c', "SELECT pgraft_kv_get(current_setting('my.key'))" ], '>&', \$said);
@@ -164,7 +164,7 @@ sub away
 	($status, $said) = pgraftctl('check', at($primary));
 	is($status, 1, 'a member that does not answer is a difference');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '-c superuser_reserved_connections=30 -c geqo=on');
-	wait_until('the member has the new value', sub { (ask($absent, 'SHOW work_mem') // '') eq '6MB' });
+	$cluster->wait_until('the member has the new value', sub { ($cluster->ask($absent, 'SHOW work_mem') // '') eq '6MB' });
 	pass('a member that was away gets the new value');
 	refused([ 'config', 'set', at($primary), 'max_connections=25' ], 1,
 		qr/greater than the number of reserved connections, which is 30.*member $absent refused the change, and no member was changed/s,
@@ -173,8 +173,8 @@ sub away
 	like("$error$said", qr/member $absent keeps the value of geqo from the command line.*not in force on all members/s, 'a value that a command line overrules is not called in force');
 	pgraftctl('config', 'set', at($primary), '--reset', 'geqo');
 	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '');
-	all_follow();
-	is(sql(1, "SELECT value FROM pgraft_common_settings() WHERE name = 'max_connections'"), 130, 'it is not stored');
+	$cluster->all_follow;
+	is($cluster->query(1, "SELECT value FROM pgraft_common_settings() WHERE name = 'max_connections'"), 130, 'it is not stored');
 	return;
 }
 
@@ -183,11 +183,11 @@ sub differences
 {
 	my $hba = slurp_file("$data{$standby}/pg_hba.conf");
 
-	sql($standby, "ALTER SYSTEM SET pgraft.$_") for 'site = west', 'readers = off', 'hold_level = on';
-	sql($standby, "ALTER SYSTEM SET work_mem = '9MB'");
+	$cluster->query($standby, "ALTER SYSTEM SET pgraft.$_") for 'site = west', 'readers = off', 'hold_level = on';
+	$cluster->query($standby, "ALTER SYSTEM SET work_mem = '9MB'");
 	append_to_file("$data{$standby}/pg_hba.conf", "host all somebody 192.0.2.0/24 md5\n");
-	sql($standby, 'SELECT pg_reload_conf()');
-	wait_until('the member has another value', sub { (ask($standby, 'SHOW work_mem') // '') eq '9MB' });
+	$cluster->query($standby, 'SELECT pg_reload_conf()');
+	$cluster->wait_until('the member has another value', sub { ($cluster->ask($standby, 'SHOW work_mem') // '') eq '9MB' });
 	my ($status, $said) = pgraftctl('check', at(1), '-f', 'tsv');
 	is($status, 1, 'check of different members');
 	like($said, qr/^pg_hba\.conf\thost all somebody 192\.0\.2\.0 255\.255\.255\.0 md5\t(?:missing on members \d, \d; present on member $standby|present on member $standby; missing on members \d, \d)\t/m, 'check compares pg_hba.conf');
@@ -197,7 +197,7 @@ sub differences
 	like(`$advice`, qr/^Member $standby had its own value of work_mem by ALTER SYSTEM/, 'the advice replaces the value of ALTER SYSTEM');
 	is_deeply([ everywhere('work_mem') ], [ ('6MB') x 3 ], 'all members have one value again');
 	truncate("$data{$standby}/pg_hba.conf", length($hba)) or die "could not truncate pg_hba.conf: $!";
-	sql($standby, 'SELECT pg_reload_conf()');
+	$cluster->query($standby, 'SELECT pg_reload_conf()');
 	succeeds([ 'check', at(1), '-f', 'json' ], qr/^\[\]$/, 'check after the repair');
 	return;
 }
@@ -207,7 +207,7 @@ sub editor
 	local $ENV{EDITOR} = q{sed -i -e "s/6MB/7MB/" -e '$a temp_buffers 10MB # simple'};
 
 	refused([ 'config', 'edit', at(1) ], 1, qr/Apply these changes\?.*your text is in \S*-\w{6}\.conf/s, 'config edit without a confirmation');
-	is(sql(1, 'SHOW work_mem'), '6MB', 'what was not confirmed is not applied');
+	is($cluster->query(1, 'SHOW work_mem'), '6MB', 'what was not confirmed is not applied');
 	succeeds([ 'config', 'edit', '--yes', at(1) ], qr/^-work_mem = '6MB'\n\+work_mem = '7MB'\n\+temp_buffers = '10MB'\nDone/, 'config edit');
 	is_deeply([ everywhere('work_mem'), everywhere('temp_buffers') ], [ ('7MB') x 3, ('10MB') x 3 ], 'the edited values are in force');
 	$ENV{EDITOR} = 'sed -i /temp_buffers/d';
@@ -220,8 +220,8 @@ sub editor
 
 sub lost_store
 {
-	sql(1, 'SELECT pgraft_kv_reset()');
-	wait_until('the primary has put the settings back', sub { sql(1, "SELECT count(*) FROM pgraft_common_settings() WHERE value = '7MB'") == 1 });
+	$cluster->query(1, 'SELECT pgraft_kv_reset()');
+	$cluster->wait_until('the primary has put the settings back', sub { $cluster->query(1, "SELECT count(*) FROM pgraft_common_settings() WHERE value = '7MB'") == 1 });
 	pass('settings survive an emptied store');
 	return;
 }
@@ -240,17 +240,17 @@ sub lowered
 {
 	for my $id (1 .. 3)
 	{
-		sql($id, 'ALTER SYSTEM SET pgraft.site = ' . ($id == $primary ? 'east' : 'west'));
-		sql($id, 'ALTER SYSTEM SET pgraft.synchronous_site = other');
-		sql($id, 'SELECT pg_reload_conf()');
+		$cluster->query($id, 'ALTER SYSTEM SET pgraft.site = ' . ($id == $primary ? 'east' : 'west'));
+		$cluster->query($id, 'ALTER SYSTEM SET pgraft.synchronous_site = other');
+		$cluster->query($id, 'SELECT pg_reload_conf()');
 	}
 	succeeds([ 'config', 'set', '--yes', '--restart', at(1), 'max_connections=40', 'pgraft.max_store_size=1MB' ],
 		qr/Restarting member \d .*Restarting member \d .*is the primary.*Restarting member/s, 'config set --restart of a lower value');
 	is_deeply([ everywhere('max_connections') ], [ (40) x 3 ], 'the lower value is in force everywhere');
 	for my $id (1 .. 3)
 	{
-		sql($id, 'ALTER SYSTEM RESET pgraft.synchronous_site');
-		sql($id, 'SELECT pg_reload_conf()');
+		$cluster->query($id, 'ALTER SYSTEM RESET pgraft.synchronous_site');
+		$cluster->query($id, 'SELECT pg_reload_conf()');
 	}
 	return;
 }
@@ -258,13 +258,13 @@ sub lowered
 # lowered() has made the store small.  The new value needs more room than any key that was refused.
 sub full_store
 {
-	my $id = all_follow();
+	my $id = $cluster->all_follow;
 	my ($other) = grep { $_ != $id } 1 .. 3;
 	my $fill = q{DO $$ BEGIN FOR i IN 1 .. 100 LOOP PERFORM pgraft_kv_put('%1$d/' || i, repeat('x', %1$d)); END LOOP;
 		EXCEPTION WHEN configuration_limit_exceeded THEN END $$};
 
-	sql($id, sprintf($fill, $_)) for 100000, 2000, 1;
-	is(sql($id, 'SELECT memory_bytes = max_memory_bytes FROM pgraft_kv_get_stats()'), 't', 'clients fill the store, and leave the reserve alone');
+	$cluster->query($id, sprintf($fill, $_)) for 100000, 2000, 1;
+	is($cluster->query($id, 'SELECT memory_bytes = max_memory_bytes FROM pgraft_kv_get_stats()'), 't', 'clients fill the store, and leave the reserve alone');
 	succeeds([ 'config', 'set', at($other), 'search_path=' . 'public,' x 100 . 'public' ], qr/^Done/, 'config set in a full store');
 	succeeds([ 'config', 'set', '--yes', '--restart', at($id), '--reset', 'search_path', 'pgraft.max_store_size' ],
 		qr/Restarting member/, 'config set that makes a full store larger');
@@ -274,7 +274,7 @@ sub full_store
 # PostgreSQL looks for a certificate when it starts, and the files have none.
 sub not_started
 {
-	my $id = all_follow();
+	my $id = $cluster->all_follow;
 	my ($other) = grep { $_ != $id } 1 .. 3;
 	my @files = map { ("$data{$_}/server.crt", "$data{$_}/server.key") } 1 .. 3;
 
@@ -285,29 +285,29 @@ sub not_started
 	succeeds([ 'config', 'set', at($id), 'ssl=on' ], qr/^Done/, 'config set of a value with which no server starts');
 	refused([ 'restart', '--yes', '--timeout', 2, at($id), $other ], 3, qr/did not report within 2 s/, 'restart with that value');
 	eventually(sub { slurp_file("$data{$other}.log") }, qr/FATAL: +could not load server certificate/, 'the member does not start');
-	wait_until('its postmaster has ended', sub { !-e "$data{$other}/postmaster.pid" });
+	$cluster->wait_until('its postmaster has ended', sub { !-e "$data{$other}/postmaster.pid" });
 	pgraftctl('config', 'set', '--reset', at($id), 'ssl');
 	system_or_bail('sed', '-i', '/^ssl /d', "$data{$other}/pgraft.cluster.conf");
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");
-	all_follow();
+	$cluster->all_follow;
 	pass('without the line the member starts');
 	return;
 }
 
 sub left
 {
-	my $id = all_follow() == 1 ? 2 : 1;
+	my $id = $cluster->all_follow == 1 ? 2 : 1;
 
-	start_run($id);
-	wait_until('the supervisor has taken over the server', sub { said($id) =~ /taking over/ });
+	$cluster->start_run($id);
+	$cluster->wait_until('the supervisor has taken over the server', sub { $cluster->said($id) =~ /taking over/ });
 	refused([ 'leave', '--yes', '-D', $data{$id} ], 1, qr/would start the server again/, 'leave of a supervised standby');
-	stop_run($id, 'TERM');
+	$cluster->stop_run($id, 'TERM');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
-	all_follow();
+	$cluster->all_follow;
 	succeeds([ 'leave', '--yes', '-D', $data{$id}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL now/, 'leave');
 	like(slurp_file("$data{$id}/postgresql.conf"), qr/^max_connections = '40'\nwork_mem = '7MB'\n\z/m, 'a server that leaves keeps the settings of the cluster');
 	return;
 }
 
-sub everywhere { my ($name) = @_; return map { sql($_, "SHOW $name") } 1 .. 3; }
+sub everywhere { my ($name) = @_; return map { $cluster->query($_, "SHOW $name") } 1 .. 3; }
 sub at { my ($id) = @_; return ('-h', $sockets, '-p', $port{$id}); }

@@ -9,7 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
-use PgraftCtl qw(:DEFAULT start_run stop_run said wait_counting);
+use PgraftCtl;
 use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -18,8 +18,8 @@ set_up('witness');
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf", "pgraft.stall_timeout = 11s\narchive_mode = on\narchive_command = 'true'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$directory/restart.log");
-wait_primary();
-sql(1, 'CREATE TABLE private AS SELECT 1 AS n');
+$cluster->wait_primary;
+$cluster->query(1, 'CREATE TABLE private AS SELECT 1 AS n');
 my @from = ('--from', "host=127.0.0.1,127.0.0.1 port=$port{1},$port{2} user=$user passfile=$data{1}.superuser.pgpass");
 succeeds([ 'join', member_options(2), @from ], qr/Member 2/, 'join of a standby');
 
@@ -34,7 +34,7 @@ sub is_empty_witness
 {
 	my ($id, $what) = @_;
 
-	eventually(sub { ask($id, "SELECT own_role, to_regclass('private') IS NULL FROM pg_stat_pgraft_ha") // '' }, 'witness|t', "$what: the witness has no data");
+	eventually(sub { $cluster->ask($id, "SELECT own_role, to_regclass('private') IS NULL FROM pg_stat_pgraft_ha") // '' }, 'witness|t', "$what: the witness has no data");
 	return;
 }
 
@@ -43,10 +43,10 @@ sub joins
 	refused([ 'join', member_options(3), @from, '--role', 'witness', '--with', 'true' ], 1, qr/witness has no data.*Omit --with/s, 'a witness from a backup');
 	succeeds([ 'join', member_options(3), @from, '--role', 'witness' ], qr/Member 3 .* is a witness/, 'join of a witness');
 	is_empty_witness(3, 'after join');
-	is(sql(1, "SELECT to_regrole('pgraft_node3') IS NULL"), 't', 'it has no role on the primary');
-	is(sql(3, 'SHOW pgraft.stall_timeout'), '11s', 'it has the timeouts of the primary');
-	is(sql(3, 'SHOW transaction_read_only'), 'on', 'no client takes it for the primary');
-	wait_counting(1, 2);
+	is($cluster->query(1, "SELECT to_regrole('pgraft_node3') IS NULL"), 't', 'it has no role on the primary');
+	is($cluster->query(3, 'SHOW pgraft.stall_timeout'), '11s', 'it has the timeouts of the primary');
+	is($cluster->query(3, 'SHOW transaction_read_only'), 'on', 'no client takes it for the primary');
+	$cluster->wait_counting(1, 2);
 	refused([ 'join', member_options(3), @from, '--role', 'voter' ], 1, qr/member 3 is a witness/, 'join of the witness as a voter');
 	return;
 }
@@ -56,25 +56,25 @@ sub warnings_of
 {
 	my ($id) = @_;
 
-	return ask($id, "SELECT coalesce(string_agg(check_name || ': ' || detail, ' '), '') FROM pgraft_health WHERE status <> 'ok' AND check_name <> 'disk space'") // 'no answer';
+	return $cluster->ask($id, "SELECT coalesce(string_agg(check_name || ': ' || detail, ' '), '') FROM pgraft_health WHERE status <> 'ok' AND check_name <> 'disk space'") // 'no answer';
 }
 
 sub health
 {
 	my @witness = ('-h', $sockets, '-p', $port{3});
 	my @primary = ('-h', $sockets, '-p', $port{1});
-	my $number = sql(1, 'SELECT system_identifier FROM pg_control_system()');
+	my $number = $cluster->query(1, 'SELECT system_identifier FROM pg_control_system()');
 
 	succeeds([ 'status', @witness ], qr/Cluster: \S+ \($number\)/, 'status on the witness has the number of the cluster');
 	succeeds([ 'status', @witness, '--json' ], qr/"system_identifier" *: *"$number"/, 'status as JSON');
 	succeeds([ 'config', 'set', @primary, 'work_mem=5MB' ], qr/Member 3 is a witness.*pgraft\.conf.*work_mem = '5MB'\n.*in force on the data members/s,
 		'config set names the witness');
 	succeeds([ 'config', 'set', @primary, '--reset', 'work_mem' ], qr/Member 3 is a witness.*no line for work_mem/s, 'config set --reset');
-	is(sql(3, 'SELECT count(*) FROM pgraft_ha_settings() WHERE primary_value IS NOT NULL'), '0', 'the witness claims no values of the primary');
+	is($cluster->query(3, 'SELECT count(*) FROM pgraft_ha_settings() WHERE primary_value IS NOT NULL'), '0', 'the witness claims no values of the primary');
 
-	sql(3, $_) for "ALTER SYSTEM SET max_connections = 133", 'SELECT pg_reload_conf()';
+	$cluster->query(3, $_) for "ALTER SYSTEM SET max_connections = 133", 'SELECT pg_reload_conf()';
 	eventually(sub { warnings_of(3) }, qr/max_connections is still/, 'the witness reports a problem of its own');
-	sql(3, $_) for 'ALTER SYSTEM RESET max_connections', 'SELECT pg_reload_conf()';
+	$cluster->query(3, $_) for 'ALTER SYSTEM RESET max_connections', 'SELECT pg_reload_conf()';
 	eventually(sub { warnings_of($_) }, '', "member $_ has no warning") for 1, 3;
 	return;
 }
@@ -91,15 +91,15 @@ sub commands
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
 	rmtree([ $data{3}, "$data{3}.pgraft" ]);
 	succeeds([ 'join', member_options(3), @from ], qr/is a witness/, 'join without --role, after the loss of its machine');
-	start_run(3);
-	wait_counting(1, 2);
+	$cluster->start_run(3);
+	$cluster->wait_counting(1, 2);
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{1});
-	is(wait_primary(1), 2, 'its vote allows a failover');
+	is($cluster->wait_primary(not => 1), 2, 'its vote allows a failover');
 	is_empty_witness(3, 'under a supervisor');
-	unlike(said(3), qr/repair/, 'the supervisor has nothing to repair');
-	stop_run(3, 'TERM');
+	unlike($cluster->said(3), qr/repair/, 'the supervisor has nothing to repair');
+	$cluster->stop_run(3, 'TERM');
 	succeeds([ 'rejoin', '--yes', '-D', $data{$_} ], qr/./, "rejoin of member $_") for 3, 1;
-	wait_counting(2, 1);
+	$cluster->wait_counting(2, 1);
 	return;
 }
 
@@ -118,8 +118,8 @@ sub upgrade
 # The witnesses of older releases are in this state, too.
 sub former_standby
 {
-	sql(2, "SELECT pgraft_change_members('[$_]')") for '{"action": "demote", "node_id": 1}', '{"action": "promote", "node_id": 1, "role": "witness"}';
-	eventually(sub { ask(1, 'SELECT own_role, action, (SELECT count(*) FROM pg_stat_wal_receiver WHERE status = $$streaming$$) FROM pg_stat_pgraft_ha') // '' },
+	$cluster->query(2, "SELECT pgraft_change_members('[$_]')") for '{"action": "demote", "node_id": 1}', '{"action": "promote", "node_id": 1, "role": "witness"}';
+	eventually(sub { $cluster->ask(1, 'SELECT own_role, action, (SELECT count(*) FROM pg_stat_wal_receiver WHERE status = $$streaming$$) FROM pg_stat_pgraft_ha') // '' },
 		'witness|it has an old copy of the data|0', 'a witness with a copy says so, and receives no WAL');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 	rmtree($data{1});

@@ -13,13 +13,13 @@ use strict;
 use warnings FATAL => 'all';
 
 use List::Util qw(max min);
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
 my $kills = $ENV{PGRAFT_KILLS} || 5;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $first = $cluster->wait_primary;
 is($cluster->query($first, 'SELECT pgraft_get_primary()'), $first, 'all members agree on the primary');

@@ -8,7 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time usleep);
 
@@ -16,7 +16,7 @@ my $T = 1;    # pgraft.election_timeout, seconds
 my $never = 2 * $T;    # how long an answer must stay away
 my $common = "max_prepared_transactions = 10\nwal_keep_size = 256MB\npgraft.election_timeout = ${T}s\n";
 
-my $cluster = PgraftHa->new(nodes => 3, name => 'all', conf => $common);
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'all', conf => $common);
 $cluster->form;
 guard($cluster, 1);
 fence($cluster);
@@ -24,12 +24,12 @@ always_standby($cluster);
 standby_disabled($cluster);
 $cluster->node($_)->stop('immediate') for $cluster->ids;
 
-$cluster = PgraftHa->new(nodes => 3, name => 'unfenced', conf => "${common}pgraft.developer_disable = 'fence'\n");
+$cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'unfenced', conf => "${common}pgraft.developer_disable = 'fence'\n");
 $cluster->form;
 seal($cluster, 1);
 $cluster->node($_)->stop('immediate') for $cluster->ids;
 
-$cluster = PgraftHa->new(nodes => 3, name => 'bare', conf => "${common}pgraft.developer_disable = 'guard, fence, seal'\n");
+$cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'bare', conf => "${common}pgraft.developer_disable = 'guard, fence, seal'\n");
 $cluster->form;
 guard($cluster, 0);
 seal($cluster, 0);

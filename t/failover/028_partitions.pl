@@ -10,11 +10,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHaNetwork;
+use PgraftNetwork;
+use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time usleep);
 
-my $cluster = PgraftHaNetwork->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, network => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("at$_", servers => [$_], pause => 5, retry_pause => 200) } $cluster->ids;
 

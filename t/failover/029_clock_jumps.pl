@@ -9,14 +9,14 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time usleep);
 
 use constant HOUR => 3600;
 
-my $cluster = PgraftHa->new(nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
 $cluster->wait_writes($_, 20) for @writers;

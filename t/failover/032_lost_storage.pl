@@ -12,9 +12,9 @@ use warnings FATAL => 'all';
 use Cwd qw(abs_path);
 use File::Basename qw(dirname);
 use File::Path qw(rmtree);
-use PgraftCtl qw(:DEFAULT all_follow);
-use PgraftHa;
-use PostgreSQL::Test::Cluster;
+use PgraftCluster;
+use PgraftCtl;
+use PgraftSystem qw(children);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -30,54 +30,54 @@ done_testing();
 
 sub disk_full
 {
-	my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+	my $full = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 
-	$cluster->form;
-	my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
+	$full->form;
+	my @writers = map { $full->start_sql_writer("w$_") } 1 .. 2;
 
 	# from the next start on their disks can be filled
-	for my $id ($cluster->ids)
+	for my $id ($full->ids)
 	{
-		my $data = abs_path($cluster->node($id)->data_dir);
+		my $data = abs_path($full->node($id)->data_dir);
 
-		$cluster->make_disk($id, $cluster->node($id), $id == 1 ? "$data/pg_wal" : dirname($data));
-		$cluster->node($id)->stop('fast');
-		$cluster->start_node($id);
-		$cluster->settle("a restart of server $id");
+		$full->make_disk($id, $full->node($id), $id == 1 ? "$data/pg_wal" : dirname($data));
+		$full->node($id)->stop('fast');
+		$full->start_node($id);
+		$full->settle("a restart of server $id");
 	}
-	if ($cluster->wait_primary != 1)
+	if ($full->wait_primary != 1)
 	{
 		# asked there, because the old primary's sessions end
-		$cluster->query(1, 'SELECT pgraft_switchover(1)');
+		$full->query(1, 'SELECT pgraft_switchover(1)');
 	}
 	for my $what ('no space for WAL', 'no space at all')
 	{
-		my $old = $cluster->wait_primary;
-		my $node = $cluster->node($old);
+		my $old = $full->wait_primary;
+		my $node = $full->node($old);
 		my $logged = -s $node->logfile;
 
-		$cluster->settle($what);
-		$cluster->disk($old, no_space => ALL_WRITES);
-		my $new = $cluster->wait_primary(not => $old);
+		$full->settle($what);
+		$full->disk($old, no_space => ALL_WRITES);
+		my $new = $full->wait_primary(not => $old);
 		isnt($new, $old, "$what: another server, $new, is primary");
-		$cluster->wait_writes($_, 20) for @writers;
-		cmp_ok($cluster->disk_count($old, 'refused'), '>', 0, "$what: writes were refused");
+		$full->wait_writes($_, 20) for @writers;
+		cmp_ok($full->disk_count($old, 'refused'), '>', 0, "$what: writes were refused");
 		like(slurp_file($node->logfile, $logged), qr/PANIC:.*No space left on device/, "$what: PostgreSQL stops after the failed write")
 		  if $what eq 'no space for WAL';
 
-		$cluster->disk($old, no_space => 0);
-		if (!kill(0, $node->{_pid}) || !defined $cluster->ask($old, 'SELECT 1'))
+		$full->disk($old, no_space => 0);
+		if (!kill(0, $node->{_pid}) || !defined $full->ask($old, 'SELECT 1'))
 		{
 			note("$what: its postmaster has ended");
-			$cluster->kill_all($old);
-			$cluster->start_node($old);
+			$full->kill_all($old);
+			$full->start_node($old);
 		}
-		$cluster->settle($what);
-		$cluster->wait_writes($_, 20) for @writers;
-		$cluster->check_rows($what, map { $_->record } @writers);
+		$full->settle($what);
+		$full->wait_writes($_, 20) for @writers;
+		$full->check_rows($what, map { $_->record } @writers);
 	}
-	$cluster->settle('after there was no space', map { $_->stop } @writers);
-	$cluster->node($_)->stop('immediate') for $cluster->ids;
+	$full->settle('after there was no space', map { $_->stop } @writers);
+	$full->node($_)->stop('immediate') for $full->ids;
 	return;
 }
 
@@ -90,41 +90,41 @@ sub data_lost
 	set_up('ctl');
 	command_ok([ 'pgraftctl', 'init', member(1) ], 'pgraftctl makes server 1');
 	command_ok([ 'pgraftctl', 'join', member($_), '--from', from(1) ], "pgraftctl makes server $_") for 2, 3;
-	sql(1, 'CREATE TABLE t (n int)');
+	$cluster->query(1, 'CREATE TABLE t (n int)');
 	for my $with_consensus (0, 1)
 	{
-		my $old = all_follow();
+		my $old = $cluster->all_follow;
 		my ($other, $third) = grep { $_ != $old } 1 .. 3;
 		my $data = $data{$old};
 
-		wait_until('the sync set is whole',
-			sub { (ask($old, 'SELECT cardinality(sync_members) = 3 AND next_sync_members IS NULL FROM pg_stat_pgraft_ha') // '') eq 't' });
-		sql($old, "INSERT INTO t VALUES ($with_consensus)");
+		$cluster->wait_until('the sync set is whole',
+			sub { ($cluster->ask($old, 'SELECT cardinality(sync_members) = 3 AND next_sync_members IS NULL FROM pg_stat_pgraft_ha') // '') eq 't' });
+		$cluster->query($old, "INSERT INTO t VALUES ($with_consensus)");
 		my ($pid) = slurp_file("$data/postmaster.pid") =~ /^(\d+)/;
-		kill('KILL', $pid, PgraftHa::children($pid));
-		wait_until('the killed server is gone', sub { !kill(0, $pid) });
+		kill('KILL', $pid, children($pid));
+		$cluster->wait_until('the killed server is gone', sub { !kill(0, $pid) });
 		rmtree($data);
 		rmtree("$data.pgraft") if $with_consensus;
 
 		# a person would see the failover first
-		my $new = wait_primary($old);
-		sql($new, "INSERT INTO t VALUES (10 + $with_consensus)");
+		my $new = $cluster->wait_primary(not => $old);
+		$cluster->query($new, "INSERT INTO t VALUES (10 + $with_consensus)");
 		command_fails_like([ 'pgraftctl', 'rejoin', '--yes', '-D', $data ], qr/is not a data directory.*pgraftctl join/s,
 			'rejoin without a data directory names the command that restores the data');
 		command_ok([ 'pgraftctl', 'remove', '--yes', '-h', $sockets, '-p', $port{$new}, $old ], 'a server that lost its vote is removed')
 		  if $with_consensus;
 		command_ok([ 'pgraftctl', 'join', member($old), '--from', from($new) ],
 			'a server whose data ' . ($with_consensus ? 'and memory were' : 'was') . ' lost joins under its old id');
-		wait_until("server $old has everything", sub { (ask($old, 'SELECT count(*) FROM t') // 0) == 2 * $with_consensus + 2 });
-		wait_until('all are in the sync set', sub { (() = (ask($new, 'SHOW synchronous_standby_names') // '') =~ /node/g) == 2 });
-		is(ask($new, "SELECT string_agg(DISTINCT role, ' ' ORDER BY role) FROM pgraft_ha_members()"), 'primary standby',
+		$cluster->wait_until("server $old has everything", sub { ($cluster->ask($old, 'SELECT count(*) FROM t') // 0) == 2 * $with_consensus + 2 });
+		$cluster->wait_until('all are in the sync set', sub { (() = ($cluster->ask($new, 'SHOW synchronous_standby_names') // '') =~ /node/g) == 2 });
+		is($cluster->ask($new, "SELECT string_agg(DISTINCT role, ' ' ORDER BY role) FROM pgraft_ha_members()"), 'primary standby',
 			'the cluster has one primary, and the other members are standbys');
 
 		# it can take over; a switchover ends the sessions of the server that hands over
-		ask($new, "SELECT pgraft_switchover($old)");
-		is(wait_primary($new), $old, "server $old can be the primary again");
+		$cluster->ask($new, "SELECT pgraft_switchover($old)");
+		is($cluster->wait_primary(not => $new), $old, "server $old can be the primary again");
 	}
-	is(sql(wait_primary(), 'SELECT string_agg(n::text, \' \' ORDER BY n) FROM t'), '0 1 10 11', 'every row is there');
+	is($cluster->query($cluster->wait_primary, 'SELECT string_agg(n::text, \' \' ORDER BY n) FROM t'), '0 1 10 11', 'every row is there');
 	return;
 }
 

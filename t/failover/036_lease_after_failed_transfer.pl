@@ -8,11 +8,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "pgraft.election_timeout = 1s\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "pgraft.election_timeout = 1s\n");
 $cluster->form;
 is($cluster->wait_primary, 1, 'server 1 is the primary');
 

@@ -8,13 +8,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::Local qw(timegm);
 
 my $T = 8;    # pgraft.election_timeout, seconds
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\npgraft.election_timeout = ${T}s\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\npgraft.election_timeout = ${T}s\n");
 $cluster->form;
 
 my $old = $cluster->wait_primary;

@@ -9,19 +9,19 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $common = "wal_keep_size = 256MB\nmax_prepared_transactions = 10\n";
-my $cluster = PgraftHa->new(nodes => 2, name => 'two', conf => $common);
+my $cluster = PgraftCluster->new(ha => 1, nodes => 2, name => 'two', conf => $common);
 $cluster->form;
 my $witness = $cluster->add_witness(3);
 data_loss();
 $cluster->node($_)->stop('immediate') for $cluster->running;
 $witness->stop('immediate');
 
-$cluster = PgraftHa->new(nodes => 3, name => 'three', conf => $common);
+$cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'three', conf => $common);
 $cluster->form;
 clients_go_away();
 done_testing();

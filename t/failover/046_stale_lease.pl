@@ -9,25 +9,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
-# servers whose consensus directory can be made to stall
-package StallHa
-{
-	our @ISA = ('PgraftHa');
-
-	sub configure
-	{
-		my ($self, $id, $conf) = @_;
-
-		$self->make_disk($id, $self->node($id)) if !$self->{disk}{$id};
-		return $self->SUPER::configure($id, $conf);
-	}
-}
-
-my $cluster = StallHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, disk_faults => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 for my $stall (0, 1)
 {

@@ -8,10 +8,10 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 is($cluster->query(3, 'SELECT pgraft_switchover(3)'), 3, 'server 3 is the primary before the maintenance');
 $cluster->settle('before the maintenance');

@@ -9,11 +9,11 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 
 my $primary = $cluster->wait_primary;

@@ -9,10 +9,10 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
 $cluster->form;
 my $old = $cluster->wait_primary;
 my ($ahead, $behind) = grep { $_ != $old } $cluster->ids;

@@ -9,12 +9,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
+use PgraftSystem qw(children);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $directory = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftHa->new(nodes => 3, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<"CONF");
 max_standby_streaming_delay = -1
 max_standby_archive_delay = -1
 restore_command = 'test ! -e "$directory/lost" || sleep 600; false'
@@ -150,7 +151,7 @@ $cluster->kill_all($prompt);
 $new = $cluster->wait_primary(not => $prompt, seconds => 30);
 is($cluster->query($new, "SELECT count(*) FROM writes WHERE name = 'late'"), 1, 'if all standbys are delayed, one of them is promoted without its delay');
 is($cluster->query($new, 'SELECT count(*) FROM t'), 0, 'a session that ignores SIGTERM holds up no promotion');
-kill('KILL', map { PgraftHa::children($_->{pid}) } values %deaf);
+kill('KILL', map { children($_->{pid}) } values %deaf);
 $_->end for values %deaf;
 delay($_, 0) for @late;
 $cluster->start_node($prompt);

@@ -7,10 +7,10 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 5);
+my $cluster = PgraftCluster->new(ha => 1, nodes => 5);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my ($absent, @others) = grep { $_ != $old } $cluster->ids;

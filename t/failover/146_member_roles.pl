@@ -7,11 +7,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHttp;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHttp->new(nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 is($cluster->wait_primary, 1, 'server 1 is the primary');
 $cluster->query(1, 'CREATE TABLE t (i int)');

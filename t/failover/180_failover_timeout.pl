@@ -8,10 +8,10 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\npgraft.failover_timeout = 60s\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\npgraft.failover_timeout = 60s\n");
 $cluster->form;
 $cluster->let_primary_lead;
 $cluster->query(1, 'CREATE TABLE t (v text); CREATE UNLOGGED TABLE cache AS SELECT 1 AS n; CREATE ROLE app LOGIN; GRANT ALL ON t TO app');

@@ -9,10 +9,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use Cwd qw(abs_path);
-use PgraftHaNetwork;
+use PgraftNetwork;
+use PgraftCluster;
+use PgraftNamespaces;
 use Test::More;
 
-my $cluster = PgraftHaNetwork->new(patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\npgraft.stall_timeout = 2s\n");
+my $cluster = PgraftCluster->new(ha => 1, network => 1, patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\npgraft.stall_timeout = 2s\n");
 $cluster->make_disk(1, $cluster->node(1), abs_path($cluster->node(1)->data_dir) . '/pg_wal');
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
@@ -55,7 +57,7 @@ is($cluster->query($other, 'SELECT max(epoch) FROM pgraft_history'), 3, 'a sick 
 
 # with the commit on the standbys, it resigns in favour of the one that can be reached
 set_stall_timeout(600_000);
-PgraftNetwork::run(PgraftNetwork::inside($primary, qw(iptables -w -F)));
+PgraftNamespaces::run(PgraftNamespaces::inside($primary, qw(iptables -w -F)));
 set_mode('quorum');
 $cluster->wait_synchronous(3);
 $cluster->wait_replayed;
@@ -80,7 +82,7 @@ sub block_port
 {
 	my ($id) = @_;
 
-	PgraftNetwork::run(PgraftNetwork::inside($id, qw(iptables -w -p tcp -A), @$_, $cluster->node($id)->port, qw(-j DROP)))
+	PgraftNamespaces::run(PgraftNamespaces::inside($id, qw(iptables -w -p tcp -A), @$_, $cluster->node($id)->port, qw(-j DROP)))
 	  for [qw(OUTPUT --sport)], [qw(INPUT --dport)];
 	return;
 }

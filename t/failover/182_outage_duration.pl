@@ -7,11 +7,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE t (n int)');
 $cluster->let_primary_lead;

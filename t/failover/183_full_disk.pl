@@ -10,10 +10,10 @@ use warnings FATAL => 'all';
 
 use Cwd qw(abs_path);
 use File::Basename qw(dirname);
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(patient => 1, nodes => 3,
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3,
 	conf => "wal_keep_size = 512MB\npgraft.stall_timeout = 1s\npgraft.maximum_lag = 1MB\npgraft.synchronous_mode = strict\n");
 my $data = abs_path($cluster->node(1)->data_dir);
 my @receivers;

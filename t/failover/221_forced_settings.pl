@@ -9,12 +9,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use Cwd qw(abs_path);
-use PgraftHa;
-use PgraftInit;
+use PgraftCluster;
+use PgraftServer;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => <<'CONF');
 wal_retrieve_retry_interval = 1h
 wal_keep_size = 256MB
 wal_level = logical
@@ -40,8 +40,8 @@ pass('both standbys follow the new primary');
 # ---- a subscription that fails
 
 my $conflict = qr/duplicate key|conflict=insert_exists/;
-my $publisher = PostgreSQL::Test::Cluster->new('publisher');
-PgraftInit::init($publisher, 'plain', allows_streaming => 'logical');
+my $publisher = PgraftServer->new('publisher');
+$publisher->init('plain', allows_streaming => 'logical');
 $publisher->start;
 $publisher->safe_psql('postgres', 'CREATE TABLE rows (n int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE rows');
 $cluster->query($primary, 'CREATE TABLE rows AS SELECT 1 AS n; ALTER TABLE rows ADD PRIMARY KEY (n)');

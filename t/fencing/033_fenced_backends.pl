@@ -10,14 +10,15 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
-use PgraftInit;
+use PgraftCluster;
+use PgraftServer;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
 my $refused = qr/ERROR:  25006/;
-my $cluster = PgraftHa->new(
+my $cluster = PgraftCluster->new(
+	ha => 1,
 	nodes => 3,
 	conf => "wal_keep_size = 256MB\nwal_level = logical\nmax_prepared_transactions = 10\n"
 	  . "pgraft.election_timeout = 1s\n");
@@ -37,8 +38,8 @@ $cluster->query($old, q{
 		BEGIN INSERT INTO writes VALUES ($1, 1); PERFORM pg_advisory_lock_shared(7); COMMIT; END $$});
 
 # a publisher that is no member; what it publishes goes into this primary
-my $publisher = PostgreSQL::Test::Cluster->new('publisher');
-PgraftInit::init($publisher, 'plain', allows_streaming => 'logical');
+my $publisher = PgraftServer->new('publisher');
+$publisher->init('plain', allows_streaming => 'logical');
 $publisher->start;
 $publisher->safe_psql('postgres', 'CREATE TABLE replicated (n int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE replicated');
 $cluster->query($old, "CREATE SUBSCRIPTION s CONNECTION 'host=" . $publisher->host . ' port=' . $publisher->port . " dbname=postgres' PUBLICATION p");

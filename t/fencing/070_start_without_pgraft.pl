@@ -8,12 +8,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
-use PostgreSQL::Test::Cluster;
+use PgraftCluster;
+use PgraftServer;
+use PgraftSystem qw(children);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 1, conf => "restore_command = 'false'\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 1, conf => "restore_command = 'false'\n");
 $cluster->form;
 my $node = $cluster->node(1);
 my $claim = $node->data_dir . '/backup_label';
@@ -30,7 +31,7 @@ supervisor_refuses();
 single_user();
 $node->start;
 $cluster->wait_primary;
-my @processes = ($node->{_pid}, PgraftHa::children($node->{_pid}));
+my @processes = ($node->{_pid}, children($node->{_pid}));
 $cluster->kill_all(1);
 $cluster->wait_until('the killed server is gone', sub { !kill(0, @processes) });
 refuses('without the library after a crash', qr/invalid data in file "backup_label"/, 'shared_preload_libraries=');
@@ -75,7 +76,7 @@ sub single_user
 
 sub copies_are_free
 {
-	my $copy = PostgreSQL::Test::Cluster->new('copy');
+	my $copy = PgraftServer->new('copy');
 
 	$node->backup('copy');
 	$copy->init_from_backup($node, 'copy', standby => 0);

@@ -9,20 +9,20 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHa;
-use PgraftInit;
+use PgraftServer;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\nshared_buffers = 32MB\nbgwriter_lru_maxpages = 0\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\nshared_buffers = 32MB\nbgwriter_lru_maxpages = 0\n");
 $cluster->form;
 my $old = $cluster->wait_primary;
 my @others = grep { $_ != $old } $cluster->ids;
-my $publisher = PostgreSQL::Test::Cluster->new('publisher');
+my $publisher = PgraftServer->new('publisher');
 my $sent = "SELECT pg_current_wal_lsn() <= %s_lsn FROM pg_stat_replication WHERE application_name = 's'";
 
-PgraftInit::init($publisher, 'plain', allows_streaming => 'logical');
+$publisher->init('plain', allows_streaming => 'logical');
 $publisher->start;
 $publisher->safe_psql('postgres', 'CREATE TABLE rows (n int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE rows; INSERT INTO rows VALUES (1)');
 $cluster->query($old, 'CREATE TABLE rows (n int PRIMARY KEY)');

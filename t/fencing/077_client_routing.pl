@@ -8,12 +8,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $connect_timeout = 10;
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
 $cluster->form;
 $cluster->query($cluster->wait_primary, q{
 	CREATE ROLE app LOGIN;

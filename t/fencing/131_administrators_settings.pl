@@ -8,13 +8,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 # the host is that of an earlier life
 my $uri = 'postgresql://192.0.2.1:1/postgres?connect_timeout=7&target_session_attrs=read-only&options=-c%20geqo%3Doff';
-my $cluster = PgraftHa->new(nodes => 3, conf => "primary_conninfo = '$uri'\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "primary_conninfo = '$uri'\n");
 $cluster->form;
 pass('standbys follow with a URI in primary_conninfo');
 my $primary = $cluster->wait_primary;

@@ -8,11 +8,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
+use PgraftServer;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
@@ -28,7 +30,7 @@ done_testing();
 sub make_copy
 {
 	# as on another machine, where the port is the same
-	my $node = PostgreSQL::Test::Cluster->new('copy', own_host => 1, port => $original->port);
+	my $node = PgraftServer->new('copy', own_host => 1, port => $original->port);
 
 	$original->stop;
 	system_or_bail('cp', '-a', $original->data_dir . $_, $node->data_dir . $_) for '', '.pgraft';
@@ -36,7 +38,7 @@ sub make_copy
 	$cluster->wait_streaming($standby);
 	$node->append_conf('postgresql.conf', "port = @{[ $node->port ]}\nunix_socket_directories = '@{[ $node->host ]}'\n"
 		  . "pgraft.postgres_address = '@{[ $node->host ]}'\n"
-		  . 'pgraft.port = ' . PostgreSQL::Test::Cluster::get_free_port() . "\n");
+		  . 'pgraft.port = ' . free_port() . "\n");
 	accept_copy($node);
 	return $node;
 }
@@ -53,7 +55,7 @@ sub copy_says
 {
 	my $said = '';
 
-	$copy->psql('postgres', "SELECT worker_state || ': ' || coalesce(failure, '') FROM pg_stat_pgraft", stdout => \$said);
+	(undef, $said) = $copy->psql('postgres', "SELECT worker_state || ': ' || coalesce(failure, '') FROM pg_stat_pgraft");
 	return $said;
 }
 
@@ -104,7 +106,7 @@ sub copy_takes_over
 	$cluster->wait_until('the copy is the member', sub { copy_says() =~ /^running/ });
 	$cluster->wait_until('the copy follows', sub {
 		my $found = '';
-		$copy->psql('postgres', "SELECT name FROM writes WHERE name = 'beside a copy'", stdout => \$found);
+		(undef, $found) = $copy->psql('postgres', "SELECT name FROM writes WHERE name = 'beside a copy'");
 		return $found eq 'beside a copy';
 	});
 	pass('the copy of a lost member can replace that member');

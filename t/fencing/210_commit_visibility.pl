@@ -9,7 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -35,7 +35,7 @@ my %free = (
 	'synchronous_commit = local' => "BEGIN; SET LOCAL synchronous_commit = local; SELECT nextval('plain'); COMMIT",
 );
 
-my $cluster = PgraftHa->new(nodes => 2, patient => 1, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 2, patient => 1, conf => <<'CONF');
 wal_level = logical
 max_prepared_transactions = 2
 autovacuum = off

@@ -8,9 +8,8 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
-use PgraftInit;
-use PostgreSQL::Test::Cluster;
+use PgraftCluster;
+use PgraftServer;
 use Test::More;
 
 my $local = 'INSERT INTO local VALUES (1)';
@@ -35,8 +34,8 @@ my %running = (
 	deferred => "BEGIN; INSERT INTO deferred VALUES (102); COMMIT",
 );
 
-my $other = PostgreSQL::Test::Cluster->new('other');
-PgraftInit::init($other, 'plain');
+my $other = PgraftServer->new('other');
+$other->init('plain');
 $other->append_conf('postgresql.conf', "max_connections = 30\n");
 $other->start;
 $other->safe_psql('postgres', qq{
@@ -45,7 +44,7 @@ $other->safe_psql('postgres', qq{
 	CREATE FUNCTION stops() RETURNS trigger LANGUAGE plpgsql AS \$\$ BEGIN PERFORM $gate; RETURN NEW; END \$\$;
 	CREATE TRIGGER stops BEFORE INSERT ON remote FOR EACH ROW WHEN (NEW.n >= 100) EXECUTE FUNCTION stops()});
 
-my $cluster = PgraftHa->new(nodes => 2, conf => "max_prepared_transactions = 2\npgraft.synchronous_mode = strict\npgraft.election_timeout = 1s\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 2, conf => "max_prepared_transactions = 2\npgraft.synchronous_mode = strict\npgraft.election_timeout = 1s\n");
 $cluster->form;
 $cluster->query(1, qq{
 	CREATE EXTENSION postgres_fdw;

@@ -10,12 +10,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
-use PostgreSQL::Test::Cluster;
+use PgraftCluster;
+use PgraftServer;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(patient => 1, nodes => 3, name => 'ours', conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, name => 'ours', conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
@@ -88,7 +89,7 @@ sub settings
 
 		$node->stop('fast') if defined $node->{_pid};
 		append_to_file($conf, $line);
-		is(PgraftInit::try_to_start($node), 0, "a server with $line does not start");
+		is($node->start(fail_ok => 1), 0, "a server with $line does not start");
 		like(slurp_file($node->logfile, $logged), $message, "the log of the server with $line gives the reason");
 		unlink($conf);
 		append_to_file($conf, $right);
@@ -170,7 +171,7 @@ sub another_cluster
 {
 	my $primary = $cluster->wait_primary;
 	my $epoch = $cluster->query($primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
-	my $theirs = PgraftHa->new(nodes => 1, name => 'theirs', conf => "wal_keep_size = 64MB\npgraft.request_timeout = 3s\n");
+	my $theirs = PgraftCluster->new(ha => 1, nodes => 1, name => 'theirs', conf => "wal_keep_size = 64MB\npgraft.request_timeout = 3s\n");
 
 	# our port
 	$theirs->node(1)->append_conf('postgresql.conf', "pgraft.port = $cluster->{ports}{1}\n");
@@ -209,7 +210,7 @@ sub copied
 	my $epoch = $cluster->query($primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
 	my ($id) = grep { $_ != $primary } $cluster->ids;
 	my $original = $cluster->node($id);
-	my $copy = PostgreSQL::Test::Cluster->new("copy$with_consensus$node_id");
+	my $copy = PgraftServer->new("copy$with_consensus$node_id");
 
 	$original->stop('fast');
 	system('cp', '-a', $original->data_dir, $copy->data_dir) == 0 or die 'could not copy the data directory';
@@ -218,7 +219,7 @@ sub copied
 	$cluster->start_node($id);
 	$cluster->follows_or_rewound($id);
 	$copy->append_conf('postgresql.conf', "port = @{[ $copy->port ]}\nunix_socket_directories = '@{[ $copy->host ]}'\n"
-		  . 'pgraft.port = ' . PostgreSQL::Test::Cluster::get_free_port() . "\n"
+		  . 'pgraft.port = ' . free_port() . "\n"
 		  . ($node_id ? "pgraft.node_id = $node_id\nprimary_conninfo = 'application_name=node$node_id'\n" : ''));
 	$copy->start;
 	my $told = qr/takes no part in this server, because its data are a copy of member $id$/m;

@@ -8,13 +8,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
 my %ahead = (1 => 0, 2 => 7200, 3 => -7200);
-my $cluster = PgraftHa->new(patient => 1, nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 $cluster->set_clock($_, $ahead{$_}) for $cluster->ids;
 

@@ -9,12 +9,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Temp;
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_level = logical\nhot_standby_feedback = off\nmax_standby_streaming_delay = -1\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_level = logical\nhot_standby_feedback = off\nmax_standby_streaming_delay = -1\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;

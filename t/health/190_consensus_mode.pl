@@ -10,15 +10,13 @@ use warnings FATAL => 'all';
 use JSON::PP qw(decode_json);
 use PgraftCluster;
 use PgraftEventually;
-use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftCluster->new(nodes => 3, patient => 1, conf => "wal_level = replica\nmax_wal_size = 32MB\n");
-my $web = bless({ http => { map { $_ => PostgreSQL::Test::Cluster::get_free_port() } $cluster->ids } }, 'PgraftHttp');
 my $codes = q{SELECT string_agg(code, ' ' ORDER BY code) FROM pgraft_health};
 
-$cluster->node($_)->append_conf('postgresql.conf', 'pgraft.http_port = ' . $web->http_port($_)) for $cluster->ids;
+$cluster->node($_)->append_conf('postgresql.conf', 'pgraft.http_port = ' . $cluster->http_port($_)) for $cluster->ids;
 $cluster->start;
 $cluster->form;
 my $leader = $cluster->wait_leader;
@@ -38,8 +36,8 @@ $cluster->wait_until('the follower gives up its connection',
 my $detail = $cluster->query($follower, q{SELECT detail FROM pgraft_health WHERE code = 'member_down'});
 like($detail, qr/^2 of 3 members answer; missing: node$other /, 'the member stays missing');
 like(page(), qr/class="verdict warning".*\Q$detail\E/s, 'the page has the same detail');
-is($web->metric($follower, 'pgraft_health_finding', qq{check="members",code="member_down",member="node$other"}), 1, 'a metric has the code');
-is($web->metric($follower, 'pgraft_health_status', 'check="members"'), 1, 'and one has the status');
+is($cluster->metric($follower, 'pgraft_health_finding', qq{check="members",code="member_down",member="node$other"}), 1, 'a metric has the code');
+is($cluster->metric($follower, 'pgraft_health_status', 'check="members"'), 1, 'and one has the status');
 my ($json) = run_command([ 'pgraftctl', 'status', '--json', '-h', $node->host, '-p', $node->port ]);
 is(decode_json($json)->{problems}[0]{detail}, $detail, 'pgraftctl has the same detail');
 $cluster->thaw($other);
@@ -66,7 +64,7 @@ is($cluster->query($follower, $codes), '', 'valid lines are no error');
 $cluster->query($follower, q{SELECT pg_create_physical_replication_slot('backup_tool', true)});
 $cluster->query($follower, q{SELECT count(pg_logical_emit_message(true, 'fill', repeat('x', 1000000))) FROM generate_series(1, 40)});
 is($cluster->query($follower, $codes), 'held', 'a slot holds much WAL');
-is($web->metric($follower, 'pgraft_health_status', 'check="held WAL"'), 1, 'the metrics say so, too');
+is($cluster->metric($follower, 'pgraft_health_status', 'check="held WAL"'), 1, 'the metrics say so, too');
 $cluster->query($follower, q{SELECT pg_drop_replication_slot('backup_tool')});
 
 $cluster->node($other)->stop;
@@ -77,4 +75,4 @@ $cluster->start_node($other);
 $cluster->eventually_is($_, $codes, 'election_timeouts_differ', "server $_ knows that election timeouts differ") for $follower, $other;
 done_testing();
 
-sub page { return $web->http($follower, '/', head => "Accept: text/html\r\n")->{text}; }
+sub page { return $cluster->http($follower, '/', head => "Accept: text/html\r\n")->{text}; }

@@ -9,12 +9,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHttp->new(patient => 1, conf => "pgraft.synchronous_mode = 'strict'\nmax_wal_size = 32MB\nmax_wal_senders = 6\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, patient => 1, conf => "pgraft.synchronous_mode = 'strict'\nmax_wal_size = 32MB\nmax_wal_senders = 6\n");
 
 $cluster->form;
 my $primary = $cluster->wait_primary;

@@ -7,12 +7,12 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHttp->new(conf => "pgraft.election_timeout = 1s\npgraft.failover_timeout = 1s\npgraft.stall_timeout = 3s\nwal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, conf => "pgraft.election_timeout = 1s\npgraft.failover_timeout = 1s\npgraft.stall_timeout = 3s\nwal_keep_size = 512MB\n");
 my $row = q{SELECT concat_ws(' ', status, code, detail) FROM pgraft_health WHERE check_name = };
 
 $cluster->form;

@@ -8,11 +8,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHttp;
+use PgraftCluster;
 use Test::More;
 
 my $sync = "FROM pgraft_health WHERE check_name = 'synchronous standbys'";
-my $cluster = PgraftHttp->new(patient => 1);
+my $cluster = PgraftCluster->new(ha => 1, http => 1, patient => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } $cluster->ids;

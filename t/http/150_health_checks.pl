@@ -7,8 +7,9 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHttp;
+use PgraftServer;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -19,7 +20,7 @@ my @primary = qw(/ /primary /master /read-write /leader /read-only /read-only-sy
   /read-only-quorum /health /liveness /readiness /patroni);
 my @standby = qw(/replica /read-only /health /liveness /readiness /patroni);
 
-my $cluster = PgraftHttp->new(nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
@@ -197,7 +198,7 @@ sub fenced
 # Its backup lacks the WAL that makes it consistent, and there is no primary to have it from.
 sub starting
 {
-	my $node = PostgreSQL::Test::Cluster->new('starting');
+	my $node = PgraftServer->new('starting');
 
 	$node->init_from_backup($cluster->node($standby), 'without WAL');
 	$cluster->{nodes}{4} = $node;
@@ -206,7 +207,7 @@ sub starting
 		local $ENV{PGCTLTIMEOUT} = 1;
 		ok(!$node->start(fail_ok => 1), 'a server starts and does not accept connections');
 		wait_code(4, '/liveness', 200);
-		$node->_update_pid(1);
+		$node->note_pid;
 	}
 	gets_codes(4, 'a server that starts', qw(/liveness /patroni));
 	is($cluster->json_of(4, '/patroni')->{state}, 'starting', 'it says so');

@@ -8,12 +8,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use IO::Socket::INET;
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHttp;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHttp->new(nodes => 3, patient => 1, tls => 1);
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1, tls => 1);
 my $login = 'admin:a secret';
 my $password_file = PostgreSQL::Test::Utils::tempdir() . '/http_password';
 

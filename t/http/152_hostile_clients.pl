@@ -8,7 +8,8 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Copy ();
-use PgraftHttp;
+use PgraftCluster;
+use PgraftSystem qw(children);
 use POSIX ();
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -17,7 +18,7 @@ use Time::HiRes qw(time);
 use constant CROWD => 500;      # connections of one process
 use constant PLACES => 128;     # PGRAFT_HTTPD_MAX_CLIENTS
 
-my $cluster = PgraftHttp->new(nodes => 1);
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 1);
 my $started;
 
 $cluster->form;
@@ -36,7 +37,7 @@ done_testing();
 sub front
 {
 	my $worker = $cluster->worker_pid(1, 'pgraft http');
-	my ($pid) = PgraftHa::children($worker);
+	my ($pid) = children($worker);
 
 	return $pid // 0;
 }
@@ -154,7 +155,7 @@ sub hostile
 
 		local $SIG{PIPE} = 'IGNORE';
 		print $socket $requests{$name};
-		my $status = PgraftHttp::parse_answer(PgraftHttp::read_all($socket, 10))->{status};
+		my $status = PgraftCluster::Http::parse_answer(PgraftCluster::Http::read_all($socket, 10))->{status};
 		ok($status != 200, "$name: $status");
 	}
 	is($cluster->status_of(1, '/primary'), 200, 'after all of that health checks pass');
@@ -218,7 +219,7 @@ sub missing_library
 	chmod(0755, "$directory/pgraft.so");
 	$node->stop('fast');
 	$node->append_conf('postgresql.conf', "shared_preload_libraries = '$directory/pgraft'\n");
-	ok(!PgraftInit::try_to_start($node), 'a server that is to have a port and lacks the library does not start');
+	ok(!$node->start(fail_ok => 1), 'a server that is to have a port and lacks the library does not start');
 	like(slurp_file($node->logfile), qr/"pgraft\.http_port" is set, but the library .* could not be read.*HINT:.*libmicrohttpd/s, 'it says why, and what to do');
 	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pgraft'\n");
 	$cluster->start_node(1);

@@ -8,14 +8,15 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHttp;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftHttp->new(nodes => 3, tls => 1);
-my $prometheus_port = PostgreSQL::Test::Cluster::get_free_port();
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, tls => 1);
+my $prometheus_port = free_port();
 my $area = PostgreSQL::Test::Utils::tempdir();
 my $prometheus;
 
@@ -175,7 +176,7 @@ sub consensus_mode
 	my $plain = PgraftCluster->new(nodes => 1, name => 'plain');
 	my $node = $plain->node(1);
 
-	$cluster->{http}{plain} = PostgreSQL::Test::Cluster::get_free_port();
+	$cluster->{http}{plain} = free_port();
 	$node->append_conf('postgresql.conf', "pgraft.http_port = $cluster->{http}{plain}\n");
 	$plain->start;
 	$plain->form;

@@ -8,7 +8,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
-use PgraftHttp;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -35,7 +35,7 @@ sub succeeds
 # Some metrics exist only after a change of the primary, or with certificates.
 sub metrics_exist
 {
-	my $cluster = PgraftHttp->new(nodes => 3, patient => 1, tls => 1);
+	my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1, tls => 1);
 	my $answer = PostgreSQL::Test::Utils::tempdir() . '/metrics';
 
 	$cluster->form;

@@ -7,11 +7,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHttp;
+use PgraftCluster;
+use PgraftSystem qw(children);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHttp->new(nodes => 3, patient => 1);
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
@@ -55,7 +56,7 @@ sub send_lines
 	my $socket = $cluster->http_connect($id);
 
 	syswrite($socket, join("\r\n", @lines, '', ''));
-	return PgraftHttp::parse_answer(PgraftHttp::read_all($socket, $seconds));
+	return PgraftCluster::Http::parse_answer(PgraftCluster::Http::read_all($socket, $seconds));
 }
 
 # Returns the worker's answer, and the next one while the worker stands still.
@@ -103,7 +104,7 @@ sub same_beginning
 
 sub isolated
 {
-	my ($child) = PgraftHa::children($cluster->worker_pid($primary, 'pgraft http'));
+	my ($child) = children($cluster->worker_pid($primary, 'pgraft http'));
 
 	unlike(slurp_file("/proc/$child/maps"), qr/^\S+ .w.s /m, 'the process that talks to clients has no writable shared memory');
 	return;
@@ -122,7 +123,7 @@ sub other_requests
 
 	my $socket = $cluster->http_connect($standby);
 	syswrite($socket, "HEAD /replica HTTP/1.0\r\n\r\n" . 'x' x 20_000);
-	like(PgraftHttp::read_all($socket, 10), qr{^HTTP/1\.1 200 }, 'a client that sends more than its request gets the answer');
+	like(PgraftCluster::Http::read_all($socket, 10), qr{^HTTP/1\.1 200 }, 'a client that sends more than its request gets the answer');
 	return;
 }
 

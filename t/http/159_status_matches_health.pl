@@ -7,12 +7,12 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHttp;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftHttp->new(conf => "pgraft.election_timeout = 1s\npgraft.max_store_size = 8MB\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, conf => "pgraft.election_timeout = 1s\npgraft.max_store_size = 8MB\n");
 
 $cluster->form;
 my $primary = $cluster->wait_primary;

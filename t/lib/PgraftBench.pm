@@ -11,7 +11,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftArea;
-use PgraftLab;
+use PgraftCluster;
 use POSIX ();
 
 our $build = $ENV{BUILD} || 'build';
@@ -62,12 +62,13 @@ sub program
 	return $program;
 }
 
+# Returns a running cluster.  The options are those of PgraftCluster.
 sub lab
 {
 	my ($area, %options) = @_;
-	my $lab = PgraftLab->new(area => $area, writer => program($area, 'writer'), %options);
+	my $lab = PgraftCluster->new(area => $area, %options);
 
-	$lab->start;
+	$lab->start if !$options{ctl};
 	$lab->form;
 	return $lab;
 }

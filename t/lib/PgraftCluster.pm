@@ -1,165 +1,225 @@
 # PgraftCluster.pm
 #
-# Servers with pgraft for the TAP tests.  This module makes them, forms the cluster as in
-# the quick example, waits with deadlines, kills and freezes servers, and runs writers.
-# At the end it compares the data of every member with the acknowledged writes.
+# The one class for the clusters of the TAP tests, the torture test, the demo and the benchmarks.
+# Members are named by their node id, 1..n, and each is a PgraftServer.
 #
-# Members are named by their node id, 1..n.
+# This file creates, starts, kills and asks servers, and waits.  The files in PgraftCluster/ add
+# methods by subject, and override none.
 
 package PgraftCluster;
 
 use strict;
 use warnings FATAL => 'all';
 
+use parent map { "PgraftCluster::$_" } qw(Certificates Consensus Ctl Faults Ha Http Network Plain Writers);
 use Carp qw(croak);
-use Cwd qw(abs_path);
-use File::Basename qw(basename dirname);
-use PgraftInit;
-use PgraftSql;
-use PgraftWriter;
-use POSIX ();
-use PostgreSQL::Test::Cluster;
-use PostgreSQL::Test::Utils;
+use File::Temp ();
+use List::Util qw(min);
+use PgraftEventually qw(poll);
+use PgraftServer;
+use PgraftSystem qw(free_port succeeded);
+use Scalar::Util qw(weaken);
 use Test::More;
-use Time::HiRes qw(time usleep);
+use Time::HiRes qw(time);
 
-use constant DEFAULT_DEADLINE => 60;    # seconds
+use constant DEFAULT_DEADLINE => PgraftEventually::PATIENCE;
 
 # A lease lasts for half of the election timeout, and an election may begin after that time.
 use constant PATIENT => "pgraft.election_timeout = 3s\n";
 
-# What a test may do to the disk of a member, and what it can count; the order of
-# the fields of struct Control in test/preload/pgraft_disk_faults.c.
-my @disk_fields = qw(stall delay_ms fail_syncs no_space short_writes stall_snapshots fail_snapshots
-  waiting syncs failed retried refused shortened stall_wal no_room);
+my @clusters;
 
-# Options: nodes (3), tls (0), conf (text for every postgresql.conf), disk_faults
-# (0; loads a library that makes the members' disks misbehave, see disk()),
-# keep_ports (0; a fresh server of an id listens for SQL where the old one did),
-# patient (0; leader and primary keep their roles if a process gets no processor for a second)
+# Creates the servers' files, and starts nothing.  form() is the next step.
+#
+# The kind of the cluster, by default mode consensus:
+#	ha			HA mode.  The first server is the primary, and the others are its base backups.
+#	ctl			HA mode, created by pgraftctl (PgraftCluster/Ctl.pm has more options).
+#	plain		no pgraft, to compare with.
+# Additions:
+#	network		a network namespace for each server: 1, or a PgraftNamespaces.  Implies tls.
+#	http		the HTTP service, on ports of its own.
+#	tls			certificates for the members.
+#	disk_faults	disks that disk() can make fail.
+#	clocks		wall clocks that set_clock() can change.
+# Others:
+#	nodes		the number of servers (3).
+#	name		for files, if a program has several clusters.
+#	conf		text for each postgresql.conf.
+#	patient		leader and primary keep their roles if a process gets no processor for a second.
+#	keep_ports	a fresh server of an id listens for SQL where the old one did.
+#	area		the PgraftArea of a program that is no TAP test.  Its servers have PostgreSQL's
+#				default settings, and stop when the cluster goes away, unless {kept} is set.
+#	locate		a function that returns the PgraftServer of an id, if the caller creates the servers.
 sub new
 {
 	my ($class, %options) = @_;
 	my $self = bless {
+		%options,
 		name => $options{name} || 'member',
-		tls => $options{tls},
+		wanted => $options{nodes} // 3,
+		ha => $options{ha} || $options{ctl},
+		tls => $options{tls} || $options{network},
 		conf => ($options{patient} ? PATIENT : '') . ($options{conf} || ''),
-		disk_faults => $options{disk_faults},
-		keep_ports => $options{keep_ports},
+		serves_http => $options{http},
+		http => {},
 		nodes => {},
-		ports => {},
+		ports => $options{ports} || {},
+		run => $options{run} || {},
 		writers => [],
+		patience => DEFAULT_DEADLINE,
+		answer_seconds => $options{area} ? 3600 : $options{ctl} ? 300 : undef,
+		owner => $$,
 	}, $class;
 
-	$self->make_node($_) for 1 .. ($options{nodes} || 3);
+	weaken($clusters[@clusters] = $self);
+	$self->{network} = PgraftNamespaces->new if $self->{network} && !ref $self->{network};
+	$self->enter_area if $self->{area};
+	return $self if $self->{locate};
+	for my $id (1 .. $self->{wanted})
+	{
+		if ($self->{ctl} || $self->{plain})
+		{
+			$self->{nodes}{$id} = $self->place($id);
+		}
+		elsif (!$self->{ha})
+		{
+			$self->make_node($id);
+		}
+	}
+	$self->make_first_member if $self->{ha} && !$self->{ctl};
 	return $self;
 }
 
-# Initialises server $id without starting it.  A second call with the same id
-# makes a fresh server that takes the place of the first.
-sub make_node
-{
-	my ($self, $id, $conf) = @_;
-	my $generation = ++$self->{generation}{$id};
-	my $node = PostgreSQL::Test::Cluster->new("$self->{name}$id" . ($generation > 1 ? "_$generation" : ''),
-		$self->{keep_ports} && $self->{sql_ports}{$id} ? (port => $self->{sql_ports}{$id}) : ());
-
-	$self->{sql_ports}{$id} = $node->port;
-	$self->{ports}{$id} ||= PostgreSQL::Test::Cluster::get_free_port();
-	PgraftInit::init($node, 'plain');
-	$node->append_conf('postgresql.conf', <<"CONF");
-shared_preload_libraries = 'pgraft'
-pgraft.node_id = $id
-pgraft.address = '127.0.0.1'
-pgraft.port = $self->{ports}{$id}
-log_statement = none
-CONF
-	$node->append_conf('postgresql.conf', $self->{conf});
-	$node->append_conf('postgresql.conf', $self->tls_conf("node$id")) if $self->{tls};
-	$node->append_conf('postgresql.conf', $conf) if defined $conf;
-	$self->make_disk($id, $node) if $self->{disk_faults};
-	$self->{nodes}{$id} = $node;
-	return $node;
-}
-
-# The settings for the certificate of $name; made when first asked for.
-sub tls_conf
-{
-	my ($self, $name) = @_;
-	my $directory = $self->certificates;
-
-	$self->make_certificates($directory, $name) if !-e "$directory/$name.crt";
-	return <<"CONF";
-pgraft.ssl_cert_file = '$directory/$name.crt'
-pgraft.ssl_key_file = '$directory/$name.key'
-pgraft.ssl_ca_file = '$directory/ca.crt'
-CONF
-}
-
-sub certificates
+sub enter_area
 {
 	my ($self) = @_;
 
-	$self->{certificates} ||= PostgreSQL::Test::Utils::tempdir();
-	return $self->{certificates};
-}
+	$self->{directory} = $self->{socket_directory} = "$self->{area}{directory}/$self->{name}";
+	$self->{bindir} = $self->{area}{bindir};
+	mkdir($self->{directory}) or croak "could not create \"$self->{directory}\": $!";
 
-# An authority in $directory, unless it has one, and a certificate per name.
-sub make_certificates
-{
-	my ($self, $directory, @names) = @_;
-
-	system_or_bail("$ENV{PGRAFT_SOURCE}/scripts/make-test-certs", $directory, @names);
+	# initdb takes it for the servers' logs
+	$ENV{TZ} = 'UTC';
+	$SIG{$_} = sub { exit(130) } for grep { !ref $SIG{$_} } qw(INT TERM);
 	return;
 }
 
-# Makes a revocation list with the certificate of $name, and returns its path.
-sub revoke
+# Returns a server with ports and an address for member $id.  It has no files yet.
+sub place
 {
-	my ($self, $name) = @_;
-	my $certificates = $self->certificates;
-	my $file = "$certificates/$name.crl";
-	my $work = PostgreSQL::Test::Utils::tempdir();
+	my ($self, $id) = @_;
+	my $generation = ++$self->{generation}{$id};
+	my $port = $self->{sql_ports}{$id} = $self->{keep_ports} && $self->{sql_ports}{$id} || free_port();
+	my $node =
+	  $self->{area}
+	  ? PgraftServer->at(
+		data => "$self->{directory}/server$id", host => $self->{directory}, port => $port, bindir => $self->{bindir},
+		commands => "$self->{directory}/commands.log", foreign => 1)
+	  : PgraftServer->new("$self->{name}$id" . ($generation > 1 ? "_$generation" : ''), port => $port);
 
-	append_to_file("$work/index", '');
-	append_to_file("$work/conf", <<"CONF");
-[ca]
-default_ca = authority
-[authority]
-database = $work/index
-certificate = $certificates/ca.crt
-private_key = $certificates/ca.key
-default_md = sha256
-default_crl_days = 30
-CONF
-	system_or_bail('openssl', 'ca', '-batch', '-config', "$work/conf", '-revoke', "$certificates/$name.crt");
-	system_or_bail('openssl', 'ca', '-batch', '-config', "$work/conf", '-gencrl', '-out', $file);
-	return $file;
+	$self->{network} ? $self->connect_to_network($id, $node) : ($self->{ports}{$id} ||= free_port());
+	return $node;
 }
 
-sub node { my ($self, $id) = @_; return $self->{nodes}{$id}; }
-sub port { my ($self, $id) = @_; return $self->{ports}{$id}; }
-sub ids { my ($self) = @_; my @ids = sort { $a <=> $b } keys %{ $self->{nodes} }; return @ids; }
+# Makes the servers one cluster.  In mode consensus they must run already.
+sub form
+{
+	my ($self, @arguments) = @_;
 
-# those whose postmaster we have started and not killed
+	return $self->{ctl} ? $self->form_with_ctl : $self->{ha} ? $self->form_ha : $self->form_consensus(@arguments);
+}
+
+sub node { my ($self, $id) = @_; return $self->{locate} ? $self->{locate}->($id) : $self->{nodes}{$id}; }
+sub port { my ($self, $id) = @_; return $self->{ports}{$id}; }
+sub postmaster { my ($self, $id) = @_; return $self->node($id)->postmaster; }
+sub processes { my ($self, $id) = @_; return $self->node($id)->processes; }
+
+sub ids
+{
+	my ($self) = @_;
+	my @ids = $self->{locate} ? (1 .. $self->{wanted}) : sort { $a <=> $b } keys %{ $self->{nodes} };
+
+	return @ids;
+}
+
+# Returns the ids whose postmaster we have started and not killed, and all that others may start.
 sub running
 {
 	my ($self) = @_;
-	return grep { defined $self->node($_)->{_pid} } $self->ids;
+
+	return grep { $self->node($_)->{foreign} || defined $self->node($_)->pid } $self->ids;
 }
 
-# forgets a server, stopping it
+# Returns the ids of those among them that are not frozen.
+sub awake { my ($self) = @_; return grep { !$self->{frozen}{$_} } $self->running; }
+
+# Stops a server and forgets it.
 sub drop_node
 {
 	my ($self, $id) = @_;
-	my $node = delete $self->{nodes}{$id};
 
-	$node->stop('immediate') if defined $node->{_pid};
+	(delete $self->{nodes}{$id})->stop('immediate');
 	return;
 }
 
 # ----------------------------------------------------------------
-# Starting and stopping
+# Files and programs
+# ----------------------------------------------------------------
+
+# Returns a new directory, which stays with the logs after a failure.
+sub tempdir
+{
+	my ($self) = @_;
+
+	return $self->{area} ? File::Temp::tempdir(DIR => $self->{directory}) : PostgreSQL::Test::Utils::tempdir();
+}
+
+# Returns the path of a file in the copy of the source tree.
+sub source
+{
+	my ($self, $name) = @_;
+	my $source = $self->{area} ? "$self->{area}{directory}/source" : $ENV{PGRAFT_SOURCE};
+
+	croak 'PGRAFT_SOURCE is not set: run the tests with make' if !$source;
+	return "$source/$name";
+}
+
+# Returns the path of a program or library that make has built.
+sub built { my ($self, $name) = @_; return $self->source(($ENV{BUILD} || 'build') . "/$name"); }
+
+# Runs a command, and dies if it fails.
+sub run
+{
+	my ($self, @command) = @_;
+	my $log = $self->{area} && "$self->{directory}/commands.log";
+
+	succeeded($log, @command) or croak "failed: @command" . ($log ? " (see $log)" : '');
+	return;
+}
+
+# what a command prints, as lines
+sub output
+{
+	my ($self, @command) = @_;
+
+	open(my $out, '-|', @command) or die "could not run $command[0]: $!\n";
+	my @lines = <$out>;
+	close($out) or die "failed: @command\n";
+	return @lines;
+}
+
+# Returns the words before a command that is to run in the network and the environment of a server.
+sub at
+{
+	my ($self, $id) = @_;
+	my $environment = $self->{environment}{$id} || {};
+
+	return ($self->{network} ? PgraftNamespaces::inside($self->number($id)) : (),
+		%$environment ? ('env', map { "$_=$environment->{$_}" } sort keys %$environment) : ());
+}
+
+# ----------------------------------------------------------------
+# Starting, stopping and killing
 # ----------------------------------------------------------------
 
 sub start
@@ -170,14 +230,12 @@ sub start
 	return;
 }
 
-# After kill -9 the old server's processes may still be ending: try again until
-# the deadline.
+# After kill -9 the old server's processes may still be exiting, so this retries until the deadline.
 sub start_node
 {
 	my ($self, $id) = @_;
 	my $node = $self->node($id);
 	my $old = delete $self->{killed}{$id};
-	local %ENV = (%ENV, %{ $self->{environment}{$id} || {} });
 
 	$self->wait_until("the killed server $id is gone", sub { !kill(0, $old) }) if $old;
 	$self->wait_until(
@@ -185,49 +243,26 @@ sub start_node
 		sub {
 			# a failed start takes up the pid of the old server's lock file
 			$node->{_pid} = undef;
-			return PgraftInit::try_to_start($node);
+			return $node->start(fail_ok => 1, prefix => [ $self->at($id) ]);
 		});
 	return;
 }
 
-# The quick example, typed on server $first.
-sub form
-{
-	my ($self, $first) = @_;
-	$first ||= ($self->ids)[0];
+sub stop { my ($self, $id, $mode) = @_; return $self->node($id)->stop($mode); }
 
-	$self->query($first, 'CREATE EXTENSION pgraft');
-	$self->query($first, 'SELECT pgraft_init()');
-	$self->add($first, $_) for grep { $_ != $first } $self->ids;
-	for my $id (grep { $_ != $first } $self->ids)
-	{
-		$self->query($id, 'CREATE EXTENSION pgraft');
-	}
-	$self->wait_voters(scalar $self->ids);
-	return;
-}
-
-# pgraft_add_node for server $id, typed on server $at
-sub add
-{
-	my ($self, $at, $id) = @_;
-
-	return $self->query($at, "SELECT pgraft_add_node($id, '127.0.0.1', $self->{ports}{$id})");
-}
-
+# Kills the postmasters of these servers at once, and returns the time of that.
 sub kill9
 {
 	my ($self, @ids) = @_;
-	my @pids = map { $self->node($_)->{_pid} } @ids;
+	my @pids = map { $self->node($_)->pid // croak "server $_ is not running" } @ids;
+	my $now = time();
 
-	# all at once when there are several
 	kill('KILL', @pids);
-	for my $id (@ids)
+	for my $id (grep { !$self->node($_)->{foreign} } @ids)
 	{
-		$self->{killed}{$id} = $self->node($id)->{_pid};
-		$self->node($id)->{_pid} = undef;
+		$self->{killed}{$id} = delete $self->node($id)->{_pid};
 	}
-	return;
+	return $now;
 }
 
 # After kill9() the consensus worker lives on for a moment: it answers members, and writes
@@ -244,14 +279,50 @@ sub kill_with_worker
 	return;
 }
 
-# Stops (as with SIGSTOP) the postmaster and the consensus worker of a server.
-sub freeze
+# Kills all processes of a server, as if its machine lost power.  Its files are what the operating
+# system has.
+sub kill_all
 {
 	my ($self, $id) = @_;
-	my @pids = ($self->worker_pid($id), $self->node($id)->{_pid});
+	my $node = $self->node($id);
 
-	kill('STOP', @pids) == @pids or croak "could not stop server $id";
+	# stopped first, because a child that it starts meanwhile would hold the shared memory
+	kill('STOP', $node->pid // ());
+	kill('KILL', $node->processes);
+	$self->{killed}{$id} = delete $node->{_pid} if !$node->{foreign};
+	return;
+}
+
+# Stops the postmaster and the consensus worker of a server with SIGSTOP, until thaw().
+sub freeze { my ($self, $id) = @_; return $self->suspend($id, $self->worker_pid($id), $self->node($id)->pid); }
+
+# Stops both workers.  Until thaw() the server neither hears of the cluster nor reacts to that.  So a
+# primary stays one for itself, however long another one is there.
+sub freeze_workers
+{
+	my ($self, $id) = @_;
+
+	return $self->suspend($id, map { $self->worker_pid($id, $_) } 'pgraft consensus', 'pgraft ha');
+}
+
+sub suspend
+{
+	my ($self, $id, @pids) = @_;
+
+	kill('STOP', @pids) == @pids or croak "could not stop server $id: $!";
 	$self->{frozen}{$id} = \@pids;
+	return;
+}
+
+# Stops all processes of a server, until thaw().
+sub freeze_all
+{
+	my ($self, $id) = @_;
+
+	kill('STOP', $self->processes($id));
+
+	# the second round is for those that the postmaster had just started
+	kill('STOP', @{ $self->{frozen}{$id} = [ $self->processes($id) ] });
 	return;
 }
 
@@ -263,188 +334,134 @@ sub thaw
 	return;
 }
 
-# kill -9 for what freeze() has stopped: what its sockets had received is lost
+# Kills what freeze() has stopped, so what its sockets had received is lost.
 sub kill_frozen
 {
 	my ($self, $id) = @_;
 
 	kill('KILL', @{ delete $self->{frozen}{$id} });
-	$self->{killed}{$id} = $self->node($id)->{_pid};
-	$self->node($id)->{_pid} = undef;
+	$self->{killed}{$id} = delete $self->node($id)->{_pid};
 	return;
 }
 
-# Found from outside, because a frozen or failed server answers no query.  Of the
-# consensus worker unless another one is named.
+# Returns the pid of the consensus worker, or of the process with that title.  Dies if there is none.
 sub worker_pid
 {
-	my ($self, $id, $worker) = @_;
-	my $postmaster = $self->node($id)->{_pid};
+	my ($self, $id, $title) = @_;
 
-	$worker ||= 'pgraft consensus';
-	for my $directory (glob('/proc/[0-9]*'))
-	{
-		open(my $in, '<', "$directory/cmdline") or next;
-		my $title = do { local $/ = undef; <$in> };
-		next if !defined $title || $title !~ /$worker/;
-		open($in, '<', "$directory/stat") or next;
-		my $stat = <$in>;
-		next if !defined $stat || $stat !~ /\) \S (\d+)/ || $1 != $postmaster;
-		return ($directory =~ /(\d+)$/)[0];
-	}
-	croak "server $id has no worker \"$worker\"";
+	$title ||= 'pgraft consensus';
+	return $self->node($id)->child($title) // croak "server $id has no worker \"$title\"";
 }
 
-# ----------------------------------------------------------------
-# Disks
-# ----------------------------------------------------------------
-
-# A healthy one, whose faults disk() can switch on; it holds what lies below
-# $directory (the consensus directory).
-sub make_disk
+# Ends the clients, and lets the frozen processes and the stalled disks continue.
+sub release
 {
-	my ($self, $id, $node, $directory) = @_;
-	my $control = PostgreSQL::Test::Utils::tempdir() . '/control';
+	my ($self) = @_;
 
-	die "PGRAFT_PRELOAD is not set: run the tests with make\n" if !$ENV{PGRAFT_PRELOAD};
-	open(my $out, '>:raw', $control) or die "could not write \"$control\": $!";
-	print $out "\0" x 4096;
-	close($out) or die "could not write \"$control\": $!";
-	$self->{disk}{$id} = $control;
-	$self->{environment}{$id} = {
-		LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_disk_faults.so",
-		PGRAFT_FAULT_DIRECTORY => $directory || abs_path(dirname($node->data_dir)) . '/' . basename($node->data_dir) . '.pgraft',
-		PGRAFT_FAULT_CONTROL => $control,
-	};
+	$_->end('KILL') for grep { defined } @{ $self->{writers} };
+	kill('KILL', map { $_->{pid} } @{ delete $self->{recorders} || [] });
+	kill('CONT', @$_) for values %{ delete $self->{frozen} || {} };
+	$self->disk($_, stall => 0) for grep { -e $self->{disk}{$_} } keys %{ $self->{disk} || {} };
 	return;
 }
 
-# Sets faults of the disk of server $id, as in disk(1, stall => 1).
-sub disk
+# Ends the clients, the supervisors, and these servers or all.
+sub shut_down
 {
-	my ($self, $id, %fault) = @_;
+	my ($self, @ids) = @_;
 
-	open(my $out, '+<:raw', $self->{disk}{$id}) or die "could not open \"$self->{disk}{$id}\": $!";
-	for my $name (keys %fault)
-	{
-		my ($position) = grep { $disk_fields[$_] eq $name } 0 .. $#disk_fields;
+	$self->release;
 
-		sysseek($out, 8 * $position, 0);
-		syswrite($out, pack('q<', $fault{$name})) == 8 or die "could not set \"$name\": $!";
-	}
-	close($out);
+	# first, or they would start their servers again
+	kill('KILL', values %{ $self->{run} });
+	%{ $self->{run} } = ();
+	$self->node($_)->shut_down for @ids ? @ids : $self->ids;
 	return;
 }
 
-# Calls $start, which starts a pgraftctl that copies a server into $data.  Its pg_basebackup
-# cannot end until the function that is returned is called, so a test cannot miss it.
-sub hold_copy
+# PgraftServer stops the servers of a test when the test ends.
+sub leave
 {
-	my ($data, $start) = @_;
-	my $holder = bless {}, __PACKAGE__;
+	my ($self) = @_;
+	local ($?, $@) = (0, undef);
 
-	$holder->make_disk('copy', undef, abs_path($data) . '/pgsql_tmp.half');
-	$holder->disk('copy', stall => 1);
-	my %faults = %{ $holder->{environment}{copy} };
-	local %ENV = (%ENV, %faults, LD_PRELOAD => join(' ', $faults{LD_PRELOAD}, $ENV{LD_PRELOAD} // ()));
-	$start->();
-	return sub { $holder->disk('copy', stall => 0) };
+	return if $self->{owner} != $$ || $self->{left_behind}++;
+	return $self->{area} && !$self->{kept} ? $self->shut_down : $self->release;
 }
 
-# one of the counters, or a fault as it is set now
-sub disk_count
-{
-	my ($self, $id, $name) = @_;
-	my ($position) = grep { $disk_fields[$_] eq $name } 0 .. $#disk_fields;
+sub DESTROY { my ($self) = @_; return $self->leave; }
 
-	open(my $in, '<:raw', $self->{disk}{$id}) or die "could not open \"$self->{disk}{$id}\": $!";
-	seek($in, 8 * $position, 0);
-	read($in, my $bytes, 8) == 8 or die "could not read \"$name\": $!";
-	return unpack('q<', $bytes);
-}
+# In global destruction the servers and the writers could go away before their cluster.
+END { $_->leave for grep { defined } @clusters; }
 
 # ----------------------------------------------------------------
 # Asking
 # ----------------------------------------------------------------
 
-# (success, stdout, stderr); never longer than $seconds.  On a connection of its own.
+# Returns a connection string for the server's socket, which works whatever the network is like.
+sub connection
+{
+	my ($self, $id) = @_;
+	my $node = $self->node($id);
+
+	return "host='$node->{host}' port=$node->{port} dbname=postgres connect_timeout=" . ($self->{area} ? 2 : $self->{patience});
+}
+
+# Returns (success, output, errors).  A cluster that pgraftctl has created takes several statements
+# as "psql -c" does, in one transaction.  Others take them as "psql -f" does.
+sub execute
+{
+	my ($self, $id, $sql, $seconds, $connect_seconds) = @_;
+
+	return $self->node($id)->execute($sql, whole => $self->{ctl}, seconds => $seconds, connect_seconds => min($seconds, $connect_seconds));
+}
+
+# Returns (success, output, errors) within $seconds, on a connection of its own.
 sub try_query
 {
 	my ($self, $id, $sql, $seconds) = @_;
-
 	local $PgraftSql::kept = undef;
-	return $self->execute($id, $sql, $seconds || DEFAULT_DEADLINE);
+
+	return $self->execute($id, $sql, $seconds || $self->{answer_seconds} || DEFAULT_DEADLINE, $seconds || $self->{patience});
 }
 
-sub execute
-{
-	my ($self, $id, $sql, $seconds) = @_;
-	my $node = $self->node($id);
-	my @answer = PgraftSql::run({ host => $node->host, port => $node->port, seconds => $seconds }, PgraftSql::statements($sql));
-
-	return @answer ? @answer : $self->execute_with_psql($id, $sql, $seconds);
-}
-
-sub execute_with_psql
-{
-	my ($self, $id, $sql, $seconds) = @_;
-	my ($out, $err, $timed_out) = ('', '', 0);
-	my $status = eval {
-		$self->node($id)->psql(
-			'postgres', $sql,
-			stdout => \$out,
-			stderr => \$err,
-			timeout => $seconds,
-			timed_out => \$timed_out,
-			# SQLSTATE before each message
-			extra_params => [ '-v', 'VERBOSITY=verbose' ],
-			on_error_stop => 1);
-	};
-
-	# psql that finds no server may end before it was told what to ask
-	die $@ if $@ && $@ !~ /Broken pipe/;
-	return (defined $status && $status == 0 && !$timed_out, $out // '', $err // '');
-}
-
-# the result, or death
+# Returns the output, and dies at an error.
 sub query
 {
 	my ($self, $id, $sql) = @_;
-	my ($ok, $out, $err) = $self->try_query($id, $sql);
+	my ($ok, $out, $errors) = $self->try_query($id, $sql);
 
-	croak "server $id: \"" . substr($sql, 0, 200) . "\": $err" if !$ok;
-	return $out;
+	return $ok ? $out : croak "server $id: \"" . substr($sql, 0, 200) . "\": $errors";
 }
 
-# the result, or undef when the server cannot answer now
+# Returns the output, or undef if the server cannot answer now.  Within wait_until() it keeps its connection.
 sub ask
 {
 	my ($self, $id, $sql) = @_;
 
 	# a server that is frozen lets nobody in
 	local $PgraftSql::kept = $self->{frozen}{$id} ? undef : $PgraftSql::kept;
-	my ($ok, $out) = $self->execute($id, $sql, 10);
+
+	# a server that others control may be frozen without our knowledge, and the caller asks again
+	my $hurries = $self->{area} || $self->{ctl} && $PgraftSql::kept;
+	my ($ok, $out) = $self->execute($id, $sql, $self->{answer_seconds} || 10, $hurries ? 2 : 10);
 
 	return $ok ? $out : undef;
 }
 
-# Calls $condition until it returns something true, which it returns.  Dies at
-# the deadline.
+# Calls $condition until it returns something true, and returns that.  Dies after $seconds, by default
+# {patience}.  The function {meanwhile} is called before each look.
 sub wait_until
 {
 	my ($self, $what, $condition, $seconds) = @_;
-	my $began = time();
 	local $PgraftSql::kept = $PgraftSql::kept || {};
+	my $look = sub { $self->{meanwhile}->() if $self->{meanwhile}; return $condition->(); };
 
-	while (1)
-	{
-		my $start = time();
-		my $result = $condition->();
-		return $result if $result;
-		last if time() > $began + ($seconds || DEFAULT_DEADLINE);
-		pause($began, 10_000 + 1_000_000 * (time() - $start));
-	}
-	$self->describe;
+	# the looks of the tests of pgraftctl often start a program
+	my $result = poll($look, $seconds || $self->{patience}, $self->{ctl} ? 0.05 : 0.01);
+
+	return $result if $result;
+	$self->describe if !$self->{area};
 	croak "timed out while waiting until $what";
 }
 
@@ -467,294 +484,30 @@ sub eventually_logs
 	my $log;
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 
-	eval { $self->wait_until($name, sub { ($log = slurp_file($self->node($id)->logfile, $offset)) =~ $pattern }) } or diag($@);
+	eval { $self->wait_until($name, sub { ($log = $self->node($id)->log_content($offset)) =~ $pattern }) } or diag($@);
 	return like($log, $pattern, $name);
 }
 
-# Between two looks, which take the processor from the servers.  After a long time a look
-# may come a little later.
-sub pause
-{
-	my ($began, $microseconds) = @_;
-	my $later = 20_000 * (time() - $began);
-
-	usleep($microseconds + ($later < 100_000 ? $later : 100_000));
-	return;
-}
-
-# what each server thinks, for the log of a failed test
+# Prints what each server thinks, for the log of a failed test.
 sub describe
 {
 	my ($self) = @_;
+	my @views = ('pg_stat_pgraft', $self->{ha} ? qw(pg_stat_pgraft_ha pgraft_ha_member_list()) : qw(pg_stat_pgraft_members pg_stat_pgraft_network));
 
-	for my $id ($self->running)
+	for my $id (grep { defined $self->node($_)->pid } $self->awake)
 	{
-		next if $self->{frozen}{$id};
-		diag("server $id: " . ($self->ask($id, 'SELECT * FROM pgraft_get_cluster_status()') // 'no answer'));
-		diag($self->failure($id));
-		for my $view ('pg_stat_pgraft', 'pg_stat_pgraft_members', 'pg_stat_pgraft_network')
+		for my $view (@views)
 		{
-			diag("$view: " . ($self->ask($id, "SELECT * FROM $view") // 'no answer'));
+			my ($ok, $out, $errors) = $self->try_query($id, "SELECT row_to_json(v) FROM $view v", 5);
+
+			diag("server $id: $view: " . ($ok ? $out : $errors || 'no answer'));
+			last if !$ok;
 		}
 	}
 	return;
 }
 
-# The id of the leader, once it says so itself and $not is not meant.
-sub wait_leader
-{
-	my ($self, %options) = @_;
-	my $not = $options{not} || 0;
-
-	return $self->wait_until(
-		'a leader is elected',
-		sub {
-			for my $id (grep { $_ != $not && !$self->{frozen}{$_} } $self->running)
-			{
-				return $id if ($self->ask($id, 'SELECT pgraft_is_leader()') // '') eq 't';
-			}
-			return 0;
-		},
-		$options{seconds});
-}
-
-# Until these servers name the same leader in the same term and that one alone
-# says that it leads; returns its id.
-sub wait_one_leader
-{
-	my ($self, $what, $seconds, @ids) = @_;
-	@ids = $self->running if !@ids;
-
-	return $self->wait_until(
-		"$what: all follow the one leader",
-		sub {
-			my (%leaders, @leading);
-			for my $id (@ids)
-			{
-				my $said = $self->ask($id, 'SELECT pgraft_get_leader(), pgraft_get_term(), pgraft_is_leader()') // '';
-
-				return 0 if $said !~ /^([1-9]\d*)\|(\d+)\|([tf])$/;
-				$leaders{"$1 in term $2"} = $1;
-				push @leading, $id if $3 eq 't';
-			}
-			my ($leader, @more) = values %leaders;
-			return @leading == 1 && !@more && $leader == $leading[0] ? $leader : 0;
-		},
-		$seconds);
-}
-
-# Until the leader counts n voters, all of them caught up with the list.
-sub wait_voters
-{
-	my ($self, $n) = @_;
-	my @ids = $self->running;
-
-	$self->wait_until(
-		"$n members vote on every server",
-		sub {
-			for my $id (@ids)
-			{
-				my $voters = $self->ask($id, "SELECT count(*) FROM pgraft_get_nodes() WHERE role = 'voter'");
-				return 0 if !defined $voters || $voters != $n;
-			}
-			return 1;
-		});
-	return;
-}
-
-sub status
-{
-	my ($self, $id, $column) = @_;
-	return $self->query($id, "SELECT $column FROM pg_stat_pgraft");
-}
-
-# "state: what is wrong" of the worker, '' when the server cannot answer
-sub failure
-{
-	my ($self, $id) = @_;
-	return $self->ask($id, q{SELECT worker_state || ': ' || coalesce(failure, '') FROM pg_stat_pgraft}) // '';
-}
-
-# All servers have applied the same index, with the same state hash; returns
-# "index|hash".  The index must be reached by everybody and nobody may write
-# meanwhile.
-sub wait_converged
-{
-	my ($self, @ids) = @_;
-	@ids = $self->running if !@ids;
-
-	return $self->wait_until(
-		'all members have applied the same entries',
-		sub {
-			my %seen;
-			for my $id (@ids)
-			{
-				# after an election all may stand at the same old index
-				my $state = $self->ask($id,
-					'SELECT applied_index, state_hash FROM pgraft_kv_get_stats() k'
-					  . ' WHERE NOT pgraft_is_leader() OR k.applied_index >= (SELECT last_index FROM pg_stat_pgraft)');
-
-				return 0 if !$state;
-				$seen{$state} = 1;
-			}
-			return keys %seen == 1 ? (keys %seen)[0] : 0;
-		});
-}
-
-# ----------------------------------------------------------------
-# Writers
-# ----------------------------------------------------------------
-
-# A client that writes keys (and each fifth time a log entry), trying the servers in the
-# order given.  Without its pauses several of them take all processors.
-sub start_writer
-{
-	my ($self, $prefix, @servers) = @_;
-	@servers = $self->ids if !@servers;
-
-	die "PGRAFT_WRITER is not set: run the tests with make\n" if !$ENV{PGRAFT_WRITER};
-	my $writer = PgraftWriter->new(
-		program => $ENV{PGRAFT_WRITER},
-		file => PostgreSQL::Test::Utils::tempdir() . "/$prefix",
-		prefix => $prefix,
-		options => [ '--log-every', 5, '--pause', 5 ],
-		servers => [
-			map {
-				my $node = $self->node($_);
-				[ $_, "host='" . $node->host . "' port=" . $node->port . ' dbname=postgres connect_timeout=2' ]
-			} @servers
-		]);
-	push @{ $self->{writers} }, $writer;
-	return $writer;
-}
-
+# Returns the entries of a writer's record that were acknowledged.
 sub acknowledged { my (@record) = @_; return grep { $_->{outcome} eq 'ack' } @record; }
-
-# until the writer got $n more acknowledgements, counted from now
-sub wait_writes
-{
-	my ($self, $writer, $n) = @_;
-	my $goal = $writer->acknowledged + $n;
-
-	$self->wait_until("$n more writes of $writer->{prefix} are acknowledged",
-		sub { return $writer->acknowledged >= $goal });
-	return;
-}
-
-# A client whose history is judged in the end, trying the servers in the order
-# given (test/history/client.c).
-sub start_recorder
-{
-	my ($self, $name, @servers) = @_;
-	my $file = PostgreSQL::Test::Utils::tempdir() . "/$name.history";
-
-	die "PGRAFT_HISTORY is not set: run the tests with make\n" if !$ENV{PGRAFT_HISTORY};
-	my @conninfo = map {
-		my $node = $self->node($_);
-		"host='" . $node->host . "' port=" . $node->port . ' dbname=postgres connect_timeout=2'
-	} @servers ? @servers : $self->ids;
-	my $pid = fork();
-	die "could not fork: $!\n" if !defined $pid;
-	if ($pid == 0)
-	{
-		exec("$ENV{PGRAFT_HISTORY}/history_client", '--output', $file, '--name', $name,
-			'--seed', int(rand(1 << 30)), '--pause', 5, @conninfo)
-		  or POSIX::_exit(127);
-	}
-	push @{ $self->{recorders} }, { pid => $pid, file => $file, name => $name };
-	return;
-}
-
-# Operations recorded so far, of all recorders
-sub recorded
-{
-	my ($self) = @_;
-	my $n = 0;
-
-	for my $recorder (@{ $self->{recorders} })
-	{
-		open(my $in, '<', $recorder->{file}) or next;
-		$n++ while <$in>;
-	}
-	return $n;
-}
-
-# Ends the recorders; all that they saw must be linearizable.
-sub judge_history
-{
-	my ($self, $what) = @_;
-	my $all = PostgreSQL::Test::Utils::tempdir() . '/all.history';
-	my $n = 0;
-
-	kill('TERM', map { $_->{pid} } @{ $self->{recorders} });
-	open(my $out, '>', $all) or croak "could not write \"$all\": $!";
-	for my $recorder (@{ $self->{recorders} })
-	{
-		local $?;
-		waitpid($recorder->{pid}, 0);
-		open(my $in, '<', $recorder->{file}) or croak "could not read \"$recorder->{file}\": $!";
-		while (<$in>)
-		{
-			print $out $_;
-			$n++;
-		}
-	}
-	close($out);
-	$self->{recorders} = [];
-	my $said = qx($ENV{PGRAFT_HISTORY}/check_history $all);
-	is($? >> 8, 0, "$what: the history is linearizable") or diag($said);
-	note("$n operations: $said");
-	return $n;
-}
-
-# Every acknowledged key and log entry is on every member; refused ones on none.
-sub check_record
-{
-	my ($self, $what, @record) = @_;
-
-	for my $id ($self->running)
-	{
-		my ($missing, $extra) = (0, 0);
-		for my $kind (qw(kv log))
-		{
-			my @acked = grep { $_->{kind} eq $kind } acknowledged(@record);
-			$missing += $self->count_wrong($id, $kind, splice(@acked, 0, 4000)) while @acked;
-		}
-		is($missing, 0, "$what: server $id has everything that was acknowledged");
-		my @refused = grep { $_->{kind} eq 'kv' && $_->{outcome} eq 'refused' } @record;
-		$extra = $self->query($id,
-			'SELECT count(*) FROM (VALUES '
-			  . join(',', map { "('$_->{name}')" } @refused)
-			  . ") AS v(k) WHERE pgraft_kv_exists(k, 'local')")
-		  if @refused;
-		is($extra, 0, "$what: server $id has nothing that was refused");
-	}
-	return;
-}
-
-sub count_wrong
-{
-	my ($self, $id, $kind, @entries) = @_;
-	my $values = join(',', map { "('$_->{name}','$_->{value}')" } @entries);
-
-	return $self->query($id, "SELECT count(*) FROM (VALUES $values) AS v(k, val)
-		WHERE pgraft_kv_get(k, 'local') IS DISTINCT FROM val") if $kind eq 'kv';
-	return $self->query($id, "SELECT count(*) FROM (VALUES $values) AS v(data, index)
-		WHERE NOT EXISTS (SELECT FROM pgraft_log_get_entry(v.index::bigint) AS e
-			WHERE e.data_text = v.data)");
-}
-
-# Servers and writers that a dying test leaves behind.
-sub DESTROY
-{
-	my ($self) = @_;
-
-	# in global destruction they may have gone before us
-	$_->end('KILL') for grep { defined } @{ $self->{writers} };
-	kill('KILL', map { $_->{pid} } grep { defined } @{ $self->{recorders} || [] });
-	kill('CONT', @$_) for values %{ $self->{frozen} || {} };
-	$self->disk($_, stall => 0) for grep { -e $self->{disk}{$_} } keys %{ $self->{disk} || {} };
-	return;
-}
 
 1;

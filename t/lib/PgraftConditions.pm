@@ -88,7 +88,7 @@ sub away
 	$lab->stop($id);
 	$lab->wait_until('the sync set does without the standby that is away',
 		sub { ($lab->ask($primary, "SELECT $id <> ALL (sync_members) AND next_sync_members IS NULL FROM pg_stat_pgraft_ha") // '') eq 't' });
-	return sub { $lab->start($id) if !$lab->server($id)->{running}; };
+	return sub { $lab->start($id) if !defined $lab->postmaster($id); };
 }
 
 sub standby
@@ -103,7 +103,7 @@ sub standby
 sub set
 {
 	my ($lab, $id, $name, $value) = @_;
-	my $file = $lab->server($id)->{data} . '/postgresql.auto.conf';
+	my $file = $lab->node($id)->{data} . '/postgresql.auto.conf';
 
 	open(my $in, '<', $file) or die "could not read \"$file\": $!\n";
 	my @lines = grep { !/^$name = / } <$in>;

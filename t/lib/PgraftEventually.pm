@@ -1,7 +1,7 @@
 # PgraftEventually.pm
 #
-# An assertion about what another process brings about in its own time: a line in a log, or a
-# view on another member.  What must hold at once is tested with is() and like().
+# Waiting for what another process brings about in its own time: a line in a log, or a view on
+# another member.  What must hold at once is tested with is() and like().
 
 package PgraftEventually;
 
@@ -9,29 +9,47 @@ use strict;
 use warnings FATAL => 'all';
 
 use Exporter 'import';
+use List::Util qw(min);
 use Test::More;
 use Time::HiRes qw(time sleep);
 
 our @EXPORT = qw(eventually);
+our @EXPORT_OK = qw(poll);
 
 use constant PATIENCE => 60;    # seconds
 
-# Calls $look until it returns what is wanted: a value, a structure, or a text that matches a
+# Calls $look until it returns something true, and returns that.  Returns 0 after $seconds.
+#
+# A look takes the processor from the servers, so the pause after it is at least $pause seconds
+# longer than the look was, and grows with the time.
+sub poll
+{
+	my ($look, $seconds, $pause) = @_;
+	my $began = time();
+	my $result;
+
+	while (1)
+	{
+		my $start = time();
+
+		last if $result = $look->();
+		my $now = time();
+		last if $now > $began + ($seconds // PATIENCE);
+		sleep(($pause // 0.01) + ($now > $start ? $now - $start + min(0.02 * abs($now - $began), 0.1) : 0));
+	}
+	return $result || 0;
+}
+
+# Tests that $look comes to return what is wanted: a value, a structure, or a text that matches a
 # pattern.  A failure shows the last answer.
 sub eventually
 {
 	my ($look, $wanted, $name) = @_;
 	my $is_pattern = ref $wanted eq 'Regexp';
-	my $end = time() + PATIENCE;
 	my $found;
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 
-	while (1)
-	{
-		$found = $look->();
-		last if time() > $end || (defined $found && ($is_pattern ? $found =~ $wanted : eq_array([$found], [$wanted])));
-		sleep(0.1);
-	}
+	poll(sub { defined($found = $look->()) && ($is_pattern ? $found =~ $wanted : eq_array([$found], [$wanted])) }, PATIENCE, 0.08);
 	return $is_pattern ? like($found, $wanted, $name) : is_deeply($found, $wanted, $name);
 }
 

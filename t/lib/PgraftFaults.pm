@@ -168,7 +168,7 @@ sub freeze_worker
 {
 	my ($lab) = @_;
 	my $id = victim($lab);
-	my $pid = $lab->up($id) ? $lab->worker_pid($id) : undef;
+	my $pid = $lab->up($id) ? $lab->node($id)->child('pgraft consensus') : undef;
 
 	stop_processes($lab, $pid) if $pid;
 	return on($lab, $id);
@@ -217,7 +217,7 @@ sub break_disk
 	my ($lab, $state) = @_;
 	my $id = victim($lab);
 
-	$lab->disk($id, $state);
+	$lab->disk_state($id, $state);
 	return on($lab, $id);
 }
 
@@ -239,7 +239,7 @@ sub shut_down
 	my $pid = $lab->up($id) or return on($lab, $id);
 
 	kill($mode eq 'fast' ? 'INT' : 'QUIT', $pid);
-	$lab->server($id)->{ending} = $pid;
+	$lab->node($id)->{ending} = $pid;
 	return on($lab, $id);
 }
 
@@ -260,9 +260,9 @@ sub lose_wal
 	harm($lab, 'impaired', $id, $dies ? $primary : ());
 	push @{ $lab->{damages} }, { id => $id, what => "$form at $place", log => $log, from => -s $log };
 	$lab->kill_all($id) if $crashes;
-	PgraftDamage::damage($lab->server($id)->{data}, $place, $form);
+	PgraftDamage::damage($lab->node($id)->{data}, $place, $form);
 	$lab->kill_all($primary) if $dies;
-	$lab->supervise($id) if $crashes;
+	$lab->start_run($id) if $crashes;
 
 	# it may accept no connections before it is cloned, and that needs a primary
 	push @{ $lab->{undo} }, sub {
@@ -271,7 +271,7 @@ sub lose_wal
 			$lab->kill_all($id) if $lab->up($id);
 		}
 		$lab->bring_back($_) for grep { $_ != $id } $lab->ids;
-		$lab->wait_until("server $id is repaired", sub { $lab->supervised($id) or $lab->supervise($id); $lab->ask($id, 'SELECT 1'); }, 120);
+		$lab->wait_until("server $id is repaired", sub { $lab->supervised($id) or $lab->start_run($id); $lab->ask($id, 'SELECT 1'); }, 120);
 	};
 	return "$form on $id" . ($crashes ? ' after a crash' : '') . ($dies ? ", power off of $primary" : '');
 }
@@ -338,7 +338,7 @@ sub cut_link
 
 	@ends = reverse @ends if rand() < 0.5;
 	harm($lab, 'impaired', $id);
-	$lab->cut_one_way(@ends);
+	$lab->deafen(@ends);
 	return "from $ends[1] to $ends[0]";
 }
 
@@ -351,11 +351,11 @@ sub cut_one_way
 
 	if ($deaf)
 	{
-		$lab->cut_one_way($id, @others);
+		$lab->deafen($id, @others);
 	}
 	else
 	{
-		$lab->cut_one_way($_, $id) for @others;
+		$lab->deafen($_, $id) for @others;
 	}
 	return on($lab, $id) . ($deaf ? ' is deaf' : ' is mute');
 }
@@ -380,7 +380,7 @@ sub promote_by_hand
 	my $id = standby($lab);
 
 	harm($lab, 'impaired', $id);
-	eval { $lab->run($lab->at($id), "$lab->{bindir}/pg_ctl", '-D', $lab->server($id)->{data}, '-W', 'promote') } if $lab->up($id);
+	eval { $lab->run($lab->at($id), "$lab->{bindir}/pg_ctl", '-D', $lab->node($id)->{data}, '-W', 'promote') } if $lab->up($id);
 	return $id;
 }
 
@@ -467,12 +467,12 @@ sub lose_data
 sub remove_member
 {
 	my ($lab, $id, $where) = @_;
-	my $server = $lab->server($id);
+	my $server = $lab->node($id);
 
 	$lab->wait_until(
 		"server $id is removed",
 		sub {
-			my $primary = $lab->primary;
+			my $primary = $lab->wait_primary;
 			$lab->ask($primary, "SELECT pgraft_remove_node($id)");
 			return ($lab->ask($primary, "SELECT count(*) FROM pgraft_get_nodes() WHERE node_id = $id") // 1) == 0;
 		});
@@ -482,7 +482,7 @@ sub remove_member
 	# a killed postmaster owns its socket until its parent has collected it
 	$lab->wait_until("the postmaster of server $id is gone", sub { !kill(0, $postmaster) }) if $postmaster;
 	remove_tree($server->{data}, "$server->{data}.pgraft", { safe => 0 });
-	$lab->{$where}{$id} = delete $lab->{servers}{$id};
+	$lab->{$where}{$id} = delete $lab->{nodes}{$id};
 	return;
 }
 
@@ -542,7 +542,7 @@ sub restart
 sub restart_aside
 {
 	my ($lab, $id, $mode, $hurry) = @_;
-	my $pid = $lab->launch($id, "$lab->{bindir}/pg_ctl", '-D', $lab->server($id)->{data}, '-m', $mode, '-t', '60', 'restart');
+	my $pid = $lab->launch($id, "$lab->{bindir}/pg_ctl", '-D', $lab->node($id)->{data}, '-m', $mode, '-t', '60', 'restart');
 
 	push @{ $lab->{undo} }, sub { $hurry->() if $hurry; waitpid($pid, 0); };
 	return;

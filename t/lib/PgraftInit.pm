@@ -5,7 +5,7 @@
 # has a system identifier of its own, as after initdb.
 #
 # There are two templates: "plain" is what initdb makes, and "ha" also has the extension and
-# the table that the writers of PgraftHa need.
+# the table of the writers.
 
 package PgraftInit;
 
@@ -13,40 +13,17 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftChecksum qw(crc32c);
-use PostgreSQL::Test::Cluster;
-use PostgreSQL::Test::Utils;
+use PgraftSystem qw(succeeded);
 use Time::HiRes ();
 
-# $node->init(%options), with a template instead of initdb
-sub init
+sub copy_template
 {
-	my ($node, $template, %options) = @_;
-	my $run = \&PostgreSQL::Test::Utils::system_or_bail;
+	my ($template, $directory) = @_;
 
 	die "PGRAFT_TEMPLATES is not set: run the tests with make\n" if !$ENV{PGRAFT_TEMPLATES};
-	no warnings 'redefine';
-	local *PostgreSQL::Test::Utils::system_or_bail = sub {
-		return $run->(@_) if $_[0] ne 'initdb';
-		$run->('cp', '-a', "$ENV{PGRAFT_TEMPLATES}/$template", $node->data_dir);
-		identify($node->data_dir);
-	};
-	$node->init(%options);
-
-	# loading LLVM takes longer than any query of a test
-	$node->append_conf('postgresql.conf', 'jit = off');
+	succeeded(undef, 'cp', '-a', "$ENV{PGRAFT_TEMPLATES}/$template", $directory) or die "could not copy the template \"$template\"\n";
+	identify($directory);
 	return;
-}
-
-# Whether the server runs afterwards.  From 17 on, pg_ctl reports success when a standby that
-# was shut down does not start.  PostgreSQL::Test::Cluster would end all tests then.
-sub try_to_start
-{
-	my ($node) = @_;
-	my $update = \&PostgreSQL::Test::Cluster::_update_pid;
-
-	no warnings 'redefine';
-	local *PostgreSQL::Test::Cluster::_update_pid = sub { return $update->($_[0], -1); };
-	return $node->start(fail_ok => 1) && defined $node->{_pid} ? 1 : 0;
 }
 
 # Gives a data directory another system identifier, by default one made as initdb makes it.

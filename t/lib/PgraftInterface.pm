@@ -12,7 +12,7 @@ use warnings FATAL => 'all';
 use HTTP::Tiny;
 use MIME::Base64 qw(encode_base64);
 use PgraftCtl;
-use PostgreSQL::Test::Cluster;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 
 use constant LOGIN => 'admin:secret';
@@ -45,13 +45,13 @@ my %http_port;
 sub form_cluster
 {
 	set_up('cluster');
-	%http_port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } 1, 2;
+	%http_port = map { $_ => free_port() } 1, 2;
 	append_to_file("$directory/http_password", LOGIN . "\n");
 	chmod(0600, "$directory/http_password");
 	succeeds([ 'init', member_options(1) ], qr/primary/, 'init');
 
 	# the standby copies postgresql.conf, and has a pgraft.conf of its own
-	my $has_http = sql(1, q{SELECT count(*) FROM pg_settings WHERE name = 'pgraft.http_port'});
+	my $has_http = $cluster->query(1, q{SELECT count(*) FROM pg_settings WHERE name = 'pgraft.http_port'});
 	my $http = "pgraft.http_port = $http_port{2}\npgraft.http_listen_addresses = '127.0.0.1'\n"
 	  . "pgraft.http_password_file = '$directory/http_password'\n";
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
@@ -60,9 +60,9 @@ sub form_cluster
 	append_to_file("$data{1}/postgresql.conf", "pgraft.election_timeout = 3s\n" . ($has_http ? $http : '') . $conf);
 	append_to_file("$data{1}/pgraft.conf", "pgraft.http_port = $http_port{1}\n") if $has_http;
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log");
-	wait_primary();
-	succeeds([ 'join', member_options(2), '--from', connection(1) ], qr/Member 2/, 'join');
-	PgraftCtl::wait_counting(1, 2);
+	$cluster->wait_primary;
+	succeeds([ 'join', member_options(2), '--from', $cluster->connection(1) ], qr/Member 2/, 'join');
+	$cluster->wait_counting(1, 2);
 	%http_port = () if !$has_http;
 	return;
 }
@@ -72,7 +72,7 @@ sub form_cluster
 sub of_cluster
 {
 	my ($mentions) = @_;
-	my @lines = (split(/\n/, sql(1, SQL_OBJECTS)), settings($mentions), commands($mentions), exit_codes());
+	my @lines = (split(/\n/, $cluster->query(1, SQL_OBJECTS)), settings($mentions), commands($mentions), exit_codes());
 
 	push @lines, routes($mentions), metrics() if %http_port;
 	return unique(@lines);
@@ -92,7 +92,7 @@ sub settings
 	my ($mentions) = @_;
 	my $names = join(',', unique($mentions =~ /\b(pgraft\.[a-z_]+)/g));
 
-	return split /\n/, sql(1, qq{
+	return split /\n/, $cluster->query(1, qq{
 		SELECT 'setting ' || name FROM (SELECT unnest('{$names}'::text[]) UNION SELECT name FROM pg_settings) s (name)
 			WHERE name ~ '^pgraft\\.(?!developer_)' AND current_setting(name, true) IS NOT NULL});
 }
@@ -133,7 +133,7 @@ sub commands_in_help
 
 sub exit_codes
 {
-	my @at_primary = ('-d', connection(1));
+	my @at_primary = ('-d', $cluster->connection(1));
 	my %commands = (
 		'status' => [ 'status', @at_primary ],
 		'an unknown command' => ['nonsense'],
@@ -142,11 +142,11 @@ sub exit_codes
 		'a refused request' => [ 'remove', 9, '--yes', @at_primary ],
 		'a missing key' => [ 'kv', 'get', 'missing', @at_primary ],
 		'an unknown outcome' => [ 'pause', @at_primary ]);
-	my $real = sql(1, q{SELECT pg_get_functiondef('pgraft_pause'::regproc)});
+	my $real = $cluster->query(1, q{SELECT pg_get_functiondef('pgraft_pause'::regproc)});
 
-	sql(1, q{CREATE OR REPLACE FUNCTION pgraft_pause() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN RAISE SQLSTATE ''40003''; END'});
+	$cluster->query(1, q{CREATE OR REPLACE FUNCTION pgraft_pause() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN RAISE SQLSTATE ''40003''; END'});
 	my @lines = map { "exit code for $_: " . (pgraftctl(@{ $commands{$_} }))[0] } keys %commands;
-	sql(1, $real);
+	$cluster->query(1, $real);
 	return @lines;
 }
 
@@ -164,7 +164,7 @@ sub routes
 	my ($mentions) = @_;
 	my @lines;
 
-	wait_until('the standby is ready', sub { request(2, 'GET', '/readiness')->{success} && request(2, 'GET', '/sync')->{success} });
+	$cluster->wait_until('the standby is ready', sub { request(2, 'GET', '/readiness')->{success} && request(2, 'GET', '/sync')->{success} });
 	for my $path (unique('/', $mentions =~ m{(?:`|[A-Z] )(/[a-z_-]+)[`?\s]}g))
 	{
 		for my $method (qw(GET HEAD OPTIONS))

@@ -223,16 +223,15 @@ sub start_feed
 
 	if (!$lab->{publisher})
 	{
-		# it would set them for itself
-		local @SIG{qw(INT TERM)} = @SIG{qw(INT TERM)};
-		my $publisher = $lab->{publisher} = PgraftHaLab->alone(
-			area => $lab->{area}, network => $lab->{network}, name => 'publisher', conf => "wal_level = logical\n");
-		my $server = $publisher->server(1);
+		my $publisher = $lab->{publisher} = PgraftCluster->new(area => $lab->{area}, network => $lab->{network}, name => 'publisher', plain => 1, nodes => 1);
+
+		$publisher->start_plain('wal_level = logical');
+		my $server = $publisher->node(1);
 		my $host = $lab->{network} ? $server->{address} : $publisher->{socket_directory};
 
 		$publisher->query(1, "$table; CREATE PUBLICATION feed FOR TABLE feed");
-		$lab->query($lab->primary, $table);
-		$lab->query($lab->primary, "CREATE SUBSCRIPTION feed CONNECTION 'host=$host port=$server->{port} dbname=postgres' PUBLICATION feed");
+		$lab->query($lab->wait_primary, $table);
+		$lab->query($lab->wait_primary, "CREATE SUBSCRIPTION feed CONNECTION 'host=$host port=$server->{port} dbname=postgres' PUBLICATION feed");
 	}
 	start_one($lab, 'feed', 'feed', "INSERT INTO feed (text) VALUES ('\@')\n", [ [ 1, $lab->{publisher}->connection(1) ] ], '--pause', 5);
 	my $client = $lab->{clients}[-1];
@@ -310,7 +309,7 @@ sub whole_feed
 	my $published = $lab->{publisher}->query(1, $sql);
 	my $there = '';
 
-	eval { $lab->wait_until('all is there', sub { ($there = $lab->ask($lab->primary, $sql) // '') eq $published }) }
+	eval { $lab->wait_until('all is there', sub { ($there = $lab->ask($lab->wait_primary, $sql) // '') eq $published }) }
 	  or die "the subscription has other rows than were published: $there instead of $published\n";
 	return (split /\|/, $published)[0] . ' rows from outside';
 }
@@ -322,7 +321,7 @@ sub whole_feed
 sub whole_archive
 {
 	my ($lab) = @_;
-	my $primary = $lab->primary;
+	my $primary = $lab->wait_primary;
 	my $archive = "$lab->{directory}/archive";
 	my $size = $lab->query($primary, "SELECT setting FROM pg_settings WHERE name = 'wal_segment_size'");
 	my $last = $lab->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
@@ -354,7 +353,7 @@ sub timelines
 	my @found;
 	my $begin = 0;
 
-	if (open(my $in, '<', $lab->server($id)->{data} . "/pg_wal/$newest.history"))
+	if (open(my $in, '<', $lab->node($id)->{data} . "/pg_wal/$newest.history"))
 	{
 		while (my $line = <$in>)
 		{

@@ -7,7 +7,7 @@ package PgraftLostWal;
 use strict;
 use warnings FATAL => 'all';
 
-use parent 'PgraftHa';
+use parent 'PgraftCluster';
 use PgraftDamage;
 use PostgreSQL::Test::Utils;
 use Test::More;

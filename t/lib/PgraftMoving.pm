@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 
 use Exporter 'import';
 use List::Util qw(max);
-use PgraftCtl qw(:DEFAULT all_follow wait_counting);
+use PgraftCtl;
 use PgraftWriter;
 use POSIX ();
 use PostgreSQL::Test::Utils;
@@ -27,7 +27,7 @@ my $reported = 0;    # rows whose interruptions were noted
 sub only_on_request
 {
 	plan(skip_all => '"make test-neighbours" runs this test') if !$ENV{PGRAFT_NEIGHBOURS};
-	$PgraftCtl::patience = 180;
+	$cluster->{patience} = 180;
 
 	# The tools name their sessions themselves.
 	delete $ENV{PGAPPNAME};
@@ -56,7 +56,7 @@ sub stop_daemon
 	my ($name) = @_;
 
 	kill('TERM', $daemon{$name});
-	wait_until("$name ends", sub { waitpid($daemon{$name}, POSIX::WNOHANG()) != 0 });
+	$cluster->wait_until("$name ends", sub { waitpid($daemon{$name}, POSIX::WNOHANG()) != 0 });
 	delete $daemon{$name};
 	return;
 }
@@ -68,22 +68,22 @@ sub settings
 {
 	my ($id) = @_;
 
-	return sql($id, "SELECT string_agg(name || '=' || setting, ' ' ORDER BY name) FROM pg_settings WHERE name IN"
+	return $cluster->query($id, "SELECT string_agg(name || '=' || setting, ' ' ORDER BY name) FROM pg_settings WHERE name IN"
 		  . " ('cluster_name', 'default_transaction_read_only', 'hba_file', 'listen_addresses', 'max_connections', 'port', 'wal_level', 'work_mem')");
 }
 
 sub start_writing
 {
-	wait_until('both standbys follow', sub { (ask(1, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") // 0) == 2 });
-	sql(1, 'CREATE TABLE orders (name text, value bigint)');
-	wait_until("server $_ has the table", sub { defined ask($_, 'TABLE orders') }) for 2, 3;
+	$cluster->wait_until('both standbys follow', sub { ($cluster->ask(1, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") // 0) == 2 });
+	$cluster->query(1, 'CREATE TABLE orders (name text, value bigint)');
+	$cluster->wait_until("server $_ has the table", sub { defined $cluster->ask($_, 'TABLE orders') }) for 2, 3;
 	%settings = map { $_ => settings($_) } 1 .. 3;
 	$writer = PgraftWriter->new(
 		program => $ENV{PGRAFT_WRITER},
 		file => "$directory/orders",
 		prefix => 'order',
 		options => [ '--table', 'orders', '--pause', 10, '--retry-pause', 30 ],
-		servers => [ map { [ $_, connection($_) ] } 1 .. 3 ]);
+		servers => [ map { [ $_, $cluster->connection($_) ] } 1 .. 3 ]);
 	writes_go_on('the start');
 	return;
 }
@@ -94,7 +94,7 @@ sub writes_go_on
 	my ($event) = @_;
 	my $goal = $writer->acknowledged + 10;
 
-	wait_until("the client writes after $event", sub { $writer->acknowledged > $goal });
+	$cluster->wait_until("the client writes after $event", sub { $writer->acknowledged > $goal });
 	my @ends = map { $_->{end} } grep { $_->{outcome} eq 'ack' } $writer->record;
 	pass(sprintf 'the client writes after %s, and waited %.2f s at most', $event, max(map { $ends[$_] - $ends[ $_ - 1 ] } $reported + 1 .. $#ends));
 	$reported = $#ends;
@@ -121,8 +121,8 @@ sub adopt_primary
 {
 	succeeds(adopt_command(), qr/is the primary, on port @{[ $port{1} ]}\./, 'adopt');
 	writes_go_on('adopt');
-	my $position = sql(1, 'SELECT pg_current_wal_lsn()');
-	wait_until("standby $_ replays before it joins", sub { ask($_, "SELECT 1 WHERE pg_last_wal_replay_lsn() >= '$position'") }) for 2, 3;
+	my $position = $cluster->query(1, 'SELECT pg_current_wal_lsn()');
+	$cluster->wait_until("standby $_ replays before it joins", sub { $cluster->ask($_, "SELECT 1 WHERE pg_last_wal_replay_lsn() >= '$position'") }) for 2, 3;
 	return;
 }
 
@@ -130,14 +130,14 @@ sub join_standbys
 {
 	for my $id (@_)
 	{
-		my $table = "$data{$id}/" . sql(1, "SELECT pg_relation_filepath('orders')");
+		my $table = "$data{$id}/" . $cluster->query(1, "SELECT pg_relation_filepath('orders')");
 		my $inode = (stat $table)[1];
 		my ($status, $said, $warnings) = pgraftctl(@{ join_command($id) });
 
 		is($status, 0, "standby $id joins") or die "$said$warnings";
-		sql($id, $_) for $warnings =~ /run on this server: (.*);/;
+		$cluster->query($id, $_) for $warnings =~ /run on this server: (.*);/;
 		is((stat $table)[1], $inode, "standby $id keeps its files");
-		wait_counting(1, $id);
+		$cluster->wait_counting(1, $id);
 		writes_go_on("the join of standby $id");
 	}
 	return;
@@ -152,8 +152,8 @@ sub nothing_is_left
 	for my $id (1 .. 3)
 	{
 		is(settings($id), $settings{$id}, "$when, server $id has its settings");
-		is(sql($id, "SELECT slot_name FROM pg_replication_slots WHERE slot_name !~ '^pgraft_'"), '', "$when, server $id has no old slot");
-		is(sql($id, "SELECT setting FROM pg_settings WHERE name = 'primary_slot_name' AND setting !~ '^pgraft_'"), '', "$when, server $id asks for no old slot");
+		is($cluster->query($id, "SELECT slot_name FROM pg_replication_slots WHERE slot_name !~ '^pgraft_'"), '', "$when, server $id has no old slot");
+		is($cluster->query($id, "SELECT setting FROM pg_settings WHERE name = 'primary_slot_name' AND setting !~ '^pgraft_'"), '', "$when, server $id asks for no old slot");
 	}
 	return;
 }
@@ -166,33 +166,33 @@ sub try_cluster
 	$start //= sub { system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{ $_[0] }, '-l', "$data{$_[0]}.log") };
 	nothing_is_left('after the move');
 	succeeds([ 'check', at(1) ], qr/are alike/, 'check');
-	is(sql($_, 'SELECT name FROM pgraft_overruled_settings()'), '', "server $_ has no line without effect") for 1 .. 3;
+	is($cluster->query($_, 'SELECT name FROM pgraft_overruled_settings()'), '', "server $_ has no line without effect") for 1 .. 3;
 	succeeds([ 'config', 'set', 'max_locks_per_transaction=70', at(1) ], qr/restart/, 'config set');
 	succeeds([ 'restart', '--rolling', '--yes', at(1) ], qr/./, 'a rolling restart');
-	my $lost = all_follow();
-	is(sql($_, 'SHOW max_locks_per_transaction'), 70, "no old option overrules the new value on server $_") for 1 .. 3;
+	my $lost = $cluster->all_follow;
+	is($cluster->query($_, 'SHOW max_locks_per_transaction'), 70, "no old option overrules the new value on server $_") for 1 .. 3;
 	writes_go_on('the rolling restart');
 
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$lost});
-	wait_primary($lost);
+	$cluster->wait_primary(not => $lost);
 	writes_go_on('a failover');
 	succeeds([ 'rejoin', '-D', $data{$lost}, '--yes' ], qr/./, 'rejoin of the lost primary');
 	for my $id (1 .. 3)
 	{
 		my $next = $id % 3 + 1;
 
-		succeeds([ 'switchover', $id, '--yes', at($id) ], qr/./, "switchover to server $id") if all_follow() != $id;
-		all_follow();
+		succeeds([ 'switchover', $id, '--yes', at($id) ], qr/./, "switchover to server $id") if $cluster->all_follow != $id;
+		$cluster->all_follow;
 		system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$next});
 		$start->($next);
 		writes_go_on("server $id became the primary");
 	}
-	my $primary = all_follow();
+	my $primary = $cluster->all_follow;
 	nothing_is_left('after a new start');
-	wait_until("server $_ is healthy", sub { (ask($_, "SELECT * FROM pgraft_health WHERE status <> 'ok'") // 'silent') eq '' }) for 1 .. 3;
+	$cluster->wait_until("server $_ is healthy", sub { ($cluster->ask($_, "SELECT * FROM pgraft_health WHERE status <> 'ok'") // 'silent') eq '' }) for 1 .. 3;
 
 	my @orders = grep { $_->{outcome} eq 'ack' } $writer->stop;
-	my %stored = map { $_ => 1 } split(/\n/, sql($primary, 'SELECT name FROM orders'));
+	my %stored = map { $_ => 1 } split(/\n/, $cluster->query($primary, 'SELECT name FROM orders'));
 	is(scalar(grep { !$stored{ $_->{name} } } @orders), 0, 'none of ' . @orders . ' acknowledged rows is missing');
 	return;
 }

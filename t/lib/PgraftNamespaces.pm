@@ -1,6 +1,6 @@
 # PgraftNamespaces.pm
 #
-# A network of its own for demo servers and benchmarks: each server in a network
+# A network of its own for tests and benchmarks: each server in a network
 # namespace with an address of its own, all on one bridge, on which clients have
 # an address, too.  Servers are cut off as a pulled cable or a bad switch would do
 # it: nobody notices anything but silence.
@@ -34,12 +34,12 @@ sub refusal
 	return $? == 0 ? undef : "this machine allows no user namespace with a network: $said";
 }
 
-# Does not return: $program goes on in the new namespaces.
+# Does not return: perl runs with these arguments in the new namespaces.
 sub run_again
 {
-	my ($program, @arguments) = @_;
+	my (@arguments) = @_;
 
-	exec(@unshare, $^X, $program, @arguments) or die "could not run unshare: $!\n";
+	exec(@unshare, $^X, @arguments) or die "could not run unshare: $!\n";
 }
 
 # The bridge, without servers.  Only after run_again().
@@ -101,22 +101,29 @@ sub unplug
 	return;
 }
 
-# Nothing that the numbers @from send arrives at $to (CLIENTS is a number, too).
-sub deafen
+# Drops the packets that arrive at $to and match these options of iptables.  CLIENTS is a number, too.
+sub drop
 {
-	my ($self, $to, @from) = @_;
-	my @where = $to == CLIENTS ? () : inside($to);
+	my ($self, $to, @match) = @_;
 
-	run(@where, qw(iptables -w -A INPUT -s), join(',', map { address($_) } @from), qw(-j DROP)) if @from;
+	run($to == CLIENTS ? () : inside($to), qw(iptables -w -A INPUT), @match, qw(-j DROP));
 	return;
 }
 
-# The numbers @from no longer reach that TCP port of $to.
-sub block_port
+# Returns the options for drop() that match what these numbers send.
+sub sent_by
 {
-	my ($self, $to, $port, @from) = @_;
+	my (@from) = @_;
 
-	run(inside($to, qw(iptables -w -A INPUT -p tcp --dport), $port, '-s', join(',', map { address($_) } @from), qw(-j DROP)));
+	return ('-s', join(',', map { address($_) } @from));
+}
+
+# Nothing that the numbers @from send arrives at $to.
+sub deafen
+{
+	my ($self, $to, @from) = @_;
+
+	$self->drop($to, sent_by(@from)) if @from;
 	return;
 }
 

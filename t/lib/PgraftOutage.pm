@@ -1,6 +1,6 @@
 # PgraftOutage.pm
 #
-# One failover or switchover of a PgraftHaLab, as its writers see it.
+# One failover or switchover of a PgraftCluster, as its writers see it.
 
 package PgraftOutage;
 
@@ -21,7 +21,7 @@ sub measure
 	my ($lab, $how, $name, %options) = @_;
 	my $condition = $options{condition};
 	my $old = $lab->settled;
-	my @writers = map { $lab->start_table_writer("$name-$_", %patience) } 1 .. $options{writers};
+	my @writers = map { $lab->start_sql_writer("$name-$_", pace => [%patience]) } 1 .. $options{writers};
 	my ($start, $first);
 
 	$lab->wait_until("$_->{file} writes", sub { $_->acknowledged >= 20 }) for @writers;
@@ -37,14 +37,10 @@ sub measure
 		});
 	$undo->();
 	die "server $old was no primary any more when it was to fail\n" if $first < $start;
-	my $new = $lab->primary($old);
+	my $new = $lab->wait_primary(not => $old);
 	$lab->start($old) if $how eq 'kill';
 	$lab->thaw($old) if $how eq 'freeze';
-	if ($how eq 'partition')
-	{
-		$lab->heal;
-		$lab->server($old)->{running} = 1;
-	}
+	$lab->heal if $how eq 'partition';
 	$lab->settled;
 	my @record = map { $_->stop } @writers;
 	my @acknowledged = grep { $_->{outcome} eq 'ack' } @record;
@@ -71,11 +67,10 @@ sub inflict
 		# the command takes effect at its end
 		$lab->cut($old);
 		$start = time();
-		$lab->server($old)->{running} = 0;
 	}
 	elsif ($how eq 'freeze')
 	{
-		$lab->freeze($old);
+		$lab->freeze_all($old);
 	}
 	else
 	{
@@ -112,7 +107,7 @@ sub print_phases
 		  $name, $event->{outage} * 1000, $event->{new};
 		my @lines = map {
 			my $id = $_;
-			map { [ $id, @$_ ] } $lab->log_between($id, $event->{start} - 0.05, $event->{start} + $event->{outage} + 0.05)
+			map { [ $id, @$_ ] } $lab->node($id)->log_between($event->{start} - 0.05, $event->{start} + $event->{outage} + 0.05)
 		} $lab->ids;
 		for my $line (sort { $a->[1] <=> $b->[1] } @lines)
 		{

@@ -14,11 +14,11 @@ package PgraftTorture;
 use strict;
 use warnings FATAL => 'all';
 
-use parent -norequire, 'PgraftHaLab';
+use parent 'PgraftCluster';
+use Carp qw(croak);
 use List::Util qw(max min);
 use Scalar::Util qw(weaken);
 use PgraftFaults;
-use PgraftHaLab;
 use PgraftLife;
 use PgraftProgress;
 use PgraftVerdict;
@@ -79,30 +79,21 @@ sub new
 	my ($class, %options) = @_;
 
 	srand($options{seed});
-	our %making = %options;
 	my @later = ($options{servers} + 1 .. MOST_SERVERS);
 	my $self = $class->SUPER::new(
-		area => $options{area}, network => $options{network}, servers => $options{servers},
-		later => \@later, name => 'torture', preload => "$options{programs}/preload/pgraft_disk_faults.so",
-		writer => "$options{programs}/bench/writer", prepare => "$prepare;$PgraftLife::prepare");
-	$self->{$_} = $options{$_} for qw(programs minutes check_minutes seed only life disable);
-	$self->{patience} = PATIENCE_SECONDS;
-	$self->{segment} = 0;
-	$self->{left} = $self->places(0, @later);
-	$self->{acknowledged} = [];
-	$self->{outages} = {};
-	return $self;
-}
-
-# A signal, or the end of who reads what we print, ends the servers, too.
-sub bare
-{
-	my ($class, %options) = @_;
-	my $self = $class->SUPER::bare(%options);
+		%options, ctl => 1, nodes => $options{servers}, later => \@later, name => 'torture', disk_faults => 1,
+		prepare => "$prepare;$PgraftLife::prepare");
 	my $same = $self;
 
+	# a signal, or the end of who reads what we print, ends the servers, too
 	weaken($same);
 	$SIG{$_} = sub { $same ? $same->interrupted : exit(INTERRUPTED) } for qw(INT TERM HUP PIPE);
+	$self->form;
+	$self->{answer_seconds} = PATIENCE_SECONDS;
+	$self->{segment} = 0;
+	$self->{left} = { map { $_ => $self->place($_) } @later };
+	$self->{acknowledged} = [];
+	$self->{outages} = {};
 	return $self;
 }
 
@@ -117,24 +108,34 @@ sub interrupted
 }
 
 # The first member gets data checksums and settings before others clone it.
-sub make_member
+sub prepare_first_member
 {
-	my ($self, $id, $from) = @_;
+	my ($self) = @_;
+	my $node = $self->node(1);
 
-	$self->SUPER::make_member($id, $from);
-	return if $id != 1 || $from;
-	my $data = $self->server(1)->{data};
-	my $checksums = $self->query(1, 'SHOW data_checksums');
+	if ($self->query(1, 'SHOW data_checksums') eq 'off')
+	{
+		$self->stop(1);
+		$node->run('pg_checksums', '--enable', '-D', $node->data_dir);
+		$self->start(1);
+	}
+	$self->{conf} = "max_prepared_transactions = 50\nwal_keep_size = '256MB'\n"
+	  . join('', PgraftLife::configuration($self)) . "pgraft.developer_disable = '$self->{disable}'\n";
+	return $self->SUPER::prepare_first_member;
+}
 
-	$self->stop(1);
-	$self->run("$self->{bindir}/pg_checksums", '--enable', '-D', $data) if $checksums eq 'off';
-	open(my $conf, '>>', "$data/postgresql.conf") or die "could not write postgresql.conf: $!\n";
-	print $conf "max_prepared_transactions = 50\nwal_keep_size = '256MB'\n", PgraftLife::configuration($self),
-	  "pgraft.developer_disable = '$PgraftTorture::making{disable}'\n";
-	close($conf);
-	$self->start(1);
-	$self->primary;
-	return;
+# A standby that has much to replay cancels queries, so these are retried.
+sub query
+{
+	my ($self, $id, $sql) = @_;
+	my ($ok, $out, $errors);
+
+	for (0 .. 20)
+	{
+		($ok, $out, $errors) = $self->try_query($id, $sql);
+		last if $ok || $errors !~ /conflict with recovery/;
+	}
+	return $ok ? $out : croak "server $id: $sql: $errors";
 }
 
 sub run_all
@@ -185,7 +186,7 @@ sub start_clients
 {
 	my ($self) = @_;
 	my $segment = "s$self->{segment}";
-	my $primary = $self->primary;
+	my $primary = $self->wait_primary;
 
 	$self->{clients} = [];
 	$self->query($primary, join(';', map { "INSERT INTO registers VALUES ('$segment.r$_', 'first-$segment.r$_')" } 0 .. KEYS - 1));
@@ -209,11 +210,11 @@ sub start_clients
 sub start_probes
 {
 	my ($self) = @_;
-	my %places = (%{ $self->{left} }, %{ $self->{servers} });
+	my %places = (%{ $self->{left} }, %{ $self->{nodes} });
 
 	for my $id (sort keys %places)
 	{
-		local $self->{servers}{$id} = $places{$id};
+		local $self->{nodes}{$id} = $places{$id};
 		my $probe = PgraftWriter->new(
 			program => "$self->{programs}/bench/session", file => "$self->{directory}/s$self->{segment}.probe$id", prefix => 'login',
 			options => [ 400, "INSERT INTO probes VALUES (repeat('x', 7000))" ], ports => { $places{$id}{port} => $id }, servers => [],
@@ -234,7 +235,7 @@ sub start_client
 	push @options, $is_set ? ('--table', 'writes', '--retry-pause', 20) : ('--mode', $kind, '--seed', int(rand(1_000_000)));
 	push @options, '--keys', KEYS, '--key-prefix', "s$self->{segment}.r" if $kind eq 'registers';
 	my $client = PgraftWriter->new(
-		program => $is_set ? $self->{writer} : "$self->{programs}/torture/torture_client",
+		program => $is_set ? $self->built('bench/writer') : "$self->{programs}/torture/torture_client",
 		file => "$self->{directory}/$prefix",
 		prefix => $prefix,
 		options => [ @options, '--pause', 25, '--connect-timeout', 200, '--answer-timeout', 1000 ],
@@ -310,7 +311,7 @@ sub forgive
 		$self->ask($id, "ALTER SYSTEM SET pgraft.$_") for 'failover_timeout = ' . 1000 * FAILOVER_SECONDS, "stall_timeout = $stall_ms";
 		$self->ask($id, 'SELECT pg_reload_conf()');
 	}
-	$self->{forgiven_epoch} = $self->query($self->primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
+	$self->{forgiven_epoch} = $self->query($self->wait_primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
 	return;
 }
 
@@ -348,7 +349,7 @@ sub await_reaction
 	{
 		my $now = $self->document or return;
 
-		$self->{primary} = $now->{primary} if $self->{servers}{ $now->{primary} };
+		$self->{primary} = $now->{primary} if $self->{nodes}{ $now->{primary} };
 		return if grep { $now->{$_} ne $before->{$_} } qw(epoch generation);
 		usleep(50_000);
 	}
@@ -399,7 +400,7 @@ sub settle
 	$self->wait_until(
 		'the cluster is not paused',
 		sub {
-			my $primary = $self->primary;
+			my $primary = $self->wait_primary;
 			my $paused = $self->ask($primary, 'SELECT paused FROM pg_stat_pgraft_ha') // 't';
 			return 1 if $paused eq 'f';
 			$self->ask($primary, 'SELECT pgraft_resume()');
@@ -423,13 +424,13 @@ sub up
 
 	open(my $in, '<', "/proc/$pid/cmdline") or return 0;
 	my $text = <$in> // '';
-	return $text =~ /postgres\0/ && $text =~ /\Q$self->{servers}{$id}{data}\E(\0|$)/ ? $pid : 0;
+	return $text =~ /postgres\0/ && $text =~ /\Q$self->{nodes}{$id}{data}\E(\0|$)/ ? $pid : 0;
 }
 
 sub bring_back
 {
 	my ($self, $id) = @_;
-	my $server = $self->server($id);
+	my $server = $self->node($id);
 
 	if (my $ending = delete $server->{ending})
 	{
@@ -442,7 +443,6 @@ sub bring_back
 			$self->start_somehow($id) if !$self->supervised($id) && !$self->up($id);
 			return defined $self->ask($id, 'SELECT 1');
 		});
-	$server->{running} = 1;
 	return;
 }
 
@@ -451,55 +451,7 @@ sub start_somehow
 {
 	my ($self, $id) = @_;
 
-	return rand() < 0.5 ? $self->supervise($id) : $self->start($id);
-}
-
-sub supervise
-{
-	my ($self, $id) = @_;
-	my $server = $self->server($id);
-
-	return $server->{supervisor} = $self->launch($id, "$self->{bindir}/pgraftctl", 'run', '-D', $server->{data});
-}
-
-# Runs a command where the server lives, and does not wait for it; gives its pid.
-sub launch
-{
-	my ($self, $id, @command) = @_;
-	my $pid = fork();
-
-	die "could not fork: $!\n" if !defined $pid;
-	if ($pid == 0)
-	{
-		open(STDIN, '<', '/dev/null');
-		open(STDOUT, '>>', "$self->{directory}/server$id.log");
-		open(STDERR, '>&', \*STDOUT);
-		exec($self->at($id), @command) or POSIX::_exit(127);
-	}
-	return $pid;
-}
-
-# the pid of its supervisor, if there is one
-sub supervised
-{
-	my ($self, $id) = @_;
-	my $server = $self->server($id);
-
-	return 0 if !$server->{supervisor};
-	return $server->{supervisor} if waitpid($server->{supervisor}, POSIX::WNOHANG()) == 0;
-	delete $server->{supervisor};
-	return 0;
-}
-
-sub end_supervisor
-{
-	my ($self, $id) = @_;
-	my $pid = $self->supervised($id) or return;
-
-	kill('KILL', $pid);
-	waitpid($pid, 0);
-	delete $self->server($id)->{supervisor};
-	return;
+	return rand() < 0.5 ? $self->start_run($id) : $self->start($id);
 }
 
 # By hand only where nobody does it.  When the primary goes away meanwhile, it is
@@ -518,7 +470,7 @@ sub kill_all
 {
 	my ($self, $id) = @_;
 
-	$self->end_supervisor($id);
+	$self->kill_run($id);
 	return $self->SUPER::kill_all($id);
 }
 
@@ -527,7 +479,7 @@ sub repair
 	my ($self) = @_;
 
 	$self->heal if $self->{network};
-	$self->disk($_, 'healthy') for $self->ids;
+	$self->disk_state($_, 'healthy') for $self->ids;
 	for my $pid (keys %{ $self->{stopped} })
 	{
 		kill('CONT', $pid);
@@ -571,9 +523,8 @@ sub add_anew
 	for my $id (sort keys %{ $self->{absent} || {} })
 	{
 		my $primary = $self->settled(SETTLE_SECONDS);
-		my $server = $self->{absent}{$id};
 
-		$self->{servers}{$id} = delete $self->{absent}{$id};
+		$self->{nodes}{$id} = delete $self->{absent}{$id};
 		$self->make_member($id, $primary);
 	}
 	return;
@@ -622,7 +573,7 @@ sub judge_primary
 
 	my $good = eval {
 		$self->end_clients;
-		my $primary = $self->primary;
+		my $primary = $self->wait_primary;
 		print "on the primary, server $primary: ", join(', ', PgraftVerdict::judge_clients($self, $primary)), ", nothing lost\n";
 		1;
 	};
@@ -659,13 +610,9 @@ sub shut_down
 {
 	my ($self) = @_;
 
-	$self->end_supervisor($_) for $self->ids;
-	$self->disk($_, 'healthy') for $self->ids;
+	$self->kill_run($_) for $self->ids;
+	$self->disk_state($_, 'healthy') for keys %{ $self->{disk} };
 	kill('CONT', $self->all_processes);
-	for my $id ($self->ids)
-	{
-		$self->server($id)->{running} = $self->up($id) ? 1 : 0;
-	}
 	$self->SUPER::shut_down;
 	# what was being started or mended, and members that were removed
 	while (my @left = $self->all_processes)

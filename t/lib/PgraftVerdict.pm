@@ -27,7 +27,7 @@ use constant {
 sub judge
 {
 	my ($lab) = @_;
-	my $primary = $lab->primary;
+	my $primary = $lab->wait_primary;
 	my @figures = judge_clients($lab, $primary);
 
 	resolve_prepared($lab, $primary);
@@ -61,11 +61,11 @@ sub check_everything_again
 	my ($lab) = @_;
 
 	earlier_segments($lab);
-	$lab->end_supervisor($_) for $lab->ids;
+	$lab->kill_run($_) for $lab->ids;
 	for my $id ($lab->ids)
 	{
 		$lab->stop($id);
-		$lab->run("$lab->{bindir}/pg_checksums", '--check', '-D', $lab->server($id)->{data});
+		$lab->run("$lab->{bindir}/pg_checksums", '--check', '-D', $lab->node($id)->{data});
 	}
 	print "data checksums are right on all servers\n";
 	return;
@@ -450,11 +450,11 @@ sub same_origin
 
 	all_equal($lab, 'the system identifier', 'SELECT system_identifier FROM pg_control_system()');
 	all_equal($lab, 'the history of epochs', 'SELECT sha256(string_agg(h::text, E\'\n\')::bytea) FROM pgraft_history h');
-	my $timeline = $lab->query($lab->primary, "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)");
+	my $timeline = $lab->query($lab->wait_primary, "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)");
 	my %said;
 	for my $id ($lab->ids)
 	{
-		open(my $in, '<', $lab->server($id)->{data} . "/pg_wal/$timeline.history") or next;
+		open(my $in, '<', $lab->node($id)->{data} . "/pg_wal/$timeline.history") or next;
 		push @{ $said{ sha256_hex(do { local $/ = undef; <$in> }) } }, $id;
 	}
 	die "history files of timeline $timeline differ: " . join('; ', map { "@$_" } values %said) . "\n" if keys %said > 1;
@@ -469,7 +469,7 @@ sub lost_wal
 
 	complain('damaged WAL went unnoticed', map { "$_->{what} on server $_->{id}" } grep { !names_loss($_) } @damages);
 	complain('epochs with possible loss', split /\n/,
-		$lab->query($lab->primary, 'SELECT epoch FROM pgraft_history WHERE possible_loss IS NOT NULL'));
+		$lab->query($lab->wait_primary, 'SELECT epoch FROM pgraft_history WHERE possible_loss IS NOT NULL'));
 	return @damages . ' losses of WAL noticed';
 }
 
@@ -488,7 +488,7 @@ sub indexes
 
 	for my $id ($lab->ids)
 	{
-		$lab->run("$lab->{bindir}/pg_amcheck", '--heapallindexed', '-h', $lab->{socket_directory}, '-p', $lab->server($id)->{port}, 'postgres');
+		$lab->run("$lab->{bindir}/pg_amcheck", '--heapallindexed', '-h', $lab->{socket_directory}, '-p', $lab->node($id)->{port}, 'postgres');
 	}
 	return;
 }

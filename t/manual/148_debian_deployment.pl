@@ -11,9 +11,9 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftNetwork;
 use List::Util qw(max);
-use PgraftCtl qw(wait_until);
+use PgraftNetwork;
+use PgraftCtl qw($cluster);
 use PgraftDebian;
 use PgraftEventually;
 use PgraftManual;
@@ -137,7 +137,7 @@ sub ask
 
 sub primary
 {
-	return wait_until('there is a primary', sub { (grep { (ask($_, 'SHOW transaction_read_only') // '') eq 'off' } @servers)[0] });
+	return $cluster->wait_until('there is a primary', sub { (grep { (ask($_, 'SHOW transaction_read_only') // '') eq 'off' } @servers)[0] });
 }
 
 sub starts
@@ -160,10 +160,10 @@ sub under_load
 		options => [ '--table', 'orders', '--pause', 20, '--retry-pause', 100, '--connect-timeout', 5000 ],
 		servers => [ map { [ $_, "host=10.77.0.$_ port=5432 dbname=shop user=shop password=change-me target_session_attrs=read-write" ] } @servers ]);
 
-	wait_until('orders come in', sub { $writer->acknowledged });
+	$cluster->wait_until('orders come in', sub { $writer->acknowledged });
 	$work->();
 	my $count = $writer->acknowledged;
-	wait_until('orders come in again', sub { $writer->acknowledged > $count });
+	$cluster->wait_until('orders come in again', sub { $writer->acknowledged > $count });
 	my @new = grep { $_->{outcome} eq 'ack' } $writer->stop;
 	diag(sprintf '%s: writes were interrupted for %.1f s', $title, max(map { $new[$_]{end} - $new[ $_ - 1 ]{end} } 1 .. $#new));
 
@@ -195,7 +195,7 @@ sub check_restored
 {
 	for my $number (@servers)
 	{
-		wait_until("server $number has the restored data", sub { (ask($number, "SELECT count(*) FROM orders WHERE name ~ '^Take.*-1\\\$'") // '') eq '0' });
+		$cluster->wait_until("server $number has the restored data", sub { (ask($number, "SELECT count(*) FROM orders WHERE name ~ '^Take.*-1\\\$'") // '') eq '0' });
 		eventually(sub { ask($number, 'TABLE prices') }, 42, "server $number has the table from before the accident");
 	}
 	return;

@@ -14,8 +14,9 @@ use File::Path qw(make_path remove_tree);
 use IO::Socket::INET;
 use IPC::Run;
 use JSON::PP qw(decode_json);
-use PgraftNamespaces;
 use PgraftNetwork;
+use PgraftNamespaces;
+use PgraftEventually qw(poll);
 use PgraftSql;
 use POSIX ();
 use PostgreSQL::Test::Utils;
@@ -311,14 +312,7 @@ sub write_row
 sub wait_until
 {
 	my ($what, $condition) = @_;
-	my $end = time() + PATIENCE;
 	local $PgraftSql::kept = $PgraftSql::kept || {};
 
-	while (1)
-	{
-		my $result = $condition->();
-		return $result if $result;
-		die "timed out while waiting until $what" if time() > $end;
-		select(undef, undef, undef, 0.1);
-	}
+	return poll($condition, PATIENCE, 0.1) || die "timed out while waiting until $what";
 }

@@ -9,6 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PgraftSystem qw(free_port);
 use Test::More;
 
 my $cluster = PgraftCluster->new(
@@ -82,7 +83,7 @@ $leader = $cluster->wait_leader;
 my @refused = (
 	[ "SELECT pgraft_add_node(2, '127.0.0.1', 7999)", '42710', 'adding a member whose id is in use' ],
 	[ 'SELECT pgraft_remove_node(77)', '42704', 'removing a member that does not exist' ],
-	[ "SELECT pgraft_add_node(9, '127.0.0.1', " . PostgreSQL::Test::Cluster::get_free_port() . ')',
+	[ "SELECT pgraft_add_node(9, '127.0.0.1', " . free_port() . ')',
 		'08001', 'adding a member whose address does not answer' ],
 );
 for (@refused)

@@ -11,6 +11,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PgraftSystem qw(free_port);
 use POSIX ();
 use Test::More;
 use Time::HiRes qw(time);
@@ -193,7 +194,7 @@ sub move
 	my ($id, $victim) = @_;
 
 	$cluster->node($id)->stop('fast');
-	my $port = $cluster->{ports}{$id} = PostgreSQL::Test::Cluster::get_free_port();
+	my $port = $cluster->{ports}{$id} = free_port();
 	$cluster->node($id)->append_conf('postgresql.conf', "pgraft.port = $port\n");
 	$cluster->start($id);
 	retry("server $id moves", "SELECT pgraft_update_node($id, '127.0.0.1', $port)",

@@ -10,6 +10,8 @@ use warnings FATAL => 'all';
 
 use PgraftCluster;
 use PgraftEventually;
+use PgraftServer;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -73,13 +75,13 @@ sub moved_one
 sub copy_beside
 {
 	my $original = $cluster->node(2);
-	my $copy = PostgreSQL::Test::Cluster->new('copy');
+	my $copy = PgraftServer->new('copy');
 
 	$original->stop;
 	system_or_bail('cp', '-a', $original->data_dir . $_, $copy->data_dir . $_) for '', '.pgraft';
 	$cluster->start_node(2);
 	$copy->append_conf('postgresql.conf', "port = @{[ $copy->port ]}\nunix_socket_directories = '@{[ $copy->host ]}'\n"
-		  . 'pgraft.port = ' . PostgreSQL::Test::Cluster::get_free_port() . "\n");
+		  . 'pgraft.port = ' . free_port() . "\n");
 	$copy->start;
 	$cluster->wait_voters(3);
 	my $seen = sub { $copy->safe_psql('postgres', "SELECT worker_state || ': ' || failure FROM pg_stat_pgraft") };
@@ -122,7 +124,7 @@ sub accept_directory
 
 sub other_addresses
 {
-	my %new = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } 1 .. 3;
+	my %new = map { $_ => free_port() } 1 .. 3;
 
 	$cluster->node($_)->stop for 1 .. 3;
 	$cluster->node($_)->append_conf('postgresql.conf', "pgraft.port = $new{$_}\n") for 1 .. 3;

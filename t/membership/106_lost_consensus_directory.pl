@@ -9,6 +9,8 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PgraftServer;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -54,13 +56,13 @@ sub directory_is_missing
 # Under the same id, as a cluster is made from a backup
 sub backup_belongs_to_nobody
 {
-	my $copy = PostgreSQL::Test::Cluster->new('from_backup');
+	my $copy = PgraftServer->new('from_backup');
 
 	$cluster->node(1)->append_conf('postgresql.conf', "wal_level = replica\nmax_wal_senders = 4\n");
 	$cluster->node(1)->restart;
 	$cluster->node(1)->backup('all');
 	$copy->init_from_backup($cluster->node(1), 'all');
-	$copy->append_conf('postgresql.conf', 'pgraft.port = ' . PostgreSQL::Test::Cluster::get_free_port() . "\n");
+	$copy->append_conf('postgresql.conf', 'pgraft.port = ' . free_port() . "\n");
 	$copy->start;
 	$copy->poll_query_until('postgres', "SELECT worker_state = 'blank' FROM pg_stat_pgraft") or die 'it does not start';
 	is($copy->safe_psql('postgres', 'SELECT pgraft_init()'), 't', 'a restored backup can become a cluster');
@@ -86,7 +88,7 @@ sub majority_is_lost
 		'the last remaining member becomes a cluster');
 
 	# recover has started the server, which must end with the test
-	$cluster->node(1)->_update_pid(1);
+	$cluster->node(1)->note_pid;
 	is($cluster->query(1, "SELECT pgraft_kv_get('a')"), 'precious', 'the new cluster has the old keys');
 	cmp_ok($cluster->query(1, "SELECT pgraft_kv_put('b', 'd')"), '>', $revision + 1_000_000, 'the new cluster uses higher revisions');
 	return;
@@ -192,7 +194,7 @@ sub copy_stays_apart
 
 	$node->stop;
 	system_or_bail('cp', '-a', $directory, "$directory.copy");
-	append_to_file($settings, "pgraft.data_dir = '$directory.copy'\npgraft.port = " . PostgreSQL::Test::Cluster::get_free_port() . "\n");
+	append_to_file($settings, "pgraft.data_dir = '$directory.copy'\npgraft.port = " . free_port() . "\n");
 	$cluster->start_node(2);
 	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $node->data_dir ], 'a copy at another address becomes a cluster of its own');
 	isnt($cluster->query(2, 'SELECT cluster_uid FROM pg_stat_pgraft'), $identity, 'the copy is no member of the old cluster');

@@ -37,9 +37,8 @@ sub enter
 # Before PostgreSQL::Test::Utils redirects our output.
 BEGIN { enter() if !$ENV{PGRAFT_IN_NETWORK}; }
 
-use PgraftCtl qw(:DEFAULT wait_counting);
+use PgraftCtl;
 use PgraftWriter;
-use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 
 my ($version) = slurp_output('pg_config', '--version') =~ /PostgreSQL (\d+)/;
@@ -81,9 +80,9 @@ sub make_shop
 	append_to_file("$configuration/postgresql.conf", "# the last line has no end");
 	append_to_file("$data{1}/postgresql.auto.conf", "shared_preload_libraries = 'auto_explain'\nwork_mem = '5MB'\n");
 	system_or_bail('pg_ctlcluster', $version, 'shop', 'start');
-	sql(1, 'CREATE TABLE orders (name text, value bigint)');
+	$cluster->query(1, 'CREATE TABLE orders (name text, value bigint)');
 
-	system_or_bail('pg_basebackup', '-D', $data{3}, '-R', '-C', '-S', 'old', '--no-sync', '-c', 'fast', '-d', connection(1));
+	system_or_bail('pg_basebackup', '-D', $data{3}, '-R', '-C', '-S', 'old', '--no-sync', '-c', 'fast', '-d', $cluster->connection(1));
 	append_to_file("$data{3}/postgresql.conf", "port = $port{3}\nunix_socket_directories = '$sockets'\nlisten_addresses = '127.0.0.2'\nmax_worker_processes = 20\nprimary_slot_name = 'old'\n");
 	append_to_file("$data{3}/$_", "local all all trust\n") for 'pg_hba.conf', 'pg_ident.conf';
 	system_or_bail('sed', '-i', 'd', "$data{3}/pg_ident.conf");
@@ -142,20 +141,20 @@ sub adopt_under_load
 		file => "$directory/orders",
 		prefix => 'order',
 		options => [ '--table', 'orders' ],
-		servers => [ [ 1, connection(1) ] ]);
+		servers => [ [ 1, $cluster->connection(1) ] ]);
 
-	wait_until('orders come in', sub { $writer->acknowledged > 100 });
+	$cluster->wait_until('orders come in', sub { $writer->acknowledged > 100 });
 	succeeds([ 'adopt', @shop, '--port', $consensus_port{1}, '--yes' ], qr/Member 1 of cluster "pgraft" is the primary, on port @{[ $port{1} ]}\./, 'adopt under load');
 	my $goal = $writer->acknowledged + 100;
-	wait_until('orders come in again', sub { $writer->acknowledged > $goal });
+	$cluster->wait_until('orders come in again', sub { $writer->acknowledged > $goal });
 	my @orders = grep { $_->{outcome} eq 'ack' } $writer->stop;
 
 	is(starts() - $started, 1, 'the server was restarted once');
 	my ($longest) = sort { $b <=> $a } map { $orders[$_]{end} - $orders[ $_ - 1 ]{end} } 1 .. $#orders;
 	note(sprintf 'writes were interrupted for %.1f s', $longest);
-	my %stored = map { $_ => 1 } split(/\n/, sql(1, 'SELECT name FROM orders'));
+	my %stored = map { $_ => 1 } split(/\n/, $cluster->query(1, 'SELECT name FROM orders'));
 	is(scalar(grep { !$stored{ $_->{name} } } @orders), 0, 'no acknowledged row is missing');
-	is(sql(1, "SELECT string_agg(current_setting(name), '|' ORDER BY name) FROM pg_settings WHERE name IN"
+	is($cluster->query(1, "SELECT string_agg(current_setting(name), '|' ORDER BY name) FROM pg_settings WHERE name IN"
 			  . " ('archive_command', 'max_worker_processes', 'port', 'shared_preload_libraries', 'wal_level', 'work_mem')"),
 		"true|20|$port{1}|auto_explain, pgraft|logical|5MB", 'the server keeps the values that it had');
 	return;
@@ -175,19 +174,19 @@ sub standby_that_was_there
 {
 	my @join = ('join', '-D', $data{3}, '--node-id', 3, '--port', $consensus_port{3}, '--from', from());
 
-	wait_until('the standby has replayed the restart', sub { ask(3, "SELECT 1 FROM pg_stat_wal_receiver, orders HAVING count(*) = " . sql(1, 'SELECT count(*) FROM orders')) });
+	$cluster->wait_until('the standby has replayed the restart', sub { $cluster->ask(3, "SELECT 1 FROM pg_stat_wal_receiver, orders HAVING count(*) = " . $cluster->query(1, 'SELECT count(*) FROM orders')) });
 
 	# as right after a restart of the primary
-	sql(3, "ALTER SYSTEM SET primary_conninfo = ''");
-	sql(3, 'SELECT pg_reload_conf()');
-	wait_until('the standby does not stream', sub { sql(3, 'SELECT count(*) FROM pg_stat_wal_receiver') == 0 });
+	$cluster->query(3, "ALTER SYSTEM SET primary_conninfo = ''");
+	$cluster->query(3, 'SELECT pg_reload_conf()');
+	$cluster->wait_until('the standby does not stream', sub { $cluster->query(3, 'SELECT count(*) FROM pg_stat_wal_receiver') == 0 });
 	my ($status, $said, $error) = pgraftctl(@join);
 
 	is($status, 0, 'a standby of the adopted server joins') or diag($said, $error);
 	unlike($said, qr/Cloning/, 'it is not copied anew');
 	like($said, qr/follows the primary, on port @{[ $port{3} ]}\./, 'it keeps its port');
-	is(sql(3, 'SHOW listen_addresses'), '127.0.0.2,127.0.0.1', 'it keeps its addresses');
-	is(sql(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'old'"), 0, 'its old slot is dropped');
+	is($cluster->query(3, 'SHOW listen_addresses'), '127.0.0.2,127.0.0.1', 'it keeps its addresses');
+	is($cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'old'"), 0, 'its old slot is dropped');
 	succeeds([ 'remove', '3', '--yes', '-h', $sockets, '-p', $port{1} ], qr/Removed/, 'remove');
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{3});
 	return;
@@ -199,14 +198,14 @@ sub from { return "host=$sockets port=$port{1} user=$user"; }
 sub copy_of_a_member_elsewhere
 {
 	succeeds([ 'join', member_options(2), '--from', from() ], qr/Member 2 .* follows/, 'join from a primary of Debian');
-	wait_counting(1, 2);
+	$cluster->wait_counting(1, 2);
 	succeeds([ 'switchover', '2', '--yes', '-h', $sockets, '-p', $port{1} ], qr/./, 'switchover');
 	succeeds([ 'rejoin', '-D', $data{1}, '--force', '--yes' ], qr/Done/, 'rejoin --force of the server of Debian');
 	ok(!-e "$data{1}/postgresql.conf" && !-e "$data{1}/pgraft.conf", 'it does not get the configuration of the other member');
-	wait_counting(2, 1);
+	$cluster->wait_counting(2, 1);
 	leave_with_unwritable_configuration();
 	succeeds([ 'switchover', '1', '--yes', '-h', $sockets, '-p', $port{2} ], qr/./, 'switchover back');
-	wait_counting(1, 2);
+	$cluster->wait_counting(1, 2);
 	return;
 }
 
@@ -216,7 +215,7 @@ sub leave_with_unwritable_configuration
 	system_or_bail('mount', '--bind', '-o', 'ro', $configuration, $configuration);
 	refused([ 'leave', @shop, '--yes' ], 1, qr/cannot write to directory "\Q$configuration\E"/, 'leave with a read-only configuration');
 	system_or_bail('umount', $configuration);
-	is(sql(2, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the refused standby is still a member');
+	is($cluster->query(2, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the refused standby is still a member');
 	return;
 }
 
@@ -224,31 +223,31 @@ sub standby_that_leaves
 {
 	my $from = from();
 
-	is(join(' ', map { sql(2, "SHOW $_") } qw(max_worker_processes wal_level work_mem)), '20 logical 5MB', 'the standby has the values of the primary');
+	is(join(' ', map { $cluster->query(2, "SHOW $_") } qw(max_worker_processes wal_level work_mem)), '20 logical 5MB', 'the standby has the values of the primary');
 	refused([ 'leave', @shop, '--yes' ], 1, qr/has other members: 2.*switchover/s, 'leave of a primary that others follow');
-	sql(1, "SET client_min_messages = error; CREATE SUBSCRIPTION feed CONNECTION 'host=/nowhere' PUBLICATION feed WITH (connect = false)");
-	sql(1, 'ALTER SUBSCRIPTION feed ENABLE');
+	$cluster->query(1, "SET client_min_messages = error; CREATE SUBSCRIPTION feed CONNECTION 'host=/nowhere' PUBLICATION feed WITH (connect = false)");
+	$cluster->query(1, 'ALTER SUBSCRIPTION feed ENABLE');
 	succeeds([ 'leave', '-D', $data{2}, '--yes', '--from', $from ], qr/is stopped.*pg_ctl start/s, 'leave of a standby');
-	is(sql(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 1, 'the cluster does not count it any more');
-	is(sql(1, "SELECT count(*) FROM pg_roles WHERE rolname = 'pgraft_node2'"), 0, 'its role is dropped');
+	is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 1, 'the cluster does not count it any more');
+	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname = 'pgraft_node2'"), 0, 'its role is dropped');
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
-	is(sql(2, "INSERT INTO orders VALUES ('own') RETURNING name"), 'own', 'the copy is a server of its own');
-	is(sql(2, 'SHOW shared_preload_libraries'), 'auto_explain', 'the copy runs without pgraft');
-	is(sql(2, 'SELECT subenabled, subslotname IS NULL FROM pg_subscription'), 'f|t', "the copy takes no changes from the cluster's subscription");
+	is($cluster->query(2, "INSERT INTO orders VALUES ('own') RETURNING name"), 'own', 'the copy is a server of its own');
+	is($cluster->query(2, 'SHOW shared_preload_libraries'), 'auto_explain', 'the copy runs without pgraft');
+	is($cluster->query(2, 'SELECT subenabled, subslotname IS NULL FROM pg_subscription'), 'f|t', "the copy takes no changes from the cluster's subscription");
 	return;
 }
 
 sub leave
 {
 	my $started = starts();
-	my $rows = sql(1, 'SELECT count(*) FROM orders');
+	my $rows = $cluster->query(1, 'SELECT count(*) FROM orders');
 
 	succeeds([ 'leave', @shop, '--yes' ], qr/is an ordinary PostgreSQL now/, 'leave of the last member');
 	is(starts() - $started, 1, 'leave restarts the server once');
 	is(fingerprint(), $before, 'the configuration is the original, to the byte');
-	is(sql(1, "INSERT INTO orders SELECT 'plain' WHERE (SELECT count(*) FROM orders) = $rows RETURNING name"), 'plain', 'the server has all rows, and accepts writes');
-	is(sql(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_(node|repl)'"), 0, 'the roles of members are gone');
-	is(sql(1, "SELECT count(*) FROM pg_extension WHERE extname = 'pgraft'"), 1, 'the extension stays');
+	is($cluster->query(1, "INSERT INTO orders SELECT 'plain' WHERE (SELECT count(*) FROM orders) = $rows RETURNING name"), 'plain', 'the server has all rows, and accepts writes');
+	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_(node|repl)'"), 0, 'the roles of members are gone');
+	is($cluster->query(1, "SELECT count(*) FROM pg_extension WHERE extname = 'pgraft'"), 1, 'the extension stays');
 	succeeds([ 'leave', @shop, '--yes' ], qr/is no member/, 'a second leave');
 	return;
 }

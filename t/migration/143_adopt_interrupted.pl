@@ -8,8 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT);
-use PostgreSQL::Test::Cluster;
+use PgraftCtl;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -24,7 +23,7 @@ system_or_bail('initdb', '-D', $data{1}, '-A', 'trust', '--no-sync');
 append_to_file("$data{1}/postgresql.conf", "port = $port{1}\nunix_socket_directories = '$sockets'\nlisten_addresses = ''\n");
 append_to_file("$data{1}/postgresql.auto.conf", "shared_preload_libraries = 'auto_explain'\nmax_worker_processes = '5'\n");
 system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log", '-o', '--max_worker_processes=5 --work_mem=777');
-sql(1, 'CREATE TABLE kept AS SELECT 1 AS n');
+$cluster->query(1, 'CREATE TABLE kept AS SELECT 1 AS n');
 my $before = fingerprint();
 
 still_managed();
@@ -51,11 +50,11 @@ sub fingerprint
 
 sub still_managed
 {
-	my $session = IPC::Run::start([ 'psql', '-X', '-d', connection(1) . ' application_name=Patroni', '-c', 'SELECT pg_sleep(600)' ], '<', \'', '>&', \my $ignored);
-	my $pid = wait_until('the session is there', sub { ask(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'Patroni'") });
+	my $session = IPC::Run::start([ 'psql', '-X', '-d', $cluster->connection(1) . ' application_name=Patroni', '-c', 'SELECT pg_sleep(600)' ], '<', \'', '>&', \my $ignored);
+	my $pid = $cluster->wait_until('the session is there', sub { $cluster->ask(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'Patroni'") });
 
 	refused([@adopt], 1, qr/Patroni still manages/, 'adopt while Patroni has a session');
-	sql(1, "SELECT pg_terminate_backend($pid, 60000)");
+	$cluster->query(1, "SELECT pg_terminate_backend($pid, 60000)");
 	$session->finish;
 	return;
 }
@@ -67,9 +66,9 @@ sub does_not_start
 	my $wrong = fingerprint();
 
 	refused([@adopt], 1, qr/could not restart the server/, 'adopt of a server that does not start as a member');
-	is(sql(1, 'SHOW shared_preload_libraries'), 'auto_explain', 'the ordinary server runs again');
+	is($cluster->query(1, 'SHOW shared_preload_libraries'), 'auto_explain', 'the ordinary server runs again');
 	is(fingerprint(), $wrong, 'the configuration is the original');
-	is(sql(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_'"), 0, 'no role is left');
+	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_'"), 0, 'no role is left');
 	is(join(' ', glob("$data{1}.*")), "$data{1}.log", 'no file is left');
 	system_or_bail('sed', '-i', '/^pgraft/d', "$data{1}/postgresql.conf");
 	return;
@@ -105,7 +104,7 @@ sub killed_and_undone
 sub killed_until_it_is_a_member
 {
 	my $step = 2;
-	my $started = sql(1, 'SELECT pg_postmaster_start_time()');
+	my $started = $cluster->query(1, 'SELECT pg_postmaster_start_time()');
 	my @wrong;
 
 	while (!is_to_be_a_member() && $step < MOST_STEPS)
@@ -117,17 +116,17 @@ sub killed_until_it_is_a_member
 	}
 	note("the step after which the next start is that of a member was followed by a kill at rename $step");
 	is("@wrong", '', 'after each kill before that the server would start as an ordinary one');
-	is(sql(1, 'SELECT pg_postmaster_start_time()'), $started, 'it was not restarted');
+	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'it was not restarted');
 
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-	wait_primary();
+	$cluster->wait_primary;
 	pass('a restart by hand makes the server a member and the primary');
 	succeeds([@adopt], qr/was interrupted|is the primary/, 'the next adopt');
-	is(sql(1, "SELECT name FROM pg_settings WHERE source = 'command line'"), 'work_mem', 'only the option that repeated the files is gone');
-	is(sql(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the server accepts writes');
+	is($cluster->query(1, "SELECT name FROM pg_settings WHERE source = 'command line'"), 'work_mem', 'only the option that repeated the files is gone');
+	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the server accepts writes');
 	succeeds([ 'leave', '-D', $data{1}, '--yes', '--drop-extension' ], qr/is an ordinary PostgreSQL/, 'leave');
 	is(fingerprint(), $before, 'the configuration is the original');
-	is(sql(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_'"), 0, 'no role is left');
+	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_'"), 0, 'no role is left');
 	return;
 }
 

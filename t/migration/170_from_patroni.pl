@@ -10,7 +10,7 @@ use warnings FATAL => 'all';
 use HTTP::Tiny;
 use PgraftCtl;
 use PgraftMoving;
-use PostgreSQL::Test::Cluster;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -18,8 +18,8 @@ only_on_request();
 set_up('patroni');
 my $major = $ENV{PGRAFT_PACKAGED};    # set by t/migration/175
 $sockets = '/var/run/postgresql' if $major;
-my %api_port = map { $_ => PostgreSQL::Test::Cluster::get_free_port() } 1 .. 3;
-my ($etcd, $peer) = map { '127.0.0.1:' . PostgreSQL::Test::Cluster::get_free_port() } 1, 2;
+my %api_port = map { $_ => free_port() } 1 .. 3;
+my ($etcd, $peer) = map { '127.0.0.1:' . free_port() } 1, 2;
 
 start_daemon('etcd', 'etcd', "--data-dir=$directory/etcd", "--listen-client-urls=http://$etcd",
 	"--advertise-client-urls=http://$etcd", "--listen-peer-urls=http://$peer");
@@ -28,9 +28,9 @@ for my $id (2, 1, 3)
 {
 	switch_over() if $id == 3;
 	start_patroni($id);
-	wait_until("Patroni starts server $id", sub { ask($id, "SELECT 1 FROM pg_roles WHERE rolname = 'replicator'") });
+	$cluster->wait_until("Patroni starts server $id", sub { $cluster->ask($id, "SELECT 1 FROM pg_roles WHERE rolname = 'replicator'") });
 }
-wait_until('a standby is synchronous', sub { ask(1, "SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'") });
+$cluster->wait_until('a standby is synchronous', sub { $cluster->ask(1, "SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'") });
 start_writing();
 
 patronictl('pause', '--wait');
@@ -41,13 +41,13 @@ go_back();
 
 patronictl('pause', '--wait');
 stop_daemon("patroni$_") for 1, 2;
-append_to_file(sql(1, 'SHOW config_file'), "pgraft.http_port = $api_port{1}\n");
+append_to_file($cluster->query(1, 'SHOW config_file'), "pgraft.http_port = $api_port{1}\n");
 adopt_primary();
-wait_until("pgraft answers in Patroni's place", sub { HTTP::Tiny->new(no_proxy => '127.0.0.1')->get("http://127.0.0.1:$api_port{1}/primary")->{success} });
+$cluster->wait_until("pgraft answers in Patroni's place", sub { HTTP::Tiny->new(no_proxy => '127.0.0.1')->get("http://127.0.0.1:$api_port{1}/primary")->{success} });
 refused_beside('Patroni', join_command(3));
 stop_daemon('patroni3');
 join_standbys(2, 3);
-system_or_bail('sed', '-i', '/^synchronous_standby_names/d', sql(1, 'SHOW config_file'));
+system_or_bail('sed', '-i', '/^synchronous_standby_names/d', $cluster->query(1, 'SHOW config_file'));
 stop_daemon('etcd');
 try_cluster($major && sub { system_or_bail('pg_ctlcluster', $major, "shop$_[0]", 'start') });
 done_testing();
@@ -59,9 +59,9 @@ sub members { return (run_command([ 'patronictl', '-c', "$directory/patroni1.yml
 
 sub switch_over
 {
-	wait_until('server 1 is synchronous', sub { members() =~ /shop1.*Sync Standby/ });
+	$cluster->wait_until('server 1 is synchronous', sub { members() =~ /shop1.*Sync Standby/ });
 	patronictl('failover', '--candidate', 'shop1', '--force');
-	wait_until('server 2 follows', sub { ask(1, "SELECT 1 FROM pg_stat_replication WHERE state = 'streaming'") });
+	$cluster->wait_until('server 2 follows', sub { $cluster->ask(1, "SELECT 1 FROM pg_stat_replication WHERE state = 'streaming'") });
 	return;
 }
 
@@ -73,10 +73,10 @@ sub go_back
 		my $logged = -s "$directory/patroni$id.log";
 
 		start_patroni($id);
-		wait_until("Patroni knows server $id again", sub { slurp_file("$directory/patroni$id.log", $logged) =~ /PAUSE: no action/ });
+		$cluster->wait_until("Patroni knows server $id again", sub { slurp_file("$directory/patroni$id.log", $logged) =~ /PAUSE: no action/ });
 	}
 	patronictl('resume', '--wait');
-	wait_until('Patroni has its cluster back', sub { members() =~ /shop1.*Leader.*Sync Standby/s });
+	$cluster->wait_until('Patroni has its cluster back', sub { members() =~ /shop1.*Leader.*Sync Standby/s });
 	writes_go_on('the way back');
 	return;
 }

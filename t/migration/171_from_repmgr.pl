@@ -9,7 +9,6 @@ use warnings FATAL => 'all';
 
 use PgraftCtl;
 use PgraftMoving;
-use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -20,13 +19,13 @@ system_or_bail('initdb', '--no-sync', '-A', 'trust', '-D', $data{2});
 append_to_file("$data{2}/postgresql.conf",
 	"shared_preload_libraries = 'repmgr'\nunix_socket_directories = '$sockets'\nlisten_addresses = '127.0.0.1,127.0.0.2'\n");
 start(2);
-sql(2, $_) for 'CREATE USER repmgr SUPERUSER', 'CREATE DATABASE repmgr OWNER repmgr';
+$cluster->query(2, $_) for 'CREATE USER repmgr SUPERUSER', 'CREATE DATABASE repmgr OWNER repmgr';
 repmgr(2, 'primary', 'register');
 for my $id (1, 3)
 {
 	repmgr($id, '-d', conninfo(2), '--fast-checkpoint', 'standby', 'clone');
 	start($id);
-	wait_until("server $id follows", sub { ask(2, "SELECT 1 FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") });
+	$cluster->wait_until("server $id follows", sub { $cluster->ask(2, "SELECT 1 FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") });
 	repmgr($id, 'standby', 'register', '--wait-sync');
 }
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
@@ -36,7 +35,7 @@ repmgr(2, '-d', conninfo(1), 'node', 'rejoin');
 for my $id (1 .. 3)
 {
 	start_daemon("repmgrd$id", 'repmgrd', '-f', "$directory/repmgr$id.conf", '--daemonize=false', "--pid-file=$directory/repmgrd$id.pid");
-	wait_until("repmgrd watches server $id", sub { -e "$directory/repmgrd$id.log" && slurp_file("$directory/repmgrd$id.log") =~ /monitoring (cluster|connection)/ });
+	$cluster->wait_until("repmgrd watches server $id", sub { -e "$directory/repmgrd$id.log" && slurp_file("$directory/repmgrd$id.log") =~ /monitoring (cluster|connection)/ });
 }
 start_writing();
 
@@ -44,8 +43,8 @@ refused_beside('repmgrd', [ @{ adopt_command() }, '--check' ]);
 stop_daemon("repmgrd$_") for 1 .. 3;
 adopt_primary();
 join_standbys(2, 3);
-sql(1, $_) for 'DROP DATABASE repmgr', 'DROP ROLE repmgr';
-wait_until("server $_ has replayed that", sub { ask($_, "SELECT 1 WHERE to_regrole('repmgr') IS NULL") }) for 2, 3;
+$cluster->query(1, $_) for 'DROP DATABASE repmgr', 'DROP ROLE repmgr';
+$cluster->wait_until("server $_ has replayed that", sub { $cluster->ask($_, "SELECT 1 WHERE to_regrole('repmgr') IS NULL") }) for 2, 3;
 system_or_bail('sed', '-i', '/^shared_preload_libraries/s/repmgr,* *//', "$data{$_}/postgresql.conf", "$data{$_}/pgraft.conf") for 1 .. 3;
 try_cluster();
 done_testing();

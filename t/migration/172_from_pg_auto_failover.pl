@@ -8,34 +8,35 @@ use strict;
 use warnings FATAL => 'all';
 
 # pg_autoctl listens on all addresses, so the test needs a network of its own.
-use PgraftNetwork;
 
+use PgraftNetwork;
 use PgraftCtl;
 use PgraftMoving;
-use PostgreSQL::Test::Cluster;
+use PgraftNamespaces;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 only_on_request();
-PgraftNetwork::make_bridge();
+PgraftNamespaces->new;
 set_up('auto_failover');
 $data{monitor} = "$directory/monitor";
-$port{monitor} = PostgreSQL::Test::Cluster::get_free_port();
+$port{monitor} = free_port();
 $ENV{$_} = $directory for qw(XDG_CONFIG_HOME XDG_DATA_HOME XDG_RUNTIME_DIR);
 $ENV{PG_REGRESS_SOCK_DIR} = $ENV{PGHOST} = $sockets;
 my $monitor = "postgres://autoctl_node\@127.0.0.1:$port{monitor}/pg_auto_failover";
 chomp(my $programs = `pg_config --bindir`);
 
 create('monitor', 'monitor');
-wait_until('the monitor works', sub { states() eq '' });
+$cluster->wait_until('the monitor works', sub { states() eq '' });
 my %expected = (2 => 'single', 1 => 'primary secondary', 3 => 'primary secondary secondary');
 for my $id (2, 1, 3)
 {
 	create($id, 'postgres', '--monitor', $monitor, '--name', "shop$id");
-	wait_until("server $id has its role", sub { states() eq $expected{$id} });
+	$cluster->wait_until("server $id has its role", sub { states() eq $expected{$id} });
 }
 system_or_bail('pg_autoctl', 'perform', 'promotion', '--monitor', $monitor, '--name', 'shop1');
-wait_until('server 1 is the primary', sub { states() eq 'secondary primary secondary' });
+$cluster->wait_until('server 1 is the primary', sub { states() eq 'secondary primary secondary' });
 start_writing();
 
 refused_beside('pg_autoctl', [ @{ adopt_command() }, '--check' ]);

@@ -13,8 +13,9 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Basename qw(basename dirname);
-use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting upgrade_programs);
+use PgraftCtl qw(:DEFAULT %run upgrade_programs);
 use PgraftEventually;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -46,15 +47,15 @@ sub make_cluster
 		succeeds([ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 			qr/Member $id/, "join of member $id");
 	}
-	sql(1, "CREATE TABLE kept AS SELECT 1 AS n");
-	sql(1, "CREATE ROLE clerk LOGIN PASSWORD 'secret'");
-	sql(1, "SELECT pgraft_kv_put('kept', 'value')");
-	sql(1, "ALTER SYSTEM SET work_mem = '5MB'");
+	$cluster->query(1, "CREATE TABLE kept AS SELECT 1 AS n");
+	$cluster->query(1, "CREATE ROLE clerk LOGIN PASSWORD 'secret'");
+	$cluster->query(1, "SELECT pgraft_kv_put('kept', 'value')");
+	$cluster->query(1, "ALTER SYSTEM SET work_mem = '5MB'");
 	succeeds([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'max_files_per_process=900' ], qr/needs a restart/, 'config set');
 	append_to_file("$data{1}/pg_hba.conf", "host kept clerk 192.0.2.1/32 scram-sha-256\n");
 	append_to_file("$data{1}/postgresql.conf", "vacuum_defer_cleanup_age = 0\n") if $old_major == 15 && $new_major > 15;
 	append_to_file("$data{1}/postgresql.conf", "my.paths = '$data{1}/moves $data{1}.stays'\n");
-	wait_counting(1, 2, 3);
+	$cluster->wait_counting(1, 2, 3);
 	move_away($_, 'pg_wal', "$directory/wal$_") for 1, 2;
 	make_tablespace() if $old_major != $new_major;
 	return;
@@ -82,11 +83,11 @@ sub make_tablespace
 		'-c', 'SET allow_in_place_tablespaces = on', '-c', "CREATE TABLESPACE own LOCATION ''");
 	for my $id (1 .. 3)
 	{
-		my $oid = wait_until("server $id has the tablespace", sub { ask($id, "SELECT oid FROM pg_tablespace WHERE spcname = 'own'") });
+		my $oid = $cluster->wait_until("server $id has the tablespace", sub { $cluster->ask($id, "SELECT oid FROM pg_tablespace WHERE spcname = 'own'") });
 
 		move_away($id, "pg_tblspc/$oid", "$directory/space$id");
 	}
-	sql(1, 'ALTER TABLE kept SET TABLESPACE own');
+	$cluster->query(1, 'ALTER TABLE kept SET TABLESPACE own');
 	return;
 }
 
@@ -129,7 +130,7 @@ sub look_first
 	refused([ 'upgrade', '-D', $data{2}, '--to', $new_bin ], 1, qr/has not been upgraded yet.*member 1 first/s, 'upgrade that begins with a standby');
 	succeeds([ @check, '--to', $new_bin ], qr/PostgreSQL $new_major, with the same port.*Nothing stands in the way/s, 'upgrade --check');
 	is(names(), $before, 'upgrade --check leaves no file');
-	is(sql(1, 'SELECT pgraft_is_primary()'), 't', 'the server works as before');
+	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'the server works as before');
 	return;
 }
 
@@ -137,19 +138,19 @@ sub look_first
 sub foresees_failure
 {
 	my @upgrade = ('upgrade', '-D', $data{1}, '--to', $new_bin);
-	my $start = sql(1, 'SELECT pg_postmaster_start_time()');
+	my $start = $cluster->query(1, 'SELECT pg_postmaster_start_time()');
 	my $before = names();
 
-	sql(1, q{CREATE DATABASE "it's a=b"});
+	$cluster->query(1, q{CREATE DATABASE "it's a=b"});
 	system_or_bail('psql', '-Xq', '-h', $sockets, '-p', $port{1}, '-d', q{dbname='it\'s a=b'}, '-c', 'CREATE TABLE odd (n int)',
 		'-c', "UPDATE pg_attribute SET attoptions = attoptions || '{too_new=1}' WHERE attrelid = 'odd'::regclass AND attnum = 1");
-	sql(1, q{ALTER DATABASE "it's a=b" SET default_transaction_read_only = on});    # no obstacle
+	$cluster->query(1, q{ALTER DATABASE "it's a=b" SET default_transaction_read_only = on});    # no obstacle
 	refused([ @upgrade, '--yes' ], 1, qr/too_new.*cannot restore the schema of database "it's a=b".*newest minor release/s,
 		'upgrade with a table that the new version refuses');
-	is(sql(1, 'SELECT pg_postmaster_start_time()'), $start, 'the server was not stopped');
+	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $start, 'the server was not stopped');
 	is(names(), $before, 'the trial leaves no file');
 	succeeds([ @upgrade, '--check', '--no-trial' ], qr/Nothing stands in the way/, 'upgrade --check without the trial');
-	sql(1, q{DROP DATABASE "it's a=b"});
+	$cluster->query(1, q{DROP DATABASE "it's a=b"});
 	return;
 }
 
@@ -169,12 +170,12 @@ sub killed_before
 sub killed_and_undone
 {
 	killed_before("$new_data{1}.pgraft");
-	is(ask(1, 'SELECT 1'), undef, 'the primary is stopped');
-	is(sql(2, 'SELECT n FROM kept'), 1, 'a standby answers meanwhile');
+	is($cluster->ask(1, 'SELECT 1'), undef, 'the primary is stopped');
+	is($cluster->query(2, 'SELECT n FROM kept'), 1, 'a standby answers meanwhile');
 	succeeds([ 'upgrade', '--undo', '-D', $data{1} ], qr/runs as before/, 'upgrade --undo');
-	is(sql(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the old server accepts writes again');
-	is(sql(1, 'SELECT paused FROM pg_stat_pgraft_ha'), 'f', 'the cluster is no longer paused');
-	wait_counting(1, 2, 3);
+	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the old server accepts writes again');
+	is($cluster->query(1, 'SELECT paused FROM pg_stat_pgraft_ha'), 'f', 'the cluster is no longer paused');
+	$cluster->wait_counting(1, 2, 3);
 	is(join(' ', glob("$new_data{1}* $directory/wal1-*")), '', 'nothing of the new server is left');
 	return;
 }
@@ -183,24 +184,24 @@ sub killed_and_undone
 # server back at once, and later goes on with the new one.
 sub upgrade_primary
 {
-	sql(1, $_) for "ALTER SYSTEM SET pgraft.synchronous_mode = 'strict'", 'SELECT pg_reload_conf()';
-	start_run(1);
-	wait_until('the supervisor has taken over the server', sub { said(1) =~ /taking over/ });
+	$cluster->query(1, $_) for "ALTER SYSTEM SET pgraft.synchronous_mode = 'strict'", 'SELECT pg_reload_conf()';
+	$cluster->start_run(1);
+	$cluster->wait_until('the supervisor has taken over the server', sub { $cluster->said(1) =~ /taking over/ });
 	killed_before($new_data{1});
-	wait_until('the supervisor has started the old server again', sub { (ask(1, 'SELECT pgraft_is_primary()') // '') eq 't' });
+	$cluster->wait_until('the supervisor has started the old server again', sub { ($cluster->ask(1, 'SELECT pgraft_is_primary()') // '') eq 't' });
 	succeeds([ 'upgrade', '--yes', '-D', $data{1}, '--to', $new_bin ], qr/runs PostgreSQL $new_major.*is the primary/s, 'upgrade in mode strict');
-	sql(1, $_) for 'ALTER SYSTEM RESET pgraft.synchronous_mode', 'SELECT pg_reload_conf()';
-	is(sql(1, 'SHOW my.paths'), "$new_data{1}/moves $data{1}.stays", 'only the paths of what has moved are changed');
-	eventually(sub { said(1) }, qr/was upgraded, and its data is in/, 'the supervisor says where the server is now');
-	is(sql(1, "SELECT current_setting('server_version_num')::int / 10000"), $new_major, 'the server has the new version');
-	is(sql(1, 'SELECT pgraft_is_primary()'), 't', 'it is the primary');
-	is(sql(1, 'INSERT INTO kept SELECT 3 RETURNING (SELECT sum(n) FROM kept)'), 3, 'it has the rows, and accepts writes');
-	is(sql(1, "SELECT pgraft_kv_get('kept')"), 'value', 'the key-value store is kept');
-	is(sql(1, 'SHOW work_mem'), '5MB', 'so is what ALTER SYSTEM has set');
-	is(sql(1, 'SHOW max_files_per_process'), 900, 'so is what all members have in common');
-	is(sql(1, "SELECT count(*) FROM pg_hba_file_rules WHERE user_name = '{clerk}'"), 1, 'so is pg_hba.conf');
-	is(sql(1, "SELECT count(*) FROM pg_authid WHERE rolname = 'clerk' AND rolpassword LIKE 'SCRAM%'"), 1, 'so are the passwords of roles');
-	is(sql(1, "SELECT string_agg(node_id::text, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"), '1 2 3', 'so are the members');
+	$cluster->query(1, $_) for 'ALTER SYSTEM RESET pgraft.synchronous_mode', 'SELECT pg_reload_conf()';
+	is($cluster->query(1, 'SHOW my.paths'), "$new_data{1}/moves $data{1}.stays", 'only the paths of what has moved are changed');
+	eventually(sub { $cluster->said(1) }, qr/was upgraded, and its data is in/, 'the supervisor says where the server is now');
+	is($cluster->query(1, "SELECT current_setting('server_version_num')::int / 10000"), $new_major, 'the server has the new version');
+	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'it is the primary');
+	is($cluster->query(1, 'INSERT INTO kept SELECT 3 RETURNING (SELECT sum(n) FROM kept)'), 3, 'it has the rows, and accepts writes');
+	is($cluster->query(1, "SELECT pgraft_kv_get('kept')"), 'value', 'the key-value store is kept');
+	is($cluster->query(1, 'SHOW work_mem'), '5MB', 'so is what ALTER SYSTEM has set');
+	is($cluster->query(1, 'SHOW max_files_per_process'), 900, 'so is what all members have in common');
+	is($cluster->query(1, "SELECT count(*) FROM pg_hba_file_rules WHERE user_name = '{clerk}'"), 1, 'so is pg_hba.conf');
+	is($cluster->query(1, "SELECT count(*) FROM pg_authid WHERE rolname = 'clerk' AND rolpassword LIKE 'SCRAM%'"), 1, 'so are the passwords of roles');
+	is($cluster->query(1, "SELECT string_agg(node_id::text, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"), '1 2 3', 'so are the members');
 	like(slurp_file("$new_data{1}/postgresql.conf"), qr/^# not a setting of PostgreSQL $new_major: vacuum_defer/m, 'an unknown setting is a comment')
 	  if $old_major == 15 && $new_major > 15;
 	isnt(system('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log"), 0, 'the old data cannot be started by accident');
@@ -212,21 +213,21 @@ sub upgrade_primary
 
 sub old_data_never_wins
 {
-	my $epoch = sql(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
+	my $epoch = $cluster->query(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 	for my $id (2, 3)
 	{
-		wait_until("server $id says what it needs",
-			sub { (ask($id, "SELECT hint FROM pgraft_health WHERE check_name = 'own server'") // '') =~ /pgraftctl upgrade -D .* --to BINDIR/ });
+		$cluster->wait_until("server $id says what it needs",
+			sub { ($cluster->ask($id, "SELECT hint FROM pgraft_health WHERE check_name = 'own server'") // '') =~ /pgraftctl upgrade -D .* --to BINDIR/ });
 	}
-	stop_run(1, 'TERM');
+	$cluster->stop_run(1, 'TERM');
 	ok(!-e "$data{1}/postmaster.pid", 'the supervisor looks after the new server');
-	wait_until('the others look for another primary',
-		sub { (ask(2, "SELECT epoch > $epoch AND phase = 'sealing' FROM pg_stat_pgraft_ha") // '') eq 't' });
+	$cluster->wait_until('the others look for another primary',
+		sub { ($cluster->ask(2, "SELECT epoch > $epoch AND phase = 'sealing' FROM pg_stat_pgraft_ha") // '') eq 't' });
 	refused([ 'failover', '-h', $sockets, '-p', $port{2} ], 1, qr/\S/, 'failover to a server with the old data');
-	is(sql($_, 'SELECT pg_is_in_recovery()'), 't', "server $_ is no primary") for 2, 3;
+	is($cluster->query($_, 'SELECT pg_is_in_recovery()'), 't', "server $_ is no primary") for 2, 3;
 	system_or_bail("$new_bin/pg_ctl", 'start', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-	is(wait_primary(), 1, 'the upgraded server is the primary again');
+	is($cluster->wait_primary, 1, 'the upgraded server is the primary again');
 	return;
 }
 
@@ -240,8 +241,8 @@ sub upgrade_standbys
 		$data{$id} = $new_data{$id};
 		system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log") if $id == 2;
 	}
-	wait_counting(1, 2, 3);
-	is(sql($_, 'SELECT sum(n) FROM kept'), 6, "server $_ has the rows") for 2, 3;
+	$cluster->wait_counting(1, 2, 3);
+	is($cluster->query($_, 'SELECT sum(n) FROM kept'), 6, "server $_ has the rows") for 2, 3;
 	like(readlink("$data{$_}/pg_wal"), qr{/wal$_-$new_major$}, "server $_ has its WAL beside the old") for 1, 2;
 	is(readlink((glob("$data{2}/pg_tblspc/*"))[0]), "$directory/space2", 'a standby keeps the place of its tablespace') if $old_major != $new_major;
 	return;
@@ -250,7 +251,7 @@ sub upgrade_standbys
 sub adopted_server_leaves
 {
 	my $old = $data{4} = "$directory/adopted";
-	my ($port, $consensus) = map { PostgreSQL::Test::Cluster::get_free_port() } 1, 2;
+	my ($port, $consensus) = map { free_port() } 1, 2;
 
 	system_or_bail('initdb', '--no-sync', '--auth=trust', '-D', $old);
 	append_to_file("$old/postgresql.conf", "port = $port\nunix_socket_directories = '$sockets'\n");

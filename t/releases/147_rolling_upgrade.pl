@@ -13,8 +13,8 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHa;
 use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -24,7 +24,7 @@ my $path = $ENV{PATH};
 my $raised = qr/the cluster has level \d+ now/;
 
 $ENV{PATH} = "$older:$path" if $older;
-my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n" . ($older ? '' : "pgraft.developer_level = 0\n"));
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n" . ($older ? '' : "pgraft.developer_level = 0\n"));
 $cluster->form;
 $ENV{PATH} = $path;
 age_extension();

@@ -12,7 +12,7 @@ use warnings FATAL => 'all';
 use IO::Select;
 use IO::Socket::INET;
 use PgraftChecksum qw(crc32c);
-use PgraftHa;
+use PgraftCluster;
 use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -30,7 +30,7 @@ done_testing();
 
 sub played_member
 {
-	$cluster = PgraftHa->new(nodes => 2, patient => 1, conf => "pgraft.hold_level = on\n");
+	$cluster = PgraftCluster->new(ha => 1, nodes => 2, patient => 1, conf => "pgraft.hold_level = on\n");
 	$cluster->form;
 
 	# the first release ends a connection at the first value that is no number, and logs that value
@@ -118,7 +118,7 @@ sub real_release
 	my $path = $ENV{PATH};
 
 	# the database must have the SQL objects of the release before it is a member
-	$cluster = PgraftHa->new(nodes => 3, name => 'real', patient => 1, conf => "wal_keep_size = 512MB\n");
+	$cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'real', patient => 1, conf => "wal_keep_size = 512MB\n");
 	$cluster->node(1)->append_conf('postgresql.auto.conf', 'pgraft.mode = consensus');
 	$cluster->start_node(1);
 	$cluster->query(1, q{DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '1.0'});

@@ -9,11 +9,11 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Basename qw(basename);
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 1, name => 'layout');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 1, name => 'layout');
 my $node = $cluster->node(1);
 my @changed = grep { /-/ } map { basename($_) } glob("$ENV{PGRAFT_PRELOAD}/layouts/*");
 

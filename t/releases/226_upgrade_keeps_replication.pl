@@ -41,7 +41,7 @@ done_testing();
 sub in_odd
 {
 	my (@statements) = @_;
-	my ($said, $error) = run_command([ 'psql', '-XAtq', '-d', connection(1) . q{ dbname='it\'s a=b'}, map { ('-c', $_) } @statements ]);
+	my ($said, $error) = run_command([ 'psql', '-XAtq', '-d', $cluster->connection(1) . q{ dbname='it\'s a=b'}, map { ('-c', $_) } @statements ]);
 
 	die $error if $error =~ /ERROR|FATAL/;
 	return $said;
@@ -56,19 +56,19 @@ sub make_servers
 	system_or_bail('initdb', '--no-sync', '--auth=trust', '-D', $data{2});
 	append_to_file("$data{2}/postgresql.conf", "port = $port{2}\nlisten_addresses = ''\nunix_socket_directories = '$sockets'\nwal_level = logical\n");
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{2}, '-l', "$data{2}.log");
-	sql(2, 'CREATE TABLE fed (n int); INSERT INTO fed VALUES (1); CREATE PUBLICATION p FOR TABLE fed');
-	wait_primary();
+	$cluster->query(2, 'CREATE TABLE fed (n int); INSERT INTO fed VALUES (1); CREATE PUBLICATION p FOR TABLE fed');
+	$cluster->wait_primary;
 	return;
 }
 
 sub refuses_half_a_copy
 {
-	sql(1, 'CREATE TABLE fed (n int CONSTRAINT stuck CHECK (n < 0))');
-	sql(1, "CREATE SUBSCRIPTION running CONNECTION '$publisher' PUBLICATION p");
-	wait_until('the first copy has begun', sub { ask(1, q{SELECT 1 FROM pg_subscription_rel WHERE srsubstate = 'd'}) });
+	$cluster->query(1, 'CREATE TABLE fed (n int CONSTRAINT stuck CHECK (n < 0))');
+	$cluster->query(1, "CREATE SUBSCRIPTION running CONNECTION '$publisher' PUBLICATION p");
+	$cluster->wait_until('the first copy has begun', sub { $cluster->ask(1, q{SELECT 1 FROM pg_subscription_rel WHERE srsubstate = 'd'}) });
 	refused([ @upgrade, '--yes' ], 1, qr/subscription "running" in database "postgres" has not finished the first copy of table public.fed/,
 		'upgrade while a table is copied');
-	sql(1, 'ALTER TABLE fed DROP CONSTRAINT stuck');
+	$cluster->query(1, 'ALTER TABLE fed DROP CONSTRAINT stuck');
 	return;
 }
 
@@ -77,21 +77,21 @@ sub subscribe
 {
 	my $ready = q{SELECT 1 FROM pg_subscription_rel WHERE srsubstate = 'r'};
 
-	sql(1, qq{CREATE DATABASE "$odd"});
+	$cluster->query(1, qq{CREATE DATABASE "$odd"});
 	in_odd('CREATE TABLE fed (n int)', "CREATE SUBSCRIPTION resting CONNECTION '$publisher' PUBLICATION p");
-	wait_until('both subscriptions have their first copy', sub { ask(1, $ready) && in_odd($ready) });
+	$cluster->wait_until('both subscriptions have their first copy', sub { $cluster->ask(1, $ready) && in_odd($ready) });
 
 	# a copy of the slot from before the next row stands for a publisher that has missed a confirmation
-	sql(2, q{SELECT pg_copy_logical_replication_slot('resting', 'behind')});
-	sql(2, 'INSERT INTO fed VALUES (2)');
-	wait_until('both subscriptions have the second row', sub { sql(1, $rows) eq '1,2' && in_odd($rows) eq '1,2' });
+	$cluster->query(2, q{SELECT pg_copy_logical_replication_slot('resting', 'behind')});
+	$cluster->query(2, 'INSERT INTO fed VALUES (2)');
+	$cluster->wait_until('both subscriptions have the second row', sub { $cluster->query(1, $rows) eq '1,2' && in_odd($rows) eq '1,2' });
 	in_odd('ALTER SUBSCRIPTION resting DISABLE', q{ALTER SUBSCRIPTION resting SET (slot_name = 'behind')});
-	sql(1, qq{ALTER DATABASE "$odd" SET default_transaction_read_only = on});
+	$cluster->query(1, qq{ALTER DATABASE "$odd" SET default_transaction_read_only = on});
 
-	sql(1, q{SELECT pg_replication_origin_create('tool ' || i), pg_replication_origin_advance('tool ' || i, '1/0'::pg_lsn + i) FROM generate_series(1, 12) i});
-	sql(1, q{SELECT pg_create_physical_replication_slot('archiver', true)});
-	sql(1, q{SELECT pg_create_logical_replication_slot('capture', 'pgoutput')}) if $old_major < 17;
-	sql(1, 'CREATE TABLE analyzed AS SELECT generate_series(1, 100) AS n; ANALYZE analyzed; CREATE TABLE unseen AS TABLE analyzed');
+	$cluster->query(1, q{SELECT pg_replication_origin_create('tool ' || i), pg_replication_origin_advance('tool ' || i, '1/0'::pg_lsn + i) FROM generate_series(1, 12) i});
+	$cluster->query(1, q{SELECT pg_create_physical_replication_slot('archiver', true)});
+	$cluster->query(1, q{SELECT pg_create_logical_replication_slot('capture', 'pgoutput')}) if $old_major < 17;
+	$cluster->query(1, 'CREATE TABLE analyzed AS SELECT generate_series(1, 100) AS n; ANALYZE analyzed; CREATE TABLE unseen AS TABLE analyzed');
 	return;
 }
 
@@ -131,18 +131,18 @@ sub upgrade
 
 sub goes_on
 {
-	sql(2, 'INSERT INTO fed VALUES (3)');
-	eventually(sub { sql(1, $rows) }, '1,2,3', 'the enabled subscription goes on');
-	is(sql(1, q{SELECT subenabled FROM pg_subscription WHERE subname = 'resting'}), 'f', 'the disabled one stays disabled');
+	$cluster->query(2, 'INSERT INTO fed VALUES (3)');
+	eventually(sub { $cluster->query(1, $rows) }, '1,2,3', 'the enabled subscription goes on');
+	is($cluster->query(1, q{SELECT subenabled FROM pg_subscription WHERE subname = 'resting'}), 'f', 'the disabled one stays disabled');
 	in_odd('SET default_transaction_read_only = off', qq{ALTER DATABASE "$odd" RESET ALL}, 'ALTER SUBSCRIPTION resting ENABLE');
-	wait_until('it has the third row', sub { in_odd($rows) =~ /3/ });
+	$cluster->wait_until('it has the third row', sub { in_odd($rows) =~ /3/ });
 	is(in_odd($rows), '1,2,3', 'once enabled, it neither skips nor repeats a row');
-	is(sql(1, q{SELECT count(*) FROM generate_series(1, 12) i WHERE pg_replication_origin_progress('tool ' || i, false) = '1/0'::pg_lsn + i}),
+	is($cluster->query(1, q{SELECT count(*) FROM generate_series(1, 12) i WHERE pg_replication_origin_progress('tool ' || i, false) = '1/0'::pg_lsn + i}),
 		12, 'origins keep their positions');
-	is(sql(1, q{SELECT string_agg(slot_name || ' ' || (restart_lsn IS NULL), ',') FROM pg_replication_slots}), 'archiver true',
+	is($cluster->query(1, q{SELECT string_agg(slot_name || ' ' || (restart_lsn IS NULL), ',') FROM pg_replication_slots}), 'archiver true',
 		'the physical slot exists and holds no WAL');
-	is(sql(1, q{SELECT count(*) FROM pg_stats WHERE tablename IN ('analyzed', 'unseen')}), 2, 'all tables have statistics');
-	is(sql(1, q{SELECT analyze_count FROM pg_stat_user_tables WHERE relname = 'analyzed'}), 0, 'those that pg_upgrade brought are kept')
+	is($cluster->query(1, q{SELECT count(*) FROM pg_stats WHERE tablename IN ('analyzed', 'unseen')}), 2, 'all tables have statistics');
+	is($cluster->query(1, q{SELECT analyze_count FROM pg_stat_user_tables WHERE relname = 'analyzed'}), 0, 'those that pg_upgrade brought are kept')
 	  if $new_major >= 18;
 	return;
 }

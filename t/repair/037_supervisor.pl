@@ -12,8 +12,7 @@ use warnings FATAL => 'all';
 
 use IO::Select;
 use IO::Socket::UNIX;
-use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting all_follow receiver);
-use PostgreSQL::Test::Cluster;
+use PgraftCtl qw(:DEFAULT %run);
 use PostgreSQL::Test::Utils;
 use Socket qw(SOCK_DGRAM);
 use Test::More;
@@ -25,7 +24,7 @@ my $reader;
 my $notify = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => "$sockets/notify") or die "no socket: $!";
 my $notified = '';
 
-$PgraftCtl::meanwhile = \&notifications;
+$cluster->{meanwhile} = \&notifications;
 
 # ----------------------------------------------------------------
 # what is refused
@@ -40,54 +39,54 @@ for my $id (2, 3)
 		[ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 		qr/Member $id/, "join of member $id");
 }
-sql(1, 'CREATE TABLE t (n int)');
-wait_until('all members are in the sync set', sub { (() = sql(1, 'SHOW synchronous_standby_names') =~ /node/g) == 2 });
+$cluster->query(1, 'CREATE TABLE t (n int)');
+$cluster->wait_until('all members are in the sync set', sub { (() = $cluster->query(1, 'SHOW synchronous_standby_names') =~ /node/g) == 2 });
 
 # ----------------------------------------------------------------
 # start, signals
 # ----------------------------------------------------------------
 
 # initdb makes checksums from 18 on; with them, every server can be rewound
-my $checksums = sql(1, 'SHOW data_checksums') eq 'on';
+my $checksums = $cluster->query(1, 'SHOW data_checksums') eq 'on';
 for my $id (1 .. 3)
 {
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$id});
 	system_or_bail('pg_checksums', '--disable', '-D', $data{$id}) if $checksums;
 	start_server($id);
-	all_follow();
+	$cluster->all_follow;
 }
-my $primary = all_follow();
-wait_until('systemd is told that server 1 is ready', sub { notifications() =~ /READY=1/ });
-wait_until('systemd is told the role of server 1', sub { notifications() =~ /STATUS=(primary|standby)/ });
+my $primary = $cluster->all_follow;
+$cluster->wait_until('systemd is told that server 1 is ready', sub { notifications() =~ /READY=1/ });
+$cluster->wait_until('systemd is told the role of server 1', sub { notifications() =~ /STATUS=(primary|standby)/ });
 refused([ 'run', '-D', $data{2} ], 1, qr/another "pgraftctl run".*is working on/, 'a second supervisor');
 refused([ 'rejoin', '--yes', '-D', $data{2} ], 1, qr/That command repairs the server/, 'rejoin beside a running supervisor');
 
 append_to_file("$data{2}/pgraft.conf", "log_min_duration_statement = 12345\nwal_log_hints = off\n");
 kill('HUP', $run{2});
-wait_until('SIGHUP goes on to the server', sub { (ask(2, 'SHOW log_min_duration_statement') // '') eq '12345ms' });
+$cluster->wait_until('SIGHUP goes on to the server', sub { ($cluster->ask(2, 'SHOW log_min_duration_statement') // '') eq '12345ms' });
 pass('SIGHUP reloads the server');
 
-stop_run(2, 'TERM');
+$cluster->stop_run(2, 'TERM');
 like(control(2), qr/cluster state: +shut down/, 'SIGTERM shut the server down');
-start_run(2);
-all_follow();
-wait_until('server 2 is started with its settings', sub { (ask(2, 'SHOW wal_log_hints') // '') eq 'off' });
-stop_run(1, 'INT');
+$cluster->start_run(2);
+$cluster->all_follow;
+$cluster->wait_until('server 2 is started with its settings', sub { ($cluster->ask(2, 'SHOW wal_log_hints') // '') eq 'off' });
+$cluster->stop_run(1, 'INT');
 like(control(1), qr/cluster state: +shut down/, 'SIGINT shuts the server down');
 like(notifications(), qr/STOPPING=1/, 'systemd is told that the server stops');
-$primary = wait_primary(1);
+$primary = $cluster->wait_primary(not => 1);
 start_server(1);
-wait_counting($primary, grep { $_ != $primary } 1 .. 3);
+$cluster->wait_counting($primary, grep { $_ != $primary } 1 .. 3);
 
 # ----------------------------------------------------------------
 # killed
 # ----------------------------------------------------------------
 
 my ($standby) = grep { $_ != $primary } 1 .. 3;
-my $killed = postmaster($standby);
+my $killed = $cluster->postmaster($standby);
 kill('KILL', $killed);
-wait_until('the killed server is started again', sub { (postmaster($standby) // $killed) != $killed });
-wait_counting($primary, $standby);
+$cluster->wait_until('the killed server is started again', sub { ($cluster->postmaster($standby) // $killed) != $killed });
+$cluster->wait_counting($primary, $standby);
 
 # ----------------------------------------------------------------
 # WAL that nobody else has
@@ -97,36 +96,36 @@ wait_counting($primary, $standby);
 for my $id (3, 2)
 {
 	make_primary($id);
-	wait_counting($id, grep { $_ != $id } 1 .. 3);
+	$cluster->wait_counting($id, grep { $_ != $id } 1 .. 3);
 	# if it were back before the others have chosen, it would be the primary again
 	kill('STOP', $run{$id});
 	diverge($id);
-	my $new = wait_primary($id);
+	my $new = $cluster->wait_primary(not => $id);
 	kill('CONT', $run{$id});
-	is(sql($new, "INSERT INTO t VALUES ($id) RETURNING n"), $id, 'another server is the primary');
-	wait_until("server $id is a standby of it",
-		sub { (ask($new, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") // 0) == 1 });
-	wait_until('with the same rows', sub { (ask($id, 'SELECT max(n) FROM t') // '') eq sql($new, 'SELECT max(n) FROM t') });
-	is(sql($id, "SELECT current_setting('port') || ' ' || current_setting('pgraft.node_id')"), "$port{$id} $id", 'the repaired server keeps its own settings');
-	like(said($id), $id == 3 ? qr/cannot follow.*Rewinding/s : qr/cannot follow.*Cloning/s, 'the supervisor reports what it does');
-	like(said($id), qr{\d+/\d+ kB \(\d+%\)}, 'the supervisor shows the progress');
+	is($cluster->query($new, "INSERT INTO t VALUES ($id) RETURNING n"), $id, 'another server is the primary');
+	$cluster->wait_until("server $id is a standby of it",
+		sub { ($cluster->ask($new, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") // 0) == 1 });
+	$cluster->wait_until('with the same rows', sub { ($cluster->ask($id, 'SELECT max(n) FROM t') // '') eq $cluster->query($new, 'SELECT max(n) FROM t') });
+	is($cluster->query($id, "SELECT current_setting('port') || ' ' || current_setting('pgraft.node_id')"), "$port{$id} $id", 'the repaired server keeps its own settings');
+	like($cluster->said($id), $id == 3 ? qr/cannot follow.*Rewinding/s : qr/cannot follow.*Cloning/s, 'the supervisor reports what it does');
+	like($cluster->said($id), qr{\d+/\d+ kB \(\d+%\)}, 'the supervisor shows the progress');
 	is_deeply([ glob("$data{$id}/pgsql_tmp*") ], [], 'the repair leaves no temporary files');
 }
-unlike(said(3), qr/Cloning/, 'a server that can be rewound is not cloned');
+unlike($cluster->said(3), qr/Cloning/, 'a server that can be rewound is not cloned');
 
 # ----------------------------------------------------------------
 # an interrupted rewind, with another member's configuration beside the data
 # ----------------------------------------------------------------
 
-stop_run(3, 'TERM');
+$cluster->stop_run(3, 'TERM');
 mkdir("$data{3}/pgsql_tmp.rewind") or die "could not make a directory: $!";
 rename("$data{3}/$_", "$data{3}/pgsql_tmp.rewind/$_") or die "could not rename: $!" for qw(base global PG_VERSION pg_xact);
 append_to_file("$data{3}/pgsql_tmp.rewind/pgraft.conf", slurp_file("$data{1}/pgraft.conf"));
 append_to_file("$data{3}.pgraft/rejoin", "begun\n");
-start_run(3);
-wait_until('server 3 is back', sub { (ask(3, "SELECT current_setting('pgraft.node_id') || ' ' || own_role FROM pg_stat_pgraft_ha") // '') =~ /^3 standby/ });
+$cluster->start_run(3);
+$cluster->wait_until('server 3 is back', sub { ($cluster->ask(3, "SELECT current_setting('pgraft.node_id') || ' ' || own_role FROM pg_stat_pgraft_ha") // '') =~ /^3 standby/ });
 pass('an interrupted rewind is followed by a clone that keeps the own settings');
-wait_counting(wait_primary(3), 3);
+$cluster->wait_counting($cluster->wait_primary(not => 3), 3);
 
 # ----------------------------------------------------------------
 # an open standard input
@@ -134,24 +133,24 @@ wait_counting(wait_primary(3), 3);
 
 # a standby, which has nothing that others have not
 make_primary(2);
-wait_counting(2, 1, 3);
-stop_run(1, 'TERM');
+$cluster->wait_counting(2, 1, 3);
+$cluster->stop_run(1, 'TERM');
 my $input = '';
 $reader = IPC::Run::start([ 'postgres', '-D', $data{1} ], '<', \$input, '>&', "$directory/postgres.log");
-wait_counting(wait_primary(1), 1);
+$cluster->wait_counting($cluster->wait_primary(not => 1), 1);
 make_primary(1);
-wait_counting(1, 2, 3);
-my @receivers = map { receiver($_) } 2, 3;
+$cluster->wait_counting(1, 2, 3);
+my @receivers = map { $cluster->walreceiver($_) } 2, 3;
 kill('STOP', @receivers);
-my $writer = IPC::Run::start([ 'psql', '-XAtq', '-d', connection(1), '-c', 'INSERT INTO t VALUES (9)' ], '<', \'', '>&', \my $answer);
-my $backend = wait_until('a commit waits', sub { ask(1, "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'") });
-kill('KILL', postmaster(1));
-wait_until('the session ends', sub { !kill(0, $backend) });
+my $writer = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection(1), '-c', 'INSERT INTO t VALUES (9)' ], '<', \'', '>&', \my $answer);
+my $backend = $cluster->wait_until('a commit waits', sub { $cluster->ask(1, "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'") });
+kill('KILL', $cluster->postmaster(1));
+$cluster->wait_until('the session ends', sub { !kill(0, $backend) });
 pass('a session that waits when its postmaster is killed ends, whatever the standard input of the server is');
 $writer->finish;
 unlike($answer, qr/INSERT/, 'the client of the killed server got no acknowledgement');
 kill('CONT', @receivers);
-stop_run($_, 'TERM') for 2, 3;
+$cluster->stop_run($_, 'TERM') for 2, 3;
 $reader->finish;
 done_testing();
 
@@ -164,7 +163,7 @@ sub start_server
 {
 	my ($id) = @_;
 
-	start_run($id, $id == 1 ? (NOTIFY_SOCKET => "$sockets/notify") : ());
+	$cluster->start_run($id, $id == 1 ? (NOTIFY_SOCKET => "$sockets/notify") : ());
 	return;
 }
 
@@ -188,22 +187,14 @@ sub control
 	return $out;
 }
 
-sub postmaster
-{
-	my ($id) = @_;
-
-	# a server that starts removes the file and makes it again
-	return (eval { slurp_file("$data{$id}/postmaster.pid") } // '') =~ /^(\d+)/ ? $1 : undef;
-}
-
 sub make_primary
 {
 	my ($id) = @_;
 
-	wait_until("server $id becomes the primary",
+	$cluster->wait_until("server $id becomes the primary",
 		sub {
-			return 1 if (ask($id, 'SELECT pgraft_is_primary()') // '') eq 't';
-			ask($id, "SELECT pgraft_switchover($id)");
+			return 1 if ($cluster->ask($id, 'SELECT pgraft_is_primary()') // '') eq 't';
+			$cluster->ask($id, "SELECT pgraft_switchover($id)");
 			return 0;
 		});
 	return;
@@ -214,14 +205,17 @@ sub make_primary
 sub diverge
 {
 	my ($id) = @_;
-	my @standbys = map { receiver($_) } grep { $_ != $id } 1 .. 3;
+	my @standbys = map { $cluster->walreceiver($_) } grep { $_ != $id } 1 .. 3;
 
+	# on a slow machine the silent standbys would leave the sync set, and then nobody could take over
+	$cluster->pause_at($id, 'sync_begin');
 	kill('STOP', @standbys);
-	my $rival = IPC::Run::start([ 'psql', '-XAtq', '-d', connection($id), '-c', 'INSERT INTO t SELECT g FROM generate_series(1000, 600000) g' ],
+	my $rival = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection($id), '-c', 'INSERT INTO t SELECT g FROM generate_series(1000, 600000) g' ],
 		'<', \'', '>&', \my $ignored);
-	wait_until('WAL is written that standbys do not have',
-		sub { (ask($id, 'SELECT min(pg_current_wal_flush_lsn() - flush_lsn) > 24000000 FROM pg_stat_replication') // '') eq 't' });
-	kill('KILL', postmaster($id));
+	$cluster->wait_until('WAL is written that standbys do not have',
+		sub { ($cluster->ask($id, 'SELECT min(pg_current_wal_flush_lsn() - flush_lsn) > 24000000 FROM pg_stat_replication') // '') eq 't' });
+	kill('KILL', $cluster->postmaster($id));
+	$cluster->node($id)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
 	kill('CONT', @standbys);
 	$rival->finish;
 	return;

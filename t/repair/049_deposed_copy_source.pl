@@ -9,13 +9,15 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
-use PostgreSQL::Test::Cluster;
+use PgraftCluster;
+use PgraftServer;
+use PgraftSystem qw(children free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 # with the deposed server and the one that is copied away there is still a majority
-my $cluster = PgraftHa->new(
+my $cluster = PgraftCluster->new(
+	ha => 1,
 	nodes => 5,
 	conf => "wal_keep_size = 512MB\nmax_wal_senders = 16\nmax_replication_slots = 16\npgraft.synchronous_standbys = 2\n");
 $cluster->form;
@@ -118,10 +120,10 @@ sub rejoin_of_deposed
 sub join_of_deposed
 {
 	my $new = depose('join');
-	my $node = PostgreSQL::Test::Cluster->new('joined');
+	my $node = PgraftServer->new('joined');
 	my $both = 'host=' . $cluster->node(1)->host . ' port=' . join(',', map { $cluster->node($_)->port } 1, $new);
 	my @command = ('pgraftctl', 'join', '-D', $node->data_dir, '--node-id', 6, '--address', '127.0.0.1',
-		'--port', PostgreSQL::Test::Cluster::get_free_port(), '--pg-port', $node->port,
+		'--port', free_port(), '--pg-port', $node->port,
 		'--socket-directory', $node->host, '--from');
 
 	my ($out, $said) = ('', '');
@@ -147,12 +149,12 @@ sub deposed_meanwhile
 	rejoined($id,
 		sub {
 			my $run;
-			my $release = PgraftCluster::hold_copy($data,
+			my $release = $cluster->hold_copy($data,
 				sub { $run = IPC::Run::start([ 'pgraftctl', 'rejoin', '--yes', '--no-start', '-D', $data ], '>&', \$out) });
 
 			# as a rule before it has anything
 			my $copying = $cluster->wait_until('the copy begins',
-				sub { (grep { (readlink("/proc/$_/exe") // '') =~ m{/pg_basebackup$} } PgraftHa::children($run->{KIDS}[0]{PID}))[0] });
+				sub { (grep { (readlink("/proc/$_/exe") // '') =~ m{/pg_basebackup$} } children($run->{KIDS}[0]{PID}))[0] });
 			kill('STOP', $copying) == 1 or die "could not stop process $copying: $!";
 			$release->();
 			my $new = depose('meanwhile');

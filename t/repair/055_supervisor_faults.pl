@@ -9,8 +9,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT %run start_run stop_run said wait_counting);
-use PostgreSQL::Test::Cluster;
+use PgraftCtl qw(:DEFAULT %run);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
@@ -27,29 +26,29 @@ for my $id (2, 3)
 	is(system("$command $own >'$directory/join.log' 2>&1"), 0, "which is good for member $id") or diag(slurp_file("the printed command adds member $id"));
 }
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile='$data{1}.superuser.pgpass'";
-sql(1, 'CREATE TABLE t (n int)');
-wait_counting(1, 2, 3);
+$cluster->query(1, 'CREATE TABLE t (n int)');
+$cluster->wait_counting(1, 2, 3);
 
 # ----------------------------------------------------------------
 # a query that hangs
 # ----------------------------------------------------------------
 
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
-start_run(3);
-my $backend = wait_until('the supervisor looks at its server', sub { looking_backend() });
+$cluster->start_run(3);
+my $backend = $cluster->wait_until('the supervisor looks at its server', sub { looking_backend() });
 kill('STOP', $backend) == 1 or die "could not stop process $backend: $!";
-wait_until('the supervisor says that it has no answer', sub { said(3) =~ /can only be restarted, not repaired: its role is not known: it does not answer/ });
-my $next = wait_until('the supervisor asks through another connection', sub { looking_backend($backend) });
+$cluster->wait_until('the supervisor says that it has no answer', sub { $cluster->said(3) =~ /can only be restarted, not repaired: its role is not known: it does not answer/ });
+my $next = $cluster->wait_until('the supervisor asks through another connection', sub { looking_backend($backend) });
 pass('a query that hangs does not end the supervision');
 kill('CONT', $backend);
-$backend = wait_until('the supervisor continues to ask', sub { looking_backend($backend) });
+$backend = $cluster->wait_until('the supervisor continues to ask', sub { looking_backend($backend) });
 kill('STOP', $backend) == 1 or die "could not stop process $backend: $!";
 my $since = time();
 kill('TERM', $run{3});
-wait_until('the server is told to end', sub { said(3) =~ /received fast shutdown request/ });
+$cluster->wait_until('the server is told to end', sub { $cluster->said(3) =~ /received fast shutdown request/ });
 cmp_ok(time() - $since, '<', 4, 'SIGTERM ends the supervisor while a query hangs');
 kill('CONT', $backend);
-stop_run(3, 'TERM');
+$cluster->stop_run(3, 'TERM');
 
 # ----------------------------------------------------------------
 # a login that is refused
@@ -57,13 +56,13 @@ stop_run(3, 'TERM');
 
 my $hba = slurp_file("$data{3}/pg_hba.conf");
 write_file("$data{3}/pg_hba.conf", "local all,replication all reject\nhost all,replication all all reject\n");
-start_run(3);
-wait_until('the supervisor says that it does not know the role', sub { said(3) =~ /can only be restarted, not repaired: its role is not known: .*pg_hba.conf rejects/ });
+$cluster->start_run(3);
+$cluster->wait_until('the supervisor says that it does not know the role', sub { $cluster->said(3) =~ /can only be restarted, not repaired: its role is not known: .*pg_hba.conf rejects/ });
 write_file("$data{3}/pg_hba.conf", $hba);
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{3});
-wait_until('the supervisor reports the role', sub { said(3) =~ /the role of the server in ".*" is known now: standby/ });
-unlike(said(3), qr/(its role is not known: [^\n]*rejects.*){2}/s, 'the supervisor reports an unknown role once');
-stop_run(3, 'TERM');
+$cluster->wait_until('the supervisor reports the role', sub { $cluster->said(3) =~ /the role of the server in ".*" is known now: standby/ });
+unlike($cluster->said(3), qr/(its role is not known: [^\n]*rejects.*){2}/s, 'the supervisor reports an unknown role once');
+$cluster->stop_run(3, 'TERM');
 
 # ----------------------------------------------------------------
 # a lost data directory
@@ -75,7 +74,7 @@ is($status, 1, 'a server without its data cannot be started');
 ($command) = $error =~ /hint: If the data of this member was lost, copy it from the primary with: (pgraftctl join .*)$/m;
 ok($command, 'the error names the command that restores the data') or diag($error);
 is(system("$command >'$directory/join.log' 2>&1"), 0, 'and does') or diag(slurp_file("the named command restores the data"));
-wait_counting(1, 3);
+$cluster->wait_counting(1, 3);
 
 # ----------------------------------------------------------------
 # a clock that is set back
@@ -85,8 +84,8 @@ wait_counting(1, 3);
 die "PGRAFT_PRELOAD is not set: run the tests with make\n" if !$ENV{PGRAFT_PRELOAD};
 my $clock = "$directory/clock";
 write_file($clock, pack('q<', 0));
-sql(1, 'SELECT pgraft_pause()');
-wait_until('server 2 knows of the pause', sub { sql(2, 'SELECT paused FROM pg_stat_pgraft_ha') eq 't' });
+$cluster->query(1, 'SELECT pgraft_pause()');
+$cluster->wait_until('server 2 knows of the pause', sub { $cluster->query(2, 'SELECT paused FROM pg_stat_pgraft_ha') eq 't' });
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 my $said = '';
 my $waiting;
@@ -124,5 +123,5 @@ sub write_file
 sub looking_backend
 {
 	my ($not) = @_;
-	return ask(3, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pgraftctl run' AND query LIKE 'SHOW pgraft%' AND pid <> " . ($not // 0));
+	return $cluster->ask(3, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pgraftctl run' AND query LIKE 'SHOW pgraft%' AND pid <> " . ($not // 0));
 }

@@ -10,8 +10,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
-use PgraftCtl qw(:DEFAULT start_run stop_run said wait_counting);
-use PostgreSQL::Test::Cluster;
+use PgraftCtl;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -27,24 +26,24 @@ succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf", "max_wal_size = 8MB\nmin_wal_size = 8MB\nwal_keep_size = 0\nlogging_collector = on\n");
 append_to_file("$data{1}/pgraft.conf", "log_filename = 'server.log'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
-wait_primary();
-sql(1, 'CREATE TABLE t (n int)');
+$cluster->wait_primary;
+$cluster->query(1, 'CREATE TABLE t (n int)');
 my ($join, $release_join) = start_held(\my $joined, 'join', member_options(2), '--from', $from);
-wait_until('the primary is copied', sub { program('pg_basebackup') });
-is(sql(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_copy2'"), 1, 'a replication slot keeps WAL for the new member');
+$cluster->wait_until('the primary is copied', sub { program('pg_basebackup') });
+is($cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_copy2'"), 1, 'a replication slot keeps WAL for the new member');
 $release_join->();
 while ($join->pumpable)
 {
 	# each time all WAL goes that nobody holds
-	sql(1, 'INSERT INTO t VALUES (1)');
-	sql(1, 'SELECT pg_switch_wal()');
-	sql(1, 'CHECKPOINT');
+	$cluster->query(1, 'INSERT INTO t VALUES (1)');
+	$cluster->query(1, 'SELECT pg_switch_wal()');
+	$cluster->query(1, 'CHECKPOINT');
 	$join->pump_nb;
 }
 $join->finish;
 is($?, 0, 'a server joins although the primary has removed WAL during the copy') or diag($joined);
-wait_counting(1, 2);
-wait_until('the slot for the copy goes', sub { sql(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft_copy%'") eq '0' });
+$cluster->wait_counting(1, 2);
+$cluster->wait_until('the slot for the copy goes', sub { $cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft_copy%'") eq '0' });
 pass('the slot for the copy is dropped when the member follows');
 
 # ----------------------------------------------------------------
@@ -57,8 +56,8 @@ system_or_bail('initdb', '-D', $data{3}, '-A', 'trust', '--no-sync');
 append_to_file("$data{3}/postgresql.conf",
 	"shared_preload_libraries = 'pgraft'\npgraft.node_id = 3\npgraft.port = $consensus_port{3}\nport = $port{3}\nunix_socket_directories = '$sockets'\n");
 system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{3}, '-l', "$data{3}.log");
-sql(1, "SELECT pgraft_add_node(3, '127.0.0.1', $consensus_port{3}, 'witness')");
-wait_until('the witness votes', sub { ask(1, "SELECT count(*) FROM pgraft_get_nodes() WHERE role = 'witness'") });
+$cluster->query(1, "SELECT pgraft_add_node(3, '127.0.0.1', $consensus_port{3}, 'witness')");
+$cluster->wait_until('the witness votes', sub { $cluster->ask(1, "SELECT count(*) FROM pgraft_get_nodes() WHERE role = 'witness'") });
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
 my $space = "$directory/space";
 mkdir($space) or die "could not make \"$space\": $!";
@@ -66,10 +65,10 @@ rename("$data{2}/pg_wal", "$directory/wal2") or die "could not rename: $!";
 symlink("$directory/wal2", "$data{2}/pg_wal") or die "could not link: $!";
 rename($data{2}, "$directory/volume") or die "could not rename: $!";
 symlink("$directory/volume", $data{2}) or die "could not link: $!";
-sql(1, "CREATE TABLESPACE fast LOCATION '$space'");
-sql(1, 'CREATE TABLE s (n int) TABLESPACE fast; INSERT INTO s VALUES (1)');
+$cluster->query(1, "CREATE TABLESPACE fast LOCATION '$space'");
+$cluster->query(1, 'CREATE TABLE s (n int) TABLESPACE fast; INSERT INTO s VALUES (1)');
 mkdir("$directory/space2");
-my ($oid) = sql(1, "SELECT oid FROM pg_tablespace WHERE spcname = 'fast'");
+my ($oid) = $cluster->query(1, "SELECT oid FROM pg_tablespace WHERE spcname = 'fast'");
 symlink("$directory/space2", "$data{2}/pg_tblspc/$oid") or die "could not link: $!";
 
 mkdir("$data{2}/conf.d");
@@ -78,18 +77,18 @@ append_to_file("$data{2}/postgresql.conf", "include_dir = 'conf.d'\n");
 append_to_file("$data{2}/postgresql.auto.conf", "maintenance_work_mem = '77MB'\n");
 append_to_file("$data{2}/pg_hba.conf", "# of member 2\n");
 append_to_file("$data{2}/log/server.log", "THE ACCIDENT\n");
-sql(1, "SELECT pg_replication_origin_create('publisher'), pg_replication_origin_advance('publisher', '7/7')");
+$cluster->query(1, "SELECT pg_replication_origin_create('publisher'), pg_replication_origin_advance('publisher', '7/7')");
 for my $round ('first', 'second')
 {
 	succeeds([ 'rejoin', '--yes', '--force', '-D', $data{2} ], qr/Cloning.*Done/s, "$round copy");
-	wait_counting(1, 2);
+	$cluster->wait_counting(1, 2);
 }
-is(sql(2, 'SELECT n FROM s'), 1, 'the copied member has the tablespace');
-is(sql(2, "SELECT pg_replication_origin_progress('publisher', false) = '7/7'"), 't', 'the copied member knows how far the subscriptions of the primary are');
+is($cluster->query(2, 'SELECT n FROM s'), 1, 'the copied member has the tablespace');
+is($cluster->query(2, "SELECT pg_replication_origin_progress('publisher', false) = '7/7'"), 't', 'the copied member knows how far the subscriptions of the primary are');
 is(readlink("$data{2}/pg_tblspc/$oid"), "$directory/space2", 'the tablespace is in its old place');
 is(readlink("$data{2}/pg_wal"), "$directory/wal2", 'pg_wal is still on the other disk');
 is(readlink($data{2}), "$directory/volume", 'the data directory is still a link');
-is(sql(2, 'SHOW work_mem') . sql(2, 'SHOW maintenance_work_mem') . sql(2, 'SHOW port'), "5MB77MB$port{2}", 'the copied member keeps its own settings, also those of ALTER SYSTEM');
+is($cluster->query(2, 'SHOW work_mem') . $cluster->query(2, 'SHOW maintenance_work_mem') . $cluster->query(2, 'SHOW port'), "5MB77MB$port{2}", 'the copied member keeps its own settings, also those of ALTER SYSTEM');
 like(slurp_file("$data{2}/pg_hba.conf"), qr/of member 2/, 'the copied member keeps its pg_hba.conf');
 like(slurp_file("$data{2}/log/server.log"), qr/THE ACCIDENT/, 'the copied member keeps its server log');
 nothing_left();
@@ -107,22 +106,22 @@ for my $moment ('while it copies', 'when the copy is complete')
 		local %ENV = (%ENV, $moment =~ /complete/ ? () : (LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so", PGRAFT_FREE_MB => 30));
 		start_held(\$out, 'rejoin', '--yes', '--force', '-D', $data{2});
 	};
-	wait_until('the primary is copied', sub { program('pg_basebackup') });
+	$cluster->wait_until('the primary is copied', sub { program('pg_basebackup') });
 	if ($moment =~ /complete/)
 	{
 		$release->();
-		wait_until('the copy is complete', sub { !program('pg_basebackup') });
+		$cluster->wait_until('the copy is complete', sub { !program('pg_basebackup') });
 	}
 	kill('KILL', $run->{KIDS}[0]{PID});
 	$release->();
-	wait_until('no process of pg_basebackup is left', sub { !program('pg_basebackup') });
+	$cluster->wait_until('no process of pg_basebackup is left', sub { !program('pg_basebackup') });
 	eval { $run->finish };
 	like($out, qr/removing the old data first/, 'the old data is removed first') if $moment !~ /complete/;
-	start_run(2);
-	wait_counting(1, 2);
-	is(sql(2, 'SELECT n FROM s'), 1, "killed $moment: server 2 is a member again");
+	$cluster->start_run(2);
+	$cluster->wait_counting(1, 2);
+	is($cluster->query(2, 'SELECT n FROM s'), 1, "killed $moment: server 2 is a member again");
 	is(readlink("$data{2}/pg_tblspc/$oid"), "$directory/space2", "killed $moment: the tablespace is in its old place");
-	stop_run(2, 'TERM');
+	$cluster->stop_run(2, 'TERM');
 	nothing_left();
 }
 
@@ -132,11 +131,11 @@ rename("$data{2}/$_", "$data{2}/pgsql_tmp.moving/$_") or die "could not rename: 
 # as a rewind leaves it, before the data directory got another path
 symlink('/elsewhere/pg_wal', "$data{2}/pgsql_tmp.moving/pg_wal") or die "could not link: $!";
 isnt(system("pg_ctl start -s -w -D $data{2} -l $directory/half.log 2>$directory/half.err"), 0, 'a server does not start with partly exchanged data');
-start_run(2);
-wait_counting(1, 2);
-unlike(said(2), qr/Cloning.*Cloning.*Cloning/s, 'a complete copy is not copied again');
+$cluster->start_run(2);
+$cluster->wait_counting(1, 2);
+unlike($cluster->said(2), qr/Cloning.*Cloning.*Cloning/s, 'a complete copy is not copied again');
 nothing_left();
-stop_run(2, 'TERM');
+$cluster->stop_run(2, 'TERM');
 
 # ----------------------------------------------------------------
 # what cannot work
@@ -152,7 +151,7 @@ sub start_held
 {
 	my ($output, @command) = @_;
 	my $run;
-	my $release = PgraftCluster::hold_copy($data{2}, sub { $run = IPC::Run::start([ 'pgraftctl', @command ], '<', \'', '>&', $output); });
+	my $release = $cluster->hold_copy($data{2}, sub { $run = IPC::Run::start([ 'pgraftctl', @command ], '<', \'', '>&', $output); });
 
 	return ($run, $release);
 }

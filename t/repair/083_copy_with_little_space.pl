@@ -8,8 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftCtl qw(:DEFAULT start_run stop_run said wait_counting);
-use PostgreSQL::Test::Cluster;
+use PgraftCtl;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -22,58 +21,58 @@ for my $id (2, 3)
 {
 	succeeds([ 'join', member_options($id), '--from', $from ], qr/Member $id/, "join of member $id");
 }
-sql(1, 'CREATE TABLE t (n int); INSERT INTO t VALUES (1)');
-wait_counting(1, 2, 3);
+$cluster->query(1, 'CREATE TABLE t (n int); INSERT INTO t VALUES (1)');
+$cluster->wait_counting(1, 2, 3);
 
 # enough for one database of this size, and not for two
 append_to_file("$data{2}/conf.own", "# mine\n");
 my ($status, $out, $error) = with_space(20, 'rejoin', '--yes', '--force', '-D', $data{2});
 is($status, 0, 'a member is copied without space for two databases') or diag($error);
 like($error, qr/not enough space for two copies .* removing the old data first/, 'the old data is removed first');
-wait_counting(1, 2);
-is(ask(2, 'SELECT n FROM t'), 1, 'the copied member has the rows');
+$cluster->wait_counting(1, 2);
+is($cluster->ask(2, 'SELECT n FROM t'), 1, 'the copied member has the rows');
 ok(-e "$data{2}/conf.own", 'the copied member keeps its own files');
 
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
 unlink("$data{2}.pgraft/rejoin");
-sql(1, 'CREATE TABLE large AS SELECT g, repeat(md5(g::text), 20) FROM generate_series(1, 120000) g');
+$cluster->query(1, 'CREATE TABLE large AS SELECT g, repeat(md5(g::text), 20) FROM generate_series(1, 120000) g');
 ($status, $out, $error) = with_space(0, 'rejoin', '--yes', '--force', '-D', $data{2});
 is($status, 1, 'a copy that cannot fit is refused');
 like($error, qr/does not fit into ".*data2".*needs \d+ MB\.  0 MB are free, and the old data takes \d+ MB/s, 'the error names the required and the free space');
 ok(-e "$data{2}/global/pg_control", 'a copy that does not fit removes no data');
 system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
-wait_counting(1, 2);
+$cluster->wait_counting(1, 2);
 
 # ----------------------------------------------------------------
 # the same under supervision
 # ----------------------------------------------------------------
 
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
-sql(1, 'CREATE TABLE larger AS SELECT l.* FROM large l, generate_series(1, 3)');
+$cluster->query(1, 'CREATE TABLE larger AS SELECT l.* FROM large l, generate_series(1, 3)');
 append_to_file("$data{1}/pgraft.conf", "max_slot_wal_keep_size = 8MB\nmin_wal_size = 8MB\nmax_wal_size = 8MB\n");
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{1});
-wait_until(
+$cluster->wait_until(
 	'the WAL that server 2 needs is gone',
 	sub {
-		sql(1, 'INSERT INTO t VALUES (3)');
-		sql(1, 'SELECT pg_switch_wal()');
-		sql(1, 'CHECKPOINT');
-		return (sql(1, "SELECT wal_status = 'lost' FROM pg_replication_slots WHERE slot_name = 'pgraft_node2'")) eq 't';
+		$cluster->query(1, 'INSERT INTO t VALUES (3)');
+		$cluster->query(1, 'SELECT pg_switch_wal()');
+		$cluster->query(1, 'CHECKPOINT');
+		return ($cluster->query(1, "SELECT wal_status = 'lost' FROM pg_replication_slots WHERE slot_name = 'pgraft_node2'")) eq 't';
 	});
 {
 	local $ENV{LD_PRELOAD} = "$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so";
 	local $ENV{PGRAFT_FREE_MB} = 0;
-	start_run(2);
+	$cluster->start_run(2);
 }
-wait_until('the supervisor says that a copy does not fit', sub { said(2) =~ /does not fit into/ });
-is(ask(2, 'SELECT max(n) FROM t'), 1, 'the server still serves reads if a copy does not fit');
-unlike(said(2), qr/Cloning/, 'run starts no copy that does not fit');
-stop_run(2, 'TERM');
+$cluster->wait_until('the supervisor says that a copy does not fit', sub { $cluster->said(2) =~ /does not fit into/ });
+is($cluster->ask(2, 'SELECT max(n) FROM t'), 1, 'the server still serves reads if a copy does not fit');
+unlike($cluster->said(2), qr/Cloning/, 'run starts no copy that does not fit');
+$cluster->stop_run(2, 'TERM');
 unlink("$directory/run2.log");
-start_run(2);
-wait_counting(1, 2);
-is(ask(2, 'SELECT max(n) FROM t'), 3, 'the server is copied when there is space');
-stop_run(2, 'TERM');
+$cluster->start_run(2);
+$cluster->wait_counting(1, 2);
+is($cluster->ask(2, 'SELECT max(n) FROM t'), 3, 'the server is copied when there is space');
+$cluster->stop_run(2, 'TERM');
 done_testing();
 
 sub with_space

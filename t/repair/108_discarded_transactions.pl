@@ -10,9 +10,9 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftNetwork;
-use PgraftCtl qw(:DEFAULT wait_counting);
+use PgraftCtl;
 use PgraftNamespaces;
-use PostgreSQL::Test::Cluster;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -24,8 +24,8 @@ $data{1} = "$directory/disk/data";
 plan skip_all => 'this machine allows no overlay file system' if !new_container() || !mount_layer('disk', 'blocks');
 
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-succeeds([ 'join', member_options($_), '--from', connection(1) ], qr/Member $_/, "join of member $_") for 2, 3;
-wait_counting(1, 2, 3);
+succeeds([ 'join', member_options($_), '--from', $cluster->connection(1) ], qr/Member $_/, "join of member $_") for 2, 3;
+$cluster->wait_counting(1, 2, 3);
 lose_row();
 check_copy($_) for 1, 2;
 replace_container();
@@ -54,15 +54,15 @@ sub new_container
 # Member 2 does not replay the row.  After an ordinary failover it would cut that WAL off.
 sub lose_row
 {
-	sql(3, "ALTER SYSTEM SET primary_conninfo = 'user=nobody'");
-	sql(3, 'SELECT pg_reload_conf()');
-	wait_until('member 3 receives no WAL', sub { sql(1, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node3'") == 0 });
-	sql(2, 'SELECT pg_wal_replay_pause()');
-	wait_until('member 2 has paused', sub { sql(2, 'SELECT pg_get_wal_replay_pause_state()') eq 'paused' });
-	sql(1, "CREATE TABLE precious AS SELECT 'row'");
+	$cluster->query(3, "ALTER SYSTEM SET primary_conninfo = 'user=nobody'");
+	$cluster->query(3, 'SELECT pg_reload_conf()');
+	$cluster->wait_until('member 3 receives no WAL', sub { $cluster->query(1, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node3'") == 0 });
+	$cluster->query(2, 'SELECT pg_wal_replay_pause()');
+	$cluster->wait_until('member 2 has paused', sub { $cluster->query(2, 'SELECT pg_get_wal_replay_pause_state()') eq 'paused' });
+	$cluster->query(1, "CREATE TABLE precious AS SELECT 'row'");
 	succeeds([ 'failover', 3, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{3} ], qr/3/, 'failover to the member without the row');
-	is(wait_primary(1), 3, 'member 3 is the primary');
-	is(sql(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the new primary lacks the row');
+	is($cluster->wait_primary(not => 1), 3, 'member 3 is the primary');
+	is($cluster->query(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the new primary lacks the row');
 	succeeds([ 'history', '-h', $sockets, '-p', $port{3} ], qr/loss accepted.*unknown/, 'history does not hide the loss');
 	return;
 }
@@ -71,7 +71,7 @@ sub check_copy
 {
 	my ($id) = @_;
 
-	wait_until("member $id cannot follow", sub { (ask($id, 'SHOW pgraft.member_state') // '') =~ /role=(rewind|reclone)/ });
+	$cluster->wait_until("member $id cannot follow", sub { ($cluster->ask($id, 'SHOW pgraft.member_state') // '') =~ /role=(rewind|reclone)/ });
 	{
 		local @ENV{qw(LD_PRELOAD PGRAFT_FREE_MB)} = ("$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so", 10);
 		refused([ 'rejoin', '--yes', '-D', $data{$id} ], 1, qr/no space to keep its data.*pgraftctl reinit $id/s, "rejoin of member $id without space for a copy");
@@ -79,11 +79,11 @@ sub check_copy
 	my ($status, $said, $error) = pgraftctl('rejoin', '--yes', '-D', $data{$id});
 	is($status, 0, "member $id is repaired") or diag($said, $error);
 	$data{4} = ($said =~ /Keeping its data in "(.*before-epoch-\d+)"/)[0] // die "rejoin names no copy: $said";
-	wait_counting(3, $id);
+	$cluster->wait_counting(3, $id);
 
-	$port{4} = PostgreSQL::Test::Cluster::get_free_port();
+	$port{4} = free_port();
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{4}, '-o', "-p $port{4}", '-l', "$directory/copy$id.log");
-	is(wait_until('the copy has replayed its WAL', sub { ask(4, 'TABLE precious') }), 'row', "the copy of member $id has the row");
+	is($cluster->wait_until('the copy has replayed its WAL', sub { $cluster->ask(4, 'TABLE precious') }), 'row', "the copy of member $id has the row");
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{4});
 	return;
 }
@@ -91,17 +91,17 @@ sub check_copy
 sub replace_container
 {
 	my $question = 'SELECT incarnation FROM pgraft_stat_members() WHERE node_id = 2';
-	my $incarnation = sql(3, $question);
+	my $incarnation = $cluster->query(3, $question);
 
 	succeeds([ 'rejoin', '--force', '--yes', '--no-start', '-D', $data{2} ], qr/Cloning/, 'a new copy of the primary in the volume');
 	ok(-d $data{4}, 'the kept data outlives that copy');
 	new_container() or die 'could not make a container';
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{2}, '-l', "$directory/container.log");
-	sql(3, "SELECT pgraft_kv_put('key', 'value')");
-	is(wait_until('member 2 takes part', sub { ask(2, "SELECT pgraft_kv_get('key')") }), 'value', 'the member works in a new container');
-	wait_counting(3, 2);
-	is(sql(3, $question), $incarnation, 'its membership is the same');
-	system_or_bail('pg_basebackup', '-D', "$directory/backup", '--no-sync', '-c', 'fast', '-X', 'none', '-d', connection(2));
+	$cluster->query(3, "SELECT pgraft_kv_put('key', 'value')");
+	is($cluster->wait_until('member 2 takes part', sub { $cluster->ask(2, "SELECT pgraft_kv_get('key')") }), 'value', 'the member works in a new container');
+	$cluster->wait_counting(3, 2);
+	is($cluster->query(3, $question), $incarnation, 'its membership is the same');
+	system_or_bail('pg_basebackup', '-D', "$directory/backup", '--no-sync', '-c', 'fast', '-X', 'none', '-d', $cluster->connection(2));
 	is(join(' ', glob("$directory/backup/*member*")), '', "a backup has none of the member's own files");
 	return;
 }
@@ -114,7 +114,7 @@ sub renumber_disk
 	mount_layer('disk', 'blocks') or die 'could not mount the disk again';
 	isnt((stat("$data{1}.pgraft"))[0], $device, 'the disk of member 1 has another device number');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$directory/reboot.log");
-	wait_until('member 1 takes part', sub { ask(1, "SELECT pgraft_kv_get('key')") });
+	$cluster->wait_until('member 1 takes part', sub { $cluster->ask(1, "SELECT pgraft_kv_get('key')") });
 	unlike(slurp_file("$directory/reboot.log"), qr/moved|copied|a copy/, 'the member does not take its directory for a copy');
 	return;
 }

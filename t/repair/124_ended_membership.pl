@@ -9,9 +9,8 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
-use PgraftCtl qw(:DEFAULT wait_counting);
+use PgraftCtl;
 use PgraftEventually;
-use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -28,16 +27,16 @@ done_testing();
 
 sub removed
 {
-	wait_counting(1, 2, 3);
-	sql(1, 'SELECT pgraft_remove_node(3)');
-	wait_until('member 3 has heard of its removal', sub { (ask(3, 'SHOW pgraft.member_state') // '') =~ /worker=removed/ });
-	eventually(sub { ask(1, $roles) }, qr/^warning.*pgraft_node3.*"DROP ROLE pgraft_node3"/, 'pgraft_health names the role that the removed member can log in with');
+	$cluster->wait_counting(1, 2, 3);
+	$cluster->query(1, 'SELECT pgraft_remove_node(3)');
+	$cluster->wait_until('member 3 has heard of its removal', sub { ($cluster->ask(3, 'SHOW pgraft.member_state') // '') =~ /worker=removed/ });
+	eventually(sub { $cluster->ask(1, $roles) }, qr/^warning.*pgraft_node3.*"DROP ROLE pgraft_node3"/, 'pgraft_health names the role that the removed member can log in with');
 	no_member('rejoin of a removed member');
 	stop(3);
 	my $command = no_member('rejoin of a removed member that was stopped');
 	run_as_printed($command, 3);
-	is(sql(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 3, 'the removed server is a member again');
-	eventually(sub { ask(1, "SELECT count(*) FROM ($roles) r") }, 0, 'its role is in order again');
+	is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 3, 'the removed server is a member again');
+	eventually(sub { $cluster->ask(1, "SELECT count(*) FROM ($roles) r") }, 0, 'its role is in order again');
 	return;
 }
 
@@ -46,17 +45,17 @@ sub stolen
 {
 	my $sessions = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'thief'";
 
-	wait_counting(1, 2, 3);
+	$cluster->wait_counting(1, 2, 3);
 	my @thieves = map {
 		IPC::Run::start([ 'psql', '-X', '-c', 'SELECT pg_sleep(600)', '-d',
 			"host=127.0.0.1 port=$port{$_} dbname=postgres user=pgraft_node3 passfile=$data{3}.pgpass application_name=thief" ], '>&', \my $said)
 	} 1, 2;
-	wait_until("the thief has a session on server $_", sub { sql($_, $sessions) == 1 }) for 1, 2;
-	succeeds([ 'remove', '3', '--yes', '-d', connection(1) ], qr/Removed/, 'remove');
-	is(sql($_, $sessions), 0, "remove ends the sessions of the member's role on server $_") for 1, 2;
+	$cluster->wait_until("the thief has a session on server $_", sub { $cluster->query($_, $sessions) == 1 }) for 1, 2;
+	succeeds([ 'remove', '3', '--yes', '-d', $cluster->connection(1) ], qr/Removed/, 'remove');
+	is($cluster->query($_, $sessions), 0, "remove ends the sessions of the member's role on server $_") for 1, 2;
 	$_->kill_kill(grace => 1) for @thieves;
 
-	wait_until('member 3 has heard of its removal', sub { (ask(3, 'SHOW pgraft.member_state') // '') =~ /worker=removed/ });
+	$cluster->wait_until('member 3 has heard of its removal', sub { ($cluster->ask(3, 'SHOW pgraft.member_state') // '') =~ /worker=removed/ });
 	stop(3);
 	run_as_printed(no_member('rejoin after pgraftctl remove'), 3);
 	return;
@@ -78,7 +77,7 @@ sub given_up
 {
 	my ($status, $said, $error);
 
-	wait_counting(1, 2, 3);
+	$cluster->wait_counting(1, 2, 3);
 	stop($_) for 2, 3;
 	succeeds([ 'recover', '--yes', '-D', $data{1} ], qr/Done/, 'recover');
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
@@ -94,7 +93,7 @@ sub given_up
 	ok(!-e "$data{2}/postmaster.pid", 'the stopped member is stopped again');
 	system_or_bail('rm', '-r', $data{2});
 	run_as_printed(command_in($error), 2);
-	is(sql(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the server is a member of the other cluster');
+	is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the server is a member of the other cluster');
 	return;
 }
 
@@ -113,7 +112,7 @@ sub run_as_printed
 	my $said = `$command 2>&1`;
 
 	is($?, 0, 'that command works as printed') or diag("the named command works as printed");
-	wait_until("server $id follows", sub { sql(1, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") == 1 });
+	$cluster->wait_until("server $id follows", sub { $cluster->query(1, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") == 1 });
 	pass("server $id is a standby again");
 	return;
 }

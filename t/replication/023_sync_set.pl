@@ -10,13 +10,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time usleep);
 
 my $common = "wal_keep_size = 256MB\npgraft.election_timeout = 1s\n";
-my $cluster = PgraftHa->new(nodes => 2, name => 'two', conf => $common);
+my $cluster = PgraftCluster->new(ha => 1, nodes => 2, name => 'two', conf => $common);
 $cluster->form;
 
 my $witness = $cluster->add_witness(3);
@@ -24,7 +24,7 @@ two_members();
 $cluster->node($_)->stop('immediate') for $cluster->running;
 $witness->stop('immediate');
 
-$cluster = PgraftHa->new(nodes => 3, name => 'three', conf => $common);
+$cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'three', conf => $common);
 $cluster->form;
 for my $id ($cluster->ids)
 {

@@ -9,11 +9,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
 my @steps = qw(sync_begin sync_barrier sync_end);
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\npgraft.synchronous_standbys = 1\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\npgraft.synchronous_standbys = 1\n");
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
 $cluster->wait_writes($_, 20) for @writers;

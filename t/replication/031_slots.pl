@@ -10,12 +10,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 # nothing but slots keeps WAL; a half-open connection would last for minutes
-my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => <<'CONF');
 wal_keep_size = 0
 min_wal_size = 32MB
 max_wal_size = 64MB

@@ -9,11 +9,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<'CONF');
 pgraft.election_timeout = 1s
 pgraft.synchronous_standbys = 2
 max_wal_size = 1GB

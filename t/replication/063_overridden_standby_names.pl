@@ -10,12 +10,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 # in mode strict, commits go on waiting for standbys that are silent
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 256MB\npgraft.election_timeout = 5s\npgraft.synchronous_mode = strict\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 256MB\npgraft.election_timeout = 5s\npgraft.synchronous_mode = strict\n");
 $cluster->form;
 
 my $primary = $cluster->wait_primary;

@@ -9,8 +9,8 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHa;
 use Test::More;
 
 my @names = qw(max_connections max_worker_processes max_wal_senders max_prepared_transactions max_locks_per_transaction);
@@ -32,7 +32,7 @@ my %high = (
 my $left = "primary_slot_name = 'gone'\nprimary_conninfo = 'host=elsewhere hostaddr=192.0.2.1 port=1'\n" .
 	"recovery_end_command = '/no/such/command'\narchive_cleanup_command = '/no/such/command %r'\nwal_receiver_status_interval = 0\n";
 $left .= "promote_trigger_file = '/'\n" if `pg_config --version` =~ /^PostgreSQL 15/;
-my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n$left" . settings(%low));
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n$left" . settings(%low));
 $cluster->form;
 is($cluster->query($_, 'SHOW archive_cleanup_command'), '', "server $_ removes nothing from the archive") for $cluster->ids;
 $cluster->wait_synchronous(3);

@@ -13,7 +13,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
 # %d is the round: 1 and 2 = healthy, 3 = no standby confirms
@@ -55,7 +55,7 @@ my %held = (
 	'CREATE DATABASE' => 'CREATE DATABASE made_%d STRATEGY file_copy',
 );
 
-my $cluster = PgraftHa->new(nodes => 2, patient => 1, conf => "max_prepared_transactions = 10\nautovacuum = off\ncheckpoint_timeout = 1h\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 2, patient => 1, conf => "max_prepared_transactions = 10\nautovacuum = off\ncheckpoint_timeout = 1h\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } $cluster->ids;

@@ -9,11 +9,11 @@ use strict;
 use warnings FATAL => 'all';
 
 use IO::Socket::UNIX;
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => <<'CONF');
 wal_level = logical
 hot_standby_feedback = on
 wal_receiver_status_interval = 1

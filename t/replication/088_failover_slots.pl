@@ -9,13 +9,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
 my ($major) = `pg_config --version` =~ /(\d+)/;
 plan skip_all => 'PostgreSQL 17 and later synchronise logical slots' if $major < 17;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<'CONF');
 wal_level = logical
 wal_receiver_status_interval = 1
 primary_conninfo = 'dbname=postgres'

@@ -7,11 +7,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, name => 'released', conf => <<'END');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'released', conf => <<'END');
 pgraft.election_timeout = 1s
 pgraft.synchronous_standbys = 2
 wal_receiver_status_interval = 1h

@@ -8,11 +8,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, name => 'wait', conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'wait', conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\n");
 $cluster->form;
 my $witness = $cluster->add_witness(4);
 my $second_witness = $cluster->add_witness(5);

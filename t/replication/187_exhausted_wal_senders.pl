@@ -8,7 +8,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
-use PgraftCtl qw(:DEFAULT all_follow wait_counting receiver);
+use PgraftCtl;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -21,28 +21,28 @@ set_up('senders');
 succeeds([ 'init', member_options(1), '--no-start' ], qr/is the primary/, 'init');
 append_to_file("$data{1}/postgresql.conf", 'max_wal_senders = ' . SENDERS . "\nmax_replication_slots = 3\npgraft.election_timeout = 3s\n");
 system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log");
-wait_primary();
+$cluster->wait_primary;
 add_member(2);
-wait_counting(1, 2);
+$cluster->wait_counting(1, 2);
 
 fill(1, 1);
 my $said = '';
-ok(!IPC::Run::run([ 'psql', '-X', '-c', 'IDENTIFY_SYSTEM', connection(1) . ' replication=database' ], '>&', \$said), 'one more client is refused');
+ok(!IPC::Run::run([ 'psql', '-X', '-c', 'IDENTIFY_SYSTEM', $cluster->connection(1) . ' replication=database' ], '>&', \$said), 'one more client is refused');
 like($said, qr/exceeds "max_wal_senders" \(currently 3\).*HINT:  Raise "max_wal_senders"/s, 'it is told why');
 reconnects(1, 2);
 
-wait_until('only the slot of member 2 is left', sub { sql(1, "SELECT string_agg(slot_name, ' ') FROM pg_replication_slots") eq 'pgraft_node2' });
-sql(1, "SELECT pg_create_physical_replication_slot('other' || n) FROM generate_series(1, 2) n");
+$cluster->wait_until('only the slot of member 2 is left', sub { $cluster->query(1, "SELECT string_agg(slot_name, ' ') FROM pg_replication_slots") eq 'pgraft_node2' });
+$cluster->query(1, "SELECT pg_create_physical_replication_slot('other' || n) FROM generate_series(1, 2) n");
 add_member(3);
 like(slurp_file("$data{1}.log"), qr/pgraft ends walsender \d+: a member needs its place/, 'the log says why clients were ended');
-sql(1, "SELECT pg_drop_replication_slot('other' || n) FROM generate_series(1, 2) n");
-my $old = all_follow();
+$cluster->query(1, "SELECT pg_drop_replication_slot('other' || n) FROM generate_series(1, 2) n");
+my $old = $cluster->all_follow;
 my @standbys = grep { $_ != $old } 1 .. 3;
 
 fill($_, 0) for @standbys;
 system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$old});
-my $new = wait_primary($old);
-wait_counting($new, grep { $_ != $new } @standbys);
+my $new = $cluster->wait_primary(not => $old);
+$cluster->wait_counting($new, grep { $_ != $new } @standbys);
 is(others($new), SENDERS - 1, 'the standby follows the new primary, and only one client had to go');
 done_testing();
 
@@ -59,7 +59,7 @@ sub others
 {
 	my ($id) = @_;
 
-	return sql($id, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'other'");
+	return $cluster->query($id, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'other'");
 }
 
 sub receive
@@ -67,7 +67,7 @@ sub receive
 	my ($id, $login) = @_;
 
 	push @clients,
-	  IPC::Run::start([ 'pg_receivewal', '--no-loop', '--no-sync', '-D', PostgreSQL::Test::Utils::tempdir(), '-d', connection($id) . " $login" ],
+	  IPC::Run::start([ 'pg_receivewal', '--no-loop', '--no-sync', '-D', PostgreSQL::Test::Utils::tempdir(), '-d', $cluster->connection($id) . " $login" ],
 		'>&', \my $output);
 	return;
 }
@@ -77,7 +77,7 @@ sub fill
 	my ($id, $members) = @_;
 
 	receive($id, 'application_name=other') for 1 .. SENDERS - $members;
-	wait_until("clients have all WAL senders of server $id that no member uses", sub { others($id) == SENDERS - $members });
+	$cluster->wait_until("clients have all WAL senders of server $id that no member uses", sub { others($id) == SENDERS - $members });
 	return;
 }
 
@@ -86,15 +86,15 @@ sub reconnects
 {
 	my ($primary, $id) = @_;
 	my $secret = slurp_file("$data{$id}.pgraft/standby_secret");
-	my $receiver = receiver($id);
+	my $receiver = $cluster->walreceiver($id);
 	my $names = "SELECT string_agg(application_name, ' ' ORDER BY application_name) FROM pg_stat_replication";
 
 	kill('STOP', $receiver);
 	receive($primary, "application_name=dead options='-c pgraft.standby=$id:$secret'");
-	my $replaced = eval { wait_until('the dead connection has the place', sub { sql($primary, $names) eq 'dead other other' }) };
+	my $replaced = eval { $cluster->wait_until('the dead connection has the place', sub { $cluster->query($primary, $names) eq 'dead other other' }) };
 	kill('CONT', $receiver);
 	die $@ if !$replaced;
-	wait_counting($primary, $id);
-	is(sql($primary, $names), "node$id other other", 'a member takes the place of its own older connection');
+	$cluster->wait_counting($primary, $id);
+	is($cluster->query($primary, $names), "node$id other other", 'a member takes the place of its own older connection');
 	return;
 }

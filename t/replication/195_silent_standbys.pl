@@ -8,10 +8,10 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 4,
+my $cluster = PgraftCluster->new(ha => 1, nodes => 4,
 	conf => "wal_keep_size = 256MB\nwal_sender_timeout = 0\npgraft.synchronous_standbys = 1\npgraft.synchronous_mode = strict\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;

@@ -8,10 +8,10 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 2, conf => "wal_keep_size = 256MB\nwal_sender_timeout = 0\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 2, conf => "wal_keep_size = 256MB\nwal_sender_timeout = 0\n");
 $cluster->form;
 my $witness = $cluster->add_witness(3);
 my $primary = $cluster->wait_primary;

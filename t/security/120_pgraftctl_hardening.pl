@@ -10,8 +10,7 @@ use warnings FATAL => 'all';
 
 use File::Path qw(remove_tree);
 use IPC::Run;
-use PgraftCtl qw(:DEFAULT);
-use PostgreSQL::Test::Cluster;
+use PgraftCtl;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -56,8 +55,8 @@ ok(!-e $mark, 'join does not run commands in the name of the directory');
 # ----------------------------------------------------------------
 
 $ENV{PGUSER} = 'admin';
-is(sql(2, 'SELECT cluster_uid FROM pgraft_stat()'), sql(1, 'SELECT cluster_uid FROM pgraft_stat()'), 'a joining server does not follow a stranger');
-sql(1, $_) for
+is($cluster->query(2, 'SELECT cluster_uid FROM pgraft_stat()'), $cluster->query(1, 'SELECT cluster_uid FROM pgraft_stat()'), 'a joining server does not follow a stranger');
+$cluster->query(1, $_) for
   'CREATE FUNCTION unnest(text[]) RETURNS SETOF text LANGUAGE plpgsql AS $$ BEGIN RAISE EXCEPTION \'trapped\'; END $$',
   'CREATE FUNCTION joined(text, integer) RETURNS text LANGUAGE plpgsql AS $$ BEGIN RAISE EXCEPTION \'trapped\'; END $$',
   'CREATE OPERATOR || (LEFTARG = text, RIGHTARG = integer, FUNCTION = joined)',
@@ -71,7 +70,7 @@ delete @ENV{qw(PGUSER PGPASSFILE)};
 system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$_}) for 1, 2;
 rename("$data{2}.pgraft", "$directory/state") or die "could not rename: $!";
 my $blank = IPC::Run::start([ 'postgres', '-D', $data{2} ], '<', '/dev/null', '>&', "$directory/blank.log");
-is(wait_until('the stranger is answered', sub { (slurp_file("$directory/blank.log") =~ /(belongs to another|joined) cluster/)[0] }),
+is($cluster->wait_until('the stranger is answered', sub { (slurp_file("$directory/blank.log") =~ /(belongs to another|joined) cluster/)[0] }),
 	'belongs to another', 'a server without state refuses the invitation of another cluster') or die 'the server is lost';
 $stranger->kill_kill;
 $blank->signal('QUIT');
@@ -91,8 +90,8 @@ pgraftctl('restore', '-D', $data{2});
 like(slurp_file("$data{2}/pgraft.conf"), qr/node_id = 2/, 'restore reads the options that join has noted');
 ok(!-e $mark, 'restore does not run commands in the noted options');
 
-sql(3, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT pgraft_add_node%'");
-wait_until('the stranger is alone', sub { ask(3, 'SELECT pgraft_remove_node(2)'); sql(3, 'SELECT count(*) FROM pgraft_get_nodes()') == 1 });
+$cluster->query(3, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT pgraft_add_node%'");
+$cluster->wait_until('the stranger is alone', sub { $cluster->ask(3, 'SELECT pgraft_remove_node(2)'); $cluster->query(3, 'SELECT count(*) FROM pgraft_get_nodes()') == 1 });
 my ($programs) = grep { -x "$_/pgraftctl" } split(/:/, $ENV{PATH});
 refused([ 'upgrade', '--check', '-D', $data{3}, '--to', $programs ], 1, qr/would let a shell interpret/, 'upgrade');
 ok(!-e $mark, 'upgrade does not run commands in the name of the directory');
@@ -123,6 +122,6 @@ sub invite_from_elsewhere
 {
 	my $add = "SELECT pgraft_add_node(2, '127.0.0.1', $consensus_port{2}, name => 'node2')";
 
-	return IPC::Run::start([ 'psql', '-Xq', '-d', connection(3), map { ('-c', $_) } "SET pgraft.request_timeout = '100s'", ($add) x 100 ],
+	return IPC::Run::start([ 'psql', '-Xq', '-d', $cluster->connection(3), map { ('-c', $_) } "SET pgraft.request_timeout = '100s'", ($add) x 100 ],
 		'<', '/dev/null', '>', \my $said, '2>', \my $error);
 }

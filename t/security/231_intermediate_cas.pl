@@ -9,7 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
-use PgraftCtl qw(:DEFAULT wait_counting receiver);
+use PgraftCtl;
 use PgraftEventually;
 use PgraftPki;
 use PostgreSQL::Test::Utils;
@@ -28,7 +28,7 @@ install(1);
 succeeds([ 'init', options(1), '--no-start' ], qr/is the primary/, 'init with an intermediate CA');
 append_to_file("$data{1}/postgresql.conf", "pgraft.election_timeout = 3s\n");
 control('start', 1);
-wait_primary();
+$cluster->wait_primary;
 refused_join();
 put_file("$files{2}/node2.crt", issue('node2', by => 'east'));
 put_file("$files{2}/node2.key", key_of('node2'));
@@ -38,7 +38,7 @@ install(3, by => 'west');
 my ($status, undef, $warnings) = pgraftctl('join', options(3), @from);
 is($status, 0, 'join with another intermediate CA') or diag($warnings);
 like($warnings, qr/warning: the primary has revocation lists/, 'join reminds of the revocation list');
-wait_counting(1, 2, 3);
+$cluster->wait_counting(1, 2, 3);
 bad_renewals();
 revocation();
 done_testing();
@@ -99,14 +99,14 @@ sub bad_renewals
 	for my $form ([ 'has expired', until => -DAY ], [ 'no SCRAM channel binding', by => 'ed25519' ])
 	{
 		my ($cause, %options) = @$form;
-		my $before = receiver(2);
+		my $before = $cluster->walreceiver(2);
 
 		install(1, %options);
-		sql(1, 'SELECT pg_reload_conf()');
+		$cluster->query(1, 'SELECT pg_reload_conf()');
 		eventually(sub { health(2) }, qr/^tls_refused\|Member 1 has refused new certificate files, and keeps the old ones \([^)]*$cause\)\.$/,
 			"another member shows the refusal ($cause)");
-		sql(1, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name = 'node2'");
-		eventually(sub { ask(2, "SELECT status FROM pg_stat_wal_receiver WHERE pid <> $before") }, 'streaming',
+		$cluster->query(1, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name = 'node2'");
+		eventually(sub { $cluster->ask(2, "SELECT status FROM pg_stat_wal_receiver WHERE pid <> $before") }, 'streaming',
 			"a standby logs in with the certificate that PostgreSQL has kept ($cause)");
 	}
 	like(slurp_file("$data{1}.log"), qr/PostgreSQL keeps its certificate: certificate file .* has expired/, 'the log says why');
@@ -114,7 +114,7 @@ sub bad_renewals
 	install(1);
 	eventually(sub { health(2) }, qr/^tls_reload\|Member 1 .* wait for a reload \("pgraft.ssl_cert_file", "pgraft.ssl_key_file", "ssl_cert_file"\)\.$/,
 		'another member names the files that wait');
-	sql(1, 'SELECT pg_reload_conf()');
+	$cluster->query(1, 'SELECT pg_reload_conf()');
 	eventually(sub { health(2) }, qr/^\|No certificate expires/, 'a good renewal is loaded');
 	return;
 }
@@ -125,16 +125,16 @@ sub revocation
 	my $connected = 'SELECT string_agg(node_id::text, $$,$$ ORDER BY node_id) FROM pg_stat_pgraft_network WHERE connected';
 
 	use_list(revocation_list('east') . revocation_list('west', revoked => ['node3'], from => DAY), 1, 2);
-	eventually(sub { ask(1, $connected) }, '2', 'the list of an intermediate CA cuts off the revoked member, and no other');
+	eventually(sub { $cluster->ask(1, $connected) }, '2', 'the list of an intermediate CA cuts off the revoked member, and no other');
 	control('restart', 2);
-	eventually(sub { ask(2, $connected) }, '1', 'a member that starts with the lists reaches the other one');
-	eventually(sub { ask(wait_primary(3), 'CREATE TABLE IF NOT EXISTS written (); SELECT 1') }, 1, 'writes go on');
+	eventually(sub { $cluster->ask(2, $connected) }, '1', 'a member that starts with the lists reaches the other one');
+	eventually(sub { $cluster->ask($cluster->wait_primary(not => 3), 'CREATE TABLE IF NOT EXISTS written (); SELECT 1') }, 1, 'writes go on');
 	return;
 }
 
 sub options { my ($id) = @_; return (member_options($id), '--address', '127.0.0.1', '--certificates', $files{$id}); }
 sub control { my ($action, $id) = @_; return system_or_bail('pg_ctl', $action, '-s', '-D', $data{$id}, '-l', "$data{$id}.log"); }
-sub health { my ($id) = @_; return ask($id, "SELECT code, detail FROM pgraft_health WHERE check_name = 'certificates'"); }
+sub health { my ($id) = @_; return $cluster->ask($id, "SELECT code, detail FROM pgraft_health WHERE check_name = 'certificates'"); }
 
 # Options as of issue(), and trusts: the CA file.
 sub install
@@ -155,9 +155,9 @@ sub use_list
 	put_file("$directory/revoked", $list);
 	for my $id (@ids)
 	{
-		sql($id, "ALTER SYSTEM SET pgraft.ssl_crl_file = '$directory/revoked'");
-		sql($id, 'SELECT pg_reload_conf()');
-		wait_until("server $id has the list", sub { ask($id, 'SHOW pgraft.ssl_crl_file') });
+		$cluster->query($id, "ALTER SYSTEM SET pgraft.ssl_crl_file = '$directory/revoked'");
+		$cluster->query($id, 'SELECT pg_reload_conf()');
+		$cluster->wait_until("server $id has the list", sub { $cluster->ask($id, 'SHOW pgraft.ssl_crl_file') });
 	}
 	return;
 }

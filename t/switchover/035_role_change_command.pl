@@ -8,7 +8,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -25,7 +25,7 @@ echo "\$PGRAFT_OLD_ROLE>\$PGRAFT_ROLE \$PGRAFT_EPOCH \$PGRAFT_NAME \$PGRAFT_PRIM
 SH
 
 # a command that hangs is left to the test until it says otherwise
-my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => <<"CONF");
 wal_keep_size = 512MB
 pgraft.on_role_change = 'exec sh $directory/hook.sh'
 pgraft.on_role_change_timeout = 1h

@@ -9,11 +9,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(patient => 1, nodes => 3);
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3);
 my $scheduled = q{SELECT coalesce(scheduled_target::text, 'any') FROM pg_stat_pgraft_ha WHERE scheduled_at > now()};
 $cluster->form;
 wishes();

@@ -9,10 +9,10 @@ use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);

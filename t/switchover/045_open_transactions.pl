@@ -8,11 +8,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 $cluster->query($primary, 'CREATE TABLE open_rows (n int, t text)');

@@ -10,12 +10,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use Cwd qw(abs_path);
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 # half of the time is what members wait for the last WAL
-my $cluster = PgraftHa->new(nodes => 3, conf => "pgraft.election_timeout = 8s\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "pgraft.election_timeout = 8s\n");
 $cluster->form;
 my $writer = $cluster->start_sql_writer('shutdown');
 

@@ -8,13 +8,13 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftCluster;
 use PgraftEventually;
-use PgraftHa;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
 $cluster->form;
 smart_shutdown();
 paused_shutdown();

@@ -9,10 +9,10 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, patient => 1);
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1);
 $cluster->form;
 
 for my $round (1 .. 2)

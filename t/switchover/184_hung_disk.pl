@@ -8,10 +8,10 @@ use strict;
 use warnings FATAL => 'all';
 
 use Cwd qw(abs_path);
-use PgraftHa;
+use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\npgraft.stall_timeout = 10min\n");
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\npgraft.stall_timeout = 10min\n");
 
 $cluster->make_disk(1, $cluster->node(1), abs_path($cluster->node(1)->data_dir) . '/pg_wal');
 $cluster->form;

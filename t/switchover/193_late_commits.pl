@@ -9,12 +9,12 @@ use strict;
 use warnings FATAL => 'all';
 
 use Cwd qw(abs_path);
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 # without synchronous standbys, only the handover keeps a commit from being acknowledged
-my $cluster = PgraftHa->new(patient => 1, nodes => 3, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => <<"CONF");
 shared_preload_libraries = '$ENV{PGRAFT_PRELOAD}/pgraft_late_commit, pgraft'
 pgraft.stall_timeout = 10min
 wal_keep_size = 512MB

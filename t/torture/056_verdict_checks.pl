@@ -9,22 +9,20 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Basename qw(dirname);
-use PgraftInit;
 use PgraftProgress;
-use PgraftSql;
+use PgraftServer;
 use PgraftVerdict;
 use PgraftWriter;
-use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my @databases = ('postgres', 'other');
-my $node = PostgreSQL::Test::Cluster->new('judged');
-PgraftInit::init($node, 'plain');
+my $node = PgraftServer->new('judged');
+$node->init('plain');
 $node->append_conf('postgresql.conf', "max_prepared_transactions = 10\nfsync = off\n");
 $node->start;
-sql('postgres', 'CREATE DATABASE other');
-sql($_, <<'SQL') for @databases;
+$node->safe_psql('postgres', 'CREATE DATABASE other');
+$node->safe_psql($_, <<'SQL') for @databases;
 CREATE EXTENSION amcheck;
 CREATE VIEW pgraft_history AS SELECT 1 AS epoch, NULL::bigint AS possible_loss;
 CREATE TABLE writes (name text PRIMARY KEY, value bigint, epoch bigint);
@@ -126,12 +124,12 @@ bad('the deposed primary changes a register', qr/two servers acknowledged at a t
 $lab = lab("INSERT INTO writes VALUES ('s1.a-0', 0, 1), ('s1.a-1', 1, 2); $insert", set => $two_epochs, 'two-phase' => $prepared . "ack commit s1.t-0 0 30ms 40ms 0 00000\n");
 like(join(', ', PgraftVerdict::judge($lab)), qr/^2 rows, 1 two-phase transactions, .*all members the same$/, 'equal members are reported as equal');
 is(eval { PgraftVerdict::earlier_segments($lab); 1; }, 1, 'a complete earlier segment is accepted') or diag($@);
-sql('other', "DELETE FROM pairs WHERE part = 2");
+$node->safe_psql('other', "DELETE FROM pairs WHERE part = 2");
 ok(!eval { PgraftVerdict::earlier_segments($lab); 1; }, 'a half transaction of an earlier segment is detected');
 like($@, qr/server 2 differs in two-phase transactions of an earlier segment: 1, for example s1.t-0/, 'the half transaction is named');
 ok(!eval { PgraftVerdict::judge($lab); 1; }, 'a missing row on one member is detected');
 like($@, qr/^table pairs differs: on 1: 2\|.*on 2: 1\|/, 'the table with the missing row is named');
-sql('other', 'CREATE TABLE more (a int)');
+$node->safe_psql('other', 'CREATE TABLE more (a int)');
 ok(!eval { PgraftVerdict::judge($lab); 1; }, 'an additional table on one member is detected');
 like($@, qr/^the list of tables differs/, 'the difference between the lists of tables is named');
 
@@ -139,10 +137,10 @@ my $log = "$lab->{directory}/log";
 append_to_file($log, "LOG:  the data of this server is older than the WAL that it has confirmed\n");
 is(judge_damage(0), '1 losses of WAL noticed', 'a loss of WAL that the member has logged is accepted');
 like(judge_damage(-s $log), qr/^damaged WAL went unnoticed: 1, for example zeros on server 2/, 'an earlier message does not count for it');
-sql('postgres', 'CREATE OR REPLACE VIEW pgraft_history AS SELECT 1 AS epoch, 0::bigint AS possible_loss');
+$node->safe_psql('postgres', 'CREATE OR REPLACE VIEW pgraft_history AS SELECT 1 AS epoch, 0::bigint AS possible_loss');
 like(judge_damage(0), qr/^epochs with possible loss: 1/, 'a failover with possible loss is detected');
 
-sql('postgres', <<'SQL');
+$node->safe_psql('postgres', <<'SQL');
 CREATE FUNCTION same(text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN $1; END';
 CREATE INDEX spoilt ON writes (same(name));
 CREATE OR REPLACE FUNCTION same(text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN $1 || 1; END'
@@ -215,10 +213,10 @@ sub lab
 	my $directory = PostgreSQL::Test::Utils::tempdir();
 	my @clients;
 
-	my $left = sql('postgres', 'SELECT gid FROM pg_prepared_xacts');
-	sql('postgres', "ROLLBACK PREPARED '$_'") for split /\n/, $left;
-	sql($_, 'TRUNCATE writes, pairs, registers') for @databases;
-	sql($_, $sql) for $sql =~ /PREPARE/ ? 'postgres' : @databases;
+	my $left = $node->safe_psql('postgres', 'SELECT gid FROM pg_prepared_xacts');
+	$node->safe_psql('postgres', "ROLLBACK PREPARED '$_'") for split /\n/, $left;
+	$node->safe_psql($_, 'TRUNCATE writes, pairs, registers') for @databases;
+	$node->safe_psql($_, $sql) for $sql =~ /PREPARE/ ? 'postgres' : @databases;
 	for my $kind (sort keys %records)
 	{
 		my $text = $records{$kind} =~ s/\b(\d+)ms\b/$1 * 1000/ger;
@@ -232,27 +230,17 @@ sub lab
 	}
 	return bless {
 		clients => \@clients, directory => $directory, segment => 1, registers_since => 1,
-		programs => dirname($ENV{PGRAFT_HISTORY}), bindir => $node->config_data('--bindir'), socket_directory => $node->host }, 'HandmadeLab';
-}
-
-sub sql
-{
-	my ($database, $script) = @_;
-	my ($ok, $out, $error) = PgraftSql::run(
-		{ host => $node->host, port => $node->port, database => $database, seconds => 60 }, PgraftSql::statements($script));
-
-	die "$script: $error" if !$ok;
-	return $out;
+		programs => dirname($ENV{PGRAFT_HISTORY}), bindir => (grep { -x "$_/postgres" } split /:/, $ENV{PATH})[0], socket_directory => $node->host }, 'HandmadeLab';
 }
 
 package HandmadeLab;
 
 sub KEYS { return 3; }
 sub ids { return (1, 2); }
-sub primary { return 1; }
+sub wait_primary { return 1; }
 sub wait_replayed { return; }
-sub server { return { port => $node->port, data => $node->data_dir }; }
-sub query { my (undef, $id, $sql) = @_; return main::sql($databases[ $id - 1 ], $sql); }
+sub node { return $node; }
+sub query { my (undef, $id, $sql) = @_; return $node->safe_psql($databases[ $id - 1 ], $sql); }
 sub ask { return query(@_); }
 sub wait_until { my (undef, undef, $condition) = @_; 1 while !$condition->(); return; }
 

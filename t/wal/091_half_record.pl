@@ -8,12 +8,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 # small buffers: what does not fit into them is written before the record is complete
-my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "wal_buffers = 64kB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_buffers = 64kB\n");
 $cluster->form;
 my $old = $cluster->wait_primary;
 my @standbys = grep { $_ != $old } $cluster->ids;

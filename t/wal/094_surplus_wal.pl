@@ -8,11 +8,11 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftHa->new(nodes => 3, patient => 1, conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\nmax_wal_size = 1GB\n"
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\nmax_wal_size = 1GB\n"
 	. "shared_buffers = 64MB\nbgwriter_lru_maxpages = 0\n");
 $cluster->form;
 my $old = $cluster->wait_primary;

@@ -9,12 +9,12 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $archive = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftHa->new(nodes => 3, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<"CONF");
 max_prepared_transactions = 5
 archive_mode = on
 archive_command = 'cp %p $archive/%f'

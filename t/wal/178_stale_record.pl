@@ -7,7 +7,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftHa;
+use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -16,7 +16,7 @@ use constant {
 	PAGE => 8192,
 };
 
-my $cluster = PgraftHa->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $old = $cluster->wait_primary;
 my @standbys = grep { $_ != $old } $cluster->ids;

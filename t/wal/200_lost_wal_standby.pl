@@ -13,7 +13,7 @@ use PgraftLostWal;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftLostWal->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my ($primary, $damaged, $behind) = $cluster->roles;
 my $wal = $cluster->node($damaged)->data_dir . '/pg_wal';

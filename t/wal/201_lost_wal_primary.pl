@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 use PgraftLostWal;
 use Test::More;
 
-my $cluster = PgraftLostWal->new(nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 
 old_primary_returns();

@@ -12,7 +12,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # PostgreSQL flushes a segment when it is written to its end, even within a record
-my $cluster = PgraftLostWal->new(nodes => 3, conf => "wal_buffers = 64kB\n");
+my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, conf => "wal_buffers = 64kB\n");
 $cluster->form;
 my ($primary, @standbys) = $cluster->roles;
 

@@ -37,21 +37,21 @@ sub record_interface
 # so that a test can start it without the other one.
 sub record_member
 {
-	sql(1, "ALTER SYSTEM SET $_") for 'pgraft.failover_priority = 70', 'pgraft.snapshot_interval = 5000';
+	$cluster->query(1, "ALTER SYSTEM SET $_") for 'pgraft.failover_priority = 70', 'pgraft.snapshot_interval = 5000';
 	for my $part (qw(snapshot log))
 	{
-		sql(1, qq{SELECT pgraft_kv_put('$part/' || n % 5, repeat(U&'\\00E4', n * n)) FROM generate_series(0, 19) n});
-		sql(1, qq{SELECT pgraft_kv_delete('$part/1'), pgraft_kv_cas('$part/new', 0, ''), pgraft_log_append('$part')});
+		$cluster->query(1, qq{SELECT pgraft_kv_put('$part/' || n % 5, repeat(U&'\\00E4', n * n)) FROM generate_series(0, 19) n});
+		$cluster->query(1, qq{SELECT pgraft_kv_delete('$part/1'), pgraft_kv_cas('$part/new', 0, ''), pgraft_log_append('$part')});
 		switch_over($_, 3 - $_) for 1, 2;
-		sql(1, 'SELECT pgraft_snapshot()') if $part eq 'snapshot';
+		$cluster->query(1, 'SELECT pgraft_snapshot()') if $part eq 'snapshot';
 	}
-	succeeds([ 'remove', 2, '--yes', '-d', connection(1) ], qr/./, 'remove');
-	wait_until('the document has one member', sub { ask(1, q{SELECT 1 FROM pg_stat_pgraft_ha_members HAVING count(*) = 1}) });
-	wait_until('commits wait for nobody', sub { ask(1, q{SELECT 1 FROM pg_stat_pgraft_ha WHERE sync_members = '{1}' AND next_sync_members IS NULL}) });
-	sql(1, 'SELECT pgraft_pause()');
-	sql(1, 'SELECT pg_reload_conf()');
-	wait_until('the settings apply', sub { ask(1, q{SELECT 1 WHERE current_setting('pgraft.failover_priority') = '70'}) });
-	append_to_file("$record/member.txt", sql(1, PgraftRelease::MEMBER_STATE) . "\n");
+	succeeds([ 'remove', 2, '--yes', '-d', $cluster->connection(1) ], qr/./, 'remove');
+	$cluster->wait_until('the document has one member', sub { $cluster->ask(1, q{SELECT 1 FROM pg_stat_pgraft_ha_members HAVING count(*) = 1}) });
+	$cluster->wait_until('commits wait for nobody', sub { $cluster->ask(1, q{SELECT 1 FROM pg_stat_pgraft_ha WHERE sync_members = '{1}' AND next_sync_members IS NULL}) });
+	$cluster->query(1, 'SELECT pgraft_pause()');
+	$cluster->query(1, 'SELECT pg_reload_conf()');
+	$cluster->wait_until('the settings apply', sub { $cluster->ask(1, q{SELECT 1 WHERE current_setting('pgraft.failover_priority') = '70'}) });
+	append_to_file("$record/member.txt", $cluster->query(1, PgraftRelease::MEMBER_STATE) . "\n");
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 	pack_member();
 	return;
@@ -61,8 +61,8 @@ sub switch_over
 {
 	my ($from, $to) = @_;
 
-	succeeds([ 'switchover', $to, '--yes', '-d', connection($from) ], qr/primary/, "switchover to $to");
-	PgraftCtl::wait_counting($to, $from);
+	succeeds([ 'switchover', $to, '--yes', '-d', $cluster->connection($from) ], qr/primary/, "switchover to $to");
+	$cluster->wait_counting($to, $from);
 	return;
 }
 

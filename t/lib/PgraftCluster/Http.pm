@@ -1,37 +1,31 @@
-# PgraftHttp.pm
+# PgraftCluster/Http.pm
 #
-# Servers in HA mode that also answer HTTP requests, and a client for them that can be as slow
-# and rude as a test wants.
+# Methods of PgraftCluster: the members' HTTP service, and a client for it that can be as slow and
+# rude as a test wants.
 
-package PgraftHttp;
+package PgraftCluster::Http;
 
 use strict;
 use warnings FATAL => 'all';
 
-use parent -norequire, 'PgraftHa';
 use IO::Select;
 use IO::Socket::INET;
-use IPC::Run;
-use JSON::PP;
+use IPC::Run ();
+use JSON::PP qw(decode_json);
 use MIME::Base64 qw(encode_base64);
-use PgraftHa;
-use PostgreSQL::Test::Cluster;
+use PgraftSystem qw(free_port slurp);
 use Test::More;
-use Time::HiRes qw(time usleep);
+use Time::HiRes qw(time);
 
-use constant PATIENCE => 10;    # seconds for an answer
+use constant ANSWER_SECONDS => 10;
 
-sub configure
+sub http_port { my ($self, $id) = @_; return $self->{http}{$id} ||= free_port(); }
+
+sub http_conf
 {
-	my ($self, $id, $conf) = @_;
+	my ($self, $id) = @_;
 
-	$self->SUPER::configure($id, $conf);
-	$self->{http}{$id} ||= PostgreSQL::Test::Cluster::get_free_port();
-	$self->node($id)->append_conf('postgresql.conf', <<"CONF");
-pgraft.http_port = $self->{http}{$id}
-pgraft.http_listen_addresses = '127.0.0.1'
-CONF
-	return;
+	return "pgraft.http_port = @{[ $self->http_port($id) ]}\npgraft.http_listen_addresses = '127.0.0.1'\n";
 }
 
 # As on servers that pgraftctl makes with certificates, $user logs in by TCP only with TLS.
@@ -44,7 +38,7 @@ sub require_tls
 	{
 		my $node = $self->node($id);
 		my $file = $node->data_dir . '/pg_hba.conf';
-		my $others = PostgreSQL::Test::Utils::slurp_file($file);
+		my $others = slurp($file);
 
 		unlink($file);
 		$node->append_conf('pg_hba.conf', "hostnossl all $user all reject\nhostssl all $user all scram-sha-256\n$others");
@@ -72,14 +66,12 @@ sub encrypt_http
 	return;
 }
 
-sub http_port { my ($self, $id) = @_; return $self->{http}{$id}; }
-
 # An open connection, or undef when it is refused.
 sub http_connect
 {
 	my ($self, $id) = @_;
 
-	return IO::Socket::INET->new(PeerAddr => $self->{http_address} || '127.0.0.1', PeerPort => $self->http_port($id), Timeout => PATIENCE);
+	return IO::Socket::INET->new(PeerAddr => $self->{http_address} || '127.0.0.1', PeerPort => $self->http_port($id), Timeout => ANSWER_SECONDS);
 }
 
 # Sends a request and returns { status, head, text }; status 0: there was no answer.
@@ -99,7 +91,7 @@ sub http
 	my $socket = $self->http_connect($id) or return { status => 0, head => '', text => '' };
 	local $SIG{PIPE} = 'IGNORE';
 	print $socket $request;
-	return parse_answer(read_all($socket, $options{seconds} || PATIENCE));
+	return parse_answer(read_all($socket, $options{seconds} || ANSWER_SECONDS));
 }
 
 sub speak_tls
@@ -108,7 +100,7 @@ sub speak_tls
 	my ($said, $errors) = ('', '');
 
 	IPC::Run::run([ 'openssl', 's_client', '-connect', '127.0.0.1:' . $self->http_port($id), '-quiet', '-ign_eof', @options ],
-		'<', \$request, '>', \$said, '2>', \$errors, IPC::Run::timeout(PATIENCE * 6));
+		'<', \$request, '>', \$said, '2>', \$errors, IPC::Run::timeout(ANSWER_SECONDS * 6));
 	return $said;
 }
 
@@ -147,6 +139,7 @@ sub metric
 }
 
 sub status_of { my ($self, $id, $path, %options) = @_; return $self->http($id, $path, %options)->{status}; }
+
 sub json_of { my ($self, $id, $path, %options) = @_; return decode_json($self->http($id, $path, %options)->{text}); }
 
 # Until the paths have these codes on a server, as in wait_codes(1, '/primary' => 200).
