@@ -85,9 +85,13 @@ sub join_that_was_killed
 {
 	my @wrong = ('join', member_options(2), '--from', $from, '--node-id', 7, '--port', free_port());
 
+	# the first release copied straight into the directory, and marked that with a file beside it
+	mkdir($data{2}, 0700);
+	append_to_file($_, '') for "$data{2}/backup_label", "$data{2}.joining";
 	killed_when('the primary is copied', "$data{2}/pgsql_tmp.half", @wrong);
 	killed_when('the server starts', "$data{2}/postmaster.pid", @wrong);
 	succeeds([ 'join', member_options(2), '--from', $from ], qr/Member 2 \("node2"\) follows/, 'the corrected join');
+	ok(!-e "$data{2}.joining", 'the half copy of the first release is replaced');
 	is($cluster->query(2, "SELECT current_setting('pgraft.node_id'), current_setting('pgraft.port')"), "2|$consensus_port{2}", 'the server has the corrected settings');
 	like(slurp_file("$data{2}.pgpass"), qr/:pgraft_node2:/, 'the joined server uses the login role of its name');
 	is($cluster->query(1, "SELECT string_agg(node_id || ':' || port, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"),
@@ -106,7 +110,13 @@ sub join_over_a_database
 	refused([ 'join', member_options(3), '--from', $from ], 1, qr/belongs to another database/, "join after an unfinished init, $_ time") for 'first', 'second';
 	is(system_identifier(3), $before, 'join does not copy over a database that an unfinished init has found');
 	system('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{3}) if -e "$data{3}/postmaster.pid";
-	system_or_bail('rm', '-r', $data{3}, "$data{3}.join");
+
+	# without its journals the directory would pass for one that may be replaced, or started
+	truncate("$data{3}.join", 20) or die "could not truncate: $!";
+	refused([ 'join', member_options(3), '--from', $from ], 1, qr/journal ".*\.join" is damaged/, 'join with a damaged journal');
+	append_to_file("$data{3}.upgrade", "state 1\n");
+	refused([ 'run', '-D', $data{3} ], 1, qr/journal ".*\.upgrade" is damaged/, 'run with a damaged journal of an upgrade');
+	system_or_bail('rm', '-r', $data{3}, "$data{3}.join", "$data{3}.upgrade");
 	return;
 }
 

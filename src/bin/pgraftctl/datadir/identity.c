@@ -1,15 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * identity.c
- *	  Reads what an earlier "pgraftctl init" or "join" left in and beside a data
- *	  directory.
+ *	  Reads which member a server is, from the identity file in its consensus directory.
  *
- * Both commands write to DIR.join before they change anything, and again when they have
- * finished.  So pgraftctl can tell an unfinished call from a working member.  It may
- * undo an unfinished call, but never changes a working member.  The note also says whether
- * the first of several unfinished calls found a database.  Nobody may copy over that one.
- *
- * The identity file in the consensus directory says which member a server is.
+ * "init" and "join" also need to know whether an earlier call finished (journal.c).  They may undo
+ * an unfinished call, but never change a working member.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -24,25 +19,27 @@
 
 #include "pgraft/storage.h"
 
-#include "cli/options.h"
 #include "datadir/identity.h"
-#include "datadir/member_note.h"
+#include "datadir/journal.h"
 #include "datadir/wal_notes.h"
 #include "util/files.h"
 #include "util/trees.h"
 
-#define UNFINISHED "\nunfinished\n"
-#define KEEPS_DATA UNFINISHED "keeps the data\n"
-
-static char *note_file(const char *data_directory);
-static char *read_unfinished(const char *data_directory);
-static bool found_database(const char *data_directory);
-
-/* False after a message: the consensus directory cannot be read. */
 bool
 ctl_read_past(const char *data_directory, CtlPast *past)
 {
-	char	   *unfinished = read_unfinished(data_directory);
+	CtlMemberNote note;
+
+	if (!ctl_read_identity(data_directory, past) || !ctl_read_member_note(data_directory, &note))
+		return false;
+	past->unfinished = note.unfinished;
+	past->keeps_data = note.keeps_data;
+	return true;
+}
+
+bool
+ctl_read_identity(const char *data_directory, CtlPast *past)
+{
 	PgraftIo	io;
 	PgraftIdentity identity;
 	PgraftError error;
@@ -50,8 +47,6 @@ ctl_read_past(const char *data_directory, CtlPast *past)
 
 	memset(past, 0, sizeof(*past));
 	memset(&error, 0, sizeof(error));
-	past->unfinished = unfinished != NULL;
-	past->keeps_data = past->unfinished && strstr(unfinished, KEEPS_DATA) != NULL;
 	past->directory = ctl_consensus_directory(data_directory);
 	pgraft_io_posix(&io);
 	code = pgraft_storage_read_identity(&io, past->directory, &identity, &error);
@@ -70,37 +65,6 @@ ctl_read_past(const char *data_directory, CtlPast *past)
 	past->cluster_uid = psprintf("%016lx", (unsigned long) identity.cluster_uid);
 	past->cluster_id = pg_strdup(identity.cluster_id);
 	return true;
-}
-
-/* For `login` see ctl_note_member(). */
-bool
-ctl_note_progress(const CtlOptions *options, const char *name, const char *login, bool finished)
-{
-	const char *progress = finished ? "" :
-		found_database(options->data_directory) ? KEEPS_DATA : UNFINISHED;
-
-	return ctl_note_member(options, name, psprintf("%s%s", login, progress));
-}
-
-/* What a call has noted that did not come to its end; NULL = there is none. */
-static char *
-read_unfinished(const char *data_directory)
-{
-	char	   *path = note_file(data_directory);
-	char	   *text = NULL;
-
-	return access(path, F_OK) == 0 && ctl_read_file(path, &text) &&
-		strstr(text, UNFINISHED) != NULL ? text : NULL;
-}
-
-/* Before the first change.  What is there after an unfinished call may be that call's own. */
-static bool
-found_database(const char *data_directory)
-{
-	char	   *unfinished = read_unfinished(data_directory);
-
-	return unfinished != NULL ? strstr(unfinished, KEEPS_DATA) != NULL :
-		access(psprintf("%s/global/pg_control", data_directory), F_OK) == 0;
 }
 
 /*
@@ -129,12 +93,6 @@ ctl_set_aside(CtlPast *past)
 				past->cluster_id, aside);
 	past->node_id = 0;
 	return true;
-}
-
-static char *
-note_file(const char *data_directory)
-{
-	return pgraft_own_path(data_directory, "join");
 }
 
 bool

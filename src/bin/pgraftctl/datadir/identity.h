@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * identity.h
- *	  The interface of identity.c.
+ *	  Reads which member a server is.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -32,11 +32,13 @@ typedef struct CtlPast
 								 * whole */
 } CtlPast;
 
+/* Reads the consensus directory.  node_id is 0 if that has no member's state.  Returns false after an error message. */
+extern bool ctl_read_identity(const char *data_directory, CtlPast *past);
+
+/* Like ctl_read_identity(), and also reads from the journal whether "init" or "join" is unfinished. */
 extern bool ctl_read_past(const char *data_directory, CtlPast *past);
 
-/* Before anything is changed, and when all is done. */
-extern bool ctl_note_progress(const CtlOptions *options, const char *name, const char *login,
-							  bool finished);
+/* Renames the consensus directory of a membership that has ended.  Returns false after an error message. */
 extern bool ctl_set_aside(CtlPast *past);
 
 /* Returns true if the member of that state has noted no other member. */

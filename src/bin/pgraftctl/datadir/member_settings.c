@@ -214,7 +214,7 @@ is_own(const CtlOptions *options)
 {
 	CtlPast		past;
 
-	return ctl_read_past(options->data_directory, &past) && past.node_id == options->node_id;
+	return ctl_read_identity(options->data_directory, &past) && past.node_id == options->node_id;
 }
 
 /*

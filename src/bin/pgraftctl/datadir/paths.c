@@ -23,7 +23,7 @@
 
 #include <unistd.h>
 
-#include "datadir/adopt_record.h"
+#include "datadir/journal.h"
 #include "datadir/paths.h"
 #include "util/spawn.h"
 #include "util/trees.h"

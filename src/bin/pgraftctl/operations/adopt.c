@@ -5,7 +5,7 @@
  *
  * The steps, and what a kill before the next one leaves:
  *
- *		1. the record of what the server was (datadir/adopt_record.c)		an ordinary server
+ *		1. the record of what the server was (datadir/journal.c)			an ordinary server
  *		2. roles and the extension							an ordinary server
  *		3. pgraft.conf, pg_hba.conf, ALTER SYSTEM's file	an ordinary server
  *		4. "postgresql.conf" includes pgraft.conf			an ordinary server until its next start,
@@ -42,12 +42,11 @@
 #include "cluster/objects.h"
 #include "cluster/primary.h"
 #include "conf/member_text.h"
-#include "datadir/adopt_record.h"
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
-#include "datadir/member_note.h"
+#include "datadir/journal.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "operations/adopt.h"
@@ -87,7 +86,7 @@ ctl_adopt(CtlOptions *options)
 		return CTL_FAILED;
 	}
 	if (!ctl_read_record(options->data_directory, &record) ||
-		!ctl_read_past(options->data_directory, &past))
+		!ctl_read_identity(options->data_directory, &past))
 		return CTL_FAILED;
 
 	/* others have joined, and this server need not be the primary any more */
@@ -169,7 +168,7 @@ prepare(const CtlOptions *options, const char *name, CtlRecord *record, const Ct
 	return ctl_begin_record(directory, record, changes->settings) &&
 		ctl_forget_options(directory, changes->redundant) &&
 		ctl_make_objects(changes->connection, ctl_running_place(options), directory, name) &&
-		ctl_note_member(options, name, login(options)) &&
+		ctl_note_progress(options, name, login(options), true) &&
 		ctl_write_file(psprintf("%s/" PGRAFT_MEMBER_FILE, directory),
 					   psprintf(PGRAFT_FOUNDS_LINE, options->node_id, options->cluster_id), 0600) &&
 		write_settings(options, record, changes->settings);

@@ -11,7 +11,7 @@
 #define PGRAFTCTL_OPERATIONS_ADOPT_PLAN_H
 
 #include "cli/options.h"
-#include "datadir/adopt_record.h"
+#include "datadir/journal.h"
 
 typedef struct CtlChanges
 {

@@ -20,8 +20,8 @@
 
 #include "cluster/primary.h"
 #include "datadir/identity.h"
-#include "datadir/member_note.h"
 #include "operations/ended_membership.h"
+#include "operations/lost_data.h"
 
 bool
 ctl_check_counted(const char *data_directory, const CtlSource *source)
@@ -30,7 +30,7 @@ ctl_check_counted(const char *data_directory, const CtlSource *source)
 	const char *id = source->ids;
 	const char *incarnation = source->incarnations;
 
-	if (!ctl_read_past(data_directory, &past))
+	if (!ctl_read_identity(data_directory, &past))
 		return false;
 	if (past.node_id == 0 || id == NULL || id[0] == '\0')
 		return true;

@@ -40,6 +40,7 @@
 #include "datadir/copy.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
+#include "datadir/journal.h"
 #include "datadir/lock.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"

@@ -47,6 +47,7 @@
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
+#include "datadir/journal.h"
 #include "datadir/lock.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
@@ -105,7 +106,8 @@ ctl_join(CtlOptions *options)
 	bool		joined;
 
 	options->from = ctl_from_with_password(options);
-	if (!ctl_has_data(options->data_directory) && !ctl_is_free(options->data_directory))
+	if (!ctl_has_data(options->data_directory) && !ctl_is_free(options->data_directory) &&
+		!ctl_has_old_join_marker(options->data_directory))
 	{
 		pg_log_error("directory \"%s\" is neither empty nor a data directory", options->data_directory);
 		return CTL_FAILED;

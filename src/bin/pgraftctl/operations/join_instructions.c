@@ -24,7 +24,6 @@
 #include "cli/options.h"
 #include "cluster/local_member.h"
 #include "datadir/hba_file.h"
-#include "datadir/member_note.h"
 #include "operations/host_checks.h"
 #include "operations/join_instructions.h"
 #include "util/spawn.h"

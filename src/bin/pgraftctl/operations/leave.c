@@ -33,9 +33,9 @@
 #include "cluster/objects.h"
 #include "cluster/primary.h"
 #include "cluster/query.h"
-#include "datadir/adopt_record.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
+#include "datadir/journal.h"
 #include "datadir/lock.h"
 #include "datadir/paths.h"
 #include "operations/leave.h"
@@ -77,7 +77,7 @@ ctl_leave(CtlOptions *options)
 
 	note = psprintf("%s.leave", options->data_directory);
 	if (!ctl_read_record(options->data_directory, &record) ||
-		!ctl_read_past(options->data_directory, &past))
+		!ctl_read_identity(options->data_directory, &past))
 		return CTL_FAILED;
 
 	/*

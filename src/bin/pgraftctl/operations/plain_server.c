@@ -35,11 +35,11 @@
 #include "conf/hba.h"
 #include "conf/member_text.h"
 #include "conf/syntax.h"
-#include "datadir/adopt_record.h"
 #include "datadir/claim.h"
 #include "datadir/config_files.h"
 #include "datadir/hba_file.h"
 #include "datadir/identity.h"
+#include "datadir/journal.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
@@ -77,13 +77,13 @@ ctl_make_plain(const char *data_directory, const CtlRecord *record, bool follows
 	 * first, because the settings that go may say where the consensus
 	 * directory is
 	 */
-	if (!ctl_read_past(data_directory, &past) ||
+	if (!ctl_read_identity(data_directory, &past) ||
 		!open_data(data_directory, follows) || !restore_files(data_directory, record, hba_file) ||
 		!remove_file(psprintf("%s/" PGRAFT_MEMBER_FILE, data_directory)) ||
 		!remove_file(psprintf("%s/" PGRAFT_AUTO_CONF, data_directory)) ||
 		!remove_file(psprintf("%s/" PGRAFT_CLUSTER_CONF, data_directory)) ||
 		!remove_file(ctl_passfile(data_directory)) ||
-		!remove_file(pgraft_own_path(data_directory, "join")))
+		!ctl_remove_member_note(data_directory))
 		return false;
 
 	/*

@@ -11,7 +11,7 @@
 #define PGRAFTCTL_OPERATIONS_PLAIN_SERVER_H
 
 #include "cli/options.h"
-#include "datadir/adopt_record.h"
+#include "datadir/journal.h"
 
 /* Whether the server has been started as a member since its files were changed. */
 extern bool ctl_was_member(const char *data_directory);

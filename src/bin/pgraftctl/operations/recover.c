@@ -33,7 +33,7 @@
 #include "cluster/query.h"
 #include "cluster/schema.h"
 #include "datadir/copy.h"
-#include "datadir/member_note.h"
+#include "operations/lost_data.h"
 #include "operations/recover.h"
 #include "server/locate.h"
 #include "server/postmaster.h"

@@ -34,11 +34,11 @@
 #include "datadir/copy.h"
 #include "datadir/identity.h"
 #include "datadir/lock.h"
-#include "datadir/member_note.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/copy_plan.h"
 #include "operations/ended_membership.h"
+#include "operations/lost_data.h"
 #include "operations/lost_transactions.h"
 #include "operations/repair.h"
 #include "operations/witness.h"
@@ -310,7 +310,7 @@ look_for_rival(const CtlOptions *options)
 	CtlPast		past;
 
 	if (access(hosts_file, F_OK) != 0 || !ctl_read_file(hosts_file, &hosts) ||
-		!ctl_read_past(directory, &past) || past.node_id == 0)
+		!ctl_read_identity(directory, &past) || past.node_id == 0)
 		return false;
 	hosts[strcspn(hosts, "\n")] = '\0';
 	place = ctl_find_rival(hosts, credentials, past.cluster_uid);
@@ -505,7 +505,7 @@ find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *so
 	CtlPast		past;
 
 	memset(source, 0, sizeof(*source));
-	if (!ctl_read_past(options->data_directory, &past))
+	if (!ctl_read_identity(options->data_directory, &past))
 		return false;
 	if (options->from != NULL)
 		hosts = ctl_choose_server(options->from);

@@ -33,9 +33,9 @@
 #include "cluster/schema.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
-#include "datadir/member_note.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"
+#include "operations/lost_data.h"
 #include "operations/pitr.h"
 #include "operations/recover.h"
 #include "operations/restore.h"
@@ -66,7 +66,7 @@ ctl_restore(CtlOptions *options)
 		ctl_report_no_data(directory);
 		return CTL_FAILED;
 	}
-	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) || !ctl_read_past(directory, &past))
+	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) || !ctl_read_identity(directory, &past))
 		return CTL_FAILED;
 	if (past.node_id == 0)
 	{

@@ -53,13 +53,13 @@
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/lock.h"
-#include "datadir/member_note.h"
 #include "datadir/paths.h"
 #include "datadir/task.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/empty_directory.h"
 #include "operations/frozen_primary.h"
+#include "operations/lost_data.h"
 #include "operations/pitr.h"
 #include "operations/repair.h"
 #include "operations/supervisor.h"
@@ -147,7 +147,7 @@ ctl_supervise(CtlOptions *options)
 		memset(&life, 0, sizeof(life));
 
 		if (!ctl_await_upgrade(options))
-			break;
+			return ctl_end_requested ? CTL_OK : CTL_FAILED;
 
 		/* half a rewind is nothing to start from */
 		if (ctl_server_is_running(options->data_directory))

@@ -6,7 +6,7 @@
  * On the primary:
  *
  *		1. look, with a new database in a work directory	nothing has changed
- *		2. the note (operations/upgrade_switch.c), and the cluster is paused
+ *		2. the journal (datadir/journal.c), and the cluster is paused
  *		3. stop the server, run pg_upgrade, and add what it leaves behind
  *		4. settings and consensus directory move to the new database
  *		5. the first start of the new server				no way back from here on
@@ -42,9 +42,10 @@
 #include "cluster/primary.h"
 #include "cluster/query.h"
 #include "datadir/copy.h"
-#include "datadir/member_note.h"
+#include "datadir/journal.h"
 #include "datadir/wal_notes.h"
 #include "operations/adopt.h"
+#include "operations/lost_data.h"
 #include "operations/plain_server.h"
 #include "operations/repair.h"
 #include "operations/upgrade.h"
@@ -125,9 +126,15 @@ ctl_upgrade(CtlOptions *options)
 	return own.is_primary ? upgrade_primary(options, &upgrade) : upgrade_standby(options, &upgrade);
 }
 
+/* They move to the new data directory while the server is stopped, which is too late to find a fault. */
 static bool
 check_own_files(const char *data_directory)
 {
+	CtlMemberNote note;
+	CtlRecord	record;
+
+	if (!ctl_read_member_note(data_directory, &note) || !ctl_read_record(data_directory, &record))
+		return false;
 	if (!path_is_prefix_of_path(data_directory, pgraft_own_path(data_directory, "pgraft")))
 		return true;
 	pg_log_error("cannot upgrade a member whose own files are inside its data directory \"%s\"", data_directory);
@@ -485,9 +492,10 @@ ctl_await_upgrade(const CtlOptions *options)
 {
 	CtlUpgrade	upgrade;
 
-	while (ctl_read_upgrade(options->data_directory, &upgrade) && upgrade.exists &&
-		   upgrade.state != CTL_UPGRADE_NONE)
+	while (ctl_read_upgrade(options->data_directory, &upgrade))
 	{
+		if (!upgrade.exists || upgrade.state == CTL_UPGRADE_NONE)
+			return true;
 		if (ctl_end_requested)
 			return false;
 		if (upgrade.state == CTL_UPGRADE_BEGUN)
@@ -496,7 +504,7 @@ ctl_await_upgrade(const CtlOptions *options)
 			supervise_new_server(options, &upgrade);
 		ctl_pause(LOOK_AGAIN_MS);
 	}
-	return true;
+	return false;
 }
 
 /* The server is needed again at once.  The cluster stays paused until "upgrade" is called again. */

@@ -15,7 +15,8 @@
 /*
  * Before a supervisor starts the server.  Waits for an upgrade that is under way.  Does not
  * return if the server is in a new data directory: then the supervisor there takes over.
- * False if the end is requested while the server belongs to an upgrade.
+ * Returns false if the end is requested while the server belongs to an upgrade, and after an error
+ * message if the journal cannot be read.
  */
 extern bool ctl_await_upgrade(const CtlOptions *options);
 

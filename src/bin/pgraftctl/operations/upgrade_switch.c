@@ -1,12 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * upgrade_switch.c
- *	  The note of an upgrade, the switch from the old database to the new one, and the way
- *	  back.
- *
- * The note is the file DIR.upgrade, beside the old data directory.  It is there before the
- * first change, and stays when all is done: then it says where the server is now.  It is removed
- * when DIR has a database again that can be started.
+ *	  Switches from the old database to the new one, and back.
  *
  * The consensus directory makes a server the member that it is.  It moves to the new database
  * with one rename, and keeps its inode, so the member still trusts it.  Files in it that speak
@@ -32,7 +27,7 @@
 
 #include "pgraft/restored.h"
 
-#include "datadir/adopt_record.h"
+#include "datadir/journal.h"
 #include "datadir/wal_notes.h"
 #include "operations/clone.h"
 #include "operations/upgrade_new.h"
@@ -47,10 +42,9 @@
 #define CONTROL "global/pg_control"
 #define START_OPTIONS "postmaster.opts"
 
-/* Beside the data directory. */
-static const char *const beside[] = {"pgpass", "superuser.pgpass", "join"};
+/* The password files beside the data directory. */
+static const char *const beside[] = {"pgpass", "superuser.pgpass"};
 
-static char *note_file(const char *data_directory);
 static char *replace_path(const char *text, const char *from, const char *to);
 static bool is_part_of_name(char c);
 static bool put_start_options_back(const CtlUpgrade *upgrade);
@@ -58,15 +52,10 @@ static bool set_aside(const char *directory, bool follows);
 static bool put_back(const char *directory);
 static bool end_server_of_upgrade(const char *data_directory);
 static bool copy_files_beside(const CtlUpgrade *upgrade);
+static bool copy_member_note(const CtlUpgrade *upgrade);
 static bool copy_record(const CtlUpgrade *upgrade);
 static bool move(const char *from, const char *to);
 static bool remove_tablespaces(const CtlUpgrade *upgrade);
-
-static char *
-note_file(const char *data_directory)
-{
-	return psprintf("%s.upgrade", data_directory);
-}
 
 char *
 ctl_at_new_place(const CtlUpgrade *upgrade, const char *text)
@@ -111,78 +100,6 @@ is_part_of_name(char c)
 	return isalnum((unsigned char) c) || IS_HIGHBIT_SET(c) || c == '_' || c == '-' || c == '.';
 }
 
-/* False after a message; upgrade->exists says whether there is one. */
-bool
-ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade)
-{
-	char	   *path = note_file(data_directory);
-	char	   *text;
-
-	memset(upgrade, 0, sizeof(*upgrade));
-	upgrade->directory = pg_strdup(data_directory);
-	if (access(path, F_OK) != 0)
-		return true;
-	if (!ctl_read_file(path, &text))
-		return false;
-	if (strtol(ctl_noted_value(text, "state"), NULL, 10) == CTL_UPGRADE_DONE &&
-		access(psprintf("%s/" CONTROL, data_directory), F_OK) == 0)
-		return ctl_forget_upgrade(upgrade);
-	upgrade->exists = true;
-	upgrade->state = (CtlUpgradeState) strtol(ctl_noted_value(text, "state"), NULL, 10);
-	upgrade->follows = strcmp(ctl_noted_value(text, "follows"), "yes") == 0;
-	upgrade->paused = strcmp(ctl_noted_value(text, "paused"), "yes") == 0;
-	upgrade->new_directory = ctl_noted_value(text, "new_directory");
-	upgrade->work = psprintf("%s.upgrade-work", upgrade->new_directory);
-	upgrade->bindir = ctl_noted_value(text, "bindir");
-	upgrade->old_bindir = ctl_noted_value(text, "old_bindir");
-	upgrade->old_major = ctl_noted_value(text, "old_major");
-	upgrade->major = ctl_noted_value(text, "major");
-	upgrade->mode = ctl_noted_value(text, "mode");
-	upgrade->user = ctl_noted_value(text, "user");
-	upgrade->old_unit = ctl_noted_value(text, "old_unit");
-	upgrade->unit = ctl_noted_value(text, "unit");
-	upgrade->configuration = ctl_noted_value(text, "configuration");
-	upgrade->new_configuration = ctl_noted_value(text, "new_configuration");
-	upgrade->consensus = ctl_noted_value(text, "consensus");
-	upgrade->new_consensus = ctl_noted_value(text, "new_consensus");
-	return true;
-}
-
-bool
-ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state)
-{
-	PQExpBuffer text = createPQExpBuffer();
-
-	appendPQExpBuffer(text, "state %d\nfollows %s\npaused %s\n", (int) state,
-					  upgrade->follows ? "yes" : "no", upgrade->paused ? "yes" : "no");
-	appendPQExpBuffer(text, "new_directory %s\nbindir %s\nold_bindir %s\n", upgrade->new_directory,
-					  upgrade->bindir, upgrade->old_bindir);
-	appendPQExpBuffer(text, "old_major %s\nmajor %s\nmode %s\nuser %s\n", upgrade->old_major,
-					  upgrade->major, upgrade->mode, upgrade->user);
-	appendPQExpBuffer(text, "old_unit %s\nunit %s\n", upgrade->old_unit, upgrade->unit);
-	appendPQExpBuffer(text, "configuration %s\nnew_configuration %s\n", upgrade->configuration,
-					  upgrade->new_configuration);
-	appendPQExpBuffer(text, "consensus %s\nnew_consensus %s\n", upgrade->consensus,
-					  upgrade->new_consensus);
-	upgrade->state = state;
-	upgrade->exists = true;
-	return ctl_write_file(note_file(upgrade->directory), text->data, 0600);
-}
-
-bool
-ctl_forget_upgrade(CtlUpgrade *upgrade)
-{
-	char	   *path = note_file(upgrade->directory);
-
-	upgrade->exists = false;
-	if (unlink(path) == 0)
-		return fsync_parent_path(path) == 0;
-	if (errno == ENOENT)
-		return true;
-	pg_log_error("could not remove file \"%s\": %m", path);
-	return false;
-}
-
 /* ----------------------------------------------------------------
  * There, with a stopped server
  * ----------------------------------------------------------------
@@ -214,7 +131,8 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 	char	   *data = psprintf("%s/data", upgrade->work);
 	char	   *control = psprintf("%s/" CONTROL, upgrade->directory);
 
-	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_record(upgrade) ||
+	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_member_note(upgrade) ||
+		!copy_record(upgrade) ||
 		!move(upgrade->consensus, upgrade->new_consensus) ||
 		!set_aside(upgrade->new_consensus, upgrade->follows))
 		return false;
@@ -262,6 +180,26 @@ copy_files_beside(const CtlUpgrade *upgrade)
 			return false;
 	}
 	return true;
+}
+
+static bool
+copy_member_note(const CtlUpgrade *upgrade)
+{
+	CtlMemberNote note;
+	const char *passfile;
+
+	if (!ctl_read_member_note(upgrade->directory, &note))
+		return false;
+	if (!note.exists)
+		return true;
+	note.options.data_directory = upgrade->new_directory;
+	if (note.options.certificates != NULL)
+		note.options.certificates = ctl_at_new_place(upgrade, note.options.certificates);
+	if (note.options.socket_directory != NULL)
+		note.options.socket_directory = ctl_at_new_place(upgrade, note.options.socket_directory);
+	if ((passfile = ctl_option_of(note.login, "passfile")) != NULL)
+		note.login = ctl_with_option(note.login, "passfile", ctl_at_new_place(upgrade, passfile));
+	return ctl_write_member_note(upgrade->new_directory, &note);
 }
 
 /* "pgraftctl leave" compares the files in the record of "adopt" with the server's, so both get the new paths. */
@@ -342,6 +280,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 		return false;
 	for (i = 0; i < lengthof(beside); i++)
 		(void) unlink(psprintf("%s.%s", upgrade->new_directory, beside[i]));
+	(void) ctl_remove_member_note(upgrade->new_directory);
 	(void) ctl_remove_tree(ctl_record_directory(upgrade->new_directory));
 	if (upgrade->new_configuration[0] != '\0')
 		(void) ctl_remove_tree(upgrade->new_configuration);

@@ -10,44 +10,7 @@
 #ifndef PGRAFTCTL_OPERATIONS_UPGRADE_SWITCH_H
 #define PGRAFTCTL_OPERATIONS_UPGRADE_SWITCH_H
 
-/* How far it is: in the note beside the old data directory. */
-typedef enum CtlUpgradeState
-{
-	CTL_UPGRADE_NONE = 0,		/* nothing but the note has changed */
-	CTL_UPGRADE_BEGUN,			/* can be undone */
-	CTL_UPGRADE_STARTED,		/* the new server was started, or is about to
-								 * be */
-	CTL_UPGRADE_DONE
-} CtlUpgradeState;
-
-typedef struct CtlUpgrade
-{
-	CtlUpgradeState state;
-	bool		exists;			/* there is a note */
-	bool		follows;		/* the server is a standby */
-	bool		paused;			/* the cluster was paused by this command */
-	char	   *directory;		/* the old data */
-	char	   *new_directory;
-	char	   *work;			/* beside it, until all is done */
-	char	   *new_wal;		/* where its pg_wal leads; NULL = no link */
-	char	   *bindir;			/* programs of the new PostgreSQL */
-	char	   *old_bindir;
-	char	   *old_major;
-	char	   *major;
-	char	   *mode;			/* link, clone or copy */
-	char	   *user;			/* whom initdb made */
-	char	   *old_unit;		/* of systemd; "" = none */
-	char	   *unit;			/* the same for the new server */
-	char	   *configuration;	/* directory outside the old data; "" = inside */
-	char	   *new_configuration;
-	char	   *consensus;
-	char	   *new_consensus;	/* the same if "pgraft.data_dir" says so */
-	char	   *sockets;		/* where pg_upgrade can have its own */
-} CtlUpgrade;
-
-extern bool ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade);
-extern bool ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state);
-extern bool ctl_forget_upgrade(CtlUpgrade *upgrade);
+#include "datadir/journal.h"
 
 /* A text with the new paths of what moves.  All other paths stay. */
 extern char *ctl_at_new_place(const CtlUpgrade *upgrade, const char *text);

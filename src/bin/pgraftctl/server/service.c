@@ -24,7 +24,6 @@
 
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
-#include "datadir/member_note.h"
 #include "datadir/paths.h"
 #include "server/postmaster.h"
 #include "server/service.h"

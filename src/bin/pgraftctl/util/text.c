@@ -21,17 +21,28 @@ ctl_shell_word(const char *text)
 {
 	PQExpBuffer word = createPQExpBuffer();
 
-	appendShellString(word, text);
+	/* appendShellString() exits at a line break */
+	if (strpbrk(text, "\r\n") == NULL)
+	{
+		appendShellString(word, text);
+		return word->data;
+	}
+	appendPQExpBufferStr(word, "$'");
+	for (; *text != '\0'; text++)
+	{
+		if (strchr("\r\n\\'", *text) != NULL)
+			appendPQExpBufferChar(word, '\\');
+		appendPQExpBufferChar(word, *text == '\n' ? 'n' : *text == '\r' ? 'r' : *text);
+	}
+	appendPQExpBufferChar(word, '\'');
 	return word->data;
 }
 
 void
 ctl_append_argument(PQExpBuffer text, const char *name, const char *value)
 {
-	if (value == NULL)
-		return;
-	appendPQExpBuffer(text, " --%s ", name);
-	appendShellString(text, value);
+	if (value != NULL)
+		appendPQExpBuffer(text, " --%s %s", name, ctl_shell_word(value));
 }
 
 char *

@@ -1,0 +1,627 @@
+/*-------------------------------------------------------------------------
+ *
+ * journal.c
+ *	  The journals of init, join, adopt and upgrade: what a command has begun, and how far it is.
+ *
+ * A command writes its journal before it changes anything, and after each step that decides how
+ * it is continued or undone.  Each write replaces the whole file, atomically and durably.
+ *
+ *		DIR.join		the member's options, and whether "init" or "join" is unfinished.  It stays,
+ *						because the configuration is lost with the data directory.
+ *		DIR.adopt/		the journal "about", the server's three configuration files as they were,
+ *						and pgraft.conf as it was written.  It stays until the server leaves.
+ *		DIR.upgrade		the step, and the old and new places.  It stays to say where the server is.
+ *
+ * FORMAT: a table of fields describes each journal.  Each field has a line "name value".  A value
+ * that would not survive in a line is quoted as in a shell: name=$'a\nb'.  DIR.join is meant to be
+ * copied into a command, so it has its fields in one line of options, "--name value".  The rest of
+ * --from follows in a line, then "unfinished" and "keeps the data" if they apply.  All releases
+ * read and write these forms.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/datadir/journal.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/file_utils.h"
+
+#include "datadir/journal.h"
+#include "util/trees.h"
+
+#define BLANKS " \t"
+#define ABOUT "about"
+#define UNFINISHED "unfinished"
+#define KEEPS_DATA "keeps the data"
+
+typedef enum FieldType
+{
+	TEXT,						/* char * */
+	OPTIONAL_TEXT,				/* char *; NULL is not written */
+	NUMBER,						/* int, not negative */
+	STEP,						/* CtlUpgradeState */
+	FLAG						/* bool, as yes or no */
+} FieldType;
+
+/* A table of these ends with a NULL name. */
+typedef struct Field
+{
+	const char *name;
+	FieldType	type;
+	size_t		offset;
+} Field;
+
+/* A journal while it is read. */
+typedef struct Reader
+{
+	const char *path;
+	const Field *fields;
+	void	   *record;
+	bool		(*read_line) (struct Reader *reader, char *line);
+	const char *hint;			/* for a damaged one */
+	int			line;			/* 0 = the file as a whole */
+	uint32		seen;			/* a bit for each field */
+} Reader;
+
+#define OPTION(member) offsetof(CtlMemberNote, options.member)
+
+static const Field member_fields[] = {
+	{"pgdata", TEXT, OPTION(data_directory)},
+	{"node-id", NUMBER, OPTION(node_id)},
+	{"name", TEXT, OPTION(name)},
+	{"address", TEXT, OPTION(address)},
+	{"port", NUMBER, OPTION(consensus_port)},
+	{"pg-address", OPTIONAL_TEXT, OPTION(postgres_address)},
+	{"pg-port", NUMBER, OPTION(postgres_port)},
+	{"socket-directory", OPTIONAL_TEXT, OPTION(socket_directory)},
+	{"cluster-id", OPTIONAL_TEXT, OPTION(cluster_id)},
+	{"certificates", OPTIONAL_TEXT, OPTION(certificates)},
+	{"role", OPTIONAL_TEXT, OPTION(role)},
+	{NULL, TEXT, 0}
+};
+
+static const Field adopt_fields[] = {
+	{"main_file", TEXT, offsetof(CtlRecord, main_file)},
+	{"hba_file", TEXT, offsetof(CtlRecord, hba_file)},
+	{"unit", TEXT, offsetof(CtlRecord, unit)},
+	{"had_extension", FLAG, offsetof(CtlRecord, had_extension)},
+	{"finished", FLAG, offsetof(CtlRecord, finished)},
+	{NULL, TEXT, 0}
+};
+
+static const Field upgrade_fields[] = {
+	{"state", STEP, offsetof(CtlUpgrade, state)},
+	{"follows", FLAG, offsetof(CtlUpgrade, follows)},
+	{"paused", FLAG, offsetof(CtlUpgrade, paused)},
+	{"new_directory", TEXT, offsetof(CtlUpgrade, new_directory)},
+	{"bindir", TEXT, offsetof(CtlUpgrade, bindir)},
+	{"old_bindir", TEXT, offsetof(CtlUpgrade, old_bindir)},
+	{"old_major", TEXT, offsetof(CtlUpgrade, old_major)},
+	{"major", TEXT, offsetof(CtlUpgrade, major)},
+	{"mode", TEXT, offsetof(CtlUpgrade, mode)},
+	{"user", TEXT, offsetof(CtlUpgrade, user)},
+	{"old_unit", TEXT, offsetof(CtlUpgrade, old_unit)},
+	{"unit", TEXT, offsetof(CtlUpgrade, unit)},
+	{"configuration", TEXT, offsetof(CtlUpgrade, configuration)},
+	{"new_configuration", TEXT, offsetof(CtlUpgrade, new_configuration)},
+	{"consensus", TEXT, offsetof(CtlUpgrade, consensus)},
+	{"new_consensus", TEXT, offsetof(CtlUpgrade, new_consensus)},
+	{NULL, TEXT, 0}
+};
+
+static bool read_journal(Reader *reader, bool *exists);
+static bool read_lines(Reader *reader, FILE *file);
+static bool read_field_line(Reader *reader, char *line);
+static bool read_member_line(Reader *reader, char *line);
+static bool read_options(Reader *reader, char *line);
+static bool set_field(Reader *reader, const char *name, const char *value);
+static char *take_word(Reader *reader, char **rest);
+static bool damaged(const Reader *reader, const char *cause);
+static const char *field_value(const Field *field, const void *record);
+static bool write_journal(const char *path, const Field *fields, const void *record);
+static bool remove_journal(const char *path);
+static bool copy_file(const char *from, const char *directory, const char *name);
+static bool has_control_file(const char *data_directory);
+
+/* ----------------------------------------------------------------
+ * Reading
+ * ----------------------------------------------------------------
+ */
+
+/* Only a file that is not there is absent.  A link to a disk that is not mounted is not. */
+static bool
+read_journal(Reader *reader, bool *exists)
+{
+	FILE	   *file = fopen(reader->path, "r");
+	int			cause = errno;
+	struct stat status;
+	bool		valid;
+
+	if (file == NULL && cause == ENOENT && (lstat(reader->path, &status) != 0 || !S_ISLNK(status.st_mode)))
+		return true;
+	if (file == NULL)
+	{
+		pg_log_error("could not open file \"%s\": %s", reader->path, strerror(cause));
+		return false;
+	}
+	valid = read_lines(reader, file);
+	fclose(file);
+	reader->line = 0;
+	for (int i = 0; valid && reader->fields[i].name != NULL; i++)
+		if (reader->fields[i].type != OPTIONAL_TEXT && (reader->seen & (1U << i)) == 0)
+			valid = damaged(reader, psprintf("\"%s\" is missing", reader->fields[i].name));
+	*exists = valid;
+	return valid;
+}
+
+/* Drops what an editor adds: a byte order mark, carriage returns, indentation, blank lines and comments. */
+static bool
+read_lines(Reader *reader, FILE *file)
+{
+	char	   *buffer = NULL;
+	size_t		size = 0;
+	ssize_t		length;
+	bool		valid = true;
+
+	while (valid && (length = getline(&buffer, &size, file)) >= 0)
+	{
+		char	   *line = buffer;
+
+		reader->line++;
+		if (strlen(line) != (size_t) length)
+			valid = damaged(reader, "it has zero bytes, or was saved as UTF-16");
+		while (length > 0 && (line[length - 1] == '\n' || line[length - 1] == '\r'))
+			line[--length] = '\0';
+		if (reader->line == 1 && strncmp(line, "\xef\xbb\xbf", 3) == 0)
+			line += 3;
+		line += strspn(line, BLANKS);
+		if (valid && line[0] != '\0' && line[0] != '#')
+			valid = reader->read_line(reader, line);
+	}
+	if (valid && !feof(file))
+	{
+		pg_log_error("could not read file \"%s\": %m", reader->path);
+		valid = false;
+	}
+	free(buffer);
+	return valid;
+}
+
+/* Reads "name value" or "name=word".  An editor may have dropped the space before an empty value. */
+static bool
+read_field_line(Reader *reader, char *line)
+{
+	char	   *value = line + strcspn(line, " =");
+	char		separator = *value;
+	char	   *word;
+
+	if (separator != '\0')
+		*value++ = '\0';
+	if (separator != '=')
+		return set_field(reader, line, value);
+	if ((word = take_word(reader, &value)) == NULL)
+		return false;
+	return *value == '\0' ? set_field(reader, line, word) : damaged(reader, "there is text after the value");
+}
+
+static bool
+read_member_line(Reader *reader, char *line)
+{
+	CtlMemberNote *note = reader->record;
+	char	   *end = line + strlen(line);
+
+	while (end[-1] == ' ' || end[-1] == '\t')
+		*--end = '\0';
+	if (strcmp(line, UNFINISHED) == 0)
+		note->unfinished = true;
+	else if (strcmp(line, KEEPS_DATA) == 0 && note->unfinished)
+		note->keeps_data = true;
+	else if (line[0] != '-' && strchr(line, '=') != NULL && note->login[0] == '\0')
+		return (note->login = line[0] == '$' ? take_word(reader, &line) : pg_strdup(line)) != NULL;
+	else
+		return read_options(reader, line);
+	return true;
+}
+
+static bool
+read_options(Reader *reader, char *line)
+{
+	while (*line != '\0')
+	{
+		char	   *name = take_word(reader, &line);
+		char	   *value;
+
+		if (name == NULL)
+			return false;
+		if (strncmp(name, "--", 2) != 0 || *line == '\0')
+			return damaged(reader, "expected an option and its value");
+		value = take_word(reader, &line);
+
+		/* an older "upgrade" wrote a new path with spaces without quotes */
+		while (value != NULL && strcmp(name, "--pgdata") == 0 && *line != '\0' && strncmp(line, "--", 2) != 0)
+		{
+			char	   *more = take_word(reader, &line);
+
+			value = more != NULL ? psprintf("%s %s", value, more) : NULL;
+		}
+		if (value == NULL || !set_field(reader, name + 2, value))
+			return false;
+	}
+	return true;
+}
+
+/* An option may be repeated, as in a command.  Any other field that appears twice is in doubt. */
+static bool
+set_field(Reader *reader, const char *name, const char *value)
+{
+	const Field *field = reader->fields;
+	void	   *place;
+	uint32		bit;
+	char	   *end;
+	long		number = strtol(value, &end, 10);
+
+	while (field->name != NULL && strcmp(field->name, name) != 0)
+		field++;
+	if (field->name == NULL)
+		return damaged(reader, psprintf("\"%.40s\" is unknown", name));
+	bit = 1U << (field - reader->fields);
+	if ((reader->seen & bit) != 0 && reader->fields != member_fields)
+		return damaged(reader, psprintf("\"%s\" appears twice", name));
+	reader->seen |= bit;
+	place = (char *) reader->record + field->offset;
+	if (field->type == TEXT || field->type == OPTIONAL_TEXT)
+		*(char **) place = pg_strdup(value);
+	else if (field->type == FLAG && (strcmp(value, "yes") == 0 || strcmp(value, "no") == 0))
+		*(bool *) place = value[0] == 'y';
+	else if (field->type == FLAG || end == value || *end != '\0' || number < 0 ||
+			 number > (field->type == STEP ? CTL_UPGRADE_DONE : PG_INT32_MAX))
+		return damaged(reader, psprintf("\"%s\" has the invalid value \"%.40s\"", name, value));
+	else if (field->type == STEP)
+		*(CtlUpgradeState *) place = (CtlUpgradeState) number;
+	else
+		*(int *) place = (int) number;
+	return true;
+}
+
+/* Reads a word that ctl_shell_word() has quoted, and the blanks after it.  Returns NULL after an error message. */
+static char *
+take_word(Reader *reader, char **rest)
+{
+	char	   *word = pg_malloc0(strlen(*rest) + 1);
+	char	   *to = word;
+	char		quote = '\0';
+	bool		has_escapes = false;
+	char	   *at;
+
+	for (at = *rest; *at != '\0' && (quote != '\0' || strchr(BLANKS, *at) == NULL); at++)
+	{
+		if (*at == quote)
+			quote = '\0';
+		else if (quote == '\0' && (*at == '\'' || *at == '"' || (*at == '$' && at[1] == '\'')))
+		{
+			has_escapes = *at == '$';
+			at += has_escapes;
+			quote = *at;
+		}
+		else if (quote != '\0' && has_escapes && *at == '\\' && at[1] != '\0')
+		{
+			at++;
+			*to++ = *at == 'n' ? '\n' : *at == 'r' ? '\r' : *at;
+		}
+		else
+			*to++ = *at;
+	}
+	*rest = at + strspn(at, BLANKS);
+	if (quote == '\0')
+		return word;
+	(void) damaged(reader, "a quote is not closed");
+	return NULL;
+}
+
+/* Reports the cause, and returns false. */
+static bool
+damaged(const Reader *reader, const char *cause)
+{
+	if (reader->line > 0)
+		pg_log_error("journal \"%s\" is damaged in line %d: %s", reader->path, reader->line, cause);
+	else
+		pg_log_error("journal \"%s\" is damaged: %s", reader->path, cause);
+	pg_log_error_hint("Correct the file, or restore it from a backup.  %s", reader->hint);
+	return false;
+}
+
+/* ----------------------------------------------------------------
+ * Writing
+ * ----------------------------------------------------------------
+ */
+
+/* Returns NULL for an optional field that is not set. */
+static const char *
+field_value(const Field *field, const void *record)
+{
+	const void *place = (const char *) record + field->offset;
+
+	if (field->type == FLAG)
+		return *(const bool *) place ? "yes" : "no";
+	if (field->type == NUMBER || field->type == STEP)
+		return psprintf("%d", field->type == STEP ? (int) *(const CtlUpgradeState *) place : *(const int *) place);
+	return *(char *const *) place == NULL && field->type == TEXT ? "" : *(char *const *) place;
+}
+
+static bool
+write_journal(const char *path, const Field *fields, const void *record)
+{
+	char	   *text = "";
+
+	for (const Field *field = fields; field->name != NULL; field++)
+	{
+		const char *value = field_value(field, record);
+
+		if (value == NULL)
+			continue;
+
+		/* editors drop blanks at the end of a line */
+		if (strpbrk(value, "\r\n") != NULL || (value[0] != '\0' && strchr(BLANKS, value[strlen(value) - 1]) != NULL))
+			text = psprintf("%s%s=%s\n", text, field->name, ctl_shell_word(value));
+		else
+			text = psprintf("%s%s %s\n", text, field->name, value);
+	}
+	return ctl_write_file(path, text, 0600);
+}
+
+static bool
+remove_journal(const char *path)
+{
+	if (unlink(path) == 0)
+		return fsync_parent_path(path) == 0;
+	if (errno == ENOENT)
+		return true;
+	pg_log_error("could not remove file \"%s\": %m", path);
+	return false;
+}
+
+/* ----------------------------------------------------------------
+ * init and join
+ * ----------------------------------------------------------------
+ */
+
+bool
+ctl_read_member_note(const char *data_directory, CtlMemberNote *note)
+{
+	Reader		reader = {
+		.path = pgraft_own_path(data_directory, "join"),
+		.fields = member_fields,
+		.record = note,
+		.read_line = read_member_line,
+		.hint = "If the last \"init\" or \"join\" here has finished, you can remove it instead."
+	};
+
+	memset(note, 0, sizeof(*note));
+	note->login = "";
+	if (!read_journal(&reader, &note->exists))
+		return false;
+	note->unfinished = note->unfinished || ctl_has_old_join_marker(data_directory);
+	return true;
+}
+
+bool
+ctl_has_old_join_marker(const char *data_directory)
+{
+	return access(psprintf("%s.joining", data_directory), F_OK) == 0 &&
+		access(psprintf("%s/postmaster.opts", data_directory), F_OK) != 0;
+}
+
+char *
+ctl_noted_arguments(const CtlMemberNote *note)
+{
+	PQExpBuffer text = createPQExpBuffer();
+
+	for (const Field *field = member_fields; field->name != NULL; field++)
+		ctl_append_argument(text, field->name, field_value(field, note));
+	return text->data;
+}
+
+bool
+ctl_write_member_note(const char *data_directory, const CtlMemberNote *note)
+{
+	char	   *text = psprintf("%s\n%s\n%s%s", ctl_noted_arguments(note),
+								strpbrk(note->login, "\r\n") != NULL ? ctl_shell_word(note->login) : note->login,
+								note->unfinished ? UNFINISHED "\n" : "", note->keeps_data ? KEEPS_DATA "\n" : "");
+
+	return ctl_write_file(pgraft_own_path(data_directory, "join"), text, 0600) &&
+		(note->unfinished || remove_journal(psprintf("%s.joining", data_directory)));
+}
+
+bool
+ctl_remove_member_note(const char *data_directory)
+{
+	return remove_journal(pgraft_own_path(data_directory, "join"));
+}
+
+/*
+ * Nobody may copy over a database that the first of several unfinished calls found.  What a later
+ * call finds may be the work of an earlier one.
+ */
+bool
+ctl_note_progress(const CtlOptions *options, const char *name, const char *login, bool finished)
+{
+	const char *directory = options->data_directory;
+	CtlMemberNote note = {.options = *options, .login = login, .unfinished = !finished};
+	CtlMemberNote before;
+
+	if (!finished)
+	{
+		if (!ctl_read_member_note(directory, &before))
+			return false;
+		note.keeps_data = before.unfinished ? before.keeps_data : has_control_file(directory);
+	}
+	note.options.name = name;
+
+	/*
+	 * the cluster knows any other role, which may have changed when the note
+	 * is needed
+	 */
+	if (options->role != NULL && strcmp(options->role, "witness") != 0)
+		note.options.role = NULL;
+	return ctl_write_member_note(directory, &note);
+}
+
+static bool
+has_control_file(const char *data_directory)
+{
+	return access(psprintf("%s/global/pg_control", data_directory), F_OK) == 0;
+}
+
+/* ----------------------------------------------------------------
+ * adopt
+ * ----------------------------------------------------------------
+ */
+
+char *
+ctl_record_directory(const char *data_directory)
+{
+	return psprintf("%s.adopt", data_directory);
+}
+
+bool
+ctl_read_record(const char *data_directory, CtlRecord *record)
+{
+	Reader		reader = {
+		.path = psprintf("%s/" ABOUT, ctl_record_directory(data_directory)),
+		.fields = adopt_fields,
+		.record = record,
+		.read_line = read_field_line,
+		.hint = "The files beside it are the server's configuration from before \"pgraftctl adopt\"."
+	};
+
+	memset(record, 0, sizeof(*record));
+	record->directory = ctl_record_directory(data_directory);
+	return read_journal(&reader, &record->exists);
+}
+
+/* The directory is filled under another name, and then renamed. */
+bool
+ctl_begin_record(const char *data_directory, CtlRecord *record, const char *settings)
+{
+	char	   *automatic = psprintf("%s/postgresql.auto.conf", data_directory);
+	char	   *fresh = psprintf("%s.new", record->directory);
+
+	(void) ctl_remove_tree(fresh);
+	if (mkdir(fresh, S_IRWXU) != 0)
+	{
+		pg_log_error("could not create directory \"%s\": %m", fresh);
+		return false;
+	}
+	if (!copy_file(record->main_file, fresh, "postgresql.conf") ||
+		!copy_file(record->hba_file, fresh, "pg_hba.conf") ||
+		(access(automatic, F_OK) == 0 && !copy_file(automatic, fresh, "postgresql.auto.conf")) ||
+		!ctl_write_file(psprintf("%s/pgraft.conf", fresh), settings, 0600) ||
+		!write_journal(psprintf("%s/" ABOUT, fresh), adopt_fields, record))
+	{
+		(void) ctl_remove_tree(fresh);
+		return false;
+	}
+
+	/* what is left of one that was removed has no "about" */
+	(void) ctl_remove_tree(record->directory);
+	if (fsync_fname(fresh, true) != 0 || rename(fresh, record->directory) != 0 ||
+		fsync_parent_path(record->directory) != 0)
+	{
+		pg_log_error("could not rename \"%s\" to \"%s\": %m", fresh, record->directory);
+		return false;
+	}
+	record->exists = true;
+	return true;
+}
+
+static bool
+copy_file(const char *from, const char *directory, const char *name)
+{
+	char	   *text;
+
+	return ctl_read_file(from, &text) && ctl_write_file(psprintf("%s/%s", directory, name), text, 0600);
+}
+
+bool
+ctl_finish_record(CtlRecord *record)
+{
+	record->finished = true;
+	return write_journal(psprintf("%s/" ABOUT, record->directory), adopt_fields, record);
+}
+
+/* The journal goes first: without it there is no record. */
+bool
+ctl_remove_record(CtlRecord *record)
+{
+	if (!record->exists)
+		return true;
+	record->exists = false;
+	if (!remove_journal(psprintf("%s/" ABOUT, record->directory)))
+		return false;
+	if (ctl_remove_tree(record->directory))
+		return true;
+	pg_log_error("could not remove directory \"%s\": %m", record->directory);
+	return false;
+}
+
+char *
+ctl_recorded_file(const CtlRecord *record, const char *name)
+{
+	char	   *path = psprintf("%s/%s", record->directory, name);
+	char	   *text;
+
+	return record->exists && access(path, F_OK) == 0 && ctl_read_file(path, &text) ? text : NULL;
+}
+
+/* ----------------------------------------------------------------
+ * upgrade
+ * ----------------------------------------------------------------
+ */
+
+bool
+ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade)
+{
+	Reader		reader = {
+		.path = psprintf("%s.upgrade", data_directory),
+		.fields = upgrade_fields,
+		.record = upgrade,
+		.read_line = read_field_line,
+		.hint = "Remove it only if the last \"pgraftctl upgrade\" here has finished or was undone."
+	};
+	bool		exists = false;
+
+	memset(upgrade, 0, sizeof(*upgrade));
+	upgrade->directory = pg_strdup(data_directory);
+	if (!read_journal(&reader, &exists))
+		return false;
+	if (exists && upgrade->state == CTL_UPGRADE_DONE && has_control_file(data_directory))
+	{
+		*upgrade = (CtlUpgrade) {.directory = upgrade->directory};
+		return ctl_forget_upgrade(upgrade);
+	}
+	upgrade->exists = exists;
+	if (exists)
+		upgrade->work = psprintf("%s.upgrade-work", upgrade->new_directory);
+	return true;
+}
+
+bool
+ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state)
+{
+	upgrade->state = state;
+	upgrade->exists = true;
+	return write_journal(psprintf("%s.upgrade", upgrade->directory), upgrade_fields, upgrade);
+}
+
+bool
+ctl_forget_upgrade(CtlUpgrade *upgrade)
+{
+	upgrade->exists = false;
+	return remove_journal(psprintf("%s.upgrade", upgrade->directory));
+}

@@ -1,0 +1,109 @@
+/*-------------------------------------------------------------------------
+ *
+ * journal.h
+ *	  The journals of init, join, adopt and upgrade: what a command has begun, and how far it is.
+ *
+ * Each function that returns bool returns false after an error message.  A journal that does not
+ * exist is no error for a reader: the field "exists" says so.  A damaged one is.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_DATADIR_JOURNAL_H
+#define PGRAFTCTL_DATADIR_JOURNAL_H
+
+#include "cli/options.h"
+
+/* ---- init and join: DIR.join ---- */
+
+typedef struct CtlMemberNote
+{
+	bool		exists;
+	bool		unfinished;		/* the command began and did not finish */
+	bool		keeps_data;		/* and found a database that it did not create */
+	CtlOptions	options;		/* those that "join" needs to create the
+								 * member again */
+	const char *login;			/* the rest of --from, without a password */
+} CtlMemberNote;
+
+extern bool ctl_read_member_note(const char *data_directory, CtlMemberNote *note);
+extern bool ctl_write_member_note(const char *data_directory, const CtlMemberNote *note);
+extern bool ctl_remove_member_note(const char *data_directory);
+
+/* Records the options of a command, before its first change and again when it has finished. */
+extern bool ctl_note_progress(const CtlOptions *options, const char *name, const char *login, bool finished);
+
+/* Returns the noted options as they stand in a command line, with a space before each. */
+extern char *ctl_noted_arguments(const CtlMemberNote *note);
+
+/* Returns true if a "join" of the first release was interrupted before it started its copy. */
+extern bool ctl_has_old_join_marker(const char *data_directory);
+
+/* ---- adopt: DIR.adopt ---- */
+
+typedef struct CtlRecord
+{
+	char	   *directory;		/* DIR.adopt */
+	bool		exists;
+	bool		finished;		/* the server is a member */
+	bool		had_extension;
+	char	   *main_file;
+	char	   *hba_file;
+	char	   *unit;			/* of systemd; "" = none */
+} CtlRecord;
+
+extern char *ctl_record_directory(const char *data_directory);
+extern bool ctl_read_record(const char *data_directory, CtlRecord *record);
+
+/* Creates the record with copies of the server's files, and with the member's settings.  A failure leaves none. */
+extern bool ctl_begin_record(const char *data_directory, CtlRecord *record, const char *settings);
+extern bool ctl_finish_record(CtlRecord *record);
+extern bool ctl_remove_record(CtlRecord *record);
+
+/* Returns a file as it was, or pgraft.conf as it was written.  Returns NULL if the record has no such file. */
+extern char *ctl_recorded_file(const CtlRecord *record, const char *name);
+
+/* ---- upgrade: DIR.upgrade ---- */
+
+/* The journal stores these numbers. */
+typedef enum CtlUpgradeState
+{
+	CTL_UPGRADE_NONE = 0,		/* nothing but the note has changed */
+	CTL_UPGRADE_BEGUN,			/* can be undone */
+	CTL_UPGRADE_STARTED,		/* the new server was started, or is about to
+								 * be */
+	CTL_UPGRADE_DONE
+} CtlUpgradeState;
+
+typedef struct CtlUpgrade
+{
+	CtlUpgradeState state;
+	bool		exists;			/* there is a note */
+	bool		follows;		/* the server is a standby */
+	bool		paused;			/* the cluster was paused by this command */
+	char	   *directory;		/* the old data */
+	char	   *new_directory;
+	char	   *work;			/* beside it, until all is done */
+	char	   *new_wal;		/* where its pg_wal leads; NULL = no link */
+	char	   *bindir;			/* programs of the new PostgreSQL */
+	char	   *old_bindir;
+	char	   *old_major;
+	char	   *major;
+	char	   *mode;			/* link, clone or copy */
+	char	   *user;			/* whom initdb made */
+	char	   *old_unit;		/* of systemd; "" = none */
+	char	   *unit;			/* the same for the new server */
+	char	   *configuration;	/* directory outside the old data; "" = inside */
+	char	   *new_configuration;
+	char	   *consensus;
+	char	   *new_consensus;	/* the same if "pgraft.data_dir" says so */
+	char	   *sockets;		/* where pg_upgrade can have its own */
+} CtlUpgrade;
+
+/* Reads the journal.  Removes that of a finished upgrade if the directory has a database again. */
+extern bool ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade);
+extern bool ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state);
+extern bool ctl_forget_upgrade(CtlUpgrade *upgrade);
+
+#endif							/* PGRAFTCTL_DATADIR_JOURNAL_H */

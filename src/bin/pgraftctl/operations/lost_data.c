@@ -1,0 +1,94 @@
+/*-------------------------------------------------------------------------
+ *
+ * lost_data.c
+ *	  Helps a member whose data directory was lost, or replaced by a backup.
+ *
+ * The configuration is lost with the data directory, and a backup may bring that of another member.
+ * The journal of "init" or "join" still has the member's options (datadir/journal.c).  The current
+ * addresses of the members come from the consensus directory.
+ *
+ * pgraftctl only prints the command that copies the data again, because a disk that is not mounted
+ * looks like lost data.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/lost_data.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "pgraft/storage.h"
+
+#include "conf/member_text.h"
+#include "datadir/config_files.h"
+#include "datadir/journal.h"
+#include "datadir/member_settings.h"
+#include "operations/lost_data.h"
+#include "server/postmaster.h"
+#include "util/spawn.h"
+
+void
+ctl_report_no_data(const char *data_directory)
+{
+	char	   *command = ctl_join_command(data_directory, NULL);
+
+	pg_log_error("\"%s\" is not a data directory", data_directory);
+	pg_log_error_hint("If the data of this member was lost, copy it from the primary with: %s", command);
+}
+
+char *
+ctl_join_command(const char *data_directory, const char *place)
+{
+	char	   *hosts_file = psprintf("%s.pgraft/hosts", data_directory);
+	char	   *hosts;
+	CtlMemberNote note;
+
+	if (!ctl_read_member_note(data_directory, &note) || !note.exists ||
+		access(hosts_file, F_OK) != 0 || !ctl_read_file(hosts_file, &hosts))
+		return pg_strdup("pgraftctl join, with the same options as before");
+	hosts[strcspn(hosts, "\r\n")] = '\0';
+	return psprintf("%s join%s --from %s", ctl_program(), ctl_noted_arguments(&note),
+					ctl_shell_word(psprintf("%s %s", place != NULL ? place : hosts, note.login)));
+}
+
+bool
+ctl_regain_settings(const char *data_directory)
+{
+	char	   *settings = psprintf("%s/pgraft.conf", data_directory);
+	char	   *text;
+	PgraftIo	io;
+	PgraftIdentity identity;
+	PgraftError error;
+	PgraftErrorCode code;
+	CtlMemberNote note;
+
+	if (access(psprintf("%s/recovery.signal", data_directory), F_OK) != 0 || access(settings, F_OK) != 0 ||
+		ctl_server_is_running(data_directory))
+		return true;
+	memset(&error, 0, sizeof(error));
+	pgraft_io_posix(&io);
+	code = pgraft_storage_read_identity(&io, pgraft_own_path(data_directory, "pgraft"), &identity, &error);
+	if (code != PGRAFT_OK && code != PGRAFT_ERR_CLONE)
+		return true;			/* it is no member's, or the server says more */
+	if (!ctl_read_file(settings, &text))
+		return false;
+	if (ctl_has_settings(text, psprintf("pgraft.node_id = %u", identity.node_id)))
+		return true;
+	if (!ctl_read_member_note(data_directory, &note))
+		return false;
+	if (note.options.node_id != (int) identity.node_id)
+		return true;
+	note.options.data_directory = data_directory;
+	if (note.options.role == NULL)
+		note.options.role = "voter";
+	if (note.options.cluster_id == NULL)
+		note.options.cluster_id = pg_strdup(identity.cluster_id);
+	pg_log_info("the restored backup has the settings of another member, writing those of member %d again",
+				note.options.node_id);
+	return ctl_write_configuration(&note.options, ctl_member_name(&note.options)) &&
+		ctl_forget_settings(data_directory, ctl_places);
+}
