@@ -113,7 +113,7 @@ sub upgrade
 {
 	my ($status, $said, $error) = pgraftctl(@upgrade, '--yes');
 
-	is($status, 0, 'the upgrade succeeds') or diag($said, $error);
+	is($status, $can_install ? 1 : 0, 'the exit status says whether all extensions were updated') or diag($said, $error);
 	$data{1} = "$data{1}-$new_major";
 	like($said, qr/subscriptions keep .*: resting, running$/m, 'the plan names the subscriptions');
 	like($said, qr/origins keep .*: tool 1, /, 'the plan names the origins');
@@ -122,7 +122,8 @@ sub upgrade
 	like($error, qr/logical replication slots will be lost.*: capture$/m, 'the plan names the logical slot') if $old_major < 17;
   SKIP:
 	{
-		skip 'the test cannot install extensions', 2 if !$can_install;
+		skip 'the test cannot install extensions', 3 if !$can_install;
+		like($error, qr/error: the server was upgraded and accepts writes, but/, 'the error says that the server is upgraded');
 		like($error, qr/could not update extension "t226_broken" in database "$odd".*division by zero/, 'the failed update is reported');
 		is(in_odd(q{SELECT extversion FROM pg_extension WHERE extname = 't226_good'}), 2, 'the next extension is updated nevertheless');
 	}

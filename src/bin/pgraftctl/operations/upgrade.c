@@ -376,10 +376,17 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 	fflush(stdout);
 	if (!upgrade->follows)
 		ctl_analyze(upgrade);
-	if (!updated)
-		pg_log_warning("could not update all extensions; see the messages above");
 	(void) ctl_remove_work(upgrade);
-	return CTL_OK;
+	if (updated)
+		return CTL_OK;
+
+	/*
+	 * an extension's old SQL may not work with its new library, so a script
+	 * must not go on unaware
+	 */
+	pg_log_error("the server was upgraded and accepts writes, but not all extensions could be updated");
+	pg_log_error_hint("Update them as the messages above say.  Then run \"pgraftctl upgrade\" on the other members.");
+	return CTL_FAILED;
 }
 
 /* A supervisor of the old server starts the new one (ctl_await_upgrade). */
