@@ -33,13 +33,14 @@ PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"
 RAFT_SOURCES = $(wildcard src/raft/*.c)
 FRONT_SOURCES = $(wildcard src/common/*.c src/storage/*.c src/net/*.c src/document/*.c src/policy/*.c)
 SERVER_SOURCES = $(FRONT_SOURCES) $(wildcard src/*.c src/shared/*.c src/state/*.c src/worker/*.c src/ha/*.c src/hooks/*.c src/health/*.c src/sql/*.c src/http/*.c src/poolers/*.c)
-# the process that talks to HTTP clients is a library of its own, and has some pure files
+# the process that talks to HTTP clients is a library of its own
 HTTPD_SOURCES = $(wildcard src/httpd/*.c)
-HTTPD_PURE = src/httpd/parse.c src/httpd/body.c
+# the unit tests and the fuzzer link these
+HTTP_PARSERS = src/httpd/parse.c src/http/body.c
 
 OBJS = $(SERVER_SOURCES:src/%.c=$(BUILD)/server/%.o)
 RAFT_OBJS = $(RAFT_SOURCES:src/%.c=$(BUILD)/%.o)
-FRONT_OBJS = $(patsubst src/%.c,$(BUILD)/front/%.o,$(FRONT_SOURCES) $(HTTPD_PURE))
+FRONT_OBJS = $(patsubst src/%.c,$(BUILD)/front/%.o,$(FRONT_SOURCES) $(HTTP_PARSERS))
 HTTPD_OBJS = $(HTTPD_SOURCES:src/%.c=$(BUILD)/%.o)
 
 # the libraries of the normal build lie at the top, those of a sanitizer or

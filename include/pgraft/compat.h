@@ -16,6 +16,45 @@
 #error "pgraft supports PostgreSQL 15 to 19"
 #endif
 
+/*
+ * The JSON parser, also for frontend code.  16 made its callbacks return a result, and 17 added
+ * an argument and freeJsonLexContext().  For those who include jsonapi.h and pg_wchar.h first.
+ */
+#ifdef JSONAPI_H
+#if PG_VERSION_NUM >= 160000
+#define PgraftJsonResult JsonParseErrorType
+#define PGRAFT_JSON_CONTINUE JSON_SUCCESS
+#else
+#define PgraftJsonResult void
+#define PGRAFT_JSON_CONTINUE
+#endif
+
+/* Parses UTF-8 text.  Returns false for a syntax error, which is in *line. */
+static inline bool
+pgraft_parse_json(const char *text, size_t length, JsonSemAction *actions, int *line)
+{
+#if PG_VERSION_NUM >= 170000
+	JsonLexContext *lexer = makeJsonLexContextCstringLen(NULL, text, length, PG_UTF8, true);
+#else
+	JsonLexContext *lexer = makeJsonLexContextCstringLen((char *) text, (int) length, PG_UTF8, true);
+#endif
+	bool		valid = pg_parse_json(lexer, actions) == JSON_SUCCESS;
+
+	*line = lexer->line_number;
+#if PG_VERSION_NUM >= 170000
+	freeJsonLexContext(lexer);
+#else
+	pfree(lexer->strval->data);
+	pfree(lexer->strval);
+	pfree(lexer);
+#endif
+	return valid;
+}
+#endif							/* JSONAPI_H */
+
+/* The rest is for the server. */
+#ifndef FRONTEND
+
 /* 16 split the varlena macros out of postgres.h, and archive modules out of pgarch.h. */
 #if PG_VERSION_NUM >= 160000
 #include "archive/archive_module.h"
@@ -381,5 +420,7 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #ifndef pg_attribute_noreturn
 #define pg_attribute_noreturn() __attribute__((noreturn))
 #endif
+
+#endif							/* FRONTEND */
 
 #endif							/* PGRAFT_COMPAT_H */

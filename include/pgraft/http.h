@@ -4,7 +4,7 @@
  *	  What the two processes of the HTTP service tell each other.
  *
  *	"pgraft http"	a background worker (src/http): knows the answers, which come
- *					from shared memory, and never sees a byte that a client sent
+ *					from shared memory, and parses only the body of an authenticated client
  *	its child		(src/httpd, in the library pgraft_http): talks to clients through
  *					libmicrohttpd, and has nothing of PostgreSQL or its shared memory
  *
@@ -12,7 +12,8 @@
  * keeps the listening sockets: while there is no child, clients wait in their queue.
  *
  * Both ends of a socket pair (SOCK_SEQPACKET) send whole messages: PgraftHttpRequest,
- * with the client's names, one way, PgraftHttpAnswer with its text the other way.
+ * with the body and the client's names, one way, PgraftHttpAnswer with its text the
+ * other way.
  *
  * Plain C, without PostgreSQL's headers.
  *
@@ -34,6 +35,7 @@
 #define PGRAFT_HTTP_VALUE_SIZE 128
 #define PGRAFT_HTTP_MESSAGE_SIZE 256
 #define PGRAFT_HTTP_MAX_TAGS 8
+#define PGRAFT_HTTP_MAX_BODY 4096
 #define PGRAFT_HTTP_MAX_CHAIN (100 * 1024)	/* bytes, as between members; also
 											 * bounds the names */
 #define PGRAFT_HTTP_MAX_LISTEN 16
@@ -57,24 +59,35 @@ typedef struct PgraftHttpTag
 	char		value[PGRAFT_HTTP_VALUE_SIZE];
 } PgraftHttpTag;
 
-/* The body of a request that changes something: a JSON object. */
+/* Which keys the body of a request may have. */
+typedef enum PgraftHttpKeys
+{
+	PGRAFT_HTTP_NO_KEYS = 0,
+	PGRAFT_HTTP_SWITCHOVER_KEYS,	/* also of a failover */
+	PGRAFT_HTTP_CONFIG_KEYS,
+	PGRAFT_HTTP_RESTART_KEYS,
+	PGRAFT_HTTP_REINITIALIZE_KEYS
+} PgraftHttpKeys;
+
+#define PGRAFT_HTTP_ONLY_PAUSE \
+	"only \"pause\" can be changed here: use pgraftctl config or ALTER SYSTEM for settings"
+
+/* The body of a request that changes something.  An absent or null value is false or "". */
 typedef struct PgraftHttpBody
 {
-	bool		present;
-	int			error;			/* HTTP status: it cannot be used; 0 = it can */
-	bool		pause_given;
-	bool		pause;			/* null counts as false */
-	bool		for_restart;	/* has a key that only restarts and new copies
-								 * have: */
+	int			error;			/* HTTP status; 0 = the body can be used */
+	char		fault[PGRAFT_HTTP_MESSAGE_SIZE];	/* the reason for that
+													 * status */
+	bool		present;		/* there is an object */
+	bool		has_keys;
+	bool		pause;
 	bool		force;
 	bool		restart_pending;
 	bool		from_leader;
-	char		role[PGRAFT_HTTP_NAME_SIZE];
-	char		leader[PGRAFT_HTTP_NAME_SIZE];	/* "" = not given */
-	char		candidate[PGRAFT_HTTP_NAME_SIZE];
-	char		scheduled_at[PGRAFT_HTTP_NAME_SIZE];
-	char		unknown[PGRAFT_HTTP_NAME_SIZE]; /* the first key that is none
-												 * of these */
+	char		role[PGRAFT_HTTP_VALUE_SIZE];
+	char		leader[PGRAFT_HTTP_VALUE_SIZE];
+	char		candidate[PGRAFT_HTTP_VALUE_SIZE];
+	char		scheduled_at[PGRAFT_HTTP_VALUE_SIZE];
 } PgraftHttpBody;
 
 typedef struct PgraftHttpRequest
@@ -85,7 +98,9 @@ typedef struct PgraftHttpRequest
 	char		path[PGRAFT_HTTP_PATH_SIZE];	/* decoded, with its first
 												 * slash */
 	/* the query */
-	bool		bad_query;		/* a limit or a name that cannot be read */
+	char		parameter[PGRAFT_HTTP_NAME_SIZE];	/* name of the first; "" =
+													 * none */
+	char		query_fault[PGRAFT_HTTP_MESSAGE_SIZE];	/* "" = it can be read */
 	bool		lag_given;
 	unsigned long long lag;		/* bytes */
 	bool		write_mode;		/* mode=write */
@@ -103,7 +118,9 @@ typedef struct PgraftHttpRequest
 	const char *names;			/* of a trusted certificate, each with a NUL;
 								 * the worker sets both */
 	size_t		names_length;
-	PgraftHttpBody body;
+	bool		length_known;	/* by Content-Length or Transfer-Encoding */
+	const char *body;			/* ends with a NUL; the worker sets it */
+	size_t		body_length;
 	char		message[PGRAFT_HTTP_MESSAGE_SIZE];	/* number = 0 */
 } PgraftHttpRequest;
 
@@ -160,8 +177,10 @@ extern void pgraft_http_parse_authorization(const char *value, PgraftHttpRequest
 /* Whether the header Accept puts HTML before JSON. */
 extern bool pgraft_http_prefers_page(const char *accept);
 
-/* ---- src/httpd/body.c: pure ---- */
-extern void pgraft_http_parse_body(const char *data, size_t length, PgraftHttpBody *body);
+/* ---- src/http/body.c ---- */
+/* Fills *body from `length` bytes, behind which there must be a NUL. */
+extern void pgraft_http_parse_body(const char *data, size_t length, PgraftHttpKeys group,
+								   PgraftHttpBody *body);
 
 /* ---- src/http/change.c: for the server's start ---- */
 extern size_t pgraft_http_shmem_size(void);

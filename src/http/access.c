@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include <ctype.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -31,6 +32,7 @@
 
 static bool is_member(const PgraftHttpRequest *request);
 static bool read_secret(char *secret);
+static bool take_line(const char *path, char *content, char *secret);
 static bool is_equal(const char *a, const char *b);
 
 bool
@@ -59,6 +61,12 @@ pgraft_http_admit(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, St
 	memset(given, 0, sizeof(given));
 	snprintf(given, sizeof(given), "%s:%s", request->user, request->password);
 	correct = is_equal(secret, given);
+	if (!correct && (isblank((unsigned char) secret[strlen(secret) - 1]) ||
+					 strstr(secret, " :") != NULL || strstr(secret, ": ") != NULL))
+		ereport(LOG,
+				(errmsg("the line in password file \"%s\" has a blank at its end or beside the colon",
+						pgraft_http_password_file),
+				 errdetail("Such a blank is part of the user or the password.")));
 	explicit_bzero(secret, sizeof(secret));
 	explicit_bzero(given, sizeof(given));
 	if (correct)
@@ -89,7 +97,8 @@ read_secret(char *secret)
 {
 	const char *path = pgraft_http_password_file;
 	struct stat status;
-	ssize_t		n;
+	char		content[4 * SECRET_SIZE] = "";
+	bool		good = false;
 	int			fd;
 
 	memset(secret, 0, SECRET_SIZE);
@@ -105,21 +114,43 @@ read_secret(char *secret)
 			close(fd);
 		return false;
 	}
-	n = read(fd, secret, SECRET_SIZE - 1);
-	close(fd);
-	secret[strcspn(secret, "\r\n")] = '\0';
-	memset(secret + strlen(secret), 0, SECRET_SIZE - strlen(secret));
 	if (!S_ISREG(status.st_mode) || (status.st_mode & (S_IRWXO | S_IWGRP | S_IXGRP)) != 0)
 		ereport(LOG,
 				(errmsg("password file \"%s\" is not used, since others have access to it", path),
 				 errhint("\"chmod 0600\" on it mends that.")));
-	else if (n <= 0 || secret[0] == ':' || strchr(secret, ':') == NULL ||
-			 strchr(secret, ':')[1] == '\0')
+	else if (read(fd, content, sizeof(content) - 1) < 0)
 		ereport(LOG,
-				(errmsg("password file \"%s\" does not begin with USER:PASSWORD", path)));
+				(errcode_for_file_access(),
+				 errmsg("could not read password file \"%s\": %m", path)));
 	else
-		return true;
-	return false;
+		good = take_line(path, content, secret);
+	close(fd);
+	explicit_bzero(content, sizeof(content));
+	return good;
+}
+
+/* Copies the first line that is not empty, without a byte order mark or indentation. */
+static bool
+take_line(const char *path, char *content, char *secret)
+{
+	char	   *line = content + (strncmp(content, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
+	char	   *colon;
+
+	line += strspn(line, " \t\r\n");
+	line[strcspn(line, "\r\n")] = '\0';
+	colon = strchr(line, ':');
+	if (colon == NULL || colon == line || colon[1] == '\0')
+		ereport(LOG,
+				(errmsg("password file \"%s\" does not begin with USER:PASSWORD", path),
+				 errhint("Save the file in UTF-8, with a first line like \"admin:secret\".")));
+	else if (colon - line >= PGRAFT_HTTP_NAME_SIZE || strlen(colon + 1) >= PGRAFT_HTTP_VALUE_SIZE)
+		ereport(LOG,
+				(errmsg("the user or the password in file \"%s\" is too long", path),
+				 errdetail("The limits are %d and %d bytes.", PGRAFT_HTTP_NAME_SIZE - 1,
+						   PGRAFT_HTTP_VALUE_SIZE - 1)));
+	else
+		strlcpy(secret, line, SECRET_SIZE);
+	return secret[0] != '\0';
 }
 
 /* Of SECRET_SIZE bytes each.  Takes as long whatever differs. */

@@ -17,6 +17,8 @@
 
 #include "internal.h"
 
+static void answer_check(const PgraftHttpRequest *request, const PgraftHttpView *view,
+						 PgraftHttpAnswer *answer, StringInfo text);
 static bool begins_with(const char *path, const char *name);
 static bool answer_probe(const PgraftHttpRequest *request, const PgraftHttpView *view,
 						 PgraftHttpAnswer *answer);
@@ -28,9 +30,23 @@ pgraft_http_answer(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, S
 {
 	PgraftHttpView *view = pgraft_http_look();
 
-	if (answer_probe(request, view, answer) || answer_page(request, view, answer, text))
-		return;
+	if (!answer_probe(request, view, answer) && !answer_page(request, view, answer, text))
+		answer_check(request, view, answer, text);
 
+	/* a check fails if it depends on a query that cannot be read */
+	if (answer->status == 503 && request->query_fault[0] != '\0')
+	{
+		answer->status = 400;
+		answer->type = PGRAFT_HTTP_TEXT;
+		resetStringInfo(text);
+		appendStringInfo(text, "%s\n", request->query_fault);
+	}
+}
+
+static void
+answer_check(const PgraftHttpRequest *request, const PgraftHttpView *view, PgraftHttpAnswer *answer,
+			 StringInfo text)
+{
 	/* a path that nobody knows is a health check that fails, as with Patroni */
 	answer->status = pgraft_http_check(request, view);
 	answer->type = PGRAFT_HTTP_JSON;

@@ -38,21 +38,49 @@
 #define LOOK_MS 5				/* a server that hands over its role has not
 								 * much time */
 
+typedef void (*Handler) (const PgraftHttpRequest *request, const PgraftHttpBody *body,
+						 PgraftHttpAnswer *answer, StringInfo text);
+
+typedef struct Route
+{
+	int			method;			/* PgraftHttpMethod */
+	const char *path;
+	PgraftHttpKeys keys;
+	bool		needs_body;
+	Handler		handler;
+} Route;
+
 static void route(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text);
 static void refuse(PgraftHttpAnswer *answer, StringInfo text, int status, const char *reason);
-static void change_primary(const PgraftHttpRequest *request, bool failover,
+static void reload(const PgraftHttpRequest *request, const PgraftHttpBody *body,
+				   PgraftHttpAnswer *answer, StringInfo text);
+static void change_primary(const PgraftHttpRequest *request, const PgraftHttpBody *body,
 						   PgraftHttpAnswer *answer, StringInfo text);
 static const char *find_fault(const PgraftHttpBody *body, bool failover, const PgraftHttpView *view,
 							  int *status);
-static void restart(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text);
-static const char *find_restart_fault(const PgraftHttpBody *body, const PgraftHttpView *view,
-									  int *status);
+static void cancel(const PgraftHttpRequest *request, const PgraftHttpBody *body,
+				   PgraftHttpAnswer *answer, StringInfo text);
+static void restart(const PgraftHttpRequest *request, const PgraftHttpBody *body,
+					PgraftHttpAnswer *answer, StringInfo text);
 static bool names_primary(const char *role);
-static void patch_config(const PgraftHttpRequest *request, PgraftHttpAnswer *answer,
-						 StringInfo text);
+static void reinitialize(const PgraftHttpRequest *request, const PgraftHttpBody *body,
+						 PgraftHttpAnswer *answer, StringInfo text);
+static void patch_config(const PgraftHttpRequest *request, const PgraftHttpBody *body,
+						 PgraftHttpAnswer *answer, StringInfo text);
 static void begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text,
 				  PgraftHttpWish wish, uint32 target, const char *at);
 static bool start_worker(void);
+
+static const Route routes[] = {
+	{PGRAFT_HTTP_POST, "/reload", PGRAFT_HTTP_NO_KEYS, false, reload},
+	{PGRAFT_HTTP_POST, "/switchover", PGRAFT_HTTP_SWITCHOVER_KEYS, true, change_primary},
+	{PGRAFT_HTTP_POST, "/failover", PGRAFT_HTTP_SWITCHOVER_KEYS, true, change_primary},
+	{PGRAFT_HTTP_DELETE, "/switchover", PGRAFT_HTTP_NO_KEYS, false, cancel},
+	{PGRAFT_HTTP_PATCH, "/config", PGRAFT_HTTP_CONFIG_KEYS, true, patch_config},
+	{PGRAFT_HTTP_POST, "/restart", PGRAFT_HTTP_RESTART_KEYS, false, restart},
+	{PGRAFT_HTTP_DELETE, "/restart", PGRAFT_HTTP_NO_KEYS, false, cancel},
+	{PGRAFT_HTTP_POST, "/reinitialize", PGRAFT_HTTP_REINITIALIZE_KEYS, false, reinitialize}
+};
 
 PgraftHttpChange *pgraft_http_shared_change = NULL;
 
@@ -102,37 +130,28 @@ pgraft_http_change(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, S
 static void
 route(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text)
 {
-	const char *path = request->path;
+	const Route *found = routes;
+	PgraftHttpBody body;
 
 	answer->type = PGRAFT_HTTP_TEXT;
-	if (request->method == PGRAFT_HTTP_POST && strcmp(path, "/reload") == 0)
+	while (found->method != request->method || strcmp(found->path, request->path) != 0)
 	{
-		(void) kill(PostmasterPid, SIGHUP);
-		refuse(answer, text, 202, "reload scheduled");
+		if (++found < routes + lengthof(routes))
+			continue;
+		refuse(answer, text, 501, strcmp(request->path, "/config") != 0 ? "there is no such request" :
+			   "use pgraftctl config for the settings of all members, or ALTER SYSTEM for one");
+		return;
 	}
-	else if (request->method == PGRAFT_HTTP_POST && strcmp(path, "/switchover") == 0)
-		change_primary(request, false, answer, text);
-	else if (request->method == PGRAFT_HTTP_POST && strcmp(path, "/failover") == 0)
-		change_primary(request, request->body.leader[0] == '\0', answer, text);
-	else if (request->method == PGRAFT_HTTP_DELETE && strcmp(path, "/switchover") == 0)
-		begin(request, answer, text, PGRAFT_HTTP_CANCEL, 0, "");
-	else if (request->method == PGRAFT_HTTP_PATCH && strcmp(path, "/config") == 0)
-		patch_config(request, answer, text);
-	else if (request->method == PGRAFT_HTTP_POST && strcmp(path, "/restart") == 0)
-		restart(request, answer, text);
-	else if (request->method == PGRAFT_HTTP_DELETE && strcmp(path, "/restart") == 0)
-		refuse(answer, text, 404, "no restart is scheduled");
-	else if (request->method == PGRAFT_HTTP_POST && strcmp(path, "/reinitialize") == 0)
-	{
-		if (request->body.present && request->body.error != 0)
-			refuse(answer, text, request->body.error, "the body is not a JSON object");
-		else
-			begin(request, answer, text, PGRAFT_HTTP_REINITIALIZE, 0, "");
-	}
-	else if (strcmp(path, "/config") == 0)
-		refuse(answer, text, 501, "use pgraftctl config for the settings of all members, or ALTER SYSTEM for one");
+	pgraft_http_parse_body(request->body, request->body_length, found->keys, &body);
+	if (request->parameter[0] != '\0')
+		refuse(answer, text, 400, psprintf("parameter \"%s\" is not supported: a change takes its arguments from a JSON body",
+										   request->parameter));
+	else if (body.error != 0)
+		refuse(answer, text, body.error, body.fault);
+	else if (found->needs_body && !body.present)
+		refuse(answer, text, request->length_known ? 400 : 411, "the request needs a JSON object");
 	else
-		refuse(answer, text, 501, "there is no such request");
+		found->handler(request, &body, answer, text);
 }
 
 /* Also for what was done at once. */
@@ -143,15 +162,25 @@ refuse(PgraftHttpAnswer *answer, StringInfo text, int status, const char *reason
 	appendStringInfo(text, "%s\n", reason);
 }
 
+static void
+reload(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,
+	   StringInfo text)
+{
+	(void) request;
+	(void) body;
+	(void) kill(PostmasterPid, SIGHUP);
+	refuse(answer, text, 202, "reload scheduled");
+}
+
 /*
  * A failover to a member of choice is a switchover while there is a primary.  Without one the
  * cluster takes whoever has every acknowledged transaction, and asks nobody.
  */
 static void
-change_primary(const PgraftHttpRequest *request, bool failover, PgraftHttpAnswer *answer,
+change_primary(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,
 			   StringInfo text)
 {
-	const PgraftHttpBody *body = &request->body;
+	bool		failover = strcmp(request->path, "/failover") == 0 && body->leader[0] == '\0';
 	const PgraftHttpView *view = pgraft_http_look();
 	int			status;
 	const char *fault = find_fault(body, failover, view, &status);
@@ -170,19 +199,18 @@ change_primary(const PgraftHttpRequest *request, bool failover, PgraftHttpAnswer
 static const char *
 find_fault(const PgraftHttpBody *body, bool failover, const PgraftHttpView *view, int *status)
 {
+	uint32		leader = pgraft_http_member_of(view, body->leader);
+	uint32		candidate = pgraft_http_member_of(view, body->candidate);
+
 	*status = 400;
-	if (!body->present || body->error != 0)
-	{
-		*status = body->error != 0 ? body->error : 400;
-		return "the request needs a JSON object";
-	}
 	if (!failover && body->leader[0] == '\0')
 		return "Switchover could be performed only from a specific leader";
 	if (failover && body->candidate[0] == '\0')
 		return "Failover could be performed only to a specific candidate";
 	if (failover && body->scheduled_at[0] != '\0')
 		return "Failover can't be scheduled";
-	if (body->leader[0] != '\0' && strcmp(body->leader, body->candidate) == 0)
+	if (body->leader[0] != '\0' &&
+		(strcmp(body->leader, body->candidate) == 0 || (leader != 0 && leader == candidate)))
 		return "Switchover target and source are the same";
 	if (view->document.paused && body->scheduled_at[0] != '\0')
 		return "Can't schedule switchover in the paused state";
@@ -191,66 +219,67 @@ find_fault(const PgraftHttpBody *body, bool failover, const PgraftHttpView *view
 	*status = 412;
 	if (!view->has_leader)
 		return "the cluster has no primary now, and chooses one by itself as soon as it can";
-	if (body->leader[0] != '\0' &&
-		pgraft_http_member_of(view, body->leader) != view->document.primary)
+	if (body->leader[0] != '\0' && leader != view->document.primary)
 		return "leader name does not match";
-	if (body->candidate[0] != '\0' && pgraft_http_member_of(view, body->candidate) == 0)
+	if (body->candidate[0] != '\0' && candidate == 0)
 		return "candidate does not exists";
 	return NULL;
 }
 
-/* Of this server.  The body may be missing.  Whoever names the role "primary" means it. */
+/* Cancels a scheduled switchover.  A restart is never scheduled. */
 static void
-restart(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text)
+cancel(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,
+	   StringInfo text)
 {
-	const PgraftHttpBody *body = &request->body;
-	int			status;
-	const char *fault = body->present ? find_restart_fault(body, pgraft_http_look(), &status) : NULL;
+	(void) body;
+	if (strcmp(request->path, "/restart") == 0)
+		refuse(answer, text, 404, "no restart is scheduled");
+	else
+		begin(request, answer, text, PGRAFT_HTTP_CANCEL, 0, "");
+}
 
-	if (fault != NULL)
-		refuse(answer, text, status, fault);
+/* Restarts this server.  Whoever names the role "primary" means it. */
+static void
+restart(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,
+		StringInfo text)
+{
+	const PgraftHttpView *view = pgraft_http_look();
+	bool		has_role = body->role[0] != '\0';
+	bool		is_replica = pg_strcasecmp(body->role, "replica") == 0;
+	bool		is_standby_leader = pg_strcasecmp(body->role, "standby_leader") == 0;
+
+	if (has_role && !names_primary(body->role) && !is_replica && !is_standby_leader)
+		refuse(answer, text, 400, "PostgreSQL role should be either primary, standby_leader, or replica");
+	else if ((has_role && is_replica != view->recovers) || is_standby_leader ||
+			 (body->restart_pending && !view->pending_restart))
+		refuse(answer, text, 503, "restart conditions are not satisfied");
 	else
 		begin(request, answer, text, body->force || names_primary(body->role) ?
 			  PGRAFT_HTTP_RESTART_PRIMARY : PGRAFT_HTTP_RESTART, 0, "");
 }
 
-static const char *
-find_restart_fault(const PgraftHttpBody *body, const PgraftHttpView *view, int *status)
-{
-	bool		is_replica = strcmp(body->role, "replica") == 0;
-
-	*status = body->error != 0 ? body->error : 400;
-	if (body->error != 0)
-		return "the body is not a JSON object";
-	if (body->role[0] != '\0' && !names_primary(body->role) && !is_replica &&
-		strcmp(body->role, "standby_leader") != 0)
-		return "PostgreSQL role should be either primary, standby_leader, or replica";
-	*status = 501;
-	if (body->unknown[0] != '\0' || body->scheduled_at[0] != '\0')
-		return "a restart knows only \"role\", \"restart_pending\" and \"force\", and begins at once";
-	*status = 503;
-	if ((body->role[0] != '\0' && is_replica != view->recovers) ||
-		strcmp(body->role, "standby_leader") == 0 || (body->restart_pending && !view->pending_restart))
-		return "restart conditions are not satisfied";
-	return NULL;
-}
-
 static bool
 names_primary(const char *role)
 {
-	return strcmp(role, "primary") == 0 || strcmp(role, "master") == 0;
+	return pg_strcasecmp(role, "primary") == 0 || pg_strcasecmp(role, "master") == 0;
+}
+
+/* The keys that patronictl sends change nothing: the copy always comes from the primary. */
+static void
+reinitialize(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,
+			 StringInfo text)
+{
+	(void) body;
+	begin(request, answer, text, PGRAFT_HTTP_REINITIALIZE, 0, "");
 }
 
 /* Maintenance is the one thing in Patroni's configuration that pgraft changes like that. */
 static void
-patch_config(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text)
+patch_config(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,
+			 StringInfo text)
 {
-	const PgraftHttpBody *body = &request->body;
-
-	if (!body->present || body->error != 0)
-		refuse(answer, text, body->error != 0 ? body->error : 400, "the request needs a JSON object");
-	else if (!body->pause_given || body->for_restart || body->unknown[0] != '\0')
-		refuse(answer, text, 501, "only \"pause\" can be changed here: use pgraftctl config or ALTER SYSTEM for settings");
+	if (!body->has_keys)
+		refuse(answer, text, 501, PGRAFT_HTTP_ONLY_PAUSE);
 	else
 		begin(request, answer, text, body->pause ? PGRAFT_HTTP_PAUSE : PGRAFT_HTTP_RESUME, 0, "");
 }

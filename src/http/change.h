@@ -39,7 +39,7 @@ typedef struct PgraftHttpChange
 	pg_atomic_uint32 state;		/* PgraftHttpChangeState */
 	int			wish;			/* PgraftHttpWish */
 	uint32		target;			/* member; 0 = the best */
-	char		at[PGRAFT_HTTP_NAME_SIZE];	/* SCHEDULE: as it was given */
+	char		at[PGRAFT_HTTP_VALUE_SIZE]; /* SCHEDULE: as it was given */
 	int			status;			/* of HTTP; 0 = not known */
 	char		text[1024];
 } PgraftHttpChange;

@@ -14,8 +14,11 @@
  */
 #include "postgres.h"
 
+#include <ctype.h>
+
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "pgtime.h"
 #include "postmaster/bgworker.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
@@ -40,11 +43,14 @@ extern Datum pgraft_sql_restart_node(PG_FUNCTION_ARGS);
 extern Datum pgraft_sql_reinit_node(PG_FUNCTION_ARGS);
 
 #define LOOK_MS 20
+#define TIME_EXAMPLE "Write a time like \"2030-01-31T23:00:00+01:00\" or \"2030-01-31 23:00 Europe/Paris\"."
 
 static void carry_out(PgraftHttpChange *change);
 static Datum call_switchover(const PgraftHttpChange *change, const TimestampTz *at);
 static void restart(bool force);
-static TimestampTz parse_time(const char *text);
+static void schedule(PgraftHttpChange *change);
+static bool has_posix_offset(const char *text);
+static TimestampTz parse_time(const char *text, int zone_seconds, int date_order);
 static void say(int status, const char *format,...) __attribute__((format(printf, 2, 3)));
 static void say_error(const ErrorData *error);
 static void at_exit(int code, Datum arg);
@@ -81,7 +87,6 @@ static void
 carry_out(PgraftHttpChange *change)
 {
 	LOCAL_FCINFO(none, 0);
-	TimestampTz at;
 	uint32		primary;
 
 	InitFunctionCallInfoData(*none, NULL, 0, InvalidOid, NULL, NULL);
@@ -95,9 +100,7 @@ carry_out(PgraftHttpChange *change)
 				pgraft_http_name_of(pgraft_http_look(), primary));
 			break;
 		case PGRAFT_HTTP_SCHEDULE:
-			at = parse_time(change->at);
-			(void) call_switchover(change, &at);
-			say(202, "Switchover scheduled");
+			schedule(change);
 			break;
 		case PGRAFT_HTTP_CANCEL:
 			if (DatumGetBool(pgraft_sql_cancel_switchover(none)))
@@ -158,19 +161,52 @@ call_switchover(const PgraftHttpChange *change, const TimestampTz *at)
 	return pgraft_sql_switchover(call);
 }
 
-/* Which time zone was meant must not depend on this server's. */
-static TimestampTz
-parse_time(const char *text)
+/*
+ * Schedules a switchover.  The time must not depend on this server's settings, so it is read
+ * with two time zones and with two orders of day and month.
+ */
+static void
+schedule(PgraftHttpChange *change)
 {
-	size_t		date = strcspn(text, "T ");
-	Datum		moment = DirectFunctionCall3(timestamptz_in, CStringGetDatum(text),
-											 ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1));
+	char	   *seconds = strrchr(change->at, ',');
+	TimestampTz at;
 
-	if (strpbrk(text + date, "Zz+-") == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("Timezone information is mandatory for the scheduled switchover")));
-	return DatumGetTimestampTz(moment);
+	/* ISO 8601 allows a decimal comma, and "date -Ins" writes one */
+	if (seconds != NULL && seconds - change->at >= 3 && seconds[-3] == ':' && isdigit((unsigned char) seconds[1]))
+		*seconds = '.';
+	at = parse_time(change->at, 0, DATEORDER_MDY);
+	if (at != parse_time(change->at, SECS_PER_HOUR, DATEORDER_MDY))
+		say(400, "Timezone information is mandatory for the scheduled switchover\n" TIME_EXAMPLE);
+	else if (at != parse_time(change->at, 0, DATEORDER_DMY))
+		say(422, "the order of day and month in \"%s\" is ambiguous\n" TIME_EXAMPLE, change->at);
+	else if (has_posix_offset(change->at))
+		say(422, "the sign of the offset in \"%s\" is ambiguous\n" TIME_EXAMPLE, change->at);
+	else
+	{
+		(void) call_switchover(change, &at);
+		say(202, "Switchover scheduled for %s", timestamptz_to_str(at));
+	}
+}
+
+/* Finds a zone like "UTC+1", which is west of Greenwich for PostgreSQL and east for most people. */
+static bool
+has_posix_offset(const char *text)
+{
+	const char *time = strchr(text, ':');
+	const char *sign = time != NULL ? strpbrk(time, "+-/") : NULL;
+
+	return sign != NULL && *sign != '/' && isalpha((unsigned char) sign[-1]) &&
+		isdigit((unsigned char) sign[1]) && strspn(sign + 1, "0:") < strspn(sign + 1, "0123456789:");
+}
+
+/* Reads a time with these defaults.  They stay in effect in this short-lived process. */
+static TimestampTz
+parse_time(const char *text, int zone_seconds, int date_order)
+{
+	session_timezone = pg_tzset_offset(zone_seconds);
+	DateOrder = date_order;
+	return DatumGetTimestampTz(DirectFunctionCall3(timestamptz_in, CStringGetDatum(text),
+												   ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1)));
 }
 
 /* ----------------------------------------------------------------
@@ -206,10 +242,11 @@ say_error(const ErrorData *error)
 	switch (error->sqlerrcode)
 	{
 		case ERRCODE_INVALID_PARAMETER_VALUE:
-			status = scheduled && strncmp(error->message, "Timezone", 8) != 0 ? 422 : 400;
+			status = scheduled ? 422 : 400;
 			break;
 		case ERRCODE_INVALID_DATETIME_FORMAT:
 		case ERRCODE_DATETIME_VALUE_OUT_OF_RANGE:
+		case ERRCODE_INVALID_TIME_ZONE_DISPLACEMENT_VALUE:
 			status = 422;
 			break;
 		case ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE:

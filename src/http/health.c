@@ -101,9 +101,10 @@ is_replica(const PgraftHttpRequest *request, const PgraftHttpView *view)
 
 	/* a server that is being promoted is fenced once its recovery has ended */
 	return view->recovers && view->role == PGRAFT_HTTP_REPLICA && view->state == PGRAFT_HTTP_RUNNING &&
-		!view->local.maintenance && !request->bad_query && (excluded == NULL || strcmp(excluded, "false") == 0) &&
+		!view->local.maintenance && request->query_fault[0] == '\0' &&
+		(excluded == NULL || strcmp(excluded, "false") == 0) &&
 		(!request->lag_given || is_within(view, view->replayed, request->lag)) &&
-		(request->replication_state[0] == '\0' || strcmp(request->replication_state, state) == 0);
+		(request->replication_state[0] == '\0' || pg_strcasecmp(request->replication_state, state) == 0);
 }
 
 static bool
@@ -157,7 +158,7 @@ pgraft_http_check_readiness(const PgraftHttpRequest *request, const PgraftHttpVi
 
 	if (view->role == PGRAFT_HTTP_PRIMARY)
 		return HTTP_OK;
-	return view->state == PGRAFT_HTTP_RUNNING && view->streams && !request->bad_query &&
+	return view->state == PGRAFT_HTTP_RUNNING && view->streams && request->query_fault[0] == '\0' &&
 		is_within(view, request->write_mode ? view->received : view->replayed, limit) ?
 		HTTP_OK : HTTP_UNAVAILABLE;
 }
@@ -174,5 +175,5 @@ has_tags(const PgraftHttpRequest *request, const PgraftHttpView *view)
 		if (value == NULL || strcmp(value, request->tags[i].value) != 0)
 			return false;
 	}
-	return !request->bad_query;
+	return request->query_fault[0] == '\0';
 }

@@ -13,6 +13,7 @@
  *		page.c			"/" for browsers
  *		access.c, change.c	who may change something; switchovers and the like, in a
  *						process of their own
+ *		body.c			the JSON body of such a request
  *
  * Everything that is shown comes from shared memory, without a lock that anybody holds for
  * long, without a database and without SQL.  So it works on standbys, while the server
@@ -100,7 +101,7 @@ extern bool pgraft_http_answers(const PgraftHttpView *view, uint32 member);
 /* NULL = there is no such member */
 extern const PgraftMemberStatus *pgraft_http_status_of(const PgraftHttpView *view, uint32 member);
 
-/* 0 = there is no such member */
+/* Finds a member by its name, or else by its id.  Returns 0 if there is none. */
 extern uint32 pgraft_http_member_of(const PgraftHttpView *view, const char *name);
 
 /* After the configuration files were read. */

@@ -198,12 +198,21 @@ pgraft_http_name_of(const PgraftHttpView *view, uint32 member)
 uint32
 pgraft_http_member_of(const PgraftHttpView *view, const char *name)
 {
+	char	   *end;
+	double		number = strtod(name, &end);	/* some tools write 2 as 2.0 */
+	uint32		by_id = 0;
 	int			i;
 
 	for (i = 0; i < view->document.n_members; i++)
-		if (strcmp(pgraft_http_name_of(view, view->document.members[i].id), name) == 0)
-			return view->document.members[i].id;
-	return 0;
+	{
+		uint32		id = view->document.members[i].id;
+
+		if (strcmp(pgraft_http_name_of(view, id), name) == 0)
+			return id;
+		if (*end == '\0' && number == id)
+			by_id = id;
+	}
+	return by_id;
 }
 
 int64

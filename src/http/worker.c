@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "libpq/pqsignal.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "postmaster/interrupt.h"
@@ -96,6 +97,7 @@ set_up(void)
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	pqsignal(SIGCHLD, PG_SIG_IGN);	/* nobody asks how the child ended */
 	BackgroundWorkerUnblockSignals();
+	SetDatabaseEncoding(PG_UTF8);	/* for Unicode escapes in JSON */
 	request_timeout = RegisterTimeout(USER_TIMEOUT, give_up_request);
 	request_context = AllocSetContextCreate(TopMemoryContext, "pgraft http", ALLOCSET_DEFAULT_SIZES);
 	pgraft_http_note_settings();
@@ -241,23 +243,28 @@ static void
 hear_child(void)
 {
 	static PgraftHttpRequest request;
-	static char names[PGRAFT_HTTP_MAX_CHAIN + 1];
-	struct iovec parts[2] = {{&request, sizeof(request)}, {names, sizeof(names) - 1}};
+	static char rest[PGRAFT_HTTP_MAX_BODY + PGRAFT_HTTP_MAX_CHAIN + 1];
+	static char body[PGRAFT_HTTP_MAX_BODY + 1];
+	struct iovec parts[2] = {{&request, sizeof(request)}, {rest, sizeof(rest) - 1}};
 	struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
 	ssize_t		n = recvmsg(child, &message, MSG_DONTWAIT);
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
-	if (n < (ssize_t) sizeof(request))
+	if (n < (ssize_t) sizeof(request) ||
+		request.body_length > Min(PGRAFT_HTTP_MAX_BODY, (size_t) n - sizeof(request)))
 	{
 		ereport(LOG,
 				(errmsg("the process that talks to HTTP clients has ended, and is made anew")));
 		lose_child();
 		return;
 	}
-	request.names = names;
-	request.names_length = (size_t) n - sizeof(request);
-	names[request.names_length] = '\0';
+	rest[(size_t) n - sizeof(request)] = '\0';
+	memcpy(body, rest, request.body_length);
+	body[request.body_length] = '\0';
+	request.body = body;
+	request.names = rest + request.body_length;
+	request.names_length = (size_t) n - sizeof(request) - request.body_length;
 	terminate_strings(&request);
 	if (request.number != 0)
 		handle(&request);
@@ -279,10 +286,8 @@ terminate_strings(PgraftHttpRequest *request)
 	TERMINATE(request->user);
 	TERMINATE(request->password);
 	TERMINATE(request->message);
-	TERMINATE(request->body.leader);
-	TERMINATE(request->body.candidate);
-	TERMINATE(request->body.scheduled_at);
-	TERMINATE(request->body.unknown);
+	TERMINATE(request->parameter);
+	TERMINATE(request->query_fault);
 	for (i = 0; i < PGRAFT_HTTP_MAX_TAGS; i++)
 	{
 		TERMINATE(request->tags[i].name);

@@ -21,6 +21,7 @@
  */
 #define _GNU_SOURCE				/* accept4 */
 #include <arpa/inet.h>
+#include <gnutls/gnutls.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdarg.h>
@@ -52,9 +53,10 @@ static void *take_target(void *unused, const char *target, struct MHD_Connection
 static enum MHD_Result serve(void *unused, struct MHD_Connection *connection, const char *url,
 							 const char *method, const char *version, const char *data,
 							 size_t *size, void **request);
-static bool take_headers(PgraftClient *client, const char *method);
+static void take_headers(PgraftClient *client, const char *method);
 static int	method_of_name(const char *name);
-static bool take_body(PgraftClient *client, const char *data, size_t size);
+static void take_body(PgraftClient *client, const char *data, size_t size);
+static void refuse_large_body(PgraftClient *client);
 static bool is_opening_all(const PgraftClient *client);
 static void complete_request(PgraftClient *client);
 static void identify(PgraftClient *client);
@@ -327,23 +329,24 @@ serve(void *unused, struct MHD_Connection *connection, const char *url, const ch
 	if (!client->greeted)
 	{
 		client->greeted = true;
-		return take_headers(client, method) ? MHD_YES : queue_answer(client);
+		take_headers(client, method);
+		return MHD_YES;
 	}
 	if (*size > 0)
 	{
-		if (!take_body(client, data, *size))
-			return MHD_NO;
+		take_body(client, data, *size);
 		*size = 0;
 		return MHD_YES;
 	}
+	if (client->too_large)
+		return MHD_NO;
 	client->speaks_1_0 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0;
 	client->opening_is_all = is_opening_all(client);
 	complete_request(client);
 	return MHD_YES;
 }
 
-/* False: the answer is known without the rest. */
-static bool
+static void
 take_headers(PgraftClient *client, const char *method)
 {
 	const char *length = MHD_lookup_connection_value(client->connection, MHD_HEADER_KIND,
@@ -356,10 +359,11 @@ take_headers(PgraftClient *client, const char *method)
 	pgraft_http_parse_authorization(MHD_lookup_connection_value(client->connection, MHD_HEADER_KIND,
 																MHD_HTTP_HEADER_AUTHORIZATION),
 									&client->request);
-	if (length == NULL || strtoull(length, NULL, 10) <= sizeof(client->body))
-		return true;
-	settle(client, MHD_HTTP_CONTENT_TOO_LARGE, "the body of the request is too large\n");
-	return false;
+	client->request.length_known = length != NULL ||
+		MHD_lookup_connection_value(client->connection, MHD_HEADER_KIND,
+									MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
+	if (length != NULL && strtoull(length, NULL, 10) > sizeof(client->body))
+		refuse_large_body(client);
 }
 
 static int
@@ -382,15 +386,47 @@ method_of_name(const char *name)
 	return PGRAFT_HTTP_OTHER;
 }
 
-/* False: it is larger than anything that could be meant. */
-static bool
+static void
 take_body(PgraftClient *client, const char *data, size_t size)
 {
-	if (size > sizeof(client->body) - client->body_length)
-		return false;
-	memcpy(client->body + client->body_length, data, size);
-	client->body_length += size;
-	return true;
+	if (client->too_large)
+		return;
+	if (size > sizeof(client->body) - client->request.body_length)
+	{
+		refuse_large_body(client);
+		return;
+	}
+	memcpy(client->body + client->request.body_length, data, size);
+	client->request.body_length += size;
+}
+
+/*
+ * Writes the answer past libmicrohttpd, which cannot answer in the middle of a body.  The rest
+ * of the body is discarded until the client's deadline.  Closing with unread bytes would reset
+ * the connection, and the client could lose the answer.
+ */
+static void
+refuse_large_body(PgraftClient *client)
+{
+	static const char reason[] = "the body of the request is too large\n";
+	char		answer[256];
+	size_t		length = (size_t) snprintf(answer, sizeof(answer),
+										   "HTTP/1.1 413 Content Too Large\r\nConnection: close\r\n"
+										   "Content-Type: text/plain\r\nContent-Length: %zu\r\n\r\n%s",
+										   strlen(reason), reason);
+
+	client->too_large = true;
+	if (encrypted)
+	{
+		gnutls_session_t session =
+			MHD_get_connection_info(client->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session;
+
+		(void) gnutls_record_send(session, answer, length);
+		(void) gnutls_bye(session, GNUTLS_SHUT_WR);
+	}
+	else
+		(void) send(client->socket, answer, length, MSG_NOSIGNAL);
+	(void) shutdown(client->socket, SHUT_WR);
 }
 
 static bool
@@ -399,7 +435,8 @@ is_opening_all(const PgraftClient *client)
 	const union MHD_ConnectionInfo *info =
 		MHD_get_connection_info(client->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
 
-	return info != NULL && info->header_size == client->opening.length && client->body_length == 0 &&
+	return info != NULL && info->header_size == client->opening.length &&
+		client->request.body_length == 0 &&
 		MHD_lookup_connection_value(client->connection, MHD_HEADER_KIND,
 									MHD_HTTP_HEADER_TRANSFER_ENCODING) == NULL;
 }
@@ -409,13 +446,6 @@ complete_request(PgraftClient *client)
 {
 	PgraftHttpRequest *request = &client->request;
 
-	if (client->body_length > 0)
-		pgraft_http_parse_body(client->body, client->body_length, &request->body);
-	else if (MHD_lookup_connection_value(client->connection, MHD_HEADER_KIND,
-										 MHD_HTTP_HEADER_CONTENT_LENGTH) == NULL)
-		request->body.error = MHD_HTTP_LENGTH_REQUIRED;
-	else
-		request->body.error = MHD_HTTP_BAD_REQUEST;
 	if (request->method >= PGRAFT_HTTP_POST)
 		identify(client);
 	if (++last_number == 0)

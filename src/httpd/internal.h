@@ -7,7 +7,7 @@
  *		client.c		connections: places, deadlines, one request each
  *		recall.c		answers to health checks that are still true
  *		certificate.c	whose certificate a client has
- *		parse.c, body.c	pure functions on bytes
+ *		parse.c			pure functions on bytes
  *
  * One process, one thread: libmicrohttpd runs in this loop, and makes no thread.
  *
@@ -23,7 +23,6 @@
 #include "pgraft/http.h"
 
 #define PGRAFT_HTTPD_MAX_CLIENTS 128
-#define PGRAFT_HTTPD_MAX_BODY 4096
 
 typedef enum PgraftClientState
 {
@@ -53,14 +52,14 @@ typedef struct PgraftClient
 	bool		opening_is_all; /* of its request, and no more */
 	PgraftOpening opening;
 	PgraftHttpRequest request;
-	size_t		body_length;
+	bool		too_large;		/* it has its answer, and its body is
+								 * discarded */
 	/* what it is told */
 	int			status;			/* 0 = not known yet */
 	int			type;			/* PgraftHttpType */
 	char	   *text;			/* malloc'd */
 	size_t		length;
-	char		body[PGRAFT_HTTPD_MAX_BODY];	/* last, because it is not
-												 * cleared */
+	char		body[PGRAFT_HTTP_MAX_BODY]; /* last, because it is not cleared */
 } PgraftClient;
 
 /* ---- serve.c ---- */

@@ -5,7 +5,7 @@
  *
  * Pure: no I/O, no allocation, no PostgreSQL.  Every byte may be an attacker's.  What is
  * too long or cannot be read is never cut short, which would make something else of it: a
- * path becomes "", which is none of ours, and a query is marked as bad.
+ * path becomes "", which is none of ours, and a query gets a fault that says why.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -15,6 +15,7 @@
  *-------------------------------------------------------------------------
  */
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -22,10 +23,13 @@
 #include "pgraft/http.h"
 
 #define TAG_PREFIX "tag_"
+#define BLANKS " \t\r\n"
 
 static void parse_parameter(const char *name, const char *value, PgraftHttpRequest *request);
 static void add_tag(const char *name, const char *value, PgraftHttpRequest *request);
 static bool parse_size(const char *text, unsigned long long *bytes);
+static void refuse(PgraftHttpRequest *request, const char *name, const char *reason);
+static char *trim(char *text);
 static const char *decode(const char *from, const char *ends, char *buffer, size_t size);
 static int	hex_value(char digit);
 static int	base64_value(char digit);
@@ -55,31 +59,44 @@ pgraft_http_parse_target(const char *target, PgraftHttpRequest *request)
 		const char *equals = decode(rest + 1, "=&#", name, sizeof(name));
 
 		value[0] = '\0';
+		if (equals == NULL)
+			snprintf(name, sizeof(name), "%.*s", (int) (end - rest - 1), rest + 1);
+		if (request->parameter[0] == '\0')
+			snprintf(request->parameter, sizeof(request->parameter), "%.*s", PGRAFT_HTTP_NAME_SIZE - 1, name);
 		if (equals == NULL ||
 			(*equals == '=' && decode(equals + 1, "&#", value, sizeof(value)) == NULL))
-			request->bad_query = true;
+			refuse(request, name, "it is too long, or its percent-encoding is invalid");
 		else
-			parse_parameter(name, value, request);
+			parse_parameter(trim(name), trim(value), request);
 		rest = end;
 	}
 }
 
-/* Others are ignored, as everywhere. */
+/* Ignores unknown parameters, because clients add their own to bypass caches. */
 static void
 parse_parameter(const char *name, const char *value, PgraftHttpRequest *request)
 {
-	bool		good = true;
-
-	if (strcmp(name, "lag") == 0)
-		request->lag_given = good = parse_size(value, &request->lag);
-	else if (strcmp(name, "mode") == 0)
-		request->write_mode = strcmp(value, "write") == 0;
-	else if (strcmp(name, "replication_state") == 0)
-		good = copy(request->replication_state, sizeof(request->replication_state), value);
-	else if (strncmp(name, TAG_PREFIX, strlen(TAG_PREFIX)) == 0)
-		add_tag(name + strlen(TAG_PREFIX), value, request);
-	if (!good)
-		request->bad_query = true;
+	if (strcasecmp(name, "lag") == 0)
+	{
+		request->lag_given = parse_size(value, &request->lag);
+		if (!request->lag_given)
+			refuse(request, name, "use a size such as 16384, 100kB or 1.5GB; the units are B, kB, MB, GB and TB");
+	}
+	else if (strcasecmp(name, "mode") == 0 && value[0] != '\0')
+	{
+		request->write_mode = strcasecmp(value, "write") == 0;
+		if (!request->write_mode && strcasecmp(value, "apply") != 0)
+			refuse(request, name, "use \"apply\" or \"write\"");
+	}
+	else if (strcasecmp(name, "replication_state") == 0 && value[0] != '\0')
+	{
+		if (strcasecmp(value, "streaming") == 0 || strcasecmp(value, "in archive recovery") == 0)
+			(void) copy(request->replication_state, sizeof(request->replication_state), value);
+		else
+			refuse(request, name, "use \"streaming\" or \"in archive recovery\"");
+	}
+	else if (strncasecmp(name, TAG_PREFIX, strlen(TAG_PREFIX)) == 0)
+		add_tag(name, value, request);
 }
 
 static void
@@ -87,36 +104,61 @@ add_tag(const char *name, const char *value, PgraftHttpRequest *request)
 {
 	PgraftHttpTag *tag = &request->tags[request->n_tags];
 
-	if (request->n_tags < PGRAFT_HTTP_MAX_TAGS && copy(tag->name, sizeof(tag->name), name) &&
-		copy(tag->value, sizeof(tag->value), value))
+	if (request->n_tags == PGRAFT_HTTP_MAX_TAGS)
+		refuse(request, name, "the request has too many tags");
+	else if (copy(tag->name, sizeof(tag->name), name + strlen(TAG_PREFIX)) &&
+			 copy(tag->value, sizeof(tag->value), value))
 		request->n_tags++;
 	else
-		request->bad_query = true;
+		refuse(request, name, "it is too long");
 }
 
-/* Bytes, or a number with one of PostgreSQL's units. */
+/* Reads bytes, or a number with one of PostgreSQL's units.  A fraction of a byte is rounded. */
 static bool
 parse_size(const char *text, unsigned long long *bytes)
 {
-	static const char *const units[] = {"B", "kB", "MB", "GB", "TB"};
-	unsigned long long number;
-	const char *unit;
-	char	   *end;
+	static const struct
+	{
+		const char *name;
+		int			shift;
+	}			units[] = {{"", 0}, {"B", 0}, {"bytes", 0}, {"kB", 10}, {"MB", 20}, {"GB", 30}, {"TB", 40}};
+	char	   *unit;
+	double		number = strtod(text, &unit);
 	size_t		i;
 
-	if (*text < '0' || *text > '9')
+	if (unit == text)
 		return false;
-	number = strtoull(text, &end, 10);
-	end += strspn(end, " ");
-	unit = *end != '\0' ? end : "B";
+	unit += strspn(unit, BLANKS);
 	for (i = 0; i < sizeof(units) / sizeof(units[0]); i++)
 	{
-		if (strcasecmp(unit, units[i]) != 0)
-			continue;
-		*bytes = number << (10 * i);
-		return number != ULLONG_MAX && *bytes >> (10 * i) == number;
+		double		size = number * (double) (1ULL << units[i].shift);
+
+		if (strcasecmp(unit, units[i].name) == 0 && size >= 0 && size < (double) LLONG_MAX)
+		{
+			*bytes = (unsigned long long) (size + 0.5);
+			return true;
+		}
 	}
 	return false;
+}
+
+/* Records a fault of the query, unless there is an earlier one. */
+static void
+refuse(PgraftHttpRequest *request, const char *name, const char *reason)
+{
+	if (request->query_fault[0] == '\0')
+		snprintf(request->query_fault, sizeof(request->query_fault), "invalid parameter \"%s\": %s",
+				 name, reason);
+}
+
+static char *
+trim(char *text)
+{
+	size_t		length = strlen(text);
+
+	while (length > 0 && strchr(BLANKS, text[length - 1]) != NULL)
+		text[--length] = '\0';
+	return text + strspn(text, BLANKS);
 }
 
 /*

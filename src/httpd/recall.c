@@ -83,7 +83,7 @@ is_plain_check(const PgraftClient *client)
 	return client->opening_is_all &&
 		(request->method == PGRAFT_HTTP_HEAD || request->method == PGRAFT_HTTP_OPTIONS ||
 		 (request->method == PGRAFT_HTTP_GET && client->speaks_1_0)) &&
-		!request->bad_query && !request->lag_given &&
+		request->query_fault[0] == '\0' && !request->lag_given &&
 		!request->write_mode && request->replication_state[0] == '\0' && request->n_tags == 0;
 }
 

@@ -149,10 +149,12 @@ ask_worker(int worker)
 	while ((client = pgraft_httpd_next_to_ask()) != NULL)
 	{
 		static char names[PGRAFT_HTTP_MAX_CHAIN];
-		struct iovec parts[2] = {
-			{&client->request, sizeof(client->request)}, {names, pgraft_httpd_read_names(client, names)}
+		struct iovec parts[3] = {
+			{&client->request, sizeof(client->request)},
+			{client->body, client->request.body_length},
+			{names, pgraft_httpd_read_names(client, names)}
 		};
-		struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+		struct msghdr message = {.msg_iov = parts, .msg_iovlen = 3};
 
 		if (sendmsg(worker, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 			break;

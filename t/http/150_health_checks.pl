@@ -100,7 +100,9 @@ sub parameters
 	my %codes = (
 		'/replica?lag=10MB' => 200,
 		'/replica?lag=0' => 200,
-		'/replica?lag=much' => 503,
+		'/replica?lag=1.5+gb' => 200,
+		'/replica?lag=much' => 400,
+		'/readiness?mode=wrote' => 400,
 		'/replica?replication_state=streaming' => 200,
 		'/replica?replication_state=in%20archive%20recovery' => 503,
 		'/replica?tag_zone=a' => 200,
@@ -113,6 +115,8 @@ sub parameters
 	$conf->append_conf('postgresql.conf', "pgraft.http_tags = 'zone=a, backup'\n");
 	$conf->reload;
 	$cluster->wait_codes($standby, %codes);
+	like($cluster->http($standby, '/replica?lag=much')->{text}, qr/^invalid parameter "lag": use a size/, 'a query that cannot be read is explained');
+	is($cluster->status_of($primary, '/primary?lag=much'), 200, '... and does not matter to a check that ignores it');
 	is_deeply($cluster->json_of($standby, '/patroni')->{tags}, { zone => 'a', backup => JSON::PP::true }, 'a member shows its tags');
 	like(($cluster->try_query($standby, q{ALTER SYSTEM SET pgraft.http_tags = 'zone=a, nofailover=true'}))[2], qr/no effect.*primary_candidate/s,
 		'a tag that would promise what does not hold is refused');

@@ -53,7 +53,7 @@ sub access
 	my $reload = sub { return change($standby, 'POST', '/reload', undef, @_) };
 
 	like($reload->(), qr/^403 changes need the certificate of a member, or a password/, 'without a setting nobody may change anything');
-	append_to_file($password_file, "$login\n");
+	append_to_file($password_file, "\xEF\xBB\xBF\r\n$login\r\n");
 	chmod(0644, $password_file);
 	set($_, "pgraft.http_password_file = '$password_file'\n") for $cluster->ids;
 	$cluster->wait_until('the file is looked at', sub { $reload->() =~ /^403 the password file .* cannot be used/ });
@@ -107,6 +107,12 @@ sub faults
 		[ "{$leader, \"scheduled_at\": \"2001-01-01T12:00Z\"}", qr/^422 / ],
 		[ "{$leader, \"scheduled_at\": \"2099-13-01T12:00Z\"}", qr/^422 / ],
 		[ "{$leader, \"scheduled_at\": \"junk\"}", qr/^422 / ],
+		[ "{$leader, \"scheduled_at\": \"2099-Jan-01 12:00\"}", qr/^400 Timezone information is mandatory/ ],
+		[ "{$leader, \"scheduled_at\": \"01/02/2099 12:00 UTC\"}", qr/^422 the order of day and month/ ],
+		[ "{$leader, \"scheduled_at\": \"2099-01-01 12:00 GMT+1\"}", qr/^422 the sign of the offset/ ],
+		[ "{$leader, \"scheduled\": \"2099-01-01T12:00Z\"}", qr/^400 key "scheduled" is not supported/ ],
+		[ "{$leader, \"candidate\": $primary}", qr/^400 .* are the same$/ ],
+		[ "{$leader, \"candidate\": \"\\ud83d\\ude00\"}", qr/^412 candidate does not exists$/ ],
 		[ '{"leader": "' . ('x' x 5000) . '"}', qr/^413 / ]);
 
 	for my $case (@cases)
@@ -114,6 +120,13 @@ sub faults
 		like(change($standby, 'POST', '/switchover', $case->[0]), $case->[1],
 			'switchover: ' . substr($case->[0] // 'no body', 0, 60));
 	}
+	like(change($standby, split(/ /), '{"node": 1}'), qr/^(400|501) key "node" is not supported/, "$_ refuses an unknown key")
+	  for 'POST /failover', 'POST /reload', 'POST /restart', 'POST /reinitialize', 'PATCH /config', 'DELETE /switchover', 'DELETE /restart';
+	like(change($standby, 'POST', '/switchover?scheduled_at=2099-01-01Z', "{$leader}"), qr/^400 parameter "scheduled_at"/, 'a query is not ignored');
+
+	my $socket = $cluster->http_connect($standby);
+	syswrite($socket, "POST /reload HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n" . ("1000\r\n" . ('x' x 4096) . "\r\n") x 2);
+	like(PgraftHttp::read_all($socket, 30), qr{^HTTP/1\.1 413 .*too large\n\z}s, 'a large body in chunks is refused before its end');
 	like(change($standby, 'POST', '/failover', '{}'), qr/^400 .* specific candidate$/, 'failover without a candidate');
 	like(change($standby, 'DELETE', '/switchover'), qr/^404 no switchover is scheduled$/, 'nothing to cancel');
 	like(change($standby, 'POST', '/restart', '{"schedule": "2099-01-01T12:00Z"}'), qr/^501 .*begins at once/, 'what pgraft does not do');
@@ -154,9 +167,15 @@ sub schedule
 	my ($target) = grep { $_ != $old } $cluster->ids;
 
 	like(change($target, 'POST', '/switchover', "{\"leader\": \"node$old\", \"candidate\": \"node$target\", \"scheduled_at\": \"2099-01-01T12:00:00+01:00\"}"),
-		qr/^202 Switchover scheduled$/, 'a switchover for later');
+		qr/^202 Switchover scheduled for 2099-01-01 11:00:00\+00$/, 'a switchover for later');
 	is_deeply($cluster->json_of($target, '/cluster')->{scheduled_switchover},
 		{ at => '2099-01-01T11:00:00.000000+00:00', from => "node$old", to => "node$target" }, 'the cluster shows it');
+	for my $time ('2099-01-01T12:00:00.5\u002B01:00', '2099-01-01 11:00:00.500000000 UTC', '2099-01-01 12:00:00.5 Europe\/Paris',
+		'2099-01-01 12:00:00.5 cet', '2099-01-01T11:00:00,5z')
+	{
+		is(change($target, 'POST', '/switchover', "\xEF\xBB\xBF{\r\n \"leader\": $old,\r\n \"candidate\": null,\r\n \"scheduled_at\": \"$time\"\r\n}\r\n"),
+			"202 Switchover scheduled for 2099-01-01 11:00:00.5+00\n", "the time $time");
+	}
 	like(change($old, 'DELETE', '/switchover'), qr/^200 scheduled switchover deleted$/, 'it is cancelled');
 	ok(!exists $cluster->json_of($old, '/cluster')->{scheduled_switchover}, 'and shown no longer');
 	return;
@@ -190,6 +209,7 @@ sub encrypted
 	like(change($id, 'POST', '/reload', undef, tls => [ @tls, $known->("node$other") ], login => undef), qr/^202 /, 'the certificate of a member needs no password');
 	like(change($id, 'POST', '/reload', undef, tls => [ @tls, $known->('application') ], login => undef), qr/^401 /, 'any other one does');
 	like(change($id, 'POST', '/reload', undef, tls => \@tls), qr/^202 /, 'a password will do');
+	like(change($id, 'POST', '/reload', 'x' x 5000, tls => \@tls), qr/^413 /, 'the refusal of a large body is encrypted, too');
 
 	my $foreign = PostgreSQL::Test::Utils::tempdir();
 	$cluster->make_certificates($foreign, "node$other");

@@ -115,9 +115,11 @@ sub other_requests
 	my $lines = sub { return [ sort map { s/^Date: \w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT$/Date/r =~ s/Length: \d+/Length/r } split /\r\n/, $cluster->http($standby, @_)->{head} ] };
 
 	is_deeply($lines->($_, method => 'HEAD'), $lines->($_), "HEAD $_ has the header lines of GET") for qw(/primary /replica);
-	for my $query (qw(tag_zone=b lag=much replication_state=other))
+	for my $case ([ 'tag_zone=b', 503 ], [ 'lag=much', 400 ], [ 'replication_state=in+archive+recovery', 503 ])
 	{
-		is(join(' ', map { check($standby, $_) } '/replica', "/replica?$query", '/replica'), '200 503 200', "the query $query has an answer of its own");
+		my ($query, $status) = @$case;
+
+		is(join(' ', map { check($standby, $_) } '/replica', "/replica?$query", '/replica'), "200 $status 200", "the query $query has an answer of its own");
 	}
 	is(check($standby, '/') . ' ' . check($standby, '/', head => "Accept: text/html\r\n"), '503 200', 'a browser has an answer of its own');
 

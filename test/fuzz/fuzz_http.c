@@ -21,6 +21,9 @@
 
 static void parse(int kind, const char *text, size_t length, PgraftHttpRequest *request);
 static void check(const PgraftHttpRequest *request);
+static void check_body(const char *text, size_t length);
+
+#define ENDS(string) demand(memchr((string), '\0', sizeof(string)) != NULL, "a string ends")
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -62,7 +65,8 @@ parse(int kind, const char *text, size_t length, PgraftHttpRequest *request)
 			request->wants_page = pgraft_http_prefers_page(text);
 			break;
 		default:
-			pgraft_http_parse_body(text, length, &request->body);
+			if (length <= PGRAFT_HTTP_MAX_BODY)
+				check_body(text, length);
 			break;
 	}
 }
@@ -72,20 +76,37 @@ check(const PgraftHttpRequest *request)
 {
 	int			i;
 
-#define ENDS(string) demand(memchr((string), '\0', sizeof(string)) != NULL, "a string ends")
 	ENDS(request->path);
 	ENDS(request->replication_state);
 	ENDS(request->user);
 	ENDS(request->password);
-	ENDS(request->body.leader);
-	ENDS(request->body.candidate);
-	ENDS(request->body.scheduled_at);
-	ENDS(request->body.unknown);
+	ENDS(request->parameter);
+	ENDS(request->query_fault);
 	demand(request->n_tags >= 0 && request->n_tags <= PGRAFT_HTTP_MAX_TAGS, "tags have places");
 	for (i = 0; i < request->n_tags; i++)
 	{
 		ENDS(request->tags[i].name);
 		ENDS(request->tags[i].value);
+	}
+}
+
+static void
+check_body(const char *text, size_t length)
+{
+	PgraftHttpBody body;
+	int			group;
+
+	for (group = PGRAFT_HTTP_NO_KEYS; group <= PGRAFT_HTTP_REINITIALIZE_KEYS; group++)
+	{
+		pgraft_http_parse_body(text, length, group, &body);
+		ENDS(body.fault);
+		ENDS(body.role);
+		ENDS(body.leader);
+		ENDS(body.candidate);
+		ENDS(body.scheduled_at);
+		demand((body.error != 0) == (body.fault[0] != '\0'), "a refusal has a reason");
+		demand(group != PGRAFT_HTTP_NO_KEYS || !body.has_keys, "no unknown key is accepted");
+		demand(group == PGRAFT_HTTP_SWITCHOVER_KEYS || body.leader[0] == '\0', "a key has its route");
 	}
 }
 
@@ -95,6 +116,8 @@ fuzz_write_seeds(const char *directory)
 	static const char *const seeds[][2] = {
 		{"target", "0/replica?lag=10MB&tag_zone=a%20b&mode=write&replication_state=streaming"},
 		{"encoded", "0/%70rimary%00x?lag=99999999999TB&tag_=%f"},
+		{"fraction", "0/readiness?LAG=+1.5e1%20gb&mode=Apply&tag_on"},
+		{"escapes", "3\xEF\xBB\xBF{\r\n\"le\\u0061der\": \"\\ud83d\\ude00\\/\", \"member\": 2.0}"},
 		{"login", "1Basic dXNlcjpwYXNzOndvcmQ="},
 		{"accept", "2text/html,application/xhtml+xml;q=0.9,application/json;q=0.95"},
 		{"body", "3{\"leader\": \"a\", \"member\": \"n\\\"2\", \"x\": {\"y\": [1, \"]\"]}, \"pause\": null}"}

@@ -26,20 +26,26 @@ parse(const char *target)
 	pgraft_http_parse_target(target, &request);
 }
 
+static bool
+has_fault(void)
+{
+	return request.query_fault[0] != '\0';
+}
+
 static void
 test_target(void)
 {
 	char		long_path[200];
 
-	parse("/replica?lag=10MB&tag_zone=a%20b&tag_on&replication_state=in+archive&mode=write&x=y#end");
+	parse("/replica?lag=10MB&tag_zone=a%20b&tag_on&replication_state=in+archive+recovery&mode=write&x=y#end");
 	ok(strcmp(request.path, "/replica") == 0, "a path ends before the query");
-	ok(request.lag_given && !request.bad_query, "a limit is found");
+	ok(request.lag_given && !has_fault(), "a limit is found");
 	is_u64(request.lag, 10 * 1024 * 1024, "10MB in bytes");
 	ok(request.n_tags == 2 && strcmp(request.tags[0].name, "zone") == 0 &&
 	   strcmp(request.tags[0].value, "a b") == 0, "a tag is decoded");
 	ok(strcmp(request.tags[1].name, "on") == 0 && request.tags[1].value[0] == '\0',
 	   "a tag can be without a value");
-	ok(strcmp(request.replication_state, "in archive") == 0, "a plus sign is a blank");
+	ok(strcmp(request.replication_state, "in archive recovery") == 0, "a plus sign is a blank");
 	ok(request.write_mode, "the mode is found");
 	parse("/%70rimary");
 	ok(strcmp(request.path, "/primary") == 0, "a path is decoded");
@@ -52,9 +58,16 @@ test_target(void)
 	parse("/primary%00/x?lag=1");
 	ok(request.path[0] == '\0' && request.lag_given, "a path with a NUL is none of ours");
 	parse("/replica?tag_a=%4");
-	ok(request.bad_query, "half an encoding is a fault");
+	ok(has_fault(), "half an encoding is a fault");
 	parse("/r?tag_1&tag_2&tag_3&tag_4&tag_5&tag_6&tag_7&tag_8&tag_9");
-	ok(request.n_tags == PGRAFT_HTTP_MAX_TAGS && request.bad_query, "there can be too many tags");
+	ok(request.n_tags == PGRAFT_HTTP_MAX_TAGS && has_fault(), "there can be too many tags");
+	parse("/r?Mode=+WRITE+&TAG_zone=+a+&replication_state=Streaming");
+	ok(request.write_mode && strcmp(request.tags[0].value, "a") == 0 && !has_fault(), "blanks and capitals");
+	ok(strcmp(request.parameter, "Mode") == 0, "the first parameter is known by name");
+	parse("/r?mode=wrote");
+	ok(strstr(request.query_fault, "\"mode\"") != NULL, "an unknown mode is no silent default");
+	parse("/r?replication_state=stream");
+	ok(strstr(request.query_fault, "\"replication_state\"") != NULL, "an unknown state is named");
 }
 
 static void
@@ -68,7 +81,10 @@ test_sizes(void)
 	}			cases[] = {
 		{"/?lag=0", true, 0}, {"/?lag=1024", true, 1024}, {"/?lag=1kB", true, 1024},
 		{"/?lag=1kb", true, 1024}, {"/?lag=2%20GB", true, 2ULL << 30}, {"/?lag=1TB", true, 1ULL << 40},
-		{"/?lag=", false, 0}, {"/?lag=-1", false, 0}, {"/?lag=1.5MB", false, 0}, {"/?lag=1PB", false, 0},
+		{"/?lag=", false, 0}, {"/?lag=-1", false, 0}, {"/?lag=1,5MB", false, 0}, {"/?lag=1PB", false, 0},
+		{"/?lag=1.5MB", true, 3 << 19}, {"/?lag=.5+gb", true, 1 << 29}, {"/?lag=+1%2E5kB%20", true, 1536},
+		{"/?lag=%2B1e3", true, 1000}, {"/?lag=0x10", true, 16}, {"/?LAG=7.6+bytes", true, 8},
+		{"/?lag=nan", false, 0}, {"/?lag=inf", false, 0}, {"/?lag=MB", false, 0}, {"/?lag=1M", false, 0},
 		{"/?lag=99999999999999999999", false, 0}, {"/?lag=99999999999TB", false, 0}
 	};
 	size_t		i;
@@ -76,7 +92,7 @@ test_sizes(void)
 	for (i = 0; i < lengthof(cases); i++)
 	{
 		parse(cases[i].target);
-		ok(request.lag_given == cases[i].good && request.bad_query == !cases[i].good &&
+		ok(request.lag_given == cases[i].good && has_fault() == !cases[i].good &&
 		   (!cases[i].good || request.lag == cases[i].bytes), "size in \"%s\"", cases[i].target);
 	}
 }
@@ -113,37 +129,85 @@ test_headers(void)
 }
 
 static bool
-is_bad(const char *text)
+accepts(PgraftHttpKeys group, const char *text)
 {
-	memset(&body, 0, sizeof(body));
-	pgraft_http_parse_body(text, strlen(text), &body);
-	return body.error != 0;
+	pgraft_http_parse_body(text, strlen(text), group, &body);
+	return body.error == 0;
 }
 
 static void
 test_bodies(void)
 {
-	static const char *const faults[] = {
-		"", "[]", "null", "{", "{}}", "{\"leader\"}", "{\"leader\": }", "{\"leader\": \"a\",}",
-		"{\"leader\": \"a\" \"b\"}", "{leader: \"a\"}", "{\"leader\": 1}", "{\"leader\": \"a\nb\"}",
-		"{\"leader\": \"\\u0041\"}", "{\"pause\": 1}", "{\"force\": \"true\"}", "{\"x\": [1}", "{\"x\": \"}"
+	static const char *const same[] = {
+		"{\"leader\":\"a/1\",\"candidate\":\"\xF0\x9F\x98\x80\"}",
+		" {\"leader\" : \"a\\/1\", \"member\": \"\\ud83d\\uDE00\", \"scheduled_at\": null}\n",
+		"\xEF\xBB\xBF{\r\n\t\"le\\u0061der\": \"\\u0061/1\",\r\n\t\"candidate\": \"\\ud83d\\ude00\",\r\n\t\"member\": null\r\n}\r\n"
+	};
+	static const char *const absent[] = {"", " \r\n", "\xEF\xBB\xBF", "null"};
+	size_t		i;
+
+	for (i = 0; i < lengthof(same); i++)
+		ok(accepts(PGRAFT_HTTP_SWITCHOVER_KEYS, same[i]) && strcmp(body.leader, "a/1") == 0 &&
+		   strcmp(body.candidate, "\xF0\x9F\x98\x80") == 0 && body.scheduled_at[0] == '\0',
+		   "form %zu of one object", i);
+	for (i = 0; i < lengthof(absent); i++)
+		ok(accepts(PGRAFT_HTTP_NO_KEYS, absent[i]) && !body.present, "form %zu of no body", i);
+	ok(accepts(PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"leader\": 1}") && strcmp(body.leader, "1") == 0, "an id");
+	ok(accepts(PGRAFT_HTTP_NO_KEYS, "{}") && body.present && !body.has_keys, "an empty object");
+	ok(accepts(PGRAFT_HTTP_CONFIG_KEYS, "{\"pause\": true}") && body.pause, "maintenance begins");
+	ok(accepts(PGRAFT_HTTP_CONFIG_KEYS, "{\"pause\": null}") && body.has_keys && !body.pause, "maintenance ends");
+	ok(accepts(PGRAFT_HTTP_RESTART_KEYS,
+			   "{\"role\": \"replica\", \"restart_pending\": true, \"force\": false, \"schedule\": null}") &&
+	   strcmp(body.role, "replica") == 0 && body.restart_pending && !body.force, "conditions of a restart");
+	ok(accepts(PGRAFT_HTTP_REINITIALIZE_KEYS, "{\"force\": false, \"from_leader\": true}") && body.from_leader,
+	   "what \"patronictl reinit\" sends");
+}
+
+static void
+test_refused_bodies(void)
+{
+	static const char *const invalid[] = {
+		"{", "{}}", "{\"leader\"}", "{\"leader\": }", "{\"leader\": \"a\",}", "{\"leader\": \"a\" \"b\"}",
+		"{leader: \"a\"}", "{\"leader\": \"a\nb\"}", "{\"x\": [1}", "{\"x\": \"}", "{\"leader\": \"\\ud83d\"}",
+		"{\"leader\": \"a\\u0000\"}", "leader=a"
+	};
+	static const struct
+	{
+		PgraftHttpKeys group;
+		const char *text;
+		int			status;
+		const char *fault;
+	}			cases[] = {
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "[{\"leader\": \"a\"}]", 400, "not a JSON object"},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "\"{}\"", 400, "not a JSON object"},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\n\"leader\": \"a\",\n}", 400, "line 3"},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"leader\": \"a\", \"scheduled\": \"x\"}", 400, "\"scheduled\""},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"a\": {\"leader\": \"x\"}, \"leader\": \"y\"}", 400, "\"a\""},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"\": 1}", 400, "key \"\""},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"pause\": true}", 400, "\"pause\""},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"leader\": null, \"le\\u0061der\": \"b\"}", 400, "\"leader\" is given twice"},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"candidate\": \"a\", \"member\": \"b\"}", 400, "differ"},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"candidate\": [\"a\"]}", 400, "\"candidate\" must be"},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"candidate\": {}}", 400, "\"candidate\" must be"},
+		{PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"scheduled_at\": 1893456000}", 400, "must be a string"},
+		{PGRAFT_HTTP_CONFIG_KEYS, "{\"pause\": 1}", 400, "true or false"},
+		{PGRAFT_HTTP_CONFIG_KEYS, "{\"pause\": true, \"leader\": \"a\"}", 501, "\"leader\""},
+		{PGRAFT_HTTP_RESTART_KEYS, "{\"force\": \"true\"}", 400, "true or false"},
+		{PGRAFT_HTTP_RESTART_KEYS, "{\"timeout\": 30}", 501, "\"timeout\""},
+		{PGRAFT_HTTP_RESTART_KEYS, "{\"member\": \"b\"}", 501, "\"member\""},
+		{PGRAFT_HTTP_REINITIALIZE_KEYS, "{\"member\": \"b\"}", 400, "\"member\""},
+		{PGRAFT_HTTP_NO_KEYS, "{\"force\": true}", 400, "\"force\""}
 	};
 	size_t		i;
 
-	ok(!is_bad(" {\"leader\" : \"node1\", \"member\": \"n\\\"2\", \"scheduled_at\": null}\n"), "an object");
-	ok(strcmp(body.leader, "node1") == 0 && strcmp(body.candidate, "n\"2") == 0 &&
-	   body.scheduled_at[0] == '\0', "its strings");
-	ok(!is_bad("{}") && body.present && body.unknown[0] == '\0', "an empty object");
-	ok(!is_bad("{\"pause\": true}") && body.pause_given && body.pause, "maintenance begins");
-	ok(!is_bad("{\"pause\": null}") && body.pause_given && !body.pause, "maintenance ends");
-	ok(!body.for_restart, "and no restart is meant");
-	ok(!is_bad("{\"role\": \"replica\", \"restart_pending\": true, \"force\": false}") && body.for_restart &&
-	   strcmp(body.role, "replica") == 0 && body.restart_pending && !body.force && body.unknown[0] == '\0',
-	   "conditions of a restart");
-	ok(!is_bad("{\"a\": {\"leader\": \"x\", \"b\": [1, \"]}\"]}, \"leader\": \"y\"}") &&
-	   strcmp(body.leader, "y") == 0 && strcmp(body.unknown, "a") == 0, "what is unknown is passed over");
-	for (i = 0; i < lengthof(faults); i++)
-		ok(is_bad(faults[i]), "refused: %s", faults[i]);
+	for (i = 0; i < lengthof(invalid); i++)
+		ok(!accepts(PGRAFT_HTTP_SWITCHOVER_KEYS, invalid[i]) && strstr(body.fault, "not valid JSON") != NULL,
+		   "invalid JSON %zu", i);
+	for (i = 0; i < lengthof(cases); i++)
+		ok(!accepts(cases[i].group, cases[i].text) && body.error == cases[i].status &&
+		   strstr(body.fault, cases[i].fault) != NULL, "refused with: %s", cases[i].fault);
+	pgraft_http_parse_body("\xFF\xFE{\0}\0", 6, PGRAFT_HTTP_NO_KEYS, &body);
+	ok(strstr(body.fault, "UTF-8") != NULL, "UTF-16 is refused by its cause");
 }
 
 int
@@ -153,5 +217,6 @@ main(void)
 	test_sizes();
 	test_headers();
 	test_bodies();
+	test_refused_bodies();
 	return tap_done();
 }
