@@ -55,6 +55,19 @@ extern void pgraft_note_asked_settings(void);
 /* ERROR for one that cannot be in force. */
 extern void pgraft_check_asked_settings(void);
 
+/*
+ * For a check hook that has described a fault which a release accepted.  Returns the hook's
+ * result.  The server starts with such a value and a warning, but refuses it as a new value.
+ */
+extern bool pgraft_tolerate(const char *value);
+
+/* ---- address_settings.c: check hooks ---- */
+#ifdef GUC_H
+extern bool pgraft_check_host(char **newval, void **extra, GucSource source);
+extern bool pgraft_check_host_list(char **newval, void **extra, GucSource source);
+extern bool pgraft_check_initial_cluster(char **newval, void **extra, GucSource source);
+#endif
+
 /* ---- http_settings.c ---- */
 extern int	pgraft_http_port;	/* 0 = no HTTP service */
 extern char *pgraft_http_listen_addresses;	/* "" = those of PostgreSQL */
@@ -68,6 +81,9 @@ extern char *pgraft_http_library(void);
 
 /* ERROR if the service cannot work. */
 extern void pgraft_check_http(bool ssl, const char *cert);
+
+/* Returns the hint for a server that belongs to no cluster.  It says what to set or to call. */
+extern const char *pgraft_no_member_hint(void);
 
 /* This member's name, pgraft.name or its default; buffer of RAFT_NAME_SIZE. */
 extern void pgraft_own_name(char *buffer);

@@ -97,12 +97,11 @@ static bool
 is_replica(const PgraftHttpRequest *request, const PgraftHttpView *view)
 {
 	const char *state = view->streams ? "streaming" : view->from_archive ? "in archive recovery" : "";
-	char	   *excluded = pgraft_http_tag(view, "noloadbalance");
 
 	/* a server that is being promoted is fenced once its recovery has ended */
 	return view->recovers && view->role == PGRAFT_HTTP_REPLICA && view->state == PGRAFT_HTTP_RUNNING &&
 		!view->local.maintenance && request->query_fault[0] == '\0' &&
-		(excluded == NULL || strcmp(excluded, "false") == 0) &&
+		pgraft_http_wants_readers(view) &&
 		(!request->lag_given || is_within(view, view->replayed, request->lag)) &&
 		(request->replication_state[0] == '\0' || pg_strcasecmp(request->replication_state, state) == 0);
 }
@@ -169,11 +168,7 @@ has_tags(const PgraftHttpRequest *request, const PgraftHttpView *view)
 	int			i;
 
 	for (i = 0; i < request->n_tags; i++)
-	{
-		const char *value = pgraft_http_tag(view, request->tags[i].name);
-
-		if (value == NULL || strcmp(value, request->tags[i].value) != 0)
+		if (!pgraft_http_has_tag(view, &request->tags[i]))
 			return false;
-	}
 	return request->query_fault[0] == '\0';
 }

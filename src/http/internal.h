@@ -130,11 +130,11 @@ extern int	pgraft_http_check_readiness(const PgraftHttpRequest *request,
 extern int64 pgraft_http_check_holds_until(const PgraftHttpView *view);
 
 /* ---- tags.c ---- */
-/*
- * The value of a tag of this member, palloc'd; NULL = it has no such tag.  One without a value
- * is "true".
- */
-extern char *pgraft_http_tag(const PgraftHttpView *view, const char *name);
+/* Returns whether this member has the tag that a check asks for.  One without a value is "true". */
+extern bool pgraft_http_has_tag(const PgraftHttpView *view, const PgraftHttpTag *tag);
+
+/* Returns false if this member has the tag "noloadbalance". */
+extern bool pgraft_http_wants_readers(const PgraftHttpView *view);
 
 /* As an object with the name "tags"; nothing if there are none.  NULL = this member's. */
 extern void pgraft_http_say_tags(StringInfo text, const PgraftHttpView *view,

@@ -5,7 +5,8 @@
  *	  administrator wrote in pgraft.http_tags.
  *
  * This server goes by its own settings: a load balancer sends it no more readers as soon as
- * they say so.  What other members have in pgraft.http_tags is not known here.
+ * they say so.  Names, "true" and "false" may be in any letter case.  What other members have in
+ * pgraft.http_tags is not known here.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -16,7 +17,10 @@
  */
 #include "postgres.h"
 
+#include "utils/builtins.h"
+
 #include "pgraft/limits.h"
+#include "pgraft/setting_syntax.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -24,6 +28,7 @@
 static char *own_tags(const PgraftHttpView *view);
 static char *next_tag(char **rest, char **value);
 static char *find_tag(const char *list, const char *name);
+static bool is_flag(const char *value);
 
 /*
  * What the settings say comes first, so that it counts.  A server that is no data member has
@@ -37,36 +42,28 @@ own_tags(const PgraftHttpView *view)
 	PgraftHaLimitsCommand own;
 	PgraftHaMember member;
 	const char *tags;
+	char	   *list = pgraft_unquote(pstrdup(pgraft_http_tags));
 
 	if (known == NULL)
-		return pstrdup(pgraft_http_tags);
+		return list;
 	pgraft_read_own_limits(&own);
 	member = *known;
 	member.limits = own.limits;
 	strlcpy(member.site, own.site, sizeof(member.site));
 	tags = pgraft_member_tags(&view->document, &member);
-	return tags != NULL ? psprintf("%s,%s", tags, pgraft_http_tags) : pstrdup(pgraft_http_tags);
+	return tags != NULL ? psprintf("%s,%s", tags, list) : list;
 }
 
 /* Cuts the next tag off a list; NULL = there is none.  One without a value is true. */
 static char *
 next_tag(char **rest, char **value)
 {
-	char	   *tag;
+	char	   *item = pgraft_next_item(rest);
+	char	   *name = NULL;
 
-	while ((tag = strsep(rest, ",")) != NULL)
-	{
-		tag += strspn(tag, " ");
-		tag[strcspn(tag, " ")] = '\0';
-		*value = strchr(tag, '=');
-		if (*value != NULL)
-			*(*value)++ = '\0';
-		else
-			*value = "true";
-		if (tag[0] != '\0')
-			return tag;
-	}
-	return NULL;
+	if (item != NULL)
+		(void) pgraft_parse_tag(item, &name, value);
+	return name;
 }
 
 static char *
@@ -77,15 +74,34 @@ find_tag(const char *list, const char *name)
 	char	   *tag;
 
 	while ((tag = next_tag(&rest, &value)) != NULL)
-		if (strcmp(tag, name) == 0)
+		if (pg_strcasecmp(tag, name) == 0)
 			return value;
 	return NULL;
 }
 
-char *
-pgraft_http_tag(const PgraftHttpView *view, const char *name)
+bool
+pgraft_http_has_tag(const PgraftHttpView *view, const PgraftHttpTag *tag)
 {
-	return find_tag(own_tags(view), name);
+	const char *value = find_tag(own_tags(view), tag->name);
+
+	if (value != NULL && is_flag(value))
+		return pg_strcasecmp(value, tag->value[0] != '\0' ? tag->value : "true") == 0;
+	return value != NULL && strcmp(value, tag->value) == 0;
+}
+
+bool
+pgraft_http_wants_readers(const PgraftHttpView *view)
+{
+	const char *value = find_tag(own_tags(view), "noloadbalance");
+	bool		excluded;
+
+	return value == NULL || (parse_bool(value, &excluded) && !excluded);
+}
+
+static bool
+is_flag(const char *value)
+{
+	return pg_strcasecmp(value, "true") == 0 || pg_strcasecmp(value, "false") == 0;
 }
 
 void
@@ -108,8 +124,8 @@ pgraft_http_say_tags(StringInfo text, const PgraftHttpView *view, const PgraftHa
 		else if (find_tag(said.data, tag) != NULL)
 			continue;			/* the settings and the list may both have it */
 		appendStringInfo(&said, "%s,", tag);
-		if (strcmp(value, "true") == 0 || strcmp(value, "false") == 0)
-			pgraft_json_bool(text, tag, value[0] == 't');
+		if (is_flag(value))
+			pgraft_json_bool(text, tag, pg_strcasecmp(value, "true") == 0);
 		else
 			pgraft_json_string(text, tag, value);
 	}

@@ -27,6 +27,7 @@
 
 #include "pgraft/ha.h"
 #include "pgraft/pooler_settings.h"
+#include "pgraft/setting_syntax.h"
 
 #include "internal.h"
 
@@ -56,7 +57,8 @@ pgraft_poolers_recall(void)
 		continue;
 	fclose(file);
 	note_file(text.data);
-	for (conninfo = strtok_r(text.data, ",", &rest); conninfo != NULL; conninfo = strtok_r(NULL, ",", &rest))
+	rest = text.data;
+	while ((conninfo = pgraft_next_item(&rest)) != NULL)
 		find_or_add(conninfo)->may_be_paused = true;
 }
 

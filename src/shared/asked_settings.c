@@ -9,7 +9,8 @@
  * or with commits that wait for too few standbys.  PostgreSQL does not start with a
  * mistake in its own settings, so it should not start with a mistake in ours.  A name
  * that resembles none of our settings may belong to another release.  For such a name
- * the warning is enough.
+ * the warning is enough.  It is also enough for a wrong value that a release accepted, because
+ * an upgrade must not keep a server from starting.
  *
  * Runs in the postmaster while the library is preloaded.
  *
@@ -22,6 +23,7 @@
  */
 #include "postgres.h"
 
+#include "miscadmin.h"
 #include "nodes/pg_list.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
@@ -41,6 +43,10 @@ static void check_value(const char *name, const char *value);
 
 /* Names and values by turns */
 static List *asked = NIL;
+
+/* The wrong values with which the server has started. */
+static List *tolerated = NIL;
+static bool checking = false;
 
 void
 pgraft_note_asked_settings(void)
@@ -78,8 +84,30 @@ pgraft_check_asked_settings(void)
 
 	foreach(unknown, settings_like_ours(false))
 		check_name(lfirst(unknown));
+	checking = true;
 	for (i = 0; i < list_length(asked); i += 2)
 		check_value(list_nth(asked, i), list_nth(asked, i + 1));
+	checking = false;
+}
+
+/* Reloads and parallel workers check the value from the start again, and must accept it. */
+bool
+pgraft_tolerate(const char *value)
+{
+	ListCell   *cell;
+
+	if (checking)
+	{
+		MemoryContext context = MemoryContextSwitchTo(TopMemoryContext);
+
+		tolerated = lappend(tolerated, pstrdup(value));
+		MemoryContextSwitchTo(context);
+		return false;			/* check_value() makes a warning of it */
+	}
+	foreach(cell, tolerated)
+		if (strcmp(lfirst(cell), value) == 0)
+		return true;
+	return process_shared_preload_libraries_in_progress;
 }
 
 /* Of a setting that nobody has defined. */
@@ -107,6 +135,7 @@ check_value(const char *name, const char *value)
 {
 	MemoryContext context = CurrentMemoryContext;
 	ErrorData  *volatile error = NULL;
+	volatile int n_tolerated = list_length(tolerated);
 
 	PG_TRY();
 	{
@@ -121,7 +150,7 @@ check_value(const char *name, const char *value)
 	}
 	PG_END_TRY();
 	if (error != NULL)
-		ereport(ERROR,
+		ereport(list_length(tolerated) > n_tolerated ? WARNING : ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid value for \"%s\": \"%s\"", name, value),
 				 error->detail != NULL ? errdetail_internal("%s", error->detail) :

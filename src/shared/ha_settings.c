@@ -172,7 +172,7 @@ pgraft_ha_define_settings(void)
 							   &pgraft_postgres_address,
 							   "",
 							   PGC_POSTMASTER, 0,
-							   NULL, NULL, NULL);
+							   pgraft_check_host, NULL, NULL);
 	DefineCustomStringVariable("pgraft.on_role_change",
 							   "Sets a shell command that is run when the role of this server changes.",
 							   "The environment variable PGRAFT_ROLE contains the role: primary, standby, demoting or rewind.",
@@ -273,7 +273,7 @@ pgraft_ha_apply_settings(void)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"pgraft.mode\" is \"ha\" but \"pgraft.node_id\" is not set"),
-				 errhint("Set \"pgraft.node_id\" to a positive number that no other member has.")));
+				 errhint("%s", pgraft_no_member_hint())));
 	if (pgraft_ha_mode && IsPostmasterEnvironment && !IsUnderPostmaster && !IsBinaryUpgrade)
 		pgraft_look_for_copy();
 	pgraft_ha_mode = pgraft_ha_mode && !pgraft_is_copy;

@@ -19,12 +19,16 @@
 #include <dlfcn.h>
 #include <unistd.h>
 
+#include "nodes/pg_list.h"
+#include "utils/builtins.h"
 #include "utils/guc.h"
 
 #include "pgraft/http.h"
+#include "pgraft/setting_syntax.h"
 #include "pgraft/settings.h"
 
 static bool check_tags(char **newval, void **extra, GucSource source);
+static const char *find_tag_fault(const char *name, const char *value, const List *earlier);
 
 int			pgraft_http_port = 0;
 char	   *pgraft_http_listen_addresses = NULL;
@@ -48,7 +52,7 @@ pgraft_define_http_settings(void)
 							   &pgraft_http_listen_addresses,
 							   "",
 							   PGC_POSTMASTER, 0,
-							   NULL, NULL, NULL);
+							   pgraft_check_host_list, NULL, NULL);
 	DefineCustomBoolVariable("pgraft.http_ssl",
 							 "Encrypts the HTTP service with this member's certificate.",
 							 NULL,
@@ -75,30 +79,56 @@ pgraft_define_http_settings(void)
 static bool
 check_tags(char **newval, void **extra, GucSource source)
 {
-	char	   *copy = pstrdup(*newval);
-	char	   *rest = copy;
-	char	   *tag;
+	char	   *rest = pstrdup(*newval);
+	char	   *item;
+	List	   *names = NIL;
 
 	(void) extra;
 	(void) source;
-	while (copy[0] != '\0' && (tag = strsep(&rest, ",")) != NULL)
+	while ((item = pgraft_next_item(&rest)) != NULL)
 	{
-		tag += strspn(tag, " ");
-		if (tag[0] == '\0' || tag[0] == '=' || strpbrk(tag, "\"\\") != NULL)
+		char	   *name;
+		char	   *value;
+		const char *fault = pgraft_parse_tag(pstrdup(item), &name, &value);
+
+		if (pg_strcasecmp(name, "nofailover") == 0 || pg_strcasecmp(name, "nosync") == 0)
 		{
-			GUC_check_errdetail("A tag has a name, and no quote or backslash.");
-			return false;
-		}
-		tag[strcspn(tag, "= ")] = '\0';
-		if (strcmp(tag, "nofailover") == 0 || strcmp(tag, "nosync") == 0)
-		{
-			GUC_check_errdetail("The tag \"%s\" would be shown, but would have no effect.", tag);
+			GUC_check_errdetail("The tag \"%s\" would be shown, but would have no effect.", name);
 			GUC_check_errhint("Set \"pgraft.primary_candidate\" to off instead.");
-			return false;
+
+			/* releases refused only these spellings */
+			return strcmp(name, "nofailover") != 0 && strcmp(name, "nosync") != 0 && pgraft_tolerate(*newval);
 		}
+		if (fault == NULL)
+			fault = find_tag_fault(name, value, names);
+		if (fault != NULL)
+		{
+			GUC_check_errdetail("Tag \"%s\" is invalid: %s.", item, fault);
+			GUC_check_errhint("The form is name=value,name=value.");
+			return pgraft_tolerate(*newval);
+		}
+		names = lappend(names, name);
 	}
-	pfree(copy);
 	return true;
+}
+
+/* Returns why a tag with good syntax cannot work, or NULL. */
+static const char *
+find_tag_fault(const char *name, const char *value, const List *earlier)
+{
+	ListCell   *cell;
+	bool		flag;
+
+	foreach(cell, earlier)
+		if (pg_strcasecmp(lfirst(cell), name) == 0)
+		return "an earlier tag has the same name";
+	if (strpbrk(name, "\"\\,") != NULL || strpbrk(value, "\"\\") != NULL)
+		return "it contains a stray quote or a backslash";
+	if (strlen(name) >= PGRAFT_HTTP_NAME_SIZE || strlen(value) >= PGRAFT_HTTP_VALUE_SIZE)
+		return "it is too long for a health check";
+	if (pg_strcasecmp(name, "noloadbalance") == 0 && !parse_bool(value, &flag))
+		return "its value must be true or false";
+	return NULL;
 }
 
 char *

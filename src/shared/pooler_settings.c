@@ -19,6 +19,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/pooler_settings.h"
+#include "pgraft/setting_syntax.h"
 
 #define EXAMPLE "Write connection strings with commas between them, such as \"host=10.77.0.4 port=6432 user=pgraft\"."
 
@@ -77,12 +78,8 @@ split(char *list, char **items, int max)
 	char	   *item;
 	int			n = 0;
 
-	while (n < max && (item = strsep(&list, ",")) != NULL)
-	{
-		item += strspn(item, " ");
-		if (item[0] != '\0')
-			items[n++] = item;
-	}
+	while (n < max && (item = pgraft_next_item(&list)) != NULL)
+		items[n++] = item;
 	return n;
 }
 

@@ -39,7 +39,7 @@ static const struct
 }			result_errors[] = {
 	{PGRAFT_RESULT_NOT_INITIALIZED, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		"this server is not a member of a pgraft cluster",
-		"Call pgraft_init() to make a cluster, or pgraft_add_node() on a member of an existing one."
+		NULL
 	},
 	{PGRAFT_RESULT_NO_WORKER, ERRCODE_CANNOT_CONNECT_NOW,
 		"the pgraft consensus worker is not running",
@@ -576,6 +576,7 @@ raise_result(const PgraftCall *call)
 			 errmsg("%s", result_errors[i].message),
 			 call->detail[0] != '\0' ? errdetail("%s", call->detail) : 0,
 			 result_errors[i].hint != NULL ? errhint("%s", result_errors[i].hint) :
+			 call->result == PGRAFT_RESULT_NOT_INITIALIZED ? errhint("%s", pgraft_no_member_hint()) :
 			 call->result == PGRAFT_RESULT_NOT_LEADER ?
 			 pgraft_hint_no_leader() : 0));
 }

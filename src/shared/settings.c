@@ -23,13 +23,17 @@
 #include "pgraft/raft.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/member_files.h"
+#include "pgraft/setting_syntax.h"
 #include "pgraft/settings.h"
 #include "pgraft/store_size.h"
 #include "pgraft/version.h"
 
 static void check_combinations(void);
 static void check_data_directory(void);
+static void find_self_in_list(void);
+static bool check_node_id(int *newval, void **extra, GucSource source);
 static bool check_address(char **newval, void **extra, GucSource source);
+static bool check_listen_address(char **newval, void **extra, GucSource source);
 static bool check_name(char **newval, void **extra, GucSource source);
 static bool check_text(const char *value, size_t size, bool allow_space);
 
@@ -37,7 +41,7 @@ char	   *pgraft_cluster_id = NULL;
 int			pgraft_node_id = 0;
 char	   *pgraft_name = NULL;
 char	   *pgraft_address = NULL;
-int			pgraft_port = 7001;
+int			pgraft_port = 0;
 char	   *pgraft_listen_address = NULL;
 char	   *pgraft_initial_cluster = NULL;
 char	   *pgraft_data_dir = NULL;
@@ -58,6 +62,10 @@ char	   *pgraft_ssl_key_file = NULL;
 char	   *pgraft_ssl_ca_file = NULL;
 char	   *pgraft_ssl_crl_file = NULL;
 
+/* This server in pgraft.initial_cluster, or else the plain defaults. */
+static int	listed_id = 0;
+static PgraftListedMember listed = {"", "127.0.0.1", 7001};
+
 static void
 define_identity_settings(void)
 {
@@ -68,13 +76,6 @@ define_identity_settings(void)
 							   "pgraft",
 							   PGC_POSTMASTER, 0,
 							   check_name, NULL, NULL);
-	DefineCustomIntVariable("pgraft.node_id",
-							"Sets the number of this member, unique in its cluster.",
-							"If set to zero, this server belongs to no cluster.",
-							&pgraft_node_id,
-							0, INT_MIN, INT_MAX,
-							PGC_POSTMASTER, 0,
-							NULL, NULL, NULL);
 	DefineCustomStringVariable("pgraft.name",
 							   "Sets the name of this member, which its certificate must contain.",
 							   "If empty, the name is \"node\" followed by pgraft.node_id.",
@@ -82,18 +83,46 @@ define_identity_settings(void)
 							   "",
 							   PGC_POSTMASTER, 0,
 							   check_name, NULL, NULL);
+	DefineCustomStringVariable("pgraft.initial_cluster",
+							   "Sets the members of a new cluster, and the current addresses of members.",
+							   "The form is name1=host:port,name2=host:port.  pgraft_init() gives the nth member node id n.  If empty, it makes a cluster with only this member.  In an existing cluster, members also try these addresses.",
+							   &pgraft_initial_cluster,
+							   "",
+							   PGC_SIGHUP, 0,
+							   pgraft_check_initial_cluster, NULL, NULL);
+	DefineCustomStringVariable("pgraft.data_dir",
+							   "Sets the directory of the consensus log and snapshots.",
+							   "It must be outside the data directory.  If empty, it is the data directory's path with \".pgraft\" appended.",
+							   &pgraft_data_dir,
+							   "",
+							   PGC_POSTMASTER, 0,
+							   NULL, NULL, NULL);
+}
+
+/* The defaults of these settings depend on pgraft.name and pgraft.initial_cluster. */
+static void
+define_place_settings(void)
+{
+	find_self_in_list();
+	DefineCustomIntVariable("pgraft.node_id",
+							"Sets the number of this member, unique in its cluster.",
+							"If set to zero, it is the position of pgraft.name in pgraft.initial_cluster.  Without that, this server belongs to no cluster.",
+							&pgraft_node_id,
+							listed_id, INT_MIN, INT_MAX,
+							PGC_POSTMASTER, 0,
+							check_node_id, NULL, NULL);
 	DefineCustomStringVariable("pgraft.address",
 							   "Sets the host name or address under which other members reach this one.",
 							   NULL,
 							   &pgraft_address,
-							   "127.0.0.1",
+							   listed.host,
 							   PGC_POSTMASTER, 0,
 							   check_address, NULL, NULL);
 	DefineCustomIntVariable("pgraft.port",
 							"Sets the TCP port on which this member listens for other members.",
 							NULL,
 							&pgraft_port,
-							7001, INT_MIN, INT_MAX,
+							listed.port, INT_MIN, INT_MAX,
 							PGC_POSTMASTER, 0,
 							NULL, NULL, NULL);
 	DefineCustomStringVariable("pgraft.listen_address",
@@ -102,21 +131,25 @@ define_identity_settings(void)
 							   &pgraft_listen_address,
 							   "",
 							   PGC_POSTMASTER, 0,
-							   check_address, NULL, NULL);
-	DefineCustomStringVariable("pgraft.initial_cluster",
-							   "Sets the members of a new cluster, and the current addresses of members.",
-							   "The form is name1=host:port,name2=host:port.  pgraft_init() gives the nth member node id n.  If empty, it makes a cluster with only this member.  In an existing cluster, members also try these addresses.",
-							   &pgraft_initial_cluster,
-							   "",
-							   PGC_SIGHUP, 0,
-							   NULL, NULL, NULL);
-	DefineCustomStringVariable("pgraft.data_dir",
-							   "Sets the directory of the consensus log and snapshots.",
-							   "It must be outside the data directory.  If empty, it is the data directory's path with \".pgraft\" appended.",
-							   &pgraft_data_dir,
-							   "",
-							   PGC_POSTMASTER, 0,
-							   NULL, NULL, NULL);
+							   check_listen_address, NULL, NULL);
+}
+
+/*
+ * A server without an id takes its id, address and port from pgraft.initial_cluster.  A server
+ * with an id takes nothing from the list, which may name addresses behind a port forwarding.
+ */
+static void
+find_self_in_list(void)
+{
+	const char *asked = GetConfigOption("pgraft.node_id", true, false);
+	PgraftListedMember member;
+	int			id = 0;
+
+	if (asked != NULL && (!parse_int(asked, &id, 0, NULL) || id != 0))
+		return;
+	listed_id = pgraft_find_listed_member(pstrdup(pgraft_initial_cluster), pgraft_name, &member);
+	if (listed_id != 0)
+		listed = member;
 }
 
 static void
@@ -260,6 +293,7 @@ pgraft_define_settings(void)
 {
 	pgraft_note_asked_settings();
 	define_identity_settings();
+	define_place_settings();
 	define_timing_settings();
 	define_log_settings();
 	pgraft_define_store_size();
@@ -380,20 +414,50 @@ pgraft_storage_directory(void)
 	return pgraft_own_path(DataDir, "pgraft");
 }
 
+const char *
+pgraft_no_member_hint(void)
+{
+	if (pgraft_node_id != 0)
+		return "Call pgraft_init() to make a cluster, or pgraft_add_node() on a member of an existing one.";
+	if (pgraft_initial_cluster[0] == '\0')
+		return "Set \"pgraft.node_id\" to a positive number that no other member has, and restart the server.";
+	return "Set \"pgraft.name\" to the name of this server in \"pgraft.initial_cluster\", or set \"pgraft.node_id\" and \"pgraft.port\".  Then restart the server.";
+}
+
+/* A zero in a file asks for the default.  On the command line, it keeps the server out of its cluster. */
+static bool
+check_node_id(int *newval, void **extra, GucSource source)
+{
+	(void) extra;
+	if (*newval == 0 && source == PGC_S_FILE)
+		*newval = listed_id;
+	return true;
+}
+
 static bool
 check_address(char **newval, void **extra, GucSource source)
 {
-	(void) extra;
-	(void) source;
-	return check_text(*newval, RAFT_ADDRESS_SIZE, true);
+	return check_text(*newval, RAFT_ADDRESS_SIZE, true) && pgraft_check_host(newval, extra, source);
 }
 
+static bool
+check_listen_address(char **newval, void **extra, GucSource source)
+{
+	return check_text(*newval, RAFT_ADDRESS_SIZE, true) && pgraft_check_host_list(newval, extra, source);
+}
+
+/* Quotes are not removed, because the name may already be stored with them. */
 static bool
 check_name(char **newval, void **extra, GucSource source)
 {
 	(void) extra;
 	(void) source;
-	return check_text(*newval, RAFT_NAME_SIZE, false);
+	if (!check_text(*newval, RAFT_NAME_SIZE, false))
+		return false;
+	if (strcmp(pgraft_unquote(pstrdup(*newval)), *newval) == 0)
+		return true;
+	GUC_check_errdetail("The quotes would be part of the name.");
+	return pgraft_tolerate(*newval);
 }
 
 static bool

@@ -358,7 +358,7 @@ pgraft_prepare_read(bool linearizable)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("this server is not a member of a pgraft cluster"),
-				 errhint("Call pgraft_init() to make a cluster, or pgraft_add_node() on a member of an existing one.")));
+				 errhint("%s", pgraft_no_member_hint())));
 	ereport(ERROR,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 			 errmsg("the key-value store of this member is not available"),

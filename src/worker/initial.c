@@ -20,6 +20,7 @@
 
 #include "miscadmin.h"
 
+#include "pgraft/setting_syntax.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -49,9 +50,8 @@ own_member(struct raft_member *member)
 bool
 pgraft_initial_config(struct raft_config *config, PgraftError *error)
 {
-	char	   *list;
+	char	   *rest;
 	char	   *item;
-	char	   *rest = NULL;
 
 	config->index = 1;
 	if (pgraft_initial_cluster[0] == '\0')
@@ -67,8 +67,8 @@ pgraft_initial_config(struct raft_config *config, PgraftError *error)
 		pgraft_error_hint(error, "Call pgraft_init() on the first server.  This server then joins automatically.");
 		return false;
 	}
-	list = pstrdup(pgraft_initial_cluster);
-	for (item = strtok_r(list, ",", &rest); item != NULL; item = strtok_r(NULL, ",", &rest))
+	rest = pstrdup(pgraft_initial_cluster);
+	while ((item = pgraft_next_item(&rest)) != NULL)
 	{
 		if (config->n_members >= RAFT_MAX_VOTERS)
 		{
@@ -86,45 +86,18 @@ pgraft_initial_config(struct raft_config *config, PgraftError *error)
 	return true;
 }
 
-/* name=host:port; host may be [v6] */
+/* Fails only for a list that the server has tolerated at its start. */
 static bool
 parse_initial_member(char *item, int number, struct raft_member *member, PgraftError *error)
 {
-	char	   *equals;
-	char	   *colon;
-	char	   *end;
-	char	   *host;
-	long		port;
+	PgraftListedMember listed;
+	const char *fault = pgraft_parse_member(pstrdup(item), &listed);
 
-	while (*item == ' ')
-		item++;
-	equals = strchr(item, '=');
-	colon = strrchr(item, ':');
-	if (equals == NULL || colon == NULL || colon < equals || equals == item ||
-		colon == equals + 1)
+	if (fault != NULL)
 	{
 		pgraft_error(error, PGRAFT_ERR_CONFIG,
-					 "invalid member \"%s\" in \"pgraft.initial_cluster\"", item);
+					 "invalid member \"%s\" in \"pgraft.initial_cluster\": %s", item, fault);
 		pgraft_error_hint(error, "The form is name1=host:port,name2=host:port.");
-		return false;
-	}
-	*equals = '\0';
-	*colon = '\0';
-	port = strtol(colon + 1, &end, 10);
-	while (*end == ' ')
-		end++;
-	host = equals + 1;
-	if (host[0] == '[' && host[strlen(host) - 1] == ']')
-	{
-		host[strlen(host) - 1] = '\0';
-		host++;
-	}
-	if (end == colon + 1 || *end != '\0' || port < 1 || port > 65535 ||
-		strlen(item) >= RAFT_NAME_SIZE || strlen(host) >= RAFT_ADDRESS_SIZE)
-	{
-		pgraft_error(error, PGRAFT_ERR_CONFIG,
-					 "invalid name, host or port of member \"%s\" in \"pgraft.initial_cluster\"",
-					 item);
 		return false;
 	}
 	memset(member, 0, sizeof(*member));
@@ -132,9 +105,9 @@ parse_initial_member(char *item, int number, struct raft_member *member, PgraftE
 	member->incarnation = 1;
 	member->role = RAFT_LEARNER;
 	member->target_role = RAFT_VOTER;
-	member->port = (unsigned) port;
-	strlcpy(member->name, item, sizeof(member->name));
-	strlcpy(member->address, host, sizeof(member->address));
+	member->port = (unsigned) listed.port;
+	strlcpy(member->name, listed.name, sizeof(member->name));
+	strlcpy(member->address, listed.host, sizeof(member->address));
 	return true;
 }
 
@@ -146,25 +119,13 @@ void
 pgraft_use_initial_place(PgraftNetPeer *peer)
 {
 	char	   *list = pstrdup(pgraft_initial_cluster);
-	char	   *item;
-	char	   *rest = NULL;
-	int			number = 0;
+	PgraftListedMember listed;
 
-	if (peer->other_address[0] != '\0')
-		return;
-	for (item = strtok_r(list, ",", &rest); item != NULL; item = strtok_r(NULL, ",", &rest))
+	if (peer->other_address[0] == '\0' && pgraft_find_listed_member(list, peer->name, &listed) != 0 &&
+		((unsigned) listed.port != peer->port || strcmp(listed.host, peer->address) != 0))
 	{
-		struct raft_member member;
-		PgraftError error;
-
-		memset(&error, 0, sizeof(error));
-		if (!parse_initial_member(item, ++number, &member, &error) ||
-			strcmp(member.name, peer->name) != 0 ||
-			(member.port == peer->port && strcmp(member.address, peer->address) == 0))
-			continue;
-		strlcpy(peer->other_address, member.address, sizeof(peer->other_address));
-		peer->other_port = member.port;
-		break;
+		strlcpy(peer->other_address, listed.host, sizeof(peer->other_address));
+		peer->other_port = (unsigned) listed.port;
 	}
 	pfree(list);
 }

@@ -23,7 +23,9 @@
 #include "storage/fd.h"
 #include "storage/ipc.h"
 #include "utils/timestamp.h"
+#include "utils/guc_tables.h"
 
+#include "pgraft/compat.h"
 #include "pgraft/kv_store.h"
 #include "pgraft/settings.h"
 #include "pgraft/store_size.h"
@@ -91,6 +93,12 @@ pgraft_node_begin(PgraftNode *node)
 	if (pgraft_node_id == 0)
 	{
 		strlcpy(node->failure, "\"pgraft.node_id\" is not set", sizeof(node->failure));
+
+		/* pgraftctl and a copy of a member turn the id off on purpose */
+		if (pgraft_find_setting("pgraft.node_id")->source <= PGC_S_FILE)
+			ereport(LOG,
+					(errmsg("this server belongs to no pgraft cluster, because it has no member id"),
+					 errhint("%s", pgraft_no_member_hint())));
 		return;
 	}
 

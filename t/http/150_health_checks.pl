@@ -110,14 +110,15 @@ sub parameters
 		'/replica?tag_rack=1' => 503,
 		'/read-only?tag_zone=b' => 503,
 		'/health?tag_backup=true' => 200,
+		'/health?tag_backup=True' => 200,
 		'/readiness?lag=1&mode=write' => 200);
 
-	$conf->append_conf('postgresql.conf', "pgraft.http_tags = 'zone=a, backup'\n");
+	$conf->append_conf('postgresql.conf', "pgraft.http_tags = ' Zone = \"a\", backup,'\n");
 	$conf->reload;
 	$cluster->wait_codes($standby, %codes);
 	like($cluster->http($standby, '/replica?lag=much')->{text}, qr/^invalid parameter "lag": use a size/, 'a query that cannot be read is explained');
 	is($cluster->status_of($primary, '/primary?lag=much'), 200, '... and does not matter to a check that ignores it');
-	is_deeply($cluster->json_of($standby, '/patroni')->{tags}, { zone => 'a', backup => JSON::PP::true }, 'a member shows its tags');
+	is_deeply($cluster->json_of($standby, '/patroni')->{tags}, { Zone => 'a', backup => JSON::PP::true }, 'a member shows its tags');
 	like(($cluster->try_query($standby, q{ALTER SYSTEM SET pgraft.http_tags = 'zone=a, nofailover=true'}))[2], qr/no effect.*primary_candidate/s,
 		'a tag that would promise what does not hold is refused');
 

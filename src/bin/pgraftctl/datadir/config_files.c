@@ -20,6 +20,7 @@
 
 #include "pgraft/claim.h"
 #include "pgraft/cluster_settings.h"
+#include "pgraft/setting_syntax.h"
 
 #include "conf/member_text.h"
 #include "conf/syntax.h"
@@ -48,6 +49,7 @@ static void read_directory(Reader *reader, const char *directory, int depth);
 static char *included_path(const char *path, const CtlConfLine *line);
 static bool is_same_name(const char *path, const char *other);
 static bool try_start(const char *data_directory, const char *settings);
+static int	find_in_initial_cluster(const char *data_directory, PgraftListedMember *member);
 
 /* ----------------------------------------------------------------
  * Include directives
@@ -260,6 +262,46 @@ ctl_read_setting(const char *data_directory, const char *name)
 	if (value != NULL)
 		value[strcspn(value, "\n")] = '\0';
 	return value;
+}
+
+char *
+ctl_read_member_id(const char *data_directory)
+{
+	PgraftListedMember member;
+	int			position = find_in_initial_cluster(data_directory, &member);
+
+	return position != 0 ? psprintf("%d", position) : ctl_read_setting(data_directory, "pgraft.node_id");
+}
+
+char *
+ctl_read_postgres_host(const char *data_directory)
+{
+	PgraftListedMember member;
+	char	   *host = ctl_read_setting(data_directory, "pgraft.postgres_address");
+
+	if (host == NULL || host[0] == '\0')
+		host = ctl_read_setting(data_directory, "pgraft.address");
+	if (host == NULL)
+		return pg_strdup(find_in_initial_cluster(data_directory, &member) != 0 ? member.host : "127.0.0.1");
+	(void) pgraft_parse_host(&host);
+	return host;
+}
+
+/*
+ * Returns the position of a server without pgraft.node_id in pgraft.initial_cluster, or 0.
+ * "postgres -C" does not load pgraft, so it does not know the defaults that follow from that.
+ */
+static int
+find_in_initial_cluster(const char *data_directory, PgraftListedMember *member)
+{
+	char	   *id = ctl_read_setting(data_directory, "pgraft.node_id");
+	char	   *name;
+
+	if (id != NULL && strcmp(id, "0") != 0)
+		return 0;
+	name = ctl_read_setting(data_directory, "pgraft.name");
+	return name == NULL ? 0 :
+		pgraft_find_listed_member(ctl_read_setting(data_directory, "pgraft.initial_cluster"), name, member);
 }
 
 bool

@@ -56,4 +56,10 @@ extern bool ctl_forget_settings(const char *data_directory, const char *const *p
 /* Returns the value with which the server of that directory would start, or NULL. */
 extern char *ctl_read_setting(const char *data_directory, const char *name);
 
+/* Returns the member's id, also one that follows from pgraft.initial_cluster, or NULL. */
+extern char *ctl_read_member_id(const char *data_directory);
+
+/* Returns the host at which the others reach this member's PostgreSQL server. */
+extern char *ctl_read_postgres_host(const char *data_directory);
+
 #endif							/* PGRAFTCTL_DATADIR_CONFIG_FILES_H */

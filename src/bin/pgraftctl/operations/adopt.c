@@ -241,7 +241,7 @@ finish(CtlOptions *options, CtlRecord *record)
 		return CTL_FAILED;
 	port = ctl_read_setting(directory, "port");
 	options->postgres_port = port != NULL ? (int) strtol(port, NULL, 10) : options->postgres_port;
-	printf("Member %s of cluster \"%s\" is the primary, on port %d.\n", ctl_read_setting(directory, "pgraft.node_id"),
+	printf("Member %s of cluster \"%s\" is the primary, on port %d.\n", ctl_read_member_id(directory),
 		   ctl_read_setting(directory, "pgraft.cluster_id"), options->postgres_port);
 	ctl_print_next(options, login(options));
 	return CTL_OK;

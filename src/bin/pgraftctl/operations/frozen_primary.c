@@ -42,8 +42,8 @@ ctl_is_replaced(const char *data_directory)
 {
 	char	   *consensus_directory = ctl_consensus_directory(data_directory);
 	char	   *credentials = ctl_read_login(data_directory);
-	char	   *id = ctl_read_setting(data_directory, "pgraft.node_id");
-	char	   *address = ctl_read_setting(data_directory, "pgraft.postgres_address");
+	char	   *id = ctl_read_member_id(data_directory);
+	char	   *address = ctl_read_postgres_host(data_directory);
 	char	   *own_place;
 	char	   *text;
 	char	   *host;
@@ -56,9 +56,7 @@ ctl_is_replaced(const char *data_directory)
 		access(psprintf("%s/hosts", consensus_directory), F_OK) != 0 ||
 		!ctl_read_file(psprintf("%s/hosts", consensus_directory), &text))
 		return false;
-	if (address == NULL || address[0] == '\0')
-		address = ctl_read_setting(data_directory, "pgraft.address");
-	own_place = psprintf("host=%s port=%s", address != NULL ? address : "",
+	own_place = psprintf("host=%s port=%s", address,
 						 ctl_read_setting(data_directory, "port"));
 	text[strcspn(text, "\n")] = '\0';
 	port = strstr(text, " port=");

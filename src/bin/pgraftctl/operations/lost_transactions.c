@@ -120,7 +120,7 @@ check_space(const char *data_directory, const char *copy)
 	pg_log_error("a failover has given up transactions that this server has, and there is no space to keep its data");
 	pg_log_error_detail("A copy needs %llu MB in \"%s\".", (unsigned long long) (size / MEGABYTE), parent);
 	pg_log_error_hint("Make space, or read what you need from this server and then discard its data with \"pgraftctl reinit %s\".",
-					  ctl_read_setting(data_directory, "pgraft.node_id"));
+					  ctl_read_member_id(data_directory));
 	return false;
 }
 

@@ -114,10 +114,10 @@ void
 ctl_renew_login(const char *data_directory)
 {
 	char	   *name = ctl_read_setting(data_directory, "pgraft.name");
-	char	   *host = ctl_read_setting(data_directory, "pgraft.postgres_address");
+	char	   *host = ctl_read_postgres_host(data_directory);
 	PGconn	   *own = ctl_connect_to_own(data_directory);
 
-	if (PQstatus(own) == CONNECTION_OK && name != NULL && host != NULL && ctl_has_role(data_directory, name))
+	if (PQstatus(own) == CONNECTION_OK && name != NULL && ctl_has_role(data_directory, name))
 	{
 		PGconn	   *member = ctl_connect_within(psprintf("%s host='%s' port=%s replication=true",
 														 ctl_read_login(data_directory), host, PQport(own)),

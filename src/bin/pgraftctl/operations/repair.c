@@ -336,7 +336,7 @@ is_settled(const CtlOwn *own)
 static bool
 refuse_itself(const CtlOptions *options, const CtlSource *source)
 {
-	char	   *own = ctl_read_setting(options->data_directory, "pgraft.node_id");
+	char	   *own = ctl_read_member_id(options->data_directory);
 
 	if (own == NULL || strcmp(own, source->node) != 0)
 		return false;
@@ -368,7 +368,7 @@ ctl_mend(const CtlOptions *options, CtlSource *source)
 {
 	const char *directory = options->data_directory;
 	char	   *consensus_directory = ctl_consensus_directory(directory);
-	char	   *id = ctl_read_setting(directory, "pgraft.node_id");
+	char	   *id = ctl_read_member_id(directory);
 	bool		mended = false;
 	bool		again = true;
 
