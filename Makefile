@@ -133,6 +133,7 @@ help:
 #: make hook            install a git hook that checks style and layout before each commit
 #: make compile_commands.json  options of each file, for editors and clang tools
 #: make graph           print which folder of src calls which
+#: make reference       write the declarations of pgraftctl's commands into docs/pgraftctl.md
 #: make docs            the manual, into build/site
 #: make test-sanitize   unit tests and simulator under ASan and UBSan
 #: make coverage        line coverage of unit tests and simulator
@@ -315,17 +316,42 @@ $(CTL_LIB): $(filter-out %/main.o,$(CTL_OBJS))
 # on Debian, a link in PREFIX/bin puts pgraftctl on the search path
 PREFIX ?= /usr/local
 
+# The man page and the completion scripts go beside the bin directory that is on the search path.
+SHARE = $(if $(filter /usr/lib/postgresql/%/bin,$(bindir)),$(PREFIX)/,$(dir $(bindir)))share
+SHARED_FILES = man/man1/pgraftctl.1 bash-completion/completions/pgraftctl zsh/site-functions/_pgraftctl
+$(BUILD)/share/man/%: GENERATE = help --as=man
+$(BUILD)/share/bash-completion/%: GENERATE = completion bash
+$(BUILD)/share/zsh/%: GENERATE = completion zsh
+$(SHARED_FILES:%=$(BUILD)/share/%): $(BUILD)/bin/pgraftctl
+	@$(MAKEDIR)
+	$< $(GENERATE) >$@.tmp && mv $@.tmp $@
+
+# a page that is out of date is only reported here, and fails in t/ctl
+$(BUILD)/share/reference.checked: $(BUILD)/bin/pgraftctl $(wildcard docs/pgraftctl.md)
+	@$(MAKEDIR)
+	@if [ ! -e docs/pgraftctl.md ] || scripts/update-reference --check $<; then touch $@; fi
+
+all: $(SHARED_FILES:%=$(BUILD)/share/%) $(BUILD)/share/reference.checked
+
+.PHONY: reference
+reference: $(BUILD)/bin/pgraftctl
+	@scripts/update-reference $<
+
 .PHONY: install-programs uninstall-programs
 install: install-programs
-install-programs: $(PROGRAMS) $(HTTP_MODULE)
+install-programs: $(PROGRAMS) $(HTTP_MODULE) $(SHARED_FILES:%=$(BUILD)/share/%)
 	$(MKDIR_P) '$(DESTDIR)$(bindir)' '$(DESTDIR)$(pkglibdir)'
 	$(if $(PROGRAMS),$(INSTALL_PROGRAM) $(PROGRAMS) '$(DESTDIR)$(bindir)')
 	$(if $(HTTP_MODULE),$(INSTALL_SHLIB) $(HTTP_MODULE) '$(DESTDIR)$(pkglibdir)/')
 	@DESTDIR='$(DESTDIR)' scripts/link-command install '$(bindir)' '$(PREFIX)'
+	for file in $(SHARED_FILES); do \
+		$(MKDIR_P) '$(DESTDIR)$(SHARE)'/$${file%/*} && $(INSTALL_DATA) $(BUILD)/share/$$file '$(DESTDIR)$(SHARE)'/$$file || exit 1; \
+	done
 
 uninstall: uninstall-programs
 uninstall-programs:
 	rm -f $(PROGRAMS:$(BUILD)/bin/%='$(DESTDIR)$(bindir)/%') '$(DESTDIR)$(pkglibdir)/pgraft_http$(DLSUFFIX)'
+	rm -f $(SHARED_FILES:%='$(DESTDIR)$(SHARE)/%')
 	@DESTDIR='$(DESTDIR)' scripts/link-command uninstall '$(bindir)' '$(PREFIX)'
 
 # ----------------------------------------------------------------

@@ -176,7 +176,7 @@ sub errors_as_json
 	}
 	my $error = (pgraftctl('list', '-f', 'json', '-w', 'x'))[2];
 	like(decode_json($error)->{hint}, qr/^Use a number.*\nTry /, 'two hints of an error share one key') or diag($error);
-	refused([ 'list', '-f', 'xml' ], 2, qr/unrecognized format: "xml".*hint: Use pretty, json, yaml or tsv/s, 'an unknown format');
+	refused([ 'list', '-f', 'xml' ], 2, qr/unrecognized format: "xml".*hint: Use pretty, json, yaml, tsv or csv/s, 'an unknown format');
 	return;
 }
 

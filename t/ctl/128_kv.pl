@@ -33,7 +33,8 @@ like(kv('put', @at, 'a', 'f'), qr/^\d+$/, 'put prints a revision');
 is(kv('get', @at, 'a'), "f\n", 'get prints the value');
 kv('put', @at, 'b', '');
 is(kv('get', @at, 'b'), "\n", 'a value may be empty');
-kv('put', @at, '--', 'c', '-5');
+kv('put', @at, '--', 'c', '-p');
+kv('put', 'c', '-5', @at);
 is(kv('get', @at, 'c'), "-5\n", 'a value may begin with a minus sign');
 is(kv(@at, 'ls'), "a\nb\nc\n", 'options can stand before the subcommand');
 is(kv(@at, 'ls', 'b'), "b\n", 'arguments can follow the subcommand after options');
@@ -44,6 +45,8 @@ is($out, '', 'get of a missing key prints no value');
 like($error, qr/^pgraftctl: error: there is no key "missing"$/, 'get of a missing key prints an error');
 kv('del', @at, 'c');
 kv('del', @at, 'c');
+
+standard_readers();
 
 my $file = PostgreSQL::Test::Utils::tempdir() . '/dump';
 kv('dump', @at, $file);
@@ -120,5 +123,38 @@ sub few_snapshots
 	$cluster->query(1, q{DO $$ BEGIN FOR i IN 1 .. 8 LOOP
 		BEGIN PERFORM pgraft_kv_dump('', 100); EXCEPTION WHEN cannot_connect_now THEN END; END LOOP; END $$});
 	cmp_ok($cluster->query(1, $count) - $before, '<=', 3, 'dumps cause at most one snapshot a second');
+	return;
+}
+
+# Python's modules read from each format what SQL has stored.
+sub standard_readers
+{
+	my ($python) = grep { system("$_ -c 'import yaml' 2>/dev/null") == 0 } qw(/usr/bin/python3 python3);
+	my @texts = ('no', '1e3', '~', 'null', '"a', qq{a"b', c}, "a\r\n\tb\\n", "\x01\x1b\x7f", '- a: #b ', "\xc2\x85\xe2\x80\xa8");
+
+  SKIP:
+	{
+		skip('Python with the module yaml is not installed', 1) if !defined $python;
+		my $all = "FROM unnest('{" . join(',', map { unpack('H*', $_) } @texts) . "}'::text[]) hex, convert_from(decode(hex, 'hex'), 'UTF8') key";
+
+		$cluster->query(1, "SELECT count(pgraft_kv_put(key, key)) $all");
+		command_ok([ $python, '-c', <<'EOT', @at, map { unpack('H*', $_) } @texts ], 'JSON, YAML, CSV and TSV have the stored data');
+import csv, io, json, re, subprocess, sys, yaml
+def log(format):
+    return subprocess.check_output(['pgraftctl', 'log', '-f', format] + sys.argv[1:5]).decode()
+def table(format, delimiter):
+    return list(csv.DictReader(io.StringIO(log(format), newline=''), delimiter=delimiter))
+def unescaped(text):
+    return re.sub(r'\\(.)', lambda m: {'t': '\t', 'n': '\n', 'r': '\r', '\\': '\\'}[m[1]], text)
+texts = [bytes.fromhex(text).decode() for text in sys.argv[5:]]
+rows = json.loads(log('json'))
+keys = [row['key'] or '' for row in rows]
+assert [key for key in keys if key in texts] == texts, keys
+assert yaml.safe_load(log('yaml'))[:len(rows)] == rows
+assert [row['key'] for row in table('csv', ',')][:len(rows)] == keys
+assert [unescaped(row['key']) for row in table('tsv', '\t')][:len(rows)] == keys
+EOT
+		$cluster->query(1, "SELECT count(pgraft_kv_delete(key)) $all");
+	}
 	return;
 }

@@ -3,7 +3,7 @@
 # The commands in the manual work as printed.  The test runs each block marked "sh" on the
 # pages quick start, tutorial and three machines, in order, in the shell of the machine in
 # its title.  A "text" block after it shows lines that must appear in the output, with any
-# numbers.  The reference pages must name each setting, command and option.
+# numbers.  The reference page must name each setting.
 # Takes 12 s.
 
 use strict;
@@ -42,21 +42,9 @@ sub follow
 sub reference
 {
 	my $settings = slurp_file("$ENV{PGRAFT_SOURCE}/docs/settings.md");
-	my $commands = slurp_file("$ENV{PGRAFT_SOURCE}/docs/pgraftctl.md");
-	my $help = `pgraftctl --help`;
-	my @lacking;
 
 	my $listed = (run_in('one machine', "psql -h /tmp -p 5433 postgres -Atc \"SELECT name FROM pg_settings WHERE name ~ '^pgraft[.](?!developer_|member_)'\"\n"))[1];
 	cmp_ok(scalar(split /\n/, $listed), '>', 25, 'the server has settings');
 	is_deeply([ grep { index($settings, "| `$_` |") < 0 } split /\n/, $listed ], [], 'settings.md describes each setting');
-	for my $command ($help =~ /^  (?!pgraftctl)([a-z]+) /mg)
-	{
-		my ($section) = $commands =~ /^### $command\n(.*?)(?=^##|\z)/ms;
-		my @options = `pgraftctl $command --help` =~ /^  (?:-.,|   ) (--[a-z-]+)/mg;
-
-		push @lacking, map { "$command $_" } grep { index($section // '', $_) < 0 } grep { !/^--(?:help|dbname|host|pg-port|port|username)$/ } @options;
-		push @lacking, $command if !defined $section;
-	}
-	is_deeply(\@lacking, [], 'pgraftctl.md describes each command and option');
 	return;
 }

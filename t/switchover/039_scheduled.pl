@@ -57,7 +57,7 @@ sub wishes
 	wait_scheduled('', 'all members know that the switchover was cancelled');
 	is($cluster->query($other, 'SELECT pgraft_cancel_switchover()'), 'f', 'once');
 
-	command_like([ @ctl, '--at', 'tomorrow', $target ], qr/Scheduled/, 'pgraftctl switchover --at');
+	command_like([ @ctl, '--at', 'tomorrow', $target ], qr/^Scheduled for \S+ 00:00:00\S+ \(time zone \S+\)\.  On this machine that is \d/, 'pgraftctl switchover --at');
 	wait_scheduled($target, 'all members know what pgraftctl has scheduled');
 	command_like([ 'pgraftctl', 'status', '-d', $cluster->node($primary)->connstr('postgres') ],
 		qr/switchover to member $target is scheduled for 20\d\d-/, 'pgraftctl status shows the scheduled switchover');

@@ -17,12 +17,24 @@
 
 #include "pgraft/version.h"
 
+#include "cli/completion.h"
 #include "cli/help.h"
 #include "cli/parser.h"
+#include "cli/reference.h"
+#include "cli/values.h"
 #include "commands/commands.h"
 #include "util/environment.h"
 
 static int	run_help(CtlOptions *options);
+static int	run_completion(CtlOptions *options);
+
+static const char *document = NULL;
+
+static const CtlOption as = {
+	.name = "as", .argument = "FORMAT",
+	.text = "describe all commands as a `man` page or in `markdown`",
+	.kind = CTL_VALUE_TEXT, .variable = &document, .choices = "man|markdown"
+};
 
 static const CtlCommand help = {
 	.name = "help",
@@ -32,7 +44,19 @@ static const CtlCommand help = {
 	.details = "Describes a command and its options, as `pgraftctl COMMAND --help` does.  Without "
 	"`COMMAND`, it lists all commands.",
 	.example = "help kv put",
+	.options = {&as},
 	.run = run_help
+};
+
+static const CtlCommand completion = {
+	.name = "completion",
+	.group = CTL_GROUP_OTHER,
+	.arguments = "bash|zsh",
+	.summary = "print the completion script for a shell",
+	.details = "Prints a script that completes commands, options and their values.  `make install` "
+	"installs both scripts.  If the shell does not find its script, source the output of this command.",
+	.example = "completion bash >>~/.bash_completion",
+	.run = run_completion
 };
 
 /* The help and the manual show the commands of a group in this order. */
@@ -69,6 +93,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_perform,
 	&ctl_cmd_kv,
 	&help,
+	&completion,
 	NULL
 };
 
@@ -112,6 +137,8 @@ run_help(CtlOptions *options)
 	const CtlCommand *command = NULL;
 	int			i;
 
+	if (document != NULL && options->n_arguments > 0)
+		return ctl_wrong_usage("option --as cannot be used together with a command");
 	for (i = 0; i < options->n_arguments; i++)
 	{
 		command = list != NULL ? ctl_find_command(list, options->arguments[i]) : NULL;
@@ -125,7 +152,25 @@ run_help(CtlOptions *options)
 	}
 	if (command != NULL)
 		ctl_print_help(stdout, command);
-	else
+	else if (document == NULL)
 		ctl_print_overview(stdout, commands);
+	else if (strcmp(document, "man") == 0)
+		ctl_print_man_page(stdout, commands);
+	else
+		ctl_print_markdown(stdout, commands);
+	return CTL_OK;
+}
+
+static int
+run_completion(CtlOptions *options)
+{
+	const char *shell = ctl_read_choice("shell", options->arguments[0], completion.arguments);
+
+	if (shell == NULL)
+		return CTL_USAGE;
+	if (strcmp(shell, "bash") == 0)
+		ctl_print_bash_completion(stdout, commands);
+	else
+		ctl_print_zsh_completion(stdout, commands);
 	return CTL_OK;
 }

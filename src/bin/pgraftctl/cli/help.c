@@ -21,6 +21,7 @@
 static void print_option(FILE *out, const CtlOption *option);
 static void print_wrapped(FILE *out, const char *text, int indent);
 static char *with_quotes(const char *text);
+static char *synopsis(const CtlCommand *command);
 
 const char *const ctl_group_titles[CTL_N_GROUPS] = {
 	[CTL_GROUP_SHOW] = "Show the cluster",
@@ -44,7 +45,7 @@ ctl_print_overview(FILE *out, const CtlCommand *const *commands)
 		fprintf(out, "\n%s:\n", ctl_group_titles[group]);
 		for (command = commands; *command != NULL; command++)
 			if ((int) (*command)->group == group)
-				fprintf(out, "  %-11s %-27s %s\n", (*command)->name, ctl_synopsis(*command),
+				fprintf(out, "  %-11s %-27s %s\n", (*command)->name, synopsis(*command),
 						with_quotes((*command)->summary));
 	}
 	fprintf(out, "\nOptions:\n");
@@ -56,19 +57,17 @@ ctl_print_overview(FILE *out, const CtlCommand *const *commands)
 void
 ctl_print_help(FILE *out, const CtlCommand *command)
 {
-	const char *synopsis = ctl_synopsis(command);
 	const CtlCommand *const *subcommand = command->subcommands;
 	const CtlOption *option;
 	int			i;
 
-	fprintf(out, "Usage:\n  pgraftctl %s [OPTION]...%s%s\n\n", command->name,
-			synopsis[0] != '\0' ? " " : "", synopsis);
+	fprintf(out, "Usage:\n  %s\n\n", ctl_usage(command));
 	print_wrapped(out, command->details, 0);
 	if (subcommand != NULL)
 		fprintf(out, "\nCommands:\n");
 	for (; subcommand != NULL && *subcommand != NULL; subcommand++)
 		fprintf(out, "  %-*s%s\n", OPTION_COLUMNS - 2,
-				psprintf("%s %s", ctl_last_word((*subcommand)->name), ctl_synopsis(*subcommand)),
+				psprintf("%s %s", ctl_last_word((*subcommand)->name), synopsis(*subcommand)),
 				with_quotes((*subcommand)->summary));
 	fprintf(out, "\nOptions:\n");
 	for (i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
@@ -79,9 +78,7 @@ ctl_print_help(FILE *out, const CtlCommand *command)
 static void
 print_option(FILE *out, const CtlOption *option)
 {
-	char	   *left = psprintf("  %s --%s%s%s", option->letter != 0 ? psprintf("-%c,", option->letter) : "   ",
-								option->name, option->argument != NULL ? "=" : "",
-								option->argument != NULL ? option->argument : "");
+	char	   *left = psprintf("  %s%s", option->letter != 0 ? "" : "    ", ctl_option_synopsis(option));
 
 	fprintf(out, "%-*s", OPTION_COLUMNS, left);
 	if (strlen(left) >= OPTION_COLUMNS)
@@ -150,7 +147,23 @@ ctl_option_at(const CtlCommand *command, int position)
 }
 
 char *
-ctl_synopsis(const CtlCommand *command)
+ctl_option_synopsis(const CtlOption *option)
+{
+	return psprintf("%s--%s%s%s", option->letter != 0 ? psprintf("-%c, ", option->letter) : "", option->name,
+					option->argument != NULL ? "=" : "", option->argument != NULL ? option->argument : "");
+}
+
+char *
+ctl_usage(const CtlCommand *command)
+{
+	const char *rest = synopsis(command);
+
+	return psprintf("pgraftctl %s [OPTION]...%s%s", command->name, rest[0] != '\0' ? " " : "", rest);
+}
+
+/* Returns what follows the name of the command, such as "-D DIR FILE" or "get|put". */
+static char *
+synopsis(const CtlCommand *command)
 {
 	if (command->subcommands != NULL)
 		return ctl_subcommand_names(command, "|");

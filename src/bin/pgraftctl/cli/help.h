@@ -26,8 +26,11 @@ extern void ctl_print_help(FILE *out, const CtlCommand *command);
 /* Returns the options of a command by position.  --help is the last one, and NULL follows it. */
 extern const CtlOption *ctl_option_at(const CtlCommand *command, int position);
 
-/* Returns what follows the name of the command, such as "-D DIR FILE" or "get|put". */
-extern char *ctl_synopsis(const CtlCommand *command);
+/* Returns "-D, --pgdata=DIR". */
+extern char *ctl_option_synopsis(const CtlOption *option);
+
+/* Returns "pgraftctl perform [OPTION]... -D DIR FILE". */
+extern char *ctl_usage(const CtlCommand *command);
 
 /* Returns the names of the subcommands, joined by the separator. */
 extern char *ctl_subcommand_names(const CtlCommand *command, const char *separator);

@@ -86,8 +86,8 @@ const CtlOption ctl_opt_username = {
 
 const CtlOption ctl_opt_format = {
 	.name = "format", .letter = 'f', .argument = "FORMAT",
-	.text = "`pretty` (default), `json`, `yaml` or `tsv`",
-	.choices = "pretty|json|yaml|tsv", .take = take_format, .is_early = true
+	.text = "`pretty` (default), `json`, `yaml`, `tsv` or `csv`",
+	.choices = "pretty|json|yaml|tsv|csv", .take = take_format, .is_early = true
 };
 
 const CtlOption ctl_opt_json = {
@@ -279,7 +279,8 @@ static bool
 take_format(CtlOptions *options, const char *value)
 {
 	options->format = value == NULL || strcmp(value, "json") == 0 ? CTL_JSON :
-		strcmp(value, "yaml") == 0 ? CTL_YAML : strcmp(value, "tsv") == 0 ? CTL_TSV : CTL_PRETTY;
+		strcmp(value, "yaml") == 0 ? CTL_YAML : strcmp(value, "csv") == 0 ? CTL_CSV :
+		strcmp(value, "tsv") == 0 ? CTL_TSV : CTL_PRETTY;
 	return true;
 }
 

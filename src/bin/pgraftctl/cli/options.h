@@ -17,6 +17,7 @@ typedef enum CtlFormat
 	CTL_PRETTY = 0,				/* an aligned table */
 	CTL_JSON,
 	CTL_YAML,
+	CTL_CSV,
 	CTL_TSV						/* tab-separated, with a line of titles */
 } CtlFormat;
 

@@ -1,12 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * output.c
- *	  Prints the answers of a server as a table, JSON, YAML or tab-separated text, and
- *	  errors as JSON where JSON was asked for.
+ *	  Prints the answers of a server as a table, or as JSON, YAML, CSV or TSV.
  *
  * What a command shows comes from a query, and lies here only for the time of printing.
- * The server makes the JSON.  YAML is the same text in another layout: JSON's strings and
- * numbers are YAML's, too.
+ * The server makes the JSON.  YAML is the same text in another layout, with some more escapes.
  *
  * No file here asks a server anything, and no command formats its output elsewhere.
  *
@@ -24,11 +22,20 @@
 #include "cli/options.h"
 #include "cli/output.h"
 
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+/* YAML allows 1024 characters without a "?", and an escape makes six of one byte. */
+#define LONGEST_SIMPLE_KEY 170
+
 static const char *print_yaml(const char *p, int indent, bool after_key);
 static const char *skip_blanks(const char *p);
 static const char *scalar_end(const char *p);
-static void print_key(const char *key, int length);
-static void print_tsv(const PGresult *rows);
+static void print_key(const char *key, int length, int indent);
+static void print_scalar(const char *p, const char *end);
+static void print_string(const char *p, const char *end);
+static unsigned int hex_at(const char *p);
+static void print_separated(const PGresult *rows, CtlFormat format);
+static void print_csv_value(const char *value, bool is_null);
 static void print_tsv_value(const char *value);
 static void print_with_title(const char *table, const char *title);
 
@@ -60,7 +67,10 @@ print_yaml(const char *p, int indent, bool after_key)
 	if ((!is_object && *p != '[') || *skip_blanks(p + 1) == '}' || *skip_blanks(p + 1) == ']')
 	{
 		end = scalar_end(p);
-		printf("%s%.*s\n", after_key ? " " : "", (int) (end - p), p);
+		if (after_key)
+			putchar(' ');
+		print_scalar(p, end);
+		putchar('\n');
 		return end;
 	}
 	if (after_key)
@@ -74,7 +84,7 @@ print_yaml(const char *p, int indent, bool after_key)
 		if (is_object)
 		{
 			end = scalar_end(p);
-			print_key(p, (int) (end - p));
+			print_key(p, (int) (end - p), indent);
 			p = skip_blanks(end);	/* the colon */
 			p = skip_blanks(p + 1);
 		}
@@ -105,18 +115,91 @@ scalar_end(const char *p)
 	return *p != '\0' ? p + 1 : p;
 }
 
-/* Without its quotes if it is made of words. */
+/* A key loses its quotes if it consists of words, and no reader takes it for a boolean or null. */
 static void
-print_key(const char *key, int length)
+print_key(const char *key, int length, int indent)
 {
-	int			i = 1;
+	static const char *const reserved[] = {"y", "n", "yes", "no", "on", "off", "true", "false", "null"};
+	char	   *name = pnstrdup(key + 1, length - 2);
+	bool		is_long = length > LONGEST_SIMPLE_KEY;
+	bool		is_plain = strspn(name, LETTERS) > 0 && name[strspn(name, LETTERS "0123456789_ ")] == '\0' &&
+		key[length - 2] != ' ';
+	size_t		i;
 
-	while (i < length - 1 && (isalnum((unsigned char) key[i]) || key[i] == '_' || key[i] == ' '))
-		i++;
-	if (i == length - 1 && isalpha((unsigned char) key[1]))
-		printf("%.*s:", length - 2, key + 1);
+	for (i = 0; i < lengthof(reserved); i++)
+		is_plain = is_plain && pg_strcasecmp(name, reserved[i]) != 0;
+	if (is_long)
+		fputs("? ", stdout);
+	if (is_plain)
+		fputs(name, stdout);
 	else
-		printf("%.*s:", length, key);
+		print_string(key, key + length);
+	if (is_long)
+		printf("\n%*s", indent, "");
+	putchar(':');
+	pg_free(name);
+}
+
+/* In YAML 1.1 a number with an exponent needs a decimal point and a sign, or else it is a string. */
+static void
+print_scalar(const char *p, const char *end)
+{
+	const char *exponent = p + strspn(p, "-.0123456789");
+
+	if (*p == '"')
+		print_string(p, end);
+	else if (*p == '{' || *p == '[')
+		printf("%c%c", *p, end[-1]);
+	else if (exponent < end && (*exponent == 'e' || *exponent == 'E'))
+		printf("%.*s%se%s%.*s", (int) (exponent - p), p, memchr(p, '.', exponent - p) != NULL ? "" : ".0",
+			   isdigit((unsigned char) exponent[1]) ? "+" : "", (int) (end - exponent - 1), exponent + 1);
+	else
+		printf("%.*s", (int) (end - p), p);
+}
+
+/*
+ * Prints a JSON string.  YAML forbids some characters that JSON allows, takes others for line ends, and
+ * knows no surrogate pairs.
+ */
+static void
+print_string(const char *p, const char *end)
+{
+	while (p < end)
+	{
+		const unsigned char *bytes = (const unsigned char *) p;
+		int			length = *p == '\\' ? 2 : bytes[0] >= 0xF0 ? 4 : bytes[0] >= 0xE0 ? 3 : bytes[0] >= 0xC0 ? 2 : 1;
+		unsigned int code = bytes[0];
+		unsigned int low;
+
+		if (length > end - p)
+			length = 1;
+		else if (code >= 0xE0 && length == 3)
+			code = (code & 0x0F) << 12 | (bytes[1] & 0x3F) << 6 | (bytes[2] & 0x3F);
+		else if (code >= 0xC0 && length == 2)
+			code = (code & 0x1F) << 6 | (bytes[1] & 0x3F);
+		if (*p == '\\' && end - p > 12 && p[1] == 'u' && p[6] == '\\' && p[7] == 'u' &&
+			(code = hex_at(p + 2)) >> 10 == 0xD800 >> 10 && (low = hex_at(p + 8)) >> 10 == 0xDC00 >> 10)
+		{
+			printf("\\U%08x", 0x10000 + ((code & 0x3FF) << 10 | (low & 0x3FF)));
+			length = 12;
+		}
+		else if (*p != '\\' && ((code >= 0x7F && code <= 0x9F) || code == 0x2028 || code == 0x2029 ||
+								code == 0xFEFF || code >= 0xFFFE))
+			printf("\\u%04x", code);
+		else
+			fwrite(p, 1, length, stdout);
+		p += length;
+	}
+}
+
+/* Reads four hexadecimal digits. */
+static unsigned int
+hex_at(const char *p)
+{
+	char		digits[5] = {0};
+
+	memcpy(digits, p, 4);
+	return (unsigned int) strtoul(digits, NULL, 16);
 }
 
 /* ----------------------------------------------------------------
@@ -132,9 +215,9 @@ ctl_print_rows(PGconn *connection, const PGresult *rows, CtlFormat format, const
 	char	   *table = NULL;
 	size_t		length = 0;
 
-	if (format == CTL_TSV)
+	if (format != CTL_PRETTY)
 	{
-		print_tsv(rows);
+		print_separated(rows, format);
 		return;
 	}
 	memset(&options, 0, sizeof(options));
@@ -213,7 +296,7 @@ ctl_drop_empty_column(PGresult *rows, const char *name)
 }
 
 static void
-print_tsv(const PGresult *rows)
+print_separated(const PGresult *rows, CtlFormat format)
 {
 	int			i;
 	int			j;
@@ -221,24 +304,51 @@ print_tsv(const PGresult *rows)
 	for (i = -1; i < PQntuples(rows); i++)
 		for (j = 0; j < PQnfields(rows); j++)
 		{
-			print_tsv_value(i < 0 ? PQfname(rows, j) : PQgetvalue(rows, i, j));
-			putchar(j < PQnfields(rows) - 1 ? '\t' : '\n');
+			const char *value = i < 0 ? PQfname(rows, j) : PQgetvalue(rows, i, j);
+
+			if (format == CTL_CSV)
+				print_csv_value(value, i >= 0 && PQgetisnull(rows, i, j));
+			else
+				print_tsv_value(value);
+			putchar(j == PQnfields(rows) - 1 ? '\n' : format == CTL_CSV ? ',' : '\t');
 		}
 }
 
-/* One line is one row. */
+/* As in COPY, quotes tell an empty string from NULL. */
+static void
+print_csv_value(const char *value, bool is_null)
+{
+	if (is_null || (value[0] != '\0' && strpbrk(value, ",\"\r\n") == NULL))
+	{
+		fputs(value, stdout);
+		return;
+	}
+	putchar('"');
+	for (; *value != '\0'; value++)
+	{
+		if (*value == '"')
+			putchar('"');
+		putchar(*value);
+	}
+	putchar('"');
+}
+
+/* One line is one row.  A CSV reader would take a leading quote for the start of a quoted field. */
 static void
 print_tsv_value(const char *value)
 {
+	static const char special[] = "\t\n\r\\";
+	const char *quote = value[0] == '"' ? "\"" : "";
+
+	fputs(quote, stdout);
 	for (; *value != '\0'; value++)
 	{
-		if (*value == '\t')
-			fputs("\\t", stdout);
-		else if (*value == '\n')
-			fputs("\\n", stdout);
-		else if (*value == '\\')
-			fputs("\\\\", stdout);
+		const char *found = strchr(special, *value);
+
+		if (found != NULL)
+			printf("\\%c", "tnr\\"[found - special]);
 		else
-			putchar(*value);
+			printf("%s%c", *value == '"' ? quote : "", *value);
 	}
+	fputs(quote, stdout);
 }

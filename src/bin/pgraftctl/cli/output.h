@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * output.h
- *	  The interface of output.c.
+ *	  Prints the answers of a server on standard output.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,13 +12,14 @@
 
 #include "cli/options.h"
 
+/* Prints valid JSON in UTF-8 as it is, or with CTL_YAML as YAML. */
 extern void ctl_print_json(const char *json, CtlFormat format);
 
-/* CTL_PRETTY or CTL_TSV; the title stands in the table's upper border, NULL = none. */
+/* Prints a table, CSV or TSV.  A title that is not NULL stands in the upper border of the table. */
 extern void ctl_print_rows(PGconn *connection, const PGresult *rows, CtlFormat format,
 						   const char *title);
 
-/* The same rows without the column of that name, if it has no value.  Frees `rows` then. */
+/* Returns the rows without the column of that name, if that has only nulls.  It frees `rows` then. */
 extern PGresult *ctl_drop_empty_column(PGresult *rows, const char *name);
 
 #endif							/* PGRAFTCTL_CLI_OUTPUT_H */

@@ -66,6 +66,10 @@ chosen_conninfo(const CtlOptions *options)
 	text = ctl_with_option(text, "host", options->host != NULL ? options->host : "");
 	text = ctl_with_option(text, "port", options->port != NULL ? options->port : "");
 	text = ctl_with_option(text, "user", options->user != NULL ? options->user : "");
+
+	/* readers of JSON and YAML expect UTF-8 in any locale */
+	if (options->format == CTL_JSON || options->format == CTL_YAML)
+		text = ctl_with_option(text, "client_encoding", "UTF8");
 	text = ctl_choose_server(text);
 	complete = ctl_complete_conninfo(text);
 	for (size_t i = 0; i < lengthof(session); i++)

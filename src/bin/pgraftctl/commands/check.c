@@ -19,9 +19,11 @@
 #include "cli/options.h"
 #include "cluster/comparison.h"
 #include "cluster/connection.h"
+#include "cluster/query.h"
 #include "commands/commands.h"
 
 static int	run(CtlOptions *options);
+static void name_witnesses(PGconn *connection);
 static bool require_superuser(PGconn *connection);
 static int	compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
 
@@ -102,9 +104,25 @@ run(CtlOptions *options)
 		n = ctl_connect_members(connection, &members);
 	if (n > 0)
 		code = compare(connection, options, members, n);
+	if (n > 0 && options->format == CTL_PRETTY)
+		name_witnesses(connection);
 	ctl_close_members(members, n);
 	PQfinish(connection);
 	return code;
+}
+
+/* A witness has no data, and none of the roles with which this command could log in. */
+static void
+name_witnesses(PGconn *connection)
+{
+	int			code;
+	PGresult   *rows = ctl_read(connection, "SELECT node_id, name FROM pg_stat_pgraft_members"
+								" WHERE role = 'witness' ORDER BY node_id", 0, NULL, &code);
+	int			i;
+
+	for (i = 0; i < PQntuples(rows); i++)
+		printf("Member %s (%s) is a witness, and is not compared.\n", PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1));
+	PQclear(rows);
 }
 
 /* Nobody else may read pg_hba.conf. */

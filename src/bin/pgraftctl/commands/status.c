@@ -26,7 +26,7 @@ const CtlCommand ctl_cmd_status = {
 	" that has just started says so.  Exit status 0 does not mean that the cluster is "
 	"healthy.\n"
 	"JSON and YAML have one object with the members, the problems and the state of the "
-	"cluster.  TSV has only the members.",
+	"cluster.  TSV and CSV have only the members.",
 	.example = "status -h db1 --watch 5",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
 	.run = run

@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include <time.h>
+
 #include "cli/parser.h"
 #include "cluster/connection.h"
 #include "cluster/members.h"
@@ -20,13 +22,14 @@
 #include "operations/switchover.h"
 
 static int	run(CtlOptions *options);
+static int	schedule(PGconn *connection, const char *target);
 
 static const char *at = NULL;
 static bool cancel = false;
 
 static const CtlOption at_option = {
 	.name = "at", .argument = "TIME",
-	.text = "schedule the switchover",
+	.text = "schedule the switchover; a time without a zone is in the zone of the server, or of `PGTZ`",
 	.kind = CTL_VALUE_TEXT, .variable = &at
 };
 
@@ -69,14 +72,35 @@ run(CtlOptions *options)
 	else if (cancel)
 		code = ctl_run_function(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, "Cancelled.");
 	else if (at != NULL)
-	{
-		const char *parameters[] = {target, at};
-
-		code = ctl_run_function(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)",
-								2, parameters, "Scheduled.");
-	}
+		code = schedule(connection, target);
 	else
 		code = ctl_switch_over(connection, options, target);
 	PQfinish(connection);
+	return code;
+}
+
+/* Says which moment the server has understood, because its time zone need not be the user's. */
+static int
+schedule(PGconn *connection, const char *target)
+{
+	int			code;
+	PGresult   *moment = ctl_query(connection, "SELECT t, current_setting('TimeZone'), extract(epoch FROM t)"
+								   " FROM (SELECT $1::timestamptz) AS moment (t)", 1, &at, &code);
+	const char *parameters[2] = {target, NULL};
+	char		local[64];
+	time_t		seconds;
+	struct tm	fields;
+
+	if (moment == NULL)
+		return code;
+	parameters[1] = PQgetvalue(moment, 0, 0);
+	seconds = (time_t) strtoll(PQgetvalue(moment, 0, 2), NULL, 10);
+	tzset();
+	if (localtime_r(&seconds, &fields) == NULL || strftime(local, sizeof(local), "%Y-%m-%d %H:%M:%S %Z", &fields) == 0)
+		strlcpy(local, "an unknown time", sizeof(local));
+	code = ctl_run_function(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)", 2, parameters,
+							psprintf("Scheduled for %s (time zone %s).  On this machine that is %s.",
+									 parameters[1], PQgetvalue(moment, 0, 1), local));
+	PQclear(moment);
 	return code;
 }

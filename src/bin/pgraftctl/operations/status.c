@@ -293,8 +293,8 @@ show(PGconn *connection, const CtlOptions *options, const View *view)
 		members = parts[ha ? PART_HA : PART_CONSENSUS];
 		if (json)
 			ctl_print_json(PQgetvalue(members, 0, 0), options->format);
-		else if (options->format == CTL_TSV)
-			ctl_print_rows(connection, members, CTL_TSV, NULL);
+		else if (options->format != CTL_PRETTY)
+			ctl_print_rows(connection, members, options->format, NULL);
 		else
 		{
 			if (!view->notes_below)
@@ -321,7 +321,7 @@ read_state(PGconn *connection, const CtlOptions *options, const View *view, PGre
 	bool		json = options->format == CTL_JSON || options->format == CTL_YAML;
 	const char *const questions[N_PARTS] = {
 		[PART_STATE] = STATE,
-		[PART_HA] = json ? view->ha_json : options->format == CTL_TSV ? view->tsv : view->table,
+		[PART_HA] = json ? view->ha_json : options->format != CTL_PRETTY ? view->tsv : view->table,
 		[PART_CONSENSUS] = json ? view->consensus_json : CONSENSUS_MEMBERS,
 		[PART_NOTES] = view->notes,
 		[PART_PROBLEMS] = PROBLEMS
