@@ -124,8 +124,12 @@ pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
 			append_option(&text, option->keyword, option->val);
 	}
 	PQconninfoFree(options);
+
+	/* a service would fill in what is only left out */
 	append_option(&text, "host", host);
+	append_option(&text, "hostaddr", "");
 	append_option(&text, "port", psprintf("%u", port));
+	append_option(&text, "target_session_attrs", "any");
 	if (name != NULL)
 	{
 		/* what comes later in a connection string wins */

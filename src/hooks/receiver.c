@@ -58,6 +58,7 @@
 #include "storage/lwlock.h"
 #include "storage/proc.h"
 
+#include "pgraft/client_variables.h"
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
@@ -147,6 +148,7 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 	port = pgraft_ha_shared->upstream_port;
 	SpinLockRelease(&pgraft_ha_shared->upstream_lock);
 
+	pgraft_forget_client_variables();
 	pgraft_own_name(name);
 	full = pgraft_ha_complete_conninfo(conninfo, host, port,
 									   pgraft_am_walreceiver() ? name : NULL);

@@ -34,6 +34,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
+#include "pgraft/client_variables.h"
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/pooler_settings.h"
@@ -97,6 +98,7 @@ set_up(void)
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	BackgroundWorkerUnblockSignals();
+	pgraft_forget_client_variables();
 
 	/* one that was slow to start may find that another was started, too */
 	SpinLockAcquire(&pgraft_ha_shared->latch_lock);

@@ -12,8 +12,10 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-# the host is that of an earlier life
-my $uri = 'postgresql://192.0.2.1:1/postgres?connect_timeout=7&target_session_attrs=read-only&options=-c%20geqo%3Doff';
+# the host and the service's address are those of an earlier life
+$ENV{PGSERVICEFILE} = PostgreSQL::Test::Utils::tempdir() . '/services';
+append_to_file($ENV{PGSERVICEFILE}, "[old]\nhostaddr=127.0.0.2\ntarget_session_attrs=standby\n");
+my $uri = 'postgresql://192.0.2.1:1/postgres?service=old&connect_timeout=7&target_session_attrs=read-only&options=-c%20geqo%3Doff';
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "primary_conninfo = '$uri'\n");
 $cluster->form;
 pass('standbys follow with a URI in primary_conninfo');
@@ -47,8 +49,13 @@ sub connection_string
 	$node->append_conf('postgresql.conf', "primary_conninfo = '$uri'\n");
 
 	$node->stop('fast');
-	command_ok([ 'pgraftctl', 'rejoin', '--yes', '--no-start', '-D', $node->data_dir ], 'pgraftctl connects with the URI');
-	$cluster->start_node($standby);
+	{
+		# the shell's variables mislead neither pgraftctl nor the walreceiver
+		local $ENV{PGHOSTADDR} = '127.0.0.2';
+		command_ok([ 'pgraftctl', 'rejoin', '--yes', '--no-start', '-D', $node->data_dir ], 'pgraftctl connects with the URI');
+		local $ENV{PGTZ} = 'Nowhere';
+		$cluster->start_node($standby);
+	}
 	$cluster->wait_streaming($standby);
 	return;
 }

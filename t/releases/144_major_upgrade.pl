@@ -189,7 +189,12 @@ sub upgrade_primary
 	$cluster->wait_until('the supervisor has taken over the server', sub { $cluster->said(1) =~ /taking over/ });
 	killed_before($new_data{1});
 	$cluster->wait_until('the supervisor has started the old server again', sub { ($cluster->ask(1, 'SELECT pgraft_is_primary()') // '') eq 't' });
-	succeeds([ 'upgrade', '--yes', '-D', $data{1}, '--to', $new_bin ], qr/runs PostgreSQL $new_major.*is the primary/s, 'upgrade in mode strict');
+	{
+		# the operator's variables for psql mislead no connection and no program
+		local @ENV{qw(PGHOST PGHOSTADDR PGPORT PGSERVICE PGDATABASE PGTARGETSESSIONATTRS PGOPTIONS)} =
+		  ('127.0.0.1,127.0.0.2', '127.0.0.2', '1,2', 'missing', 'missing', 'standby', '-c role=missing');
+		succeeds([ 'upgrade', '--yes', '-D', $data{1}, '--to', $new_bin ], qr/runs PostgreSQL $new_major.*is the primary/s, 'upgrade in mode strict');
+	}
 	$cluster->query(1, $_) for 'ALTER SYSTEM RESET pgraft.synchronous_mode', 'SELECT pg_reload_conf()';
 	is($cluster->query(1, 'SHOW my.paths'), "$new_data{1}/moves $data{1}.stays", 'only the paths of what has moved are changed');
 	eventually(sub { $cluster->said(1) }, qr/was upgraded, and its data is in/, 'the supervisor says where the server is now');

@@ -5,11 +5,8 @@
  *
  * libpq and PostgreSQL's programs fill each gap in their arguments from the environment.  But
  * the user's variables describe one server, and pgraftctl goes on to others.  So it removes
- * the variables that choose a server or shape a session from its own environment.  Nothing
- * that it calls or starts can then see them by accident.
- *
- * Credentials and TLS settings stay, because they are valid for all members.  PGTZ stays,
- * because all times must be shown in one zone.
+ * those of pgraft/client_variables.h from its own environment.  Nothing that it calls or
+ * starts can then see them by accident.  PGTZ stays, because all times must be in one zone.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,27 +17,17 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/client_variables.h"
+
 #include "util/environment.h"
 
-typedef struct Variable
-{
-	const char *name;
-	bool		is_setting;		/* a server takes it for a default of its own */
-	char	   *of_user;
-	const char *of_server;
-} Variable;
+static int	find_variable(const char *name);
+static bool suits_server(const char *name, const char *value);
 
-static Variable *find_variable(const char *name);
-
-static Variable variables[] = {
-	{.name = "PGHOST"}, {.name = "PGHOSTADDR"}, {.name = "PGPORT"}, {.name = "PGSERVICE"},
-	{.name = "PGTARGETSESSIONATTRS"}, {.name = "PGLOADBALANCEHOSTS"}, {.name = "PGCONNECT_TIMEOUT"},
-	{.name = "PGDATABASE"}, {.name = "PGOPTIONS"}, {.name = "PGAPPNAME"}, {.name = "PGGEQO"},
-	{.name = "PGCLIENTENCODING", .is_setting = true}, {.name = "PGDATESTYLE", .is_setting = true},
-
-	/* pg_upgrade's */
-	{.name = "PGPORTOLD"}, {.name = "PGPORTNEW"}, {.name = "PGSOCKETDIR"}
-};
+/* The last ones are pg_upgrade's. */
+static const char *const names[] = {PGRAFT_CLIENT_VARIABLES, "PGPORTOLD", "PGPORTNEW", "PGSOCKETDIR"};
+static char *of_user[lengthof(names)];
+static char *of_server[lengthof(names)];
 
 /* The PGDATA of a running server.  It may name the directory of its configuration. */
 static const char *server_data = NULL;
@@ -48,32 +35,31 @@ static const char *server_data = NULL;
 void
 ctl_set_environment_aside(void)
 {
-	for (size_t i = 0; i < lengthof(variables); i++)
+	for (size_t i = 0; i < lengthof(names); i++)
 	{
-		const char *value = getenv(variables[i].name);
+		const char *value = getenv(names[i]);
 
-		pg_free(variables[i].of_user);
-		variables[i].of_user = value != NULL ? pg_strdup(value) : NULL;
-		(void) unsetenv(variables[i].name);
+		pg_free(of_user[i]);
+		of_user[i] = value != NULL && value[0] != '\0' ? pg_strdup(value) : NULL;
+		(void) unsetenv(names[i]);
 	}
 }
 
 const char *
 ctl_user_variable(const char *name)
 {
-	const Variable *variable = find_variable(name);
+	int			i = find_variable(name);
 
-	return variable != NULL && variable->of_user != NULL && variable->of_user[0] != '\0' ?
-		variable->of_user : NULL;
+	return i >= 0 ? of_user[i] : NULL;
 }
 
-static Variable *
+static int
 find_variable(const char *name)
 {
-	for (size_t i = 0; i < lengthof(variables); i++)
-		if (strcmp(variables[i].name, name) == 0)
-			return &variables[i];
-	return NULL;
+	for (int i = 0; i < (int) lengthof(names); i++)
+		if (strcmp(names[i], name) == 0)
+			return i;
+	return -1;
 }
 
 void
@@ -88,13 +74,12 @@ ctl_keep_server_environment(pid_t postmaster)
 	while (getdelim(&entry, &size, '\0', file) > 0)
 	{
 		char	   *value = strchr(entry, '=');
-		Variable   *variable;
 
 		if (value == NULL)
 			continue;
 		*value++ = '\0';
-		if ((variable = find_variable(entry)) != NULL)
-			variable->of_server = pg_strdup(value);
+		if (find_variable(entry) >= 0)
+			of_server[find_variable(entry)] = pg_strdup(value);
 		else if (strcmp(entry, "PGDATA") == 0 && is_absolute_path(value))
 			server_data = pg_strdup(value);
 	}
@@ -108,34 +93,32 @@ ctl_server_pgdata(void)
 	return server_data;
 }
 
-/* libpq takes a list of ports, with which a server would not start. */
 void
 ctl_share_environment(void)
 {
-	Variable   *port = find_variable("PGPORT");
+	for (size_t i = 0; i < lengthof(names); i++)
+		of_server[i] = of_user[i] != NULL && suits_server(names[i], of_user[i]) ?
+			pg_strdup(of_user[i]) : NULL;
+}
 
-	for (size_t i = 0; i < lengthof(variables); i++)
-		if (!variables[i].is_setting)
-			variables[i].of_server = ctl_user_variable(variables[i].name) != NULL ?
-				pg_strdup(variables[i].of_user) : NULL;
-	if (port->of_server != NULL && port->of_server[strspn(port->of_server, "0123456789")] != '\0')
-		port->of_server = NULL;
+/* A server refuses a list of ports, and would make the other two the default of all clients. */
+static bool
+suits_server(const char *name, const char *value)
+{
+	if (strcmp(name, "PGPORT") == 0)
+		return value[strspn(value, "0123456789")] == '\0';
+	return strcmp(name, "PGCLIENTENCODING") != 0 && strcmp(name, "PGDATESTYLE") != 0;
 }
 
 void
 ctl_restore_environment(CtlEnvironment environment)
 {
-	if (environment == CTL_PLAIN_ENVIRONMENT)
-	{
-		(void) unsetenv("PGDATA");
-		return;
-	}
-	for (size_t i = 0; i < lengthof(variables); i++)
-	{
-		const char *value = environment == CTL_USER_ENVIRONMENT ?
-			variables[i].of_user : variables[i].of_server;
+	char	  **values = environment == CTL_USER_ENVIRONMENT ? of_user : of_server;
 
-		if (value != NULL)
-			(void) setenv(variables[i].name, value, 1);
-	}
+	if (environment == CTL_PLAIN_ENVIRONMENT)
+		(void) unsetenv("PGDATA");
+	else
+		for (size_t i = 0; i < lengthof(names); i++)
+			if (values[i] != NULL)
+				(void) setenv(names[i], values[i], 1);
 }
