@@ -17,12 +17,12 @@
 #include <unistd.h>
 
 #include "common/string.h"
-#include "fe_utils/string_utils.h"
 #include "pgraft/raft.h"
 
 #include "cli/options.h"
 #include "cli/streams.h"
 #include "cli/values.h"
+#include "util/conninfo.h"
 #include "util/text.h"
 
 #define MAX_PORT 65535
@@ -43,9 +43,8 @@ static bool take_from_host(CtlOptions *options, const char *value);
 static bool take_from_port(CtlOptions *options, const char *value);
 static bool take_from_username(CtlOptions *options, const char *value);
 static bool take_from_dbname(CtlOptions *options, const char *value);
-static bool add_to_from(CtlOptions *options, const char *keyword, const char *value);
 static bool merge_into_from(CtlOptions *options, const char *conninfo);
-static bool is_conninfo(const char *value);
+static bool looks_like_conninfo(const char *value);
 static bool has_password(const char *conninfo);
 
 const CtlOption ctl_opt_help = {
@@ -330,7 +329,7 @@ take_from(CtlOptions *options, const char *value)
 static bool
 take_from_host(CtlOptions *options, const char *value)
 {
-	return add_to_from(options, "host", value);
+	return merge_into_from(options, ctl_with_option("", "host", value));
 }
 
 static bool
@@ -338,64 +337,41 @@ take_from_port(CtlOptions *options, const char *value)
 {
 	int			port;
 
-	return ctl_read_number("option \"--port\"", value, MAX_PORT, &port) && add_to_from(options, "port", value);
+	return ctl_read_number("option \"--port\"", value, MAX_PORT, &port) &&
+		merge_into_from(options, ctl_with_option("", "port", value));
 }
 
 static bool
 take_from_username(CtlOptions *options, const char *value)
 {
-	return add_to_from(options, "user", value);
+	return merge_into_from(options, ctl_with_option("", "user", value));
 }
 
 static bool
 take_from_dbname(CtlOptions *options, const char *value)
 {
-	return is_conninfo(value) ? merge_into_from(options, value) : add_to_from(options, "dbname", value);
-}
-
-static bool
-add_to_from(CtlOptions *options, const char *keyword, const char *value)
-{
-	PQExpBuffer text = createPQExpBuffer();
-
-	appendPQExpBuffer(text, "%s=", keyword);
-	appendConnStrVal(text, value);
-	return merge_into_from(options, text->data);
+	return merge_into_from(options, looks_like_conninfo(value) ? value : ctl_with_option("", "dbname", value));
 }
 
 /* Of two values for one keyword, the later one applies.  Either string can be a URI. */
 static bool
 merge_into_from(CtlOptions *options, const char *conninfo)
 {
-	const char *both[] = {options->from, conninfo};
-	PQExpBuffer text = createPQExpBuffer();
-	size_t		i;
-
-	for (i = 0; i < lengthof(both) && both[0] != NULL; i++)
+	if (options->from == NULL)
+		options->from = conninfo;
+	else if (ctl_is_conninfo(options->from) && ctl_is_conninfo(conninfo))
+		options->from = psprintf("%s %s", ctl_without_option(options->from, ""), ctl_without_option(conninfo, ""));
+	else
 	{
-		char	   *error = NULL;
-		PQconninfoOption *parts = PQconninfoParse(both[i], &error);
-		PQconninfoOption *part;
-
-		if (parts == NULL)
-		{
-			pg_log_error("invalid connection string: %s", error != NULL ? error : "out of memory");
-			return false;
-		}
-		for (part = parts; part->keyword != NULL; part++)
-			if (part->val != NULL)
-			{
-				appendPQExpBuffer(text, "%s%s=", text->len > 0 ? " " : "", part->keyword);
-				appendConnStrVal(text, part->val);
-			}
-		PQconninfoFree(parts);
+		pg_log_error("invalid connection string in option --from or --dbname");
+		return false;
 	}
-	options->from = both[0] != NULL ? text->data : conninfo;
 	return true;
 }
 
+/* Returns true if the user meant the value as one, even if it is invalid. */
 static bool
-is_conninfo(const char *value)
+looks_like_conninfo(const char *value)
 {
 	return strchr(value, '=') != NULL || strstr(value, "://") != NULL;
 }
@@ -406,7 +382,7 @@ ctl_host_conninfo(const char *value)
 	const char *colon = strrchr(value, ':');
 	const char *bracket = strchr(value, ']');
 
-	if (*value == '\0' || is_conninfo(value))
+	if (*value == '\0' || looks_like_conninfo(value))
 		return value;
 	if (*value == '[' && bracket != NULL && (bracket[1] == '\0' || bracket + 1 == colon))
 		return psprintf("host=%.*s%s%s", (int) (bracket - value - 1), value + 1,

@@ -13,10 +13,15 @@
 #include "pgraftctl.h"
 
 #include <fcntl.h>
+#include <glob.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "datadir/lock.h"
+
+static bool has_open(int pid, const struct stat *file);
+static bool is_supervisor(int pid);
 
 static int	supervisor_lock = -1;
 
@@ -50,4 +55,58 @@ ctl_unlock_supervisor(void)
 {
 	close(supervisor_lock);
 	supervisor_lock = -1;
+}
+
+/* On some file systems /proc/locks has another device number than stat(), so the open files decide. */
+pid_t
+ctl_supervisor_pid(const char *data_directory)
+{
+	struct stat lock;
+	FILE	   *locks = stat(psprintf("%s.lock", data_directory), &lock) == 0 ? fopen("/proc/locks", "r") : NULL;
+	char		line[256];
+	pid_t		found = 0;
+
+	if (locks == NULL)
+		return 0;
+	while (found == 0 && fgets(line, sizeof(line), locks) != NULL)
+	{
+		int			pid;
+
+		if (sscanf(line, "%*d: FLOCK ADVISORY WRITE %d", &pid) == 1 && is_supervisor(pid) && has_open(pid, &lock))
+			found = pid;
+	}
+	fclose(locks);
+	return found;
+}
+
+static bool
+has_open(int pid, const struct stat *file)
+{
+	glob_t		descriptors;
+	struct stat open_file;
+	bool		found = false;
+	size_t		i;
+
+	if (glob(psprintf("/proc/%d/fd/*", pid), 0, NULL, &descriptors) != 0)
+		return false;
+	for (i = 0; i < descriptors.gl_pathc && !found; i++)
+		found = stat(descriptors.gl_pathv[i], &open_file) == 0 &&
+			open_file.st_dev == file->st_dev && open_file.st_ino == file->st_ino;
+	globfree(&descriptors);
+	return found;
+}
+
+/* The command is the first argument, and a zero byte ends each argument. */
+static bool
+is_supervisor(int pid)
+{
+	FILE	   *file = fopen(psprintf("/proc/%d/cmdline", pid), "r");
+	char		words[MAXPGPATH + 8] = {0};
+
+	if (file == NULL)
+		return false;
+	if (fread(words, 1, sizeof(words) - 2, file) == 0)
+		words[0] = '\0';
+	fclose(file);
+	return strcmp(words + strlen(words) + 1, "run") == 0;
 }

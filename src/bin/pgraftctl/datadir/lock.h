@@ -19,4 +19,7 @@ extern bool ctl_try_lock_supervisor(const char *data_directory);
 /* Releases the lock. */
 extern void ctl_unlock_supervisor(void);
 
+/* Returns the process of "pgraftctl run" that has the lock, or 0. */
+extern pid_t ctl_supervisor_pid(const char *data_directory);
+
 #endif							/* PGRAFTCTL_DATADIR_LOCK_H */

@@ -321,6 +321,8 @@ run_initdb(const CtlOptions *options, const CtlNewDatabase *database, char *dire
 	argv[n++] = psprintf("--pwfile=%s", password);
 	argv[n] = NULL;
 	made = ctl_write_file(password, text, 0600) && ctl_run_quietly(argv) == 0;
+	if (!made)
+		pg_log_error("could not create a database in \"%s\"", options->data_directory);
 	if (unlink(password) != 0 && errno != ENOENT)
 	{
 		pg_log_error("could not remove file \"%s\": %m", password);

@@ -1,0 +1,220 @@
+/*-------------------------------------------------------------------------
+ *
+ * start_stop.c
+ *	  Starts and stops the server on this machine through whoever manages it.
+ *
+ * A server that is stopped behind the back of "pgraftctl run" or systemd starts again, and one
+ * that is started there is out of their control.  So the request goes to the outermost
+ * manager: the service, else the supervisor, else the postmaster.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/start_stop.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "datadir/claim.h"
+#include "datadir/copy.h"
+#include "datadir/journal.h"
+#include "datadir/lock.h"
+#include "datadir/paths.h"
+#include "datadir/wal_notes.h"
+#include "operations/lost_data.h"
+#include "operations/start_stop.h"
+#include "server/postmaster.h"
+#include "server/service.h"
+#include "server/start.h"
+#include "server/units.h"
+#include "util/clock.h"
+#include "util/files.h"
+#include "util/spawn.h"
+#include "util/text.h"
+
+#define LOOK_MS 50
+
+static int	start_unmanaged(const CtlOptions *options);
+static bool is_disabled(const char *directory);
+static int	stop_unmanaged(const CtlOptions *options);
+static int	await(const CtlOptions *options, bool (*is_done) (const char *), const char *state);
+static bool is_up(const char *directory);
+static bool is_down(const char *directory);
+
+int
+ctl_start(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	char	   *unit;
+	char	   *command;
+
+	if (is_up(directory))
+	{
+		printf("The server in \"%s\" is already running.\n", directory);
+		return CTL_OK;
+	}
+	if (ctl_server_is_running(directory) || ctl_supervisor_pid(directory) != 0)
+		return await(options, is_up, "running");
+	unit = ctl_configured_unit(directory, options->packaged);
+	if (unit == NULL || ctl_runs_in_unit(unit))
+		return start_unmanaged(options) == CTL_OK ? await(options, is_up, "running") : CTL_FAILED;
+	command = ctl_ask_systemd("start", unit, 0);
+	if (command == NULL)
+		return await(options, is_up, "running");
+	pg_log_error("could not start service %s, which runs this server", unit);
+	pg_log_error_hint("Run \"%s\".", command);
+	return CTL_FAILED;
+}
+
+/* Makes the checks that a supervisor makes before each start. */
+static int
+start_unmanaged(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	CtlUpgrade	upgrade;
+
+	if (!ctl_has_data(directory))
+	{
+		ctl_report_no_data(directory);
+		return CTL_FAILED;
+	}
+	if (is_disabled(directory) || !ctl_lock_supervisor(directory) || !ctl_read_upgrade(directory, &upgrade))
+		return CTL_FAILED;
+	if (upgrade.exists && upgrade.state != CTL_UPGRADE_NONE)
+	{
+		pg_log_error("an upgrade of the server in \"%s\" has begun, or has replaced it", directory);
+		pg_log_error_hint("\"%s upgrade -D %s\" completes the upgrade.", ctl_program(), ctl_shell_word(directory));
+		return CTL_FAILED;
+	}
+	if (!ctl_finish_copy(directory, ctl_consensus_directory(directory)))
+		return CTL_FAILED;
+	if (ctl_mending_was_interrupted(directory))
+	{
+		pg_log_error("a repair of the data in \"%s\" was interrupted", directory);
+		pg_log_error_hint("Run \"%s rejoin -D %s\".", ctl_program(), ctl_shell_word(directory));
+		return CTL_FAILED;
+	}
+	if (!ctl_regain_settings(directory) || !ctl_check_claim(directory))
+		return CTL_FAILED;
+	return ctl_start_server(directory, NULL, options->timeout_seconds);
+}
+
+/* Debian's start.conf lies beside postgresql.conf.  Prints an error if it forbids the start. */
+static bool
+is_disabled(const char *directory)
+{
+	char	   *path = pg_strdup(ctl_main_file(directory));
+	char	   *text;
+	char	   *line;
+
+	get_parent_directory(path);
+	path = psprintf("%s/start.conf", path);
+	if (access(path, R_OK) != 0 || !ctl_read_file(path, &text))
+		return false;
+	while ((line = strsep(&text, "\n")) != NULL)
+		if (strncmp(line + strspn(line, " \t"), "disabled", 8) == 0)
+		{
+			pg_log_error("the cluster is disabled in \"%s\"", path);
+			pg_log_error_hint("Write \"auto\" or \"manual\" into that file.");
+			return true;
+		}
+	return false;
+}
+
+int
+ctl_stop(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	pid_t		supervisor = ctl_supervisor_pid(directory);
+	pid_t		leader = supervisor != 0 ? supervisor : ctl_server_is_running(directory) ? ctl_server_pid(directory) : 0;
+	char	   *unit = leader != 0 ? ctl_unit_led_by(leader) : NULL;
+
+	if (leader == 0)
+		return stop_unmanaged(options);
+	if (leader == 1)
+	{
+		pg_log_error("the server in \"%s\" is the main process of a container", directory);
+		pg_log_error_hint("Stop the container.");
+		return CTL_FAILED;
+	}
+	if (unit != NULL && !ctl_runs_in_unit(unit))
+	{
+		char	   *command = ctl_ask_systemd("stop", unit, leader);
+
+		if (command == NULL)
+			return await(options, is_down, "stopped");
+
+		/* Debian's service does not start the server again */
+		if (strncmp(unit, "postgresql@", 11) != 0)
+		{
+			pg_log_error("could not stop service %s, which runs this server", unit);
+			pg_log_error_hint("Run \"%s\".", command);
+			return CTL_FAILED;
+		}
+	}
+	if (supervisor == 0)
+		return stop_unmanaged(options);
+	if (kill(supervisor, SIGTERM) != 0 && errno != ESRCH)
+	{
+		pg_log_error("could not signal \"pgraftctl run\", process %d: %m", (int) supervisor);
+		return CTL_FAILED;
+	}
+	printf("Stopping \"pgraftctl run\", process %d, with its server ...\n", (int) supervisor);
+	return await(options, is_down, "stopped");
+}
+
+/* The lock keeps this from disturbing a repair, which would also start the server again. */
+static int
+stop_unmanaged(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+
+	if (!ctl_has_data(directory))
+	{
+		pg_log_error("\"%s\" is not a data directory", directory);
+		return CTL_FAILED;
+	}
+	if (!ctl_lock_supervisor(directory))
+		return CTL_FAILED;
+	(void) setenv("PGCTLTIMEOUT", psprintf("%d", options->timeout_seconds), 1);
+	if (ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK)
+		return CTL_FAILED;
+	return await(options, is_down, "stopped");
+}
+
+/* Prints the state as soon as the server has it. */
+static int
+await(const CtlOptions *options, bool (*is_done) (const char *), const char *state)
+{
+	const char *directory = options->data_directory;
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+
+	while (!is_done(directory))
+	{
+		if (ctl_now_ms() >= end)
+		{
+			pg_log_error("the server in \"%s\" is not %s after %d s", directory, state, options->timeout_seconds);
+			pg_log_error_detail("The outcome is unknown.  The request is not cancelled.");
+			pg_log_error_hint("See the log of the server or of its supervisor, and use --timeout to wait longer.");
+			return CTL_UNKNOWN;
+		}
+		ctl_pause(LOOK_MS);
+	}
+	printf("The server in \"%s\" is %s.\n", directory, state);
+	return CTL_OK;
+}
+
+static bool
+is_up(const char *directory)
+{
+	return ctl_server_is_running(directory) && ctl_has_started(directory);
+}
+
+static bool
+is_down(const char *directory)
+{
+	return ctl_supervisor_pid(directory) == 0 && !ctl_server_is_running(directory);
+}

@@ -1,0 +1,110 @@
+/*-------------------------------------------------------------------------
+ *
+ * units.c
+ *	  Starts and stops the systemd service that runs a server.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/server/units.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "server/units.h"
+#include "util/files.h"
+#include "util/spawn.h"
+#include "util/text.h"
+
+static bool runs_server(const char *service, const char *data_directory, const char *packaged);
+static bool has_value(const char *text, const char *option, const char *value);
+static char *control_groups(pid_t pid);
+
+char *
+ctl_configured_unit(const char *data_directory, const char *packaged)
+{
+	char	   *argv[] = {"systemctl", "show", "--all", "--property=Id,ExecStart,Environment", "*.service", NULL};
+	char	   *properties = access("/run/systemd/system", F_OK) == 0 ? ctl_capture(argv) : NULL;
+
+	return properties != NULL ? ctl_unit_in(properties, data_directory, packaged) : NULL;
+}
+
+/* An empty line separates the services. */
+char *
+ctl_unit_in(const char *properties, const char *data_directory, const char *packaged)
+{
+	while (*properties != '\0')
+	{
+		const char *end = strstr(properties, "\n\n");
+		int			length = end != NULL ? (int) (end - properties) : (int) strlen(properties);
+		char	   *service = psprintf("\n%.*s\n", length, properties);
+		char	   *id = strstr(service, "\nId=");
+
+		if (id != NULL && runs_server(service, data_directory, packaged))
+			return pnstrdup(id + 4, strcspn(id + 4, "\n"));
+		properties += length + (end != NULL ? 2 : 0);
+	}
+	return NULL;
+}
+
+/* Other services, such as that of a backup, can name the directory, too. */
+static bool
+runs_server(const char *service, const char *data_directory, const char *packaged)
+{
+	bool		has_program = strstr(service, "pgraftctl run ") != NULL ||
+		strstr(service, "/postgres ; argv[]=") != NULL || strstr(service, "/postmaster ; argv[]=") != NULL ||
+		strstr(service, "/pg_ctl ; argv[]=") != NULL;
+
+	return has_program &&
+		(has_value(service, "-D", data_directory) || has_value(service, "--pgdata", data_directory) ||
+		 has_value(service, "PGDATA", data_directory) ||
+		 (packaged != NULL && has_value(service, "--cluster", packaged)));
+}
+
+static bool
+has_value(const char *text, const char *option, const char *value)
+{
+	size_t		length = strlen(value);
+
+	while ((text = strstr(text, option)) != NULL)
+	{
+		text += strlen(option);
+		text += *text == ' ' || *text == '=';
+		if (strncmp(text, value, length) == 0 && strchr(" \n\"", text[length + (text[length] == '/')]) != NULL)
+			return true;
+	}
+	return false;
+}
+
+bool
+ctl_runs_in_unit(const char *unit)
+{
+	return strstr(control_groups(getpid()), psprintf("/%s\n", unit)) != NULL;
+}
+
+/* deploy/systemd/sudoers permits the name of a service without its suffix. */
+char *
+ctl_ask_systemd(const char *action, const char *unit, pid_t leader)
+{
+	const char *suffix = strrchr(unit, '.');
+	char	   *name = suffix != NULL && strcmp(suffix, ".service") == 0 ? pnstrdup(unit, suffix - unit) : pg_strdup(unit);
+	char	   *of_system[] = {"sudo", "-n", "systemctl", unconstify(char *, action), "--no-block", name, NULL};
+	char	   *of_user[] = {"systemctl", "--user", unconstify(char *, action), "--no-block", name, NULL};
+	bool		is_users = leader != 0 && strstr(control_groups(leader), "/user@") != NULL;
+
+	if (ctl_capture(is_users ? of_user : of_system) != NULL)
+		return NULL;
+	return psprintf("%s %s %s", is_users ? "systemctl --user" : "sudo systemctl", action, ctl_shell_word(name));
+}
+
+static char *
+control_groups(pid_t pid)
+{
+	char	   *path = psprintf("/proc/%d/cgroup", (int) pid);
+	char	   *text;
+
+	return access(path, R_OK) == 0 && ctl_read_file(path, &text) ? text : pg_strdup("");
+}

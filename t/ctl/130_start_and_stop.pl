@@ -1,0 +1,50 @@
+# Copyright (c) 2026, pgraft contributors
+
+# pgraftctl start and stop, without and with a supervisor, and the database that init creates.
+# Takes 4 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use Fcntl qw(:flock);
+use PgraftCtl;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+set_up('start');
+my @server = ('-D', $data{1});
+
+sub runs { return -e "$data{1}/postmaster.pid"; }
+
+delete @ENV{ grep { /^(LANG|LC_)/ } keys %ENV };
+append_to_file("$directory/password", "\xEF\xBB\xBFsecret\r\n");
+refused([ 'init', member_options(1), '--locale', 'nowhere' ], 1, qr/invalid locale name.*error: /s, 'init with a wrong locale');
+succeeds([ 'init', member_options(1), '--data-checksums', '--password-file', "$directory/password" ], qr/Member 1/, 'init without LANG');
+is($cluster->query(1, q{SELECT current_setting('server_encoding') || ' ' || current_setting('data_checksums')}),
+	'UTF8 on', 'the database has UTF8 and checksums');
+like(slurp_file("$data{1}.superuser.pgpass"), qr/:secret$/, 'the password has no byte order mark and no CR');
+succeeds([ 'list', '-d', $cluster->connection(1), 'pgraft' ], qr/node1/, 'list with the name of the cluster');
+refused([ 'list', '-d', $cluster->connection(1), 'other' ], 1, qr/cluster "pgraft", not to "other"/, 'list with another name');
+
+refused([ $_, '-D', $directory ], 1, qr/is not a data directory/, "$_ without data") for qw(start stop);
+succeeds([ 'start', @server ], qr/already running/, 'start of a running server');
+succeeds([ 'stop', @server, '--timeout', '1.5min' ], qr/is stopped/, 'stop');
+ok(!runs(), 'stop has waited for the server');
+succeeds([ 'stop', @server ], qr/is stopped/, 'stop of a stopped server');
+
+open(my $lock, '<', "$data{1}.lock") or die "could not open the lock: $!";
+flock($lock, LOCK_EX) or die "could not take the lock: $!";
+refused([ $_, @server ], 1, qr/is working on/, "$_ during a repair") for qw(start stop);
+close($lock);
+append_to_file("$data{1}/start.conf", "# auto\ndisabled\n");
+refused([ 'start', @server ], 1, qr/is disabled/, 'start of a disabled cluster');
+unlink("$data{1}/start.conf");
+succeeds([ 'start', @server ], qr/is running/, 'start');
+ok(runs(), 'start has waited for the server');
+
+$cluster->start_run(1);
+$cluster->wait_until('the supervisor has the server', sub { -e $cluster->run_log(1) && $cluster->said(1) =~ /taking over/ });
+succeeds([ 'stop', @server ], qr/Stopping "pgraftctl run".*is stopped/s, 'stop under a supervisor');
+$cluster->wait_until('the supervisor has exited', sub { !$cluster->supervised(1) });
+ok(!runs(), 'the server stays stopped');
+done_testing();
