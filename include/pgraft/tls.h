@@ -27,6 +27,7 @@ typedef enum PgraftTlsFile
 } PgraftTlsFile;
 
 #define PGRAFT_TLS_FILES 4
+#define PGRAFT_TLS_LABEL_SIZE 128
 
 /* These, too. */
 typedef enum PgraftTlsFault
@@ -41,7 +42,7 @@ typedef enum PgraftTlsFault
 	PGRAFT_TLS_EXPIRED,
 	PGRAFT_TLS_NOT_YET_VALID,
 	PGRAFT_TLS_NO_BINDING,		/* see binds_logins in net.h */
-	PGRAFT_TLS_NO_LIST,			/* the CRL file lacks the own issuer's list */
+	PGRAFT_TLS_NO_LIST,			/* the CRL file lacks a list that is needed */
 	PGRAFT_TLS_SWITCHED			/* TLS was switched on or off by a reload */
 } PgraftTlsFault;
 
@@ -52,6 +53,9 @@ typedef struct PgraftTlsReport
 	int64		begins;			/* the latest start in the chain */
 	int64		ends[PGRAFT_TLS_FILES]; /* the earliest expiry of what the
 										 * chain uses of each file */
+
+	/* the CA to which each of these ends belongs; "" = none */
+	char		ending_ca[PGRAFT_TLS_FILES][PGRAFT_TLS_LABEL_SIZE];
 	bool		lacks_list;		/* PGRAFT_TLS_NO_LIST, also behind another
 								 * fault */
 	PgraftTlsFault fault;

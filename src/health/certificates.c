@@ -19,6 +19,7 @@
 #include "internal.h"
 
 static void add_cause(PgraftFinding *finding, const PgraftError *error);
+static void add_ca(PgraftFinding *finding, const char *ca);
 
 void
 pgraft_check_certificates(Exam *exam)
@@ -39,6 +40,12 @@ pgraft_check_certificates(Exam *exam)
 			add_cause(finding, &status.in_use.error);
 		else if (strcmp(code, PGRAFT_TLS_REFUSED_WORD) == 0)
 			add_cause(finding, &status.refused.error);
+		else if (strcmp(code, "certificate") == 0)
+			add_ca(finding, status.in_use.ending_ca[PGRAFT_TLS_CERTIFICATE]);
+		else if (strcmp(code, "authority") == 0)
+			add_ca(finding, status.in_use.ending_ca[PGRAFT_TLS_CA]);
+		else if (strcmp(code, "crl") == 0)
+			add_ca(finding, status.in_use.ending_ca[PGRAFT_TLS_CRL]);
 		else if (strcmp(code, PGRAFT_TLS_RELOAD_WORD) == 0 &&
 				 (paths = pgraft_tls_files_text(pgraft_changed_certificates(&status), true))[0] != '\0')
 			finding->detail = psprintf("%s: %s", finding->detail, paths);
@@ -54,6 +61,14 @@ add_cause(PgraftFinding *finding, const PgraftError *error)
 		finding->hint = psprintf("%s  %s", error->hint, finding->hint);
 }
 
+/* A file can have several certificates or lists, so the hint names the one that expires. */
+static void
+add_ca(PgraftFinding *finding, const char *ca)
+{
+	if (ca[0] != '\0')
+		finding->hint = psprintf("%s  The one that expires first is that of CA \"%s\".", finding->hint, ca);
+}
+
 const char *
 pgraft_tls_fault_text(int64 fault)
 {
@@ -67,7 +82,7 @@ pgraft_tls_fault_text(int64 fault)
 		[PGRAFT_TLS_EXPIRED] = "a certificate has expired",
 		[PGRAFT_TLS_NOT_YET_VALID] = "a certificate is not yet valid",
 		[PGRAFT_TLS_NO_BINDING] = "the signature algorithm allows no SCRAM channel binding",
-		[PGRAFT_TLS_NO_LIST] = "the revocation list of the issuing CA is missing",
+		[PGRAFT_TLS_NO_LIST] = "the revocation list of a CA is missing",
 		[PGRAFT_TLS_SWITCHED] = "switching TLS needs a restart",
 	};
 

@@ -20,7 +20,7 @@
 #include "tls_internal.h"
 
 static int64 end_in_ca_file(const PgraftCertificates *authorities, X509 *link);
-static void take_earlier(int64 *earliest, int64 end);
+static void take_earlier(PgraftTlsReport *report, PgraftTlsFile file, int64 end, const X509_NAME *ca);
 
 void
 pgraft_expiry_describe(const PgraftTls *tls, PgraftTlsReport *report)
@@ -34,13 +34,18 @@ pgraft_expiry_describe(const PgraftTls *tls, PgraftTlsReport *report)
 		int64		trusted_until = end_in_ca_file(credentials->authorities, link);
 
 		report->begins = Max(report->begins, pgraft_expiry_time(X509_get0_notBefore(link)));
-		take_earlier(&report->ends[PGRAFT_TLS_CA], trusted_until);
+		take_earlier(report, PGRAFT_TLS_CA, trusted_until, X509_get_subject_name(link));
 		if (i == 0 || trusted_until == 0)
-			take_earlier(&report->ends[PGRAFT_TLS_CERTIFICATE], pgraft_expiry_time(X509_get0_notAfter(link)));
+			take_earlier(report, PGRAFT_TLS_CERTIFICATE, pgraft_expiry_time(X509_get0_notAfter(link)),
+						 i > 0 ? X509_get_subject_name(link) : NULL);
 	}
 	for (i = 0; i < sk_X509_CRL_num(credentials->lists); i++)
-		take_earlier(&report->ends[PGRAFT_TLS_CRL],
-					 pgraft_expiry_time(X509_CRL_get0_nextUpdate(sk_X509_CRL_value(credentials->lists, i))));
+	{
+		X509_CRL   *list = sk_X509_CRL_value(credentials->lists, i);
+
+		take_earlier(report, PGRAFT_TLS_CRL, pgraft_expiry_time(X509_CRL_get0_nextUpdate(list)),
+					 X509_CRL_get_issuer(list));
+	}
 }
 
 int64
@@ -72,9 +77,13 @@ end_in_ca_file(const PgraftCertificates *authorities, X509 *link)
 	return latest;
 }
 
+/* The member's own certificate comes first, and has no `ca`. */
 static void
-take_earlier(int64 *earliest, int64 end)
+take_earlier(PgraftTlsReport *report, PgraftTlsFile file, int64 end, const X509_NAME *ca)
 {
-	if (end != 0 && (*earliest == 0 || end < *earliest))
-		*earliest = end;
+	if (end == 0 || (report->ends[file] != 0 && report->ends[file] <= end))
+		return;
+	report->ends[file] = end;
+	if (ca != NULL)
+		(void) pgraft_verify_label(ca, report->ending_ca[file]);
 }

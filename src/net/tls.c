@@ -35,7 +35,9 @@
 
 static bool open_files(PgraftTls *tls, PgraftTlsReport *report);
 static void examine(PgraftTls *tls, PgraftTlsReport *report);
-static bool is_worse(const PgraftTls *tls, PgraftTlsFault fault, const PgraftTls *in_use);
+static PgraftTlsFault find_new_fault(const PgraftTls *tls, const PgraftTls *in_use, PgraftError *error);
+static PgraftTlsFault refuse_missing_list(const PgraftTls *tls, PgraftError *error);
+static const X509_NAME *find_dropped_list(const PgraftCredentials *fresh, const PgraftCredentials *old);
 static SSL_CTX *make_context(const SSL_METHOD *method, const PgraftTls *tls, PgraftError *error);
 static bool use_credentials(SSL_CTX *context, const PgraftCredentials *credentials);
 static int	refuse_everything(const SSL *ssl, const SSL_CTX *context, int operation, int bits, int nid,
@@ -61,9 +63,15 @@ pgraft_tls_load(const PgraftNetOptions *options, const PgraftTls *in_use, Pgraft
 	tls->options = *options;
 	if (open_files(tls, report))
 	{
+		PgraftError error;
+		PgraftTlsFault fault;
+
 		examine(tls, report);
-		if (in_use == NULL || !is_worse(tls, report->fault, in_use))
+		fault = in_use != NULL ? find_new_fault(tls, in_use, &error) : PGRAFT_TLS_FINE;
+		if (fault == PGRAFT_TLS_FINE)
 			return tls;
+		report->fault = fault;
+		report->error = error;
 	}
 	pgraft_tls_free(tls);
 	return NULL;
@@ -98,28 +106,82 @@ open_files(PgraftTls *tls, PgraftTlsReport *report)
 static void
 examine(PgraftTls *tls, PgraftTlsReport *report)
 {
-	report->fault = pgraft_verify_own(tls, &tls->chain, &report->error);
+	report->fault = pgraft_verify_own(tls, 0, &tls->chain, &report->error);
 	pgraft_expiry_describe(tls, report);
 	report->lacks_list = tls->credentials.lists != NULL && report->fault != PGRAFT_TLS_UNTRUSTED &&
 		!pgraft_verify_has_list(tls->credentials.lists, tls->chain);
-	if (report->fault != PGRAFT_TLS_FINE || !report->lacks_list)
-		return;
-	report->fault = TLS_FAULT(&report->error, PGRAFT_TLS_NO_LIST,
-							  "certificate revocation list file \"%s\" has no list of the CA that issued certificate file \"%s\"",
-							  tls->options.ssl_crl_file, tls->options.ssl_cert_file);
-	pgraft_error_hint(&report->error, "Append that CA's list to the file.");
+	if (report->fault == PGRAFT_TLS_FINE && report->lacks_list)
+		report->fault = refuse_missing_list(tls, &report->error);
+}
+
+static PgraftTlsFault
+refuse_missing_list(const PgraftTls *tls, PgraftError *error)
+{
+	pgraft_error(error, PGRAFT_ERR_CONFIG,
+				 "certificate revocation list file \"%s\" has no list of the CA that issued certificate file \"%s\"",
+				 tls->options.ssl_crl_file, tls->options.ssl_cert_file);
+	pgraft_error_hint(error, "Append that CA's list to the file.");
+	return PGRAFT_TLS_NO_LIST;
 }
 
 /*
  * A fault that both sets have does not count.  Otherwise a member with an expired certificate
  * could not load a new revocation list.  A missing list counts only if the set in use has it.
  */
-static bool
-is_worse(const PgraftTls *tls, PgraftTlsFault fault, const PgraftTls *in_use)
+static PgraftTlsFault
+find_new_fault(const PgraftTls *tls, const PgraftTls *in_use, PgraftError *error)
 {
-	if (fault == PGRAFT_TLS_NO_LIST)
-		return pgraft_verify_has_list(in_use->credentials.lists, tls->chain);
-	return fault != PGRAFT_TLS_FINE && fault != pgraft_verify_own(in_use, NULL, NULL);
+	PgraftTlsFault fault;
+	uint32		known = 0;
+	const X509_NAME *issuer;
+	char		label[PGRAFT_TLS_LABEL_SIZE];
+
+	while ((fault = pgraft_verify_own(in_use, known, NULL, NULL)) != PGRAFT_TLS_FINE)
+		known |= 1U << fault;
+	fault = pgraft_verify_own(tls, known, NULL, error);
+	if (fault != PGRAFT_TLS_FINE || tls->credentials.lists == NULL)
+		return fault;
+	if (!pgraft_verify_has_list(tls->credentials.lists, tls->chain) &&
+		pgraft_verify_has_list(in_use->credentials.lists, tls->chain))
+		return refuse_missing_list(tls, error);
+	issuer = find_dropped_list(&tls->credentials, &in_use->credentials);
+	if (issuer == NULL)
+		return PGRAFT_TLS_FINE;
+	pgraft_error(error, PGRAFT_ERR_CONFIG,
+				 "certificate revocation list file \"%s\" no longer has the list of CA \"%s\", which revokes certificates",
+				 tls->options.ssl_crl_file, pgraft_verify_label(issuer, label));
+	pgraft_error_hint(error, "Append that CA's list to the file.  If all certificates of that CA have expired, restart the server instead.");
+	return PGRAFT_TLS_NO_LIST;
+}
+
+/*
+ * Returns a CA whose revocations the fresh files would forget, or NULL.  A member does not know
+ * the roots of other intermediate CAs.  So any list may go together with a CA of the CA file.
+ */
+static const X509_NAME *
+find_dropped_list(const PgraftCredentials *fresh, const PgraftCredentials *old)
+{
+	int			i;
+	int			j;
+
+	for (i = 0; i < sk_X509_num(old->authorities); i++)
+	{
+		X509	   *authority = sk_X509_value(old->authorities, i);
+
+		if (X509_find_by_subject(fresh->authorities, X509_get_subject_name(authority)) == NULL)
+			return NULL;
+	}
+	for (i = 0; i < sk_X509_CRL_num(old->lists); i++)
+	{
+		X509_CRL   *list = sk_X509_CRL_value(old->lists, i);
+		bool		dropped = sk_X509_REVOKED_num(X509_CRL_get_REVOKED(list)) > 0;
+
+		for (j = 0; dropped && j < sk_X509_CRL_num(fresh->lists); j++)
+			dropped = X509_CRL_cmp(list, sk_X509_CRL_value(fresh->lists, j)) != 0;
+		if (dropped)
+			return X509_CRL_get_issuer(list);
+	}
+	return NULL;
 }
 
 static SSL_CTX *

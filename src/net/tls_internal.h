@@ -63,11 +63,18 @@ extern const char *pgraft_tls_queued_error(void);
 /* Returns false if memory is short. */
 extern bool pgraft_verify_fill_store(X509_STORE *store, const PgraftCredentials *credentials);
 
-/* Verifies a member's own files as of now.  *chain gets the chain that was built, unless NULL. */
-extern PgraftTlsFault pgraft_verify_own(const PgraftTls *tls, PgraftCertificates **chain, PgraftError *error);
+/*
+ * Verifies a member's own files as of now.  Returns the first fault that is not `ignored`, which
+ * has the bit 1 << fault for each.  *chain gets the chain that was built, unless NULL.
+ */
+extern PgraftTlsFault pgraft_verify_own(const PgraftTls *tls, uint32 ignored, PgraftCertificates **chain,
+										PgraftError *error);
 
 /* Whether one of the lists is from the CA that issued the chain's first certificate. */
 extern bool pgraft_verify_has_list(const PgraftLists *lists, const PgraftCertificates *chain);
+
+/* Writes a name as messages show it, into PGRAFT_TLS_LABEL_SIZE bytes.  Returns the label. */
+extern const char *pgraft_verify_label(const X509_NAME *name, char *label);
 
 /* found gets the certificate's first name, fit to be logged. */
 extern bool pgraft_verify_name(X509 *certificate, const char *name, char *found, size_t found_size);
@@ -76,7 +83,7 @@ extern bool pgraft_verify_name(X509 *certificate, const char *name, char *found,
 /* Returns seconds since the Unix epoch, 0 for NULL. */
 extern int64 pgraft_expiry_time(const ASN1_TIME *time);
 
-/* Fills begins and ends. */
+/* Fills begins, ends and ending_ca. */
 extern void pgraft_expiry_describe(const PgraftTls *tls, PgraftTlsReport *report);
 
 #endif							/* PGRAFT_TLS_INTERNAL_H */

@@ -23,8 +23,6 @@
 
 #include "tls_internal.h"
 
-#define LABEL_SIZE 128
-
 /* A certificate with its intermediate CAs, and who verifies it. */
 typedef struct Trial
 {
@@ -55,6 +53,7 @@ typedef struct NameList
 
 static int	check_revocation(X509_STORE_CTX *check);
 static bool is_list_of(X509_CRL *list, X509 *authority);
+static PgraftTlsFault unless_ignored(PgraftTlsFault fault, uint32 ignored);
 static PgraftTlsFault check_chain(Trial *trial, PgraftError *error);
 static PgraftTlsFault check_purpose(Trial *trial, bool as_client, PgraftError *error);
 static int	tolerate_dates(int valid, X509_STORE_CTX *check);
@@ -64,7 +63,6 @@ static bool has_name(const Trial *trial, const char *name, PgraftError *error);
 static PgraftTlsFault check_marks(const PgraftTls *tls, PgraftError *error);
 static PgraftTlsFault check_binding(const Trial *trial, PgraftError *error);
 static PgraftTlsFault check_handshake(const PgraftTls *tls, PgraftError *error);
-static const char *label_of(const X509_NAME *name, char *label);
 static bool visit_names(X509 *certificate, NameVisitor visit, void *argument);
 static bool visit_name(const ASN1_STRING *value, NameVisitor visit, void *argument);
 static bool compare_name(const char *name, size_t length, void *argument);
@@ -150,35 +148,46 @@ pgraft_verify_has_list(const PgraftLists *lists, const PgraftCertificates *chain
  */
 
 PgraftTlsFault
-pgraft_verify_own(const PgraftTls *tls, PgraftCertificates **chain, PgraftError *error)
+pgraft_verify_own(const PgraftTls *tls, uint32 ignored, PgraftCertificates **chain, PgraftError *error)
 {
 	const PgraftNetOptions *options = &tls->options;
 	Trial		trial = {
 		sk_X509_value(tls->credentials.own, 0), tls->credentials.own, SSL_CTX_get_cert_store(tls->server),
 		options->ssl_cert_file, options->ssl_ca_file, NULL
 	};
-	PgraftTlsFault fault = check_chain(&trial, error);
+	PgraftTlsFault of_chain = check_chain(&trial, error);
+	PgraftTlsFault of_dates = check_dates(&trial, NULL);
+	PgraftTlsFault fault = unless_ignored(of_chain, ignored);
 
-	if (check_marks(tls, error) != PGRAFT_TLS_FINE)
-		fault = PGRAFT_TLS_UNUSABLE;
+	if (unless_ignored(check_marks(tls, NULL), ignored) != PGRAFT_TLS_FINE)
+		fault = check_marks(tls, error);
 	if (fault == PGRAFT_TLS_FINE)
-		fault = check_dates(&trial, error);
+		fault = unless_ignored(check_dates(&trial, error), ignored);
 
 	/* time cures a certificate that is not yet valid, but not its names */
 	if ((fault == PGRAFT_TLS_FINE || fault == PGRAFT_TLS_NOT_YET_VALID) &&
+		unless_ignored(PGRAFT_TLS_NAME, ignored) != PGRAFT_TLS_FINE &&
 		(!has_name(&trial, options->self.name, error) ||
 		 (options->known_as[0] != '\0' && !has_name(&trial, options->known_as, error))))
 		fault = PGRAFT_TLS_NAME;
-	if (fault == PGRAFT_TLS_FINE)
-		fault = check_handshake(tls, error);
+
+	/* a handshake would fail for an ignored fault, too */
+	if (fault == PGRAFT_TLS_FINE && of_chain == PGRAFT_TLS_FINE && of_dates == PGRAFT_TLS_FINE)
+		fault = unless_ignored(check_handshake(tls, error), ignored);
 	if (fault == PGRAFT_TLS_FINE && options->binds_logins)
-		fault = check_binding(&trial, error);
+		fault = unless_ignored(check_binding(&trial, error), ignored);
 	if (chain != NULL)
 		*chain = trial.chain;
 	else
 		sk_X509_pop_free(trial.chain, X509_free);
 	ERR_clear_error();
 	return fault;
+}
+
+static PgraftTlsFault
+unless_ignored(PgraftTlsFault fault, uint32 ignored)
+{
+	return (ignored & (1U << fault)) != 0 ? PGRAFT_TLS_FINE : fault;
 }
 
 PgraftTlsFault
@@ -254,11 +263,11 @@ explain(const Trial *trial, X509_STORE_CTX *check, bool as_client, PgraftError *
 {
 	X509	   *culprit = X509_STORE_CTX_get_current_cert(check);
 	int			verdict = X509_STORE_CTX_get_error(check);
-	char		label[LABEL_SIZE];
+	char		label[PGRAFT_TLS_LABEL_SIZE];
 
 	if (culprit == NULL)
 		culprit = trial->certificate;
-	label_of(X509_get_subject_name(culprit), label);
+	pgraft_verify_label(X509_get_subject_name(culprit), label);
 	switch (verdict)
 	{
 		case X509_V_ERR_INVALID_PURPOSE:
@@ -279,7 +288,7 @@ explain(const Trial *trial, X509_STORE_CTX *check, bool as_client, PgraftError *
 		case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
 			pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" has no chain to a root in CA file \"%s\": the certificate of CA \"%s\" is missing",
 						 trial->certificate_file, trial->ca_file,
-						 label_of(X509_get_issuer_name(culprit), label));
+						 pgraft_verify_label(X509_get_issuer_name(culprit), label));
 			pgraft_error_hint(error, "Put the root CA into the CA file, and append each intermediate CA to the certificate file.");
 			return PGRAFT_TLS_UNTRUSTED;
 		default:
@@ -304,14 +313,14 @@ check_dates(const Trial *trial, PgraftError *error)
 														X509_get0_notBefore(link));
 		struct tm	fields;
 		char		date[32];
-		char		label[LABEL_SIZE];
+		char		label[PGRAFT_TLS_LABEL_SIZE];
 
 		if (!expired && limit <= now)
 			continue;
 		strftime(date, sizeof(date), "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&limit, &fields));
 		pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" %s: the certificate of %s\"%s\" is valid %s %s",
 					 trial->certificate_file, expired ? "has expired" : "is not yet valid", i > 0 ? "CA " : "",
-					 label_of(X509_get_subject_name(link), label), expired ? "until" : "from", date);
+					 pgraft_verify_label(X509_get_subject_name(link), label), expired ? "until" : "from", date);
 		pgraft_error_hint(error, expired ? "Renew that certificate." : "Check this machine's clock, or wait until then.");
 		return expired ? PGRAFT_TLS_EXPIRED : PGRAFT_TLS_NOT_YET_VALID;
 	}
@@ -321,7 +330,7 @@ check_dates(const Trial *trial, PgraftError *error)
 static bool
 has_name(const Trial *trial, const char *name, PgraftError *error)
 {
-	char		found[LABEL_SIZE];
+	char		found[PGRAFT_TLS_LABEL_SIZE];
 
 	if (pgraft_verify_name(trial->certificate, name, found, sizeof(found)))
 		return true;
@@ -401,13 +410,13 @@ check_handshake(const PgraftTls *tls, PgraftError *error)
 				  OBJ_nid2ln(X509_get_signature_nid(sk_X509_value(tls->credentials.own, 0))));
 }
 
-/* The label has LABEL_SIZE bytes.  OpenSSL escapes what is not printable. */
-static const char *
-label_of(const X509_NAME *name, char *label)
+/* OpenSSL escapes what is not printable. */
+const char *
+pgraft_verify_label(const X509_NAME *name, char *label)
 {
 	BIO		   *text = BIO_new(BIO_s_mem());
 	int			length = text != NULL && X509_NAME_print_ex(text, name, 0, XN_FLAG_RFC2253) > 0 ?
-		BIO_read(text, label, LABEL_SIZE - 1) : 0;
+		BIO_read(text, label, PGRAFT_TLS_LABEL_SIZE - 1) : 0;
 
 	label[Max(length, 0)] = '\0';
 	BIO_free(text);

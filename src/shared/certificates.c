@@ -162,19 +162,30 @@ pgraft_fill_tls_options(PgraftNetOptions *options)
 		standbys_bind_logins();
 }
 
-/* Assumes that the other members log in as this one does. */
+/*
+ * Assumes that the other members log in as this one does.  A login with a client certificate and
+ * without a password uses no SCRAM.
+ */
 static bool
 standbys_bind_logins(void)
 {
 	PQconninfoOption *options = PQconninfoParse(GetConfigOption("primary_conninfo", false, false), NULL);
 	const PQconninfoOption *option;
 	const char *mode = getenv("PGCHANNELBINDING");
+	bool		has_certificate = false;
+	bool		has_password = false;
 	bool		binds;
 
 	for (option = options; option != NULL && option->keyword != NULL; option++)
-		if (strcmp(option->keyword, "channel_binding") == 0 && option->val != NULL)
+	{
+		if (option->val == NULL)
+			continue;
+		if (strcmp(option->keyword, "channel_binding") == 0)
 			mode = option->val;
-	binds = pgraft_ha_mode && (mode == NULL || strcmp(mode, "disable") != 0);
+		has_certificate |= strcmp(option->keyword, "sslcert") == 0;
+		has_password |= strcmp(option->keyword, "password") == 0 || strcmp(option->keyword, "passfile") == 0;
+	}
+	binds = pgraft_ha_mode && (mode == NULL || strcmp(mode, "disable") != 0) && (has_password || !has_certificate);
 	PQconninfoFree(options);
 	return binds;
 }

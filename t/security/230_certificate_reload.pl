@@ -96,6 +96,12 @@ sub refused_forms
 	}
 	mount();
 	like(health(), FINE, 'the refusal ends when the files in use are back');
+
+	authority('sibling', by => 'root');
+	issue('stolen', by => 'sibling');
+	loads('the list of another intermediate CA', FINE, crl => $list . revocation_list('sibling', revoked => ['stolen']));
+	loads('a file that drops that list', qr/^warning\|tls_refused\|.*no longer has the list of CA "CN=sibling"/);
+	loads('a newer list of that CA', FINE, crl => $list . revocation_list('sibling'));
 	return;
 }
 
@@ -104,8 +110,8 @@ sub expiry
 	my $brief = authority('brief', by => 'root', until => DAY);
 	my %files = (renewed(by => 'brief'), crl => revocation_list('brief'));
 
-	loads('an intermediate CA that expires, in the CA file', qr/^critical\|authority\|/, %files, ca => $brief . $root);
-	loads('the same in the certificate file', qr/^critical\|certificate\|/, %files, crt => $files{crt} . $brief);
+	loads('an intermediate CA that expires, in the CA file', qr/^critical\|authority\|.*CA "CN=brief"/, %files, ca => $brief . $root);
+	loads('the same in the certificate file', qr/^critical\|certificate\|.*CA "CN=brief"/, %files, crt => $files{crt} . $brief);
 	loads('the same beside its renewal', FINE, %files, ca => $brief . $root . authority('again', subject => 'brief', by => 'root', key_of => 'brief'));
 	loads('an old root that the chain does not use', FINE, ca => authority('ending', until => DAY) . $root);
 	loads('an old root that the chain uses', qr/^critical\|authority\|/, renewed(by => 'ending'),
@@ -143,6 +149,8 @@ sub starts
 	like(health(), qr/^critical\|tls_fault\|.*does not allow clientAuth/, 'a member starts with a faulty certificate, and health says so');
 	loads('a new list in spite of that fault', qr/^critical\|tls_fault\|.*has a list of revoked certificates/, %files,
 		crl => revocation_list('issuing', until => 20 * DAY));
+	loads('a second fault behind that one', qr/^critical\|tls_fault\|.*has refused new certificate files.*is for "node9"/,
+		renewed(purposes => 'serverAuth', subject => 'node9'));
 
 	mount(renewed(from => 4));
 	$cluster->node(1)->restart;
