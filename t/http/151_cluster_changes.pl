@@ -126,7 +126,7 @@ sub faults
 
 	my $socket = $cluster->http_connect($standby);
 	syswrite($socket, "POST /reload HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n" . ("1000\r\n" . ('x' x 4096) . "\r\n") x 2);
-	like(PgraftHttp::read_all($socket, 30), qr{^HTTP/1\.1 413 .*too large\n\z}s, 'a large body in chunks is refused before its end');
+	like(PgraftCluster::Http::read_all($socket, 30), qr{^HTTP/1\.1 413 .*too large\n\z}s, 'a large body in chunks is refused before its end');
 	like(change($standby, 'POST', '/failover', '{}'), qr/^400 .* specific candidate$/, 'failover without a candidate');
 	like(change($standby, 'DELETE', '/switchover'), qr/^404 no switchover is scheduled$/, 'nothing to cancel');
 	like(change($standby, 'POST', '/restart', '{"schedule": "2099-01-01T12:00Z"}'), qr/^501 .*begins at once/, 'what pgraft does not do');
