@@ -154,6 +154,19 @@ ctl_finish_copy(const char *data_directory, const char *consensus_directory)
 }
 
 bool
+ctl_is_free(const char *data_directory)
+{
+	char	  **names = ctl_list_directory(data_directory);
+	char	  **name;
+	bool		empty = true;
+
+	for (name = names; *name != NULL; name++)
+		empty = empty && (strcmp(*name, "lost+found") == 0 || strncmp(*name, "pgsql_tmp.", 10) == 0);
+	ctl_free_list(names);
+	return empty;
+}
+
+bool
 ctl_has_data(const char *data_directory)
 {
 	return exists(data_directory, "PG_VERSION") || exists(data_directory, REWIND) ||

@@ -56,4 +56,7 @@ extern bool ctl_end_rewind(const char *data_directory, bool rewound);
 /* Returns true if the directory has a database, or a copy that ctl_finish_copy() completes. */
 extern bool ctl_has_data(const char *data_directory);
 
+/* Returns true if the directory is missing, or has only lost+found and temporary files. */
+extern bool ctl_is_free(const char *data_directory);
+
 #endif							/* PGRAFTCTL_DATADIR_COPY_H */

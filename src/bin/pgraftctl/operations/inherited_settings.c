@@ -28,9 +28,9 @@
 #include "cluster/connection.h"
 #include "cluster/query.h"
 #include "conf/syntax.h"
+#include "datadir/copy.h"
 #include "datadir/paths.h"
 #include "operations/inherited_settings.h"
-#include "operations/join.h"
 #include "util/spawn.h"
 
 #define CREATE_CLUSTER "/usr/bin/pg_createcluster"

@@ -358,19 +358,6 @@ make_role(const CtlOptions *options, const char *name, const CtlSource *source)
 	return made;
 }
 
-bool
-ctl_is_free(const char *data_directory)
-{
-	char	  **names = ctl_list_directory(data_directory);
-	char	  **name;
-	bool		empty = true;
-
-	for (name = names; *name != NULL; name++)
-		empty = empty && (strcmp(*name, "lost+found") == 0 || strncmp(*name, "pgsql_tmp.", 10) == 0);
-	ctl_free_list(names);
-	return empty;
-}
-
 /*
  * A server without a membership follows whoever invites it first, for which a certificate of
  * the members' authority is enough.  With the cluster's data it could become the primary of

@@ -18,9 +18,7 @@ extern int	ctl_join(CtlOptions *options);
 /* --from, with the superuser's password as far as it is known. */
 extern const char *ctl_from_with_password(const CtlOptions *options);
 
-/* Missing, or with nothing in it that anybody has made. */
-extern bool ctl_is_free(const char *data_directory);
-
+/* Tells the cluster the address and port that the member has now.  Returns an exit code. */
 extern int	ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection);
 
 #endif							/* PGRAFTCTL_OPERATIONS_JOIN_H */

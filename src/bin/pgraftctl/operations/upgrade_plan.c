@@ -31,6 +31,7 @@
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_plan.h"
 #include "operations/upgrade_refresh.h"
+#include "operations/upgrade_settings.h"
 #include "operations/upgrade_switch.h"
 #include "server/locate.h"
 #include "server/service.h"

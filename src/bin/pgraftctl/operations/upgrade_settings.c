@@ -19,6 +19,7 @@
  */
 #include "pgraftctl.h"
 
+#include <ctype.h>
 #include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -33,13 +34,16 @@
 #include "datadir/own_files.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_settings.h"
-#include "operations/upgrade_switch.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 
 #define MAX_LOOKS 5
 #define UNKNOWN "unrecognized configuration parameter \""
 
+const char *const ctl_password_files[2] = {"pgpass", "superuser.pgpass"};
+
+static char *replace_path(const char *text, const char *from, const char *to);
+static bool is_part_of_name(char c);
 static bool carry_common_settings(const CtlUpgrade *upgrade, const char *to);
 static bool copy_own_files(const CtlUpgrade *upgrade, const char *from, const char *to);
 static bool adapt_tree(const CtlUpgrade *upgrade, const char *directory);
@@ -338,4 +342,47 @@ ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directory)
 	if (!done)
 		pg_log_error("could not put the configuration into \"%s\"", data_directory);
 	return done;
+}
+
+char *
+ctl_at_new_place(const CtlUpgrade *upgrade, const char *text)
+{
+	char	   *changed = replace_path(text, upgrade->directory, upgrade->new_directory);
+	size_t		i;
+
+	changed = replace_path(changed, psprintf("%s.pgraft", upgrade->directory),
+						   psprintf("%s.pgraft", upgrade->new_directory));
+	for (i = 0; i < lengthof(ctl_password_files); i++)
+		changed = replace_path(changed, psprintf("%s.%s", upgrade->directory, ctl_password_files[i]),
+							   psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]));
+	return upgrade->configuration[0] == '\0' ? changed :
+		replace_path(changed, upgrade->configuration, upgrade->new_configuration);
+}
+
+/* Not where a longer name goes on, or has begun. */
+static char *
+replace_path(const char *text, const char *from, const char *to)
+{
+	PQExpBuffer changed = createPQExpBuffer();
+	size_t		length = strlen(from);
+	const char *begin = text;
+	const char *found;
+
+	while ((found = strstr(text, from)) != NULL)
+	{
+		bool		whole = !is_part_of_name(found[length]) &&
+			(found == begin || !is_part_of_name(found[-1]));
+
+		appendBinaryPQExpBuffer(changed, text, found - text);
+		appendPQExpBufferStr(changed, whole ? to : from);
+		text = found + length;
+	}
+	appendPQExpBufferStr(changed, text);
+	return changed->data;
+}
+
+static bool
+is_part_of_name(char c)
+{
+	return isalnum((unsigned char) c) || IS_HIGHBIT_SET(c) || c == '_' || c == '-' || c == '.';
 }

@@ -10,7 +10,13 @@
 #ifndef PGRAFTCTL_OPERATIONS_UPGRADE_SETTINGS_H
 #define PGRAFTCTL_OPERATIONS_UPGRADE_SETTINGS_H
 
-#include "operations/upgrade_switch.h"
+#include "datadir/journal.h"
+
+/* The endings of the password files beside a data directory, which move with it. */
+extern const char *const ctl_password_files[2];
+
+/* Returns the text with the new paths of what moves.  All other paths stay. */
+extern char *ctl_at_new_place(const CtlUpgrade *upgrade, const char *text);
 
 /* Copies the member's own files into the work directory.  Prints what is left out. */
 extern bool ctl_carry_settings(const CtlUpgrade *upgrade);

@@ -19,7 +19,6 @@
  */
 #include "pgraftctl.h"
 
-#include <ctype.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -42,11 +41,6 @@
 #define CONTROL "global/pg_control"
 #define START_OPTIONS "postmaster.opts"
 
-/* The password files beside the data directory. */
-static const char *const beside[] = {"pgpass", "superuser.pgpass"};
-
-static char *replace_path(const char *text, const char *from, const char *to);
-static bool is_part_of_name(char c);
 static bool put_start_options_back(const CtlUpgrade *upgrade);
 static bool set_aside(const char *directory, bool follows);
 static bool put_back(const char *directory);
@@ -56,49 +50,6 @@ static bool copy_member_note(const CtlUpgrade *upgrade);
 static bool copy_record(const CtlUpgrade *upgrade);
 static bool move(const char *from, const char *to);
 static bool remove_tablespaces(const CtlUpgrade *upgrade);
-
-char *
-ctl_at_new_place(const CtlUpgrade *upgrade, const char *text)
-{
-	char	   *changed = replace_path(text, upgrade->directory, upgrade->new_directory);
-	size_t		i;
-
-	changed = replace_path(changed, psprintf("%s.pgraft", upgrade->directory),
-						   psprintf("%s.pgraft", upgrade->new_directory));
-	for (i = 0; i < lengthof(beside); i++)
-		changed = replace_path(changed, psprintf("%s.%s", upgrade->directory, beside[i]),
-							   psprintf("%s.%s", upgrade->new_directory, beside[i]));
-	return upgrade->configuration[0] == '\0' ? changed :
-		replace_path(changed, upgrade->configuration, upgrade->new_configuration);
-}
-
-/* Not where a longer name goes on, or has begun. */
-static char *
-replace_path(const char *text, const char *from, const char *to)
-{
-	PQExpBuffer changed = createPQExpBuffer();
-	size_t		length = strlen(from);
-	const char *begin = text;
-	const char *found;
-
-	while ((found = strstr(text, from)) != NULL)
-	{
-		bool		whole = !is_part_of_name(found[length]) &&
-			(found == begin || !is_part_of_name(found[-1]));
-
-		appendBinaryPQExpBuffer(changed, text, found - text);
-		appendPQExpBufferStr(changed, whole ? to : from);
-		text = found + length;
-	}
-	appendPQExpBufferStr(changed, text);
-	return changed->data;
-}
-
-static bool
-is_part_of_name(char c)
-{
-	return isalnum((unsigned char) c) || IS_HIGHBIT_SET(c) || c == '_' || c == '-' || c == '.';
-}
 
 /* ----------------------------------------------------------------
  * There, with a stopped server
@@ -168,14 +119,14 @@ copy_files_beside(const CtlUpgrade *upgrade)
 {
 	size_t		i;
 
-	for (i = 0; i < lengthof(beside); i++)
+	for (i = 0; i < lengthof(ctl_password_files); i++)
 	{
-		char	   *path = psprintf("%s.%s", upgrade->directory, beside[i]);
+		char	   *path = psprintf("%s.%s", upgrade->directory, ctl_password_files[i]);
 		char	   *text;
 
 		if (access(path, F_OK) == 0 &&
 			(!ctl_read_file(path, &text) ||
-			 !ctl_write_file(psprintf("%s.%s", upgrade->new_directory, beside[i]),
+			 !ctl_write_file(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]),
 							 ctl_at_new_place(upgrade, text), 0600)))
 			return false;
 	}
@@ -278,8 +229,8 @@ ctl_switch_back(CtlUpgrade *upgrade)
 	if (!put_back(upgrade->consensus) || !move(psprintf("%s.old", control), control) ||
 		!put_start_options_back(upgrade) || !remove_tablespaces(upgrade))
 		return false;
-	for (i = 0; i < lengthof(beside); i++)
-		(void) unlink(psprintf("%s.%s", upgrade->new_directory, beside[i]));
+	for (i = 0; i < lengthof(ctl_password_files); i++)
+		(void) unlink(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]));
 	(void) ctl_remove_member_note(upgrade->new_directory);
 	(void) ctl_remove_tree(ctl_record_directory(upgrade->new_directory));
 	if (upgrade->new_configuration[0] != '\0')

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * upgrade_switch.h
- *	  The interface of upgrade_switch.c.
+ *	  Switches from the old database to the new one, and back.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,19 +12,19 @@
 
 #include "datadir/journal.h"
 
-/* A text with the new paths of what moves.  All other paths stay. */
-extern char *ctl_at_new_place(const CtlUpgrade *upgrade, const char *text);
-
-/* Those of the running server.  pg_upgrade starts the old one with others, which a restart would repeat. */
+/* Saves the running server's start options, which pg_upgrade would replace.  Returns false after an error message. */
 extern bool ctl_keep_start_options(const CtlUpgrade *upgrade);
 
-/* timeline: of the new database, whose WAL becomes the cluster's; 0 = a standby's */
+/*
+ * Moves the member to the new database.  timeline is that of the new database, whose WAL becomes the
+ * cluster's, or 0 on a standby.  Returns false after an error message.
+ */
 extern bool ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline);
 
-/* Until the new server was started.  Can be repeated.  The old server is not started. */
+/* Undoes that, until the new server was started.  It can be repeated, and does not start the old server. */
 extern bool ctl_switch_back(CtlUpgrade *upgrade);
 
-/* When there is no way back any more. */
+/* Removes what only a rollback needs. */
 extern void ctl_forget_old_notes(const CtlUpgrade *upgrade);
 
 #endif							/* PGRAFTCTL_OPERATIONS_UPGRADE_SWITCH_H */
