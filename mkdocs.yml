@@ -59,6 +59,7 @@ nav:
       - Move from another tool: moving.md
       - Containers and Kubernetes: containers.md
       - Everyday operation: operating.md
+      - Client authentication: hba.md
       - Failover and timeouts: failover.md
       - Durability: durability.md
       - Roles of members: roles.md

@@ -53,6 +53,45 @@ COMMENT ON VIEW pgraft_health IS
 status is ok, warning or critical.  code names the most severe problem that the check has found,
 and is null if the status is ok.  "login roles" appears only on the primary, and only as a warning.';
 
+CREATE FUNCTION pgraft_hba(OUT rules bytea, OUT revision bigint)
+RETURNS record
+AS 'MODULE_PATHNAME', 'pgraft_sql_hba'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_hba() IS
+'Returns the rules of pg_hba.conf that all members share, and the revision of the key-value store
+that set them, or 0.  Only roles that may call pg_hba_file_rules() may call this function.
+SQLSTATE: like pgraft_kv_get(); 42501: permission denied; 55000: not in HA mode.';
+
+CREATE FUNCTION pgraft_hba_status(OUT revision bigint, OUT error text)
+RETURNS record
+AS 'MODULE_PATHNAME', 'pgraft_sql_hba_status'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_hba_status() IS
+'Returns the revision of the shared rules that are in force on this server, or 0.  error says why
+the server cannot apply the stored rules, and is null otherwise.
+SQLSTATE 42501: the role may not call pg_hba_file_rules()
+         55000: not in HA mode, or not preloaded.';
+
+CREATE FUNCTION pgraft_check_hba(rules bytea)
+RETURNS void
+AS 'MODULE_PATHNAME', 'pgraft_sql_check_hba'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_check_hba(bytea) IS
+'Checks whether this server could use these shared rules of pg_hba.conf, and changes nothing.
+SQLSTATE 22023: a rule is invalid, or the rules would lock out this login or a member
+         42501: the role is not a superuser
+         55000: not in HA mode, not preloaded, or a member has an older release.';
+
+CREATE FUNCTION pgraft_set_hba(rules bytea, expected_revision bigint)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_set_hba'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_set_hba(bytea, bigint) IS
+'Replaces the shared rules of pg_hba.conf, and returns their new revision.  Returns null and
+changes nothing unless expected_revision is that of pgraft_hba().  Only this server checks the
+rules first.  "pgraftctl hba" has all members check them, and then calls this function.
+SQLSTATE: like pgraft_check_hba(); also those of pgraft_kv_put().';
+
 -- A role that could read the view without being a monitor still can.  PostgreSQL records the
 -- grants of a script as initial privileges, which pg_dump leaves out.  So that record is restored.
 SET LOCAL search_path = pg_catalog, pg_temp;

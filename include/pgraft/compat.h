@@ -416,6 +416,24 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_name_tranche(id, name) LWLockRegisterTranche((id), (name))
 #endif
 
+/*
+ * 16 added include directives and regular expressions to pg_hba.conf.  Its tokenizer needs the
+ * memory context that open_auth_file() creates.  The includer includes hba.h, fd.h and guc.h.
+ */
+#if PG_VERSION_NUM >= 160000
+#define PGRAFT_HBA_HAS_REGEX true
+#define pgraft_file_of_tokens(line) ((line)->file_name)
+#define pgraft_file_of_rule(rule) ((rule)->sourcefile)
+#define pgraft_tokenize_hba(file, lines) \
+	(FreeFile(open_auth_file(HbaFileName, ERROR, 0, NULL)), *(lines) = NIL, \
+	 tokenize_auth_file(HbaFileName, (file), (lines), DEBUG3, 0))
+#else
+#define PGRAFT_HBA_HAS_REGEX false
+#define pgraft_file_of_tokens(line) HbaFileName
+#define pgraft_file_of_rule(rule) HbaFileName
+#define pgraft_tokenize_hba(file, lines) ((void) tokenize_auth_file(HbaFileName, (file), (lines), DEBUG3))
+#endif
+
 /* 18 has pg_noreturn in its place. */
 #ifndef pg_attribute_noreturn
 #define pg_attribute_noreturn() __attribute__((noreturn))

@@ -89,6 +89,9 @@ typedef struct PgraftHaLocal
 	bool		pending_restart;	/* a setting waits for a restart */
 	bool		maintenance;	/* of this member */
 	bool		has_left;		/* it was removed, and has stopped following */
+	uint64		hba_revision;	/* of the shared rules that are in force; 0 =
+								 * none, or not the stored ones */
+	char		hba_failure[512];	/* why they are not; "" = no failure */
 } PgraftHaLocal;
 
 /* How the names of the roles begin with which members log in. */
@@ -464,6 +467,9 @@ extern void pgraft_ha_note_given_up(uint64 epoch);
 /* Creates or removes a file of the consensus directory, durably; raises ERROR. */
 extern void pgraft_ha_create_file(const char *path, const char *contents);
 extern void pgraft_ha_remove_file(const char *path);
+
+/* Replaces an administrator's file likewise.  It keeps its mode, its group and links to it. */
+extern void pgraft_ha_replace_file(const char *path, const char *contents);
 
 /* ---- cluster_document.c ---- */
 extern void pgraft_ha_state_reset(void);

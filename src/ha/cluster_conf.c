@@ -33,12 +33,11 @@
 
 #include "executor_internal.h"
 
-#define PROPOSE_MS 1000
+#define CALL_MS 1000
 
 static bool write_settings(const PgraftKvEntry *entry);
 static char *read_file(void);
 static bool put_back(void);
-static void propose(const char *settings);
 
 void
 pgraft_ha_watch_settings(const PgraftHaDocument *document)
@@ -113,35 +112,41 @@ put_back(void)
 			pgraft_append_setting(&text, item->name, item->value);
 	FreeConfigVariables(items);
 	if (text.len > 0)
-		propose(text.data);
+		pgraft_ha_put_back(PGRAFT_SETTINGS_KEY, text.data);
 	return text.len > 0;
 }
 
-/* Unless somebody else has set them meanwhile.  What fails is tried again. */
-static void
-propose(const char *settings)
+void
+pgraft_ha_put_back(const char *key, const char *value)
 {
-	MemoryContext context = CurrentMemoryContext;
+	PgraftCall	call = {.kind = PGRAFT_REQUEST_PROPOSE};
 	PgraftCommand command;
 	StringInfoData buffer;
-	PgraftCall	call;
 
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_COMMAND_KV_CAS;
-	command.key = PGRAFT_SETTINGS_KEY;
-	command.key_length = strlen(PGRAFT_SETTINGS_KEY);
-	command.value = settings;
-	command.value_length = (uint32) strlen(settings);
+	command.key = key;
+	command.key_length = (uint32) strlen(key);
+	command.value = value;
+	command.value_length = (uint32) strlen(value);
 	initStringInfo(&buffer);
 	pgraft_command_encode(&buffer, &command);
-	memset(&call, 0, sizeof(call));
-	call.kind = PGRAFT_REQUEST_PROPOSE;
 	call.data = buffer.data;
 	call.length = (size_t) buffer.len;
-	call.timeout_ms = PROPOSE_MS;
+	(void) pgraft_ha_try_call(&call);
+}
+
+bool
+pgraft_ha_try_call(PgraftCall *call)
+{
+	MemoryContext context = CurrentMemoryContext;
+	volatile bool done = false;
+
+	call->timeout_ms = CALL_MS;
 	PG_TRY();
 	{
-		pgraft_call(&call);
+		pgraft_call(call);
+		done = true;
 	}
 	PG_CATCH();
 	{
@@ -149,4 +154,5 @@ propose(const char *settings)
 		FlushErrorState();
 	}
 	PG_END_TRY();
+	return done;
 }

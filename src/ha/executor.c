@@ -326,6 +326,7 @@ update_files(void)
 		pgraft_ha_watch_space(&here->document);
 		pgraft_ha_watch_settings(&here->document);
 		write_hosts_file();
+		pgraft_ha_watch_hba();
 		failed_at = 0;
 	}
 	PG_CATCH();

@@ -35,6 +35,7 @@
 #include "access/xlogreader.h"
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/shmem.h"
 
 /* ---- position.c ---- */
 /*
@@ -221,6 +222,16 @@ extern bool pgraft_ha_is_set_by_hand(const char *name);
 /* ---- cluster_conf.c ---- */
 /* Each turn: brings the settings that all members have in common to this server. */
 extern void pgraft_ha_watch_settings(const PgraftHaDocument *document);
+
+/* Proposes a value for one of pgraft's own keys, unless it has one.  The caller retries. */
+extern void pgraft_ha_put_back(const char *key, const char *value);
+
+/* Makes a request, and waits a second at most.  Returns false instead of raising an error. */
+extern bool pgraft_ha_try_call(PgraftCall *call);
+
+/* ---- cluster_hba.c ---- */
+/* Each turn: brings the shared rules of pg_hba.conf to this server. */
+extern void pgraft_ha_watch_hba(void);
 
 /* ---- space.c ---- */
 /* Bytes of all segments in pg_wal. */

@@ -167,6 +167,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		find_logical_slots(text);
 		find_in_files(text, false);
 	}
+	if (pgraft_ha_turn.local.hba_failure[0] != '\0')
+		pgraft_add_problem(text, "hba", 1);
 	find_overruled(text);
 	if (has_data)
 		find_sort_order(document, text);

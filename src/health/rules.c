@@ -312,6 +312,12 @@ static const PgraftHealthRule rules[] = {
 		.detail = "cannot reach the PostgreSQL port of member $1",
 		.hint = "Check the firewall, \"listen_addresses\" and \"pgraft.postgres_address\" of member $1.",
 	},
+	{.code = "hba", .check = "configuration files", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.detail = "cannot apply the shared rules of \"pg_hba.conf\", so other rules are in force there",
+		.hint = "\"SELECT * FROM pgraft_hba_status()\" on member $M shows the cause.  "
+		"Fix it, and run \"SELECT pg_reload_conf()\" there.",
+	},
 	{.code = "config", .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.detail = "has an error in its configuration files, so PostgreSQL ignores each reload there",

@@ -47,6 +47,7 @@
 #include "postgres.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/file_perm.h"
@@ -64,6 +65,7 @@
 static bool read_wal(const char *path, PgraftHaWal *wal);
 static bool is_in_history(const PgraftHaWal *wal);
 static void write_wal(const char *path, const PgraftHaWal *wal);
+static void write_durably(const char *path, const char *contents, const struct stat *like);
 static void sync_directory_of(const char *path);
 
 char *
@@ -236,15 +238,38 @@ pgraft_ha_refuse_half_rewind(void)
 						 pgraft_ha_data_argument())));
 }
 
-/* fsync itself, whatever "fsync" is set to: elections rely on it. */
 void
 pgraft_ha_create_file(const char *path, const char *contents)
+{
+	write_durably(path, contents, NULL);
+}
+
+void
+pgraft_ha_replace_file(const char *path, const char *contents)
+{
+	char		real[PATH_MAX];
+	struct stat old;
+
+	if (realpath(path, real) == NULL || stat(real, &old) != 0)
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not open file \"%s\": %m", path)));
+	write_durably(real, contents, &old);
+}
+
+/* fsync itself, whatever "fsync" is set to: elections rely on it. */
+static void
+write_durably(const char *path, const char *contents, const struct stat *like)
 {
 	char	   *temporary = psprintf("%s.tmp", path);
 	size_t		length = strlen(contents);
 	int			fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC | O_CLOEXEC, pg_file_create_mode);
 
-	if (fd < 0 || write(fd, contents, length) != (ssize_t) length || fsync(fd) != 0)
+	/* another group than the file's gets no access */
+	if (fd < 0 ||
+		(like != NULL &&
+		 fchmod(fd, like->st_mode & (fchown(fd, (uid_t) -1, like->st_gid) == 0 ? 0777 : 0707)) != 0) ||
+		write(fd, contents, length) != (ssize_t) length || fsync(fd) != 0)
 	{
 		int			save_errno = errno;
 

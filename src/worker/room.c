@@ -32,7 +32,7 @@
  */
 #include "postgres.h"
 
-#include "pgraft/cluster_settings.h"
+#include "pgraft/cluster_hba.h"
 #include "pgraft/kv_store.h"
 #include "pgraft/question.h"
 #include "pgraft/room.h"
@@ -41,6 +41,7 @@
 #include "internal.h"
 
 static bool is_put(const PgraftCommand *command);
+static bool has_key(const PgraftCommand *put, const char *key);
 static bool fits_into_reserve(const PgraftCommand *put);
 static uint64 estimate_growth(const PgraftCommand *put, uint64 on_the_way);
 static void record_smaller(PgraftNode *node, raft_id id, uint64 bytes);
@@ -53,16 +54,24 @@ is_put(const PgraftCommand *command)
 	return command->kind == PGRAFT_COMMAND_KV_PUT || command->kind == PGRAFT_COMMAND_KV_CAS;
 }
 
+static bool
+has_key(const PgraftCommand *put, const char *key)
+{
+	return put->key_length == strlen(key) && memcmp(put->key, key, put->key_length) == 0;
+}
+
 /*
- * The reserve is for one key, so commands that are on their way cannot take it.  The store may
- * have grown into the reserve under an older leader, or before a smaller member came.
+ * The reserve is for pgraft's own keys, so commands that are on their way cannot take it.  The
+ * rules of pg_hba.conf may take a quarter.  The store may have grown into the reserve under an
+ * older leader, or before a smaller member came.
  */
 static bool
 fits_into_reserve(const PgraftCommand *put)
 {
-	return put->key_length == strlen(PGRAFT_SETTINGS_KEY) &&
-		memcmp(put->key, PGRAFT_SETTINGS_KEY, put->key_length) == 0 &&
-		pgraft_kv_store_whole(put->key_length, put->value_length) <= PGRAFT_KV_RESERVE &&
+	uint64		share = has_key(put, PGRAFT_SETTINGS_KEY) ? PGRAFT_KV_RESERVE :
+		has_key(put, PGRAFT_HBA_KEY) ? PGRAFT_KV_RESERVE / 4 : 0;
+
+	return pgraft_kv_store_whole(put->key_length, put->value_length) <= share &&
 		pgraft_kv_store_used() + pgraft_kv_store_growth(put->key, put->key_length, put->value_length) <=
 		pgraft_kv_store_common_capacity();
 }

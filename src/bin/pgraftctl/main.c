@@ -84,6 +84,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_reinit,
 	&ctl_cmd_maintenance,
 	&ctl_cmd_config,
+	&ctl_cmd_hba,
 	&ctl_cmd_start,
 	&ctl_cmd_stop,
 	&ctl_cmd_run,

@@ -21,11 +21,13 @@
 #include "cluster/connection.h"
 #include "cluster/query.h"
 #include "commands/commands.h"
+#include "operations/shared_rules.h"
 
 static int	run(CtlOptions *options);
 static void name_witnesses(PGconn *connection);
 static bool require_superuser(PGconn *connection);
 static int	compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
+static char *add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n);
 
 /*
  * By kind, then by name.  Of a setting that a session of pgraftctl has changed, the value that
@@ -70,6 +72,7 @@ static const char *const comparison =
 " CASE kind WHEN 'order' THEN 'not in the same order on all members' ELSE difference END AS \"Difference\","
 " CASE WHEN kind = 'setting' THEN 'Run \"' || %s || ' ''' || replace(name || '=' || coalesce(value, '...'), '''', '''\\''''') || '''\".'"
 " WHEN kind IN ('pg_hba.conf', 'order') THEN 'Change the file on that member, and run \"SELECT pg_reload_conf()\" there.'"
+" || '  \"pgraftctl hba\" sets rules for all members.'"
 " WHEN kind = 'version' THEN 'Install the same version on all members, and run \"pgraftctl restart --rolling\".'"
 " WHEN kind = 'sort order' THEN 'Install the same C library and ICU on all members.  Indexes on text can be wrong: see REINDEX.'"
 " ELSE 'Install the same packages on all members.' END AS \"What to do\""
@@ -144,16 +147,39 @@ compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n
 {
 	char	   *answers = ctl_ask_everybody(connection, members, n, psprintf("%s%s", hba_query, facts_query));
 	char	   *command = ctl_command(options, "config set");
+	char	   *sql;
 	int			differences = 0;
 	int			code;
 	int			i;
 
 	if (answers == NULL)
 		return CTL_FAILED;
-	code = ctl_print_found(connection, psprintf(comparison, answers,
-												PQescapeLiteral(connection, command, strlen(command))),
+	sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
+	code = ctl_print_found(connection, add_shared_rules(connection, sql, members, n),
 						   options->format, "The members that answer are alike.", &differences);
 	for (i = 0; i < n; i++)
 		differences += !members[i].answers;
 	return code != CTL_OK ? code : differences > 0 ? CTL_FAILED : CTL_OK;
+}
+
+/* Returns the query with one more row for each member on which the shared rules are not in force. */
+static char *
+add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n)
+{
+	char	  **causes = ctl_find_rules_not_in_force(members, n);
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		char	   *cause;
+
+		if (causes[i] == NULL)
+			continue;
+		cause = PQescapeLiteral(connection, causes[i], strlen(causes[i]));
+		sql = psprintf("(%s) UNION ALL SELECT 'pg_hba.conf', 'the shared rules',"
+					   " concat_ws(': ', 'not in force on member %s', %s),"
+					   " 'Fix the cause on that member, and run \"SELECT pg_reload_conf()\" there.'",
+					   sql, members[i].id, cause != NULL ? cause : "NULL");
+	}
+	return sql;
 }

@@ -19,6 +19,7 @@ extern const CtlCommand ctl_cmd_adopt;
 extern const CtlCommand ctl_cmd_check;
 extern const CtlCommand ctl_cmd_config;
 extern const CtlCommand ctl_cmd_failover;
+extern const CtlCommand ctl_cmd_hba;
 extern const CtlCommand ctl_cmd_history;
 extern const CtlCommand ctl_cmd_init;
 extern const CtlCommand ctl_cmd_join;

@@ -1,0 +1,54 @@
+/*-------------------------------------------------------------------------
+ *
+ * editor.c
+ *	  Runs the user's editor on a temporary file, which only the user can read.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cli/editor.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "cli/editor.h"
+#include "util/spawn.h"
+
+/* The variable can have arguments, so a shell runs it. */
+char *
+ctl_edit_text(const char *topic, const char *text)
+{
+	const char *directory = getenv("TMPDIR");
+	const char *editor = getenv("EDITOR");
+	char	   *path = psprintf("%s/pgraft-%s-XXXXXX.conf", directory != NULL ? directory : "/tmp", topic);
+	char	   *argv[] = {
+		"/bin/sh", "-c", psprintf("%s \"$1\"", editor != NULL && editor[0] != '\0' ? editor : "vi"), "sh", path, NULL
+	};
+
+	/* other users can create files and links in that directory */
+	int			fd = mkstemps(path, strlen(".conf"));
+
+	if (fd < 0 || write(fd, text, strlen(text)) != (ssize_t) strlen(text) || close(fd) != 0)
+	{
+		pg_log_error("could not write file \"%s\": %m", path);
+		return NULL;
+	}
+	if (ctl_run(argv) == 0)
+		return path;
+	pg_log_error("the editor failed");
+	pg_log_error_hint("Name another one in the environment variable EDITOR.");
+	ctl_finish_edit(path, false);
+	return NULL;
+}
+
+void
+ctl_finish_edit(const char *path, bool succeeded)
+{
+	if (succeeded)
+		(void) unlink(path);
+	else
+		pg_log_info("your text is in \"%s\"", path);
+}

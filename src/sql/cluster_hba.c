@@ -1,0 +1,162 @@
+/*-------------------------------------------------------------------------
+ *
+ * cluster_hba.c
+ *	  SQL functions that read and change the rules of pg_hba.conf that all members share.
+ *
+ * "pgraftctl hba" has each member check the new rules, and then replaces them once.  The rules are
+ * bytes, as the file is.  They can contain secrets, and they decide who is a superuser.  So these
+ * functions check privileges themselves: a GRANT on all functions of a schema must not open them.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/cluster_hba.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
+
+#include "pgraft/cluster_hba.h"
+#include "pgraft/ha.h"
+#include "pgraft/hba_text.h"
+#include "pgraft/version.h"
+
+#include "support.h"
+
+PG_FUNCTION_INFO_V1(pgraft_sql_hba);
+PG_FUNCTION_INFO_V1(pgraft_sql_hba_status);
+PG_FUNCTION_INFO_V1(pgraft_sql_check_hba);
+PG_FUNCTION_INFO_V1(pgraft_sql_set_hba);
+
+static void require_ha_mode(void);
+static void require_reader(void);
+static char *check_rules(FunctionCallInfo fcinfo);
+
+/* If the store has lost the rules, this member's file has them until the primary puts them back. */
+Datum
+pgraft_sql_hba(PG_FUNCTION_ARGS)
+{
+	PgraftKvEntry entry;
+	PgraftRow	row;
+
+	require_reader();
+	pgraft_prepare_read(true);
+	if (!pgraft_kv_lookup(PGRAFT_HBA_KEY, strlen(PGRAFT_HBA_KEY), &entry))
+	{
+		char	   *file = pgraft_read_hba();
+
+		entry.value = file != NULL ? pgraft_hba_shared_rules(file) : NULL;
+		entry.mod_revision = 0;
+	}
+	pgraft_row_begin(&row);
+	pgraft_row_datum(&row, CStringGetTextDatum(entry.value != NULL ? entry.value : ""));
+	pgraft_row_u64(&row, entry.mod_revision);
+	return pgraft_row_result(&row, fcinfo);
+}
+
+Datum
+pgraft_sql_hba_status(PG_FUNCTION_ARGS)
+{
+	PgraftHaLocal local;
+	PgraftRow	row;
+
+	require_reader();
+	pgraft_ha_read_local(&local);
+	pgraft_row_begin(&row);
+	pgraft_row_u64(&row, local.hba_revision);
+	pgraft_row_string(&row, local.hba_failure);
+	return pgraft_row_result(&row, fcinfo);
+}
+
+Datum
+pgraft_sql_check_hba(PG_FUNCTION_ARGS)
+{
+	(void) check_rules(fcinfo);
+	PG_RETURN_VOID();
+}
+
+Datum
+pgraft_sql_set_hba(PG_FUNCTION_ARGS)
+{
+	PgraftCommand command;
+	PgraftCall	call;
+
+	pgraft_argument_required(fcinfo, 1, "expected_revision");
+	memset(&command, 0, sizeof(command));
+	command.kind = PGRAFT_COMMAND_KV_CAS;
+	command.key = PGRAFT_HBA_KEY;
+	command.key_length = strlen(PGRAFT_HBA_KEY);
+	command.value = check_rules(fcinfo);
+	command.value_length = (uint32) strlen(command.value);
+	command.expected = (uint64) PG_GETARG_INT64(1);
+	call = pgraft_propose(&command);
+	if (!call.flag)
+		PG_RETURN_NULL();
+	PG_RETURN_INT64((int64) call.value);
+}
+
+static void
+require_ha_mode(void)
+{
+	pgraft_require_preloaded();
+	if (pgraft_ha_shared == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("this server does not run in HA mode"),
+				 errhint("Edit \"pg_hba.conf\" on each member.")));
+}
+
+static void
+require_reader(void)
+{
+	if (!DatumGetBool(DirectFunctionCall2(has_function_privilege_id, ObjectIdGetDatum(F_PG_HBA_FILE_RULES),
+										  CStringGetTextDatum("EXECUTE"))))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied to read the shared rules of \"pg_hba.conf\""),
+				 errhint("Connect as a superuser, or as a role that may call pg_hba_file_rules().")));
+	require_ha_mode();
+}
+
+/* Returns the first argument as it is stored.  Raises an error unless this member can use it. */
+static char *
+check_rules(FunctionCallInfo fcinfo)
+{
+	PgraftHaLocal local;
+	PgraftHbaPlan *plan;
+	PgraftBytes given;
+	char	   *rules;
+
+	if (!superuser())
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied to change the shared rules of \"pg_hba.conf\""),
+				 errhint("Connect as a superuser.")));
+	require_ha_mode();
+	pgraft_prepare_read(true);
+	if (pgraft_cluster_level() < PGRAFT_SINCE_PATIENCE)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("members of an older release of pgraft would ignore shared rules"),
+				 errhint("Upgrade pgraft on all members, and turn off \"pgraft.hold_level\".  "
+						 "\"SELECT * FROM pgraft_releases()\" shows the members' releases.")));
+	given = pgraft_argument_bytea(fcinfo, 0, "rules");
+	if (memchr(given.data, '\0', given.length) != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("the rules contain a zero byte"),
+				 errhint("Save them as UTF-8, not as UTF-16.")));
+	rules = pgraft_hba_clean(pnstrdup(given.data, given.length));
+	pgraft_ha_read_local(&local);
+	plan = pgraft_plan_hba(rules, local.role == PGRAFT_HA_ROLE_WITNESS);
+	if (plan->error != NULL || plan->useless != NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("%s", plan->error != NULL ? plan->error : plan->useless)));
+	pgraft_check_hba_logins(plan);
+	return rules;
+}

@@ -1,0 +1,207 @@
+# Copyright (c) 2026, pgraft contributors
+
+# pgraftctl hba changes the shared rules of pg_hba.conf on all members, or on none if one of them
+# refuses.  Witnesses, new members and members that were down get the rules, too.  A member that
+# cannot load them keeps its file, and check and health say so.
+# Takes 12 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use JSON::PP;
+use PgraftCtl;
+use PgraftEventually;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $reject = 'local all clerk reject';
+my $secret = 'host shop "a b" 192.0.2.0/24 radius radiusservers=192.0.2.1 radiussecrets=s3cret';
+
+set_up('hba');
+succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
+my @from = ('--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass");
+$cluster->query(1, 'CREATE ROLE clerk LOGIN IN ROLE pgraft_admin, pgraft_reader, pg_read_all_settings');
+replace(1, (slurp_file(path(1)) =~ s/^(?=local)/  local all clerk \\\r\n trust\r\n/mr) . '# no newline');
+$cluster->query(1, 'SELECT pg_reload_conf()');
+my $own = slurp_file(path(1));
+
+first_rule();
+new_members();
+saved_file();
+refusals();
+two_administrators();
+member_down();
+lost_rules();
+privileges();
+leaving();
+done_testing();
+
+sub first_rule
+{
+	eventually(sub { (as_clerk(1, 'SELECT 1'))[0] }, '1', 'the own rule admits the role');
+	eventually(sub { (pgraftctl(hba(1, 'add', '--dry-run', $reject)))[0] }, 0, 'a dry run succeeds once the cluster has its level');
+	is(slurp_file(path(1)), $own, 'a dry run changes nothing');
+	succeeds([ hba(1, 'add', split(/ /, $reject)) ], qr/\A\+$reject\nDone/, 'hba add');
+	like((as_clerk(1, 'SELECT 1'))[1], qr/rejects connection/, 'the rule is in force at once, and precedes the own rules');
+	like(slurp_file(path(1)), qr/\A(?:host \w+ \+pgraft_replication .*\n){2}# BEGIN.*\n$reject\n# END/, 'it follows the rules for members');
+	succeeds([ hba(1, 'add', "$reject  # again") ], qr/Nothing was changed/, 'hba add of the same rule');
+	return;
+}
+
+sub new_members
+{
+	succeeds([ 'join', member_options(2), @from ], qr/follows the primary/, 'join');
+	succeeds([ 'join', member_options(3), @from, '--role', 'witness' ], qr/is a witness/, 'join of a witness');
+	is(block(2), "$reject\n", 'a new member has the rules');
+	eventually(sub { block(3) }, "$reject\n", 'a witness gets the rules');
+	like(slurp_file(path(3)), qr/^# END.*\n\z/m, 'its own rules come first');
+	return;
+}
+
+sub saved_file
+{
+	my $saved = "\xEF\xBB\xBF# END pgraft shared rules\r\n\r\n\t$secret\r\nlocal all \\\r\n clerk reject # why \\";
+	my $clean = "# # END pgraft shared rules\n\n\t$secret\nlocal all \\\n clerk reject # why \\\n\n";
+	my $said;
+
+	ok(IPC::Run::run([ 'pgraftctl', hba(2, 'edit', '--yes', '-') ], '<', \$saved, '>', \$said), 'hba edit of standard input');
+	is_deeply([ block(1), block(2) ], [ $clean, $clean ], 'the members have the clean text');
+	is(slurp_file(path(1)) =~ s/^# BEGIN.*?^# END.*?\n//msr, $own, 'the own lines are the same to the byte');
+	is((pgraftctl(hba(1, 'show', '--text')))[1], $clean, 'hba show --text');
+	is_deeply(
+		[ map { [ @$_{qw(Line Type User Address Method)} ] } @{ decode_json((pgraftctl(hba(1, 'show', '--json')))[1]) } ],
+		[ [ 3, 'host', '"a b"', '192.0.2.0/24', 'radius' ], [ 4, 'local', 'clerk', undef, 'reject' ] ], 'hba show --json');
+	return;
+}
+
+sub refusals
+{
+	my $before = block(1);
+	my @cases = (
+		[ 'hostssl all all all md5', qr/line 7 of the shared rules: hostssl record cannot match.*member 1 refused/s ],
+		[ 'host all all all sspi', qr/line 7 of the shared rules: invalid authentication method "sspi"/ ],
+		[ 'host all all all radius radiusports=x', qr/line 7 of the shared rules: invalid RADIUS port/ ],
+		[ 'local all @names md5', qr/line 7 of the shared rules: could not open .*names.*member 2 refused the change, and no member was changed/s ],
+		[ 'local all all reject', qr/would lock out your own login.*line 7 of the shared rules.*hint: Begin the shared rules with: local all "\Q$user\E" peer/s ],
+		[ 'local postgres all scram-sha-256', qr/would lock out your own login/ ]);
+
+	append_to_file("$data{1}/names", "ann\n");
+	refused([ hba(1, 'add', $_->[0]) ], 1, $_->[1], "hba add $_->[0]") for @cases;
+	refused([ hba(1, 'add', "$reject\n$reject") ], 2, qr/exactly one rule/, 'hba add of two rules');
+	refused([ hba(1, 'remove', 5) ], 1, qr/no shared rule begins in line 5/, 'hba remove of a continuation line');
+	{
+		local $ENV{PGPASSFILE} = "$data{1}.superuser.pgpass";
+		my @over_tcp = ('hba', 'add', '--dry-run', '-h', '127.0.0.1', '-p', $port{1});
+
+		refused([ @over_tcp, 'host all all samehost reject' ], 1, qr/lock out your own login/, 'a lockout over TCP');
+		succeeds([ @over_tcp, 'host all all 127.0.0.0/8 md5' ], qr/Dry run/, 'another method with the same password');
+	}
+
+	# an administrator has replaced the rules for members with those of initdb
+	my $file = slurp_file(path(2));
+	succeeds([ hba(1, 'add', '--dry-run', 'host replication all all reject') ], qr/Dry run/, 'a rule behind those for members');
+	replace(2, $file =~ s/^host \w+ \+pgraft_replication .*\n//mgr);
+	refused([ hba(1, 'add', 'host replication all all reject') ], 1, qr/would lock out member \d.*stream WAL.*member 2 refused/s, 'a rule that cuts replication');
+	replace(2, $file);
+	is_deeply([ block(1), block(2) ], [ $before, $before ], 'no refused change was made');
+	return;
+}
+
+# The editor of the first one runs the command of the second one.
+sub two_administrators
+{
+	local $ENV{TMPDIR} = $directory;
+	local $ENV{EDITOR} = join(' ', 'pgraftctl', hba(2, 'remove', 4)) . ' && echo local all ann reject >>';
+	refused([ hba(1, 'edit', '--yes') ], 1, qr/somebody else has changed the shared rules.*your text is in/s, 'hba edit of outdated rules');
+	unlike(block(1), qr/clerk|ann/, 'only the change of the other administrator was made');
+
+	my @adding = map { IPC::Run::start([ 'pgraftctl', hba($_, 'add', "local all user$_ reject") ], '>', \my $said) } 1, 2;
+	is(scalar(grep { $_->finish } @adding), 2, 'two commands add a rule at the same time');
+	is(scalar(() = block(2) =~ /user\d/g), 2, 'both rules are there');
+	return;
+}
+
+sub member_down
+{
+	my $file = slurp_file(path(2));
+	my $health = "SELECT code FROM pgraft_health WHERE check_name = 'configuration files'";
+
+	$cluster->wait_counting(1, 2);
+	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
+	$cluster->wait_until('a majority answers', sub { $cluster->ask(1, 'SELECT revision FROM pgraft_hba()') });
+	succeeds([ hba(1, 'add', '--before', 3, 'local all @names reject') ], qr/in force on the members that answer/, 'hba add without one member');
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{2}, '-l', "$data{2}.log");
+	eventually(sub { $cluster->ask($_, $health) // '' }, 'hba', "health of member $_ shows that rules cannot be loaded") for 1 .. 3;
+	is(slurp_file(path(2)), $file, 'the member keeps a file with which it can start');
+	like((pgraftctl('check', at(1), '--format', 'tsv'))[1], qr/^pg_hba.conf\tthe shared rules\tnot in force on member 2: line 3 of the shared rules: could not open/m, 'check names the cause');
+
+	append_to_file("$data{2}/names", "ann\n");
+	$cluster->query(2, 'SELECT pg_reload_conf()');
+	eventually(sub { block(2) }, block(1), 'the member gets the rules when the cause is fixed');
+	eventually(sub { $cluster->ask(1, $health) // 'unknown' }, '', 'health is good again');
+	return;
+}
+
+# As on Debian, the file is elsewhere and has a mode of its own.
+sub lost_rules
+{
+	my $rules = block(1);
+
+	append_to_file("$directory/elsewhere.conf", $own);
+	chmod(0640, "$directory/elsewhere.conf") or die "could not chmod: $!";
+	symlink("$directory/elsewhere.conf", "$directory/link") or die "could not create a link: $!";
+	rename("$directory/link", path(2)) or die "could not rename: $!";
+	eventually(sub { block(2) }, $rules, 'a replaced file gets the rules again');
+	ok(-l path(2) && ((stat(path(2)))[2] & oct(777)) == oct(640), 'it keeps its link and its mode');
+
+	my $revision = $cluster->query(1, 'SELECT revision FROM pgraft_hba()');
+	$cluster->query(1, 'SELECT pgraft_kv_reset()');
+	$cluster->wait_until('the primary has put the rules back', sub { $cluster->ask(2, "SELECT 1 FROM pgraft_hba() WHERE revision NOT IN (0, $revision)") });
+	is((pgraftctl(hba(2, 'show', '--text')))[1], $rules, 'the rules survive an emptied store');
+	return;
+}
+
+sub privileges
+{
+	$cluster->query(1, 'GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO clerk');
+	for my $call ('pgraft_hba()', 'pgraft_hba_status()', "pgraft_check_hba('')", "pgraft_set_hba('', 0)")
+	{
+		like((as_clerk(1, "SELECT $call"))[1], qr/permission denied to \w+ the shared rules/, "$call is refused");
+	}
+	$cluster->query(1, 'GRANT EXECUTE ON FUNCTION pg_hba_file_rules() TO clerk');
+	like((as_clerk(1, "SELECT convert_from(rules, 'UTF8') FROM pgraft_hba()"))[0], qr/s3cret/, 'a role that may read pg_hba_file_rules may read the rules');
+	return;
+}
+
+sub leaving
+{
+	my $rules = block(2);
+
+	$cluster->wait_counting(1, 2);
+	succeeds([ 'leave', '--yes', '-D', $data{2}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL now/, 'leave');
+	is(slurp_file(path(2)), $rules . ($own =~ s/^.*pgraft_replication.*\n//mgr), 'a server that leaves keeps the rules as its own');
+	return;
+}
+
+sub at { my ($id) = @_; return ('-h', $sockets, '-p', $port{$id}); }
+sub hba { my ($id, $command, @rest) = @_; return ('hba', $command, at($id), @rest); }
+sub path { my ($id) = @_; return "$data{$id}/pg_hba.conf"; }
+sub block { my ($id) = @_; return slurp_file(path($id)) =~ /^# BEGIN[^\n]*\n(.*?)^# END/ms ? $1 : ''; }
+
+sub replace
+{
+	my ($id, $text) = @_;
+
+	append_to_file("$directory/new.conf", $text);
+	rename("$directory/new.conf", path($id)) or die "could not rename: $!";
+	return;
+}
+
+# Returns the output and the errors.
+sub as_clerk
+{
+	my ($id, $statement) = @_;
+
+	return run_command([ 'psql', '-XAt', '-d', $cluster->connection($id) . ' user=clerk', '-c', $statement ]);
+}
