@@ -90,7 +90,8 @@ static PgraftJsonResult take_scalar(void *state, char *token, JsonTokenType type
 static void store_value(Reader *reader, const char *token, JsonTokenType type);
 static void refuse_type(Reader *reader);
 static void refuse_key(Reader *reader, const char *name);
-static void refuse(PgraftHttpBody *body, int status, const char *format,...) __attribute__((format(printf, 3, 4)));
+static void refuse(PgraftHttpBody *body, int status, const char *format,...)
+			__attribute__((format(printf, 3, 4)));
 
 void
 pgraft_http_parse_body(const char *data, size_t length, PgraftHttpKeys group, PgraftHttpBody *body)

@@ -172,7 +172,8 @@ schedule(PgraftHttpChange *change)
 	TimestampTz at;
 
 	/* ISO 8601 allows a decimal comma, and "date -Ins" writes one */
-	if (seconds != NULL && seconds - change->at >= 3 && seconds[-3] == ':' && isdigit((unsigned char) seconds[1]))
+	if (seconds != NULL && seconds - change->at >= 3 && seconds[-3] == ':' &&
+		isdigit((unsigned char) seconds[1]))
 		*seconds = '.';
 	at = parse_time(change->at, 0, DATEORDER_MDY);
 	if (at != parse_time(change->at, SECS_PER_HOUR, DATEORDER_MDY))
