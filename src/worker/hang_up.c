@@ -36,8 +36,8 @@
 #define MAX_DESCRIPTOR 64		/* a session gets its socket before its files */
 
 static void hang_up(int pid);
-static bool is_socket(int pid, int number) pg_attribute_unused();
-static bool is_client_socket(int fd) pg_attribute_unused();
+pg_attribute_unused() static bool is_socket(int pid, int number);
+pg_attribute_unused() static bool is_client_socket(int fd);
 
 /* Only on a server whose disk hangs: elsewhere "pgraft ha" ends sessions with a message. */
 void
