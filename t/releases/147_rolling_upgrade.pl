@@ -59,6 +59,10 @@ $cluster->wait_until('server 2 holds the level', sub { ($cluster->ask(2, 'SHOW p
 restart(1, 'new');
 unlike(log_of($_), $raised, "server $_: the level of the cluster stays while one member holds it") for 1 .. 3;
 
+# the SQL objects are still those of the older release
+like(($cluster->try_query(2, q{CREATE FUNCTION pg_temp.check_hba(bytea) RETURNS void AS 'pgraft', 'pgraft_sql_check_hba' LANGUAGE C;
+	SELECT pg_temp.check_hba('')}))[2], qr/older release of pgraft would ignore shared rules/, 'pg_hba.conf is not shared before the new level');
+
 $cluster->query(2, 'ALTER SYSTEM RESET pgraft.hold_level');
 $cluster->query(2, 'SELECT pg_reload_conf()');
 for my $id (1 .. 3)
