@@ -28,7 +28,6 @@
 #include "pgraft/cluster_settings.h"
 
 #include "cli/options.h"
-#include "cluster/primary.h"
 #include "conf/member_text.h"
 #include "conf/passfile.h"
 #include "conf/syntax.h"
@@ -38,8 +37,6 @@
 #include "datadir/identity.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
-#include "server/postmaster.h"
-#include "server/start.h"
 #include "util/spawn.h"
 
 #define PASSWORD_BYTES 24
@@ -230,9 +227,6 @@ ctl_write_auto(const char *data_directory)
 /*
  * pgraft.conf of this member, and the lines that make postgresql.conf read it.
  * pgraft.auto.conf comes last: the server itself writes it.
- *
- * A server that runs is stopped before its settings change.  So one that runs has what is
- * in the files, also when this is interrupted.
  */
 bool
 ctl_write_configuration(const CtlOptions *options, const char *name)
@@ -242,9 +236,6 @@ ctl_write_configuration(const CtlOptions *options, const char *name)
 	char	   *text = member_settings(options, name);
 	char	   *old;
 
-	if (ctl_server_is_running(options->data_directory) && !ctl_is_configured(options, name) &&
-		ctl_stop_server(options->data_directory) != CTL_OK)
-		return false;
 	if (access(own, F_OK) != 0)
 		text = psprintf("%s%s%s", text, options->limits != NULL ? options->limits : "",
 						needed_settings(options->data_directory));

@@ -17,7 +17,6 @@
 
 #include <unistd.h>
 
-#include "cluster/deadline.h"
 #include "datadir/task.h"
 
 static bool read_task(const char *path, PgraftTask *task);

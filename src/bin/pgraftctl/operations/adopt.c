@@ -56,6 +56,7 @@
 #include "operations/plain_server.h"
 #include "server/locate.h"
 #include "server/postmaster.h"
+#include "server/restart.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"

@@ -52,6 +52,7 @@
 #include "operations/join_instructions.h"
 #include "operations/repair.h"
 #include "server/postmaster.h"
+#include "server/restart.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/files.h"
@@ -143,7 +144,7 @@ prepare(const CtlOptions *options, const CtlNewDatabase *database, const char *n
 		ctl_note_progress(options, name, administrator_login(options), false) &&
 		make_cluster_directory(options, database) &&
 		ask_for_majority(options->data_directory) &&
-		ctl_write_configuration(options, name) &&
+		ctl_configure_server(options, name) &&
 		prepare_database(options, name, past);
 }
 

@@ -64,6 +64,7 @@
 #include "operations/witness.h"
 #include "server/locate.h"
 #include "server/postmaster.h"
+#include "server/restart.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"
@@ -129,7 +130,7 @@ ctl_join(CtlOptions *options)
 		 fill_data_directory(options, name, &past, &source)) &&
 		inherit_configuration(options, &source) &&
 		ctl_forget_old_primary(&standby) &&
-		ctl_write_configuration(options, name) &&
+		ctl_configure_server(options, name) &&
 		(past.is_complete || ctl_forget_settings(options->data_directory, moved)) &&
 		note_cluster(options, &past) &&
 		start_member(options, name, &past, &source) &&

@@ -29,6 +29,7 @@
 #include "datadir/member_settings.h"
 #include "operations/lost_data.h"
 #include "server/postmaster.h"
+#include "server/restart.h"
 #include "util/spawn.h"
 
 void
@@ -89,6 +90,6 @@ ctl_regain_settings(const char *data_directory)
 		note.options.cluster_id = pg_strdup(identity.cluster_id);
 	pg_log_info("the restored backup has the settings of another member, writing those of member %d again",
 				note.options.node_id);
-	return ctl_write_configuration(&note.options, ctl_member_name(&note.options)) &&
+	return ctl_configure_server(&note.options, ctl_member_name(&note.options)) &&
 		ctl_forget_settings(data_directory, ctl_places);
 }

@@ -59,6 +59,7 @@
 #include "operations/witness.h"
 #include "server/locate.h"
 #include "server/postmaster.h"
+#include "server/restart.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"

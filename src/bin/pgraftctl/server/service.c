@@ -22,17 +22,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
 #include "datadir/paths.h"
 #include "server/postmaster.h"
 #include "server/service.h"
-#include "server/start.h"
 #include "util/spawn.h"
 #include "util/text.h"
 
 #define SYSTEMD_RUNS "/run/systemd/system"
-#define PACKAGED_TOOL "/usr/bin/pg_ctlcluster"
 #define PACKAGED_LOGS "/var/log/postgresql"
 #define UNIT_END_MS 60000
 #define LOOK_AGAIN_MS 100
@@ -43,9 +39,6 @@ static char *start_file(const char *data_directory);
 static bool is_data_of(const char *data_directory, const char *version, const char *name);
 static bool wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds);
 static long pending_job(const char *unit);
-static bool packaged_cluster(const char *data_directory, char **version, char **name);
-static char *log_file(const char *data_directory);
-static bool wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds);
 
 /* The service whose control group the running postmaster is in; "" = none. */
 char *
@@ -148,7 +141,7 @@ start_file(const char *data_directory)
 	char	   *path;
 	char	   *text;
 
-	if (!packaged_cluster(data_directory, &version, &name) || !is_data_of(data_directory, version, name))
+	if (!ctl_packaged_cluster(data_directory, &version, &name) || !is_data_of(data_directory, version, name))
 		return NULL;
 	path = psprintf("%s/%s/%s/start.conf", ctl_packaged_directory(), version, name);
 	if (access(path, R_OK) != 0 || !ctl_read_file(path, &text))
@@ -191,7 +184,7 @@ ctl_start_in_service(const char *data_directory, int timeout_seconds)
 	char	   *unit;
 
 	if (access(SYSTEMD_RUNS, F_OK) != 0 || getenv("PG_CLUSTER_CONF_ROOT") != NULL ||
-		start_file(data_directory) == NULL || !packaged_cluster(data_directory, &version, &name))
+		start_file(data_directory) == NULL || !ctl_packaged_cluster(data_directory, &version, &name))
 		return NULL;
 	argv[5] = unit = psprintf("postgresql@%s-%s", version, name);
 	if (ctl_capture(argv) != NULL && wait_for_postmaster(data_directory, unit, timeout_seconds))
@@ -245,15 +238,14 @@ pending_job(const char *unit)
 	return answer != NULL && strncmp(answer, "Job=", 4) == 0 ? atol(answer + 4) : -1;
 }
 
-/* The cluster of postgresql-common that has this data directory. */
-static bool
-packaged_cluster(const char *data_directory, char **version, char **name)
+bool
+ctl_packaged_cluster(const char *data_directory, char **version, char **name)
 {
 	char	   *root = ctl_packaged_directory();
 	char	   *file = ctl_main_file(data_directory);
 	char	   *slash;
 
-	if (access(PACKAGED_TOOL, X_OK) != 0 || strncmp(file, root, strlen(root)) != 0 ||
+	if (access(CTL_PACKAGED_TOOL, X_OK) != 0 || strncmp(file, root, strlen(root)) != 0 ||
 		file[strlen(root)] != '/')
 		return false;
 	*version = file + strlen(root) + 1;
@@ -276,7 +268,7 @@ ctl_server_log(const char *data_directory)
 	char	   *version;
 	char	   *name;
 
-	if (packaged_cluster(data_directory, &version, &name))
+	if (ctl_packaged_cluster(data_directory, &version, &name))
 	{
 		char	   *link = psprintf("%s/%s/%s/log", ctl_packaged_directory(), version, name);
 
@@ -298,98 +290,11 @@ ctl_manager_command(const char *data_directory, const char *unit, const char *ac
 
 	if (unit[0] != '\0')
 		return psprintf("sudo systemctl %s %s", action, unit);
-	if (packaged_cluster(data_directory, &version, &name))
+	if (ctl_packaged_cluster(data_directory, &version, &name))
 		return psprintf("pg_ctlcluster %s %s %s", version, name, action);
 	text = createPQExpBuffer();
 	appendPQExpBuffer(text, "pg_ctl %s", action);
 	ctl_append_argument(text, "pgdata", data_directory);
 	ctl_append_argument(text, "log", psprintf("%s.log", data_directory));
 	return text->data;
-}
-
-/* Also starts a server that is stopped.  False after a message. */
-bool
-ctl_restart_managed(const char *data_directory, const char *unit, int timeout_seconds)
-{
-	pid_t		old = ctl_server_is_running(data_directory) ? ctl_server_pid(data_directory) : 0;
-	char	   *argv[16];
-	int			n = 0;
-	char	   *log = NULL;
-	char	   *version;
-	char	   *name;
-
-	if (unit[0] != '\0')
-	{
-		argv[n++] = "sudo";
-		argv[n++] = "-n";
-		argv[n++] = "systemctl";
-		argv[n++] = "restart";
-		argv[n++] = unconstify(char *, unit);
-	}
-	else if (packaged_cluster(data_directory, &version, &name))
-	{
-		argv[n++] = PACKAGED_TOOL;
-		argv[n++] = version;
-		argv[n++] = name;
-		argv[n++] = "restart";
-	}
-	else
-	{
-		log = log_file(data_directory);
-		argv[n++] = ctl_find_program("pg_ctl");
-		argv[n++] = "stop";
-		argv[n++] = "-s";
-		argv[n++] = "-w";
-		argv[n++] = "-t";
-		argv[n++] = psprintf("%d", timeout_seconds);
-		argv[n++] = "-D";
-		argv[n++] = unconstify(char *, data_directory);
-	}
-	argv[n] = NULL;
-	if (log != NULL && (old == 0 || ctl_run_quietly(argv) == 0))
-		ctl_repeat_last_start(data_directory, log, timeout_seconds);
-	if (log == NULL && ctl_run_quietly(argv) != 0 && unit[0] != '\0')
-		pg_log_info("run this command in another terminal, which this one waits for: %s",
-					ctl_manager_command(data_directory, unit, "restart"));
-	else
-		timeout_seconds = 1;	/* it has been waited for */
-	if (wait_for_restart(data_directory, old, timeout_seconds))
-		return true;
-	pg_log_error("could not restart the server in \"%s\"", data_directory);
-	return false;
-}
-
-/* The one that the server writes now, if that is a file. */
-static char *
-log_file(const char *data_directory)
-{
-	char		target[MAXPGPATH];
-	struct stat status;
-	ssize_t		length = readlink(psprintf("/proc/%d/fd/2", (int) ctl_server_pid(data_directory)),
-								  target, sizeof(target) - 1);
-
-	if (length > 0)
-	{
-		target[length] = '\0';
-		if (stat(target, &status) == 0 && S_ISREG(status.st_mode))
-			return pg_strdup(target);
-	}
-	return psprintf("%s.log", data_directory);
-}
-
-static bool
-wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds)
-{
-	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
-
-	while (!ctl_end_requested)
-	{
-		if (ctl_server_is_running(data_directory) && ctl_server_pid(data_directory) != old &&
-			ctl_has_started(data_directory))
-			return true;
-		if (ctl_now_ms() >= end)
-			break;
-		ctl_pause(LOOK_AGAIN_MS);
-	}
-	return false;
 }

@@ -24,9 +24,13 @@ extern char *ctl_server_log(const char *data_directory);
 extern char *ctl_find_unit(const char *data_directory);
 extern char *ctl_manager_command(const char *data_directory, const char *unit,
 								 const char *action);
-extern bool ctl_restart_managed(const char *data_directory, const char *unit, int timeout_seconds);
 
 /* A packaged cluster no longer starts with the machine.  False after a message. */
 extern bool ctl_keep_stopped(const char *data_directory);
+
+#define CTL_PACKAGED_TOOL "/usr/bin/pg_ctlcluster"
+
+/* Returns true, with version and name, if the server is a cluster of Debian's postgresql-common. */
+extern bool ctl_packaged_cluster(const char *data_directory, char **version, char **name);
 
 #endif							/* PGRAFTCTL_SERVER_SERVICE_H */
