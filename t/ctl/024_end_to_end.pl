@@ -236,6 +236,9 @@ succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Nothing to do/, 'rejoin waits
 # standbys stand still, so that WAL is written that they never get: more than
 # what a socket holds for them
 my @standbys = map { $cluster->walreceiver($_) } 1, 3;
+
+# on a slow machine the silent standbys would leave the sync set, and then nobody could take over
+$cluster->pause_at(2, 'sync_begin');
 kill('STOP', @standbys);
 my $rival = fork() // die "could not fork: $!";
 if ($rival == 0)
@@ -247,6 +250,7 @@ $cluster->wait_until('WAL is written that standbys do not have',
 	sub { $cluster->query(2, "SELECT pg_current_wal_flush_lsn() - max(flush_lsn) > 24000000 FROM pg_stat_replication") eq 't' });
 my $lost_from = slurp_file("$data{2}/postmaster.pid");
 kill('KILL', $lost_from =~ /^(\d+)/);
+$cluster->node(2)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
 kill('CONT', @standbys);
 waitpid($rival, 0);
 my $new = $cluster->wait_until('another server is the primary',

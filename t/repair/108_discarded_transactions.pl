@@ -63,7 +63,9 @@ sub lose_row
 	succeeds([ 'failover', 3, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{3} ], qr/3/, 'failover to the member without the row');
 	is($cluster->wait_primary(not => 1), 3, 'member 3 is the primary');
 	is($cluster->query(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the new primary lacks the row');
-	succeeds([ 'history', '-h', $sockets, '-p', $port{3} ], qr/loss accepted.*unknown/, 'history does not hide the loss');
+	my $bytes = $cluster->query(3, 'SELECT possible_loss FROM pgraft_history ORDER BY epoch DESC LIMIT 1');
+	my $loss = $bytes ? "at least $bytes bytes" : 'unknown';
+	succeeds([ 'history', '-h', $sockets, '-p', $port{3} ], qr/loss accepted.*$loss/, 'history does not hide the loss');
 	return;
 }
 

@@ -17,6 +17,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* pgraftctl leaves its memory to exit(), so LeakSanitizer must not count that in its tests. */
+#if defined(PGRAFTCTL_H) && defined(__SANITIZE_ADDRESS__)
+int			__lsan_is_turned_off(void);
+
+int
+__lsan_is_turned_off(void)
+{
+	return 1;
+}
+#endif
+
 static int	tap_run;
 static int	tap_failed;
 

@@ -167,8 +167,8 @@ print_string(const char *p, const char *end)
 	while (p < end)
 	{
 		const unsigned char *bytes = (const unsigned char *) p;
-		int			length = *p == '\\' ? 2 : bytes[0] >= 0xF0 ? 4 : bytes[0] >= 0xE0 ? 3 : bytes[0] >= 0xC0 ? 2 : 1;
 		unsigned int code = bytes[0];
+		int			length = *p == '\\' ? 2 : 1 + (code >= 0xC0) + (code >= 0xE0) + (code >= 0xF0);
 		unsigned int low;
 
 		if (length > end - p)

@@ -22,6 +22,6 @@ extern const CtlCommand *ctl_parse(const CtlCommand *command, char *const *words
 extern const CtlCommand *ctl_find_command(const CtlCommand *const *commands, const char *word);
 
 /* Prints an error, and a hint at the help of the command that was parsed last.  Returns CTL_USAGE. */
-extern int	ctl_wrong_usage(const char *format,...) pg_attribute_printf(1, 2);
+extern int	ctl_wrong_usage(const char *format,...) __attribute__((format(printf, 1, 2)));
 
 #endif							/* PGRAFTCTL_CLI_PARSER_H */

@@ -129,7 +129,8 @@ ctl_stop(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	pid_t		supervisor = ctl_supervisor_pid(directory);
-	pid_t		leader = supervisor != 0 ? supervisor : ctl_server_is_running(directory) ? ctl_server_pid(directory) : 0;
+	pid_t		leader = supervisor == 0 && ctl_server_is_running(directory) ?
+		ctl_server_pid(directory) : supervisor;
 	char	   *unit = leader != 0 ? ctl_unit_led_by(leader) : NULL;
 
 	if (leader == 0)
