@@ -55,6 +55,7 @@ int			pgraft_cache_size = 4096;
 int			pgraft_request_timeout = 5000;
 int			pgraft_max_requests = 256;
 bool		pgraft_fast_detection = true;
+int			pgraft_segment_size = 0;
 bool		pgraft_hold_level = false;
 int			pgraft_readable_level = PGRAFT_LEVEL;
 char	   *pgraft_ssl_cert_file = NULL;
@@ -248,6 +249,13 @@ define_level_settings(void)
 							&pgraft_readable_level,
 							PGRAFT_LEVEL, 0, PGRAFT_LEVEL,
 							PGC_POSTMASTER, GUC_NOT_IN_SAMPLE,
+							NULL, NULL, NULL);
+	DefineCustomIntVariable("pgraft.developer_segment_size",
+							"Sets the size of new files of the consensus log, for tests.",
+							"0 selects the default size.",
+							&pgraft_segment_size,
+							0, 0, 1024 * 1024,
+							PGC_POSTMASTER, GUC_NOT_IN_SAMPLE | GUC_UNIT_KB,
 							NULL, NULL, NULL);
 }
 

@@ -88,6 +88,8 @@ pgraft_node_begin(PgraftNode *node)
 		node->directory = pgraft_storage_directory();
 	pgraft_io_posix(&node->io);
 	pgraft_storage_default_options(&node->storage_options);
+	if (pgraft_segment_size > 0)
+		node->storage_options.segment_bytes = (size_t) pgraft_segment_size * 1024;
 	pgraft_state_reset();
 
 	if (pgraft_node_id == 0)

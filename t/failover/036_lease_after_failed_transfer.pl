@@ -12,7 +12,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "pgraft.election_timeout = 1s\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "pgraft.election_timeout = 1s\n");
 $cluster->form;
 is($cluster->wait_primary, 1, 'server 1 is the primary');
 

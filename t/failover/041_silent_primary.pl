@@ -14,7 +14,7 @@ use Test::More;
 use Time::Local qw(timegm);
 
 my $T = 8;    # pgraft.election_timeout, seconds
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\npgraft.election_timeout = ${T}s\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\npgraft.election_timeout = ${T}s\n");
 $cluster->form;
 
 my $old = $cluster->wait_primary;

@@ -13,7 +13,7 @@ use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(ha => 1, disk_faults => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, disk_faults => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 for my $stall (0, 1)
 {

@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 is($cluster->query(3, 'SELECT pgraft_switchover(3)'), 3, 'server 3 is the primary before the maintenance');
 $cluster->settle('before the maintenance');

@@ -12,7 +12,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
 $cluster->form;
 my $old = $cluster->wait_primary;
 my ($ahead, $behind) = grep { $_ != $old } $cluster->ids;

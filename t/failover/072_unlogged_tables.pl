@@ -13,7 +13,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\nautovacuum_naptime = 1s\nallow_in_place_tablespaces = on\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\nautovacuum_naptime = 1s\nallow_in_place_tablespaces = on\n");
 $cluster->form;
 my $id = $cluster->wait_primary;
 

@@ -10,7 +10,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 5);
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 5);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my ($absent, @others) = grep { $_ != $old } $cluster->ids;

@@ -16,7 +16,7 @@ use Test::More;
 
 die "PGRAFT_PRELOAD is not set: run the tests with make\n" if !$ENV{PGRAFT_PRELOAD};
 my $order = PostgreSQL::Test::Utils::tempdir() . '/kill';
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->{environment}{$_} = { LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_kill.so", PGRAFT_KILL_FILE => $order } for 1 .. 3;
 $cluster->form;
 

@@ -10,7 +10,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "max_connections = 8\npgraft.failover_timeout = 2s\npgraft.stall_timeout = 2s\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "max_connections = 8\npgraft.failover_timeout = 2s\npgraft.stall_timeout = 2s\n");
 my $worker;
 
 END { kill('CONT', $worker) if $worker; }

@@ -15,7 +15,7 @@ use PgraftServer;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\nshared_buffers = 32MB\nbgwriter_lru_maxpages = 0\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\nshared_buffers = 32MB\nbgwriter_lru_maxpages = 0\n");
 $cluster->form;
 my $old = $cluster->wait_primary;
 my @others = grep { $_ != $old } $cluster->ids;

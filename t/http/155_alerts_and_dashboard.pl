@@ -35,7 +35,7 @@ sub succeeds
 # Some metrics exist only after a change of the primary, or with certificates.
 sub metrics_exist
 {
-	my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1, tls => 1);
+	my $cluster = PgraftCluster->new(ha => 1, small => 1, http => 1, nodes => 3, patient => 1, tls => 1);
 	my $answer = PostgreSQL::Test::Utils::tempdir() . '/metrics';
 
 	$cluster->form;

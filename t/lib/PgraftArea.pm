@@ -23,6 +23,7 @@ use PgraftNamespaces;
 use POSIX ();
 
 use constant TEST_USER => 'pgraft-test';
+use constant PR_SET_CHILD_SUBREAPER => 36;
 
 our $source = dirname(dirname(dirname(abs_path(__FILE__))));
 
@@ -187,6 +188,8 @@ sub drop_privileges
 sub run_unprivileged
 {
 	my ($self, $work) = @_;
+
+	adopt_orphans();
 	my $child = fork();
 
 	die "could not fork: $!\n" if !defined $child;
@@ -199,8 +202,18 @@ sub run_unprivileged
 	}
 	local $SIG{INT} = sub { };
 	local $SIG{TERM} = sub { kill('TERM', $child) };
-	1 while waitpid($child, 0) == -1 && $!{EINTR};
+	while ((my $ended = waitpid(-1, 0)) != $child)
+	{
+		last if $ended == -1 && !$!{EINTR};
+	}
 	return $? == 0;
+}
+
+# Makes this process the parent of the postmasters, which pg_ctl leaves behind.  A killed postmaster
+# blocks the next start until its parent has waited for it, and some init processes take seconds for that.
+sub adopt_orphans
+{
+	return eval { require 'syscall.ph'; syscall(SYS_prctl(), PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0 };
 }
 
 # Does the same with this program itself, run again inside namespaces of its own

@@ -26,6 +26,7 @@ use constant DEFAULT_DEADLINE => PgraftEventually::PATIENCE;
 
 # A lease lasts for half of the election timeout, and an election may begin after that time.
 use constant PATIENT => "pgraft.election_timeout = 3s\n";
+use constant SMALL => "pgraft.developer_segment_size = 1MB\n";
 
 my @clusters;
 
@@ -46,6 +47,8 @@ my @clusters;
 #	name		for files, if a program has several clusters.
 #	conf		text for each postgresql.conf.
 #	patient		leader and primary keep their roles if a process gets no processor for a second.
+#	small		the segments of the consensus log, and in HA mode of WAL, are small.  Filling segments
+#				of 16 MB takes much of a short test's processor time.
 #	keep_ports	a fresh server of an id listens for SQL where the old one did.
 #	area		the PgraftArea of a program that is no TAP test.  Its servers have PostgreSQL's
 #				default settings, and stop when the cluster goes away, unless {kept} is set.
@@ -59,7 +62,7 @@ sub new
 		wanted => $options{nodes} // 3,
 		ha => $options{ha} || $options{ctl},
 		tls => $options{tls} || $options{network},
-		conf => ($options{patient} ? PATIENT : '') . ($options{conf} || ''),
+		conf => ($options{patient} ? PATIENT : '') . ($options{small} ? SMALL : '') . ($options{conf} || ''),
 		serves_http => $options{http},
 		http => {},
 		nodes => {},

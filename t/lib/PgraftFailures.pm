@@ -8,6 +8,8 @@ package PgraftFailures;
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftSystem qw(slurp);
+
 use constant { MOST_LINES => 32, MOST_COLUMNS => 400 };
 
 sub new { my ($class) = @_; return bless { failed => [], seen => {} }, $class; }
@@ -35,7 +37,7 @@ sub watch
 			{
 				@$seen{qw(first continues)} = ($text =~ s/^# //r, 1);
 			}
-			elsif ($seen->{continues} &&= $line->is_comment && $text !~ /^# (?:Tests were run|Looks like|No tests run)/)
+			elsif ($seen->{continues} &&= ($line->is_comment || $text eq '') && $text !~ /^# (?:Tests were run|Looks like|No tests run)/)
 			{
 				$seen->{first} .= $text =~ s/^#\s*(?:Failed test '.*)?/ /r;
 			}
@@ -47,14 +49,16 @@ sub watch
 	return;
 }
 
-# Adds the file to the list if it has failed.
+# Adds the file to the list if it has failed.  The message of a test that died may be only in its $log.
 sub finish
 {
-	my ($self, $file, $parser) = @_;
+	my ($self, $file, $parser, $log) = @_;
 	my $seen = delete $self->{seen}{$file};
 
 	return if !$parser->has_problems;
-	$self->add($file, $seen->{first} // $seen->{other} // join(' ', $parser->parse_errors, 'Wait status ' . ($parser->wait // 0)));
+	my $last_words = (grep { !/^(?:\[.*?\]\(.*?\) )?(?:#|ok |1\.\.|$)/ } split /\n/, defined $log ? slurp($log) : '')[-1];
+
+	$self->add($file, $seen->{first} // $seen->{other} // $last_words // join(' ', $parser->parse_errors, 'Wait status ' . ($parser->wait // 0)));
 	return;
 }
 

@@ -4,8 +4,8 @@
 # scripts/run-tests calls it once, and each server gets a copy of what it made.  Each copy
 # has a system identifier of its own, as after initdb.
 #
-# There are two templates: "plain" is what initdb makes, and "ha" also has the extension and
-# the table of the writers.
+# The template "plain" is what initdb makes, and "ha" also has the extension and the table of the
+# writers.  "ha_small" is the same with WAL segments of 4 MB, as after "pgraftctl init".
 
 package PgraftInit;
 

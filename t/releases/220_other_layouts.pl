@@ -13,7 +13,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 1, name => 'layout');
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 1, name => 'layout');
 my $node = $cluster->node(1);
 my @changed = grep { /-/ } map { basename($_) } glob("$ENV{PGRAFT_PRELOAD}/layouts/*");
 

@@ -11,7 +11,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 1, name => 'majority', conf => "pgraft.synchronous_standbys = majority\nwal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 1, name => 'majority', conf => "pgraft.synchronous_standbys = majority\nwal_keep_size = 256MB\n");
 my $numbers = 'SELECT wanted_sync_standbys, sync_standbys FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL';
 
 $cluster->form;

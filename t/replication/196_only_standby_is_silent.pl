@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 2, conf => "wal_keep_size = 256MB\nwal_sender_timeout = 0\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 2, conf => "wal_keep_size = 256MB\nwal_sender_timeout = 0\n");
 $cluster->form;
 my $witness = $cluster->add_witness(3);
 my $primary = $cluster->wait_primary;

@@ -12,7 +12,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1);
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, patient => 1);
 $cluster->form;
 
 for my $round (1 .. 2)

@@ -14,7 +14,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\n");
 
 # this disk has the data directory and the consensus directory
 $cluster->make_disk(1, $cluster->node(1), abs_path(dirname($cluster->node(1)->data_dir)));

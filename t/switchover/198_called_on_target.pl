@@ -12,7 +12,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, nodes => 3, conf => <<'CONF');
 max_standby_streaming_delay = -1
 pgraft.stall_timeout = 10min
 CONF

@@ -18,16 +18,19 @@ my $refusal = PgraftNamespaces::refusal();
 plan(skip_all => $refusal) if defined $refusal;
 my ($postgres) = grep { -x "$_/postgres" } split /:/, $ENV{PATH};
 
+# A run ends at the first judgement that fails, so these runs are judged after each fault.
+my %until_failure = (CHECK => 0.001, MINUTES => 2);
+
 my ($passed, $said) = torture(FAULTS => 'kill power freeze cut split switchover crash', LIFE => 'ddl vacuum tablespaces objects', SEED => 1);
 ok($passed, 'a run with some faults loses nothing') or diag($said);
 like($said, qr/all servers compared.*all members the same/, 'the servers were compared');
 
-($passed, $said) = torture(FAULTS => 'cancel', LIFE => '', SEED => 3, DISABLE => 'guard');
+($passed, $said) = torture(FAULTS => 'cancel', LIFE => '', SEED => 3, DISABLE => 'guard', %until_failure);
 ok(!$passed, 'a run without the guard fails');
 like($said, qr/lacks acknowledged rows|two-phase transactions in another state/, 'a run without the guard reports missing acknowledged data') or diag($said);
 
 # with this seed the first freeze lasts for nearly 4 s
-($passed, $said) = torture(FAULTS => 'worker', LIFE => '', SEED => 12, DISABLE => 'fence');
+($passed, $said) = torture(FAULTS => 'worker', LIFE => '', SEED => 12, DISABLE => 'fence', %until_failure);
 ok(!$passed, 'a run without the fence fails');
 like($said, qr/answered reads after their lease/, 'a run without the fence reports a deposed primary that answers reads') or diag($said);
 
@@ -89,9 +92,9 @@ sub start
 	if ($child == 0)
 	{
 		open(STDERR, '>&', \*STDOUT);
-		@ENV{ keys %environment } = values %environment;
 		$ENV{PGRAFT_AREA} = "$directory:$postgres:pg_config";
 		$ENV{MINUTES} = 0.5;
+		@ENV{ keys %environment } = values %environment;
 		PgraftNamespaces::run_again("$ENV{PGRAFT_SOURCE}/scripts/torture");
 	}
 	return ($out, $child, $directory);

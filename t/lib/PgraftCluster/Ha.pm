@@ -17,7 +17,7 @@ sub make_first_member
 	my ($self) = @_;
 	my $node = $self->{nodes}{1} = $self->place(1);
 
-	$node->init('ha', allows_streaming => 1);
+	$node->init($self->{small} ? 'ha_small' : 'ha', allows_streaming => 1);
 
 	# "fsync = off" is not healthy, and a client that gave up while its commit waits keeps its connection
 	$node->append_conf('postgresql.conf', "fsync = on\nshared_preload_libraries = 'pgraft'\nlog_statement = none\nmax_connections = 100\n");
