@@ -28,7 +28,8 @@ const CtlCommand ctl_cmd_tls = {
 	"compare the certificate with the address need them: `curl`, Prometheus, and libpq with "
 	"`sslmode=verify-full`.  A host name must not be the name of another member, because the "
 	"certificate would be valid for that member, too.\n"
-	"The command keeps existing files.  To replace a certificate, move its `.crt` and `.key` "
+	"The command never changes an existing file, and a failed call leaves no new one.  A new "
+	"certificate needs `ca.crt` and the matching `ca.key`.  To replace a certificate, move its `.crt` and `.key` "
 	"files away and run the command again.  Then copy both new files to the member, and "
 	"reload its server.",
 	.example = "tls /etc/pgraft node1=10.0.0.1,db1.example.com node2 node3",

@@ -1,12 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * certificates.c
- *	  pgraftctl tls: makes a certificate authority and the members' certificates for a
- *	  trial.
+ *	  pgraftctl tls: creates a CA and the members' certificates for an evaluation.
  *
- * The keys are elliptic-curve keys on P-256, and the certificates are valid for ten
- * years.  The authority's key is written to the same directory.  For production, move it
- * to a safe place.  Existing files are never overwritten.
+ * The keys are elliptic-curve keys on P-256, and the certificates are valid for ten years.  The
+ * CA's key is written to the same directory.  For production, move it to a safe place.
+ *
+ * Everything is checked and generated in memory first.  Then all new files are written, or none.
+ * An existing file is never changed.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -29,58 +30,112 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include "common/file_utils.h"
+
 #include "operations/certificates.h"
 
 #define VALID_SECONDS (10L * 365 * 24 * 3600)
 #define SERIAL_BITS 120
 #define HOST_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 
+/* A key and its certificate, of the CA or of a member. */
+typedef struct Pair
+{
+	const char *name;
+	char	   *key_path;
+	char	   *path;			/* of the certificate */
+	char	   *addresses;		/* of a member, as given; NULL = none */
+	char	   *alternatives;	/* its name and these, for OpenSSL */
+	bool		is_new;			/* its files are to be written */
+	EVP_PKEY   *key;
+	X509	   *certificate;
+} Pair;
+
+/* The certificates of a file. */
+typedef STACK_OF(X509) Chain;
+
+static bool parse_member(const char *directory, const char *argument, Pair *pairs, int n);
+static void name_pair(Pair *pair, const char *directory, const char *name);
 static char *alternative_names(const char *name, char *addresses);
-static bool make_authority(const char *directory);
-static bool make_member(const char *directory, const char *name, const char *alternatives,
-						X509 *authority, EVP_PKEY *authority_key);
+static bool prepare_ca(Pair *ca, Chain **trusted);
+static bool prepare_member(Pair *member, Pair *ca, Chain *trusted);
+static bool check_existing(Pair *member, const Pair *ca, Chain *trusted);
+static void warn_of_addresses(const Pair *member);
+static bool load_ca_key(Pair *ca, Chain *trusted);
+static bool load_key(Pair *pair, Chain *candidates);
+static Chain *load_certificates(const char *path);
+static const char *verify(X509 *certificate, Chain *intermediates, Chain *trusted);
+static bool exists(const char *path);
+static void generate(Pair *pair, const char *subject_name, const Pair *issuer);
 static EVP_PKEY *make_key(void);
-static X509 *make_certificate(const char *name, const char *alternatives, EVP_PKEY *key,
-							  X509 *issuer, EVP_PKEY *issuer_key);
 static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *value);
-static bool write_pem(const char *path, EVP_PKEY *key, X509 *certificate);
-static bool load_authority(const char *directory, X509 **authority, EVP_PKEY **key);
+static bool write_all(const char *directory, const Pair *pairs, int n);
+static bool write_pem(const char *path, EVP_PKEY *key, X509 *certificate, const char **created, int *n_created);
 
 int
-ctl_make_certificates(const char *path, char *const *names, int n)
+ctl_make_certificates(const char *path, char *const *members, int n_members)
 {
-	char	   *directory;
-	X509	   *authority;
-	EVP_PKEY   *key;
-	int			i;
+	const char *directory = ctl_absolute_path(path);
+	Pair	   *pairs = pg_malloc0(sizeof(Pair) * (n_members + 1));
+	Chain	   *trusted;
 
-	directory = ctl_absolute_path(path);
-	if (mkdir(directory, 0700) != 0 && errno != EEXIST)
-	{
-		pg_log_error("could not create directory \"%s\": %m", directory);
-		return CTL_FAILED;
-	}
-	if (!make_authority(directory) || !load_authority(directory, &authority, &key))
-		return CTL_FAILED;
-	for (i = 0; i < n; i++)
-	{
-		char	   *addresses = pg_strdup(names[i]);
-		char	   *name = strsep(&addresses, "=");
-		char	   *alternatives;
-
-		if (name[0] == '\0' || strpbrk(name, "/ ,") != NULL || strlen(name) > 63)
-		{
-			pg_log_error("invalid member name: \"%s\"", name);
+	name_pair(&pairs[0], directory, "ca");
+	for (int i = 1; i <= n_members; i++)
+		if (!parse_member(directory, members[i - 1], pairs, i))
 			return CTL_USAGE;
-		}
-		if ((alternatives = alternative_names(name, addresses)) == NULL)
-			return CTL_USAGE;
-		if (!make_member(directory, name, alternatives, authority, key))
+	if (!prepare_ca(&pairs[0], &trusted))
+		return CTL_FAILED;
+	for (int i = 1; i <= n_members; i++)
+		if (!prepare_member(&pairs[i], &pairs[0], trusted))
 			return CTL_FAILED;
-	}
+	if (!write_all(directory, pairs, n_members + 1))
+		return CTL_FAILED;
 	printf("Certificates are in \"%s\".  Each member needs ca.crt and its own .crt and .key file;\n"
 		   "do not copy ca.key to the servers.\n", directory);
 	return CTL_OK;
+}
+
+/* ----------------------------------------------------------------
+ * Arguments
+ * ----------------------------------------------------------------
+ */
+
+/* Fills pairs[n].  Returns false after an error message. */
+static bool
+parse_member(const char *directory, const char *argument, Pair *pairs, int n)
+{
+	char	   *addresses = pg_strdup(argument);
+	char	   *name = strsep(&addresses, "=");
+	bool		valid = name[0] != '\0' && strlen(name) <= 63;
+
+	for (const char *at = name; *at != '\0'; at++)
+		valid = valid && (unsigned char) *at > ' ' && strchr("/,\x7f", *at) == NULL;
+	if (!valid)
+	{
+		pg_log_error("invalid member name: \"%s\"", name);
+		pg_log_error_hint("Use 1 to 63 characters without spaces, slashes, commas and control characters.");
+		return false;
+	}
+	for (int i = 0; i < n; i++)
+		if (strcmp(name, pairs[i].name) == 0)
+		{
+			pg_log_error(i == 0 ? "member name \"%s\" is reserved for the files of the CA" :
+						 "member name \"%s\" is given twice", name);
+			return false;
+		}
+	name_pair(&pairs[n], directory, name);
+	pairs[n].addresses = addresses != NULL ? pg_strdup(addresses) : NULL;
+	pairs[n].alternatives = alternative_names(name, addresses);
+	return pairs[n].alternatives != NULL;
+}
+
+static void
+name_pair(Pair *pair, const char *directory, const char *name)
+{
+	pair->name = name;
+	pair->key_path = psprintf("%s/%s.key", directory, name);
+	pair->path = psprintf("%s/%s.crt", directory, name);
+	pair->is_new = !exists(pair->key_path) && !exists(pair->path);
 }
 
 /*
@@ -110,36 +165,232 @@ alternative_names(const char *name, char *addresses)
 	return names;
 }
 
-static bool
-make_authority(const char *directory)
-{
-	char	   *path = psprintf("%s/ca.key", directory);
-	EVP_PKEY   *key;
+/* ----------------------------------------------------------------
+ * What the directory has, and what it needs
+ * ----------------------------------------------------------------
+ */
 
-	if (access(path, F_OK) == 0)
-		return true;
-	key = make_key();
-	return write_pem(path, key, NULL) &&
-		write_pem(psprintf("%s/ca.crt", directory), NULL,
-				  make_certificate("pgraft trial authority", NULL, key, NULL, key));
+/*
+ * Generates the CA, or loads the certificates in ca.crt.  Each CA gets its own name, because OpenSSL
+ * tells several CAs in one file apart by their names.
+ */
+static bool
+prepare_ca(Pair *ca, Chain **trusted)
+{
+	uint64		number;
+
+	if (!ca->is_new && !exists(ca->path))
+	{
+		pg_log_error("there is a CA key \"%s\", but its certificate \"%s\" is missing", ca->key_path, ca->path);
+		pg_log_error_hint("Copy ca.crt back from a member, or use an empty directory to create a new CA.");
+		return false;
+	}
+	if (!ca->is_new)
+		return (*trusted = load_certificates(ca->path)) != NULL;
+	if (!pg_strong_random(&number, sizeof(number)))
+		pg_fatal("could not generate a name for the CA");
+	generate(ca, psprintf("pgraft trial CA %016llx", (unsigned long long) number), ca);
+	*trusted = sk_X509_new_null();
+	if (sk_X509_push(*trusted, ca->certificate) <= 0)
+		pg_fatal("out of memory");
+	return true;
 }
 
 static bool
-make_member(const char *directory, const char *name, const char *alternatives, X509 *authority,
-			EVP_PKEY *authority_key)
+prepare_member(Pair *member, Pair *ca, Chain *trusted)
 {
-	char	   *path = psprintf("%s/%s.key", directory, name);
-	EVP_PKEY   *key;
+	const char *fault;
 
-	if (access(path, F_OK) == 0)
+	if (!member->is_new)
 	{
-		pg_log_info("keeping the existing file \"%s\"", path);
-		return true;
+		if (check_existing(member, ca, trusted))
+			return true;
+		pg_log_error_hint("Leave out \"%s\", or move its .crt and .key files away to get new ones.", member->name);
+		return false;
 	}
-	key = make_key();
-	return write_pem(path, key, NULL) &&
-		write_pem(psprintf("%s/%s.crt", directory, name), NULL,
-				  make_certificate(name, alternatives, key, authority, authority_key));
+	if (ca->key == NULL && !load_ca_key(ca, trusted))
+		return false;
+	generate(member, member->name, ca);
+	fault = verify(member->certificate, NULL, trusted);
+	if (fault == NULL)
+		return true;
+	pg_log_error("the CA in \"%s\" cannot issue a valid certificate: %s", ca->path, fault);
+	pg_log_error_hint("Use an empty directory to create a new CA.");
+	return false;
+}
+
+/* Success means that each named member has usable files, so those that are kept are checked. */
+static bool
+check_existing(Pair *member, const Pair *ca, Chain *trusted)
+{
+	Chain	   *chain;
+	const char *fault;
+
+	if (ca->is_new || !exists(member->path) || !exists(member->key_path))
+	{
+		pg_log_error("file \"%s\" exists, but \"%s\" is missing", exists(member->path) ? member->path : member->key_path,
+					 ca->is_new ? ca->path : exists(member->path) ? member->key_path : member->path);
+		return false;
+	}
+	if ((chain = load_certificates(member->path)) == NULL || !load_key(member, chain))
+		return false;
+	if ((fault = verify(member->certificate, chain, trusted)) != NULL)
+	{
+		pg_log_error("certificate \"%s\" is not valid with \"%s\": %s", member->path, ca->path, fault);
+		return false;
+	}
+	pg_log_info("keeping the existing file \"%s\"", member->key_path);
+	warn_of_addresses(member);
+	return true;
+}
+
+static void
+warn_of_addresses(const Pair *member)
+{
+	char	   *rest = member->addresses;
+	const char *address;
+
+	while ((address = strsep(&rest, ",")) != NULL)
+		if (X509_check_ip_asc(member->certificate, address, 0) != 1 &&
+			X509_check_host(member->certificate, address, 0, 0, NULL) != 1)
+		{
+			pg_log_warning("the existing certificate \"%s\" is not valid for \"%s\"", member->path, address);
+			pg_log_warning_hint("To get a new one, move it and \"%s\" away, and run the command again.", member->key_path);
+		}
+}
+
+static bool
+load_ca_key(Pair *ca, Chain *trusted)
+{
+	if (load_key(ca, trusted))
+		return true;
+	pg_log_error_hint("A new certificate needs the key of the CA.  Copy it to \"%s\", or use an empty directory to create a new CA.",
+					  ca->key_path);
+	return false;
+}
+
+/* Loads the key, and chooses the certificate that belongs to it.  Returns false after an error message. */
+static bool
+load_key(Pair *pair, Chain *candidates)
+{
+	FILE	   *file = fopen(pair->key_path, "r");
+
+	if (file == NULL)
+	{
+		pg_log_error("could not open file \"%s\": %m", pair->key_path);
+		return false;
+	}
+	pair->key = PEM_read_PrivateKey(file, NULL, NULL, NULL);
+	fclose(file);
+	if (pair->key == NULL)
+	{
+		pg_log_error("could not read a private key in PEM format from file \"%s\"", pair->key_path);
+		return false;
+	}
+	for (int i = 0; i < sk_X509_num(candidates); i++)
+	{
+		pair->certificate = sk_X509_value(candidates, i);
+		if (X509_check_private_key(pair->certificate, pair->key) == 1)
+			return true;
+	}
+	pg_log_error("key \"%s\" does not match certificate \"%s\"", pair->key_path, pair->path);
+	return false;
+}
+
+/* Returns all certificates of a file, or NULL after an error message. */
+static Chain *
+load_certificates(const char *path)
+{
+	FILE	   *file = fopen(path, "r");
+	Chain	   *chain;
+	X509	   *certificate;
+
+	if (file == NULL)
+	{
+		pg_log_error("could not open file \"%s\": %m", path);
+		return NULL;
+	}
+	chain = sk_X509_new_null();
+	while ((certificate = PEM_read_X509(file, NULL, NULL, NULL)) != NULL)
+		if (sk_X509_push(chain, certificate) <= 0)
+			pg_fatal("out of memory");
+	fclose(file);
+	if (sk_X509_num(chain) > 0)
+		return chain;
+	pg_log_error("could not read a certificate in PEM format from file \"%s\"", path);
+	return NULL;
+}
+
+/* Returns why the certificate is not valid, or NULL if it is. */
+static const char *
+verify(X509 *certificate, Chain *intermediates, Chain *trusted)
+{
+	X509_STORE_CTX *context = X509_STORE_CTX_new();
+	const char *fault = NULL;
+
+	if (context == NULL || !X509_STORE_CTX_init(context, NULL, certificate, intermediates))
+		pg_fatal("out of memory");
+	X509_STORE_CTX_set0_trusted_stack(context, trusted);
+	X509_STORE_CTX_set_flags(context, X509_V_FLAG_PARTIAL_CHAIN);
+	if (X509_verify_cert(context) != 1)
+		fault = X509_verify_cert_error_string(X509_STORE_CTX_get_error(context));
+	X509_STORE_CTX_free(context);
+	return fault;
+}
+
+/* A link that leads nowhere exists, too. */
+static bool
+exists(const char *path)
+{
+	struct stat status;
+
+	return lstat(path, &status) == 0;
+}
+
+/* ----------------------------------------------------------------
+ * Generating
+ * ----------------------------------------------------------------
+ */
+
+/* Generates the key and the certificate.  A CA is its own issuer. */
+static void
+generate(Pair *pair, const char *subject_name, const Pair *issuer)
+{
+	X509	   *certificate = X509_new();
+	BIGNUM	   *serial = BN_new();
+	X509	   *parent;
+	bool		has_own_digest;
+	bool		good;
+
+	if (certificate == NULL || serial == NULL)
+		pg_fatal("out of memory");
+	pair->key = make_key();
+	pair->certificate = certificate;
+	parent = issuer->certificate;
+	ERR_clear_error();
+	good = X509_set_version(certificate, 2) &&
+		BN_rand(serial, SERIAL_BITS, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) &&
+		BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) != NULL &&
+		X509_gmtime_adj(X509_getm_notBefore(certificate), -3600) != NULL &&
+		X509_gmtime_adj(X509_getm_notAfter(certificate), VALID_SECONDS) != NULL &&
+		X509_set_pubkey(certificate, pair->key) &&
+		X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
+								   (const unsigned char *) subject_name, -1, -1, 0) &&
+		X509_set_issuer_name(certificate, X509_get_subject_name(parent)) &&
+		add_extension(certificate, parent, NID_subject_key_identifier, "hash") &&
+		add_extension(certificate, parent, NID_authority_key_identifier, issuer == pair ? "keyid:always" : "keyid,issuer");
+	if (good && issuer == pair)
+		good = add_extension(certificate, parent, NID_basic_constraints, "critical,CA:TRUE") &&
+			add_extension(certificate, parent, NID_key_usage, "critical,keyCertSign,cRLSign");
+	else if (good)
+		good = add_extension(certificate, parent, NID_basic_constraints, "critical,CA:FALSE") &&
+			add_extension(certificate, parent, NID_key_usage, "critical,digitalSignature") &&
+			add_extension(certificate, parent, NID_ext_key_usage, "serverAuth,clientAuth") &&
+			add_extension(certificate, parent, NID_subject_alt_name, pair->alternatives);
+	has_own_digest = EVP_PKEY_id(issuer->key) == EVP_PKEY_ED25519 || EVP_PKEY_id(issuer->key) == EVP_PKEY_ED448;
+	if (!good || X509_sign(certificate, issuer->key, has_own_digest ? NULL : EVP_sha256()) == 0)
+		pg_fatal("could not generate the certificate of \"%s\": %s", pair->name, ERR_error_string(ERR_get_error(), NULL));
+	BN_free(serial);
 }
 
 static EVP_PKEY *
@@ -154,45 +405,6 @@ make_key(void)
 		pg_fatal("could not generate a key: %s", ERR_error_string(ERR_get_error(), NULL));
 	EVP_PKEY_CTX_free(context);
 	return key;
-}
-
-/* issuer NULL: an authority, signed by itself. */
-static X509 *
-make_certificate(const char *name, const char *alternatives, EVP_PKEY *key, X509 *issuer,
-				 EVP_PKEY *issuer_key)
-{
-	X509	   *certificate = X509_new();
-	BIGNUM	   *serial = BN_new();
-	X509_NAME  *subject;
-	bool		good;
-
-	if (certificate == NULL || serial == NULL)
-		pg_fatal("out of memory");
-	subject = X509_get_subject_name(certificate);
-	good = X509_set_version(certificate, 2) &&
-		BN_rand(serial, SERIAL_BITS, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) &&
-		BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) != NULL &&
-		X509_gmtime_adj(X509_getm_notBefore(certificate), -3600) != NULL &&
-		X509_gmtime_adj(X509_getm_notAfter(certificate), VALID_SECONDS) != NULL &&
-		X509_set_pubkey(certificate, key) &&
-		X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
-								   (const unsigned char *) name, -1, -1, 0) &&
-		X509_set_issuer_name(certificate, issuer != NULL ?
-							 X509_get_subject_name(issuer) : subject);
-	if (good && issuer == NULL)
-		good = add_extension(certificate, certificate, NID_basic_constraints, "critical,CA:TRUE") &&
-			add_extension(certificate, certificate, NID_key_usage, "critical,keyCertSign,cRLSign") &&
-			add_extension(certificate, certificate, NID_subject_key_identifier, "hash");
-	else if (good)
-		good = add_extension(certificate, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
-			add_extension(certificate, issuer, NID_key_usage, "critical,digitalSignature") &&
-			add_extension(certificate, issuer, NID_ext_key_usage, "serverAuth,clientAuth") &&
-			add_extension(certificate, issuer, NID_subject_alt_name, alternatives);
-	if (!good || X509_sign(certificate, issuer_key, EVP_sha256()) == 0)
-		pg_fatal("could not make the certificate of \"%s\": %s", name,
-				 ERR_error_string(ERR_get_error(), NULL));
-	BN_free(serial);
-	return certificate;
 }
 
 static bool
@@ -212,47 +424,61 @@ add_extension(X509 *certificate, X509 *issuer, int nid, const char *value)
 	return added;
 }
 
-/* A key is readable by its owner alone from the first moment. */
+/* ----------------------------------------------------------------
+ * Writing
+ * ----------------------------------------------------------------
+ */
+
+/* Writes the files of all new pairs, or none.  Signals wait until that is done. */
 static bool
-write_pem(const char *path, EVP_PKEY *key, X509 *certificate)
+write_all(const char *directory, const Pair *pairs, int n)
+{
+	const char **created = pg_malloc(sizeof(char *) * 2 * n);
+	int			n_created = 0;
+	sigset_t	all;
+	sigset_t	before;
+	bool		is_new_directory;
+	bool		written;
+
+	sigfillset(&all);
+	sigprocmask(SIG_BLOCK, &all, &before);
+	is_new_directory = mkdir(directory, 0700) == 0;
+	written = is_new_directory || errno == EEXIST;
+	if (!written)
+		pg_log_error("could not create directory \"%s\": %m", directory);
+	for (int i = 0; i < n && written; i++)
+		written = !pairs[i].is_new ||
+			(write_pem(pairs[i].key_path, pairs[i].key, NULL, created, &n_created) &&
+			 write_pem(pairs[i].path, NULL, pairs[i].certificate, created, &n_created));
+	written = written && (n_created == 0 || fsync_fname(directory, true) == 0);
+	while (!written && n_created > 0)
+		(void) unlink(created[--n_created]);
+	if (!written && is_new_directory)
+		(void) rmdir(directory);
+	sigprocmask(SIG_SETMASK, &before, NULL);
+	pg_free(created);
+	return written;
+}
+
+/* Creates a file, and adds it to the list.  A key is readable by its owner alone from the first moment. */
+static bool
+write_pem(const char *path, EVP_PKEY *key, X509 *certificate, const char **created, int *n_created)
 {
 	int			fd = open(path, O_CREAT | O_EXCL | O_WRONLY, key != NULL ? 0600 : 0644);
 	FILE	   *file = fd >= 0 ? fdopen(fd, "w") : NULL;
 	bool		written;
 
+	if (fd >= 0)
+		created[(*n_created)++] = path;
 	if (file == NULL)
 	{
 		pg_log_error("could not create file \"%s\": %m", path);
 		return false;
 	}
-	written = key != NULL ?
-		PEM_write_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL) != 0 :
-		PEM_write_X509(file, certificate) != 0;
-	if (fclose(file) != 0 || !written)
-	{
-		pg_log_error("could not write file \"%s\": %m", path);
-		return false;
-	}
-	return true;
-}
-
-static bool
-load_authority(const char *directory, X509 **authority, EVP_PKEY **key)
-{
-	char	   *certificate_path = psprintf("%s/ca.crt", directory);
-	char	   *key_path = psprintf("%s/ca.key", directory);
-	FILE	   *certificate_file = fopen(certificate_path, "r");
-	FILE	   *key_file = fopen(key_path, "r");
-
-	*authority = certificate_file != NULL ?
-		PEM_read_X509(certificate_file, NULL, NULL, NULL) : NULL;
-	*key = key_file != NULL ? PEM_read_PrivateKey(key_file, NULL, NULL, NULL) : NULL;
-	if (certificate_file != NULL)
-		fclose(certificate_file);
-	if (key_file != NULL)
-		fclose(key_file);
-	if (*authority != NULL && *key != NULL)
+	written = (key != NULL ? PEM_write_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL) :
+			   PEM_write_X509(file, certificate)) != 0 && fflush(file) == 0 && fsync(fd) == 0;
+	if (fclose(file) == 0 && written)
 		return true;
-	pg_log_error("could not read the authority in \"%s\"", directory);
+	pg_log_error("could not write file \"%s\": %m", path);
 	return false;
 }
