@@ -92,6 +92,40 @@ changes nothing unless expected_revision is that of pgraft_hba().  Only this ser
 rules first.  "pgraftctl hba" has all members check them, and then calls this function.
 SQLSTATE: like pgraft_check_hba(); also those of pgraft_kv_put().';
 
+-- These three take and return UTF-8 as bytea, so they work in a database of any encoding.
+CREATE FUNCTION pgraft_kv_put_bytes(key bytea, value bytea)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_put_bytes'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_put_bytes(bytea, bytea) IS
+'Like pgraft_kv_put(), with the key and the value in UTF-8, whatever the database''s encoding is.
+SQLSTATE: like pgraft_kv_put(); also
+         22021: not valid UTF-8, or a zero byte.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_put_bytes(bytea, bytea) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_put_bytes(bytea, bytea) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_get_bytes(key bytea, consistency text DEFAULT 'linearizable')
+RETURNS bytea
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_get_bytes'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_get_bytes(bytea, text) IS
+'Like pgraft_kv_get(), with the key and the value in UTF-8, whatever the database''s encoding is.
+SQLSTATE: like pgraft_kv_get(); also
+         22021: not valid UTF-8, or a zero byte.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_get_bytes(bytea, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_get_bytes(bytea, text) TO pgraft_reader;
+
+CREATE FUNCTION pgraft_kv_dump_bytes(prefix bytea DEFAULT '', timeout_ms integer DEFAULT 60000)
+RETURNS TABLE (key bytea, value bytea, create_revision bigint, mod_revision bigint, version bigint)
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_dump_bytes'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_dump_bytes(bytea, integer) IS
+'Like pgraft_kv_dump(), with the prefix, keys and values in UTF-8, whatever the database''s encoding is.
+SQLSTATE: like pgraft_kv_dump(); also
+         22021: the prefix is not valid UTF-8, or has a zero byte.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_dump_bytes(bytea, integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_dump_bytes(bytea, integer) TO pgraft_reader;
+
 -- A role that could read the view without being a monitor still can.  PostgreSQL records the
 -- grants of a script as initial privileges, which pg_dump leaves out.  So that record is restored.
 SET LOCAL search_path = pg_catalog, pg_temp;

@@ -30,6 +30,15 @@ SELECT pgraft_kv_get('price');
 SELECT data, data_text FROM pgraft_log_get_entry(:euro);
 SELECT octet_length(data) AS utf8, octet_length(data_text) AS latin1
 	FROM pgraft_log_get_entry(:latin);
+-- as bytes every character passes, but only UTF-8
+SELECT pgraft_kv_put_bytes('caf\342\202\254', '\xe69db1') > 0 AS put;
+SELECT pgraft_kv_get_bytes('price'), pgraft_kv_get_bytes('absent') IS NULL AS absent;
+SELECT key, value FROM pgraft_kv_dump_bytes('caf') ORDER BY key;
+SELECT pgraft_kv_put_bytes('\xff', '');
+SELECT pgraft_kv_put_bytes('a', '\x6100');
+SELECT pgraft_kv_put_bytes('', '');
+SELECT pgraft_kv_get_bytes('\xff');
+SELECT * FROM pgraft_kv_dump_bytes('\xff');
 
 \c regress_pgraft_ascii
 CREATE EXTENSION pgraft;

@@ -183,6 +183,40 @@ SQLSTATE: like pgraft_kv_get(); also
 REVOKE EXECUTE ON FUNCTION pgraft_kv_dump(text, integer) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_kv_dump(text, integer) TO pgraft_reader;
 
+-- These three take and return UTF-8 as bytea, so they work in a database of any encoding.
+CREATE FUNCTION pgraft_kv_put_bytes(key bytea, value bytea)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_put_bytes'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_put_bytes(bytea, bytea) IS
+'Like pgraft_kv_put(), with the key and the value in UTF-8, whatever the database''s encoding is.
+SQLSTATE: like pgraft_kv_put(); also
+         22021: not valid UTF-8, or a zero byte.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_put_bytes(bytea, bytea) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_put_bytes(bytea, bytea) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_get_bytes(key bytea, consistency text DEFAULT 'linearizable')
+RETURNS bytea
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_get_bytes'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_get_bytes(bytea, text) IS
+'Like pgraft_kv_get(), with the key and the value in UTF-8, whatever the database''s encoding is.
+SQLSTATE: like pgraft_kv_get(); also
+         22021: not valid UTF-8, or a zero byte.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_get_bytes(bytea, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_get_bytes(bytea, text) TO pgraft_reader;
+
+CREATE FUNCTION pgraft_kv_dump_bytes(prefix bytea DEFAULT '', timeout_ms integer DEFAULT 60000)
+RETURNS TABLE (key bytea, value bytea, create_revision bigint, mod_revision bigint, version bigint)
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_dump_bytes'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_dump_bytes(bytea, integer) IS
+'Like pgraft_kv_dump(), with the prefix, keys and values in UTF-8, whatever the database''s encoding is.
+SQLSTATE: like pgraft_kv_dump(); also
+         22021: the prefix is not valid UTF-8, or has a zero byte.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_dump_bytes(bytea, integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_dump_bytes(bytea, integer) TO pgraft_reader;
+
 CREATE TYPE pgraft_kv_get_stats_row AS (
 	keys bigint, bytes bigint, revision bigint, puts bigint, deletes bigint,
 	cas_succeeded bigint, cas_failed bigint, duplicates bigint, log_entries bigint,

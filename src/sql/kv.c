@@ -30,12 +30,14 @@
 #include "support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_put);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_put_bytes);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_cas);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_delete);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_delete_prefix);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_reset);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_raise_revision);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_get);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_get_bytes);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_entry);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_exists);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_get_stats);
@@ -58,6 +60,15 @@ pgraft_sql_kv_put(PG_FUNCTION_ARGS)
 {
 	PgraftBytes key = pgraft_argument_key(fcinfo, 0, "key", false);
 	PgraftBytes value = pgraft_argument_text(fcinfo, 1, "value");
+
+	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_PUT, key, value, 0).value);
+}
+
+Datum
+pgraft_sql_kv_put_bytes(PG_FUNCTION_ARGS)
+{
+	PgraftBytes key = pgraft_argument_utf8_key(fcinfo, 0, "key");
+	PgraftBytes value = pgraft_argument_utf8(fcinfo, 1, "value");
 
 	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_PUT, key, value, 0).value);
 }
@@ -197,6 +208,18 @@ pgraft_sql_kv_get(PG_FUNCTION_ARGS)
 	if (!pgraft_kv_lookup(key.data, key.length, &entry))
 		PG_RETURN_NULL();
 	PG_RETURN_TEXT_P(pgraft_utf8_to_text(entry.value, entry.value_length));
+}
+
+Datum
+pgraft_sql_kv_get_bytes(PG_FUNCTION_ARGS)
+{
+	PgraftBytes key = pgraft_argument_utf8_key(fcinfo, 0, "key");
+	PgraftKvEntry entry;
+
+	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 1));
+	if (!pgraft_kv_lookup(key.data, key.length, &entry))
+		PG_RETURN_NULL();
+	PG_RETURN_BYTEA_P(cstring_to_text_with_len(entry.value, (int) entry.value_length));
 }
 
 /* One row, or none when there is no such key. */

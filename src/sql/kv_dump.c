@@ -32,6 +32,7 @@
 #include "support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_dump);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_dump_bytes);
 
 #define BYTES_PER_KEY 32		/* in a snapshot, besides key and value */
 #define BYTES_PER_MS 20000		/* dumps make a member write no more */
@@ -47,6 +48,7 @@ typedef struct OpenSnapshot
 	size_t		length;
 } OpenSnapshot;
 
+static Datum dump(FunctionCallInfo fcinfo, PgraftBytes prefix, PgraftKvReader reader);
 static raft_index await_committed(void);
 static void scan_snapshot(raft_index index, int timeout_ms, const PgraftKvRange *range,
 						  PgraftKvReader *reader);
@@ -61,9 +63,19 @@ static void raise_error(const PgraftError *error);
 Datum
 pgraft_sql_kv_dump(PG_FUNCTION_ARGS)
 {
-	PgraftBytes prefix = pgraft_argument_text(fcinfo, 0, "prefix");
+	return dump(fcinfo, pgraft_argument_text(fcinfo, 0, "prefix"), pgraft_row_reader(fcinfo, true));
+}
+
+Datum
+pgraft_sql_kv_dump_bytes(PG_FUNCTION_ARGS)
+{
+	return dump(fcinfo, pgraft_argument_utf8(fcinfo, 0, "prefix"), pgraft_bytes_reader(fcinfo));
+}
+
+static Datum
+dump(FunctionCallInfo fcinfo, PgraftBytes prefix, PgraftKvReader reader)
+{
 	int			timeout_ms = pgraft_argument_timeout(fcinfo, 1);
-	PgraftKvReader reader = pgraft_row_reader(fcinfo, true);
 	raft_index	index = await_committed();
 	PgraftKvRange range;
 	PgraftRow	row;

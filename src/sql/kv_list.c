@@ -35,6 +35,9 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_entries);
 
 static void list_range(FunctionCallInfo fcinfo, const PgraftKvRange *range, bool want_values);
 static void store_entry(void *arg, const PgraftKvEntry *entry);
+static void store_entry_bytes(void *arg, const PgraftKvEntry *entry);
+static void store_row(FunctionCallInfo fcinfo, const PgraftKvEntry *entry, bool as_bytes);
+static Datum make_datum(const char *data, uint32 length, bool as_bytes);
 static void forget_entries(void *arg);
 static PgraftKvRange argument_range(FunctionCallInfo fcinfo, int after);
 static PgraftKvRange argument_keys(FunctionCallInfo fcinfo);
@@ -98,8 +101,37 @@ pgraft_row_reader(FunctionCallInfo fcinfo, bool want_values)
 	return reader;
 }
 
+PgraftKvReader
+pgraft_bytes_reader(FunctionCallInfo fcinfo)
+{
+	PgraftKvReader reader = pgraft_row_reader(fcinfo, true);
+
+	reader.entry = store_entry_bytes;
+	return reader;
+}
+
 static void
 store_entry(void *arg, const PgraftKvEntry *entry)
+{
+	store_row(arg, entry, false);
+}
+
+static void
+store_entry_bytes(void *arg, const PgraftKvEntry *entry)
+{
+	store_row(arg, entry, true);
+}
+
+/* bytea has the layout of text. */
+static Datum
+make_datum(const char *data, uint32 length, bool as_bytes)
+{
+	return PointerGetDatum(as_bytes ? cstring_to_text_with_len(data, (int) length) :
+						   pgraft_utf8_to_text(data, length));
+}
+
+static void
+store_row(FunctionCallInfo fcinfo, const PgraftKvEntry *entry, bool as_bytes)
 {
 	static MemoryContext row_context = NULL;
 	MemoryContext old_context;
@@ -110,15 +142,15 @@ store_entry(void *arg, const PgraftKvEntry *entry)
 											ALLOCSET_DEFAULT_SIZES);
 	old_context = MemoryContextSwitchTo(row_context);
 	pgraft_row_begin(&row);
-	pgraft_row_datum(&row, PointerGetDatum(pgraft_utf8_to_text(entry->key, entry->key_length)));
+	pgraft_row_datum(&row, make_datum(entry->key, entry->key_length, as_bytes));
 	if (entry->value != NULL)
 	{
-		pgraft_row_datum(&row, PointerGetDatum(pgraft_utf8_to_text(entry->value, entry->value_length)));
+		pgraft_row_datum(&row, make_datum(entry->value, entry->value_length, as_bytes));
 		pgraft_row_u64(&row, entry->create_revision);
 		pgraft_row_u64(&row, entry->mod_revision);
 		pgraft_row_u64(&row, entry->version);
 	}
-	pgraft_row_store(&row, (FunctionCallInfo) arg);
+	pgraft_row_store(&row, fcinfo);
 	MemoryContextSwitchTo(old_context);
 	MemoryContextReset(row_context);
 	CHECK_FOR_INTERRUPTS();

@@ -39,6 +39,7 @@
 #include "support.h"
 
 static char *plain_text(FunctionCallInfo fcinfo, int n, const char *name, size_t size);
+static void check_key_length(size_t length, const char *name, bool may_be_empty);
 static void check_size(size_t length, const char *name);
 static bool wants_read_only(void);
 static void fit_row(PgraftRow *row, TupleDesc descriptor);
@@ -200,15 +201,7 @@ pgraft_argument_key(FunctionCallInfo fcinfo, int n, const char *name, bool may_b
 		key = pgraft_argument_text(fcinfo, n, name);
 		stored = key.length;
 	}
-	if (stored > PGRAFT_KEY_MAX)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("argument \"%s\" is too long", name),
-				 errdetail("The value has %zu bytes; at most %d are allowed.", stored, PGRAFT_KEY_MAX)));
-	if (stored == 0 && !may_be_empty)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("argument \"%s\" must not be empty", name)));
+	check_key_length(stored, name, may_be_empty);
 
 	/*
 	 * pgraft's own keys are not UTF-8.  A text can have such bytes, for
@@ -216,6 +209,38 @@ pgraft_argument_key(FunctionCallInfo fcinfo, int n, const char *name, bool may_b
 	 */
 	(void) pg_verify_mbstr(PG_UTF8, key.data, (int) key.length, false);
 	return key;
+}
+
+PgraftBytes
+pgraft_argument_utf8_key(FunctionCallInfo fcinfo, int n, const char *name)
+{
+	PgraftBytes key = pgraft_argument_utf8(fcinfo, n, name);
+
+	check_key_length(key.length, name, false);
+	return key;
+}
+
+static void
+check_key_length(size_t length, const char *name, bool may_be_empty)
+{
+	if (length > PGRAFT_KEY_MAX)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("argument \"%s\" is too long", name),
+				 errdetail("The value has %zu bytes; at most %d are allowed.", length, PGRAFT_KEY_MAX)));
+	if (length == 0 && !may_be_empty)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("argument \"%s\" must not be empty", name)));
+}
+
+PgraftBytes
+pgraft_argument_utf8(FunctionCallInfo fcinfo, int n, const char *name)
+{
+	PgraftBytes bytes = pgraft_argument_bytea(fcinfo, n, name);
+
+	(void) pg_verify_mbstr(PG_UTF8, bytes.data, (int) bytes.length, false);
+	return bytes;
 }
 
 PgraftBytes

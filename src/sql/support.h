@@ -61,6 +61,10 @@ extern PgraftBytes pgraft_argument_key(FunctionCallInfo fcinfo, int n, const cha
 extern PgraftBytes pgraft_argument_text(FunctionCallInfo fcinfo, int n, const char *name);
 extern PgraftBytes pgraft_argument_bytea(FunctionCallInfo fcinfo, int n, const char *name);
 
+/* A bytea that holds UTF-8 text, whatever the database's encoding is.  Other bytes are an ERROR. */
+extern PgraftBytes pgraft_argument_utf8(FunctionCallInfo fcinfo, int n, const char *name);
+extern PgraftBytes pgraft_argument_utf8_key(FunctionCallInfo fcinfo, int n, const char *name);
+
 /* true = linearizable, false = local; anything else is an ERROR */
 extern bool pgraft_argument_consistency(FunctionCallInfo fcinfo, int n);
 
@@ -131,6 +135,9 @@ extern void pgraft_release_snapshot(FunctionCallInfo fcinfo);
 
 /* ---- kv_list.c: makes entries the rows of a function that called InitMaterializedSRF() ---- */
 extern PgraftKvReader pgraft_row_reader(FunctionCallInfo fcinfo, bool want_values);
+
+/* The same with keys and values as bytea, in UTF-8. */
+extern PgraftKvReader pgraft_bytes_reader(FunctionCallInfo fcinfo);
 
 /* ---- health.c: what each other member that is there says is out of order with it ---- */
 typedef void (*PgraftReportReader) (FunctionCallInfo fcinfo, uint32 id, const char *text);

@@ -70,7 +70,6 @@ typedef struct KvShared
 
 static uint32 blocks_with_reserve(int megabytes);
 static void make_room(uint32 blocks);
-static uint32 count_blocks(uint32 key_length, uint32 value_length);
 static KvSums sums_of_record(const PgraftKvRecord *record);
 static KvSums store_sums(void);
 
@@ -200,16 +199,6 @@ make_room(uint32 blocks)
 	too_small = false;
 }
 
-static uint32
-count_blocks(uint32 key_length, uint32 value_length)
-{
-	Size		bytes = (Size) key_length + value_length;
-
-	if (bytes <= KV_NODE_BYTES)
-		return 1;
-	return 1 + (uint32) ((bytes - KV_NODE_BYTES + KV_MORE_BYTES - 1) / KV_MORE_BYTES);
-}
-
 static KvSums
 sums_of_record(const PgraftKvRecord *record)
 {
@@ -222,7 +211,7 @@ sums_of_record(const PgraftKvRecord *record)
 	sums.digest = pgraft_digest_u64(digest, record->version);
 	sums.bytes = (uint64) record->key_length + record->value_length;
 	sums.keys = 1;
-	sums.blocks = count_blocks(record->key_length, record->value_length);
+	sums.blocks = pgraft_kv_blocks((size_t) record->key_length + record->value_length);
 	return sums;
 }
 
@@ -305,7 +294,7 @@ uint64
 pgraft_kv_store_growth(const char *key, uint32 key_length, uint32 value_length)
 {
 	KvRef		ref = pgraft_kv_find(key, key_length);
-	uint32		needed = count_blocks(key_length, value_length);
+	uint32		needed = pgraft_kv_blocks((size_t) key_length + value_length);
 	uint32		has = ref != 0 ? pgraft_kv_own_sums(pgraft_kv_node(ref)).blocks : 0;
 
 	return needed > has ? (uint64) (needed - has) * KV_BLOCK_BYTES : 0;
@@ -314,7 +303,7 @@ pgraft_kv_store_growth(const char *key, uint32 key_length, uint32 value_length)
 uint64
 pgraft_kv_store_whole(uint32 key_length, uint32 value_length)
 {
-	return (uint64) count_blocks(key_length, value_length) * KV_BLOCK_BYTES;
+	return (uint64) pgraft_kv_blocks((size_t) key_length + value_length) * KV_BLOCK_BYTES;
 }
 
 uint64

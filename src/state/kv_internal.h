@@ -12,9 +12,10 @@
 #ifndef PGRAFT_KV_INTERNAL_H
 #define PGRAFT_KV_INTERNAL_H
 
+#include "pgraft/kv_size.h"
 #include "pgraft/kv_store.h"
 
-#define KV_BLOCK_BYTES 128
+#define KV_BLOCK_BYTES PGRAFT_KV_BLOCK_BYTES
 #define KV_BLOCKS_PER_MB (1024 * 1024 / KV_BLOCK_BYTES)
 
 /* The number of a block; 0 = none. */
@@ -50,6 +51,9 @@ typedef struct KvNode
 
 #define KV_NODE_BYTES (KV_BLOCK_BYTES - offsetof(KvNode, bytes))
 #define KV_MORE_BYTES (KV_BLOCK_BYTES - sizeof(KvRef))
+
+StaticAssertDecl(KV_NODE_BYTES == PGRAFT_KV_FIRST_BYTES && KV_MORE_BYTES == PGRAFT_KV_MORE_BYTES,
+				 "kv_size.h must describe these blocks");
 
 typedef struct KvMore
 {

@@ -2,7 +2,8 @@
 
 # pgraftctl kv in shell scripts: exit codes, output that can be read back, and help.  A large store is
 # listed with little memory, and dumped at one revision while a client writes.
-# Takes 6 s.
+# A restore applies a whole file or nothing, through a database of any encoding.
+# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -57,9 +58,12 @@ is(slurp_file($file), $dump, 'a refused dump does not change the file');
 kv('dump', '--yes', @at, $file);
 isnt(slurp_file($file), $dump, 'dump --yes replaces the file');
 
+restore_all_or_nothing();
+other_encodings();
 $cluster->query(1, "SELECT count(pgraft_kv_put('m/' || i, repeat('x', 100000))) FROM generate_series(1, 300) i");
 list_with_little_memory();
 dump_while_a_client_writes();
+restore_into_a_full_store();
 
 # each hint names a command that exists
 for my $command (qw(get put del ls dump restore))
@@ -76,6 +80,72 @@ for my $command ($out =~ /^  (?!pgraftctl)([a-z]+) /mg)
 	like($out, qr/^Usage:\n  pgraftctl $command .*\n\n[A-Z]/, "$command --help describes the command");
 }
 done_testing();
+
+# Returns the path of a new dump with these keys and values.
+sub dump_of
+{
+	my (@pairs) = @_;
+	my @lines = map { qq[{"key":"$_->[0]","value":"$_->[1]"}\n] } @pairs;
+
+	unlink("$file.edited");
+	append_to_file("$file.edited", join('', qq[{"pgraft_kv_dump":1}\n], @lines, '{"keys":' . @lines . ',"revision":1}'));
+	return "$file.edited";
+}
+
+sub changes_nothing
+{
+	my ($path, $message, $what) = @_;
+	my $state = 'SELECT revision FROM pgraft_kv_get_stats()';
+	my $before = $cluster->query(1, $state);
+
+	refused([ 'kv', 'restore', '--yes', @at, $path ], 1, $message, $what);
+	is($cluster->query(1, $state), $before, "$what changes nothing");
+	return;
+}
+
+sub restore_all_or_nothing
+{
+	changes_nothing(dump_of([ 'a', 'new' ], [ 'b', '\u0000' ]), qr/line 3 of file .*\\u0000/, 'a bad last key');
+	changes_nothing(dump_of([ 'a', 'new' ], [ 'b', 'x' x (1048576 - 40) ]), qr/line 3 of file .*max_entry_size.*1025kB/s, 'an entry that is one byte too large');
+	like(kv('restore', '--yes', @at, dump_of([ 'b', 'x' x (1048576 - 41) ], [ 'b', '' ])), qr/^Restored 2 keys/, 'the largest entry is restored');
+
+	IPC::Run::run([ 'pgraftctl', 'kv', 'dump', @at, '-' ], '2>', \my $summary, '|', [ 'pgraftctl', 'kv', 'restore', '--yes', @at, '-' ], '>&', \my $said);
+	like("$summary$said", qr/\AWrote 3 keys at revision \d+\.\nRestored 3 keys\.\n\z/, 'a dump goes through a pipe');
+	return;
+}
+
+# Each database lacks a character of the key or of the value.  MULE_INTERNAL has no conversion from UTF-8 at all.
+sub other_encodings
+{
+	my @encodings = ('LATIN1', 'EUC_JP', 'SQL_ASCII');
+
+	push @encodings, 'MULE_INTERNAL' if $cluster->query(1, "SELECT pg_char_to_encoding('MULE_INTERNAL') >= 0") eq 't';
+	for my $encoding (@encodings)
+	{
+		my @there = (@at, '-d', "dbname=$encoding client_encoding=$encoding");
+
+		$cluster->query(1, qq{CREATE DATABASE "$encoding" ENCODING '$encoding' LOCALE 'C' LOCALE_PROVIDER libc TEMPLATE template0 STRATEGY file_copy});
+		system_or_bail('psql', '-Xq', @there, '-c', 'CREATE EXTENSION pgraft');
+		kv('restore', '--yes', @there, dump_of([ 'e/\u6771', '\ud83d\ude00\t' . $encoding ]));
+		kv('dump', '--yes', '--prefix', "e/\xe6\x9d\xb1", @there, $file);
+		like(slurp_file($file), qr/^\{"key" : "e\/\xe6\x9d\xb1", "value" : "\xf0\x9f\x98\x80\\t$encoding", /m, "all characters pass through $encoding");
+	}
+	$cluster->query(1, "SELECT pgraft_kv_delete_prefix('e/')");
+	return;
+}
+
+# The store has room for one more entry of 100000 bytes, but not for two.
+sub restore_into_a_full_store
+{
+	my $large = 'y' x 100000;
+
+	$cluster->query(1, q{SELECT count(pgraft_kv_put('fill/' || i, repeat('x', 100000))) FROM pgraft_kv_get_stats(),
+		generate_series(2, (max_memory_bytes - memory_bytes) / (808 * 128)) i});
+	changes_nothing(dump_of([ 'n/1', $large ], [ 'n/2', $large ]), qr/do not fit into the store.*at least 65MB/s, 'a dump that does not fit');
+	like(kv('restore', '--yes', @at, dump_of([ 'm/1', $large ], [ 'm/2', '' ], [ 'n/1', $large ], [ 'n/2', $large ])),
+		qr/^Restored 4 keys/, 'a dump fits if the keys that it replaces make room');
+	return;
+}
 
 sub list_with_little_memory
 {

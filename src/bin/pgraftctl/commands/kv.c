@@ -16,6 +16,7 @@
 #include "cluster/query.h"
 #include "commands/commands.h"
 #include "operations/kv_dump.h"
+#include "operations/kv_restore.h"
 
 static int	run_get(CtlOptions *options);
 static int	run_put(CtlOptions *options);
@@ -79,7 +80,7 @@ static const CtlCommand ctl_cmd_kv_dump = {
 	.arguments = "FILE",
 	.summary = "write all keys to a file",
 	.details = "Writes a consistent copy of all keys to `FILE`, with one JSON object per line.  An "
-	"existing file is overwritten only after a confirmation or with `--yes`.",
+	"existing file is overwritten only after a confirmation or with `--yes`.  `-` is standard output.",
 	.example = "kv dump -h db1 keys.json",
 	.options = {CTL_OPTS_CONNECTION, &prefix, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_dump
@@ -90,7 +91,8 @@ static const CtlCommand ctl_cmd_kv_restore = {
 	.arguments = "FILE",
 	.summary = "write the keys of a dump back to the store",
 	.details = "Writes the keys of a dump back to the store, with revisions higher than all earlier "
-	"ones.  Keys that are not in the dump are left unchanged.",
+	"ones.  Keys that are not in the dump are left unchanged.  The whole file is checked first, "
+	"so a bad one changes nothing.  `-` is standard input.",
 	.example = "kv restore -h db1 keys.json",
 	.options = {CTL_OPTS_CONNECTION, &prefix, &ctl_opt_yes},
 	.run = run_restore

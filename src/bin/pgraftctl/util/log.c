@@ -13,7 +13,6 @@
 #include "pgraftctl.h"
 
 static void append_part(const char *key, char **text);
-static void append_json_string(PQExpBuffer text, const char *value);
 
 /* What has been said so far of the last error; NULL = errors are text. */
 static PQExpBuffer error = NULL;
@@ -91,25 +90,7 @@ append_part(const char *key, char **text)
 	if (*text == NULL)
 		return;
 	appendPQExpBuffer(error, "%s\"%s\": ", error->len == 0 ? "{" : ", ", key);
-	append_json_string(error, *text);
+	ctl_append_json_string(error, *text);
 	pg_free(*text);
 	*text = NULL;
-}
-
-static void
-append_json_string(PQExpBuffer text, const char *value)
-{
-	appendPQExpBufferChar(text, '"');
-	for (; *value != '\0'; value++)
-	{
-		if (*value == '"' || *value == '\\')
-			appendPQExpBuffer(text, "\\%c", *value);
-		else if (*value == '\n')
-			appendPQExpBufferStr(text, "\\n");
-		else if ((unsigned char) *value < ' ')
-			appendPQExpBuffer(text, "\\u%04x", (unsigned) *value);
-		else
-			appendPQExpBufferChar(text, *value);
-	}
-	appendPQExpBufferChar(text, '"');
 }

@@ -45,6 +45,26 @@ ctl_append_argument(PQExpBuffer text, const char *name, const char *value)
 		appendPQExpBuffer(text, " --%s %s", name, ctl_shell_word(value));
 }
 
+void
+ctl_append_json_string(PQExpBuffer text, const char *value)
+{
+	static const char special[] = "\"\\\b\f\n\r\t";
+
+	appendPQExpBufferChar(text, '"');
+	for (; *value != '\0'; value++)
+	{
+		const char *found = strchr(special, *value);
+
+		if (found != NULL)
+			appendPQExpBuffer(text, "\\%c", "\"\\bfnrt"[found - special]);
+		else if ((unsigned char) *value < ' ')
+			appendPQExpBuffer(text, "\\u%04x", (unsigned) *value);
+		else
+			appendPQExpBufferChar(text, *value);
+	}
+	appendPQExpBufferChar(text, '"');
+}
+
 char *
 ctl_escape(const char *text, const char *characters)
 {

@@ -16,6 +16,9 @@ extern char *ctl_shell_word(const char *text);
 /* Appends " --name value" to such a command.  Appends nothing if the value is NULL. */
 extern void ctl_append_argument(PQExpBuffer text, const char *name, const char *value);
 
+/* Appends the value as a JSON string, with its quotes. */
+extern void ctl_append_json_string(PQExpBuffer text, const char *value);
+
 /* Returns the text with a backslash before each of these characters. */
 extern char *ctl_escape(const char *text, const char *characters);
 

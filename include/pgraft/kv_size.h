@@ -1,0 +1,30 @@
+/*-------------------------------------------------------------------------
+ *
+ * kv_size.h
+ *	  How much of "pgraft.max_store_size" an entry of the key-value store takes.
+ *
+ * The store and "pgraftctl kv restore" both count with this.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_KV_SIZE_H
+#define PGRAFT_KV_SIZE_H
+
+#define PGRAFT_KV_BLOCK_BYTES 128
+
+/* The bytes of key and value that fit into the first block of an entry, and into each further one. */
+#define PGRAFT_KV_FIRST_BYTES 48
+#define PGRAFT_KV_MORE_BYTES 124
+
+/* Returns the blocks of an entry whose key and value have so many bytes together. */
+static inline uint32
+pgraft_kv_blocks(size_t bytes)
+{
+	if (bytes <= PGRAFT_KV_FIRST_BYTES)
+		return 1;
+	return 1 + (uint32) ((bytes - PGRAFT_KV_FIRST_BYTES + PGRAFT_KV_MORE_BYTES - 1) / PGRAFT_KV_MORE_BYTES);
+}
+
+#endif							/* PGRAFT_KV_SIZE_H */

@@ -1,0 +1,263 @@
+/*-------------------------------------------------------------------------
+ *
+ * kv_restore.c
+ *	  Writes the keys of a dump back to the key-value store.
+ *
+ * A restore has three steps, and only the last one changes the store:
+ *
+ *		1. check the whole file, without a connection (kv_dump_file.c)
+ *		2. check that the store would accept each key
+ *		3. raise the revision, and write the keys
+ *
+ * The revision goes far above that of the dump, because the dumped cluster has given out more
+ * revisions since.  So a client that remembers an earlier revision of a key sees that the key has
+ * changed.  The same dump may have been restored before, into a cluster that is lost now, too.
+ * Therefore the new revision is also above the clock's microseconds, which grow faster than any
+ * cluster's revisions.
+ *
+ * Keys that are not in the dump stay.  Each key is written by its own command, so an
+ * interrupted restore must be repeated from the beginning.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/kv_restore.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pgraft/command.h"
+#include "pgraft/kv_size.h"
+#include "pgraft/version.h"
+
+#include "cluster/connection.h"
+#include "cluster/query.h"
+#include "operations/kv_dump.h"
+#include "operations/kv_dump_file.h"
+#include "operations/kv_restore.h"
+
+#define AS_TEXT(parameter) "convert_from(" parameter "::bytea, 'UTF8')"
+
+#define PUT_BYTES "SELECT pgraft_kv_put_bytes($1::bytea, $2::bytea)"
+#define PUT_TEXT "SELECT pgraft_kv_put(" AS_TEXT("$1") ", " AS_TEXT("$2") ")"
+
+/* The length of the present value.  The second column fails if the database cannot represent $2. */
+#define LENGTH_BYTES "SELECT octet_length(pgraft_kv_get_bytes($1::bytea, 'local')), $2::bytea"
+#define LENGTH_TEXT \
+	"SELECT octet_length(convert_to(pgraft_kv_get(" AS_TEXT("$1") ", 'local'), 'UTF8')), " AS_TEXT("$2") " IS NULL"
+
+#define LIMITS \
+	"SELECT memory_bytes, max_memory_bytes, setting::bigint * 1024" \
+	" FROM pgraft_kv_get_stats(), pg_settings WHERE name = 'pgraft.max_entry_size'"
+
+typedef struct Restore
+{
+	CtlDumpFile file;
+	const char *prefix;
+	PGconn	   *connection;
+	CtlKvAccess access;
+	int			code;			/* of the last query */
+
+	/* about the keys with the prefix, from step 1 */
+	int64		memory;			/* that they take in an empty store */
+	size_t		largest;		/* key and value together */
+	long long	largest_line;
+	bool		may_repeat;		/* they do not ascend */
+	char		last_key[PGRAFT_KEY_MAX + 1];
+
+	int64		used;			/* step 2: memory of the store after a key */
+	int64		needed;			/* the most that it grows to */
+	long long	restored;		/* step 3 */
+} Restore;
+
+static bool measure_entry(const CtlDumpEntry *entry, void *arg);
+static bool check_store(Restore *restore);
+static bool try_entry(const CtlDumpEntry *entry, void *arg);
+static int	write_all(Restore *restore);
+static bool write_entry(const CtlDumpEntry *entry, void *arg);
+static PGresult *query_entry(Restore *restore, const char *sql, const CtlDumpEntry *entry, bool with_value);
+static bool is_wanted(const Restore *restore, const CtlDumpEntry *entry);
+static int64 memory_of(size_t bytes);
+
+int
+ctl_kv_restore(const CtlOptions *options, const char *path)
+{
+	Restore		restore = {.prefix = options->prefix != NULL ? options->prefix : ""};
+	int			code = CTL_FAILED;
+
+	if (!ctl_open_dump(path, &restore.file))
+		return CTL_FAILED;
+	if (ctl_scan_dump(&restore.file, measure_entry, &restore) &&
+		ctl_confirm(options, "This overwrites the keys that are in the dump.  Continue?") &&
+		(restore.connection = ctl_connect(options)) != NULL && check_store(&restore))
+		code = write_all(&restore);
+	PQfinish(restore.connection);
+	ctl_close_dump(&restore.file);
+	return code;
+}
+
+/* ----------------------------------------------------------------
+ * Checking
+ * ----------------------------------------------------------------
+ */
+
+static bool
+measure_entry(const CtlDumpEntry *entry, void *arg)
+{
+	Restore    *restore = arg;
+	size_t		bytes = entry->key_length + entry->value_length;
+
+	if (!is_wanted(restore, entry))
+		return true;
+	restore->memory += memory_of(bytes);
+	if (bytes > restore->largest)
+	{
+		restore->largest = bytes;
+		restore->largest_line = entry->line;
+	}
+	restore->may_repeat = restore->may_repeat || strcmp(entry->key, restore->last_key) <= 0;
+	strlcpy(restore->last_key, entry->key, sizeof(restore->last_key));
+	return true;
+}
+
+/* Returns false after an error message if the store would refuse a key. */
+static bool
+check_store(Restore *restore)
+{
+	PGresult   *limits = NULL;
+	int64		capacity;
+	int64		entry_limit;
+
+	if (ctl_find_kv_access(restore->connection, &restore->access) != CTL_OK)
+		return false;
+
+	/*
+	 * after a linearizable read, this member's copy of the store is up to
+	 * date
+	 */
+	PQclear(ctl_query(restore->connection, restore->access == CTL_KV_BYTES ?
+					  "SELECT pgraft_kv_get_bytes('-') IS NULL" : "SELECT pgraft_kv_exists('-')", 0, NULL, &restore->code));
+	if (restore->code != CTL_OK || (limits = ctl_query(restore->connection, LIMITS, 0, NULL, &restore->code)) == NULL)
+		return false;
+	restore->used = strtoi64(PQgetvalue(limits, 0, 0), NULL, 10);
+	capacity = strtoi64(PQgetvalue(limits, 0, 1), NULL, 10);
+	entry_limit = strtoi64(PQgetvalue(limits, 0, 2), NULL, 10) - PGRAFT_COMMAND_HEADER_BYTES;
+	PQclear(limits);
+	if ((int64) restore->largest > entry_limit)
+	{
+		pg_log_error("line %lld of %s: key and value have %zu bytes, but \"pgraft.max_entry_size\" allows %lld",
+					 restore->largest_line, restore->file.name, restore->largest, (long long) entry_limit);
+		pg_log_error_hint("Set \"pgraft.max_entry_size\" to at least %zukB on all members, and restart them.",
+						  (restore->largest + PGRAFT_COMMAND_HEADER_BYTES + 1023) / 1024);
+		return false;
+	}
+
+	/* no key needs to be looked up if all of them would fit as new ones */
+	if (restore->used + restore->memory <= capacity && restore->access != CTL_KV_CONVERTED)
+		return true;
+	if (!ctl_scan_dump(&restore->file, try_entry, restore))
+		return false;
+	if (restore->needed <= capacity)
+		return true;
+	pg_log_error("the keys of %s do not fit into the store", restore->file.name);
+	pg_log_error_detail("The store would need %lld bytes, but its limit is %lld.", (long long) restore->needed,
+						(long long) capacity);
+	pg_log_error_hint("Delete keys, or set \"pgraft.max_store_size\" to at least %lldMB on all members.",
+					  (long long) (restore->needed + 1024 * 1024 - 1) / (1024 * 1024));
+	return false;
+}
+
+/* Counts what writing the entry would do to the memory of the store. */
+static bool
+try_entry(const CtlDumpEntry *entry, void *arg)
+{
+	Restore    *restore = arg;
+	int64		growth = memory_of(entry->key_length + entry->value_length);
+	PGresult   *present;
+
+	if (!is_wanted(restore, entry))
+		return true;
+	present = query_entry(restore, restore->access == CTL_KV_BYTES ? LENGTH_BYTES : LENGTH_TEXT, entry,
+						  restore->access == CTL_KV_CONVERTED);
+	if (present == NULL)
+	{
+		pg_log_error_detail("This happened while line %lld was checked.  No key was restored.", entry->line);
+		if (restore->access == CTL_KV_CONVERTED)
+			pg_log_error_hint("If this database's encoding lacks a character, run \"ALTER EXTENSION pgraft UPDATE\" in it.");
+		return false;
+	}
+	if (!PQgetisnull(present, 0, 0))
+		growth -= memory_of(entry->key_length + strtoul(PQgetvalue(present, 0, 0), NULL, 10));
+	PQclear(present);
+
+	/*
+	 * a key that appears twice frees the memory of its present value only
+	 * once
+	 */
+	if (growth > 0 || !restore->may_repeat)
+		restore->used += growth;
+	if (growth > 0)
+		restore->needed = Max(restore->needed, restore->used);
+	return true;
+}
+
+/* ----------------------------------------------------------------
+ * Writing
+ * ----------------------------------------------------------------
+ */
+
+static int
+write_all(Restore *restore)
+{
+	const char *parameters[2] = {psprintf("%lld", (long long) restore->file.revision), CppAsString2(PGRAFT_REVISIONS_SKIPPED)};
+
+	PQclear(ctl_query(restore->connection,
+					  "SELECT pgraft_kv_raise_revision($2::bigint + greatest($1::bigint,"
+					  " (extract(epoch FROM clock_timestamp()) * 1000000)::bigint))", 2, parameters, &restore->code));
+	if (restore->code == CTL_OK && ctl_scan_dump(&restore->file, write_entry, restore))
+	{
+		printf("Restored %lld keys.\n", restore->restored);
+		return CTL_OK;
+	}
+	pg_log_error_detail("%lld keys were restored before the error.", restore->restored);
+	return restore->code != CTL_OK ? restore->code : CTL_FAILED;
+}
+
+static bool
+write_entry(const CtlDumpEntry *entry, void *arg)
+{
+	Restore    *restore = arg;
+
+	if (!is_wanted(restore, entry))
+		return true;
+	PQclear(query_entry(restore, restore->access == CTL_KV_BYTES ? PUT_BYTES : PUT_TEXT, entry, true));
+	restore->restored += restore->code == CTL_OK;
+	return restore->code == CTL_OK;
+}
+
+/* Runs a query with the key as $1, and the value or null as $2.  Returns NULL after an error message. */
+static PGresult *
+query_entry(Restore *restore, const char *sql, const CtlDumpEntry *entry, bool with_value)
+{
+	char	   *key = ctl_bytea_parameter(entry->key, entry->key_length);
+	char	   *value = with_value ? ctl_bytea_parameter(entry->value, entry->value_length) : NULL;
+	const char *parameters[2] = {key, value};
+	PGresult   *result = ctl_query(restore->connection, sql, 2, parameters, &restore->code);
+
+	pg_free(key);
+	pg_free(value);
+	return result;
+}
+
+static bool
+is_wanted(const Restore *restore, const CtlDumpEntry *entry)
+{
+	return strncmp(entry->key, restore->prefix, strlen(restore->prefix)) == 0;
+}
+
+static int64
+memory_of(size_t bytes)
+{
+	return (int64) pgraft_kv_blocks(bytes) * PGRAFT_KV_BLOCK_BYTES;
+}
