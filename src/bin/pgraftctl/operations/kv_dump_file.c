@@ -102,7 +102,8 @@ static int	peek(Scan *scan);
 static int	skip_blanks(Scan *scan);
 static bool take(Scan *scan, char wanted);
 static bool refuse_incomplete(Scan *scan);
-static bool refuse(Scan *scan, long long line, const char *format,...) pg_attribute_printf(3, 4);
+static bool refuse(Scan *scan, long long line, const char *format,...)
+			__attribute__((format(printf, 3, 4)));
 
 /* ----------------------------------------------------------------
  * The file
