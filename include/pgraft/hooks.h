@@ -121,6 +121,9 @@ extern void pgraft_ha_install_conninfo(void);
 extern char *pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
 										 const char *name);
 
+/* ---- damage_note.c ---- */
+extern void pgraft_ha_install_damage_note(void);
+
 /* ---- replay.c ---- */
 extern void pgraft_ha_install_replay(void);
 

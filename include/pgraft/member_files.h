@@ -22,6 +22,10 @@
 /* Files of the consensus directory; src/shared/local_state.c describes them. */
 #define PGRAFT_WAL_NOTE "ha_state"
 #define PGRAFT_GIVEN_UP "given_up"
+#define PGRAFT_DAMAGE_NOTE "damage" /* see src/hooks/damage_note.c */
+
+/* The sessions of one copy or rewind share an application_name that begins with this. */
+#define PGRAFT_COPY_SESSION "pgraftctl_copy_"
 
 typedef struct PgraftHaWal
 {

@@ -24,6 +24,9 @@
  *		cluster				number of the cluster; another cluster of the same name has another one
  *		worker				state of the consensus worker; "removed" if this is no longer a member
  *		rival				on: this server had contact with another cluster of the same name lately
+ *		losses				epochs in which an operator gave up transactions, oldest first
+ *		working				on: another session of the asker's copy or rewind is at work; only such
+ *							a session gets this answer
  *
  * The value is empty outside HA mode.
  *
@@ -49,8 +52,14 @@
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
 #include "replication/walreceiver.h"
+#include "storage/fd.h"
+#include "storage/proc.h"
+#include "storage/procarray.h"
+#include "utils/backend_status.h"
 #include "utils/guc.h"
+#include "utils/wait_event.h"
 
+#include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
@@ -66,6 +75,9 @@ static uint64 primary_of(const PgraftHaDocument *document, const PgraftHaLocal *
 static bool receives_wal(void);
 static TimeLineID checkpoint_timeline(void);
 static void append_members(StringInfo text, const PgraftHaDocument *document);
+static void append_losses(StringInfo text, const PgraftHaDocument *document);
+static bool works_for_copy(void);
+static bool is_stopped(int pid);
 
 static char *member_state = NULL;
 static char *member_tags = NULL;
@@ -201,6 +213,9 @@ show_member_state(void)
 	appendStringInfo(&text, " cluster=%016lx worker=%s rival=%s", status.cluster_uid,
 					 pgraft_worker_state_name(status.worker_state),
 					 pgraft_ha_hears_rival() ? "on" : "off");
+	append_losses(&text, document);
+	if (strncmp(application_name, PGRAFT_COPY_SESSION, strlen(PGRAFT_COPY_SESSION)) == 0)
+		appendStringInfo(&text, " working=%s", works_for_copy() ? "on" : "off");
 	pfree(document);
 	return text.data;
 }
@@ -260,4 +275,57 @@ append_members(StringInfo text, const PgraftHaDocument *document)
 	appendStringInfoString(text, " ports=");
 	for (i = 0; i < document->n_members; i++)
 		appendStringInfo(text, "%s%u", i > 0 ? "," : "", document->members[i].port);
+}
+
+static void
+append_losses(StringInfo text, const PgraftHaDocument *document)
+{
+	const char *separator = " losses=";
+	uint64		epoch = 0;
+
+	while ((epoch = pgraft_ha_epoch_of_loss(document, epoch)) != 0)
+	{
+		appendStringInfo(text, "%s%llu", separator, (unsigned long long) epoch);
+		separator = ",";
+	}
+}
+
+/*
+ * Returns true if another session with our application_name computes, or waits for a disk or a
+ * checkpoint.  One that waits for its client or for new WAL owes that client nothing.
+ */
+static bool
+works_for_copy(void)
+{
+	int			entries;
+	int			i;
+
+	pgstat_clear_backend_activity_snapshot();
+	entries = pgstat_fetch_stat_numbackends();
+	for (i = 1; i <= entries; i++)
+	{
+		const PgBackendStatus *session = &pgraft_local_beentry(i)->backendStatus;
+		const PGPROC *process = BackendPidGetProc(session->st_procpid);
+		uint32		wait_class = process != NULL ? process->wait_event_info & 0xFF000000U : PG_WAIT_CLIENT;
+
+		if (process != MyProc && wait_class != PG_WAIT_CLIENT && wait_class != PG_WAIT_ACTIVITY &&
+			strcmp(session->st_appname, application_name) == 0 && !is_stopped(session->st_procpid))
+			return true;
+	}
+	return false;
+}
+
+/* A process that a signal or a debugger has stopped still shows what it did last. */
+static bool
+is_stopped(int pid)
+{
+	FILE	   *file = AllocateFile(psprintf("/proc/%d/stat", pid), "r");
+	char		line[128];
+	const char *name_end;
+
+	if (file == NULL)
+		return false;
+	name_end = fgets(line, sizeof(line), file) != NULL ? strrchr(line, ')') : NULL;
+	FreeFile(file);
+	return name_end != NULL && pg_strncasecmp(name_end, ") T", 3) == 0;
 }

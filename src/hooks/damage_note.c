@@ -1,0 +1,93 @@
+/*-------------------------------------------------------------------------
+ *
+ * damage_note.c
+ *	  Tells "pgraftctl run" that recovery has failed because of this server's data.
+ *
+ * PostgreSQL exits with the same code whatever kept it from starting, and its log may be in any
+ * language.  So the process that fails writes the error's SQLSTATE into the file "damage" of the
+ * consensus directory, but only if a new copy of the data can cure the error.  The postmaster
+ * removes the file at each start.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/damage_note.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "common/file_perm.h"
+#include "miscadmin.h"
+
+#include "pgraft/hooks.h"
+
+static void watch_for_damage(ErrorData *error);
+static bool is_damage(const ErrorData *error);
+static bool comes_from(const ErrorData *error, const char *file);
+
+static emit_log_hook_type previous_log_hook = NULL;
+static char note_path[MAXPGPATH];
+
+void
+pgraft_ha_install_damage_note(void)
+{
+	char	   *path = pgraft_ha_path(PGRAFT_DAMAGE_NOTE);
+
+	strlcpy(note_path, path, sizeof(note_path));
+	pfree(path);
+	(void) unlink(note_path);
+	previous_log_hook = emit_log_hook;
+	emit_log_hook = watch_for_damage;
+}
+
+/* It may run in a critical section, so it allocates nothing and raises no error. */
+static void
+watch_for_damage(ErrorData *error)
+{
+	int			fd = is_damage(error) ?
+		open(note_path, O_CREAT | O_WRONLY | O_TRUNC | O_CLOEXEC, pg_file_create_mode) : -1;
+
+	if (fd >= 0)
+	{
+		(void) dprintf(fd, "%s\n", unpack_sql_state(error->sqlerrcode));
+		close(fd);
+	}
+	if (previous_log_hook != NULL)
+		previous_log_hook(error);
+}
+
+/* Of the data, the postmaster reads only the timeline histories after this library is loaded. */
+static bool
+is_damage(const ErrorData *error)
+{
+	if (error->elevel < FATAL || (IsUnderPostmaster ? !AmStartupProcess() : !comes_from(error, "timeline.c")))
+		return false;
+
+	/* restore_command has failed, or the library of a resource manager is missing */
+	if (comes_from(error, "xlogarchive.c") || comes_from(error, "rmgr.c"))
+		return false;
+	switch (error->sqlerrcode)
+	{
+		case ERRCODE_DATA_CORRUPTED:
+		case ERRCODE_INDEX_CORRUPTED:
+		case ERRCODE_UNDEFINED_FILE:
+		case ERRCODE_WRONG_OBJECT_TYPE:
+			return true;
+		case ERRCODE_INTERNAL_ERROR:
+			/* most errors of recovery have no code of their own, nor have these limits */
+			return error->saved_errno != ENOSPC && error->saved_errno != EDQUOT &&
+				error->saved_errno != EFBIG && error->saved_errno != ENOMEM;
+		default:
+			return false;
+	}
+}
+
+static bool
+comes_from(const ErrorData *error, const char *file)
+{
+	return error->filename != NULL && strcmp(error->filename, file) == 0;
+}
