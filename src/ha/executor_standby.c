@@ -15,6 +15,8 @@
  */
 #include "postgres.h"
 
+#include <signal.h>
+
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
@@ -31,6 +33,7 @@
 static bool seal_and_find_end(void);
 static bool lacks_first_record(void);
 static bool has_lost_its_start(void);
+static bool archive_lacks_start(void);
 static bool settle_archive(XLogRecPtr end);
 static bool is_complete(void);
 static void recognize_wal(TimeLineID timeline, bool complete);
@@ -106,9 +109,6 @@ seal_and_find_end(void)
 
 	if (!pgraft_ha_seal(here->document.epoch, &lsn, &timeline) || !settle_archive(lsn))
 	{
-		/* a restored backup may lack even the WAL that recovery begins with */
-		if (lacks_first_record())
-			pgraft_ha_open_archive();
 		(void) GetXLogReplayRecPtr(&timeline);
 		recognize_wal(timeline, false);
 		here->local.lsn_known = false;
@@ -139,6 +139,24 @@ static bool
 has_lost_its_start(void)
 {
 	return lacks_first_record() && !pgraft_ha_wal_counts(InvalidXLogRecPtr);
+}
+
+/*
+ * Returns true if the first record is neither in pg_wal nor in the archive.  Recovery has looked
+ * for it while the archive was closed, and looks again only after its walreceiver has exited.
+ */
+static bool
+archive_lacks_start(void)
+{
+	static pid_t ended = 0;
+	pid_t		receiver = (pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver);
+
+	if (receiver == 0 || !lacks_first_record())
+		return false;
+	pgraft_ha_open_archive();
+	if (ended == 0 && pgraft_ha_archive_is_open() && kill(receiver, SIGTERM) == 0)
+		ended = receiver;
+	return receiver != ended;
 }
 
 /*
@@ -229,7 +247,7 @@ seal_and_report(void)
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_STANDBY, "receiving the last WAL of the old primary");
 		return SOON_MS;
 	}
-	if (!seal_and_find_end() && !has_lost_its_start())
+	if (!seal_and_find_end() && !(archive_lacks_start() && has_lost_its_start()))
 	{
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, "looking for the end of the local WAL");
 		return SOON_MS;
@@ -365,9 +383,9 @@ follow(void)
 		if (same && !pgraft_ha_replay_meets_damage())
 			return go_on_following();
 	}
-	if (!seal_and_find_end())
-		return has_lost_its_start() ? refuse_lost_wal() : SOON_MS;
-	if (!pgraft_ha_wal_counts(here->local.lsn))
+	if (!seal_and_find_end() && !archive_lacks_start())
+		return SOON_MS;
+	if (!pgraft_ha_wal_counts(here->local.lsn_known ? here->local.lsn : InvalidXLogRecPtr) || !here->local.lsn_known)
 		return refuse_lost_wal();
 	verdict = pgraft_ha_judge_wal(&here->document, here->wal.epoch, here->wal.tag,
 								  here->local.timeline,

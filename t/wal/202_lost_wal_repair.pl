@@ -2,21 +2,50 @@
 
 # A standby loses WAL while the primary works.  It does not take over in a switchover.  It also
 # finds the damage without any election, when its replay gets there.  After a new clone it counts
-# again.
+# again.  A backup that is newer than all confirmed WAL is no loss.
 # Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';
 
+use File::Path qw(rmtree);
 use PgraftLostWal;
+use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 
+newer_backup();
 replay_meets_damage();
 switchover_target();
 done_testing();
+
+# As with most backup tools, its WAL is in the archive only.
+sub newer_backup
+{
+	my ($primary, $restored) = $cluster->roles;
+	my $source = $cluster->node($primary);
+	my $node = $cluster->node($restored);
+	my $data = $node->data_dir;
+	my $area = PostgreSQL::Test::Utils::tempdir();
+
+	$node->stop('fast');
+	$cluster->commit_row('backed up');
+	system_or_bail('pg_basebackup', '-d', $source->connstr, '-D', "$area/data", '-c', 'fast', '-X', 'none', '--no-sync');
+	my $current = $cluster->query($primary, 'SELECT pg_walfile_name(pg_current_wal_insert_lsn())');
+	system_or_bail('cp', (grep { m{/([0-9A-F]{24}|\w+\.history)$} && $1 lt $current } glob($source->data_dir . '/pg_wal/*')), $area);
+	system_or_bail('cp', glob("$data/*.conf"), "$area/data");
+	rmtree($data);
+	system_or_bail('cp', '-a', "$area/data", $data);
+	$node->append_conf('postgresql.conf', "restore_command = 'cp $area/%f %p'\n");
+	my $size = -s $node->logfile;
+	$cluster->start_node($restored);
+	$cluster->wait_streaming($restored);
+	unlike(slurp_file($node->logfile, $size), qr/older than the WAL that it has confirmed/, 'a newer backup has lost no WAL');
+	$cluster->settle('after the restore');
+	return;
+}
 
 # The primary's copy has the same damage, so PostgreSQL cannot repair it by streaming it again.
 sub replay_meets_damage
