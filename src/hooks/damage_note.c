@@ -67,7 +67,10 @@ is_damage(const ErrorData *error)
 	if (error->elevel < FATAL || (IsUnderPostmaster ? !AmStartupProcess() : !comes_from(error, "timeline.c")))
 		return false;
 
-	/* restore_command has failed, or the library of a resource manager is missing */
+	/*
+	 * restore_command has failed, or the library of a resource manager is
+	 * missing
+	 */
 	if (comes_from(error, "xlogarchive.c") || comes_from(error, "rmgr.c"))
 		return false;
 	switch (error->sqlerrcode)
@@ -78,7 +81,11 @@ is_damage(const ErrorData *error)
 		case ERRCODE_WRONG_OBJECT_TYPE:
 			return true;
 		case ERRCODE_INTERNAL_ERROR:
-			/* most errors of recovery have no code of their own, nor have these limits */
+
+			/*
+			 * most errors of recovery have no code of their own, nor have
+			 * these limits
+			 */
 			return error->saved_errno != ENOSPC && error->saved_errno != EDQUOT &&
 				error->saved_errno != EFBIG && error->saved_errno != ENOMEM;
 		default:

@@ -24,10 +24,14 @@
 #include "cluster/session.h"
 #include "util/environment.h"
 
+#define TOO_MANY_CONNECTIONS "53300"
+#define CANNOT_CONNECT_NOW "57P03"
+#define BUSY_SECONDS 5
 #define ANSWER_SECONDS 5
 #define CONNECT_SECONDS 30		/* for the only server that can help */
 #define RETRY_MS 100
 
+static PGconn *open_connection(const char *conninfo, int seconds, PGVerbosity verbosity);
 static char *chosen_conninfo(const CtlOptions *options);
 static PGconn *open_patiently(const char *conninfo, const char *first_database);
 static PGconn *open_anywhere(const char *conninfo, const char *first_database);
@@ -197,12 +201,32 @@ ctl_find_extension(PGconn *connection)
 PGconn *
 ctl_connect_within(const char *conninfo, int seconds)
 {
+	return open_connection(conninfo, seconds, PQERRORS_DEFAULT);
+}
+
+/* libpq shows the SQLSTATE of a failed login only in place of the message. */
+bool
+ctl_is_busy(const char *conninfo)
+{
+	PGconn	   *connection = open_connection(conninfo, BUSY_SECONDS, PQERRORS_SQLSTATE);
+	bool		busy = PQstatus(connection) == CONNECTION_OK ||
+		strstr(PQerrorMessage(connection), " " TOO_MANY_CONNECTIONS "\n") != NULL ||
+		strstr(PQerrorMessage(connection), " " CANNOT_CONNECT_NOW "\n") != NULL;
+
+	PQfinish(connection);
+	return busy;
+}
+
+static PGconn *
+open_connection(const char *conninfo, int seconds, PGVerbosity verbosity)
+{
 	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
 	PGconn	   *connection = PQconnectStart(ctl_complete_conninfo(conninfo));
 	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
 
 	if (connection == NULL)
 		pg_fatal("out of memory");
+	(void) PQsetErrorVerbosity(connection, verbosity);
 	while (PQstatus(connection) != CONNECTION_BAD && status != PGRES_POLLING_OK &&
 		   status != PGRES_POLLING_FAILED &&
 		   ctl_await_socket(connection, status == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline))

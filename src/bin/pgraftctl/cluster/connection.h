@@ -30,6 +30,12 @@ extern PGconn *ctl_connect_to_extension(const char *conninfo);
  */
 extern PGconn *ctl_connect_within(const char *conninfo, int seconds);
 
+/*
+ * Call it after a refused connection.  It tries again, and returns true if waiting helps: the
+ * server has no free connection, is starting, or accepts this one.
+ */
+extern bool ctl_is_busy(const char *conninfo);
+
 /* Like ctl_connect_within(), with a long deadline.  Returns NULL after an error message. */
 extern PGconn *ctl_connect_string(const char *conninfo);
 

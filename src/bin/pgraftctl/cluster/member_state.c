@@ -68,6 +68,13 @@ ctl_connect_to_member(const char *conninfo)
 	return connection;
 }
 
+bool
+ctl_member_is_busy(const char *conninfo)
+{
+	return ctl_is_busy(psprintf("dbname=postgres %s", conninfo)) ||
+		ctl_is_busy(psprintf("%s replication=true", conninfo));
+}
+
 /* False when it does not say; the reason is then state->reason. */
 bool
 ctl_ask_state(PGconn *connection, int seconds, CtlState *state)
@@ -95,6 +102,8 @@ ctl_ask_state(PGconn *connection, int seconds, CtlState *state)
 		state->rival = strcmp(value_of(text, "rival"), "on") == 0;
 		state->ids = value_of(text, "ids");
 		state->incarnations = value_of(text, "incarnations");
+		state->losses = value_of(text, "losses");
+		state->working = value_of(text, "working");
 		state->hosts = value_of(text, "hosts");
 		state->ports = value_of(text, "ports");
 	}

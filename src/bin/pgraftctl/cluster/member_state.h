@@ -29,9 +29,14 @@ typedef struct CtlState			/* see src/sql/member_state.c */
 	char	   *incarnations;
 	char	   *hosts;
 	char	   *ports;
+	char	   *losses;
+	char	   *working;		/* "" = it runs an older release */
 } CtlState;
 
 extern PGconn *ctl_connect_to_member(const char *conninfo);
+
+/* Like ctl_is_busy(), after ctl_connect_to_member() was refused. */
+extern bool ctl_member_is_busy(const char *conninfo);
 extern void ctl_adapt_patience(bool found, bool somebody_silent);
 extern bool ctl_ask_state(PGconn *connection, int seconds, CtlState *state);
 

@@ -43,6 +43,7 @@
 								 * connection */
 #define REFUSED_MS 10000		/* the server that refuses the password may be
 								 * an outdated one */
+#define BUSY_SECONDS 600		/* before a complete copy is discarded */
 #define CONNECT_OPTIONS "target_session_attrs=any"
 
 /* A connection string, taken apart. */
@@ -221,6 +222,8 @@ ctl_confirm_primary(const CtlSource *source)
 {
 	int64		end = ctl_now_ms() + STILL_PRIMARY_MS;
 	char	   *conninfo = psprintf("%s %s " CONNECT_OPTIONS, source->login, source->address);
+	int64		busy_end = ctl_now_ms() + BUSY_SECONDS * 1000;
+	CtlWait		wait = {0};
 
 	for (;;)
 	{
@@ -230,6 +233,11 @@ ctl_confirm_primary(const CtlSource *source)
 		bool		primary = said && state.writes && state.primary_of != 0;
 		bool		same = said && state.primary_of == source->epoch;
 
+		if (!said && !ctl_is_silent(connection) && ctl_now_ms() < busy_end && ctl_member_is_busy(conninfo))
+		{
+			ctl_say_waiting(&wait, "a free connection to the primary", NULL, BUSY_SECONDS);
+			end = ctl_now_ms() + STILL_PRIMARY_MS;
+		}
 		PQfinish(connection);
 		if (primary && same)
 			return true;
@@ -361,9 +369,12 @@ ask_candidate(Candidates *candidates, const char *address, const char *login,
 
 	if (PQstatus(connection) != CONNECTION_OK)
 	{
-		candidates->silent = candidates->silent || ctl_is_silent(connection);
-		candidates->wants_password = candidates->wants_password ||
-			PQconnectionNeedsPassword(connection) || PQconnectionUsedPassword(connection);
+		if (ctl_is_silent(connection))
+			candidates->silent = true;
+		else if (ctl_member_is_busy(psprintf("%s %s " CONNECT_OPTIONS, login, address)))
+			candidates->answered = true;
+		else if (PQconnectionNeedsPassword(connection) || PQconnectionUsedPassword(connection))
+			candidates->wants_password = true;
 		append_reason(candidates, address, ctl_reason(connection));
 		PQfinish(connection);
 		return false;
@@ -415,6 +426,7 @@ take_source(CtlSource *source, PGconn *connection, const char *login, const char
 	source->epoch = state->primary_of;
 	source->node = state->node;
 	source->cluster = state->cluster;
+	source->losses = state->losses;
 	source->ids = state->ids;
 	source->incarnations = state->incarnations;
 	for (i = 0; i < ctl_count_items(state->ids); i++)

@@ -25,6 +25,8 @@ typedef struct CtlSource
 	uint64		confirmed;		/* newest epoch whose WAL the member to be
 								 * filled has confirmed; 0 = not known */
 	bool		deposed;		/* it was the primary no longer after the copy */
+	bool		busy;			/* it had no free connection for a repair */
+	char	   *losses;			/* epochs that gave up transactions */
 	char	   *cluster;		/* number of its cluster */
 	char	   *ids;			/* of its members, and their memberships */
 	char	   *incarnations;

@@ -169,8 +169,8 @@ ctl_is_free(const char *data_directory)
 bool
 ctl_has_data(const char *data_directory)
 {
-	return exists(data_directory, "PG_VERSION") || exists(data_directory, REWIND) ||
-		ctl_copy_is_complete(data_directory);
+	return exists(data_directory, "PG_VERSION") || exists(data_directory, "global/pg_control") ||
+		exists(data_directory, REWIND) || ctl_copy_is_complete(data_directory);
 }
 
 /* What was done before is on disk then, and so is the name. */

@@ -90,7 +90,8 @@ ctl_mending_was_interrupted(const char *data_directory)
 	char	   *verdict = NULL;
 
 	/* or the old data was removed for a copy that did not come */
-	return access(psprintf("%s/global/pg_control", data_directory), F_OK) != 0 ||
+	return (access(psprintf("%s/global/pg_control", data_directory), F_OK) != 0 &&
+			access(psprintf("%s/base", data_directory), F_OK) != 0) ||
 		(access(path, F_OK) == 0 && ctl_read_file(path, &verdict) &&
 		 strcmp(verdict, BEGUN) == 0);
 }

@@ -32,11 +32,11 @@
 #include "cluster/deadline.h"
 #include "datadir/own_files.h"
 #include "operations/copy_plan.h"
+#include "operations/transfer.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 
-#define ANSWER_SECONDS 3600		/* a checkpoint of a busy server, and all its
-								 * files */
+#define ANSWER_SECONDS 10
 #define SEGMENTS 3				/* WAL of the copy, at least */
 #define MEGABYTE (1024 * 1024)
 
@@ -50,7 +50,7 @@ typedef struct Disk
 	uint64		old;			/* of data that the copy replaces */
 } Disk;
 
-static bool ask_source(const char *conninfo, CtlPlan *plan);
+static CtlTransfer ask_source(const char *conninfo, CtlPlan *plan);
 static bool take_spaces(const PGresult *result, CtlPlan *plan);
 static bool choose_directories(const char *data_directory, CtlPlan *plan);
 static bool check_writable(const char *directory, const char *what);
@@ -63,12 +63,15 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, CtlPlan *plan, b
 {
 	Disk	   *disks;
 	char	   *wal = psprintf("%s/pg_wal", data_directory);
+	CtlTransfer asked = CTL_TRANSFER_STALLED;
 	uint64		segments;
 	int			n = 0;
 	int			i;
 
 	*remove_old = false;
-	if (!ask_source(conninfo, plan) || !choose_directories(data_directory, plan))
+	for (i = 0; i < CTL_ATTEMPTS && asked == CTL_TRANSFER_STALLED && !ctl_end_requested; i++)
+		asked = ask_source(ctl_name_transfer(conninfo), plan);
+	if (asked != CTL_TRANSFER_DONE || !choose_directories(data_directory, plan))
 		return false;
 	disks = pg_malloc0(sizeof(Disk) * (plan->n + 2));
 	segments = plan->segment_size * SEGMENTS;
@@ -106,14 +109,15 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, CtlPlan *plan, b
 	return true;
 }
 
-static bool
+static CtlTransfer
 ask_source(const char *conninfo, CtlPlan *plan)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s application_name=pgraftctl replication=true", conninfo), 30);
+	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
 	PGresult   *result = NULL;
 	unsigned int segment_size = 16;
 	char		unit[3] = "MB";
 	bool		good = false;
+	bool		silent;
 
 	memset(plan, 0, sizeof(*plan));
 	if (PQstatus(connection) == CONNECTION_OK)
@@ -123,20 +127,27 @@ ask_source(const char *conninfo, CtlPlan *plan)
 	plan->segment_size = (uint64) segment_size * (strcmp(unit, "GB") == 0 ? 1024 : 1) * MEGABYTE;
 	PQclear(result);
 	result = NULL;
-	if (PQstatus(connection) == CONNECTION_OK &&
+	if (PQstatus(connection) == CONNECTION_OK && !ctl_is_silent(connection) &&
 		PQsendQuery(connection, "BASE_BACKUP (LABEL 'pgraftctl asks for the size', PROGRESS,"
 					" CHECKPOINT 'fast', WAIT 0, TARGET 'client')"))
 	{
 		/* where it begins, then what there is */
-		PQclear(ctl_next_result(connection, ANSWER_SECONDS));
-		result = ctl_next_result(connection, ANSWER_SECONDS);
+		result = ctl_await_transfer(connection, conninfo);
+		if (PQresultStatus(result) == PGRES_TUPLES_OK)
+		{
+			PQclear(result);
+			result = ctl_await_transfer(connection, conninfo);
+		}
 		good = PQresultStatus(result) == PGRES_TUPLES_OK && take_spaces(result, plan);
 	}
 	if (!good && !ctl_end_requested)
-		pg_log_error("could not ask for the size of the primary: %s", ctl_reason(connection));
+		pg_log_error("could not ask for the size of the primary: %s",
+					 PQresultStatus(result) == PGRES_FATAL_ERROR && result != NULL ?
+					 PQresultErrorMessage(result) : ctl_reason(connection));
+	silent = result == NULL && ctl_is_silent(connection);
 	PQclear(result);
 	PQfinish(connection);
-	return good;
+	return good ? CTL_TRANSFER_DONE : silent ? CTL_TRANSFER_STALLED : CTL_TRANSFER_FAILED;
 }
 
 static bool

@@ -31,6 +31,7 @@
 #include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
 #include "operations/frozen_primary.h"
+#include "util/processes.h"
 #include "util/spawn.h"
 
 #define ANSWER_SECONDS 2

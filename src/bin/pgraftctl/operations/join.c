@@ -283,7 +283,8 @@ fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *
 			fflush(stdout);
 			filled = options->with != NULL ?
 				ctl_fill_with(options, source) && ctl_forget_wal(past->directory) :
-				ctl_clone(directory, past->directory, psprintf("%d", options->node_id), source);
+				ctl_clone(directory, past->directory, psprintf("%d", options->node_id), source,
+						  options->timeout_seconds);
 		}
 		if (!filled && (!ready || !source->deposed))
 		{

@@ -43,6 +43,25 @@ static bool copy_data(const char *from, const char *to);
 static bool copy_tablespaces(const char *from, const char *to);
 static bool copy_entries(const char *from, const char *to);
 
+void
+ctl_note_given_up(const char *data_directory, const CtlSource *source)
+{
+	char	   *note = psprintf("%s/" PGRAFT_GIVEN_UP, ctl_consensus_directory(data_directory));
+
+	if (access(note, F_OK) == 0 || access(ctl_verdict_file(data_directory), F_OK) == 0)
+		return;
+	for (int i = 0; i < ctl_count_items(source->losses); i++)
+	{
+		char	   *epoch = ctl_item_of(source->losses, i);
+
+		if (strtou64(epoch, NULL, 10) <= source->confirmed)
+			continue;
+		if (!ctl_write_file(note, psprintf("%s\n", epoch), 0600))
+			pg_fatal("could not record that the data in \"%s\" must be kept", data_directory);
+		return;
+	}
+}
+
 bool
 ctl_will_keep_given_up(const CtlOptions *options)
 {

@@ -11,6 +11,10 @@
 #define PGRAFTCTL_OPERATIONS_LOST_TRANSACTIONS_H
 
 #include "cli/options.h"
+#include "cluster/primary.h"
+
+/* For a server that could not judge its own WAL: notes a loss that came after its last epoch. */
+extern void ctl_note_given_up(const char *data_directory, const CtlSource *source);
 
 extern bool ctl_will_keep_given_up(const CtlOptions *options);
 

@@ -21,9 +21,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "catalog/pg_control.h"
-#include "common/controldata_utils.h"
-
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
@@ -32,6 +29,7 @@
 #include "cluster/primary.h"
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
+#include "datadir/damage.h"
 #include "datadir/identity.h"
 #include "datadir/lock.h"
 #include "datadir/wal_notes.h"
@@ -41,7 +39,10 @@
 #include "operations/lost_data.h"
 #include "operations/lost_transactions.h"
 #include "operations/repair.h"
+#include "operations/rewind.h"
+#include "operations/transfer.h"
 #include "operations/witness.h"
+#include "server/leftovers.h"
 #include "server/locate.h"
 #include "server/postmaster.h"
 #include "server/start.h"
@@ -63,9 +64,7 @@ static bool look_for_rival(const CtlOptions *options);
 static bool is_settled(const CtlOwn *own);
 static bool refuse_itself(const CtlOptions *options, const CtlSource *source);
 static void refuse_primary(const CtlOptions *options);
-static bool may_rewind(const char *data_directory, const CtlSource *source);
-static bool rewinding_will_do(const char *data_directory, const char *verdict,
-							  const CtlSource *source);
+static char *refuse_rewind(const char *data_directory, const CtlSource *source);
 static bool find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
 static bool wait_for_checkpoint(CtlSource *source, int seconds);
 
@@ -136,7 +135,7 @@ ctl_rejoin(const CtlOptions *options, bool running)
 		return CTL_FAILED;
 	if (running && !decide_to_copy(options, &code))
 		return code;
-	if (running && (!ctl_can_mend(options, &source) ||
+	if (running && (!ctl_can_mend(options, &source, options->timeout_seconds) ||
 					ctl_stop_server(options->data_directory) != CTL_OK))
 		return CTL_FAILED;
 	if (ctl_mend(options, &source) == CTL_OK)
@@ -353,14 +352,18 @@ refuse_primary(const CtlOptions *options)
 }
 
 bool
-ctl_can_mend(const CtlOptions *options, const CtlSource *source)
+ctl_can_mend(const CtlOptions *options, CtlSource *source, int seconds)
 {
 	CtlPlan		plan;
 	bool		remove_old;
 
-	return ctl_check_major(options->data_directory, source) && ctl_can_keep_given_up(options) &&
-		((!options->force && may_rewind(options->data_directory, source)) ||
-		 ctl_plan_copy(options->data_directory, source->conninfo, &plan, &remove_old));
+	ctl_note_given_up(options->data_directory, source);
+	if (!ctl_check_major(options->data_directory, source) || !ctl_can_keep_given_up(options))
+		return false;
+	if (!options->force && refuse_rewind(options->data_directory, source) == NULL)
+		return ctl_wait_while_busy(source, ctl_lacks_session, seconds);
+	return ctl_wait_while_busy(source, ctl_lacks_senders, seconds) &&
+		ctl_plan_copy(options->data_directory, source->conninfo, &plan, &remove_old);
 }
 
 int
@@ -369,35 +372,42 @@ ctl_mend(const CtlOptions *options, CtlSource *source)
 	const char *directory = options->data_directory;
 	char	   *consensus_directory = ctl_consensus_directory(directory);
 	char	   *id = ctl_read_member_id(directory);
+	const char *refusal;
 	bool		mended = false;
 	bool		again = true;
 
 	if (id == NULL)
 		pg_log_error("could not read the configuration in \"%s\"", directory);
+	else
+		ctl_note_given_up(directory, source);
+	(void) ctl_end_orphans(directory);
 	if (id == NULL || !ctl_check_major(directory, source) || !ctl_keep_given_up(options))
 	{
 		ctl_forget_source(source);
 		return CTL_FAILED;
 	}
-	if (!options->force && may_rewind(directory, source))
+	refusal = options->force ? "" : refuse_rewind(directory, source);
+	if (refusal != NULL && refusal[0] != '\0')
+		pg_log_info("%s", refusal);
+	if (refusal == NULL)
 	{
+		CtlRewind	outcome;
+
 		printf("Rewinding \"%s\" ...\n", directory);
-		if (!ctl_note_mending(directory))
-			return CTL_FAILED;
-		mended = ctl_rewind(directory, consensus_directory, id, source);
-		if (!mended)
+		outcome = ctl_rewind(directory, consensus_directory, id, source, options->timeout_seconds);
+		mended = outcome == CTL_REWIND_DONE;
+		again = outcome == CTL_REWIND_FAILED;
+		if (again)
 			pg_log_info("the rewind failed, cloning instead");
+		else if (!mended && !ctl_end_requested)
+			pg_log_error("could not rewind from the primary now; the data is unchanged");
 	}
 	while (!mended && again && !ctl_end_requested)
 	{
-		/* a switchover need not wait for us */
-		if (source->connection != NULL)
-			PQfinish(source->connection);
-		source->connection = NULL;
 		if (!source->deposed)
 		{
 			printf("Cloning \"%s\" ...\n", directory);
-			mended = ctl_clone(directory, consensus_directory, id, source);
+			mended = ctl_clone(directory, consensus_directory, id, source, options->timeout_seconds);
 		}
 		again = !mended && source->deposed;
 		if (again)
@@ -432,50 +442,31 @@ ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
 }
 
 /*
- * Whether rewinding will do.  A rewind that does not come to its end leaves nothing that
- * could be rewound.
+ * Returns NULL if a rewind will do.  Otherwise it returns the reason, or "" if the server has
+ * given that itself.
  */
-static bool
-may_rewind(const char *data_directory, const CtlSource *source)
+static char *
+refuse_rewind(const char *data_directory, const CtlSource *source)
 {
 	char	   *path = ctl_verdict_file(data_directory);
-	char	   *verdict = NULL;
-
-	if (access(path, F_OK) != 0)
-	{
-		pg_log_info("this server has not recorded whether a rewind is possible");
-		return false;
-	}
-	return !ctl_mending_was_interrupted(data_directory) && ctl_read_file(path, &verdict) &&
-		rewinding_will_do(data_directory, verdict, source);
-}
-
-static bool
-rewinding_will_do(const char *data_directory, const char *verdict, const CtlSource *source)
-{
+	TimeLineID	timeline = source->timeline;
 	unsigned long long epoch;
 	TimeLineID	own;
-	TimeLineID	timeline = source->timeline;
-	ControlFileData *control;
-	bool		intact;
+	ControlFileData control;
+	char	   *verdict;
 
-	if (sscanf(verdict, "rewind epoch %llu timeline %u", &epoch, &own) != 2)
-		return false;
+	if (access(path, F_OK) != 0)
+		return pg_strdup("this server has not recorded whether a rewind is possible");
+	if (!ctl_read_file(path, &verdict) || sscanf(verdict, "rewind epoch %llu timeline %u", &epoch, &own) != 2 ||
+		ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
+		return pg_strdup("");
 	if (epoch != source->epoch)
-	{
-		pg_log_info("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
-					epoch, (unsigned long long) source->epoch);
-		return false;
-	}
-	control = get_controlfile(data_directory, &intact);
-	if (!intact)
-		return false;
-	if (timeline != own && timeline != control->checkPointCopy.ThisTimeLineID &&
-		timeline != control->minRecoveryPointTLI)
-		return true;
-	pg_log_info("this server and the primary have different timelines with the same number, %u: cloning instead",
-				timeline);
-	return false;
+		return psprintf("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
+						epoch, (unsigned long long) source->epoch);
+	if (timeline == own || timeline == control.checkPointCopy.ThisTimeLineID || timeline == control.minRecoveryPointTLI)
+		return psprintf("this server and the primary have different timelines with the same number, %u: cloning instead",
+						timeline);
+	return NULL;
 }
 
 bool

@@ -15,20 +15,23 @@
 #include "cluster/primary.h"
 
 /*
- * The primary, with its connection string; looks for `seconds`, false after a
- * message.  `stopped`: our server is, which the primary's lease may lack.
+ * Finds the primary within `seconds`, and sets source->conninfo.  If our server is `stopped`, a
+ * primary without a lease may do.  Returns false after an error message.
  */
 extern bool ctl_find_source(const CtlOptions *options, int seconds, bool stopped,
 							CtlSource *source);
 
-/* pgraftctl rejoin, after the options and the lock; exit code. */
+/* Like ctl_repair_server(), for a caller that has the supervisor's lock. */
 extern int	ctl_rejoin(const CtlOptions *options, bool running);
 
-/* Of a stopped server; exit code.  The source is forgotten.  With --force it is not rewound. */
+/* Rewinds or clones a stopped server; --force always clones.  Forgets the source, and returns the exit code. */
 extern int	ctl_mend(const CtlOptions *options, CtlSource *source);
 
-/* Asked while the server still serves reads; false after a message. */
-extern bool ctl_can_mend(const CtlOptions *options, const CtlSource *source);
+/*
+ * Checks that ctl_mend() can work, while the server still serves reads.  It waits up to `seconds`
+ * for a busy source.  Returns false with source->busy, or after an error message.
+ */
+extern bool ctl_can_mend(const CtlOptions *options, CtlSource *source, int seconds);
 
 /* Sets the role of a server that accepts no connections, if it has recorded that it must be cloned. */
 extern void ctl_read_own_verdict(const char *data_directory, CtlOwn *own);

@@ -18,6 +18,9 @@
  * was killed.  Such a server is not a child of this process, so the supervisor watches
  * its process id.
  *
+ * If damaged data keeps the server from starting, it copies the primary (datadir/damage.c).
+ * operations/repair_rules.c decides when.
+ *
  * It does not repair a server that an administrator restored to a point in time.  That data
  * is older than the cluster's on purpose, and a repair would throw it away.
  *
@@ -52,16 +55,17 @@
 #include "datadir/claim.h"
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
+#include "datadir/damage.h"
 #include "datadir/lock.h"
 #include "datadir/paths.h"
 #include "datadir/task.h"
 #include "datadir/wal_notes.h"
-#include "operations/clone.h"
 #include "operations/empty_directory.h"
 #include "operations/frozen_primary.h"
 #include "operations/lost_data.h"
 #include "operations/pitr.h"
 #include "operations/repair.h"
+#include "operations/repair_rules.h"
 #include "operations/supervisor.h"
 #include "operations/upgrade.h"
 #include "server/locate.h"
@@ -83,7 +87,9 @@ typedef struct Life
 {
 	bool		taken_over;		/* it is not our child */
 	bool		ready;			/* it accepted connections */
+	bool		followed;		/* it received WAL, or was the primary */
 	bool		mend;			/* stopped for that */
+	bool		damaged;		/* it needs that because it cannot start */
 	CtlSource	source;			/* from there */
 	bool		restart;		/* stopped to be started again at once */
 	PgraftTask	task;			/* for which it was stopped; id 0 = for none */
@@ -93,12 +99,16 @@ typedef struct Life
 } Life;
 
 static int	check(const CtlOptions *options);
+static bool take_turn(const CtlOptions *options, Life *life);
 static void live(const CtlOptions *options, Life *life);
 static bool collect_children(const CtlOptions *options, pid_t postmaster, Life *life);
 static void look(const CtlOptions *options, pid_t postmaster, Life *life);
 static void tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Life *life);
 static bool find_source(const CtlOptions *options, CtlSource *source);
 static void look_for_task(const CtlOptions *options, Life *life);
+static void examine_failure(const CtlOptions *options, Life *life);
+static bool is_restored(const char *data_directory);
+static void advise(const char *data_directory, CtlRemedy remedy, const char *damage);
 static bool mend(const CtlOptions *options, Life *life);
 static void wait_for_restart(const char *data_directory);
 static pid_t start_postmaster(const char *data_directory);
@@ -110,6 +120,7 @@ static void take_signal(int signal_number);
 static int64 next_mending = 0;
 static int	mend_backoff = LOOK_INTERVAL_MS;
 
+static char *consensus_directory;
 static char *task_file;
 
 static volatile sig_atomic_t reload_requested = 0;
@@ -137,36 +148,24 @@ ctl_supervise(CtlOptions *options)
 		if (!ctl_wait_for_member(options))
 			return ctl_end_requested ? CTL_OK : CTL_FAILED;
 	}
-	task_file = psprintf("%s/%s", ctl_consensus_directory(options->data_directory), PGRAFT_TASK_FILE);
 
 	/* one that was joined when the end was requested may be running */
 	while (!ctl_end_requested || ctl_server_is_running(options->data_directory))
 	{
-		Life		life;
-
-		memset(&life, 0, sizeof(life));
+		Life		life = {0};
 
 		if (!ctl_await_upgrade(options))
 			return ctl_end_requested ? CTL_OK : CTL_FAILED;
-
-		/* half a rewind is nothing to start from */
-		if (ctl_server_is_running(options->data_directory))
-			live(options, &life);
-		else if (!ctl_finish_copy(options->data_directory, ctl_consensus_directory(options->data_directory)))
-			life.mend = false;
-		else if (ctl_mending_was_interrupted(options->data_directory))
-			life.mend = ctl_now_ms() >= next_mending &&
-				ctl_find_source(options, 0, true, &life.source);
-		else if (!ctl_regain_settings(options->data_directory) || !ctl_check_claim(options->data_directory))
+		if (!take_turn(options, &life))
 			return CTL_FAILED;
-		else
-			live(options, &life);
 		if (ctl_end_requested)
 			break;
 		if (life.ready)
 			backoff = FIRST_BACKOFF_MS;
 		if (life.restart)
 			continue;
+		if (!life.mend)
+			examine_failure(options, &life);
 		if (life.mend)
 		{
 			notify_systemd("STATUS=repairing the server with the primary's data");
@@ -204,6 +203,96 @@ check(const CtlOptions *options)
 	return !has_data || ctl_lock_supervisor(options->data_directory) ? CTL_OK : CTL_FAILED;
 }
 
+/* Runs the server until it exits, if it may start.  Returns false if it never will. */
+static bool
+take_turn(const CtlOptions *options, Life *life)
+{
+	const char *directory = options->data_directory;
+
+	/* the configuration may have been unreadable before */
+	consensus_directory = ctl_consensus_directory(directory);
+	task_file = psprintf("%s/%s", consensus_directory, PGRAFT_TASK_FILE);
+	if (!ctl_server_is_running(directory))
+	{
+		if (!ctl_finish_copy(directory, consensus_directory))
+			return true;
+
+		/* half a rewind is nothing to start from */
+		if (ctl_mending_was_interrupted(directory))
+		{
+			life->mend = ctl_now_ms() >= next_mending && ctl_find_source(options, 0, true, &life->source);
+			return true;
+		}
+		if (!ctl_regain_settings(directory) || !ctl_check_claim(directory))
+			return false;
+	}
+	live(options, life);
+	return true;
+}
+
+/* After the server has exited by itself.  Only a primary with a lease has each acknowledged commit. */
+static void
+examine_failure(const CtlOptions *options, Life *life)
+{
+	static CtlFailure failure;
+	static CtlRemedy said = CTL_REMEDY_RESTART;
+	const char *directory = options->data_directory;
+	char	   *damage = life->status != 0 ? ctl_find_damage(directory, consensus_directory) : NULL;
+	CtlRemedy	remedy;
+
+	failure.damaged_starts = damage != NULL ? failure.damaged_starts + 1 : 0;
+	if (damage != NULL)
+	{
+		failure.is_restored = life->restores || is_restored(directory);
+		failure.lacks_disk = ctl_lacks_disk(directory);
+		failure.copies = ctl_read_copies(consensus_directory);
+	}
+	remedy = ctl_choose_remedy(&failure);
+	if (remedy != said && remedy != CTL_REMEDY_RESTART)
+		advise(directory, remedy, damage);
+	said = remedy;
+	if (remedy != CTL_REMEDY_COPY || ctl_now_ms() < next_mending || ctl_server_is_running(directory))
+		return;
+
+	/* no rewind cures damage, whatever the server has recorded */
+	(void) unlink(ctl_verdict_file(directory));
+	life->mend = life->damaged = find_source(options, &life->source);
+	if (life->mend)
+	{
+		failure.damaged_starts = 0;
+		said = CTL_REMEDY_RESTART;
+	}
+}
+
+/* A restored server that met a cluster with other data has recorded its timeline. */
+static bool
+is_restored(const char *data_directory)
+{
+	char	   *path = ctl_verdict_file(data_directory);
+	char	   *verdict;
+	uint32		timeline;
+
+	return access(path, F_OK) == 0 && ctl_read_file(path, &verdict) &&
+		sscanf(verdict, "%*s epoch %*u timeline %u", &timeline) == 1 && ctl_was_restored(data_directory, timeline);
+}
+
+static void
+advise(const char *data_directory, CtlRemedy remedy, const char *damage)
+{
+	static const char *const details[] = {
+		[CTL_REMEDY_KEEP_RESTORED] = "Data that was restored from a backup is not replaced automatically.",
+		[CTL_REMEDY_NEEDS_DISK] = "\"pg_wal\" or a tablespace is a link to a missing or empty directory.  Mount its disk.",
+		[CTL_REMEDY_COPIES_FAIL] = "Copying the primary has not helped, so the data is not copied again.",
+		[CTL_REMEDY_COPY] = "Its data is replaced as soon as another member is the primary."
+	};
+
+	pg_log_warning("the server in \"%s\" cannot start: %s", data_directory, damage);
+	pg_log_warning_detail("%s", details[remedy]);
+	if (remedy != CTL_REMEDY_COPY)
+		pg_log_warning_hint("See the server log.  To copy the primary anyway, stop this supervisor and run: %s rejoin -D %s",
+							ctl_program(), ctl_shell_word(data_directory));
+}
+
 static bool
 mend(const CtlOptions *options, Life *life)
 {
@@ -215,6 +304,8 @@ mend(const CtlOptions *options, Life *life)
 	if (life->task.id != 0)
 		ctl_note_task(task_file, &life->task, mended ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
 					  mended ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
+	if (mended && life->damaged)
+		ctl_write_copies(consensus_directory, (CtlCopies) {ctl_read_copies(consensus_directory).n + 1, true});
 	if (mended)
 	{
 		mend_backoff = LOOK_INTERVAL_MS;
@@ -242,7 +333,7 @@ live(const CtlOptions *options, Life *life)
 	pid_t		postmaster = ctl_server_pid(options->data_directory);
 
 	life->restores = access(psprintf("%s/recovery.signal", options->data_directory), F_OK) == 0 ||
-		access(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(options->data_directory)), F_OK) == 0;
+		access(psprintf("%s/" PGRAFT_RESTORED, consensus_directory), F_OK) == 0;
 	life->taken_over = ctl_is_server(postmaster, options->data_directory);
 	if (life->taken_over)
 		pg_log_info("taking over the server in \"%s\", process %d", options->data_directory,
@@ -325,6 +416,14 @@ look(const CtlOptions *options, pid_t postmaster, Life *life)
 	if (own.answers && !life->ready)
 		notify_systemd("READY=1");
 	life->ready = life->ready || own.answers;
+	if (!life->followed && (own.follows || own.is_primary))
+	{
+		CtlCopies	copies = ctl_read_copies(consensus_directory);
+
+		life->followed = true;
+		if (copies.in_vain)
+			ctl_write_copies(consensus_directory, (CtlCopies) {copies.n, false});
+	}
 	stuck = own.role != NULL && (strcmp(own.role, "reclone") == 0 || strcmp(own.role, "rewind") == 0);
 	restored = stuck && ctl_was_restored(options->data_directory, own.timeline);
 	tell(options, &own, stuck, restored, life);
@@ -370,12 +469,19 @@ tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Li
 static bool
 find_source(const CtlOptions *options, CtlSource *source)
 {
+	static bool was_busy = false;
+	bool		possible;
+
 	if (!ctl_find_source(options, 0, false, source))
 		return false;
-	if (ctl_can_mend(options, source))
+	possible = ctl_can_mend(options, source, 0);
+	if (source->busy && !was_busy)
+		pg_log_info("waiting for a free connection to the primary");
+	was_busy = source->busy;
+	if (possible)
 		return true;
+	next_mending = ctl_now_ms() + (source->busy ? LOOK_INTERVAL_MS : HOPELESS_MS);
 	ctl_forget_source(source);
-	next_mending = ctl_now_ms() + HOPELESS_MS;
 	return false;
 }
 
@@ -395,7 +501,7 @@ look_for_task(const CtlOptions *options, Life *life)
 		life->restart = ctl_read_setting(options->data_directory, "port") != NULL;
 	else if (ctl_find_source(&how, 0, false, &life->source))
 	{
-		life->mend = ctl_can_mend(&how, &life->source);
+		life->mend = ctl_can_mend(&how, &life->source, options->timeout_seconds);
 		if (!life->mend)
 			ctl_forget_source(&life->source);
 	}

@@ -17,6 +17,7 @@
 
 #include "utils/pidfile.h"
 
+#include "server/leftovers.h"
 #include "server/postmaster.h"
 #include "util/spawn.h"
 
@@ -87,6 +88,7 @@ ctl_has_started(const char *data_directory)
 pid_t
 ctl_spawn_postmaster(CtlChild *child, char *const *argv, const char *data_directory)
 {
+	ctl_clear_leftovers(data_directory);
 	child->environment = CTL_SERVER_ENVIRONMENT;
 	ctl_pass_variable(child, "PG_GRANDPARENT_PID", excuse_old_lock(data_directory));
 

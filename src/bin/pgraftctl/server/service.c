@@ -25,6 +25,7 @@
 #include "datadir/paths.h"
 #include "server/postmaster.h"
 #include "server/service.h"
+#include "util/processes.h"
 #include "util/spawn.h"
 #include "util/text.h"
 

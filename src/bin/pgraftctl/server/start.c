@@ -26,6 +26,7 @@
 #include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
+#include "util/processes.h"
 #include "util/spawn.h"
 
 #define MAX_ARGUMENTS_SIZE 65536

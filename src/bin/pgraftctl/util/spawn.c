@@ -15,7 +15,6 @@
  */
 #include "pgraftctl.h"
 
-#include <ctype.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/prctl.h>
@@ -24,7 +23,6 @@
 #include <unistd.h>
 
 #include "util/spawn.h"
-#include "util/trees.h"
 
 #define CONNECT_TIMEOUT "30"
 #define LONGEST_NAP_MS 20
@@ -350,36 +348,4 @@ ctl_exec(char *const *argv)
 	save_errno = errno;
 	ctl_set_environment_aside();
 	errno = save_errno;
-}
-
-pid_t *
-ctl_children(pid_t parent)
-{
-	char	  **names = ctl_list_directory("/proc");
-	char	  **name;
-	int			n = 0;
-	pid_t	   *children;
-
-	for (name = names; *name != NULL; name++)
-		n++;
-	children = pg_malloc0(sizeof(pid_t) * (n + 1));
-	n = 0;
-	for (name = names; *name != NULL; name++)
-	{
-		FILE	   *file = isdigit((unsigned char) **name) ?
-			fopen(psprintf("/proc/%s/stat", *name), "r") : NULL;
-		char		line[512] = "";
-		char	   *rest;
-
-		if (file == NULL)
-			continue;
-
-		/* pid (name, with whatever characters) state parent */
-		if (fgets(line, sizeof(line), file) != NULL && (rest = strrchr(line, ')')) != NULL &&
-			strlen(rest) > 4 && (pid_t) atol(rest + 4) == parent)
-			children[n++] = (pid_t) atol(*name);
-		fclose(file);
-	}
-	ctl_free_list(names);
-	return children;
 }

@@ -101,7 +101,4 @@ extern char *ctl_capture(char *const *argv);
 /* Replaces this process by another pgraftctl, with the user's environment.  Returns only with errno. */
 extern void ctl_exec(char *const *argv);
 
-/* Returns the children of any process.  The last element is 0. */
-extern pid_t *ctl_children(pid_t parent);
-
 #endif							/* PGRAFTCTL_UTIL_SPAWN_H */

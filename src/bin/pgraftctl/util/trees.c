@@ -187,3 +187,27 @@ ctl_tree_size(const char *path)
 	ctl_free_list(names);
 	return size;
 }
+
+uint64
+ctl_tree_fingerprint(const char *path)
+{
+	struct stat status;
+	char	  **names;
+	uint64		sum;
+
+	if (lstat(path, &status) != 0)
+		return 0;
+	sum = status.st_ino + (uint64) status.st_size + (uint64) status.st_ctim.tv_sec * 1000000000 + status.st_ctim.tv_nsec;
+	if (!S_ISDIR(status.st_mode))
+		return sum;
+	names = ctl_list_directory(path);
+	for (char **name = names; *name != NULL; name++)
+	{
+		char	   *inner = psprintf("%s/%s", path, *name);
+
+		sum += ctl_tree_fingerprint(inner);
+		pg_free(inner);
+	}
+	ctl_free_list(names);
+	return sum;
+}

@@ -19,4 +19,7 @@ extern bool ctl_move_contents(const char *from, const char *to);
 extern bool ctl_sync_tree(const char *path);
 extern uint64 ctl_tree_size(const char *path);
 
+/* Returns a number that changes when a file of the tree is created, changed or removed. */
+extern uint64 ctl_tree_fingerprint(const char *path);
+
 #endif							/* PGRAFTCTL_UTIL_TREES_H */

@@ -1,0 +1,143 @@
+/*-------------------------------------------------------------------------
+ *
+ * damage.c
+ *	  Finds out whether damaged data keeps a server from starting, and counts the copies that were
+ *	  made for that reason.
+ *
+ * The server reports errors of its recovery (src/hooks/damage_note.c).  This file examines what the
+ * postmaster needs before that.
+ *
+ * The file "damage_copies" in the consensus directory has two numbers: the copies, and 1 if the
+ * server has followed the primary since the last one.  It outlives the supervisor, which a service
+ * manager may restart again and again.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/datadir/damage.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "datadir/damage.h"
+#include "util/files.h"
+#include "util/trees.h"
+
+#define COPIES_FILE "%s/damage_copies"
+#define FORGET_SECONDS (24 * 3600)
+
+static bool has_damaged_version(const char *data_directory);
+static bool is_missing(const char *data_directory, const char *name);
+
+CtlControlState
+ctl_read_control(const char *data_directory, ControlFileData *control)
+{
+	char	   *path = psprintf("%s/global/pg_control", data_directory);
+	int			fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t		length = fd >= 0 ? read(fd, control, sizeof(*control)) : -1;
+	bool		unreadable = length < 0 && errno != ENOENT;
+	pg_crc32c	crc;
+
+	if (fd >= 0)
+		close(fd);
+	pg_free(path);
+	if (length != (ssize_t) sizeof(*control))
+		return unreadable ? CTL_CONTROL_UNREADABLE : CTL_CONTROL_DAMAGED;
+	INIT_CRC32C(crc);
+	COMP_CRC32C(crc, control, offsetof(ControlFileData, crc));
+	FIN_CRC32C(crc);
+	return EQ_CRC32C(crc, control->crc) ? CTL_CONTROL_GOOD : CTL_CONTROL_DAMAGED;
+}
+
+char *
+ctl_find_damage(const char *data_directory, const char *consensus_directory)
+{
+	static const char *const needed[] = {
+		"base", "pg_dynshmem", "pg_notify", "pg_replslot", "pg_tblspc", "pg_twophase", "pg_wal"
+	};
+	char	   *note = psprintf("%s/" PGRAFT_DAMAGE_NOTE, consensus_directory);
+	char	   *text;
+	ControlFileData control;
+
+	if (access(note, F_OK) == 0 && ctl_read_file(note, &text) && unlink(note) == 0)
+		return psprintf("its recovery fails with SQLSTATE %.5s", text);
+	if (has_damaged_version(data_directory))
+		return pg_strdup("the file \"PG_VERSION\" is missing or damaged");
+
+	/* the control file of another major version has its checksum elsewhere */
+	if (!ctl_read_file(psprintf("%s/PG_VERSION", data_directory), &text) || atoi(text) != PG_MAJORVERSION_NUM)
+		return NULL;
+	if (ctl_read_control(data_directory, &control) == CTL_CONTROL_DAMAGED)
+		return pg_strdup("the file \"global/pg_control\" is missing or damaged");
+	for (size_t i = 0; i < lengthof(needed); i++)
+		if (is_missing(data_directory, needed[i]))
+			return psprintf("the directory \"%s\" is missing", needed[i]);
+	return NULL;
+}
+
+static bool
+has_damaged_version(const char *data_directory)
+{
+	char	   *path = psprintf("%s/PG_VERSION", data_directory);
+	char	   *text;
+
+	return is_missing(data_directory, "PG_VERSION") ||
+		(access(path, R_OK) == 0 && ctl_read_file(path, &text) && atoi(text) <= 0);
+}
+
+static bool
+is_missing(const char *data_directory, const char *name)
+{
+	return access(psprintf("%s/%s", data_directory, name), F_OK) != 0 && errno == ENOENT;
+}
+
+/* An empty mount point is what an unmounted disk looks like. */
+bool
+ctl_lacks_disk(const char *data_directory)
+{
+	char	  **names = ctl_list_directory(psprintf("%s/pg_tblspc", data_directory));
+	char	   *wal = psprintf("%s/pg_wal", data_directory);
+	struct stat status;
+	bool		lacks = lstat(wal, &status) == 0 && S_ISLNK(status.st_mode) && ctl_directory_is_empty(wal);
+
+	for (char **name = names; *name != NULL && !lacks; name++)
+	{
+		char	   *link = psprintf("%s/pg_tblspc/%s", data_directory, *name);
+
+		lacks = lstat(link, &status) == 0 && S_ISLNK(status.st_mode) && ctl_directory_is_empty(link);
+	}
+	ctl_free_list(names);
+	return lacks;
+}
+
+CtlCopies
+ctl_read_copies(const char *consensus_directory)
+{
+	char	   *path = psprintf(COPIES_FILE, consensus_directory);
+	CtlCopies	copies = {0};
+	struct stat status;
+	char	   *text;
+	int			followed;
+
+	if (stat(path, &status) == 0 && ctl_read_file(path, &text) && sscanf(text, "%d %d", &copies.n, &followed) == 2)
+	{
+		copies.in_vain = followed == 0;
+		if (time(NULL) - status.st_mtime > FORGET_SECONDS)
+			copies.n = 0;
+	}
+	pg_free(path);
+	return copies;
+}
+
+void
+ctl_write_copies(const char *consensus_directory, CtlCopies copies)
+{
+	(void) ctl_write_file(psprintf(COPIES_FILE, consensus_directory),
+						  psprintf("%d %d\n", copies.n, !copies.in_vain), 0600);
+}

@@ -1,0 +1,113 @@
+/*-------------------------------------------------------------------------
+ *
+ * processes.c
+ *	  Reads what Linux shows about other processes in /proc.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/util/processes.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "util/processes.h"
+#include "util/trees.h"
+
+#define PF_FORKNOEXEC 0x40		/* a flag of the kernel, see ps(1) */
+
+static FILE *open_file_of(pid_t pid, const char *name);
+
+pid_t *
+ctl_all_processes(void)
+{
+	char	  **names = ctl_list_directory("/proc");
+	pid_t	   *pids;
+	int			n = 0;
+
+	while (names[n] != NULL)
+		n++;
+	pids = pg_malloc0(sizeof(pid_t) * (n + 1));
+	n = 0;
+	for (char **name = names; *name != NULL; name++)
+		if (atoi(*name) > 0)
+			pids[n++] = atoi(*name);
+	ctl_free_list(names);
+	return pids;
+}
+
+pid_t *
+ctl_children(pid_t parent)
+{
+	pid_t	   *pids = ctl_all_processes();
+	CtlProcess	process;
+	int			n = 0;
+
+	for (int i = 0; pids[i] != 0; i++)
+		if (ctl_read_process(pids[i], &process) && process.parent == parent)
+			pids[n++] = pids[i];
+	pids[n] = 0;
+	return pids;
+}
+
+bool
+ctl_read_process(pid_t pid, CtlProcess *process)
+{
+	FILE	   *file = open_file_of(pid, "stat");
+	char		line[512];
+	const char *rest;
+	unsigned int flags;
+
+	if (file == NULL)
+		return false;
+
+	/* the name in parentheses may have any character */
+	rest = fgets(line, sizeof(line), file) != NULL ? strrchr(line, ')') : NULL;
+	fclose(file);
+	if (rest == NULL || sscanf(rest, ") %c %d %*d %*d %*d %*d %u", &process->state, &process->parent, &flags) != 3)
+		return false;
+	process->only_forked = (flags & PF_FORKNOEXEC) != 0;
+	return true;
+}
+
+uint64
+ctl_process_counter(pid_t pid, const char *name, const char *counter)
+{
+	FILE	   *file = open_file_of(pid, name);
+	size_t		length = strlen(counter);
+	char		line[512];
+	uint64		value = 0;
+
+	if (file == NULL)
+		return 0;
+	while (fgets(line, sizeof(line), file) != NULL)
+		if (strncmp(line, counter, length) == 0 && line[length] == ':')
+			value = strtou64(line + length + 1, NULL, 10);
+	fclose(file);
+	return value;
+}
+
+bool
+ctl_has_shared_memory(pid_t pid)
+{
+	FILE	   *file = open_file_of(pid, "maps");
+	char		line[512];
+	bool		found = false;
+
+	if (file == NULL)
+		return false;
+	while (!found && fgets(line, sizeof(line), file) != NULL)
+		found = strstr(line, " /SYSV") != NULL;
+	fclose(file);
+	return found;
+}
+
+static FILE *
+open_file_of(pid_t pid, const char *name)
+{
+	char		path[64];
+
+	snprintf(path, sizeof(path), "/proc/%d/%s", (int) pid, name);
+	return fopen(path, "r");
+}

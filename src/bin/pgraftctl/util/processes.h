@@ -1,0 +1,35 @@
+/*-------------------------------------------------------------------------
+ *
+ * processes.h
+ *	  The interface of processes.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_UTIL_PROCESSES_H
+#define PGRAFTCTL_UTIL_PROCESSES_H
+
+typedef struct CtlProcess
+{
+	char		state;			/* as ps(1) shows it; 'S' = it sleeps */
+	pid_t		parent;
+	bool		only_forked;	/* it has executed no program since its fork */
+} CtlProcess;
+
+/* Returns the ids of all processes, in an allocated array that ends with 0. */
+extern pid_t *ctl_all_processes(void);
+
+/* Like ctl_all_processes(), for the children of one process. */
+extern pid_t *ctl_children(pid_t parent);
+
+/* Reads the state of a process.  Returns false if there is no such process. */
+extern bool ctl_read_process(pid_t pid, CtlProcess *process);
+
+/* Returns true if the process is attached to System V shared memory. */
+extern bool ctl_has_shared_memory(pid_t pid);
+
+/* Returns a counter from the file /proc/PID/name, or 0 if it cannot be read. */
+extern uint64 ctl_process_counter(pid_t pid, const char *name, const char *counter);
+
+#endif							/* PGRAFTCTL_UTIL_PROCESSES_H */
