@@ -25,6 +25,9 @@
 /* ---- start.c: shmem_startup_hook in the postmaster ---- */
 extern void pgraft_ha_force_standby(void);
 
+/* True if this start could not be that of a standby, because of wal_level = minimal. */
+extern bool pgraft_ha_after_minimal_wal;
+
 /*
  * Sets aside first segments of timelines that end before their timeline begins, from the
  * segment of that position on.  No walreceiver may write meanwhile.

@@ -51,6 +51,8 @@ pgraft_ha_primary_step(void)
 		complete_wal_note();
 	if (here->removed)
 		return give_up_role("it was removed from the cluster");
+	if (pgraft_ha_after_minimal_wal)
+		return give_up_role("it has raised \"wal_level\", and can be a standby now");
 	if (here->document.phase == PGRAFT_HA_NONE)
 	{
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_STARTING, "waiting for the first primary");

@@ -7,11 +7,13 @@
  * crash reinitialisation, before the startup process looks for its signal
  * files, and not in "postgres -C" or single-user runs.
  *
- * The one exception (see promote.c): between a promotion and the end of the
+ * The main exception (see promote.c): between a promotion and the end of the
  * first checkpoint after it, pages on disk may be newer than where recovery as
  * a standby would call the data consistent.  A server that crashed in between
  * recovers as a primary once more; its shared memory is zero, so it is fenced,
- * and "pgraft ha" demotes it after a checkpoint.
+ * and "pgraft ha" demotes it after a checkpoint.  The first start after
+ * "pgraftctl adopt" goes the same way if the server last ran with wal_level =
+ * minimal, after which PostgreSQL refuses to be a standby.
  *
  * A promotion that PostgreSQL did not finish is undone.  PostgreSQL removes standby.signal before
  * it begins to write WAL of the new timeline.  A server that ended in between would go on with
@@ -58,6 +60,7 @@
 #include "storage/fd.h"
 
 #include "pgraft/claim.h"
+#include "pgraft/copy.h"
 #include "pgraft/hooks.h"
 #include "pgraft/restored.h"
 #include "pgraft/settings.h"
@@ -67,6 +70,7 @@
 #define PROMOTE_SIGNAL "promote"
 
 static void enter_standby_mode(void);
+static bool is_adopted_with_minimal_wal(void);
 static bool undo_unfinished_promotion(const char *marker);
 static bool decide_on_target(void);
 static bool is_to_follow(void);
@@ -81,11 +85,14 @@ static bool ends_before(const char *path, const char *other, XLogRecPtr fork);
 static bool is_page(const char *page, XLogRecPtr at);
 static bool has_only_zeros(const char *page, const char *other, size_t bytes);
 
+bool		pgraft_ha_after_minimal_wal = false;
+
 void
 pgraft_ha_force_standby(void)
 {
 	bool		as_standby;
 
+	pgraft_ha_after_minimal_wal = false;
 	pgraft_ha_load_position();
 	enter_standby_mode();
 	as_standby = access(STANDBY_SIGNAL, F_OK) == 0;
@@ -132,9 +139,27 @@ enter_standby_mode(void)
 	}
 	if (pgraft_ha_disabled("standby") || stat(STANDBY_SIGNAL, &status) == 0)
 		return;
+	pgraft_ha_after_minimal_wal = is_adopted_with_minimal_wal();
+	if (pgraft_ha_after_minimal_wal)
+	{
+		ereport(LOG,
+				(errmsg("pgraft starts this server as a fenced primary: it last ran with \"wal_level\" = \"minimal\"")));
+		return;
+	}
 	make_durable(STANDBY_SIGNAL);
 	ereport(LOG,
 			(errmsg("pgraft starts this server as a standby")));
+}
+
+static bool
+is_adopted_with_minimal_wal(void)
+{
+	bool		good;
+	ControlFileData *control = get_controlfile(DataDir, &good);
+	bool		minimal = good && control->wal_level == WAL_LEVEL_MINIMAL;
+
+	pfree(control);
+	return minimal && pgraft_data_are_marked(PGRAFT_FOUNDS_LINE, NULL);
 }
 
 /*

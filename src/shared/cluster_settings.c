@@ -32,6 +32,7 @@
 #include "pgraft/settings.h"
 
 #define LEAST_SENDERS 2
+#define LEAST_TIMEOUT_MS 100
 #define MEGABYTE (1024 * 1024)
 
 typedef struct OwnerRule
@@ -47,7 +48,10 @@ static void check_certificates(const List *lines);
 static const char *require_file(const List *lines, const char *name, const char *by_default);
 static const char *next_value(const List *lines, const char *name);
 static int	next_number(const List *lines, const char *name, int by_default);
-static void check_libraries(const char *list);
+static void check_timeout(const char *name, const char *value);
+static void check_libraries(const ConfigVariable *common, const List *lines, const char *setting);
+static bool is_library_in(const char *places, const char *name);
+static bool is_library(const char *path);
 static int	number_of(const ConfigVariable *items, const char *name);
 
 #define OWN_FILE "Set it in the configuration files of that member."
@@ -215,7 +219,24 @@ pgraft_check_setting(const char *name, const char *value)
 
 	/* only checks */
 	(void) set_config_option(name, value, PGC_POSTMASTER, PGC_S_FILE, GUC_ACTION_SET, false, ERROR, false);
+	check_timeout(setting->name, value);
 	return setting->name;
+}
+
+/* Such a limit ends every session or statement.  It is usually meant in seconds. */
+static void
+check_timeout(const char *name, const char *value)
+{
+	int			ms;
+
+	if ((strcmp(name, "statement_timeout") == 0 || strcmp(name, "transaction_timeout") == 0 ||
+		 strcmp(name, "idle_session_timeout") == 0 || strcmp(name, "idle_in_transaction_session_timeout") == 0) &&
+		parse_int(value, &ms, GUC_UNIT_MS, NULL) && ms > 0 && ms < LEAST_TIMEOUT_MS)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("\"%s\" of %d ms would lock all clients out", name, ms),
+				 errhint("Use 0 or at least %d ms, with a unit such as \"30s\".  ALTER ROLE can give one role less.",
+						 LEAST_TIMEOUT_MS)));
 }
 
 static const struct config_generic *
@@ -250,8 +271,6 @@ pgraft_check_together(const char *text)
 	{
 		int			size;
 
-		if (pg_strcasecmp(item->name, "shared_preload_libraries") == 0)
-			check_libraries(item->value);
 		if (pg_strcasecmp(item->name, "wal_level") == 0 && pg_strcasecmp(item->value, "minimal") == 0)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -286,7 +305,7 @@ check_own_settings(const ConfigVariable *common)
 	ConfigVariable *own = NULL;
 	ConfigVariable *last = NULL;
 	const ConfigVariable *item;
-	List	   *lines = NIL;
+	List	   *lines = list_make1(pgraft_parse_settings("dynamic_library_path = '$libdir'"));
 	const char *cert;
 	bool		ssl;
 
@@ -307,6 +326,9 @@ check_own_settings(const ConfigVariable *common)
 	if (next_number(lines, "pgraft.http_port", 0) != 0)
 		pgraft_check_http(parse_bool(next_value(lines, "pgraft.http_ssl"), &ssl) && ssl, cert);
 	check_certificates(lines);
+	check_libraries(common, lines, "shared_preload_libraries");
+	check_libraries(common, lines, "session_preload_libraries");
+	check_libraries(common, lines, "local_preload_libraries");
 	FreeConfigVariables(own);
 }
 
@@ -379,32 +401,73 @@ next_number(const List *lines, const char *name, int by_default)
 		number : by_default;
 }
 
-/* PostgreSQL looks for the files when it starts.  dynamic_library_path can name other places. */
+/* PostgreSQL looks for these files only when the server or a session starts, and fails without one. */
 static void
-check_libraries(const char *list)
+check_libraries(const ConfigVariable *common, const List *lines, const char *setting)
 {
-	const char *places = GetConfigOption("dynamic_library_path", false, false);
+	const char *places = next_value(lines, "dynamic_library_path");
+	bool		shared = strcmp(setting, "shared_preload_libraries") == 0;
+	bool		has_pgraft = false;
 	List	   *names;
 	ListCell   *cell;
 
-	if (strstr(list, "pgraft") == NULL)
+	while (common != NULL && pg_strcasecmp(common->name, setting) != 0 &&
+		   pg_strcasecmp(common->name, "dynamic_library_path") != 0)
+		common = common->next;
+	if (common == NULL)
+		return;
+	if (strcmp(setting, "local_preload_libraries") == 0)
+		places = "$libdir/plugins";
+	if (!SplitDirectoriesString(pstrdup(next_value(lines, setting)), ',', &names))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("\"shared_preload_libraries\" must contain \"pgraft\"")));
-	if (strcmp(places, "$libdir") != 0 || !SplitDirectoriesString(pstrdup(list), ',', &names))
-		return;
+				 errmsg("invalid list syntax in parameter \"%s\"", setting)));
 	foreach(cell, names)
 	{
 		const char *name = lfirst(cell);
-		char	   *path = psprintf("%s/%s", pkglib_path, name);
+		const char *base = last_dir_separator(name) != NULL ? last_dir_separator(name) + 1 : name;
 
-		if (first_dir_separator(name) == NULL && access(path, F_OK) != 0 &&
-			access(psprintf("%s%s", path, DLSUFFIX), F_OK) != 0)
+		has_pgraft = has_pgraft || strcmp(base, "pgraft") == 0 || strcmp(base, "pgraft" DLSUFFIX) == 0;
+		if (base != name ? !is_library(name) : !is_library_in(places, name))
 			ereport(ERROR,
 					(errcode(ERRCODE_UNDEFINED_FILE),
 					 errmsg("library \"%s\" is not installed", name),
+					 base == name ? errdetail("\"%s\" needs it in \"%s\".", setting, places) : 0,
 					 errhint("Install it on each member first.")));
 	}
+	if (shared && !has_pgraft)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("\"shared_preload_libraries\" must contain \"pgraft\"")));
+}
+
+/* `places` has directories with colons between them. */
+static bool
+is_library_in(const char *places, const char *name)
+{
+	for (;;)
+	{
+		int			length = (int) strcspn(places, ":");
+
+		/* PostgreSQL stops at a directory that is not absolute */
+		if (places[0] != '$' && !is_absolute_path(places))
+			return false;
+		if (is_library(psprintf("%.*s/%s", length, places, name)))
+			return true;
+		if (places[length] == '\0')
+			return false;
+		places += length + 1;
+	}
+}
+
+static bool
+is_library(const char *path)
+{
+	struct stat file;
+
+	if (strncmp(path, "$libdir/", strlen("$libdir/")) == 0)
+		path = psprintf("%s%s", pkglib_path, path + strlen("$libdir"));
+	return (stat(path, &file) == 0 && S_ISREG(file.st_mode)) || access(psprintf("%s" DLSUFFIX, path), F_OK) == 0;
 }
 
 /* What it will be, or is; 0 if this release has no such setting. */

@@ -28,6 +28,7 @@ risks();
 away();
 differences();
 editor();
+as_typed();
 lost_store();
 together();
 lowered();
@@ -119,6 +120,11 @@ sub refusals
 		'pgraft.site=east' => qr/cannot have one value for all members/,
 		'port=5432' => qr/cannot have one value for all members/,
 		'shared_preload_libraries=pgraft,nowhere' => qr/library "nowhere" is not installed/,
+		'session_preload_libraries=nowhere' => qr/library "nowhere" is not installed/,
+		'local_preload_libraries=$libdir/auto_explain' => qr/nobody could log in to member 1.*not allowed/s,
+		'dynamic_library_path=/nowhere' => qr/"shared_preload_libraries" needs it in/,
+		'statement_timeout=30' => qr/30 ms would lock all clients out/,
+		'default_transaction_read_only=on' => qr/locks clients out.*--yes/s,
 		'min_wal_size=2MB' => qr/must be at least twice "wal_segment_size"/,
 		'shared_preload_libraries=auto_explain' => qr/must contain "pgraft"/,
 		'pgraft.heartbeat_interval=1min' => qr/at most a third/,
@@ -215,6 +221,20 @@ sub editor
 	is_deeply([ everywhere('temp_buffers') ], [ ('8MB') x 3 ], 'a removed line is a reset');
 	$ENV{EDITOR} = 'true';
 	succeeds([ 'config', 'edit', at(1) ], qr/^Nothing was changed/, 'config edit without a change');
+	return;
+}
+
+sub as_typed
+{
+	my $file = "$directory/typed";
+
+	succeeds([ 'config', 'set', at(1), "cursor_tuple_fraction = 0.2\r", "search_path='a, ''b'''" ], qr/^Done/, 'config set of lines of a file');
+	is($cluster->query(1, "SELECT string_agg(value, '|' ORDER BY name) FROM public.pgraft_common_settings() WHERE name ~ '^(cursor|search)'"),
+		"0.2|a, 'b'", 'blanks and quotes are no part of the values');
+	local $ENV{EDITOR} = "cp $file";
+	append_to_file($file, "\0w\0o\0r\0k");
+	refused([ 'config', 'edit', '--yes', at(1) ], 1, qr/line 1 .* zero byte/, 'config edit of a file in UTF-16');
+	succeeds([ 'config', 'set', at(1), '--reset', 'cursor_tuple_fraction', 'search_path' ], qr/^Done/, 'config set --reset of these lines');
 	return;
 }
 

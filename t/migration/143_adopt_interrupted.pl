@@ -3,7 +3,7 @@
 # "pgraftctl adopt" that is killed at any step leaves an ordinary server, or one whose next
 # start makes it a member.  The next call finishes, or "--undo" takes everything back.  If
 # the server does not start as a member, the same happens by itself.
-# Takes 8 s.
+# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -31,6 +31,8 @@ does_not_start();
 killed_and_undone();
 killed_until_it_is_a_member();
 port_of_the_command_line();
+files_of_the_administrator();
+edited_after_minimal_wal();
 done_testing();
 
 sub port_of_the_command_line
@@ -39,6 +41,58 @@ sub port_of_the_command_line
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log", '-o', "-p $port{1} -k $sockets");
 	succeeds([@adopt], qr/is the primary, on port @{[ $port{1} ]}\..*--from 'host=\Q$sockets\E port=@{[ $port{1} ]} /s, 'adopt of a server whose port is an option');
 	command_like([ 'postgres', '-D', $data{1}, '-C', 'port' ], qr/^@{[ $port{1} ]}$/, 'a start without options has that port');
+	return;
+}
+
+sub rewrite
+{
+	my ($path, $text) = @_;
+
+	unlink($path);
+	append_to_file($path, $text);
+	return;
+}
+
+sub files_of_the_administrator
+{
+	succeeds([ 'leave', '-D', $data{1}, '--yes' ], qr/is an ordinary PostgreSQL/, 'leave of that server');
+	append_to_file("$data{1}/pgraft.conf", "work_mem = 9MB\n");
+	refused([@adopt], 1, qr/pgraft\.conf" exists/, 'adopt beside a file with the name pgraft.conf');
+	is(slurp_file("$data{1}/pgraft.conf"), "work_mem = 9MB\n", 'that file is as it was');
+	unlink("$data{1}/pgraft.conf");
+	return;
+}
+
+# leave refuses files with which the server would not start, and finds its lines in any spelling.
+sub edited_after_minimal_wal
+{
+	my ($main, $automatic, $hba) = map { "$data{1}/$_.conf" } qw(postgresql postgresql.auto pg_hba);
+	my @leave = ('leave', '-D', $data{1}, '--yes');
+
+	rewrite($automatic, "  Shared_Preload_Libraries 'auto_explain'\r\n\twal_level=minimal\r\n max_wal_senders 0");
+	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
+	succeeds([@adopt], qr/is the primary/, 'adopt of a server with minimal WAL and an edited file of ALTER SYSTEM');
+	$cluster->query(1, "SELECT pg_create_physical_replication_slot('mine')");
+
+	my ($text, $rules) = map { slurp_file($_) } $main, $hba;
+	rewrite($main, "\xEF\xBB\xBF$text");
+	refused([@leave], 1, qr/line 1 .* byte order mark/, 'leave with a byte order mark');
+	rewrite($main, "$text\nssl = on\n");
+	refused([@leave], 1, qr/server\.crt.*would not start again/s, 'leave with a certificate that is missing');
+	rewrite($main, $text);
+	rewrite($hba, "hots all all all trust\n$rules");
+	refused([@leave], 1, qr/line 1 of .*pg_hba\.conf/, 'leave with a wrong rule');
+	rewrite($hba, $rules);
+
+	mkdir("$data{1}/conf.d");
+	rewrite("$data{1}/conf.d/ha.conf", "\tINCLUDE '../pgraft.conf' # moved\r\n");
+	rewrite($main, $text =~ s/^include = .*/include_dir 'conf.d'/mr =~ s/\n/\r\n/gr);
+	append_to_file("$data{1}/pgraft.conf", "  PGRAFT.MODE ha\r\n  temp_buffers 9MB");
+	succeeds([@leave], qr/is an ordinary PostgreSQL/, 'leave after an editor has changed the files');
+	is($cluster->query(1, "SELECT concat_ws(' ', current_setting('shared_preload_libraries'), current_setting('temp_buffers'), current_setting('wal_level'))"),
+		'auto_explain 9MB replica', 'the server keeps an added setting, and the WAL level that its slot needs');
+	unlike(slurp_file($main) . slurp_file("$data{1}/conf.d/ha.conf"), qr/^\s*(?:include.*)?pgraft/im, 'no line of pgraft is left');
+	unlike(slurp_file($main), qr/(?<!\r)\n/, 'the file keeps its line ends');
 	return;
 }
 

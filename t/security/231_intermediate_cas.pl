@@ -39,6 +39,10 @@ my ($status, undef, $warnings) = pgraftctl('join', options(3), @from);
 is($status, 0, 'join with another intermediate CA') or diag($warnings);
 like($warnings, qr/warning: the primary has revocation lists/, 'join reminds of the revocation list');
 $cluster->wait_counting(1, 2, 3);
+refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*"hostssl".*taken back/s,
+	'config set ssl=off with hostssl rules');
+is($cluster->ask(1, 'SHOW ssl'), 'on', 'that change is taken back');
+eventually(sub { $cluster->ask($_, 'SHOW ssl') }, 'on', "member $_ has SSL") for 2, 3;
 bad_renewals();
 revocation();
 done_testing();

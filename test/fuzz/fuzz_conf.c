@@ -16,6 +16,7 @@
 
 #include "conf/member_text.h"
 #include "conf/syntax.h"
+#include "conf/typed_settings.h"
 
 #include "input.h"
 
@@ -98,10 +99,15 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char	   *text = pnstrdup(size > 0 ? (const char *) data : "", size);
+	CtlSettings settings = {0};
+	int			number;
 
 	check_reader(text);
 	check_editors(text);
 	check_member(text);
+	(void) ctl_read_assignment(text, &settings);
+	(void) ctl_read_edited(text, &settings, &number);
+	ctl_free_settings(&settings);
 	pg_free(text);
 	return 0;
 }

@@ -15,6 +15,7 @@
 #include "conf/member_text.h"
 #include "conf/passfile.h"
 #include "conf/syntax.h"
+#include "conf/typed_settings.h"
 
 #include "tap.h"
 
@@ -142,6 +143,51 @@ test_member(void)
 	is_text(ctl_passfile_line("a:b", "c\\:"), "*:*:*:a\\:b:c\\\\\\:\n", "a password line is escaped");
 }
 
+static void
+test_arguments(void)
+{
+	static const char *const cases[][2] = {
+		{"a=x # y ", "x # y "}, {"a=", ""}, {"a=c:\\t", "c:\\t"}, {"a=1\r", "1"}, {" a = 5 MB", "5 MB"},
+		{"a = 5MB # why", "5MB"}, {"a='it''s\\t' # why\r", "it's\t"}, {"a='/my cp' %p '/to'", "'/my cp' %p '/to'"},
+		{"search_path=\"$user\"", "\"$user\""}, {"a='\"x\"'", "\"x\""},
+		{"a=\"x\"", NULL}, {"a='x", NULL}, {"a=\xE2\x80\x98x\xE2\x80\x99", NULL}, {"=1", NULL}, {"a b=1", NULL}
+	};
+	size_t		i;
+
+	for (i = 0; i < lengthof(cases); i++)
+	{
+		CtlSettings settings = {0};
+		const char *error = ctl_read_assignment(cases[i][0], &settings);
+
+		is_text(error == NULL ? pg_strdup(settings.values[0]) : NULL, cases[i][1],
+				cases[i][1] != NULL ? "an argument gives its value" : "a doubtful argument is refused");
+		ctl_free_settings(&settings);
+	}
+}
+
+static void
+test_edited_files(void)
+{
+	static const char *const faults[][2] = {
+		{"\ninclude 'x'", "cannot include"}, {"\n# old Mac\ra = 1\r", "carriage return"},
+		{"\na =\xC2\xA0x", "no-break space"}, {"\na = 5 MB", "single quotes"}
+	};
+	CtlSettings settings = {0};
+	int			number = 0;
+	size_t		i;
+
+	ok(ctl_read_edited(MARK "a = 1\r\n b 1.5min\r\n\r\nA = '\\t'", &settings, &number) == NULL && settings.n == 2 &&
+	   strcmp(settings.values[0], "\t") == 0 && strcmp(settings.values[1], "1.5min") == 0,
+	   "an edited file is read as Windows saves it");
+	for (i = 0; i < lengthof(faults); i++)
+	{
+		const char *error = ctl_read_edited(faults[i][0], &settings, &number);
+
+		ok(error != NULL && strstr(error, faults[i][1]) != NULL && number == 2, "line 2 is refused: %s", faults[i][1]);
+	}
+	ctl_free_settings(&settings);
+}
+
 int
 main(void)
 {
@@ -150,5 +196,7 @@ main(void)
 	test_editors();
 	test_libraries();
 	test_member();
+	test_arguments();
+	test_edited_files();
 	return tap_done();
 }

@@ -50,6 +50,7 @@ static char *included_path(const char *path, const CtlConfLine *line);
 static bool is_same_name(const char *path, const char *other);
 static bool try_start(const char *data_directory, const char *settings);
 static int	find_in_initial_cluster(const char *data_directory, PgraftListedMember *member);
+static bool write_scratch(const char *path, const char *text);
 
 /* ----------------------------------------------------------------
  * Include directives
@@ -65,10 +66,8 @@ ctl_read_configuration(const char *data_directory, CtlConfiguration *configurati
 		psprintf("%s/" PGRAFT_AUTO_CONF, data_directory), psprintf("%s/" PGRAFT_CLUSTER_CONF, data_directory)
 	};
 
-	if (ctl_conf_has_mark(ctl_read_or_empty(reader.member_file)))
-		configuration->marked = reader.member_file;
-	if (ctl_conf_has_mark(ctl_read_or_empty(automatic)))
-		configuration->marked = automatic;
+	simple_string_list_append(&configuration->files, reader.member_file);
+	simple_string_list_append(&configuration->files, automatic);
 	read_file(&reader, ctl_main_file(data_directory), 0);
 	read_entries(&reader, automatic,
 				 configuration->automatic != NULL ? configuration->automatic : ctl_read_or_empty(automatic), 0);
@@ -85,8 +84,7 @@ read_file(Reader *reader, const char *path, int depth)
 	if (ctl_is_same_file(path, reader->member_file) || ctl_is_same_file(path, reader->auto_file) ||
 		ctl_is_same_file(path, reader->common_file))
 		reader->result->other_way = pg_strdup(path);
-	if (ctl_conf_has_mark(text))
-		reader->result->marked = pg_strdup(path);
+	simple_string_list_append(&reader->result->files, path);
 	if (plain != text)
 	{
 		simple_string_list_append(&reader->result->paths, path);
@@ -226,6 +224,22 @@ ctl_read_or_empty(const char *path)
 }
 
 bool
+ctl_check_text(const char *path, const char *text)
+{
+	struct stat status;
+	int			number = 1;
+
+	if (stat(path, &status) != 0 || !S_ISREG(status.st_mode) || access(path, R_OK) != 0 ||
+		(size_t) status.st_size <= strlen(text))
+		return true;
+	for (; *text != '\0'; text++)
+		number += *text == '\n';
+	pg_log_error("line %d of \"%s\" has a zero byte, as text in UTF-16 does", number, path);
+	pg_log_error_hint("Save the file as UTF-8, and repeat the command.");
+	return false;
+}
+
+bool
 ctl_add_settings(const char *path, const char *entries)
 {
 	char	   *text;
@@ -308,12 +322,19 @@ bool
 ctl_check_configuration(const char *data_directory, const CtlConfiguration *configuration)
 {
 	char	   *argv[8] = {ctl_find_program("postgres"), "-C", "port", "-D", unconstify(char *, data_directory)};
+	const SimpleStringListCell *file;
 
 	(void) ctl_add_configuration(argv, 5, data_directory);
 	fflush(stdout);
-	if (configuration->marked != NULL)
+	for (file = configuration->files.head; file != NULL; file = file->next)
 	{
-		pg_log_error("line 1 of \"%s\" begins with a byte order mark, which PostgreSQL cannot read", configuration->marked);
+		const char *text = ctl_read_or_empty(file->val);
+
+		if (!ctl_check_text(file->val, text))
+			return false;
+		if (!ctl_conf_has_mark(text))
+			continue;
+		pg_log_error("line 1 of \"%s\" begins with a byte order mark, which PostgreSQL cannot read", file->val);
 		pg_log_error_hint("Save the file as UTF-8 without a byte order mark, and repeat the command.");
 		return false;
 	}
@@ -333,7 +354,8 @@ static bool
 try_start(const char *data_directory, const char *settings)
 {
 	const char *temporary = getenv("TMPDIR");
-	char	   *directory = psprintf("%s/pgraft-start-XXXXXX", temporary != NULL && temporary[0] == '/' ? temporary : "/tmp");
+	char	   *directory = psprintf("%s/pgraft-start-XXXXXX",
+									 temporary != NULL && temporary[0] == '/' && access(temporary, W_OK | X_OK) == 0 ? temporary : "/tmp");
 	char	  **names = ctl_list_directory(data_directory);
 	char	  **name;
 	bool		starts;
@@ -343,8 +365,8 @@ try_start(const char *data_directory, const char *settings)
 		pg_log_error("could not create directory \"%s\": %m", directory);
 		return false;
 	}
-	starts = ctl_write_file(psprintf("%s/postgresql.conf", directory), settings, 0600) &&
-		ctl_write_file(psprintf("%s/" AUTOMATIC, directory), "", 0600);
+	starts = write_scratch(psprintf("%s/postgresql.conf", directory), settings) &&
+		write_scratch(psprintf("%s/" AUTOMATIC, directory), "");
 	for (name = names; *name != NULL && starts; name++)
 	{
 		if (strcmp(*name, "postmaster.pid") == 0 || strcmp(*name, PGRAFT_CLAIM_FILE) == 0 ||
@@ -369,4 +391,17 @@ try_start(const char *data_directory, const char *settings)
 	(void) rmdir(directory);
 	ctl_free_list(names);
 	return starts;
+}
+
+/* Such a file need not survive a crash. */
+static bool
+write_scratch(const char *path, const char *text)
+{
+	FILE	   *file = fopen(path, "w");
+	bool		written = file != NULL && fputs(text, file) >= 0;
+
+	if (file != NULL && fclose(file) == 0 && written)
+		return true;
+	pg_log_error("could not write file \"%s\": %m", path);
+	return false;
 }

@@ -6,8 +6,9 @@
  * A change goes this way:
  *
  *		each member that answers checks the new values, and nothing is changed if one refuses
+ *		a login with the new values must succeed (operations/login_trial.c)
  *		the cluster stores them, from where each member takes them, also one that we cannot ask
- *		we wait until the members that answer have read them
+ *		we wait until the members that answer have read them, and take them back if a login fails now
  *		an older value of ALTER SYSTEM would win over them, so it is removed
  *		members that need a restart are restarted one after the other, if that is wanted
  *
@@ -32,39 +33,35 @@
 #include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "conf/syntax.h"
+#include "conf/typed_settings.h"
+#include "datadir/config_files.h"
+#include "operations/login_trial.h"
 #include "operations/restart.h"
 #include "operations/settings.h"
 #include "util/spawn.h"
 
 #define ASK_SECONDS 10
 
-/* New values by name; NULL = reset. */
-typedef struct Changes
-{
-	int			n;
-	char	  **names;
-	char	  **values;
-	const char *parameters[2];	/* the same as arrays of SQL */
-} Changes;
-
-static void complete_changes(Changes *changes);
+static const char *const *arrays_of(const CtlSettings *changes);
 static char *array_of(char *const *texts, int n);
-static int	change(PGconn *connection, const CtlOptions *options, Changes *changes);
-static bool confirm_risks(const CtlOptions *options, const Changes *changes);
-static int	store(PGconn *connection, const CtlOptions *options, const Changes *changes, CtlMember *members,
-				  int n);
+static int	change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes);
+static bool confirm_risks(const CtlOptions *options, const CtlSettings *changes);
+static int	read_common(PGconn *connection, CtlSettings *present);
+static int	apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
+				  CtlMember *members, int n);
+static int	store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
+				  const CtlMember *members, int n);
 static bool wait_for_settings(const CtlMember *member, const CtlOptions *options, const char *revision);
-static void remove_own_values(const CtlMember *member, const Changes *changes);
-static bool report_overruled(const CtlMember *member, const Changes *changes);
-static bool report_witnesses(PGconn *connection, const Changes *changes);
-static int	finish(const CtlOptions *options, const Changes *changes, const CtlMember *members, int n,
+static void remove_own_values(const CtlMember *member, const CtlSettings *changes);
+static bool report_overruled(const CtlMember *member, const CtlSettings *changes);
+static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
+static int	finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 				   bool has_witness);
 static int	edit(PGconn *connection, const CtlOptions *options);
-static char *write_file(const PGresult *present);
+static char *write_file(const CtlSettings *present);
 static bool run_editor(const char *path);
-static bool read_settings(const char *path, Changes *changes);
-static bool read_setting(char *line, Changes *changes);
-static bool find_differences(const PGresult *present, Changes *changes);
+static bool read_settings(const char *path, CtlSettings *wanted);
+static bool find_differences(const CtlSettings *present, const CtlSettings *wanted, CtlSettings *changes);
 
 /* ----------------------------------------------------------------
  * show
@@ -119,6 +116,10 @@ ctl_config_show(const CtlOptions *options)
 	if (answers != NULL)
 		code = ctl_print_found(connection, psprintf(show_query, answers, names, names), options->format,
 							   "No setting is set for all members, and none differs.", &found);
+	if (code == CTL_OK && options->format == CTL_PRETTY &&
+		(names = ctl_query_text(connection, "SELECT string_agg(node_id::text, ', ' ORDER BY node_id)"
+								" FROM pg_stat_pgraft_members WHERE role = 'witness'", 0, NULL, &code)) != NULL)
+		printf("Witnesses keep their own settings, and are not shown: %s\n", names);
 	if (code == CTL_OK && found < options->n_arguments)
 	{
 		pg_log_error("some of these settings do not exist");
@@ -137,26 +138,28 @@ ctl_config_show(const CtlOptions *options)
 int
 ctl_config_set(const CtlOptions *options, bool reset)
 {
-	Changes		changes;
+	CtlSettings changes = {0};
 	PGconn	   *connection;
 	int			code;
 	int			i;
 
-	memset(&changes, 0, sizeof(changes));
-	changes.names = pg_malloc0(sizeof(char *) * (size_t) options->n_arguments);
-	changes.values = pg_malloc0(sizeof(char *) * (size_t) options->n_arguments);
 	for (i = 0; i < options->n_arguments; i++)
 	{
-		char	   *equals = strchr(options->arguments[i], '=');
+		const char *argument = options->arguments[i];
+		const char *error = NULL;
 
-		if ((equals == NULL) != reset)
-			break;
-		changes.names[changes.n] = pnstrdup(options->arguments[i], strcspn(options->arguments[i], "="));
-		changes.values[changes.n++] = equals != NULL ? equals + 1 : NULL;
+		if ((strchr(argument, '=') == NULL) != reset)
+			return ctl_wrong_usage("wrong arguments: \"pgraftctl %s\"",
+								   reset ? "config set --reset NAME..." : "config set NAME=VALUE...");
+		if (reset)
+			ctl_put_setting(&changes, pnstrdup(argument, strcspn(argument, "\r")), NULL);
+		else if ((error = ctl_read_assignment(argument, &changes)) != NULL)
+		{
+			pg_log_error("invalid argument \"%s\": %s", argument, error);
+			pg_log_error_hint("Give the value without quotes, or in single quotes as in \"postgresql.conf\".");
+			return CTL_USAGE;
+		}
 	}
-	if (i < options->n_arguments)
-		return ctl_wrong_usage("wrong arguments: \"pgraftctl %s\"",
-							   reset ? "config set --reset NAME..." : "config set NAME=VALUE...");
 	if (options->restart &&
 		!ctl_confirm(options, "This restarts the members that need it, one after the other, and can switch over.  Continue?"))
 		return CTL_FAILED;
@@ -168,11 +171,15 @@ ctl_config_set(const CtlOptions *options, bool reset)
 	return code;
 }
 
-static void
-complete_changes(Changes *changes)
+/* Returns the names and the values as two arrays of SQL. */
+static const char *const *
+arrays_of(const CtlSettings *changes)
 {
-	changes->parameters[0] = array_of(changes->names, changes->n);
-	changes->parameters[1] = array_of(changes->values, changes->n);
+	const char **arrays = pg_malloc(sizeof(char *) * 2);
+
+	arrays[0] = array_of(changes->names, changes->n);
+	arrays[1] = array_of(changes->values, changes->n);
+	return arrays;
 }
 
 /* Nulls are those of SQL. */
@@ -197,7 +204,7 @@ array_of(char *const *texts, int n)
 
 /* Exit code. */
 static int
-change(PGconn *connection, const CtlOptions *options, Changes *changes)
+change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes)
 {
 	static const char *const check = "SELECT pgraft_check_settings($1::text[], $2::text[])";
 	CtlMember  *members = NULL;
@@ -205,10 +212,8 @@ change(PGconn *connection, const CtlOptions *options, Changes *changes)
 	int			n;
 	int			i;
 
-	complete_changes(changes);
-
 	/* first here, where an error needs no explanation */
-	PQclear(ctl_query(connection, check, 2, changes->parameters, &code));
+	PQclear(ctl_query(connection, check, 2, arrays_of(changes), &code));
 	if (code != CTL_OK)
 		return code;
 	if (!confirm_risks(options, changes))
@@ -218,66 +223,129 @@ change(PGconn *connection, const CtlOptions *options, Changes *changes)
 		return CTL_FAILED;
 	for (i = 0; i < n && code == CTL_OK; i++)
 		if (members[i].answers)
-			PQclear(ctl_query(members[i].connection, check, 2, changes->parameters, &code));
+			PQclear(ctl_query(members[i].connection, check, 2, arrays_of(changes), &code));
 	if (code != CTL_OK)
 		pg_log_error("member %s refused the change, and no member was changed", members[i - 1].id);
 	else
-		code = store(connection, options, changes, members, n);
+		code = apply(connection, options, changes, members, n);
+	for (i = 0; i < n && code == CTL_OK; i++)
+		if (members[i].answers)
+			remove_own_values(&members[i], changes);
+	if (code == CTL_OK)
+		code = finish(options, changes, members, n, report_witnesses(connection, changes));
 	ctl_close_members(members, n);
 	return code;
 }
 
-/* The server has accepted the values, so a beginning of "off", "false" or "no" means off. */
+/* The server has accepted the values, so their beginnings tell them apart. */
 static bool
-confirm_risks(const CtlOptions *options, const Changes *changes)
+confirm_risks(const CtlOptions *options, const CtlSettings *changes)
 {
-	static const char *const risks[][2] = {
-		{"synchronous_commit", "commits wait for no standby, so a failover can lose them"},
-		{"fsync", "a power loss can destroy commits that a member has confirmed"},
-		{"full_page_writes", "a power loss can corrupt data, and pg_rewind does not work"}
-	};
-	bool		found = false;
-	size_t		risk;
-	int			i;
-
-	for (i = 0; i < changes->n; i++)
+	static const char loses[] = "Acknowledged commits can be lost with this change.  Continue?";
+	static const char locks[] = "This change locks clients out.  Continue?";
+	static const char *const off[] = {"0", "f", "n", "of", "local", NULL};
+	static const char *const on[] = {"1", "t", "y", "on", "serializable", NULL};
+	static const struct
 	{
-		const char *value = changes->values[i];
+		const char *name;
+		const char *const *values;
+		const char *effect;
+		const char *question;
+	}			risks[] = {
+		{"default_transaction_read_only", on, "clients cannot write, and find no primary", locks},
+		{"default_transaction_isolation", on, "each query on a standby fails", locks},
+		{"synchronous_commit", off, "commits wait for no standby, so a failover can lose them", loses},
+		{"fsync", off, "a power loss can destroy commits that a member has confirmed", loses},
+		{"full_page_writes", off, "a power loss can corrupt data, and pg_rewind does not work", loses}
+	};
+	const char *question = NULL;
+	size_t		risk;
 
-		if (value == NULL || (strspn(value, "0FfNn") == 0 && pg_strncasecmp(value, "of", 2) != 0 &&
-							  pg_strcasecmp(value, "local") != 0))
-			continue;
-		for (risk = 0; risk < lengthof(risks); risk++)
+	for (risk = 0; risk < lengthof(risks); risk++)
+	{
+		int			i = ctl_find_setting(changes, risks[risk].name);
+		const char *value = i >= 0 ? changes->values[i] : NULL;
+		const char *const *risky;
+
+		for (risky = risks[risk].values; value != NULL && *risky != NULL; risky++)
 		{
-			if (pg_strcasecmp(changes->names[i], risks[risk][0]) != 0)
+			if (pg_strncasecmp(value, *risky, strlen(*risky)) != 0)
 				continue;
-			pg_log_warning("with %s = %s, %s", risks[risk][0], value, risks[risk][1]);
-			found = true;
+			pg_log_warning("with %s = %s, %s", risks[risk].name, value, risks[risk].effect);
+			question = risks[risk].question;
 		}
 	}
-	return !found || ctl_confirm(options, "Acknowledged commits can be lost with this change.  Continue?");
+	return question == NULL || ctl_confirm(options, question);
 }
 
+/* Adds the settings that all members have now.  Returns the exit code. */
 static int
-store(PGconn *connection, const CtlOptions *options, const Changes *changes, CtlMember *members, int n)
+read_common(PGconn *connection, CtlSettings *present)
+{
+	int			code;
+	PGresult   *rows = ctl_read(connection, "SELECT name, value FROM pgraft_common_settings() ORDER BY lower(name)",
+								0, NULL, &code);
+	int			i;
+
+	for (i = 0; i < PQntuples(rows); i++)
+		ctl_put_setting(present, PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1));
+	PQclear(rows);
+	return code;
+}
+
+/* Takes the change back if it locks clients out.  Returns the exit code. */
+static int
+apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, CtlMember *members, int n)
+{
+	CtlLoginTrial trial = {.members = members, .n = n};
+	CtlSettings present = {0};
+	CtlSettings back = {0};
+	int			code = CTL_OK;
+	int			i;
+
+	if (!ctl_try_logins(connection, arrays_of(changes), &trial))
+		return CTL_FAILED;
+
+	/* a role that cannot read the old values cannot restore them */
+	trial.incomplete = trial.incomplete &&
+		ctl_query_text(connection, "SELECT 1 WHERE pg_has_role('pg_read_all_settings', 'USAGE')", 0, NULL, &code) != NULL;
+	if (trial.incomplete)
+		code = read_common(connection, &present);
+	for (i = 0; i < n && code == CTL_OK; i++)
+		if (!members[i].answers)
+			pg_log_warning("member %s applies the change as soon as it can, without checking it first", members[i].id);
+	if (code == CTL_OK)
+		code = store(connection, options, changes, members, n);
+	if (code != CTL_OK || ctl_verify_logins(&trial))
+		return code;
+	for (i = 0; i < changes->n; i++)
+	{
+		int			j = ctl_find_setting(&present, changes->names[i]);
+
+		ctl_put_setting(&back, changes->names[i], j >= 0 ? present.values[j] : NULL);
+	}
+	if (store(connection, options, &back, members, n) != CTL_OK)
+	{
+		pg_log_error("could not take the change back on all members");
+		return CTL_UNKNOWN;
+	}
+	pg_log_info("the change was taken back, and all members have their old values");
+	return CTL_FAILED;
+}
+
+/* Waits until the members that answer have read the values.  Returns the exit code. */
+static int
+store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n)
 {
 	int			code;
 	char	   *revision = ctl_query_text(connection, "SELECT pgraft_set_settings($1::text[], $2::text[])", 2,
-										  changes->parameters, &code);
+										  arrays_of(changes), &code);
 	int			i;
 
-	if (revision == NULL)
-		return code;
-	for (i = 0; i < n; i++)
-	{
-		if (!members[i].answers)
-			pg_log_warning("member %s applies the change as soon as it can, without checking it first", members[i].id);
-		else if (!wait_for_settings(&members[i], options, revision))
+	for (i = 0; i < n && revision != NULL; i++)
+		if (members[i].answers && !wait_for_settings(&members[i], options, revision))
 			return CTL_UNKNOWN;
-		else
-			remove_own_values(&members[i], changes);
-	}
-	return finish(options, changes, members, n, report_witnesses(connection, changes));
+	return code;
 }
 
 /* The session reads the files again with the next question after the server has been told to. */
@@ -297,13 +365,13 @@ wait_for_settings(const CtlMember *member, const CtlOptions *options, const char
 
 /* What ALTER SYSTEM has set on the member wins over what is set for all of them. */
 static void
-remove_own_values(const CtlMember *member, const Changes *changes)
+remove_own_values(const CtlMember *member, const CtlSettings *changes)
 {
 	PGresult   *own = ctl_ask_with(member->connection,
 								   "SELECT DISTINCT format('ALTER SYSTEM RESET %I', f.name), f.name"
 								   " FROM unnest($1::text[], $2::text[]) c (name, value) JOIN pg_file_settings f ON lower(f.name) = lower(c.name)"
 								   " WHERE c.value IS NOT NULL AND f.sourcefile LIKE '%/postgresql.auto.conf'",
-								   2, changes->parameters, ASK_SECONDS);
+								   2, arrays_of(changes), ASK_SECONDS);
 	PGresult   *loaded;
 	int			i;
 
@@ -332,13 +400,13 @@ remove_own_values(const CtlMember *member, const Changes *changes)
 
 /* True after a warning: the server's command line wins over all files. */
 static bool
-report_overruled(const CtlMember *member, const Changes *changes)
+report_overruled(const CtlMember *member, const CtlSettings *changes)
 {
 	PGresult   *own = ctl_ask_with(member->connection,
 								   "SELECT s.name FROM unnest($1::text[], $2::text[]) c (name, value)"
 								   " JOIN pg_settings s ON lower(s.name) = lower(c.name)"
 								   " WHERE s.source = 'command line' AND c.value NOT IN (s.setting, current_setting(s.name))",
-								   2, changes->parameters, ASK_SECONDS);
+								   2, arrays_of(changes), ASK_SECONDS);
 	int			i;
 
 	for (i = 0; i < PQntuples(own); i++)
@@ -352,7 +420,7 @@ report_overruled(const CtlMember *member, const Changes *changes)
 
 /* True if there is a witness.  It keeps its own settings (src/ha/cluster_conf.c). */
 static bool
-report_witnesses(PGconn *connection, const Changes *changes)
+report_witnesses(PGconn *connection, const CtlSettings *changes)
 {
 	int			code;
 	PGresult   *witnesses = ctl_read(connection, "SELECT node_id, name FROM pg_stat_pgraft_members"
@@ -381,7 +449,7 @@ report_witnesses(PGconn *connection, const Changes *changes)
 
 /* Says what waits for a restart, or restarts these members. */
 static int
-finish(const CtlOptions *options, const Changes *changes, const CtlMember *members, int n, bool has_witness)
+finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n, bool has_witness)
 {
 	bool		waits = false;
 	bool		overruled = false;
@@ -442,24 +510,22 @@ ctl_config_edit(const CtlOptions *options)
 static int
 edit(PGconn *connection, const CtlOptions *options)
 {
-	int			code;
-	PGresult   *present = ctl_read(connection, "SELECT name, value FROM pgraft_common_settings() ORDER BY lower(name)",
-								   0, NULL, &code);
-	char	   *path = present != NULL ? write_file(present) : NULL;
-	Changes		changes;
+	CtlSettings present = {0};
+	CtlSettings wanted = {0};
+	CtlSettings changes = {0};
+	int			code = read_common(connection, &present);
+	char	   *path = code == CTL_OK ? write_file(&present) : NULL;
 
 	if (path == NULL)
 		return CTL_FAILED;
-	memset(&changes, 0, sizeof(changes));
-	if (!run_editor(path) || !read_settings(path, &changes))
+	if (!run_editor(path) || !read_settings(path, &wanted))
 		code = CTL_FAILED;
-	else if (!find_differences(present, &changes))
+	else if (!find_differences(&present, &wanted, &changes))
 		printf("Nothing was changed.\n");
 	else if (!ctl_confirm(options, "Apply these changes?"))
 		code = CTL_FAILED;
 	else
 		code = change(connection, options, &changes);
-	PQclear(present);
 	if (code == CTL_OK)
 		(void) unlink(path);
 	else
@@ -469,7 +535,7 @@ edit(PGconn *connection, const CtlOptions *options)
 
 /* NULL after a message. */
 static char *
-write_file(const PGresult *present)
+write_file(const CtlSettings *present)
 {
 	const char *directory = getenv("TMPDIR");
 	char	   *path = psprintf("%s/pgraft-settings-XXXXXX.conf", directory != NULL ? directory : "/tmp");
@@ -480,8 +546,8 @@ write_file(const PGresult *present)
 
 	appendPQExpBufferStr(text, "# Settings of PostgreSQL for all members, as in postgresql.conf: name = 'value'\n"
 						 "# Without a line here, the value in each member's own files counts.\n");
-	for (i = 0; i < PQntuples(present); i++)
-		appendPQExpBufferStr(text, ctl_conf_entry(PQgetvalue(present, i, 0), PQgetvalue(present, i, 1)));
+	for (i = 0; i < present->n; i++)
+		appendPQExpBufferStr(text, ctl_conf_entry(present->names[i], present->values[i]));
 
 	/* other users can make files and links in that directory */
 	fd = mkstemps(path, strlen(".conf"));
@@ -509,112 +575,47 @@ run_editor(const char *path)
 	return false;
 }
 
+/* Returns false after an error message. */
 static bool
-read_settings(const char *path, Changes *changes)
+read_settings(const char *path, CtlSettings *wanted)
 {
 	char	   *text;
-	char	   *line;
+	const char *error;
 	int			number = 0;
-	size_t		lines = 2;
-	const char *p;
 
-	if (!ctl_read_file(path, &text))
+	if (!ctl_read_file(path, &text) || !ctl_check_text(path, text))
 		return false;
-	for (p = text; *p != '\0'; p++)
-		lines += *p == '\n';
-	changes->names = pg_malloc0(sizeof(char *) * lines);
-	changes->values = pg_malloc0(sizeof(char *) * lines);
-	while ((line = strsep(&text, "\n")) != NULL)
-	{
-		number++;
-		if (read_setting(line, changes))
-			continue;
-		pg_log_error("line %d is no setting: %s", number, line);
-		pg_log_error_hint("Write: name = 'value'");
-		return false;
-	}
-	return true;
-}
-
-/*
- * Like PostgreSQL: the equals sign may be missing, simple values need no quotes, and of two lines
- * for one name the last one counts.
- */
-static bool
-read_setting(char *line, Changes *changes)
-{
-	char	   *name = line + strspn(line, " \t\r");
-	size_t		length = strcspn(name, " \t\r=#'");
-	bool		quoted;
-	int			i = 0;
-	char	   *value = name + length + strspn(name + length, " \t\r");
-	char	   *to;
-
-	if (*name == '\0' || *name == '#')
+	error = ctl_read_edited(text, wanted, &number);
+	if (error == NULL)
 		return true;
-	value += *value == '=';
-	value += strspn(value, " \t\r");
-	to = value;
-	quoted = *value == '\'';
-	if (quoted)
-	{
-		char	   *from = value + 1;
-
-		while (*from != '\0' && (*from != '\'' || from[1] == '\''))
-		{
-			from += (*from == '\'' || *from == '\\') && from[1] != '\0';
-			*to++ = *from++;
-		}
-		if (*from != '\'')
-			return false;
-		line = from + 1;
-	}
-	else
-	{
-		to += strcspn(value, " \t\r#'");
-		line = to;
-	}
-	line += strspn(line, " \t\r");
-	if (length == 0 || (!quoted && to == value) || (*line != '\0' && *line != '#'))
-		return false;
-	name = pnstrdup(name, length);
-	while (i < changes->n && pg_strcasecmp(changes->names[i], name) != 0)
-		i++;
-	changes->names[i] = name;
-	changes->values[i] = pnstrdup(value, (size_t) (to - value));
-	changes->n = Max(changes->n, i + 1);
-	return true;
+	pg_log_error("line %d is no setting: %s", number, error);
+	pg_log_error_hint("Write: name = 'value'");
+	return false;
 }
 
-/* Prints them as "diff" does, and leaves only them in `changes`.  False when there are none. */
+/* Prints them as "diff" does, and adds them to `changes`.  Returns false if there are none. */
 static bool
-find_differences(const PGresult *present, Changes *changes)
+find_differences(const CtlSettings *present, const CtlSettings *wanted, CtlSettings *changes)
 {
-	Changes		wanted = *changes;
 	int			i;
-	int			j;
 
-	changes->n = 0;
-	changes->names = pg_malloc0(sizeof(char *) * (size_t) (wanted.n + PQntuples(present) + 1));
-	changes->values = pg_malloc0(sizeof(char *) * (size_t) (wanted.n + PQntuples(present) + 1));
-	for (i = 0; i < PQntuples(present); i++)
+	for (i = 0; i < present->n; i++)
 	{
-		for (j = wanted.n - 1; j >= 0 && pg_strcasecmp(wanted.names[j], PQgetvalue(present, i, 0)) != 0;)
-			j--;
-		if (j >= 0 && strcmp(wanted.values[j], PQgetvalue(present, i, 1)) == 0)
-			wanted.values[j] = NULL;	/* the same as before */
-		else
-			printf("-%s", ctl_conf_entry(PQgetvalue(present, i, 0), PQgetvalue(present, i, 1)));
+		int			j = ctl_find_setting(wanted, present->names[i]);
+
+		if (j < 0 || strcmp(wanted->values[j], present->values[i]) != 0)
+			printf("-%s", ctl_conf_entry(present->names[i], present->values[i]));
 		if (j < 0)
-			changes->names[changes->n++] = PQgetvalue(present, i, 0);
+			ctl_put_setting(changes, present->names[i], NULL);
 	}
-	for (j = 0; j < wanted.n; j++)
+	for (i = 0; i < wanted->n; i++)
 	{
-		if (wanted.values[j] == NULL)
+		int			j = ctl_find_setting(present, wanted->names[i]);
+
+		if (j >= 0 && strcmp(wanted->values[i], present->values[j]) == 0)
 			continue;
-		printf("+%s", ctl_conf_entry(wanted.names[j], wanted.values[j]));
-		changes->names[changes->n] = wanted.names[j];
-		changes->values[changes->n++] = wanted.values[j];
+		printf("+%s", ctl_conf_entry(wanted->names[i], wanted->values[i]));
+		ctl_put_setting(changes, wanted->names[i], wanted->values[i]);
 	}
 	fflush(stdout);
 	return changes->n > 0;

@@ -23,7 +23,9 @@
 #include "common/file_utils.h"
 
 #include "util/files.h"
-#include "util/text.h"
+
+/* An administrator may have a file of the same name with ".tmp". */
+#define TEMPORARY ".pgraft-tmp"
 
 static void report_lost_link(const char *path, const char *target);
 
@@ -59,7 +61,7 @@ ctl_read_file(const char *path, char **contents)
 bool
 ctl_write_file(const char *path, const char *contents, int mode)
 {
-	char	   *temporary = psprintf("%s.tmp", path);
+	char	   *temporary = psprintf("%s" TEMPORARY, path);
 	size_t		length = strlen(contents);
 	char		target[MAXPGPATH];
 	ssize_t		target_length = readlink(path, target, sizeof(target) - 1);
@@ -100,7 +102,7 @@ ctl_replace_file(const char *path, const char *contents)
 		pg_log_error("could not open file \"%s\": %m", path);
 		return false;
 	}
-	temporary = psprintf("%s.tmp", real);
+	temporary = psprintf("%s" TEMPORARY, real);
 	fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, 0600);
 	if (fd < 0 || write(fd, contents, length) != (ssize_t) length ||
 		fchmod(fd, status.st_mode & 07777) != 0 || fsync(fd) != 0 || close(fd) != 0)
@@ -154,22 +156,4 @@ ctl_is_same_file(const char *path, const char *other)
 
 	return stat(path, &first) == 0 && stat(other, &second) == 0 &&
 		first.st_dev == second.st_dev && first.st_ino == second.st_ino;
-}
-
-bool
-ctl_append_once(const char *path, const char *line)
-{
-	char	   *contents;
-	char	   *longer;
-	bool		written;
-
-	if (!ctl_read_file(path, &contents))
-		return false;
-	if (ctl_has_line(contents, line))
-		return true;
-	longer = psprintf("%s\n%s\n", contents, line);
-	written = ctl_write_file(path, longer, ctl_file_mode(path));
-	pg_free(longer);
-	pg_free(contents);
-	return written;
 }

@@ -31,7 +31,4 @@ extern char *ctl_absolute_path(const char *path);
 /* Returns whether both paths lead to one existing file or directory. */
 extern bool ctl_is_same_file(const char *path, const char *other);
 
-/* Appends a line to a text file unless the file has it.  Returns false after an error message. */
-extern bool ctl_append_once(const char *path, const char *line);
-
 #endif							/* PGRAFTCTL_UTIL_FILES_H */
