@@ -385,7 +385,8 @@ follow(void)
 	}
 	if (!seal_and_find_end() && !archive_lacks_start())
 		return SOON_MS;
-	if (!pgraft_ha_wal_counts(here->local.lsn_known ? here->local.lsn : InvalidXLogRecPtr) || !here->local.lsn_known)
+	if (!pgraft_ha_wal_counts(here->local.lsn_known ? here->local.lsn : InvalidXLogRecPtr) ||
+		!here->local.lsn_known)
 		return refuse_lost_wal();
 	verdict = pgraft_ha_judge_wal(&here->document, here->wal.epoch, here->wal.tag,
 								  here->local.timeline,

@@ -63,9 +63,20 @@ sub lose_row
 	succeeds([ 'failover', 3, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{3} ], qr/3/, 'failover to the member without the row');
 	is($cluster->wait_primary(not => 1), 3, 'member 3 is the primary');
 	is($cluster->query(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the new primary lacks the row');
-	my $bytes = $cluster->query(3, 'SELECT possible_loss FROM pgraft_history ORDER BY epoch DESC LIMIT 1');
-	my $loss = $bytes ? "at least $bytes bytes" : 'unknown';
-	succeeds([ 'history', '-h', $sockets, '-p', $port{3} ], qr/loss accepted.*$loss/, 'history does not hide the loss');
+
+	# the figure grows when another member reports late
+	my $loss = sub { $cluster->query(3, 'SELECT coalesce(possible_loss, 0) FROM pgraft_history ORDER BY epoch DESC LIMIT 1') };
+	my ($bytes, $status, $history);
+	$cluster->wait_until(
+		'the figure stays the same while history shows it',
+		sub {
+			$bytes = $loss->();
+			($status, $history) = pgraftctl('history', '-h', $sockets, '-p', $port{3});
+			return $bytes == $loss->();
+		});
+	my $shown = $bytes ? "at least $bytes bytes" : 'unknown';
+	is($status, 0, 'history: exit code 0');
+	like($history, qr/loss accepted.*$shown/, 'history does not hide the loss');
 	return;
 }
 

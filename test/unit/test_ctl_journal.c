@@ -58,7 +58,10 @@ replace(const char *text, const char *from, const char *to)
 		psprintf("%.*s%s%s", (int) (found - text), text, to, replace(found + strlen(from), from, to));
 }
 
-/* Reads the journal, and writes it again from what was read.  Returns the new text, or NULL if it was refused. */
+/*
+ * Reads the journal, and writes it again from what was read.  Returns the new text, or NULL if it
+ * was refused.
+ */
 static char *
 rewritten(const char *path)
 {
@@ -112,7 +115,8 @@ test_releases(void)
 
 	opens_whole("a member of 2d40b9f", JOIN, OPTIONS_2D40B9F "\n" LOGIN "\n", OPTIONS_2D40B9F "\n" LOGIN "\n");
 	ok(ctl_read_member_note("data", &note) && strcmp(note.options.data_directory, "/srv/it's data") == 0 &&
-	   note.options.node_id == 2 && note.options.consensus_port == 7002 && note.options.postgres_port == 5433 &&
+	   note.options.node_id == 2 && note.options.consensus_port == 7002 &&
+	   note.options.postgres_port == 5433 &&
 	   note.options.certificates == NULL && !note.unfinished, "its options have their values");
 	put("data.joining", "", 0);
 	ok(ctl_read_member_note("data", &note) && note.unfinished && !note.keeps_data, "a half copy of 2d40b9f is unfinished");

@@ -177,7 +177,8 @@ ctl_merge_settings(const char *wanted, const char *old, bool is_own)
 	initPQExpBuffer(&text);
 	appendPQExpBufferStr(&text, wanted);
 	while (ctl_conf_next(old, &line))
-		if (!is_outdated(&line) && !is_set_in(wanted, &line) && (is_own || !ctl_conf_is_any(&line, ctl_places)))
+		if (!is_outdated(&line) && !is_set_in(wanted, &line) &&
+			(is_own || !ctl_conf_is_any(&line, ctl_places)))
 			append_line(&text, &line);
 	return text.data;
 }

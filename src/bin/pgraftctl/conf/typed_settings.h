@@ -32,7 +32,10 @@ extern void ctl_free_settings(CtlSettings *settings);
  */
 extern const char *ctl_read_assignment(const char *argument, CtlSettings *settings);
 
-/* Adds the entries of an edited file.  Returns what is wrong and sets *number to that line, or returns NULL. */
+/*
+ * Adds the entries of an edited file.  Returns what is wrong and sets *number to that line, or
+ * returns NULL.
+ */
 extern const char *ctl_read_edited(const char *text, CtlSettings *settings, int *number);
 
 #endif							/* PGRAFTCTL_CONF_TYPED_SETTINGS_H */

@@ -70,7 +70,8 @@ ctl_read_configuration(const char *data_directory, CtlConfiguration *configurati
 	simple_string_list_append(&configuration->files, automatic);
 	read_file(&reader, ctl_main_file(data_directory), 0);
 	read_entries(&reader, automatic,
-				 configuration->automatic != NULL ? configuration->automatic : ctl_read_or_empty(automatic), 0);
+				 configuration->automatic != NULL ? configuration->automatic :
+				 ctl_read_or_empty(automatic), 0);
 	configuration->settings = reader.settings->data;
 }
 
@@ -109,8 +110,9 @@ without_own_includes(Reader *reader, const char *path, char *text)
 		bool		member;
 
 		while (ctl_conf_next(text, &line) && line.number < limit)
-			if (ctl_conf_is_include(&line) && (is_same_name(included_path(path, &line), reader->member_file) ||
-											   is_same_name(included_path(path, &line), reader->auto_file)))
+			if (ctl_conf_is_include(&line) &&
+				(is_same_name(included_path(path, &line), reader->member_file) ||
+				 is_same_name(included_path(path, &line), reader->auto_file)))
 				last = line;
 		if (last.number == 0)
 			return text;
@@ -245,7 +247,8 @@ ctl_add_settings(const char *path, const char *entries)
 	char	   *text;
 
 	return ctl_read_file(path, &text) &&
-		(ctl_has_settings(text, entries) || ctl_write_file(path, ctl_conf_append(text, entries), ctl_file_mode(path)));
+		(ctl_has_settings(text, entries) ||
+		 ctl_write_file(path, ctl_conf_append(text, entries), ctl_file_mode(path)));
 }
 
 bool
@@ -255,7 +258,8 @@ ctl_forget_settings(const char *data_directory, const char *const *patterns)
 	char	   *text;
 
 	return access(path, F_OK) != 0 ||
-		(ctl_read_file(path, &text) && ctl_write_file(path, ctl_conf_remove(text, patterns), ctl_file_mode(path)));
+		(ctl_read_file(path, &text) && ctl_write_file(path, ctl_conf_remove(text, patterns),
+													  ctl_file_mode(path)));
 }
 
 /* ----------------------------------------------------------------

@@ -47,10 +47,16 @@ extern bool ctl_finish_copy(const char *data_directory, const char *consensus_di
 /* Returns true if an interruption has left a copy that only has to be moved into place. */
 extern bool ctl_copy_is_complete(const char *data_directory);
 
-/* Moves the data to where pg_rewind finds nothing else.  Returns that directory, or NULL after an error message. */
+/*
+ * Moves the data to where pg_rewind finds nothing else.  Returns that directory, or NULL after an
+ * error message.
+ */
 extern char *ctl_begin_rewind(const char *data_directory);
 
-/* Moves the data back, or leaves that to ctl_finish_copy() if it was rewound.  Returns false after an error message. */
+/*
+ * Moves the data back, or leaves that to ctl_finish_copy() if it was rewound.  Returns false
+ * after an error message.
+ */
 extern bool ctl_end_rewind(const char *data_directory, bool rewound);
 
 /* Returns true if the directory has a database, or a copy that ctl_finish_copy() completes. */

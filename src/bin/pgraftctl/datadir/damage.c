@@ -71,7 +71,7 @@ ctl_find_damage(const char *data_directory, const char *consensus_directory)
 		return pg_strdup("the file \"PG_VERSION\" is missing or damaged");
 
 	/* the control file of another major version has its checksum elsewhere */
-	if (!ctl_read_file(psprintf("%s/PG_VERSION", data_directory), &text) || atoi(text) != PG_MAJORVERSION_NUM)
+	if (!ctl_read_file(psprintf("%s/PG_VERSION", data_directory), &text) || strtol(text, NULL, 10) != PG_MAJORVERSION_NUM)
 		return NULL;
 	if (ctl_read_control(data_directory, &control) == CTL_CONTROL_DAMAGED)
 		return pg_strdup("the file \"global/pg_control\" is missing or damaged");
@@ -88,7 +88,7 @@ has_damaged_version(const char *data_directory)
 	char	   *text;
 
 	return is_missing(data_directory, "PG_VERSION") ||
-		(access(path, R_OK) == 0 && ctl_read_file(path, &text) && atoi(text) <= 0);
+		(access(path, R_OK) == 0 && ctl_read_file(path, &text) && strtol(text, NULL, 10) <= 0);
 }
 
 static bool

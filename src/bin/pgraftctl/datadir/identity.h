@@ -32,7 +32,10 @@ typedef struct CtlPast
 								 * whole */
 } CtlPast;
 
-/* Reads the consensus directory.  node_id is 0 if that has no member's state.  Returns false after an error message. */
+/*
+ * Reads the consensus directory.  node_id is 0 if that has no member's state.  Returns false
+ * after an error message.
+ */
 extern bool ctl_read_identity(const char *data_directory, CtlPast *past);
 
 /* Like ctl_read_identity(), and also reads from the journal whether "init" or "join" is unfinished. */

@@ -289,7 +289,10 @@ set_field(Reader *reader, const char *name, const char *value)
 	return true;
 }
 
-/* Reads a word that ctl_shell_word() has quoted, and the blanks after it.  Returns NULL after an error message. */
+/*
+ * Reads a word that ctl_shell_word() has quoted, and the blanks after it.  Returns NULL after an
+ * error message.
+ */
 static char *
 take_word(Reader *reader, char **rest)
 {

@@ -56,12 +56,18 @@ typedef struct CtlRecord
 extern char *ctl_record_directory(const char *data_directory);
 extern bool ctl_read_record(const char *data_directory, CtlRecord *record);
 
-/* Creates the record with copies of the server's files, and with the member's settings.  A failure leaves none. */
+/*
+ * Creates the record with copies of the server's files, and with the member's settings.  A
+ * failure leaves none.
+ */
 extern bool ctl_begin_record(const char *data_directory, CtlRecord *record, const char *settings);
 extern bool ctl_finish_record(CtlRecord *record);
 extern bool ctl_remove_record(CtlRecord *record);
 
-/* Returns a file as it was, or pgraft.conf as it was written.  Returns NULL if the record has no such file. */
+/*
+ * Returns a file as it was, or pgraft.conf as it was written.  Returns NULL if the record has no
+ * such file.
+ */
 extern char *ctl_recorded_file(const CtlRecord *record, const char *name);
 
 /* ---- upgrade: DIR.upgrade ---- */

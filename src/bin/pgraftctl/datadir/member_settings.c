@@ -202,7 +202,8 @@ needed_settings(const char *data_directory)
 bool
 ctl_is_configured(const CtlOptions *options, const char *name)
 {
-	return ctl_has_settings(ctl_read_or_empty(ctl_member_file(options->data_directory)), member_settings(options, name));
+	return ctl_has_settings(ctl_read_or_empty(ctl_member_file(options->data_directory)),
+							member_settings(options, name));
 }
 
 /* Whether pgraft.conf is this member's, and not of a backup or the source of a copy. */

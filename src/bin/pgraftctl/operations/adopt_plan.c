@@ -197,7 +197,8 @@ check_configuration(const char *directory, const CtlRecord *record, CtlChanges *
 	if (!ctl_is_same_file(record->main_file, ctl_main_file(directory)))
 		obstruct(changes, psprintf("the server reads \"%s\", but pgraftctl finds \"%s\"", record->main_file, ctl_main_file(directory)),
 				 "Rename the file that the server does not read, and repeat the command.");
-	else if (!ctl_check_configuration(directory, &configuration) || !ctl_check_login_rules(changes->connection))
+	else if (!ctl_check_configuration(directory, &configuration) ||
+			 !ctl_check_login_rules(changes->connection))
 		changes->possible = false;
 }
 

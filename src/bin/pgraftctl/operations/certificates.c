@@ -70,7 +70,8 @@ static void generate(Pair *pair, const char *subject_name, const Pair *issuer);
 static EVP_PKEY *make_key(void);
 static bool add_extension(X509 *certificate, X509 *issuer, int nid, const char *value);
 static bool write_all(const char *directory, const Pair *pairs, int n);
-static bool write_pem(const char *path, EVP_PKEY *key, X509 *certificate, const char **created, int *n_created);
+static bool write_pem(const char *path, EVP_PKEY *key, X509 *certificate, const char **created,
+					  int *n_created);
 
 int
 ctl_make_certificates(const char *path, char *const *members, int n_members)
@@ -387,7 +388,8 @@ generate(Pair *pair, const char *subject_name, const Pair *issuer)
 			add_extension(certificate, parent, NID_key_usage, "critical,digitalSignature") &&
 			add_extension(certificate, parent, NID_ext_key_usage, "serverAuth,clientAuth") &&
 			add_extension(certificate, parent, NID_subject_alt_name, pair->alternatives);
-	has_own_digest = EVP_PKEY_id(issuer->key) == EVP_PKEY_ED25519 || EVP_PKEY_id(issuer->key) == EVP_PKEY_ED448;
+	has_own_digest = EVP_PKEY_id(issuer->key) == EVP_PKEY_ED25519 ||
+		EVP_PKEY_id(issuer->key) == EVP_PKEY_ED448;
 	if (!good || X509_sign(certificate, issuer->key, has_own_digest ? NULL : EVP_sha256()) == 0)
 		pg_fatal("could not generate the certificate of \"%s\": %s", pair->name, ERR_error_string(ERR_get_error(), NULL));
 	BN_free(serial);

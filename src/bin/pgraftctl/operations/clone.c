@@ -115,7 +115,8 @@ ctl_lacks_senders(const char *conninfo)
 {
 	char	   *sender = psprintf("%s replication=true", ctl_name_transfer(conninfo));
 	PGconn	   *first = ctl_connect_within(sender, ANSWER_SECONDS);
-	PGconn	   *second = PQstatus(first) == CONNECTION_OK ? ctl_connect_within(sender, ANSWER_SECONDS) : NULL;
+	PGconn	   *second = PQstatus(first) == CONNECTION_OK ?
+		ctl_connect_within(sender, ANSWER_SECONDS) : NULL;
 	bool		lacks = PQstatus(second != NULL ? second : first) == CONNECTION_BAD && ctl_is_busy(sender);
 
 	PQfinish(first);

@@ -48,7 +48,8 @@ typedef struct DumpEnd
 } DumpEnd;
 
 static int	replace_file(PGconn *connection, const CtlOptions *options, const char *path, DumpEnd *end);
-static int	write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const char *path, DumpEnd *end);
+static int	write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const char *path,
+						 DumpEnd *end);
 static int	write_keys(PGconn *connection, FILE *file, DumpEnd *end);
 
 /* The functions for text stay in use where they suffice, because roles may have grants on them alone. */
@@ -93,7 +94,8 @@ ctl_kv_dump(const CtlOptions *options, const char *path)
 	struct stat output;
 	bool		exists = !ctl_is_stream(path) && stat(path, &status) == 0;
 	bool		to_stdout = ctl_is_stream(path) ||
-		(exists && fstat(STDOUT_FILENO, &output) == 0 && output.st_dev == status.st_dev && output.st_ino == status.st_ino);
+		(exists && fstat(STDOUT_FILENO, &output) == 0 && output.st_dev == status.st_dev &&
+		 output.st_ino == status.st_ino);
 	bool		is_stream = to_stdout || (exists && !S_ISREG(status.st_mode));
 	DumpEnd		end = {0, NULL};
 	PGconn	   *connection;
@@ -148,7 +150,8 @@ write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const ch
 	parameters[1] = psprintf("%d", options->timeout_seconds * 1000);
 	code = ctl_find_kv_access(connection, &access);
 	if (code == CTL_OK &&
-		!PQsendQueryParams(connection, ctl_full_names(connection, access == CTL_KV_BYTES ? DUMP_BYTES : DUMP_TEXT),
+		!PQsendQueryParams(connection, ctl_full_names(connection, access == CTL_KV_BYTES ? DUMP_BYTES :
+													  DUMP_TEXT),
 						   2, NULL, parameters, NULL, NULL, 1))
 		ctl_report(connection, NULL, &code);
 	if (code == CTL_OK)

@@ -344,7 +344,10 @@ read_object(Scan *scan)
 	return parsed;
 }
 
-/* Collects the text up to the first closing brace outside a string.  No object of a dump contains another one. */
+/*
+ * Collects the text up to the first closing brace outside a string.  No object of a dump contains
+ * another one.
+ */
 static bool
 frame_object(Scan *scan)
 {
@@ -443,7 +446,8 @@ parse_number(const JsonLexContext *lex, int64 *number)
 	char	   *end;
 	long double value = strtold(start, &end);
 
-	if (*start < '0' || *start > '9' || end != lex->token_terminator - quotes || value > (long double) MAX_NUMBER)
+	if (*start < '0' || *start > '9' || end != lex->token_terminator - quotes ||
+		value > (long double) MAX_NUMBER)
 		return false;
 	*number = (int64) value;
 	return (long double) *number >= value;
@@ -512,7 +516,8 @@ peek(Scan *scan)
 			scan->failed = true;
 		}
 		else if (file->copy != NULL &&
-				 (fwrite(scan->block, 1, scan->filled, file->copy) != scan->filled || fflush(file->copy) != 0))
+				 (fwrite(scan->block, 1, scan->filled, file->copy) != scan->filled ||
+				  fflush(file->copy) != 0))
 		{
 			pg_log_error("could not copy %s to a temporary file: %m", file->name);
 			pg_log_error_hint("Set TMPDIR to a directory with enough space, or restore from a regular file.");

@@ -138,7 +138,8 @@ check_store(Restore *restore)
 	 */
 	PQclear(ctl_query(restore->connection, restore->access == CTL_KV_BYTES ?
 					  "SELECT pgraft_kv_get_bytes('-') IS NULL" : "SELECT pgraft_kv_exists('-')", 0, NULL, &restore->code));
-	if (restore->code != CTL_OK || (limits = ctl_query(restore->connection, LIMITS, 0, NULL, &restore->code)) == NULL)
+	if (restore->code != CTL_OK || (limits = ctl_query(restore->connection, LIMITS, 0, NULL,
+													   &restore->code)) == NULL)
 		return false;
 	restore->used = strtoi64(PQgetvalue(limits, 0, 0), NULL, 10);
 	capacity = strtoi64(PQgetvalue(limits, 0, 1), NULL, 10);

@@ -16,7 +16,10 @@ extern void ctl_report_no_data(const char *data_directory);
 /* Returns the command that makes the server a member again.  place is that of a primary; NULL = as noted. */
 extern char *ctl_join_command(const char *data_directory, const char *place);
 
-/* Writes the member's own settings again if a restored backup has another member's.  Returns false after an error message. */
+/*
+ * Writes the member's own settings again if a restored backup has another member's.  Returns
+ * false after an error message.
+ */
 extern bool ctl_regain_settings(const char *data_directory);
 
 #endif							/* PGRAFTCTL_OPERATIONS_LOST_DATA_H */

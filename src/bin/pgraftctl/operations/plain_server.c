@@ -230,7 +230,8 @@ restore_files(const char *data_directory, const CtlRecord *record, const char *h
 		if (!ctl_replace_file(path->val, text->val))
 			return false;
 	return ctl_read_file(hba_file, &hba) && change_file(hba_file, hba, ctl_hba_without_cluster(hba)) &&
-		(access(auto_file, F_OK) == 0 ? change_file(auto_file, ctl_read_or_empty(auto_file), plain.automatic) :
+		(access(auto_file, F_OK) == 0 ? change_file(auto_file, ctl_read_or_empty(auto_file),
+													plain.automatic) :
 		 plain.automatic[0] == '\0' || ctl_write_file(auto_file, plain.automatic, 0600)) &&
 		remove_file(ctl_member_file(data_directory));
 }

@@ -463,7 +463,8 @@ refuse_rewind(const char *data_directory, const CtlSource *source)
 	if (epoch != source->epoch)
 		return psprintf("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
 						epoch, (unsigned long long) source->epoch);
-	if (timeline == own || timeline == control.checkPointCopy.ThisTimeLineID || timeline == control.minRecoveryPointTLI)
+	if (timeline == own || timeline == control.checkPointCopy.ThisTimeLineID ||
+		timeline == control.minRecoveryPointTLI)
 		return psprintf("this server and the primary have different timelines with the same number, %u: cloning instead",
 						timeline);
 	return NULL;

@@ -24,7 +24,10 @@ extern bool ctl_find_source(const CtlOptions *options, int seconds, bool stopped
 /* Like ctl_repair_server(), for a caller that has the supervisor's lock. */
 extern int	ctl_rejoin(const CtlOptions *options, bool running);
 
-/* Rewinds or clones a stopped server; --force always clones.  Forgets the source, and returns the exit code. */
+/*
+ * Rewinds or clones a stopped server; --force always clones.  Forgets the source, and returns the
+ * exit code.
+ */
 extern int	ctl_mend(const CtlOptions *options, CtlSource *source);
 
 /*

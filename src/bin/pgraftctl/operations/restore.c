@@ -66,7 +66,8 @@ ctl_restore(CtlOptions *options)
 		ctl_report_no_data(directory);
 		return CTL_FAILED;
 	}
-	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) || !ctl_read_identity(directory, &past))
+	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) ||
+		!ctl_read_identity(directory, &past))
 		return CTL_FAILED;
 	if (past.node_id == 0)
 	{

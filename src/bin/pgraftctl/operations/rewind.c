@@ -75,7 +75,8 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	}
 	if (database == NULL || !ctl_read_file(verdict_file, &verdict) || !ctl_note_mending(data_directory))
 		return CTL_REWIND_LATER;
-	if ((!was_shut_down && !end_recovery(data_directory)) || (place = ctl_begin_rewind(data_directory)) == NULL)
+	if ((!was_shut_down && !end_recovery(data_directory)) ||
+		(place = ctl_begin_rewind(data_directory)) == NULL)
 		return CTL_REWIND_FAILED;
 	slot = ctl_hold_wal(source->conninfo, node_id);
 	outcome = rewind_in(place, database, source, seconds);
@@ -91,7 +92,8 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 			 * place
 			 */
 			(void) unlink(psprintf("%s/" PGRAFT_DATA_PLACES, place));
-			return ctl_end_rewind(data_directory, true) && ctl_finish_copy(data_directory, consensus_directory) ?
+			return ctl_end_rewind(data_directory, true) &&
+				ctl_finish_copy(data_directory, consensus_directory) ?
 				CTL_REWIND_DONE : CTL_REWIND_FAILED;
 		}
 	}
@@ -163,7 +165,8 @@ find_database(const char *conninfo, char **database)
 	*database = NULL;
 	for (int i = 0; i < (int) lengthof(first) + PQntuples(names) && best != ACCESS_NO_ANSWER; i++)
 	{
-		const char *name = i < (int) lengthof(first) ? first[i] : PQgetvalue(names, i - (int) lengthof(first), 0);
+		const char *name = i < (int) lengthof(first) ? first[i] :
+			PQgetvalue(names, i - (int) lengthof(first), 0);
 		Access		found = try_database(ctl_with_option(conninfo, "dbname", name), names == NULL ? &names : NULL);
 
 		if (found != ACCESS_DENIED)

@@ -335,7 +335,8 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 
 /* Waits until the members that answer have read the values.  Returns the exit code. */
 static int
-store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n)
+store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
+	  const CtlMember *members, int n)
 {
 	int			code;
 	char	   *revision = ctl_query_text(connection, "SELECT pgraft_set_settings($1::text[], $2::text[])", 2,
@@ -449,7 +450,8 @@ report_witnesses(PGconn *connection, const CtlSettings *changes)
 
 /* Says what waits for a restart, or restarts these members. */
 static int
-finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n, bool has_witness)
+finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
+	   bool has_witness)
 {
 	bool		waits = false;
 	bool		overruled = false;

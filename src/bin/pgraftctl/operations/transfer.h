@@ -30,7 +30,8 @@ extern char *ctl_name_transfer(const char *conninfo);
  * NULL and has room for two more.  The program gets conninfo in that option.  It creates last_file,
  * which may be NULL, when only its children still have to receive something.
  */
-extern CtlTransfer ctl_run_transfer(char **argv, const char *option, const char *conninfo, const char *last_file);
+extern CtlTransfer ctl_run_transfer(char **argv, const char *option, const char *conninfo,
+									const char *last_file);
 
 /* Like ctl_next_result(), for as long as the source works.  conninfo comes from ctl_name_transfer(). */
 extern PGresult *ctl_await_transfer(PGconn *connection, const char *conninfo);

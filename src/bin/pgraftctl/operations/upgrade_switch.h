@@ -12,7 +12,10 @@
 
 #include "datadir/journal.h"
 
-/* Saves the running server's start options, which pg_upgrade would replace.  Returns false after an error message. */
+/*
+ * Saves the running server's start options, which pg_upgrade would replace.  Returns false after
+ * an error message.
+ */
 extern bool ctl_keep_start_options(const CtlUpgrade *upgrade);
 
 /*

@@ -176,7 +176,7 @@ is_stale(const char *path, const char *data_directory)
 		file = fopen(path, "r");
 		if (file == NULL)
 			return false;
-		pid = fgets(line, sizeof(line), file) != NULL ? atoi(line) : 0;
+		pid = fgets(line, sizeof(line), file) != NULL ? strtol(line, NULL, 10) : 0;
 		is_ours = data_directory != NULL && fgets(line, sizeof(line), file) != NULL &&
 			strcmp(line, psprintf("%s\n", data_directory)) == 0;
 		fclose(file);

@@ -31,8 +31,8 @@ ctl_all_processes(void)
 	pids = pg_malloc0(sizeof(pid_t) * (n + 1));
 	n = 0;
 	for (char **name = names; *name != NULL; name++)
-		if (atoi(*name) > 0)
-			pids[n++] = atoi(*name);
+		if (strtol(*name, NULL, 10) > 0)
+			pids[n++] = (pid_t) strtol(*name, NULL, 10);
 	ctl_free_list(names);
 	return pids;
 }

@@ -197,7 +197,8 @@ ctl_tree_fingerprint(const char *path)
 
 	if (lstat(path, &status) != 0)
 		return 0;
-	sum = status.st_ino + (uint64) status.st_size + (uint64) status.st_ctim.tv_sec * 1000000000 + status.st_ctim.tv_nsec;
+	sum = status.st_ino + (uint64) status.st_size + (uint64) status.st_ctim.tv_sec * 1000000000 +
+		status.st_ctim.tv_nsec;
 	if (!S_ISDIR(status.st_mode))
 		return sum;
 	names = ctl_list_directory(path);
