@@ -57,7 +57,8 @@ static const Key keys[] = {
 	{"timeout", PGRAFT_HTTP_RESTART_KEYS, UNSUPPORTED, 0},
 	{"postgres_version", PGRAFT_HTTP_RESTART_KEYS, UNSUPPORTED, 0},
 	{"force", PGRAFT_HTTP_REINITIALIZE_KEYS, FLAG, offsetof(PgraftHttpBody, force)},
-	{"from_leader", PGRAFT_HTTP_REINITIALIZE_KEYS, FLAG, offsetof(PgraftHttpBody, from_leader)}
+	{"from_leader", PGRAFT_HTTP_REINITIALIZE_KEYS, FLAG, offsetof(PgraftHttpBody, from_leader)},
+	{"from-leader", PGRAFT_HTTP_REINITIALIZE_KEYS, FLAG, offsetof(PgraftHttpBody, from_leader)}
 };
 
 /* For each group of keys: the status for any other key, and what to use instead. */

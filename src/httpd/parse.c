@@ -23,6 +23,7 @@
 #include "pgraft/http.h"
 
 #define TAG_PREFIX "tag_"
+#define READINESS "/readiness"	/* the only check that has a mode */
 #define BLANKS " \t\r\n"
 
 static void parse_parameter(const char *name, const char *value, PgraftHttpRequest *request);
@@ -85,7 +86,8 @@ parse_parameter(const char *name, const char *value, PgraftHttpRequest *request)
 	else if (strcasecmp(name, "mode") == 0 && value[0] != '\0')
 	{
 		request->write_mode = strcasecmp(value, "write") == 0;
-		if (!request->write_mode && strcasecmp(value, "apply") != 0)
+		if (!request->write_mode && strcasecmp(value, "apply") != 0 &&
+			strncmp(request->path, READINESS, strlen(READINESS)) == 0)
 			refuse(request, name, "use \"apply\" or \"write\"");
 	}
 	else if (strcasecmp(name, "replication_state") == 0 && value[0] != '\0')

@@ -64,8 +64,10 @@ test_target(void)
 	parse("/r?Mode=+WRITE+&TAG_zone=+a+&replication_state=Streaming");
 	ok(request.write_mode && strcmp(request.tags[0].value, "a") == 0 && !has_fault(), "blanks and capitals");
 	ok(strcmp(request.parameter, "Mode") == 0, "the first parameter is known by name");
-	parse("/r?mode=wrote");
+	parse("/readiness?mode=wrote");
 	ok(strstr(request.query_fault, "\"mode\"") != NULL, "an unknown mode is no silent default");
+	parse("/replica?mode=ro");
+	ok(!has_fault(), "other checks have no mode, and ignore that parameter");
 	parse("/r?replication_state=stream");
 	ok(strstr(request.query_fault, "\"replication_state\"") != NULL, "an unknown state is named");
 }
@@ -161,6 +163,8 @@ test_bodies(void)
 	   strcmp(body.role, "replica") == 0 && body.restart_pending && !body.force, "conditions of a restart");
 	ok(accepts(PGRAFT_HTTP_REINITIALIZE_KEYS, "{\"force\": false, \"from_leader\": true}") && body.from_leader,
 	   "what \"patronictl reinit\" sends");
+	ok(accepts(PGRAFT_HTTP_REINITIALIZE_KEYS, "{\"from-leader\": true}") && body.from_leader,
+	   "the spelling of Patroni's manual");
 }
 
 static void
