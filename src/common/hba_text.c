@@ -129,11 +129,13 @@ needs_netmask(const char *address)
 	return strchr(number, '/') == NULL && (strchr(number, ':') != NULL || inet_aton(number, &parsed) != 0);
 }
 
+/* The first release wrote "postgres" in the place of "all". */
 bool
 pgraft_hba_admits_members(const PgraftHbaRule *rule)
 {
 	return (strcmp(rule->type, "host") == 0 || strcmp(rule->type, "hostssl") == 0) &&
-		(strcmp(rule->database, "replication") == 0 || strcmp(rule->database, "all") == 0) &&
+		(strcmp(rule->database, "replication") == 0 || strcmp(rule->database, "all") == 0 ||
+		 strcmp(rule->database, "postgres") == 0) &&
 		strcmp(rule->user, MEMBERS) == 0 && strcmp(rule->address, "all") == 0 &&
 		strcmp(rule->method, MEMBERS_METHOD) == 0 && rule->options[0] == '\0';
 }

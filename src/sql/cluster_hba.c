@@ -19,10 +19,12 @@
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/guc.h"
 
 #include "pgraft/cluster_hba.h"
 #include "pgraft/ha.h"
 #include "pgraft/hba_text.h"
+#include "pgraft/settings.h"
 #include "pgraft/version.h"
 
 #include "support.h"
@@ -34,7 +36,8 @@ PG_FUNCTION_INFO_V1(pgraft_sql_set_hba);
 
 static void require_ha_mode(void);
 static void require_reader(void);
-static char *check_rules(FunctionCallInfo fcinfo);
+static char *check_rules(FunctionCallInfo fcinfo, bool warn);
+static void warn_of_earlier_rule(const PgraftHbaPlan *plan);
 
 /* If the store has lost the rules, this member's file has them until the primary puts them back. */
 Datum
@@ -75,7 +78,7 @@ pgraft_sql_hba_status(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_check_hba(PG_FUNCTION_ARGS)
 {
-	(void) check_rules(fcinfo);
+	(void) check_rules(fcinfo, true);
 	PG_RETURN_VOID();
 }
 
@@ -90,7 +93,7 @@ pgraft_sql_set_hba(PG_FUNCTION_ARGS)
 	command.kind = PGRAFT_COMMAND_KV_CAS;
 	command.key = PGRAFT_HBA_KEY;
 	command.key_length = strlen(PGRAFT_HBA_KEY);
-	command.value = check_rules(fcinfo);
+	command.value = check_rules(fcinfo, false);
 	command.value_length = (uint32) strlen(command.value);
 	command.expected = (uint64) PG_GETARG_INT64(1);
 	call = pgraft_propose(&command);
@@ -124,7 +127,7 @@ require_reader(void)
 
 /* Returns the first argument as it is stored.  Raises an error unless this member can use it. */
 static char *
-check_rules(FunctionCallInfo fcinfo)
+check_rules(FunctionCallInfo fcinfo, bool warn)
 {
 	PgraftHaLocal local;
 	PgraftHbaPlan *plan;
@@ -158,5 +161,28 @@ check_rules(FunctionCallInfo fcinfo)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("%s", plan->error != NULL ? plan->error : plan->useless)));
 	pgraft_check_hba_logins(plan);
+	if (warn && rules[0] != '\0' && local.role != PGRAFT_HA_ROLE_WITNESS)
+		warn_of_earlier_rule(plan);
 	return rules;
+}
+
+/* A shared "reject" has no effect on a login that one of the member's own rules admits first. */
+static void
+warn_of_earlier_rule(const PgraftHbaPlan *plan)
+{
+	PgraftHbaLine line = {0};
+
+	while (pgraft_hba_next_line(plan->wanted, &line) && line.number < plan->first_line)
+	{
+		PgraftHbaRule rule = pgraft_hba_split(line.joined);
+
+		if (rule.type[0] == '\0' || pgraft_hba_admits_members(&rule))
+			continue;
+		ereport(WARNING,
+				(errmsg("on member %d, line %d of \"%s\" takes precedence over the shared rules",
+						pgraft_node_id, line.number, HbaFileName),
+				 errhint("Unless you want that, move the rules for \"+pgraft_replication\", "
+						 "and then the block of shared rules, to the top of that file.")));
+		return;
+	}
 }

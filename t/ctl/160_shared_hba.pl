@@ -103,6 +103,9 @@ sub refusals
 	succeeds([ hba(1, 'add', '--dry-run', 'host replication all all reject') ], qr/Dry run/, 'a rule behind those for members');
 	replace(2, $file =~ s/^host \w+ \+pgraft_replication .*\n//mgr);
 	refused([ hba(1, 'add', 'host replication all all reject') ], 1, qr/would lock out member \d.*stream WAL.*member 2 refused/s, 'a rule that cuts replication');
+	replace(2, "# a comment\nhost all all 192.0.2.0/24 trust\n$file");
+	like((pgraftctl(hba(1, 'add', '--dry-run', 'host all all 192.0.2.1/32 reject')))[2],
+		qr/\AWARNING:  on member 2, line 2 of "[^"]+" takes precedence over the shared rules\nHINT: .*\n\z/, 'a warning names an own rule that comes first');
 	replace(2, $file);
 	is_deeply([ block(1), block(2) ], [ $before, $before ], 'no refused change was made');
 	return;

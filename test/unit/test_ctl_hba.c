@@ -19,6 +19,8 @@
 #include "tap.h"
 
 #define MEMBERS "host replication +pgraft_replication all scram-sha-256\nhost all +pgraft_replication all scram-sha-256\n"
+#define FIRST_MEMBERS "host replication +pgraft_replication all scram-sha-256\n" \
+	"host postgres +pgraft_replication all scram-sha-256\n"
 #define BEGIN "# BEGIN pgraft shared rules: changes here are overwritten.  Use \"pgraftctl hba\".\n"
 #define END "# END pgraft shared rules\n"
 #define OWN "local all all peer\n"
@@ -89,6 +91,8 @@ test_block(void)
 	is_text(with_shared(OWN, RULE), BEGIN RULE END OWN, "without rules for members they come first");
 	is_text(with_shared(MEMBERS OWN MEMBERS, RULE), MEMBERS BEGIN RULE END OWN MEMBERS,
 			"later rules for members do not move them");
+	is_text(with_shared(OWN FIRST_MEMBERS, RULE), OWN FIRST_MEMBERS BEGIN RULE END,
+			"they follow both rules for members that the first release wrote");
 	is_text(pgraft_hba_with_shared(MEMBERS "a \\", RULE, true, &first), MEMBERS "a \\\n\n" BEGIN RULE END,
 			"on request they come last, and continue no line");
 	is_text(with_shared(OWN BEGIN "old\n" END "x\r\ny", RULE), OWN BEGIN RULE END "x\r\ny", "a block keeps its place");
