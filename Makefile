@@ -92,7 +92,7 @@ REGRESS = $(shell cat sql/schedule 2>/dev/null || \
 # not as root, so the recipe of PGXS cannot be used
 NO_INSTALLCHECK = 1
 
-EXTRA_CLEAN = build pgraft_http.so libpgraft_raft.a libpgraft_front.a tmp_check log results \
+EXTRA_CLEAN = build pgraft_http*.so libpgraft_raft.a libpgraft_front.a tmp_check log results \
 	regression.diffs regression.out
 
 .DEFAULT_GOAL := all
@@ -234,7 +234,7 @@ include $(PGXS)
 # without libmicrohttpd everything else is built
 # MHD_run_wait() came with 0.9.72 (00097206)
 ifeq ($(shell scripts/has-microhttpd $(CC)),found)
-HTTP_MODULE = pgraft_http$(DLSUFFIX)
+HTTP_MODULE = pgraft_httpd$(DLSUFFIX)
 endif
 
 all: $(PROGRAMS) $(HTTP_MODULE)
@@ -274,7 +274,7 @@ $(BUILD)/httpd/%.o: src/httpd/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -fPIC -fvisibility=hidden -Iinclude -MMD -MP -c -o $@ $<
 
-pgraft_http$(DLSUFFIX): $(HTTPD_OBJS)
+pgraft_httpd$(DLSUFFIX): $(HTTPD_OBJS)
 	$(CC) $(CFLAGS) -shared -o $@ $^ $(LDFLAGS) -lmicrohttpd -lgnutls
 
 # ----------------------------------------------------------------
@@ -350,7 +350,8 @@ install-programs: $(PROGRAMS) $(HTTP_MODULE) $(SHARED_FILES:%=$(BUILD)/share/%)
 
 uninstall: uninstall-programs
 uninstall-programs:
-	rm -f $(PROGRAMS:$(BUILD)/bin/%='$(DESTDIR)$(bindir)/%') '$(DESTDIR)$(pkglibdir)/pgraft_http$(DLSUFFIX)'
+	rm -f $(PROGRAMS:$(BUILD)/bin/%='$(DESTDIR)$(bindir)/%') '$(DESTDIR)$(pkglibdir)/pgraft_httpd$(DLSUFFIX)'
+	rm -f '$(DESTDIR)$(pkglibdir)/pgraft_http$(DLSUFFIX)'
 	rm -f $(SHARED_FILES:%='$(DESTDIR)$(SHARE)/%')
 	@DESTDIR='$(DESTDIR)' scripts/link-command uninstall '$(bindir)' '$(PREFIX)'
 

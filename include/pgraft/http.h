@@ -5,7 +5,7 @@
  *
  *	"pgraft http"	a background worker (src/http): knows the answers, which come
  *					from shared memory, and parses only the body of an authenticated client
- *	its child		(src/httpd, in the library pgraft_http): talks to clients through
+ *	its child		(src/httpd, in the library pgraft_httpd): talks to clients through
  *					libmicrohttpd, and has nothing of PostgreSQL or its shared memory
  *
  * So what a client can break is the child, which the worker replaces.  The worker
@@ -27,7 +27,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define PGRAFT_HTTP_LIBRARY "pgraft_http"	/* file name without its ending */
+/*
+ * The file name without its ending.  A running server loads the library for each new child, also
+ * after another release was installed.  So a release that changes the structs below needs a new name.
+ */
+#define PGRAFT_HTTP_LIBRARY "pgraft_httpd"
 #define PGRAFT_HTTP_FUNCTION "pgraft_httpd_run"
 
 #define PGRAFT_HTTP_PATH_SIZE 64	/* a longer one is none of ours */
@@ -150,8 +154,7 @@ typedef size_t (*PgraftHttpIdentify) (const unsigned char *chain, size_t length,
 
 typedef struct PgraftHttpOptions
 {
-	size_t		size;			/* of this struct: both libraries are of one
-								 * build */
+	size_t		size;			/* PGRAFT_HTTP_SIZES of the server's library */
 	int			worker;			/* our end of the socket pair */
 	int			n_listen;
 	int			listen[PGRAFT_HTTP_MAX_LISTEN]; /* non-blocking */
@@ -161,6 +164,8 @@ typedef struct PgraftHttpOptions
 	PgraftHttpIdentify identify;
 	const volatile unsigned int *role_changes;	/* NULL = not counted */
 } PgraftHttpOptions;
+
+#define PGRAFT_HTTP_SIZES (sizeof(PgraftHttpOptions) + sizeof(PgraftHttpRequest) + sizeof(PgraftHttpAnswer))
 
 /* ---- src/httpd/serve.c ---- */
 /* Serves clients until the worker has gone.  Returns an exit status. */

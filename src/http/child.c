@@ -122,7 +122,7 @@ run_child(int worker, const int *listeners, int n_listeners)
 	set_ps_display("talks to clients");
 
 	memset(&options, 0, sizeof(options));
-	options.size = sizeof(options);
+	options.size = PGRAFT_HTTP_SIZES;
 	options.n_listen = n_listeners;
 	options.worker = keep_descriptors(worker, listeners, n_listeners);
 	for (i = 0; i < n_listeners; i++)

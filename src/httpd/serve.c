@@ -52,7 +52,7 @@ pgraft_httpd_run(const PgraftHttpOptions *options)
 	long long	end;
 	int			i;
 
-	if (options->size != sizeof(PgraftHttpOptions))
+	if (options->size != PGRAFT_HTTP_SIZES)
 	{
 		tell_worker(options->worker, "the library is of another release than the server's");
 		return 1;
