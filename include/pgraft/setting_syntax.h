@@ -51,4 +51,7 @@ extern const char *pgraft_parse_member(char *item, PgraftListedMember *member);
 /* Finds a member in a list, and returns its position from 1.  Returns 0 if it is not there. */
 extern int	pgraft_find_listed_member(char *list, const char *name, PgraftListedMember *member);
 
+/* Returns whether a time has a zone like "UTC+1": west of Greenwich for PostgreSQL, east for most people. */
+extern bool pgraft_has_posix_offset(const char *text);
+
 #endif							/* PGRAFT_SETTING_SYNTAX_H */

@@ -194,3 +194,13 @@ pgraft_find_listed_member(char *list, const char *name, PgraftListedMember *memb
 			return position;
 	return 0;
 }
+
+bool
+pgraft_has_posix_offset(const char *text)
+{
+	const char *time = strchr(text, ':');
+	const char *sign = time != NULL ? strpbrk(time, "+-/") : NULL;
+
+	return sign != NULL && *sign != '/' && isalpha((unsigned char) sign[-1]) &&
+		isdigit((unsigned char) sign[1]) && strspn(sign + 1, "0:") < strspn(sign + 1, "0123456789:");
+}

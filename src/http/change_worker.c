@@ -27,6 +27,7 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/setting_syntax.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -49,7 +50,6 @@ static void carry_out(PgraftHttpChange *change);
 static Datum call_switchover(const PgraftHttpChange *change, const TimestampTz *at);
 static void restart(bool force);
 static void schedule(PgraftHttpChange *change);
-static bool has_posix_offset(const char *text);
 static TimestampTz parse_time(const char *text, int zone_seconds, int date_order);
 static void say(int status, const char *format,...) __attribute__((format(printf, 2, 3)));
 static void say_error(const ErrorData *error);
@@ -180,24 +180,13 @@ schedule(PgraftHttpChange *change)
 		say(400, "Timezone information is mandatory for the scheduled switchover\n" TIME_EXAMPLE);
 	else if (at != parse_time(change->at, 0, DATEORDER_DMY))
 		say(422, "the order of day and month in \"%s\" is ambiguous\n" TIME_EXAMPLE, change->at);
-	else if (has_posix_offset(change->at))
+	else if (pgraft_has_posix_offset(change->at))
 		say(422, "the sign of the offset in \"%s\" is ambiguous\n" TIME_EXAMPLE, change->at);
 	else
 	{
 		(void) call_switchover(change, &at);
 		say(202, "Switchover scheduled for %s", timestamptz_to_str(at));
 	}
-}
-
-/* Finds a zone like "UTC+1", which is west of Greenwich for PostgreSQL and east for most people. */
-static bool
-has_posix_offset(const char *text)
-{
-	const char *time = strchr(text, ':');
-	const char *sign = time != NULL ? strpbrk(time, "+-/") : NULL;
-
-	return sign != NULL && *sign != '/' && isalpha((unsigned char) sign[-1]) &&
-		isdigit((unsigned char) sign[1]) && strspn(sign + 1, "0:") < strspn(sign + 1, "0123456789:");
 }
 
 /* Reads a time with these defaults.  They stay in effect in this short-lived process. */

@@ -64,6 +64,7 @@ sub wishes
 	command_fails_like([ @ctl, '--at', 'tomorrow', '--cancel' ], qr/cannot be used together/, '--cancel and --at cannot be combined');
 	command_like([ @ctl, '--cancel' ], qr/Cancelled/, 'pgraftctl switchover --cancel');
 	command_like([ @ctl, '--cancel' ], qr/Nothing to do/, '--cancel without a scheduled switchover does nothing');
+	command_fails_like([ @ctl, '--at', '2099-01-31 23:00 UTC+2' ], qr/offset .* is ambiguous/, 'a zone whose sign PostgreSQL reverses is refused');
 	command_fails_like([ @ctl, '--at', 'yesterday' ], qr/for a time in the future/, 'a time that has passed is refused');
 	is($cluster->wait_primary, $primary, 'the primary is unchanged before the scheduled time');
 	return;

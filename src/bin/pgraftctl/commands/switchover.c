@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/setting_syntax.h"
+
 #include <time.h>
 
 #include "cli/parser.h"
@@ -62,6 +64,9 @@ run(CtlOptions *options)
 
 	if (cancel && (at != NULL || target != NULL))
 		return ctl_wrong_usage("option --cancel cannot be used together with %s", at != NULL ? "--at" : "a member");
+	if (at != NULL && pgraft_has_posix_offset(at))
+		return ctl_wrong_usage("the sign of the offset in \"%s\" is ambiguous: write it like \"+02\", or name a zone",
+							   at);
 	if (!cancel && at == NULL && !ctl_confirm(options, "This ends all sessions on the primary.  Continue?"))
 		return CTL_FAILED;
 	connection = ctl_connect(options);
