@@ -223,20 +223,21 @@ pgraft_check_setting(const char *name, const char *value)
 	return setting->name;
 }
 
-/* Such a limit ends every session or statement.  It is usually meant in seconds. */
+/* Such a limit ends every session, statement or replication connection.  It is usually meant in seconds. */
 static void
 check_timeout(const char *name, const char *value)
 {
+	bool		of_clients = strcmp(name, "statement_timeout") == 0 || strcmp(name, "transaction_timeout") == 0 ||
+		strcmp(name, "idle_session_timeout") == 0 || strcmp(name, "idle_in_transaction_session_timeout") == 0;
+	bool		of_standbys = strcmp(name, "wal_sender_timeout") == 0 || strcmp(name, "wal_receiver_timeout") == 0;
 	int			ms;
 
-	if ((strcmp(name, "statement_timeout") == 0 || strcmp(name, "transaction_timeout") == 0 ||
-		 strcmp(name, "idle_session_timeout") == 0 || strcmp(name, "idle_in_transaction_session_timeout") == 0) &&
-		parse_int(value, &ms, GUC_UNIT_MS, NULL) && ms > 0 && ms < LEAST_TIMEOUT_MS)
+	if ((of_clients || of_standbys) && parse_int(value, &ms, GUC_UNIT_MS, NULL) && ms > 0 && ms < LEAST_TIMEOUT_MS)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("\"%s\" of %d ms would lock all clients out", name, ms),
-				 errhint("Use 0 or at least %d ms, with a unit such as \"30s\".  ALTER ROLE can give one role less.",
-						 LEAST_TIMEOUT_MS)));
+				 errmsg("\"%s\" of %d ms would lock all %s out", name, ms, of_clients ? "clients" : "standbys"),
+				 errhint("Use 0 or at least %d ms, with a unit such as \"30s\".%s",
+						 LEAST_TIMEOUT_MS, of_clients ? "  ALTER ROLE can give one role less." : "")));
 }
 
 static const struct config_generic *

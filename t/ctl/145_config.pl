@@ -124,6 +124,7 @@ sub refusals
 		'local_preload_libraries=$libdir/auto_explain' => qr/nobody could log in to member 1.*not allowed/s,
 		'dynamic_library_path=/nowhere' => qr/"shared_preload_libraries" needs it in/,
 		'statement_timeout=30' => qr/30 ms would lock all clients out/,
+		'wal_sender_timeout=60' => qr/60 ms would lock all standbys out/,
 		'default_transaction_read_only=on' => qr/locks clients out.*--yes/s,
 		'min_wal_size=2MB' => qr/must be at least twice "wal_segment_size"/,
 		'shared_preload_libraries=auto_explain' => qr/must contain "pgraft"/,
