@@ -89,6 +89,7 @@ my %option = (
 	upgrade => 'pgdata cluster to new-data transfer no-trial username timeout yes check undo',
 	check => "$connect format json",
 	config => $connect,
+	hba => $connect,
 	accept => 'pgdata cluster yes',
 	recover => 'pgdata cluster timeout yes');
 my ($code, $out) = pgraftctl('--help');

@@ -27,6 +27,7 @@ ctl_edit_text(const char *topic, const char *text)
 	char	   *argv[] = {
 		"/bin/sh", "-c", psprintf("%s \"$1\"", editor != NULL && editor[0] != '\0' ? editor : "vi"), "sh", path, NULL
 	};
+	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT};
 
 	/* other users can create files and links in that directory */
 	int			fd = mkstemps(path, strlen(".conf"));
@@ -36,7 +37,7 @@ ctl_edit_text(const char *topic, const char *text)
 		pg_log_error("could not write file \"%s\": %m", path);
 		return NULL;
 	}
-	if (ctl_run(argv) == 0)
+	if (ctl_run_child(&child, argv) == 0)
 		return path;
 	pg_log_error("the editor failed");
 	pg_log_error_hint("Name another one in the environment variable EDITOR.");
