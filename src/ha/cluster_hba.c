@@ -68,6 +68,9 @@ pgraft_ha_watch_hba(void)
 	struct stat file;
 	bool		is_stored;
 
+	/* the place of a new block depends on whether this is a witness */
+	if (pgraft_ha_find_member(&here->document, (uint32) pgraft_node_id) == NULL && !pgraft_ha_is_witness())
+		return;
 	pgraft_read_status(&status);
 	pgraft_kv_get_stats(&stats);
 
