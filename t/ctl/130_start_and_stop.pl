@@ -47,4 +47,18 @@ $cluster->wait_until('the supervisor has the server', sub { -e $cluster->run_log
 succeeds([ 'stop', @server ], qr/Stopping "pgraftctl run".*is stopped/s, 'stop under a supervisor');
 $cluster->wait_until('the supervisor has exited', sub { !$cluster->supervised(1) });
 ok(!runs(), 'the server stays stopped');
+
+sub port_in_use { return (split(/\n/, slurp_file("$data{1}/postmaster.pid")))[3]; }
+
+my $settings = slurp_file("$data{1}/pgraft.conf") =~ s/^port = .*\n//mr;
+unlink("$data{1}/pgraft.conf");
+append_to_file("$data{1}/pgraft.conf", $settings);
+$ENV{PGPORT} = $port{1};
+succeeds([ 'start', @server ], qr/is running/, 'start of a server whose files name no port');
+is(port_in_use(), $port{1}, 'PGPORT chooses its port');
+delete $ENV{PGPORT};
+$cluster->wait_until('the server is the primary', sub { (($cluster->try_query(1, 'SELECT pgraft_is_primary()'))[1] // '') eq 't' });
+
+succeeds([ 'leave', @server, '--yes' ], qr/is an ordinary PostgreSQL/, 'leave without PGPORT');
+is(port_in_use(), $port{1}, 'the restarted server keeps its port');
 done_testing();

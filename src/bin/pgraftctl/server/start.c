@@ -22,6 +22,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "utils/pidfile.h"
+
+#include "conf/syntax.h"
+#include "datadir/config_files.h"
 #include "datadir/paths.h"
 #include "server/postmaster.h"
 #include "server/service.h"
@@ -34,6 +38,7 @@
 static char **split_arguments(const char *text, size_t length, const char *data_directory);
 static char **last_arguments(const char *data_directory);
 static pid_t launch(const char *data_directory, char *const *argv, const char *log_file);
+static bool has_port_setting(const char *data_directory);
 static bool wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds);
 static bool is_alive(const char *data_directory, pid_t postmaster);
 static char *recovery_title(pid_t postmaster);
@@ -42,6 +47,9 @@ static char *recovery_title(pid_t postmaster);
 static char **remembered_argv = NULL;
 static char *remembered_log = NULL;
 static char *remembered_directory = NULL;
+
+/* For a server whose files name no port: the one that it had, or else the user's PGPORT. */
+static const char *default_port = NULL;
 
 static bool shares_output = false;
 
@@ -134,6 +142,8 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 	pid_t		postmaster;
 	int			n = 0;
 
+	if (default_port == NULL && remembered_argv == NULL)
+		default_port = ctl_user_variable("PGPORT");
 	argv[n++] = ctl_find_program("postgres");
 	argv[n++] = "-D";
 	argv[n++] = unconstify(char *, data_directory);
@@ -206,7 +216,18 @@ launch(const char *data_directory, char *const *argv, const char *log_file)
 	CtlChild	child = {.output = CTL_OUTPUT_LOGGED, .lifetime = CTL_DETACHED};
 
 	child.log_file = shares_output ? NULL : log_file;
+	if (default_port != NULL && strtol(default_port, NULL, 10) > 0 && !has_port_setting(data_directory))
+		ctl_pass_variable(&child, "PGPORT", default_port);
 	return ctl_spawn_postmaster(&child, argv, data_directory);
+}
+
+static bool
+has_port_setting(const char *data_directory)
+{
+	CtlConfiguration configuration = {.for_member = ctl_read_or_empty(ctl_member_file(data_directory))};
+
+	ctl_read_configuration(data_directory, &configuration);
+	return ctl_conf_get(configuration.settings, "port") != NULL;
 }
 
 /*
@@ -275,6 +296,7 @@ ctl_stop_server(const char *data_directory)
 	pid_t		postmaster = ctl_server_pid(data_directory);
 	char	   *unit = ctl_unit_led_by(postmaster);
 
+	default_port = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PORT);
 	if (ctl_run_quietly(argv) == 0)
 	{
 		if (unit != NULL)
