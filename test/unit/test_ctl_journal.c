@@ -39,6 +39,7 @@
 #define JOIN "data.join"
 #define ADOPT "data.adopt/about"
 #define NOTE "data.upgrade"
+#define LEAVE "data.leave"
 
 static void
 put(const char *path, const char *text, size_t length)
@@ -68,6 +69,7 @@ rewritten(const char *path)
 	CtlMemberNote note;
 	CtlRecord	record;
 	CtlUpgrade	upgrade;
+	CtlLeaving	leaving;
 	char	   *text = NULL;
 	bool		done;
 
@@ -75,6 +77,9 @@ rewritten(const char *path)
 		done = ctl_read_member_note("data", &note) && (!note.exists || ctl_write_member_note("data", &note));
 	else if (strcmp(path, ADOPT) == 0)
 		done = ctl_read_record("data", &record) && (!record.exists || ctl_finish_record(&record));
+	else if (strcmp(path, LEAVE) == 0)
+		done = ctl_read_leaving("data", &leaving) &&
+			(leaving == CTL_LEAVING_NONE || ctl_note_leaving("data", leaving));
 	else
 		done = ctl_read_upgrade("data", &upgrade) && (!upgrade.exists || ctl_note_upgrade(&upgrade, upgrade.state));
 	return done && ctl_read_file(path, &text) ? text : NULL;
@@ -140,6 +145,9 @@ test_releases(void)
 	ok(ctl_read_upgrade("data", &upgrade) && upgrade.state == CTL_UPGRADE_BEGUN && upgrade.paused && !upgrade.follows &&
 	   strcmp(upgrade.work, "/srv/data-17.upgrade-work") == 0, "its fields have their values");
 	opens_whole("a finished upgrade", NOTE, UPGRADE("3"), UPGRADE("3"));
+
+	opens_whole("a standby that leaves", LEAVE, "standby\n", "standby\n");
+	opens_whole("the last member that leaves", LEAVE, "primary\n", "primary\n");
 }
 
 static void
@@ -182,7 +190,7 @@ is_refused(const char *path, const char *cause)
 static void
 test_damage(void)
 {
-	static const char *const paths[] = {JOIN, ADOPT, NOTE};
+	static const char *const paths[] = {JOIN, ADOPT, NOTE, LEAVE};
 	static const struct
 	{
 		const char *path;
@@ -201,6 +209,8 @@ test_damage(void)
 		{NOTE, UPGRADE(""), "line 1: \"state\" has the invalid value"},
 		{NOTE, "state 1\nfollows no\n", "\"paused\" is missing"},
 		{NOTE, UPGRADE("1") "colour red\n", "line 17: \"colour\" is unknown"},
+		{LEAVE, "stand", "line 1: expected"},
+		{LEAVE, "standby\nprimary\n", "line 2: expected"},
 	};
 
 	for (size_t i = 0; i < lengthof(cases); i++)
@@ -243,6 +253,8 @@ test_progress(void)
 	(void) ctl_note_progress(&options, "a", "", false);
 	ok(ctl_note_progress(&options, "a", "", false) && ctl_read_member_note("data", &note) && note.keeps_data,
 	   "a database that the first call found is kept");
+	ok(ctl_note_leaving("data", CTL_LEAVING_STANDBY) && ctl_note_progress(&options, "a", "", true) &&
+	   access(LEAVE, F_OK) != 0, "a new membership ends an interrupted leave");
 	put(NOTE, UPGRADE("3"), strlen(UPGRADE("3")));
 	ok(ctl_read_upgrade("data", &upgrade) && !upgrade.exists && upgrade.state == CTL_UPGRADE_NONE && access(NOTE, F_OK) != 0,
 	   "a finished upgrade is forgotten when its directory has a database again");

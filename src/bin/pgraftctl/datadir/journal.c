@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * journal.c
- *	  The journals of init, join, adopt and upgrade: what a command has begun, and how far it is.
+ *	  The journals of init, join, adopt, upgrade and leave: what a command has begun, and how far it is.
  *
  * A command writes its journal before it changes anything, and after each step that decides how
  * it is continued or undone.  Each write replaces the whole file, atomically and durably.
@@ -11,6 +11,7 @@
  *		DIR.adopt/		the journal "about", the server's three configuration files as they were,
  *						and pgraft.conf as it was written.  It stays until the server leaves.
  *		DIR.upgrade		the step, and the old and new places.  It stays to say where the server is.
+ *		DIR.leave		one word, "standby" or "primary": what the server was when it left.
  *
  * FORMAT: a table of fields describes each journal.  Each field has a line "name value".  A value
  * that would not survive in a line is quoted as in a shell: name=$'a\nb'.  DIR.join is meant to be
@@ -115,17 +116,19 @@ static const Field upgrade_fields[] = {
 	{NULL, TEXT, 0}
 };
 
+static const Field no_fields[] = {{NULL, TEXT, 0}};
+
 static bool read_journal(Reader *reader, bool *exists);
 static bool read_lines(Reader *reader, FILE *file);
 static bool read_field_line(Reader *reader, char *line);
 static bool read_member_line(Reader *reader, char *line);
+static bool read_leave_line(Reader *reader, char *line);
 static bool read_options(Reader *reader, char *line);
 static bool set_field(Reader *reader, const char *name, const char *value);
 static char *take_word(Reader *reader, char **rest);
 static bool damaged(const Reader *reader, const char *cause);
 static const char *field_value(const Field *field, const void *record);
 static bool write_journal(const char *path, const Field *fields, const void *record);
-static bool remove_journal(const char *path);
 static bool copy_file(const char *from, const char *directory, const char *name);
 static bool has_control_file(const char *data_directory);
 
@@ -226,6 +229,21 @@ read_member_line(Reader *reader, char *line)
 		return (note->login = line[0] == '$' ? take_word(reader, &line) : pg_strdup(line)) != NULL;
 	else
 		return read_options(reader, line);
+	return true;
+}
+
+static bool
+read_leave_line(Reader *reader, char *line)
+{
+	CtlLeaving *leaving = reader->record;
+	const char *word = take_word(reader, &line);
+
+	if (word == NULL)
+		return false;
+	if (*leaving != CTL_LEAVING_NONE || *line != '\0' ||
+		(strcmp(word, "standby") != 0 && strcmp(word, "primary") != 0))
+		return damaged(reader, "expected only \"standby\" or \"primary\"");
+	*leaving = strcmp(word, "standby") == 0 ? CTL_LEAVING_STANDBY : CTL_LEAVING_PRIMARY;
 	return true;
 }
 
@@ -378,17 +396,6 @@ write_journal(const char *path, const Field *fields, const void *record)
 	return ctl_write_file(path, text, 0600);
 }
 
-static bool
-remove_journal(const char *path)
-{
-	if (unlink(path) == 0)
-		return fsync_parent_path(path) == 0;
-	if (errno == ENOENT)
-		return true;
-	pg_log_error("could not remove file \"%s\": %m", path);
-	return false;
-}
-
 /* ----------------------------------------------------------------
  * init and join
  * ----------------------------------------------------------------
@@ -438,13 +445,13 @@ ctl_write_member_note(const char *data_directory, const CtlMemberNote *note)
 								note->unfinished ? UNFINISHED "\n" : "", note->keeps_data ? KEEPS_DATA "\n" : "");
 
 	return ctl_write_file(pgraft_own_path(data_directory, "join"), text, 0600) &&
-		(note->unfinished || remove_journal(psprintf("%s.joining", data_directory)));
+		(note->unfinished || ctl_remove_file(psprintf("%s.joining", data_directory)));
 }
 
 bool
 ctl_remove_member_note(const char *data_directory)
 {
-	return remove_journal(pgraft_own_path(data_directory, "join"));
+	return ctl_remove_file(pgraft_own_path(data_directory, "join"));
 }
 
 /*
@@ -472,7 +479,9 @@ ctl_note_progress(const CtlOptions *options, const char *name, const char *login
 	 */
 	if (options->role != NULL && strcmp(options->role, "witness") != 0)
 		note.options.role = NULL;
-	return ctl_write_member_note(directory, &note);
+
+	/* an interrupted "leave" was about an earlier membership */
+	return (!finished || ctl_forget_leaving(directory)) && ctl_write_member_note(directory, &note);
 }
 
 static bool
@@ -565,7 +574,7 @@ ctl_remove_record(CtlRecord *record)
 	if (!record->exists)
 		return true;
 	record->exists = false;
-	if (!remove_journal(psprintf("%s/" ABOUT, record->directory)))
+	if (!ctl_remove_file(psprintf("%s/" ABOUT, record->directory)))
 		return false;
 	if (ctl_remove_tree(record->directory))
 		return true;
@@ -626,5 +635,46 @@ bool
 ctl_forget_upgrade(CtlUpgrade *upgrade)
 {
 	upgrade->exists = false;
-	return remove_journal(psprintf("%s.upgrade", upgrade->directory));
+	return ctl_remove_file(psprintf("%s.upgrade", upgrade->directory));
+}
+
+/* ----------------------------------------------------------------
+ * leave
+ * ----------------------------------------------------------------
+ */
+
+char *
+ctl_leave_journal(const char *data_directory)
+{
+	return psprintf("%s.leave", data_directory);
+}
+
+bool
+ctl_read_leaving(const char *data_directory, CtlLeaving *leaving)
+{
+	Reader		reader = {
+		.path = ctl_leave_journal(data_directory),
+		.fields = no_fields,
+		.record = leaving,
+		.read_line = read_leave_line,
+		.hint = "It has the word \"primary\" if this server was the last member, and else \"standby\"."
+	};
+	bool		exists = false;
+
+	*leaving = CTL_LEAVING_NONE;
+	return read_journal(&reader, &exists) &&
+		(!exists || *leaving != CTL_LEAVING_NONE || damaged(&reader, "the server's role is missing"));
+}
+
+bool
+ctl_note_leaving(const char *data_directory, CtlLeaving leaving)
+{
+	return ctl_write_file(ctl_leave_journal(data_directory),
+						  leaving == CTL_LEAVING_STANDBY ? "standby\n" : "primary\n", 0600);
+}
+
+bool
+ctl_forget_leaving(const char *data_directory)
+{
+	return ctl_remove_file(ctl_leave_journal(data_directory));
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * journal.h
- *	  The journals of init, join, adopt and upgrade: what a command has begun, and how far it is.
+ *	  The journals of init, join, adopt, upgrade and leave: what a command has begun, and how far it is.
  *
  * Each function that returns bool returns false after an error message.  A journal that does not
  * exist is no error for a reader: the field "exists" says so.  A damaged one is.
@@ -111,5 +111,20 @@ typedef struct CtlUpgrade
 extern bool ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade);
 extern bool ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state);
 extern bool ctl_forget_upgrade(CtlUpgrade *upgrade);
+
+/* ---- leave: DIR.leave ---- */
+
+/* What the server was when the cluster stopped counting it. */
+typedef enum CtlLeaving
+{
+	CTL_LEAVING_NONE = 0,		/* there is no journal */
+	CTL_LEAVING_STANDBY,
+	CTL_LEAVING_PRIMARY
+} CtlLeaving;
+
+extern char *ctl_leave_journal(const char *data_directory);
+extern bool ctl_read_leaving(const char *data_directory, CtlLeaving *leaving);
+extern bool ctl_note_leaving(const char *data_directory, CtlLeaving leaving);
+extern bool ctl_forget_leaving(const char *data_directory);
 
 #endif							/* PGRAFTCTL_DATADIR_JOURNAL_H */

@@ -12,8 +12,8 @@
  * The promotion gives the copy a timeline of its own, so that its WAL is never taken for that
  * of the cluster.
  *
- * The file DIR.leave is there from when the cluster does not count the server any more until
- * all is done.  A call that finds it goes on.
+ * The journal DIR.leave (datadir/journal.c) exists from when the cluster no longer counts the
+ * server until all is done.  A call that finds it continues.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -51,11 +51,9 @@
 
 #define LOOK_AGAIN_MS 50
 #define ANSWER_SECONDS 30
-#define FOLLOWS "standby\n"
-#define IS_PRIMARY "primary\n"
 
 static bool can_change_files(const char *data_directory, const CtlRecord *record);
-static bool leave_cluster(const CtlOptions *options, const CtlPast *past, const char *note);
+static bool leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leaving);
 static bool leave_as_last(const CtlOptions *options, const char *members);
 static bool leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
 							 PGconn *connection);
@@ -72,12 +70,11 @@ ctl_leave(CtlOptions *options)
 {
 	CtlRecord	record;
 	CtlPast		past;
-	char	   *note;
-	char	   *text;
+	CtlLeaving	leaving;
 	int			code;
 
-	note = psprintf("%s.leave", options->data_directory);
-	if (!ctl_read_record(options->data_directory, &record) ||
+	if (!ctl_read_leaving(options->data_directory, &leaving) ||
+		!ctl_read_record(options->data_directory, &record) ||
 		!ctl_read_identity(options->data_directory, &past))
 		return CTL_FAILED;
 
@@ -86,36 +83,36 @@ ctl_leave(CtlOptions *options)
 	 * kept
 	 */
 	record.finished = true;
-	if (access(note, F_OK) != 0)
+	if (leaving == CTL_LEAVING_NONE)
 	{
 		if (past.node_id == 0)
 		{
 			printf("The server in \"%s\" is no member of a cluster.\n", options->data_directory);
 			return CTL_OK;
 		}
-		if (!can_change_files(options->data_directory, &record) || !leave_cluster(options, &past, note))
+		if (!can_change_files(options->data_directory, &record) || !leave_cluster(options, &past, &leaving))
 			return CTL_FAILED;
 	}
-	if (!ctl_read_file(note, &text) ||
-		(strcmp(text, FOLLOWS) == 0 && !keep_supervisor_away(options->data_directory)))
+	if (leaving == CTL_LEAVING_STANDBY && !keep_supervisor_away(options->data_directory))
 		return CTL_FAILED;
-	code = go_on_alone(options, &record, strcmp(text, FOLLOWS) == 0);
-	if (code == CTL_OK && unlink(note) != 0)
-		pg_log_warning("could not remove file \"%s\": %m", note);
+	code = go_on_alone(options, &record, leaving == CTL_LEAVING_STANDBY);
+	if (code == CTL_OK && !ctl_forget_leaving(options->data_directory))
+		return CTL_FAILED;
 	return code;
 }
 
-/* Debian's start.conf lies beside the main file, and the note beside the data directory. */
+/* Debian's start.conf lies beside the main file, and the journal beside the data directory. */
 static bool
 can_change_files(const char *data_directory, const CtlRecord *record)
 {
-	return ctl_can_replace(ctl_member_file(data_directory)) && ctl_can_replace(psprintf("%s.leave", data_directory)) &&
+	return ctl_can_replace(ctl_member_file(data_directory)) &&
+		ctl_can_replace(ctl_leave_journal(data_directory)) &&
 		ctl_check_plain(data_directory, record) && ctl_can_replace(ctl_hba_file(data_directory));
 }
 
-/* Changes nothing on this server but the note. */
+/* Changes nothing on this server but the journal. */
 static bool
-leave_cluster(const CtlOptions *options, const CtlPast *past, const char *note)
+leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leaving)
 {
 	const char *directory = options->data_directory;
 	PGconn	   *connection;
@@ -141,7 +138,8 @@ leave_cluster(const CtlOptions *options, const CtlPast *past, const char *note)
 		(own.is_primary ? leave_as_last(options, members) :
 		 leave_as_standby(options, past, &own, connection));
 	PQfinish(connection);
-	return left && ctl_write_file(note, own.is_primary ? IS_PRIMARY : FOLLOWS, 0600);
+	*leaving = own.is_primary ? CTL_LEAVING_PRIMARY : CTL_LEAVING_STANDBY;
+	return left && ctl_note_leaving(directory, *leaving);
 }
 
 /* members: the others; NULL = none */

@@ -24,8 +24,6 @@
 #include <limits.h>
 #include <unistd.h>
 
-#include "common/file_utils.h"
-
 #include "pgraft/claim.h"
 #include "pgraft/cluster_settings.h"
 
@@ -57,7 +55,6 @@ static CtlConfiguration plan_without(const char *data_directory, const CtlRecord
 static bool needs_replication(const char *data_directory, const char *settings);
 static bool restore_files(const char *data_directory, const CtlRecord *record, const char *hba_file);
 static bool change_file(const char *path, const char *from, const char *to);
-static bool remove_file(const char *path);
 
 bool
 ctl_was_member(const char *data_directory)
@@ -79,10 +76,10 @@ ctl_make_plain(const char *data_directory, const CtlRecord *record, bool follows
 	 */
 	if (!ctl_read_identity(data_directory, &past) ||
 		!open_data(data_directory, follows) || !restore_files(data_directory, record, hba_file) ||
-		!remove_file(psprintf("%s/" PGRAFT_MEMBER_FILE, data_directory)) ||
-		!remove_file(psprintf("%s/" PGRAFT_AUTO_CONF, data_directory)) ||
-		!remove_file(psprintf("%s/" PGRAFT_CLUSTER_CONF, data_directory)) ||
-		!remove_file(ctl_passfile(data_directory)) ||
+		!ctl_remove_file(psprintf("%s/" PGRAFT_MEMBER_FILE, data_directory)) ||
+		!ctl_remove_file(psprintf("%s/" PGRAFT_AUTO_CONF, data_directory)) ||
+		!ctl_remove_file(psprintf("%s/" PGRAFT_CLUSTER_CONF, data_directory)) ||
+		!ctl_remove_file(ctl_passfile(data_directory)) ||
 		!ctl_remove_member_note(data_directory))
 		return false;
 
@@ -100,9 +97,9 @@ static bool
 open_data(const char *data_directory, bool follows)
 {
 	if (ctl_is_claimed(data_directory) &&
-		!remove_file(psprintf("%s/" PGRAFT_CLAIM_FILE, data_directory)))
+		!ctl_remove_file(psprintf("%s/" PGRAFT_CLAIM_FILE, data_directory)))
 		return false;
-	return follows || remove_file(psprintf("%s/standby.signal", data_directory));
+	return follows || ctl_remove_file(psprintf("%s/standby.signal", data_directory));
 }
 
 /*
@@ -233,24 +230,13 @@ restore_files(const char *data_directory, const CtlRecord *record, const char *h
 		(access(auto_file, F_OK) == 0 ? change_file(auto_file, ctl_read_or_empty(auto_file),
 													plain.automatic) :
 		 plain.automatic[0] == '\0' || ctl_write_file(auto_file, plain.automatic, 0600)) &&
-		remove_file(ctl_member_file(data_directory));
+		ctl_remove_file(ctl_member_file(data_directory));
 }
 
 static bool
 change_file(const char *path, const char *from, const char *to)
 {
 	return strcmp(from, to) == 0 || ctl_replace_file(path, to);
-}
-
-static bool
-remove_file(const char *path)
-{
-	if (unlink(path) == 0)
-		return fsync_parent_path(path) == 0;
-	if (errno == ENOENT)
-		return true;
-	pg_log_error("could not remove file \"%s\": %m", path);
-	return false;
 }
 
 char *

@@ -113,6 +113,17 @@ ctl_replace_file(const char *path, const char *contents)
 	return durable_rename(temporary, real) == 0;
 }
 
+bool
+ctl_remove_file(const char *path)
+{
+	if (unlink(path) == 0)
+		return fsync_parent_path(path) == 0;
+	if (errno == ENOENT)
+		return true;
+	pg_log_error("could not remove file \"%s\": %m", path);
+	return false;
+}
+
 int
 ctl_file_mode(const char *path)
 {

@@ -19,6 +19,9 @@ extern bool ctl_write_file(const char *path, const char *contents, int mode);
 /* Like ctl_write_file(), for an existing file that keeps its permissions and its place behind a link. */
 extern bool ctl_replace_file(const char *path, const char *contents);
 
+/* Removes a file durably, if it exists.  Returns false after an error message. */
+extern bool ctl_remove_file(const char *path);
+
 /* Returns the permissions of a file, or 0600 if it does not exist. */
 extern int	ctl_file_mode(const char *path);
 
