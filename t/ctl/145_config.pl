@@ -220,6 +220,15 @@ sub editor
 	$ENV{EDITOR} = 'sed -i /temp_buffers/d';
 	succeeds([ 'config', 'edit', '--yes', at(1) ], qr/^-temp_buffers = '10MB'\nDone/, 'config edit that removes a line');
 	is_deeply([ everywhere('temp_buffers') ], [ ('8MB') x 3 ], 'a removed line is a reset');
+	my $shared = $cluster->query(1, q{SELECT string_agg(format('%s = %L', name, value), E'\r\n') FROM public.pgraft_common_settings()});
+	my @from_input = ('pgraftctl', 'config', 'edit', '--yes', at(1), '-');
+	my ($said, $error);
+	IPC::Run::run(\@from_input, '<', \"\xEF\xBB\xBF$shared\r\ntemp_buffers = 9MB", '>', \$said, '2>', \$error);
+	like("$said$error", qr/^\+temp_buffers = '9MB'\nDone/, 'config edit reads standard input');
+	refused([ @from_input[ 1 .. $#from_input ] ], 1, qr/standard input is empty/, 'config edit after a program that printed nothing');
+	append_to_file("$directory/shared", $shared);
+	succeeds([ 'config', 'edit', '--yes', at(1), "$directory/shared" ], qr/^-temp_buffers = '9MB'\nDone/, 'config edit with a file');
+	ok(-e "$directory/shared", "the user's file stays");
 	$ENV{EDITOR} = 'true';
 	succeeds([ 'config', 'edit', at(1) ], qr/^Nothing was changed/, 'config edit without a change');
 	return;

@@ -61,7 +61,11 @@ ctl_read_input(const char *path)
 		pg_fatal("out of memory");
 	if (!is_text)
 	{
-		pg_log_error("%s contains zero bytes", described(path));
+		int			number = 1;
+
+		for (const char *at = text.data; *at != '\0'; at++)
+			number += *at == '\n';
+		pg_log_error("line %d of %s contains zero bytes", number, described(path));
 		pg_log_error_hint("If the text is in UTF-16, save it as UTF-8.");
 	}
 	if (failed || !is_text)

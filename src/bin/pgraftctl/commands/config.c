@@ -58,10 +58,11 @@ static const CtlCommand ctl_cmd_config_set = {
 
 static const CtlCommand ctl_cmd_config_edit = {
 	.name = "config edit",
-	.summary = "change them in an editor",
-	.details = "Opens the settings that are set for all members in an editor, shows what you have "
-	"changed, and applies it after a confirmation.  The environment variable `EDITOR` names "
-	"the editor.",
+	.arguments = "[FILE]",
+	.summary = "change them in an editor, or replace them with a file",
+	.details = "Opens the settings that are set for all members in the editor that the environment variable "
+	"`EDITOR` names.  With `FILE`, replaces them with its text; `-` is standard input.  A setting that "
+	"the text lacks is reset.  Shows the difference, and applies it after a confirmation.",
 	.example = "config edit -h db1",
 	.options = {CTL_OPTS_CONNECTION, &restart, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_edit

@@ -48,6 +48,7 @@ static void read_entries(Reader *reader, const char *path, const char *text, int
 static void read_directory(Reader *reader, const char *directory, int depth);
 static char *included_path(const char *path, const CtlConfLine *line);
 static bool is_same_name(const char *path, const char *other);
+static bool check_text(const char *path, const char *text);
 static bool try_start(const char *data_directory, const char *settings);
 static int	find_in_initial_cluster(const char *data_directory, PgraftListedMember *member);
 static bool write_scratch(const char *path, const char *text);
@@ -225,8 +226,9 @@ ctl_read_or_empty(const char *path)
 		ctl_read_file(path, &text) ? text : pg_strdup("");
 }
 
-bool
-ctl_check_text(const char *path, const char *text)
+/* Returns false after an error message if the file has a zero byte, where the text ends. */
+static bool
+check_text(const char *path, const char *text)
 {
 	struct stat status;
 	int			number = 1;
@@ -334,7 +336,7 @@ ctl_check_configuration(const char *data_directory, const CtlConfiguration *conf
 	{
 		const char *text = ctl_read_or_empty(file->val);
 
-		if (!ctl_check_text(file->val, text))
+		if (!check_text(file->val, text))
 			return false;
 		if (!ctl_conf_has_mark(text))
 			continue;

@@ -47,9 +47,6 @@ extern char *ctl_with_includes(const char *text, const char *data_directory);
 /* Returns the text of a file, or "" if it cannot be read. */
 extern char *ctl_read_or_empty(const char *path);
 
-/* Returns false after an error message if `text`, which was read from the file, ended at a zero byte. */
-extern bool ctl_check_text(const char *path, const char *text);
-
 /* Appends entries to a file unless they are in force there.  Returns false after an error message. */
 extern bool ctl_add_settings(const char *path, const char *entries);
 

@@ -24,21 +24,19 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
+#include "cli/editor.h"
 #include "cli/options.h"
 #include "cli/parser.h"
+#include "cli/streams.h"
 #include "cluster/comparison.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "conf/typed_settings.h"
-#include "datadir/config_files.h"
 #include "operations/login_trial.h"
 #include "operations/restart.h"
 #include "operations/settings.h"
-#include "util/spawn.h"
 
 #define ASK_SECONDS 10
 
@@ -58,8 +56,7 @@ static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
 static int	finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 				   bool has_witness);
 static int	edit(PGconn *connection, const CtlOptions *options);
-static char *write_file(const CtlSettings *present);
-static bool run_editor(const char *path);
+static char *edit_in_editor(const CtlSettings *present);
 static bool read_settings(const char *path, CtlSettings *wanted);
 static bool find_differences(const CtlSettings *present, const CtlSettings *wanted, CtlSettings *changes);
 
@@ -516,11 +513,15 @@ edit(PGconn *connection, const CtlOptions *options)
 	CtlSettings wanted = {0};
 	CtlSettings changes = {0};
 	int			code = read_common(connection, &present);
-	char	   *path = code == CTL_OK ? write_file(&present) : NULL;
+	const char *path = options->arguments[0];
 
+	if (code != CTL_OK)
+		return CTL_FAILED;
+	if (options->n_arguments == 0)
+		path = edit_in_editor(&present);
 	if (path == NULL)
 		return CTL_FAILED;
-	if (!run_editor(path) || !read_settings(path, &wanted))
+	if (!read_settings(path, &wanted))
 		code = CTL_FAILED;
 	else if (!find_differences(&present, &wanted, &changes))
 		printf("Nothing was changed.\n");
@@ -528,65 +529,42 @@ edit(PGconn *connection, const CtlOptions *options)
 		code = CTL_FAILED;
 	else
 		code = change(connection, options, &changes);
-	if (code == CTL_OK)
-		(void) unlink(path);
-	else
-		pg_log_info("your text is in \"%s\"", path);
+	if (options->n_arguments == 0)
+		ctl_finish_edit(path, code == CTL_OK);
 	return code;
 }
 
-/* NULL after a message. */
+/* Returns the path of the edited file, or NULL after an error message. */
 static char *
-write_file(const CtlSettings *present)
+edit_in_editor(const CtlSettings *present)
 {
-	const char *directory = getenv("TMPDIR");
-	char	   *path = psprintf("%s/pgraft-settings-XXXXXX.conf", directory != NULL ? directory : "/tmp");
 	PQExpBuffer text = createPQExpBuffer();
-	bool		written;
-	int			fd;
-	int			i;
 
 	appendPQExpBufferStr(text, "# Settings of PostgreSQL for all members, as in postgresql.conf: name = 'value'\n"
 						 "# Without a line here, the value in each member's own files counts.\n");
-	for (i = 0; i < present->n; i++)
+	for (int i = 0; i < present->n; i++)
 		appendPQExpBufferStr(text, ctl_conf_entry(present->names[i], present->values[i]));
-
-	/* other users can make files and links in that directory */
-	fd = mkstemps(path, strlen(".conf"));
-	written = fd >= 0 && write(fd, text->data, text->len) == (ssize_t) text->len && close(fd) == 0;
-	if (!written)
-		pg_log_error("could not write file \"%s\": %m", path);
-	destroyPQExpBuffer(text);
-	return written ? path : NULL;
-}
-
-/* The variable can have arguments, too. */
-static bool
-run_editor(const char *path)
-{
-	const char *editor = getenv("EDITOR");
-	char	   *argv[] = {
-		"/bin/sh", "-c", psprintf("%s \"$1\"", editor != NULL && editor[0] != '\0' ? editor : "vi"),
-		"sh", unconstify(char *, path), NULL
-	};
-
-	if (ctl_run(argv) == 0)
-		return true;
-	pg_log_error("the editor failed");
-	pg_log_error_hint("Name another one in the environment variable EDITOR, or use \"pgraftctl config set\".");
-	return false;
+	return ctl_edit_text("settings", text->data);
 }
 
 /* Returns false after an error message. */
 static bool
 read_settings(const char *path, CtlSettings *wanted)
 {
-	char	   *text;
+	char	   *text = ctl_read_input(path);
 	const char *error;
 	int			number = 0;
 
-	if (!ctl_read_file(path, &text) || !ctl_check_text(path, text))
+	if (text == NULL)
 		return false;
+
+	/* the program before the pipe has probably failed */
+	if (text[0] == '\0' && ctl_is_stream(path))
+	{
+		pg_log_error("standard input is empty");
+		pg_log_error_hint("To reset all shared settings, give a text that has only a comment.");
+		return false;
+	}
 	error = ctl_read_edited(text, wanted, &number);
 	if (error == NULL)
 		return true;

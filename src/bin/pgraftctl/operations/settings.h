@@ -18,7 +18,7 @@ extern int	ctl_config_show(const CtlOptions *options);
 /* Applies the arguments NAME=VALUE.  With reset, the arguments are names. */
 extern int	ctl_config_set(const CtlOptions *options, bool reset);
 
-/* Lets the user change the shared settings in an editor. */
+/* Lets the user change the shared settings in an editor, or replaces them with the file in the argument. */
 extern int	ctl_config_edit(const CtlOptions *options);
 
 #endif							/* PGRAFTCTL_OPERATIONS_SETTINGS_H */
