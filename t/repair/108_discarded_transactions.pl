@@ -4,7 +4,7 @@
 # of their data before they are repaired, and the row can be read there.  A member whose
 # container has a volume at the data directory only stays a member in a new container.  So does
 # a member whose disk has another device number after a reboot.
-# Takes 8 s.
+# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -12,7 +12,7 @@ use warnings FATAL => 'all';
 use PgraftNetwork;
 use PgraftCtl;
 use PgraftNamespaces;
-use PgraftSystem qw(free_port);
+use PgraftSystem qw(children free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -30,6 +30,7 @@ lose_row();
 check_copy($_) for 1, 2;
 replace_container();
 renumber_disk();
+lose_during_copy();
 done_testing();
 
 # Each mount has a device number of its own, and hides the one before.
@@ -129,5 +130,23 @@ sub renumber_disk
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$directory/reboot.log");
 	$cluster->wait_until('member 1 takes part', sub { $cluster->ask(1, "SELECT pgraft_kv_get('key')") });
 	unlike(slurp_file("$directory/reboot.log"), qr/moved|copied|a copy/, 'the member does not take its directory for a copy');
+	return;
+}
+
+# Member 1 is stopped, so it cannot notice the failover itself.
+sub lose_during_copy
+{
+	my ($run, $said);
+
+	$cluster->wait_counting(3, 1, 2);
+	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
+	my $release = $cluster->hold_copy($data{1},
+		sub { $run = IPC::Run::start([ 'pgraftctl', 'rejoin', '--yes', '--no-start', '-D', $data{1} ], '>&', \$said) });
+	$cluster->wait_until('the copy begins',
+		sub { scalar grep { (readlink("/proc/$_/exe") // '') =~ m{/pg_basebackup$} } children($run->{KIDS}[0]{PID}) });
+	succeeds([ 'failover', 2, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{2} ], qr/2/, 'failover during a copy');
+	$release->();
+	ok($run->finish, 'rejoin copies the new primary') or diag($said);
+	like($said, qr/Cloning.*Keeping its data in.*Cloning/s, 'the old data is kept before the second copy');
 	return;
 }

@@ -64,6 +64,7 @@ static bool look_for_rival(const CtlOptions *options);
 static bool is_settled(const CtlOwn *own);
 static bool refuse_itself(const CtlOptions *options, const CtlSource *source);
 static void refuse_primary(const CtlOptions *options);
+static bool prepare_for_source(const CtlOptions *options, const CtlSource *source);
 static char *refuse_rewind(const char *data_directory, const CtlSource *source);
 static bool find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
 static bool wait_for_checkpoint(CtlSource *source, int seconds);
@@ -378,10 +379,8 @@ ctl_mend(const CtlOptions *options, CtlSource *source)
 
 	if (id == NULL)
 		pg_log_error("could not read the configuration in \"%s\"", directory);
-	else
-		ctl_note_given_up(directory, source);
 	(void) ctl_end_orphans(directory);
-	if (id == NULL || !ctl_check_major(directory, source) || !ctl_keep_given_up(options))
+	if (id == NULL || !prepare_for_source(options, source))
 	{
 		ctl_forget_source(source);
 		return CTL_FAILED;
@@ -414,11 +413,20 @@ ctl_mend(const CtlOptions *options, CtlSource *source)
 		{
 			ctl_forget_source(source);
 			again = !ctl_end_requested &&
-				ctl_find_source(options, options->timeout_seconds, true, source);
+				ctl_find_source(options, options->timeout_seconds, true, source) &&
+				prepare_for_source(options, source);
 		}
 	}
 	ctl_forget_source(source);
 	return mended ? CTL_OK : CTL_FAILED;
+}
+
+/* Keeps the old data if the source may lack some of its commits.  Returns false after an error message. */
+static bool
+prepare_for_source(const CtlOptions *options, const CtlSource *source)
+{
+	ctl_note_given_up(options->data_directory, source);
+	return ctl_check_major(options->data_directory, source) && ctl_keep_given_up(options);
 }
 
 /* The postmaster writes postmaster.opts when it starts.  An older verdict may be outdated. */
