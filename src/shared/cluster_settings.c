@@ -232,7 +232,8 @@ check_timeout(const char *name, const char *value)
 	bool		of_standbys = strcmp(name, "wal_sender_timeout") == 0 || strcmp(name, "wal_receiver_timeout") == 0;
 	int			ms;
 
-	if ((of_clients || of_standbys) && parse_int(value, &ms, GUC_UNIT_MS, NULL) && ms > 0 && ms < LEAST_TIMEOUT_MS)
+	if ((of_clients || of_standbys) && parse_int(value, &ms, GUC_UNIT_MS, NULL) &&
+		ms > 0 && ms < LEAST_TIMEOUT_MS)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"%s\" of %d ms would lock all %s out", name, ms, of_clients ? "clients" : "standbys"),
