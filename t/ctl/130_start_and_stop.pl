@@ -53,6 +53,9 @@ sub port_in_use { return (split(/\n/, slurp_file("$data{1}/postmaster.pid")))[3]
 my $settings = slurp_file("$data{1}/pgraft.conf") =~ s/^port = .*\n//mr;
 unlink("$data{1}/pgraft.conf");
 append_to_file("$data{1}/pgraft.conf", $settings);
+append_to_file("$data{1}.leave", "standby\n");
+refused([ $_, @server ], 1, qr/has begun to leave.*leave -D/s, "$_ after an interrupted leave") for qw(start run);
+unlink("$data{1}.leave");
 $ENV{PGPORT} = $port{1};
 succeeds([ 'start', @server ], qr/is running/, 'start of a server whose files name no port');
 is(port_in_use(), $port{1}, 'PGPORT chooses its port');

@@ -24,6 +24,7 @@
 #include "datadir/lock.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
+#include "operations/leave.h"
 #include "operations/lost_data.h"
 #include "operations/start_stop.h"
 #include "server/postmaster.h"
@@ -89,7 +90,7 @@ start_unmanaged(const CtlOptions *options)
 		pg_log_error_hint("\"%s upgrade -D %s\" completes the upgrade.", ctl_program(), ctl_shell_word(directory));
 		return CTL_FAILED;
 	}
-	if (!ctl_finish_copy(directory, ctl_consensus_directory(directory)))
+	if (!ctl_check_not_leaving(directory) || !ctl_finish_copy(directory, ctl_consensus_directory(directory)))
 		return CTL_FAILED;
 	if (ctl_mending_was_interrupted(directory))
 	{

@@ -62,6 +62,7 @@
 #include "datadir/wal_notes.h"
 #include "operations/empty_directory.h"
 #include "operations/frozen_primary.h"
+#include "operations/leave.h"
 #include "operations/lost_data.h"
 #include "operations/pitr.h"
 #include "operations/repair.h"
@@ -156,7 +157,7 @@ ctl_supervise(CtlOptions *options)
 
 		if (!ctl_await_upgrade(options))
 			return ctl_end_requested ? CTL_OK : CTL_FAILED;
-		if (!take_turn(options, &life))
+		if (!ctl_check_not_leaving(options->data_directory) || !take_turn(options, &life))
 			return CTL_FAILED;
 		if (ctl_end_requested)
 			break;
