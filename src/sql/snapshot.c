@@ -46,7 +46,12 @@ is_whole_statement(FunctionCallInfo fcinfo)
 {
 	const Plan *plan;
 
-	if (fcinfo->flinfo == NULL || ActivePortal == NULL || ActivePortal->queryDesc == NULL)
+	/*
+	 * a portal with a name is a cursor, which another statement may have
+	 * opened
+	 */
+	if (fcinfo->flinfo == NULL || ActivePortal == NULL || ActivePortal->name[0] != '\0' ||
+		ActivePortal->queryDesc == NULL)
 		return false;
 	plan = ActivePortal->queryDesc->plannedstmt->planTree;
 	return IsA(plan, Result) && outerPlan(plan) == NULL && list_length(plan->targetlist) == 1 &&
