@@ -46,6 +46,11 @@ sub first_rule
 	like((as_clerk(1, 'SELECT 1'))[1], qr/rejects connection/, 'the rule is in force at once, and precedes the own rules');
 	like(slurp_file(path(1)), qr/\A(?:host \w+ \+pgraft_replication .*\n){2}# BEGIN.*\n$reject\n# END/, 'it follows the rules for members');
 	succeeds([ hba(1, 'add', "$reject  # again") ], qr/Nothing was changed/, 'hba add of the same rule');
+
+	my ($rest, $app) = ('host all all all reject', 'host app app 192.0.2.0/24 scram-sha-256');
+	succeeds([ hba(1, 'add', $_) ], qr/Done/, "hba add $_") for $rest, $app;
+	like(slurp_file(path(1)), qr/^$app\n$rest\n/m, 'a new rule precedes the one that rejects all others');
+	succeeds([ hba(1, 'remove', $_) ], qr/Done/, "hba remove $_") for $rest, $app;
 	return;
 }
 
