@@ -150,7 +150,8 @@ test_arguments(void)
 		{"a=x # y ", "x # y "}, {"a=", ""}, {"a=c:\\t", "c:\\t"}, {"a=1\r", "1"}, {" a = 5 MB", "5 MB"},
 		{"a = 5MB # why", "5MB"}, {"a='it''s\\t' # why\r", "it's\t"}, {"a='/my cp' %p '/to'", "'/my cp' %p '/to'"},
 		{"search_path=\"$user\"", "\"$user\""}, {"a='\"x\"'", "\"x\""},
-		{"a=\"x\"", NULL}, {"a='x", NULL}, {"a=\xE2\x80\x98x\xE2\x80\x99", NULL}, {"=1", NULL}, {"a b=1", NULL}
+		{"a=\"x\"", NULL}, {"a='x", NULL}, {"a=\xE2\x80\x98x\xE2\x80\x99", NULL}, {"=1", NULL}, {"a b=1", NULL},
+		{"search_path='a','b'", NULL}, {"search_path='a,b'", "a,b"}
 	};
 	size_t		i;
 

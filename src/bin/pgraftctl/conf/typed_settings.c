@@ -115,15 +115,17 @@ static const char *
 check_literal(const char *name, const char *value)
 {
 	const char *underscore = strrchr(name, '_');
+	bool		is_list = pg_strcasecmp(name, "search_path") == 0 || pg_strcasecmp(name, "temp_tablespaces") == 0 ||
+		(underscore != NULL && pg_strcasecmp(underscore, "_libraries") == 0);
 	const char *closing = value[0] == '"' || value[0] == '\'' ? strchr(value + 1, value[0]) : NULL;
 
 	if (value[0] == '\'' && closing == NULL)
 		return "the closing quote is missing";
 	if (has_typography(value, Min(strlen(value), 3)))
 		return "the value begins with a typographic quote or a no-break space";
-	if (value[0] == '"' && closing != NULL && closing[1] == '\0' &&
-		pg_strcasecmp(name, "search_path") != 0 && pg_strcasecmp(name, "temp_tablespaces") != 0 &&
-		(underscore == NULL || pg_strcasecmp(underscore, "_libraries") != 0))
+	if (value[0] == '\'' && is_list)
+		return "the single quotes would become a part of the names";
+	if (value[0] == '"' && closing != NULL && closing[1] == '\0' && !is_list)
 		return "the double quotes would become a part of the value";
 	return NULL;
 }
