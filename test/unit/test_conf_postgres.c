@@ -44,7 +44,7 @@ static void
 generate_line(PQExpBuffer text)
 {
 	static const char *const blanks[] = {"", " ", " ", "\t", "  \r"};
-	static const char *const names[] = {NAME, NAME, NAME, "My.NAME", "my.names", "#" NAME};
+	static const char *const names[] = {NAME, NAME, NAME, "My.NAME", "my.names", ("#" NAME)};
 	static const char *const equals[] = {"=", " = ", " ", "\t=", ""};
 	static const char *const ends[] = {"\n", "\n", "\r\n", " # it's\n", "#\r\n"};
 	static const char *const pieces[] = {
