@@ -110,24 +110,25 @@ ctl_wish_restored(const char *data_directory, bool always, uint32 timeline)
  * This member may have joined after the recovery target.  It would miss its role only after the
  * next failover.
  */
-void
+bool
 ctl_renew_login(const char *data_directory)
 {
 	char	   *name = ctl_read_setting(data_directory, "pgraft.name");
 	char	   *host = ctl_read_postgres_host(data_directory);
 	PGconn	   *own = ctl_connect_to_own(data_directory);
+	bool		done = PQstatus(own) == CONNECTION_OK;
 
-	if (PQstatus(own) == CONNECTION_OK && name != NULL && ctl_has_role(data_directory, name))
+	if (done && name != NULL && ctl_has_role(data_directory, name))
 	{
 		PGconn	   *member = ctl_connect_within(psprintf("%s host='%s' port=%s replication=true",
 														 ctl_read_login(data_directory), host, PQport(own)),
 												ANSWER_MS / 1000);
 
-		if (PQstatus(member) != CONNECTION_OK && !ctl_make_role(own, data_directory, name))
-			pg_log_warning("this member may be unable to log in when it is a standby");
+		done = PQstatus(member) == CONNECTION_OK || ctl_make_role(own, data_directory, name);
 		PQfinish(member);
 	}
 	PQfinish(own);
+	return done;
 }
 
 /* Before "pgraftctl run" starts a server. */

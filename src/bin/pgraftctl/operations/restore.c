@@ -147,9 +147,8 @@ wait_for_role(const CtlOptions *options)
 	while (!ctl_end_requested && ctl_now_ms() < end)
 	{
 		ctl_look_at_own(directory, &own);
-		if (own.is_primary)
+		if (own.is_primary && ctl_renew_login(directory))
 		{
-			ctl_renew_login(directory);
 			printf("Done.  This server is the primary, with the restored data.\n");
 			return CTL_OK;
 		}

@@ -429,10 +429,7 @@ look(const CtlOptions *options, pid_t postmaster, Life *life)
 	restored = stuck && ctl_was_restored(options->data_directory, own.timeline);
 	tell(options, &own, stuck, restored, life);
 	if (life->restores && own.is_primary)
-	{
-		life->restores = false;
-		ctl_renew_login(options->data_directory);
-	}
+		life->restores = !ctl_renew_login(options->data_directory);
 	if (stuck && !restored && ctl_now_ms() >= next_mending)
 		life->mend = find_source(options, &life->source);
 	if (own.silent && ctl_is_replaced(options->data_directory))
