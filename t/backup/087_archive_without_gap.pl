@@ -202,6 +202,7 @@ sub ends_of_others
 	my @receivers = map { $cluster->walreceiver($_) } @others;
 
 	wait_told($old);
+	$cluster->hold_sync_set($old);
 	kill('STOP', @receivers) == 2 or die 'could not stop them';
 	my $name = $cluster->query($old, 'SELECT pg_walfile_name(pg_current_wal_insert_lsn())');
 	$cluster->query($old, "SELECT count(pg_logical_emit_message(false, 'fill', repeat('x', 1000000))) FROM generate_series(1, 20)");

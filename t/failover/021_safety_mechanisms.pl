@@ -52,6 +52,7 @@ sub guard
 	ok($session{commit}->heard(qr/^PREPARE TRANSACTION/m, 10), 'PREPARE TRANSACTION while standbys confirm');
 	my @receivers = map { $ha->walreceiver($_) } grep { $_ != $primary } $ha->ids;
 	my $before = $ha->query($primary, 'SELECT guarded FROM pg_stat_pgraft_ha');
+	$ha->hold_sync_set($primary);
 	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 
 	$session{insert}->say("INSERT INTO writes VALUES ('guard insert', 1)");
@@ -92,6 +93,7 @@ sub guard
 	}
 	is($ha->query($primary, 'SELECT guarded FROM pg_stat_pgraft_ha') - $before, $on ? 3 : 0, 'prevented false acknowledgements are counted');
 	kill('CONT', @receivers);
+	$ha->pause_at($primary);
 	$ha->query($primary, "INSERT INTO writes VALUES ('guard over', 1)");
 	pass('the primary continues when standbys confirm again');
 	is($ha->query($primary, 'SELECT pgraft_is_primary()'), 't', 'the primary keeps its role');

@@ -78,6 +78,7 @@ sub clients_go_away
 		ok($session{$name}->heard(qr/^PREPARE TRANSACTION/m, 20), "$name: prepared while standbys confirm");
 	}
 	my @receivers = map { $cluster->walreceiver($_) } @others;
+	$cluster->hold_sync_set($old);
 	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 	$session{killed}->say("INSERT INTO writes VALUES ('killed', 1)");
 	$session{prepared}->say("COMMIT PREPARED 'prepared'");

@@ -82,6 +82,7 @@ $cluster->query($old, 'CREATE TABLE late (n int PRIMARY KEY)');
 $cluster->query($old, 'ALTER SUBSCRIPTION s REFRESH PUBLICATION');
 
 my @receivers = map { $cluster->walreceiver($_) } @others;
+$cluster->hold_sync_set($old);
 kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 $publisher->safe_psql('postgres', 'INSERT INTO rows SELECT generate_series(101, 110)');
 my $inserted = $publisher->safe_psql('postgres', 'SELECT pg_current_wal_lsn()');

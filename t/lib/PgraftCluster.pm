@@ -240,6 +240,7 @@ sub start_node
 	my $node = $self->node($id);
 	my $old = delete $self->{killed}{$id};
 
+	$node->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''") if delete $self->{holds_sync_set}{$id};
 	$self->wait_until("the killed server $id is gone", sub { !kill(0, $old) }) if $old;
 	$self->wait_until(
 		"server $id starts",

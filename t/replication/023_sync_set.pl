@@ -104,6 +104,7 @@ sub lost_row
 	my @receivers = map { $cluster->walreceiver($_) } @others;
 	my $session = $cluster->session($old);
 
+	$cluster->hold_sync_set($old);
 	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 	$session->say("INSERT INTO writes VALUES ('lost $disabled', 1)");
 	my $acknowledged = $session->heard(qr/^INSERT 0 1/m, $disabled ? 10 : 2);

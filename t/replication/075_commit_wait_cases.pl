@@ -94,6 +94,7 @@ for my $what (sort keys %free)
 is($cluster->query($primary, 'SELECT guarded FROM pg_stat_pgraft_ha'), 0, 'no session was ended while standbys confirm');
 
 my $receiver = $cluster->walreceiver($standby);
+$cluster->hold_sync_set($primary);
 kill('STOP', $receiver) == 1 or die 'could not stop the walreceiver';
 for my $what (sort keys %free)
 {

@@ -241,6 +241,17 @@ sub pause_at
 	return;
 }
 
+# Keeps silent standbys in the sync set of this primary, until it starts again or pause_at() is called.
+# Otherwise they leave it after two seconds, and then none of them can take over.
+sub hold_sync_set
+{
+	my ($self, $id) = @_;
+
+	$self->pause_at($id, 'sync_begin');
+	$self->{holds_sync_set}{$id} = 1;
+	return;
+}
+
 # until one of these servers is held up before that step; returns its id
 sub wait_paused
 {
