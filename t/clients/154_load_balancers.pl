@@ -156,6 +156,7 @@ sub interrupted
 			servers => [ [ $name, "host=127.0.0.1 port=$port{$name} dbname=postgres" ] ]);
 	}
 	$cluster->wait_writes($_, 20) for values %writer;
+	my $logged = -s "$area/pgbouncer.log";
 	$change->($old);
 	$cluster->wait_until('there is another primary', sub { $cluster->wait_primary != $old });
 	$cluster->wait_writes($_, 20) for values %writer;
@@ -168,6 +169,10 @@ sub interrupted
 	note(sprintf('%s: longest time without a commit: direct %.2f s, HAProxy %.2f s, PgBouncer and HAProxy %.2f s',
 		$what, @longest{qw(direct write pool)}));
 	cmp_ok($longest{write}, '<', $longest{direct} + LONGER, "$what, by HAProxy: little longer than without");
+
+	# as the manual says, PgBouncer waits for its timeout after a handshake that the old primary has cut
+	my ($timeout) = block('pgbouncer') =~ /^server_connect_timeout = (\d+)$/m;
+	$longest{pool} -= $timeout if slurp_file("$area/pgbouncer.log", $logged) =~ /TLS handshake error/;
 	cmp_ok($longest{pool}, '<', $longest{direct} + LONGER, "$what, by PgBouncer and HAProxy: the same");
 	$cluster->start_node($old) if !defined $cluster->node($old)->{_pid};
 	$cluster->settle($what, map { $_->record } values %writer);
