@@ -39,6 +39,9 @@ fill($_) for qw(postgres other);
 $cluster->query($id, 'SELECT pgraft_resume()');
 $cluster->wait_streaming($_) for grep { $_ != $id } $cluster->ids;
 $cluster->wait_synchronous(3);
+
+# before its first checkpoint it would start as a fenced primary, and need a rewind
+$cluster->wait_promoted($id);
 $cluster->node($id)->stop('fast');
 my $next = $cluster->wait_primary(not => $id);
 isnt($next, $id, 'another server is the primary');
