@@ -2,7 +2,7 @@
 
 # In HA mode the last remaining member becomes a cluster and its primary, whether it was
 # the primary or a standby.  Its commits do not wait for lost members.
-# Takes 13 s.
+# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,7 @@
 
 # Members that return after "pgraftctl recover" stop, and elect no second primary.  A cluster
 # that has worked all the time goes on.
-# Takes 41 s.
+# Takes 43 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,7 @@
 # no transaction fails in a switchover, and after the loss of the primary only those fail
 # that it was working on.  A pooler that is frozen holds up a switchover for a bounded time,
 # and whoever becomes the primary lets the poolers go on.  The recipe also works with TLS.
-# Takes 23 s.
+# Takes 31 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # A pooler that pgraft has paused is never left paused.  PgBouncer runs as several processes on
 # one port, members name different poolers, pgraft.poolers changes during the pause, and the
 # primary dies and is replaced by a member without poolers.
-# Takes 25 s.
+# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,7 @@
 # at every server write and read all the time.  Their results must be linearizable, and no
 # acknowledged write may be missing.  After each partition every member serves clients
 # again.  The test prints how long that takes.
-# Takes 41 s.
+# Takes 40 s.
 
 use strict;
 use warnings FATAL => 'all';

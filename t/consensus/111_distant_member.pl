@@ -2,7 +2,7 @@
 
 # A member whose answers take longer than a heartbeat joins a cluster that writes and
 # takes snapshots all the time.  It gets one of the snapshots, catches up, and votes.
-# Takes 7 s.
+# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

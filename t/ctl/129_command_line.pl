@@ -2,7 +2,7 @@
 
 # What comes from the declarations of pgraftctl's commands: help, refusals, the reference page, the man
 # page, and completion in bash and zsh.  No server runs.
-# Takes 3 s.
+# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # pgraftctl start and stop, without and with a supervisor, and the database that init creates.
-# Takes 4 s.
+# Takes 5 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # A leader that failed to hand leadership to a silent primary has no lease in that term,
 # because its message may still arrive.  If this leader becomes the primary itself, it
 # must accept writes.
-# Takes 3 s.
+# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

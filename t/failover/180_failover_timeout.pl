@@ -3,7 +3,7 @@
 # Patience with silence.  Without a lease, clients wait and continue.  The wait can be cancelled
 # and is bounded, and a primary that is alone is not demoted.  A silent primary is replaced after
 # the failover timeout, which makes the cluster more patient.
-# Takes 25 s.
+# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

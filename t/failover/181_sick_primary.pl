@@ -3,7 +3,7 @@
 # A primary that answers but cannot work is replaced: its disk hangs, its postmaster hangs, or
 # nobody reaches its PostgreSQL port.  It stays while no other member has every acknowledged
 # commit.  An unreachable standby is named beforehand, and is chosen last.
-# Takes 45 s.
+# Takes 37 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,7 @@
 
 # Health names a standby whose postmaster hangs, and a primary that flaps.  History, page and
 # metrics have the cause of a failover, and the timeouts in force.
-# Takes 14 s.
+# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

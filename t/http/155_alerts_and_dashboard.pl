@@ -2,7 +2,7 @@
 
 # The alert rules and the dashboard of deploy/: promtool accepts the rules, each alert fires when
 # it should, and a real server has each metric that is asked for.
-# Takes 3 s.
+# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

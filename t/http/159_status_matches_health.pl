@@ -2,7 +2,7 @@
 
 # The status page and the metrics say what pgraft_health says.  The time without a primary
 # counts from the loss of the last one, whatever happens meanwhile.
-# Takes 30 s.
+# Takes 21 s.
 
 use strict;
 use warnings FATAL => 'all';

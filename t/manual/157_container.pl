@@ -5,7 +5,7 @@
 # volume, and with what the Kubernetes files say.  Empty volumes never become a cluster by
 # themselves.  One command makes it, and the others join.  A lost volume is filled again.  If all
 # volumes but one are lost, there is no second cluster.
-# Takes 17 s.
+# Takes 21 s.
 
 use strict;
 use warnings FATAL => 'all';

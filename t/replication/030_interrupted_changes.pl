@@ -4,7 +4,7 @@
 # changes are a new setting, a standby that leaves, and members that are added and
 # removed.  At each step the primary or the Raft leader dies.  The next one finishes the
 # change, and no acknowledged row is missing.
-# Takes 56 s.
+# Takes 38 s.
 
 use strict;
 use warnings FATAL => 'all';

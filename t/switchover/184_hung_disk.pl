@@ -2,7 +2,7 @@
 
 # A switchover from a primary whose WAL disk hangs changes nothing, or ends at its target.  It
 # never ends at the member that a failover would choose.
-# Takes 16 s.
+# Takes 17 s.
 
 use strict;
 use warnings FATAL => 'all';

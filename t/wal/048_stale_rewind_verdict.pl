@@ -3,7 +3,7 @@
 # A standby is promoted by hand, records that it needs a rewind, and loses power.  Then
 # the cluster fails over to a timeline with the same number, so pg_rewind would do
 # nothing. pgraftctl rejoin cannot ask the stopped server, and clones it.
-# Takes 4 s.
+# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';
