@@ -25,13 +25,13 @@ MODULE_big = pgraft
 EXTENSION = pgraft
 # The SQL objects have a version of their own.  CONTRIBUTING.md says how they change.
 SQL_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" pgraft.control)
-SQL_TOPICS = begin roles membership cluster log kv statistics ha settings ha_views health end
+SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes statistics ha settings ha_views health end
 DATA = $(wildcard extension/released/pgraft--*.sql extension/pgraft--*.sql)
 DATA_built = $(if $(filter %/pgraft--$(SQL_VERSION).sql,$(DATA)),,$(BUILD)/sql/pgraft--$(SQL_VERSION).sql)
 PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"
 
 RAFT_SOURCES = $(wildcard src/raft/*.c)
-FRONT_SOURCES = $(wildcard src/common/*.c src/storage/*.c src/net/*.c src/document/*.c src/policy/*.c)
+FRONT_SOURCES = $(wildcard src/common/*.c src/storage/*.c src/net/*.c src/document/*.c src/policy/*.c src/store/*.c)
 SERVER_SOURCES = $(FRONT_SOURCES) $(wildcard src/*.c src/shared/*.c src/state/*.c src/worker/*.c src/ha/*.c src/hooks/*.c src/health/*.c src/sql/*.c src/http/*.c src/poolers/*.c)
 # the process that talks to HTTP clients is a library of its own
 HTTPD_SOURCES = $(wildcard src/httpd/*.c)

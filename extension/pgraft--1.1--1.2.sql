@@ -126,6 +126,211 @@ SQLSTATE: like pgraft_kv_dump(); also
 REVOKE EXECUTE ON FUNCTION pgraft_kv_dump_bytes(bytea, integer) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_kv_dump_bytes(bytea, integer) TO pgraft_reader;
 
+COMMENT ON FUNCTION pgraft_kv_put(text, text) IS
+'Sets a key and returns the new revision of the store.
+ROLLBACK does not undo this command.
+SQLSTATE 22004: null argument
+         22023: empty key
+         54000: key longer than 1024 bytes or command larger than pgraft.max_entry_size
+         55000: not a member of a cluster
+         57P03: no leader
+         40003: outcome unknown
+         53400: request queue or store full ("pgraft.max_store_size")
+         25006: READ ONLY transaction
+         55P03: the key is a lock
+         53100: disk full.';
+COMMENT ON FUNCTION pgraft_kv_reset() IS
+'Deletes all keys, ends all leases, and returns the number of keys.  Revisions continue to increase.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put().';
+COMMENT ON FUNCTION pgraft_kv_dump(text, integer) IS
+'Returns the keys that begin with prefix at exactly one revision, in no order.  It leaves out
+keys that have a lease.
+The result has all earlier committed writes.  Its last row has no key, and has that revision
+as mod_revision.  If more than 100000 keys or 16 MB change while they are read, the function
+waits up to timeout_ms for a snapshot of this member.  "pgraftctl kv dump" calls it.
+SQLSTATE: like pgraft_kv_get(); also
+         22023: negative timeout
+         53100: too little disk space for a snapshot
+         57P03: no snapshot within timeout_ms
+         58030, XX001: the snapshot cannot be read.';
+
+-- ----------------------------------------------------------------
+-- Writes with conditions
+-- ----------------------------------------------------------------
+CREATE FUNCTION pgraft_kv_write(changes jsonb, fence bigint DEFAULT NULL, OUT revision bigint, OUT failed_key text)
+RETURNS record
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_write'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_write(jsonb, bigint) IS
+'Changes several keys at one revision if all conditions hold, and else none.
+changes is an array of objects.  Each has key, and may have value or delete, if_revision (0: the
+key is absent), if_value and lease.  With a fence, the write happens only while that lease lives.
+Returns the revision, or the key of the first condition that failed.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put(); also
+         22023: unknown field, or a key twice
+         54000: more than 1000 items, or more than 1000 keys in a lease
+         RF001: the fence or a lease has ended
+         42501: the lease belongs to another role
+         55000: members of an older release.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_write(jsonb, bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_write(jsonb, bigint) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_delete(key text, if_revision bigint)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_delete_if'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_delete(text, bigint) IS
+'Deletes a key if its last change has this revision, and returns whether it did.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_write().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_delete(text, bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_delete(text, bigint) TO pgraft_writer;
+
+-- ----------------------------------------------------------------
+-- Leases and locks
+-- ----------------------------------------------------------------
+CREATE FUNCTION pgraft_lease(ttl interval)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_lease'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_lease(interval) IS
+'Creates a lease and returns its number.  The lease and its keys end ttl after the last renewal.
+ttl is from twice "pgraft.election_timeout" to 30 days.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put(); also
+         22023: ttl out of range
+         55000: members of an older release.';
+REVOKE EXECUTE ON FUNCTION pgraft_lease(interval) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_lease(interval) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_put(key text, value text, lease bigint)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_put_with_lease'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_put(text, text, bigint) IS
+'Sets a key that ends with a lease, and returns the new revision.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_write().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_put(text, text, bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_put(text, text, bigint) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_put(key text, value text, ttl interval)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_put_with_ttl'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_put(text, text, interval) IS
+'Sets a key that ends after ttl.  Returns the new revision, which is also the number of its lease.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_lease().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_put(text, text, interval) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_put(text, text, interval) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_kv_put(key text, value text, ttl text)
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_put_with_ttl_text'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_put(text, text, text) IS
+'Like the form with an interval, for a literal such as ''30s''.
+SQLSTATE: like pgraft_lease(); also 22023 for a number without a unit.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_put(text, text, text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_put(text, text, text) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_lock(key text, holder text, ttl interval DEFAULT '15 seconds')
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_lock'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_lock(text, text, interval) IS
+'Takes a lock and returns its lease, which is its fencing number.  Returns null if the key is taken.
+The same holder renews the lock and gets the same number, so each process needs its own holder text.
+A paused holder can act after its lease has ended: let the protected resource check the number.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_lease().';
+REVOKE EXECUTE ON FUNCTION pgraft_lock(text, text, interval) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_lock(text, text, interval) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_renew(lease bigint)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_renew'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_renew(bigint) IS
+'Begins the time of a lease anew.  Returns false if the lease has ended, which is final.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put(); also 42501 for the lease of another role.';
+REVOKE EXECUTE ON FUNCTION pgraft_renew(bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_renew(bigint) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_release(lease bigint)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_release'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_release(bigint) IS
+'Ends a lease or lock, and deletes its keys at one revision.  Returns false if it had ended.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_renew().';
+REVOKE EXECUTE ON FUNCTION pgraft_release(bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_release(bigint) TO pgraft_writer;
+
+CREATE FUNCTION pgraft_get_leases(OUT lease bigint, OUT ttl interval, OUT remaining interval, OUT keys text[])
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_get_leases'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_get_leases() IS
+'Returns the rows of the view pgraft_leases.
+SQLSTATE 55000: not a member of a cluster
+         57P03: the store is not loaded yet.';
+REVOKE EXECUTE ON FUNCTION pgraft_get_leases() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_get_leases() TO pgraft_reader;
+
+CREATE VIEW pgraft_leases AS
+	SELECT * FROM pgraft_get_leases();
+COMMENT ON VIEW pgraft_leases IS
+'The leases and locks in this member''s copy of the store, with their keys.
+remaining is by this member''s count.  The leader''s count decides.';
+GRANT SELECT ON pgraft_leases TO pgraft_reader;
+
+-- ----------------------------------------------------------------
+-- The changes of the key-value store
+-- ----------------------------------------------------------------
+CREATE FUNCTION pgraft_kv_revision(consistency text DEFAULT 'linearizable')
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_revision'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_revision(text) IS
+'Returns the revision of the store.
+SQLSTATE: like pgraft_kv_get().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_revision(text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_revision(text) TO pgraft_reader;
+
+CREATE FUNCTION pgraft_kv_changes(prefix text, after bigint DEFAULT NULL, "limit" bigint DEFAULT 1000,
+	OUT revision bigint, OUT kind text, OUT key text, OUT value text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_changes'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_changes(text, bigint, bigint) IS
+'Returns the changes of keys with this prefix after a revision, each once and in order.
+kind is put, delete, expire or delete_prefix.  The last row has kind position, and its revision is
+the after of the next call.  limit never splits a revision.  Without after, returns all present keys
+as puts, and then the position.
+SQLSTATE: like pgraft_kv_get(); also
+         RF002: the history does not reach after; begin again without it.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_changes(text, bigint, bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_changes(text, bigint, bigint) TO pgraft_reader;
+
+CREATE PROCEDURE pgraft_kv_wait(prefix text, INOUT after bigint, timeout interval DEFAULT '30 seconds',
+	INOUT changed boolean DEFAULT NULL)
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_wait'
+LANGUAGE C;
+COMMENT ON PROCEDURE pgraft_kv_wait(text, bigint, interval, boolean) IS
+'Waits until a key with this prefix has a change after a revision, or until the timeout.
+Returns whether there is one, and the after for pgraft_kv_changes() or the next wait.  A null after
+means the present revision.  The procedure commits first, so it holds no snapshot.
+SQLSTATE: like pgraft_kv_changes(); also
+         25001: inside a transaction block.';
+REVOKE EXECUTE ON PROCEDURE pgraft_kv_wait(text, bigint, interval, boolean) FROM PUBLIC;
+GRANT EXECUTE ON PROCEDURE pgraft_kv_wait(text, bigint, interval, boolean) TO pgraft_reader;
+
 -- A role that could read the view without being a monitor still can.  PostgreSQL records the
 -- grants of a script as initial privileges, which pg_dump leaves out.  So that record is restored.
 SET LOCAL search_path = pg_catalog, pg_temp;

@@ -22,7 +22,8 @@ SELECT first_index <= last_index AS first_index, last_index >= durable_index AS 
 SELECT proposals, proposals_committed, proposal_bytes, proposal_batches, entries_applied,
 	reads_linearizable, loop_turns, fsyncs, fsync_time, last_index
 	FROM pg_stat_pgraft \gset
-SELECT pgraft_kv_put('counted', repeat('x', 1000)) > 0 AS put;
+-- one fsync in memory can take less than a microsecond
+SELECT bool_and(pgraft_kv_put('counted', repeat('x', 1000)) > 0) AS put FROM generate_series(1, 100);
 SELECT length(pgraft_kv_get('counted'));
 SELECT becomes_true(format($$ (SELECT proposals >= %s AND proposals_committed >= %s
 	AND proposal_bytes >= %s AND proposal_batches > %s AND entries_applied > %s

@@ -8,7 +8,7 @@ DECLARE
 	command text;
 BEGIN
 	FOR command IN
-		SELECT format('ALTER FUNCTION %s SET SCHEMA %s', oid::regprocedure, target)
+		SELECT format('ALTER ROUTINE %s SET SCHEMA %s', oid::regprocedure, target)
 			FROM pg_proc WHERE pronamespace = 'pgraft_install'::regnamespace
 		UNION ALL
 		SELECT format('ALTER %s %s SET SCHEMA %s', CASE relkind WHEN 'c' THEN 'TYPE' ELSE 'VIEW' END, oid::regclass, target)

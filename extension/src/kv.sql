@@ -16,6 +16,7 @@ SQLSTATE 22004: null argument
          40003: outcome unknown
          53400: request queue or store full ("pgraft.max_store_size")
          25006: READ ONLY transaction
+         55P03: the key is a lock
          53100: disk full.';
 REVOKE EXECUTE ON FUNCTION pgraft_kv_put(text, text) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_kv_put(text, text) TO pgraft_writer;
@@ -60,7 +61,7 @@ RETURNS bigint
 AS 'MODULE_PATHNAME', 'pgraft_sql_kv_reset'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_kv_reset() IS
-'Deletes all keys, and returns their number.  Revisions continue to increase.
+'Deletes all keys, ends all leases, and returns the number of keys.  Revisions continue to increase.
 ROLLBACK does not undo this command.
 SQLSTATE: like pgraft_kv_put().';
 REVOKE EXECUTE ON FUNCTION pgraft_kv_reset() FROM PUBLIC;
@@ -171,7 +172,8 @@ RETURNS SETOF pgraft_kv_list_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_kv_dump'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_kv_dump(text, integer) IS
-'Returns the keys that begin with prefix at exactly one revision, in no order.
+'Returns the keys that begin with prefix at exactly one revision, in no order.  It leaves out
+keys that have a lease.
 The result has all earlier committed writes.  Its last row has no key, and has that revision
 as mod_revision.  If more than 100000 keys or 16 MB change while they are read, the function
 waits up to timeout_ms for a snapshot of this member.  "pgraftctl kv dump" calls it.

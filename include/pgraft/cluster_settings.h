@@ -40,11 +40,8 @@
 #include "lib/stringinfo.h"
 #include "utils/guc.h"
 
-/*
- * A key that begins with this byte is pgraft's own.  No text in UTF-8 has it, so the functions
- * of the key-value store never reach such a key.  It comes after all others.
- */
-#define PGRAFT_OWN_KEYS "\377"
+#include "pgraft/store.h"
+
 #define PGRAFT_SETTINGS_KEY PGRAFT_OWN_KEYS "settings"
 
 typedef enum PgraftSettingOwner

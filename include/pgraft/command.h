@@ -17,6 +17,8 @@
 
 #include "lib/stringinfo.h"
 
+#include "pgraft/store.h"
+
 typedef enum PgraftCommandKind
 {
 	PGRAFT_COMMAND_LOG = 1,		/* value = application data, only logged */
@@ -29,11 +31,12 @@ typedef enum PgraftCommandKind
 	PGRAFT_COMMAND_HA,			/* value = encoded PgraftHaCommand */
 	PGRAFT_COMMAND_KV_RAISE,	/* expected = what the revision is at least
 								 * from now on */
-	PGRAFT_COMMAND_LEVEL		/* expected = the cluster's level from now on
+	PGRAFT_COMMAND_LEVEL,		/* expected = the cluster's level from now on
 								 * (version.h) */
+	PGRAFT_COMMAND_STORE		/* value = encoded PgraftStoreCommand; needs
+								 * PGRAFT_SINCE_LEASES */
 } PgraftCommandKind;
 
-#define PGRAFT_KEY_MAX 1024		/* bytes; at least 1 */
 #define PGRAFT_COMMAND_HEADER_BYTES 40	/* encoded, before key and value */
 
 typedef struct PgraftCommand
@@ -59,8 +62,17 @@ extern void pgraft_command_stamp(unsigned char *encoded, uint64 session, uint64 
 extern bool pgraft_command_decode(const unsigned char *data, size_t length,
 								  PgraftCommand *command);
 
-/* "log", "kv_put", ...; NULL for a number that no kind has. */
-extern const char *pgraft_command_kind_name(int kind);
+/* Makes a command of kind STORE, whose value is palloc'd. */
+extern PgraftCommand pgraft_command_of_store(const PgraftStoreCommand *change);
+
+/*
+ * What a command means to the key-value store.  False if it means nothing, or cannot be read.
+ * The items are valid until the next call.
+ */
+extern bool pgraft_command_for_store(const PgraftCommand *command, PgraftStoreCommand *change);
+
+/* "log", "kv_put", "lease", ...; NULL for a kind that this release does not know. */
+extern const char *pgraft_command_name(const PgraftCommand *command);
 
 /* What applying a command answers to the caller who proposed it. */
 typedef struct PgraftApplyResult
@@ -69,9 +81,11 @@ typedef struct PgraftApplyResult
 								 * first time, for a duplicate) */
 	uint64		value;			/* PUT, CAS: the new revision; DELETE*: keys
 								 * deleted; LOG: the index; HA:
-								 * PgraftHaVerdict */
+								 * PgraftHaVerdict; STORE: as in
+								 * PgraftStoreResult */
 	int			flag;			/* CAS: succeeded; DELETE*: something was
-								 * deleted */
+								 * deleted; STORE, and all that a lock has
+								 * refused: PgraftStoreVerdict */
 	bool		duplicate;		/* it had been applied before */
 } PgraftApplyResult;
 

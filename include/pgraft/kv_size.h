@@ -18,6 +18,15 @@
 #define PGRAFT_KV_FIRST_BYTES 48
 #define PGRAFT_KV_MORE_BYTES 124
 
+/* A key with a lease has its number behind the value. */
+#define PGRAFT_KV_LEASE_BYTES 8
+
+static inline size_t
+pgraft_kv_record_bytes(uint32 key_length, uint32 value_length, bool has_lease)
+{
+	return (size_t) key_length + value_length + (has_lease ? PGRAFT_KV_LEASE_BYTES : 0);
+}
+
 /* Returns the blocks of an entry whose key and value have so many bytes together. */
 static inline uint32
 pgraft_kv_blocks(size_t bytes)

@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * kv_store.h
- *	  What kv.c (the store in shared memory) offers to state_machine.c (the
- *	  rules of the commands): worker side only.  Backends use the readers in
+ *	  What the store in shared memory (src/state/kv*.c) offers to the consensus
+ *	  worker.  Backends use the readers in
  *	  state_machine.h.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -12,19 +12,8 @@
 #ifndef PGRAFT_KV_STORE_H
 #define PGRAFT_KV_STORE_H
 
+#include "pgraft/expiry.h"
 #include "pgraft/state_machine.h"
-
-/* One entry as the store has it; the bytes are the caller's or the store's. */
-typedef struct PgraftKvRecord
-{
-	const char *key;
-	uint32		key_length;
-	const char *value;
-	uint32		value_length;
-	uint64		create_revision;
-	uint64		mod_revision;
-	uint64		version;
-} PgraftKvRecord;
 
 /*
  * Held while one command is applied and its result published, so that a scan
@@ -39,12 +28,19 @@ extern void pgraft_kv_store_unlock(void);
  */
 extern void pgraft_kv_store_set(const PgraftKvRecord *record);
 
-/* Revisions and version of a key; false = no such key.  Copies no bytes. */
-extern bool pgraft_kv_store_find(const char *key, uint32 key_length, PgraftKvRecord *record);
+/* kv_host.c: the store for the rules of src/store, and the times of its leases. */
+extern PgraftStore pgraft_kv_store;
+extern PgraftExpiry pgraft_kv_expiry;
+
+/* With the lock, when the store was emptied or loaded: history and times of leases begin anew. */
+extern void pgraft_kv_store_begin(uint64 revision);
+
+/* kv_history.c: wakes the sessions for which there are changes. */
+extern void pgraft_kv_wake_watchers(void);
 
 /* Loads the processor's cache for up to so many keys.  The worker needs no lock for it. */
 #define PGRAFT_KV_PREFETCH_KEYS 32
-extern void pgraft_kv_store_prefetch(const PgraftKvRecord *keys, int n);
+extern void pgraft_kv_store_prefetch(const PgraftText *keys, int n);
 
 extern bool pgraft_kv_store_delete(const char *key, uint32 key_length);
 
@@ -68,12 +64,7 @@ extern void pgraft_kv_image_begin(const PgraftKvVisitor *visitor);
 extern bool pgraft_kv_image_next(void);
 extern void pgraft_kv_image_end(void);
 
-/*
- * What storing an entry takes, in bytes of pgraft.max_store_size.  The growth is how much more
- * than the key takes now, at least 0.  The whole is what a new key takes.
- */
-extern uint64 pgraft_kv_store_growth(const char *key, uint32 key_length, uint32 value_length);
-extern uint64 pgraft_kv_store_whole(uint32 key_length, uint32 value_length);
+/* In bytes of pgraft.max_store_size */
 extern uint64 pgraft_kv_store_used(void);
 
 /* Each member's store has so many bytes for the settings of the cluster, which no client can use. */
@@ -97,7 +88,7 @@ extern bool pgraft_kv_store_too_small(void);
 /* At the start of a worker, and before a snapshot is loaded. */
 extern void pgraft_kv_store_empty(void);
 
-/* Of the store as it is now, known to the worker without a walk. */
+/* Of the store as it is now, known to the worker without a walk; with pgraft's own. */
 extern uint64 pgraft_kv_store_keys(void);
 
 /* A sum over all entries: independent of the order of their arrival. */

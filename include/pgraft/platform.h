@@ -20,8 +20,8 @@
 #if defined(PGRAFT_STRICT_C89)
 
 /*
- * scripts/lint compiles src/document and src/policy this way, too.  That proves that they are
- * C89, and need no more of PostgreSQL than these names.
+ * scripts/lint compiles src/document, src/policy and src/store this way, too.  That proves that
+ * they are C89, and need no more of PostgreSQL than these names.
  */
 #include <stddef.h>
 #include <string.h>

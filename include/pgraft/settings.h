@@ -26,6 +26,7 @@ extern int	pgraft_max_log_entries; /* entries kept behind a snapshot */
 extern int	pgraft_snapshot_interval;	/* applied entries between snapshots */
 extern int	pgraft_batch_size;	/* proposals taken into one write */
 extern int	pgraft_max_entry_size;	/* kB: limit of one command */
+extern int	pgraft_kv_history_size; /* kB: newest changes of the store */
 extern int	pgraft_cache_size;	/* kB: entry cache */
 extern int	pgraft_request_timeout; /* ms */
 extern int	pgraft_max_requests;	/* slots of the request queue */

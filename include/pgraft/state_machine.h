@@ -70,17 +70,8 @@ extern uint64 pgraft_state_hash(void);
 
 /* ---- any backend ---- */
 
-typedef struct PgraftKvEntry
-{
-	char	   *key;			/* palloc'd, NUL-terminated */
-	uint32		key_length;
-	char	   *value;			/* palloc'd, NUL-terminated; NULL when not
-								 * wanted */
-	uint32		value_length;
-	uint64		create_revision;
-	uint64		mod_revision;
-	uint64		version;		/* puts since creation */
-} PgraftKvEntry;
+/* Key and value are copies that end with NUL.  The value is NULL if it is not wanted. */
+typedef PgraftKvRecord PgraftKvEntry;
 
 extern bool pgraft_kv_lookup(const char *key, uint32 key_length, PgraftKvEntry *entry);
 extern bool pgraft_kv_key_exists(const char *key, uint32 key_length);
@@ -97,6 +88,7 @@ typedef struct PgraftKvRange
 	char	  **keys;			/* unless NULL, these instead of all that:
 								 * sorted, each once */
 	int			n_keys;
+	bool		without_leases; /* leaves out keys that have one */
 } PgraftKvRange;
 
 /* Takes the entries of a scan.  Its functions are called without a lock, and may raise errors. */
@@ -119,10 +111,52 @@ extern bool pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader);
 
 /*
  * Like pgraft_kv_scan(), but from the data of a snapshot and in no order (state_image.c).  Only
- * the range's prefix counts.  read() gives the next bytes of the data, or raises an error.
+ * prefix and without_leases count.  read() gives the next bytes of the data, or raises an error.
  */
 extern void pgraft_state_scan_image(void (*read) (void *arg, void *to, size_t length), void *arg,
 									const PgraftKvRange *range, PgraftKvReader *reader);
+
+/* kv_host.c: leases as this member has them */
+extern bool pgraft_kv_find_lease(uint64 number, PgraftLease *lease);
+
+/* Finds the one with the next greater number, and when it ends by pgraft_monotonic_ms(). */
+extern bool pgraft_kv_next_lease(uint64 after, PgraftLease *lease, raft_time *deadline);
+
+/* 0 if the key has none, or is absent. */
+extern uint64 pgraft_kv_lease_of_key(PgraftText key);
+
+/* Replaces key by the next key of the lease.  Begin with length 0. */
+extern bool pgraft_kv_next_key_of_lease(uint64 lease, PgraftKey *key);
+
+/* Whether a command of kind LOCK would fail on this member's copy. */
+extern bool pgraft_kv_lock_is_taken(const PgraftStoreCommand *command);
+
+typedef enum PgraftKvHistory
+{
+	PGRAFT_HISTORY_READ,
+	PGRAFT_HISTORY_BEHIND,		/* this member lacks the position */
+	PGRAFT_HISTORY_LOST			/* it no longer has the changes after it */
+} PgraftKvHistory;
+
+/*
+ * kv_history.c: reads the changes after *position, and moves it.  take() is called without a lock
+ * and may raise errors.  Without it, the changes are only counted in *found.
+ */
+extern PgraftKvHistory pgraft_kv_read_history(PgraftText prefix, uint64 *position, uint64 limit,
+											  void (*take) (void *arg, const PgraftChange *change), void *arg,
+											  uint64 *found);
+
+/* The history has all changes after this revision. */
+extern uint64 pgraft_kv_history_floor(void);
+
+/* From now on the first change of the prefix wakes this session.  Others may, too. */
+extern void pgraft_kv_watch(PgraftText prefix);
+
+/* Sleeps until then, or until a deadline of pgraft_monotonic_ms().  False at the deadline. */
+extern bool pgraft_kv_sleep(raft_time deadline);
+
+/* Ends the watch.  The prefix has had no change from its beginning to the returned revision. */
+extern uint64 pgraft_kv_unwatch(void);
 
 /* Whether a dump may ask for a snapshot now.  If so, no other one may for pause_ms. */
 extern bool pgraft_kv_claim_snapshot(uint64 pause_ms);

@@ -36,6 +36,7 @@ enum PgraftLevels
 	PGRAFT_SINCE_LIMITS,		/* 1.0.0: members say what they are not for */
 	PGRAFT_SINCE_PATIENCE,		/* timeouts, ailments and causes are in the
 								 * document; a sick primary resigns */
+	PGRAFT_SINCE_LEASES,		/* commands of kind STORE; keys with leases */
 	PGRAFT_LEVELS_END			/* new ones go before this line */
 };
 

@@ -96,6 +96,7 @@ static const OwnerRule rules[] = {
 	{"pgraft.site", PGRAFT_SETTING_MEMBER, OWN_FILE},
 	{"pgraft.readers", PGRAFT_SETTING_ANY, NULL},
 	{"pgraft.hold_level", PGRAFT_SETTING_ANY, NULL},
+	{"pgraft.kv_history_size", PGRAFT_SETTING_ANY, NULL},
 	{"pgraft.max_store_size", PGRAFT_SETTING_ANY, NULL},
 	{"port", PGRAFT_SETTING_MEMBER, OWN_FILE},
 	{"listen_addresses", PGRAFT_SETTING_MEMBER, OWN_FILE},

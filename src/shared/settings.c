@@ -51,6 +51,7 @@ int			pgraft_max_log_entries = 10000;
 int			pgraft_snapshot_interval = 10000;
 int			pgraft_batch_size = 256;
 int			pgraft_max_entry_size = 1024;
+int			pgraft_kv_history_size = 16 * 1024;
 int			pgraft_cache_size = 4096;
 int			pgraft_request_timeout = 5000;
 int			pgraft_max_requests = 256;
@@ -215,6 +216,13 @@ define_log_settings(void)
 							"The command must also fit the leader's setting.",
 							&pgraft_max_entry_size,
 							PGRAFT_DEFAULT_MAX_ENTRY_SIZE, 16, 16 * 1024,
+							PGC_POSTMASTER, GUC_UNIT_KB,
+							NULL, NULL, NULL);
+	DefineCustomIntVariable("pgraft.kv_history_size",
+							"Sets the memory for the newest changes of the key-value store.",
+							"A watcher that falls further behind must read all keys again.",
+							&pgraft_kv_history_size,
+							16 * 1024, 16, 1024 * 1024,
 							PGC_POSTMASTER, GUC_UNIT_KB,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.cache_size",

@@ -206,7 +206,7 @@ present_settings(uint64 *revision)
 	if (!pgraft_kv_lookup(PGRAFT_SETTINGS_KEY, strlen(PGRAFT_SETTINGS_KEY), &entry))
 		return pstrdup("");
 	*revision = entry.mod_revision;
-	return entry.value;
+	return unconstify(char *, entry.value);
 }
 
 /* New ones come last.  Of a name that is given twice, the last value counts. */

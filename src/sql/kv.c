@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * kv.c
- *	  SQL functions of the key-value store, except for lists (kv_list.c).
+ *	  SQL functions for single keys and prefixes of the key-value store.
  *
  * Called in backends.  Each write is a command in the replicated log.  It returns when
  * this member has applied the command, so a session reads its own writes even with
@@ -27,7 +27,7 @@
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 
-#include "support.h"
+#include "kv_support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_put);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_put_bytes);
@@ -129,16 +129,9 @@ pgraft_sql_kv_reset(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_kv_raise_revision(PG_FUNCTION_ARGS)
 {
-	int64		revision;
+	uint64		revision = pgraft_argument_count(fcinfo, 0, "revision");
 
-	pgraft_argument_required(fcinfo, 0, "revision");
-	revision = PG_GETARG_INT64(0);
-	if (revision < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("argument \"%s\" must not be negative", "revision")));
-	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_RAISE, no_bytes, no_bytes,
-									   (uint64) revision).value);
+	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_RAISE, no_bytes, no_bytes, revision).value);
 }
 
 /* To delete nothing is to read that nothing is there: no entry in the log. */
@@ -154,7 +147,7 @@ propose_delete(PgraftCommandKind kind, PgraftBytes key)
 	command.key_length = key.length;
 	pgraft_require_preloaded();
 	pgraft_refuse_parallel();
-	pgraft_refuse_read_only(&command);
+	pgraft_refuse_read_only(pgraft_command_name(&command));
 	pgraft_read_status(&status);
 	if (status.store_loaded && !is_there(&command))
 	{
@@ -167,7 +160,7 @@ propose_delete(PgraftCommandKind kind, PgraftBytes key)
 			return nothing;
 		}
 	}
-	return pgraft_propose(&command);
+	return propose_kv(kind, key, no_bytes, 0);
 }
 
 static bool
@@ -182,6 +175,7 @@ static PgraftCall
 propose_kv(PgraftCommandKind kind, PgraftBytes key, PgraftBytes value, uint64 expected)
 {
 	PgraftCommand command;
+	PgraftCall	call;
 
 	memset(&command, 0, sizeof(command));
 	command.kind = kind;
@@ -190,7 +184,10 @@ propose_kv(PgraftCommandKind kind, PgraftBytes key, PgraftBytes value, uint64 ex
 	command.key_length = key.length;
 	command.value = value.data;
 	command.value_length = value.length;
-	return pgraft_propose(&command);
+	call = pgraft_propose(&command);
+	if (call.flag == PGRAFT_STORE_LOCKED)
+		pgraft_raise_locked(pgraft_text_of(key), kind == PGRAFT_COMMAND_KV_DELETE_PREFIX);
+	return call;
 }
 
 /* ----------------------------------------------------------------

@@ -29,7 +29,7 @@
 #include "pgraft/settings.h"
 #include "pgraft/storage.h"
 
-#include "support.h"
+#include "kv_support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_dump);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_dump_bytes);
@@ -49,7 +49,6 @@ typedef struct OpenSnapshot
 } OpenSnapshot;
 
 static Datum dump(FunctionCallInfo fcinfo, PgraftBytes prefix, PgraftKvReader reader);
-static raft_index await_committed(void);
 static void scan_snapshot(raft_index index, int timeout_ms, const PgraftKvRange *range,
 						  PgraftKvReader *reader);
 static void await_snapshot(OpenSnapshot *snapshot, raft_index index, int timeout_ms);
@@ -76,21 +75,13 @@ static Datum
 dump(FunctionCallInfo fcinfo, PgraftBytes prefix, PgraftKvReader reader)
 {
 	int			timeout_ms = pgraft_argument_timeout(fcinfo, 1);
-	raft_index	index = await_committed();
-	PgraftKvRange range;
+	PgraftKvRange range = {.prefix = prefix.data, .prefix_length = prefix.length, .limit = -1};
 	PgraftRow	row;
 
-	memset(&range, 0, sizeof(range));
-	range.prefix = prefix.data;
-	range.prefix_length = prefix.length;
-	range.limit = -1;
-	reader.one_revision = true;
+	/* no restore could bring their leases back */
+	range.without_leases = true;
 	InitMaterializedSRF(fcinfo, 0);
-	if (!pgraft_kv_scan(&range, &reader) || reader.applied_index < index)
-	{
-		reader.restart(reader.arg);
-		scan_snapshot(index, timeout_ms, &range, &reader);
-	}
+	pgraft_scan_one_revision(&range, &reader, timeout_ms);
 
 	pgraft_row_begin(&row);
 	pgraft_row_null(&row);
@@ -102,18 +93,16 @@ dump(FunctionCallInfo fcinfo, PgraftBytes prefix, PgraftKvReader reader)
 	return (Datum) 0;
 }
 
-/* Returns an applied index that includes all that was committed before the call. */
-static raft_index
-await_committed(void)
+void
+pgraft_scan_one_revision(const PgraftKvRange *range, PgraftKvReader *reader, int timeout_ms)
 {
-	PgraftStatus status;
+	raft_index	index = pgraft_await_committed();
 
-	do
-	{
-		pgraft_prepare_read(true);
-		pgraft_read_status(&status);
-	} while (!status.store_loaded);
-	return status.raft.applied_index;
+	reader->one_revision = true;
+	if (pgraft_kv_scan(range, reader) && reader->applied_index >= index)
+		return;
+	reader->restart(reader->arg);
+	scan_snapshot(index, timeout_ms, range, reader);
 }
 
 static void

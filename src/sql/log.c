@@ -21,7 +21,6 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
-#include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
 #include "pgraft/state_machine.h"
 
@@ -46,7 +45,6 @@ static uint64 store_chunk(FunctionCallInfo fcinfo, uint64 from, uint64 to);
 static void store_entry(FunctionCallInfo fcinfo, const PgraftLogReadRecord *record,
 						const char *data);
 static void add_normal(PgraftRow *row, const PgraftLogReadRecord *record, const char *data);
-static bool is_own_key(const PgraftCommand *command);
 static void add_config(PgraftRow *row, const PgraftLogReadRecord *record, const char *data);
 static void add_bytes(PgraftRow *row, const char *data, size_t length);
 
@@ -230,54 +228,39 @@ store_entry(FunctionCallInfo fcinfo, const PgraftLogReadRecord *record, const ch
 	pgraft_row_store(&row, fcinfo);
 }
 
-/* A command shows its key and value; what is no command shows its bytes. */
+/*
+ * A command shows its key and value, and a write of several keys its first key.  What is no command
+ * shows its bytes.  The values of pgraft's own keys may be secret: settings are (cluster_settings.h).
+ */
 static void
 add_normal(PgraftRow *row, const PgraftLogReadRecord *record, const char *data)
 {
+	PgraftItem	shown = {0};
 	PgraftCommand command;
+	PgraftStoreCommand change;
 	text	   *key;
 
-	if (!pgraft_command_decode((const unsigned char *) data, record->length, &command))
+	if (!pgraft_command_decode((const unsigned char *) data, record->length, &command) ||
+		pgraft_command_name(&command) == NULL)
 	{
 		pgraft_row_string(row, "unknown");
 		pgraft_row_null(row);
 		add_bytes(row, data, record->length);
 		return;
 	}
+	if (pgraft_command_for_store(&command, &change) && change.n_items > 0)
+		shown = change.items[0];
 
-	pgraft_row_string(row, pgraft_command_kind_name(command.kind));
-	key = command.key_length > 0 ?
-		pgraft_bytes_to_text_or_null(command.key, command.key_length) : NULL;
+	pgraft_row_string(row, pgraft_command_name(&command));
+	key = shown.key.length > 0 ? pgraft_bytes_to_text_or_null(shown.key.data, shown.key.length) : NULL;
 	if (key != NULL)
 		pgraft_row_datum(row, PointerGetDatum(key));
 	else
 		pgraft_row_null(row);
-
-	switch (command.kind)
-	{
-		case PGRAFT_COMMAND_LOG:
-		case PGRAFT_COMMAND_KV_PUT:
-		case PGRAFT_COMMAND_KV_CAS:
-			if (is_own_key(&command))
-			{
-				pgraft_row_null(row);
-				pgraft_row_null(row);
-			}
-			else
-				add_bytes(row, command.value, command.value_length);
-			break;
-		default:
-			pgraft_row_null(row);
-			pgraft_row_null(row);
-			break;
-	}
-}
-
-/* Its value may be secret: settings are (cluster_settings.h). */
-static bool
-is_own_key(const PgraftCommand *command)
-{
-	return command->key_length > 0 && command->key[0] == PGRAFT_OWN_KEYS[0];
+	if (command.kind == PGRAFT_COMMAND_LOG)
+		add_bytes(row, command.value, command.value_length);
+	else if ((shown.flags & PGRAFT_ITEM_PUT) && !pgraft_is_own_key(shown.key))
+		add_bytes(row, shown.value.data, shown.value.length);
 }
 
 /* The members in words: "1 voter 10.0.0.1:7001, 2 learner 10.0.0.2:7001" */

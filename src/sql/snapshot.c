@@ -1,13 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * snapshot.c
- *	  Lets a function that waits on a standby give up its statement's snapshot.
+ *	  Lets a function or procedure that waits give up its statement's snapshot.
  *
  * Replay waits for each snapshot that needs rows which the primary has removed.  A function that waits
  * for something that depends on replay would wait for itself.
  *
  * PostgreSQL keeps the snapshot until the statement ends.  But a statement that is only the call of
  * a C function reads nothing with it, so the session can stop showing it to other processes.
+ * A procedure can commit instead.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,6 +21,7 @@
 
 #include "access/xact.h"
 #include "access/xlog.h"
+#include "executor/spi.h"
 #include "storage/proc.h"
 #include "tcop/pquery.h"
 #include "utils/snapmgr.h"
@@ -38,6 +40,21 @@ pgraft_release_snapshot(FunctionCallInfo fcinfo)
 	InvalidateCatalogSnapshot();
 	if (ThereAreNoPriorRegisteredSnapshots())
 		MyProc->xmin = InvalidTransactionId;
+}
+
+void
+pgraft_commit_before_wait(FunctionCallInfo fcinfo, const char *procedure)
+{
+	if (fcinfo->context == NULL || !IsA(fcinfo->context, CallContext) ||
+		((CallContext *) fcinfo->context)->atomic || IsSubTransaction())
+		ereport(ERROR,
+				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				 errmsg("%s() cannot run inside a transaction block", procedure),
+				 errdetail("It commits before it waits, so that it holds no snapshot."),
+				 errhint("Turn on autocommit in the driver, and send the CALL as a statement of its own.")));
+	(void) SPI_connect_ext(SPI_OPT_NONATOMIC);
+	SPI_commit();
+	(void) SPI_finish();
 }
 
 /* Returns whether the client has sent "SELECT function(arguments)", with this very call. */

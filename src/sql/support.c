@@ -40,7 +40,6 @@
 
 static char *plain_text(FunctionCallInfo fcinfo, int n, const char *name, size_t size);
 static void check_key_length(size_t length, const char *name, bool may_be_empty);
-static void check_size(size_t length, const char *name);
 static bool wants_read_only(void);
 static void fit_row(PgraftRow *row, TupleDesc descriptor);
 
@@ -202,13 +201,20 @@ pgraft_argument_key(FunctionCallInfo fcinfo, int n, const char *name, bool may_b
 		stored = key.length;
 	}
 	check_key_length(stored, name, may_be_empty);
-
-	/*
-	 * pgraft's own keys are not UTF-8.  A text can have such bytes, for
-	 * example from the options of a connection.
-	 */
-	(void) pg_verify_mbstr(PG_UTF8, key.data, (int) key.length, false);
+	if (key.length > 0)
+		pgraft_check_key(pgraft_text(key.data, key.length), name);
 	return key;
+}
+
+/*
+ * pgraft's own keys are not UTF-8.  A text can have such bytes, for example from the options of a
+ * connection.
+ */
+void
+pgraft_check_key(PgraftText key, const char *name)
+{
+	check_key_length(key.length, name, false);
+	(void) pg_verify_mbstr(PG_UTF8, key.data, (int) key.length, false);
 }
 
 PgraftBytes
@@ -252,7 +258,7 @@ pgraft_argument_text(FunctionCallInfo fcinfo, int n, const char *name)
 	int			length;
 
 	pgraft_argument_required(fcinfo, n, name);
-	check_size(toast_raw_datum_size(PG_GETARG_DATUM(n)) - VARHDRSZ, name);
+	pgraft_check_size(toast_raw_datum_size(PG_GETARG_DATUM(n)) - VARHDRSZ, name);
 	argument = PG_GETARG_TEXT_PP(n);
 	length = (int) VARSIZE_ANY_EXHDR(argument);
 	data = pnstrdup(VARDATA_ANY(argument), (Size) length);
@@ -268,7 +274,7 @@ pgraft_argument_bytea(FunctionCallInfo fcinfo, int n, const char *name)
 	bytea	   *argument;
 
 	pgraft_argument_required(fcinfo, n, name);
-	check_size(toast_raw_datum_size(PG_GETARG_DATUM(n)) - VARHDRSZ, name);
+	pgraft_check_size(toast_raw_datum_size(PG_GETARG_DATUM(n)) - VARHDRSZ, name);
 	argument = PG_GETARG_BYTEA_PP(n);
 	bytes.length = (uint32) VARSIZE_ANY_EXHDR(argument);
 	bytes.data = VARDATA_ANY(argument);
@@ -276,8 +282,8 @@ pgraft_argument_bytea(FunctionCallInfo fcinfo, int n, const char *name)
 }
 
 /* The exact check, of the whole command, is pgraft_propose()'s. */
-static void
-check_size(size_t length, const char *name)
+void
+pgraft_check_size(size_t length, const char *name)
 {
 	size_t		limit = (size_t) pgraft_max_entry_size * 1024;
 
@@ -395,6 +401,19 @@ pgraft_prepare_read(bool linearizable)
 			 errhint("Wait until the worker has loaded the store, or connect to another member.")));
 }
 
+uint64
+pgraft_await_committed(void)
+{
+	PgraftStatus status;
+
+	do
+	{
+		pgraft_prepare_read(true);
+		pgraft_read_status(&status);
+	} while (!status.store_loaded);
+	return status.raft.applied_index;
+}
+
 /*
  * Whether somebody has asked for a read-only transaction.  On a standby each transaction is
  * one.  A session that came during a fence has a default from src/hooks/clients.c, which hides
@@ -422,11 +441,10 @@ wants_read_only(void)
 
 /* As PostgreSQL does for nextval(). */
 void
-pgraft_refuse_read_only(const PgraftCommand *command)
+pgraft_refuse_read_only(const char *function)
 {
 	if (wants_read_only())
-		PreventCommandIfReadOnly(command->kind == PGRAFT_COMMAND_LOG ? "pgraft_log_append()" :
-								 psprintf("pgraft_%s()", pgraft_command_kind_name(command->kind)));
+		PreventCommandIfReadOnly(psprintf("pgraft_%s()", function));
 }
 
 void
@@ -452,7 +470,7 @@ pgraft_propose(const PgraftCommand *command)
 
 	pgraft_require_preloaded();
 	pgraft_refuse_parallel();
-	pgraft_refuse_read_only(command);
+	pgraft_refuse_read_only(command->kind == PGRAFT_COMMAND_LOG ? "log_append" : pgraft_command_name(command));
 	if (needed > limit)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),

@@ -61,6 +61,10 @@ extern PgraftBytes pgraft_argument_key(FunctionCallInfo fcinfo, int n, const cha
 extern PgraftBytes pgraft_argument_text(FunctionCallInfo fcinfo, int n, const char *name);
 extern PgraftBytes pgraft_argument_bytea(FunctionCallInfo fcinfo, int n, const char *name);
 
+/* ERROR unless it can be the key of a client, or unless a command can have so many bytes. */
+extern void pgraft_check_key(PgraftText key, const char *name);
+extern void pgraft_check_size(size_t length, const char *name);
+
 /* A bytea that holds UTF-8 text, whatever the database's encoding is.  Other bytes are an ERROR. */
 extern PgraftBytes pgraft_argument_utf8(FunctionCallInfo fcinfo, int n, const char *name);
 extern PgraftBytes pgraft_argument_utf8_key(FunctionCallInfo fcinfo, int n, const char *name);
@@ -81,8 +85,11 @@ extern void pgraft_refuse_parallel(void);
  * until it has everything that was committed before the call. */
 extern void pgraft_prepare_read(bool linearizable);
 
-/* ERROR in a transaction that is read-only, as pgraft_propose() has it. */
-extern void pgraft_refuse_read_only(const PgraftCommand *command);
+/* Like a linearizable pgraft_prepare_read().  Returns the applied index that it has waited for. */
+extern uint64 pgraft_await_committed(void);
+
+/* ERROR in a transaction that is read-only.  The function's name is without "pgraft_". */
+extern void pgraft_refuse_read_only(const char *function);
 
 /* Before a change of members or roles: ERROR without preloading, in parallel, or if read-only. */
 extern void pgraft_require_may_change(void);
@@ -132,6 +139,9 @@ extern Datum pgraft_row_result(PgraftRow *row, FunctionCallInfo fcinfo);
  * statement.  The caller must read no table afterwards. ----
  */
 extern void pgraft_release_snapshot(FunctionCallInfo fcinfo);
+
+/* In a procedure: commits, or raises an ERROR inside a transaction block. */
+extern void pgraft_commit_before_wait(FunctionCallInfo fcinfo, const char *procedure);
 
 /* ---- kv_list.c: makes entries the rows of a function that called InitMaterializedSRF() ---- */
 extern PgraftKvReader pgraft_row_reader(FunctionCallInfo fcinfo, bool want_values);

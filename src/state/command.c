@@ -5,7 +5,7 @@
  *
  * A backend encodes a command, the worker of the same server adds session and
  * sequence, and every member decodes the command when it applies the entry.  These
- * functions use only their arguments: no shared memory, no lock and no state.  The
+ * functions use no shared memory and no lock.  The
  * log keeps the bytes for good, and members of different versions exchange them.  So
  * the format never changes: a new meaning gets a new kind or a new format number, and a
  * level (version.h).  A member that meets an unknown one stops if the cluster has a level,
@@ -35,6 +35,7 @@
  *	KV_DELETE_PREFIX	K = 1..PGRAFT_KEY_MAX	V = 0
  *	KV_RESET			K = 0					V = 0
  *	HA					K = 0					V = 1.. (codec.c)
+ *	STORE				K = 0					V = 1.. (src/store/codec.c)
  *	KV_RAISE, LEVEL		K = 0					V = 0
  *
  * A key has no zero byte.  A command has no checksum, because the log's records and
@@ -131,12 +132,68 @@ pgraft_command_decode(const unsigned char *data, size_t length, PgraftCommand *c
 	return command_is_valid(command);
 }
 
-/* "log", "kv_put", ...; NULL for a number that no kind has. */
-const char *
-pgraft_command_kind_name(int kind)
+PgraftCommand
+pgraft_command_of_store(const PgraftStoreCommand *change)
 {
-	switch (kind)
+	size_t		size = pgraft_store_encoded_size(change);
+	unsigned char *value = palloc(size);
+	PgraftCommand command = {.kind = PGRAFT_COMMAND_STORE};
+
+	pgraft_store_encode(change, value);
+	command.value = (const char *) value;
+	command.value_length = (uint32) size;
+	return command;
+}
+
+bool
+pgraft_command_for_store(const PgraftCommand *command, PgraftStoreCommand *change)
+{
+	static PgraftItem items[PGRAFT_WRITE_MAX_ITEMS];
+
+	if (command->kind == PGRAFT_COMMAND_STORE)
+		return pgraft_store_decode((const unsigned char *) command->value, command->value_length,
+								   change, items);
+	memset(change, 0, sizeof(*change));
+	memset(items, 0, sizeof(items[0]));
+	change->kind = PGRAFT_STORE_WRITE;
+	change->items = items;
+	change->n_items = command->key_length > 0 ? 1 : 0;
+	items->key = pgraft_text(command->key, command->key_length);
+	items->value = pgraft_text(command->value, command->value_length);
+	switch (command->kind)
 	{
+		case PGRAFT_COMMAND_KV_PUT:
+			items->flags = PGRAFT_ITEM_PUT;
+			return true;
+		case PGRAFT_COMMAND_KV_CAS:
+			items->flags = PGRAFT_ITEM_PUT | PGRAFT_ITEM_IF_REVISION;
+			items->if_revision = command->expected;
+			return true;
+		case PGRAFT_COMMAND_KV_DELETE:
+			items->flags = PGRAFT_ITEM_DELETE;
+			return true;
+		case PGRAFT_COMMAND_KV_DELETE_PREFIX:
+			change->kind = PGRAFT_STORE_DELETE_PREFIX;
+			items->flags = PGRAFT_ITEM_DELETE;
+			return true;
+		case PGRAFT_COMMAND_KV_RESET:
+			change->kind = PGRAFT_STORE_RESET;
+			return true;
+		case PGRAFT_COMMAND_KV_RAISE:
+			change->kind = PGRAFT_STORE_RAISE;
+			change->number = command->expected;
+			return true;
+	}
+	return false;
+}
+
+const char *
+pgraft_command_name(const PgraftCommand *command)
+{
+	switch (command->kind)
+	{
+		case PGRAFT_COMMAND_STORE:
+			return pgraft_store_kind_name((unsigned char) command->value[0]);
 		case PGRAFT_COMMAND_LOG:
 			return "log";
 		case PGRAFT_COMMAND_KV_PUT:
@@ -185,6 +242,7 @@ command_is_valid(const PgraftCommand *command)
 		case PGRAFT_COMMAND_LEVEL:
 			break;
 		case PGRAFT_COMMAND_HA:
+		case PGRAFT_COMMAND_STORE:
 			if (command->value_length == 0)
 				return false;
 			may_have_value = true;

@@ -5,8 +5,7 @@
  *
  * The store has one writer: the consensus worker, through state_machine.c.  All
  * backends can read it without the worker.  This file stores entries, finds them, and
- * shows their sums.  state_machine.c has the rules of commands, revisions and
- * sessions.
+ * shows their sums.  src/store has the rules of commands and revisions.
  *
  * The root and the blocks (kv_memory.c) are in the main shared memory segment, with room for
  * "pgraft.max_store_size" and pgraft's own reserve.  A store that is larger nevertheless
@@ -127,6 +126,7 @@ pgraft_kv_shmem_init(void *root_memory, bool found)
 		pgraft_kv_root->n_blocks = blocks_with_reserve(pgraft_reserved_store_size());
 		pgraft_kv_overflow_create();
 		pgraft_kv_memory_reset();
+		pgraft_kv_history_create();
 	}
 	pgraft_name_tranche(shared->tranche_id, "PgraftKeyValue");
 }
@@ -180,9 +180,6 @@ pgraft_kv_store_set(const PgraftKvRecord *record)
 	}
 	pgraft_kv_set_sums(ref, sums);
 	pgraft_kv_write(node, record);
-	node->create_revision = record->create_revision;
-	node->mod_revision = record->mod_revision;
-	node->version = record->version;
 }
 
 static void
@@ -208,10 +205,13 @@ sums_of_record(const PgraftKvRecord *record)
 	digest = pgraft_digest_bytes(digest, record->value, record->value_length);
 	digest = pgraft_digest_u64(digest, record->create_revision);
 	digest = pgraft_digest_u64(digest, record->mod_revision);
+	if (record->lease != 0)
+		digest = pgraft_digest_u64(digest, record->lease);
 	sums.digest = pgraft_digest_u64(digest, record->version);
 	sums.bytes = (uint64) record->key_length + record->value_length;
 	sums.keys = 1;
-	sums.blocks = pgraft_kv_blocks((size_t) record->key_length + record->value_length);
+	sums.blocks = pgraft_kv_blocks(pgraft_kv_record_bytes(record->key_length, record->value_length,
+														  record->lease != 0));
 	return sums;
 }
 
@@ -221,25 +221,6 @@ store_sums(void)
 	KvSums		none = {0, 0, 0, 0};
 
 	return pgraft_kv_root->tree != 0 ? pgraft_kv_node(pgraft_kv_root->tree)->sums : none;
-}
-
-bool
-pgraft_kv_store_find(const char *key, uint32 key_length, PgraftKvRecord *record)
-{
-	KvRef		ref = pgraft_kv_find(key, key_length);
-	const KvNode *node;
-
-	if (ref == 0)
-		return false;
-	node = pgraft_kv_node(ref);
-	memset(record, 0, sizeof(*record));
-	record->key = key;
-	record->key_length = key_length;
-	record->value_length = node->value_length;
-	record->create_revision = node->create_revision;
-	record->mod_revision = node->mod_revision;
-	record->version = node->version;
-	return true;
 }
 
 bool
@@ -288,22 +269,6 @@ pgraft_kv_store_digest(void)
 	KvSums		sums = store_sums();
 
 	return pgraft_digest_u64(sums.digest, sums.keys);
-}
-
-uint64
-pgraft_kv_store_growth(const char *key, uint32 key_length, uint32 value_length)
-{
-	KvRef		ref = pgraft_kv_find(key, key_length);
-	uint32		needed = pgraft_kv_blocks((size_t) key_length + value_length);
-	uint32		has = ref != 0 ? pgraft_kv_own_sums(pgraft_kv_node(ref)).blocks : 0;
-
-	return needed > has ? (uint64) (needed - has) * KV_BLOCK_BYTES : 0;
-}
-
-uint64
-pgraft_kv_store_whole(uint32 key_length, uint32 value_length)
-{
-	return (uint64) pgraft_kv_blocks((size_t) key_length + value_length) * KV_BLOCK_BYTES;
 }
 
 uint64
@@ -360,12 +325,13 @@ pgraft_kv_store_publish(const PgraftKvStats *stats)
 {
 	/* a predecessor may have ended in here and left it odd */
 	uint64		count = pg_atomic_read_u64(&shared->change_count) & ~UINT64CONST(1);
+	KvSums		own = pgraft_kv_prefix_sums(PGRAFT_OWN_KEYS, 1);
 
 	pg_atomic_write_u64(&shared->change_count, count + 1);
 	pg_write_barrier();
 	shared->stats = *stats;
-	shared->stats.keys = store_sums().keys;
-	shared->stats.bytes = store_sums().bytes;
+	shared->stats.keys = store_sums().keys - own.keys;
+	shared->stats.bytes = store_sums().bytes - own.bytes;
 	shared->stats.memory_bytes = pgraft_kv_store_used();
 	pg_write_barrier();
 	pg_atomic_write_u64(&shared->change_count, count + 2);
@@ -413,10 +379,7 @@ pgraft_kv_lookup(const char *key, uint32 key_length, PgraftKvEntry *entry)
 		{
 			const KvNode *node = pgraft_kv_node(ref);
 
-			entry->value_length = node->value_length;
-			entry->create_revision = node->create_revision;
-			entry->mod_revision = node->mod_revision;
-			entry->version = node->version;
+			pgraft_kv_describe(node, entry);
 			copied = node->value_length <= capacity;
 			if (copied)
 				pgraft_kv_copy(node, key_length, value, node->value_length);

@@ -120,12 +120,7 @@ visit_node(KvNode *node)
 	KvPiece		piece = pgraft_kv_first_piece(node);
 	uint32		left = node->key_length + node->value_length;
 
-	memset(&record, 0, sizeof(record));
-	record.key_length = node->key_length;
-	record.value_length = node->value_length;
-	record.create_revision = node->create_revision;
-	record.mod_revision = node->mod_revision;
-	record.version = node->version;
+	pgraft_kv_describe(node, &record);
 	node->image = image;
 	visitor->entry(&record);
 	for (;;)

@@ -3,7 +3,8 @@
  * kv_internal.h
  *	  Internal declarations of the key-value store's shared memory, for kv_memory.c
  *	  (blocks), kv_overflow.c (more blocks), kv_tree.c (order of keys), kv.c (single entries),
- *	  kv_scan.c (lists) and kv_image.c (snapshots).  No other file includes this header.
+ *	  kv_scan.c (lists), kv_image.c (snapshots), kv_host.c (leases) and kv_history.c (changes).
+ *	  No other file includes this header.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -30,7 +31,7 @@ typedef struct KvSums
 	uint32		blocks;
 } KvSums;
 
-/* The first block of an entry.  The key's bytes, then the value's follow. */
+/* The first block of an entry.  The bytes of key, value and lease follow. */
 typedef struct KvNode
 {
 	KvRef		next;			/* block with more bytes */
@@ -39,11 +40,18 @@ typedef struct KvNode
 	KvRef		parent;			/* of a discarded tree: the next such tree */
 	uint32		priority;		/* of a discarded tree: the image that needs
 								 * it */
-	uint32		key_length;
+	uint16		key_length;
+	bool		has_lease;
+	bool		has_deadline;
 	uint32		value_length;
 	uint32		image;			/* kv_image.c: needs no visit for that one */
 	uint64		create_revision;
-	uint64		mod_revision;
+	union
+	{
+		uint64		mod_revision;
+		uint64		deadline;	/* of a lease, whose mod_revision is 0; this
+								 * member's own */
+	};
 	uint64		version;
 	KvSums		sums;
 	char		bytes[FLEXIBLE_ARRAY_MEMBER];
@@ -131,6 +139,14 @@ extern void pgraft_kv_read_unlock(void);
 /* A consistent copy of the published counters, without a lock. */
 extern void pgraft_kv_read_stats(PgraftKvStats *stats);
 
+/* ---- kv_history.c ---- */
+
+/* In the postmaster, whenever it creates shared memory. */
+extern void pgraft_kv_history_create(void);
+
+/* In the worker, with the store's lock. */
+extern void pgraft_kv_history_add(const PgraftChange *change);
+
 /* ---- kv_memory.c ---- */
 
 extern void pgraft_kv_memory_reset(void);
@@ -146,7 +162,10 @@ extern bool pgraft_kv_reclaim_for_image(uint32 image);
 extern bool pgraft_kv_next_piece(KvPiece *piece);
 extern void pgraft_kv_copy(const KvNode *node, uint32 offset, char *to, uint32 length);
 
-/* Makes the node's bytes those of key and value, with as many blocks as that takes. */
+/* Fills all but key and value. */
+extern void pgraft_kv_describe(const KvNode *node, PgraftKvRecord *record);
+
+/* Makes the node that of the record, with as many blocks as that takes. */
 extern void pgraft_kv_write(KvNode *node, const PgraftKvRecord *record);
 
 /* ---- kv_overflow.c ---- */
@@ -171,6 +190,9 @@ extern KvRef pgraft_kv_seek(const char *key, uint32 key_length, bool after);
 extern KvRef pgraft_kv_next(KvRef ref);
 extern bool pgraft_kv_begins_with(const KvNode *node, const char *prefix, uint32 prefix_length);
 extern KvSums pgraft_kv_own_sums(const KvNode *node);
+
+/* Of all keys that begin with the prefix. */
+extern KvSums pgraft_kv_prefix_sums(const char *prefix, uint32 prefix_length);
 
 /* The node's own sums become these. */
 extern void pgraft_kv_set_sums(KvRef ref, KvSums sums);

@@ -27,6 +27,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/bytes.h"
+
 #include "kv_internal.h"
 
 /* Where the next byte of an entry goes. */
@@ -177,6 +179,22 @@ pgraft_kv_copy(const KvNode *node, uint32 offset, char *to, uint32 length)
 }
 
 void
+pgraft_kv_describe(const KvNode *node, PgraftKvRecord *record)
+{
+	unsigned char lease[PGRAFT_KV_LEASE_BYTES] = {0};
+
+	if (node->has_lease)
+		pgraft_kv_copy(node, node->key_length + node->value_length, (char *) lease, sizeof(lease));
+	memset(record, 0, sizeof(*record));
+	record->key_length = node->key_length;
+	record->value_length = node->value_length;
+	record->create_revision = node->create_revision;
+	record->mod_revision = node->has_deadline ? 0 : node->mod_revision;
+	record->version = node->version;
+	record->lease = node->has_lease ? pgraft_get_u64(lease) : 0;
+}
+
+void
 pgraft_kv_write(KvNode *node, const PgraftKvRecord *record)
 {
 	Writer		writer;
@@ -187,8 +205,20 @@ pgraft_kv_write(KvNode *node, const PgraftKvRecord *record)
 	writer.next = &node->next;
 	write_bytes(&writer, record->key, record->key_length);
 	write_bytes(&writer, record->value, record->value_length);
-	node->key_length = record->key_length;
+	if (record->lease != 0)
+	{
+		unsigned char lease[PGRAFT_KV_LEASE_BYTES];
+
+		pgraft_put_u64(lease, record->lease);
+		write_bytes(&writer, (const char *) lease, sizeof(lease));
+	}
+	node->key_length = (uint16) record->key_length;
+	node->has_lease = record->lease != 0;
+	node->has_deadline = false;
 	node->value_length = record->value_length;
+	node->create_revision = record->create_revision;
+	node->mod_revision = record->mod_revision;
+	node->version = record->version;
 
 	rest = *writer.next;
 	*writer.next = 0;

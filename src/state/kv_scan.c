@@ -20,8 +20,6 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
-#include "pgraft/cluster_settings.h"
-
 #include "kv_internal.h"
 
 /* What is read under one lock; the worker waits no longer than this takes. */
@@ -72,6 +70,7 @@ static bool look_up_piece(Scan *scan, int max_entries, Size max_bytes);
 static KvRef first_of_piece(const Scan *scan);
 static bool take_node(Scan *scan, const KvNode *node);
 static bool copy_node(Scan *scan, const KvNode *node);
+static const char *copy_text(ScanBuffer *buffer, const KvNode *node, uint32 offset, uint32 length);
 static void hand_over(Scan *scan);
 static void make_room(ScanBuffer *buffer, int entries, Size bytes);
 
@@ -256,7 +255,7 @@ take_node(Scan *scan, const KvNode *node)
 {
 	if (node->create_revision > scan->reader->revision && !scan->disturbed)
 		return true;
-	if (!copy_node(scan, node))
+	if (!(node->has_lease && scan->range->without_leases) && !copy_node(scan, node))
 		return false;
 	scan->disturbed |= (node->mod_revision > scan->reader->revision);
 	return true;
@@ -278,27 +277,24 @@ copy_node(Scan *scan, const KvNode *node)
 	}
 
 	entry = &buffer->entries[buffer->n_entries++];
-	memset(entry, 0, sizeof(*entry));
-	entry->key = buffer->bytes + buffer->used;
-	entry->key_length = node->key_length;
-	entry->create_revision = node->create_revision;
-	entry->mod_revision = node->mod_revision;
-	entry->version = node->version;
-	pgraft_kv_copy(node, 0, entry->key, node->key_length);
-	entry->key[key_length] = '\0';
-	buffer->used += key_length + 1;
-
+	pgraft_kv_describe(node, entry);
+	entry->key = copy_text(buffer, node, 0, node->key_length);
 	if (scan->reader->want_values)
-	{
-		entry->value = buffer->bytes + buffer->used;
-		entry->value_length = node->value_length;
-		pgraft_kv_copy(node, node->key_length, entry->value, node->value_length);
-		entry->value[value_length] = '\0';
-		buffer->used += value_length + 1;
-	}
+		entry->value = copy_text(buffer, node, node->key_length, node->value_length);
 	scan->n_entries++;
 	scan->bytes += key_length + value_length;
 	return true;
+}
+
+static const char *
+copy_text(ScanBuffer *buffer, const KvNode *node, uint32 offset, uint32 length)
+{
+	char	   *to = buffer->bytes + buffer->used;
+
+	pgraft_kv_copy(node, offset, to, length);
+	to[length] = '\0';
+	buffer->used += (Size) length + 1;
+	return to;
 }
 
 static void

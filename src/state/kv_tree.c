@@ -31,6 +31,7 @@ static int	compare_key(const KvNode *node, const char *key, uint32 key_length, b
 static pg_attribute_always_inline void prefetch_block(KvRef ref);
 static void add_sums(KvSums *sums, KvSums more);
 static void subtract_sums(KvSums *sums, KvSums less);
+static KvSums sums_before(const char *key, uint32 key_length, bool as_prefix);
 static void unlink_child(KvNode *node, KvRef *link);
 static void link_child(KvRef ref, KvRef *link, KvRef child);
 static void split_tree(KvRef ref, const char *key, uint32 key_length, bool as_prefix,
@@ -89,7 +90,7 @@ pgraft_kv_find(const char *key, uint32 key_length)
  * Several searches that take turns wait at the same time.
  */
 void
-pgraft_kv_store_prefetch(const PgraftKvRecord *keys, int n)
+pgraft_kv_store_prefetch(const PgraftText *keys, int n)
 {
 	KvRef		at[PGRAFT_KV_PREFETCH_KEYS];
 	int			searching = pgraft_kv_root->tree != 0 ? n : 0;
@@ -106,7 +107,7 @@ pgraft_kv_store_prefetch(const PgraftKvRecord *keys, int n)
 		if (at[i] == 0)
 			continue;
 		node = pgraft_kv_node(at[i]);
-		order = compare_key(node, keys[i].key, keys[i].key_length, false);
+		order = compare_key(node, keys[i].data, keys[i].length, false);
 
 		/* a change of the node needs its value, and both children's sums */
 		if (order >= 0)
@@ -213,6 +214,40 @@ pgraft_kv_own_sums(const KvNode *node)
 		subtract_sums(&sums, pgraft_kv_node(node->left)->sums);
 	if (node->right != 0)
 		subtract_sums(&sums, pgraft_kv_node(node->right)->sums);
+	return sums;
+}
+
+/* Of the keys before the given one.  With as_prefix, those that begin with it count, too. */
+static KvSums
+sums_before(const char *key, uint32 key_length, bool as_prefix)
+{
+	KvSums		sums = {0, 0, 0, 0};
+	KvRef		ref = pgraft_kv_root->tree;
+
+	while (ref != 0)
+	{
+		const KvNode *node = pgraft_kv_node(ref);
+		int			order = compare_key(node, key, key_length, as_prefix);
+
+		if (order > 0 || (order == 0 && !as_prefix))
+		{
+			ref = node->left;
+			continue;
+		}
+		add_sums(&sums, node->sums);
+		ref = node->right;
+		if (ref != 0)
+			subtract_sums(&sums, pgraft_kv_node(ref)->sums);
+	}
+	return sums;
+}
+
+KvSums
+pgraft_kv_prefix_sums(const char *prefix, uint32 prefix_length)
+{
+	KvSums		sums = sums_before(prefix, prefix_length, true);
+
+	subtract_sums(&sums, sums_before(prefix, prefix_length, false));
 	return sums;
 }
 

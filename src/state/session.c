@@ -236,5 +236,5 @@ slot_digest(const PgraftSession *session)
 	digest = pgraft_digest_u64(digest, session->sequence);
 	digest = pgraft_digest_u64(digest, session->result.index);
 	digest = pgraft_digest_u64(digest, session->result.value);
-	return pgraft_digest_u64(digest, (uint64) (session->result.flag != 0));
+	return pgraft_digest_u64(digest, (uint64) session->result.flag);
 }

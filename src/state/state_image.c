@@ -27,10 +27,10 @@
  *				(32 bits; 0 = no document) and the level (32 bits)
  *	document	the cluster document (src/document/codec.c)
  *	session		session, sequence, and of its last command: index, value,
- *				flag (0 or 1); sessions are in the order of their last application
+ *				flag; sessions are in the order of their last application
  *	key			key length, value length (32 bits each); revision of creation,
- *				revision of the last change, version; the key, the value; in
- *				no order
+ *				revision of the last change, version; if the key length has its
+ *				highest bit set, the lease; the key, the value; in no order
  *	trailer		state hash; 8 bytes "pgraftE1"
  *
  * The storage adds its own checksum.  The state hash proves that the loaded state is
@@ -51,8 +51,8 @@
 #include "utils/memutils.h"
 
 #include "pgraft/bytes.h"
-#include "pgraft/cluster_settings.h"
 #include "pgraft/ha.h"
+#include "pgraft/kv_size.h"
 #include "pgraft/kv_store.h"
 #include "pgraft/session.h"
 #include "pgraft/settings.h"
@@ -67,6 +67,7 @@
 #define HEADER_BYTES 64
 #define SESSION_BYTES 40
 #define KEY_BYTES 32			/* before the key itself */
+#define HAS_LEASE 0x80000000	/* in the key length */
 #define TRAILER_BYTES 16
 
 /* Small records are collected up to this before write() gets them. */
@@ -116,6 +117,8 @@ static void save_key(const PgraftKvRecord *record);
 static size_t load_one(const unsigned char *data, size_t length);
 static bool load_header(const unsigned char *data);
 static bool load_session(const unsigned char *data);
+static size_t fixed_bytes(const unsigned char *data);
+static void read_fixed(const unsigned char *data, PgraftKvRecord *record);
 static size_t load_key(const unsigned char *data, size_t length);
 static void load_next_phase(void);
 
@@ -213,7 +216,7 @@ save_sessions(void)
 		pgraft_put_u64(record + 8, session->sequence);
 		pgraft_put_u64(record + 16, session->result.index);
 		pgraft_put_u64(record + 24, session->result.value);
-		pgraft_put_u64(record + 32, session->result.flag != 0);
+		pgraft_put_u64(record + 32, (uint64) session->result.flag);
 		save_bytes(record, sizeof(record));
 	}
 }
@@ -221,14 +224,15 @@ save_sessions(void)
 static void
 save_key(const PgraftKvRecord *record)
 {
-	unsigned char bytes[KEY_BYTES];
+	unsigned char bytes[KEY_BYTES + PGRAFT_KV_LEASE_BYTES];
 
-	pgraft_put_u32(bytes, record->key_length);
+	pgraft_put_u32(bytes, record->key_length | (record->lease != 0 ? HAS_LEASE : 0));
 	pgraft_put_u32(bytes + 4, record->value_length);
 	pgraft_put_u64(bytes + 8, record->create_revision);
 	pgraft_put_u64(bytes + 16, record->mod_revision);
 	pgraft_put_u64(bytes + 24, record->version);
-	save_bytes(bytes, sizeof(bytes));
+	pgraft_put_u64(bytes + KEY_BYTES, record->lease);
+	save_bytes(bytes, record->lease != 0 ? sizeof(bytes) : KEY_BYTES);
 }
 
 static void
@@ -434,12 +438,30 @@ load_session(const unsigned char *data)
 	result.index = pgraft_get_u64(data + 16);
 	result.value = pgraft_get_u64(data + 24);
 	result.flag = (int) flag;
-	if (session == 0 || flag > 1)
+	if (session == 0 || flag > PGRAFT_STORE_LEASE_FULL)
 		return false;
 	pgraft_session_record(session, pgraft_get_u64(data + 8), &result);
 	loader.sessions_left--;
 	load_next_phase();
 	return true;
+}
+
+/* Of a key's record, before the key itself.  KEY_BYTES of it tell. */
+static size_t
+fixed_bytes(const unsigned char *data)
+{
+	return KEY_BYTES + (pgraft_get_u32(data) & HAS_LEASE ? PGRAFT_KV_LEASE_BYTES : 0);
+}
+
+static void
+read_fixed(const unsigned char *data, PgraftKvRecord *record)
+{
+	record->key_length = pgraft_get_u32(data) & ~HAS_LEASE;
+	record->value_length = pgraft_get_u32(data + 4);
+	record->create_revision = pgraft_get_u64(data + 8);
+	record->mod_revision = pgraft_get_u64(data + 16);
+	record->version = pgraft_get_u64(data + 24);
+	record->lease = fixed_bytes(data) > KEY_BYTES ? pgraft_get_u64(data + KEY_BYTES) : 0;
 }
 
 static size_t
@@ -448,25 +470,26 @@ load_key(const unsigned char *data, size_t length)
 	PgraftKvRecord record;
 	size_t		whole;
 
-	if (length < KEY_BYTES)
+	if (length < KEY_BYTES || length < fixed_bytes(data))
 		return 0;
-	record.key_length = pgraft_get_u32(data);
-	record.value_length = pgraft_get_u32(data + 4);
-	if (record.key_length < 1 || record.key_length > PGRAFT_KEY_MAX ||
+	read_fixed(data, &record);
+	if (record.key_length < 1 || record.key_length > PGRAFT_STORED_KEY_MAX ||
 		record.value_length >= MaxAllocSize / 2)
 	{
 		loader.phase = LOAD_FAILED;
 		return 0;
 	}
-	whole = KEY_BYTES + (size_t) record.key_length + record.value_length;
+	whole = fixed_bytes(data) + record.key_length + record.value_length;
 	if (length < whole)
 		return 0;
 
-	record.create_revision = pgraft_get_u64(data + 8);
-	record.mod_revision = pgraft_get_u64(data + 16);
-	record.version = pgraft_get_u64(data + 24);
-	record.key = (const char *) data + KEY_BYTES;
+	record.key = (const char *) data + fixed_bytes(data);
 	record.value = record.key + record.key_length;
+	if (record.key_length > PGRAFT_KEY_MAX && record.key[0] != PGRAFT_OWN_KEYS[0])
+	{
+		loader.phase = LOAD_FAILED;
+		return 0;
+	}
 	pgraft_kv_store_set(&record);
 	loader.keys_left--;
 	load_next_phase();
@@ -497,7 +520,7 @@ pgraft_state_scan_image(void (*read) (void *arg, void *to, size_t length), void 
 						const PgraftKvRange *range, PgraftKvReader *reader)
 {
 	unsigned char header[HEADER_BYTES];
-	unsigned char fixed[KEY_BYTES];
+	unsigned char fixed[KEY_BYTES + PGRAFT_KV_LEASE_BYTES];
 	StringInfoData bytes;
 	size_t		skipped;
 	uint64		keys;
@@ -512,21 +535,20 @@ pgraft_state_scan_image(void (*read) (void *arg, void *to, size_t length), void 
 	for (keys = pgraft_get_u64(header + 48); keys > 0; keys--)
 	{
 		PgraftKvEntry entry;
+		char	   *value;
 
 		read(arg, fixed, KEY_BYTES);
-		entry.key_length = pgraft_get_u32(fixed);
-		entry.value_length = pgraft_get_u32(fixed + 4);
-		entry.create_revision = pgraft_get_u64(fixed + 8);
-		entry.mod_revision = pgraft_get_u64(fixed + 16);
-		entry.version = pgraft_get_u64(fixed + 24);
+		read(arg, fixed + KEY_BYTES, fixed_bytes(fixed) - KEY_BYTES);
+		read_fixed(fixed, &entry);
 		enlargeStringInfo(&bytes, (int) (entry.key_length + entry.value_length + 1));
+		value = bytes.data + entry.key_length + 1;
+		read(arg, bytes.data, entry.key_length);
+		read(arg, value, entry.value_length);
+		bytes.data[entry.key_length] = '\0';
+		value[entry.value_length] = '\0';
 		entry.key = bytes.data;
-		entry.value = entry.key + entry.key_length + 1;
-		read(arg, entry.key, entry.key_length);
-		read(arg, entry.value, entry.value_length);
-		entry.key[entry.key_length] = '\0';
-		entry.value[entry.value_length] = '\0';
-		if (entry.key[0] != PGRAFT_OWN_KEYS[0] &&
+		entry.value = value;
+		if (entry.key[0] != PGRAFT_OWN_KEYS[0] && !(entry.lease != 0 && range->without_leases) &&
 			strncmp(entry.key, range->prefix, range->prefix_length) == 0)
 			reader->entry(reader->arg, &entry);
 		CHECK_FOR_INTERRUPTS();

@@ -6,12 +6,9 @@
  *
  * Only the consensus worker calls this file, in the order of the log.  The result
  * depends only on the log, never on a clock, a setting, a random number or the order of
- * a hash table.  The store itself is in kv.c, and the sessions are in session.c.
+ * a hash table.  The rules of the store are in src/store, and the sessions are in session.c.
  *
  * Rules
- *	- The revision counts the commands that changed the store. A put always counts, a
- *	  deletion counts only if it deleted something, and a failed compare-and-set does
- *	  not count.
  *	- A repeated command (same session, same sequence number) returns the result of its
  *	  first application.
  *	- A member stops at an entry that it cannot decode, because a newer release wrote it.
@@ -46,10 +43,10 @@ static bool pass_over(uint64 index);
 static bool apply_normal(const struct raft_entry *entry, PgraftApplyResult *result);
 static bool apply_command(const PgraftCommand *command, PgraftApplyResult *result);
 static bool apply_level(uint64 level);
-static void apply_put(const PgraftCommand *command, const PgraftKvRecord *old,
-					  PgraftApplyResult *result);
-static void apply_cas(const PgraftCommand *command, PgraftApplyResult *result);
-static void finish_delete(uint64 deleted, PgraftApplyResult *result);
+static bool apply_store(const PgraftCommand *command, PgraftApplyResult *result);
+static void prefetch_items(const PgraftStoreCommand *change);
+static void answer_older_kind(const PgraftCommand *command, const PgraftStoreResult *outcome,
+							  PgraftApplyResult *result);
 static void publish(void);
 
 /* The replicated state besides store and sessions */
@@ -73,6 +70,7 @@ pgraft_state_reset(void)
 	pgraft_kv_store_empty();
 	pgraft_session_reset();
 	memset(&state, 0, sizeof(state));
+	pgraft_kv_store_begin(0);
 	is_newer = false;
 	pgraft_ha_state_reset();
 	publish();
@@ -82,7 +80,7 @@ pgraft_state_reset(void)
 size_t
 pgraft_state_prefetch(const struct raft_entry *entries, size_t n)
 {
-	PgraftKvRecord keys[PGRAFT_KV_PREFETCH_KEYS];
+	PgraftText	keys[PGRAFT_KV_PREFETCH_KEYS];
 	int			n_keys = 0;
 	size_t		i;
 
@@ -94,8 +92,7 @@ pgraft_state_prefetch(const struct raft_entry *entries, size_t n)
 			!pgraft_command_decode(entries[i].data, entries[i].length, &command) ||
 			command.key_length == 0)
 			continue;
-		keys[n_keys].key = command.key;
-		keys[n_keys++].key_length = command.key_length;
+		keys[n_keys++] = pgraft_text(command.key, command.key_length);
 	}
 	if (n_keys > 1)
 		pgraft_kv_store_prefetch(keys, n_keys);
@@ -195,9 +192,6 @@ apply_normal(const struct raft_entry *entry, PgraftApplyResult *result)
 static bool
 apply_command(const PgraftCommand *command, PgraftApplyResult *result)
 {
-	PgraftKvRecord old;
-	bool		exists;
-
 	switch (command->kind)
 	{
 		case PGRAFT_COMMAND_LOG:
@@ -207,35 +201,14 @@ apply_command(const PgraftCommand *command, PgraftApplyResult *result)
 									command->value, command->value_length);
 			result->value = result->index;
 			break;
-		case PGRAFT_COMMAND_KV_PUT:
-			exists = pgraft_kv_store_find(command->key, command->key_length, &old);
-			apply_put(command, exists ? &old : NULL, result);
-			counters.puts++;
-			break;
-		case PGRAFT_COMMAND_KV_DELETE:
-			finish_delete(pgraft_kv_store_delete(command->key, command->key_length) ? 1 : 0,
-						  result);
-			break;
-		case PGRAFT_COMMAND_KV_DELETE_PREFIX:
-			finish_delete(pgraft_kv_store_delete_prefix(command->key, command->key_length),
-						  result);
-			break;
-		case PGRAFT_COMMAND_KV_CAS:
-			apply_cas(command, result);
-			break;
-		case PGRAFT_COMMAND_KV_RESET:
-			finish_delete(pgraft_kv_store_delete_prefix("", 0), result);
-			break;
-		case PGRAFT_COMMAND_KV_RAISE:
-			state.revision = Max(state.revision, command->expected);
-			result->value = state.revision;
-			break;
 		case PGRAFT_COMMAND_HA:
 			return pgraft_ha_state_apply((const unsigned char *) command->value,
 										 command->value_length, &result->value) ||
 				pass_over(result->index);
 		case PGRAFT_COMMAND_LEVEL:
 			return apply_level(command->expected);
+		default:
+			return apply_store(command, result);
 	}
 	return true;
 }
@@ -257,52 +230,83 @@ apply_level(uint64 level)
 	return true;
 }
 
-/* The revision moves on only once the store has taken the entry. */
-static void
-apply_put(const PgraftCommand *command, const PgraftKvRecord *old, PgraftApplyResult *result)
+static bool
+apply_store(const PgraftCommand *command, PgraftApplyResult *result)
 {
-	PgraftKvRecord record;
+	PgraftItem	everything = {.flags = PGRAFT_ITEM_DELETE, .key = {"", 0}};
+	bool		has_leases = state.level >= PGRAFT_SINCE_LEASES;
+	PgraftStoreCommand change;
+	PgraftStoreResult outcome;
 
-	record.key = command->key;
-	record.key_length = command->key_length;
-	record.value = command->value;
-	record.value_length = command->value_length;
-	record.mod_revision = state.revision + 1;
-	record.create_revision = old != NULL ? old->create_revision : record.mod_revision;
-	record.version = old != NULL ? old->version + 1 : 1;
-	pgraft_kv_store_set(&record);
+	if ((command->kind == PGRAFT_COMMAND_STORE && !has_leases) || !pgraft_command_for_store(command, &change))
+		return pass_over(result->index);
 
-	state.revision++;
-	result->value = state.revision;
-	result->flag = 1;
-}
-
-/* Of a key that does not exist the revision is 0. */
-static void
-apply_cas(const PgraftCommand *command, PgraftApplyResult *result)
-{
-	PgraftKvRecord old;
-	bool		exists = pgraft_kv_store_find(command->key, command->key_length, &old);
-	uint64		found = exists ? old.mod_revision : 0;
-
-	if (found != command->expected)
+	/* older members delete pgraft's own keys, too */
+	if (change.kind == PGRAFT_STORE_RESET && !has_leases)
 	{
-		counters.cas_failed++;
-		result->value = found;
-		return;
+		change.kind = PGRAFT_STORE_DELETE_PREFIX;
+		change.items = &everything;
+		change.n_items = 1;
 	}
-	apply_put(command, exists ? &old : NULL, result);
-	counters.cas_succeeded++;
+	prefetch_items(&change);
+	pgraft_store_apply(&pgraft_kv_store, &change, &outcome);
+	state.revision = pgraft_kv_store.revision;
+	counters.deletes += outcome.deletes;
+	if (command->kind != PGRAFT_COMMAND_KV_CAS)
+		counters.puts += outcome.puts;
+	result->value = outcome.number;
+	result->flag = outcome.verdict;
+	if (command->kind != PGRAFT_COMMAND_STORE && outcome.verdict <= PGRAFT_STORE_DONE)
+		answer_older_kind(command, &outcome, result);
+	return true;
 }
 
 static void
-finish_delete(uint64 deleted, PgraftApplyResult *result)
+prefetch_items(const PgraftStoreCommand *change)
 {
-	if (deleted > 0)
-		state.revision++;
-	counters.deletes += deleted;
-	result->value = deleted;
-	result->flag = (deleted > 0);
+	PgraftText	keys[PGRAFT_KV_PREFETCH_KEYS];
+	int			n = 0;
+	uint32		i;
+
+	for (i = 0; i < change->n_items && change->n_items > 1; i++)
+	{
+		keys[n++] = change->items[i].key;
+		if (n < PGRAFT_KV_PREFETCH_KEYS && i + 1 < change->n_items)
+			continue;
+		pgraft_kv_store_prefetch(keys, n);
+		n = 0;
+	}
+}
+
+/* Answers are in the state hash, so they must be what older releases answer. */
+static void
+answer_older_kind(const PgraftCommand *command, const PgraftStoreResult *outcome, PgraftApplyResult *result)
+{
+	PgraftKvRecord found;
+
+	switch (command->kind)
+	{
+		case PGRAFT_COMMAND_KV_PUT:
+			break;
+		case PGRAFT_COMMAND_KV_CAS:
+			if (outcome->verdict == PGRAFT_STORE_DONE)
+			{
+				counters.cas_succeeded++;
+				break;
+			}
+			counters.cas_failed++;
+			if (pgraft_kv_store.host->find(NULL, pgraft_text(command->key, command->key_length),
+										   &found, NULL, 0))
+				result->value = found.mod_revision;
+			break;
+		case PGRAFT_COMMAND_KV_RAISE:
+			result->flag = 0;
+			break;
+		default:
+			result->value = outcome->deletes;
+			result->flag = outcome->deletes > 0;
+			break;
+	}
 }
 
 uint64
@@ -383,6 +387,9 @@ pgraft_state_adopt(const StateNumbers *numbers, uint64 hash)
 		return false;
 	}
 	pgraft_ha_state_set_level(state.level);
+	pgraft_kv_store_lock();
+	pgraft_kv_store_begin(state.revision);
 	publish();
+	pgraft_kv_store_unlock();
 	return true;
 }

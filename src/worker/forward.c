@@ -184,8 +184,10 @@ is_readable(const void *data, size_t length)
 {
 	PgraftCommand command;
 	PgraftHaCommand change;
+	PgraftStoreCommand store;
 
 	return pgraft_command_decode(data, length, &command) &&
+		(command.kind != PGRAFT_COMMAND_STORE || pgraft_command_for_store(&command, &store)) &&
 		command.kind != PGRAFT_COMMAND_LEVEL &&
 		(command.kind != PGRAFT_COMMAND_HA ||
 		 pgraft_ha_command_decode(&change, (const unsigned char *) command.value,

@@ -299,6 +299,9 @@ extern void pgraft_level_step(PgraftNode *node);
 /* Why an entry or a snapshot cannot be used that a newer release wrote. */
 extern void pgraft_level_error(PgraftError *error, const char *what, raft_index index);
 
+/* ---- expire.c ---- */
+extern void pgraft_expire_step(PgraftNode *node);
+
 /* ---- lag.c ---- */
 extern void pgraft_lag_sample(PgraftNode *node, const struct raft_status *status,
 							  uint64 bytes);

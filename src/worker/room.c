@@ -5,9 +5,8 @@
  *
  * What is in the log must be applied by every member, so it is too late there to
  * find that there is no room.  An entry takes the same on all members
- * (kv_memory.c), and the leader knows what is on its way: it lets a put in only
- * if it fits beside all of that.  A key that does not grow always has its room,
- * and so has everything but puts.
+ * (kv_memory.c), and the leader knows what is on its way: it lets a command in only
+ * if it fits beside all of that.  One that adds nothing always has its room (src/store/cost.c).
  *
  * Members can have different settings and memory.  So each member tells every other how
  * large its store can get, as the first message on each connection, and none lets in more
@@ -40,24 +39,29 @@
 
 #include "internal.h"
 
-static bool is_put(const PgraftCommand *command);
-static bool has_key(const PgraftCommand *put, const char *key);
-static bool fits_into_reserve(const PgraftCommand *put);
-static uint64 estimate_growth(const PgraftCommand *put, uint64 on_the_way);
+static uint64 decode_whole(const void *data, size_t length, PgraftStoreCommand *change);
+static bool is_put_of(const PgraftStoreCommand *change, const char *key);
+static bool fits_into_reserve(const PgraftStoreCommand *change, uint64 whole, uint64 growth);
+static uint64 estimate_growth(const PgraftStoreCommand *change, uint64 whole, uint64 on_the_way);
 static void record_smaller(PgraftNode *node, raft_id id, uint64 bytes);
 
 static PgraftRoom room;
 
-static bool
-is_put(const PgraftCommand *command)
+/* Returns what a command needs in an empty store. */
+static uint64
+decode_whole(const void *data, size_t length, PgraftStoreCommand *change)
 {
-	return command->kind == PGRAFT_COMMAND_KV_PUT || command->kind == PGRAFT_COMMAND_KV_CAS;
+	PgraftCommand command;
+
+	return pgraft_command_decode(data, length, &command) && pgraft_command_for_store(&command, change) ?
+		pgraft_store_whole(change) : 0;
 }
 
 static bool
-has_key(const PgraftCommand *put, const char *key)
+is_put_of(const PgraftStoreCommand *change, const char *key)
 {
-	return put->key_length == strlen(key) && memcmp(put->key, key, put->key_length) == 0;
+	return change->n_items == 1 && change->items[0].key.length == strlen(key) &&
+		memcmp(change->items[0].key.data, key, strlen(key)) == 0;
 }
 
 /*
@@ -66,42 +70,37 @@ has_key(const PgraftCommand *put, const char *key)
  * older leader, or before a smaller member came.
  */
 static bool
-fits_into_reserve(const PgraftCommand *put)
+fits_into_reserve(const PgraftStoreCommand *change, uint64 whole, uint64 growth)
 {
-	uint64		share = has_key(put, PGRAFT_SETTINGS_KEY) ? PGRAFT_KV_RESERVE :
-		has_key(put, PGRAFT_HBA_KEY) ? PGRAFT_KV_RESERVE / 4 : 0;
+	uint64		share = is_put_of(change, PGRAFT_SETTINGS_KEY) ? PGRAFT_KV_RESERVE :
+		is_put_of(change, PGRAFT_HBA_KEY) ? PGRAFT_KV_RESERVE / 4 : 0;
 
-	return pgraft_kv_store_whole(put->key_length, put->value_length) <= share &&
-		pgraft_kv_store_used() + pgraft_kv_store_growth(put->key, put->key_length, put->value_length) <=
-		pgraft_kv_store_common_capacity();
+	return whole <= share && pgraft_kv_store_used() + growth <= pgraft_kv_store_common_capacity();
 }
 
 /*
- * What a put needs of the clients' room: in bytes, never too few.  The search for the key is
- * spared while a new key would fit.
+ * What a command needs of the clients' room: in bytes, never too few.  The search for its keys is
+ * spared while new keys would fit.
  */
 static uint64
-estimate_growth(const PgraftCommand *put, uint64 on_the_way)
+estimate_growth(const PgraftStoreCommand *change, uint64 whole, uint64 on_the_way)
 {
-	uint64		whole = pgraft_kv_store_whole(put->key_length, put->value_length);
+	uint64		growth;
 
 	if (pgraft_kv_store_used() + on_the_way + whole <= pgraft_kv_store_limit())
 		return whole;
-	if (fits_into_reserve(put))
-		return 0;
-	return pgraft_kv_store_growth(put->key, put->key_length, put->value_length);
+	growth = pgraft_store_growth(&pgraft_kv_store, change);
+	return fits_into_reserve(change, whole, growth) ? 0 : growth;
 }
 
-/* Spares the way to the leader if the value does not even fit into this member's store. */
+/* Spares the way to the leader if the command does not even fit into this member's store. */
 PgraftResult
 pgraft_room_check_own(const void *data, size_t length)
 {
-	PgraftCommand command;
-	uint64		growth;
+	PgraftStoreCommand change;
+	uint64		whole = decode_whole(data, length, &change);
+	uint64		growth = whole > 0 ? estimate_growth(&change, whole, 0) : 0;
 
-	if (!pgraft_command_decode(data, length, &command) || !is_put(&command))
-		return PGRAFT_RESULT_OK;
-	growth = estimate_growth(&command, 0);
 	return growth > 0 && pgraft_kv_store_used() + growth > pgraft_kv_store_limit() ?
 		PGRAFT_RESULT_STORE_FULL : PGRAFT_RESULT_OK;
 }
@@ -113,17 +112,16 @@ pgraft_room_check_own(const void *data, size_t length)
 PgraftResult
 pgraft_room_reserve(PgraftNode *node, const void *data, size_t length, uint64 *reserved)
 {
-	PgraftCommand command;
+	PgraftStoreCommand change;
 	struct raft_status status;
+	uint64		whole = decode_whole(data, length, &change);
 	uint64		growth;
-	uint64		whole;
 
 	*reserved = 0;
-	if (!pgraft_command_decode(data, length, &command) || !is_put(&command))
+	if (whole == 0)
 		return PGRAFT_RESULT_OK;
 	raft_status(node->raft, &status);
-	growth = estimate_growth(&command, room.on_the_way);
-	whole = pgraft_kv_store_whole(command.key_length, command.value_length);
+	growth = estimate_growth(&change, whole, room.on_the_way);
 	switch (pgraft_room_take(&room, &status, pgraft_kv_store_used(), pgraft_kv_store_limit(),
 							 growth, whole))
 	{
@@ -148,8 +146,10 @@ pgraft_room_release(uint64 reserved)
 void
 pgraft_room_applied(const PgraftCommand *command)
 {
-	if (is_put(command))
-		pgraft_room_release(pgraft_kv_store_whole(command->key_length, command->value_length));
+	PgraftStoreCommand change;
+
+	if (room.on_the_way > 0 && pgraft_command_for_store(command, &change))
+		pgraft_room_release(pgraft_store_whole(&change));
 }
 
 /*

@@ -32,6 +32,7 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/kv_store.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -188,6 +189,7 @@ run_turn(void)
 
 		/* new proposals are on their way before answers wake their backends */
 		pgraft_service_propose(&node);
+		pgraft_expire_step(&node);
 		pgraft_turn_updates(&node);
 		if (node.net != NULL)
 			pgraft_net_flush(node.net);
@@ -201,6 +203,7 @@ run_turn(void)
 	if (node.net != NULL)
 		pgraft_net_flush(node.net);
 	pgraft_queue_wake_answered();
+	pgraft_kv_wake_watchers();
 	pgraft_turn_housekeeping(&node);
 	pgraft_turn_snapshot(&node);
 	pgraft_publish(&node, false);
@@ -235,6 +238,7 @@ sleep_time(void)
 		deadline = Min(deadline, node.net_retry_at);
 	deadline = Min(deadline, pgraft_service_deadline(&node));
 	deadline = Min(deadline, pgraft_ha_deadline());
+	deadline = Min(deadline, pgraft_expiry_deadline(&pgraft_kv_expiry));
 	return deadline > now ? (long) (deadline - now) : 0;
 }
 

@@ -165,7 +165,7 @@ sub lost_rules
 
 	my $revision = $cluster->query(1, 'SELECT revision FROM pgraft_hba()');
 	$cluster->query(1, 'SELECT pgraft_kv_reset()');
-	$cluster->wait_until('the primary has put the rules back', sub { $cluster->ask(2, "SELECT 1 FROM pgraft_hba() WHERE revision NOT IN (0, $revision)") });
+	is($cluster->query(2, 'SELECT revision FROM pgraft_hba()'), $revision, 'pgraft_kv_reset() leaves the rules in the store');
 	is((pgraftctl(hba(2, 'show', '--text')))[1], $rules, 'the rules survive an emptied store');
 	return;
 }

@@ -1,0 +1,40 @@
+-- ----------------------------------------------------------------
+-- The changes of the key-value store
+-- ----------------------------------------------------------------
+CREATE FUNCTION pgraft_kv_revision(consistency text DEFAULT 'linearizable')
+RETURNS bigint
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_revision'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED;
+COMMENT ON FUNCTION pgraft_kv_revision(text) IS
+'Returns the revision of the store.
+SQLSTATE: like pgraft_kv_get().';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_revision(text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_revision(text) TO pgraft_reader;
+
+CREATE FUNCTION pgraft_kv_changes(prefix text, after bigint DEFAULT NULL, "limit" bigint DEFAULT 1000,
+	OUT revision bigint, OUT kind text, OUT key text, OUT value text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_changes'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_kv_changes(text, bigint, bigint) IS
+'Returns the changes of keys with this prefix after a revision, each once and in order.
+kind is put, delete, expire or delete_prefix.  The last row has kind position, and its revision is
+the after of the next call.  limit never splits a revision.  Without after, returns all present keys
+as puts, and then the position.
+SQLSTATE: like pgraft_kv_get(); also
+         RF002: the history does not reach after; begin again without it.';
+REVOKE EXECUTE ON FUNCTION pgraft_kv_changes(text, bigint, bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_kv_changes(text, bigint, bigint) TO pgraft_reader;
+
+CREATE PROCEDURE pgraft_kv_wait(prefix text, INOUT after bigint, timeout interval DEFAULT '30 seconds',
+	INOUT changed boolean DEFAULT NULL)
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_wait'
+LANGUAGE C;
+COMMENT ON PROCEDURE pgraft_kv_wait(text, bigint, interval, boolean) IS
+'Waits until a key with this prefix has a change after a revision, or until the timeout.
+Returns whether there is one, and the after for pgraft_kv_changes() or the next wait.  A null after
+means the present revision.  The procedure commits first, so it holds no snapshot.
+SQLSTATE: like pgraft_kv_changes(); also
+         25001: inside a transaction block.';
+REVOKE EXECUTE ON PROCEDURE pgraft_kv_wait(text, bigint, interval, boolean) FROM PUBLIC;
+GRANT EXECUTE ON PROCEDURE pgraft_kv_wait(text, bigint, interval, boolean) TO pgraft_reader;

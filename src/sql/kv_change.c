@@ -1,0 +1,133 @@
+/*-------------------------------------------------------------------------
+ *
+ * kv_change.c
+ *	  Proposes a command of src/store for an SQL function, and turns its refusals into errors.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/kv_change.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "utils/builtins.h"
+#include "utils/timestamp.h"
+
+#include "pgraft/settings.h"
+#include "pgraft/version.h"
+
+#include "kv_support.h"
+
+/* A cluster gets its level a moment after it was created, or after its last member was upgraded. */
+#define LEVEL_WAIT_MS 500
+#define LEVEL_LOOK_MS 20
+
+static char *key_for_message(PgraftText key);
+
+uint64
+pgraft_argument_count(FunctionCallInfo fcinfo, int n, const char *name)
+{
+	pgraft_argument_required(fcinfo, n, name);
+	if (PG_GETARG_INT64(n) < 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("argument \"%s\" must not be negative", name)));
+	return (uint64) PG_GETARG_INT64(n);
+}
+
+double
+pgraft_argument_milliseconds(FunctionCallInfo fcinfo, int n, const char *name)
+{
+	const Interval *span;
+
+	pgraft_argument_required(fcinfo, n, name);
+	span = PG_GETARG_INTERVAL_P(n);
+	return ceil(((double) span->month * DAYS_PER_MONTH + span->day) * SECS_PER_DAY * 1000 +
+				(double) span->time / 1000);
+}
+
+void
+pgraft_prepare_change(const char *function)
+{
+	raft_time	end;
+
+	pgraft_require_preloaded();
+	pgraft_refuse_parallel();
+	pgraft_refuse_read_only(function);
+	if (pgraft_cluster_level() >= PGRAFT_SINCE_LEASES)
+		return;
+	pgraft_prepare_read(true);
+	end = pgraft_monotonic_ms() + LEVEL_WAIT_MS;
+	while (pgraft_cluster_level() < PGRAFT_SINCE_LEASES)
+	{
+		if (pgraft_monotonic_ms() >= end)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("members of an older release of pgraft could not apply pgraft_%s()", function),
+					 errhint("Upgrade pgraft on all members, start them all, and turn off \"pgraft.hold_level\".  "
+							 "\"SELECT * FROM pgraft_releases()\" shows the members' releases.")));
+		(void) pgraft_wait_for_status(pgraft_status_applied_index() + 1, false, LEVEL_LOOK_MS);
+	}
+}
+
+bool
+pgraft_change_store(const PgraftStoreCommand *change, uint64 *number)
+{
+	PgraftCommand command = pgraft_command_of_store(change);
+	PgraftCall	call = pgraft_propose(&command);
+
+	*number = call.value;
+	switch (call.flag)
+	{
+		case PGRAFT_STORE_LOCKED:
+			pgraft_raise_locked(change->items[call.value].key, false);
+			break;
+		case PGRAFT_STORE_NO_FENCE:
+			pgraft_raise_lease_ended(change->number);
+			break;
+		case PGRAFT_STORE_NO_LEASE:
+			pgraft_raise_lease_ended(change->items[call.value].lease);
+			break;
+		case PGRAFT_STORE_LEASE_FULL:
+			ereport(ERROR,
+					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+					 errmsg("lease %llu would have more than %d keys",
+							(unsigned long long) change->items[call.value].lease, PGRAFT_LEASE_MAX_KEYS),
+					 errhint("Create another lease with pgraft_lease().")));
+			break;
+	}
+	return call.flag == PGRAFT_STORE_DONE;
+}
+
+static char *
+key_for_message(PgraftText key)
+{
+	text	   *converted = pgraft_bytes_to_text_or_null(key.data, key.length);
+
+	return converted != NULL ? text_to_cstring(converted) : "?";
+}
+
+void
+pgraft_raise_locked(PgraftText key, bool is_prefix)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+			 is_prefix ? errmsg("a key with prefix \"%s\" is locked", key_for_message(key)) :
+			 errmsg("key \"%s\" is locked", key_for_message(key)),
+			 errdetail("Only pgraft_kv_write() with the lock's number as its fence changes a lock."),
+			 errhint("\"SELECT * FROM pgraft_leases\" shows the leases.  pgraft_release() ends one.")));
+}
+
+void
+pgraft_raise_lease_ended(uint64 lease)
+{
+	ereport(ERROR,
+			(errcode(ERRCODE_PGRAFT_LEASE_ENDED),
+			 errmsg("lease %llu has ended or does not exist", (unsigned long long) lease),
+			 errdetail("Nothing was changed."),
+			 errhint("Stop the work that the lease protects, and get a new lease or lock.")));
+}

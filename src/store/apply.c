@@ -1,0 +1,183 @@
+/*-------------------------------------------------------------------------
+ *
+ * apply.c
+ *	  Applies a command to the key-value store.  write.c has the rules of writes.
+ *
+ * A renewal leaves the revision as it is, because it changes no key.
+ *
+ * The leader proposes the end of a lease together with the last renewal that it has seen.  If the
+ * log has a newer renewal before that entry, the lease goes on.  So a leader that was stalled or
+ * deposed cannot end a live lease.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/store/apply.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+static int	make_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result);
+static int	take_lock(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result);
+static void begin_lease(PgraftStore *store, const PgraftStoreCommand *command, int use);
+static int	use_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result);
+static int	delete_prefix(PgraftStore *store, PgraftText prefix, PgraftStoreResult *result);
+static void reset(PgraftStore *store, PgraftStoreResult *result);
+static void raise_revision(PgraftStore *store, uint64 revision);
+
+static const PgraftText nothing = {"", 0};
+
+void
+pgraft_store_apply(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
+{
+	memset(result, 0, sizeof(*result));
+	result->verdict = PGRAFT_STORE_DONE;
+	switch (command->kind)
+	{
+		case PGRAFT_STORE_WRITE:
+			pgraft_store_write(store, command, result);
+			return;
+		case PGRAFT_STORE_LOCK:
+			result->verdict = take_lock(store, command, result);
+			return;
+		case PGRAFT_STORE_LEASE:
+			result->verdict = make_lease(store, command, result);
+			break;
+		case PGRAFT_STORE_RENEW:
+		case PGRAFT_STORE_RELEASE:
+		case PGRAFT_STORE_EXPIRE:
+			result->verdict = use_lease(store, command, result);
+			break;
+		case PGRAFT_STORE_DELETE_PREFIX:
+			result->verdict = delete_prefix(store, command->items[0].key, result);
+			break;
+		case PGRAFT_STORE_RESET:
+			reset(store, result);
+			break;
+		case PGRAFT_STORE_RAISE:
+			raise_revision(store, command->number);
+			break;
+	}
+	if (result->verdict == PGRAFT_STORE_DONE)
+		result->number = store->revision;
+}
+
+static int
+make_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
+{
+	PgraftKvRecord old;
+	bool		exists;
+
+	if (command->n_items == 0)
+	{
+		begin_lease(store, command, PGRAFT_LEASE_PLAIN);
+		return PGRAFT_STORE_DONE;
+	}
+	exists = pgraft_store_find(store, command->items[0].key, &old);
+	if (exists && pgraft_store_is_lock(store, &old))
+		return PGRAFT_STORE_LOCKED;
+	begin_lease(store, command, PGRAFT_LEASE_OF_KEY);
+	pgraft_store_put(store, &command->items[0], store->revision, exists ? &old : NULL, result);
+	if (exists && old.lease != 0)
+		pgraft_store_key_has_left(store, old.lease, command->items[0].key, result);
+	return PGRAFT_STORE_DONE;
+}
+
+/* The holder that has the lock renews it, and gets the same number. */
+static int
+take_lock(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
+{
+	const PgraftItem *item = &command->items[0];
+	PgraftKvRecord old;
+	PgraftLease lease;
+
+	if (pgraft_store_find(store, item->key, &old))
+	{
+		if (!pgraft_store_holds_lock(store, command, &lease))
+			return PGRAFT_STORE_FAILED;
+		lease.ttl = command->ttl;
+		pgraft_store_renew(store, &lease);
+		result->number = lease.number;
+		return PGRAFT_STORE_DONE;
+	}
+	begin_lease(store, command, PGRAFT_LEASE_OF_LOCK);
+	pgraft_store_put(store, item, store->revision, NULL, result);
+	pgraft_store_set_lock(store, item->key, true);
+	result->number = store->revision;
+	return PGRAFT_STORE_DONE;
+}
+
+static void
+begin_lease(PgraftStore *store, const PgraftStoreCommand *command, int use)
+{
+	PgraftLease lease;
+
+	memset(&lease, 0, sizeof(lease));
+	lease.number = ++store->revision;
+	lease.ttl = command->ttl;
+	lease.use = use;
+	memcpy(lease.role, command->role.data, command->role.length);
+	pgraft_store_renew(store, &lease);
+}
+
+static int
+use_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
+{
+	bool		expires = command->kind == PGRAFT_STORE_EXPIRE;
+	PgraftLease lease;
+
+	if (!pgraft_store_find_lease(store, command->number, &lease) ||
+		(expires && command->renewal != lease.renewal))
+		return PGRAFT_STORE_FAILED;
+	if (command->kind == PGRAFT_STORE_RENEW)
+	{
+		pgraft_store_renew(store, &lease);
+		return PGRAFT_STORE_DONE;
+	}
+	store->revision++;
+	pgraft_store_end_lease(store, &lease, expires ? PGRAFT_CHANGE_EXPIRE : PGRAFT_CHANGE_DELETE, result);
+	return PGRAFT_STORE_DONE;
+}
+
+static int
+delete_prefix(PgraftStore *store, PgraftText prefix, PgraftStoreResult *result)
+{
+	if (pgraft_store_has_lock_under(store, prefix))
+		return PGRAFT_STORE_LOCKED;
+	result->deletes = store->host->remove_prefix(store->arg, prefix);
+	if (result->deletes > 0)
+	{
+		store->revision++;
+		pgraft_store_tell(store, PGRAFT_CHANGE_DELETE_PREFIX, prefix, nothing);
+	}
+	return PGRAFT_STORE_DONE;
+}
+
+/* pgraft's other own keys stay: settings, rules of pg_hba.conf, and grants. */
+static void
+reset(PgraftStore *store, PgraftStoreResult *result)
+{
+	unsigned char first;
+
+	for (first = 1; first < (unsigned char) PGRAFT_OWN_KEYS[0]; first++)
+		result->deletes += store->host->remove_prefix(store->arg, pgraft_text((const char *) &first, 1));
+	pgraft_store_forget_all_leases(store);
+	if (result->deletes > 0)
+	{
+		store->revision++;
+		pgraft_store_tell(store, PGRAFT_CHANGE_DELETE_PREFIX, nothing, nothing);
+	}
+}
+
+/* Another cluster may have given the skipped revisions to changes that this one lacks. */
+static void
+raise_revision(PgraftStore *store, uint64 revision)
+{
+	if (revision <= store->revision)
+		return;
+	store->revision = revision;
+	pgraft_store_tell(store, PGRAFT_CHANGE_GAP, nothing, nothing);
+}

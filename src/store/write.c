@@ -1,0 +1,194 @@
+/*-------------------------------------------------------------------------
+ *
+ * write.c
+ *	  A write: several keys with conditions, all or none, at one revision.
+ *
+ * Everything is judged on the state before the write, in this order: the fence, locks and leases,
+ * and then the conditions.  A write that changes no key leaves the revision as it is.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/store/write.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+/* What the judgement has found out about the items. */
+typedef struct Findings
+{
+	bool		changes;		/* any key */
+	bool		joins[PGRAFT_WRITE_MAX_ITEMS];	/* a lease that the key lacks */
+} Findings;
+
+static int	judge(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
+				  uint64 *place);
+static int	judge_change(const PgraftStore *store, uint64 fence, const PgraftItem *item,
+						 const PgraftKvRecord *old);
+static bool conditions_hold(const PgraftStore *store, const PgraftItem *item, const PgraftKvRecord *old);
+static bool leases_take_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
+							 uint64 *place);
+static uint64 change_key(PgraftStore *store, const PgraftItem *item, PgraftStoreResult *result);
+
+void
+pgraft_store_write(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
+{
+	uint64		left[PGRAFT_WRITE_MAX_ITEMS];
+	Findings	findings;
+	uint32		i;
+
+	result->verdict = judge(store, command, &findings, &result->number);
+	if (result->verdict != PGRAFT_STORE_DONE)
+		return;
+	if (findings.changes)
+		store->revision++;
+	for (i = 0; i < command->n_items; i++)
+		left[i] = change_key(store, &command->items[i], result);
+
+	/* not earlier, because a later item may use such a lease */
+	for (i = 0; i < command->n_items; i++)
+		if (left[i] != 0)
+			pgraft_store_key_has_left(store, left[i], command->items[i].key, result);
+	result->number = store->revision;
+}
+
+static int
+judge(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *place)
+{
+	uint32		failed = command->n_items;
+	PgraftLease fence;
+	uint32		i;
+
+	if (command->number != 0 && !pgraft_store_find_lease(store, command->number, &fence))
+		return PGRAFT_STORE_NO_FENCE;
+	findings->changes = false;
+	for (i = 0; i < command->n_items; i++)
+	{
+		const PgraftItem *item = &command->items[i];
+		PgraftKvRecord record;
+		const PgraftKvRecord *old = pgraft_store_find(store, item->key, &record) ? &record : NULL;
+		int			verdict = judge_change(store, command->number, item, old);
+
+		if (verdict != PGRAFT_STORE_DONE)
+		{
+			*place = i;
+			return verdict;
+		}
+		if (i < failed && !conditions_hold(store, item, old))
+			failed = i;
+		if ((item->flags & PGRAFT_ITEM_PUT) || ((item->flags & PGRAFT_ITEM_DELETE) && old != NULL))
+			findings->changes = true;
+		findings->joins[i] = item->lease != 0 && (old == NULL || old->lease != item->lease);
+	}
+	if (failed < command->n_items)
+	{
+		*place = failed;
+		return PGRAFT_STORE_FAILED;
+	}
+	return leases_take_keys(store, command, findings, place) ? PGRAFT_STORE_DONE : PGRAFT_STORE_LEASE_FULL;
+}
+
+/* A lock keeps its lease, also in a write with its fence. */
+static int
+judge_change(const PgraftStore *store, uint64 fence, const PgraftItem *item, const PgraftKvRecord *old)
+{
+	PgraftLease lease;
+
+	if ((item->flags & (PGRAFT_ITEM_PUT | PGRAFT_ITEM_DELETE)) == 0)
+		return PGRAFT_STORE_DONE;
+	if (old != NULL && pgraft_store_is_lock(store, old) &&
+		(fence != old->lease || (item->lease != 0 && item->lease != old->lease)))
+		return PGRAFT_STORE_LOCKED;
+	if (item->lease != 0 && !pgraft_store_find_lease(store, item->lease, &lease))
+		return PGRAFT_STORE_NO_LEASE;
+	return PGRAFT_STORE_DONE;
+}
+
+static bool
+conditions_hold(const PgraftStore *store, const PgraftItem *item, const PgraftKvRecord *old)
+{
+	if ((item->flags & PGRAFT_ITEM_IF_REVISION) && item->if_revision != (old != NULL ? old->mod_revision : 0))
+		return false;
+	return !(item->flags & PGRAFT_ITEM_IF_VALUE) ||
+		store->host->has_value(store->arg, item->key, item->if_value);
+}
+
+static bool
+leases_take_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *place)
+{
+	uint32		i;
+
+	for (i = 0; i < command->n_items; i++)
+	{
+		uint32		more = 0;
+		uint32		j;
+
+		if (!findings->joins[i])
+			continue;
+		for (j = i; j < command->n_items; j++)
+		{
+			if (!findings->joins[j] || command->items[j].lease != command->items[i].lease)
+				continue;
+			findings->joins[j] = false;
+			more++;
+		}
+		if (!pgraft_store_lease_takes(store, command->items[i].lease, more))
+		{
+			*place = i;
+			return false;
+		}
+	}
+	return true;
+}
+
+/* Returns the lease that the key has left, or 0. */
+static uint64
+change_key(PgraftStore *store, const PgraftItem *item, PgraftStoreResult *result)
+{
+	PgraftKvRecord old;
+	uint64		lease;
+
+	if ((item->flags & (PGRAFT_ITEM_PUT | PGRAFT_ITEM_DELETE)) == 0)
+		return 0;
+	if (!pgraft_store_find(store, item->key, &old))
+	{
+		if (item->flags & PGRAFT_ITEM_PUT)
+			pgraft_store_put(store, item, item->lease, NULL, result);
+		return 0;
+	}
+	if (item->flags & PGRAFT_ITEM_DELETE)
+	{
+		pgraft_store_delete(store, &old, PGRAFT_CHANGE_DELETE, result);
+		return old.lease;
+	}
+	lease = pgraft_store_is_lock(store, &old) ? old.lease : item->lease;
+	pgraft_store_put(store, item, lease, &old, result);
+	return lease != old.lease ? old.lease : 0;
+}
+
+/*
+ * A lock's lease must end with its key, or the next holder would not be the only one.  The lease
+ * of a put with a ttl ends with its last key, or repeated puts would fill the store.
+ */
+void
+pgraft_store_key_has_left(PgraftStore *store, uint64 number, PgraftText key, PgraftStoreResult *result)
+{
+	PgraftKvRecord former;
+	PgraftLease lease;
+	PgraftKey	first;
+
+	former.key = key.data;
+	former.key_length = key.length;
+	former.lease = number;
+	first.length = 0;
+	if (!pgraft_store_find_lease(store, number, &lease))
+		return;
+	if (pgraft_store_is_lock(store, &former))
+		pgraft_store_set_lock(store, key, false);
+	else if (lease.use != PGRAFT_LEASE_OF_KEY || pgraft_store_next_key(store, number, &first))
+		return;
+	pgraft_store_end_lease(store, &lease, PGRAFT_CHANGE_DELETE, result);
+}
