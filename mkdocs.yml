@@ -74,6 +74,9 @@ nav:
       - When something is lost or moved: recovery.md
   - Consensus for applications:
       - Key-value store and log: key-value.md
+      - Leases and locks: locks.md
+      - Watch for changes: changes.md
+      - Recipes: recipes.md
   - Reference:
       - Settings: settings.md
       - pgraftctl: pgraftctl.md
