@@ -192,6 +192,8 @@ typedef struct PgraftHaShared
 	/* What other processes observe for the policy. */
 	pg_atomic_uint64 acknowledged;	/* end of the newest commit that may have
 									 * been acknowledged (commit_wait.c) */
+	pg_atomic_uint64 acknowledged_locally;	/* the same, of commits that wait
+											 * for no standby (guard.c) */
 	pg_atomic_uint64 handed_over;	/* in a switchover: no commit behind it is
 									 * acknowledged; 0 = there is none */
 	pg_atomic_uint64 primary_heard; /* pgraft_monotonic_ms() of the
@@ -407,6 +409,7 @@ extern PgraftAdmit pgraft_ha_admit(PgraftLeaseState *state);
 
 /* Notes that commits up to there may have been acknowledged.  A full barrier. */
 extern void pgraft_ha_note_acknowledged(XLogRecPtr lsn);
+extern void pgraft_ha_note_acknowledged_locally(XLogRecPtr lsn);
 
 /*
  * Counts what may change the answer to a health check: fences, roles, documents, reloads.

@@ -220,7 +220,9 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_PULSE,		/* between members only; data = PgraftPulse */
 	PGRAFT_REQUEST_ASK_CONFIRMED,	/* between members only
 									 * (standby_decoding.c) */
-	PGRAFT_REQUEST_CONFIRMED	/* the answer */
+	PGRAFT_REQUEST_CONFIRMED,	/* the answer */
+	PGRAFT_REQUEST_LAST_COMMIT	/* asks the primary (last_commit.c); index out
+								 * = position in its WAL */
 } PgraftRequestKind;
 
 /* Members tell each other these numbers: none is used for something else later. */

@@ -150,6 +150,7 @@ note_local_commit(void)
 	if (setting->source >= PGC_S_GLOBAL && setting->source <= PGC_S_DATABASE_USER &&
 		pg_atomic_read_u32(&pgraft_ha_shared->commits_locally) == 0)
 		pg_atomic_write_u32(&pgraft_ha_shared->commits_locally, 1);
+	pgraft_ha_note_acknowledged_locally(XactLastCommitEnd);
 	pgraft_ha_note_acknowledged(XactLastCommitEnd - Min(XactLastCommitEnd, (XLogRecPtr) pgraft_maximum_lag));
 	if (pgraft_ha_is_behind_handover(XactLastCommitEnd))
 		withhold_answer();
@@ -192,6 +193,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	else
 		standard_ProcessUtility(statement, query_string, read_only_tree, context,
 								parameters, environment, destination, completion);
+	if (commits && !SyncRepRequested())
+		pgraft_ha_note_acknowledged_locally(XactLastRecEnd);
 	if ((commits || rolls_back) && whereToSendOutput == DestRemote && SyncRepRequested() &&
 		!wait_for_members(XactLastRecEnd, wait_mode(commits)))
 		withhold_answer();

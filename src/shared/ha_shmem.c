@@ -124,6 +124,7 @@ init_policy(void)
 	pg_atomic_init_u32(&pgraft_ha_shared->asks_primary, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->standbys_late, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged, 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged_locally, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->handed_over, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->primary_heard, 0);
 }
@@ -307,14 +308,26 @@ pgraft_ha_admit(PgraftLeaseState *state)
 	return pgraft_policy_admit(state);
 }
 
+static void
+advance(pg_atomic_uint64 *position, XLogRecPtr lsn)
+{
+	uint64		newest = pg_atomic_read_u64(position);
+
+	while (newest < lsn && !pg_atomic_compare_exchange_u64(position, &newest, lsn))
+		;
+	pg_memory_barrier();
+}
+
 void
 pgraft_ha_note_acknowledged(XLogRecPtr lsn)
 {
-	uint64		newest = pg_atomic_read_u64(&pgraft_ha_shared->acknowledged);
+	advance(&pgraft_ha_shared->acknowledged, lsn);
+}
 
-	while (newest < lsn && !pg_atomic_compare_exchange_u64(&pgraft_ha_shared->acknowledged, &newest, lsn))
-		;
-	pg_memory_barrier();
+void
+pgraft_ha_note_acknowledged_locally(XLogRecPtr lsn)
+{
+	advance(&pgraft_ha_shared->acknowledged_locally, lsn);
 }
 
 bool

@@ -12,10 +12,7 @@
  */
 #include "postgres.h"
 
-#include <math.h>
-
 #include "utils/builtins.h"
-#include "utils/timestamp.h"
 
 #include "pgraft/settings.h"
 #include "pgraft/version.h"
@@ -37,17 +34,6 @@ pgraft_argument_count(FunctionCallInfo fcinfo, int n, const char *name)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("argument \"%s\" must not be negative", name)));
 	return (uint64) PG_GETARG_INT64(n);
-}
-
-double
-pgraft_argument_milliseconds(FunctionCallInfo fcinfo, int n, const char *name)
-{
-	const Interval *span;
-
-	pgraft_argument_required(fcinfo, n, name);
-	span = PG_GETARG_INTERVAL_P(n);
-	return ceil(((double) span->month * DAYS_PER_MONTH + span->day) * SECS_PER_DAY * 1000 +
-				(double) span->time / 1000);
 }
 
 void

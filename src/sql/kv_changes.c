@@ -31,7 +31,6 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_changes);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_wait);
 
 #define SNAPSHOT_TIMEOUT_MS 60000	/* as pgraft_kv_dump() has by default */
-#define LONGEST_WAIT_MS 1e15
 
 /* Where the rows go. */
 typedef struct Rows
@@ -140,23 +139,17 @@ pgraft_sql_kv_wait(PG_FUNCTION_ARGS)
 {
 	PgraftText	prefix = pgraft_text_of(pgraft_argument_key(fcinfo, 0, "prefix", true));
 	uint64		after = pgraft_has_argument(fcinfo, 1) ? pgraft_argument_count(fcinfo, 1, "after") : 0;
-	double		timeout = pgraft_argument_milliseconds(fcinfo, 2, "timeout");
+	raft_time	deadline = pgraft_argument_deadline(fcinfo, 2);
 	uint64		position;
 	bool		changed;
 	PgraftRow	row;
 
-	if (timeout < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("argument \"%s\" must not be negative", "timeout"),
-				 errhint("Use '0s' to check without waiting.")));
 	pgraft_require_preloaded();
 	pgraft_commit_before_wait(fcinfo, "pgraft_kv_wait");
 	if (!pgraft_has_argument(fcinfo, 1))
 		after = read_revision(true);
 	position = after;
-	changed = wait_for_change(prefix, &position,
-							  pgraft_monotonic_ms() + (raft_time) Min(timeout, LONGEST_WAIT_MS));
+	changed = wait_for_change(prefix, &position, deadline);
 
 	/*
 	 * changes of other prefixes may have pushed the caller's position out of

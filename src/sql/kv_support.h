@@ -32,9 +32,6 @@ pgraft_text_datum(PgraftText utf8)
 /* A revision, lease or limit: ERROR if it is null or negative. */
 extern uint64 pgraft_argument_count(FunctionCallInfo fcinfo, int n, const char *name);
 
-/* An interval in milliseconds, rounded up. */
-extern double pgraft_argument_milliseconds(FunctionCallInfo fcinfo, int n, const char *name);
-
 /* Before a function that changes the store looks at it: ERROR if this session or cluster cannot. */
 extern void pgraft_prepare_change(const char *function);
 

@@ -18,6 +18,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "access/detoast.h"
 #include "access/htup_details.h"
 #include "access/parallel.h"
@@ -181,6 +183,30 @@ pgraft_argument_timeout(FunctionCallInfo fcinfo, int n)
 				 errmsg("argument \"%s\" must not be negative", "timeout_ms"),
 				 errhint("Use 0 to check without waiting, or null for \"pgraft.request_timeout\".")));
 	return timeout_ms;
+}
+
+double
+pgraft_argument_milliseconds(FunctionCallInfo fcinfo, int n, const char *name)
+{
+	const Interval *span;
+
+	pgraft_argument_required(fcinfo, n, name);
+	span = PG_GETARG_INTERVAL_P(n);
+	return ceil(((double) span->month * DAYS_PER_MONTH + span->day) * SECS_PER_DAY * 1000 +
+				(double) span->time / 1000);
+}
+
+raft_time
+pgraft_argument_deadline(FunctionCallInfo fcinfo, int n)
+{
+	double		timeout = pgraft_argument_milliseconds(fcinfo, n, "timeout");
+
+	if (timeout < 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("argument \"%s\" must not be negative", "timeout"),
+				 errhint("Use '0s' to check without waiting.")));
+	return pgraft_monotonic_ms() + (raft_time) Min(timeout, 1e15);
 }
 
 /*

@@ -56,6 +56,12 @@ extern void pgraft_argument_name(FunctionCallInfo fcinfo, int n, char *name);
 /* NULL gives pgraft.request_timeout. */
 extern int	pgraft_argument_timeout(FunctionCallInfo fcinfo, int n);
 
+/* An interval in milliseconds, rounded up. */
+extern double pgraft_argument_milliseconds(FunctionCallInfo fcinfo, int n, const char *name);
+
+/* When the interval "timeout" is over, by pgraft_monotonic_ms(). */
+extern raft_time pgraft_argument_deadline(FunctionCallInfo fcinfo, int n);
+
 extern PgraftBytes pgraft_argument_key(FunctionCallInfo fcinfo, int n, const char *name,
 									   bool may_be_empty);
 extern PgraftBytes pgraft_argument_text(FunctionCallInfo fcinfo, int n, const char *name);

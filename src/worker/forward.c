@@ -6,10 +6,10 @@
  *
  * Event loop only; the receiving functions run inside pgraft_net_poll().
  * Requests are accepted from members of the configuration only, and only while
- * this member leads, except those that need no leader (vouch.c, task.c).  A
- * forwarded command is not answered when it succeeds: its sender sees it applied.
- * A forwarded request that gets no answer within an election timeout is sent again
- * with the mark "again".
+ * this member leads, except those that need no leader (vouch.c, task.c,
+ * last_commit.c).  A forwarded command is not answered when it succeeds: its sender sees it
+ * applied.  A forwarded request that gets no answer within an election timeout is sent
+ * again with the mark "again".
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -27,6 +27,8 @@
 #define RETRY_MS 20				/* refused for the moment: try again */
 
 static unsigned char *reserve_frame(size_t length);
+static bool send_request(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
+static bool serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 static bool is_readable(const void *data, size_t length);
 static void propose_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 static void begin_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
@@ -146,26 +148,8 @@ pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 		pgraft_send_reply(node, header->from, request.request, PGRAFT_RESULT_REMOVED, 0, NULL);
 		return 0;
 	}
-	if (request.kind == PGRAFT_REQUEST_WHO_IS)
-	{
-		pgraft_tell_who_is(node, header->from, &request);
+	if (serve_without_leading(node, header->from, &request))
 		return 0;
-	}
-	if (request.kind == PGRAFT_REQUEST_PULSE)
-	{
-		pgraft_ha_hear_pulse(node, header->from, &request);
-		return 0;
-	}
-	if (request.kind == PGRAFT_REQUEST_ASK_CONFIRMED || request.kind == PGRAFT_REQUEST_CONFIRMED)
-	{
-		pgraft_hear_confirmed(node, header->from, &request);
-		return 0;
-	}
-	if (request.kind == PGRAFT_REQUEST_TASK)
-	{
-		pgraft_task_requested(node, header->from, &request);
-		return 0;
-	}
 	if (!pgraft_is_leader_here(node))
 	{
 		pgraft_send_reply(node, header->from, request.request, PGRAFT_RESULT_NOT_LEADER, 0, NULL);
@@ -176,6 +160,32 @@ pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 	else
 		begin_for_member(node, header->from, &request);
 	return 0;
+}
+
+/* False for a request that only the leader serves. */
+static bool
+serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *request)
+{
+	switch (request->kind)
+	{
+		case PGRAFT_REQUEST_WHO_IS:
+			pgraft_tell_who_is(node, peer, request);
+			return true;
+		case PGRAFT_REQUEST_PULSE:
+			pgraft_ha_hear_pulse(node, peer, request);
+			return true;
+		case PGRAFT_REQUEST_ASK_CONFIRMED:
+		case PGRAFT_REQUEST_CONFIRMED:
+			pgraft_hear_confirmed(node, peer, request);
+			return true;
+		case PGRAFT_REQUEST_TASK:
+			pgraft_task_requested(node, peer, request);
+			return true;
+		case PGRAFT_REQUEST_LAST_COMMIT:
+			pgraft_last_commit_requested(node, peer, request);
+			return true;
+	}
+	return false;
 }
 
 /* A newer member may send what neither this one nor others can apply. */
@@ -280,12 +290,35 @@ bool
 pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data, size_t length)
 {
 	PgraftWireRequest request = {.request = token, .kind = kind, .length = length, .data = data};
-	size_t		bytes = pgraft_wire_request_bytes(&request);
+
+	return send_request(node, peer, &request);
+}
+
+/* Sends an operation to one member, which need not lead.  False if that is not connected. */
+bool
+pgraft_ask_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument, raft_time patience)
+{
+	PgraftWireRequest request = {.kind = op->kind, .argument = argument};
+
+	request.request = pgraft_operation_token(op);
+	if (!send_request(node, peer, &request))
+		return false;
+	op->phase = PGRAFT_PHASE_ASKED;
+	op->leader = peer;
+	op->attempts++;
+	op->retry_at = node->now + patience;
+	return true;
+}
+
+static bool
+send_request(PgraftNode *node, raft_id peer, const PgraftWireRequest *request)
+{
+	size_t		bytes = pgraft_wire_request_bytes(request);
 	unsigned char *buffer = reserve_frame(bytes);
 
 	if (node->net == NULL || peer == 0)
 		return false;
-	pgraft_wire_encode_request(buffer, &request);
+	pgraft_wire_encode_request(buffer, request);
 	return pgraft_net_send_frame(node->net, peer, PGRAFT_FRAME_REQUEST, buffer, bytes);
 }
 
@@ -344,7 +377,9 @@ pgraft_service_reply(PgraftNode *node, const PgraftFrameHeader *header,
 		return 0;
 	snprintf(detail, sizeof(detail), "%.*s", (int) Min(reply.length, sizeof(detail) - 1),
 			 (const char *) reply.data);
-	if (op->phase == PGRAFT_PHASE_ASKED)
+	if (op->kind == PGRAFT_REQUEST_LAST_COMMIT)
+		pgraft_last_commit_answered(node, op, &reply);
+	else if (op->phase == PGRAFT_PHASE_ASKED)
 		pgraft_task_answered(node, op, &reply, detail);
 	else
 		take_leaders_answer(node, op, &reply, detail);

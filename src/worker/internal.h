@@ -324,7 +324,7 @@ typedef enum PgraftPhase
 	PGRAFT_PHASE_MOVING,		/* leadership is being transferred */
 	PGRAFT_PHASE_SNAPSHOT,		/* until a local snapshot is done */
 	PGRAFT_PHASE_LEADING,		/* init: until this member leads */
-	PGRAFT_PHASE_ASKED			/* task: until its member answers */
+	PGRAFT_PHASE_ASKED			/* until another member answers */
 } PgraftPhase;
 
 typedef struct PgraftOperation
@@ -416,6 +416,8 @@ extern bool pgraft_forward(PgraftNode *node, PgraftOperation *op);
 /* Sends a request that belongs to no operation; its token is a question's (question.h). */
 extern bool pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data,
 								size_t length);
+extern bool pgraft_ask_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument,
+							  raft_time patience);
 extern void pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request,
 							  PgraftResult result, raft_index index, const char *detail);
 
@@ -442,6 +444,11 @@ extern void pgraft_changes_watch(PgraftNode *node, PgraftOperation *op,
 extern void pgraft_changes_commit(PgraftNode *node, PgraftOperation *op,
 								  const struct raft_status *status);
 extern void pgraft_changes_undo(PgraftNode *node, PgraftOperation *op);
+
+/* ---- last_commit.c ---- */
+extern void pgraft_last_commit_step(PgraftNode *node, PgraftOperation *op);
+extern void pgraft_last_commit_answered(PgraftNode *node, PgraftOperation *op, const PgraftWireReply *reply);
+extern void pgraft_last_commit_requested(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
 /* ---- task.c: what one member asks of another ---- */
 extern void pgraft_task_step(PgraftNode *node, PgraftOperation *op);

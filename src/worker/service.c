@@ -227,6 +227,11 @@ step_operation(PgraftNode *node, PgraftOperation *op)
 								PGRAFT_RESULT_REMOVED, NULL);
 		return;
 	}
+	if (op->kind == PGRAFT_REQUEST_LAST_COMMIT)
+	{
+		pgraft_last_commit_step(node, op);
+		return;
+	}
 	switch (op->phase)
 	{
 		case PGRAFT_PHASE_WAITING:

@@ -43,7 +43,6 @@
 #define CLOSE_BYTES (1024 * 1024)	/* a standby that lacks less follows
 									 * closely */
 
-static void ask_member(PgraftNode *node, PgraftOperation *op);
 static void give_up(PgraftNode *node, PgraftOperation *op);
 static PgraftResult take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size);
 static const char *find_objection(int kind, bool force, const PgraftHaLocal *local);
@@ -75,34 +74,8 @@ pgraft_task_step(PgraftNode *node, PgraftOperation *op)
 	}
 	else if (raft_config_find(raft_get_config(node->raft), (raft_id) op->argument) == NULL)
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_UNKNOWN_MEMBER, NULL);
-	else
-		ask_member(node, op);
-}
-
-static void
-ask_member(PgraftNode *node, PgraftOperation *op)
-{
-	PgraftWireRequest request;
-	unsigned char buffer[256];
-	size_t		length;
-
-	memset(&request, 0, sizeof(request));
-	request.request = pgraft_operation_token(op);
-	request.kind = PGRAFT_REQUEST_TASK;
-	request.argument = op->argument2;
-	length = pgraft_wire_request_bytes(&request);
-	Assert(length <= sizeof(buffer));
-	pgraft_wire_encode_request(buffer, &request);
-	if (node->net == NULL ||
-		!pgraft_net_send_frame(node->net, (raft_id) op->argument, PGRAFT_FRAME_REQUEST, buffer, length))
-	{
+	else if (!pgraft_ask_member(node, op, (raft_id) op->argument, op->argument2, ANSWER_MS))
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_AWAY, NULL);
-		return;
-	}
-	op->phase = PGRAFT_PHASE_ASKED;
-	op->leader = (raft_id) op->argument;
-	op->attempts++;
-	op->retry_at = node->now + ANSWER_MS;
 }
 
 /* The member did not answer in time, or its connection broke. */
