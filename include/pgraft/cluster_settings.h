@@ -72,4 +72,7 @@ extern void pgraft_check_together(const char *text);
 
 #endif							/* FRONTEND */
 
+/* Returns the number of replication slots on disk. */
+extern int	pgraft_count_slots(void);
+
 #endif							/* PGRAFT_CLUSTER_SETTINGS_H */

@@ -283,6 +283,12 @@ pgraft_check_together(const char *text)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("\"%s\" must be at least twice \"wal_segment_size\"", item->name)));
+		if (pg_strcasecmp(item->name, "max_replication_slots") == 0 && parse_int(item->value, &size, 0, NULL) &&
+			size < Max(pgraft_count_slots(), 1))
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("\"max_replication_slots\" must be at least %d", Max(pgraft_count_slots(), 1)),
+					 errhint("Allow one slot for each other member, one for a copy, and your own slots.")));
 	}
 	if (number_of(items, "max_wal_senders") < LEAST_SENDERS)
 		ereport(ERROR,

@@ -54,9 +54,9 @@ static void define_timeouts(void);
 static bool parse_standbys(const char *text, int *number);
 static bool check_standbys(char **newval, void **extra, GucSource source);
 static void assign_standbys(const char *newval, void *extra);
+static void forget_withdrawn_changes(const char *newval, void *extra);
 static void raise_low_settings(void);
 static void raise_to(const char *name, int value, int needed);
-static int	count_slots(void);
 static void ignore_left_settings(void);
 static void take_slots_along(void);
 static bool is_turned_off(const char *name);
@@ -193,7 +193,7 @@ pgraft_ha_define_settings(void)
 							   &settings_revision,
 							   "",
 							   PGC_SIGHUP, GUC_NOT_IN_SAMPLE | GUC_NO_SHOW_ALL,
-							   NULL, NULL, NULL);
+							   NULL, forget_withdrawn_changes, NULL);
 	DefineCustomStringVariable("pgraft.developer_disable",
 							   "Switches off mechanisms that keep data safe, to test that each is needed.",
 							   "A list of seal, fence, guard, standby, sync.  Never set it where data matters.",
@@ -309,6 +309,21 @@ pgraft_ha_apply_settings(void)
 		pgraft_tell_overruled();
 }
 
+/*
+ * PostgreSQL keeps pending_restart if a line goes that never came into force, until the restart.
+ * This assign hook runs in each reload, after the settings that the files have were marked.
+ */
+static void
+forget_withdrawn_changes(const char *newval pg_attribute_unused(), void *extra pg_attribute_unused())
+{
+	int			n;
+	struct config_generic **settings = pgraft_all_settings(&n);
+
+	for (int i = 0; i < n; i++)
+		if ((settings[i]->status & GUC_IS_IN_FILE) == 0 && settings[i]->reset_source != PGC_S_FILE)
+			settings[i]->status &= ~GUC_PENDING_RESTART;
+}
+
 /* Better values than PostgreSQL's own.  Whatever an administrator sets, anywhere, counts. */
 static void
 set_defaults(void)
@@ -343,7 +358,7 @@ raise_low_settings(void)
 {
 	raise_to("max_worker_processes", max_worker_processes,
 			 WORKERS + (pgraft_http_port != 0 ? HTTP_WORKERS : 0) + (pgraft_poolers[0] != '\0'));
-	raise_to("max_replication_slots", max_replication_slots, count_slots());
+	raise_to("max_replication_slots", max_replication_slots, pgraft_count_slots());
 }
 
 static void
@@ -358,8 +373,8 @@ raise_to(const char *name, int value, int needed)
 }
 
 /* Each is a directory; one that was not completed has another name. */
-static int
-count_slots(void)
+int
+pgraft_count_slots(void)
 {
 	DIR		   *directory = AllocateDir(SLOT_DIR);
 	struct dirent *entry;
