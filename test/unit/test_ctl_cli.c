@@ -34,6 +34,7 @@ static const CtlCommand repair = {
 	.name = "repair",
 	.options = {CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_from_username, &ctl_opt_check}
 };
+static const CtlCommand show = {.name = "show", .options = {CTL_OPTS_CONNECTION, &ctl_opt_watch}};
 
 static CtlOptions options;
 static FILE *captured;
@@ -111,6 +112,9 @@ test_accepted(void)
 	   same(ctl_option_of(options.from, "user"), "it's") && same(ctl_option_of(options.from, "host"), "a") &&
 	   same(ctl_option_of(options.from, "port"), "2"), "psql's options set the parts of --from");
 	ok(same(parse(&repair, "-f [::1]:2"), "") && same(options.from, "host=::1 port=2"), "an IPv6 address has a port");
+	ok(same(parse(&store, "-w list --no-password"), "") && same(parse(&repair, "-w"), ""),
+	   "psql's --no-password is accepted");
+	ok(same(parse(&show, "--no-password -w 3"), "") && options.watch_ms == 3000, "-w keeps an older meaning");
 	setenv("HOME", "/home/ann", 1);
 	ok(same(parse(&repair, "--pgdata=~/data/"), "") && same(options.data_directory, "/home/ann/data"),
 	   "a path may begin at the home directory");

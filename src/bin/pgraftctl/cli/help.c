@@ -17,6 +17,7 @@
 
 #define WIDTH 90
 #define OPTION_COLUMNS 29
+#define NO_PASSWORD "no effect: `pgraftctl` never prompts for a password"
 
 static void print_option(FILE *out, const CtlOption *option);
 static void print_wrapped(FILE *out, const char *text, int indent);
@@ -138,12 +139,27 @@ with_quotes(const char *text)
 	return plain->data;
 }
 
+/* psql's --no-password comes with its --username.  It gets no letter where -w has another meaning. */
 const CtlOption *
 ctl_option_at(const CtlCommand *command, int position)
 {
-	if (position > 0 && command->options[position - 1] == NULL)
-		return NULL;
-	return command->options[position] != NULL ? command->options[position] : &ctl_opt_help;
+	static const CtlOption no_password[] = {
+		{.name = "no-password", .letter = 'w', .text = NO_PASSWORD, .is_newer = true},
+		{.name = "no-password", .text = NO_PASSWORD, .is_newer = true}
+	};
+	bool		logs_in = false;
+	bool		has_letter = false;
+
+	for (const CtlOption *const *option = command->options; *option != NULL; option++)
+	{
+		if (position-- == 0)
+			return *option;
+		logs_in |= *option == &ctl_opt_username || *option == &ctl_opt_from_username;
+		has_letter |= (*option)->letter == 'w';
+	}
+	if (logs_in && position-- == 0)
+		return &no_password[has_letter];
+	return position == 0 ? &ctl_opt_help : NULL;
 }
 
 char *
