@@ -40,9 +40,11 @@ sub is_empty_witness
 
 sub joins
 {
+	delete local @ENV{ grep { /^(LANG|LC_)/ } keys %ENV };
 	refused([ 'join', member_options(3), @from, '--role', 'witness', '--with', 'true' ], 1, qr/witness has no data.*Omit --with/s, 'a witness from a backup');
 	succeeds([ 'join', member_options(3), @from, '--role', 'witness' ], qr/Member 3 .* is a witness/, 'join of a witness');
 	is_empty_witness(3, 'after join');
+	is($cluster->query(3, 'SHOW server_encoding'), 'UTF8', 'without LANG its database has UTF8');
 	is($cluster->query(1, "SELECT to_regrole('pgraft_node3') IS NULL"), 't', 'it has no role on the primary');
 	is($cluster->query(3, 'SHOW pgraft.stall_timeout'), '11s', 'it has the timeouts of the primary');
 	is($cluster->query(3, 'SHOW transaction_read_only'), 'on', 'no client takes it for the primary');

@@ -333,19 +333,12 @@ run_initdb(const CtlOptions *options, const CtlNewDatabase *database, char *dire
 								  ctl_passfile_line(administrator(options), text), 0600);
 }
 
-/*
- * With the locale C, which is that of a service without LANG, initdb would choose SQL_ASCII.  Such a
- * database accepts any bytes as text, and nobody can convert it later.
- */
 static int
 add_database_options(char **argv, int n, const CtlNewDatabase *database)
 {
-	const char *locale = database->locale != NULL && database->locale[0] != '\0' ?
-		database->locale : setlocale(LC_CTYPE, NULL);
-
 	if (database->encoding != NULL && database->encoding[0] != '\0')
 		argv[n++] = psprintf("--encoding=%s", database->encoding);
-	else if (locale == NULL || pg_strcasecmp(locale, "C") == 0 || pg_strcasecmp(locale, "POSIX") == 0)
+	else if (ctl_implies_sql_ascii(database->locale))
 		argv[n++] = "--encoding=UTF8";
 	if (database->locale != NULL)
 		argv[n++] = psprintf("--locale=%s", database->locale);

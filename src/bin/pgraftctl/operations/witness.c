@@ -100,7 +100,8 @@ ctl_make_witness(const char *data_directory, const char *consensus_directory, PG
 {
 	char	   *half = ctl_half_copy(data_directory);
 	char	   *argv[] = {
-		ctl_find_program("initdb"), "-D", half, "--auth-local=peer", "--auth-host=scram-sha-256", "--wal-segsize=1", NULL
+		ctl_find_program("initdb"), "-D", half, "--auth-local=peer", "--auth-host=scram-sha-256", "--wal-segsize=1",
+		ctl_implies_sql_ascii(NULL) ? "--encoding=UTF8" : NULL, NULL
 	};
 
 	if (mkdir(data_directory, pg_dir_create_mode) != 0 && errno != EEXIST)

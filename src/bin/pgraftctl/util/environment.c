@@ -122,3 +122,11 @@ ctl_restore_environment(CtlEnvironment environment)
 			if (values[i] != NULL)
 				(void) setenv(names[i], values[i], 1);
 }
+
+bool
+ctl_implies_sql_ascii(const char *locale)
+{
+	if (locale == NULL || locale[0] == '\0')
+		locale = setlocale(LC_CTYPE, NULL);
+	return locale == NULL || pg_strcasecmp(locale, "C") == 0 || pg_strcasecmp(locale, "POSIX") == 0;
+}

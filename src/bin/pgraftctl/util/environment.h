@@ -36,4 +36,10 @@ extern void ctl_share_environment(void);
 /* Sets the variables again, just before another program is executed. */
 extern void ctl_restore_environment(CtlEnvironment environment);
 
+/*
+ * Returns true if initdb would choose SQL_ASCII for this locale, or without one for ours, as in a service
+ * without LANG.  Such a database accepts any bytes as text, and nobody can convert it later.
+ */
+extern bool ctl_implies_sql_ascii(const char *locale);
+
 #endif							/* PGRAFTCTL_UTIL_ENVIRONMENT_H */
