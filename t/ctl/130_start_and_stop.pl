@@ -39,6 +39,13 @@ close($lock);
 append_to_file("$data{1}/start.conf", "# auto\ndisabled\n");
 refused([ 'start', @server ], 1, qr/is disabled/, 'start of a disabled cluster');
 unlink("$data{1}/start.conf");
+for my $case ([ "work_mem = 'much'", qr/invalid value for parameter "work_mem"/ ],
+	[ "logging_collector = on\nhba_file = 'nowhere'", qr/could not open .*nowhere/ ])
+{
+	append_to_file("$data{1}/postgresql.auto.conf", "$case->[0]\n");
+	refused([ 'start', @server ], 1, qr/could not start the server(?:(?!ready to accept).)*$case->[1]/s, 'a failed start shows its own log');
+	truncate("$data{1}/postgresql.auto.conf", 0) or die "could not truncate postgresql.auto.conf: $!";
+}
 succeeds([ 'start', @server ], qr/is running/, 'start');
 ok(runs(), 'start has waited for the server');
 

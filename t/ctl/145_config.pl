@@ -133,6 +133,7 @@ sub refusals
 		'pgraft.ssl_ca_file=ca.crt' => qr/must be set together/,
 		'ssl=on' => qr/could not read file "server\.crt"/,
 		'wal_level=minimal' => qr/must be "replica" or "logical"/,
+		'max_replication_slots=0' => qr/"max_replication_slots" must be at least [1-9]/,
 		'max_wal_senders=1' => qr/must be at least 2/);
 
 	for my $change (sort keys %wrong)
@@ -260,7 +261,8 @@ sub together
 {
 	succeeds([ 'config', 'set', at(1), 'pgraft.max_entry_size=4MB', 'pgraft.cache_size=8MB' ], qr/needs a restart/, 'config set of values that need each other');
 	refused([ 'config', 'set', at(1), '--reset', 'pgraft.cache_size' ], 1, qr/at least twice/, 'config set --reset of one of them');
-	succeeds([ 'config', 'set', at(1), '--reset', 'pgraft.max_entry_size', 'pgraft.cache_size' ], qr/\S/, 'config set --reset of both');
+	succeeds([ 'config', 'set', at(1), '--reset', 'pgraft.max_entry_size', 'pgraft.cache_size' ], qr/^Done/, 'config set --reset of both');
+	is($cluster->query($_, 'SELECT count(*) FROM pg_settings WHERE pending_restart'), 0, "member $_ has no pending restart any more") for 1 .. 3;
 	return;
 }
 
@@ -313,11 +315,17 @@ sub not_started
 	refused([ 'config', 'set', at($id), 'ssl=on' ], 1, qr/wrong owner or permissions/, 'config set with a key that everybody can read');
 	chmod(0600, @files);
 	succeeds([ 'config', 'set', at($id), 'ssl=on' ], qr/^Done/, 'config set of a value with which no server starts');
-	refused([ 'restart', '--yes', '--timeout', 2, at($id), $other ], 3, qr/did not report within 2 s/, 'restart with that value');
-	eventually(sub { slurp_file("$data{$other}.log") }, qr/FATAL: +could not load server certificate/, 'the member does not start');
-	$cluster->wait_until('its postmaster has ended', sub { !-e "$data{$other}/postmaster.pid" });
+	my $started = $cluster->query($other, 'SELECT pg_postmaster_start_time()');
+	refused([ 'restart', '--yes', at($id), $other ], 1, qr/would not start again: could not load server certificate/, 'restart with that value');
+	is($cluster->ask($other, 'SELECT pg_postmaster_start_time()'), $started, 'the member was not stopped');
 	pgraftctl('config', 'set', '--reset', at($id), 'ssl');
-	system_or_bail('sed', '-i', '/^ssl /d', "$data{$other}/pgraft.cluster.conf");
+
+	# only a real start creates the socket
+	$cluster->query($other, "ALTER SYSTEM SET unix_socket_directories = '/nowhere'");
+	refused([ 'restart', '--yes', '--timeout', 2, at($id), $other ], 3, qr/did not report within 2 s.*pgraftctl start/s, 'restart without a socket');
+	eventually(sub { slurp_file("$data{$other}.log") }, qr/FATAL: +could not create lock file/, 'the member does not start');
+	$cluster->wait_until('its postmaster has ended', sub { !-e "$data{$other}/postmaster.pid" });
+	system_or_bail('sed', '-i', '/^unix_socket_directories /d', "$data{$other}/postgresql.auto.conf");
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");
 	$cluster->all_follow;
 	pass('without the line the member starts');

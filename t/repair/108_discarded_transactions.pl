@@ -31,6 +31,7 @@ check_copy($_) for 1, 2;
 replace_container();
 renumber_disk();
 lose_during_copy();
+lose_after_verdict();
 done_testing();
 
 # Each mount has a device number of its own, and hides the one before.
@@ -148,5 +149,17 @@ sub lose_during_copy
 	$release->();
 	ok($run->finish, 'rejoin copies the new primary') or diag($said);
 	like($said, qr/Cloning.*Keeping its data in.*Cloning/s, 'the old data is kept before the second copy');
+	return;
+}
+
+# The verdict of member 1 is older than the loss, and so says nothing about it.
+sub lose_after_verdict
+{
+	my $epoch = $cluster->query(2, 'SELECT epoch FROM pg_stat_pgraft_ha');
+
+	append_to_file("$data{1}.pgraft/rejoin", "rewind epoch $epoch timeline 1\n");
+	$cluster->wait_until('member 3 takes part', sub { ($cluster->ask(3, 'SELECT epoch FROM pg_stat_pgraft_ha') // 0) == $epoch });
+	succeeds([ 'failover', 2, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{2} ], qr/2/, 'failover after a verdict');
+	succeeds([ 'rejoin', '--yes', '--no-start', '-D', $data{1} ], qr/Keeping its data in/, 'rejoin with a verdict from before the loss');
 	return;
 }

@@ -12,8 +12,13 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "datadir/damage.h"
 #include "operations/repair_rules.h"
 #include "tap.h"
+#include "util/trees.h"
 
 static void
 test_remedies(void)
@@ -62,9 +67,30 @@ test_silence(void)
 	ok(ctl_is_stalled(&silence, CTL_PEER_UNKNOWN), "without an answer the wait is not endless");
 }
 
+static void
+test_disks(void)
+{
+	static const char *const links[] = {"base", "global", "pg_wal", "pg_tblspc/16384"};
+	char		data[] = "/tmp/pgraft-disks-XXXXXX";
+
+	if (mkdtemp(data) == NULL || mkdir(psprintf("%s/pg_tblspc", data), 0700) != 0)
+		abort();
+	for (size_t i = 0; i < lengthof(links); i++)
+	{
+		char	   *disk = psprintf("%s/disk%zu", data, i);
+
+		ok(symlink(disk, psprintf("%s/%s", data, links[i])) == 0 && ctl_lacks_disk(data),
+		   "\"%s\" leads to a missing disk", links[i]);
+		ok(mkdir(disk, 0700) == 0 && ctl_lacks_disk(data), "\"%s\" leads to an empty mount point", links[i]);
+		ok(mkdir(psprintf("%s/1", disk), 0700) == 0 && !ctl_lacks_disk(data), "\"%s\" has its disk", links[i]);
+	}
+	(void) ctl_remove_tree(data);
+}
+
 int
 main(void)
 {
+	test_disks();
 	test_remedies();
 	test_silence();
 	return tap_done();

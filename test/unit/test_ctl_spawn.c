@@ -121,6 +121,7 @@ ends_with_parent(CtlLifetime lifetime, char *script)
 static void
 test_environment(void)
 {
+	CtlChild	keyed = {.output = CTL_OUTPUT_KEPT};
 	CtlChild	plain = {0};
 	CtlChild	user = {.environment = CTL_USER_ENVIRONMENT};
 	CtlChild	server = {.environment = CTL_SERVER_ENVIRONMENT};
@@ -152,6 +153,11 @@ test_environment(void)
 	ok(strcmp(getenv("PGPASSWORD"), "mine") == 0, "our own password stays");
 	ok(ctl_option_of(conninfo, "connect_timeout") && ctl_option_of(conninfo, "keepalives_idle") &&
 	   ctl_option_of(conninfo, "tcp_user_timeout"), "a child's connection has a deadline and keepalives");
+
+	conninfo = ctl_pass_connection(&keyed, "host=h sslpassword='key secret'");
+	ok(strstr(conninfo, "secret") == NULL &&
+	   prints(&keyed, "grep -A1 -Fx \"[$PGSERVICE]\" $PGSERVICEFILE | tail -1", "sslpassword=key secret\n"),
+	   "the passphrase of a key is in the child's service file, and not in its arguments");
 }
 
 int

@@ -49,7 +49,6 @@ static void read_directory(Reader *reader, const char *directory, int depth);
 static char *included_path(const char *path, const CtlConfLine *line);
 static bool is_same_name(const char *path, const char *other);
 static bool check_text(const char *path, const char *text);
-static bool try_start(const char *data_directory, const char *settings);
 static int	find_in_initial_cluster(const char *data_directory, PgraftListedMember *member);
 static bool write_scratch(const char *path, const char *text);
 
@@ -329,6 +328,7 @@ ctl_check_configuration(const char *data_directory, const CtlConfiguration *conf
 {
 	char	   *argv[8] = {ctl_find_program("postgres"), "-C", "port", "-D", unconstify(char *, data_directory)};
 	const SimpleStringListCell *file;
+	const char *fault = "";
 
 	(void) ctl_add_configuration(argv, 5, data_directory);
 	fflush(stdout);
@@ -344,8 +344,10 @@ ctl_check_configuration(const char *data_directory, const CtlConfiguration *conf
 		pg_log_error_hint("Save the file as UTF-8 without a byte order mark, and repeat the command.");
 		return false;
 	}
-	if (ctl_run_quietly(argv) == 0 && try_start(data_directory, configuration->settings))
+	if (ctl_run_quietly(argv) == 0 &&
+		(fault = ctl_try_start(data_directory, (char *[]) {argv[0], NULL}, configuration->settings)) == NULL)
 		return true;
+	fputs(fault, stderr);
 	pg_log_error("the server in \"%s\" would not start again with its configuration files", data_directory);
 	pg_log_error_hint("Fix what PostgreSQL reports above, and repeat the command.");
 	return false;
@@ -356,47 +358,34 @@ ctl_check_configuration(const char *data_directory, const CtlConfiguration *conf
  * memory: it compares settings, and loads libraries and certificates.  It locks the data
  * directory for that, so it gets a directory of links, in which relative paths still work.
  */
-static bool
-try_start(const char *data_directory, const char *settings)
+char *
+ctl_try_start(const char *data_directory, char *const *command, const char *settings)
 {
 	const char *temporary = getenv("TMPDIR");
 	char	   *directory = psprintf("%s/pgraft-start-XXXXXX",
 									 temporary != NULL && temporary[0] == '/' && access(temporary, W_OK | X_OK) == 0 ? temporary : "/tmp");
-	char	  **names = ctl_list_directory(data_directory);
-	char	  **name;
-	bool		starts;
+	char	   *more[] = {"-C", "shared_memory_size", "-c", NULL, settings != NULL ? "-D" : NULL, directory, NULL};
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .environment = CTL_SERVER_ENVIRONMENT};
+	char	   *fault = NULL;
+	char	  **names;
 
 	if (mkdtemp(directory) == NULL)
-	{
-		pg_log_error("could not create directory \"%s\": %m", directory);
-		return false;
-	}
-	starts = write_scratch(psprintf("%s/postgresql.conf", directory), settings) &&
-		write_scratch(psprintf("%s/" AUTOMATIC, directory), "");
-	for (name = names; *name != NULL && starts; name++)
-	{
-		if (strcmp(*name, "postmaster.pid") == 0 || strcmp(*name, PGRAFT_CLAIM_FILE) == 0 ||
-			symlink(psprintf("%s/%s", data_directory, *name), psprintf("%s/%s", directory, *name)) == 0 || errno == EEXIST)
-			continue;
-		pg_log_error("could not create a link in \"%s\": %m", directory);
-		starts = false;
-	}
-	if (starts)
-	{
-		char	   *argv[] = {
-			ctl_find_program("postgres"), "-C", "shared_memory_size", "-D", directory,
-			"-c", psprintf("data_directory=%s", directory), NULL
-		};
-
-		starts = ctl_run_quietly(argv) == 0;
-	}
+		return psprintf("could not create directory \"%s\": %m\n", directory);
+	if (settings != NULL && (!write_scratch(psprintf("%s/postgresql.conf", directory), settings) ||
+							 !write_scratch(psprintf("%s/" AUTOMATIC, directory), "")))
+		fault = psprintf("could not write a file in \"%s\": %m\n", directory);
+	names = ctl_list_directory(data_directory);
+	for (char **name = names; *name != NULL && fault == NULL; name++)
+		if (strcmp(*name, "postmaster.pid") != 0 && strcmp(*name, PGRAFT_CLAIM_FILE) != 0 &&
+			symlink(psprintf("%s/%s", data_directory, *name), psprintf("%s/%s", directory, *name)) != 0 && errno != EEXIST)
+			fault = psprintf("could not create a link in \"%s\": %m\n", directory);
 	ctl_free_list(names);
-	names = ctl_list_directory(directory);
-	for (name = names; *name != NULL; name++)
-		(void) unlink(psprintf("%s/%s", directory, *name));
-	(void) rmdir(directory);
-	ctl_free_list(names);
-	return starts;
+	more[3] = psprintf("data_directory=%s", directory);
+	ctl_pass_variable(&child, "PGDATA", ctl_server_pgdata() != NULL ? ctl_server_pgdata() : data_directory);
+	if (fault == NULL && ctl_run_child(&child, ctl_more_arguments(command, more)) != 0)
+		fault = child.text.data;
+	(void) ctl_remove_tree(directory);
+	return fault;
 }
 
 /* Such a file need not survive a crash. */
@@ -406,8 +395,5 @@ write_scratch(const char *path, const char *text)
 	FILE	   *file = fopen(path, "w");
 	bool		written = file != NULL && fputs(text, file) >= 0;
 
-	if (file != NULL && fclose(file) == 0 && written)
-		return true;
-	pg_log_error("could not write file \"%s\": %m", path);
-	return false;
+	return file != NULL && fclose(file) == 0 && written;
 }

@@ -62,4 +62,10 @@ extern char *ctl_read_member_id(const char *data_directory);
 /* Returns the host at which the others reach this member's PostgreSQL server. */
 extern char *ctl_read_postgres_host(const char *data_directory);
 
+/*
+ * Lets this command of "postgres" try a start, also beside the running server.  It reads `settings` instead
+ * of its files, unless that is NULL.  Returns what it says against the start, or NULL.
+ */
+extern char *ctl_try_start(const char *data_directory, char *const *command, const char *settings);
+
 #endif							/* PGRAFTCTL_DATADIR_CONFIG_FILES_H */

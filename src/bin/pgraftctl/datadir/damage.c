@@ -34,6 +34,7 @@
 
 static bool has_damaged_version(const char *data_directory);
 static bool is_missing(const char *data_directory, const char *name);
+static bool is_unmounted(const char *directory, const char *name);
 
 CtlControlState
 ctl_read_control(const char *data_directory, ControlFileData *control)
@@ -97,23 +98,28 @@ is_missing(const char *data_directory, const char *name)
 	return access(psprintf("%s/%s", data_directory, name), F_OK) != 0 && errno == ENOENT;
 }
 
-/* An empty mount point is what an unmounted disk looks like. */
 bool
 ctl_lacks_disk(const char *data_directory)
 {
-	char	  **names = ctl_list_directory(psprintf("%s/pg_tblspc", data_directory));
-	char	   *wal = psprintf("%s/pg_wal", data_directory);
-	struct stat status;
-	bool		lacks = lstat(wal, &status) == 0 && S_ISLNK(status.st_mode) && ctl_directory_is_empty(wal);
+	char	   *spaces = psprintf("%s/pg_tblspc", data_directory);
+	char	  **names = ctl_list_directory(spaces);
+	bool		lacks = is_unmounted(data_directory, "base") || is_unmounted(data_directory, "global") ||
+		is_unmounted(data_directory, "pg_wal");
 
 	for (char **name = names; *name != NULL && !lacks; name++)
-	{
-		char	   *link = psprintf("%s/pg_tblspc/%s", data_directory, *name);
-
-		lacks = lstat(link, &status) == 0 && S_ISLNK(status.st_mode) && ctl_directory_is_empty(link);
-	}
+		lacks = is_unmounted(spaces, *name);
 	ctl_free_list(names);
 	return lacks;
+}
+
+/* A link to an empty mount point is what an unmounted disk looks like. */
+static bool
+is_unmounted(const char *directory, const char *name)
+{
+	char	   *link = psprintf("%s/%s", directory, name);
+	struct stat status;
+
+	return lstat(link, &status) == 0 && S_ISLNK(status.st_mode) && ctl_directory_is_empty(link);
 }
 
 CtlCopies

@@ -95,3 +95,18 @@ ctl_mending_was_interrupted(const char *data_directory)
 		(access(path, F_OK) == 0 && ctl_read_file(path, &verdict) &&
 		 strcmp(verdict, BEGUN) == 0);
 }
+
+CtlVerdict
+ctl_read_verdict(const char *data_directory)
+{
+	char	   *path = ctl_verdict_file(data_directory);
+	CtlVerdict	verdict = {.exists = access(path, F_OK) == 0};
+	char	   *text = NULL;
+
+	if (verdict.exists && ctl_read_file(path, &text) &&
+		sscanf(text, "%7s epoch %llu timeline %u", verdict.role, &verdict.epoch, &verdict.timeline) != 3)
+		verdict = (CtlVerdict) {.exists = true};
+	pg_free(text);
+	pg_free(path);
+	return verdict;
+}

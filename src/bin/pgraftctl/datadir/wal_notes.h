@@ -10,6 +10,15 @@
 #ifndef PGRAFTCTL_DATADIR_WAL_NOTES_H
 #define PGRAFTCTL_DATADIR_WAL_NOTES_H
 
+/* What a server has recorded when it could not follow.  A damaged file, or that of a repair, only exists. */
+typedef struct CtlVerdict
+{
+	bool		exists;
+	char		role[8];		/* "rewind" or "reclone" */
+	unsigned long long epoch;	/* of the primary that it could not follow */
+	uint32		timeline;		/* on which its own WAL ends */
+} CtlVerdict;
+
 /* The names of the notes.  NULL ends the list. */
 extern const char *const ctl_wal_notes[];
 
@@ -24,6 +33,7 @@ extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
 
 /* Returns the path of the file in which the server records that it must be rewound or cloned. */
 extern char *ctl_verdict_file(const char *data_directory);
+extern CtlVerdict ctl_read_verdict(const char *data_directory);
 
 /* Records that the data cannot be used until a repair has ended.  Returns false after an error message. */
 extern bool ctl_note_mending(const char *data_directory);

@@ -47,14 +47,15 @@ void
 ctl_note_given_up(const char *data_directory, const CtlSource *source)
 {
 	char	   *note = psprintf("%s/" PGRAFT_GIVEN_UP, ctl_consensus_directory(data_directory));
+	uint64		judged = ctl_read_verdict(data_directory).epoch;
 
-	if (access(note, F_OK) == 0 || access(ctl_verdict_file(data_directory), F_OK) == 0)
+	if (access(note, F_OK) == 0)
 		return;
 	for (int i = 0; i < ctl_count_items(source->losses); i++)
 	{
 		char	   *epoch = ctl_item_of(source->losses, i);
 
-		if (strtou64(epoch, NULL, 10) <= source->confirmed)
+		if (strtou64(epoch, NULL, 10) <= Max(source->confirmed, judged))
 			continue;
 		if (!ctl_write_file(note, psprintf("%s\n", epoch), 0600))
 			pg_fatal("could not record that the data in \"%s\" must be kept", data_directory);

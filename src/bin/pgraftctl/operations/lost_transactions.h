@@ -13,7 +13,7 @@
 #include "cli/options.h"
 #include "cluster/primary.h"
 
-/* For a server that could not judge its own WAL: notes a loss that came after its last epoch. */
+/* Notes a loss that the server has not seen: one after its last epoch, and after its last verdict. */
 extern void ctl_note_given_up(const char *data_directory, const CtlSource *source);
 
 extern bool ctl_will_keep_given_up(const CtlOptions *options);

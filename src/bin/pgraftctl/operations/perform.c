@@ -179,11 +179,12 @@ restart(const CtlOptions *options)
 {
 	pid_t		postmaster = ctl_server_pid(options->data_directory);
 	char	   *unit = ctl_unit_led_by(postmaster);
+	char	   *obstacle = ctl_why_no_restart(options->data_directory);
 
 	/* one that would not start again is not stopped */
-	if (!ctl_can_start_again())
+	if (obstacle != NULL)
 	{
-		pg_log_error("the server would not start again with its present settings");
+		pg_log_error("%s", obstacle);
 		return CTL_FAILED;
 	}
 	if (unit == NULL)

@@ -435,16 +435,18 @@ ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
 {
 	char	   *path = ctl_verdict_file(data_directory);
 	char	   *options = psprintf("%s/postmaster.opts", data_directory);
-	char	   *verdict = NULL;
 	struct stat recorded;
 	struct stat started;
+	CtlVerdict	verdict;
 
 	if (stat(path, &recorded) == 0 && stat(options, &started) == 0 &&
 		(recorded.st_mtime != started.st_mtime ? recorded.st_mtime > started.st_mtime :
 		 recorded.st_mtim.tv_nsec > started.st_mtim.tv_nsec) &&
-		ctl_read_file(path, &verdict) && sscanf(verdict, "reclone epoch %*u timeline %u", &own->timeline) == 1)
+		strcmp((verdict = ctl_read_verdict(data_directory)).role, "reclone") == 0)
+	{
 		own->role = "reclone";
-	pg_free(verdict);
+		own->timeline = verdict.timeline;
+	}
 	pg_free(options);
 	pg_free(path);
 }
@@ -456,22 +458,18 @@ ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
 static char *
 refuse_rewind(const char *data_directory, const CtlSource *source)
 {
-	char	   *path = ctl_verdict_file(data_directory);
+	CtlVerdict	verdict = ctl_read_verdict(data_directory);
 	TimeLineID	timeline = source->timeline;
-	unsigned long long epoch;
-	TimeLineID	own;
 	ControlFileData control;
-	char	   *verdict;
 
-	if (access(path, F_OK) != 0)
+	if (!verdict.exists)
 		return pg_strdup("this server has not recorded whether a rewind is possible");
-	if (!ctl_read_file(path, &verdict) || sscanf(verdict, "rewind epoch %llu timeline %u", &epoch, &own) != 2 ||
-		ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
+	if (strcmp(verdict.role, "rewind") != 0 || ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
 		return pg_strdup("");
-	if (epoch != source->epoch)
+	if (verdict.epoch != source->epoch)
 		return psprintf("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
-						epoch, (unsigned long long) source->epoch);
-	if (timeline == own || timeline == control.checkPointCopy.ThisTimeLineID ||
+						verdict.epoch, (unsigned long long) source->epoch);
+	if (timeline == verdict.timeline || timeline == control.checkPointCopy.ThisTimeLineID ||
 		timeline == control.minRecoveryPointTLI)
 		return psprintf("this server and the primary have different timelines with the same number, %u: cloning instead",
 						timeline);

@@ -71,6 +71,7 @@
 #include "operations/upgrade.h"
 #include "server/locate.h"
 #include "server/postmaster.h"
+#include "server/start.h"
 #include "util/spawn.h"
 
 #define LOOK_INTERVAL_MS 1000
@@ -108,7 +109,6 @@ static void tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool 
 static bool find_source(const CtlOptions *options, CtlSource *source);
 static void look_for_task(const CtlOptions *options, Life *life);
 static void examine_failure(const CtlOptions *options, Life *life);
-static bool is_restored(const char *data_directory);
 static void advise(const char *data_directory, CtlRemedy remedy, const char *damage);
 static bool mend(const CtlOptions *options, Life *life);
 static void wait_for_restart(const char *data_directory);
@@ -244,7 +244,9 @@ examine_failure(const CtlOptions *options, Life *life)
 	failure.damaged_starts = damage != NULL ? failure.damaged_starts + 1 : 0;
 	if (damage != NULL)
 	{
-		failure.is_restored = life->restores || is_restored(directory);
+		/* restored data that met another cluster has left a verdict */
+		failure.is_restored = life->restores ||
+			ctl_was_restored(directory, ctl_read_verdict(directory).timeline);
 		failure.lacks_disk = ctl_lacks_disk(directory);
 		failure.copies = ctl_read_copies(consensus_directory);
 	}
@@ -265,24 +267,12 @@ examine_failure(const CtlOptions *options, Life *life)
 	}
 }
 
-/* A restored server that met a cluster with other data has recorded its timeline. */
-static bool
-is_restored(const char *data_directory)
-{
-	char	   *path = ctl_verdict_file(data_directory);
-	char	   *verdict;
-	uint32		timeline;
-
-	return access(path, F_OK) == 0 && ctl_read_file(path, &verdict) &&
-		sscanf(verdict, "%*s epoch %*u timeline %u", &timeline) == 1 && ctl_was_restored(data_directory, timeline);
-}
-
 static void
 advise(const char *data_directory, CtlRemedy remedy, const char *damage)
 {
 	static const char *const details[] = {
 		[CTL_REMEDY_KEEP_RESTORED] = "Data that was restored from a backup is not replaced automatically.",
-		[CTL_REMEDY_NEEDS_DISK] = "\"pg_wal\" or a tablespace is a link to a missing or empty directory.  Mount its disk.",
+		[CTL_REMEDY_NEEDS_DISK] = "\"base\", \"global\", \"pg_wal\" or a tablespace is a link to a missing or empty directory.  Mount its disk.",
 		[CTL_REMEDY_COPIES_FAIL] = "Copying the primary has not helped, so the data is not copied again.",
 		[CTL_REMEDY_COPY] = "Its data is replaced as soon as another member is the primary."
 	};
@@ -489,6 +479,7 @@ look_for_task(const CtlOptions *options, Life *life)
 {
 	CtlOptions	how = *options;
 	PgraftTask *task = &life->task;
+	const char *obstacle = "there is no primary to copy: see the output of \"pgraftctl run\" on that machine";
 
 	if (!ctl_take_task(task_file, task))
 		return;
@@ -496,7 +487,7 @@ look_for_task(const CtlOptions *options, Life *life)
 				pgraft_task_kind_name(task->kind), options->data_directory);
 	how.force = true;
 	if (task->kind == PGRAFT_TASK_RESTART)
-		life->restart = ctl_read_setting(options->data_directory, "port") != NULL;
+		life->restart = (obstacle = ctl_why_no_restart(options->data_directory)) == NULL;
 	else if (ctl_find_source(&how, 0, false, &life->source))
 	{
 		life->mend = ctl_can_mend(&how, &life->source, options->timeout_seconds);
@@ -505,9 +496,7 @@ look_for_task(const CtlOptions *options, Life *life)
 	}
 	if (life->restart || life->mend)
 		return;
-	ctl_note_task(task_file, task, PGRAFT_TASK_FAILED, task->kind == PGRAFT_TASK_RESTART ?
-				  "the server would not start again with its present settings" :
-				  "there is no primary to copy: see the output of \"pgraftctl run\" on that machine");
+	ctl_note_task(task_file, task, PGRAFT_TASK_FAILED, obstacle);
 	memset(task, 0, sizeof(*task));
 }
 

@@ -20,10 +20,12 @@
 
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "utils/pidfile.h"
 
+#include "conf/member_text.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
 #include "datadir/paths.h"
@@ -34,6 +36,7 @@
 #include "util/spawn.h"
 
 #define MAX_ARGUMENTS_SIZE 65536
+#define SHOWN_LINES 12			/* of the log of a start that has failed */
 
 static char **split_arguments(const char *text, size_t length, const char *data_directory);
 static char **last_arguments(const char *data_directory);
@@ -42,11 +45,11 @@ static bool has_port_setting(const char *data_directory);
 static bool wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds);
 static bool is_alive(const char *data_directory, pid_t postmaster);
 static char *recovery_title(pid_t postmaster);
+static void show_failure(const char *data_directory, const char *log_file, long log_size, time_t began);
 
 /* How the server was started that ctl_remember_start() saw; NULL = as we do it. */
 static char **remembered_argv = NULL;
 static char *remembered_log = NULL;
-static char *remembered_directory = NULL;
 
 /* For a server whose files name no port: the one that it had, or else the user's PGPORT. */
 static const char *default_port = NULL;
@@ -77,7 +80,6 @@ ctl_remember_start(const char *data_directory)
 	}
 	text[length] = '\0';
 	ctl_keep_server_environment(postmaster);
-	remembered_directory = pg_strdup(data_directory);
 	remembered_argv = length > 0 ? split_arguments(text, length, data_directory) : NULL;
 
 	/* a pipe leads to processes that end with the server */
@@ -110,26 +112,27 @@ split_arguments(const char *text, size_t length, const char *data_directory)
 	return argv;
 }
 
-/* Whether the settings can be read that the remembered server would start with. */
-bool
-ctl_can_start_again(void)
+/* pgraft is not loaded for the trial, because it would write the files of the running member. */
+char *
+ctl_why_no_restart(const char *data_directory)
 {
-	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
-	char	  **argv;
-	int			n = 0;
+	char	   *usual[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
+	const char *libraries = ctl_read_setting(data_directory, "shared_preload_libraries");
+	char	   *others[] = {
+		"-c", psprintf("shared_preload_libraries=%s", ctl_without_pgraft(libraries != NULL ? libraries : "")), NULL
+	};
+	char	   *const *command = remembered_argv != NULL ? remembered_argv : usual;
+	const char *fault;
+	const char *level;
 
-	if (remembered_argv == NULL)
-		return true;
-	while (remembered_argv[n] != NULL)
-		n++;
-	argv = pg_malloc0(sizeof(char *) * (n + 3));
-	memcpy(argv, remembered_argv, sizeof(char *) * n);
-	argv[n] = "-C";
-	argv[n + 1] = "port";
-	(void) ctl_spawn_postmaster(&child, argv, remembered_directory);
-	if (ctl_wait_for_child(&child) != 0)
-		fputs(child.text.data, stderr);
-	return child.code == 0;
+	(void) ctl_add_configuration(usual, 3, data_directory);
+	fault = ctl_try_start(data_directory, ctl_more_arguments(command, others), NULL);
+	if (fault == NULL)
+		return NULL;
+	fputs(fault, stderr);
+	if ((level = strstr(fault, ":  ")) != NULL)
+		fault = level + strlen(":  ");
+	return psprintf("the server would not start again: %.*s", (int) strcspn(fault, "\n"), fault);
 }
 
 int
@@ -139,6 +142,9 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 	bool		is_usual = settings == NULL && remembered_argv == NULL && !shares_output;
 	char	   *argv[24];
 	char	   *unit;
+	struct stat log;
+	long		log_size = stat(log_file, &log) == 0 ? (long) log.st_size : 0;
+	time_t		began = time(NULL);
 	pid_t		postmaster;
 	int			n = 0;
 
@@ -165,8 +171,38 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 	}
 	pg_log_error("could not start the server in \"%s\"", data_directory);
 	if (!shares_output)
-		pg_log_error_hint("See the server log \"%s\".", log_file);
+		show_failure(data_directory, log_file, log_size, began);
 	return CTL_FAILED;
+}
+
+/* Shows the end of what the server has logged in this start.  A logging collector names its own file. */
+static void
+show_failure(const char *data_directory, const char *log_file, long log_size, time_t began)
+{
+	char	   *list = psprintf("%s/current_logfiles", data_directory);
+	char	   *name = strchr(ctl_read_or_empty(list), ' ');
+	char		text[4096] = "";
+	struct stat status;
+	FILE	   *file;
+	char	   *tail = text;
+
+	if (name != NULL && stat(list, &status) == 0 && status.st_mtime >= began)
+	{
+		name = pnstrdup(name + 1, strcspn(name + 1, "\n"));
+		log_file = is_absolute_path(name) ? name : psprintf("%s/%s", data_directory, name);
+		log_size = 0;
+	}
+	if (stat(log_file, &status) == 0 && S_ISREG(status.st_mode) && (file = fopen(log_file, "r")) != NULL)
+	{
+		if (fseek(file, Max(log_size, (long) status.st_size - (long) sizeof(text) + 1), SEEK_SET) == 0)
+			tail += fread(text, 1, sizeof(text) - 1, file);
+		fclose(file);
+	}
+	for (int lines = 0; tail > text && (tail[-1] != '\n' || ++lines <= SHOWN_LINES);)
+		tail--;
+	if (*tail != '\0')
+		pg_log_error_detail("The server has logged:\n%s", tail);
+	pg_log_error_hint("See the server log \"%s\".", log_file);
 }
 
 void

@@ -16,7 +16,9 @@ extern int	ctl_start_server(const char *data_directory, const char *const *setti
 
 /* The server runs.  From now on it is started again as it was started before. */
 extern void ctl_remember_start(const char *data_directory);
-extern bool ctl_can_start_again(void);
+
+/* Returns why the running server would not start again with its present settings, or NULL. */
+extern char *ctl_why_no_restart(const char *data_directory);
 
 /* Starts a stopped server with the options in postmaster.opts.  The caller checks that it runs. */
 extern void ctl_repeat_last_start(const char *data_directory, const char *log_file,

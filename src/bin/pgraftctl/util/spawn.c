@@ -17,6 +17,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -34,6 +35,7 @@ static void start_sweeper(void);
 static bool redirect(const CtlChild *child, int pipe_end);
 static bool read_output(CtlChild *child);
 static bool reap(CtlChild *child);
+static void pass_in_service(CtlChild *child, const char *keyword, const char *value);
 
 /* NULL = where this program is */
 static const char *programs = NULL;
@@ -94,20 +96,50 @@ ctl_pass_variable(CtlChild *child, const char *name, const char *value)
 	child->variables[child->n_variables++] = psprintf("%s=%s", name, value);
 }
 
-/* Everybody can read the arguments of a program, and only its user the environment. */
+/* Everybody can read the arguments of a program, and only its user the environment and the open files. */
 char *
 ctl_pass_connection(CtlChild *child, const char *conninfo)
 {
 	char	   *complete = ctl_complete_conninfo(conninfo);
-	char	   *password = ctl_option_of(complete, "password");
-
-	if (password != NULL)
-		ctl_pass_variable(child, "PGPASSWORD", password);
+	PQconninfoOption *options = PQconninfoParse(complete, NULL);
 
 	/* a child does not retry, so it waits longer for a busy server */
-	if (ctl_option_of(conninfo, "connect_timeout") == NULL && ctl_is_conninfo(complete))
+	if (ctl_option_of(conninfo, "connect_timeout") == NULL && options != NULL)
 		complete = ctl_with_option(complete, "connect_timeout", CONNECT_TIMEOUT);
-	return ctl_without_option(complete, "password");
+	for (const PQconninfoOption *option = options; option != NULL && option->keyword != NULL; option++)
+	{
+		if (option->val == NULL || option->dispchar[0] != '*')
+			continue;
+		if (strcmp(option->keyword, "password") == 0)
+			ctl_pass_variable(child, "PGPASSWORD", option->val);
+		else
+			pass_in_service(child, option->keyword, option->val);
+		complete = ctl_without_option(complete, option->keyword);
+	}
+	PQconninfoFree(options);
+	return child->service_file > 0 ? ctl_without_option(complete, "service") : complete;
+}
+
+/* libpq has no variable for secrets such as sslpassword.  This service file is in memory only. */
+static void
+pass_in_service(CtlChild *child, const char *keyword, const char *value)
+{
+	char	   *line = psprintf("%s%s=%s\n", child->service_file > 0 ? "" : "[pgraftctl]\n", keyword, value);
+
+	if (strchr(value, '\n') != NULL ||
+		(value[0] != '\0' && isspace((unsigned char) value[strlen(value) - 1])))
+	{
+		pg_log_warning("\"%s\" is not passed to other programs, because it has a line break or ends with a blank", keyword);
+		return;
+	}
+	if (child->service_file <= 0)
+	{
+		child->service_file = memfd_create("service", MFD_CLOEXEC);
+		ctl_pass_variable(child, "PGSERVICEFILE", psprintf("/proc/self/fd/%d", child->service_file));
+		ctl_pass_variable(child, "PGSERVICE", "pgraftctl");
+	}
+	if (write(child->service_file, line, strlen(line)) != (ssize_t) strlen(line))
+		pg_fatal("could not pass \"%s\" to another program: %m", keyword);
 }
 
 void
@@ -140,6 +172,9 @@ ctl_spawn(CtlChild *child, char *const *argv)
 		become_child(child, argv, parent, ends[1]);
 	}
 	(void) sigprocmask(SIG_SETMASK, &before, NULL);
+	if (child->service_file > 0)
+		close(child->service_file);
+	child->service_file = 0;
 	child->has_exited = false;
 	child->pipe = ends[0];
 	if (child->pipe >= 0)
@@ -154,6 +189,8 @@ become_child(const CtlChild *child, char *const *argv, pid_t parent, int pipe_en
 {
 	if (!tie_to_parent(child->lifetime, parent) || !redirect(child, pipe_end))
 		_exit(CTL_NOT_EXECUTED);
+	if (child->service_file > 0)
+		(void) fcntl(child->service_file, F_SETFD, 0);
 	ctl_restore_environment(child->environment);
 	for (int i = 0; i < child->n_variables; i++)
 		(void) putenv(child->variables[i]);
@@ -348,4 +385,21 @@ ctl_exec(char *const *argv)
 	save_errno = errno;
 	ctl_set_environment_aside();
 	errno = save_errno;
+}
+
+char	  **
+ctl_more_arguments(char *const *argv, char *const *more)
+{
+	size_t		n = 0;
+	size_t		m = 0;
+	char	  **all;
+
+	while (argv[n] != NULL)
+		n++;
+	while (more[m] != NULL)
+		m++;
+	all = pg_malloc(sizeof(char *) * (n + m + 1));
+	memcpy(all, argv, sizeof(char *) * n);
+	memcpy(all + n, more, sizeof(char *) * (m + 1));
+	return all;
 }

@@ -49,6 +49,7 @@ typedef struct CtlChild
 
 	/* private */
 	int			pipe;
+	int			service_file;	/* 0 = none */
 	int			n_variables;
 	char	   *variables[8];
 } CtlChild;
@@ -67,7 +68,7 @@ extern void ctl_pass_variable(CtlChild *child, const char *name, const char *val
 
 /*
  * Returns the connection string for an argument of such a child, with a deadline and
- * keepalives.  The password goes into the child's environment instead.
+ * keepalives.  Passwords and other secrets go into the child's environment instead.
  */
 extern char *ctl_pass_connection(CtlChild *child, const char *conninfo);
 
@@ -100,5 +101,8 @@ extern char *ctl_capture(char *const *argv);
 
 /* Replaces this process by another pgraftctl, with the user's environment.  Returns only with errno. */
 extern void ctl_exec(char *const *argv);
+
+/* Returns a new list with the words of both.  Each list ends with NULL. */
+extern char **ctl_more_arguments(char *const *argv, char *const *more);
 
 #endif							/* PGRAFTCTL_UTIL_SPAWN_H */
