@@ -144,6 +144,74 @@ test_damage(void)
 }
 
 static void
+test_store_commands(void)
+{
+	PgraftItem	item = {.flags = PGRAFT_ITEM_PUT, .key = {"job", 3}, .value = {"me", 2}};
+	PgraftStoreCommand lock = {PGRAFT_STORE_LOCK, 0, 0, 15000, {"app", 3}, 1, &item};
+	PgraftCommand command = pgraft_command_of_store(&lock);
+	PgraftStoreCommand change;
+
+	command.key = "";
+	ok(command.kind == PGRAFT_COMMAND_STORE && round_trip(&command), "a command of the store survives");
+	ok(strcmp(pgraft_command_name(&command), "lock") == 0, "it has the name of its kind");
+	ok(pgraft_command_for_store(&command, &change) && change.kind == PGRAFT_STORE_LOCK &&
+	   change.ttl == 15000 && change.n_items == 1 && memcmp(change.items->value.data, "me", 2) == 0,
+	   "it means what was encoded");
+	command.value_length--;
+	ok(!pgraft_command_for_store(&command, &change), "a truncated one means nothing");
+	pfree((void *) command.value);
+
+	fill(&command, PGRAFT_COMMAND_STORE, "", "");
+	ok(!command_is_valid(&command), "a command of the store needs a value");
+	fill(&command, PGRAFT_COMMAND_STORE, "key", "\001");
+	ok(!command_is_valid(&command), "a command of the store has no key of its own");
+	fill(&command, PGRAFT_COMMAND_STORE, "", "\177");
+	ok(pgraft_command_name(&command) == NULL, "an unknown kind of the store has no name");
+	fill(&command, PGRAFT_COMMAND_LOG, "", "data");
+	ok(!pgraft_command_for_store(&command, &change), "a log command means nothing to the store");
+}
+
+/* The commands of earlier releases are in logs, and must keep their meaning. */
+static void
+test_older_commands(void)
+{
+	static const struct
+	{
+		int			kind;
+		const char *key;
+		const char *value;
+		uint64		expected;
+		int			means;
+		uint32		flags;
+	}			cases[] = {
+		{PGRAFT_COMMAND_KV_CAS, "k", "v", 7, PGRAFT_STORE_WRITE, PGRAFT_ITEM_PUT | PGRAFT_ITEM_IF_REVISION},
+		{PGRAFT_COMMAND_KV_PUT, "k", "v", 0, PGRAFT_STORE_WRITE, PGRAFT_ITEM_PUT},
+		{PGRAFT_COMMAND_KV_DELETE, "k", "", 0, PGRAFT_STORE_WRITE, PGRAFT_ITEM_DELETE},
+		{PGRAFT_COMMAND_KV_DELETE_PREFIX, "k", "", 0, PGRAFT_STORE_DELETE_PREFIX, PGRAFT_ITEM_DELETE},
+		{PGRAFT_COMMAND_KV_RESET, "", "", 0, PGRAFT_STORE_RESET, 0},
+		{PGRAFT_COMMAND_KV_RAISE, "", "", 7, PGRAFT_STORE_RAISE, 0}
+	};
+	size_t		i;
+
+	for (i = 0; i < lengthof(cases); i++)
+	{
+		bool		has_item = cases[i].flags != 0;
+		PgraftStoreCommand change;
+		PgraftCommand command;
+
+		fill(&command, cases[i].kind, cases[i].key, cases[i].value);
+		command.expected = cases[i].expected;
+		ok(pgraft_command_for_store(&command, &change) && change.kind == cases[i].means &&
+		   change.n_items == (has_item ? 1 : 0) && change.number == (has_item ? 0 : command.expected) &&
+		   (!has_item || (change.items->flags == cases[i].flags && change.items->lease == 0 &&
+						  change.items->if_revision == command.expected &&
+						  change.items->key.data == command.key &&
+						  change.items->value.length == command.value_length)),
+		   "%s keeps its meaning", pgraft_command_name(&command));
+	}
+}
+
+static void
 record(uint64 session, uint64 sequence, uint64 index)
 {
 	PgraftApplyResult result;
@@ -262,6 +330,8 @@ main(void)
 {
 	test_round_trips();
 	test_damage();
+	test_store_commands();
+	test_older_commands();
 	test_sessions();
 	test_eviction();
 	test_digest();

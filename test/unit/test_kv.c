@@ -298,6 +298,77 @@ test_ranges(void)
 	ok(delete_prefix("3/") == keys && store_is(&model), "a prefix deletes its keys, and says how many");
 }
 
+static bool
+has_right_sums(const char *prefix, uint32 length)
+{
+	KvSums		sums = pgraft_kv_prefix_sums(prefix, length);
+	KvSums		wanted = {0, 0, 0, 0};
+	char		key[300];
+	int			i;
+
+	for (i = 0; i < N_KEYS; i++)
+	{
+		uint32		key_length = key_of(i, key);
+
+		if (model.length[i] != 0 && key_length >= length && memcmp(key, prefix, length) == 0)
+			add_sums(&wanted, pgraft_kv_own_sums(pgraft_kv_node(pgraft_kv_find(key, key_length))));
+	}
+	return memcmp(&sums, &wanted, sizeof(sums)) == 0;
+}
+
+/* The prefixes are empty, short, whole keys, longer than a block, and of deleted keys. */
+static void
+test_prefix_sums(void)
+{
+	bool		same = true;
+	char		key[300];
+	int			i;
+
+	for (i = 0; i < 600; i++)
+	{
+		uint32		length = key_of(rand() % N_KEYS, key);
+
+		random_change();
+		same &= has_right_sums(key, i % 2 ? (uint32) (rand() % 4) : length - (uint32) (rand() % 2));
+	}
+	ok(same, "the sums of a prefix are those of its keys");
+	ok(has_right_sums("!", 1) && has_right_sums("~", 1), "a prefix before or behind all keys has none");
+}
+
+/* The lease lies behind the value, so it may begin a block or be split between two. */
+static void
+test_leases(void)
+{
+	KvRef		ref = pgraft_kv_take_block();
+	KvNode	   *node = pgraft_kv_node(ref);
+	char		value[300];
+	bool		same = true;
+	bool		counted = true;
+	uint32		i;
+
+	memset(value, 'v', sizeof(value));
+	for (i = 0; i < 2 * sizeof(value); i++)
+	{
+		PgraftKvRecord record = {"key", 3, value, i / 2, 1, 2, 3, i % 2 ? 0 : 0x0102030405060708 + i};
+		PgraftKvRecord found;
+		KvPiece		piece;
+		char		copy[sizeof(value)];
+		uint32		n_blocks = 1;
+
+		pgraft_kv_write(node, &record);
+		pgraft_kv_describe(node, &found);
+		pgraft_kv_copy(node, 3, copy, found.value_length);
+		same &= found.lease == record.lease && found.value_length == record.value_length &&
+			found.mod_revision == 2 && memcmp(copy, value, record.value_length) == 0;
+		for (piece = pgraft_kv_first_piece(node); pgraft_kv_next_piece(&piece);)
+			n_blocks++;
+		counted &= n_blocks == pgraft_kv_blocks(pgraft_kv_record_bytes(3, i / 2, record.lease != 0));
+	}
+	ok(same, "an entry keeps its lease beside a value of any length, and loses it again");
+	ok(counted, "an entry takes the blocks that kv_size.h says");
+	pgraft_kv_give_blocks(ref);
+}
+
 /* Whatever was there before, the last block can be used. */
 static void
 test_full(void)
@@ -324,6 +395,8 @@ main(void)
 	srand(4711);
 	pg_prng_seed(&pg_global_prng_state, 4711);
 	test_changes();
+	test_prefix_sums();
+	test_leases();
 	test_ranges();
 	test_full();
 	return tap_done();
