@@ -26,7 +26,7 @@ compile()
 	target=fuzz_${script##* # }
 	$CC -w -DFRONTEND -D_GNU_SOURCE -Iinclude -I"$(dirname "$file")" -isystem "$($PG_CONFIG --includedir-server)" \
 		-o "$work/mutant" "$1" "build/fuzz/$target.o" build/fuzz/replay.o build/fuzz/input.o \
-		libpgraft_front.a libpgraft_raft.a -L"$($PG_CONFIG --pkglibdir)" -L"$($PG_CONFIG --libdir)" \
+		build/unit/libhelpers.a libpgraft_front.a libpgraft_raft.a -L"$($PG_CONFIG --pkglibdir)" -L"$($PG_CONFIG --libdir)" \
 		-lpgcommon -lpgport -lm 2>"$work/log"
 }
 
