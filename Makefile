@@ -118,6 +118,7 @@ help:
 #: make fuzz-mutants    deliberate bugs that the inputs of test/fuzz/corpus must catch
 #: make raft-mutants    deliberate bugs that the engine's unit tests must catch
 #: make ha-mutants      deliberate bugs that the model test of the cluster document must catch
+#: make store-mutants   deliberate bugs in the rules of the key-value store that its unit tests must catch
 #: make security-mutants  each check of SECURITY.md is taken out, and its test must fail
 #: make tap             only the TAP tests with clusters; TAP=t/ctl or TAP=lost_wal selects some
 #: make test-older      upgrades from the real builds of the releases in test/releases/list; needs the git history
@@ -370,9 +371,9 @@ $(BUILD)/history/%.o: test/history/%.c
 $(BUILD)/history/check_history: $(BUILD)/history/check_history.o $(HISTORY_OBJS)
 	$(CC) $(CFLAGS) -o $@ $^ $(LDFLAGS)
 
-$(BUILD)/history/history_client: test/history/client.c
+$(BUILD)/history/history_client: test/history/client.c $(HISTORY_OBJS)
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -I$(includedir) -o $@ $< $(LDFLAGS) $(libpq_pgport) $(FRONT_LIBS)
+	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -I$(includedir) -o $@ $< $(HISTORY_OBJS) $(LDFLAGS) $(libpq_pgport) $(FRONT_LIBS)
 
 $(UNIT_LIB): $(UNIT_HELPERS) $(HISTORY_OBJS)
 	@$(MAKEDIR)
@@ -387,10 +388,10 @@ $(BUILD)/unit/test_%: $(BUILD)/unit/test_%.o $(UNIT_LIB) $(FRONT_LIB) $(RAFT_LIB
 
 $(BUILD)/sim/%.o: test/sim/%.c
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) -Itest/sim -Itest/history $(FRONT_CPPFLAGS) -c -o $@ $<
+	$(CC) $(CFLAGS) -Itest/sim -Itest/unit -Itest/history $(FRONT_CPPFLAGS) -c -o $@ $<
 
-$(BUILD)/sim/pgraft_sim: $(SIM_OBJS) $(HISTORY_OBJS) $(FRONT_LIB) $(RAFT_LIB)
-	$(CC) $(CFLAGS) -o $@ $(SIM_OBJS) $(HISTORY_OBJS) $(FRONT_LIB) $(RAFT_LIB) $(LDFLAGS) $(FRONT_LIBS)
+$(BUILD)/sim/pgraft_sim: $(SIM_OBJS) $(BUILD)/unit/array_store.o $(HISTORY_OBJS) $(FRONT_LIB) $(RAFT_LIB)
+	$(CC) $(CFLAGS) -o $@ $^ $(LDFLAGS) $(FRONT_LIBS)
 
 $(BUILD)/ha_sim/%.o: test/ha_sim/%.c
 	@$(MAKEDIR)
@@ -462,6 +463,10 @@ raft-mutants:
 .PHONY: ha-mutants
 ha-mutants:
 	@PG_CONFIG="$(PG_CONFIG)" test/unit/ha_mutants.sh
+
+.PHONY: store-mutants
+store-mutants:
+	@PG_CONFIG="$(PG_CONFIG)" test/unit/store_mutants.sh
 
 .PHONY: security-mutants
 security-mutants: all

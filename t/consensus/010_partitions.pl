@@ -1,9 +1,10 @@
 # Copyright (c) 2026, pgraft contributors
 
 # Partitions of every shape between five real servers, each in its own network.  Clients
-# at every server write and read all the time.  Their results must be linearizable, and no
-# acknowledged write may be missing.  After each partition every member serves clients
-# again.  The test prints how long that takes.
+# at every server write and read all the time.  Three more write several keys, hold locks and
+# follow the changes.  Their results must be linearizable, and no acknowledged write may be
+# missing.  After each partition every member serves clients again.  The test prints how long
+# that takes.
 # Takes 40 s.
 
 use strict;
@@ -25,6 +26,7 @@ $cluster->form;
 for my $id (1 .. 5)
 {
 	$cluster->start_recorder("client$id", $id, grep { $_ != $id } 1 .. 5);
+	$cluster->start_store_recorder("holder$id", 2 * T, $id, grep { $_ != $id } 1 .. 5) if $id <= 3;
 }
 my $writer = $cluster->start_writer('w', 1 .. 5);
 
@@ -51,6 +53,7 @@ for my $name (sort keys %shape)
 	heal($name);
 }
 $cluster->wait_until('the clients have done enough', sub { $writer->acknowledged > 100 && $cluster->recorded > 1000 });
+$cluster->wait_until('a client has seen a key expire', sub { $cluster->recorded(qr/ expire /) });
 my @record = $writer->stop;
 cmp_ok(scalar PgraftCluster::acknowledged(@record), '>', 100, 'many writes were acknowledged');
 cmp_ok($cluster->judge_history('after all'), '>', 1000, 'the clients ran many statements');

@@ -65,7 +65,7 @@ history_check(History *history, char **report)
 		first = end;
 	}
 	free(sorted);
-	return worst;
+	return worst == HISTORY_GOOD ? history_check_calls(history, report) : worst;
 }
 
 static int

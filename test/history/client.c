@@ -4,13 +4,15 @@
  *	  A client of real servers whose history is recorded for check_history.
  *
  *		history_client --output FILE --name NAME [--seed N] [--keys N]
- *					   [--pause MS] CONNINFO...
+ *					   [--pause MS] [--ttl MS] CONNINFO...
  *
  * It puts, reads (linearizable), compares and sets, deletes and appends, one
  * operation after the other, at one server as long as that answers and then at
  * the next of the list, until SIGTERM.  Keys are "h0", "h1", ...; values are
  * unique.  Times are microseconds of CLOCK_MONOTONIC, so the files of clients
  * of one machine can be put together.
+ *
+ * With --ttl it makes the calls of workload.h instead, with leases of that length.
  *
  * What a server says was certainly not done is not written down; SQLSTATE
  * 40003, the end of the server and a broken connection leave the outcome
@@ -31,7 +33,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/stringinfo.h"
 #include "libpq-fe.h"
+
+#include "workload.h"
 
 #define LOG_KEY "log"
 
@@ -39,7 +44,9 @@ typedef enum Outcome
 {
 	OUTCOME_DONE,
 	OUTCOME_UNKNOWN,
-	OUTCOME_REFUSED
+	OUTCOME_REFUSED,
+	OUTCOME_ENDED,				/* a lease has */
+	OUTCOME_LOST				/* the changes are */
 } Outcome;
 
 typedef struct Client
@@ -50,6 +57,7 @@ typedef struct Client
 	unsigned long random;
 	int			n_keys;
 	long		number;			/* of the next value */
+	Workload	workload;
 } Client;
 
 static volatile sig_atomic_t stop_requested = 0;
@@ -61,6 +69,10 @@ static void get(Client *client, const char *key);
 static void compare_and_set(Client *client, const char *key);
 static void remove_key(Client *client, const char *key);
 static void append(Client *client);
+static void one_call(Client *client);
+static void write_query(const Workload *workload, const Call *call, StringInfo sql);
+static void write_items(const Call *call, StringInfo sql);
+static void take_answer(Call *call, const PGresult *result);
 static Outcome run(Client *client, const char *sql, int n, const char *const *values,
 				   PGresult **result);
 static void record(Client *client, long start, Outcome outcome, const char *operation,
@@ -92,8 +104,9 @@ request_stop(int signal_number)
 	stop_requested = 1;
 }
 
-int
-main(int argc, char **argv)
+/* Returns the name of the output file. */
+static const char *
+parse_options(int argc, char **argv, Client *client, long *pause_ms)
 {
 	static const struct option long_options[] = {
 		{"output", required_argument, NULL, 'o'},
@@ -101,15 +114,14 @@ main(int argc, char **argv)
 		{"seed", required_argument, NULL, 's'},
 		{"keys", required_argument, NULL, 'k'},
 		{"pause", required_argument, NULL, 'p'},
+		{"ttl", required_argument, NULL, 't'},
 		{NULL, 0, NULL, 0}
 	};
 	const char *output = NULL;
-	Client		client = {.random = 88172645463325252UL, .n_keys = 5};
-	long		pause_ms = 0;
-	int			server = 0;
+	long		ttl_ms = 0;
 	int			option;
 
-	while ((option = getopt_long(argc, argv, "o:n:s:k:p:", long_options, NULL)) != -1)
+	while ((option = getopt_long(argc, argv, "o:n:s:k:p:t:", long_options, NULL)) != -1)
 	{
 		switch (option)
 		{
@@ -117,23 +129,38 @@ main(int argc, char **argv)
 				output = optarg;
 				break;
 			case 'n':
-				client.name = optarg;
+				client->name = optarg;
 				break;
 			case 's':
-				client.random ^= strtoul(optarg, NULL, 10) * 0x9E3779B97F4A7C15UL;
+				client->random ^= strtoul(optarg, NULL, 10) * 0x9E3779B97F4A7C15UL;
 				break;
 			case 'k':
-				client.n_keys = atoi(optarg);
+				client->n_keys = atoi(optarg);
 				break;
 			case 'p':
-				pause_ms = atol(optarg);
+				*pause_ms = atol(optarg);
+				break;
+			case 't':
+				ttl_ms = atol(optarg);
 				break;
 			default:
 				usage();
 		}
 	}
-	if (output == NULL || client.name == NULL || client.n_keys < 1 || optind == argc)
+	if (output == NULL || client->name == NULL || client->n_keys < 1 || optind == argc)
 		usage();
+	workload_init(&client->workload, client->name, client->random, ttl_ms * 1000);
+	return output;
+}
+
+int
+main(int argc, char **argv)
+{
+	Client		client = {.random = 88172645463325252UL, .n_keys = 5};
+	long		pause_ms = 0;
+	const char *output = parse_options(argc, argv, &client, &pause_ms);
+	int			server = 0;
+
 	client.output = fopen(output, "w");
 	if (client.output == NULL)
 	{
@@ -158,7 +185,10 @@ main(int argc, char **argv)
 				continue;
 			}
 		}
-		one_operation(&client);
+		if (client.workload.ttl > 0)
+			one_call(&client);
+		else
+			one_operation(&client);
 		if (pause_ms > 0)
 			(void) poll(NULL, 0, (int) pause_ms);
 	}
@@ -169,7 +199,7 @@ main(int argc, char **argv)
 static void
 usage(void)
 {
-	fprintf(stderr, "usage: history_client --output FILE --name NAME [--seed N] [--keys N] [--pause MS] CONNINFO...\n");
+	fprintf(stderr, "usage: history_client --output FILE --name NAME [--seed N] [--keys N] [--pause MS] [--ttl MS] CONNINFO...\n");
 	exit(2);
 }
 
@@ -288,6 +318,106 @@ append(Client *client)
 	PQclear(result);
 }
 
+static void
+one_call(Client *client)
+{
+	PGresult   *result = NULL;
+	StringInfoData sql;
+	Outcome		outcome;
+	Call		call;
+
+	workload_next(&client->workload, now_us(), false, &call);
+	initStringInfo(&sql);
+	write_query(&client->workload, &call, &sql);
+	outcome = run(client, sql.data, 0, NULL, &result);
+	if (outcome == OUTCOME_DONE)
+		take_answer(&call, result);
+	else if (outcome == OUTCOME_ENDED)
+		call.outcome = CALL_ENDED;
+	if (call.outcome != CALL_UNKNOWN)
+		call.end = now_us();
+	if (outcome == OUTCOME_LOST)
+		client->workload.position = CALL_NONE;
+	else if (outcome != OUTCOME_REFUSED)
+	{
+		workload_learn(&client->workload, &call);
+		call_print(&call, client->output);
+	}
+	PQclear(result);
+	pfree(sql.data);
+	free(call.parts);
+}
+
+/* The workload's texts need no quoting. */
+static void
+write_query(const Workload *workload, const Call *call, StringInfo sql)
+{
+	appendStringInfoString(sql, "SELECT * FROM ");
+	switch (call->kind)
+	{
+		case CALL_WRITE:
+			appendStringInfoString(sql, "pgraft_kv_write('");
+			write_items(call, sql);
+			appendStringInfo(sql, "', nullif(%ld, 0))", call->fenced ? call->lease : 0);
+			break;
+		case CALL_LEASE:
+			appendStringInfo(sql, "pgraft_lease('%ld us')", call->ttl);
+			break;
+		case CALL_LOCK:
+			appendStringInfo(sql, "pgraft_lock('%s', '%s', '%ld us')", call->key, call->holder, call->ttl);
+			break;
+		case CALL_RENEW:
+		case CALL_RELEASE:
+			appendStringInfo(sql, "pgraft_%s(%ld)", call->kind == CALL_RENEW ? "renew" : "release",
+							 call->lease);
+			break;
+		case CALL_CHANGES:
+			appendStringInfo(sql, "pgraft_kv_changes('%s', nullif(%ld, %d), %ld)", call->key, call->after,
+							 CALL_NONE, workload->limit);
+			break;
+	}
+}
+
+static void
+write_items(const Call *call, StringInfo sql)
+{
+	for (const CallPart *part = call->parts; part < call->parts + call->n_parts; part++)
+	{
+		if (part == call->parts || strcmp(part[-1].key, part->key) != 0)
+			appendStringInfo(sql, "%s{\"key\": \"%s\"", part == call->parts ? "[" : "}, ", part->key);
+		if (part->kind == PART_DELETE)
+			appendStringInfoString(sql, ", \"delete\": true");
+		else if (part->kind == PART_IF_REVISION)
+			appendStringInfo(sql, ", \"if_revision\": %ld", part->revision);
+		else
+			appendStringInfo(sql, ", \"%s\": \"%s\"", call_part_puts(part) ? "value" : "if_value", part->value);
+		if (part->kind == PART_PUT_LEASED)
+			appendStringInfo(sql, ", \"lease\": %ld", call->lease);
+	}
+	appendStringInfoString(sql, "}]");
+}
+
+/* The first column of the last row is the answer. */
+static void
+take_answer(Call *call, const PGresult *result)
+{
+	int			last = PQntuples(result) - 1;
+
+	call->number = atol(PQgetvalue(result, last, 0));
+	call->outcome = PQgetisnull(result, last, 0) ? CALL_FAILED :
+		strcmp(PQgetvalue(result, last, 0), "f") == 0 ? CALL_ENDED : CALL_DONE;
+	if (call->kind == CALL_WRITE)
+		strlcpy(call->key, PQgetvalue(result, 0, 1), sizeof(call->key));
+	for (int i = 0; i < last; i++)
+	{
+		const char *kind = PQgetvalue(result, i, 1);
+
+		call_add_part(call, strcmp(kind, "put") == 0 ? PART_PUT :
+					  strcmp(kind, "expire") == 0 ? PART_EXPIRE : PART_DELETE,
+					  PQgetvalue(result, i, 2), PQgetvalue(result, i, 3), atol(PQgetvalue(result, i, 0)));
+	}
+}
+
 /* Gives up the connection after anything but an answer. */
 static Outcome
 run(Client *client, const char *sql, int n, const char *const *values, PGresult **result)
@@ -301,6 +431,10 @@ run(Client *client, const char *sql, int n, const char *const *values, PGresult 
 	if (PQresultStatus(*result) == PGRES_TUPLES_OK)
 		return OUTCOME_DONE;
 	state = PQresultErrorField(*result, PG_DIAG_SQLSTATE);
+	if (state != NULL && strcmp(state, "RF001") == 0)
+		return OUTCOME_ENDED;
+	if (state != NULL && strcmp(state, "RF002") == 0)
+		return OUTCOME_LOST;
 	if (state == NULL || strcmp(state, "40003") == 0 || strcmp(state, "57P01") == 0 ||
 		strcmp(state, "57P02") == 0)
 		outcome = OUTCOME_UNKNOWN;

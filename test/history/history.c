@@ -26,7 +26,7 @@
 static int	add_text(History *history, const char *text);
 static const char *keep_text(History *history, const char *text);
 static const char *parse(History *history, char **fields, HistoryOperation *operation);
-static int	parse_long(const char *text, long *number);
+static const char *add_call(History *history, char **fields, const HistoryOperation *times);
 
 void *
 history_allocate(void *old, size_t size)
@@ -39,6 +39,22 @@ history_allocate(void *old, size_t size)
 		exit(2);
 	}
 	return memory;
+}
+
+void *
+history_grow(void *array, size_t n, size_t element)
+{
+	return (n & (n - 1)) == 0 ? history_allocate(array, (n > 0 ? 2 * n : 1) * element) : array;
+}
+
+bool
+history_copy_text(char *to, const char *text)
+{
+	size_t		length = strnlen(text, CALL_TEXT - 1);
+
+	memcpy(to, text, length);
+	to[length] = '\0';
+	return text[length] == '\0';
 }
 
 History *
@@ -58,6 +74,9 @@ history_free(History *history)
 
 	for (i = 0; i < history->n_texts; i++)
 		free(history->texts[i]);
+	for (i = 0; i < history->n_calls; i++)
+		free(history->calls[i].parts);
+	free(history->calls);
 	free(history->texts);
 	free(history->buckets);
 	free(history->operations);
@@ -67,7 +86,7 @@ history_free(History *history)
 size_t
 history_size(const History *history)
 {
-	return history->n_operations;
+	return history->n_operations + history->n_calls;
 }
 
 static size_t
@@ -142,12 +161,7 @@ history_add(History *history, const HistoryOperation *operation)
 {
 	HistoryOperation *added;
 
-	if (history->n_operations == history->allocated)
-	{
-		history->allocated = history->allocated > 0 ? history->allocated * 2 : 1024;
-		history->operations = history_allocate(history->operations,
-											   history->allocated * sizeof(HistoryOperation));
-	}
+	history->operations = history_grow(history->operations, history->n_operations, sizeof(HistoryOperation));
 	added = &history->operations[history->n_operations++];
 	*added = *operation;
 	added->client = keep_text(history, operation->client);
@@ -156,6 +170,15 @@ history_add(History *history, const HistoryOperation *operation)
 		added->list = keep_text(history, operation->list);
 	if (added->line == 0)
 		added->line = (int) history->n_operations;
+}
+
+void
+history_add_call(History *history, const Call *call)
+{
+	history->calls = history_grow(history->calls, history->n_calls, sizeof(Call));
+	history->calls[history->n_calls++] = *call;
+	if (call->line == 0)
+		history->calls[history->n_calls - 1].line = (int) history_size(history);
 }
 
 void
@@ -186,6 +209,8 @@ history_print(const History *history, FILE *file)
 		else
 			fprintf(file, "%s\n", one->kind == HISTORY_CAS && !one->result ? "no" : "ok");
 	}
+	for (i = 0; i < history->n_calls; i++)
+		call_print(&history->calls[i], file);
 }
 
 const char *
@@ -215,9 +240,33 @@ history_add_line(History *history, const char *line)
 			*p++ = '\0';
 	}
 	memset(&operation, 0, sizeof(operation));
+	if (!history_parse_long(fields[1], &operation.start))
+		return "start is not a number";
+	if (strcmp(fields[2], "-") == 0)
+		operation.end = HISTORY_UNKNOWN_END;
+	else if (!history_parse_long(fields[2], &operation.end))
+		return "end is not a number";
+	else if (operation.end < operation.start)
+		return "end is before start";
+	if (call_is_named(fields[3]))
+		return add_call(history, fields, &operation);
 	wrong = parse(history, fields, &operation);
 	if (wrong == NULL)
 		history_add(history, &operation);
+	return wrong;
+}
+
+static const char *
+add_call(History *history, char **fields, const HistoryOperation *times)
+{
+	Call		call = {.start = times->start, .end = times->end, .line = history->line};
+	const char *wrong = call_parse(&call, fields + 3);
+
+	(void) history_copy_text(call.client, fields[0]);
+	if (wrong == NULL)
+		history_add_call(history, &call);
+	else
+		free(call.parts);
 	return wrong;
 }
 
@@ -236,14 +285,6 @@ parse(History *history, char **fields, HistoryOperation *operation)
 	operation->line = history->line;
 	operation->client = fields[0];
 	operation->key = fields[4];
-	if (!parse_long(fields[1], &operation->start))
-		return "start is not a number";
-	if (strcmp(fields[2], "-") == 0)
-		operation->end = HISTORY_UNKNOWN_END;
-	else if (!parse_long(fields[2], &operation->end))
-		return "end is not a number";
-	else if (operation->end < operation->start)
-		return "end is before start";
 	operation->argument = add_text(history, fields[5]);
 	operation->expected = add_text(history, fields[6]);
 	if (operation->end == HISTORY_UNKNOWN_END)
@@ -259,7 +300,7 @@ parse(History *history, char **fields, HistoryOperation *operation)
 			operation->result = strcmp(fields[7], "ok") == 0;
 			break;
 		case HISTORY_APPEND:
-			if (!parse_long(fields[7], &operation->position))
+			if (!history_parse_long(fields[7], &operation->position))
 				return "position is not a number";
 			break;
 		case HISTORY_LIST:
@@ -274,8 +315,8 @@ parse(History *history, char **fields, HistoryOperation *operation)
 	return NULL;
 }
 
-static int
-parse_long(const char *text, long *number)
+bool
+history_parse_long(const char *text, long *number)
 {
 	char	   *end;
 

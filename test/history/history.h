@@ -23,6 +23,36 @@
  *				result = position), list (result = values in order, separated by
  *				commas; "-" = empty)
  *
+ * These operations are calls of the store (call.h).  They have keys of their own.
+ *
+ *		op			key		argument	expected	result
+ *		kv_write	-		items		lease		revision, "failed KEY" or "ended"
+ *		lease		-		-			ttl			lease
+ *		lock		key		holder		ttl			lease or "no"
+ *		renew		-		lease		-			"ok" or "no"
+ *		release		-		lease		-			"ok" or "no"
+ *		changes		prefix	after		-			rows
+ *
+ *	items		separated by commas: "put KEY VALUE", "put_leased KEY VALUE", "delete KEY",
+ *				"if_revision KEY REVISION", "if_value KEY VALUE", and "fence".  The write's one
+ *				lease is that of put_leased and fence; "-" = none.
+ *	rows		separated by commas: "REVISION put KEY VALUE", "REVISION delete KEY" or
+ *				"REVISION expire KEY", and last "REVISION position".  With after "-" they are
+ *				the present keys.
+ *	ttl			in the unit of start and end
+ *
+ * Each value is written once.  A write that deletes also puts.  No write changes the key of a lock,
+ * and a holder always asks for the same ttl.  Other clients may change other keys.
+ *
+ * The checker demands of these calls (judge.h):
+ *
+ *	writes		Revisions follow real time.  A write changes all its keys at one revision, or none.
+ *				Its conditions held just before.  A failure has a reason while the call lasted.
+ *	locks		There is one holder at most, and each later holder has a greater number.
+ *	leases		None ends sooner than ttl, less 1 %, after its last successful call was sent.  One
+ *				that has ended has no keys, and is never used again.
+ *	changes		Each comes once and in order.  An answer without changes is up to date.
+ *
  * Operations that certainly did not happen are left out.  Free of PostgreSQL;
  * the simulator links this, too.
  *
@@ -36,6 +66,8 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "call.h"
+
 typedef enum HistoryKind
 {
 	HISTORY_WRITE,
@@ -48,7 +80,7 @@ typedef enum HistoryKind
 
 #define HISTORY_NO_VALUE 0		/* no such key; every text has a greater
 								 * number */
-#define HISTORY_UNKNOWN_END (-1)
+#define HISTORY_UNKNOWN_END CALL_NONE
 
 typedef struct HistoryOperation
 {
@@ -82,6 +114,9 @@ extern const char *history_text(const History *history, int value);
 
 /* Adds an operation; client, key and list are copied. */
 extern void history_add(History *history, const HistoryOperation *operation);
+
+/* Adds a call of the store, and takes over its parts. */
+extern void history_add_call(History *history, const Call *call);
 
 extern size_t history_size(const History *history);
 

@@ -15,8 +15,9 @@
 struct History
 {
 	size_t		n_operations;
-	size_t		allocated;
 	HistoryOperation *operations;
+	size_t		n_calls;
+	Call	   *calls;
 	char	  **texts;			/* each once; its place is its number */
 	size_t		n_texts;
 	int		   *buckets;
@@ -26,6 +27,18 @@ struct History
 
 /* realloc() that ends the program rather than return NULL */
 extern void *history_allocate(void *old, size_t size);
+
+/* Makes room for one more element in an array of n. */
+extern void *history_grow(void *array, size_t n, size_t element);
+
+/* False unless the text is a number from 0 on. */
+extern bool history_parse_long(const char *text, long *number);
+
+/* Into CALL_TEXT bytes.  False if it was cut. */
+extern bool history_copy_text(char *to, const char *text);
+
+/* All calls of the store together (judge.c) */
+extern HistoryVerdict history_check_calls(History *history, char **report);
 
 /* One key's operations, by start. */
 extern HistoryVerdict history_check_register(const History *history,

@@ -51,14 +51,14 @@ build_mutant()
 		return 1
 	fi
 	# a bug in the simulated host or its clients replaces one of the simulator's own
-	objects=
+	objects=$BUILD/unit/array_store.o
 	for object in "$BUILD"/sim/*.o "$BUILD"/history/*.o
 	do
 		case $object in */history/client.o | */history/check_history.o) continue ;; esac
 		[ "$object" = "$BUILD/sim/$(basename "$copy" .c).o" ] || objects="$objects $object"
 	done
 	# shellcheck disable=SC2086 # lists of flags
-	$CC -O2 -g -w -DFRONTEND -Itest/history -I"$(dirname "$file")" $includes -c -o "$work/mutant.o" "$copy" 2>"$work/log" &&
+	$CC -O2 -g -w -DFRONTEND -Itest/history -Itest/unit -I"$(dirname "$file")" $includes -c -o "$work/mutant.o" "$copy" 2>"$work/log" &&
 	$CC -o "$work/sim" $objects "$work/mutant.o" "$archives/libpgraft_front.a" \
 		"$archives/libpgraft_raft.a" $libraries 2>"$work/log"
 }
@@ -85,7 +85,9 @@ do
 		failed=$((failed + 1))
 		continue
 	fi
-	timeout 600 "$work/sim" --stop --list test/sim/seeds.txt --seeds "$SEEDS" --steps "$STEPS" >"$work/out" 2>&1
+	runs=--list=test/sim/seeds.txt
+	[ "$class" = M ] && runs=--store
+	timeout 600 "$work/sim" --stop "$runs" --seeds "$SEEDS" --steps "$STEPS" >"$work/out" 2>&1
 	status=$?
 	seeds=$(sed -n 's/^seed \([0-9]*\) .*/\1/p' "$work/out" | head -n 1)
 	why=$(sed -n 's/^seed [0-9]* violates,* *//p' "$work/out" | head -n 1)

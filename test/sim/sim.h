@@ -19,6 +19,8 @@
  *		sim_storage.c	storage alone: more crashes, and flipped bits
  *		sim_machine.c	the replicated state machine: registers and sessions
  *		sim_client.c	clients: writes with retry, linearizable reads
+ *		sim_store.c		the key-value store of a member: src/store, with its leases
+ *		sim_store_client.c	its clients: writes of several keys, locks, the feed
  *		sim_history.c	what the clients saw, judged by outsiders' rules
  *		sim_fault.c		what goes wrong, and the operator who changes members
  *		sim_greet.c		who is admitted: members, and no strangers
@@ -30,6 +32,9 @@
  * The checker believes no one: it keeps its own copy of every log from what
  * the engine asked to be written, and judges messages, commits, applied
  * entries, acknowledgements and recovered state against those copies.
+ *
+ * Some seeds have a second cluster, whose clients use the key-value store.  So
+ * a change of the store's simulation leaves the runs of seeds.txt as they are.
  *
  * Virtual time is in microseconds; members see milliseconds of a clock of
  * their own that drifts.
@@ -68,6 +73,8 @@ typedef struct SimWorld SimWorld;
 typedef struct SimNode SimNode;
 typedef struct SimDisk SimDisk;
 typedef struct SimChecker SimChecker;
+typedef struct SimStore SimStore;
+typedef struct SimStoreClient SimStoreClient;
 
 /* ----------------------------------------------------------------
  * Statistics: everything that must have happened somewhere over many seeds
@@ -92,6 +99,10 @@ typedef struct SimChecker SimChecker;
 	X(members_admitted) X(vouched) X(transfers_resumed) X(logs_trimmed) \
 	/* refused strangers, in the order of StrangerKind */ \
 	X(unknown_ids) X(other_names) X(other_clusters) X(old_incarnations) X(false_invitations) \
+	X(multi_key_writes) X(failed_conditions) X(fenced_off) X(locks_granted) X(locks_asked_again) \
+	X(locks_refused) X(renewals) X(late_renewals) X(releases) X(expiries) X(void_expiries) \
+	X(leases_loaded) X(changes_read) X(quiet_answers) X(limited_answers) X(wrapped_answers) \
+	X(members_behind) X(changes_lost) \
 	X(recoveries) X(bits_flipped) X(flips_refused)
 
 typedef enum SimStatistic
@@ -285,6 +296,7 @@ struct SimNode
 	raft_u64	durable_epoch;
 
 	SimMachine	machine;
+	SimStore   *store;			/* NULL unless the run is of the store */
 	SimApply   *apply_head;
 	SimApply   *apply_tail;
 	int			apply_scheduled;
@@ -341,6 +353,7 @@ typedef struct SimClient
 								 * grows */
 	raft_u64	completed;		/* operations */
 	raft_u64	completed_at_heal;
+	SimStoreClient *store;		/* NULL unless the run is of the store */
 } SimClient;
 
 /* ----------------------------------------------------------------
@@ -377,6 +390,7 @@ typedef struct SimSettings
 typedef struct SimOptions
 {
 	raft_u64	steps;			/* events before the faults stop */
+	int			store;			/* boolean: clients use the key-value store */
 	int			trace;			/* boolean: print every line */
 	int			quiet_failure;	/* boolean: no trace dump (mutant runs) */
 	int			silent;			/* boolean: not a word (shrinking) */
@@ -417,6 +431,7 @@ struct SimWorld
 	SimTime		full_until[SIM_MAX_NODES];
 
 	SimChecker *checker;
+	raft_index	expiry_counted; /* the last one in the statistics */
 	struct History *history;
 	unsigned int ever_members;	/* bit per id: was in a configuration */
 	PgraftWireScratch wire;		/* decoded messages point in here */
@@ -528,9 +543,27 @@ extern void sim_client_installed(SimWorld *world, SimNode *node);
 extern void sim_client_read_result(SimWorld *world, SimNode *node,
 								   raft_u64 token, int error);
 
+/* sim_store.c */
+extern void sim_store_begin(const SimWorld *world, SimNode *node);
+extern void sim_store_end(SimNode *node);
+extern void sim_store_apply(SimWorld *world, SimNode *node, const struct raft_entry *entry);
+extern size_t sim_store_save(const SimNode *node, unsigned char *buffer);
+extern size_t sim_store_load(SimWorld *world, SimNode *node, const unsigned char *buffer);
+extern void sim_store_expire(SimWorld *world, SimNode *node);
+extern raft_time sim_store_deadline(const SimNode *node, raft_time deadline);
+extern const char *sim_store_leases_left(SimWorld *world);
+
+/* sim_store_client.c */
+extern void sim_store_clients_begin(SimWorld *world);
+extern void sim_store_clients_end(SimWorld *world);
+extern SimOpState sim_store_client_next(SimWorld *world, SimClient *owner);
+extern size_t sim_store_client_encode(const SimClient *owner, unsigned char *buffer);
+extern void sim_store_client_answered(SimWorld *world, SimClient *owner, const SimNode *node);
+extern void sim_store_client_confirmed(SimWorld *world, SimClient *owner, const SimNode *leader);
+
 /* sim_history.c */
-extern void sim_history_wrote(SimWorld *world, const SimClient *client, const SimNode *node);
-extern void sim_history_read(SimWorld *world, const SimClient *client, const SimNode *node);
+extern void sim_history_wrote(SimWorld *world, SimClient *client, const SimNode *node);
+extern void sim_history_read(SimWorld *world, SimClient *client, const SimNode *node);
 extern void sim_history_judge(SimWorld *world);
 
 /* sim_fault.c */

@@ -169,7 +169,8 @@ propose(SimWorld *world, SimClient *client, SimNode *node)
 	struct raft_proposal batch[MAX_BATCH];
 	unsigned char noise[NOISE_BYTES];
 	unsigned char *payload;
-	size_t		padding = sim_below(world, world->settings.padding + 1);
+	size_t		padding = client->store != NULL ? sim_store_client_encode(client, NULL) :
+		sim_below(world, world->settings.padding + 1);
 	size_t		n = 1;
 	raft_u64	taken;
 	int			result;
@@ -179,6 +180,8 @@ propose(SimWorld *world, SimClient *client, SimNode *node)
 	payload = sim_alloc(SIM_COMMAND_BYTES + padding);
 	batch[0].length = sim_command_encode(&client->command, padding, payload);
 	batch[0].data = payload;
+	if (client->store != NULL)
+		(void) sim_store_client_encode(client, payload + SIM_COMMAND_BYTES);
 	memset(noise, (int) client->command.value & 0xff, sizeof(noise));
 	if (sim_chance(world, 300))
 	{
@@ -245,6 +248,21 @@ read_register(SimWorld *world, SimClient *client, SimNode *node)
 	client->state = SIM_OP_READING;
 }
 
+static void
+begin_operation(SimWorld *world, SimClient *client, SimNode *node)
+{
+	SimOpState	next = client->store != NULL ? sim_store_client_next(world, client) :
+		sim_chance(world, is_stubborn(world, client) ? 30 : 750) ? SIM_OP_WRITING : SIM_OP_READING;
+
+	if (next == SIM_OP_WRITING)
+	{
+		new_command(world, client, (int) (client - world->clients));
+		propose(world, client, node);
+	}
+	else if (next == SIM_OP_READING)
+		read_register(world, client, node);
+}
+
 /* The client thinks, asks, waits, or gives up waiting. */
 void
 sim_client_event(SimWorld *world, int number)
@@ -283,13 +301,8 @@ sim_client_event(SimWorld *world, int number)
 		SIM_COUNT(world, retries);
 		propose(world, client, node);
 	}
-	else if (sim_chance(world, is_stubborn(world, client) ? 30 : 750))
-	{
-		new_command(world, client, number);
-		propose(world, client, node);
-	}
 	else
-		read_register(world, client, node);
+		begin_operation(world, client, node);
 	sim_node_pump(world, node);
 }
 

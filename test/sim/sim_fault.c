@@ -82,12 +82,12 @@ engine_settings(SimWorld *world)
 	struct raft_params *params = &settings->params;
 
 	raft_params_default(params);
-	params->election_timeout_ms = pick(world, 60, 150, 300, 1000);
+	params->election_timeout_ms = world->options->store ? 60 : pick(world, 60, 150, 300, 1000);
 	params->heartbeat_interval_ms = params->election_timeout_ms / sim_range(world, 3, 10);
 	params->fast_detection = sim_chance(world, 600);
 	params->lease_reads = !params->fast_detection && sim_chance(world, 700);
 	params->drift_bound_ppm = (unsigned int) pick(world, 500, 1000, 10000, 50000);
-	params->max_entry_bytes = pick(world, 256, 600, 2000, 8000);
+	params->max_entry_bytes = world->options->store ? 600 : pick(world, 256, 600, 2000, 8000);
 	params->max_message_bytes = pick(world, 64, 500, 4000, 65536);
 	params->max_message_entries = pick(world, 1, 3, 16, 256);
 	params->max_inflight_messages = pick(world, 1, 2, 8, 64);
@@ -138,6 +138,23 @@ world_settings(SimWorld *world)
 	if (settings->initial_voters == 1 && settings->operator_interval == 0)
 		settings->operator_interval = election;
 	settings->think = pick(world, SIM_MS, 5 * SIM_MS, 20 * SIM_MS, election / 4);
+}
+
+/*
+ * A run of the store must last for many leases, so its timeout is short and its clients are slow.  The
+ * promise about leases allows clocks to be 1 % off.
+ */
+static void
+store_settings(SimWorld *world)
+{
+	SimSettings *settings = &world->settings;
+
+	settings->n_clients = SIM_MAX_CLIENTS;
+	settings->think = world->election_us / sim_range(world, 1, 4);
+	if (settings->max_drift_ppm > 10000)
+		settings->max_drift_ppm = 10000;
+	settings->ballast = 0;
+	settings->store_limit = 0;
 }
 
 int
@@ -193,6 +210,8 @@ sim_fault_settings(SimWorld *world)
 	engine_settings(world);
 	world->election_us = settings->params.election_timeout_ms * SIM_MS;
 	world_settings(world);
+	if (world->options->store)
+		store_settings(world);
 	pgraft_storage_default_options(&settings->storage);
 	settings->storage.segment_bytes = pick(world, 16384, 32768, 65536, 262144);
 	if (settings->snapshot_every > 1000 && settings->storage.segment_bytes < 65536)

@@ -338,7 +338,9 @@ sim_load_machine(SimWorld *world, SimNode *node)
 		loaded = 0;
 	else if (code == PGRAFT_OK)
 	{
-		if (!sim_machine_load(&node->machine, buffer.bytes, buffer.length) ||
+		size_t		store = sim_store_load(world, node, buffer.bytes);
+
+		if (!sim_machine_load(&node->machine, buffer.bytes + store, buffer.length - store) ||
 			node->machine.applied != meta->index)
 			sim_violation(world, "snapshot", "member %u loads a wrong snapshot of %lu",
 						  node->id, meta->index);
@@ -401,6 +403,8 @@ apply_entry(SimWorld *world, SimNode *node, const struct raft_entry *entry)
 	}
 	if (sim_machine_apply(&node->machine, entry))
 		SIM_COUNT(world, duplicates_suppressed);
+	else
+		sim_store_apply(world, node, entry);
 	SIM_COUNT(world, applied);
 	if (sim_command_decode(entry, &command))
 		pgraft_room_give_back(&node->room, sim_machine_size(command.value));
@@ -471,13 +475,15 @@ sim_apply_event(SimWorld *world, SimNode *node)
 static int
 write_snapshot(SimWorld *world, SimNode *node)
 {
-	size_t		size = sim_machine_snapshot_size(&node->machine, world->settings.ballast);
+	size_t		store = sim_store_save(node, NULL);
+	size_t		size = store + sim_machine_snapshot_size(&node->machine, world->settings.ballast);
 	unsigned char *bytes = sim_alloc(size);
 	size_t		done = 0;
 	PgraftError error;
 	PgraftErrorCode code = PGRAFT_OK;
 
-	sim_machine_save(&node->machine, world->settings.ballast, bytes);
+	(void) sim_store_save(node, bytes);
+	sim_machine_save(&node->machine, world->settings.ballast, bytes + store);
 	while (done < size && code == PGRAFT_OK)
 	{
 		size_t		n = sim_range(world, 1, size - done);

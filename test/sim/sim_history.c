@@ -10,7 +10,8 @@
  * acknowledgement; one that never was is of unknown outcome.
  *
  * Each write is also an append to the list of all writes, whose position is the
- * log index at which its session says it was applied.
+ * log index at which its session says it was applied.  In a run of the store,
+ * sim_store_client.c makes the operations.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -71,18 +72,29 @@ add_write(SimWorld *world, const SimClient *client, long end, raft_index positio
 		client->command.value, position);
 }
 
+/* Without a node the outcome is unknown. */
 void
-sim_history_wrote(SimWorld *world, const SimClient *client, const SimNode *node)
+sim_history_wrote(SimWorld *world, SimClient *client, const SimNode *node)
 {
-	add_write(world, client, (long) world->now,
-			  node->machine.sessions[client->command.client].index);
+	if (client->store != NULL)
+		sim_store_client_answered(world, client, node);
+	else if (node == NULL)
+		add_write(world, client, HISTORY_UNKNOWN_END, 0);
+	else
+		add_write(world, client, (long) world->now,
+				  node->machine.sessions[client->command.client].index);
 }
 
 void
-sim_history_read(SimWorld *world, const SimClient *client, const SimNode *node)
+sim_history_read(SimWorld *world, SimClient *client, const SimNode *node)
 {
 	char		key[32];
 
+	if (client->store != NULL)
+	{
+		sim_store_client_confirmed(world, client, node);
+		return;
+	}
 	snprintf(key, sizeof(key), "%u", client->read_key);
 	add(world, (unsigned int) (client - world->clients), HISTORY_READ, key,
 		client->read_start, (long) world->now, node->machine.registers[client->read_key].value, 0);
@@ -112,7 +124,7 @@ sim_history_judge(SimWorld *world)
 
 	for (i = 0; i < world->settings.n_clients; i++)
 		if (world->clients[i].command_open)
-			add_write(world, &world->clients[i], HISTORY_UNKNOWN_END, 0);
+			sim_history_wrote(world, &world->clients[i], NULL);
 	if (world->options->history != NULL)
 		write_file(world);
 	switch (history_check(world->history, &report))

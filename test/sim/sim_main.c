@@ -22,6 +22,7 @@
 
 #define DEFAULT_SEEDS 200
 #define DEFAULT_STEPS 10000
+#define STORE_EVERY 4			/* seeds: one has a run of the store */
 #define ALL_EXERCISED_FROM 200	/* seeds: then no statistic may be zero */
 
 typedef struct MainOptions
@@ -51,6 +52,7 @@ usage(FILE *to)
 			"  --list FILE           run the seeds in FILE first, one a line, # comments\n"
 			"  --steps N             events with faults in each run (default %d)\n"
 			"  --storage             only the part of each run that is storage alone\n"
+			"  --store               only runs of the key-value store, for each seed\n"
 			"  --trace               print every event\n"
 			"  --verify-determinism  run each seed twice and compare\n"
 			"  --stats               print what was exercised even if something failed\n"
@@ -87,6 +89,7 @@ parse(int argc, char **argv, MainOptions *options)
 		{"list", required_argument, NULL, 'l'},
 		{"steps", required_argument, NULL, 'e'},
 		{"storage", no_argument, NULL, 'o'},
+		{"store", no_argument, NULL, 'r'},
 		{"trace", no_argument, NULL, 't'},
 		{"verify-determinism", no_argument, NULL, 'v'},
 		{"stats", no_argument, NULL, 'a'},
@@ -121,6 +124,9 @@ parse(int argc, char **argv, MainOptions *options)
 				break;
 			case 'o':
 				options->storage_only = 1;
+				break;
+			case 'r':
+				options->run.store = 1;
 				break;
 			case 't':
 				options->run.trace = 1;
@@ -171,20 +177,6 @@ on_crash(int signal_number)
 	raise(signal_number);
 }
 
-/* A cluster, then storage alone; the hash covers both. */
-static int
-run_once(raft_u64 seed, const MainOptions *options, raft_u64 *totals, raft_u64 *hash)
-{
-	raft_u64	hashes[2] = {0, 0};
-
-	if (!options->storage_only && !sim_run(seed, &options->run, totals, &hashes[0]))
-		return 0;
-	if (!sim_storage_run(seed, &options->run, totals, &hashes[1]))
-		return 0;
-	*hash = sim_hash(hashes[0], &hashes[1], sizeof(hashes[1]));
-	return 1;
-}
-
 /*
  * Does without one thing after the other as long as the seed still fails, then
  * with fewer events, and shows the smallest run that is left.  Each attempt is
@@ -192,9 +184,8 @@ run_once(raft_u64 seed, const MainOptions *options, raft_u64 *totals, raft_u64 *
  * the failure found in the end may come another way.
  */
 static void
-shrink(raft_u64 seed, const MainOptions *options)
+shrink(raft_u64 seed, SimOptions run)
 {
-	SimOptions	run = options->run;
 	raft_u64	ignored[SIM_N_STATISTICS];
 	raft_u64	hash;
 	int			i;
@@ -225,6 +216,36 @@ shrink(raft_u64 seed, const MainOptions *options)
 }
 
 static int
+run_cluster(raft_u64 seed, const SimOptions *run, int shrinks, raft_u64 *totals, raft_u64 *hash)
+{
+	if (sim_run(seed, run, totals, hash))
+		return 1;
+	if (shrinks)
+		shrink(seed, *run);
+	return 0;
+}
+
+/* A cluster, storage alone, and for some seeds a cluster with the store; the hash covers all. */
+static int
+run_once(raft_u64 seed, const MainOptions *options, raft_u64 *totals, raft_u64 *hash)
+{
+	SimOptions	store = options->run;
+	raft_u64	hashes[3] = {0, 0, 0};
+
+	store.store = 1;
+	store.history = NULL;
+	if (!options->storage_only && !run_cluster(seed, &options->run, options->shrink, totals, &hashes[0]))
+		return 0;
+	if (!options->run.store && !sim_storage_run(seed, &options->run, totals, &hashes[1]))
+		return 0;
+	if (!options->run.store && !options->storage_only && seed % STORE_EVERY == 0 &&
+		!run_cluster(seed, &store, options->shrink, totals, &hashes[2]))
+		return 0;
+	*hash = sim_hash(0, hashes, sizeof(hashes));
+	return 1;
+}
+
+static int
 run_seed(raft_u64 seed, const MainOptions *options, raft_u64 *totals)
 {
 	raft_u64	first_hash;
@@ -233,11 +254,7 @@ run_seed(raft_u64 seed, const MainOptions *options, raft_u64 *totals)
 
 	current_seed = seed;
 	if (!run_once(seed, options, totals, &first_hash))
-	{
-		if (options->shrink)
-			shrink(seed, options);
 		return 0;
-	}
 	if (!options->verify)
 		return 1;
 	memset(ignored, 0, sizeof(ignored));
@@ -331,7 +348,7 @@ main(int argc, char **argv)
 	if (!options.one_seed || options.statistics)
 		zero = print_statistics(totals);
 	if (zero > 0 && options.n_seeds >= ALL_EXERCISED_FROM &&
-		!options.stop_at_first && !options.storage_only)
+		!options.stop_at_first && !options.storage_only && !options.run.store)
 	{
 		printf("%d statistics are zero over %lu seeds: not exercised\n", zero,
 			   options.n_seeds);

@@ -109,7 +109,7 @@ sim_node_tick(SimWorld *world, SimNode *node)
 static void
 schedule_timer(SimWorld *world, SimNode *node)
 {
-	raft_time	deadline = raft_next_deadline(node->raft);
+	raft_time	deadline = sim_store_deadline(node, raft_next_deadline(node->raft));
 	raft_time	clock = sim_node_clock(world, node);
 	SimTime		delay = SIM_MS;
 
@@ -211,6 +211,7 @@ sim_node_pump(SimWorld *world, SimNode *node)
 	raft_u64	life = node->life;
 	struct raft_update update;
 
+	sim_store_expire(world, node);
 	while (node->n_jobs < SIM_MAX_JOBS && !world->failed &&
 		   raft_take_update(node->raft, &update))
 	{
@@ -411,6 +412,7 @@ sim_node_start(SimWorld *world, SimNode *node)
 	memset(&node->known, 0, sizeof(node->known));
 	memset(&node->room, 0, sizeof(node->room));
 	sim_machine_reset(&node->machine);
+	sim_store_begin(world, node);
 	sim_net_hints(world, node->slot);
 	if (!world->healing && sim_chance(world, 40))
 		sim_disk_arm(node->disk, (unsigned int) sim_range(world, 1, 12),
@@ -453,6 +455,7 @@ sim_node_stop(SimWorld *world, SimNode *node, int power_loss)
 		SIM_COUNT(world, power_losses);
 	sim_disk_kill(node->disk, power_loss);
 	sim_flush_forget(node);
+	sim_store_end(node);
 	if (node->raft != NULL)
 	{
 		struct raft_status status;

@@ -5,8 +5,8 @@
  *
  * Phase 1: `steps` events with faults.  Phase 2: everything is healed; within
  * LEADER_PATIENCE election timeouts there must be a leader, and each client
- * must complete an operation.  Phase 3: the clients stop; every member of the
- * configuration must reach the same state.
+ * must complete an operation.  Phase 3: the clients stop; all leases must end,
+ * and every member of the configuration must reach the same state.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -86,6 +86,7 @@ begin(SimWorld *world)
 			  world->settings.params.election_timeout_ms,
 			  world->settings.params.fast_detection,
 			  world->settings.params.lease_reads);
+	sim_store_clients_begin(world);
 	bootstrap(world);
 	for (i = 0; i < world->settings.n_slots; i++)
 		sim_node_start(world, &world->nodes[i]);
@@ -269,6 +270,7 @@ recover_service(SimWorld *world)
 	}
 	turn_until(world, service_missing, LEADER_PATIENCE, "liveness");
 	world->quiet = 1;
+	turn_until(world, sim_store_leases_left, AGREEMENT_PATIENCE, "liveness");
 	turn_until(world, sim_check_converged, AGREEMENT_PATIENCE, "convergence");
 }
 
@@ -286,6 +288,7 @@ end(SimWorld *world)
 	}
 	while (sim_pop(world, &event))
 		free(event.message);
+	sim_store_clients_end(world);
 	free(world->heap);
 	free(world->frame);
 	pgraft_wire_free_scratch(&world->wire);
@@ -331,8 +334,8 @@ sim_run(raft_u64 seed, const SimOptions *options, raft_u64 *totals,
 	{
 		sim_dump_trace(world);
 		printf("seed %lu violates %s\n", seed, world->violation);
-		printf("repeat with: pgraft_sim --seed %lu --steps %lu --trace\n", seed,
-			   options->steps);
+		printf("repeat with: pgraft_sim --seed %lu --steps %lu%s --trace\n", seed,
+			   options->steps, options->store ? " --store" : "");
 	}
 	free(world);
 	return passed;

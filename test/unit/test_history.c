@@ -5,7 +5,8 @@
  *
  * The directories test/history/good and test/history/bad hold one recorded
  * history each file; PGRAFT_HISTORIES names their parent (default: as seen from
- * the source tree).  Two generated histories show that size is no obstacle.
+ * the source tree).  A line "# report: TEXT" names the rule that a bad one must break.
+ * Two generated histories show that size is no obstacle.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,6 +20,23 @@
 #include "tap.h"
 
 #define MANY 10000
+
+#define REPORT "# report: "
+
+/* A line of a call is written as it was read. */
+static bool
+is_printed_again(const char *line)
+{
+	History    *history = history_new();
+	char		printed[4096] = "";
+	FILE	   *file = fmemopen(printed, sizeof(printed), "w");
+
+	(void) history_add_line(history, line);
+	history_print(history, file);
+	fclose(file);
+	history_free(history);
+	return line[0] == '#' || strcmp(printed, line) == 0;
+}
 
 static int
 judge_directory(const char *parent, const char *name, HistoryVerdict wanted)
@@ -34,6 +52,7 @@ judge_directory(const char *parent, const char *name, HistoryVerdict wanted)
 	{
 		char		file_path[2048];
 		char		line[4096];
+		char		rule[4096] = "";
 		History    *history;
 		FILE	   *file;
 		char	   *report = NULL;
@@ -45,14 +64,17 @@ judge_directory(const char *parent, const char *name, HistoryVerdict wanted)
 		file = fopen(file_path, "r");
 		history = history_new();
 		while (file != NULL && wrong == NULL && fgets(line, sizeof(line), file) != NULL)
-			wrong = history_add_line(history, line);
+		{
+			wrong = is_printed_again(line) ? history_add_line(history, line) : "printed differently";
+			(void) sscanf(line, REPORT "%4000[^\n]", rule);
+		}
 		if (file != NULL)
 			fclose(file);
 		ok(file != NULL && wrong == NULL && history_check(history, &report) == wanted,
 		   "%s/%s", name, entry->d_name);
 		if (wanted == HISTORY_BAD)
-			ok(report != NULL && strstr(report, "line ") != NULL, "the report on %s names lines",
-			   entry->d_name);
+			ok(report != NULL && strstr(report, "line ") != NULL && strstr(report, rule) != NULL,
+			   "the report on %s names lines and its rule", entry->d_name);
 		free(report);
 		history_free(history);
 		n++;
@@ -106,7 +128,12 @@ test_refused_lines(void)
 	static const char *const lines[] = {
 		"a\t1\t2\twrite\tx\t1\t-", "a\t1\t2\twrite\tx\t1\t-\tok\tmore", "a\tone\t2\twrite\tx\t1\t-\tok",
 		"a\t2\t1\twrite\tx\t1\t-\tok", "a\t1\t2\tpop\tx\t1\t-\tok", "a\t1\t2\tcas\tx\t1\t2\tmaybe",
-		"a\t1\t2\tappend\tx\t1\t-\tlast", "a\t1\t2\twrite\tx\t1\t-\tunknown"
+		"a\t1\t2\tappend\tx\t1\t-\tlast", "a\t1\t2\twrite\tx\t1\t-\tunknown",
+		"a\t1\t2\tkv_write\t-\tput x\t-\t1", "a\t1\t2\tkv_write\t-\tdelete x\t-\t1",
+		"a\t1\t2\tkv_write\t-\tput x 1, fence\t-\t1", "a\t1\t2\tkv_write\t-\tput x 1\t-\tended",
+		"a\t1\t2\tkv_write\t-\tput x 1\t-\tfailed", "a\t1\t2\tlock\tl\ta\tlong\t1",
+		"a\t1\t2\tlease\t-\t-\t9\tno", "a\t1\t2\trenew\t-\t1\t-\tmaybe",
+		"a\t1\t2\tchanges\t-\t0\t-\t1 put x 1", "a\t1\t2\tchanges\t-\t0\t-\t1 position, 2 delete x"
 	};
 	History    *history = history_new();
 	size_t		i;
@@ -125,9 +152,9 @@ main(void)
 
 	if (parent == NULL)
 		parent = "test/history";
-	ok(judge_directory(parent, "good", HISTORY_GOOD) >= 9,
+	ok(judge_directory(parent, "good", HISTORY_GOOD) >= 17,
 	   "each of the good histories is accepted");
-	ok(judge_directory(parent, "bad", HISTORY_BAD) >= 14, "each of the bad histories is rejected");
+	ok(judge_directory(parent, "bad", HISTORY_BAD) >= 48, "each of the bad histories is rejected");
 	ok(judge_many(-1) == HISTORY_GOOD,
 	   "%d writes are accepted, half of them of unknown outcome", MANY);
 	ok(judge_many(MANY - 3) == HISTORY_BAD, "one stale read near the end of %d writes is found",

@@ -128,24 +128,39 @@ sub wait_writes
 sub start_recorder
 {
 	my ($self, $name, @servers) = @_;
+
+	return spawn_recorder($self, $name, [ '--pause', 5 ], @servers);
+}
+
+# The same for a client that writes several keys, takes locks of $ttl seconds and follows the changes.
+sub start_store_recorder
+{
+	my ($self, $name, $ttl, @servers) = @_;
+
+	return spawn_recorder($self, $name, [ '--pause', 20, '--ttl', $ttl * 1000 ], @servers);
+}
+
+sub spawn_recorder
+{
+	my ($self, $name, $options, @servers) = @_;
 	my $file = $self->tempdir . "/$name.history";
 	my $pid = spawn(undef, $self->built('history/history_client'), '--output', $file, '--name', $name,
-		'--seed', int(rand(1 << 30)), '--pause', 5, map { $self->client_connection($_) } @servers ? @servers : $self->ids);
+		'--seed', int(rand(1 << 30)), @$options, map { $self->client_connection($_) } @servers ? @servers : $self->ids);
 
 	push @{ $self->{recorders} }, { pid => $pid, file => $file, name => $name };
 	return;
 }
 
-# Operations recorded so far, of all recorders
+# Operations recorded so far, of all recorders; with a pattern only those that match
 sub recorded
 {
-	my ($self) = @_;
+	my ($self, $pattern) = @_;
 	my $n = 0;
 
 	for my $recorder (@{ $self->{recorders} })
 	{
 		open(my $in, '<', $recorder->{file}) or next;
-		$n++ while <$in>;
+		$n += grep { !$pattern || $_ =~ $pattern } <$in>;
 	}
 	return $n;
 }
