@@ -126,6 +126,7 @@ help:
 #: make fuzz-replay     only the inputs of test/fuzz/corpus, without libFuzzer
 #: make drivers         the manual's page about drivers, tried with all of them (installs Java, Node.js, PHP)
 #: make test-neighbours moves from Patroni, repmgr and pg_auto_failover; Barman, vip-manager, check_patroni (installs them)
+#: make test-etcd-clients  Patroni and the tests of etcd3gw and tooz, against etcd and against the store (installs them)
 #: make torture MINUTES=N  random faults on an HA cluster; nothing may be lost; SEED=N SERVERS=3
 #: make examples        the engine embedded in another program
 #: make lint            compilers with -Werror, cppcheck, style rules, layout
@@ -166,6 +167,11 @@ drivers:
 test-neighbours: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps neighbours
 	@PGRAFT_NEIGHBOURS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/migration/17* t/backup/173* t/clients/174*)" JOBS=$(or $(JOBS),1) tap
+
+.PHONY: test-etcd-clients
+test-etcd-clients: deps
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps etcd-clients
+	@PGRAFT_ETCD_CLIENTS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/etcd)" tap
 
 lint:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps lint
