@@ -306,7 +306,7 @@ $(BUILD)/bin/%: src/bin/%.c $(FRONT_LIB) $(RAFT_LIB)
 	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -o $@ $< $(FRONT_LIB) $(RAFT_LIB) $(LDFLAGS) $(FRONT_LIBS)
 
 CTL_CPPFLAGS = -iquote src/bin/pgraftctl $(FRONT_CPPFLAGS)
-CTL_LIBS = -L$(pkglibdir) -lpgfeutils $(libpq_pgport)
+CTL_LIBS = -L$(pkglibdir) -lpgfeutils $(libpq_pgport) -lrt
 
 $(BUILD)/ctl/%.o: src/bin/%.c
 	@$(MAKEDIR)

@@ -84,6 +84,7 @@ my %option = (
 	pause => $connect,
 	resume => $connect,
 	kv => $connect,
+	lock => "$connect ttl holder no-wait timeout conflict-exit-code",
 	rejoin => 'pgdata cluster from host port username dbname timeout no-start yes force',
 	run => 'pgdata cluster from host username dbname timeout node-id name address port pg-address pg-port socket-directory cluster-id certificates password-file role',
 	upgrade => 'pgdata cluster to new-data transfer no-trial username timeout yes check undo',

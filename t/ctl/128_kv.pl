@@ -66,7 +66,7 @@ dump_while_a_client_writes();
 restore_into_a_full_store();
 
 # each hint names a command that exists
-for my $command (qw(get put del ls dump restore))
+for my $command (qw(get put del ls watch dump restore))
 {
 	refused([ 'kv', $command, '--nonsense' ], 2, qr/Try "pgraftctl kv $command --help"/, "kv $command with a wrong option");
 	refused([ 'kv', $command, 'a', 'b', 'c' ], 2, qr/wrong number of arguments.*Try "pgraftctl kv $command --help"/s, "kv $command with too many arguments");

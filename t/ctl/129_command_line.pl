@@ -25,9 +25,10 @@ command_ok([ "$ENV{PGRAFT_SOURCE}/scripts/update-reference", '--check', 'pgraftc
 cmp_ok(scalar keys %usage, '>', 40, 'the reference has the commands and subcommands');
 
 # The first error of a line is reported, so all options before the unknown one are known.
+# It must stand before "--", or the example would run.
 for my $example ($markdown =~ /^Example: `pgraftctl ([^`>]*)/mg)
 {
-	like((pgraftctl(shellwords($example), '--nonsense'))[2], qr/unrecognized option \\?"--nonsense/,
+	like((pgraftctl(shellwords($example =~ s/ -- .*//r), '--nonsense'))[2], qr/unrecognized option \\?"--nonsense/,
 		"the options of \"$example\" exist");
 }
 for my $command (sort keys %usage)

@@ -95,6 +95,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_upgrade,
 	&ctl_cmd_perform,
 	&ctl_cmd_kv,
+	&ctl_cmd_lock,
 	&help,
 	&completion,
 	NULL
@@ -107,9 +108,9 @@ main(int argc, char **argv)
 	CtlOptions	options;
 
 	pg_logging_init(argv[0]);
+	ctl_set_environment_aside();
 	set_pglocale_pgservice(argv[0], PG_TEXTDOMAIN("pgraftctl"));
 	ctl_argv0 = argv[0];
-	ctl_set_environment_aside();
 	if (argc < 2)
 		return ctl_wrong_usage("no command given");
 	if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-?") == 0)

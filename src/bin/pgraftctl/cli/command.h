@@ -83,8 +83,8 @@ typedef struct CtlCommand
 	const char *required;		/* options for the synopsis, as "-D DIR" */
 
 	/*
-	 * The parser counts these words: "[A]" is optional, and "A..." can be
-	 * repeated.
+	 * The parser counts these words: "[A]" is optional, "A..." can be
+	 * repeated, and "--" does not count.
 	 */
 	const char *arguments;
 	bool		ends_with_value;	/* the last argument may begin with a dash */

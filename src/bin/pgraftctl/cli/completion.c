@@ -205,7 +205,11 @@ arguments_of(const CtlCommand *command, const CtlCommand *const *all)
 {
 	const CtlCommand program = {.subcommands = all};
 	char	   *words = replaced(replaced(command->arguments != NULL ? command->arguments : "", '[', '\0'), ']', '\0');
+	char	   *dashes = strstr(words, " -- ");
 
+	/* what follows them is another program's */
+	if (dashes != NULL)
+		*dashes = '\0';
 	return strncmp(words, "COMMAND", 7) == 0 ? ctl_subcommand_names(&program, "|") : words;
 }
 

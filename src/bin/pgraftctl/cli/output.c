@@ -34,7 +34,6 @@ static void print_key(const char *key, int length, int indent);
 static void print_scalar(const char *p, const char *end);
 static void print_string(const char *p, const char *end);
 static unsigned int hex_at(const char *p);
-static void print_separated(const PGresult *rows, CtlFormat format);
 static void print_csv_value(const char *value, bool is_null);
 static void print_tsv_value(const char *value);
 static void print_with_title(const char *table, const char *title);
@@ -217,7 +216,8 @@ ctl_print_rows(PGconn *connection, const PGresult *rows, CtlFormat format, const
 
 	if (format != CTL_PRETTY)
 	{
-		print_separated(rows, format);
+		for (int i = -1; i < PQntuples(rows); i++)
+			ctl_print_line(rows, i, format);
 		return;
 	}
 	memset(&options, 0, sizeof(options));
@@ -295,23 +295,19 @@ ctl_drop_empty_column(PGresult *rows, const char *name)
 	return copy;
 }
 
-static void
-print_separated(const PGresult *rows, CtlFormat format)
+void
+ctl_print_line(const PGresult *rows, int row, CtlFormat format)
 {
-	int			i;
-	int			j;
+	for (int j = 0; j < PQnfields(rows); j++)
+	{
+		const char *value = row < 0 ? PQfname(rows, j) : PQgetvalue(rows, row, j);
 
-	for (i = -1; i < PQntuples(rows); i++)
-		for (j = 0; j < PQnfields(rows); j++)
-		{
-			const char *value = i < 0 ? PQfname(rows, j) : PQgetvalue(rows, i, j);
-
-			if (format == CTL_CSV)
-				print_csv_value(value, i >= 0 && PQgetisnull(rows, i, j));
-			else
-				print_tsv_value(value);
-			putchar(j == PQnfields(rows) - 1 ? '\n' : format == CTL_CSV ? ',' : '\t');
-		}
+		if (format == CTL_CSV)
+			print_csv_value(value, row >= 0 && PQgetisnull(rows, row, j));
+		else
+			print_tsv_value(value);
+		putchar(j == PQnfields(rows) - 1 ? '\n' : format == CTL_CSV ? ',' : '\t');
+	}
 }
 
 /* As in COPY, quotes tell an empty string from NULL. */

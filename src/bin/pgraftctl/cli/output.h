@@ -19,6 +19,9 @@ extern void ctl_print_json(const char *json, CtlFormat format);
 extern void ctl_print_rows(PGconn *connection, const PGresult *rows, CtlFormat format,
 						   const char *title);
 
+/* Prints one line of CSV, or else of TSV.  Row -1 has the titles. */
+extern void ctl_print_line(const PGresult *rows, int row, CtlFormat format);
+
 /* Returns the rows without the column of that name, if that has only nulls.  It frees `rows` then. */
 extern PGresult *ctl_drop_empty_column(PGresult *rows, const char *name);
 

@@ -306,7 +306,7 @@ count_arguments(const CtlCommand *command, int *least, int *most)
 
 	*least = *most = 0;
 	for (p = text; *p != '\0'; p++)
-		if (p == text || p[-1] == ' ')
+		if ((p == text || p[-1] == ' ') && *p != '-')
 		{
 			*least += *p != '[';
 			(*most)++;

@@ -154,6 +154,14 @@ ctl_report(PGconn *connection, const PGresult *result, int *code)
 		hint_at_extension(connection);
 }
 
+bool
+ctl_has_state(const PGresult *result, const char *beginning)
+{
+	const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+
+	return state != NULL && strncmp(state, beginning, strlen(beginning)) == 0;
+}
+
 /* Says what to do about a missing function, view or column. */
 static void
 hint_at_extension(PGconn *connection)

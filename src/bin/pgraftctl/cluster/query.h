@@ -47,4 +47,7 @@ extern bool ctl_wait_until(PGconn *connection, const char *sql, int seconds,
 /* Prints the error of a result, and sets *code to the exit code. */
 extern void ctl_report(PGconn *connection, const PGresult *result, int *code);
 
+/* Returns true if the result is an error whose SQLSTATE begins with this text. */
+extern bool ctl_has_state(const PGresult *result, const char *beginning);
+
 #endif							/* PGRAFTCTL_CLUSTER_QUERY_H */

@@ -48,6 +48,15 @@
 static void find_schema(PGconn *connection, int seconds);
 static void print_notice(void *arg, const PGresult *notice);
 static bool is_for_replication(PGconn *connection);
+static bool is_pooled(PGconn *connection, int seconds);
+
+static bool allows_poolers = false;
+
+void
+ctl_allow_poolers(void)
+{
+	allows_poolers = true;
+}
 
 /*
  * The settings are in a transaction of their own, because the isolation level counts from the
@@ -64,8 +73,22 @@ ctl_settle_session(PGconn *connection, int seconds)
 		return;
 	if (PQoptions(connection) != NULL && strstr(PQoptions(connection), "_timeout") != NULL)
 		limits = "";
-	PQclear(ctl_ask(connection, psprintf("%s%s", SETTINGS, limits), seconds));
+	if (!allows_poolers || !is_pooled(connection, seconds))
+		PQclear(ctl_ask(connection, psprintf("%s%s", SETTINGS, limits), seconds));
 	find_schema(connection, seconds);
+}
+
+/* A pooler gives its clients process ids of its own. */
+static bool
+is_pooled(PGconn *connection, int seconds)
+{
+	PGresult   *pid = ctl_ask(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;"
+							  "SELECT pg_catalog.pg_backend_pid()", seconds);
+	bool		is_direct = PQntuples(pid) == 1 &&
+		strtol(PQgetvalue(pid, 0, 0), NULL, 10) == PQbackendPID(connection);
+
+	PQclear(pid);
+	return !is_direct;
 }
 
 void
@@ -77,8 +100,9 @@ ctl_find_schema(PGconn *connection)
 static void
 find_schema(PGconn *connection, int seconds)
 {
-	PGresult   *result = ctl_ask(connection, "SELECT quote_ident(n.nspname) FROM pg_extension e"
-								 " JOIN pg_namespace n ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'", seconds);
+	PGresult   *result = ctl_ask(connection, "SELECT pg_catalog.quote_ident(n.nspname::pg_catalog.text)"
+								 " FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n"
+								 " ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'", seconds);
 
 	if (PQntuples(result) == 1)
 		ctl_note_schema(connection, PQgetvalue(result, 0, 0));

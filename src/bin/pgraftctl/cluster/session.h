@@ -13,6 +13,12 @@
 /* Overrides the defaults of the role and the database in a new session, and finds the extension. */
 extern void ctl_settle_session(PGconn *connection, int seconds);
 
+/*
+ * From now on, a session behind a connection pooler gets no settings, because its other clients would get
+ * them, too.  The caller's queries must then work with any search path.
+ */
+extern void ctl_allow_poolers(void);
+
 /* Looks up the schema of the extension again, after CREATE EXTENSION. */
 extern void ctl_find_schema(PGconn *connection);
 

@@ -26,6 +26,7 @@ extern const CtlCommand ctl_cmd_join;
 extern const CtlCommand ctl_cmd_kv;
 extern const CtlCommand ctl_cmd_leave;
 extern const CtlCommand ctl_cmd_list;
+extern const CtlCommand ctl_cmd_lock;
 extern const CtlCommand ctl_cmd_log;
 extern const CtlCommand ctl_cmd_maintenance;
 extern const CtlCommand ctl_cmd_members;

@@ -12,25 +12,39 @@
  */
 #include "pgraftctl.h"
 
+#include "cli/values.h"
 #include "cluster/connection.h"
 #include "cluster/query.h"
+#include "cluster/session.h"
 #include "commands/commands.h"
 #include "operations/kv_dump.h"
 #include "operations/kv_restore.h"
+#include "operations/kv_watch.h"
 
+static bool take_after(CtlOptions *options, const char *value);
 static int	run_get(CtlOptions *options);
 static int	run_put(CtlOptions *options);
 static int	run_del(CtlOptions *options);
 static int	run_ls(CtlOptions *options);
+static int	run_watch(CtlOptions *options);
 static int	run_dump(CtlOptions *options);
 static int	run_restore(CtlOptions *options);
 static int	change(const CtlOptions *options, const char *sql, const char *done);
 static PGresult *look_up(const CtlOptions *options, const char *sql, int *code);
+static PGconn *connect_to_store(const CtlOptions *options);
 
 static const CtlOption prefix = {
 	.name = "prefix", .argument = "TEXT",
 	.text = "use only keys that begin with `TEXT`",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, prefix)
+};
+
+static const char *after_revision = NULL;
+
+static const CtlOption after = {
+	.name = "after", .argument = "REVISION",
+	.text = "print only the changes after this revision",
+	.take = take_after
 };
 
 static const CtlCommand ctl_cmd_kv_get = {
@@ -75,11 +89,27 @@ static const CtlCommand ctl_cmd_kv_ls = {
 	.run = run_ls
 };
 
+static const CtlCommand ctl_cmd_kv_watch = {
+	.name = "kv watch",
+	.arguments = "[PREFIX]",
+	.summary = "print the keys, and then each change",
+	.details = "Prints the keys that begin with `PREFIX` as changes of kind `put`, then a line of kind "
+	"`position`, and then each change at once.  A line has revision, kind, key and value, as in format `tsv`.  "
+	"With `--json` it is one object.  Each change comes once and in order, also if a member is lost.\n"
+	"If the history no longer has the next change, as after a restore, the command prints a line of kind "
+	"`reset` and begins again.  With `--after` it fails instead.",
+	.example = "kv watch -h db1,db2,db3 --json app/",
+	.see = "[changes in shell scripts](changes.md#watch-from-a-shell)",
+	.options = {CTL_OPTS_CONNECTION, &after, CTL_OPTS_FORMAT},
+	.run = run_watch
+};
+
 static const CtlCommand ctl_cmd_kv_dump = {
 	.name = "kv dump",
 	.arguments = "FILE",
 	.summary = "write all keys to a file",
-	.details = "Writes a consistent copy of all keys to `FILE`, with one JSON object per line.  An "
+	.details = "Writes a consistent copy of all keys to `FILE`, with one JSON object per line.  It "
+	"leaves out locks and other keys that have a lease.  An "
 	"existing file is overwritten only after a confirmation or with `--yes`.  `-` is standard output.",
 	.example = "kv dump -h db1 keys.json",
 	.options = {CTL_OPTS_CONNECTION, &prefix, &ctl_opt_timeout, &ctl_opt_yes},
@@ -92,14 +122,14 @@ static const CtlCommand ctl_cmd_kv_restore = {
 	.summary = "write the keys of a dump back to the store",
 	.details = "Writes the keys of a dump back to the store, with revisions higher than all earlier "
 	"ones.  Keys that are not in the dump are left unchanged.  The whole file is checked first, "
-	"so a bad one changes nothing.  `-` is standard input.",
+	"so a bad one changes nothing.  Watchers must begin again.  `-` is standard input.",
 	.example = "kv restore -h db1 keys.json",
 	.options = {CTL_OPTS_CONNECTION, &prefix, &ctl_opt_yes},
 	.run = run_restore
 };
 
 static const CtlCommand *const subcommands[] = {
-	&ctl_cmd_kv_get, &ctl_cmd_kv_put, &ctl_cmd_kv_del, &ctl_cmd_kv_ls,
+	&ctl_cmd_kv_get, &ctl_cmd_kv_put, &ctl_cmd_kv_del, &ctl_cmd_kv_ls, &ctl_cmd_kv_watch,
 	&ctl_cmd_kv_dump, &ctl_cmd_kv_restore, NULL
 };
 
@@ -113,6 +143,18 @@ const CtlCommand ctl_cmd_kv = {
 	.options = {CTL_OPTS_CONNECTION},
 	.subcommands = subcommands
 };
+
+static bool
+take_after(CtlOptions *options, const char *value)
+{
+	int64		revision = 0;
+
+	(void) options;
+	if (strcmp(value, "0") != 0 && !ctl_read_int64("option \"--after\"", value, PG_INT64_MAX, &revision))
+		return false;
+	after_revision = psprintf("%lld", (long long) revision);
+	return true;
+}
 
 static int
 run_get(CtlOptions *options)
@@ -157,6 +199,12 @@ run_ls(CtlOptions *options)
 }
 
 static int
+run_watch(CtlOptions *options)
+{
+	return ctl_kv_watch(options, options->n_arguments > 0 ? options->arguments[0] : "", after_revision);
+}
+
+static int
 run_dump(CtlOptions *options)
 {
 	return ctl_kv_dump(options, options->arguments[0]);
@@ -172,7 +220,7 @@ run_restore(CtlOptions *options)
 static int
 change(const CtlOptions *options, const char *sql, const char *done)
 {
-	PGconn	   *connection = ctl_connect(options);
+	PGconn	   *connection = connect_to_store(options);
 	int			code = CTL_FAILED;
 
 	if (connection != NULL)
@@ -186,7 +234,7 @@ change(const CtlOptions *options, const char *sql, const char *done)
 static PGresult *
 look_up(const CtlOptions *options, const char *sql, int *code)
 {
-	PGconn	   *connection = ctl_connect(options);
+	PGconn	   *connection = connect_to_store(options);
 	PGresult   *rows = NULL;
 
 	*code = CTL_FAILED;
@@ -194,4 +242,12 @@ look_up(const CtlOptions *options, const char *sql, int *code)
 		rows = ctl_read(connection, sql, 1, (const char *const *) options->arguments, code);
 	PQfinish(connection);
 	return rows;
+}
+
+/* These short queries need no session of their own. */
+static PGconn *
+connect_to_store(const CtlOptions *options)
+{
+	ctl_allow_poolers();
+	return ctl_connect(options);
 }

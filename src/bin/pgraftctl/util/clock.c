@@ -20,22 +20,49 @@
 
 volatile sig_atomic_t ctl_end_requested = 0;
 
+static void request_end(int signal_number);
+static int64 microseconds(clockid_t clock);
+
+void
+ctl_end_on_signals(void)
+{
+	struct sigaction action = {.sa_handler = request_end, .sa_flags = SA_RESETHAND};
+
+	(void) sigaction(SIGINT, &action, NULL);
+	(void) sigaction(SIGTERM, &action, NULL);
+}
+
+static void
+request_end(int signal_number)
+{
+	(void) signal_number;
+	ctl_end_requested = 1;
+}
+
 int64
 ctl_now_ms(void)
 {
-	struct timespec now;
+	return microseconds(CLOCK_MONOTONIC) / 1000;
+}
 
-	if (clock_gettime(CLOCK_MONOTONIC, &now) != 0)
-		pg_fatal("could not read the clock: %m");
-	return (int64) now.tv_sec * 1000 + now.tv_nsec / 1000000;
+int64
+ctl_uptime_ms(void)
+{
+	return microseconds(CLOCK_BOOTTIME) / 1000;
 }
 
 int64
 ctl_unix_us(void)
 {
+	return microseconds(CLOCK_REALTIME);
+}
+
+static int64
+microseconds(clockid_t clock)
+{
 	struct timespec now;
 
-	if (clock_gettime(CLOCK_REALTIME, &now) != 0)
+	if (clock_gettime(clock, &now) != 0)
 		pg_fatal("could not read the clock: %m");
 	return (int64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }

@@ -13,11 +13,17 @@
 /* A signal handler sets this.  Each wait and each retry loop then ends. */
 extern volatile sig_atomic_t ctl_end_requested;
 
+/* Lets the first SIGINT or SIGTERM set that.  The same signal again ends the program. */
+extern void ctl_end_on_signals(void);
+
 /* A wait looks at ctl_end_requested this often, because the signal may come just before it. */
 #define CTL_SLICE_MS 100
 
 /* Returns monotonic milliseconds.  Deadlines use this clock. */
 extern int64 ctl_now_ms(void);
+
+/* Like ctl_now_ms(), but counts while the machine is suspended.  Leases use this clock. */
+extern int64 ctl_uptime_ms(void);
 
 /* Returns microseconds since the Unix epoch. */
 extern int64 ctl_unix_us(void);

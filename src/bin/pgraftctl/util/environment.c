@@ -17,6 +17,8 @@
  */
 #include "pgraftctl.h"
 
+#include <unistd.h>
+
 #include "pgraft/client_variables.h"
 
 #include "util/environment.h"
@@ -28,6 +30,7 @@ static bool suits_server(const char *name, const char *value);
 static const char *const names[] = {PGRAFT_CLIENT_VARIABLES, "PGPORTOLD", "PGPORTNEW", "PGSOCKETDIR"};
 static char *of_user[lengthof(names)];
 static char *of_server[lengthof(names)];
+static char **original = NULL;
 
 /* The PGDATA of a running server.  It may name the directory of its configuration. */
 static const char *server_data = NULL;
@@ -35,6 +38,11 @@ static const char *server_data = NULL;
 void
 ctl_set_environment_aside(void)
 {
+	size_t		n = 1;
+
+	while (environ[n - 1] != NULL)
+		n++;
+	original = memcpy(pg_realloc(original, n * sizeof(char *)), environ, n * sizeof(char *));
 	for (size_t i = 0; i < lengthof(names); i++)
 	{
 		const char *value = getenv(names[i]);
@@ -117,6 +125,8 @@ ctl_restore_environment(CtlEnvironment environment)
 
 	if (environment == CTL_PLAIN_ENVIRONMENT)
 		(void) unsetenv("PGDATA");
+	else if (environment == CTL_ORIGINAL_ENVIRONMENT)
+		environ = original;
 	else
 		for (size_t i = 0; i < lengthof(names); i++)
 			if (values[i] != NULL)

@@ -15,6 +15,7 @@ typedef enum CtlEnvironment
 {
 	CTL_PLAIN_ENVIRONMENT = 0,	/* none, and no PGDATA */
 	CTL_USER_ENVIRONMENT,		/* all: the user has written the command */
+	CTL_ORIGINAL_ENVIRONMENT,	/* exactly what pgraftctl was started with */
 	CTL_SERVER_ENVIRONMENT		/* none, unless they are the server's own */
 } CtlEnvironment;
 

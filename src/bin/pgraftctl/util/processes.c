@@ -52,6 +52,17 @@ ctl_children(pid_t parent)
 }
 
 bool
+ctl_descends_from(pid_t pid, pid_t ancestor)
+{
+	CtlProcess	process = {.parent = pid};
+
+	while (ctl_read_process(process.parent, &process))
+		if (process.parent == ancestor)
+			return true;
+	return false;
+}
+
+bool
 ctl_read_process(pid_t pid, CtlProcess *process)
 {
 	FILE	   *file = open_file_of(pid, "stat");

@@ -23,6 +23,9 @@ extern pid_t *ctl_all_processes(void);
 /* Like ctl_all_processes(), for the children of one process. */
 extern pid_t *ctl_children(pid_t parent);
 
+/* Returns true if the process is a child of the other one, or a child of such a child, and so on. */
+extern bool ctl_descends_from(pid_t pid, pid_t ancestor);
+
 /* Reads the state of a process.  Returns false if there is no such process. */
 extern bool ctl_read_process(pid_t pid, CtlProcess *process);
 

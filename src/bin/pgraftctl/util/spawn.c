@@ -142,36 +142,47 @@ pass_in_service(CtlChild *child, const char *keyword, const char *value)
 		pg_fatal("could not pass \"%s\" to another program: %m", keyword);
 }
 
+/* A handler of ours must not swallow a signal for the child. */
+pid_t
+ctl_fork(void)
+{
+	sigset_t	all;
+	sigset_t	before;
+	pid_t		pid;
+
+	fflush(NULL);
+	sigfillset(&all);
+	(void) sigprocmask(SIG_BLOCK, &all, &before);
+	pid = fork();
+	if (pid < 0)
+		pg_fatal("could not fork: %m");
+	if (pid > 0)
+		(void) sigprocmask(SIG_SETMASK, &before, NULL);
+	return pid;
+}
+
 void
 ctl_spawn(CtlChild *child, char *const *argv)
 {
 	int			ends[2] = {-1, -1};
 	pid_t		parent = getpid();
-	sigset_t	all;
-	sigset_t	before;
 
 	if ((child->output == CTL_OUTPUT_KEPT || child->output == CTL_OUTPUT_ANSWER) &&
 		(pipe2(ends, O_CLOEXEC) != 0 || fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0))
 		pg_fatal("could not create pipe: %m");
-	fflush(NULL);
-
-	/* a handler of ours must not swallow a signal for the child */
-	sigfillset(&all);
-	(void) sigprocmask(SIG_BLOCK, &all, &before);
-	child->pid = fork();
-	if (child->pid < 0)
-		pg_fatal("could not fork: %m");
+	child->pid = ctl_fork();
 	if (child->pid == 0)
 	{
 		struct sigaction action;
+		sigset_t	none;
 
 		for (int i = 1; i < NSIG; i++)
 			if (sigaction(i, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
 				(void) signal(i, SIG_DFL);
-		(void) sigprocmask(SIG_SETMASK, &before, NULL);
+		sigemptyset(&none);
+		(void) sigprocmask(SIG_SETMASK, &none, NULL);
 		become_child(child, argv, parent, ends[1]);
 	}
-	(void) sigprocmask(SIG_SETMASK, &before, NULL);
 	if (child->service_file > 0)
 		close(child->service_file);
 	child->service_file = 0;
@@ -210,7 +221,7 @@ tie_to_parent(CtlLifetime lifetime, pid_t parent)
 		return false;
 	if (lifetime == CTL_TREE_DIES_WITH_US)
 		start_sweeper();
-	return true;
+	return lifetime != CTL_LEADS_GROUP || setpgid(0, 0) == 0;
 }
 
 /* Starts a process that kills all children of this one when this one ends. */

@@ -28,6 +28,8 @@ typedef enum CtlLifetime
 {
 	CTL_DIES_WITH_US = 0,		/* else it would disturb the next attempt */
 	CTL_TREE_DIES_WITH_US,		/* its own children also die when it exits */
+	CTL_LEADS_GROUP,			/* it dies with us, and has its own process
+								 * group */
 	CTL_STOPS_WITH_US,			/* it gets SIGINT, a fast shutdown */
 	CTL_OUTLIVES_US,
 	CTL_DETACHED				/* the terminal's signals miss it, too */
@@ -71,6 +73,9 @@ extern void ctl_pass_variable(CtlChild *child, const char *name, const char *val
  * keepalives.  Passwords and other secrets go into the child's environment instead.
  */
 extern char *ctl_pass_connection(CtlChild *child, const char *conninfo);
+
+/* Calls fork().  The new process has all signals blocked. */
+extern pid_t ctl_fork(void);
 
 /* Starts a program and returns at once.  argv ends with NULL. */
 extern void ctl_spawn(CtlChild *child, char *const *argv);

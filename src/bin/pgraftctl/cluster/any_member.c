@@ -1,0 +1,203 @@
+/*-------------------------------------------------------------------------
+ *
+ * any_member.c
+ *	  Keeps a connection to any member that answers, for a command that runs for long.
+ *
+ * The candidates are the hosts that the user has named, and in HA mode the members that those know.  A member
+ * that fails a query is left for the next one, also if it only has no leader: it may be cut off.
+ *
+ * An address that the cluster names can lead to another server from here, as 127.0.0.1 does.  So such a
+ * server must show the cluster's system identifier.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/any_member.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/any_member.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/query.h"
+#include "cluster/session.h"
+
+#define MEMBERS \
+	"SELECT pgraft_connection_string('read-write'::pg_catalog.text), system_identifier" \
+	" FROM pg_catalog.pg_control_system() WHERE pg_catalog.current_setting('pgraft.mode', true) = 'ha'"
+
+#define ANSWER_SECONDS 5
+#define RETRY_MS 100
+#define MOST_ROUNDS 10			/* that make pauses and deadlines longer */
+#define QUIET_MS 3000			/* a shorter outage needs no warning */
+
+static void add_places(CtlAnyMember *any, const char *hosts, const char *addresses, const char *ports);
+static bool learn_members(CtlAnyMember *any, int seconds);
+static PGresult *attempt(CtlAnyMember *any, CtlQuestion *question, int seconds);
+static bool is_final(const CtlAnyMember *any, const PGresult *result);
+static void leave_member(CtlAnyMember *any, const char *problem);
+
+bool
+ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
+{
+	PQconninfoOption *all;
+	const char *lists[3] = {"", "", ""};
+	static const char *const keywords[] = {"host", "hostaddr", "port"};
+
+	memset(any, 0, sizeof(*any));
+	ctl_allow_poolers();
+	if ((any->connection = ctl_connect(options)) == NULL)
+		return false;
+	all = PQconninfo(any->connection);
+	for (const PQconninfoOption *option = all; option != NULL && option->keyword != NULL; option++)
+		for (size_t i = 0; i < lengthof(keywords); i++)
+			if (option->val != NULL && strcmp(option->keyword, keywords[i]) == 0)
+				lists[i] = option->val;
+	add_places(any, lists[0], lists[1], lists[2]);
+	any->n_given = any->n_places;
+	for (int i = 0; i < any->n_given; i++)
+		if (strcmp(any->places[i], ctl_place(PQhost(any->connection), PQport(any->connection))) == 0)
+			any->current = i;
+	any->login = ctl_login(all, true);
+	(void) learn_members(any, ANSWER_SECONDS);
+	return true;
+}
+
+/* Takes libpq's lists. */
+static void
+add_places(CtlAnyMember *any, const char *hosts, const char *addresses, const char *ports)
+{
+	for (int i = 0; i < Max(ctl_count_items(hosts), ctl_count_items(addresses)); i++)
+	{
+		char	   *place = ctl_with_option(ctl_place(ctl_item_of(hosts, i), ctl_item_of(ports, i)),
+											"hostaddr", ctl_item_of(addresses, i));
+		int			known = 0;
+
+		while (known < any->n_places && strcmp(any->places[known], place) != 0)
+			known++;
+		if (known == any->n_places && known < CTL_MAX_PLACES)
+			any->places[any->n_places++] = place;
+	}
+}
+
+/* Returns false if the server may belong to another cluster. */
+static bool
+learn_members(CtlAnyMember *any, int seconds)
+{
+	PGresult   *row = ctl_ask(any->connection, MEMBERS, seconds);
+	bool		is_ours = any->current < any->n_given;
+
+	if (PQntuples(row) == 1 && !PQgetisnull(row, 0, 0))
+	{
+		if (is_ours)
+			any->system_identifier = pg_strdup(PQgetvalue(row, 0, 1));
+		is_ours = strcmp(any->system_identifier, PQgetvalue(row, 0, 1)) == 0;
+		if (is_ours)
+			add_places(any, ctl_option_of(PQgetvalue(row, 0, 0), "host"), "",
+					   ctl_option_of(PQgetvalue(row, 0, 0), "port"));
+	}
+	PQclear(row);
+	return is_ours;
+}
+
+/* Each round is more patient than the last, because the members may only be slow. */
+PGresult *
+ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question)
+{
+	int64		warn_at = ctl_uptime_ms() + QUIET_MS;
+
+	for (int failures = 0;; failures++)
+	{
+		int			rounds = Min(failures / any->n_places, MOST_ROUNDS);
+		PGresult   *result = attempt(any, question, question->seconds + rounds);
+
+		if (result != NULL || ctl_end_requested ||
+			(question->give_up != 0 && ctl_uptime_ms() >= question->give_up))
+			return result;
+		if (rounds > 0 && ctl_uptime_ms() >= warn_at)
+		{
+			pg_log_warning("no member of the cluster answers; trying again");
+			pg_log_warning_detail("%s", any->problem);
+			ctl_end_error();
+			warn_at = PG_INT64_MAX;
+		}
+		ctl_pause(rounds * RETRY_MS);
+	}
+}
+
+/* Returns NULL if the next member must be asked. */
+static PGresult *
+attempt(CtlAnyMember *any, CtlQuestion *question, int seconds)
+{
+	PGresult   *result;
+
+	if (any->connection == NULL)
+	{
+		char	   *conninfo = psprintf("%s %s", any->login, any->places[any->current]);
+
+		any->connection = ctl_connect_within(conninfo, seconds);
+		pg_free(conninfo);
+		if (PQtransactionStatus(any->connection) == PQTRANS_IDLE && !learn_members(any, seconds))
+		{
+			leave_member(any, "it does not show that it belongs to the cluster");
+			return NULL;
+		}
+	}
+	question->sent = ctl_uptime_ms();
+	result = ctl_ask_with(any->connection, question->sql, question->n_params, question->params,
+						  seconds + (question->waits_ms + 999) / 1000);
+	if (is_final(any, result))
+	{
+		any->has_answered = true;
+		pg_free(any->problem);
+		any->problem = NULL;
+		return result;
+	}
+	leave_member(any, ctl_has_state(result, "") ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) :
+				 ctl_reason(any->connection));
+	PQclear(result);
+	return NULL;
+}
+
+/* Once a member has answered, a missing function or a full queue is the fault of the member that says so. */
+static bool
+is_final(const CtlAnyMember *any, const PGresult *result)
+{
+	if (!ctl_has_state(result, ""))
+		return PQresultStatus(result) == PGRES_TUPLES_OK;
+	if (ctl_has_state(result, "08") || ctl_has_state(result, "40") || ctl_has_state(result, "57"))
+		return false;
+	return !any->has_answered || ctl_has_state(result, "22") || ctl_has_state(result, "RF") ||
+		ctl_has_state(result, "42501") || ctl_has_state(result, "54");
+}
+
+static void
+leave_member(CtlAnyMember *any, const char *problem)
+{
+	if (!ctl_end_requested)
+	{
+		pg_free(any->problem);
+		any->problem = psprintf("The last attempt was at \"%s\": %.*s", any->places[any->current],
+								(int) strcspn(problem, "\n"), problem);
+		any->current = (any->current + 1) % any->n_places;
+	}
+	PQfinish(any->connection);
+	any->connection = NULL;
+}
+
+void
+ctl_report_any_member(const CtlAnyMember *any, PGresult *result)
+{
+	int			code;
+
+	if (result != NULL)
+		ctl_report(any->connection, result, &code);
+	else
+	{
+		pg_log_error("no member of the cluster has answered in time");
+		pg_log_error_detail("%s", any->problem);
+	}
+	PQclear(result);
+}

@@ -1,0 +1,232 @@
+/*-------------------------------------------------------------------------
+ *
+ * kv_lock.c
+ *	  Runs a command while it holds a lock of the key-value store.
+ *
+ * A lease never ends sooner than its ttl after the last successful call was sent, less 1 % for clocks.  That
+ * is the deadline of the guard (util/guard.c).  So nothing here has to be on time: a renewal that hangs
+ * only fails to move the deadline.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/kv_lock.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cluster/connection.h"
+#include "cluster/query.h"
+#include "operations/kv_lock.h"
+#include "operations/kv_watch.h"
+#include "util/guard.h"
+
+#define LOCK "SELECT pgraft_lock($1::pg_catalog.text, $2::pg_catalog.text, $3::interval)"
+#define RENEW "SELECT pgraft_renew($1::bigint)"
+#define RELEASE "SELECT pgraft_release($1::bigint)"
+
+#define LONGEST_GRACE_MS 10000
+#define LONGEST_ANSWER_SECONDS 5
+
+typedef struct Lock
+{
+	CtlAnyMember any;
+	const char *key;
+	int			ttl_ms;
+	int			seconds;		/* that one member gets for an answer */
+	char	   *lease;			/* NULL until the lock is ours */
+	int64		renewed;		/* when the last successful call was sent */
+} Lock;
+
+static bool acquire(Lock *lock, const CtlLockOptions *wishes);
+static bool await_change(Lock *lock, char **position, int64 end);
+static char *own_holder(void);
+static int	run_command(Lock *lock, char *const *command);
+static const char *keep_renewing(Lock *lock);
+static void release(Lock *lock);
+static int64 end_of_lease(const Lock *lock);
+
+int
+ctl_kv_lock(const CtlOptions *options, const CtlLockOptions *wishes, const char *key, char *const *command)
+{
+	Lock		lock = {.key = key, .ttl_ms = wishes->ttl_ms};
+	int			code = wishes->conflict_code;
+
+	/* several members can be tried between a renewal and SIGTERM */
+	lock.seconds = Max(Min(lock.ttl_ms / 6000, LONGEST_ANSWER_SECONDS), 1);
+	if (!ctl_connect_any_member(&lock.any, options) || !acquire(&lock, wishes))
+		code = CTL_FAILED;
+	else if (lock.lease != NULL)
+		code = run_command(&lock, command);
+	else if (code != CTL_OK)
+		pg_log_error("lock \"%s\" is taken", key);
+	PQfinish(lock.any.connection);
+	return code;
+}
+
+/*
+ * Sets the lease, unless the lock is taken for too long.  Returns false after an error message.  A call with
+ * an unknown outcome is repeated like any other, because the same holder gets the same lease.
+ */
+static bool
+acquire(Lock *lock, const CtlLockOptions *wishes)
+{
+	int64		end = wishes->timeout_ms > 0 ? ctl_uptime_ms() + wishes->timeout_ms : 0;
+	CtlQuestion question = {LOCK,
+		3,
+		{lock->key, wishes->holder != NULL ? wishes->holder : own_holder(), psprintf("%d ms", lock->ttl_ms)},
+	.seconds = lock->seconds, .give_up = wishes->no_wait ? ctl_uptime_ms() + CTL_RECONNECT_MS : end};
+	char	   *position = NULL;
+
+	for (;;)
+	{
+		PGresult   *row = ctl_ask_any_member(&lock->any, &question);
+		bool		is_taken;
+
+		if (PQresultStatus(row) != PGRES_TUPLES_OK)
+		{
+			ctl_report_any_member(&lock->any, row);
+			return false;
+		}
+		is_taken = PQgetisnull(row, 0, 0);
+		lock->renewed = question.sent;
+
+		/* a grant that arrives late leaves no time for a renewal */
+		if (!is_taken && ctl_uptime_ms() < lock->renewed + lock->ttl_ms / 2)
+			lock->lease = pg_strdup(PQgetvalue(row, 0, 0));
+		PQclear(row);
+		if (lock->lease != NULL || (is_taken && wishes->no_wait) || (end != 0 && ctl_uptime_ms() >= end))
+			return true;
+		if (is_taken && position == NULL && isatty(STDERR_FILENO))
+			pg_log_info("waiting for lock \"%s\"", lock->key);
+		if (is_taken && !await_change(lock, &position, end))
+			return false;
+	}
+}
+
+/*
+ * Waits until the key may have changed since the position, or until the end.  Then it takes a new position,
+ * so that no release falls between the next try and the next wait.  Returns false after an error message.
+ */
+static bool
+await_change(Lock *lock, char **position, int64 end)
+{
+	CtlQuestion question = {.seconds = lock->seconds, .give_up = end};
+
+	for (;;)
+	{
+		int64		left = end != 0 ? end - ctl_uptime_ms() : CTL_KV_WAIT_MS;
+		bool		is_new = *position == NULL;
+		PGresult   *row;
+
+		if (left <= 0)
+			return true;
+		question.waits_ms = is_new ? 0 : (int) Min(left, CTL_KV_WAIT_MS);
+		row = ctl_kv_wait(&lock->any, question, lock->key, *position);
+		if (PQresultStatus(row) != PGRES_TUPLES_OK && !ctl_has_state(row, "RF002"))
+		{
+			ctl_report_any_member(&lock->any, row);
+			return false;
+		}
+		pg_free(*position);
+		*position = PQntuples(row) == 1 && (is_new || PQgetvalue(row, 0, 1)[0] == 'f') ?
+			pg_strdup(PQgetvalue(row, 0, 0)) : NULL;
+		PQclear(row);
+		if (is_new)
+			return true;
+	}
+}
+
+/* Containers can have the same host name and process id. */
+static char *
+own_holder(void)
+{
+	char		host[256] = "";
+	uint64		random_part;
+
+	(void) gethostname(host, sizeof(host) - 1);
+	if (!pg_strong_random(&random_part, sizeof(random_part)))
+		pg_fatal("could not generate a random number");
+	return psprintf("%s:%d:%016llx", host, (int) getpid(), (unsigned long long) random_part);
+}
+
+static int
+run_command(Lock *lock, char *const *command)
+{
+	CtlChild	child = {.environment = CTL_ORIGINAL_ENVIRONMENT};
+	CtlGuardResult result;
+	const char *problem;
+
+	ctl_pass_variable(&child, "PGRAFT_FENCE", lock->lease);
+	ctl_start_guard(&child, command, end_of_lease(lock), Min(lock->ttl_ms / 6, LONGEST_GRACE_MS));
+	problem = keep_renewing(lock);
+	result = ctl_finish_guard();
+	if (!result.by_itself)
+	{
+		pg_log_error("lock \"%s\" could not be kept, so the command was terminated", lock->key);
+		if (problem != NULL)
+			pg_log_error_detail("%s", problem);
+	}
+	release(lock);
+	if (!result.by_itself)
+		return CTL_LOCK_LOST;
+	if (WIFEXITED(result.status))
+		return WEXITSTATUS(result.status);
+
+	/* a shell ends its script after Ctrl-C only if we die of it */
+	if (WTERMSIG(result.status) == SIGINT)
+		(void) raise(SIGINT);
+	return 128 + WTERMSIG(result.status);
+}
+
+/* Returns when the command or the lease has ended, with what went wrong last, or NULL. */
+static const char *
+keep_renewing(Lock *lock)
+{
+	CtlQuestion question = {RENEW, 1, {lock->lease}, .seconds = lock->seconds};
+
+	while (!ctl_end_requested)
+	{
+		int64		left = lock->renewed + lock->ttl_ms / 3 - ctl_uptime_ms();
+		PGresult   *row;
+
+		if (left > 0)
+		{
+			ctl_pause((int) Min(left, CTL_SLICE_MS));
+			continue;
+		}
+		row = ctl_ask_any_member(&lock->any, &question);
+		if (row == NULL)
+			break;
+		if (PQntuples(row) != 1)
+			return PQresultErrorField(row, PG_DIAG_MESSAGE_PRIMARY);
+		if (PQgetvalue(row, 0, 0)[0] != 't')
+			return "Its lease has expired, or somebody has released it.";
+		PQclear(row);
+		lock->renewed = question.sent;
+		ctl_extend_guard(end_of_lease(lock));
+	}
+	return lock->any.problem;
+}
+
+static void
+release(Lock *lock)
+{
+	CtlQuestion question = {RELEASE, 1, {lock->lease}, .seconds = lock->seconds,
+	.give_up = Min(end_of_lease(lock), ctl_uptime_ms() + CTL_RECONNECT_MS)};
+	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
+
+	if (PQntuples(row) != 1)
+		pg_log_warning("could not release lock \"%s\"; it is free when its lease expires", lock->key);
+	PQclear(row);
+}
+
+static int64
+end_of_lease(const Lock *lock)
+{
+	return lock->renewed + lock->ttl_ms - (lock->ttl_ms + 99) / 100;
+}

@@ -1,0 +1,199 @@
+/*-------------------------------------------------------------------------
+ *
+ * kv_watch.c
+ *	  Prints the changes of the key-value store as they happen.
+ *
+ * The position moves only with a whole answer, and any member can go on from it.  So each change is printed
+ * once, however often the connection is lost.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/kv_watch.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include "cli/output.h"
+#include "cluster/query.h"
+#include "operations/kv_watch.h"
+
+#define CHANGES "SELECT * FROM pgraft_kv_changes($1::pg_catalog.text, $2::bigint, 1000::bigint)"
+#define WAIT "CALL pgraft_kv_wait($1::pg_catalog.text, $2::bigint, $3::interval, NULL::boolean)"
+
+#define ANSWER_SECONDS 3
+#define ALL_KEYS_MS 60000		/* the member may need a snapshot for them */
+
+typedef struct Watch
+{
+	CtlAnyMember any;
+	const char *prefix;
+	CtlFormat	format;
+	char		position[32];	/* empty: the present keys come next */
+	bool		has_begun;		/* to print */
+} Watch;
+
+static PGresult *print_changes(Watch *watch);
+static PGresult *await_change(Watch *watch);
+static void print_reset(const Watch *watch, const PGresult *rows);
+static void print_row(const PGresult *rows, int row, CtlFormat format);
+static bool goes_on(void);
+
+int
+ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
+{
+	Watch		watch = {.prefix = prefix, .format = options->format};
+	int			code = CTL_OK;
+
+	if (!ctl_connect_any_member(&watch.any, options))
+		return CTL_FAILED;
+	strlcpy(watch.position, after != NULL ? after : "", sizeof(watch.position));
+	ctl_end_on_signals();
+	(void) signal(SIGPIPE, SIG_IGN);
+	while (code == CTL_OK && goes_on())
+	{
+		PGresult   *error = print_changes(&watch);
+
+		if (ferror(stdout) && errno != EPIPE && !ctl_end_requested)
+			pg_fatal("could not write to standard output: %m");
+		if (error == NULL && (error = await_change(&watch)) == NULL)
+			continue;
+		if (!ctl_has_state(error, "RF002"))
+		{
+			ctl_report_any_member(&watch.any, error);
+			code = CTL_FAILED;
+			break;
+		}
+		ctl_log(after != NULL ? PG_LOG_ERROR : PG_LOG_WARNING, PG_LOG_PRIMARY,
+				"the changes after revision %s are not available%s", watch.position,
+				after != NULL ? "" : "; beginning again with the present keys");
+		pg_log_error_detail("%s", PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL));
+		if (after != NULL)
+		{
+			pg_log_error_hint("Leave out --after to begin with the present keys.");
+			code = CTL_FAILED;
+		}
+		ctl_end_error();
+		PQclear(error);
+		watch.position[0] = '\0';
+	}
+	PQfinish(watch.any.connection);
+	return code;
+}
+
+/* Prints one answer.  Returns an error, or NULL. */
+static PGresult *
+print_changes(Watch *watch)
+{
+	bool		all_keys = watch->position[0] == '\0';
+	CtlQuestion question = {CHANGES, 2, {watch->prefix, all_keys ? NULL : watch->position},
+	.seconds = ANSWER_SECONDS, .waits_ms = all_keys ? ALL_KEYS_MS : CTL_KV_WAIT_MS};
+	PGresult   *rows = ctl_ask_any_member(&watch->any, &question);
+	int			last = PQntuples(rows) - 1;
+
+	if (PQresultStatus(rows) != PGRES_TUPLES_OK)
+		return rows;
+	if (!watch->has_begun && (watch->format == CTL_CSV || watch->format == CTL_TSV))
+		ctl_print_line(rows, -1, watch->format);
+	if (watch->has_begun && all_keys)
+		print_reset(watch, rows);
+	watch->has_begun = true;
+
+	/* the row "position" tells the reader that it has all keys */
+	for (int i = 0; i < last + all_keys && !ferror(stdout); i++)
+		print_row(rows, i, watch->format);
+	strlcpy(watch->position, PQgetvalue(rows, last, 0), sizeof(watch->position));
+	PQclear(rows);
+	if (!ferror(stdout))
+		(void) fflush(stdout);
+	return NULL;
+}
+
+/* Returns an error, or NULL. */
+static PGresult *
+await_change(Watch *watch)
+{
+	CtlQuestion question = {.seconds = ANSWER_SECONDS, .waits_ms = CTL_KV_WAIT_MS};
+	bool		changed = false;
+
+	while (!changed && goes_on())
+	{
+		PGresult   *row = ctl_kv_wait(&watch->any, question, watch->prefix, watch->position);
+
+		if (PQresultStatus(row) != PGRES_TUPLES_OK)
+			return row;
+		strlcpy(watch->position, PQgetvalue(row, 0, 0), sizeof(watch->position));
+		changed = PQgetvalue(row, 0, 1)[0] == 't';
+		PQclear(row);
+	}
+	return NULL;
+}
+
+PGresult *
+ctl_kv_wait(CtlAnyMember *any, CtlQuestion question, const char *prefix, const char *after)
+{
+	char		timeout[32];
+
+	snprintf(timeout, sizeof(timeout), "%d ms", question.waits_ms);
+	question.sql = WAIT;
+	question.n_params = 3;
+	question.params[0] = prefix;
+	question.params[1] = after;
+	question.params[2] = timeout;
+	return ctl_ask_any_member(any, &question);
+}
+
+/* Tells the reader to forget the keys that it knows. */
+static void
+print_reset(const Watch *watch, const PGresult *rows)
+{
+	PGresult   *reset = PQcopyResult(rows, PG_COPYRES_ATTRS);
+
+	if (reset == NULL || !PQsetvalue(reset, 0, 1, "reset", (int) strlen("reset")))
+		pg_fatal("out of memory");
+	print_row(reset, 0, watch->format);
+	PQclear(reset);
+}
+
+/* In YAML each row is a list of one item, so that all rows together are a list, too. */
+static void
+print_row(const PGresult *rows, int row, CtlFormat format)
+{
+	PQExpBufferData json;
+
+	if (format != CTL_JSON && format != CTL_YAML)
+	{
+		ctl_print_line(rows, row, format);
+		return;
+	}
+	initPQExpBuffer(&json);
+	appendPQExpBufferStr(&json, format == CTL_YAML ? "[{" : "{");
+	for (int i = 0; i < PQnfields(rows); i++)
+	{
+		appendPQExpBuffer(&json, "%s\"%s\": ", i > 0 ? ", " : "", PQfname(rows, i));
+		if (PQgetisnull(rows, row, i))
+			appendPQExpBufferStr(&json, "null");
+		else if (i == 0)
+			appendPQExpBufferStr(&json, PQgetvalue(rows, row, i));
+		else
+			ctl_append_json_string(&json, PQgetvalue(rows, row, i));
+	}
+	appendPQExpBufferStr(&json, format == CTL_YAML ? "}]" : "}");
+	if (PQExpBufferDataBroken(json))
+		pg_fatal("out of memory");
+	ctl_print_json(json.data, format);
+	termPQExpBuffer(&json);
+}
+
+/* A closed pipe is noticed without a write, so "| head -1" ends also if nothing more changes. */
+static bool
+goes_on(void)
+{
+	struct pollfd output = {.fd = STDOUT_FILENO};
+
+	return !ctl_end_requested && !ferror(stdout) && poll(&output, 1, 0) <= 0;
+}

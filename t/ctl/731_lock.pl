@@ -1,0 +1,188 @@
+# Copyright (c) 2026, pgraft contributors
+
+# pgraftctl lock passes everything through to its command, and waits without polling.  The command and its
+# children end before the lease, whatever happens to pgraftctl or its server.
+# Takes 12 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftBackground;
+use PgraftCluster;
+use PgraftCtl qw(pgraftctl refused);
+use PgraftEventually qw(eventually);
+use PgraftSystem qw(free_port slurp spawn);
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $cluster = PgraftCluster->new(nodes => 1);
+$cluster->start;
+$cluster->form;
+$cluster->query(1, 'CREATE ROLE app LOGIN IN ROLE pgraft_writer');
+$cluster->query(1, 'ALTER ROLE app SET default_transaction_read_only = on');
+my @at = ('-h', $cluster->node(1)->host, '-p', $cluster->node(1)->port, '-d', 'postgres');
+my @lock = ('lock', @at, '-U', 'app');
+
+# Ignores SIGTERM, as do a child in its group and a child in another session.  Prints all three and the guard.
+my @stubborn = ('sh', '-c', 'trap "" TERM; sleep 300 & a=$!; setsid sleep 300 & b=$!; trap "echo TERM" TERM;'
+	  . 'echo $$ $a $b $PPID; while ! wait; do :; done');
+my $pids = qr/^(\d+) (\d+) (\d+) (\d+)$/m;
+
+usage();
+passes_through();
+waits();
+loses_lock();
+silent_server();
+terminal();
+pooler();
+done_testing();
+
+sub living
+{
+	my (@pids) = @_;
+
+	return scalar grep { slurp("/proc/$_/stat") =~ /\) [^Z]/ } @pids;
+}
+
+sub holder_of { my ($key) = @_; return $cluster->ask(1, "SELECT pgraft_kv_get('$key')"); }
+
+sub usage
+{
+	refused([ @lock, 'k', '--' ], 2, qr/wrong number of arguments/, 'no command');
+	refused([ @lock, 'k', 'echo', '-n' ], 2, qr/"--" must stand before the command/, 'a command without dashes');
+	refused([ @lock, qw(-n -t 1 k -- true) ], 2, qr/cannot be used together/, 'two limits');
+	refused([ @lock, qw(--ttl 500ms k -- true) ], 1, qr/out of range.*election_timeout/s, 'a short ttl');
+	refused([ @lock, qw(k -- /no/such/program) ], 127, qr/could not execute/, 'a missing program');
+	return;
+}
+
+sub passes_through
+{
+	my @environment = ('PGPORT=1', 'PGOPTIONS=', "PATH=$ENV{PATH}");
+
+	IPC::Run::run([ 'env', '-i', @environment, 'pgraftctl', @lock, qw(k -- env) ], '>', \my $out);
+	like($out, qr/\A\Q@{[ join("\n", @environment) ]}\E\nPGRAFT_FENCE=\d+\n\z/, 'the environment gets only the fencing number');
+	IPC::Run::run([ 'pgraftctl', @lock, qw(k -- sh -c), 'cat; printf "<%s>" "$@"; exit 7', 'sh', '', 'a $b', '--', '--help' ],
+		'<', \'input', '>', \$out);
+	is(($? >> 8) . $out, '7input<><a $b><--><--help>', 'input, arguments and the exit status pass through');
+	is(holder_of('k'), '', 'the lock is released');
+
+	my $job = PgraftBackground->new(@lock, qw(--holder me k -- perl -e),
+		'$| = 1; $SIG{USR1} = sub { print "USR1\n" }; print "$ENV{PGRAFT_FENCE}\n"; sleep 1 while 1');
+	my ($fence) = $job->prints(qr/^(\d+)$/m);
+	is($cluster->query(1, 'SELECT lease, keys FROM pgraft_leases') . holder_of('k'), "$fence|{k}me", 'the number is that of the lease');
+	$job->signal('USR1');
+	$job->prints(qr/USR1/);
+	$job->signal('TERM');
+	is($job->finish, 143, 'signals reach the command');
+
+	my ($status, $child) = pgraftctl(@lock, qw(k -- sh -c), 'setsid sleep 300 & echo $!');
+	is($status . living($child + 0), '00', 'a process that the command leaves behind ends before the release');
+	return;
+}
+
+sub waits
+{
+	my $lease = $cluster->query(1, "SELECT pgraft_lock('k', 'other', '1h')");
+	my $waiting = "SELECT query_start FROM pg_stat_activity WHERE query LIKE 'CALL%' AND state = 'active' AND now() > query_start + '1s'";
+
+	refused([ @lock, qw(-n k -- true) ], 75, qr/lock "k" is taken/, '--no-wait');
+	refused([ @lock, qw(-t 200ms -E 9 k -- true) ], 9, qr/lock "k" is taken/, '--timeout');
+	is(join('', pgraftctl(@lock, qw(-n -E 0 k -- echo ran))), '0', 'with exit code 0 a conflict is silent');
+
+	my $job = PgraftBackground->new(@lock, qw(k -- printenv PGRAFT_FENCE));
+	ok($cluster->wait_until('it waits', sub { $cluster->ask(1, $waiting) }), 'a waiter sleeps in one call');
+	is($job->output, '', 'the command does not run meanwhile');
+	$cluster->query(1, "SELECT pgraft_release($lease)");
+	is($job->finish, 0, 'the waiter gets the lock');
+	cmp_ok($job->output, '>', $lease, 'its number is greater');
+	return;
+}
+
+# All cases run at once, each with its own key.
+sub loses_lock
+{
+	my %fault = (
+		stopped => sub { kill('STOP', $_[0]) },
+		killed => sub { kill('KILL', $_[0]) },
+		guard_killed => sub { kill('KILL', $_[1]) },
+		both_stopped => sub { kill('STOP', @_) },
+		both_killed => sub { kill('STOP', @_); kill('KILL', @_) },
+		released => sub { $cluster->query(1, "SELECT pgraft_release(lease) FROM pgraft_leases WHERE keys = '{released}'") });
+	my %job = map { $_ => PgraftBackground->new(@lock, '--ttl', 4, $_, '--', @stubborn) } keys %fault;
+	my %pids = map { $_ => [ $job{$_}->prints($pids) ] } keys %fault;
+	my %open = map { $_ => 1 } qw(stopped killed guard_killed both_stopped both_killed);
+
+	$fault{$_}->($job{$_}{pid}, $pids{$_}[3]) for keys %fault;
+	$cluster->wait_until('the leases end', sub {
+		for my $name (grep { (holder_of($_) // '?') eq '' } keys %open)
+		{
+			# without pgraftctl and the guard, nobody can find the child in another session
+			is(living(@{ $pids{$name} }[ 0, 1, $name =~ /both/ ? () : 2 ]), 0, "$name: the command is gone when the lock is free");
+			delete $open{$name};
+		}
+		return !%open;
+	});
+	kill('KILL', $pids{both_killed}[2]);
+	$job{$_}->signal('CONT') for qw(stopped both_stopped);
+	is($job{$_}->finish . living(@{ $pids{$_} }), '760', "$_: exit code 76, and no process is left") for qw(stopped guard_killed both_stopped released);
+	$job{$_}->finish for qw(killed both_killed);
+	like($job{$_}->output, qr/^TERM$/m, "$_: SIGTERM comes first") for qw(stopped killed released);
+	like($job{released}->errors, qr/could not be kept.*released/s, 'the error says why');
+	return;
+}
+
+sub silent_server
+{
+	my $job = PgraftBackground->new(@lock, qw(--ttl 3 k --), @stubborn);
+	my @pids = $job->prints($pids);
+
+	$cluster->freeze_all(1);
+	eventually(sub { living(@pids) }, 0, 'the command is killed while the server is silent');
+	$cluster->thaw(1);
+	is($job->finish, 76, 'the exit code says that the lock was lost');
+	return;
+}
+
+# script(1) provides the terminal.
+sub terminal
+{
+	my ($in, $out) = ('', '');
+	local $ENV{SHELL} = '/bin/sh';
+	local $ENV{PROGRAM} = '$| = 1; $SIG{INT} = sub { $n++ }; print "got ", scalar <STDIN>; sleep 1 until $n; print "again ", scalar <STDIN>; exit 40 + $n';
+	my $script = IPC::Run::start([ 'script', '-qec', qq{exec pgraftctl @lock tty -- perl -e "\$PROGRAM"}, '/dev/null' ],
+		\$in, \$out, IPC::Run::timeout(120));
+
+	$in = "line\n";
+	$script->pump until $out =~ /got line/;
+	$in = "\cC";
+	$script->pump until $out =~ /\^C/;
+	$in = "more\n";
+	$script->pump until $out =~ /again/;
+	$script->finish;
+	is($script->full_result(0) >> 8, 41, 'the command reads the terminal, and gets Ctrl-C once');
+	return;
+}
+
+sub pooler
+{
+  SKIP:
+	{
+		my ($program) = grep { -x } map { "$_/pgbouncer" } split(/:/, $ENV{PATH}), '/usr/sbin';
+		skip('PgBouncer is not installed', 3) if !$program;
+		my ($directory, $port, $user) = (PostgreSQL::Test::Utils::tempdir_short(), free_port(), scalar getpwuid($>));
+		my @pool = ('-h', $directory, '-p', $port, '-d', 'postgres');
+
+		append_to_file("$directory/ini", "[databases]\npostgres = host=$at[1] port=$at[3] user=$user\n[pgbouncer]\n"
+			  . "unix_socket_dir = $directory\nlisten_port = $port\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 1\n");
+		my $pid = spawn("$directory/log", $program, "$directory/ini");
+		eventually(sub { -S "$directory/.s.PGSQL.$port" }, 1, 'PgBouncer starts');
+		is(join('', pgraftctl('lock', @pool, qw(pooled -- sh -c), 'pgraftctl kv ls "$@" pooled && psql -XAt "$@" -c "SHOW search_path"', 'sh', @pool)),
+			qq{0pooled\n"\$user", public\n}, 'the lock works through a pooler, and changes no setting of its other clients');
+		is(holder_of('pooled'), '', 'it is released through the pooler');
+		kill('TERM', $pid);
+		waitpid($pid, 0);
+	}
+	return;
+}

@@ -1,0 +1,53 @@
+# PgraftBackground.pm
+#
+# A pgraftctl that runs while the test goes on.  It has a session of its own, and so no terminal.
+
+package PgraftBackground;
+
+use strict;
+use warnings FATAL => 'all';
+
+use Carp qw(croak);
+use PgraftEventually qw(poll);
+use PgraftSystem qw(slurp spawn);
+use POSIX ();
+use PostgreSQL::Test::Utils ();
+
+my %running;
+
+sub new
+{
+	my ($class, @arguments) = @_;
+	my $file = PostgreSQL::Test::Utils::tempdir() . '/output';
+	my $pid = spawn("$file.errors", 'setsid', 'sh', '-c', 'exec "$@" >"$0"', $file, 'pgraftctl', @arguments);
+
+	$running{$pid} = 1;
+	return bless { pid => $pid, file => $file }, $class;
+}
+
+sub output { my ($self) = @_; return slurp($self->{file}); }
+sub errors { my ($self) = @_; return slurp("$self->{file}.errors"); }
+sub signal { my ($self, $name) = @_; return kill($name, $self->{pid}); }
+
+# Waits until the output matches, and returns the groups of the pattern.
+sub prints
+{
+	my ($self, $pattern) = @_;
+
+	poll(sub { $self->output =~ $pattern }) or croak "no output like $pattern: " . $self->output . $self->errors;
+	return $self->output =~ $pattern;
+}
+
+# Waits for the end, and returns the exit code or "signal N".
+sub finish
+{
+	my ($self) = @_;
+
+	poll(sub { waitpid($self->{pid}, POSIX::WNOHANG()) > 0 }) or croak 'pgraftctl does not end: ' . $self->errors;
+	delete $running{ $self->{pid} };
+	return $? & 127 ? 'signal ' . ($? & 127) : $? >> 8;
+}
+
+END { kill('KILL', keys %running); }
+
+1;
