@@ -1,0 +1,154 @@
+# Copyright (c) 2026, pgraft contributors
+
+# pgraftctl kv watch prints what can be parsed, and ends cleanly.  kv restore writes in batches, finds locks
+# beforehand, and makes watchers begin again.  With older SQL objects it still works, and the new commands
+# say what to run.
+# Takes 5 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use JSON::PP;
+use PgraftBackground;
+use PgraftCluster;
+use PgraftCtl qw(pgraftctl refused);
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $cluster = PgraftCluster->new(nodes => 1);
+$cluster->start;
+$cluster->form;
+my @at = ('-h', $cluster->node(1)->host, '-p', $cluster->node(1)->port);
+my $json = JSON::PP->new->ascii;
+my $file = PostgreSQL::Test::Utils::tempdir() . '/dump';
+
+formats();
+batches();
+locks();
+begins_again();
+interrupted();
+older_objects();
+done_testing();
+
+# Returns the command that restores these keys and values.
+sub restore_of
+{
+	my (@pairs) = @_;
+
+	unlink($file);
+	append_to_file($file, join("\n", '{"pgraft_kv_dump":1}', (map { $json->encode({ key => $_->[0], value => $_->[1] }) } @pairs),
+		'{"keys":' . @pairs . ',"revision":1}'));
+	return ('kv', 'restore', '--yes', @at, $file);
+}
+
+sub revision { return $cluster->query(1, 'SELECT pgraft_kv_revision()'); }
+sub writes_of { my ($prefix) = @_; return $cluster->query(1, "SELECT count(*), count(DISTINCT mod_revision) FROM pgraft_kv_list('$prefix')"); }
+
+sub formats
+{
+	my $odd = "a\"\\\t\n\x01\x{20ac}";
+	my $first = $cluster->query(1, "SELECT pgraft_kv_put('w/old', '')");
+	my $lines = PgraftBackground->new('kv', 'watch', @at, '--json', 'w/');
+
+	$lines->prints(qr/position/);
+	$cluster->query(1, "SELECT pgraft_kv_write('" . $json->encode([ { key => "w/$odd", value => $odd }, { key => 'x', value => '' } ]) . "')");
+	$cluster->query(1, "SELECT pgraft_kv_delete('w/old')");
+	$lines->prints(qr/delete.*\n/);
+	$lines->signal('INT');
+	is($lines->finish . $lines->errors, '0', 'SIGINT ends a watcher cleanly');
+	is_deeply([ map { [ @{ decode_json($_) }{qw(revision kind key value)} ] } split(/\n/, $lines->output) ],
+		[ [ $first, 'put', 'w/old', '' ], [ $first, 'position', undef, undef ], [ $first + 1, 'put', "w/$odd", $odd ], [ $first + 2, 'delete', 'w/old', undef ] ],
+		'each line is a JSON object');
+
+	IPC::Run::run([ 'bash', '-c', 'set -o pipefail; pgraftctl "$@" | head -2', 'bash', 'kv', 'watch', @at, '-d', 'client_encoding=UTF8', '--after', $first, 'w/' ],
+		'>&', \my $out, IPC::Run::timeout(120));
+	my $escaped = "a\"\\\\\\t\\n\x01\xe2\x82\xac";
+	is("$?\n$out", "0\n@{[ $first + 1 ]}\tput\tw/$escaped\t$escaped\n@{[ $first + 2 ]}\tdelete\tw/old\t\n", 'text has a line for each change, and a closed pipe ends it');
+	refused([ 'kv', 'watch', @at, '--after', 'x' ], 2, qr/invalid value for option "--after"/, 'a revision that is no number');
+	return;
+}
+
+sub batches
+{
+	is(join('', pgraftctl(restore_of(map { [ "b/$_", "\"$_\\\n" ] } 1 .. 2500))), "0Restored 2500 keys.\n", 'many keys are restored');
+	is(writes_of('b/'), '2500|3', 'they take three writes');
+	is($cluster->query(1, q{SELECT count(*) FROM pgraft_kv_list('b/') WHERE value = '"' || substr(key, 3) || E'\\\\\n'}), 2500, 'each has its value');
+	pgraftctl(restore_of(map { [ "l/$_", 'x' x 300000 ] } 1 .. 5));
+	is(writes_of('l/'), '5|2', 'a batch stays within the largest entry');
+	pgraftctl(restore_of([ 'twice', 'early' ], [ 'between', '' ], [ 'twice', 'late' ]));
+	is($cluster->query(1, "SELECT pgraft_kv_get('twice')"), 'late', 'of two values the later one applies');
+	return;
+}
+
+sub locks
+{
+	$cluster->query(1, "SELECT pgraft_lock(k, 'holder', '1h') FROM unnest(ARRAY['a', 'job', U&'\\6771']) k");
+	$cluster->query(1, "SELECT pgraft_kv_put('leased', 'old', ttl => interval '1h')");
+	$cluster->query(1, "CREATE DATABASE latin ENCODING 'LATIN1' LOCALE 'C' LOCALE_PROVIDER libc TEMPLATE template0 STRATEGY file_copy");
+	system_or_bail('psql', '-Xq', @at, '-d', 'latin', '-c', 'CREATE EXTENSION pgraft');
+	my $before = revision();
+
+	refused([ restore_of([ 'leased', '' ], [ 'job', '' ]) ], 1, qr/"job" is locked.*line 3.*No key was restored/s, 'a dump with a lock');
+	refused([ restore_of([ "\x{6772}", '' ], [ "\x{6771}", '' ]), '-d', 'latin' ], 1, qr/may be a lock.*line 3/s, 'a lock that the database cannot name');
+	is(revision(), $before, 'neither has changed anything');
+	is(join('', pgraftctl(restore_of([ 'leased', 'new' ], [ "\x{6772}", '' ]), '-d', 'latin')), "0Restored 2 keys.\n", 'a key with a plain lease is restored');
+	return;
+}
+
+# The revision is above the clock's microseconds, as after a restore on a server whose clock was ahead.
+sub begins_again
+{
+	my $before = $cluster->query(1, 'SELECT pgraft_kv_raise_revision(pgraft_kv_revision() * 2)');
+	my $watch = PgraftBackground->new('kv', 'watch', @at, 'r/');
+
+	$watch->prints(qr/position/);
+	pgraftctl(restore_of([ 'r/a', '1' ]));
+	$watch->prints(qr{r/a\t1\n});
+	like($watch->output, qr/\A\d+\tposition\t\t\n\treset\t\t\n/, 'a restore makes a watcher begin again');
+	like($watch->errors, qr/warning: the changes after revision $before are not available; beginning again/, 'it says so');
+	refused([ 'kv', 'watch', @at, '--after', $before ], 1, qr/not available.*Leave out --after/s, 'a revision before the restore');
+	$watch->signal('TERM');
+	$watch->finish;
+	return;
+}
+
+# The second batch waits while a key exists, so the test can interrupt it there.
+sub interrupted
+{
+	$cluster->query(1, <<'SQL');
+ALTER FUNCTION pgraft_kv_write RENAME TO real_write;
+CREATE FUNCTION pgraft_kv_write(changes jsonb) RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN
+	WHILE changes->0->>'key' = 'i/1001' AND public.pgraft_kv_exists('hold') LOOP PERFORM pg_sleep(0.05); END LOOP;
+	RETURN (public.real_write(changes)).revision;
+END $$;
+SELECT pgraft_kv_put('hold', '');
+SQL
+	my @restore = restore_of(map { [ "i/$_", '' ] } 1 .. 2500);
+	my $sleeper = sub { $cluster->ask(1, "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'") };
+	my $job = PgraftBackground->new(@restore);
+
+	$cluster->query(1, 'SELECT pg_terminate_backend(' . $cluster->wait_until('the batch waits', $sleeper) . ', 60000)');
+	isnt($job->finish, 0, 'a restore fails if its session ends');
+	like($job->errors, qr/1000 keys were restored.*next 1000 keys, either all or none/s, 'it says what is known and what is not');
+	$job = PgraftBackground->new(@restore);
+	$cluster->wait_until('the batch waits', $sleeper);
+	$job->signal('INT');
+	$cluster->query(1, "SELECT pgraft_kv_delete('hold')");
+	is($job->finish, 1, 'SIGINT ends a restore');
+	like($job->errors, qr/interrupted.*2000 keys were restored/s, 'it counts the batch that was under way');
+	is(writes_of('i/'), '2000|2', 'that count is exact');
+	return;
+}
+
+sub older_objects
+{
+	my @old = ('-d', 'latin');
+
+	system_or_bail('psql', '-Xq', @at, @old, '-c', "DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '1.1'");
+	is(join('', pgraftctl(restore_of(map { [ "o/$_", '' ] } 1 .. 3), @old)), "0Restored 3 keys.\n", 'older SQL objects restore');
+	is(writes_of('o/'), '3|3', 'they take single puts');
+	refused([ 'kv', 'watch', @at, @old ], 1, qr/ALTER EXTENSION pgraft UPDATE/, 'watch with older SQL objects');
+	refused([ 'lock', @at, @old, qw(k -- true) ], 1, qr/ALTER EXTENSION pgraft UPDATE/, 'lock with older SQL objects');
+	return;
+}
