@@ -41,12 +41,17 @@ SELECT pgraft_release(:lease), (SELECT count(*) FROM pgraft_kv_list('many/'));
 SELECT pgraft_kv_put('t', '1', interval '1 hour'), pgraft_kv_put('t', '2', '2 hours'), pgraft_kv_put('t', '3', ttl => '3h');
 SELECT * FROM leases;
 SELECT pgraft_kv_delete('t'), (SELECT count(*) FROM leases);
+SELECT pgraft_kv_put('t/' || i, '', ttl => '1 hour') FROM generate_series(1, 3) i;
+SELECT pgraft_kv_delete_prefix('t/');
+SELECT pgraft_renew(lease) FROM leases;
+SELECT count(*) FROM leases;
 SELECT failure($$SELECT pgraft_kv_put('t', '1', '20000001')$$);
 SELECT ttl, failure(format('SELECT pgraft_lease(%L)', ttl)) FROM (VALUES (NULL), ('0'), ('-1 hour'), ('30 days 1 ms'), ('1 year')) AS t (ttl);
 
 -- a lock has one holder, who gets the same number again
 SELECT pgraft_lock('job/x', 'me', '1 hour') AS fence \gset
 SELECT :fence AS fence, pgraft_lock('job/x', 'you'), pgraft_lock('job/x', 'me', '2 hours'), pgraft_kv_get('job/x');
+SELECT pgraft_lock('job/x', 'me', '1 min');
 SELECT * FROM leases;
 SELECT pgraft_lock('b', 'for good') AS ordinary_key;
 SELECT failure($$SELECT pgraft_lock('job/y', '')$$);

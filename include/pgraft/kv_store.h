@@ -38,6 +38,9 @@ extern void pgraft_kv_store_begin(uint64 revision);
 /* kv_history.c: wakes the sessions for which there are changes. */
 extern void pgraft_kv_wake_watchers(void);
 
+/* With the lock: the next call of that wakes all of them. */
+extern void pgraft_kv_interrupt_watchers(void);
+
 /* Loads the processor's cache for up to so many keys.  The worker needs no lock for it. */
 #define PGRAFT_KV_PREFETCH_KEYS 32
 extern void pgraft_kv_store_prefetch(const PgraftText *keys, int n);

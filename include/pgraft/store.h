@@ -92,7 +92,8 @@ typedef enum PgraftStoreKind
 	PGRAFT_STORE_EXPIRE,		/* number = lease, renewal */
 	PGRAFT_STORE_DELETE_PREFIX, /* one item, whose key is the prefix */
 	PGRAFT_STORE_RESET,			/* all leases and all keys of clients */
-	PGRAFT_STORE_RAISE			/* number = the least revision from now on */
+	PGRAFT_STORE_RAISE,			/* number = the least revision from now on */
+	PGRAFT_STORE_RECOVER		/* the same, and all leases are outdated */
 } PgraftStoreKind;
 
 #define PGRAFT_ITEM_PUT 1
@@ -185,6 +186,7 @@ typedef struct PgraftLease
 	uint64		renewal;
 	uint32		ttl;
 	int			use;
+	bool		outdated;		/* serves nothing, and only runs out */
 	char		role[PGRAFT_ROLE_MAX + 1];
 } PgraftLease;
 

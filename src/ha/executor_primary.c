@@ -148,6 +148,9 @@ become_primary(void)
 	pgraft_ha_accept_loss(fork);
 	if (here->local.promoted_epoch != here->document.epoch)
 		pgraft_ha_keep_brief_timelines(timeline, fork);
+
+	/* what earlier primaries have acknowledged ends there (last_commit.c) */
+	pgraft_ha_note_acknowledged_locally(fork);
 	here->local.timeline = timeline;
 	here->local.promoted_epoch = here->document.epoch;
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_PROMOTING, "reporting the promotion to the cluster");

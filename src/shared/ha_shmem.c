@@ -308,6 +308,14 @@ pgraft_ha_admit(PgraftLeaseState *state)
 	return pgraft_policy_admit(state);
 }
 
+bool
+pgraft_ha_is_draining(void)
+{
+	const volatile PgraftHaShared *shared = pgraft_ha_shared;
+
+	return shared != NULL && shared->document.phase == PGRAFT_HA_DRAINING && !RecoveryInProgress();
+}
+
 static void
 advance(pg_atomic_uint64 *position, XLogRecPtr lsn)
 {

@@ -22,6 +22,7 @@
 #include "utils/tuplestore.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/ha.h"
 #include "pgraft/settings.h"
 
 #include "kv_support.h"
@@ -31,6 +32,9 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_changes);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_wait);
 
 #define SNAPSHOT_TIMEOUT_MS 60000	/* as pgraft_kv_dump() has by default */
+
+/* A pooler cannot pause for a switchover while one of its sessions waits. */
+#define DRAINING_WAIT_MS 20
 
 /* Where the rows go. */
 typedef struct Rows
@@ -183,6 +187,8 @@ wait_for_change(PgraftText prefix, uint64 *position, raft_time deadline)
 			return changed;
 		}
 		InvalidateCatalogSnapshot();
+		if (pgraft_ha_is_draining())
+			deadline = Min(deadline, pgraft_monotonic_ms() + DRAINING_WAIT_MS);
 		if (!pgraft_kv_sleep(deadline) || pgraft_monotonic_ms() >= deadline)
 		{
 			pgraft_prepare_read(true);

@@ -177,7 +177,9 @@ ask_for_snapshot(const char *directory, raft_index index, raft_time deadline)
 	int			attempt;
 
 	pgraft_kv_get_stats(&stats);
-	bytes = stats.bytes + stats.keys * BYTES_PER_KEY;
+
+	/* leases are counted only in the memory */
+	bytes = Max(stats.bytes + stats.keys * BYTES_PER_KEY, stats.memory_bytes / 2);
 	require_space(directory, bytes);
 	if (!pgraft_kv_claim_snapshot(Max(bytes / BYTES_PER_MS, SHORTEST_PAUSE_MS)))
 		return false;

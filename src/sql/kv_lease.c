@@ -39,7 +39,8 @@ PG_FUNCTION_INFO_V1(pgraft_sql_renew);
 PG_FUNCTION_INFO_V1(pgraft_sql_release);
 PG_FUNCTION_INFO_V1(pgraft_sql_get_leases);
 
-static PgraftStoreCommand make_command(int kind, FunctionCallInfo fcinfo, int ttl_argument);
+static PgraftStoreCommand make_command(int kind, const Interval *span);
+static Datum put_with_ttl(FunctionCallInfo fcinfo, const Interval *ttl);
 static bool use_lease(int kind, FunctionCallInfo fcinfo);
 static bool has_privileges_of(const char *role);
 static void store_lease(FunctionCallInfo fcinfo, const PgraftLease *lease, raft_time deadline);
@@ -47,9 +48,9 @@ static Datum make_interval_of(raft_time milliseconds);
 
 /* A shorter lease could end during an ordinary election. */
 static PgraftStoreCommand
-make_command(int kind, FunctionCallInfo fcinfo, int ttl_argument)
+make_command(int kind, const Interval *span)
 {
-	double		ttl = pgraft_argument_milliseconds(fcinfo, ttl_argument, "ttl");
+	double		ttl = pgraft_milliseconds(span);
 	const char *role = GetUserNameFromId(GetUserId(), false);
 	PgraftStoreCommand change = {.kind = kind};
 
@@ -67,7 +68,7 @@ make_command(int kind, FunctionCallInfo fcinfo, int ttl_argument)
 Datum
 pgraft_sql_lease(PG_FUNCTION_ARGS)
 {
-	PgraftStoreCommand change = make_command(PGRAFT_STORE_LEASE, fcinfo, 0);
+	PgraftStoreCommand change = make_command(PGRAFT_STORE_LEASE, pgraft_argument_interval(fcinfo, 0, "ttl"));
 	uint64		lease;
 
 	pgraft_prepare_change("lease");
@@ -78,7 +79,13 @@ pgraft_sql_lease(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_kv_put_with_ttl(PG_FUNCTION_ARGS)
 {
-	PgraftStoreCommand change = make_command(PGRAFT_STORE_LEASE, fcinfo, 2);
+	return put_with_ttl(fcinfo, pgraft_argument_interval(fcinfo, 2, "ttl"));
+}
+
+static Datum
+put_with_ttl(FunctionCallInfo fcinfo, const Interval *ttl)
+{
+	PgraftStoreCommand change = make_command(PGRAFT_STORE_LEASE, ttl);
 	PgraftItem	item = {.flags = PGRAFT_ITEM_PUT};
 	uint64		revision;
 
@@ -99,6 +106,7 @@ Datum
 pgraft_sql_kv_put_with_ttl_text(PG_FUNCTION_ARGS)
 {
 	char	   *ttl;
+	Datum		span;
 
 	pgraft_argument_required(fcinfo, 2, "ttl");
 	ttl = text_to_cstring(PG_GETARG_TEXT_PP(2));
@@ -107,15 +115,14 @@ pgraft_sql_kv_put_with_ttl_text(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("the third argument of pgraft_kv_put() could be a lease or a time"),
 				 errhint("Name the argument, as in lease => 42, or give a unit, as in '30s'.")));
-	fcinfo->args[2].value = DirectFunctionCall3(interval_in, CStringGetDatum(ttl),
-												ObjectIdGetDatum(InvalidOid), Int32GetDatum(-1));
-	return pgraft_sql_kv_put_with_ttl(fcinfo);
+	span = DirectFunctionCall3(interval_in, CStringGetDatum(ttl), ObjectIdGetDatum(0), Int32GetDatum(-1));
+	return put_with_ttl(fcinfo, DatumGetIntervalP(span));
 }
 
 Datum
 pgraft_sql_lock(PG_FUNCTION_ARGS)
 {
-	PgraftStoreCommand change = make_command(PGRAFT_STORE_LOCK, fcinfo, 2);
+	PgraftStoreCommand change = make_command(PGRAFT_STORE_LOCK, pgraft_argument_interval(fcinfo, 2, "ttl"));
 	PgraftItem	item = {.flags = PGRAFT_ITEM_PUT};
 	uint64		lease;
 
@@ -164,12 +171,11 @@ use_lease(int kind, FunctionCallInfo fcinfo)
 }
 
 bool
-pgraft_require_own_lease(uint64 number)
+pgraft_await_lease(uint64 number, PgraftLease *lease)
 {
 	uint64		index = PG_UINT64_MAX;
-	PgraftLease lease;
 
-	while (!pgraft_kv_find_lease(number, &lease))
+	while (!pgraft_kv_find_lease(number, lease))
 	{
 		PgraftKvStats stats;
 
@@ -182,6 +188,16 @@ pgraft_require_own_lease(uint64 number)
 			return false;
 		index = pgraft_await_committed();
 	}
+	return true;
+}
+
+bool
+pgraft_require_own_lease(uint64 number)
+{
+	PgraftLease lease;
+
+	if (!pgraft_await_lease(number, &lease))
+		return false;
 	if (!superuser() && !has_privileges_of(lease.role) && !has_privileges_of("pgraft_admin"))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),

@@ -44,7 +44,10 @@ extern void pgraft_raise_lease_ended(uint64 lease);
 
 /* ---- kv_lease.c ---- */
 
-/* False if the lease has ended.  ERROR if it is another role's. */
+/* False if the lease has ended.  Asks the leader only if this member lacks it. */
+extern bool pgraft_await_lease(uint64 number, PgraftLease *lease);
+
+/* The same.  ERROR if it is another role's. */
 extern bool pgraft_require_own_lease(uint64 number);
 
 /* ---- kv_dump.c: reads a range at exactly one revision, after all earlier committed writes ---- */

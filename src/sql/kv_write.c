@@ -103,8 +103,8 @@ write_items(PgraftStoreCommand *change, const char *function, uint64 *number)
 	uint32		i;
 
 	pgraft_prepare_change(function);
-	if (change->number != 0 && !pgraft_kv_find_lease(change->number, &fence))
-		pgraft_prepare_read(true);
+	if (change->number != 0 && !pgraft_await_lease(change->number, &fence))
+		pgraft_raise_lease_ended(change->number);
 	for (i = 0; i < change->n_items; i++)
 	{
 		const PgraftItem *item = &change->items[i];

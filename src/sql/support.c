@@ -185,13 +185,16 @@ pgraft_argument_timeout(FunctionCallInfo fcinfo, int n)
 	return timeout_ms;
 }
 
-double
-pgraft_argument_milliseconds(FunctionCallInfo fcinfo, int n, const char *name)
+const Interval *
+pgraft_argument_interval(FunctionCallInfo fcinfo, int n, const char *name)
 {
-	const Interval *span;
-
 	pgraft_argument_required(fcinfo, n, name);
-	span = PG_GETARG_INTERVAL_P(n);
+	return PG_GETARG_INTERVAL_P(n);
+}
+
+double
+pgraft_milliseconds(const Interval *span)
+{
 	return ceil(((double) span->month * DAYS_PER_MONTH + span->day) * SECS_PER_DAY * 1000 +
 				(double) span->time / 1000);
 }
@@ -199,7 +202,7 @@ pgraft_argument_milliseconds(FunctionCallInfo fcinfo, int n, const char *name)
 raft_time
 pgraft_argument_deadline(FunctionCallInfo fcinfo, int n)
 {
-	double		timeout = pgraft_argument_milliseconds(fcinfo, n, "timeout");
+	double		timeout = pgraft_milliseconds(pgraft_argument_interval(fcinfo, n, "timeout"));
 
 	if (timeout < 0)
 		ereport(ERROR,

@@ -56,8 +56,10 @@ extern void pgraft_argument_name(FunctionCallInfo fcinfo, int n, char *name);
 /* NULL gives pgraft.request_timeout. */
 extern int	pgraft_argument_timeout(FunctionCallInfo fcinfo, int n);
 
-/* An interval in milliseconds, rounded up. */
-extern double pgraft_argument_milliseconds(FunctionCallInfo fcinfo, int n, const char *name);
+extern const Interval *pgraft_argument_interval(FunctionCallInfo fcinfo, int n, const char *name);
+
+/* Rounded up. */
+extern double pgraft_milliseconds(const Interval *span);
 
 /* When the interval "timeout" is over, by pgraft_monotonic_ms(). */
 extern raft_time pgraft_argument_deadline(FunctionCallInfo fcinfo, int n);

@@ -27,6 +27,7 @@
 
 #include "pgraft/bytes.h"
 #include "pgraft/ha.h"
+#include "pgraft/kv_store.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -90,6 +91,8 @@ pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *verdict)
 		note_begin();
 		pgraft_ha_state_obey();
 		publish();
+		if (pgraft_ha_is_draining())
+			pgraft_kv_interrupt_watchers();
 	}
 	log_transition(&command, result, why);
 	return true;

@@ -150,9 +150,11 @@ pgraft_command_for_store(const PgraftCommand *command, PgraftStoreCommand *chang
 {
 	static PgraftItem items[PGRAFT_WRITE_MAX_ITEMS];
 
+	/* three kinds are in the log only in their older form */
 	if (command->kind == PGRAFT_COMMAND_STORE)
 		return pgraft_store_decode((const unsigned char *) command->value, command->value_length,
-								   change, items);
+								   change, items) &&
+			(change->kind < PGRAFT_STORE_DELETE_PREFIX || change->kind > PGRAFT_STORE_RAISE);
 	memset(change, 0, sizeof(*change));
 	memset(items, 0, sizeof(items[0]));
 	change->kind = PGRAFT_STORE_WRITE;

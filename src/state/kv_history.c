@@ -137,6 +137,15 @@ wake_concerned(const PgraftChange *change)
 	}
 }
 
+/* As if the next revision concerned everybody. */
+void
+pgraft_kv_interrupt_watchers(void)
+{
+	PgraftChange everything = {pgraft_kv_store.revision + 1, PGRAFT_CHANGE_DELETE_PREFIX, {"", 0}, {"", 0}};
+
+	wake_concerned(&everything);
+}
+
 void
 pgraft_kv_wake_watchers(void)
 {

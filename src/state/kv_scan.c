@@ -53,6 +53,7 @@ typedef struct Scan
 	uint32		resets;			/* of the store's memory until then */
 	bool		disturbed;		/* the result is not the state of then */
 	int64		n_entries;		/* of the result so far */
+	int64		left_out;		/* entries that were visited in vain */
 	uint64		bytes;			/* their keys and values */
 	Size		needed;			/* room for the entry that did not fit */
 	bool		begun;
@@ -131,6 +132,7 @@ scan_range(Scan *scan, bool locked)
 	scan->begun = false;
 	scan->disturbed = false;
 	scan->n_entries = 0;
+	scan->left_out = 0;
 	scan->bytes = 0;
 	scan->next_key = 0;
 	while (more)
@@ -161,7 +163,7 @@ scan_range(Scan *scan, bool locked)
 static bool
 is_large(const Scan *scan)
 {
-	return scan->n_entries > LOCKED_ENTRIES || scan->bytes > LOCKED_BYTES ||
+	return scan->n_entries + scan->left_out > LOCKED_ENTRIES || scan->bytes > LOCKED_BYTES ||
 		scan->range->n_keys > LOCKED_ENTRIES;
 }
 
@@ -255,7 +257,9 @@ take_node(Scan *scan, const KvNode *node)
 {
 	if (node->create_revision > scan->reader->revision && !scan->disturbed)
 		return true;
-	if (!(node->has_lease && scan->range->without_leases) && !copy_node(scan, node))
+	if (node->has_lease && scan->range->without_leases)
+		scan->left_out++;
+	else if (!copy_node(scan, node))
 		return false;
 	scan->disturbed |= (node->mod_revision > scan->reader->revision);
 	return true;

@@ -24,9 +24,11 @@ static int	make_lease(PgraftStore *store, const PgraftStoreCommand *command, Pgr
 static int	take_lock(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result);
 static void begin_lease(PgraftStore *store, const PgraftStoreCommand *command, int use);
 static int	use_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result);
+static int	renew(PgraftStore *store, PgraftLease *lease);
 static int	delete_prefix(PgraftStore *store, PgraftText prefix, PgraftStoreResult *result);
 static void reset(PgraftStore *store, PgraftStoreResult *result);
 static void raise_revision(PgraftStore *store, uint64 revision);
+static void outdate_leases(PgraftStore *store);
 
 static const PgraftText nothing = {"", 0};
 
@@ -60,6 +62,10 @@ pgraft_store_apply(PgraftStore *store, const PgraftStoreCommand *command, Pgraft
 		case PGRAFT_STORE_RAISE:
 			raise_revision(store, command->number);
 			break;
+		case PGRAFT_STORE_RECOVER:
+			raise_revision(store, command->number);
+			outdate_leases(store);
+			break;
 	}
 	if (result->verdict == PGRAFT_STORE_DONE)
 		result->number = store->revision;
@@ -86,7 +92,10 @@ make_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreRes
 	return PGRAFT_STORE_DONE;
 }
 
-/* The holder that has the lock renews it, and gets the same number. */
+/*
+ * The holder that has the lock renews it, and gets the same number.  The time never gets shorter,
+ * because a call of unknown outcome may be applied after a later one.
+ */
 static int
 take_lock(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
 {
@@ -98,7 +107,7 @@ take_lock(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResu
 	{
 		if (!pgraft_store_holds_lock(store, command, &lease))
 			return PGRAFT_STORE_FAILED;
-		lease.ttl = command->ttl;
+		lease.ttl = Max(lease.ttl, command->ttl);
 		pgraft_store_renew(store, &lease);
 		result->number = lease.number;
 		return PGRAFT_STORE_DONE;
@@ -133,12 +142,27 @@ use_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResu
 		(expires && command->renewal != lease.renewal))
 		return PGRAFT_STORE_FAILED;
 	if (command->kind == PGRAFT_STORE_RENEW)
-	{
-		pgraft_store_renew(store, &lease);
-		return PGRAFT_STORE_DONE;
-	}
+		return renew(store, &lease);
 	store->revision++;
 	pgraft_store_end_lease(store, &lease, expires ? PGRAFT_CHANGE_EXPIRE : PGRAFT_CHANGE_DELETE, result);
+	return PGRAFT_STORE_DONE;
+}
+
+/* A deleted prefix visits no key, so the lease of a key learns only here that its key has gone. */
+static int
+renew(PgraftStore *store, PgraftLease *lease)
+{
+	PgraftKey	first;
+
+	first.length = 0;
+	if (lease->outdated)
+		return PGRAFT_STORE_FAILED;
+	if (lease->use == PGRAFT_LEASE_OF_KEY && !pgraft_store_next_key(store, lease->number, &first))
+	{
+		pgraft_store_forget_lease(store, lease->number);
+		return PGRAFT_STORE_FAILED;
+	}
+	pgraft_store_renew(store, lease);
 	return PGRAFT_STORE_DONE;
 }
 
@@ -180,4 +204,21 @@ raise_revision(PgraftStore *store, uint64 revision)
 		return;
 	store->revision = revision;
 	pgraft_store_tell(store, PGRAFT_CHANGE_GAP, nothing, nothing);
+}
+
+/*
+ * The lost members may have ended a lease, and have given its lock a greater number.  Its old holder
+ * must not keep it for ever.  It must not end early either, in case they have not.
+ */
+static void
+outdate_leases(PgraftStore *store)
+{
+	PgraftLease lease;
+
+	lease.number = 0;
+	while (pgraft_store_next_lease(store, lease.number, &lease))
+	{
+		lease.outdated = true;
+		pgraft_store_renew(store, &lease);
+	}
 }

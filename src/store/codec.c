@@ -69,7 +69,8 @@ static const Form forms[] = {
 	{"expire", true, false, 0, 0, 0},
 	{"kv_delete_prefix", false, false, 1, 1, PGRAFT_ITEM_DELETE},
 	{"kv_reset", false, false, 0, 0, 0},
-	{"kv_raise", true, false, 0, 0, 0}
+	{"kv_raise", true, false, 0, 0, 0},
+	{"recover", true, false, 0, 0, 0}
 };
 
 const char *

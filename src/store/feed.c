@@ -191,7 +191,9 @@ pgraft_feed_step(const PgraftFeed *feed, PgraftFeedReader *reader, PgraftChange 
 	if (header.revision != reader->revision)
 	{
 		reader->position = header.revision - 1;
-		if (reader->left == 0)
+
+		/* a host that has failed in a command never shows its revision */
+		if (reader->left == 0 || header.revision > reader->until)
 			return PGRAFT_FEED_END;
 		reader->revision = header.revision;
 	}

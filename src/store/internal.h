@@ -34,6 +34,9 @@ extern void pgraft_store_end_lease(PgraftStore *store, const PgraftLease *lease,
 
 /* ---- lease.c: the entries that describe leases and locks ---- */
 
+/* Whether it can be a fence, and can get keys. */
+extern bool pgraft_store_lease_serves(const PgraftStore *store, uint64 number);
+
 /* Stores the lease as its next renewal. */
 extern void pgraft_store_renew(PgraftStore *store, PgraftLease *lease);
 extern void pgraft_store_forget_lease(PgraftStore *store, uint64 lease);

@@ -7,8 +7,8 @@
  * A lease's number has 8 bytes, the highest first.
  *
  *	key					value
- *	"L" lease			ttl (4 bytes, little-endian), use (1 byte), role.  The entry's
- *						version is the renewal.
+ *	"L" lease			ttl (4 bytes, little-endian), use (1 byte; 128 more if it is
+ *						outdated), role.  The entry's version is the renewal.
  *	"K" lease key		empty: the key belongs to the lease, if its own entry says so, too
  *	"M" key				empty: the key is a lock
  *
@@ -32,6 +32,7 @@
 #define KEYS PGRAFT_OWN_KEYS "K"
 #define LOCKS PGRAFT_OWN_KEYS "M"
 #define TAG_BYTES 2
+#define OUTDATED 0x80
 
 static PgraftText make_key(const char *tag, uint64 lease, PgraftText rest, PgraftKey *buffer);
 static PgraftText lock_key(PgraftText key, PgraftKey *buffer);
@@ -89,10 +90,19 @@ pgraft_store_find_lease(const PgraftStore *store, uint64 number, PgraftLease *le
 	lease->number = number;
 	lease->renewal = record.version;
 	lease->ttl = pgraft_get_u32(value);
-	lease->use = value[4];
+	lease->use = value[4] & ~OUTDATED;
+	lease->outdated = (value[4] & OUTDATED) != 0;
 	memcpy(lease->role, value + LEASE_VALUE_BYTES, PGRAFT_ROLE_MAX);
 	lease->role[PGRAFT_ROLE_MAX] = '\0';
 	return true;
+}
+
+bool
+pgraft_store_lease_serves(const PgraftStore *store, uint64 number)
+{
+	PgraftLease lease;
+
+	return pgraft_store_find_lease(store, number, &lease) && !lease.outdated;
 }
 
 bool
@@ -124,7 +134,7 @@ pgraft_store_renew(PgraftStore *store, PgraftLease *lease)
 	PgraftKey	buffer;
 
 	pgraft_put_u32(value, lease->ttl);
-	value[4] = (unsigned char) lease->use;
+	value[4] = (unsigned char) (lease->use | (lease->outdated ? OUTDATED : 0));
 	memcpy(value + LEASE_VALUE_BYTES, lease->role, role_length);
 	memset(&record, 0, sizeof(record));
 	record.key = pgraft_store_lease_key(lease->number, &buffer).data;
@@ -272,7 +282,7 @@ pgraft_store_holds_lock(const PgraftStore *store, const PgraftStoreCommand *comm
 	return store->host->find(store->arg, item->key, &record, NULL, 0) &&
 		pgraft_store_is_lock(store, &record) &&
 		store->host->has_value(store->arg, item->key, item->value) &&
-		pgraft_store_find_lease(store, record.lease, lease) &&
+		pgraft_store_find_lease(store, record.lease, lease) && !lease->outdated &&
 		strlen(lease->role) == command->role.length &&
 		memcmp(lease->role, command->role.data, command->role.length) == 0;
 }

@@ -59,10 +59,9 @@ static int
 judge(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *place)
 {
 	uint32		failed = command->n_items;
-	PgraftLease fence;
 	uint32		i;
 
-	if (command->number != 0 && !pgraft_store_find_lease(store, command->number, &fence))
+	if (command->number != 0 && !pgraft_store_lease_serves(store, command->number))
 		return PGRAFT_STORE_NO_FENCE;
 	findings->changes = false;
 	for (i = 0; i < command->n_items; i++)
@@ -95,14 +94,12 @@ judge(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
 static int
 judge_change(const PgraftStore *store, uint64 fence, const PgraftItem *item, const PgraftKvRecord *old)
 {
-	PgraftLease lease;
-
 	if ((item->flags & (PGRAFT_ITEM_PUT | PGRAFT_ITEM_DELETE)) == 0)
 		return PGRAFT_STORE_DONE;
 	if (old != NULL && pgraft_store_is_lock(store, old) &&
 		(fence != old->lease || (item->lease != 0 && item->lease != old->lease)))
 		return PGRAFT_STORE_LOCKED;
-	if (item->lease != 0 && !pgraft_store_find_lease(store, item->lease, &lease))
+	if (item->lease != 0 && !pgraft_store_lease_serves(store, item->lease))
 		return PGRAFT_STORE_NO_LEASE;
 	return PGRAFT_STORE_DONE;
 }

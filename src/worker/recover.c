@@ -242,6 +242,7 @@ append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revisi
 	unsigned char *payload = palloc(RAFT_CONFIG_MAX_BYTES);
 	struct raft_entry entries[2];
 	struct raft_update update;
+	PgraftStoreCommand recover = {.kind = PGRAFT_STORE_RECOVER, .number = revision};
 	PgraftCommand command;
 	StringInfoData raise;
 	PgraftRecovery recovery;
@@ -270,6 +271,8 @@ append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revisi
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_COMMAND_KV_RAISE;
 	command.expected = revision;
+	if (node->identity.level >= PGRAFT_SINCE_LEASES)
+		command = pgraft_command_of_store(&recover);
 	initStringInfo(&raise);
 	pgraft_command_encode(&raise, &command);
 

@@ -243,10 +243,9 @@ load_installed(PgraftNode *node)
 	PgraftError error;
 
 	memset(&error, 0, sizeof(error));
-	node->installing = false;
 	cancel_snapshot(node);
-	node->status.store_loaded = false;
-	pgraft_publish(node, true);
+	pgraft_publish(node, true); /* that the store is not loaded */
+	node->installing = false;
 	if (!pgraft_node_load_snapshot(node, &error))
 	{
 		pgraft_node_fail(node, &error, "the leader's snapshot cannot be used");

@@ -46,7 +46,17 @@ is(said('woken'), '{"flag/c": "late"}', 'replay goes on meanwhile, and a change 
 
 $pooler->kill_kill if $pooler;
 $cluster->all_follow;
-$cluster->query($standby, "SELECT pgraft_switchover($standby)");
+my $waiter = $cluster->session($primary);
+$waiter->say(q{CALL pgraft_kv_wait('quiet/', NULL, '1 hour')});
+$cluster->wait_until('a session waits on the primary',
+	sub { $waiter->pump; $cluster->ask($primary, "SELECT 1 FROM pg_stat_activity WHERE pid = $waiter->{pid} AND state = 'active' AND wait_event_type = 'Extension'") });
+$cluster->suspend($primary, $cluster->worker_pid($primary, 'pgraft ha'));
+my $switchover = $cluster->session($standby);
+$switchover->say("SELECT pgraft_switchover($standby)");
+ok($waiter->heard(qr/^\d+\|f$/m), 'a switchover ends a wait on the primary without an error') or diag($waiter->{out});
+$cluster->thaw($primary);
+$switchover->heard(qr/\n/);
+$_->end for $waiter, $switchover;
 $cluster->wait_promoted($standby);
 $input = "\n";
 is(said('after the switchover'), '[true, false, true]', 'the lease and the lock have survived a switchover');

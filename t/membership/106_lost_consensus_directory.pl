@@ -76,6 +76,7 @@ sub majority_is_lost
 
 	$cluster->wait_until('the cluster works', sub { $cluster->ask(1, "SELECT pgraft_kv_put('b', 'c')") });
 	$revision = $cluster->query(1, "SELECT mod_revision FROM pgraft_kv_entry('b')");
+	my $fence = $cluster->query(1, q{SELECT pgraft_lock('job', 'me', '1 hour')});
 	my (undef, undef, $error) = $cluster->try_query(1, 'SELECT pgraft_recover()');
 	like($error, qr/needs no recovery/, 'a cluster with a majority needs no recovery');
 
@@ -91,6 +92,8 @@ sub majority_is_lost
 	$cluster->node(1)->note_pid;
 	is($cluster->query(1, "SELECT pgraft_kv_get('a')"), 'precious', 'the new cluster has the old keys');
 	cmp_ok($cluster->query(1, "SELECT pgraft_kv_put('b', 'd')"), '>', $revision + 1_000_000, 'the new cluster uses higher revisions');
+	is( $cluster->query(1, "SELECT pgraft_renew($fence), pgraft_lock('job', 'me') IS NULL, pgraft_lock('job', 'you') IS NULL, pgraft_release($fence)"),
+		'f|t|t|t', 'a lock of the lost cluster is not renewed, and does not end early');
 	return;
 }
 

@@ -105,5 +105,9 @@ sub cut_off
 	is_waiting();
 	$cluster->heal;
 	is(answer(), "CALL\n" . ++$rows . "\n", 'a call that began in the old epoch sees the commit of the new one');
+
+	$cluster->all_follow;
+	$cluster->query(1, 'SELECT pgraft_switchover(1)');
+	refused(q{pgraft_wait_replayed('1 min')}, qr/^CALL$/, 'a new primary answers before its first commit');
 	return;
 }

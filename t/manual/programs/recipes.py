@@ -43,8 +43,9 @@ def cron_and_registry(conn):
     announce(conn, "web", "dies", "10.0.0.2", ttl="1 hour")
     say("registered", addresses(conn, "web"))
 
-    paused = conn.execute("SELECT fence FROM job").fetchone()[0]
+    conn.execute("SELECT pgraft_release(fence) FROM job")
     run("a", "6s")
+    paused = conn.execute("SELECT fence FROM job").fetchone()[0]
     announce(conn, "web", "dies", "10.0.0.2", ttl="6s")
     until(lambda: run("b") and addresses(conn, "web") == ["10.0.0.1"])
     say("paused leader", [recipes["run_fenced"](conn, paused, lambda _: done.append("stale")), done[-1]])
