@@ -2,7 +2,7 @@
 
 # pgraftctl lock passes everything through to its command, and waits without polling.  The command and its
 # children end before the lease, whatever happens to pgraftctl or its server.
-# Takes 12 s.
+# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -32,10 +32,10 @@ my $pids = qr/^(\d+) (\d+) (\d+) (\d+)$/m;
 usage();
 passes_through();
 waits();
-loses_lock();
+pooler(\&loses_lock);
 silent_server();
 terminal();
-pooler();
+unknown_outcome();
 done_testing();
 
 sub living
@@ -165,12 +165,16 @@ sub terminal
 	return;
 }
 
+# $meanwhile takes longer than a lease without renewals would last.
 sub pooler
 {
+	my ($meanwhile) = @_;
+	my ($program) = grep { -x } map { "$_/pgbouncer" } split(/:/, $ENV{PATH}), '/usr/sbin';
+
+	$meanwhile->() if !$program;
   SKIP:
 	{
-		my ($program) = grep { -x } map { "$_/pgbouncer" } split(/:/, $ENV{PATH}), '/usr/sbin';
-		skip('PgBouncer is not installed', 3) if !$program;
+		skip('PgBouncer is not installed', 4) if !$program;
 		my ($directory, $port, $user) = (PostgreSQL::Test::Utils::tempdir_short(), free_port(), scalar getpwuid($>));
 		my @pool = ('-h', $directory, '-p', $port, '-d', 'postgres');
 
@@ -181,8 +185,30 @@ sub pooler
 		is(join('', pgraftctl('lock', @pool, qw(pooled -- sh -c), 'pgraftctl kv ls "$@" pooled && psql -XAt "$@" -c "SHOW search_path"', 'sh', @pool)),
 			qq{0pooled\n"\$user", public\n}, 'the lock works through a pooler, and changes no setting of its other clients');
 		is(holder_of('pooled'), '', 'it is released through the pooler');
+
+		my $holder = PgraftBackground->new('lock', @pool, qw(--ttl 4 pooled -- sh -c), 'echo runs; exec sleep 300');
+		$holder->prints(qr/runs/);
+		my $waiter = PgraftBackground->new('lock', @pool, qw(pooled -- true));
+		$meanwhile->();
+		$holder->signal('TERM');
+		is($holder->finish . ' ' . $waiter->finish, '143 0', "a waiter leaves the pool's only connection to the holder");
 		kill('TERM', $pid);
 		waitpid($pid, 0);
 	}
+	return;
+}
+
+# The first call takes the lock, and then says that its outcome is unknown.
+sub unknown_outcome
+{
+	$cluster->query(1, <<'SQL');
+ALTER FUNCTION pgraft_lock RENAME TO real_lock;
+CREATE FUNCTION pgraft_lock(key text, holder text, ttl interval) RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN
+	IF public.pgraft_kv_exists(key) THEN RETURN public.real_lock(key, holder, ttl); END IF;
+	PERFORM public.real_lock(key, holder, ttl);
+	RAISE statement_completion_unknown;
+END $$;
+SQL
+	is(join('', pgraftctl(@lock, qw(--no-wait unknown -- echo ran))), "0ran\n", 'after an unknown outcome the same holder asks again');
 	return;
 }

@@ -61,6 +61,7 @@ ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
 		if (strcmp(any->places[i], ctl_place(PQhost(any->connection), PQport(any->connection))) == 0)
 			any->current = i;
 	any->login = ctl_login(all, true);
+	any->is_pooled = ctl_is_pooled(any->connection, ANSWER_SECONDS);
 	(void) learn_members(any, ANSWER_SECONDS);
 	return true;
 }
@@ -102,20 +103,24 @@ learn_members(CtlAnyMember *any, int seconds)
 	return is_ours;
 }
 
-/* Each round is more patient than the last, because the members may only be slow. */
+/* Members that are silent again and again get more time, because they may only be slow. */
 PGresult *
 ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question)
 {
 	int64		warn_at = ctl_uptime_ms() + QUIET_MS;
+	int			silences = 0;
 
 	for (int failures = 0;; failures++)
 	{
 		int			rounds = Min(failures / any->n_places, MOST_ROUNDS);
-		PGresult   *result = attempt(any, question, question->seconds + rounds);
+		int			seconds = question->seconds + Min(silences / any->n_places, MOST_ROUNDS);
+		int64		began = ctl_uptime_ms();
+		PGresult   *result = attempt(any, question, seconds);
 
 		if (result != NULL || ctl_end_requested ||
 			(question->give_up != 0 && ctl_uptime_ms() >= question->give_up))
 			return result;
+		silences += ctl_uptime_ms() - began >= seconds * 1000;
 		if (rounds > 0 && ctl_uptime_ms() >= warn_at)
 		{
 			pg_log_warning("no member of the cluster answers; trying again");

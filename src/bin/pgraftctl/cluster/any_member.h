@@ -18,6 +18,7 @@ typedef struct CtlAnyMember
 {
 	PGconn	   *connection;		/* NULL between two members */
 	char	   *problem;		/* why the last attempt has failed, or NULL */
+	bool		is_pooled;		/* the first connection went to a pooler */
 
 	/* private */
 	char	   *login;

@@ -48,7 +48,6 @@
 static void find_schema(PGconn *connection, int seconds);
 static void print_notice(void *arg, const PGresult *notice);
 static bool is_for_replication(PGconn *connection);
-static bool is_pooled(PGconn *connection, int seconds);
 
 static bool allows_poolers = false;
 
@@ -73,14 +72,14 @@ ctl_settle_session(PGconn *connection, int seconds)
 		return;
 	if (PQoptions(connection) != NULL && strstr(PQoptions(connection), "_timeout") != NULL)
 		limits = "";
-	if (!allows_poolers || !is_pooled(connection, seconds))
+	if (!allows_poolers || !ctl_is_pooled(connection, seconds))
 		PQclear(ctl_ask(connection, psprintf("%s%s", SETTINGS, limits), seconds));
 	find_schema(connection, seconds);
 }
 
 /* A pooler gives its clients process ids of its own. */
-static bool
-is_pooled(PGconn *connection, int seconds)
+bool
+ctl_is_pooled(PGconn *connection, int seconds)
 {
 	PGresult   *pid = ctl_ask(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;"
 							  "SELECT pg_catalog.pg_backend_pid()", seconds);

@@ -19,6 +19,9 @@ extern void ctl_settle_session(PGconn *connection, int seconds);
  */
 extern void ctl_allow_poolers(void);
 
+/* Returns true if a connection pooler is in between, or the server does not answer. */
+extern bool ctl_is_pooled(PGconn *connection, int seconds);
+
 /* Looks up the schema of the extension again, after CREATE EXTENSION. */
 extern void ctl_find_schema(PGconn *connection);
 

@@ -28,6 +28,9 @@
 #define ANSWER_SECONDS 3
 #define ALL_KEYS_MS 60000		/* the member may need a snapshot for them */
 
+/* A wait takes one of a pooler's few connections, for which the holder of a lock may be queued. */
+#define POOLED_WAIT_MS 250
+
 typedef struct Watch
 {
 	CtlAnyMember any;
@@ -42,6 +45,7 @@ static PGresult *await_change(Watch *watch);
 static void print_reset(const Watch *watch, const PGresult *rows);
 static void print_row(const PGresult *rows, int row, CtlFormat format);
 static bool goes_on(void);
+static void look_at_output(int signal_number);
 
 int
 ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
@@ -54,6 +58,8 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 	strlcpy(watch.position, after != NULL ? after : "", sizeof(watch.position));
 	ctl_end_on_signals();
 	(void) signal(SIGPIPE, SIG_IGN);
+	(void) signal(SIGALRM, look_at_output);
+	(void) alarm(1);
 	while (code == CTL_OK && goes_on())
 	{
 		PGresult   *error = print_changes(&watch);
@@ -138,6 +144,8 @@ ctl_kv_wait(CtlAnyMember *any, CtlQuestion question, const char *prefix, const c
 {
 	char		timeout[32];
 
+	if (any->is_pooled)
+		question.waits_ms = Min(question.waits_ms, POOLED_WAIT_MS);
 	snprintf(timeout, sizeof(timeout), "%d ms", question.waits_ms);
 	question.sql = WAIT;
 	question.n_params = 3;
@@ -189,11 +197,22 @@ print_row(const PGresult *rows, int row, CtlFormat format)
 	termPQExpBuffer(&json);
 }
 
-/* A closed pipe is noticed without a write, so "| head -1" ends also if nothing more changes. */
 static bool
 goes_on(void)
 {
-	struct pollfd output = {.fd = STDOUT_FILENO};
+	return !ctl_end_requested && !ferror(stdout);
+}
 
-	return !ctl_end_requested && !ferror(stdout) && poll(&output, 1, 0) <= 0;
+/* Notices a closed pipe without a write, so that "| head -1" ends also if nothing more changes. */
+static void
+look_at_output(int signal_number)
+{
+	struct pollfd output = {.fd = STDOUT_FILENO};
+	int			save_errno = errno;
+
+	(void) signal_number;
+	if (poll(&output, 1, 0) > 0)
+		ctl_end_requested = 1;
+	(void) alarm(1);
+	errno = save_errno;
 }
