@@ -75,6 +75,14 @@
 	"SELECT $2::bytea WHERE CASE WHEN pgraft_kv_get_bytes($1::bytea, 'local') IS NOT NULL" \
 	" THEN NOT EXISTS (SELECT FROM pgraft_kv_dump_bytes($1::bytea) WHERE key = $1::bytea) END"
 
+/*
+ * Returns false if other clients' writes were faster.  The step above the store's own revision is small, or
+ * repeated restores would run ahead of the clock.
+ */
+#define RAISE \
+	"SELECT pgraft_kv_raise_revision(target) = target FROM pgraft_kv_get_stats(), greatest(revision + 1000," \
+	" $2::bigint + greatest($1::bigint, (extract(epoch FROM clock_timestamp()) * 1000000)::bigint)) target"
+
 #define ITEM_OVERHEAD 64		/* more than an item and its write add in the
 								 * log */
 #define BATCH_BYTES (1024 * 1024)
@@ -317,12 +325,12 @@ static int
 write_all(Restore *restore)
 {
 	const char *parameters[2] = {psprintf("%lld", (long long) restore->file.revision), CppAsString2(PGRAFT_REVISIONS_SKIPPED)};
+	const char *raised;
 
 	ctl_end_on_signals();
-	PQclear(ctl_query(restore->connection,
-					  "SELECT pgraft_kv_raise_revision($2::bigint + greatest($1::bigint, revision,"
-					  " (extract(epoch FROM clock_timestamp()) * 1000000)::bigint)) FROM pgraft_kv_get_stats()",
-					  2, parameters, &restore->code));
+	do
+		raised = ctl_query_text(restore->connection, RAISE, 2, parameters, &restore->code);
+	while (raised != NULL && raised[0] == 'f');
 	if (restore->code == CTL_OK && ctl_scan_dump(&restore->file, add_entry, restore) && flush_batch(restore))
 	{
 		printf("Restored %lld keys.\n", restore->restored);
