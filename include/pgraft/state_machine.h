@@ -77,6 +77,20 @@ extern bool pgraft_kv_lookup(const char *key, uint32 key_length, PgraftKvEntry *
 extern bool pgraft_kv_key_exists(const char *key, uint32 key_length);
 extern bool pgraft_kv_prefix_exists(const char *prefix, uint32 prefix_length);
 
+/* kv_prefixes.c: the keys that begin with one of these.  A null pointer to a set means all keys. */
+typedef struct PgraftPrefixes
+{
+	const PgraftText *prefixes; /* sorted; none begins with another */
+	int			n;
+} PgraftPrefixes;
+
+/* Rearranges the array, and points into it. */
+extern PgraftPrefixes pgraft_prefixes_make(PgraftText *prefixes, int n);
+extern bool pgraft_prefixes_cover(const PgraftPrefixes *set, PgraftText key);
+
+/* The keys of the set that begin with the prefix.  The result points into the arguments. */
+extern PgraftPrefixes pgraft_prefixes_within(const PgraftPrefixes *set, const PgraftText *prefix);
+
 typedef struct PgraftKvRange
 {
 	const char *prefix;			/* keys that begin with it... */
@@ -89,6 +103,8 @@ typedef struct PgraftKvRange
 								 * sorted, each once */
 	int			n_keys;
 	bool		without_leases; /* leaves out keys that have one */
+	const PgraftPrefixes *visible;	/* other keys do not count */
+	bool		own_keys;		/* the prefix is one of pgraft's own */
 } PgraftKvRange;
 
 /* Takes the entries of a scan.  Its functions are called without a lock, and may raise errors. */
@@ -111,7 +127,7 @@ extern bool pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader);
 
 /*
  * Like pgraft_kv_scan(), but from the data of a snapshot and in no order (state_image.c).  Only
- * prefix and without_leases count.  read() gives the next bytes of the data, or raises an error.
+ * prefix, without_leases and visible count.  read() gives the next bytes of the data, or raises an error.
  */
 extern void pgraft_state_scan_image(void (*read) (void *arg, void *to, size_t length), void *arg,
 									const PgraftKvRange *range, PgraftKvReader *reader);
@@ -139,10 +155,10 @@ typedef enum PgraftKvHistory
 } PgraftKvHistory;
 
 /*
- * kv_history.c: reads the changes after *position, and moves it.  take() is called without a lock
- * and may raise errors.  Without it, the changes are only counted in *found.
+ * kv_history.c: reads the changes of these keys after *position, and moves it.  take() is called without
+ * a lock and may raise errors.  Without it, the changes are only counted in *found.
  */
-extern PgraftKvHistory pgraft_kv_read_history(PgraftText prefix, uint64 *position, uint64 limit,
+extern PgraftKvHistory pgraft_kv_read_history(const PgraftPrefixes *keys, uint64 *position, uint64 limit,
 											  void (*take) (void *arg, const PgraftChange *change), void *arg,
 											  uint64 *found);
 

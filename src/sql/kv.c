@@ -43,10 +43,13 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_exists);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_get_stats);
 PG_FUNCTION_INFO_V1(pgraft_sql_store_memory);
 
-static PgraftCall propose_delete(PgraftCommandKind kind, PgraftBytes key);
+static PgraftCall propose_put(FunctionCallInfo fcinfo, PgraftCommandKind kind, PgraftBytes key,
+							  PgraftBytes value, uint64 expected);
+static PgraftCall propose_delete(FunctionCallInfo fcinfo, PgraftCommandKind kind, PgraftBytes key);
 static bool is_there(const PgraftCommand *command);
 static PgraftCall propose_kv(PgraftCommandKind kind, PgraftBytes key,
 							 PgraftBytes value, uint64 expected);
+static void prepare_key_read(FunctionCallInfo fcinfo, PgraftBytes key);
 
 static const PgraftBytes no_bytes = {"", 0};
 
@@ -61,7 +64,7 @@ pgraft_sql_kv_put(PG_FUNCTION_ARGS)
 	PgraftBytes key = pgraft_argument_key(fcinfo, 0, "key", false);
 	PgraftBytes value = pgraft_argument_text(fcinfo, 1, "value");
 
-	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_PUT, key, value, 0).value);
+	PG_RETURN_INT64((int64) propose_put(fcinfo, PGRAFT_COMMAND_KV_PUT, key, value, 0).value);
 }
 
 Datum
@@ -70,7 +73,7 @@ pgraft_sql_kv_put_bytes(PG_FUNCTION_ARGS)
 	PgraftBytes key = pgraft_argument_utf8_key(fcinfo, 0, "key");
 	PgraftBytes value = pgraft_argument_utf8(fcinfo, 1, "value");
 
-	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_PUT, key, value, 0).value);
+	PG_RETURN_INT64((int64) propose_put(fcinfo, PGRAFT_COMMAND_KV_PUT, key, value, 0).value);
 }
 
 /* The new revision; NULL when the key was not at the expected one. */
@@ -91,7 +94,7 @@ pgraft_sql_kv_cas(PG_FUNCTION_ARGS)
 				 errhint("Use 0 for a key that must not exist.")));
 	value = pgraft_argument_text(fcinfo, 2, "value");
 
-	call = propose_kv(PGRAFT_COMMAND_KV_CAS, key, value, (uint64) expected);
+	call = propose_put(fcinfo, PGRAFT_COMMAND_KV_CAS, key, value, (uint64) expected);
 	if (!call.flag)
 		PG_RETURN_NULL();
 	PG_RETURN_INT64((int64) call.value);
@@ -102,7 +105,7 @@ pgraft_sql_kv_delete(PG_FUNCTION_ARGS)
 {
 	PgraftBytes key = pgraft_argument_key(fcinfo, 0, "key", false);
 
-	PG_RETURN_BOOL(propose_delete(PGRAFT_COMMAND_KV_DELETE, key).flag != 0);
+	PG_RETURN_BOOL(propose_delete(fcinfo, PGRAFT_COMMAND_KV_DELETE, key).flag != 0);
 }
 
 Datum
@@ -115,7 +118,7 @@ pgraft_sql_kv_delete_prefix(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("argument \"%s\" must not be empty", "prefix"),
 				 errhint("Use pgraft_kv_reset() to delete all keys.")));
-	PG_RETURN_INT64((int64) propose_delete(PGRAFT_COMMAND_KV_DELETE_PREFIX, prefix).value);
+	PG_RETURN_INT64((int64) propose_delete(fcinfo, PGRAFT_COMMAND_KV_DELETE_PREFIX, prefix).value);
 }
 
 Datum
@@ -134,13 +137,22 @@ pgraft_sql_kv_raise_revision(PG_FUNCTION_ARGS)
 	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_RAISE, no_bytes, no_bytes, revision).value);
 }
 
+static PgraftCall
+propose_put(FunctionCallInfo fcinfo, PgraftCommandKind kind, PgraftBytes key, PgraftBytes value,
+			uint64 expected)
+{
+	pgraft_require_key(pgraft_access_to_write(fcinfo), pgraft_text_of(key), true);
+	return propose_kv(kind, key, value, expected);
+}
+
 /* To delete nothing is to read that nothing is there: no entry in the log. */
 static PgraftCall
-propose_delete(PgraftCommandKind kind, PgraftBytes key)
+propose_delete(FunctionCallInfo fcinfo, PgraftCommandKind kind, PgraftBytes key)
 {
 	PgraftCommand command;
 	PgraftStatus status;
 
+	pgraft_require_key(pgraft_access_to_write(fcinfo), pgraft_text_of(key), true);
 	memset(&command, 0, sizeof(command));
 	command.kind = kind;
 	command.key = key.data;
@@ -195,13 +207,22 @@ propose_kv(PgraftCommandKind kind, PgraftBytes key, PgraftBytes value, uint64 ex
  * ----------------------------------------------------------------
  */
 
+/* Argument 1 is the consistency. */
+static void
+prepare_key_read(FunctionCallInfo fcinfo, PgraftBytes key)
+{
+	const PgraftAccess *access = pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 1));
+
+	pgraft_require_key(access, pgraft_text_of(key), false);
+}
+
 Datum
 pgraft_sql_kv_get(PG_FUNCTION_ARGS)
 {
 	PgraftBytes key = pgraft_argument_key(fcinfo, 0, "key", false);
 	PgraftKvEntry entry;
 
-	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 1));
+	prepare_key_read(fcinfo, key);
 	if (!pgraft_kv_lookup(key.data, key.length, &entry))
 		PG_RETURN_NULL();
 	PG_RETURN_TEXT_P(pgraft_utf8_to_text(entry.value, entry.value_length));
@@ -213,7 +234,7 @@ pgraft_sql_kv_get_bytes(PG_FUNCTION_ARGS)
 	PgraftBytes key = pgraft_argument_utf8_key(fcinfo, 0, "key");
 	PgraftKvEntry entry;
 
-	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 1));
+	prepare_key_read(fcinfo, key);
 	if (!pgraft_kv_lookup(key.data, key.length, &entry))
 		PG_RETURN_NULL();
 	PG_RETURN_BYTEA_P(cstring_to_text_with_len(entry.value, (int) entry.value_length));
@@ -227,7 +248,7 @@ pgraft_sql_kv_entry(PG_FUNCTION_ARGS)
 	PgraftKvEntry entry;
 	PgraftRow	row;
 
-	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 1));
+	prepare_key_read(fcinfo, key);
 	InitMaterializedSRF(fcinfo, 0);
 	if (!pgraft_kv_lookup(key.data, key.length, &entry))
 		return (Datum) 0;
@@ -246,7 +267,7 @@ pgraft_sql_kv_exists(PG_FUNCTION_ARGS)
 {
 	PgraftBytes key = pgraft_argument_key(fcinfo, 0, "key", false);
 
-	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 1));
+	prepare_key_read(fcinfo, key);
 	PG_RETURN_BOOL(pgraft_kv_key_exists(key.data, key.length));
 }
 

@@ -5,6 +5,7 @@
  *
  * They read this member's history (src/state/kv_history.c).  A change that is there was committed, so
  * it needs no confirmation.  That there is none does: a member that is cut off must not look quiet.
+ * A role that depends on grants always asks the leader first, because they may have been revoked.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -44,9 +45,9 @@ typedef struct Rows
 } Rows;
 
 static uint64 read_revision(bool linearizable);
-static uint64 read_present_keys(PgraftText prefix, Rows *rows);
-static bool read_changes(PgraftText prefix, uint64 *position, uint64 limit, Rows *rows);
-static bool wait_for_change(PgraftText prefix, uint64 *position, raft_time deadline);
+static uint64 read_present_keys(const PgraftPrefixes *keys, Rows *rows);
+static bool read_changes(const PgraftPrefixes *keys, uint64 *position, uint64 limit, Rows *rows);
+static bool wait_for_change(FunctionCallInfo fcinfo, PgraftText prefix, uint64 *position, raft_time deadline);
 static void store_change(void *arg, const PgraftChange *change);
 static void store_entry(void *arg, const PgraftKvEntry *entry);
 static void forget_rows(void *arg);
@@ -58,7 +59,8 @@ static const char *const kind_names[] = {"position", "put", "delete", "expire", 
 Datum
 pgraft_sql_kv_revision(PG_FUNCTION_ARGS)
 {
-	PG_RETURN_INT64((int64) read_revision(pgraft_argument_consistency(fcinfo, 0)));
+	(void) pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 0));
+	PG_RETURN_INT64((int64) read_revision(false));
 }
 
 /* The worker may begin to load a snapshot at any moment, and shows no index meanwhile. */
@@ -82,6 +84,7 @@ pgraft_sql_kv_changes(PG_FUNCTION_ARGS)
 	PgraftText	prefix = pgraft_text_of(pgraft_argument_key(fcinfo, 0, "prefix", true));
 	uint64		limit = pgraft_has_argument(fcinfo, 2) ? pgraft_argument_count(fcinfo, 2, "limit") : PG_UINT64_MAX;
 	Rows		rows = {fcinfo, NULL};
+	PgraftPrefixes keys = pgraft_prefixes_within(&pgraft_access(fcinfo, true)->readable, &prefix);
 	PgraftChange last = {0};
 
 	if (limit == 0)
@@ -93,14 +96,14 @@ pgraft_sql_kv_changes(PG_FUNCTION_ARGS)
 	InitMaterializedSRF(fcinfo, 0);
 	rows.context = AllocSetContextCreate(CurrentMemoryContext, "pgraft change row", ALLOCSET_DEFAULT_SIZES);
 	if (!pgraft_has_argument(fcinfo, 1))
-		last.revision = read_present_keys(prefix, &rows);
+		last.revision = read_present_keys(&keys, &rows);
 	else
 	{
 		last.revision = pgraft_argument_count(fcinfo, 1, "after");
-		if (!read_changes(prefix, &last.revision, limit, &rows))
+		if (!read_changes(&keys, &last.revision, limit, &rows))
 		{
 			pgraft_prepare_read(true);
-			(void) read_changes(prefix, &last.revision, limit, &rows);
+			(void) read_changes(&keys, &last.revision, limit, &rows);
 		}
 	}
 	store_change(&rows, &last);
@@ -109,9 +112,9 @@ pgraft_sql_kv_changes(PG_FUNCTION_ARGS)
 }
 
 static uint64
-read_present_keys(PgraftText prefix, Rows *rows)
+read_present_keys(const PgraftPrefixes *keys, Rows *rows)
 {
-	PgraftKvRange range = {.prefix = prefix.data, .prefix_length = prefix.length, .limit = -1};
+	PgraftKvRange range = {.prefix = "", .limit = -1, .visible = keys};
 	PgraftKvReader reader = {.want_values = true, .entry = store_entry, .restart = forget_rows, .arg = rows};
 
 	pgraft_scan_one_revision(&range, &reader, SNAPSHOT_TIMEOUT_MS);
@@ -120,14 +123,14 @@ read_present_keys(PgraftText prefix, Rows *rows)
 
 /* Moves the position, and returns whether there were changes.  rows may be NULL. */
 static bool
-read_changes(PgraftText prefix, uint64 *position, uint64 limit, Rows *rows)
+read_changes(const PgraftPrefixes *keys, uint64 *position, uint64 limit, Rows *rows)
 {
 	uint64		revision = PG_UINT64_MAX;
 
 	for (;;)
 	{
 		uint64		found;
-		PgraftKvHistory answer = pgraft_kv_read_history(prefix, position, limit,
+		PgraftKvHistory answer = pgraft_kv_read_history(keys, position, limit,
 														rows != NULL ? store_change : NULL, rows, &found);
 
 		if (answer == PGRAFT_HISTORY_READ)
@@ -148,12 +151,13 @@ pgraft_sql_kv_wait(PG_FUNCTION_ARGS)
 	bool		changed;
 	PgraftRow	row;
 
+	(void) pgraft_access(fcinfo, true);
 	pgraft_require_preloaded();
 	pgraft_commit_before_wait(fcinfo, "pgraft_kv_wait");
 	if (!pgraft_has_argument(fcinfo, 1))
 		after = read_revision(true);
 	position = after;
-	changed = wait_for_change(prefix, &position, deadline);
+	changed = wait_for_change(fcinfo, prefix, &position, deadline);
 
 	/*
 	 * changes of other prefixes may have pushed the caller's position out of
@@ -165,20 +169,24 @@ pgraft_sql_kv_wait(PG_FUNCTION_ARGS)
 	return pgraft_row_result(&row, fcinfo);
 }
 
-/* The watch begins before the look at the history, so no change falls between them. */
+/*
+ * The watch begins before the look at the history, so no change falls between them.  Each look uses the
+ * grants of that moment.
+ */
 static bool
-wait_for_change(PgraftText prefix, uint64 *position, raft_time deadline)
+wait_for_change(FunctionCallInfo fcinfo, PgraftText prefix, uint64 *position, raft_time deadline)
 {
 	bool		confirmed = false;
 
 	for (;;)
 	{
+		PgraftPrefixes keys = pgraft_prefixes_within(&pgraft_access(fcinfo, false)->readable, &prefix);
 		uint64		next = *position;
 		uint64		quiet_until;
 		bool		changed;
 
 		pgraft_kv_watch(prefix);
-		changed = read_changes(prefix, &next, 1, NULL);
+		changed = read_changes(&keys, &next, 1, NULL);
 		if (!changed)
 			*position = next;
 		if (changed || confirmed)

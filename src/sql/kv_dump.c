@@ -80,6 +80,7 @@ dump(FunctionCallInfo fcinfo, PgraftBytes prefix, PgraftKvReader reader)
 
 	/* no restore could bring their leases back */
 	range.without_leases = true;
+	range.visible = &pgraft_access(fcinfo, true)->readable;
 	InitMaterializedSRF(fcinfo, 0);
 	pgraft_scan_one_revision(&range, &reader, timeout_ms);
 

@@ -20,7 +20,6 @@
 
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
-#include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
@@ -42,8 +41,9 @@ PG_FUNCTION_INFO_V1(pgraft_sql_get_leases);
 static PgraftStoreCommand make_command(int kind, const Interval *span);
 static Datum put_with_ttl(FunctionCallInfo fcinfo, const Interval *ttl);
 static bool use_lease(int kind, FunctionCallInfo fcinfo);
-static bool has_privileges_of(const char *role);
-static void store_lease(FunctionCallInfo fcinfo, const PgraftLease *lease, raft_time deadline);
+static void require_keys_of_lease(const PgraftAccess *access, uint64 lease);
+static void store_lease(FunctionCallInfo fcinfo, const PgraftAccess *access, const PgraftLease *lease,
+						raft_time deadline);
 static Datum make_interval_of(raft_time milliseconds);
 
 /* A shorter lease could end during an ordinary election. */
@@ -71,6 +71,7 @@ pgraft_sql_lease(PG_FUNCTION_ARGS)
 	PgraftStoreCommand change = make_command(PGRAFT_STORE_LEASE, pgraft_argument_interval(fcinfo, 0, "ttl"));
 	uint64		lease;
 
+	(void) pgraft_access_to_write(fcinfo);
 	pgraft_prepare_change("lease");
 	(void) pgraft_change_store(&change, &lease);
 	PG_RETURN_INT64((int64) lease);
@@ -93,6 +94,7 @@ put_with_ttl(FunctionCallInfo fcinfo, const Interval *ttl)
 	item.value = pgraft_text_of(pgraft_argument_text(fcinfo, 1, "value"));
 	change.items = &item;
 	change.n_items = 1;
+	pgraft_require_key(pgraft_access_to_write(fcinfo), item.key, true);
 	pgraft_prepare_change("kv_put");
 	(void) pgraft_change_store(&change, &revision);
 	PG_RETURN_INT64((int64) revision);
@@ -122,6 +124,7 @@ pgraft_sql_kv_put_with_ttl_text(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_lock(PG_FUNCTION_ARGS)
 {
+	const PgraftAccess *access = pgraft_access_to_write(fcinfo);
 	PgraftStoreCommand change = make_command(PGRAFT_STORE_LOCK, pgraft_argument_interval(fcinfo, 2, "ttl"));
 	PgraftItem	item = {.flags = PGRAFT_ITEM_PUT};
 	uint64		lease;
@@ -135,6 +138,7 @@ pgraft_sql_lock(PG_FUNCTION_ARGS)
 				 errhint("Give each process a text of its own, such as its host name and process id.")));
 	change.items = &item;
 	change.n_items = 1;
+	pgraft_require_key(access, item.key, true);
 	pgraft_prepare_change("lock");
 	if (pgraft_kv_lock_is_taken(&change))
 	{
@@ -142,6 +146,8 @@ pgraft_sql_lock(PG_FUNCTION_ARGS)
 		if (pgraft_kv_lock_is_taken(&change))
 			PG_RETURN_NULL();
 	}
+	if (access->by_grants)
+		require_keys_of_lease(access, pgraft_kv_lease_of_key(item.key));
 	if (!pgraft_change_store(&change, &lease))
 		PG_RETURN_NULL();
 	PG_RETURN_INT64((int64) lease);
@@ -162,12 +168,32 @@ pgraft_sql_release(PG_FUNCTION_ARGS)
 static bool
 use_lease(int kind, FunctionCallInfo fcinfo)
 {
+	const PgraftAccess *access = pgraft_access_to_write(fcinfo);
 	PgraftStoreCommand change = {.kind = kind};
 	uint64		revision;
 
 	change.number = pgraft_argument_count(fcinfo, 0, "lease");
 	pgraft_prepare_change(pgraft_store_kind_name(kind));
-	return pgraft_require_own_lease(change.number) && pgraft_change_store(&change, &revision);
+	if (!pgraft_require_own_lease(change.number))
+		return false;
+	if (access->by_grants)
+		require_keys_of_lease(access, change.number);
+	return pgraft_change_store(&change, &revision);
+}
+
+/* Otherwise a role could keep a lock for ever after its prefix was revoked. */
+static void
+require_keys_of_lease(const PgraftAccess *access, uint64 lease)
+{
+	PgraftKey	key;
+
+	key.length = 0;
+	while (pgraft_kv_next_key_of_lease(lease, &key))
+		if (!pgraft_prefixes_cover(&access->writable, pgraft_text(key.data, key.length)))
+			ereport(ERROR,
+					(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+					 errmsg("permission denied for lease %llu", (unsigned long long) lease),
+					 errdetail("The lease has a key that this role may not write.")));
 }
 
 bool
@@ -198,7 +224,7 @@ pgraft_require_own_lease(uint64 number)
 
 	if (!pgraft_await_lease(number, &lease))
 		return false;
-	if (!superuser() && !has_privileges_of(lease.role) && !has_privileges_of("pgraft_admin"))
+	if (!superuser() && !pgraft_has_privileges_of(lease.role) && !pgraft_has_privileges_of("pgraft_admin"))
 		ereport(ERROR,
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("permission denied for lease %llu", (unsigned long long) number),
@@ -206,30 +232,23 @@ pgraft_require_own_lease(uint64 number)
 	return true;
 }
 
-static bool
-has_privileges_of(const char *role)
-{
-	Oid			oid = get_role_oid(role, true);
-
-	return OidIsValid(oid) && has_privs_of_role(GetUserId(), oid);
-}
-
-/* Reads this member's copy, one lease after the other. */
+/* Reads this member's copy, one lease after the other.  Grants show only a role's own leases. */
 Datum
 pgraft_sql_get_leases(PG_FUNCTION_ARGS)
 {
+	const PgraftAccess *access = pgraft_access_to_read(fcinfo, false);
 	MemoryContext row_context = AllocSetContextCreate(CurrentMemoryContext, "pgraft lease row",
 													  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old_context;
 	PgraftLease lease = {0};
 	raft_time	deadline;
 
-	pgraft_prepare_read(false);
 	InitMaterializedSRF(fcinfo, 0);
 	old_context = MemoryContextSwitchTo(row_context);
 	while (pgraft_kv_next_lease(lease.number, &lease, &deadline))
 	{
-		store_lease(fcinfo, &lease, deadline);
+		if (!access->by_grants || pgraft_has_privileges_of(lease.role))
+			store_lease(fcinfo, access, &lease, deadline);
 		MemoryContextReset(row_context);
 		CHECK_FOR_INTERRUPTS();
 	}
@@ -239,7 +258,8 @@ pgraft_sql_get_leases(PG_FUNCTION_ARGS)
 }
 
 static void
-store_lease(FunctionCallInfo fcinfo, const PgraftLease *lease, raft_time deadline)
+store_lease(FunctionCallInfo fcinfo, const PgraftAccess *access, const PgraftLease *lease,
+			raft_time deadline)
 {
 	raft_time	now = pgraft_monotonic_ms();
 	ArrayBuildState *keys = initArrayResult(TEXTOID, CurrentMemoryContext, false);
@@ -249,8 +269,11 @@ store_lease(FunctionCallInfo fcinfo, const PgraftLease *lease, raft_time deadlin
 	key.length = 0;
 	while (pgraft_kv_next_key_of_lease(lease->number, &key))
 	{
-		text	   *name = pgraft_bytes_to_text_or_null(key.data, key.length);
+		text	   *name;
 
+		if (!pgraft_prefixes_cover(&access->readable, pgraft_text(key.data, key.length)))
+			continue;
+		name = pgraft_bytes_to_text_or_null(key.data, key.length);
 		keys = accumArrayResult(keys, PointerGetDatum(name), name == NULL, TEXTOID, CurrentMemoryContext);
 	}
 	pgraft_row_begin(&row);

@@ -27,7 +27,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/state_machine.h"
 
-#include "support.h"
+#include "kv_support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_list_keys);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_list);
@@ -48,7 +48,7 @@ pgraft_sql_kv_list_keys(PG_FUNCTION_ARGS)
 {
 	PgraftKvRange range = argument_range(fcinfo, 3);
 
-	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 2));
+	range.visible = &pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 2))->readable;
 	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
 	list_range(fcinfo, &range, false);
 	return (Datum) 0;
@@ -59,7 +59,7 @@ pgraft_sql_kv_list(PG_FUNCTION_ARGS)
 {
 	PgraftKvRange range = argument_range(fcinfo, 3);
 
-	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 2));
+	range.visible = &pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 2))->readable;
 	InitMaterializedSRF(fcinfo, 0);
 	list_range(fcinfo, &range, true);
 	return (Datum) 0;
@@ -70,7 +70,7 @@ pgraft_sql_kv_entries(PG_FUNCTION_ARGS)
 {
 	PgraftKvRange range = argument_keys(fcinfo);
 
-	pgraft_prepare_read(pgraft_argument_consistency(fcinfo, 1));
+	range.visible = &pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 1))->readable;
 	InitMaterializedSRF(fcinfo, 0);
 	list_range(fcinfo, &range, true);
 	return (Datum) 0;

@@ -32,6 +32,7 @@
 #include "catalog/pg_type.h"
 #include "fmgr.h"
 #include "mb/pg_wchar.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
@@ -43,7 +44,8 @@
 #include "utils/syscache.h"
 
 #include "pgraft/compat.h"
-#include "pgraft/state_machine.h"
+
+#include "kv_support.h"
 
 #define LIST_ARGUMENTS 4		/* of pgraft_kv_list(): prefix, limit,
 								 * consistency, after */
@@ -91,6 +93,7 @@ pgraft_kv_install_hook(void)
 {
 	previous_hook = set_rel_pathlist_hook;
 	set_rel_pathlist_hook = set_pathlist;
+	pgraft_note_query_starters();
 }
 
 static void
@@ -165,7 +168,7 @@ lists_all(const FuncExpr *call)
 		VARSIZE_ANY_EXHDR(DatumGetPointer(prefix->constvalue)) == 0 && is_null(lfourth(call->args));
 }
 
-/* Older SQL objects lack that function, and a role may be allowed only to list. */
+/* Older SQL objects lack that function, and a role may have other keys through it than in a list. */
 static void
 call_entries(PlannerInfo *root, FuncExpr *call, Expr *keys)
 {
@@ -178,7 +181,8 @@ call_entries(PlannerInfo *root, FuncExpr *call, Expr *keys)
 	root->glob->dependsOnRole = true;
 	if (!OidIsValid(function) || !is_function(function, pgraft_sql_kv_entries) ||
 		!DatumGetBool(DirectFunctionCall2(has_function_privilege_id, ObjectIdGetDatum(function),
-										  CStringGetTextDatum("EXECUTE"))))
+										  CStringGetTextDatum("EXECUTE"))) ||
+		pgraft_has_all_keys(function, GetUserId()) != pgraft_has_all_keys(call->funcid, GetUserId()))
 		return;
 	call->funcid = function;
 	call->args = list_make2(keys, lthird(call->args));

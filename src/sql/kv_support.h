@@ -10,6 +10,8 @@
 #ifndef PGRAFT_SQL_KV_SUPPORT_H
 #define PGRAFT_SQL_KV_SUPPORT_H
 
+#include "nodes/pg_list.h"
+
 #include "support.h"
 
 #define ERRCODE_PGRAFT_LEASE_ENDED MAKE_SQLSTATE('R', 'F', '0', '0', '1')
@@ -41,6 +43,63 @@ extern bool pgraft_change_store(const PgraftStoreCommand *change, uint64 *number
 /* ERROR 55P03 for a key that is a lock, or for a prefix that has one. */
 extern void pgraft_raise_locked(PgraftText key, bool is_prefix);
 extern void pgraft_raise_lease_ended(uint64 lease);
+
+/* ---- kv_grants.c ---- */
+
+typedef struct PgraftGrant
+{
+	const char *key;			/* of its entry in the store */
+	const char *role;
+	PgraftText	prefix;			/* ends with NUL */
+	bool		writes;
+} PgraftGrant;
+
+typedef struct PgraftGrants
+{
+	uint64		revision;		/* of their last change */
+	List	   *list;			/* of PgraftGrant */
+} PgraftGrants;
+
+extern PgraftGrants pgraft_read_grants(bool linearizable);
+
+/* The revision alone, from this member's copy. */
+extern uint64 pgraft_grants_revision(void);
+
+/* ---- kv_cursor.c ---- */
+
+extern void pgraft_note_query_starters(void);
+
+/* The owner of a SECURITY DEFINER function that has started the calling query, or else the current user. */
+extern Oid	pgraft_query_starter(FunctionCallInfo fcinfo);
+
+/* ---- kv_access.c ---- */
+
+/* The keys that the current user may use through a function.  Valid until the next one is asked for. */
+typedef struct PgraftAccess
+{
+	bool		by_grants;		/* else the ACL gives all keys */
+	PgraftPrefixes readable;
+	PgraftPrefixes writable;
+} PgraftAccess;
+
+/*
+ * Each function that the SQL scripts open to PUBLIC must call one of these three.  They raise an ERROR for
+ * a user without a grant.  Only a user who needs grants waits for the leader here.
+ */
+extern const PgraftAccess *pgraft_access(FunctionCallInfo fcinfo, bool linearizable);
+extern const PgraftAccess *pgraft_access_to_write(FunctionCallInfo fcinfo);
+
+/* Includes pgraft_prepare_read() for all users. */
+extern const PgraftAccess *pgraft_access_to_read(FunctionCallInfo fcinfo, bool linearizable);
+
+/* ERROR unless the user has this key, and so all keys that begin with it. */
+extern void pgraft_require_key(const PgraftAccess *access, PgraftText key, bool to_write);
+
+/* For a function that the user may execute. */
+extern bool pgraft_has_all_keys(Oid function, Oid user);
+
+/* False if there is no such role. */
+extern bool pgraft_has_privileges_of(const char *role);
 
 /* ---- kv_lease.c ---- */
 

@@ -29,7 +29,9 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_put_with_lease);
 
 #define EXAMPLE "Write the changes like '[{\"key\": \"a\", \"value\": \"1\", \"if_revision\": 0}, {\"key\": \"b\", \"delete\": true}]'."
 
-static bool write_items(PgraftStoreCommand *change, const char *function, uint64 *number);
+static bool write_items(FunctionCallInfo fcinfo, PgraftStoreCommand *change, const char *function,
+						uint64 *number);
+static void require_keys(const PgraftAccess *access, const PgraftStoreCommand *change);
 static void read_items(Jsonb *changes, PgraftStoreCommand *change);
 static void read_item(const JsonbValue *object, int place, PgraftItem *item);
 static void read_field(const JsonbValue *name, JsonbValue *value, int place, PgraftItem *item);
@@ -54,7 +56,7 @@ pgraft_sql_kv_write(PG_FUNCTION_ARGS)
 		pgraft_raise_lease_ended(0);
 
 	pgraft_row_begin(&row);
-	if (write_items(&change, "kv_write", &number))
+	if (write_items(fcinfo, &change, "kv_write", &number))
 		pgraft_row_u64(&row, number);
 	else
 	{
@@ -73,7 +75,7 @@ pgraft_sql_kv_delete_if(PG_FUNCTION_ARGS)
 
 	item.key = pgraft_text_of(pgraft_argument_key(fcinfo, 0, "key", false));
 	item.if_revision = pgraft_argument_count(fcinfo, 1, "if_revision");
-	PG_RETURN_BOOL(write_items(&change, "kv_delete", &number) && item.if_revision != 0);
+	PG_RETURN_BOOL(write_items(fcinfo, &change, "kv_delete", &number) && item.if_revision != 0);
 }
 
 Datum
@@ -87,7 +89,7 @@ pgraft_sql_kv_put_with_lease(PG_FUNCTION_ARGS)
 	item.value = pgraft_text_of(pgraft_argument_text(fcinfo, 1, "value"));
 	if ((item.lease = pgraft_argument_count(fcinfo, 2, "lease")) == 0)
 		pgraft_raise_lease_ended(0);
-	(void) write_items(&change, "kv_put", &revision);
+	(void) write_items(fcinfo, &change, "kv_put", &revision);
 	PG_RETURN_INT64((int64) revision);
 }
 
@@ -96,12 +98,13 @@ pgraft_sql_kv_put_with_lease(PG_FUNCTION_ARGS)
  * that has the fence as its lease: deleting a lock would end that lease.
  */
 static bool
-write_items(PgraftStoreCommand *change, const char *function, uint64 *number)
+write_items(FunctionCallInfo fcinfo, PgraftStoreCommand *change, const char *function, uint64 *number)
 {
 	PgraftLease fence;
 	uint64		checked = 0;
 	uint32		i;
 
+	require_keys(pgraft_access(fcinfo, true), change);
 	pgraft_prepare_change(function);
 	if (change->number != 0 && !pgraft_await_lease(change->number, &fence))
 		pgraft_raise_lease_ended(change->number);
@@ -120,6 +123,21 @@ write_items(PgraftStoreCommand *change, const char *function, uint64 *number)
 		checked = lease;
 	}
 	return pgraft_change_store(change, number);
+}
+
+/* A member of pgraft_reader that has a prefix to write may have conditions on all keys. */
+static void
+require_keys(const PgraftAccess *access, const PgraftStoreCommand *change)
+{
+	uint32		i;
+
+	for (i = 0; access->by_grants && i < change->n_items; i++)
+	{
+		bool		changes = (change->items[i].flags & (PGRAFT_ITEM_PUT | PGRAFT_ITEM_DELETE)) != 0;
+
+		if (changes || !pgraft_has_privileges_of("pgraft_reader"))
+			pgraft_require_key(access, change->items[i].key, changes);
+	}
 }
 
 /* ----------------------------------------------------------------

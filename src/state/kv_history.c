@@ -66,7 +66,9 @@ typedef struct History
 } History;
 
 static void wake_concerned(const PgraftChange *change);
-static PgraftFeedStep read_piece(PgraftFeedReader *reader, StringInfo piece, uint64 *found);
+static PgraftFeedStep read_piece(PgraftFeedReader *reader, const PgraftPrefixes *keys, StringInfo piece,
+								 uint64 *found);
+static bool concerns(const PgraftChange *change, const PgraftPrefixes *keys);
 static void hand_over(StringInfo piece, void (*take) (void *arg, const PgraftChange *change), void *arg);
 static int	own_place(void);
 static uint64 own_bit(void);
@@ -158,9 +160,10 @@ pgraft_kv_wake_watchers(void)
  */
 
 PgraftKvHistory
-pgraft_kv_read_history(PgraftText prefix, uint64 *position, uint64 limit,
+pgraft_kv_read_history(const PgraftPrefixes *keys, uint64 *position, uint64 limit,
 					   void (*take) (void *arg, const PgraftChange *change), void *arg, uint64 *found)
 {
+	PgraftText	prefix = keys->n == 1 ? keys->prefixes[0] : pgraft_text("", 0);
 	PgraftFeedStep step = PGRAFT_FEED_LOST;
 	PgraftFeedReader reader;
 	PgraftKvStats stats;
@@ -173,7 +176,7 @@ pgraft_kv_read_history(PgraftText prefix, uint64 *position, uint64 limit,
 	pgraft_kv_read_lock();
 	pgraft_kv_read_stats(&stats);
 	if (pgraft_feed_open(&history->feed, stats.revision, prefix, *position, limit, &reader))
-		step = read_piece(&reader, take != NULL ? &piece : NULL, found);
+		step = read_piece(&reader, keys, take != NULL ? &piece : NULL, found);
 	pgraft_kv_read_unlock();
 	while (step != PGRAFT_FEED_LOST)
 	{
@@ -182,7 +185,7 @@ pgraft_kv_read_history(PgraftText prefix, uint64 *position, uint64 limit,
 			break;
 		CHECK_FOR_INTERRUPTS();
 		pgraft_kv_read_lock();
-		step = read_piece(&reader, take != NULL ? &piece : NULL, found);
+		step = read_piece(&reader, keys, take != NULL ? &piece : NULL, found);
 		pgraft_kv_read_unlock();
 	}
 	pfree(piece.data);
@@ -197,7 +200,7 @@ pgraft_kv_read_history(PgraftText prefix, uint64 *position, uint64 limit,
  * does not fit, piece->cursor says how much it needs.
  */
 static PgraftFeedStep
-read_piece(PgraftFeedReader *reader, StringInfo piece, uint64 *found)
+read_piece(PgraftFeedReader *reader, const PgraftPrefixes *keys, StringInfo piece, uint64 *found)
 {
 	PgraftFeedStep step = PGRAFT_FEED_SKIPPED;
 	int			i;
@@ -211,6 +214,11 @@ read_piece(PgraftFeedReader *reader, StringInfo piece, uint64 *found)
 		step = pgraft_feed_step(&history->feed, reader, &change, &key);
 		if (step != PGRAFT_FEED_FOUND)
 			continue;
+		if (!concerns(&change, keys))
+		{
+			reader->left = before.left;
+			continue;
+		}
 		if (piece != NULL)
 		{
 			int			needed = (int) (sizeof(change) + key.length + change.value.length);
@@ -229,6 +237,14 @@ read_piece(PgraftFeedReader *reader, StringInfo piece, uint64 *found)
 		(*found)++;
 	}
 	return step;
+}
+
+static bool
+concerns(const PgraftChange *change, const PgraftPrefixes *keys)
+{
+	if (change->kind == PGRAFT_CHANGE_DELETE_PREFIX)
+		return pgraft_prefixes_within(keys, &change->key).n > 0;
+	return pgraft_prefixes_cover(keys, change->key);
 }
 
 static void

@@ -6,7 +6,8 @@
  * Called in any backend. kv.c describes the locks and what survives a crash.  A scan
  * holds the lock for one piece at a time, and hands each piece to its reader without the
  * lock.  So it needs memory for one piece only.  The cost of a scan depends on its result,
- * not on the size of the store.  It ends before the keys that belong to pgraft itself.
+ * not on the size of the store.  It seeks past keys that are not visible, and ends before the keys
+ * that belong to pgraft itself.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -57,7 +58,8 @@ typedef struct Scan
 	uint64		bytes;			/* their keys and values */
 	Size		needed;			/* room for the entry that did not fit */
 	bool		begun;
-	int			next_key;		/* of the range's keys */
+	PgraftPrefixes prefixes;	/* the visible parts of the range */
+	int			next;			/* of these, or of the range's keys */
 	uint32		position_length;
 	char		position[PGRAFT_KEY_MAX];	/* key where the next piece begins */
 	ScanBuffer	buffer;
@@ -68,7 +70,7 @@ static bool is_large(const Scan *scan);
 static void note_changes(Scan *scan);
 static bool scan_piece(Scan *scan, int max_entries, Size max_bytes);
 static bool look_up_piece(Scan *scan, int max_entries, Size max_bytes);
-static KvRef first_of_piece(const Scan *scan);
+static KvRef first_of_prefix(const PgraftKvRange *range, PgraftText prefix);
 static bool take_node(Scan *scan, const KvNode *node);
 static bool copy_node(Scan *scan, const KvNode *node);
 static const char *copy_text(ScanBuffer *buffer, const KvNode *node, uint32 offset, uint32 length);
@@ -86,12 +88,14 @@ static void make_room(ScanBuffer *buffer, int entries, Size bytes);
 bool
 pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader)
 {
+	PgraftText	prefix = pgraft_text(range->keys != NULL ? "" : range->prefix, range->prefix_length);
 	Scan		scan;
 	int			attempts = 0;
 
 	memset(&scan, 0, sizeof(scan));
 	scan.range = range;
 	scan.reader = reader;
+	scan.prefixes = pgraft_prefixes_within(range->visible, &prefix);
 	make_room(&scan.buffer, 64, 8192);
 	for (;;)
 	{
@@ -134,7 +138,7 @@ scan_range(Scan *scan, bool locked)
 	scan->n_entries = 0;
 	scan->left_out = 0;
 	scan->bytes = 0;
-	scan->next_key = 0;
+	scan->next = 0;
 	while (more)
 	{
 		int			entries;
@@ -193,21 +197,29 @@ static bool
 scan_piece(Scan *scan, int max_entries, Size max_bytes)
 {
 	const PgraftKvRange *range = scan->range;
-	KvRef		ref = first_of_piece(scan);
+	bool		resumes = scan->begun;
 
-	for (; ref != 0; ref = pgraft_kv_next(ref))
+	for (; scan->next < scan->prefixes.n; scan->next++, resumes = false)
 	{
-		const KvNode *node = pgraft_kv_node(ref);
+		PgraftText	prefix = scan->prefixes.prefixes[scan->next];
+		KvRef		ref = resumes ? pgraft_kv_seek(scan->position, scan->position_length, false) :
+			first_of_prefix(range, prefix);
 
-		if ((range->limit >= 0 && scan->n_entries >= range->limit) ||
-			!pgraft_kv_begins_with(node, range->prefix, range->prefix_length) ||
-			pgraft_kv_begins_with(node, PGRAFT_OWN_KEYS, 1))
-			return false;
-		if (max_entries-- == 0 || scan->buffer.used >= max_bytes || !take_node(scan, node))
+		for (; ref != 0; ref = pgraft_kv_next(ref))
 		{
-			scan->position_length = node->key_length;
-			pgraft_kv_copy(node, 0, scan->position, node->key_length);
-			return true;
+			const KvNode *node = pgraft_kv_node(ref);
+
+			if ((range->limit >= 0 && scan->n_entries >= range->limit) ||
+				(!range->own_keys && pgraft_kv_begins_with(node, PGRAFT_OWN_KEYS, 1)))
+				return false;
+			if (!pgraft_kv_begins_with(node, prefix.data, prefix.length))
+				break;
+			if (max_entries-- == 0 || scan->buffer.used >= max_bytes || !take_node(scan, node))
+			{
+				scan->position_length = node->key_length;
+				pgraft_kv_copy(node, 0, scan->position, node->key_length);
+				return true;
+			}
 		}
 	}
 	return false;
@@ -217,15 +229,17 @@ scan_piece(Scan *scan, int max_entries, Size max_bytes)
 static bool
 look_up_piece(Scan *scan, int max_entries, Size max_bytes)
 {
-	for (; scan->next_key < scan->range->n_keys; scan->next_key++)
+	for (; scan->next < scan->range->n_keys; scan->next++)
 	{
-		const char *key = scan->range->keys[scan->next_key];
+		const char *key = scan->range->keys[scan->next];
 		KvRef		ref;
 
 		if (key[0] == PGRAFT_OWN_KEYS[0])
 			return false;
 		if (max_entries-- == 0 || scan->buffer.used >= max_bytes)
 			return true;
+		if (!pgraft_prefixes_cover(&scan->prefixes, pgraft_text(key, strlen(key))))
+			continue;
 		ref = pgraft_kv_find(key, (uint32) strlen(key));
 		if (ref != 0 && !take_node(scan, pgraft_kv_node(ref)))
 			return true;
@@ -234,21 +248,16 @@ look_up_piece(Scan *scan, int max_entries, Size max_bytes)
 }
 
 static KvRef
-first_of_piece(const Scan *scan)
+first_of_prefix(const PgraftKvRange *range, PgraftText prefix)
 {
-	const PgraftKvRange *range = scan->range;
-
-	if (scan->begun)
-		return pgraft_kv_seek(scan->position, scan->position_length, false);
 	if (range->after != NULL)
 	{
-		int			order = memcmp(range->after, range->prefix,
-								   Min(range->after_length, range->prefix_length));
+		int			order = memcmp(range->after, prefix.data, Min(range->after_length, prefix.length));
 
-		if (order > 0 || (order == 0 && range->after_length >= range->prefix_length))
+		if (order > 0 || (order == 0 && range->after_length >= prefix.length))
 			return pgraft_kv_seek(range->after, range->after_length, true);
 	}
-	return pgraft_kv_seek(range->prefix, range->prefix_length, false);
+	return pgraft_kv_seek(prefix.data, prefix.length, false);
 }
 
 /* False when there is no room.  A key that is newer than the walk is left out. */

@@ -549,7 +549,8 @@ pgraft_state_scan_image(void (*read) (void *arg, void *to, size_t length), void 
 		entry.key = bytes.data;
 		entry.value = value;
 		if (entry.key[0] != PGRAFT_OWN_KEYS[0] && !(entry.lease != 0 && range->without_leases) &&
-			strncmp(entry.key, range->prefix, range->prefix_length) == 0)
+			strncmp(entry.key, range->prefix, range->prefix_length) == 0 &&
+			pgraft_prefixes_cover(range->visible, pgraft_text(entry.key, entry.key_length)))
 			reader->entry(reader->arg, &entry);
 		CHECK_FOR_INTERRUPTS();
 	}

@@ -178,6 +178,8 @@ sub dump_while_a_client_writes
 	is_deeply(\@keys, [ 'a', 'b', 'd', (sort map { "m/$_" } 1 .. 300), 'z' ], 'the dump has each key once, in order');
 	like(kv('dump', '--yes', '-U', 'reader', '-d', 'postgres', '--prefix', 'm/1', @at, $file), qr/^Wrote 111 keys/, 'a reader dumps a prefix');
 	is($cluster->query(1, "SELECT count(*) FROM pgraft_kv_list(after => 'm/5')"), 55, 'a list that the client disturbs has each key once');
+	$cluster->query(1, "CREATE ROLE tenant; SELECT pgraft_kv_grant('m/', 'tenant', 'read'), pgraft_kv_grant('z', 'tenant', 'read')");
+	is($cluster->query(1, 'SET ROLE tenant; SELECT count(key) FROM pgraft_kv_dump()'), 301, 'a large dump has only the granted keys');
 	few_snapshots();
 	$cluster->query(1, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'DO %BEGIN LOOP%'");
 	$writer->finish;

@@ -22,6 +22,7 @@
 #undef Assert
 #define Assert(condition) demand(condition, #condition)
 
+#include "../../src/state/kv_prefixes.c"
 #include "../../src/state/session.c"
 #include "../../src/state/state_image.c"
 

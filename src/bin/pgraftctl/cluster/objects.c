@@ -101,7 +101,8 @@ ctl_drop_objects(PGconn *connection, const char *place, bool with_extension)
 	if (!with_extension)
 		return;
 	run_each(connection, "SELECT 'DROP EXTENSION pgraft' FROM pg_catalog.pg_extension WHERE extname = 'pgraft'");
-	run_each(connection, DROP_ROLES("'pgraft_monitor', 'pgraft_reader', 'pgraft_writer', 'pgraft_admin'"));
+	run_each(connection, DROP_ROLES("'pgraft_monitor', 'pgraft_reader', 'pgraft_writer', 'pgraft_admin',"
+									" 'pgraft_grantor'"));
 }
 
 /* The query's rows are statements. */

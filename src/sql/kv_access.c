@@ -1,0 +1,347 @@
+/*-------------------------------------------------------------------------
+ *
+ * kv_access.c
+ *	  Decides which keys the caller of an SQL function may read and write.
+ *
+ * A role with a grant by prefix (kv_grants.c) needs no GRANT in any database.  So everybody may execute
+ * the functions, through an entry of their ACLs that pgraft_grantor has granted to PUBLIC.  That
+ * entry gives no key.  Any other entry that applies to the current user gives all keys.  So a GRANT by an
+ * administrator, also one to PUBLIC, means the same with and without our entry.
+ *
+ * A session keeps its decisions until a function, a role or a grant changes.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/kv_access.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/pg_init_privs.h"
+#include "catalog/pg_proc.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/syscache.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/request.h"
+
+#include "kv_support.h"
+
+#define DECISIONS 32			/* more than there are functions */
+
+typedef struct Decision
+{
+	uint64		catalogs;		/* catalog_changes when it was made */
+	Oid			function;
+	Oid			user;
+	bool		all_keys;
+} Decision;
+
+/* What the grants give to one user. */
+typedef struct Granted
+{
+	uint64		catalogs;		/* 0 = not valid */
+	uint64		revision;
+	Oid			user;
+	MemoryContext context;
+	PgraftAccess access;
+} Granted;
+
+static void watch_catalogs(void);
+static void count_change(Datum arg, PgraftCacheId cache, uint32 hash);
+static bool acl_gives_all_keys(Oid function, Oid user);
+static Acl *read_acl(Oid function);
+static Oid	initial_grantor_to_public(Oid function);
+static const PgraftAccess *granted_access(FunctionCallInfo fcinfo, bool linearizable);
+static bool is_member(void);
+static void collect_grants(void);
+static void deny_function(FunctionCallInfo fcinfo, const char *privilege);
+
+static const PgraftText empty = {"", 0};
+static const PgraftAccess unlimited = {false, {&empty, 1}, {&empty, 1}};
+
+static uint64 catalog_changes = 0;	/* 0 = not watched yet */
+static Decision decisions[DECISIONS];
+static int	next_decision = 0;
+static Granted granted;
+
+/* ----------------------------------------------------------------
+ * All keys, by the ACL
+ * ----------------------------------------------------------------
+ */
+
+bool
+pgraft_has_all_keys(Oid function, Oid user)
+{
+	Decision	decision = {0, function, user, false};
+	int			i;
+
+	for (i = 0; i < DECISIONS; i++)
+		if (decisions[i].function == function && decisions[i].user == user &&
+			decisions[i].catalogs == catalog_changes)
+			return decisions[i].all_keys;
+	if (catalog_changes == 0)
+		watch_catalogs();
+
+	/* a change that arrives while the catalogs are read outdates the result */
+	decision.catalogs = catalog_changes;
+	decision.all_keys = superuser_arg(user) || acl_gives_all_keys(function, user);
+	decisions[next_decision] = decision;
+	next_decision = (next_decision + 1) % DECISIONS;
+	return decision.all_keys;
+}
+
+/* The owner of the database is a member of pg_database_owner. */
+static void
+watch_catalogs(void)
+{
+	CacheRegisterSyscacheCallback(PROCOID, count_change, (Datum) 0);
+	CacheRegisterSyscacheCallback(AUTHOID, count_change, (Datum) 0);
+	CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, count_change, (Datum) 0);
+	CacheRegisterSyscacheCallback(DATABASEOID, count_change, (Datum) 0);
+	catalog_changes = 1;
+}
+
+static void
+count_change(Datum arg, PgraftCacheId cache, uint32 hash)
+{
+	(void) arg;
+	(void) cache;
+	(void) hash;
+	catalog_changes++;
+}
+
+/*
+ * A mistake about our entry would give all keys to everybody, so either of two signs is enough.  The role
+ * can be renamed, and some administrators delete the initial privileges before pg_upgrade.
+ *
+ * Older SQL versions never had that entry.  There PostgreSQL's own check is the whole one.
+ */
+static bool
+acl_gives_all_keys(Oid function, Oid user)
+{
+	Oid			named = get_role_oid("pgraft_grantor", true);
+	Oid			initial = initial_grantor_to_public(function);
+	bool		was_opened = OidIsValid(initial);
+	Acl		   *acl = read_acl(function);
+	int			i;
+
+	for (i = 0; i < ACL_NUM(acl); i++)
+	{
+		const AclItem *item = &ACL_DAT(acl)[i];
+
+		if (item->ai_grantee == ACL_ID_PUBLIC && (item->ai_grantor == named || item->ai_grantor == initial))
+			was_opened = true;
+		else if (item->ai_grantee == ACL_ID_PUBLIC || has_privs_of_role(user, item->ai_grantee))
+			return true;
+	}
+	return !was_opened;
+}
+
+static Acl *
+read_acl(Oid function)
+{
+	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	bool		is_null;
+	Datum		datum;
+	Acl		   *acl;
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for function %u", function);
+	datum = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_proacl, &is_null);
+	acl = is_null ? make_empty_acl() : DatumGetAclPCopy(datum);
+	ReleaseSysCache(tuple);
+	return acl;
+}
+
+/* InvalidOid if the extension's scripts have granted nothing to PUBLIC. */
+static Oid
+initial_grantor_to_public(Oid function)
+{
+	Oid			grantor = InvalidOid;
+	ScanKeyData keys[2];
+	Relation	catalog;
+	SysScanDesc scan;
+	HeapTuple	tuple;
+
+	ScanKeyInit(&keys[0], Anum_pg_init_privs_objoid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(function));
+	ScanKeyInit(&keys[1], Anum_pg_init_privs_classoid, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(ProcedureRelationId));
+	catalog = table_open(InitPrivsRelationId, AccessShareLock);
+	scan = systable_beginscan(catalog, InitPrivsObjIndexId, true, NULL, lengthof(keys), keys);
+	if (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		bool		is_null;
+		Acl		   *acl = DatumGetAclP(heap_getattr(tuple, Anum_pg_init_privs_initprivs,
+													RelationGetDescr(catalog), &is_null));
+		int			i;
+
+		for (i = 0; i < ACL_NUM(acl); i++)
+			if (ACL_DAT(acl)[i].ai_grantee == ACL_ID_PUBLIC)
+				grantor = ACL_DAT(acl)[i].ai_grantor;
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return grantor;
+}
+
+/* ----------------------------------------------------------------
+ * Some keys, by grants
+ * ----------------------------------------------------------------
+ */
+
+const PgraftAccess *
+pgraft_access(FunctionCallInfo fcinfo, bool linearizable)
+{
+	Oid			function = fcinfo->flinfo->fn_oid;
+
+	if (pgraft_has_all_keys(function, GetUserId()) ||
+		pgraft_has_all_keys(function, pgraft_query_starter(fcinfo)))
+		return &unlimited;
+	return granted_access(fcinfo, linearizable);
+}
+
+const PgraftAccess *
+pgraft_access_to_read(FunctionCallInfo fcinfo, bool linearizable)
+{
+	const PgraftAccess *access = pgraft_access(fcinfo, linearizable);
+
+	if (!access->by_grants)
+		pgraft_prepare_read(linearizable);
+	return access;
+}
+
+const PgraftAccess *
+pgraft_access_to_write(FunctionCallInfo fcinfo)
+{
+	const PgraftAccess *access = pgraft_access(fcinfo, true);
+
+	if (access->writable.n == 0)
+		deny_function(fcinfo, "write");
+	return access;
+}
+
+static const PgraftAccess *
+granted_access(FunctionCallInfo fcinfo, bool linearizable)
+{
+	if (!is_member())
+		deny_function(fcinfo, "use");
+	pgraft_prepare_read(linearizable);
+	if (granted.catalogs != catalog_changes || granted.user != GetUserId() ||
+		granted.revision != pgraft_grants_revision())
+		collect_grants();
+	if (granted.access.readable.n == 0)
+		deny_function(fcinfo, "use");
+	return &granted.access;
+}
+
+/* Another server has no grants. */
+static bool
+is_member(void)
+{
+	PgraftStatus status;
+
+	if (pgraft_shared == NULL)
+		return false;
+	pgraft_read_status(&status);
+	return status.worker_state != PGRAFT_WORKER_BLANK;
+}
+
+static void
+collect_grants(void)
+{
+	uint64		catalogs = catalog_changes;
+	PgraftGrants grants = pgraft_read_grants(false);
+	Size		size = list_length(grants.list) * sizeof(PgraftText);
+	PgraftText *readable;
+	PgraftText *writable;
+	int			n_readable = 0;
+	int			n_writable = 0;
+	ListCell   *cell;
+
+	granted.catalogs = 0;
+	if (granted.context == NULL)
+		granted.context = AllocSetContextCreate(TopMemoryContext, "pgraft grants", ALLOCSET_SMALL_SIZES);
+	MemoryContextReset(granted.context);
+	readable = MemoryContextAlloc(granted.context, size);
+	writable = MemoryContextAlloc(granted.context, size);
+	foreach(cell, grants.list)
+	{
+		const PgraftGrant *grant = lfirst(cell);
+		PgraftText	prefix = grant->prefix;
+
+		if (!pgraft_has_privileges_of(grant->role))
+			continue;
+		prefix.data = MemoryContextStrdup(granted.context, prefix.data);
+		readable[n_readable++] = prefix;
+		if (grant->writes)
+			writable[n_writable++] = prefix;
+	}
+	granted.access.by_grants = true;
+	granted.access.readable = pgraft_prefixes_make(readable, n_readable);
+	granted.access.writable = pgraft_prefixes_make(writable, n_writable);
+	granted.revision = grants.revision;
+	granted.user = GetUserId();
+	granted.catalogs = catalogs;
+}
+
+bool
+pgraft_has_privileges_of(const char *role)
+{
+	Oid			oid = get_role_oid(role, true);
+
+	return OidIsValid(oid) && has_privs_of_role(GetUserId(), oid);
+}
+
+/* ----------------------------------------------------------------
+ * Refusals
+ * ----------------------------------------------------------------
+ */
+
+/* The message is the one of PostgreSQL's own check. */
+static void
+deny_function(FunctionCallInfo fcinfo, const char *privilege)
+{
+	Oid			function = fcinfo->flinfo->fn_oid;
+
+	ereport(ERROR,
+			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			 errmsg("permission denied for %s %s",
+					get_func_prokind(function) == PROKIND_PROCEDURE ? "procedure" : "function",
+					get_func_name(function)),
+			 errdetail("Role \"%s\" has no grant to %s keys.", GetUserNameFromId(GetUserId(), false), privilege),
+			 errhint("A member of pgraft_admin can grant a prefix with pgraft_kv_grant().")));
+}
+
+void
+pgraft_require_key(const PgraftAccess *access, PgraftText key, bool to_write)
+{
+	text	   *converted;
+	char	   *name;
+
+	if (pgraft_prefixes_cover(to_write ? &access->writable : &access->readable, key))
+		return;
+	converted = pgraft_bytes_to_text_or_null(key.data, key.length);
+	name = converted != NULL ? text_to_cstring(converted) : NULL;
+	ereport(ERROR,
+			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			 errmsg("permission denied to %s \"%s\"", to_write ? "write" : "read", name != NULL ? name : "?"),
+			 name == NULL ? 0 :
+			 errhint("A member of pgraft_admin can run \"SELECT pgraft_kv_grant(%s, %s, '%s')\", also with a shorter prefix.",
+					 quote_literal_cstr(name), quote_literal_cstr(GetUserNameFromId(GetUserId(), false)),
+					 to_write ? "write" : "read")));
+}

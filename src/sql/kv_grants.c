@@ -1,0 +1,234 @@
+/*-------------------------------------------------------------------------
+ *
+ * kv_grants.c
+ *	  Stores the grants by prefix: pgraft_kv_grant(), pgraft_kv_revoke() and their view.
+ *
+ * The grants are entries of the store.  Snapshots contain them, so their format never changes.
+ * Each key begins with PGRAFT_OWN_KEYS.
+ *
+ *	key						value
+ *	"G"						empty.  Each change of the grants puts it, so its revision is theirs.
+ *	"G" length role prefix	"read" or "write".  The length of the role has one byte.
+ *
+ * The prefix is in UTF-8, like keys.  The role has the bytes of pg_authid, which all databases share
+ * whatever their encodings are.  kv_access.c enforces the grants.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/kv_grants.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "mb/pg_wchar.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+
+#include "pgraft/compat.h"
+
+#include "kv_support.h"
+
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_grant);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_revoke);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_get_grants);
+
+#define GRANTS PGRAFT_OWN_KEYS "G"
+#define TAG_BYTES 2
+#define MAX_GRANTS 1000
+#define MAX_PREFIX_BYTES 900
+
+StaticAssertDecl(TAG_BYTES + 1 + PGRAFT_ROLE_MAX + MAX_PREFIX_BYTES <= PGRAFT_KEY_MAX,
+				 "a command must be able to name a grant");
+
+static PgraftText argument_grant(FunctionCallInfo fcinfo);
+static PgraftText argument_privilege(FunctionCallInfo fcinfo);
+static void add_grant(void *arg, const PgraftKvEntry *entry);
+static void forget_grants(void *arg);
+static void add_text_or_null(PgraftRow *row, text *value);
+
+static const PgraftItem note_change = {.flags = PGRAFT_ITEM_PUT, .key = {GRANTS, TAG_BYTES}};
+
+/* The condition keeps concurrent calls within the limit. */
+Datum
+pgraft_sql_kv_grant(PG_FUNCTION_ARGS)
+{
+	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_PUT, .key = argument_grant(fcinfo)}, note_change};
+	PgraftStoreCommand change = {.kind = PGRAFT_STORE_WRITE, .n_items = lengthof(items), .items = items};
+	char	   *role = text_to_cstring(PG_GETARG_TEXT_PP(1));
+	uint64		revision;
+
+	items[0].value = argument_privilege(fcinfo);
+	items[1].flags |= PGRAFT_ITEM_IF_REVISION;
+	pgraft_prepare_change("kv_grant");
+	do
+	{
+		PgraftGrants present = pgraft_read_grants(true);
+
+		if (list_length(present.list) >= MAX_GRANTS &&
+			!pgraft_kv_key_exists(items[0].key.data, items[0].key.length))
+			ereport(ERROR,
+					(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+					 errmsg("the key-value store cannot have more than %d grants", MAX_GRANTS),
+					 errhint("Revoke a grant.  Several roles can be members of one role that has a grant.")));
+		items[1].if_revision = present.revision;
+	} while (!pgraft_change_store(&change, &revision));
+
+	if (!OidIsValid(get_role_oid(role, true)))
+		ereport(WARNING,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errmsg("role \"%s\" does not exist on this server", role),
+				 errdetail("The grant was stored.  It holds wherever a role has exactly this name.")));
+	PG_RETURN_VOID();
+}
+
+/* This write adds nothing to the store, so it works in a full one. */
+Datum
+pgraft_sql_kv_revoke(PG_FUNCTION_ARGS)
+{
+	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_DELETE, .key = argument_grant(fcinfo)}, note_change};
+	PgraftStoreCommand change = {.kind = PGRAFT_STORE_WRITE, .n_items = lengthof(items), .items = items};
+	PgraftGrants present;
+	ListCell   *cell;
+	uint64		revision;
+
+	pgraft_prepare_change("kv_revoke");
+	present = pgraft_read_grants(true);
+	foreach(cell, present.list)
+	{
+		if (strcmp(((PgraftGrant *) lfirst(cell))->key, items[0].key.data) == 0)
+			PG_RETURN_BOOL(pgraft_change_store(&change, &revision));
+	}
+	PG_RETURN_BOOL(false);
+}
+
+/* Returns the key for the arguments prefix and role.  It ends with NUL. */
+static PgraftText
+argument_grant(FunctionCallInfo fcinfo)
+{
+	PgraftBytes prefix = pgraft_argument_key(fcinfo, 0, "prefix", true);
+	char	   *role;
+	char	   *key;
+
+	if (prefix.length > MAX_PREFIX_BYTES)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("argument \"%s\" is too long", "prefix"),
+				 errdetail("The value has %u bytes; at most %d are allowed.", prefix.length, MAX_PREFIX_BYTES)));
+	pgraft_argument_required(fcinfo, 1, "role");
+	role = text_to_cstring(PG_GETARG_TEXT_PP(1));
+	if (role[0] == '\0' || strlen(role) > PGRAFT_ROLE_MAX)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("argument \"%s\" must have from 1 to %d bytes", "role", PGRAFT_ROLE_MAX),
+				 errhint("Give the name as \"SELECT rolname FROM pg_roles\" shows it.")));
+	key = psprintf(GRANTS "%c%s%s", (int) strlen(role), role, prefix.data);
+	return pgraft_text(key, strlen(key));
+}
+
+static PgraftText
+argument_privilege(FunctionCallInfo fcinfo)
+{
+	char	   *privilege;
+
+	pgraft_argument_required(fcinfo, 2, "privilege");
+	privilege = text_to_cstring(PG_GETARG_TEXT_PP(2));
+	if (strcmp(privilege, "read") != 0 && strcmp(privilege, "write") != 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("unrecognized privilege: \"%.*s\"",
+						pg_mbcliplen(privilege, (int) strlen(privilege), NAMEDATALEN), privilege),
+				 errhint("Valid values are \"read\" and \"write\".")));
+	return pgraft_text(privilege, strlen(privilege));
+}
+
+uint64
+pgraft_grants_revision(void)
+{
+	PgraftKvEntry entry;
+
+	if (!pgraft_kv_lookup(GRANTS, TAG_BYTES, &entry))
+		return 0;
+	pfree(unconstify(char *, entry.key));
+	pfree(unconstify(char *, entry.value));
+	return entry.mod_revision;
+}
+
+/* A store that is being loaded shows no index, and has only a part of the grants. */
+PgraftGrants
+pgraft_read_grants(bool linearizable)
+{
+	PgraftGrants grants;
+	PgraftKvRange range = {.prefix = GRANTS, .prefix_length = TAG_BYTES, .limit = -1, .own_keys = true};
+	PgraftKvReader reader = {.want_values = true, .entry = add_grant, .restart = forget_grants};
+
+	reader.arg = &grants;
+	do
+	{
+		CHECK_FOR_INTERRUPTS();
+		pgraft_prepare_read(linearizable);
+		forget_grants(&grants);
+		(void) pgraft_kv_scan(&range, &reader);
+	} while (reader.applied_index == 0 && pgraft_status_applied_index() != 0);
+	return grants;
+}
+
+static void
+add_grant(void *arg, const PgraftKvEntry *entry)
+{
+	PgraftGrants *grants = arg;
+	uint32		role_length = (unsigned char) entry->key[TAG_BYTES];
+	uint32		before_prefix = TAG_BYTES + 1 + role_length;
+	PgraftGrant *grant;
+
+	if (entry->key_length == TAG_BYTES)
+		grants->revision = entry->mod_revision;
+	if (entry->key_length < before_prefix)
+		return;
+	grant = palloc(sizeof(PgraftGrant));
+	grant->key = pstrdup(entry->key);
+	grant->role = pnstrdup(entry->key + TAG_BYTES + 1, role_length);
+	grant->prefix = pgraft_text(grant->key + before_prefix, entry->key_length - before_prefix);
+	grant->writes = strcmp(entry->value, "write") == 0;
+	grants->list = lappend(grants->list, grant);
+}
+
+static void
+forget_grants(void *arg)
+{
+	memset(arg, 0, sizeof(PgraftGrants));
+}
+
+/* A grant that another database has made may be no text in this one's encoding. */
+Datum
+pgraft_sql_kv_get_grants(PG_FUNCTION_ARGS)
+{
+	PgraftGrants grants = pgraft_read_grants(false);
+	ListCell   *cell;
+
+	InitMaterializedSRF(fcinfo, 0);
+	foreach(cell, grants.list)
+	{
+		const PgraftGrant *grant = lfirst(cell);
+		bool		is_text = pg_verifymbstr(grant->role, (int) strlen(grant->role), true);
+		PgraftRow	row;
+
+		pgraft_row_begin(&row);
+		add_text_or_null(&row, pgraft_bytes_to_text_or_null(grant->prefix.data, grant->prefix.length));
+		pgraft_row_string(&row, is_text ? grant->role : NULL);
+		pgraft_row_string(&row, grant->writes ? "write" : "read");
+		pgraft_row_store(&row, fcinfo);
+	}
+	return (Datum) 0;
+}
+
+static void
+add_text_or_null(PgraftRow *row, text *value)
+{
+	if (value != NULL)
+		pgraft_row_datum(row, PointerGetDatum(value));
+	else
+		pgraft_row_null(row);
+}
