@@ -93,6 +93,7 @@ my %option = (
 	hba => $connect,
 	accept => 'pgdata cluster yes',
 	recover => 'pgdata cluster timeout yes');
+$option{$_} .= ' no-password' for grep { $_ ne 'init' && $option{$_} =~ /username/ } keys %option;
 my ($code, $out) = pgraftctl('--help');
 is_deeply([ sort $out =~ /^  (?!pgraftctl)([a-z]+) /mg ], [ sort keys %option ], '--help names every command');
 for my $command (sort keys %option)

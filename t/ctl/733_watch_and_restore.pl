@@ -1,8 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
 # pgraftctl kv watch prints what can be parsed, and ends cleanly.  kv restore writes in batches, finds locks
-# beforehand, and makes watchers begin again.  With older SQL objects it still works, and the new commands
-# say what to run.
+# beforehand, and makes watchers begin again.  With older members or SQL objects it still works, and the new
+# commands say what to run.
 # Takes 7 s.
 
 use strict;
@@ -16,13 +16,14 @@ use PgraftCtl qw(pgraftctl refused);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 1);
+my $cluster = PgraftCluster->new(nodes => 1, conf => "pgraft.hold_level = on\n");
 $cluster->start;
 $cluster->form;
 my @at = ('-h', $cluster->node(1)->host, '-p', $cluster->node(1)->port);
 my $json = JSON::PP->new->ascii;
 my $file = PostgreSQL::Test::Utils::tempdir() . '/dump';
 
+older_level();
 formats();
 batches();
 locks();
@@ -44,6 +45,17 @@ sub restore_of
 
 sub revision { return $cluster->query(1, 'SELECT pgraft_kv_revision()'); }
 sub writes_of { my ($prefix) = @_; return $cluster->query(1, "SELECT count(*), count(DISTINCT mod_revision) FROM pgraft_kv_list('$prefix')"); }
+
+sub older_level
+{
+	is(join('', pgraftctl(restore_of(map { [ "h/$_", '' ] } 1 .. 3))), "0Restored 3 keys.\n", 'a cluster with an older level restores');
+	is(writes_of('h/'), '3|3', 'it takes single puts');
+	refused([ 'lock', @at, qw(k -- true) ], 1, qr/older release.*hold_level/s, 'lock with an older level');
+	$cluster->query(1, 'ALTER SYSTEM SET pgraft.hold_level = off');
+	$cluster->query(1, 'SELECT pg_reload_conf()');
+	$cluster->wait_until('the level rises', sub { $cluster->ask(1, "SELECT pgraft_release(pgraft_lease('1h'))") });
+	return;
+}
 
 sub formats
 {
