@@ -82,16 +82,21 @@ sub passes_through
 	return;
 }
 
+# The role has only a grant on a prefix.
 sub waits
 {
+	my @granted = ('lock', @at, '-U', 'granted');
+
+	$cluster->query(1, "CREATE ROLE granted LOGIN; SELECT pgraft_kv_grant('k', 'granted', 'write')");
+	refused([ @granted, qw(elsewhere -- true) ], 1, qr/permission denied/, 'a key without a grant');
 	my $lease = $cluster->query(1, "SELECT pgraft_lock('k', 'other', '1h')");
 	my $waiting = "SELECT query_start FROM pg_stat_activity WHERE query LIKE 'CALL%' AND state = 'active' AND now() > query_start + '1s'";
 
-	refused([ @lock, qw(-n k -- true) ], 75, qr/lock "k" is taken/, '--no-wait');
-	refused([ @lock, qw(-t 200ms -E 9 k -- true) ], 9, qr/lock "k" is taken/, '--timeout');
-	is(join('', pgraftctl(@lock, qw(-n -E 0 k -- echo ran))), '0', 'with exit code 0 a conflict is silent');
+	refused([ @granted, qw(-n k -- true) ], 75, qr/lock "k" is taken/, '--no-wait');
+	refused([ @granted, qw(-t 200ms -E 9 k -- true) ], 9, qr/lock "k" is taken/, '--timeout');
+	is(join('', pgraftctl(@granted, qw(-n -E 0 k -- echo ran))), '0', 'with exit code 0 a conflict is silent');
 
-	my $job = PgraftBackground->new(@lock, qw(k -- printenv PGRAFT_FENCE));
+	my $job = PgraftBackground->new(@granted, qw(k -- printenv PGRAFT_FENCE));
 	ok($cluster->wait_until('it waits', sub { $cluster->ask(1, $waiting) }), 'a waiter sleeps in one call');
 	is($job->output, '', 'the command does not run meanwhile');
 	$cluster->query(1, "SELECT pgraft_release($lease)");

@@ -111,8 +111,9 @@ sub locks
 # The revision is above the clock's microseconds, as after a restore on a server whose clock was ahead.
 sub begins_again
 {
+	$cluster->query(1, "CREATE ROLE granted LOGIN; SELECT pgraft_kv_grant('r/', 'granted', 'read')");
 	my $before = $cluster->query(1, 'SELECT pgraft_kv_raise_revision(pgraft_kv_revision() * 2)');
-	my $watch = PgraftBackground->new('kv', 'watch', @at, 'r/');
+	my $watch = PgraftBackground->new('kv', 'watch', @at, qw(-U granted -d postgres r/));
 
 	$watch->prints(qr/position/);
 	pgraftctl(restore_of([ 'r/a', '1' ]));
