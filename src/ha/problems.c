@@ -44,6 +44,7 @@
 #include "pgraft/overruled.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/units.h"
 
 #include "executor_internal.h"
 
@@ -56,7 +57,6 @@
 #define SPACES "pg_tblspc"
 #define STANDS_MS 3000
 #define BEHIND_BYTES (UINT64CONST(256) * 1024 * 1024)
-#define MEGABYTE (1024 * 1024)
 #define LEAST_REPLAY_MS 200
 
 /* Those that were looked at, so that directories of one disk are named once. */

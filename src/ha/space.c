@@ -29,12 +29,12 @@
 #include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
 #include "pgraft/shmem.h"
+#include "pgraft/units.h"
 
 #include "internal.h"
 
 #define SETTING "max_slot_wal_keep_size"
 #define LOOK_MS 5000
-#define MEGABYTE ((uint64) 1024 * 1024)
 
 static uint64 bound_for_slots(void);
 static void check_in_force(void);

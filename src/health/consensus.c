@@ -16,11 +16,11 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/state_machine.h"
+#include "pgraft/units.h"
 
 #include "internal.h"
 
 #define STORE_PERCENT 80
-#define MEGABYTE (1024 * 1024)
 
 static bool find_silence(Exam *exam, const PgraftMemberStatus *member);
 static bool find_standby(Exam *exam, const PgraftHaMember *member);

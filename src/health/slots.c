@@ -20,10 +20,10 @@
 #include "storage/lwlock.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/units.h"
 
 #include "internal.h"
 
-#define MEGABYTE (1024 * 1024)
 #define IDLE_SLOT_MB 256
 #define MEMBER_SLOT_MB 1024
 

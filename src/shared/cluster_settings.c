@@ -30,10 +30,10 @@
 #include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
+#include "pgraft/units.h"
 
 #define LEAST_SENDERS 2
 #define LEAST_TIMEOUT_MS 100
-#define MEGABYTE (1024 * 1024)
 
 typedef struct OwnerRule
 {

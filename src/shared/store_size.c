@@ -39,11 +39,12 @@
 #include "pgraft/settings.h"
 #include "pgraft/storage.h"
 #include "pgraft/store_size.h"
+#include "pgraft/units.h"
 
 #define SETTING "pgraft.max_store_size"
-#define MEGABYTE (1024 * 1024)
 #define SMALLEST_MB 8
-#define DEFAULT_MB 48			/* pgraft then adds less than 64 MB to the main segment */
+#define DEFAULT_MB 48			/* pgraft then adds less than 64 MB to the
+								 * main segment */
 #define FORMER_MB 1024
 #define LARGEST_MB (256 * 1024)
 

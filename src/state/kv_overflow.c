@@ -29,10 +29,9 @@
 #include <unistd.h>
 
 #include "pgraft/store_size.h"
+#include "pgraft/units.h"
 
 #include "kv_internal.h"
-
-#define MEGABYTE (1024 * 1024)
 
 KvBlock    *pgraft_kv_overflow = NULL;
 

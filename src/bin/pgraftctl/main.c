@@ -22,9 +22,12 @@
 #include "cli/parser.h"
 #include "cli/reference.h"
 #include "cli/values.h"
+#include "cluster/connection.h"
 #include "commands/commands.h"
+#include "server/locate.h"
 #include "util/environment.h"
 
+static int	run(const CtlCommand *command, CtlOptions *options);
 static int	run_help(CtlOptions *options);
 static int	run_completion(CtlOptions *options);
 
@@ -131,7 +134,24 @@ main(int argc, char **argv)
 	if (command == NULL)
 		return CTL_USAGE;
 	options.command_line = argv;
-	return command->run(&options);
+	return run(command, &options);
+}
+
+static int
+run(const CtlCommand *command, CtlOptions *options)
+{
+	PGconn	   *connection;
+	int			code;
+
+	if ((command->server != CTL_NO_SERVER && !ctl_locate_server(options, false)) ||
+		(command->server == CTL_OWNS_SERVER && !ctl_check_not_root()))
+		return CTL_USAGE;
+	if (command->run != NULL)
+		return command->run(options);
+	connection = ctl_connect(options);
+	code = connection != NULL ? command->run_connected(connection, options) : CTL_FAILED;
+	PQfinish(connection);
+	return code;
 }
 
 static int

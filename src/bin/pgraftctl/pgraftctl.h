@@ -22,6 +22,7 @@
 #include "libpq-fe.h"
 #include "pgraft/member_files.h"
 #include "pgraft/task.h"
+#include "pgraft/units.h"
 #include "pqexpbuffer.h"
 
 #include "util/clock.h"
@@ -36,6 +37,9 @@
 #define CTL_USAGE 2
 #define CTL_UNKNOWN 3			/* the outcome of the request is not known */
 #define CTL_MISSING 4			/* there is no such key */
+
+/* A directory without this file has no database that can start. */
+#define CTL_CONTROL_FILE "global/pg_control"
 
 extern const char *ctl_argv0;
 

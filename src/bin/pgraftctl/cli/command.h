@@ -76,6 +76,14 @@ typedef enum CtlGroup
 	CTL_N_GROUPS
 } CtlGroup;
 
+/* What main() does before the handler of a command that works on this machine. */
+typedef enum CtlServerUse
+{
+	CTL_NO_SERVER = 0,
+	CTL_FINDS_SERVER,			/* calls ctl_locate_server() */
+	CTL_OWNS_SERVER				/* and refuses root */
+} CtlServerUse;
+
 typedef struct CtlCommand
 {
 	const char *name;			/* "kv put" for a subcommand */
@@ -94,11 +102,15 @@ typedef struct CtlCommand
 	const char *see;			/* links for the reference page, in Markdown */
 	const CtlOption *options[CTL_MAX_OPTIONS + 1];
 
+	CtlServerUse server;
+
 	/*
-	 * A command has either a handler, which returns the exit code, or
-	 * subcommands up to a NULL.
+	 * A command has either one handler, which returns the exit code, or
+	 * subcommands up to a NULL.  The second kind of handler gets the
+	 * connection of ctl_connect().
 	 */
 	int			(*run) (struct CtlOptions *options);
+	int			(*run_connected) (PGconn *connection, const struct CtlOptions *options);
 	const struct CtlCommand *const *subcommands;
 } CtlCommand;
 

@@ -17,7 +17,6 @@
 
 #include "cli/completion.h"
 #include "cli/help.h"
-#include "util/text.h"
 
 static void print_bash_case(FILE *out, const CtlCommand *command, const CtlCommand *const *all);
 static void print_zsh_function(FILE *out, const CtlCommand *command, const CtlCommand *const *all);

@@ -22,8 +22,6 @@
 #include "cli/options.h"
 #include "cli/streams.h"
 #include "cli/values.h"
-#include "util/conninfo.h"
-#include "util/text.h"
 
 #define MAX_PORT 65535
 
@@ -242,7 +240,6 @@ const CtlOption ctl_opt_yes = {
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, yes)
 };
 
-
 void
 ctl_default_options(CtlOptions *options)
 {
@@ -362,10 +359,7 @@ merge_into_from(CtlOptions *options, const char *conninfo)
 	else if (ctl_is_conninfo(options->from) && ctl_is_conninfo(conninfo))
 		options->from = psprintf("%s %s", ctl_without_option(options->from, ""), ctl_without_option(conninfo, ""));
 	else
-	{
-		pg_log_error("invalid connection string in option --from or --dbname");
-		return false;
-	}
+		return ctl_fail("invalid connection string in option --from or --dbname");
 	return true;
 }
 

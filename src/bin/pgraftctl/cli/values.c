@@ -15,7 +15,6 @@
 #include <math.h>
 
 #include "cli/values.h"
-#include "util/files.h"
 
 #define BLANKS " \t\r\n"
 #define DAY_MS (24 * 3600 * 1000)

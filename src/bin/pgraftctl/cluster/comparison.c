@@ -18,12 +18,9 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/options.h"
-#include "cli/output.h"
 #include "cluster/comparison.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
-#include "cluster/primary.h"
 #include "cluster/query.h"
 
 #define ANSWER_SECONDS 10
@@ -103,11 +100,9 @@ connect_to(const CtlMember *member, const char *login, const char *place)
 static bool
 is_member(PGconn *connection, const CtlMember *member)
 {
-	PGresult   *id = ctl_ask(connection, "SELECT current_setting('pgraft.node_id', true)", ANSWER_SECONDS);
-	bool		same = PQntuples(id) == 1 && strcmp(PQgetvalue(id, 0, 0), member->id) == 0;
+	char	   *id = ctl_ask_text(connection, "SELECT current_setting('pgraft.node_id', true)", ANSWER_SECONDS);
 
-	PQclear(id);
-	return same;
+	return id != NULL && strcmp(id, member->id) == 0;
 }
 
 void
@@ -147,27 +142,4 @@ ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, const char *sql
 	literal = PQescapeLiteral(connection, answers->data, answers->len);
 	destroyPQExpBuffer(answers);
 	return literal;
-}
-
-int
-ctl_print_found(PGconn *connection, const char *sql, CtlFormat format, const char *nothing, int *n)
-{
-	bool		json = format == CTL_JSON || format == CTL_YAML;
-	PGresult   *result;
-	int			code;
-
-	if (json)
-		sql = psprintf("SELECT coalesce(pg_catalog.json_agg(pg_catalog.row_to_json(rows)), '[]'), count(*) FROM (%s) rows", sql);
-	result = ctl_read(connection, sql, 0, NULL, &code);
-	if (result == NULL)
-		return code;
-	*n = json ? (int) strtol(PQgetvalue(result, 0, 1), NULL, 10) : PQntuples(result);
-	if (json)
-		ctl_print_json(PQgetvalue(result, 0, 0), format);
-	else if (*n == 0 && format == CTL_PRETTY)
-		printf("%s\n", nothing);
-	else
-		ctl_print_rows(connection, result, format, NULL);
-	PQclear(result);
-	return CTL_OK;
 }

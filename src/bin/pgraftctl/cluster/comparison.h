@@ -27,8 +27,4 @@ extern void ctl_close_members(CtlMember *members, int n);
 /* Each answer is a JSON object.  Returns a literal with an array of them; NULL after a message. */
 extern char *ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, const char *sql);
 
-/* Like ctl_print_query(), with what is said when there are no rows; *n: how many there are. */
-extern int	ctl_print_found(PGconn *connection, const char *sql, CtlFormat format,
-							const char *nothing, int *n);
-
 #endif							/* PGRAFTCTL_CLUSTER_COMPARISON_H */

@@ -67,9 +67,9 @@ chosen_conninfo(const CtlOptions *options)
 	if (!ctl_is_conninfo(typed) && (strchr(typed, '=') != NULL || strstr(typed, "://") != NULL))
 		return pg_strdup(typed);
 	text = ctl_is_conninfo(typed) ? ctl_without_option(typed, "") : ctl_with_option("", "dbname", typed);
-	text = ctl_with_option(text, "host", options->host != NULL ? options->host : "");
-	text = ctl_with_option(text, "port", options->port != NULL ? options->port : "");
-	text = ctl_with_option(text, "user", options->user != NULL ? options->user : "");
+	text = ctl_with_option(text, "host", options->host);
+	text = ctl_with_option(text, "port", options->port);
+	text = ctl_with_option(text, "user", options->user);
 
 	/* readers of JSON and YAML expect UTF-8 in any locale */
 	if (options->format == CTL_JSON || options->format == CTL_YAML)
@@ -284,8 +284,6 @@ ctl_login_of(PGconn *connection)
 char *
 ctl_place_of(PGconn *connection)
 {
-	const char *address = PQhostaddr(connection);
-
 	return ctl_with_option(ctl_place(PQhost(connection), PQport(connection)), "hostaddr",
-						   address != NULL ? address : "");
+						   PQhostaddr(connection));
 }

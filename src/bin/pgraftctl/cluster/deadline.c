@@ -39,6 +39,18 @@ ctl_ask_with(PGconn *connection, const char *sql, int n_params, const char *cons
 	return send_query(connection, sql, n_params, params) ? take_answer(connection, seconds) : NULL;
 }
 
+char *
+ctl_ask_text(PGconn *connection, const char *sql, int seconds)
+{
+	PGresult   *result = ctl_ask(connection, sql, seconds);
+	char	   *text = NULL;
+
+	if (PQntuples(result) == 1 && !PQgetisnull(result, 0, 0))
+		text = pg_strdup(PQgetvalue(result, 0, 0));
+	PQclear(result);
+	return text;
+}
+
 /*
  * A server that still owes an answer is silent; libpq would call it our mistake.  Of a
  * connection that is broken it would forget why.

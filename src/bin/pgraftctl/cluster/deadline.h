@@ -18,6 +18,9 @@ extern PGresult *ctl_ask(PGconn *connection, const char *sql, int seconds);
 extern PGresult *ctl_ask_with(PGconn *connection, const char *sql, int n_params,
 							  const char *const *params, int seconds);
 
+/* Like ctl_ask(), for one row.  Returns its first value, or NULL if there is none or it is null. */
+extern char *ctl_ask_text(PGconn *connection, const char *sql, int seconds);
+
 /* Like ctl_ask(), for n statements in one string.  Returns the number of results that came. */
 extern int	ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers);
 

@@ -16,8 +16,6 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
 #include "utils/pidfile.h"
 
 #include "cli/options.h"
@@ -25,15 +23,12 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/member_state.h"
-#include "cluster/primary.h"
 #include "datadir/config_files.h"
 #include "server/postmaster.h"
-#include "util/conninfo.h"
 
 #define ANSWER_SECONDS 2		/* a server that is frozen is to be noticed
 								 * soon */
 #define LOGIN "application_name='pgraftctl run' target_session_attrs=any"
-
 
 /* The connection is kept for the next time. */
 void
@@ -91,13 +86,12 @@ PGconn *
 ctl_connect_to_own(const char *data_directory)
 {
 	char	   *port = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PORT);
-	char	   *sockets = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_SOCKET_DIR);
 	char	   *credentials;
 	PGconn	   *connection;
 
 	if (!ctl_is_ready(data_directory))
 		return NULL;
-	connection = ctl_connect_to_member(psprintf("%s " LOGIN, ctl_place(sockets[0] != '\0' ? sockets : "localhost", port)));
+	connection = ctl_connect_to_member(psprintf("%s " LOGIN, ctl_own_place(data_directory)));
 	if (PQstatus(connection) == CONNECTION_OK || ctl_is_silent(connection))
 		return connection;
 	credentials = ctl_read_login(data_directory);
@@ -149,26 +143,17 @@ char *
 ctl_local_place(const CtlOptions *options)
 {
 	char	   *directories = ctl_read_setting(options->data_directory, "unix_socket_directories");
-	PQExpBuffer text = createPQExpBuffer();
 
 	if (directories == NULL || directories[0] == '\0')
 		directories = pg_strdup("localhost");
 	directories[strcspn(directories, ",")] = '\0';
-	ctl_append_option(text, "host", directories);
-	ctl_append_option(text, "port", psprintf("%d", options->postgres_port));
-	return text->data;
+	return ctl_place(directories, psprintf("%d", options->postgres_port));
 }
 
 char *
 ctl_local_conninfo(const CtlOptions *options)
 {
-	PQExpBuffer text = createPQExpBuffer();
-
-	appendPQExpBufferStr(text, ctl_local_place(options));
-	ctl_append_option(text, "dbname", "postgres");
-	if (options->user != NULL)
-		ctl_append_option(text, "user", options->user);
-	return text->data;
+	return ctl_with_option(psprintf("%s dbname=postgres", ctl_local_place(options)), "user", options->user);
 }
 
 void
@@ -178,4 +163,16 @@ ctl_keep_port(CtlOptions *options)
 
 	if (port != NULL)
 		options->postgres_port = (int) strtol(port, NULL, 10);
+}
+
+bool
+ctl_require_role(const char *data_directory, CtlOwn *own)
+{
+	ctl_look_at_own(data_directory, own);
+	if (own->role != NULL)
+		return true;
+	pg_log_error("the server in \"%s\" does not say what it is: %s", data_directory,
+				 own->reason != NULL ? own->reason : "it does not run");
+	pg_log_error_hint("Start the server, and repeat the command.");
+	return false;
 }

@@ -46,4 +46,7 @@ extern char *ctl_local_conninfo(const CtlOptions *options);
 /* Takes the port of an existing database unless --pg-port was given, so that clients find it. */
 extern void ctl_keep_port(CtlOptions *options);
 
+/* Like ctl_look_at_own().  Returns false after an error message if the server does not tell its role. */
+extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
+
 #endif							/* PGRAFTCTL_CLUSTER_LOCAL_MEMBER_H */

@@ -20,7 +20,6 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/member_state.h"
-#include "util/spawn.h"
 
 #define CONNECT_SECONDS 5
 #define MAX_PATIENCE 4
@@ -79,8 +78,7 @@ ctl_member_is_busy(const char *conninfo)
 bool
 ctl_ask_state(PGconn *connection, int seconds, CtlState *state)
 {
-	PGresult   *result = PQstatus(connection) == CONNECTION_OK ?
-		ctl_ask(connection, "SHOW pgraft.member_state", seconds) : NULL;
+	PGresult   *result = ctl_ask(connection, "SHOW pgraft.member_state", seconds);
 	const char *text;
 
 	memset(state, 0, sizeof(*state));

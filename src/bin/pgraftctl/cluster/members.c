@@ -15,7 +15,6 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/members.h"
-#include "cluster/primary.h"
 #include "cluster/query.h"
 
 #define ANSWER_SECONDS 5
@@ -49,12 +48,8 @@ char *
 ctl_ask_member(const char *login, const char *host, const char *port, const char *sql)
 {
 	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, ctl_place(host, port)), ANSWER_SECONDS);
-	PGresult   *result = ctl_ask(connection, sql, ANSWER_SECONDS);
-	char	   *answer = NULL;
+	char	   *answer = ctl_ask_text(connection, sql, ANSWER_SECONDS);
 
-	if (PQntuples(result) == 1 && !PQgetisnull(result, 0, 0))
-		answer = pg_strdup(PQgetvalue(result, 0, 0));
-	PQclear(result);
 	PQfinish(connection);
 	return answer;
 }

@@ -24,7 +24,6 @@
 #include "pgraftctl.h"
 
 #include "cluster/connection.h"
-#include "cluster/deadline.h"
 #include "cluster/objects.h"
 #include "cluster/query.h"
 #include "datadir/member_settings.h"

@@ -27,8 +27,6 @@
  */
 #include "pgraftctl.h"
 
-#include "pqexpbuffer.h"
-
 #include "cluster/deadline.h"
 #include "cluster/member_state.h"
 #include "cluster/primary.h"
@@ -46,15 +44,6 @@
 #define BUSY_SECONDS 600		/* before a complete copy is discarded */
 #define CONNECT_OPTIONS "target_session_attrs=any"
 
-/* A connection string, taken apart. */
-typedef struct Parts
-{
-	char	   *hosts;			/* lists; "" when not given */
-	char	   *addresses;
-	char	   *ports;
-	char	   *login;			/* all else that is of use to connect */
-} Parts;
-
 /* Servers to be asked: "host=... port=..." each. */
 typedef struct Candidates
 {
@@ -67,14 +56,16 @@ typedef struct Candidates
 	uint64		confirmed;		/* see CtlSource */
 	const char *cluster;		/* whose primary is wanted; NULL = any */
 	char	   *rival;
+	char	   *login;			/* what the string has besides them */
 	CtlSource	fenced;			/* the best without a lease, if there is one */
 } Candidates;
 
 static bool was_password_refused(const Candidates *candidates);
 static void explain_login(const Candidates *candidates);
-static bool take_apart(const char *conninfo, Parts *parts, PQExpBuffer reasons);
+static Candidates first_candidates(const char *conninfo, uint64 confirmed, const char *cluster);
 static char *merge_logins(const char *own, const char *given);
-static void add_candidates(Candidates *candidates, const Parts *parts);
+static void add_candidates(Candidates *candidates, const char *hosts, const char *addresses,
+						   const char *ports);
 static void append_reason(Candidates *candidates, const char *address, const char *reason);
 static bool ask_candidate(Candidates *candidates, const char *address, const char *login,
 						  CtlSource *source);
@@ -90,24 +81,15 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 	int64		began = ctl_now_ms();
 	int64		end = began + (int64) seconds * 1000;
 	int64		fenced_since = 0;
-	CtlWait		wait;
+	CtlWait		wait = {0};
 
-	memset(&wait, 0, sizeof(wait));
 	memset(source, 0, sizeof(*source));
 	for (;;)
 	{
-		Candidates	candidates;
-		Parts		parts;
+		Candidates	candidates = first_candidates(from, confirmed, cluster);
 		bool		found = false;
 		bool		again;
 		int			i;
-
-		memset(&candidates, 0, sizeof(candidates));
-		candidates.reasons = createPQExpBuffer();
-		candidates.confirmed = confirmed;
-		candidates.cluster = cluster;
-		if (take_apart(from, &parts, candidates.reasons))
-			add_candidates(&candidates, &parts);
 
 		/*
 		 * the list grows meanwhile: whoever answers names the members that it
@@ -115,7 +97,7 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 		 */
 		for (i = 0; i < candidates.n && !found && !ctl_end_requested; i++)
 			found = ask_candidate(&candidates, candidates.address[i],
-								  merge_logins(credentials, parts.login), source);
+								  merge_logins(credentials, candidates.login), source);
 		if (candidates.fenced.connection == NULL)
 			fenced_since = 0;
 		else if (fenced_since == 0)
@@ -164,19 +146,13 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 char *
 ctl_find_rival(const char *from, const char *credentials, const char *cluster)
 {
-	Candidates	candidates;
-	Parts		parts;
+	Candidates	candidates = first_candidates(from, 0, cluster);
 	CtlSource	own;
 	int			i;
 
-	memset(&candidates, 0, sizeof(candidates));
-	candidates.reasons = createPQExpBuffer();
-	candidates.cluster = cluster;
-	if (take_apart(from, &parts, candidates.reasons))
-		add_candidates(&candidates, &parts);
 	for (i = 0; i < candidates.n && candidates.rival == NULL && !ctl_end_requested; i++)
 		if (ask_candidate(&candidates, candidates.address[i],
-						  psprintf("%s %s", credentials, parts.login), &own))
+						  psprintf("%s %s", credentials, candidates.login), &own))
 			ctl_forget_source(&own);
 	destroyPQExpBuffer(candidates.reasons);
 	return candidates.rival;
@@ -281,38 +257,31 @@ ctl_check_major(const char *data_directory, const CtlSource *source)
  * ----------------------------------------------------------------
  */
 
-static bool
-take_apart(const char *conninfo, Parts *parts, PQExpBuffer reasons)
+/* Begins with the servers that the string names. */
+static Candidates
+first_candidates(const char *conninfo, uint64 confirmed, const char *cluster)
 {
+	static const char *const keywords[] = {"host", "hostaddr", "port"};
+	Candidates	candidates = {.reasons = createPQExpBuffer(), .confirmed = confirmed, .cluster = cluster};
+	const char *lists[lengthof(keywords)];
 	char	   *error = NULL;
-	PQconninfoOption *options = PQconninfoParse(conninfo, &error);
-	PQconninfoOption *option;
-	PQExpBuffer login = createPQExpBuffer();
 
-	memset(parts, 0, sizeof(*parts));
-	parts->hosts = parts->addresses = parts->ports = pg_strdup("");
-	if (options == NULL)
+	PQconninfoFree(PQconninfoParse(conninfo, &error));
+	if (error != NULL)
 	{
-		appendPQExpBufferStr(reasons, error != NULL ? error : "out of memory");
-		return false;
+		appendPQExpBufferStr(candidates.reasons, error);
+		return candidates;
 	}
-	for (option = options; option->keyword != NULL; option++)
+	candidates.login = unconstify(char *, conninfo);
+	for (size_t i = 0; i < lengthof(keywords); i++)
 	{
-		if (option->val == NULL)
-			continue;
-		if (strcmp(option->keyword, "host") == 0)
-			parts->hosts = pg_strdup(option->val);
-		else if (strcmp(option->keyword, "hostaddr") == 0)
-			parts->addresses = pg_strdup(option->val);
-		else if (strcmp(option->keyword, "port") == 0)
-			parts->ports = pg_strdup(option->val);
-		else
-			ctl_append_option(login, option->keyword, option->val);
+		const char *list = ctl_option_of(conninfo, keywords[i]);
+
+		lists[i] = list != NULL ? list : "";
+		candidates.login = ctl_without_option(candidates.login, keywords[i]);
 	}
-	parts->login = pg_strdup(login->data);
-	destroyPQExpBuffer(login);
-	PQconninfoFree(options);
-	return true;
+	add_candidates(&candidates, lists[0], lists[1], lists[2]);
+	return candidates;
 }
 
 /* What is given wins.  A member's own password is of no use to another user. */
@@ -329,10 +298,11 @@ merge_logins(const char *own, const char *given)
 
 /* Each host, in their order; the default where none is named. */
 static void
-add_candidates(Candidates *candidates, const Parts *parts)
+add_candidates(Candidates *candidates, const char *hosts, const char *addresses,
+			   const char *ports)
 {
-	int			n = Max(ctl_count_items(parts->ports),
-						Max(ctl_count_items(parts->hosts), ctl_count_items(parts->addresses)));
+	int			n = Max(ctl_count_items(ports),
+						Max(ctl_count_items(hosts), ctl_count_items(addresses)));
 	int			i;
 
 	for (i = 0; i < n && candidates->n < MAX_CANDIDATES; i++)
@@ -340,9 +310,9 @@ add_candidates(Candidates *candidates, const Parts *parts)
 		PQExpBuffer text = createPQExpBuffer();
 		int			known = 0;
 
-		ctl_append_option(text, "host", ctl_item_of(parts->hosts, i));
-		ctl_append_option(text, "hostaddr", ctl_item_of(parts->addresses, i));
-		ctl_append_option(text, "port", ctl_item_of(parts->ports, i));
+		ctl_append_option(text, "host", ctl_item_of(hosts, i));
+		ctl_append_option(text, "hostaddr", ctl_item_of(addresses, i));
+		ctl_append_option(text, "port", ctl_item_of(ports, i));
 		while (known < candidates->n && strcmp(candidates->address[known], text->data) != 0)
 			known++;
 		if (known == candidates->n)
@@ -365,7 +335,6 @@ ask_candidate(Candidates *candidates, const char *address, const char *login,
 {
 	PGconn	   *connection = ctl_connect_to_member(psprintf("%s %s " CONNECT_OPTIONS, login, address));
 	CtlState	state;
-	Parts		parts;
 
 	if (PQstatus(connection) != CONNECTION_OK)
 	{
@@ -395,13 +364,7 @@ ask_candidate(Candidates *candidates, const char *address, const char *login,
 	}
 	append_reason(candidates, address, state.reason != NULL ? state.reason : "it is not the primary");
 	if (state.reason == NULL && state.hosts[0] != '\0')
-	{
-		memset(&parts, 0, sizeof(parts));
-		parts.hosts = state.hosts;
-		parts.addresses = "";
-		parts.ports = state.ports;
-		add_candidates(candidates, &parts);
-	}
+		add_candidates(candidates, state.hosts, "", state.ports);
 	if (state.reason == NULL && state.primary_of != 0 && candidates->confirmed != 0 &&
 		state.primary_of >= candidates->confirmed && state.primary_of > candidates->fenced.epoch)
 	{

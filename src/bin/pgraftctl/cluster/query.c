@@ -199,22 +199,65 @@ ctl_query_text(PGconn *connection, const char *sql, int n_params, const char *co
 	return text;
 }
 
+char *
+ctl_query_or_empty(PGconn *connection, const char *sql)
+{
+	int			code;
+	char	   *value = ctl_query_text(connection, sql, 0, NULL, &code);
+
+	return value != NULL ? value : pg_strdup("");
+}
+
+int
+ctl_execute(PGconn *connection, const char *sql, int n_params, const char *const *params)
+{
+	int			code;
+
+	PQclear(ctl_query(connection, sql, n_params, params, &code));
+	return code;
+}
+
+bool
+ctl_check_superuser(PGconn *connection)
+{
+	const char *is_superuser = PQparameterStatus(connection, "is_superuser");
+
+	if (is_superuser != NULL && strcmp(is_superuser, "on") == 0)
+		return true;
+	pg_log_error("role \"%s\" is not a superuser", PQuser(connection));
+	pg_log_error_hint("Name a superuser with --username.");
+	return false;
+}
+
 int
 ctl_print_query(PGconn *connection, const char *sql, CtlFormat format)
+{
+	int			n;
+
+	return ctl_print_found(connection, sql, format, NULL, &n);
+}
+
+int
+ctl_print_found(PGconn *connection, const char *sql, CtlFormat format, const char *nothing, int *n)
 {
 	bool		json = format == CTL_JSON || format == CTL_YAML;
 	PGresult   *result;
 	int			code;
 
 	if (json)
-		sql = psprintf("SELECT coalesce(pg_catalog.json_agg(pg_catalog.row_to_json(rows)), '[]') FROM (%s) rows", sql);
+		sql = psprintf("SELECT coalesce(pg_catalog.json_agg(pg_catalog.row_to_json(rows)), '[]'), count(*) FROM (%s) rows", sql);
 	result = ctl_read(connection, sql, 0, NULL, &code);
-	if (result != NULL && json)
+	if (result == NULL)
+		return code;
+	*n = json ? (int) strtol(PQgetvalue(result, 0, 1), NULL, 10) : PQntuples(result);
+	if (json)
 		ctl_print_json(PQgetvalue(result, 0, 0), format);
-	else if (result != NULL)
+	else if (*n == 0 && format == CTL_PRETTY && nothing != NULL)
+		printf("%s\n", nothing);
+	else
 		ctl_print_rows(connection, result, format, NULL);
 	PQclear(result);
-	return code;
+	return CTL_OK;
 }
 
 int

@@ -36,6 +36,19 @@ extern int	ctl_read_all(PGconn *connection, const char *const *questions, int n,
 /* Reads rows and prints them; as JSON and YAML they are an array of objects.  Returns the exit code. */
 extern int	ctl_print_query(PGconn *connection, const char *sql, CtlFormat format);
 
+/* Like ctl_print_query(), with what is said when there are no rows; *n: how many there are. */
+extern int	ctl_print_found(PGconn *connection, const char *sql, CtlFormat format,
+							const char *nothing, int *n);
+
+/* Like ctl_query_text(), but returns "" for a null value, and after an error message. */
+extern char *ctl_query_or_empty(PGconn *connection, const char *sql);
+
+/* Like ctl_query(), but returns only the exit code. */
+extern int	ctl_execute(PGconn *connection, const char *sql, int n_params, const char *const *params);
+
+/* Returns false after an error message if the role of the session is no superuser. */
+extern bool ctl_check_superuser(PGconn *connection);
+
 /* Runs a statement, and prints `done` or else its only value.  Returns the exit code. */
 extern int	ctl_run_function(PGconn *connection, const char *sql, int n_params,
 							 const char *const *params, const char *done);

@@ -25,7 +25,6 @@
 #include "cli/options.h"
 #include "commands/commands.h"
 #include "datadir/wal_notes.h"
-#include "operations/clone.h"
 #include "server/locate.h"
 
 static int	run(CtlOptions *options);
@@ -43,6 +42,7 @@ const CtlCommand ctl_cmd_accept = {
 	.example = "accept -D /srv/pg/data",
 	.see = "[disaster recovery](recovery.md)",
 	.options = {CTL_OPTS_SERVER, &ctl_opt_yes},
+	.server = CTL_FINDS_SERVER,
 	.run = run
 };
 
@@ -56,8 +56,6 @@ run(CtlOptions *options)
 	char	   *directory;
 	bool		was_removed = false;
 
-	if (!ctl_locate_server(options, false))
-		return CTL_USAGE;
 	if (!ctl_check_not_root())
 		return CTL_FAILED;
 	directory = ctl_consensus_directory(options->data_directory);

@@ -12,11 +12,10 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
 #include "cluster/query.h"
 #include "commands/commands.h"
 
-static int	run(CtlOptions *options);
+static int	run(PGconn *connection, const CtlOptions *options);
 
 const CtlCommand ctl_cmd_add = {
 	.name = "add",
@@ -28,21 +27,15 @@ const CtlCommand ctl_cmd_add = {
 	"creates no login role, so the member would get no WAL.",
 	.example = "add -h db1 2 10.0.0.2 7001",
 	.options = {CTL_OPTS_CONNECTION, &ctl_opt_role},
-	.run = run
+	.run_connected = run
 };
 
 static int
-run(CtlOptions *options)
+run(PGconn *connection, const CtlOptions *options)
 {
 	const char *parameters[] = {
 		options->arguments[0], options->arguments[1], options->arguments[2], options->role
 	};
-	PGconn	   *connection = ctl_connect(options);
-	int			code;
 
-	if (connection == NULL)
-		return CTL_FAILED;
-	code = ctl_run_function(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $4)", 4, parameters, "Added.");
-	PQfinish(connection);
-	return code;
+	return ctl_run_function(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $4)", 4, parameters, "Added.");
 }

@@ -14,7 +14,6 @@
 
 #include "commands/commands.h"
 #include "operations/adopt.h"
-#include "server/locate.h"
 
 static int	run(CtlOptions *options);
 
@@ -40,14 +39,13 @@ const CtlCommand ctl_cmd_adopt = {
 		CTL_OPTS_SERVER, CTL_OPTS_MEMBER, &ctl_opt_username, &ctl_opt_check, &undo, &ctl_opt_timeout,
 		&ctl_opt_yes
 	},
+	.server = CTL_OWNS_SERVER,
 	.run = run
 };
 
 static int
 run(CtlOptions *options)
 {
-	if (!ctl_locate_server(options, false) || !ctl_check_not_root())
-		return CTL_USAGE;
 	if (options->node_id == 0)
 		options->node_id = 1;
 	if (options->cluster_id == NULL)

@@ -18,14 +18,12 @@
 
 #include "cli/options.h"
 #include "cluster/comparison.h"
-#include "cluster/connection.h"
 #include "cluster/query.h"
 #include "commands/commands.h"
 #include "operations/shared_rules.h"
 
-static int	run(CtlOptions *options);
+static int	run(PGconn *connection, const CtlOptions *options);
 static void name_witnesses(PGconn *connection);
-static bool require_superuser(PGconn *connection);
 static int	compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
 static char *add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n);
 
@@ -89,28 +87,19 @@ const CtlCommand ctl_cmd_check = {
 	"Exit status 0 means that all members answer and are alike, and 1 that they are not.",
 	.example = "check -h db1 -U postgres",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
-	.run = run
+	.run_connected = run
 };
 
 static int
-run(CtlOptions *options)
+run(PGconn *connection, const CtlOptions *options)
 {
-	PGconn	   *connection;
 	CtlMember  *members = NULL;
-	int			n = -1;
-	int			code = CTL_FAILED;
+	int			n = ctl_check_superuser(connection) ? ctl_connect_members(connection, &members) : -1;
+	int			code = n > 0 ? compare(connection, options, members, n) : CTL_FAILED;
 
-	connection = ctl_connect(options);
-	if (connection == NULL)
-		return CTL_FAILED;
-	if (require_superuser(connection))
-		n = ctl_connect_members(connection, &members);
-	if (n > 0)
-		code = compare(connection, options, members, n);
 	if (n > 0 && options->format == CTL_PRETTY)
 		name_witnesses(connection);
 	ctl_close_members(members, n);
-	PQfinish(connection);
 	return code;
 }
 
@@ -126,19 +115,6 @@ name_witnesses(PGconn *connection)
 	for (i = 0; i < PQntuples(rows); i++)
 		printf("Member %s (%s) is a witness, and is not compared.\n", PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1));
 	PQclear(rows);
-}
-
-/* Nobody else may read pg_hba.conf. */
-static bool
-require_superuser(PGconn *connection)
-{
-	const char *is_superuser = PQparameterStatus(connection, "is_superuser");
-
-	if (is_superuser != NULL && strcmp(is_superuser, "on") == 0)
-		return true;
-	pg_log_error("role \"%s\" is not a superuser", PQuser(connection));
-	pg_log_error_hint("Name a superuser with --username.");
-	return false;
 }
 
 /* Exit code 0 = all members answer, and are alike. */

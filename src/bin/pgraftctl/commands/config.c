@@ -15,9 +15,7 @@
 #include "commands/commands.h"
 #include "operations/settings.h"
 
-static int	run_show(CtlOptions *options);
 static int	run_set(CtlOptions *options);
-static int	run_edit(CtlOptions *options);
 
 static bool reset = false;
 
@@ -41,7 +39,7 @@ static const CtlCommand ctl_cmd_config_show = {
 	"members.  With `NAME`, shows these settings.",
 	.example = "config show -h db1 work_mem",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
-	.run = run_show
+	.run_connected = ctl_config_show
 };
 
 static const CtlCommand ctl_cmd_config_set = {
@@ -65,7 +63,7 @@ static const CtlCommand ctl_cmd_config_edit = {
 	"the text lacks is reset.  Shows the difference, and applies it after a confirmation.",
 	.example = "config edit -h db1",
 	.options = {CTL_OPTS_CONNECTION, &restart, &ctl_opt_timeout, &ctl_opt_yes},
-	.run = run_edit
+	.run_connected = ctl_config_edit
 };
 
 static const CtlCommand *const subcommands[] = {
@@ -85,19 +83,7 @@ const CtlCommand ctl_cmd_config = {
 };
 
 static int
-run_show(CtlOptions *options)
-{
-	return ctl_config_show(options);
-}
-
-static int
 run_set(CtlOptions *options)
 {
 	return ctl_config_set(options, reset);
-}
-
-static int
-run_edit(CtlOptions *options)
-{
-	return ctl_config_edit(options);
 }

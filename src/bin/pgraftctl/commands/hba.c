@@ -30,7 +30,7 @@
 typedef char *(*Change) (const CtlOptions *options, const char *text, const char *rule);
 
 static int	run_show(CtlOptions *options);
-static int	run_edit(CtlOptions *options);
+static int	run_edit(PGconn *connection, const CtlOptions *options);
 static int	run_add(CtlOptions *options);
 static int	run_remove(CtlOptions *options);
 static int	edit(PGconn *connection, const CtlOptions *options, const CtlRules *present);
@@ -80,7 +80,7 @@ static const CtlCommand edit_command = {
 	"after a confirmation.",
 	.example = "hba edit -h db1 --yes rules.conf",
 	.options = {CTL_OPTS_CONNECTION, &dry_run, &ctl_opt_timeout, &ctl_opt_yes},
-	.run = run_edit
+	.run_connected = run_edit
 };
 
 static const CtlCommand add_command = {
@@ -144,16 +144,11 @@ run_show(CtlOptions *options)
 }
 
 static int
-run_edit(CtlOptions *options)
+run_edit(PGconn *connection, const CtlOptions *options)
 {
-	PGconn	   *connection = ctl_connect(options);
 	CtlRules	present;
-	int			code = CTL_FAILED;
 
-	if (connection != NULL && ctl_read_rules(connection, &present))
-		code = edit(connection, options, &present);
-	PQfinish(connection);
-	return code;
+	return ctl_read_rules(connection, &present) ? edit(connection, options, &present) : CTL_FAILED;
 }
 
 static int

@@ -14,9 +14,6 @@
 
 #include "commands/commands.h"
 #include "operations/leave.h"
-#include "server/locate.h"
-
-static int	run(CtlOptions *options);
 
 static const CtlOption drop_extension = {
 	.name = "drop-extension",
@@ -40,13 +37,6 @@ const CtlCommand ctl_cmd_leave = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_username, &drop_extension,
 		&ctl_opt_timeout, &ctl_opt_yes
 	},
-	.run = run
+	.server = CTL_OWNS_SERVER,
+	.run = ctl_leave
 };
-
-static int
-run(CtlOptions *options)
-{
-	if (!ctl_locate_server(options, false) || !ctl_check_not_root())
-		return CTL_USAGE;
-	return ctl_leave(options);
-}

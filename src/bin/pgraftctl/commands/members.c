@@ -15,8 +15,6 @@
 #include "commands/commands.h"
 #include "operations/status.h"
 
-static int	run(CtlOptions *options);
-
 const CtlCommand ctl_cmd_members = {
 	.name = "members",
 	.group = CTL_GROUP_SHOW,
@@ -25,11 +23,5 @@ const CtlCommand ctl_cmd_members = {
 	"log positions.  It works in every mode.",
 	.example = "members -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
-	.run = run
+	.run = ctl_show_members
 };
-
-static int
-run(CtlOptions *options)
-{
-	return ctl_show_members(options);
-}

@@ -12,11 +12,10 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
 #include "cluster/query.h"
 #include "commands/commands.h"
 
-static int	run(CtlOptions *options);
+static int	run(PGconn *connection, const CtlOptions *options);
 
 const CtlCommand ctl_cmd_pause = {
 	.name = "pause",
@@ -25,19 +24,12 @@ const CtlCommand ctl_cmd_pause = {
 	.details = "Stops automatic failovers and scheduled switchovers until `pgraftctl resume`.",
 	.example = "pause -h db1",
 	.options = {CTL_OPTS_CONNECTION},
-	.run = run
+	.run_connected = run
 };
 
 static int
-run(CtlOptions *options)
+run(PGconn *connection, const CtlOptions *options)
 {
-	PGconn	   *connection = ctl_connect(options);
-	int			code;
-
-	if (connection == NULL)
-		return CTL_FAILED;
-	code = ctl_run_function(connection, "SELECT pgraft_pause()", 0, NULL,
+	return ctl_run_function(connection, "SELECT pgraft_pause()", 0, NULL,
 							psprintf("Paused.  No automatic failover happens until \"%s\".", ctl_command(options, "resume")));
-	PQfinish(connection);
-	return code;
 }

@@ -14,9 +14,6 @@
 
 #include "commands/commands.h"
 #include "operations/recover.h"
-#include "server/locate.h"
-
-static int	run(CtlOptions *options);
 
 const CtlCommand ctl_cmd_recover = {
 	.name = "recover",
@@ -30,11 +27,6 @@ const CtlCommand ctl_cmd_recover = {
 	.example = "recover -D /srv/pg/data",
 	.see = "[disaster recovery](recovery.md)",
 	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout, &ctl_opt_yes},
-	.run = run
+	.server = CTL_FINDS_SERVER,
+	.run = ctl_recover_server
 };
-
-static int
-run(CtlOptions *options)
-{
-	return ctl_locate_server(options, false) ? ctl_recover_server(options) : CTL_USAGE;
-}

@@ -14,9 +14,6 @@
 
 #include "commands/commands.h"
 #include "operations/repair.h"
-#include "server/locate.h"
-
-static int	run(CtlOptions *options);
 
 static const CtlOption force = {
 	.name = "force",
@@ -39,11 +36,6 @@ const CtlCommand ctl_cmd_rejoin = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_from_username, &force,
 		&ctl_opt_no_start, &ctl_opt_timeout, &ctl_opt_yes
 	},
-	.run = run
+	.server = CTL_FINDS_SERVER,
+	.run = ctl_repair_server
 };
-
-static int
-run(CtlOptions *options)
-{
-	return ctl_locate_server(options, false) ? ctl_repair_server(options) : CTL_USAGE;
-}

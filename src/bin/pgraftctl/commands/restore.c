@@ -14,9 +14,6 @@
 
 #include "commands/commands.h"
 #include "operations/restore.h"
-#include "server/locate.h"
-
-static int	run(CtlOptions *options);
 
 const CtlCommand ctl_cmd_restore = {
 	.name = "restore",
@@ -30,11 +27,6 @@ const CtlCommand ctl_cmd_restore = {
 	.example = "restore -D /srv/pg/data --timeout 1h",
 	.see = "[restore to a point in time](recovery.md#restore-to-a-point-in-time)",
 	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout, &ctl_opt_yes},
-	.run = run
+	.server = CTL_FINDS_SERVER,
+	.run = ctl_restore
 };
-
-static int
-run(CtlOptions *options)
-{
-	return ctl_locate_server(options, false) ? ctl_restore(options) : CTL_USAGE;
-}

@@ -12,11 +12,10 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
 #include "cluster/query.h"
 #include "commands/commands.h"
 
-static int	run(CtlOptions *options);
+static int	run(PGconn *connection, const CtlOptions *options);
 
 const CtlCommand ctl_cmd_resume = {
 	.name = "resume",
@@ -25,18 +24,12 @@ const CtlCommand ctl_cmd_resume = {
 	.details = "Ends a pause, so that automatic failovers and scheduled switchovers can happen again.",
 	.example = "resume -h db1",
 	.options = {CTL_OPTS_CONNECTION},
-	.run = run
+	.run_connected = run
 };
 
 static int
-run(CtlOptions *options)
+run(PGconn *connection, const CtlOptions *options)
 {
-	PGconn	   *connection = ctl_connect(options);
-	int			code;
-
-	if (connection == NULL)
-		return CTL_FAILED;
-	code = ctl_run_function(connection, "SELECT pgraft_resume()", 0, NULL, "Resumed.");
-	PQfinish(connection);
-	return code;
+	(void) options;
+	return ctl_run_function(connection, "SELECT pgraft_resume()", 0, NULL, "Resumed.");
 }

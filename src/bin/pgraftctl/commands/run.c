@@ -39,14 +39,13 @@ const CtlCommand ctl_cmd_run = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_username, &ctl_opt_password_file,
 		CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_timeout
 	},
+	.server = CTL_FINDS_SERVER,
 	.run = run
 };
 
 static int
 run(CtlOptions *options)
 {
-	if (!ctl_locate_server(options, false))
-		return CTL_USAGE;
 	if (options->node_id != 0 && options->from == NULL)
 		return ctl_wrong_usage("option --node-id needs --from");
 	if (options->node_id != 0 && !ctl_check_not_root())

@@ -14,9 +14,6 @@
 
 #include "commands/commands.h"
 #include "operations/start_stop.h"
-#include "server/locate.h"
-
-static int	run(CtlOptions *options);
 
 const CtlCommand ctl_cmd_start = {
 	.name = "start",
@@ -31,13 +28,6 @@ const CtlCommand ctl_cmd_start = {
 	"`start.conf`.",
 	.example = "start --cluster 15/main",
 	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout},
-	.run = run
+	.server = CTL_OWNS_SERVER,
+	.run = ctl_start
 };
-
-static int
-run(CtlOptions *options)
-{
-	if (!ctl_locate_server(options, false) || !ctl_check_not_root())
-		return CTL_USAGE;
-	return ctl_start(options);
-}

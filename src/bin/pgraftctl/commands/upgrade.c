@@ -14,9 +14,6 @@
 
 #include "commands/commands.h"
 #include "operations/upgrade.h"
-#include "server/locate.h"
-
-static int	run(CtlOptions *options);
 
 static const CtlOption to = {
 	.name = "to", .argument = "BINDIR",
@@ -63,13 +60,6 @@ const CtlCommand ctl_cmd_upgrade = {
 		CTL_OPTS_SERVER, &to, &new_data, &transfer, &no_trial, &ctl_opt_username, &ctl_opt_check,
 		&undo, &ctl_opt_timeout, &ctl_opt_yes
 	},
-	.run = run
+	.server = CTL_OWNS_SERVER,
+	.run = ctl_upgrade
 };
-
-static int
-run(CtlOptions *options)
-{
-	if (!ctl_locate_server(options, false) || !ctl_check_not_root())
-		return CTL_USAGE;
-	return ctl_upgrade(options);
-}

@@ -13,7 +13,6 @@
 #include "pgraftctl.h"
 
 #include "conf/passfile.h"
-#include "util/text.h"
 
 char *
 ctl_passfile_line(const char *user, const char *password)

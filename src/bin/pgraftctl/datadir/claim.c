@@ -16,8 +16,6 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
 #include "pgraft/claim.h"
 
 #include "conf/member_text.h"
@@ -55,14 +53,9 @@ ctl_check_claim(const char *data_directory)
 bool
 ctl_is_claimed(const char *data_directory)
 {
-	char	   *path = psprintf("%s/%s", data_directory, PGRAFT_CLAIM_FILE);
-	char	   *text = NULL;
-	bool		claimed = access(path, F_OK) == 0 && ctl_read_file(path, &text) &&
-		strncmp(text, PGRAFT_CLAIM_WORDS, strlen(PGRAFT_CLAIM_WORDS)) == 0;
+	char	   *text = ctl_read_optional(psprintf("%s/%s", data_directory, PGRAFT_CLAIM_FILE));
 
-	pg_free(text);
-	pg_free(path);
-	return claimed;
+	return text != NULL && strncmp(text, PGRAFT_CLAIM_WORDS, strlen(PGRAFT_CLAIM_WORDS)) == 0;
 }
 
 /*

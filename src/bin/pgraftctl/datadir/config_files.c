@@ -26,7 +26,6 @@
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
 #include "datadir/paths.h"
-#include "util/files.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 
@@ -215,16 +214,6 @@ ctl_with_includes(const char *text, const char *data_directory)
  * ----------------------------------------------------------------
  */
 
-char *
-ctl_read_or_empty(const char *path)
-{
-	struct stat status;
-	char	   *text;
-
-	return stat(path, &status) == 0 && !S_ISDIR(status.st_mode) && access(path, R_OK) == 0 &&
-		ctl_read_file(path, &text) ? text : pg_strdup("");
-}
-
 /* Returns false after an error message if the file has a zero byte, where the text ends. */
 static bool
 check_text(const char *path, const char *text)
@@ -271,13 +260,9 @@ ctl_forget_settings(const char *data_directory, const char *const *patterns)
 char *
 ctl_read_setting(const char *data_directory, const char *name)
 {
-	char	   *argv[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
-	int			n = ctl_add_configuration(argv, 3, data_directory);
-	char	   *value;
+	char	   *question[] = {"-C", unconstify(char *, name), NULL};
+	char	   *value = ctl_capture(ctl_more_arguments(ctl_postgres_command(data_directory), question));
 
-	argv[n++] = "-C";
-	argv[n++] = unconstify(char *, name);
-	value = ctl_capture(argv);
 	if (value != NULL)
 		value[strcspn(value, "\n")] = '\0';
 	return value;
@@ -326,11 +311,10 @@ find_in_initial_cluster(const char *data_directory, PgraftListedMember *member)
 bool
 ctl_check_configuration(const char *data_directory, const CtlConfiguration *configuration)
 {
-	char	   *argv[8] = {ctl_find_program("postgres"), "-C", "port", "-D", unconstify(char *, data_directory)};
+	char	  **argv = ctl_more_arguments(ctl_postgres_command(data_directory), (char *[]) {"-C", "port", NULL});
 	const SimpleStringListCell *file;
 	const char *fault = "";
 
-	(void) ctl_add_configuration(argv, 5, data_directory);
 	fflush(stdout);
 	for (file = configuration->files.head; file != NULL; file = file->next)
 	{

@@ -44,9 +44,6 @@ extern bool ctl_has_includes(const char *data_directory);
 /* Returns the text of postgresql.conf with those include lines of a member that are missing. */
 extern char *ctl_with_includes(const char *text, const char *data_directory);
 
-/* Returns the text of a file, or "" if it cannot be read. */
-extern char *ctl_read_or_empty(const char *path);
-
 /* Appends entries to a file unless they are in force there.  Returns false after an error message. */
 extern bool ctl_add_settings(const char *path, const char *entries);
 

@@ -52,7 +52,6 @@
 #include "datadir/own_files.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
-#include "util/spawn.h"
 #include "util/trees.h"
 
 #define HALF "pgsql_tmp.half"
@@ -67,7 +66,6 @@ static void remove_data(const char *data_directory, const char *log_directory);
 static void remove_tablespaces(const char *directory);
 static bool move_up(const char *data_directory, const char *copy, const char *log_directory);
 static bool move_part(const char *link, bool keep_link);
-static char *read_link(const char *path);
 static char *parent_of_part(const char *target);
 static bool exists(const char *directory, const char *name);
 
@@ -181,8 +179,7 @@ rename_copy(const char *data_directory, const char *from, const char *to)
 		rename(psprintf("%s/%s", data_directory, from), psprintf("%s/%s", data_directory, to)) == 0 &&
 		fsync_fname(data_directory, true) == 0)
 		return true;
-	pg_log_error("could not rename \"%s\" to \"%s\" in \"%s\": %m", from, to, data_directory);
-	return false;
+	return ctl_fail("could not rename \"%s\" to \"%s\" in \"%s\": %m", from, to, data_directory);
 }
 
 char *
@@ -239,7 +236,7 @@ discard_copy(const char *data_directory)
 
 	for (name = names; *name != NULL; name++)
 	{
-		char	   *target = read_link(psprintf("%s/%s", spaces, *name));
+		char	   *target = ctl_read_link(psprintf("%s/%s", spaces, *name));
 
 		if (target != NULL && parent_of_part(target) != NULL)
 			(void) ctl_remove_tree(target);
@@ -284,7 +281,7 @@ remove_tablespaces(const char *directory)
 
 	for (name = names; *name != NULL; name++)
 	{
-		char	   *target = read_link(psprintf("%s/%s", directory, *name));
+		char	   *target = ctl_read_link(psprintf("%s/%s", directory, *name));
 
 		if (target != NULL)
 			(void) ctl_remove_tree(psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, target));
@@ -335,7 +332,7 @@ move_up(const char *data_directory, const char *copy, const char *log_directory)
 static bool
 move_part(const char *link, bool keep_link)
 {
-	char	   *target = read_link(link);
+	char	   *target = ctl_read_link(link);
 	char	   *parent = target != NULL ? parent_of_part(target) : NULL;
 	char	   *fresh = psprintf("%s.new", link);
 
@@ -348,18 +345,7 @@ move_part(const char *link, bool keep_link)
 	(void) unlink(fresh);
 	if (symlink(parent, fresh) == 0 && rename(fresh, link) == 0)
 		return true;
-	pg_log_error("could not create symbolic link \"%s\": %m", link);
-	return false;
-}
-
-/* NULL when it is none. */
-static char *
-read_link(const char *path)
-{
-	char		target[MAXPGPATH];
-	ssize_t		length = readlink(path, target, sizeof(target) - 1);
-
-	return length > 0 ? pnstrdup(target, length) : NULL;
+	return ctl_fail("could not create symbolic link \"%s\": %m", link);
 }
 
 /* NULL when the target of a link is no part of a copy. */

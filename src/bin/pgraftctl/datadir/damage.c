@@ -26,7 +26,6 @@
 #include <unistd.h>
 
 #include "datadir/damage.h"
-#include "util/files.h"
 #include "util/trees.h"
 
 #define COPIES_FILE "%s/damage_copies"

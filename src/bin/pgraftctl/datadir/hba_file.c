@@ -17,8 +17,6 @@
 #include "conf/hba.h"
 #include "datadir/config_files.h"
 #include "datadir/hba_file.h"
-#include "util/files.h"
-#include "util/text.h"
 
 static const char *host_type(const CtlOptions *options);
 

@@ -22,7 +22,6 @@
 #include "datadir/identity.h"
 #include "datadir/journal.h"
 #include "datadir/wal_notes.h"
-#include "util/files.h"
 #include "util/trees.h"
 
 bool
@@ -85,10 +84,7 @@ ctl_set_aside(CtlPast *past)
 	memset(&error, 0, sizeof(error));
 	pgraft_io_posix(&io);
 	if (pgraft_storage_set_aside(&io, past->directory, aside, sizeof(aside), &error) != PGRAFT_OK)
-	{
-		pg_log_error("%s", error.message);
-		return false;
-	}
+		return ctl_fail("%s", error.message);
 	pg_log_info("moved the state of member %d of cluster \"%s\" to \"%s\"", past->node_id,
 				past->cluster_id, aside);
 	past->node_id = 0;
@@ -98,8 +94,7 @@ ctl_set_aside(CtlPast *past)
 bool
 ctl_is_alone(const CtlPast *past)
 {
-	char	   *path = psprintf("%s/hosts", past->directory);
-	char	   *hosts;
+	char	   *hosts = ctl_noted_hosts(past->directory);
 
-	return access(path, F_OK) != 0 || (ctl_read_file(path, &hosts) && strchr(hosts, ',') == NULL);
+	return hosts != NULL ? strchr(hosts, ',') == NULL : !ctl_exists(past->directory, "hosts");
 }

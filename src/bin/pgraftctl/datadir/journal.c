@@ -130,7 +130,6 @@ static bool damaged(const Reader *reader, const char *cause);
 static const char *field_value(const Field *field, const void *record);
 static bool write_journal(const char *path, const Field *fields, const void *record);
 static bool copy_file(const char *from, const char *directory, const char *name);
-static bool has_control_file(const char *data_directory);
 
 /* ----------------------------------------------------------------
  * Reading
@@ -149,10 +148,7 @@ read_journal(Reader *reader, bool *exists)
 	if (file == NULL && cause == ENOENT && (lstat(reader->path, &status) != 0 || !S_ISLNK(status.st_mode)))
 		return true;
 	if (file == NULL)
-	{
-		pg_log_error("could not open file \"%s\": %s", reader->path, strerror(cause));
-		return false;
-	}
+		return ctl_fail("could not open file \"%s\": %s", reader->path, strerror(cause));
 	valid = read_lines(reader, file);
 	fclose(file);
 	reader->line = 0;
@@ -424,7 +420,7 @@ bool
 ctl_has_old_join_marker(const char *data_directory)
 {
 	return access(psprintf("%s.joining", data_directory), F_OK) == 0 &&
-		access(psprintf("%s/postmaster.opts", data_directory), F_OK) != 0;
+		!ctl_exists(data_directory, "postmaster.opts");
 }
 
 char *
@@ -469,7 +465,7 @@ ctl_note_progress(const CtlOptions *options, const char *name, const char *login
 	{
 		if (!ctl_read_member_note(directory, &before))
 			return false;
-		note.keeps_data = before.unfinished ? before.keeps_data : has_control_file(directory);
+		note.keeps_data = before.unfinished ? before.keeps_data : ctl_exists(directory, CTL_CONTROL_FILE);
 	}
 	note.options.name = name;
 
@@ -482,12 +478,6 @@ ctl_note_progress(const CtlOptions *options, const char *name, const char *login
 
 	/* an interrupted "leave" was about an earlier membership */
 	return (!finished || ctl_forget_leaving(directory)) && ctl_write_member_note(directory, &note);
-}
-
-static bool
-has_control_file(const char *data_directory)
-{
-	return access(psprintf("%s/global/pg_control", data_directory), F_OK) == 0;
 }
 
 /* ----------------------------------------------------------------
@@ -526,10 +516,7 @@ ctl_begin_record(const char *data_directory, CtlRecord *record, const char *sett
 
 	(void) ctl_remove_tree(fresh);
 	if (mkdir(fresh, S_IRWXU) != 0)
-	{
-		pg_log_error("could not create directory \"%s\": %m", fresh);
-		return false;
-	}
+		return ctl_fail("could not create directory \"%s\": %m", fresh);
 	if (!copy_file(record->main_file, fresh, "postgresql.conf") ||
 		!copy_file(record->hba_file, fresh, "pg_hba.conf") ||
 		(access(automatic, F_OK) == 0 && !copy_file(automatic, fresh, "postgresql.auto.conf")) ||
@@ -544,10 +531,7 @@ ctl_begin_record(const char *data_directory, CtlRecord *record, const char *sett
 	(void) ctl_remove_tree(record->directory);
 	if (fsync_fname(fresh, true) != 0 || rename(fresh, record->directory) != 0 ||
 		fsync_parent_path(record->directory) != 0)
-	{
-		pg_log_error("could not rename \"%s\" to \"%s\": %m", fresh, record->directory);
-		return false;
-	}
+		return ctl_fail("could not rename \"%s\" to \"%s\": %m", fresh, record->directory);
 	record->exists = true;
 	return true;
 }
@@ -578,17 +562,13 @@ ctl_remove_record(CtlRecord *record)
 		return false;
 	if (ctl_remove_tree(record->directory))
 		return true;
-	pg_log_error("could not remove directory \"%s\": %m", record->directory);
-	return false;
+	return ctl_fail("could not remove directory \"%s\": %m", record->directory);
 }
 
 char *
 ctl_recorded_file(const CtlRecord *record, const char *name)
 {
-	char	   *path = psprintf("%s/%s", record->directory, name);
-	char	   *text;
-
-	return record->exists && access(path, F_OK) == 0 && ctl_read_file(path, &text) ? text : NULL;
+	return record->exists ? ctl_read_optional(psprintf("%s/%s", record->directory, name)) : NULL;
 }
 
 /* ----------------------------------------------------------------
@@ -612,7 +592,7 @@ ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade)
 	upgrade->directory = pg_strdup(data_directory);
 	if (!read_journal(&reader, &exists))
 		return false;
-	if (exists && upgrade->state == CTL_UPGRADE_DONE && has_control_file(data_directory))
+	if (exists && upgrade->state == CTL_UPGRADE_DONE && ctl_exists(data_directory, CTL_CONTROL_FILE))
 	{
 		*upgrade = (CtlUpgrade) {.directory = upgrade->directory};
 		return ctl_forget_upgrade(upgrade);

@@ -15,12 +15,11 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "datadir/lock.h"
 
-static bool has_open(int pid, const struct stat *file);
+static bool has_open(int pid, const char *file);
 static bool is_supervisor(int pid);
 
 static int	supervisor_lock = -1;
@@ -30,9 +29,8 @@ ctl_lock_supervisor(const char *data_directory)
 {
 	if (ctl_try_lock_supervisor(data_directory))
 		return true;
-	pg_log_error("another \"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\"",
-				 data_directory);
-	return false;
+	return ctl_fail("another \"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\"",
+					data_directory);
 }
 
 bool
@@ -61,8 +59,8 @@ ctl_unlock_supervisor(void)
 pid_t
 ctl_supervisor_pid(const char *data_directory)
 {
-	struct stat lock;
-	FILE	   *locks = stat(psprintf("%s.lock", data_directory), &lock) == 0 ? fopen("/proc/locks", "r") : NULL;
+	char	   *lock = psprintf("%s.lock", data_directory);
+	FILE	   *locks = access(lock, F_OK) == 0 ? fopen("/proc/locks", "r") : NULL;
 	char		line[256];
 	pid_t		found = 0;
 
@@ -72,7 +70,7 @@ ctl_supervisor_pid(const char *data_directory)
 	{
 		int			pid;
 
-		if (sscanf(line, "%*d: FLOCK ADVISORY WRITE %d", &pid) == 1 && is_supervisor(pid) && has_open(pid, &lock))
+		if (sscanf(line, "%*d: FLOCK ADVISORY WRITE %d", &pid) == 1 && is_supervisor(pid) && has_open(pid, lock))
 			found = pid;
 	}
 	fclose(locks);
@@ -80,18 +78,15 @@ ctl_supervisor_pid(const char *data_directory)
 }
 
 static bool
-has_open(int pid, const struct stat *file)
+has_open(int pid, const char *file)
 {
 	glob_t		descriptors;
-	struct stat open_file;
 	bool		found = false;
-	size_t		i;
 
 	if (glob(psprintf("/proc/%d/fd/*", pid), 0, NULL, &descriptors) != 0)
 		return false;
-	for (i = 0; i < descriptors.gl_pathc && !found; i++)
-		found = stat(descriptors.gl_pathv[i], &open_file) == 0 &&
-			open_file.st_dev == file->st_dev && open_file.st_ino == file->st_ino;
+	for (size_t i = 0; i < descriptors.gl_pathc && !found; i++)
+		found = ctl_is_same_file(descriptors.gl_pathv[i], file);
 	globfree(&descriptors);
 	return found;
 }

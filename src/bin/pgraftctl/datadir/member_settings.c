@@ -19,11 +19,9 @@
 #include "pgraftctl.h"
 
 #include <netdb.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/file_utils.h"
-#include "pqexpbuffer.h"
+#include "common/username.h"
 
 #include "pgraft/cluster_settings.h"
 
@@ -37,7 +35,6 @@
 #include "datadir/identity.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
-#include "util/spawn.h"
 
 #define PASSWORD_BYTES 24
 
@@ -107,20 +104,38 @@ ctl_member_conninfo(const CtlOptions *options, const char *name)
 	return text->data;
 }
 
-static void
-append_certificates(PQExpBuffer text, const char *directory, const char *name)
+/* Members check each other's certificate, also for the WAL. */
+char *
+ctl_certificate_settings(const CtlOptions *options, const char *name)
 {
-	char	   *certificate = psprintf("%s/%s.crt", directory, name);
-	char	   *key = psprintf("%s/%s.key", directory, name);
-	char	   *authority = psprintf("%s/ca.crt", directory);
+	const char *directory = options->certificates;
+	char	   *certificate;
+	char	   *key;
+	char	   *authority;
 
-	append_setting(text, "pgraft.ssl_cert_file", certificate);
-	append_setting(text, "pgraft.ssl_key_file", key);
-	append_setting(text, "pgraft.ssl_ca_file", authority);
-	append_setting(text, "ssl", "on");
-	append_setting(text, "ssl_cert_file", certificate);
-	append_setting(text, "ssl_key_file", key);
-	append_setting(text, "ssl_ca_file", authority);
+	if (directory == NULL)
+		return pg_strdup("");
+	certificate = ctl_conf_entry("ssl_cert_file", psprintf("%s/%s.crt", directory, name));
+	key = ctl_conf_entry("ssl_key_file", psprintf("%s/%s.key", directory, name));
+	authority = ctl_conf_entry("ssl_ca_file", psprintf("%s/ca.crt", directory));
+	return psprintf("pgraft.%spgraft.%spgraft.%sssl = 'on'\n%s%s%s",
+					certificate, key, authority, certificate, key, authority);
+}
+
+char *
+ctl_identity_settings(const CtlOptions *options, const char *name)
+{
+	PQExpBuffer text = createPQExpBuffer();
+
+	append_setting(text, "pgraft.mode", "ha");
+	append_setting(text, "pgraft.cluster_id", options->cluster_id);
+	appendPQExpBuffer(text, "pgraft.node_id = %d\n", options->node_id);
+	append_setting(text, "pgraft.name", name);
+	append_setting(text, "pgraft.address", options->address);
+	appendPQExpBuffer(text, "pgraft.port = %d\n", options->consensus_port);
+	append_setting(text, "pgraft.postgres_address",
+				   options->postgres_address != NULL ? options->postgres_address : options->address);
+	return text->data;
 }
 
 /*
@@ -161,13 +176,7 @@ member_settings(const CtlOptions *options, const char *name)
 	appendPQExpBufferStr(text, "# Written by pgraftctl: what makes this server a member of its cluster.\n"
 						 "# You can change the values, and add other settings.\n");
 	append_setting(text, "shared_preload_libraries", ctl_libraries(options->data_directory));
-	append_setting(text, "pgraft.mode", "ha");
-	append_setting(text, "pgraft.cluster_id", options->cluster_id);
-	appendPQExpBuffer(text, "pgraft.node_id = %d\n", options->node_id);
-	append_setting(text, "pgraft.name", name);
-	append_setting(text, "pgraft.address", options->address);
-	appendPQExpBuffer(text, "pgraft.port = %d\n", options->consensus_port);
-	append_setting(text, "pgraft.postgres_address", postgres_address);
+	appendPQExpBufferStr(text, ctl_identity_settings(options, name));
 	append_setting(text, "listen_addresses", options->listen_addresses != NULL ?
 				   options->listen_addresses : listen_addresses(postgres_address));
 	appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
@@ -180,8 +189,7 @@ member_settings(const CtlOptions *options, const char *name)
 	 */
 	append_setting(text, "primary_conninfo",
 				   psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
-	if (options->certificates != NULL)
-		append_certificates(text, options->certificates, name);
+	appendPQExpBufferStr(text, ctl_certificate_settings(options, name));
 	return text->data;
 }
 
@@ -249,4 +257,10 @@ ctl_write_configuration(const CtlOptions *options, const char *name)
 	text = ctl_with_includes(old, options->data_directory);
 	return (strcmp(text, old) == 0 || ctl_write_file(main_file, text, ctl_file_mode(main_file))) &&
 		ctl_admit_members(options);
+}
+
+const char *
+ctl_superuser(const CtlOptions *options)
+{
+	return options->user != NULL ? options->user : pg_strdup(get_user_name_or_exit("pgraftctl"));
 }

@@ -24,4 +24,11 @@ extern bool ctl_write_passfile(const char *data_directory, const char *user,
 							   const char *password);
 extern char *ctl_member_name(const CtlOptions *options);
 
+/* Returns --username, or else the name of the user who runs this program, as initdb and libpq do. */
+extern const char *ctl_superuser(const CtlOptions *options);
+
+/* Return lines of pgraft.conf: those that say which member a server is, and those for --certificates. */
+extern char *ctl_identity_settings(const CtlOptions *options, const char *name);
+extern char *ctl_certificate_settings(const CtlOptions *options, const char *name);
+
 #endif							/* PGRAFTCTL_DATADIR_MEMBER_SETTINGS_H */

@@ -64,33 +64,28 @@ ctl_is_configured_outside(const char *data_directory)
 char *
 ctl_member_file(const char *data_directory)
 {
-	char	   *directory = ctl_main_file(data_directory);
-
-	get_parent_directory(directory);
-	return psprintf("%s/pgraft.conf", directory);
+	return psprintf("%s/pgraft.conf", ctl_parent(ctl_main_file(data_directory)));
 }
 
-/* Options of "postgres" that say where it is; returns the new length of argv. */
-int
-ctl_add_configuration(char **argv, int n, const char *data_directory)
+char	  **
+ctl_postgres_command(const char *data_directory)
 {
-	if (ctl_is_configured_outside(data_directory))
-	{
-		argv[n++] = "-c";
-		argv[n++] = psprintf(OPTION "%s", ctl_main_file(data_directory));
-	}
-	return n;
+	char	   *argv[] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory), NULL};
+	char	   *file = ctl_main_file(data_directory);
+	char	   *outside[] = {"-c", psprintf(OPTION "%s", file), NULL};
+	bool		is_inside = strcmp(file, psprintf("%s/" MAIN_FILE, data_directory)) == 0;
+
+	return ctl_more_arguments(argv, is_inside ? (char *[]) {NULL} : outside);
 }
 
 /* Each option stands in quotes.  NULL when none names a file that is there. */
 static char *
 file_of_last_start(const char *data_directory)
 {
-	char	   *path = psprintf("%s/postmaster.opts", data_directory);
-	char	   *text;
+	char	   *text = ctl_read_optional(psprintf("%s/postmaster.opts", data_directory));
 	char	   *found;
 
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &text) ||
+	if (text == NULL ||
 		((found = strstr(text, OPTION)) == NULL && (found = strstr(text, LONG_OPTION)) == NULL))
 		return NULL;
 	found += strcspn(found, "=") + 1;
@@ -170,11 +165,9 @@ ctl_packaged_data(const char *directory)
 bool
 ctl_make_parent(const char *data_directory)
 {
-	char	   *parent = pg_strdup(data_directory);
+	char	   *parent = ctl_parent(data_directory);
 
-	get_parent_directory(parent);
 	if (pg_mkdir_p(parent, 0700) == 0)
 		return true;
-	pg_log_error("could not create directory \"%s\": %m", parent);
-	return false;
+	return ctl_fail("could not create directory \"%s\": %m", parent);
 }

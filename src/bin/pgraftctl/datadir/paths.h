@@ -13,7 +13,9 @@
 extern char *ctl_main_file(const char *data_directory);
 extern bool ctl_is_configured_outside(const char *data_directory);
 extern char *ctl_member_file(const char *data_directory);
-extern int	ctl_add_configuration(char **argv, int n, const char *data_directory);
+
+/* Returns the program "postgres" with the options that name this data directory and its configuration. */
+extern char **ctl_postgres_command(const char *data_directory);
 extern char *ctl_packaged_directory(void);
 extern char *ctl_packaged_data(const char *directory);
 extern bool ctl_is_packaged(const char *cluster);

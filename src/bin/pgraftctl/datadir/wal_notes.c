@@ -23,7 +23,6 @@
 
 #include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
-#include "util/files.h"
 
 #define BEGUN "begun\n"
 
@@ -45,30 +44,19 @@ ctl_consensus_directory(const char *data_directory)
 bool
 ctl_forget_wal(const char *directory)
 {
-	size_t		i;
-
-	for (i = 0; ctl_wal_notes[i] != NULL; i++)
-	{
-		char	   *path = psprintf("%s/%s", directory, ctl_wal_notes[i]);
-
-		if (unlink(path) != 0 && errno != ENOENT)
-		{
-			pg_log_error("could not remove file \"%s\": %m", path);
+	for (size_t i = 0; ctl_wal_notes[i] != NULL; i++)
+		if (!ctl_remove_file(psprintf("%s/%s", directory, ctl_wal_notes[i])))
 			return false;
-		}
-	}
 	return true;
 }
 
 uint64
 ctl_confirmed_epoch(const char *consensus_directory)
 {
-	char	   *path = psprintf("%s/" PGRAFT_WAL_NOTE, consensus_directory);
-	char	   *line;
+	char	   *line = ctl_read_optional(psprintf("%s/" PGRAFT_WAL_NOTE, consensus_directory));
 	PgraftHaWal wal;
 
-	return access(path, F_OK) == 0 && ctl_read_file(path, &line) &&
-		pgraft_parse_wal_note(line, &wal) == PGRAFT_NOTE_GOOD ? wal.epoch : 0;
+	return line != NULL && pgraft_parse_wal_note(line, &wal) == PGRAFT_NOTE_GOOD ? wal.epoch : 0;
 }
 
 char *
@@ -86,14 +74,11 @@ ctl_note_mending(const char *data_directory)
 bool
 ctl_mending_was_interrupted(const char *data_directory)
 {
-	char	   *path = ctl_verdict_file(data_directory);
-	char	   *verdict = NULL;
+	const char *verdict = ctl_read_optional(ctl_verdict_file(data_directory));
 
 	/* or the old data was removed for a copy that did not come */
-	return (access(psprintf("%s/global/pg_control", data_directory), F_OK) != 0 &&
-			access(psprintf("%s/base", data_directory), F_OK) != 0) ||
-		(access(path, F_OK) == 0 && ctl_read_file(path, &verdict) &&
-		 strcmp(verdict, BEGUN) == 0);
+	return (!ctl_exists(data_directory, CTL_CONTROL_FILE) && !ctl_exists(data_directory, "base")) ||
+		(verdict != NULL && strcmp(verdict, BEGUN) == 0);
 }
 
 CtlVerdict
@@ -109,4 +94,14 @@ ctl_read_verdict(const char *data_directory)
 	pg_free(text);
 	pg_free(path);
 	return verdict;
+}
+
+char *
+ctl_noted_hosts(const char *consensus_directory)
+{
+	char	   *hosts = ctl_read_optional(psprintf("%s/hosts", consensus_directory));
+
+	if (hosts != NULL)
+		hosts[strcspn(hosts, "\r\n")] = '\0';
+	return hosts;
 }

@@ -41,4 +41,7 @@ extern bool ctl_note_mending(const char *data_directory);
 /* Returns true if a repair has left data that only a new copy can replace. */
 extern bool ctl_mending_was_interrupted(const char *data_directory);
 
+/* Returns the members that the server knew last, as a connection string.  Returns NULL without that note. */
+extern char *ctl_noted_hosts(const char *consensus_directory);
+
 #endif							/* PGRAFTCTL_DATADIR_WAL_NOTES_H */

@@ -31,16 +31,12 @@
 
 #include <unistd.h>
 
-#include "common/username.h"
-
 #include "pgraft/claim.h"
 
 #include "cli/options.h"
 #include "cluster/connection.h"
-#include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
-#include "cluster/primary.h"
 #include "conf/member_text.h"
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
@@ -54,7 +50,6 @@
 #include "operations/join_instructions.h"
 #include "operations/other_managers.h"
 #include "operations/plain_server.h"
-#include "server/locate.h"
 #include "server/postmaster.h"
 #include "server/restart.h"
 #include "server/service.h"
@@ -252,14 +247,7 @@ finish(CtlOptions *options, CtlRecord *record)
 static char *
 login(const CtlOptions *options)
 {
-	PQExpBuffer text = createPQExpBuffer();
-	char	   *error = NULL;
-	const char *user = options->user != NULL ? options->user : get_user_name(&error);
-
-	if (user == NULL)
-		pg_fatal("%s", error);
-	ctl_append_option(text, "user", user);
-	return text->data;
+	return ctl_with_option("", "user", ctl_superuser(options));
 }
 
 bool
@@ -277,10 +265,9 @@ ctl_wait_until_primary(const CtlOptions *options)
 			break;
 		ctl_pause(LOOK_AGAIN_MS);
 	}
-	pg_log_error("the server in \"%s\" did not become the primary: %s", options->data_directory,
-				 own.role != NULL ? psprintf("its role is \"%s\"", own.role) :
-				 own.reason != NULL ? own.reason : "it does not accept connections");
-	return false;
+	return ctl_fail("the server in \"%s\" did not become the primary: %s", options->data_directory,
+					own.role != NULL ? psprintf("its role is \"%s\"", own.role) :
+					own.reason != NULL ? own.reason : "it does not accept connections");
 }
 
 /* Each step can be repeated.  The record goes last. */

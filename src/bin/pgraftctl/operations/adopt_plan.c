@@ -39,8 +39,7 @@
 #include "operations/host_checks.h"
 #include "operations/other_managers.h"
 #include "operations/plain_server.h"
-#include "util/files.h"
-#include "util/trees.h"
+#include "util/processes.h"
 
 /*
  * PostgreSQL's defaults, which are enough for five members.  More would make standbys that are
@@ -67,7 +66,7 @@ static void check_files(const CtlOptions *options, const CtlRecord *record, CtlC
 static void check_configuration(const char *directory, const CtlRecord *record, CtlChanges *changes);
 static void check_agents(void);
 static void plan_settings(CtlOptions *options, const char *name, CtlChanges *changes);
-static void plan_certificates(const CtlOptions *options, const char *name, CtlChanges *changes);
+static void change_all(CtlChanges *changes, const char *lines);
 static void change(CtlChanges *changes, const char *name, const char *value);
 static void keep_options(CtlChanges *changes);
 static void raise_setting(CtlChanges *changes, const char *name, long least);
@@ -89,14 +88,8 @@ ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record, cons
 	changes->possible = true;
 	changes->repeats_options = strncmp(restart, "pg_ctl ", 7) == 0;
 	changes->connection = ctl_connect_string(ctl_running_place(options));
-	if (changes->connection == NULL)
+	if (changes->connection == NULL || !ctl_check_superuser(changes->connection))
 		return false;
-	if (strcmp(setting(changes, "is_superuser"), "on") != 0)
-	{
-		pg_log_error("role \"%s\" is not a superuser", PQuser(changes->connection));
-		pg_log_error_hint("Name a superuser with --username.");
-		return false;
-	}
 	options->user = pg_strdup(PQuser(changes->connection));
 	options->postgres_port = (int) strtol(setting(changes, "port"), NULL, 10);
 	record->main_file = setting(changes, "config_file");
@@ -158,15 +151,12 @@ check_server(const CtlOptions *options, const char *name, CtlRecord *record, Ctl
 static void
 check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *changes)
 {
-	char	   *directories[3];
-	int			i;
+	char	   *directories[] = {
+		ctl_parent(record->main_file), ctl_parent(record->hba_file), ctl_parent(options->data_directory)
+	};
 
-	directories[0] = pg_strdup(record->main_file);
-	directories[1] = pg_strdup(record->hba_file);
-	directories[2] = pg_strdup(options->data_directory);
-	for (i = 0; i < (int) lengthof(directories); i++)
+	for (size_t i = 0; i < lengthof(directories); i++)
 	{
-		get_parent_directory(directories[i]);
 		if (access(directories[i], W_OK | X_OK) != 0)
 			obstruct(changes, psprintf("cannot write to directory \"%s\": %s", directories[i], strerror(errno)),
 					 "Run this command as the owner of the server, and give that user the directory.");
@@ -207,27 +197,12 @@ static void
 check_agents(void)
 {
 	static const char *const agents[] = {"patroni", "pg_autoctl", "repmgrd", "stolon-keeper"};
-	char	  **names = ctl_list_directory("/proc");
-	char	  **name;
 
-	for (name = names; *name != NULL; name++)
-	{
-		char	   *path = psprintf("/proc/%s/comm", *name);
-		FILE	   *file = **name >= '1' && **name <= '9' ? fopen(path, "r") : NULL;
-		char		program[32] = "";
-		size_t		i;
-
-		if (file == NULL)
-			continue;
-		if (fgets(program, sizeof(program), file) != NULL)
-			program[strcspn(program, "\n")] = '\0';
-		fclose(file);
-		for (i = 0; i < lengthof(agents); i++)
-			if (strcmp(program, agents[i]) == 0)
-				pg_log_warning("\"%s\" runs on this machine (process %s); if it manages this server, stop it for good first",
-							   program, *name);
-	}
-	ctl_free_list(names);
+	for (pid_t *pid = ctl_all_processes(); *pid != 0; pid++)
+		for (size_t i = 0; i < lengthof(agents); i++)
+			if (ctl_is_program(*pid, agents[i]))
+				pg_log_warning("\"%s\" runs on this machine (process %d); if it manages this server, stop it for good first",
+							   agents[i], (int) *pid);
 }
 
 /* ----------------------------------------------------------------
@@ -243,13 +218,7 @@ plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 	if (options->postgres_address == NULL)
 		options->postgres_address = options->address;
 	change(changes, "shared_preload_libraries", ctl_with_pgraft(libraries));
-	change(changes, "pgraft.mode", "ha");
-	change(changes, "pgraft.cluster_id", options->cluster_id);
-	change(changes, "pgraft.node_id", psprintf("%d", options->node_id));
-	change(changes, "pgraft.name", name);
-	change(changes, "pgraft.address", options->address);
-	change(changes, "pgraft.port", psprintf("%d", options->consensus_port));
-	change(changes, "pgraft.postgres_address", options->postgres_address);
+	change_all(changes, ctl_identity_settings(options, name));
 	change(changes, "primary_conninfo", psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
 	change(changes, "listen_addresses",
 		   ctl_with_address(next_setting(changes, "listen_addresses"), options->postgres_address));
@@ -262,26 +231,17 @@ plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 	raise_setting(changes, "max_worker_processes", LEAST_WORKERS);
 	keep_limit(changes, "max_wal_senders");
 	keep_limit(changes, "max_worker_processes");
-	if (options->certificates != NULL)
-		plan_certificates(options, name, changes);
+	change_all(changes, ctl_certificate_settings(options, name));
 	keep_options(changes);
 }
 
-/* Members check each other's certificate, also for the WAL. */
 static void
-plan_certificates(const CtlOptions *options, const char *name, CtlChanges *changes)
+change_all(CtlChanges *changes, const char *lines)
 {
-	char	   *certificate = psprintf("%s/%s.crt", options->certificates, name);
-	char	   *key = psprintf("%s/%s.key", options->certificates, name);
-	char	   *authority = psprintf("%s/ca.crt", options->certificates);
+	CtlConfLine line = {0};
 
-	change(changes, "pgraft.ssl_cert_file", certificate);
-	change(changes, "pgraft.ssl_key_file", key);
-	change(changes, "pgraft.ssl_ca_file", authority);
-	change(changes, "ssl", "on");
-	change(changes, "ssl_cert_file", certificate);
-	change(changes, "ssl_key_file", key);
-	change(changes, "ssl_ca_file", authority);
+	while (ctl_conf_next(lines, &line))
+		change(changes, ctl_conf_name(&line), ctl_conf_value(&line));
 }
 
 char *

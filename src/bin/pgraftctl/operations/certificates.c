@@ -119,11 +119,8 @@ parse_member(const char *directory, const char *argument, Pair *pairs, int n)
 	}
 	for (int i = 0; i < n; i++)
 		if (strcmp(name, pairs[i].name) == 0)
-		{
-			pg_log_error(i == 0 ? "member name \"%s\" is reserved for the files of the CA" :
-						 "member name \"%s\" is given twice", name);
-			return false;
-		}
+			return ctl_fail(i == 0 ? "member name \"%s\" is reserved for the files of the CA" :
+							"member name \"%s\" is given twice", name);
 	name_pair(&pairs[n], directory, name);
 	pairs[n].addresses = addresses != NULL ? pg_strdup(addresses) : NULL;
 	pairs[n].alternatives = alternative_names(name, addresses);
@@ -228,18 +225,12 @@ check_existing(Pair *member, const Pair *ca, Chain *trusted)
 	const char *fault;
 
 	if (ca->is_new || !exists(member->path) || !exists(member->key_path))
-	{
-		pg_log_error("file \"%s\" exists, but \"%s\" is missing", exists(member->path) ? member->path : member->key_path,
-					 ca->is_new ? ca->path : exists(member->path) ? member->key_path : member->path);
-		return false;
-	}
+		return ctl_fail("file \"%s\" exists, but \"%s\" is missing", exists(member->path) ? member->path : member->key_path,
+						ca->is_new ? ca->path : exists(member->path) ? member->key_path : member->path);
 	if ((chain = load_certificates(member->path)) == NULL || !load_key(member, chain))
 		return false;
 	if ((fault = verify(member->certificate, chain, trusted)) != NULL)
-	{
-		pg_log_error("certificate \"%s\" is not valid with \"%s\": %s", member->path, ca->path, fault);
-		return false;
-	}
+		return ctl_fail("certificate \"%s\" is not valid with \"%s\": %s", member->path, ca->path, fault);
 	pg_log_info("keeping the existing file \"%s\"", member->key_path);
 	warn_of_addresses(member);
 	return true;
@@ -277,25 +268,18 @@ load_key(Pair *pair, Chain *candidates)
 	FILE	   *file = fopen(pair->key_path, "r");
 
 	if (file == NULL)
-	{
-		pg_log_error("could not open file \"%s\": %m", pair->key_path);
-		return false;
-	}
+		return ctl_fail("could not open file \"%s\": %m", pair->key_path);
 	pair->key = PEM_read_PrivateKey(file, NULL, NULL, NULL);
 	fclose(file);
 	if (pair->key == NULL)
-	{
-		pg_log_error("could not read a private key in PEM format from file \"%s\"", pair->key_path);
-		return false;
-	}
+		return ctl_fail("could not read a private key in PEM format from file \"%s\"", pair->key_path);
 	for (int i = 0; i < sk_X509_num(candidates); i++)
 	{
 		pair->certificate = sk_X509_value(candidates, i);
 		if (X509_check_private_key(pair->certificate, pair->key) == 1)
 			return true;
 	}
-	pg_log_error("key \"%s\" does not match certificate \"%s\"", pair->key_path, pair->path);
-	return false;
+	return ctl_fail("key \"%s\" does not match certificate \"%s\"", pair->key_path, pair->path);
 }
 
 /* Returns all certificates of a file, or NULL after an error message. */
@@ -473,14 +457,10 @@ write_pem(const char *path, EVP_PKEY *key, X509 *certificate, const char **creat
 	if (fd >= 0)
 		created[(*n_created)++] = path;
 	if (file == NULL)
-	{
-		pg_log_error("could not create file \"%s\": %m", path);
-		return false;
-	}
+		return ctl_fail("could not create file \"%s\": %m", path);
 	written = (key != NULL ? PEM_write_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL) :
 			   PEM_write_X509(file, certificate)) != 0 && fflush(file) == 0 && fsync(fd) == 0;
 	if (fclose(file) == 0 && written)
 		return true;
-	pg_log_error("could not write file \"%s\": %m", path);
-	return false;
+	return ctl_fail("could not write file \"%s\": %m", path);
 }

@@ -19,8 +19,6 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
 
@@ -73,7 +71,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 					data_directory);
 
 	/* half of the old data must not pass for damaged data */
-	if (remove_old && access(psprintf("%s/base", data_directory), F_OK) == 0)
+	if (remove_old && ctl_exists(data_directory, "base"))
 		(void) ctl_note_mending(data_directory);
 	slot = ctl_hold_wal(source->conninfo, node_id);
 	outcome = run_base_backup(data_directory, &plan, remove_old, source->conninfo, slot);
@@ -129,22 +127,16 @@ ctl_hold_wal(const char *conninfo, const char *node_id)
 {
 	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), ANSWER_SECONDS);
 	char	   *slot = psprintf("pgraft_copy%s", node_id);
-	PGresult   *result = NULL;
+	char	   *create = psprintf("CREATE_REPLICATION_SLOT %s PHYSICAL RESERVE_WAL", slot);
 
-	if (PQstatus(connection) == CONNECTION_OK)
-	{
-		/* of a copy that was interrupted */
-		PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
-		result = ctl_ask(connection, psprintf("CREATE_REPLICATION_SLOT %s PHYSICAL RESERVE_WAL", slot),
-						 ANSWER_SECONDS);
-	}
-	if (PQresultStatus(result) != PGRES_TUPLES_OK)
+	/* of a copy that was interrupted */
+	PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
+	if (ctl_ask_text(connection, create, ANSWER_SECONDS) == NULL)
 	{
 		pg_log_warning("the primary does not keep WAL for this member during the copy: %s",
 					   ctl_reason(connection));
 		slot = NULL;
 	}
-	PQclear(result);
 	PQfinish(connection);
 	return slot;
 }
@@ -157,7 +149,6 @@ ctl_let_wal_go(const char *conninfo, const char *slot)
 	if (slot == NULL)
 		return;
 	connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), ANSWER_SECONDS);
-	if (PQstatus(connection) == CONNECTION_OK)
-		PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
+	PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
 	PQfinish(connection);
 }

@@ -21,7 +21,6 @@
 #include "pgraftctl.h"
 
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "catalog/catversion.h"
@@ -33,12 +32,10 @@
 #include "datadir/own_files.h"
 #include "operations/copy_plan.h"
 #include "operations/transfer.h"
-#include "util/spawn.h"
 #include "util/trees.h"
 
 #define ANSWER_SECONDS 10
 #define SEGMENTS 3				/* WAL of the copy, at least */
-#define MEGABYTE (1024 * 1024)
 
 /* One file system of those that the copy goes to. */
 typedef struct Disk
@@ -113,6 +110,7 @@ static CtlTransfer
 ask_source(const char *conninfo, CtlPlan *plan)
 {
 	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
+	char	   *size = ctl_ask_text(connection, "SHOW wal_segment_size", ANSWER_SECONDS);
 	PGresult   *result = NULL;
 	unsigned int segment_size = 16;
 	char		unit[3] = "MB";
@@ -120,13 +118,9 @@ ask_source(const char *conninfo, CtlPlan *plan)
 	bool		silent;
 
 	memset(plan, 0, sizeof(*plan));
-	if (PQstatus(connection) == CONNECTION_OK)
-		result = ctl_ask(connection, "SHOW wal_segment_size", ANSWER_SECONDS);
-	if (PQresultStatus(result) == PGRES_TUPLES_OK)
-		(void) sscanf(PQgetvalue(result, 0, 0), "%u%2s", &segment_size, unit);
+	if (size != NULL)
+		(void) sscanf(size, "%u%2s", &segment_size, unit);
 	plan->segment_size = (uint64) segment_size * (strcmp(unit, "GB") == 0 ? 1024 : 1) * MEGABYTE;
-	PQclear(result);
-	result = NULL;
 	if (PQstatus(connection) == CONNECTION_OK && !ctl_is_silent(connection) &&
 		PQsendQuery(connection, "BASE_BACKUP (LABEL 'pgraftctl asks for the size', PROGRESS,"
 					" CHECKPOINT 'fast', WAIT 0, TARGET 'client')"))
@@ -201,15 +195,14 @@ choose_directories(const char *data_directory, CtlPlan *plan)
 	for (i = 0; i < plan->n; i++)
 	{
 		CtlSpace   *space = &plan->spaces[i];
-		char		own[MAXPGPATH];
-		ssize_t		length;
+		char	   *own;
 		char	   *version;
 
 		space->directory = pg_strdup(data_directory);
 		if (space->location == NULL)
 			continue;
-		length = readlink(psprintf("%s/pg_tblspc/%s", data_directory, space->oid), own, sizeof(own) - 1);
-		space->directory = length > 0 ? pnstrdup(own, length) : pg_strdup(space->location);
+		own = ctl_read_link(psprintf("%s/pg_tblspc/%s", data_directory, space->oid));
+		space->directory = own != NULL ? own : pg_strdup(space->location);
 		if (pg_mkdir_p(pg_strdup(space->directory), pg_dir_create_mode) != 0 && errno != EEXIST)
 		{
 			pg_log_error("could not create directory \"%s\" for a tablespace: %m", space->directory);
@@ -219,7 +212,7 @@ choose_directories(const char *data_directory, CtlPlan *plan)
 		if (!check_writable(space->directory, "directory of a tablespace"))
 			return false;
 		version = psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, space->directory);
-		if (length <= 0 && !ctl_directory_is_empty(version))
+		if (own == NULL && !ctl_directory_is_empty(version))
 		{
 			pg_log_error("the directory of a tablespace is in use: \"%s\"", version);
 			pg_log_error_hint("Servers on one machine cannot share it, so join from another machine.  Move the directory away only if no server uses it, not even the primary.");
@@ -234,29 +227,25 @@ check_writable(const char *directory, const char *what)
 {
 	if (access(directory, R_OK | W_OK | X_OK) == 0)
 		return true;
-	pg_log_error("cannot write to the %s \"%s\": %m", what, directory);
-	return false;
+	return ctl_fail("cannot write to the %s \"%s\": %m", what, directory);
 }
 
 static bool
 add_to_disk(Disk *disks, int *n, const char *directory, uint64 needed, uint64 old)
 {
 	struct stat status;
-	struct statvfs space;
+	uint64		free_bytes;
 	int			i;
 
-	if (stat(directory, &status) != 0 || statvfs(directory, &space) != 0)
-	{
-		pg_log_error("could not read the free space of \"%s\": %m", directory);
-		return false;
-	}
+	if (stat(directory, &status) != 0 || !ctl_free_space(directory, &free_bytes))
+		return ctl_fail("could not read the free space of \"%s\": %m", directory);
 	for (i = 0; i < *n && disks[i].device != status.st_dev; i++)
 		;
 	if (i == *n)
 	{
 		disks[i].device = status.st_dev;
 		disks[i].directory = directory;
-		disks[i].free = (uint64) space.f_bavail * space.f_frsize;
+		disks[i].free = free_bytes;
 		(*n)++;
 	}
 	disks[i].needed += needed;

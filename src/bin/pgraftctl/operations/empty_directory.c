@@ -20,7 +20,6 @@
 #include "pgraft/net.h"
 
 #include "cli/options.h"
-#include "cluster/deadline.h"
 #include "cluster/primary.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
@@ -28,12 +27,10 @@
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
-#include "operations/clone.h"
 #include "operations/empty_directory.h"
 #include "operations/join.h"
 #include "server/postmaster.h"
 #include "server/start.h"
-#include "util/spawn.h"
 
 #define ANSWER_MS 2000
 #define LOOK_AGAIN_MS 1000
@@ -73,20 +70,15 @@ ctl_check_no_member_runs(const char *members)
 static PgraftProbe
 probe_hosts(const char *conninfo, char **place)
 {
-	PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
-	PQconninfoOption *option;
-	const char *hosts = "localhost";
-	const char *ports = DEF_PGPORT_STR;
+	const char *hosts = ctl_option_of(conninfo, "host");
+	const char *ports = ctl_option_of(conninfo, "port");
 	PgraftProbe found = PGRAFT_PROBE_REFUSES;
 	int			i;
 
-	for (option = options; option != NULL && option->keyword != NULL; option++)
-	{
-		if (option->val != NULL && strcmp(option->keyword, "host") == 0)
-			hosts = option->val;
-		else if (option->val != NULL && strcmp(option->keyword, "port") == 0)
-			ports = option->val;
-	}
+	if (hosts == NULL)
+		hosts = "localhost";
+	if (ports == NULL)
+		ports = DEF_PGPORT_STR;
 	for (i = 0; i < ctl_count_items(hosts) && found != PGRAFT_PROBE_LISTENS; i++)
 	{
 		char	   *host = ctl_item_of(hosts, i);
@@ -102,7 +94,6 @@ probe_hosts(const char *conninfo, char **place)
 		pg_free(host);
 		pg_free(port);
 	}
-	PQconninfoFree(options);
 	return found;
 }
 

@@ -27,23 +27,17 @@ bool
 ctl_check_counted(const char *data_directory, const CtlSource *source)
 {
 	CtlPast		past;
-	const char *id = source->ids;
-	const char *incarnation = source->incarnations;
 
 	if (!ctl_read_identity(data_directory, &past))
 		return false;
-	if (past.node_id == 0 || id == NULL || id[0] == '\0')
+	if (past.node_id == 0 || source->ids == NULL || source->ids[0] == '\0')
 		return true;
-	while (id != NULL && incarnation != NULL)
-	{
-		/* the cluster may not have noted the latest membership yet */
-		if (strtol(id, NULL, 10) == past.node_id && strtou64(incarnation, NULL, 10) <= past.incarnation)
+
+	/* the cluster may not have noted the latest membership yet */
+	for (int i = 0; i < ctl_count_items(source->ids); i++)
+		if (strtol(ctl_item_of(source->ids, i), NULL, 10) == past.node_id &&
+			strtou64(ctl_item_of(source->incarnations, i), NULL, 10) <= past.incarnation)
 			return true;
-		id = strchr(id, ',');
-		incarnation = strchr(incarnation, ',');
-		id += id != NULL;
-		incarnation += incarnation != NULL;
-	}
 	ctl_report_removed(data_directory);
 	return false;
 }

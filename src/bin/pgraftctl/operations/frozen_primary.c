@@ -19,20 +19,16 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 
 #include "cluster/connection.h"
-#include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/member_state.h"
 #include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
 #include "operations/frozen_primary.h"
 #include "util/processes.h"
-#include "util/spawn.h"
 
 #define ANSWER_SECONDS 2
 
@@ -42,45 +38,28 @@ bool
 ctl_is_replaced(const char *data_directory)
 {
 	char	   *consensus_directory = ctl_consensus_directory(data_directory);
-	char	   *credentials = ctl_read_login(data_directory);
+	char	   *noted = ctl_noted_hosts(consensus_directory);
+	char	   *hosts = ctl_option_of(noted, "host");
+	char	   *ports = ctl_option_of(noted, "port");
 	char	   *id = ctl_read_member_id(data_directory);
-	char	   *address = ctl_read_postgres_host(data_directory);
-	char	   *own_place;
-	char	   *text;
-	char	   *host;
-	char	   *port;
+	char	   *credentials = ctl_read_login(data_directory);
+	char	   *own_place = ctl_place(ctl_read_postgres_host(data_directory),
+									  ctl_read_setting(data_directory, "port"));
 	bool		good;
-	bool		replaced = false;
 
-	if (id == NULL ||
-		get_controlfile(data_directory, &good)->state != DB_IN_PRODUCTION ||
-		access(psprintf("%s/hosts", consensus_directory), F_OK) != 0 ||
-		!ctl_read_file(psprintf("%s/hosts", consensus_directory), &text))
+	if (id == NULL || hosts == NULL || ports == NULL ||
+		get_controlfile(data_directory, &good)->state != DB_IN_PRODUCTION)
 		return false;
-	own_place = psprintf("host=%s port=%s", address,
-						 ctl_read_setting(data_directory, "port"));
-	text[strcspn(text, "\n")] = '\0';
-	port = strstr(text, " port=");
-	if (strncmp(text, "host=", 5) != 0 || port == NULL)
-		return false;
-	*port = '\0';
-	host = text + 5;
-	port += 6;
-	while (!replaced && !ctl_end_requested && *host != '\0' && *port != '\0')
+	for (int i = 0; i < ctl_count_items(hosts) && !ctl_end_requested; i++)
 	{
-		int			host_length = (int) strcspn(host, ",");
-		int			port_length = (int) strcspn(port, ",");
-
-		char	   *place = psprintf("host=%.*s port=%.*s", host_length, host, port_length, port);
+		char	   *place = ctl_place(ctl_item_of(hosts, i), ctl_item_of(ports, i));
 
 		/* it would only cost time to ask the frozen one */
-		replaced = strcmp(place, own_place) != 0 &&
-			is_newer_primary(psprintf("%s %s", credentials, place), id,
-							 ctl_confirmed_epoch(consensus_directory));
-		host += host_length + (host[host_length] == ',');
-		port += port_length + (port[port_length] == ',');
+		if (strcmp(place, own_place) != 0 &&
+			is_newer_primary(psprintf("%s %s", credentials, place), id, ctl_confirmed_epoch(consensus_directory)))
+			return true;
 	}
-	return replaced;
+	return false;
 }
 
 static bool

@@ -29,7 +29,6 @@
 #include "operations/certificate_checks.h"
 #include "operations/host_checks.h"
 #include "server/postmaster.h"
-#include "util/spawn.h"
 
 #define MAX_FRAME_BYTES 65536	/* nobody is greeted */
 #define LAST_RESORT "/tmp"		/* as PostgreSQL has it where no packager

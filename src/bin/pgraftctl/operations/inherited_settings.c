@@ -25,7 +25,6 @@
 #include <unistd.h>
 
 #include "cli/options.h"
-#include "cluster/connection.h"
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/copy.h"
@@ -100,16 +99,12 @@ ctl_make_packaged(const CtlOptions *options, PGconn *primary)
 		pg_log_error_hint("Use --pgdata without --cluster.");
 		return false;
 	}
-	if (mkdir(directory, S_IRWXU) != 0 && errno != EEXIST)
-	{
-		pg_log_error("could not create directory \"%s\": %m", directory);
+	if (!ctl_make_directory(directory, S_IRWXU))
 		return false;
-	}
 	if (ctl_inherit_configuration(directory, primary) && ctl_write_file(version, PG_MAJORVERSION "\n", 0600) &&
 		ctl_run_quietly(argv) == 0 && unlink(version) == 0)
 		return true;
-	pg_log_error("could not make cluster %s", options->packaged);
-	return false;
+	return ctl_fail("could not make cluster %s", options->packaged);
 }
 
 static bool

@@ -19,20 +19,16 @@
 
 #include <locale.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "common/file_perm.h"
-#include "common/username.h"
 
 #include "pgraft/copy.h"
 
 #include "cli/options.h"
 #include "cluster/connection.h"
-#include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
-#include "cluster/primary.h"
 #include "cluster/query.h"
 #include "conf/passfile.h"
 #include "datadir/claim.h"
@@ -50,12 +46,10 @@
 #include "operations/join_checks.h"
 #include "operations/join.h"
 #include "operations/join_instructions.h"
-#include "operations/repair.h"
 #include "server/postmaster.h"
 #include "server/restart.h"
 #include "server/service.h"
 #include "server/start.h"
-#include "util/files.h"
 #include "util/spawn.h"
 
 #define DEFAULT_WAL_MB 1024
@@ -74,7 +68,6 @@ static bool make_cluster_directory(const CtlOptions *options, const CtlNewDataba
 static bool run_initdb(const CtlOptions *options, const CtlNewDatabase *database, char *directory);
 static int	add_database_options(char **argv, int n, const CtlNewDatabase *database);
 static int	largest_wal(const char *data_directory);
-static char *administrator(const CtlOptions *options);
 static bool check_administrator(const CtlOptions *options);
 static char *administrator_passfile(const CtlOptions *options);
 static char *administrator_login(const CtlOptions *options);
@@ -96,8 +89,7 @@ ctl_init(CtlOptions *options, const CtlNewDatabase *database)
 		!ctl_check_place(options, name) || !make_way_for_init(options, name, &past) ||
 		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;
-	if (!ctl_server_is_running(options->data_directory) &&
-		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
+	if (!ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds))
 		return CTL_FAILED;
 	code = past.is_complete ? CTL_OK : make_cluster(options, name);
 	if (code == CTL_FAILED && ctl_stop_server(options->data_directory) == CTL_OK)
@@ -165,8 +157,7 @@ check_configuration(const char *directory)
 {
 	char	   *packaged = "the directory that has it";
 
-	if (access(psprintf("%s/global/pg_control", directory), F_OK) != 0 ||
-		access(psprintf("%s/postgresql.conf", directory), F_OK) == 0)
+	if (!ctl_exists(directory, CTL_CONTROL_FILE) || ctl_exists(directory, "postgresql.conf"))
 		return true;
 	if (strncmp(directory, DEBIAN_DATA, strlen(DEBIAN_DATA)) == 0)
 		packaged = psprintf("\"" DEBIAN_CONFIGURATION "%s\"", directory + strlen(DEBIAN_DATA));
@@ -183,8 +174,7 @@ check_directory(const CtlOptions *options)
 		return false;
 	if (ctl_has_data(options->data_directory) || ctl_is_free(options->data_directory))
 		return true;
-	pg_log_error("directory \"%s\" is neither empty nor a data directory", options->data_directory);
-	return false;
+	return ctl_fail("directory \"%s\" is neither empty nor a data directory", options->data_directory);
 }
 
 /*
@@ -276,11 +266,8 @@ make_cluster_directory(const CtlOptions *options, const CtlNewDatabase *database
 		return false;
 	if (ctl_has_data(directory))
 		return true;
-	if (mkdir(directory, pg_dir_create_mode) != 0 && errno != EEXIST)
-	{
-		pg_log_error("could not create directory \"%s\": %m", directory);
+	if (!ctl_make_directory(directory, pg_dir_create_mode))
 		return false;
-	}
 	printf("Creating a database in \"%s\" ...\n", directory);
 
 	/*
@@ -289,7 +276,7 @@ make_cluster_directory(const CtlOptions *options, const CtlNewDatabase *database
 	 * was kept for later.
 	 */
 	return run_initdb(options, database, half) &&
-		ctl_admit_clients(options, half, administrator(options)) &&
+		ctl_admit_clients(options, half, ctl_superuser(options)) &&
 		ctl_add_settings(psprintf("%s/postgresql.conf", half),
 						 psprintf("max_wal_size = %dMB", largest_wal(half))) &&
 		ctl_accept_copy(directory, consensus_directory) &&
@@ -318,19 +305,15 @@ run_initdb(const CtlOptions *options, const CtlNewDatabase *database, char *dire
 	 */
 	argv[n++] = "--wal-segsize=4";
 	n = add_database_options(argv, n, database);
-	argv[n++] = psprintf("--username=%s", administrator(options));
+	argv[n++] = psprintf("--username=%s", ctl_superuser(options));
 	argv[n++] = psprintf("--pwfile=%s", password);
 	argv[n] = NULL;
 	made = ctl_write_file(password, text, 0600) && ctl_run_quietly(argv) == 0;
 	if (!made)
 		pg_log_error("could not create a database in \"%s\"", options->data_directory);
-	if (unlink(password) != 0 && errno != ENOENT)
-	{
-		pg_log_error("could not remove file \"%s\": %m", password);
-		return false;
-	}
-	return made && ctl_write_file(administrator_passfile(options),
-								  ctl_passfile_line(administrator(options), text), 0600);
+	return ctl_remove_file(password) && made &&
+		ctl_write_file(administrator_passfile(options),
+					   ctl_passfile_line(ctl_superuser(options), text), 0600);
 }
 
 static int
@@ -362,27 +345,11 @@ add_database_options(char **argv, int n, const CtlNewDatabase *database)
 static int
 largest_wal(const char *data_directory)
 {
-	struct statvfs disk;
+	uint64		bytes;
 
-	if (statvfs(data_directory, &disk) != 0)
+	if (!ctl_free_space(data_directory, &bytes))
 		return DEFAULT_WAL_MB;
-	return (int) Min(Max((uint64) disk.f_bavail * disk.f_frsize / (8 * 1024 * 1024), LEAST_WAL_MB),
-					 DEFAULT_WAL_MB);
-}
-
-/* The superuser that init makes. */
-static char *
-administrator(const CtlOptions *options)
-{
-	char	   *error = NULL;
-	const char *user;
-
-	if (options->user != NULL)
-		return pg_strdup(options->user);
-	user = get_user_name(&error);
-	if (user == NULL)
-		pg_fatal("%s", error);
-	return pg_strdup(user);
+	return (int) Min(Max(bytes / 8 / MEGABYTE, LEAST_WAL_MB), DEFAULT_WAL_MB);
 }
 
 static char *
@@ -397,7 +364,7 @@ administrator_login(const CtlOptions *options)
 {
 	PQExpBuffer login = createPQExpBuffer();
 
-	ctl_append_option(login, "user", administrator(options));
+	ctl_append_option(login, "user", ctl_superuser(options));
 	if (!ctl_has_data(options->data_directory) || access(administrator_passfile(options), F_OK) == 0)
 		ctl_append_option(login, "passfile", administrator_passfile(options));
 	return login->data;
@@ -417,16 +384,14 @@ prepare_database(const CtlOptions *options, const char *name, const CtlPast *pas
 	bool		good;
 
 	/* each start in HA mode leaves that file, and comes after this */
-	if (past->node_id != 0 ||
-		access(psprintf("%s/standby.signal", options->data_directory), F_OK) == 0)
+	if (past->node_id != 0 || ctl_exists(options->data_directory, "standby.signal"))
 		return true;
 	if (ctl_start_server(options->data_directory, apart, options->timeout_seconds) != CTL_OK)
 		return false;
 	connection = wait_for_server(options, ctl_local_conninfo(options));
 	good = connection != NULL &&
 		ctl_make_objects(connection, ctl_local_conninfo(options), options->data_directory, name);
-	if (connection != NULL)
-		PQfinish(connection);
+	PQfinish(connection);
 	return ctl_stop_server(options->data_directory) == CTL_OK && good;
 }
 

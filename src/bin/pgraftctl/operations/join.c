@@ -30,7 +30,6 @@
 #include <unistd.h>
 
 #include "common/file_perm.h"
-#include "fe_utils/string_utils.h"
 
 #include "pgraft/claim.h"
 
@@ -41,7 +40,6 @@
 #include "cluster/objects.h"
 #include "cluster/primary.h"
 #include "cluster/query.h"
-#include "cluster/schema.h"
 #include "cluster/session.h"
 #include "conf/member_text.h"
 #include "datadir/config_files.h"
@@ -58,17 +56,13 @@
 #include "operations/join.h"
 #include "operations/join_backup.h"
 #include "operations/join_checks.h"
-#include "operations/join_instructions.h"
 #include "operations/join_standby.h"
-#include "operations/repair.h"
 #include "operations/witness.h"
-#include "server/locate.h"
 #include "server/postmaster.h"
 #include "server/restart.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"
-#include "util/trees.h"
 
 #define ANSWER_SECONDS 5
 #define LOOK_AGAIN_MS 100
@@ -76,7 +70,6 @@
 static PGconn *open_database(const CtlSource *source);
 static bool make_extension(PGconn *connection);
 static bool begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past);
-static bool has_control_file(const char *data_directory);
 static bool fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *past,
 								CtlSource *source);
 static bool fill_witness(const CtlOptions *options, const CtlPast *past, const CtlSource *source);
@@ -119,7 +112,7 @@ ctl_join(CtlOptions *options)
 		ctl_keep_port(options);
 	ctl_keep_addresses(options, &past);
 	has_own_data = past.unfinished ? past.keeps_data :
-		past.node_id == 0 && has_control_file(options->data_directory);
+		past.node_id == 0 && ctl_exists(options->data_directory, CTL_CONTROL_FILE);
 	if (!ctl_check_place(options, name) ||
 		!ctl_find_primary(options->from, "", options->timeout_seconds,
 						  ctl_confirmed_epoch(past.directory), NULL, &source))
@@ -156,7 +149,6 @@ ctl_from_with_password(const CtlOptions *options)
 	char	   *path = pgraft_own_path(options->data_directory, "superuser.pgpass");
 	char	   *from = ctl_choose_server(options->from);
 	char	   *complete = ctl_complete_conninfo(from);
-	char	   *line;
 	char		user[NAMEDATALEN];
 
 	if (!ctl_is_conninfo(from) || ctl_option_of(complete, "password") != NULL ||
@@ -164,8 +156,7 @@ ctl_from_with_password(const CtlOptions *options)
 		return from;
 	if (options->password != NULL)
 		return ctl_with_option(from, "password", options->password);
-	if (getenv("PGPASSWORD") != NULL || access(path, R_OK) != 0 || !ctl_read_file(path, &line) ||
-		sscanf(line, "*:*:*:%63[^:]", user) != 1)
+	if (getenv("PGPASSWORD") != NULL || sscanf(ctl_read_or_empty(path), "*:*:*:%63[^:]", user) != 1)
 		return from;
 	if (ctl_option_of(complete, "user") == NULL)
 		from = ctl_with_option(from, "user", user);
@@ -189,7 +180,7 @@ begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past)
 	if (good)
 		past->wanted_uid = ctl_query_text(connection, "SELECT cluster_uid FROM pgraft_stat()", 0, NULL, &code);
 	past->is_complete = good && past->is_member && past->node_id == options->node_id &&
-		!past->unfinished && has_control_file(directory);
+		!past->unfinished && ctl_exists(directory, CTL_CONTROL_FILE);
 	if (good && past->is_complete && strcmp(source->node, psprintf("%d", options->node_id)) == 0)
 	{
 		pg_log_error("the server in \"%s\" is the primary of this cluster", directory);
@@ -200,15 +191,8 @@ begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past)
 		ctl_make_packaged(options, connection) &&
 		(past->is_complete || ctl_note_progress(options, name, login, false)) &&
 		ctl_make_room(options, name, connection, past);
-	if (connection != NULL)
-		PQfinish(connection);
+	PQfinish(connection);
 	return good;
-}
-
-static bool
-has_control_file(const char *data_directory)
-{
-	return access(psprintf("%s/global/pg_control", data_directory), F_OK) == 0;
 }
 
 /*
@@ -236,12 +220,11 @@ make_extension(PGconn *connection)
 
 	if (there != NULL || code != CTL_OK)
 		return code == CTL_OK;
-	PQclear(ctl_query(connection, "CREATE SCHEMA IF NOT EXISTS pgraft", 0, NULL, &code));
-	if (code == CTL_OK)
-		PQclear(ctl_query(connection, "CREATE EXTENSION pgraft SCHEMA pgraft", 0, NULL, &code));
-	if (code == CTL_OK)
-		ctl_find_schema(connection);
-	return code == CTL_OK;
+	if (ctl_execute(connection, "CREATE SCHEMA IF NOT EXISTS pgraft", 0, NULL) != CTL_OK ||
+		ctl_execute(connection, "CREATE EXTENSION pgraft SCHEMA pgraft", 0, NULL) != CTL_OK)
+		return false;
+	ctl_find_schema(connection);
+	return true;
 }
 
 /* Unless it has a copy of the primary already.  The source may be another one then. */
@@ -257,16 +240,13 @@ fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *
 		return !ctl_has_role(directory, name) || make_role(options, name, source);
 	if (!ctl_server_is_running(directory))
 		ctl_discard_half_restore(directory);
-	filled = has_control_file(directory) && !past->is_foreign;
+	filled = ctl_exists(directory, CTL_CONTROL_FILE) && !past->is_foreign;
 	if (filled && !make_role(options, name, source))
 		return false;
 	if (filled && !past->unfinished)
 		return ctl_forget_settings(directory, followed);
-	if (mkdir(directory, pg_dir_create_mode) != 0 && errno != EEXIST)
-	{
-		pg_log_error("could not create directory \"%s\": %m", directory);
+	if (!ctl_make_directory(directory, pg_dir_create_mode))
 		return false;
-	}
 	while (!filled)
 	{
 		bool		ready = make_role(options, name, source);
@@ -308,7 +288,7 @@ fill_witness(const CtlOptions *options, const CtlPast *past, const CtlSource *so
 	PGconn	   *connection;
 	bool		made;
 
-	if (has_control_file(options->data_directory) && !past->is_foreign)
+	if (ctl_exists(options->data_directory, CTL_CONTROL_FILE) && !past->is_foreign)
 		return true;
 	connection = open_database(source);
 	made = connection != NULL && ctl_make_witness(options->data_directory, past->directory, connection);
@@ -327,8 +307,7 @@ inherit_configuration(const CtlOptions *options, const CtlSource *source)
 		return true;
 	connection = open_database(source);
 	done = connection != NULL && ctl_inherit_configuration(options->data_directory, connection);
-	if (connection != NULL)
-		PQfinish(connection);
+	PQfinish(connection);
 	return done;
 }
 
@@ -355,8 +334,7 @@ make_role(const CtlOptions *options, const char *name, const CtlSource *source)
 	connection = open_database(source);
 	made = connection != NULL && ctl_make_role(connection, options->data_directory, name);
 
-	if (connection != NULL)
-		PQfinish(connection);
+	PQfinish(connection);
 	return made;
 }
 
@@ -384,8 +362,7 @@ start_member(const CtlOptions *options, const char *name, const CtlPast *past,
 	int			code = CTL_FAILED;
 	bool		follows;
 
-	if (!ctl_server_is_running(options->data_directory) &&
-		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
+	if (!ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds))
 		return false;
 	connection = open_database(source);
 	if (connection != NULL)
@@ -395,8 +372,7 @@ start_member(const CtlOptions *options, const char *name, const CtlPast *past,
 	else
 		follows = code == CTL_OK && !refuse_unrepaired(options, past) &&
 			wait_until_it_follows(options, name, source->login, connection);
-	if (connection != NULL)
-		PQfinish(connection);
+	PQfinish(connection);
 	if (code == CTL_FAILED && !past->is_complete &&
 		ctl_stop_server(options->data_directory) == CTL_OK)
 		pg_log_info("the server in \"%s\" was stopped; to continue, repeat the command, with the same or other options",
@@ -408,7 +384,7 @@ start_member(const CtlOptions *options, const char *name, const CtlPast *past,
 static bool
 refuse_unrepaired(const CtlOptions *options, const CtlPast *past)
 {
-	if (!past->is_complete || access(psprintf("%s/rejoin", past->directory), F_OK) != 0 ||
+	if (!past->is_complete || !ctl_exists(past->directory, "rejoin") ||
 		!ctl_try_lock_supervisor(options->data_directory))
 		return false;
 	pg_log_error("this member can log in, but cannot follow the primary with its present data");
@@ -421,35 +397,27 @@ refuse_unrepaired(const CtlOptions *options, const CtlPast *past)
 static int
 add_member(const CtlOptions *options, const char *name, PGconn *connection)
 {
-	const char *parameters[5];
+	const char *parameters[] = {
+		psprintf("%d", options->node_id), options->address, psprintf("%d", options->consensus_port), name,
+		options->role
+	};
 	int			code = ctl_move_member(options, name, connection);
 
-	parameters[0] = psprintf("%d", options->node_id);
-	parameters[1] = options->address;
-	parameters[2] = psprintf("%d", options->consensus_port);
-	parameters[3] = name;
-	parameters[4] = options->role;
-	if (code == CTL_OK)
-		pg_free(ctl_query_text(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $5, $4)"
-							   " WHERE NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = $1::int)",
-							   5, parameters, &code));
-	return code;
+	return code != CTL_OK ? code :
+		ctl_execute(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $5, $4)"
+					" WHERE NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = $1::int)", 5, parameters);
 }
 
 int
 ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection)
 {
-	const char *parameters[4];
-	int			code;
+	const char *parameters[] = {
+		psprintf("%d", options->node_id), options->address, psprintf("%d", options->consensus_port), name
+	};
 
-	parameters[0] = psprintf("%d", options->node_id);
-	parameters[1] = options->address;
-	parameters[2] = psprintf("%d", options->consensus_port);
-	parameters[3] = name;
-	pg_free(ctl_query_text(connection, "SELECT pgraft_update_node($1::int, $2, $3::int, $4)"
-						   " FROM pgraft_get_nodes() WHERE node_id = $1::int"
-						   " AND (address, port) IS DISTINCT FROM ($2, $3::int)", 4, parameters, &code));
-	return code;
+	return ctl_execute(connection, "SELECT pgraft_update_node($1::int, $2, $3::int, $4)"
+					   " FROM pgraft_get_nodes() WHERE node_id = $1::int"
+					   " AND (address, port) IS DISTINCT FROM ($2, $3::int)", 4, parameters);
 }
 
 /* The time that was given counts only while it gets no further. */
@@ -468,19 +436,18 @@ wait_until_it_follows(const CtlOptions *options, const char *name, const char *l
 	{
 		int			code;
 		char	   *answer = ctl_query_text(connection, question, 0, NULL, &code);
-		PGresult   *replayed = PQstatus(own) == CONNECTION_OK ?
-			ctl_ask(own, "SELECT pg_catalog.pg_last_wal_replay_lsn()", 5) : NULL;
+		char	   *replayed = ctl_ask_text(own, "SELECT pg_catalog.pg_last_wal_replay_lsn()", 5);
 
 		if (code != CTL_OK)
 			break;
 		follows = answer != NULL && answer[0] == 't';
-		if (PQntuples(replayed) == 1 && strcmp(before, PQgetvalue(replayed, 0, 0)) != 0)
+		if (replayed != NULL && strcmp(before, replayed) != 0)
 		{
 			end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
 			pg_free(before);
-			before = pg_strdup(PQgetvalue(replayed, 0, 0));
+			before = pg_strdup(replayed);
 		}
-		PQclear(replayed);
+		pg_free(replayed);
 		pg_free(answer);
 		if (!follows)
 			ctl_pause(LOOK_AGAIN_MS);

@@ -72,10 +72,7 @@ ctl_fill_with(const CtlOptions *options, const CtlSource *source)
 	int			code;
 
 	if (!ctl_is_free(directory))
-	{
-		pg_log_error("directory \"%s\" is not empty", directory);
-		return false;
-	}
+		return ctl_fail("directory \"%s\" is not empty", directory);
 	if (!ctl_write_file(marker, "", 0600))
 		return false;
 	ctl_pass_variable(&child, "PGDATA", directory);
@@ -105,30 +102,24 @@ ctl_fill_with(const CtlOptions *options, const CtlSource *source)
 static bool
 check_database(const char *data_directory, const char *conninfo)
 {
-	char	   *path = psprintf("%s/global/pg_control", data_directory);
 	PGconn	   *connection;
-	PGresult   *result = NULL;
+	char	   *wanted;
 	char	   *restored;
 	bool		good;
 
-	if (access(path, F_OK) != 0)
-	{
-		pg_log_error("the command of --with succeeded, but there is no database in \"%s\"", data_directory);
-		return false;
-	}
+	if (!ctl_exists(data_directory, CTL_CONTROL_FILE))
+		return ctl_fail("the command of --with succeeded, but there is no database in \"%s\"", data_directory);
 	restored = psprintf("%llu", (unsigned long long) get_controlfile(data_directory, &good)->system_identifier);
 	connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
-	if (PQstatus(connection) == CONNECTION_OK)
-		result = ctl_ask(connection, "IDENTIFY_SYSTEM", ANSWER_SECONDS);
-	good = PQntuples(result) == 1 && strcmp(PQgetvalue(result, 0, 0), restored) == 0;
-	if (PQntuples(result) != 1)
+	wanted = ctl_ask_text(connection, "IDENTIFY_SYSTEM", ANSWER_SECONDS);
+	good = wanted != NULL && strcmp(wanted, restored) == 0;
+	if (wanted == NULL)
 		pg_log_error("could not ask the primary which database it has: %s", ctl_reason(connection));
 	else if (!good)
 	{
 		pg_log_error("the command of --with restored another database than the cluster's");
-		pg_log_error_detail("Its system identifier is %s, and the cluster's is %s.", restored, PQgetvalue(result, 0, 0));
+		pg_log_error_detail("Its system identifier is %s, and the cluster's is %s.", restored, wanted);
 	}
-	PQclear(result);
 	PQfinish(connection);
 	return good;
 }

@@ -29,8 +29,6 @@
 #include "pgraft/claim.h"
 
 #include "cli/options.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "datadir/identity.h"
 #include "datadir/member_settings.h"
@@ -40,7 +38,6 @@
 #include "operations/witness.h"
 #include "server/postmaster.h"
 #include "server/start.h"
-#include "util/spawn.h"
 
 #define SILENT_MS 8000			/* a machine that lost power is connected for
 								 * so long */
@@ -156,7 +153,7 @@ check_data(const CtlOptions *options, PGconn *connection, CtlPast *past)
 	bool		good;
 	bool		same_database;
 
-	if (access(psprintf("%s/global/pg_control", directory), F_OK) != 0)
+	if (!ctl_exists(directory, CTL_CONTROL_FILE))
 		return true;
 	control = get_controlfile(directory, &good);
 	parameters[0] = psprintf("%llu", (unsigned long long) control->system_identifier);
@@ -205,15 +202,10 @@ check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past)
 static char *
 noted_cluster(const char *data_directory)
 {
-	FILE	   *file = fopen(psprintf("%s/" PGRAFT_MEMBER_FILE, data_directory), "r");
-	char		noted[32] = "";
+	char	   *text = ctl_read_or_empty(psprintf("%s/" PGRAFT_MEMBER_FILE, data_directory));
+	char		noted[32];
 
-	if (file == NULL)
-		return NULL;
-	if (fscanf(file, "%*[^\n] %31[0-9a-f]", noted) != 1)
-		noted[0] = '\0';
-	fclose(file);
-	return noted[0] != '\0' ? pg_strdup(noted) : NULL;
+	return sscanf(text, "%*[^\n] %31[0-9a-f]", noted) == 1 ? pg_strdup(noted) : NULL;
 }
 
 /* Name and address: no other member has them, but one that this server is no longer to be. */
@@ -346,20 +338,17 @@ ctl_make_room(const CtlOptions *options, const char *name, PGconn *connection, C
 		return code == CTL_OK;
 	printf("Member %s at %s does not answer: this server replaces it.\n", id, place);
 	fflush(stdout);
-	pg_free(ctl_query_text(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, &code));
-	return code == CTL_OK;
+	return ctl_execute(connection, "SELECT pgraft_remove_node($1::int)", 1, &id) == CTL_OK;
 }
 
 /* NULL when there is none. */
 static char *
 role_of_passfile(const char *data_directory)
 {
-	char	   *path = ctl_passfile(data_directory);
-	char	   *line;
+	char	   *line = ctl_read_optional(ctl_passfile(data_directory));
 	char		role[NAMEDATALEN + 1] = "";
 
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &line) ||
-		sscanf(line, "*:*:*:pgraft_%64[^:]", role) != 1)
+	if (line == NULL || sscanf(line, "*:*:*:pgraft_%64[^:]", role) != 1)
 		return NULL;
 	return pg_strdup(role);
 }

@@ -19,8 +19,6 @@
 
 #include <unistd.h>
 
-#include "fe_utils/string_utils.h"
-
 #include "cli/options.h"
 #include "cluster/local_member.h"
 #include "datadir/hba_file.h"

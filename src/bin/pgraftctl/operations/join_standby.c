@@ -27,12 +27,10 @@
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
-#include "datadir/paths.h"
 #include "operations/adopt_plan.h"
 #include "operations/join_standby.h"
 #include "operations/other_managers.h"
 #include "server/postmaster.h"
-#include "util/spawn.h"
 
 #define ANSWER_SECONDS 10
 #define OLD_SLOTS \

@@ -24,8 +24,6 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
 #include "cli/options.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
@@ -42,14 +40,12 @@
 #include "operations/plain_server.h"
 #include "operations/removal.h"
 #include "operations/repair.h"
-#include "server/locate.h"
 #include "server/postmaster.h"
 #include "server/restart.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "util/spawn.h"
 
-#define LOOK_AGAIN_MS 50
 #define ANSWER_SECONDS 30
 
 static bool can_change_files(const char *data_directory, const CtlRecord *record);
@@ -121,14 +117,8 @@ leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leavin
 	bool		left;
 	int			code;
 
-	ctl_look_at_own(directory, &own);
-	if (own.role == NULL)
-	{
-		pg_log_error("the server in \"%s\" does not say what it is: %s", directory,
-					 own.reason != NULL ? own.reason : "it does not run");
-		pg_log_error_hint("Start the server, and repeat the command.");
+	if (!ctl_require_role(directory, &own))
 		return false;
-	}
 	connection = ctl_connect_string(ctl_running_place(options));
 	if (connection == NULL)
 		return false;
@@ -199,16 +189,14 @@ static PGconn *
 connect_to_primary(const CtlOptions *options)
 {
 	CtlSource	source;
-	PQExpBuffer text = createPQExpBuffer();
 	PGconn	   *connection;
+	char	   *place;
 
 	if (!ctl_find_source(options, options->timeout_seconds, false, &source))
 		return NULL;
-	appendPQExpBuffer(text, "%s %s dbname=postgres", options->from != NULL ? source.login : "", source.address);
-	if (options->user != NULL)
-		ctl_append_option(text, "user", options->user);
+	place = psprintf("%s %s dbname=postgres", options->from != NULL ? source.login : "", source.address);
 	ctl_forget_source(&source);
-	connection = ctl_connect_within(text->data, ANSWER_SECONDS);
+	connection = ctl_connect_within(ctl_with_option(place, "user", options->user), ANSWER_SECONDS);
 	if (PQstatus(connection) == CONNECTION_OK)
 		return connection;
 	PQfinish(connection);
@@ -259,10 +247,9 @@ promote_apart(const CtlOptions *options)
 		ctl_find_program("pg_ctl"), "promote", "-s", "-w", "-t", psprintf("%d", options->timeout_seconds),
 		"-D", directory, NULL
 	};
-	bool		follows = access(psprintf("%s/standby.signal", directory), F_OK) == 0;
+	bool		follows = ctl_exists(directory, "standby.signal");
 
-	if (!ctl_server_is_running(directory) &&
-		ctl_start_server(directory, apart, options->timeout_seconds) != CTL_OK)
+	if (!ctl_ensure_running(directory, apart, options->timeout_seconds))
 		return false;
 	return (!follows || ctl_run_quietly(argv) == 0) && wait_until_ready(options);
 }
@@ -283,12 +270,10 @@ detach_subscriptions(PGconn *connection, const char *place)
 	for (i = 0; i < PQntuples(rows) && code == CTL_OK; i++)
 	{
 		const char *name = PQgetvalue(rows, i, 1);
-		PQExpBuffer text = createPQExpBuffer();
-		PGconn	   *database;
+		PGconn	   *database = ctl_connect_within(ctl_with_option(place, "dbname", PQgetvalue(rows, i, 0)),
+												  ANSWER_SECONDS);
 		PGresult   *result;
 
-		ctl_append_option(text, "dbname", PQgetvalue(rows, i, 0));
-		database = ctl_connect_within(psprintf("%s %s", place, text->data), ANSWER_SECONDS);
 		result = PQstatus(database) != CONNECTION_OK ? NULL :
 			PQexec(database, psprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %s SET (slot_name = NONE)", name, name));
 		code = PQresultStatus(result) == PGRES_COMMAND_OK ? CTL_OK : CTL_FAILED;
@@ -298,7 +283,6 @@ detach_subscriptions(PGconn *connection, const char *place)
 			pg_log_error("could not disable subscription %s: %s", name, ctl_reason(database));
 		PQclear(result);
 		PQfinish(database);
-		destroyPQExpBuffer(text);
 	}
 	PQclear(rows);
 	return code == CTL_OK;
@@ -308,19 +292,11 @@ detach_subscriptions(PGconn *connection, const char *place)
 static bool
 wait_until_ready(const CtlOptions *options)
 {
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
-
-	while (!ctl_is_ready(options->data_directory))
-	{
-		if (ctl_now_ms() >= end || ctl_end_requested)
-		{
-			pg_log_error("the server in \"%s\" does not accept connections", options->data_directory);
-			pg_log_error_hint("See the server log \"%s\", and repeat the command.", ctl_server_log(options->data_directory));
-			return false;
-		}
-		ctl_pause(LOOK_AGAIN_MS);
-	}
-	return true;
+	if (ctl_await_server(options->data_directory, ctl_is_ready, options->timeout_seconds * 1000L))
+		return true;
+	pg_log_error("the server in \"%s\" does not accept connections", options->data_directory);
+	pg_log_error_hint("See the server log \"%s\", and repeat the command.", ctl_server_log(options->data_directory));
+	return false;
 }
 
 static void

@@ -21,8 +21,6 @@
 #include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "operations/login_trial.h"
-#include "util/conninfo.h"
-#include "util/text.h"
 
 #define LOGIN_SECONDS 10
 #define NO_LOGIN (-1)
@@ -91,15 +89,9 @@ ctl_verify_logins(const CtlLoginTrial *trial)
 		dead_rules = log_in(member, "", &reason);
 
 		/* a member that stops or changes its role ends the open session, too */
-		if (dead_rules == NO_LOGIN)
-		{
-			PGresult   *alive = ctl_ask(member->connection, "SELECT 1", LOGIN_SECONDS);
-			bool		gone = PQntuples(alive) != 1;
-
-			PQclear(alive);
-			if (gone || (dead_rules = log_in(member, "", &reason)) != NO_LOGIN)
-				reason = NULL;
-		}
+		if (dead_rules == NO_LOGIN && (ctl_ask_text(member->connection, "SELECT 1", LOGIN_SECONDS) == NULL ||
+									   (dead_rules = log_in(member, "", &reason)) != NO_LOGIN))
+			reason = NULL;
 		if (dead_rules > trial->dead_rules[i])
 			reason = "Rules of \"pg_hba.conf\" cannot match any more, such as \"hostssl\" without SSL.  Change them first.";
 		if (reason != NULL)
@@ -129,11 +121,10 @@ log_in(const CtlMember *member, const char *options, char **reason)
 	connection = ctl_connect_within(conninfo, LOGIN_SECONDS);
 	if (PQstatus(connection) == CONNECTION_OK)
 	{
-		PGresult   *count = ctl_ask(connection, "SELECT count(error) FROM pg_hba_file_rules", LOGIN_SECONDS);
+		char	   *count = ctl_ask_text(connection, "SELECT count(error) FROM pg_hba_file_rules", LOGIN_SECONDS);
 
 		/* only a superuser may look */
-		dead_rules = PQntuples(count) == 1 ? (int) strtol(PQgetvalue(count, 0, 0), NULL, 10) : 0;
-		PQclear(count);
+		dead_rules = count != NULL ? (int) strtol(count, NULL, 10) : 0;
 	}
 	else if (reason != NULL)
 		*reason = pg_strdup(ctl_reason(connection));

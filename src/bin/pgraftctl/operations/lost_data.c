@@ -25,33 +25,36 @@
 
 #include "conf/member_text.h"
 #include "datadir/config_files.h"
+#include "datadir/copy.h"
 #include "datadir/journal.h"
 #include "datadir/member_settings.h"
+#include "datadir/wal_notes.h"
 #include "operations/lost_data.h"
 #include "server/postmaster.h"
 #include "server/restart.h"
 #include "util/spawn.h"
 
-void
-ctl_report_no_data(const char *data_directory)
+bool
+ctl_require_data(const char *data_directory)
 {
-	char	   *command = ctl_join_command(data_directory, NULL);
+	char	   *command;
 
+	if (ctl_has_data(data_directory))
+		return true;
+	command = ctl_join_command(data_directory, NULL);
 	pg_log_error("\"%s\" is not a data directory", data_directory);
 	pg_log_error_hint("If the data of this member was lost, copy it from the primary with: %s", command);
+	return false;
 }
 
 char *
 ctl_join_command(const char *data_directory, const char *place)
 {
-	char	   *hosts_file = psprintf("%s.pgraft/hosts", data_directory);
-	char	   *hosts;
+	char	   *hosts = ctl_noted_hosts(psprintf("%s.pgraft", data_directory));
 	CtlMemberNote note;
 
-	if (!ctl_read_member_note(data_directory, &note) || !note.exists ||
-		access(hosts_file, F_OK) != 0 || !ctl_read_file(hosts_file, &hosts))
+	if (!ctl_read_member_note(data_directory, &note) || !note.exists || hosts == NULL)
 		return pg_strdup("pgraftctl join, with the same options as before");
-	hosts[strcspn(hosts, "\r\n")] = '\0';
 	return psprintf("%s join%s --from %s", ctl_program(), ctl_noted_arguments(&note),
 					ctl_shell_word(psprintf("%s %s", place != NULL ? place : hosts, note.login)));
 }
@@ -67,7 +70,7 @@ ctl_regain_settings(const char *data_directory)
 	PgraftErrorCode code;
 	CtlMemberNote note;
 
-	if (access(psprintf("%s/recovery.signal", data_directory), F_OK) != 0 || access(settings, F_OK) != 0 ||
+	if (!ctl_exists(data_directory, "recovery.signal") || access(settings, F_OK) != 0 ||
 		ctl_server_is_running(data_directory))
 		return true;
 	memset(&error, 0, sizeof(error));

@@ -10,8 +10,8 @@
 #ifndef PGRAFTCTL_OPERATIONS_LOST_DATA_H
 #define PGRAFTCTL_OPERATIONS_LOST_DATA_H
 
-/* Reports that the directory has no data, with the command that copies it again. */
-extern void ctl_report_no_data(const char *data_directory);
+/* Returns false after an error message if the directory has no data. */
+extern bool ctl_require_data(const char *data_directory);
 
 /* Returns the command that makes the server a member again.  place is that of a primary; NULL = as noted. */
 extern char *ctl_join_command(const char *data_directory, const char *place);

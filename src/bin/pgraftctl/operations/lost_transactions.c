@@ -21,7 +21,6 @@
 #include "pgraftctl.h"
 
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "catalog/catversion.h"
@@ -34,8 +33,6 @@
 #include "operations/lost_transactions.h"
 #include "util/spawn.h"
 #include "util/trees.h"
-
-#define MEGABYTE (1024 * 1024)
 
 static char *wanted_copy(const char *data_directory);
 static bool check_space(const char *data_directory, const char *copy);
@@ -105,12 +102,11 @@ ctl_keep_given_up(const CtlOptions *options)
 static char *
 wanted_copy(const char *data_directory)
 {
-	char	   *note = psprintf("%s/" PGRAFT_GIVEN_UP, ctl_consensus_directory(data_directory));
-	char	   *epoch;
+	char	   *epoch = ctl_read_optional(psprintf("%s/" PGRAFT_GIVEN_UP,
+												   ctl_consensus_directory(data_directory)));
 	char	   *copy;
 
-	if (access(note, F_OK) != 0 || !ctl_read_file(note, &epoch) ||
-		ctl_mending_was_interrupted(data_directory))
+	if (epoch == NULL || ctl_mending_was_interrupted(data_directory))
 		return NULL;
 	copy = pgraft_own_path(data_directory, psprintf("before-epoch-%lu", strtoul(epoch, NULL, 10)));
 	return access(copy, F_OK) == 0 ? NULL : copy;
@@ -120,12 +116,12 @@ wanted_copy(const char *data_directory)
 static bool
 check_space(const char *data_directory, const char *copy)
 {
-	char	   *parent = pg_strdup(copy);
+	char	   *parent = ctl_parent(copy);
 	char	   *wal = psprintf("%s/pg_wal", data_directory);
 	char	  **names = ctl_list_directory(psprintf("%s/pg_tblspc", data_directory));
 	char	  **name;
 	uint64		size;
-	struct statvfs disk;
+	uint64		free_bytes;
 
 	/* behind "/." is what a link leads to */
 	size = ctl_tree_size(psprintf("%s/.", data_directory)) + ctl_tree_size(psprintf("%s/.", wal)) - ctl_tree_size(wal);
@@ -133,9 +129,7 @@ check_space(const char *data_directory, const char *copy)
 		size += ctl_tree_size(psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, data_directory, *name));
 	ctl_free_list(names);
 	size += size / 10;
-	get_parent_directory(parent);
-	if (statvfs(parent, &disk) == 0 &&
-		(uint64) disk.f_bavail * disk.f_frsize + ctl_tree_size(psprintf("%s.half", copy)) >= size)
+	if (ctl_free_space(parent, &free_bytes) && free_bytes + ctl_tree_size(psprintf("%s.half", copy)) >= size)
 		return true;
 	pg_log_error("a failover has given up transactions that this server has, and there is no space to keep its data");
 	pg_log_error_detail("A copy needs %llu MB in \"%s\".", (unsigned long long) (size / MEGABYTE), parent);

@@ -18,20 +18,15 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
-#include "cluster/connection.h"
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
 #include "operations/other_managers.h"
 #include "server/postmaster.h"
-#include "util/spawn.h"
-#include "util/text.h"
+#include "util/processes.h"
 
 #define LONG_OPTION " \"--"
 
-static bool is_child_of(pid_t pid, const char *program);
 static char *options_file(const char *data_directory);
 
 /*
@@ -42,9 +37,11 @@ bool
 ctl_check_no_manager(const char *data_directory, PGconn *connection)
 {
 	const char *manager = NULL;
+	CtlProcess	postmaster;
 	int			code = CTL_OK;
 
-	if (is_child_of(ctl_server_pid(data_directory), "pg_autoctl"))
+	if (ctl_read_process(ctl_server_pid(data_directory), &postmaster) &&
+		ctl_is_program(postmaster.parent, "pg_autoctl"))
 		manager = "pg_autoctl";
 	else if (connection != NULL)
 		manager = ctl_query_text(connection, "SELECT CASE WHEN application_name ~ '^Patroni' THEN 'Patroni' ELSE 'repmgrd' END"
@@ -56,15 +53,6 @@ ctl_check_no_manager(const char *data_directory, PGconn *connection)
 	pg_log_error("%s still manages the server in \"%s\"", manager, data_directory);
 	pg_log_error_hint("Stop it on all machines as the manual says in \"Move from another tool\".  Other ways can cause a failover.");
 	return false;
-}
-
-static bool
-is_child_of(pid_t pid, const char *program)
-{
-	const char *line = strstr(ctl_read_or_empty(psprintf("/proc/%d/status", (int) pid)), "\nPPid:");
-	long		parent = line != NULL ? strtol(line + strlen("\nPPid:"), NULL, 10) : 0;
-
-	return ctl_has_line(ctl_read_or_empty(psprintf("/proc/%ld/comm", parent)), program);
 }
 
 /* "pg_ctl restart" takes the options from there.  Each stands in quotes. */

@@ -30,11 +30,9 @@
 #include "pgraftctl.h"
 
 #include <fcntl.h>
-#include <signal.h>
 #include <unistd.h>
 
 #include "cli/options.h"
-#include "cluster/deadline.h"
 #include "datadir/lock.h"
 #include "datadir/task.h"
 #include "operations/perform.h"
@@ -42,6 +40,7 @@
 #include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
+#include "util/processes.h"
 #include "util/spawn.h"
 
 #define LOOK_MS 20
@@ -104,10 +103,7 @@ redirect_output(const char *path)
 	int			fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0600);
 
 	if (fd < 0)
-	{
-		pg_log_error("could not open file \"%s\": %m", path);
-		return false;
-	}
+		return ctl_fail("could not open file \"%s\": %m", path);
 	(void) dup2(fd, STDOUT_FILENO);
 	(void) dup2(fd, STDERR_FILENO);
 	if (fd > STDERR_FILENO)
@@ -156,22 +152,17 @@ static bool
 begin_restart_of(const char *unit)
 {
 	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", "--no-block", unconstify(char *, unit), NULL};
-	char	   *groups;
 
 	/*
 	 * we are in the server's unit; sudo would restart the system's unit of
 	 * that name
 	 */
-	if (ctl_read_file("/proc/self/cgroup", &groups) && strstr(groups, "/user@") != NULL)
-	{
-		pg_log_error("the server is a service of a user: run \"systemctl --user restart %s\" there", unit);
-		return false;
-	}
+	if (strstr(ctl_control_groups(getpid()), "/user@") != NULL)
+		return ctl_fail("the server is a service of a user: run \"systemctl --user restart %s\" there", unit);
 	(void) signal(SIGTERM, SIG_IGN);
 	if (ctl_capture(argv) != NULL)
 		return true;
-	pg_log_error("sudo does not allow the restart: run \"systemctl restart %s\" there, or use \"pgraftctl run\" in the unit", unit);
-	return false;
+	return ctl_fail("sudo does not allow the restart: run \"systemctl restart %s\" there, or use \"pgraftctl run\" in the unit", unit);
 }
 
 static int

@@ -30,12 +30,10 @@
 #include "pgraft/restored.h"
 
 #include "cluster/connection.h"
-#include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
-#include "operations/clone.h"
 #include "operations/join_checks.h"
 #include "operations/pitr.h"
 #include "util/spawn.h"
@@ -50,17 +48,11 @@ static bool all_are_down(const char *consensus_directory);
 bool
 ctl_was_restored(const char *data_directory, uint32 timeline)
 {
-	char	   *path = psprintf("%s/pg_wal/%08X.history", data_directory, timeline);
-	char	   *history = NULL;
-	const char *reason;
-	bool		restored;
+	char	   *history = ctl_read_optional(psprintf("%s/pg_wal/%08X.history", data_directory, timeline));
+	const char *reason = history != NULL ? last_reason(history) : NULL;
+	bool		restored = reason != NULL && strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
 
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &history))
-		return false;
-	reason = last_reason(history);
-	restored = reason != NULL && strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
 	pg_free(history);
-	pg_free(path);
 	return restored;
 }
 
@@ -139,11 +131,11 @@ ctl_look_for_restore(const char *data_directory)
 	char	   *wish;
 	char	   *text;
 
-	if (access(psprintf("%s/recovery.signal", data_directory), F_OK) != 0 || !ends_at_target(data_directory))
+	if (!ctl_exists(data_directory, "recovery.signal") || !ends_at_target(data_directory))
 		return;
 	directory = ctl_consensus_directory(data_directory);
 	wish = psprintf("%s/" PGRAFT_RESTORED, directory);
-	if (access(psprintf("%s/" PGRAFT_PLACES, directory), F_OK) != 0)
+	if (!ctl_exists(directory, PGRAFT_PLACES))
 		return;
 
 	/* one with a timeline is about data that was restored before */

@@ -27,7 +27,6 @@
 #include "pgraft/claim.h"
 #include "pgraft/cluster_settings.h"
 
-#include "cluster/connection.h"
 #include "cluster/local_member.h"
 #include "cluster/query.h"
 #include "conf/hba.h"
@@ -41,9 +40,7 @@
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
-#include "operations/clone.h"
 #include "operations/plain_server.h"
-#include "util/conninfo.h"
 #include "util/trees.h"
 
 #define AUTOMATIC "postgresql.auto.conf"
@@ -60,7 +57,7 @@ bool
 ctl_was_member(const char *data_directory)
 {
 	return ctl_is_claimed(data_directory) ||
-		access(psprintf("%s/standby.signal", data_directory), F_OK) == 0 ||
+		ctl_exists(data_directory, "standby.signal") ||
 		access(ctl_consensus_directory(data_directory), F_OK) == 0;
 }
 
@@ -242,10 +239,6 @@ change_file(const char *path, const char *from, const char *to)
 char *
 ctl_running_place(const CtlOptions *options)
 {
-	PQExpBuffer text = createPQExpBuffer();
-
-	appendPQExpBuffer(text, "%s dbname=postgres", ctl_own_place(options->data_directory));
-	if (options->user != NULL)
-		ctl_append_option(text, "user", options->user);
-	return text->data;
+	return ctl_with_option(psprintf("%s dbname=postgres", ctl_own_place(options->data_directory)),
+						   "user", options->user);
 }

@@ -31,22 +31,17 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/query.h"
-#include "cluster/schema.h"
-#include "datadir/copy.h"
 #include "operations/lost_data.h"
 #include "operations/recover.h"
-#include "server/locate.h"
 #include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
-#include "util/spawn.h"
 
 #define COMMAND_SECONDS 60
 #define ANSWER_SECONDS 5
 #define NOTICE_LOSS_MS 10000	/* connections to a machine without power have
 								 * ended by then */
 
-static bool confirms_read(PGconn *connection);
 static int	make_cluster(PGconn *connection, const CtlOptions *options);
 static int	become_primary(PGconn *connection, const CtlOptions *options);
 
@@ -56,13 +51,9 @@ ctl_recover_server(CtlOptions *options)
 	PGconn	   *connection;
 	int			code;
 
-	if (!ctl_has_data(options->data_directory))
-	{
-		ctl_report_no_data(options->data_directory);
+	if (!ctl_require_data(options->data_directory))
 		return CTL_FAILED;
-	}
-	if (!ctl_server_is_running(options->data_directory) &&
-		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
+	if (!ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds))
 		return CTL_FAILED;
 	connection = ctl_wait_for_own(options);
 	if (connection == NULL)
@@ -111,11 +102,10 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 
 	while (access(recovers, F_OK) == 0 && access(follows, F_OK) != 0)
 	{
-		PGresult   *state = ctl_ask(connection, "SELECT CASE WHEN pg_catalog.pg_is_in_recovery()"
-									" THEN pg_catalog.pg_get_wal_replay_pause_state() END", ANSWER_SECONDS);
+		char	   *state = ctl_ask_text(connection, "SELECT CASE WHEN pg_catalog.pg_is_in_recovery()"
+										 " THEN pg_catalog.pg_get_wal_replay_pause_state() END", ANSWER_SECONDS);
 
-		paused = PQntuples(state) == 1 && strcmp(PQgetvalue(state, 0, 0), "paused") == 0;
-		PQclear(state);
+		paused = state != NULL && strcmp(state, "paused") == 0;
 		if (ctl_recovery_has_died(options->data_directory))
 		{
 			pg_log_error("the server in \"%s\" has stopped before its recovery target", options->data_directory);
@@ -138,8 +128,7 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 bool
 ctl_recovery_has_died(const char *data_directory)
 {
-	return !ctl_server_is_running(data_directory) &&
-		access(psprintf("%s/recovery.signal", data_directory), F_OK) == 0;
+	return !ctl_server_is_running(data_directory) && ctl_exists(data_directory, "recovery.signal");
 }
 
 /*
@@ -155,7 +144,7 @@ ctl_has_lost_majority(PGconn *connection, const char *target)
 		" WHERE $1::int = current_setting('pgraft.node_id')::int";
 	int64		end = ctl_now_ms() + NOTICE_LOSS_MS;
 
-	while (!confirms_read(connection))
+	while (ctl_ask_text(connection, "SELECT pgraft_kv_exists('any')", COMMAND_SECONDS) == NULL)
 	{
 		int			code;
 		PGresult   *lost = ctl_read(connection, question, 1, &target, &code);
@@ -168,16 +157,6 @@ ctl_has_lost_majority(PGconn *connection, const char *target)
 		ctl_pause(200);
 	}
 	return false;
-}
-
-static bool
-confirms_read(PGconn *connection)
-{
-	PGresult   *result = ctl_ask(connection, "SELECT pgraft_kv_exists('any')", COMMAND_SECONDS);
-	bool		confirmed = PQresultStatus(result) == PGRES_TUPLES_OK;
-
-	PQclear(result);
-	return confirmed;
 }
 
 int

@@ -13,9 +13,7 @@
 #include "pgraftctl.h"
 
 #include "cluster/comparison.h"
-#include "cluster/connection.h"
 #include "cluster/deadline.h"
-#include "cluster/members.h"
 #include "cluster/query.h"
 #include "operations/removal.h"
 

@@ -22,8 +22,6 @@
 #include <unistd.h>
 
 #include "cli/options.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/member_state.h"
 #include "cluster/primary.h"
@@ -43,10 +41,8 @@
 #include "operations/transfer.h"
 #include "operations/witness.h"
 #include "server/leftovers.h"
-#include "server/locate.h"
 #include "server/postmaster.h"
 #include "server/start.h"
-#include "util/spawn.h"
 
 #define ANSWER_SECONDS 5
 #define LOOK_AGAIN_MS 200
@@ -77,11 +73,8 @@ ctl_repair_server(CtlOptions *options)
 	bool		completed;
 	int			code;
 
-	if (!ctl_has_data(options->data_directory))
-	{
-		ctl_report_no_data(options->data_directory);
+	if (!ctl_require_data(options->data_directory))
 		return CTL_FAILED;
-	}
 	if (!ctl_lock_supervisor(options->data_directory))
 	{
 		pg_log_error_hint("That command repairs the server.");
@@ -249,9 +242,8 @@ static bool
 wait_until_settled(const CtlOptions *options, CtlOwn *own)
 {
 	int64		begin = ctl_now_ms();
-	CtlWait		wait;
+	CtlWait		wait = {0};
 
-	memset(&wait, 0, sizeof(wait));
 	for (;;)
 	{
 		int64		waited = ctl_now_ms() - begin;
@@ -303,16 +295,13 @@ static bool
 look_for_rival(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
-	char	   *hosts_file = psprintf("%s/hosts", ctl_consensus_directory(directory));
+	char	   *hosts = ctl_noted_hosts(ctl_consensus_directory(directory));
 	char	   *credentials = ctl_read_login(directory);
-	char	   *hosts;
 	char	   *place;
 	CtlPast		past;
 
-	if (access(hosts_file, F_OK) != 0 || !ctl_read_file(hosts_file, &hosts) ||
-		!ctl_read_identity(directory, &past) || past.node_id == 0)
+	if (hosts == NULL || !ctl_read_identity(directory, &past) || past.node_id == 0)
 		return false;
-	hosts[strcspn(hosts, "\n")] = '\0';
 	place = ctl_find_rival(hosts, credentials, past.cluster_uid);
 	if (place != NULL)
 		ctl_report_rival(directory, place);
@@ -497,7 +486,6 @@ find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *so
 {
 	static bool was_refused = false;	/* a supervisor asks again and again */
 	char	   *consensus_directory = ctl_consensus_directory(options->data_directory);
-	char	   *hosts_file = psprintf("%s/hosts", consensus_directory);
 	char	   *credentials = ctl_read_login(options->data_directory);
 	char	   *hosts;
 	CtlPast		past;
@@ -505,16 +493,9 @@ find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *so
 	memset(source, 0, sizeof(*source));
 	if (!ctl_read_identity(options->data_directory, &past))
 		return false;
-	if (options->from != NULL)
-		hosts = ctl_choose_server(options->from);
-	else if (access(hosts_file, F_OK) != 0)
-	{
-		pg_log_error("could not find a running primary");
-		return false;
-	}
-	else if (!ctl_read_file(hosts_file, &hosts))
-		return false;
-	hosts[strcspn(hosts, "\n")] = '\0';
+	hosts = options->from != NULL ? ctl_choose_server(options->from) : ctl_noted_hosts(consensus_directory);
+	if (hosts == NULL)
+		return ctl_fail("could not find a running primary");
 	if (!ctl_find_primary(hosts, credentials, seconds,
 						  stopped ? ctl_confirmed_epoch(consensus_directory) : 0,
 						  past.cluster_uid, source))
@@ -547,9 +528,8 @@ wait_for_checkpoint(CtlSource *source, int seconds)
 {
 	int64		end = ctl_now_ms() + (int64) seconds * 1000;
 	CtlState	state;
-	CtlWait		wait;
+	CtlWait		wait = {0};
 
-	memset(&wait, 0, sizeof(wait));
 	while (ctl_ask_state(source->connection, ANSWER_SECONDS, &state) && !ctl_end_requested)
 	{
 		source->timeline = state.checkpoint_timeline;

@@ -27,7 +27,6 @@
 #include "cluster/query.h"
 #include "operations/restart.h"
 #include "operations/switchover.h"
-#include "util/spawn.h"
 
 #define ANSWER_SECONDS 5
 #define LOOK_MS 50
@@ -94,9 +93,8 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 {
 	const char *parameters[3] = {id, task, synchronous};
 	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
-	CtlWait		wait;
+	CtlWait		wait = {0};
 
-	memset(&wait, 0, sizeof(wait));
 	do
 	{
 		PGresult   *result = ctl_ask_with(connection,

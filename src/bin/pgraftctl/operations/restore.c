@@ -30,17 +30,13 @@
 #include "cli/options.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
-#include "cluster/schema.h"
-#include "datadir/copy.h"
 #include "datadir/identity.h"
 #include "datadir/wal_notes.h"
-#include "operations/clone.h"
 #include "operations/lost_data.h"
 #include "operations/pitr.h"
 #include "operations/recover.h"
 #include "operations/restore.h"
 #include "operations/witness.h"
-#include "server/locate.h"
 #include "server/postmaster.h"
 #include "server/start.h"
 #include "util/spawn.h"
@@ -61,11 +57,8 @@ ctl_restore(CtlOptions *options)
 	CtlPast		past;
 	uint32		timeline;
 
-	if (!ctl_has_data(directory))
-	{
-		ctl_report_no_data(directory);
+	if (!ctl_require_data(directory))
 		return CTL_FAILED;
-	}
 	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) ||
 		!ctl_read_identity(directory, &past))
 		return CTL_FAILED;
@@ -107,8 +100,7 @@ recover_to_target(const CtlOptions *options)
 	PGconn	   *connection;
 	bool		reached;
 
-	if (!ctl_server_is_running(options->data_directory) &&
-		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
+	if (!ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds))
 		return false;
 	connection = ctl_wait_for_own(options);
 	reached = connection != NULL && ctl_has_reached_target(connection, options);
@@ -121,12 +113,12 @@ static bool
 find_restored(const char *data_directory, uint32 *timeline)
 {
 	bool		running = ctl_server_is_running(data_directory);
-	bool		follows = running && access(psprintf("%s/standby.signal", data_directory), F_OK) == 0;
+	bool		follows = running && ctl_exists(data_directory, "standby.signal");
 	CtlOwn		own;
 	bool		good;
 
 	*timeline = 0;
-	if (!follows && access(psprintf("%s/recovery.signal", data_directory), F_OK) == 0)
+	if (!follows && ctl_exists(data_directory, "recovery.signal"))
 		return true;
 	memset(&own, 0, sizeof(own));
 	if (running)
@@ -172,13 +164,8 @@ static bool
 has_leader(const char *data_directory)
 {
 	PGconn	   *connection = ctl_connect_to_own(data_directory);
-	PGresult   *result = NULL;
-	bool		none;
+	char	   *none = ctl_ask_text(connection, "SELECT pgraft_get_leader() IS NULL", ANSWER_SECONDS);
 
-	if (PQstatus(connection) == CONNECTION_OK)
-		result = ctl_ask(connection, "SELECT pgraft_get_leader() IS NULL", ANSWER_SECONDS);
-	none = PQntuples(result) == 1 && strcmp(PQgetvalue(result, 0, 0), "t") == 0;
-	PQclear(result);
 	PQfinish(connection);
-	return !none;
+	return none == NULL || none[0] != 't';
 }

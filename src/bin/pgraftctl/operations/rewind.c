@@ -214,19 +214,12 @@ try_database(const char *conninfo, PGresult **names)
 static bool
 end_recovery(const char *data_directory)
 {
-	char	   *signal_file = psprintf("%s/standby.signal", data_directory);
-	char	   *argv[9] = {
-		ctl_find_program("postgres"), "--single", "-F", "-D", unconstify(char *, data_directory)
-	};
+	char	   *single[] = {ctl_find_program("postgres"), "--single", "-F", NULL};
+	char	  **argv = ctl_more_arguments(single, ctl_postgres_command(data_directory) + 1);
 
 	/* a single-user server refuses to be a standby */
-	if (unlink(signal_file) != 0 && errno != ENOENT)
-	{
-		pg_log_error("could not remove file \"%s\": %m", signal_file);
-		return false;
-	}
-	argv[ctl_add_configuration(argv, 5, data_directory)] = "template1";
-	return ctl_run_quietly(argv) == 0;
+	return ctl_remove_file(psprintf("%s/standby.signal", data_directory)) &&
+		ctl_run_quietly(ctl_more_arguments(argv, (char *[]) {"template1", NULL})) == 0;
 }
 
 /*
@@ -237,11 +230,10 @@ end_recovery(const char *data_directory)
 static bool
 was_rewound(const char *copy, const char *data_directory)
 {
-	char	   *path = psprintf("%s/backup_label", copy);
+	char	   *label = ctl_read_optional(psprintf("%s/backup_label", copy));
 	char	   *archive = ctl_read_setting(data_directory, "restore_command");
-	char	   *label;
 
-	return access(path, F_OK) == 0 && ctl_read_file(path, &label) && strstr(label, "pg_rewind") != NULL &&
+	return label != NULL && strstr(label, "pg_rewind") != NULL &&
 		((archive != NULL && archive[0] != '\0') || has_first_segment(copy, label));
 }
 

@@ -55,7 +55,6 @@ static bool report_overruled(const CtlMember *member, const CtlSettings *changes
 static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
 static int	finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 				   bool has_witness);
-static int	edit(PGconn *connection, const CtlOptions *options);
 static char *edit_in_editor(const CtlSettings *present);
 static bool read_settings(const char *path, CtlSettings *wanted);
 static bool find_differences(const CtlSettings *present, const CtlSettings *wanted, CtlSettings *changes);
@@ -92,20 +91,15 @@ static const char *const show_query =
 " ELSE c.name IS NOT NULL OR s.differs END ORDER BY lower(s.name) COLLATE \"C\"";
 
 int
-ctl_config_show(const CtlOptions *options)
+ctl_config_show(PGconn *connection, const CtlOptions *options)
 {
-	PGconn	   *connection;
 	CtlMember  *members = NULL;
 	char	   *answers = NULL;
 	char	   *names;
 	int			found = 0;
 	int			code = CTL_FAILED;
-	int			n;
+	int			n = ctl_connect_members(connection, &members);
 
-	connection = ctl_connect(options);
-	if (connection == NULL)
-		return CTL_FAILED;
-	n = ctl_connect_members(connection, &members);
 	names = array_of(options->arguments, options->n_arguments);
 	names = PQescapeLiteral(connection, names, strlen(names));
 	if (n > 0)
@@ -123,7 +117,6 @@ ctl_config_show(const CtlOptions *options)
 		code = CTL_FAILED;
 	}
 	ctl_close_members(members, n);
-	PQfinish(connection);
 	return code;
 }
 
@@ -370,7 +363,7 @@ remove_own_values(const CtlMember *member, const CtlSettings *changes)
 								   " FROM unnest($1::text[], $2::text[]) c (name, value) JOIN pg_file_settings f ON lower(f.name) = lower(c.name)"
 								   " WHERE c.value IS NOT NULL AND f.sourcefile LIKE '%/postgresql.auto.conf'",
 								   2, arrays_of(changes), ASK_SECONDS);
-	PGresult   *loaded;
+	char	   *loaded;
 	int			i;
 
 	for (i = 0; i < PQntuples(own); i++)
@@ -388,12 +381,11 @@ remove_own_values(const CtlMember *member, const CtlSettings *changes)
 	PQclear(own);
 	if (i == 0)
 		return;
-	loaded = ctl_ask(member->connection, "SELECT pg_conf_load_time() FROM pg_reload_conf()", ASK_SECONDS);
-	if (PQntuples(loaded) == 1)
+	loaded = ctl_ask_text(member->connection, "SELECT pg_conf_load_time() FROM pg_reload_conf()", ASK_SECONDS);
+	if (loaded != NULL)
 		(void) ctl_wait_until(member->connection,
-							  psprintf("SELECT pg_conf_load_time() > '%s'", PQgetvalue(loaded, 0, 0)),
+							  psprintf("SELECT pg_conf_load_time() > '%s'", loaded),
 							  ASK_SECONDS, psprintf("member %s to read its settings", member->id));
-	PQclear(loaded);
 }
 
 /* True after a warning: the server's command line wins over all files. */
@@ -457,16 +449,15 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
 
 	for (i = 0; i < n; i++)
 	{
-		PGresult   *names = !members[i].answers ? NULL :
-			ctl_ask(members[i].connection, "SELECT string_agg(name, ', ' ORDER BY name) FROM pg_settings"
-					" WHERE pending_restart AND source NOT IN ('override', 'command line')", ASK_SECONDS);
+		char	   *names = !members[i].answers ? NULL :
+			ctl_ask_text(members[i].connection, "SELECT string_agg(name, ', ' ORDER BY name) FROM pg_settings"
+						 " WHERE pending_restart AND source NOT IN ('override', 'command line')", ASK_SECONDS);
 
-		if (PQntuples(names) == 1 && !PQgetisnull(names, 0, 0))
+		if (names != NULL)
 		{
-			printf("Member %s needs a restart for: %s\n", members[i].id, PQgetvalue(names, 0, 0));
+			printf("Member %s needs a restart for: %s\n", members[i].id, names);
 			waits = true;
 		}
-		PQclear(names);
 		if (members[i].answers && report_overruled(&members[i], changes))
 			overruled = true;
 		all = all && members[i].answers;
@@ -491,23 +482,9 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
  * ----------------------------------------------------------------
  */
 
-int
-ctl_config_edit(const CtlOptions *options)
-{
-	PGconn	   *connection;
-	int			code;
-
-	connection = ctl_connect(options);
-	if (connection == NULL)
-		return CTL_FAILED;
-	code = edit(connection, options);
-	PQfinish(connection);
-	return code;
-}
-
 /* The file stays if what somebody has typed was not applied. */
-static int
-edit(PGconn *connection, const CtlOptions *options)
+int
+ctl_config_edit(PGconn *connection, const CtlOptions *options)
 {
 	CtlSettings present = {0};
 	CtlSettings wanted = {0};

@@ -25,7 +25,6 @@
 #include "pgraft/hba_text.h"
 
 #include "cli/options.h"
-#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "cluster/schema.h"

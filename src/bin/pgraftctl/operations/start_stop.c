@@ -16,8 +16,6 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
 #include "datadir/claim.h"
 #include "datadir/copy.h"
 #include "datadir/journal.h"
@@ -31,12 +29,7 @@
 #include "server/service.h"
 #include "server/start.h"
 #include "server/units.h"
-#include "util/clock.h"
-#include "util/files.h"
 #include "util/spawn.h"
-#include "util/text.h"
-
-#define LOOK_MS 50
 
 static int	start_unmanaged(const CtlOptions *options);
 static bool is_disabled(const char *directory);
@@ -46,7 +39,7 @@ static bool is_up(const char *directory);
 static bool is_down(const char *directory);
 
 int
-ctl_start(const CtlOptions *options)
+ctl_start(CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	char	   *unit;
@@ -77,11 +70,8 @@ start_unmanaged(const CtlOptions *options)
 	const char *directory = options->data_directory;
 	CtlUpgrade	upgrade;
 
-	if (!ctl_has_data(directory))
-	{
-		ctl_report_no_data(directory);
+	if (!ctl_require_data(directory))
 		return CTL_FAILED;
-	}
 	if (is_disabled(directory) || !ctl_lock_supervisor(directory) || !ctl_read_upgrade(directory, &upgrade))
 		return CTL_FAILED;
 	if (upgrade.exists && upgrade.state != CTL_UPGRADE_NONE)
@@ -107,14 +97,10 @@ start_unmanaged(const CtlOptions *options)
 static bool
 is_disabled(const char *directory)
 {
-	char	   *path = pg_strdup(ctl_main_file(directory));
-	char	   *text;
+	char	   *path = psprintf("%s/start.conf", ctl_parent(ctl_main_file(directory)));
+	char	   *text = ctl_read_or_empty(path);
 	char	   *line;
 
-	get_parent_directory(path);
-	path = psprintf("%s/start.conf", path);
-	if (access(path, R_OK) != 0 || !ctl_read_file(path, &text))
-		return false;
 	while ((line = strsep(&text, "\n")) != NULL)
 		if (strncmp(line + strspn(line, " \t"), "disabled", 8) == 0)
 		{
@@ -126,7 +112,7 @@ is_disabled(const char *directory)
 }
 
 int
-ctl_stop(const CtlOptions *options)
+ctl_stop(CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	pid_t		supervisor = ctl_supervisor_pid(directory);
@@ -192,18 +178,13 @@ static int
 await(const CtlOptions *options, bool (*is_done) (const char *), const char *state)
 {
 	const char *directory = options->data_directory;
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
 
-	while (!is_done(directory))
+	if (!ctl_await_server(directory, is_done, options->timeout_seconds * 1000L))
 	{
-		if (ctl_now_ms() >= end)
-		{
-			pg_log_error("the server in \"%s\" is not %s after %d s", directory, state, options->timeout_seconds);
-			pg_log_error_detail("The outcome is unknown.  The request is not cancelled.");
-			pg_log_error_hint("See the log of the server or of its supervisor, and use --timeout to wait longer.");
-			return CTL_UNKNOWN;
-		}
-		ctl_pause(LOOK_MS);
+		pg_log_error("the server in \"%s\" is not %s after %d s", directory, state, options->timeout_seconds);
+		pg_log_error_detail("The outcome is unknown.  The request is not cancelled.");
+		pg_log_error_hint("See the log of the server or of its supervisor, and use --timeout to wait longer.");
+		return CTL_UNKNOWN;
 	}
 	printf("The server in \"%s\" is %s.\n", directory, state);
 	return CTL_OK;

@@ -13,9 +13,9 @@
 #include "cli/options.h"
 
 /* Starts the server, and waits until it has started.  A server that runs is no error. */
-extern int	ctl_start(const CtlOptions *options);
+extern int	ctl_start(CtlOptions *options);
 
 /* Stops the server and its supervisor, and waits for both.  A stopped server is no error. */
-extern int	ctl_stop(const CtlOptions *options);
+extern int	ctl_stop(CtlOptions *options);
 
 #endif							/* PGRAFTCTL_OPERATIONS_START_STOP_H */

@@ -22,7 +22,6 @@
 #include "cli/options.h"
 #include "cli/output.h"
 #include "cluster/connection.h"
-#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "operations/status.h"
 
@@ -210,7 +209,7 @@ static const View *const views[] = {
 };
 
 int
-ctl_show_members(const CtlOptions *options)
+ctl_show_members(CtlOptions *options)
 {
 	return ctl_show_rows(options, CONSENSUS_MEMBERS);
 }

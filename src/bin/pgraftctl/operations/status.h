@@ -26,7 +26,7 @@ typedef enum CtlTable
 extern int	ctl_show_status(const CtlOptions *options, CtlTable table);
 
 /* Prints the members of the consensus. */
-extern int	ctl_show_members(const CtlOptions *options);
+extern int	ctl_show_members(CtlOptions *options);
 
 /* Prints the rows of a query. */
 extern int	ctl_show_rows(const CtlOptions *options, const char *sql);

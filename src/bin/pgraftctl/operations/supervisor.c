@@ -39,8 +39,6 @@
  */
 #include "pgraftctl.h"
 
-#include <fcntl.h>
-#include <signal.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -49,11 +47,9 @@
 #include "pgraft/restored.h"
 
 #include "cli/options.h"
-#include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/primary.h"
 #include "datadir/claim.h"
-#include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/damage.h"
 #include "datadir/lock.h"
@@ -69,7 +65,6 @@
 #include "operations/repair_rules.h"
 #include "operations/supervisor.h"
 #include "operations/upgrade.h"
-#include "server/locate.h"
 #include "server/postmaster.h"
 #include "server/start.h"
 #include "util/spawn.h"
@@ -111,7 +106,6 @@ static void look_for_task(const CtlOptions *options, Life *life);
 static void examine_failure(const CtlOptions *options, Life *life);
 static void advise(const char *data_directory, CtlRemedy remedy, const char *damage);
 static bool mend(const CtlOptions *options, Life *life);
-static void wait_for_restart(const char *data_directory);
 static pid_t start_postmaster(const char *data_directory);
 static void notify_systemd(const char *state);
 static void install_handlers(void);
@@ -176,7 +170,7 @@ ctl_supervise(CtlOptions *options)
 		else if (WIFEXITED(life.status) && WEXITSTATUS(life.status) == CTL_NOT_EXECUTED)
 			return CTL_FAILED;
 		else if (life.ready && life.status == 0)
-			wait_for_restart(options->data_directory);
+			(void) ctl_await_server(options->data_directory, ctl_server_is_running, RESTART_MS);
 		if (ctl_end_requested)
 			break;
 		if (ctl_server_is_running(options->data_directory))
@@ -194,14 +188,11 @@ ctl_supervise(CtlOptions *options)
 static int
 check(const CtlOptions *options)
 {
-	bool		has_data = ctl_has_data(options->data_directory);
+	const char *directory = options->data_directory;
 
-	if (!has_data && options->node_id == 0)
-	{
-		ctl_report_no_data(options->data_directory);
-		return CTL_FAILED;
-	}
-	return !has_data || ctl_lock_supervisor(options->data_directory) ? CTL_OK : CTL_FAILED;
+	if (options->node_id != 0 && !ctl_has_data(directory))
+		return CTL_OK;
+	return ctl_require_data(directory) && ctl_lock_supervisor(directory) ? CTL_OK : CTL_FAILED;
 }
 
 /* Runs the server until it exits, if it may start.  Returns false if it never will. */
@@ -307,24 +298,14 @@ mend(const CtlOptions *options, Life *life)
 	return false;
 }
 
-/* Somebody has shut the server down, perhaps to start it again. */
-static void
-wait_for_restart(const char *data_directory)
-{
-	int64		end = ctl_now_ms() + RESTART_MS;
-
-	while (!ctl_end_requested && ctl_now_ms() < end && !ctl_server_is_running(data_directory))
-		ctl_pause(50);
-}
-
 /* From the start of the server, or from when it was found, until it has ended. */
 static void
 live(const CtlOptions *options, Life *life)
 {
 	pid_t		postmaster = ctl_server_pid(options->data_directory);
 
-	life->restores = access(psprintf("%s/recovery.signal", options->data_directory), F_OK) == 0 ||
-		access(psprintf("%s/" PGRAFT_RESTORED, consensus_directory), F_OK) == 0;
+	life->restores = ctl_exists(options->data_directory, "recovery.signal") ||
+		ctl_exists(consensus_directory, PGRAFT_RESTORED);
 	life->taken_over = ctl_is_server(postmaster, options->data_directory);
 	if (life->taken_over)
 		pg_log_info("taking over the server in \"%s\", process %d", options->data_directory,
@@ -503,13 +484,11 @@ look_for_task(const CtlOptions *options, Life *life)
 static pid_t
 start_postmaster(const char *data_directory)
 {
-	char	   *argv[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
 	CtlChild	child = {.lifetime = CTL_OUTLIVES_US};
 
 	ctl_look_for_restore(data_directory);
 	pg_log_info("starting the server in \"%s\"", data_directory);
-	(void) ctl_add_configuration(argv, 3, data_directory);
-	return ctl_spawn_postmaster(&child, argv, data_directory);
+	return ctl_spawn_postmaster(&child, ctl_postgres_command(data_directory), data_directory);
 }
 
 static void

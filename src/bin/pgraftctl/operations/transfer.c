@@ -19,7 +19,6 @@
 
 #include <unistd.h>
 
-#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/member_state.h"
 #include "operations/repair_rules.h"

@@ -41,7 +41,6 @@
 #include "cluster/local_member.h"
 #include "cluster/primary.h"
 #include "cluster/query.h"
-#include "datadir/copy.h"
 #include "datadir/journal.h"
 #include "datadir/wal_notes.h"
 #include "operations/adopt.h"
@@ -57,7 +56,6 @@
 #include "operations/upgrade_switch.h"
 #include "operations/upgrade_trial.h"
 #include "operations/witness.h"
-#include "server/locate.h"
 #include "server/postmaster.h"
 #include "server/restart.h"
 #include "server/service.h"
@@ -83,6 +81,7 @@ static bool wait_until(const CtlOptions *options, bool (*condition) (const char 
 					   const char *what);
 static bool follows(const char *data_directory);
 static bool resume_cluster(const CtlOptions *options);
+static int	give_up(const CtlOptions *options, CtlUpgrade *upgrade, bool possible);
 static int	undo(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool is_supervised(const char *data_directory);
 static void undo_if_abandoned(CtlUpgrade *upgrade);
@@ -95,11 +94,8 @@ ctl_upgrade(CtlOptions *options)
 	CtlOwn		own;
 	int			code;
 
-	if (!ctl_has_data(options->data_directory))
-	{
-		ctl_report_no_data(options->data_directory);
+	if (!ctl_require_data(options->data_directory))
 		return CTL_FAILED;
-	}
 	if (!lock_upgrade(options->data_directory) || !ctl_read_upgrade(options->data_directory, &upgrade))
 		return CTL_FAILED;
 	if (upgrade.exists && go_on(options, &upgrade, &code))
@@ -111,17 +107,8 @@ ctl_upgrade(CtlOptions *options)
 	}
 	if (options->to == NULL)
 		return ctl_wrong_usage("option --to is required");
-	if (!check_own_files(options->data_directory))
-		return CTL_FAILED;
-	ctl_look_at_own(options->data_directory, &own);
-	if (own.role == NULL)
-	{
-		pg_log_error("the server in \"%s\" does not say what it is: %s", options->data_directory,
-					 own.reason != NULL ? own.reason : "it does not run");
-		pg_log_error_hint("Start the server, and repeat the command.");
-		return CTL_FAILED;
-	}
-	if (!ctl_plan_places(options, &upgrade))
+	if (!check_own_files(options->data_directory) || !ctl_require_role(options->data_directory, &own) ||
+		!ctl_plan_places(options, &upgrade))
 		return CTL_FAILED;
 	upgrade.follows = !own.is_primary;
 	return own.is_primary ? upgrade_primary(options, &upgrade) : upgrade_standby(options, &upgrade);
@@ -158,8 +145,7 @@ lock_upgrade(const char *data_directory)
 			return true;
 		ctl_pause(LOOK_AGAIN_MS);
 	}
-	pg_log_error("another \"pgraftctl upgrade\" is working on \"%s\"", data_directory);
-	return false;
+	return ctl_fail("another \"pgraftctl upgrade\" is working on \"%s\"", data_directory);
 }
 
 /* What an earlier call left.  False when there is still an upgrade to do. */
@@ -212,11 +198,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 	PQfinish(connection);
 	if (begun && convert(upgrade, options->timeout_seconds))
 		return finish(options, upgrade);
-	if (upgrade->exists)
-		(void) undo(options, upgrade);
-	else
-		(void) ctl_remove_work(upgrade);
-	return possible && options->check ? CTL_OK : CTL_FAILED;
+	return give_up(options, upgrade, possible);
 }
 
 /* In the work directory.  What an earlier call left there goes. */
@@ -242,9 +224,7 @@ pause_cluster(CtlUpgrade *upgrade, PGconn *connection)
 	upgrade->paused = strcmp(paused, "f") == 0;
 	if (!ctl_note_upgrade(upgrade, CTL_UPGRADE_BEGUN))
 		return false;
-	if (upgrade->paused)
-		pg_free(ctl_query_text(connection, "SELECT pgraft_pause()", 0, NULL, &code));
-	return code == CTL_OK;
+	return !upgrade->paused || ctl_execute(connection, "SELECT pgraft_pause()", 0, NULL) == CTL_OK;
 }
 
 static bool
@@ -296,11 +276,7 @@ upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 		ctl_confirm(options, is_witness ? "Restart this witness now?" : "Stop this standby and copy the primary now?") &&
 		ctl_note_upgrade(upgrade, CTL_UPGRADE_BEGUN) && leave_old_data(upgrade))
 		return finish(options, upgrade);
-	if (upgrade->exists)
-		(void) undo(options, upgrade);
-	else
-		(void) ctl_remove_work(upgrade);
-	return possible && options->check ? CTL_OK : CTL_FAILED;
+	return give_up(options, upgrade, possible);
 }
 
 /* pg_upgrade makes a database with another system identifier, of whatever version it is. */
@@ -309,8 +285,8 @@ check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *conn
 {
 	static const char *const identifier = "SELECT system_identifier FROM pg_catalog.pg_control_system()";
 	CtlSource	source;
-	PGresult   *result;
 	char	   *own;
+	char	   *its;
 	bool		upgraded;
 	bool		same;
 	int			code;
@@ -318,8 +294,8 @@ check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *conn
 	if (!ctl_find_source(options, options->timeout_seconds, false, &source))
 		return false;
 	own = ctl_query_text(connection, identifier, 0, NULL, &code);
-	result = ctl_ask(source.connection, identifier, ANSWER_SECONDS);
-	upgraded = own != NULL && PQntuples(result) == 1 && strcmp(PQgetvalue(result, 0, 0), own) != 0;
+	its = ctl_ask_text(source.connection, identifier, ANSWER_SECONDS);
+	upgraded = own != NULL && its != NULL && strcmp(its, own) != 0;
 	same = PQserverVersion(source.connection) / 10000 == strtol(upgrade->major, NULL, 10);
 	if (!upgraded)
 	{
@@ -329,7 +305,6 @@ check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *conn
 	else if (!same)
 		pg_log_error("the primary runs PostgreSQL %d, and \"%s\" has PostgreSQL %s",
 					 PQserverVersion(source.connection) / 10000, upgrade->bindir, upgrade->major);
-	PQclear(result);
 	ctl_forget_source(&source);
 	return upgraded && same;
 }
@@ -419,18 +394,8 @@ static bool
 wait_until(const CtlOptions *options, bool (*condition) (const char *data_directory),
 		   const char *what)
 {
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
-
-	while (!condition(options->data_directory))
-	{
-		if (ctl_now_ms() >= end || ctl_end_requested)
-		{
-			pg_log_error("the server in \"%s\" did not %s in time", options->data_directory, what);
-			return false;
-		}
-		ctl_pause(LOOK_AGAIN_MS);
-	}
-	return true;
+	return ctl_await_server(options->data_directory, condition, options->timeout_seconds * 1000L) ||
+		ctl_fail("the server in \"%s\" did not %s in time", options->data_directory, what);
 }
 
 static bool
@@ -446,18 +411,27 @@ static bool
 resume_cluster(const CtlOptions *options)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_place(options));
-	int			code = CTL_FAILED;
+	bool		done = connection != NULL && ctl_execute(connection, "SELECT pgraft_resume()", 0, NULL) == CTL_OK;
 
-	if (connection != NULL)
-		pg_free(ctl_query_text(connection, "SELECT pgraft_resume()", 0, NULL, &code));
 	PQfinish(connection);
-	return code == CTL_OK;
+	return done;
 }
 
 /* ----------------------------------------------------------------
  * The way back
  * ----------------------------------------------------------------
  */
+
+/* Ends a command that has started no new server.  Only a successful --check is no failure. */
+static int
+give_up(const CtlOptions *options, CtlUpgrade *upgrade, bool possible)
+{
+	if (upgrade->exists)
+		(void) undo(options, upgrade);
+	else
+		(void) ctl_remove_work(upgrade);
+	return possible && options->check ? CTL_OK : CTL_FAILED;
+}
 
 /* Each step can be repeated.  Exit code. */
 static int

@@ -26,19 +26,16 @@
 
 #include "common/file_perm.h"
 
-#include "cluster/connection.h"
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
 #include "operations/upgrade_new.h"
-#include "operations/upgrade_switch.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 
 #define WORK_MARK "of-pgraftctl"	/* a file in a work directory */
 
 static bool link_tablespaces(const char *from, const char *to);
-static char *ask(PGconn *connection, const char *sql);
 static char *needed_settings(const CtlUpgrade *upgrade, PGconn *connection);
 static char *control_value(const char *bindir, const char *data_directory, const char *title);
 static void keep_reports(const CtlUpgrade *upgrade);
@@ -55,8 +52,7 @@ ctl_make_work(const CtlUpgrade *upgrade)
 	(void) ctl_remove_work(upgrade);
 	if (mkdir(upgrade->work, S_IRWXU) == 0)
 		return ctl_write_file(psprintf("%s/" WORK_MARK, upgrade->work), "", 0600);
-	pg_log_error("could not create directory \"%s\": %m", upgrade->work);
-	return false;
+	return ctl_fail("could not create directory \"%s\": %m", upgrade->work);
 }
 
 /* The mark goes last, so that this can be repeated. */
@@ -65,7 +61,7 @@ ctl_remove_work(const CtlUpgrade *upgrade)
 {
 	char		wal[PATH_MAX];
 
-	if (access(psprintf("%s/" WORK_MARK, upgrade->work), F_OK) != 0)
+	if (!ctl_exists(upgrade->work, WORK_MARK))
 	{
 		(void) rmdir(upgrade->work);
 		return true;
@@ -101,10 +97,9 @@ link_tablespaces(const char *from, const char *to)
 
 	for (name = names; *name != NULL && done; name++)
 	{
-		char		target[MAXPGPATH];
-		ssize_t		length = readlink(psprintf("%s/%s", from, *name), target, sizeof(target));
+		char	   *target = ctl_read_link(psprintf("%s/%s", from, *name));
 
-		done = length <= 0 || symlink(pnstrdup(target, length), psprintf("%s/%s", to, *name)) == 0;
+		done = target == NULL || symlink(target, psprintf("%s/%s", to, *name)) == 0;
 	}
 	if (!done)
 		pg_log_error("could not create the links to tablespaces in \"%s\": %m", to);
@@ -112,24 +107,14 @@ link_tablespaces(const char *from, const char *to)
 	return done;
 }
 
-/* "" = there is none */
-static char *
-ask(PGconn *connection, const char *sql)
-{
-	int			code;
-	char	   *value = ctl_query_text(connection, sql, 0, NULL, &code);
-
-	return value != NULL ? value : pg_strdup("");
-}
-
 bool
 ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
-	char	   *provider = ask(connection, "SELECT datlocprovider FROM pg_catalog.pg_database WHERE datname = 'template0'");
+	char	   *provider = ctl_query_or_empty(connection, "SELECT datlocprovider FROM pg_catalog.pg_database WHERE datname = 'template0'");
 	char	   *locale = PQserverVersion(connection) >= 170000 ?
-		ask(connection, "SELECT datlocale FROM pg_catalog.pg_database WHERE datname = 'template0'") :
-		ask(connection, "SELECT daticulocale FROM pg_catalog.pg_database WHERE datname = 'template0'");
+		ctl_query_or_empty(connection, "SELECT datlocale FROM pg_catalog.pg_database WHERE datname = 'template0'") :
+		ctl_query_or_empty(connection, "SELECT daticulocale FROM pg_catalog.pg_database WHERE datname = 'template0'");
 	char	   *argv[24];
 	int			n = 0;
 	struct stat status;
@@ -143,13 +128,13 @@ ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 		argv[n++] = psprintf("--waldir=%s", upgrade->new_wal);
 	argv[n++] = psprintf("--username=%s", upgrade->user);
 	argv[n++] = psprintf("--wal-segsize=%s",
-						 ask(connection, "SELECT setting::bigint / 1048576 FROM pg_catalog.pg_settings WHERE name = 'wal_segment_size'"));
+						 ctl_query_or_empty(connection, "SELECT setting::bigint / 1048576 FROM pg_catalog.pg_settings WHERE name = 'wal_segment_size'"));
 	argv[n++] = psprintf("--encoding=%s",
-						 ask(connection, "SELECT pg_catalog.pg_encoding_to_char(encoding) FROM pg_catalog.pg_database WHERE datname = 'template0'"));
+						 ctl_query_or_empty(connection, "SELECT pg_catalog.pg_encoding_to_char(encoding) FROM pg_catalog.pg_database WHERE datname = 'template0'"));
 	argv[n++] = psprintf("--lc-collate=%s",
-						 ask(connection, "SELECT datcollate FROM pg_catalog.pg_database WHERE datname = 'template0'"));
+						 ctl_query_or_empty(connection, "SELECT datcollate FROM pg_catalog.pg_database WHERE datname = 'template0'"));
 	argv[n++] = psprintf("--lc-ctype=%s",
-						 ask(connection, "SELECT datctype FROM pg_catalog.pg_database WHERE datname = 'template0'"));
+						 ctl_query_or_empty(connection, "SELECT datctype FROM pg_catalog.pg_database WHERE datname = 'template0'"));
 	if (provider[0] == 'i')
 	{
 		argv[n++] = "--locale-provider=icu";
@@ -160,7 +145,7 @@ ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 		argv[n++] = "--locale-provider=builtin";
 		argv[n++] = psprintf("--builtin-locale=%s", locale);
 	}
-	if (strcmp(ask(connection, "SHOW data_checksums"), "on") == 0)
+	if (strcmp(ctl_query_or_empty(connection, "SHOW data_checksums"), "on") == 0)
 		argv[n++] = "--data-checksums";
 	else if (strtol(upgrade->major, NULL, 10) >= 18)
 		argv[n++] = "--no-data-checksums";
@@ -176,16 +161,16 @@ static char *
 needed_settings(const CtlUpgrade *upgrade, PGconn *connection)
 {
 	PQExpBuffer text = createPQExpBuffer();
-	char	   *slots = ask(connection, "SHOW max_replication_slots");
+	char	   *slots = ctl_query_or_empty(connection, "SHOW max_replication_slots");
 
 	appendPQExpBuffer(text, "%swal_level = %s\nmax_replication_slots = %s\n"
 					  "max_locks_per_transaction = %s\n",
-					  ctl_conf_entry("shared_preload_libraries", ask(connection, "SHOW shared_preload_libraries")),
-					  ask(connection, "SHOW wal_level"), slots, ask(connection, "SHOW max_locks_per_transaction"));
+					  ctl_conf_entry("shared_preload_libraries", ctl_query_or_empty(connection, "SHOW shared_preload_libraries")),
+					  ctl_query_or_empty(connection, "SHOW wal_level"), slots, ctl_query_or_empty(connection, "SHOW max_locks_per_transaction"));
 	if (strtol(upgrade->major, NULL, 10) >= 18)
 		appendPQExpBuffer(text, "max_active_replication_origins = %s\n",
 						  PQserverVersion(connection) >= 180000 ?
-						  ask(connection, "SHOW max_active_replication_origins") : slots);
+						  ctl_query_or_empty(connection, "SHOW max_active_replication_origins") : slots);
 	return text->data;
 }
 
@@ -228,8 +213,7 @@ ctl_new_server_can_start(const CtlUpgrade *upgrade)
 
 	if (ctl_run_quietly(argv) == 0)
 		return true;
-	pg_log_error("the new server would not start");
-	return false;
+	return ctl_fail("the new server would not start");
 }
 
 /* check: also while the old server runs.  False after a message. */
@@ -298,10 +282,7 @@ ctl_begin_new_timeline(const CtlUpgrade *upgrade, uint32 *timeline)
 	char	   *argv[] = {ctl_program_of(upgrade->bindir, "pg_resetwal"), "-D", data, "-l", NULL, NULL};
 
 	if (segment == NULL || last == NULL || strlen(segment) != 24)
-	{
-		pg_log_error("could not read the control files of \"%s\" and \"%s\"", upgrade->directory, data);
-		return false;
-	}
+		return ctl_fail("could not read the control files of \"%s\" and \"%s\"", upgrade->directory, data);
 	*timeline = (uint32) strtoul(last, NULL, 10) + 1;
 	argv[4] = psprintf("%08X%s", *timeline, segment + 8);
 	return ctl_run_quietly(argv) == 0;

@@ -17,27 +17,22 @@
 
 #include <limits.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "pgraft/version.h"
 
 #include "cli/options.h"
-#include "cluster/connection.h"
 #include "cluster/query.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
-#include "operations/clone.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_plan.h"
 #include "operations/upgrade_refresh.h"
 #include "operations/upgrade_settings.h"
-#include "operations/upgrade_switch.h"
 #include "server/locate.h"
 #include "server/service.h"
 #include "util/spawn.h"
 
-#define MEGABYTE (1024 * 1024)
 #define CATALOG_MB 16			/* of each database, at least */
 #define SPARE_MB 64
 
@@ -51,7 +46,6 @@ static bool choose_wal(CtlUpgrade *upgrade);
 static char *beside(const CtlUpgrade *upgrade, const char *directory);
 static char *with_major(const CtlUpgrade *upgrade, const char *path);
 static bool check_place(const CtlUpgrade *upgrade);
-static char *ask(PGconn *connection, const char *sql);
 static bool check_names(const CtlUpgrade *upgrade);
 static bool check_members(PGconn *connection);
 static bool check_space(const CtlUpgrade *upgrade, PGconn *connection);
@@ -104,11 +98,8 @@ check_programs(CtlUpgrade *upgrade)
 		}
 	upgrade->major = major_of(upgrade->bindir);
 	if (upgrade->major == NULL || strtol(upgrade->major, NULL, 10) < strtol(upgrade->old_major, NULL, 10))
-	{
-		pg_log_error("the server in \"%s\" runs PostgreSQL %s, and \"%s\" has PostgreSQL %s", upgrade->directory,
-					 upgrade->old_major, upgrade->bindir, upgrade->major != NULL ? upgrade->major : "of an unknown version");
-		return false;
-	}
+		return ctl_fail("the server in \"%s\" runs PostgreSQL %s, and \"%s\" has PostgreSQL %s", upgrade->directory,
+						upgrade->old_major, upgrade->bindir, upgrade->major != NULL ? upgrade->major : "of an unknown version");
 	version[0] = ctl_program_of(upgrade->bindir, "pgraftctl");
 	found = ctl_capture(version);
 	if (found != NULL && strcmp(found, own) == 0)
@@ -141,10 +132,9 @@ major_of(const char *bindir)
 static bool
 choose_places(const CtlOptions *options, CtlUpgrade *upgrade)
 {
-	char	   *configuration = ctl_main_file(upgrade->directory);
+	char	   *configuration = ctl_parent(ctl_main_file(upgrade->directory));
 	char	   *packaged = ctl_packaged_directory();
 
-	get_parent_directory(configuration);
 	upgrade->new_directory = options->new_data != NULL ? pg_strdup(options->new_data) :
 		beside(upgrade, upgrade->directory);
 	upgrade->work = psprintf("%s.upgrade-work", upgrade->new_directory);
@@ -185,10 +175,7 @@ choose_wal(CtlUpgrade *upgrade)
 
 	if (realpath(link, wal) == NULL || realpath(upgrade->directory, data) == NULL ||
 		stat(wal, &old) != 0 || stat(data, &status) != 0)
-	{
-		pg_log_error("could not open directory \"%s\": %m", link);
-		return false;
-	}
+		return ctl_fail("could not open directory \"%s\": %m", link);
 	if (!path_is_prefix_of_path(data, wal))
 	{
 		upgrade->new_wal = beside(upgrade, wal);
@@ -222,11 +209,10 @@ with_major(const CtlUpgrade *upgrade, const char *path)
 static bool
 check_place(const CtlUpgrade *upgrade)
 {
-	char	   *parent = pg_strdup(upgrade->new_directory);
+	char	   *parent = ctl_parent(upgrade->new_directory);
 	struct stat status;
 	struct stat state;
 
-	get_parent_directory(parent);
 	if (!ctl_directory_is_empty(upgrade->new_directory) ||
 		(upgrade->new_configuration[0] != '\0' && !ctl_directory_is_empty(upgrade->new_configuration)))
 	{
@@ -238,16 +224,10 @@ check_place(const CtlUpgrade *upgrade)
 						  upgrade->major, last_dir_separator(upgrade->new_directory) + 1);
 		return false;
 	}
-	if (pg_mkdir_p(pg_strdup(parent), 0700) != 0 && errno != EEXIST)
-	{
-		pg_log_error("could not create directory \"%s\": %m", parent);
+	if (!ctl_make_parent(upgrade->new_directory))
 		return false;
-	}
 	if (stat(parent, &status) != 0 || access(parent, W_OK | X_OK) != 0)
-	{
-		pg_log_error("cannot write to directory \"%s\": %m", parent);
-		return false;
-	}
+		return ctl_fail("cannot write to directory \"%s\": %m", parent);
 	if (strcmp(upgrade->consensus, upgrade->new_consensus) == 0 || stat(upgrade->consensus, &state) != 0 ||
 		state.st_dev == status.st_dev)
 		return true;
@@ -261,29 +241,15 @@ check_place(const CtlUpgrade *upgrade)
  * ----------------------------------------------------------------
  */
 
-/* "" = nothing */
-static char *
-ask(PGconn *connection, const char *sql)
-{
-	int			code;
-	char	   *value = ctl_query_text(connection, sql, 0, NULL, &code);
-
-	return value != NULL ? value : pg_strdup("");
-}
-
 bool
 ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection)
 {
 	char	   *passwords = pgraft_own_path(upgrade->directory, "superuser.pgpass");
 
-	if (strcmp(ask(connection, "SHOW is_superuser"), "on") != 0)
-	{
-		pg_log_error("role \"%s\" is not a superuser", PQuser(connection));
-		pg_log_error_hint("Name a superuser with --username.");
+	if (!ctl_check_superuser(connection))
 		return false;
-	}
-	upgrade->user = ask(connection, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid = 10");
-	upgrade->sockets = ask(connection, "SHOW unix_socket_directories");
+	upgrade->user = ctl_query_or_empty(connection, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid = 10");
+	upgrade->sockets = ctl_query_or_empty(connection, "SHOW unix_socket_directories");
 	upgrade->sockets[strcspn(upgrade->sockets, ", ")] = '\0';
 	if (upgrade->sockets[0] != '/' || strpbrk(upgrade->sockets, SHELL_CHARACTERS "'") != NULL)
 		upgrade->sockets = pg_strdup("/tmp");
@@ -316,9 +282,9 @@ check_names(const CtlUpgrade *upgrade)
 static bool
 check_members(PGconn *connection)
 {
-	char	   *absent = ask(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pg_stat_pgraft_members WHERE health = 'unreachable'");
-	char	   *behind = ask(connection, "SELECT pg_catalog.string_agg(name || ' (' || state || ')', ', ') FROM pgraft_ha_members()"
-							 " WHERE role <> 'primary' AND state <> 'streaming'");
+	char	   *absent = ctl_query_or_empty(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pg_stat_pgraft_members WHERE health = 'unreachable'");
+	char	   *behind = ctl_query_or_empty(connection, "SELECT pg_catalog.string_agg(name || ' (' || state || ')', ', ') FROM pgraft_ha_members()"
+											" WHERE role <> 'primary' AND state <> 'streaming'");
 
 	if (absent[0] == '\0' && behind[0] == '\0')
 		return true;
@@ -335,20 +301,15 @@ static bool
 check_space(const CtlUpgrade *upgrade, PGconn *connection)
 {
 	uint64		needed = strtou64(strcmp(upgrade->mode, "copy") == 0 ?
-								  ask(connection, "SELECT sum(pg_catalog.pg_database_size(oid))::bigint / 1048576 FROM pg_catalog.pg_database") :
-								  ask(connection, psprintf("SELECT count(*) * %d FROM pg_catalog.pg_database", CATALOG_MB)), NULL, 10) +
+								  ctl_query_or_empty(connection, "SELECT sum(pg_catalog.pg_database_size(oid))::bigint / 1048576 FROM pg_catalog.pg_database") :
+								  ctl_query_or_empty(connection, psprintf("SELECT count(*) * %d FROM pg_catalog.pg_database", CATALOG_MB)), NULL, 10) +
 		SPARE_MB;
-	char	   *parent = pg_strdup(upgrade->new_directory);
-	struct statvfs disk;
+	char	   *parent = ctl_parent(upgrade->new_directory);
 	uint64		free_space;
 
-	get_parent_directory(parent);
-	if (statvfs(parent, &disk) != 0)
-	{
-		pg_log_error("could not read the free space of \"%s\": %m", parent);
-		return false;
-	}
-	free_space = (uint64) disk.f_bavail * disk.f_frsize / MEGABYTE;
+	if (!ctl_free_space(parent, &free_space))
+		return ctl_fail("could not read the free space of \"%s\": %m", parent);
+	free_space /= MEGABYTE;
 	if (free_space >= needed)
 		return true;
 	pg_log_error("the new database does not fit into \"%s\"", parent);
@@ -359,9 +320,9 @@ check_space(const CtlUpgrade *upgrade, PGconn *connection)
 static void
 print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	char	   *others = ask(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pgraft_ha_members() WHERE role <> 'primary'");
+	char	   *others = ctl_query_or_empty(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pgraft_ha_members() WHERE role <> 'primary'");
 
-	printf("The server in \"%s\" runs PostgreSQL %s, and is the primary.\n", upgrade->directory, ask(connection, "SHOW server_version"));
+	printf("The server in \"%s\" runs PostgreSQL %s, and is the primary.\n", upgrade->directory, ctl_query_or_empty(connection, "SHOW server_version"));
 	printf("It will run PostgreSQL %s, with the same port, settings, roles and membership:\n\n", upgrade->major);
 	printf("  programs          %s\n  data directory    %s\n", upgrade->bindir, upgrade->new_directory);
 	if (upgrade->new_configuration[0] != '\0')
@@ -381,7 +342,7 @@ print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 	printf("\npg_upgrade does not carry over:\n\n  %s, which this command collects afterwards\n",
 		   ctl_keeps_statistics(upgrade) ? "extended statistics for the planner" : "statistics for the planner");
 	printf("  the counters in the views pg_stat_*, which begin at zero\n");
-	if (strcmp(ask(connection, "SHOW track_commit_timestamp"), "on") == 0)
+	if (strcmp(ctl_query_or_empty(connection, "SHOW track_commit_timestamp"), "on") == 0)
 		printf("  the commit timestamps of earlier transactions\n");
 	printf("  files that were added to the old programs, such as dictionaries for text search\n\n");
 	fflush(stdout);

@@ -17,9 +17,7 @@
 #include "cluster/connection.h"
 #include "cluster/local_member.h"
 #include "cluster/query.h"
-#include "operations/upgrade_server.h"
 #include "operations/upgrade_refresh.h"
-#include "operations/upgrade_switch.h"
 #include "util/spawn.h"
 
 static char *place_without_standbys(const CtlUpgrade *upgrade);

@@ -27,7 +27,6 @@
 #include "operations/upgrade_server.h"
 #include "operations/upgrade_replication.h"
 #include "operations/upgrade_settings.h"
-#include "operations/upgrade_switch.h"
 
 #define OF_THIS_DATABASE "subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())"
 #define SUBSCRIPTION_ID "(SELECT oid FROM pg_subscription WHERE subname = $1 AND " OF_THIS_DATABASE ")"
@@ -95,7 +94,6 @@ static bool read_databases(const char *place, CtlReplication **state);
 static bool read_database(const char *place, const char *name, CtlReplication **state);
 static bool check_tables(PGconn *connection);
 static bool write_database(const char *place, const CtlReplication *state);
-static bool run(PGconn *connection, const char *sql, int n, const char *const *values);
 
 /* ----------------------------------------------------------------
  * The plan
@@ -272,15 +270,14 @@ ctl_write_replication(const CtlUpgrade *upgrade, int seconds, const CtlReplicati
 		done = write_database(server.place, state);
 	if (ctl_stop_private(&server) && done)
 		return true;
-	pg_log_error("could not carry subscriptions, replication origins and slots over to the new server");
-	return false;
+	return ctl_fail("could not carry subscriptions, replication origins and slots over to the new server");
 }
 
 static bool
 write_database(const char *place, const CtlReplication *state)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_with_option(place, "dbname", state->database));
-	bool		done = connection != NULL && run(connection, "BEGIN", 0, NULL);
+	bool		done = connection != NULL && ctl_execute(connection, "BEGIN", 0, NULL) == CTL_OK;
 	size_t		i;
 	int			row;
 	int			column;
@@ -293,18 +290,9 @@ write_database(const char *place, const CtlReplication *state)
 
 			for (column = 0; column < PQnfields(rows); column++)
 				values[column] = PQgetisnull(rows, row, column) ? NULL : PQgetvalue(rows, row, column);
-			done = run(connection, parts[i].write, PQnfields(rows), values);
+			done = ctl_execute(connection, parts[i].write, PQnfields(rows), values) == CTL_OK;
 		}
-	done = done && run(connection, "COMMIT", 0, NULL);
+	done = done && ctl_execute(connection, "COMMIT", 0, NULL) == CTL_OK;
 	PQfinish(connection);
 	return done;
-}
-
-static bool
-run(PGconn *connection, const char *sql, int n, const char *const *values)
-{
-	int			code;
-
-	PQclear(ctl_query(connection, sql, n, values, &code));
-	return code == CTL_OK;
 }

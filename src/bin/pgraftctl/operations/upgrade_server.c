@@ -19,11 +19,8 @@
 #include <unistd.h>
 
 #include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/primary.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_server.h"
-#include "operations/upgrade_switch.h"
 #include "server/postmaster.h"
 #include "util/spawn.h"
 

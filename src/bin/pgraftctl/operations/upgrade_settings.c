@@ -65,10 +65,7 @@ ctl_carry_settings(const CtlUpgrade *upgrade)
 	int			looks;
 
 	if (mkdir(own, pg_dir_create_mode) != 0 || mkdir(outside, pg_dir_create_mode) != 0)
-	{
-		pg_log_error("could not create a directory in \"%s\": %m", upgrade->work);
-		return false;
-	}
+		return ctl_fail("could not create a directory in \"%s\": %m", upgrade->work);
 	if (!copy_own_files(upgrade, upgrade->directory, own) || !adapt_tree(upgrade, own) ||
 		!carry_common_settings(upgrade, own) ||
 		(upgrade->configuration[0] != '\0' &&

@@ -28,17 +28,14 @@
 
 #include "datadir/journal.h"
 #include "datadir/wal_notes.h"
-#include "operations/clone.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_settings.h"
 #include "operations/upgrade_switch.h"
 #include "server/postmaster.h"
 #include "server/start.h"
-#include "util/spawn.h"
 #include "util/trees.h"
 
 #define ASIDE ".before-upgrade"
-#define CONTROL "global/pg_control"
 #define START_OPTIONS "postmaster.opts"
 
 static bool put_start_options_back(const CtlUpgrade *upgrade);
@@ -80,7 +77,7 @@ bool
 ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
-	char	   *control = psprintf("%s/" CONTROL, upgrade->directory);
+	char	   *control = psprintf("%s/" CTL_CONTROL_FILE, upgrade->directory);
 
 	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_member_note(upgrade) ||
 		!copy_record(upgrade) ||
@@ -172,11 +169,8 @@ copy_record(const CtlUpgrade *upgrade)
 	copy.main_file = ctl_at_new_place(upgrade, old.main_file);
 	copy.hba_file = ctl_at_new_place(upgrade, old.hba_file);
 	copy.unit = upgrade->unit;
-	if (mkdir(copy.directory, S_IRWXU) != 0 && errno != EEXIST)
-	{
-		pg_log_error("could not create directory \"%s\": %m", copy.directory);
+	if (!ctl_make_directory(copy.directory, S_IRWXU))
 		return false;
-	}
 	names = ctl_list_directory(old.directory);
 	for (name = names; *name != NULL && done; name++)
 	{
@@ -200,8 +194,7 @@ move(const char *from, const char *to)
 		return true;
 	if (rename(from, to) == 0 && fsync_parent_path(to) == 0 && fsync_parent_path(from) == 0)
 		return true;
-	pg_log_error("could not rename \"%s\" to \"%s\": %m", from, to);
-	return false;
+	return ctl_fail("could not rename \"%s\" to \"%s\": %m", from, to);
 }
 
 /* ----------------------------------------------------------------
@@ -212,7 +205,7 @@ move(const char *from, const char *to)
 bool
 ctl_switch_back(CtlUpgrade *upgrade)
 {
-	char	   *control = psprintf("%s/" CONTROL, upgrade->directory);
+	char	   *control = psprintf("%s/" CTL_CONTROL_FILE, upgrade->directory);
 	size_t		i;
 
 	if (!end_server_of_upgrade(upgrade->directory) ||
@@ -220,7 +213,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 		return false;
 
 	/* it is the new database, which has never served anybody */
-	if (access(upgrade->work, F_OK) == 0 && access(psprintf("%s/data", upgrade->work), F_OK) != 0 &&
+	if (access(upgrade->work, F_OK) == 0 && !ctl_exists(upgrade->work, "data") &&
 		!ctl_directory_is_empty(upgrade->new_directory) &&
 		!move(upgrade->new_directory, psprintf("%s/data", upgrade->work)))
 		return false;
@@ -237,8 +230,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 		(void) ctl_remove_tree(upgrade->new_configuration);
 	if (ctl_remove_work(upgrade))
 		return true;
-	pg_log_error("could not remove directory \"%s\": %m", upgrade->work);
-	return false;
+	return ctl_fail("could not remove directory \"%s\": %m", upgrade->work);
 }
 
 /* The new server has its own by now. */

@@ -19,13 +19,10 @@
 #include "pgraftctl.h"
 
 #include "cli/options.h"
-#include "cluster/connection.h"
 #include "cluster/query.h"
-#include "operations/adopt.h"
 #include "operations/plain_server.h"
 #include "operations/upgrade_new.h"
 #include "operations/upgrade_server.h"
-#include "operations/upgrade_switch.h"
 #include "operations/upgrade_trial.h"
 #include "util/spawn.h"
 #include "util/trees.h"

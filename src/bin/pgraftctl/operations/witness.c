@@ -16,35 +16,30 @@
 #include "pgraftctl.h"
 
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "common/file_perm.h"
 
 #include "pgraft/witness.h"
 
 #include "cli/options.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
 #include "datadir/identity.h"
 #include "datadir/wal_notes.h"
-#include "operations/clone.h"
 #include "operations/lost_data.h"
 #include "operations/witness.h"
+#include "server/postmaster.h"
 #include "server/service.h"
 #include "util/spawn.h"
 #include "util/trees.h"
-
-#define LOOK_AGAIN_MS 100
 
 static bool inherit_numbers(const char *directory, PGconn *primary);
 
 bool
 ctl_is_witness(const char *data_directory)
 {
-	return access(psprintf("%s/" PGRAFT_WITNESS_FILE, ctl_consensus_directory(data_directory)), F_OK) == 0;
+	return ctl_exists(ctl_consensus_directory(data_directory), PGRAFT_WITNESS_FILE);
 }
 
 bool
@@ -104,11 +99,8 @@ ctl_make_witness(const char *data_directory, const char *consensus_directory, PG
 		ctl_implies_sql_ascii(NULL) ? "--encoding=UTF8" : NULL, NULL
 	};
 
-	if (mkdir(data_directory, pg_dir_create_mode) != 0 && errno != EEXIST)
-	{
-		pg_log_error("could not create directory \"%s\": %m", data_directory);
+	if (!ctl_make_directory(data_directory, pg_dir_create_mode))
 		return false;
-	}
 	printf("Creating an empty database for the witness in \"%s\" ...\n", data_directory);
 	fflush(stdout);
 	return ctl_run_quietly(argv) == 0 && ctl_prepare_witness(ctl_find_program("postgres"), half) &&
@@ -152,15 +144,9 @@ ctl_wait_until_witness(const CtlOptions *options, PGconn *primary)
 	if (!ctl_wait_until(primary, psprintf("SELECT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = %d AND role = 'witness')",
 										  options->node_id), options->timeout_seconds, "the witness to get its vote"))
 		return false;
-	while (!ctl_is_witness(options->data_directory))
-	{
-		if (ctl_end_requested || ctl_now_ms() >= end)
-		{
-			pg_log_error("gave up waiting for the server to learn that it is a witness");
-			pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
-			return false;
-		}
-		ctl_pause(LOOK_AGAIN_MS);
-	}
-	return true;
+	if (ctl_await_server(options->data_directory, ctl_is_witness, end - ctl_now_ms()))
+		return true;
+	pg_log_error("gave up waiting for the server to learn that it is a witness");
+	pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
+	return false;
 }

@@ -90,13 +90,7 @@ major_of_server(const CtlOptions *options)
 	size_t		digits;
 
 	if (text == NULL && options->data_directory != NULL)
-	{
-		char	   *path = psprintf("%s/PG_VERSION", options->data_directory);
-		char	   *contents;
-
-		if (access(path, R_OK) == 0 && ctl_read_file(path, &contents))
-			text = contents;
-	}
+		text = ctl_read_or_empty(psprintf("%s/PG_VERSION", options->data_directory));
 	digits = text != NULL ? strspn(text, "0123456789") : 0;
 	return digits > 0 ? pnstrdup(text, digits) : NULL;
 }
@@ -123,11 +117,11 @@ exec_program_of(const char *major, const char *data_directory, char **argv)
 static char *
 program_of_last_start(const char *data_directory)
 {
-	char	   *path = data_directory != NULL ? psprintf("%s/postmaster.opts", data_directory) : NULL;
-	char	   *text;
+	char	   *text = data_directory != NULL ?
+		ctl_read_or_empty(psprintf("%s/postmaster.opts", data_directory)) : "";
 	char	   *arguments;
 
-	if (path == NULL || access(path, R_OK) != 0 || !ctl_read_file(path, &text))
+	if (text[0] == '\0')
 		return NULL;
 	arguments = strstr(text, " \"");
 	if (arguments != NULL)

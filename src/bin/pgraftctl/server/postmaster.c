@@ -21,16 +21,17 @@
 #include "server/postmaster.h"
 #include "util/spawn.h"
 
+#define LOOK_AGAIN_MS 50
+
 static char *excuse_old_lock(const char *data_directory);
 
 char *
 ctl_lock_file_line(const char *data_directory, int number)
 {
-	char	   *path = psprintf("%s/postmaster.pid", data_directory);
-	char	   *contents;
+	char	   *contents = ctl_read_optional(psprintf("%s/postmaster.pid", data_directory));
 	const char *line;
 
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &contents))
+	if (contents == NULL)
 		return pg_strdup("");
 	for (line = contents; number > 1 && *line != '\0'; number--)
 	{
@@ -112,4 +113,28 @@ excuse_old_lock(const char *data_directory)
 	if (pid <= 0 || ctl_is_server(pid, data_directory))
 		pid = getppid();
 	return psprintf("%d", (int) pid);
+}
+
+/* A pipe leads to processes that end with the server. */
+char *
+ctl_open_log(const char *data_directory)
+{
+	char	   *log = ctl_read_link(psprintf("/proc/%d/fd/2", (int) ctl_server_pid(data_directory)));
+	struct stat status;
+
+	return log != NULL && stat(log, &status) == 0 && S_ISREG(status.st_mode) ? log : NULL;
+}
+
+bool
+ctl_await_server(const char *data_directory, bool (*condition) (const char *data_directory), int64 ms)
+{
+	int64		end = ctl_now_ms() + ms;
+
+	while (!condition(data_directory))
+	{
+		if (ctl_now_ms() >= end || ctl_end_requested)
+			return false;
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	return true;
 }

@@ -33,4 +33,11 @@ extern bool ctl_has_started(const char *data_directory);
 /* Like ctl_spawn(), for a postmaster.  A stale lock file does not stop it.  Returns the process id. */
 extern pid_t ctl_spawn_postmaster(CtlChild *child, char *const *argv, const char *data_directory);
 
+/* Returns the file to which the running server writes its stderr, or NULL if that is no file. */
+extern char *ctl_open_log(const char *data_directory);
+
+/* Waits for a condition.  Returns false, without a message, after ms or if ctl_end_requested is set. */
+extern bool ctl_await_server(const char *data_directory, bool (*condition) (const char *data_directory),
+							 int64 ms);
+
 #endif							/* PGRAFTCTL_SERVER_POSTMASTER_H */

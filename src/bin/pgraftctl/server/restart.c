@@ -12,9 +12,6 @@
  */
 #include "pgraftctl.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include "datadir/member_settings.h"
 #include "server/postmaster.h"
 #include "server/restart.h"
@@ -24,7 +21,7 @@
 
 #define LOOK_AGAIN_MS 100
 
-static char *log_file(const char *data_directory);
+static void restart_unmanaged(const char *data_directory, pid_t old, int timeout_seconds);
 static bool wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds);
 
 /* So a running server has what is in the files, also after an interruption. */
@@ -41,75 +38,41 @@ bool
 ctl_restart_managed(const char *data_directory, const char *unit, int timeout_seconds)
 {
 	pid_t		old = ctl_server_is_running(data_directory) ? ctl_server_pid(data_directory) : 0;
-	char	   *argv[16];
-	int			n = 0;
-	char	   *log = NULL;
-	char	   *version;
-	char	   *name;
+	char	   *service[] = {"sudo", "-n", "systemctl", "restart", unconstify(char *, unit), NULL};
+	char	   *packaged[] = {CTL_PACKAGED_TOOL, NULL, NULL, "restart", NULL};
+	int			seconds = 1;	/* each way waits for the server itself */
 
-	if (unit[0] != '\0')
+	if (unit[0] == '\0' && !ctl_packaged_cluster(data_directory, &packaged[1], &packaged[2]))
+		restart_unmanaged(data_directory, old, timeout_seconds);
+	else if (ctl_run_quietly(unit[0] != '\0' ? service : packaged) != 0 && unit[0] != '\0')
 	{
-		argv[n++] = "sudo";
-		argv[n++] = "-n";
-		argv[n++] = "systemctl";
-		argv[n++] = "restart";
-		argv[n++] = unconstify(char *, unit);
-	}
-	else if (ctl_packaged_cluster(data_directory, &version, &name))
-	{
-		argv[n++] = CTL_PACKAGED_TOOL;
-		argv[n++] = version;
-		argv[n++] = name;
-		argv[n++] = "restart";
-	}
-	else
-	{
-		log = log_file(data_directory);
-
-		/* its port may come from PGPORT */
-		if (old != 0)
-			ctl_keep_server_environment(old);
-		else
-			ctl_share_environment();
-		argv[n++] = ctl_find_program("pg_ctl");
-		argv[n++] = "stop";
-		argv[n++] = "-s";
-		argv[n++] = "-w";
-		argv[n++] = "-t";
-		argv[n++] = psprintf("%d", timeout_seconds);
-		argv[n++] = "-D";
-		argv[n++] = unconstify(char *, data_directory);
-	}
-	argv[n] = NULL;
-	if (log != NULL && (old == 0 || ctl_run_quietly(argv) == 0))
-		ctl_repeat_last_start(data_directory, log, timeout_seconds);
-	if (log == NULL && ctl_run_quietly(argv) != 0 && unit[0] != '\0')
 		pg_log_info("run this command in another terminal, which this one waits for: %s",
 					ctl_manager_command(data_directory, unit, "restart"));
-	else
-		timeout_seconds = 1;	/* it has been waited for */
-	if (wait_for_restart(data_directory, old, timeout_seconds))
-		return true;
-	pg_log_error("could not restart the server in \"%s\"", data_directory);
-	return false;
+		seconds = timeout_seconds;
+	}
+	return wait_for_restart(data_directory, old, seconds) ||
+		ctl_fail("could not restart the server in \"%s\"", data_directory);
 }
 
-/* The one that the server writes now, if that is a file. */
-static char *
-log_file(const char *data_directory)
+static void
+restart_unmanaged(const char *data_directory, pid_t old, int timeout_seconds)
 {
-	char		target[MAXPGPATH];
-	struct stat status;
-	ssize_t		length = readlink(psprintf("/proc/%d/fd/2", (int) ctl_server_pid(data_directory)),
-								  target, sizeof(target) - 1);
+	char	   *log = ctl_open_log(data_directory);
+	char	   *argv[] = {
+		ctl_find_program("pg_ctl"), "stop", "-s", "-w", "-t", psprintf("%d", timeout_seconds),
+		"-D", unconstify(char *, data_directory), NULL
+	};
 
-	if (length > 0)
-	{
-		target[length] = '\0';
-		if (stat(target, &status) == 0 && S_ISREG(status.st_mode))
-			return pg_strdup(target);
-	}
-	return psprintf("%s.log", data_directory);
+	if (log == NULL)
+		log = psprintf("%s.log", data_directory);
+
+	/* its port may come from PGPORT */
+	if (old != 0)
+		ctl_keep_server_environment(old);
+	else
+		ctl_share_environment();
+	if (old == 0 || ctl_run_quietly(argv) == 0)
+		ctl_repeat_last_start(data_directory, log, timeout_seconds);
 }
 
 static bool

@@ -19,7 +19,6 @@
  */
 #include "pgraftctl.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "datadir/paths.h"
@@ -27,7 +26,6 @@
 #include "server/service.h"
 #include "util/processes.h"
 #include "util/spawn.h"
-#include "util/text.h"
 
 #define SYSTEMD_RUNS "/run/systemd/system"
 #define PACKAGED_LOGS "/var/log/postgresql"
@@ -45,12 +43,11 @@ static long pending_job(const char *unit);
 char *
 ctl_find_unit(const char *data_directory)
 {
-	char	   *path = psprintf("/proc/%d/cgroup", (int) ctl_server_pid(data_directory));
-	char	   *text;
+	char	   *text = ctl_control_groups(ctl_server_pid(data_directory));
 	char	   *line;
 	char	   *rest = NULL;
 
-	if (access(SYSTEMD_RUNS, F_OK) != 0 || access(path, R_OK) != 0 || !ctl_read_file(path, &text))
+	if (access(SYSTEMD_RUNS, F_OK) != 0)
 		return pg_strdup("");
 
 	/* an agent that has been stopped can leave the server in its own unit */
@@ -97,13 +94,10 @@ char *
 ctl_unit_led_by(pid_t postmaster)
 {
 	static const char ending[] = ".service";
-	char	   *path = psprintf("/proc/%d/cgroup", (int) postmaster);
-	char	   *groups;
+	char	   *groups = ctl_control_groups(postmaster);
 	char	   *rest;
 	char	   *line;
 
-	if (access(path, R_OK) != 0 || !ctl_read_file(path, &groups))
-		return NULL;
 	for (line = strtok_r(groups, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
 	{
 		char	   *unit = strrchr(line, '/');
@@ -145,8 +139,7 @@ start_file(const char *data_directory)
 	if (!ctl_packaged_cluster(data_directory, &version, &name) || !is_data_of(data_directory, version, name))
 		return NULL;
 	path = psprintf("%s/%s/%s/start.conf", ctl_packaged_directory(), version, name);
-	if (access(path, R_OK) != 0 || !ctl_read_file(path, &text))
-		return path;
+	text = ctl_read_or_empty(path);
 	for (text += strspn(text, " \t\n"); *text == '#'; text += strspn(text, " \t\n"))
 		text += strcspn(text, "\n");
 	return *text == '\0' || strncmp(text, "auto", 4) == 0 ? path : NULL;
@@ -157,11 +150,8 @@ static bool
 is_data_of(const char *data_directory, const char *version, const char *name)
 {
 	const char *packaged = ctl_packaged_data(psprintf("%s/%s/%s", ctl_packaged_directory(), version, name));
-	struct stat its;
-	struct stat ours;
 
-	return packaged != NULL && stat(packaged, &its) == 0 && stat(data_directory, &ours) == 0 &&
-		its.st_dev == ours.st_dev && its.st_ino == ours.st_ino;
+	return packaged != NULL && ctl_is_same_file(packaged, data_directory);
 }
 
 bool

@@ -21,7 +21,6 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "utils/pidfile.h"
 
@@ -68,10 +67,7 @@ ctl_remember_start(const char *data_directory)
 	int			postmaster = (int) ctl_server_pid(data_directory);
 	FILE	   *file = fopen(psprintf("/proc/%d/cmdline", postmaster), "r");
 	char	   *text = pg_malloc(MAX_ARGUMENTS_SIZE);
-	char		log[MAXPGPATH];
-	struct stat status;
 	size_t		length = 0;
-	ssize_t		n;
 
 	if (file != NULL)
 	{
@@ -82,10 +78,7 @@ ctl_remember_start(const char *data_directory)
 	ctl_keep_server_environment(postmaster);
 	remembered_argv = length > 0 ? split_arguments(text, length, data_directory) : NULL;
 
-	/* a pipe leads to processes that end with the server */
-	n = readlink(psprintf("/proc/%d/fd/%d", postmaster, STDERR_FILENO), log, sizeof(log) - 1);
-	log[Max(n, 0)] = '\0';
-	remembered_log = n > 0 && stat(log, &status) == 0 && S_ISREG(status.st_mode) ? pg_strdup(log) : NULL;
+	remembered_log = ctl_open_log(data_directory);
 }
 
 /* Arguments end with a NUL each.  Where a relative path began, nobody knows any more. */
@@ -116,16 +109,14 @@ split_arguments(const char *text, size_t length, const char *data_directory)
 char *
 ctl_why_no_restart(const char *data_directory)
 {
-	char	   *usual[8] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory)};
 	const char *libraries = ctl_read_setting(data_directory, "shared_preload_libraries");
 	char	   *others[] = {
 		"-c", psprintf("shared_preload_libraries=%s", ctl_without_pgraft(libraries != NULL ? libraries : "")), NULL
 	};
-	char	   *const *command = remembered_argv != NULL ? remembered_argv : usual;
+	char	  **command = remembered_argv != NULL ? remembered_argv : ctl_postgres_command(data_directory);
 	const char *fault;
 	const char *level;
 
-	(void) ctl_add_configuration(usual, 3, data_directory);
 	fault = ctl_try_start(data_directory, ctl_more_arguments(command, others), NULL);
 	if (fault == NULL)
 		return NULL;
@@ -140,26 +131,17 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 {
 	char	   *log_file = remembered_log != NULL ? remembered_log : ctl_server_log(data_directory);
 	bool		is_usual = settings == NULL && remembered_argv == NULL && !shares_output;
-	char	   *argv[24];
+	char	  **argv = ctl_postgres_command(data_directory);
 	char	   *unit;
 	struct stat log;
 	long		log_size = stat(log_file, &log) == 0 ? (long) log.st_size : 0;
 	time_t		began = time(NULL);
 	pid_t		postmaster;
-	int			n = 0;
 
 	if (default_port == NULL && remembered_argv == NULL)
 		default_port = ctl_user_variable("PGPORT");
-	argv[n++] = ctl_find_program("postgres");
-	argv[n++] = "-D";
-	argv[n++] = unconstify(char *, data_directory);
-	n = ctl_add_configuration(argv, n, data_directory);
 	for (; settings != NULL && *settings != NULL; settings++)
-	{
-		argv[n++] = "-c";
-		argv[n++] = unconstify(char *, *settings);
-	}
-	argv[n] = NULL;
+		argv = ctl_more_arguments(argv, (char *[]) {"-c", unconstify(char *, *settings), NULL});
 	unit = is_usual ? ctl_start_in_service(data_directory, timeout_seconds) : NULL;
 	postmaster = unit != NULL ? ctl_server_pid(data_directory) :
 		launch(data_directory, remembered_argv != NULL ? remembered_argv : argv, log_file);
@@ -203,6 +185,13 @@ show_failure(const char *data_directory, const char *log_file, long log_size, ti
 	if (*tail != '\0')
 		pg_log_error_detail("The server has logged:\n%s", tail);
 	pg_log_error_hint("See the server log \"%s\".", log_file);
+}
+
+bool
+ctl_ensure_running(const char *data_directory, const char *const *settings, int timeout_seconds)
+{
+	return ctl_server_is_running(data_directory) ||
+		ctl_start_server(data_directory, settings, timeout_seconds) == CTL_OK;
 }
 
 void
@@ -311,11 +300,9 @@ recovery_title(pid_t postmaster)
 
 	for (child = ctl_children(postmaster); *child != 0; child++)
 	{
-		char	   *path = psprintf("/proc/%d/cmdline", (int) *child);
-		char	   *title = NULL;
+		char	   *title = ctl_read_or_empty(psprintf("/proc/%d/cmdline", (int) *child));
 
-		if (access(path, R_OK) == 0 && ctl_read_file(path, &title) &&
-			strstr(title, " recovering ") != NULL)
+		if (strstr(title, " recovering ") != NULL)
 			return title;
 	}
 	return pg_strdup("");

@@ -14,6 +14,9 @@
 extern int	ctl_start_server(const char *data_directory, const char *const *settings,
 							 int timeout_seconds);
 
+/* Like ctl_start_server(), unless the server runs.  Returns false after an error message. */
+extern bool ctl_ensure_running(const char *data_directory, const char *const *settings, int timeout_seconds);
+
 /* The server runs.  From now on it is started again as it was started before. */
 extern void ctl_remember_start(const char *data_directory);
 

@@ -15,13 +15,11 @@
 #include <unistd.h>
 
 #include "server/units.h"
-#include "util/files.h"
+#include "util/processes.h"
 #include "util/spawn.h"
-#include "util/text.h"
 
 static bool runs_server(const char *service, const char *data_directory, const char *packaged);
 static bool has_value(const char *text, const char *option, const char *value);
-static char *control_groups(pid_t pid);
 
 char *
 ctl_configured_unit(const char *data_directory, const char *packaged)
@@ -82,7 +80,7 @@ has_value(const char *text, const char *option, const char *value)
 bool
 ctl_runs_in_unit(const char *unit)
 {
-	return strstr(control_groups(getpid()), psprintf("/%s\n", unit)) != NULL;
+	return strstr(ctl_control_groups(getpid()), psprintf("/%s\n", unit)) != NULL;
 }
 
 /* deploy/systemd/sudoers permits the name of a service without its suffix. */
@@ -93,18 +91,9 @@ ctl_ask_systemd(const char *action, const char *unit, pid_t leader)
 	char	   *name = suffix != NULL && strcmp(suffix, ".service") == 0 ? pnstrdup(unit, suffix - unit) : pg_strdup(unit);
 	char	   *of_system[] = {"sudo", "-n", "systemctl", unconstify(char *, action), "--no-block", name, NULL};
 	char	   *of_user[] = {"systemctl", "--user", unconstify(char *, action), "--no-block", name, NULL};
-	bool		is_users = leader != 0 && strstr(control_groups(leader), "/user@") != NULL;
+	bool		is_users = leader != 0 && strstr(ctl_control_groups(leader), "/user@") != NULL;
 
 	if (ctl_capture(is_users ? of_user : of_system) != NULL)
 		return NULL;
 	return psprintf("%s %s %s", is_users ? "systemctl --user" : "sudo systemctl", action, ctl_shell_word(name));
-}
-
-static char *
-control_groups(pid_t pid)
-{
-	char	   *path = psprintf("/proc/%d/cgroup", (int) pid);
-	char	   *text;
-
-	return access(path, R_OK) == 0 && ctl_read_file(path, &text) ? text : pg_strdup("");
 }

@@ -27,12 +27,14 @@ static char *read_service(const char *name);
 void
 ctl_append_option(PQExpBuffer text, const char *keyword, const char *value)
 {
-	/* commands that are printed have enough quotes */
-	const char *quote = value[0] == '\0' || strpbrk(value, " \t\n\r\f\v'\\") != NULL ? "'" : "";
+	const char *quote;
 
 	/* an empty password makes libpq prefer the password file to PGPASSWORD */
-	if (value[0] == '\0' && strcmp(keyword, "password") != 0)
+	if (value == NULL || (value[0] == '\0' && strcmp(keyword, "password") != 0))
 		return;
+
+	/* commands that are printed have enough quotes */
+	quote = value[0] == '\0' || strpbrk(value, " \t\n\r\f\v'\\") != NULL ? "'" : "";
 	appendPQExpBuffer(text, "%s%s=%s", text->len > 0 ? " " : "", keyword, quote);
 	for (; *value != '\0'; value++)
 	{

@@ -10,7 +10,7 @@
 #ifndef PGRAFTCTL_UTIL_CONNINFO_H
 #define PGRAFTCTL_UTIL_CONNINFO_H
 
-/* Appends an option, quoted if necessary.  An empty value is left out, except that of a password. */
+/* Appends an option, quoted if necessary.  NULL is left out, and so is "", except as a password. */
 extern void ctl_append_option(PQExpBuffer text, const char *keyword, const char *value);
 
 /* Returns a copy of a string in keyword/value form with one more option, which overrides an earlier one. */

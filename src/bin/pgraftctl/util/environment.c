@@ -17,8 +17,6 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
 #include "pgraft/client_variables.h"
 
 #include "util/environment.h"

@@ -15,9 +15,9 @@
  */
 #include "pgraftctl.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "common/file_utils.h"
@@ -27,7 +27,7 @@
 /* An administrator may have a file of the same name with ".tmp". */
 #define TEMPORARY ".pgraft-tmp"
 
-static void report_lost_link(const char *path, const char *target);
+static bool write_durably(const char *path, const char *contents, int mode, bool exact);
 
 bool
 ctl_read_file(const char *path, char **contents)
@@ -38,10 +38,7 @@ ctl_read_file(const char *path, char **contents)
 	size_t		n;
 
 	if (file == NULL)
-	{
-		pg_log_error("could not open file \"%s\": %m", path);
-		return false;
-	}
+		return ctl_fail("could not open file \"%s\": %m", path);
 	initPQExpBuffer(&buffer);
 	while ((n = fread(piece, 1, sizeof(piece), file)) > 0)
 		appendBinaryPQExpBuffer(&buffer, piece, n);
@@ -58,59 +55,72 @@ ctl_read_file(const char *path, char **contents)
 	return true;
 }
 
-bool
-ctl_write_file(const char *path, const char *contents, int mode)
+char *
+ctl_read_optional(const char *path)
+{
+	char	   *text;
+
+	return access(path, F_OK) == 0 && ctl_read_file(path, &text) ? text : NULL;
+}
+
+char *
+ctl_read_or_empty(const char *path)
+{
+	struct stat status;
+	char	   *text;
+
+	return stat(path, &status) == 0 && !S_ISDIR(status.st_mode) && access(path, R_OK) == 0 &&
+		ctl_read_file(path, &text) ? text : pg_strdup("");
+}
+
+char *
+ctl_read_link(const char *path)
+{
+	char		target[MAXPGPATH];
+	ssize_t		length = readlink(path, target, sizeof(target) - 1);
+
+	return length > 0 ? pnstrdup(target, length) : NULL;
+}
+
+/* The umask does not apply to an exact mode. */
+static bool
+write_durably(const char *path, const char *contents, int mode, bool exact)
 {
 	char	   *temporary = psprintf("%s" TEMPORARY, path);
 	size_t		length = strlen(contents);
-	char		target[MAXPGPATH];
-	ssize_t		target_length = readlink(path, target, sizeof(target) - 1);
-	int			fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, mode);
+	int			fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, exact ? 0600 : mode);
 
-	if (fd < 0 || write(fd, contents, length) != (ssize_t) length || fsync(fd) != 0 ||
-		close(fd) != 0)
-	{
-		pg_log_error("could not write file \"%s\": %m", temporary);
-		return false;
-	}
-	if (durable_rename(temporary, path) != 0)
-		return false;
-	if (target_length > 0)
-		report_lost_link(path, pnstrdup(target, target_length));
-	return true;
+	if (fd < 0 || write(fd, contents, length) != (ssize_t) length ||
+		(exact && fchmod(fd, mode) != 0) || fsync(fd) != 0 || close(fd) != 0)
+		return ctl_fail("could not write file \"%s\": %m", temporary);
+	return durable_rename(temporary, path) == 0;
 }
 
 /* A base backup leaves links out, so each member needs the file itself. */
-static void
-report_lost_link(const char *path, const char *target)
+bool
+ctl_write_file(const char *path, const char *contents, int mode)
 {
-	pg_log_warning("\"%s\" was a link to \"%s\", and is a file now", path, target);
-	pg_log_warning_detail("Later changes of \"%s\" have no effect on this server.", target);
+	char	   *target = ctl_read_link(path);
+
+	if (!write_durably(path, contents, mode, false))
+		return false;
+	if (target != NULL)
+	{
+		pg_log_warning("\"%s\" was a link to \"%s\", and is a file now", path, target);
+		pg_log_warning_detail("Later changes of \"%s\" have no effect on this server.", target);
+	}
+	return true;
 }
 
 bool
 ctl_replace_file(const char *path, const char *contents)
 {
 	char		real[PATH_MAX];
-	char	   *temporary;
-	size_t		length = strlen(contents);
 	struct stat status;
-	int			fd;
 
 	if (realpath(path, real) == NULL || stat(real, &status) != 0)
-	{
-		pg_log_error("could not open file \"%s\": %m", path);
-		return false;
-	}
-	temporary = psprintf("%s" TEMPORARY, real);
-	fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, 0600);
-	if (fd < 0 || write(fd, contents, length) != (ssize_t) length ||
-		fchmod(fd, status.st_mode & 07777) != 0 || fsync(fd) != 0 || close(fd) != 0)
-	{
-		pg_log_error("could not write file \"%s\": %m", temporary);
-		return false;
-	}
-	return durable_rename(temporary, real) == 0;
+		return ctl_fail("could not open file \"%s\": %m", path);
+	return write_durably(real, contents, status.st_mode & 07777, true);
 }
 
 bool
@@ -120,8 +130,7 @@ ctl_remove_file(const char *path)
 		return fsync_parent_path(path) == 0;
 	if (errno == ENOENT)
 		return true;
-	pg_log_error("could not remove file \"%s\": %m", path);
-	return false;
+	return ctl_fail("could not remove file \"%s\": %m", path);
 }
 
 int
@@ -133,19 +142,46 @@ ctl_file_mode(const char *path)
 }
 
 bool
+ctl_exists(const char *directory, const char *name)
+{
+	char		path[MAXPGPATH * 2];
+
+	snprintf(path, sizeof(path), "%s/%s", directory, name);
+	return access(path, F_OK) == 0;
+}
+
+bool
+ctl_make_directory(const char *path, int mode)
+{
+	return mkdir(path, mode) == 0 || errno == EEXIST || ctl_fail("could not create directory \"%s\": %m", path);
+}
+
+bool
 ctl_directory_is_empty(const char *path)
 {
-	DIR		   *directory = opendir(path);
-	struct dirent *entry;
-	bool		empty = true;
+	int			state = pg_check_dir(path);
 
-	if (directory == NULL)
-		return errno == ENOENT;
-	while ((entry = readdir(directory)) != NULL)
-		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-			empty = false;
-	closedir(directory);
-	return empty;
+	return state == 0 || state == 1;
+}
+
+char *
+ctl_parent(const char *path)
+{
+	char	   *parent = pg_strdup(path);
+
+	get_parent_directory(parent);
+	return parent;
+}
+
+bool
+ctl_free_space(const char *path, uint64 *bytes)
+{
+	struct statvfs disk;
+
+	if (statvfs(path, &disk) != 0)
+		return false;
+	*bytes = (uint64) disk.f_bavail * disk.f_frsize;
+	return true;
 }
 
 char *

@@ -17,6 +17,9 @@ extern void ctl_log(enum pg_log_level level, enum pg_log_part part, const char *
 			__attribute__((format(printf, 3, 4)));
 #define pg_log_generic ctl_log
 
+/* Prints an error, and has the value false. */
+#define ctl_fail(...) (pg_log_error(__VA_ARGS__), false)
+
 /* From now on each error, warning or remark is a line with one JSON object, on stderr. */
 extern void ctl_say_errors_as_json(void);
 

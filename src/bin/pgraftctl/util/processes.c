@@ -114,6 +114,24 @@ ctl_has_shared_memory(pid_t pid)
 	return found;
 }
 
+bool
+ctl_is_program(pid_t pid, const char *program)
+{
+	FILE	   *file = open_file_of(pid, "comm");
+	char		line[32];
+	bool		same = file != NULL && fgets(line, sizeof(line), file) != NULL && ctl_has_line(line, program);
+
+	if (file != NULL)
+		fclose(file);
+	return same;
+}
+
+char *
+ctl_control_groups(pid_t pid)
+{
+	return ctl_read_or_empty(psprintf("/proc/%d/cgroup", (int) pid));
+}
+
 static FILE *
 open_file_of(pid_t pid, const char *name)
 {

@@ -35,4 +35,10 @@ extern bool ctl_has_shared_memory(pid_t pid);
 /* Returns a counter from the file /proc/PID/name, or 0 if it cannot be read. */
 extern uint64 ctl_process_counter(pid_t pid, const char *name, const char *counter);
 
+/* Returns the lines of /proc/PID/cgroup, or "". */
+extern char *ctl_control_groups(pid_t pid);
+
+/* Returns whether the kernel knows the process by this name. */
+extern bool ctl_is_program(pid_t pid, const char *program);
+
 #endif							/* PGRAFTCTL_UTIL_PROCESSES_H */

@@ -25,6 +25,9 @@
 #include "util/trees.h"
 
 static bool is_directory(const char *path);
+static uint64 sum_tree(const char *path, uint64 (*number) (const struct stat *status));
+static uint64 bytes_on_disk(const struct stat *status);
+static uint64 fingerprint(const struct stat *status);
 
 /* Names of the entries, the last one NULL; none when it is no directory. */
 char	  **
@@ -108,10 +111,7 @@ ctl_move_tree(const char *from, const char *to)
 	if (errno == ENOENT && !is_directory(from))
 		return true;			/* moved before */
 	if (!is_directory(from) || !is_directory(to))
-	{
-		pg_log_error("could not rename \"%s\" to \"%s\": %m", from, to);
-		return false;
-	}
+		return ctl_fail("could not rename \"%s\" to \"%s\": %m", from, to);
 	return ctl_move_contents(from, to);
 }
 
@@ -134,10 +134,7 @@ ctl_move_contents(const char *from, const char *to)
 	}
 	ctl_free_list(names);
 	if (moved && rmdir(from) != 0 && errno != ENOENT)
-	{
-		pg_log_error("could not remove directory \"%s\": %m", from);
-		return false;
-	}
+		return ctl_fail("could not remove directory \"%s\": %m", from);
 	return moved;
 }
 
@@ -162,34 +159,9 @@ ctl_sync_tree(const char *path)
 	return done && fsync_fname(path, true) == 0;
 }
 
-/* Bytes on disk. */
-uint64
-ctl_tree_size(const char *path)
-{
-	struct stat status;
-	char	  **names;
-	char	  **name;
-	uint64		size;
-
-	if (lstat(path, &status) != 0)
-		return 0;
-	size = (uint64) status.st_blocks * 512;
-	if (!S_ISDIR(status.st_mode))
-		return size;
-	names = ctl_list_directory(path);
-	for (name = names; *name != NULL; name++)
-	{
-		char	   *inner = psprintf("%s/%s", path, *name);
-
-		size += ctl_tree_size(inner);
-		pg_free(inner);
-	}
-	ctl_free_list(names);
-	return size;
-}
-
-uint64
-ctl_tree_fingerprint(const char *path)
+/* Adds up a number of each file and directory.  Links are not followed. */
+static uint64
+sum_tree(const char *path, uint64 (*number) (const struct stat *status))
 {
 	struct stat status;
 	char	  **names;
@@ -197,8 +169,7 @@ ctl_tree_fingerprint(const char *path)
 
 	if (lstat(path, &status) != 0)
 		return 0;
-	sum = status.st_ino + (uint64) status.st_size + (uint64) status.st_ctim.tv_sec * 1000000000 +
-		status.st_ctim.tv_nsec;
+	sum = number(&status);
 	if (!S_ISDIR(status.st_mode))
 		return sum;
 	names = ctl_list_directory(path);
@@ -206,9 +177,34 @@ ctl_tree_fingerprint(const char *path)
 	{
 		char	   *inner = psprintf("%s/%s", path, *name);
 
-		sum += ctl_tree_fingerprint(inner);
+		sum += sum_tree(inner, number);
 		pg_free(inner);
 	}
 	ctl_free_list(names);
 	return sum;
+}
+
+static uint64
+bytes_on_disk(const struct stat *status)
+{
+	return (uint64) status->st_blocks * 512;
+}
+
+uint64
+ctl_tree_size(const char *path)
+{
+	return sum_tree(path, bytes_on_disk);
+}
+
+static uint64
+fingerprint(const struct stat *status)
+{
+	return status->st_ino + (uint64) status->st_size + (uint64) status->st_ctim.tv_sec * 1000000000 +
+		status->st_ctim.tv_nsec;
+}
+
+uint64
+ctl_tree_fingerprint(const char *path)
+{
+	return sum_tree(path, fingerprint);
 }
