@@ -428,6 +428,12 @@ BEGIN
 END
 $$;
 
+-- An older library must not run the functions that are opened below (src/sql/kv_checked.c).
+UPDATE pg_proc p SET prosrc = prosrc || '_checked'
+	FROM pg_extension e JOIN pg_depend d ON d.refclassid = e.tableoid AND d.refobjid = e.oid AND d.deptype = 'e'
+	WHERE e.extname = 'pgraft' AND p.tableoid = d.classid AND p.oid = d.objid
+		AND prosrc ~ '^pgraft_sql_kv_(put|cas|delete|delete_prefix|get|entry|exists|list_keys|list|entries|dump)$';
+
 -- A role with a prefix needs no GRANT, so PUBLIC may execute the functions that check keys themselves.
 -- They tell that entry from an administrator's by its grantor (src/sql/kv_access.c).  Nobody acts as
 -- that role, except pg_upgrade.  It repeats the grants, and so needs USAGE on whichever schema has the

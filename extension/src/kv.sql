@@ -3,7 +3,7 @@
 -- ----------------------------------------------------------------
 CREATE FUNCTION pgraft_kv_put(key text, value text)
 RETURNS bigint
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_put'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_put_checked'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_kv_put(text, text) IS
 'Sets a key and returns the new revision of the store.
@@ -23,7 +23,7 @@ GRANT EXECUTE ON FUNCTION pgraft_kv_put(text, text) TO pgraft_writer;
 
 CREATE FUNCTION pgraft_kv_cas(key text, expected_revision bigint, value text)
 RETURNS bigint
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_cas'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_cas_checked'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_kv_cas(text, bigint, text) IS
 'Sets a key if its last change has the expected revision.  0 means that the key must not
@@ -36,7 +36,7 @@ GRANT EXECUTE ON FUNCTION pgraft_kv_cas(text, bigint, text) TO pgraft_writer;
 
 CREATE FUNCTION pgraft_kv_delete(key text)
 RETURNS boolean
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_delete'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_delete_checked'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_kv_delete(text) IS
 'Deletes a key, and returns false if the key did not exist.
@@ -47,7 +47,7 @@ GRANT EXECUTE ON FUNCTION pgraft_kv_delete(text) TO pgraft_writer;
 
 CREATE FUNCTION pgraft_kv_delete_prefix(prefix text)
 RETURNS bigint
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_delete_prefix'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_delete_prefix_checked'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_kv_delete_prefix(text) IS
 'Deletes the keys that begin with prefix, and returns their number.
@@ -81,7 +81,7 @@ GRANT EXECUTE ON FUNCTION pgraft_kv_raise_revision(bigint) TO pgraft_admin;
 
 CREATE FUNCTION pgraft_kv_get(key text, consistency text DEFAULT 'linearizable')
 RETURNS text
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_get'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_get_checked'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED;
 COMMENT ON FUNCTION pgraft_kv_get(text, text) IS
 'Returns the value of a key, or null if the key does not exist.
@@ -104,7 +104,7 @@ CREATE FUNCTION pgraft_kv_entry(
 	OUT mod_revision bigint,
 	OUT version bigint)
 RETURNS SETOF record
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_entry'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_entry_checked'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 1;
 COMMENT ON FUNCTION pgraft_kv_entry(text, text) IS
 'Returns the value and revisions of a key in one row, or no row if the key does not exist.
@@ -115,7 +115,7 @@ GRANT EXECUTE ON FUNCTION pgraft_kv_entry(text, text) TO pgraft_reader;
 
 CREATE FUNCTION pgraft_kv_exists(key text, consistency text DEFAULT 'linearizable')
 RETURNS boolean
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_exists'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_exists_checked'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED;
 COMMENT ON FUNCTION pgraft_kv_exists(text, text) IS
 'Returns whether a key exists.
@@ -126,7 +126,7 @@ GRANT EXECUTE ON FUNCTION pgraft_kv_exists(text, text) TO pgraft_reader;
 CREATE FUNCTION pgraft_kv_list_keys(prefix text DEFAULT '', "limit" bigint DEFAULT NULL,
 	consistency text DEFAULT 'linearizable', after text DEFAULT NULL)
 RETURNS SETOF text
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_list_keys'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_list_keys_checked'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED;
 COMMENT ON FUNCTION pgraft_kv_list_keys(text, bigint, text, text) IS
 'Returns the keys that begin with prefix, in the order of their bytes.
@@ -142,7 +142,7 @@ CREATE TYPE pgraft_kv_list_row AS (
 CREATE FUNCTION pgraft_kv_list(prefix text DEFAULT '', "limit" bigint DEFAULT NULL,
 	consistency text DEFAULT 'linearizable', after text DEFAULT NULL)
 RETURNS SETOF pgraft_kv_list_row
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_list'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_list_checked'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED;
 COMMENT ON FUNCTION pgraft_kv_list(text, bigint, text, text) IS
 'Returns the keys that begin with prefix, with values and revisions, in the order of
@@ -156,7 +156,7 @@ GRANT EXECUTE ON FUNCTION pgraft_kv_list(text, bigint, text, text) TO pgraft_rea
 
 CREATE FUNCTION pgraft_kv_entries(keys text[], consistency text DEFAULT 'linearizable')
 RETURNS SETOF pgraft_kv_list_row
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_entries'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_entries_checked'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED;
 COMMENT ON FUNCTION pgraft_kv_entries(text[], text) IS
 'Returns those of the given keys that exist, with values and revisions, in the order of
@@ -169,7 +169,7 @@ GRANT EXECUTE ON FUNCTION pgraft_kv_entries(text[], text) TO pgraft_reader;
 
 CREATE FUNCTION pgraft_kv_dump(prefix text DEFAULT '', timeout_ms integer DEFAULT 60000)
 RETURNS SETOF pgraft_kv_list_row
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_dump'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_dump_checked'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_kv_dump(text, integer) IS
 'Returns the keys that begin with prefix at exactly one revision, in no order.  It leaves out

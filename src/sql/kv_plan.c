@@ -67,11 +67,13 @@ typedef struct Condition
 } Condition;
 
 extern Datum pgraft_sql_kv_list(PG_FUNCTION_ARGS);
+extern Datum pgraft_sql_kv_list_checked(PG_FUNCTION_ARGS);
 extern Datum pgraft_sql_kv_entries(PG_FUNCTION_ARGS);
+extern Datum pgraft_sql_kv_entries_checked(PG_FUNCTION_ARGS);
 
 static void set_pathlist(PlannerInfo *root, RelOptInfo *rel, Index number, RangeTblEntry *entry);
 static FuncExpr *list_without_limit(const RangeTblEntry *entry);
-static bool is_function(Oid function, PGFunction address);
+static bool is_function(Oid function, PGFunction address, PGFunction checked);
 static bool lists_all(const FuncExpr *call);
 static Condition best_condition(const RelOptInfo *rel, Index number);
 static Condition read_clause(const Expr *clause, Index number);
@@ -144,19 +146,20 @@ list_without_limit(const RangeTblEntry *entry)
 	if (!IsA(call, FuncExpr) || list_length(call->args) != LIST_ARGUMENTS || !is_null(lsecond(call->args)))
 		return NULL;
 	name = get_func_name(call->funcid);
-	if (name == NULL || strcmp(name, "pgraft_kv_list") != 0 || !is_function(call->funcid, pgraft_sql_kv_list))
+	if (name == NULL || strcmp(name, "pgraft_kv_list") != 0 ||
+		!is_function(call->funcid, pgraft_sql_kv_list, pgraft_sql_kv_list_checked))
 		return NULL;
 	return call;
 }
 
 /* Anybody may give one of our names to a function. */
 static bool
-is_function(Oid function, PGFunction address)
+is_function(Oid function, PGFunction address, PGFunction checked)
 {
 	FmgrInfo	info;
 
 	fmgr_info(function, &info);
-	return info.fn_addr == address;
+	return info.fn_addr == address || info.fn_addr == checked;
 }
 
 static bool
@@ -179,7 +182,8 @@ call_entries(PlannerInfo *root, FuncExpr *call, Expr *keys)
 							   PointerGetDatum(buildoidvector(types, lengthof(types))),
 							   ObjectIdGetDatum(get_func_namespace(call->funcid)));
 	root->glob->dependsOnRole = true;
-	if (!OidIsValid(function) || !is_function(function, pgraft_sql_kv_entries) ||
+	if (!OidIsValid(function) ||
+		!is_function(function, pgraft_sql_kv_entries, pgraft_sql_kv_entries_checked) ||
 		!DatumGetBool(DirectFunctionCall2(has_function_privilege_id, ObjectIdGetDatum(function),
 										  CStringGetTextDatum("EXECUTE"))) ||
 		pgraft_has_all_keys(function, GetUserId()) != pgraft_has_all_keys(call->funcid, GetUserId()))
