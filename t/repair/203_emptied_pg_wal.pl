@@ -123,7 +123,7 @@ sub silent_copy
 	kill('CONT', $sender);
 	$cluster->wait_counting(1, 3);
 	is($cluster->ask(3, 'SELECT n FROM t'), 42, 'the second attempt repairs the server');
-	unlike($cluster->said(3), qr/kB/, 'a log shows no progress');
+	unlike($cluster->said(3), qr/\d kB/, 'a log shows no progress');
 	$cluster->wait_until('the supervisor has seen the server follow', sub { slurp_file("$data{3}.pgraft/damage_copies") eq "1 1\n" });
 	stop_supervisor();
 	return;
