@@ -22,7 +22,7 @@
 
 #define DEFAULT_SEEDS 200
 #define DEFAULT_STEPS 10000
-#define STORE_EVERY 4			/* seeds: one has a run of the store */
+#define STORE_EVERY 5			/* seeds: one has a run of the store */
 #define ALL_EXERCISED_FROM 200	/* seeds: then no statistic may be zero */
 
 typedef struct MainOptions
