@@ -41,7 +41,7 @@ is_sane(const PgraftStoreCommand *command)
 		if (pgraft_is_own_key(key) && (key.length == 1 || strchr("KLM", key.data[1]) != NULL))
 			return false;
 	}
-	return command->kind != PGRAFT_STORE_RAISE || command->number <= PG_INT64_MAX;
+	return !array_store_skips(command) || command->number <= PG_INT64_MAX;
 }
 
 static void
@@ -115,7 +115,7 @@ apply(World *world, const PgraftStoreCommand *command)
 	demand(result.verdict == other.verdict && result.number == other.number &&
 		   array_store_digest(world->member, true) == array_store_digest(world->restarted, true),
 		   "two members differ");
-	if (command->kind != PGRAFT_STORE_RAISE)
+	if (!array_store_skips(command))
 		follow_changes(world, before);
 	compare_watcher(world);
 }
@@ -186,7 +186,8 @@ fuzz_write_seeds(const char *directory)
 		{PGRAFT_STORE_EXPIRE, 2, 1, 0, TEXT(""), 0, NULL},
 		{PGRAFT_STORE_DELETE_PREFIX, 0, 0, 0, TEXT(""), 1, items + 4},
 		{PGRAFT_STORE_RESET, 0, 0, 0, TEXT(""), 0, NULL},
-		{PGRAFT_STORE_RAISE, 255, 0, 0, TEXT(""), 0, NULL}
+		{PGRAFT_STORE_RAISE, 255, 0, 0, TEXT(""), 0, NULL},
+		{PGRAFT_STORE_RECOVER, 255, 0, 0, TEXT(""), 0, NULL}
 	};
 
 	for (size_t i = 0; i < lengthof(commands); i++)

@@ -404,6 +404,12 @@ check_entries(const ArrayStore *array)
 	return leases == array->expiry.n_timers ? NULL : "leases and timers differ";
 }
 
+bool
+array_store_skips(const PgraftStoreCommand *command)
+{
+	return command->kind == PGRAFT_STORE_RAISE || command->kind == PGRAFT_STORE_RECOVER;
+}
+
 const char *
 array_store_apply(ArrayStore *array, const PgraftStoreCommand *command, PgraftStoreResult *result)
 {
@@ -419,7 +425,7 @@ array_store_apply(ArrayStore *array, const PgraftStoreCommand *command, PgraftSt
 	if (growth > pgraft_store_whole(command))
 		return "the growth of a command is more than its whole";
 	if (array->store.revision < revision ||
-		(array->store.revision > revision + 1 && command->kind != PGRAFT_STORE_RAISE))
+		(array->store.revision > revision + 1 && !array_store_skips(command)))
 		return "a command has more than one revision";
 	if (result->verdict != PGRAFT_STORE_DONE && array->store.revision != revision)
 		return "a command that failed has a revision";

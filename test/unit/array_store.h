@@ -44,6 +44,9 @@ extern void array_store_begin(ArrayStore *array, uint64 revision);
 extern size_t array_store_save(const ArrayStore *array, unsigned char *buffer);
 extern size_t array_store_load(ArrayStore *array, const unsigned char *buffer);
 
+/* Whether the command may skip revisions. */
+extern bool array_store_skips(const PgraftStoreCommand *command);
+
 /* Applies a command.  Returns NULL, or the invariant that it has broken. */
 extern const char *array_store_apply(ArrayStore *array, const PgraftStoreCommand *command,
 									 PgraftStoreResult *result);

@@ -122,7 +122,7 @@ static void
 test_kinds(void)
 {
 	static const char *const names[] = {"kv_write", "lease", "lock", "renew", "release", "expire",
-	"kv_delete_prefix", "kv_reset", "kv_raise"};
+	"kv_delete_prefix", "kv_reset", "kv_raise", "recover"};
 
 	for (int kind = 1; kind <= (int) lengthof(names); kind++)
 	{
@@ -170,7 +170,7 @@ test_limits(void)
 	ACCEPTED(LEASE, command.ttl = PGRAFT_LEASE_MAX_TTL);
 	REFUSED(LEASE, command.ttl = PGRAFT_LEASE_MAX_TTL + 1);
 	REFUSED(RESET, command.kind = 0);
-	REFUSED(RESET, command.kind = PGRAFT_STORE_RAISE + 1);
+	REFUSED(RESET, command.kind = PGRAFT_STORE_RECOVER + 1);
 	REFUSED(LEASE, command.role = pgraft_text("a\0b", 3));
 }
 

@@ -197,6 +197,25 @@ test_ring(size_t size)
 	pfree(memory);
 }
 
+/* The host has added a change, but has not published its revision. */
+static void
+test_unfinished_command(void)
+{
+	void	   *memory = palloc(pgraft_feed_memory(PGRAFT_FEED_PAGE));
+	PgraftChange change = {1, PGRAFT_CHANGE_PUT, {"a", 1}, {"", 0}};
+	PgraftFeedReader reader;
+	PgraftKey	key;
+
+	pgraft_feed_init(&feed, PGRAFT_FEED_PAGE, memory);
+	for (; change.revision <= 2; change.revision++)
+		pgraft_feed_add(&feed, &change);
+	ok(pgraft_feed_open(&feed, 1, pgraft_text("", 0), 0, 10, &reader) &&
+	   pgraft_feed_step(&feed, &reader, &change, &key) == PGRAFT_FEED_FOUND &&
+	   pgraft_feed_step(&feed, &reader, &change, &key) == PGRAFT_FEED_END && reader.position == 1,
+	   "a reader stops at the store's revision");
+	pfree(memory);
+}
+
 int
 main(void)
 {
@@ -209,6 +228,7 @@ main(void)
 	test_ring(PGRAFT_FEED_PAGE);
 	test_ring(2 * PGRAFT_FEED_PAGE + 1000);
 	test_ring(MAX_PAGES * PGRAFT_FEED_PAGE);
+	test_unfinished_command();
 	for (int i = 0; i < N_EVENTS; i++)
 		ok(events[i] >= 10, "there were %s: %d", what[i], events[i]);
 	return tap_done();

@@ -178,6 +178,11 @@ test_puts_with_ttl(void)
 		 "the lease stays for a later item");
 	step(WRITE(DELETE("b")), "done 4 | a=3 | delete b@4", "its last key is deleted");
 	is_u64(array->n_entries, 1, "the lease has ended with its last key");
+	(void) apply(PUT_FOR_A_TIME("b", "1"));
+	step(RENEW(5), "done 5 | a=3 b=1/5 |", "the lease of a key is renewed");
+	(void) apply(DELETE_PREFIX("b"));
+	step(RENEW(5), "failed 0 | a=3 |", "it is not renewed after its key went with a prefix");
+	is_u64(array->n_entries, 1, "that lease has ended");
 }
 
 static void
@@ -194,6 +199,8 @@ test_locks(void)
 	step(LOCK_AS("app", "l", "me", 700), "done 1 | l=me/1 |", "the holder gets the same number");
 	ok(pgraft_store_find_lease(&array->store, 1, &lease) && lease.renewal == 2 && lease.ttl == 700,
 	   "asking again renews the lock, with the new ttl");
+	ok(apply(LOCK ("l", "me")) == PGRAFT_STORE_DONE && pgraft_store_find_lease(&array->store, 1, &lease) &&
+	   lease.ttl == 700, "asking again never shortens the ttl");
 	step(WRITE(PUT("a", "1"), PUT("l", "x")), "locked 1 | l=me/1 |", "a put does not change a lock");
 	step(FENCED(2, DELETE("l")), "locked 0 | l=me/1 |", "another fence does not change a lock");
 	step(FENCED(1, PUT_WITH("l", "x", 2)), "locked 0 | l=me/1 |", "a lock takes no other lease");
@@ -222,6 +229,24 @@ test_whole_store(void)
 	step(DELETE_PREFIX("a"), "done 3 | |", "deleting an empty prefix is no change");
 	step(COMMAND(RAISE, .number = 2), "done 3 | |", "the revision never falls");
 	step(COMMAND(RAISE, .number = 255), "done 255 | | lost", "skipped revisions end the history");
+}
+
+static void
+test_recovery(void)
+{
+	begin();
+	(void) apply(LEASE());
+	(void) apply(LOCK ("l", "me"));
+	step(COMMAND(RECOVER, .number = 50), "done 50 | l=me/2 | lost", "a recovery ends no lease");
+	step(RENEW(1), "failed 0 | l=me/2 |", "an outdated lease is not renewed");
+	step(LOCK ("l", "me"), "failed 0 | l=me/2 |", "its holder does not get an outdated lock again");
+	step(LOCK ("l", "you"), "failed 0 | l=me/2 |", "another holder must wait for its end");
+	step(FENCED(2, PUT("a", "1")), "no fence 0 | l=me/2 |", "an outdated lease is no fence");
+	step(WRITE(PUT_WITH("a", "1", 1)), "no lease 0 | l=me/2 |", "an outdated lease gets no key");
+	step(EXPIRE(2, 1), "failed 0 | l=me/2 |", "its time has begun anew");
+	step(EXPIRE(2, 2), "done 51 | | expire l@51", "an outdated lock runs out");
+	step(RELEASE(1), "done 52 | |", "an outdated lease can be released");
+	step(LOCK ("l", "you"), "done 53 | l=you/53 | put l@53", "the next number is beyond the skipped ones");
 }
 
 /* A snapshot must bring back the timer of each lease. */
@@ -368,6 +393,7 @@ main(void)
 	test_puts_with_ttl();
 	test_locks();
 	test_whole_store();
+	test_recovery();
 	test_next_lease();
 	test_full_lease();
 	test_costs();
