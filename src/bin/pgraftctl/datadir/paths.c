@@ -73,9 +73,10 @@ ctl_postgres_command(const char *data_directory)
 	char	   *argv[] = {ctl_find_program("postgres"), "-D", unconstify(char *, data_directory), NULL};
 	char	   *file = ctl_main_file(data_directory);
 	char	   *outside[] = {"-c", psprintf(OPTION "%s", file), NULL};
-	bool		is_inside = strcmp(file, psprintf("%s/" MAIN_FILE, data_directory)) == 0;
 
-	return ctl_more_arguments(argv, is_inside ? (char *[]) {NULL} : outside);
+	if (strcmp(file, psprintf("%s/" MAIN_FILE, data_directory)) == 0)
+		outside[0] = NULL;
+	return ctl_more_arguments(argv, outside);
 }
 
 /* Each option stands in quotes.  NULL when none names a file that is there. */
