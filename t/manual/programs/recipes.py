@@ -73,8 +73,8 @@ def flags(conn):
     conn.execute("SELECT pgraft_kv_put('flag/a', 'on')")
     states = recipes["follow"](connect(sys.argv[3]), "flag/")
     seen = [next(states)]
-    for change in ("pgraft_kv_put('flag/b', 'off')", "pgraft_kv_delete('flag/a')", "pgraft_kv_delete_prefix('fl')",
-                   "pgraft_kv_raise_revision(1000000)"):
+    for change in ("pgraft_kv_put('flag/b', 'off')", "pgraft_kv_delete('flag/a')",
+                   "pgraft_kv_delete_prefix('fl')", "pgraft_kv_raise_revision(1000000)"):
         conn.execute(f"SELECT {change}")
         seen.append(next(states))
     say("flags", seen)
