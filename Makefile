@@ -512,6 +512,11 @@ $(BUILD)/bench/%: bench/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -I$(includedir) -o $@ $< $(LDFLAGS) $(libpq_pgport) $(FRONT_LIBS)
 
+KV_LOAD_OBJS = $(addprefix $(BUILD)/bench/lib/,grpc.o load_etcd.o load_pgraft.o)
+$(BUILD)/bench/kv_load: bench/kv_load.c $(KV_LOAD_OBJS)
+	@$(MAKEDIR)
+	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -I$(includedir) -o $@ $< $(KV_LOAD_OBJS) $(LDFLAGS) $(libpq_pgport) $(FRONT_LIBS)
+
 # the log alone
 $(BUILD)/bench/recovery: bench/recovery.c $(FRONT_LIB) $(RAFT_LIB)
 	@$(MAKEDIR)
@@ -570,7 +575,7 @@ coverage-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM)
 	@scripts/coverage-report $(BUILD)
 
 -include $(OBJS:.o=.d) $(HTTPD_OBJS:.o=.d) $(RAFT_OBJS:.o=.d) $(FRONT_OBJS:.o=.d) $(UNIT_HELPERS:.o=.d) \
-	$(UNIT_TESTS:=.d) $(FUZZ_OBJS:.o=.d) $(HISTORY_OBJS:.o=.d) $(SIM_OBJS:.o=.d) $(HA_SIM_OBJS:.o=.d) $(PROGRAMS:=.d) $(CTL_OBJS:.o=.d) $(BENCH_PROGRAMS:=.d) $(PATIENT:.o=.d) $(TORTURE_CLIENT:=.d) $(EXAMPLES:=.d)
+	$(UNIT_TESTS:=.d) $(FUZZ_OBJS:.o=.d) $(HISTORY_OBJS:.o=.d) $(SIM_OBJS:.o=.d) $(HA_SIM_OBJS:.o=.d) $(PROGRAMS:=.d) $(CTL_OBJS:.o=.d) $(BENCH_PROGRAMS:=.d) $(PATIENT:.o=.d) $(KV_LOAD_OBJS:.o=.d) $(TORTURE_CLIENT:=.d) $(EXAMPLES:=.d)
 
 else
 
