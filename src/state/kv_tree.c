@@ -24,10 +24,12 @@
 #include "pgraft/platform.h"
 
 #include "common/pg_prng.h"
+#include "port/pg_bswap.h"
 
 #include "kv_internal.h"
 
-static int	compare_key(const KvNode *node, const char *key, uint32 key_length, bool as_prefix);
+static inline int compare_key(const KvNode *node, const char *key, uint32 key_length, bool as_prefix);
+static int	compare_pieces(const KvNode *node, const char *key, uint32 key_length, bool as_prefix);
 static pg_attribute_always_inline void prefetch_block(KvRef ref);
 static void add_sums(KvSums *sums, KvSums more);
 static void subtract_sums(KvSums *sums, KvSums less);
@@ -45,8 +47,31 @@ static KvRef as_root(KvRef ref);
  */
 
 /* With as_prefix, keys that begin with the given one count as equal to it. */
-static int
+static inline int
 compare_key(const KvNode *node, const char *key, uint32 key_length, bool as_prefix)
+{
+	uint32		common = Min(node->key_length, key_length);
+	uint32		i;
+
+	/* most keys differ early, and a call of memcmp() costs more than that */
+	for (i = 0; i + 8 <= Min(common, KV_NODE_BYTES); i += 8)
+	{
+		uint64		own;
+		uint64		other;
+
+		memcpy(&own, node->bytes + i, 8);
+		memcpy(&other, key + i, 8);
+		if (own != other)
+			return pg_ntoh64(own) < pg_ntoh64(other) ? -1 : 1;
+	}
+	for (; i < Min(common, KV_NODE_BYTES); i++)
+		if (node->bytes[i] != key[i])
+			return (unsigned char) node->bytes[i] - (unsigned char) key[i];
+	return compare_pieces(node, key, key_length, as_prefix);
+}
+
+static int
+compare_pieces(const KvNode *node, const char *key, uint32 key_length, bool as_prefix)
 {
 	KvPiece		piece = pgraft_kv_first_piece(node);
 	uint32		common = Min(node->key_length, key_length);

@@ -385,6 +385,39 @@ test_full(void)
 	   "every block can be used again");
 }
 
+/* Words, single bytes and further blocks are compared in different ways. */
+static void
+test_byte_order(void)
+{
+	char		low[KV_NODE_BYTES + 16];
+	char		high[sizeof(low)];
+	PgraftKvRecord record = {.key = low, .value = ""};
+	int			wrong = 0;
+	uint32		at;
+
+	for (record.key_length = 1; record.key_length <= sizeof(low); record.key_length++)
+	{
+		for (at = 0; at < record.key_length; at++)
+		{
+			KvNode	   *node;
+
+			/* the bytes after the first difference say the opposite */
+			memset(low, 0xff, sizeof(low));
+			memset(high, 0, sizeof(high));
+			memset(high, 0xff, at);
+			low[at] = 0x7f;
+			high[at] = (char) 0x80;
+			pgraft_kv_memory_reset();
+			node = pgraft_kv_node(pgraft_kv_take_block());
+			pgraft_kv_write(node, &record);
+			wrong += compare_key(node, high, record.key_length, false) >= 0;
+			wrong += compare_key(node, low, record.key_length, false) != 0;
+			wrong += compare_key(node, low, at, false) <= 0 || compare_key(node, low, at, true) != 0;
+		}
+	}
+	is_u64(wrong, 0, "keys are ordered by their first different byte, which has no sign");
+}
+
 int
 main(void)
 {
@@ -399,5 +432,6 @@ main(void)
 	test_leases();
 	test_ranges();
 	test_full();
+	test_byte_order();
 	return tap_done();
 }
