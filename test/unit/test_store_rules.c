@@ -173,7 +173,7 @@ test_puts_with_ttl(void)
 	begin();
 	step(PUT_FOR_A_TIME("a", "1"), "done 1 | a=1/1 | put a@1", "a put with a ttl makes a lease");
 	step(PUT_FOR_A_TIME("a", "2"), "done 2 | a=2/2 | put a@2", "the next one makes another");
-	is_u64(apply(RENEW(1)), PGRAFT_STORE_FAILED, "the former lease has ended with its key");
+	is_u64(apply(RELEASE(1)), PGRAFT_STORE_FAILED, "the former lease has ended with its key");
 	step(WRITE(PUT("a", "3"), PUT_WITH("b", "1", 2)), "done 3 | a=3 b=1/2 | put a@3 put b@3",
 		 "the lease stays for a later item");
 	step(WRITE(DELETE("b")), "done 4 | a=3 | delete b@4", "its last key is deleted");
