@@ -25,7 +25,7 @@ MODULE_big = pgraft
 EXTENSION = pgraft
 # The SQL objects have a version of their own.  CONTRIBUTING.md says how they change.
 SQL_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" pgraft.control)
-SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes kv_grants statistics ha replay_wait settings ha_views health end
+SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes kv_grants statistics ha replay_wait settings ha_views proxies health end
 DATA = $(wildcard extension/released/pgraft--*.sql extension/pgraft--*.sql)
 DATA_built = $(if $(filter %/pgraft--$(SQL_VERSION).sql,$(DATA)),,$(BUILD)/sql/pgraft--$(SQL_VERSION).sql)
 PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"

@@ -69,6 +69,7 @@ nav:
       - What clients see: clients.md
       - Drivers: drivers.md
       - Load balancers and probes: load-balancers.md
+      - One address: proxy.md
       - Connection poolers: poolers.md
       - Monitoring: monitoring.md
       - When something is lost or moved: recovery.md

@@ -25,6 +25,7 @@
 #include "pgraft/hooks.h"
 #include "pgraft/http.h"
 #include "pgraft/request.h"
+#include "pgraft/proxies.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 #include "pgraft/store_size.h"
@@ -57,6 +58,7 @@ _PG_init(void)
 
 	pgraft_ha_define_standby();
 	pgraft_ha_define_member_state();
+	pgraft_define_verifier_lookup();
 	pgraft_define_settings();
 
 	/* nobody else can write while they run */
@@ -148,6 +150,7 @@ request_shared_memory(void)
 	{
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
 		RequestAddinShmemSpace(pgraft_ha_places_size());
+		RequestAddinShmemSpace(pgraft_proxies_shmem_size());
 	}
 	if (runs_http)
 		RequestAddinShmemSpace(pgraft_http_shmem_size());
@@ -168,6 +171,7 @@ start_shared_memory(void)
 		return;
 	pgraft_ha_create_shmem();
 	pgraft_ha_create_places();
+	pgraft_proxies_create_shmem();
 
 	/* here, because it runs before each startup process and in no other mode */
 	if (!IsUnderPostmaster)

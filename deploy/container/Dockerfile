@@ -10,7 +10,8 @@ RUN groupadd -r -g 999 postgres && useradd -r -u 999 -g 999 -d /var/lib/postgres
 	mkdir -p /etc/postgresql-common/createcluster.d && \
 	echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.d/pgraft.conf && \
 	apt-get update && \
-	DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends postgresql libmicrohttpd12 && \
+	DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends postgresql libmicrohttpd12 \
+		pgbouncer haproxy && \
 	rm -rf /var/lib/apt/lists/*
 
 FROM postgresql AS build

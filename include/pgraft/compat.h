@@ -434,6 +434,13 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_tokenize_hba(file, lines) ((void) tokenize_auth_file(HbaFileName, (file), (lines), DEBUG3))
 #endif
 
+#if PG_VERSION_NUM >= 160000
+#define pgraft_database_aclcheck(database, role, mode) \
+	object_aclcheck(DatabaseRelationId, database, role, mode)
+#else
+#define pgraft_database_aclcheck(database, role, mode) pg_database_aclcheck(database, role, mode)
+#endif
+
 /* 18 has pg_noreturn in its place. */
 #ifndef pg_attribute_noreturn
 #define pg_attribute_noreturn() __attribute__((noreturn))

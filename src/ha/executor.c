@@ -188,6 +188,7 @@ run_turn(void)
 	in_recovery = RecoveryInProgress();
 	complete_start(&here->document, in_recovery);
 	pgraft_ha_watch_poolers();
+	pgraft_ha_watch_proxies(&here->document, pgraft_ha_task_stops_server(&here->local));
 	pause = take_step(in_recovery);
 	if (here->document.phase == PGRAFT_HA_STEADY && here->wal.epoch == here->document.epoch &&
 		(here->local.role == PGRAFT_HA_ROLE_PRIMARY || here->local.role == PGRAFT_HA_ROLE_STANDBY))

@@ -20,7 +20,7 @@
  *		WAL for other members		slots.c, reservations.c, logical_slots.c, space.c
  *		the archive					archive.c, archive_doubts.c
  *		what administrators see		problems.c, waiting.c, hook.c
- *		connection poolers			poolers.c
+ *		connection poolers			poolers.c, proxies.c
  *		settings and memory			auto_conf.c, cluster_conf.c, more_room.c
  *		restarts and new copies		task.c
  *
@@ -196,6 +196,14 @@ extern void pgraft_ha_release_wal(void);
  */
 extern bool pgraft_ha_successor_needs_standby(const PgraftHaDocument *document);
 
+/* ---- proxies.c ---- */
+/* Asks the proxies to release this server.  True when all have, or the time for it is over. */
+extern bool pgraft_ha_leave_proxies(void);
+extern void pgraft_ha_log_busy_proxies(void);
+
+/* Each turn: takes that back, unless a switchover or a task is still about to stop this server. */
+extern void pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_stops_server);
+
 /* ---- poolers.c ---- */
 /* Each turn: starts the process that speaks to connection poolers, if there are any. */
 extern void pgraft_ha_watch_poolers(void);
@@ -339,6 +347,9 @@ extern void pgraft_ha_close_descriptors(int first);
  * is.  True when that has changed.
  */
 extern bool pgraft_ha_watch_task(PgraftHaLocal *local);
+
+/* Whether a task that stops this server is accepted, and has neither ended nor failed. */
+extern bool pgraft_ha_task_stops_server(const PgraftHaLocal *local);
 
 /* After the settings were read. */
 extern bool pgraft_ha_waits_for_restart(void);

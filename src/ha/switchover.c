@@ -10,7 +10,7 @@
  *	prepare		while clients go on writing: the checkpoint that makes the
  *				recovery after the demotion short, the one that a promotion needs
  *				to be complete, and a target that follows closely
- *	pause		connection poolers let transactions end and begin no others, for a
+ *	pause		poolers and proxies let transactions end and begin no others, for a
  *				bounded time; clients without a pooler go on writing
  *	stop		the caller has fenced this server; busy sessions end, also those in the
  *				middle of a commit
@@ -254,8 +254,11 @@ prepare_handover(const PgraftHaDocument *document, raft_time now, uint32 *target
 static PgraftHaHandover
 pause_clients(const PgraftHaDocument *document, raft_time now)
 {
-	if (!pgraft_ha_pause_poolers(document, handover.since))
+	bool		released = pgraft_ha_leave_proxies();
+
+	if (!pgraft_ha_pause_poolers(document, handover.since) || !released)
 		return PGRAFT_HA_HANDOVER_PREPARES;
+	pgraft_ha_log_busy_proxies();
 	handover.stopped = true;
 	handover.since = now;
 	return PGRAFT_HA_HANDOVER_STOPS;

@@ -35,6 +35,8 @@
 
 #include "internal.h"
 
+static uint64 take_wanted_task(void);
+static bool stops_server(int kind);
 static void begin(PgraftTask *task);
 static void carry_out(PgraftTask *task);
 static bool start_program(const char *file, char *reason);
@@ -47,7 +49,7 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 {
 	static bool known = false;
 	bool		maintenance = local->maintenance;
-	uint64		wanted = pg_atomic_exchange_u64(&pgraft_ha_shared->wanted_task, 0);
+	uint64		wanted = take_wanted_task();
 	PgraftTask	task = local->task;
 
 	if (wanted != 0)
@@ -79,6 +81,35 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 	local->task = task;
 	local->maintenance = maintenance;
 	return true;
+}
+
+/* A task that stops the server stays wanted until the proxies have released it. */
+static uint64
+take_wanted_task(void)
+{
+	uint64		wanted = pg_atomic_read_u64(&pgraft_ha_shared->wanted_task);
+
+	if (stops_server((int) (wanted & 0xff)))
+	{
+		if (!pgraft_ha_leave_proxies())
+			return 0;
+		pgraft_ha_log_busy_proxies();
+	}
+	return pg_atomic_compare_exchange_u64(&pgraft_ha_shared->wanted_task, &wanted, 0) ? wanted : 0;
+}
+
+bool
+pgraft_ha_task_stops_server(const PgraftHaLocal *local)
+{
+	return stops_server((int) (pg_atomic_read_u64(&pgraft_ha_shared->wanted_task) & 0xff)) ||
+		(stops_server(local->task.kind) &&
+		 (local->task.state == PGRAFT_TASK_ASKED || local->task.state == PGRAFT_TASK_BEGUN));
+}
+
+static bool
+stops_server(int kind)
+{
+	return kind == PGRAFT_TASK_RESTART || kind == PGRAFT_TASK_REINIT;
 }
 
 /* An error here is the outcome of the task, and not of the turn. */

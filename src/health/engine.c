@@ -70,6 +70,7 @@ static const Check checks[] = {
 	{"sort order", HA_ONLY, NULL, "All members sort text alike.", NULL},
 	{"logical slots", HA_ONLY, NULL, "A failover would lose no logical slot.", NULL},
 	{"connection poolers", HA_ONLY, NULL, "No member has a problem with connection poolers.", NULL},
+	{"proxies", HA_ONLY, pgraft_check_proxies, NULL, NULL},
 	{"maintenance", HA_ONLY, pgraft_check_maintenance, NULL, NULL},
 	{"settings", HA_ONLY, pgraft_check_settings, NULL, NULL},
 	{"configuration files", BOTH_MODES, pgraft_check_config_files, NULL, NULL},

@@ -11,6 +11,7 @@
  *		slots.c			finds slots that hold much WAL, or have lost it
  *		settings.c		checks of settings
  *		certificates.c	describes problems with certificates
+ *		proxies.c		names proxies, and finds silent ones
  *		config_files.c	finds errors that block a reload
  *
  * Copyright (c) 2026, pgraft contributors
@@ -97,6 +98,9 @@ extern void pgraft_check_maintenance(Exam *exam);
 extern void pgraft_check_own_server(Exam *exam);
 extern void pgraft_check_slots(Exam *exam);
 extern void pgraft_check_login_roles(Exam *exam);
+
+/* ---- proxies.c ---- */
+extern void pgraft_check_proxies(Exam *exam);
 
 /* ---- certificates.c ---- */
 extern void pgraft_check_certificates(Exam *exam);

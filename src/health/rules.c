@@ -573,6 +573,11 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" there as on "
 		"the others, and run \"SELECT pg_reload_conf()\".",
 	},
+	{.code = "proxy_silent", .check = "proxies", .severity = PGRAFT_WARNING,
+		.detail = "Proxy \"$1\" has been silent for $2.",
+		.hint = "Its clients cannot follow a change of the primary.  Look at \"pgraftctl proxy\" on its "
+		"machine, and at the network.",
+	},
 	{.code = "restart", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.detail = "has a setting that waits for a restart",

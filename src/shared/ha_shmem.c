@@ -177,8 +177,10 @@ pgraft_ha_publish_local(const PgraftHaLocal *local)
 					   local, sizeof(PgraftHaLocal));
 	pg_atomic_write_u64(&pgraft_ha_shared->serving_epoch, local->promoted_epoch);
 	pg_memory_barrier();
-	if (role_changes)
-		pgraft_ha_count_role_change();
+	if (!role_changes)
+		return;
+	pgraft_ha_count_role_change();
+	ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
 }
 
 void

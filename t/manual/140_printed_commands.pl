@@ -11,6 +11,7 @@ use warnings FATAL => 'all';
 
 use PgraftNetwork;
 use PgraftManual;
+use PgraftPoolers;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -28,7 +29,10 @@ done_testing();
 sub follow
 {
 	my ($page) = @_;
-	my @blocks = blocks(slurp_file("$ENV{PGRAFT_SOURCE}/docs/$page.md"));
+	my $text = slurp_file("$ENV{PGRAFT_SOURCE}/docs/$page.md");
+
+	$text =~ s/^## One address.*?(?=^## )//ms if PgraftPoolers::missing();
+	my @blocks = blocks($text);
 
 	ok(@blocks > 0, "$page.md has commands");
 	step($page, $_) for @blocks;

@@ -97,6 +97,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_restore,
 	&ctl_cmd_upgrade,
 	&ctl_cmd_perform,
+	&ctl_cmd_proxy,
 	&ctl_cmd_kv,
 	&ctl_cmd_lock,
 	&help,

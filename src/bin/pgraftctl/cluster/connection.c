@@ -32,6 +32,7 @@
 #define RETRY_MS 100
 
 static PGconn *open_connection(const char *conninfo, int seconds, PGVerbosity verbosity);
+static void await_login(PGconn *connection, int64 deadline);
 static char *chosen_conninfo(const CtlOptions *options);
 static PGconn *open_patiently(const char *conninfo, const char *first_database);
 static PGconn *open_anywhere(const char *conninfo, const char *first_database);
@@ -221,18 +222,42 @@ static PGconn *
 open_connection(const char *conninfo, int seconds, PGVerbosity verbosity)
 {
 	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
-	PGconn	   *connection = PQconnectStart(ctl_complete_conninfo(conninfo));
-	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
+	PGconn	   *connection = ctl_begin_connection(ctl_complete_conninfo(conninfo));
+
+	(void) PQsetErrorVerbosity(connection, verbosity);
+	await_login(connection, deadline);
+	ctl_settle_session(connection, (int) ((deadline - ctl_now_ms()) / 1000) + 1);
+	return connection;
+}
+
+PGconn *
+ctl_begin_connection(const char *complete)
+{
+	PGconn	   *connection = PQconnectStart(complete);
 
 	if (connection == NULL)
 		pg_fatal("out of memory");
-	(void) PQsetErrorVerbosity(connection, verbosity);
+	return connection;
+}
+
+PGconn *
+ctl_connect_to_console(const char *complete, int seconds)
+{
+	PGconn	   *connection = ctl_begin_connection(complete);
+
+	await_login(connection, ctl_now_ms() + (int64) seconds * 1000);
+	return connection;
+}
+
+static void
+await_login(PGconn *connection, int64 deadline)
+{
+	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
+
 	while (PQstatus(connection) != CONNECTION_BAD && status != PGRES_POLLING_OK &&
 		   status != PGRES_POLLING_FAILED &&
 		   ctl_await_socket(connection, status == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline))
 		status = PQconnectPoll(connection);
-	ctl_settle_session(connection, (int) ((deadline - ctl_now_ms()) / 1000) + 1);
-	return connection;
 }
 
 PGconn *

@@ -31,6 +31,15 @@ extern PGconn *ctl_connect_to_extension(const char *conninfo);
 extern PGconn *ctl_connect_within(const char *conninfo, int seconds);
 
 /*
+ * Begins a connection that the caller continues with PQconnectPoll(), and gives its own deadline and
+ * session settings.  The string is the result of ctl_complete_conninfo().  Never returns NULL.
+ */
+extern PGconn *ctl_begin_connection(const char *complete);
+
+/* Like ctl_connect_within(), for the console of PgBouncer, which takes no session settings. */
+extern PGconn *ctl_connect_to_console(const char *complete, int seconds);
+
+/*
  * Call it after a refused connection.  It tries again, and returns true if waiting helps: the
  * server has no free connection, is starting, or accepts this one.
  */

@@ -101,7 +101,7 @@ ctl_drop_objects(PGconn *connection, const char *place, bool with_extension)
 		return;
 	run_each(connection, "SELECT 'DROP EXTENSION pgraft' FROM pg_catalog.pg_extension WHERE extname = 'pgraft'");
 	run_each(connection, DROP_ROLES("'pgraft_monitor', 'pgraft_reader', 'pgraft_writer', 'pgraft_admin',"
-									" 'pgraft_grantor'"));
+									" 'pgraft_grantor', 'pgraft_proxy'"));
 }
 
 /* The query's rows are statements. */

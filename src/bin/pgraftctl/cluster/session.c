@@ -43,6 +43,11 @@
 	"SET idle_session_timeout = 0;" \
 	"SET idle_in_transaction_session_timeout = 0;"
 
+#define SCHEMA \
+	"SELECT pg_catalog.quote_ident(n.nspname::pg_catalog.text)" \
+	" FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n" \
+	" ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'"
+
 #define ANSWER_SECONDS 5
 
 static void find_schema(PGconn *connection, int seconds);
@@ -90,6 +95,14 @@ ctl_is_pooled(PGconn *connection, int seconds)
 	return !is_direct;
 }
 
+bool
+ctl_begin_settling(PGconn *connection)
+{
+	(void) PQsetNoticeReceiver(connection, print_notice, NULL);
+	return PQsendQuery(connection, "BEGIN;" SETTINGS TIME_LIMITS
+					   "SET idle_session_timeout = '1min'; COMMIT;" SCHEMA) != 0;
+}
+
 void
 ctl_find_schema(PGconn *connection)
 {
@@ -99,9 +112,7 @@ ctl_find_schema(PGconn *connection)
 static void
 find_schema(PGconn *connection, int seconds)
 {
-	PGresult   *result = ctl_ask(connection, "SELECT pg_catalog.quote_ident(n.nspname::pg_catalog.text)"
-								 " FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n"
-								 " ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'", seconds);
+	PGresult   *result = ctl_ask(connection, SCHEMA, seconds);
 
 	if (PQntuples(result) == 1)
 		ctl_note_schema(connection, PQgetvalue(result, 0, 0));

@@ -25,4 +25,10 @@ extern bool ctl_is_pooled(PGconn *connection, int seconds);
 /* Looks up the schema of the extension again, after CREATE EXTENSION. */
 extern void ctl_find_schema(PGconn *connection);
 
+/*
+ * Sends the settings for a session that is never idle for long, and returns at once.  The last result
+ * has the schema for ctl_note_schema(), or no row.
+ */
+extern bool ctl_begin_settling(PGconn *connection);
+
 #endif							/* PGRAFTCTL_CLUSTER_SESSION_H */

@@ -32,6 +32,7 @@ extern const CtlCommand ctl_cmd_maintenance;
 extern const CtlCommand ctl_cmd_members;
 extern const CtlCommand ctl_cmd_pause;
 extern const CtlCommand ctl_cmd_perform;
+extern const CtlCommand ctl_cmd_proxy;
 extern const CtlCommand ctl_cmd_recover;
 extern const CtlCommand ctl_cmd_reinit;
 extern const CtlCommand ctl_cmd_rejoin;

@@ -29,7 +29,6 @@
 #define DEFAULT_PORT 7001
 #define DEFAULT_POSTGRES_PORT 5432
 
-static bool is_loopback(const char *address);
 static void print_local(const CtlOptions *options, const char *login);
 static void print_remote(const CtlOptions *options, const char *login);
 static char *next_directory(const CtlOptions *options);
@@ -40,17 +39,10 @@ static void print_command(const CtlOptions *options, const char *directory, cons
 void
 ctl_print_next(const CtlOptions *options, const char *login)
 {
-	if (is_loopback(options->address))
+	if (ctl_is_loopback(options->address))
 		print_local(options, login);
 	else
 		print_remote(options, login);
-}
-
-static bool
-is_loopback(const char *address)
-{
-	return strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0 ||
-		strcmp(address, "localhost") == 0;
 }
 
 /* Through the socket, where the user who owns the servers needs no password. */

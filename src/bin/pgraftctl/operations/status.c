@@ -180,7 +180,8 @@ static const View status_view = {
 	" FROM pg_stat_pgraft_ha WHERE paused"
 	" UNION ALL SELECT 'A switchover' || coalesce(' to member ' || scheduled_target::text, '')"
 	" || ' is scheduled for ' || scheduled_at::text || '.  To cancel it, run', 'switchover --cancel'"
-	" FROM pg_stat_pgraft_ha WHERE scheduled_at IS NOT NULL",
+	" FROM pg_stat_pgraft_ha WHERE scheduled_at IS NOT NULL"
+	" UNION ALL SELECT detail, NULL FROM pgraft_health WHERE check_name = 'proxies' AND status = 'ok'",
 	.problems = true
 };
 

@@ -162,6 +162,13 @@ ctl_complete_conninfo(const char *conninfo)
 }
 
 bool
+ctl_is_loopback(const char *host)
+{
+	return (strncmp(host, "127.", 4) == 0 && host[strspn(host, "0123456789.")] == '\0') ||
+		strcmp(host, "::1") == 0 || strcmp(host, "localhost") == 0;
+}
+
+bool
 ctl_is_conninfo(const char *text)
 {
 	PQconninfoOption *options = PQconninfoParse(text, NULL);

@@ -19,6 +19,9 @@ extern char *ctl_with_option(const char *place, const char *name, const char *va
 /* Returns "host=... port=...". */
 extern char *ctl_place(const char *host, const char *port);
 
+/* Returns whether the host is this machine's loopback interface. */
+extern bool ctl_is_loopback(const char *host);
+
 /* Returns true if libpq can read the text as a connection string or URI. */
 extern bool ctl_is_conninfo(const char *text);
 

@@ -94,6 +94,14 @@ ctl_item_of(const char *list, int position)
 }
 
 int
+ctl_number_of(const char *text)
+{
+	long		number = strtol(text, NULL, 10);
+
+	return number > 0 && number <= PG_INT32_MAX ? (int) number : 0;
+}
+
+int
 ctl_count_items(const char *list)
 {
 	int			n = 1;

@@ -22,6 +22,9 @@ extern void ctl_append_json_string(PQExpBuffer text, const char *value);
 /* Returns the text with a backslash before each of these characters. */
 extern char *ctl_escape(const char *text, const char *characters);
 
+/* Returns the positive number at the beginning of a text that a program has written, or 0. */
+extern int	ctl_number_of(const char *text);
+
 /* Counts the items of a comma-separated list.  An empty list has one empty item. */
 extern int	ctl_count_items(const char *list);
 

@@ -1,0 +1,50 @@
+-- ----------------------------------------------------------------
+-- Proxies ("pgraftctl proxy").  They log in as pgraft_proxy, or as a member of that role.
+-- ----------------------------------------------------------------
+DO $$
+BEGIN
+	IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.rolname OPERATOR(pg_catalog.=) 'pgraft_proxy') THEN
+		BEGIN
+			CREATE ROLE pgraft_proxy NOLOGIN;
+		EXCEPTION
+			-- another session has just made the role
+			WHEN duplicate_object OR unique_violation THEN NULL;
+		END;
+	END IF;
+	IF NOT pg_catalog.pg_has_role('pgraft_proxy', 'pgraft_monitor', 'MEMBER') THEN
+		GRANT pgraft_monitor TO pgraft_proxy;
+	END IF;
+END
+$$;
+
+CREATE FUNCTION pgraft_proxy_wait(name text, seen text, released boolean, timeout_ms integer,
+	OUT service text, OUT epoch bigint)
+RETURNS record
+AS 'MODULE_PATHNAME', 'pgraft_sql_proxy_wait'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_proxy_wait(text, text, boolean, integer) IS
+'Announces a proxy, and waits until the service of this server differs from seen.
+It is meant for "pgraftctl proxy".  service is primary, standby, none, or leaving before a switchover
+or a restart.  A server that is leaving waits until each proxy calls with released, or for
+pgraft.pooler_timeout.  epoch is that of a primary.  The timeout and a reload end the wait, too.
+SQLSTATE 55000: not in HA mode
+         22004: null argument
+         22023: invalid name.';
+REVOKE EXECUTE ON FUNCTION pgraft_proxy_wait(text, text, boolean, integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_proxy_wait(text, text, boolean, integer) TO pgraft_proxy;
+
+CREATE FUNCTION pgraft_stat_proxies(OUT name text, OUT pid integer, OUT state text, OUT since timestamptz)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_stat_proxies'
+LANGUAGE C VOLATILE PARALLEL SAFE ROWS 5;
+COMMENT ON FUNCTION pgraft_stat_proxies() IS
+'Returns the rows of the view pg_stat_pgraft_proxies.';
+REVOKE EXECUTE ON FUNCTION pgraft_stat_proxies() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_stat_proxies() TO pgraft_monitor;
+
+CREATE VIEW pg_stat_pgraft_proxies AS
+	SELECT * FROM pgraft_stat_proxies();
+COMMENT ON VIEW pg_stat_pgraft_proxies IS
+'The proxies that watch this server, one row for each.  pid is the session in pg_stat_activity.
+state is working, paused while this server is about to stop, or silent after five seconds without a call.';
+GRANT SELECT ON pg_stat_pgraft_proxies TO pgraft_monitor;

@@ -1,0 +1,47 @@
+/*-------------------------------------------------------------------------
+ *
+ * proxies.h
+ *	  The proxies ("pgraftctl proxy") that watch this server.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_PROXIES_H
+#define PGRAFT_PROXIES_H
+
+#include "datatype/timestamp.h"
+
+#include "pgraft/ha.h"
+
+/* A proxy calls twice a second.  After this time no switchover waits for it. */
+#define PGRAFT_PROXY_SILENT_MS 5000
+
+typedef struct PgraftProxy
+{
+	int			pid;			/* of its session */
+	char		name[NAMEDATALEN];
+	TimestampTz since;
+	raft_time	silent_for;		/* since its last call */
+	bool		released;		/* it runs no transaction here, and begins
+								 * none */
+} PgraftProxy;
+
+/* ---- src/shared/proxies.c ---- */
+extern Size pgraft_proxies_shmem_size(void);
+extern void pgraft_proxies_create_shmem(void);
+
+/* Notes a call of the proxy that has this session.  The entry ends with the session. */
+extern void pgraft_note_proxy(const char *name, bool released);
+
+/* Copies the next proxy.  *position is 0 at first.  Returns false after the last one. */
+extern bool pgraft_next_proxy(int *position, PgraftProxy *proxy);
+
+/* Whether this server is about to stop, and wants proxies to release it.  "pgraft ha" sets that. */
+extern bool pgraft_is_leaving(void);
+extern void pgraft_set_leaving(bool leaving);
+
+/* ---- src/sql/verifier.c ---- */
+extern void pgraft_define_verifier_lookup(void);
+
+#endif							/* PGRAFT_PROXIES_H */

@@ -1,0 +1,458 @@
+/*-------------------------------------------------------------------------
+ *
+ * proxy_routes.c
+ *	  Leads the ports of a proxy to the members that serve them.
+ *
+ * There are three tools:
+ *
+ *	hold		HAProxy has no server, so PgBouncer's next login waits, and its clients with it
+ *	retire		PgBouncer closes each pooled connection as soon as its transaction has ended (RECONNECT)
+ *	cut			HAProxy closes the connections to one server
+ *
+ * A port without a server is held.  Each change retires the pooled connections.  A server that is
+ * leaving is released when its last transaction has ended.  A server that was replaced is cut.
+ *
+ * Retiring also ends a login that is under way.  PgBouncer takes that for a failure, and refuses new
+ * work until a login succeeds.  So it is done between logins wherever that can be.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/operations/proxy_routes.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/watch.h"
+#include "operations/proxy_programs.h"
+#include "operations/proxy_routes.h"
+
+#define SOON_MS 2
+#define CALM_MS 1000
+#define LOGINS_MS 700			/* the longest wait for a moment without
+								 * logins */
+#define FIRST_LOGIN_MS 40
+#define LAG_UNKNOWN_MS 10000	/* a standby keeps its readers, as during a
+								 * failover */
+#define LOST_MS 5000			/* then the readers of a silent server are cut */
+#define LOGIN_SECONDS 5
+
+typedef struct Slot
+{
+	bool		is_used;		/* for new connections */
+	bool		may_have_sessions;
+	bool		may_have_work;	/* transactions from before it was given up */
+	char		address[CTL_ADDRESS_SIZE];
+	int			port;
+} Slot;
+
+typedef struct Route
+{
+	CtlPort		port;
+	bool		is_told;		/* the programs know what follows */
+	bool		is_open;
+	int64		opened_at;
+	bool		limits_logins;
+	bool		wants_to_retire;
+	int64		waits_since;	/* for a moment without logins; 0 = it does
+								 * not */
+	Slot		slots[CTL_PROXY_SLOTS];
+} Route;
+
+/* PgBouncer's connections to servers */
+typedef struct Pool
+{
+	int			logins;
+	int			busy;
+	int			retiring;		/* those of the busy ones that were retired */
+} Pool;
+
+static void choose_servers(CtlPort port, bool *wanted, int64 now);
+static bool steer(Route *route, int64 now);
+static bool has_moved(const Route *route, int i);
+static bool await_calm(Route *route, int64 now);
+static void end_calm(Route *route);
+static void set_pool_size(const Route *route, int size);
+static void change(Route *route, const bool *wanted, int64 now);
+static void cut_others(Route *route, int64 now);
+static bool hangs_at_old_primary(const Route *route);
+static void let_login_pass(Route *route);
+static bool await_work(Route *route);
+static void retire(Route *route, bool ends_sessions);
+static void limit_logins(Route *route, bool limits);
+static void turn_away_stranded(const Route *route);
+static bool is_stranded(const PGresult *pools, int row, const char *user);
+static Pool look_at_pool(const Route *route);
+static const char *field(const PGresult *result, int row, const char *name);
+static void command(const Route *route, const char *text);
+
+static const CtlProxy *proxy;
+static Route routes[CTL_N_PORTS] = {{.port = CTL_WRITE_PORT}, {.port = CTL_READ_PORT}};
+
+void
+ctl_forget_routes(void)
+{
+	for (int port = 0; port < CTL_N_PORTS; port++)
+		routes[port].is_told = false;
+}
+
+int
+ctl_steer(const CtlProxy *own_proxy)
+{
+	static int64 tended_at = 0;
+	int64		now = ctl_now_ms();
+	bool		is_busy = false;
+
+	proxy = own_proxy;
+	for (int port = 0; port < CTL_N_PORTS; port++)
+		is_busy = steer(&routes[port], now) || is_busy;
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+	{
+		CtlWatch   *watch = &ctl_watches[i];
+
+		watch->has_reloaded = false;
+		watch->is_released = watch->service == CTL_IS_LEAVING;
+		for (int port = 0; port < CTL_N_PORTS; port++)
+			if (routes[port].slots[i].is_used || routes[port].slots[i].may_have_work)
+				watch->is_released = false;
+	}
+	if (is_busy || now - tended_at < CALM_MS)
+		return is_busy ? SOON_MS : CALM_MS;
+	tended_at = now;
+	for (Route *route = routes; route < routes + CTL_N_PORTS; route++)
+	{
+		if (!route->is_open || now - route->opened_at < CALM_MS)
+			continue;
+		if (!route->limits_logins)
+			limit_logins(route, true);
+		turn_away_stranded(route);
+	}
+	return CALM_MS;
+}
+
+/* Readers use the primary if no standby is fit. */
+static void
+choose_servers(CtlPort port, bool *wanted, int64 now)
+{
+	int			primary = ctl_watched_primary();
+	bool		has_standby = false;
+
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+	{
+		const CtlWatch *watch = &ctl_watches[i];
+
+		wanted[i] = port == CTL_READ_PORT && watch->is_member && watch->service == CTL_SERVES_READERS &&
+			watch->current_at != 0 && now - watch->current_at < LAG_UNKNOWN_MS;
+		has_standby = has_standby || wanted[i];
+	}
+	if (!has_standby && primary >= 0)
+		wanted[primary] = true;
+}
+
+/* Returns true if it waits for PgBouncer. */
+static bool
+steer(Route *route, int64 now)
+{
+	bool		wanted[CTL_PROXY_SLOTS];
+	bool		changes = !route->is_told;
+	bool		is_planned = false;
+	bool		was_open = route->is_open;
+
+	choose_servers(route->port, wanted, now);
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+	{
+		const Slot *slot = &route->slots[i];
+
+		changes = changes || wanted[i] != slot->is_used || (wanted[i] && has_moved(route, i));
+		is_planned = is_planned || (slot->is_used && ctl_watches[i].service == CTL_IS_LEAVING);
+
+		/* PostgreSQL applies a changed pg_hba.conf only to new connections */
+		if (ctl_watches[i].has_reloaded && slot->may_have_sessions)
+			route->wants_to_retire = true;
+	}
+	if (is_planned && !await_calm(route, now))
+		return true;
+	if (changes)
+	{
+		bool		hangs = hangs_at_old_primary(route);
+
+		change(route, wanted, now);
+		if (hangs)
+			let_login_pass(route);
+	}
+	if (is_planned)
+		retire(route, true);
+	else if (changes && was_open && !route->is_open && look_at_pool(route).logins == 0)
+		retire(route, false);
+	else if (changes && was_open && route->is_open && route->port == CTL_READ_PORT)
+		route->wants_to_retire = true;
+	cut_others(route, now);
+	if (route->wants_to_retire && route->is_open && await_calm(route, now))
+		retire(route, false);
+	if (route->wants_to_retire && route->is_open)
+		return true;
+	end_calm(route);
+	return await_work(route);
+}
+
+static bool
+has_moved(const Route *route, int i)
+{
+	return route->slots[i].port != ctl_watches[i].port ||
+		strcmp(route->slots[i].address, ctl_watches[i].address) != 0;
+}
+
+/*
+ * Returns true if no login is under way, or that has been waited for long enough.  Until end_calm(),
+ * no pool grows.  So only the first client of an empty pool can begin a login after this look.
+ */
+static bool
+await_calm(Route *route, int64 now)
+{
+	if (route->waits_since == 0)
+	{
+		route->waits_since = now;
+		set_pool_size(route, 1);
+	}
+	return now - route->waits_since >= LOGINS_MS || look_at_pool(route).logins == 0;
+}
+
+static void
+end_calm(Route *route)
+{
+	if (route->waits_since != 0)
+		set_pool_size(route, proxy->pool_size);
+	route->waits_since = 0;
+}
+
+static void
+set_pool_size(const Route *route, int size)
+{
+	char		text[64];
+
+	snprintf(text, sizeof(text), "SET default_pool_size = %d", size);
+	command(route, text);
+}
+
+/* The new servers come first, so that the port is never without one by accident. */
+static void
+change(Route *route, const bool *wanted, int64 now)
+{
+	const char *name = ctl_port_names[route->port];
+	PQExpBuffer commands = createPQExpBuffer();
+	PQExpBuffer servers = createPQExpBuffer();
+	bool		opens;
+
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+	{
+		Slot	   *slot = &route->slots[i];
+
+		if (!wanted[i])
+			continue;
+		if (has_moved(route, i))
+			appendPQExpBuffer(commands, "shutdown sessions server %s/m%d;", name, i + 1);
+		strlcpy(slot->address, ctl_watches[i].address, sizeof(slot->address));
+		slot->port = ctl_watches[i].port;
+		slot->is_used = slot->may_have_sessions = true;
+		appendPQExpBuffer(commands, "set server %s/m%d addr %s port %d;enable server %s/m%d;",
+						  name, i + 1, slot->address, slot->port, name, i + 1);
+		appendPQExpBuffer(servers, "%s%s:%d", servers->len > 0 ? ", " : "", ctl_watches[i].host, slot->port);
+	}
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+	{
+		if (!route->slots[i].is_used || wanted[i])
+			continue;
+		appendPQExpBuffer(commands, "disable server %s/m%d;", name, i + 1);
+		route->slots[i].is_used = false;
+		route->slots[i].may_have_work = true;
+	}
+	if (commands->len > 0)
+	{
+		commands->data[--commands->len] = '\0';
+		ctl_tell_haproxy(commands->data);
+	}
+	opens = servers->len > 0;
+	if (!opens || !route->is_told)
+		limit_logins(route, false);
+	if (opens && !route->is_open)
+		route->opened_at = now;
+	route->is_open = opens;
+	route->is_told = true;
+	pg_log_info("%s: %s", name, opens ? servers->data : "none, so clients wait");
+	destroyPQExpBuffer(commands);
+	destroyPQExpBuffer(servers);
+}
+
+/* A primary that is only silent may return, so it is cut when there is another one. */
+static void
+cut_others(Route *route, int64 now)
+{
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+	{
+		Slot	   *slot = &route->slots[i];
+		char		text[64];
+
+		if (slot->is_used || !slot->may_have_sessions ||
+			!(route->port == CTL_WRITE_PORT ? route->is_open : now - ctl_watches[i].heard_at >= LOST_MS))
+			continue;
+		snprintf(text, sizeof(text), "shutdown sessions server %s/m%d", ctl_port_names[route->port], i + 1);
+		ctl_tell_haproxy(text);
+		slot->may_have_sessions = slot->may_have_work = false;
+	}
+}
+
+/* Returns whether the port gets another primary while transactions and a login are under way. */
+static bool
+hangs_at_old_primary(const Route *route)
+{
+	int			primary = ctl_watched_primary();
+	Pool		pool;
+
+	if (route->port != CTL_WRITE_PORT || primary < 0 || route->slots[primary].may_have_sessions)
+		return false;
+	pool = look_at_pool(route);
+	return pool.logins > 0 && pool.busy > 0;
+}
+
+/*
+ * A login may hang at the lost server, and has to fail.  PgBouncer refuses nobody for that while
+ * the pool has other connections.  So the hanging transactions stay until the next login is through.
+ */
+static void
+let_login_pass(Route *route)
+{
+	int64		end = ctl_now_ms() + FIRST_LOGIN_MS;
+
+	retire(route, false);
+	while (look_at_pool(route).logins > 0 && ctl_now_ms() < end)
+		ctl_pause(SOON_MS);
+}
+
+/* Returns true while a server that is leaving waits for transactions of this port. */
+static bool
+await_work(Route *route)
+{
+	bool		is_awaited = false;
+
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+		if (route->slots[i].may_have_work && ctl_watches[i].service == CTL_IS_LEAVING)
+			is_awaited = true;
+	if (!is_awaited)
+		return false;
+	if (look_at_pool(route).retiring > 0)
+		return true;
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+		route->slots[i].may_have_work = false;
+	return false;
+}
+
+/* In session mode a connection stays until its client leaves, unless ends_sessions is set. */
+static void
+retire(Route *route, bool ends_sessions)
+{
+	command(route, ends_sessions ? "SET server_fast_close = 1" : "SET server_fast_close = 0");
+	command(route, "RECONNECT");
+	route->wants_to_retire = false;
+}
+
+/*
+ * A login that is held must not time out, and 0 would mean "at once".  Other logins must time out:
+ * PgBouncer 1.18 does not notice when a connection ends during the TLS handshake, and begins no
+ * second login meanwhile.
+ */
+static void
+limit_logins(Route *route, bool limits)
+{
+	command(route, limits ? "SET server_connect_timeout = " CppAsString2(LOGIN_SECONDS) :
+			"SET server_connect_timeout = 2000000");
+	route->limits_logins = limits;
+}
+
+/*
+ * If the password lookup cannot log in, as to a database that does not exist, PgBouncer would keep
+ * the client waiting and try twenty times a second.
+ */
+static void
+turn_away_stranded(const Route *route)
+{
+	PGresult   *pools = ctl_ask_pgbouncer(route->port, "SHOW POOLS");
+
+	for (int row = 0; row < PQntuples(pools); row++)
+	{
+		const char *database = field(pools, row, "database");
+		PQExpBuffer name;
+
+		if (!is_stranded(pools, row, proxy->user) || !ctl_is_one_line(database))
+			continue;
+		pg_log_warning("clients of database \"%s\" are turned away, because role \"%s\" cannot log in to it",
+					   database, proxy->user);
+		pg_log_warning_hint("If the database exists, that role needs CONNECT and a line in \"pg_hba.conf\".");
+		name = createPQExpBuffer();
+		for (int resumes = 0; resumes <= 1; resumes++)
+		{
+			printfPQExpBuffer(name, "%s \"", resumes ? "RESUME" : "KILL");
+			for (const char *c = database; *c != '\0'; c++)
+				appendPQExpBuffer(name, *c == '"' ? "%c\"" : "%c", *c);
+			appendPQExpBufferChar(name, '"');
+			command(route, name->data);
+		}
+		destroyPQExpBuffer(name);
+	}
+	PQclear(pools);
+}
+
+/*
+ * Lookups that wait while no login is under way mean that the last one has failed.  KILL ends all
+ * clients of the database, so there must be no others.
+ */
+static bool
+is_stranded(const PGresult *pools, int row, const char *user)
+{
+	if (strcmp(field(pools, row, "user"), user) != 0 || ctl_number_of(field(pools, row, "cl_waiting")) == 0 ||
+		ctl_number_of(field(pools, row, "sv_login")) > 0 || ctl_number_of(field(pools, row, "sv_active")) > 0)
+		return false;
+	for (int other = 0; other < PQntuples(pools); other++)
+		if (strcmp(field(pools, other, "database"), field(pools, row, "database")) == 0 &&
+			(ctl_number_of(field(pools, other, "cl_active")) > 0 ||
+			 (other != row && ctl_number_of(field(pools, other, "cl_waiting")) > 0)))
+			return false;
+	return true;
+}
+
+static Pool
+look_at_pool(const Route *route)
+{
+	PGresult   *servers = ctl_ask_pgbouncer(route->port, "SHOW SERVERS");
+	Pool		pool = {0};
+
+	for (int row = 0; row < PQntuples(servers); row++)
+	{
+		bool		is_busy = strcmp(field(servers, row, "state"), "active") == 0;
+
+		pool.logins += strcmp(field(servers, row, "state"), "new") == 0;
+		pool.busy += is_busy;
+		pool.retiring += is_busy && ctl_number_of(field(servers, row, "close_needed")) != 0;
+	}
+	PQclear(servers);
+	return pool;
+}
+
+/* The columns differ between versions of PgBouncer. */
+static const char *
+field(const PGresult *result, int row, const char *name)
+{
+	int			column = PQfnumber(result, name);
+
+	return column >= 0 ? PQgetvalue(result, row, column) : "";
+}
+
+static void
+command(const Route *route, const char *text)
+{
+	PGresult   *result = ctl_ask_pgbouncer(route->port, text);
+
+	if (result != NULL && PQresultStatus(result) == PGRES_FATAL_ERROR)
+		pg_log_warning("PgBouncer refuses \"%s\": %s", text, PQresultErrorMessage(result));
+	PQclear(result);
+}

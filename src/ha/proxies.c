@@ -1,0 +1,66 @@
+/*-------------------------------------------------------------------------
+ *
+ * proxies.c
+ *	  Lets proxies end their transactions before this server stops for a switchover or a task.
+ *
+ * The server only says that it is leaving.  Each proxy waits for such news in a session
+ * (src/sql/proxies.c), and answers when it has released the server.  Nobody has to let a proxy go
+ * on: it does so as soon as a server says that it is the primary.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/ha/proxies.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "pgraft/pooler_settings.h"
+#include "pgraft/proxies.h"
+#include "pgraft/settings.h"
+#include "pgraft/shmem.h"
+
+#include "internal.h"
+
+static raft_time asked_at = 0;	/* 0 = this server is not leaving */
+
+bool
+pgraft_ha_leave_proxies(void)
+{
+	raft_time	now = pgraft_monotonic_ms();
+	PgraftProxy proxy;
+	int			position = 0;
+
+	if (asked_at == 0)
+		asked_at = now;
+	pgraft_set_leaving(true);
+	while (pgraft_next_proxy(&position, &proxy))
+		if (!proxy.released && proxy.silent_for < PGRAFT_PROXY_SILENT_MS &&
+			now - asked_at < (raft_time) pgraft_pooler_timeout)
+			return false;
+	return true;
+}
+
+void
+pgraft_ha_log_busy_proxies(void)
+{
+	PgraftProxy proxy;
+	int			position = 0;
+
+	while (pgraft_next_proxy(&position, &proxy))
+		if (!proxy.released)
+			ereport(LOG,
+					(errmsg("this server stops, although proxy \"%s\" has not released it", proxy.name),
+					 errdetail("The proxy does not answer, or a transaction lasts longer than \"pgraft.pooler_timeout\".")));
+}
+
+void
+pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_stops_server)
+{
+	if (task_stops_server ||
+		(document->phase == PGRAFT_HA_DRAINING && document->primary == (uint32) pgraft_node_id))
+		return;
+	asked_at = 0;
+	pgraft_set_leaving(false);
+}

@@ -1,0 +1,36 @@
+/*-------------------------------------------------------------------------
+ *
+ * proxies.c
+ *	  Names the proxies that watch this server, and finds those that hang.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/health/proxies.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "pgraft/proxies.h"
+
+#include "internal.h"
+
+/* A cluster without proxies has no such row. */
+void
+pgraft_check_proxies(Exam *exam)
+{
+	const char *names = NULL;
+	PgraftProxy proxy;
+	int			position = 0;
+
+	while (pgraft_next_proxy(&position, &proxy))
+	{
+		if (proxy.silent_for >= PGRAFT_PROXY_SILENT_MS)
+			FIND(exam, "proxy_silent", 0, proxy.name, SECONDS(proxy.silent_for));
+		else
+			names = names == NULL ? pstrdup(proxy.name) : psprintf("%s, %s", names, proxy.name);
+	}
+	if (names != NULL)
+		exam->summary = psprintf("Proxies: %s.", names);
+}

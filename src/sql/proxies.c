@@ -1,0 +1,105 @@
+/*-------------------------------------------------------------------------
+ *
+ * proxies.c
+ *	  The SQL functions by which a proxy watches this server, and the list of proxies.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/proxies.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "miscadmin.h"
+#include "postmaster/interrupt.h"
+#include "utils/builtins.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/proxies.h"
+
+#include "support.h"
+
+/* Nobody wakes the session when a lease ends, or for a reload. */
+#define LOOK_MS 100
+
+PG_FUNCTION_INFO_V1(pgraft_sql_proxy_wait);
+PG_FUNCTION_INFO_V1(pgraft_sql_stat_proxies);
+
+static const char *find_service(void);
+
+Datum
+pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
+{
+	static const char *const arguments[] = {"name", "seen", "released", "timeout_ms"};
+	char	   *name;
+	char	   *seen;
+	bool		released;
+	raft_time	end;
+	const char *service;
+	raft_time	now;
+	PgraftRow	row;
+
+	if (pgraft_ha_shared == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("a proxy needs a cluster in HA mode")));
+	for (int i = 0; i < (int) lengthof(arguments); i++)
+		pgraft_argument_required(fcinfo, i, arguments[i]);
+	name = text_to_cstring(PG_GETARG_TEXT_PP(0));
+	seen = text_to_cstring(PG_GETARG_TEXT_PP(1));
+	released = PG_GETARG_BOOL(2);
+	end = pgraft_monotonic_ms() + (raft_time) Max(PG_GETARG_INT32(3), 0);
+	pgraft_check_plain_text(name, "name", NAMEDATALEN);
+	pgraft_release_snapshot(fcinfo);
+	pgraft_note_proxy(name, released);
+	ConditionVariablePrepareToSleep(&pgraft_ha_shared->lease_changed);
+	while (strcmp(service = find_service(), seen) == 0 && !ConfigReloadPending &&
+		   (now = pgraft_monotonic_ms()) < end)
+		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, (long) Min(end - now, LOOK_MS),
+										   pgraft_wait_event());
+	ConditionVariableCancelSleep();
+
+	/* after any other answer the proxy may use this server again */
+	pgraft_note_proxy(name, released && strcmp(service, "leaving") == 0);
+	pgraft_row_begin(&row);
+	pgraft_row_string(&row, service);
+	pgraft_row_u64(&row, pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch));
+	return pgraft_row_result(&row, fcinfo);
+}
+
+static const char *
+find_service(void)
+{
+	PgraftHaLocal local;
+
+	if (pgraft_is_leaving())
+		return "leaving";
+	if (!RecoveryInProgress() && !pgraft_ha_fenced())
+		return "primary";
+	pgraft_ha_read_local(&local);
+	return local.role == PGRAFT_HA_ROLE_STANDBY || local.role == PGRAFT_HA_ROLE_SEALED ? "standby" : "none";
+}
+
+Datum
+pgraft_sql_stat_proxies(PG_FUNCTION_ARGS)
+{
+	PgraftProxy proxy;
+	PgraftRow	row;
+	int			position = 0;
+
+	InitMaterializedSRF(fcinfo, 0);
+	while (pgraft_next_proxy(&position, &proxy))
+	{
+		pgraft_row_begin(&row);
+		pgraft_row_string(&row, proxy.name);
+		pgraft_row_int(&row, proxy.pid);
+		pgraft_row_string(&row, proxy.silent_for >= PGRAFT_PROXY_SILENT_MS ? "silent" :
+						  proxy.released ? "paused" : "working");
+		pgraft_row_timestamp(&row, proxy.since);
+		pgraft_row_store(&row, fcinfo);
+	}
+	return (Datum) 0;
+}

@@ -1,0 +1,112 @@
+/*-------------------------------------------------------------------------
+ *
+ * verifier.c
+ *	  The password lookup of proxies.
+ *
+ * PgBouncer asks in the database that its client names, and most databases lack the extension.  A
+ * setting exists in all of them.  So the proxy sets "pgraft.scram_verifier" to the name of a role,
+ * and the setting shows that role's verifier.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/verifier.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/xact.h"
+#include "catalog/pg_authid.h"
+#include "catalog/pg_database.h"
+#include "libpq/crypt.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/syscache.h"
+#include "utils/timestamp.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/proxies.h"
+
+static const char *show_verifier(void);
+static bool is_proxy(void);
+static bool may_log_in(HeapTuple tuple);
+static bool database_is_open(void);
+
+static char *role_name = NULL;
+
+void
+pgraft_define_verifier_lookup(void)
+{
+	DefineCustomStringVariable("pgraft.scram_verifier",
+							   "Shows a proxy the SCRAM verifier of the role that it has named.",
+							   NULL,
+							   &role_name,
+							   "",
+							   PGC_USERSET, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							   NULL, NULL, show_verifier);
+}
+
+static const char *
+show_verifier(void)
+{
+	const char *verifier = "";
+	HeapTuple	tuple;
+	Datum		password;
+	bool		is_null;
+
+	if (role_name[0] == '\0' || strlen(role_name) >= NAMEDATALEN || !IsTransactionState() || !is_proxy())
+		return "";
+	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(role_name));
+	if (!HeapTupleIsValid(tuple))
+		return "";
+	password = SysCacheGetAttr(AUTHNAME, tuple, Anum_pg_authid_rolpassword, &is_null);
+	if (!is_null && may_log_in(tuple) && database_is_open())
+		verifier = TextDatumGetCString(password);
+	ReleaseSysCache(tuple);
+	return get_password_type(verifier) == PASSWORD_TYPE_SCRAM_SHA_256 ? verifier : "";
+}
+
+/*
+ * Both users count.  Otherwise a superuser's SECURITY DEFINER function would show verifiers to its
+ * callers, and another user's function would see them when a superuser calls it.
+ */
+static bool
+is_proxy(void)
+{
+	Oid			proxy = get_role_oid("pgraft_proxy", true);
+
+	return OidIsValid(proxy) && has_privs_of_role(GetSessionUserId(), proxy) &&
+		has_privs_of_role(GetUserId(), proxy);
+}
+
+/* A client may get a pooled connection, for which PostgreSQL checks nothing of this again. */
+static bool
+may_log_in(HeapTuple tuple)
+{
+	Form_pg_authid role = (Form_pg_authid) GETSTRUCT(tuple);
+	bool		is_null;
+	Datum		valid_until = SysCacheGetAttr(AUTHNAME, tuple, Anum_pg_authid_rolvaliduntil, &is_null);
+
+	return role->rolcanlogin && !role->rolsuper && !role->rolreplication && role->rolconnlimit != 0 &&
+		(is_null || DatumGetTimestampTz(valid_until) >= GetCurrentTimestamp()) &&
+		pgraft_database_aclcheck(MyDatabaseId, role->oid, ACL_CONNECT) == ACLCHECK_OK;
+}
+
+static bool
+database_is_open(void)
+{
+	HeapTuple	tuple = SearchSysCache1(DATABASEOID, ObjectIdGetDatum(MyDatabaseId));
+	Form_pg_database database;
+	bool		is_open;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	database = (Form_pg_database) GETSTRUCT(tuple);
+	is_open = database->datallowconn && database->datconnlimit != 0;
+	ReleaseSysCache(tuple);
+	return is_open;
+}

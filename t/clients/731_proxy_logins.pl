@@ -1,0 +1,248 @@
+# Copyright (c) 2026, pgraft contributors
+
+# Who gets in through "pgraftctl proxy": the roles of the database, with TLS on both sides, and
+# nobody whom the server would refuse.  The proxy starts while the cluster is down, and supervises
+# its programs.  The configuration of --print works alone.
+# Takes 15 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftCtl;
+use PgraftEventually;
+use PgraftPoolers;
+use PgraftProxy;
+use PgraftSystem qw(free_port slurp spawn);
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my @missing = PgraftPoolers::missing();
+plan(skip_all => "there is no @missing") if @missing;
+
+use constant {
+	ROLE => q{o'proxy "x" #;},
+	PASSWORD => q{it's "a" \\ $ecret;},
+};
+
+set_up('logins');
+my $tls = "$directory/it's \"tls\"";
+my $own = "$sockets/it's \"#\$x\"";
+my $from = "host=127.0.0.1 port=$port{1}";
+my @options = ('--username', ROLE, '--certificates', $tls, '--name', 'front');
+my $shop = 'user=shop password=one';
+my $proxy;
+
+make_cluster();
+refusals();
+cluster_is_down();
+encryption();
+lookup();
+changed_roles();
+changed_rules();
+databases();
+supervision();
+printed();
+done_testing();
+
+# Returns what a new client sees, an answer or an error.
+sub through
+{
+	my ($login, $sql) = @_;
+
+	return psql($proxy->connection('write', $login), $sql);
+}
+
+sub psql
+{
+	my ($connection, $sql) = @_;
+	my $out = '';
+
+	IPC::Run::run([ 'psql', '-XAtw', '-d', $connection, '-c', $sql // 'SELECT current_user' ], '<', \'', '>&', \$out,
+		IPC::Run::timeout(60));
+	chomp $out;
+	return $out;
+}
+
+sub make_cluster
+{
+	$cluster->run('pgraftctl', 'tls', $tls, 'node1', 'front=127.0.0.1');
+	$cluster->run('pgraftctl', 'init', member_options(1), '--certificates', $tls, '--networks', '127.0.0.0/8');
+	$cluster->query(1, <<"SQL");
+CREATE ROLE "@{[ ROLE =~ s/"/""/gr ]}" LOGIN PASSWORD '@{[ PASSWORD =~ s/'/''/gr ]}' IN ROLE pgraft_proxy;
+CREATE ROLE shop LOGIN PASSWORD 'one';
+CREATE ROLE "a'b""c" LOGIN PASSWORD 'one';
+CREATE ROLE boss LOGIN SUPERUSER PASSWORD 'one';
+CREATE ROLE copier LOGIN REPLICATION PASSWORD 'one';
+CREATE ROLE expired LOGIN PASSWORD 'one' VALID UNTIL '2001-01-01';
+CREATE ROLE locked NOLOGIN PASSWORD 'one';
+CREATE ROLE limited LOGIN PASSWORD 'one' CONNECTION LIMIT 0;
+CREATE ROLE bare LOGIN;
+SET password_encryption = md5;
+CREATE ROLE old LOGIN PASSWORD 'one'
+SQL
+	$cluster->node(1)->append_conf('postgresql.conf', 'pgraft.http_port = ' . free_port());
+	return;
+}
+
+sub refusals
+{
+	local $ENV{PGPASSWORD} = 'one';
+
+	refused([ 'proxy', '--from', $from, '--listen', '*' ], 2, qr/needs a certificate/, 'other machines without TLS');
+	refused([ 'proxy', '--from', $from, '-U', "a\nb" ], 1, qr/the role must not contain a line break/, 'a line break');
+	refused([ 'proxy', '--from', $from, '-U', 'boss', '--write-port', free_port(), '--read-port', free_port() ],
+		1, qr/must not log in as a superuser/, 'a superuser');
+	local $ENV{PATH} = $ENV{PATH} =~ s/:.*//r;
+	refused([ 'proxy', '--from', $from ], 1, qr/apt-get install pgbouncer haproxy/, 'missing programs');
+	return;
+}
+
+sub cluster_is_down
+{
+	my $out = '';
+
+	$cluster->stop(1);
+	$proxy = PgraftProxy->new(
+		from => $from, log => "$directory/proxy.log", password => PASSWORD, options => [ @options, '--directory', $own ]);
+	my $client = IPC::Run::start([ 'psql', '-XAtw', '-d', $proxy->connection('write', $shop), '-c', 'SELECT current_user' ],
+		'<', \'', '>&', \$out, IPC::Run::timeout(60));
+	eventually(sub { console('SHOW CLIENTS') }, qr/\|postgres\|waiting\|/, 'a client waits while the cluster is down');
+	$cluster->start(1);
+	$client->finish;
+	is($out, "shop\n", 'and is served when it is up');
+	is(psql($proxy->connection('read', $shop)), 'shop', 'without a standby, readers use the primary');
+	refused([ 'proxy', '--from', "$from password=x", '--directory', $own ], 1, qr/another proxy uses/, 'the same directory');
+	return;
+}
+
+sub console
+{
+	my ($command) = @_;
+
+	return psql("host='@{[ $own =~ s/'/\\'/gr ]}' port=$proxy->{ports}{write} dbname=pgbouncer user=pgbouncer", $command);
+}
+
+sub encryption
+{
+	my $root = "$tls/ca.crt" =~ s/'/\\'/gr;
+
+	is(through("$shop sslmode=verify-full sslrootcert='$root'", 'SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()'),
+		't', 'a client verifies the proxy, and the proxy encrypts, too');
+	like(through("$shop sslmode=disable"), qr/SSL required/, 'a client without TLS is refused');
+	like(console('SHOW CONFIG'), qr/^server_tls_sslmode\|verify-ca\|/m, 'PgBouncer verifies the server');
+
+	$cluster->run('pgraftctl', 'tls', "$directory/other", 'other');
+	my $other = PgraftProxy->new(
+		from => $from, log => "$directory/other.log", password => PASSWORD,
+		options => [ '--username', ROLE, '--certificates', "$directory/other", '--timeout', 1 ]);
+	eventually(sub { $other->said }, qr/cannot use server .*certificate verify failed/, 'a server of another CA is not used');
+	like(psql($other->connection('write', $shop)), qr/_timeout/, 'a client waits for no longer than --timeout');
+	return;
+}
+
+sub lookup
+{
+	my $ask = q{SELECT left(set_config('pgraft.scram_verifier', '%s', true), 13)};
+	my $as_proxy = "$from dbname=postgres user='@{[ ROLE =~ s/(['\\])/\\$1/gr ]}' password='@{[ PASSWORD =~ s/(['\\])/\\$1/gr ]}'";
+
+	like(through('user=shop password=two'), qr/authentication failed/, 'a wrong password is refused');
+	is(through(q{user='a\'b"c' password=one}), q{a'b"c}, 'a role with quotes gets in');
+	like(through('user=boss password=one'), qr/no such user/, 'a superuser is refused');
+	like(through("$shop dbname=pgbouncer"), qr/FATAL/, 'the console is closed to clients');
+	like(through('user=pgbouncer password=one dbname=pgbouncer', 'SHOW VERSION'), qr/FATAL/, 'also under its own name');
+	is( psql($as_proxy, "SELECT string_agg(rolname, ',' ORDER BY rolname) FROM pg_roles"
+			  . " WHERE set_config('pgraft.scram_verifier', rolname, true) <> ''"),
+		q{a'b"c,} . ROLE . ',shop',
+		'the lookup has no verifier of a role that is privileged, expired, locked, or without SCRAM');
+	is(psql($as_proxy, sprintf $ask, 'shop'), 'SCRAM-SHA-256', 'the proxy sees a verifier');
+	is(through($shop, sprintf $ask, 'shop'), '', 'another role sees none');
+	$cluster->query(1, 'CREATE FUNCTION public.setting(text) RETURNS text SECURITY DEFINER RETURN current_setting($1)');
+	is(through($shop, "SELECT public.setting('pgraft.scram_verifier') FROM set_config('pgraft.scram_verifier', 'shop', true)"),
+		'', 'nor through a function of a superuser');
+	return;
+}
+
+# The pool has a connection of the role each time.
+sub changed_roles
+{
+	for my $change (
+		[ 'ALTER ROLE shop NOLOGIN', 'ALTER ROLE shop LOGIN' ],
+		[ "ALTER ROLE shop VALID UNTIL '2001-01-01'", "ALTER ROLE shop VALID UNTIL 'infinity'" ],
+		[ 'REVOKE CONNECT ON DATABASE postgres FROM PUBLIC; GRANT CONNECT ON DATABASE postgres TO pgraft_proxy',
+			'GRANT CONNECT ON DATABASE postgres TO PUBLIC' ])
+	{
+		$cluster->query(1, $change->[0]);
+		like(through($shop), qr/no such user/, "refused after $change->[0]");
+		$cluster->query(1, $change->[1]);
+	}
+	$cluster->query(1, "ALTER ROLE shop PASSWORD 'two'");
+	like(through($shop), qr/authentication failed/, 'an old password is refused');
+	$shop = 'user=shop password=two';
+	is(through($shop), 'shop', 'and the new one works at once');
+	return;
+}
+
+sub changed_rules
+{
+	my $file = "$data{1}/pg_hba.conf";
+	my $rules = slurp($file);
+	my $set = sub {
+		unlink($file);
+		append_to_file($file, "@_\n$rules");
+		$cluster->query(1, 'SELECT pg_reload_conf()');
+	};
+
+	$set->('hostssl all shop 127.0.0.0/8 reject');
+	eventually(sub { through($shop) }, qr/pg_hba.conf rejects/, 'a new rule holds, although the pool had a connection');
+	$set->('hostssl all shop 127.0.0.0/8 trust');
+	eventually(sub { through($shop) }, 'shop', 'the role gets in again');
+	like(through('user=shop password=wrong'), qr/authentication failed/, 'a rule of type trust still needs the password');
+	$set->('');
+	return;
+}
+
+sub databases
+{
+	$cluster->query(1, q{CREATE DATABASE "new 'one'"});
+	is(through("$shop dbname='new \\'one\\''", 'SELECT current_database()'), "new 'one'", 'a new database needs no set-up');
+	like(through(qq{$shop dbname='no "such"'}), qr/FATAL|closed/, 'a client of a missing database is turned away');
+	like($proxy->said, qr/clients of database "no "such"" are turned away/, 'and the proxy says why');
+	return;
+}
+
+sub supervision
+{
+	for my $name (qw(haproxy pgbouncer))
+	{
+		my %old = map { $_ => 1 } $proxy->programs($name);
+
+		kill('KILL', keys %old);
+		eventually(sub { scalar grep { !$old{$_} } $proxy->programs($name) }, scalar keys %old, "$name is started again");
+		eventually(sub { through($shop) }, 'shop', 'and clients get in');
+	}
+	is($proxy->stop, 0, 'SIGTERM ends the proxy with exit code 0');
+	ok(!-e "$own/userlist.txt", 'and its password is gone');
+	return;
+}
+
+sub printed
+{
+	my ($inner, $next) = (free_port(), free_port());
+	local $ENV{PGPASSWORD} = PASSWORD;
+	local $ENV{PATH} = "$ENV{PATH}:/usr/sbin";
+
+	($inner, $next) = ($next, free_port()) while $next != $inner + 1;
+	my @print = ('proxy', '--print', '--from', $from, @options, '--haproxy-port', $inner,
+		map { ("--$_-port", $proxy->{ports}{$_}) } qw(write read));
+	my $text = (pgraftctl(@print))[1];
+	like($text, qr/^==> \S+haproxy.cfg <==$/m, '--print prints the files');
+	unlike($text, qr/ecret/, 'without the password');
+	succeeds([ @print, '--directory', $own ], qr/primary\.ini/, '--print with --directory');
+	my @pids = map { spawn("$directory/printed.log", @$_) } [ 'haproxy', '-db', '-f', "$own/haproxy.cfg" ],
+	  [ 'pgbouncer', "$own/primary.ini" ];
+	eventually(sub { through($shop) }, 'shop', 'the files work without pgraftctl');
+	kill('KILL', @pids);
+	waitpid($_, 0) for @pids;
+	return;
+}

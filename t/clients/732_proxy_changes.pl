@@ -1,0 +1,256 @@
+# Copyright (c) 2026, pgraft contributors
+
+# Clients of "pgraftctl proxy" while the cluster changes.  Switchovers and a rolling restart fail no
+# transaction, and the loss of the primary only those in flight.  Readers leave a standby that lags.
+# A proxy that hangs or dies holds up a switchover for a bounded time.  A member is replaced.
+# Takes 30 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftCtl;
+use PgraftEventually;
+use PgraftPoolers;
+use PgraftProxy;
+use PgraftSession;
+use PgraftSystem qw(free_port);
+use PgraftWriter;
+use Test::More;
+use Time::HiRes qw(time);
+
+my @missing = PgraftPoolers::missing();
+plan(skip_all => "there is no @missing") if @missing;
+
+set_up('changes');
+my $login = 'user=client password=one';
+my $proxy;
+
+make_cluster();
+readers();
+planned_changes();
+session_mode();
+killed_during_pause();
+frozen_proxy();
+lost_primary('freeze_all');
+replace(lost_primary('kill9'));
+done_testing();
+
+# A busy machine must cause no failover, and end no pause.
+sub make_cluster
+{
+	$cluster->run('pgraftctl', 'init', member_options(1), '--networks', '127.0.0.0/8');
+	$cluster->query(1, PgraftCluster::Writers::TABLE() . "; ALTER ROLE client PASSWORD 'one'; " . PgraftProxy::ROLE);
+	$cluster->node(1)->append_conf('postgresql.conf', "pgraft.pooler_timeout = 10s\nshared_buffers = 16MB");
+	$cluster->query(1, 'SELECT pg_reload_conf()');
+	$proxy = start_proxy('front', '--directory', "$sockets/front", '--max-lag', 1);
+	join_at($_, 1) for 2, 3;
+	$cluster->settled;
+	return;
+}
+
+sub join_at
+{
+	my ($id, $at) = @_;
+
+	$cluster->run('pgraftctl', 'join', member_options($id), '--from', "host=$sockets port=$port{$at}");
+	return;
+}
+
+sub start_proxy
+{
+	my ($name, @options) = @_;
+
+	return PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/$name.log", options => [ '--name', $name, @options ]);
+}
+
+sub ports { my @ids = @_; return join ' ', sort { $a <=> $b } @port{@ids}; }
+sub others { my ($id) = @_; return grep { $_ != $id } 1 .. 3; }
+
+sub writer
+{
+	my ($name) = @_;
+
+	return PgraftWriter->new(
+		program => $cluster->built('bench/writer'), file => "$directory/$name", prefix => $name,
+		options => [ '--table', 'writes', '--pause', 5, '--connect-timeout', 120_000, '--answer-timeout', 120_000 ],
+		servers => [ [ 1, $proxy->connection('write', $login) ] ]);
+}
+
+sub wait_writes
+{
+	my @writers = @_;
+	my %goal = map { $_ => $_->acknowledged + 5 } @writers;
+
+	$cluster->wait_until('all clients write', sub { !grep { $_->acknowledged < $goal{$_} } @writers });
+	return;
+}
+
+sub failures { my ($writer) = @_; return scalar grep { $_->{outcome} ne 'ack' } $writer->stop; }
+
+# Returns the value of an expression in a session, or "LOST".
+sub value
+{
+	my ($session, $expression) = @_;
+
+	$session->say("SELECT 'is ' || $expression");
+	$session->heard(qr/^is .*\n|LOST/m, 60);
+	return $session->{out} =~ /^is (.*)$/m ? $1 : 'LOST';
+}
+
+sub switch_over
+{
+	my ($target) = others($cluster->settled);
+
+	$cluster->run('pgraftctl', 'switchover', '--yes', $target, '-d', $cluster->connection($target));
+	return $target;
+}
+
+# Returns the old primary, and the running command.
+sub begin_switchover
+{
+	my $old = $cluster->settled;
+	my ($target) = others($old);
+	my $run = IPC::Run::start([ 'pgraftctl', 'switchover', '--yes', $target, '-d', $cluster->connection($target) ],
+		'<', \'', '>&', \my $out, IPC::Run::timeout(60));
+
+	return ($old, $run);
+}
+
+sub readers
+{
+	eventually(sub { $proxy->leads_to('readers') }, ports(2, 3), 'readers get the members that join');
+	my @sessions = map { PgraftSession->new($proxy->connection('read', $login)) } 1 .. 2;
+
+	$_->say('BEGIN') for @sessions;
+	is(join(' ', sort { $a <=> $b } map { value($_, 'inet_server_port()') } @sessions), ports(2, 3), 'and are spread over them');
+	$_->end for @sessions;
+
+	$cluster->query(2, 'SELECT pg_wal_replay_pause()');
+	$cluster->query(1, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 2000000))");
+	eventually(sub { $proxy->leads_to('readers') }, ports(3), 'they leave a standby that lags');
+	$cluster->query(2, 'SELECT pg_wal_replay_resume()');
+	eventually(sub { $proxy->leads_to('readers') }, ports(2, 3), 'and return to it');
+	like((pgraftctl('status', '-d', $cluster->connection(2)))[1], qr/^Proxies: front\.$/m, 'status names the proxy');
+	return;
+}
+
+# A client of pgbench ends at its first error.
+sub planned_changes
+{
+	my $out = '';
+
+	PgraftSystem::append("$directory/read.sql", "BEGIN;\nSELECT pg_sleep(0.03);\nSELECT count(*) FROM writes WHERE name = '';\nCOMMIT;\n");
+	my $readers = IPC::Run::start([ 'pgbench', '-n', '-c', 3, '-T', 600, '-f', "$directory/read.sql", $proxy->connection('read', $login) ],
+		'<', \'', '>&', \$out);
+	my @writers = map { writer("planned$_") } 1 .. 3;
+
+	wait_writes(@writers);
+	my $primary = switch_over();
+	wait_writes(@writers);
+	succeeds([ 'restart', '--rolling', '--yes', '-d', $cluster->connection($primary) ], qr/Done/, 'a rolling restart');
+	wait_writes(@writers);
+	is_deeply([ map { failures($_) } @writers ], [ 0, 0, 0 ], 'no write fails in a switchover and a rolling restart');
+	$readers->pump_nb;
+	ok($readers->pumpable, 'the readers still run');
+	unlike($out, qr/error|abort/i, 'and no read fails');
+	$readers->kill_kill;
+	return;
+}
+
+sub session_mode
+{
+	my $second = start_proxy('second', '--pool-mode', 'session');
+	my ($idle, $busy) = map { PgraftSession->new($second->connection('write', $login)) } 1 .. 2;
+
+	$busy->say("BEGIN; INSERT INTO writes VALUES ('session', 1)");
+	$busy->heard(qr/INSERT 0 1/, 60);
+	my ($old, $run) = begin_switchover();
+	$cluster->eventually_is($old, "SELECT string_agg(name || ' ' || state, ', ' ORDER BY name) FROM pg_stat_pgraft_proxies",
+		'front paused, second working', 'a switchover waits for a transaction of the second proxy');
+	$busy->say('COMMIT');
+	ok($run->finish, 'it goes on after the commit');
+	unlike(PgraftSystem::slurp("$data{$old}.log"), qr/although proxy/, 'and does not wait for an idle session');
+	is($cluster->query($cluster->settled, "SELECT count(*) FROM writes WHERE name = 'session'"), 1, 'the transaction is there');
+	$_->end for $idle, $busy;
+	return;
+}
+
+sub killed_during_pause
+{
+	my $session = PgraftSession->new($proxy->connection('write', $login));
+	my @programs = map { $proxy->programs($_) } qw(haproxy pgbouncer);
+
+	$session->say('BEGIN');
+	value($session, '1');
+	my ($old, $run) = begin_switchover();
+	eventually(sub { $proxy->leads_to('primary') }, '', 'the proxy pauses');
+	$proxy->stop('KILL');
+	ok($run->finish, 'the switchover goes on when the proxy is killed');
+	eventually(sub { scalar grep { PgraftSystem::slurp("/proc/$_/stat") =~ /\) [^Z]/ } @programs }, 0, 'its programs are gone');
+	$session->end;
+
+	$proxy->{from} = '127.0.0.1:' . free_port();
+	$proxy->start;
+	eventually(sub { $proxy->leads_to('primary') }, ports($cluster->settled), 'the next start remembers the members');
+	return;
+}
+
+sub frozen_proxy
+{
+	my $old = $cluster->settled;
+
+	$cluster->query($old, "ALTER SYSTEM SET pgraft.pooler_timeout = '500ms'");
+	$cluster->query($old, 'SELECT pg_reload_conf()');
+	kill('STOP', $proxy->{pid});
+	my $new = switch_over();
+	like(PgraftSystem::slurp("$data{$old}.log"), qr/although proxy "front"/, 'a switchover gives up on a frozen proxy');
+	$cluster->eventually_is($new, "SELECT code FROM pgraft_health WHERE check_name = 'proxies'", 'proxy_silent', 'health shows that proxy');
+	kill('CONT', $proxy->{pid});
+	eventually(sub { $proxy->leads_to('primary') }, ports($new), 'it finds the new primary when it goes on');
+	return;
+}
+
+# No client has a timeout that could help it.
+sub lost_primary
+{
+	my ($fault) = @_;
+	my $old = $cluster->settled;
+	my ($idle, $busy) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 2;
+	my @writers = map { writer("$fault$_") } 1 .. 3;
+
+	$busy->say('BEGIN');
+	value($busy, '1');
+	wait_writes(@writers);
+	$cluster->$fault($old);
+	is(value($busy, 'pg_sleep(30)::text'), 'LOST', "$fault: a transaction in flight is cut");
+	my $new = $cluster->wait_primary(not => $old);
+	wait_writes(@writers);
+	my $cut = time();
+	wait_writes(@writers);
+	is(scalar(grep { $_->{outcome} ne 'ack' && $_->{start} > $cut } map { $_->stop } @writers), 0,
+		"$fault: no later transaction fails");
+	is(value($idle, 'inet_server_port()'), $port{$new}, "$fault: an idle client keeps its connection");
+	$_->end for $idle, $busy;
+	return $old if $fault eq 'kill9';
+	$cluster->thaw($old);
+	return $old;
+}
+
+sub replace
+{
+	my ($id) = @_;
+	my $primary = $cluster->wait_primary(not => $id);
+	my $old_port = $port{$id};
+
+	($data{$id}, $port{$id}) = ("$directory/replacement", free_port());
+	join_at($id, $primary);
+	eventually(sub { $proxy->leads_to('readers') }, ports(others($primary)), 'readers get a member that was replaced');
+	like($proxy->said, qr/:$old_port is no longer a member/, 'and its old address is forgotten');
+	$cluster->settled;
+	$cluster->run('pgraftctl', 'switchover', '--yes', $id, '-d', $cluster->connection($id));
+	my $session = PgraftSession->new($proxy->connection('write', $login));
+	is(value($session, 'inet_server_port()'), $port{$id}, 'writers follow it when it becomes the primary');
+	$session->end;
+	return;
+}

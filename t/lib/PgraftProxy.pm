@@ -1,0 +1,92 @@
+# PgraftProxy.pm
+#
+# A running "pgraftctl proxy" on this machine, for tests, the demo and benchmarks.
+
+package PgraftProxy;
+
+use strict;
+use warnings FATAL => 'all';
+
+use Carp qw(croak);
+use PgraftEventually qw(poll);
+use PgraftSystem qw(children free_port slurp spawn);
+use POSIX ();
+
+use constant PASSWORD => 'choose-a-password';
+use constant ROLE => "ALTER ROLE pgraft_proxy LOGIN PASSWORD '" . PASSWORD . "'";
+
+# Options: from, the value of --from; log, a file; options, more words for the command; program, if
+# that is not in the PATH; password, if it is not that of ROLE.
+sub new
+{
+	my ($class, %options) = @_;
+	my $self = bless { owner => $$, ports => { write => free_port(), read => free_port() }, %options }, $class;
+
+	$self->start;
+	return $self;
+}
+
+# Returns when the proxy listens.
+sub start
+{
+	my ($self) = @_;
+	local $ENV{PGPASSWORD} = $self->{password} // PASSWORD;
+
+	$self->{offset} = -s $self->{log} || 0;
+	$self->{pid} = spawn($self->{log}, $self->{program} // 'pgraftctl', 'proxy', '--from', $self->{from},
+		'--write-port', $self->{ports}{write}, '--read-port', $self->{ports}{read}, @{ $self->{options} || [] });
+	poll(sub { $self->said =~ /port \d+ for the primary/ || waitpid($self->{pid}, POSIX::WNOHANG()) != 0 });
+	croak 'the proxy does not start: ' . $self->said if $self->said !~ /port \d+ for the primary/;
+	return;
+}
+
+# Returns the log since the last start.
+sub said { my ($self) = @_; return -e $self->{log} ? substr(slurp($self->{log}), $self->{offset}) : ''; }
+
+# Returns the ports of the servers to which "primary" or "readers" leads now, sorted and with blanks.
+sub leads_to
+{
+	my ($self, $name) = @_;
+	my $last = ($self->said =~ /^pgraftctl: $name: (.*)$/mg)[-1] // '';
+
+	return join ' ', sort { $a <=> $b } $last =~ /:(\d+)/g;
+}
+
+# Returns a connection string for the port "write" or "read".
+sub connection
+{
+	my ($self, $which, $login) = @_;
+
+	return "host=127.0.0.1 port=$self->{ports}{$which} dbname=postgres " . ($login // '');
+}
+
+# Returns the pids of the programs with this name.
+sub programs
+{
+	my ($self, $name) = @_;
+
+	return grep { slurp("/proc/$_/comm") eq "$name\n" } children($self->{pid});
+}
+
+# Returns the status of the exit.
+sub stop
+{
+	my ($self, $signal) = @_;
+	my $pid = delete $self->{pid} or return 0;
+
+	kill($signal // 'TERM', $pid);
+	kill('CONT', $pid);
+	waitpid($pid, 0);
+	return $?;
+}
+
+sub DESTROY
+{
+	my ($self) = @_;
+	local $? = 0;
+
+	$self->stop if $self->{owner} == $$;
+	return;
+}
+
+1;
