@@ -7,7 +7,7 @@
  * entries in a sorted map: the server in shared memory (src/state/kv_host.c), tests in an array.
  *
  * Words
- *	revision	counts the commands that have changed keys, or have made or ended a lease.
+ *	revision	counts the commands that have changed keys, or have made, released or expired a lease.
  *	lease		has the number of the revision that made it.  Its keys go when it ends.
  *	renewal		counts how often the time of a lease has begun.
  *	lock		a key with a lease of its own.  Only writes with that lease as their fence

@@ -105,6 +105,7 @@ typedef struct Loader
 	StateNumbers numbers;
 	uint64		document_length;
 	uint64		sessions_left;
+	uint64		session_index;	/* of the last one; they must rise */
 	uint64		keys_left;
 	uint64		hash;
 	StringInfoData pending;		/* bytes of a record that is not complete */
@@ -419,6 +420,7 @@ load_header(const unsigned char *data)
 	loader.numbers.log_count = pgraft_get_u64(data + 24);
 	loader.numbers.log_chain = pgraft_get_u64(data + 32);
 	loader.sessions_left = pgraft_get_u64(data + 40);
+	loader.session_index = 0;
 	loader.keys_left = pgraft_get_u64(data + 48);
 	if (loader.sessions_left > PGRAFT_MAX_SESSIONS)
 		return false;
@@ -438,8 +440,9 @@ load_session(const unsigned char *data)
 	result.index = pgraft_get_u64(data + 16);
 	result.value = pgraft_get_u64(data + 24);
 	result.flag = (int) flag;
-	if (session == 0 || flag > PGRAFT_STORE_LEASE_FULL)
+	if (session == 0 || flag > PGRAFT_STORE_LEASE_FULL || result.index <= loader.session_index)
 		return false;
+	loader.session_index = result.index;
 	pgraft_session_record(session, pgraft_get_u64(data + 8), &result);
 	loader.sessions_left--;
 	load_next_phase();

@@ -19,15 +19,11 @@
 
 #include "input.h"
 
-/* The loader trusts the order of the sessions, which session.c only asserts.  So it runs as in a release. */
-#undef Assert
-#define Assert(condition) ((void) 0)
-#include "../../src/state/session.c"
-
 #undef Assert
 #define Assert(condition) demand(condition, #condition)
 
 #include "../../src/state/kv_prefixes.c"
+#include "../../src/state/session.c"
 #include "../../src/state/state_image.c"
 
 #include "pgraft/version.h"
