@@ -85,6 +85,10 @@ SELECT pgraft_kv_write('{"key": "mine", "delete": true}', :fence);
 SELECT * FROM pgraft_kv_write('{"key": "theirs", "value": "behind a fence"}', :fence);
 SET ROLE regress_one;
 SELECT pgraft_renew(:fence);
+SET ROLE pgraft_admin;
+SELECT pgraft_release(lease) FROM pgraft_leases WHERE keys = '{mine}';
+SET ROLE regress_one;
+SELECT pgraft_lock('mine', 'holder', '1 hour') AS fence \gset
 RESET ROLE;
 DROP ROLE regress_one, regress_two;
 

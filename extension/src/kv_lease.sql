@@ -80,7 +80,7 @@ COMMENT ON FUNCTION pgraft_release(bigint) IS
 ROLLBACK does not undo this command.
 SQLSTATE: like pgraft_renew().';
 REVOKE EXECUTE ON FUNCTION pgraft_release(bigint) FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION pgraft_release(bigint) TO pgraft_writer;
+GRANT EXECUTE ON FUNCTION pgraft_release(bigint) TO pgraft_writer, pgraft_admin;
 
 CREATE FUNCTION pgraft_get_leases(OUT lease bigint, OUT ttl interval, OUT remaining interval, OUT keys text[])
 RETURNS SETOF record
@@ -91,11 +91,11 @@ COMMENT ON FUNCTION pgraft_get_leases() IS
 SQLSTATE 55000: not a member of a cluster
          57P03: the store is not loaded yet.';
 REVOKE EXECUTE ON FUNCTION pgraft_get_leases() FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION pgraft_get_leases() TO pgraft_reader;
+GRANT EXECUTE ON FUNCTION pgraft_get_leases() TO pgraft_reader, pgraft_admin;
 
 CREATE VIEW pgraft_leases AS
 	SELECT * FROM pgraft_get_leases();
 COMMENT ON VIEW pgraft_leases IS
 'The leases and locks in this member''s copy of the store, with their keys.
 remaining is by this member''s count.  The leader''s count decides.';
-GRANT SELECT ON pgraft_leases TO pgraft_reader;
+GRANT SELECT ON pgraft_leases TO pgraft_reader, pgraft_admin;

@@ -116,7 +116,7 @@ pgraft_sql_kv_put_with_ttl_text(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("the third argument of pgraft_kv_put() could be a lease or a time"),
-				 errhint("Name the argument, as in lease => 42, or give a unit, as in '30s'.")));
+				 errhint("Give a time with its unit, as in '30s', and a lease by name, as in lease => 42.")));
 	span = DirectFunctionCall3(interval_in, CStringGetDatum(ttl), ObjectIdGetDatum(0), Int32GetDatum(-1));
 	return put_with_ttl(fcinfo, DatumGetIntervalP(span));
 }

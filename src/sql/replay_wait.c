@@ -150,14 +150,17 @@ raise_timeout(const Wait *wait)
 {
 	XLogRecPtr	replayed = GetXLogReplayRecPtr(NULL);
 
+	if (!RecoveryInProgress() && !pgraft_ha_fenced())
+		ereport(ERROR,
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errmsg("the primary did not reach position %X/%X within the timeout", LSN_FORMAT_ARGS(wait->wanted)),
+				 errhint("For a position from before a failover, call pgraft_wait_replayed() instead.")));
 	ereport(ERROR,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 			 errmsg("this server did not catch up with the primary within the timeout"),
 			 wait->epoch != 0 ?
 			 errdetail("It has replayed %X/%X, and needs %X/%X.",
 					   LSN_FORMAT_ARGS(replayed), LSN_FORMAT_ARGS(wait->target)) :
-			 !RecoveryInProgress() && !pgraft_ha_fenced() ?
-			 errdetail("It is the primary, and has not written that position.") :
 			 pgraft_cluster_level() < PGRAFT_SINCE_LEASES ?
 			 errdetail("No primary has answered.  One that runs an older release of pgraft cannot.") :
 			 errdetail("It follows no primary that answers and has a lease."),

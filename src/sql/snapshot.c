@@ -51,7 +51,8 @@ pgraft_commit_before_wait(FunctionCallInfo fcinfo, const char *procedure)
 				(errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
 				 errmsg("%s() cannot run inside a transaction block", procedure),
 				 errdetail("It commits before it waits, so that it holds no snapshot."),
-				 errhint("Turn on autocommit in the driver, and send the CALL as a statement of its own.")));
+				 errhint("Turn on autocommit in the driver, and send the CALL as a statement of its own.  "
+						 "In PL/pgSQL, use a procedure without an EXCEPTION clause.")));
 	(void) SPI_connect_ext(SPI_OPT_NONATOMIC);
 	SPI_commit();
 	(void) SPI_finish();

@@ -40,6 +40,8 @@
 
 #include "support.h"
 
+#define LOAD_LOOK_MS 10
+
 static char *plain_text(FunctionCallInfo fcinfo, int n, const char *name, size_t size);
 static void check_key_length(size_t length, const char *name, bool may_be_empty);
 static bool wants_read_only(void);
@@ -400,6 +402,7 @@ void
 pgraft_prepare_read(bool linearizable)
 {
 	PgraftStatus status;
+	int64		waited = 0;
 
 	pgraft_require_preloaded();
 	if (linearizable)
@@ -411,7 +414,14 @@ pgraft_prepare_read(bool linearizable)
 		pgraft_call(&call);
 	}
 
-	pgraft_read_status(&status);
+	/* the leader's snapshot counts as applied before it is loaded */
+	for (pgraft_read_status(&status); !status.store_loaded; pgraft_read_status(&status))
+	{
+		if (!linearizable || status.worker_state != PGRAFT_WORKER_RUNNING || waited >= pgraft_request_timeout)
+			break;
+		(void) pgraft_wait_for_status(PG_UINT64_MAX, false, LOAD_LOOK_MS);
+		waited += LOAD_LOOK_MS;
+	}
 	if (status.store_loaded)
 		return;
 	if (status.worker_state == PGRAFT_WORKER_BLANK)
@@ -422,6 +432,8 @@ pgraft_prepare_read(bool linearizable)
 	ereport(ERROR,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 			 errmsg("the key-value store of this member is not available"),
+			 status.worker_state == PGRAFT_WORKER_RUNNING ?
+			 errdetail("This member is loading a snapshot from the leader.") :
 			 status.failure[0] != '\0' ?
 			 errdetail("The worker is in state \"%s\": %s.",
 					   pgraft_worker_state_name(status.worker_state), status.failure) :

@@ -21,8 +21,12 @@
  */
 #include "postgres.h"
 
+/* struct Port is not used, and the headers of Kerberos may be missing */
+#undef ENABLE_GSS
+
 #include <sys/mman.h>
 
+#include "libpq/libpq.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "port/atomics.h"
@@ -314,6 +318,8 @@ pgraft_kv_watch(PgraftText prefix)
 bool
 pgraft_kv_sleep(raft_time deadline)
 {
+	raft_time	next_check = pgraft_monotonic_ms() + LOOK_FOR_SIGNALS_MS;
+
 	for (;;)
 	{
 		uint32		ticket = pgraft_bell_ticket(&history->bell, own_place());
@@ -326,6 +332,17 @@ pgraft_kv_sleep(raft_time deadline)
 			return true;
 		if (now >= deadline)
 			return false;
+		if (now >= next_check && MyProcPort != NULL)
+		{
+			/*
+			 * a client that has died would keep its connection until the
+			 * deadline
+			 */
+			if (!pq_check_connection())
+				ClientConnectionLost = InterruptPending = true;
+			next_check = now + LOOK_FOR_SIGNALS_MS;
+			continue;
+		}
 		pgstat_report_wait_start(pgraft_wait_event());
 		pgraft_bell_wait(&history->bell, own_place(), ticket, (int) Min(deadline - now, LOOK_FOR_SIGNALS_MS));
 		pgstat_report_wait_end();

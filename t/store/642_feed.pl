@@ -52,6 +52,11 @@ sub woken
 	begin_wait("'$prefix/a', NULL, '1 hour'");
 	$cluster->query(2, "SELECT pg_cancel_backend($waiter->{pid})");
 	like(answer(), qr/ERROR:  57014/, 'a wait can be cancelled');
+
+	begin_wait("'$prefix/a', NULL, '1 hour'");
+	$waiter->end;
+	$cluster->eventually_is(2, "SELECT count(*) FROM pg_stat_activity WHERE pid = $waiter->{pid}", 0, 'a wait ends when its client has died');
+	$waiter = $cluster->session(2);
 	return;
 }
 
