@@ -90,6 +90,7 @@ SET ROLE regress_heir;
 SELECT outcome($$SELECT pgraft_kv_get('app/1')$$);
 SET ROLE "regress_o'""; x";
 SELECT count(*), outcome($$SELECT pgraft_lease('1 hour')$$) FROM pgraft_kv;
+SELECT outcome($$SELECT pgraft_kv_write('{"key": "z", "if_value": "Z"}')$$);
 RESET ROLE;
 CREATE ROLE regress_later IN ROLE pgraft_reader;
 SET ROLE regress_later;

@@ -104,7 +104,8 @@ write_items(FunctionCallInfo fcinfo, PgraftStoreCommand *change, const char *fun
 	uint64		checked = 0;
 	uint32		i;
 
-	require_keys(pgraft_access(fcinfo, true), change);
+	/* conditions alone also make an entry in the log */
+	require_keys(pgraft_access_to_write(fcinfo), change);
 	pgraft_prepare_change(function);
 	if (change->number != 0 && !pgraft_await_lease(change->number, &fence))
 		pgraft_raise_lease_ended(change->number);

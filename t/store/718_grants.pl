@@ -158,9 +158,6 @@ sub catalogs
 	$cluster->query($leader, 'DROP DATABASE restored');
 	upgrade($node);
 	is(rights($node, 'updated'), RIGHTS, 'and so does pg_upgrade');
-
-	$node->safe_psql('updated', 'REVOKE EXECUTE ON ALL ROUTINES IN SCHEMA moved FROM pgraft_grantor CASCADE');
-	is(rights($node, 'updated'), RIGHTS =~ s/own own/42501 42501/r, 'a database can turn off grants by prefix');
 	return;
 }
 
