@@ -407,10 +407,10 @@ extern void pgraft_ha_fence_now(void);
 /* Returns what sessions of this server do now.  *state, if not NULL, says why. */
 extern PgraftAdmit pgraft_ha_admit(PgraftLeaseState *state);
 
-/* Notes that commits up to there may have been acknowledged.  A full barrier. */
 /* Whether this server is the primary, and a switchover has begun. */
 extern bool pgraft_ha_is_draining(void);
 
+/* Notes that commits up to there may have been acknowledged.  A full barrier. */
 extern void pgraft_ha_note_acknowledged(XLogRecPtr lsn);
 extern void pgraft_ha_note_acknowledged_locally(XLogRecPtr lsn);
 
