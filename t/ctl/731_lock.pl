@@ -2,7 +2,7 @@
 
 # pgraftctl lock passes everything through to its command, and waits without polling.  The command and its
 # children end before the lease, whatever happens to pgraftctl or its server.
-# Takes 15 s.
+# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -34,8 +34,10 @@ passes_through();
 waits();
 pooler(\&loses_lock);
 silent_server();
+inherited_child();
 terminal();
 unknown_outcome();
+late_grant();
 done_testing();
 
 sub living
@@ -115,7 +117,7 @@ sub loses_lock
 		both_stopped => sub { kill('STOP', @_) },
 		both_killed => sub { kill('STOP', @_); kill('KILL', @_) },
 		released => sub { $cluster->query(1, "SELECT pgraft_release(lease) FROM pgraft_leases WHERE keys = '{released}'") });
-	my %job = map { $_ => PgraftBackground->new(@lock, '--ttl', 4, $_, '--', @stubborn) } keys %fault;
+	my %job = map { $_ => PgraftBackground->new(@lock, '--ttl', 6, $_, '--', @stubborn) } keys %fault;
 	my %pids = map { $_ => [ $job{$_}->prints($pids) ] } keys %fault;
 	my %open = map { $_ => 1 } qw(stopped killed guard_killed both_stopped both_killed);
 
@@ -150,6 +152,21 @@ sub silent_server
 	return;
 }
 
+sub inherited_child
+{
+	my $out = '';
+	my $shell = IPC::Run::start([ 'sh', '-c', 'sleep 300 >&- 2>&- & exec "$@" $!', 'sh', 'pgraftctl', @lock, qw(inherited -- sh -c),
+		'echo $0 $$ $PPID; exec sleep 300' ], '>&', \$out, IPC::Run::timeout(120));
+
+	$shell->pump until $out =~ /\n/;
+	my ($helper, $command, $guard) = $out =~ /\A(\d+) (\d+) (\d+)$/m or BAIL_OUT($out);
+	kill('KILL', $guard);
+	$shell->finish;
+	is(living($command) . living($helper), '01', 'a child that pgraftctl had before the command is spared');
+	kill('KILL', $helper) if living($helper);
+	return;
+}
+
 # script(1) provides the terminal.
 sub terminal
 {
@@ -167,6 +184,16 @@ sub terminal
 	$script->pump until $out =~ /again/;
 	$script->finish;
 	is($script->full_result(0) >> 8, 41, 'the command reads the terminal, and gets Ctrl-C once');
+
+	local $ENV{PROGRAM} = '$| = 1; setpgrp; $SIG{INT} = sub { exit 42 }; print "runs\n"; sleep 60';
+	$out = '';
+	$script = IPC::Run::start([ 'script', '-qec', qq{exec pgraftctl @lock tty -- perl -e "\$PROGRAM"}, '/dev/null' ],
+		\$in, \$out, IPC::Run::timeout(120));
+	$script->pump until $out =~ /runs/;
+	$in = "\cC";
+	$script->pump until $out =~ /\^C/;
+	$script->finish;
+	is($script->full_result(0) >> 8, 42, 'Ctrl-C reaches a command that has its own process group');
 	return;
 }
 
@@ -191,7 +218,7 @@ sub pooler
 			qq{0pooled\n"\$user", public\n}, 'the lock works through a pooler, and changes no setting of its other clients');
 		is(holder_of('pooled'), '', 'it is released through the pooler');
 
-		my $holder = PgraftBackground->new('lock', @pool, qw(--ttl 4 pooled -- sh -c), 'echo runs; exec sleep 300');
+		my $holder = PgraftBackground->new('lock', @pool, qw(--ttl 5 pooled -- sh -c), 'echo runs; exec sleep 300');
 		$holder->prints(qr/runs/);
 		my $waiter = PgraftBackground->new('lock', @pool, qw(pooled -- true));
 		$meanwhile->();
@@ -215,5 +242,18 @@ CREATE FUNCTION pgraft_lock(key text, holder text, ttl interval) RETURNS bigint 
 END $$;
 SQL
 	is(join('', pgraftctl(@lock, qw(--no-wait unknown -- echo ran))), "0ran\n", 'after an unknown outcome the same holder asks again');
+	return;
+}
+
+# The first call takes more than half the ttl.  On a slow machine such a short ttl can fail in other ways.
+sub late_grant
+{
+	$cluster->query(1, <<'SQL');
+CREATE OR REPLACE FUNCTION pgraft_lock(key text, holder text, ttl interval) RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN
+	IF NOT public.pgraft_kv_exists(key) THEN PERFORM pg_sleep(0.55); END IF;
+	RETURN public.real_lock(key, holder, '1h');
+END $$;
+SQL
+	isnt((pgraftctl(@lock, qw(--ttl 1 --timeout 100ms late -- true)))[0], 75, 'a lock that is granted late does not count as taken');
 	return;
 }

@@ -95,11 +95,11 @@ acquire(Lock *lock, const CtlLockOptions *wishes)
 		is_taken = PQgetisnull(row, 0, 0);
 		lock->renewed = question.sent;
 
-		/* a grant that arrives late leaves no time for a renewal */
+		/* a late grant leaves no time for a renewal, so we ask again */
 		if (!is_taken && ctl_uptime_ms() < lock->renewed + lock->ttl_ms / 2)
 			lock->lease = pg_strdup(PQgetvalue(row, 0, 0));
 		PQclear(row);
-		if (lock->lease != NULL || (is_taken && wishes->no_wait) || (end != 0 && ctl_uptime_ms() >= end))
+		if (lock->lease != NULL || (is_taken && (wishes->no_wait || (end != 0 && ctl_uptime_ms() >= end))))
 			return true;
 		if (is_taken && position == NULL && isatty(STDERR_FILENO))
 			pg_log_info("waiting for lock \"%s\"", lock->key);
@@ -171,7 +171,14 @@ run_command(Lock *lock, char *const *command)
 		if (problem != NULL)
 			pg_log_error_detail("%s", problem);
 	}
-	release(lock);
+	if (result.survivor == 0)
+		release(lock);
+	else
+	{
+		pg_log_warning("no permission to kill process %d of the command, so lock \"%s\" is not released",
+					   (int) result.survivor, lock->key);
+		pg_log_warning_hint("End that process.  The lock is free when its lease expires.");
+	}
 	if (!result.by_itself)
 		return CTL_LOCK_LOST;
 	if (WIFEXITED(result.status))

@@ -46,10 +46,11 @@ typedef struct Shared
 static void take_signal(int signal_number, siginfo_t *info, void *context);
 static void become_guard(CtlChild *child, char *const *argv, pid_t parent, int grace_ms);
 static void watch_program(pid_t program, pid_t parent, timer_t timer, int grace_ms);
-static void await_signal(pid_t program, int64 ms);
+static void await_signal(pid_t program, pid_t parent, int64 ms);
 static void set_timer(timer_t timer, int64 when);
 static bool kill_group_at_exit(pid_t group);
 static bool signal_descendants(pid_t group, int signal_number);
+static bool is_inherited(pid_t pid);
 static void kill_descendants(pid_t group);
 
 /* SIGCHLD, and the signals that are passed on */
@@ -57,6 +58,9 @@ static const int signals[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1
 static struct sigaction former[lengthof(signals)];
 static Shared *shared;
 static volatile pid_t guard;
+
+/* The children from before the guard, as after "helper & exec pgraftctl".  The array ends with 0. */
+static pid_t *inherited;
 
 void
 ctl_start_guard(CtlChild *child, char *const *argv, int64 deadline, int grace_ms)
@@ -68,6 +72,7 @@ ctl_start_guard(CtlChild *child, char *const *argv, int64 deadline, int grace_ms
 	if (shared == MAP_FAILED || prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)
 		pg_fatal("could not guard the command: %m");
 	shared->deadline = deadline;
+	inherited = ctl_children(parent);
 
 	/* the handler needs the guard's pid, and what nohup ignores stays ignored */
 	for (size_t i = 0; i < lengthof(signals); i++)
@@ -83,19 +88,17 @@ ctl_start_guard(CtlChild *child, char *const *argv, int64 deadline, int grace_ms
 	(void) sigprocmask(SIG_UNBLOCK, &action.sa_mask, NULL);
 }
 
-/* The program gets the terminal's Ctrl-C without our help. */
+/* The value of a queued signal says whether the terminal has sent it to our whole process group. */
 static void
 take_signal(int signal_number, siginfo_t *info, void *context)
 {
 	int			save_errno = errno;
+	bool		typed = info->si_code == SI_KERNEL && (signal_number == SIGINT || signal_number == SIGQUIT);
 	siginfo_t	ended = {0};
 
 	(void) context;
 	if (signal_number != SIGCHLD)
-	{
-		if (info->si_code != SI_KERNEL || (signal_number != SIGINT && signal_number != SIGQUIT))
-			(void) sigqueue(guard, signal_number, (union sigval) {0});
-	}
+		(void) sigqueue(guard, signal_number, (union sigval) {.sival_int = typed});
 	else if (waitid(P_PID, (id_t) guard, &ended, WEXITED | WNOHANG | WNOWAIT) == 0 && ended.si_pid != 0)
 		ctl_end_requested = 1;
 	errno = save_errno;
@@ -138,6 +141,7 @@ become_guard(CtlChild *child, char *const *argv, pid_t parent, int grace_ms)
 	bool		has_terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC) >= 0;
 	timer_t		timer;
 
+	inherited[0] = 0;
 	(void) prctl(PR_SET_NAME, "pgraft guard");
 	if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 || prctl(PR_SET_PDEATHSIG, SIGCHLD) != 0 ||
 		timer_create(CLOCK_BOOTTIME, &event, &timer) != 0)
@@ -151,7 +155,7 @@ become_guard(CtlChild *child, char *const *argv, pid_t parent, int grace_ms)
 	_exit(0);
 }
 
-/* Returns when all descendants are gone. */
+/* Returns when all descendants are gone.  SIGKILL comes early enough to find them before the timer fires. */
 static void
 watch_program(pid_t program, pid_t parent, timer_t timer, int grace_ms)
 {
@@ -161,7 +165,7 @@ watch_program(pid_t program, pid_t parent, timer_t timer, int grace_ms)
 	for (;;)
 	{
 		int64		deadline = shared->deadline;
-		int64		last_moment = deadline - grace_ms / 5;
+		int64		last_moment = deadline - grace_ms / 2;
 		int64		now = ctl_uptime_ms();
 		int			status;
 		pid_t		ended;
@@ -171,7 +175,7 @@ watch_program(pid_t program, pid_t parent, timer_t timer, int grace_ms)
 			if (runs && ended == program)
 			{
 				runs = false;
-				shared->result = (CtlGuardResult) {kill_at == 0, status};
+				shared->result = (CtlGuardResult) {.by_itself = kill_at == 0, .status = status};
 			}
 		if (ended < 0)
 			return;
@@ -184,22 +188,30 @@ watch_program(pid_t program, pid_t parent, timer_t timer, int grace_ms)
 		else if (kill_at != 0 && now >= kill_at)
 			break;
 		else
-			await_signal(runs ? program : 0, (kill_at != 0 ? kill_at : last_moment - grace_ms) - now);
+			await_signal(runs ? program : 0, parent, (kill_at != 0 ? kill_at : last_moment - grace_ms) - now);
 	}
 	kill_descendants(program);
 }
 
-/* Passes on only what pgraftctl has queued.  So a signal for all its processes does not come twice. */
+/*
+ * Passes on only what pgraftctl has queued.  A signal that is sent to each process still reaches the program
+ * twice, directly and through pgraftctl.  The terminal's signals reach it directly, unless it has left
+ * pgraftctl's process group.
+ */
 static void
-await_signal(pid_t program, int64 ms)
+await_signal(pid_t program, pid_t parent, int64 ms)
 {
 	struct timespec wait = {.tv_nsec = Min(ms, CTL_SLICE_MS) * 1000000};
 	sigset_t	all;
 	siginfo_t	info;
 
 	sigfillset(&all);
-	if (sigtimedwait(&all, &info, &wait) > 0 && info.si_code == SI_QUEUE && program != 0)
+	if (sigtimedwait(&all, &info, &wait) <= 0 || info.si_code != SI_QUEUE || program == 0)
+		return;
+	if (info.si_value.sival_int == 0)
 		(void) kill(program, info.si_signo);
+	else if (getpgid(program) != getpgid(parent))
+		(void) kill(getpgid(program) == program ? -program : program, info.si_signo);
 }
 
 static void
@@ -225,7 +237,10 @@ kill_group_at_exit(pid_t group)
 	return true;
 }
 
-/* Signals a process group, unless it is 0, and all other descendants.  Returns false if none lives. */
+/*
+ * Signals a process group, unless it is 0, and all other descendants.  Returns false if none lives that we
+ * may signal.  One that we may not signal is noted in the result.
+ */
 static bool
 signal_descendants(pid_t group, int signal_number)
 {
@@ -234,12 +249,27 @@ signal_descendants(pid_t group, int signal_number)
 	bool		found = false;
 	CtlProcess	process;
 
+	shared->result.survivor = 0;
 	for (const pid_t *pid = pids; *pid != 0; pid++)
-		if (ctl_descends_from(*pid, getpid()) && ctl_read_process(*pid, &process) &&
-			kill(*pid, has_group && getpgid(*pid) == group ? 0 : signal_number) == 0)
+	{
+		if (!ctl_descends_from(*pid, getpid()) || is_inherited(*pid) || !ctl_read_process(*pid, &process))
+			continue;
+		if (kill(*pid, has_group && getpgid(*pid) == group ? 0 : signal_number) == 0)
 			found = found || process.state != 'Z';
+		else if (errno == EPERM && process.state != 'Z' && signal_number == SIGKILL)
+			shared->result.survivor = *pid;
+	}
 	pg_free(pids);
 	return found;
+}
+
+static bool
+is_inherited(pid_t pid)
+{
+	for (const pid_t *child = inherited; *child != 0; child++)
+		if (pid == *child || ctl_descends_from(pid, *child))
+			return true;
+	return false;
 }
 
 /* A process can fork while the others are searched, so it takes two rounds to know that none is left. */

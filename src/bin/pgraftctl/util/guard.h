@@ -17,6 +17,7 @@ typedef struct CtlGuardResult
 {
 	bool		by_itself;		/* and not by the guard */
 	int			status;			/* as from waitpid(), if by itself */
+	pid_t		survivor;		/* a process that we may not kill, or 0 */
 } CtlGuardResult;
 
 /*
