@@ -147,10 +147,11 @@ SQL
 	$job = PgraftBackground->new(@restore);
 	$cluster->wait_until('the batch waits', $sleeper);
 	$job->signal('INT');
+	is($job->finish, 3, 'SIGINT ends a restore whose server does not answer');
+	like($job->errors, qr/interrupted.*1000 keys were restored.*next 1000 keys, either all or none/s, 'the batch under way is in doubt');
+	is(writes_of('i/'), '1000|1', 'the count is exact');
 	$cluster->query(1, "SELECT pgraft_kv_delete('hold')");
-	is($job->finish, 1, 'SIGINT ends a restore');
-	like($job->errors, qr/interrupted.*2000 keys were restored/s, 'it counts the batch that was under way');
-	is(writes_of('i/'), '2000|2', 'that count is exact');
+	$cluster->eventually_is(1, "SELECT count(*) FROM pgraft_kv_list('i/')", 2000, 'the server can still write that batch');
 	return;
 }
 

@@ -87,6 +87,7 @@
 								 * log */
 #define BATCH_BYTES (1024 * 1024)
 #define ANSWER_SECONDS 60
+#define UNTIL_SIGNAL PG_INT32_MAX	/* seconds */
 
 typedef struct Restore
 {
@@ -127,6 +128,8 @@ static bool add_entry(const CtlDumpEntry *entry, void *arg);
 static bool flush_batch(Restore *restore);
 static bool write_batch(Restore *restore);
 static PGresult *query_entry(Restore *restore, const char *sql, const CtlDumpEntry *entry, bool with_value);
+static PGresult *query(Restore *restore, const char *sql, const char *const *parameters);
+static void report(Restore *restore, const PGresult *result);
 static bool is_wanted(const Restore *restore, const CtlDumpEntry *entry);
 static int64 memory_of(size_t bytes);
 
@@ -325,12 +328,17 @@ static int
 write_all(Restore *restore)
 {
 	const char *parameters[2] = {psprintf("%lld", (long long) restore->file.revision), CppAsString2(PGRAFT_REVISIONS_SKIPPED)};
-	const char *raised;
+	PGresult   *raised = NULL;
 
+	/* a silent server must not block the sending of a batch either */
+	(void) PQsetnonblocking(restore->connection, 1);
 	ctl_end_on_signals();
 	do
-		raised = ctl_query_text(restore->connection, RAISE, 2, parameters, &restore->code);
-	while (raised != NULL && raised[0] == 'f');
+	{
+		PQclear(raised);
+		raised = query(restore, RAISE, parameters);
+	} while (PQntuples(raised) == 1 && PQgetvalue(raised, 0, 0)[0] == 'f');
+	PQclear(raised);
 	if (restore->code == CTL_OK && ctl_scan_dump(&restore->file, add_entry, restore) && flush_batch(restore))
 	{
 		printf("Restored %lld keys.\n", restore->restored);
@@ -395,7 +403,7 @@ static bool
 write_batch(Restore *restore)
 {
 	PQExpBuffer json = createPQExpBuffer();
-	char	   *sql = ctl_full_names(restore->connection, WRITE_BATCH);
+	char	   *bytes;
 	PGresult   *result;
 	bool		is_written;
 
@@ -409,8 +417,8 @@ write_batch(Restore *restore)
 	appendPQExpBufferStr(json, "}]");
 	if (PQExpBufferBroken(json))
 		pg_fatal("out of memory");
-	result = PQexecParams(restore->connection, sql, 1, NULL, (const char *const *) &json->data,
-						  (const int[]) {(int) json->len}, (const int[]) {1}, 0);
+	bytes = ctl_bytea_parameter(json->data, json->len);
+	result = ctl_ask_with(restore->connection, WRITE_BATCH, 1, (const char *[]) {bytes}, UNTIL_SIGNAL);
 	is_written = PQntuples(result) == 1;
 
 	/* old SQL objects or members stay so */
@@ -419,14 +427,14 @@ write_batch(Restore *restore)
 	else if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_has_state(result, "22") &&
 			 !ctl_has_state(result, "53400") && !ctl_has_state(result, "54"))
 	{
-		ctl_report(restore->connection, result, &restore->code);
+		report(restore, result);
 
 		/* a session can also be ended after its write */
 		if (restore->code == CTL_UNKNOWN || ctl_has_state(result, "57P01"))
 			restore->in_doubt = restore->n_batched;
 	}
 	PQclear(result);
-	pg_free(sql);
+	pg_free(bytes);
 	destroyPQExpBuffer(json);
 	return is_written;
 }
@@ -438,11 +446,37 @@ query_entry(Restore *restore, const char *sql, const CtlDumpEntry *entry, bool w
 	char	   *key = ctl_bytea_parameter(entry->key, entry->key_length);
 	char	   *value = with_value ? ctl_bytea_parameter(entry->value, entry->value_length) : NULL;
 	const char *parameters[2] = {key, value};
-	PGresult   *result = ctl_query(restore->connection, sql, 2, parameters, &restore->code);
+	PGresult   *result = query(restore, sql, parameters);
 
 	pg_free(key);
 	pg_free(value);
 	return result;
+}
+
+/* Like ctl_query() with two parameters, but a signal ends the wait. */
+static PGresult *
+query(Restore *restore, const char *sql, const char *const *parameters)
+{
+	PGresult   *result = ctl_ask_with(restore->connection, sql, 2, parameters, UNTIL_SIGNAL);
+
+	if (PQresultStatus(result) == PGRES_TUPLES_OK)
+		return result;
+	report(restore, result);
+	PQclear(result);
+	return NULL;
+}
+
+static void
+report(Restore *restore, const PGresult *result)
+{
+	if (result != NULL || !ctl_end_requested)
+	{
+		ctl_report(restore->connection, result, &restore->code);
+		return;
+	}
+	pg_log_error("the restore was interrupted");
+	pg_log_error_detail("The outcome of the last write is unknown.");
+	restore->code = CTL_UNKNOWN;
 }
 
 static bool
