@@ -326,9 +326,14 @@ sub not_started
 	eventually(sub { slurp_file("$data{$other}.log") }, qr/FATAL: +could not create lock file/, 'the member does not start');
 	$cluster->wait_until('its postmaster has ended', sub { !-e "$data{$other}/postmaster.pid" });
 	system_or_bail('sed', '-i', '/^unix_socket_directories /d', "$data{$other}/postgresql.auto.conf");
-	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");
+	chmod(0700, $files[0]);
+	system_or_bail('env', "TMPDIR=$files[0]", 'pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");
 	$cluster->all_follow;
 	pass('without the line the member starts');
+
+	# its TMPDIR is a file
+	is((pgraftctl('restart', '--yes', at($id), $other))[0], 0, 'restart without a temporary directory');
+	$cluster->all_follow;
 	return;
 }
 

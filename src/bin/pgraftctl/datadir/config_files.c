@@ -341,6 +341,7 @@ ctl_check_configuration(const char *data_directory, const CtlConfiguration *conf
  * For "-C shared_memory_size", PostgreSQL goes through its start until it would create shared
  * memory: it compares settings, and loads libraries and certificates.  It locks the data
  * directory for that, so it gets a directory of links, in which relative paths still work.
+ * A container may have no place for that directory.  Then PostgreSQL only reads its files.
  */
 char *
 ctl_try_start(const char *data_directory, char *const *command, const char *settings)
@@ -353,8 +354,14 @@ ctl_try_start(const char *data_directory, char *const *command, const char *sett
 	char	   *fault = NULL;
 	char	  **names;
 
+	ctl_pass_variable(&child, "PGDATA", ctl_server_pgdata() != NULL ? ctl_server_pgdata() : data_directory);
 	if (mkdtemp(directory) == NULL)
-		return psprintf("could not create directory \"%s\": %m\n", directory);
+	{
+		if (settings != NULL)
+			return psprintf("could not create directory \"%s\": %m\n", directory);
+		return ctl_run_child(&child, ctl_more_arguments(command, (char *[]) {"-C", "port", NULL})) == 0 ?
+			NULL : child.text.data;
+	}
 	if (settings != NULL && (!write_scratch(psprintf("%s/postgresql.conf", directory), settings) ||
 							 !write_scratch(psprintf("%s/" AUTOMATIC, directory), "")))
 		fault = psprintf("could not write a file in \"%s\": %m\n", directory);
@@ -365,7 +372,6 @@ ctl_try_start(const char *data_directory, char *const *command, const char *sett
 			fault = psprintf("could not create a link in \"%s\": %m\n", directory);
 	ctl_free_list(names);
 	more[3] = psprintf("data_directory=%s", directory);
-	ctl_pass_variable(&child, "PGDATA", ctl_server_pgdata() != NULL ? ctl_server_pgdata() : data_directory);
 	if (fault == NULL && ctl_run_child(&child, ctl_more_arguments(command, more)) != 0)
 		fault = child.text.data;
 	(void) ctl_remove_tree(directory);
