@@ -33,6 +33,8 @@ refused([ 'init' ], 2, qr/no data directory given/, 'init without a directory');
 refused([ 'init', '-D', "$directory/x", '--node-id', 'one' ], 2, qr/"--node-id": "one".*number from 1/s, 'a node id that is not a number');
 refused([ 'init', '-D', "$directory/x", '--name', 'Node 1' ], 2, qr/invalid member name.*lower-case/s, 'an invalid member name');
 refused([ 'adopt', '-D', "$directory/x", '--name', 'n' x 57 ], 2, qr/invalid member name.*1 to 56/s, 'a name that is too long for its role');
+refused([ 'init', '-D', "$directory/x", '--name', 'admin' ], 1, qr/"admin" is reserved.*pgraft_admin/s, "init with the name of one of pgraft's roles");
+refused([ 'join', '-D', "$directory/x", '--node-id', 2, '--from', "host=$sockets port=1", '--name', 'replication' ], 1, qr/is reserved/, 'join with such a name');
 for my $command (qw(init adopt join))
 {
 	refused([ $command, '--cluster-id', $_ ], 2, qr/invalid cluster name/, "$command with the cluster name $_")

@@ -47,6 +47,7 @@
 #include "datadir/paths.h"
 #include "operations/adopt.h"
 #include "operations/adopt_plan.h"
+#include "operations/join_checks.h"
 #include "operations/join_instructions.h"
 #include "operations/other_managers.h"
 #include "operations/plain_server.h"
@@ -107,6 +108,8 @@ ctl_adopt(CtlOptions *options)
 	}
 	else if (past.node_id != 0)
 		return refuse_member(options, &past) ? CTL_OK : CTL_FAILED;
+	if (!ctl_check_new_name(options->data_directory, ctl_member_name(options)))
+		return CTL_FAILED;
 	return adopt(options, ctl_member_name(options), &record);
 }
 

@@ -85,7 +85,8 @@ ctl_init(CtlOptions *options, const CtlNewDatabase *database)
 		return CTL_USAGE;
 	name = ctl_member_name(options);
 	ctl_keep_port(options);
-	if (!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
+	if (!ctl_check_new_name(options->data_directory, name) ||
+		!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
 		!ctl_check_place(options, name) || !make_way_for_init(options, name, &past) ||
 		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;

@@ -106,7 +106,7 @@ ctl_join(CtlOptions *options)
 		pg_log_error("directory \"%s\" is neither empty nor a data directory", options->data_directory);
 		return CTL_FAILED;
 	}
-	if (!ctl_read_past(options->data_directory, &past))
+	if (!ctl_check_new_name(options->data_directory, name) || !ctl_read_past(options->data_directory, &past))
 		return CTL_FAILED;
 	if (past.node_id == 0 && !past.unfinished)
 		ctl_keep_port(options);

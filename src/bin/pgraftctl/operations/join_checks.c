@@ -361,6 +361,22 @@ ctl_has_role(const char *data_directory, const char *name)
 	return role != NULL && strcmp(role, name) == 0;
 }
 
+bool
+ctl_check_new_name(const char *data_directory, const char *name)
+{
+	static const char *const reserved[] = {"admin", "grantor", "monitor", "proxy", "reader", "replication", "writer"};
+
+	for (size_t i = 0; i < lengthof(reserved); i++)
+		if (strcmp(name, reserved[i]) == 0 && !ctl_has_role(data_directory, name))
+		{
+			pg_log_error("member name \"%s\" is reserved", name);
+			pg_log_error_detail("The member would log in as \"pgraft_%s\", which is one of pgraft's own roles.", name);
+			pg_log_error_hint("Choose another name, for example with --name %s1.", name);
+			return false;
+		}
+	return true;
+}
+
 void
 ctl_forget_old_role(const CtlOptions *options, const char *name, PGconn *connection)
 {

@@ -20,6 +20,9 @@ extern bool ctl_make_room(const CtlOptions *options, const char *name, PGconn *c
 /* By which the member logs in to the others: whether its password file is for this one. */
 extern bool ctl_has_role(const char *data_directory, const char *name);
 
+/* Returns false after an error message if a new member would log in with one of pgraft's own roles. */
+extern bool ctl_check_new_name(const char *data_directory, const char *name);
+
 /* Drops that of an unfinished call, for a member of another name. */
 extern void ctl_forget_old_role(const CtlOptions *options, const char *name, PGconn *connection);
 
