@@ -239,7 +239,7 @@ sub printed
 	like($text, qr/^==> \S+haproxy.cfg <==$/m, '--print prints the files');
 	unlike($text, qr/ecret/, 'without the password');
 	succeeds([ @print, '--directory', $own ], qr/primary\.ini/, '--print with --directory');
-	my @pids = map { spawn("$directory/printed.log", @$_) } [ 'haproxy', '-db', '-f', "$own/haproxy.cfg" ],
+	my @pids = map { spawn("$directory/printed.log", @$_) } [ 'haproxy', '-C', $own, '-f', 'haproxy.cfg' ],
 	  [ 'pgbouncer', "$own/primary.ini" ];
 	eventually(sub { through($shop) }, 'shop', 'the files work without pgraftctl');
 	kill('KILL', @pids);

@@ -23,6 +23,9 @@
 	"SELECT $1::pg_catalog.text, v FROM pg_catalog.set_config('pgraft.scram_verifier', $1, true) v" \
 	" WHERE v OPERATOR(pg_catalog.<>) '' AND v OPERATOR(pg_catalog.<>) $1"
 
+/* Sockets are relative to the directory of "haproxy -C", because HAProxy expands "$" in any address. */
+#define PAUSE_SOCKET "unix@pause.sock"
+
 #define HAPROXY_DEFAULTS \
 	"defaults\n" \
 	"    mode tcp\n" \
@@ -35,7 +38,7 @@
 	"    option redispatch 1\n" \
 	"    retries 3\n"
 
-static PQExpBuffer begin_haproxy_text(const CtlProxy *proxy, const char *global);
+static PQExpBuffer begin_haproxy_text(const CtlProxy *proxy, const char *global, const char *defaults);
 static void append_wait(PQExpBuffer text, CtlPort port, const char *limit, int servers);
 static void append_quoted(PQExpBuffer text, const char *value, char quote, const char *escaped_quote);
 static void append_haproxy_word(PQExpBuffer text, const char *value);
@@ -46,11 +49,16 @@ const char *const ctl_port_names[CTL_N_PORTS] = {"primary", "readers"};
 
 const char *const ctl_wait_script =
 "-- Lets a connection wait until its section has so many servers, for at most \"inspect-delay\".\n"
-"core.register_action(\"wait_for_servers\", {\"tcp-req\"}, function(txn, section, needed)\n"
+"-- It pauses by reading from a socket that closes after a moment.  On a busy machine HAProxy 2.6\n"
+"-- can lose the timer of core.msleep().\n"
+"core.register_action(\"wait_for_servers\", {\"tcp-req\"}, function(txn, section, needed, pause)\n"
 "    while txn.f:nbsrv(section) < tonumber(needed) do\n"
-"        core.msleep(5)\n"
+"        local socket = core.tcp()\n"
+"        socket:connect(pause)\n"
+"        socket:receive(\"*a\")\n"
+"        socket:close()\n"
 "    end\n"
-"end, 2)\n";
+"end, 3)\n";
 
 bool
 ctl_is_one_line(const char *text)
@@ -113,8 +121,8 @@ ctl_users_text(const CtlProxy *proxy)
 char *
 ctl_steered_haproxy_text(const CtlProxy *proxy, const int *sockets)
 {
-	PQExpBuffer text = begin_haproxy_text(proxy, "    nbthread 1\n"
-										  "    stats socket unix@" CTL_HAPROXY_SOCKET " mode 600 level admin\n");
+	PQExpBuffer text = begin_haproxy_text(proxy, "    quiet\n    nbthread 1\n"
+										  "    stats socket unix@" CTL_HAPROXY_SOCKET " mode 600 level admin\n", "");
 
 	for (int port = 0; port < CTL_N_PORTS; port++)
 	{
@@ -134,11 +142,10 @@ ctl_steered_haproxy_text(const CtlProxy *proxy, const int *sockets)
 char *
 ctl_checking_haproxy_text(const CtlProxy *proxy, const CtlCheckedMember *members, int n)
 {
-	PQExpBuffer text = begin_haproxy_text(proxy, "");
+	PQExpBuffer text = begin_haproxy_text(proxy, "", "    timeout check 1s\n"
+										  "    default-server inter 1s fastinter 50ms downinter 50ms fall 3 rise 1"
+										  " on-marked-down shutdown-sessions\n");
 
-	appendPQExpBufferStr(text, "    timeout check 1s\n"
-						 "    default-server inter 1s fastinter 50ms downinter 50ms fall 3 rise 1"
-						 " on-marked-down shutdown-sessions\n");
 	for (int port = 0; port < CTL_N_PORTS; port++)
 	{
 		appendPQExpBuffer(text, "\nlisten %s\n    bind 127.0.0.1:%d\n    balance leastconn\n",
@@ -153,25 +160,29 @@ ctl_checking_haproxy_text(const CtlProxy *proxy, const CtlCheckedMember *members
 	return text->data;
 }
 
-/* Ends within the section "defaults". */
 static PQExpBuffer
-begin_haproxy_text(const CtlProxy *proxy, const char *global)
+begin_haproxy_text(const CtlProxy *proxy, const char *global, const char *defaults)
 {
 	PQExpBuffer text = createPQExpBuffer();
 
-	appendPQExpBuffer(text, "global\n%s    maxconn %d\n    no strict-limits\n    tune.lua.session-timeout 0\n"
+	appendPQExpBuffer(text, "# Start HAProxy with \"-C\" and the directory of this file.\n"
+					  "global\n%s    maxconn %d\n    no strict-limits\n    tune.lua.session-timeout 0\n"
 					  "    lua-load ", global, CTL_N_PORTS * CTL_HAPROXY_CONNECTIONS);
 	append_haproxy_word(text, psprintf("%s/" CTL_WAIT_FILE, proxy->directory));
-	appendPQExpBufferStr(text, "\n\n" HAPROXY_DEFAULTS);
+	appendPQExpBuffer(text, "\n\n" HAPROXY_DEFAULTS "%s", defaults);
+	appendPQExpBufferStr(text, "\nlisten pause\n    bind " PAUSE_SOCKET " mode 600\n    tcp-request inspect-delay 10ms\n"
+						 "    tcp-request content reject if WAIT_END\n");
 	return text;
 }
 
 static void
 append_wait(PQExpBuffer text, CtlPort port, const char *limit, int servers)
 {
-	appendPQExpBuffer(text, "    tcp-request inspect-delay %s\n    tcp-request content lua.wait_for_servers %s %d\n"
-					  "    tcp-request content reject if { nbsrv(%s) lt %d }\n",
-					  limit, ctl_port_names[port], servers, ctl_port_names[port], servers);
+	const char *name = ctl_port_names[port];
+
+	appendPQExpBuffer(text, "    tcp-request inspect-delay %s\n"
+					  "    tcp-request content lua.wait_for_servers %s %d " PAUSE_SOCKET "\n", limit, name, servers);
+	appendPQExpBuffer(text, "    tcp-request content reject if { nbsrv(%s) lt %d }\n", name, servers);
 }
 
 static void

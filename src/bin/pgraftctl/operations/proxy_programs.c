@@ -170,7 +170,7 @@ static bool
 start(int which)
 {
 	Program    *program = &programs[which];
-	char	   *for_haproxy[] = {haproxy, "-q", "-C", (char *) proxy->directory, "-f", program->file, NULL};
+	char	   *for_haproxy[] = {haproxy, "-C", (char *) proxy->directory, "-f", program->file, NULL};
 	char	   *for_pgbouncer[] = {pgbouncer, program->file, NULL};
 
 	memset(&program->child, 0, sizeof(program->child));
