@@ -156,7 +156,8 @@ test: deps
 quick:
 	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" SEEDS=20 FRESH=0 TAP="t/consensus/001* t/failover/020* t/failover/047*" JOBS=3 test-run
 
-demo: deps
+demo:
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps proxy
 	@$(MAKE) --no-print-directory -s -j$$(nproc) PG_CONFIG="$(PG_CONFIG)" demo-run
 
 drivers:
