@@ -55,7 +55,8 @@ sub usage
 	refused([ @lock, 'k', 'echo', '-n' ], 2, qr/"--" must stand before the command/, 'a command without dashes');
 	refused([ @lock, qw(-n -t 1 k -- true) ], 2, qr/cannot be used together/, 'two limits');
 	refused([ @lock, qw(--ttl 500ms k -- true) ], 1, qr/out of range.*election_timeout/s, 'a short ttl');
-	refused([ @lock, qw(k -- /no/such/program) ], 127, qr/could not execute/, 'a missing program');
+	refused([ @lock, qw(k -- /no/such/program) ], 127, qr/^pgraftctl: error: could not execute/, 'a missing program');
+	refused([ @lock, '-E', $_, qw(k -- true) ], 2, qr/from 0 to 255/, "the exit code '$_'") for '', 256;
 	return;
 }
 
@@ -79,6 +80,9 @@ sub passes_through
 	$job->signal('TERM');
 	is($job->finish, 143, 'signals reach the command');
 
+	refused([ @lock, qw(--ttl 1h k -- sh -c), 'psql -X "$@" -c "SELECT pgraft_release($PGRAFT_FENCE)" >/dev/null', 'sh', @at ],
+		76, qr/was lost before its release/, 'a lock that is lost after the last renewal');
+
 	my ($status, $child) = pgraftctl(@lock, qw(k -- sh -c), 'setsid sleep 300 & echo $!');
 	is($status . living($child + 0), '00', 'a process that the command leaves behind ends before the release');
 	return;
@@ -91,11 +95,14 @@ sub waits
 
 	$cluster->query(1, "CREATE ROLE granted LOGIN; SELECT pgraft_kv_grant('k', 'granted', 'write')");
 	refused([ @granted, qw(elsewhere -- true) ], 1, qr/permission denied/, 'a key without a grant');
-	my $lease = $cluster->query(1, "SELECT pgraft_lock('k', 'other', '1h')");
+	my $lease = $cluster->query(1, "SELECT pgraft_lock('k', 'other' || chr(27), '1h')");
 	my $waiting = "SELECT query_start FROM pg_stat_activity WHERE query LIKE 'CALL%' AND state = 'active' AND now() > query_start + '1s'";
 
 	refused([ @granted, qw(-n k -- true) ], 75, qr/lock "k" is taken/, '--no-wait');
 	refused([ @granted, qw(-t 200ms -E 9 k -- true) ], 9, qr/lock "k" is taken/, '--timeout');
+	refused([ @lock, qw(-n k -- true) ], 75, qr/holder is "other\?"/, 'the error names the holder');
+	$cluster->query(1, "SELECT pgraft_kv_put('plain', 'v')");
+	refused([ @lock, qw(-n plain -- true) ], 75, qr/key is not a lock/, 'a key without a lease');
 	is(join('', pgraftctl(@granted, qw(-n -E 0 k -- echo ran))), '0', 'with exit code 0 a conflict is silent');
 
 	my $job = PgraftBackground->new(@granted, qw(k -- printenv PGRAFT_FENCE));

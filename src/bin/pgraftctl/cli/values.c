@@ -27,23 +27,24 @@ ctl_read_number(const char *what, const char *text, int maximum, int *number)
 {
 	int64		wide;
 
-	if (!ctl_read_int64(what, text, maximum, &wide))
+	if (!ctl_read_int64(what, text, 1, maximum, &wide))
 		return false;
 	*number = (int) wide;
 	return true;
 }
 
 bool
-ctl_read_int64(const char *what, const char *text, int64 maximum, int64 *number)
+ctl_read_int64(const char *what, const char *text, int minimum, int64 maximum, int64 *number)
 {
 	char	   *end;
 
 	errno = 0;
 	*number = strtoll(text, &end, 10);
-	if (errno == 0 && end[strspn(end, BLANKS)] == '\0' && *number >= 1 && *number <= maximum)
+	if (errno == 0 && end != text && end[strspn(end, BLANKS)] == '\0' &&
+		*number >= minimum && *number <= maximum)
 		return true;
 	pg_log_error("invalid value for %s: \"%s\"", what, text);
-	pg_log_error_hint("Use a number from 1 to %lld.", (long long) maximum);
+	pg_log_error_hint("Use a number from %d to %lld.", minimum, (long long) maximum);
 	return false;
 }
 

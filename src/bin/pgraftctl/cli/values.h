@@ -15,7 +15,9 @@
 
 /* Reads a whole number from 1 to the maximum. */
 extern bool ctl_read_number(const char *what, const char *text, int maximum, int *number);
-extern bool ctl_read_int64(const char *what, const char *text, int64 maximum, int64 *number);
+
+/* Reads a whole number from the minimum to the maximum. */
+extern bool ctl_read_int64(const char *what, const char *text, int minimum, int64 maximum, int64 *number);
 
 /* Reads a duration from 1 ms to one day, such as "90", "0.5", "500ms" or "2 min".  No unit means seconds. */
 extern bool ctl_read_duration(const char *what, const char *text, int *ms);

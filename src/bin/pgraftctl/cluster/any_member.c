@@ -29,6 +29,8 @@
 	" FROM pg_catalog.pg_control_system() WHERE pg_catalog.current_setting('pgraft.mode', true) = 'ha'"
 
 #define ANSWER_SECONDS 5
+#define SERVER_MS_PER_SECOND 750	/* a member without a leader can say so in
+									 * time */
 #define RETRY_MS 100
 #define MOST_ROUNDS 10			/* that make pauses and deadlines longer */
 #define QUIET_MS 3000			/* a shorter outage needs no warning */
@@ -38,6 +40,7 @@ static bool learn_members(CtlAnyMember *any, int seconds);
 static PGresult *attempt(CtlAnyMember *any, CtlQuestion *question, int seconds);
 static bool is_final(const CtlAnyMember *any, const PGresult *result);
 static void leave_member(CtlAnyMember *any, const char *problem);
+static void forget_problems(CtlAnyMember *any);
 
 bool
 ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
@@ -120,10 +123,10 @@ ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question)
 		if (result != NULL || ctl_end_requested ||
 			(question->give_up != 0 && ctl_uptime_ms() >= question->give_up))
 			return result;
-		silences += ctl_uptime_ms() - began >= seconds * 1000;
+		silences += ctl_uptime_ms() - began >= seconds * SERVER_MS_PER_SECOND;
 		if (rounds > 0 && ctl_uptime_ms() >= warn_at)
 		{
-			pg_log_warning("no member of the cluster answers; trying again");
+			pg_log_warning("no member of the cluster can serve the request; trying again");
 			pg_log_warning_detail("%s", any->problem);
 			ctl_end_error();
 			warn_at = PG_INT64_MAX;
@@ -137,6 +140,8 @@ static PGresult *
 attempt(CtlAnyMember *any, CtlQuestion *question, int seconds)
 {
 	PGresult   *result;
+	const char *params[lengthof(question->params) + 1];
+	char		timeout[16];
 
 	if (any->connection == NULL)
 	{
@@ -151,13 +156,16 @@ attempt(CtlAnyMember *any, CtlQuestion *question, int seconds)
 		}
 	}
 	question->sent = ctl_uptime_ms();
-	result = ctl_ask_with(any->connection, question->sql, question->n_params, question->params,
-						  seconds + (question->waits_ms + 999) / 1000);
+	question->n_sent += PQstatus(any->connection) == CONNECTION_OK;
+	snprintf(timeout, sizeof(timeout), "%d", seconds * SERVER_MS_PER_SECOND);
+	memcpy(params, question->params, sizeof(question->params));
+	params[question->n_params] = timeout;
+	result = ctl_ask_with(any->connection, question->sql, question->n_params + question->takes_timeout,
+						  params, seconds + (question->waits_ms + 999) / 1000);
 	if (is_final(any, result))
 	{
 		any->has_answered = true;
-		pg_free(any->problem);
-		any->problem = NULL;
+		forget_problems(any);
 		return result;
 	}
 	leave_member(any, ctl_has_state(result, "") ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) :
@@ -183,13 +191,34 @@ leave_member(CtlAnyMember *any, const char *problem)
 {
 	if (!ctl_end_requested)
 	{
+		PQExpBufferData all;
+
+		pg_free(any->problems[any->current]);
+		any->problems[any->current] = pnstrdup(problem, strcspn(problem, "\n"));
+		initPQExpBuffer(&all);
+		for (int i = 0; i < any->n_places; i++)
+			if (any->problems[i] != NULL)
+				appendPQExpBuffer(&all, "%sAt \"%s\": %s", all.len > 0 ? "\n" : "", any->places[i],
+								  any->problems[i]);
 		pg_free(any->problem);
-		any->problem = psprintf("The last attempt was at \"%s\": %.*s", any->places[any->current],
-								(int) strcspn(problem, "\n"), problem);
+		any->problem = pg_strdup(all.data);
+		termPQExpBuffer(&all);
 		any->current = (any->current + 1) % any->n_places;
 	}
 	PQfinish(any->connection);
 	any->connection = NULL;
+}
+
+static void
+forget_problems(CtlAnyMember *any)
+{
+	for (int i = 0; i < any->n_places; i++)
+	{
+		pg_free(any->problems[i]);
+		any->problems[i] = NULL;
+	}
+	pg_free(any->problem);
+	any->problem = NULL;
 }
 
 void
@@ -201,7 +230,7 @@ ctl_report_any_member(const CtlAnyMember *any, PGresult *result)
 		ctl_report(any->connection, result, &code);
 	else
 	{
-		pg_log_error("no member of the cluster has answered in time");
+		pg_log_error("no member of the cluster could serve the request in time");
 		pg_log_error_detail("%s", any->problem);
 	}
 	PQclear(result);

@@ -17,12 +17,14 @@
 typedef struct CtlAnyMember
 {
 	PGconn	   *connection;		/* NULL between two members */
-	char	   *problem;		/* why the last attempt has failed, or NULL */
+	char	   *problem;		/* a line for each member that has failed, or
+								 * NULL */
 	bool		is_pooled;		/* the first connection went to a pooler */
 
 	/* private */
 	char	   *login;
 	char	   *places[CTL_MAX_PLACES]; /* those of the user come first */
+	char	   *problems[CTL_MAX_PLACES];	/* since the last answer */
 	int			n_places;
 	int			n_given;
 	int			current;
@@ -38,8 +40,12 @@ typedef struct CtlQuestion
 	const char *params[3];
 	int			seconds;		/* after which a member counts as silent */
 	int			waits_ms;		/* what the query itself may wait beyond that */
+	bool		takes_timeout;	/* in one more parameter, for
+								 * pgraft.request_timeout */
 	int64		give_up;		/* by ctl_uptime_ms(); 0 = never */
 	int64		sent;			/* set to the time before the last attempt */
+	int			n_sent;			/* counts the attempts that may have reached a
+								 * server */
 } CtlQuestion;
 
 /* Opens the first connection as ctl_connect() does.  Returns false after an error message. */

@@ -150,7 +150,7 @@ take_after(CtlOptions *options, const char *value)
 	int64		revision = 0;
 
 	(void) options;
-	if (strcmp(value, "0") != 0 && !ctl_read_int64("option \"--after\"", value, PG_INT64_MAX, &revision))
+	if (!ctl_read_int64("option \"--after\"", value, 0, PG_INT64_MAX, &revision))
 		return false;
 	after_revision = psprintf("%lld", (long long) revision);
 	return true;

@@ -89,10 +89,13 @@ take_timeout(CtlOptions *options, const char *value)
 static bool
 take_conflict_code(CtlOptions *options, const char *value)
 {
+	int64		code;
+
 	(void) options;
-	wishes.conflict_code = 0;
-	return strcmp(value, "0") == 0 ||
-		ctl_read_number("option \"--conflict-exit-code\"", value, 255, &wishes.conflict_code);
+	if (!ctl_read_int64("option \"--conflict-exit-code\"", value, 0, 255, &code))
+		return false;
+	wishes.conflict_code = (int) code;
+	return true;
 }
 
 /* Without "--", an option of the command could be taken for one of ours. */

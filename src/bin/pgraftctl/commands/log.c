@@ -40,7 +40,7 @@ run(CtlOptions *options)
 	int			i;
 
 	for (i = 0; i < options->n_arguments; i++)
-		if (!ctl_read_int64("a log position", options->arguments[i], PG_INT64_MAX, &range[i]))
+		if (!ctl_read_int64("a log position", options->arguments[i], 1, PG_INT64_MAX, &range[i]))
 			return CTL_USAGE;
 	connection = ctl_connect(options);
 	if (connection == NULL)

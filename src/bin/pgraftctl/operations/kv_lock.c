@@ -20,14 +20,24 @@
 #include <unistd.h>
 
 #include "cluster/connection.h"
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "operations/kv_lock.h"
 #include "operations/kv_watch.h"
 #include "util/guard.h"
 
-#define LOCK "SELECT pgraft_lock($1::pg_catalog.text, $2::pg_catalog.text, $3::interval)"
+#define LOCK \
+	"SELECT pgraft_lock($1::pg_catalog.text, $2::pg_catalog.text, $3::interval)" \
+	" FROM pg_catalog.set_config('pgraft.request_timeout', $4, true)"
 #define RENEW "SELECT pgraft_renew($1::bigint)"
 #define RELEASE "SELECT pgraft_release($1::bigint)"
+
+/* Only a reader sees the leases of other roles.  The key is read again, because it can go with its lease. */
+#define HOLDER \
+	"SELECT pg_catalog.regexp_replace(pg_catalog.left(e.value, 200), '[[:cntrl:]]', '?', 'g')," \
+	" EXISTS (SELECT FROM pgraft_leases WHERE $1 = ANY (keys))," \
+	" pg_catalog.pg_has_role('pgraft_reader', 'USAGE') AND pgraft_kv_get($1, 'local') = e.value" \
+	" FROM pgraft_kv_entry($1::pg_catalog.text) e"
 
 #define LONGEST_GRACE_MS 10000
 #define LONGEST_ANSWER_SECONDS 5
@@ -44,10 +54,11 @@ typedef struct Lock
 
 static bool acquire(Lock *lock, const CtlLockOptions *wishes);
 static bool await_change(Lock *lock, char **position, int64 end);
+static void report_taken(const Lock *lock);
 static char *own_holder(void);
 static int	run_command(Lock *lock, char *const *command);
 static const char *keep_renewing(Lock *lock);
-static void release(Lock *lock);
+static bool release(Lock *lock);
 static int64 end_of_lease(const Lock *lock);
 
 int
@@ -63,7 +74,7 @@ ctl_kv_lock(const CtlOptions *options, const CtlLockOptions *wishes, const char 
 	else if (lock.lease != NULL)
 		code = run_command(&lock, command);
 	else if (code != CTL_OK)
-		pg_log_error("lock \"%s\" is taken", key);
+		report_taken(&lock);
 	PQfinish(lock.any.connection);
 	return code;
 }
@@ -79,7 +90,8 @@ acquire(Lock *lock, const CtlLockOptions *wishes)
 	CtlQuestion question = {LOCK,
 		3,
 		{lock->key, wishes->holder != NULL ? wishes->holder : own_holder(), psprintf("%d ms", lock->ttl_ms)},
-	.seconds = lock->seconds, .give_up = wishes->no_wait ? ctl_uptime_ms() + CTL_RECONNECT_MS : end};
+		.seconds = lock->seconds, .takes_timeout = true,
+	.give_up = wishes->no_wait ? ctl_uptime_ms() + CTL_RECONNECT_MS : end};
 	char	   *position = NULL;
 
 	for (;;)
@@ -141,6 +153,24 @@ await_change(Lock *lock, char **position, int64 end)
 	}
 }
 
+static void
+report_taken(const Lock *lock)
+{
+	PGresult   *row = ctl_ask_with(lock->any.connection, HOLDER, 1, &lock->key, lock->seconds);
+
+	pg_log_error("lock \"%s\" is taken", lock->key);
+	if (PQntuples(row) == 1)
+	{
+		if (PQgetvalue(row, 0, 1)[0] == 't')
+			pg_log_error_detail("Its holder is \"%s\".", PQgetvalue(row, 0, 0));
+		else if (PQgetvalue(row, 0, 2)[0] == 't')
+			pg_log_error_detail("The key is not a lock.  It has no lease, so it stays until it is deleted.");
+		else
+			pg_log_error_detail("The key has the value \"%s\".", PQgetvalue(row, 0, 0));
+	}
+	PQclear(row);
+}
+
 /* Containers can have the same host name and process id. */
 static char *
 own_holder(void)
@@ -171,13 +201,17 @@ run_command(Lock *lock, char *const *command)
 		if (problem != NULL)
 			pg_log_error_detail("%s", problem);
 	}
-	if (result.survivor == 0)
-		release(lock);
-	else
+	if (result.survivor != 0)
 	{
 		pg_log_warning("no permission to kill process %d of the command, so lock \"%s\" is not released",
 					   (int) result.survivor, lock->key);
 		pg_log_warning_hint("End that process.  The lock is free when its lease expires.");
+	}
+	else if (!release(lock) && result.by_itself)
+	{
+		pg_log_error("lock \"%s\" was lost before its release", lock->key);
+		pg_log_error_detail("Somebody has ended its lease.  The command may have run without the lock.");
+		return CTL_LOCK_LOST;
 	}
 	if (!result.by_itself)
 		return CTL_LOCK_LOST;
@@ -220,16 +254,22 @@ keep_renewing(Lock *lock)
 	return lock->any.problem;
 }
 
-static void
+/*
+ * Returns false if somebody else has ended the lease.  An earlier attempt of ours can also have ended it.  So
+ * can its time, but the guard has ended the command before that.
+ */
+static bool
 release(Lock *lock)
 {
 	CtlQuestion question = {RELEASE, 1, {lock->lease}, .seconds = lock->seconds,
 	.give_up = Min(end_of_lease(lock), ctl_uptime_ms() + CTL_RECONNECT_MS)};
 	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
+	bool		was_gone = PQntuples(row) == 1 && PQgetvalue(row, 0, 0)[0] == 'f';
 
 	if (PQntuples(row) != 1)
 		pg_log_warning("could not release lock \"%s\"; it is free when its lease expires", lock->key);
 	PQclear(row);
+	return !was_gone || question.n_sent > 1 || ctl_uptime_ms() >= end_of_lease(lock);
 }
 
 static int64

@@ -23,7 +23,11 @@
 #include "operations/kv_watch.h"
 
 #define CHANGES "SELECT * FROM pgraft_kv_changes($1::pg_catalog.text, $2::bigint, 1000::bigint)"
-#define WAIT "CALL pgraft_kv_wait($1::pg_catalog.text, $2::bigint, $3::interval, NULL::boolean)"
+
+/* A wait ends well before the session's statement_timeout.  LEAST ignores a null. */
+#define WAIT \
+	"CALL pgraft_kv_wait($1::pg_catalog.text, $2::bigint, LEAST($3::interval," \
+	" NULLIF(pg_catalog.current_setting('statement_timeout'), '0')::interval / 2), NULL::boolean)"
 
 #define ANSWER_SECONDS 3
 #define ALL_KEYS_MS 60000		/* the member may need a snapshot for them */

@@ -206,7 +206,10 @@ become_child(const CtlChild *child, char *const *argv, pid_t parent, int pipe_en
 	for (int i = 0; i < child->n_variables; i++)
 		(void) putenv(child->variables[i]);
 	execvp(argv[0], argv);
-	fprintf(stderr, "could not execute \"%s\": %s\n", argv[0], strerror(errno));
+
+	/* what goes into the pipe becomes part of the parent's message */
+	fprintf(stderr, "%scould not execute \"%s\": %s\n", pipe_end < 0 ? "pgraftctl: error: " : "", argv[0],
+			strerror(errno));
 	_exit(CTL_NOT_EXECUTED);
 }
 
