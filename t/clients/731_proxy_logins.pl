@@ -107,7 +107,7 @@ sub cluster_is_down
 		from => $from, log => "$directory/proxy.log", password => PASSWORD, options => [ @options, '--directory', $own ]);
 	my $client = IPC::Run::start([ 'psql', '-XAtw', '-d', $proxy->connection('write', $shop), '-c', 'SELECT current_user' ],
 		'<', \'', '>&', \$out, IPC::Run::timeout(60));
-	eventually(sub { console('SHOW CLIENTS') }, qr/\|postgres\|waiting\|/, 'a client waits while the cluster is down');
+	eventually(sub { console('SHOW CLIENTS') }, qr/\|postgres\|(none\|)?waiting\|/, 'a client waits while the cluster is down');
 	$cluster->start(1);
 	$client->finish;
 	is($out, "shop\n", 'and is served when it is up');
@@ -173,7 +173,7 @@ sub changed_roles
 			'GRANT CONNECT ON DATABASE postgres TO PUBLIC' ])
 	{
 		$cluster->query(1, $change->[0]);
-		like(through($shop), qr/no such user/, "refused after $change->[0]");
+		like(through($shop), qr/no such user|authentication failed/, "refused after $change->[0]");
 		$cluster->query(1, $change->[1]);
 	}
 	$cluster->query(1, "ALTER ROLE shop PASSWORD 'two'");
@@ -206,8 +206,10 @@ sub databases
 {
 	$cluster->query(1, q{CREATE DATABASE "new 'one'"});
 	is(through("$shop dbname='new \\'one\\''", 'SELECT current_database()'), "new 'one'", 'a new database needs no set-up');
-	like(through(qq{$shop dbname='no "such"'}), qr/FATAL|closed/, 'a client of a missing database is turned away');
-	like($proxy->said, qr/clients of database "no "such"" are turned away/, 'and the proxy says why');
+
+	# a newer PgBouncer passes the server's error on
+	like(through(qq{$shop dbname='no "such"'}), qr/database removed|does not exist/, 'a client of a missing database is turned away');
+	like($proxy->said, qr/database "no "such"" does not exist/, 'and the log says why');
 	return;
 }
 

@@ -29,7 +29,6 @@
 #define HAPROXY_DEFAULTS \
 	"defaults\n" \
 	"    mode tcp\n" \
-	"    maxconn " CppAsString2(CTL_HAPROXY_CONNECTIONS) "\n" \
 	"    timeout connect 3s\n" \
 	"    timeout client 24d\n" \
 	"    timeout server 24d\n" \
@@ -169,7 +168,7 @@ begin_haproxy_text(const CtlProxy *proxy, const char *global, const char *defaul
 					  "global\n%s    maxconn %d\n    no strict-limits\n    tune.lua.session-timeout 0\n"
 					  "    lua-load ", global, CTL_N_PORTS * CTL_HAPROXY_CONNECTIONS);
 	append_haproxy_word(text, psprintf("%s/" CTL_WAIT_FILE, proxy->directory));
-	appendPQExpBuffer(text, "\n\n" HAPROXY_DEFAULTS "%s", defaults);
+	appendPQExpBuffer(text, "\n\n" HAPROXY_DEFAULTS "    maxconn %d\n%s", CTL_HAPROXY_CONNECTIONS, defaults);
 	appendPQExpBufferStr(text, "\nlisten pause\n    bind " PAUSE_SOCKET " mode 600\n    tcp-request inspect-delay 10ms\n"
 						 "    tcp-request content reject if WAIT_END\n");
 	return text;

@@ -36,7 +36,7 @@
 #define LAG_UNKNOWN_MS 10000	/* a standby keeps its readers, as during a
 								 * failover */
 #define LOST_MS 5000			/* then the readers of a silent server are cut */
-#define LOGIN_SECONDS 5
+#define LOGIN_SECONDS "5"
 
 typedef struct Slot
 {
@@ -364,7 +364,7 @@ retire(Route *route, bool ends_sessions)
 static void
 limit_logins(Route *route, bool limits)
 {
-	command(route, limits ? "SET server_connect_timeout = " CppAsString2(LOGIN_SECONDS) :
+	command(route, limits ? "SET server_connect_timeout = " LOGIN_SECONDS :
 			"SET server_connect_timeout = 2000000");
 	route->limits_logins = limits;
 }
