@@ -162,6 +162,9 @@ extern PgraftKvHistory pgraft_kv_read_history(const PgraftPrefixes *keys, uint64
 											  void (*take) (void *arg, const PgraftChange *change), void *arg,
 											  uint64 *found);
 
+/* With PGSharedMemoryDetach(), in a child that leaves the server: the history is mapped by itself. */
+extern void pgraft_kv_history_detach(void);
+
 /* The history has all changes after this revision. */
 extern uint64 pgraft_kv_history_floor(void);
 

@@ -64,6 +64,7 @@
 
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/state_machine.h"
 
 #include "internal.h"
 
@@ -388,6 +389,7 @@ run_keeper(int fd, HookRecord record, char *const *environment)
 
 	(void) setsid();
 	(void) PGSharedMemoryDetach();
+	pgraft_kv_history_detach();
 	(void) setrlimit(RLIMIT_CORE, &no_core);
 	for (i = 1; i < NSIG; i++)
 		(void) signal(i, SIG_DFL);

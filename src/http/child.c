@@ -37,6 +37,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
+#include "pgraft/state_machine.h"
 #include "pgraft/tls.h"
 
 #include "internal.h"
@@ -115,6 +116,7 @@ run_child(int worker, const int *listeners, int n_listeners)
 	(void) prctl(PR_SET_PDEATHSIG, SIGTERM);
 	dsm_detach_all();
 	(void) PGSharedMemoryDetach();
+	pgraft_kv_history_detach();
 	for (i = 1; i < NSIG; i++)
 		(void) signal(i, SIG_DFL);
 	sigemptyset(&none);

@@ -88,8 +88,7 @@ pgraft_kv_history_create(void)
 	Size		size = sizeof(History) + bits + MaxBackends * sizeof(Watch) + pgraft_feed_memory(ring);
 	int			i;
 
-	if (history != NULL)
-		(void) munmap(history, history->mapped);
+	pgraft_kv_history_detach();
 	history = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (history == MAP_FAILED)
 		ereport(FATAL,
@@ -103,6 +102,14 @@ pgraft_kv_history_create(void)
 	for (i = 0; i < WORDS(MaxBackends); i++)
 		pg_atomic_init_u64(&history->waiting[i], 0);
 	pgraft_feed_init(&history->feed, ring, history->watches + MaxBackends);
+}
+
+void
+pgraft_kv_history_detach(void)
+{
+	if (history != NULL)
+		(void) munmap(history, history->mapped);
+	history = NULL;
 }
 
 /* ----------------------------------------------------------------

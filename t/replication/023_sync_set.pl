@@ -59,7 +59,9 @@ sub two_members
 
 	is($cluster->query($standby, 'SHOW synchronous_standby_names'), $cluster->query($standby, "SELECT 'ANY 1 (\"node$primary\")'"),
 		'the standby would wait for the primary');
-	$cluster->kill9($standby);
+
+	# after kill9() the walreceiver could still confirm the commit
+	$cluster->kill_all($standby);
 	my $since = time();
 	$cluster->query($primary, "INSERT INTO writes VALUES ('alone', 1)");
 	note(sprintf 'alone, the primary goes on after %.0f ms', 1000 * (time() - $since));
