@@ -108,6 +108,13 @@ pgraft_service_deadline(PgraftNode *node)
 			(op->phase == PGRAFT_PHASE_WAITING || op->phase == PGRAFT_PHASE_FORWARDED ||
 			 op->phase == PGRAFT_PHASE_ASKED))
 			deadline = op->retry_at;
+
+		/*
+		 * a lone voter confirms a read in the step that asks, after the
+		 * answers
+		 */
+		if (op->phase == PGRAFT_PHASE_APPLYING && op->index <= node->status.raft.applied_index)
+			deadline = node->now;
 	}
 	return deadline;
 }
