@@ -79,8 +79,8 @@ ctl_pgbouncer_text(const CtlProxy *proxy, CtlPort port)
 	appendPQExpBuffer(text, "\n\n[pgbouncer]\nlisten_addr = %s\nlisten_port = %d\n", proxy->listen,
 					  proxy->ports[port]);
 	appendPQExpBuffer(text, "unix_socket_dir = %s\nunix_socket_mode = 0700\n", proxy->directory);
-	appendPQExpBuffer(text, "auth_type = scram-sha-256\nauth_file = %s/" CTL_USERS_FILE "\nauth_query = %s\n",
-					  proxy->directory, LOOKUP);
+	appendPQExpBuffer(text, "auth_type = hba\nauth_hba_file = %s/" CTL_RULES_FILE "\n", proxy->directory);
+	appendPQExpBuffer(text, "auth_file = %s/" CTL_USERS_FILE "\nauth_query = %s\n", proxy->directory, LOOKUP);
 	appendPQExpBuffer(text, "pool_mode = %s\ndefault_pool_size = %d\nmax_client_conn = 10000\n",
 					  proxy->pool_mode, proxy->pool_size);
 	if (proxy->prepares)
@@ -109,6 +109,26 @@ ctl_users_text(const CtlProxy *proxy)
 	appendPQExpBufferChar(text, ' ');
 	append_quoted(text, proxy->password, '"', "\"\"");
 	appendPQExpBufferChar(text, '\n');
+	return text->data;
+}
+
+/*
+ * No client may be the proxy's own role.  PgBouncer would compare its password with the file, whatever
+ * the server has by now, and give it the connection of the lookup.  The console needs no rule, because
+ * PgBouncer admits its own account before it reads them.
+ */
+char *
+ctl_rules_text(const CtlProxy *proxy)
+{
+	static const char *const networks[] = {"0.0.0.0/0", "::/0"};
+	PQExpBuffer text = createPQExpBuffer();
+
+	for (int i = 0; i < (int) lengthof(networks); i++)
+	{
+		appendPQExpBufferStr(text, "host all ");
+		append_quoted(text, proxy->user, '"', "\"\"");
+		appendPQExpBuffer(text, " %s reject\nhost all all %s scram-sha-256\n", networks[i], networks[i]);
+	}
 	return text->data;
 }
 

@@ -24,6 +24,7 @@ typedef enum CtlPort
 #define CTL_HAPROXY_SOCKET "haproxy.sock"
 #define CTL_WAIT_FILE "wait.lua"
 #define CTL_USERS_FILE "userlist.txt"
+#define CTL_RULES_FILE "hba.conf"
 
 /* No text in here may have a control character: see ctl_is_one_line(). */
 typedef struct CtlProxy
@@ -63,6 +64,7 @@ extern bool ctl_is_one_line(const char *text);
 
 extern char *ctl_pgbouncer_text(const CtlProxy *proxy, CtlPort port);
 extern char *ctl_users_text(const CtlProxy *proxy);
+extern char *ctl_rules_text(const CtlProxy *proxy);
 
 /* For an HAProxy that pgraftctl steers.  It inherits these listening sockets. */
 extern char *ctl_steered_haproxy_text(const CtlProxy *proxy, const int *sockets);

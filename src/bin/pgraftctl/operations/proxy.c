@@ -308,6 +308,7 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 		print_file(proxy, writes, CTL_WAIT_FILE, ctl_wait_script) &&
 		print_file(proxy, writes, "primary.ini", ctl_pgbouncer_text(proxy, CTL_WRITE_PORT)) &&
 		print_file(proxy, writes, "readers.ini", ctl_pgbouncer_text(proxy, CTL_READ_PORT)) &&
+		print_file(proxy, writes, CTL_RULES_FILE, ctl_rules_text(proxy)) &&
 		print_file(proxy, writes, CTL_USERS_FILE, ctl_users_text(proxy)) ? CTL_OK : CTL_FAILED;
 }
 

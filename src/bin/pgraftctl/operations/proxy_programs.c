@@ -128,6 +128,7 @@ ctl_start_proxy_programs(CtlProxy *own_proxy)
 	programs[HAPROXY].file = psprintf("%s/haproxy.cfg", proxy->directory);
 	if (!ctl_write_file(programs[HAPROXY].file, ctl_steered_haproxy_text(proxy, sockets), 0600) ||
 		!ctl_write_file(psprintf("%s/" CTL_WAIT_FILE, proxy->directory), ctl_wait_script, 0600) ||
+		!ctl_write_file(psprintf("%s/" CTL_RULES_FILE, proxy->directory), ctl_rules_text(proxy), 0600) ||
 		!ctl_write_file(psprintf("%s/" CTL_USERS_FILE, proxy->directory), ctl_users_text(proxy), 0600))
 		return false;
 	for (int which = HAPROXY; which >= 0; which--)
