@@ -412,6 +412,21 @@ BEGIN
 			WHEN duplicate_object OR unique_violation THEN NULL;
 		END;
 	END IF;
+
+	-- The setting lets the role read verifiers.  Somebody else may have made a role of this name.
+	IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles r, pg_catalog.unnest(r.rolconfig) s
+			WHERE r.rolname OPERATOR(pg_catalog.=) 'pgraft_proxy'
+				AND s OPERATOR(pg_catalog.~*) '^pgraft[.]trusted_proxy=(on|t|y|1)') THEN
+		IF EXISTS (SELECT FROM pg_catalog.pg_roles r
+				WHERE r.rolname OPERATOR(pg_catalog.=) 'pgraft_proxy' AND (r.rolcanlogin OR EXISTS (
+					SELECT FROM pg_catalog.pg_auth_members m WHERE m.roleid OPERATOR(pg_catalog.=) r.oid))) THEN
+			RAISE WARNING 'role "pgraft_proxy" is already in use, so proxies cannot look up passwords'
+				USING HINT = 'If that role and its members may read password verifiers, run: '
+					'ALTER ROLE pgraft_proxy SET pgraft.trusted_proxy = on; GRANT pgraft_monitor TO pgraft_proxy;';
+			RETURN;
+		END IF;
+		ALTER ROLE pgraft_proxy SET pgraft.trusted_proxy = on;
+	END IF;
 	IF NOT pg_catalog.pg_has_role('pgraft_proxy', 'pgraft_monitor', 'MEMBER') THEN
 		GRANT pgraft_monitor TO pgraft_proxy;
 	END IF;

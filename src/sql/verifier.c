@@ -16,27 +16,38 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/htup_details.h"
+#include "access/table.h"
 #include "access/xact.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_database.h"
+#include "catalog/pg_db_role_setting.h"
 #include "libpq/crypt.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/guc.h"
+#include "utils/rel.h"
 #include "utils/syscache.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
 
+#define TRUSTED "pgraft.trusted_proxy"
+
 static const char *show_verifier(void);
 static bool is_proxy(void);
+static bool is_trusted(Oid role);
+static bool has_trust(ArrayType *settings);
 static bool may_log_in(HeapTuple tuple);
 static bool database_is_open(void);
 
 static char *role_name = NULL;
+static bool session_trust = false;	/* not read: see is_trusted() */
 
 void
 pgraft_define_verifier_lookup(void)
@@ -48,6 +59,13 @@ pgraft_define_verifier_lookup(void)
 							   "",
 							   PGC_USERSET, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
 							   NULL, NULL, show_verifier);
+	DefineCustomBoolVariable(TRUSTED,
+							 "Lets the role pgraft_proxy read verifiers, if it is set for that role.",
+							 NULL,
+							 &session_trust,
+							 false,
+							 PGC_SUSET, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							 NULL, NULL, NULL);
 }
 
 static const char *
@@ -80,7 +98,60 @@ is_proxy(void)
 	Oid			proxy = get_role_oid("pgraft_proxy", true);
 
 	return OidIsValid(proxy) && has_privs_of_role(GetSessionUserId(), proxy) &&
-		has_privs_of_role(GetUserId(), proxy);
+		has_privs_of_role(GetUserId(), proxy) && is_trusted(proxy);
+}
+
+/*
+ * Anybody with CREATEROLE can take the name, but only a superuser can give the role this setting.
+ * Unlike a privilege on a parameter, it does not stand in the way of DROP ROLE.  The catalog is read,
+ * because members do not inherit a role's settings.
+ */
+static bool
+is_trusted(Oid role)
+{
+	Relation	catalog = table_open(DbRoleSettingRelationId, AccessShareLock);
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple	tuple;
+	bool		trusted = false;
+
+	ScanKeyInit(&keys[0], Anum_pg_db_role_setting_setdatabase, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(InvalidOid));
+	ScanKeyInit(&keys[1], Anum_pg_db_role_setting_setrole, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(role));
+	scan = systable_beginscan(catalog, DbRoleSettingDatidRolidIndexId, true, NULL, lengthof(keys), keys);
+	tuple = systable_getnext(scan);
+	if (HeapTupleIsValid(tuple))
+	{
+		bool		is_null;
+		Datum		settings = heap_getattr(tuple, Anum_pg_db_role_setting_setconfig,
+											RelationGetDescr(catalog), &is_null);
+
+		trusted = !is_null && has_trust(DatumGetArrayTypeP(settings));
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return trusted;
+}
+
+/* Each element is "name=value". */
+static bool
+has_trust(ArrayType *settings)
+{
+	ArrayIterator iterator = array_create_iterator(settings, 0, NULL);
+	Datum		element;
+	bool		is_null;
+	bool		trusted = false;
+
+	while (array_iterate(iterator, &element, &is_null))
+	{
+		const char *setting = is_null ? "" : TextDatumGetCString(element);
+
+		if (strncmp(setting, TRUSTED "=", strlen(TRUSTED "=")) == 0)
+			(void) parse_bool(setting + strlen(TRUSTED "="), &trusted);
+	}
+	array_free_iterator(iterator);
+	return trusted;
 }
 
 /* A client may get a pooled connection, for which PostgreSQL checks nothing of this again. */

@@ -144,11 +144,13 @@ sub encryption
 sub lookup
 {
 	my $ask = q{SELECT left(set_config('pgraft.scram_verifier', '%s', true), 13)};
-	my $as_proxy = "$from dbname=postgres user='@{[ ROLE =~ s/(['\\])/\\$1/gr ]}' password='@{[ PASSWORD =~ s/(['\\])/\\$1/gr ]}'";
+	my $own_login = "user='@{[ ROLE =~ s/(['\\])/\\$1/gr ]}' password='@{[ PASSWORD =~ s/(['\\])/\\$1/gr ]}'";
+	my $as_proxy = "$from dbname=postgres $own_login";
 
 	like(through('user=shop password=two'), qr/authentication failed/, 'a wrong password is refused');
 	is(through(q{user='a\'b"c' password=one}), q{a'b"c}, 'a role with quotes gets in');
 	like(through('user=boss password=one'), qr/no such user/, 'a superuser is refused');
+	like(through($own_login), qr/login rejected/, "the proxy's own role is refused");
 	like(through("$shop dbname=pgbouncer"), qr/FATAL/, 'the console is closed to clients');
 	like(through('user=pgbouncer password=one dbname=pgbouncer', 'SHOW VERSION'), qr/FATAL/, 'also under its own name');
 	is( psql($as_proxy, "SELECT string_agg(rolname, ',' ORDER BY rolname) FROM pg_roles"
@@ -160,6 +162,17 @@ sub lookup
 	$cluster->query(1, 'CREATE FUNCTION public.setting(text) RETURNS text SECURITY DEFINER RETURN current_setting($1)');
 	is(through($shop, "SELECT public.setting('pgraft.scram_verifier') FROM set_config('pgraft.scram_verifier', 'shop', true)"),
 		'', 'nor through a function of a superuser');
+
+	$cluster->query(1, 'ALTER ROLE pgraft_proxy RESET pgraft.trusted_proxy');
+	is(psql($as_proxy, sprintf $ask, 'shop'), '', 'the name pgraft_proxy alone gives no verifier');
+	like(psql($as_proxy, 'ALTER ROLE CURRENT_USER SET pgraft.trusted_proxy = on'), qr/permission denied to set/,
+		'only a superuser can trust a role');
+	$cluster->query(1, 'CREATE DATABASE second');
+	like(psql($cluster->connection(1) . ' dbname=second', 'CREATE EXTENSION pgraft'), qr/WARNING: .*already in use/,
+		'the extension warns of a role of that name that is in use');
+	is(psql($as_proxy, sprintf $ask, 'shop'), '', 'and does not trust it');
+	$cluster->query(1, 'ALTER ROLE pgraft_proxy SET pgraft.trusted_proxy = true');
+	is(psql($as_proxy, sprintf $ask, 'shop'), 'SCRAM-SHA-256', 'until a superuser does');
 	return;
 }
 
