@@ -298,7 +298,7 @@ typedef struct PgraftHaShared
 
 	/*
 	 * A task that the consensus worker has accepted and "pgraft ha" has not
-	 * begun: its id << 8 | kind; 0 = none.
+	 * begun: its id << 8 | kind | flag (task.h); 0 = none.
 	 */
 	pg_atomic_uint64 wanted_task;
 

@@ -33,6 +33,10 @@
 /* A task that nobody has begun by then is given up. */
 #define PGRAFT_TASK_BEGIN_US INT64CONST(10000000)
 
+/* The lowest byte of "wanted_task" in shared memory has the kind, and a flag. */
+#define PGRAFT_WANTED_KIND 0x7f
+#define PGRAFT_WANTED_OF_PRIMARY 0x80	/* it was accepted for a primary */
+
 /* Members tell each other these numbers. */
 typedef enum PgraftTaskKind
 {

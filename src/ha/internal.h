@@ -197,8 +197,8 @@ extern void pgraft_ha_release_wal(void);
 extern bool pgraft_ha_successor_needs_standby(const PgraftHaDocument *document);
 
 /* ---- proxies.c ---- */
-/* Asks the proxies to release this server.  True when all have, or the time for it is over. */
-extern bool pgraft_ha_leave_proxies(void);
+/* Asks the proxies to release this server.  True when all have, or "limit_ms" after the first call. */
+extern bool pgraft_ha_leave_proxies(int limit_ms);
 extern void pgraft_ha_log_busy_proxies(void);
 
 /* Each turn: takes that back, unless a switchover or a task is still about to stop this server. */

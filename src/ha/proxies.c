@@ -16,7 +16,6 @@
  */
 #include "postgres.h"
 
-#include "pgraft/pooler_settings.h"
 #include "pgraft/proxies.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -26,7 +25,7 @@
 static raft_time asked_at = 0;	/* 0 = this server is not leaving */
 
 bool
-pgraft_ha_leave_proxies(void)
+pgraft_ha_leave_proxies(int limit_ms)
 {
 	raft_time	now = pgraft_monotonic_ms();
 	PgraftProxy proxy;
@@ -37,7 +36,7 @@ pgraft_ha_leave_proxies(void)
 	pgraft_set_leaving(true);
 	while (pgraft_next_proxy(&position, &proxy))
 		if (!proxy.released && proxy.silent_for < PGRAFT_PROXY_SILENT_MS &&
-			now - asked_at < (raft_time) pgraft_pooler_timeout)
+			now - asked_at < (raft_time) limit_ms)
 			return false;
 	return true;
 }

@@ -43,6 +43,7 @@
 #include "utils/memutils.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/pooler_settings.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -254,7 +255,7 @@ prepare_handover(const PgraftHaDocument *document, raft_time now, uint32 *target
 static PgraftHaHandover
 pause_clients(const PgraftHaDocument *document, raft_time now)
 {
-	bool		released = pgraft_ha_leave_proxies();
+	bool		released = pgraft_ha_leave_proxies(pgraft_pooler_timeout);
 
 	if (!pgraft_ha_pause_poolers(document, handover.since) || !released)
 		return PGRAFT_HA_HANDOVER_PREPARES;

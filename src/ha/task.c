@@ -26,18 +26,25 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "access/xlog.h"
 #include "miscadmin.h"
 #include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/health.h"
 #include "pgraft/ha.h"
+#include "pgraft/pooler_settings.h"
+#include "pgraft/settings.h"
 
 #include "internal.h"
 
+/* The wait for proxies is part of PGRAFT_TASK_BEGIN_US. */
+#define PROXIES_MS 3000
+
 static uint64 take_wanted_task(void);
+static bool is_or_becomes_primary(void);
 static bool stops_server(int kind);
-static void begin(PgraftTask *task);
+static void begin(PgraftTask *task, bool must_stay_up);
 static void carry_out(PgraftTask *task);
 static bool start_program(const char *file, char *reason);
 static void run_program(const char *program, const char *file) pg_attribute_noreturn();
@@ -56,8 +63,8 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 	{
 		memset(&task, 0, sizeof(task));
 		task.id = wanted >> 8;
-		task.kind = (int) (wanted & 0xff);
-		begin(&task);
+		task.kind = (int) (wanted & PGRAFT_WANTED_KIND);
+		begin(&task, (wanted & PGRAFT_WANTED_OF_PRIMARY) == 0 && is_or_becomes_primary());
 	}
 	else if (!known || task.state == PGRAFT_TASK_ASKED || task.state == PGRAFT_TASK_BEGUN)
 	{
@@ -89,19 +96,33 @@ take_wanted_task(void)
 {
 	uint64		wanted = pg_atomic_read_u64(&pgraft_ha_shared->wanted_task);
 
-	if (stops_server((int) (wanted & 0xff)))
+	if (stops_server((int) (wanted & PGRAFT_WANTED_KIND)))
 	{
-		if (!pgraft_ha_leave_proxies())
+		if (!pgraft_ha_leave_proxies(Min(pgraft_pooler_timeout, PROXIES_MS)))
 			return 0;
 		pgraft_ha_log_busy_proxies();
 	}
 	return pg_atomic_compare_exchange_u64(&pgraft_ha_shared->wanted_task, &wanted, 0) ? wanted : 0;
 }
 
+/* The executor's copy of the document is from its last turn. */
+static bool
+is_or_becomes_primary(void)
+{
+	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
+	bool		result;
+
+	pgraft_ha_read_document(document);
+	result = document->primary == (uint32) pgraft_node_id || !RecoveryInProgress() ||
+		(document->phase == PGRAFT_HA_DRAINING && document->switchover_target == (uint32) pgraft_node_id);
+	pfree(document);
+	return result;
+}
+
 bool
 pgraft_ha_task_stops_server(const PgraftHaLocal *local)
 {
-	return stops_server((int) (pg_atomic_read_u64(&pgraft_ha_shared->wanted_task) & 0xff)) ||
+	return stops_server((int) (pg_atomic_read_u64(&pgraft_ha_shared->wanted_task) & PGRAFT_WANTED_KIND)) ||
 		(stops_server(local->task.kind) &&
 		 (local->task.state == PGRAFT_TASK_ASKED || local->task.state == PGRAFT_TASK_BEGUN));
 }
@@ -114,7 +135,7 @@ stops_server(int kind)
 
 /* An error here is the outcome of the task, and not of the turn. */
 static void
-begin(PgraftTask *task)
+begin(PgraftTask *task, bool must_stay_up)
 {
 	MemoryContext context = CurrentMemoryContext;
 
@@ -122,6 +143,9 @@ begin(PgraftTask *task)
 			(errmsg("this server is asked for a task: %s", pgraft_task_kind_name(task->kind))));
 	PG_TRY();
 	{
+		if (must_stay_up && stops_server(task->kind))
+			ereport(ERROR,
+					(errmsg("the server has been chosen as the primary in the meantime")));
 		carry_out(task);
 	}
 	PG_CATCH();

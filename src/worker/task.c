@@ -45,7 +45,7 @@
 
 static void give_up(PgraftNode *node, PgraftOperation *op);
 static PgraftResult take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size);
-static const char *find_objection(int kind, bool force, const PgraftHaLocal *local);
+static const char *find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local);
 static void describe(const PgraftHaLocal *local, char *text, size_t size);
 static bool works(const PgraftHaLocal *local);
 static bool follows_closely(void);
@@ -119,6 +119,7 @@ take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size)
 {
 	int			kind = (int) (wanted & ~(uint64) PGRAFT_TASK_FORCE);
 	PgraftHaLocal local;
+	bool		is_primary;
 	const char *objection;
 
 	if (pgraft_ha_shared == NULL)
@@ -132,7 +133,8 @@ take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size)
 		describe(&local, detail, size);
 		return PGRAFT_RESULT_OK;
 	}
-	objection = find_objection(kind, (wanted & PGRAFT_TASK_FORCE) != 0, &local);
+	is_primary = pgraft_ha_state_document()->primary == (uint32) pgraft_node_id || !RecoveryInProgress();
+	objection = find_objection(kind, (wanted & PGRAFT_TASK_FORCE) != 0, is_primary, &local);
 	if (objection != NULL)
 	{
 		strlcpy(detail, objection, size);
@@ -142,17 +144,17 @@ take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size)
 	ereport(LOG,
 			(errmsg("pgraft accepts a task for this server, which an administrator gave on member %u: %s",
 					from, pgraft_task_kind_name(kind))));
-	pg_atomic_write_u64(&pgraft_ha_shared->wanted_task, *id << 8 | (uint64) kind);
+	pg_atomic_write_u64(&pgraft_ha_shared->wanted_task,
+						*id << 8 | (uint64) kind | (is_primary ? PGRAFT_WANTED_OF_PRIMARY : 0));
 	pgraft_ha_wake_executor();
 	return PGRAFT_RESULT_OK;
 }
 
 /* NULL = none.  The session that asks has looked, too, but the cluster may have changed. */
 static const char *
-find_objection(int kind, bool force, const PgraftHaLocal *local)
+find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local)
 {
 	const PgraftHaDocument *document = pgraft_ha_state_document();
-	bool		is_primary = document->primary == (uint32) pgraft_node_id || !RecoveryInProgress();
 
 	if (kind < PGRAFT_TASK_RESTART || kind > PGRAFT_TASK_MAINTENANCE_OFF)
 		return "That member runs an older release of pgraft, which cannot do this.";
