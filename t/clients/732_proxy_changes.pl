@@ -202,6 +202,8 @@ sub frozen_proxy
 
 	$cluster->query($old, "ALTER SYSTEM SET pgraft.pooler_timeout = '500ms'");
 	$cluster->query($old, 'SELECT pg_reload_conf()');
+	$cluster->eventually_is($_, 'SELECT name, state FROM pg_stat_pgraft_proxies', 'front|working', "member $_ sees the proxy")
+	  for 1 .. 3;
 	kill('STOP', $proxy->{pid});
 	my $new = switch_over();
 	like(PgraftSystem::slurp("$data{$old}.log"), qr/although proxy "front"/, 'a switchover gives up on a frozen proxy');
@@ -211,7 +213,8 @@ sub frozen_proxy
 	return;
 }
 
-# No client has a timeout that could help it.
+# No client has a timeout that could help it.  Earlier failures have no limit: if the fault cuts a
+# login, PgBouncer refuses transactions until its next login has succeeded.
 sub lost_primary
 {
 	my ($fault) = @_;
@@ -225,11 +228,15 @@ sub lost_primary
 	$cluster->$fault($old);
 	is(value($busy, 'pg_sleep(30)::text'), 'LOST', "$fault: a transaction in flight is cut");
 	my $new = $cluster->wait_primary(not => $old);
+	my $promoted_at = time();
 	wait_writes(@writers);
-	my $cut = time();
 	wait_writes(@writers);
-	is(scalar(grep { $_->{outcome} ne 'ack' && $_->{start} > $cut } map { $_->stop } @writers), 0,
-		"$fault: no later transaction fails");
+	for my $writer (@writers)
+	{
+		my $outcomes = join '', map { $_->{outcome} eq 'ack' ? '+' : '-' } grep { $_->{start} > $promoted_at } $writer->stop;
+
+		like($outcomes, qr/^-*\++$/, "$fault: nothing fails after a client's first commit on the new primary");
+	}
 	is(value($idle, 'inet_server_port()'), $port{$new}, "$fault: an idle client keeps its connection");
 	$_->end for $idle, $busy;
 	return $old if $fault eq 'kill9';
