@@ -85,6 +85,7 @@ my %option = (
 	perform => 'pgdata',
 	pause => $connect,
 	resume => $connect,
+	proxy => 'from host dbname username password-file certificates name listen write-port read-port max-lag pool-mode pool-size timeout directory print haproxy-port',
 	kv => $connect,
 	lock => "$connect ttl holder no-wait timeout conflict-exit-code",
 	rejoin => 'pgdata cluster from host port username dbname timeout no-start yes force',
@@ -95,7 +96,7 @@ my %option = (
 	hba => $connect,
 	accept => 'pgdata cluster yes',
 	recover => 'pgdata cluster timeout yes');
-$option{$_} .= ' no-password' for grep { $_ ne 'init' && $option{$_} =~ /username/ } keys %option;
+$option{$_} .= ' no-password' for grep { !/^(?:init|proxy)$/ && $option{$_} =~ /username/ } keys %option;
 my ($code, $out) = pgraftctl('--help');
 is_deeply([ sort $out =~ /^  (?!pgraftctl)([a-z]+) /mg ], [ sort keys %option ], '--help names every command');
 for my $command (sort keys %option)
