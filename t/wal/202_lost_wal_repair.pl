@@ -55,6 +55,9 @@ sub replay_meets_damage
 	$cluster->query($damaged, 'ALTER SYSTEM SET recovery_min_apply_delay = 3600000');
 	$cluster->query($damaged, 'SELECT pg_reload_conf()');
 	$cluster->wait_until('the delay is in force', sub { $cluster->query($damaged, 'SHOW recovery_min_apply_delay') eq '1h' });
+
+	# replay waits at this commit, and cannot read ahead as far as the damage
+	$cluster->query($primary, "INSERT INTO writes VALUES ('before the delay', 1)");
 	my $place = $cluster->commit_row('delayed');
 	my $end = $cluster->query($primary, 'SELECT pg_current_wal_flush_lsn()');
 	$cluster->wait_until('the standbys have confirmed the commit',
