@@ -445,6 +445,9 @@ extern void pgraft_changes_commit(PgraftNode *node, PgraftOperation *op,
 								  const struct raft_status *status);
 extern void pgraft_changes_undo(PgraftNode *node, PgraftOperation *op);
 
+/* ---- log_read.c ---- */
+extern void pgraft_log_read_step(PgraftNode *node, PgraftOperation *op);
+
 /* ---- last_commit.c ---- */
 extern void pgraft_last_commit_step(PgraftNode *node, PgraftOperation *op);
 extern void pgraft_last_commit_answered(PgraftNode *node, PgraftOperation *op, const PgraftWireReply *reply);

@@ -35,17 +35,15 @@
 
 #define RETRY_MS 20				/* refused for the moment: try again */
 #define SWEEP_MS 100			/* looking for backends that went away */
-#define LOG_READ_MAX_BYTES (4 * 1024 * 1024)
-#define LOG_READ_CHUNK 64		/* entries per read */
 
 static void accept_requests(PgraftNode *node);
 static void sweep_abandoned(PgraftNode *node);
 static bool leaves_something(const PgraftOperation *op);
 static void step_operation(PgraftNode *node, PgraftOperation *op);
+static void step_phase(PgraftNode *node, PgraftOperation *op);
 static void step_waiting(PgraftNode *node, PgraftOperation *op);
 static void step_init(PgraftNode *node, PgraftOperation *op);
 static void step_barrier(PgraftNode *node, PgraftOperation *op);
-static void step_log_read(PgraftNode *node, PgraftOperation *op);
 static void step_snapshot(PgraftNode *node, PgraftOperation *op);
 static void propose_waiting(PgraftNode *node);
 static bool reserve_room(PgraftNode *node, PgraftOperation *op, uint64 *room);
@@ -53,7 +51,6 @@ static bool propose_batch(PgraftNode *node, int n);
 static bool propose(PgraftNode *node, PgraftOperation **ops, int n);
 static bool admit_batch(PgraftNode *node, PgraftOperation **ops, int n);
 static void hold_back(PgraftNode *node, PgraftOperation **ops, int n);
-static bool collect_log(PgraftNode *node, PgraftSlot *slot, uint64 first, uint64 last);
 
 static PgraftOperation *batch[PGRAFT_BATCH_MAX];
 static struct raft_proposal proposals[PGRAFT_BATCH_MAX];
@@ -198,8 +195,6 @@ leaves_something(const PgraftOperation *op)
 static void
 step_operation(PgraftNode *node, PgraftOperation *op)
 {
-	struct raft_status status;
-
 	if (op->kind == PGRAFT_REQUEST_RECOVER && (node->state != PGRAFT_WORKER_FAILED || node->moved))
 	{
 		pgraft_recover_step(node, op);
@@ -235,10 +230,16 @@ step_operation(PgraftNode *node, PgraftOperation *op)
 		return;
 	}
 	if (op->kind == PGRAFT_REQUEST_LAST_COMMIT)
-	{
 		pgraft_last_commit_step(node, op);
-		return;
-	}
+	else
+		step_phase(node, op);
+}
+
+static void
+step_phase(PgraftNode *node, PgraftOperation *op)
+{
+	struct raft_status status;
+
 	switch (op->phase)
 	{
 		case PGRAFT_PHASE_WAITING:
@@ -278,7 +279,7 @@ step_waiting(PgraftNode *node, PgraftOperation *op)
 	switch (op->kind)
 	{
 		case PGRAFT_REQUEST_LOG_READ:
-			step_log_read(node, op);
+			pgraft_log_read_step(node, op);
 			return;
 		case PGRAFT_REQUEST_SNAPSHOT:
 			step_snapshot(node, op);
@@ -553,97 +554,6 @@ pgraft_service_read_ready(PgraftNode *node, const struct raft_read_result *read)
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_OK, NULL);
 	else
 		op->phase = PGRAFT_PHASE_APPLYING;
-}
-
-/* Entries argument..argument2 as far as they are applied and durable here. */
-static void
-step_log_read(PgraftNode *node, PgraftOperation *op)
-{
-	PgraftSlot *slot = pgraft_operation_slot(op);
-	struct raft_status status;
-	uint64		last = op->argument2;
-
-	raft_status(node->raft, &status);
-	if (last > status.applied_index)
-		last = status.applied_index;
-	if (op->argument < status.first_index && op->argument <= last)
-	{
-		char		detail[128];
-
-		snprintf(detail, sizeof(detail), "The log of this member begins with entry %lu.",
-				 status.first_index);
-		pgraft_operation_answer(node, op, PGRAFT_RESULT_COMPACTED, detail);
-		return;
-	}
-	if (last > status.durable_index)
-	{
-		/* others made a majority; our own disk will have it in a moment */
-		op->retry_at = node->now + 1;
-		return;
-	}
-	if (!collect_log(node, slot, op->argument, last))
-		return;					/* a job is on its way to be completed */
-	op->index = last;
-	pgraft_operation_answer(node, op, slot->result, slot->detail);
-}
-
-static bool
-collect_log(PgraftNode *node, PgraftSlot *slot, uint64 first, uint64 last)
-{
-	struct raft_entry entries[LOG_READ_CHUNK];
-	StringInfoData buffer;
-
-	slot->result = PGRAFT_RESULT_OK;
-	slot->detail[0] = '\0';
-	initStringInfo(&buffer);
-	while (first <= last && buffer.len < LOG_READ_MAX_BYTES)
-	{
-		size_t		n_read = 0;
-		size_t		i;
-
-		if (pgraft_storage_read_entries(node->storage, first,
-										Min(last - first + 1, LOG_READ_CHUNK),
-										LOG_READ_MAX_BYTES, entries, &n_read) != RAFT_OK ||
-			n_read == 0)
-		{
-			slot->result = PGRAFT_RESULT_FAILED;
-			snprintf(slot->detail, sizeof(slot->detail),
-					 "Log entry %lu could not be read.", first);
-			break;
-		}
-		for (i = 0; i < n_read; i++)
-		{
-			PgraftLogReadRecord record;
-			static const char zeros[8] = {0};
-
-			memset(&record, 0, sizeof(record));
-			record.index = entries[i].index;
-			record.term = entries[i].term;
-			record.type = entries[i].type;
-			record.length = (uint32) entries[i].length;
-			appendBinaryStringInfo(&buffer, (char *) &record, sizeof(record));
-			if (record.length > 0)
-				appendBinaryStringInfo(&buffer, (const char *) entries[i].data, record.length);
-			appendBinaryStringInfo(&buffer, zeros, (int) (-(int64) record.length & 7));
-		}
-		first += n_read;
-	}
-	if (slot->result == PGRAFT_RESULT_OK && buffer.len > 0)
-	{
-		slot->reply = dsa_allocate_extended(pgraft_dsa(), buffer.len, DSA_ALLOC_NO_OOM);
-		if (DsaPointerIsValid(slot->reply))
-		{
-			memcpy(dsa_get_address(pgraft_dsa(), slot->reply), buffer.data, buffer.len);
-			slot->reply_length = (uint32) buffer.len;
-		}
-		else
-		{
-			slot->result = PGRAFT_RESULT_FAILED;
-			snprintf(slot->detail, sizeof(slot->detail), "Out of shared memory.");
-		}
-	}
-	pfree(buffer.data);
-	return true;
 }
 
 static void
