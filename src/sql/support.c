@@ -221,7 +221,7 @@ pgraft_argument_deadline(FunctionCallInfo fcinfo, int n)
 PgraftBytes
 pgraft_argument_key(FunctionCallInfo fcinfo, int n, const char *name, bool may_be_empty)
 {
-	PgraftBytes key;
+	PgraftBytes key = {NULL, 0};
 	size_t		stored;
 
 	pgraft_argument_required(fcinfo, n, name);
