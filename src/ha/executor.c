@@ -223,8 +223,13 @@ reread_wal_note(void)
 
 	if (received != 0 && received != here->wal.epoch && RecoveryInProgress())
 		(void) pgraft_ha_read_wal(&here->wal);
+	if (here->local.wal_epoch == here->wal.epoch && here->local.wal_tag == here->wal.tag)
+		return;
+
+	/* a sick primary resigns only to a member that tells of its epoch's WAL */
 	here->local.wal_epoch = here->wal.epoch;
 	here->local.wal_tag = here->wal.tag;
+	pgraft_ha_publish();
 }
 
 /* ----------------------------------------------------------------
