@@ -77,6 +77,7 @@ ctl_start_guard(CtlChild *child, char *const *argv, int64 deadline, int grace_ms
 	/* the handler needs the guard's pid, and what nohup ignores stays ignored */
 	for (size_t i = 0; i < lengthof(signals); i++)
 		sigaddset(&action.sa_mask, signals[i]);
+	sigaddset(&action.sa_mask, SIGRTMIN);
 	(void) sigprocmask(SIG_BLOCK, &action.sa_mask, NULL);
 	for (size_t i = 0; i < lengthof(signals); i++)
 		if (sigaction(signals[i], NULL, &former[i]) == 0 &&
@@ -88,17 +89,21 @@ ctl_start_guard(CtlChild *child, char *const *argv, int64 deadline, int grace_ms
 	(void) sigprocmask(SIG_UNBLOCK, &action.sa_mask, NULL);
 }
 
-/* The value of a queued signal says whether the terminal has sent it to our whole process group. */
+/*
+ * Queues the number for the guard, negated if the terminal has sent the signal to our whole process group.
+ * Only a real-time signal is not merged with one that the guard has got itself.
+ */
 static void
 take_signal(int signal_number, siginfo_t *info, void *context)
 {
 	int			save_errno = errno;
 	bool		typed = info->si_code == SI_KERNEL && (signal_number == SIGINT || signal_number == SIGQUIT);
+	union sigval value = {.sival_int = typed ? -signal_number : signal_number};
 	siginfo_t	ended = {0};
 
 	(void) context;
 	if (signal_number != SIGCHLD)
-		(void) sigqueue(guard, signal_number, (union sigval) {.sival_int = typed});
+		(void) sigqueue(guard, SIGRTMIN, value);
 	else if (waitid(P_PID, (id_t) guard, &ended, WEXITED | WNOHANG | WNOWAIT) == 0 && ended.si_pid != 0)
 		ctl_end_requested = 1;
 	errno = save_errno;
@@ -206,12 +211,12 @@ await_signal(pid_t program, pid_t parent, int64 ms)
 	siginfo_t	info;
 
 	sigfillset(&all);
-	if (sigtimedwait(&all, &info, &wait) <= 0 || info.si_code != SI_QUEUE || program == 0)
+	if (sigtimedwait(&all, &info, &wait) != SIGRTMIN || info.si_code != SI_QUEUE || program == 0)
 		return;
-	if (info.si_value.sival_int == 0)
-		(void) kill(program, info.si_signo);
+	if (info.si_value.sival_int > 0)
+		(void) kill(program, info.si_value.sival_int);
 	else if (getpgid(program) != getpgid(parent))
-		(void) kill(getpgid(program) == program ? -program : program, info.si_signo);
+		(void) kill(getpgid(program) == program ? -program : program, -info.si_value.sival_int);
 }
 
 static void
