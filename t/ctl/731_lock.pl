@@ -178,6 +178,9 @@ sub inherited_child
 sub terminal
 {
 	my ($in, $out) = ('', '');
+
+	# a shell starts its background jobs with SIGINT ignored, and pgraftctl leaves that as it is
+	local $SIG{INT} = 'DEFAULT';
 	local $ENV{SHELL} = '/bin/sh';
 	local $ENV{PROGRAM} = '$| = 1; $SIG{INT} = sub { $n++ }; print "got ", scalar <STDIN>; sleep 1 until $n; print "again ", scalar <STDIN>; exit 40 + $n';
 	my $script = IPC::Run::start([ 'script', '-qec', qq{exec pgraftctl @lock tty -- perl -e "\$PROGRAM"}, '/dev/null' ],
