@@ -435,6 +435,10 @@ sub settle
 		$self->follows_or_rewound($id) if $id != $self->wait_primary;
 	}
 	$self->wait_synchronous(scalar $self->ids);
+
+	# the cluster document learns of a repair a moment after the member streams
+	$self->wait_until('no member counts as unrepaired',
+		sub { ($self->ask($self->wait_primary, q{SELECT count(*) FROM pgraft_ha_member_list() WHERE state IN ('rewind', 'reclone')}) // '') eq '0' });
 	return if !@record;
 	$self->check_rows($what, @record);
 	my %rows;
