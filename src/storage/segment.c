@@ -235,7 +235,8 @@ pgraft_sync_log(PgraftStorage *storage, PgraftJob *job, PgraftError *error)
 	if (job != NULL)
 	{
 		job->fsyncs++;
-		job->fsync_us += io->now_us(io) - started;
+		/* rounded up, so that the total grows with each flush, also in memory */
+		job->fsync_us += io->now_us(io) - started + 1;
 	}
 	storage->durable = storage->written.next_batch - 1;
 	storage->unsynced = false;
