@@ -232,6 +232,12 @@ add_progress(PgraftRow *row, const PgraftStatus *status, const PgraftMemberStatu
 		pgraft_row_null(row);
 		pgraft_row_null(row);
 	}
+	else if (match >= status->raft.last_index)
+	{
+		/* the members' figures may be older than the status */
+		pgraft_row_u64(row, 0);
+		pgraft_row_float(row, 0);
+	}
 	else
 	{
 		pgraft_row_u64(row, (uint64) member->lag_bytes);
