@@ -71,7 +71,7 @@ sub checks
 	my ($id, $wanted, $service) = @_;
 
 	$cluster->wait_until("$service ends with $wanted",
-		sub { system('check_patroni', '--timeout', 30, '-e', "http://10.77.0.$id:8008", split(' ', $service)) >> 8 == $wanted });
+		sub { system('check_patroni', '--timeout', 30, '-e', "http://10.77.0.$id:8008", split(' ', $service)) == $wanted << 8 });
 	pass("check_patroni $service ends with $wanted on server $id");
 	return;
 }

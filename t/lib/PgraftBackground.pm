@@ -9,7 +9,7 @@ use warnings FATAL => 'all';
 
 use Carp qw(croak);
 use PgraftEventually qw(poll);
-use PgraftSystem qw(slurp spawn);
+use PgraftSystem qw(exit_code slurp spawn);
 use POSIX ();
 use PostgreSQL::Test::Utils ();
 
@@ -41,14 +41,14 @@ sub prints
 	return $self->output =~ $pattern;
 }
 
-# Waits for the end, and returns the exit code or "signal N".
+# Waits for the end, and returns the exit code as a shell does.
 sub finish
 {
 	my ($self) = @_;
 
 	poll(sub { waitpid($self->{pid}, POSIX::WNOHANG()) > 0 }) or croak 'pgraftctl does not end: ' . $self->errors;
 	delete $running{ $self->{pid} };
-	return $? & 127 ? 'signal ' . ($? & 127) : $? >> 8;
+	return exit_code($?);
 }
 
 END { kill('KILL', keys %running); }

@@ -11,7 +11,7 @@ use Carp qw(croak);
 use Exporter 'import';
 use IPC::Run;
 use PgraftEventually qw(poll);
-use PgraftSystem qw(slurp);
+use PgraftSystem qw(exit_code slurp);
 
 our @EXPORT = qw(attempt must released wait_until);
 
@@ -44,7 +44,7 @@ sub run
 	my ($out, $errors) = ('', '');
 
 	IPC::Run::run(\@command, '<', $in, '>', \$out, '2>', \$errors, IPC::Run::timeout(PATIENCE));
-	return ($? & 127 ? 128 + ($? & 127) : $? >> 8, $out, $errors);
+	return (exit_code($?), $out, $errors);
 }
 
 sub wait_until

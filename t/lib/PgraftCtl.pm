@@ -13,7 +13,7 @@ use Exporter 'import';
 use IPC::Run;
 use PgraftCluster;
 use PgraftServer;
-use PgraftSystem qw(free_port);
+use PgraftSystem qw(exit_code free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
@@ -86,7 +86,7 @@ sub pgraftctl
 	my ($out, $err) = ('', '');
 
 	IPC::Run::run([ 'pgraftctl', @command ], '<', \'', '>', \$out, '2>', \$err, IPC::Run::timeout(300));
-	return ($? >> 8, $out, $err);
+	return (exit_code($?), $out, $err);
 }
 
 sub refused

@@ -16,7 +16,7 @@ use Cwd qw(abs_path);
 use File::Path qw(make_path);
 use JSON::PP qw(decode_json encode_json);
 use PgraftNamespaces;
-use PgraftSystem qw(append slurp spawn);
+use PgraftSystem qw(append exit_code slurp spawn);
 use POSIX ();
 
 use constant AREA => '/run/containers-test';
@@ -152,9 +152,7 @@ sub stop
 
 	attempt(qw(runc kill), $self->{running}{$host}{id}, $signal) if defined $signal;
 	wait_until("the container of $host has exited", sub { $self->has_exited($host) });
-	my $status = delete($self->{running}{$host})->{status};
-
-	return $status & 127 ? 128 + ($status & 127) : $status >> 8;
+	return exit_code(delete($self->{running}{$host})->{status});
 }
 
 sub running { my ($self) = @_; my @hosts = sort keys %{ $self->{running} }; return @hosts; }

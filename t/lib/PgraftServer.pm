@@ -22,7 +22,7 @@ use IPC::Run ();
 use PgraftEventually qw(poll);
 use PgraftInit;
 use PgraftSql;
-use PgraftSystem qw(append children free_port slurp succeeded);
+use PgraftSystem qw(append children exit_code free_port slurp succeeded);
 use Time::Local qw(timegm);
 
 my ($test_sockets, @test_servers);
@@ -345,7 +345,7 @@ sub psql
 
 	# psql that finds no server may exit before it has read the script
 	local $SIG{PIPE} = 'IGNORE';
-	my $status = eval { $run->run; $? & 127 ? 255 : $? >> 8 };
+	my $status = eval { $run->run; exit_code($?) };
 
 	$run->kill_kill(grace => 1) if !defined $status;
 	chomp($out, $errors);

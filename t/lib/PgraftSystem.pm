@@ -14,7 +14,7 @@ use IO::Socket::INET;
 use POSIX ();
 use Socket qw(AF_UNIX SOCK_STREAM pack_sockaddr_un);
 
-our @EXPORT_OK = qw(append children free_port slurp spawn succeeded);
+our @EXPORT_OK = qw(append children exit_code free_port slurp spawn succeeded);
 
 # The kernel gives higher ports to outgoing connections, and a killed server must get its port back.
 use constant { FIRST_PORT => 10_200, PORTS => 22_500 };
@@ -64,6 +64,14 @@ sub succeeded
 	print "# Running: @command\n" if !defined $log;
 	waitpid(spawn($log, @command), 0);
 	return $? == 0;
+}
+
+# Turns a value of $? into an exit code as a shell does, so that a crash is no success.
+sub exit_code
+{
+	my ($status) = @_;
+
+	return $status & 127 ? 128 + ($status & 127) : $status >> 8;
 }
 
 # Returns the pids of a process's children.  The kernel's own list in /proc/PID/task can skip

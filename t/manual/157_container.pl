@@ -19,6 +19,7 @@ use PgraftNetwork;
 use PgraftNamespaces;
 use PgraftEventually qw(poll);
 use PgraftSql;
+use PgraftSystem qw(exit_code);
 use PgraftYaml;
 use POSIX ();
 use PostgreSQL::Test::Utils;
@@ -248,7 +249,7 @@ sub inside
 
 	local @ENV{ keys %environment } = values %environment;
 	IPC::Run::run([ qw(nsenter --mount --uts --ipc --net --pid --target), $container{$id}{first}, @command ], '<', \'', '>&', \$said, IPC::Run::timeout(PATIENCE));
-	return ($? >> 8, $said);
+	return (exit_code($?), $said);
 }
 
 # The log since the container was started

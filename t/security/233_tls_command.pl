@@ -9,6 +9,7 @@ use warnings FATAL => 'all';
 
 use File::Copy qw(copy);
 use IPC::Run;
+use PgraftSystem qw(exit_code);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -20,7 +21,7 @@ sub run
 	my (@command) = @_;
 
 	IPC::Run::run(\@command, '<', \undef, '>&', \my $said);
-	return ($? >> 8) . " $said";
+	return exit_code($?) . " $said";
 }
 
 sub all_files

@@ -10,6 +10,7 @@ use warnings FATAL => 'all';
 use JSON::PP;
 use PgraftCluster;
 use PgraftFiles;
+use PgraftSystem qw(exit_code);
 use PostgreSQL::Test::RecursiveCopy;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -182,7 +183,7 @@ sub waldump
 	my ($stdout, $stderr) = ('', '');
 
 	IPC::Run::run([ 'pgraft_waldump', @arguments ], '<', \undef, '>', \$stdout, '2>', \$stderr);
-	return ($? & 127 ? "signal " . ($? & 127) : $? >> 8, $stdout, $stderr);
+	return (exit_code($?), $stdout, $stderr);
 }
 
 # The objects that an intact log is printed as.

@@ -181,7 +181,7 @@ sub judge_history
 	}
 	my $n = slurp($all) =~ tr/\n//;
 	my $said = qx($check $all);
-	is($? >> 8, 0, "$what: the history is linearizable") or diag($said);
+	is($?, 0, "$what: the history is linearizable") or diag($said);
 	note("$n operations: $said");
 	return $n;
 }
