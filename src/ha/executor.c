@@ -52,12 +52,14 @@
 #include "executor_internal.h"
 
 #define ERROR_PAUSE_MS 100
+#define REPEAT_ERROR_MS 10000
 #define RETRY_FILES_MS 2000
 
 PGDLLEXPORT void pgraft_ha_main(Datum main_arg);
 
 static void set_up(void);
 static void at_exit(int code, Datum arg);
+static void report_error(void);
 static long run_turn(void);
 static long take_step(bool in_recovery);
 static void look_for_removal(void);
@@ -94,11 +96,11 @@ pgraft_ha_main(Datum main_arg)
 		/* an error ends the turn, not the process */
 		error_context_stack = NULL;
 		HOLD_INTERRUPTS();
-		EmitErrorReport();
+		MemoryContextSwitchTo(context);
+		report_error();
 		LWLockReleaseAll();
 		ConditionVariableCancelSleep();
 		pgstat_report_wait_end();
-		MemoryContextSwitchTo(context);
 		FlushErrorState();
 		MemoryContextReset(context);
 		RESUME_INTERRUPTS();
@@ -156,6 +158,21 @@ at_exit(int code, Datum arg)
 	SpinLockRelease(&pgraft_ha_shared->latch_lock);
 	here->local.worker_pid = 0;
 	pgraft_ha_publish();
+}
+
+/* On a full disk each turn fails in the same way, and the log may share that disk. */
+static void
+report_error(void)
+{
+	static raft_time reported_at = 0;
+	static int	reported_code = 0;
+	int			code = geterrcode();
+
+	if (code == reported_code && pgraft_monotonic_ms() - reported_at < REPEAT_ERROR_MS)
+		return;
+	EmitErrorReport();
+	reported_code = code;
+	reported_at = pgraft_monotonic_ms();
 }
 
 static long
