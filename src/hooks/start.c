@@ -58,8 +58,10 @@
 #include "common/string.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
+#include "utils/guc_tables.h"
 
 #include "pgraft/claim.h"
+#include "pgraft/compat.h"
 #include "pgraft/copy.h"
 #include "pgraft/hooks.h"
 #include "pgraft/restored.h"
@@ -68,11 +70,13 @@
 #define STANDBY_SIGNAL "standby.signal"
 #define RECOVERY_SIGNAL "recovery.signal"
 #define PROMOTE_SIGNAL "promote"
+#define TARGET_PREFIX "recovery_target"
 
 static void enter_standby_mode(void);
 static bool is_adopted_with_minimal_wal(void);
 static bool undo_unfinished_promotion(const char *marker);
 static bool decide_on_target(void);
+static void pin_target(void);
 static bool is_to_follow(void);
 static void make_durable(const char *path);
 static void set_foreign_timelines_aside(void);
@@ -200,8 +204,7 @@ undo_unfinished_promotion(const char *marker)
  * A primary ignores a recovery target, so tools leave it in the settings after a restore.
  * A standby would stop there.  Somebody who wants that makes recovery.signal, and gets a
  * server that ends its recovery at the target; it is fenced, and "pgraft ha" makes it a
- * standby with that data, to be read.  The settings keep their values, since PostgreSQL would
- * complain at each reload.
+ * standby with that data, to be read.
  *
  * "pgraftctl restore" lets a server recover to the end of the archive, too.
  */
@@ -211,6 +214,7 @@ decide_on_target(void)
 	bool		set = recoveryTarget != RECOVERY_TARGET_UNSET;
 	bool		wanted = set || access(pgraft_ha_path(PGRAFT_RESTORED), F_OK) == 0;
 
+	pin_target();
 	if (wanted && access(RECOVERY_SIGNAL, F_OK) == 0 && !is_to_follow())
 	{
 		ereport(LOG,
@@ -225,6 +229,29 @@ decide_on_target(void)
 	recoveryTarget = RECOVERY_TARGET_UNSET;
 	recoveryTargetTimeLineGoal = RECOVERY_TARGET_TIMELINE_LATEST;
 	return false;
+}
+
+/*
+ * PostgreSQL complains at each reload about a setting that needs a restart and has left the files.
+ * It does not if the value has another source.  An empty value would count as a second target.
+ */
+static void
+pin_target(void)
+{
+	int			n;
+	struct config_generic **settings = pgraft_all_settings(&n);
+
+	for (int i = 0; i < n; i++)
+	{
+		const char *name = settings[i]->name;
+		const char *value;
+
+		if (settings[i]->source != PGC_S_FILE || strncmp(name, TARGET_PREFIX, strlen(TARGET_PREFIX)) != 0)
+			continue;
+		value = GetConfigOption(name, false, false);
+		if (value[0] != '\0')
+			SetConfigOption(name, value, PGC_POSTMASTER, PGC_S_OVERRIDE);
+	}
 }
 
 /*

@@ -52,6 +52,7 @@ restore_member('second');
 append_to_file("$data{1}/postgresql.conf", "recovery_target_name = 'misspelt'\n");
 refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/recovery has failed.*restore the backup again/s, 'restore to a target that the archive lacks');
 ok(!-e "$data{1}.pgraft/restored", 'a restore that failed leaves no wish for the next one');
+like(slurp_file("$data{1}/postgresql.conf"), qr/^recovery_target_name = 'misspelt'/m, 'a restore that failed keeps its target');
 restore_member('second');
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the restored data/, 'restore while the other members work');
 everywhere('second');
@@ -109,8 +110,23 @@ sub restore_member
 
 	rmtree($data{1});
 	system_or_bail('cp', '-a', "$directory/$table", $data{1});
-	append_to_file("$data{1}/postgresql.conf", "recovery_target_name = '$table'\nrecovery_target_action = promote\n");
+	append_to_file("$data{1}/postgresql.conf", "recovery_target_xid = ''\n  Recovery_Target_Name '$table'\r\n");
+	append_to_file("$data{1}/postgresql.auto.conf", "recovery_target_action = promote\n");
 	append_to_file("$data{1}/recovery.signal", '');
+	return;
+}
+
+# A later backup must not contain the target.
+sub without_target
+{
+	my $loaded = $cluster->query(1, 'SELECT pg_conf_load_time()');
+
+	$cluster->wait_until('the files have no recovery target',
+		sub { $cluster->query(1, "SELECT count(*) FROM pg_file_settings WHERE name ILIKE 'recovery_target%' AND setting <> ''") == 0 });
+	$cluster->query(1, 'SELECT pg_reload_conf()');
+	$cluster->wait_until('the server has read its files', sub { $cluster->query(1, "SELECT pg_conf_load_time() > '$loaded'") eq 't' });
+	is($cluster->query(1, "SELECT string_agg(coalesce(name, error), ' ') FROM pg_file_settings WHERE error IS NOT NULL"), '',
+		'PostgreSQL does not miss the recovery target');
 	return;
 }
 
@@ -123,5 +139,6 @@ sub everywhere
 	is($cluster->query(1, "INSERT INTO $table VALUES (2) RETURNING n"), 2, "the table \"$table\" is there again and accepts writes");
 	$cluster->wait_until("server $_ has the table \"$table\"", sub { ($cluster->ask($_, "SELECT sum(n) FROM $table") // '') eq '3' }) for 2, 3;
 	pass('the other members have the restored data');
+	without_target();
 	return;
 }

@@ -23,7 +23,7 @@ const CtlCommand ctl_cmd_restore = {
 	.details = "Makes the server in `DIR` the primary, after a backup was restored into `DIR` with "
 	"`recovery.signal` and a recovery target (PITR).  Starts the server if it is not running."
 	"  The other members take over its data, and lose what is newer.  They may be running, or"
-	" you can start them afterwards.",
+	" you can start them afterwards.  When recovery has ended, it comments out the `recovery_target` settings.",
 	.example = "restore -D /srv/pg/data --timeout 1h",
 	.see = "[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
 	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout, &ctl_opt_yes},

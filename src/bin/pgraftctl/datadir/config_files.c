@@ -252,6 +252,33 @@ ctl_forget_settings(const char *data_directory, const char *const *patterns)
 													  ctl_file_mode(path)));
 }
 
+bool
+ctl_comment_out_settings(const char *data_directory, const char *pattern)
+{
+	CtlConfiguration configuration = {0};
+	const SimpleStringListCell *file;
+	bool		done = true;
+
+	ctl_read_configuration(data_directory, &configuration);
+	for (file = configuration.files.head; file != NULL; file = file->next)
+	{
+		const char *text = ctl_read_or_empty(file->val);
+		const char *edited = text;
+		CtlConfLine line = {0};
+
+		while (ctl_conf_next(text, &line))
+			if (ctl_conf_is(&line, pattern) && ctl_conf_value(&line)[0] != '\0')
+				edited = ctl_conf_comment_out(edited, line.number, "");
+		if (edited == text)
+			continue;
+		if (check_text(file->val, text) && ctl_replace_file(file->val, edited))
+			pg_log_info("commented out the settings \"%s\" in \"%s\"", pattern, file->val);
+		else
+			done = false;
+	}
+	return done;
+}
+
 /* ----------------------------------------------------------------
  * What PostgreSQL says of them
  * ----------------------------------------------------------------

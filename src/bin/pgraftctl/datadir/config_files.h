@@ -50,6 +50,12 @@ extern bool ctl_add_settings(const char *path, const char *entries);
 /* Removes entries from postgresql.auto.conf, by patterns.  Returns false after an error message. */
 extern bool ctl_forget_settings(const char *data_directory, const char *const *patterns);
 
+/*
+ * Comments out each entry that matches the pattern and has a value, in all files that the server reads.
+ * Returns false after an error message.
+ */
+extern bool ctl_comment_out_settings(const char *data_directory, const char *pattern);
+
 /* Returns the value with which the server of that directory would start, or NULL. */
 extern char *ctl_read_setting(const char *data_directory, const char *name);
 

@@ -98,6 +98,15 @@ ctl_wish_restored(const char *data_directory, bool always, uint32 timeline)
 						  0600);
 }
 
+/* The server reports no pending restart for this (src/hooks/start.c). */
+void
+ctl_forget_target(const char *data_directory)
+{
+	if (!ctl_exists(data_directory, "recovery.signal") &&
+		!ctl_comment_out_settings(data_directory, "recovery_target*"))
+		pg_log_error_hint("Remove the settings whose names begin with \"recovery_target\" before the next backup.");
+}
+
 /*
  * This member may have joined after the recovery target.  It would miss its role only after the
  * next failover.

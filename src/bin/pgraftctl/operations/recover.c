@@ -32,6 +32,7 @@
 #include "cluster/local_member.h"
 #include "cluster/query.h"
 #include "operations/lost_data.h"
+#include "operations/pitr.h"
 #include "operations/recover.h"
 #include "server/postmaster.h"
 #include "server/service.h"
@@ -60,9 +61,11 @@ ctl_recover_server(CtlOptions *options)
 		return CTL_FAILED;
 	code = ctl_has_reached_target(connection, options) ? ctl_recover(connection, options) : CTL_FAILED;
 	PQfinish(connection);
-	if (code == CTL_OK)
-		printf("Done.  To add members, run \"pgraftctl join\" with empty directories.\n");
-	return code;
+	if (code != CTL_OK)
+		return code;
+	ctl_forget_target(options->data_directory);
+	printf("Done.  To add members, run \"pgraftctl join\" with empty directories.\n");
+	return CTL_OK;
 }
 
 /* NULL after a message. */

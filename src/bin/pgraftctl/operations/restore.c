@@ -79,7 +79,10 @@ ctl_restore(CtlOptions *options)
 		!ctl_wish_restored(directory, true, timeline))
 		return CTL_FAILED;
 	if (recover_to_target(options))
+	{
+		ctl_forget_target(directory);
 		return wait_for_role(options);
+	}
 	if (ctl_recovery_has_died(directory))
 	{
 		/*

@@ -399,8 +399,11 @@ look(const CtlOptions *options, pid_t postmaster, Life *life)
 	stuck = own.role != NULL && (strcmp(own.role, "reclone") == 0 || strcmp(own.role, "rewind") == 0);
 	restored = stuck && ctl_was_restored(options->data_directory, own.timeline);
 	tell(options, &own, stuck, restored, life);
-	if (life->restores && own.is_primary)
-		life->restores = !ctl_renew_login(options->data_directory);
+	if (life->restores && own.is_primary && ctl_renew_login(options->data_directory))
+	{
+		ctl_forget_target(options->data_directory);
+		life->restores = false;
+	}
 	if (stuck && !restored && ctl_now_ms() >= next_mending)
 		life->mend = find_source(options, &life->source);
 	if (own.silent && ctl_is_replaced(options->data_directory))
