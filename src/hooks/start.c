@@ -232,8 +232,8 @@ decide_on_target(void)
 }
 
 /*
- * PostgreSQL complains at each reload about a setting that needs a restart and has left the files.
- * It does not if the value has another source.  An empty value would count as a second target.
+ * At each reload PostgreSQL complains about a setting that needs a restart and has left the files.
+ * It knows those by this field.  SetConfigOption() would take an empty value for a second target.
  */
 static void
 pin_target(void)
@@ -242,16 +242,9 @@ pin_target(void)
 	struct config_generic **settings = pgraft_all_settings(&n);
 
 	for (int i = 0; i < n; i++)
-	{
-		const char *name = settings[i]->name;
-		const char *value;
-
-		if (settings[i]->source != PGC_S_FILE || strncmp(name, TARGET_PREFIX, strlen(TARGET_PREFIX)) != 0)
-			continue;
-		value = GetConfigOption(name, false, false);
-		if (value[0] != '\0')
-			SetConfigOption(name, value, PGC_POSTMASTER, PGC_S_OVERRIDE);
-	}
+		if (settings[i]->reset_source == PGC_S_FILE &&
+			strncmp(settings[i]->name, TARGET_PREFIX, strlen(TARGET_PREFIX)) == 0)
+			settings[i]->reset_source = PGC_S_OVERRIDE;
 }
 
 /*

@@ -39,6 +39,7 @@ $cluster->stop_run($_, 'TERM') for 1, 2, 3;
 
 rename($data{$_}, "$data{$_}.old") or die "could not rename \"$data{$_}\": $!" for 2, 3;
 succeeds([ 'recover', '--yes', '-D', $data{1} ], qr/Done/, 'recover of a restored server');
+unlike(slurp_file("$data{1}/postgresql.conf"), qr/^recovery_target/m, 'recover comments out the recovery target');
 is($cluster->wait_primary, 1, 'the restored server is the primary');
 is($cluster->query(1, 'INSERT INTO precious VALUES (2) RETURNING n'), 2, 'the restored table accepts writes');
 for my $id (2, 3)

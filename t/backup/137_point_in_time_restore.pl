@@ -54,7 +54,7 @@ refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/recovery has failed.*resto
 ok(!-e "$data{1}.pgraft/restored", 'a restore that failed leaves no wish for the next one');
 like(slurp_file("$data{1}/postgresql.conf"), qr/^recovery_target_name = 'misspelt'/m, 'a restore that failed keeps its target');
 restore_member('second');
-succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the restored data/, 'restore while the other members work');
+succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/ends at recovery_target_name = 'second'.*is the primary, with the restored data/s, 'restore while the other members work');
 everywhere('second');
 ok(!-e "$data{1}.pgraft/restored", 'the wish has ended with its fulfilment');
 before_the_roles();
@@ -122,7 +122,7 @@ sub without_target
 	my $loaded = $cluster->query(1, 'SELECT pg_conf_load_time()');
 
 	$cluster->wait_until('the files have no recovery target',
-		sub { $cluster->query(1, "SELECT count(*) FROM pg_file_settings WHERE name ILIKE 'recovery_target%' AND setting <> ''") == 0 });
+		sub { $cluster->query(1, "SELECT count(*) FROM pg_file_settings WHERE name ILIKE 'recovery_target%'") == 0 });
 	$cluster->query(1, 'SELECT pg_reload_conf()');
 	$cluster->wait_until('the server has read its files', sub { $cluster->query(1, "SELECT pg_conf_load_time() > '$loaded'") eq 't' });
 	is($cluster->query(1, "SELECT string_agg(coalesce(name, error), ' ') FROM pg_file_settings WHERE error IS NOT NULL"), '',

@@ -267,7 +267,7 @@ ctl_comment_out_settings(const char *data_directory, const char *pattern)
 		CtlConfLine line = {0};
 
 		while (ctl_conf_next(text, &line))
-			if (ctl_conf_is(&line, pattern) && ctl_conf_value(&line)[0] != '\0')
+			if (ctl_conf_is(&line, pattern))
 				edited = ctl_conf_comment_out(edited, line.number, "");
 		if (edited == text)
 			continue;

@@ -51,7 +51,7 @@ extern bool ctl_add_settings(const char *path, const char *entries);
 extern bool ctl_forget_settings(const char *data_directory, const char *const *patterns);
 
 /*
- * Comments out each entry that matches the pattern and has a value, in all files that the server reads.
+ * Comments out each entry that matches the pattern, in all files that the server reads.
  * Returns false after an error message.
  */
 extern bool ctl_comment_out_settings(const char *data_directory, const char *pattern);

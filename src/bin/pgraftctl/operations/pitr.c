@@ -32,6 +32,7 @@
 #include "cluster/connection.h"
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
+#include "conf/syntax.h"
 #include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
 #include "operations/join_checks.h"
@@ -42,7 +43,6 @@
 #define ANSWER_MS 2000
 
 static const char *last_reason(char *history);
-static bool ends_at_target(const char *data_directory);
 static bool all_are_down(const char *consensus_directory);
 
 bool
@@ -140,7 +140,7 @@ ctl_look_for_restore(const char *data_directory)
 	char	   *wish;
 	char	   *text;
 
-	if (!ctl_exists(data_directory, "recovery.signal") || !ends_at_target(data_directory))
+	if (!ctl_exists(data_directory, "recovery.signal") || ctl_read_target(data_directory) == NULL)
 		return;
 	directory = ctl_consensus_directory(data_directory);
 	wish = psprintf("%s/" PGRAFT_RESTORED, directory);
@@ -163,23 +163,22 @@ ctl_look_for_restore(const char *data_directory)
 						ctl_program(), data_directory);
 }
 
-static bool
-ends_at_target(const char *data_directory)
+char *
+ctl_read_target(const char *data_directory)
 {
 	static const char *const names[] = {
 		"recovery_target", "recovery_target_name", "recovery_target_time", "recovery_target_xid",
 		"recovery_target_lsn"
 	};
-	bool		set = false;
-	size_t		i;
 
-	for (i = 0; i < lengthof(names) && !set; i++)
+	for (size_t i = 0; i < lengthof(names); i++)
 	{
 		char	   *value = ctl_read_setting(data_directory, names[i]);
 
-		set = value != NULL && value[0] != '\0';
+		if (value != NULL && value[0] != '\0')
+			return ctl_conf_entry(names[i], value);
 	}
-	return set;
+	return NULL;
 }
 
 /* This server, which does not run yet, is one of them. */

@@ -15,6 +15,9 @@ extern bool ctl_was_restored(const char *data_directory, uint32 timeline);
 extern void ctl_report_restored(const char *data_directory);
 extern bool ctl_wish_restored(const char *data_directory, bool always, uint32 timeline);
 
+/* Returns the recovery target as a line of postgresql.conf, or NULL if there is none. */
+extern char *ctl_read_target(const char *data_directory);
+
 /* Comments out the recovery target after its recovery has ended, so that later backups lack it. */
 extern void ctl_forget_target(const char *data_directory);
 

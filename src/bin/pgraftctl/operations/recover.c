@@ -63,7 +63,10 @@ ctl_recover_server(CtlOptions *options)
 	PQfinish(connection);
 	if (code != CTL_OK)
 		return code;
-	ctl_forget_target(options->data_directory);
+
+	/* in mode consensus a standby still stops at its target */
+	if (!ctl_exists(options->data_directory, "standby.signal"))
+		ctl_forget_target(options->data_directory);
 	printf("Done.  To add members, run \"pgraftctl join\" with empty directories.\n");
 	return CTL_OK;
 }

@@ -45,6 +45,7 @@
 #define ALONE_MS 3000			/* without a leader, until the others count as
 								 * absent */
 
+static void print_target(const char *data_directory);
 static bool recover_to_target(const CtlOptions *options);
 static bool find_restored(const char *data_directory, uint32 *timeline);
 static int	wait_for_role(const CtlOptions *options);
@@ -75,6 +76,8 @@ ctl_restore(CtlOptions *options)
 		pg_log_error_hint("Stop the server, restore a backup into this directory with \"recovery.signal\" and a recovery target, and retry the command.");
 		return CTL_FAILED;
 	}
+	if (timeline == 0)
+		print_target(directory);
 	if (!ctl_confirm(options, "All members will continue with this data, and lose what is newer.  Continue?") ||
 		!ctl_wish_restored(directory, true, timeline))
 		return CTL_FAILED;
@@ -94,6 +97,19 @@ ctl_restore(CtlOptions *options)
 		pg_log_error_hint("Check the recovery target and \"restore_command\", restore the backup again, and retry the command.");
 	}
 	return CTL_FAILED;
+}
+
+/* It may be left from an earlier restore, or commented out after one. */
+static void
+print_target(const char *data_directory)
+{
+	const char *target = ctl_read_target(data_directory);
+
+	if (target != NULL)
+		printf("Recovery ends at %s", target);
+	else
+		printf("There is no recovery target, so recovery replays the whole archive.\n");
+	fflush(stdout);
 }
 
 /* False after a message. */
