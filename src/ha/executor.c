@@ -97,12 +97,12 @@ pgraft_ha_main(Datum main_arg)
 		error_context_stack = NULL;
 		HOLD_INTERRUPTS();
 		MemoryContextSwitchTo(context);
+		MemoryContextReset(context);
 		report_error();
 		LWLockReleaseAll();
 		ConditionVariableCancelSleep();
 		pgstat_report_wait_end();
 		FlushErrorState();
-		MemoryContextReset(context);
 		RESUME_INTERRUPTS();
 		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, ERROR_PAUSE_MS,
 						 pgraft_wait_event());
@@ -165,13 +165,14 @@ static void
 report_error(void)
 {
 	static raft_time reported_at = 0;
-	static int	reported_code = 0;
-	int			code = geterrcode();
+	static char reported[256];
+	const char *message = CopyErrorData()->message;
 
-	if (code == reported_code && pgraft_monotonic_ms() - reported_at < REPEAT_ERROR_MS)
+	if (strncmp(message, reported, sizeof(reported) - 1) == 0 &&
+		pgraft_monotonic_ms() - reported_at < REPEAT_ERROR_MS)
 		return;
 	EmitErrorReport();
-	reported_code = code;
+	strlcpy(reported, message, sizeof(reported));
 	reported_at = pgraft_monotonic_ms();
 }
 
