@@ -23,6 +23,7 @@
 #include "cli/reference.h"
 #include "cli/values.h"
 #include "cluster/connection.h"
+#include "cluster/deadline.h"
 #include "commands/commands.h"
 #include "server/locate.h"
 #include "util/environment.h"
@@ -147,6 +148,7 @@ run(const CtlCommand *command, CtlOptions *options)
 	if ((command->server != CTL_NO_SERVER && !ctl_locate_server(options, false)) ||
 		(command->server == CTL_OWNS_SERVER && !ctl_check_not_root()))
 		return CTL_USAGE;
+	ctl_allow_statements(options->timeout_seconds);
 	if (command->run != NULL)
 		return command->run(options);
 	connection = ctl_connect(options);

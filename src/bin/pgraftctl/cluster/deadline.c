@@ -4,7 +4,7 @@
  *	  Waits for the answers of a server, with a deadline.
  *
  * A frozen server, or one whose machine is gone, accepts a connection and leaves it
- * open.  No function here waits for such a server for ever, or after somebody asked
+ * open.  No function here waits for such a server for ever, or long after somebody asked
  * pgraftctl to end.  So a supervisor can always be stopped.  Deadlines use the monotonic
  * clock.
  *
@@ -22,9 +22,16 @@
 #include "cluster/deadline.h"
 #include "cluster/schema.h"
 
+#define SERVER_SECONDS 30		/* for the server's own timeouts, which name a
+								 * cause */
+#define CLEAN_UP_MS 5000		/* for a statement after a signal */
+
 static bool send_query(PGconn *connection, const char *sql, int n_params, const char *const *params);
-static PGresult *take_answer(PGconn *connection, int seconds);
-static bool await_result(PGconn *connection, int64 deadline);
+static PGresult *take_answer(PGconn *connection, int seconds, int grace_ms);
+static bool await_result(PGconn *connection, int64 deadline, int grace_ms);
+static bool await_socket(PGconn *connection, int events, int64 deadline, int grace_ms);
+
+static int	statement_seconds = SERVER_SECONDS;
 
 PGresult *
 ctl_ask(PGconn *connection, const char *sql, int seconds)
@@ -36,7 +43,23 @@ PGresult *
 ctl_ask_with(PGconn *connection, const char *sql, int n_params, const char *const *params,
 			 int seconds)
 {
-	return send_query(connection, sql, n_params, params) ? take_answer(connection, seconds) : NULL;
+	return send_query(connection, sql, n_params, params) ? take_answer(connection, seconds, 0) : NULL;
+}
+
+void
+ctl_allow_statements(int seconds)
+{
+	statement_seconds = seconds + SERVER_SECONDS;
+}
+
+PGresult *
+ctl_statement(PGconn *connection, const char *sql, int n_params, const char *const *params)
+{
+	/* an earlier question had less time */
+	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
+		PQclear(take_answer(connection, statement_seconds, CLEAN_UP_MS));
+	return send_query(connection, sql, n_params, params) ?
+		take_answer(connection, statement_seconds, CLEAN_UP_MS) : NULL;
 }
 
 char *
@@ -71,13 +94,13 @@ send_query(PGconn *connection, const char *sql, int n_params, const char *const 
 }
 
 static PGresult *
-take_answer(PGconn *connection, int seconds)
+take_answer(PGconn *connection, int seconds, int grace_ms)
 {
 	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
 	PGresult   *answer = NULL;
 	PGresult   *next;
 
-	while (await_result(connection, deadline))
+	while (await_result(connection, deadline, grace_ms))
 	{
 		next = PQgetResult(connection);
 		if (next == NULL)
@@ -104,7 +127,7 @@ ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **
 	}
 	if (!send_query(connection, sql, 0, NULL))
 		return 0;
-	while (await_result(connection, deadline))
+	while (await_result(connection, deadline, 0))
 	{
 		PGresult   *next = PQgetResult(connection);
 
@@ -121,12 +144,12 @@ ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **
 PGresult *
 ctl_next_result(PGconn *connection, int seconds)
 {
-	return await_result(connection, ctl_now_ms() + (int64) seconds * 1000) ? PQgetResult(connection) : NULL;
+	return await_result(connection, ctl_now_ms() + (int64) seconds * 1000, 0) ? PQgetResult(connection) : NULL;
 }
 
 /* Whether PQgetResult() would not wait; false when it is time to give up. */
 static bool
-await_result(PGconn *connection, int64 deadline)
+await_result(PGconn *connection, int64 deadline, int grace_ms)
 {
 	for (;;)
 	{
@@ -135,7 +158,7 @@ await_result(PGconn *connection, int64 deadline)
 		if (unsent == 0 && !PQisBusy(connection))
 			return true;
 		if (unsent < 0 ||
-			!ctl_await_socket(connection, unsent > 0 ? POLLIN | POLLOUT : POLLIN, deadline) ||
+			!await_socket(connection, unsent > 0 ? POLLIN | POLLOUT : POLLIN, deadline, grace_ms) ||
 			!PQconsumeInput(connection))
 			return false;
 	}
@@ -144,21 +167,28 @@ await_result(PGconn *connection, int64 deadline)
 bool
 ctl_await_socket(PGconn *connection, int events, int64 deadline)
 {
-	struct pollfd server;
-	int64		left;
+	return await_socket(connection, events, deadline, 0);
+}
 
-	server.fd = PQsocket(connection);
-	server.events = (short) events;
-	while (!ctl_end_requested && (left = deadline - ctl_now_ms()) > 0)
+/* After ctl_end_requested is set, it waits for at most grace_ms. */
+static bool
+await_socket(PGconn *connection, int events, int64 deadline, int grace_ms)
+{
+	struct pollfd server = {.fd = PQsocket(connection), .events = (short) events};
+
+	for (;;)
 	{
-		int			ready = poll(&server, 1, (int) Min(left, CTL_SLICE_MS));
+		int64		now = ctl_now_ms();
+		int			ready;
 
-		if (ready > 0)
-			return true;
-		if (ready < 0 && errno != EINTR)
+		if (ctl_end_requested)
+			deadline = Min(deadline, now + grace_ms);
+		if (now >= deadline)
 			return false;
+		ready = poll(&server, 1, (int) Min(deadline - now, CTL_SLICE_MS));
+		if (ready > 0 || (ready < 0 && errno != EINTR))
+			return ready > 0;
 	}
-	return false;
 }
 
 /* It took a connection and did not answer in time; libpq still waits for it. */

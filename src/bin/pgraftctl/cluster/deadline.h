@@ -18,6 +18,13 @@ extern PGresult *ctl_ask(PGconn *connection, const char *sql, int seconds);
 extern PGresult *ctl_ask_with(PGconn *connection, const char *sql, int n_params,
 							  const char *const *params, int seconds);
 
+/*
+ * Like ctl_ask_with(), for a statement that the command cannot do without.  It may take the time
+ * given to ctl_allow_statements() and 30 s more, and a few seconds after a signal.
+ */
+extern PGresult *ctl_statement(PGconn *connection, const char *sql, int n_params, const char *const *params);
+extern void ctl_allow_statements(int seconds);
+
 /* Like ctl_ask(), for one row.  Returns its first value, or NULL if there is none or it is null. */
 extern char *ctl_ask_text(PGconn *connection, const char *sql, int seconds);
 

@@ -24,6 +24,7 @@
 #include "pgraftctl.h"
 
 #include "cluster/connection.h"
+#include "cluster/deadline.h"
 #include "cluster/objects.h"
 #include "cluster/query.h"
 #include "datadir/member_settings.h"
@@ -108,16 +109,16 @@ ctl_drop_objects(PGconn *connection, const char *place, bool with_extension)
 static void
 run_each(PGconn *connection, const char *query)
 {
-	PGresult   *statements = PQexec(connection, query);
+	PGresult   *statements = ctl_statement(connection, query, 0, NULL);
 	int			i;
 
 	for (i = 0; i < PQntuples(statements); i++)
 	{
 		const char *statement = PQgetvalue(statements, i, 0);
-		PGresult   *result = PQexec(connection, statement);
+		PGresult   *result = ctl_statement(connection, statement, 0, NULL);
 
 		if (PQresultStatus(result) != PGRES_COMMAND_OK && PQresultStatus(result) != PGRES_TUPLES_OK)
-			pg_log_warning("\"%s\" failed: %s", statement, PQresultErrorMessage(result));
+			pg_log_warning("\"%s\" failed: %s", statement, ctl_reason(connection));
 		PQclear(result);
 	}
 	PQclear(statements);

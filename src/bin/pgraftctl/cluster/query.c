@@ -32,10 +32,8 @@ PGresult *
 ctl_query(PGconn *connection, const char *sql, int n_params, const char *const *params,
 		  int *code)
 {
-	char	   *full = ctl_full_names(connection, sql);
-	PGresult   *result = PQexecParams(connection, full, n_params, NULL, params, NULL, NULL, 0);
+	PGresult   *result = ctl_statement(connection, sql, n_params, params);
 
-	pg_free(full);
 	*code = CTL_OK;
 	if (PQresultStatus(result) == PGRES_TUPLES_OK || PQresultStatus(result) == PGRES_COMMAND_OK)
 		return result;
@@ -133,9 +131,12 @@ ctl_report(PGconn *connection, const PGresult *result, int *code)
 	*code = CTL_FAILED;
 	if (state == NULL)
 	{
-		/* the connection broke: nobody knows what became of the statement */
+		/*
+		 * the connection broke or is silent: nobody knows what became of the
+		 * statement
+		 */
 		*code = CTL_UNKNOWN;
-		pg_log_error("%s", PQerrorMessage(connection));
+		pg_log_error("%s", ctl_is_silent(connection) ? "the server did not answer" : PQerrorMessage(connection));
 		pg_log_error_detail("The outcome of the command is unknown.");
 		return;
 	}

@@ -13,7 +13,7 @@
 #include "cli/options.h"
 
 /*
- * Runs a statement, however long it takes.  Returns its result, or NULL after an error message.
+ * Runs a statement with ctl_statement().  Returns its result, or NULL after an error message.
  * *code is set to the exit code.
  */
 extern PGresult *ctl_query(PGconn *connection, const char *sql, int n_params,

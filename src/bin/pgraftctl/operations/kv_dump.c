@@ -30,9 +30,13 @@
 
 #include "cli/streams.h"
 #include "cluster/connection.h"
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "cluster/schema.h"
 #include "operations/kv_dump.h"
+
+#define ROW_SECONDS 300			/* the first row comes after the whole store
+								 * is read */
 
 #define DUMP_BYTES \
 	"SELECT key, value, mod_revision::text FROM pgraft_kv_dump_bytes($1::bytea, $2::integer) ORDER BY 1"
@@ -181,7 +185,7 @@ write_keys(PGconn *connection, FILE *file, DumpEnd *end)
 	int			code = CTL_OK;
 
 	(void) PQsetSingleRowMode(connection);
-	while (PQresultStatus(row = PQgetResult(connection)) == PGRES_SINGLE_TUPLE)
+	while (PQresultStatus(row = ctl_next_result(connection, ROW_SECONDS)) == PGRES_SINGLE_TUPLE)
 	{
 		if (PQgetisnull(row, 0, 0))
 			end->revision = pg_strdup(PQgetvalue(row, 0, 2));

@@ -275,7 +275,8 @@ detach_subscriptions(PGconn *connection, const char *place)
 		PGresult   *result;
 
 		result = PQstatus(database) != CONNECTION_OK ? NULL :
-			PQexec(database, psprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %s SET (slot_name = NONE)", name, name));
+			ctl_statement(database, psprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %s SET (slot_name = NONE)", name, name),
+						  0, NULL);
 		code = PQresultStatus(result) == PGRES_COMMAND_OK ? CTL_OK : CTL_FAILED;
 		if (code == CTL_OK)
 			printf("Subscription %s is disabled in this copy, because its slot belongs to the cluster.\n", name);

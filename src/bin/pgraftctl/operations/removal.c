@@ -21,7 +21,6 @@
 #define END_SECONDS 30
 
 static void end_sessions(PGconn *connection, const char *role);
-static bool has_state(const PGresult *result, const char *state);
 
 /* The role which "pgraftctl join" made for a member. */
 #define FROM_LOGIN_ROLE \
@@ -93,29 +92,21 @@ ctl_drop_role(PGconn *connection, const char *drop)
 	const char *reason;
 
 	/* the server lets nobody else drop it (member_roles.c) */
-	PQclear(PQexec(connection, "SET application_name = 'pgraftctl'"));
-	result = PQexec(connection, drop);
+	PQclear(ctl_statement(connection, "SET application_name = 'pgraftctl'", 0, NULL));
+	result = ctl_statement(connection, drop, 0, NULL);
 
-	while (has_state(result, "25006") && ctl_now_ms() < until)
+	while (ctl_has_state(result, "25006") && ctl_now_ms() < until)
 	{
 		ctl_pause(100);
 		PQclear(result);
-		result = PQexec(connection, drop);
+		result = ctl_statement(connection, drop, 0, NULL);
 	}
 	reason = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
 	if (PQresultStatus(result) != PGRES_COMMAND_OK)
 	{
 		pg_log_warning("could not drop the login role of the member: %s",
-					   reason != NULL ? reason : PQerrorMessage(connection));
+					   reason != NULL ? reason : ctl_reason(connection));
 		pg_log_warning_hint("Run \"%s\" on the primary.", drop);
 	}
 	PQclear(result);
-}
-
-static bool
-has_state(const PGresult *result, const char *state)
-{
-	const char *found = PQresultErrorField(result, PG_DIAG_SQLSTATE);
-
-	return found != NULL && strcmp(found, state) == 0;
 }

@@ -70,6 +70,8 @@ update_in_database(const char *place, const char *name)
 
 		printf("Updating extension \"%s\" in database \"%s\" ...\n", PQgetvalue(rows, i, 0), name);
 		fflush(stdout);
+
+		/* without a deadline, because an update may rewrite large tables */
 		result = PQexec(connection, PQgetvalue(rows, i, 1));
 		if (PQresultStatus(result) != PGRES_COMMAND_OK)
 		{
