@@ -247,8 +247,8 @@ ctl_check_major(const char *data_directory, const CtlSource *source)
 	if (version == 0 || version / 10000 == PG_VERSION_NUM / 10000)
 		return true;
 	pg_log_error("the primary runs PostgreSQL %d, and this server PostgreSQL " PG_MAJORVERSION, version / 10000);
-	pg_log_error_hint("Run \"%s upgrade -D '%s' --to BINDIR\" with the directory of the programs of PostgreSQL %d.",
-					  ctl_program(), data_directory, version / 10000);
+	pg_log_error_hint("Run \"%s upgrade -D %s --to BINDIR\" with the directory of the programs of PostgreSQL %d.",
+					  ctl_program(), ctl_shell_word(data_directory), version / 10000);
 	return false;
 }
 
@@ -394,6 +394,5 @@ take_source(CtlSource *source, PGconn *connection, const char *login, const char
 	source->incarnations = state->incarnations;
 	for (i = 0; i < ctl_count_items(state->ids); i++)
 		if (strcmp(ctl_item_of(state->ids, i), state->node) == 0)
-			source->tcp_address = psprintf("host=%s port=%s", ctl_item_of(state->hosts, i),
-										   ctl_item_of(state->ports, i));
+			source->tcp_address = ctl_place(ctl_item_of(state->hosts, i), ctl_item_of(state->ports, i));
 }

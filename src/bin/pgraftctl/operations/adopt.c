@@ -289,7 +289,7 @@ undo(const CtlOptions *options, CtlRecord *record)
 		!ctl_make_plain(directory, record, false) ||
 		(restart && !ctl_restart_managed(directory, record->unit, options->timeout_seconds)))
 	{
-		pg_log_error_hint("To try again, run \"%s adopt --undo -D '%s'\".", ctl_program(), directory);
+		pg_log_error_hint("To try again, run \"%s adopt --undo -D %s\".", ctl_program(), ctl_shell_word(directory));
 		return CTL_FAILED;
 	}
 	connection = ctl_connect_string(ctl_running_place(options));

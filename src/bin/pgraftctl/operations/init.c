@@ -203,7 +203,7 @@ make_way_for_init(const CtlOptions *options, const char *name, CtlPast *past)
 	{
 		pg_log_error("the server in \"%s\" is running", directory);
 		pg_log_error_detail("\"pgraftctl adopt\" makes a running database a member, and keeps its settings.");
-		pg_log_error_hint("Stop the server with \"pg_ctl stop -D '%s'\", and retry the command, which changes the settings and starts the server again.", directory);
+		pg_log_error_hint("Stop the server with \"pg_ctl stop -D %s\", and retry the command, which changes the settings and starts the server again.", ctl_shell_word(directory));
 	}
 	else if (same)
 	{

@@ -81,8 +81,8 @@ ctl_report_restored(const char *data_directory)
 	pg_log_warning("the server in \"%s\" was restored to a point in time, but the cluster continues with other data",
 				   data_directory);
 	pg_log_warning_detail("The restored data can be read.  It is not replaced automatically.");
-	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D '%s'\".  To give the restored data up, stop this supervisor and run \"%s rejoin -D '%s'\".",
-						ctl_program(), data_directory, ctl_program(), data_directory);
+	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D %s\".  To give the restored data up, stop this supervisor and run \"%s rejoin -D %s\".",
+						ctl_program(), ctl_shell_word(data_directory), ctl_program(), ctl_shell_word(data_directory));
 }
 
 /*
@@ -121,8 +121,8 @@ ctl_renew_login(const char *data_directory)
 
 	if (done && name != NULL && ctl_has_role(data_directory, name))
 	{
-		PGconn	   *member = ctl_connect_within(psprintf("%s host='%s' port=%s replication=true",
-														 ctl_read_login(data_directory), host, PQport(own)),
+		PGconn	   *member = ctl_connect_within(psprintf("%s %s replication=true", ctl_read_login(data_directory),
+														 ctl_place(host, PQport(own))),
 												ANSWER_MS / 1000);
 
 		done = PQstatus(member) == CONNECTION_OK || ctl_make_role(own, data_directory, name);
@@ -159,8 +159,8 @@ ctl_look_for_restore(const char *data_directory)
 	}
 	pg_log_warning("the data in \"%s\" is restored to a point in time, but other members may be running with newer data",
 				   data_directory);
-	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D '%s'\".",
-						ctl_program(), data_directory);
+	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D %s\".",
+						ctl_program(), ctl_shell_word(data_directory));
 }
 
 char *

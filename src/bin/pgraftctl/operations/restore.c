@@ -66,8 +66,8 @@ ctl_restore(CtlOptions *options)
 	if (past.node_id == 0)
 	{
 		pg_log_error("the server in \"%s\" is not a member of a cluster", directory);
-		pg_log_error_hint("To create a new cluster from its database, let the server end its recovery, stop it, and run \"%s init -D '%s'\".",
-						  ctl_program(), directory);
+		pg_log_error_hint("To create a new cluster from its database, let the server end its recovery, stop it, and run \"%s init -D %s\".",
+						  ctl_program(), ctl_shell_word(directory));
 		return CTL_FAILED;
 	}
 	if (!find_restored(directory, &timeline))

@@ -168,7 +168,7 @@ go_on(const CtlOptions *options, CtlUpgrade *upgrade, int *code)
 	}
 	if (options->check)
 	{
-		pg_log_error_hint("To take it back, run \"%s upgrade --undo -D '%s'\".", ctl_program(), options->data_directory);
+		pg_log_error_hint("To take it back, run \"%s upgrade --undo -D %s\".", ctl_program(), ctl_shell_word(options->data_directory));
 		*code = CTL_FAILED;
 		return true;
 	}
@@ -451,7 +451,7 @@ undo(const CtlOptions *options, CtlUpgrade *upgrade)
 		(!upgrade->follows && !ctl_wait_until_primary(options)) ||
 		(upgrade->paused && !resume_cluster(options)) || !ctl_forget_upgrade(upgrade))
 	{
-		pg_log_error_hint("To try again, run \"%s upgrade --undo -D '%s'\".", ctl_program(), directory);
+		pg_log_error_hint("To try again, run \"%s upgrade --undo -D %s\".", ctl_program(), ctl_shell_word(directory));
 		return CTL_FAILED;
 	}
 	printf("The server in \"%s\" runs as before.\n", directory);
@@ -498,8 +498,8 @@ undo_if_abandoned(CtlUpgrade *upgrade)
 	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0)
 	{
 		pg_log_warning("an upgrade of the server in \"%s\" was interrupted, undoing it", upgrade->directory);
-		pg_log_warning_hint("To end the pause of the cluster, run \"%s upgrade --undo -D '%s'\".", ctl_program(),
-							upgrade->directory);
+		pg_log_warning_hint("To end the pause of the cluster, run \"%s upgrade --undo -D %s\".", ctl_program(),
+							ctl_shell_word(upgrade->directory));
 		if (ctl_switch_back(upgrade))
 			(void) ctl_note_upgrade(upgrade, CTL_UPGRADE_NONE);
 	}
@@ -517,7 +517,7 @@ supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade)
 	};
 
 	pg_log_info("the server was upgraded, and its data is in \"%s\" now", upgrade->new_directory);
-	pg_log_info("change the service that runs this command to \"%s run -D '%s'\"", argv[0], upgrade->new_directory);
+	pg_log_info("change the service that runs this command to \"%s run -D %s\"", argv[0], ctl_shell_word(upgrade->new_directory));
 	ctl_exec(argv);
 	pg_log_error("could not execute \"%s\": %m", argv[0]);
 }
