@@ -71,6 +71,7 @@ sub saved_file
 	my $said;
 
 	ok(IPC::Run::run([ 'pgraftctl', hba(2, 'edit', '--yes', '-') ], '<', \$saved, '>', \$said), 'hba edit of standard input');
+	refused([ hba(2, 'edit', '--yes', '-') ], 1, qr/standard input is empty/, 'hba edit after a program that printed nothing');
 	is_deeply([ block(1), block(2) ], [ $clean, $clean ], 'the members have the clean text');
 	is(slurp_file(path(1)) =~ s/^# BEGIN.*?^# END.*?\n//msr, $own, 'the own lines are the same to the byte');
 	is((pgraftctl(hba(1, 'show', '--text')))[1], $clean, 'hba show --text');

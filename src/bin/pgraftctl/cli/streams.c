@@ -78,6 +78,19 @@ ctl_read_input(const char *path)
 	return text.data;
 }
 
+/* The program before the pipe has probably failed if nothing comes. */
+char *
+ctl_read_replacement(const char *path, const char *what)
+{
+	char	   *text = ctl_read_input(path);
+
+	if (text == NULL || text[0] != '\0' || !ctl_is_stream(path))
+		return text;
+	pg_log_error("standard input is empty");
+	pg_log_error_hint("To remove all %s, give a text that has only a comment.", what);
+	return NULL;
+}
+
 /* Blanks belong to the password, as they do for initdb. */
 char *
 ctl_read_password(const char *path)

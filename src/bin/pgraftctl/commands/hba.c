@@ -162,7 +162,7 @@ edit(PGconn *connection, const CtlOptions *options, const CtlRules *present)
 
 	if (path == NULL)
 		return CTL_FAILED;
-	wanted = ctl_read_input(path);
+	wanted = ctl_read_replacement(path, "shared rules");
 	if (wanted != NULL && in_editor && strcmp(wanted, offered) == 0)
 		wanted = present->text;
 	if (wanted != NULL)

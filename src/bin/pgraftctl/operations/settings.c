@@ -528,20 +528,12 @@ edit_in_editor(const CtlSettings *present)
 static bool
 read_settings(const char *path, CtlSettings *wanted)
 {
-	char	   *text = ctl_read_input(path);
+	char	   *text = ctl_read_replacement(path, "shared settings");
 	const char *error;
 	int			number = 0;
 
 	if (text == NULL)
 		return false;
-
-	/* the program before the pipe has probably failed */
-	if (text[0] == '\0' && ctl_is_stream(path))
-	{
-		pg_log_error("standard input is empty");
-		pg_log_error_hint("To reset all shared settings, give a text that has only a comment.");
-		return false;
-	}
 	error = ctl_read_edited(text, wanted, &number);
 	if (error == NULL)
 		return true;
