@@ -21,6 +21,7 @@
 #include "cli/help.h"
 #include "cli/parser.h"
 #include "cli/reference.h"
+#include "cli/streams.h"
 #include "cli/values.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
@@ -111,6 +112,7 @@ main(int argc, char **argv)
 {
 	const CtlCommand *command;
 	CtlOptions	options;
+	int			code;
 
 	pg_logging_init(argv[0]);
 	ctl_set_environment_aside();
@@ -136,7 +138,8 @@ main(int argc, char **argv)
 	if (command == NULL)
 		return CTL_USAGE;
 	options.command_line = argv;
-	return run(command, &options);
+	code = run(command, &options);
+	return code == CTL_OK && !ctl_finish_output() ? CTL_FAILED : code;
 }
 
 static int

@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
+
 #include "cli/streams.h"
 
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
@@ -104,6 +106,21 @@ ctl_read_password(const char *path)
 		return text;
 	pg_log_error("%s has no password in its first line", described(path));
 	return NULL;
+}
+
+/* The reader of a pipe may stop early, and knows that. */
+bool
+ctl_finish_output(void)
+{
+	struct stat status;
+
+	if ((fflush(stdout) == 0 && !ferror(stdout)) || fstat(fileno(stdout), &status) != 0 ||
+		S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode))
+		return true;
+	pg_log_error("could not write to standard output");
+	pg_log_error_detail("The command has done its work, but its output is incomplete.");
+	pg_log_error_hint("Check the free space of that disk.");
+	return false;
 }
 
 static const char *

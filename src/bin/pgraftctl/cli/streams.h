@@ -28,4 +28,7 @@ extern char *ctl_read_replacement(const char *path, const char *what);
 /* Returns the first line of the file without its line end, or NULL after an error. */
 extern char *ctl_read_password(const char *path);
 
+/* Flushes standard output.  Returns false after an error message if a file has lost some of it. */
+extern bool ctl_finish_output(void);
+
 #endif							/* PGRAFTCTL_CLI_STREAMS_H */

@@ -88,11 +88,20 @@ write_durably(const char *path, const char *contents, int mode, bool exact)
 {
 	char	   *temporary = psprintf("%s" TEMPORARY, path);
 	size_t		length = strlen(contents);
-	int			fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, exact ? 0600 : mode);
+	int			fd;
 
+	errno = 0;
+	fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, exact ? 0600 : mode);
 	if (fd < 0 || write(fd, contents, length) != (ssize_t) length ||
 		(exact && fchmod(fd, mode) != 0) || fsync(fd) != 0 || close(fd) != 0)
-		return ctl_fail("could not write file \"%s\": %m", temporary);
+	{
+		/* a short write sets no errno */
+		if (errno == 0)
+			errno = ENOSPC;
+		pg_log_error("could not write file \"%s\": %m", temporary);
+		(void) unlink(temporary);
+		return false;
+	}
 	return durable_rename(temporary, path) == 0;
 }
 
