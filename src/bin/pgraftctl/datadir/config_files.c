@@ -49,6 +49,7 @@ static char *included_path(const char *path, const CtlConfLine *line);
 static bool is_same_name(const char *path, const char *other);
 static bool check_text(const char *path, const char *text);
 static int	find_in_initial_cluster(const char *data_directory, PgraftListedMember *member);
+static bool refuse_files(const char *data_directory);
 static bool write_scratch(const char *path, const char *text);
 
 /* ----------------------------------------------------------------
@@ -336,14 +337,15 @@ find_in_initial_cluster(const char *data_directory, PgraftListedMember *member)
 }
 
 bool
-ctl_check_configuration(const char *data_directory, const CtlConfiguration *configuration)
+ctl_check_readable(const char *data_directory)
 {
 	char	  **argv = ctl_more_arguments(ctl_postgres_command(data_directory), (char *[]) {"-C", "port", NULL});
+	CtlConfiguration configuration = {0};
 	const SimpleStringListCell *file;
-	const char *fault = "";
 
 	fflush(stdout);
-	for (file = configuration->files.head; file != NULL; file = file->next)
+	ctl_read_configuration(data_directory, &configuration);
+	for (file = configuration.files.head; file != NULL; file = file->next)
 	{
 		const char *text = ctl_read_or_empty(file->val);
 
@@ -355,10 +357,28 @@ ctl_check_configuration(const char *data_directory, const CtlConfiguration *conf
 		pg_log_error_hint("Save the file as UTF-8 without a byte order mark, and retry the command.");
 		return false;
 	}
-	if (ctl_run_quietly(argv) == 0 &&
-		(fault = ctl_try_start(data_directory, (char *[]) {argv[0], NULL}, configuration->settings)) == NULL)
+	return ctl_run_quietly(argv) == 0 || refuse_files(data_directory);
+}
+
+bool
+ctl_check_configuration(const char *data_directory, const CtlConfiguration *configuration)
+{
+	const char *fault;
+
+	if (!ctl_check_readable(data_directory))
+		return false;
+	fault = ctl_try_start(data_directory, (char *[]) {ctl_postgres_command(data_directory)[0], NULL},
+						  configuration->settings);
+	if (fault == NULL)
 		return true;
 	fputs(fault, stderr);
+	return refuse_files(data_directory);
+}
+
+/* Returns false. */
+static bool
+refuse_files(const char *data_directory)
+{
 	pg_log_error("the server in \"%s\" would not start again with its configuration files", data_directory);
 	pg_log_error_hint("Fix what PostgreSQL reports above, and retry the command.");
 	return false;

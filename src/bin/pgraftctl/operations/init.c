@@ -158,8 +158,12 @@ check_configuration(const char *directory)
 {
 	char	   *packaged = "the directory that has it";
 
-	if (!ctl_exists(directory, CTL_CONTROL_FILE) || ctl_exists(directory, "postgresql.conf"))
+	if (!ctl_exists(directory, CTL_CONTROL_FILE))
 		return true;
+
+	/* otherwise pgraft.conf would override the values that could not be read */
+	if (ctl_exists(directory, "postgresql.conf"))
+		return ctl_check_readable(directory);
 	if (strncmp(directory, DEBIAN_DATA, strlen(DEBIAN_DATA)) == 0)
 		packaged = psprintf("\"" DEBIAN_CONFIGURATION "%s\"", directory + strlen(DEBIAN_DATA));
 	pg_log_error("the database in \"%s\" has its configuration elsewhere", directory);
