@@ -8,8 +8,9 @@
  *		each member that answers checks the new values, and nothing is changed if one refuses
  *		a login with the new values must succeed (operations/login_trial.c)
  *		the cluster stores them, from where each member takes them, also one that we cannot ask
- *		we wait until the members that answer have read them, and take them back if a login fails now
+ *		we wait until the members that answer have read them
  *		an older value of ALTER SYSTEM would win over them, so it is removed
+ *		if a login fails now, both are taken back
  *		members that need a restart are restarted one after the other, if that is wanted
  *
  * In which order members are restarted does not matter for values that standbys need to have,
@@ -40,6 +41,13 @@
 
 #define ASK_SECONDS 10
 
+/* Columns of find_own_values() */
+typedef enum OwnStatement
+{
+	OWN_RESET = 1,
+	OWN_RESTORE
+} OwnStatement;
+
 static const char *const *arrays_of(const CtlSettings *changes);
 static char *array_of(char *const *texts, int n);
 static int	change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes);
@@ -50,7 +58,8 @@ static int	apply(PGconn *connection, const CtlOptions *options, const CtlSetting
 static int	store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 				  const CtlMember *members, int n);
 static bool wait_for_settings(const CtlMember *member, const CtlOptions *options, const char *revision);
-static void remove_own_values(const CtlMember *member, const CtlSettings *changes);
+static PGresult *find_own_values(const CtlMember *member, const CtlSettings *changes, bool on_trial);
+static void alter_own_values(const CtlMember *member, const PGresult *own, OwnStatement statement);
 static bool report_overruled(const CtlMember *member, const CtlSettings *changes);
 static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
 static int	finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
@@ -219,8 +228,7 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 	else
 		code = apply(connection, options, changes, members, n);
 	for (i = 0; i < n && code == CTL_OK; i++)
-		if (members[i].answers)
-			remove_own_values(&members[i], changes);
+		alter_own_values(&members[i], find_own_values(&members[i], changes, false), OWN_RESET);
 	if (code == CTL_OK)
 		code = finish(options, changes, members, n, report_witnesses(connection, changes));
 	ctl_close_members(members, n);
@@ -290,6 +298,7 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	CtlLoginTrial trial = {.members = members, .n = n};
 	CtlSettings present = {0};
 	CtlSettings back = {0};
+	PGresult  **own = pg_malloc(sizeof(PGresult *) * n);
 	int			code = CTL_OK;
 	int			i;
 
@@ -306,8 +315,17 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 			pg_log_warning("member %s applies the change as soon as it can, without checking it first", members[i].id);
 	if (code == CTL_OK)
 		code = store(connection, options, changes, members, n);
-	if (code != CTL_OK || ctl_verify_logins(&trial))
+	if (code != CTL_OK)
 		return code;
+	for (i = 0; i < n; i++)
+	{
+		own[i] = find_own_values(&members[i], changes, true);
+		alter_own_values(&members[i], own[i], OWN_RESET);
+	}
+	if (ctl_verify_logins(&trial))
+		return CTL_OK;
+	for (i = 0; i < n; i++)
+		alter_own_values(&members[i], own[i], OWN_RESTORE);
 	for (i = 0; i < changes->n; i++)
 	{
 		int			j = ctl_find_setting(&present, changes->names[i]);
@@ -354,33 +372,47 @@ wait_for_settings(const CtlMember *member, const CtlOptions *options, const char
 	return false;
 }
 
-/* What ALTER SYSTEM has set on the member wins over what is set for all of them. */
-static void
-remove_own_values(const CtlMember *member, const CtlSettings *changes)
+/*
+ * What ALTER SYSTEM has set on the member wins over what is set for all of them.  Returns a row for each
+ * such value.  on_trial: only those that ctl_verify_logins() tries.  None is a list of quoted names, so
+ * ALTER SYSTEM can restore them from one literal.
+ */
+static PGresult *
+find_own_values(const CtlMember *member, const CtlSettings *changes, bool on_trial)
 {
-	PGresult   *own = ctl_ask_with(member->connection,
-								   "SELECT DISTINCT format('ALTER SYSTEM RESET %I', f.name), f.name"
-								   " FROM unnest($1::text[], $2::text[]) c (name, value) JOIN pg_file_settings f ON lower(f.name) = lower(c.name)"
-								   " WHERE c.value IS NOT NULL AND f.sourcefile LIKE '%/postgresql.auto.conf'",
-								   2, arrays_of(changes), ASK_SECONDS);
-	char	   *loaded;
-	int			i;
+	return !member->answers ? NULL :
+		ctl_ask_with(member->connection,
+					 psprintf("SELECT DISTINCT ON (s.name) s.name, format('ALTER SYSTEM RESET %%I', s.name),"
+							  " format('ALTER SYSTEM SET %%I = %%L', s.name, s.setting)"
+							  " FROM (SELECT lower(name) AS name, setting, seqno FROM pg_file_settings"
+							  " WHERE sourcefile LIKE '%%/postgresql.auto.conf') s"
+							  " JOIN unnest($1::text[], $2::text[]) c (name, value) ON lower(c.name) = s.name"
+							  " WHERE c.value IS NOT NULL AND %s = (s.name IN (SELECT lower(name) FROM pg_settings WHERE context = 'sighup'))"
+							  " ORDER BY s.name, s.seqno DESC", on_trial ? "true" : "false"),
+					 2, arrays_of(changes), ASK_SECONDS);
+}
 
-	for (i = 0; i < PQntuples(own); i++)
+/* Removes or restores these values, and waits until the member has read its files. */
+static void
+alter_own_values(const CtlMember *member, const PGresult *own, OwnStatement statement)
+{
+	const char *done = statement == OWN_RESET ? "removed" : "restored";
+	char	   *loaded;
+
+	if (PQntuples(own) == 0)
+		return;
+	for (int i = 0; i < PQntuples(own); i++)
 	{
-		PGresult   *result = ctl_ask(member->connection, PQgetvalue(own, i, 0), ASK_SECONDS);
+		PGresult   *result = ctl_ask(member->connection, PQgetvalue(own, i, statement), ASK_SECONDS);
 
 		if (PQresultStatus(result) == PGRES_COMMAND_OK)
-			printf("Member %s had its own value of %s by ALTER SYSTEM.  That value is removed.\n",
-				   member->id, PQgetvalue(own, i, 1));
+			printf("Member %s had its own value of %s by ALTER SYSTEM.  That value is %s.\n",
+				   member->id, PQgetvalue(own, i, 0), done);
 		else
-			pg_log_warning("member %s keeps its own value of %s: %s", member->id, PQgetvalue(own, i, 1),
-						   PQerrorMessage(member->connection));
+			pg_log_warning("the own value of %s on member %s could not be %s: %s", PQgetvalue(own, i, 0),
+						   member->id, done, ctl_reason(member->connection));
 		PQclear(result);
 	}
-	PQclear(own);
-	if (i == 0)
-		return;
 	loaded = ctl_ask_text(member->connection, "SELECT pg_conf_load_time() FROM pg_reload_conf()", ASK_SECONDS);
 	if (loaded != NULL)
 		(void) ctl_wait_until(member->connection,
