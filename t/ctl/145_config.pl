@@ -228,6 +228,8 @@ sub editor
 	IPC::Run::run(\@from_input, '<', \"\xEF\xBB\xBF$shared\r\ntemp_buffers = 9MB", '>', \$said, '2>', \$error);
 	like("$said$error", qr/^\+temp_buffers = '9MB'\nDone/, 'config edit reads standard input');
 	refused([ @from_input[ 1 .. $#from_input ] ], 1, qr/standard input is empty/, 'config edit after a program that printed nothing');
+	append_to_file("$directory/shared", "\r\n");
+	refused([ 'config', 'edit', '--yes', at(1), "$directory/shared" ], 1, qr/file ".*shared" is empty/, 'config edit with a blank file');
 	append_to_file("$directory/shared", $shared);
 	succeeds([ 'config', 'edit', '--yes', at(1), "$directory/shared" ], qr/^-temp_buffers = '9MB'\nDone/, 'config edit with a file');
 	ok(-e "$directory/shared", "the user's file stays");

@@ -80,17 +80,15 @@ ctl_read_input(const char *path)
 	return text.data;
 }
 
-/* The program before the pipe has probably failed if nothing comes. */
-char *
-ctl_read_replacement(const char *path, const char *what)
+/* The program that was to write the text has probably failed. */
+bool
+ctl_check_not_blank(const char *text, const char *path, const char *what)
 {
-	char	   *text = ctl_read_input(path);
-
-	if (text == NULL || text[0] != '\0' || !ctl_is_stream(path))
-		return text;
-	pg_log_error("standard input is empty");
+	if (text[strspn(text, " \t\r\n")] != '\0')
+		return true;
+	pg_log_error("%s is empty", described(path));
 	pg_log_error_hint("To remove all %s, give a text that has only a comment.", what);
-	return NULL;
+	return false;
 }
 
 /* Blanks belong to the password, as they do for initdb. */

@@ -162,10 +162,10 @@ edit(PGconn *connection, const CtlOptions *options, const CtlRules *present)
 
 	if (path == NULL)
 		return CTL_FAILED;
-	wanted = ctl_read_replacement(path, "shared rules");
+	wanted = ctl_read_input(path);
 	if (wanted != NULL && in_editor && strcmp(wanted, offered) == 0)
 		wanted = present->text;
-	if (wanted != NULL)
+	if (wanted != NULL && (in_editor || present->text[0] == '\0' || ctl_check_not_blank(wanted, path, "shared rules")))
 		code = ctl_replace_rules(connection, options, present, wanted, true);
 	if (code == CTL_RULES_OUTDATED)
 		code = refuse_outdated();

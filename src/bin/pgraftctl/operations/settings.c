@@ -65,7 +65,7 @@ static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
 static int	finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 				   bool has_witness);
 static char *edit_in_editor(const CtlSettings *present);
-static bool read_settings(const char *path, CtlSettings *wanted);
+static bool read_settings(const char *path, bool may_be_blank, CtlSettings *wanted);
 static bool find_differences(const CtlSettings *present, const CtlSettings *wanted, CtlSettings *changes);
 
 /* ----------------------------------------------------------------
@@ -530,7 +530,7 @@ ctl_config_edit(PGconn *connection, const CtlOptions *options)
 		path = edit_in_editor(&present);
 	if (path == NULL)
 		return CTL_FAILED;
-	if (!read_settings(path, &wanted))
+	if (!read_settings(path, options->n_arguments == 0 || present.n == 0, &wanted))
 		code = CTL_FAILED;
 	else if (!find_differences(&present, &wanted, &changes))
 		printf("Nothing was changed.\n");
@@ -558,13 +558,13 @@ edit_in_editor(const CtlSettings *present)
 
 /* Returns false after an error message. */
 static bool
-read_settings(const char *path, CtlSettings *wanted)
+read_settings(const char *path, bool may_be_blank, CtlSettings *wanted)
 {
-	char	   *text = ctl_read_replacement(path, "shared settings");
+	char	   *text = ctl_read_input(path);
 	const char *error;
 	int			number = 0;
 
-	if (text == NULL)
+	if (text == NULL || (!may_be_blank && !ctl_check_not_blank(text, path, "shared settings")))
 		return false;
 	error = ctl_read_edited(text, wanted, &number);
 	if (error == NULL)
