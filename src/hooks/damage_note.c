@@ -80,6 +80,9 @@ is_damage(const ErrorData *error)
 		case ERRCODE_UNDEFINED_FILE:
 		case ERRCODE_WRONG_OBJECT_TYPE:
 			return true;
+		case ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE:
+			return error->funcname != NULL && (strcmp(error->funcname, "read_backup_label") == 0 ||
+											   strcmp(error->funcname, "read_tablespace_map") == 0);
 		case ERRCODE_INTERNAL_ERROR:
 
 			/*

@@ -36,6 +36,7 @@ is($cluster->wait_until('server 3 answers', sub { $cluster->ask(3, 'SELECT n FRO
 leftovers();
 wrong_configuration();
 silent_copy();
+refused_logins();
 copy_in_vain();
 done_testing();
 
@@ -155,6 +156,25 @@ sub catch_copy
 	return $cluster->query(1, "SELECT pid $waiting");
 }
 
+# The command of the hint runs on a terminal.
+sub refused_logins
+{
+	my $advice = qr/is damaged, stop this supervisor and run: (pgraftctl rejoin .*)/;
+
+	overwrite("$data{3}/global/pg_filenode.map", '');
+	$cluster->start_run(3);
+	$cluster->wait_until('the supervisor names a command', sub { $cluster->said(3) =~ $advice });
+	my ($command) = $cluster->said(3) =~ $advice;
+	stop_supervisor();
+	ok(IPC::Run::run([ 'script', '-qec', "$command --yes --no-start", '/dev/null' ], '<pipe', Symbol::gensym(), '>', \my $said),
+		'the command repairs a standby that refuses each login');
+	like($said, qr{\d+/\d+ kB \(\d+%\)}, 'a terminal shows the progress of the copy');
+	$cluster->start_run(3);
+	is($cluster->wait_until('server 3 answers', sub { $cluster->ask(3, 'SELECT n FROM t') }), 42, 'the server accepts logins again');
+	stop_supervisor();
+	return;
+}
+
 # As if the server had never worked after that copy.
 sub copy_in_vain
 {
@@ -164,6 +184,11 @@ sub copy_in_vain
 	$cluster->wait_until('the server has failed three times', sub { failed_starts() >= 3 });
 	like($cluster->said(3), qr/recovery fails with SQLSTATE XX00.*has not helped.*rejoin -D/s, 'the supervisor says why it gives up');
 	unlike($cluster->said(3), qr/Cloning/, 'a copy that did not help is not repeated');
+	stop_supervisor();
+	overwrite("$data{3}/backup_label", '');
+	$cluster->start_run(3);
+	$cluster->wait_until('the server has failed three times', sub { failed_starts() >= 3 });
+	like($cluster->said(3), qr/recovery fails with SQLSTATE 55000/, 'an empty backup_label counts as damage');
 	stop_supervisor();
 	return;
 }

@@ -429,8 +429,12 @@ tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Li
 		pg_log_info("the server in \"%s\" cannot follow, repairing it with the primary's data",
 					options->data_directory);
 	else if (own->role == NULL)
+	{
 		pg_log_warning("the server in \"%s\" can only be restarted, not repaired: %s",
 					   options->data_directory, status);
+		pg_log_warning_hint("If the data of this standby is damaged, stop this supervisor and run: %s rejoin --force -D %s",
+							ctl_program(), ctl_shell_word(options->data_directory));
+	}
 	else if (life->said != NULL && strncmp(life->said, "its role", 8) == 0)
 		pg_log_info("the role of the server in \"%s\" is known now: %s", options->data_directory, status);
 	pg_free(life->said);
