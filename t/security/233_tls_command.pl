@@ -64,6 +64,8 @@ sub move
 refuses([ $one, 'node1', 'no good' ], qr/^2 .*invalid member name/, 'a bad last name');
 refuses([ $one, 'node1', "node2\r" ], qr/^2 .*invalid member name/, 'a name from a file with CRLF');
 refuses([ $one, 'node1', 'node2=a:1' ], qr/^2 .*invalid address/, 'a bad last address');
+refuses([ $one, 'node1=10.0.0.999' ], qr/^2 .*invalid address/, 'a mistyped IP address');
+refuses([ $one, 'node1=10.0.0.1, Node2', 'node2' ], qr/^2 .*name of another member/, "another member's name as an address");
 refuses([ $one, 'node1', 'ca' ], qr/^2 .*reserved/, 'the name of the CA');
 refuses([ $one, 'node1', 'node1=a' ], qr/^2 .*given twice/, 'a repeated name');
 

@@ -55,6 +55,7 @@ typedef struct Pair
 typedef STACK_OF(X509) Chain;
 
 static bool parse_member(const char *directory, const char *argument, Pair *pairs, int n);
+static bool check_addresses(const Pair *members, int n);
 static void name_pair(Pair *pair, const char *directory, const char *name);
 static char *alternative_names(const char *name, char *addresses);
 static bool prepare_ca(Pair *ca, Chain **trusted);
@@ -84,6 +85,8 @@ ctl_make_certificates(const char *path, char *const *members, int n_members)
 	for (int i = 1; i <= n_members; i++)
 		if (!parse_member(directory, members[i - 1], pairs, i))
 			return CTL_USAGE;
+	if (!check_addresses(pairs + 1, n_members))
+		return CTL_USAGE;
 	if (!prepare_ca(&pairs[0], &trusted))
 		return CTL_FAILED;
 	for (int i = 1; i <= n_members; i++)
@@ -127,6 +130,18 @@ parse_member(const char *directory, const char *argument, Pair *pairs, int n)
 	return pairs[n].alternatives != NULL;
 }
 
+/* A certificate with another member's name would let its owner act as that member. */
+static bool
+check_addresses(const Pair *members, int n)
+{
+	for (int i = 0; i < n; i++)
+		for (int j = 0; j < n; j++)
+			if (i != j && strcasestr(psprintf("%s,", members[i].alternatives), psprintf(",DNS:%s,", members[j].name)) != NULL)
+				return ctl_fail("address \"%s\" of member \"%s\" is the name of another member", members[j].name,
+								members[i].name);
+	return true;
+}
+
 static void
 name_pair(Pair *pair, const char *directory, const char *name)
 {
@@ -149,10 +164,12 @@ alternative_names(const char *name, char *addresses)
 	while ((address = strsep(&addresses, ",")) != NULL)
 	{
 		struct in6_addr bytes;
-		bool		is_numeric = inet_pton(AF_INET, address, &bytes) == 1 ||
-			inet_pton(AF_INET6, address, &bytes) == 1;
+		bool		is_numeric;
 
-		if (!is_numeric && (address[0] == '\0' || address[strspn(address, HOST_LETTERS)] != '\0'))
+		address += strspn(address, " ");
+		is_numeric = inet_pton(AF_INET, address, &bytes) == 1 || inet_pton(AF_INET6, address, &bytes) == 1;
+		if (!is_numeric && (address[strspn(address, "0123456789.")] == '\0' ||
+							address[strspn(address, HOST_LETTERS)] != '\0'))
 		{
 			pg_log_error("invalid address of member \"%s\": \"%s\"", name, address);
 			pg_log_error_hint("Use IP addresses or host names, without a port.");
