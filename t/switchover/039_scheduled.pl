@@ -65,6 +65,9 @@ sub wishes
 	command_like([ @ctl, '--cancel' ], qr/Cancelled/, 'pgraftctl switchover --cancel');
 	command_like([ @ctl, '--cancel' ], qr/Nothing to do/, '--cancel without a scheduled switchover does nothing');
 	command_fails_like([ @ctl, '--at', '2099-01-31 23:00 UTC+2' ], qr/offset .* is ambiguous/, 'a zone whose sign PostgreSQL reverses is refused');
+	command_fails_like([ @ctl, '--at', "$_ 23:00 UTC" ], qr/date .* is ambiguous/, "$_ is refused") for '31.12.30', '01/02/2099';
+	command_like([ @ctl, '--at', "$_ 12:00" ], qr/^Scheduled for 2099-01-31 /, "$_ has one meaning") for '31.01.2099', '01/31/2099';
+	command_like([ @ctl, '--cancel' ], qr/Cancelled/, 'that switchover is cancelled');
 	command_fails_like([ @ctl, '--at', 'yesterday' ], qr/for a time in the future/, 'a time that has passed is refused');
 	is($cluster->wait_primary, $primary, 'the primary is unchanged before the scheduled time');
 	return;

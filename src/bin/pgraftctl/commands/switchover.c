@@ -18,12 +18,14 @@
 
 #include "cli/parser.h"
 #include "cluster/connection.h"
+#include "cluster/deadline.h"
 #include "cluster/members.h"
 #include "cluster/query.h"
 #include "commands/commands.h"
 #include "operations/switchover.h"
 
 static int	run(CtlOptions *options);
+static bool choose_date_order(PGconn *connection);
 static int	schedule(PGconn *connection, const char *target);
 
 static const char *at = NULL;
@@ -77,11 +79,40 @@ run(CtlOptions *options)
 	else if (cancel)
 		code = ctl_run_function(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, "Cancelled.");
 	else if (at != NULL)
-		code = schedule(connection, target);
+		code = choose_date_order(connection) ? schedule(connection, target) : CTL_USAGE;
 	else
 		code = ctl_switch_over(connection, options, target);
 	PQfinish(connection);
 	return code;
+}
+
+/* Lets the session read the date in an order that fits.  Returns false after an error if two disagree. */
+static bool
+choose_date_order(PGconn *connection)
+{
+	static const char *const styles[] = {"SET DateStyle = YMD", "SET DateStyle = MDY", "SET DateStyle = DMY"};
+	const char *fitting = styles[0];
+	const char *date = NULL;
+
+	for (size_t i = 0; i < lengthof(styles); i++)
+	{
+		PGresult   *read;
+
+		PQclear(ctl_statement(connection, styles[i], 0, NULL));
+		read = ctl_statement(connection, "SELECT $1::timestamptz::date", 1, &at);
+		if (PQntuples(read) != 1)
+			continue;
+		if (date != NULL && strcmp(date, PQgetvalue(read, 0, 0)) != 0)
+		{
+			pg_log_error("the date in \"%s\" is ambiguous: it can mean %s or %s", at, date, PQgetvalue(read, 0, 0));
+			pg_log_error_hint("Write the date as YYYY-MM-DD.");
+			return false;
+		}
+		date = PQgetvalue(read, 0, 0);
+		fitting = styles[i];
+	}
+	PQclear(ctl_statement(connection, fitting, 0, NULL));
+	return true;
 }
 
 /* Says which moment the server has understood, because its time zone need not be the user's. */
