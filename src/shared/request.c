@@ -543,6 +543,8 @@ pgraft_hint_no_leader(void)
 	PgraftStatus *status = palloc(sizeof(PgraftStatus));
 
 	pgraft_read_status(status);
+	if (status->num_nodes == 0 && pgraft_node_id > 1 && pgraft_initial_cluster[0] != '\0')
+		return errhint("Call pgraft_init() on the first member of \"pgraft.initial_cluster\", which then invites this one.");
 	if (pgraft_find_majority(status) != PGRAFT_MAJORITY_LOST)
 		return errhint("A majority of the voters must be running and reach each other; see pg_stat_pgraft_network.");
 	return errhint("A majority of the voters must be running and reach each other; see pg_stat_pgraft_network.  If the majority is permanently lost, \"pgraftctl recover -D %s\" creates a new cluster from this member.",

@@ -8,6 +8,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -35,6 +36,8 @@ like(slurp_file($cluster->node(2)->logfile), qr/WARNING: +invalid value for "pgr
 
 $cluster->node(2)->append_conf('postgresql.conf', 'pgraft.name = beta');
 $cluster->node(2)->restart;
+eventually(sub { ($cluster->try_query(2, "SET pgraft.request_timeout = '200ms'; SELECT pgraft_init()"))[2] },
+	qr/HINT: +Call pgraft_init\(\) on the first member/, 'pgraft_init() on another member names the first one');
 $cluster->query(1, "SET pgraft.request_timeout = '60s'; SELECT pgraft_init()");
 $cluster->eventually_is(1, q{SELECT string_agg(concat_ws(' ', node_id, address, port), ', ' ORDER BY node_id) FROM pgraft_get_nodes()},
 	"1 127.0.0.1 $first, 2 localhost $second", 'the list gives each member its id, address and port');
