@@ -20,6 +20,7 @@ my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.
 my @certificates = ('--certificates', "$directory/tls");
 
 init_that_cannot_work();
+init_with_unreadable_configuration();
 init_that_was_killed();
 join_that_cannot_work();
 join_that_was_killed();
@@ -46,6 +47,25 @@ sub init_that_cannot_work
 	system_or_bail('cp', "$directory/tls/node2.$_", "$directory/tls/node1.$_") for 'crt', 'key';
 	refused([ 'init', member_options(1), @certificates ], 1, qr/is for "node2", but this member is "node1"/, 'init with the certificate of another member');
 	ok(!-e $data{1} && !-e "$data{1}.join", 'a refused init leaves no files');
+	return;
+}
+
+sub init_with_unreadable_configuration
+{
+	my $existing = "$directory/existing";
+	my $file = "$existing/postgresql.conf";
+
+	system_or_bail('initdb', '--no-sync', '-D', $existing);
+	for my $form ([ 'a typo', "work_mem = 'much\n", qr/syntax error .* line 1/ ], [ 'a zero byte', "#\n#\0\nport = 1\n", qr/line 2 .* zero byte/ ],
+		[ 'a byte order mark', "\xEF\xBB\xBFport = 1\n", qr/byte order mark/ ])
+	{
+		my ($what, $text, $cause) = @$form;
+
+		unlink($file);
+		append_to_file($file, $text);
+		refused([ 'init', member_options(1), '-D', $existing ], 1, $cause, "init of a database with $what");
+		ok(slurp_file($file) eq $text && !-e "$existing/pgraft.conf", "with $what no file is changed");
+	}
 	return;
 }
 

@@ -32,6 +32,8 @@ sub kv
 is(kv('ls', @at), '', 'ls prints nothing for an empty store');
 like(kv('put', @at, 'a', 'f'), qr/^\d+$/, 'put prints a revision');
 is(kv('get', @at, 'a'), "f\n", 'get prints the value');
+command_fails_like([ 'sh', '-c', 'exec pgraftctl kv get "$@" a >/dev/full', '-', @at ], qr/could not write to standard output/,
+	'get fails if the disk of its output is full');
 kv('put', @at, 'b', '');
 is(kv('get', @at, 'b'), "\n", 'a value may be empty');
 kv('put', @at, '--', 'c', '-p');
@@ -62,6 +64,7 @@ restore_all_or_nothing();
 other_encodings();
 $cluster->query(1, "SELECT count(pgraft_kv_put('m/' || i, repeat('x', 100000))) FROM generate_series(1, 300) i");
 list_with_little_memory();
+restore_with_little_memory();
 dump_while_a_client_writes();
 restore_into_a_full_store();
 
@@ -155,6 +158,13 @@ sub list_with_little_memory
 
 	like($said, qr/\A30000000$/m, 'the view has all values of a large store');
 	cmp_ok($kb{VmHWM} - $kb{RssShmem} - $kb{RssFile}, '<', 15000, 'a session does not copy the store into its own memory');
+	return;
+}
+
+sub restore_with_little_memory
+{
+	command_like([ 'bash', '-c', 'ulimit -d 20000; pgraftctl kv dump "$@" - 2>/dev/null | pgraftctl kv restore --yes "$@" -', '-', @at ],
+		qr/^Restored \d{3} keys/, '30 MB are dumped and restored in 20 MB of memory');
 	return;
 }
 

@@ -42,6 +42,12 @@ $cluster->wait_counting(1, 2, 3);
 refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*"hostssl".*taken back/s,
 	'config set ssl=off with hostssl rules');
 is($cluster->ask(1, 'SHOW ssl'), 'on', 'that change is taken back');
+eventually(sub { $cluster->ask($_, 'SHOW ssl') }, 'on', "member $_ has its old value") for 2, 3;
+$cluster->query($_, 'ALTER SYSTEM SET ssl = on') for 1 .. 3;
+refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*taken back/s,
+	'config set ssl=off behind a value of ALTER SYSTEM');
+like(slurp_file("$data{$_}/postgresql.auto.conf"), qr/^ssl = 'on'/m, "member $_ has its own value again") for 1 .. 3;
+$cluster->query($_, 'ALTER SYSTEM RESET ssl') for 1 .. 3;
 eventually(sub { $cluster->ask($_, 'SHOW ssl') }, 'on', "member $_ has SSL") for 2, 3;
 bad_renewals();
 revocation();
