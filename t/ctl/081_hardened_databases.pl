@@ -107,12 +107,14 @@ sub diverge
 		$cluster->wait_until("server $other has a receiver", sub { app($other, 'SELECT pid FROM pg_stat_wal_receiver') })
 	} grep { $_ != $id } 1 .. 3;
 
+	$cluster->hold_sync_set($id);
 	kill('STOP', @standbys);
 	my $writer = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection($id) =~ s/dbname=postgres/dbname=app/r, '-c',
 			'CREATE TABLE public.own AS SELECT g FROM generate_series(1, 600000) g' ], '<', \'', '>&', \my $ignored);
 	$cluster->wait_until('WAL is written that standbys do not have',
 		sub { (app($id, 'SELECT min(pg_current_wal_flush_lsn() - flush_lsn) > 16000000 FROM pg_stat_replication WHERE flush_lsn IS NOT NULL') // '') eq 't' });
 	kill('KILL', slurp_file("$data{$id}/postmaster.pid") =~ /^(\d+)/);
+	$cluster->node($id)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
 	kill('CONT', @standbys);
 	$writer->finish;
 	return $id;

@@ -10,6 +10,7 @@ use warnings FATAL => 'all';
 
 use List::Util qw(any);
 use PgraftCtl qw(:DEFAULT %run);
+use PgraftEventually;
 use PgraftWriter;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -195,7 +196,7 @@ sub maintenance
 	is($cluster->status_of($id, '/replica', method => 'HEAD'), 200, 'load balancers send readers before the maintenance');
 	succeeds([ 'maintenance', at($other), "node$id", 'on' ], qr/^Member $id is in maintenance until "pgraftctl maintenance $id off/, 'maintenance on');
 	$cluster->wait_until('commits do not wait for the member', sub { $counts->() eq 'f' });
-	is($cluster->status_of($id, '/replica', method => 'HEAD'), 503, 'load balancers send no readers to a member in maintenance');
+	eventually(sub { $cluster->status_of($id, '/replica', method => 'HEAD') }, 503, 'load balancers send no readers to a member in maintenance');
 	is($cluster->status_of($other, '/replica'), 200, 'but to the other one');
 	$cluster->wait_until('all members show it', sub { ($cluster->ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'maintenance'") // '') =~ /Member $id is in maintenance/ });
 	refused([ 'switchover', '--yes', at($primary), $id ], 1, qr/is in maintenance/, 'switchover to a member in maintenance');
@@ -205,7 +206,7 @@ sub maintenance
 	succeeds([ 'switchover', '--yes', at($primary) ], qr/member $other is the primary/, 'a switchover chooses another member');
 	succeeds([ 'maintenance', at($id), $id, 'off' ], qr/^The maintenance of member $id has ended/, 'maintenance off');
 	$cluster->wait_counting($other, $id);
-	is($cluster->status_of($id, '/replica'), 200, 'readers come back after the maintenance');
+	eventually(sub { $cluster->status_of($id, '/replica') }, 200, 'readers come back after the maintenance');
 	return;
 }
 

@@ -167,6 +167,7 @@ sub own_key
 sub away
 {
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$absent});
+	$cluster->wait_until('a majority answers', sub { defined $cluster->ask($standby, 'SELECT revision FROM public.pgraft_hba()') });
 	my ($status, $said, $error) = pgraftctl('config', 'set', at($standby), 'work_mem=6MB');
 	is($status, 0, 'config set without one member');
 	like($error, qr/could not connect to member $absent.*member $absent applies the change as soon as it can/s, 'the missing member is named');

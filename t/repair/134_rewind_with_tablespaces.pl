@@ -22,10 +22,12 @@ $cluster->wait_counting(1, 2, 3);
 
 # it dies with WAL that nobody else has
 my @senders = split /\n/, $cluster->query(1, 'SELECT pid FROM pg_stat_replication');
+$cluster->hold_sync_set(1);
 kill('STOP', @senders) == 2 or die 'could not stop the walsenders';
 $cluster->query(1, 'SET synchronous_commit = local; CREATE TABLE own AS SELECT generate_series(1, 1000)');
 my ($postmaster) = slurp_file("$data{1}/postmaster.pid") =~ /^(\d+)/;
 kill('KILL', $postmaster, @senders);
+$cluster->node(1)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
 $cluster->wait_until('the killed postmaster has ended', sub { !kill(0, $postmaster) });
 
 my $new = $cluster->wait_primary(not => 1);

@@ -52,9 +52,11 @@ sub diverge
 	}
 	my @senders = split /\n/, $cluster->query($id, 'SELECT pid FROM pg_stat_replication');
 	my $postmaster = $cluster->postmaster($id);
+	$cluster->hold_sync_set($id);
 	kill('STOP', @senders) == 2 or die 'could not stop the walsenders';
 	$cluster->query($id, 'SET synchronous_commit = local; INSERT INTO t VALUES (-1)');
 	kill('KILL', $postmaster, @senders);
+	$cluster->node($id)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
 	$cluster->wait_until('the killed postmaster has ended', sub { !kill(0, $postmaster) });
 	my $new = $cluster->wait_primary(not => $id);
 	$cluster->query($new, 'CHECKPOINT');
