@@ -66,7 +66,7 @@ sub prefer
 	for my $id ($cluster->ids)
 	{
 		$cluster->wait_until("server $id knows who is preferred",
-			sub { ($cluster->ask($id, 'SELECT node_id FROM pgraft_ha_members() ORDER BY priority DESC, node_id LIMIT 1') // 0) == $preferred });
+			sub { ($cluster->ask($id, 'SELECT node_id FROM pgraft_ha_members() ORDER BY priority DESC, node_id LIMIT 1') || 0) == $preferred });
 	}
 	return;
 }

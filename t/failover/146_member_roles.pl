@@ -65,7 +65,7 @@ sub nobody_by_itself
 	$cluster->kill9(2);
 
 	# until then the reports are those of the last failover
-	$cluster->wait_until('the next epoch begins', sub { ($cluster->ask(1, 'SELECT epoch FROM pg_stat_pgraft_ha') // 0) > $epoch });
+	$cluster->wait_until('the next epoch begins', sub { ($cluster->ask(1, 'SELECT epoch FROM pg_stat_pgraft_ha') || 0) > $epoch });
 	$cluster->wait_until('both have reported',
 		sub { ($cluster->ask(1, 'SELECT count(*) FROM pgraft_ha_member_list() WHERE reported') // 0) == 2 });
 	is($cluster->query(1, 'SELECT phase, primary_id FROM pg_stat_pgraft_ha'), 'sealing|', 'no member becomes the primary by itself');

@@ -94,7 +94,7 @@ sub wait_timeout
 	my ($ms) = @_;
 
 	$cluster->wait_until("server $_ knows the timeout",
-		sub { ($cluster->ask($_, 'SELECT failover_timeout FROM pg_stat_pgraft_ha') // 0) == $ms })
+		sub { ($cluster->ask($_, 'SELECT failover_timeout FROM pg_stat_pgraft_ha') || 0) == $ms })
 	  for $cluster->ids;
 	return;
 }

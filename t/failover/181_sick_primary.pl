@@ -94,7 +94,7 @@ sub set_stall_timeout
 	$cluster->node($primary)->append_conf('postgresql.conf', "pgraft.stall_timeout = $ms\n");
 	$cluster->node($primary)->reload;
 	$cluster->wait_until("the stall timeout is $ms ms",
-		sub { ($cluster->ask($other, 'SELECT stall_timeout FROM pg_stat_pgraft_ha') // 0) == $ms });
+		sub { ($cluster->ask($other, 'SELECT stall_timeout FROM pg_stat_pgraft_ha') || 0) == $ms });
 	return;
 }
 

@@ -23,7 +23,7 @@ $cluster->disk(1, stall => 1);
 $cluster->query(2, "SELECT pgraft_kv_put('key', 'value')");
 
 # a new leader sends no further entries to a member that confirms none
-$cluster->wait_until('another member leads', sub { ($cluster->ask(2, 'SELECT pgraft_get_leader()') // 0) > 1 });
+$cluster->wait_until('another member leads', sub { ($cluster->ask(2, 'SELECT pgraft_get_leader()') || 0) > 1 });
 $stuck->say('INSERT INTO hung VALUES (1)');
 $cluster->wait_primary(not => 1);
 ok($stuck->heard(qr/LOST/, 60), 'a client that waits for the hung disk loses its connection');

@@ -51,7 +51,7 @@ sub directory_missing
 	$cluster->query($primary, 'CREATE TABLE there TABLESPACE fast AS SELECT 1 AS n');
 	for my $id ($free, $locked)
 	{
-		$cluster->wait_until("server $id has the table", sub { ($cluster->ask($id, 'SELECT n FROM there') // 0) == 1 });
+		$cluster->wait_until("server $id has the table", sub { ($cluster->ask($id, 'SELECT n FROM there') || 0) == 1 });
 	}
 	ok(-d "$data{$free}/deep/fast", 'a standby makes the directory of a new tablespace');
 	$cluster->wait_until('pgraft_health names the standby that could not make it', sub {
@@ -59,7 +59,7 @@ sub directory_missing
 	pass('a standby without the directory keeps the tablespace in its data directory');
 	$cluster->kill9($locked);
 	$cluster->start_node($locked);
-	$cluster->wait_until('the standby has the table after a crash', sub { ($cluster->ask($locked, 'SELECT n FROM there') // 0) == 1 });
+	$cluster->wait_until('the standby has the table after a crash', sub { ($cluster->ask($locked, 'SELECT n FROM there') || 0) == 1 });
 	$cluster->query($primary, 'DROP TABLE there');
 	$cluster->query($primary, 'DROP TABLESPACE fast');
 	$cluster->wait_until('the tablespace is gone everywhere', sub { !grep { glob("$data{$_}/pg_tblspc/*") } $cluster->ids });

@@ -152,7 +152,7 @@ sub forgive
 		$lab->query($primary, "ALTER SYSTEM $change->[0]");
 		$lab->query($primary, 'SELECT pg_reload_conf()');
 		$lab->wait_until('the cluster has the timeout',
-			sub { ($lab->ask($primary, 'SELECT stall_timeout FROM pg_stat_pgraft_ha') // 0) == $change->[1] });
+			sub { ($lab->ask($primary, 'SELECT stall_timeout FROM pg_stat_pgraft_ha') || 0) == $change->[1] });
 	}
 	return;
 }

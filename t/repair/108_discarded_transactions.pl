@@ -158,7 +158,7 @@ sub lose_after_verdict
 	my $epoch = $cluster->query(2, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 	append_to_file("$data{1}.pgraft/rejoin", "rewind epoch $epoch timeline 1\n");
-	$cluster->wait_until('member 3 takes part', sub { ($cluster->ask(3, 'SELECT epoch FROM pg_stat_pgraft_ha') // 0) == $epoch });
+	$cluster->wait_until('member 3 takes part', sub { ($cluster->ask(3, 'SELECT epoch FROM pg_stat_pgraft_ha') || 0) == $epoch });
 	succeeds([ 'failover', 2, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{2} ], qr/2/, 'failover after a verdict');
 	succeeds([ 'rejoin', '--yes', '--no-start', '-D', $data{1} ], qr/Keeping its data in/, 'rejoin with a verdict from before the loss');
 	return;
