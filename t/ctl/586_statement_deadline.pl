@@ -7,19 +7,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use IPC::Run;
 use PgraftCtl;
 use Test::More;
 
 set_up('deadline');
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-my $holder = IPC::Run::start([ 'psql', '-Xq', '-d', $cluster->connection(1), '-c', 'LOCK pg_settings; SELECT pg_sleep(600)' ],
-	'&>', \my $ignored);
-my $pid = $cluster->wait_until('a session holds the lock',
-	sub { $cluster->ask(1, "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'") });
-
+$cluster->query(1, q{ALTER FUNCTION pgraft_set_settings RENAME TO replaced;
+	CREATE FUNCTION pgraft_set_settings(text[], text[]) RETURNS bigint LANGUAGE sql AS 'SELECT 0::bigint FROM pg_sleep(600)'});
 refused([ 'config', 'set', '--timeout', 1, '-h', $sockets, '-p', $port{1}, 'work_mem=9MB' ], 3,
-	qr/did not answer.*outcome of the command is unknown/s, 'config set behind a lock');
-$cluster->query(1, "SELECT pg_terminate_backend($pid)");
-$holder->finish;
+	qr/did not answer.*outcome of the command is unknown/s, 'config set with a silent backend');
 done_testing();

@@ -144,7 +144,9 @@ ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **
 PGresult *
 ctl_next_result(PGconn *connection, int seconds)
 {
-	return await_result(connection, ctl_now_ms() + (int64) seconds * 1000, 0) ? PQgetResult(connection) : NULL;
+	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
+
+	return await_result(connection, deadline, 0) ? PQgetResult(connection) : NULL;
 }
 
 /* Whether PQgetResult() would not wait; false when it is time to give up. */

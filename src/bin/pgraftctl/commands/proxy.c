@@ -136,9 +136,9 @@ const CtlCommand ctl_cmd_proxy = {
 	.example = "proxy --from 10.0.0.1 --certificates /etc/pgraft --password-file /etc/pgraft/proxy.password",
 	.see = "[one address for applications](../connect/proxy.md)",
 	.options = {
-		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name, &listen_addresses,
-		&write_port, &read_port, &max_lag, &pool_mode, &pool_size, &timeout, &directory, &print,
-		&haproxy_port
+		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name,
+		&listen_addresses, &write_port, &read_port, &max_lag, &pool_mode, &pool_size, &timeout, &directory,
+		&print, &haproxy_port
 	},
 	.run = run
 };

@@ -82,7 +82,8 @@ ctl_report_restored(const char *data_directory)
 				   data_directory);
 	pg_log_warning_detail("The restored data can be read.  It is not replaced automatically.");
 	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D %s\".  To give the restored data up, stop this supervisor and run \"%s rejoin -D %s\".",
-						ctl_program(), ctl_shell_word(data_directory), ctl_program(), ctl_shell_word(data_directory));
+						ctl_program(), ctl_shell_word(data_directory),
+						ctl_program(), ctl_shell_word(data_directory));
 }
 
 /*
