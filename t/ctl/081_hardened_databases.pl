@@ -107,7 +107,10 @@ sub diverge
 		$cluster->wait_until("server $other has a receiver", sub { app($other, 'SELECT pid FROM pg_stat_wal_receiver') })
 	} grep { $_ != $id } 1 .. 3;
 
-	$cluster->hold_sync_set($id);
+	# as hold_sync_set(), which needs the database "postgres"
+	$cluster->node($id)->append_conf('postgresql.conf', 'pgraft.developer_pause_at = sync_begin');
+	kill('HUP', $cluster->postmaster($id));
+	$cluster->wait_until('the sync set is held', sub { app($id, 'SHOW pgraft.developer_pause_at') });
 	kill('STOP', @standbys);
 	my $writer = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection($id) =~ s/dbname=postgres/dbname=app/r, '-c',
 			'CREATE TABLE public.own AS SELECT g FROM generate_series(1, 600000) g' ], '<', \'', '>&', \my $ignored);
