@@ -126,6 +126,7 @@ sub look_first
 	refused([ @check, '--to', $new_bin ], 1, qr/stats_temp_directory.*config set --reset/s, 'upgrade with a setting of all members that is gone');
 	truncate($common, $length) or die "could not truncate $common: $!";
 
+	refused([ @check, '--to', $new_bin, '--new-data', "$directory/new data" ], 1, qr/without blanks/, 'upgrade to a path that needs quotes');
 	refused([ @check, '--to', $directory ], 1, qr/no program "postgres"/, 'upgrade to a directory without PostgreSQL');
 	refused([ 'upgrade', '-D', $data{2}, '--to', $new_bin ], 1, qr/has not been upgraded yet.*member 1 first/s, 'upgrade that begins with a standby');
 	succeeds([ @check, '--to', $new_bin ], qr/PostgreSQL $new_major, with the same port.*Nothing stands in the way/s, 'upgrade --check');
@@ -239,6 +240,12 @@ sub old_data_never_wins
 # The primary has no majority while the first standby is copied, as in a cluster of two members.
 sub upgrade_standbys
 {
+	{
+		$cluster->make_disk('full', undef, $directory);
+		$cluster->disk('full', no_room => 1);
+		local %ENV = (%ENV, %{ $cluster->{environment}{full} });
+		refused([ 'upgrade', '--check', '-D', $data{2}, '--to', $new_bin ], 1, qr/does not fit/, 'upgrade of a standby without space');
+	}
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
 	for my $id (2, 3)
 	{

@@ -606,9 +606,16 @@ ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade)
 bool
 ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state)
 {
+	CtlUpgradeState former = upgrade->state;
+
 	upgrade->state = state;
 	upgrade->exists = true;
-	return write_journal(psprintf("%s.upgrade", upgrade->directory), upgrade_fields, upgrade);
+	if (write_journal(psprintf("%s.upgrade", upgrade->directory), upgrade_fields, upgrade))
+		return true;
+
+	/* the caller undoes what belongs to that state */
+	upgrade->state = former;
+	return false;
 }
 
 bool

@@ -263,7 +263,8 @@ upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 	upgrade->user = upgrade->sockets = pg_strdup("");
 	if (connection != NULL)
 		upgrade->user = pg_strdup(PQuser(connection));
-	possible = connection != NULL && (is_witness || check_primary(options, upgrade, connection)) &&
+	possible = connection != NULL &&
+		(is_witness || (check_primary(options, upgrade, connection) && ctl_check_space_for_copy(upgrade))) &&
 		prepare(upgrade, connection);
 	if (possible)
 		ctl_plan_standby_slots(connection);

@@ -32,6 +32,7 @@
 #include "server/locate.h"
 #include "server/service.h"
 #include "util/spawn.h"
+#include "util/trees.h"
 
 #define CATALOG_MB 16			/* of each database, at least */
 #define SPARE_MB 64
@@ -49,6 +50,7 @@ static bool check_place(const CtlUpgrade *upgrade);
 static bool check_names(const CtlUpgrade *upgrade);
 static bool check_members(PGconn *connection);
 static bool check_space(const CtlUpgrade *upgrade, PGconn *connection);
+static bool check_free_space(const CtlUpgrade *upgrade, uint64 megabytes);
 static void print_plan(const CtlUpgrade *upgrade, PGconn *connection);
 
 bool
@@ -213,6 +215,14 @@ check_place(const CtlUpgrade *upgrade)
 	struct stat status;
 	struct stat state;
 
+	/* the path replaces the old one in settings, with the quotes of that one */
+	for (const char *c = " \t#'\\"; *c != '\0'; c++)
+		if (strchr(upgrade->new_directory, *c) != NULL && strchr(upgrade->directory, *c) == NULL)
+		{
+			pg_log_error("the path \"%s\" cannot replace the old one in the settings", upgrade->new_directory);
+			pg_log_error_hint("Give --new-data a path without blanks, single quotes, backslashes and \"#\".");
+			return false;
+		}
 	if (!ctl_directory_is_empty(upgrade->new_directory) ||
 		(upgrade->new_configuration[0] != '\0' && !ctl_directory_is_empty(upgrade->new_configuration)))
 	{
@@ -282,10 +292,17 @@ check_names(const CtlUpgrade *upgrade)
 static bool
 check_members(PGconn *connection)
 {
-	char	   *absent = ctl_query_or_empty(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pg_stat_pgraft_members WHERE health = 'unreachable'");
-	char	   *behind = ctl_query_or_empty(connection, "SELECT pg_catalog.string_agg(name || ' (' || state || ')', ', ') FROM pgraft_ha_members()"
-											" WHERE role <> 'primary' AND state <> 'streaming'");
+	int			code;
+	PGresult   *row = ctl_query(connection, "SELECT (SELECT pg_catalog.string_agg(name, ', ') FROM pg_stat_pgraft_members WHERE health = 'unreachable'),"
+								" (SELECT pg_catalog.string_agg(name || ' (' || state || ')', ', ') FROM pgraft_ha_members()"
+								" WHERE role <> 'primary' AND state <> 'streaming')", 0, NULL, &code);
+	const char *absent;
+	const char *behind;
 
+	if (row == NULL)
+		return false;
+	absent = PQgetvalue(row, 0, 0);
+	behind = PQgetvalue(row, 0, 1);
 	if (absent[0] == '\0' && behind[0] == '\0')
 		return true;
 	if (absent[0] != '\0')
@@ -300,10 +317,25 @@ check_members(PGconn *connection)
 static bool
 check_space(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	uint64		needed = strtou64(strcmp(upgrade->mode, "copy") == 0 ?
-								  ctl_query_or_empty(connection, "SELECT sum(pg_catalog.pg_database_size(oid))::bigint / 1048576 FROM pg_catalog.pg_database") :
-								  ctl_query_or_empty(connection, psprintf("SELECT count(*) * %d FROM pg_catalog.pg_database", CATALOG_MB)), NULL, 10) +
-		SPARE_MB;
+	int			code;
+	char	   *megabytes = ctl_query_text(connection, strcmp(upgrade->mode, "copy") == 0 ?
+										   "SELECT sum(pg_catalog.pg_database_size(oid))::bigint / 1048576 FROM pg_catalog.pg_database" :
+										   psprintf("SELECT count(*) * %d FROM pg_catalog.pg_database", CATALOG_MB), 0, NULL, &code);
+
+	return megabytes != NULL && check_free_space(upgrade, strtou64(megabytes, NULL, 10));
+}
+
+/* The old data stays until the operator removes it.  The copy will be about as large. */
+bool
+ctl_check_space_for_copy(const CtlUpgrade *upgrade)
+{
+	return check_free_space(upgrade, ctl_tree_size(psprintf("%s/base/.", upgrade->directory)) / MEGABYTE);
+}
+
+static bool
+check_free_space(const CtlUpgrade *upgrade, uint64 megabytes)
+{
+	uint64		needed = megabytes + SPARE_MB;
 	char	   *parent = ctl_parent(upgrade->new_directory);
 	uint64		free_space;
 

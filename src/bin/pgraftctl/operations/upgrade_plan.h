@@ -19,4 +19,7 @@ extern bool ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade);
 /* The same for what only the primary can say.  Prints the plan. */
 extern bool ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection);
 
+/* For a standby.  Returns false after an error message if a copy of the primary would not fit. */
+extern bool ctl_check_space_for_copy(const CtlUpgrade *upgrade);
+
 #endif							/* PGRAFTCTL_OPERATIONS_UPGRADE_PLAN_H */
