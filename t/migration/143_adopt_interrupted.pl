@@ -38,9 +38,10 @@ done_testing();
 sub port_of_the_command_line
 {
 	system_or_bail('sed', '-i', '/^port\|^unix_socket/d', "$data{1}/postgresql.conf");
-	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log", '-o', "-p $port{1} -k $sockets");
+	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log", '-o', "-p $port{1} -k $sockets --ssl_crl_file=own.crl");
 	succeeds([@adopt], qr/is the primary, on port @{[ $port{1} ]}\..*--from 'host=\Q$sockets\E port=@{[ $port{1} ]} /s, 'adopt of a server whose port is an option');
 	command_like([ 'postgres', '-D', $data{1}, '-C', 'port' ], qr/^@{[ $port{1} ]}$/, 'a start without options has that port');
+	command_like([ 'postgres', '-D', $data{1}, '-C', 'ssl_crl_file' ], qr/^own\.crl$/, 'and the files for TLS');
 	return;
 }
 
@@ -147,6 +148,7 @@ sub killed_and_undone
 
 	ok(killed_at($step), "adopt is killed at step $step");
 	isnt(fingerprint(), $before, 'it had changed something');
+	refused([ 'adopt', '--undo', '--check', '-D', $data{1} ], 2, qr/cannot be used together/, 'a dry run of --undo');
 	succeeds([ 'adopt', '--undo', '-D', $data{1} ], qr/is the PostgreSQL that it was/, 'adopt --undo');
 	is(fingerprint(), $before, 'the configuration is the original');
 	is(join(' ', glob("$data{1}.*")), "$data{1}.log", 'no file is left');

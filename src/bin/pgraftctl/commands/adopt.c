@@ -12,6 +12,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cli/parser.h"
 #include "commands/commands.h"
 #include "operations/adopt.h"
 
@@ -46,6 +47,8 @@ const CtlCommand ctl_cmd_adopt = {
 static int
 run(CtlOptions *options)
 {
+	if (options->undo && options->check)
+		return ctl_wrong_usage("options --undo and --check cannot be used together");
 	if (options->node_id == 0)
 		options->node_id = 1;
 	if (options->cluster_id == NULL)

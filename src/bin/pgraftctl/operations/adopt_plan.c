@@ -253,7 +253,8 @@ ctl_with_address(const char *present, const char *address)
 	bool		loopback = strcmp(address, "127.0.0.1") == 0 || strcmp(address, "::1") == 0;
 
 	for (item = strtok_r(copy, ", ", &rest); item != NULL; item = strtok_r(NULL, ", ", &rest))
-		if (strcmp(item, "*") == 0 || strcmp(item, address) == 0 || strcmp(item, "0.0.0.0") == 0 ||
+		if (strcmp(item, "*") == 0 || strcmp(item, address) == 0 ||
+			(strcmp(item, "0.0.0.0") == 0 && strchr(address, ':') == NULL) ||
 			(loopback && strcmp(item, "localhost") == 0))
 			return pg_strdup(present);
 	return present[0] == '\0' ? pg_strdup(address) : psprintf("%s,%s", present, address);
@@ -290,7 +291,7 @@ keep_options(CtlChanges *changes)
 
 	rows = ctl_query(changes->connection, "SELECT name, setting FROM pg_catalog.pg_settings"
 					 " WHERE source = 'command line' AND context <> 'internal'"
-					 " AND name !~ '_file$' AND name NOT IN ('data_directory', $1)", 1, &of_packager, &code);
+					 " AND (name !~ '_file$' OR name ~ '^ssl_') AND name NOT IN ('data_directory', $1)", 1, &of_packager, &code);
 	for (i = 0; i < PQntuples(rows); i++)
 		if (ctl_conf_get(changes->settings, PQgetvalue(rows, i, 0)) == NULL &&
 			ctl_conf_get(changes->redundant, PQgetvalue(rows, i, 0)) == NULL)
@@ -384,13 +385,16 @@ print_kept(const CtlChanges *changes)
 			printf("  %s", ctl_conf_entry(names[i], next_setting(changes, names[i])));
 }
 
-/* One value; NULL when there is none. */
+/* One value; NULL when there is none.  An error ends the program, which has changed nothing yet. */
 static char *
 ask(const CtlChanges *changes, const char *sql, const char *parameter)
 {
 	int			code;
+	char	   *value = ctl_query_text(changes->connection, sql, 1, &parameter, &code);
 
-	return ctl_query_text(changes->connection, sql, 1, &parameter, &code);
+	if (code != CTL_OK)
+		exit(CTL_FAILED);
+	return value;
 }
 
 /* The value that the server would have after a restart. */
