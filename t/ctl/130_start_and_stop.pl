@@ -65,7 +65,7 @@ my $settings = slurp_file("$data{1}/pgraft.conf") =~ s/^port = .*\n//mr;
 unlink("$data{1}/pgraft.conf");
 append_to_file("$data{1}/pgraft.conf", $settings);
 append_to_file("$data{1}.leave", "standby\n");
-refused([ $_, @server ], 1, qr/has begun to leave.*leave -D/s, "$_ after an interrupted leave") for qw(start run);
+refused([ $_, @server ], 1, qr/has begun to leave.*leave -D/s, "$_ after an interrupted leave") for qw(start run rejoin);
 unlink("$data{1}.leave");
 $ENV{PGPORT} = $port{1};
 succeeds([ 'start', @server ], qr/is running/, 'start of a server whose files name no port');

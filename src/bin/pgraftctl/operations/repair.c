@@ -34,6 +34,7 @@
 #include "operations/clone.h"
 #include "operations/copy_plan.h"
 #include "operations/ended_membership.h"
+#include "operations/leave.h"
 #include "operations/lost_data.h"
 #include "operations/lost_transactions.h"
 #include "operations/repair.h"
@@ -73,7 +74,7 @@ ctl_repair_server(CtlOptions *options)
 	bool		completed;
 	int			code;
 
-	if (!ctl_require_data(options->data_directory))
+	if (!ctl_require_data(options->data_directory) || !ctl_check_not_leaving(options->data_directory))
 		return CTL_FAILED;
 	if (!ctl_lock_supervisor(options->data_directory))
 	{
