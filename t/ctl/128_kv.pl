@@ -34,6 +34,7 @@ like(kv('put', @at, 'a', 'f'), qr/^\d+$/, 'put prints a revision');
 is(kv('get', @at, 'a'), "f\n", 'get prints the value');
 command_fails_like([ 'sh', '-c', 'exec pgraftctl kv get "$@" a >/dev/full', '-', @at ], qr/could not write to standard output/,
 	'get fails if the disk of its output is full');
+command_ok([ 'sh', '-c', 'exec pgraftctl kv put "$@" a f >/dev/full', '-', @at ], 'put has succeeded all the same');
 kv('put', @at, 'b', '');
 is(kv('get', @at, 'b'), "\n", 'a value may be empty');
 kv('put', @at, '--', 'c', '-p');

@@ -50,6 +50,7 @@ static const CtlCommand help = {
 	"`COMMAND`, it lists all commands.",
 	.example = "help kv put",
 	.options = {&as},
+	.only_prints = true,
 	.run = run_help
 };
 
@@ -61,6 +62,7 @@ static const CtlCommand completion = {
 	.details = "Prints a script that completes commands, options and their values.  `make install` "
 	"installs both scripts.  If the shell does not find its script, source the output of this command.",
 	.example = "completion bash >>~/.bash_completion",
+	.only_prints = true,
 	.run = run_completion
 };
 
@@ -139,7 +141,9 @@ main(int argc, char **argv)
 		return CTL_USAGE;
 	options.command_line = argv;
 	code = run(command, &options);
-	return code == CTL_OK && !ctl_finish_output() ? CTL_FAILED : code;
+	if (code != CTL_OK || !command->only_prints || ctl_finish_output())
+		return code;
+	return CTL_FAILED;
 }
 
 static int

@@ -103,6 +103,7 @@ typedef struct CtlCommand
 	const CtlOption *options[CTL_MAX_OPTIONS + 1];
 
 	CtlServerUse server;
+	bool		only_prints;	/* so it has failed if its output is lost */
 
 	/*
 	 * A command has either one handler, which returns the exit code, or

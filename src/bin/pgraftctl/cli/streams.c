@@ -116,8 +116,7 @@ ctl_finish_output(void)
 		S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode))
 		return true;
 	pg_log_error("could not write to standard output");
-	pg_log_error_detail("The command has done its work, but its output is incomplete.");
-	pg_log_error_hint("Check the free space of that disk.");
+	pg_log_error_hint("The output is incomplete.  If it goes to a file, check the free space of that disk.");
 	return false;
 }
 

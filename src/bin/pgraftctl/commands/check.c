@@ -87,6 +87,7 @@ const CtlCommand ctl_cmd_check = {
 	"Exit status 0 means that all members answer and are alike, and 1 that they are not.",
 	.example = "check -h db1 -U postgres",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
 	.run_connected = run
 };
 

@@ -39,6 +39,7 @@ static const CtlCommand ctl_cmd_config_show = {
 	"members.  With `NAME`, shows these settings.",
 	.example = "config show -h db1 work_mem",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
 	.run_connected = ctl_config_show
 };
 

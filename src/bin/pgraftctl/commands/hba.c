@@ -68,6 +68,7 @@ static const CtlCommand show_command = {
 	.details = "Shows the rules that all members share, with the number of each rule's line.",
 	.example = "hba show -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &text_option},
+	.only_prints = true,
 	.run = run_show
 };
 

@@ -51,6 +51,7 @@ const CtlCommand ctl_cmd_history = {
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "history -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
 	.run = run
 };
 

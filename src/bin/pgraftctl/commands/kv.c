@@ -54,6 +54,7 @@ static const CtlCommand ctl_cmd_kv_get = {
 	.details = "Prints the value of a key.  If the key does not exist, the exit status is 4.",
 	.example = "kv get -h db1 app/limit",
 	.options = {CTL_OPTS_CONNECTION},
+	.only_prints = true,
 	.run = run_get
 };
 
@@ -86,6 +87,7 @@ static const CtlCommand ctl_cmd_kv_ls = {
 	.details = "Prints all keys, or the keys that begin with `PREFIX`, one per line.",
 	.example = "kv ls -h db1 app/",
 	.options = {CTL_OPTS_CONNECTION},
+	.only_prints = true,
 	.run = run_ls
 };
 

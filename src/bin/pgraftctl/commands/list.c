@@ -31,6 +31,7 @@ const CtlCommand ctl_cmd_list = {
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "list -h db1 --format json",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
+	.only_prints = true,
 	.run = run
 };
 

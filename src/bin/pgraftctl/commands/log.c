@@ -28,6 +28,7 @@ const CtlCommand ctl_cmd_log = {
 	"kept.",
 	.example = "log -h db1 100 120",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
 	.run = run
 };
 

@@ -23,5 +23,6 @@ const CtlCommand ctl_cmd_members = {
 	"log positions.  It works in every mode.",
 	.example = "members -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
 	.run = ctl_show_members
 };

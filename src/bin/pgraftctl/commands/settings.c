@@ -50,6 +50,7 @@ const CtlCommand ctl_cmd_settings = {
 	"them.",
 	.example = "settings -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
 	.run = run
 };
 

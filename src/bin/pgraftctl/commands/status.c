@@ -29,6 +29,7 @@ const CtlCommand ctl_cmd_status = {
 	"cluster.  TSV and CSV have only the members.",
 	.example = "status -h db1 --watch 5",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
+	.only_prints = true,
 	.run = run
 };
 

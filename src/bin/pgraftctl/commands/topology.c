@@ -26,6 +26,7 @@ const CtlCommand ctl_cmd_topology = {
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "topology -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
+	.only_prints = true,
 	.run = run
 };
 
