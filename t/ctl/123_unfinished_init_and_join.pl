@@ -66,6 +66,10 @@ sub init_with_unreadable_configuration
 		refused([ 'init', member_options(1), '-D', $existing ], 1, $cause, "init of a database with $what");
 		ok(slurp_file($file) eq $text && !-e "$existing/pgraft.conf", "with $what no file is changed");
 	}
+	unlink($file);
+	append_to_file($file, "shared_preload_libraries = auto_explain\ninclude 'pgraft.conf'\n");
+	succeeds([ 'init', member_options(1), '-D', $existing, '--no-start' ], qr/is the primary/, 'init of a database that includes a missing pgraft.conf');
+	like(slurp_file("$existing/pgraft.conf"), qr/^shared_preload_libraries = .*auto_explain/m, 'its libraries are kept');
 	return;
 }
 

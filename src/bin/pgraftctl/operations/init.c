@@ -58,6 +58,7 @@
 #define DEBIAN_CONFIGURATION "/etc/postgresql/"
 
 static bool check_configuration(const char *directory);
+static bool provide_member_file(const char *directory);
 static bool check_directory(const CtlOptions *options);
 static bool prepare(const CtlOptions *options, const CtlNewDatabase *database, const char *name,
 					const CtlPast *past);
@@ -163,13 +164,24 @@ check_configuration(const char *directory)
 
 	/* otherwise pgraft.conf would override the values that could not be read */
 	if (ctl_exists(directory, "postgresql.conf"))
-		return ctl_check_readable(directory);
+		return provide_member_file(directory) && ctl_check_readable(directory);
 	if (strncmp(directory, DEBIAN_DATA, strlen(DEBIAN_DATA)) == 0)
 		packaged = psprintf("\"" DEBIAN_CONFIGURATION "%s\"", directory + strlen(DEBIAN_DATA));
 	pg_log_error("the database in \"%s\" has its configuration elsewhere", directory);
 	pg_log_error_hint("Copy all files from %s to \"%s\".  In the copy of \"postgresql.conf\", remove \"data_directory\", \"hba_file\" and \"ident_file\".  Then retry the command.",
 					  packaged, directory);
 	return false;
+}
+
+/* Somebody may have deleted the old member's file from a backup, but not the line that includes it. */
+static bool
+provide_member_file(const char *directory)
+{
+	CtlConfiguration configuration = {0};
+
+	ctl_read_configuration(directory, &configuration);
+	return !configuration.includes_member || access(ctl_member_file(directory), F_OK) == 0 ||
+		ctl_write_file(ctl_member_file(directory), "", 0600);
 }
 
 static bool

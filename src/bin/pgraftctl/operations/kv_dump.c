@@ -35,8 +35,7 @@
 #include "cluster/schema.h"
 #include "operations/kv_dump.h"
 
-#define ROW_SECONDS 300			/* the first row comes after the whole store
-								 * is read */
+#define ROW_SECONDS 60
 
 #define DUMP_BYTES \
 	"SELECT key, value, mod_revision::text FROM pgraft_kv_dump_bytes($1::bytea, $2::integer) ORDER BY 1"
@@ -54,7 +53,7 @@ typedef struct DumpEnd
 static int	replace_file(PGconn *connection, const CtlOptions *options, const char *path, DumpEnd *end);
 static int	write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const char *path,
 						 DumpEnd *end);
-static int	write_keys(PGconn *connection, FILE *file, DumpEnd *end);
+static int	write_keys(PGconn *connection, int seconds, FILE *file, DumpEnd *end);
 
 /* The functions for text stay in use where they suffice, because roles may have grants on them alone. */
 int
@@ -165,7 +164,7 @@ write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const ch
 		ctl_append_json_string(quoted, prefix);
 		fprintf(file, "{\"pgraft_kv_dump\":1,\"prefix\":%s}\n", quoted->data);
 		destroyPQExpBuffer(quoted);
-		code = write_keys(connection, file, end);
+		code = write_keys(connection, options->timeout_seconds + ROW_SECONDS, file, end);
 	}
 	written = !ferror(file);
 	if ((fclose(file) != 0 || !written) && code == CTL_OK)
@@ -178,14 +177,14 @@ write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const ch
 
 /* Writes a line for each row, and the last line. */
 static int
-write_keys(PGconn *connection, FILE *file, DumpEnd *end)
+write_keys(PGconn *connection, int seconds, FILE *file, DumpEnd *end)
 {
 	PQExpBuffer line = createPQExpBuffer();
 	PGresult   *row;
 	int			code = CTL_OK;
 
 	(void) PQsetSingleRowMode(connection);
-	while (PQresultStatus(row = ctl_next_result(connection, ROW_SECONDS)) == PGRES_SINGLE_TUPLE)
+	while (PQresultStatus(row = ctl_next_result(connection, seconds)) == PGRES_SINGLE_TUPLE)
 	{
 		if (PQgetisnull(row, 0, 0))
 			end->revision = pg_strdup(PQgetvalue(row, 0, 2));

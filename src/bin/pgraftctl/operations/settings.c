@@ -374,8 +374,8 @@ wait_for_settings(const CtlMember *member, const CtlOptions *options, const char
 
 /*
  * What ALTER SYSTEM has set on the member wins over what is set for all of them.  Returns a row for each
- * such value.  on_trial: only those that ctl_verify_logins() tries.  None is a list of quoted names, so
- * ALTER SYSTEM can restore them from one literal.
+ * such value.  on_trial: only those that ctl_verify_logins() tries.  That leaves out the lists of quoted
+ * names, which ALTER SYSTEM cannot restore from one literal.
  */
 static PGresult *
 find_own_values(const CtlMember *member, const CtlSettings *changes, bool on_trial)
@@ -387,7 +387,7 @@ find_own_values(const CtlMember *member, const CtlSettings *changes, bool on_tri
 							  " FROM (SELECT lower(name) AS name, setting, seqno FROM pg_file_settings"
 							  " WHERE sourcefile LIKE '%%/postgresql.auto.conf') s"
 							  " JOIN unnest($1::text[], $2::text[]) c (name, value) ON lower(c.name) = s.name"
-							  " WHERE c.value IS NOT NULL AND %s = (s.name IN (SELECT lower(name) FROM pg_settings WHERE context = 'sighup'))"
+							  " WHERE c.value IS NOT NULL AND %s = (s.name IN (SELECT lower(name) FROM pg_settings WHERE context = 'sighup' AND name !~ '_libraries$'))"
 							  " ORDER BY s.name, s.seqno DESC", on_trial ? "true" : "false"),
 					 2, arrays_of(changes), ASK_SECONDS);
 }
