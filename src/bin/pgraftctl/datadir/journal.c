@@ -34,6 +34,7 @@
 #include "common/file_utils.h"
 
 #include "datadir/journal.h"
+#include "util/spawn.h"
 #include "util/trees.h"
 
 #define BLANKS " \t"
@@ -664,4 +665,19 @@ bool
 ctl_forget_leaving(const char *data_directory)
 {
 	return ctl_remove_file(ctl_leave_journal(data_directory));
+}
+
+bool
+ctl_check_not_leaving(const char *data_directory)
+{
+	CtlLeaving	leaving;
+
+	if (!ctl_read_leaving(data_directory, &leaving))
+		return false;
+	if (leaving != CTL_LEAVING_STANDBY)
+		return true;
+	pg_log_error("the server in \"%s\" has begun to leave its cluster, and could start as a second primary",
+				 data_directory);
+	pg_log_error_hint("\"%s leave -D %s\" completes that.", ctl_program(), ctl_shell_word(data_directory));
+	return false;
 }

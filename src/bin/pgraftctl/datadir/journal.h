@@ -127,4 +127,7 @@ extern bool ctl_read_leaving(const char *data_directory, CtlLeaving *leaving);
 extern bool ctl_note_leaving(const char *data_directory, CtlLeaving leaving);
 extern bool ctl_forget_leaving(const char *data_directory);
 
+/* Returns false after an error message if a standby has begun to leave: it may be promoted already. */
+extern bool ctl_check_not_leaving(const char *data_directory);
+
 #endif							/* PGRAFTCTL_DATADIR_JOURNAL_H */

@@ -313,18 +313,3 @@ report(const CtlOptions *options, const char *start, bool follows)
 		   "archive its WAL to another place than the cluster's.  To start it, run:\n  %s\n",
 		   options->data_directory, start);
 }
-
-bool
-ctl_check_not_leaving(const char *data_directory)
-{
-	CtlLeaving	leaving;
-
-	if (!ctl_read_leaving(data_directory, &leaving))
-		return false;
-	if (leaving != CTL_LEAVING_STANDBY)
-		return true;
-	pg_log_error("the server in \"%s\" has begun to leave its cluster, and could start as a second primary",
-				 data_directory);
-	pg_log_error_hint("\"%s leave -D %s\" completes that.", ctl_program(), ctl_shell_word(data_directory));
-	return false;
-}

@@ -15,7 +15,4 @@
 /* Takes the server out of its cluster, or completes an earlier attempt.  Returns the exit code. */
 extern int	ctl_leave(CtlOptions *options);
 
-/* Returns false after an error message if a standby has begun to leave: it may be promoted already. */
-extern bool ctl_check_not_leaving(const char *data_directory);
-
 #endif							/* PGRAFTCTL_OPERATIONS_LEAVE_H */

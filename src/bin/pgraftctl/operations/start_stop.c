@@ -22,7 +22,6 @@
 #include "datadir/lock.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
-#include "operations/leave.h"
 #include "operations/lost_data.h"
 #include "operations/start_stop.h"
 #include "server/postmaster.h"
