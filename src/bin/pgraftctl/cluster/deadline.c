@@ -55,11 +55,19 @@ ctl_allow_statements(int seconds)
 PGresult *
 ctl_statement(PGconn *connection, const char *sql, int n_params, const char *const *params)
 {
-	/* an earlier question had less time */
-	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
+	static const PGconn *given_up = NULL;
+	PGresult   *result = NULL;
+
+	/*
+	 * an earlier question may have had less time, but no server gets this
+	 * time twice
+	 */
+	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE && connection != given_up)
 		PQclear(take_answer(connection, statement_seconds, CLEAN_UP_MS));
-	return send_query(connection, sql, n_params, params) ?
-		take_answer(connection, statement_seconds, CLEAN_UP_MS) : NULL;
+	if (send_query(connection, sql, n_params, params))
+		result = take_answer(connection, statement_seconds, CLEAN_UP_MS);
+	given_up = ctl_is_silent(connection) ? connection : NULL;
+	return result;
 }
 
 char *
