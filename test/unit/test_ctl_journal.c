@@ -172,6 +172,12 @@ test_any_value(void)
 		ok(ctl_note_upgrade(&upgrade, CTL_UPGRADE_STARTED) && ctl_read_upgrade("data", &upgrade) &&
 		   strcmp(upgrade.new_directory, value) == 0 && strcmp(upgrade.new_consensus, value) == 0, "a field keeps value %zu", i);
 	}
+	{
+		CtlUpgrade	upgrade = {.directory = "nowhere/data", .state = CTL_UPGRADE_BEGUN};
+
+		ok(!ctl_note_upgrade(&upgrade, CTL_UPGRADE_STARTED) && upgrade.state == CTL_UPGRADE_BEGUN,
+		   "an upgrade whose next state cannot be written is still undone");
+	}
 }
 
 static void
