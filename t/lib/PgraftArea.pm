@@ -195,6 +195,9 @@ sub drop_privileges
 	$) = "$user->{gid} $user->{gid}";
 	POSIX::setuid($user->{uid});
 	die "could not become user " . TEST_USER . "\n" if $< == 0 || $> == 0;
+
+	# Perl stops looking for a module at a directory that it may not read, such as a checkout in /root
+	@INC = grep { ref || -r } @INC;
 	return;
 }
 
