@@ -2,9 +2,10 @@
 
 # Clients behind PgBouncer, with HAProxy before the servers, as docs/connect/poolers.md has them:
 # no transaction fails in a switchover, and after the loss of the primary only those fail
-# that it was working on.  A pooler that is frozen holds up a switchover for a bounded time,
-# and whoever becomes the primary lets the poolers go on.  The recipe also works with TLS.
-# Takes 31 s.
+# that it was working on, unless it dies during a login.  A pooler that is frozen holds up a
+# switchover for a bounded time, and whoever becomes the primary lets the poolers go on.
+# The recipe also works with TLS.
+# Takes 38 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -13,6 +14,7 @@ use IPC::Run;
 use List::Util qw(max sum0);
 use PgraftCluster;
 use PgraftPoolers;
+use PgraftSession;
 use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -46,6 +48,7 @@ one_member_lacks_them();
 frozen();
 killed_while_paused();
 killed();
+killed_during_login();
 encrypted_checks();
 given_up();
 done_testing();
@@ -123,6 +126,44 @@ sub failures
 		my @record = $_->stop;
 		@record - PgraftCluster::acknowledged(@record)
 	} @_;
+}
+
+# Gives the pool at least that many server connections.
+sub fill_pool
+{
+	my ($count) = @_;
+	my @sessions = map { PgraftSession->new($poolers->connection('pool')) } 1 .. $count;
+
+	for my $statement ('BEGIN', 'COMMIT')
+	{
+		for my $session (@sessions)
+		{
+			$session->say($statement);
+			$session->heard(qr/^$statement$/m, 60) or die "$statement failed: $session->{out}\n";
+		}
+	}
+	$_->end for @sessions;
+	return;
+}
+
+sub console
+{
+	my ($command) = @_;
+	my $said;
+
+	IPC::Run::run([ 'psql', '-Xwc', $command, PgraftPoolers::conninfo($area, $port{pool}) . ' dbname=pgbouncer' ], '>&', \$said)
+	  or die "$command failed: $said\n";
+	return;
+}
+
+# Whether a connection waits for accept() on a port.  0A is the state LISTEN.
+sub has_backlog
+{
+	my ($port) = @_;
+	my $hex = sprintf('%04X', $port);
+	my ($waiting) = slurp_file('/proc/net/tcp') =~ /:$hex 0+:0+ 0A \w+:(\w+)/;
+
+	return hex($waiting // 0) > 0;
 }
 
 sub log_of { my ($id, $from) = @_; return slurp_file($cluster->node($id)->logfile, $from // 0); }
@@ -241,16 +282,51 @@ sub killed_while_paused
 	return;
 }
 
+# No login may be under way.  So the pool has a connection for each writer, and the server is frozen first.
 sub killed
 {
 	my $old = $cluster->wait_primary;
+
+	fill_pool(WRITERS);
 	my @writers = start_writers('killed');
 
-	# Backends do not die in one instant.  A writer that has lost one can get another that still lives.
-	my $backends = $cluster->query($old, "SELECT count(*) FROM pg_stat_activity WHERE query ~ '^INSERT INTO writes' AND pid <> pg_backend_pid()");
-	$cluster->kill_all($old);
+	# Backends do not die in one instant.  A writer that has lost one can get another.
+	my $backends = $cluster->query($old, "SELECT count(*) FROM pg_stat_activity WHERE client_port > 0 AND datname = 'postgres'");
+	$cluster->freeze_all($old);
+	$cluster->kill_frozen($old);
 	$cluster->wait_writes($_, 10) for @writers;
-	cmp_ok(sum0(failures(@writers)), '<=', max($backends, WRITERS), 'after the loss of the primary only statements under way fail');
+	cmp_ok(sum0(failures(@writers)), '<=', $backends, 'after the loss of the primary only statements under way fail');
+	$cluster->start_node($old);
+	$cluster->settle('a kill');
+	return;
+}
+
+# The limit that the manual names: after a failed login, PgBouncer refuses new transactions until one succeeds.
+sub killed_during_login
+{
+	my $old = $cluster->wait_primary;
+	my @others = grep { $_ != $old } 1 .. 3;
+	my ($early, $late) = map { PgraftSession->new($poolers->connection('pool')) } 1 .. 2;
+
+	# the postmaster accepts no connection, but the health checks still name it
+	$cluster->suspend($old, $cluster->node($old)->pid);
+	console('RECONNECT');
+	$early->say("SELECT 'port ' || inet_server_port()");
+	$cluster->wait_until('a login waits at the primary', sub { $early->pump; has_backlog($cluster->node($old)->port) });
+
+	my $size = -s "$area/pgbouncer.log";
+	$cluster->freeze_workers($_) for @others;
+	$cluster->freeze_all($old);
+	$cluster->kill_frozen($old);
+	$cluster->wait_until('the login has failed', sub { slurp_file("$area/pgbouncer.log", $size) =~ /\bS-0x.* closing because/ });
+	$late->say('SELECT');
+	ok($late->heard(qr/\b08P01\b/, 60), 'if the primary dies during a login, PgBouncer refuses new transactions') or diag($late->{out});
+
+	$cluster->thaw($_) for @others;
+	my $port = $cluster->node($cluster->wait_primary(not => $old))->port;
+	ok($early->heard(qr/^port $port$/m, 60), 'a transaction that was waiting runs on the new primary') or diag($early->{out});
+	is_deeply([ failures(start_writers('login')) ], [ (0) x WRITERS ], 'and no later one fails');
+	$_->end for $early, $late;
 	$cluster->start_node($old);
 	$cluster->settle('a kill');
 	return;
