@@ -46,6 +46,8 @@ static const struct config_generic *require_setting(const char *name);
 static void check_own_settings(const ConfigVariable *common);
 static void check_certificates(const List *lines);
 static const char *require_file(const List *lines, const char *name, const char *by_default);
+static void check_log_directory(const ConfigVariable *common, const List *lines);
+static bool has_setting(const ConfigVariable *items, const char *name);
 static const char *next_value(const List *lines, const char *name);
 static int	next_number(const List *lines, const char *name, int by_default);
 static void check_timeout(const char *name, const char *value);
@@ -316,7 +318,8 @@ check_own_settings(const ConfigVariable *common)
 	ConfigVariable *own = NULL;
 	ConfigVariable *last = NULL;
 	const ConfigVariable *item;
-	List	   *lines = list_make1(pgraft_parse_settings("dynamic_library_path = '$libdir'"));
+	List	   *lines = list_make2(pgraft_parse_settings("dynamic_library_path = '$libdir'"),
+								   pgraft_parse_settings("log_directory = 'log'"));
 	const char *cert;
 	bool		ssl;
 
@@ -337,6 +340,7 @@ check_own_settings(const ConfigVariable *common)
 	if (next_number(lines, "pgraft.http_port", 0) != 0)
 		pgraft_check_http(parse_bool(next_value(lines, "pgraft.http_ssl"), &ssl) && ssl, cert);
 	check_certificates(lines);
+	check_log_directory(common, lines);
 	check_libraries(common, lines, "shared_preload_libraries");
 	check_libraries(common, lines, "session_preload_libraries");
 	check_libraries(common, lines, "local_preload_libraries");
@@ -384,6 +388,39 @@ require_file(const List *lines, const char *name, const char *by_default)
 	return path;
 }
 
+/* A reload only logs this error, too.  PostgreSQL creates the directory, but not its parent. */
+static void
+check_log_directory(const ConfigVariable *common, const List *lines)
+{
+	const char *directory = next_value(lines, "log_directory");
+	bool		collects;
+
+	if ((!has_setting(common, "log_directory") && !has_setting(common, "logging_collector")) ||
+		!parse_bool(next_value(lines, "logging_collector"), &collects) || !collects ||
+		access(psprintf("%s/.", directory), W_OK) == 0)
+		return;
+	if (errno == ENOENT)
+	{
+		char	   *parent = pstrdup(directory);
+
+		get_parent_directory(parent);
+		if (access(parent[0] != '\0' ? parent : ".", W_OK) == 0)
+			return;
+	}
+	ereport(ERROR,
+			(errcode_for_file_access(),
+			 errmsg("could not create log files in directory \"%s\": %m", directory),
+			 errhint("Create \"log_directory\" on each member first, and give it to the server's user.")));
+}
+
+static bool
+has_setting(const ConfigVariable *items, const char *name)
+{
+	while (items != NULL && pg_strcasecmp(items->name, name) != 0)
+		items = items->next;
+	return items != NULL;
+}
+
 /* The server's command line counts, or else the last line; "" = nothing sets it. */
 static const char *
 next_value(const List *lines, const char *name)
@@ -422,10 +459,7 @@ check_libraries(const ConfigVariable *common, const List *lines, const char *set
 	List	   *names;
 	ListCell   *cell;
 
-	while (common != NULL && pg_strcasecmp(common->name, setting) != 0 &&
-		   pg_strcasecmp(common->name, "dynamic_library_path") != 0)
-		common = common->next;
-	if (common == NULL)
+	if (!has_setting(common, setting) && !has_setting(common, "dynamic_library_path"))
 		return;
 	if (strcmp(setting, "local_preload_libraries") == 0)
 		places = "$libdir/plugins";

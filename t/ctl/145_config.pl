@@ -141,6 +141,13 @@ sub refusals
 	{
 		refused([ 'config', 'set', at(1), 'maintenance_work_mem=70MB', $change ], 1, $wrong{$change}, "config set $change");
 	}
+	for my $place ("$directory/no/such", "$data{1}/PG_VERSION", '')
+	{
+		refused([ 'config', 'set', at(1), 'logging_collector=on', "log_directory=$place" ], 1,
+			qr/could not create log files in directory "\Q$place\E"/, "config set log_directory=$place");
+	}
+	is($cluster->ask(1, "SELECT 'good' FROM pgraft_check_settings('{logging_collector,log_directory}', '{$_}')"), 'good', "logging with $_ is accepted")
+	  for 'on,new', "on,$directory/new/", "on,$directory", "off,$directory/no/such", 'on,NULL';
 	refused([ 'config', 'set', @somebody, 'maintenance_work_mem=70MB' ], 1,
 		qr/permission denied to set parameter "maintenance_work_mem".*superuser/s, 'config set as an ordinary role');
 	refused([ 'config', 'show', @somebody ], 1, qr/permission denied for function pgraft_ha_member_list/, 'config show as an ordinary role');
@@ -249,6 +256,13 @@ sub as_typed
 	local $ENV{EDITOR} = "cp $file";
 	append_to_file($file, "\0w\0o\0r\0k");
 	refused([ 'config', 'edit', '--yes', at(1) ], 1, qr/line 1 .* zero byte/, 'config edit of a file in UTF-16');
+	for my $line ('work_mem = much', 'wrok_mem = 5MB', "application_name = 'caf\xE9'", 'wal_level = minimal')
+	{
+		# the first two values are good only together
+		truncate($file, 0);
+		append_to_file($file, "# sizes\npgraft.max_entry_size = 16MB\npgraft.cache_size = 32MB\n\n$line\ntemp_buffers = 9MB\n");
+		refused([ 'config', 'edit', '--yes', at(1), $file ], 1, qr/hint: The first refused value is in line 5\.$/m, 'config edit with ' . $line =~ s/\xE9/ in Latin-1/r);
+	}
 	succeeds([ 'config', 'set', at(1), '--reset', 'cursor_tuple_fraction', 'search_path' ], qr/^Done/, 'config set --reset of these lines');
 	return;
 }

@@ -179,3 +179,15 @@ ctl_read_edited(const char *text, CtlSettings *settings, int *number)
 	}
 	return NULL;
 }
+
+int
+ctl_line_of_setting(const char *text, const char *name)
+{
+	CtlConfLine line = {0};
+	int			number = 0;
+
+	while (ctl_conf_next(text, &line))
+		if (ctl_conf_is(&line, name))
+			number = line.number;
+	return number;
+}

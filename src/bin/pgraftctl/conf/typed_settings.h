@@ -38,4 +38,7 @@ extern const char *ctl_read_assignment(const char *argument, CtlSettings *settin
  */
 extern const char *ctl_read_edited(const char *text, CtlSettings *settings, int *number);
 
+/* Returns the number of the last line that sets this name, or 0. */
+extern int	ctl_line_of_setting(const char *text, const char *name);
+
 #endif							/* PGRAFTCTL_CONF_TYPED_SETTINGS_H */

@@ -50,7 +50,8 @@ typedef enum OwnStatement
 
 static const char *const *arrays_of(const CtlSettings *changes);
 static char *array_of(char *const *texts, int n);
-static int	change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes);
+static int	change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, const char *text);
+static int	check_values(PGconn *connection, const CtlSettings *changes, const char *text);
 static bool confirm_risks(const CtlOptions *options, const CtlSettings *changes);
 static int	read_common(PGconn *connection, CtlSettings *present);
 static int	apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
@@ -65,7 +66,7 @@ static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
 static int	finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 				   bool has_witness);
 static char *edit_in_editor(const CtlSettings *present);
-static bool read_settings(const char *path, bool may_be_blank, CtlSettings *wanted);
+static char *read_settings(const char *path, bool may_be_blank, CtlSettings *wanted);
 static bool find_differences(const CtlSettings *present, const CtlSettings *wanted, CtlSettings *changes);
 
 /* ----------------------------------------------------------------
@@ -165,7 +166,7 @@ ctl_config_set(const CtlOptions *options, bool reset)
 	connection = ctl_connect(options);
 	if (connection == NULL)
 		return CTL_FAILED;
-	code = change(connection, options, &changes);
+	code = change(connection, options, &changes, NULL);
 	PQfinish(connection);
 	return code;
 }
@@ -201,18 +202,17 @@ array_of(char *const *texts, int n)
 	return text->data;
 }
 
-/* Exit code. */
+/* `text` is the edited file, or NULL.  Returns the exit code. */
 static int
-change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes)
+change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, const char *text)
 {
-	static const char *const check = "SELECT pgraft_check_settings($1::text[], $2::text[])";
 	CtlMember  *members = NULL;
 	int			code;
 	int			n;
 	int			i;
 
 	/* first here, where an error needs no explanation */
-	PQclear(ctl_query(connection, check, 2, arrays_of(changes), &code));
+	code = check_values(connection, changes, text);
 	if (code != CTL_OK)
 		return code;
 	if (!confirm_risks(options, changes))
@@ -222,7 +222,7 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 		return CTL_FAILED;
 	for (i = 0; i < n && code == CTL_OK; i++)
 		if (members[i].answers)
-			PQclear(ctl_query(members[i].connection, check, 2, arrays_of(changes), &code));
+			code = check_values(members[i].connection, changes, text);
 	if (code != CTL_OK)
 		pg_log_error("member %s refused the change, and no member was changed", members[i - 1].id);
 	else
@@ -232,6 +232,32 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 	if (code == CTL_OK)
 		code = finish(options, changes, members, n, report_witnesses(connection, changes));
 	ctl_close_members(members, n);
+	return code;
+}
+
+/*
+ * The server names no line.  Some values are good only together, so the wrong one is that which
+ * follows the longest accepted beginning of the changes.  Returns the exit code.
+ */
+static int
+check_values(PGconn *connection, const CtlSettings *changes, const char *text)
+{
+	static const char check[] = "SELECT pgraft_check_settings($1::text[], $2::text[])";
+	CtlSettings beginning = *changes;
+	int			code = ctl_execute(connection, check, 2, arrays_of(changes));
+
+	while (code == CTL_FAILED && text != NULL && beginning.n-- > 0)
+	{
+		PGresult   *result = ctl_statement(connection, check, 2, arrays_of(&beginning));
+		bool		accepted = PQresultStatus(result) == PGRES_TUPLES_OK;
+		int			line = ctl_line_of_setting(text, changes->names[beginning.n]);
+
+		PQclear(result);
+		if (accepted && line > 0)
+			pg_log_error_hint("The first refused value is in line %d.", line);
+		if (accepted)
+			break;
+	}
 	return code;
 }
 
@@ -523,6 +549,7 @@ ctl_config_edit(PGconn *connection, const CtlOptions *options)
 	CtlSettings changes = {0};
 	int			code = read_common(connection, &present);
 	const char *path = options->arguments[0];
+	const char *text;
 
 	if (code != CTL_OK)
 		return CTL_FAILED;
@@ -530,14 +557,15 @@ ctl_config_edit(PGconn *connection, const CtlOptions *options)
 		path = edit_in_editor(&present);
 	if (path == NULL)
 		return CTL_FAILED;
-	if (!read_settings(path, options->n_arguments == 0 || present.n == 0, &wanted))
+	text = read_settings(path, options->n_arguments == 0 || present.n == 0, &wanted);
+	if (text == NULL)
 		code = CTL_FAILED;
 	else if (!find_differences(&present, &wanted, &changes))
 		printf("Nothing was changed.\n");
 	else if (!ctl_confirm(options, "Apply these changes?"))
 		code = CTL_FAILED;
 	else
-		code = change(connection, options, &changes);
+		code = change(connection, options, &changes, text);
 	if (options->n_arguments == 0)
 		ctl_finish_edit(path, code == CTL_OK);
 	return code;
@@ -556,8 +584,8 @@ edit_in_editor(const CtlSettings *present)
 	return ctl_edit_text("settings", text->data);
 }
 
-/* Returns false after an error message. */
-static bool
+/* Returns the text, or NULL after an error message. */
+static char *
 read_settings(const char *path, bool may_be_blank, CtlSettings *wanted)
 {
 	char	   *text = ctl_read_input(path);
@@ -565,13 +593,13 @@ read_settings(const char *path, bool may_be_blank, CtlSettings *wanted)
 	int			number = 0;
 
 	if (text == NULL || (!may_be_blank && !ctl_check_not_blank(text, path, "shared settings")))
-		return false;
+		return NULL;
 	error = ctl_read_edited(text, wanted, &number);
 	if (error == NULL)
-		return true;
+		return text;
 	pg_log_error("line %d is no setting: %s", number, error);
 	pg_log_error_hint("Write: name = 'value'");
-	return false;
+	return NULL;
 }
 
 /* Prints them as "diff" does, and adds them to `changes`.  Returns false if there are none. */
