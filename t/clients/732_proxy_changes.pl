@@ -29,6 +29,7 @@ my $proxy;
 make_cluster();
 readers();
 planned_changes();
+login_during_change();
 session_mode();
 killed_during_pause();
 frozen_proxy();
@@ -84,6 +85,16 @@ sub wait_writes
 
 	$cluster->wait_until('all clients write', sub { !grep { $_->acknowledged < $goal{$_} } @writers });
 	return;
+}
+
+# Returns the answer of the PgBouncer before the primary.
+sub console
+{
+	my ($command) = @_;
+
+	IPC::Run::run([ 'psql', '-XAtc', $command, "host=$sockets/front port=$proxy->{ports}{write} user=pgbouncer dbname=pgbouncer" ], '>&', \my $out)
+	  or die "$command failed\n";
+	return $out;
 }
 
 sub failures { my ($writer) = @_; return scalar grep { $_->{outcome} ne 'ack' } $writer->stop; }
@@ -161,6 +172,37 @@ sub planned_changes
 	ok($readers->pumpable, 'the readers still run');
 	unlike($out, qr/error|abort/i, 'and no read fails');
 	$readers->kill_kill;
+	return;
+}
+
+# The pool is empty after a reload.  A login begins while the proxy waits for HAProxy, and must not be
+# interrupted: PgBouncer would refuse each new transaction until there is another primary.
+sub login_during_change
+{
+	my $old = $cluster->settled;
+	my ($early, $late) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 2;
+	my ($haproxy) = $proxy->programs('haproxy');
+
+	$cluster->wait_until('the readers need no change', sub { $proxy->leads_to('readers') eq ports(others($old)) });
+	$cluster->pause_at($old, 'drained');
+	$cluster->wait_until('the pool is empty', sub { console('SHOW SERVERS') eq '' });
+	kill('STOP', $haproxy);
+	my (undef, $run) = begin_switchover();
+	$cluster->wait_until('the proxy begins the change', sub { console('SHOW CONFIG') =~ /^default_pool_size\|1\|/m });
+	$early->say("SELECT 'done'");
+	$cluster->wait_until('a login is under way', sub { $early->pump; console('SHOW SERVERS') =~ /\|new\|/ });
+	kill('CONT', $haproxy);
+	$cluster->wait_paused('drained', $old);
+	$late->say("SELECT 'done'");
+	$cluster->wait_until('PgBouncer has the next transaction', sub { $late->pump; $late->{lost} || console('SHOW CLIENTS') =~ /\|waiting\|/ });
+	$cluster->pause_at($old);
+	ok($run->finish, 'a switchover that meets a login');
+	for my $session ($early, $late)
+	{
+		$session->heard(qr/^done$|LOST/m, 60);
+		is($session->{out}, "done\n", 'fails no transaction');
+		$session->end;
+	}
 	return;
 }
 

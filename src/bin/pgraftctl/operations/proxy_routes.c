@@ -15,6 +15,7 @@
  * Retiring also ends a login that is under way.  PgBouncer takes that for a failure, and refuses new
  * work until a login succeeds.  So it is done between logins wherever that can be, and not at all
  * after a crash: the connections end anyway, and clients are logging in again at that very moment.
+ * Nor is it repeated while the pools are refilling, because they can begin a login at any moment.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -56,6 +57,8 @@ typedef struct Route
 	int64		opened_at;
 	bool		limits_logins;
 	bool		wants_to_retire;
+	bool		drains;			/* it wants that for a server that is leaving */
+	int64		retired_at;
 	int64		waits_since;	/* for a moment without logins; 0 = it does
 								 * not */
 	Slot		slots[CTL_PROXY_SLOTS];
@@ -65,6 +68,7 @@ typedef struct Route
 typedef struct Pool
 {
 	int			logins;
+	int			current;		/* logged in, and not retired */
 	int			busy;
 	int			retiring;		/* those of the busy ones that were retired */
 } Pool;
@@ -72,7 +76,8 @@ typedef struct Pool
 static void choose_servers(CtlPort port, bool *wanted, int64 now);
 static bool steer(Route *route, int64 now);
 static bool has_moved(const Route *route, int i);
-static bool await_calm(Route *route, int64 now);
+static bool retire_between_logins(Route *route);
+static bool may_wait_for_calm(Route *route);
 static void end_calm(Route *route);
 static void set_pool_size(const Route *route, int size);
 static void change(Route *route, const bool *wanted, int64 now);
@@ -80,7 +85,7 @@ static void cut_others(Route *route, int64 now);
 static bool hangs_at_old_primary(const Route *route);
 static void let_login_pass(Route *route);
 static bool await_work(Route *route);
-static void retire(Route *route, bool ends_sessions);
+static void retire(Route *route);
 static void limit_logins(Route *route, bool limits);
 static void turn_away_stranded(const Route *route);
 static bool is_stranded(const PGresult *pools, int row, const char *user);
@@ -174,7 +179,7 @@ steer(Route *route, int64 now)
 		if (ctl_watches[i].has_reloaded && slot->may_have_sessions)
 			route->wants_to_retire = true;
 	}
-	if (is_planned && !await_calm(route, now))
+	if (is_planned && may_wait_for_calm(route) && look_at_pool(route).logins > 0)
 		return true;
 	if (changes)
 	{
@@ -185,15 +190,19 @@ steer(Route *route, int64 now)
 			let_login_pass(route);
 	}
 	if (is_planned)
-		retire(route, true);
+	{
+		command(route, "SET server_fast_close = 1");
+		route->wants_to_retire = route->drains = true;
+
+		/* a login that began while HAProxy was told gets the full time */
+		route->waits_since = ctl_now_ms();
+	}
 	else if (had_live_server && !route->is_open && look_at_pool(route).logins == 0)
-		retire(route, false);
+		retire(route);
 	else if (changes && was_open && route->is_open && route->port == CTL_READ_PORT)
 		route->wants_to_retire = true;
 	cut_others(route, now);
-	if (route->wants_to_retire && route->is_open && await_calm(route, now))
-		retire(route, false);
-	if (route->wants_to_retire && route->is_open)
+	if (route->wants_to_retire && (route->is_open || route->drains) && !retire_between_logins(route))
 		return true;
 	end_calm(route);
 	return await_work(route);
@@ -207,18 +216,39 @@ has_moved(const Route *route, int i)
 }
 
 /*
- * Returns true if no login is under way, or that has been waited for long enough.  Until end_calm(),
- * no pool grows.  So only the first client of an empty pool can begin a login after this look.
+ * Returns false while it waits for a login.  On a held port that login may be one that HAProxy holds,
+ * which never ends and needs no retiring.
+ *
+ * Pools that have nothing to retire are retired all the same, unless that has just been done.
+ * Otherwise PgBouncer would admit their next client without asking the server.
  */
 static bool
-await_calm(Route *route, int64 now)
+retire_between_logins(Route *route)
+{
+	bool		may_wait = may_wait_for_calm(route);
+	Pool		pool = look_at_pool(route);
+
+	if (pool.logins > 0 && may_wait && (route->is_open || pool.current == 0))
+		return false;
+	if (pool.current > 0 || (pool.logins > 0 ? route->is_open : ctl_now_ms() - route->retired_at >= CALM_MS))
+		retire(route);
+	route->wants_to_retire = route->drains = false;
+	return true;
+}
+
+/*
+ * Returns false when logins have been waited for long enough.  Until end_calm(), no pool that has a
+ * current connection begins a login.
+ */
+static bool
+may_wait_for_calm(Route *route)
 {
 	if (route->waits_since == 0)
 	{
-		route->waits_since = now;
+		route->waits_since = ctl_now_ms();
 		set_pool_size(route, 1);
 	}
-	return now - route->waits_since >= LOGINS_MS || look_at_pool(route).logins == 0;
+	return ctl_now_ms() - route->waits_since < LOGINS_MS;
 }
 
 static void
@@ -327,7 +357,7 @@ let_login_pass(Route *route)
 {
 	int64		end = ctl_now_ms() + FIRST_LOGIN_MS;
 
-	retire(route, false);
+	retire(route);
 	while (look_at_pool(route).logins > 0 && ctl_now_ms() < end)
 		ctl_pause(SOON_MS);
 }
@@ -350,13 +380,15 @@ await_work(Route *route)
 	return false;
 }
 
-/* In session mode a connection stays until its client leaves, unless ends_sessions is set. */
+/* In session mode a connection stays until its client leaves, unless the port drains. */
 static void
-retire(Route *route, bool ends_sessions)
+retire(Route *route)
 {
-	command(route, ends_sessions ? "SET server_fast_close = 1" : "SET server_fast_close = 0");
+	if (!route->drains)
+		command(route, "SET server_fast_close = 0");
 	command(route, "RECONNECT");
-	route->wants_to_retire = false;
+	route->retired_at = ctl_now_ms();
+	route->wants_to_retire = route->drains = false;
 }
 
 /*
@@ -431,11 +463,14 @@ look_at_pool(const Route *route)
 
 	for (int row = 0; row < PQntuples(servers); row++)
 	{
+		bool		is_login = strcmp(field(servers, row, "state"), "new") == 0;
 		bool		is_busy = strcmp(field(servers, row, "state"), "active") == 0;
+		bool		is_retired = ctl_number_of(field(servers, row, "close_needed")) != 0;
 
-		pool.logins += strcmp(field(servers, row, "state"), "new") == 0;
+		pool.logins += is_login;
+		pool.current += !is_login && !is_retired;
 		pool.busy += is_busy;
-		pool.retiring += is_busy && ctl_number_of(field(servers, row, "close_needed")) != 0;
+		pool.retiring += is_busy && is_retired;
 	}
 	PQclear(servers);
 	return pool;
