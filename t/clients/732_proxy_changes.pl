@@ -87,16 +87,6 @@ sub wait_writes
 	return;
 }
 
-# Returns the answer of the PgBouncer before the primary.
-sub console
-{
-	my ($command) = @_;
-
-	IPC::Run::run([ 'psql', '-XAtc', $command, "host=$sockets/front port=$proxy->{ports}{write} user=pgbouncer dbname=pgbouncer" ], '>&', \my $out)
-	  or die "$command failed\n";
-	return $out;
-}
-
 sub failures { my ($writer) = @_; return scalar grep { $_->{outcome} ne 'ack' } $writer->stop; }
 
 # Returns the value of an expression in a session, or "LOST".
@@ -120,7 +110,9 @@ sub switch_over
 # Returns the old primary, and the running command.
 sub begin_switchover
 {
-	my $old = $cluster->settled;
+	my ($old) = @_;
+
+	$old //= $cluster->settled;
 	my ($target) = others($old);
 	my $run = IPC::Run::start([ 'pgraftctl', 'switchover', '--yes', $target, '-d', $cluster->connection($target) ],
 		'<', \'', '>&', \my $out, IPC::Run::timeout(60));
@@ -175,8 +167,8 @@ sub planned_changes
 	return;
 }
 
-# The pool is empty after a reload.  A login begins while the proxy waits for HAProxy, and must not be
-# interrupted: PgBouncer would refuse each new transaction until there is another primary.
+# A reload has emptied a pool.  It begins a login while the proxy waits for HAProxy, and another pool has
+# a connection to retire.  After an interrupted login, PgBouncer would refuse each new transaction.
 sub login_during_change
 {
 	my $old = $cluster->settled;
@@ -185,24 +177,25 @@ sub login_during_change
 
 	$cluster->wait_until('the readers need no change', sub { $proxy->leads_to('readers') eq ports(others($old)) });
 	$cluster->pause_at($old, 'drained');
-	$cluster->wait_until('the pool is empty', sub { console('SHOW SERVERS') eq '' });
+	$cluster->wait_until('the pools are empty', sub { $proxy->console('SHOW SERVERS') eq '' });
+	my $other = PgraftSession->new($proxy->connection('write', "$login dbname=template1"));
+
 	kill('STOP', $haproxy);
-	my (undef, $run) = begin_switchover();
-	$cluster->wait_until('the proxy begins the change', sub { console('SHOW CONFIG') =~ /^default_pool_size\|1\|/m });
+	my (undef, $run) = begin_switchover($old);
+	$cluster->wait_until('the proxy begins the change', sub { $proxy->console('SHOW CONFIG') =~ /^default_pool_size\|1\|/m });
 	$early->say("SELECT 'done'");
-	$cluster->wait_until('a login is under way', sub { $early->pump; console('SHOW SERVERS') =~ /\|new\|/ });
+	$cluster->wait_until('a login is under way', sub { $early->pump; $proxy->console('SHOW SERVERS') =~ /\|new\|/ });
 	kill('CONT', $haproxy);
 	$cluster->wait_paused('drained', $old);
+	ok($early->heard(qr/^done$/m, 10), 'a switchover lets a login that is under way finish') or diag($early->{out});
+
 	$late->say("SELECT 'done'");
-	$cluster->wait_until('PgBouncer has the next transaction', sub { $late->pump; $late->{lost} || console('SHOW CLIENTS') =~ /\|waiting\|/ });
+	$cluster->wait_until('PgBouncer has the next transaction', sub { $late->pump; $late->{lost} || $proxy->console('SHOW CLIENTS') =~ /\|waiting\|/ });
 	$cluster->pause_at($old);
-	ok($run->finish, 'a switchover that meets a login');
-	for my $session ($early, $late)
-	{
-		$session->heard(qr/^done$|LOST/m, 60);
-		is($session->{out}, "done\n", 'fails no transaction');
-		$session->end;
-	}
+	ok($run->finish, 'it goes on afterwards');
+	$late->heard(qr/^done$|LOST/m, 60);
+	is($late->{out}, "done\n", 'and the next transaction waits for the new primary');
+	$_->end for $early, $late, $other;
 	return;
 }
 

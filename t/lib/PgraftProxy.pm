@@ -60,6 +60,19 @@ sub connection
 	return "host=127.0.0.1 port=$self->{ports}{$which} dbname=postgres " . ($login // '');
 }
 
+# Returns what the console of the PgBouncer before the primary answers.  The proxy must have --directory.
+sub console
+{
+	my ($self, $command) = @_;
+	my @options = @{ $self->{options} };
+	my ($directory) = map { $options[ $_ + 1 ] } grep { $options[$_] eq '--directory' } 0 .. $#options;
+
+	open(my $in, '-|', 'psql', '-XAtwc', $command, '-h', $directory, '-p', $self->{ports}{write}, '-U', 'pgbouncer', 'pgbouncer')
+	  or croak "could not run psql: $!";
+	local $/ = undef;
+	return <$in> // '';
+}
+
 # Returns the pids of the programs with this name.
 sub programs
 {

@@ -15,7 +15,6 @@
  * Retiring also ends a login that is under way.  PgBouncer takes that for a failure, and refuses new
  * work until a login succeeds.  So it is done between logins wherever that can be, and not at all
  * after a crash: the connections end anyway, and clients are logging in again at that very moment.
- * Nor is it repeated while the pools are refilling, because they can begin a login at any moment.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -57,7 +56,6 @@ typedef struct Route
 	int64		opened_at;
 	bool		limits_logins;
 	bool		wants_to_retire;
-	bool		drains;			/* it wants that for a server that is leaving */
 	int64		retired_at;
 	int64		waits_since;	/* for a moment without logins; 0 = it does
 								 * not */
@@ -76,8 +74,8 @@ typedef struct Pool
 static void choose_servers(CtlPort port, bool *wanted, int64 now);
 static bool steer(Route *route, int64 now);
 static bool has_moved(const Route *route, int i);
-static bool retire_between_logins(Route *route);
-static bool may_wait_for_calm(Route *route);
+static bool drain(Route *route, const bool *wanted, int64 now);
+static bool seek_calm(Route *route, int64 now);
 static void end_calm(Route *route);
 static void set_pool_size(const Route *route, int size);
 static void change(Route *route, const bool *wanted, int64 now);
@@ -85,7 +83,7 @@ static void cut_others(Route *route, int64 now);
 static bool hangs_at_old_primary(const Route *route);
 static void let_login_pass(Route *route);
 static bool await_work(Route *route);
-static void retire(Route *route);
+static bool retire(Route *route, bool ends_sessions, bool spares_logins);
 static void limit_logins(Route *route, bool limits);
 static void turn_away_stranded(const Route *route);
 static bool is_stranded(const PGresult *pools, int row, const char *user);
@@ -179,30 +177,22 @@ steer(Route *route, int64 now)
 		if (ctl_watches[i].has_reloaded && slot->may_have_sessions)
 			route->wants_to_retire = true;
 	}
-	if (is_planned && may_wait_for_calm(route) && look_at_pool(route).logins > 0)
+	if (is_planned && !drain(route, wanted, now))
 		return true;
-	if (changes)
+	if (changes && !is_planned)
 	{
 		bool		hangs = hangs_at_old_primary(route);
 
 		change(route, wanted, now);
 		if (hangs)
 			let_login_pass(route);
+		if (had_live_server && !route->is_open)
+			(void) retire(route, false, true);
+		else if (was_open && route->is_open && route->port == CTL_READ_PORT)
+			route->wants_to_retire = true;
 	}
-	if (is_planned)
-	{
-		command(route, "SET server_fast_close = 1");
-		route->wants_to_retire = route->drains = true;
-
-		/* a login that began while HAProxy was told gets the full time */
-		route->waits_since = ctl_now_ms();
-	}
-	else if (had_live_server && !route->is_open && look_at_pool(route).logins == 0)
-		retire(route);
-	else if (changes && was_open && route->is_open && route->port == CTL_READ_PORT)
-		route->wants_to_retire = true;
 	cut_others(route, now);
-	if (route->wants_to_retire && (route->is_open || route->drains) && !retire_between_logins(route))
+	if (route->wants_to_retire && route->is_open && !retire(route, false, seek_calm(route, now)))
 		return true;
 	end_calm(route);
 	return await_work(route);
@@ -216,39 +206,40 @@ has_moved(const Route *route, int i)
 }
 
 /*
- * Returns false while it waits for a login.  On a held port that login may be one that HAProxy holds,
- * which never ends and needs no retiring.
- *
- * Pools that have nothing to retire are retired all the same, unless that has just been done.
- * Otherwise PgBouncer would admit their next client without asking the server.
+ * Leads the port away from a server that is leaving.  Returns false if a login has to finish first.
+ * An empty pool can begin one while HAProxy is told.  HAProxy may hold it, so the change is undone.
  */
 static bool
-retire_between_logins(Route *route)
+drain(Route *route, const bool *wanted, int64 now)
 {
-	bool		may_wait = may_wait_for_calm(route);
-	Pool		pool = look_at_pool(route);
+	bool		spares_logins = seek_calm(route, now);
+	bool		before[CTL_PROXY_SLOTS];
 
-	if (pool.logins > 0 && may_wait && (route->is_open || pool.current == 0))
+	if (spares_logins && look_at_pool(route).logins > 0)
 		return false;
-	if (pool.current > 0 || (pool.logins > 0 ? route->is_open : ctl_now_ms() - route->retired_at >= CALM_MS))
-		retire(route);
-	route->wants_to_retire = route->drains = false;
-	return true;
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+		before[i] = route->slots[i].is_used;
+	change(route, wanted, now);
+	if (retire(route, true, spares_logins))
+		return true;
+	change(route, before, now);
+	route->waits_since = ctl_now_ms();
+	return false;
 }
 
 /*
- * Returns false when logins have been waited for long enough.  Until end_calm(), no pool that has a
- * current connection begins a login.
+ * Until end_calm(), no pool that has a current connection begins a login.  Returns false when
+ * logins have been waited for long enough.
  */
 static bool
-may_wait_for_calm(Route *route)
+seek_calm(Route *route, int64 now)
 {
 	if (route->waits_since == 0)
 	{
-		route->waits_since = ctl_now_ms();
+		route->waits_since = now;
 		set_pool_size(route, 1);
 	}
-	return ctl_now_ms() - route->waits_since < LOGINS_MS;
+	return now - route->waits_since < LOGINS_MS;
 }
 
 static void
@@ -357,7 +348,7 @@ let_login_pass(Route *route)
 {
 	int64		end = ctl_now_ms() + FIRST_LOGIN_MS;
 
-	retire(route);
+	(void) retire(route, false, false);
 	while (look_at_pool(route).logins > 0 && ctl_now_ms() < end)
 		ctl_pause(SOON_MS);
 }
@@ -380,15 +371,29 @@ await_work(Route *route)
 	return false;
 }
 
-/* In session mode a connection stays until its client leaves, unless the port drains. */
-static void
-retire(Route *route)
+/*
+ * Returns false if it spares a login.  In session mode a connection stays until its client leaves,
+ * unless ends_sessions is set.
+ *
+ * Pools that were just retired can begin a login at any moment, and are left alone.  Idle ones are
+ * not, because PgBouncer would admit their next client without asking the server.
+ */
+static bool
+retire(Route *route, bool ends_sessions, bool spares_logins)
 {
-	if (!route->drains)
-		command(route, "SET server_fast_close = 0");
-	command(route, "RECONNECT");
-	route->retired_at = ctl_now_ms();
-	route->wants_to_retire = route->drains = false;
+	Pool		pool;
+
+	command(route, ends_sessions ? "SET server_fast_close = 1" : "SET server_fast_close = 0");
+	pool = look_at_pool(route);
+	if (spares_logins && pool.logins > 0)
+		return false;
+	if (pool.logins + pool.current > 0 || ctl_now_ms() - route->retired_at >= CALM_MS)
+	{
+		command(route, "RECONNECT");
+		route->retired_at = ctl_now_ms();
+	}
+	route->wants_to_retire = false;
+	return true;
 }
 
 /*
