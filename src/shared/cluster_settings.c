@@ -393,18 +393,19 @@ static void
 check_log_directory(const ConfigVariable *common, const List *lines)
 {
 	const char *directory = next_value(lines, "log_directory");
+	char	   *path = pstrdup(directory);
+	struct stat link;
 	bool		collects;
 
 	if ((!has_setting(common, "log_directory") && !has_setting(common, "logging_collector")) ||
 		!parse_bool(next_value(lines, "logging_collector"), &collects) || !collects ||
 		access(psprintf("%s/.", directory), W_OK) == 0)
 		return;
-	if (errno == ENOENT)
+	canonicalize_path(path);
+	if (errno == ENOENT && lstat(path, &link) != 0)
 	{
-		char	   *parent = pstrdup(directory);
-
-		get_parent_directory(parent);
-		if (access(parent[0] != '\0' ? parent : ".", W_OK) == 0)
+		get_parent_directory(path);
+		if (access(path[0] != '\0' ? path : ".", W_OK) == 0)
 			return;
 	}
 	ereport(ERROR,

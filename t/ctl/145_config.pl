@@ -141,7 +141,8 @@ sub refusals
 	{
 		refused([ 'config', 'set', at(1), 'maintenance_work_mem=70MB', $change ], 1, $wrong{$change}, "config set $change");
 	}
-	for my $place ("$directory/no/such", "$data{1}/PG_VERSION", '')
+	symlink("$directory/unmounted", "$directory/link") or die "could not create a link: $!";
+	for my $place ("$directory/no/such", "$data{1}/PG_VERSION", "$directory/link/", '')
 	{
 		refused([ 'config', 'set', at(1), 'logging_collector=on', "log_directory=$place" ], 1,
 			qr/could not create log files in directory "\Q$place\E"/, "config set log_directory=$place");
@@ -258,10 +259,10 @@ sub as_typed
 	refused([ 'config', 'edit', '--yes', at(1) ], 1, qr/line 1 .* zero byte/, 'config edit of a file in UTF-16');
 	for my $line ('work_mem = much', 'wrok_mem = 5MB', "application_name = 'caf\xE9'", 'wal_level = minimal')
 	{
-		# the first two values are good only together
+		# the two sizes are good only together
 		truncate($file, 0);
-		append_to_file($file, "# sizes\npgraft.max_entry_size = 16MB\npgraft.cache_size = 32MB\n\n$line\ntemp_buffers = 9MB\n");
-		refused([ 'config', 'edit', '--yes', at(1), $file ], 1, qr/hint: The first refused value is in line 5\.$/m, 'config edit with ' . $line =~ s/\xE9/ in Latin-1/r);
+		append_to_file($file, "# sizes\npgraft.max_entry_size = 16MB\n\n$line\npgraft.cache_size = 32MB\nmaintenance_work_mem = 9MB\n");
+		refused([ 'config', 'edit', '--yes', at(1), $file ], 1, qr/hint: See line 4\.$/m, 'config edit with ' . $line =~ s/\xE9/ in Latin-1/r);
 	}
 	succeeds([ 'config', 'set', at(1), '--reset', 'cursor_tuple_fraction', 'search_path' ], qr/^Done/, 'config set --reset of these lines');
 	return;

@@ -50,8 +50,10 @@ typedef enum OwnStatement
 
 static const char *const *arrays_of(const CtlSettings *changes);
 static char *array_of(char *const *texts, int n);
-static int	change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, const char *text);
+static int	change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
+				   const char *text);
 static int	check_values(PGconn *connection, const CtlSettings *changes, const char *text);
+static bool is_same_error(const PGresult *one, const PGresult *other);
 static bool confirm_risks(const CtlOptions *options, const CtlSettings *changes);
 static int	read_common(PGconn *connection, CtlSettings *present);
 static int	apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
@@ -236,29 +238,40 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 }
 
 /*
- * The server names no line.  Some values are good only together, so the wrong one is that which
- * follows the longest accepted beginning of the changes.  Returns the exit code.
+ * The server names no line, so this looks for the value that causes the same error alone.  Returns
+ * the exit code.
  */
 static int
 check_values(PGconn *connection, const CtlSettings *changes, const char *text)
 {
 	static const char check[] = "SELECT pgraft_check_settings($1::text[], $2::text[])";
-	CtlSettings beginning = *changes;
-	int			code = ctl_execute(connection, check, 2, arrays_of(changes));
+	PGresult   *whole = ctl_statement(connection, check, 2, arrays_of(changes));
+	int			code = CTL_OK;
+	int			line = 0;
 
-	while (code == CTL_FAILED && text != NULL && beginning.n-- > 0)
+	if (PQresultStatus(whole) != PGRES_TUPLES_OK)
+		ctl_report(connection, whole, &code);
+	for (int i = 0; i < changes->n && code == CTL_FAILED && text != NULL && line == 0; i++)
 	{
-		PGresult   *result = ctl_statement(connection, check, 2, arrays_of(&beginning));
-		bool		accepted = PQresultStatus(result) == PGRES_TUPLES_OK;
-		int			line = ctl_line_of_setting(text, changes->names[beginning.n]);
+		CtlSettings one = {1, &changes->names[i], &changes->values[i]};
+		PGresult   *alone = ctl_statement(connection, check, 2, arrays_of(&one));
 
-		PQclear(result);
-		if (accepted && line > 0)
-			pg_log_error_hint("The first refused value is in line %d.", line);
-		if (accepted)
-			break;
+		if (is_same_error(whole, alone))
+			line = ctl_line_of_setting(text, changes->names[i]);
+		PQclear(alone);
 	}
+	if (line > 0)
+		pg_log_error_hint("See line %d.", line);
+	PQclear(whole);
 	return code;
+}
+
+/* The message about an invalid encoding also shows the bytes that follow. */
+static bool
+is_same_error(const PGresult *one, const PGresult *other)
+{
+	return ctl_has_state(one, "22021") ? ctl_has_state(other, "22021") :
+		strcmp(PQresultErrorMessage(one), PQresultErrorMessage(other)) == 0;
 }
 
 /* The server has accepted the values, so their beginnings tell them apart. */
