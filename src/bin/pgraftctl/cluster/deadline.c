@@ -62,8 +62,8 @@ ctl_statement(PGconn *connection, const char *sql, int n_params, const char *con
 	 * an earlier question may have had less time, but no server gets this
 	 * time twice
 	 */
-	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE && connection != given_up)
-		PQclear(take_answer(connection, statement_seconds, CLEAN_UP_MS));
+	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE && PQconsumeInput(connection))
+		PQclear(take_answer(connection, connection == given_up ? 0 : statement_seconds, CLEAN_UP_MS));
 	if (send_query(connection, sql, n_params, params))
 		result = take_answer(connection, statement_seconds, CLEAN_UP_MS);
 	given_up = ctl_is_silent(connection) ? connection : NULL;
