@@ -117,20 +117,13 @@ sub cluster_is_down
 		from => '127.0.0.1:' . free_port() . ", 127.0.0.1:$port{1}", log => "$directory/proxy.log", password => PASSWORD, options => [ @options, '--directory', $own ]);
 	my $client = IPC::Run::start([ 'psql', '-XAtw', '-d', $proxy->connection('write', $shop), '-c', 'SELECT current_user' ],
 		'<', \'', '>&', \$out, IPC::Run::timeout(60));
-	eventually(sub { console('SHOW CLIENTS') }, qr/\|postgres\|(none\|)?waiting\|/, 'a client waits while the cluster is down');
+	eventually(sub { $proxy->console('SHOW CLIENTS') }, qr/\|postgres\|(none\|)?waiting\|/, 'a client waits while the cluster is down');
 	$cluster->start(1);
 	$client->finish;
 	is($out, "shop\n", 'and is served when it is up');
 	is(psql($proxy->connection('read', $shop)), 'shop', 'without a standby, readers use the primary');
 	refused([ 'proxy', '--from', "$from password=x", '--directory', $own ], 1, qr/another proxy uses/, 'the same directory');
 	return;
-}
-
-sub console
-{
-	my ($command) = @_;
-
-	return psql("host='@{[ $own =~ s/'/\\'/gr ]}' port=$proxy->{ports}{write} dbname=pgbouncer user=pgbouncer", $command);
 }
 
 sub encryption
@@ -141,8 +134,8 @@ sub encryption
 		't', 'a client verifies the proxy, and the proxy encrypts, too');
 	eventually(sub { $cluster->query(1, 'SELECT name FROM pg_stat_pgraft_proxies') }, 'one-of-many', 'its name need not be that of its certificate');
 	like(through("$shop sslmode=disable"), qr/SSL required/, 'a client without TLS is refused');
-	like(console('SHOW CONFIG'), qr/^server_tls_sslmode\|verify-ca\|/m, 'PgBouncer verifies the server');
-	like(console('SHOW CONFIG'), qr/^client_tls_ca_file\|[^|]/m, "PgBouncer does not need the system's CA file");
+	like($proxy->console('SHOW CONFIG'), qr/^server_tls_sslmode\|verify-ca\|/m, 'PgBouncer verifies the server');
+	like($proxy->console('SHOW CONFIG'), qr/^client_tls_ca_file\|[^|]/m, "PgBouncer does not need the system's CA file");
 
 	$cluster->run('pgraftctl', 'tls', "$directory/other", 'other');
 	my $other = PgraftProxy->new(
@@ -278,6 +271,8 @@ sub printed
 	my $text = (pgraftctl(@print))[1];
 	like($text, qr/^==> \S+haproxy.cfg <==$/m, '--print prints the files');
 	unlike($text, qr/ecret/, 'without the password');
+	IPC::Run::run([ 'pgraftctl', @print ], '>', '/dev/full', '2>', \my $error);
+	like(PgraftSystem::exit_code($?) . " $error", qr/^1 .*could not write to standard output/s, '--print fails on a full disk');
 	succeeds([ @print, '--directory', $own ], qr/primary\.ini/, '--print with --directory');
 	my @pids = map { spawn("$directory/printed.log", @$_) } [ 'haproxy', '-C', $own, '-f', 'haproxy.cfg' ],
 	  [ 'pgbouncer', "$own/primary.ini" ];

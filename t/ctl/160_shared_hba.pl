@@ -107,6 +107,8 @@ sub refusals
 	# an administrator has replaced the rules for members with those of initdb
 	my $file = slurp_file(path(2));
 	succeeds([ hba(1, 'add', '--dry-run', 'host replication all all reject') ], qr/Dry run/, 'a rule behind those for members');
+	command_fails_like([ 'sh', '-c', 'exec pgraftctl "$@" >/dev/full', '-', hba(1, 'add', '--dry-run', 'host replication all all reject') ],
+		qr/could not write to standard output/, 'a dry run fails on a full disk');
 	replace(2, $file =~ s/^host \w+ \+pgraft_replication .*\n//mgr);
 	refused([ hba(1, 'add', 'host replication all all reject') ], 1, qr/would lock out member \d.*stream WAL.*member 2 refused/s, 'a rule that cuts replication');
 	replace(2, "# a comment\nhost all all 192.0.2.0/24 trust\n$file");

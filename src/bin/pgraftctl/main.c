@@ -141,7 +141,7 @@ main(int argc, char **argv)
 		return CTL_USAGE;
 	options.command_line = argv;
 	code = run(command, &options);
-	if (code != CTL_OK || !command->only_prints || ctl_finish_output())
+	if (code != CTL_OK || !(command->only_prints || options.check) || ctl_finish_output())
 		return code;
 	return CTL_FAILED;
 }

@@ -23,6 +23,7 @@
 #include <openssl/ssl.h>
 
 #include "cli/parser.h"
+#include "cli/streams.h"
 #include "cluster/connection.h"
 #include "cluster/query.h"
 #include "cluster/watch.h"
@@ -370,7 +371,8 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 		print_file(proxy, writes, "primary.ini", ctl_pgbouncer_text(proxy, CTL_WRITE_PORT)) &&
 		print_file(proxy, writes, "readers.ini", ctl_pgbouncer_text(proxy, CTL_READ_PORT)) &&
 		print_file(proxy, writes, CTL_RULES_FILE, ctl_rules_text(proxy)) &&
-		print_file(proxy, writes, CTL_USERS_FILE, ctl_users_text(proxy)) ? CTL_OK : CTL_FAILED;
+		print_file(proxy, writes, CTL_USERS_FILE, ctl_users_text(proxy)) &&
+		ctl_finish_output() ? CTL_OK : CTL_FAILED;
 }
 
 static bool
