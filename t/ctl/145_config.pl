@@ -189,7 +189,13 @@ sub away
 		'a change that one member refuses');
 	(undef, $said, $error) = pgraftctl('config', 'set', at($primary), 'geqo=off');
 	like("$error$said", qr/member $absent keeps the value of geqo from the command line.*not in force on all members/s, 'a value that a command line overrules is not called in force');
-	pgraftctl('config', 'set', at($primary), '--reset', 'geqo');
+	append_to_file("$data{$standby}/postgresql.conf", "GEQO_Effort = 7\n");
+	my $line = () = slurp_file("$data{$standby}/postgresql.conf") =~ /\n/g;
+	(undef, $said, $error) = pgraftctl('config', 'set', at($primary), 'geqo_effort=6');
+	like("$error$said", qr/member $standby keeps the value of geqo_effort from line $line of ".*postgresql\.conf".*not in force on all members/s,
+		'nor is one that a line at the end of postgresql.conf overrules');
+	system_or_bail('sed', '-i', '/^GEQO_Effort /d', "$data{$standby}/postgresql.conf");
+	pgraftctl('config', 'set', at($primary), '--reset', 'geqo', 'geqo_effort');
 	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '');
 	$cluster->all_follow;
 	is($cluster->query(1, "SELECT value FROM pgraft_common_settings() WHERE name = 'max_connections'"), 130, 'it is not stored');

@@ -25,6 +25,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/cluster_settings.h"
+
 #include "cli/editor.h"
 #include "cli/options.h"
 #include "cli/parser.h"
@@ -64,6 +66,7 @@ static bool wait_for_settings(const CtlMember *member, const CtlOptions *options
 static PGresult *find_own_values(const CtlMember *member, const CtlSettings *changes, bool on_trial);
 static void alter_own_values(const CtlMember *member, const PGresult *own, OwnStatement statement);
 static bool report_overruled(const CtlMember *member, const CtlSettings *changes);
+static bool report_later_lines(const CtlMember *member, const CtlSettings *changes);
 static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
 static int	finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 				   bool has_witness);
@@ -479,6 +482,28 @@ report_overruled(const CtlMember *member, const CtlSettings *changes)
 	return i > 0;
 }
 
+/* True after a warning: people append lines to postgresql.conf, behind pgraft's include directives. */
+static bool
+report_later_lines(const CtlMember *member, const CtlSettings *changes)
+{
+	PGresult   *own = ctl_ask_with(member->connection,
+								   "SELECT f.name, f.sourceline, f.sourcefile"
+								   " FROM (SELECT DISTINCT ON (1) lower(name) AS name, setting, sourceline, sourcefile"
+								   " FROM pg_file_settings ORDER BY 1, seqno DESC) f"
+								   " JOIN unnest($1::text[], $2::text[]) c (name, value) ON lower(c.name) = f.name"
+								   " WHERE f.setting <> c.value AND f.sourcefile NOT LIKE '%/" PGRAFT_CLUSTER_CONF "'",
+								   2, arrays_of(changes), ASK_SECONDS);
+	int			i;
+
+	for (i = 0; i < PQntuples(own); i++)
+		pg_log_warning("member %s keeps the value of %s from line %s of \"%s\"", member->id,
+					   PQgetvalue(own, i, 0), PQgetvalue(own, i, 1), PQgetvalue(own, i, 2));
+	if (i > 0)
+		pg_log_warning_hint("Remove the line, and run \"SELECT pg_reload_conf()\" on that member.");
+	PQclear(own);
+	return i > 0;
+}
+
 /* True if there is a witness.  It keeps its own settings (src/ha/cluster_conf.c). */
 static bool
 report_witnesses(PGconn *connection, const CtlSettings *changes)
@@ -530,6 +555,8 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
 			waits = true;
 		}
 		if (members[i].answers && report_overruled(&members[i], changes))
+			overruled = true;
+		if (members[i].answers && report_later_lines(&members[i], changes))
 			overruled = true;
 		all = all && members[i].answers;
 	}
