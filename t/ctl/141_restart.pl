@@ -31,6 +31,7 @@ $cluster->query(1, 'VACUUM kept');
 $cluster->all_follow;
 
 usage();
+just_started();
 rolling();
 supervised();
 broken_standby();
@@ -41,6 +42,21 @@ silent_standby();
 last_of_majority();
 no_primary();
 done_testing();
+
+# A server that has just started, such as the old primary after a switchover, knows no members for a moment.
+sub just_started
+{
+	my $primary = $cluster->all_follow;
+
+	$cluster->query($primary, q{CREATE SEQUENCE looks; ALTER FUNCTION pgraft_ha_member_list RENAME TO known_members;
+		CREATE FUNCTION pgraft_ha_member_list() RETURNS SETOF pgraft_ha_member_list_row LANGUAGE sql
+		AS $$SELECT * FROM public.known_members() WHERE (SELECT nextval('public.looks')) > 2$$});
+	succeeds([ 'restart', '--yes', '--rolling', '--pending', at($primary) ], qr/^Done/m, 'restart through a server that has just started');
+	$cluster->query($primary, 'ALTER SEQUENCE looks RESTART');
+	succeeds([ 'config', 'show', at($primary), 'work_mem' ], qr/work_mem/, 'config show through that server');
+	$cluster->query($primary, 'DROP FUNCTION pgraft_ha_member_list; ALTER FUNCTION known_members RENAME TO pgraft_ha_member_list');
+	return;
+}
 
 sub usage
 {

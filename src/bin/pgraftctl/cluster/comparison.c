@@ -21,6 +21,7 @@
 #include "cluster/comparison.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/members.h"
 #include "cluster/query.h"
 
 #define ANSWER_SECONDS 10
@@ -32,17 +33,14 @@ int
 ctl_connect_members(PGconn *connection, CtlMember **members)
 {
 	int			code;
-	PGresult   *rows = ctl_read(connection, "SELECT node_id, name, host, port,"
-								" node_id = current_setting('pgraft.node_id')::int"
-								" FROM pgraft_ha_member_list() ORDER BY node_id", 0, NULL, &code);
+	PGresult   *rows = ctl_read_members(connection, "node_id, name, host, port,"
+										" node_id = current_setting('pgraft.node_id')::int", &code);
 	char	   *login = ctl_login_of(connection);
 	int			n = PQntuples(rows);
 	int			i;
 
 	if (rows == NULL)
 		return -1;
-	if (n == 0)
-		pg_log_error("the cluster has no members that can become the primary");
 	*members = pg_malloc0(sizeof(CtlMember) * (size_t) (n + 1));
 	for (i = 0; i < n; i++)
 	{
@@ -80,7 +78,7 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 				pg_log_warning_hint("Put the password of \"%s\" into ~/.pgpass on this machine.", PQuser(connection));
 		}
 	}
-	return n > 0 ? n : -1;
+	return n;
 }
 
 /* NULL if there is another server than that member's. */

@@ -18,6 +18,7 @@
 #include "cluster/query.h"
 
 #define ANSWER_SECONDS 5
+#define RETRY_MS 50
 
 char *
 ctl_find_member(PGconn *connection, const char *id_or_name)
@@ -42,6 +43,30 @@ ctl_find_member(PGconn *connection, const char *id_or_name)
 	}
 	PQclear(found);
 	return id;
+}
+
+/* A server that has just started accepts sessions before it has the cluster document. */
+PGresult *
+ctl_read_members(PGconn *connection, const char *columns, int *code)
+{
+	char	   *sql = psprintf("SELECT %s FROM pgraft_ha_member_list() ORDER BY node_id", columns);
+	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
+	PGresult   *rows;
+
+	while ((rows = ctl_read(connection, sql, 0, NULL, code)) != NULL && PQntuples(rows) == 0)
+	{
+		PQclear(rows);
+		if (ctl_now_ms() >= end || ctl_end_requested ||
+			ctl_ask_text(connection, "SELECT 1 WHERE current_setting('pgraft.mode') <> 'ha'", ANSWER_SECONDS) != NULL)
+		{
+			pg_log_error("the server knows no members that can become the primary");
+			pg_log_error_hint("This command needs HA mode.  If the server has it, connect to another member.");
+			*code = CTL_FAILED;
+			return NULL;
+		}
+		ctl_pause(RETRY_MS);
+	}
+	return rows;
 }
 
 char *

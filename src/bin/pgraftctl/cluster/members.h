@@ -13,6 +13,12 @@
 /* The number of a member; NULL after a message. */
 extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
 
+/*
+ * Returns these columns of pgraft_ha_member_list(), ordered by id, or NULL after an error message.
+ * There is at least one row.  *code is set to the exit code.
+ */
+extern PGresult *ctl_read_members(PGconn *connection, const char *columns, int *code);
+
 /* The only value that a member answers; NULL when it does not answer, or with none. */
 extern char *ctl_ask_member(const char *login, const char *host, const char *port,
 							const char *sql);

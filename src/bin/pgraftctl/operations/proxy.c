@@ -25,6 +25,7 @@
 #include "cli/parser.h"
 #include "cli/streams.h"
 #include "cluster/connection.h"
+#include "cluster/members.h"
 #include "cluster/query.h"
 #include "cluster/watch.h"
 #include "operations/host_checks.h"
@@ -348,12 +349,10 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 	connection = ctl_connect_to_extension(psprintf("%s %s", ctl_without_option(options->from, ""), login));
 	if (connection == NULL)
 		return CTL_FAILED;
-	rows = ctl_read(connection, "SELECT host, port FROM pgraft_ha_member_list() ORDER BY node_id", 0, NULL, &code);
+	rows = ctl_read_members(connection, "host, port", &code);
 	PQfinish(connection);
 	if (rows == NULL)
 		return code;
-	if (PQntuples(rows) == 0)
-		pg_fatal("the server knows no members that can become the primary");
 	members = pg_malloc0(sizeof(CtlCheckedMember) * PQntuples(rows));
 	for (int i = 0; i < PQntuples(rows); i++)
 	{

@@ -166,14 +166,8 @@ ctl_restart_all(const CtlOptions *options, bool only_pending)
 
 	if (connection == NULL)
 		return CTL_FAILED;
-	rows = ctl_read(connection, "SELECT node_id, synchronous FROM pgraft_ha_member_list() ORDER BY node_id",
-					0, NULL, &code);
-	if (rows != NULL && PQntuples(rows) == 0)
-	{
-		pg_log_error("the cluster has no members that can become the primary");
-		code = CTL_FAILED;
-	}
-	else if (rows != NULL)
+	rows = ctl_read_members(connection, "node_id, synchronous", &code);
+	if (rows != NULL)
 	{
 		members = pg_malloc0(sizeof(Member) * PQntuples(rows));
 		for (i = 0; i < PQntuples(rows); i++)
