@@ -216,7 +216,15 @@ sub changed_rules
 	$set->('hostssl all shop 127.0.0.0/8 trust');
 	eventually(sub { through($shop) }, 'shop', 'the role gets in again');
 	like(through('user=shop password=wrong'), qr/authentication failed/, 'a rule of type trust still needs the password');
-	$set->('');
+
+	# Only RECONNECT makes a pool forget its last login.  The second reload finds no connection to retire.
+	for my $reload ('a reload', 'another one at once')
+	{
+		my $size = length $proxy->said;
+
+		$set->('');
+		eventually(sub { substr($proxy->said, $size) }, qr/RECONNECT.*RECONNECT/s, "$reload reaches both PgBouncers");
+	}
 	return;
 }
 

@@ -69,8 +69,9 @@ sub console
 
 	open(my $in, '-|', 'psql', '-XAtwc', $command, '-h', $directory, '-p', $self->{ports}{write}, '-U', 'pgbouncer', 'pgbouncer')
 	  or croak "could not run psql: $!";
-	local $/ = undef;
-	return <$in> // '';
+	my $answer = join '', <$in>;
+	close($in) or croak "$command failed";
+	return $answer;
 }
 
 # Returns the pids of the programs with this name.

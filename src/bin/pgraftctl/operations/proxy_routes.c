@@ -83,7 +83,8 @@ static void cut_others(Route *route, int64 now);
 static bool hangs_at_old_primary(const Route *route);
 static void let_login_pass(Route *route);
 static bool await_work(Route *route);
-static bool retire(Route *route, bool ends_sessions, bool spares_logins);
+static bool is_draining(const Route *route);
+static bool retire(Route *route, bool spares_logins);
 static void limit_logins(Route *route, bool limits);
 static void turn_away_stranded(const Route *route);
 static bool is_stranded(const PGresult *pools, int row, const char *user);
@@ -187,12 +188,12 @@ steer(Route *route, int64 now)
 		if (hangs)
 			let_login_pass(route);
 		if (had_live_server && !route->is_open)
-			(void) retire(route, false, true);
+			(void) retire(route, true);
 		else if (was_open && route->is_open && route->port == CTL_READ_PORT)
 			route->wants_to_retire = true;
 	}
 	cut_others(route, now);
-	if (route->wants_to_retire && route->is_open && !retire(route, false, seek_calm(route, now)))
+	if (route->wants_to_retire && route->is_open && !retire(route, seek_calm(route, now)))
 		return true;
 	end_calm(route);
 	return await_work(route);
@@ -218,12 +219,14 @@ drain(Route *route, const bool *wanted, int64 now)
 	if (spares_logins && look_at_pool(route).logins > 0)
 		return false;
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
-		before[i] = route->slots[i].is_used;
+		before[i] = route->slots[i].is_used && (wanted[i] || ctl_watches[i].service == CTL_IS_LEAVING);
 	change(route, wanted, now);
-	if (retire(route, true, spares_logins))
+	if (retire(route, spares_logins))
 		return true;
 	change(route, before, now);
-	route->waits_since = ctl_now_ms();
+
+	/* the login could not go on meanwhile */
+	route->waits_since += ctl_now_ms() - now;
 	return false;
 }
 
@@ -348,7 +351,7 @@ let_login_pass(Route *route)
 {
 	int64		end = ctl_now_ms() + FIRST_LOGIN_MS;
 
-	(void) retire(route, false, false);
+	(void) retire(route, false);
 	while (look_at_pool(route).logins > 0 && ctl_now_ms() < end)
 		ctl_pause(SOON_MS);
 }
@@ -357,12 +360,7 @@ let_login_pass(Route *route)
 static bool
 await_work(Route *route)
 {
-	bool		is_awaited = false;
-
-	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
-		if (route->slots[i].may_have_work && ctl_watches[i].service == CTL_IS_LEAVING)
-			is_awaited = true;
-	if (!is_awaited)
+	if (!is_draining(route))
 		return false;
 	if (look_at_pool(route).retiring > 0)
 		return true;
@@ -371,19 +369,28 @@ await_work(Route *route)
 	return false;
 }
 
+static bool
+is_draining(const Route *route)
+{
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+		if (route->slots[i].may_have_work && ctl_watches[i].service == CTL_IS_LEAVING)
+			return true;
+	return false;
+}
+
 /*
  * Returns false if it spares a login.  In session mode a connection stays until its client leaves,
- * unless ends_sessions is set.
+ * unless the port is draining.
  *
- * Pools that were just retired can begin a login at any moment, and are left alone.  Idle ones are
- * not, because PgBouncer would admit their next client without asking the server.
+ * Pools that were just retired can begin a login at any moment, so they are left until later.  Even
+ * empty ones need it after a reload, or PgBouncer would admit their next client without asking the server.
  */
 static bool
-retire(Route *route, bool ends_sessions, bool spares_logins)
+retire(Route *route, bool spares_logins)
 {
 	Pool		pool;
 
-	command(route, ends_sessions ? "SET server_fast_close = 1" : "SET server_fast_close = 0");
+	command(route, is_draining(route) ? "SET server_fast_close = 1" : "SET server_fast_close = 0");
 	pool = look_at_pool(route);
 	if (spares_logins && pool.logins > 0)
 		return false;
@@ -391,8 +398,8 @@ retire(Route *route, bool ends_sessions, bool spares_logins)
 	{
 		command(route, "RECONNECT");
 		route->retired_at = ctl_now_ms();
+		route->wants_to_retire = false;
 	}
-	route->wants_to_retire = false;
 	return true;
 }
 
