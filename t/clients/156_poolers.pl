@@ -290,12 +290,11 @@ sub killed
 	fill_pool(WRITERS);
 	my @writers = start_writers('killed');
 
-	# Backends do not die in one instant.  A writer that has lost one can get another.
-	my $backends = $cluster->query($old, "SELECT count(*) FROM pg_stat_activity WHERE client_port > 0 AND datname = 'postgres'");
+	# A writer that has lost one connection can get another, but each is lost only once.
 	$cluster->freeze_all($old);
 	$cluster->kill_frozen($old);
 	$cluster->wait_writes($_, 10) for @writers;
-	cmp_ok(sum0(failures(@writers)), '<=', $backends, 'after the loss of the primary only statements under way fail');
+	cmp_ok(sum0(failures(@writers)), '<=', WRITERS, 'after the loss of the primary only statements under way fail');
 	$cluster->start_node($old);
 	$cluster->settle('a kill');
 	return;
