@@ -18,6 +18,7 @@
 #include "postgres.h"
 
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "access/xlog.h"
@@ -47,6 +48,7 @@ static void check_own_settings(const ConfigVariable *common);
 static void check_certificates(const List *lines);
 static const char *require_file(const List *lines, const char *name, const char *by_default);
 static void check_log_directory(const ConfigVariable *common, const List *lines);
+static bool can_create_directory(char *path);
 static bool has_setting(const ConfigVariable *items, const char *name);
 static const char *next_value(const List *lines, const char *name);
 static int	next_number(const List *lines, const char *name, int by_default);
@@ -388,30 +390,44 @@ require_file(const List *lines, const char *name, const char *by_default)
 	return path;
 }
 
-/* A reload only logs this error, too.  PostgreSQL creates the directory, but not its parent. */
+/* A reload only logs this error, too. */
 static void
 check_log_directory(const ConfigVariable *common, const List *lines)
 {
 	const char *directory = next_value(lines, "log_directory");
-	char	   *path = pstrdup(directory);
-	struct stat link;
+	pg_time_t	now = (pg_time_t) time(NULL);
+	char		inner[MAXPGPATH] = "";
 	bool		collects;
 
-	if ((!has_setting(common, "log_directory") && !has_setting(common, "logging_collector")) ||
-		!parse_bool(next_value(lines, "logging_collector"), &collects) || !collects ||
-		access(psprintf("%s/.", directory), W_OK) == 0)
+	if (!parse_bool(next_value(lines, "logging_collector"), &collects) || !collects ||
+		!(has_setting(common, "logging_collector") || has_setting(common, "log_directory") ||
+		  has_setting(common, "log_filename")))
 		return;
+	(void) pg_strftime(inner, sizeof(inner) - 1, next_value(lines, "log_filename"), pg_localtime(&now, log_timezone));
+	get_parent_directory(inner);
+	if (inner[0] != '\0')
+		directory = psprintf("%s/%s", directory, inner);
+
+	/* PostgreSQL creates only the last part of log_directory */
+	if (access(psprintf("%s/.", directory), W_OK) != 0 &&
+		(errno != ENOENT || inner[0] != '\0' || !can_create_directory(pstrdup(directory))))
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not create log files in directory \"%s\": %m", directory),
+				 errhint("Create it on each member first, and give it to the server's user.")));
+}
+
+/* Changes the path. */
+static bool
+can_create_directory(char *path)
+{
+	struct stat link;
+
 	canonicalize_path(path);
-	if (errno == ENOENT && lstat(path, &link) != 0)
-	{
-		get_parent_directory(path);
-		if (access(path[0] != '\0' ? path : ".", W_OK) == 0)
-			return;
-	}
-	ereport(ERROR,
-			(errcode_for_file_access(),
-			 errmsg("could not create log files in directory \"%s\": %m", directory),
-			 errhint("Create \"log_directory\" on each member first, and give it to the server's user.")));
+	if (lstat(path, &link) == 0)
+		return false;
+	get_parent_directory(path);
+	return access(path[0] != '\0' ? path : ".", W_OK) == 0;
 }
 
 static bool

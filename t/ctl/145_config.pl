@@ -147,6 +147,8 @@ sub refusals
 		refused([ 'config', 'set', at(1), 'logging_collector=on', "log_directory=$place" ], 1,
 			qr/could not create log files in directory "\Q$place\E"/, "config set log_directory=$place");
 	}
+	refused([ 'config', 'set', at(1), 'logging_collector=on', 'log_filename=%Y/%m.log' ], 1,
+		qr{could not create log files in directory "log/\d{4}"}, 'config set log_filename with a missing directory');
 	is($cluster->ask(1, "SELECT 'good' FROM pgraft_check_settings('{logging_collector,log_directory}', '{$_}')"), 'good', "logging with $_ is accepted")
 	  for 'on,new', "on,$directory/new/", "on,$directory", "off,$directory/no/such", 'on,NULL';
 	refused([ 'config', 'set', @somebody, 'maintenance_work_mem=70MB' ], 1,
@@ -270,6 +272,11 @@ sub as_typed
 		append_to_file($file, "# sizes\npgraft.max_entry_size = 16MB\n\n$line\npgraft.cache_size = 32MB\nmaintenance_work_mem = 9MB\n");
 		refused([ 'config', 'edit', '--yes', at(1), $file ], 1, qr/hint: See line 4\.$/m, 'config edit with ' . $line =~ s/\xE9/ in Latin-1/r);
 	}
+	$cluster->query(1, "ALTER SYSTEM SET pgraft.ssl_ca_file = 'ca.crt'");
+	truncate($file, 0);
+	append_to_file($file, "work_mem = 9MB\n");
+	refused([ 'config', 'edit', '--yes', at(1), $file ], 1, qr/\A(?!.*See line).*must be set together/s, "config edit blames no line for a member's own error");
+	$cluster->query(1, 'ALTER SYSTEM RESET pgraft.ssl_ca_file');
 	succeeds([ 'config', 'set', at(1), '--reset', 'cursor_tuple_fraction', 'search_path' ], qr/^Done/, 'config set --reset of these lines');
 	return;
 }

@@ -55,7 +55,7 @@ static char *array_of(char *const *texts, int n);
 static int	change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 				   const char *text);
 static int	check_values(PGconn *connection, const CtlSettings *changes, const char *text);
-static bool is_same_error(const PGresult *one, const PGresult *other);
+static bool cause_error(PGconn *connection, const CtlSettings *changes, const PGresult *error);
 static bool confirm_risks(const CtlOptions *options, const CtlSettings *changes);
 static int	read_common(PGconn *connection, CtlSettings *present);
 static int	apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
@@ -139,6 +139,8 @@ ctl_config_show(PGconn *connection, const CtlOptions *options)
  * set
  * ----------------------------------------------------------------
  */
+
+static const char *const check_query = "SELECT pgraft_check_settings($1::text[], $2::text[])";
 
 int
 ctl_config_set(const CtlOptions *options, bool reset)
@@ -247,34 +249,33 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 static int
 check_values(PGconn *connection, const CtlSettings *changes, const char *text)
 {
-	static const char check[] = "SELECT pgraft_check_settings($1::text[], $2::text[])";
-	PGresult   *whole = ctl_statement(connection, check, 2, arrays_of(changes));
+	static const CtlSettings none = {0};
+	PGresult   *result = ctl_statement(connection, check_query, 2, arrays_of(changes));
 	int			code = CTL_OK;
 	int			line = 0;
 
-	if (PQresultStatus(whole) != PGRES_TUPLES_OK)
-		ctl_report(connection, whole, &code);
-	for (int i = 0; i < changes->n && code == CTL_FAILED && text != NULL && line == 0; i++)
-	{
-		CtlSettings one = {1, &changes->names[i], &changes->values[i]};
-		PGresult   *alone = ctl_statement(connection, check, 2, arrays_of(&one));
-
-		if (is_same_error(whole, alone))
-			line = ctl_line_of_setting(text, changes->names[i]);
-		PQclear(alone);
-	}
+	if (PQresultStatus(result) != PGRES_TUPLES_OK)
+		ctl_report(connection, result, &code);
+	if (code == CTL_FAILED && text != NULL && !cause_error(connection, &none, result))
+		for (int i = 0; i < changes->n && line == 0; i++)
+			if (cause_error(connection, &(CtlSettings) {1, &changes->names[i], &changes->values[i]}, result))
+				line = ctl_line_of_setting(text, changes->names[i]);
 	if (line > 0)
 		pg_log_error_hint("See line %d.", line);
-	PQclear(whole);
+	PQclear(result);
 	return code;
 }
 
-/* The message about an invalid encoding also shows the bytes that follow. */
+/* Returns whether these changes get that error.  One about the encoding also shows the bytes that follow. */
 static bool
-is_same_error(const PGresult *one, const PGresult *other)
+cause_error(PGconn *connection, const CtlSettings *changes, const PGresult *error)
 {
-	return ctl_has_state(one, "22021") ? ctl_has_state(other, "22021") :
-		strcmp(PQresultErrorMessage(one), PQresultErrorMessage(other)) == 0;
+	PGresult   *result = ctl_statement(connection, check_query, 2, arrays_of(changes));
+	bool		same = ctl_has_state(error, "22021") ? ctl_has_state(result, "22021") :
+		strcmp(PQresultErrorMessage(error), PQresultErrorMessage(result)) == 0;
+
+	PQclear(result);
+	return same;
 }
 
 /* The server has accepted the values, so their beginnings tell them apart. */
