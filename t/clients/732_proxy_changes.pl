@@ -8,7 +8,10 @@
 use strict;
 use warnings FATAL => 'all';
 
+use IO::Select;
+use IO::Socket::INET;
 use IPC::Run;
+use List::Util qw(uniq);
 use PgraftCtl;
 use PgraftEventually;
 use PgraftPoolers;
@@ -28,6 +31,7 @@ my $proxy;
 
 make_cluster();
 readers();
+newcomer();
 planned_changes();
 login_during_change();
 session_mode();
@@ -123,10 +127,12 @@ sub begin_switchover
 sub readers
 {
 	eventually(sub { $proxy->leads_to('readers') }, ports(2, 3), 'readers get the members that join');
-	my @sessions = map { PgraftSession->new($proxy->connection('read', $login)) } 1 .. 2;
+
+	# HAProxy also counts the connection of the password lookup, and a retired one.
+	my @sessions = map { PgraftSession->new($proxy->connection('read', $login)) } 1 .. 4;
 
 	$_->say('BEGIN') for @sessions;
-	is(join(' ', sort { $a <=> $b } map { value($_, 'inet_server_port()') } @sessions), ports(2, 3), 'and are spread over them');
+	is(join(' ', sort { $a <=> $b } uniq(map { value($_, 'inet_server_port()') } @sessions)), ports(2, 3), 'and are spread over them');
 	$cluster->query(1, "INSERT INTO writes VALUES ('fresh', 1)");
 	for my $session (@sessions)
 	{
@@ -141,6 +147,29 @@ sub readers
 	$cluster->query(2, 'SELECT pg_wal_replay_resume()');
 	eventually(sub { $proxy->leads_to('readers') }, ports(2, 3), 'and return to it');
 	like((pgraftctl('status', '-d', $cluster->connection(2)))[1], qr/^Proxies: front\.$/m, 'status names the proxy');
+	return;
+}
+
+# PgBouncer reads a database's first client, and answers the proxy before it has begun a login.  That looks
+# like a client of a database that does not exist.
+sub newcomer
+{
+	my ($pgbouncer) = grep { PgraftSystem::slurp("/proc/$_/cmdline") =~ /primary\.ini/ } $proxy->programs('pgbouncer');
+	my $client = IO::Socket::INET->new("127.0.0.1:$proxy->{ports}{write}") or die "could not connect: $!";
+	my $startup = pack('N', 3 << 16) . "user\0client\0database\0template1\0\0";
+	my $answer = '';
+
+	# the refusal of TLS shows that the connection was accepted
+	syswrite($client, pack('NN', 8, 80877103));
+	sysread($client, my $refusal, 1);
+	kill('STOP', $pgbouncer);
+	syswrite($client, pack('N', 4 + length $startup) . $startup);
+	$cluster->wait_until('the proxy waits for PgBouncer', sub {
+		$cluster->query(1, "SELECT bool_and(state = 'idle' AND state_change < now() - interval '0.2 s') FROM pg_stat_activity WHERE usename = 'pgraft_proxy'") eq 't';
+	});
+	kill('CONT', $pgbouncer);
+	sysread($client, $answer, 200) if IO::Select->new($client)->can_read(60);
+	like($answer =~ tr/ -~//cdr, qr/^R.*SCRAM/, 'a client that has just arrived is not turned away');
 	return;
 }
 

@@ -87,6 +87,7 @@ static bool is_draining(const Route *route);
 static bool retire(Route *route, bool spares_logins);
 static void limit_logins(Route *route, bool limits);
 static void turn_away_stranded(const Route *route);
+static bool is_still_stranded(const Route *route, const char *database);
 static bool is_stranded(const PGresult *pools, int row, const char *user);
 static Pool look_at_pool(const Route *route);
 static const char *field(const PGresult *result, int row, const char *name);
@@ -430,7 +431,8 @@ turn_away_stranded(const Route *route)
 		const char *database = field(pools, row, "database");
 		PQExpBuffer name;
 
-		if (!is_stranded(pools, row, proxy->user) || !ctl_is_one_line(database))
+		if (!is_stranded(pools, row, proxy->user) || !ctl_is_one_line(database) ||
+			!is_still_stranded(route, database))
 			continue;
 		pg_log_warning("clients of database \"%s\" are turned away, because role \"%s\" cannot log in to it",
 					   database, proxy->user);
@@ -449,6 +451,19 @@ turn_away_stranded(const Route *route)
 	PQclear(pools);
 }
 
+/* PgBouncer can answer between the arrival of a client and its login, but not twice. */
+static bool
+is_still_stranded(const Route *route, const char *database)
+{
+	PGresult   *pools = ctl_ask_pgbouncer(route->port, "SHOW POOLS");
+	bool		found = false;
+
+	for (int row = 0; row < PQntuples(pools) && !found; row++)
+		found = strcmp(field(pools, row, "database"), database) == 0 && is_stranded(pools, row, proxy->user);
+	PQclear(pools);
+	return found;
+}
+
 /*
  * Lookups that wait while no login is under way mean that the last one has failed.  KILL ends all
  * clients of the database, so there must be no others.
@@ -457,7 +472,8 @@ static bool
 is_stranded(const PGresult *pools, int row, const char *user)
 {
 	if (strcmp(field(pools, row, "user"), user) != 0 || ctl_number_of(field(pools, row, "cl_waiting")) == 0 ||
-		ctl_number_of(field(pools, row, "sv_login")) > 0 || ctl_number_of(field(pools, row, "sv_active")) > 0)
+		ctl_number_of(field(pools, row, "sv_login")) > 0 || ctl_number_of(field(pools, row, "sv_active")) > 0 ||
+		ctl_number_of(field(pools, row, "sv_idle")) > 0)
 		return false;
 	for (int other = 0; other < PQntuples(pools); other++)
 		if (strcmp(field(pools, other, "database"), field(pools, row, "database")) == 0 &&
