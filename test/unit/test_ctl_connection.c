@@ -14,6 +14,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -31,6 +32,9 @@
 static char *first;
 static char *second;
 static char *silent;
+
+/* a pipe: each byte lets a server answer the query "late" */
+static int	release[2];
 
 static char services[] = "/tmp/pgraft-services.XXXXXX";
 
@@ -66,8 +70,12 @@ serve(int fd)
 	if (!receive(fd, 0, body, sizeof(body)) || write(fd, welcome, sizeof(welcome) - 1) < 0)
 		return;
 	while (receive(fd, 1, body, sizeof(body)))
+	{
+		if (same(body, "late") && read(release[0], body, 1) != 1)
+			return;
 		if (!same(body, "wait") && write(fd, result, sizeof(result) - 1) < 0)
 			return;
+	}
 }
 
 /* Returns the port.  The kernel accepts connections also for a server that does not answer. */
@@ -84,6 +92,7 @@ start_server(bool answers)
 		pg_fatal("could not listen: %m");
 	if (answers && fork() == 0)
 	{
+		close(release[1]);
 		(void) prctl(PR_SET_PDEATHSIG, SIGKILL);
 		while (getppid() == parent)
 		{
@@ -167,6 +176,21 @@ test_deadlines(void)
 	ctl_end_requested = 1;
 	ok(ctl_is_silent(connect_with("", silent, 1000)), "no server is waited for after a request to exit");
 	ctl_end_requested = 0;
+}
+
+static void
+test_late_answer(void)
+{
+	PGconn	   *connection = connect_with("", first, PATIENCE);
+
+	/* a statement gets 30 s more than this */
+	ctl_allow_statements(1 - 30);
+	ok(ctl_statement(connection, "late", 0, NULL) == NULL && ctl_is_silent(connection),
+	   "a statement has a deadline");
+	ctl_allow_statements(1000);
+	ok(ctl_statement(connection, "again", 0, NULL) == NULL, "a silent server is not waited for twice");
+	ok(write(release[1], "x", 1) == 1 && ctl_await_socket(connection, POLLIN, ctl_now_ms() + PATIENCE * 1000) &&
+	   ctl_statement(connection, "again", 0, NULL) != NULL, "a connection works again after its late answer");
 }
 
 static void
@@ -254,11 +278,14 @@ main(void)
 
 	/* a wait that does not end fails the test */
 	alarm(120);
+	if (pipe(release) != 0)
+		pg_fatal("could not create a pipe: %m");
 	first = start_server(true);
 	second = start_server(true);
 	silent = start_server(false);
 	set_variables("PGSSLMODE=disable", "PGGSSENCMODE=disable", NULL);
 	test_deadlines();
+	test_late_answer();
 	test_variables();
 	test_services();
 	test_host_lists();
