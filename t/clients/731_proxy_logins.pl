@@ -233,8 +233,14 @@ sub databases
 	$cluster->query(1, q{CREATE DATABASE "new 'one'"});
 	is(through("$shop dbname='new \\'one\\''", 'SELECT current_database()'), "new 'one'", 'a new database needs no set-up');
 
-	# a newer PgBouncer passes the server's error on
-	like(through(qq{$shop dbname='no "such"'}), qr/database removed|does not exist/, 'a client of a missing database is turned away');
+	# A newer PgBouncer passes the server's error on.  A proxy that seldom looks at the right moment would pass once.
+	for my $name ('no "such"', 'nor', 'neither')
+	{
+		my $begun = time;
+
+		like(through("$shop dbname='$name'"), qr/database removed|does not exist/, "a client of the missing database $name is turned away");
+		cmp_ok(time - $begun, '<', 10, 'long before its timeout');
+	}
 	like($proxy->said, qr/database "no "such"" does not exist/, 'and the log says why');
 	return;
 }

@@ -31,6 +31,7 @@
 
 #define SOON_MS 2
 #define CALM_MS 1000
+#define LOOKUP_MS 150			/* between looks at a lookup that waits */
 #define LOGINS_MS 700			/* the longest wait for a moment without
 								 * logins */
 #define FIRST_LOGIN_MS 40
@@ -59,6 +60,7 @@ typedef struct Route
 	int64		retired_at;
 	int64		waits_since;	/* for a moment without logins; 0 = it does
 								 * not */
+	PGresult   *pools;			/* at the last look, or NULL */
 	Slot		slots[CTL_PROXY_SLOTS];
 } Route;
 
@@ -86,9 +88,9 @@ static bool await_work(Route *route);
 static bool is_draining(const Route *route);
 static bool retire(Route *route, bool spares_logins);
 static void limit_logins(Route *route, bool limits);
-static void turn_away_stranded(const Route *route);
-static bool is_still_stranded(const Route *route, const char *database);
-static bool is_stranded(const PGresult *pools, int row, const char *user);
+static bool turn_away_stranded(Route *route);
+static bool waits_alone(const PGresult *pools, const char *database);
+static void turn_away(const Route *route, const char *database);
 static Pool look_at_pool(const Route *route);
 static const char *field(const PGresult *result, int row, const char *name);
 static void command(const Route *route, const char *text);
@@ -106,7 +108,7 @@ ctl_forget_routes(void)
 int
 ctl_steer(const CtlProxy *own_proxy)
 {
-	static int64 tended_at = 0;
+	static int64 tends_at = 0;
 	int64		now = ctl_now_ms();
 	bool		is_busy = false;
 
@@ -123,18 +125,19 @@ ctl_steer(const CtlProxy *own_proxy)
 			if (routes[port].slots[i].is_used || routes[port].slots[i].may_have_work)
 				watch->is_released = false;
 	}
-	if (is_busy || now - tended_at < CALM_MS)
-		return is_busy ? SOON_MS : CALM_MS;
-	tended_at = now;
+	if (is_busy || now < tends_at)
+		return is_busy ? SOON_MS : (int) (tends_at - now);
+	tends_at = now + CALM_MS;
 	for (Route *route = routes; route < routes + CTL_N_PORTS; route++)
 	{
 		if (!route->is_open || now - route->opened_at < CALM_MS)
 			continue;
 		if (!route->limits_logins)
 			limit_logins(route, true);
-		turn_away_stranded(route);
+		if (turn_away_stranded(route))
+			tends_at = ctl_now_ms() + LOOKUP_MS;
 	}
-	return CALM_MS;
+	return (int) Max(tends_at - ctl_now_ms(), SOON_MS);
 }
 
 /* Readers use the primary if no standby is fit. */
@@ -304,7 +307,11 @@ change(Route *route, const bool *wanted, int64 now)
 	if (!opens || !route->is_told)
 		limit_logins(route, false);
 	if (opens && !route->is_open)
+	{
 		route->opened_at = now;
+		PQclear(route->pools);
+		route->pools = NULL;
+	}
 	route->is_open = opens;
 	route->is_told = true;
 	pg_log_info("%s: %s", name, opens ? servers->data : "none, so clients wait");
@@ -419,68 +426,78 @@ limit_logins(Route *route, bool limits)
 
 /*
  * If the password lookup cannot log in, as to a database that does not exist, PgBouncer would keep
- * the client waiting and try twenty times a second.
+ * the client waiting and try twenty times a second.  Returns true if a lookup waits.
+ *
+ * A lookup that waits while no login is under way means that the last one has failed, or that the
+ * first one is about to begin.  So it must have waited at the last look, too.
  */
-static void
-turn_away_stranded(const Route *route)
+static bool
+turn_away_stranded(Route *route)
 {
 	PGresult   *pools = ctl_ask_pgbouncer(route->port, "SHOW POOLS");
+	bool		waits = false;
 
 	for (int row = 0; row < PQntuples(pools); row++)
 	{
 		const char *database = field(pools, row, "database");
-		PQExpBuffer name;
 
-		if (!is_stranded(pools, row, proxy->user) || !ctl_is_one_line(database) ||
-			!is_still_stranded(route, database))
+		if (strcmp(field(pools, row, "user"), proxy->user) != 0 || !ctl_is_one_line(database) ||
+			ctl_number_of(field(pools, row, "cl_waiting")) == 0 || !waits_alone(pools, database))
 			continue;
-		pg_log_warning("clients of database \"%s\" are turned away, because role \"%s\" cannot log in to it",
-					   database, proxy->user);
-		pg_log_warning_hint("If the database exists, that role needs CONNECT and a line in \"pg_hba.conf\".");
-		name = createPQExpBuffer();
-		for (int resumes = 0; resumes <= 1; resumes++)
-		{
-			printfPQExpBuffer(name, "%s \"", resumes ? "RESUME" : "KILL");
-			for (const char *c = database; *c != '\0'; c++)
-				appendPQExpBuffer(name, *c == '"' ? "%c\"" : "%c", *c);
-			appendPQExpBufferChar(name, '"');
-			command(route, name->data);
-		}
-		destroyPQExpBuffer(name);
+		waits = true;
+		if (ctl_number_of(field(pools, row, "sv_login")) == 0 && waits_alone(route->pools, database))
+			turn_away(route, database);
 	}
-	PQclear(pools);
-}
-
-/* PgBouncer can answer between the arrival of a client and its login, but not twice. */
-static bool
-is_still_stranded(const Route *route, const char *database)
-{
-	PGresult   *pools = ctl_ask_pgbouncer(route->port, "SHOW POOLS");
-	bool		found = false;
-
-	for (int row = 0; row < PQntuples(pools) && !found; row++)
-		found = strcmp(field(pools, row, "database"), database) == 0 && is_stranded(pools, row, proxy->user);
-	PQclear(pools);
-	return found;
+	PQclear(route->pools);
+	route->pools = pools;
+	return waits;
 }
 
 /*
- * Lookups that wait while no login is under way mean that the last one has failed.  KILL ends all
- * clients of the database, so there must be no others.
+ * Returns whether lookups wait without a connection.  KILL ends all clients of the database, so
+ * there must be no others.
  */
 static bool
-is_stranded(const PGresult *pools, int row, const char *user)
+waits_alone(const PGresult *pools, const char *database)
 {
-	if (strcmp(field(pools, row, "user"), user) != 0 || ctl_number_of(field(pools, row, "cl_waiting")) == 0 ||
-		ctl_number_of(field(pools, row, "sv_login")) > 0 || ctl_number_of(field(pools, row, "sv_active")) > 0 ||
-		ctl_number_of(field(pools, row, "sv_idle")) > 0)
-		return false;
-	for (int other = 0; other < PQntuples(pools); other++)
-		if (strcmp(field(pools, other, "database"), field(pools, row, "database")) == 0 &&
-			(ctl_number_of(field(pools, other, "cl_active")) > 0 ||
-			 (other != row && ctl_number_of(field(pools, other, "cl_waiting")) > 0)))
+	static const char *const connections[] = {"sv_active", "sv_idle", "sv_used", "sv_tested"};
+	bool		waits = false;
+
+	for (int row = 0; row < PQntuples(pools); row++)
+	{
+		if (strcmp(field(pools, row, "database"), database) != 0)
+			continue;
+		if (ctl_number_of(field(pools, row, "cl_active")) > 0)
 			return false;
-	return true;
+		if (ctl_number_of(field(pools, row, "cl_waiting")) == 0)
+			continue;
+		if (strcmp(field(pools, row, "user"), proxy->user) != 0)
+			return false;
+		for (size_t i = 0; i < lengthof(connections); i++)
+			if (ctl_number_of(field(pools, row, connections[i])) > 0)
+				return false;
+		waits = true;
+	}
+	return waits;
+}
+
+static void
+turn_away(const Route *route, const char *database)
+{
+	PQExpBuffer text = createPQExpBuffer();
+
+	pg_log_warning("clients of database \"%s\" are turned away, because role \"%s\" cannot log in to it",
+				   database, proxy->user);
+	pg_log_warning_hint("If the database exists, that role needs CONNECT and a line in \"pg_hba.conf\".");
+	for (int resumes = 0; resumes <= 1; resumes++)
+	{
+		printfPQExpBuffer(text, "%s \"", resumes ? "RESUME" : "KILL");
+		for (const char *c = database; *c != '\0'; c++)
+			appendPQExpBuffer(text, *c == '"' ? "%c\"" : "%c", *c);
+		appendPQExpBufferChar(text, '"');
+		command(route, text->data);
+	}
+	destroyPQExpBuffer(text);
 }
 
 static Pool
