@@ -48,6 +48,7 @@ static void check_own_settings(const ConfigVariable *common);
 static void check_certificates(const List *lines);
 static const char *require_file(const List *lines, const char *name, const char *by_default);
 static void check_log_directory(const ConfigVariable *common, const List *lines);
+static bool names_directory(const char *path);
 static bool can_create_directory(char *path);
 static bool has_setting(const ConfigVariable *items, const char *name);
 static const char *next_value(const List *lines, const char *name);
@@ -320,8 +321,9 @@ check_own_settings(const ConfigVariable *common)
 	ConfigVariable *own = NULL;
 	ConfigVariable *last = NULL;
 	const ConfigVariable *item;
-	List	   *lines = list_make2(pgraft_parse_settings("dynamic_library_path = '$libdir'"),
-								   pgraft_parse_settings("log_directory = 'log'"));
+	List	   *lines = list_make3(pgraft_parse_settings("dynamic_library_path = '$libdir'"),
+								   pgraft_parse_settings("log_directory = 'log'"),
+								   pgraft_parse_settings("log_filename = 'postgresql-%Y-%m-%d_%H%M%S.log'"));
 	const char *cert;
 	bool		ssl;
 
@@ -395,26 +397,46 @@ static void
 check_log_directory(const ConfigVariable *common, const List *lines)
 {
 	const char *directory = next_value(lines, "log_directory");
+	const char *pattern = next_value(lines, "log_filename");
 	pg_time_t	now = (pg_time_t) time(NULL);
 	char		inner[MAXPGPATH] = "";
+	bool		is_nested;
 	bool		collects;
 
 	if (!parse_bool(next_value(lines, "logging_collector"), &collects) || !collects ||
 		!(has_setting(common, "logging_collector") || has_setting(common, "log_directory") ||
 		  has_setting(common, "log_filename")))
 		return;
-	(void) pg_strftime(inner, sizeof(inner) - 1, next_value(lines, "log_filename"), pg_localtime(&now, log_timezone));
+	(void) pg_strftime(inner, sizeof(inner) - 1, pattern, pg_localtime(&now, log_timezone));
+	if (names_directory(psprintf("%s/%s", directory, inner)))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("\"log_filename\" must name a file, but \"%s/%s\" is a directory", directory, inner)));
 	get_parent_directory(inner);
-	if (inner[0] != '\0')
+	is_nested = inner[0] != '\0' && strcmp(inner, ".") != 0;
+	if (is_nested)
 		directory = psprintf("%s/%s", directory, inner);
 
 	/* PostgreSQL creates only the last part of log_directory */
 	if (access(psprintf("%s/.", directory), W_OK) != 0 &&
-		(errno != ENOENT || inner[0] != '\0' || !can_create_directory(pstrdup(directory))))
+		(errno != ENOENT || is_nested || !can_create_directory(pstrdup(directory))))
 		ereport(ERROR,
 				(errcode_for_file_access(),
 				 errmsg("could not create log files in directory \"%s\": %m", directory),
-				 errhint("Create it on each member first, and give it to the server's user.")));
+				 errhint("Create it on each member first, and give it to the server's user.%s",
+						 is_nested && strncmp(pattern, inner, strlen(inner)) != 0 ?
+						 "  The server does not start without the directory of each later date, either." : "")));
+}
+
+/* The directory need not exist yet. */
+static bool
+names_directory(const char *path)
+{
+	const char *last = strrchr(path, '/') + 1;
+	struct stat file;
+
+	return strcmp(last, "") == 0 || strcmp(last, ".") == 0 || strcmp(last, "..") == 0 ||
+		(stat(path, &file) == 0 && S_ISDIR(file.st_mode));
 }
 
 /* Changes the path. */

@@ -148,7 +148,12 @@ sub refusals
 			qr/could not create log files in directory "\Q$place\E"/, "config set log_directory=$place");
 	}
 	refused([ 'config', 'set', at(1), 'logging_collector=on', 'log_filename=%Y/%m.log' ], 1,
-		qr{could not create log files in directory "log/\d{4}"}, 'config set log_filename with a missing directory');
+		qr{could not create log files in directory "log/\d{4}".*each later date}s, 'config set log_filename with a missing directory');
+	refused([ 'config', 'set', at(1), 'logging_collector=on', "log_directory=$_->[0]", "log_filename=$_->[1]" ], 1,
+		qr/"log_filename" must name a file/, "config set log_filename=$_->[1]")
+	  for [ 'new', '' ], [ 'new', 'sub/' ], [ 'new', '.' ], [ 'new', '..' ], [ $data{1}, 'base' ];
+	is($cluster->ask(1, "SELECT 'good' FROM pgraft_check_settings('{logging_collector,log_directory,log_filename}', '{on,$_}')"), 'good',
+		"logging to $_ is accepted") for 'new,./x.log', 'new,.x', "$data{1},global/x.log";
 	is($cluster->ask(1, "SELECT 'good' FROM pgraft_check_settings('{logging_collector,log_directory}', '{$_}')"), 'good', "logging with $_ is accepted")
 	  for 'on,new', "on,$directory/new/", "on,$directory", "off,$directory/no/such", 'on,NULL';
 	refused([ 'config', 'set', @somebody, 'maintenance_work_mem=70MB' ], 1,
