@@ -159,6 +159,9 @@ sub newcomer
 	my $startup = pack('N', 3 << 16) . "user\0client\0database\0template1\0\0";
 	my $answer = '';
 
+	# from then on, the proxy's next command is SHOW POOLS
+	$cluster->wait_until('the proxy limits logins', sub { $proxy->console('SHOW CONFIG') =~ /^server_connect_timeout\|5\b/m });
+
 	# the refusal of TLS shows that the connection was accepted
 	syswrite($client, pack('NN', 8, 80877103));
 	sysread($client, my $refusal, 1);
