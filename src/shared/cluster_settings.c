@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include <limits.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -48,7 +49,7 @@ static void check_own_settings(const ConfigVariable *common);
 static void check_certificates(const List *lines);
 static const char *require_file(const List *lines, const char *name, const char *by_default);
 static void check_log_directory(const ConfigVariable *common, const List *lines);
-static bool names_directory(const char *path);
+static void check_log_file(const char *path);
 static bool can_create_directory(char *path);
 static bool has_setting(const ConfigVariable *items, const char *name);
 static const char *next_value(const List *lines, const char *name);
@@ -400,6 +401,7 @@ check_log_directory(const ConfigVariable *common, const List *lines)
 	const char *pattern = next_value(lines, "log_filename");
 	pg_time_t	now = (pg_time_t) time(NULL);
 	char		inner[MAXPGPATH] = "";
+	const char *file;
 	bool		is_nested;
 	bool		collects;
 
@@ -408,10 +410,7 @@ check_log_directory(const ConfigVariable *common, const List *lines)
 		  has_setting(common, "log_filename")))
 		return;
 	(void) pg_strftime(inner, sizeof(inner) - 1, pattern, pg_localtime(&now, log_timezone));
-	if (names_directory(psprintf("%s/%s", directory, inner)))
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("\"log_filename\" must name a file, but \"%s/%s\" is a directory", directory, inner)));
+	file = psprintf("%s/%s", directory, inner);
 	get_parent_directory(inner);
 	is_nested = inner[0] != '\0' && strcmp(inner, ".") != 0;
 	if (is_nested)
@@ -426,17 +425,27 @@ check_log_directory(const ConfigVariable *common, const List *lines)
 				 errhint("Create it on each member first, and give it to the server's user.%s",
 						 is_nested && strncmp(pattern, inner, strlen(inner)) != 0 ?
 						 "  The server does not start without the directory of each later date, either." : "")));
+	check_log_file(file);
 }
 
-/* The directory need not exist yet. */
-static bool
-names_directory(const char *path)
+/* Neither the file nor its directory need exist yet. */
+static void
+check_log_file(const char *path)
 {
 	const char *last = strrchr(path, '/') + 1;
 	struct stat file;
 
-	return strcmp(last, "") == 0 || strcmp(last, ".") == 0 || strcmp(last, "..") == 0 ||
-		(stat(path, &file) == 0 && S_ISDIR(file.st_mode));
+	if (strcmp(last, "") == 0 || strcmp(last, ".") == 0 || strcmp(last, "..") == 0 ||
+		(stat(path, &file) == 0 && S_ISDIR(file.st_mode)))
+		errno = EISDIR;
+	else if (strlen(last) > NAME_MAX)
+		errno = ENAMETOOLONG;
+	else if (access(path, W_OK) == 0 || errno == ENOENT)
+		return;
+	ereport(ERROR,
+			(errcode_for_file_access(),
+			 errmsg("could not write log file \"%s\": %m", path),
+			 errhint("Set \"log_filename\" to the name of a file that the server's user may write.")));
 }
 
 /* Changes the path. */

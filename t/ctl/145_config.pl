@@ -150,8 +150,13 @@ sub refusals
 	refused([ 'config', 'set', at(1), 'logging_collector=on', 'log_filename=%Y/%m.log' ], 1,
 		qr{could not create log files in directory "log/\d{4}".*each later date}s, 'config set log_filename with a missing directory');
 	refused([ 'config', 'set', at(1), 'logging_collector=on', "log_directory=$_->[0]", "log_filename=$_->[1]" ], 1,
-		qr/"log_filename" must name a file/, "config set log_filename=$_->[1]")
+		qr/could not write log file .*: Is a directory/, "config set log_filename=$_->[1]")
 	  for [ 'new', '' ], [ 'new', 'sub/' ], [ 'new', '.' ], [ 'new', '..' ], [ $data{1}, 'base' ];
+	append_to_file("$directory/locked.log", '');
+	chmod(0400, "$directory/locked.log") or die "could not change the mode: $!";
+	refused([ 'config', 'set', at(1), 'logging_collector=on', "log_directory=$_->[0]", "log_filename=$_->[1]" ], 1,
+		qr/could not write log file .*: $_->[2]/, "config set with a log file that gives \"$_->[2]\"")
+	  for [ $directory, 'locked.log', 'Permission denied' ], [ 'new', 'x' x 300, 'File name too long' ];
 	is($cluster->ask(1, "SELECT 'good' FROM pgraft_check_settings('{logging_collector,log_directory,log_filename}', '{on,$_}')"), 'good',
 		"logging to $_ is accepted") for 'new,./x.log', 'new,.x', "$data{1},global/x.log";
 	is($cluster->ask(1, "SELECT 'good' FROM pgraft_check_settings('{logging_collector,log_directory}', '{$_}')"), 'good', "logging with $_ is accepted")
