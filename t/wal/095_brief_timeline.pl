@@ -44,12 +44,18 @@ sub make_brief_timeline
 	is($cluster->wait_primary(not => $first), $next, "$name: the first promotion");
 	$cluster->query($next, "BEGIN; INSERT INTO writes VALUES ('$name', 1); PREPARE TRANSACTION '$name'");
 	my $timeline = $cluster->query($next, 'SELECT timeline FROM pg_stat_pgraft_ha');
+
+	# If it lost the role during its crash recovery, that checkpoint would be undone by a rewind.
+	$cluster->query($next, 'SELECT pgraft_pause()');
+	$cluster->pause_at($next, 'checkpoint', 'demoted');
 	$cluster->node($next)->stop('immediate');
 	$cluster->start_node($next);
+	is($cluster->wait_primary, $next, "$name: that primary continues after its crash");
 	$cluster->pause_at($next);
+	$cluster->query($next, 'SELECT pgraft_resume()');
 
-	# if the other two members are quick, the second promotion has happened already
-	$cluster->ask($first, "SELECT pgraft_switchover($first)") if $cluster->wait_primary == $next;
+	$cluster->wait_streaming($first);
+	$cluster->ask($first, "SELECT pgraft_switchover($first)");
 	is($cluster->wait_primary(not => $next), $first, "$name: the second promotion");
 	my $history = sprintf('%s/pg_wal/%08X.history', $cluster->node($first)->data_dir, $timeline + 1);
 	my @segments = map { int(hex($_) / (16 * 1024 * 1024)) } slurp_file($history) =~ m{^\d+\t0/([0-9A-F]+)}mg;
