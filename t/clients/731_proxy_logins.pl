@@ -3,7 +3,7 @@
 # Who gets in through "pgraftctl proxy": the roles of the database, with TLS on both sides, and
 # nobody whom the server would refuse.  The proxy starts while the cluster is down, and supervises
 # its programs.  The configuration of --print works alone.
-# Takes 15 s.
+# Takes 17 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -13,6 +13,7 @@ use PgraftCtl;
 use PgraftEventually;
 use PgraftPoolers;
 use PgraftProxy;
+use PgraftSession;
 use PgraftSystem qw(free_port slurp spawn);
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -41,6 +42,7 @@ lookup();
 changed_roles();
 changed_rules();
 databases();
+closed_database();
 renewal();
 supervision();
 printed();
@@ -242,6 +244,30 @@ sub databases
 		cmp_ok(time - $begun, '<', 10, 'long before its timeout');
 	}
 	like($proxy->said, qr/database "no "such"" does not exist/, 'and the log says why');
+	return;
+}
+
+# PgBouncer can turn away only all clients of a database at once.
+sub closed_database
+{
+	$cluster->query(1, 'CREATE DATABASE closed');
+	my $connection = $proxy->connection('write', "$shop dbname=closed");
+	my $session = PgraftSession->new($connection);
+
+	$session->say("BEGIN; SELECT 'has ' || 'begun'");
+	ok($session->heard(qr/has begun/, 60), 'a client is in a transaction');
+	$cluster->query(1, 'ALTER DATABASE closed ALLOW_CONNECTIONS false');
+	$cluster->query(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = 'closed' AND usename <> 'shop'");
+	my $late = IPC::Run::start([ 'psql', '-XAtw', '-d', $connection, '-c', '' ], '<', \'', '>&', \my $out, IPC::Run::timeout(120));
+	eventually(sub { $proxy->said }, qr/"closed" is not currently accepting connections/, 'the lookup for the next one fails');
+
+	# by then the proxy has looked at that lookup several times
+	like(through("$shop dbname=$_"), qr/database removed|does not exist/, "a client of $_ is turned away meanwhile") for qw(missing absent);
+	$session->say("SELECT 'goes ' || 'on'");
+	ok($session->heard(qr/goes on/, 20), 'but the transaction is not ended');
+	$cluster->query(1, 'ALTER DATABASE closed ALLOW_CONNECTIONS true');
+	$late->finish;
+	$session->end;
 	return;
 }
 
