@@ -473,7 +473,7 @@ $(BUILD)/sim/%.o: test/sim/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -Itest/sim -Itest/unit -Itest/history $(FRONT_CPPFLAGS) -c -o $@ $<
 
-$(BUILD)/sim/pgraft_sim: $(SIM_OBJS) $(BUILD)/unit/array_store.o $(HISTORY_OBJS) $(FRONT_LIB) $(RAFT_LIB)
+$(BUILD)/sim/pgraft_sim: $(SIM_OBJS) $(UNIT_LIB) $(FRONT_LIB) $(RAFT_LIB)
 	$(CC) $(CFLAGS) -o $@ $^ $(LDFLAGS) $(FRONT_LIBS)
 
 $(BUILD)/ha_sim/%.o: test/ha_sim/%.c

@@ -341,6 +341,7 @@ extern PgraftHaShared *pgraft_ha_shared;	/* NULL: not in HA mode */
 extern bool pgraft_ha_mode;		/* pgraft.mode = 'ha', fixed at start */
 extern int	pgraft_synchronous_mode;	/* PgraftHaSyncMode */
 extern int	pgraft_maximum_lag; /* bytes, of mode async */
+extern int	pgraft_silence_timeout; /* ms, of a standby in the sync set */
 extern int	pgraft_failover_priority;
 extern int	pgraft_failover_timeout;	/* ms */
 extern int	pgraft_stall_timeout;	/* ms */

@@ -15,8 +15,7 @@
 
 #include "pgraft/ha_document.h"
 
-/* A standby is silent once flushed WAL has stayed unconfirmed for so long. */
-#define PGRAFT_SYNC_SILENT_MS 2000
+#define PGRAFT_DEFAULT_SILENCE_TIMEOUT_MS 2000
 
 typedef struct PgraftSyncLink
 {
@@ -31,6 +30,8 @@ typedef struct PgraftSyncInput
 										 * wait for its newest set */
 	int			wanted;			/* standbys that commits are to wait for */
 	raft_time	election_timeout;
+	raft_time	silence_timeout;	/* a standby is silent once flushed WAL
+									 * has stayed unconfirmed for so long */
 	bool		has_lease;
 	bool		disk_hangs;		/* the primary's own */
 	bool		keeps_standbys; /* commits must not wait for fewer */

@@ -46,7 +46,7 @@ typedef enum Rank
 static void observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input);
 static void observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input,
 							const PgraftSyncLink *link, raft_time elapsed);
-static bool is_silent(const PgraftSyncStandby *standby);
+static bool is_silent(const PgraftSyncInput *input, const PgraftSyncStandby *standby);
 static bool confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place);
 static bool may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place);
 static bool is_standby_in(const PgraftHaDocument *document, const PgraftHaSyncSet *set, int place);
@@ -149,7 +149,7 @@ static void
 observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input, const PgraftSyncLink *link,
 				raft_time elapsed)
 {
-	bool		was_silent = is_silent(standby);
+	bool		was_silent = is_silent(input, standby);
 
 	if (link->confirmed == 0)
 	{
@@ -167,7 +167,7 @@ observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input, const 
 	}
 	standby->confirmed = link->confirmed;
 	standby->owes = link->confirmed < input->flushed;
-	if (!is_silent(standby))
+	if (!is_silent(input, standby))
 		return;
 
 	/* each return of a standby that keeps falling silent would stall commits */
@@ -179,15 +179,15 @@ observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input, const 
 }
 
 static bool
-is_silent(const PgraftSyncStandby *standby)
+is_silent(const PgraftSyncInput *input, const PgraftSyncStandby *standby)
 {
-	return standby->silent_for >= PGRAFT_SYNC_SILENT_MS;
+	return standby->silent_for >= input->silence_timeout;
 }
 
 static bool
 confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
 {
-	return input->links[place].confirmed != 0 && !is_silent(&policy->standbys[place]);
+	return input->links[place].confirmed != 0 && !is_silent(input, &policy->standbys[place]);
 }
 
 /* Whether it has lost its connection so recently that it keeps its place. */
@@ -196,7 +196,7 @@ may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int pla
 {
 	const PgraftSyncStandby *standby = &policy->standbys[place];
 
-	return input->links[place].confirmed == 0 && !is_silent(standby) &&
+	return input->links[place].confirmed == 0 && !is_silent(input, standby) &&
 		standby->absent_for < input->election_timeout;
 }
 

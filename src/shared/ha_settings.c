@@ -36,6 +36,7 @@
 #include "pgraft/overruled.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/settings.h"
+#include "pgraft/sync_policy.h"
 
 /* PostgreSQL's launcher for subscriptions comes first, then "pgraft consensus" and "pgraft ha". */
 #define WORKERS 3
@@ -78,6 +79,7 @@ int			pgraft_stall_timeout = 10000;
 char	   *pgraft_postgres_address = NULL;
 char	   *pgraft_on_role_change = NULL;
 int			pgraft_on_role_change_timeout = 10000;
+int			pgraft_silence_timeout = PGRAFT_DEFAULT_SILENCE_TIMEOUT_MS;
 
 static int	mode = PGRAFT_MODE_CONSENSUS;
 static char *standbys_text = NULL;
@@ -208,6 +210,13 @@ pgraft_ha_define_settings(void)
 							   "",
 							   PGC_SIGHUP, GUC_NOT_IN_SAMPLE | GUC_LIST_INPUT,
 							   check_pause_at, NULL, NULL);
+	DefineCustomIntVariable("pgraft.developer_silence_timeout",
+							"Sets how long a standby may leave WAL unconfirmed before it leaves the sync set, for tests.",
+							NULL,
+							&pgraft_silence_timeout,
+							PGRAFT_DEFAULT_SILENCE_TIMEOUT_MS, 1, INT_MAX,
+							PGC_SIGHUP, GUC_NOT_IN_SAMPLE | GUC_UNIT_MS,
+							NULL, NULL, NULL);
 }
 
 static bool

@@ -167,6 +167,7 @@ watch_sync(World *world, Server *primary)
 	input.document = document;
 	input.wanted = world->wanted;
 	input.election_timeout = primary->election_timeout;
+	input.silence_timeout = PGRAFT_DEFAULT_SILENCE_TIMEOUT_MS;
 	input.has_lease = has_lease(world, primary);
 	input.disk_hangs = memory->actions.ailment == PGRAFT_HA_CAUSE_DISK_HANGS;
 	input.keeps_standbys = memory->actions.keeps_standbys;
