@@ -137,6 +137,7 @@ help:
 #: make demo            three servers, kill -9 of the primary, and what a client saw
 #: make unit            unit tests of engine, storage, network
 #: make sim SEEDS=N     N simulator seeds, beginning with FIRST
+#: make sim-coverage    what the simulator of HA mode reaches: commands of the document, and lines of each file
 #: make sim-mutants     deliberate bugs, each of which the simulator must catch
 #: make policy-mutants  deliberate bugs in the decisions of HA mode that their tests must catch
 #: make fuzz-mutants    deliberate bugs that the inputs of test/fuzz/corpus must catch
@@ -526,6 +527,10 @@ fuzz-replay: $(FUZZ_REPLAYS)
 
 sim: $(SIM) $(HA_SIM)
 	@$(RUN_TESTS) sim
+
+.PHONY: sim-coverage
+sim-coverage:
+	@PG_CONFIG="$(PG_CONFIG)" scripts/sim-coverage
 
 .PHONY: sim-mutants
 sim-mutants:
