@@ -8,7 +8,7 @@
 %global sname pgraft
 
 Name:		%{sname}_%{pgmajorversion}
-Version:	1.2.0
+Version:	1.3.0
 Release:	1%{?dist}
 Summary:	High availability and Raft consensus for PostgreSQL %{pgmajorversion}
 License:	MIT
@@ -78,5 +78,8 @@ update-alternatives --install %{_bindir}/pgraftctl pgraftctl %{pginstdir}/bin/pg
 %{_unitdir}/pgraft-proxy-%{pgmajorversion}.service
 
 %changelog
+* Sun Dec 27 2026 pgraft contributors - 1.3.0-1
+- New upstream release. The manual has the release notes.
+
 * Sat Dec 26 2026 pgraft contributors - 1.2.0-1
 - First packaged release. The manual has the release notes.

@@ -67,6 +67,7 @@ sub restore
 	system_or_bail('mv', "$unpacked/data.pgraft", "$data.pgraft");
 	chmod(0700, $data, "$data.pgraft");
 	claim("$data.pgraft");
+	$node->append_conf('postgresql.conf', slurp_file("$unpacked/settings.conf")) if -e "$unpacked/settings.conf";
 	$node->append_conf('postgresql.conf', <<"CONF");
 include = 'pgraft.conf'
 listen_addresses = ''

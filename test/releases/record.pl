@@ -66,7 +66,8 @@ sub switch_over
 	return;
 }
 
-# PostgreSQL's own files belong to one major version, so they stay behind.  Paths become "@DIRECTORY@".
+# PostgreSQL's own files belong to one major version, so they stay behind, but for pgraft's lines of
+# postgresql.conf.  Paths become "@DIRECTORY@".
 sub pack_member
 {
 	my $copy = "$directory/member";
@@ -75,7 +76,8 @@ sub pack_member
 	system_or_bail('cp', '-R', '--sparse=always', "$data{1}.pgraft", "$copy/data.pgraft");
 	system_or_bail('cp', glob("$data{1}/pgraft.*"), "$data{1}/postgresql.auto.conf", "$copy/data");
 	system_or_bail('cp', glob("$data{1}/pg_wal/*.history"), "$copy/data/pg_wal");
+	append_to_file("$copy/settings.conf", join('', slurp_file("$data{1}/postgresql.conf") =~ /^pgraft\..*\n/mg));
 	system_or_bail('sed', '-i', "s|$directory|\@DIRECTORY\@|g; s|$sockets|\@DIRECTORY\@|g", grep { -f && -T } glob("$copy/*/*"));
-	system_or_bail('tar', '-czSf', "$record/member.tar.gz", '--owner=0', '--group=0', '--numeric-owner', '-C', $copy, 'data', 'data.pgraft');
+	system_or_bail('tar', '-czSf', "$record/member.tar.gz", '--owner=0', '--group=0', '--numeric-owner', '-C', $copy, 'data', 'data.pgraft', 'settings.conf');
 	return;
 }
