@@ -5,8 +5,9 @@
 # a machine that has no PostgreSQL yet: they install what is missing first.
 #
 #	PG_CONFIG=...	which PostgreSQL (15 to 19) to build for
-#	SEEDS=N FIRST=S	simulator seeds of "make sim" and "make test"
-#	FRESH=N	seeds that no run before has seen, in "make test"
+#	SEEDS=N FIRST=S	simulator seeds (200 from 1, and 20 in "make test")
+#	FRESH=N	seeds that no run before has seen, in "make test-full"
+#	REST=1	"make test-full" leaves out what "make test" runs
 #	MINUTES=N	of "make torture"; SEED, SERVERS, FAULTS: see scripts/torture
 #	FUZZ_SECONDS=N FUZZ=...	how long, and which targets, in "make fuzz"
 #	COPT=-Werror	warnings are errors (lint and CI do this)
@@ -30,7 +31,6 @@ PGRAFT_VERSION := $(shell sed -n 's/^.define PGRAFT_VERSION "\(.*\)"/\1/p' $(SRC
 $(foreach name,CFLAGS CPPFLAGS LDFLAGS,$(if $(filter environment,$(origin $(name))),\
 	$(eval export ADDED_$(name) := $$($(name))) $(eval undefine $(name))))
 
-SEEDS ?= 200
 FIRST ?= 1
 FRESH ?= 20
 BUILD ?= build
@@ -123,7 +123,7 @@ EXTRA_CLEAN = build pgraft_http*.so libpgraft_raft.a libpgraft_front.a tmp_check
 # Targets that need no PostgreSQL yet
 # ----------------------------------------------------------------
 
-.PHONY: help deps docs test quick demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd
+.PHONY: help deps docs test test-full model demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd
 help:
 	@sed -n 's/^#: //p' $(SRC)Makefile
 
@@ -132,12 +132,13 @@ help:
 #: make installcheck    pg_regress on a temporary instance of that installation
 #: make deb             Debian packages for that PostgreSQL, into build/deb; VERSIONS="15 17"
 #: make dist            the sources as a tarball, into build
-#: make test            everything: unit, simulator, pg_regress, TAP clusters
-#: make quick           quick checks: unit tests, few seeds, pg_regress, three clusters
+#: make test            unit tests, simulators, SQL, release checks, and clusters for each main feature: 5 minutes
+#: make test-full       also all other clusters, timers, other programs, all seeds and the model (installs those programs)
 #: make demo            three servers, kill -9 of the primary, and what a client saw
 #: make unit            unit tests of engine, storage, network
 #: make sim SEEDS=N     N simulator seeds, beginning with FIRST
 #: make sim-coverage    what the simulator of HA mode reaches: commands of the document, and lines of each file
+#: make model           check the model of HA mode with spin (installs it)
 #: make sim-mutants     deliberate bugs, each of which the simulator must catch
 #: make policy-mutants  deliberate bugs in the decisions of HA mode that their tests must catch
 #: make fuzz-mutants    deliberate bugs that the inputs of test/fuzz/corpus must catch
@@ -165,8 +166,8 @@ help:
 #: make screenshots     take the manual's pictures of the status page again (installs Chromium)
 #: make test-sanitize   unit tests and simulator under ASan and UBSan
 #: make coverage        line coverage of unit tests and simulator
-#: make test-matrix     make test with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/failover"
-#: make test-major MAJOR=17  make test with the PostgreSQL of another Debian release; DO="tap TAP=t/failover"
+#: make test-matrix     make test-full with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/failover"
+#: make test-major MAJOR=17  make test-full with the PostgreSQL of another Debian release; DO="tap TAP=t/failover"
 #: make test-minor OLD=15.11  a build for that minor version on this PostgreSQL, or on NEW=15.18; TAP="t/failover"
 #: make test-packages   packages, sources and README on bare Debian 12 and 13 (as root); SUITES=trixie STEPS="deb upgrade"
 #: make test-systemd    follow the manual on four Debian machines with a real systemd (as root)
@@ -192,11 +193,15 @@ test-packages: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-packages
 
 test: deps
-	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" test-run
+	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" RUN="--short unit sim regress tap" test-run
 
-quick:
-	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" SEEDS=20 FRESH=0 TAP="t/consensus/001* t/failover/020* t/failover/047*" JOBS=3 test-run
+test-full:
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http clients backup model
+	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" RUN="--fresh $(FRESH) $(if $(REST),--rest,unit regress) sim tap model" test-run
 
+model:
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps model
+	@scripts/run-tests model
 demo:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps proxy
 	@$(MAKE) --no-print-directory -s -j$$(nproc) PG_CONFIG="$(PG_CONFIG)" demo-run
@@ -517,7 +522,7 @@ $(BUILD)/fuzz/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(FUZZ_LINK)
 build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(HEALTH_RULES)
 
 RUN_TESTS = PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" REGRESS="$(REGRESS)" TAP="$(TAP)" \
-	$(SRC)scripts/run-tests --seeds $(SEEDS) --first $(FIRST)
+	$(SRC)scripts/run-tests $(if $(SEEDS),--seeds $(SEEDS)) --first $(FIRST)
 
 unit: examples $(UNIT_TESTS) $(FUZZ_REPLAYS)
 	@$(RUN_TESTS) unit
@@ -571,8 +576,7 @@ torture: all $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
 
 test-run:
 	@$(MAKE) --no-print-directory -s -j$$(nproc) build-tests
-	@$(RUN_TESTS) --fresh $(FRESH) unit sim regress tap
-
+	@$(RUN_TESTS) $(RUN)
 demo-run: all $(WRITER)
 	@PG_CONFIG="$(PG_CONFIG)" scripts/demo
 

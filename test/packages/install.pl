@@ -264,5 +264,5 @@ sub readme
 
 	ok($machine->build("test -z \"\$(command -v make gcc psql)\"\n$first"), "README's first line works on a machine without make") or return;
 	ok($machine->build("${unpack}make demo"), 'make demo');
-	return ok($machine->build("cd $name\nmake test SEEDS=1 FRESH=0 TAP='t/consensus/001* t/packages'"), 'make test, with one seed and few clusters');
+	return ok($machine->build("cd $name\nmake test SEEDS=1 TAP='t/consensus/001* t/packages'"), 'make test, with one seed and few clusters');
 }
