@@ -51,7 +51,7 @@ build_mutant()
 		return 1
 	fi
 	# a bug in the simulated host or its clients replaces one of the simulator's own
-	objects=$BUILD/unit/array_store.o
+	objects=
 	for object in "$BUILD"/sim/*.o "$BUILD"/history/*.o
 	do
 		case $object in */history/client.o | */history/check_history.o) continue ;; esac
@@ -59,8 +59,8 @@ build_mutant()
 	done
 	# shellcheck disable=SC2086 # lists of flags
 	$CC -O2 -g -w -DFRONTEND -Itest/history -Itest/unit -I"$(dirname "$file")" $includes -c -o "$work/mutant.o" "$copy" 2>"$work/log" &&
-	$CC -o "$work/sim" $objects "$work/mutant.o" "$archives/libpgraft_front.a" \
-		"$archives/libpgraft_raft.a" $libraries 2>"$work/log"
+	$CC -o "$work/sim" $objects "$work/mutant.o" "$BUILD/unit/libhelpers.a" \
+		"$archives/libpgraft_front.a" "$archives/libpgraft_raft.a" $libraries 2>"$work/log"
 }
 
 wanted()

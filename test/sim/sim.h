@@ -6,13 +6,12 @@
  * One process, one thread, one virtual clock, one event queue, one random
  * generator: a run is a pure function of its seed.  Three to seven members
  * each run the real engine (libpgraft_raft.a) and the real storage code
- * (libpgraft_front.a) on a simulated disk, network and clock.
+ * (libpgraft_front.a) on a simulated network, clock and disk.  The disk is
+ * that of the unit tests (test/unit/faulty_io.h).
  *
  *		sim_main.c		command line, the list of seeds, the summary
  *		sim_run.c		one run: settings drawn from the seed, event loop, end
  *		sim_core.c		random numbers, event queue, trace, statistics
- *		sim_disk.c		a disk that loses, tears, fills up, fails and dies
- *		sim_disk_io.c	what the storage code calls of it
  *		sim_net.c		links: delay, loss, duplication, order, partitions
  *		sim_node.c		the host of one member: life, restart, adoption
  *		sim_flush.c		the host's asynchronous writes and snapshots
@@ -56,6 +55,8 @@
 #include "pgraft/storage.h"
 #include "pgraft/wire.h"
 
+#include "faulty_io.h"
+
 #define SIM_MAX_NODES 7
 #define SIM_MAX_CLIENTS 5
 #define SIM_KEYS 8
@@ -66,12 +67,11 @@
 #define SIM_TRACE_WIDTH 256
 
 #define SIM_MS 1000UL			/* microseconds */
-#define SIM_DIRECTORY "/disk/state" /* each member has a disk of its own */
+#define SIM_DIRECTORY "/state"	/* each member has a disk of its own */
 
 typedef raft_u64 SimTime;
 typedef struct SimWorld SimWorld;
 typedef struct SimNode SimNode;
-typedef struct SimDisk SimDisk;
 typedef struct SimChecker SimChecker;
 typedef struct SimStore SimStore;
 typedef struct SimStoreClient SimStoreClient;
@@ -279,8 +279,8 @@ struct SimNode
 	int			has_state;		/* boolean: its directory was made, durably */
 	raft_u64	incarnation;
 
-	SimDisk    *disk;
-	PgraftIo	io;
+	FaultyDisk *disk;
+	int			crash_is_power_loss;	/* boolean: of the crash that is armed */
 	PgraftStorage *storage;
 	struct raft *raft;
 	raft_u64	allocations;	/* live ones of the engine */
@@ -470,21 +470,6 @@ extern int	sim_pop(SimWorld *world, SimEvent *event);
 extern int	sim_run(raft_u64 seed, const SimOptions *options, raft_u64 *totals,
 					raft_u64 *trace_hash);
 
-/* sim_disk.c */
-extern SimDisk *sim_disk_create(SimWorld *world, int slot);
-extern void sim_disk_destroy(SimDisk *disk);
-extern void sim_disk_io(SimDisk *disk, PgraftIo *io);
-extern SimDisk *sim_disk_clone(const SimDisk *from);
-extern void sim_disk_flip(SimDisk *disk, char *text, size_t text_size);
-extern void sim_disk_arm(SimDisk *disk, unsigned int calls, int power_loss);
-extern int	sim_disk_dead(const SimDisk *disk, int *power_loss);
-extern void sim_disk_kill(SimDisk *disk, int power_loss);
-extern void sim_disk_restart(SimDisk *disk);
-extern void sim_disk_wipe(SimDisk *disk);
-extern void sim_disk_fail_fsync(SimDisk *disk, int yes);
-extern int	sim_disk_failing(const SimDisk *disk);
-extern void sim_disk_set_full(SimDisk *disk, int full);
-
 /* sim_net.c */
 extern SimMessage *sim_message_copy(const struct raft_message *m);
 extern void sim_net_send(SimWorld *world, SimNode *from, SimMessage *message);
@@ -501,6 +486,9 @@ extern void sim_net_hint(SimWorld *world, const SimEvent *event);
 extern void sim_node_init(SimWorld *world, int slot);
 extern void sim_node_start(SimWorld *world, SimNode *node);
 extern void sim_node_stop(SimWorld *world, SimNode *node, int power_loss);
+extern void sim_node_arm_crash(SimWorld *world, SimNode *node, unsigned int max_calls,
+							   unsigned int power_loss_per_thousand);
+extern void sim_node_restart_disk(SimWorld *world, SimNode *node, int power_loss);
 extern int	sim_node_check_disk(SimWorld *world, SimNode *node);
 extern void sim_node_create(SimWorld *world, SimNode *node, raft_u64 incarnation,
 							const struct raft_hard_state *hard_state,

@@ -15,6 +15,7 @@
  *
  *-------------------------------------------------------------------------
  */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -298,8 +299,7 @@ fault_on_member(SimWorld *world, SimNode *node, FaultKind kind)
 			sim_node_stop(world, node, kind == FAULT_POWER_LOSS);
 			break;
 		case FAULT_CRASH_IN_IO:
-			sim_disk_arm(node->disk, (unsigned int) sim_range(world, 1, 15),
-						 sim_chance(world, 500));
+			sim_node_arm_crash(world, node, 15, 500);
 			break;
 		case FAULT_PAUSE:
 			if (node->paused || !node->up)
@@ -312,11 +312,11 @@ fault_on_member(SimWorld *world, SimNode *node, FaultKind kind)
 			world->slow_until[node->slot] = world->now + span;
 			break;
 		case FAULT_FULL_DISK:
-			sim_disk_set_full(node->disk, 1);
+			faulty_disk_set_capacity(node->disk, 1);	/* no file can grow */
 			world->full_until[node->slot] = world->now + span;
 			break;
 		case FAULT_FSYNC:
-			sim_disk_fail_fsync(node->disk, 1);
+			faulty_disk_fail_at(node->disk, FAULTY_FSYNC | FAULTY_FDATASYNC, 1, EIO);
 			break;
 		default:
 			set_drift(world, node);
@@ -332,7 +332,7 @@ end_full_disks(SimWorld *world)
 	for (i = 0; i < world->settings.n_slots; i++)
 	{
 		if (world->full_until[i] <= world->now)
-			sim_disk_set_full(world->nodes[i].disk, 0);
+			faulty_disk_set_capacity(world->nodes[i].disk, 0);
 	}
 }
 
@@ -385,9 +385,9 @@ sim_fault_stop_all(SimWorld *world)
 		SimNode    *node = &world->nodes[i];
 
 		world->slow_until[i] = 0;
-		sim_disk_set_full(node->disk, 0);
-		sim_disk_fail_fsync(node->disk, 0);
-		sim_disk_arm(node->disk, 0, 0);
+		faulty_disk_set_capacity(node->disk, 0);
+		faulty_disk_fail_at(node->disk, 0, 0, 0);
+		faulty_disk_crash_at(node->disk, 0);
 		if (node->paused)
 			sim_node_resume(world, node);
 		if (!node->up)

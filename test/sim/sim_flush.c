@@ -155,7 +155,7 @@ sim_flush_execute(SimWorld *world, SimNode *node)
 	}
 	if (code != PGRAFT_OK)
 	{
-		if (!sim_disk_failing(node->disk))
+		if (!faulty_disk_fault_fired(node->disk))
 			sim_violation(world, "execute", "member %u: %s", node->id, error.message);
 		SIM_COUNT(world, fsync_failures);
 		sim_trace(world, "fsync failed on %u: %s", node->id, error.message);
@@ -563,7 +563,7 @@ sim_snapshot_finish(SimWorld *world, SimNode *node)
 		return;
 	if (code != PGRAFT_OK)
 	{
-		if (sim_disk_failing(node->disk))
+		if (faulty_disk_fault_fired(node->disk))
 		{
 			SIM_COUNT(world, fsync_failures);
 			sim_node_stop(world, node, 1);

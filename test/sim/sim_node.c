@@ -38,6 +38,14 @@ static void engine_release_snapshot(void *context);
 /* The callbacks need the world too; there is one world at a time. */
 static SimWorld *callback_world;
 
+/* Gives the member an empty disk. */
+static void
+create_disk(SimWorld *world, SimNode *node)
+{
+	node->disk = faulty_disk_create(sim_random(world));
+	faulty_disk_allow_short_transfers(node->disk);
+}
+
 void
 sim_node_init(SimWorld *world, int slot)
 {
@@ -45,8 +53,7 @@ sim_node_init(SimWorld *world, int slot)
 
 	node->slot = slot;
 	node->id = (raft_id) slot + 1;
-	node->disk = sim_disk_create(world, slot);
-	sim_disk_io(node->disk, &node->io);
+	create_disk(world, node);
 	node->wanted = 1;
 	sim_machine_reset(&node->machine);
 }
@@ -326,7 +333,7 @@ recover(SimWorld *world, SimNode *node, PgraftError *error)
 	recovery.entry = recovered_entry;
 	recovery.truncate = recovered_truncate;
 	sim_check_recover_begin(world, node);
-	code = pgraft_storage_open(&node->io, SIM_DIRECTORY, &world->settings.storage,
+	code = pgraft_storage_open(faulty_disk_io(node->disk), SIM_DIRECTORY, &world->settings.storage,
 							   &recovery, &identity, &node->storage, error);
 	if (code != PGRAFT_OK)
 		return code;
@@ -350,7 +357,7 @@ open_state(SimWorld *world, SimNode *node)
 	int			result;
 
 	error.message[0] = '\0';
-	code = pgraft_storage_read_identity(&node->io, SIM_DIRECTORY, &identity, &error);
+	code = pgraft_storage_read_identity(faulty_disk_io(node->disk), SIM_DIRECTORY, &identity, &error);
 	if (sim_node_check_disk(world, node))
 		return 0;
 	if (code == PGRAFT_ERR_NOT_FOUND)
@@ -399,7 +406,7 @@ sim_node_start(SimWorld *world, SimNode *node)
 	if (node->up)
 		return;
 	SIM_COUNT(world, restarts);
-	sim_disk_restart(node->disk);
+	sim_node_restart_disk(world, node, 0);
 	callback_world = world;
 	node->up = 1;
 	node->paused = 0;
@@ -415,8 +422,7 @@ sim_node_start(SimWorld *world, SimNode *node)
 	sim_store_begin(world, node);
 	sim_net_hints(world, node->slot);
 	if (!world->healing && sim_chance(world, 40))
-		sim_disk_arm(node->disk, (unsigned int) sim_range(world, 1, 12),
-					 sim_chance(world, 500));
+		sim_node_arm_crash(world, node, 12, 500);
 	sim_trace(world, "START %u", node->id);
 	if (!open_state(world, node) || node->life != life)
 		return;
@@ -453,7 +459,7 @@ sim_node_stop(SimWorld *world, SimNode *node, int power_loss)
 	SIM_COUNT(world, crashes);
 	if (power_loss)
 		SIM_COUNT(world, power_losses);
-	sim_disk_kill(node->disk, power_loss);
+	faulty_disk_crash(node->disk);
 	sim_flush_forget(node);
 	sim_store_end(node);
 	if (node->raft != NULL)
@@ -471,6 +477,7 @@ sim_node_stop(SimWorld *world, SimNode *node, int power_loss)
 	if (node->storage != NULL)
 		pgraft_storage_close(node->storage);
 	node->storage = NULL;
+	sim_node_restart_disk(world, node, power_loss);
 	for (i = 0; i < node->n_inbox; i++)
 		free(node->inbox[i]);
 	node->n_inbox = 0;
@@ -484,16 +491,34 @@ sim_node_stop(SimWorld *world, SimNode *node, int power_loss)
 	sim_net_hints(world, node->slot);
 }
 
+/* Makes the process, or with that chance the machine, die in one of its next changes of the disk. */
+void
+sim_node_arm_crash(SimWorld *world, SimNode *node, unsigned int max_calls,
+				   unsigned int power_loss_per_thousand)
+{
+	faulty_disk_crash_at(node->disk, sim_range(world, 1, max_calls));
+	node->crash_is_power_loss = sim_chance(world, power_loss_per_thousand);
+}
+
+/* Makes the disk ready for the next process, with no crash or failure armed. */
+void
+sim_node_restart_disk(SimWorld *world, SimNode *node, int power_loss)
+{
+	FaultyLoss	loss = faulty_disk_restart(node->disk, power_loss ? FAULTY_POWER_LOSS : FAULTY_KILL);
+
+	faulty_disk_fail_at(node->disk, 0, 0, 0);
+	SIM_ADD(world, torn_writes, loss.torn_files);
+	SIM_ADD(world, lost_metadata, loss.lost_names);
+}
+
 /* Returns 1 when the disk died in the last call: the process is stopped. */
 int
 sim_node_check_disk(SimWorld *world, SimNode *node)
 {
-	int			power_loss;
-
-	if (!sim_disk_dead(node->disk, &power_loss))
+	if (!faulty_disk_crashed(node->disk))
 		return 0;
 	SIM_COUNT(world, crashes_in_io);
-	sim_node_stop(world, node, power_loss);
+	sim_node_stop(world, node, node->crash_is_power_loss);
 	return 1;
 }
 
@@ -510,7 +535,10 @@ sim_node_wipe(SimWorld *world, SimNode *node)
 		sim_node_stop(world, node, 0);
 		node->wanted = wanted;
 	}
-	sim_disk_wipe(node->disk);
+	faulty_disk_destroy(node->disk);
+	create_disk(world, node);
+	if (world->full_until[node->slot] > world->now && !world->healing)
+		faulty_disk_set_capacity(node->disk, 1);
 	node->has_state = 0;
 	node->incarnation = 0;
 	sim_check_wiped(world, node);
@@ -539,18 +567,13 @@ sim_node_create(SimWorld *world, SimNode *node, raft_u64 incarnation,
 	snprintf(identity.cluster_id, sizeof(identity.cluster_id), "sim");
 	node->incarnation = incarnation;
 	sim_check_created(world, node, hard_state, entries, n_entries);
-	code = pgraft_storage_create(&node->io, SIM_DIRECTORY, &world->settings.storage,
+	code = pgraft_storage_create(faulty_disk_io(node->disk), SIM_DIRECTORY, &world->settings.storage,
 								 &identity, hard_state, entries, n_entries, &error);
 	if (code == PGRAFT_OK)
 		node->has_state = 1;
-	else
-	{
-		int			power_loss;
-
-		if (!sim_disk_dead(node->disk, &power_loss) && code != PGRAFT_ERR_NO_SPACE &&
-			!sim_disk_failing(node->disk))
-			sim_violation(world, "creation", "member %u: %s", node->id, error.message);
-	}
+	else if (!faulty_disk_crashed(node->disk) && code != PGRAFT_ERR_NO_SPACE &&
+			 !faulty_disk_fault_fired(node->disk))
+		sim_violation(world, "creation", "member %u: %s", node->id, error.message);
 }
 
 static int
@@ -560,7 +583,6 @@ adopt(SimWorld *world, SimNode *node, const SimMessage *message)
 	{
 		SIM_COUNT(world, readoptions);
 		sim_node_wipe(world, node);
-		sim_disk_restart(node->disk);
 		node->up = 1;
 		node->life++;
 	}
@@ -574,7 +596,7 @@ adopt(SimWorld *world, SimNode *node, const SimMessage *message)
 		return 0;
 	if (!node->has_state)
 	{
-		sim_node_stop(world, node, sim_disk_failing(node->disk));
+		sim_node_stop(world, node, faulty_disk_fault_fired(node->disk));
 		return 0;
 	}
 	node->up = 0;

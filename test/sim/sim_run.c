@@ -284,7 +284,7 @@ end(SimWorld *world)
 	{
 		world->nodes[i].wanted = 0;
 		sim_node_stop(world, &world->nodes[i], 0);
-		sim_disk_destroy(world->nodes[i].disk);
+		faulty_disk_destroy(world->nodes[i].disk);
 	}
 	while (sim_pop(world, &event))
 		free(event.message);

@@ -27,6 +27,7 @@
 #define MAX_PAYLOAD 6000
 #define SNAPSHOT_BYTES 300
 #define FLIPS 3					/* tried after each kill */
+#define HEAD_BYTES 4096			/* of a file: most flips land here */
 
 typedef struct Workshop
 {
@@ -48,6 +49,16 @@ typedef struct Workshop
 	struct raft_entry entries[MAX_ENTRIES];
 	unsigned char payload[MAX_PAYLOAD];
 } Workshop;
+
+/* The file in which a bit is flipped, while it is chosen. */
+typedef struct Target
+{
+	SimWorld   *world;
+	FaultyDisk *disk;
+	raft_u64	n_seen;
+	char		path[96];
+	size_t		size;
+} Target;
 
 /* ----------------------------------------------------------------
  * Recovery
@@ -126,19 +137,16 @@ recover(Workshop *shop)
 	PgraftStorageStats stats;
 	PgraftError error;
 	PgraftErrorCode code;
-	int			power_loss;
 
-	sim_disk_restart(node->disk);
 	if (sim_chance(world, 350))
-		sim_disk_arm(node->disk, (unsigned int) sim_range(world, 1, 12),
-					 sim_chance(world, 400));
-	code = open_storage(shop, &node->io, &node->storage, &error);
-	if (sim_disk_dead(node->disk, &power_loss))
+		sim_node_arm_crash(world, node, 12, 400);
+	code = open_storage(shop, faulty_disk_io(node->disk), &node->storage, &error);
+	if (faulty_disk_crashed(node->disk))
 	{
-		sim_disk_kill(node->disk, power_loss);
 		if (code == PGRAFT_OK)
 			pgraft_storage_close(node->storage);
 		node->storage = NULL;
+		sim_node_restart_disk(world, node, node->crash_is_power_loss);
 		return 0;
 	}
 	if (code != PGRAFT_OK)
@@ -266,12 +274,11 @@ execute(Workshop *shop)
 	int			n = (int) sim_range(shop->world, 1, (raft_u64) shop->n_jobs);
 	PgraftError error;
 	PgraftErrorCode code;
-	int			power_loss;
 	int			i;
 
 	error.message[0] = '\0';
 	code = pgraft_storage_execute_many(shop->node->storage, shop->jobs, n, &error);
-	if (sim_disk_dead(shop->node->disk, &power_loss))
+	if (faulty_disk_crashed(shop->node->disk))
 		return;
 	if (code != PGRAFT_OK)
 		sim_violation(shop->world, "execute", "%s", error.message);
@@ -290,7 +297,6 @@ begin_snapshot(Workshop *shop)
 	raft_term	term = 0;
 	PgraftError error;
 	PgraftErrorCode code;
-	int			power_loss;
 
 	if (shop->commit <= shop->published ||
 		!sim_log_term(&shop->record->memory, shop->commit, &term))
@@ -302,7 +308,7 @@ begin_snapshot(Workshop *shop)
 		shop->writer = NULL;
 	else
 		code = pgraft_snapshot_write(shop->writer, shop->payload, SNAPSHOT_BYTES, &error);
-	if (code != PGRAFT_OK && !sim_disk_dead(shop->node->disk, &power_loss))
+	if (code != PGRAFT_OK && !faulty_disk_crashed(shop->node->disk))
 		sim_violation(shop->world, "snapshot", "%s", error.message);
 	shop->writer_index = shop->commit;
 }
@@ -313,11 +319,10 @@ finish_snapshot(Workshop *shop)
 	raft_index	keep = shop->writer_index + 1;
 	PgraftError error;
 	PgraftErrorCode code;
-	int			power_loss;
 
 	error.message[0] = '\0';
 	code = pgraft_snapshot_finish(shop->writer, &error);
-	if (sim_disk_dead(shop->node->disk, &power_loss))
+	if (faulty_disk_crashed(shop->node->disk))
 		return;
 	if (code != PGRAFT_OK)
 		sim_violation(shop->world, "snapshot", "%s", error.message);
@@ -336,12 +341,10 @@ live(Workshop *shop)
 {
 	SimWorld   *world = shop->world;
 	int			steps = STEPS;
-	int			power_loss;
 	int			i;
 
 	if (sim_chance(world, 600))
-		sim_disk_arm(shop->node->disk, (unsigned int) sim_range(world, 1, 200),
-					 sim_chance(world, 600));
+		sim_node_arm_crash(world, shop->node, 200, 600);
 	else
 		steps = (int) sim_range(world, 10, STEPS);
 	for (i = 0; i < steps && !world->failed; i++)
@@ -355,7 +358,7 @@ live(Workshop *shop)
 			begin_snapshot(shop);
 		else if (shop->writer != NULL && sim_chance(world, 300))
 			finish_snapshot(shop);
-		if (sim_disk_dead(shop->node->disk, &power_loss))
+		if (faulty_disk_crashed(shop->node->disk))
 			break;
 	}
 }
@@ -367,14 +370,12 @@ live(Workshop *shop)
 static int
 die(Workshop *shop)
 {
-	int			power_loss;
-	int			in_call = sim_disk_dead(shop->node->disk, &power_loss);
+	int			in_call = faulty_disk_crashed(shop->node->disk);
+	int			power_loss = in_call ? shop->node->crash_is_power_loss : sim_chance(shop->world, 600);
 
-	if (!in_call)
-		power_loss = sim_chance(shop->world, 600);
 	sim_trace(shop->world, "DIE with %d jobs%s", shop->n_jobs,
 			  power_loss ? ", power lost" : "");
-	sim_disk_kill(shop->node->disk, power_loss);
+	faulty_disk_crash(shop->node->disk);
 	if (shop->writer != NULL)
 		pgraft_snapshot_abort(shop->writer);
 	shop->writer = NULL;
@@ -382,6 +383,7 @@ die(Workshop *shop)
 		pgraft_job_discard(shop->jobs[--shop->n_jobs]);
 	pgraft_storage_close(shop->node->storage);
 	shop->node->storage = NULL;
+	sim_node_restart_disk(shop->world, shop->node, power_loss);
 	return !power_loss && !in_call;
 }
 
@@ -417,24 +419,44 @@ is_true_state(Workshop *shop)
 	return equal;
 }
 
+/* Visits a file of the directory.  Each one that is not empty has the same chance to be the target. */
+static void
+consider_file(void *arg, const char *name)
+{
+	Target	   *target = arg;
+	char		path[sizeof(target->path)];
+	size_t		size = 0;
+
+	snprintf(path, sizeof(path), SIM_DIRECTORY "/%s", name);
+	(void) faulty_disk_data(target->disk, path, &size);
+	if (size == 0 || sim_below(target->world, ++target->n_seen) != 0)
+		return;
+	memcpy(target->path, path, sizeof(path));
+	target->size = size;
+}
+
 /* One bit of a copy of the disk is flipped: a true state or a refusal. */
 static void
 flip_bit(Workshop *shop)
 {
 	SimWorld   *world = shop->world;
-	SimDisk    *disk = sim_disk_clone(shop->node->disk);
+	FaultyDisk *disk = faulty_disk_copy(shop->node->disk);
+	PgraftIo   *io = faulty_disk_io(disk);
+	Target		target = {.world = world, .disk = disk};
 	struct raft_snapshot_meta *meta = sim_alloc(sizeof(*meta));
 	PgraftStorage *storage;
 	PgraftError error;
 	PgraftErrorCode code;
-	PgraftIo	io;
 	char		where[160];
+	size_t		offset;
 
-	sim_disk_flip(disk, where, sizeof(where));
+	io->list(io, SIM_DIRECTORY, consider_file, &target);
+	offset = sim_below(world, target.size > HEAD_BYTES && sim_chance(world, 700) ? HEAD_BYTES : target.size);
+	faulty_disk_flip(disk, target.path, offset, (unsigned char) (1 << sim_below(world, 8)));
+	snprintf(where, sizeof(where), "bit of byte %zu of %s flipped", offset, target.path);
 	sim_trace(world, "%s", where);
 	SIM_COUNT(world, bits_flipped);
-	sim_disk_io(disk, &io);
-	code = open_storage(shop, &io, &storage, &error);
+	code = open_storage(shop, io, &storage, &error);
 	if (code != PGRAFT_OK)
 		SIM_COUNT(world, flips_refused);
 	else if (!is_true_state(shop))
@@ -451,7 +473,7 @@ flip_bit(Workshop *shop)
 	}
 	if (storage != NULL)
 		pgraft_storage_close(storage);
-	sim_disk_destroy(disk);
+	faulty_disk_destroy(disk);
 	free(meta);
 }
 
@@ -509,7 +531,7 @@ sim_storage_run(raft_u64 seed, const SimOptions *options, raft_u64 *totals,
 				flip_bit(shop);
 		}
 	}
-	sim_disk_destroy(shop->node->disk);
+	faulty_disk_destroy(shop->node->disk);
 	sim_check_destroy(world->checker);
 	for (i = 0; i < SIM_N_STATISTICS; i++)
 		totals[i] += world->statistics[i];

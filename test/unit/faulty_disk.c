@@ -13,7 +13,8 @@
  *	- Now and then a write makes the "kernel" write back some dirty sectors, so
  *	  that the medium also holds intermediate states.
  *	- A power loss keeps each dirty sector, size change and directory change
- *	  with a probability drawn for that loss.
+ *	  with a probability that is drawn for each file, and once for all
+ *	  directories.  A file that has grown may keep a part of its growth.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -28,7 +29,9 @@
 
 static void mark_list(EntryList *list);
 static void copy_list(EntryList *to, const EntryList *from, FaultyDisk *disk);
-static void lose_unsynced(FaultyDisk *disk, bool all);
+static bool survives(FaultyDisk *disk, unsigned long keep_in_8);
+static bool lose_unsynced_data(FaultyDisk *disk, Node *node, unsigned long keep_in_8);
+static FaultyLoss lose_unsynced(FaultyDisk *disk, bool all);
 
 /* ----------------------------------------------------------------
  * Small things
@@ -184,19 +187,38 @@ faulty_resize_node(Node *node, size_t size)
 	node->size = size;
 }
 
-/* Copies dirty sectors to the medium, each with that chance; 8 = all. */
-void
+/* Returns true with a chance of keep_in_8 in 8. */
+static bool
+survives(FaultyDisk *disk, unsigned long keep_in_8)
+{
+	return keep_in_8 >= 8 || faulty_draw(disk, 8) < keep_in_8;
+}
+
+/*
+ * Copies dirty sectors to the medium, each with that chance; 8 = all.  Returns whether it
+ * copied some and left others.
+ */
+bool
 faulty_write_back(FaultyDisk *disk, Node *node, unsigned long keep_in_8)
 {
+	bool		copied = false;
+	bool		left = false;
 	size_t		sector;
 
 	for (sector = 0; sector < node->allocated / SECTOR; sector++)
-		if (node->dirty[sector] && (keep_in_8 >= 8 || faulty_draw(disk, 8) < keep_in_8))
+	{
+		if (!node->dirty[sector])
+			continue;
+		if (!survives(disk, keep_in_8))
 		{
-			memcpy(node->durable + sector * SECTOR,
-				   node->cached + sector * SECTOR, SECTOR);
-			node->dirty[sector] = 0;
+			left = true;
+			continue;
 		}
+		memcpy(node->durable + sector * SECTOR, node->cached + sector * SECTOR, SECTOR);
+		node->dirty[sector] = 0;
+		copied = true;
+	}
+	return copied && left;
 }
 
 static void
@@ -368,34 +390,45 @@ faulty_disk_crashed(const FaultyDisk *disk)
 	return disk->crashed;
 }
 
-static void
+/* Leaves of a file what a power loss does.  Returns whether its unflushed writes were torn. */
+static bool
+lose_unsynced_data(FaultyDisk *disk, Node *node, unsigned long keep_in_8)
+{
+	bool		torn = faulty_write_back(disk, node, keep_in_8);
+
+	if (node->size > node->durable_size && keep_in_8 > 0 && faulty_draw(disk, 4) == 0)
+		node->durable_size += faulty_draw(disk, node->size - node->durable_size + 1);
+	else if (survives(disk, keep_in_8))
+		node->durable_size = node->size;
+	node->size = node->durable_size;
+	if (node->allocated > 0)
+	{
+		/* beyond the end nothing is remembered */
+		memset(node->durable + node->size, 0, node->allocated - node->size);
+		memcpy(node->cached, node->durable, node->allocated);
+		memset(node->dirty, 0, node->allocated / SECTOR);
+	}
+	return torn;
+}
+
+/* Undoes some or all of what was not flushed, in files and in directories. */
+static FaultyLoss
 lose_unsynced(FaultyDisk *disk, bool all)
 {
 	unsigned long keep_in_8 = all ? 0 : faulty_draw(disk, 9);
+	FaultyLoss	loss = {0};
 	Node	   *node;
 	size_t		i;
 
 	for (node = disk->nodes; node != NULL; node = node->next)
-	{
-		bool		keep_size = keep_in_8 == 8 ||
-			(keep_in_8 > 0 && faulty_draw(disk, 8) < keep_in_8);
-
-		if (keep_in_8 > 0 && node->allocated > 0)
-			faulty_write_back(disk, node, keep_in_8);
-		if (keep_size)
-			node->durable_size = node->size;
-		node->size = node->durable_size;
-		if (node->allocated > 0)
-		{
-			/* beyond the end nothing is remembered */
-			memset(node->durable + node->size, 0, node->allocated - node->size);
-			memcpy(node->cached, node->durable, node->allocated);
-			memset(node->dirty, 0, node->allocated / SECTOR);
-		}
-	}
+		loss.torn_files += lose_unsynced_data(disk, node, all ? 0 : faulty_draw(disk, 9));
 	for (i = 0; i < disk->n_changes; i++)
-		if (keep_in_8 == 8 || (keep_in_8 > 0 && faulty_draw(disk, 8) < keep_in_8))
+	{
+		if (survives(disk, keep_in_8))
 			faulty_apply_change(&disk->durable, &disk->changes[i]);
+		else
+			loss.lost_names++;
+	}
 	disk->n_changes = 0;
 
 	/* a file is nowhere when its directory is not there */
@@ -413,11 +446,13 @@ lose_unsynced(FaultyDisk *disk, bool all)
 	for (i = 0; i < disk->durable.n; i++)
 		faulty_set_entry(&disk->current, disk->durable.entries[i].path,
 						 disk->durable.entries[i].node);
+	return loss;
 }
 
-void
+FaultyLoss
 faulty_disk_restart(FaultyDisk *disk, FaultyCrash crash)
 {
+	FaultyLoss	loss = {0};
 	size_t		i;
 
 	for (i = 0; i < disk->n_descriptors; i++)
@@ -426,8 +461,9 @@ faulty_disk_restart(FaultyDisk *disk, FaultyCrash crash)
 	disk->crash_in = 0;
 	disk->fail_in = 0;
 	if (crash != FAULTY_KILL)
-		lose_unsynced(disk, crash == FAULTY_POWER_LOSS_ALL);
+		loss = lose_unsynced(disk, crash == FAULTY_POWER_LOSS_ALL);
 	faulty_collect_garbage(disk);
+	return loss;
 }
 
 void
@@ -450,6 +486,12 @@ void
 faulty_disk_set_capacity(FaultyDisk *disk, size_t bytes)
 {
 	disk->capacity = bytes;
+}
+
+void
+faulty_disk_allow_short_transfers(FaultyDisk *disk)
+{
+	disk->short_transfers = true;
 }
 
 int

@@ -72,6 +72,7 @@ struct FaultyDisk
 	Descriptor *descriptors;
 	size_t		n_descriptors;
 	size_t		capacity;
+	bool		short_transfers;
 	unsigned long counts[FAULTY_CALLS];
 	unsigned long crash_in;		/* changing calls left; 0 = not armed */
 	bool		crashed;
@@ -92,7 +93,7 @@ extern void faulty_note_change(FaultyDisk *disk, const char *from, const char *t
 							   Node *node);
 extern Node *faulty_new_node(FaultyDisk *disk, bool directory);
 extern void faulty_resize_node(Node *node, size_t size);
-extern void faulty_write_back(FaultyDisk *disk, Node *node, unsigned long keep_in_8);
+extern bool faulty_write_back(FaultyDisk *disk, Node *node, unsigned long keep_in_8);
 extern void faulty_collect_garbage(FaultyDisk *disk);
 
 /* faulty_io.c: fills the vtable of a new disk */

@@ -19,11 +19,13 @@
 #include "faulty_internal.h"
 
 #define WRITE_BACK_ONE_IN 16
+#define SHORT_TRANSFER_ONE_IN 200
 
 static Node *node_of(FaultyDisk *disk, int fd);
 static int	begin_call(FaultyDisk *disk, FaultyCall call, bool *last);
 static int	end_call(bool last);
 static size_t space_left(FaultyDisk *disk);
+static size_t maybe_shorten(FaultyDisk *disk, size_t n);
 static int	sync_node(FaultyDisk *disk, int fd, FaultyCall call);
 static int	sync_directory(FaultyDisk *disk, const char *path);
 
@@ -94,6 +96,15 @@ space_left(FaultyDisk *disk)
 	for (node = disk->nodes; node != NULL; node = node->next)
 		used += (node->size + SECTOR - 1) / SECTOR * SECTOR;
 	return used >= disk->capacity ? 0 : disk->capacity - used;
+}
+
+/* Returns how many of n bytes a read or write transfers: all, or now and then at least one. */
+static size_t
+maybe_shorten(FaultyDisk *disk, size_t n)
+{
+	if (disk->short_transfers && n > 1 && faulty_draw(disk, SHORT_TRANSFER_ONE_IN) == 0)
+		return 1 + faulty_draw(disk, n - 1);
+	return n;
 }
 
 /* ----------------------------------------------------------------
@@ -192,7 +203,7 @@ faulty_pread(PgraftIo *io, int fd, void *buffer, size_t n, off_t offset)
 	}
 	if ((size_t) offset >= node->size)
 		return 0;
-	n = Min(n, node->size - (size_t) offset);
+	n = maybe_shorten(disk, Min(n, node->size - (size_t) offset));
 	memcpy(buffer, node->cached + offset, n);
 	return (ssize_t) n;
 }
@@ -213,6 +224,15 @@ faulty_pwrite(PgraftIo *io, int fd, const void *buffer, size_t n, off_t offset)
 		size_t		some = faulty_draw(disk, n / SECTOR + 2) * SECTOR;
 
 		n = Min(n, some);
+	}
+	else
+	{
+		/* a write is cut between sectors only: the disk's one promise */
+		size_t		some = maybe_shorten(disk, n);
+
+		end = ((size_t) offset + some) / SECTOR * SECTOR;
+		if (some < n && end > (size_t) offset)
+			n = end - (size_t) offset;
 	}
 	if ((size_t) offset + n > node->size)
 	{
@@ -394,6 +414,11 @@ faulty_mkdir(PgraftIo *io, const char *path)
 	}
 	if (begin_call(disk, FAULTY_MKDIR, &last) < 0)
 		return -1;
+	if (space_left(disk) == 0)
+	{
+		errno = ENOSPC;
+		return -1;
+	}
 	faulty_note_change(disk, "", name, faulty_new_node(disk, true));
 	return end_call(last);
 }

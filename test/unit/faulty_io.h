@@ -11,6 +11,8 @@
  *
  * After a crash every call fails until faulty_disk_restart().
  *
+ * The unit tests, the fuzz targets and the simulator all use this disk.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  *-------------------------------------------------------------------------
@@ -47,6 +49,13 @@ typedef enum FaultyCrash
 	FAULTY_POWER_LOSS_ALL		/* all of it is lost */
 } FaultyCrash;
 
+/* What a power loss did. */
+typedef struct FaultyLoss
+{
+	int			torn_files;		/* kept only some of their dirty sectors */
+	int			lost_names;		/* changes of directories that were undone */
+} FaultyLoss;
+
 extern FaultyDisk *faulty_disk_create(unsigned long seed);
 
 /* Same files, same inodes, same open descriptors: none. */
@@ -63,17 +72,20 @@ extern void faulty_disk_crash_at(FaultyDisk *disk, unsigned long n);
 /* Now, before any further call. */
 extern void faulty_disk_crash(FaultyDisk *disk);
 extern int	faulty_disk_crashed(const FaultyDisk *disk);
-extern void faulty_disk_restart(FaultyDisk *disk, FaultyCrash crash);
+extern FaultyLoss faulty_disk_restart(FaultyDisk *disk, FaultyCrash crash);
 
 /* The n-th call of these classes from now fails once with this errno. */
 extern void faulty_disk_fail_at(FaultyDisk *disk, unsigned int calls,
 								unsigned long n, int failure);
 
-/* Did that fault happen? */
+/* Did that fault happen?  A restart does not reset the answer. */
 extern int	faulty_disk_fault_fired(const FaultyDisk *disk);
 
 /* At most so many bytes of files; 0 = no limit. */
 extern void faulty_disk_set_capacity(FaultyDisk *disk, size_t bytes);
+
+/* From now on some reads and writes transfer fewer bytes than they were asked to. */
+extern void faulty_disk_allow_short_transfers(FaultyDisk *disk);
 
 /* Changes a byte, in the cache and on the medium. */
 extern int	faulty_disk_flip(FaultyDisk *disk, const char *path, size_t offset,
