@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * admission.h
- *	  Who may speak to a member, and what a caller is told.
+ *	  Who may speak to a member, what a caller is told, and whom a member dials.
  *
  * These functions only decide.  They use no socket, file, clock or global variable, so that
  * the simulator and a fuzz target run the same code as a server.
@@ -17,6 +17,9 @@
 #define PGRAFT_ADMISSION_H
 
 #include "pgraft/net.h"
+
+/* The most that a member dials: its configuration, and as many newcomers. */
+#define PGRAFT_MAX_PEERS (2 * RAFT_MAX_MEMBERS)
 
 /* A table that the host owns, with room for RAFT_MAX_MEMBERS. */
 typedef struct PgraftPeerTable
@@ -88,5 +91,8 @@ extern void pgraft_admission_follow_config(const PgraftAdmission *own);
 extern const struct raft_member *pgraft_admission_vouch(const struct raft *raft, raft_id id);
 extern bool pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 									 const struct raft_member *member, bool *changed);
+extern int	pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers);
+extern bool pgraft_admission_is_told_removed(const PgraftAdmission *own, raft_id peer,
+											 PgraftHelloStatus refusal);
 
 #endif							/* PGRAFT_ADMISSION_H */

@@ -69,6 +69,7 @@ static bool check_sender(const PgraftAdmission *own, Greeting *greeting);
 static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header);
 static bool has_leader(const PgraftAdmission *own);
 static bool is_replaying(const PgraftAdmission *own);
+static void use_greeted_address(const PgraftAdmission *own, PgraftNetPeer *peer);
 static void settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static bool has_lost_witness(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static const struct raft_member *find_member(const PgraftAdmission *own, raft_id id);
@@ -509,6 +510,87 @@ pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 	*changed = true;
 	return true;
 }
+
+/* ----------------------------------------------------------------
+ * Who is dialed
+ * ----------------------------------------------------------------
+ */
+
+/*
+ * Lists the other members of the configuration, and the newcomers.  `peers` has room for
+ * PGRAFT_MAX_PEERS.  Returns their number.
+ */
+int
+pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers)
+{
+	const struct raft_config *config = raft_get_config(own->raft);
+	struct raft_status status;
+	int			n = 0;
+	int			i;
+
+	raft_status(own->raft, &status);
+	for (i = 0; i < config->n_members; i++)
+	{
+		const struct raft_member *member = &config->members[i];
+		PgraftNetPeer peer = {.id = member->id, .incarnation = member->incarnation, .port = member->port};
+
+		/*
+		 * Only the leader knows that a learner has not become a voter since.
+		 * A member that was away would let a voter without memory vote.
+		 */
+		peer.invite = status.state == RAFT_LEADER && member->role == RAFT_LEARNER &&
+			member->old_role == RAFT_ROLE_NONE;
+
+		/* a learner must not begin under an incarnation that may still be lost */
+		if (member->id == own->id || (peer.invite && member->incarnation > status.commit_index))
+			continue;
+		(void) pgraft_admission_expected_name(own, member->id, peer.name);
+		strlcpy(peer.address, member->address, sizeof(peer.address));
+		use_greeted_address(own, &peer);
+		peers[n++] = peer;
+	}
+	for (i = 0; i < *own->newcomers.n; i++)
+		if (raft_config_find(config, own->newcomers.peers[i].id) == NULL)
+			peers[n++] = own->newcomers.peers[i];
+	return n;
+}
+
+/* Prefers what a later incarnation has said.  For the same incarnation both addresses are tried. */
+static void
+use_greeted_address(const PgraftAdmission *own, PgraftNetPeer *peer)
+{
+	const PgraftNetPeer *greeting = find_place(&own->newcomers, peer->id);
+
+	if (greeting == NULL)
+		greeting = find_place(&own->greeted, peer->id);
+	if (greeting == NULL || greeting->incarnation < peer->incarnation ||
+		greeting->address[0] == '\0' || greeting->port == 0)
+		return;
+	if (greeting->incarnation > peer->incarnation)
+	{
+		peer->incarnation = greeting->incarnation;
+		strlcpy(peer->address, greeting->address, sizeof(peer->address));
+		peer->port = greeting->port;
+	}
+	else if (greeting->port != peer->port || strcmp(greeting->address, peer->address) != 0)
+	{
+		strlcpy(peer->other_address, greeting->address, sizeof(peer->other_address));
+		peer->other_port = greeting->port;
+	}
+}
+
+/* Returns whether this refusal by a dialed peer ends the own membership. */
+bool
+pgraft_admission_is_told_removed(const PgraftAdmission *own, raft_id peer, PgraftHelloStatus refusal)
+{
+	return refusal == PGRAFT_HELLO_UNKNOWN_MEMBER && own->raft != NULL &&
+		raft_config_find(raft_get_config(own->raft), peer) != NULL;
+}
+
+/* ----------------------------------------------------------------
+ * The configuration and the tables
+ * ----------------------------------------------------------------
+ */
 
 /* Whether the configuration is older than this membership. */
 static bool

@@ -8,7 +8,7 @@
  * peer's misbehaviour must not end the worker.  They feed the engine and the
  * service tables; nothing is sent from here but answers.
  *
- * src/net/admission.c decides who is let in, and this file carries its verdicts out.
+ * src/net/admission.c decides who is dialed and let in, and this file carries its verdicts out.
  * The address that a sender gives for itself is kept.  While we
  * replay the log, our configuration may have an address that the sender left long ago, or
  * a membership that has ended, and without answers nothing more would come.
@@ -48,7 +48,6 @@ static PgraftHelloStatus accept_invitation(PgraftNode *node, const PgraftFrameHe
 static void remember_sender(PgraftNode *node, const PgraftFrameHeader *header,
 							const PgraftHello *hello);
 static PgraftAdmission describe(PgraftNode *node);
-static void use_greeted_place(PgraftNode *node, PgraftNetPeer *peer);
 static int	on_expected_name(void *context, raft_id id, char *name);
 static void say_refused(PgraftNode *node, const struct raft_message *message, int error);
 static int	on_frame(void *context, const PgraftFrameHeader *header,
@@ -221,11 +220,8 @@ pgraft_peers_refresh(PgraftNode *node)
 	PgraftNetPeer *peers;
 	PgraftAdmission own;
 	PgraftError error;
-	const struct raft_config *config;
-	struct raft_status status;
-	bool		leads = pgraft_is_leader_here(node);
 	static bool was_committed = false;
-	int			n = 0;
+	int			n;
 	int			i;
 
 	if (node->net == NULL || node->raft == NULL)
@@ -241,45 +237,11 @@ pgraft_peers_refresh(PgraftNode *node)
 	own = describe(node);
 	pgraft_admission_follow_config(&own);
 	pgraft_room_find_smallest(node);
-	raft_status(node->raft, &status);
-	config = raft_get_config(node->raft);
-	peers = palloc0(sizeof(PgraftNetPeer) * (RAFT_MAX_MEMBERS * 2));
-	for (i = 0; i < config->n_members; i++)
-	{
-		const struct raft_member *member = &config->members[i];
-		PgraftNetPeer *peer;
-
-		if (member->id == node->identity.node_id)
-			continue;
-
-		/*
-		 * A newcomer whose entry may still be lost is not spoken to: it would
-		 * begin under an incarnation that the cluster need not come to have.
-		 */
-		if (leads && member->role == RAFT_LEARNER && member->old_role == RAFT_ROLE_NONE &&
-			member->incarnation > status.commit_index)
-			continue;
-		peer = &peers[n++];
-		peer->id = member->id;
-		peer->incarnation = member->incarnation;
-		(void) on_expected_name(node, member->id, peer->name);
-		strlcpy(peer->address, member->address, sizeof(peer->address));
-		peer->port = member->port;
-		use_greeted_place(node, peer);
-		pgraft_use_initial_place(peer);
-
-		/*
-		 * Only the leader knows that it has not become a voter since.  A
-		 * member that was away does not, and would let a voter without memory
-		 * vote.
-		 */
-		peer->invite = leads && member->role == RAFT_LEARNER &&
-			member->old_role == RAFT_ROLE_NONE;
-	}
-
-	for (i = 0; i < node->n_newcomers; i++)
-		if (raft_config_find(config, node->newcomers[i].id) == NULL)
-			peers[n++] = node->newcomers[i];
+	peers = palloc(sizeof(PgraftNetPeer) * PGRAFT_MAX_PEERS);
+	n = pgraft_admission_list_peers(&own, peers);
+	for (i = 0; i < n; i++)
+		if (pgraft_is_member(node, peers[i].id))
+			pgraft_use_initial_place(&peers[i]);
 	memset(&error, 0, sizeof(error));
 	if (pgraft_net_set_peers(node->net, peers, n, &error) != PGRAFT_OK)
 		pgraft_report(LOG, &error);
@@ -420,35 +382,6 @@ remember_sender(PgraftNode *node, const PgraftFrameHeader *header, const PgraftH
 		node->peers_changed = true;
 }
 
-/* Prefers the newer incarnation.  For the same incarnation both addresses are tried. */
-static void
-use_greeted_place(PgraftNode *node, PgraftNetPeer *peer)
-{
-	const PgraftNetPeer *greeting = NULL;
-	int			i;
-
-	for (i = 0; i < node->n_greeted; i++)
-		if (node->greeted[i].id == peer->id)
-			greeting = &node->greeted[i];
-	for (i = 0; i < node->n_newcomers; i++)
-		if (node->newcomers[i].id == peer->id)
-			greeting = &node->newcomers[i];
-	if (greeting == NULL || greeting->incarnation < peer->incarnation ||
-		greeting->address[0] == '\0' || greeting->port == 0)
-		return;
-	if (greeting->incarnation > peer->incarnation)
-	{
-		peer->incarnation = greeting->incarnation;
-		strlcpy(peer->address, greeting->address, sizeof(peer->address));
-		peer->port = greeting->port;
-	}
-	else if (greeting->port != peer->port || strcmp(greeting->address, peer->address) != 0)
-	{
-		strlcpy(peer->other_address, greeting->address, sizeof(peer->other_address));
-		peer->other_port = greeting->port;
-	}
-}
-
 static int
 on_expected_name(void *context, raft_id id, char *name)
 {
@@ -567,6 +500,7 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 	};
 	PgraftNode *node = context;
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
+	PgraftAdmission own = describe(node);
 
 	if (!contact->refused && status >= 0 && status < (int) lengthof(reasons))
 		ereport(LOG,
@@ -581,7 +515,7 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 		pgraft_peers_note_rival();
 	if (status == PGRAFT_HELLO_TWIN && node->raft != NULL)
 		node->is_copy = true;
-	if (status == PGRAFT_HELLO_UNKNOWN_MEMBER && node->raft != NULL && pgraft_is_member(node, peer))
+	if (pgraft_admission_is_told_removed(&own, peer, status))
 		raft_told_removed(node->raft, peer);
 }
 
