@@ -94,5 +94,10 @@ extern bool pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 extern int	pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers);
 extern bool pgraft_admission_is_told_removed(const PgraftAdmission *own, raft_id peer,
 											 PgraftHelloStatus refusal);
+extern struct raft_member pgraft_admission_inviter(const PgraftFrameHeader *header,
+												   const PgraftHello *hello);
+extern bool pgraft_admission_update_inviter(const PgraftAdmission *own, struct raft_member *inviter);
+extern void pgraft_admission_restore_inviter(const PgraftAdmission *own,
+											 const struct raft_member *inviter);
 
 #endif							/* PGRAFT_ADMISSION_H */

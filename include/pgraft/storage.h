@@ -105,6 +105,8 @@ typedef struct PgraftIdentity
 	raft_u64	smaller_bytes;	/* the room of that store */
 	unsigned int store_size;	/* default of pgraft.max_store_size in MB, or
 								 * one of the following */
+	struct raft_member inviter; /* the last leader while the member was
+								 * joining, without roles; id 0 = none */
 } PgraftIdentity;
 
 #define PGRAFT_STORE_SIZE_FORMER 0	/* an older release wrote the file */

@@ -25,6 +25,10 @@
  * A member that has no configuration yet has nobody to ask.  While it hears no leader, it
  * believes an invitation as it did when it was blank.  It has no entries that it could lose.
  *
+ * A member learns of its removal when a peer that it dials refuses it.  While it replays, its
+ * configuration may name no present member.  So its identity file records its inviter: the
+ * leader that invited it, or a later one.
+ *
  * A removed member cannot ask, because the others refuse its connections.  But when it is
  * added again, all members greet it under its new incarnation.  If a member that it knows
  * has done so, it accepts an invitation to that incarnation from a leader that it does not know.
@@ -73,6 +77,8 @@ static void use_greeted_address(const PgraftAdmission *own, PgraftNetPeer *peer)
 static void settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static bool has_lost_witness(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static const struct raft_member *find_member(const PgraftAdmission *own, raft_id id);
+static const PgraftNetPeer *find_greeting(const PgraftAdmission *own, raft_id id);
+static PgraftNetPeer make_newcomer(const struct raft_member *member);
 static void copy_name(const struct raft_member *member, char *name);
 static PgraftNetPeer *find_place(const PgraftPeerTable *table, raft_id id);
 static PgraftNetPeer *get_place(const PgraftPeerTable *table, raft_id id);
@@ -486,15 +492,13 @@ pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 	const struct raft_member *witness = find_member(own, from);
 	const PgraftNetPeer *relay = find_place(&own->newcomers, from);
 	bool		proven = witness != NULL || relay != NULL;
-	PgraftNetPeer told = {.id = member->id, .incarnation = member->incarnation, .port = member->port};
+	PgraftNetPeer told = make_newcomer(member);
 	PgraftNetPeer *peer;
 
 	if (!proven || member->incarnation == 0)
 		return false;
 	if (find_member(own, member->id) != NULL)
 		return true;
-	strlcpy(told.address, member->address, sizeof(told.address));
-	copy_name(member, told.name);
 	told.witness = from;
 	if (witness != NULL)
 		told.witness_incarnation = witness->incarnation;
@@ -541,7 +545,10 @@ pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers)
 		peer.invite = status.state == RAFT_LEADER && member->role == RAFT_LEARNER &&
 			member->old_role == RAFT_ROLE_NONE;
 
-		/* a learner must not begin under an incarnation that may still be lost */
+		/*
+		 * a learner must not begin under an incarnation that may still be
+		 * lost
+		 */
 		if (member->id == own->id || (peer.invite && member->incarnation > status.commit_index))
 			continue;
 		(void) pgraft_admission_expected_name(own, member->id, peer.name);
@@ -559,10 +566,8 @@ pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers)
 static void
 use_greeted_address(const PgraftAdmission *own, PgraftNetPeer *peer)
 {
-	const PgraftNetPeer *greeting = find_place(&own->newcomers, peer->id);
+	const PgraftNetPeer *greeting = find_greeting(own, peer->id);
 
-	if (greeting == NULL)
-		greeting = find_place(&own->greeted, peer->id);
 	if (greeting == NULL || greeting->incarnation < peer->incarnation ||
 		greeting->address[0] == '\0' || greeting->port == 0)
 		return;
@@ -579,12 +584,58 @@ use_greeted_address(const PgraftAdmission *own, PgraftNetPeer *peer)
 	}
 }
 
-/* Returns whether this refusal by a dialed peer ends the own membership. */
+/*
+ * Returns whether this refusal by a dialed peer ends the own membership.  A newcomer's word
+ * counts, too: a member that has no configuration yet knows nobody else.
+ */
 bool
 pgraft_admission_is_told_removed(const PgraftAdmission *own, raft_id peer, PgraftHelloStatus refusal)
 {
 	return refusal == PGRAFT_HELLO_UNKNOWN_MEMBER && own->raft != NULL &&
-		raft_config_find(raft_get_config(own->raft), peer) != NULL;
+		(find_member(own, peer) != NULL || find_place(&own->newcomers, peer) != NULL);
+}
+
+/* Describes the sender of an invitation, for the identity file of the new member. */
+struct raft_member
+pgraft_admission_inviter(const PgraftFrameHeader *header, const PgraftHello *hello)
+{
+	struct raft_member inviter = {.id = header->from, .incarnation = header->from_incarnation};
+
+	inviter.port = hello->port;
+	strlcpy(inviter.name, hello->name, sizeof(inviter.name));
+	strlcpy(inviter.address, hello->address, sizeof(inviter.address));
+	return inviter;
+}
+
+/* Makes the leader of a replaying member its inviter.  Returns whether *inviter has changed. */
+bool
+pgraft_admission_update_inviter(const PgraftAdmission *own, struct raft_member *inviter)
+{
+	const PgraftNetPeer *leader;
+	struct raft_status status;
+
+	if (!is_replaying(own))
+		return false;
+	raft_status(own->raft, &status);
+	leader = find_greeting(own, status.leader);
+	if (leader == NULL ||
+		(leader->id == inviter->id && leader->incarnation == inviter->incarnation &&
+		 leader->port == inviter->port && strcmp(leader->address, inviter->address) == 0))
+		return false;
+	inviter->id = leader->id;
+	inviter->incarnation = leader->incarnation;
+	inviter->port = leader->port;
+	strlcpy(inviter->name, leader->name, sizeof(inviter->name));
+	strlcpy(inviter->address, leader->address, sizeof(inviter->address));
+	return true;
+}
+
+/* Makes the recorded inviter a newcomer, if the log that was just opened is still replayed. */
+void
+pgraft_admission_restore_inviter(const PgraftAdmission *own, const struct raft_member *inviter)
+{
+	if (inviter->id != 0 && is_replaying(own) && find_greeting(own, inviter->id) == NULL)
+		*get_place(&own->newcomers, inviter->id) = make_newcomer(inviter);
 }
 
 /* ----------------------------------------------------------------
@@ -610,6 +661,27 @@ find_member(const PgraftAdmission *own, raft_id id)
 	if (member != NULL && told != NULL && is_replaying(own) && told->incarnation >= member->incarnation)
 		return NULL;
 	return member;
+}
+
+/* Returns what a peer has said of itself, or what a member has said of it; or NULL. */
+static const PgraftNetPeer *
+find_greeting(const PgraftAdmission *own, raft_id id)
+{
+	const PgraftNetPeer *newcomer = find_place(&own->newcomers, id);
+
+	return newcomer != NULL ? newcomer : find_place(&own->greeted, id);
+}
+
+/* Returns the entry of a newcomer that is its own witness. */
+static PgraftNetPeer
+make_newcomer(const struct raft_member *member)
+{
+	PgraftNetPeer peer = {.id = member->id, .incarnation = member->incarnation, .port = member->port};
+
+	peer.witness = member->id;
+	strlcpy(peer.address, member->address, sizeof(peer.address));
+	copy_name(member, peer.name);
+	return peer;
 }
 
 static void

@@ -60,6 +60,7 @@ static void round_failed(PgraftPeer *peer, const char *reason);
 static void schedule(PgraftPeer *peer);
 static void main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 					   PgraftEnd why, const char *reason);
+static bool is_final_refusal(PgraftHelloStatus refusal);
 static void main_lost(PgraftPeer *peer, PgraftConn *conn, const char *reason);
 static void count_failed_address(PgraftPeer *peer, PgraftEnd why, int error);
 static void log_failure(PgraftPeer *peer, const char *reason);
@@ -671,11 +672,7 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 	peer->n_failed++;
 	round_failed(peer, reason);
 
-	/*
-	 * a member of the cluster that has replaced ours accepts us at neither
-	 * place
-	 */
-	if (why == END_GREETING && (!elsewhere || conn->refusal == PGRAFT_HELLO_REPLACED) && !peer->removed)
+	if (why == END_GREETING && (!elsewhere || is_final_refusal(conn->refusal)) && !peer->removed)
 	{
 		int			retry = conn->refusal == PGRAFT_HELLO_UNPROVEN ? UNPROVEN_RETRY_MS : REFUSED_RETRY_MS;
 
@@ -685,6 +682,13 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 		pgraft_net_due(net, peer->dial_at);
 		net->callbacks.peer_refused(net->callbacks.context, peer->config.id, conn->refusal);
 	}
+}
+
+/* Returns whether only the peer itself can refuse us so.  Its other address cannot help then. */
+static bool
+is_final_refusal(PgraftHelloStatus refusal)
+{
+	return refusal == PGRAFT_HELLO_UNKNOWN_MEMBER || refusal == PGRAFT_HELLO_REPLACED;
 }
 
 static void

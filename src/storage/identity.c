@@ -16,7 +16,7 @@
  * and both would break consensus (src/worker/moved.c).  The identity does not contain
  * the device number, because the same disk can have another one after a reboot.
  *
- * FORMAT of "identity": 256 bytes, integers little-endian
+ * FORMAT of "identity": 256 or 596 bytes, integers little-endian
  *
  *	  0	 8	magic "PGRAFTID"
  *	  8	 4	format version: 1, or 2 if the cluster has a level
@@ -36,6 +36,16 @@
  *	152	 4	default of pgraft.max_store_size in MB; 0 = that of older releases, all ones = unknown
  *	156	.	zeros
  *	252	 4	CRC of bytes 0 to 251
+ *
+ * The inviter of a member that has joined follows.  Releases up to 1.2 do not read that far, and
+ * drop it when they write the file.
+ *
+ *	256	 4	node id
+ *	260	 4	port
+ *	264	 8	incarnation
+ *	272	64	name, padded with zeros
+ *	336	256	address, padded with zeros
+ *	592	 4	CRC of bytes 256 to 591
  *
  * This file is read before all others.  So a release that cannot read the level stops here,
  * with a message that says so, and does not misread the log.  A later change of the other
@@ -73,6 +83,9 @@ static PgraftErrorCode decode_identity(const unsigned char *buffer, const char *
 									   PgraftIdentity *identity,
 									   raft_u64 *birth, raft_u64 *inode,
 									   PgraftError *error);
+static PgraftErrorCode read_inviter(PgraftIo *io, int fd, const char *path,
+									struct raft_member *inviter, PgraftError *error);
+static void encode_inviter(unsigned char *buffer, const struct raft_member *inviter);
 static PgraftErrorCode write_identity(PgraftIo *io, const char *directory,
 									  const PgraftIdentity *identity,
 									  raft_u64 birth, raft_u64 inode, PgraftError *error);
@@ -144,6 +157,43 @@ decode_identity(const unsigned char *buffer, const char *path,
 	return PGRAFT_OK;
 }
 
+/* Reads the inviter from an open identity file.  Leaves *inviter alone if the file has none. */
+static PgraftErrorCode
+read_inviter(PgraftIo *io, int fd, const char *path, struct raft_member *inviter, PgraftError *error)
+{
+	unsigned char buffer[PGRAFT_INVITER_BYTES];
+	PgraftErrorCode code;
+	off_t		size;
+
+	if (io->size(io, fd, &size) < 0)
+		return pgraft_io_error(error, "stat file", path);
+	if (size == PGRAFT_IDENTITY_BYTES)
+		return PGRAFT_OK;
+	code = pgraft_read_at(io, fd, path, buffer, sizeof(buffer), PGRAFT_IDENTITY_BYTES, error);
+	if (code != PGRAFT_OK)
+		return code;
+	if (pgraft_get32(buffer + 336) != pgraft_crc32c(buffer, 336))
+		return pgraft_corrupt(error, path, PGRAFT_IDENTITY_BYTES + 336, "identity file checksum does not match");
+	inviter->id = pgraft_get32(buffer);
+	inviter->port = pgraft_get32(buffer + 4);
+	inviter->incarnation = pgraft_get64(buffer + 8);
+	memcpy(inviter->name, buffer + 16, sizeof(inviter->name) - 1);
+	memcpy(inviter->address, buffer + 80, sizeof(inviter->address) - 1);
+	return PGRAFT_OK;
+}
+
+/* Fills PGRAFT_INVITER_BYTES that are zero. */
+static void
+encode_inviter(unsigned char *buffer, const struct raft_member *inviter)
+{
+	pgraft_put32(buffer, inviter->id);
+	pgraft_put32(buffer + 4, inviter->port);
+	pgraft_put64(buffer + 8, inviter->incarnation);
+	strlcpy((char *) buffer + 16, inviter->name, sizeof(inviter->name));
+	strlcpy((char *) buffer + 80, inviter->address, sizeof(inviter->address));
+	pgraft_put32(buffer + 336, pgraft_crc32c(buffer, 336));
+}
+
 /* There is no identity file: is the directory blank, or did it lose the file? */
 static PgraftErrorCode
 explain_missing(PgraftIo *io, const char *directory, PgraftError *error)
@@ -198,9 +248,11 @@ pgraft_storage_read_identity(PgraftIo *io, const char *directory,
 	if (fd < 0)
 		return pgraft_io_error(error, "open file", path);
 	code = pgraft_read_at(io, fd, path, buffer, sizeof(buffer), 0, error);
-	io->close(io, fd);
 	if (code == PGRAFT_OK)
 		code = decode_identity(buffer, path, identity, &birth, &inode, error);
+	if (code == PGRAFT_OK)
+		code = read_inviter(io, fd, path, &identity->inviter, error);
+	io->close(io, fd);
 	if (code != PGRAFT_OK)
 		return code;
 	if (io->identify(io, directory, &real_birth, &real_inode) < 0)
@@ -249,7 +301,8 @@ static PgraftErrorCode
 write_identity(PgraftIo *io, const char *directory, const PgraftIdentity *identity,
 			   raft_u64 birth, raft_u64 inode, PgraftError *error)
 {
-	unsigned char buffer[PGRAFT_IDENTITY_BYTES];
+	unsigned char buffer[PGRAFT_IDENTITY_BYTES + PGRAFT_INVITER_BYTES];
+	size_t		length = identity->inviter.id != 0 ? sizeof(buffer) : PGRAFT_IDENTITY_BYTES;
 	char		temporary[PGRAFT_PATH_BYTES];
 	char		path[PGRAFT_PATH_BYTES];
 	PgraftErrorCode code;
@@ -275,11 +328,12 @@ write_identity(PgraftIo *io, const char *directory, const PgraftIdentity *identi
 	pgraft_put64(buffer + 144, identity->smaller_bytes);
 	pgraft_put32(buffer + 152, identity->store_size);
 	pgraft_put32(buffer + 252, pgraft_crc32c(buffer, 252));
+	encode_inviter(buffer + PGRAFT_IDENTITY_BYTES, &identity->inviter);
 
 	fd = io->open(io, temporary, O_RDWR | O_CREAT | O_TRUNC);
 	if (fd < 0)
 		return pgraft_io_error(error, "create file", temporary);
-	code = pgraft_write_at(io, fd, temporary, buffer, sizeof(buffer), 0, error);
+	code = pgraft_write_at(io, fd, temporary, buffer, length, 0, error);
 	if (code == PGRAFT_OK && io->fsync(io, fd) < 0)
 		code = pgraft_flush_error(error, "fsync file", temporary);
 	io->close(io, fd);

@@ -467,7 +467,7 @@ extern void pgraft_recover_step(PgraftNode *node, PgraftOperation *op);
 /* If the disk is full, this is false and leaves a member that is blank, or tries again. */
 extern bool pgraft_node_bootstrap(PgraftNode *node, PgraftError *error);
 extern bool pgraft_node_adopt(PgraftNode *node, raft_u64 cluster_uid, raft_u64 incarnation,
-							  PgraftError *error);
+							  const struct raft_member *inviter, PgraftError *error);
 extern bool pgraft_node_retire(PgraftNode *node, PgraftError *error);
 
 /* ---- report.c ---- */

@@ -89,7 +89,7 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
  */
 bool
 pgraft_node_adopt(PgraftNode *node, raft_u64 cluster_uid, raft_u64 incarnation,
-				  PgraftError *error)
+				  const struct raft_member *inviter, PgraftError *error)
 {
 	PgraftIdentity identity;
 	struct raft_hard_state hard_state;
@@ -99,6 +99,7 @@ pgraft_node_adopt(PgraftNode *node, raft_u64 cluster_uid, raft_u64 incarnation,
 	identity.cluster_uid = cluster_uid;
 	identity.node_id = (raft_id) pgraft_node_id;
 	identity.incarnation = incarnation;
+	identity.inviter = *inviter;
 	identity.store_size = PGRAFT_STORE_SIZE_UNKNOWN;
 	identity.member_uid = pgraft_random_u64();
 	strlcpy(identity.cluster_id, pgraft_cluster_id, sizeof(identity.cluster_id));

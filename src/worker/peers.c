@@ -36,6 +36,7 @@
 static void fill_self(const PgraftNode *node, PgraftNetSelf *self);
 static void fill_options(const PgraftNode *node, PgraftNetOptions *options);
 static void publish_certificates(PgraftNode *node, const PgraftNetOptions *options, bool reloaded);
+static void record_inviter(PgraftNode *node, const PgraftAdmission *own);
 static PgraftHelloStatus on_hello(void *context, const PgraftFrameHeader *header,
 								  const PgraftHello *hello, const char *remote,
 								  char *text, size_t text_size);
@@ -200,12 +201,14 @@ pgraft_peers_reload(PgraftNode *node)
 	pfree(options);
 }
 
-/* The member got its identity. */
+/* Takes over the identity of the log that the member has opened. */
 void
 pgraft_peers_self_changed(PgraftNode *node)
 {
+	PgraftAdmission own = describe(node);
 	PgraftNetSelf self;
 
+	pgraft_admission_restore_inviter(&own, &node->identity.inviter);
 	if (node->net == NULL)
 		return;
 	fill_self(node, &self);
@@ -236,6 +239,7 @@ pgraft_peers_refresh(PgraftNode *node)
 	node->peers_changed = false;
 	own = describe(node);
 	pgraft_admission_follow_config(&own);
+	record_inviter(node, &own);
 	pgraft_room_find_smallest(node);
 	peers = palloc(sizeof(PgraftNetPeer) * PGRAFT_MAX_PEERS);
 	n = pgraft_admission_list_peers(&own, peers);
@@ -246,6 +250,22 @@ pgraft_peers_refresh(PgraftNode *node)
 	if (pgraft_net_set_peers(node->net, peers, n, &error) != PGRAFT_OK)
 		pgraft_report(LOG, &error);
 	pfree(peers);
+}
+
+/* Writes a new inviter to the identity file.  After a failure, the next refresh tries again. */
+static void
+record_inviter(PgraftNode *node, const PgraftAdmission *own)
+{
+	struct raft_member recorded = node->identity.inviter;
+	PgraftError error;
+
+	memset(&error, 0, sizeof(error));
+	if (pgraft_admission_update_inviter(own, &node->identity.inviter) &&
+		!pgraft_node_save_identity(node, &error))
+	{
+		pgraft_report(LOG, &error);
+		node->identity.inviter = recorded;
+	}
 }
 
 /* ----------------------------------------------------------------
@@ -356,10 +376,11 @@ static PgraftHelloStatus
 accept_invitation(PgraftNode *node, const PgraftFrameHeader *header,
 				  const PgraftHello *hello, char *text, size_t text_size)
 {
+	struct raft_member inviter = pgraft_admission_inviter(header, hello);
 	PgraftError error;
 
 	memset(&error, 0, sizeof(error));
-	if (!pgraft_node_adopt(node, header->cluster_uid, header->to_incarnation, &error))
+	if (!pgraft_node_adopt(node, header->cluster_uid, header->to_incarnation, &inviter, &error))
 	{
 		if (error.code != PGRAFT_ERR_NO_SPACE)
 			pgraft_node_fail(node, &error, "it could not join");

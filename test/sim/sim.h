@@ -22,7 +22,7 @@
  *		sim_store_client.c	its clients: writes of several keys, locks, the feed
  *		sim_history.c	what the clients saw, judged by outsiders' rules
  *		sim_fault.c		what goes wrong, and the operator who changes members
- *		sim_greet.c		who is admitted: members, and no strangers
+ *		sim_greet.c		who is admitted: members, and no strangers; who is told of its removal
  *		sim_transfer.c	transfers of snapshots go on where they stopped
  *		sim_check.c		the invariants; knows nothing of the engine's inside
  *		sim_check_state.c	the same for recovered and applied state and clients
@@ -96,7 +96,8 @@ typedef struct SimStoreClient SimStoreClient;
 	X(retries) X(duplicates_suppressed) X(busy) X(held) X(too_large) X(store_full) \
 	X(reads) X(reads_at_deposed) X(reads_answered) X(reads_failed) X(lease_seeds) \
 	X(stall_transfers) X(histories) X(history_operations) \
-	X(members_admitted) X(vouched) X(transfers_resumed) X(logs_trimmed) \
+	X(members_admitted) X(vouched) X(told_removed) X(told_while_joining) X(inviters_changed) \
+	 X(transfers_resumed) X(logs_trimmed) \
 	/* refused strangers, in the order of StrangerKind */ \
 	X(unknown_ids) X(other_names) X(other_clusters) X(old_incarnations) X(false_invitations) \
 	X(multi_key_writes) X(failed_conditions) X(fenced_off) X(locks_granted) X(locks_asked_again) \
@@ -136,7 +137,8 @@ typedef enum SimEventType
 	SIM_EV_CLIENT,
 	SIM_EV_FAULT,
 	SIM_EV_HEAL,
-	SIM_EV_OPERATOR
+	SIM_EV_OPERATOR,
+	SIM_EV_DIAL					/* all members dial their peers again */
 } SimEventType;
 
 /* One message in flight, copied out of the engine; freed with free(). */
@@ -278,6 +280,7 @@ struct SimNode
 	int			wanted;			/* boolean: restarted when down */
 	int			has_state;		/* boolean: its directory was made, durably */
 	raft_u64	incarnation;
+	PgraftIdentity identity;	/* as its file has it */
 
 	FaultyDisk *disk;
 	int			crash_is_power_loss;	/* boolean: of the crash that is armed */
@@ -314,6 +317,9 @@ struct SimNode
 	int			n_inbox;
 
 	SimKnown	known;
+	unsigned int admitted;		/* bit per id: whom this process has admitted */
+	raft_id		joined_through; /* the last leader that it knew while it was
+								 * joining; 0 = none, or unsure */
 	SimTransfer sending[SIM_MAX_NODES];
 	SimTransfer receiving;
 };
@@ -491,6 +497,7 @@ extern void sim_node_arm_crash(SimWorld *world, SimNode *node, unsigned int max_
 extern void sim_node_restart_disk(SimWorld *world, SimNode *node, int power_loss);
 extern int	sim_node_check_disk(SimWorld *world, SimNode *node);
 extern void sim_node_create(SimWorld *world, SimNode *node, raft_u64 incarnation,
+							const struct raft_member *inviter,
 							const struct raft_hard_state *hard_state,
 							const struct raft_entry *entries, size_t n_entries);
 extern void sim_node_wipe(SimWorld *world, SimNode *node);
@@ -565,6 +572,11 @@ extern void sim_operator_event(SimWorld *world);
 /* sim_greet.c */
 extern void sim_greet_member(SimWorld *world, SimNode *node, const SimMessage *message);
 extern void sim_greet_remember(const SimWorld *world, SimNode *node, const struct raft_message *m);
+extern struct raft_member sim_greet_inviter(const SimWorld *world, const SimNode *node,
+											const struct raft_message *m);
+extern void sim_greet_restore_inviter(const SimWorld *world, SimNode *node);
+extern int	sim_greet_follow_leader(SimWorld *world, SimNode *node);
+extern void sim_greet_dial_all(SimWorld *world);
 extern void sim_greet_stranger(SimWorld *world);
 
 /* sim_transfer.c */

@@ -554,6 +554,19 @@ sim_check_send(SimWorld *world, SimNode *node, const struct raft_message *m)
 	}
 }
 
+/* A member that takes itself for removed must not be in the newest committed configuration. */
+static void
+check_removed(SimWorld *world, const SimNode *node)
+{
+	const SimChecker *checker = world->checker;
+	const struct raft_member *member = raft_config_find(&checker->config, node->id);
+
+	if (checker->n_applied == checker->n_committed && member != NULL &&
+		member->incarnation == node->incarnation)
+		sim_violation(world, "removal", "member %u.%lu takes itself for removed, and is not",
+					  node->id, node->incarnation);
+}
+
 /* ----------------------------------------------------------------
  * After each event
  * ----------------------------------------------------------------
@@ -576,6 +589,8 @@ sim_check_node(SimWorld *world, SimNode *node)
 	 */
 	if (node->n_jobs < SIM_MAX_JOBS || status.state == RAFT_LEADER)
 		check_commit(world, node, &status);
+	if (status.removed)
+		check_removed(world, node);
 	if (status.term < record->term)
 		sim_violation(world, "monotonic", "member %u goes back from term %lu to %lu",
 					  node->id, record->term, status.term);

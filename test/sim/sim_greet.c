@@ -11,6 +11,10 @@
  * message is delivered whatever the verdict is: the engine must also be safe on a connection
  * that was opened earlier.
  *
+ * Now and then each member dials its peers, as a server does whose connections were closed.
+ * A removed member must learn of its removal in the first such round in which it can reach
+ * the cluster.
+ *
  * Strangers have their own random numbers and make no events.  So a seed gives the same run
  * with them as without them.
  *
@@ -238,6 +242,140 @@ sim_greet_remember(const SimWorld *world, SimNode *node, const struct raft_messa
 	SimCaller	caller = make_caller(world, node, m->from, m->from_incarnation);
 
 	(void) pgraft_admission_remember(&own, &caller.header, &caller.hello);
+	node->admitted |= 1U << m->from;
+}
+
+/* ----------------------------------------------------------------
+ * Removed members
+ * ----------------------------------------------------------------
+ */
+
+/* Whether the member's configuration is older than its own addition. */
+static bool
+is_joining(const SimNode *node)
+{
+	return raft_get_config(node->raft)->index < node->incarnation;
+}
+
+/* Describes the sender of an invitation. */
+struct raft_member
+sim_greet_inviter(const SimWorld *world, const SimNode *node, const struct raft_message *m)
+{
+	SimCaller	caller = make_caller(world, node, m->from, m->from_incarnation);
+
+	return pgraft_admission_inviter(&caller.header, &caller.hello);
+}
+
+/* Gives a process that has opened its log the inviter of its identity file. */
+void
+sim_greet_restore_inviter(const SimWorld *world, SimNode *node)
+{
+	PgraftAdmission own = describe(world, node);
+
+	pgraft_admission_restore_inviter(&own, &node->identity.inviter);
+}
+
+/* Records the leader of a member that is joining.  Returns 0 if the process dies in that write. */
+int
+sim_greet_follow_leader(SimWorld *world, SimNode *node)
+{
+	PgraftAdmission own;
+	PgraftIdentity identity;
+	PgraftError error;
+	raft_id		leader;
+
+	if (!is_joining(node))
+		return 1;
+	own = describe(world, node);
+	identity = node->identity;
+	if (pgraft_admission_update_inviter(&own, &identity.inviter))
+	{
+		node->joined_through = 0;
+		if (pgraft_storage_write_identity(faulty_disk_io(node->disk), SIM_DIRECTORY, &identity,
+										  &error) != PGRAFT_OK)
+		{
+			/* the worker survives even a failed flush of this file */
+			faulty_disk_fail_at(node->disk, 0, 0, 0);
+			return !sim_node_check_disk(world, node);
+		}
+		SIM_COUNT(world, inviters_changed);
+		node->identity = identity;
+	}
+	leader = status_of(node).leader;
+	if (node->admitted & 1U << leader)
+		node->joined_through = leader;
+	return 1;
+}
+
+/*
+ * Whether `node` was removed, and `other` can tell it so now.  It needs the address of `other`
+ * for that: from its configuration, or because it is joining through that leader.
+ */
+static bool
+can_tell_removal(SimWorld *world, const SimNode *node, const SimNode *other)
+{
+	const struct raft_config *applied = sim_check_config(world);
+	const struct raft_member *member = raft_config_find(applied, node->id);
+
+	if (applied->index < node->incarnation || (member != NULL && member->incarnation == node->incarnation))
+		return false;
+	if (!can_ask(world, node, other) || raft_get_config(other->raft)->index != applied->index ||
+		other->machine.applied < applied->index)
+		return false;
+	return find_member(node, other->id) != NULL || (is_joining(node) && node->joined_through == other->id);
+}
+
+/* Greets each peer that the member can reach.  Only a refusal has an effect on it. */
+static void
+dial(SimWorld *world, SimNode *node)
+{
+	PgraftAdmission own = describe(world, node);
+	PgraftNetPeer peers[PGRAFT_MAX_PEERS];
+	int			n;
+	int			i;
+
+	pgraft_admission_follow_config(&own);
+	n = pgraft_admission_list_peers(&own, peers);
+	for (i = 0; i < n; i++)
+	{
+		SimNode    *other = &world->nodes[peers[i].id - 1];
+		SimCaller	caller = make_caller(world, other, node->id, node->incarnation);
+
+		caller.header.to_incarnation = peers[i].incarnation;
+		if (!can_ask(world, node, other) ||
+			!pgraft_admission_is_told_removed(&own, other->id, greet(world, other, &caller).status))
+			continue;
+		sim_trace(world, "REFUSED %u.%lu by %u", node->id, node->incarnation, other->id);
+		SIM_COUNT(world, told_removed);
+		SIM_ADD(world, told_while_joining, is_joining(node));
+		sim_node_tick(world, node);
+		raft_told_removed(node->raft, other->id);
+		sim_node_pump(world, node);
+		return;
+	}
+}
+
+/* Lets each member dial, and checks that those which can learn of their removal have. */
+void
+sim_greet_dial_all(SimWorld *world)
+{
+	int			i;
+	int			j;
+
+	for (i = 0; i < world->settings.n_slots && !world->failed; i++)
+	{
+		SimNode    *node = &world->nodes[i];
+
+		if (sim_node_running(node) && !status_of(node).removed)
+			dial(world, node);
+		if (!sim_node_running(node) || status_of(node).removed)
+			continue;
+		for (j = 0; j < world->settings.n_slots; j++)
+			if (can_tell_removal(world, node, &world->nodes[j]))
+				sim_violation(world, "removal", "member %u.%lu with configuration %lu does not learn of its removal from %u",
+							  node->id, node->incarnation, raft_get_config(node->raft)->index,
+							  world->nodes[j].id);
+	}
 }
 
 /* ----------------------------------------------------------------

@@ -218,6 +218,8 @@ sim_node_pump(SimWorld *world, SimNode *node)
 	raft_u64	life = node->life;
 	struct raft_update update;
 
+	if (!sim_greet_follow_leader(world, node))
+		return;
 	sim_store_expire(world, node);
 	while (node->n_jobs < SIM_MAX_JOBS && !world->failed &&
 		   raft_take_update(node->raft, &update))
@@ -341,6 +343,7 @@ recover(SimWorld *world, SimNode *node, PgraftError *error)
 		sim_violation(world, "identity", "member %u reads id %u incarnation %lu, wrote %lu",
 					  node->id, identity.node_id, identity.incarnation,
 					  node->incarnation);
+	node->identity = identity;
 	pgraft_storage_stats(node->storage, &stats);
 	SIM_ADD(world, torn_tails_recovered, stats.torn_tails);
 	sim_check_recover_end(world, node);
@@ -417,6 +420,7 @@ sim_node_start(SimWorld *world, SimNode *node)
 	node->durable_epoch = 0;
 	node->skip_until = 0;
 	memset(&node->known, 0, sizeof(node->known));
+	node->admitted = 0;
 	memset(&node->room, 0, sizeof(node->room));
 	sim_machine_reset(&node->machine);
 	sim_store_begin(world, node);
@@ -435,6 +439,7 @@ sim_node_start(SimWorld *world, SimNode *node)
 					  raft_error_text(result));
 		return;
 	}
+	sim_greet_restore_inviter(world, node);
 	sim_node_tick(world, node);
 	sim_node_pump(world, node);
 }
@@ -552,6 +557,7 @@ sim_node_wipe(SimWorld *world, SimNode *node)
 /* Makes the directory; the disk may die while it does. */
 void
 sim_node_create(SimWorld *world, SimNode *node, raft_u64 incarnation,
+				const struct raft_member *inviter,
 				const struct raft_hard_state *hard_state,
 				const struct raft_entry *entries, size_t n_entries)
 {
@@ -563,6 +569,8 @@ sim_node_create(SimWorld *world, SimNode *node, raft_u64 incarnation,
 	identity.cluster_uid = world->cluster_uid;
 	identity.node_id = node->id;
 	identity.incarnation = incarnation;
+	if (inviter != NULL)
+		identity.inviter = *inviter;
 	identity.member_uid = ++world->next_uid;
 	snprintf(identity.cluster_id, sizeof(identity.cluster_id), "sim");
 	node->incarnation = incarnation;
@@ -579,6 +587,8 @@ sim_node_create(SimWorld *world, SimNode *node, raft_u64 incarnation,
 static int
 adopt(SimWorld *world, SimNode *node, const SimMessage *message)
 {
+	struct raft_member inviter = sim_greet_inviter(world, node, &message->m);
+
 	if (node->incarnation != 0)
 	{
 		SIM_COUNT(world, readoptions);
@@ -589,7 +599,8 @@ adopt(SimWorld *world, SimNode *node, const SimMessage *message)
 	SIM_COUNT(world, adoptions);
 	sim_trace(world, "ADOPT %u as incarnation %lu", node->id,
 			  message->m.to_incarnation);
-	sim_node_create(world, node, message->m.to_incarnation, NULL, NULL, 0);
+	node->joined_through = message->m.from;
+	sim_node_create(world, node, message->m.to_incarnation, &inviter, NULL, NULL, 0);
 
 	/* the process dies in the middle of it, or begins anew with the directory */
 	if (sim_node_check_disk(world, node))

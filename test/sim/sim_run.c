@@ -6,7 +6,8 @@
  * Phase 1: `steps` events with faults.  Phase 2: everything is healed; within
  * LEADER_PATIENCE election timeouts there must be a leader, and each client
  * must complete an operation.  Phase 3: the clients stop; all leases must end,
- * and every member of the configuration must reach the same state.
+ * and every member of the configuration must reach the same state.  Removed members
+ * must then know of their removal (sim_greet.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,6 +21,7 @@
 #include "sim.h"
 
 #define LEADER_PATIENCE 10		/* election timeouts */
+#define DIAL_INTERVAL 4			/* election timeouts, at most */
 #define HARD_LIMIT 10			/* times the patience, whatever the progress */
 #define AGREEMENT_PATIENCE 20	/* without progress; a snapshot in tiny chunks
 								 * makes none until it is whole */
@@ -66,7 +68,7 @@ bootstrap(SimWorld *world)
 		entry.data = payload;
 	}
 	for (i = 0; i < config->n_members; i++)
-		sim_node_create(world, &world->nodes[i], 1, &hard_state, &entry, 1);
+		sim_node_create(world, &world->nodes[i], 1, NULL, &hard_state, &entry, 1);
 	free(config);
 	free(payload);
 }
@@ -95,6 +97,7 @@ begin(SimWorld *world)
 	sim_push(world, 3 * world->election_us, SIM_EV_FAULT, 0, 0, 0, NULL);
 	if (world->settings.operator_interval > 0)
 		sim_push(world, world->election_us, SIM_EV_OPERATOR, 0, 0, 0, NULL);
+	sim_push(world, world->election_us, SIM_EV_DIAL, 0, 0, 0, NULL);
 }
 
 /* ----------------------------------------------------------------
@@ -164,6 +167,11 @@ turn(SimWorld *world)
 			break;
 		case SIM_EV_OPERATOR:
 			sim_operator_event(world);
+			break;
+		case SIM_EV_DIAL:
+			sim_greet_dial_all(world);
+			sim_push(world, sim_range(world, SIM_MS, DIAL_INTERVAL * world->election_us),
+					 SIM_EV_DIAL, 0, 0, 0, NULL);
 			break;
 		default:
 			member_event(world, &event);
@@ -272,6 +280,7 @@ recover_service(SimWorld *world)
 	world->quiet = 1;
 	turn_until(world, sim_store_leases_left, AGREEMENT_PATIENCE, "liveness");
 	turn_until(world, sim_check_converged, AGREEMENT_PATIENCE, "convergence");
+	sim_greet_dial_all(world);
 }
 
 static void

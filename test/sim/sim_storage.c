@@ -494,7 +494,7 @@ create(Workshop *shop)
 	shop->options.recycle_segments = (int) sim_below(world, 3);
 	world->settings.storage = shop->options;
 	world->cluster_uid = 1;
-	sim_node_create(world, shop->node, 1, &hard_state, &entry, 1);
+	sim_node_create(world, shop->node, 1, NULL, &hard_state, &entry, 1);
 }
 
 /* Like sim_run(). */

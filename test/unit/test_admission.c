@@ -167,6 +167,44 @@ test_replay(void)
 	ok(knows(7, "node7"), "a new member forgets nobody while it replays");
 }
 
+/* Returns whether a refusal by that peer would end the membership. */
+static bool
+can_remove(raft_id peer)
+{
+	return pgraft_admission_is_told_removed(&own, peer, PGRAFT_HELLO_UNKNOWN_MEMBER);
+}
+
+static void
+test_inviter(void)
+{
+	struct raft_member inviter = {.id = 2, .incarnation = 5, .name = "second"};
+	PgraftNetPeer peers[PGRAFT_MAX_PEERS];
+
+	begin(9);
+	reach(1, "--1", 0);
+	ok(can_remove(3) && !can_remove(2), "an unknown peer cannot tell a member that it was removed");
+	pgraft_admission_restore_inviter(&own, &inviter);
+	ok(pgraft_admission_list_peers(&own, peers) == 2 && peers[1].id == 2 && knows(2, "second"),
+	   "a member that restarts while it replays dials its inviter");
+	ok(can_remove(2), "the inviter can tell a member that it was removed");
+	ok(!pgraft_admission_is_told_removed(&own, 2, PGRAFT_HELLO_UNPROVEN),
+	   "a peer that has not heard of a new member does not remove it");
+
+	admit(4, LATER, "fourth");
+	ok(!pgraft_admission_update_inviter(&own, &inviter), "the inviter stays while there is no leader");
+	reach(1, "--1", 4);
+	ok(pgraft_admission_update_inviter(&own, &inviter) && inviter.id == 4 && strcmp(inviter.name, "fourth") == 0,
+	   "the next leader becomes the inviter");
+	ok(!pgraft_admission_update_inviter(&own, &inviter), "an inviter is recorded only once");
+
+	begin(9);
+	reach(9, "9-1", 3);
+	admit(3, 1, "node3");
+	pgraft_admission_restore_inviter(&own, &inviter);
+	ok(!can_remove(4) && !pgraft_admission_update_inviter(&own, &inviter),
+	   "the inviter does not count once the member has reached its own addition");
+}
+
 static bool
 says_replaced(raft_u64 cluster_uid, raft_u64 caller)
 {
@@ -201,6 +239,7 @@ main(void)
 	test_removed_witness();
 	test_false_announcement();
 	test_replay();
+	test_inviter();
 	test_replaced_cluster();
 	raft_destroy(engine);
 	return tap_done();

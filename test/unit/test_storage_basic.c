@@ -65,6 +65,40 @@ test_identity_level(PgraftIo *io, const PgraftIdentity *identity, PgraftError *e
 	(void) pgraft_storage_write_identity(io, FIXTURE_DIRECTORY, identity, error);
 }
 
+/* Older releases read the first 256 bytes of the file, so the inviter must leave them as they are. */
+static void
+test_identity_inviter(FaultyDisk *disk, const PgraftIdentity *identity, PgraftError *error)
+{
+	const struct raft_member inviter = {.id = 7, .incarnation = 9, .name = "n7", .address = "h7", .port = 77};
+	const char *path = FIXTURE_DIRECTORY "/identity";
+	PgraftIo   *io = faulty_disk_io(disk);
+	PgraftIdentity invited = *identity;
+	PgraftIdentity found;
+	unsigned char plain[256];
+	size_t		length;
+	size_t		refused = 0;
+	size_t		i;
+
+	memcpy(plain, faulty_disk_data(disk, path, &length), sizeof(plain));
+	ok(length == sizeof(plain) && identity->inviter.id == 0, "an identity of 256 bytes has no inviter");
+	invited.inviter = inviter;
+	ok(pgraft_storage_write_identity(io, FIXTURE_DIRECTORY, &invited, error) == PGRAFT_OK &&
+	   pgraft_storage_read_identity(io, FIXTURE_DIRECTORY, &found, error) == PGRAFT_OK &&
+	   found.inviter.id == 7 && found.inviter.incarnation == 9 && found.inviter.port == 77 &&
+	   strcmp(found.inviter.name, "n7") == 0 && strcmp(found.inviter.address, "h7") == 0,
+	   "an identity keeps its inviter");
+	ok(memcmp(plain, faulty_disk_data(disk, path, &length), sizeof(plain)) == 0,
+	   "an inviter does not change what older releases read");
+	for (i = sizeof(plain); i < length; i++)
+	{
+		faulty_disk_flip(disk, path, i, 1);
+		refused += pgraft_storage_read_identity(io, FIXTURE_DIRECTORY, &found, error) == PGRAFT_ERR_CORRUPT;
+		faulty_disk_flip(disk, path, i, 1);
+	}
+	is_u64(refused, 340, "damage to any byte of the inviter is refused");
+	(void) pgraft_storage_write_identity(io, FIXTURE_DIRECTORY, identity, error);
+}
+
 static void
 test_identity(void)
 {
@@ -90,6 +124,7 @@ test_identity(void)
 	   strcmp(identity.cluster_id, f.identity.cluster_id) == 0,
 	   "the identity of a new storage is the one that was given");
 	test_identity_level(io, &identity, &f.error);
+	test_identity_inviter(f.disk, &identity, &f.error);
 	other = f.identity;
 	other.member_uid++;
 	is_u64(pgraft_storage_create(io, FIXTURE_DIRECTORY, &f.options, &other, NULL,
