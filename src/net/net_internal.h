@@ -10,7 +10,8 @@
  *		tls.c		OpenSSL: contexts, handshake, names of certificates
  *		peer.c		the members that we dial: back-off, probes, bulk connections
  *		listener.c	accepted connections and their greetings
- *		admission.c	who may speak: decisions without I/O
+ *		admission.c	who may speak, and who is dialed: decisions without I/O
+ *		handshake.c	what a handshake must show and may reveal, also without I/O
  *		twin.c		two processes that run as one member
  *		resolve.c	host names, in a thread
  *		report.c	log lines that a stranger can cause, limited in number

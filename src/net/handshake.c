@@ -1,0 +1,84 @@
+/*-------------------------------------------------------------------------
+ *
+ * handshake.c
+ *	  The part of admission.h for the network layer: which handshake and certificate are
+ *	  acceptable, and what the answer reveals.
+ *
+ * These decisions need no configuration.  Those that do are in admission.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/net/handshake.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/admission.h"
+
+/* A greeting that no other member could have sent gets no answer. */
+bool
+pgraft_admission_is_possible(raft_id own_id, const PgraftFrameHeader *header,
+							 const PgraftHello *hello)
+{
+	return header->from != 0 && header->from != own_id && hello->status == 0;
+}
+
+/*
+ * Returns a name that the certificate must bear and does not, or NULL.  For an unknown id,
+ * `expected` is the name in the greeting.
+ *
+ * The name that is expected comes from our configuration, which may be older
+ * than the sender's: a member that was away while another one was renamed would
+ * refuse the very leader who could tell it.  So a sender may call itself
+ * otherwise when its certificate bears both names; that it is the member is
+ * shown by the expected one alone.
+ */
+const char *
+pgraft_admission_missing_name(const char *expected, const PgraftHello *hello,
+							  PgraftHasName has_name, void *certificate)
+{
+	if (!has_name(certificate, expected))
+		return expected;
+	if (strcmp(expected, hello->name) != 0 && !has_name(certificate, hello->name))
+		return hello->name;
+	return NULL;
+}
+
+/* A refused caller with a known id is no stranger: its certificate bears the member's name. */
+bool
+pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_known)
+{
+	return status != PGRAFT_HELLO_OK && !name_is_known;
+}
+
+/* Begins the header of a frame.  A stranger gets zeros. */
+void
+pgraft_admission_fill_header(const PgraftNetSelf *self, bool is_stranger, raft_id to,
+							 raft_u64 to_incarnation, PgraftFrameHeader *header)
+{
+	memset(header, 0, sizeof(*header));
+	if (is_stranger)
+		return;
+	header->cluster_uid = self->cluster_uid;
+	header->from = self->node_id;
+	header->to = to;
+	header->from_incarnation = self->incarnation;
+	header->to_incarnation = to_incarnation;
+}
+
+/* Begins a greeting or its answer.  A stranger gets zeros. */
+void
+pgraft_admission_fill_hello(const PgraftNetSelf *self, bool is_stranger, PgraftHello *hello)
+{
+	memset(hello, 0, sizeof(*hello));
+	if (!is_stranger)
+	{
+		strlcpy(hello->cluster_id, self->cluster_id, sizeof(hello->cluster_id));
+		strlcpy(hello->name, self->name, sizeof(hello->name));
+		strlcpy(hello->address, self->address, sizeof(hello->address));
+		hello->port = self->port;
+		hello->process = self->process;
+	}
+}
