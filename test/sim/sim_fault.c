@@ -100,7 +100,6 @@ engine_settings(SimWorld *world)
 	params->max_apply_bytes = pick(world, 1, 300, 5000, 1000000);
 	params->snapshot_chunk_bytes = pick(world, 50, 400, 3000, 65536);
 	params->snapshot_bytes_per_second = pick(world, 0, 0, 0, 2000000);
-	/* no seed of seeds.txt is among these, or it would find something else */
 	if (world->seed % 7 == 2)
 		settings->store_limit = SIM_KEYS * 16;
 	settings->padding = params->max_entry_bytes - SIM_COMMAND_BYTES;
