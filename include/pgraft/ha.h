@@ -33,27 +33,12 @@
 #include "lib/stringinfo.h"
 #include "pgraft/ha_document.h"
 #include "pgraft/member_files.h"
-#include "pgraft/policy.h"
+#include "pgraft/role_policy.h"
 #include "pgraft/task.h"
 #include "port/atomics.h"
 #include "storage/condition_variable.h"
 #include "storage/latch.h"
 #include "storage/spin.h"
-
-/* What this server is doing, as its "pgraft ha" worker sees it. */
-typedef enum PgraftHaRole
-{
-	PGRAFT_HA_ROLE_STARTING = 0,	/* nothing known yet: fenced and sealed */
-	PGRAFT_HA_ROLE_STANDBY,		/* follows, or waits for somebody to follow */
-	PGRAFT_HA_ROLE_SEALED,		/* acknowledges nothing, has reported or will */
-	PGRAFT_HA_ROLE_PROMOTING,
-	PGRAFT_HA_ROLE_PRIMARY,
-	PGRAFT_HA_ROLE_DEMOTING,
-	PGRAFT_HA_ROLE_REWIND,		/* stopped following: must be rewound or
-								 * cloned */
-	PGRAFT_HA_ROLE_FAILED,		/* see failure */
-	PGRAFT_HA_ROLE_WITNESS		/* votes, and receives no WAL */
-} PgraftHaRole;
 
 extern const char *pgraft_ha_role_name(int role);
 

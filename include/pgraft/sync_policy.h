@@ -28,7 +28,10 @@ typedef struct PgraftSyncInput
 	raft_time	now;
 	const PgraftHaDocument *document;	/* in phase STEADY; commits already
 										 * wait for its newest set */
-	int			wanted;			/* standbys that commits are to wait for */
+	int			mode;			/* the primary's settings, as in
+								 * PgraftHaModeCommand */
+	int			wanted_k;
+	uint64		maximum_lag;
 	raft_time	election_timeout;
 	raft_time	silence_timeout;	/* a standby is silent once flushed WAL
 									 * has stayed unconfirmed for so long */
@@ -39,14 +42,14 @@ typedef struct PgraftSyncInput
 	PgraftSyncLink links[PGRAFT_HA_MAX_MEMBERS];	/* like document->members */
 } PgraftSyncInput;
 
+/* Commands are repeated while they are still due.  The host adds the time. */
 typedef struct PgraftSyncActions
 {
-	bool		proposes;		/* repeated while it is still due */
-	PgraftHaCommand command;	/* SYNC_BEGIN or SYNC_END */
+	bool		proposes;
+	PgraftHaCommand command;	/* MODE, SYNC_BEGIN or SYNC_END */
+	bool		tells_state;
+	PgraftHaCommand state;		/* MEMBER_STATE of a standby */
 	bool		standbys_late;	/* too few standbys confirm commits */
-
-	/* PgraftHaMemberState that each of document->members should have */
-	int			states[PGRAFT_HA_MAX_MEMBERS];
 } PgraftSyncActions;
 
 /* The durations count since the standby last confirmed WAL, or had all of it. */
@@ -60,6 +63,7 @@ typedef struct PgraftSyncStandby
 	raft_time	absent_for;		/* not connected */
 	raft_time	silent_at;		/* when it was last seen silent; 0 = never */
 	raft_time	probation;		/* it stays out for so long after that */
+	raft_time	told_at;		/* when its state was last proposed */
 } PgraftSyncStandby;
 
 /* What the policy remembers.  All zeros at first. */
@@ -76,6 +80,9 @@ typedef struct PgraftSyncPolicy
 
 extern void pgraft_sync_step(PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 							 PgraftSyncActions *actions);
+
+/* Finds the standbys for which the commits of primary `id` wait, and for how many of them. */
+extern void pgraft_sync_awaited(const PgraftHaDocument *document, uint32 id, PgraftHaSyncSet *awaited);
 
 /* Whether k standbys of the set have confirmed `lsn`.  Reads only the document and the links. */
 extern bool pgraft_sync_has_confirmed(const PgraftSyncInput *input, const PgraftHaSyncSet *set,

@@ -4,9 +4,9 @@
  *	  The "pgraft ha" worker: brings this server to what the cluster document
  *	  wants.
  *
- * One loop without a database connection.  Each turn compares the document with
- * what this server is and takes one step; every step can be taken again, so
- * after an error or a restart of this process it simply goes on.  What this
+ * One loop without a database connection.  Each turn observes this server, lets the role policy
+ * (role_policy.h) compare it with the document, and performs the action.  Every action can be
+ * performed again, so after an error or a restart of this process it simply goes on.  What this
  * process knows is in shared memory (PgraftHaLocal) and, as far as a crash of
  * the server must not take it away, in local_state.c.
  *
@@ -45,6 +45,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/copy.h"
 #include "pgraft/ha_problems.h"
+#include "pgraft/limits.h"
 #include "pgraft/overruled.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -61,19 +62,22 @@ static void set_up(void);
 static void at_exit(int code, Datum arg);
 static void report_error(void);
 static long run_turn(void);
-static long take_step(bool in_recovery);
-static void look_for_removal(void);
-static long leave_cluster(void);
-static bool is_primary_of_epoch(void);
+static long take_step(void);
+static void observe(void);
+static bool is_removed(void);
+static void obey_document(void);
+static long run_policy(void);
+static bool pauses_before(const PgraftRoleAction *action);
+static bool propose(PgraftHaCommand *command);
 static void update_files(void);
-static void announce_member(void);
-static bool stands_back(void);
+static void announce(void);
 static void write_hosts_file(void);
 static void reread_wal_note(void);
 static void complete_start(const PgraftHaDocument *document, bool in_recovery);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
-static raft_time last_announced = 0;
+static PgraftRolePolicy policy;
+static PgraftRoleInput input;
 
 /* ----------------------------------------------------------------
  * Process
@@ -179,7 +183,6 @@ report_error(void)
 static long
 run_turn(void)
 {
-	bool		in_recovery;
 	long		pause;
 
 	if (ConfigReloadPending)
@@ -199,22 +202,22 @@ run_turn(void)
 	 * read before the document, so that the copy is no older than what was
 	 * called complete
 	 */
-	here->loaded = pgraft_ha_shared->document_loaded != 0;
+	input.loaded = pgraft_ha_shared->document_loaded != 0;
 	pg_read_barrier();
 	pgraft_ha_read_document(&here->document);
 	reread_wal_note();
 
 	/* asked once, or a demotion could precede what the end of recovery needs */
-	in_recovery = RecoveryInProgress();
-	complete_start(&here->document, in_recovery);
+	input.in_recovery = RecoveryInProgress();
+	complete_start(&here->document, input.in_recovery);
 	pgraft_ha_watch_poolers();
 	pgraft_ha_watch_proxies(&here->document, pgraft_ha_task_stops_server(&here->local));
-	pause = take_step(in_recovery);
+	pause = take_step();
 	if (here->document.phase == PGRAFT_HA_STEADY && here->wal.epoch == here->document.epoch &&
 		(here->local.role == PGRAFT_HA_ROLE_PRIMARY || here->local.role == PGRAFT_HA_ROLE_STANDBY))
 		pgraft_ha_mark_data(&here->wal);
 	pgraft_ha_tell_role(&here->local, &here->document);
-	if (here->loaded)
+	if (input.loaded)
 		pgraft_ha_tell_wait(&here->document, &here->local);
 	return pause;
 }
@@ -259,24 +262,72 @@ reread_wal_note(void)
 
 /* Returns in how many milliseconds to look again, unless woken before. */
 static long
-take_step(bool in_recovery)
+take_step(void)
 {
-	look_for_removal();
-	if (here->removed)
-		return in_recovery ? leave_cluster() : pgraft_ha_primary_step();
-	if (!here->loaded)
-	{
-		if (here->local.role != PGRAFT_HA_ROLE_PRIMARY)
-			pgraft_ha_set_role(PGRAFT_HA_ROLE_STARTING, "waiting for the cluster document");
-		return NEAR_MS;
-	}
+	input.removed = is_removed();
+	observe();
+	if (!pgraft_role_obeys_document(&input))
+		return run_policy();
+	obey_document();
+	if (input.in_recovery != RecoveryInProgress())
+		return 0;
+	if (!input.in_recovery)
+		return here->document.phase == PGRAFT_HA_DRAINING && pgraft_ha_pauses_at("drain") ?
+			PGRAFT_NEAR_MS : run_policy();
 
 	/*
-	 * before a new sync set could release a commit of a server that is no
-	 * primary
+	 * recovery ends before the end of its WAL, so it has nothing to report
+	 * (start.c)
 	 */
-	if (!in_recovery && !is_primary_of_epoch())
-		return pgraft_ha_primary_step();
+	if (pgraft_ha_is_restoring())
+	{
+		pgraft_ha_watch_restore();
+		pgraft_ha_set_role(PGRAFT_HA_ROLE_STARTING, "recovering to the configured target");
+		return PGRAFT_CALM_MS;
+	}
+	if (pgraft_ha_is_witness())
+		return pgraft_ha_witness_step();
+	return pgraft_ha_demand_restored() ? PGRAFT_NEAR_MS : run_policy();
+}
+
+/* Fills the part of the input that is the same in recovery and out of it. */
+static void
+observe(void)
+{
+	input.now = pgraft_monotonic_ms();
+	input.epoch_age = (raft_time) pgraft_ha_elapsed_ms();
+	input.vacancy_age = input.now - Min(input.now, pg_atomic_read_u64(&pgraft_ha_shared->vacant_at));
+	input.election_timeout = (raft_time) pgraft_election_timeout;
+	input.id = (uint32) pgraft_node_id;
+	input.system_identifier = GetSystemIdentifier();
+	input.document = &here->document;
+	input.role = here->local.role;
+	input.wal.epoch = here->wal.epoch;
+	input.wal.tag = here->wal.tag;
+	input.confirmed_lsn = pgraft_ha_noted_position();
+	input.overwritten = pg_atomic_read_u32(&pgraft_ha_shared->noted_overwritten) != 0;
+}
+
+static bool
+is_removed(void)
+{
+	PgraftStatus status;
+
+	pgraft_read_status(&status);
+	if (status.worker_state != PGRAFT_WORKER_REMOVED && here->local.has_left)
+	{
+		/* it is a member once more */
+		here->local.has_left = false;
+		here->local.failure[0] = '\0';
+		pgraft_ha_publish();
+	}
+	return status.worker_state == PGRAFT_WORKER_REMOVED;
+}
+
+/* Applies the sync set and the settings of the cluster, and tells the cluster those of this member. */
+static void
+obey_document(void)
+{
 	pgraft_ha_apply_sync(&here->document);
 	if (here->local.sync_generation != here->document.sync_generation)
 	{
@@ -285,56 +336,79 @@ take_step(bool in_recovery)
 	}
 	update_files();
 	pgraft_ha_watch_problems(&here->document);
-	announce_member();
-	pgraft_ha_announce_limits(&here->document);
-	if (in_recovery != RecoveryInProgress())
-		return 0;
-	return in_recovery ? pgraft_ha_standby_step() : pgraft_ha_primary_step();
+	announce();
 }
 
-static void
-look_for_removal(void)
-{
-	PgraftStatus status;
-
-	pgraft_read_status(&status);
-	here->removed = status.worker_state == PGRAFT_WORKER_REMOVED;
-	if (!here->removed && here->local.has_left)
-	{
-		/* it is a member once more */
-		here->local.has_left = false;
-		here->local.failure[0] = '\0';
-		pgraft_ha_publish();
-	}
-}
-
-/* The other members keep no WAL for this server any more, so it stops following. */
+/* Performs the actions of the role policy until one ends the turn.  Returns like take_step(). */
 static long
-leave_cluster(void)
+run_policy(void)
 {
-	XLogRecPtr	lsn;
-	TimeLineID	timeline;
+	PgraftRoleAction action;
 
-	if (!here->local.has_left)
+	input.performed = 0;
+	do
 	{
-		here->local.has_left = true;
-		strlcpy(here->local.failure, "removed from the cluster", sizeof(here->local.failure));
-		ereport(LOG,
-				(errmsg("this server was removed from its cluster, and no longer follows the primary"),
-				 errhint("Stop this server.  To make it a member again, empty \"%s\" and repeat the \"pgraftctl join\" command that created the member.  Its options are in \"%s.join\".",
-						 DataDir, DataDir)));
-	}
-	(void) pgraft_ha_seal(0, &lsn, &timeline);
-	pgraft_ha_set_role(PGRAFT_HA_ROLE_FAILED, "");
-	return CALM_MS;
+		if (input.in_recovery)
+			pgraft_ha_observe_standby(&input);
+		else if (input.loaded || input.removed)
+			pgraft_ha_observe_primary(&input);
+		observe();
+		if (input.overwritten && input.loaded)
+			pgraft_ha_show_lost_wal(InvalidXLogRecPtr);
+		pgraft_role_step(&policy, &input, &action);
+		if (pauses_before(&action))
+			return PGRAFT_NEAR_MS;
+		if (input.in_recovery)
+			pgraft_ha_act_as_standby(&action, &input.standby);
+		else
+			pgraft_ha_act_as_primary(&action, &input);
+		pgraft_ha_set_role(action.role, action.activity);
+		input.performed |= 1u << action.kind;
+	} while (pgraft_role_is_partial(action.kind));
+	if (action.proposes && !propose(&action.command))
+		return Max(action.next_turn, PGRAFT_NEAR_MS);
+	return action.next_turn;
 }
 
-/* Whether this server was promoted for the document's epoch. */
+/* Returns whether pgraft.developer_pause_at names the step that this action belongs to. */
 static bool
-is_primary_of_epoch(void)
+pauses_before(const PgraftRoleAction *action)
 {
-	return here->document.phase != PGRAFT_HA_NONE && here->document.phase != PGRAFT_HA_SEALING &&
-		here->document.primary == (uint32) pgraft_node_id && here->wal.epoch == here->document.epoch;
+	const char *step = NULL;
+
+	if (action->upstream != NULL && here->document.phase != PGRAFT_HA_ASSIGNED)
+		step = "follow";
+	else if (action->kind == PGRAFT_ROLE_PROMOTE)
+		step = "promote";
+	else if (action->kind == PGRAFT_ROLE_CLAIM)
+		step = "promoted";
+	else if (action->command.kind == PGRAFT_HA_REPORT)
+		step = "report";
+	else if (action->command.kind == PGRAFT_HA_DEMOTED)
+		step = "demoted";
+	else if (action->command.kind == PGRAFT_HA_DRAINED)
+		step = "drained";
+	if (step == NULL || !pgraft_ha_pauses_at(step))
+		return false;
+	if (action->kind == PGRAFT_ROLE_REPORT)
+		pgraft_ha_set_role(action->role, action->activity);
+	return true;
+}
+
+/* Proposes a command of the role policy, and logs a report.  Returns like pgraft_ha_try_propose(). */
+static bool
+propose(PgraftHaCommand *command)
+{
+	const PgraftHaWalEnd *wal = &command->as.report.wal;
+
+	if (!pgraft_ha_try_propose(command))
+		return false;
+	if (command->kind == PGRAFT_HA_REPORT)
+		ereport(LOG,
+				(errmsg("pgraft: reported WAL of epoch %llu up to %X/%X on timeline %u after %lld ms",
+						(unsigned long long) wal->epoch, LSN_FORMAT_ARGS(wal->lsn), wal->timeline,
+						pgraft_ha_elapsed_ms())));
+	return true;
 }
 
 /* On a full disk this fails.  Commits and failovers do not depend on it, so the turn goes on. */
@@ -367,68 +441,32 @@ update_files(void)
 	PG_END_TRY();
 }
 
-/* Tells the cluster where this server is, once it is a member. */
+/* Tells the cluster the address and the settings of this server, once it is a data member. */
 static void
-announce_member(void)
+announce(void)
 {
-	const PgraftHaMember *known = pgraft_ha_find_member(&here->document, (uint32) pgraft_node_id);
-	const char *host = pgraft_postgres_address[0] != '\0' ? pgraft_postgres_address :
-		pgraft_address;
+	int			role = pgraft_ha_listed_role();
 	PgraftStatus status;
-	PgraftMembers *members;
+	PgraftAnnouncement own;
 	PgraftHaCommand command;
 	char		secret[PGRAFT_HA_SECRET_SIZE];
-	char		fingerprint[PGRAFT_HA_SECRET_SIZE];
-	int			i;
 
 	pgraft_read_status(&status);
-	if (status.worker_state != PGRAFT_WORKER_RUNNING)
+	if (status.worker_state != PGRAFT_WORKER_RUNNING || role == RAFT_ROLE_NONE || role == RAFT_WITNESS)
 		return;
+	memset(&own, 0, sizeof(own));
+	own.incarnation = status.raft.incarnation;
+	own.member.system_identifier = GetSystemIdentifier();
+	own.member.port = (uint32) PostPortNumber;
+	own.member.priority = pgraft_failover_priority;
+	own.member.delayed = recovery_min_apply_delay > 0 || here->local.maintenance;
+	strlcpy(own.member.host, pgraft_postgres_address[0] != '\0' ? pgraft_postgres_address : pgraft_address,
+			sizeof(own.member.host));
 	pgraft_ha_own_secret(secret);
-	pgraft_ha_fingerprint(secret, fingerprint);
-	if ((known != NULL && known->incarnation == status.raft.incarnation &&
-		 known->port == (uint32) PostPortNumber && strcmp(known->host, host) == 0 &&
-		 known->priority == pgraft_failover_priority &&
-		 known->delayed == stands_back() &&
-		 strcmp(known->fingerprint, fingerprint) == 0) ||
-		!pgraft_ha_begin_telling(&last_announced))
-		return;
-	memset(&command, 0, sizeof(command));
-	members = palloc(sizeof(PgraftMembers));
-	pgraft_read_members(members);
-	for (i = 0; i < members->n_members; i++)
-	{
-		if (members->members[i].member.id != (raft_id) pgraft_node_id)
-			continue;
-		if (members->members[i].member.role == RAFT_WITNESS ||
-			members->members[i].member.target_role == RAFT_WITNESS)
-			return;
-		command.as.member.priority = pgraft_failover_priority;
-		command.kind = PGRAFT_HA_MEMBER;
-	}
-	pfree(members);
-	if (command.kind == 0)
-	{
-		/*
-		 * The list of members is published a moment late.  The walreceiver
-		 * waits only briefly for the slot that the announcement brings.
-		 */
-		last_announced = 0;
-		return;
-	}
-	command.as.member.delayed = stands_back();
-	command.as.member.port = (uint32) PostPortNumber;
-	command.as.member.system_identifier = GetSystemIdentifier();
-	strlcpy(command.as.member.host, host, sizeof(command.as.member.host));
-	strlcpy(command.as.member.fingerprint, fingerprint, sizeof(command.as.member.fingerprint));
-	(void) pgraft_ha_try_propose(&command);
-}
-
-/* While another member can, this one neither becomes the primary nor counts for commits. */
-static bool
-stands_back(void)
-{
-	return recovery_min_apply_delay > 0 || here->local.maintenance;
+	pgraft_ha_fingerprint(secret, own.member.fingerprint);
+	pgraft_read_own_limits(&own.limits);
+	if (pgraft_role_announce(&policy, &input, &own, &command))
+		(void) pgraft_ha_try_propose(&command);
 }
 
 /*

@@ -13,20 +13,10 @@
 
 #include "internal.h"
 
-/* When to look again, in milliseconds, unless woken before. */
-#define SOON_MS 2				/* something is under way that takes
-								 * milliseconds */
-#define NEAR_MS 20
-#define CALM_MS 200
-
-#define REPLAY_BYTES_PER_US 50	/* what one core usually replays */
-
 /* What one turn works with; of the worker alone. */
 typedef struct PgraftHaTurn
 {
 	PgraftHaDocument document;	/* as it was when the turn began */
-	bool		loaded;			/* it is complete */
-	bool		removed;		/* this server is no member any more */
 	PgraftHaLocal local;		/* copied to shared memory when it changes */
 	PgraftHaWal wal;
 	uint64		promotion_tag;	/* of the promotion under way; 0 = none */
@@ -34,12 +24,18 @@ typedef struct PgraftHaTurn
 
 extern PgraftHaTurn pgraft_ha_turn;
 
+/*
+ * The functions that observe fill their part of the input, and the position in `wal`.  Those that act
+ * record the results of partial actions there.
+ */
+
 /* ---- executor_standby.c ---- */
-/* Returns in how many milliseconds to look again, as the next one does. */
-extern long pgraft_ha_standby_step(void);
+extern void pgraft_ha_observe_standby(PgraftRoleInput *input);
+extern void pgraft_ha_act_as_standby(const PgraftRoleAction *action, PgraftStandbyInput *standby);
 
 /* ---- executor_primary.c ---- */
-extern long pgraft_ha_primary_step(void);
+extern void pgraft_ha_observe_primary(PgraftRoleInput *input);
+extern void pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleInput *input);
 
 /* ---- restored.c ---- */
 extern bool pgraft_ha_is_restoring(void);
@@ -49,6 +45,7 @@ extern bool pgraft_ha_demand_restored(void);
 extern void pgraft_ha_end_restore(void);
 
 /* ---- role.c ---- */
+/* Publishes the role and what the server is doing.  Does nothing if `action` is NULL. */
 extern void pgraft_ha_set_role(int role, const char *action);
 
 /* Copies turn.local to shared memory. */
@@ -57,11 +54,11 @@ extern void pgraft_ha_publish(void);
 /* True once a second for each *last: a command that was proposed may have been lost. */
 extern bool pgraft_ha_begin_telling(raft_time *last);
 
-/* Where the local WAL ends, which must be known. */
-extern void pgraft_ha_fill_wal_end(PgraftHaWalEnd *end);
-
 /* ---- witness.c ---- */
 extern bool pgraft_ha_is_witness(void);
+
+/* Returns this member's role in the list of members, as it is or is to be; RAFT_ROLE_NONE = not listed. */
+extern int	pgraft_ha_listed_role(void);
 
 /* Returns in how many milliseconds to look again. */
 extern long pgraft_ha_witness_step(void);

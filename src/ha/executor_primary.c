@@ -1,12 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * executor_primary.c
- *	  Steps of a server that is out of recovery: become the primary, serve, hand
- *	  over, leave.
+ *	  Observes a server that is out of recovery, and performs what src/policy/role.c and
+ *	  role_handover.c decide.
  *
- * Called by executor.c, a step each turn; each can be taken again.  Nothing here
- * opens the fence: the consensus worker does, for the epoch that this server says
- * it was promoted for.
+ * Called by executor.c.  Each action can be performed again.  Nothing here opens the fence: the
+ * consensus worker does, for the epoch that this server says it was promoted for.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,8 +16,11 @@
  */
 #include "postgres.h"
 
+#include <signal.h>
+
 #include "access/xlog.h"
 #include "miscadmin.h"
+#include "replication/syncrep.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
@@ -26,88 +28,85 @@
 
 #include "executor_internal.h"
 
-#define SUCCESSOR_MS 1000		/* for the next primary's first standby */
-
-static bool await_successor(void);
 static void complete_wal_note(void);
-static long become_primary(void);
-static long serve(void);
-static long drain(void);
-static void stop_serving(const char *reason);
-static long give_up_role(const char *reason);
-static long end_as_primary(const char *reason, long wait_ms);
+static void claim_epoch(const PgraftRoleInput *input);
+static void serve(const PgraftRoleAction *action);
+static void shut_down_fast(void);
+static void stop_serving(const PgraftRoleAction *action);
+static void demote(const PgraftRoleAction *action);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
-static raft_time stopped_at = 0;	/* it accepts no writes since then */
 
-long
-pgraft_ha_primary_step(void)
+void
+pgraft_ha_observe_primary(PgraftRoleInput *input)
 {
-	PgraftHaWalEnd promotion;
-	const char *reason;
+	PgraftPrimaryInput *primary = &input->primary;
+	int			i;
 
 	pgraft_ha_check_recovery_end();
 	if (here->wal.epoch != 0 && here->wal.timeline == 0)
 		complete_wal_note();
-	if (here->removed)
-		return give_up_role("it was removed from the cluster");
-	if (pgraft_ha_after_minimal_wal)
-		return give_up_role("it has raised \"wal_level\", and can be a standby now");
-	if (here->document.phase == PGRAFT_HA_NONE)
-	{
-		pgraft_ha_set_role(PGRAFT_HA_ROLE_STARTING, "waiting for the first primary");
-		return CALM_MS;
-	}
-	if (await_successor())
-	{
-		stop_serving("waiting for the next primary");
-		return NEAR_MS;
-	}
-	pgraft_ha_fill_wal_end(&promotion);
-	promotion.timeline = GetWALInsertionTimeLine();
-	reason = pgraft_policy_demotion(&here->document, (uint32) pgraft_node_id, &promotion);
-	if (reason != NULL)
-		return give_up_role(reason);
-	if (!pgraft_ha_recovery_counts())
-		return give_up_role("its recovery ended before the WAL that it has confirmed");
+	input->wal.timeline = GetWALInsertionTimeLine();
 	if (here->document.phase == PGRAFT_HA_ASSIGNED)
-		return become_primary();
-	if (here->document.phase == PGRAFT_HA_DRAINING)
-		return drain();
-	return serve();
+		pgraft_ha_find_fork(&input->wal.timeline, &primary->fork_lsn);
+	primary->inserted_lsn = GetXLogInsertRecPtr();
+	primary->flushed_lsn = GetFlushRecPtr(NULL);
+	primary->raised_wal_level = pgraft_ha_after_minimal_wal;
+	primary->is_stopping = here->document.phase == PGRAFT_HA_STEADY && pgraft_is_stopping();
+	primary->others_are_majority = pg_atomic_read_u32(&pgraft_ha_shared->others_may_decide) != 0;
+	for (i = 0; i < here->document.n_members; i++)
+	{
+		XLogRecPtr	positions[NUM_SYNC_REP_WAIT_MODE];
+
+		pgraft_ha_standby_positions(here->document.members[i].id, positions);
+		primary->standbys[i].flushed_lsn = positions[SYNC_REP_WAIT_FLUSH];
+		primary->standbys[i].replayed_lsn = positions[SYNC_REP_WAIT_APPLY];
+	}
 }
 
-/*
- * True while this server, which has said its last word in a switchover, stays as it is.
- * The next primary does not serve yet, and may get its lease from the consensus worker
- * here.  That worker is of more use meanwhile than a standby that recovers.
- */
-static bool
-await_successor(void)
+void
+pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleInput *input)
 {
-	static uint64 successor_epoch = 0;
-	static raft_time promoted_at = 0;
-	const PgraftHaDocument *document = &here->document;
-	int			i;
+	PgraftPrimaryInput *primary = &input->primary;
 
-	if (document->primary == (uint32) pgraft_node_id ||
-		pgraft_ha_successor_needs_standby(document))
-		return false;
-	if (document->phase == PGRAFT_HA_SEALING || document->phase == PGRAFT_HA_ASSIGNED)
+	switch (action->kind)
 	{
-		successor_epoch = document->epoch;
-		promoted_at = 0;
-		return document->switchover_from == (uint32) pgraft_node_id;
+		case PGRAFT_ROLE_CLAIM:
+			claim_epoch(input);
+			break;
+		case PGRAFT_ROLE_SERVE:
+			serve(action);
+			break;
+		case PGRAFT_ROLE_SHUT_DOWN_FAST:
+			shut_down_fast();
+			break;
+		case PGRAFT_ROLE_BEGIN_HANDOVER:
+			pgraft_ha_begin_handover(&here->document);
+			break;
+		case PGRAFT_ROLE_CHECKPOINT:
+			primary->promotion_is_complete = pgraft_ha_finish_promotion(true);
+			primary->checkpoint_is_complete = primary->promotion_is_complete &&
+				pgraft_ha_handover_is_checkpointed();
+			break;
+		case PGRAFT_ROLE_PAUSE_CLIENTS:
+			primary->clients_are_paused = pgraft_ha_pause_clients(&here->document, action->since);
+			break;
+		case PGRAFT_ROLE_END_SESSIONS:
+			stop_serving(action);
+			primary->has_sessions = !pgraft_ha_end_busy_sessions();
+			break;
+		case PGRAFT_ROLE_HOLD_WAL:
+			primary->held_lsn = pgraft_ha_hold_wal();
+			break;
+		case PGRAFT_ROLE_FENCE:
+			stop_serving(action);
+			break;
+		case PGRAFT_ROLE_DEMOTE:
+			demote(action);
+			break;
+		default:
+			break;
 	}
-	if (document->phase != PGRAFT_HA_STEADY || document->epoch != successor_epoch)
-		return false;
-	for (i = 0; i < document->n_members; i++)
-		if (document->members[i].id != document->primary &&
-			document->members[i].state == PGRAFT_HA_MEMBER_STREAMING)
-			return false;
-	if (promoted_at == 0)
-		promoted_at = pgraft_monotonic_ms();
-	return pgraft_monotonic_ms() - promoted_at < SUCCESSOR_MS;
 }
 
 /*
@@ -135,42 +134,27 @@ complete_wal_note(void)
 	here->wal = complete;
 }
 
-static long
-become_primary(void)
+/* Tells the consensus worker that this server was promoted for the epoch. */
+static void
+claim_epoch(const PgraftRoleInput *input)
 {
-	PgraftHaCommand command;
-	TimeLineID	timeline;
-	XLogRecPtr	fork;
+	XLogRecPtr	fork = input->primary.fork_lsn;
 
-	if (pgraft_ha_pauses_at("promoted"))
-		return NEAR_MS;
-	pgraft_ha_find_fork(&timeline, &fork);
 	pgraft_ha_accept_loss(fork);
 	if (here->local.promoted_epoch != here->document.epoch)
-		pgraft_ha_keep_brief_timelines(timeline, fork);
+		pgraft_ha_keep_brief_timelines(input->wal.timeline, fork);
 
 	/* what earlier primaries have acknowledged ends there (last_commit.c) */
 	pgraft_ha_note_acknowledged_locally(fork);
-	here->local.timeline = timeline;
+	here->local.timeline = input->wal.timeline;
 	here->local.promoted_epoch = here->document.epoch;
-	pgraft_ha_set_role(PGRAFT_HA_ROLE_PROMOTING, "reporting the promotion to the cluster");
 	pgraft_ha_publish();
-	memset(&command, 0, sizeof(command));
-	command.kind = PGRAFT_HA_PROMOTED;
-	command.as.promoted.timeline = timeline;
-	command.as.promoted.fork_lsn = fork;
-	command.as.promoted.tag = here->wal.tag;
-	command.as.promoted.known_for =
-		(int64) (pgraft_monotonic_ms() - pg_atomic_read_u64(&pgraft_ha_shared->vacant_at)) * 1000;
-	command.as.promoted.system_identifier = GetSystemIdentifier();
-	(void) pgraft_ha_try_propose(&command);
-	return SOON_MS;
 }
 
-static long
-serve(void)
+static void
+serve(const PgraftRoleAction *action)
 {
-	const PgraftHaEpoch *entry;
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&here->document, here->document.epoch);
 
 	here->promotion_tag = 0;
 	pgraft_ha_release_wal();
@@ -181,12 +165,10 @@ serve(void)
 		here->local.promoted_epoch = here->document.epoch;
 		pgraft_ha_publish();
 	}
-	pgraft_ha_set_role(PGRAFT_HA_ROLE_PRIMARY, "");
-	entry = pgraft_ha_find_epoch(&here->document, here->document.epoch);
+	pgraft_ha_set_role(action->role, action->activity);
 	if (entry != NULL && entry->promoted)
 		pgraft_ha_end_restore();
 	pgraft_ha_send_clients_away();
-	pgraft_ha_watch_shutdown(&here->document);
 	pgraft_ha_take_over_archive(&here->document);
 	if (entry != NULL && entry->promoted && pgraft_ha_is_followed(&here->document, entry->fork_lsn))
 		pgraft_ha_open_own_archive(PGRAFT_HA_ARCHIVES_ALL);
@@ -197,54 +179,16 @@ serve(void)
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_watch_archive();
 	pgraft_ha_note_primary_position();
-	return here->document.next_sync.n > 0 ? NEAR_MS : CALM_MS / 2;
 }
 
-/*
- * One step of a switchover.  Once this server has said its last word, it stays fenced until
- * the document has gone on or the switchover was given up.
- */
-static long
-drain(void)
+static void
+shut_down_fast(void)
 {
-	PgraftHaCommand command;
-	XLogRecPtr	end;
-	uint32		target;
-	const char *reason;
-
-	switch (pgraft_ha_hand_over(&here->document, &end, &target, &reason))
-	{
-		case PGRAFT_HA_HANDOVER_PREPARES:
-			pgraft_ha_set_role(PGRAFT_HA_ROLE_PRIMARY, "preparing the switchover");
-			return SOON_MS;
-		case PGRAFT_HA_HANDOVER_CHOOSES:
-			memset(&command, 0, sizeof(command));
-			command.kind = PGRAFT_HA_SWITCHOVER_TARGET;
-			command.member = target;
-			command.as.switchover_target.serial = here->document.switchover_serial;
-			return pgraft_ha_try_propose(&command) ? SOON_MS : NEAR_MS;
-		case PGRAFT_HA_HANDOVER_STOPS:
-			stop_serving("handing over to the other server");
-			return 1;
-		case PGRAFT_HA_HANDOVER_DONE:
-			if (pgraft_ha_pauses_at("drained"))
-				return NEAR_MS;
-			memset(&command, 0, sizeof(command));
-			command.kind = PGRAFT_HA_DRAINED;
-			command.as.drained.serial = here->document.switchover_serial;
-			pgraft_ha_fill_wal_end(&command.as.drained.wal);
-			command.as.drained.wal.lsn = end;
-			command.as.drained.stopped_for = (int64) (pgraft_monotonic_ms() - stopped_at) * 1000;
-			return pgraft_ha_try_propose(&command) ? SOON_MS : NEAR_MS;
-		case PGRAFT_HA_HANDOVER_GIVEN_UP:
-			memset(&command, 0, sizeof(command));
-			command.kind = PGRAFT_HA_SWITCHOVER_ABORT;
-			strlcpy(command.as.switchover_abort.reason, reason,
-					sizeof(command.as.switchover_abort.reason));
-			(void) pgraft_ha_try_propose(&command);
-			break;
-	}
-	return NEAR_MS;
+	ereport(LOG,
+			(errmsg("pgraft changes the smart shutdown of the primary to a fast shutdown"),
+			 errdetail("Another member takes over.  Otherwise no new client could connect until the last old client disconnects."),
+			 errhint("To wait for the clients of this server, call pgraft_pause() before the shutdown.")));
+	(void) kill(PostmasterPid, SIGINT);
 }
 
 /*
@@ -252,44 +196,32 @@ drain(void)
  * says.
  */
 static void
-stop_serving(const char *reason)
+stop_serving(const PgraftRoleAction *action)
 {
 	if (here->local.promoted_epoch != 0)
 	{
 		here->local.promoted_epoch = 0;
 		pgraft_ha_publish();
 	}
-	if (here->local.role != PGRAFT_HA_ROLE_DEMOTING)
-		stopped_at = pgraft_monotonic_ms();
 	pgraft_ha_fence_now();
-	pgraft_ha_set_role(PGRAFT_HA_ROLE_DEMOTING, reason);
-}
-
-/* This server is no longer the primary, or never was. */
-static long
-give_up_role(const char *reason)
-{
-	stop_serving(reason);
-	return end_as_primary(reason, CALM_MS);
+	pgraft_ha_set_role(action->role, action->activity);
 }
 
 /*
- * Demotes this server, which is fenced already.  Returns in how many milliseconds to try
- * again, or does not return.
+ * Restarts this server as a standby.  Returns while the checkpoint after a promotion is not complete:
+ * without it a standby would call its data consistent too early (start.c).
  */
-static long
-end_as_primary(const char *reason, long wait_ms)
+static void
+demote(const PgraftRoleAction *action)
 {
-	/*
-	 * without that checkpoint a standby would call its data consistent too
-	 * early (start.c)
-	 */
+	stop_serving(action);
+	if (pgraft_ha_pauses_at("demote"))
+		return;
 	if (!pgraft_ha_finish_promotion(true))
 	{
 		pgraft_ha_end_sessions();
-		return wait_ms;
+		return;
 	}
 	pgraft_ha_tell_role(&here->local, &here->document);
-	pgraft_ha_demote(reason);
-	return 0;
+	pgraft_ha_demote(action->activity);
 }

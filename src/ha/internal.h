@@ -7,15 +7,16 @@
  *	- One process without a database connection.  It may block: nothing else waits for it.
  *	- Each turn takes a step towards what the cluster document wants.  Every step can be
  *	  taken again, so nothing is lost with the process.
- *	- Nothing in here decides who is the primary (src/document does), and nothing raises the
- *	  fence (the consensus worker does, src/worker/policy_host.c).
+ *	- Nothing in here decides who is the primary (src/document does) or what this server does about
+ *	  it (src/policy does).  Nothing raises the fence (the consensus worker does,
+ *	  src/worker/policy_host.c).
  *	- Changes of the cluster are proposed as commands of the cluster document, through role.c.
  *
  * Where to look
  *		the process and its turns	executor.c, role.c
- *		the steps					executor_standby.c, executor_primary.c
+ *		observations and actions	executor_standby.c, executor_primary.c
  *		what WAL this server has	seal.c, reconnect.c, wal_end.c, timeline.c, position.c
- *		changes of its role			promote.c, demote.c, switchover.c, shutdown.c
+ *		changes of its role			promote.c, demote.c, switchover.c
  *		for whom commits wait		sync_quorum.c
  *		WAL for other members		slots.c, reservations.c, logical_slots.c, space.c
  *		the archive					archive.c, archive_doubts.c
@@ -39,16 +40,13 @@
 
 /* ---- position.c ---- */
 /*
- * Whether this server counts with WAL that ends there.  A loss is logged once, and becomes one of
- * the member's problems.
+ * Compares WAL that ends there with what this server has confirmed.  A loss is logged once, and
+ * becomes one of the member's problems.
  */
-extern bool pgraft_ha_wal_counts(XLogRecPtr end);
+extern void pgraft_ha_show_lost_wal(XLogRecPtr end);
 
 /* Each turn out of recovery, before anything else.  Compares once. */
 extern void pgraft_ha_check_recovery_end(void);
-
-/* False if a recovery of this data has ever ended early, unless an operator wants the data. */
-extern bool pgraft_ha_recovery_counts(void);
 
 /* For a server that was promoted at `fork`, and counts: what it has lost is given up. */
 extern void pgraft_ha_accept_loss(XLogRecPtr fork);
@@ -80,14 +78,8 @@ extern bool pgraft_ha_receives(void);
 /* Lets the receiver connect to the server that is being promoted for that epoch. */
 extern void pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port);
 
-/* Whether the primary of that epoch lacked the WAL that this server asked for last. */
-extern bool pgraft_ha_was_refused(uint64 epoch);
-
-/*
- * Whether the primary of that epoch has said again and again that the WAL that this
- * server needs next is removed.
- */
-extern bool pgraft_ha_wal_is_removed(uint64 epoch);
+/* Returns how often in a row the primary of that epoch lacked the WAL that this server asked for. */
+extern uint32 pgraft_ha_count_refusals(uint64 epoch);
 
 /* Lets the receiver follow that server, the primary by that promotion. */
 extern void pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port);
@@ -167,34 +159,22 @@ extern void pgraft_ha_demote(const char *reason) pg_attribute_noreturn();
 /* Does not return either: the server, a standby, begins recovery once more. */
 extern void pgraft_ha_start_anew(const char *reason) pg_attribute_noreturn();
 
-/* ---- shutdown.c ---- */
-/* On a primary that serves, each turn: hands over if it is being shut down. */
-extern void pgraft_ha_watch_shutdown(const PgraftHaDocument *document);
+/* ---- switchover.c, on the primary ---- */
+/* Forgets an earlier switchover, and requests a checkpoint. */
+extern void pgraft_ha_begin_handover(const PgraftHaDocument *document);
 
+/* Returns whether a checkpoint has completed since. */
+extern bool pgraft_ha_handover_is_checkpointed(void);
 
-/* ---- switchover.c ---- */
-typedef enum PgraftHaHandover
-{
-	PGRAFT_HA_HANDOVER_PREPARES,	/* this server goes on as the primary */
-	PGRAFT_HA_HANDOVER_CHOOSES, /* nobody was named, *target is to take over */
-	PGRAFT_HA_HANDOVER_STOPS,	/* must be fenced from now on */
-	PGRAFT_HA_HANDOVER_DONE,	/* the target has everything up to *end:
-								 * DRAINED */
-	PGRAFT_HA_HANDOVER_GIVEN_UP /* no target is there in time: see *reason */
-} PgraftHaHandover;
+/* Has poolers and proxies hold their clients.  Returns true when they do, or have taken too long. */
+extern bool pgraft_ha_pause_clients(const PgraftHaDocument *document, raft_time since);
 
-/* In phase DRAINING, on the primary. */
-extern PgraftHaHandover pgraft_ha_hand_over(const PgraftHaDocument *document, XLogRecPtr *end,
-											uint32 *target, const char **reason);
+/* Tells the busy sessions of a fenced server to end.  Returns true when they have. */
+extern bool pgraft_ha_end_busy_sessions(void);
 
-/* Lets go of the lock that has kept WAL from being written to disk since the last word. */
+/* Flushes the WAL, and keeps more from being written.  Returns its end, or 0 if more came in between. */
+extern XLogRecPtr pgraft_ha_hold_wal(void);
 extern void pgraft_ha_release_wal(void);
-
-/*
- * After PGRAFT_HA_HANDOVER_DONE: whether the next primary could acknowledge nothing without
- * this server as its standby.
- */
-extern bool pgraft_ha_successor_needs_standby(const PgraftHaDocument *document);
 
 /* ---- proxies.c ---- */
 /* Asks the proxies to release this server.  True when all have, or "limit_ms" after the first call. */
@@ -252,10 +232,6 @@ extern void pgraft_ha_watch_space(const PgraftHaDocument *document);
 /* On the primary: changes of the sync set. */
 extern void pgraft_ha_watch_sync(const PgraftHaDocument *document);
 extern bool pgraft_ha_is_followed(const PgraftHaDocument *document, XLogRecPtr fork);
-
-/* ---- limits.c ---- */
-/* Each turn: tells the cluster what this member is not for, if that has changed. */
-extern void pgraft_ha_announce_limits(const PgraftHaDocument *document);
 
 /* ---- slots.c ---- */
 /* On a primary that serves and on a standby that follows, each turn. */

@@ -48,8 +48,8 @@ own_wal(XLogRecPtr end)
 	return wal;
 }
 
-bool
-pgraft_ha_wal_counts(XLogRecPtr end)
+void
+pgraft_ha_show_lost_wal(XLogRecPtr end)
 {
 	PgraftOwnWal wal = own_wal(end);
 	XLogRecPtr	lost = pgraft_policy_has_lost_wal(&wal) ? wal.confirmed : InvalidXLogRecPtr;
@@ -69,7 +69,6 @@ pgraft_ha_wal_counts(XLogRecPtr end)
 		here->local.lost_lsn = lost;
 		pgraft_ha_publish();
 	}
-	return pgraft_policy_wal_counts(&here->document, (uint32) pgraft_node_id, &wal);
 }
 
 /* A server that has started without recovery has replayed nothing. */
@@ -85,17 +84,10 @@ pgraft_ha_check_recovery_end(void)
 	if (wal.end != InvalidXLogRecPtr && pgraft_policy_has_lost_wal(&wal))
 	{
 		pgraft_ha_replace_position(wal.confirmed, true);
-		(void) pgraft_ha_wal_counts(wal.end);
+		pgraft_ha_show_lost_wal(wal.end);
 	}
 	here->local.recovery_checked = true;
 	pgraft_ha_publish();
-}
-
-/* The end of the WAL does not tell any more, because the server has written since. */
-bool
-pgraft_ha_recovery_counts(void)
-{
-	return !own_wal(InvalidXLogRecPtr).overwritten || pgraft_ha_wal_counts(InvalidXLogRecPtr);
 }
 
 void

@@ -59,7 +59,7 @@ pgraft_ha_hasten_reconnect(void)
 	XLogRecPtr	position;
 
 	if (!RecoveryInProgress())
-		return CALM_MS;
+		return PGRAFT_CALM_MS;
 	position = Max(GetWalRcvFlushRecPtr(NULL, NULL), GetXLogReplayRecPtr(NULL));
 	if (is_new)
 		alert_until = now + ALERT_MS;
@@ -76,7 +76,7 @@ pgraft_ha_hasten_reconnect(void)
 
 		slept_at = now;
 		if (was_answered && answered == ANSWERED_ATTEMPTS)
-			return CALM_MS;
+			return PGRAFT_CALM_MS;
 		if (quick)
 			alert_until = now + ALERT_MS;
 		if (now - woken_at >= (quick ? QUICK_MS : SLOW_MS))
@@ -87,7 +87,7 @@ pgraft_ha_hasten_reconnect(void)
 			WakeupRecovery();
 		}
 	}
-	return now < alert_until ? NEAR_MS : CALM_MS;
+	return now < alert_until ? PGRAFT_NEAR_MS : PGRAFT_CALM_MS;
 }
 
 static bool

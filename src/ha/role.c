@@ -26,7 +26,6 @@
 #include "executor_internal.h"
 
 #define PROPOSE_TIMEOUT_MS 1000
-#define TELL_AGAIN_MS 1000		/* commands that may have been lost */
 
 PgraftHaTurn pgraft_ha_turn;
 static PgraftHaTurn *const here = &pgraft_ha_turn;
@@ -34,7 +33,7 @@ static PgraftHaTurn *const here = &pgraft_ha_turn;
 void
 pgraft_ha_set_role(int role, const char *action)
 {
-	if (here->local.role == role && strcmp(here->local.action, action) == 0)
+	if (action == NULL || (here->local.role == role && strcmp(here->local.action, action) == 0))
 		return;
 	if (here->local.role != role)
 	{
@@ -91,24 +90,8 @@ pgraft_ha_try_propose_within(PgraftHaCommand *command, int timeout_ms)
 	return done;
 }
 
-/* Not more often than TELL_AGAIN_MS. */
 bool
 pgraft_ha_begin_telling(raft_time *last)
 {
-	raft_time	now = pgraft_monotonic_ms();
-
-	if (*last != 0 && now - *last < TELL_AGAIN_MS)
-		return false;
-	*last = now;
-	return true;
-}
-
-/* Where the local WAL ends, which must be known. */
-void
-pgraft_ha_fill_wal_end(PgraftHaWalEnd *end)
-{
-	end->epoch = here->wal.epoch;
-	end->tag = here->wal.tag;
-	end->timeline = here->local.timeline;
-	end->lsn = here->local.lsn;
+	return pgraft_policy_may_repeat(last, pgraft_monotonic_ms());
 }

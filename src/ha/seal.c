@@ -26,12 +26,7 @@
 
 #include "internal.h"
 
-#define REMOVED_TIMES 3			/* refusals until WAL counts as removed */
-#define ARCHIVE_MS 300000		/* an archive that fails for a while may still
-								 * have it */
-
 static pid_t walreceiver_pid(void);
-static bool has_archive(void);
 static void set_upstream(uint64 epoch, const char *host, uint32 port);
 
 /* 0 = none */
@@ -59,12 +54,6 @@ pgraft_ha_receives(void)
 	return receiver != 0 && streams &&
 		pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) != 0 &&
 		(pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) != receiver;
-}
-
-static bool
-has_archive(void)
-{
-	return recoveryRestoreCommand != NULL && recoveryRestoreCommand[0] != '\0';
 }
 
 /* A walreceiver that waits for a server to follow, or for that server to serve, stays. */
@@ -129,32 +118,12 @@ pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port)
 		set_upstream(epoch, host, port);
 }
 
-bool
-pgraft_ha_was_refused(uint64 epoch)
+uint32
+pgraft_ha_count_refusals(uint64 epoch)
 {
-	return pg_atomic_read_u32(&pgraft_ha_shared->removed_times) > 0 &&
-		pg_atomic_read_u64(&pgraft_ha_shared->removed_epoch) == epoch;
-}
+	uint32		times = pg_atomic_read_u32(&pgraft_ha_shared->removed_times);
 
-bool
-pgraft_ha_wal_is_removed(uint64 epoch)
-{
-	static uint64 refused_epoch = 0;	/* 0 = nothing is refused */
-	static uint64 refused_segment = 0;
-	static raft_time since = 0;
-	uint64		segment = pg_atomic_read_u64(&pgraft_ha_shared->removed_segment);
-
-	if (pg_atomic_read_u32(&pgraft_ha_shared->removed_times) < REMOVED_TIMES ||
-		pg_atomic_read_u64(&pgraft_ha_shared->removed_epoch) != epoch)
-	{
-		refused_epoch = 0;
-		return false;
-	}
-	if (refused_epoch != epoch || refused_segment != segment)
-		since = pgraft_monotonic_ms();
-	refused_epoch = epoch;
-	refused_segment = segment;
-	return !has_archive() || pgraft_monotonic_ms() - since >= ARCHIVE_MS;
+	return pg_atomic_read_u64(&pgraft_ha_shared->removed_epoch) == epoch ? times : 0;
 }
 
 void

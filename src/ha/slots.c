@@ -43,10 +43,6 @@
 
 #define LOOK_MS 1000
 #define FREE_MS 100				/* for a walsender to end */
-#define TELL_MS 5000			/* positions, when they moved by a segment */
-#define TELL_OFTEN_MS 1000		/* in mode async, when they moved at all; and
-								 * how far the archive goes, or more is
-								 * archived twice */
 
 /* What is there of one slot. */
 typedef struct SlotState
@@ -63,7 +59,6 @@ static void make_slot(const char *name);
 static void move_slot(const char *name, XLogRecPtr position);
 static void drop_orphans(PgraftHaDocument *document, bool being_freed);
 static void clean_up_after_error(MemoryContext context, const char *name);
-static bool has_moved(const PgraftHaMember *member, XLogRecPtr position);
 
 /* a limit is complained of once, not each second */
 static bool complained = false;
@@ -377,52 +372,25 @@ drop_orphans(PgraftHaDocument *document, bool being_freed)
 void
 pgraft_ha_tell_positions(const PgraftHaDocument *document, bool before_handover)
 {
-	static raft_time told = 0;
-	raft_time	now = pgraft_monotonic_ms();
-	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
-	bool		async = document->mode == PGRAFT_HA_ASYNC;
-	bool		moved = async ? flushed > document->primary_lsn :
-		flushed >= document->primary_lsn + wal_segment_size;
-	bool		archives = false;
+	static raft_time told_at = 0;
+	PgraftPositionsInput input;
 	PgraftHaCommand command;
-	PgraftHaPositionsCommand *positions = &command.as.positions;
 	int			i;
 
-	memset(&command, 0, sizeof(command));
-	command.kind = PGRAFT_HA_POSITIONS;
-	positions->primary_lsn = flushed;
+	input.now = pgraft_monotonic_ms();
+	input.document = document;
+	input.segment_size = (uint64) wal_segment_size;
+	input.flushed_lsn = GetFlushRecPtr(NULL);
+	input.archives_alone = XLogArchivingActive() && !XLogArchivingAlways();
+	input.hands_over = before_handover;
 	for (i = 0; i < document->n_members; i++)
 	{
-		const PgraftHaMember *member = &document->members[i];
-		XLogRecPtr	position;
+		char		name[NAMEDATALEN];
 
-		if (member->id == (uint32) pgraft_node_id)
-		{
-			position = pgraft_ha_archived_until();
-			archives = XLogArchivingActive() && !XLogArchivingAlways() && has_moved(member, position);
-		}
-		else
-		{
-			char		name[NAMEDATALEN];
-
-			pgraft_ha_slot_name(member->id, name);
-			position = slot_state(name).restart_lsn;
-			moved = moved || has_moved(member, position);
-		}
-		positions->members[positions->n] = member->id;
-		positions->kept_lsn[positions->n++] = position;
+		pgraft_ha_slot_name(document->members[i].id, name);
+		input.kept_lsn[i] = document->members[i].id == (uint32) pgraft_node_id ?
+			pgraft_ha_archived_until() : slot_state(name).restart_lsn;
 	}
-	if (before_handover ? !archives :
-		(!moved && !archives) || now - told < (raft_time) (async || archives ? TELL_OFTEN_MS : TELL_MS))
-		return;
-	told = now;
-	(void) pgraft_ha_try_propose(&command);
-}
-
-/* A standby that catches up while the primary is quiet needs less WAL, too. */
-static bool
-has_moved(const PgraftHaMember *member, XLogRecPtr position)
-{
-	return position != InvalidXLogRecPtr &&
-		(member->kept_lsn == 0 || position >= member->kept_lsn + wal_segment_size);
+	if (pgraft_role_positions(&told_at, &input, &command))
+		(void) pgraft_ha_try_propose(&command);
 }

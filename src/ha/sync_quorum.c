@@ -30,9 +30,6 @@
 static void observe(const PgraftHaDocument *document, PgraftSyncInput *input);
 static bool sender_reads_disk(uint32 member);
 static void propose_change(PgraftHaCommand *command);
-static void report_members(const PgraftHaDocument *document, const int *states);
-static int	wanted_standbys(const PgraftHaDocument *document);
-static bool record_mode(const PgraftHaDocument *document);
 
 void
 pgraft_ha_watch_sync(const PgraftHaDocument *document)
@@ -50,9 +47,10 @@ pgraft_ha_watch_sync(const PgraftHaDocument *document)
 	observe(document, &input);
 	pgraft_sync_step(&policy, &input, &actions);
 	pg_atomic_write_u32(&pgraft_ha_shared->standbys_late, enabled && actions.standbys_late);
-	if (enabled && record_mode(document) && actions.proposes)
+	if (enabled && actions.proposes)
 		propose_change(&actions.command);
-	report_members(document, actions.states);
+	if (actions.tells_state)
+		(void) pgraft_ha_try_propose(&actions.state);
 }
 
 /*
@@ -76,7 +74,9 @@ observe(const PgraftHaDocument *document, PgraftSyncInput *input)
 	memset(input, 0, sizeof(*input));
 	input->now = pgraft_monotonic_ms();
 	input->document = document;
-	input->wanted = wanted_standbys(document);
+	input->mode = pgraft_synchronous_mode;
+	input->wanted_k = pgraft_ha_wanted_standbys(document);
+	input->maximum_lag = (uint64) pgraft_maximum_lag;
 	input->election_timeout = (raft_time) pgraft_election_timeout;
 	input->silence_timeout = (raft_time) pgraft_silence_timeout;
 	input->has_lease = !pgraft_ha_fenced();
@@ -107,62 +107,9 @@ propose_change(PgraftHaCommand *command)
 	bool		begins = command->kind == PGRAFT_HA_SYNC_BEGIN;
 	const PgraftHaSyncSet *set = &command->as.sync_begin.next;
 
-	if (begins ? pgraft_ha_pauses_at("sync_begin") : pgraft_ha_pauses_at("sync_end"))
+	if (command->kind != PGRAFT_HA_MODE && pgraft_ha_pauses_at(begins ? "sync_begin" : "sync_end"))
 		return;
 	if (pgraft_ha_try_propose(command) && begins)
 		ereport(LOG,
 				(errmsg("pgraft: commits will wait for %d of %d standbys", set->k, set->n - 1)));
-}
-
-/* Tells the cluster which standbys stream, as the primary sees it. */
-static void
-report_members(const PgraftHaDocument *document, const int *states)
-{
-	static raft_time told[PGRAFT_HA_MAX_MEMBERS];
-	int			i;
-
-	for (i = 0; i < document->n_members; i++)
-	{
-		const PgraftHaMember *member = &document->members[i];
-		PgraftHaCommand command;
-
-		if (states[i] == member->state || !pgraft_ha_begin_telling(&told[i]))
-			continue;
-		memset(&command, 0, sizeof(command));
-		command.kind = PGRAFT_HA_MEMBER_STATE;
-		command.member = member->id;
-		command.incarnation = member->incarnation;
-		command.as.member_state.state = states[i];
-		(void) pgraft_ha_try_propose(&command);
-	}
-}
-
-/* How many standbys commits are to wait for where there are so many. */
-static int
-wanted_standbys(const PgraftHaDocument *document)
-{
-	return document->mode == PGRAFT_HA_ASYNC ? 0 : pgraft_ha_wanted_standbys(document);
-}
-
-/*
- * The cluster goes by the settings of its primary.  True when the document has
- * them: no set is changed before.
- */
-static bool
-record_mode(const PgraftHaDocument *document)
-{
-	PgraftHaCommand command;
-
-	if (document->mode == pgraft_synchronous_mode &&
-		document->wanted_k == pgraft_ha_wanted_standbys(document) &&
-		document->maximum_lag == (uint64) pgraft_maximum_lag)
-		return true;
-	memset(&command, 0, sizeof(command));
-	command.kind = PGRAFT_HA_MODE;
-	command.as.mode.mode = pgraft_synchronous_mode;
-	command.as.mode.wanted_k = pgraft_ha_wanted_standbys(document);
-	command.as.mode.maximum_lag = (uint64) pgraft_maximum_lag;
-	command.as.mode.primary_lsn = GetFlushRecPtr(NULL);
-	(void) pgraft_ha_try_propose(&command);
-	return false;
 }

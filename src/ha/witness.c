@@ -33,6 +33,25 @@
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
+int
+pgraft_ha_listed_role(void)
+{
+	PgraftMembers *members = palloc(sizeof(PgraftMembers));
+	int			role = RAFT_ROLE_NONE;
+	int			i;
+
+	pgraft_read_members(members);
+	for (i = 0; i < members->n_members; i++)
+	{
+		const struct raft_member *member = &members->members[i].member;
+
+		if (member->id == (raft_id) pgraft_node_id)
+			role = member->target_role == RAFT_WITNESS ? RAFT_WITNESS : member->role;
+	}
+	pfree(members);
+	return role;
+}
+
 /* A data member that is made a witness does its work until the document has forgotten it. */
 bool
 pgraft_ha_is_witness(void)
@@ -44,16 +63,9 @@ pgraft_ha_is_witness(void)
 		noted = access(pgraft_ha_path(PGRAFT_WITNESS_FILE), F_OK) == 0;
 	if (pgraft_ha_find_member(&here->document, (uint32) pgraft_node_id) == NULL)
 	{
-		PgraftMembers *members = palloc(sizeof(PgraftMembers));
-		int			i;
+		int			role = pgraft_ha_listed_role();
 
-		is_witness = noted;
-		pgraft_read_members(members);
-		for (i = 0; i < members->n_members; i++)
-			if (members->members[i].member.id == (raft_id) pgraft_node_id)
-				is_witness = members->members[i].member.role == RAFT_WITNESS ||
-					members->members[i].member.target_role == RAFT_WITNESS;
-		pfree(members);
+		is_witness = role != RAFT_ROLE_NONE ? role == RAFT_WITNESS : noted;
 	}
 	if (is_witness && !noted)
 		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_WITNESS_FILE), "");
@@ -84,5 +96,5 @@ pgraft_ha_witness_step(void)
 							 DataDir)));
 	}
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_WITNESS, has_copy ? "it has an old copy of the data" : "");
-	return CALM_MS;
+	return PGRAFT_CALM_MS;
 }

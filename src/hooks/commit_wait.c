@@ -49,6 +49,7 @@
 #include "pgraft/policy.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
+#include "pgraft/sync_policy.h"
 
 #define SETTING "synchronous_standby_names"
 #define NEVER_ENOUGH "ANY 1000000 (pgraft)" /* more than max_wal_senders can
@@ -63,7 +64,6 @@
 StaticAssertDecl(lengthof(((PgraftHaShared *) 0)->confirmed) == NUM_SYNC_REP_WAIT_MODE,
 				 "there is another kind of wait");
 
-static void find_awaited(const PgraftHaDocument *document, PgraftHaSyncSet *awaited);
 static void change_awaited(const PgraftHaSyncSet *awaited);
 static void read_awaited(PgraftHaSyncSet *awaited);
 static bool is_send_pending(void);
@@ -100,35 +100,15 @@ pgraft_ha_apply_sync(const PgraftHaDocument *document)
 	PgraftWalsender sender;
 	int			i;
 
-	find_awaited(document, &awaited);
+	pgraft_sync_awaited(document, (uint32) pgraft_node_id, &awaited);
+	if (pgraft_ha_disabled("sync"))
+		memset(&awaited, 0, sizeof(awaited));
 	if (memcmp(&pgraft_ha_shared->awaited, &awaited, sizeof(awaited)) != 0 ||
 		(awaited.k == 0 && !pgraft_ha_standbys_have(EVERYTHING, SYNC_REP_WAIT_FLUSH)))
 		change_awaited(&awaited);
 	for (i = 0; i < max_wal_senders && !RecoveryInProgress(); i++)
 		if (pgraft_read_walsender(i, &sender))
 			(void) mark_sender(&sender, &awaited);
-}
-
-/* In mode strict a removed member keeps its place until the set changes. */
-static void
-find_awaited(const PgraftHaDocument *document, PgraftHaSyncSet *awaited)
-{
-	const PgraftHaSyncSet *set = document->next_sync.n > 0 ? &document->next_sync :
-		&document->sync;
-	int			i;
-
-	memset(awaited, 0, sizeof(*awaited));
-	if (set->k == 0 || pgraft_ha_disabled("sync"))
-		return;
-	for (i = 0; i < set->n; i++)
-	{
-		uint32		id = set->members[i];
-
-		if (id != (uint32) pgraft_node_id &&
-			((id & PGRAFT_HA_GONE) == 0 || document->mode == PGRAFT_HA_STRICT))
-			awaited->members[awaited->n++] = id;
-	}
-	awaited->k = Min(set->k, awaited->n);
 }
 
 /*

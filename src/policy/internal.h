@@ -15,6 +15,8 @@
  *		outage.c		for how long there was no primary
  *		facts.c			small questions about the input
  *
+ * role_internal.h lists the files of the role policy.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  *-------------------------------------------------------------------------

@@ -22,6 +22,7 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/role_policy.h"
 #include "pgraft/sync_policy.h"
 #include "pgraft/version.h"
 
@@ -43,6 +44,8 @@ typedef enum Rank
 	RANK_NONE
 } Rank;
 
+static bool record_mode(const PgraftSyncInput *input, PgraftSyncActions *actions);
+static void tell_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions);
 static void observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input);
 static void observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input,
 							const PgraftSyncLink *link, raft_time elapsed);
@@ -54,6 +57,7 @@ static const PgraftHaSyncSet *awaited_set(const PgraftHaDocument *document);
 static bool standbys_are_late(const PgraftSyncPolicy *policy, const PgraftSyncInput *input);
 static bool can_confirm(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 						const PgraftHaSyncSet *set);
+static int	wanted_standbys(const PgraftSyncInput *input);
 static int	fewest_standbys(const PgraftSyncInput *input);
 static Rank rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place);
 static bool choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
@@ -70,25 +74,79 @@ pgraft_sync_step(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftS
 {
 	const PgraftHaDocument *document = input->document;
 	PgraftHaSyncSet next;
-	int			i;
 
 	memset(actions, 0, sizeof(*actions));
+	actions->command.epoch = document->epoch;
+	actions->command.member = document->primary;
 	observe(policy, input);
 	actions->standbys_late = standbys_are_late(policy, input);
-	for (i = 0; i < document->n_members; i++)
-	{
-		actions->states[i] = document->members[i].state;
-		if (document->members[i].id == document->primary)
-			continue;
-		if (confirms(policy, input, i))
-			actions->states[i] = PGRAFT_HA_MEMBER_STREAMING;
-		else if (actions->states[i] == PGRAFT_HA_MEMBER_STREAMING)
-			actions->states[i] = PGRAFT_HA_MEMBER_LAGGING;
-	}
+	tell_state(policy, input, actions);
+	if (record_mode(input, actions))
+		return;
 	if (document->next_sync.n > 0)
 		continue_change(policy, input, actions);
 	else if (choose_set(policy, input, &next))
 		propose_set(policy, input, &next, actions);
+}
+
+/* Proposes the primary's settings and returns true, if the document lacks them.  No set changes before. */
+static bool
+record_mode(const PgraftSyncInput *input, PgraftSyncActions *actions)
+{
+	const PgraftHaDocument *document = input->document;
+	PgraftHaModeCommand *mode = &actions->command.as.mode;
+
+	if (document->mode == input->mode && document->wanted_k == input->wanted_k &&
+		document->maximum_lag == input->maximum_lag)
+		return false;
+	actions->proposes = true;
+	actions->command.kind = PGRAFT_HA_MODE;
+	mode->mode = input->mode;
+	mode->wanted_k = input->wanted_k;
+	mode->maximum_lag = input->maximum_lag;
+	mode->primary_lsn = input->flushed;
+	return true;
+}
+
+/* Tells the cluster of one standby that has begun or ceased to stream. */
+static void
+tell_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions)
+{
+	const PgraftHaDocument *document = input->document;
+	int			i;
+
+	for (i = 0; i < document->n_members && !actions->tells_state; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		bool		streams = confirms(policy, input, i);
+
+		if (member->id == document->primary || streams == (member->state == PGRAFT_HA_MEMBER_STREAMING) ||
+			!pgraft_policy_may_repeat(&policy->standbys[i].told_at, input->now))
+			continue;
+		actions->tells_state = true;
+		actions->state.kind = PGRAFT_HA_MEMBER_STATE;
+		actions->state.epoch = document->epoch;
+		actions->state.member = member->id;
+		actions->state.incarnation = member->incarnation;
+		actions->state.as.member_state.state = streams ? PGRAFT_HA_MEMBER_STREAMING : PGRAFT_HA_MEMBER_LAGGING;
+	}
+}
+
+/* In mode strict a removed member keeps its place until the set changes, and confirms nothing. */
+void
+pgraft_sync_awaited(const PgraftHaDocument *document, uint32 id, PgraftHaSyncSet *awaited)
+{
+	const PgraftHaSyncSet *set = awaited_set(document);
+	int			i;
+
+	memset(awaited, 0, sizeof(*awaited));
+	for (i = 0; set->k > 0 && i < set->n; i++)
+	{
+		if (set->members[i] != id &&
+			((set->members[i] & PGRAFT_HA_GONE) == 0 || document->mode == PGRAFT_HA_STRICT))
+			awaited->members[awaited->n++] = set->members[i];
+	}
+	awaited->k = Min(set->k, awaited->n);
 }
 
 bool
@@ -246,6 +304,12 @@ can_confirm(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, const 
  * ----------------------------------------------------------------
  */
 
+static int
+wanted_standbys(const PgraftSyncInput *input)
+{
+	return input->mode == PGRAFT_HA_ASYNC ? 0 : input->wanted_k;
+}
+
 /* Returns the smallest k that a new set may have. */
 static int
 fewest_standbys(const PgraftSyncInput *input)
@@ -253,8 +317,8 @@ fewest_standbys(const PgraftSyncInput *input)
 	const PgraftHaDocument *document = input->document;
 
 	if (document->mode == PGRAFT_HA_STRICT)
-		return Min(input->wanted, Max(document->sync.k, document->next_sync.k));
-	return input->keeps_standbys ? Min(input->wanted, awaited_set(document)->k) : 0;
+		return Min(wanted_standbys(input), Max(document->sync.k, document->next_sync.k));
+	return input->keeps_standbys ? Min(wanted_standbys(input), awaited_set(document)->k) : 0;
 }
 
 static Rank
@@ -291,12 +355,12 @@ choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftH
 	for (i = 0; i < document->n_members; i++)
 		ranked[rank_of(policy, input, i)]++;
 	confirming = ranked[RANK_GOOD];
-	if (confirming < input->wanted)
+	if (confirming < wanted_standbys(input))
 	{
 		worst = RANK_RESERVE;
 		confirming += ranked[worst];
 	}
-	if (confirming < Min(input->wanted, Max(awaited->k, fewest_standbys(input))))
+	if (confirming < Min(wanted_standbys(input), Max(awaited->k, fewest_standbys(input))))
 	{
 		worst = RANK_LAST_RESORT;
 		confirming += ranked[worst];
@@ -312,7 +376,7 @@ choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftH
 		if (member->id == document->primary || stays || rank_of(policy, input, i) <= worst)
 			next->members[next->n++] = member->id;
 	}
-	next->k = Min(input->wanted, next->n - 1);
+	next->k = Min(wanted_standbys(input), next->n - 1);
 	return confirming >= next->k && next->k >= fewest_standbys(input);
 }
 

@@ -32,7 +32,6 @@
 #include "pgraft/shmem.h"
 
 static void note_begin(void);
-static bool waits_for_last_wal(void);
 static void publish(void);
 static void log_transition(const PgraftHaCommand *command, PgraftHaVerdict verdict,
 						   const char *why);
@@ -121,17 +120,6 @@ note_begin(void)
 }
 
 /*
- * For at most half an election timeout, counted from when this server learned of
- * the epoch.
- */
-static bool
-waits_for_last_wal(void)
-{
-	return pgraft_ha_last_wal_may_come(&document, (uint32) pgraft_node_id) &&
-		pgraft_monotonic_ms() - begun_at < (raft_time) pgraft_election_timeout / 2;
-}
-
-/*
  * Nothing is open for an epoch older than the document's, unless this server has
  * not reported and the last WAL of that epoch may still come.  Comes before the
  * document is published: sealed and fenced before anybody can read of the new
@@ -146,7 +134,8 @@ pgraft_ha_state_obey(void)
 	if (pgraft_ha_shared == NULL)
 		return;
 	open_epoch = pg_atomic_read_u64(&pgraft_ha_shared->open_epoch);
-	if (open_epoch != 0 && open_epoch < document.epoch && !waits_for_last_wal() &&
+	if (pgraft_role_must_seal(&document, (uint32) pgraft_node_id, open_epoch,
+							  pgraft_monotonic_ms() - begun_at, (raft_time) pgraft_election_timeout) &&
 		!pgraft_ha_disabled("seal"))
 	{
 		pg_atomic_write_u64(&pgraft_ha_shared->open_epoch, 0);

@@ -1,10 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim.h
- *	  A deterministic simulator of HA mode.
- *
- * Each server runs the real Raft engine, document and policy.  PostgreSQL, the disks and the
- * network are models.
+ *	  A deterministic simulator of HA mode.  README.md describes it.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -13,22 +10,23 @@
 #ifndef HA_SIM_H
 #define HA_SIM_H
 
-#include "pgraft/policy.h"
+#include "pgraft/role_policy.h"
 #include "pgraft/sync_policy.h"
 #include "pgraft/version.h"
 
 #define MAX_SERVERS 7
-#define MAX_ENTRIES 2048
+#define MAX_ENTRIES 4096
 #define MAX_COMMANDS 8192
-#define MAX_EPOCHS 256
+#define MAX_BRANCHES 512
+#define MAX_PROPOSALS 8			/* of one turn of "pgraft ha" */
 #define QUEUE_PACKETS 128
 #define PACKET_ENTRIES 8
 #define TICK_MS 20
-#define WARM_MS 8000			/* before the first fault */
-#define HEAL_MS 70000			/* all faults end */
-#define RUN_MS 86000
+#define SETTLE_MS 8000			/* between two lone faults or operations */
 #define SLOW_FLUSH_MS 1500
-#define TRACE_LINES 50
+#define TRACE_LINES 80
+#define SYSTEM_IDENTIFIER 77
+#define NEVER ((raft_time) 1 << 40)
 
 typedef enum Fault
 {
@@ -45,6 +43,8 @@ typedef enum Fault
 	FAULT_RECEIVER,				/* the walreceiver hangs */
 	FAULT_SLOW,					/* each flush takes SLOW_FLUSH_MS */
 	FAULT_CUT,					/* its replication connections are refused */
+	FAULT_REPLAY,				/* replay is paused */
+	FAULT_REMOVED_WAL,			/* no primary has the WAL that it needs */
 	FAULT_DAMAGE,				/* its WAL is readable only up to `intact` */
 	N_FAULTS
 } Fault;
@@ -53,38 +53,52 @@ typedef enum Plan
 {
 	PLAN_RANDOM,				/* faults overlap */
 	PLAN_AIMED,					/* and prefer changes of the sync set */
+	PLAN_CHAOS,					/* faults overlap with operations */
 	PLAN_CALM,					/* lone disturbances that must begin no epoch */
-	PLAN_LOSS					/* lone faults that must replace the primary */
+	PLAN_LOSS,					/* lone faults that must replace the primary */
+	PLAN_OPERATOR,				/* lone operations with known outcomes */
+	PLAN_LONG					/* what takes minutes, or many epochs */
 } Plan;
 
 typedef enum Statistic
 {
 	STAT_COMMITS,
-	STAT_FAILOVERS,
-	STAT_RESIGNATIONS,
+	STAT_EPOCHS,
 	STAT_LOSSES,
 	STAT_DISTURBANCES,
-	STAT_CHANGES,
+	STAT_OPERATIONS,
 	STAT_REPLACED_CHANGES,
 	STAT_LATE_TICKS,
 	STAT_PULSES,
 	STAT_DAMAGES,
+	STAT_CUTS,
+	STAT_REWINDS,
+	STAT_CLONES,
+	STAT_SNAPSHOTS,				/* that a member received */
+	STAT_JOINS,
+	STAT_ASYNC_LOSSES,
 	N_STATISTICS
 } Statistic;
 
-/* The payload of an entry is the number of a command (register_command). */
-typedef struct Entry
+/* ----------------------------------------------------------------
+ * The consensus worker
+ * ----------------------------------------------------------------
+ */
+
+/* Payloads and snapshots are stored once for all servers, until the run ends. */
+typedef struct Snapshot
 {
-	raft_term	term;
-	int			type;
-	uint32		command;
-} Entry;
+	struct raft_snapshot_meta meta;
+	size_t		length;
+	unsigned char bytes[];		/* the document */
+} Snapshot;
 
 typedef struct Log
 {
 	struct raft_hard_state hard_state;
+	const Snapshot *snapshot;	/* NULL = none */
 	raft_index	last;
-	Entry		entries[MAX_ENTRIES];
+	struct raft_entry entries[MAX_ENTRIES];
 } Log;
 
 typedef enum PacketKind
@@ -104,7 +118,7 @@ typedef struct Packet
 	struct raft_message message;
 	union
 	{
-		Entry		entries[PACKET_ENTRIES];
+		struct raft_entry entries[PACKET_ENTRIES];
 		unsigned char pulse[PGRAFT_PULSE_MAX_BYTES];
 	}			as;
 } Packet;
@@ -116,67 +130,163 @@ typedef struct Queue
 	Packet		packets[QUEUE_PACKETS];
 } Queue;
 
-typedef struct Probe
+typedef struct Contact
 {
-	raft_time	began;
-	bool		waits;
-} Probe;
+	PgraftPolicyPeer peer;
+	raft_time	probe_began;
+	bool		probe_waits;
+} Contact;
 
-/* What a crash erases. */
-typedef struct Memory
+typedef struct Worker
 {
-	/* of the consensus worker */
 	struct raft *raft;
 	PgraftHaDocument document;
 	PgraftPolicy policy;
 	PgraftPolicyInput input;	/* its `server` is shared with PostgreSQL */
 	PgraftPolicyActions actions;
+	Contact		contacts[MAX_SERVERS];
 	raft_time	next_turn;
 	uint64		unflushed;		/* the engine's newest batch; 0 = none */
 	uint64		lease_token;
 	uint64		load_token;
 	raft_time	load_asked_at;
 	raft_index	load_index;
-	Probe		probes[MAX_SERVERS];
+	uint64		begun_epoch;	/* the newest that it knows */
+	raft_time	begun_at;
+	raft_time	vacant_at;
+} Worker;
 
-	/* of PostgreSQL */
-	raft_time	lease_until;	/* by the world's clock, like the next three */
+/* ----------------------------------------------------------------
+ * PostgreSQL and "pgraft ha"
+ * ----------------------------------------------------------------
+ */
+
+/* What one promotion has begun.  Branch 0 is the WAL of initdb, and a parent precedes its children. */
+typedef struct Branch
+{
+	int			parent;
+	uint64		fork_lsn;
+	uint32		timeline;		/* two branches can have one number */
+	uint64		tag;
+} Branch;
+
+/* All WAL of a branch and of its ancestors, up to a position. */
+typedef struct Wal
+{
+	int			branch;
+	uint64		lsn;
+} Wal;
+
+/* The files of a server. */
+typedef struct Data
+{
+	Wal			wal;			/* that it has confirmed */
+	PgraftHaWalEnd note;		/* whose WAL that is; without a position */
+	uint64		needed_lsn;		/* the data files have changes up to there */
+	uint64		intact;			/* see FAULT_DAMAGE; 0 = the first record is
+								 * lost */
+	bool		overwritten;	/* it was promoted with that damage */
+	bool		is_promoted;	/* and has not seen the checkpoint after that */
+	raft_time	checkpoint_at;	/* when that completes */
+} Data;
+
+/* Times are by the world's clock. */
+typedef struct Postgres
+{
+	bool		is_started;
+	bool		in_recovery;
+	bool		is_stopping;	/* a smart shutdown waits */
+
+	/* as a standby */
+	uint64		replayed_lsn;
+	raft_time	promoted_at;	/* when its recovery ends; 0 = not asked */
+	uint64		open_epoch;		/* of the seal */
+	PgraftHaWalEnd open_promotion;
+	uint32		upstream;
+	uint32		upstream_port;
+	bool		receives;
+	uint32		refusals;
+	raft_time	flushed_at;
+	raft_time	repair_at;		/* when its supervisor acts; 0 = not needed */
+	int			verdict;
+	uint64		verdict_epoch;
+
+	/* as a primary */
+	PgraftStandbyProgress senders[MAX_SERVERS];
+	PgraftHaSyncSet awaited;
+	bool		has_awaited;
+	uint64		first_commit;	/* end of its first commit record; 0 = none */
+	uint64		last_commit;
+	uint64		last_answered;
+	raft_time	lease_until;
 	raft_time	missed_at;
 	raft_time	alone_at;
-	raft_time	flushed_at;
-	raft_time	proposed_at;
-	uint32		proposal;		/* "pgraft ha" waits for it; 0 = none */
-	bool		proposal_sent;
-	uint64		fork_lsn;
-	uint64		confirmed[MAX_SERVERS]; /* by each standby; 0 = no connection */
+
+	/* in a switchover */
+	raft_time	checkpoint_at;
+	raft_time	paused_at;		/* of poolers; 0 = not asked */
+	raft_time	stopped_at;		/* 0 = its sessions go on */
+	raft_time	sessions_until;
+	uint64		held_lsn;
+} Postgres;
+
+typedef struct Executor
+{
+	PgraftRolePolicy policy;
+	PgraftRoleInput input;
 	PgraftSyncPolicy sync;
-} Memory;
+	raft_time	positions_at;
+	raft_time	positions_looked;
+	uint64		promotion_tag;
+	raft_time	next_turn;
+	uint64		seen_changes;
+
+	/* it waits for the first of these commands */
+	uint32		proposals[MAX_PROPOSALS];
+	int			n_proposals;
+	bool		proposal_sent;
+	raft_time	proposed_at;
+} Executor;
+
+typedef enum Membership
+{
+	ABSENT = 0,
+	JOINING,					/* it has data, and waits for its addition */
+	MEMBER,
+	REMOVED						/* it still runs, and may not know */
+} Membership;
 
 typedef struct Server
 {
 	uint32		id;
+	Membership	membership;
+	uint64		incarnation;
+	bool		is_witness;
+	bool		knows_removal;
+	PgraftAnnouncement settings;
 	raft_time	election_timeout;
+	raft_time	next_election_timeout;	/* from its next start on */
 	raft_time	clock;			/* monotonic */
 	bool		suspends;		/* a pause stops that clock */
 	raft_time	until[N_FAULTS];	/* the end of each fault */
 	unsigned int deaf_to;		/* a bit for each server */
 	unsigned int mute_to;
-	uint64		wal_epoch;
-	uint64		lsn;			/* end of its durable WAL */
-	uint64		intact;			/* see FAULT_DAMAGE */
-	bool		overwritten;	/* it was promoted with that damage */
+	raft_time	last_wal_at;	/* a shutdown sends it then; 0 = none does */
 	raft_time	stuck_for;		/* it confirms nothing to a working primary */
+	Data		data;
 	Log			log;
 	Log			durable;		/* while a batch is unflushed */
-	Memory		memory;
+
+	/* a crash erases these */
+	Worker		worker;
+	Postgres	postgres;
+	Executor	executor;
 } Server;
 
-/* Where the WAL of an epoch branches off. */
-typedef struct Fork
-{
-	uint64		base_epoch;
-	uint64		lsn;
-} Fork;
+/* ----------------------------------------------------------------
+ * The world
+ * ----------------------------------------------------------------
+ */
 
 /* The lone fault of PLAN_LOSS. */
 typedef struct Loss
@@ -189,48 +299,103 @@ typedef struct Loss
 	raft_time	replaced;
 } Loss;
 
+/* What must come of a lone operation. */
+typedef struct Outcome
+{
+	raft_time	deadline;		/* 0 = nothing is expected */
+	raft_time	not_before;		/* no epoch begins earlier */
+	uint64		epoch;			/* then; 0 = any */
+	unsigned int primaries;		/* a bit for each server that may be it */
+	raft_time	longest_pause;	/* between two commits; 0 = any */
+	bool		is_aborted;		/* the switchover has a reason for that */
+	bool		may_diverge;	/* a server may need a cut, a rewind or a
+								 * clone */
+} Outcome;
+
 typedef struct World
 {
 	uint64		random_state;
 	raft_time	now;
-	int			n_data;			/* the other servers are witnesses */
-	int			n_servers;
-	int			mode;
-	int			wanted;
-	raft_time	longest_election;
-	raft_time	failover_timeout;
-	raft_time	stall_timeout;
+	raft_time	warm_at;		/* the first fault */
+	raft_time	heal_at;		/* all faults end */
+	raft_time	end_at;
 	Plan		plan;
 	bool		damages;		/* members lose WAL during failovers */
+	bool		is_stormy;		/* faults and operations are frequent */
+	bool		ignores_leases; /* as if no clock could be trusted */
+	bool		has_archive;
+	uint64		commit_bytes;	/* of one tick */
+
+	/* settings that all servers share */
+	int			mode;
+	int			wanted;
+	uint64		maximum_lag;
+	raft_time	failover_timeout;
+	raft_time	stall_timeout;
+	raft_time	longest_election;	/* that any server has had */
+
 	Server		servers[MAX_SERVERS];
-	PgraftHaDocument first_document;
+	Branch		branches[MAX_BRANCHES];
+	int			n_branches;
 	uint32		n_commands;
 	uint64		n_tokens;
 	raft_time	next_fault;
 	raft_time	next_aim;		/* faults at each retry would hide a stall */
+	Server	   *flapping;		/* its link fails again at flap_at */
+	raft_time	flap_at;
+	raft_time	next_operation;
+	unsigned int restarts;		/* a bit for each server that awaits one */
+	Fault		trap;			/* for the target of a switchover, */
+	int			trap_phase;		/* in that phase; 0 = none */
+	int			stage;			/* of PLAN_LONG */
 
-	/* for the checks */
+	/* for the checks of safety */
 	PgraftHaDocument document;	/* the newest that any server has */
 	raft_index	applied;
-	Fork		forks[MAX_EPOCHS];
-	uint64		newest_promotion;
+	Wal			acknowledged;	/* the newest commit that must not be lost */
 	uint64		acknowledged_epoch;
-	uint64		acknowledged;
+	Wal			chosen;			/* of the newest primary, when it was chosen */
+	uint64		chosen_epoch;
+	uint64		void_below;		/* a loss was accepted in that epoch */
+	uint64		recorded_lsn;	/* that the primary has told the cluster */
+	uint64		overridden_epoch;	/* the newest that an operator has ended */
+
+	/* for the checks of progress */
 	raft_time	committed_at;
 	bool		keeps_set;		/* the disturbance must not change the sync
 								 * set */
 	Loss		loss;
-	raft_time	faults_changed;
+	Outcome		outcome;
+	raft_time	faults_changed; /* or an operator acted */
+	raft_time	phase_since;
 	raft_time	stalled_for;	/* while commits could complete */
 	raft_time	vacant_for;		/* while some primary could work */
 	raft_time	hidden_for;		/* while commits wait and nothing shows it */
+	uint64		confirmed_sum;	/* of the standbys that commits wait for */
 	raft_time	alarmed_for;	/* without a fault */
+
 	const char *violation;
 	char		trace[TRACE_LINES][160];
 	unsigned long trace_lines;
 } World;
 
 extern unsigned long statistics[N_STATISTICS];
+extern unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
+
+#define foreach_server(server, world) \
+	for (Server *server = (world)->servers; server < (world)->servers + MAX_SERVERS; server++)
+
+static inline Server *
+server_of(World *world, uint32 id)
+{
+	return &world->servers[id - 1];
+}
+
+static inline unsigned int
+bit_of(uint32 id)
+{
+	return 1u << (id - 1);
+}
 
 static inline bool
 suffers(const World *world, const Server *server, Fault fault)
@@ -238,10 +403,23 @@ suffers(const World *world, const Server *server, Fault fault)
 	return server->until[fault] > world->now;
 }
 
+/* Whether nobody listens at its ports. */
+static inline bool
+is_down(const World *world, const Server *server)
+{
+	return server->membership < MEMBER || suffers(world, server, FAULT_CRASH);
+}
+
 static inline bool
 runs(const World *world, const Server *server)
 {
-	return !suffers(world, server, FAULT_CRASH) && !suffers(world, server, FAULT_PAUSE);
+	return !is_down(world, server) && !suffers(world, server, FAULT_PAUSE);
+}
+
+static inline bool
+is_data_member(const Server *server)
+{
+	return server->membership == MEMBER && !server->is_witness;
 }
 
 static inline bool
@@ -256,29 +434,35 @@ can_write(const World *world, const Server *server)
 	return runs(world, server) && !disk_hangs(world, server) && !suffers(world, server, FAULT_FULL);
 }
 
+static inline uint64
+promoted_epoch(const Server *server)
+{
+	return server->worker.input.server.promoted_epoch;
+}
+
 static inline bool
 has_lease(const World *world, const Server *server)
 {
-	return server->memory.lease_until > world->now;
+	return promoted_epoch(server) != 0 && server->postgres.lease_until > world->now;
 }
 
-static inline Entry
-copy_entry(const struct raft_entry *entry)
+static inline bool
+has_primary(const PgraftHaDocument *document)
 {
-	Entry		copy = {entry->term, entry->type, 0};
-
-	if (entry->length > 0)
-		memcpy(&copy.command, entry->data, sizeof(copy.command));
-	return copy;
+	return document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING;
 }
 
 /* ---- ha_sim_main.c ---- */
+
+/* Returns a number in [low, high]. */
 extern uint64 draw(World *world, uint64 low, uint64 high);
+extern bool one_in(World *world, uint64 n);
 extern void trace(World *world, const char *format,...) __attribute__((format(__printf__, 2, 3)));
 
 /* ---- ha_sim_network.c ---- */
 extern void reset_network(void);
 extern bool link_is_open(const World *world, const Server *from, const Server *to);
+extern bool are_linked(const World *world, const Server *a, const Server *b);
 extern bool port_answers(const World *world, const Server *from, const Server *to);
 
 /* Returns the packet to fill.  It may be lost. */
@@ -291,38 +475,115 @@ extern void release_messages(World *world, const Server *from);
 extern const Packet *receive_packet(World *world, const Server *from, const Server *to);
 extern void close_connections(const Server *server);
 
+/* ---- ha_sim_log.c ---- */
+
+/* Frees the payloads and snapshots of the last run. */
+extern void reset_logs(void);
+
+/*
+ * Returns the number by which log entries and packets name the command.  One of kind 0 raises the
+ * cluster to its level.
+ */
+extern uint32 register_command(World *world, const PgraftHaCommand *command);
+extern const PgraftHaCommand *command_of(uint32 number);
+
+/* Returns a copy whose payload lasts until the run ends. */
+extern struct raft_entry keep_entry(const struct raft_entry *entry);
+extern const Snapshot *make_snapshot(const struct raft_snapshot_meta *meta, const PgraftHaDocument *document);
+
+/* Returns the snapshot of that entry, which some server has made. */
+extern const Snapshot *find_snapshot(raft_index index);
+
+/* Creates the engine from the server's log, and loads the document of its snapshot. */
+extern void restore_engine(World *world, Server *server);
+extern void write_batch(World *world, Server *server, const struct raft_update *update);
+extern void compact_log(World *world, Server *server);
+
 /* ---- ha_sim_worker.c ---- */
 
-/* Returns the number by which log entries and packets name the command. */
-extern uint32 register_command(World *world, const PgraftHaCommand *command);
+/* Returns a leader whose worker runs, or NULL. */
+extern Server *find_leader(World *world);
+
+/* Proposes the command, or sends it to the leader.  Returns false if there is none. */
+extern bool send_command(World *world, Server *server, uint32 number);
 extern void stop_worker(Server *server);
 extern void run_worker(World *world, Server *server);
 
-/* ---- ha_sim_servers.c ---- */
+/* ---- ha_sim_postgres.c ---- */
 
-/* Returns how much WAL of `epoch` there is in the WAL that ends at (wal_epoch, lsn). */
-extern uint64 wal_of_epoch(const World *world, uint64 wal_epoch, uint64 lsn, uint64 epoch);
+/* Returns the same WAL up to `lsn`. */
+extern Wal wal_up_to(const World *world, Wal wal, uint64 lsn);
+
+/* Returns up to where two WALs are the same. */
+extern uint64 common_wal(const World *world, Wal a, Wal b);
+extern bool contains_wal(const World *world, Wal whole, Wal part);
+
+/* Returns the WAL that the server can read. */
+extern Wal readable_wal(const World *world, const Server *server);
+
+/* Returns the server's note, or that of a newer promotion whose WAL it has (src/ha/timeline.c). */
+extern PgraftHaWalEnd recognize_wal(const World *world, const PgraftHaDocument *document, const Server *server);
 extern bool can_receive(const World *world, const Server *primary, const Server *standby);
-extern bool follows(const Server *standby, uint64 epoch);
 
 /* Returns the primary of the newest epoch if it runs and has a lease. */
 extern Server *serving_primary(World *world);
-extern void form_cluster(World *world);
-extern void run_servers(World *world);
+
+/* Ends recovery on a new branch. */
+extern void promote_server(World *world, Server *server);
+
+/* Replaces the server's data by the source's. */
+extern void copy_data(World *world, Server *server, const Server *source);
+
+/* Stops the server in order, for that long. */
+extern void shut_down(World *world, Server *server, raft_time length);
+extern void send_last_wal(World *world, Server *server);
+extern void run_postgres(World *world, Server *server);
+
+/* ---- ha_sim_executor.c ---- */
+extern void run_executor(World *world, Server *server);
+
+/* The worker has applied that command. */
+extern void end_proposal(World *world, Server *server, uint32 number);
 
 /* ---- ha_sim_faults.c ---- */
 extern void begin_fault(World *world, Server *server, Fault fault, raft_time length);
 extern void end_faults(World *world);
+
+/* Returns a server that exists, and often the primary. */
+extern Server *draw_server(World *world);
 extern void aim_at_command(World *world, const PgraftHaCommand *command);
+extern void aim_at_decision(World *world, const Server *leader);
+extern void aim_at_promotion(World *world, Server *server);
 extern void inject_faults(World *world);
 
-/* ---- ha_sim_check.c ---- */
+/* ---- ha_sim_operator.c ---- */
+
+/* Gives the server the settings of a new member. */
+extern void draw_settings(World *world, Server *server);
+
+/* Called when the first server has applied that configuration. */
+extern void follow_config(World *world, const struct raft_config *config);
+extern void operate(World *world);
+
+/* ---- ha_sim_safety.c ---- */
+
+/* Whether the member would report in a failover. */
+extern bool can_report(const World *world, const Server *server);
+
+/* Applies a command that no server has applied before to the world's document. */
 extern void check_command(World *world, const PgraftHaCommand *command);
-extern void check_decision(World *world, const Server *server);
-extern void check_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCommand *command);
+extern void check_sync_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCommand *command);
 extern void check_promotion(World *world, const Server *server);
+extern void check_following(World *world, const Server *server, const PgraftHaEpoch *promotion);
+extern void check_rewind(World *world, const Server *server, const Server *source);
 extern void check_commit(World *world, const Server *primary, uint64 lsn);
+extern void check_safety(World *world);
+
+/* ---- ha_sim_progress.c ---- */
+extern void check_epoch(World *world);
+extern void check_decision(World *world, const Server *server);
+extern void check_action(World *world, const Server *server, const PgraftRoleAction *action);
 extern void check_admission(World *world, const Server *server, PgraftAdmit admit);
-extern void check_tick(World *world);
+extern void check_progress(World *world);
 
 #endif							/* HA_SIM_H */

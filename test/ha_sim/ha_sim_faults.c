@@ -10,11 +10,11 @@
 #include "ha_sim.h"
 
 #define EVERYBODY ((1u << MAX_SERVERS) - 1)
-#define SETTLE_MS 8000			/* between two lone faults */
 
 static const char *const fault_names[N_FAULTS] = {
 	"crash", "pause", "paused worker", "cut link", "hung disk", "hung WAL disk", "full disk",
-	"hung postmaster", "blocked port", "hung walreceiver", "slow disk", "refused connection", "damaged WAL"
+	"hung postmaster", "blocked port", "hung walreceiver", "slow disk", "refused connection",
+	"paused replay", "removed WAL", "damaged WAL"
 };
 
 void
@@ -24,7 +24,12 @@ begin_fault(World *world, Server *server, Fault fault, raft_time length)
 	server->until[fault] = world->now + length;
 	world->faults_changed = world->now;
 	if (fault == FAULT_CRASH)
+	{
 		stop_worker(server);
+		memset(&server->postgres, 0, sizeof(server->postgres));
+		memset(&server->executor, 0, sizeof(server->executor));
+		server->last_wal_at = 0;
+	}
 	else if (fault == FAULT_PAUSE)
 		server->suspends = draw(world, 0, 2) == 0;
 	else if (fault == FAULT_LINK)
@@ -32,7 +37,7 @@ begin_fault(World *world, Server *server, Fault fault, raft_time length)
 		unsigned int some = draw(world, 0, 1) == 0 ? EVERYBODY : (unsigned int) draw(world, 1, EVERYBODY);
 		uint64		way = world->plan == PLAN_LOSS ? 0 : draw(world, 0, 2);
 
-		some = (world->plan == PLAN_LOSS ? EVERYBODY : some) & ~(1u << (server->id - 1));
+		some = (world->plan == PLAN_LOSS ? EVERYBODY : some) & ~bit_of(server->id);
 		server->deaf_to = way != 1 ? some : 0;
 		server->mute_to = way != 2 ? some : 0;
 		trace(world, "server %u: deaf to 0x%x, mute to 0x%x", server->id, server->deaf_to, server->mute_to);
@@ -43,45 +48,56 @@ void
 end_faults(World *world)
 {
 	trace(world, "all faults end");
-	for (int i = 0; i < world->n_servers; i++)
+	foreach_server(server, world)
+	{
 		for (int fault = 0; fault < N_FAULTS; fault++)
-			world->servers[i].until[fault] = Min(world->servers[i].until[fault], world->now);
+			server->until[fault] = Min(server->until[fault], Max(world->now, server->last_wal_at + TICK_MS));
+	}
 	world->faults_changed = world->now;
-	world->next_fault = world->now + SETTLE_MS;
+	world->next_fault = world->next_operation = world->now + SETTLE_MS;
 }
 
-static Server *
+Server *
 draw_server(World *world)
 {
-	uint32		primary = world->document.primary;
+	Server	   *server;
 
-	if (primary != 0 && draw(world, 0, 2) == 0)
-		return &world->servers[primary - 1];
-	return &world->servers[draw(world, 1, (uint64) world->n_servers) - 1];
+	if (world->document.primary != 0 && one_in(world, 3))
+		return server_of(world, world->document.primary);
+	do
+		server = server_of(world, (uint32) draw(world, 1, MAX_SERVERS));
+	while (server->membership < MEMBER);
+	return server;
 }
 
 /* None of these is a reason to change the sync set. */
 static void
 disturb_all(World *world)
 {
+	Server	   *primary = server_of(world, world->document.primary);
 	uint64		kind = draw(world, world->failover_timeout == 0 ? 2 : 0, 4);
 	raft_time	pause = draw(world, 2400, 2500);
+	bool		is_first = true;
 
-	if (kind == 2)
-		begin_fault(world, &world->servers[0], FAULT_WAL, 4500);
-	for (int i = kind == 0 ? 0 : 1; i < world->n_servers; i++)
+	if (kind == 0)
+		begin_fault(world, primary, FAULT_PAUSE, pause);
+	else if (kind == 2)
+		begin_fault(world, primary, FAULT_WAL, 4500);
+	foreach_server(server, world)
 	{
-		Server	   *server = &world->servers[i];
+		if (server == primary || server->membership != MEMBER)
+			continue;
 
 		/* it is silent for long, but mostly while the primary has no lease */
-		if (kind == 1 && i == 1)
+		if (kind == 1 && is_first)
 			begin_fault(world, server, FAULT_RECEIVER, pause + 800);
+		is_first = false;
 		if (kind <= 1)
 			begin_fault(world, server, FAULT_PAUSE, pause);
 		else if (kind == 3)
 			begin_fault(world, server, FAULT_SLOW, 4500);
 		else if (kind == 4)
-			begin_fault(world, server, FAULT_CUT, world->servers[0].election_timeout / 5);
+			begin_fault(world, server, FAULT_CUT, primary->election_timeout / 5);
 	}
 	world->next_fault = world->now + SETTLE_MS;
 }
@@ -124,8 +140,8 @@ lose_primary(World *world)
 		loss->timeout = world->stall_timeout << world->document.strikes;
 	else
 		loss->timeout = world->failover_timeout << world->document.strikes;
-	begin_fault(world, loss->victim, loss->fault, RUN_MS);
-	world->next_fault = RUN_MS;
+	begin_fault(world, loss->victim, loss->fault, NEVER);
+	world->next_fault = NEVER;
 }
 
 /* A change takes so little time that faults at random times seldom meet one. */
@@ -134,34 +150,32 @@ interrupt_change(World *world)
 {
 	Server	   *primary = serving_primary(world);
 
-	if (primary == NULL || world->document.next_sync.n == 0 || primary->memory.proposal == 0 ||
-		primary->memory.proposal_sent || draw(world, 0, 2) != 0)
+	if (primary == NULL || world->document.next_sync.n == 0 || primary->executor.n_proposals == 0 ||
+		primary->executor.proposal_sent || !one_in(world, 3))
 		return;
 
 	/* the proposal is lost, as when the leader changes */
-	primary->memory.proposal_sent = true;
-	if (draw(world, 0, 2) == 0)
+	primary->executor.proposal_sent = true;
+	if (one_in(world, 3))
 		begin_fault(world, primary, FAULT_CRASH, draw(world, 100, 8000));
-	for (int i = 0; i < world->n_data; i++)
-		if (draw(world, 0, 2) == 0)
-		{
-			Fault		fault = draw(world, 0, 1) == 0 ? FAULT_RECEIVER : FAULT_CUT;
+	foreach_server(server, world)
+	{
+		Fault		fault = one_in(world, 2) ? FAULT_RECEIVER : FAULT_CUT;
 
-			begin_fault(world, &world->servers[i], fault, draw(world, 2000, 12000));
-		}
+		if (is_data_member(server) && one_in(world, 3))
+			begin_fault(world, server, fault, draw(world, 2000, 12000));
+	}
 }
 
 /* The standbys that a change keeps hang, and those that it drops return. */
 static void
 reverse_change(World *world, const PgraftHaSyncSet *next)
 {
-	for (int i = 0; i < world->n_data; i++)
+	foreach_server(server, world)
 	{
-		Server	   *server = &world->servers[i];
-
 		if (pgraft_ha_set_contains(next, server->id))
 			begin_fault(world, server, FAULT_RECEIVER, 8000);
-		else
+		else if (server->last_wal_at == 0)
 			memset(server->until, 0, sizeof(server->until));
 	}
 	world->next_fault = world->next_aim = world->now + 8000;
@@ -173,7 +187,7 @@ interrupt_failover(World *world, uint32 chosen)
 {
 	Fault		fault = world->document.phase == PGRAFT_HA_ASSIGNED ? FAULT_POSTMASTER : FAULT_PAUSE;
 
-	begin_fault(world, &world->servers[chosen - 1], fault, 25000);
+	begin_fault(world, server_of(world, chosen), fault, one_in(world, 2) ? 25000 : 50000);
 	world->next_fault = world->now + 20000;
 }
 
@@ -181,18 +195,30 @@ interrupt_failover(World *world, uint32 chosen)
 static void
 damage_wal(World *world)
 {
-	Server	   *victim = &world->servers[0];
+	Server	   *victim = world->document.primary != 0 ? server_of(world, world->document.primary) : NULL;
+	uint64		lsn;
 
-	for (int i = 0; i < world->n_data; i++)
-		if (world->document.primary != 0 ? world->servers[i].id == world->document.primary :
-			runs(world, &world->servers[i]) && world->servers[i].lsn > victim->lsn)
-			victim = &world->servers[i];
-	if (suffers(world, victim, FAULT_DAMAGE) || victim->memory.input.server.promoted_epoch != 0)
+	foreach_server(server, world)
+	{
+		if (world->document.primary == 0 && is_data_member(server) && runs(world, server) &&
+			(victim == NULL || server->data.wal.lsn > victim->data.wal.lsn))
+			victim = server;
+	}
+	if (victim == NULL || suffers(world, victim, FAULT_DAMAGE) || victim->data.is_promoted ||
+		(victim->postgres.is_started && !victim->postgres.in_recovery))
 		return;
-	victim->intact = victim->lsn - draw(world, 1, Min(victim->lsn - 1, 5000));
-	victim->overwritten = false;
+	lsn = victim->data.wal.lsn;
+	victim->data.intact = one_in(world, 5) ? 0 : lsn - draw(world, 1, Min(lsn - 1, 50 * world->commit_bytes));
+	if (one_in(world, 3))
+		begin_fault(world, victim, FAULT_CRASH, draw(world, 100, 600));
 	begin_fault(world, victim, FAULT_DAMAGE, draw(world, 1000, 15000));
 	statistics[STAT_DAMAGES]++;
+}
+
+static bool
+may_inject(const World *world)
+{
+	return world->now >= world->warm_at && world->now < world->heal_at;
 }
 
 /* Called when the first server has applied the command. */
@@ -201,44 +227,117 @@ aim_at_command(World *world, const PgraftHaCommand *command)
 {
 	const PgraftHaDocument *document = &world->document;
 
-	if (world->damages && document->phase != PGRAFT_HA_STEADY && world->now >= WARM_MS &&
-		world->now < HEAL_MS && draw(world, 0, 5) == 0)
-		damage_wal(world);
-	if (world->plan != PLAN_AIMED || world->now < Max(WARM_MS, world->next_aim) || world->now >= HEAL_MS ||
-		draw(world, 0, 3) != 0)
+	if (!may_inject(world))
+		return;
+	if ((world->plan != PLAN_AIMED && !world->is_stormy) || world->now < world->next_aim ||
+		!one_in(world, world->is_stormy ? 12 : 4))
 		return;
 	if (command->kind == PGRAFT_HA_SYNC_BEGIN && document->next_sync.n > 0)
 		reverse_change(world, &document->next_sync);
-	else if (document->phase == PGRAFT_HA_ASSIGNED)
+	else if (document->phase == PGRAFT_HA_ASSIGNED && world->plan == PLAN_AIMED)
 		interrupt_failover(world, document->primary);
 	else if (document->successor != 0)
 		interrupt_failover(world, document->successor);
+}
+
+/* A silent primary is back for a moment just when the leader gives it up, and the commit is slow. */
+void
+aim_at_decision(World *world, const Server *leader)
+{
+	const PgraftHaCommand *command = &leader->worker.actions.command;
+	Server	   *primary;
+
+	if (!may_inject(world) || world->plan > PLAN_CHAOS || command->kind != PGRAFT_HA_BEGIN_EPOCH ||
+		command->as.begin_epoch.cause < PGRAFT_HA_CAUSE_NOT_PROMOTED || !one_in(world, 3))
+		return;
+	primary = server_of(world, leader->worker.document.primary);
+	for (Fault fault = FAULT_PAUSE; fault <= FAULT_LINK; fault++)
+		primary->until[fault] = Min(primary->until[fault], world->now);
+	world->flapping = primary;
+	world->flap_at = world->now + draw(world, 2, 15) * TICK_MS;
+	foreach_server(server, world)
+	{
+		if (server != leader && server->membership == MEMBER && !suffers(world, server, FAULT_DISK))
+			begin_fault(world, server, FAULT_DISK, world->flap_at - world->now + 2 * TICK_MS);
+	}
+}
+
+/* A server fails right after its promotion, so that nobody hears of that. */
+void
+aim_at_promotion(World *world, Server *server)
+{
+	if (may_inject(world) && world->plan <= PLAN_CHAOS && one_in(world, 5))
+		begin_fault(world, server, one_in(world, 2) ? FAULT_CRASH : FAULT_LINK, draw(world, 100, 6000));
+}
+
+/* Proposes a recent command of a server again, as if it had been delayed on its way. */
+static void
+repeat_command(World *world)
+{
+	Server	   *leader = find_leader(world);
+	uint32		number = world->n_commands - (uint32) draw(world, 0, Min(world->n_commands - 1, 30));
+
+	switch (command_of(number)->kind)
+	{
+		case PGRAFT_HA_MEMBER:
+		case PGRAFT_HA_REPORT:
+		case PGRAFT_HA_PROMOTED:
+		case PGRAFT_HA_SYNC_BEGIN:
+		case PGRAFT_HA_SYNC_END:
+		case PGRAFT_HA_SWITCHOVER:
+		case PGRAFT_HA_SWITCHOVER_TARGET:
+		case PGRAFT_HA_SWITCHOVER_ABORT:
+		case PGRAFT_HA_DRAINED:
+		case PGRAFT_HA_DEMOTED:
+		case PGRAFT_HA_POSITIONS:
+		case PGRAFT_HA_ACCEPT_LAG:
+		case PGRAFT_HA_RESIGN:
+		case PGRAFT_HA_PROBLEMS:
+		case PGRAFT_HA_LIMITS:
+		case PGRAFT_HA_AILMENT:
+		case PGRAFT_HA_TIMEOUTS:
+		case PGRAFT_HA_OUTAGE:
+			if (leader != NULL)
+				(void) send_command(world, leader, number);
+			break;
+		default:
+			break;
+	}
 }
 
 static void
 begin_any_fault(World *world)
 {
 	Server	   *server = draw_server(world);
-	Fault		fault = (Fault) draw(world, 0, FAULT_CUT);
+	Fault		fault = (Fault) draw(world, 0, FAULT_REMOVED_WAL);
+	raft_time	longest = one_in(world, 2) ? 3000 : 25000;
 
-	if (world->plan == PLAN_AIMED && draw(world, 0, 3) != 0)
-		fault = draw(world, 0, 3) == 0 ? FAULT_CRASH : (Fault) draw(world, FAULT_RECEIVER, FAULT_CUT);
-	begin_fault(world, server, fault, draw(world, 100, draw(world, 0, 1) == 0 ? 3000 : 25000));
-	world->next_fault = world->now + draw(world, 0, draw(world, 0, 1) == 0 ? 1500 : 12000);
+	if ((world->plan == PLAN_AIMED || world->is_stormy) && !one_in(world, 4))
+		fault = one_in(world, 4) ? FAULT_CRASH : one_in(world, 4) ? FAULT_LINK :
+			(Fault) draw(world, FAULT_RECEIVER, FAULT_CUT);
+	begin_fault(world, server, fault, draw(world, 100, world->is_stormy ? longest / 4 : longest));
+	world->next_fault = world->now + draw(world, 0, world->is_stormy || one_in(world, 2) ? 1500 : 12000);
 }
 
 void
 inject_faults(World *world)
 {
-	if (world->now == HEAL_MS)
+	if (world->now == world->heal_at)
 	{
 		world->loss.victim = NULL;
 		end_faults(world);
 	}
-	if (world->now < WARM_MS || world->now >= HEAL_MS)
+	if (!may_inject(world) || world->plan >= PLAN_OPERATOR)
 		return;
-	if (world->plan == PLAN_AIMED && world->now >= world->next_aim)
+	if (world->now == world->flap_at)
+		begin_fault(world, world->flapping, FAULT_LINK, draw(world, 1000, 5000));
+	if (world->damages && world->document.phase != PGRAFT_HA_STEADY && world->now <= world->phase_since + 3 * TICK_MS &&
+		one_in(world, 12))
+		damage_wal(world);
+	if ((world->plan == PLAN_AIMED || world->is_stormy) && world->now >= world->next_aim)
 		interrupt_change(world);
+	if (world->plan == PLAN_CHAOS && one_in(world, world->document.phase == PGRAFT_HA_STEADY ? 50 : 10))
+		repeat_command(world);
 	if (world->now < world->next_fault)
 		return;
 	if (world->plan == PLAN_LOSS)
@@ -247,7 +346,7 @@ inject_faults(World *world)
 		begin_any_fault(world);
 	else
 	{
-		world->keeps_set = draw(world, 0, 2) == 0;
+		world->keeps_set = one_in(world, 3);
 		if (world->keeps_set)
 			disturb_all(world);
 		else

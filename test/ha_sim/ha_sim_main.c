@@ -11,22 +11,34 @@
  */
 #include "ha_sim.h"
 
-#define SEEDS_FOR_STATISTICS 100
+#define SEEDS_FOR_STATISTICS 400	/* so many must exercise everything */
+#define LONG_SEEDS 100
 
 unsigned long statistics[N_STATISTICS];
+unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
 
 static const char *const statistic_names[N_STATISTICS] = {
-	"commits", "failovers", "resignations", "losses", "disturbances", "changes", "replaced_changes",
-	"late_ticks", "pulses", "damages"
+	"commits", "epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
+	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses"
+};
+
+/* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
+static const Plan plans[] = {
+	PLAN_RANDOM, PLAN_AIMED, PLAN_CALM, PLAN_LOSS, PLAN_OPERATOR, PLAN_CHAOS, PLAN_CHAOS
 };
 static unsigned long passed = 0;
 
-/* Returns a number in [low, high]. */
 uint64
 draw(World *world, uint64 low, uint64 high)
 {
 	world->random_state = world->random_state * UINT64CONST(6364136223846793005) + 1;
 	return low + (world->random_state >> 33) % (high - low + 1);
+}
+
+bool
+one_in(World *world, uint64 n)
+{
+	return draw(world, 1, n) == 1;
 }
 
 void
@@ -41,27 +53,113 @@ trace(World *world, const char *format,...)
 	va_end(args);
 }
 
+/* Draws the settings of the cluster, and how hard the run is. */
 static void
-draw_cluster(World *world)
+draw_world(World *world, int n_data)
 {
-	bool		is_uniform = draw(world, 0, 1) == 0;
+	static const int older_levels[] = {0, PGRAFT_SINCE_PATIENCE - 1, PGRAFT_LEVEL - 1};
+	bool		has_faults = world->plan <= PLAN_CHAOS;
+	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS || world->plan == PLAN_LONG;
 
-	world->n_data = (int) draw(world, 2, MAX_SERVERS);
-	world->n_servers = world->n_data + (world->n_data % 2 == 0 ? (int) draw(world, 0, 1) : 0);
-	if (world->plan == PLAN_LOSS)
-		world->n_servers = Max(world->n_servers, 3);
-	world->mode = draw(world, 0, 1) == 0 ? PGRAFT_HA_STRICT : PGRAFT_HA_QUORUM;
-	world->wanted = draw(world, 0, 1) == 0 ? 1 : world->n_data / 2;
-	world->failover_timeout = draw(world, 0, 2) == 0 ? 0 : 3000;
-	world->stall_timeout = draw(world, 0, 1) == 0 ? 5000 : 10000;
-	for (int i = 0; i < world->n_servers; i++)
+	world->damages = has_faults && one_in(world, 3);
+	world->is_stormy = world->plan == PLAN_CHAOS && one_in(world, 2);
+	world->ignores_leases = has_faults && one_in(world, 4);
+	world->has_archive = world->plan == PLAN_LONG || one_in(world, 4);
+	world->commit_bytes = one_in(world, 4) ? 100000 : 100;
+	world->mode = (int) draw(world, PGRAFT_HA_QUORUM, is_measured ? PGRAFT_HA_STRICT : PGRAFT_HA_ASYNC);
+	world->wanted = world->plan == PLAN_LONG || one_in(world, 2) ? 1 : n_data / 2;
+	world->maximum_lag = world->commit_bytes * draw(world, 0, 200);
+	world->failover_timeout = one_in(world, 3) ? 0 : 3000;
+	world->stall_timeout = one_in(world, 2) ? 5000 : 10000;
+	world->document.level = !is_measured && one_in(world, 3) ? older_levels[draw(world, 0, 2)] : PGRAFT_LEVEL;
+}
+
+/* All servers begin as standbys with the WAL of initdb, and a snapshot that has the members. */
+static void
+form_cluster(World *world)
+{
+	static struct raft_snapshot_meta first;
+	int			n_data = (int) draw(world, world->plan == PLAN_LONG ? 3 : 2, world->plan == PLAN_CHAOS ? 5 : MAX_SERVERS);
+	int			n_servers = n_data + (n_data % 2 == 0 && (world->plan == PLAN_LOSS || one_in(world, 2)));
+	raft_time	uniform = one_in(world, 2) ? 1000 : 0;
+
+	draw_world(world, n_data);
+	if (world->plan == PLAN_CHAOS && world->document.level == PGRAFT_LEVEL && one_in(world, 4))
+		uniform = 8000;
+	memset(&first, 0, sizeof(first));
+	first.index = first.term = first.config.index = 1;
+	world->branches[world->n_branches++].timeline = 1;
+	for (int i = 0; i < MAX_SERVERS; i++)
 	{
-		world->servers[i].election_timeout = is_uniform ? 1000 : draw(world, 6, 20) * 100;
-		world->longest_election = Max(world->longest_election, world->servers[i].election_timeout);
+		Server	   *server = &world->servers[i];
+		struct raft_member *member = &first.config.members[i];
+
+		server->id = (uint32) i + 1;
+		server->clock = draw(world, 10000, 1000000);
+		if (i >= n_servers)
+			continue;
+		server->membership = MEMBER;
+		server->is_witness = i >= n_data;
+		server->next_election_timeout = uniform != 0 ? uniform : draw(world, 6, 20) * 100;
+		world->longest_election = Max(world->longest_election, server->next_election_timeout);
+		server->log.hard_state.term = server->log.hard_state.commit = server->log.last = 1;
+		server->data.needed_lsn = server->data.wal.lsn = 1000;
+		draw_settings(world, server);
+		first.config.n_members++;
+		member->id = server->id;
+		member->incarnation = server->incarnation = 1;
+		member->role = member->target_role = server->is_witness ? RAFT_WITNESS : RAFT_VOTER;
+		member->port = 7000;
+		strlcpy(member->address, "host", sizeof(member->address));
 	}
-	pgraft_ha_document_init(&world->document);
-	world->document.level = world->plan <= PLAN_AIMED && draw(world, 0, 2) == 0 ?
-		PGRAFT_SINCE_PATIENCE - 1 : PGRAFT_LEVEL;
+	for (int i = 0; i < n_servers; i++)
+		world->servers[i].log.snapshot = make_snapshot(&first, &world->document);
+	world->warm_at = Max(SETTLE_MS, 3 * world->longest_election);
+	world->heal_at = world->warm_at + (world->plan == PLAN_LONG ? 1000000 : world->plan == PLAN_OPERATOR ? 100000 : 62000);
+	world->end_at = world->heal_at + (world->plan <= PLAN_CHAOS ? 20000 + 8 * world->longest_election : 2 * SETTLE_MS);
+}
+
+static void
+run_tick(World *world)
+{
+	inject_faults(world);
+	operate(world);
+	foreach_server(server, world)
+	{
+		if (!server->suspends || !suffers(world, server, FAULT_PAUSE))
+			server->clock += TICK_MS;
+	}
+	foreach_server(server, world)
+	{
+		send_last_wal(world, server);
+		if (runs(world, server))
+			run_worker(world, server);
+		if (runs(world, server) && !server->is_witness)
+			run_postgres(world, server);
+		if (runs(world, server) && !server->is_witness)
+			run_executor(world, server);
+	}
+	check_safety(world);
+	check_progress(world);
+}
+
+static void
+describe_failure(World *world, unsigned long seed)
+{
+	for (unsigned long i = world->trace_lines - Min(world->trace_lines, TRACE_LINES); i < world->trace_lines; i++)
+		puts(world->trace[i % TRACE_LINES]);
+	foreach_server(server, world)
+	{
+		if (server->membership >= MEMBER)
+			printf("server %u%s%s: election timeout %lu, role %d, WAL of epoch %lu up to %lu on timeline %u\n",
+				   server->id, server->is_witness ? ", witness" : "", server->membership == REMOVED ? ", removed" : "",
+				   server->election_timeout, server->executor.input.role, server->data.note.epoch,
+				   server->data.wal.lsn, world->branches[server->data.wal.branch].timeline);
+	}
+	printf("plan %d, mode %s, %d wanted, level %d, failover timeout %lu, stall timeout %lu, %s at %lu ms\n",
+		   world->plan, pgraft_ha_mode_name(world->mode), world->wanted, world->document.level,
+		   world->failover_timeout, world->stall_timeout, pgraft_ha_phase_name(world->document.phase), world->now);
+	printf("seed %lu: %s\n%lu passed, 1 failed\n", seed, world->violation, passed);
 }
 
 static void
@@ -71,33 +169,41 @@ run_seed(unsigned long seed)
 
 	memset(&world, 0, sizeof(world));
 	world.random_state = seed * UINT64CONST(0x9e3779b97f4a7c15);
-	world.plan = (Plan) (seed % (PLAN_LOSS + 1));
-	world.damages = world.plan <= PLAN_AIMED && seed % 3 == 0;
-	draw_cluster(&world);
+	world.plan = seed % LONG_SEEDS == 0 ? PLAN_LONG : plans[seed % lengthof(plans)];
+	reset_network();
+	reset_logs();
 	form_cluster(&world);
-	for (world.now = TICK_MS; world.now < RUN_MS && world.violation == NULL; world.now += TICK_MS)
+	for (world.now = TICK_MS; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
+		run_tick(&world);
+	if (world.violation != NULL)
 	{
-		inject_faults(&world);
-		run_servers(&world);
+		describe_failure(&world, seed);
+		exit(1);
 	}
-	for (int i = 0; i < world.n_servers; i++)
-		stop_worker(&world.servers[i]);
-	if (world.violation == NULL)
+	foreach_server(server, &world)
+		stop_worker(server);
+	passed++;
+}
+
+/* Prints how often each event and each command happened.  Returns how many never did. */
+static int
+print_statistics(void)
+{
+	int			missing = 0;
+
+	for (int i = 0; i < N_STATISTICS; i++)
 	{
-		passed++;
-		return;
+		printf("%s=%lu%c", statistic_names[i], statistics[i], i + 1 < N_STATISTICS ? ' ' : '\n');
+		missing += statistics[i] == 0;
 	}
-	for (unsigned long i = world.trace_lines - Min(world.trace_lines, TRACE_LINES);
-		 i < world.trace_lines; i++)
-		puts(world.trace[i % TRACE_LINES]);
-	printf("%d servers, %d with data, mode %s, %d wanted, level %d, at %lu ms\n",
-		   world.n_servers, world.n_data,
-		   pgraft_ha_mode_name(world.mode), world.wanted, world.document.level, (unsigned long) world.now);
-	printf("failover timeout %lu, stall timeout %lu, election timeouts", world.failover_timeout, world.stall_timeout);
-	for (int i = 0; i < world.n_servers; i++)
-		printf(" %lu", world.servers[i].election_timeout);
-	printf("\nseed %lu: %s\n%lu passed, 1 failed\n", seed, world.violation, passed);
-	exit(1);
+	printf("commands:");
+	for (int kind = PGRAFT_HA_MEMBER; kind <= PGRAFT_HA_LAST_KIND; kind++)
+	{
+		printf(" %s=%lu", pgraft_ha_command_name(kind), applied_commands[kind]);
+		missing += applied_commands[kind] == 0;
+	}
+	putchar('\n');
+	return missing;
 }
 
 static void
@@ -122,7 +228,7 @@ main(int argc, char **argv)
 {
 	unsigned long seeds = 200;
 	unsigned long first = 1;
-	int			missing = 0;
+	int			missing;
 
 	for (int i = 1; i < argc; i += 2)
 	{
@@ -140,11 +246,11 @@ main(int argc, char **argv)
 	}
 	for (unsigned long i = 0; i < seeds; i++)
 		run_seed(first + i);
-	for (int i = 0; i < N_STATISTICS; i++)
-	{
-		printf("%s=%lu%c", statistic_names[i], statistics[i], i + 1 < N_STATISTICS ? ' ' : '\n');
-		missing += seeds >= SEEDS_FOR_STATISTICS && statistics[i] == 0;
-	}
+	missing = print_statistics();
+	if (seeds < SEEDS_FOR_STATISTICS)
+		missing = 0;
+	else if (missing > 0)
+		puts("what has the count 0 was not exercised");
 	printf("%lu passed, %d failed\n", passed, missing);
 	return missing > 0;
 }

@@ -52,17 +52,22 @@ link_is_open(const World *world, const Server *from, const Server *to)
 }
 
 bool
+are_linked(const World *world, const Server *a, const Server *b)
+{
+	return link_is_open(world, a, b) && link_is_open(world, b, a);
+}
+
+bool
 port_answers(const World *world, const Server *from, const Server *to)
 {
 	return runs(world, to) && !suffers(world, to, FAULT_PORT) && !suffers(world, to, FAULT_POSTMASTER) &&
-		link_is_open(world, from, to) && link_is_open(world, to, from);
+		are_linked(world, from, to);
 }
 
 Packet *
 send_packet(World *world, const Server *from, raft_id to, PacketKind kind)
 {
-	Packet	   *packet = suffers(world, &world->servers[to - 1], FAULT_CRASH) ? &lost :
-		append(&links[from->id - 1][to - 1]);
+	Packet	   *packet = is_down(world, server_of(world, to)) ? &lost : append(&links[from->id - 1][to - 1]);
 
 	packet->kind = kind;
 	return packet;
@@ -80,7 +85,11 @@ send_messages(World *world, const Server *from, const struct raft_message *messa
 		packet->kind = PACKET_RAFT;
 		packet->message = messages[i];
 		for (size_t j = 0; j < messages[i].n_entries; j++)
-			packet->as.entries[j] = copy_entry(&messages[i].entries[j]);
+			packet->as.entries[j] = keep_entry(&messages[i].entries[j]);
+		if (messages[i].snapshot != NULL)
+			packet->message.snapshot = &find_snapshot(messages[i].snapshot->index)->meta;
+		if (messages[i].chunk != NULL)
+			packet->message.chunk = find_snapshot(messages[i].snapshot->index)->bytes + messages[i].offset;
 	}
 }
 

@@ -10,123 +10,78 @@
  *-------------------------------------------------------------------------
  */
 #include "ha_sim.h"
-#include "plain_allocator.h"
 
-#define HEARTBEAT_MS 100
+#define CATCH_UP_MS 200			/* between two questions */
 #define PROBE_CALM_MS 2000
 #define PROBE_ALARMED_MS 200
 #define PROBE_WAIT_MS 500
 #define TOKENS_PER_ASKER (MAX_SERVERS + 1)	/* a token's remainder is the
 											 * asker's id */
 
-static PgraftHaCommand commands[MAX_COMMANDS];
-
-uint32
-register_command(World *world, const PgraftHaCommand *command)
-{
-	unsigned char bytes[PGRAFT_HA_COMMAND_MAX];
-	PgraftHaCommand copy = *command;
-
-	copy.level = world->document.level;
-	if (world->n_commands + 1 == MAX_COMMANDS)
-		world->violation = "calm: too many commands are proposed";
-	else if (!pgraft_ha_command_decode(&commands[++world->n_commands], bytes,
-									   pgraft_ha_command_encode(&copy, bytes)))
-		world->violation = "safety: a command cannot be decoded";
-	return world->n_commands;
-}
-
-static struct raft_entry
-expand_entry(const Entry *entry, raft_index index)
-{
-	struct raft_entry result = {index, entry->term, entry->type, 0, NULL};
-
-	if (entry->command != 0)
-	{
-		result.length = sizeof(entry->command);
-		result.data = (const unsigned char *) &entry->command;
-	}
-	return result;
-}
-
-static int
-read_entries(void *context, raft_index first, size_t max_entries, size_t max_bytes,
-			 struct raft_entry *entries, size_t *n_read)
-{
-	(void) max_entries;
-	(void) max_bytes;
-	entries[0] = expand_entry(&((Server *) context)->log.entries[first], first);
-	*n_read = 1;
-	return RAFT_OK;
-}
-
-/* All members begin with one snapshot, which has the first document. */
 static void
 start_worker(World *world, Server *server)
 {
-	struct raft_callbacks callbacks = {.context = server, .read_entries = read_entries};
-	struct raft_params params = {.id = server->id, .incarnation = 1, .seed = draw(world, 1, 1000000)};
-	struct raft_snapshot_meta first = {.index = 1, .term = 1, .config = {.index = 1}};
-	Memory	   *memory = &server->memory;
-	bool		good;
+	Worker	   *worker = &server->worker;
 
-	for (int i = 0; i < world->n_servers; i++)
-	{
-		struct raft_member *member = &first.config.members[first.config.n_members++];
-
-		member->id = world->servers[i].id;
-		member->incarnation = 1;
-		member->role = member->target_role = i < world->n_data ? RAFT_VOTER : RAFT_WITNESS;
-		if (member->id != server->id)
-			memory->input.peers[memory->input.n_peers++].id = member->id;
-	}
-	raft_params_default(&params);
-	params.election_timeout_ms = memory->input.election_timeout = server->election_timeout;
-	params.heartbeat_interval_ms = memory->input.heartbeat_interval = HEARTBEAT_MS;
-	params.max_message_entries = PACKET_ENTRIES;
-	good = raft_create(&memory->raft, &params, &plain_allocator, &callbacks) == RAFT_OK &&
-		raft_restore_hard_state(memory->raft, &server->log.hard_state) == RAFT_OK &&
-		raft_restore_snapshot(memory->raft, &first) == RAFT_OK &&
-		raft_restore_log_start(memory->raft, first.index, first.term) == RAFT_OK;
-	for (raft_index index = 2; good && index <= server->log.last; index++)
-	{
-		struct raft_entry entry = expand_entry(&server->log.entries[index], index);
-
-		good = raft_restore_entry(memory->raft, &entry) == RAFT_OK;
-	}
-	if (!good || raft_start(memory->raft, server->clock) != RAFT_OK)
-		abort();
-	memory->document = world->first_document;
-	memory->input.raft = memory->raft;
-	memory->input.document = &memory->document;
-	memory->input.failover_timeout = world->failover_timeout;
-	memory->input.stall_timeout = world->stall_timeout;
-	memory->input.server.managed = (int) server->id <= world->n_data;
+	server->election_timeout = server->next_election_timeout;
+	restore_engine(world, server);
+	worker->input.raft = worker->raft;
+	worker->input.document = &worker->document;
+	worker->input.server.managed = !server->is_witness;
+	for (uint32 id = 1; id <= MAX_SERVERS; id++)
+		worker->contacts[id - 1].peer.id = id;
 }
 
 void
 stop_worker(Server *server)
 {
-	if (server->memory.raft != NULL)
-		raft_destroy(server->memory.raft);
-	if (server->memory.unflushed != 0)
+	if (server->worker.raft != NULL)
+		raft_destroy(server->worker.raft);
+	if (server->worker.unflushed != 0)
 		server->log = server->durable;
-	memset(&server->memory, 0, sizeof(server->memory));
+	memset(&server->worker, 0, sizeof(server->worker));
 	close_connections(server);
 }
 
-static bool
-propose(World *world, Server *server, uint32 command, bool forwards)
+Server *
+find_leader(World *world)
 {
-	struct raft_proposal proposal = {sizeof(command), (const unsigned char *) &command};
-	struct raft_status status;
+	Server	   *leader = NULL;
+
+	foreach_server(server, world)
+	{
+		if (runs(world, server) && !suffers(world, server, FAULT_WORKER) && server->worker.input.loaded &&
+			server->worker.policy.leading.term > (leader != NULL ? leader->worker.policy.leading.term : 0))
+			leader = server;
+	}
+	return leader;
+}
+
+/* ----------------------------------------------------------------
+ * Packets
+ * ----------------------------------------------------------------
+ */
+
+static bool
+propose(Server *server, uint32 number)
+{
+	struct raft_proposal proposal = {sizeof(number), (const unsigned char *) &number};
 	raft_index	index;
 	raft_term	term;
 
-	raft_status(server->memory.raft, &status);
-	if (!forwards || status.leader == 0 || status.leader == server->id)
-		return raft_propose(server->memory.raft, &proposal, 1, &index, &term) == RAFT_OK;
-	send_packet(world, server, status.leader, PACKET_PROPOSAL)->number = command;
+	server->worker.next_turn = 0;
+	return raft_propose(server->worker.raft, &proposal, 1, &index, &term) == RAFT_OK;
+}
+
+bool
+send_command(World *world, Server *server, uint32 number)
+{
+	struct raft_status status;
+
+	raft_status(server->worker.raft, &status);
+	if (status.leader == 0 || status.leader == server->id)
+		return propose(server, number);
+	send_packet(world, server, status.leader, PACKET_PROPOSAL)->number = number;
 	return true;
 }
 
@@ -152,24 +107,21 @@ ask_leader(World *world, Server *server, raft_id leader)
 static void
 handle_packet(World *world, Server *server, raft_id from, const Packet *packet)
 {
-	Memory	   *memory = &server->memory;
+	Worker	   *worker = &server->worker;
 	uint64		number = packet->number;
 
 	if (packet->kind == PACKET_RAFT)
 	{
 		struct raft_message message = packet->message;
-		struct raft_entry entries[PACKET_ENTRIES];
 
-		for (size_t i = 0; i < message.n_entries; i++)
-			entries[i] = expand_entry(&packet->as.entries[i], message.index + 1 + i);
-		message.entries = message.n_entries > 0 ? entries : NULL;
-		(void) raft_receive(memory->raft, &message);
+		message.entries = message.n_entries > 0 ? packet->as.entries : NULL;
+		(void) raft_receive(worker->raft, &message);
 	}
 	else if (packet->kind == PACKET_PROPOSAL)
-		(void) propose(world, server, (uint32) number, false);
+		(void) propose(server, (uint32) number);
 	else if (packet->kind == PACKET_QUESTION)
 	{
-		if (raft_read(memory->raft, number) != RAFT_OK)
+		if (raft_read(worker->raft, number) != RAFT_OK)
 			answer(world, server, number, 0);
 	}
 	else if (packet->kind == PACKET_PULSE)
@@ -177,79 +129,42 @@ handle_packet(World *world, Server *server, raft_id from, const Packet *packet)
 		PgraftPulse pulse;
 
 		if (pgraft_pulse_decode(&pulse, packet->as.pulse, number))
-			pgraft_policy_hear(&memory->policy, from, &pulse, server->clock);
+			pgraft_policy_hear(&worker->policy, from, &pulse, server->clock);
 		else
 			world->violation = "safety: a pulse cannot be decoded";
 	}
-	else if (number == memory->lease_token)
-		pgraft_policy_lease_answered(&memory->policy, packet->index != 0, packet->index);
-	else if (number == memory->load_token)
-		memory->load_index = packet->index;
+	else if (number == worker->lease_token)
+		pgraft_policy_lease_answered(&worker->policy, packet->index != 0, packet->index);
+	else if (number == worker->load_token)
+		worker->load_index = packet->index;
 }
 
-static void
-probe_port(World *world, Server *server, PgraftPolicyPeer *peer)
-{
-	Probe	   *probe = &server->memory.probes[peer->id - 1];
-	raft_time	interval = server->memory.actions.alarmed ? PROBE_ALARMED_MS : PROBE_CALM_MS;
-
-	if (!peer->up || (int) peer->id > world->n_data)
-	{
-		peer->port_tried = probe->waits = false;
-		peer->port_missed_since = probe->began = 0;
-		return;
-	}
-	if (!probe->waits && server->clock < probe->began + interval)
-		return;
-	if (!probe->waits)
-		probe->began = server->clock;
-	probe->waits = false;
-	if (port_answers(world, server, &world->servers[peer->id - 1]))
-		peer->port_missed_since = 0;
-	else if (server->clock < probe->began + PROBE_WAIT_MS)
-		probe->waits = true;
-	else if (peer->port_missed_since == 0)
-		peer->port_missed_since = probe->began;
-	peer->port_tried |= !probe->waits;
-}
-
-/* Returns whether the connection has changed. */
+/* Returns whether the server knows that the other one's membership has ended, and refuses it. */
 static bool
-watch_connection(World *world, Server *server, PgraftPolicyPeer *peer)
+refuses(const Server *server, const Server *other)
 {
-	const Server *other = &world->servers[peer->id - 1];
-	bool		gone = suffers(world, other, FAULT_CRASH);
-
-	if ((gone ? peer->refused : peer->up) || suffers(world, other, FAULT_PAUSE) ||
-		!link_is_open(world, other, server) || !link_is_open(world, server, other))
-		return false;
-	if (peer->up)
-		peer->last_up = server->clock;
-	peer->up = !gone;
-	peer->refused = gone;
-	raft_tick(server->memory.raft, server->clock);
-	if (gone)
-		raft_peer_lost(server->memory.raft, peer->id);
-	else
-		raft_peer_found(server->memory.raft, peer->id);
-	return true;
+	return other->membership == REMOVED && server->worker.raft != NULL &&
+		raft_membership_ended(server->worker.raft, other->id, other->incarnation);
 }
 
 /* Returns whether anything has arrived. */
 static bool
-receive(World *world, Server *server, const Server *from, PgraftPolicyPeer *peer)
+receive(World *world, Server *server, const Server *from)
 {
+	PgraftPolicyPeer *peer = &server->worker.contacts[from->id - 1].peer;
 	const Packet *packet;
 	bool		any = false;
 
 	while ((packet = receive_packet(world, from, server)) != NULL)
 	{
+		if (refuses(server, from))
+			continue;
 		if (!any)
-			raft_tick(server->memory.raft, server->clock);
+			raft_tick(server->worker.raft, server->clock);
 		any = true;
 		handle_packet(world, server, from->id, packet);
 	}
-	if (any && peer != NULL)
+	if (any)
 	{
 		peer->last_frame = server->clock;
 		peer->election_timeout = from->election_timeout;
@@ -257,60 +172,134 @@ receive(World *world, Server *server, const Server *from, PgraftPolicyPeer *peer
 	return any;
 }
 
-static void
-write_batch(World *world, Server *server, const struct raft_update *update)
-{
-	Log		   *log = &server->log;
+/* ----------------------------------------------------------------
+ * Other members
+ * ----------------------------------------------------------------
+ */
 
-	if (server->memory.unflushed == 0 && suffers(world, server, FAULT_DISK))
-		server->durable = *log;
-	server->memory.unflushed = update->epoch;
-	log->hard_state = update->hard_state;
-	if (update->truncate_from != 0)
-		log->last = update->truncate_from - 1;
-	for (size_t i = 0; i < update->n_entries; i++)
+static void
+probe_port(World *world, Server *server, const Server *other)
+{
+	Contact    *contact = &server->worker.contacts[other->id - 1];
+	PgraftPolicyPeer *peer = &contact->peer;
+	raft_time	interval = server->worker.actions.alarmed ? PROBE_ALARMED_MS : PROBE_CALM_MS;
+
+	if (!peer->up || other->is_witness)
 	{
-		log->last = update->entries[i].index;
-		if (log->last >= MAX_ENTRIES)
-			abort();
-		log->entries[log->last] = copy_entry(&update->entries[i]);
+		peer->port_tried = contact->probe_waits = false;
+		peer->port_missed_since = contact->probe_began = 0;
+		return;
 	}
+	if (!contact->probe_waits && server->clock < contact->probe_began + interval)
+		return;
+	if (!contact->probe_waits)
+		contact->probe_began = server->clock;
+	contact->probe_waits = false;
+	if (port_answers(world, server, other))
+		peer->port_missed_since = 0;
+	else if (server->clock < contact->probe_began + PROBE_WAIT_MS)
+		contact->probe_waits = true;
+	else if (peer->port_missed_since == 0)
+		peer->port_missed_since = contact->probe_began;
+	peer->port_tried |= !contact->probe_waits;
 }
+
+/* Returns whether the connection has changed. */
+static bool
+watch_connection(World *world, Server *server, const Server *other)
+{
+	PgraftPolicyPeer *peer = &server->worker.contacts[other->id - 1].peer;
+	bool		gone = is_down(world, other) || other->knows_removal;
+	bool		refused = refuses(other, server) && one_in(world, 10);
+
+	if (((gone ? peer->refused : peer->up) && !refused) || suffers(world, other, FAULT_PAUSE) ||
+		!are_linked(world, server, other))
+		return false;
+	if (peer->up)
+		peer->last_up = server->clock;
+	peer->up = !gone;
+	peer->refused = gone;
+	raft_tick(server->worker.raft, server->clock);
+	if (refused)
+		raft_told_removed(server->worker.raft, other->id);
+	else if (gone)
+		raft_peer_lost(server->worker.raft, peer->id);
+	else
+		raft_peer_found(server->worker.raft, peer->id);
+	return true;
+}
+
+/* ----------------------------------------------------------------
+ * The engine's updates
+ * ----------------------------------------------------------------
+ */
 
 static void
 flush(World *world, Server *server)
 {
-	if (server->memory.unflushed != 0 && suffers(world, server, FAULT_DISK))
+	if (server->worker.unflushed != 0 && suffers(world, server, FAULT_DISK))
 		return;
 	release_messages(world, server);
-	if (server->memory.unflushed != 0)
-		raft_persisted(server->memory.raft, server->memory.unflushed);
-	server->memory.unflushed = 0;
+	if (server->worker.unflushed != 0)
+		raft_persisted(server->worker.raft, server->worker.unflushed);
+	server->worker.unflushed = 0;
+}
+
+/* Closes the seal and the fence of an epoch that has ended. */
+static void
+obey_document(World *world, Server *server)
+{
+	Worker	   *worker = &server->worker;
+	const PgraftHaDocument *document = &worker->document;
+
+	if (worker->begun_epoch != document->epoch)
+	{
+		if (document->primary_epoch >= worker->begun_epoch)
+			worker->vacant_at = server->clock;
+		worker->begun_epoch = document->epoch;
+		worker->begun_at = server->clock;
+	}
+	if (pgraft_role_must_seal(document, server->id, server->postgres.open_epoch,
+							  server->clock - worker->begun_at, server->election_timeout))
+		server->postgres.open_epoch = 0;
+	if (worker->input.server.leased_epoch < document->epoch)
+		server->postgres.lease_until = Min(server->postgres.lease_until, world->now);
 }
 
 static void
 apply_entry(World *world, Server *server, const struct raft_entry *entry)
 {
-	uint32		command = copy_entry(entry).command;
+	static struct raft_config config;
+	bool		is_first = entry->index > world->applied;
+	const PgraftHaCommand *command;
 	const char *why;
+	uint32		number;
 
-	if (command == 0)
+	world->applied = Max(world->applied, entry->index);
+	if (entry->type == RAFT_ENTRY_CONFIG && is_first &&
+		raft_config_decode(&config, entry->data, entry->length) == RAFT_OK)
+		follow_config(world, &config);
+	if (entry->type != RAFT_ENTRY_NORMAL)
 		return;
-	(void) pgraft_ha_document_apply(&server->memory.document, &commands[command], &why);
-	if (command == server->memory.proposal)
-		server->memory.proposal = 0;
-	if (entry->index > world->applied)
+	memcpy(&number, entry->data, sizeof(number));
+	command = command_of(number);
+	if (command->kind == 0)
+		pgraft_ha_document_set_level(&server->worker.document, command->level);
+	else
+		(void) pgraft_ha_document_apply(&server->worker.document, command, &why);
+	obey_document(world, server);
+	end_proposal(world, server, number);
+	if (is_first)
 	{
-		world->applied = entry->index;
-		check_command(world, &commands[command]);
-		aim_at_command(world, &commands[command]);
+		check_command(world, command);
+		aim_at_command(world, command);
 	}
 }
 
 static void
 take_updates(World *world, Server *server)
 {
-	struct raft *raft = server->memory.raft;
+	struct raft *raft = server->worker.raft;
 	struct raft_update update;
 
 	flush(world, server);
@@ -321,6 +310,7 @@ take_updates(World *world, Server *server)
 		raft_status(raft, &status);
 		if ((update.notices & RAFT_NOTICE_STATE) != 0 && status.state == RAFT_LEADER)
 			trace(world, "server %u leads in term %lu", server->id, status.term);
+		server->knows_removal |= (update.notices & RAFT_NOTICE_REMOVED) != 0;
 		send_messages(world, server, update.messages, update.n_messages, false);
 		if (update.epoch != 0)
 			write_batch(world, server, &update);
@@ -336,89 +326,125 @@ take_updates(World *world, Server *server)
 	}
 }
 
+/* ----------------------------------------------------------------
+ * The policy
+ * ----------------------------------------------------------------
+ */
+
 static void
 catch_up(World *world, Server *server, const struct raft_status *status)
 {
-	Memory	   *memory = &server->memory;
+	Worker	   *worker = &server->worker;
 
-	if (memory->load_index != 0)
-		memory->input.loaded = status->applied_index >= memory->load_index;
-	else if (status->leader != 0 && server->clock >= memory->load_asked_at + 2 * HEARTBEAT_MS)
+	if (worker->load_index != 0)
+		worker->input.loaded = status->applied_index >= worker->load_index;
+	else if (status->leader != 0 && server->clock >= worker->load_asked_at + CATCH_UP_MS)
 	{
-		memory->load_asked_at = server->clock;
-		memory->load_token = ask_leader(world, server, status->leader);
+		worker->load_asked_at = server->clock;
+		worker->load_token = ask_leader(world, server, status->leader);
+	}
+}
+
+static void
+observe(World *world, Server *server)
+{
+	PgraftPolicyInput *input = &server->worker.input;
+	const struct raft_config *config = raft_get_config(server->worker.raft);
+
+	input->now = input->clock = server->clock;
+	input->boottime = input->date = (int64) world->now * 1000;
+	input->failover_timeout = world->failover_timeout;
+	input->stall_timeout = world->stall_timeout;
+	input->n_peers = 0;
+	for (int i = 0; i < config->n_members; i++)
+		if (config->members[i].id != server->id)
+			input->peers[input->n_peers++] = server->worker.contacts[config->members[i].id - 1].peer;
+}
+
+static void
+send_pulse(World *world, Server *server)
+{
+	const Worker *worker = &server->worker;
+
+	for (int i = 0; i < worker->input.n_peers && worker->document.level >= PGRAFT_SINCE_PATIENCE; i++)
+	{
+		Packet	   *packet;
+
+		if (!worker->input.peers[i].up)
+			continue;
+		packet = send_packet(world, server, worker->input.peers[i].id, PACKET_PULSE);
+		packet->number = pgraft_pulse_encode(&worker->actions.pulse, packet->as.pulse);
+		statistics[STAT_PULSES]++;
 	}
 }
 
 static void
 step_policy(World *world, Server *server)
 {
-	Memory	   *memory = &server->memory;
-	PgraftPolicyInput *input = &memory->input;
-	PgraftPolicyActions *actions = &memory->actions;
+	Worker	   *worker = &server->worker;
+	PgraftPolicyInput *input = &worker->input;
+	PgraftPolicyActions *actions = &worker->actions;
+	raft_time  *lease_until = &server->postgres.lease_until;
 	struct raft_status status;
 
-	raft_status(memory->raft, &status);
+	raft_status(worker->raft, &status);
+	obey_document(world, server);
 	catch_up(world, server, &status);
-	input->now = input->clock = server->clock;
-	input->boottime = input->date = (int64) world->now * 1000;
-	pgraft_policy_step(&memory->policy, input, actions);
+	observe(world, server);
+	pgraft_policy_step(&worker->policy, input, actions);
 	if (input->server.resignation != actions->resignation)
 		trace(world, "server %u: resignation %d", server->id, actions->resignation);
 	input->server.resignation = actions->resignation;
 	if (actions->ends_lease)
-		memory->lease_until = Min(memory->lease_until, world->now);
-	if ((raft_time) actions->lease_until / 1000 > memory->lease_until)
+		*lease_until = Min(*lease_until, world->now);
+	if ((raft_time) actions->lease_until / 1000 > *lease_until)
 	{
-		memory->lease_until = (raft_time) actions->lease_until / 1000;
-		input->server.leased_epoch = memory->document.epoch;
+		*lease_until = (raft_time) actions->lease_until / 1000;
+		input->server.leased_epoch = worker->document.epoch;
 	}
 	if (actions->asks_leader)
-		memory->lease_token = ask_leader(world, server, status.leader);
+		worker->lease_token = ask_leader(world, server, status.leader);
 	if (actions->proposes)
-		check_decision(world, server);
-	if ((actions->proposes && !propose(world, server, register_command(world, &actions->command), true)) ||
-		(actions->transfers && raft_transfer(memory->raft, actions->transfer_target) != RAFT_OK))
-		pgraft_policy_not_sent(&memory->policy, input, actions);
-	for (int i = 0; actions->sends_pulse && i < input->n_peers; i++)
 	{
-		Packet	   *packet;
-
-		if (!input->peers[i].up || memory->document.level < PGRAFT_SINCE_PATIENCE)
-			continue;
-		packet = send_packet(world, server, input->peers[i].id, PACKET_PULSE);
-		packet->number = pgraft_pulse_encode(&actions->pulse, packet->as.pulse);
-		statistics[STAT_PULSES]++;
+		check_decision(world, server);
+		aim_at_decision(world, server);
 	}
+	if ((actions->proposes && !send_command(world, server, register_command(world, &actions->command))) ||
+		(actions->transfers && raft_transfer(worker->raft, actions->transfer_target) != RAFT_OK))
+		pgraft_policy_not_sent(&worker->policy, input, actions);
+	if (actions->sends_pulse)
+		send_pulse(world, server);
 }
 
 void
 run_worker(World *world, Server *server)
 {
-	Memory	   *memory = &server->memory;
-	bool		wakes;
+	Worker	   *worker = &server->worker;
+	Executor   *executor = &server->executor;
+	bool		has_request = executor->n_proposals > 0 && !executor->proposal_sent;
+	bool		wakes = false;
 
-	if (memory->raft == NULL)
+	if (worker->raft == NULL)
 		start_worker(world, server);
-	if (suffers(world, server, FAULT_WORKER))
+	if (suffers(world, server, FAULT_WORKER) || server->knows_removal)
 		return;
-	wakes = receive(world, server, server, NULL);
-	for (int i = 0; i < memory->input.n_peers; i++)
+	foreach_server(other, world)
 	{
-		PgraftPolicyPeer *peer = &memory->input.peers[i];
-
-		wakes |= watch_connection(world, server, peer);
-		wakes |= receive(world, server, &world->servers[peer->id - 1], peer);
-		probe_port(world, server, peer);
+		if (other != server)
+			wakes |= watch_connection(world, server, other);
+		wakes |= receive(world, server, other);
+		if (other != server)
+			probe_port(world, server, other);
 	}
-	if (!wakes && server->clock < memory->next_turn && (memory->proposal == 0 || memory->proposal_sent) &&
-		(memory->unflushed == 0 || suffers(world, server, FAULT_DISK)))
+	if (!wakes && !has_request && server->clock < worker->next_turn &&
+		(worker->unflushed == 0 || suffers(world, server, FAULT_DISK)))
 		return;
-	raft_tick(memory->raft, server->clock);
-	if (memory->proposal != 0 && !memory->proposal_sent)
-		memory->proposal_sent = propose(world, server, memory->proposal, true);
+	raft_tick(worker->raft, server->clock);
+	if (has_request)
+		executor->proposal_sent = send_command(world, server, executor->proposals[0]);
 	take_updates(world, server);
 	step_policy(world, server);
 	take_updates(world, server);
-	memory->next_turn = Min(memory->actions.next_step, raft_next_deadline(memory->raft));
+	compact_log(world, server);
+	worker->next_turn = Min(worker->actions.next_step, raft_next_deadline(worker->raft));
 }

@@ -1,0 +1,112 @@
+/*-------------------------------------------------------------------------
+ *
+ * announce.c
+ *	  Decides when a member tells the cluster its settings, and a primary its positions in the WAL.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/announce.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/role_policy.h"
+#include "pgraft/version.h"
+
+#define REPEAT_MS 1000
+#define POSITIONS_MS 5000		/* when they have moved by a segment */
+#define POSITIONS_OFTEN_MS 1000 /* in mode async, when they have moved at all;
+								 * and for the archive, or more is archived
+								 * twice */
+
+static bool is_announced(const PgraftHaMember *known, const PgraftAnnouncement *own);
+
+/*
+ * Members of an older release would go on choosing without a member's limits, and two members could take
+ * themselves for the primary of one epoch.  So limits are told only when the cluster has their level.
+ */
+bool
+pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, const PgraftAnnouncement *own,
+					 PgraftHaCommand *command)
+{
+	const PgraftHaMember *known = pgraft_ha_known_member(input->document, input->id);
+
+	memset(command, 0, sizeof(*command));
+	command->epoch = input->document->epoch;
+	command->member = input->id;
+	if (!is_announced(known, own) && pgraft_policy_may_repeat(&policy->member_at, input->now))
+	{
+		command->kind = PGRAFT_HA_MEMBER;
+		command->as.member = own->member;
+	}
+	else if (known != NULL && input->document->level >= PGRAFT_SINCE_LIMITS &&
+			 (known->limits != own->limits.limits || known->sites != own->limits.sites ||
+			  strcmp(known->site, own->limits.site) != 0) &&
+			 pgraft_policy_may_repeat(&policy->limits_at, input->now))
+	{
+		command->kind = PGRAFT_HA_LIMITS;
+		command->as.limits = own->limits;
+	}
+	return command->kind != 0;
+}
+
+static bool
+is_announced(const PgraftHaMember *known, const PgraftAnnouncement *own)
+{
+	return known != NULL && known->incarnation == own->incarnation && known->port == own->member.port &&
+		strcmp(known->host, own->member.host) == 0 && known->priority == own->member.priority &&
+		known->delayed == own->member.delayed && strcmp(known->fingerprint, own->member.fingerprint) == 0;
+}
+
+/*
+ * A standby that catches up while the primary is quiet needs less WAL, so its position counts, too.
+ * Before a handover the archive's progress is told at once.  Otherwise the next primary would report a
+ * gap for archived WAL that it lacks.
+ */
+bool
+pgraft_role_positions(raft_time *told_at, const PgraftPositionsInput *input, PgraftHaCommand *command)
+{
+	const PgraftHaDocument *document = input->document;
+	PgraftHaPositionsCommand *positions = &command->as.positions;
+	bool		is_async = document->mode == PGRAFT_HA_ASYNC;
+	bool		wal_moved = input->flushed_lsn >= document->primary_lsn + (is_async ? 1 : input->segment_size);
+	bool		archive_moved = false;
+	raft_time	interval;
+	int			i;
+
+	memset(command, 0, sizeof(*command));
+	command->kind = PGRAFT_HA_POSITIONS;
+	command->epoch = document->epoch;
+	command->member = document->primary;
+	positions->primary_lsn = input->flushed_lsn;
+	positions->n = document->n_members;
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		bool		moved = input->kept_lsn[i] != 0 &&
+			(member->kept_lsn == 0 || input->kept_lsn[i] >= member->kept_lsn + input->segment_size);
+
+		if (member->id == document->primary)
+			archive_moved = moved && input->archives_alone;
+		else
+			wal_moved = wal_moved || moved;
+		positions->members[i] = member->id;
+		positions->kept_lsn[i] = input->kept_lsn[i];
+	}
+	interval = is_async || archive_moved ? POSITIONS_OFTEN_MS : POSITIONS_MS;
+	if (input->hands_over ? !archive_moved : (!wal_moved && !archive_moved) || input->now - *told_at < interval)
+		return false;
+	*told_at = input->now;
+	return true;
+}
+
+bool
+pgraft_policy_may_repeat(raft_time *last, raft_time now)
+{
+	if (*last != 0 && now - *last < REPEAT_MS)
+		return false;
+	*last = now;
+	return true;
+}

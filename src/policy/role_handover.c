@@ -1,0 +1,326 @@
+/*-------------------------------------------------------------------------
+ *
+ * role_handover.c
+ *	  The primary's decisions in a switchover: who takes over, when it stops, and when it aborts.
+ *
+ * The stages keep the pause of its clients short:
+ *
+ *	preparing	Clients go on writing.  A checkpoint makes the recovery after the demotion short,
+ *				and a target is chosen that follows closely.
+ *	pausing		Poolers and proxies let transactions end and begin no others, for a bounded time.
+ *				Clients without a pooler go on writing.
+ *	stopped		The server is fenced, its busy sessions end, and its WAL stops growing.  When the
+ *				target has confirmed all of it, the server says so to the cluster (DRAINED).
+ *
+ * After DRAINED the server stays fenced until it is demoted (role.c), or the switchover is aborted.
+ * Nothing here survives a restart: the server then begins again, or finds that the document went on.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/role_handover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "role_internal.h"
+
+#define CHECKPOINT_MS 5000		/* longer than that is not waited for */
+#define CLOSE_BYTES (1024 * 1024)	/* a target that lacks less is close */
+#define FOLLOW_MS 10000			/* for a target that follows closely and
+								 * replays */
+#define STILL_MS 3000			/* without any replay, though there is
+								 * something to do */
+#define SESSIONS_MS 300			/* sessions that take longer to end are left */
+#define CATCH_UP_MS 3000		/* for the last of the WAL, once it is flushed */
+
+/* Why no standby is ready to take over. */
+typedef struct Obstacle
+{
+	uint32		member;			/* 0 = the text names none */
+	const char *text;
+} Obstacle;
+
+static void enter_stage(RoleStep *step, PgraftHandoverStage stage);
+static bool prepare(RoleStep *step);
+static uint32 choose_target(const RoleStep *step, Obstacle *obstacle);
+static bool is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle);
+static bool is_close(const RoleStep *step, uint64 lsn);
+static const PgraftStandbyProgress *progress_of(const RoleStep *step, const PgraftHaMember *member);
+static raft_time measure_standstill(RoleStep *step);
+static bool pause_clients(RoleStep *step);
+static void stop(RoleStep *step);
+static int	count_other_standbys(const RoleStep *step);
+static void abort_switchover(RoleStep *step, uint32 member, const char *text);
+
+void
+pgraft_role_hand_over(RoleStep *step)
+{
+	PgraftHandover *handover = &step->policy->handover;
+
+	if (handover->serial != step->document->switchover_serial)
+	{
+		memset(handover, 0, sizeof(*handover));
+		handover->serial = step->document->switchover_serial;
+		handover->began_lsn = step->in->primary.inserted_lsn;
+		enter_stage(step, PGRAFT_HANDOVER_PREPARING);
+		(void) pgraft_role_first(step, PGRAFT_ROLE_BEGIN_HANDOVER);
+		return;
+	}
+
+	/* each stage returns true when it is complete */
+	pgraft_role_show(step, PGRAFT_HA_ROLE_PRIMARY, "preparing the switchover");
+	pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
+	if (handover->stage == PGRAFT_HANDOVER_PREPARING && prepare(step))
+		enter_stage(step, PGRAFT_HANDOVER_PAUSING);
+	if (handover->stage == PGRAFT_HANDOVER_PAUSING && pause_clients(step))
+		enter_stage(step, PGRAFT_HANDOVER_STOPPED);
+	if (handover->stage == PGRAFT_HANDOVER_STOPPED)
+		stop(step);
+}
+
+static void
+enter_stage(RoleStep *step, PgraftHandoverStage stage)
+{
+	step->policy->handover.stage = stage;
+	step->policy->handover.since = step->in->now;
+}
+
+/* ----------------------------------------------------------------
+ * Preparing
+ * ----------------------------------------------------------------
+ */
+
+/*
+ * Returns true when the document names a target that is ready.  A server whose promotion is not
+ * complete could not become a standby again.  The other checkpoint only shortens its way back.
+ */
+static bool
+prepare(RoleStep *step)
+{
+	const PgraftPrimaryInput *primary = &step->in->primary;
+	raft_time	waited = step->in->now - step->policy->handover.since;
+	PgraftHaCommand *command;
+	Obstacle	obstacle;
+	uint32		target;
+
+	if (pgraft_role_first(step, PGRAFT_ROLE_CHECKPOINT) || !primary->promotion_is_complete ||
+		(!primary->checkpoint_is_complete && waited < CHECKPOINT_MS))
+		return false;
+	target = choose_target(step, &obstacle);
+	if (target != 0 && step->document->switchover_target != 0)
+		return true;
+	if (waited >= FOLLOW_MS || measure_standstill(step) >= STILL_MS)
+		abort_switchover(step, obstacle.member, obstacle.text);
+	else if (target != 0)
+	{
+		command = pgraft_role_propose(step, PGRAFT_HA_SWITCHOVER_TARGET);
+		command->member = target;
+		command->as.switchover_target.serial = step->document->switchover_serial;
+	}
+	return false;
+}
+
+/*
+ * Returns the member that was named, if it is ready.  If none was named, returns the one with the highest
+ * priority of those that are ready, and of equals the one with the most WAL.  0 = none is ready.
+ */
+static uint32
+choose_target(const RoleStep *step, Obstacle *obstacle)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaMember *best = pgraft_ha_known_member(document, document->switchover_target);
+	int			i;
+
+	obstacle->member = 0;
+	obstacle->text = "each standby is delayed, in maintenance, or needs a repair";
+	if (best != NULL)
+		return is_ready(step, best, obstacle) ? best->id : 0;
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+
+		if (member->id == step->in->id || member->delayed || !pgraft_ha_may_lead(document, member) ||
+			member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
+			!is_ready(step, member, obstacle))
+			continue;
+		if (best == NULL || member->priority > best->priority ||
+			(member->priority == best->priority &&
+			 progress_of(step, member)->flushed_lsn > progress_of(step, best)->flushed_lsn))
+			best = member;
+	}
+	if (best == NULL)
+		return 0;
+	obstacle->member = 0;
+	obstacle->text = "";
+	return best->id;
+}
+
+/* Returns true if the member is healthy, has nearly all WAL and has replayed it.  Otherwise says why not. */
+static bool
+is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle)
+{
+	if (member->ailment != PGRAFT_HA_CAUSE_NONE)
+		obstacle->text = "is sick";
+	else if (!is_close(step, progress_of(step, member)->flushed_lsn))
+		obstacle->text = "does not follow the primary closely";
+	else if (!is_close(step, progress_of(step, member)->replayed_lsn))
+		obstacle->text = "does not replay the WAL that it receives";
+	else
+		return true;
+	obstacle->member = member->id;
+	return false;
+}
+
+/*
+ * Returns whether a standby at that position follows closely.  A connection may outlive its standby.  So
+ * the standby must have confirmed WAL that was written since the switchover began, such as the checkpoint.
+ */
+static bool
+is_close(const RoleStep *step, uint64 lsn)
+{
+	return lsn > step->policy->handover.began_lsn && lsn + CLOSE_BYTES >= step->in->primary.flushed_lsn;
+}
+
+static const PgraftStandbyProgress *
+progress_of(const RoleStep *step, const PgraftHaMember *member)
+{
+	return &step->in->primary.standbys[member - step->document->members];
+}
+
+/*
+ * Returns for how long the named target has replayed nothing.  A replay that is paused, or waits for a
+ * query, is not worth waiting for.
+ */
+static raft_time
+measure_standstill(RoleStep *step)
+{
+	PgraftHandover *handover = &step->policy->handover;
+	const PgraftHaMember *target = pgraft_ha_known_member(step->document, step->document->switchover_target);
+
+	if (target == NULL)
+		return 0;
+	if (progress_of(step, target)->replayed_lsn != handover->replayed_lsn || handover->replayed_at == 0)
+	{
+		handover->replayed_lsn = progress_of(step, target)->replayed_lsn;
+		handover->replayed_at = step->in->now;
+	}
+	return step->in->now - handover->replayed_at;
+}
+
+/* ----------------------------------------------------------------
+ * Pausing and stopping
+ * ----------------------------------------------------------------
+ */
+
+/*
+ * Returns true when the clients of poolers and proxies wait.  They do until the next primary serves, so
+ * the target is not checked again before this server stops.
+ */
+static bool
+pause_clients(RoleStep *step)
+{
+	step->out->since = step->policy->handover.since;
+	return !pgraft_role_first(step, PGRAFT_ROLE_PAUSE_CLIENTS) && step->in->primary.clients_are_paused;
+}
+
+/*
+ * Ends the sessions, holds the WAL, and proposes DRAINED when the target has all of it.
+ *
+ * A commit that passed the fence before it was closed is acknowledged or ended before the end of the WAL
+ * is read; with k = 0 nobody but this server has it.  A session may be stopped, or wait for a slow disk.
+ * The handover continues without it: HOLD_WAL flushes a commit record that it has inserted, and lets no
+ * later one reach the disk.
+ */
+static void
+stop(RoleStep *step)
+{
+	const PgraftRoleInput *in = step->in;
+	PgraftHandover *handover = &step->policy->handover;
+	const PgraftHaMember *target = pgraft_ha_known_member(step->document, step->document->switchover_target);
+	PgraftHaDrainedCommand *drained;
+
+	pgraft_role_show(step, PGRAFT_HA_ROLE_DEMOTING, "handing over to the other server");
+	pgraft_role_act(step, PGRAFT_ROLE_WAIT, 1);
+	if (pgraft_role_first(step, PGRAFT_ROLE_END_SESSIONS))
+		return;
+	if (target == NULL)
+	{
+		abort_switchover(step, 0, "the target is no longer a member");
+		return;
+	}
+	if ((in->primary.has_sessions && in->now - handover->since < SESSIONS_MS) ||
+		pgraft_role_first(step, PGRAFT_ROLE_HOLD_WAL) || in->primary.held_lsn == 0)
+		return;
+	if (handover->held_lsn != in->primary.held_lsn)
+	{
+		handover->held_lsn = in->primary.held_lsn;
+		handover->held_at = in->now;
+	}
+	if (progress_of(step, target)->flushed_lsn < handover->held_lsn)
+	{
+		if (in->now - handover->held_at >= CATCH_UP_MS)
+			abort_switchover(step, target->id, "did not confirm the last WAL");
+		return;
+	}
+	handover->other_standbys = count_other_standbys(step);
+	drained = &pgraft_role_propose(step, PGRAFT_HA_DRAINED)->as.drained;
+	drained->serial = handover->serial;
+	drained->wal = in->wal;
+	drained->wal.lsn = handover->held_lsn;
+	drained->stopped_for = (int64) (in->now - handover->since) * 1000;
+	pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
+}
+
+/* Returns how many standbys besides the target follow closely, and count in every set in force. */
+static int
+count_other_standbys(const RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	int			n = 0;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		uint32		id = document->members[i].id;
+
+		if (id != step->in->id && id != document->switchover_target &&
+			pgraft_ha_set_contains(&document->sync, id) &&
+			(document->next_sync.n == 0 || pgraft_ha_set_contains(&document->next_sync, id)) &&
+			is_close(step, step->in->primary.standbys[i].flushed_lsn))
+			n++;
+	}
+	return n;
+}
+
+bool
+pgraft_role_successor_needs_standby(const RoleStep *step)
+{
+	const PgraftHandover *handover = &step->policy->handover;
+
+	return handover->serial != step->document->switchover_serial ||
+		handover->other_standbys < Max(step->document->sync.k, step->document->next_sync.k);
+}
+
+/* Proposes SWITCHOVER_ABORT.  The reason is `text`, after "member N " unless `member` is 0. */
+static void
+abort_switchover(RoleStep *step, uint32 member, const char *text)
+{
+	char	   *reason = pgraft_role_propose(step, PGRAFT_HA_SWITCHOVER_ABORT)->as.switchover_abort.reason;
+	size_t		length = 0;
+	uint32		unit = 1;
+
+	/* C89 has no snprintf() */
+	if (member != 0)
+	{
+		length = strlcpy(reason, "member ", PGRAFT_HA_REASON_SIZE);
+		while (member / unit >= 10)
+			unit *= 10;
+		for (; unit > 0; unit /= 10)
+			reason[length++] = (char) ('0' + member / unit % 10);
+		reason[length++] = ' ';
+	}
+	strlcpy(reason + length, text, PGRAFT_HA_REASON_SIZE - length);
+	pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_NEAR_MS);
+}

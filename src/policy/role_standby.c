@@ -1,0 +1,368 @@
+/*-------------------------------------------------------------------------
+ *
+ * role_standby.c
+ *	  The decisions of a server in recovery: it seals and reports, is promoted, follows, or waits
+ *	  for a rewind or a clone.
+ *
+ * A server learns where its WAL ends only while its seal is closed.  So most decisions begin with the
+ * action SEAL, and go on with its result in the same turn.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/role_standby.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "role_internal.h"
+
+#define MAX_REPORT_DELAY 2		/* election timeouts */
+#define REMOVED_REFUSALS 3		/* until WAL counts as removed */
+#define ARCHIVE_MS 300000		/* an archive that fails for a while may still
+								 * have that WAL */
+
+static bool seals(RoleStep *step, bool tries_archive);
+static bool is_searching(const RoleStep *step);
+static bool end_counts(const RoleStep *step);
+static void wait_sealed(RoleStep *step, const char *activity, long next_turn);
+static void report(RoleStep *step);
+static bool lets_others_report(const RoleStep *step, const PgraftHaMember *me);
+static void promote(RoleStep *step);
+static void report_demotion(RoleStep *step);
+static void decline_role(RoleStep *step, int cause);
+static void await_primary(RoleStep *step);
+static void follow(RoleStep *step);
+static void check_lineage(RoleStep *step);
+static int	judge_wal(const RoleStep *step);
+static bool wal_is_removed(RoleStep *step);
+static bool has_older_database(const RoleStep *step);
+static void await_repair(RoleStep *step, PgraftRepairReason reason, int verdict);
+
+void
+pgraft_role_step_standby(RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	bool		is_chosen = document->primary == step->in->id;
+
+	/* it does not report either, so it is never chosen */
+	if (has_older_database(step))
+		await_repair(step, PGRAFT_REPAIR_OLD_DATABASE, PGRAFT_HA_MEMBER_RECLONE);
+	else if (document->phase == PGRAFT_HA_NONE)
+	{
+		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "waiting for the first primary");
+		pgraft_role_act(step, PGRAFT_ROLE_OPEN_ARCHIVE, PGRAFT_CALM_MS);
+	}
+	else if (document->phase == PGRAFT_HA_SEALING)
+		report(step);
+	else if (document->phase == PGRAFT_HA_ASSIGNED && is_chosen)
+		promote(step);
+	else if (document->phase == PGRAFT_HA_ASSIGNED)
+		await_primary(step);
+	else if (is_chosen)
+		report_demotion(step);
+	else
+		follow(step);
+}
+
+/*
+ * A primary that is shut down sends its last WAL after its consensus worker has gone.  It would need a
+ * rewind if its standbys sealed at once.  So they wait for up to half an election timeout.
+ */
+bool
+pgraft_role_must_seal(const PgraftHaDocument *document, uint32 id, uint64 open_epoch,
+					  raft_time epoch_age, raft_time election_timeout)
+{
+	return open_epoch != 0 && open_epoch < document->epoch &&
+		!(pgraft_ha_last_wal_may_come(document, id) && epoch_age < election_timeout / 2);
+}
+
+/* ----------------------------------------------------------------
+ * The end of the WAL
+ * ----------------------------------------------------------------
+ */
+
+/* Chooses the action SEAL and returns true, unless this turn has its result. */
+static bool
+seals(RoleStep *step, bool tries_archive)
+{
+	step->out->tries_archive = tries_archive;
+	return pgraft_role_first(step, PGRAFT_ROLE_SEAL);
+}
+
+/* Returns whether the search may still end.  It cannot if WAL that was confirmed has lost its start. */
+static bool
+is_searching(const RoleStep *step)
+{
+	PgraftWalSearch search = step->in->standby.search;
+
+	return search == PGRAFT_SEARCH_PENDING ||
+		(search == PGRAFT_SEARCH_NO_START && pgraft_role_wal_counts(step, 0));
+}
+
+static bool
+end_counts(const RoleStep *step)
+{
+	return step->in->standby.end_is_known && pgraft_role_wal_counts(step, step->in->wal.lsn);
+}
+
+static void
+wait_sealed(RoleStep *step, const char *activity, long next_turn)
+{
+	pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, activity);
+	pgraft_role_act(step, PGRAFT_ROLE_WAIT, next_turn);
+}
+
+/* ----------------------------------------------------------------
+ * A new epoch
+ * ----------------------------------------------------------------
+ */
+
+static void
+report(RoleStep *step)
+{
+	const PgraftRoleInput *in = step->in;
+	const PgraftHaMember *me = pgraft_ha_known_member(step->document, in->id);
+	PgraftHaReportCommand *command;
+
+	if (in->standby.receives && pgraft_ha_last_wal_may_come(step->document, in->id))
+	{
+		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "receiving the last WAL of the old primary");
+		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
+	}
+	else if (seals(step, true))
+		return;
+	else if (is_searching(step))
+		wait_sealed(step, "looking for the end of the local WAL", PGRAFT_SOON_MS);
+	else if (!end_counts(step))
+		wait_sealed(step, "not counted: its data is older than the WAL that it has confirmed", PGRAFT_CALM_MS);
+	else if (!in->standby.is_consistent)
+		wait_sealed(step, "not counted: its copy of the data is not complete", PGRAFT_CALM_MS);
+	else if (me == NULL || me->reported || lets_others_report(step, me))
+		wait_sealed(step, "waiting for the choice of a primary", PGRAFT_NEAR_MS);
+	else
+	{
+		command = &pgraft_role_propose(step, PGRAFT_HA_REPORT)->as.report;
+		command->wal = in->wal;
+		command->replay_time = (int64) (in->wal.lsn - Min(in->wal.lsn, in->standby.replayed_lsn)) /
+			PGRAFT_REPLAY_BYTES_PER_US;
+		pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "waiting for the choice of a primary");
+		pgraft_role_act(step, PGRAFT_ROLE_REPORT, PGRAFT_SOON_MS);
+	}
+}
+
+/*
+ * Returns true while this member delays its report.  One that has the most WAL and cannot be promoted
+ * would be chosen again and again, if its report and one other suffice.  So after its second failure it
+ * reports later than the others, one of whom may have as much.  So does a member with an ailment.  Mode
+ * async waits longer than that for reports.
+ */
+static bool
+lets_others_report(const RoleStep *step, const PgraftHaMember *me)
+{
+	const PgraftHaDocument *document = step->document;
+	int			failures = pgraft_ha_times_failed(document, me->id);
+	raft_time	delay = (raft_time) Min(Max(failures - 1, 0), MAX_REPORT_DELAY) * step->in->election_timeout;
+
+	if (me->ailment != PGRAFT_HA_CAUSE_NONE && document->switchover_target != me->id)
+		delay = Max(delay, step->in->election_timeout / 4);
+	return document->force_target != me->id && step->in->epoch_age < delay;
+}
+
+static void
+promote(RoleStep *step)
+{
+	const PgraftRoleInput *in = step->in;
+
+	/* after a restart it may have less WAL than it has reported */
+	bool		checks_end = in->role != PGRAFT_HA_ROLE_PROMOTING;
+	bool		searches = checks_end && !in->standby.end_is_known && pgraft_role_recovery_counts(step);
+
+	if (searches && seals(step, false))
+		return;
+	if (searches && is_searching(step))
+		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
+	else if (!pgraft_role_recovery_counts(step) || (checks_end && !end_counts(step)))
+		decline_role(step, PGRAFT_HA_CAUSE_NOT_PROMOTED);
+	else
+	{
+		pgraft_role_show(step, PGRAFT_HA_ROLE_PROMOTING, "waiting for the end of recovery");
+		pgraft_role_act(step, PGRAFT_ROLE_PROMOTE, 1);
+	}
+}
+
+/* Tells the cluster that its primary is a standby now. */
+static void
+report_demotion(RoleStep *step)
+{
+	pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "looking for the end of the local WAL");
+	if (seals(step, false))
+		return;
+	if (is_searching(step))
+		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
+	else if (!end_counts(step))
+		decline_role(step, PGRAFT_HA_CAUSE_RESTARTED);
+	else
+	{
+		pgraft_role_propose(step, PGRAFT_HA_DEMOTED)->as.demoted.wal = step->in->wal;
+		pgraft_role_act(step, PGRAFT_ROLE_REPORT, PGRAFT_NEAR_MS);
+	}
+}
+
+/* Asks for a new epoch, because the WAL of the document's primary does not count. */
+static void
+decline_role(RoleStep *step, int cause)
+{
+	PgraftHaBeginEpochCommand *begin = &pgraft_role_propose(step, PGRAFT_HA_BEGIN_EPOCH)->as.begin_epoch;
+
+	begin->cause = cause;
+	strlcpy(begin->reason, "the primary has lost WAL, or was replaced by older data", sizeof(begin->reason));
+	pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_CALM_MS);
+}
+
+/* Lets the walreceiver connect, so that the connection stands when the promotion is complete. */
+static void
+await_primary(RoleStep *step)
+{
+	step->out->upstream = pgraft_ha_known_member(step->document, step->document->primary);
+	pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "waiting for the new primary");
+	pgraft_role_act(step, step->in->standby.open_epoch == 0 ? PGRAFT_ROLE_CONNECT : PGRAFT_ROLE_WAIT,
+					PGRAFT_NEAR_MS);
+}
+
+/* ----------------------------------------------------------------
+ * Following, or a repair
+ * ----------------------------------------------------------------
+ */
+
+static void
+follow(RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftStandbyInput *standby = &step->in->standby;
+	const PgraftHaMember *primary = pgraft_ha_known_member(document, document->primary);
+
+	step->out->upstream = primary;
+	if (standby->open_epoch != document->epoch || standby->upstream_port != primary->port ||
+		strcmp(standby->upstream_host, primary->host) != 0 || standby->meets_damage)
+	{
+		if (!seals(step, true))
+			check_lineage(step);
+	}
+	else if (wal_is_removed(step))
+		await_repair(step, PGRAFT_REPAIR_REMOVED_WAL, PGRAFT_HA_MEMBER_RECLONE);
+	else
+	{
+		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "");
+		pgraft_role_act(step, PGRAFT_ROLE_KEEP_FOLLOWING, PGRAFT_CALM_MS);
+	}
+}
+
+/*
+ * Opens the seal if the WAL of this server is a prefix of the primary's.  Otherwise the server cuts off
+ * the rest if it can, and else waits for a repair.  It keeps what may hold commits that an operator gave
+ * up.  A server that has lost WAL is cloned: pg_rewind would not find the changes of that WAL.
+ */
+static void
+check_lineage(RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaWalEnd *wal = &step->in->wal;
+	PgraftRoleAction *out = step->out;
+	int			verdict;
+
+	if (step->in->standby.search == PGRAFT_SEARCH_PENDING)
+	{
+		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
+		return;
+	}
+	out->loss_epoch = pgraft_ha_epoch_of_loss(document, wal->epoch);
+	if (!end_counts(step))
+	{
+		await_repair(step, PGRAFT_REPAIR_LOST_WAL, PGRAFT_HA_MEMBER_RECLONE);
+		return;
+	}
+	verdict = judge_wal(step);
+	if (verdict == PGRAFT_HA_MEMBER_STREAMING)
+	{
+		out->promotion = pgraft_ha_find_epoch(document, document->epoch);
+		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "");
+		pgraft_role_act(step, PGRAFT_ROLE_FOLLOW, PGRAFT_CALM_MS);
+		return;
+	}
+	if (verdict == PGRAFT_HA_MEMBER_REWIND && out->loss_epoch == 0)
+		out->lsn = pgraft_ha_shared_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn);
+	if (out->lsn == 0 || !pgraft_role_first(step, PGRAFT_ROLE_CUT_WAL))
+		await_repair(step, PGRAFT_REPAIR_DIVERGED, verdict);
+}
+
+/*
+ * Returns like pgraft_ha_judge_wal(), for the WAL and the data files of this server.  A copy that was made
+ * manually may know only its timeline.  It must then fit as the WAL of each epoch with that timeline.
+ */
+static int
+judge_wal(const RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaWalEnd *wal = &step->in->wal;
+	uint64		lsn = Max(wal->lsn, step->in->standby.needed_lsn);
+	int			verdict = pgraft_ha_judge_wal(document, wal->epoch, wal->tag, wal->timeline, lsn);
+	int			i;
+
+	for (i = 0; wal->epoch == 0 && verdict == PGRAFT_HA_MEMBER_STREAMING && i < document->n_history; i++)
+	{
+		if (document->history[i].promoted && document->history[i].timeline == wal->timeline)
+			verdict = pgraft_ha_judge_wal(document, document->history[i].epoch, 0, wal->timeline, lsn);
+	}
+	return verdict;
+}
+
+/*
+ * Returns whether the WAL that this server needs next is gone.  One refusal may be an accident.  The
+ * walreceiver goes on asking: an administrator may bring the WAL back.
+ */
+static bool
+wal_is_removed(RoleStep *step)
+{
+	PgraftRolePolicy *policy = step->policy;
+	const PgraftStandbyInput *standby = &step->in->standby;
+
+	if (standby->refusals < REMOVED_REFUSALS)
+	{
+		policy->refused_epoch = 0;
+		return false;
+	}
+	if (policy->refused_epoch != step->document->epoch || policy->refused_segment != standby->refused_segment)
+		policy->refused_at = step->in->now;
+	policy->refused_epoch = step->document->epoch;
+	policy->refused_segment = standby->refused_segment;
+	return !standby->has_archive || step->in->now - policy->refused_at >= ARCHIVE_MS;
+}
+
+/*
+ * Returns whether the cluster continues with a database that pg_upgrade has made of this one.  Both are
+ * at about the same position, and have no WAL in common.  A witness may have any database.
+ */
+static bool
+has_older_database(const RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+
+	return document->system_identifier != 0 && document->system_identifier != step->in->system_identifier &&
+		document->force_target != step->in->id && pgraft_ha_known_member(document, step->in->id) != NULL;
+}
+
+static void
+await_repair(RoleStep *step, PgraftRepairReason reason, int verdict)
+{
+	const PgraftHaMember *me = pgraft_ha_known_member(step->document, step->in->id);
+
+	step->out->repair = reason;
+	step->out->verdict = verdict;
+	if (me != NULL && me->state != verdict && pgraft_policy_may_repeat(&step->policy->verdict_at, step->in->now))
+		pgraft_role_propose(step, PGRAFT_HA_MEMBER_STATE)->as.member_state.state = verdict;
+	pgraft_role_show(step, PGRAFT_HA_ROLE_REWIND, reason == PGRAFT_REPAIR_OLD_DATABASE ?
+					 "waiting for pgraftctl upgrade" : "waiting for pgraftctl rejoin");
+	pgraft_role_act(step, PGRAFT_ROLE_AWAIT_REPAIR, PGRAFT_CALM_MS);
+}

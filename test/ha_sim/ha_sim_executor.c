@@ -1,0 +1,440 @@
+/*-------------------------------------------------------------------------
+ *
+ * ha_sim_executor.c
+ *	  "pgraft ha": hosts the role policy and the sync policy, and performs their actions on the
+ *	  model of PostgreSQL.
+ *
+ * Like the real process, it sleeps until the document changes or its turn is due, and it waits for each
+ * of its proposals for up to a second.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "ha_sim.h"
+
+#define PROPOSAL_MS 1000
+#define POSITIONS_MS 1000		/* between two looks at the slots */
+#define SEGMENT_BYTES (4 * 1024 * 1024)
+
+/* ----------------------------------------------------------------
+ * Proposals
+ * ----------------------------------------------------------------
+ */
+
+static void
+propose(World *world, Server *server, PgraftHaCommand *command)
+{
+	Executor   *executor = &server->executor;
+
+	if (command->member == server->id)
+		command->incarnation = server->incarnation;
+	if (executor->n_proposals == 0)
+	{
+		executor->proposal_sent = false;
+		executor->proposed_at = world->now;
+	}
+	executor->proposals[executor->n_proposals++] = register_command(world, command);
+}
+
+void
+end_proposal(World *world, Server *server, uint32 number)
+{
+	Executor   *executor = &server->executor;
+
+	if (executor->n_proposals == 0 || executor->proposals[0] != number)
+		return;
+	memmove(executor->proposals, executor->proposals + 1, (size_t) --executor->n_proposals * sizeof(uint32));
+	executor->proposal_sent = false;
+	executor->proposed_at = world->now;
+}
+
+/* Tells the cluster of WAL that this server has lost, as src/ha/problems.c does. */
+static void
+tell_problems(World *world, Server *server)
+{
+	const PgraftHaMember *me = pgraft_ha_known_member(&server->worker.document, server->id);
+	PgraftHaCommand command = {.kind = PGRAFT_HA_PROBLEMS,.member = server->id};
+
+	if (suffers(world, server, FAULT_DAMAGE))
+		snprintf(command.as.problems.problems, PGRAFT_HA_REASON_SIZE, "disk=1 " PGRAFT_LOST_WAL "=%lu",
+				 server->data.wal.lsn);
+	if (me != NULL && me->incarnation == server->incarnation &&
+		strcmp(me->problems, command.as.problems.problems) != 0 && one_in(world, 5))
+		propose(world, server, &command);
+}
+
+static void
+tell_positions(World *world, Server *primary, bool hands_over)
+{
+	const PgraftHaDocument *document = &primary->worker.document;
+	PgraftPositionsInput input = {.now = primary->clock,.document = document,.segment_size = SEGMENT_BYTES};
+	PgraftHaCommand command;
+
+	input.flushed_lsn = primary->data.wal.lsn;
+	input.archives_alone = world->has_archive;
+	input.hands_over = hands_over;
+	for (int i = 0; i < document->n_members; i++)
+		input.kept_lsn[i] = document->members[i].id == primary->id ? input.flushed_lsn :
+			primary->postgres.senders[document->members[i].id - 1].flushed_lsn;
+	if (pgraft_role_positions(&primary->executor.positions_at, &input, &command))
+		propose(world, primary, &command);
+}
+
+static void
+watch_sync(World *world, Server *primary)
+{
+	Worker	   *worker = &primary->worker;
+	PgraftSyncInput input = {.now = primary->clock,.document = &worker->document};
+	PgraftSyncActions actions;
+
+	input.mode = world->mode;
+	input.wanted_k = world->wanted;
+	input.maximum_lag = world->maximum_lag;
+	input.election_timeout = primary->election_timeout;
+	input.silence_timeout = PGRAFT_DEFAULT_SILENCE_TIMEOUT_MS;
+	input.has_lease = has_lease(world, primary);
+	input.disk_hangs = worker->actions.ailment == PGRAFT_HA_CAUSE_DISK_HANGS;
+	input.keeps_standbys = worker->actions.keeps_standbys;
+	input.flushed = primary->data.wal.lsn;
+	for (int i = 0; i < worker->document.n_members; i++)
+	{
+		input.links[i].confirmed = primary->postgres.senders[worker->document.members[i].id - 1].flushed_lsn;
+		input.links[i].reads_disk = disk_hangs(world, primary);
+	}
+	pgraft_sync_step(&primary->executor.sync, &input, &actions);
+	worker->input.server.standbys_late = actions.standbys_late;
+	if (actions.proposes)
+	{
+		check_sync_proposal(world, &input, &actions.command);
+		propose(world, primary, &actions.command);
+	}
+	if (actions.tells_state)
+		propose(world, primary, &actions.state);
+}
+
+/* ----------------------------------------------------------------
+ * Observations
+ * ----------------------------------------------------------------
+ */
+
+static void
+observe_standby(World *world, Server *server)
+{
+	PgraftStandbyInput *standby = &server->executor.input.standby;
+	const Postgres *postgres = &server->postgres;
+
+	standby->replayed_lsn = postgres->replayed_lsn;
+	standby->receives = postgres->receives && postgres->open_epoch != 0;
+	standby->open_epoch = postgres->open_epoch;
+	snprintf(standby->upstream_host, sizeof(standby->upstream_host), "%s",
+			 postgres->upstream != 0 ? server_of(world, postgres->upstream)->settings.member.host : "");
+	standby->upstream_port = postgres->upstream_port;
+	standby->meets_damage = suffers(world, server, FAULT_DAMAGE);
+	standby->has_archive = world->has_archive;
+	standby->refusals = postgres->refusals;
+	standby->refused_segment = server->data.wal.lsn / SEGMENT_BYTES;
+}
+
+/* The note of a promotion is written before it, and gets its tag and its timeline afterwards. */
+static void
+observe_primary(World *world, Server *server)
+{
+	PgraftRoleInput *input = &server->executor.input;
+	const PgraftHaDocument *document = input->document;
+	const Branch *branch = &world->branches[server->data.wal.branch];
+	PgraftHaWalEnd *note = &server->data.note;
+
+	if (note->epoch != 0 && note->timeline == 0)
+	{
+		input->wal.tag = branch->tag;
+		if (document->phase != PGRAFT_HA_ASSIGNED || document->primary != server->id)
+		{
+			note->tag = branch->tag;
+			note->timeline = branch->timeline;
+		}
+	}
+	server->worker.input.server.promoted_tag = input->wal.tag;
+	input->wal.timeline = branch->timeline;
+	input->primary.fork_lsn = branch->fork_lsn;
+	input->primary.inserted_lsn = input->primary.flushed_lsn = server->data.wal.lsn;
+	input->primary.is_stopping = server->postgres.is_stopping;
+	input->primary.others_are_majority = server->worker.actions.others_are_majority;
+	for (int i = 0; i < document->n_members; i++)
+		input->primary.standbys[i] = server->postgres.senders[document->members[i].id - 1];
+}
+
+static void
+observe(World *world, Server *server)
+{
+	PgraftRoleInput *input = &server->executor.input;
+
+	input->now = server->clock;
+	input->epoch_age = server->clock - server->worker.begun_at;
+	input->vacancy_age = server->clock - server->worker.vacant_at;
+	input->election_timeout = server->election_timeout;
+	input->id = server->id;
+	input->system_identifier = SYSTEM_IDENTIFIER;
+	input->document = &server->worker.document;
+	input->loaded = server->worker.input.loaded;
+	input->removed = server->knows_removal;
+	input->in_recovery = server->postgres.in_recovery;
+	input->wal.epoch = server->data.note.epoch;
+	input->wal.tag = server->data.note.tag;
+	input->confirmed_lsn = server->data.wal.lsn;
+	input->overwritten = server->data.overwritten;
+	if (input->in_recovery)
+		observe_standby(world, server);
+	else if (input->loaded)
+		observe_primary(world, server);
+}
+
+/* ----------------------------------------------------------------
+ * Actions
+ * ----------------------------------------------------------------
+ */
+
+static void
+seal(World *world, Server *server)
+{
+	PgraftRoleInput *input = &server->executor.input;
+	Wal			end = readable_wal(world, server);
+	bool		is_pending = server->postgres.receives || disk_hangs(world, server);
+
+	server->postgres.open_epoch = 0;
+	input->standby.search = is_pending ? PGRAFT_SEARCH_PENDING :
+		end.lsn == 0 ? PGRAFT_SEARCH_NO_START : PGRAFT_SEARCH_FOUND;
+	input->standby.end_is_known = input->standby.search == PGRAFT_SEARCH_FOUND;
+	input->standby.needed_lsn = server->data.needed_lsn;
+	input->standby.is_consistent = end.lsn >= server->data.needed_lsn;
+	input->wal.timeline = world->branches[end.branch].timeline;
+	if (input->standby.end_is_known)
+		server->data.note = recognize_wal(world, &server->worker.document, server);
+	input->wal.lsn = end.lsn;
+}
+
+static void
+ask_for_promotion(World *world, Server *server)
+{
+	PgraftHaWalEnd note = {server->worker.document.epoch, 0, 0, 0};
+
+	if (server->data.note.epoch == note.epoch && server->postgres.promoted_at != 0)
+		return;
+	if (!can_write(world, server))
+		return;
+	note.tag = draw(world, 1, PG_INT32_MAX);
+	server->data.note = note;
+	server->postgres.promoted_at = world->now + draw(world, TICK_MS, 3 * TICK_MS);
+}
+
+static void
+follow(World *world, Server *server, const PgraftRoleAction *action)
+{
+	Postgres   *postgres = &server->postgres;
+
+	check_following(world, server, action->promotion);
+	postgres->upstream = action->upstream->id;
+	postgres->upstream_port = action->upstream->port;
+	postgres->open_epoch = postgres->open_promotion.epoch = action->promotion->epoch;
+	postgres->open_promotion.tag = action->promotion->tag;
+	postgres->open_promotion.timeline = action->promotion->timeline;
+	postgres->refusals = 0;
+}
+
+static void
+cut_wal(World *world, Server *server, uint64 lsn)
+{
+	if (server->data.needed_lsn > lsn || !can_write(world, server))
+		return;
+	trace(world, "server %u cuts its WAL from %lu to %lu", server->id, server->data.wal.lsn, lsn);
+	server->data.wal = wal_up_to(world, server->data.wal, lsn);
+	check_following(world, server, pgraft_ha_find_epoch(&server->worker.document, server->worker.document.epoch));
+	statistics[STAT_CUTS]++;
+	begin_fault(world, server, FAULT_CRASH, draw(world, 100, 300));
+}
+
+/* Returns whether the checkpoint after a promotion is complete, and hastens it. */
+static bool
+finish_promotion(World *world, Server *server)
+{
+	Data	   *data = &server->data;
+
+	data->checkpoint_at = Min(data->checkpoint_at, world->now + 200);
+	if (world->now >= data->checkpoint_at && can_write(world, server))
+		data->is_promoted = false;
+	return !data->is_promoted;
+}
+
+static void
+release_wal(Server *server)
+{
+	Postgres   *postgres = &server->postgres;
+
+	postgres->held_lsn = postgres->paused_at = postgres->stopped_at = postgres->sessions_until = 0;
+}
+
+static void
+serve(World *world, Server *server)
+{
+	PgraftPolicyServer *vitals = &server->worker.input.server;
+
+	release_wal(server);
+	if (vitals->promoted_epoch != server->worker.document.epoch)
+		vitals->acknowledged_lsn = server->data.wal.lsn;
+	vitals->promoted_epoch = server->worker.document.epoch;
+	(void) finish_promotion(world, server);
+	watch_sync(world, server);
+	if (server->clock - server->executor.positions_looked >= POSITIONS_MS)
+	{
+		server->executor.positions_looked = server->clock;
+		tell_positions(world, server, false);
+	}
+}
+
+static void
+fence(World *world, Server *server)
+{
+	server->worker.input.server.promoted_epoch = 0;
+	server->worker.input.server.standbys_late = false;
+	server->postgres.lease_until = Min(server->postgres.lease_until, world->now);
+}
+
+/* Performs an action of a switchover.  A checkpoint, poolers and sessions are sometimes slow. */
+static void
+hand_over(World *world, Server *server, const PgraftRoleAction *action)
+{
+	Postgres   *postgres = &server->postgres;
+	PgraftPrimaryInput *result = &server->executor.input.primary;
+
+	if (action->kind == PGRAFT_ROLE_BEGIN_HANDOVER)
+	{
+		release_wal(server);
+		postgres->checkpoint_at = world->now + (one_in(world, 8) ? 20000 : draw(world, 150, 400));
+		tell_positions(world, server, true);
+	}
+	else if (action->kind == PGRAFT_ROLE_PAUSE_CLIENTS && postgres->paused_at == 0)
+		postgres->paused_at = world->now + (one_in(world, 2) ? 0 : draw(world, 0, 500));
+	else if (action->kind == PGRAFT_ROLE_END_SESSIONS && postgres->stopped_at == 0)
+	{
+		postgres->stopped_at = world->now;
+		postgres->sessions_until = world->now + (one_in(world, 4) ? 20000 : draw(world, 0, 100));
+	}
+	else if (action->kind == PGRAFT_ROLE_HOLD_WAL && can_write(world, server))
+		postgres->held_lsn = server->data.wal.lsn;
+	if (action->kind == PGRAFT_ROLE_END_SESSIONS)
+		fence(world, server);
+	result->promotion_is_complete = finish_promotion(world, server);
+	result->checkpoint_is_complete = world->now >= postgres->checkpoint_at && can_write(world, server);
+	result->clients_are_paused = postgres->paused_at != 0 && world->now >= postgres->paused_at;
+	result->has_sessions = world->now < postgres->sessions_until;
+	result->held_lsn = postgres->held_lsn;
+}
+
+static void
+perform(World *world, Server *server, const PgraftRoleAction *action)
+{
+	switch (action->kind)
+	{
+		case PGRAFT_ROLE_WAIT:
+		case PGRAFT_ROLE_OPEN_ARCHIVE:
+		case PGRAFT_ROLE_REPORT:
+		case PGRAFT_ROLE_CONNECT:
+		case PGRAFT_ROLE_KEEP_FOLLOWING:
+			break;
+		case PGRAFT_ROLE_SEAL:
+		case PGRAFT_ROLE_LEAVE:
+			seal(world, server);
+			break;
+		case PGRAFT_ROLE_PROMOTE:
+			ask_for_promotion(world, server);
+			break;
+		case PGRAFT_ROLE_FOLLOW:
+			follow(world, server, action);
+			break;
+		case PGRAFT_ROLE_CUT_WAL:
+			cut_wal(world, server, action->lsn);
+			break;
+		case PGRAFT_ROLE_AWAIT_REPAIR:
+			server->postgres.verdict = action->verdict;
+			server->postgres.verdict_epoch = server->worker.document.epoch;
+			break;
+		case PGRAFT_ROLE_CLAIM:
+			server->data.overwritten = false;
+			server->worker.input.server.promoted_epoch = server->worker.document.epoch;
+			break;
+		case PGRAFT_ROLE_SERVE:
+			serve(world, server);
+			break;
+		case PGRAFT_ROLE_SHUT_DOWN_FAST:
+			shut_down(world, server, draw(world, 1000, 3000));
+			break;
+		case PGRAFT_ROLE_FENCE:
+			fence(world, server);
+			break;
+		case PGRAFT_ROLE_DEMOTE:
+			fence(world, server);
+			if (finish_promotion(world, server) && can_write(world, server) && !suffers(world, server, FAULT_POSTMASTER))
+				begin_fault(world, server, FAULT_CRASH, draw(world, 100, 600));
+			break;
+		case PGRAFT_ROLE_BEGIN_HANDOVER:
+		case PGRAFT_ROLE_CHECKPOINT:
+		case PGRAFT_ROLE_PAUSE_CLIENTS:
+		case PGRAFT_ROLE_END_SESSIONS:
+		case PGRAFT_ROLE_HOLD_WAL:
+			hand_over(world, server, action);
+			break;
+	}
+}
+
+/* Performs the actions of the role policy until one ends the turn, or the server. */
+static void
+run_policy(World *world, Server *server)
+{
+	Executor   *executor = &server->executor;
+	PgraftRoleAction action;
+
+	executor->input.performed = 0;
+	do
+	{
+		observe(world, server);
+		pgraft_role_step(&executor->policy, &executor->input, &action);
+		check_action(world, server, &action);
+		if (action.activity != NULL && action.role != executor->input.role)
+			trace(world, "server %u: role %d: %s", server->id, action.role, action.activity);
+		if (action.activity != NULL)
+			executor->input.role = action.role;
+		perform(world, server, &action);
+		if (is_down(world, server))
+			return;
+		executor->input.performed |= 1u << action.kind;
+	} while (pgraft_role_is_partial(action.kind) && world->violation == NULL);
+	if (action.proposes)
+		propose(world, server, &action.command);
+	executor->next_turn = server->clock + (raft_time) action.next_turn;
+}
+
+void
+run_executor(World *world, Server *server)
+{
+	Executor   *executor = &server->executor;
+	const PgraftHaDocument *document = &server->worker.document;
+	PgraftHaCommand command;
+
+	if (executor->n_proposals > 0 && world->now >= executor->proposed_at + PROPOSAL_MS)
+		end_proposal(world, server, executor->proposals[0]);
+	if (executor->n_proposals > 0 || (server->clock < executor->next_turn && executor->seen_changes == document->changes))
+		return;
+	executor->seen_changes = document->changes;
+	observe(world, server);
+	if (pgraft_role_obeys_document(&executor->input))
+	{
+		pgraft_sync_awaited(document, server->id, &server->postgres.awaited);
+		server->postgres.has_awaited = true;
+		tell_problems(world, server);
+		server->settings.incarnation = server->incarnation;
+		if (raft_config_find(raft_get_config(server->worker.raft), server->id) != NULL &&
+			pgraft_role_announce(&executor->policy, &executor->input, &server->settings, &command))
+			propose(world, server, &command);
+	}
+	run_policy(world, server);
+}

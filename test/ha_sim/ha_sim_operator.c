@@ -1,0 +1,619 @@
+/*-------------------------------------------------------------------------
+ *
+ * ha_sim_operator.c
+ *	  The operator: switchovers, failovers, maintenance, changes of settings and of members.
+ *
+ * Each operation returns what must come of it.  That is checked when it runs alone (PLAN_OPERATOR).
+ * Among faults (PLAN_CHAOS) only the checks of every run apply.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "ha_sim.h"
+
+#define EVERYBODY ((1u << MAX_SERVERS) - 1)
+#define CHECKPOINT_MS 5000		/* a switchover may wait so long for one */
+#define SWITCHOVER_MS (CHECKPOINT_MS + 3000)
+#define PAUSE_MS 1000			/* of commits in a switchover */
+#define FORGIVE_MS 300000
+
+/* What an operation works with.  The leader's document may be older than the world's. */
+typedef struct Operation
+{
+	World	   *world;
+	Server	   *leader;
+	const PgraftHaDocument *document;
+	Server	   *primary;		/* or the last one */
+	Server	   *standby;		/* a data member at random; may be the primary
+								 * if there is no other */
+	Outcome		outcome;		/* at first: nothing changes */
+} Operation;
+
+static PgraftHaCommand
+make_command(const Operation *op, int kind, uint32 member)
+{
+	PgraftHaCommand command = {.kind = kind,.member = member,.epoch = op->document->epoch};
+
+	if (kind == PGRAFT_HA_SWITCHOVER)
+	{
+		command.as.switchover.serial = op->document->switchover_serial;
+		command.as.switchover.patience = PGRAFT_HA_SWITCHOVER_PATIENCE;
+	}
+	return command;
+}
+
+/* Proposes the command, and returns whether the document will take it. */
+static bool
+submit(Operation *op, PgraftHaCommand command)
+{
+	static PgraftHaDocument copy;
+	const char *why;
+
+	copy = *op->document;
+	trace(op->world, "operator: %s of %u", pgraft_ha_command_name(command.kind), command.member);
+	return send_command(op->world, op->leader, register_command(op->world, &command)) &&
+		pgraft_ha_document_apply(&copy, &command, &why) == PGRAFT_HA_DONE;
+}
+
+static int
+count_members(World *world, bool with_data)
+{
+	int			n = 0;
+
+	foreach_server(server, world)
+		n += with_data ? is_data_member(server) : server->membership == MEMBER;
+	return n;
+}
+
+/* Returns a bit for each standby that may take over unnamed; if `best`, only for the highest priority. */
+static unsigned int
+find_candidates(const Operation *op, bool best)
+{
+	unsigned int candidates = 0;
+	int			priority = 0;
+
+	for (int i = 0; i < op->document->n_members; i++)
+	{
+		const PgraftHaMember *member = &op->document->members[i];
+
+		if (member->id == op->primary->id || !pgraft_ha_may_lead(op->document, member) ||
+			(best && (member->delayed || member->priority < priority)))
+			continue;
+		if (best && member->priority > priority)
+			candidates = 0;
+		priority = member->priority;
+		candidates |= bit_of(member->id);
+	}
+	return candidates;
+}
+
+/* ----------------------------------------------------------------
+ * Switchovers
+ * ----------------------------------------------------------------
+ */
+
+/* A switchover without a candidate waits for one, and is aborted. */
+static void
+expect_switchover(Operation *op, uint32 target)
+{
+	unsigned int successors = target != 0 ? bit_of(target) : find_candidates(op, true);
+
+	op->outcome.deadline += successors != 0 ? SWITCHOVER_MS : 10000;
+	op->outcome.is_aborted = successors == 0;
+	if (successors == 0)
+		return;
+	op->outcome.epoch++;
+	op->outcome.primaries = successors;
+	op->outcome.longest_pause = PAUSE_MS;
+
+	/* the old primary may be needed as a standby, and must restart for that */
+	if (op->document->sync.k > 0 && op->document->sync.n <= op->document->sync.k + 1)
+		op->outcome.longest_pause += 2000 + 2 * op->world->longest_election;
+	else if (op->document->sync.k > 0 && op->world->servers[0].settings.limits.sites != PGRAFT_HA_SITES_ANY)
+		op->outcome.longest_pause = 0;
+}
+
+static void
+switch_over(Operation *op)
+{
+	uint32		target = one_in(op->world, 2) ? op->standby->id : 0;
+
+	if (submit(op, make_command(op, PGRAFT_HA_SWITCHOVER, target)))
+		expect_switchover(op, target);
+}
+
+/* The target does not replay, or does not stream.  Clients must not notice the attempt. */
+static void
+switch_to_unready(Operation *op)
+{
+	Fault		fault = one_in(op->world, 2) ? FAULT_REPLAY : FAULT_CUT;
+
+	if (!submit(op, make_command(op, PGRAFT_HA_SWITCHOVER, op->standby->id)))
+		return;
+	begin_fault(op->world, op->standby, fault, op->world->plan == PLAN_CHAOS ? 5000 : NEVER);
+	op->outcome.deadline += CHECKPOINT_MS + 3000;
+	op->outcome.is_aborted = true;
+	if (fault == FAULT_CUT)
+		op->outcome.longest_pause = 0;
+}
+
+/* The target fails when the primary has stopped (spring_trap).  Some primary must work again soon. */
+static void
+lose_target(Operation *op)
+{
+	World	   *world = op->world;
+
+	if (count_members(world, false) < 3 || !submit(op, make_command(op, PGRAFT_HA_SWITCHOVER, op->standby->id)))
+		return;
+	world->trap_phase = (int) (one_in(world, 2) ? PGRAFT_HA_DRAINING : draw(world, PGRAFT_HA_SEALING, PGRAFT_HA_ASSIGNED));
+	world->trap = world->trap_phase == PGRAFT_HA_DRAINING ? FAULT_RECEIVER :
+		(Fault) draw(world, FAULT_CRASH, FAULT_PAUSE);
+	op->outcome.deadline += SWITCHOVER_MS + 3000 + 3 * world->longest_election;
+	op->outcome.epoch = op->outcome.longest_pause = 0;
+	op->outcome.primaries = EVERYBODY;
+	op->outcome.may_diverge = true;
+	if (op->document->paused || op->document->sync.k == 0 || find_candidates(op, false) == 0)
+		op->outcome.deadline = 0;
+}
+
+static void
+spring_trap(World *world)
+{
+	const PgraftHaDocument *document = &world->document;
+
+	if (document->phase != world->trap_phase || document->switchover_target == 0 ||
+		(document->phase == PGRAFT_HA_DRAINING && server_of(world, document->primary)->postgres.stopped_at == 0))
+		return;
+	world->trap_phase = 0;
+	begin_fault(world, server_of(world, document->switchover_target), world->trap,
+				world->outcome.deadline != 0 ? NEVER : 5000);
+}
+
+/* A scheduled switchover begins at its time, unless it is cancelled or the cluster is paused then. */
+static void
+schedule(Operation *op)
+{
+	uint32		target = one_in(op->world, 2) ? op->standby->id : 0;
+	PgraftHaCommand command = make_command(op, PGRAFT_HA_SCHEDULE, target);
+	raft_time	delay = draw(op->world, 500, 5000);
+
+	command.as.schedule.delay = (int64) delay * 1000;
+	if (!submit(op, command))
+		return;
+	op->outcome.not_before = op->world->now + delay;
+	op->outcome.deadline += delay;
+	if (one_in(op->world, 4))
+		(void) submit(op, make_command(op, PGRAFT_HA_CANCEL_SCHEDULE, 0));
+	else if (!op->document->paused)
+		expect_switchover(op, target);
+}
+
+/* Asks for what the document must refuse, or has already. */
+static void
+make_mistake(Operation *op)
+{
+	static const int kinds[] = {PGRAFT_HA_SWITCHOVER, PGRAFT_HA_SCHEDULE, PGRAFT_HA_FORCE, PGRAFT_HA_CANCEL_SCHEDULE};
+	int			kind = kinds[draw(op->world, 0, lengthof(kinds) - 1)];
+	uint32		member = kind == PGRAFT_HA_SCHEDULE ? op->standby->id :
+		kind == PGRAFT_HA_SWITCHOVER && one_in(op->world, 2) ? op->primary->id : MAX_SERVERS + 1;
+
+	(void) submit(op, make_command(op, kind, member));
+	(void) submit(op, make_command(op, op->document->paused ? PGRAFT_HA_PAUSE : PGRAFT_HA_RESUME, 0));
+}
+
+/* ----------------------------------------------------------------
+ * Failovers and maintenance
+ * ----------------------------------------------------------------
+ */
+
+static void
+expect_failover(Operation *op, unsigned int primaries)
+{
+	op->outcome.deadline += 4000 + 5 * op->world->longest_election;
+	op->outcome.epoch++;
+	op->outcome.primaries = primaries;
+	op->outcome.longest_pause = 0;
+}
+
+static void
+fail_over(Operation *op)
+{
+	PgraftHaCommand command = make_command(op, PGRAFT_HA_BEGIN_EPOCH, 0);
+
+	command.as.begin_epoch.forced = true;
+	strlcpy(command.as.begin_epoch.reason, "failover by an operator", PGRAFT_HA_REASON_SIZE);
+	(void) submit(op, command);
+	expect_failover(op, EVERYBODY);
+	op->outcome.may_diverge = true;
+}
+
+static void
+force(Operation *op)
+{
+	PgraftHaCommand command = make_command(op, PGRAFT_HA_FORCE, op->standby->id);
+
+	strlcpy(command.as.force.reason, PGRAFT_HA_LOSS_ACCEPTED, PGRAFT_HA_REASON_SIZE);
+	(void) submit(op, command);
+	expect_failover(op, bit_of(op->standby->id));
+	op->outcome.may_diverge = true;
+}
+
+static void
+toggle_pause(Operation *op)
+{
+	if (op->document->paused || one_in(op->world, 2))
+		(void) submit(op, make_command(op, op->document->paused ? PGRAFT_HA_RESUME : PGRAFT_HA_PAUSE, 0));
+}
+
+/*
+ * Restarts the primary, perhaps at another port.  During a pause it stays the primary.  A smart
+ * shutdown ends only if another member takes over.
+ */
+static void
+restart_primary(Operation *op)
+{
+	World	   *world = op->world;
+	bool		is_smart = one_in(world, 2);
+
+	if (is_down(world, op->primary))
+		return;
+	trace(world, "operator: %s shutdown of %u", is_smart ? "smart" : "fast", op->primary->id);
+	op->primary->postgres.is_stopping = is_smart;
+	if (is_smart && (op->document->paused || count_members(world, false) < 3 || find_candidates(op, false) == 0))
+		return;
+	if (!is_smart)
+	{
+		shut_down(world, op->primary, draw(world, 300, 3000));
+		op->primary->settings.member.port += one_in(world, 4);
+	}
+	expect_failover(op, op->document->paused ? bit_of(op->primary->id) : EVERYBODY);
+}
+
+/* Promotes a standby behind pgraft's back. */
+static void
+promote_manually(Operation *op)
+{
+	Server	   *server = op->standby;
+
+	if (!server->postgres.receives || server->postgres.promoted_at != 0 || !can_write(op->world, server) ||
+		server->data.note.epoch != server->postgres.open_epoch || suffers(op->world, server, FAULT_DAMAGE) ||
+		server->data.wal.lsn < server->data.needed_lsn ||
+		op->world->branches[server->data.wal.branch].tag != server->data.note.tag)
+		return;
+	promote_server(op->world, server);
+	server->postgres.receives = false;
+	op->outcome.deadline += 5000;
+	op->outcome.longest_pause = 0;
+	op->outcome.may_diverge = true;
+}
+
+/* ----------------------------------------------------------------
+ * Settings
+ * ----------------------------------------------------------------
+ */
+
+void
+draw_settings(World *world, Server *server)
+{
+	PgraftHaMemberCommand *member = &server->settings.member;
+
+	memset(&server->settings, 0, sizeof(server->settings));
+	member->system_identifier = SYSTEM_IDENTIFIER;
+	member->port = 5432;
+	member->priority = (int) draw(world, 0, 2);
+	snprintf(member->host, sizeof(member->host), "host%u", server->id);
+}
+
+/* Changes what a member is for.  What sites mean is the same on all members. */
+static void
+change_roles(Operation *op)
+{
+	World	   *world = op->world;
+	PgraftAnnouncement *settings = &(one_in(world, 4) ? op->primary : op->standby)->settings;
+	int			sites = world->mode == PGRAFT_HA_STRICT ? PGRAFT_HA_SITES_ANY : (int) draw(world, 0, 2);
+
+	settings->member.priority = (int) draw(world, 0, 3);
+	settings->member.delayed = one_in(world, 3);
+	settings->limits.limits = one_in(world, 2) ? PGRAFT_HA_NEVER_PRIMARY : 0;
+	trace(world, "operator: %s has other roles, sites %s", settings->member.host, pgraft_ha_sites_name(sites));
+	foreach_server(server, world)
+	{
+		server->settings.limits.sites = sites;
+		server->settings.limits.site[0] = server->id % 2 == 0 ? 'a' : 'b';
+	}
+}
+
+static void
+change_mode(Operation *op)
+{
+	World	   *world = op->world;
+
+	world->mode = (int) draw(world, PGRAFT_HA_QUORUM, PGRAFT_HA_ASYNC);
+	if (world->plan == PLAN_OPERATOR && world->servers[0].settings.limits.sites != PGRAFT_HA_SITES_ANY &&
+		world->mode == PGRAFT_HA_STRICT)
+		world->mode = PGRAFT_HA_QUORUM;
+	world->wanted = (int) draw(world, 1, (uint64) Max(count_members(world, true) - 2, 1));
+	world->maximum_lag = world->commit_bytes * draw(world, 0, 200);
+	trace(world, "operator: mode %s, %d wanted", pgraft_ha_mode_name(world->mode), world->wanted);
+}
+
+/* A new election timeout needs a rolling restart, which begins with the standbys. */
+static void
+change_timeouts(Operation *op)
+{
+	World	   *world = op->world;
+	raft_time	election = draw(world, 6, 20) * 100;
+
+	world->failover_timeout = one_in(world, 3) ? 0 : draw(world, 2, 4) * 1000;
+	world->stall_timeout = draw(world, 5, 10) * 1000;
+	trace(world, "operator: failover timeout %lu, election timeout %lu", world->failover_timeout, election);
+	if (world->plan != PLAN_CHAOS || op->document->level < PGRAFT_LEVEL)
+		return;
+	world->longest_election = Max(world->longest_election, election);
+	foreach_server(server, world)
+	{
+		server->next_election_timeout = election;
+		if (server != op->primary)
+			world->restarts |= bit_of(server->id);
+	}
+}
+
+static void
+restart_next(World *world)
+{
+	foreach_server(server, world)
+	{
+		if ((world->restarts & bit_of(server->id)) == 0)
+			continue;
+		world->restarts &= ~bit_of(server->id);
+		if (!is_down(world, server))
+			shut_down(world, server, draw(world, 100, 600));
+		return;
+	}
+}
+
+static void
+raise_level(Operation *op)
+{
+	PgraftHaCommand command = {.level = PGRAFT_LEVEL};
+
+	if (op->document->level < PGRAFT_LEVEL)
+		(void) send_command(op->world, op->leader, register_command(op->world, &command));
+}
+
+/* ----------------------------------------------------------------
+ * Members
+ * ----------------------------------------------------------------
+ */
+
+static bool
+change_members(Operation *op, int type, const Server *server)
+{
+	struct raft_change change = {.type = type,.member = {.id = server->id,.port = 7000,.address = "host"}};
+	raft_index	index;
+
+	change.member.role = server->is_witness ? RAFT_WITNESS : RAFT_VOTER;
+	op->leader->worker.next_turn = 0;
+	op->outcome.deadline += 3000;
+	trace(op->world, "operator: %s member %u", type == RAFT_CHANGE_ADD ? "add" : "remove", server->id);
+	return raft_change_membership(op->leader->worker.raft, &change, 1, &index) == RAFT_OK;
+}
+
+/* The removed server goes on running. */
+static void
+remove_member(Operation *op)
+{
+	World	   *world = op->world;
+	Server	   *server = world->plan == PLAN_CHAOS ? draw_server(world) : op->standby;
+
+	if (count_members(world, true) < 3 || server->membership != MEMBER || op->leader->worker.input.n_peers < 2)
+		return;
+	world->wanted = Min(world->wanted, count_members(world, true) - 2);
+	(void) change_members(op, RAFT_CHANGE_REMOVE, server);
+	op->outcome.longest_pause = 0;
+}
+
+/* Copies the primary to an empty machine, or over a removed member, and adds it under that id. */
+static void
+add_member(Operation *op)
+{
+	World	   *world = op->world;
+	Server	   *server = NULL;
+	const Server *source = serving_primary(world);
+
+	foreach_server(free, world)
+	{
+		if (free->membership != MEMBER && (server == NULL || free->membership > server->membership))
+			server = free;
+	}
+	if (server == NULL || source == NULL || server == source)
+		return;
+	begin_fault(world, server, FAULT_CRASH, 0);
+	memset(server->until, 0, sizeof(server->until));
+	memset(&server->log.hard_state, 0, sizeof(server->log.hard_state));
+	server->log.snapshot = NULL;
+	server->log.last = 0;
+	server->membership = JOINING;
+	server->knows_removal = server->is_witness = false;
+	server->next_election_timeout = op->document->level < PGRAFT_LEVEL ? source->election_timeout :
+		Min(draw(world, 6, 20) * 100, world->longest_election);
+	draw_settings(world, server);
+	server->settings.limits.sites = source->settings.limits.sites;
+	copy_data(world, server, source);
+	(void) change_members(op, RAFT_CHANGE_ADD, server);
+}
+
+void
+follow_config(World *world, const struct raft_config *config)
+{
+	foreach_server(server, world)
+	{
+		const struct raft_member *member = raft_config_find(config, server->id);
+
+		if (member != NULL && server->membership == JOINING)
+		{
+			trace(world, "server %u has joined", server->id);
+			server->membership = MEMBER;
+			server->incarnation = member->incarnation;
+			statistics[STAT_JOINS]++;
+		}
+		else if (member == NULL && server->membership == MEMBER)
+		{
+			trace(world, "server %u is removed", server->id);
+			server->membership = REMOVED;
+		}
+	}
+	world->faults_changed = world->now;
+}
+
+/* ----------------------------------------------------------------
+ * Plans
+ * ----------------------------------------------------------------
+ */
+
+/* Returns whether enough members of the set would report. */
+static bool
+can_settle(World *world, const PgraftHaSyncSet *set)
+{
+	int			reports = 0;
+
+	for (int i = 0; i < set->n; i++)
+		reports += set->members[i] <= MAX_SERVERS && server_of(world, set->members[i])->membership == MEMBER &&
+			can_report(world, server_of(world, set->members[i]));
+	return reports >= set->n - set->k;
+}
+
+/* After the last fault: takes back what keeps a cluster from working, and accepts a loss if it must. */
+static void
+clean_up(Operation *op)
+{
+	World	   *world = op->world;
+	const PgraftHaDocument *document = op->document;
+
+	if (world->next_operation == world->heal_at)
+		world->faults_changed = world->now;
+	world->next_operation = world->now + 1000;
+	world->trap_phase = 0;
+	world->wanted = Min(world->wanted, Max(count_members(world, true) - 1, 1));
+	foreach_server(server, world)
+	{
+		server->postgres.is_stopping = false;
+		server->settings.limits.limits = 0;
+		server->settings.limits.sites = PGRAFT_HA_SITES_ANY;
+	}
+	if (document->paused)
+		(void) submit(op, make_command(op, PGRAFT_HA_RESUME, 0));
+	if (document->phase == PGRAFT_HA_SEALING && document->force_target == 0 &&
+		(!can_settle(world, &document->sync) || !can_settle(world, &document->next_sync)) &&
+		op->standby->data.wal.lsn >= op->standby->data.needed_lsn)
+		force(op);
+}
+
+/*
+ * PLAN_LONG: a strike is forgiven after five minutes.  For as long a standby waits for an archive that
+ * lacks its WAL.  Then it is away for more epochs than the history keeps.
+ */
+static void
+take_time(Operation *op)
+{
+	World	   *world = op->world;
+	Server	   *away = server_of(world, 1 + op->primary->id % (uint32) op->document->n_members);
+
+	if (world->stage == 0)
+	{
+		begin_fault(world, op->primary, FAULT_PAUSE, 8000);
+		begin_fault(world, op->primary, FAULT_REMOVED_WAL, NEVER);
+		world->next_operation = world->now + FORGIVE_MS;
+	}
+	else if (world->stage <= 2 && op->document->strikes != (world->stage == 1 ? 1 : 0))
+		world->violation = "calm: a strike is forgiven at the wrong time";
+	else if (world->stage == 1)
+		world->next_operation = world->now + 25000;
+	else if (world->stage == 2)
+	{
+		foreach_server(server, world)
+		{
+			if (suffers(world, server, FAULT_REMOVED_WAL))
+				world->violation = "progress: a member waits for an archive forever";
+		}
+		begin_fault(world, away, FAULT_CRASH, NEVER);
+	}
+	else if (op->document->epoch > PGRAFT_HA_HISTORY + 5)
+		world->heal_at = world->now + TICK_MS;
+	else
+	{
+		if (op->document->phase == PGRAFT_HA_STEADY)
+			(void) submit(op, make_command(op, PGRAFT_HA_SWITCHOVER, 0));
+		world->next_operation = world->now + 1000;
+	}
+	world->end_at = world->heal_at + 2 * SETTLE_MS;
+	world->stage++;
+}
+
+static void
+draw_operation(Operation *op)
+{
+	static void (*const operations[]) (Operation *op) = {
+		switch_over, switch_over, switch_over, switch_to_unready, lose_target, schedule, make_mistake,
+		fail_over, force, toggle_pause, restart_primary, restart_primary, promote_manually, change_roles,
+		change_roles, change_mode, change_mode, change_timeouts, raise_level, remove_member, add_member
+	};
+	World	   *world = op->world;
+
+	op->outcome.deadline = world->now + 1000;
+	op->outcome.epoch = op->document->epoch;
+	op->outcome.primaries = bit_of(op->primary->id);
+	op->outcome.longest_pause = PAUSE_MS;
+	if (world->is_stormy && one_in(world, 3))
+		fail_over(op);
+	else if (world->plan == PLAN_CHAOS && op->primary->next_election_timeout > 2000 && one_in(world, 3))
+		change_timeouts(op);
+	else
+		operations[draw(world, 0, lengthof(operations) - 1)] (op);
+	world->faults_changed = world->now;
+	world->next_operation = world->now + (world->plan == PLAN_OPERATOR ? 4 * SETTLE_MS :
+										  draw(world, 0, world->is_stormy ? 2500 : 8000));
+	if (world->plan == PLAN_OPERATOR)
+		world->outcome = op->outcome;
+}
+
+void
+operate(World *world)
+{
+	Operation	op = {.world = world};
+
+	if (world->trap_phase != 0)
+		spring_trap(world);
+	if (world->restarts != 0 && world->now < world->heal_at && one_in(world, 20))
+		restart_next(world);
+	if (world->now == world->heal_at)
+	{
+		memset(&world->outcome, 0, sizeof(world->outcome));
+		world->next_operation = world->now;
+	}
+	if (world->now < Max(world->warm_at, world->next_operation))
+		return;
+	op.leader = find_leader(world);
+	if (op.leader == NULL || op.leader->worker.document.phase == PGRAFT_HA_NONE)
+		return;
+	op.document = &op.leader->worker.document;
+	op.primary = server_of(world, op.document->primary != 0 ? op.document->primary :
+						   Max(op.document->old_primary, 1));
+	op.standby = op.primary;
+	for (int tries = 0; tries < 100 && (op.standby == op.primary || !is_data_member(op.standby)); tries++)
+		op.standby = draw_server(world);
+	if (world->now >= world->heal_at)
+	{
+		if (one_in(world, 2) && is_data_member(op.primary))
+			op.standby = op.primary;
+		clean_up(&op);
+	}
+	else if (world->plan == PLAN_LONG)
+		take_time(&op);
+	else if (world->plan == PLAN_OPERATOR || world->plan == PLAN_CHAOS)
+	{
+		op.primary->postgres.is_stopping = false;
+		draw_operation(&op);
+	}
+}

@@ -1,0 +1,429 @@
+/*-------------------------------------------------------------------------
+ *
+ * ha_sim_postgres.c
+ *	  Models PostgreSQL and its supervisor: WAL, recovery, replication, sessions, and repairs.
+ *
+ * Nothing here decides.  The model does what ha_sim_executor.c has asked of it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "ha_sim.h"
+
+#define RECORD_BYTES 50			/* of a record that nobody waits for */
+#define REPLAY_BYTES (PGRAFT_REPLAY_BYTES_PER_US * 1000 * TICK_MS)
+
+/* ----------------------------------------------------------------
+ * WAL
+ * ----------------------------------------------------------------
+ */
+
+Wal
+wal_up_to(const World *world, Wal wal, uint64 lsn)
+{
+	wal.lsn = Min(wal.lsn, lsn);
+	while (wal.branch != 0 && wal.lsn <= world->branches[wal.branch].fork_lsn)
+		wal.branch = world->branches[wal.branch].parent;
+	return wal;
+}
+
+uint64
+common_wal(const World *world, Wal a, Wal b)
+{
+	while (a.branch != b.branch)
+	{
+		Wal		   *newer = a.branch > b.branch ? &a : &b;
+
+		newer->lsn = Min(newer->lsn, world->branches[newer->branch].fork_lsn);
+		newer->branch = world->branches[newer->branch].parent;
+	}
+	return Min(a.lsn, b.lsn);
+}
+
+bool
+contains_wal(const World *world, Wal whole, Wal part)
+{
+	return common_wal(world, whole, part) == part.lsn;
+}
+
+Wal
+readable_wal(const World *world, const Server *server)
+{
+	return suffers(world, server, FAULT_DAMAGE) ? wal_up_to(world, server->data.wal, server->data.intact) :
+		server->data.wal;
+}
+
+PgraftHaWalEnd
+recognize_wal(const World *world, const PgraftHaDocument *document, const Server *server)
+{
+	const Branch *branch = &world->branches[readable_wal(world, server).branch];
+	PgraftHaWalEnd note = server->data.note;
+
+	for (int i = 0; note.timeline != 0 && branch->timeline > note.timeline && i < document->n_history; i++)
+	{
+		const PgraftHaEpoch *entry = &document->history[i];
+
+		if (entry->promoted && entry->tag == branch->tag && entry->epoch > note.epoch)
+			note = (PgraftHaWalEnd) {entry->epoch, entry->tag, entry->timeline, 0};
+	}
+	return note;
+}
+
+/* ----------------------------------------------------------------
+ * Starts, stops and repairs
+ * ----------------------------------------------------------------
+ */
+
+/* A server whose promotion has had no checkpoint recovers as a fenced primary (src/hooks/start.c). */
+static void
+start_postgres(World *world, Server *server)
+{
+	Data	   *data = &server->data;
+
+	if (data->checkpoint_at <= world->now && one_in(world, 2))
+		data->is_promoted = false;
+	server->postgres.is_started = true;
+	server->postgres.in_recovery = !data->is_promoted;
+	server->postgres.replayed_lsn = Min(data->needed_lsn, data->wal.lsn);
+}
+
+void
+promote_server(World *world, Server *server)
+{
+	Data	   *data = &server->data;
+	Wal			end = readable_wal(world, server);
+	Branch	   *branch = &world->branches[world->n_branches];
+
+	if (world->n_branches == MAX_BRANCHES)
+		abort();
+	branch->parent = end.branch;
+	branch->fork_lsn = end.lsn;
+	branch->timeline = Max(world->branches[data->wal.branch].timeline, data->note.timeline) + 1;
+	branch->tag = draw(world, 1, PG_INT32_MAX);
+	trace(world, "server %u is promoted at %lu, timeline %u", server->id, end.lsn, branch->timeline);
+	data->overwritten |= end.lsn < data->wal.lsn;
+	data->wal.branch = world->n_branches++;
+	data->needed_lsn = data->wal.lsn = end.lsn + RECORD_BYTES;
+	data->is_promoted = true;
+	data->checkpoint_at = world->now + draw(world, TICK_MS, 3000);
+	server->until[FAULT_DAMAGE] = Min(server->until[FAULT_DAMAGE], world->now);
+	server->postgres.in_recovery = false;
+	server->postgres.promoted_at = server->postgres.open_epoch = 0;
+}
+
+/* A copy may lack its last WAL at first.  One that was made without pgraftctl does not know its epoch. */
+void
+copy_data(World *world, Server *server, const Server *source)
+{
+	Data	   *data = &server->data;
+
+	memset(data, 0, sizeof(*data));
+	data->wal = source->data.wal;
+	data->needed_lsn = data->wal.lsn;
+	if (one_in(world, 4))
+		data->wal.lsn = draw(world, world->branches[data->wal.branch].fork_lsn + 1, data->wal.lsn);
+	if (!one_in(world, 4))
+		data->note = source->data.note;
+	for (Fault fault = FAULT_REMOVED_WAL; fault <= FAULT_DAMAGE; fault++)
+		server->until[fault] = Min(server->until[fault], world->now);
+}
+
+/* Does what "pgraftctl run" does with a verdict. */
+static void
+repair(World *world, Server *server)
+{
+	Postgres   *postgres = &server->postgres;
+	const Server *source = serving_primary(world);
+	bool		rewinds = postgres->verdict == PGRAFT_HA_MEMBER_REWIND;
+
+	if (server->executor.input.role != PGRAFT_HA_ROLE_REWIND)
+		postgres->repair_at = 0;
+	else if (postgres->repair_at == 0)
+		postgres->repair_at = world->now + draw(world, TICK_MS, 2000);
+	else if (world->now >= postgres->repair_at && source != NULL && can_write(world, server) &&
+			 port_answers(world, server, source) && postgres->verdict_epoch == world->document.epoch)
+	{
+		trace(world, "server %u is %s", server->id, rewinds ? "rewound" : "cloned");
+		if (rewinds)
+			check_rewind(world, server, source);
+		statistics[rewinds ? STAT_REWINDS : STAT_CLONES]++;
+		begin_fault(world, server, FAULT_CRASH, draw(world, 100, 600));
+		copy_data(world, server, source);
+	}
+}
+
+/* The consensus worker ends first.  The walsenders go on until they have sent the last checkpoint. */
+void
+shut_down(World *world, Server *server, raft_time length)
+{
+	bool		is_primary = server->postgres.is_started && !server->postgres.in_recovery;
+
+	begin_fault(world, server, FAULT_CRASH, length);
+	if (is_primary)
+		server->last_wal_at = world->now + Min(length, 260) - TICK_MS;
+}
+
+/* ----------------------------------------------------------------
+ * Replication
+ * ----------------------------------------------------------------
+ */
+
+bool
+can_receive(const World *world, const Server *primary, const Server *standby)
+{
+	return can_write(world, standby) && !suffers(world, standby, FAULT_RECEIVER) &&
+		!suffers(world, standby, FAULT_CUT) && !suffers(world, standby, FAULT_REMOVED_WAL) &&
+		!suffers(world, standby, FAULT_DAMAGE) && !suffers(world, primary, FAULT_PORT) &&
+		are_linked(world, primary, standby);
+}
+
+/* Returns whether the standby's seal is open for the promotion that the primary runs. */
+static bool
+is_open_for(const World *world, const Server *primary, const Server *standby)
+{
+	const Postgres *postgres = &standby->postgres;
+
+	return postgres->open_epoch != 0 && postgres->upstream == primary->id &&
+		postgres->open_promotion.tag == world->branches[primary->data.wal.branch].tag;
+}
+
+/* Gives the standby the next part of the WAL: up to the fork, then its note, then the rest. */
+static void
+receive_wal(World *world, const Server *primary, Server *standby)
+{
+	Data	   *data = &standby->data;
+	uint64		fork_lsn = world->branches[primary->data.wal.branch].fork_lsn;
+
+	if (!contains_wal(world, primary->data.wal, data->wal))
+		world->violation = "safety: a member streams onto diverged WAL";
+	if (data->wal.lsn < fork_lsn)
+		data->wal = wal_up_to(world, primary->data.wal, fork_lsn);
+	else if (data->note.epoch != standby->postgres.open_epoch)
+		data->note = standby->postgres.open_promotion;
+	else
+		data->wal = primary->data.wal;
+	standby->postgres.flushed_at = world->now;
+	standby->worker.input.server.primary_heard = standby->clock;
+}
+
+void
+send_last_wal(World *world, Server *server)
+{
+	if (server->last_wal_at == 0 || world->now < server->last_wal_at)
+		return;
+	server->last_wal_at = 0;
+	server->data.needed_lsn = server->data.wal.lsn += RECORD_BYTES;
+	foreach_server(standby, world)
+	{
+		if (standby->postgres.receives && is_open_for(world, server, standby) && can_receive(world, server, standby))
+			receive_wal(world, server, standby);
+	}
+}
+
+/* Only a member that the primary knows by its present incarnation can prove who it is. */
+static void
+connect_standby(World *world, Server *primary, Server *standby)
+{
+	const PgraftHaMember *known = pgraft_ha_known_member(&primary->worker.document, standby->id);
+
+	if (known == NULL || known->incarnation != standby->incarnation || !runs(world, standby) ||
+		standby->postgres.promoted_at != 0 ||
+		standby->postgres.upstream_port != primary->settings.member.port || !port_answers(world, standby, primary) || !one_in(world, 3))
+		return;
+	if (suffers(world, standby, FAULT_REMOVED_WAL))
+		standby->postgres.refusals++;
+	else if (can_receive(world, primary, standby))
+	{
+		standby->postgres.receives = true;
+		standby->postgres.refusals = 0;
+	}
+}
+
+static void
+replicate(World *world, Server *primary, Server *standby)
+{
+	Postgres   *postgres = &standby->postgres;
+	PgraftStandbyProgress *sender = &primary->postgres.senders[standby->id - 1];
+	bool		is_open = is_open_for(world, primary, standby) && !suffers(world, standby, FAULT_CUT);
+
+	if (is_open && !postgres->receives)
+		connect_standby(world, primary, standby);
+	if (!is_open || !postgres->receives)
+	{
+		if (are_linked(world, primary, standby) || standby->membership < MEMBER)
+			sender->flushed_lsn = sender->replayed_lsn = 0;
+		return;
+	}
+	if (!can_receive(world, primary, standby))
+		return;
+	if (standby->data.wal.lsn == primary->data.wal.lsn || disk_hangs(world, primary))
+	{
+		if (standby->worker.actions.sends_pulse && !suffers(world, standby, FAULT_WORKER))
+			standby->worker.input.server.primary_heard = standby->clock;
+	}
+	else if (suffers(world, standby, FAULT_SLOW) ? world->now - postgres->flushed_at >= SLOW_FLUSH_MS :
+			 world->now - postgres->flushed_at > TICK_MS || one_in(world, 2))
+		receive_wal(world, primary, standby);
+	if (standby->data.wal.lsn == primary->data.wal.lsn && standby->data.note.epoch != postgres->open_epoch)
+		standby->data.note = postgres->open_promotion;
+	sender->flushed_lsn = standby->data.wal.lsn;
+	sender->replayed_lsn = postgres->replayed_lsn;
+}
+
+/* Replays, notices a lost connection, and ends recovery if that was asked for. */
+static void
+recover(World *world, Server *server)
+{
+	Postgres   *postgres = &server->postgres;
+	uint64		end = readable_wal(world, server).lsn;
+
+	if (postgres->receives)
+	{
+		const Server *upstream = server_of(world, postgres->upstream);
+		bool		is_gone = upstream->last_wal_at == 0 &&
+			(!upstream->postgres.is_started || upstream->postgres.in_recovery);
+
+		postgres->receives = postgres->open_epoch != 0 && !suffers(world, server, FAULT_CUT) &&
+			!suffers(world, server, FAULT_REMOVED_WAL) && !(is_gone && are_linked(world, server, upstream));
+	}
+	if (!can_write(world, server))
+		return;
+	if (!suffers(world, server, FAULT_REPLAY) || postgres->promoted_at != 0)
+		postgres->replayed_lsn = Max(postgres->replayed_lsn, Min(end, postgres->replayed_lsn + REPLAY_BYTES));
+	if (!world->damages && one_in(world, 25))
+		server->data.needed_lsn = Max(server->data.needed_lsn, postgres->replayed_lsn);
+	if (postgres->promoted_at != 0 && world->now >= postgres->promoted_at && postgres->replayed_lsn >= end &&
+		end >= Max(server->data.needed_lsn, 1) && !suffers(world, server, FAULT_POSTMASTER))
+	{
+		check_promotion(world, server);
+		promote_server(world, server);
+		aim_at_promotion(world, server);
+	}
+}
+
+/* ----------------------------------------------------------------
+ * Sessions
+ * ----------------------------------------------------------------
+ */
+
+Server *
+serving_primary(World *world)
+{
+	Server	   *primary;
+
+	if (!has_primary(&world->document))
+		return NULL;
+	primary = server_of(world, world->document.primary);
+	return runs(world, primary) && has_lease(world, primary) ? primary : NULL;
+}
+
+/* Returns whether new transactions pass the fence. */
+static bool
+admit(World *world, Server *primary)
+{
+	Postgres   *postgres = &primary->postgres;
+	const PgraftPolicyActions *actions = &primary->worker.actions;
+	PgraftLeaseState state;
+	PgraftAdmit admitted;
+
+	if (postgres->missed_at <= postgres->lease_until)
+		postgres->missed_at = world->now;
+	state.has_lease = has_lease(world, primary);
+	state.superseded = actions->superseded;
+	state.replaceable = actions->replaceable;
+	state.missed_for = world->now - postgres->missed_at;
+	state.wait_limit = actions->wait_limit;
+	if (!actions->others_are_majority && !suffers(world, primary, FAULT_WORKER))
+		postgres->alone_at = world->now;
+	admitted = pgraft_policy_admit(&state);
+	check_admission(world, primary, admitted);
+	return admitted == PGRAFT_ADMIT_SERVE ||
+		(world->ignores_leases && primary->worker.input.server.leased_epoch == promoted_epoch(primary));
+}
+
+/* Clients write all the time.  A commit that has passed the fence may be written much later. */
+static void
+write_wal(World *world, Server *primary)
+{
+	Postgres   *postgres = &primary->postgres;
+	Data	   *data = &primary->data;
+	bool		commits = promoted_epoch(primary) != 0 ? admit(world, primary) :
+		world->now < postgres->sessions_until && one_in(world, 2);
+
+	if (!can_write(world, primary) || postgres->held_lsn != 0)
+		return;
+	if (commits)
+		postgres->last_commit = data->wal.lsn += world->commit_bytes;
+	else if (one_in(world, 8))
+		data->wal.lsn += RECORD_BYTES;
+	if (postgres->first_commit == 0)
+		postgres->first_commit = postgres->last_commit;
+	data->needed_lsn = data->wal.lsn;
+}
+
+/* Acknowledges the commits that the awaited standbys have.  That needs no lease. */
+static void
+answer_commits(World *world, Server *primary)
+{
+	Postgres   *postgres = &primary->postgres;
+	PgraftPolicyServer *vitals = &primary->worker.input.server;
+	const PgraftHaSyncSet *awaited = &postgres->awaited;
+	uint64		flushed[MAX_SERVERS * 2];
+	uint64		newest = awaited->k == 0 ? postgres->last_commit : 0;
+
+	if (!postgres->has_awaited || vitals->resignation != PGRAFT_RESIGNATION_NONE)
+		return;
+	for (int i = 0; i < awaited->n; i++)
+		flushed[i] = awaited->members[i] <= MAX_SERVERS ? postgres->senders[awaited->members[i] - 1].flushed_lsn : 0;
+	for (int i = 0; i < awaited->n; i++)
+	{
+		int			have = 0;
+
+		for (int j = 0; j < awaited->n; j++)
+			have += flushed[j] >= flushed[i];
+		if (have >= awaited->k)
+			newest = Max(newest, Min(flushed[i], postgres->last_commit));
+	}
+	if (newest <= postgres->last_answered || newest < postgres->first_commit)
+		return;
+	postgres->last_answered = newest;
+	vitals->acknowledged_lsn = Max(vitals->acknowledged_lsn, newest);
+	check_commit(world, primary, newest);
+}
+
+static void
+watch(const Server *server, bool stuck, raft_time *since)
+{
+	if (!stuck)
+		*since = 0;
+	else if (*since == 0)
+		*since = server->clock;
+}
+
+void
+run_postgres(World *world, Server *server)
+{
+	PgraftPolicyServer *vitals = &server->worker.input.server;
+
+	if (!server->postgres.is_started)
+		start_postgres(world, server);
+	watch(server, disk_hangs(world, server), &vitals->disk_stuck_since);
+	watch(server, suffers(world, server, FAULT_POSTMASTER), &vitals->postmaster_stuck_since);
+	watch(server, suffers(world, server, FAULT_FULL), &vitals->full_since);
+	vitals->wal_epoch = server->executor.input.role == PGRAFT_HA_ROLE_STANDBY ? server->data.note.epoch : 0;
+	vitals->wal_lsn = server->data.wal.lsn;
+	if (server->postgres.in_recovery)
+	{
+		recover(world, server);
+		repair(world, server);
+		return;
+	}
+	foreach_server(standby, world)
+	{
+		if (standby != server)
+			replicate(world, server, standby);
+	}
+	write_wal(world, server);
+	answer_commits(world, server);
+}

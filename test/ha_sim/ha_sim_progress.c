@@ -1,0 +1,437 @@
+/*-------------------------------------------------------------------------
+ *
+ * ha_sim_progress.c
+ *	  Checks progress, calm and truth: the cluster recovers in time, does nothing needless, and
+ *	  records what has happened.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "ha_sim.h"
+
+#define PROGRESS_MS 3000		/* after the last fault began or ended */
+#define PROMOTION_MS 10000		/* for which a chosen member is awaited */
+#define TRUTH_MS 600
+#define DURATION_ERROR_MS 1000
+#define PROBE_ROUND_MS 2000		/* a blocked port may go unnoticed for so long */
+#define QUIET_MS 7000			/* then no trace of a fault is left */
+#define SESSIONS_MS 300			/* a switchover waits so long for a session */
+
+static const int causes[] = {
+	[FAULT_CRASH] = PGRAFT_HA_CAUSE_DEAD,
+	[FAULT_PAUSE] = PGRAFT_HA_CAUSE_SILENT,
+	[FAULT_WORKER] = PGRAFT_HA_CAUSE_WORKER_HANGS,
+	[FAULT_LINK] = PGRAFT_HA_CAUSE_SILENT,
+	[FAULT_DISK] = PGRAFT_HA_CAUSE_DISK_HANGS,
+	[FAULT_WAL] = PGRAFT_HA_CAUSE_DISK_HANGS,
+	[FAULT_FULL] = PGRAFT_HA_CAUSE_NO_SPACE,
+	[FAULT_POSTMASTER] = PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
+	[FAULT_PORT] = PGRAFT_HA_CAUSE_UNREACHABLE
+};
+
+/* ----------------------------------------------------------------
+ * Decisions
+ * ----------------------------------------------------------------
+ */
+
+/* Called when an epoch other than the first has begun. */
+void
+check_epoch(World *world)
+{
+	statistics[STAT_EPOCHS]++;
+	world->vacant_for = 0;
+	if (world->plan == PLAN_CALM)
+		world->violation = "calm: a short disturbance begins an epoch";
+	if (world->now < world->outcome.not_before)
+		world->violation = "calm: an epoch begins before its time";
+	if (world->n_branches >= MAX_BRANCHES / 2)
+		world->violation = "calm: the document never comes to rest";
+}
+
+/* An epoch for silence is useless if only the silent primary is known to have every commit. */
+void
+check_decision(World *world, const Server *server)
+{
+	const PgraftHaDocument *document = &server->worker.document;
+	const PgraftHaCommand *command = &server->worker.actions.command;
+
+	if (command->kind == PGRAFT_HA_BEGIN_EPOCH && command->as.begin_epoch.cause >= PGRAFT_HA_CAUSE_SILENT &&
+		document->phase == PGRAFT_HA_STEADY && document->sync.k == 0 && document->mode != PGRAFT_HA_ASYNC)
+		world->violation = "calm: an epoch begins that must wait for the silent primary";
+}
+
+/* Checks an action of the role policy, before it is performed. */
+void
+check_action(World *world, const Server *server, const PgraftRoleAction *action)
+{
+	const Postgres *postgres = &server->postgres;
+	bool		repairs = action->kind == PGRAFT_ROLE_AWAIT_REPAIR || action->kind == PGRAFT_ROLE_CUT_WAL;
+
+	if ((server->executor.input.performed & 1u << action->kind) != 0)
+		world->violation = "progress: an action comes twice in one turn";
+	if (repairs && world->outcome.deadline != 0 && !world->outcome.may_diverge)
+		world->violation = "calm: a planned operation ends in a repair";
+	if (action->kind == PGRAFT_ROLE_CUT_WAL && pgraft_ha_epoch_of_loss(&server->worker.document, server->data.note.epoch) != 0)
+		world->violation = "safety: commits that an operator gave up are cut off without a copy";
+	if (action->kind == PGRAFT_ROLE_AWAIT_REPAIR && action->repair == PGRAFT_REPAIR_REMOVED_WAL &&
+		(postgres->refusals < 2 || (world->has_archive && world->now < world->warm_at + 300000)))
+		world->violation = "calm: a member is cloned although its WAL may still come";
+	if (action->kind == PGRAFT_ROLE_PAUSE_CLIENTS && server->data.is_promoted)
+		world->violation = "calm: a primary hands over before it could become a standby";
+	if (action->kind == PGRAFT_ROLE_END_SESSIONS && (postgres->paused_at == 0 || world->now < postgres->paused_at))
+		world->violation = "calm: a switchover ends the sessions of poolers that have not paused";
+	if (action->kind == PGRAFT_ROLE_HOLD_WAL &&
+		world->now < Min(postgres->sessions_until, postgres->stopped_at + SESSIONS_MS))
+		world->violation = "calm: a switchover does not wait for a commit that is under way";
+	if (action->kind == PGRAFT_ROLE_SHUT_DOWN_FAST && world->outcome.deadline != 0 &&
+		world->outcome.epoch == world->document.epoch)
+		world->violation = "calm: a shutdown ends the sessions although nobody takes over";
+	if (action->kind == PGRAFT_ROLE_DEMOTE && world->outcome.deadline != 0 && !world->outcome.may_diverge &&
+		world->document.switchover_from == server->id && world->document.sync.n > world->document.sync.k + 1)
+		world->violation = "calm: the old primary restarts before its successor serves";
+}
+
+void
+check_admission(World *world, const Server *server, PgraftAdmit admit)
+{
+	const Worker *worker = &server->worker;
+	raft_time	timeout = Max(pgraft_ha_failover_timeout(&worker->document, world->failover_timeout),
+							  server->election_timeout);
+
+	if (suffers(world, server, FAULT_WORKER) || server->knows_removal)
+		return;
+	if (world->plan == PLAN_CALM && world->now > world->warm_at && admit > PGRAFT_ADMIT_WAIT)
+		world->violation = "calm: a short disturbance refuses or dismisses sessions";
+	if (admit == PGRAFT_ADMIT_WAIT && world->now > world->faults_changed + 500 &&
+		world->now > server->postgres.missed_at + Max(timeout + 2000, 2 * server->election_timeout))
+		world->violation = "progress: sessions wait too long for a lease";
+	if (admit == PGRAFT_ADMIT_REFUSE && server == world->loss.victim && world->loss.fault == FAULT_LINK)
+		world->violation = "progress: a primary that others can replace keeps its sessions";
+	if (admit == PGRAFT_ADMIT_DISMISS && worker->input.n_peers == 1 && world->plan <= PLAN_AIMED &&
+		!worker->actions.superseded)
+		world->violation = "calm: sessions end although no other primary can exist";
+	if (admit == PGRAFT_ADMIT_DISMISS && !worker->actions.superseded && world->now < server->postgres.alone_at + 1000)
+		world->violation = "calm: members that return end the sessions";
+	if (admit != PGRAFT_ADMIT_DISMISS && worker->document.epoch > promoted_epoch(server))
+		world->violation = "progress: a primary that knows of a newer epoch keeps its sessions";
+}
+
+/* ----------------------------------------------------------------
+ * Commits
+ * ----------------------------------------------------------------
+ */
+
+/* Returns a bit for each member that has a fault. */
+static unsigned int
+watch_faults(World *world)
+{
+	unsigned int faulty = 0;
+
+	foreach_server(server, world)
+	{
+		for (int fault = 0; fault < N_FAULTS; fault++)
+		{
+			raft_time	until = server->until[fault];
+
+			if (until > world->now && server->membership >= MEMBER)
+				faulty |= bit_of(server->id);
+			else if (until <= world->now && until + TICK_MS > world->now)
+				world->faults_changed = world->now;
+		}
+	}
+	return faulty;
+}
+
+static bool
+anybody_suffers(World *world, Fault fault)
+{
+	foreach_server(server, world)
+	{
+		if (suffers(world, server, fault))
+			return true;
+	}
+	return false;
+}
+
+/* Returns how many standbys could confirm the primary's commits, and checks how the others are shown. */
+static int
+count_healthy_standbys(World *world, const Server *primary)
+{
+	const PgraftHaDocument *document = &world->document;
+	int			healthy = 0;
+
+	for (int i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		Server	   *standby = server_of(world, member->id);
+		bool		receives = primary != NULL && can_receive(world, primary, standby);
+
+		standby->stuck_for = primary == NULL || receives || standby == primary ? 0 : standby->stuck_for + TICK_MS;
+		healthy += receives && standby->postgres.promoted_at == 0 && standby->postgres.open_epoch == document->epoch &&
+			pgraft_ha_voucher(document, member) != PGRAFT_HA_VOUCHES_NEVER;
+		if (standby->stuck_for > 2 * PROGRESS_MS && world->now > world->faults_changed + 2 * PROGRESS_MS &&
+			member->state == PGRAFT_HA_MEMBER_STREAMING && primary->executor.n_proposals == 0)
+			world->violation = "truth: a silent standby is shown as streaming";
+	}
+	return healthy;
+}
+
+/* While the primary works, commits wait for no standby for long, and never unnoticed. */
+static void
+check_standbys(World *world)
+{
+	const PgraftHaDocument *document = &world->document;
+	const Server *primary = serving_primary(world);
+	bool		works = primary != NULL && document->phase == PGRAFT_HA_STEADY && can_write(world, primary) &&
+		primary->worker.unflushed == 0 && !suffers(world, primary, FAULT_POSTMASTER) &&
+		primary->worker.document.changes == document->changes;
+	int			healthy = count_healthy_standbys(world, works ? primary : NULL);
+	raft_time	bound = PROGRESS_MS + (anybody_suffers(world, FAULT_SLOW) ? SLOW_FLUSH_MS : 0);
+	int			needed = 0;
+	uint64		confirmed = 0;
+
+	/* a proposal that is not answered holds up "pgraft ha" */
+	if (!works || world->committed_at == world->now ||
+		(primary->executor.n_proposals > 0 && world->now > primary->executor.proposed_at + 10 * TICK_MS))
+	{
+		world->stalled_for = world->hidden_for = 0;
+		return;
+	}
+
+	/*
+	 * older members cannot replace a change, only take it back or give up all
+	 * standbys
+	 */
+	if (document->mode == PGRAFT_HA_STRICT || primary->worker.actions.keeps_standbys)
+		needed = document->level < PGRAFT_SINCE_PATIENCE ? Max(document->n_members - 1, world->wanted) :
+			Max(document->sync.k, document->next_sync.k);
+	world->stalled_for = healthy < needed || world->faults_changed == world->now ? 0 :
+		world->stalled_for + TICK_MS;
+	if (world->stalled_for > Max(bound, primary->election_timeout + 1000))
+		world->violation = document->next_sync.n > 0 ?
+			"progress: commits wait for a change of the sync set that cannot complete" :
+			"progress: commits wait although they could complete";
+	statistics[STAT_LATE_TICKS] += primary->worker.input.server.standbys_late;
+	for (int i = 0; i < primary->postgres.awaited.n; i++)
+		if (primary->postgres.awaited.members[i] <= MAX_SERVERS)
+			confirmed += primary->postgres.senders[primary->postgres.awaited.members[i] - 1].flushed_lsn;
+	world->hidden_for = primary->worker.input.server.standbys_late || confirmed != world->confirmed_sum ? 0 :
+		world->hidden_for + TICK_MS;
+	world->confirmed_sum = confirmed;
+	if (world->hidden_for > TRUTH_MS)
+		world->violation = "truth: commits wait, and the standbys are not called late";
+}
+
+/* ----------------------------------------------------------------
+ * The primary
+ * ----------------------------------------------------------------
+ */
+
+/* Returns whether the members without a fault are a majority, and must choose a primary among them. */
+static bool
+could_have_primary(World *world, unsigned int faulty)
+{
+	const PgraftHaDocument *document = &world->document;
+	uint32		sound[MAX_SERVERS];
+	int			n = 0;
+	int			majority = 0;
+
+	foreach_server(server, world)
+	{
+		const PgraftHaMember *member = pgraft_ha_known_member(document, server->id);
+		bool		is_sound = (faulty & bit_of(server->id)) == 0;
+
+		if (server->membership != MEMBER)
+			continue;
+
+		/* it may be a learner, or have a commit that no candidate has */
+		if (!server->is_witness && (member == NULL || !pgraft_ha_may_lead(document, member)))
+			return false;
+		if (server->incarnation != 1 && faulty != 0)
+			return false;
+		majority += is_sound ? 1 : -1;
+		if (is_sound && can_report(world, server))
+			sound[n++] = server->id;
+	}
+
+	/* in mode async only the old primary is certain to be close enough */
+	if (document->mode == PGRAFT_HA_ASYNC && world->plan != PLAN_OPERATOR &&
+		(faulty != 0 || document->old_primary == 0 || !can_report(world, server_of(world, document->old_primary))))
+		return false;
+	return majority > 0 && !anybody_suffers(world, FAULT_LINK) && !document->paused &&
+		(document->phase != PGRAFT_HA_DRAINING || faulty == 0) && pgraft_ha_spare_members(document, sound, n) >= 0;
+}
+
+static void
+check_vacancy(World *world, unsigned int faulty)
+{
+	const PgraftHaDocument *document = &world->document;
+	const Server *leader = find_leader(world);
+	raft_time	timeout = Max(pgraft_ha_stall_timeout(document, world->stall_timeout),
+							  pgraft_ha_failover_timeout(document, world->failover_timeout));
+
+	if (serving_primary(world) != NULL || world->faults_changed == world->now ||
+		!could_have_primary(world, faulty))
+		world->vacant_for = 0;
+	else
+		world->vacant_for += TICK_MS;
+	if (world->vacant_for > Max(Max(timeout, PROMOTION_MS), 5 * world->longest_election) + 3 * world->longest_election)
+		world->violation = "progress: no primary has a lease although one could";
+	if (world->now + TICK_MS == world->warm_at && (leader == NULL || leader != serving_primary(world)))
+		world->violation = "progress: the first primary has not become the leader";
+	if (document->phase == PGRAFT_HA_DRAINING && faulty == 0 &&
+		world->now > Max(world->phase_since, world->faults_changed) + 15000 + 3 * world->longest_election)
+		world->violation = "progress: a switchover does not end";
+	if (world->now + TICK_MS == world->end_at && world->now > world->committed_at + PROGRESS_MS)
+		world->violation = "progress: nothing is committed after all faults have ended";
+}
+
+/* A lone fault replaces the primary neither early nor late, and the history says why and how long. */
+static void
+check_loss(World *world)
+{
+	Loss	   *loss = &world->loss;
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&world->document, loss->epoch + 1);
+	raft_time	unnoticed = loss->fault == FAULT_PORT ? PROBE_ROUND_MS : 0;
+	raft_time	slack = loss->fault >= FAULT_DISK ? 2000 + unnoticed : 2 * world->longest_election + 1000;
+	int			cause = causes[loss->fault];
+	raft_time	recorded;
+
+	/* a primary whose log hangs falls silent at the next election */
+	if (entry != NULL && world->now + 500 < loss->began + loss->timeout &&
+		(loss->fault != FAULT_DISK || world->failover_timeout != 0))
+		world->violation = "calm: the primary is replaced before its timeout";
+	if (loss->replaced == 0 && entry != NULL && serving_primary(world) != NULL)
+		loss->replaced = world->now;
+	if (loss->replaced == 0 && world->now > loss->began + loss->timeout + slack)
+		world->violation = "progress: the primary is not replaced in time";
+	if (loss->replaced == 0 || world->now < loss->replaced + PROGRESS_MS)
+		return;
+	if (loss->fault == FAULT_WORKER && world->failover_timeout == 0)
+		cause = PGRAFT_HA_CAUSE_SILENT;
+	recorded = (raft_time) entry->duration / 1000;
+	trace(world, "history: %s, %lu ms", pgraft_ha_cause_name(entry->cause), (unsigned long) recorded);
+	if (world->document.epoch != entry->epoch)
+		world->violation = "calm: one fault begins two epochs";
+	else if (entry->cause != cause)
+		world->violation = "truth: the history has the wrong cause";
+	else if (recorded > loss->replaced - loss->began + DURATION_ERROR_MS ||
+			 recorded + DURATION_ERROR_MS + unnoticed < loss->replaced - loss->began)
+		world->violation = "truth: the history has the wrong duration";
+	statistics[STAT_LOSSES]++;
+	loss->victim = NULL;
+	end_faults(world);
+}
+
+/* A lone operation interrupts commits only briefly, and has its outcome at the deadline. */
+static void
+check_outcome(World *world)
+{
+	const PgraftHaDocument *document = &world->document;
+	const Outcome *outcome = &world->outcome;
+	const Server *primary = serving_primary(world);
+
+	if (outcome->longest_pause != 0 && world->now > world->committed_at + outcome->longest_pause)
+		world->violation = "progress: a planned operation interrupts commits for too long";
+	if (world->now < outcome->deadline)
+		return;
+	if (primary == NULL || document->phase != PGRAFT_HA_STEADY || document->scheduled_at != 0)
+		world->violation = "progress: an operation does not end in time";
+	else if ((outcome->primaries & bit_of(primary->id)) == 0)
+		world->violation = "truth: an operation ends with the wrong primary";
+	else if (outcome->epoch != 0 && document->epoch != outcome->epoch)
+		world->violation = "calm: an operation begins the wrong number of epochs";
+	else if (outcome->is_aborted && document->given_up[0] == '\0')
+		world->violation = "truth: an aborted switchover has no reason";
+	statistics[STAT_OPERATIONS]++;
+	memset(&world->outcome, 0, sizeof(world->outcome));
+	end_faults(world);
+}
+
+/* ----------------------------------------------------------------
+ * A cluster at rest
+ * ----------------------------------------------------------------
+ */
+
+/* Returns what the document of a healthy cluster at rest says wrongly of a member, or NULL. */
+static const char *
+check_member(World *world, const Server *server, const Server *primary)
+{
+	const PgraftHaDocument *document = &world->document;
+	const PgraftHaMember *member = pgraft_ha_known_member(document, server->id);
+	const PgraftAnnouncement *own = &server->settings;
+
+	if (server->membership == REMOVED && (server->postgres.open_epoch != 0 || !server->postgres.in_recovery) &&
+		!server->is_witness)
+		return "progress: a removed server goes on";
+	if (!is_data_member(server))
+		return member != NULL ? "truth: the document has a member that was removed" : NULL;
+	if (member == NULL || member->incarnation != server->incarnation || member->port != own->member.port ||
+		member->priority != own->member.priority || member->delayed != own->member.delayed ||
+		(document->level >= PGRAFT_SINCE_LIMITS ? member->limits != own->limits.limits ||
+		 strcmp(member->site, own->limits.site) != 0 : member->limits != 0))
+		return "truth: the document lacks the settings of a member";
+	if (member->ailment != PGRAFT_HA_CAUSE_NONE)
+		return "truth: a healthy member has an ailment";
+	if (server != primary && !server->postgres.in_recovery)
+		return "progress: an old primary is not demoted";
+	if (member->state != PGRAFT_HA_MEMBER_STREAMING || (server != primary && !server->postgres.receives))
+		return "progress: a healthy member does not stream";
+	return NULL;
+}
+
+/* Once nothing has happened for a while, the document has the ailments and the settings. */
+static void
+check_rest(World *world, unsigned int faulty)
+{
+	const PgraftHaDocument *document = &world->document;
+	const Server *primary = serving_primary(world);
+	bool		has_patience = document->level >= PGRAFT_SINCE_PATIENCE;
+	bool		is_healthy = faulty == 0 && primary != NULL && document->phase == PGRAFT_HA_STEADY;
+	bool		alarmed = false;
+
+	if (world->now < Max(world->faults_changed, world->phase_since) + Max(QUIET_MS, 3 * world->longest_election))
+		return;
+	foreach_server(server, world)
+	{
+		const PgraftHaMember *member = pgraft_ha_known_member(document, server->id);
+
+		if (is_healthy && check_member(world, server, primary) != NULL)
+			world->violation = check_member(world, server, primary);
+		alarmed |= server->membership == MEMBER && server->worker.actions.alarmed;
+		for (Fault fault = FAULT_WAL; fault <= FAULT_PORT && member != NULL && has_patience; fault++)
+			if ((world->plan == PLAN_CALM || world->plan == PLAN_LOSS) && suffers(world, server, fault) &&
+				member->ailment != causes[fault])
+				world->violation = "truth: an ailment is not recorded";
+	}
+	if (!is_healthy)
+		return;
+	if (document->mode != world->mode || document->wanted_k != world->wanted ||
+		(has_patience && document->stall_timeout != world->stall_timeout))
+		world->violation = "truth: the document lacks the primary's settings";
+	if (document->mode == PGRAFT_HA_ASYNC &&
+		(document->sync.k > 0 || world->now > (raft_time) document->primary_lsn_at / 1000 + 2500))
+		world->violation = "truth: mode async waits for standbys, or hides the primary's position";
+
+	/* a transfer of the leadership may alarm the members for a moment */
+	world->alarmed_for = alarmed ? world->alarmed_for + TICK_MS : 0;
+	if (world->alarmed_for > 2 * PROGRESS_MS)
+		world->violation = "calm: a healthy cluster keeps sending pulses";
+}
+
+void
+check_progress(World *world)
+{
+	unsigned int faulty = watch_faults(world);
+
+	check_standbys(world);
+	check_vacancy(world, faulty);
+	check_rest(world, faulty);
+	if (world->applied >= MAX_ENTRIES * 3 / 4)
+		world->violation = "calm: the document never comes to rest";
+	if (world->loss.victim != NULL)
+		check_loss(world);
+	if (world->outcome.deadline != 0)
+		check_outcome(world);
+}

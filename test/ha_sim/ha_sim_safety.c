@@ -1,0 +1,329 @@
+/*-------------------------------------------------------------------------
+ *
+ * ha_sim_safety.c
+ *	  Checks what must hold in every run: no acknowledged commit is lost, no member follows with
+ *	  diverged WAL, and no two servers have a lease.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "ha_sim.h"
+
+static unsigned int
+bits_of(const PgraftHaSyncSet *set)
+{
+	unsigned int bits = 0;
+
+	for (int i = 0; i < set->n; i++)
+		bits |= set->members[i] <= MAX_SERVERS ? bit_of(set->members[i]) : 0x100;
+	return bits;
+}
+
+/* Returns the WAL that the server has, or will have when its copy is complete. */
+static Wal
+complete_wal(const Server *server)
+{
+	Wal			wal = server->data.wal;
+
+	wal.lsn = Max(wal.lsn, server->data.needed_lsn);
+	return wal;
+}
+
+bool
+can_report(const World *world, const Server *server)
+{
+	const PgraftHaMember *known = pgraft_ha_known_member(&world->document, server->id);
+	PgraftHaWalEnd note = recognize_wal(world, &world->document, server);
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&world->document, note.epoch);
+	bool		has_own_timeline = entry != NULL && entry->promoted && entry->tag == note.tag &&
+		world->branches[server->data.wal.branch].timeline > entry->timeline;
+
+	return known != NULL && known->incarnation == server->incarnation && !server->knows_removal &&
+		server->membership >= MEMBER && !server->data.overwritten && !has_own_timeline &&
+		server->data.wal.lsn >= server->data.needed_lsn;
+}
+
+/* ----------------------------------------------------------------
+ * Commands
+ * ----------------------------------------------------------------
+ */
+
+static void
+check_resignation(World *world, const PgraftHaCommand *command)
+{
+	const PgraftHaResignCommand *said = &command->as.resign;
+	const Server *successor = said->successor != 0 ? server_of(world, said->successor) : NULL;
+
+	if (world->acknowledged_epoch == command->epoch && said->acknowledged_lsn < world->acknowledged.lsn)
+		world->violation = "safety: a resignation omits an acknowledged commit";
+	if (successor != NULL && successor->membership == MEMBER && !successor->data.overwritten &&
+		!contains_wal(world, complete_wal(successor), world->acknowledged))
+		world->violation = "safety: the successor of a sick primary lacks an acknowledged commit";
+}
+
+/* Forgets the acknowledged commits that this WAL lacks, and those that older primaries add. */
+static void
+accept_loss(World *world, Wal wal)
+{
+	world->acknowledged = wal_up_to(world, world->acknowledged, common_wal(world, wal, world->acknowledged));
+	world->void_below = world->document.epoch;
+}
+
+/* In mode async the chosen member may lack what the settings allow, and the history says how much. */
+static void
+check_lag(World *world, const PgraftHaDocument *before, const PgraftHaEpoch *entry)
+{
+	uint64		has = Min(world->chosen.lsn, world->recorded_lsn);
+
+	if (before->mode != PGRAFT_HA_ASYNC || before->sync.k > 0 || before->next_sync.k > 0)
+		world->violation = "safety: a member that lags is chosen although commits wait for standbys";
+	if (has + before->maximum_lag < world->recorded_lsn ||
+		common_wal(world, world->chosen, world->acknowledged) < Min(has, world->acknowledged.lsn))
+		world->violation = "safety: mode async loses more than its bound";
+	if (!entry->lagged || entry->lag != world->recorded_lsn - has)
+		world->violation = "truth: the history has the wrong loss";
+	statistics[STAT_ASYNC_LOSSES] += !contains_wal(world, world->chosen, world->acknowledged);
+}
+
+/* Without an operator only the last primary or a candidate of a permitted site is chosen. */
+static void
+check_candidate(World *world, const PgraftHaMember *chosen)
+{
+	const PgraftHaMember *last = pgraft_ha_known_member(&world->document, world->document.old_primary);
+
+	if (chosen != last &&
+		((chosen->limits & PGRAFT_HA_NEVER_PRIMARY) != 0 ||
+		 (last != NULL && last->sites == PGRAFT_HA_SITES_SAME && last->site[0] != '\0' &&
+		  chosen->site[0] != '\0' && strcmp(last->site, chosen->site) != 0)))
+		world->violation = "safety: an excluded member is chosen automatically";
+}
+
+/* Checks the primary that a command has just assigned. */
+static void
+check_choice(World *world, const PgraftHaDocument *before, const PgraftHaCommand *command)
+{
+	const PgraftHaDocument *document = &world->document;
+	const PgraftHaMember *member = pgraft_ha_known_member(document, document->primary);
+	const Server *server = server_of(world, member->id);
+
+	/* the next epoch replaces a member that has lost its data since its report */
+	if (server->incarnation != member->incarnation || server->membership < MEMBER)
+		return;
+	world->chosen = wal_up_to(world, server->data.wal, member->reported ? member->lsn : PG_UINT64_MAX);
+	world->chosen_epoch = document->epoch;
+	if (document->force_target == 0 && document->switchover_target != member->id && before->successor != member->id)
+		check_candidate(world, member);
+	if (command->kind == PGRAFT_HA_ACCEPT_LAG)
+		check_lag(world, before, pgraft_ha_find_epoch(document, document->epoch));
+	if (command->kind == PGRAFT_HA_ACCEPT_LAG || document->force_target != 0)
+		accept_loss(world, world->chosen);
+	if (!contains_wal(world, world->chosen, world->acknowledged))
+		world->violation = "safety: the chosen primary lacks an acknowledged commit";
+}
+
+/* While the cluster is paused, only an operator or the primary itself ends an epoch that has a primary. */
+static void
+check_pause(World *world, const PgraftHaDocument *before, const PgraftHaCommand *command)
+{
+	if (!before->paused || !has_primary(before))
+		return;
+	if (command->kind == PGRAFT_HA_BEGIN_EPOCH && command->as.begin_epoch.cause != PGRAFT_HA_CAUSE_NONE)
+		world->violation = "safety: a failover begins during a pause";
+	if (command->kind == PGRAFT_HA_DEMOTED && before->phase == PGRAFT_HA_STEADY &&
+		world->document.primary != command->member && can_report(world, server_of(world, command->member)) &&
+		command->as.demoted.wal.timeline == pgraft_ha_find_epoch(before, before->epoch)->timeline)
+		world->violation = "safety: a restart during a pause replaces the primary";
+}
+
+/* Keeps track of the position that the primary has told the cluster. */
+static void
+record_position(World *world, const PgraftHaCommand *command)
+{
+	if (command->kind == PGRAFT_HA_PROMOTED)
+		world->recorded_lsn = command->as.promoted.fork_lsn;
+	else if (command->kind == PGRAFT_HA_POSITIONS)
+		world->recorded_lsn = Max(world->recorded_lsn, command->as.positions.primary_lsn);
+	else if (command->kind == PGRAFT_HA_MODE)
+		world->recorded_lsn = Max(world->recorded_lsn, command->as.mode.primary_lsn);
+	else if (command->kind == PGRAFT_HA_SYNC_END)
+		world->recorded_lsn = Max(world->recorded_lsn, command->as.sync_end.primary_lsn);
+	if (world->document.primary_lsn != world->recorded_lsn)
+		world->violation = "truth: the document lacks the primary's position";
+}
+
+static void
+trace_command(World *world, const PgraftHaCommand *command, const char *why)
+{
+	const PgraftHaDocument *document = &world->document;
+
+	if (command->kind != PGRAFT_HA_POSITIONS)
+		trace(world, "%s of %u: %.70s (epoch %d, primary %u, sync %d of 0x%x, next %d of 0x%x)",
+			  pgraft_ha_command_name(command->kind), command->member,
+			  command->kind == PGRAFT_HA_BEGIN_EPOCH ? command->as.begin_epoch.reason :
+			  command->kind == PGRAFT_HA_SWITCHOVER_ABORT ? document->given_up : why,
+			  (int) document->epoch, document->primary, document->sync.k, bits_of(&document->sync),
+			  document->next_sync.k, bits_of(&document->next_sync));
+}
+
+void
+check_command(World *world, const PgraftHaCommand *command)
+{
+	static PgraftHaDocument before;
+	PgraftHaDocument *document = &world->document;
+	const char *why = "";
+
+	if (command->kind == 0)
+	{
+		trace(world, "level %d", command->level);
+		pgraft_ha_document_set_level(document, command->level);
+		return;
+	}
+	memcpy(&before, document, sizeof(before));
+	if (pgraft_ha_document_apply(document, command, &why) != PGRAFT_HA_DONE)
+	{
+		if (memcmp(&before, document, sizeof(before)) != 0)
+			world->violation = "safety: a command without effect changes the document";
+		return;
+	}
+	applied_commands[command->kind]++;
+	statistics[STAT_REPLACED_CHANGES] += command->kind == PGRAFT_HA_SYNC_BEGIN && before.next_sync.n > 0;
+	trace_command(world, command, why);
+	if (pgraft_ha_document_check(document) != NULL)
+		world->violation = pgraft_ha_document_check(document);
+	if (command->kind == PGRAFT_HA_REPORT &&
+		command->incarnation != pgraft_ha_known_member(document, command->member)->incarnation)
+		world->violation = "safety: the report of a removed member counts";
+	if (command->kind == PGRAFT_HA_RESIGN)
+		check_resignation(world, command);
+	record_position(world, command);
+	if (document->phase != before.phase || document->epoch != before.epoch)
+		world->phase_since = world->now;
+	if (document->phase == PGRAFT_HA_ASSIGNED && (before.phase != PGRAFT_HA_ASSIGNED || before.epoch != document->epoch))
+		check_choice(world, &before, command);
+	if (document->epoch == before.epoch || before.epoch == 0)
+		return;
+	if (command->kind == PGRAFT_HA_FORCE ||
+		(command->kind == PGRAFT_HA_BEGIN_EPOCH && (command->as.begin_epoch.cause == PGRAFT_HA_CAUSE_NONE ||
+													command->as.begin_epoch.cause == PGRAFT_HA_CAUSE_REMOVED)))
+		world->overridden_epoch = before.epoch;
+	check_pause(world, &before, command);
+	check_epoch(world);
+}
+
+void
+check_sync_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCommand *command)
+{
+	const PgraftHaDocument *document = input->document;
+	const PgraftHaSyncSet *awaited = document->next_sync.n > 0 ? &document->next_sync : &document->sync;
+
+	if (command->kind != PGRAFT_HA_SYNC_BEGIN)
+		return;
+	if (world->keeps_set && (bits_of(awaited) & ~bits_of(&command->as.sync_begin.next)) != 0)
+		world->violation = "calm: a short disturbance shrinks the sync set";
+	if (world->mode != PGRAFT_HA_ASYNC && (input->keeps_standbys || world->mode == PGRAFT_HA_STRICT) &&
+		command->as.sync_begin.next.k < Min(awaited->k, world->wanted))
+		world->violation = "safety: commits are to wait for fewer standbys";
+}
+
+/* ----------------------------------------------------------------
+ * WAL
+ * ----------------------------------------------------------------
+ */
+
+/* A server that is promoted for an outdated epoch, or with damaged WAL, gets no lease. */
+void
+check_promotion(World *world, const Server *server)
+{
+	if (server->data.note.epoch != world->document.epoch)
+		return;
+	if (world->document.force_target == server->id)
+		accept_loss(world, readable_wal(world, server));
+	if (!contains_wal(world, server->data.wal, world->acknowledged))
+		world->violation = "safety: the new primary lacks an acknowledged commit";
+}
+
+/* The WAL and the data files of a server that follows have nothing that the promotion lacks. */
+void
+check_following(World *world, const Server *server, const PgraftHaEpoch *promotion)
+{
+	Wal			all = {world->n_branches - 1, PG_UINT64_MAX};
+
+	while (all.branch > 0 && world->branches[all.branch].tag != promotion->tag)
+		all.branch--;
+	if (!contains_wal(world, all, complete_wal(server)))
+		world->violation = "safety: a member follows with diverged WAL";
+	if (suffers(world, server, FAULT_DAMAGE) || server->data.overwritten)
+		world->violation = "safety: a member follows although it has lost WAL";
+}
+
+/* pg_rewind compares timelines by their numbers, and reads the WAL behind the fork. */
+void
+check_rewind(World *world, const Server *server, const Server *source)
+{
+	int			own = server->data.wal.branch;
+
+	for (int branch = source->data.wal.branch; branch != 0 && branch != own; branch = world->branches[branch].parent)
+		if (world->branches[branch].timeline == world->branches[own].timeline &&
+			source->data.wal.branch == branch)
+			world->violation = "safety: pg_rewind takes two timelines for one";
+	if (server->data.overwritten)
+		world->violation = "safety: a member that has lost WAL is rewound";
+}
+
+void
+check_commit(World *world, const Server *primary, uint64 lsn)
+{
+	uint64		epoch = primary->data.note.epoch;
+	Wal			commit = wal_up_to(world, primary->data.wal, lsn);
+
+	statistics[STAT_COMMITS]++;
+	if (epoch < world->void_below)
+		return;
+	if (epoch < world->chosen_epoch && !contains_wal(world, world->chosen, commit))
+		world->violation = "safety: an old primary acknowledges a commit that the new one lacks";
+	if (epoch < world->acknowledged_epoch)
+		return;
+	if (!contains_wal(world, primary->data.wal, world->acknowledged))
+		world->violation = "safety: a primary serves without an acknowledged commit";
+	world->committed_at = world->now;
+	world->acknowledged_epoch = epoch;
+	world->acknowledged = commit;
+}
+
+/* Returns whether any reports that suffice for the set include one with every acknowledged commit. */
+static bool
+protects_commits(World *world, const PgraftHaSyncSet *set)
+{
+	int			lack = 0;
+
+	for (int i = 0; i < set->n; i++)
+	{
+		const Server *server = set->members[i] <= MAX_SERVERS ? server_of(world, set->members[i]) : NULL;
+
+		lack += server != NULL && !contains_wal(world, server->data.wal, world->acknowledged) &&
+			can_report(world, server);
+	}
+	return lack < set->n - set->k;
+}
+
+/* An operator who ends an epoch does not wait for its lease. */
+void
+check_safety(World *world)
+{
+	int			leases = 0;
+
+	foreach_server(server, world)
+	{
+		if (!has_lease(world, server) || promoted_epoch(server) <= world->overridden_epoch)
+			continue;
+		leases++;
+		if (promoted_epoch(server) < world->document.epoch)
+			world->violation = "safety: an epoch has begun before the old primary's lease has ended";
+	}
+	if (leases > 1)
+		world->violation = "safety: two servers have a lease";
+	if (world->acknowledged.lsn > 0 && !protects_commits(world, &world->document.sync) &&
+		!protects_commits(world, &world->document.next_sync))
+		world->violation = "safety: a failover could miss an acknowledged commit";
+}
