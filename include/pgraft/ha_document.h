@@ -272,6 +272,9 @@ typedef struct PgraftHaDocument
 	uint32		failover_timeout;	/* milliseconds */
 	uint32		stall_timeout;	/* milliseconds; 0 = neither is recorded */
 	uint32		strikes;
+	uint32		election_timeout;	/* milliseconds; no lease of the primary
+									 * lasts longer than half; 0 = not
+									 * recorded */
 	int			n_members;
 	PgraftHaMember members[PGRAFT_HA_MAX_MEMBERS];	/* ascending id */
 	int			n_history;
@@ -522,11 +525,13 @@ typedef struct PgraftHaLimitsCommand
 	char		site[PGRAFT_HA_REASON_SIZE];
 } PgraftHaLimitsCommand;
 
-/* The primary, `member`, records its timeouts.  Other values forgive all strikes. */
+/* The primary, `member`, records its timeouts.  Other values of the first two forgive all strikes. */
 typedef struct PgraftHaTimeoutsCommand
 {
 	uint32		failover_timeout;	/* milliseconds */
 	uint32		stall_timeout;
+	uint32		election_timeout;	/* since the level
+									 * PGRAFT_SINCE_LEASE_BOUND; 0 = as before */
 	bool		keeps_strikes;	/* only the primary has changed, no setting */
 } PgraftHaTimeoutsCommand;
 
@@ -666,6 +671,9 @@ extern uint32 pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *
  */
 extern int	pgraft_ha_judge_wal(const PgraftHaDocument *document, uint64 wal_epoch,
 								uint64 tag, uint32 timeline, uint64 lsn);
+
+/* Returns the epoch of a copy that knows only its timeline; 0 = that does not tell. */
+extern uint64 pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline);
 
 /*
  * The epoch after `wal_epoch` in which an operator accepted a loss, and on whose WAL the

@@ -17,6 +17,7 @@
  * One turn of a host, on every member:
  *
  *	pgraft_policy_hear()			for each pulse that has arrived
+ *	pgraft_policy_may_answer()		for each question that has arrived
  *	pgraft_policy_lease_answered()	if the leader has answered the last question
  *	pgraft_policy_step()			after the engine's updates; then carry out the actions
  *
@@ -213,6 +214,8 @@ typedef struct PgraftPolicyLeadership
 	uint32		strikes;
 	raft_time	strikes_since;
 	raft_time	transferred_at;
+	raft_index	deposing_index; /* its BEGIN_EPOCH may be in the log up to
+								 * there */
 } PgraftPolicyLeadership;
 
 typedef struct PgraftPolicyLease
@@ -277,6 +280,13 @@ typedef struct PgraftPolicy
 extern void pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input,
 							   PgraftPolicyActions *actions);
 extern void pgraft_policy_hear(PgraftPolicy *policy, raft_id from, const PgraftPulse *pulse, raft_time now);
+
+/*
+ * Returns whether this leader may answer a question of member `from`, and so give it a lease.  `input`
+ * is that of the last step.
+ */
+extern bool pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *input,
+									 raft_id from, raft_time now);
 
 /* The leader has answered the last question: the log is committed up to `index`, if `good`. */
 extern void pgraft_policy_lease_answered(PgraftPolicy *policy, bool good, raft_index index);

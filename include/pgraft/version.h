@@ -37,6 +37,8 @@ enum PgraftLevels
 	PGRAFT_SINCE_PATIENCE,		/* timeouts, ailments and causes are in the
 								 * document; a sick primary resigns */
 	PGRAFT_SINCE_LEASES,		/* commands of kind STORE; keys with leases */
+	PGRAFT_SINCE_LEASE_BOUND,	/* the primary's election timeout is in the
+								 * document, and bounds its lease */
 	PGRAFT_LEVELS_END			/* new ones go before this line */
 };
 

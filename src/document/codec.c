@@ -86,6 +86,9 @@
  *	4	successor				8	acknowledged_lsn
  *	1	ailment of each member; then 1 for the cause of each epoch
  *
+ * Since level PGRAFT_SINCE_LEASE_BOUND, then
+ *	4	election_timeout
+ *
  * Document, format 2: as format 3, without given_up, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
  *
@@ -116,7 +119,7 @@
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 1)
 #define EPOCH_BYTES (87 + 2 + PGRAFT_HA_REASON_SIZE)
-#define DOCUMENT_BYTES (128 + 22 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
+#define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
@@ -208,6 +211,7 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_LIMITS, limits.site, reason)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.failover_timeout, port)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.stall_timeout, timeline)},
+	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.election_timeout, priority)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.keeps_strikes, forced)},
 	{PLACE(PGRAFT_HA_FORGIVE, forgive.strikes, port)},
 	{PLACE(PGRAFT_HA_AILMENT, ailment.ailment, port)},
@@ -397,6 +401,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 	}
 	if (document->level >= PGRAFT_SINCE_PATIENCE)
 		out = put_patience(out, document);
+	if (document->level >= PGRAFT_SINCE_LEASE_BOUND)
+		out = put_u32(out, document->election_timeout);
 	return (size_t) (out - buffer);
 }
 
@@ -454,6 +460,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	}
 	if (document->level >= PGRAFT_SINCE_PATIENCE)
 		take_patience(&reader, document);
+	if (document->level >= PGRAFT_SINCE_LEASE_BOUND)
+		document->election_timeout = take_u32(&reader);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 

@@ -75,7 +75,6 @@ extern void pgraft_ha_note_accepted_loss(PgraftHaDocument *document, uint64 fork
 
 /* 0 = of none that is known. */
 extern uint64 pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint32 timeline);
-extern uint64 pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline);
 extern uint64 pgraft_ha_epoch_of_wal(const PgraftHaDocument *document, uint64 epoch,
 									 uint32 timeline, uint64 lsn);
 extern bool pgraft_ha_left_its_timeline(const PgraftHaDocument *document, uint64 wal_epoch,

@@ -16,24 +16,30 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 PgraftHaVerdict
 pgraft_ha_apply_timeouts(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaTimeoutsCommand *said = &command->as.timeouts;
+	bool		is_same = document->failover_timeout == said->failover_timeout &&
+		document->stall_timeout == said->stall_timeout;
+	uint32		election_timeout = document->level >= PGRAFT_SINCE_LEASE_BOUND && said->election_timeout != 0 ?
+		said->election_timeout : document->election_timeout;
 
 	if (said->stall_timeout == 0)
 	{
 		*why = "the stall timeout is missing";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (document->failover_timeout == said->failover_timeout &&
-		document->stall_timeout == said->stall_timeout)
+	if (is_same && document->election_timeout == election_timeout)
 		return PGRAFT_HA_UNCHANGED;
 	document->failover_timeout = said->failover_timeout;
 	document->stall_timeout = said->stall_timeout;
-	if (!said->keeps_strikes)
+	document->election_timeout = election_timeout;
+	if (!is_same && !said->keeps_strikes)
 		document->strikes = 0;
 	*why = "the primary's failover timeout and stall timeout apply";
 	return PGRAFT_HA_DONE;

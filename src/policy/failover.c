@@ -7,10 +7,7 @@
  * restarted.  A silent one gets the failover timeout.  While its standbys still hear from it, only
  * its consensus worker is out of order, and it gets the stall timeout.
  *
- * Why the old primary's lease has ended before an epoch begins for silence: a lease is shorter than
- * half of any member's election timeout (lease.c).  This leader has granted none for an election
- * timeout.  An earlier leader's lease has ended as long after this leader's election; the old
- * leader's own lease had ended before a majority voted against it.
+ * No epoch begins for silence while the old primary may have a lease (lease.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -77,8 +74,7 @@ detect_loss(Step *step)
 	if (raft_peer_status(step->in->raft, primary, &peer) != RAFT_OK)
 		return begin_epoch(step, PGRAFT_HA_CAUSE_REMOVED, 0, NULL);
 
-	/* for a switchover it may restart as a standby first */
-	if (!peer.connected && step->document->phase != PGRAFT_HA_DRAINING)
+	if (!peer.connected)
 		return begin_epoch(step, PGRAFT_HA_CAUSE_DEAD, Max(contact->last_frame, contact->last_up), NULL);
 	return detect_silence(step, &peer);
 }
@@ -143,8 +139,8 @@ detect_silence(Step *step, const struct raft_peer_status *peer)
 			cause = PGRAFT_HA_CAUSE_WORKER_HANGS;
 		}
 	}
-	return pgraft_policy_is_due(step, lost_at) && others_can_choose(step) &&
-		begin_after_silence(step, cause, heard);
+	return pgraft_policy_is_due(step, lost_at) && pgraft_policy_lease_has_ended(step, peer) &&
+		others_can_choose(step) && begin_after_silence(step, cause, heard);
 }
 
 /* Finds out for the history why and since when the primary is silent.  Returns true. */
@@ -210,6 +206,7 @@ begin_epoch(Step *step, int cause, raft_time worked_at, const char *reason)
 {
 	PgraftHaBeginEpochCommand *begin = &step->out->command.as.begin_epoch;
 
+	step->policy->leading.deposing_index = step->status.last_index + 1;
 	step->out->command.kind = PGRAFT_HA_BEGIN_EPOCH;
 	begin->cause = cause;
 	if (worked_at != 0 && pgraft_policy_has_primary(step))
@@ -238,11 +235,13 @@ pgraft_policy_decide_timeouts(Step *step)
 	const PgraftHaDocument *document = step->document;
 	const PgraftPolicyInput *in = step->in;
 	PgraftHaCommand *command = &step->out->command;
+	raft_time	election_timeout = document->level >= PGRAFT_SINCE_LEASE_BOUND ? in->election_timeout : 0;
 
 	if (document->phase != PGRAFT_HA_STEADY || document->primary != step->status.id || !in->loaded ||
 		in->server.promoted_epoch != document->epoch)
 		return false;
-	if (document->failover_timeout == in->failover_timeout && document->stall_timeout == in->stall_timeout)
+	if (document->failover_timeout == in->failover_timeout && document->stall_timeout == in->stall_timeout &&
+		document->election_timeout == election_timeout)
 	{
 		step->policy->timeouts_epoch = document->epoch;
 		return false;
@@ -252,5 +251,6 @@ pgraft_policy_decide_timeouts(Step *step)
 	command->member = step->status.id;
 	command->as.timeouts.failover_timeout = (uint32) in->failover_timeout;
 	command->as.timeouts.stall_timeout = (uint32) in->stall_timeout;
+	command->as.timeouts.election_timeout = (uint32) election_timeout;
 	return true;
 }

@@ -76,6 +76,9 @@ extern void pgraft_policy_pulse(Step *step);
 /* ---- lease.c ---- */
 extern void pgraft_policy_renew_lease(Step *step);
 
+/* On the leader: returns true once the primary, which is that peer, can have no lease any more. */
+extern bool pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary);
+
 /* ---- sessions.c ---- */
 extern void pgraft_policy_judge_sessions(Step *step);
 

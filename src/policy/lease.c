@@ -4,8 +4,10 @@
  *	  The lease: until when this server, as the primary, may work without hearing more
  *	  of the cluster.
  *
- * A lease is shorter than half of the smallest election timeout of any member, because no other
- * leader is elected sooner after a member last heard of its leader.  Patience with a silent
+ * A lease is shorter than half of the primary's election timeout, as the document has it.  So every
+ * leader knows how long to wait, whatever its own settings are and whatever restarts have made the
+ * voters forget.  Leaders of a cluster below the level PGRAFT_SINCE_LEASE_BOUND wait by their own
+ * timeout, so a lease is also shorter than half of that of any member.  Patience with a silent
  * primary comes from waiting (sessions.c), never from a longer lease.  It counts
  *
  *	as leader		from the moment at which the newest round that a quorum has
@@ -14,6 +16,9 @@
  *					leader has answered: up to where the log is committed, which must be
  *					applied here.  That it hears the leader alone proves nothing: the
  *					leader may not hear it, and have chosen another primary.
+ *
+ * A leader gives no lease to a primary that it does not hear, or whose epoch it has proposed to end.
+ * An earlier leader's last lease began before the votes for the present one.
  *
  * The engine's clock stands still while the machine is suspended.  So after a pause only
  * leases count that began later.  No acknowledged transaction depends on any of this
@@ -77,13 +82,15 @@ is_promoted_primary(const Step *step)
 	return entry != NULL && entry->tag == step->in->server.promoted_tag;
 }
 
-/* A member tells its timeout before it answers anything.  One of an older release does not. */
+/* Returns twice the length of a lease.  A member tells its timeout before it answers anything. */
 static raft_time
 shortest_timeout(const Step *step)
 {
 	raft_time	timeout = step->in->election_timeout;
 	int			i;
 
+	if (step->document->election_timeout != 0)
+		timeout = Min(timeout, step->document->election_timeout);
 	for (i = 0; i < step->in->n_peers; i++)
 	{
 		if (step->in->peers[i].election_timeout != 0)
@@ -136,6 +143,34 @@ lease_as_follower(Step *step, raft_time timeout)
 		step->out->asks_leader = true;
 	}
 	return lease->confirmed_at != 0 && lease->confirmed_at + length > now ? lease->confirmed_at + length : 0;
+}
+
+bool
+pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *input, raft_id from, raft_time now)
+{
+	struct raft_status status;
+	struct raft_peer_status peer;
+
+	if (from != input->document->primary || raft_peer_status(input->raft, from, &peer) != RAFT_OK)
+		return true;
+	raft_status(input->raft, &status);
+	return policy->leading.term == status.term &&
+		status.applied_index >= Min(policy->leading.deposing_index, status.last_index) &&
+		peer.last_contact > policy->leading.since && now < peer.last_contact + input->election_timeout / 2;
+}
+
+/* A leader that has not applied the log of its predecessors may not know the primary's timeout. */
+bool
+pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary)
+{
+	raft_time	since = step->policy->leading.since;
+	raft_time	own = step->in->election_timeout;
+	raft_time	timeout = step->document->election_timeout != 0 ? step->document->election_timeout : own;
+	raft_time	granted_at = primary->last_contact > since ? primary->last_contact + own / 2 : since;
+
+	if (!step->status.own_term_committed || step->status.applied_index < step->status.commit_index)
+		return false;
+	return !pgraft_policy_has_primary(step) || pgraft_policy_is_due(step, granted_at + timeout / 2);
 }
 
 void

@@ -26,6 +26,7 @@
 static bool seals(RoleStep *step, bool tries_archive);
 static bool is_searching(const RoleStep *step);
 static bool end_counts(const RoleStep *step);
+static bool has_unknown_wal(const RoleStep *step);
 static void wait_sealed(RoleStep *step, const char *activity, long next_turn);
 static void report(RoleStep *step);
 static bool lets_others_report(const RoleStep *step, const PgraftHaMember *me);
@@ -35,7 +36,6 @@ static void decline_role(RoleStep *step, int cause);
 static void await_primary(RoleStep *step);
 static void follow(RoleStep *step);
 static void check_lineage(RoleStep *step);
-static int	judge_wal(const RoleStep *step);
 static bool wal_is_removed(RoleStep *step);
 static bool has_older_database(const RoleStep *step);
 static void await_repair(RoleStep *step, PgraftRepairReason reason, int verdict);
@@ -107,6 +107,26 @@ end_counts(const RoleStep *step)
 	return step->in->standby.end_is_known && pgraft_role_wal_counts(step, step->in->wal.lsn);
 }
 
+/*
+ * Returns whether nobody can tell which epoch this server's WAL is of.  A copy without pgraft's files knows
+ * only its timeline, and that may be no epoch's, or the number of two.  Its report would pass for the
+ * oldest WAL, although it may be the only one with an acknowledged commit.
+ */
+static bool
+has_unknown_wal(const RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaWalEnd *wal = &step->in->wal;
+	int			i;
+
+	if (wal->epoch != 0 || pgraft_ha_epoch_of_clone(document, wal->timeline) != 0)
+		return false;
+	for (i = 0; i < document->n_history; i++)
+		if (document->history[i].promoted && document->history[i].timeline <= wal->timeline)
+			return true;
+	return false;
+}
+
 static void
 wait_sealed(RoleStep *step, const char *activity, long next_turn)
 {
@@ -139,6 +159,8 @@ report(RoleStep *step)
 		wait_sealed(step, "not counted: its data is older than the WAL that it has confirmed", PGRAFT_CALM_MS);
 	else if (!in->standby.is_consistent)
 		wait_sealed(step, "not counted: its copy of the data is not complete", PGRAFT_CALM_MS);
+	else if (has_unknown_wal(step) && step->document->force_target != in->id)
+		wait_sealed(step, "not counted: the timeline of its data is not known", PGRAFT_CALM_MS);
 	else if (me == NULL || me->reported || lets_others_report(step, me))
 		wait_sealed(step, "waiting for the choice of a primary", PGRAFT_NEAR_MS);
 	else
@@ -283,7 +305,10 @@ check_lineage(RoleStep *step)
 		await_repair(step, PGRAFT_REPAIR_LOST_WAL, PGRAFT_HA_MEMBER_RECLONE);
 		return;
 	}
-	verdict = judge_wal(step);
+	verdict = pgraft_ha_judge_wal(document, wal->epoch, wal->tag, wal->timeline,
+								  Max(wal->lsn, step->in->standby.needed_lsn));
+	if (verdict == PGRAFT_HA_MEMBER_STREAMING && has_unknown_wal(step))
+		verdict = PGRAFT_HA_MEMBER_RECLONE;
 	if (verdict == PGRAFT_HA_MEMBER_STREAMING)
 	{
 		out->promotion = pgraft_ha_find_epoch(document, document->epoch);
@@ -295,27 +320,6 @@ check_lineage(RoleStep *step)
 		out->lsn = pgraft_ha_shared_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn);
 	if (out->lsn == 0 || !pgraft_role_first(step, PGRAFT_ROLE_CUT_WAL))
 		await_repair(step, PGRAFT_REPAIR_DIVERGED, verdict);
-}
-
-/*
- * Returns like pgraft_ha_judge_wal(), for the WAL and the data files of this server.  A copy that was made
- * manually may know only its timeline.  It must then fit as the WAL of each epoch with that timeline.
- */
-static int
-judge_wal(const RoleStep *step)
-{
-	const PgraftHaDocument *document = step->document;
-	const PgraftHaWalEnd *wal = &step->in->wal;
-	uint64		lsn = Max(wal->lsn, step->in->standby.needed_lsn);
-	int			verdict = pgraft_ha_judge_wal(document, wal->epoch, wal->tag, wal->timeline, lsn);
-	int			i;
-
-	for (i = 0; wal->epoch == 0 && verdict == PGRAFT_HA_MEMBER_STREAMING && i < document->n_history; i++)
-	{
-		if (document->history[i].promoted && document->history[i].timeline == wal->timeline)
-			verdict = pgraft_ha_judge_wal(document, document->history[i].epoch, 0, wal->timeline, lsn);
-	}
-	return verdict;
 }
 
 /*

@@ -157,6 +157,9 @@ pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 	}
 	if ((request.kind & ~PGRAFT_FORWARD_AGAIN) == PGRAFT_REQUEST_PROPOSE)
 		propose_for_member(node, header->from, &request);
+	else if (request.kind == PGRAFT_REQUEST_READ_BARRIER && pgraft_question_token(request.request) &&
+			 !pgraft_ha_may_answer(node, header->from))
+		pgraft_send_reply(node, header->from, request.request, PGRAFT_RESULT_BUSY, 0, NULL);
 	else
 		begin_for_member(node, header->from, &request);
 	return 0;

@@ -497,6 +497,9 @@ extern void pgraft_member_go_on(PgraftNode *node, PgraftOperation *op, int resul
 extern void pgraft_ha_step(PgraftNode *node);
 extern raft_time pgraft_ha_deadline(void);
 extern void pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft_index index);
+
+/* Returns whether this leader may answer a question of HA mode from that member. */
+extern bool pgraft_ha_may_answer(PgraftNode *node, raft_id from);
 extern void pgraft_ha_hear_pulse(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
 /* ---- standby_decoding.c ---- */

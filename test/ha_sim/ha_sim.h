@@ -261,6 +261,7 @@ typedef struct Server
 	uint32		id;
 	Membership	membership;
 	uint64		incarnation;
+	uint64		next_incarnation;	/* in the committed configuration */
 	bool		is_witness;
 	bool		knows_removal;
 	PgraftAnnouncement settings;
@@ -298,6 +299,15 @@ typedef struct Loss
 	raft_time	timeout;		/* in force for that fault */
 	raft_time	replaced;
 } Loss;
+
+/* A fault that waits for a switchover. */
+typedef struct Trap
+{
+	int			phase;			/* DRAINING: once the primary has stopped */
+	Fault		fault;
+	bool		hits_primary;	/* or else the target */
+	raft_time	pause;			/* of commits that it may cause */
+} Trap;
 
 /* What must come of a lone operation. */
 typedef struct Outcome
@@ -345,8 +355,8 @@ typedef struct World
 	raft_time	flap_at;
 	raft_time	next_operation;
 	unsigned int restarts;		/* a bit for each server that awaits one */
-	Fault		trap;			/* for the target of a switchover, */
-	int			trap_phase;		/* in that phase; 0 = none */
+	const Trap *trap;			/* NULL = none */
+	Data		backup;			/* for the replacement of a member */
 	int			stage;			/* of PLAN_LONG */
 
 	/* for the checks of safety */
@@ -531,8 +541,8 @@ extern Server *serving_primary(World *world);
 /* Ends recovery on a new branch. */
 extern void promote_server(World *world, Server *server);
 
-/* Replaces the server's data by the source's. */
-extern void copy_data(World *world, Server *server, const Server *source);
+/* Replaces the server's data by a copy of a primary's. */
+extern void copy_data(World *world, Server *server, const Data *source);
 
 /* Stops the server in order, for that long. */
 extern void shut_down(World *world, Server *server, raft_time length);
@@ -578,6 +588,9 @@ extern void check_following(World *world, const Server *server, const PgraftHaEp
 extern void check_rewind(World *world, const Server *server, const Server *source);
 extern void check_commit(World *world, const Server *primary, uint64 lsn);
 extern void check_safety(World *world);
+
+/* ---- ha_sim_malformed.c ---- */
+extern void check_malformed(World *world, const PgraftHaDocument *document, const PgraftHaCommand *command);
 
 /* ---- ha_sim_progress.c ---- */
 extern void check_epoch(World *world);

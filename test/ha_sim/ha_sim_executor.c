@@ -127,8 +127,8 @@ observe_standby(World *world, Server *server)
 	standby->replayed_lsn = postgres->replayed_lsn;
 	standby->receives = postgres->receives && postgres->open_epoch != 0;
 	standby->open_epoch = postgres->open_epoch;
-	snprintf(standby->upstream_host, sizeof(standby->upstream_host), "%s",
-			 postgres->upstream != 0 ? server_of(world, postgres->upstream)->settings.member.host : "");
+	if (postgres->upstream != 0)
+		strlcpy(standby->upstream_host, server_of(world, postgres->upstream)->settings.member.host, PGRAFT_HA_HOST_SIZE);
 	standby->upstream_port = postgres->upstream_port;
 	standby->meets_damage = suffers(world, server, FAULT_DAMAGE);
 	standby->has_archive = world->has_archive;

@@ -248,7 +248,8 @@ aim_at_decision(World *world, const Server *leader)
 	Server	   *primary;
 
 	if (!may_inject(world) || world->plan > PLAN_CHAOS || command->kind != PGRAFT_HA_BEGIN_EPOCH ||
-		command->as.begin_epoch.cause < PGRAFT_HA_CAUSE_NOT_PROMOTED || !one_in(world, 3))
+		command->as.begin_epoch.cause < PGRAFT_HA_CAUSE_NOT_PROMOTED || leader->worker.document.primary == 0 ||
+		!one_in(world, 3))
 		return;
 	primary = server_of(world, leader->worker.document.primary);
 	for (Fault fault = FAULT_PAUSE; fault <= FAULT_LINK; fault++)
@@ -297,6 +298,7 @@ repeat_command(World *world)
 		case PGRAFT_HA_AILMENT:
 		case PGRAFT_HA_TIMEOUTS:
 		case PGRAFT_HA_OUTAGE:
+		case PGRAFT_HA_FORGET:
 			if (leader != NULL)
 				(void) send_command(world, leader, number);
 			break;

@@ -71,6 +71,7 @@ draw_world(World *world, int n_data)
 	world->maximum_lag = world->commit_bytes * draw(world, 0, 200);
 	world->failover_timeout = one_in(world, 3) ? 0 : 3000;
 	world->stall_timeout = one_in(world, 2) ? 5000 : 10000;
+	pgraft_ha_document_init(&world->document);
 	world->document.level = !is_measured && one_in(world, 3) ? older_levels[draw(world, 0, 2)] : PGRAFT_LEVEL;
 }
 

@@ -138,22 +138,33 @@ switch_to_unready(Operation *op)
 		op->outcome.longest_pause = 0;
 }
 
-/* The target fails when the primary has stopped (spring_trap).  Some primary must work again soon. */
+/* The target or the primary fails in the middle (spring_trap).  Some primary must work again soon. */
 static void
-lose_target(Operation *op)
+interrupt_switchover(Operation *op)
 {
+	static const Trap traps[] = {
+		{PGRAFT_HA_DRAINING, FAULT_CRASH, true, 3000},
+		{PGRAFT_HA_DRAINING, FAULT_RECEIVER, false, 3000 + 2000 + 1000},
+		{PGRAFT_HA_SEALING, FAULT_CRASH, false, 3000},
+		{PGRAFT_HA_SEALING, FAULT_PAUSE, false, 3000},
+		{PGRAFT_HA_SEALING, FAULT_WAL, false, 4000},
+		{PGRAFT_HA_ASSIGNED, FAULT_CRASH, false, 3000},
+		{PGRAFT_HA_ASSIGNED, FAULT_POSTMASTER, false, 7000}
+	};
 	World	   *world = op->world;
 
 	if (count_members(world, false) < 3 || !submit(op, make_command(op, PGRAFT_HA_SWITCHOVER, op->standby->id)))
 		return;
-	world->trap_phase = (int) (one_in(world, 2) ? PGRAFT_HA_DRAINING : draw(world, PGRAFT_HA_SEALING, PGRAFT_HA_ASSIGNED));
-	world->trap = world->trap_phase == PGRAFT_HA_DRAINING ? FAULT_RECEIVER :
-		(Fault) draw(world, FAULT_CRASH, FAULT_PAUSE);
-	op->outcome.deadline += SWITCHOVER_MS + 3000 + 3 * world->longest_election;
-	op->outcome.epoch = op->outcome.longest_pause = 0;
+	world->trap = &traps[draw(world, 0, lengthof(traps) - 1)];
+	op->outcome.longest_pause = world->trap->pause + (world->trap->hits_primary ? 0 : 4 * world->longest_election);
+	op->outcome.deadline += SWITCHOVER_MS + op->outcome.longest_pause;
+	op->outcome.epoch = 0;
 	op->outcome.primaries = EVERYBODY;
 	op->outcome.may_diverge = true;
-	if (op->document->paused || op->document->sync.k == 0 || find_candidates(op, false) == 0)
+
+	/* otherwise the cluster may rightly wait for the failed member */
+	if (op->document->paused || op->document->sync.k == 0 || op->document->sync.n <= op->document->sync.k + 1 ||
+		count_members(world, true) != __builtin_popcount(find_candidates(op, false)) + 1)
 		op->outcome.deadline = 0;
 }
 
@@ -161,13 +172,14 @@ static void
 spring_trap(World *world)
 {
 	const PgraftHaDocument *document = &world->document;
+	const Trap *trap = world->trap;
 
-	if (document->phase != world->trap_phase || document->switchover_target == 0 ||
-		(document->phase == PGRAFT_HA_DRAINING && server_of(world, document->primary)->postgres.stopped_at == 0))
+	if (document->phase != trap->phase || document->switchover_target == 0 ||
+		(trap->phase == PGRAFT_HA_DRAINING && server_of(world, document->primary)->postgres.stopped_at == 0))
 		return;
-	world->trap_phase = 0;
-	begin_fault(world, server_of(world, document->switchover_target), world->trap,
-				world->outcome.deadline != 0 ? NEVER : 5000);
+	world->trap = NULL;
+	begin_fault(world, server_of(world, trap->hits_primary ? document->primary : document->switchover_target),
+				trap->fault, world->outcome.deadline != 0 ? NEVER : 5000);
 }
 
 /* A scheduled switchover begins at its time, unless it is cancelled or the cluster is paused then. */
@@ -387,34 +399,60 @@ raise_level(Operation *op)
  * ----------------------------------------------------------------
  */
 
-static bool
-change_members(Operation *op, int type, const Server *server)
+/* Removes the server, adds it, or does both in one joint change. */
+static void
+change_members(Operation *op, const Server *server, bool removes, bool adds)
 {
-	struct raft_change change = {.type = type,.member = {.id = server->id,.port = 7000,.address = "host"}};
+	struct raft_member member = {.id = server->id,.role = RAFT_VOTER,.port = 7000,.address = "host"};
+	struct raft_change changes[] = {{RAFT_CHANGE_REMOVE, member}, {RAFT_CHANGE_ADD, member}};
 	raft_index	index;
 
-	change.member.role = server->is_witness ? RAFT_WITNESS : RAFT_VOTER;
 	op->leader->worker.next_turn = 0;
 	op->outcome.deadline += 3000;
-	trace(op->world, "operator: %s member %u", type == RAFT_CHANGE_ADD ? "add" : "remove", server->id);
-	return raft_change_membership(op->leader->worker.raft, &change, 1, &index) == RAFT_OK;
+	trace(op->world, "operator: %s member %u", !adds ? "remove" : removes ? "replace" : "add", server->id);
+	(void) raft_change_membership(op->leader->worker.raft, changes + !removes, (size_t) (removes + adds), &index);
 }
 
-/* The removed server goes on running. */
+/* The removed server goes on running.  Its replacement has its id, and a copy of the primary from now. */
 static void
 remove_member(Operation *op)
 {
 	World	   *world = op->world;
 	Server	   *server = world->plan == PLAN_CHAOS ? draw_server(world) : op->standby;
+	bool		replaces = serving_primary(world) != NULL && one_in(world, 2);
 
 	if (count_members(world, true) < 3 || server->membership != MEMBER || op->leader->worker.input.n_peers < 2)
 		return;
 	world->wanted = Min(world->wanted, count_members(world, true) - 2);
-	(void) change_members(op, RAFT_CHANGE_REMOVE, server);
+	if (replaces)
+		world->backup = serving_primary(world)->data;
+	change_members(op, server, true, replaces);
 	op->outcome.longest_pause = 0;
 }
 
-/* Copies the primary to an empty machine, or over a removed member, and adds it under that id. */
+/* Puts a new machine with a copy of those data in the server's place. */
+static void
+install_server(World *world, Server *server, const Data *source)
+{
+	int			sites = server->settings.limits.sites;
+
+	begin_fault(world, server, FAULT_CRASH, 0);
+	memset(server->until, 0, sizeof(server->until));
+	memset(&server->log.hard_state, 0, sizeof(server->log.hard_state));
+	server->log.snapshot = NULL;
+	server->log.last = 0;
+	server->membership = JOINING;
+	server->knows_removal = server->is_witness = false;
+	server->next_election_timeout = world->document.level < PGRAFT_LEVEL ? world->longest_election :
+		Min(draw(world, 6, 20) * 100, world->longest_election);
+	draw_settings(world, server);
+	server->settings.limits.sites = sites;
+	copy_data(world, server, source);
+	foreach_server(other, world)
+		memset(&other->postgres.senders[server->id - 1], 0, sizeof(PgraftStandbyProgress));
+}
+
+/* Adds a member under a free id, and prefers one that was in use. */
 static void
 add_member(Operation *op)
 {
@@ -429,19 +467,8 @@ add_member(Operation *op)
 	}
 	if (server == NULL || source == NULL || server == source)
 		return;
-	begin_fault(world, server, FAULT_CRASH, 0);
-	memset(server->until, 0, sizeof(server->until));
-	memset(&server->log.hard_state, 0, sizeof(server->log.hard_state));
-	server->log.snapshot = NULL;
-	server->log.last = 0;
-	server->membership = JOINING;
-	server->knows_removal = server->is_witness = false;
-	server->next_election_timeout = op->document->level < PGRAFT_LEVEL ? source->election_timeout :
-		Min(draw(world, 6, 20) * 100, world->longest_election);
-	draw_settings(world, server);
-	server->settings.limits.sites = source->settings.limits.sites;
-	copy_data(world, server, source);
-	(void) change_members(op, RAFT_CHANGE_ADD, server);
+	install_server(world, server, &source->data);
+	change_members(op, server, false, true);
 }
 
 void
@@ -451,20 +478,31 @@ follow_config(World *world, const struct raft_config *config)
 	{
 		const struct raft_member *member = raft_config_find(config, server->id);
 
-		if (member != NULL && server->membership == JOINING)
-		{
-			trace(world, "server %u has joined", server->id);
-			server->membership = MEMBER;
-			server->incarnation = member->incarnation;
-			statistics[STAT_JOINS]++;
-		}
-		else if (member == NULL && server->membership == MEMBER)
+		server->next_incarnation = member != NULL ? member->incarnation : 0;
+		if (server->membership == MEMBER && server->incarnation != server->next_incarnation)
 		{
 			trace(world, "server %u is removed", server->id);
 			server->membership = REMOVED;
 		}
 	}
 	world->faults_changed = world->now;
+}
+
+/* Starts the servers whose addition is committed. */
+static void
+admit_servers(World *world)
+{
+	foreach_server(server, world)
+	{
+		if (server->next_incarnation <= server->incarnation)
+			continue;
+		if (server->membership != JOINING)
+			install_server(world, server, &world->backup);
+		trace(world, "server %u has joined", server->id);
+		server->membership = MEMBER;
+		server->incarnation = server->next_incarnation;
+		statistics[STAT_JOINS]++;
+	}
 }
 
 /* ----------------------------------------------------------------
@@ -494,7 +532,7 @@ clean_up(Operation *op)
 	if (world->next_operation == world->heal_at)
 		world->faults_changed = world->now;
 	world->next_operation = world->now + 1000;
-	world->trap_phase = 0;
+	world->trap = NULL;
 	world->wanted = Min(world->wanted, Max(count_members(world, true) - 1, 1));
 	foreach_server(server, world)
 	{
@@ -555,7 +593,7 @@ static void
 draw_operation(Operation *op)
 {
 	static void (*const operations[]) (Operation *op) = {
-		switch_over, switch_over, switch_over, switch_to_unready, lose_target, schedule, make_mistake,
+		switch_over, switch_over, switch_over, switch_to_unready, interrupt_switchover, schedule, make_mistake,
 		fail_over, force, toggle_pause, restart_primary, restart_primary, promote_manually, change_roles,
 		change_roles, change_mode, change_mode, change_timeouts, raise_level, remove_member, add_member
 	};
@@ -583,7 +621,8 @@ operate(World *world)
 {
 	Operation	op = {.world = world};
 
-	if (world->trap_phase != 0)
+	admit_servers(world);
+	if (world->trap != NULL)
 		spring_trap(world);
 	if (world->restarts != 0 && world->now < world->heal_at && one_in(world, 20))
 		restart_next(world);
@@ -614,6 +653,7 @@ operate(World *world)
 	else if (world->plan == PLAN_OPERATOR || world->plan == PLAN_CHAOS)
 	{
 		op.primary->postgres.is_stopping = false;
+		world->trap = NULL;
 		draw_operation(&op);
 	}
 }

@@ -114,17 +114,17 @@ promote_server(World *world, Server *server)
 
 /* A copy may lack its last WAL at first.  One that was made without pgraftctl does not know its epoch. */
 void
-copy_data(World *world, Server *server, const Server *source)
+copy_data(World *world, Server *server, const Data *source)
 {
 	Data	   *data = &server->data;
 
 	memset(data, 0, sizeof(*data));
-	data->wal = source->data.wal;
+	data->wal = source->wal;
 	data->needed_lsn = data->wal.lsn;
 	if (one_in(world, 4))
 		data->wal.lsn = draw(world, world->branches[data->wal.branch].fork_lsn + 1, data->wal.lsn);
 	if (!one_in(world, 4))
-		data->note = source->data.note;
+		data->note = source->note;
 	for (Fault fault = FAULT_REMOVED_WAL; fault <= FAULT_DAMAGE; fault++)
 		server->until[fault] = Min(server->until[fault], world->now);
 }
@@ -149,7 +149,7 @@ repair(World *world, Server *server)
 			check_rewind(world, server, source);
 		statistics[rewinds ? STAT_REWINDS : STAT_CLONES]++;
 		begin_fault(world, server, FAULT_CRASH, draw(world, 100, 600));
-		copy_data(world, server, source);
+		copy_data(world, server, &source->data);
 	}
 }
 

@@ -38,7 +38,10 @@ can_report(const World *world, const Server *server)
 	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&world->document, note.epoch);
 	bool		has_own_timeline = entry != NULL && entry->promoted && entry->tag == note.tag &&
 		world->branches[server->data.wal.branch].timeline > entry->timeline;
+	uint32		timeline = world->branches[server->data.wal.branch].timeline;
 
+	if (note.epoch == 0 && server->data.wal.branch != 0 && pgraft_ha_epoch_of_clone(&world->document, timeline) == 0)
+		return false;
 	return known != NULL && known->incarnation == server->incarnation && !server->knows_removal &&
 		server->membership >= MEMBER && !server->data.overwritten && !has_own_timeline &&
 		server->data.wal.lsn >= server->data.needed_lsn;
@@ -187,6 +190,7 @@ check_command(World *world, const PgraftHaCommand *command)
 		return;
 	}
 	applied_commands[command->kind]++;
+	check_malformed(world, &before, command);
 	statistics[STAT_REPLACED_CHANGES] += command->kind == PGRAFT_HA_SYNC_BEGIN && before.next_sync.n > 0;
 	trace_command(world, command, why);
 	if (pgraft_ha_document_check(document) != NULL)

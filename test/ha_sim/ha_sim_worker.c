@@ -121,7 +121,8 @@ handle_packet(World *world, Server *server, raft_id from, const Packet *packet)
 		(void) propose(server, (uint32) number);
 	else if (packet->kind == PACKET_QUESTION)
 	{
-		if (raft_read(worker->raft, number) != RAFT_OK)
+		if (!pgraft_policy_may_answer(&worker->policy, &worker->input, from, server->clock) ||
+			raft_read(worker->raft, number) != RAFT_OK)
 			answer(world, server, number, 0);
 	}
 	else if (packet->kind == PACKET_PULSE)
