@@ -143,7 +143,7 @@ help:
 #: make policy-mutants  deliberate bugs in the decisions of HA mode that their tests must catch
 #: make fuzz-mutants    deliberate bugs that the inputs of test/fuzz/corpus must catch
 #: make raft-mutants    deliberate bugs that the engine's unit tests must catch
-#: make ha-mutants      deliberate bugs that the model test of the cluster document must catch
+#: make ha-mutants      deliberate bugs in the cluster document that its tests must catch
 #: make store-mutants   deliberate bugs in the rules of the key-value store that its unit tests must catch
 #: make security-mutants  each check of SECURITY.md is taken out, and its test must fail
 #: make tap             only the TAP tests with clusters; TAP=t/ctl or TAP=lost_wal selects some
@@ -555,7 +555,7 @@ raft-mutants:
 
 .PHONY: ha-mutants
 ha-mutants:
-	@PG_CONFIG="$(PG_CONFIG)" test/unit/ha_mutants.sh
+	@PG_CONFIG="$(PG_CONFIG)" LIST=test/ha_sim/document_mutants.list test/ha_sim/mutants.sh
 
 .PHONY: store-mutants
 store-mutants:

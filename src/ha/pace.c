@@ -104,7 +104,7 @@ pgraft_ha_estimate_replay(XLogRecPtr received, XLogRecPtr replayed)
 	static double last_bytes = 0;
 	static double last_ms = 0;
 	static double bytes = PGRAFT_REPLAY_BYTES_PER_US * 1000.0 * 100;	/* a guess with little
-																 * weight */
+																		 * weight */
 	static double ms = 100;
 	raft_time	now = pgraft_monotonic_ms();
 

@@ -143,7 +143,10 @@ carry_out_lease(PgraftNode *node, const struct raft_status *status)
 bool
 pgraft_ha_may_answer(PgraftNode *node, raft_id from)
 {
-	/* the engine is replaced by "recover", and a member without HA takes no step */
+	/*
+	 * the engine is replaced by "recover", and a member without HA takes no
+	 * step
+	 */
 	input.raft = node->raft;
 	input.document = pgraft_ha_state_document();
 	return pgraft_policy_may_answer(&policy, &input, from, node->now);

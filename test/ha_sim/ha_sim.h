@@ -522,14 +522,14 @@ extern void run_worker(World *world, Server *server);
 /* ---- ha_sim_postgres.c ---- */
 
 /* Returns the same WAL up to `lsn`. */
-extern Wal wal_up_to(const World *world, Wal wal, uint64 lsn);
+extern Wal	wal_up_to(const World *world, Wal wal, uint64 lsn);
 
 /* Returns up to where two WALs are the same. */
 extern uint64 common_wal(const World *world, Wal a, Wal b);
 extern bool contains_wal(const World *world, Wal whole, Wal part);
 
 /* Returns the WAL that the server can read. */
-extern Wal readable_wal(const World *world, const Server *server);
+extern Wal	readable_wal(const World *world, const Server *server);
 
 /* Returns the server's note, or that of a newer promotion whose WAL it has (src/ha/timeline.c). */
 extern PgraftHaWalEnd recognize_wal(const World *world, const PgraftHaDocument *document, const Server *server);

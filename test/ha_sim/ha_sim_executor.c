@@ -54,7 +54,7 @@ static void
 tell_problems(World *world, Server *server)
 {
 	const PgraftHaMember *me = pgraft_ha_known_member(&server->worker.document, server->id);
-	PgraftHaCommand command = {.kind = PGRAFT_HA_PROBLEMS,.member = server->id};
+	PgraftHaCommand command = {.kind = PGRAFT_HA_PROBLEMS, .member = server->id};
 
 	if (suffers(world, server, FAULT_DAMAGE))
 		snprintf(command.as.problems.problems, PGRAFT_HA_REASON_SIZE, "disk=1 " PGRAFT_LOST_WAL "=%lu",
@@ -68,7 +68,7 @@ static void
 tell_positions(World *world, Server *primary, bool hands_over)
 {
 	const PgraftHaDocument *document = &primary->worker.document;
-	PgraftPositionsInput input = {.now = primary->clock,.document = document,.segment_size = SEGMENT_BYTES};
+	PgraftPositionsInput input = {.now = primary->clock, .document = document, .segment_size = SEGMENT_BYTES};
 	PgraftHaCommand command;
 
 	input.flushed_lsn = primary->data.wal.lsn;
@@ -85,7 +85,7 @@ static void
 watch_sync(World *world, Server *primary)
 {
 	Worker	   *worker = &primary->worker;
-	PgraftSyncInput input = {.now = primary->clock,.document = &worker->document};
+	PgraftSyncInput input = {.now = primary->clock, .document = &worker->document};
 	PgraftSyncActions actions;
 
 	input.mode = world->mode;

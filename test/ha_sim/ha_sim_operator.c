@@ -33,7 +33,7 @@ typedef struct Operation
 static PgraftHaCommand
 make_command(const Operation *op, int kind, uint32 member)
 {
-	PgraftHaCommand command = {.kind = kind,.member = member,.epoch = op->document->epoch};
+	PgraftHaCommand command = {.kind = kind, .member = member, .epoch = op->document->epoch};
 
 	if (kind == PGRAFT_HA_SWITCHOVER)
 	{
@@ -403,7 +403,7 @@ raise_level(Operation *op)
 static void
 change_members(Operation *op, const Server *server, bool removes, bool adds)
 {
-	struct raft_member member = {.id = server->id,.role = RAFT_VOTER,.port = 7000,.address = "host"};
+	struct raft_member member = {.id = server->id, .role = RAFT_VOTER, .port = 7000, .address = "host"};
 	struct raft_change changes[] = {{RAFT_CHANGE_REMOVE, member}, {RAFT_CHANGE_ADD, member}};
 	raft_index	index;
 

@@ -110,7 +110,10 @@ check_choice(World *world, const PgraftHaDocument *before, const PgraftHaCommand
 	const PgraftHaMember *member = pgraft_ha_known_member(document, document->primary);
 	const Server *server = server_of(world, member->id);
 
-	/* the next epoch replaces a member that has lost its data since its report */
+	/*
+	 * the next epoch replaces a member that has lost its data since its
+	 * report
+	 */
 	if (server->incarnation != member->incarnation || server->membership < MEMBER)
 		return;
 	world->chosen = wal_up_to(world, server->data.wal, member->reported ? member->lsn : PG_UINT64_MAX);

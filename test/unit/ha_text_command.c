@@ -91,6 +91,7 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_LIMITS, limits, sites, SITES),
 	FIELD(PGRAFT_HA_TIMEOUTS, timeouts, failover_timeout, U32),
 	FIELD(PGRAFT_HA_TIMEOUTS, timeouts, stall_timeout, U32),
+	FIELD(PGRAFT_HA_TIMEOUTS, timeouts, election_timeout, U32),
 	FIELD(PGRAFT_HA_TIMEOUTS, timeouts, keeps_strikes, FLAG),
 	FIELD(PGRAFT_HA_FORGIVE, forgive, strikes, U32),
 	FIELD(PGRAFT_HA_AILMENT, ailment, ailment, CAUSE),

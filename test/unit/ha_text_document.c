@@ -140,6 +140,8 @@ list_patience(const PgraftHaDocument *document, Items *items)
 {
 	if (document->stall_timeout != 0)
 		add_text(items, "timeouts", "%u %u", document->failover_timeout, document->stall_timeout);
+	if (document->election_timeout != 0)
+		add_text(items, "election timeout", "%u", document->election_timeout);
 	if (document->strikes != 0)
 		add_text(items, "strikes", "%u", document->strikes);
 	if (document->resigned)

@@ -476,7 +476,7 @@ test_patience(void)
 	begin_quorum(1);
 	document.level = PGRAFT_SINCE_PATIENCE;
 	command = make(PGRAFT_HA_TIMEOUTS, 1);
-	command.as.timeouts = (PgraftHaTimeoutsCommand) {PORT, TIMELINE, false};
+	command.as.timeouts = (PgraftHaTimeoutsCommand) {PORT, TIMELINE, 1000, false};
 	(void) apply(command);
 	command = make(PGRAFT_HA_RESIGN, 1);
 	command.as.resign = (PgraftHaResignCommand) {PGRAFT_HA_CAUSE_NO_SPACE, 2, LSN, 7};
@@ -485,6 +485,21 @@ test_patience(void)
 	test_damaged_document();
 	document.members[0].ailment = PGRAFT_HA_CAUSE_SILENT;
 	ok(!document_survives(), "a document is refused if a member has a cause that is no ailment");
+}
+
+static void
+test_lease_bound(void)
+{
+	unsigned char bytes[PGRAFT_HA_COMMAND_MAX];
+	PgraftHaCommand command;
+
+	begin_quorum(1);
+	document.level = PGRAFT_SINCE_LEASE_BOUND;
+	command = make(PGRAFT_HA_TIMEOUTS, 1);
+	command.as.timeouts = (PgraftHaTimeoutsCommand) {PORT, TIMELINE, 20000, false};
+	ok(pgraft_ha_command_decode(&command, bytes, pgraft_ha_command_encode(&command, bytes)) &&
+	   apply(command) == PGRAFT_HA_DONE && document.election_timeout == 20000 && document_survives(),
+	   "the primary's election timeout is read as it was written, in a command and in a document");
 }
 
 /* A member that restarts from a snapshot must have the same document as the others. */
@@ -518,6 +533,7 @@ main(void)
 		test_damage(&later_samples[i]);
 	}
 	test_patience();
+	test_lease_bound();
 	test_failover_before_patience();
 	test_levels();
 	test_unused_slots();
