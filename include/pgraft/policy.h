@@ -82,6 +82,7 @@ typedef struct PgraftPolicyPeer
 	bool		refused;		/* nobody listens there */
 	raft_time	last_frame;		/* when it last sent anything */
 	raft_time	last_up;		/* when our connection to it broke */
+	raft_time	up_since;		/* when the newest one was made */
 	raft_time	election_timeout;	/* its setting; 0 = not known */
 	bool		port_tried;		/* a recent probe of its PostgreSQL port has
 								 * ended */

@@ -71,7 +71,8 @@ pgraft_role_positions(raft_time *told_at, const PgraftPositionsInput *input, Pgr
 	const PgraftHaDocument *document = input->document;
 	PgraftHaPositionsCommand *positions = &command->as.positions;
 	bool		is_async = document->mode == PGRAFT_HA_ASYNC;
-	bool		wal_moved = input->flushed_lsn >= document->primary_lsn + (is_async ? 1 : input->segment_size);
+	bool		wal_moved = input->flushed_lsn >= document->primary_lsn +
+		(is_async ? 1 : input->segment_size);
 	bool		archive_moved = false;
 	raft_time	interval;
 	int			i;
@@ -96,7 +97,8 @@ pgraft_role_positions(raft_time *told_at, const PgraftPositionsInput *input, Pgr
 		positions->kept_lsn[i] = input->kept_lsn[i];
 	}
 	interval = is_async || archive_moved ? POSITIONS_OFTEN_MS : POSITIONS_MS;
-	if (input->hands_over ? !archive_moved : (!wal_moved && !archive_moved) || input->now - *told_at < interval)
+	if (input->hands_over ? !archive_moved : (!wal_moved && !archive_moved) ||
+		input->now - *told_at < interval)
 		return false;
 	*told_at = input->now;
 	return true;

@@ -45,7 +45,7 @@ pgraft_policy_is_due(Step *step, raft_time moment)
 const PgraftPolicyPeer *
 pgraft_policy_peer(const Step *step, raft_id id)
 {
-	static const PgraftPolicyPeer unknown = {0, false, false, 0, 0, 0, false, 0};
+	static const PgraftPolicyPeer unknown = {0, false, false, 0, 0, 0, 0, false, 0};
 	int			i;
 
 	for (i = 0; i < step->in->n_peers; i++)

@@ -40,6 +40,7 @@
 
 static bool is_promoted_primary(const Step *step);
 static raft_time shortest_timeout(const Step *step);
+static raft_time last_earlier_grant(const Step *step, raft_id primary);
 static int64 lease_as_leader(Step *step, raft_time timeout);
 static int64 lease_as_follower(Step *step, raft_time timeout);
 
@@ -146,7 +147,8 @@ lease_as_follower(Step *step, raft_time timeout)
 }
 
 bool
-pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *input, raft_id from, raft_time now)
+pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *input, raft_id from,
+						 raft_time now)
 {
 	struct raft_status status;
 	struct raft_peer_status peer;
@@ -166,11 +168,31 @@ pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary
 	raft_time	since = step->policy->leading.since;
 	raft_time	own = step->in->election_timeout;
 	raft_time	timeout = step->document->election_timeout != 0 ? step->document->election_timeout : own;
-	raft_time	granted_at = primary->last_contact > since ? primary->last_contact + own / 2 : since;
+	raft_time	granted_at = primary->last_contact > since ? primary->last_contact + own / 2 :
+		last_earlier_grant(step, primary->id);
 
 	if (!step->status.own_term_committed || step->status.applied_index < step->status.commit_index)
 		return false;
 	return !pgraft_policy_has_primary(step) || pgraft_policy_is_due(step, granted_at + timeout / 2);
+}
+
+/*
+ * Returns the latest moment from which a lease of an earlier term can count.  If the primary led, a
+ * member votes against it only after half of its own election timeout.  But one that has restarted
+ * votes at once, so that holds only for as long as this leader has been connected to it.
+ */
+static raft_time
+last_earlier_grant(const Step *step, raft_id primary)
+{
+	raft_time	since = step->policy->leading.since;
+	raft_time	moment = since - Min(since, shortest_timeout(step) / 2);
+	int			i;
+
+	if (primary != step->policy->leading.silent_leader)
+		return since;
+	for (i = 0; i < step->in->n_peers; i++)
+		moment = Max(moment, Min(step->in->peers[i].up_since, since));
+	return moment;
 }
 
 void

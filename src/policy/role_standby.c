@@ -364,7 +364,8 @@ await_repair(RoleStep *step, PgraftRepairReason reason, int verdict)
 
 	step->out->repair = reason;
 	step->out->verdict = verdict;
-	if (me != NULL && me->state != verdict && pgraft_policy_may_repeat(&step->policy->verdict_at, step->in->now))
+	if (me != NULL && me->state != verdict && pgraft_policy_may_repeat(&step->policy->verdict_at,
+																	   step->in->now))
 		pgraft_role_propose(step, PGRAFT_HA_MEMBER_STATE)->as.member_state.state = verdict;
 	pgraft_role_show(step, PGRAFT_HA_ROLE_REWIND, reason == PGRAFT_REPAIR_OLD_DATABASE ?
 					 "waiting for pgraftctl upgrade" : "waiting for pgraftctl rejoin");

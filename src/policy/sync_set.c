@@ -128,7 +128,8 @@ tell_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncAct
 		actions->state.epoch = document->epoch;
 		actions->state.member = member->id;
 		actions->state.incarnation = member->incarnation;
-		actions->state.as.member_state.state = streams ? PGRAFT_HA_MEMBER_STREAMING : PGRAFT_HA_MEMBER_LAGGING;
+		actions->state.as.member_state.state = streams ? PGRAFT_HA_MEMBER_STREAMING :
+			PGRAFT_HA_MEMBER_LAGGING;
 	}
 }
 

@@ -62,6 +62,7 @@ typedef struct PgraftPeerContact
 	raft_id		id;
 	raft_time	last_frame;		/* 0 = never */
 	raft_time	last_up;		/* when our connection to it broke; 0 = never */
+	raft_time	up_since;		/* when the newest one was made */
 	bool		up;				/* our connection to it is usable */
 	bool		refused;		/* nobody listens there */
 	uint64		store_bytes;	/* room of its key-value store; 0 = it has not

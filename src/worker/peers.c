@@ -480,6 +480,7 @@ on_peer_up(void *context, raft_id peer)
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
 
 	contact->up = true;
+	contact->up_since = node->now;
 	contact->refused = false;
 	node->members_published = 0;	/* sessions decide by who answers */
 	if (node->raft == NULL)

@@ -106,6 +106,7 @@ observe(PgraftNode *node)
 		peer->refused = contact->refused;
 		peer->last_frame = contact->last_frame;
 		peer->last_up = contact->last_up;
+		peer->up_since = contact->up_since;
 		peer->election_timeout = contact->election_timeout;
 		input.n_peers++;
 	}

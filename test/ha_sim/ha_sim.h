@@ -532,7 +532,8 @@ extern bool contains_wal(const World *world, Wal whole, Wal part);
 extern Wal	readable_wal(const World *world, const Server *server);
 
 /* Returns the server's note, or that of a newer promotion whose WAL it has (src/ha/timeline.c). */
-extern PgraftHaWalEnd recognize_wal(const World *world, const PgraftHaDocument *document, const Server *server);
+extern PgraftHaWalEnd recognize_wal(const World *world, const PgraftHaDocument *document,
+									const Server *server);
 extern bool can_receive(const World *world, const Server *primary, const Server *standby);
 
 /* Returns the primary of the newest epoch if it runs and has a lease. */

@@ -128,7 +128,8 @@ observe_standby(World *world, Server *server)
 	standby->receives = postgres->receives && postgres->open_epoch != 0;
 	standby->open_epoch = postgres->open_epoch;
 	if (postgres->upstream != 0)
-		strlcpy(standby->upstream_host, server_of(world, postgres->upstream)->settings.member.host, PGRAFT_HA_HOST_SIZE);
+		strlcpy(standby->upstream_host, server_of(world, postgres->upstream)->settings.member.host,
+				PGRAFT_HA_HOST_SIZE);
 	standby->upstream_port = postgres->upstream_port;
 	standby->meets_damage = suffers(world, server, FAULT_DAMAGE);
 	standby->has_archive = world->has_archive;
@@ -248,7 +249,8 @@ cut_wal(World *world, Server *server, uint64 lsn)
 		return;
 	trace(world, "server %u cuts its WAL from %lu to %lu", server->id, server->data.wal.lsn, lsn);
 	server->data.wal = wal_up_to(world, server->data.wal, lsn);
-	check_following(world, server, pgraft_ha_find_epoch(&server->worker.document, server->worker.document.epoch));
+	check_following(world, server, pgraft_ha_find_epoch(&server->worker.document,
+														server->worker.document.epoch));
 	statistics[STAT_CUTS]++;
 	begin_fault(world, server, FAULT_CRASH, draw(world, 100, 300));
 }
@@ -373,7 +375,8 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 			break;
 		case PGRAFT_ROLE_DEMOTE:
 			fence(world, server);
-			if (finish_promotion(world, server) && can_write(world, server) && !suffers(world, server, FAULT_POSTMASTER))
+			if (finish_promotion(world, server) && can_write(world, server) &&
+				!suffers(world, server, FAULT_POSTMASTER))
 				begin_fault(world, server, FAULT_CRASH, draw(world, 100, 600));
 			break;
 		case PGRAFT_ROLE_BEGIN_HANDOVER:
@@ -422,7 +425,8 @@ run_executor(World *world, Server *server)
 
 	if (executor->n_proposals > 0 && world->now >= executor->proposed_at + PROPOSAL_MS)
 		end_proposal(world, server, executor->proposals[0]);
-	if (executor->n_proposals > 0 || (server->clock < executor->next_turn && executor->seen_changes == document->changes))
+	if (executor->n_proposals > 0 || (server->clock < executor->next_turn &&
+									  executor->seen_changes == document->changes))
 		return;
 	executor->seen_changes = document->changes;
 	observe(world, server);

@@ -248,7 +248,8 @@ aim_at_decision(World *world, const Server *leader)
 	Server	   *primary;
 
 	if (!may_inject(world) || world->plan > PLAN_CHAOS || command->kind != PGRAFT_HA_BEGIN_EPOCH ||
-		command->as.begin_epoch.cause < PGRAFT_HA_CAUSE_NOT_PROMOTED || leader->worker.document.primary == 0 ||
+		command->as.begin_epoch.cause < PGRAFT_HA_CAUSE_NOT_PROMOTED ||
+		leader->worker.document.primary == 0 ||
 		!one_in(world, 3))
 		return;
 	primary = server_of(world, leader->worker.document.primary);
@@ -333,7 +334,8 @@ inject_faults(World *world)
 		return;
 	if (world->now == world->flap_at)
 		begin_fault(world, world->flapping, FAULT_LINK, draw(world, 1000, 5000));
-	if (world->damages && world->document.phase != PGRAFT_HA_STEADY && world->now <= world->phase_since + 3 * TICK_MS &&
+	if (world->damages && world->document.phase != PGRAFT_HA_STEADY &&
+		world->now <= world->phase_since + 3 * TICK_MS &&
 		one_in(world, 12))
 		damage_wal(world);
 	if ((world->plan == PLAN_AIMED || world->is_stormy) && world->now >= world->next_aim)

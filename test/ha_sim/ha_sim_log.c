@@ -140,7 +140,8 @@ read_snapshot(void *context, raft_index index, raft_u64 offset, size_t max_bytes
 void
 restore_engine(World *world, Server *server)
 {
-	struct raft_callbacks callbacks = {.context = server, .read_entries = read_entries, .read_snapshot = read_snapshot};
+	struct raft_callbacks callbacks = {.context = server, .read_entries = read_entries,
+	.read_snapshot = read_snapshot};
 	struct raft_params params = {.id = server->id, .incarnation = server->incarnation};
 	Worker	   *worker = &server->worker;
 	const Log  *log = &server->log;

@@ -59,7 +59,8 @@ draw_world(World *world, int n_data)
 {
 	static const int older_levels[] = {0, PGRAFT_SINCE_PATIENCE - 1, PGRAFT_LEVEL - 1};
 	bool		has_faults = world->plan <= PLAN_CHAOS;
-	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS || world->plan == PLAN_LONG;
+	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS ||
+		world->plan == PLAN_LONG;
 
 	world->damages = has_faults && one_in(world, 3);
 	world->is_stormy = world->plan == PLAN_CHAOS && one_in(world, 2);
@@ -80,7 +81,9 @@ static void
 form_cluster(World *world)
 {
 	static struct raft_snapshot_meta first;
-	int			n_data = (int) draw(world, world->plan == PLAN_LONG ? 3 : 2, world->plan == PLAN_CHAOS ? 5 : MAX_SERVERS);
+	int			n_data = (int) draw(world, world->plan == PLAN_LONG ? 3 :
+									2, world->plan == PLAN_CHAOS ? 5 :
+									MAX_SERVERS);
 	int			n_servers = n_data + (n_data % 2 == 0 && (world->plan == PLAN_LOSS || one_in(world, 2)));
 	raft_time	uniform = one_in(world, 2) ? 1000 : 0;
 
@@ -116,8 +119,10 @@ form_cluster(World *world)
 	for (int i = 0; i < n_servers; i++)
 		world->servers[i].log.snapshot = make_snapshot(&first, &world->document);
 	world->warm_at = Max(SETTLE_MS, 3 * world->longest_election);
-	world->heal_at = world->warm_at + (world->plan == PLAN_LONG ? 1000000 : world->plan == PLAN_OPERATOR ? 100000 : 62000);
-	world->end_at = world->heal_at + (world->plan <= PLAN_CHAOS ? 20000 + 8 * world->longest_election : 2 * SETTLE_MS);
+	world->heal_at = world->warm_at + (world->plan == PLAN_LONG ? 1000000 :
+									   world->plan == PLAN_OPERATOR ? 100000 : 62000);
+	world->end_at = world->heal_at + (world->plan <= PLAN_CHAOS ? 20000 + 8 * world->longest_election :
+									  2 * SETTLE_MS);
 }
 
 static void
@@ -147,7 +152,8 @@ run_tick(World *world)
 static void
 describe_failure(World *world, unsigned long seed)
 {
-	for (unsigned long i = world->trace_lines - Min(world->trace_lines, TRACE_LINES); i < world->trace_lines; i++)
+	for (unsigned long i = world->trace_lines - Min(world->trace_lines,
+													TRACE_LINES); i < world->trace_lines; i++)
 		puts(world->trace[i % TRACE_LINES]);
 	foreach_server(server, world)
 	{
@@ -159,7 +165,8 @@ describe_failure(World *world, unsigned long seed)
 	}
 	printf("plan %d, mode %s, %d wanted, level %d, failover timeout %lu, stall timeout %lu, %s at %lu ms\n",
 		   world->plan, pgraft_ha_mode_name(world->mode), world->wanted, world->document.level,
-		   world->failover_timeout, world->stall_timeout, pgraft_ha_phase_name(world->document.phase), world->now);
+		   world->failover_timeout, world->stall_timeout, pgraft_ha_phase_name(world->document.phase),
+		   world->now);
 	printf("seed %lu: %s\n%lu passed, 1 failed\n", seed, world->violation, passed);
 }
 

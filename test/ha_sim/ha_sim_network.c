@@ -67,7 +67,8 @@ port_answers(const World *world, const Server *from, const Server *to)
 Packet *
 send_packet(World *world, const Server *from, raft_id to, PacketKind kind)
 {
-	Packet	   *packet = is_down(world, server_of(world, to)) ? &lost : append(&links[from->id - 1][to - 1]);
+	Packet	   *packet = is_down(world, server_of(world, to)) ? &lost :
+		append(&links[from->id - 1][to - 1]);
 
 	packet->kind = kind;
 	return packet;

@@ -153,17 +153,20 @@ interrupt_switchover(Operation *op)
 	};
 	World	   *world = op->world;
 
-	if (count_members(world, false) < 3 || !submit(op, make_command(op, PGRAFT_HA_SWITCHOVER, op->standby->id)))
+	if (count_members(world, false) < 3 || !submit(op,
+												   make_command(op, PGRAFT_HA_SWITCHOVER, op->standby->id)))
 		return;
 	world->trap = &traps[draw(world, 0, lengthof(traps) - 1)];
-	op->outcome.longest_pause = world->trap->pause + (world->trap->hits_primary ? 0 : 4 * world->longest_election);
+	op->outcome.longest_pause = world->trap->pause +
+		(world->trap->hits_primary ? 0 : 4 * world->longest_election);
 	op->outcome.deadline += SWITCHOVER_MS + op->outcome.longest_pause;
 	op->outcome.epoch = 0;
 	op->outcome.primaries = EVERYBODY;
 	op->outcome.may_diverge = true;
 
 	/* otherwise the cluster may rightly wait for the failed member */
-	if (op->document->paused || op->document->sync.k == 0 || op->document->sync.n <= op->document->sync.k + 1 ||
+	if (op->document->paused || op->document->sync.k == 0 ||
+		op->document->sync.n <= op->document->sync.k + 1 ||
 		count_members(world, true) != __builtin_popcount(find_candidates(op, false)) + 1)
 		op->outcome.deadline = 0;
 }
@@ -205,7 +208,8 @@ schedule(Operation *op)
 static void
 make_mistake(Operation *op)
 {
-	static const int kinds[] = {PGRAFT_HA_SWITCHOVER, PGRAFT_HA_SCHEDULE, PGRAFT_HA_FORCE, PGRAFT_HA_CANCEL_SCHEDULE};
+	static const int kinds[] = {PGRAFT_HA_SWITCHOVER, PGRAFT_HA_SCHEDULE, PGRAFT_HA_FORCE,
+	PGRAFT_HA_CANCEL_SCHEDULE};
 	int			kind = kinds[draw(op->world, 0, lengthof(kinds) - 1)];
 	uint32		member = kind == PGRAFT_HA_SCHEDULE ? op->standby->id :
 		kind == PGRAFT_HA_SWITCHOVER && one_in(op->world, 2) ? op->primary->id : MAX_SERVERS + 1;
@@ -272,7 +276,8 @@ restart_primary(Operation *op)
 		return;
 	trace(world, "operator: %s shutdown of %u", is_smart ? "smart" : "fast", op->primary->id);
 	op->primary->postgres.is_stopping = is_smart;
-	if (is_smart && (op->document->paused || count_members(world, false) < 3 || find_candidates(op, false) == 0))
+	if (is_smart && (op->document->paused || count_members(world, false) < 3 ||
+					 find_candidates(op, false) == 0))
 		return;
 	if (!is_smart)
 	{
@@ -410,7 +415,8 @@ change_members(Operation *op, const Server *server, bool removes, bool adds)
 	op->leader->worker.next_turn = 0;
 	op->outcome.deadline += 3000;
 	trace(op->world, "operator: %s member %u", !adds ? "remove" : removes ? "replace" : "add", server->id);
-	(void) raft_change_membership(op->leader->worker.raft, changes + !removes, (size_t) (removes + adds), &index);
+	(void) raft_change_membership(op->leader->worker.raft, changes + !removes, (size_t) (removes + adds),
+								  &index);
 }
 
 /* The removed server goes on running.  Its replacement has its id, and a copy of the primary from now. */
@@ -421,7 +427,8 @@ remove_member(Operation *op)
 	Server	   *server = world->plan == PLAN_CHAOS ? draw_server(world) : op->standby;
 	bool		replaces = serving_primary(world) != NULL && one_in(world, 2);
 
-	if (count_members(world, true) < 3 || server->membership != MEMBER || op->leader->worker.input.n_peers < 2)
+	if (count_members(world, true) < 3 || server->membership != MEMBER ||
+		op->leader->worker.input.n_peers < 2)
 		return;
 	world->wanted = Min(world->wanted, count_members(world, true) - 2);
 	if (replaces)
@@ -517,7 +524,8 @@ can_settle(World *world, const PgraftHaSyncSet *set)
 	int			reports = 0;
 
 	for (int i = 0; i < set->n; i++)
-		reports += set->members[i] <= MAX_SERVERS && server_of(world, set->members[i])->membership == MEMBER &&
+		reports += set->members[i] <= MAX_SERVERS &&
+			server_of(world, set->members[i])->membership == MEMBER &&
 			can_report(world, server_of(world, set->members[i]));
 	return reports >= set->n - set->k;
 }
@@ -593,7 +601,8 @@ static void
 draw_operation(Operation *op)
 {
 	static void (*const operations[]) (Operation *op) = {
-		switch_over, switch_over, switch_over, switch_to_unready, interrupt_switchover, schedule, make_mistake,
+		switch_over, switch_over, switch_over, switch_to_unready, interrupt_switchover, schedule,
+		make_mistake,
 		fail_over, force, toggle_pause, restart_primary, restart_primary, promote_manually, change_roles,
 		change_roles, change_mode, change_mode, change_timeouts, raise_level, remove_member, add_member
 	};

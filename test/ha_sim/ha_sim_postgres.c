@@ -216,7 +216,8 @@ send_last_wal(World *world, Server *server)
 	server->data.needed_lsn = server->data.wal.lsn += RECORD_BYTES;
 	foreach_server(standby, world)
 	{
-		if (standby->postgres.receives && is_open_for(world, server, standby) && can_receive(world, server, standby))
+		if (standby->postgres.receives && is_open_for(world, server, standby) &&
+			can_receive(world, server, standby))
 			receive_wal(world, server, standby);
 	}
 }
@@ -229,7 +230,8 @@ connect_standby(World *world, Server *primary, Server *standby)
 
 	if (known == NULL || known->incarnation != standby->incarnation || !runs(world, standby) ||
 		standby->postgres.promoted_at != 0 ||
-		standby->postgres.upstream_port != primary->settings.member.port || !port_answers(world, standby, primary) || !one_in(world, 3))
+		standby->postgres.upstream_port != primary->settings.member.port ||
+		!port_answers(world, standby, primary) || !one_in(world, 3))
 		return;
 	if (suffers(world, standby, FAULT_REMOVED_WAL))
 		standby->postgres.refusals++;
@@ -375,7 +377,8 @@ answer_commits(World *world, Server *primary)
 	if (!postgres->has_awaited || vitals->resignation != PGRAFT_RESIGNATION_NONE)
 		return;
 	for (int i = 0; i < awaited->n; i++)
-		flushed[i] = awaited->members[i] <= MAX_SERVERS ? postgres->senders[awaited->members[i] - 1].flushed_lsn : 0;
+		flushed[i] = awaited->members[i] <= MAX_SERVERS ?
+			postgres->senders[awaited->members[i] - 1].flushed_lsn : 0;
 	for (int i = 0; i < awaited->n; i++)
 	{
 		int			have = 0;

@@ -72,14 +72,16 @@ check_action(World *world, const Server *server, const PgraftRoleAction *action)
 		world->violation = "progress: an action comes twice in one turn";
 	if (repairs && world->outcome.deadline != 0 && !world->outcome.may_diverge)
 		world->violation = "calm: a planned operation ends in a repair";
-	if (action->kind == PGRAFT_ROLE_CUT_WAL && pgraft_ha_epoch_of_loss(&server->worker.document, server->data.note.epoch) != 0)
+	if (action->kind == PGRAFT_ROLE_CUT_WAL && pgraft_ha_epoch_of_loss(&server->worker.document,
+																	   server->data.note.epoch) != 0)
 		world->violation = "safety: commits that an operator gave up are cut off without a copy";
 	if (action->kind == PGRAFT_ROLE_AWAIT_REPAIR && action->repair == PGRAFT_REPAIR_REMOVED_WAL &&
 		(postgres->refusals < 2 || (world->has_archive && world->now < world->warm_at + 300000)))
 		world->violation = "calm: a member is cloned although its WAL may still come";
 	if (action->kind == PGRAFT_ROLE_PAUSE_CLIENTS && server->data.is_promoted)
 		world->violation = "calm: a primary hands over before it could become a standby";
-	if (action->kind == PGRAFT_ROLE_END_SESSIONS && (postgres->paused_at == 0 || world->now < postgres->paused_at))
+	if (action->kind == PGRAFT_ROLE_END_SESSIONS &&
+		(postgres->paused_at == 0 || world->now < postgres->paused_at))
 		world->violation = "calm: a switchover ends the sessions of poolers that have not paused";
 	if (action->kind == PGRAFT_ROLE_HOLD_WAL &&
 		world->now < Min(postgres->sessions_until, postgres->stopped_at + SESSIONS_MS))
@@ -111,7 +113,8 @@ check_admission(World *world, const Server *server, PgraftAdmit admit)
 	if (admit == PGRAFT_ADMIT_DISMISS && worker->input.n_peers == 1 && world->plan <= PLAN_AIMED &&
 		!worker->actions.superseded)
 		world->violation = "calm: sessions end although no other primary can exist";
-	if (admit == PGRAFT_ADMIT_DISMISS && !worker->actions.superseded && world->now < server->postgres.alone_at + 1000)
+	if (admit == PGRAFT_ADMIT_DISMISS && !worker->actions.superseded &&
+		world->now < server->postgres.alone_at + 1000)
 		world->violation = "calm: members that return end the sessions";
 	if (admit != PGRAFT_ADMIT_DISMISS && worker->document.epoch > promoted_epoch(server))
 		world->violation = "progress: a primary that knows of a newer epoch keeps its sessions";
@@ -167,8 +170,10 @@ count_healthy_standbys(World *world, const Server *primary)
 		Server	   *standby = server_of(world, member->id);
 		bool		receives = primary != NULL && can_receive(world, primary, standby);
 
-		standby->stuck_for = primary == NULL || receives || standby == primary ? 0 : standby->stuck_for + TICK_MS;
-		healthy += receives && standby->postgres.promoted_at == 0 && standby->postgres.open_epoch == document->epoch &&
+		standby->stuck_for = primary == NULL || receives || standby == primary ? 0 :
+			standby->stuck_for + TICK_MS;
+		healthy += receives && standby->postgres.promoted_at == 0 &&
+			standby->postgres.open_epoch == document->epoch &&
 			pgraft_ha_voucher(document, member) != PGRAFT_HA_VOUCHES_NEVER;
 		if (standby->stuck_for > 2 * PROGRESS_MS && world->now > world->faults_changed + 2 * PROGRESS_MS &&
 			member->state == PGRAFT_HA_MEMBER_STREAMING && primary->executor.n_proposals == 0)
@@ -257,10 +262,12 @@ could_have_primary(World *world, unsigned int faulty)
 
 	/* in mode async only the old primary is certain to be close enough */
 	if (document->mode == PGRAFT_HA_ASYNC && world->plan != PLAN_OPERATOR &&
-		(faulty != 0 || document->old_primary == 0 || !can_report(world, server_of(world, document->old_primary))))
+		(faulty != 0 || document->old_primary == 0 ||
+		 !can_report(world, server_of(world, document->old_primary))))
 		return false;
 	return majority > 0 && !anybody_suffers(world, FAULT_LINK) && !document->paused &&
-		(document->phase != PGRAFT_HA_DRAINING || faulty == 0) && pgraft_ha_spare_members(document, sound, n) >= 0;
+		(document->phase != PGRAFT_HA_DRAINING || faulty == 0) &&
+		pgraft_ha_spare_members(document, sound, n) >= 0;
 }
 
 static void
@@ -276,7 +283,8 @@ check_vacancy(World *world, unsigned int faulty)
 		world->vacant_for = 0;
 	else
 		world->vacant_for += TICK_MS;
-	if (world->vacant_for > Max(Max(timeout, PROMOTION_MS), 5 * world->longest_election) + 3 * world->longest_election)
+	if (world->vacant_for > Max(Max(timeout, PROMOTION_MS), 5 * world->longest_election) +
+		3 * world->longest_election)
 		world->violation = "progress: no primary has a lease although one could";
 	if (world->now + TICK_MS == world->warm_at && (leader == NULL || leader != serving_primary(world)))
 		world->violation = "progress: the first primary has not become the leader";
@@ -362,7 +370,8 @@ check_member(World *world, const Server *server, const Server *primary)
 	const PgraftHaMember *member = pgraft_ha_known_member(document, server->id);
 	const PgraftAnnouncement *own = &server->settings;
 
-	if (server->membership == REMOVED && (server->postgres.open_epoch != 0 || !server->postgres.in_recovery) &&
+	if (server->membership == REMOVED && (server->postgres.open_epoch != 0 ||
+										  !server->postgres.in_recovery) &&
 		!server->is_witness)
 		return "progress: a removed server goes on";
 	if (!is_data_member(server))
@@ -391,7 +400,8 @@ check_rest(World *world, unsigned int faulty)
 	bool		is_healthy = faulty == 0 && primary != NULL && document->phase == PGRAFT_HA_STEADY;
 	bool		alarmed = false;
 
-	if (world->now < Max(world->faults_changed, world->phase_since) + Max(QUIET_MS, 3 * world->longest_election))
+	if (world->now < Max(world->faults_changed, world->phase_since) +
+		Max(QUIET_MS, 3 * world->longest_election))
 		return;
 	foreach_server(server, world)
 	{

@@ -40,7 +40,8 @@ can_report(const World *world, const Server *server)
 		world->branches[server->data.wal.branch].timeline > entry->timeline;
 	uint32		timeline = world->branches[server->data.wal.branch].timeline;
 
-	if (note.epoch == 0 && server->data.wal.branch != 0 && pgraft_ha_epoch_of_clone(&world->document, timeline) == 0)
+	if (note.epoch == 0 && server->data.wal.branch != 0 &&
+		pgraft_ha_epoch_of_clone(&world->document, timeline) == 0)
 		return false;
 	return known != NULL && known->incarnation == server->incarnation && !server->knows_removal &&
 		server->membership >= MEMBER && !server->data.overwritten && !has_own_timeline &&
@@ -118,7 +119,8 @@ check_choice(World *world, const PgraftHaDocument *before, const PgraftHaCommand
 		return;
 	world->chosen = wal_up_to(world, server->data.wal, member->reported ? member->lsn : PG_UINT64_MAX);
 	world->chosen_epoch = document->epoch;
-	if (document->force_target == 0 && document->switchover_target != member->id && before->successor != member->id)
+	if (document->force_target == 0 && document->switchover_target != member->id &&
+		before->successor != member->id)
 		check_candidate(world, member);
 	if (command->kind == PGRAFT_HA_ACCEPT_LAG)
 		check_lag(world, before, pgraft_ha_find_epoch(document, document->epoch));
@@ -178,6 +180,7 @@ check_command(World *world, const PgraftHaCommand *command)
 	static PgraftHaDocument before;
 	PgraftHaDocument *document = &world->document;
 	const char *why = "";
+	int			cause;
 
 	if (command->kind == 0)
 	{
@@ -206,13 +209,13 @@ check_command(World *world, const PgraftHaCommand *command)
 	record_position(world, command);
 	if (document->phase != before.phase || document->epoch != before.epoch)
 		world->phase_since = world->now;
-	if (document->phase == PGRAFT_HA_ASSIGNED && (before.phase != PGRAFT_HA_ASSIGNED || before.epoch != document->epoch))
+	if (document->phase == PGRAFT_HA_ASSIGNED && (before.phase != PGRAFT_HA_ASSIGNED ||
+												  before.epoch != document->epoch))
 		check_choice(world, &before, command);
 	if (document->epoch == before.epoch || before.epoch == 0)
 		return;
-	if (command->kind == PGRAFT_HA_FORCE ||
-		(command->kind == PGRAFT_HA_BEGIN_EPOCH && (command->as.begin_epoch.cause == PGRAFT_HA_CAUSE_NONE ||
-													command->as.begin_epoch.cause == PGRAFT_HA_CAUSE_REMOVED)))
+	cause = command->kind == PGRAFT_HA_BEGIN_EPOCH ? command->as.begin_epoch.cause : -1;
+	if (command->kind == PGRAFT_HA_FORCE || cause == PGRAFT_HA_CAUSE_NONE || cause == PGRAFT_HA_CAUSE_REMOVED)
 		world->overridden_epoch = before.epoch;
 	check_pause(world, &before, command);
 	check_epoch(world);
@@ -270,7 +273,8 @@ check_rewind(World *world, const Server *server, const Server *source)
 {
 	int			own = server->data.wal.branch;
 
-	for (int branch = source->data.wal.branch; branch != 0 && branch != own; branch = world->branches[branch].parent)
+	for (int branch = source->data.wal.branch; branch != 0 &&
+		 branch != own; branch = world->branches[branch].parent)
 		if (world->branches[branch].timeline == world->branches[own].timeline &&
 			source->data.wal.branch == branch)
 			world->violation = "safety: pg_rewind takes two timelines for one";

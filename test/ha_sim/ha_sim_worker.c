@@ -218,6 +218,8 @@ watch_connection(World *world, Server *server, const Server *other)
 		return false;
 	if (peer->up)
 		peer->last_up = server->clock;
+	else if (!gone)
+		peer->up_since = server->clock;
 	peer->up = !gone;
 	peer->refused = gone;
 	raft_tick(server->worker.raft, server->clock);

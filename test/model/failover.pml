@@ -145,7 +145,8 @@ SyncSet	wanted;
 
 /*
  * The primary reads the sets.  Its commits then wait for the newest (pgraft_ha_apply_sync()), and
- * continue_change() takes the barrier.  A deposed primary takes no set of a later epoch (take_step()).
+ * continue_change() takes the barrier.  A deposed primary takes no set of a later epoch
+ * (pgraft_role_obeys_document()).
  */
 #define MAY_READ_SETS(x) (IS_CURRENT(x) && !informed || !RULE(own_sets) && IS_WRITER(x))
 inline read_sets()
@@ -241,7 +242,7 @@ inline restart()
 }
 
 /*
- * REPORT: seal_and_report(), apply_report().  Only a server in recovery reports (take_step()).  From
+ * REPORT: report(), apply_report().  Only a server in recovery reports (pgraft_role_step()).  From
  * then on it confirms no WAL of an older epoch (pgraft_ha_seal(), check_open()).
  */
 #define MAY_REPORT(x)	(phase == SEALING && report[x] == 0)

@@ -237,6 +237,41 @@ test_silence_across_election(void)
 	   "a leader that was cut off counts only the silence that its election proves");
 }
 
+/* Returns how long after its election a new leader gives up a primary that led and fell silent. */
+static raft_time
+time_after_election(uint32 primary_timeout, bool voter_restarts)
+{
+	begin(PRIMARY, 0, PGRAFT_HA_BEGIN_EPOCH);
+	document.election_timeout = primary_timeout;
+	cluster_isolate(cluster, PRIMARY);
+	hosts[2].input.peers[0].last_frame = hosts[3].input.peers[0].last_frame =
+		cluster_status(cluster, 2)->leader_contact;
+	while (voter_restarts && cluster_leader(cluster) <= PRIMARY)
+	{
+		hosts[2].input.peers[1].up_since = hosts[3].input.peers[1].up_since = cluster->now;
+		run(STEP_MS);
+	}
+	return time_to_proposal(await_other_leader());
+}
+
+static void
+test_end_of_lease(void)
+{
+	ok(is_about(time_after_election(ELECTION_MS, false), 0), "an election proves that the old leader's lease has ended");
+	ok(is_about(time_after_election(ELECTION_MS, true), ELECTION_MS / 2),
+	   "the vote of a member that has just restarted proves no end of a lease");
+	ok(is_about(time_after_election(20 * ELECTION_MS, false), 10 * ELECTION_MS - ELECTION_MS / 2),
+	   "a leader waits for a lease by the primary's election timeout");
+
+	begin(2, FAILOVER_MS, 0);
+	ok(pgraft_policy_may_answer(&hosts[2].policy, &hosts[2].input, PRIMARY, cluster->now),
+	   "a leader gives a lease to a primary that answers it");
+	cluster_isolate(cluster, PRIMARY);
+	run(ELECTION_MS / 2);
+	ok(!pgraft_policy_may_answer(&hosts[2].policy, &hosts[2].input, PRIMARY, cluster->now),
+	   "a leader gives no lease to a primary that only asks");
+}
+
 static void
 test_repetition(void)
 {
@@ -372,6 +407,7 @@ main(void)
 	test_own_pause();
 	test_suspension();
 	test_silence_across_election();
+	test_end_of_lease();
 	test_repetition();
 	test_successor();
 	test_failed_transfer();
