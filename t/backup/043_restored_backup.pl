@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 'any', operator => 1);
 $cluster->form;
 my %backup;
 
@@ -97,8 +98,7 @@ sub standby_restored
 	$cluster->start_node($primary);
 	isnt($cluster->wait_primary, $restored, 'there is a primary when the server with all data returns');
 	is($cluster->follows_or_rewound($restored), 'reclone', 'the restored standby is cloned');
-	$cluster->settle('a restored standby');
-	$cluster->wait_replayed;
+	$cluster->wait_stable(repair => 1);
 	is($cluster->query($_, "SELECT count(*) FROM writes WHERE name = 'confirmed'"), 1, "server $_ has what was confirmed")
 	  for $cluster->wait_primary, $restored;
 	return;
@@ -114,8 +114,7 @@ sub primary_restored
 	my $new = $cluster->wait_primary(not => $primary);
 	$cluster->start_node($primary);
 	is($cluster->follows_or_rewound($primary), 'reclone', 'a primary whose data was replaced is cloned');
-	$cluster->settle('a restored primary');
-	$cluster->wait_replayed;
+	$cluster->wait_stable(repair => 1);
 	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'primary'"), 1, 'the cloned former primary has the confirmed row');
 	return;
 }
@@ -137,7 +136,7 @@ sub all_restored
 	is($cluster->query(2, 'SELECT pgraft_failover(2, true)'), 2, 'an operator accepts what is lost');
 	is($cluster->wait_primary, 2, 'the server that the operator chose is the primary');
 	is($cluster->query(2, "SELECT string_agg(name, ' ') FROM writes"), 'before', 'the new primary has the data of the backup');
-	$cluster->settle('a restored cluster');
+	$cluster->wait_stable(repair => 1);
 	$cluster->query(2, "INSERT INTO writes VALUES ('after', 1)");
 	$cluster->wait_until("server $_ has what is written now", sub { ($cluster->ask($_, "SELECT count(*) FROM writes WHERE name = 'after'") // -1) == 1 }) for $cluster->ids;
 	pass('the other servers follow the new primary');

@@ -22,6 +22,7 @@ archive_mode = on
 archive_command = 'cp "%p" "$archive/%f.new" && mv "$archive/%f.new" "$archive/%f"'
 restore_command = 'cp "$archive/%f" "%p"'
 CONF
+$cluster->expect_failovers(crash => 1, silent => 2);
 $cluster->form;
 
 my $old = $cluster->wait_primary;
@@ -44,7 +45,7 @@ $cluster->kill_all($old);
 $cluster->thaw($old);
 $cluster->start_node($old);
 must_be_rewound($old, 'killed before it heard of the other');
-$cluster->settle('in the end');
+$cluster->wait_stable(repair => 1);
 
 # A standby that a person promotes gives its timeline the number that the next failover
 # takes, too.  Only that one may be in the archive.
@@ -57,7 +58,7 @@ is($cluster->follows_or_rewound($promoted), 'rewind', 'the server that was promo
 $cluster->wait_streaming($promoted);
 ok(!-e "$archive/$stray", 'the archive does not have the timeline of the server that was promoted by hand');
 
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 $cluster->kill_all($primary);
 my $new = $cluster->wait_primary(not => $primary);
 is(newest_history($new), $stray, 'the next failover uses the same timeline number');
@@ -66,7 +67,7 @@ is(slurp_file("$archive/$stray"), slurp_file($cluster->node($new)->data_dir . "/
 is($cluster->query($new, 'SHOW archive_command'),
 	qq{cp "%p" "$archive/%f.new" && mv "$archive/%f.new" "$archive/%f"}, 'the setting is as it was written');
 $cluster->start_node($primary);
-$cluster->settle('with both');
+$cluster->wait_stable(repair => 1);
 done_testing();
 
 # Its workers are stopped, so the others replace it, and it is not demoted before its checkpoint.
@@ -74,9 +75,7 @@ sub go_on_alone
 {
 	my ($id) = @_;
 
-	$cluster->wait_synchronous(3);
-	$cluster->wait_promoted($id);
-	$cluster->freeze_workers($id);
+	$cluster->silence_primary('freeze_workers', primary => $id);
 	my $new = $cluster->wait_primary(not => $id);
 	$cluster->query($id, 'CHECKPOINT');
 	my $timeline = $cluster->query($new, 'SELECT timeline FROM pg_stat_pgraft_ha');

@@ -14,6 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('run_archive');
+$cluster->expect_failovers(crash => 3, silent => 1);
 my $archive = "$directory/archive";
 mkdir($archive) or die "could not make \"$archive\": $!";
 
@@ -24,7 +25,7 @@ for my $id (2, 3)
 		[ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 		qr/Member $id/, "join of member $id");
 }
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 for my $id (1 .. 3)
 {
 	append_to_file("$data{$id}/pgraft.conf", <<"CONF");
@@ -34,22 +35,17 @@ restore_command = 'cp "$archive/%f" "%p"'
 CONF
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$id});
 	$cluster->start_run($id);
-	$cluster->all_follow;
+	$cluster->wait_stable;
 }
 
-my $alone = $cluster->all_follow;
-$cluster->wait_until('the promotion is complete', sub { !-l "$data{$alone}.pgraft/promotion" });
-
 # "pgraft ha" would end the session of the checkpoint, and demote the server
-my ($postmaster) = slurp_file("$data{$alone}/postmaster.pid") =~ /^(\d+)/;
-my @workers = grep { (eval { slurp_file("/proc/$_/cmdline") } // '') =~ /pgraft (consensus|ha)\b/ } children($postmaster);
-kill('STOP', @workers) == 2 or die "could not stop the workers of server $alone";
+my $alone = $cluster->silence_primary('freeze_workers');
 my $new = $cluster->wait_primary(not => $alone);
 $cluster->query($alone, 'CHECKPOINT');
 my $history = sprintf('%08X.history', $cluster->query($new, 'SELECT timeline FROM pg_stat_pgraft_ha'));
 $cluster->wait_until('the new timeline is in the archive', sub { -f "$archive/$history" });
-kill('CONT', @workers);
-$cluster->wait_counting($new, $alone);
+$cluster->thaw($alone);
+$cluster->wait_stable(primary => $new, standbys => [$alone]);
 like($cluster->said($alone), qr/cannot follow, repairing it with the primary's data/, 'a primary that continued alone is repaired');
 ok($cluster->wait_until('the server has its role', sub { ($cluster->ask($alone, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'standby' }), 'the repaired server is a standby');
 $cluster->stop_run($_, 'TERM') for grep({ $_ != $new } 1 .. 3), $new;

@@ -18,6 +18,7 @@ my $cluster = PgraftCluster->new(
 	ha => 1,
 	nodes => 1,
 	conf => "archive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
+$cluster->expect_failovers(crash => 2);
 $cluster->form;
 my $node = $cluster->node(1);
 

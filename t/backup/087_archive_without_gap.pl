@@ -22,6 +22,7 @@ min_wal_size = 32MB
 max_wal_size = 64MB
 wal_keep_size = 0
 CONF
+$cluster->expect_failovers(crash => 'any', switchover => 2);
 $cluster->form;
 
 not_set_up();
@@ -64,9 +65,9 @@ sub not_set_up
 	}
 	$cluster->wait_until('all members would archive', sub { $shown->($old) =~ /^ok: / });
 	pass('pgraft_health names members that are not set up to archive');
-	$cluster->wait_promoted($new);
+	$cluster->wait_stable(primary => $new);
 	unlike(slurp_file($cluster->node($new)->logfile), qr/may not have archived/, 'after a switchover no archived segment is in doubt');
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	return;
 }
 
@@ -136,8 +137,7 @@ sub is_complete
 	wait_archived($what, @names, finish_segments($new, 1));
 	is($cluster->query($new, "SELECT status FROM pgraft_health WHERE check_name = 'archive' AND detail LIKE '%gap%'"), '', 'the archive has no gap');
 	$cluster->start_node($old);
-	$cluster->follows_or_rewound($old);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -162,8 +162,7 @@ sub full
 	unlink("$directory/full");
 	wait_archived('an archive that has room again lacks nothing', @names);
 	$cluster->start_node($old);
-	$cluster->follows_or_rewound($old);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -188,8 +187,7 @@ sub already_there
 	$cluster->wait_until('all is archived', sub { ($cluster->ask($new, "SELECT status FROM pgraft_health WHERE check_name = 'archive'") // '') eq 'ok' });
 	pass('the archive is complete');
 	$cluster->start_node($old);
-	$cluster->follows_or_rewound($old);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -202,7 +200,6 @@ sub ends_of_others
 	my @receivers = map { $cluster->walreceiver($_) } @others;
 
 	wait_told($old);
-	$cluster->hold_sync_set($old);
 	kill('STOP', @receivers) == 2 or die 'could not stop them';
 	my $name = $cluster->query($old, 'SELECT pg_walfile_name(pg_current_wal_insert_lsn())');
 	$cluster->query($old, "SELECT count(pg_logical_emit_message(false, 'fill', repeat('x', 1000000))) FROM generate_series(1, 20)");
@@ -212,13 +209,12 @@ sub ends_of_others
 	my $new = $cluster->wait_primary(not => $old);
 	my ($last) = grep { $_ != $new } @others;
 	$cluster->start_node($old);
-	$cluster->follows_or_rewound($old);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable(repair => 1);
 	ok(-e $cluster->node($last)->data_dir . "/pg_wal/$name", "server $last has the first part of the segment");
 	$cluster->ask($new, "SELECT pgraft_switchover($last)");
 	is($cluster->wait_primary(not => $new), $last, "server $last is the primary");
 	wait_archived('it archives its own only', map { finish_segments($last, 1) } 1 .. 4);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	return;
 }
 

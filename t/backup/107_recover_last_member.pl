@@ -20,11 +20,12 @@ sub survivor
 	my ($role) = @_;
 	my $cluster = PgraftCluster->new(ha => 1, nodes => 2, name => $role);
 
+	$cluster->expect_failovers(crash => 'any', operator => 1);
 	$cluster->form;
 	my $primary = $cluster->wait_primary;
 	my ($standby) = grep { $_ != $primary } 1, 2;
 	my ($left, $lost) = $role eq 'primary' ? ($primary, $standby) : ($standby, $primary);
-	$cluster->wait_synchronous(2);
+	$cluster->wait_stable;
 	$cluster->query($primary, 'CREATE TABLE kept AS SELECT 1 AS a');
 
 	# A machine without power closes no connection, so the survivor still believes in its leader.

@@ -12,8 +12,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $stopped = "SELECT status FROM pgraft_health WHERE check_name = 'worker' AND detail LIKE '%has replaced the cluster%member 2 belongs%'";
-my $cluster = PgraftCluster->new(ha => 1, http => 1, conf => "pgraft.election_timeout = 1s\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, timers => { election => '1s' });
 
+$cluster->expect_failovers(crash => 'any', operator => 1, switchover => 2);
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE kept AS SELECT 1 AS a');
 recover_after_epochs();
@@ -29,7 +30,7 @@ sub recover_after_epochs
 	my $node = $cluster->node(2);
 
 	$cluster->query(2, 'SELECT pgraft_switchover(3)');
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->query(3, 'INSERT INTO kept VALUES (2)');
 	$cluster->eventually_is(2, 'SELECT sum(a) FROM kept', 3, 'the survivor has WAL of the second epoch');
 	my $logged = -s $node->logfile;

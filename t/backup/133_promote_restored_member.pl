@@ -18,6 +18,7 @@ my $cluster = PgraftCluster->new(
 	nodes => 2,
 	conf => "wal_level = replica\nwal_log_hints = on\nwal_keep_size = 256MB\narchive_mode = on\n"
 	  . "archive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
+$cluster->expect_failovers(crash => 'any', operator => 1);
 $cluster->form;
 my $witness = $cluster->add_witness(3);
 my $restored = $cluster->wait_primary;
@@ -46,7 +47,7 @@ is($cluster->query($restored, 'SELECT name FROM writes'), 'before', 'the new pri
 $cluster->query($restored, "INSERT INTO writes VALUES ('after', 2)");
 $cluster->start_node($other);
 isnt($cluster->follows_or_rewound($other), 'standby', 'the other server must be rewound or cloned');
-$cluster->settle('after a restore');
+$cluster->wait_stable(repair => 1);
 $cluster->wait_until('the other server has the same rows',
 	sub { ($cluster->ask($other, "SELECT string_agg(name, ' ' ORDER BY value) FROM writes") // '') eq 'before after' });
 pass('the other server follows after the repair');

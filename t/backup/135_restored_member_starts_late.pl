@@ -13,6 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('restored');
+$cluster->expect_failovers(crash => 'any', operator => 1);
 my $archive = "$directory/archive";
 my $has_table = "SELECT to_regclass('precious') IS NOT NULL";
 mkdir($archive) or die "could not make \"$archive\": $!";
@@ -25,7 +26,7 @@ for my $id (2, 3)
 	succeeds([ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 		qr/Member $id/, "join of member $id");
 }
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 
 restore_to_before();
 $cluster->start_run($_) for 2, 3;
@@ -49,7 +50,7 @@ for my $id (2, 3)
 
 	ok($command, "run names the command that adds member $id again") or BAIL_OUT($error);
 	is(system("$command >'$directory/join.log' 2>&1"), 0, "the named command adds member $id") or diag(slurp_file("$directory/join.log"));
-	$cluster->wait_counting(1, $id);
+	$cluster->wait_stable(primary => 1, standbys => [$id]);
 	is($cluster->query($id, 'SELECT sum(n) FROM precious'), 3, "member $id has the restored table");
 }
 done_testing();

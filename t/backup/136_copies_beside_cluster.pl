@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('copies');
+$cluster->expect_failovers(crash => 'any');
 my $archive = "$directory/archive";
 my $insert = 'INSERT INTO precious VALUES (2) RETURNING n';
 my @started;
@@ -26,7 +27,7 @@ system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.
 $cluster->wait_primary;
 my @join = ('--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass");
 succeeds([ 'join', member_options(2), @join ], qr/Member 2/, 'join of member 2');
-$cluster->wait_counting(1, 2);
+$cluster->wait_stable(primary => 1, standbys => [2]);
 
 delete_rows();
 my $epoch = $cluster->query(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
@@ -125,11 +126,11 @@ sub files_of_a_standby
 	system_or_bail('cp', '-a', "$data{2}.pgraft", "$directory/volume.pgraft");
 	system_or_bail('cp', '-a', $data{2}, "$directory/stopped");
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	start_copy('volume', "$directory/stopped", '');
 	system_or_bail('pg_ctl', 'promote', '-s', '-w', '-D', $data{volume});
 	is($cluster->ask('volume', 'CREATE TABLE own (); SELECT pg_is_in_recovery()'), 'f', 'a copy of all files of a standby can be promoted and accepts writes');
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	return;
 }
 
@@ -140,7 +141,7 @@ sub member_from_backup
 	refused([ @with, 'touch "$PGDATA/half"; exit 3' ], 1, qr/failed with exit code 3/, 'join with a command that fails');
 	ok(!-e "$data{3}/half", 'nothing is left of a restore that failed');
 	succeeds([ @with, "cp -a '$directory/backup/.' \"\$PGDATA\"" ], qr/Restoring a backup.*Member 3/s, 'join with a command that restores a backup');
-	$cluster->wait_counting(1, 3);
+	$cluster->wait_stable(primary => 1, standbys => [3]);
 	is($cluster->query(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the new member has what was written after the backup');
 	return;
 }

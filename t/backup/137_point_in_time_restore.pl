@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('restore');
+$cluster->expect_failovers(crash => 'any', operator => 3);
 my $archive = "$directory/archive";
 mkdir($archive) or die "could not make \"$archive\": $!";
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
@@ -27,7 +28,7 @@ for my $id (2, 3)
 	succeeds([ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 		qr/Member $id/, "join of member $id");
 }
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/was not restored to a point in time.*recovery\.signal/s, 'restore of a server that was not restored');
 
 $cluster->query(1, "SET application_name = pgraftctl; ALTER ROLE pgraft_node1 PASSWORD 'older'");
@@ -68,7 +69,7 @@ sub before_the_roles
 
 	$cluster->stop_run(3, 'TERM');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log");
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	$cluster->query(1, "SET application_name = pgraftctl; ALTER ROLE pgraft_node$_ PASSWORD 'older'") for 1, 2, 3;
 	drop_table('third');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
@@ -135,7 +136,7 @@ sub everywhere
 	my ($table) = @_;
 
 	$cluster->wait_until('the restored server is the primary', sub { ($cluster->ask(1, 'SELECT pgraft_is_primary()') // '') eq 't' });
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	is($cluster->query(1, "INSERT INTO $table VALUES (2) RETURNING n"), 2, "the table \"$table\" is there again and accepts writes");
 	$cluster->wait_until("server $_ has the table \"$table\"", sub { ($cluster->ask($_, "SELECT sum(n) FROM $table") // '') eq '3' }) for 2, 3;
 	pass('the other members have the restored data');

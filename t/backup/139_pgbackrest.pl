@@ -18,6 +18,7 @@ my ($major) = `pg_config --version` =~ /(\d+)/;
 plan skip_all => "pgBackRest $release knows no PostgreSQL after 15" if $major > 15 && $release < 2.46;
 
 set_up('pgbackrest');
+$cluster->expect_failovers(crash => 'any', operator => 1);
 my $conf = "$directory/pgbackrest.conf";
 
 # in the data directory, whichever member's it is
@@ -48,7 +49,7 @@ for my $id (2, 3)
 		qr/Member $id/, "join of member $id");
 	$cluster->start_run($id);
 }
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 pgbackrest(1, 'backup');
 
 $cluster->query(1, 'CREATE TABLE precious AS SELECT 1 AS n');
@@ -64,7 +65,7 @@ pass('the new primary goes on with the archive');
 
 pgbackrest(1, '--delta', '--type=name', '--target=before', '--target-action=promote', 'restore');
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the restored data/, 'restore to a point after the failover');
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 is($cluster->query(1, 'SELECT sum(n) FROM precious'), 3, 'the restored server has the rows from before and after the failover');
 $cluster->wait_until("server $_ has them", sub { ($cluster->ask($_, 'SELECT sum(n) FROM precious') // '') eq '3' }) for 2, 3;
 pgbackrest(1, '--type=full', 'backup');

@@ -15,6 +15,7 @@ use Test::More;
 
 only_on_request();
 set_up('barman');
+$cluster->expect_failovers(crash => 'any', operator => 1);
 my $manual = slurp_file("$ENV{PGRAFT_SOURCE}/docs/operate/backups.md");
 my ($archive, $restore) = $manual =~ /^\| Barman \| `(.*?)` \| `(.*?)` \|$/m;
 
@@ -40,7 +41,7 @@ barman('recover', '--get-wal', '--remote-ssh-command', 'ssh postgres@member', '-
 system_or_bail('sh', '-c', ($manual =~ /^    (sed .*BARMAN.*)/m)[0] =~ s/DIR/$data{1}/r);
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the restored data/, 'restore to a time after the failover');
 $cluster->query(1, $_) for 'ALTER SYSTEM RESET restore_command', 'SELECT pg_reload_conf()';
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 is($cluster->query(1, 'SELECT sum(n) FROM precious'), 3, 'the restored server has the rows from before and after the failover');
 $cluster->wait_until("server $_ has them", sub { ($cluster->ask($_, 'SELECT sum(n) FROM precious') // '') eq '3' }) for 2, 3;
 is($cluster->query(1, 'SHOW restore_command'), $restore, 'the restored server can read the archive');
@@ -81,7 +82,7 @@ sub make_cluster
 		succeeds([ 'join', member_options($id), '--from', "host=$sockets port=$port{1} user=$user" ], qr/Member $id/, "join of member $id");
 		$cluster->start_run($id);
 	}
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	return;
 }
 

@@ -13,6 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('killed');
+$cluster->expect_failovers(crash => 1, operator => 1, switchover => 1);
 my $archive = "$directory/archive";
 mkdir($archive) or die "could not make \"$archive\": $!";
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
@@ -21,15 +22,15 @@ system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.
 $cluster->wait_primary;
 succeeds([ 'join', member_options(2), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 	qr/Member 2/, 'join');
-$cluster->wait_counting(1, 2);
+$cluster->wait_stable(primary => 1, standbys => [2]);
 $cluster->query(1, 'CREATE TABLE t (n int)');
 system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{1}, '-D', "$directory/backup", '-c', 'fast', '-X', 'none', '--no-sync');
 insert(1, 1);
 my $second = insert(1, 2);
 succeeds([ 'switchover', '--yes', '-d', $cluster->connection(1), 2 ], qr/./, 'switchover');
-$cluster->wait_counting(2, 1);
+$cluster->wait_stable(primary => 2, standbys => [1]);
 my $history = substr(insert(2, 3), 0, 8) . '.history';
-$cluster->wait_counting(2, 1);
+$cluster->wait_stable(primary => 2, standbys => [1]);
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 
 fails($second, 'sh -c "kill -KILL \$\$"', 'a command that is killed');

@@ -13,7 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $area = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "archive_mode = always\narchive_command = 'true'\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "archive_mode = always\narchive_command = 'true'\n");
 
 $cluster->form;
 for my $id (1 .. 3)

@@ -4,6 +4,7 @@
 # without the script: clients that know one address only write again soon after a kill -9 and after
 # a switchover, and nothing is lost.
 # Also with the configuration that everybody has for Patroni, and with pgraft.http_ssl.
+# Runs alone: HAProxy's checks time out after a fraction of a second.
 # Takes 8 s.
 
 use strict;
@@ -34,6 +35,7 @@ my %port = map { $_ => free_port() } qw(write read pool patroni);
 my @balancers;
 my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, tls => 1, conf => "listen_addresses = '127.0.0.1'\n");
 
+$cluster->expect_failovers(crash => 1, switchover => 1);
 $cluster->form;
 $cluster->require_tls('shop');
 start_haproxy('haproxy', block('haproxy'));
@@ -142,7 +144,7 @@ sub routes
 sub interrupted
 {
 	my ($what, $change) = @_;
-	my $old = $cluster->wait_primary;
+	my $old = $cluster->wait_stable;
 	my $direct = $cluster->start_sql_writer($what =~ s/\W//gr . 'direct', connect_timeout => 500, retry_pause => 10);
 	my %writer = (direct => $direct);
 	my %longest;
@@ -178,7 +180,7 @@ sub interrupted
 	$longest{pool} -= $timeout if slurp_file("$area/pgbouncer.log", $logged) =~ /TLS handshake error/;
 	cmp_ok($longest{pool}, '<', $longest{direct} + LONGER, "$what, by PgBouncer and HAProxy: the same");
 	$cluster->start_node($old) if !defined $cluster->node($old)->{_pid};
-	$cluster->settle($what, map { $_->record } values %writer);
+	$cluster->check_same_rows($what, map { $_->record } values %writer);
 	return;
 }
 

@@ -5,6 +5,7 @@
 # that it was working on, unless it dies during a login.  A pooler that is frozen holds up a
 # switchover for a bounded time, and whoever becomes the primary lets the poolers go on.
 # The recipe also works with TLS.
+# Runs alone: the poolers must pause in time.
 # Takes 38 s.
 
 use strict;
@@ -37,6 +38,7 @@ pgraft.pooler_timeout = @{[ BOUND_SECONDS ]}s
 CONF
 
 PgraftPoolers::write_password($area, 'wrong');
+$cluster->expect_failovers(crash => 3, switchover => 'any', silent => 1);
 $cluster->form;
 $cluster->require_tls('shop');
 my $poolers = start_poolers();
@@ -86,7 +88,7 @@ sub switch
 	my $old = $cluster->wait_primary;
 
 	# after the last change the member that is asked may know of no primary yet
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 
 	# a standby that is promoted may cancel the statement, and a leader that has just changed
 	# may refuse it; without a target, the repeated statement could switch back
@@ -247,7 +249,7 @@ sub frozen
 	my $size = -s $cluster->node($primary)->logfile;
 	my @writers = start_writers('frozen');
 
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$poolers->signal('STOP', 'pgbouncer');
 	switch();
 	pass('a switchover ends while a pooler is frozen');
@@ -267,6 +269,8 @@ sub killed_while_paused
 	my $old = $cluster->wait_primary;
 	my @writers = start_writers('paused');
 
+	# during a switchover, a primary whose connections break counts only as silent
+	$cluster->set_timers(failover => 0);
 	$cluster->pause_at($old, 'drained');
 	my $session = $cluster->session($old == 1 ? 2 : 1);
 	$session->say('SELECT pgraft_switchover()');
@@ -278,7 +282,8 @@ sub killed_while_paused
 	$session->end;
 	$cluster->pause_at($old);
 	$cluster->start_node($old);
-	$cluster->settle('a kill');
+	$cluster->wait_stable(repair => 1);
+	$cluster->set_timers(failover => 'never');
 	return;
 }
 
@@ -296,7 +301,7 @@ sub killed
 	$cluster->wait_writes($_, 10) for @writers;
 	cmp_ok(sum0(failures(@writers)), '<=', WRITERS, 'after the loss of the primary only statements under way fail');
 	$cluster->start_node($old);
-	$cluster->settle('a kill');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -327,7 +332,7 @@ sub killed_during_login
 	is_deeply([ failures(start_writers('login')) ], [ (0) x WRITERS ], 'and no later one fails');
 	$_->end for $early, $late;
 	$cluster->start_node($old);
-	$cluster->settle('a kill');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 

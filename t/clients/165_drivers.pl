@@ -44,6 +44,7 @@ my (@running, @drivers);
 my @here = grep { is_installed($_) } @programs;
 plan(skip_all => 'no driver is installed') if !@here;
 my $cluster = ManualCluster->new(ha => 1, network => 1, nodes => 3, conf => "pgraft.http_port = 8008\npgraft.http_listen_addresses = '127.0.0.1'\n");
+$cluster->expect_failovers(crash => 1, switchover => 1);
 $cluster->form;
 make_shop();
 my @keepalived = start_keepalived();
@@ -52,7 +53,7 @@ $cluster->wait_until("$_ has repeated what it should", sub { keys %{ heard()->{$
 is_deeply(heard()->{$_}{outcome}, \%repeated, "$_ repeats after the errors that the page names, and after no other") for @drivers;
 is(shop($cluster->wait_primary, q{SELECT count(*) FROM orders WHERE item = 'twice'}), scalar @drivers, 'a repeated row is there once');
 interrupted('a switchover', sub { $cluster->query($_[0] == 1 ? 2 : 1, 'SELECT pgraft_switchover()') });
-$cluster->settle('after the switchover');
+$cluster->wait_stable(repair => 1);
 locked_job(sub { interrupted('kill -9', sub { $cluster->kill9($_[0]) }) });
 nothing_lost();
 done_testing();

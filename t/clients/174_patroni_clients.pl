@@ -26,6 +26,7 @@ my $area = $PostgreSQL::Test::Utils::tmp_check;
 my ($conf) = slurp_file("$ENV{PGRAFT_SOURCE}/docs/connect/load-balancers.md") =~ /^### vip-manager.*?^```yaml\n(.*?)^```$/ms;
 my $cluster = PgraftCluster->new(ha => 1, network => 1, nodes => 3, conf => "pgraft.http_port = 8008\npgraft.http_listen_addresses = '*'\n");
 
+$cluster->expect_failovers(crash => 1, switchover => 1);
 $cluster->form;
 append_to_file("$area/vip.yml", $conf);
 my @managers = map { IPC::Run::start([ PgraftNamespaces::inside($_, 'vip-manager', "--config=$area/vip.yml") ], '<', '/dev/null', '>&', "$area/vip$_.log") } 1 .. 3;
@@ -41,7 +42,7 @@ checks(2, CRITICAL, 'node_is_primary');
 $cluster->query(2, 'SELECT pgraft_switchover()');
 my $second = $cluster->wait_primary(not => 1);
 address_moves('a switchover', $second);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 $cluster->kill9($second);
 my $third = $cluster->wait_primary(not => $second);
 checks($third, OK, 'cluster_has_leader');

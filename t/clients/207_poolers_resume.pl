@@ -3,6 +3,7 @@
 # A pooler that pgraft has paused is never left paused.  PgBouncer runs as several processes on
 # one port, members name different poolers, pgraft.poolers changes during the pause, and the
 # primary dies and is replaced by a member without poolers.
+# Runs alone: the poolers must pause in time.
 # Takes 10 s.
 
 use strict;
@@ -28,6 +29,7 @@ my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "pgraft.poolers = 
 append_to_file("$area/users", qq{"pgraft" ""\n});
 my @running = map { start_pooler($_) } sort keys %place;
 END { local $?; $_->kill_kill(grace => 1) for @running; }
+$cluster->expect_failovers(switchover => 2, silent => 1);
 $cluster->form;
 
 several_processes();
@@ -100,7 +102,7 @@ sub hold_switchover
 {
 	my ($old, $target) = @_;
 
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->pause_at($old, 'drained');
 	my $session = $cluster->session($target);
 	$session->say("SELECT pgraft_switchover($target)");
@@ -139,6 +141,9 @@ sub other_poolers
 sub successor_has_none
 {
 	health_is(qr/^warning: Member 2 has no "pgraft.poolers"[^;]*$/, 'one member has no poolers');
+
+	# during a switchover, a primary whose connections break counts only as silent
+	$cluster->set_timers(failover => 0);
 	my $session = hold_switchover(1, 3);
 	is(paused(), "@shared", 'the poolers pause for a switchover to a member that knows them');
 	$cluster->node(3)->append_conf('postgresql.conf', "pgraft.primary_candidate = off\npgraft.poolers = ''\n");

@@ -3,6 +3,7 @@
 # Who gets in through "pgraftctl proxy": the roles of the database, with TLS on both sides, and
 # nobody whom the server would refuse.  The proxy starts while the cluster is down, and supervises
 # its programs.  The configuration of --print works alone.
+# Runs alone: the proxy has timeouts of its own.
 # Takes 17 s.
 
 use strict;
@@ -27,6 +28,7 @@ use constant {
 };
 
 set_up('logins');
+$cluster->expect_failovers(crash => 1);
 my $tls = "$directory/it's \"tls\"";
 my $own = "$sockets/it's \"#\$x\"";
 my $from = "host=127.0.0.1 port=$port{1}";
@@ -71,6 +73,7 @@ sub make_cluster
 {
 	$cluster->run('pgraftctl', 'tls', $tls, 'node1', 'front=127.0.0.1');
 	$cluster->run('pgraftctl', 'init', member_options(1), '--certificates', $tls, '--networks', '127.0.0.0/8');
+	$cluster->install_timers($data{1});
 	$cluster->query(1, <<"SQL");
 CREATE ROLE "@{[ ROLE =~ s/"/""/gr ]}" LOGIN PASSWORD '@{[ PASSWORD =~ s/'/''/gr ]}' IN ROLE pgraft_proxy;
 CREATE ROLE shop LOGIN PASSWORD 'one';

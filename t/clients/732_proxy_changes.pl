@@ -3,6 +3,7 @@
 # Clients of "pgraftctl proxy" while the cluster changes.  Switchovers and a rolling restart fail no
 # transaction, and the loss of the primary only those in flight.  Readers leave a standby that lags.
 # A proxy that hangs or dies holds up a switchover for a bounded time.  A member is replaced.
+# Runs alone: the proxy must pause in time.
 # Takes 30 s.
 
 use strict;
@@ -26,6 +27,7 @@ my @missing = PgraftPoolers::missing();
 plan(skip_all => "there is no @missing") if @missing;
 
 set_up('changes');
+$cluster->expect_failovers(crash => 1, switchover => 'any', silent => 1);
 my $login = 'user=client password=one';
 my $proxy;
 
@@ -45,12 +47,13 @@ done_testing();
 sub make_cluster
 {
 	$cluster->run('pgraftctl', 'init', member_options(1), '--networks', '127.0.0.0/8');
+	$cluster->install_timers($data{1});
 	$cluster->query(1, PgraftCluster::Writers::TABLE() . "; ALTER ROLE client PASSWORD 'one'; " . PgraftProxy::ROLE);
 	$cluster->node(1)->append_conf('postgresql.conf', "pgraft.pooler_timeout = 10s\nshared_buffers = 16MB");
 	$cluster->query(1, 'SELECT pg_reload_conf()');
 	$proxy = start_proxy('front', '--directory', "$sockets/front", '--max-lag', 1);
 	join_at($_, 1) for 2, 3;
-	$cluster->settled;
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -105,7 +108,7 @@ sub value
 
 sub switch_over
 {
-	my ($target) = others($cluster->settled);
+	my ($target) = others($cluster->wait_stable(repair => 1));
 
 	$cluster->run('pgraftctl', 'switchover', '--yes', $target, '-d', $cluster->connection($target));
 	return $target;
@@ -116,7 +119,7 @@ sub begin_switchover
 {
 	my ($old) = @_;
 
-	$old //= $cluster->settled;
+	$old //= $cluster->wait_stable(repair => 1);
 	my ($target) = others($old);
 	my $run = IPC::Run::start([ 'pgraftctl', 'switchover', '--yes', $target, '-d', $cluster->connection($target) ],
 		'<', \'', '>&', \my $out, IPC::Run::timeout(60));
@@ -203,7 +206,7 @@ sub planned_changes
 # a connection to retire.  After an interrupted login, PgBouncer would refuse each new transaction.
 sub login_during_change
 {
-	my $old = $cluster->settled;
+	my $old = $cluster->wait_stable(repair => 1);
 	my ($early, $late) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 2;
 	my ($haproxy) = $proxy->programs('haproxy');
 
@@ -244,7 +247,7 @@ sub session_mode
 	$busy->say('COMMIT');
 	ok($run->finish, 'it goes on after the commit');
 	unlike(PgraftSystem::slurp("$data{$old}.log"), qr/although proxy/, 'and does not wait for an idle session');
-	is($cluster->query($cluster->settled, "SELECT count(*) FROM writes WHERE name = 'session'"), 1, 'the transaction is there');
+	is($cluster->query($cluster->wait_stable(repair => 1), "SELECT count(*) FROM writes WHERE name = 'session'"), 1, 'the transaction is there');
 	$_->end for $idle, $busy;
 	return;
 }
@@ -265,13 +268,13 @@ sub killed_during_pause
 
 	$proxy->{from} = '127.0.0.1:' . free_port();
 	$proxy->start;
-	eventually(sub { $proxy->leads_to('primary') }, ports($cluster->settled), 'the next start remembers the members');
+	eventually(sub { $proxy->leads_to('primary') }, ports($cluster->wait_stable(repair => 1)), 'the next start remembers the members');
 	return;
 }
 
 sub frozen_proxy
 {
-	my $old = $cluster->settled;
+	my $old = $cluster->wait_stable(repair => 1);
 
 	$cluster->query($old, "ALTER SYSTEM SET pgraft.pooler_timeout = '500ms'");
 	$cluster->query($old, 'SELECT pg_reload_conf()');
@@ -291,14 +294,14 @@ sub frozen_proxy
 sub lost_primary
 {
 	my ($fault) = @_;
-	my $old = $cluster->settled;
+	my $old = $cluster->wait_stable(repair => 1);
 	my ($idle, $busy) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 2;
 	my @writers = map { writer("$fault$_") } 1 .. 3;
 
 	$busy->say('BEGIN');
 	value($busy, '1');
 	wait_writes(@writers);
-	$cluster->$fault($old);
+	$fault eq 'kill9' ? $cluster->kill_primary : $cluster->silence_primary($fault);
 	is(value($busy, 'pg_sleep(30)::text'), 'LOST', "$fault: a transaction in flight is cut");
 	my $new = $cluster->wait_primary(not => $old);
 	my $promoted_at = time();
@@ -327,7 +330,7 @@ sub replace
 	join_at($id, $primary);
 	eventually(sub { $proxy->leads_to('readers') }, ports(others($primary)), 'readers get a member that was replaced');
 	like($proxy->said, qr/:$old_port is no longer a member/, 'and its old address is forgotten');
-	$cluster->settled;
+	$cluster->wait_stable(repair => 1);
 	$cluster->run('pgraftctl', 'switchover', '--yes', $id, '-d', $cluster->connection($id));
 	my $session = PgraftSession->new($proxy->connection('write', $login));
 	is(value($session, 'inet_server_port()'), $port{$id}, 'writers follow it when it becomes the primary');

@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(patient => 1, nodes => 4);
+my $cluster = PgraftCluster->new(nodes => 4);
 $cluster->start(1, 2, 3);
 my @port = map { $cluster->port($_) } 0 .. 4;
 

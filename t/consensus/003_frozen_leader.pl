@@ -13,7 +13,6 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $cluster = PgraftCluster->new(
-	patient => 1,
 	conf => "pgraft.snapshot_interval = 1000000\npgraft.max_log_entries = 1000000\n");
 $cluster->start;
 $cluster->form;

@@ -31,7 +31,7 @@ $cluster->make_certificates($certificates, 'node1');
 my $three = "pgraft.ssl_cert_file = '$certificates/node1.crt'\npgraft.ssl_ca_file = '$certificates/ca.crt'\n";
 
 my @fatal = (
-	[ 'a heartbeat as long as the election timeout', "pgraft.heartbeat_interval = 1000\n",
+	[ 'a heartbeat as long as the election timeout', "pgraft.heartbeat_interval = 3000\n",
 		qr/heartbeat_interval.*must be at most a third/, qr/HINT: .*election_timeout/ ],
 	[ 'a data directory inside PGDATA', "pgraft.data_dir = '$data/raft'\n",
 		qr/pgraft\.data_dir.*must be outside/, qr/HINT: / ],

@@ -5,6 +5,7 @@
 # follow the changes.  Their results must be linearizable, and no acknowledged write may be
 # missing.  After each partition every member serves clients again.  The test prints how long
 # that takes.
+# Runs alone: the election timeout is 1 s.
 # Takes 40 s.
 
 use strict;
@@ -18,6 +19,7 @@ use Time::HiRes qw(time);
 use constant T => 1;    # pgraft.election_timeout, in seconds
 
 my $cluster = PgraftCluster->new(
+	timers => { election => T . 's' },
 	network => 1,
 	nodes => 5,
 	conf => "pgraft.request_timeout = 2s\npgraft.snapshot_interval = 1000000\npgraft.max_log_entries = 1000000\n");

@@ -15,7 +15,6 @@ use Time::HiRes qw(time);
 use constant TRANSFERS => 30;
 
 my $cluster = PgraftCluster->new(
-	patient => 1,
 	nodes => 3,
 	conf => "pgraft.snapshot_interval = 1000000\npgraft.max_log_entries = 1000000\n");
 $cluster->start;

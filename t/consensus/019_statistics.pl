@@ -12,7 +12,7 @@ use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(patient => 1, nodes => 3);
+my $cluster = PgraftCluster->new(nodes => 3);
 $cluster->start;
 $cluster->form;
 my $leader = $cluster->wait_leader;

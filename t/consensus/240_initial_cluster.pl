@@ -12,7 +12,7 @@ use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 2, patient => 1);
+my $cluster = PgraftCluster->new(nodes => 2);
 my ($first, $second) = map { $cluster->port($_) } 1, 2;
 
 for my $id (1, 2)

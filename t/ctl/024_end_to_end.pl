@@ -19,6 +19,7 @@ use Test::More;
 use Time::HiRes qw(time usleep);
 
 set_up('ctl');
+$cluster->expect_failovers(crash => 1, operator => 1, switchover => 2);
 $cluster->{patience} = 40;
 
 # ----------------------------------------------------------------
@@ -170,11 +171,11 @@ $lock->();
 
 refused([ 'switchover', at(1), '2' ], 1, qr/ends all sessions on the primary.*Use --yes/s, 'a switchover that was not confirmed');
 refused([ 'switchover', '--yes', at(1), '9' ], 1, qr/9/, 'a switchover to an unknown member');
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 succeeds([ 'switchover', '--yes', at(1), '3' ], qr/Done: member 3 is the primary/, 'a switchover through the old primary');
 wait_role($_, 'standby') for 1, 2;
 wait_following(3, 1, 2);
-$cluster->wait_counting(3, 1, 2);
+$cluster->wait_stable(primary => 3);
 succeeds([ 'switchover', '--yes', at(2), '2' ], qr/Done: member 2 is the primary/, 'a switchover through a standby');
 wait_role(2, 'primary');
 wait_role(1, 'standby');
@@ -245,9 +246,7 @@ succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Nothing to do/, 'rejoin waits
 # what a socket holds for them
 my @standbys = map { $cluster->walreceiver($_) } 1, 3;
 
-# on a slow machine the silent standbys would leave the sync set, and then nobody could take over
-$cluster->wait_counting(2, 1, 3);
-$cluster->pause_at(2, 'sync_begin');
+$cluster->wait_stable(primary => 2);
 kill('STOP', @standbys);
 my $rival = fork() // die "could not fork: $!";
 if ($rival == 0)
@@ -259,7 +258,6 @@ $cluster->wait_until('WAL is written that standbys do not have',
 	sub { $cluster->query(2, "SELECT pg_current_wal_flush_lsn() - max(flush_lsn) > 24000000 FROM pg_stat_replication") eq 't' });
 my $lost_from = slurp_file("$data{2}/postmaster.pid");
 kill('KILL', $lost_from =~ /^(\d+)/);
-$cluster->node(2)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
 kill('CONT', @standbys);
 waitpid($rival, 0);
 my $new = $cluster->wait_until('another server is the primary',
@@ -279,7 +277,7 @@ wait_following($new, 2);
 $cluster->wait_until('the server has the rows of the primary, and not its own', sub { ($cluster->ask(2, 'SELECT count(*), max(n) FROM t') // '') eq '3|3' });
 is($cluster->query(2, "SELECT current_setting('port') || ' ' || current_setting('pgraft.node_id')"), "$port{2} 2", 'the rewound server keeps its own settings');
 is_deeply([ sort map { $_->{Role} } @{ status($new) } ], [qw(primary standby standby)], 'status shows one primary and two standbys');
-$cluster->wait_counting($new, 2, 4 - $new);
+$cluster->wait_stable(primary => $new, standbys => [ 2, 4 - $new ]);
 succeeds([ 'failover', '--yes', at($new) ], qr/Done: member [123] is the primary/, 'failover without a target');
 done_testing();
 

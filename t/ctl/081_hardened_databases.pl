@@ -14,6 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('hardened');
+$cluster->expect_failovers(crash => 'any');
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass";
 
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
@@ -23,7 +24,7 @@ for my $id (2, 3)
 }
 $cluster->query(1, 'CREATE TABLE t (n int)');
 $cluster->query(1, 'CREATE DATABASE app');
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 
 # ----------------------------------------------------------------
 # a rewind: nobody may do anything any more, and there is no database "postgres"
@@ -107,17 +108,12 @@ sub diverge
 		$cluster->wait_until("server $other has a receiver", sub { app($other, 'SELECT pid FROM pg_stat_wal_receiver') })
 	} grep { $_ != $id } 1 .. 3;
 
-	# as hold_sync_set(), which needs the database "postgres"
-	$cluster->node($id)->append_conf('postgresql.conf', 'pgraft.developer_pause_at = sync_begin');
-	kill('HUP', $cluster->postmaster($id));
-	$cluster->wait_until('the sync set is held', sub { app($id, 'SHOW pgraft.developer_pause_at') });
 	kill('STOP', @standbys);
 	my $writer = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection($id) =~ s/dbname=postgres/dbname=app/r, '-c',
 			'CREATE TABLE public.own AS SELECT g FROM generate_series(1, 600000) g' ], '<', \'', '>&', \my $ignored);
 	$cluster->wait_until('WAL is written that standbys do not have',
 		sub { (app($id, 'SELECT min(pg_current_wal_flush_lsn() - flush_lsn) > 16000000 FROM pg_stat_replication WHERE flush_lsn IS NOT NULL') // '') eq 't' });
 	kill('KILL', slurp_file("$data{$id}/postmaster.pid") =~ /^(\d+)/);
-	$cluster->node($id)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
 	kill('CONT', @standbys);
 	$writer->finish;
 	return $id;

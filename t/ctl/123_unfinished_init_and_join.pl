@@ -16,6 +16,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('unfinished');
+$cluster->expect_failovers(crash => 'any');
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass";
 my @certificates = ('--certificates', "$directory/tls");
 

@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('first_hour');
+$cluster->expect_failovers(crash => 'any');
 $ENV{PGUSER} = $user;
 
 any_superuser();

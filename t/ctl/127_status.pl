@@ -20,6 +20,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 set_up('status');
+$cluster->expect_failovers(crash => 2, switchover => 2);
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 	qr/follows the primary/, "join of member $_") for 2, 3;
@@ -50,7 +51,7 @@ sub during_switchovers
 
 	for my $target ('node2', 1)
 	{
-		my $old = $cluster->all_follow;
+		my $old = $cluster->wait_stable;
 		my $switchover = IPC::Run::start([ 'pgraftctl', 'switchover', '--yes', at($old), $target ], '<', \'', '>&', \my $said);
 
 		while ($switchover->pumpable)
@@ -102,7 +103,7 @@ sub open_password_file
 # The restarted server knows nothing of the cluster until it has read its log.
 sub restart_between_questions
 {
-	my $id = $cluster->all_follow;
+	my $id = $cluster->wait_stable;
 	my $asking = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgraftctl'";
 
 	delete local $ENV{PGAPPNAME};
@@ -132,7 +133,7 @@ sub restart_between_questions
 
 sub as_patronictl
 {
-	my $primary = $cluster->all_follow;
+	my $primary = $cluster->wait_stable;
 	my ($standby, $other) = grep { $_ != $primary } 1 .. 3;
 	my $system = $cluster->query($primary, 'SELECT system_identifier FROM pg_control_system()');
 	my ($status, $out) = pgraftctl('list', at($primary));
@@ -226,7 +227,7 @@ sub other_database
 
 sub tags
 {
-	my $primary = $cluster->all_follow;
+	my $primary = $cluster->wait_stable;
 	my ($id) = grep { $_ != $primary } 1 .. 3;
 	my $tags = "SELECT tags FROM pgraft_ha_members() WHERE node_id = $id";
 
@@ -253,7 +254,7 @@ sub units_of_history
 # A standby answers no query of a serializable transaction.
 sub defaults_of_role
 {
-	my $primary = $cluster->all_follow;
+	my $primary = $cluster->wait_stable;
 	my ($standby) = grep { $_ != $primary } 1 .. 3;
 	my @defaults = ("default_transaction_isolation = 'serializable'", 'default_transaction_read_only = on', "DateStyle = 'German'");
 
@@ -272,7 +273,7 @@ sub defaults_of_role
 
 sub dead_standby
 {
-	my $primary = $cluster->all_follow;
+	my $primary = $cluster->wait_stable;
 	my ($dead, $other) = grep { $_ != $primary } 1 .. 3;
 	my $killed = time();
 

@@ -12,6 +12,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('start');
+$cluster->expect_failovers(crash => 'any');
 my @server = ('-D', $data{1});
 
 sub runs { return -e "$data{1}/postmaster.pid"; }

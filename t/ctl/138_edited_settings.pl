@@ -13,6 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('settings');
+$cluster->expect_failovers(crash => 'any');
 my $main = "$data{1}/postgresql.conf";
 my $own = "$data{1}/pgraft.conf";
 my $health = "SELECT status || ' ' || detail || ' ' || coalesce(hint, '') FROM pgraft_health WHERE check_name = 'settings'";

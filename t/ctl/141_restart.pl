@@ -19,6 +19,7 @@ use Time::HiRes qw(time);
 my $login = 'admin:a secret';
 
 set_up('restart');
+$cluster->expect_failovers(crash => 'any', switchover => 'any');
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 
 # The tools and the servers inherit it, but members must log in with their own passwords.
@@ -28,7 +29,7 @@ succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} u
 $cluster->query(1, 'CREATE TABLE writes (name text, value bigint)');
 $cluster->query(1, 'CREATE TABLE kept AS SELECT generate_series(1, 100)');
 $cluster->query(1, 'VACUUM kept');
-$cluster->all_follow;
+$cluster->wait_stable;
 
 usage();
 just_started();
@@ -46,7 +47,7 @@ done_testing();
 # A server that has just started, such as the old primary after a switchover, knows no members for a moment.
 sub just_started
 {
-	my $primary = $cluster->all_follow;
+	my $primary = $cluster->wait_stable;
 
 	$cluster->query($primary, q{CREATE SEQUENCE looks; ALTER FUNCTION pgraft_ha_member_list RENAME TO known_members;
 		CREATE FUNCTION pgraft_ha_member_list() RETURNS SETOF pgraft_ha_member_list_row LANGUAGE sql
@@ -77,7 +78,7 @@ sub rolling
 	append_to_file($password_file, "$login\n");
 	chmod(0600, $password_file);
 	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{2}, '-l', "$directory/own.log", '-o', '-c work_mem=5432kB');
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	append_to_file("$data{$_}/pgraft.conf", "pgraft.http_port = @{[ $cluster->http_port($_) ]}\npgraft.http_password_file = '$password_file'\n") for 1 .. 3;
 	$cluster->query($_, 'SELECT pg_reload_conf()') for 1 .. 3;
 	$cluster->wait_until("server $_ knows that a setting waits", sub { ($cluster->ask(1, "SELECT pending_restart FROM pgraft_node_task($_)") // '') eq 't' })
@@ -136,7 +137,7 @@ sub supervised
 	like($cluster->said($id), qr/task "reinit".*Cloning/s, 'the supervisor copies the data');
 	$cluster->stop_run($id, 'TERM');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
-	$cluster->all_follow;
+	$cluster->wait_stable;
 	return;
 }
 
@@ -148,12 +149,12 @@ sub broken_standby
 	my $file = $cluster->query($id, "SELECT pg_relation_filepath('kept')");
 
 	$cluster->query($primary, 'CHECKPOINT');
-	$cluster->wait_counting($primary, $id);
+	$cluster->wait_stable(primary => $primary, standbys => [$id]);
 	$cluster->query($id, 'CHECKPOINT');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$id});
 	unlink("$data{$id}/$file") or die "could not remove the file of a table: $!";
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
-	$cluster->wait_counting($primary, $id);
+	$cluster->wait_stable(primary => $primary, standbys => [$id]);
 	is($cluster->ask($id, 'SELECT count(*) FROM kept'), undef, 'a standby has lost a table');
 	succeeds([ 'reinit', '--yes', at($primary), "node$id" ], qr/^Done: member $id has a new copy/, 'reinit of a broken standby');
 	is($cluster->query($id, 'SELECT count(*) FROM kept'), 100, 'the standby has all rows again');
@@ -168,7 +169,7 @@ sub idle_primary
 	my $is_ready = sub {
 		my $end = $cluster->query($primary, 'SELECT pg_current_wal_lsn() FROM pg_switch_wal()');
 
-		$cluster->wait_counting($primary, $id);
+		$cluster->wait_stable(primary => $primary, standbys => [$id]);
 		system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
 		$cluster->wait_until('the standby is ready', sub { $cluster->status_of($id, '/readiness') == 200 });
 		return $cluster->query($primary, 'SELECT pg_current_wal_lsn()') eq $end;
@@ -190,7 +191,7 @@ sub by_http
 	like($ask->($primary, '/restart', body => '{}'), qr/^503 member $primary is the primary/, 'POST /restart of the primary');
 	like($ask->($id, '/restart', body => '{"role": "replica"}'), qr/^202 it has begun/, 'POST /restart of a standby');
 	$cluster->wait_until('the standby was restarted', sub { ($cluster->postmaster($id) // $before) != $before && defined $cluster->ask($id, 'SELECT 1') });
-	$cluster->wait_counting($primary, $id);
+	$cluster->wait_stable(primary => $primary, standbys => [$id]);
 	$cluster->wait_until('the restart is recorded as done', sub { ($cluster->ask($primary, "SELECT state FROM pgraft_node_task($id)") // '') eq 'done' });
 	my $answer;
 	$cluster->wait_until('the restarted standby has heard all members', sub { ($answer = $ask->($id, '/reinitialize')) !~ /^503 .* is needed/ });
@@ -221,7 +222,7 @@ sub maintenance
 	succeeds([ 'maintenance', at($other), $other, 'off' ], qr/has ended/, 'one standby returns');
 	succeeds([ 'switchover', '--yes', at($primary) ], qr/member $other is the primary/, 'a switchover chooses another member');
 	succeeds([ 'maintenance', at($id), $id, 'off' ], qr/^The maintenance of member $id has ended/, 'maintenance off');
-	$cluster->wait_counting($other, $id);
+	$cluster->wait_stable(primary => $other, standbys => [$id]);
 	eventually(sub { $cluster->status_of($id, '/replica') }, 200, 'readers come back after the maintenance');
 	return;
 }
@@ -249,7 +250,7 @@ sub silent_standby
 
 sub last_of_majority
 {
-	my $primary = $cluster->all_follow;
+	my $primary = $cluster->wait_stable;
 	my ($id, $other) = standbys();
 
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$other});
@@ -264,7 +265,7 @@ sub last_of_majority
 # What the last server has may be all that there is.
 sub no_primary
 {
-	my $primary = $cluster->all_follow;
+	my $primary = $cluster->wait_stable;
 	my ($id, $other) = standbys();
 
 	succeeds([ 'pause', at($id) ], qr/Paused/, 'pause');
@@ -275,5 +276,5 @@ sub no_primary
 	return;
 }
 
-sub standbys { my $primary = $cluster->all_follow; return grep { $_ != $primary } 1 .. 3; }
+sub standbys { my $primary = $cluster->wait_stable; return grep { $_ != $primary } 1 .. 3; }
 sub at { my ($id) = @_; return ('-h', $sockets, '-p', $port{$id}); }

@@ -14,11 +14,12 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('config');
+$cluster->expect_failovers(crash => 'any', switchover => 'any');
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 add_member(2);
 ok(-e "$data{1}/pgraft.cluster.conf", 'no process has to log that the file of the settings is missing');
 raised();
-my $primary = $cluster->all_follow;
+my $primary = $cluster->wait_stable;
 my ($standby, $absent) = grep { $_ != $primary } 1 .. 3;
 change_one();
 of_the_primary();
@@ -70,7 +71,7 @@ sub raised
 	succeeds([ 'config', 'set', at(1), 'max_connections=130' ],
 		qr/^Member 1 needs a restart for: max_connections\nMember 2 needs .*"pgraftctl restart --rolling --pending/s, 'config set of a value that needs a restart');
 	add_member(3);
-	$cluster->all_follow;
+	$cluster->wait_stable;
 	is_deeply([ everywhere('max_connections') ], [ 100, 100, 130 ], 'a new member starts with the new value');
 	succeeds([ 'config', 'set', '--yes', '--restart', at(1), 'max_connections=130' ],
 		qr/Member 3 needs no restart.*Restarting member 1/s, 'config set --restart');
@@ -209,7 +210,7 @@ sub away
 	system_or_bail('sed', '-i', '/^GEQO_Effort /d', "$data{$standby}/postgresql.conf");
 	pgraftctl('config', 'set', at($primary), '--reset', 'geqo', 'geqo_effort');
 	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '');
-	$cluster->all_follow;
+	$cluster->wait_stable;
 	is($cluster->query(1, "SELECT value FROM pgraft_common_settings() WHERE name = 'max_connections'"), 130, 'it is not stored');
 	return;
 }
@@ -332,7 +333,7 @@ sub lowered
 # lowered() has made the store small.  The new value needs more room than any key that was refused.
 sub full_store
 {
-	my $id = $cluster->all_follow;
+	my $id = $cluster->wait_stable;
 	my ($other) = grep { $_ != $id } 1 .. 3;
 	my $fill = q{DO $$ BEGIN FOR i IN 1 .. 100 LOOP PERFORM pgraft_kv_put('%1$d/' || i, repeat('x', %1$d)); END LOOP;
 		EXCEPTION WHEN configuration_limit_exceeded THEN END $$};
@@ -348,7 +349,7 @@ sub full_store
 # PostgreSQL looks for a certificate when it starts, and the files have none.
 sub not_started
 {
-	my $id = $cluster->all_follow;
+	my $id = $cluster->wait_stable;
 	my ($other) = grep { $_ != $id } 1 .. 3;
 	my @files = map { ("$data{$_}/server.crt", "$data{$_}/server.key") } 1 .. 3;
 
@@ -370,25 +371,25 @@ sub not_started
 	system_or_bail('sed', '-i', '/^unix_socket_directories /d', "$data{$other}/postgresql.auto.conf");
 	chmod(0700, $files[0]);
 	system_or_bail('env', "TMPDIR=$files[0]", 'pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");
-	$cluster->all_follow;
+	$cluster->wait_stable;
 	pass('without the line the member starts');
 
 	# its TMPDIR is a file
 	is((pgraftctl('restart', '--yes', at($id), $other))[0], 0, 'restart without a temporary directory');
-	$cluster->all_follow;
+	$cluster->wait_stable;
 	return;
 }
 
 sub left
 {
-	my $id = $cluster->all_follow == 1 ? 2 : 1;
+	my $id = $cluster->wait_stable == 1 ? 2 : 1;
 
 	$cluster->start_run($id);
 	$cluster->wait_until('the supervisor has taken over the server', sub { $cluster->said($id) =~ /taking over/ });
 	refused([ 'leave', '--yes', '-D', $data{$id} ], 1, qr/would start the server again/, 'leave of a supervised standby');
 	$cluster->stop_run($id, 'TERM');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
-	$cluster->all_follow;
+	$cluster->wait_stable;
 	succeeds([ 'leave', '--yes', '-D', $data{$id}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL now/, 'leave');
 	like(slurp_file("$data{$id}/postgresql.conf"), qr/^max_connections = '40'\nwork_mem = '7MB'\n\z/m, 'a server that leaves keeps the settings of the cluster');
 	return;

@@ -138,7 +138,7 @@ sub member_down
 	my $file = slurp_file(path(2));
 	my $health = "SELECT code FROM pgraft_health WHERE check_name = 'configuration files'";
 
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
 	$cluster->wait_until('a majority answers', sub { $cluster->ask(1, 'SELECT revision FROM pgraft_hba()') });
 	succeeds([ hba(1, 'add', '--before', 3, 'local all @names reject') ], qr/in force on the members that answer/, 'hba add without one member');
@@ -189,7 +189,7 @@ sub leaving
 {
 	my $rules = block(2);
 
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	succeeds([ 'leave', '--yes', '-D', $data{2}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL now/, 'leave');
 	is(slurp_file(path(2)), $rules . ($own =~ s/^.*pgraft_replication.*\n//mgr), 'a server that leaves keeps the rules as its own');
 	return;

@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('witness');
+$cluster->expect_failovers(crash => 3);
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf", "pgraft.stall_timeout = 11s\narchive_mode = on\narchive_command = 'true'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$directory/restart.log");
@@ -48,7 +49,7 @@ sub joins
 	is($cluster->query(1, "SELECT to_regrole('pgraft_node3') IS NULL"), 't', 'it has no role on the primary');
 	is($cluster->query(3, 'SHOW pgraft.stall_timeout'), '11s', 'it has the timeouts of the primary');
 	is($cluster->query(3, 'SHOW transaction_read_only'), 'on', 'no client takes it for the primary');
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	refused([ 'join', member_options(3), @from, '--role', 'voter' ], 1, qr/member 3 is a witness/, 'join of the witness as a voter');
 	return;
 }
@@ -95,14 +96,14 @@ sub commands
 	rmtree([ $data{3}, "$data{3}.pgraft" ]);
 	succeeds([ 'join', member_options(3), @from ], qr/is a witness/, 'join without --role, after the loss of its machine');
 	$cluster->start_run(3);
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{1});
 	is($cluster->wait_primary(not => 1), 2, 'its vote allows a failover');
 	is_empty_witness(3, 'under a supervisor');
 	unlike($cluster->said(3), qr/repair/, 'the supervisor has nothing to repair');
 	$cluster->stop_run(3, 'TERM');
 	succeeds([ 'rejoin', '--yes', '-D', $data{$_} ], qr/./, "rejoin of member $_") for 3, 1;
-	$cluster->wait_counting(2, 1);
+	$cluster->wait_stable(primary => 2, standbys => [1]);
 	return;
 }
 

@@ -2,6 +2,7 @@
 
 # pgraftctl lock passes everything through to its command, and waits without polling.  The command and its
 # children end before the lease, whatever happens to pgraftctl or its server.
+# Runs alone: leases of a few seconds must be renewed in time.
 # Takes 18 s.
 
 use strict;
@@ -16,7 +17,7 @@ use PgraftSystem qw(free_port slurp spawn);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 1);
+my $cluster = PgraftCluster->new(nodes => 1, timers => { election => '1s' });
 $cluster->start;
 $cluster->form;
 $cluster->query(1, 'CREATE ROLE app LOGIN IN ROLE pgraft_writer');

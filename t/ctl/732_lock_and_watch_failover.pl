@@ -13,6 +13,7 @@ use PgraftEventually qw(eventually);
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, small => 1);
+$cluster->expect_failovers(crash => 1, switchover => 1);
 $cluster->form;
 $cluster->query(1, 'CREATE ROLE app LOGIN IN ROLE pgraft_writer');
 $cluster->wait_replayed;
@@ -42,7 +43,7 @@ sub change
 change(3, 'first');
 $cluster->ask(2, 'SELECT pgraft_switchover(2)');
 change(3, 'switchover');
-$cluster->all_follow;
+$cluster->wait_stable;
 $watch->prints(qr/switchover/);
 
 # the holder's member falls silent, so its next renewal hangs

@@ -20,6 +20,7 @@ use Time::HiRes qw(time);
 my $kills = $ENV{PGRAFT_KILLS} || 5;
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => $kills + 1, switchover => 2);
 $cluster->form;
 my $first = $cluster->wait_primary;
 is($cluster->query($first, 'SELECT pgraft_get_primary()'), $first, 'all members agree on the primary');
@@ -31,9 +32,8 @@ $cluster->wait_writes($_, 20) for @writers;
 my (@promoted_ms, @written_ms);
 for my $round (1 .. $kills)
 {
-	my $old = $cluster->wait_primary;
+	my $old = $cluster->wait_stable;
 
-	$cluster->wait_synchronous(3);
 	$cluster->wait_writes($writers[0], 20);
 	my %seen = map { $_->{prefix} => $_->count } @writers;
 	my $killed_at = time();
@@ -64,7 +64,7 @@ cmp_ok(max(@written_ms), '<', 10000, 'no failover took ten seconds');
 # planned
 # ----------------------------------------------------------------
 
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 for my $round (1 .. 2)
 {
 	my $old = $cluster->wait_primary;
@@ -77,7 +77,7 @@ for my $round (1 .. 2)
 	$cluster->wait_streaming($old);
 	pass("the old primary, server $old, follows it");
 	$cluster->wait_writes($writers[0], 20);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 }
 
 # ----------------------------------------------------------------
@@ -89,7 +89,7 @@ my ($other) = grep { $_ != $primary } $cluster->ids;
 is($cluster->query($primary, 'SELECT pgraft_pause()'), 't', 'the cluster is paused');
 $cluster->wait_until('all know', sub { ($cluster->ask($other, 'SELECT paused FROM pg_stat_pgraft_ha') // '') eq 't' });
 my $epoch = $cluster->query($other, 'SELECT epoch FROM pg_stat_pgraft_ha');
-$cluster->kill9($primary);
+$cluster->kill_primary;
 $cluster->wait_leader(not => $primary, seconds => 10);
 is($cluster->query($other, "SELECT pgraft_wait_applied(pgraft_get_applied_index() + 1000000, 2500)"), 'f', 'while paused');
 is($cluster->query($other, 'SELECT epoch FROM pg_stat_pgraft_ha'), $epoch, 'no server replaces a dead primary during a pause');

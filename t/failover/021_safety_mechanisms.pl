@@ -17,23 +17,25 @@ my $never = 2 * $T;    # how long an answer must stay away
 my $common = "max_prepared_transactions = 10\nwal_keep_size = 256MB\npgraft.election_timeout = ${T}s\n";
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'all', conf => $common);
+$cluster->expect_failovers(crash => 2, silent => 1);
 $cluster->form;
 guard($cluster, 1);
 fence($cluster);
 always_standby($cluster);
 standby_disabled($cluster);
-$cluster->node($_)->stop('immediate') for $cluster->ids;
+$cluster->shut_down;
 
 $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'unfenced', conf => "${common}pgraft.developer_disable = 'fence'\n");
+$cluster->expect_failovers(silent => 1);
 $cluster->form;
 seal($cluster, 1);
-$cluster->node($_)->stop('immediate') for $cluster->ids;
+$cluster->shut_down;
 
 $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'bare', conf => "${common}pgraft.developer_disable = 'guard, fence, seal'\n");
+$cluster->expect_failovers(silent => 1);
 $cluster->form;
 guard($cluster, 0);
 seal($cluster, 0);
-$cluster->node($_)->stop('immediate') for $cluster->ids;
 done_testing();
 
 # ----------------------------------------------------------------
@@ -52,7 +54,6 @@ sub guard
 	ok($session{commit}->heard(qr/^PREPARE TRANSACTION/m, 10), 'PREPARE TRANSACTION while standbys confirm');
 	my @receivers = map { $ha->walreceiver($_) } grep { $_ != $primary } $ha->ids;
 	my $before = $ha->query($primary, 'SELECT guarded FROM pg_stat_pgraft_ha');
-	$ha->hold_sync_set($primary);
 	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 
 	$session{insert}->say("INSERT INTO writes VALUES ('guard insert', 1)");
@@ -93,7 +94,6 @@ sub guard
 	}
 	is($ha->query($primary, 'SELECT guarded FROM pg_stat_pgraft_ha') - $before, $on ? 3 : 0, 'prevented false acknowledgements are counted');
 	kill('CONT', @receivers);
-	$ha->pause_at($primary);
 	$ha->query($primary, "INSERT INTO writes VALUES ('guard over', 1)");
 	pass('the primary continues when standbys confirm again');
 	is($ha->query($primary, 'SELECT pgraft_is_primary()'), 't', 'the primary keeps its role');
@@ -116,7 +116,7 @@ sub fence
 	my $refused_at;
 	my $accepted_at = 0;
 
-	$ha->freeze_workers($old);
+	$ha->silence_primary('freeze_workers');
 	my $since = time();
 	while (!defined $refused_at && time() < $since + 10)
 	{
@@ -155,8 +155,7 @@ sub fence
 	is($ha->query($new, "SELECT count(*) FROM writes WHERE name = 'fence " . ($tried - 1) . "'"), 1,
 		'the new primary has the last row that the old one acknowledged') if $tried > 1;
 	$session->end;
-	$ha->follows_or_rewound($old);
-	$ha->wait_synchronous(3);
+	$ha->wait_stable(repair => 1);
 	return;
 }
 
@@ -172,10 +171,9 @@ sub seal
 	my $old = $ha->wait_primary;
 	my $session = $ha->session($old);
 
-	$ha->wait_synchronous(3);
 	$session->say("INSERT INTO writes VALUES ('seal before', 1)");
 	ok($session->heard(qr/^INSERT 0 1/m, 10), 'the primary acknowledges a row');
-	$ha->freeze($old);
+	$ha->silence_primary('freeze');
 	my $new = $ha->wait_primary(not => $old, seconds => 20);
 	$session->say("SELECT 'rows ' || count(*) FROM writes");
 	ok($session->heard(qr/^rows \d+/m, 5), "without fence, the old primary, $old, serves reads although $new is primary");
@@ -211,7 +209,7 @@ sub always_standby
 	my $primary = $ha->wait_primary;
 	my ($standby) = grep { $_ != $primary } $ha->ids;
 
-	$ha->wait_promoted($primary);
+	$ha->wait_stable(primary => $primary);
 	for my $id ($standby, $primary)
 	{
 		my $node = $ha->node($id);
@@ -231,10 +229,13 @@ sub always_standby
 sub standby_disabled
 {
 	my ($ha) = @_;
-	my $primary = $ha->wait_primary;
+	my $primary = $ha->wait_stable(repair => 1);
 	my $node = $ha->node($primary);
 	my $logged = -s $node->logfile;
 
+	# The failover timeout bounds the wait for a lease.  A member that starts alone has it from its snapshot.
+	$ha->set_timers(failover => 0);
+	$ha->query($primary, 'SELECT pgraft_snapshot()');
 	$node->append_conf('postgresql.conf', "pgraft.developer_disable = 'standby'\n");
 	$node->stop('immediate');
 	unlink($node->data_dir . '/standby.signal');

@@ -16,6 +16,7 @@ use Test::More;
 use Time::HiRes qw(time usleep);
 
 my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 4, silent => 1);
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
 rows_go_on('at first');
@@ -32,7 +33,7 @@ $cluster->wait_until('a newer epoch is steady',
 	sub { ($cluster->ask(($cluster->wait_primary)[0], "SELECT epoch > $epoch AND phase = 'steady' FROM pg_stat_pgraft_ha") // '') eq 't' }, 30);
 pass('after the crash of a backend a newer epoch has a primary');
 $session->end;
-settled('after the crash of a backend', $old);
+recovers('after the crash of a backend');
 
 # ----------------------------------------------------------------
 # somebody promotes a standby by hand
@@ -56,7 +57,7 @@ $cluster->wait_until(
 is($accepted, 0, 'a standby that was promoted by hand accepted nothing');
 is($cluster->wait_primary, $primary, 'a standby that was promoted by hand does not replace the primary');
 is($cluster->follows_or_rewound($wrong), 'rewind', 'a standby that was promoted by hand must be rewound');
-settled('after a promotion by hand', $primary);
+recovers('after a promotion by hand');
 
 # ----------------------------------------------------------------
 # an orderly shutdown of the primary, and a frozen one
@@ -66,14 +67,13 @@ $old = $cluster->wait_primary;
 $cluster->node($old)->stop('fast');
 isnt($cluster->wait_primary(not => $old, seconds => 20), $old, 'after a fast shutdown another server is primary');
 $cluster->start_node($old);
-settled('after a fast shutdown', $old);
+recovers('after a fast shutdown');
 
-$old = $cluster->wait_primary;
-$cluster->freeze_all($old);
+$old = $cluster->silence_primary('freeze_all');
 isnt($cluster->wait_primary(not => $old, seconds => 20), $old, 'while the primary is frozen another server is primary');
 rows_go_on('while the old primary is frozen');
 $cluster->thaw($old);
-settled('after the thaw', $old);
+recovers('after the thaw');
 
 # ----------------------------------------------------------------
 # no server is left
@@ -82,7 +82,7 @@ settled('after the thaw', $old);
 $cluster->kill_all($_) for $cluster->ids;
 $cluster->start_node($_) for $cluster->ids;
 ok($cluster->wait_primary(seconds => 30), 'there is a primary after all servers were killed at once');
-settled('after all were killed', $cluster->ids);
+recovers('after all were killed');
 
 my @record = map { $_->stop } @writers;
 $cluster->check_rows('in the end', @record);
@@ -91,15 +91,11 @@ is($cluster->query($cluster->wait_primary, "SELECT count(*) FROM writes WHERE na
 done_testing();
 
 # The servers follow or are rewound; all count again; rows go on.
-sub settled
+sub recovers
 {
-	my ($what, @ids) = @_;
+	my ($what) = @_;
 
-	for my $id (@ids)
-	{
-		$cluster->follows_or_rewound($id) if $cluster->wait_primary != $id;
-	}
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable(repair => 1);
 	rows_go_on($what);
 	return;
 }

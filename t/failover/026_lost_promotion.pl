@@ -16,6 +16,7 @@ use PgraftCluster;
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 'any', not_promoted => 'any');
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
 $cluster->wait_writes($_, 20) for @writers;
@@ -27,7 +28,7 @@ gives_way();
 die_in_turn();
 
 $cluster->wait_writes($_, 20) for @writers;
-$cluster->settle('in the end', map { $_->stop } @writers);
+$cluster->check_same_rows('in the end', map { $_->stop } @writers);
 my $primary = $cluster->wait_primary;
 is($cluster->query($primary, "SELECT string_agg(name, ' ' ORDER BY name) FROM writes WHERE name ~ '^(told|untold)'"), '',
 	'rows that no standby had were only on the lost timelines');
@@ -79,7 +80,7 @@ sub same_number
 		sub { ($cluster->ask($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost") // '') =~ /^(reclone|rewind|streaming)$/ });
 	is($cluster->query($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost"), 'reclone',
 		"$what: a server that pg_rewind cannot repair must be cloned");
-	$cluster->settle($what);
+	$cluster->wait_stable(repair => 1);
 	$cluster->wait_writes($writers[0], 20);
 	return;
 }
@@ -111,7 +112,7 @@ sub wins_late
 	is($cluster->follows_or_rewound($third), 'standby', 'the standby that waited follows the promoted server');
 	$cluster->wait_writes($writers[0], 20);
 	$cluster->start_node($old);
-	$cluster->settle('a second promotion');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -143,17 +144,16 @@ sub gives_way
 	}
 	$cluster->start_node($old);
 	$cluster->wait_until("server $old takes part", sub { ($cluster->ask($old, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'sealed' });
-	my $worker = $cluster->worker_pid($old, 'pgraft ha');
-	kill('STOP', $worker) == 1 or die 'could not stop the worker';
+	$cluster->pause_at($old, 'report');
 	my $last = $cluster->query($third, 'SELECT epoch FROM pg_stat_pgraft_ha');
 	$cluster->kill_all($best);
 	$cluster->start_node($best);
 	$cluster->wait_sealed($last, $best);
-	kill('CONT', $worker);
+	$cluster->pause_at($old);
 	is($cluster->wait_primary, $old, 'the old primary is promoted');
 	is($cluster->query($old, $chosen), 3, 'a server that could not be promoted lets others report first');
 	$cluster->pause_at($best);
-	$cluster->settle('a server that gave way');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -174,7 +174,7 @@ sub die_in_turn
 	}
 	$cluster->start_node($dead);
 	ok($cluster->wait_primary, 'there is a primary after several primaries died in turn');
-	$cluster->settle('primaries that died one after the other');
+	$cluster->wait_stable(repair => 1);
 	$cluster->pause_at($_) for $cluster->ids;
 	return;
 }

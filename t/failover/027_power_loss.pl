@@ -12,6 +12,7 @@ use PgraftCluster;
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 'any', switchover => 3);
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
 
@@ -37,7 +38,7 @@ for my $round (1 .. 2)
 	$cluster->wait_phase($other, $epoch, qw(sealing assigned steady)) if $round == 1;
 	lose_power("at an unknown step, $round") for 1 .. $round;
 }
-$cluster->settle('in the end', map { $_->stop } @writers);
+$cluster->check_same_rows('in the end', map { $_->stop } @writers);
 done_testing();
 
 # The primary dies alone; the others follow it into the dark at that step.
@@ -83,7 +84,7 @@ sub lose_power
 	$cluster->start_node($_) for $cluster->ids;
 	my $primary = $cluster->wait_primary;
 	pass("$what: there is a primary again");
-	$cluster->settle($what);
+	$cluster->wait_stable(repair => 1);
 	$cluster->wait_writes($writers[0], 20);
 	$cluster->check_rows($what, map { $_->record } @writers);
 	return;

@@ -15,7 +15,8 @@ use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time usleep);
 
-my $cluster = PgraftCluster->new(ha => 1, network => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, timers => { failover => 0, silence => '2s' }, network => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(silent => 4);
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("at$_", servers => [$_], pause => 5, retry_pause => 200) } $cluster->ids;
 
@@ -29,7 +30,7 @@ cut_off('without consensus', sub {
 });
 standby_cut_off();
 
-$cluster->settle('in the end', map { $_->stop } @writers);
+$cluster->check_same_rows('in the end', map { $_->stop } @writers);
 done_testing();
 
 sub cut_off
@@ -93,7 +94,7 @@ sub cut_off
 	$cluster->eventually_is($old, 'SHOW transaction_read_only', 'on', "$what: server $old sends new clients on");
 	ok($hung->heard(qr/LOST|ERROR|^INSERT/m, 20), "$what: the client that wrote right after the cut gets an answer");
 	$cluster->heal;
-	$cluster->settle($what);
+	$cluster->wait_stable(repair => 1);
 	ok($open->heard(qr/LOST|ERROR|ROLLBACK/, 20), "$what: the client with the open transaction gets an answer");
 	unlike($open->{out}, qr/^COMMIT/m, "$what: the open transaction is never acknowledged");
 
@@ -122,7 +123,7 @@ sub standby_cut_off
 	my ($ok) = $cluster->try_query($cut, "INSERT INTO writes VALUES ('cut standby', 1)");
 	ok(!$ok, 'a standby that is cut off accepts no write');
 	$cluster->heal;
-	$cluster->settle('a standby cut off');
+	$cluster->wait_stable(repair => 1);
 	is($cluster->query($primary, 'SELECT epoch FROM pg_stat_pgraft_ha'), $epoch, 'a standby that returns does not begin a new epoch');
 	return;
 }

@@ -17,6 +17,9 @@ use Time::HiRes qw(time usleep);
 use constant HOUR => 3600;
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
+
+# after an aborted switchover the old primary may restart while it is assigned, which counts as a crash
+$cluster->expect_failovers(crash => 4, switchover => 3);
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
 $cluster->wait_writes($_, 20) for @writers;
@@ -26,7 +29,7 @@ switchovers();
 failovers();
 promotion_completes();
 sync_set_shrinks();
-$cluster->settle('in the end', map { $_->stop } @writers);
+$cluster->check_same_rows('in the end', map { $_->stop } @writers);
 request_ends();
 done_testing();
 
@@ -35,7 +38,7 @@ done_testing();
 sub wait_whole_set
 {
 	$cluster->wait_writes($writers[0], 20);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	return;
 }
 
@@ -75,7 +78,7 @@ sub switchovers
 		wait_whole_set();
 		$cluster->set_clock($target, $seconds);
 		is($cluster->query($target, "SELECT pgraft_switchover($target)"), $target, "switchover requested on a server whose clock is $seconds s ahead");
-		$cluster->settle('a switchover');
+		$cluster->wait_stable(repair => 1);
 
 		# and back, with a target that cannot take over: given up after its time, not
 		# later; that takes half a minute, so once, with a leader whose clock goes back
@@ -91,7 +94,7 @@ sub switchovers
 		$session->end;
 		$cluster->pause_at($old);
 		all_clocks(0);
-		$cluster->settle('a switchover that was given up');
+		$cluster->wait_stable(repair => 1);
 		$cluster->wait_writes($writers[0], 20);
 	}
 	return;
@@ -116,7 +119,7 @@ sub failovers
 		isnt($new, $old, "failover while clocks are set $seconds s ahead");
 		$cluster->wait_writes($writers[0], 20);
 		$cluster->start_node($old);
-		$cluster->settle('a failover');
+		$cluster->wait_stable(repair => 1);
 		all_clocks(0);
 		$cluster->wait_writes($writers[0], 20);
 	}
@@ -149,7 +152,7 @@ sub promotion_completes
 	pass('the promotion completes although the clock goes back');
 	all_clocks(0);
 	$cluster->start_node($old);
-	$cluster->settle('a promotion');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -182,7 +185,7 @@ sub sync_set_shrinks
 	$node->reload;
 	$session->end;
 	all_clocks(0);
-	$cluster->settle('the sync set');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 

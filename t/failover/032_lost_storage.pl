@@ -30,8 +30,9 @@ done_testing();
 
 sub disk_full
 {
-	my $full = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+	my $full = PgraftCluster->new(ha => 1, timers => { stall => '10s' }, nodes => 3, conf => "wal_keep_size = 512MB\n");
 
+	$full->expect_failovers(crash => 'any', switchover => 1, no_space => 1);
 	$full->form;
 	my @writers = map { $full->start_sql_writer("w$_") } 1 .. 2;
 
@@ -43,7 +44,7 @@ sub disk_full
 		$full->make_disk($id, $full->node($id), $id == 1 ? "$data/pg_wal" : dirname($data));
 		$full->node($id)->stop('fast');
 		$full->start_node($id);
-		$full->settle("a restart of server $id");
+		$full->wait_stable(repair => 1);
 	}
 	if ($full->wait_primary != 1)
 	{
@@ -56,7 +57,7 @@ sub disk_full
 		my $node = $full->node($old);
 		my $logged = -s $node->logfile;
 
-		$full->settle($what);
+		$full->wait_stable(repair => 1);
 		$full->disk($old, no_space => ALL_WRITES);
 		my $new = $full->wait_primary(not => $old);
 		isnt($new, $old, "$what: another server, $new, is primary");
@@ -72,12 +73,12 @@ sub disk_full
 			$full->kill_all($old);
 			$full->start_node($old);
 		}
-		$full->settle($what);
+		$full->wait_stable(repair => 1);
 		$full->wait_writes($_, 20) for @writers;
 		$full->check_rows($what, map { $_->record } @writers);
 	}
-	$full->settle('after there was no space', map { $_->stop } @writers);
-	$full->node($_)->stop('immediate') for $full->ids;
+	$full->check_same_rows('after there was no space', map { $_->stop } @writers);
+	$full->shut_down;
 	return;
 }
 
@@ -88,17 +89,17 @@ sub disk_full
 sub data_lost
 {
 	set_up('ctl');
+	$cluster->expect_failovers(crash => 2, switchover => 2);
 	command_ok([ 'pgraftctl', 'init', member(1) ], 'pgraftctl makes server 1');
+	$cluster->install_timers($data{1});
 	command_ok([ 'pgraftctl', 'join', member($_), '--from', from(1) ], "pgraftctl makes server $_") for 2, 3;
 	$cluster->query(1, 'CREATE TABLE t (n int)');
 	for my $with_consensus (0, 1)
 	{
-		my $old = $cluster->all_follow;
+		my $old = $cluster->wait_stable;
 		my ($other, $third) = grep { $_ != $old } 1 .. 3;
 		my $data = $data{$old};
 
-		$cluster->wait_until('the sync set is whole',
-			sub { ($cluster->ask($old, 'SELECT cardinality(sync_members) = 3 AND next_sync_members IS NULL FROM pg_stat_pgraft_ha') // '') eq 't' });
 		$cluster->query($old, "INSERT INTO t VALUES ($with_consensus)");
 		my ($pid) = slurp_file("$data/postmaster.pid") =~ /^(\d+)/;
 		kill('KILL', $pid, children($pid));

@@ -3,6 +3,7 @@
 # A leader that failed to hand leadership to a silent primary has no lease in that term,
 # because its message may still arrive.  If this leader becomes the primary itself, it
 # must accept writes.
+# Runs alone: the leadership must stay where it is put, with an election timeout of 1 s.
 # Takes 4 s.
 
 use strict;
@@ -12,7 +13,8 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "pgraft.election_timeout = 1s\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, timers => { failover => 0, election => '1s' });
+$cluster->expect_failovers(silent => 1);
 $cluster->form;
 is($cluster->wait_primary, 1, 'server 1 is the primary');
 
@@ -35,8 +37,6 @@ cmp_ok($cluster->query(2, 'SELECT epoch FROM pg_stat_pgraft_ha'), '>', $epoch, '
 cmp_ok($cluster->query(2, 'SELECT pgraft_get_term()'), '>', $term, 'the new primary belongs to a newer term');
 
 kill('CONT', $worker);
-$cluster->follows_or_rewound(1);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable(repair => 1);
 is($cluster->query($cluster->wait_primary, "SELECT count(*) FROM writes WHERE name = 'void lease'"), 1, 'the new primary has the acknowledged row');
-$cluster->node($_)->stop('immediate') for $cluster->running;
 done_testing();

@@ -14,7 +14,8 @@ use Test::More;
 use Time::Local qw(timegm);
 
 my $T = 8;    # pgraft.election_timeout, seconds
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\npgraft.election_timeout = ${T}s\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, timers => { election => "${T}s" }, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(silent => 1);
 $cluster->form;
 
 my $old = $cluster->wait_primary;
@@ -22,7 +23,7 @@ $cluster->wait_until('the primary leads', sub { ($cluster->ask($old, 'SELECT pgr
 my @others = grep { $_ != $old } $cluster->ids;
 my %logged = map { $_ => -s $cluster->node($_)->logfile } @others;
 
-$cluster->freeze_all($old);
+$cluster->silence_primary('freeze_all');
 my $new = $cluster->wait_primary(not => $old, seconds => 10 * $T);
 isnt($new, $old, 'another server is primary');
 
@@ -39,7 +40,7 @@ ok(defined $elected && defined $begun, 'the new leader was elected because the p
 note(sprintf 'the epoch began %.3f s after the election, with an election timeout of %d s', $begun - $elected, $T);
 cmp_ok($begun - $elected, '<', $T / 2, 'the new leader began the epoch without waiting for another election timeout');
 $cluster->thaw($old);
-$cluster->settle('after the thaw');
+$cluster->wait_stable(repair => 1);
 done_testing();
 
 sub seconds

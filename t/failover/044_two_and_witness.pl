@@ -15,13 +15,15 @@ use Test::More;
 
 my $common = "wal_keep_size = 256MB\nmax_prepared_transactions = 10\n";
 my $cluster = PgraftCluster->new(ha => 1, nodes => 2, name => 'two', conf => $common);
+$cluster->expect_failovers(crash => 1, operator => 1);
 $cluster->form;
 my $witness = $cluster->add_witness(3);
 data_loss();
-$cluster->node($_)->stop('immediate') for $cluster->running;
+$cluster->shut_down;
 $witness->stop('immediate');
 
 $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'three', conf => $common);
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 clients_go_away();
 done_testing();
@@ -57,8 +59,7 @@ sub data_loss
 
 	$cluster->start_node($primary);
 	isnt($cluster->follows_or_rewound($primary), 'standby', 'the old primary must be rewound or cloned');
-	$cluster->settle('after a forced failover');
-	$cluster->wait_replayed;
+	$cluster->wait_stable(repair => 1);
 	is($cluster->query($_, "SELECT string_agg(name, ' ') FROM writes"), 'forced', "server $_ has the rows of the new primary") for $cluster->ids;
 	return;
 }
@@ -78,7 +79,6 @@ sub clients_go_away
 		ok($session{$name}->heard(qr/^PREPARE TRANSACTION/m, 20), "$name: prepared while standbys confirm");
 	}
 	my @receivers = map { $cluster->walreceiver($_) } @others;
-	$cluster->hold_sync_set($old);
 	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 	$session{killed}->say("INSERT INTO writes VALUES ('killed', 1)");
 	$session{prepared}->say("COMMIT PREPARED 'prepared'");
@@ -108,8 +108,7 @@ sub clients_go_away
 	$cluster->try_query($new, "COMMIT PREPARED 'prepared'");
 	$cluster->try_query($new, "ROLLBACK PREPARED 'rolled'");
 	$cluster->start_node($old);
-	$cluster->settle('after clients went away');
-	$cluster->wait_replayed;
+	$cluster->wait_stable(repair => 1);
 	for my $id ($cluster->ids)
 	{
 		$cluster->wait_until("server $id has the outcome", sub { ($cluster->ask($id, "SELECT count(*) FROM writes WHERE name = 'prepared'") // 0) == 1 });

@@ -13,7 +13,8 @@ use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, disk_faults => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, timers => { election => '1s' }, small => 1, disk_faults => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(silent => 2);
 $cluster->form;
 for my $stall (0, 1)
 {
@@ -24,7 +25,7 @@ for my $stall (0, 1)
 	my $reader = $cluster->session($old);
 	$reader->say('SELECT count(*) FROM writes');
 	ok($reader->heard(qr/^\d+$/m, 10), "$what: the primary serves reads");
-	$cluster->freeze_workers($old);
+	$cluster->silence_primary('freeze_workers');
 	my $new = $cluster->wait_primary(not => $old, seconds => 30);
 	$cluster->query($new, "INSERT INTO writes VALUES ('new $stall', 1)");
 	my ($ok) = $cluster->try_query($old, 'SELECT count(*) FROM writes');
@@ -55,6 +56,6 @@ for my $stall (0, 1)
 	is($stale, 0, "$what: the old primary never served outdated rows");
 	$cluster->disk($old, stall => 0) if $stall;
 	$reader->end;
-	$cluster->settle($what);
+	$cluster->wait_stable(repair => 1);
 }
 done_testing();

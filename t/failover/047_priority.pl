@@ -11,14 +11,15 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\npgraft.election_timeout = 5s\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, timers => { election => '5s' }, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 1, switchover => 2);
 $cluster->form;
 
 # to the one with the greater id, which ties would not choose
 my $primary = $cluster->wait_primary;
 my ($low, $high) = sort { $a <=> $b } grep { $_ != $primary } $cluster->ids;
 prefer($high);
-$cluster->settle('before the switchover');
+$cluster->wait_stable(repair => 1);
 $cluster->pause_at($high, 'report');
 my $session = $cluster->session($low);
 $session->say('SELECT pgraft_switchover()');
@@ -28,7 +29,7 @@ $cluster->wait_until('the other has reported',
 $cluster->pause_at($high);
 ok($session->heard(qr/^$high\b/m, 30), "a switchover goes to server $high, which has the higher priority");
 $session->end;
-$cluster->settle('after the switchover');
+$cluster->wait_stable(repair => 1);
 
 # its connection is there and nobody at the other end
 $primary = $high;
@@ -39,7 +40,7 @@ my $receiver = $cluster->walreceiver($high);
 kill('STOP', $receiver) == 1 or die 'could not stop the walreceiver';
 is($cluster->query($low, 'SELECT pgraft_switchover()'), $low, "a switchover goes to server $low while server $high confirms nothing");
 kill('CONT', $receiver);
-$cluster->settle('after the second switchover');
+$cluster->wait_stable(repair => 1);
 
 $primary = $low;
 ($low, $high) = sort { $a <=> $b } grep { $_ != $primary } $cluster->ids;
@@ -48,7 +49,7 @@ wait_equal($primary, $low, $high);
 $cluster->kill_all($primary);
 is($cluster->wait_primary(not => $primary), $high, "a failover goes to server $high, which has as much WAL as the other");
 $cluster->start_node($primary);
-$cluster->settle('after the failover');
+$cluster->wait_stable(repair => 1);
 done_testing();
 
 # Everybody knows that this one is preferred.
@@ -77,7 +78,7 @@ sub wait_equal
 	my ($id, @standbys) = @_;
 
 	# that checkpoint writes WAL, too
-	$cluster->wait_promoted($id);
+	$cluster->wait_stable(primary => $id);
 	$cluster->wait_until(
 		'the standbys have all WAL',
 		sub {

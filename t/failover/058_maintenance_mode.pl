@@ -12,9 +12,10 @@ use PgraftCluster;
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 3, switchover => 1);
 $cluster->form;
 is($cluster->query(3, 'SELECT pgraft_switchover(3)'), 3, 'server 3 is the primary before the maintenance');
-$cluster->settle('before the maintenance');
+$cluster->wait_stable(repair => 1);
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
 
@@ -24,7 +25,7 @@ restart('killed', sub { $cluster->kill9(3) });
 is($cluster->query(3, q{SELECT string_agg(new_primary::text, ' ' ORDER BY epoch) FROM pgraft_history WHERE old_primary = 3}),
 	'3 3', 'the history says that the primary replaced itself');
 
-$cluster->kill9(3);
+$cluster->kill_primary;
 for my $id (1, 2)
 {
 	health($id, 'primary', 'critical', qr/does not answer/);
@@ -36,7 +37,7 @@ is($cluster->query(1, 'SELECT pgraft_get_primary()'), 3, 'no server replaces the
 is($cluster->query(1, 'SELECT pgraft_resume()'), 't', 'the pause ends');
 isnt($cluster->wait_primary(not => 3, seconds => 20), 3, 'another server becomes the primary after the pause');
 $cluster->start_node(3);
-$cluster->settle('in the end', $writer->stop);
+$cluster->check_same_rows('in the end', $writer->stop);
 health($_, 'primary', 'ok', qr/is the primary/) for 1 .. 3;
 health($_, 'members', 'ok', qr/^2 of 2 standbys follow/) for 1 .. 3;
 done_testing();
@@ -48,13 +49,12 @@ sub restart
 	my $epoch = $cluster->query(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 	# before its first checkpoint a primary goes on in the same epoch
-	$cluster->wait_promoted(3);
+	$cluster->wait_stable(primary => 3);
 	$end->();
 	$cluster->start_node(3);
 	$cluster->wait_phase(1, $epoch, 'steady');
 	is($cluster->query(1, 'SELECT primary_id FROM pg_stat_pgraft_ha'), 3, "$how: server 3 is the primary again");
-	$cluster->wait_streaming($_) for 1, 2;
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->wait_writes($writer, 20);
 	return;
 }

@@ -12,7 +12,8 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my ($ahead, $behind) = grep { $_ != $old } $cluster->ids;
@@ -38,5 +39,5 @@ my $new = $cluster->wait_primary(not => $old, seconds => 20);
 is($new, $ahead, "server $ahead becomes the primary although its replay was paused");
 is($cluster->query($new, "SELECT count(*) FROM writes WHERE name IN ('both have it', 'one has it')"), 2, 'the new primary has both rows');
 $cluster->start_node($old);
-$cluster->settle('in the end');
+$cluster->wait_stable(repair => 1);
 done_testing();

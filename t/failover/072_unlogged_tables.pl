@@ -13,7 +13,8 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\nautovacuum_naptime = 1s\nallow_in_place_tablespaces = on\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\nautovacuum_naptime = 1s\nallow_in_place_tablespaces = on\n");
+$cluster->expect_failovers(crash => 7, switchover => 1);
 $cluster->form;
 my $id = $cluster->wait_primary;
 
@@ -37,11 +38,9 @@ fill($_) for qw(postgres other);
 
 # another server takes over, and gives it back
 $cluster->query($id, 'SELECT pgraft_resume()');
-$cluster->wait_streaming($_) for grep { $_ != $id } $cluster->ids;
-$cluster->wait_synchronous(3);
 
 # before its first checkpoint it would start as a fenced primary, and need a rewind
-$cluster->wait_promoted($id);
+$cluster->wait_stable(primary => $id);
 $cluster->node($id)->stop('fast');
 my $next = $cluster->wait_primary(not => $id);
 isnt($next, $id, 'another server is the primary');
@@ -59,7 +58,7 @@ sub killed_before
 	my ($step, $rows) = @_;
 
 	# before its first checkpoint a primary goes on in the same epoch, without a promotion
-	$cluster->wait_until('the last promotion is complete', sub { !-l $cluster->node($id)->data_dir . '.pgraft/promotion' });
+	$cluster->wait_stable(primary => $id);
 	$cluster->pause_at($id, $step);
 	$cluster->node($id)->restart;
 	$cluster->wait_paused($step, $id);

@@ -21,6 +21,7 @@ max_standby_archive_delay = -1
 restore_command = 'test ! -e "$directory/lost" || sleep 600; false'
 wal_keep_size = 256MB
 CONF
+$cluster->expect_failovers(crash => 'any');
 $cluster->form;
 is($cluster->query(1, 'SHOW restore_command'), qq{test ! -e "$directory/lost" || sleep 600; false}, 'restore_command is shown as it was set');
 
@@ -61,7 +62,7 @@ $cluster->query($other, "SELECT pg_terminate_backend($report{$other}->{pid})");
 $report{$_}->end for @standbys;
 unlink("$directory/lost");
 $cluster->start_node($old);
-$cluster->settle('after the reports');
+$cluster->wait_stable(repair => 1);
 
 # ----------------------------------------------------------------
 # a client on each standby does not read the rows that it has asked for
@@ -92,7 +93,7 @@ $new = $cluster->wait_primary(not => $old, seconds => 30);
 is($cluster->query($new, 'SELECT count(*) FROM t'), 0, 'a client that does not read holds up no promotion');
 close($_) for @stopped;
 $cluster->start_node($old);
-$cluster->settle('after the clients that did not read');
+$cluster->wait_stable(repair => 1);
 
 # ----------------------------------------------------------------
 # one standby replays late on purpose
@@ -125,7 +126,7 @@ $hint = $cluster->query($late, "SELECT hint FROM pgraft_health WHERE check_name 
 like($hint, qr/^Replay is delayed/, 'a delay is named, too');
 delay($late, 0);
 $cluster->start_node($old);
-$cluster->settle('after the late one was not chosen');
+$cluster->wait_stable(repair => 1);
 
 # ----------------------------------------------------------------
 # all standbys do, and on each a session that cannot be ended is in the way of replay
@@ -155,7 +156,7 @@ kill('KILL', map { children($_->{pid}) } values %deaf);
 $_->end for values %deaf;
 delay($_, 0) for @late;
 $cluster->start_node($prompt);
-$cluster->settle('in the end');
+$cluster->wait_stable(repair => 1);
 done_testing();
 
 sub delay

@@ -11,12 +11,13 @@ use PgraftCluster;
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 5);
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my ($absent, @others) = grep { $_ != $old } $cluster->ids;
 
 $cluster->node($absent)->stop('fast');
-$cluster->wait_synchronous(4);
+$cluster->wait_stable;
 is($cluster->query($old, "SELECT sync_members FROM pg_stat_pgraft_ha") =~ /\b$absent\b/ ? 'in' : 'out', 'out', 'commits do not wait for a missing standby');
 $cluster->query($old, "INSERT INTO writes VALUES ('before', 1)");
 $cluster->kill_all($old);
@@ -24,5 +25,5 @@ my $new = $cluster->wait_primary(not => $old, seconds => 30);
 isnt($new, $old, 'there is a primary after the loss of two of five servers');
 is($cluster->query($new, "SELECT count(*) FROM writes WHERE name = 'before'"), 1, 'the new primary has all rows');
 $cluster->start_node($_) for $old, $absent;
-$cluster->settle('in the end');
+$cluster->wait_stable(repair => 1);
 done_testing();

@@ -18,6 +18,7 @@ die "PGRAFT_PRELOAD is not set: run the tests with make\n" if !$ENV{PGRAFT_PRELO
 my $order = PostgreSQL::Test::Utils::tempdir() . '/kill';
 my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->{environment}{$_} = { LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_kill.so", PGRAFT_KILL_FILE => $order } for 1 .. 3;
+$cluster->expect_failovers(crash => 'any', switchover => 2);
 $cluster->form;
 
 dies_after('standby.signal', 'before there is a new timeline');
@@ -37,7 +38,7 @@ sub dies_after
 	$cluster->wait_until("server $next dies $when", sub { !-e $order && !-e $cluster->node($next)->data_dir . '/postmaster.pid' });
 	$cluster->start_node($next);
 	$cluster->wait_primary;
-	$cluster->settle($when);
+	$cluster->wait_stable(repair => 1);
 	for my $id ($cluster->ids)
 	{
 		eventually(sub { $cluster->ask($id, "SELECT count(*) FROM writes WHERE name = '$file'") }, 1, "$when: server $id has the row");

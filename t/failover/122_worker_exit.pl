@@ -11,7 +11,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 1, conf => "pgraft.election_timeout = 10s\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 1, timers => { election => '10s' });
 $cluster->form;
 
 my $session = $cluster->session(1);

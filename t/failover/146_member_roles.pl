@@ -11,7 +11,8 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 3, operator => 1, switchover => 2);
 $cluster->form;
 is($cluster->wait_primary, 1, 'server 1 is the primary');
 $cluster->query(1, 'CREATE TABLE t (i int)');
@@ -76,7 +77,7 @@ sub nobody_by_itself
 	is($cluster->query($id, 'SELECT count(*) FROM t'), 1000, 'it has all rows');
 	$cluster->start_node(2);
 	set_on($_, 'pgraft.primary_candidate' => 'on', 'pgraft.readers' => 'on') for 1, 3;
-	$cluster->settle('after the failover by hand');
+	$cluster->wait_stable(repair => 1);
 	wait_tags(1, '||');
 	return;
 }

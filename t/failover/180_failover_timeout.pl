@@ -3,6 +3,7 @@
 # Patience with silence.  Without a lease, clients wait and continue.  The wait can be cancelled
 # and is bounded, and a primary that is alone is not demoted.  A silent primary is replaced after
 # the failover timeout, which makes the cluster more patient.
+# Runs alone: the failover timeout is 1 s.
 # Takes 10 s.
 
 use strict;
@@ -11,12 +12,11 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\npgraft.failover_timeout = 60s\n");
+my $cluster = PgraftCluster->new(ha => 1, timers => { election => '1s' }, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(silent => 1);
 $cluster->form;
 $cluster->let_primary_lead;
 $cluster->query(1, 'CREATE TABLE t (v text); CREATE UNLOGGED TABLE cache AS SELECT 1 AS n; CREATE ROLE app LOGIN; GRANT ALL ON t TO app');
-wait_timeout(60_000);
-
 # the standbys pause
 my ($open, $reader, $cancelled) = map { $cluster->session(1, 'user=app') } 1 .. 3;
 begin_work('standbys');
@@ -44,8 +44,8 @@ ok($open->heard(qr/^COMMIT$/m, 30), 'a transaction outlives a pause of the prima
 is($cluster->query(2, 'SELECT max(epoch) FROM pgraft_history'), 1, 'no pause has begun an epoch');
 
 # the standbys stay away
-set_timeout('1s', 1000);
-$cluster->wait_synchronous(3);
+$cluster->set_timers(failover => '1s');
+$cluster->wait_stable;
 my $idle = $cluster->session(1, 'user=app');
 $cluster->freeze_all($_) for 2, 3;
 $cluster->eventually_logs(1, qr/pgraft ends \d+ sessions/, 'sessions end when another primary can exist');
@@ -57,7 +57,7 @@ $cluster->eventually_is(1, 'SELECT count(*) FROM cache', 1, 'the primary continu
 is($cluster->query(1, 'SELECT max(epoch) FROM pgraft_history'), 1, 'it was not demoted');
 
 # the primary stays silent
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 $cluster->freeze_all(1);
 my $next = $cluster->wait_primary(not => 1);
 is($cluster->query($next, 'SELECT cause, duration >= 1000 FROM pgraft_history WHERE epoch = 2'),
@@ -73,28 +73,5 @@ sub begin_work
 
 	$open->say("BEGIN; INSERT INTO t VALUES ('$what')");
 	$open->heard(qr/^INSERT/m, 30) or die "no open transaction: $open->{out}";
-	return;
-}
-
-sub set_timeout
-{
-	my ($value, $ms) = @_;
-
-	for my $id ($cluster->ids)
-	{
-		$cluster->node($id)->append_conf('postgresql.conf', "pgraft.failover_timeout = $value\n");
-		$cluster->node($id)->reload;
-	}
-	wait_timeout($ms);
-	return;
-}
-
-sub wait_timeout
-{
-	my ($ms) = @_;
-
-	$cluster->wait_until("server $_ knows the timeout",
-		sub { ($cluster->ask($_, 'SELECT failover_timeout FROM pg_stat_pgraft_ha') || 0) == $ms })
-	  for $cluster->ids;
 	return;
 }

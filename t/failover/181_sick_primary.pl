@@ -3,6 +3,7 @@
 # A primary that answers but cannot work is replaced: its disk hangs, its postmaster hangs, or
 # nobody reaches its PostgreSQL port.  It stays while no other member has every acknowledged
 # commit.  An unreachable standby is named beforehand, and is chosen last.
+# Runs alone: the stall timeout is 2 s.
 # Takes 37 s.
 
 use strict;
@@ -14,8 +15,9 @@ use PgraftCluster;
 use PgraftNamespaces;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, network => 1, patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\npgraft.stall_timeout = 2s\n");
+my $cluster = PgraftCluster->new(ha => 1, network => 1, nodes => 3, timers => { silence => '2s', stall => '2s' }, conf => "fsync = on\nwal_keep_size = 512MB\n");
 $cluster->make_disk(1, $cluster->node(1), abs_path($cluster->node(1)->data_dir) . '/pg_wal');
+$cluster->expect_failovers(disk_hangs => 1, postmaster_hangs => 1, unreachable => 1);
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
@@ -27,7 +29,7 @@ my $primary = replaced(1, 'disk_hangs');
 ok($stuck->heard(qr/LOST/, 30), 'a client that waits for the hung disk loses its connection');
 $cluster->disk(1, stall => 0);
 $stuck->end;
-$cluster->settle('after a hung disk');
+$cluster->wait_stable(repair => 1);
 
 my $postmaster = $cluster->node($primary)->{_pid};
 kill('STOP', $postmaster);
@@ -35,7 +37,7 @@ $cluster->{frozen}{$primary} = [$postmaster];
 my $old = $primary;
 $primary = replaced($old, 'postmaster_hangs');
 $cluster->thaw($old);
-$cluster->settle('after a hung postmaster');
+$cluster->wait_stable(repair => 1);
 $cluster->check_rows('after two resignations', $writer->stop);
 
 # the standby with the highest priority is unreachable
@@ -51,18 +53,17 @@ block_port($primary);
 $cluster->query($primary, "INSERT INTO writes VALUES ('only here', 1)");
 $cluster->eventually_is($other, "SELECT count(*) FROM pgraft_health WHERE code = 'port_unreachable' AND status = 'critical'",
 	1, 'health is critical while the primary is unreachable');
-set_stall_timeout(1000);
+$cluster->set_timers(stall => '1s');
 $cluster->eventually_is($other, "SELECT state FROM pgraft_ha_member_list() WHERE node_id = $other", 'lagging', 'the standbys are silent');
 is($cluster->query($other, 'SELECT max(epoch) FROM pgraft_history'), 3, 'a sick primary stays while only it has a commit');
 
 # with the commit on the standbys, it resigns in favour of the one that can be reached
-set_stall_timeout(600_000);
+$cluster->set_timers(stall => 'never');
 PgraftNamespaces::run(PgraftNamespaces::inside($primary, qw(iptables -w -F)));
 set_mode('quorum');
-$cluster->wait_synchronous(3);
-$cluster->wait_replayed;
+$cluster->wait_stable;
 $cluster->eventually_is($primary, "SELECT count(*) FROM pgraft_health WHERE status = 'critical'", 0, 'the primary has recovered');
-set_stall_timeout(2000);
+$cluster->set_timers(stall => '2s');
 block_port($primary);
 is(replaced($primary, 'unreachable'), $other, 'the unreachable standby is passed over');
 is($cluster->query($other, "SELECT count(*) FROM writes WHERE name = 'only here'"), 1, 'the new primary has the commit');
@@ -84,17 +85,6 @@ sub block_port
 
 	PgraftNamespaces::run(PgraftNamespaces::inside($id, qw(iptables -w -p tcp -A), @$_, $cluster->node($id)->port, qw(-j DROP)))
 	  for [qw(OUTPUT --sport)], [qw(INPUT --dport)];
-	return;
-}
-
-sub set_stall_timeout
-{
-	my ($ms) = @_;
-
-	$cluster->node($primary)->append_conf('postgresql.conf', "pgraft.stall_timeout = $ms\n");
-	$cluster->node($primary)->reload;
-	$cluster->wait_until("the stall timeout is $ms ms",
-		sub { ($cluster->ask($other, 'SELECT stall_timeout FROM pg_stat_pgraft_ha') || 0) == $ms });
 	return;
 }
 

@@ -11,7 +11,9 @@ use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+# members that have just started measure an outage only if it lasts for two election timeouts
+my $cluster = PgraftCluster->new(ha => 1, timers => { election => '1s' }, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 2, switchover => 1);
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE t (n int)');
 $cluster->let_primary_lead;
@@ -29,9 +31,9 @@ $cluster->eventually_is($primary, 'SELECT duration >= 3000 FROM pgraft_history O
 
 $cluster->node(2)->append_conf('postgresql.conf', "pgraft.election_timeout = 10min\n");
 $cluster->start_node(2);
-$cluster->settle('with a longer election timeout');
+$cluster->wait_stable(repair => 1);
 is($cluster->ask(2, 'SELECT pgraft_switchover(2)', 60), 2, 'the member with the longer timeout becomes the primary');
-$cluster->settle('after the switchover');
+$cluster->wait_stable(repair => 1);
 $cluster->freeze_all($_) for 1, 3;
 $cluster->eventually_is(2, 'SELECT pgraft_is_primary()', 'f', 'its lease follows the timeout of the others');
 $cluster->thaw($_) for 1, 3;

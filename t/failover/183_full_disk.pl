@@ -3,6 +3,7 @@
 # A primary whose data disk is full is replaced by a standby that has space.  It stays while no
 # standby has space, and while the standbys lack more than pgraft.maximum_lag of the commits with
 # synchronous_commit = local or off.
+# Runs alone: the stall timeout is 1 s.
 # Takes 15 s.
 
 use strict;
@@ -13,7 +14,7 @@ use File::Basename qw(dirname);
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3,
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3,
 	conf => "wal_keep_size = 512MB\npgraft.stall_timeout = 1s\npgraft.maximum_lag = 1MB\npgraft.synchronous_mode = strict\n");
 my $data = abs_path($cluster->node(1)->data_dir);
 my @receivers;
@@ -22,6 +23,7 @@ END { kill('CONT', @receivers); }
 
 $cluster->make_disk(1, undef, "$data/base");
 $cluster->make_disk($_, undef, dirname(dirname($data))) for 2, 3;
+$cluster->expect_failovers(no_space => 1);
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE t (level text, n int)');
 $cluster->wait_replayed;
@@ -48,7 +50,6 @@ kill('CONT', splice(@receivers));
 is($cluster->wait_primary(not => 1), 3, 'the standby with space takes over when it has them');
 is($cluster->query(3, 'SELECT epoch, cause FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), '2|no_space', 'the history has the cause');
 is($cluster->query(3, "SELECT count(*) FROM t WHERE level = 'off'"), 12000, 'it has the commit before the last megabyte');
-$cluster->node($_)->stop('immediate') for $cluster->running;
 done_testing();
 
 sub epoch

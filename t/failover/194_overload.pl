@@ -2,6 +2,7 @@
 
 # Overload moves no primary: all its connection slots are in use, or its consensus worker gets no
 # processor while its standbys still hear from it.  Each lasts for longer than its timeout.
+# Runs alone: the failover and stall timeouts are 2 s.
 # Takes 9 s.
 
 use strict;
@@ -10,7 +11,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "max_connections = 8\npgraft.failover_timeout = 2s\npgraft.stall_timeout = 2s\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, timers => { election => '1s', failover => '2s', stall => '2s' }, conf => "max_connections = 8\n");
 my $worker;
 
 END { kill('CONT', $worker) if $worker; }
@@ -28,11 +29,7 @@ like(($cluster->try_query(1, 'SELECT 1'))[2], qr/too many clients/, 'all connect
 outlast_timeout('full connection slots', sub { });
 $_->end for @idle;
 
-$cluster->node(1)->append_conf('postgresql.conf', "pgraft.stall_timeout = 10min\n");
-$cluster->node(1)->reload;
-$cluster->wait_until("server $_ knows the stall timeout",
-	sub { $cluster->query($_, 'SELECT stall_timeout FROM pg_stat_pgraft_ha') == 600_000 })
-  for 2, 3;
+$cluster->set_timers(stall => 'never');
 $worker = $cluster->worker_pid(1);
 kill('STOP', $worker) == 1 or die "could not stop the worker: $!";
 outlast_timeout('a starved worker', sub { kill('CONT', $worker); undef $worker; });

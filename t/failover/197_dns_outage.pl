@@ -13,7 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $down = PostgreSQL::Test::Utils::tempdir() . '/down';
-my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, nodes => 1);
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 1);
 my $progress = "SELECT status FROM pgraft_health WHERE check_name = 'member progress'";
 
 $cluster->{environment}{1} = { LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_names.so", PGRAFT_NAMES_DOWN => $down };

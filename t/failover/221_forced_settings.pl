@@ -14,7 +14,7 @@ use PgraftServer;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<'CONF');
 wal_retrieve_retry_interval = 1h
 wal_keep_size = 256MB
 wal_level = logical
@@ -22,6 +22,7 @@ hot_standby_feedback = off
 primary_conninfo = ''
 CONF
 $cluster->make_disk(1, $cluster->node(1), abs_path($cluster->node(1)->data_dir) . '/pg_wal');
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 is($cluster->query(1, 'SHOW wal_retrieve_retry_interval'), '1h', "the interval is the administrator's");
 is($cluster->query(2, "SELECT coalesce(current_setting('sync_replication_slots', true), 'off')"), 'off', 'without feedback, no slots are synchronised');
@@ -33,8 +34,7 @@ my $primary = $cluster->wait_primary(not => 1);
 my $other = 5 - $primary;
 $cluster->wait_streaming($other);
 $cluster->start_node(1);
-$cluster->wait_streaming(1);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 pass('both standbys follow the new primary');
 
 # ---- a subscription that fails
@@ -76,7 +76,6 @@ $cluster->disk(1, no_space => 0);
 reload_with(1, 'wal_retrieve_retry_interval = 1s');
 $cluster->wait_streaming(1);
 pass('the standby follows when its disk has room again');
-$_->stop('immediate') for $publisher, map { $cluster->node($_) } $cluster->running;
 done_testing();
 
 sub reload_with

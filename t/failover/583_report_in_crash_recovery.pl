@@ -12,10 +12,11 @@ use Cwd qw(abs_path);
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, conf => "recovery_init_sync_method = syncfs\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, conf => "recovery_init_sync_method = syncfs\n");
+$cluster->expect_failovers(crash => 1, switchover => 1);
 $cluster->form;
 $cluster->pause_at(2, 'checkpoint');
-$cluster->all_follow;
+$cluster->wait_stable;
 $cluster->query(2, 'SELECT pgraft_switchover(2)');
 $cluster->wait_paused('checkpoint', 2);
 $cluster->query(2, 'CREATE TABLE kept AS SELECT 1 AS n');

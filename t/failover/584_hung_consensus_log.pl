@@ -2,6 +2,7 @@
 
 # The one disk of a primary hangs during a write of the consensus log, so the primary cannot record
 # that it was replaced.  A client that waits for that disk still loses its connection.
+# Runs alone: the failover timeout is 0.
 # Takes 14 s.
 
 use strict;
@@ -11,9 +12,10 @@ use Cwd qw(abs_path);
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\npgraft.stall_timeout = 4s\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, timers => { election => '1s', failover => 0, stall => '4s' }, conf => "fsync = on\nwal_keep_size = 512MB\n");
 $cluster->make_disk(1, $cluster->node(1), abs_path($cluster->node(1)->data_dir));
 $cluster->{environment}{1}{PGRAFT_FAULT_BESIDE} = '.pgraft';
+$cluster->expect_failovers(disk_hangs => 1);
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE hung (n int)');
 is($cluster->wait_leader, 1, 'the primary is the leader');
@@ -30,5 +32,5 @@ ok($stuck->heard(qr/LOST/, 60), 'a client that waits for the hung disk loses its
 cmp_ok($cluster->disk_count(1, 'waiting'), '>', 0, 'the disk still hangs');
 $cluster->disk(1, stall => 0);
 $stuck->end;
-$cluster->settle('after the disk has returned');
+$cluster->wait_stable(repair => 1);
 done_testing();

@@ -22,6 +22,7 @@ my $cluster = PgraftCluster->new(
 	nodes => 3,
 	conf => "wal_keep_size = 256MB\nwal_level = logical\nmax_prepared_transactions = 10\n"
 	  . "pgraft.election_timeout = 1s\n");
+$cluster->expect_failovers(silent => 1);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my $node = $cluster->node($old);
@@ -77,7 +78,7 @@ $cluster->wait_until('block, procedures and query wait for the lock',
 	sub { ($cluster->ask($old, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'advisory'") // -1) == 4 });
 
 my $logged = -s $node->logfile;
-$cluster->freeze_workers($old);
+$cluster->silence_primary('freeze_workers');
 my $new = $cluster->wait_primary(not => $old);
 isnt($new, $old, 'another server is primary');
 $cluster->query($new, "INSERT INTO writes VALUES ('new', 1)");
@@ -180,7 +181,7 @@ pass('a subscription applies nothing');
 # ----------------------------------------------------------------
 
 $cluster->thaw($old);
-$cluster->settle('after the fence');
+$cluster->wait_stable(repair => 1);
 my $primary = $cluster->wait_primary;
 my $late = $cluster->query($primary, "SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM writes WHERE name <> 'new'");
 is($late, '', 'nothing that was refused is there');

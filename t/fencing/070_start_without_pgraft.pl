@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 1, conf => "restore_command = 'false'\n");
+$cluster->expect_failovers(crash => 'any');
 $cluster->form;
 my $node = $cluster->node(1);
 my $claim = $node->data_dir . '/backup_label';

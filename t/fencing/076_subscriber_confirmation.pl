@@ -15,7 +15,8 @@ use PgraftServer;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\nshared_buffers = 32MB\nbgwriter_lru_maxpages = 0\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 256MB\nshared_buffers = 32MB\nbgwriter_lru_maxpages = 0\n");
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my @others = grep { $_ != $old } $cluster->ids;
@@ -82,7 +83,6 @@ $cluster->query($old, 'CREATE TABLE late (n int PRIMARY KEY)');
 $cluster->query($old, 'ALTER SUBSCRIPTION s REFRESH PUBLICATION');
 
 my @receivers = map { $cluster->walreceiver($_) } @others;
-$cluster->hold_sync_set($old);
 kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 $publisher->safe_psql('postgres', 'INSERT INTO rows SELECT generate_series(101, 110)');
 my $inserted = $publisher->safe_psql('postgres', 'SELECT pg_current_wal_lsn()');

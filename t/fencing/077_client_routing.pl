@@ -13,7 +13,8 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $connect_timeout = 10;
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, timers => { election => '1s' }, nodes => 3, conf => "wal_keep_size = 256MB\n");
+$cluster->expect_failovers(crash => 2, silent => 1, switchover => 1);
 $cluster->form;
 $cluster->query($cluster->wait_primary, q{
 	CREATE ROLE app LOGIN;
@@ -99,7 +100,7 @@ sub lease_lost
 	my $superuser = superuser($old);
 	my $session = $cluster->session($old);
 
-	$cluster->freeze_workers($old);
+	$cluster->silence_primary('freeze_workers');
 	my $new = $cluster->wait_primary(not => $old);
 	my @order = ($old, $new);
 	my ($out, $error) = connects('app', 'any', 'SELECT 1', $old);
@@ -111,7 +112,7 @@ sub lease_lost
 	is(connects($_, 'any', 'SELECT accepts_writes FROM pg_stat_pgraft_ha', $old), 'f', "$_ may look at the server") for $superuser, 'watcher';
 	$cluster->thaw($old);
 	ended($session, 'a session from before');
-	$cluster->settle('after a lost lease');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -123,6 +124,7 @@ sub nobody_else
 	my @others = grep { $_ != $primary } $cluster->ids;
 	my $session = $cluster->session($primary);
 
+	$cluster->set_timers(failover => 0);
 	$cluster->kill9(@others);
 	$cluster->wait_until('the lease ends', sub { ($cluster->ask($primary, 'SELECT pgraft_is_primary()') // '') eq 'f' });
 	$session->say('SELECT count(*) FROM writes');
@@ -141,7 +143,8 @@ sub nobody_else
 	$session->say("INSERT INTO writes VALUES ('stayed', 1)");
 	ok($session->heard(qr/^INSERT 0 1/m, 10), 'a session stays while no other primary can exist') or diag($session->{out});
 	$_->end for $early, $session;
-	$cluster->settle('with a majority again');
+	$cluster->wait_stable(repair => 1);
+	$cluster->set_timers(failover => 'never');
 	return;
 }
 
@@ -169,7 +172,7 @@ sub switchover
 	{
 		ended($session{$what}, "$what: the session", $what eq 'deaf');
 	}
-	$cluster->settle('after the switchover');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -180,6 +183,9 @@ sub all_lost
 	my $old = $cluster->wait_primary;
 	my $superuser = superuser($old);
 
+	# The failover timeout bounds the wait for a lease.  A member that starts alone has it from its snapshot.
+	$cluster->set_timers(failover => 0);
+	$cluster->query($_, 'SELECT pgraft_snapshot()') for $cluster->ids;
 	$cluster->pause_at($_, 'checkpoint') for $cluster->ids;
 	$cluster->kill9($old);
 	my $new = $cluster->wait_primary(not => $old);

@@ -17,6 +17,7 @@ $ENV{PGSERVICEFILE} = PostgreSQL::Test::Utils::tempdir() . '/services';
 append_to_file($ENV{PGSERVICEFILE}, "[old]\nhostaddr=127.0.0.2\ntarget_session_attrs=standby\n");
 my $uri = 'postgresql://192.0.2.1:1/postgres?service=old&connect_timeout=7&target_session_attrs=read-only&options=-c%20geqo%3Doff';
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "primary_conninfo = '$uri'\n");
+$cluster->expect_failovers(crash => 'any');
 $cluster->form;
 pass('standbys follow with a URI in primary_conninfo');
 my $primary = $cluster->wait_primary;
@@ -121,7 +122,8 @@ sub read_only_sessions
 	$cluster->query($primary, 'ALTER ROLE reader SET default_transaction_read_only = on');
 	$cluster->query($primary, 'CREATE DATABASE archive');
 	$cluster->query($primary, 'ALTER DATABASE archive SET default_transaction_read_only = on');
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
+	$cluster->set_timers(failover => 0);
 	$cluster->kill9(@others);
 	$cluster->wait_until('the primary no longer waits for a lease',
 		sub { (($cluster->try_query($primary, 'SHOW default_transaction_read_only'))[1] // '') eq 'on' });
@@ -131,6 +133,7 @@ sub read_only_sessions
 	$cluster->start_node($_) for @others;
 	$cluster->wait_until('there is a lease again',
 		sub { ($cluster->ask($primary, 'SELECT accepts_writes FROM pg_stat_pgraft_ha') // '') eq 't' });
+	$cluster->set_timers(failover => 'never');
 	for my $who (sort keys %login)
 	{
 		# an error does not bring the old value back

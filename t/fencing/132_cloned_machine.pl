@@ -14,7 +14,7 @@ use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
@@ -92,8 +92,7 @@ sub restarts
 		$cluster->kill9($standby);
 		$cluster->start_node($standby);
 	}
-	$cluster->wait_streaming($standby);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	unlike(slurp_file($original->logfile, $logged), qr/another server runs/, 'restarts in quick succession are not mistaken for copies');
 	return;
 }

@@ -35,7 +35,7 @@ my %free = (
 	'synchronous_commit = local' => "BEGIN; SET LOCAL synchronous_commit = local; SELECT nextval('plain'); COMMIT",
 );
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 2, patient => 1, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 2, conf => <<'CONF');
 wal_level = logical
 max_prepared_transactions = 2
 autovacuum = off

@@ -44,7 +44,7 @@ $other->safe_psql('postgres', qq{
 	CREATE FUNCTION stops() RETURNS trigger LANGUAGE plpgsql AS \$\$ BEGIN PERFORM $gate; RETURN NEW; END \$\$;
 	CREATE TRIGGER stops BEFORE INSERT ON remote FOR EACH ROW WHEN (NEW.n >= 100) EXECUTE FUNCTION stops()});
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 2, conf => "max_prepared_transactions = 2\npgraft.synchronous_mode = strict\npgraft.election_timeout = 1s\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 2, timers => { failover => 0, election => '1s' }, conf => "max_prepared_transactions = 2\npgraft.synchronous_mode = strict\n");
 $cluster->form;
 $cluster->query(1, qq{
 	CREATE EXTENSION postgres_fdw;

@@ -15,8 +15,7 @@ use Test::More;
 
 plan(skip_all => 'standbys decode from PostgreSQL 16 on') if (`postgres --version` =~ /(\d+)/)[0] < 16;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1,
-	conf => "wal_level = logical\nhot_standby_feedback = on\npgraft.synchronous_mode = strict\npgraft.synchronous_standbys = 2\n");
+my $cluster = PgraftCluster->new(ha => 1, conf => "wal_level = logical\nhot_standby_feedback = on\npgraft.synchronous_mode = strict\npgraft.synchronous_standbys = 2\n");
 $cluster->form;
 $cluster->eventually_is(1, 'SELECT sync_standbys, next_sync_standbys IS NULL FROM pg_stat_pgraft_ha', '2|t', 'commits wait for both standbys');
 $cluster->let_primary_lead;

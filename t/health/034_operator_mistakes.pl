@@ -16,7 +16,8 @@ use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, name => 'ours', conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'ours', conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 'any');
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
@@ -29,7 +30,7 @@ copied('without it', 0, 0);
 copied('without it, as a new member', 0, 9);
 directory_missing();
 password_changed();
-$cluster->settle('in the end', $writer->stop);
+$cluster->check_same_rows('in the end', $writer->stop);
 done_testing();
 
 # ----------------------------------------------------------------
@@ -114,7 +115,7 @@ sub include_line_missing
 	my @others = grep { $_ != $old } $cluster->ids;
 	my %right = map { $_ => slurp_file($cluster->node($_)->data_dir . '/postgresql.conf') } @others;
 
-	$cluster->settle('before the include line is lost');
+	$cluster->wait_stable(repair => 1);
 	for my $id (@others)
 	{
 		my $conf = $cluster->node($id)->data_dir . '/postgresql.conf';
@@ -135,7 +136,7 @@ sub include_line_missing
 			} @others;
 		});
 	pass('a server without the include line names it');
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->kill_all($old);
 	my $new = $cluster->wait_primary(not => $old);
 	isnt($new, $old, 'one server becomes the primary without the include line');
@@ -146,7 +147,7 @@ sub include_line_missing
 		kill('HUP', $cluster->node($id)->{_pid});
 	}
 	$cluster->start_node($old);
-	$cluster->settle('the include line');
+	$cluster->wait_stable(repair => 1);
 	$cluster->wait_writes($writer, 10);
 	return;
 }
@@ -162,7 +163,7 @@ sub unharmed
 
 	is($cluster->wait_primary, $primary, "$what: the primary is unchanged");
 	is($cluster->query($primary, 'SELECT epoch FROM pg_stat_pgraft_ha'), $epoch, "$what: the epoch is unchanged");
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->wait_writes($writer, 20);
 	return;
 }
@@ -175,6 +176,7 @@ sub another_cluster
 
 	# our port
 	$theirs->node(1)->append_conf('postgresql.conf', "pgraft.port = $cluster->{ports}{1}\n");
+	$theirs->expect_failovers(crash => 1);
 	$theirs->start_node(1);
 	$theirs->wait_until('the other cluster says that the port is taken', sub { $theirs->failure(1) =~ /$cluster->{ports}{1}.*(in use|Address already)/ });
 	pass('a server whose port is taken by another cluster says so');

@@ -14,7 +14,8 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my %ahead = (1 => 0, 2 => 7200, 3 => -7200);
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 1, switchover => 1);
 $cluster->form;
 $cluster->set_clock($_, $ahead{$_}) for $cluster->ids;
 
@@ -30,7 +31,7 @@ my $epoch = check_history($old, $new, $took);
 check_log($epoch);
 
 $cluster->start_node($old);
-$cluster->settle('after the failover');
+$cluster->wait_stable(repair => 1);
 %logged = map { $_ => -s $cluster->node($_)->logfile } $cluster->ids;
 ($old, $new) = ($new, $old);
 $begun_at = time();

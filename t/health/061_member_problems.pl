@@ -100,13 +100,16 @@ sub by_hand
 {
 	my $worker = $cluster->worker_pid($standby, 'pgraft ha');
 
+	# the failover timeout bounds the wait for a lease
+	$cluster->set_timers(failover => 0);
 	kill('STOP', $worker) == 1 or die 'could not stop it';
 	$cluster->node($standby)->promote;
 	my ($ok, undef, $error) = $cluster->try_query($standby, q{INSERT INTO writes VALUES ('by hand', 1)});
 	ok(!$ok, 'a server that was promoted by hand accepts no writes');
 	like($error, qr/25006.*DETAIL:  The cluster has not made this server the primary since it started\./s, 'the refusal names the reason');
 	kill('CONT', $worker);
-	$cluster->follows_or_rewound($standby);
+	$cluster->wait_stable(repair => 1);
+	$cluster->set_timers(failover => 'never');
 	return;
 }
 
@@ -124,7 +127,7 @@ sub no_majority
 	health($primary, 'fence', 'critical', qr/refuses writes/);
 	$cluster->start_node($_) for @others;
 	$cluster->wait_until('the pause is over', sub { defined $cluster->ask($primary, 'SELECT pgraft_resume()') });
-	$cluster->settle('with a majority again');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 

@@ -13,7 +13,7 @@ use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 3, patient => 1, conf => "wal_level = replica\nmax_wal_size = 32MB\n");
+my $cluster = PgraftCluster->new(nodes => 3, conf => "wal_level = replica\nmax_wal_size = 32MB\n");
 my $codes = q{SELECT string_agg(code, ' ' ORDER BY code) FROM pgraft_health};
 
 $cluster->node($_)->append_conf('postgresql.conf', 'pgraft.http_port = ' . $cluster->http_port($_)) for $cluster->ids;

@@ -14,8 +14,9 @@ use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, http => 1, patient => 1, conf => "pgraft.synchronous_mode = 'strict'\nmax_wal_size = 32MB\nmax_wal_senders = 6\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, conf => "pgraft.synchronous_mode = 'strict'\nmax_wal_size = 32MB\nmax_wal_senders = 6\n");
 
+$cluster->expect_failovers(switchover => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
@@ -113,16 +114,18 @@ sub login_roles
 	shows($primary, 'login roles', 'login_roles', 'a server that is no member can log in');
 	$cluster->query($standby, "SELECT pgraft_switchover($standby)");
 	($primary, $standby) = ($standby, $primary);
-	$cluster->settle('after a switchover');
+	$cluster->wait_stable(repair => 1);
 	eventually($status, 1, 'the next primary has that metric, too');
 	return;
 }
 
 sub slot_and_replay
 {
+	$cluster->set_timers(failover => 0);
 	eventually(sub { $cluster->metric($other, 'pgraft_failover_estimate_seconds') * 1000 },
 		$cluster->query($other, q{SELECT setting FROM pg_settings WHERE name = 'pgraft.election_timeout'}),
 		'without lag and without a failover timeout, a failover takes the election timeout');
+	$cluster->set_timers(failover => 'never');
 	$cluster->query($other, q{SELECT pg_create_physical_replication_slot('backup_tool', true)});
 	$cluster->query($standby, 'SELECT pg_wal_replay_pause()');
 	$cluster->query($primary, q{SELECT count(pg_logical_emit_message(true, 'fill', repeat('x', 1000000))) FROM generate_series(1, 60)});

@@ -2,6 +2,7 @@
 
 # Health names a standby whose postmaster hangs, and a primary that flaps.  History, page and
 # metrics have the cause of a failover, and the timeouts in force.
+# Runs alone: the failover timeout is 1 s.
 # Takes 10 s.
 
 use strict;
@@ -12,9 +13,10 @@ use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, http => 1, conf => "pgraft.election_timeout = 1s\npgraft.failover_timeout = 1s\npgraft.stall_timeout = 3s\nwal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, timers => { election => '1s', failover => '1s', stall => '3s' }, conf => "wal_keep_size = 512MB\n");
 my $row = q{SELECT concat_ws(' ', status, code, detail) FROM pgraft_health WHERE check_name = };
 
+$cluster->expect_failovers(silent => 2);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } $cluster->ids;
@@ -28,8 +30,7 @@ eventually(sub { $cluster->ask($primary, "$row 'member progress'") }, qr/^ok/, '
 my $old = silence_primary();
 like($cluster->query($primary, "$row 'flapping'"), qr/^ok One recent failover.* after 2\.0 s/, 'one failover is no flapping');
 $cluster->start_node($old);
-$cluster->follows_or_rewound($old);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable(repair => 1);
 silence_primary();
 like($cluster->query($primary, "$row 'flapping'"), qr/^warning flapping .* after 4\.0 s.* after 12\.0 s/, 'two are, and health says how patient the cluster is');
 is($cluster->query($primary, 'SELECT strikes, failover_timeout, stall_timeout FROM pg_stat_pgraft_ha'), '2|4000|12000', 'the view has the timeouts in force');

@@ -12,7 +12,7 @@ use PgraftCluster;
 use Test::More;
 
 my $sync = "FROM pgraft_health WHERE check_name = 'synchronous standbys'";
-my $cluster = PgraftCluster->new(ha => 1, http => 1, patient => 1);
+my $cluster = PgraftCluster->new(ha => 1, http => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } $cluster->ids;

@@ -10,7 +10,7 @@ use PgraftCluster;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 1, conf => "log_timezone = 'UTC'\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 1, conf => "log_timezone = 'UTC'\n");
 $cluster->form;
 my $node = $cluster->node(1);
 my $marker = $node->data_dir . '.pgraft/promotion';

@@ -20,7 +20,7 @@ my @primary = qw(/ /primary /master /read-write /leader /read-only /read-only-sy
   /read-only-quorum /health /liveness /readiness /patroni);
 my @standby = qw(/replica /read-only /health /liveness /readiness /patroni);
 
-my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
@@ -156,7 +156,7 @@ sub synchronous
 	eventually($members, [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'sync_standby streaming') } sort $primary, $standby ],
 		'the primary lists those that answer');
 	$cluster->start_node($other);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	return;
 }
 

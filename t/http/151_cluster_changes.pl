@@ -13,10 +13,11 @@ use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1, tls => 1);
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, tls => 1);
 my $login = 'admin:a secret';
 my $password_file = PostgreSQL::Test::Utils::tempdir() . '/http_password';
 
+$cluster->expect_failovers(switchover => 2);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
@@ -85,7 +86,7 @@ sub from_elsewhere
 		like(change($other, 'POST', '/reload'), qr/^403 changes are accepted by https, or at a loopback address/,
 			'no password is taken that others can hear');
 	}
-	$cluster->settle('before the next change');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -157,7 +158,7 @@ sub switchover
 		$asked == $old ? 'a switchover that the primary is asked for' : 'a switchover that a standby is asked for');
 	is($cluster->wait_primary, $target, 'it took place');
 	$cluster->wait_codes($old, '/primary' => 503, '/replica' => 200);
-	$cluster->settle('before the next change');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 

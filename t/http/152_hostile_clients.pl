@@ -22,6 +22,7 @@ use constant PLACES => 128;     # PGRAFT_HTTPD_MAX_CLIENTS
 my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 1);
 my $started;
 
+$cluster->expect_failovers(crash => 'any');
 $cluster->form;
 $cluster->wait_codes(1, '/primary' => 200);
 $started = $cluster->query(1, 'SELECT pg_postmaster_start_time()');

@@ -20,6 +20,7 @@ my $prometheus_port = free_port();
 my $area = PostgreSQL::Test::Utils::tempdir();
 my $prometheus;
 
+$cluster->expect_failovers(crash => 1, silent => 1);
 $cluster->form;
 my $first = $cluster->wait_primary;
 my ($standby) = grep { $_ != $first } $cluster->ids;
@@ -149,18 +150,15 @@ sub killed
 	$cluster->wait_until('Prometheus has the second primary', sub { grep { $_ eq "node$new 1" } ask_prometheus('patroni_primary') }) if $prometheus;
 	$cluster->wait_until('an alert of deploy/ is pending', sub { ask_prometheus('ALERTS{alertname="PgraftNoSpareMember"}') > 0 }) if $prometheus;
 	$cluster->start_node($first);
-	$cluster->follows_or_rewound($first);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
 # Its workers are stopped: it hears of nothing, and only the clock ends its lease.
 sub frozen
 {
-	my $old = $cluster->wait_primary;
+	my $old = $cluster->silence_primary('freeze_workers');
 	my @others = grep { $_ != $old } $cluster->ids;
-
-	$cluster->freeze_workers($old);
 	my @rounds = watch(@others, $old);
 	is(scalar(grep { @$_ > 1 } @rounds), 0, 'two servers never say at once that they are the primary');
 	is($cluster->metric($old, 'patroni_primary'), 0, 'a primary that hears of nothing says so');

@@ -12,7 +12,7 @@ use PgraftSystem qw(children);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, patient => 1);
+my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;

@@ -2,6 +2,7 @@
 
 # The status page and the metrics say what pgraft_health says.  The time without a primary
 # counts from the loss of the last one, whatever happens meanwhile.
+# Runs alone: it asserts on durations.
 # Takes 21 s.
 
 use strict;
@@ -12,8 +13,9 @@ use PgraftEventually;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $cluster = PgraftCluster->new(ha => 1, http => 1, conf => "pgraft.election_timeout = 1s\npgraft.max_store_size = 8MB\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1, timers => { election => '1s' }, conf => "pgraft.max_store_size = 8MB\n");
 
+$cluster->expect_failovers(crash => 1, not_promoted => 'any');
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
@@ -74,7 +76,7 @@ sub settings
 	both_say('settings', "On member $standby max_locks_per_transaction is 33", "a value that is not the primary's");
 	$cluster->query($standby, 'ALTER SYSTEM RESET max_locks_per_transaction');
 	$node->restart;
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	return;
 }
 
@@ -99,7 +101,7 @@ sub promotions_fail
 {
 	my $epoch = $cluster->metric($standby, 'pgraft_epoch');
 
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->pause_at($_, 'promote') for $standby, $other;
 	$cluster->kill_all($primary);
 	$cluster->wait_until("server $_ knows of the failover", sub { $cluster->metric($_, 'pgraft_epoch') > $epoch }) for $standby, $other;

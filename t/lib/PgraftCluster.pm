@@ -4,14 +4,14 @@
 # Members are named by their node id, 1..n, and each is a PgraftServer.
 #
 # This file creates, starts, kills and asks servers, and waits.  The files in PgraftCluster/ add
-# methods by subject, and override none.
+# methods by subject, and override none.  CONTRIBUTING.md has the rules for tests that cannot race.
 
 package PgraftCluster;
 
 use strict;
 use warnings FATAL => 'all';
 
-use parent map { "PgraftCluster::$_" } qw(Certificates Consensus Ctl Faults Ha Http Network Plain Writers);
+use parent map { "PgraftCluster::$_" } qw(Certificates Consensus Ctl Failovers Faults Ha Http Network Plain Timers Writers);
 use Carp qw(croak);
 use File::Temp ();
 use List::Util qw(min);
@@ -24,8 +24,6 @@ use Time::HiRes qw(time);
 
 use constant DEFAULT_DEADLINE => PgraftEventually::PATIENCE;
 
-# A lease lasts for half of the election timeout, and an election may begin after that time.
-use constant PATIENT => "pgraft.election_timeout = 3s\n";
 use constant SMALL => "pgraft.developer_segment_size = 1MB\n";
 
 my @clusters;
@@ -46,7 +44,8 @@ my @clusters;
 #	nodes		the number of servers (3).
 #	name		for files, if a program has several clusters.
 #	conf		text for each postgresql.conf.
-#	patient		leader and primary keep their roles if a process gets no processor for a second.
+#	timers		the timeouts that the test asks for, as in { failover => 0, silence => '2s' }.
+#				PgraftCluster/Timers.pm has their names and defaults.
 #	small		the segments of the consensus log, and in HA mode of WAL, are small.  Filling segments
 #				of 16 MB takes much of a short test's processor time.
 #	keep_ports	a fresh server of an id listens for SQL where the old one did.
@@ -62,7 +61,8 @@ sub new
 		wanted => $options{nodes} // 3,
 		ha => $options{ha} || $options{ctl},
 		tls => $options{tls} || $options{network},
-		conf => ($options{patient} ? PATIENT : '') . ($options{small} ? SMALL : '') . ($options{conf} || ''),
+		conf => ($options{small} ? SMALL : '') . ($options{conf} || ''),
+		timers => $options{timers} || {},
 		serves_http => $options{http},
 		http => {},
 		nodes => {},
@@ -77,6 +77,7 @@ sub new
 	weaken($clusters[@clusters] = $self);
 	$self->{network} = PgraftNamespaces->new if $self->{network} && !ref $self->{network};
 	$self->enter_area if $self->{area};
+	$self->history if $self->{ha};
 	return $self if $self->{locate};
 	for my $id (1 .. $self->{wanted})
 	{
@@ -240,7 +241,6 @@ sub start_node
 	my $node = $self->node($id);
 	my $old = delete $self->{killed}{$id};
 
-	$node->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''") if delete $self->{holds_sync_set}{$id};
 	$self->wait_until("the killed server $id is gone", sub { !kill(0, $old) }) if $old;
 	$self->wait_until(
 		"server $id starts",
@@ -374,6 +374,7 @@ sub shut_down
 {
 	my ($self, @ids) = @_;
 
+	$self->read_history if !$self->{left_behind};
 	$self->release;
 
 	# first, or they would start their servers again
@@ -393,7 +394,14 @@ sub leave
 	return $self->{area} && !$self->{kept} ? $self->shut_down : $self->release;
 }
 
-sub DESTROY { my ($self) = @_; return $self->leave; }
+sub DESTROY
+{
+	my ($self) = @_;
+	local ($?, $@) = (0, undef);
+
+	$self->read_history if $self->{owner} == $$ && !$self->{left_behind};
+	return $self->leave;
+}
 
 # In global destruction the servers and the writers could go away before their cluster.
 END { $_->leave for grep { defined } @clusters; }
@@ -454,7 +462,8 @@ sub ask
 }
 
 # Calls $condition until it returns something true, and returns that.  Dies after $seconds, by default
-# {patience}.  The function {meanwhile} is called before each look.
+# {patience}.  $what is a text, or a function that returns one then.  The function {meanwhile} is
+# called before each look.
 sub wait_until
 {
 	my ($self, $what, $condition, $seconds) = @_;
@@ -466,7 +475,7 @@ sub wait_until
 
 	return $result if $result;
 	$self->describe if !$self->{area};
-	croak "timed out while waiting until $what";
+	croak 'timed out while waiting until ' . (ref $what ? $what->() : $what);
 }
 
 # Tests that a server comes to give this answer.  Not for what must hold at once.

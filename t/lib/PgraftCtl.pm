@@ -79,14 +79,18 @@ sub member_options
 	return ('-D', $data{$id}, '--node-id', $id, '--port', $consensus_port{$id}, '--pg-port', $port{$id}, '--socket-directory', $sockets);
 }
 
-# Exit code, output, errors
+# Runs pgraftctl, and returns its exit code, output and errors.  A new cluster gets the timers of the tests.
 sub pgraftctl
 {
 	my @command = @_;
 	my ($out, $err) = ('', '');
 
 	IPC::Run::run([ 'pgraftctl', @command ], '<', \'', '>', \$out, '2>', \$err, IPC::Run::timeout(300));
-	return (exit_code($?), $out, $err);
+	my $status = exit_code($?);
+	my ($last) = grep { $command[ $_ - 1 ] eq '-D' } reverse 1 .. $#command;
+
+	$cluster->install_timers($command[$last]) if $status == 0 && $last && $command[0] eq 'init';
+	return ($status, $out, $err);
 }
 
 sub refused

@@ -54,6 +54,7 @@ sub form_cluster
 	my $has_http = $cluster->query(1, q{SELECT count(*) FROM pg_settings WHERE name = 'pgraft.http_port'});
 	my $http = "pgraft.http_port = $http_port{2}\npgraft.http_listen_addresses = '127.0.0.1'\n"
 	  . "pgraft.http_password_file = '$directory/http_password'\n";
+	$cluster->expect_failovers(crash => 1);
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 	my $conf = slurp_file("$data{1}/postgresql.conf");
 	unlink("$data{1}/postgresql.conf");
@@ -62,7 +63,7 @@ sub form_cluster
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 	$cluster->wait_primary;
 	succeeds([ 'join', member_options(2), '--from', $cluster->connection(1) ], qr/Member 2/, 'join');
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	%http_port = () if !$has_http;
 	return;
 }

@@ -137,7 +137,7 @@ sub join_standbys
 		is($status, 0, "standby $id joins") or die "$said$warnings";
 		$cluster->query($id, $_) for $warnings =~ /run on this server: (.*);/;
 		is((stat $table)[1], $inode, "standby $id keeps its files");
-		$cluster->wait_counting(1, $id);
+		$cluster->wait_stable(primary => 1, standbys => [$id]);
 		writes_go_on("the join of standby $id");
 	}
 	return;
@@ -169,7 +169,8 @@ sub try_cluster
 	is($cluster->query($_, 'SELECT name FROM pgraft_overruled_settings()'), '', "server $_ has no line without effect") for 1 .. 3;
 	succeeds([ 'config', 'set', 'max_locks_per_transaction=70', at(1) ], qr/restart/, 'config set');
 	succeeds([ 'restart', '--rolling', '--yes', at(1) ], qr/./, 'a rolling restart');
-	my $lost = $cluster->all_follow;
+	$cluster->expect_failovers(crash => 'any', switchover => 'any');
+	my $lost = $cluster->wait_stable;
 	is($cluster->query($_, 'SHOW max_locks_per_transaction'), 70, "no old option overrules the new value on server $_") for 1 .. 3;
 	writes_go_on('the rolling restart');
 
@@ -181,13 +182,13 @@ sub try_cluster
 	{
 		my $next = $id % 3 + 1;
 
-		succeeds([ 'switchover', $id, '--yes', at($id) ], qr/./, "switchover to server $id") if $cluster->all_follow != $id;
-		$cluster->all_follow;
+		succeeds([ 'switchover', $id, '--yes', at($id) ], qr/./, "switchover to server $id") if $cluster->wait_stable != $id;
+		$cluster->wait_stable;
 		system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$next});
 		$start->($next);
 		writes_go_on("server $id became the primary");
 	}
-	my $primary = $cluster->all_follow;
+	my $primary = $cluster->wait_stable;
 	nothing_is_left('after a new start');
 	$cluster->wait_until("server $_ is healthy", sub { ($cluster->ask($_, "SELECT * FROM pgraft_health WHERE status <> 'ok'") // 'silent') eq '' }) for 1 .. 3;
 

@@ -20,7 +20,7 @@ sub measure
 {
 	my ($lab, $how, $name, %options) = @_;
 	my $condition = $options{condition};
-	my $old = $lab->settled;
+	my $old = $lab->wait_stable(repair => 1, seconds => 120);
 	my @writers = map { $lab->start_sql_writer("$name-$_", pace => [%patience]) } 1 .. $options{writers};
 	my ($start, $first);
 
@@ -41,7 +41,7 @@ sub measure
 	$lab->start($old) if $how eq 'kill';
 	$lab->thaw($old) if $how eq 'freeze';
 	$lab->heal if $how eq 'partition';
-	$lab->settled;
+	$lab->wait_stable(repair => 1, seconds => 120);
 	my @record = map { $_->stop } @writers;
 	my @acknowledged = grep { $_->{outcome} eq 'ack' } @record;
 	my @end = sort { $a <=> $b } map { $_->{end} } @acknowledged;

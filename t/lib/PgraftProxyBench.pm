@@ -36,8 +36,8 @@ sub measure
 	local $ENV{PATH} = "$ENV{PATH}:/usr/sbin";
 	local $ENV{NODE_PATH} = join ':', $ENV{NODE_PATH} // (), qw(/usr/local/lib/node_modules /usr/lib/node_modules /usr/share/nodejs);
 
-	$lab->query($lab->settled, PgraftProxy::ROLE . "; ALTER ROLE client PASSWORD 'client'; GRANT CREATE ON SCHEMA public TO client");
-	$lab->run("$lab->{bindir}/pgraftctl", 'hba', 'add', '-d', $lab->connection($lab->settled), 'hostssl postgres client,pgraft_proxy all scram-sha-256');
+	$lab->query($lab->wait_stable(repair => 1, seconds => 120), PgraftProxy::ROLE . "; ALTER ROLE client PASSWORD 'client'; GRANT CREATE ON SCHEMA public TO client");
+	$lab->run("$lab->{bindir}/pgraftctl", 'hba', 'add', '-d', $lab->connection($lab->wait_stable(repair => 1, seconds => 120)), 'hostssl postgres client,pgraft_proxy all scram-sha-256');
 	my $proxy = PgraftProxy->new(
 		program => "$lab->{bindir}/pgraftctl", from => $lab->address(1) . ':' . $lab->node(1)->{port},
 		log => "$lab->{directory}/proxy.log", options => [ '--certificates', "$lab->{directory}/tls" ]);
@@ -115,7 +115,7 @@ sub wait_writes
 sub one_event
 {
 	my ($lab, $what, %clients) = @_;
-	my $old = $lab->settled;
+	my $old = $lab->wait_stable(repair => 1, seconds => 120);
 	my ($begin, $end) = @{ $faults{$what} || [] };
 	my @probes = $begin ? start_probes($lab, $old) : ();
 	my %from = map { $_ => scalar(() = $clients{$_}->record) } keys %clients;
@@ -145,7 +145,7 @@ sub one_event
 sub forgive
 {
 	my ($lab) = @_;
-	my $primary = $lab->settled;
+	my $primary = $lab->wait_stable(repair => 1, seconds => 120);
 
 	for my $change ([ "SET pgraft.stall_timeout = '11s'", 11_000 ], [ 'RESET pgraft.stall_timeout', 10_000 ])
 	{
@@ -194,7 +194,7 @@ sub throughput
 {
 	my ($lab, $proxy) = @_;
 	my ($rounds, $seconds) = ($ENV{ROUNDS} // 5, $ENV{DURATION} // 5);
-	my $primary = $lab->settled;
+	my $primary = $lab->wait_stable(repair => 1, seconds => 120);
 	my ($file) = grep { /primary\.ini/ } map { split /\0/, slurp("/proc/$_/cmdline") } $proxy->programs('pgbouncer');
 	my $port = free_port();
 	my $server = 'host=' . $lab->address($primary) . ' port=' . $lab->node($primary)->{port};

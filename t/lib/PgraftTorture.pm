@@ -413,7 +413,7 @@ sub settle
 	}
 	$self->{repaired_at} = time();
 	$self->add_anew;
-	return $self->{primary} = $self->settled(SETTLE_SECONDS);
+	return $self->{primary} = $self->wait_stable(repair => 1, seconds => SETTLE_SECONDS);
 }
 
 # Is the server's postmaster there?  Gives its pid.
@@ -522,7 +522,7 @@ sub add_anew
 
 	for my $id (sort keys %{ $self->{absent} || {} })
 	{
-		my $primary = $self->settled(SETTLE_SECONDS);
+		my $primary = $self->wait_stable(repair => 1, seconds => SETTLE_SECONDS);
 
 		$self->{nodes}{$id} = delete $self->{absent}{$id};
 		$self->make_member($id, $primary);

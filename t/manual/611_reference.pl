@@ -26,11 +26,12 @@ append_to_file($password_file, LOGIN . "\n");
 chmod(0600, $password_file);
 
 # Some metrics exist only with certificates, and after a change of the primary.
-my $cluster = PgraftCluster->new(ha => 1, small => 1, http => 1, patient => 1, tls => 1,
+my $cluster = PgraftCluster->new(ha => 1, small => 1, http => 1, tls => 1,
 	conf => "pgraft.http_password_file = '$password_file'\n");
+$cluster->expect_failovers(switchover => 3);
 $cluster->form;
 $cluster->query(2, 'SELECT pgraft_switchover(2)');
-$cluster->settle('after the switchover');
+$cluster->wait_stable(repair => 1);
 
 my $catalog = PgraftReference::Catalog->new(sub { $cluster->query(2, @_) });
 my @rules = PgraftReference::Programs::health_rules($cluster);
@@ -114,7 +115,7 @@ sub scrape
 			});
 	} or diag($@);
 	$cluster->query(2, 'SELECT pgraft_maintain_node(3, false)');
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	return %found;
 }
 
@@ -227,7 +228,7 @@ sub http_examples
 		# a member learns of the end of the maintenance a moment later
 		eval { $cluster->wait_until("$path is as printed", sub { $ask->() eq $expected }) } if $request{method} eq 'GET';
 		is($ask->(), $expected, "$request{method} $path answers as printed");
-		$cluster->settle("after $path") if $body =~ /^Successfully/;
+		$cluster->wait_stable(repair => 1) if $body =~ /^Successfully/;
 	}
 	return;
 }

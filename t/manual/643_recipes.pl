@@ -18,7 +18,8 @@ my $python = -x '/usr/bin/python3' ? '/usr/bin/python3' : 'python3';
 my ($input, $output, $noise) = ('', '', '');
 plan(skip_all => 'psycopg 3 is not installed') if !eval { IPC::Run::run([ $python, '-c', 'import psycopg' ], '>&', \$noise) };
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, conf => "max_standby_streaming_delay = -1\npgraft.request_timeout = 60s\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, conf => "max_standby_streaming_delay = -1\npgraft.request_timeout = 60s\n");
+$cluster->expect_failovers(switchover => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } 1 .. 3;
@@ -45,7 +46,7 @@ $cluster->query($primary, q{SELECT pgraft_kv_put('flag/c', 'late')});
 is(said('woken'), '{"flag/c": "late"}', 'replay goes on meanwhile, and a change wakes it');
 
 $pooler->kill_kill if $pooler;
-$cluster->all_follow;
+$cluster->wait_stable;
 my $waiter = $cluster->session($primary);
 $waiter->say(q{CALL pgraft_kv_wait('quiet/', NULL, '1 hour')});
 $cluster->wait_until('a session waits on the primary',
@@ -57,7 +58,7 @@ ok($waiter->heard(qr/^\d+\|f$/m), 'a switchover ends a wait on the primary witho
 $cluster->thaw($primary);
 $switchover->heard(qr/\n/);
 $_->end for $waiter, $switchover;
-$cluster->wait_promoted($standby);
+$cluster->wait_stable(primary => $standby);
 $input = "\n";
 is(said('after the switchover'), '[true, false, true]', 'the lease and the lock have survived a switchover');
 $program->finish;

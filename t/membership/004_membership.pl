@@ -13,7 +13,6 @@ use PgraftSystem qw(free_port);
 use Test::More;
 
 my $cluster = PgraftCluster->new(
-	patient => 1,
 	nodes => 3,
 	conf => "pgraft.snapshot_interval = 100\npgraft.max_log_entries = 20\n");
 $cluster->start;

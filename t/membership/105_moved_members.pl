@@ -15,7 +15,7 @@ use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(conf => "pgraft.election_timeout = 1s\npgraft.heartbeat_interval = 100ms\npgraft.request_timeout = 10s\n");
+my $cluster = PgraftCluster->new(timers => { election => '1s' }, conf => "pgraft.heartbeat_interval = 100ms\npgraft.request_timeout = 10s\n");
 $cluster->start;
 $cluster->form;
 $cluster->query(1, "SELECT pgraft_kv_put('a', 'precious')");

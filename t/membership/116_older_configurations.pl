@@ -12,7 +12,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 3, patient => 1, tls => 1);
+my $cluster = PgraftCluster->new(nodes => 3, tls => 1);
 $cluster->start;
 $cluster->form;
 write_much('before');

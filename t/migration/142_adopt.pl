@@ -47,6 +47,7 @@ my $log = "/var/log/postgresql/postgresql-$version-shop.log";
 my @shop = ('--cluster', "$version/shop");
 
 set_up('adopt');
+$cluster->expect_failovers(crash => 'any', switchover => 2);
 $sockets = '/var/run/postgresql';
 $data{1} = "/var/lib/postgresql/$version/shop";
 $ENV{PGUSER} = $user;
@@ -198,14 +199,14 @@ sub from { return "host=$sockets port=$port{1} user=$user"; }
 sub copy_of_a_member_elsewhere
 {
 	succeeds([ 'join', member_options(2), '--from', from() ], qr/Member 2 .* follows/, 'join from a primary of Debian');
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	succeeds([ 'switchover', '2', '--yes', '-h', $sockets, '-p', $port{1} ], qr/./, 'switchover');
 	succeeds([ 'rejoin', '-D', $data{1}, '--force', '--yes' ], qr/Done/, 'rejoin --force of the server of Debian');
 	ok(!-e "$data{1}/postgresql.conf" && !-e "$data{1}/pgraft.conf", 'it does not get the configuration of the other member');
-	$cluster->wait_counting(2, 1);
+	$cluster->wait_stable(primary => 2, standbys => [1]);
 	leave_with_unwritable_configuration();
 	succeeds([ 'switchover', '1', '--yes', '-h', $sockets, '-p', $port{2} ], qr/./, 'switchover back');
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	return;
 }
 

@@ -16,6 +16,7 @@ use Test::More;
 use constant MOST_STEPS => 40;
 
 set_up('adopt_interrupted');
+$cluster->expect_failovers(crash => 'any');
 $ENV{PGUSER} = $user;
 my @adopt = ('adopt', '-D', $data{1}, '--port', $consensus_port{1}, '--yes');
 

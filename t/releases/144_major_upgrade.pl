@@ -24,6 +24,7 @@ plan skip_all => 'the tested programs are not in a directory of their own' if !$
 $ENV{PATH} = "$old_bin:$ENV{PATH}";
 
 set_up('upgrade');
+$cluster->expect_failovers(crash => 'any', operator => 'any');
 my ($old_major, $new_major) = map { `$_/postgres --version` =~ /PostgreSQL\) (\d+)/ } $old_bin, $new_bin;
 my %new_data = map { $_ => "$data{$_}-$new_major" } 1 .. 3;
 note("from PostgreSQL $old_major to $new_major");
@@ -55,7 +56,7 @@ sub make_cluster
 	append_to_file("$data{1}/pg_hba.conf", "host kept clerk 192.0.2.1/32 scram-sha-256\n");
 	append_to_file("$data{1}/postgresql.conf", "vacuum_defer_cleanup_age = 0\n") if $old_major == 15 && $new_major > 15;
 	append_to_file("$data{1}/postgresql.conf", "my.paths = '$data{1}/moves $data{1}.stays'\n");
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	move_away($_, 'pg_wal', "$directory/wal$_") for 1, 2;
 	make_tablespace() if $old_major != $new_major;
 	return;
@@ -176,7 +177,7 @@ sub killed_and_undone
 	succeeds([ 'upgrade', '--undo', '-D', $data{1} ], qr/runs as before/, 'upgrade --undo');
 	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the old server accepts writes again');
 	is($cluster->query(1, 'SELECT paused FROM pg_stat_pgraft_ha'), 'f', 'the cluster is no longer paused');
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	is(join(' ', glob("$new_data{1}* $directory/wal1-*")), '', 'nothing of the new server is left');
 	return;
 }
@@ -253,7 +254,7 @@ sub upgrade_standbys
 		$data{$id} = $new_data{$id};
 		system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log") if $id == 2;
 	}
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	is($cluster->query($_, 'SELECT sum(n) FROM kept'), 6, "server $_ has the rows") for 2, 3;
 	like(readlink("$data{$_}/pg_wal"), qr{/wal$_-$new_major$}, "server $_ has its WAL beside the old") for 1, 2;
 	is(readlink((glob("$data{2}/pg_tblspc/*"))[0]), "$directory/space2", 'a standby keeps the place of its tablespace') if $old_major != $new_major;

@@ -26,7 +26,9 @@ my $path = $ENV{PATH};
 my $raised = qr/the cluster has (?:level|format version) \d+ now/;
 
 $ENV{PATH} = "$older:$path" if $older;
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n" . ($older ? '' : "pgraft.developer_level = 0\n"));
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, timers => { $older ? (silence => undef) : () },
+	conf => "wal_keep_size = 512MB\n" . ($older ? '' : "pgraft.developer_level = 0\n"));
+$cluster->expect_failovers(unknown => 1);
 $cluster->form;
 $ENV{PATH} = $path;
 age_extension();
@@ -52,8 +54,7 @@ eventually(sub { $cluster->ask(1, q{SELECT string_agg(status, ' ') FROM pgraft_h
 is($cluster->query(2, q{SELECT count(*) FROM pgraft_health}), $cluster->query(1, 'SELECT count(*) FROM pgraft_health'),
 	'the new release answers the functions of the old one');
 is($cluster->query(2, 'SELECT pgraft_switchover(2)'), 2, 'a member of the new release becomes the primary');
-$cluster->wait_streaming(1);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 $cluster->wait_writes($writer, 50);
 $cluster->query(2, 'ALTER SYSTEM SET pgraft.hold_level = on');
 $cluster->query(2, 'SELECT pg_reload_conf()');
@@ -109,11 +110,10 @@ for my $id (1, 3)
 	like($cluster->failure($id), qr/was written by a newer release of pgraft than/,
 		"server $id refuses with the older release what the newer one wrote");
 	start_as($id, 'new');
-	$cluster->wait_streaming($id);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 }
 $cluster->wait_writes($writer, 50);
-$cluster->settle('in the end', $writer->stop);
+$cluster->check_same_rows('in the end', $writer->stop);
 
 # "pgraftctl restart --rolling" waits for this, also when nobody writes
 $cluster->query(2, q{SELECT pg_logical_emit_message(false, 'test', repeat('x', 2000000))});
@@ -143,8 +143,7 @@ sub restart
 	my ($id, $release) = @_;
 
 	start_as($id, $release);
-	$cluster->wait_streaming($id);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->wait_writes($writer, 50);
 	pass("server $id works with the $release release");
 	return;

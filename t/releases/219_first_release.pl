@@ -30,7 +30,7 @@ done_testing();
 
 sub played_member
 {
-	$cluster = PgraftCluster->new(ha => 1, nodes => 2, patient => 1, conf => "pgraft.hold_level = on\n");
+	$cluster = PgraftCluster->new(ha => 1, nodes => 2, conf => "pgraft.hold_level = on\n");
 	$cluster->form;
 
 	# the first release ends a connection at the first value that is no number, and logs that value
@@ -118,7 +118,9 @@ sub real_release
 	my $path = $ENV{PATH};
 
 	# the database must have the SQL objects of the release before it is a member
-	$cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'real', patient => 1, conf => "wal_keep_size = 512MB\n");
+	$cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'real', timers => { map { $_ => undef } qw(failover stall silence) },
+		conf => "wal_keep_size = 512MB\n");
+	$cluster->expect_failovers(unknown => 'any', crash => 'any');
 	$cluster->node(1)->append_conf('postgresql.auto.conf', 'pgraft.mode = consensus');
 	$cluster->start_node(1);
 	$cluster->query(1, q{DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '1.0'});
@@ -131,8 +133,7 @@ sub real_release
 	my $writer = $cluster->start_sql_writer('w');
 	$cluster->wait_writes($writer, 50);
 	$cluster->query(2, 'SELECT pgraft_switchover(2)');
-	$cluster->wait_streaming(1);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->query(1, 'SELECT pgraft_snapshot()');
 
 	$cluster->node(3)->stop;
@@ -151,11 +152,10 @@ sub real_release
 	$cluster->node($_)->stop for 1, 3, 2;
 	$cluster->start_node($_) for 1 .. 3;
 	my $primary = $cluster->wait_primary;
-	$cluster->wait_streaming($_) for grep { $_ != $primary } 1 .. 3;
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->wait_writes($writer, 50);
 	$cluster->query($primary, 'ALTER EXTENSION pgraft UPDATE');
-	$cluster->settle('after the full stop', $writer->stop);
+	$cluster->check_same_rows('after the full stop', $writer->stop);
 	ok($cluster->wait_converged, 'all members have the same state');
 	return;
 }

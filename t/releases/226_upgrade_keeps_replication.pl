@@ -20,6 +20,7 @@ plan skip_all => 'the tested programs are not in a directory of their own' if !$
 $ENV{PATH} = "$old_bin:$ENV{PATH}";
 
 set_up('carries');
+$cluster->expect_failovers(crash => 'any', operator => 1);
 my ($old_major, $new_major) = map { `$_/postgres --version` =~ /PostgreSQL\) (\d+)/ } $old_bin, $new_bin;
 my @upgrade = ('upgrade', '--no-trial', '-D', $data{1}, '--to', $new_bin);
 my $odd = q{it's a=b};

@@ -19,6 +19,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 set_up('run');
+$cluster->expect_failovers(crash => 'any', switchover => 'any');
 my $reader;
 
 my $notify = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => "$sockets/notify") or die "no socket: $!";
@@ -53,9 +54,9 @@ for my $id (1 .. 3)
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$id});
 	system_or_bail('pg_checksums', '--disable', '-D', $data{$id}) if $checksums;
 	start_server($id);
-	$cluster->all_follow;
+	$cluster->wait_stable;
 }
-my $primary = $cluster->all_follow;
+my $primary = $cluster->wait_stable;
 $cluster->wait_until('systemd is told that server 1 is ready', sub { notifications() =~ /READY=1/ });
 $cluster->wait_until('systemd is told the role of server 1', sub { notifications() =~ /STATUS=(primary|standby)/ });
 refused([ 'run', '-D', $data{2} ], 1, qr/another "pgraftctl run".*is working on/, 'a second supervisor');
@@ -69,14 +70,14 @@ pass('SIGHUP reloads the server');
 $cluster->stop_run(2, 'TERM');
 like(control(2), qr/cluster state: +shut down/, 'SIGTERM shut the server down');
 $cluster->start_run(2);
-$cluster->all_follow;
+$cluster->wait_stable;
 $cluster->wait_until('server 2 is started with its settings', sub { ($cluster->ask(2, 'SHOW wal_log_hints') // '') eq 'off' });
 $cluster->stop_run(1, 'INT');
 like(control(1), qr/cluster state: +shut down/, 'SIGINT shuts the server down');
 like(notifications(), qr/STOPPING=1/, 'systemd is told that the server stops');
 $primary = $cluster->wait_primary(not => 1);
 start_server(1);
-$cluster->wait_counting($primary, grep { $_ != $primary } 1 .. 3);
+$cluster->wait_stable(primary => $primary);
 
 # ----------------------------------------------------------------
 # killed
@@ -86,7 +87,7 @@ my ($standby) = grep { $_ != $primary } 1 .. 3;
 my $killed = $cluster->postmaster($standby);
 kill('KILL', $killed);
 $cluster->wait_until('the killed server is started again', sub { ($cluster->postmaster($standby) // $killed) != $killed });
-$cluster->wait_counting($primary, $standby);
+$cluster->wait_stable(primary => $primary, standbys => [$standby]);
 
 # ----------------------------------------------------------------
 # WAL that nobody else has
@@ -96,7 +97,7 @@ $cluster->wait_counting($primary, $standby);
 for my $id (3, 2)
 {
 	make_primary($id);
-	$cluster->wait_counting($id, grep { $_ != $id } 1 .. 3);
+	$cluster->wait_stable(primary => $id);
 	# if it were back before the others have chosen, it would be the primary again
 	kill('STOP', $run{$id});
 	diverge($id);
@@ -125,7 +126,7 @@ append_to_file("$data{3}.pgraft/rejoin", "begun\n");
 $cluster->start_run(3);
 $cluster->wait_until('server 3 is back', sub { ($cluster->ask(3, "SELECT current_setting('pgraft.node_id') || ' ' || own_role FROM pg_stat_pgraft_ha") // '') =~ /^3 standby/ });
 pass('an interrupted rewind is followed by a clone that keeps the own settings');
-$cluster->wait_counting($cluster->wait_primary(not => 3), 3);
+$cluster->wait_stable(primary => $cluster->wait_primary(not => 3), standbys => [3]);
 
 # ----------------------------------------------------------------
 # an open standard input
@@ -133,13 +134,13 @@ $cluster->wait_counting($cluster->wait_primary(not => 3), 3);
 
 # a standby, which has nothing that others have not
 make_primary(2);
-$cluster->wait_counting(2, 1, 3);
+$cluster->wait_stable(primary => 2);
 $cluster->stop_run(1, 'TERM');
 my $input = '';
 $reader = IPC::Run::start([ 'postgres', '-D', $data{1} ], '<', \$input, '>&', "$directory/postgres.log");
-$cluster->wait_counting($cluster->wait_primary(not => 1), 1);
+$cluster->wait_stable(primary => $cluster->wait_primary(not => 1), standbys => [1]);
 make_primary(1);
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 my @receivers = map { $cluster->walreceiver($_) } 2, 3;
 kill('STOP', @receivers);
 my $writer = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection(1), '-c', 'INSERT INTO t VALUES (9)' ], '<', \'', '>&', \my $answer);
@@ -207,15 +208,12 @@ sub diverge
 	my ($id) = @_;
 	my @standbys = map { $cluster->walreceiver($_) } grep { $_ != $id } 1 .. 3;
 
-	# on a slow machine the silent standbys would leave the sync set, and then nobody could take over
-	$cluster->pause_at($id, 'sync_begin');
 	kill('STOP', @standbys);
 	my $rival = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection($id), '-c', 'INSERT INTO t SELECT g FROM generate_series(1000, 600000) g' ],
 		'<', \'', '>&', \my $ignored);
 	$cluster->wait_until('WAL is written that standbys do not have',
 		sub { ($cluster->ask($id, 'SELECT min(pg_current_wal_flush_lsn() - flush_lsn) > 24000000 FROM pg_stat_replication') // '') eq 't' });
 	kill('KILL', $cluster->postmaster($id));
-	$cluster->node($id)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
 	kill('CONT', @standbys);
 	$rival->finish;
 	return;

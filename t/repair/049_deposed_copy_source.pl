@@ -20,6 +20,7 @@ my $cluster = PgraftCluster->new(
 	ha => 1,
 	nodes => 5,
 	conf => "wal_keep_size = 512MB\nmax_wal_senders = 16\nmax_replication_slots = 16\npgraft.synchronous_standbys = 2\n");
+$cluster->expect_failovers(silent => 3, switchover => 'any');
 $cluster->form;
 my $primary = $cluster->wait_primary;
 $cluster->query($primary, "
@@ -39,7 +40,7 @@ sub depose
 {
 	my ($row) = @_;
 
-	$cluster->freeze_workers(1);
+	$cluster->silence_primary('freeze_workers', primary => 1);
 	my $new = $cluster->wait_primary(not => 1);
 	$cluster->query($new, "INSERT INTO writes VALUES ('$row', 1)");
 	is($cluster->query(1, 'SELECT pg_is_in_recovery(), pgraft_is_primary()'), 'f|f', "$row: the deposed primary is out of recovery, and fenced");
@@ -52,7 +53,7 @@ sub restore
 	my ($what) = @_;
 
 	$cluster->thaw(1) if $cluster->{frozen}{1};
-	$cluster->settle($what);
+	$cluster->wait_stable(repair => 1);
 	first_is_primary();
 	$cluster->wait_replayed;
 	return;
@@ -67,7 +68,7 @@ sub first_is_primary
 			$cluster->ask($now, 'SELECT pgraft_switchover(1)');
 			return 0;
 		});
-	$cluster->wait_synchronous(scalar $cluster->ids);
+	$cluster->wait_stable;
 	return;
 }
 
@@ -193,8 +194,7 @@ sub without_lease
 	$cluster->wait_streaming($id);
 	is($cluster->wait_primary, 1, 'the primary gets a lease when the cloned server returns');
 	$cluster->start_node($_) for @others;
-	$cluster->settle('without a lease');
-	$cluster->wait_replayed;
+	$cluster->wait_stable(repair => 1);
 	is($cluster->query($id, "SELECT count(*) FROM writes WHERE name = 'without'"), 1, 'the cloned server has the row from the time without a lease');
 	return;
 }

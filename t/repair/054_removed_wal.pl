@@ -31,7 +31,7 @@ for my $id (1 .. 3)
 	system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{$id});
 }
 $cluster->query(1, 'CREATE TABLE t (n int)');
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 
 # ----------------------------------------------------------------
 # a segment that is only away for a moment
@@ -41,7 +41,7 @@ my $segment = take_segment_away();
 $cluster->start_run(3);
 $cluster->wait_until('the primary refuses the segment', sub { $cluster->said(3) =~ /requested WAL segment $segment has already been removed/ });
 rename("$directory/$segment", "$data{1}/pg_wal/$segment") or die "could not rename: $!";
-$cluster->wait_counting(1, 3);
+$cluster->wait_stable(primary => 1, standbys => [3]);
 unlike($cluster->said(3), qr/Cloning/, 'a server that was refused once is not cloned');
 ok($cluster->wait_until('server 3 is a standby', sub { ($cluster->ask(3, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'standby' }), 'a server that was refused once remains a standby');
 
@@ -54,7 +54,7 @@ append_to_file("$data{1}/postgresql.auto.conf", "lc_messages = 'C.UTF-8'\n");
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{1});
 $cluster->stop_run(3, 'TERM');
 system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{3}, '-l', "$directory/alone.log");
-$cluster->wait_counting(1, 3);
+$cluster->wait_stable(primary => 1, standbys => [3]);
 $segment = take_segment_away();
 system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{3}, '-l', "$directory/alone.log");
 
@@ -63,7 +63,7 @@ $cluster->wait_until('the primary refuses the segment in its language', sub { sl
   if $cluster->query(1, "SELECT short_desc FROM pg_settings WHERE name = 'port'") =~ /^Setzt/;
 $cluster->wait_until('the server has to be cloned', sub { ($cluster->ask(3, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'reclone' });
 rename("$directory/$segment", "$data{1}/pg_wal/$segment") or die "could not rename: $!";
-$cluster->wait_counting(1, 3);
+$cluster->wait_stable(primary => 1, standbys => [3]);
 $cluster->wait_until('server 3 follows again', sub { ($cluster->ask(3, "SELECT own_role = 'standby' AND failure IS NULL FROM pg_stat_pgraft_ha") // '') eq 't' });
 pass('a server whose WAL is available again follows without a clone');
 
@@ -82,7 +82,7 @@ $cluster->wait_until(
 	});
 $cluster->query(1, 'INSERT INTO t VALUES (4)');
 $cluster->start_run(3);
-$cluster->wait_counting(1, 3);
+$cluster->wait_stable(primary => 1, standbys => [3]);
 like($cluster->said(3), qr/has removed WAL that this server needs.*cannot follow.*Cloning/s, 'a server whose WAL is gone is cloned');
 $cluster->wait_until('server 3 has all rows', sub { ($cluster->ask(3, 'SELECT max(n) FROM t') || 0) == 4 });
 is($cluster->query(3, "SELECT current_setting('port') || ' ' || own_role FROM pg_stat_pgraft_ha"), "$port{3} standby", 'the cloned server is a standby with its own settings');

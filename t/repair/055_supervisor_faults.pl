@@ -15,6 +15,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 set_up('supervised');
+$cluster->expect_failovers(crash => 1);
 %data = map { $_ => "$directory/new place/data$_" } 1 .. 3;
 my ($status, $init) = pgraftctl('init', member_options(1), '--cluster-id', 'another');
 my ($command) = $init =~ /^  (pgraftctl join .*)$/m;
@@ -27,7 +28,7 @@ for my $id (2, 3)
 }
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile='$data{1}.superuser.pgpass'";
 $cluster->query(1, 'CREATE TABLE t (n int)');
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 
 # ----------------------------------------------------------------
 # a query that hangs
@@ -74,7 +75,7 @@ is($status, 1, 'a server without its data cannot be started');
 ($command) = $error =~ /hint: If the data of this member was lost, copy it from the primary with: (pgraftctl join .*)$/m;
 ok($command, 'the error names the command that restores the data') or diag($error);
 is(system("$command >'$directory/join.log' 2>&1"), 0, 'and does') or diag(slurp_file("the named command restores the data"));
-$cluster->wait_counting(1, 3);
+$cluster->wait_stable(primary => 1, standbys => [3]);
 
 # ----------------------------------------------------------------
 # a clock that is set back

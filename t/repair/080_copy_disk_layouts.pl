@@ -16,6 +16,7 @@ use Test::More;
 
 die "PGRAFT_PRELOAD is not set: run the tests with make\n" if !$ENV{PGRAFT_PRELOAD};
 set_up('copy');
+$cluster->expect_failovers(crash => 1);
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass";
 
 # ----------------------------------------------------------------
@@ -42,7 +43,7 @@ while ($join->pumpable)
 }
 $join->finish;
 is($?, 0, 'a server joins although the primary has removed WAL during the copy') or diag($joined);
-$cluster->wait_counting(1, 2);
+$cluster->wait_stable(primary => 1, standbys => [2]);
 $cluster->wait_until('the slot for the copy goes', sub { $cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft_copy%'") eq '0' });
 pass('the slot for the copy is dropped when the member follows');
 
@@ -81,7 +82,7 @@ $cluster->query(1, "SELECT pg_replication_origin_create('publisher'), pg_replica
 for my $round ('first', 'second')
 {
 	succeeds([ 'rejoin', '--yes', '--force', '-D', $data{2} ], qr/Cloning.*Done/s, "$round copy");
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 }
 is($cluster->query(2, 'SELECT n FROM s'), 1, 'the copied member has the tablespace');
 is($cluster->query(2, "SELECT pg_replication_origin_progress('publisher', false) = '7/7'"), 't', 'the copied member knows how far the subscriptions of the primary are');
@@ -118,7 +119,7 @@ for my $moment ('while it copies', 'when the copy is complete')
 	eval { $run->finish };
 	like($out, qr/removing the old data first/, 'the old data is removed first') if $moment !~ /complete/;
 	$cluster->start_run(2);
-	$cluster->wait_counting(1, 2);
+	$cluster->wait_stable(primary => 1, standbys => [2]);
 	is($cluster->query(2, 'SELECT n FROM s'), 1, "killed $moment: server 2 is a member again");
 	is(readlink("$data{2}/pg_tblspc/$oid"), "$directory/space2", "killed $moment: the tablespace is in its old place");
 	$cluster->stop_run(2, 'TERM');
@@ -132,7 +133,7 @@ rename("$data{2}/$_", "$data{2}/pgsql_tmp.moving/$_") or die "could not rename: 
 symlink('/elsewhere/pg_wal', "$data{2}/pgsql_tmp.moving/pg_wal") or die "could not link: $!";
 isnt(system("pg_ctl start -s -w -D $data{2} -l $directory/half.log 2>$directory/half.err"), 0, 'a server does not start with partly exchanged data');
 $cluster->start_run(2);
-$cluster->wait_counting(1, 2);
+$cluster->wait_stable(primary => 1, standbys => [2]);
 unlike($cluster->said(2), qr/Cloning.*Cloning.*Cloning/s, 'a complete copy is not copied again');
 nothing_left();
 $cluster->stop_run(2, 'TERM');

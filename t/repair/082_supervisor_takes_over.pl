@@ -19,6 +19,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 set_up('takes_over');
+$cluster->expect_failovers(silent => 1);
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass";
 
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
@@ -27,7 +28,7 @@ for my $id (2, 3)
 	succeeds([ 'join', member_options($id), '--from', $from ], qr/Member $id/, "join of member $id");
 }
 $cluster->query(1, 'CREATE TABLE t (n int)');
-$cluster->all_follow;
+$cluster->wait_stable;
 
 # ----------------------------------------------------------------
 # servers that run
@@ -65,15 +66,16 @@ for my $id (2, 3)
 	$cluster->wait_until("server $id is started again", sub { ($cluster->postmaster($id) // $killed) != $killed && $cluster->ask($id, 'SELECT 1') });
 }
 pass('a server that was taken over is restarted after a kill');
-$cluster->all_follow;
+$cluster->wait_stable;
 $cluster->stop_run(3, 'TERM');
 $cluster->start_run(3);
-my $primary = $cluster->all_follow;
+my $primary = $cluster->wait_stable;
 
 # ----------------------------------------------------------------
 # silent, and not replaced
 # ----------------------------------------------------------------
 
+$cluster->set_timers(failover => 0);
 $cluster->query($primary, 'SELECT pgraft_pause()');
 $cluster->wait_until('all know of the pause', sub { !grep { $cluster->query($_, 'SELECT paused FROM pg_stat_pgraft_ha') ne 't' } 1 .. 3 });
 my $silent = $cluster->postmaster($primary);
@@ -84,8 +86,9 @@ $cluster->wait_until('the supervisor has no answer', sub { (() = $cluster->said(
 kill('CONT', @frozen);
 $cluster->wait_until('the silent primary works again', sub { ($cluster->ask($primary, 'SELECT pgraft_is_primary()') // '') eq 't' });
 is($cluster->postmaster($primary), $silent, 'a silent primary that was not replaced is not killed');
+$cluster->set_timers(failover => 'never');
 $cluster->query($primary, 'SELECT pgraft_resume()');
-$primary = $cluster->all_follow;
+$primary = $cluster->wait_stable;
 
 # ----------------------------------------------------------------
 # silent, and replaced
@@ -94,10 +97,9 @@ $primary = $cluster->all_follow;
 my $input = "SELECT 'connected';\n";
 my $client = IPC::Run::start([ 'psql', '-XAtq', '-d', "$from port=$port{$primary} dbname=postgres" ], '<', \$input, '>', \my $said, '2>', \my $error);
 $client->pump until $said =~ /connected/;
-$silent = $cluster->postmaster($primary);
-kill('STOP', $silent, children($silent));
+$cluster->silence_primary('freeze_all');
 my $since = time();
-my $new = wait_primary_but($primary);
+my $new = $cluster->wait_primary(not => $primary);
 $input .= "INSERT INTO t VALUES (1);\n";
 $client->pump_nb;
 $cluster->wait_until('the client is freed', sub { $client->pump_nb; $error =~ /closed the connection|connection to server was lost|could not receive/ });
@@ -105,15 +107,8 @@ note(sprintf 'after %.1f s', time() - $since);
 pass('the client of a frozen primary loses its connection');
 $client->kill_kill;
 like($cluster->said($primary), qr/does not answer and was replaced as the primary, killing it/, 'the supervisor reports that it kills the frozen primary');
-$cluster->wait_counting($new, $primary);
+delete $cluster->{frozen}{$primary};
+$cluster->wait_stable(primary => $new);
 pass('the frozen server becomes a standby');
 $cluster->stop_run($_, 'TERM') for grep({ $_ != $new } 1 .. 3), $new;
 done_testing();
-
-# psql would wait for a frozen server
-sub wait_primary_but
-{
-	my ($frozen) = @_;
-	my @others = grep { $_ != $frozen } 1 .. 3;
-	return $cluster->wait_until('there is another primary', sub { (grep { ($cluster->ask($_, 'SELECT pgraft_is_primary()') // '') eq 't' } @others)[0] });
-}

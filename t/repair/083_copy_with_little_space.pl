@@ -22,14 +22,14 @@ for my $id (2, 3)
 	succeeds([ 'join', member_options($id), '--from', $from ], qr/Member $id/, "join of member $id");
 }
 $cluster->query(1, 'CREATE TABLE t (n int); INSERT INTO t VALUES (1)');
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 
 # enough for one database of this size, and not for two
 append_to_file("$data{2}/conf.own", "# mine\n");
 my ($status, $out, $error) = with_space(20, 'rejoin', '--yes', '--force', '-D', $data{2});
 is($status, 0, 'a member is copied without space for two databases') or diag($error);
 like($error, qr/not enough space for two copies .* removing the old data first/, 'the old data is removed first');
-$cluster->wait_counting(1, 2);
+$cluster->wait_stable(primary => 1, standbys => [2]);
 is($cluster->ask(2, 'SELECT n FROM t'), 1, 'the copied member has the rows');
 ok(-e "$data{2}/conf.own", 'the copied member keeps its own files');
 
@@ -41,7 +41,7 @@ is($status, 1, 'a copy that cannot fit is refused');
 like($error, qr/does not fit into ".*data2".*needs \d+ MB\.  0 MB are free, and the old data takes \d+ MB/s, 'the error names the required and the free space');
 ok(-e "$data{2}/global/pg_control", 'a copy that does not fit removes no data');
 system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
-$cluster->wait_counting(1, 2);
+$cluster->wait_stable(primary => 1, standbys => [2]);
 
 # ----------------------------------------------------------------
 # the same under supervision
@@ -70,7 +70,7 @@ unlike($cluster->said(2), qr/Cloning/, 'run starts no copy that does not fit');
 $cluster->stop_run(2, 'TERM');
 unlink("$directory/run2.log");
 $cluster->start_run(2);
-$cluster->wait_counting(1, 2);
+$cluster->wait_stable(primary => 1, standbys => [2]);
 is($cluster->ask(2, 'SELECT max(n) FROM t'), 3, 'the server is copied when there is space');
 $cluster->stop_run(2, 'TERM');
 done_testing();

@@ -18,6 +18,7 @@ use Test::More;
 
 PgraftNamespaces->new;
 set_up('given_up');
+$cluster->expect_failovers(crash => 'any', operator => 3);
 my $containers = 0;
 $data{2} = "$directory/root/data";
 $data{1} = "$directory/disk/data";
@@ -25,7 +26,7 @@ plan skip_all => 'this machine allows no overlay file system' if !new_container(
 
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 succeeds([ 'join', member_options($_), '--from', $cluster->connection(1) ], qr/Member $_/, "join of member $_") for 2, 3;
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 lose_row();
 check_copy($_) for 1, 2;
 replace_container();
@@ -94,7 +95,7 @@ sub check_copy
 	my ($status, $said, $error) = pgraftctl('rejoin', '--yes', '-D', $data{$id});
 	is($status, 0, "member $id is repaired") or diag($said, $error);
 	$data{4} = ($said =~ /Keeping its data in "(.*before-epoch-\d+)"/)[0] // die "rejoin names no copy: $said";
-	$cluster->wait_counting(3, $id);
+	$cluster->wait_stable(primary => 3, standbys => [$id]);
 
 	$port{4} = free_port();
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{4}, '-o', "-p $port{4}", '-l', "$directory/copy$id.log");
@@ -114,7 +115,7 @@ sub replace_container
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{2}, '-l', "$directory/container.log");
 	$cluster->query(3, "SELECT pgraft_kv_put('key', 'value')");
 	is($cluster->wait_until('member 2 takes part', sub { $cluster->ask(2, "SELECT pgraft_kv_get('key')") }), 'value', 'the member works in a new container');
-	$cluster->wait_counting(3, 2);
+	$cluster->wait_stable(primary => 3, standbys => [2]);
 	is($cluster->query(3, $question), $incarnation, 'its membership is the same');
 	system_or_bail('pg_basebackup', '-D', "$directory/backup", '--no-sync', '-c', 'fast', '-X', 'none', '-d', $cluster->connection(2));
 	is(join(' ', glob("$directory/backup/*member*")), '', "a backup has none of the member's own files");
@@ -139,7 +140,7 @@ sub lose_during_copy
 {
 	my ($run, $said);
 
-	$cluster->wait_counting(3, 1, 2);
+	$cluster->wait_stable(primary => 3);
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 	my $release = $cluster->hold_copy($data{1},
 		sub { $run = IPC::Run::start([ 'pgraftctl', 'rejoin', '--yes', '--no-start', '-D', $data{1} ], '>&', \$said) });

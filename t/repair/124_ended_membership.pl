@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('ended');
+$cluster->expect_failovers(crash => 'any', operator => 1);
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass";
 my $roles = "SELECT status, detail, hint FROM pgraft_health WHERE check_name = 'login roles'";
 
@@ -27,7 +28,7 @@ done_testing();
 
 sub removed
 {
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	$cluster->query(1, 'SELECT pgraft_remove_node(3)');
 	$cluster->wait_until('member 3 has heard of its removal', sub { ($cluster->ask(3, 'SHOW pgraft.member_state') // '') =~ /worker=removed/ });
 	eventually(sub { $cluster->ask(1, $roles) }, qr/^warning.*pgraft_node3.*"DROP ROLE pgraft_node3"/, 'pgraft_health names the role that the removed member can log in with');
@@ -45,7 +46,7 @@ sub stolen
 {
 	my $sessions = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'thief'";
 
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	my @thieves = map {
 		IPC::Run::start([ 'psql', '-X', '-c', 'SELECT pg_sleep(600)', '-d',
 			"host=127.0.0.1 port=$port{$_} dbname=postgres user=pgraft_node3 passfile=$data{3}.pgpass application_name=thief" ], '>&', \my $said)
@@ -77,7 +78,7 @@ sub given_up
 {
 	my ($status, $said, $error);
 
-	$cluster->wait_counting(1, 2, 3);
+	$cluster->wait_stable(primary => 1);
 	stop($_) for 2, 3;
 	succeeds([ 'recover', '--yes', '-D', $data{1} ], qr/Done/, 'recover');
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");

@@ -13,6 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('redo');
+$cluster->expect_failovers(crash => 2);
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 for my $id (2, 3)
 {
@@ -42,7 +43,7 @@ sub diverge
 	my ($id) = @_;
 	my @others = grep { $_ != $id } 1 .. 3;
 
-	$cluster->wait_counting($id, @others);
+	$cluster->wait_stable(primary => $id, standbys => [@others]);
 	spread_checkpoint($id);
 	my $record = $cluster->query($id, "SELECT checkpoint_lsn - (checkpoint_lsn - '0/0') % (4 * 1024 * 1024) FROM pg_control_checkpoint()");
 	for my $other (@others)
@@ -52,11 +53,9 @@ sub diverge
 	}
 	my @senders = split /\n/, $cluster->query($id, 'SELECT pid FROM pg_stat_replication');
 	my $postmaster = $cluster->postmaster($id);
-	$cluster->hold_sync_set($id);
 	kill('STOP', @senders) == 2 or die 'could not stop the walsenders';
 	$cluster->query($id, 'SET synchronous_commit = local; INSERT INTO t VALUES (-1)');
 	kill('KILL', $postmaster, @senders);
-	$cluster->node($id)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
 	$cluster->wait_until('the killed postmaster has ended', sub { !kill(0, $postmaster) });
 	my $new = $cluster->wait_primary(not => $id);
 	$cluster->query($new, 'CHECKPOINT');
@@ -87,7 +86,7 @@ sub repair
 	my ($id, $primary) = @_;
 
 	$cluster->start_run($id);
-	$cluster->wait_counting($primary, $id);
+	$cluster->wait_stable(primary => $primary, standbys => [$id]);
 	$cluster->wait_until('the repaired server answers', sub { $cluster->ask($id, 'SELECT 1') });
 	is($cluster->query($id, 'SELECT count(*) FROM t WHERE n < 0'), 0, 'the repaired server lacks the row that only it had');
 	return;

@@ -22,7 +22,7 @@ for my $id (2, 3)
 		[ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 		qr/Member $id/, "join of member $id");
 }
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 $cluster->query(1, 'CREATE TABLE t AS SELECT 42 AS n');
 $cluster->wait_until('server 3 has the table', sub { $cluster->ask(3, 'SELECT n FROM t') });
 
@@ -31,7 +31,7 @@ unlink(grep { /[0-9A-F]{24}$/ } glob("$data{3}/pg_wal/*")) or die "could not rem
 $cluster->start_run(3);
 $cluster->wait_until('the supervisor clones the server', sub { $cluster->said(3) =~ /Cloning/ });
 like($cluster->said(3), qr/older than the WAL that it has confirmed.*cannot follow, repairing it/s, 'the server and its supervisor say why');
-$cluster->wait_counting(1, 3);
+$cluster->wait_stable(primary => 1, standbys => [3]);
 is($cluster->wait_until('server 3 answers', sub { $cluster->ask(3, 'SELECT n FROM t') }), 42, 'the new clone has the data');
 leftovers();
 wrong_configuration();
@@ -122,7 +122,7 @@ sub silent_copy
 	kill('CONT', $checkpointer);
 	$cluster->wait_until('the supervisor aborts the copy', sub { $cluster->said(3) =~ /has been silent/ });
 	kill('CONT', $sender);
-	$cluster->wait_counting(1, 3);
+	$cluster->wait_stable(primary => 1, standbys => [3]);
 	is($cluster->ask(3, 'SELECT n FROM t'), 42, 'the second attempt repairs the server');
 	unlike($cluster->said(3), qr/\d kB/, 'a log shows no progress');
 	$cluster->wait_until('the supervisor has seen the server follow', sub { slurp_file("$data{3}.pgraft/damage_copies") eq "1 1\n" });

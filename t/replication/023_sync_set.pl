@@ -17,14 +17,16 @@ use Time::HiRes qw(time usleep);
 
 my $common = "wal_keep_size = 256MB\npgraft.election_timeout = 1s\n";
 my $cluster = PgraftCluster->new(ha => 1, nodes => 2, name => 'two', conf => $common);
+$cluster->expect_failovers(crash => 2);
 $cluster->form;
 
 my $witness = $cluster->add_witness(3);
 two_members();
-$cluster->node($_)->stop('immediate') for $cluster->running;
+$cluster->shut_down;
 $witness->stop('immediate');
 
 $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'three', conf => $common);
+$cluster->expect_failovers(crash => 'any');
 $cluster->form;
 for my $id ($cluster->ids)
 {
@@ -35,7 +37,7 @@ for my $id ($cluster->ids)
 	unlike($names, qr/node$id\b/, "server $id would not wait for itself");
 }
 lost_row(0);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 $cluster->node($_)->stop('fast') for reverse $cluster->ids;
 for my $id ($cluster->ids)
 {
@@ -45,7 +47,6 @@ for my $id ($cluster->ids)
 $cluster->start_node($_) for $cluster->ids;
 $cluster->follows_or_rewound($_) for grep { $_ != $cluster->wait_primary } $cluster->ids;
 lost_row(1);
-$cluster->node($_)->stop('immediate') for $cluster->running;
 done_testing();
 
 # ----------------------------------------------------------------
@@ -84,8 +85,7 @@ sub two_members
 	$cluster->start_node($primary);
 	is($cluster->wait_primary(seconds => 20), $primary, 'the server that has everything is the primary again');
 	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'alone'"), 1, 'the primary has the commit that the standby lacked');
-	$cluster->follows_or_rewound($standby);
-	$cluster->wait_synchronous(2);
+	$cluster->wait_stable(repair => 1);
 	$cluster->kill_all($primary);
 	is($cluster->wait_primary(not => $primary, seconds => 20), $standby, 'once it has caught up, the standby is promoted');
 	is($cluster->query($standby, "SELECT count(*) FROM writes WHERE name = 'alone'"), 1, 'the promoted standby has the commit');
@@ -106,7 +106,6 @@ sub lost_row
 	my @receivers = map { $cluster->walreceiver($_) } @others;
 	my $session = $cluster->session($old);
 
-	$cluster->hold_sync_set($old);
 	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
 	$session->say("INSERT INTO writes VALUES ('lost $disabled', 1)");
 	my $acknowledged = $session->heard(qr/^INSERT 0 1/m, $disabled ? 10 : 2);

@@ -14,6 +14,7 @@ use Test::More;
 
 my @steps = qw(sync_begin sync_barrier sync_end);
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\npgraft.synchronous_standbys = 1\n");
+$cluster->expect_failovers(crash => 'any', switchover => 'any');
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
 $cluster->wait_writes($_, 20) for @writers;
@@ -26,7 +27,7 @@ for my $step (@steps)
 	member_removed($step);
 	$cluster->check_rows($step, map { $_->record } @writers);
 }
-$cluster->settle('in the end', map { $_->stop } @writers);
+$cluster->check_same_rows('in the end', map { $_->stop } @writers);
 done_testing();
 
 sub pause_all { my (@steps) = @_; $cluster->pause_at($_, @steps) for $cluster->running; return; }
@@ -61,7 +62,7 @@ sub wait_set
 	$cluster->wait_until(
 		"$what: one of the first servers is the primary",
 		sub { my $primary = $cluster->wait_primary; return $primary <= 3 || (($cluster->try_query(1, 'SELECT pgraft_switchover(1)', 60))[0] && 0); });
-	$cluster->wait_synchronous($n + 1);
+	$cluster->wait_stable;
 	$cluster->wait_writes($_, 10) for @writers;
 	return;
 }
@@ -121,7 +122,7 @@ sub setting_changed
 	pause_all();
 	$cluster->pause_at($leader);
 	$cluster->start_node($leader);
-	$cluster->settle("fewer standbys, before $step");
+	$cluster->wait_stable(repair => 1);
 	wait_set("fewer standbys, before $step", 1, 2);
 	return;
 }
@@ -147,7 +148,7 @@ sub standby_leaves
 	isnt($cluster->wait_primary(not => $old), $old, "a standby left, before $step: another server is primary");
 	$cluster->pause_at($old);
 	$cluster->start_node($old);
-	$cluster->settle("a standby left, before $step");
+	$cluster->wait_stable(repair => 1);
 	wait_set("the standby is back, $step", 2, 2);
 	want_standbys(1);
 	wait_set("one of two again, $step", 1, 2);
@@ -164,7 +165,7 @@ sub member_added
 	$cluster->join_member(4, conf => 'pgraft.failover_priority = ' . ($step eq 'sync_begin' ? 5 : 0) . "\n");
 	$cluster->wait_paused($step, $old);
 	primary_dies("a member was added, before $step", $old);
-	$cluster->settle("a member was added, before $step");
+	$cluster->wait_stable(repair => 1);
 	wait_set("a member was added, before $step", 1, 3);
 	return;
 }
@@ -179,7 +180,7 @@ sub member_removed
 	if ($old == 4)
 	{
 		$cluster->query(1, 'SELECT pgraft_switchover(1)');
-		$cluster->settle('before the removal');
+		$cluster->wait_stable(repair => 1);
 		$old = $cluster->wait_primary;
 	}
 	pause_all($step);
@@ -206,13 +207,12 @@ sub member_removed
 	# The view hides a removed member, so the set looks the same before the change as after it.
 	$cluster->wait_paused('sync_end', scalar $cluster->wait_primary);
 	pause_all();
-	$cluster->settle("a member was removed, before $step");
+	$cluster->wait_stable(repair => 1);
 	wait_set("a member was removed, before $step", 1, 2);
 	$old = $cluster->wait_primary;
 	$cluster->kill_all($old);
 	isnt($cluster->wait_primary(not => $old), $old, "a member was removed: the cluster does not wait for it after the change");
 	$cluster->start_node($old);
-	$cluster->follows_or_rewound($old);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable(repair => 1);
 	return;
 }

@@ -15,12 +15,13 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # nothing but slots keeps WAL; a half-open connection would last for minutes
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<'CONF');
 wal_keep_size = 0
 min_wal_size = 32MB
 max_wal_size = 64MB
 wal_sender_timeout = 10min
 CONF
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 for my $id ($cluster->ids)
 {
@@ -33,7 +34,6 @@ comes_back_after_failover();
 half_open();
 removed();
 too_few();
-$cluster->node($_)->stop('immediate') for $cluster->running;
 done_testing();
 
 sub slots
@@ -171,7 +171,7 @@ sub removed
 
 	my $offset = -s $cluster->node($primary)->logfile;
 
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->node($gone)->stop('fast');
 	$cluster->query($primary, "SELECT pgraft_remove_node($gone)");
 	for my $id ($primary, @others)

@@ -18,13 +18,13 @@ pgraft.election_timeout = 1s
 pgraft.synchronous_standbys = 2
 max_wal_size = 1GB
 CONF
+$cluster->expect_failovers(crash => 2);
 $cluster->form;
 wait_state(k => 2);
 strict();
 async_within();
 async_beyond();
 removed_in_strict();
-$cluster->node($_)->stop('immediate') for $cluster->running;
 done_testing();
 
 # The same setting on all, as an administrator should have it.

@@ -15,7 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # in mode strict, commits go on waiting for standbys that are silent
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 256MB\npgraft.election_timeout = 5s\npgraft.synchronous_mode = strict\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, timers => { silence => '2s', election => '5s' }, conf => "wal_keep_size = 256MB\npgraft.synchronous_mode = strict\n");
 $cluster->form;
 
 my $primary = $cluster->wait_primary;
@@ -27,7 +27,7 @@ $cluster->node($others[1])->stop('fast');
 $cluster->wait_until('the standby is missed',
 	sub { ($cluster->ask($primary, "SELECT state FROM pgraft_ha_member_list() WHERE node_id = $others[1]") // '') eq 'lagging' });
 $cluster->start_node($others[1]);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 
 $cluster->query($primary, "ALTER SYSTEM SET synchronous_standby_names = ''");
 $cluster->query($primary, 'SELECT pg_reload_conf()');
@@ -60,7 +60,7 @@ $impostor->finish;
 
 my $stopped_at = time();
 $cluster->node($others[1])->stop('fast');
-$cluster->wait_synchronous(2);
+$cluster->wait_stable;
 cmp_ok(time() - $stopped_at, '>=', 4, 'a standby that is away for the second time counts for an election timeout, too');
 done_testing();
 

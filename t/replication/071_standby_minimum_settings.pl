@@ -32,15 +32,16 @@ my %high = (
 my $left = "primary_slot_name = 'gone'\nprimary_conninfo = 'host=elsewhere hostaddr=192.0.2.1 port=1'\n" .
 	"recovery_end_command = '/no/such/command'\narchive_cleanup_command = '/no/such/command %r'\nwal_receiver_status_interval = 0\n";
 $left .= "promote_trigger_file = '/'\n" if `pg_config --version` =~ /^PostgreSQL 15/;
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n$left" . settings(%low));
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n$left" . settings(%low));
+$cluster->expect_failovers(crash => 4);
 $cluster->form;
 is($cluster->query($_, 'SHOW archive_cleanup_command'), '', "server $_ removes nothing from the archive") for $cluster->ids;
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 my ($acknowledged) = $cluster->try_query($cluster->wait_primary, "INSERT INTO writes VALUES ('confirmed', 1)", 5);
 ok($acknowledged, 'standbys confirm WAL at once, although wal_receiver_status_interval is 0');
 
-my $primary = raised_on_the_primary();
-$primary = primary_is_lost($primary);
+raised_on_the_primary();
+my $primary = primary_is_lost();
 lowered($_) for (grep { $_ != $primary } $cluster->ids), $primary;
 everywhere_in_force();
 my ($standby) = grep { $_ != $cluster->wait_primary } $cluster->ids;
@@ -99,15 +100,12 @@ sub raised_on_the_primary
 	$cluster->query($id, q{DO $$ BEGIN FOR i IN 1 .. 3000 LOOP EXECUTE 'CREATE TABLE many' || i || ' ()'; END LOOP; END $$});
 	wait_replayed($id, @others);
 	is($cluster->query($_, 'SELECT pg_get_wal_replay_pause_state()'), 'not paused', "server $_ replays") for @others;
-	return $id;
+	return;
 }
 
 sub primary_is_lost
 {
-	my ($old) = @_;
-
-	$cluster->wait_synchronous(3);
-	$cluster->kill9($old);
+	my $old = $cluster->kill_primary;
 	my $id = $cluster->wait_primary(not => $old);
 	is($cluster->query($id, 'SELECT count(*) FROM pg_prepared_xacts'), 10, 'the next primary has the prepared transactions');
 	$cluster->query($id, "COMMIT PREPARED 'p1'");

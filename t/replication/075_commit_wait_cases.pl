@@ -55,7 +55,7 @@ my %held = (
 	'CREATE DATABASE' => 'CREATE DATABASE made_%d STRATEGY file_copy',
 );
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 2, patient => 1, conf => "max_prepared_transactions = 10\nautovacuum = off\ncheckpoint_timeout = 1h\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 2, conf => "max_prepared_transactions = 10\nautovacuum = off\ncheckpoint_timeout = 1h\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } $cluster->ids;
@@ -94,7 +94,6 @@ for my $what (sort keys %free)
 is($cluster->query($primary, 'SELECT guarded FROM pg_stat_pgraft_ha'), 0, 'no session was ended while standbys confirm');
 
 my $receiver = $cluster->walreceiver($standby);
-$cluster->hold_sync_set($primary);
 kill('STOP', $receiver) == 1 or die 'could not stop the walreceiver';
 for my $what (sort keys %free)
 {

@@ -13,7 +13,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<'CONF');
 wal_level = logical
 hot_standby_feedback = on
 wal_receiver_status_interval = 1
@@ -21,6 +21,7 @@ max_wal_size = 32MB
 min_wal_size = 32MB
 wal_keep_size = 0
 CONF
+$cluster->expect_failovers(switchover => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 

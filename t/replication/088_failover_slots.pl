@@ -20,6 +20,7 @@ wal_level = logical
 wal_receiver_status_interval = 1
 primary_conninfo = 'dbname=postgres'
 CONF
+$cluster->expect_failovers(switchover => 1);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my ($standby, $away) = grep { $_ != $old } $cluster->ids;

@@ -20,7 +20,6 @@ wal_sender_timeout = 0
 autovacuum = off
 END
 $cluster->form;
-$cluster->wait_synchronous(3);
 my $primary = $cluster->wait_primary;
 my ($lost) = grep { $_ != $primary } $cluster->ids;
 
@@ -36,5 +35,4 @@ my ($acknowledged) = $cluster->try_query($primary, "INSERT INTO writes VALUES ('
 kill('CONT', $writer);
 ok($acknowledged, 'the commit ends without further writes of any client');
 like($cluster->query($primary, 'SHOW synchronous_standby_names'), qr/^ANY 1/, 'commits still wait for the other standby');
-$cluster->node($_)->stop('immediate') for $cluster->running;
 done_testing();

@@ -14,6 +14,7 @@ use Test::More;
 my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 1, name => 'majority', conf => "pgraft.synchronous_standbys = majority\nwal_keep_size = 256MB\n");
 my $numbers = 'SELECT wanted_sync_standbys, sync_standbys FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL';
 
+$cluster->expect_failovers(crash => 2);
 $cluster->form;
 $cluster->eventually_is(1, $numbers, '1|0', 'a single server wants one standby');
 for my $n (2 .. 5)
@@ -21,7 +22,7 @@ for my $n (2 .. 5)
 	my $k = int($n / 2);
 
 	$cluster->join_member($n);
-	$cluster->wait_synchronous($n);
+	$cluster->wait_stable;
 	$cluster->eventually_is($cluster->wait_primary, $numbers, "$k|$k", "$n servers wait for $k of the standbys");
 }
 my $primary = $cluster->wait_primary;
@@ -45,7 +46,7 @@ set($_, "pgraft.site = 'near'") for $primary, @standbys[ 2, 3 ];
 set($primary, 'pgraft.synchronous_site = same');
 $cluster->eventually_is($primary, $numbers, '1|1', 'members whose site never counts are left out');
 set($primary, 'pgraft.synchronous_site = DEFAULT');
-$cluster->wait_synchronous(5);
+$cluster->wait_stable;
 $cluster->eventually_is($primary, $numbers, '2|2', 'all five count again');
 
 $cluster->wait_voters(5);
@@ -54,7 +55,6 @@ $cluster->kill_all($_) for $primary, $standbys[0];
 my $new = $cluster->wait_primary(not => $primary);
 $cluster->query($new, "INSERT INTO writes VALUES ('after', 1)");
 is($cluster->query($new, 'SELECT count(*) FROM writes'), 2, 'commits go on after two losses at once, and no row is lost');
-$cluster->node($_)->stop('immediate') for $cluster->running;
 done_testing();
 
 sub set

@@ -13,6 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'wait', conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\n");
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $witness = $cluster->add_witness(4);
 my $second_witness = $cluster->add_witness(5);
@@ -44,14 +45,13 @@ $cluster->eventually_is($primary, "SELECT string_agg(sync_state, ' ') FROM pg_st
 kill('CONT', $checkpointer);
 waits_for($second, 'to more standbys');
 
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 block_reloads($_, "work_mem = '8MB\n") for $first, $second;
 $cluster->kill_all($primary);
 my $old = $primary;
 $primary = $cluster->wait_primary(not => $old);
 commits('after a failover', sprintf('ANY 1 ("node%d")', $first + $second - $primary));
 is($cluster->query($primary, 'SELECT count(*) FROM writes'), $rows, 'no row is lost');
-$_->stop('immediate') for $witness, $second_witness, map { $cluster->node($_) } $cluster->running;
 done_testing();
 
 # A directory in place of its temporary file keeps pgraft from writing its settings, as a full disk does.
@@ -82,22 +82,22 @@ sub commits
 	return;
 }
 
-# The primary's "pgraft ha" is stopped meanwhile, so the silent standby stays in the set.
+# Tests that a commit waits for this standby.
 sub waits_for
 {
 	my ($standby, $what) = @_;
-	my @stopped = ($cluster->worker_pid($primary, 'pgraft ha'), $cluster->walreceiver($standby));
+	my $receiver = $cluster->walreceiver($standby);
 	my $session = $cluster->session($primary);
 	my $waits = "SELECT wait_event FROM pg_stat_activity WHERE pid = $session->{pid}";
 
-	kill('STOP', @stopped);
+	kill('STOP', $receiver);
 	$session->say("INSERT INTO writes VALUES ('waits $standby', 1)");
 	$cluster->eventually_is($primary, $waits, 'SyncRep', "$what: a commit waits");
 	$cluster->eventually_is($primary,
 		"SELECT count(*) FROM pg_stat_replication WHERE application_name <> 'node$standby' AND flush_lsn < pg_current_wal_flush_lsn()",
 		0, "$what: no other standby lacks it");
 	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'waits $standby'"), 0, "$what: no other session sees it");
-	kill('CONT', reverse @stopped);
+	kill('CONT', $receiver);
 	ok($session->heard(qr/^INSERT 0 1/m, 20), "$what: it ends when the standby has it");
 	$rows++;
 	$session->end;

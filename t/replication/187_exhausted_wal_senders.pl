@@ -18,12 +18,13 @@ my @clients;
 END { local $?; $_->kill_kill(grace => 1) for @clients; }
 
 set_up('senders');
+$cluster->expect_failovers(crash => 2);
 succeeds([ 'init', member_options(1), '--no-start' ], qr/is the primary/, 'init');
 append_to_file("$data{1}/postgresql.conf", 'max_wal_senders = ' . SENDERS . "\nmax_replication_slots = 3\npgraft.election_timeout = 3s\n");
 system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 $cluster->wait_primary;
 add_member(2);
-$cluster->wait_counting(1, 2);
+$cluster->wait_stable(primary => 1, standbys => [2]);
 
 fill(1, 1);
 my $said = '';
@@ -36,13 +37,13 @@ $cluster->query(1, "SELECT pg_create_physical_replication_slot('other' || n) FRO
 add_member(3);
 like(slurp_file("$data{1}.log"), qr/pgraft ends walsender \d+: a member needs its place/, 'the log says why clients were ended');
 $cluster->query(1, "SELECT pg_drop_replication_slot('other' || n) FROM generate_series(1, 2) n");
-my $old = $cluster->all_follow;
+my $old = $cluster->wait_stable;
 my @standbys = grep { $_ != $old } 1 .. 3;
 
 fill($_, 0) for @standbys;
 system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$old});
 my $new = $cluster->wait_primary(not => $old);
-$cluster->wait_counting($new, grep { $_ != $new } @standbys);
+$cluster->wait_stable(primary => $new, standbys => [ grep { $_ != $new } @standbys ]);
 is(others($new), SENDERS - 1, 'the standby follows the new primary, and only one client had to go');
 done_testing();
 
@@ -94,7 +95,7 @@ sub reconnects
 	my $replaced = eval { $cluster->wait_until('the dead connection has the place', sub { $cluster->query($primary, $names) eq 'dead other other' }) };
 	kill('CONT', $receiver);
 	die $@ if !$replaced;
-	$cluster->wait_counting($primary, $id);
+	$cluster->wait_stable(primary => $primary, standbys => [$id]);
 	is($cluster->query($primary, $names), "node$id other other", 'a member takes the place of its own older connection');
 	return;
 }

@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 4,
+my $cluster = PgraftCluster->new(ha => 1, timers => { silence => '2s' }, nodes => 4,
 	conf => "wal_keep_size = 256MB\nwal_sender_timeout = 0\npgraft.synchronous_standbys = 1\npgraft.synchronous_mode = strict\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
@@ -21,7 +21,7 @@ my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 5);
 
 kill('STOP', $receiver{$spare});
-$cluster->wait_until('a silent standby has left the sync set', sub { $cluster->has_sync_set($primary, 3) });
+wait_sync_set('a silent standby has left the sync set', $first, $second);
 
 # the change that leaves out the first standby stays pending
 $cluster->pause_at($primary, 'sync_barrier');
@@ -35,12 +35,21 @@ $cluster->wait_until('a commit waits for the second standby',
 kill('CONT', $receiver{$spare});
 $cluster->pause_at($primary);
 
-$cluster->wait_until('the healthy standby replaces the silent one',
-	sub { $cluster->has_sync_set($primary, 2) && $cluster->ask($primary, 'SHOW synchronous_standby_names') =~ /node$spare/ });
+wait_sync_set('the healthy standby replaces the silent one', $spare);
 $cluster->wait_writes($writer, 5);
 is($cluster->query($primary, "SELECT state FROM pg_stat_replication WHERE application_name = 'node$second'"),
 	'streaming', 'the silent standby still has its connection');
 
 kill('CONT', @receiver{ $first, $second });
-$cluster->settle('in the end', $writer->stop);
+$cluster->check_same_rows('in the end', $writer->stop);
 done_testing();
+
+# Waits until commits wait for just these standbys, and no change is pending.
+sub wait_sync_set
+{
+	my ($what, @standbys) = @_;
+	my $names = join(', ', map { qq{"node$_"} } @standbys);
+
+	return $cluster->wait_until($what, sub {
+		$cluster->ask($primary, "SELECT 1 FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL AND current_setting('synchronous_standby_names') = 'ANY 1 ($names)'") });
+}

@@ -12,11 +12,11 @@ use PgraftCluster;
 use PgraftSession;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, network => 1, small => 1, patient => 1,
-	conf => "max_standby_streaming_delay = -1\nmax_prepared_transactions = 2\n");
+my $cluster = PgraftCluster->new(ha => 1, network => 1, small => 1, conf => "max_standby_streaming_delay = -1\nmax_prepared_transactions = 2\n");
+$cluster->expect_failovers(switchover => 'any');
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE rows (n integer); CREATE ROLE app LOGIN; GRANT SELECT ON rows TO app');
-$cluster->all_follow;
+$cluster->wait_stable;
 my $reader = $cluster->session(3, 'user=app');
 my $rows = 0;
 
@@ -116,7 +116,7 @@ sub given_position
 # The standby is cut off, and hears of no new primary.
 sub cut_off
 {
-	$cluster->all_follow;
+	$cluster->wait_stable;
 	$cluster->cut(3, 1, 2);
 	refused(q{pgraft_wait_replayed('200ms')}, qr/ERROR:  57P03.*follows no primary/s, 'a standby that is cut off times out, although it has everything');
 	refused(q{pgraft_wait_lsn('0/1', '200ms')}, qr/ERROR:  57P03/, 'it trusts no position either');
@@ -128,7 +128,7 @@ sub cut_off
 	$cluster->heal;
 	is(answer(), "CALL\n" . ++$rows . "\n", 'a call that began in the old epoch sees the commit of the new one');
 
-	$cluster->all_follow;
+	$cluster->wait_stable;
 	$cluster->query(1, 'SELECT pgraft_switchover(1)');
 	refused(q{pgraft_wait_replayed('1 min')}, qr/^CALL$/, 'a new primary answers before its first commit');
 	return;

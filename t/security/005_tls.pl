@@ -15,7 +15,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(patient => 1, nodes => 3, tls => 1);
+my $cluster = PgraftCluster->new(nodes => 3, tls => 1);
 $cluster->start;
 $cluster->form;
 $cluster->query(1, "SELECT pgraft_kv_put('over', 'tls')");

@@ -22,7 +22,7 @@ use constant { HEARTBEAT => 7, FAR_TERM => 1_000_000, DATED_TERM => 1 << 33, LAS
 $SIG{PIPE} = 'IGNORE';
 
 # a slow machine must not cause an election
-my $cluster = PgraftCluster->new(nodes => 3, tls => 1, conf => "pgraft.election_timeout = 10s\npgraft.heartbeat_interval = 100ms\n");
+my $cluster = PgraftCluster->new(nodes => 3, tls => 1, timers => { election => '10s' }, conf => "pgraft.heartbeat_interval = 100ms\n");
 $cluster->start;
 $cluster->form;
 $cluster->wait_converged;

@@ -15,6 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('ctl_strangers');
+$cluster->expect_failovers(crash => 'any');
 
 # a program that a shell would run, wherever it is called from
 my $mark = "$directory/executed";

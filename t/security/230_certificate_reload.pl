@@ -28,7 +28,7 @@ my %good = (crt => $own . $issuing . $policy, key => key_of('node1'), ca => $roo
 
 mount();
 symlink("data/$_", "$volume/$_") or die "could not make a link: $!" for keys %good;
-my $cluster = PgraftCluster->new(nodes => 1, patient => 1, conf => <<"CONF");
+my $cluster = PgraftCluster->new(nodes => 1, conf => <<"CONF");
 pgraft.ssl_cert_file = '$volume/crt'
 pgraft.ssl_key_file = '$volume/key'
 pgraft.ssl_ca_file = '$volume/ca'

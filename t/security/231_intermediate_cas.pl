@@ -16,6 +16,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('ha_certificates');
+$cluster->expect_failovers(crash => 1);
 my $root = authority('root');
 my %issuers = map { $_ => authority($_, by => 'root') } 'east', 'west';
 my %files = map { $_ => "$directory/certificates$_" } 1 .. 3;
@@ -38,7 +39,7 @@ install(3, by => 'west');
 my ($status, undef, $warnings) = pgraftctl('join', options(3), @from);
 is($status, 0, 'join with another intermediate CA') or diag($warnings);
 like($warnings, qr/warning: the primary has revocation lists/, 'join reminds of the revocation list');
-$cluster->wait_counting(1, 2, 3);
+$cluster->wait_stable(primary => 1);
 refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*"hostssl".*taken back/s,
 	'config set ssl=off with hostssl rules');
 is($cluster->ask(1, 'SHOW ssl'), 'on', 'that change is taken back');

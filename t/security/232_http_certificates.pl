@@ -23,7 +23,7 @@ put_file("$files/root", $root);
 put_file("$files/ca", "\xEF\xBB\xBF" . ($issuing . $root) =~ s/\n/\r\n/gr);
 put_file("$files/crl", as_der(revocation_list('issuing', until => 50 * DAY)));
 install(until => 200 * DAY);
-my $cluster = PgraftCluster->new(ha => 1, small => 1, http => 1, nodes => 1, patient => 1, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, http => 1, nodes => 1, conf => <<"CONF");
 pgraft.ssl_cert_file = '$files/crt'
 pgraft.ssl_key_file = '$files/key'
 pgraft.ssl_ca_file = '$files/ca'

@@ -14,7 +14,6 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $cluster = PgraftCluster->new(
-	patient => 1,
 	disk_faults => 1,
 	conf => "pgraft.heartbeat_interval = 100ms\n"
 	  . "pgraft.snapshot_interval = 1000000\npgraft.max_log_entries = 1000000\n");

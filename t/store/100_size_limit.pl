@@ -14,7 +14,6 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftCluster->new(
-	patient => 1,
 	conf => "pgraft.max_store_size = 4MB\npgraft.request_timeout = 20s\npgraft.snapshot_interval = 2000\n");
 $cluster->start;
 $cluster->form;

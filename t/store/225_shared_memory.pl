@@ -22,7 +22,7 @@ my $values = q{SELECT count(*) FROM generate_series(1, 56) i WHERE pgraft_kv_get
 my ($shared) = `df -Pm /dev/shm` =~ /^\S+\s+(\d+)\s/m;
 my $former = max(8, min(1024 / 8, int($shared / 2)));
 my $default = min(48, $former);
-my $cluster = PgraftCluster->new(patient => 1, conf => "pgraft.request_timeout = 60s\n");
+my $cluster = PgraftCluster->new(conf => "pgraft.request_timeout = 60s\n");
 my %machine = (LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so", PGRAFT_MEMORY_MB => 1024);
 $cluster->{environment}{$_} = \%machine for 1 .. 3;
 

@@ -2,6 +2,7 @@
 
 # The time of leases on real servers: none ends early, and each ends.  Leases survive elections,
 # restarts and snapshots.  A full store renews and releases them.  They need the cluster's level.
+# Runs alone: leases last for 2 s.
 # Takes 20 s.
 
 use strict;
@@ -13,7 +14,7 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 use constant TTL => 2;    # seconds: the shortest, at the default election timeout
 
-my $cluster = PgraftCluster->new(small => 1, conf => "pgraft.hold_level = on\npgraft.max_store_size = 1MB\npgraft.request_timeout = 60s\n");
+my $cluster = PgraftCluster->new(timers => { election => '1s' }, small => 1, conf => "pgraft.hold_level = on\npgraft.max_store_size = 1MB\npgraft.request_timeout = 60s\n");
 $cluster->start;
 $cluster->form;
 

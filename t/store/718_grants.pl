@@ -16,7 +16,7 @@ use Test::More;
 # what three roles get from pgraft_kv_exists, pgraft_kv_get and the view
 use constant RIGHTS => 'app: t own own | direct: t secret own,secret | nobody: t 42501 42501';
 
-my $cluster = PgraftCluster->new(small => 1, patient => 1, conf => "pgraft.max_store_size = 1MB\npgraft.request_timeout = 60s\n");
+my $cluster = PgraftCluster->new(small => 1, conf => "pgraft.max_store_size = 1MB\npgraft.request_timeout = 60s\n");
 $cluster->start;
 $cluster->form;
 my $leader = $cluster->wait_leader;

@@ -12,11 +12,12 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(switchover => 8);
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 
 for my $round (1 .. 4)
 {
@@ -30,8 +31,7 @@ for my $round (1 .. 4)
 		"round $round: the switchover back is accepted",
 		sub { ($cluster->ask($third, "SELECT pgraft_switchover($old)") // '') eq $old });
 	is($cluster->wait_primary, $old, "round $round: server $old is the primary again at once");
-	$cluster->wait_streaming($target);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 }
 for my $id ($cluster->ids)
 {

@@ -25,7 +25,7 @@ echo "\$PGRAFT_OLD_ROLE>\$PGRAFT_ROLE \$PGRAFT_EPOCH \$PGRAFT_NAME \$PGRAFT_PRIM
 SH
 
 # a command that hangs is left to the test until it says otherwise
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<"CONF");
 wal_keep_size = 512MB
 pgraft.on_role_change = 'exec sh $directory/hook.sh'
 pgraft.on_role_change_timeout = 1h
@@ -46,6 +46,7 @@ END
 # each role, in its order
 # ----------------------------------------------------------------
 
+$cluster->expect_failovers(crash => 1, switchover => 6);
 $cluster->form;
 my %port = map { $_ => $cluster->node($_)->port } 1 .. 3;
 wait_told(1, '>primary');
@@ -68,8 +69,7 @@ wait_told(2, 'standby>primary');
 is(told(1, -2), 'primary>demoting 1 node1 ', 'the old primary runs the command for the role demoting');
 is(told(1), "demoting>standby 2 node1 $port{2}", 'the old primary runs the command for the role standby');
 is(told(2), "standby>primary 2 node2 $port{2}", 'the new primary runs the command for the role primary');
-$cluster->wait_streaming($_) for 1, 3;
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 is(told(3), ">standby 1 node3 $port{1}", 'the third server runs the command only for its first role');
 $cluster->eventually_logs(2, qr/command of "pgraft.on_role_change" for role primary succeeded/,
 	'the log says that the command ended');
@@ -82,7 +82,7 @@ $cluster->eventually_logs(2, qr/command of "pgraft.on_role_change" for role prim
 wait_log(2, qr/the checkpoint after the promotion is complete/, 'that the promotion is complete');
 wait_ended($_, 'standby') for 1, 3;
 append_to_file("$directory/hang", '');
-$cluster->kill9(2);
+$cluster->kill_primary;
 my $new = $cluster->wait_primary(not => 2);
 is($cluster->query($new, "INSERT INTO writes VALUES ('while it hangs', 1) RETURNING value"), 1, 'another server is the primary');
 wait_told($new, 'standby>primary');
@@ -92,7 +92,7 @@ $cluster->start_node(2);
 # even a query can leave WAL that only the killed server has; "rewind" may be told first then
 wait_told(2, $cluster->follows_or_rewound(2) eq 'rewind' ? '>standby' : 'primary>standby');
 wait_hanging(2);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 pass('a killed primary is told when it has become a standby');
 
 my ($target) = grep { $_ != $new && $_ != 2 } 1 .. 3;
@@ -121,7 +121,7 @@ end_hanging($_) for grep { is_hanging($_) } 1 .. 3;
 # ----------------------------------------------------------------
 
 set('pgraft.on_role_change_timeout', '2s');
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 append_to_file("$directory/hang", '');
 my $old = $cluster->wait_primary;
 unlink("$directory/pids.$new");
@@ -133,8 +133,7 @@ wait_told($old, '>standby');
 unlink("$directory/hang");
 append_to_file("$directory/fail", '');
 set('pgraft.on_role_change_timeout', '1h');
-$cluster->wait_streaming($old);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 switchover($old, 'a switchover with a command that fails');
 wait_log($old, qr/command of "pgraft.on_role_change" for role primary failed with exit code 7/, 'that it failed');
 $cluster->wait_streaming($new);
@@ -149,13 +148,13 @@ wait_told($new, 'demoting>standby');
 wait_ended($new, 'standby');
 my $before = () = all_told($new);
 set('pgraft.on_role_change', '');
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 switchover($new, 'a switchover without a command');
 $cluster->wait_streaming($old);
 $cluster->wait_primary(not => $old);
 wait_ended($new, 'primary');
 set('pgraft.on_role_change', "exec sh $directory/hook.sh");
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 switchover($old, 'a switchover with a command after one without');
 wait_told($new, 'demoting>standby', $before);
 like((all_told($new))[$before], qr/^primary>demoting/, 'the previous role is known although no command ran for it');

@@ -13,14 +13,14 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3);
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3);
 my $scheduled = q{SELECT coalesce(scheduled_target::text, 'any') FROM pg_stat_pgraft_ha WHERE scheduled_at > now()};
+$cluster->expect_failovers(crash => 1, switchover => 3);
 $cluster->form;
 wishes();
 comes_true();
 cancelled_by_others();
 paused();
-$cluster->node($_)->stop('immediate') for $cluster->running;
 done_testing();
 
 # What every server shows, '' = nothing is scheduled
@@ -78,7 +78,7 @@ sub comes_true
 	my $primary = $cluster->wait_primary;
 	my ($target, $other) = grep { $_ != $primary } $cluster->ids;
 
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->query($other, "SELECT pgraft_switchover($target, now() + interval '2 seconds')");
 	is($cluster->wait_primary(not => $primary, seconds => 60), $target, 'the target is promoted at the scheduled time');
 	is($cluster->query($target, 'SELECT reason FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 'switchover', 'the history shows a switchover');
@@ -86,7 +86,7 @@ sub comes_true
 	$cluster->wait_streaming($primary);
 
 	# without a target, to whoever has everything first
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	my $next = $cluster->query($other, 'SELECT pgraft_switchover()');
 	isnt($next, $target, 'a switchover without a target takes another member');
 	is($cluster->wait_primary, $next, 'the chosen member is the primary');
@@ -99,13 +99,12 @@ sub cancelled_by_others
 	my $primary = $cluster->wait_primary;
 	my ($target, $other) = grep { $_ != $primary } $cluster->ids;
 
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->query($other, "SELECT pgraft_switchover($other, now() + interval '1 hour')");
 	wait_scheduled($other, 'a switchover is scheduled');
 	is($cluster->query($target, "SELECT pgraft_switchover($target)"), $target, 'another switchover happens before the scheduled time');
 	wait_scheduled('', 'a manual switchover cancels the schedule');
-	$cluster->wait_streaming($_) for grep { $_ != $target } $cluster->ids;
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->query($other, "SELECT pgraft_switchover($other, now() + interval '1 hour')");
 	$cluster->kill_all($target);
 	$cluster->wait_primary(not => $target, seconds => 60);

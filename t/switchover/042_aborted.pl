@@ -12,7 +12,10 @@ use IPC::Run;
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, timers => { election => '1s' }, nodes => 3, conf => "wal_keep_size = 512MB\n");
+
+# after an aborted switchover the old primary may restart while it is assigned, which counts as a crash
+$cluster->expect_failovers(crash => 2, switchover => 2, not_promoted => 1, silent => 1);
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
@@ -40,7 +43,7 @@ ok($session->heard(qr/ERROR:  55000: the switchover was given up/, 60), 'a switc
 kill('CONT', $receiver);
 is(epoch($old), $epoch, 'a switchover that is given up does not begin a new epoch');
 is($cluster->query($old, 'SELECT refused FROM pg_stat_pgraft_ha'), $refused, 'the primary refused no statement during the switchover');
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 
 # ----------------------------------------------------------------
 # the target dies when the primary has stopped
@@ -59,7 +62,7 @@ $cluster->wait_writes($writer, 20);
 $cluster->pause_at($target);
 $session->end;
 $cluster->start_node($target);
-$cluster->settle('after the target had died');
+$cluster->wait_stable(repair => 1);
 
 # ----------------------------------------------------------------
 # the target lives and is not promoted
@@ -77,7 +80,7 @@ cmp_ok(epoch($new), '>', $epoch + 1, "when the target is not promoted server $ne
 $cluster->wait_writes($writer, 20);
 $cluster->pause_at($target);
 $session->end;
-$cluster->settle('after the target was not promoted');
+$cluster->wait_stable(repair => 1);
 
 # ----------------------------------------------------------------
 # the primary dies before its word
@@ -86,6 +89,9 @@ $cluster->settle('after the target was not promoted');
 $old = $cluster->wait_primary;
 ($target, $third) = grep { $_ != $old } $cluster->ids;
 $epoch = epoch($old);
+
+# during a switchover, a primary whose connections break counts only as silent
+$cluster->set_timers(failover => 0);
 $cluster->pause_at($old, 'drained');
 my $ctl = IPC::Run::start([ 'pgraftctl', 'switchover', '--yes', '-h', $cluster->node($old)->host, '-p', $cluster->node($old)->port, $target ],
 	'<', \'', '>&', \my $said);
@@ -105,7 +111,7 @@ like($said, $new == $target ? qr/^Done: member $target is the primary/m : qr/mem
 is($ctl->result(0), $new == $target ? 0 : 1, 'the exit status of pgraftctl says whether the target is the primary');
 $cluster->pause_at($old);
 $cluster->start_node($old);
-$cluster->settle('in the end', $writer->stop);
+$cluster->check_same_rows('in the end', $writer->stop);
 done_testing();
 
 sub epoch

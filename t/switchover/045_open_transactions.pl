@@ -12,7 +12,8 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 2, switchover => 3);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 $cluster->query($primary, 'CREATE TABLE open_rows (n int, t text)');
@@ -36,7 +37,7 @@ for my $round (1 .. 3)
 	ok($switch->heard(qr/^to $target$/m, 60), "round $round: switchover to server $target in spite of open transactions")
 	  or diag($switch->{out});
 	$_->end for $switch, @open;
-	$cluster->settle("round $round");
+	$cluster->wait_stable(repair => 1);
 	$primary = $cluster->wait_primary;
 }
 
@@ -65,5 +66,5 @@ $cluster->start_node($_) for $cluster->ids;
 ok($cluster->wait_primary, 'there is a primary again');
 unlike(slurp_file($cluster->node($primary)->logfile, $logged), qr/older than the WAL that it has confirmed/, 'no server is mistaken for a restored backup');
 $session->end;
-$cluster->settle('in the end');
+$cluster->wait_stable(repair => 1);
 done_testing();

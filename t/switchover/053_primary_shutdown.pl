@@ -15,13 +15,14 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # half of the time is what members wait for the last WAL
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "pgraft.election_timeout = 8s\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, timers => { election => '8s' });
+$cluster->expect_failovers(crash => 4);
 $cluster->form;
 my $writer = $cluster->start_sql_writer('shutdown');
 
 for my $round (1 .. 3)
 {
-	my $old = $cluster->wait_primary;
+	my $old = $cluster->wait_stable;
 	my $session = $cluster->session($old);
 
 	$cluster->wait_writes($writer, 20);
@@ -32,7 +33,6 @@ for my $round (1 .. 3)
 	$cluster->wait_writes($writer, 20);
 	$cluster->start_node($old);
 	is($cluster->follows_or_rewound($old), 'standby', 'the old primary follows the new one without a rewind');
-	$cluster->wait_synchronous(3);
 	$session->end;
 }
 
@@ -44,7 +44,7 @@ my $old = $cluster->wait_primary;
 my $checkpointer = $cluster->query($old, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
 
 # in the middle of a checkpoint it would be stopped with locks that others need
-$cluster->wait_promoted($old);
+$cluster->wait_stable(primary => $old);
 kill('STOP', $checkpointer) == 1 or die 'could not stop the checkpointer';
 kill('INT', $cluster->node($old)->{_pid});
 my $new = $cluster->wait_primary(not => $old, seconds => 60);
@@ -59,7 +59,7 @@ $cluster->start_node($old);
 # ----------------------------------------------------------------
 
 # a demotion is such a start, too
-$cluster->settle('before the crash');
+$cluster->wait_stable(repair => 1);
 my ($standby) = grep { $_ != $cluster->wait_primary } $cluster->ids;
 my $node = $cluster->node($standby);
 my $data = abs_path($node->data_dir);
@@ -78,6 +78,6 @@ $cluster->wait_until('the server has stopped', sub { !-e "$data/postmaster.pid" 
 pass('a server stops although its recovery has not begun');
 $node->{_pid} = undef;
 $cluster->start_node($standby);
-$cluster->settle('in the end', $writer->stop);
+$cluster->check_same_rows('in the end', $writer->stop);
 is($cluster->query($cluster->wait_primary, "SELECT count(*) FROM writes WHERE name = 'open'"), 0, 'a transaction that was open at the shutdown is not committed');
 done_testing();

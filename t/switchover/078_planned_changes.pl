@@ -15,6 +15,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 256MB\n");
+$cluster->expect_failovers(crash => 2);
 $cluster->form;
 smart_shutdown();
 paused_shutdown();
@@ -61,7 +62,7 @@ sub smart_shutdown
 	$session->end;
 	$cluster->start_node($old);
 	is($cluster->follows_or_rewound($old), 'standby', 'the old primary follows without a rewind');
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	return;
 }
 
@@ -92,7 +93,7 @@ sub paused_shutdown
 	$cluster->wait_until('the cluster is no longer paused',
 		sub { grep { defined $cluster->ask($_, 'SELECT pgraft_resume()') } $cluster->ids });
 	$cluster->wait_primary;
-	$cluster->settle('after the pause');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 

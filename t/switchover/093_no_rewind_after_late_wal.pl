@@ -12,7 +12,8 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, patient => 1);
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3);
+$cluster->expect_failovers(switchover => 2);
 $cluster->form;
 
 for my $round (1 .. 2)
@@ -31,7 +32,7 @@ for my $round (1 .. 2)
 	ok($session->heard(qr/^$target$/m, 30), "server $target takes over");
 	$session->end;
 	is($cluster->follows_or_rewound($old), 'standby', "server $old follows without a rewind");
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 }
 
 my $primary = $cluster->wait_primary;

@@ -11,9 +11,10 @@ use Cwd qw(abs_path);
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\npgraft.stall_timeout = 10min\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\n");
 
 $cluster->make_disk(1, $cluster->node(1), abs_path($cluster->node(1)->data_dir) . '/pg_wal');
+$cluster->expect_failovers(disk_hangs => 1);
 $cluster->form;
 set(2, 'pgraft.failover_priority = 100');
 my $writer = $cluster->start_sql_writer('w');
@@ -26,8 +27,7 @@ $cluster->wait_writes($writer, 20);
 is($cluster->query(1, 'SELECT epoch, accepts_writes FROM pg_stat_pgraft_ha'), '1|t', 'the primary continues when its disk returns');
 
 # half the time after which the switchover was given up
-set(1, 'pgraft.stall_timeout = 4s');
-$cluster->wait_until('the primary has the stall timeout', sub { $cluster->query(1, 'SELECT stall_timeout FROM pg_stat_pgraft_ha') == 4000 });
+$cluster->set_timers(stall => '4s');
 begin_switchover();
 ok($operator->heard(qr/^3$/m, 60), 'after the stall timeout the switchover ends at its target') or diag($operator->{out});
 is($cluster->query(3, 'SELECT max(epoch), pgraft_is_primary() FROM pgraft_history'), '2|t', 'no other member was the primary in between');
@@ -41,7 +41,7 @@ done_testing();
 sub begin_switchover
 {
 	$cluster->wait_writes($writer, 20);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	$cluster->disk(1, stall => 1);
 	$cluster->wait_until('a flush hangs', sub { $cluster->disk_count(1, 'waiting') > 0 });
 	$operator->say('SELECT pgraft_switchover(3)');

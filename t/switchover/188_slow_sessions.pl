@@ -14,14 +14,15 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "fsync = on\nwal_keep_size = 512MB\n");
 
 # this disk has the data directory and the consensus directory
 $cluster->make_disk(1, $cluster->node(1), abs_path(dirname($cluster->node(1)->data_dir)));
+$cluster->expect_failovers(switchover => 2);
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 
 my $syncs = $cluster->disk_count(1, 'syncs');
 $cluster->wait_writes($writer, 20);
@@ -51,12 +52,12 @@ sub switch_over
 	is($cluster->wait_primary, $old, "$what: server $old is the primary");
 	is($cluster->ask($target, "SELECT pgraft_switchover($target)", 60), $target, "$what: the switchover ends at its target");
 	$heal->();
-	$cluster->settle($what);
+	$cluster->wait_stable(repair => 1);
 	is($cluster->query($target, 'SELECT reason FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
 		'switchover', "$what: the history has a switchover");
 	like(slurp_file($log, $logged), qr/the primary has stopped for the switchover.*pgraft demotes this server/s,
 		"$what: the old primary hands over before it demotes itself");
 	$cluster->wait_writes($writer, 20);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	return;
 }

@@ -9,7 +9,8 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(switchover => 2);
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 my $stopped;
@@ -19,7 +20,7 @@ END { kill('CONT', $stopped) if $stopped; }
 for my $process (qw(checkpointer postmaster))
 {
 	$cluster->wait_writes($writer, 20);
-	$cluster->wait_synchronous(3);
+	$cluster->wait_stable;
 	my $old = $cluster->wait_primary;
 	my ($target) = grep { $_ != $old } $cluster->ids;
 
@@ -32,7 +33,7 @@ for my $process (qw(checkpointer postmaster))
 		'switchover', "stopped $process: the history has a switchover");
 	kill('CONT', $stopped);
 	undef $stopped;
-	$cluster->settle("stopped $process");
+	$cluster->wait_stable(repair => 1);
 }
 $cluster->wait_writes($writer, 20);
 $cluster->check_rows('in the end', $writer->stop);

@@ -14,9 +14,8 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # without synchronous standbys, only the handover keeps a commit from being acknowledged
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<"CONF");
 shared_preload_libraries = '$ENV{PGRAFT_PRELOAD}/pgraft_late_commit, pgraft'
-pgraft.stall_timeout = 10min
 wal_keep_size = 512MB
 wal_writer_delay = 10s
 CONF
@@ -25,6 +24,7 @@ my %late;
 my $hold = $cluster->node(1)->data_dir . '/late';
 
 $cluster->make_disk(1, undef, abs_path($cluster->node(1)->data_dir) . '/base');
+$cluster->expect_failovers(switchover => 1);
 $cluster->form;
 $cluster->query(1, 'ALTER DATABASE postgres SET synchronous_commit = off');
 $cluster->node(1)->append_conf('postgresql.conf', "pgraft.synchronous_mode = async\n");

@@ -12,10 +12,10 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, small => 1, patient => 1, nodes => 3, conf => <<'CONF');
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => <<'CONF');
 max_standby_streaming_delay = -1
-pgraft.stall_timeout = 10min
 CONF
+$cluster->expect_failovers(switchover => 2);
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE t AS SELECT generate_series(1, 1000) id');
 
@@ -28,8 +28,7 @@ $cluster->wait_until('the target replays the removal of the rows',
 kill('CONT', $worker);
 ok($call->heard(qr/^2$/m, 60), 'the call returns the new primary');
 $call->end;
-$cluster->settle('after the switchover');
-$cluster->wait_synchronous(3);
+$cluster->wait_stable(repair => 1);
 
 ($call, $worker) = begin_switchover(2, 3, 'SELECT pgraft_switchover(3), (SELECT count(*) FROM t)');
 is($cluster->query(3, "SELECT backend_xmin IS NOT NULL FROM pg_stat_activity WHERE pid = $call->{pid}"),

@@ -4,6 +4,7 @@
 # faults of each kind lose no data.  If the guard against false acknowledgements or the
 # fence is off, the test detects the failure.  If a run is ended from outside, no server
 # stays behind, not even a frozen one.
+# Runs alone: it has the product's timeouts.
 # Takes 95 s.
 
 use strict;

@@ -12,7 +12,8 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 50);
@@ -55,5 +56,5 @@ $cluster->wait_streaming($standby);
 pass('the standby starts with an incomplete segment and follows');
 like(slurp_file($node->logfile, $logged), qr/set WAL segment "pg_wal\/$timeline\w{16}" aside/, 'the log reports that the incomplete segment was set aside');
 $cluster->start_node($old);
-$cluster->settle('in the end', $writer->stop);
+$cluster->check_same_rows('in the end', $writer->stop);
 done_testing();

@@ -12,7 +12,8 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(switchover => 1);
 $cluster->form;
 
 my $primary = $cluster->wait_primary;
@@ -55,7 +56,6 @@ ok(!-e $verdict, 'rejoin removes the verdict');
 unlink($conf);
 append_to_file($conf, $settings);
 $cluster->start_node($apart);
-$cluster->settle('a stale verdict');
-$cluster->wait_replayed;
+$cluster->wait_stable(repair => 1);
 is($cluster->query($apart, "SELECT string_agg(name, ' ' ORDER BY name) FROM writes"), 'after before', 'the cloned server has the rows of the cluster');
 done_testing();

@@ -14,12 +14,13 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $archive = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftCluster->new(ha => 1, patient => 1, nodes => 3, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<"CONF");
 wal_keep_size = 512MB
 archive_mode = on
 archive_command = 'cp "%p" "$archive/%f.new" && mv "$archive/%f.new" "$archive/%f"'
 restore_command = 'test -f "$archive/open" && cp "$archive/%f" "%p"'
 CONF
+$cluster->expect_failovers(switchover => 3);
 $cluster->form;
 
 my $old = $cluster->wait_primary;
@@ -52,8 +53,7 @@ $cluster->wait_streaming($deaf);
 like(slurp_file($node->logfile, $logged), qr/the WAL of timeline \d+, which did not come from a primary, belongs to epoch/,
 	'the standby finds out which primary wrote its WAL, and follows without a clone');
 $cluster->start_node($old);
-$cluster->wait_streaming($old);
-$cluster->wait_synchronous(3);
+$cluster->wait_stable;
 
 # ----------------------------------------------------------------
 # by the receiver
@@ -74,7 +74,7 @@ is($cluster->query($deaf, 'SELECT count(*) FROM writes'), 1, 'a standby that doe
 kill('CONT', $worker);
 $cluster->wait_streaming($deaf);
 pass('the standby follows without a clone when it learns of the epoch');
-$cluster->settle('in the end');
+$cluster->wait_stable(repair => 1);
 done_testing();
 
 # Stops the consensus worker of a standby; returns its pid, how long the standby's log

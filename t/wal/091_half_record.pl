@@ -13,7 +13,8 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # small buffers: what does not fit into them is written before the record is complete
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "wal_buffers = 64kB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_buffers = 64kB\n");
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my @standbys = grep { $_ != $old } $cluster->ids;
@@ -51,5 +52,5 @@ $cluster->wait_until("server $other has replayed it", sub { ($cluster->ask($othe
 unlike(slurp_file($cluster->node($other)->logfile), qr/PANIC/, 'the other standby reports no PANIC');
 is($cluster->query($other, 'SELECT own_role FROM pg_stat_pgraft_ha'), 'standby', 'the other standby needs no rewind');
 $cluster->start_node($old);
-$cluster->settle('in the end');
+$cluster->wait_stable(repair => 1);
 done_testing();

@@ -12,8 +12,9 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, patient => 1, conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\nmax_wal_size = 1GB\n"
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\nmax_wal_size = 1GB\n"
 	. "shared_buffers = 64MB\nbgwriter_lru_maxpages = 0\n");
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my ($ahead, $behind) = grep { $_ != $old } $cluster->ids;
@@ -45,5 +46,5 @@ $cluster->query($behind, "INSERT INTO writes VALUES ('next', 1)");
 $cluster->wait_until('the surplus standby has the next row', sub { ($cluster->ask($ahead, "SELECT count(*) FROM writes WHERE name = 'next'") // 0) == 1 });
 is($cluster->query($ahead, "SELECT count(*) FROM writes WHERE name LIKE 'one has%'"), 0, "server $ahead has no row that the new primary lacks");
 $cluster->start_node($old);
-$cluster->settle('in the end');
+$cluster->wait_stable(repair => 1);
 done_testing();

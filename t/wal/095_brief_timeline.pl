@@ -20,6 +20,7 @@ archive_mode = on
 archive_command = 'cp %p $archive/%f'
 restore_command = 'cp $archive/%f %p'
 CONF
+$cluster->expect_failovers(switchover => 4);
 $cluster->form;
 
 from_primary();

@@ -17,6 +17,7 @@ use constant {
 };
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $old = $cluster->wait_primary;
 my @standbys = grep { $_ != $old } $cluster->ids;

@@ -14,6 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 'any');
 $cluster->form;
 my ($primary, $damaged, $behind) = $cluster->roles;
 my $wal = $cluster->node($damaged)->data_dir . '/pg_wal';

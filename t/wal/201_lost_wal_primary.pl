@@ -12,6 +12,7 @@ use PgraftLostWal;
 use Test::More;
 
 my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 'any', not_promoted => 1, operator => 1);
 $cluster->form;
 
 old_primary_returns();
@@ -37,7 +38,7 @@ sub old_primary_returns
 	is($cluster->wait_primary, $complete, 'the member with all commits is promoted');
 	is($cluster->has_row($complete, 'returns'), 1, 'it has the commit');
 	is($cluster->follows_or_rewound($old), 'reclone', 'the old primary is cloned');
-	$cluster->settle('after the clone');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -64,14 +65,12 @@ sub damaged_after_choice
 	is($cluster->query($chosen, 'SELECT possible_loss IS NOT NULL FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
 		't', 'the history records possible loss');
 
-	$cluster->wait_streaming($behind);
-	$cluster->wait_synchronous(2);
-	$cluster->wait_promoted($chosen);
+	$cluster->wait_stable(primary => $chosen);
 	$cluster->query($chosen, "INSERT INTO writes VALUES ('afterwards', 1)");
 	$cluster->kill_all($chosen);
 	$cluster->start_node($chosen);
 	is($cluster->has_row($cluster->wait_primary, 'afterwards'), 1, 'the next failover needs no operator');
-	$cluster->wait_synchronous(2);
+	$cluster->wait_stable;
 	is($cluster->query($chosen, "SELECT count(*) FROM pgraft_health WHERE code = 'lost_wal'"), 0, 'the member counts again');
 	return;
 }

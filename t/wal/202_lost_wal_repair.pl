@@ -13,7 +13,8 @@ use PgraftLostWal;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, patient => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 1, switchover => 2);
 $cluster->form;
 
 newer_backup();
@@ -43,7 +44,7 @@ sub newer_backup
 	$cluster->start_node($restored);
 	$cluster->wait_streaming($restored);
 	unlike(slurp_file($node->logfile, $size), qr/older than the WAL that it has confirmed/, 'a newer backup has lost no WAL');
-	$cluster->settle('after the restore');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 
@@ -70,10 +71,10 @@ sub replay_meets_damage
 
 	$cluster->names_loss($damaged, $primary, 'a delayed standby');
 	is($cluster->follows_or_rewound($damaged), 'reclone', 'the delayed standby is cloned');
-	$cluster->settle('after the clone');
+	$cluster->wait_stable(repair => 1);
 	is($cluster->query($damaged, "SELECT pgraft_switchover($damaged)"), $damaged, 'the new clone can take over');
 	is($cluster->has_row($cluster->wait_primary, 'delayed'), 1, 'it has the commit');
-	$cluster->settle('after the switchover');
+	$cluster->wait_stable(repair => 1);
 	return;
 }
 

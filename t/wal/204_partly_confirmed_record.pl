@@ -13,6 +13,7 @@ use Test::More;
 
 # PostgreSQL flushes a segment when it is written to its end, even within a record
 my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, conf => "wal_buffers = 64kB\n");
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my ($primary, @standbys) = $cluster->roles;
 

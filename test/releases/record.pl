@@ -17,6 +17,7 @@ my ($source, $record) = map { "$ENV{PGRAFT_RECORD_IN}/$_" } qw(source record);
 
 $ENV{PATH} = PgraftRelease::install($release) . ":$ENV{PATH}";
 PgraftInterface::form_cluster();
+$cluster->expect_failovers(switchover => 4);
 record_interface();
 record_member();
 append_to_file("$record/sql/$_->[0].out", $_->[1]) for PgraftRelease::run_sql_tests($release, "$record/sql");
@@ -62,7 +63,7 @@ sub switch_over
 	my ($from, $to) = @_;
 
 	succeeds([ 'switchover', $to, '--yes', '-d', $cluster->connection($from) ], qr/primary/, "switchover to $to");
-	$cluster->wait_counting($to, $from);
+	$cluster->wait_stable(primary => $to, standbys => [$from]);
 	return;
 }
 

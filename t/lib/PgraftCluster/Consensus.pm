@@ -30,7 +30,7 @@ pgraft.address = '$node->{address}'
 pgraft.port = $self->{ports}{$id}
 log_statement = none
 CONF
-	$node->append_conf('postgresql.conf', $self->{conf});
+	$node->append_conf('postgresql.conf', $self->timers_conf . $self->{conf});
 	$node->append_conf('postgresql.conf', $self->tls_conf("node$id")) if $self->{tls};
 	$node->append_conf('postgresql.conf', $conf) if defined $conf;
 	$node->append_conf('postgresql.conf', $self->http_conf($id)) if $self->{serves_http} && !$self->{ha};

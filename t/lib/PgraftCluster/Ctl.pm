@@ -68,8 +68,11 @@ sub prepare_first_member
 	# initdb has given the superuser no password, and "pgraftctl join" logs in as that role
 	$node->append_conf('pg_hba.conf', 'host all ' . getpwuid($>) . ' 10.77.0.0/24 trust') if $self->{initdb};
 	$self->query(1, 'SELECT pg_reload_conf()');
-	return if $self->{conf} eq '';
-	$node->append_conf('postgresql.conf', $self->{conf});
+	my $conf = $self->timers_conf . $self->{conf};
+
+	return if $conf eq '';
+	$node->append_conf('postgresql.conf', $conf);
+	$self->expect_failovers(crash => 1);
 	$self->stop(1);
 	$self->start(1);
 	$self->wait_primary;

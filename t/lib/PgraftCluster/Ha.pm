@@ -26,8 +26,7 @@ sub make_first_member
 	return;
 }
 
-# Adds what differs between members, after what a backup brought along.  A silent primary is
-# replaced at once, unless the test sets pgraft.failover_timeout.
+# Adds what differs between members, after what a backup brought along.
 sub configure
 {
 	my ($self, $id, $conf) = @_;
@@ -44,8 +43,7 @@ pgraft.port = $self->{ports}{$id}
 pgraft.postgres_address = '@{[ $self->{network} ? $node->{address} : $node->host ]}'
 primary_conninfo = 'application_name=node$id'
 max_worker_processes = 16
-pgraft.failover_timeout = 0
-$self->{conf}
+@{[ $self->timers_conf ]}$self->{conf}
 CONF
 	$node->append_conf('postgresql.conf', $self->tls_conf("node$id")) if $self->{tls};
 	if ($self->{network})
@@ -59,7 +57,7 @@ CONF
 	return;
 }
 
-# One member, then all: each follows, and each standby counts for commits.
+# Starts the first member, adds the others, and waits until the cluster is stable.
 sub form_ha
 {
 	my ($self) = @_;
@@ -69,18 +67,7 @@ sub form_ha
 	$self->query(1, 'SELECT pgraft_init()');
 	$self->wait_primary;
 	$self->join_member($_) for 2 .. $self->{wanted};
-	$self->wait_synchronous($self->{wanted});
-	$self->wait_promoted(1);
-
-	# a test may ask any member first, or take any away
-	for my $id (2 .. $self->{wanted})
-	{
-		$self->wait_until("server $id knows the whole cluster",
-			sub {
-				return $self->has_sync_set($id, $self->{wanted})
-				  && ($self->ask($id, "SELECT count(*) FROM pgraft_get_nodes() WHERE role = 'learner'") // 1) == 0;
-			});
-	}
+	$self->wait_stable;
 	return;
 }
 
@@ -143,16 +130,6 @@ sub wait_primary
 			return 0;
 		},
 		$options{seconds});
-}
-
-# Until the checkpoint after a promotion is complete.  A server that ends before it starts
-# again as a fenced primary, not as a standby.
-sub wait_promoted
-{
-	my ($self, $id) = @_;
-
-	$self->wait_until("the promotion of server $id is complete", sub { !lstat($self->node($id)->data_dir . '.pgraft/promotion') });
-	return;
 }
 
 # Gives the leadership to the primary, which the cluster does only after a while.  Until then
@@ -256,17 +233,6 @@ sub pause_at
 	return;
 }
 
-# Keeps silent standbys in the sync set of this primary, until it starts again or pause_at() is called.
-# Otherwise they leave it after two seconds, and then none of them can take over.
-sub hold_sync_set
-{
-	my ($self, $id) = @_;
-
-	$self->pause_at($id, 'sync_begin');
-	$self->{holds_sync_set}{$id} = 1;
-	return;
-}
-
 # until one of these servers is held up before that step; returns its id
 sub wait_paused
 {
@@ -306,103 +272,73 @@ sub wait_phase
 }
 
 # ----------------------------------------------------------------
-# The sync set
+# The stable cluster
 # ----------------------------------------------------------------
 
-# Whether a server knows a sync set of n members, and no other set beside it.  The setting
-# alone does not tell: it names the next set as soon as a change begins.
-sub has_sync_set
-{
-	my ($self, $id, $n) = @_;
-	my $names = $self->ask($id,
-		"SELECT current_setting('synchronous_standby_names') FROM pg_stat_pgraft_ha"
-		  . " WHERE next_sync_members IS NULL AND ($n = 1 OR cardinality(sync_members) = $n)");
-
-	return (() = ($names // '') =~ /node\d+/g) == $n - 1;
-}
-
-# n data members count for commits, on the primary's word, so that it can be replaced.  They
-# must stream: one that is away stays in the set for a while, and then leaves it.
-sub wait_synchronous
-{
-	my ($self, $n) = @_;
-
-	$self->wait_until(
-		"$n members are in the sync set",
-		sub {
-			my $primary = $self->wait_primary;
-			my $streaming = $self->ask($primary,
-				"SELECT count(DISTINCT application_name) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'");
-
-			return ($streaming // 0) >= $n - 1 && $self->has_sync_set($primary, $n);
-		});
-	return;
-}
-
-# PostgreSQL counts a standby as soon as a change of the sync set begins.  But the cluster survives
-# the next fault only when that change has ended, the member votes, and both servers know that.
-sub counts
-{
-	my ($self, $primary, $id) = @_;
-	my $agreed = "SELECT 1 FROM pg_stat_pgraft_ha h, pgraft_get_nodes() n WHERE h.phase = 'steady' AND h.primary_id = $primary"
-	  . " AND $id = ANY (h.sync_members) AND h.next_sync_members IS NULL AND n.node_id = $id AND n.role = 'voter'";
-	my $streams = "SELECT FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming' AND sync_state = 'quorum'";
-
-	return $self->ask($primary, "$agreed AND h.accepts_writes AND EXISTS ($streams)") && $self->ask($id, "$agreed AND h.own_role = 'standby'");
-}
-
-# Waits until these standbys follow the primary, count for commits, and show what was committed.
-sub wait_counting
-{
-	my ($self, $primary, @ids) = @_;
-	local $PgraftSql::kept = $PgraftSql::kept || {};
-
-	for my $id (@ids)
-	{
-		$self->wait_until("server $id follows $primary and counts for commits", sub { $self->counts($primary, $id) });
-	}
-	$self->wait_replayed_from($primary, @ids);
-	return;
-}
-
-# Waits until all servers count for the commits of one primary, and returns that one.  Options:
-# seconds, and rejoin, which repairs the servers that need it.
-sub wait_all_counting
+# Waits until the cluster is stable, and returns the id of its primary.  Stable means:
+#	- All members know one epoch and one sync set, and no change of either is pending.
+#	- The standbys vote, stream, count for commits, and have replayed what the primary had written.
+#	- The checkpoint after the promotion is complete.  Before it, the primary would restart as a fenced primary.
+#	- No member awaits a repair.
+# Options:
+#	primary		the server that must be the primary.
+#	standbys	the standbys that must take part, by default all other servers that are awake.
+#	repair		rewinds or clones the servers that need it, as their owner would.
+#	seconds		the deadline.
+sub wait_stable
 {
 	my ($self, %options) = @_;
+	local $PgraftSql::kept = $PgraftSql::kept || {};
+	my ($primary, @standbys, $obstacle);
 
-	return $self->wait_until(
-		'all servers follow the primary and count for commits',
+	$self->wait_until(
+		sub { "the cluster is stable: $obstacle" },
 		sub {
-			my $primary = $self->wait_primary;
-			my @others = grep { $_ != $primary } $self->ids;
-
-			for my $id ($options{rejoin} ? @others : ())
-			{
-				$self->rejoin($id) if ($self->ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') =~ /^(rewind|reclone)$/;
-			}
-			return !grep({ !$self->counts($primary, $_) } @others) && $primary;
+			$primary = $options{primary} || $self->wait_primary(seconds => $options{seconds});
+			@standbys = grep { $_ != $primary } $options{standbys} ? @{ $options{standbys} } : $self->awake;
+			$self->repair_if_needed($_) for $options{repair} ? @standbys : ();
+			return !($obstacle = $self->instability($primary, @standbys));
 		},
 		$options{seconds});
-}
-
-# Waits until all servers also show what was committed.  Returns the primary, which may change meanwhile.
-sub all_follow
-{
-	my ($self) = @_;
-	local $PgraftSql::kept = $PgraftSql::kept || {};
-	my $primary = $self->wait_all_counting;
-
-	$self->wait_replayed_from($primary, grep { $_ != $primary } $self->ids);
+	$self->wait_replayed_from($primary, @standbys);
+	$self->read_history($primary);
 	return $primary;
 }
 
-# Repairs the servers as their owner would, until all count for commits.  Returns the primary.
-sub settled
+# Returns what keeps these servers from being a stable cluster now, or ''.  Replay is left to the caller.
+sub instability
 {
-	my ($self, $seconds) = @_;
+	my ($self, $primary, @standbys) = @_;
+	my $standbys = "'{" . join(',', @standbys) . "}'::int[]";
+	my $view = <<"SQL";
+SELECT epoch, sync_generation FROM pg_stat_pgraft_ha
+WHERE phase = 'steady' AND primary_id = $primary AND switchover_from IS NULL
+	AND next_sync_members IS NULL AND $standbys <@ coalesce(sync_members, '{}')
+	AND $standbys <@ ARRAY(SELECT node_id FROM pgraft_get_nodes() WHERE role = 'voter')
+	AND $standbys <@ ARRAY(SELECT node_id FROM pgraft_ha_member_list() WHERE state = 'streaming')
+SQL
 
-	return $self->wait_all_counting(rejoin => 1, seconds => $seconds || 120);
+	# A member that is away stays in the sync set for a while, and then a change begins.
+	my $agreed = $self->ask($primary, $view . <<'SQL') or return "server $primary is no primary with a settled sync set of (@standbys)";
+	AND accepts_writes AND NOT EXISTS (
+		SELECT FROM pgraft_ha_member_list() WHERE synchronous AND role = 'standby' AND name NOT IN (
+			SELECT application_name FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'))
+SQL
+
+	for my $id (@standbys)
+	{
+		return "server $id does not share the view of server $primary" if ($self->ask($id, "$view AND own_role = 'standby'") // '') ne $agreed;
+	}
+	return lstat($self->node($primary)->data_dir . '.pgraft/promotion') ? "the promotion of server $primary is not complete" : '';
+}
+
+# Rewinds or clones a server if it says that it needs that.
+sub repair_if_needed
+{
+	my ($self, $id) = @_;
+
+	return if ($self->ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') !~ /^(rewind|reclone)$/;
+	return $self->{ctl} ? $self->rejoin($id) : $self->follows_or_rewound($id);
 }
 
 # A primary that had WAL which nobody else has must be rewound: pgraftctl does it.  Returns
@@ -439,22 +375,13 @@ sub follows_or_rewound
 	return $role;
 }
 
-# All servers follow again, count for commits, and have the same rows.
-sub settle
+# Repairs the cluster, and tests that all servers have the same rows, which agree with the writers' record.
+sub check_same_rows
 {
 	my ($self, $what, @record) = @_;
 	local $PgraftSql::kept = $PgraftSql::kept || {};
 
-	for my $id ($self->ids)
-	{
-		$self->follows_or_rewound($id) if $id != $self->wait_primary;
-	}
-	$self->wait_synchronous(scalar $self->ids);
-
-	# the cluster document learns of a repair a moment after the member streams
-	$self->wait_until('no member counts as unrepaired',
-		sub { ($self->ask($self->wait_primary, q{SELECT count(*) FROM pgraft_ha_member_list() WHERE state IN ('rewind', 'reclone')}) // '') eq '0' });
-	return if !@record;
+	$self->wait_stable(repair => 1, standbys => [ $self->ids ]);
 	$self->check_rows($what, @record);
 	my %rows;
 	$rows{ $self->query($_, "SELECT count(*), md5(string_agg(w::text, ' ' ORDER BY name)) FROM writes w") } = $_ for $self->ids;

@@ -30,10 +30,9 @@ sub is_ready
 	my ($self, $primary) = @_;
 	my $lab = $self->{lab};
 
-	return 0 if grep { $_ != $primary && !$lab->counts($primary, $_) } $lab->ids;
+	return 0 if $lab->instability($primary, grep { $_ != $primary } $lab->ids);
 
 	# as in a cluster that has run for a while
-	$lab->wait_promoted($primary);
 	$lab->let_primary_lead;
 	return 1;
 }
