@@ -106,7 +106,8 @@ static const char *const mechanisms[] = {"seal", "fence", "guard", "standby", "s
 
 /* What pgraft.developer_pause_at can name. */
 static const char *const pauses[] = {
-	"report", "follow", "promote", "promoted", "checkpoint", "drained", "demoted",
+	"report", "follow", "promote", "promoted", "checkpoint",
+	"drain", "drained", "demote", "demoted",
 	"sync_begin", "sync_barrier", "sync_end"
 };
 
@@ -205,7 +206,7 @@ pgraft_ha_define_settings(void)
 							   check_disabled, NULL, NULL);
 	DefineCustomStringVariable("pgraft.developer_pause_at",
 							   "Pauses this server before steps of a failover or of a change of the synchronous standbys, for tests.",
-							   "A list of report, follow, promote, promoted, checkpoint, drained, demoted, sync_begin, sync_barrier, sync_end.",
+							   "A list of report, follow, promote, promoted, checkpoint, drain, drained, demote, demoted, sync_begin, sync_barrier, sync_end.",
 							   &developer_pause_at,
 							   "",
 							   PGC_SIGHUP, GUC_NOT_IN_SAMPLE | GUC_LIST_INPUT,

@@ -38,7 +38,7 @@ pgraft.pooler_timeout = @{[ BOUND_SECONDS ]}s
 CONF
 
 PgraftPoolers::write_password($area, 'wrong');
-$cluster->expect_failovers(crash => 3, switchover => 'any', silent => 1);
+$cluster->expect_failovers(crash => 4, switchover => 'any');
 $cluster->form;
 $cluster->require_tls('shop');
 my $poolers = start_poolers();
@@ -269,8 +269,6 @@ sub killed_while_paused
 	my $old = $cluster->wait_primary;
 	my @writers = start_writers('paused');
 
-	# during a switchover, a primary whose connections break counts only as silent
-	$cluster->set_timers(failover => 0);
 	$cluster->pause_at($old, 'drained');
 	my $session = $cluster->session($old == 1 ? 2 : 1);
 	$session->say('SELECT pgraft_switchover()');
@@ -283,7 +281,6 @@ sub killed_while_paused
 	$cluster->pause_at($old);
 	$cluster->start_node($old);
 	$cluster->wait_stable(repair => 1);
-	$cluster->set_timers(failover => 'never');
 	return;
 }
 

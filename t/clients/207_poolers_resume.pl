@@ -29,7 +29,7 @@ my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "pgraft.poolers = 
 append_to_file("$area/users", qq{"pgraft" ""\n});
 my @running = map { start_pooler($_) } sort keys %place;
 END { local $?; $_->kill_kill(grace => 1) for @running; }
-$cluster->expect_failovers(switchover => 2, silent => 1);
+$cluster->expect_failovers(crash => 1, switchover => 2);
 $cluster->form;
 
 several_processes();
@@ -142,8 +142,6 @@ sub successor_has_none
 {
 	health_is(qr/^warning: Member 2 has no "pgraft.poolers"[^;]*$/, 'one member has no poolers');
 
-	# during a switchover, a primary whose connections break counts only as silent
-	$cluster->set_timers(failover => 0);
 	my $session = hold_switchover(1, 3);
 	is(paused(), "@shared", 'the poolers pause for a switchover to a member that knows them');
 	$cluster->node(3)->append_conf('postgresql.conf', "pgraft.primary_candidate = off\npgraft.poolers = ''\n");

@@ -126,7 +126,7 @@ for my $id (2, 3)
 	succeeds([ 'join', member($id), '--from', $from ], qr/Member $id \("node$id"\) follows the primary/, "join of member $id");
 }
 succeeds([ 'join', member(3), '--from', $from ], qr/Member 3 \("node3"\) follows the primary/, 'a repeated join changes nothing');
-$cluster->wait_until('all members are in the sync set', sub { (() = $cluster->query(1, 'SHOW synchronous_standby_names') =~ /node/g) == 2 });
+$cluster->wait_stable;
 wait_following(1, 2, 3);
 is($cluster->query(1, 'SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_replication USING (pid) WHERE ssl'), 2, 'standbys use TLS');
 

@@ -117,7 +117,7 @@ sub data_lost
 		command_ok([ 'pgraftctl', 'join', member($old), '--from', from($new) ],
 			'a server whose data ' . ($with_consensus ? 'and memory were' : 'was') . ' lost joins under its old id');
 		$cluster->wait_until("server $old has everything", sub { ($cluster->ask($old, 'SELECT count(*) FROM t') // 0) == 2 * $with_consensus + 2 });
-		$cluster->wait_until('all are in the sync set', sub { (() = ($cluster->ask($new, 'SHOW synchronous_standby_names') // '') =~ /node/g) == 2 });
+		$cluster->wait_stable(primary => $new);
 		is($cluster->ask($new, "SELECT string_agg(DISTINCT role, ' ' ORDER BY role) FROM pgraft_ha_members()"), 'primary standby',
 			'the cluster has one primary, and the other members are standbys');
 

@@ -95,19 +95,17 @@ sub no_login
 	return;
 }
 
-# Before the server has found out what happened to it.
+# Before the server has demoted itself.
 sub by_hand
 {
-	my $worker = $cluster->worker_pid($standby, 'pgraft ha');
-
 	# the failover timeout bounds the wait for a lease
 	$cluster->set_timers(failover => 0);
-	kill('STOP', $worker) == 1 or die 'could not stop it';
+	$cluster->pause_at($standby, 'demote');
 	$cluster->node($standby)->promote;
 	my ($ok, undef, $error) = $cluster->try_query($standby, q{INSERT INTO writes VALUES ('by hand', 1)});
 	ok(!$ok, 'a server that was promoted by hand accepts no writes');
 	like($error, qr/25006.*DETAIL:  The cluster has not made this server the primary since it started\./s, 'the refusal names the reason');
-	kill('CONT', $worker);
+	$cluster->pause_at($standby);
 	$cluster->wait_stable(repair => 1);
 	$cluster->set_timers(failover => 'never');
 	return;

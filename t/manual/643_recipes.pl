@@ -51,11 +51,11 @@ my $waiter = $cluster->session($primary);
 $waiter->say(q{CALL pgraft_kv_wait('quiet/', NULL, '1 hour')});
 $cluster->wait_until('a session waits on the primary',
 	sub { $waiter->pump; $cluster->ask($primary, "SELECT 1 FROM pg_stat_activity WHERE pid = $waiter->{pid} AND state = 'active' AND wait_event_type = 'Extension'") });
-$cluster->suspend($primary, $cluster->worker_pid($primary, 'pgraft ha'));
+$cluster->pause_at($primary, 'drain');
 my $switchover = $cluster->session($standby);
 $switchover->say("SELECT pgraft_switchover($standby)");
 ok($waiter->heard(qr/^\d+\|f$/m), 'a switchover ends a wait on the primary without an error') or diag($waiter->{out});
-$cluster->thaw($primary);
+$cluster->pause_at($primary);
 $switchover->heard(qr/\n/);
 $_->end for $waiter, $switchover;
 $cluster->wait_stable(primary => $standby);

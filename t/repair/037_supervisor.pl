@@ -41,7 +41,7 @@ for my $id (2, 3)
 		qr/Member $id/, "join of member $id");
 }
 $cluster->query(1, 'CREATE TABLE t (n int)');
-$cluster->wait_until('all members are in the sync set', sub { (() = $cluster->query(1, 'SHOW synchronous_standby_names') =~ /node/g) == 2 });
+$cluster->wait_stable;
 
 # ----------------------------------------------------------------
 # start, signals

@@ -15,7 +15,7 @@ use Test::More;
 my $cluster = PgraftCluster->new(ha => 1, timers => { election => '1s' }, nodes => 3, conf => "wal_keep_size = 512MB\n");
 
 # after an aborted switchover the old primary may restart while it is assigned, which counts as a crash
-$cluster->expect_failovers(crash => 2, switchover => 2, not_promoted => 1, silent => 1);
+$cluster->expect_failovers(crash => 3, switchover => 2, not_promoted => 1);
 $cluster->form;
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
@@ -90,8 +90,6 @@ $old = $cluster->wait_primary;
 ($target, $third) = grep { $_ != $old } $cluster->ids;
 $epoch = epoch($old);
 
-# during a switchover, a primary whose connections break counts only as silent
-$cluster->set_timers(failover => 0);
 $cluster->pause_at($old, 'drained');
 my $ctl = IPC::Run::start([ 'pgraftctl', 'switchover', '--yes', '-h', $cluster->node($old)->host, '-p', $cluster->node($old)->port, $target ],
 	'<', \'', '>&', \my $said);

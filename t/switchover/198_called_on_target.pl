@@ -19,35 +19,34 @@ $cluster->expect_failovers(switchover => 2);
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE t AS SELECT generate_series(1, 1000) id');
 
-my ($call, $worker) = begin_switchover(1, 2, 'SELECT pgraft_switchover(2)');
+my $call = begin_switchover(1, 2, 'SELECT pgraft_switchover(2)');
 $cluster->query(1, 'DELETE FROM t');
 $cluster->query(1, 'VACUUM t');
 my $lsn = $cluster->query(1, 'SELECT pg_current_wal_flush_lsn()');
 $cluster->wait_until('the target replays the removal of the rows',
 	sub { ($cluster->ask(2, "SELECT pg_last_wal_replay_lsn() >= '$lsn'") // '') eq 't' });
-kill('CONT', $worker);
+$cluster->pause_at(1);
 ok($call->heard(qr/^2$/m, 60), 'the call returns the new primary');
 $call->end;
 $cluster->wait_stable(repair => 1);
 
-($call, $worker) = begin_switchover(2, 3, 'SELECT pgraft_switchover(3), (SELECT count(*) FROM t)');
+$call = begin_switchover(2, 3, 'SELECT pgraft_switchover(3), (SELECT count(*) FROM t)');
 is($cluster->query(3, "SELECT backend_xmin IS NOT NULL FROM pg_stat_activity WHERE pid = $call->{pid}"),
 	't', 'a statement that reads a table keeps its snapshot');
-kill('CONT', $worker);
+$cluster->pause_at(2);
 is($cluster->wait_primary(not => 2), 3, 'its switchover ends at the target, too');
 $call->end;
 done_testing();
 
-# The switchover stays in its first phase until the primary's worker continues.
+# Begins a switchover that stays in its first phase until the primary's pause ends.  Returns the session that waits.
 sub begin_switchover
 {
 	my ($primary, $target, $statement) = @_;
 	my $session = $cluster->session($target);
-	my $pid = $cluster->worker_pid($primary, 'pgraft ha');
 
-	kill('STOP', $pid) == 1 or die 'could not stop the worker';
+	$cluster->pause_at($primary, 'drain');
 	$session->say($statement);
 	$cluster->wait_until('the switchover has begun',
 		sub { ($cluster->ask($target, 'SELECT phase FROM pg_stat_pgraft_ha') // '') eq 'draining' });
-	return ($session, $pid);
+	return $session;
 }

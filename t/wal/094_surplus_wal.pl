@@ -21,7 +21,7 @@ my ($ahead, $behind) = grep { $_ != $old } $cluster->ids;
 my $epoch = $cluster->query($old, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 $cluster->wait_until('commits wait for both standbys', sub { ($cluster->ask($old, 'SHOW synchronous_standby_names') // '') =~ /^ANY 2/ });
-$cluster->wait_until('the change of the sync set has ended', sub { $cluster->ask($old, 'SELECT count(*) FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL') });
+$cluster->wait_stable;
 $cluster->query($old, "INSERT INTO writes VALUES ('all have it', 1)");
 my $receiver = $cluster->walreceiver($behind);
 kill('STOP', $receiver) == 1 or die 'could not stop the walreceiver';
