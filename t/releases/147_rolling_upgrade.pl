@@ -28,7 +28,7 @@ my $raised = qr/the cluster has (?:level|format version) \d+ now/;
 $ENV{PATH} = "$older:$path" if $older;
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, timers => { $older ? (silence => undef) : () },
 	conf => "wal_keep_size = 512MB\n" . ($older ? '' : "pgraft.developer_level = 0\n"));
-$cluster->expect_failovers(unknown => 1);
+$cluster->expect_failovers(($older ? 'switchover' : 'unknown') => 1);
 $cluster->form;
 $ENV{PATH} = $path;
 age_extension();
@@ -62,9 +62,10 @@ $cluster->wait_until('server 2 holds the level', sub { ($cluster->ask(2, 'SHOW p
 restart(1, 'new');
 unlike(log_of($_), $raised, "server $_: the level of the cluster stays while one member holds it") for 1 .. 3;
 
-# the SQL objects are still those of the older release
+# The SQL objects are still those of the older release.  The last real release knows shared rules.
 like(($cluster->try_query(2, q{CREATE FUNCTION pg_temp.check_hba(bytea) RETURNS void AS 'pgraft', 'pgraft_sql_check_hba' LANGUAGE C;
-	SELECT pg_temp.check_hba('')}))[2], qr/older release of pgraft would ignore shared rules/, 'pg_hba.conf is not shared before the new level');
+	SELECT pg_temp.check_hba('')}))[2], qr/older release of pgraft would ignore shared rules/, 'pg_hba.conf is not shared before the new level')
+  if !$older;
 
 $cluster->query(2, 'ALTER SYSTEM RESET pgraft.hold_level');
 $cluster->query(2, 'SELECT pg_reload_conf()');
