@@ -55,7 +55,10 @@ sub end_from_outside
 	my $line = <$out>;
 
 	like($line, qr/^torture: seed 1, 3 servers/, 'a run begins');
-	my @postmasters = servers($directory);
+
+	# a child that was just forked still has the command line of its postmaster
+	my %locks = map { (split /\n/, slurp_file($_))[0] => 1 } glob("$directory/*/server*/postmaster.pid");
+	my @postmasters = grep { $locks{$_} } servers($directory);
 	is(scalar @postmasters, 3, 'the servers of the run are running');
 	kill('STOP', $postmasters[0]);
 	kill('TERM', $program);
