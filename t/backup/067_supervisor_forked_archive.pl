@@ -3,7 +3,7 @@
 # A primary that is cut off writes a checkpoint after the others have a new timeline.  The
 # archive from which it restores has that timeline.  "pgraftctl run" makes it a standby
 # again without an operator.
-# Takes 22 s.
+# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -5,7 +5,7 @@
 # and files that are already archived do not stop archiving.  If WAL is missing,
 # pgraft_health says so.  Every member shows a broken archive, and a member that would not
 # archive as the primary.
-# Takes 27 s.
+# Takes 35 s.
 
 use strict;
 use warnings FATAL => 'all';

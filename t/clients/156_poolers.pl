@@ -6,7 +6,7 @@
 # switchover for a bounded time, and whoever becomes the primary lets the poolers go on.
 # The recipe also works with TLS.
 # Runs alone: the poolers must pause in time.
-# Takes 38 s.
+# Takes 34 s.
 
 use strict;
 use warnings FATAL => 'all';

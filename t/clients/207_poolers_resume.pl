@@ -4,7 +4,7 @@
 # one port, members name different poolers, pgraft.poolers changes during the pause, and the
 # primary dies and is replaced by a member without poolers.
 # Runs alone: the poolers must pause in time.
-# Takes 10 s.
+# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

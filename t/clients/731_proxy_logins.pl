@@ -4,7 +4,7 @@
 # nobody whom the server would refuse.  The proxy starts while the cluster is down, and supervises
 # its programs.  The configuration of --print works alone.
 # Runs alone: the proxy has timeouts of its own.
-# Takes 17 s.
+# Takes 14 s.
 
 use strict;
 use warnings FATAL => 'all';

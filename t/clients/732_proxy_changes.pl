@@ -4,7 +4,7 @@
 # transaction, and the loss of the primary only those in flight.  Readers leave a standby that lags.
 # A proxy that hangs or dies holds up a switchover for a bounded time.  A member is replaced.
 # Runs alone: the proxy must pause in time.
-# Takes 30 s.
+# Takes 35 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,7 @@
 # in HA mode, the output of status, a planned switchover, a primary that returns with WAL
 # that no other server has, and wrong usage.  The members use TLS with certificates of
 # "pgraftctl tls".
-# Takes 22 s.
+# Takes 52 s.
 
 use strict;
 use warnings FATAL => 'all';

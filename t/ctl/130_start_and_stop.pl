@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # pgraftctl start and stop, without and with a supervisor, and the database that init creates.
-# Takes 5 s.
+# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

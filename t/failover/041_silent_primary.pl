@@ -3,7 +3,7 @@
 # The primary, which is also the leader, falls silent.  The new leader was elected because
 # of that silence, so it begins the failover at once and does not wait for another
 # timeout.
-# Takes 9 s.
+# Takes 22 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -5,7 +5,7 @@
 # commit inside, COPY in both directions, functions that write, parallel queries, and a
 # logical subscription.  The fence also covers statements that touch no table and need no
 # transaction id: sequences, large objects, locks, notifications.
-# Takes 9 s.
+# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

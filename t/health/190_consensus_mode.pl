@@ -2,7 +2,7 @@
 
 # Health in mode consensus: a frozen or stopped member, a frozen worker, a forgotten slot and a typo
 # in a configuration file.  The view, the status page, the metrics and pgraftctl say the same.
-# Takes 14 s.
+# Takes 16 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,7 @@
 
 # What HTTP clients see of a failover: the new primary within milliseconds, never two of them,
 # and metrics from which Prometheus can tell the story.
-# Takes 13 s.
+# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # The functions in docs/connect/recipes.md work as printed, with psycopg and the role pgraft_writer.  Writers
 # go through PgBouncer in transaction mode if it is installed.  The reader waits on a standby, and
 # does not hold up replay.  Leases and locks survive a switchover.
-# Takes 12 s.
+# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

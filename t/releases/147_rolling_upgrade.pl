@@ -8,7 +8,7 @@
 #
 # "make test-older" runs this test with the library of the last release (test/releases/list).
 # Without it, the older members are of this release, but read only what an older one reads.
-# Takes 11 s.
+# Takes 16 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,7 @@
 
 # The stored files of a member of each release open whole: identity, log, snapshot, local state and
 # settings.  The member becomes the primary again, and works with the SQL objects of that release.
-# Takes 5 s.
+# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

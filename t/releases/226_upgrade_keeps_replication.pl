@@ -5,7 +5,7 @@
 # the statistics that pg_upgrade has brought, and reports an extension that it cannot update.
 #
 # "make test-upgrade" runs the test with two versions of PostgreSQL.
-# Takes 24 s.
+# Takes 27 s.
 
 use strict;
 use warnings FATAL => 'all';

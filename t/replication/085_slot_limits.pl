@@ -3,7 +3,7 @@
 # Replication slots do not harm the cluster.  The disk limits the WAL that they keep, and
 # an administrator's own limit is used.  Slots of absent members and slots on standbys
 # keep no old row versions.  Logical slots do not stay on a former primary.
-# Takes 16 s.
+# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # A standby whose walreceiver hangs keeps its connection.  It leaves the sync set, and
 # returns when it confirms WAL.  A pending change of the set that waits for such
 # a standby is replaced, also in mode strict.
-# Takes 10 s.
+# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # Only a member can prove which member it is.  A program that receives WAL and claims to
 # be a member does not make commits count, and no user can read the secret that it would
 # need.
-# Takes 13 s.
+# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # What the files of a member survive: restarts, and a write that a crash has interrupted.
 # A member refuses to start if its log is damaged in the middle or its directory was
 # copied.
-# Takes 6 s.
+# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

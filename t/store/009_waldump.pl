@@ -2,7 +2,7 @@
 
 # pgraft_waldump reads the log of a real server.  Its output is complete and can be
 # parsed, and for a damaged log it names the place of the damage.
-# Takes 3 s.
+# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

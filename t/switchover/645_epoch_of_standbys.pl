@@ -2,7 +2,7 @@
 
 # After a switchover each standby tells that it has the WAL of the new epoch.  A sick primary
 # resigns only to such a member.
-# Takes 4 s.
+# Takes 5 s.
 
 use strict;
 use warnings FATAL => 'all';

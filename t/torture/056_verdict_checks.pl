@@ -3,7 +3,7 @@
 # Tests the checks of the torture test (t/lib/PgraftVerdict.pm) with handmade records.
 # Good records pass, and each kind of wrong answer is detected.  Two databases of one
 # server stand for two members.
-# Takes 12 s.
+# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

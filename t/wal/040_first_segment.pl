@@ -3,7 +3,7 @@
 # A standby dies while it receives the first segment of a new timeline.  Its part of the
 # segment ends before the timeline begins.  PostgreSQL alone would refuse to start.  With
 # pgraft the standby starts and follows.
-# Takes 4 s.
+# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';
