@@ -44,6 +44,7 @@ typedef enum Fault
 	FAULT_SLOW,					/* each flush takes SLOW_FLUSH_MS */
 	FAULT_CUT,					/* its replication connections are refused */
 	FAULT_REPLAY,				/* replay is paused */
+	FAULT_PROMOTION,			/* recovery does not end */
 	FAULT_REMOVED_WAL,			/* no primary has the WAL that it needs */
 	FAULT_DAMAGE,				/* its WAL is readable only up to `intact` */
 	N_FAULTS
@@ -584,6 +585,7 @@ extern bool can_report(const World *world, const Server *server);
 /* Applies a command that no server has applied before to the world's document. */
 extern void check_command(World *world, const PgraftHaCommand *command);
 extern void check_sync_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCommand *command);
+extern void check_report(World *world, const Server *server, const PgraftHaCommand *command);
 extern void check_promotion(World *world, const Server *server);
 extern void check_following(World *world, const Server *server, const PgraftHaEpoch *promotion);
 extern void check_rewind(World *world, const Server *server, const Server *source);

@@ -15,6 +15,7 @@
 
 #define PROPOSAL_MS 1000
 #define POSITIONS_MS 1000		/* between two looks at the slots */
+#define SLOW_SEARCH_MS 300		/* for the end of the WAL on a slow disk */
 #define SEGMENT_BYTES (4 * 1024 * 1024)
 
 /* ----------------------------------------------------------------
@@ -200,7 +201,8 @@ seal(World *world, Server *server)
 {
 	PgraftRoleInput *input = &server->executor.input;
 	Wal			end = readable_wal(world, server);
-	bool		is_pending = server->postgres.receives || disk_hangs(world, server);
+	bool		is_pending = server->postgres.receives || disk_hangs(world, server) ||
+		(suffers(world, server, FAULT_SLOW) && input->epoch_age < SLOW_SEARCH_MS);
 
 	server->postgres.open_epoch = 0;
 	input->standby.search = is_pending ? PGRAFT_SEARCH_PENDING :
@@ -255,13 +257,12 @@ cut_wal(World *world, Server *server, uint64 lsn)
 	begin_fault(world, server, FAULT_CRASH, draw(world, 100, 300));
 }
 
-/* Returns whether the checkpoint after a promotion is complete, and hastens it. */
+/* Returns whether the checkpoint after a promotion is complete. */
 static bool
 finish_promotion(World *world, Server *server)
 {
 	Data	   *data = &server->data;
 
-	data->checkpoint_at = Min(data->checkpoint_at, world->now + 200);
 	if (world->now >= data->checkpoint_at && can_write(world, server))
 		data->is_promoted = false;
 	return !data->is_promoted;
@@ -339,9 +340,11 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 	{
 		case PGRAFT_ROLE_WAIT:
 		case PGRAFT_ROLE_OPEN_ARCHIVE:
-		case PGRAFT_ROLE_REPORT:
 		case PGRAFT_ROLE_CONNECT:
 		case PGRAFT_ROLE_KEEP_FOLLOWING:
+			break;
+		case PGRAFT_ROLE_REPORT:
+			check_report(world, server, &action->command);
 			break;
 		case PGRAFT_ROLE_SEAL:
 		case PGRAFT_ROLE_LEAVE:

@@ -14,7 +14,7 @@
 static const char *const fault_names[N_FAULTS] = {
 	"crash", "pause", "paused worker", "cut link", "hung disk", "hung WAL disk", "full disk",
 	"hung postmaster", "blocked port", "hung walreceiver", "slow disk", "refused connection",
-	"paused replay", "removed WAL", "damaged WAL"
+	"paused replay", "failing promotion", "removed WAL", "damaged WAL"
 };
 
 void
@@ -334,9 +334,9 @@ inject_faults(World *world)
 		return;
 	if (world->now == world->flap_at)
 		begin_fault(world, world->flapping, FAULT_LINK, draw(world, 1000, 5000));
-	if (world->damages && world->document.phase != PGRAFT_HA_STEADY &&
-		world->now <= world->phase_since + 3 * TICK_MS &&
-		one_in(world, 12))
+	if (world->damages && (world->document.phase != PGRAFT_HA_STEADY ?
+						   world->now <= world->phase_since + 3 * TICK_MS && one_in(world, 12) :
+						   one_in(world, 50)))
 		damage_wal(world);
 	if ((world->plan == PLAN_AIMED || world->is_stormy) && world->now >= world->next_aim)
 		interrupt_change(world);

@@ -244,6 +244,29 @@ fail_over(Operation *op)
 	op->outcome.may_diverge = true;
 }
 
+/*
+ * The standby with the most WAL cannot be promoted, and reports before the old primary.  After two
+ * attempts it must let that one take over.
+ */
+static void
+fail_promotion(Operation *op)
+{
+	World	   *world = op->world;
+
+	if (op->document->paused || op->document->mode == PGRAFT_HA_ASYNC)
+		return;
+	fail_over(op);
+	op->outcome.deadline += 25000;
+	op->outcome.epoch = 0;
+	begin_fault(world, op->standby, FAULT_PROMOTION, op->outcome.deadline - world->now);
+	begin_fault(world, op->primary, FAULT_SLOW, op->outcome.deadline - world->now);
+	foreach_server(server, world)
+	{
+		if (server != op->standby && is_data_member(server))
+			begin_fault(world, server, FAULT_RECEIVER, 500);
+	}
+}
+
 static void
 force(Operation *op)
 {
@@ -263,7 +286,7 @@ toggle_pause(Operation *op)
 }
 
 /*
- * Restarts the primary, perhaps at another port.  During a pause it stays the primary.  A smart
+ * Restarts the primary.  During a pause it stays the primary.  A smart
  * shutdown ends only if another member takes over.
  */
 static void
@@ -280,11 +303,34 @@ restart_primary(Operation *op)
 					 find_candidates(op, false) == 0))
 		return;
 	if (!is_smart)
-	{
 		shut_down(world, op->primary, draw(world, 300, 3000));
-		op->primary->settings.member.port += one_in(world, 4);
-	}
 	expect_failover(op, op->document->paused ? bit_of(op->primary->id) : EVERYBODY);
+}
+
+/* Gives the primary another address, without a restart.  Connections to the old one break. */
+static void
+move_primary(Operation *op)
+{
+	op->primary->settings.member.port++;
+	foreach_server(server, op->world)
+		server->postgres.receives = false;
+	op->outcome.longest_pause = 2 * PAUSE_MS;
+	op->outcome.deadline += 3 * PAUSE_MS;
+}
+
+/* Deletes WAL that a standby has not replayed.  The standby must find that out, and be cloned. */
+static void
+delete_wal(Operation *op)
+{
+	Server	   *server = op->standby;
+
+	if (!server->postgres.receives || suffers(op->world, server, FAULT_DAMAGE))
+		return;
+	server->data.intact = server->data.wal.lsn - 1;
+	begin_fault(op->world, server, FAULT_DAMAGE, 8000);
+	op->outcome.deadline += 5000;
+	op->outcome.longest_pause = 0;
+	op->outcome.may_diverge = true;
 }
 
 /* Promotes a standby behind pgraft's back. */
@@ -419,6 +465,17 @@ change_members(Operation *op, const Server *server, bool removes, bool adds)
 								  &index);
 }
 
+/* The server does not hear of its removal, and is the only standby that confirms WAL. */
+static void
+outlast_others(World *world, Server *server)
+{
+	foreach_server(other, world)
+	{
+		if (is_data_member(other))
+			begin_fault(world, other, other == server ? FAULT_WORKER : FAULT_RECEIVER, 4000);
+	}
+}
+
 /* The removed server goes on running.  Its replacement has its id, and a copy of the primary from now. */
 static void
 remove_member(Operation *op)
@@ -430,7 +487,13 @@ remove_member(Operation *op)
 	if (count_members(world, true) < 3 || server->membership != MEMBER ||
 		op->leader->worker.input.n_peers < 2)
 		return;
+
+	/* older members cannot replace a change that waits for a removed member */
+	if (op->document->level < PGRAFT_SINCE_PATIENCE)
+		return;
 	world->wanted = Min(world->wanted, count_members(world, true) - 2);
+	if (world->plan == PLAN_CHAOS && server != op->leader && one_in(world, 2))
+		outlast_others(world, server);
 	if (replaces)
 		world->backup = serving_primary(world)->data;
 	change_members(op, server, true, replaces);
@@ -568,15 +631,19 @@ take_time(Operation *op)
 
 	if (world->stage == 0)
 	{
-		begin_fault(world, op->primary, FAULT_PAUSE, 8000);
-		begin_fault(world, op->primary, FAULT_REMOVED_WAL, NEVER);
+		begin_fault(world, away, FAULT_REMOVED_WAL, NEVER);
+		world->next_operation = world->now + SETTLE_MS;
+	}
+	else if (world->stage == 1)
+	{
+		begin_fault(world, op->primary, FAULT_PAUSE, SETTLE_MS);
 		world->next_operation = world->now + FORGIVE_MS;
 	}
-	else if (world->stage <= 2 && op->document->strikes != (world->stage == 1 ? 1 : 0))
+	else if (world->stage <= 3 && op->document->strikes != (world->stage == 2 ? 1 : 0))
 		world->violation = "calm: a strike is forgiven at the wrong time";
-	else if (world->stage == 1)
-		world->next_operation = world->now + 25000;
 	else if (world->stage == 2)
+		world->next_operation = world->now + 25000;
+	else if (world->stage == 3)
 	{
 		foreach_server(server, world)
 		{
@@ -604,7 +671,8 @@ draw_operation(Operation *op)
 		switch_over, switch_over, switch_over, switch_to_unready, interrupt_switchover, schedule,
 		make_mistake,
 		fail_over, force, toggle_pause, restart_primary, restart_primary, promote_manually, change_roles,
-		change_roles, change_mode, change_mode, change_timeouts, raise_level, remove_member, add_member
+		change_roles, change_mode, change_mode, change_timeouts, raise_level, remove_member, add_member,
+		fail_promotion, move_primary, delete_wal
 	};
 	World	   *world = op->world;
 
@@ -614,15 +682,18 @@ draw_operation(Operation *op)
 	op->outcome.longest_pause = PAUSE_MS;
 	if (world->is_stormy && one_in(world, 3))
 		fail_over(op);
+	else if (op->document->paused && one_in(world, 2))
+		(one_in(world, 2) ? restart_primary : schedule) (op);
 	else if (world->plan == PLAN_CHAOS && op->primary->next_election_timeout > 2000 && one_in(world, 3))
 		change_timeouts(op);
 	else
 		operations[draw(world, 0, lengthof(operations) - 1)] (op);
 	world->faults_changed = world->now;
-	world->next_operation = world->now + (world->plan == PLAN_OPERATOR ? 4 * SETTLE_MS :
-										  draw(world, 0, world->is_stormy ? 2500 : 8000));
-	if (world->plan == PLAN_OPERATOR)
-		world->outcome = op->outcome;
+	world->next_operation = world->now + draw(world, 0, world->is_stormy ? 2500 : 8000);
+	if (world->plan != PLAN_OPERATOR)
+		return;
+	world->outcome = op->outcome;
+	world->next_operation = op->outcome.deadline != 0 ? NEVER : world->now + 4 * SETTLE_MS;
 }
 
 void

@@ -106,7 +106,7 @@ promote_server(World *world, Server *server)
 	data->wal.branch = world->n_branches++;
 	data->needed_lsn = data->wal.lsn = end.lsn + RECORD_BYTES;
 	data->is_promoted = true;
-	data->checkpoint_at = world->now + draw(world, TICK_MS, 3000);
+	data->checkpoint_at = world->now + draw(world, TICK_MS, one_in(world, 4) ? 3000 : 300);
 	server->until[FAULT_DAMAGE] = Min(server->until[FAULT_DAMAGE], world->now);
 	server->postgres.in_recovery = false;
 	server->postgres.promoted_at = server->postgres.open_epoch = 0;
@@ -296,7 +296,8 @@ recover(World *world, Server *server)
 	if (!world->damages && one_in(world, 25))
 		server->data.needed_lsn = Max(server->data.needed_lsn, postgres->replayed_lsn);
 	if (postgres->promoted_at != 0 && world->now >= postgres->promoted_at && postgres->replayed_lsn >= end &&
-		end >= Max(server->data.needed_lsn, 1) && !suffers(world, server, FAULT_POSTMASTER))
+		end >= Max(server->data.needed_lsn, 1) && !suffers(world, server, FAULT_POSTMASTER) &&
+		!suffers(world, server, FAULT_PROMOTION))
 	{
 		check_promotion(world, server);
 		promote_server(world, server);
@@ -418,8 +419,9 @@ run_postgres(World *world, Server *server)
 	vitals->wal_lsn = server->data.wal.lsn;
 	if (server->postgres.in_recovery)
 	{
-		recover(world, server);
 		repair(world, server);
+		if (!is_down(world, server))
+			recover(world, server);
 		return;
 	}
 	foreach_server(standby, world)

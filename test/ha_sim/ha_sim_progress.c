@@ -78,6 +78,10 @@ check_action(World *world, const Server *server, const PgraftRoleAction *action)
 	if (action->kind == PGRAFT_ROLE_AWAIT_REPAIR && action->repair == PGRAFT_REPAIR_REMOVED_WAL &&
 		(postgres->refusals < 2 || (world->has_archive && world->now < world->warm_at + 300000)))
 		world->violation = "calm: a member is cloned although its WAL may still come";
+	if (action->kind == PGRAFT_ROLE_PROMOTE && server->executor.input.wal.lsn < server->data.wal.lsn &&
+		server->executor.input.role != PGRAFT_HA_ROLE_PROMOTING && server->worker.document.epoch > 1 &&
+		server->worker.document.force_target != server->id)
+		world->violation = "safety: a promotion overwrites WAL that is known to be damaged";
 	if (action->kind == PGRAFT_ROLE_PAUSE_CLIENTS && server->data.is_promoted)
 		world->violation = "calm: a primary hands over before it could become a standby";
 	if (action->kind == PGRAFT_ROLE_END_SESSIONS &&
@@ -86,6 +90,9 @@ check_action(World *world, const Server *server, const PgraftRoleAction *action)
 	if (action->kind == PGRAFT_ROLE_HOLD_WAL &&
 		world->now < Min(postgres->sessions_until, postgres->stopped_at + SESSIONS_MS))
 		world->violation = "calm: a switchover does not wait for a commit that is under way";
+	if (action->command.kind == PGRAFT_HA_DRAINED && world->plan == PLAN_OPERATOR &&
+		server_of(world, server->worker.document.switchover_target)->data.wal.lsn < server->data.wal.lsn)
+		world->violation = "calm: a primary hands over to a target that lacks WAL";
 	if (action->kind == PGRAFT_ROLE_SHUT_DOWN_FAST && world->outcome.deadline != 0 &&
 		world->outcome.epoch == world->document.epoch)
 		world->violation = "calm: a shutdown ends the sessions although nobody takes over";
@@ -350,6 +357,8 @@ check_outcome(World *world)
 		world->violation = "truth: an operation ends with the wrong primary";
 	else if (outcome->epoch != 0 && document->epoch != outcome->epoch)
 		world->violation = "calm: an operation begins the wrong number of epochs";
+	else if (anybody_suffers(world, FAULT_DAMAGE))
+		world->violation = "progress: a member with damaged WAL is not cloned";
 	else if (outcome->is_aborted && document->given_up[0] == '\0')
 		world->violation = "truth: an aborted switchover has no reason";
 	statistics[STAT_OPERATIONS]++;

@@ -241,6 +241,29 @@ check_sync_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCo
  * ----------------------------------------------------------------
  */
 
+/*
+ * Checks what the choice of a primary assumes of REPORT and DEMOTED: the member receives no more WAL, and
+ * names all that it has confirmed.  An operator may accept less.
+ */
+void
+check_report(World *world, const Server *server, const PgraftHaCommand *command)
+{
+	const PgraftHaDocument *document = &server->worker.document;
+	const PgraftHaWalEnd *wal = command->kind == PGRAFT_HA_REPORT ? &command->as.report.wal :
+		&command->as.demoted.wal;
+
+	if (server->postgres.open_epoch != 0 || server->postgres.receives)
+		world->violation = "safety: a member reports before it is sealed";
+	if (document->force_target == server->id)
+		return;
+	if (wal->lsn < complete_wal(server).lsn || server->data.overwritten)
+		world->violation = "safety: a member reports less WAL than it has confirmed or needs";
+	if (wal->epoch == 0 && pgraft_ha_epoch_of_clone(document, wal->timeline) == 0 &&
+		server->data.wal.branch != 0 &&
+		document->epoch <= PGRAFT_HA_HISTORY)
+		world->violation = "safety: WAL of an unknown epoch is reported as the oldest";
+}
+
 /* A server that is promoted for an outdated epoch, or with damaged WAL, gets no lease. */
 void
 check_promotion(World *world, const Server *server)
@@ -282,6 +305,22 @@ check_rewind(World *world, const Server *server, const Server *source)
 		world->violation = "safety: a member that has lost WAL is rewound";
 }
 
+/* In mode strict a commit is on as many present members as the sets say. */
+static void
+check_copies(World *world, const Server *primary, Wal commit)
+{
+	const PgraftHaDocument *document = &primary->worker.document;
+	int			copies = 0;
+
+	if (document->mode != PGRAFT_HA_STRICT || primary->executor.seen_changes != document->changes ||
+		document->epoch != primary->data.note.epoch || document->epoch != world->document.epoch)
+		return;
+	for (int i = 0; i < document->n_members; i++)
+		copies += contains_wal(world, complete_wal(server_of(world, document->members[i].id)), commit);
+	if (copies <= (document->next_sync.n > 0 ? document->next_sync.k : document->sync.k))
+		world->violation = "safety: a removed member counts for a commit";
+}
+
 void
 check_commit(World *world, const Server *primary, uint64 lsn)
 {
@@ -289,6 +328,7 @@ check_commit(World *world, const Server *primary, uint64 lsn)
 	Wal			commit = wal_up_to(world, primary->data.wal, lsn);
 
 	statistics[STAT_COMMITS]++;
+	check_copies(world, primary, commit);
 	if (epoch < world->void_below)
 		return;
 	if (epoch < world->chosen_epoch && !contains_wal(world, world->chosen, commit))
