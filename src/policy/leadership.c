@@ -109,7 +109,8 @@ lacks_lease(Step *step)
 
 /*
  * With both in one place a failure of either costs one detection, not two.  But there is no
- * leader, and so no lease, until the primary's disk has recorded its vote.
+ * leader, and so no lease, until the primary's disk has recorded its vote.  A sick primary would
+ * also have to begin its resignation again.
  */
 static bool
 primary_should_lead(Step *step)
@@ -126,6 +127,7 @@ primary_should_lead(Step *step)
 	if (heard != NULL && heard->ailed_at != 0)
 		calm = Max(calm, heard->ailed_at + TRANSFER_RETRY_MS);
 	return !step->document->paused && !step->in->log_is_full && pgraft_policy_is_due(step, calm) &&
+		pgraft_policy_ailment_of(step, primary).cause == PGRAFT_HA_CAUSE_NONE &&
 		member != NULL && member->role == RAFT_VOTER &&
 		raft_peer_status(step->in->raft, primary, &peer) == RAFT_OK && peer.connected &&
 		peer.progress == RAFT_PROGRESS_REPLICATE && peer.match_index == step->status.last_index &&

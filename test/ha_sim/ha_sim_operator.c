@@ -641,6 +641,8 @@ take_time(Operation *op)
 	}
 	else if (world->stage <= 3 && op->document->strikes != (world->stage == 2 ? 1 : 0))
 		world->violation = "calm: a strike is forgiven at the wrong time";
+	else if (world->stage == 2 && op->leader != op->primary)
+		world->violation = "progress: the primary has not become the leader";
 	else if (world->stage == 2)
 		world->next_operation = world->now + 25000;
 	else if (world->stage == 3)

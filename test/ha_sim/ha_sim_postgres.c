@@ -286,7 +286,9 @@ recover(World *world, Server *server)
 		bool		is_gone = upstream->last_wal_at == 0 &&
 			(!upstream->postgres.is_started || upstream->postgres.in_recovery);
 
-		postgres->receives = postgres->open_epoch != 0 && !suffers(world, server, FAULT_CUT) &&
+		/* a walreceiver takes a moment to end */
+		postgres->receives = (postgres->open_epoch != 0 || one_in(world, 2)) &&
+			!suffers(world, server, FAULT_CUT) &&
 			!suffers(world, server, FAULT_REMOVED_WAL) && !(is_gone && are_linked(world, server, upstream));
 	}
 	if (!can_write(world, server))

@@ -406,11 +406,12 @@ check_rest(World *world, unsigned int faulty)
 	const PgraftHaDocument *document = &world->document;
 	const Server *primary = serving_primary(world);
 	bool		has_patience = document->level >= PGRAFT_SINCE_PATIENCE;
-	bool		is_healthy = faulty == 0 && primary != NULL && document->phase == PGRAFT_HA_STEADY;
+	raft_time	quiet = Max(QUIET_MS, 3 * world->longest_election);
+	bool		is_healthy = faulty == 0 && primary != NULL && document->phase == PGRAFT_HA_STEADY &&
+		world->now >= world->phase_since + quiet;
 	bool		alarmed = false;
 
-	if (world->now < Max(world->faults_changed, world->phase_since) +
-		Max(QUIET_MS, 3 * world->longest_election))
+	if (world->now < world->faults_changed + quiet)
 		return;
 	foreach_server(server, world)
 	{
