@@ -515,13 +515,13 @@ use_greeted_address(const PgraftAdmission *own, PgraftNetPeer *peer)
 
 /*
  * Returns whether this refusal by a dialed peer ends the own membership.  A newcomer's word
- * counts, too: a member that has no configuration yet knows nobody else.
+ * counts only until this member has reached its own addition: before, it may know nobody else.
  */
 bool
 pgraft_admission_is_told_removed(const PgraftAdmission *own, raft_id peer, PgraftHelloStatus refusal)
 {
 	return refusal == PGRAFT_HELLO_UNKNOWN_MEMBER && own->raft != NULL &&
-		(find_member(own, peer) != NULL || find_place(&own->newcomers, peer) != NULL);
+		(find_member(own, peer) != NULL || (is_replaying(own) && find_place(&own->newcomers, peer) != NULL));
 }
 
 /* Describes the sender of an invitation, for the identity file of the new member. */

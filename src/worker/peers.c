@@ -201,7 +201,7 @@ pgraft_peers_reload(PgraftNode *node)
 	pfree(options);
 }
 
-/* Takes over the identity of the log that the member has opened. */
+/* Restores the inviter from the identity that the member has opened, and tells the network that identity. */
 void
 pgraft_peers_self_changed(PgraftNode *node)
 {
