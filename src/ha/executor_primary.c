@@ -47,7 +47,7 @@ pgraft_ha_observe_primary(PgraftRoleInput *input)
 	if (here->wal.epoch != 0 && here->wal.timeline == 0)
 		complete_wal_note();
 	input->wal.timeline = GetWALInsertionTimeLine();
-	if (here->document.phase == PGRAFT_HA_ASSIGNED)
+	if (here->document.phase == PGRAFT_HA_ASSIGNED && here->document.primary == (uint32) pgraft_node_id)
 		pgraft_ha_find_fork(&input->wal.timeline, &primary->fork_lsn);
 	primary->inserted_lsn = GetXLogInsertRecPtr();
 	primary->flushed_lsn = GetFlushRecPtr(NULL);

@@ -108,7 +108,9 @@ pgraft_ha_end_busy_sessions(void)
 											   (Size) MaxBackends * sizeof(pid_t));
 		handover.n_sessions = pgraft_ha_signal_sessions(handover.sessions, false);
 	}
-	if (handover.n_sessions > 0 && pgraft_ha_count_sessions(handover.sessions, handover.n_sessions) == 0)
+
+	/* once the WAL is held, the others are not waited for */
+	if (LWLockHeldByMe(WALWriteLock) || pgraft_ha_count_sessions(handover.sessions, handover.n_sessions) == 0)
 		handover.n_sessions = 0;
 	return handover.n_sessions == 0;
 }

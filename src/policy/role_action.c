@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * role_action.c
- *	  Fills in the action of a step of the role policy.  Nothing here decides.
+ *	  Helpers of the role policy: they fill in the action, and pass the server's WAL to own_wal.c.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -241,16 +241,16 @@ stop(RoleStep *step)
 	const PgraftHaMember *target = pgraft_ha_known_member(step->document, step->document->switchover_target);
 	PgraftHaDrainedCommand *drained;
 
-	pgraft_role_show(step, PGRAFT_HA_ROLE_DEMOTING, "handing over to the other server");
-	pgraft_role_act(step, PGRAFT_ROLE_WAIT, 1);
-	if (pgraft_role_first(step, PGRAFT_ROLE_END_SESSIONS))
-		return;
 	if (target == NULL)
 	{
+		pgraft_role_show(step, in->role, NULL);
 		abort_switchover(step, 0, "the target is no longer a member");
 		return;
 	}
-	if ((in->primary.has_sessions && in->now - handover->since < SESSIONS_MS) ||
+	pgraft_role_show(step, PGRAFT_HA_ROLE_DEMOTING, "handing over to the other server");
+	pgraft_role_act(step, PGRAFT_ROLE_WAIT, 1);
+	if (pgraft_role_first(step, PGRAFT_ROLE_END_SESSIONS) ||
+		(in->primary.has_sessions && in->now - handover->since < SESSIONS_MS) ||
 		pgraft_role_first(step, PGRAFT_ROLE_HOLD_WAL) || in->primary.held_lsn == 0)
 		return;
 	if (handover->held_lsn != in->primary.held_lsn)

@@ -6,7 +6,7 @@
  *	role.c			the step; a server that is out of recovery
  *	role_standby.c	a server in recovery
  *	role_handover.c	the primary's part of a switchover
- *	role_action.c	filling in the action
+ *	role_action.c	helpers of the three
  *
  * Copyright (c) 2026, pgraft contributors
  *

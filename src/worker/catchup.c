@@ -82,7 +82,7 @@ pgraft_ha_is_caught_up(void)
 	return caught_up;
 }
 
-/* Takes an answer, if it belongs to the question of this file. */
+/* Takes an answer to the question of this file.  After a refusal, the next question waits for its time. */
 void
 pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good, raft_index index)
 {
@@ -90,6 +90,4 @@ pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good, raft_index in
 		return;
 	if (good)
 		wanted = Max(index, 1);
-	else
-		asked_at = 0;
 }

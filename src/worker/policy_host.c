@@ -144,10 +144,7 @@ carry_out_lease(PgraftNode *node, const struct raft_status *status)
 bool
 pgraft_ha_may_answer(PgraftNode *node, raft_id from)
 {
-	/*
-	 * the engine is replaced by "recover", and a member without HA takes no
-	 * step
-	 */
+	/* there may have been no step yet, or none since the engine was replaced */
 	input.raft = node->raft;
 	input.document = pgraft_ha_state_document();
 	return pgraft_policy_may_answer(&policy, &input, from, node->now);

@@ -16,7 +16,7 @@
  */
 #include "pgraft/platform.h"
 
-#include "pgraft/policy.h"
+#include "pgraft/role_policy.h"
 #include "pgraft/version.h"
 
 #include "ha_fixture.h"
@@ -326,6 +326,59 @@ test_successor(void)
 }
 
 static void
+test_alarms(void)
+{
+	begin(PRIMARY, FAILOVER_MS, 0);
+	ok(!hosts[2].actions.alarmed, "a member of a healthy cluster is not alarmed");
+	hosts[2].input.peers[0].port_missed_since = cluster->now;
+	run(STEP_MS);
+	ok(hosts[2].actions.alarmed, "a member that misses another one's port is alarmed");
+
+	begin(2, FAILOVER_MS, 0);
+	cluster_isolate(cluster, PRIMARY);
+	run(ELECTION_MS);
+	ok(hosts[2].actions.alarmed, "a leader that does not hear the primary is alarmed");
+}
+
+/* The engine's messages stop, while the pulses still arrive. */
+static void
+test_sick_primary_in_election(void)
+{
+	begin(2, FAILOVER_MS, 0);
+	primary->input.server.postmaster_stuck_since = cluster->now;
+	cluster_isolate(cluster, PRIMARY);
+	run(2 * ELECTION_MS);
+	pgraft_policy_hear(&primary->policy, 3, &hosts[3].pulse, cluster->now);
+	step(PRIMARY);
+	ok(cluster_status(cluster, PRIMARY)->leader == 0 && primary->actions.keeps_standbys,
+	   "a sick primary keeps its standbys while it knows no leader");
+}
+
+/* An operator has chosen WAL of no epoch, so the history has no place for the timeline of epoch 1. */
+static void
+test_copy_of_unknown_epoch(void)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = {.id = 3, .document = &document, .loaded = true, .in_recovery = true};
+	PgraftRoleAction action;
+
+	begin_quorum(1);
+	input.wal.timeline = pgraft_ha_find_epoch(&document, 1)->timeline;
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	(void) report(2, 1, ACKNOWLEDGED);
+	(void) promoted(2, 9, ACKNOWLEDGED, 12);
+	document.history[1].base_epoch = 0;
+	input.system_identifier = document.system_identifier;
+	input.performed = 1u << PGRAFT_ROLE_SEAL;
+	input.standby.search = PGRAFT_SEARCH_FOUND;
+	input.standby.end_is_known = input.standby.is_consistent = true;
+	input.wal.lsn = ACKNOWLEDGED - 1;
+	pgraft_role_step(&policy, &input, &action);
+	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.verdict == PGRAFT_HA_MEMBER_RECLONE,
+	   "a copy that knows only a timeline outside the primary's history is cloned");
+}
+
+static void
 test_failed_transfer(void)
 {
 	begin(PRIMARY, FAILOVER_MS, 0);
@@ -410,6 +463,9 @@ main(void)
 	test_end_of_lease();
 	test_repetition();
 	test_successor();
+	test_alarms();
+	test_sick_primary_in_election();
+	test_copy_of_unknown_epoch();
 	test_failed_transfer();
 	test_aborted_switchover();
 	test_abort_after_handover();
