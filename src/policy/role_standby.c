@@ -111,15 +111,21 @@ end_counts(const RoleStep *step)
  * Returns whether nobody can tell which epoch this server's WAL is of.  A copy without pgraft's files knows
  * only its timeline, and that may be no epoch's, or the number of two.  Its report would pass for the
  * oldest WAL, although it may be the only one with an acknowledged commit.
+ *
+ * The same holds for a member with less WAL than it was chosen with, if nobody has heard of its promotion.
+ * The document would conclude that there was none, but it may have begun earlier, at a damaged record.
  */
 static bool
 has_unknown_wal(const RoleStep *step)
 {
 	const PgraftHaDocument *document = step->document;
 	const PgraftHaWalEnd *wal = &step->in->wal;
+	const PgraftHaEpoch *noted = pgraft_ha_find_epoch(document, wal->epoch);
 	int			i;
 
-	if (wal->epoch != 0 || pgraft_ha_epoch_of_clone(document, wal->timeline) != 0)
+	if (wal->epoch != 0)
+		return noted != NULL && !noted->promoted && wal->lsn < noted->base_lsn;
+	if (pgraft_ha_epoch_of_clone(document, wal->timeline) != 0)
 		return false;
 	for (i = 0; i < document->n_history; i++)
 		if (document->history[i].promoted && document->history[i].timeline <= wal->timeline)

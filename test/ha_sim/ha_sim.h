@@ -568,13 +568,21 @@ extern void aim_at_decision(World *world, const Server *leader);
 extern void aim_at_promotion(World *world, Server *server);
 extern void inject_faults(World *world);
 
-/* ---- ha_sim_operator.c ---- */
+/* ---- ha_sim_members.c ---- */
 
 /* Gives the server the settings of a new member. */
 extern void draw_settings(World *world, Server *server);
 
+/* Puts a new machine with a copy of those data in the server's place. */
+extern void install_server(World *world, Server *server, const Data *source);
+
 /* Called when the first server has applied that configuration. */
 extern void follow_config(World *world, const struct raft_config *config);
+
+/* Starts the servers whose addition is committed. */
+extern void admit_servers(World *world);
+
+/* ---- ha_sim_operator.c ---- */
 extern void operate(World *world);
 
 /* ---- ha_sim_safety.c ---- */

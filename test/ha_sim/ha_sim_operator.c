@@ -356,18 +356,6 @@ promote_manually(Operation *op)
  * ----------------------------------------------------------------
  */
 
-void
-draw_settings(World *world, Server *server)
-{
-	PgraftHaMemberCommand *member = &server->settings.member;
-
-	memset(&server->settings, 0, sizeof(server->settings));
-	member->system_identifier = SYSTEM_IDENTIFIER;
-	member->port = 5432;
-	member->priority = (int) draw(world, 0, 2);
-	snprintf(member->host, sizeof(member->host), "host%u", server->id);
-}
-
 /* Changes what a member is for.  What sites mean is the same on all members. */
 static void
 change_roles(Operation *op)
@@ -401,7 +389,7 @@ change_mode(Operation *op)
 	trace(world, "operator: mode %s, %d wanted", pgraft_ha_mode_name(world->mode), world->wanted);
 }
 
-/* A new election timeout needs a rolling restart, which begins with the standbys. */
+/* A new election timeout needs a rolling restart, which begins with the standbys.  Faults may meet it. */
 static void
 change_timeouts(Operation *op)
 {
@@ -420,6 +408,8 @@ change_timeouts(Operation *op)
 		if (server != op->primary)
 			world->restarts |= bit_of(server->id);
 	}
+	if (one_in(world, 3))
+		begin_fault(world, op->primary, FAULT_LINK, draw(world, 2000, 8000));
 }
 
 static void
@@ -500,28 +490,6 @@ remove_member(Operation *op)
 	op->outcome.longest_pause = 0;
 }
 
-/* Puts a new machine with a copy of those data in the server's place. */
-static void
-install_server(World *world, Server *server, const Data *source)
-{
-	int			sites = server->settings.limits.sites;
-
-	begin_fault(world, server, FAULT_CRASH, 0);
-	memset(server->until, 0, sizeof(server->until));
-	memset(&server->log.hard_state, 0, sizeof(server->log.hard_state));
-	server->log.snapshot = NULL;
-	server->log.last = 0;
-	server->membership = JOINING;
-	server->knows_removal = server->is_witness = false;
-	server->next_election_timeout = world->document.level < PGRAFT_LEVEL ? world->longest_election :
-		Min(draw(world, 6, 20) * 100, world->longest_election);
-	draw_settings(world, server);
-	server->settings.limits.sites = sites;
-	copy_data(world, server, source);
-	foreach_server(other, world)
-		memset(&other->postgres.senders[server->id - 1], 0, sizeof(PgraftStandbyProgress));
-}
-
 /* Adds a member under a free id, and prefers one that was in use. */
 static void
 add_member(Operation *op)
@@ -539,40 +507,6 @@ add_member(Operation *op)
 		return;
 	install_server(world, server, &source->data);
 	change_members(op, server, false, true);
-}
-
-void
-follow_config(World *world, const struct raft_config *config)
-{
-	foreach_server(server, world)
-	{
-		const struct raft_member *member = raft_config_find(config, server->id);
-
-		server->next_incarnation = member != NULL ? member->incarnation : 0;
-		if (server->membership == MEMBER && server->incarnation != server->next_incarnation)
-		{
-			trace(world, "server %u is removed", server->id);
-			server->membership = REMOVED;
-		}
-	}
-	world->faults_changed = world->now;
-}
-
-/* Starts the servers whose addition is committed. */
-static void
-admit_servers(World *world)
-{
-	foreach_server(server, world)
-	{
-		if (server->next_incarnation <= server->incarnation)
-			continue;
-		if (server->membership != JOINING)
-			install_server(world, server, &world->backup);
-		trace(world, "server %u has joined", server->id);
-		server->membership = MEMBER;
-		server->incarnation = server->next_incarnation;
-		statistics[STAT_JOINS]++;
-	}
 }
 
 /* ----------------------------------------------------------------

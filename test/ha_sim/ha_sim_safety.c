@@ -43,6 +43,8 @@ can_report(const World *world, const Server *server)
 	if (note.epoch == 0 && server->data.wal.branch != 0 &&
 		pgraft_ha_epoch_of_clone(&world->document, timeline) == 0)
 		return false;
+	if (entry != NULL && !entry->promoted && server->data.wal.lsn < entry->base_lsn)
+		return false;
 	return known != NULL && known->incarnation == server->incarnation && !server->knows_removal &&
 		server->membership >= MEMBER && !server->data.overwritten && !has_own_timeline &&
 		server->data.wal.lsn >= server->data.needed_lsn;
@@ -115,7 +117,8 @@ check_choice(World *world, const PgraftHaDocument *before, const PgraftHaCommand
 	 * the next epoch replaces a member that has lost its data since its
 	 * report
 	 */
-	if (server->incarnation != member->incarnation || server->membership < MEMBER)
+	if (server->incarnation != member->incarnation || server->membership < MEMBER ||
+		(server->data.overwritten && document->force_target != member->id))
 		return;
 	world->chosen = wal_up_to(world, server->data.wal, member->reported ? member->lsn : PG_UINT64_MAX);
 	world->chosen_epoch = document->epoch;

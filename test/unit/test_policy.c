@@ -376,6 +376,22 @@ test_copy_of_unknown_epoch(void)
 	pgraft_role_step(&policy, &input, &action);
 	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.verdict == PGRAFT_HA_MEMBER_RECLONE,
 	   "a copy that knows only a timeline outside the primary's history is cloned");
+
+	/*
+	 * member 3 is chosen, and promotes itself unheard after its WAL has
+	 * shrunk
+	 */
+	begin_quorum(1);
+	(void) plain(PGRAFT_HA_FORCE, 3);
+	(void) report(3, 1, ACKNOWLEDGED);
+	input.wal.epoch = document.epoch;
+	input.wal.timeline = 8;
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	(void) report(2, 1, ACKNOWLEDGED);
+	(void) promoted(2, 9, ACKNOWLEDGED, 12);
+	pgraft_role_step(&policy, &input, &action);
+	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.verdict == PGRAFT_HA_MEMBER_RECLONE,
+	   "a member with less WAL than it was chosen with is cloned");
 }
 
 static void
