@@ -22,7 +22,7 @@
  * A standby that ended while it received the first segment of a new timeline
  * has a part of that segment only.  The startup process prefers it to the
  * complete one of the timeline before, comes to its end before the fork, and
- * gives up (postmaster and all).  Such a segment holds nothing that the parent's
+ * gives up (postmaster and all).  Such a segment holds nothing that an ancestor's
  * has not, and is set aside under the name ".partial".
  *
  * A timeline that left this server's history before its last checkpoint, as after
@@ -84,7 +84,8 @@ static void forget_foreign_timelines(void);
 static void decide_on_archive(void);
 static bool came_from_primary(void);
 static bool continues_own_wal(TimeLineID timeline, const ControlFileData *control);
-static bool keep_first_segment(TimeLineID timeline, TimeLineID parent, XLogRecPtr fork);
+static bool keep_first_segment(List *history, int index);
+static bool ends_before_ancestor(const char *path, XLogSegNo segment, List *history, int first);
 static bool ends_before(const char *path, const char *other, XLogRecPtr fork);
 static bool is_page(const char *page, XLogRecPtr at);
 static bool has_only_zeros(const char *page, const char *other, size_t bytes);
@@ -419,13 +420,12 @@ pgraft_ha_set_segments_aside(XLogRecPtr from)
 	history = readTimeLineHistory(findNewestTimeLine(control->checkPointCopy.ThisTimeLineID));
 	for (i = 0; i + 1 < list_length(history); i++)
 	{
-		const TimeLineHistoryEntry *child = list_nth(history, i);
 		const TimeLineHistoryEntry *parent = list_nth(history, i + 1);
 		XLogSegNo	segment = parent->end / wal_segment_size;
 
 		if (segment < first_segment)
 			break;
-		if (segment != good_segment && keep_first_segment(child->tli, parent->tli, parent->end))
+		if (segment != good_segment && keep_first_segment(history, i))
 			good_segment = segment;
 	}
 	list_free_deep(history);
@@ -433,31 +433,31 @@ pgraft_ha_set_segments_aside(XLogRecPtr from)
 }
 
 /*
- * A timeline's first segment is received from its start on, and flushed before any of it is
- * acknowledged.  So one that ends before the fork holds nothing acknowledged behind the fork.
- * Where it differs from the parent's segment, it ends if it has no proper page there, or only
- * zeros to the end of the page.  Returns whether the segment is there and stays.
+ * Sets the first segment of a timeline of the history aside if it ends before the fork.  Returns
+ * whether the segment is there and stays.
+ *
+ * That segment is received from its start on, and flushed before any of it is acknowledged.  So one
+ * that ends before the fork holds nothing acknowledged behind the fork.
  */
 static bool
-keep_first_segment(TimeLineID timeline, TimeLineID parent, XLogRecPtr fork)
+keep_first_segment(List *history, int index)
 {
-	uint32		bytes = XLogSegmentOffset(fork, wal_segment_size);
+	TimeLineID	timeline = ((TimeLineHistoryEntry *) list_nth(history, index))->tli;
+	XLogRecPtr	fork = ((TimeLineHistoryEntry *) list_nth(history, index + 1))->end;
 	char		path[MAXPGPATH];
-	char		parent_path[MAXPGPATH];
 	char		next_path[MAXPGPATH];
 	char		partial_path[MAXPGPATH + 8];
 	struct stat status;
 	XLogSegNo	segment;
 
-	if (bytes == 0)
+	if (XLogSegmentOffset(fork, wal_segment_size) == 0)
 		return false;
 	XLByteToSeg(fork, segment, wal_segment_size);
 	XLogFilePath(path, timeline, segment, wal_segment_size);
-	XLogFilePath(parent_path, parent, segment, wal_segment_size);
 	XLogFilePath(next_path, timeline, segment + 1, wal_segment_size);
 	if (stat(path, &status) != 0)
 		return false;
-	if (stat(next_path, &status) == 0 || !ends_before(path, parent_path, fork))
+	if (stat(next_path, &status) == 0 || !ends_before_ancestor(path, segment, history, index + 1))
 		return true;
 	snprintf(partial_path, sizeof(partial_path), "%s.partial", path);
 	(void) durable_rename(path, partial_path, FATAL);
@@ -468,7 +468,36 @@ keep_first_segment(TimeLineID timeline, TimeLineID parent, XLogRecPtr fork)
 	return false;
 }
 
-/* Whether the WAL in path ends where it differs from that in other, before `fork`. */
+/*
+ * Returns whether the segment in path has less WAL than that of a timeline of the history, from the
+ * entry `first` on.
+ *
+ * The parent alone does not tell.  A standby skips a timeline that is empty, and so has none of its
+ * segment, or only a part.
+ */
+static bool
+ends_before_ancestor(const char *path, XLogSegNo segment, List *history, int first)
+{
+	ListCell   *cell;
+
+	for_each_from(cell, history, first)
+	{
+		const TimeLineHistoryEntry *ancestor = lfirst(cell);
+		char		other[MAXPGPATH];
+
+		if (!XLByteInSeg(ancestor->end, segment, wal_segment_size))
+			break;
+		XLogFilePath(other, ancestor->tli, segment, wal_segment_size);
+		if (ends_before(path, other, ancestor->end))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Returns whether the WAL in path ends before `fork` while that in other continues.  Where the two
+ * differ, it ends if it has no proper page there, or only zeros to the end of the page.
+ */
 static bool
 ends_before(const char *path, const char *other, XLogRecPtr fork)
 {
