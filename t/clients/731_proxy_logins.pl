@@ -210,26 +210,26 @@ sub changed_rules
 {
 	my $file = "$data{1}/pg_hba.conf";
 	my $rules = slurp($file);
+
+	# A client that logs in before RECONNECT counts as connected: a rule that rejects it makes it wait for --timeout.
 	my $set = sub {
+		my ($rule, $reload) = @_;
+		my $size = length $proxy->said;
+
 		unlink($file);
-		append_to_file($file, "@_\n$rules");
+		append_to_file($file, "$rule\n$rules");
 		$cluster->query(1, 'SELECT pg_reload_conf()');
+		eventually(sub { substr($proxy->said, $size) }, qr/RECONNECT.*RECONNECT/s, "$reload reaches both PgBouncers");
 	};
 
-	$set->('hostssl all shop 127.0.0.0/8 reject');
-	eventually(sub { through($shop) }, qr/pg_hba.conf rejects/, 'a new rule holds, although the pool had a connection');
-	$set->('hostssl all shop 127.0.0.0/8 trust');
+	$set->('hostssl all shop 127.0.0.0/8 reject', 'a rule of type reject');
+	like(through($shop), qr/pg_hba.conf rejects/, 'a new rule holds, although the pool had a connection');
+	$set->('hostssl all shop 127.0.0.0/8 trust', 'a rule of type trust');
 	eventually(sub { through($shop) }, 'shop', 'the role gets in again');
 	like(through('user=shop password=wrong'), qr/authentication failed/, 'a rule of type trust still needs the password');
 
 	# Only RECONNECT makes a pool forget its last login.  The second reload finds no connection to retire.
-	for my $reload ('a reload', 'another one at once')
-	{
-		my $size = length $proxy->said;
-
-		$set->('');
-		eventually(sub { substr($proxy->said, $size) }, qr/RECONNECT.*RECONNECT/s, "$reload reaches both PgBouncers");
-	}
+	$set->('', $_) for 'a reload', 'another one at once';
 	return;
 }
 
