@@ -127,6 +127,7 @@ EXTRA_CLEAN = build pgraft_http*.so libpgraft_raft.a libpgraft_front.a tmp_check
 help:
 	@sed -n 's/^#: //p' $(SRC)Makefile
 
+#: make deps            install what the build and "make test" need
 #: make                 build the extension, pgraft_waldump and the libraries
 #: make install         install into the PostgreSQL of PG_CONFIG
 #: make installcheck    pg_regress on a temporary instance of that installation
