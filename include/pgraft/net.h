@@ -231,6 +231,16 @@ typedef struct PgraftNetStats
 } PgraftNetStats;
 extern void pgraft_net_stats(PgraftNet *net, PgraftNetStats *stats);
 
+/* ---- revocation.c ---- */
+/* Whether a revocation list names the certificate that this peer has last shown, or its CA. */
+extern bool pgraft_net_is_revoked(PgraftNet *net, raft_id id);
+
+/* Returns a peer's chain in PEM once after each change, else NULL.  It is valid until the next poll. */
+extern const char *pgraft_net_take_new_chain(PgraftNet *net, raft_id id);
+
+/* Gives a chain back after a restart.  It does not replace one that the peer has shown since. */
+extern void pgraft_net_restore_chain(PgraftNet *net, raft_id id, const char *chain);
+
 /* ---- probe.c ---- */
 typedef enum PgraftProbe
 {

@@ -536,6 +536,8 @@ admit(PgraftConn *conn)
 	(void) pgraft_conn_write(conn);
 	pgraft_net_log(net, PGRAFT_NET_DEBUG, "accepted %s connection of member %u from %s",
 				   conn->bulk ? "a bulk" : "the", conn->id, conn->remote);
+	if (peer != NULL)
+		pgraft_revocation_note(peer, conn);
 	if (peer != NULL && !conn->bulk)
 		pgraft_peer_greeted(peer);
 }

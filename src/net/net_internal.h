@@ -12,6 +12,7 @@
  *		listener.c	accepted connections and their greetings
  *		admission.c	who may speak, and who is dialed: decisions without I/O
  *		handshake.c	what a handshake must show and may reveal, also without I/O
+ *		revocation.c	whether the certificate that a peer has last shown is revoked
  *		twin.c		two processes that run as one member
  *		resolve.c	host names, in a thread
  *		report.c	log lines that a stranger can cause, limited in number
@@ -257,6 +258,14 @@ struct PgraftPeer
 	raft_u64	suspect;
 	raft_u64	suspected_us;
 
+	/*
+	 * revocation.c: the certificates that it has last shown, in PEM; NULL =
+	 * none
+	 */
+	char	   *chain;
+	bool		chain_is_new;	/* the host has not taken it */
+	bool		is_revoked;
+
 	PgraftNetPeerStats stats;
 };
 
@@ -374,6 +383,11 @@ extern void pgraft_peer_inbound_broke(PgraftPeer *peer);
 extern void pgraft_peer_resolved(PgraftNet *net);
 extern PgraftConn *pgraft_peer_bulk(PgraftPeer *peer);
 extern const char *pgraft_hello_status_text(PgraftHelloStatus status);
+
+/* revocation.c */
+extern void pgraft_revocation_note(PgraftPeer *peer, PgraftConn *conn);
+extern void pgraft_revocation_forget(PgraftPeer *peer);
+extern void pgraft_revocation_judge_all(PgraftNet *net);
 
 /* twin.c */
 extern void pgraft_twin_end(PgraftPeer *peer);

@@ -124,6 +124,8 @@ pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config)
 	peer->at_other = at_other && !at_first;
 	if (moved)
 		locate(peer);
+	if (other)
+		pgraft_revocation_forget(peer);
 	if (moved || renamed || other)
 	{
 		pgraft_peer_drop(peer);
@@ -174,6 +176,7 @@ pgraft_peer_reap(PgraftNet *net)
 			continue;
 		}
 		*link = peer->next;
+		pgraft_revocation_forget(peer);
 		free(peer);
 	}
 }
@@ -482,6 +485,7 @@ pgraft_peer_secured(PgraftConn *conn)
 			return;
 		}
 	}
+	pgraft_revocation_note(peer, conn);
 	conn->state = CONN_GREETING;
 	if (!pgraft_conn_send_hello(conn, PGRAFT_FRAME_HELLO, peer->config.invite, PGRAFT_HELLO_OK))
 		pgraft_conn_end(conn, END_MEMORY, "out of memory");

@@ -314,6 +314,7 @@ pgraft_tls_start(PgraftConn *conn, bool is_server)
 PgraftIo
 pgraft_tls_handshake(PgraftConn *conn)
 {
+	PgraftIo	io;
 	int			result;
 
 	ERR_clear_error();
@@ -321,7 +322,10 @@ pgraft_tls_handshake(PgraftConn *conn)
 	result = SSL_do_handshake(conn->ssl);
 	if (result == 1)
 		return IO_DONE;
-	return failed(conn, result, "TLS handshake failed");
+	io = failed(conn, result, "TLS handshake failed");
+	if (conn->peer != NULL && SSL_get_verify_result(conn->ssl) == X509_V_ERR_CERT_REVOKED)
+		pgraft_revocation_note(conn->peer, conn);
+	return io;
 }
 
 PgraftIo

@@ -70,6 +70,9 @@ extern bool pgraft_verify_fill_store(X509_STORE *store, const PgraftCredentials 
 extern PgraftTlsFault pgraft_verify_own(const PgraftTls *tls, uint32 ignored, PgraftCertificates **chain,
 										PgraftError *error);
 
+/* Whether a list revokes a certificate of this chain in PEM. */
+extern bool pgraft_verify_is_revoked(const PgraftTls *tls, const char *chain);
+
 /* Whether one of the lists is from the CA that issued the chain's first certificate. */
 extern bool pgraft_verify_has_list(const PgraftLists *lists, const PgraftCertificates *chain);
 

@@ -142,6 +142,29 @@ pgraft_verify_has_list(const PgraftLists *lists, const PgraftCertificates *chain
 	return false;
 }
 
+bool
+pgraft_verify_is_revoked(const PgraftTls *tls, const char *chain)
+{
+	BIO		   *input = BIO_new_mem_buf(chain, -1);
+	Trial		trial = {NULL, sk_X509_new_null(), SSL_CTX_get_cert_store(tls->server), "", "", NULL};
+	X509	   *certificate;
+	char		no_passphrase[] = "";
+	bool		revoked;
+
+	while (input != NULL && (certificate = PEM_read_bio_X509(input, NULL, NULL, no_passphrase)) != NULL)
+	{
+		if (sk_X509_push(trial.intermediates, certificate) < 1)
+			X509_free(certificate);
+	}
+	trial.certificate = sk_X509_value(trial.intermediates, 0);
+	revoked = trial.certificate != NULL && check_chain(&trial, NULL) == PGRAFT_TLS_REVOKED;
+	sk_X509_pop_free(trial.chain, X509_free);
+	sk_X509_pop_free(trial.intermediates, X509_free);
+	BIO_free(input);
+	ERR_clear_error();
+	return revoked;
+}
+
 /* ----------------------------------------------------------------
  * Members' certificates
  * ----------------------------------------------------------------

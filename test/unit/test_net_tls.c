@@ -484,6 +484,69 @@ test_outdated_list(void)
 					"certificate verify failed: certificate revoked");
 }
 
+/* Makes member 1 load this revocation list. */
+static void
+load_list(const char *crl)
+{
+	PgraftError error;
+
+	in_directory(members[1].options.ssl_crl_file, crl, ".crl");
+	ok(pgraft_net_reload_tls(members[1].net, &members[1].options, &error) == PGRAFT_OK,
+	   "list \"%s\" is loaded", crl);
+}
+
+/* Member 1 dials a member 2 that has this certificate. */
+static void
+meet(const char *stem, const char *crl_of_one)
+{
+	start_with(1, "node1", &right, crl_of_one);
+	start_with(2, stem, &right, NULL);
+	dial_peers(1, (const raft_id[]) {2, 0});
+}
+
+static void
+test_revoked_peers(void)
+{
+	const char *taken;
+	char	   *chain;
+
+	meet("node2", "empty");
+	dial_peers(2, (const raft_id[]) {1, 0});
+	ok(UNTIL(is_connected(1, 2)), "two members connect before a revocation");
+	taken = pgraft_net_take_new_chain(members[1].net, 2);
+	chain = strdup(taken != NULL ? taken : "");
+	ok(taken != NULL && pgraft_net_take_new_chain(members[1].net, 2) == NULL, "a new chain is given out once");
+	member_stop(2);
+	ok(UNTIL(!is_connected(1, 2)) && !pgraft_net_is_revoked(members[1].net, 2), "a lost peer is not revoked");
+	load_list("outdated");
+	ok(!pgraft_net_is_revoked(members[1].net, 2), "an expired list revokes no other peer");
+	load_list("revoked");
+	ok(pgraft_net_is_revoked(members[1].net, 2), "a peer is revoked while it is away");
+	stop_all();
+
+	meet("cn2", "revoked");
+	pgraft_net_restore_chain(members[1].net, 2, chain);
+	ok(pgraft_net_is_revoked(members[1].net, 2), "a restored chain is judged");
+	ok(UNTIL(pgraft_peer_find(members[1].net, 2)->chain_is_new) && !pgraft_net_is_revoked(members[1].net, 2),
+	   "a new certificate ends the revocation");
+	stop_all();
+	free(chain);
+
+	meet("node2", "revoked");
+	ok(UNTIL(pgraft_net_is_revoked(members[1].net, 2)), "a peer that shows a revoked certificate is revoked");
+	stop_all();
+
+	meet("expired", "revoked");
+	ok(UNTIL(stats_of(1, 2).errors > 0) && !pgraft_net_is_revoked(members[1].net, 2),
+	   "a peer with an expired certificate is not revoked");
+	stop_all();
+
+	meet("node3", "outdated");
+	ok(UNTIL(stats_of(1, 2).errors > 0) && !pgraft_net_is_revoked(members[1].net, 2),
+	   "the revoked certificate of another name does not count");
+	stop_all();
+}
+
 static void
 is_config_error(const char *text)
 {
@@ -585,6 +648,7 @@ main(void)
 	test_mixed();
 	test_reload();
 	test_outdated_list();
+	test_revoked_peers();
 	test_files();
 	remove_files();
 	return tap_done();
