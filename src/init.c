@@ -233,4 +233,6 @@ install_ha(void)
 	pgraft_ha_install_clients();
 	pgraft_ha_install_member_roles();
 	pgraft_ha_install_places();
+	pgraft_ha_install_wal_gate();
+	pgraft_ha_install_sender_shutdown();
 }

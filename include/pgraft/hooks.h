@@ -102,6 +102,7 @@ extern void pgraft_ha_require_lease(void);
  * 0 at first.  Raises ERROR if the statement is cancelled, or if the lease does not return.
  */
 extern bool pgraft_ha_look_at_standbys(XLogRecPtr lsn, int *looks);
+extern void pgraft_ha_await_standbys(int *looks);	/* only that pause */
 extern void pgraft_ha_pause_between_looks(int *looks);
 
 /* ---- precommit.c ---- */
@@ -113,6 +114,33 @@ extern void pgraft_ha_await_sequences(void);
 
 /* ---- decoding.c ---- */
 extern void pgraft_ha_install_decoding(void);
+
+/* ---- wal_gate.c ---- */
+extern void pgraft_ha_install_wal_gate(void);
+
+/* ---- durable_wal.c: on the primary and on standbys ---- */
+/* Returns up to where the sync set is known to have the WAL: the end of a record or of a page. */
+extern XLogRecPtr pgraft_ha_durable_wal(void);
+
+/* Returns whether the records before lsn may leave the cluster.  Then the next primary must have them. */
+extern bool pgraft_ha_rely_on_wal(XLogRecPtr lsn);
+
+/* Waits a moment for more.  *looks is 0 at first.  Raises ERROR if no more can come. */
+extern void pgraft_ha_await_durable_wal(int *looks);
+
+/* ---- wal_messages.c ---- */
+/* Offsets in a message with WAL: of its position, and of the WAL. */
+#define PGRAFT_WAL_START 1
+#define PGRAFT_WAL_DATA 25
+
+extern XLogRecPtr pgraft_read_lsn(const char *bytes);
+extern void pgraft_write_lsn(char *bytes, XLogRecPtr lsn);
+
+/* Returns the last end of a record up to `end`, or Invalid.  `data` is the WAL from `start` on. */
+extern XLogRecPtr pgraft_last_record_end(const char *data, XLogRecPtr start, XLogRecPtr end);
+
+/* Returns where the record ends that continues behind page_end, and page_end if none does. */
+extern XLogRecPtr pgraft_split_record_end(const char *data, XLogRecPtr start, XLogRecPtr page_end);
 
 /* ---- guard.c ---- */
 extern void pgraft_ha_install_guard(void);
@@ -236,6 +264,9 @@ typedef struct PgraftWalsender
 	pid_t		pid;
 	const char *state;			/* as in pg_stat_replication */
 	bool		streams;
+	bool		sends_backup;
+	bool		is_stopping;	/* the shutdown checkpoint does not wait for
+								 * it */
 	int			priority;		/* sync_priority of pg_stat_replication */
 	XLogRecPtr	positions[3];	/* that its client has confirmed, for each
 								 * wait mode */
@@ -257,8 +288,18 @@ extern void pgraft_ha_install_places(void);
 extern Size pgraft_ha_places_size(void);
 extern void pgraft_ha_create_places(void);
 
+/* In a walsender: notes that it sends a base backup, and tells whether its client takes one in another. */
+extern void pgraft_ha_note_base_backup(void);
+extern bool pgraft_ha_belongs_to_base_backup(void);
+
+/* ---- sender_shutdown.c ---- */
+extern void pgraft_ha_install_sender_shutdown(void);
+
 /* ---- senders.c ---- */
 extern void pgraft_ha_define_standby(void);
+
+/* Whether these "options" of a connection name a member, also without proof.  They may be NULL. */
+extern bool pgraft_ha_claims_membership(const char *options);
 
 /* The member whose secret is in these "options" of a connection, which may be NULL; 0 = none. */
 extern uint32 pgraft_ha_proved_member(const char *options);

@@ -13,7 +13,8 @@
  * Superusers and roles that may watch pgraft are let in after a moment, since somebody must look
  * at such a server.  Applications may use such a role, too.  While the lease may return, their
  * statements wait.  After that their session says that it is read-only, and
- * target_session_attrs=read-write goes on to the next host.
+ * target_session_attrs=read-write goes on to the next host.  Physical replication clients from
+ * outside the cluster are treated alike, so a base backup of such a server is possible.
  *
  * The demotion ends the server's processes as a crash does (demote.c).  Sessions that have
  * not ended by then tell their client of the demotion, not of a crash.
@@ -95,11 +96,13 @@ static void
 admit_client(Port *port, int status)
 {
 	PgraftAdmit admit;
+	bool		is_physical = am_walsender && !am_db_walsender;
 	bool		looks;
 
 	if (previous_authentication)
 		previous_authentication(port, status);
-	if (status != STATUS_OK || pgraft_ha_shared == NULL || (am_walsender && !am_db_walsender))
+	if (status != STATUS_OK || pgraft_ha_shared == NULL ||
+		(is_physical && pgraft_ha_claims_membership(port->cmdline_options)))
 		return;
 	if (!am_walsender)
 	{
@@ -113,7 +116,7 @@ admit_client(Port *port, int status)
 				 pgraft_ha_hint_primary()));
 	if (!pgraft_ha_fenced())
 		return;
-	looks = may_look(port->user_name);
+	looks = is_physical || may_look(port->user_name);
 	admit = pgraft_ha_await_lease(looks ? ONLOOKER_MS : PG_UINT32_MAX);
 
 	/* a server that has had no lease since its start is most likely deposed */

@@ -6,8 +6,7 @@
  * PostgreSQL decodes a commit as soon as it is flushed on this server, and a failover can still
  * lose it then.  So decoding waits at each record that hands a transaction or a message to the
  * output plugin.  The wait is in the resource managers' decoding functions, which every plugin
- * passes, in a walsender and in the SQL functions alike.  A standby asks the primary
- * (src/worker/standby_decoding.c).
+ * passes, in a walsender and in the SQL functions alike.
  *
  * The changes of a transaction in progress may be streamed earlier.  A client discards them if
  * the commit does not follow.
@@ -25,24 +24,19 @@
 #undef ENABLE_GSS
 
 #include "access/xact.h"
-#include "access/xlog.h"
 #include "access/xlog_internal.h"
-#include "access/xlogrecovery.h"
 #include "libpq/libpq.h"
 #include "miscadmin.h"
 #include "replication/decode.h"
 #include "replication/walsender.h"
-#include "storage/latch.h"
 
 #include "pgraft/hooks.h"
-#include "pgraft/shmem.h"
 
 typedef void (*Decode) (LogicalDecodingContext *context, XLogRecordBuffer *record);
 
 static void decode_transaction(LogicalDecodingContext *context, XLogRecordBuffer *record);
 static void decode_message(LogicalDecodingContext *context, XLogRecordBuffer *record);
 static void await_record(LogicalDecodingContext *context, const XLogRecordBuffer *record);
-static bool ask_primary(XLogRecPtr lsn, int *looks);
 static void serve_client(LogicalDecodingContext *context);
 
 static Decode next_decode_transaction = NULL;
@@ -86,32 +80,12 @@ await_record(LogicalDecodingContext *context, const XLogRecordBuffer *record)
 
 	if (context->fast_forward)
 		return;
-	while (!(RecoveryInProgress() ? ask_primary(record->endptr, &looks) :
-			 pgraft_ha_look_at_standbys(record->endptr, &looks)))
+	while (!pgraft_ha_rely_on_wal(record->endptr))
+	{
+		pgraft_ha_await_durable_wal(&looks);
 		if (am_walsender)
 			serve_client(context);
-}
-
-/*
- * Returns whether the primary has confirmed the WAL before lsn, and pauses for a moment if not.
- * A primary of an older release cannot answer.  A shutdown ends the consensus worker, and then
- * waits for the walsenders.
- */
-static bool
-ask_primary(XLogRecPtr lsn, int *looks)
-{
-	if (pg_atomic_read_u64(&pgraft_ha_shared->decoding_may) >= lsn)
-		return true;
-	if (pgraft_cluster_level() > 0 && pgraft_cluster_level() < PGRAFT_SINCE_PATIENCE)
-		return true;
-	pg_atomic_write_u64(&pgraft_ha_shared->decoding_wants, GetXLogReplayRecPtr(NULL));
-	if (!pgraft_wake_worker())
-		ereport(ERROR,
-				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
-				 errmsg("logical decoding on this standby cannot continue because the consensus worker is not running"),
-				 pgraft_ha_hint_primary()));
-	pgraft_ha_pause_between_looks(looks);
-	return false;
+	}
 }
 
 /*

@@ -199,19 +199,25 @@ pgraft_ha_require_lease(void)
 			 pgraft_ha_hint_primary()));
 }
 
-/*
- * Standbys confirm nothing more to a primary that was replaced, so this wait ends with the wait
- * for the lease.  A primary that shuts down has no lease, but its standbys still confirm.
- */
 bool
 pgraft_ha_look_at_standbys(XLogRecPtr lsn, int *looks)
 {
 	if (pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH))
 		return true;
+	pgraft_ha_await_standbys(looks);
+	return false;
+}
+
+/*
+ * Standbys confirm nothing more to a primary that was replaced, so this wait ends with the wait
+ * for the lease.  A primary that shuts down has no lease, but its standbys still confirm.
+ */
+void
+pgraft_ha_await_standbys(int *looks)
+{
 	if (pgraft_ha_admit(NULL) != PGRAFT_ADMIT_WAIT)
 		pgraft_ha_require_lease();
 	pgraft_ha_pause_between_looks(looks);
-	return false;
 }
 
 void

@@ -12,6 +12,8 @@
  * free, a member ends its own older connection, or else the newest client of the lowest rank.
  * Everybody else is refused, as by PostgreSQL.
  *
+ * The places also say whose each walsender is.
+ *
  * Runs in walsenders, on the primary and on standbys.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -28,6 +30,7 @@
 
 #include <signal.h>
 
+#include "common/hashfn.h"
 #include "libpq/auth.h"
 #include "miscadmin.h"
 #include "replication/walsender.h"
@@ -60,9 +63,11 @@ typedef struct Place
 {
 	pid_t		pid;			/* 0 = free */
 	Rank		rank;
-	uint32		member;			/* of RANK_MEMBER */
+	uint32		member;			/* by its secret or its role; 0 = none */
 	raft_time	since;
 	raft_time	ended_at;		/* when it was told to end; 0 = it was not */
+	uint32		client;			/* hash of its role, host and application */
+	bool		sent_backup;	/* it has begun a base backup */
 } Place;
 
 typedef struct Places
@@ -72,6 +77,7 @@ typedef struct Places
 } Places;
 
 static void admit_sender(Port *port, int status);
+static uint32 hash_client(const Port *port);
 static bool has_member_role(const char *user);
 static bool take_place(const Place *mine);
 static bool is_ending(raft_time now);
@@ -118,7 +124,7 @@ pgraft_ha_create_places(void)
 static void
 admit_sender(Port *port, int status)
 {
-	Place		mine = {MyProcPid, RANK_OTHER, 0, 0, 0};
+	Place		mine = {.pid = MyProcPid, .rank = RANK_OTHER};
 	int			attempts = 0;
 
 	if (previous_authentication)
@@ -126,12 +132,11 @@ admit_sender(Port *port, int status)
 	if (status != STATUS_OK || !am_walsender)
 		return;
 	mine.since = pgraft_monotonic_ms();
+	mine.client = hash_client(port);
+	mine.member = pgraft_ha_proved_member(port->cmdline_options);
 	if (!am_db_walsender)
-	{
-		mine.member = pgraft_ha_proved_member(port->cmdline_options);
-		mine.rank = mine.member != 0 ? RANK_MEMBER :
+		mine.rank = pgraft_ha_proved_member(port->cmdline_options) != 0 ? RANK_MEMBER :
 			has_member_role(port->user_name) ? RANK_COPY : RANK_OTHER;
-	}
 
 	/* registered before PostgreSQL's own callback, so it runs after that */
 	on_shmem_exit(leave_place, (Datum) 0);
@@ -149,6 +154,15 @@ admit_sender(Port *port, int status)
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}
+}
+
+static uint32
+hash_client(const Port *port)
+{
+	char	   *text = psprintf("%s\n%s\n%s", port->user_name, port->remote_host,
+								port->application_name != NULL ? port->application_name : "");
+
+	return hash_bytes((const unsigned char *) text, (int) strlen(text));
 }
 
 /* A server that joins is no member yet.  PostgreSQL checks the right to replicate only later. */
@@ -226,12 +240,35 @@ yields_before(const Place *place, const Place *other, const Place *mine)
 	if (place->pid == 0 || place->ended_at != 0)
 		return false;
 	if (place->rank == RANK_MEMBER)
-		return place->member == mine->member;
+		return mine->rank == RANK_MEMBER && place->member == mine->member;
 	if (place->rank >= mine->rank)
 		return false;
 	return other == NULL ||
 		(other->rank != RANK_MEMBER &&
 		 (place->rank != other->rank ? place->rank < other->rank : place->since > other->since));
+}
+
+void
+pgraft_ha_note_base_backup(void)
+{
+	SpinLockAcquire(&places->lock);
+	own_place->sent_backup = true;
+	SpinLockRelease(&places->lock);
+}
+
+/* pg_basebackup opens its second connection after the backup has begun, and closes the first one last. */
+bool
+pgraft_ha_belongs_to_base_backup(void)
+{
+	bool		found = false;
+	int			i;
+
+	SpinLockAcquire(&places->lock);
+	for (i = 0; i < max_wal_senders && !found; i++)
+		found = places->at[i].pid != 0 && places->at[i].sent_backup &&
+			places->at[i].client == own_place->client && places->at[i].since <= own_place->since;
+	SpinLockRelease(&places->lock);
+	return found;
 }
 
 static void

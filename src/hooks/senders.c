@@ -109,6 +109,12 @@ register_sender(const char *value, void *extra)
 	end_older(older, claim.sender);
 }
 
+bool
+pgraft_ha_claims_membership(const char *options)
+{
+	return options != NULL && strstr(options, PGRAFT_HA_STANDBY "=") != NULL;
+}
+
 uint32
 pgraft_ha_proved_member(const char *options)
 {

@@ -68,6 +68,8 @@ describe(const WalSnd *entry, PgraftWalsender *sender)
 	sender->pid = entry->pid;
 	sender->state = (size_t) entry->state < lengthof(states) ? states[entry->state] : "unknown";
 	sender->streams = entry->state == WALSNDSTATE_STREAMING || entry->state == WALSNDSTATE_STOPPING;
+	sender->sends_backup = entry->state == WALSNDSTATE_BACKUP;
+	sender->is_stopping = entry->state == WALSNDSTATE_STOPPING;
 	sender->priority = entry->sync_standby_priority;
 	sender->positions[SYNC_REP_WAIT_WRITE] = entry->write;
 	sender->positions[SYNC_REP_WAIT_FLUSH] = entry->flush;

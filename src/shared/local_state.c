@@ -330,23 +330,28 @@ sync_directory_of(const char *path)
 
 /*
  * The postmaster tells nobody in shared memory that it is stopping.  It says so in
- * postmaster.pid, for pg_ctl.
+ * postmaster.pid, for pg_ctl.  Safe in a signal handler.
  */
 bool
 pgraft_is_stopping(void)
 {
-	FILE	   *file = AllocateFile("postmaster.pid", "r");
-	char		text[MAXPGPATH];
-	bool		stopping = false;
-	int			line;
+	char		text[3 * MAXPGPATH];	/* two of its lines are paths */
+	int			fd = open("postmaster.pid", O_RDONLY | O_CLOEXEC);
+	const char *line = text;
+	ssize_t		length;
+	int			number;
 
-	if (file == NULL)
+	if (fd < 0)
 		return false;
-	for (line = 1; fgets(text, sizeof(text), file) != NULL; line++)
+	length = read(fd, text, sizeof(text) - 1);
+	close(fd);
+	text[Max(length, 0)] = '\0';
+	for (number = 1; number < LOCK_FILE_LINE_PM_STATUS; number++)
 	{
-		if (line == LOCK_FILE_LINE_PM_STATUS)
-			stopping = strncmp(text, PM_STATUS_STOPPING, strlen(PM_STATUS_STOPPING)) == 0;
+		line = strchr(line, '\n');
+		if (line == NULL)
+			return false;
+		line++;
 	}
-	FreeFile(file);
-	return stopping;
+	return strncmp(line, PM_STATUS_STOPPING, strlen(PM_STATUS_STOPPING)) == 0;
 }

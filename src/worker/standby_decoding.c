@@ -3,9 +3,9 @@
  * standby_decoding.c
  *	  A standby asks the primary how much of its WAL the sync set has.
  *
- * From PostgreSQL 16 on, a standby can serve logical replication clients (src/hooks/decoding.c).
- * It may have commits that the next primary lacks, and only the primary knows which.  A question
- * goes out only while decoding waits, and decoding repeats it.  A healthy cluster without such
+ * A standby can serve replication clients from outside the cluster (src/hooks/durable_wal.c).
+ * It may have WAL that the next primary lacks, and only the primary knows which.  A question
+ * goes out only while such a client waits, and its process repeats it.  A cluster without such
  * clients sends none.
  *
  * Question and answer have the same bytes, with integers as in fields.h:
@@ -21,6 +21,7 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
 #include "replication/syncrep.h"
 
 #include "pgraft/fields.h"
@@ -61,10 +62,13 @@ pgraft_hear_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *r
 	if (request->kind == PGRAFT_REQUEST_ASK_CONFIRMED)
 	{
 		XLogRecPtr	confirmed = pg_atomic_read_u64(&shared->confirmed[SYNC_REP_WAIT_FLUSH]);
+		XLogRecPtr	flushed;
 
-		lsn = Min(lsn, confirmed);
-		if (pg_atomic_read_u64(&shared->serving_epoch) == epoch &&
-			pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH))
+		if (pg_atomic_read_u64(&shared->serving_epoch) != epoch || RecoveryInProgress())
+			return;
+		flushed = GetFlushRecPtr(NULL);
+		lsn = Min(lsn, Min(confirmed, flushed));
+		if (pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH))
 			send_position(node, from, PGRAFT_REQUEST_CONFIRMED, epoch, lsn);
 	}
 	else if (from == pgraft_ha_state_document()->primary &&

@@ -46,7 +46,7 @@ $cluster->wait_until('the program receives WAL', sub {
 	($cluster->ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$others[0]' AND flush_lsn IS NOT NULL") // 0) == 2;
 });
 waits_for_members('impostor', sub {
-	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'impostor'"), 0, 'no other session sees a row that only the program has');
+	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'impostor'"), 0, 'a program with a member\'s name makes no commit visible');
 	is($cluster->query($primary, "SELECT lag_bytes > 0 FROM pg_stat_pgraft_ha_members WHERE node_id = $others[0]"), 't', 'the view shows the lag of the member, not that of the program');
 });
 $cluster->query($primary, 'SELECT pg_reload_conf()');

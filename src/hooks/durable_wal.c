@@ -1,0 +1,69 @@
+/*-------------------------------------------------------------------------
+ *
+ * durable_wal.c
+ *	  Tells how much of this server's WAL the sync set has, on the primary and on a standby.
+ *
+ * Only that WAL may leave the cluster, because a failover can lose the rest.  The primary knows
+ * it from its walsenders (commit_wait.c).  A standby asks the primary
+ * (src/worker/standby_decoding.c).
+ *
+ * Runs in walsenders, and in sessions that decode WAL.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/durable_wal.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "access/xlogrecovery.h"
+#include "replication/syncrep.h"
+
+#include "pgraft/hooks.h"
+#include "pgraft/shmem.h"
+
+XLogRecPtr
+pgraft_ha_durable_wal(void)
+{
+	XLogRecPtr	confirmed;
+	XLogRecPtr	flushed;
+
+	/* a primary of an older release cannot answer */
+	if (RecoveryInProgress())
+		return pgraft_cluster_level() > 0 && pgraft_cluster_level() < PGRAFT_SINCE_PATIENCE ?
+			PG_UINT64_MAX : pg_atomic_read_u64(&pgraft_ha_shared->decoding_may);
+	flushed = GetFlushRecPtr(NULL);
+	confirmed = pg_atomic_read_u64(&pgraft_ha_shared->confirmed[SYNC_REP_WAIT_FLUSH]);
+	return Min(confirmed, flushed);
+}
+
+bool
+pgraft_ha_rely_on_wal(XLogRecPtr lsn)
+{
+	return RecoveryInProgress() ? pgraft_ha_durable_wal() >= lsn :
+		pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH);
+}
+
+/* A standby asks only for whole records.  Its shutdown ends the consensus worker before the walsenders. */
+void
+pgraft_ha_await_durable_wal(int *looks)
+{
+	if (RecoveryInProgress())
+	{
+		XLogRecPtr	replayed = GetXLogReplayRecPtr(NULL);
+		XLogRecPtr	received = pgraft_ha_noted_position();
+
+		pg_atomic_write_u64(&pgraft_ha_shared->decoding_wants, Max(replayed, received));
+		if (!pgraft_wake_worker())
+			ereport(ERROR,
+					(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+					 errmsg("replication from this standby cannot continue because the consensus worker is not running"),
+					 pgraft_ha_hint_primary()));
+		pgraft_ha_pause_between_looks(looks);
+	}
+	else
+		pgraft_ha_await_standbys(looks);
+}

@@ -1,0 +1,61 @@
+# Copyright (c) 2026, pgraft contributors
+
+# Replication clients that neither read nor confirm do not hold up a shutdown, of the primary or of
+# a standby.  Without wal_sender_timeout, PostgreSQL would wait for each of them forever.
+# Takes 12 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftCluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 2, conf => "wal_level = logical\nwal_sender_timeout = 0\nwal_keep_size = 64MB\n");
+my @clients;
+
+END { $_->signal('KILL') for @clients; }
+
+$cluster->form;
+$cluster->query(1, "SELECT pg_create_logical_replication_slot('changes', 'test_decoding')");
+
+# the sockets of these clients fill up
+stopped_client(1, 'logical', 'pg_recvlogical', qw(-S changes --start --no-loop -f /dev/null));
+stopped_client($_, 'full', receiver()) for 1, 2;
+$cluster->query(1, "SELECT pg_logical_emit_message(true, 'test', repeat('x', 2000000))");
+$cluster->wait_replayed(2);
+
+# this one is sent the shutdown checkpoint
+$cluster->query(1, 'SELECT pg_switch_wal()');
+$cluster->query(1, "INSERT INTO writes VALUES ('last', 1)");
+stopped_client(1, 'idle', receiver());
+stops(1, qw(logical full idle));
+stops(2);
+done_testing();
+
+sub receiver { return ('pg_receivewal', '--no-loop', '--no-sync', '-D', PostgreSQL::Test::Utils::tempdir()); }
+
+# Starts a client, and stops its process once it streams.
+sub stopped_client
+{
+	my ($id, $name, @command) = @_;
+
+	push @clients, IPC::Run::start([ @command, '-d', $cluster->connection($id) . " application_name=$name" ]);
+	$cluster->wait_until("client \"$name\" streams",
+		sub { $cluster->ask($id, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '$name' AND state = 'streaming'") });
+	$clients[-1]->signal('STOP');
+	return;
+}
+
+sub stops
+{
+	my ($id, @names) = @_;
+	my $node = $cluster->node($id);
+
+	ok($node->stop('fast', fail_ok => 1), "server $id stops");
+	like($node->log_content, qr/disconnected replication client "$_" because it held up the shutdown/, "server $id names client \"$_\"") for @names;
+	like($node->log_content, qr/database system is shut down/, "the shutdown of server $id is complete");
+	unlike($node->log_content, qr/abnormal database system shutdown/, "server $id has not crashed");
+	return;
+}

@@ -1,0 +1,139 @@
+# Copyright (c) 2026, pgraft contributors
+
+# pg_receivewal gets only WAL that the sync set has, from the primary and from a standby, so it
+# continues after each failover.  A base backup does not wait for the sync set.  Commits wait for
+# both standbys here, so one of them can have WAL that is not confirmed.
+# Takes 9 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftCluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+# small buffers: what does not fit into them is written before the record is complete
+my $cluster = PgraftCluster->new(ha => 1, small => 1, conf => <<'CONF');
+wal_buffers = 64kB
+wal_keep_size = 64MB
+autovacuum = off
+pgraft.synchronous_mode = strict
+pgraft.synchronous_standbys = 2
+CONF
+my $sender = "FROM pg_stat_replication WHERE application_name = 'pg_receivewal'";
+
+$cluster->expect_failovers(crash => 2);
+$cluster->form;
+$cluster->eventually_is(1, 'SELECT sync_standbys, next_sync_standbys IS NULL FROM pg_stat_pgraft_ha', '2|t', 'commits wait for both standbys');
+$cluster->let_primary_lead;
+my %directory = map { $_ => PostgreSQL::Test::Utils::tempdir() } 1, 2;
+my %receiver = map { $_ => receiver($_, $directory{$_}) } 1, 2;
+
+unconfirmed_wal();
+$receiver{2}->kill_kill(grace => 1);
+write_half_record();
+my $primary = fail_over(1, 'a record that is cut at the end of a segment');
+my $segment = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
+ok($cluster->wait_until('the segment arrives', sub { -e "$directory{1}/$segment" }), 'a switched segment is completed at once');
+fail_over($primary, 'a timeline that ends with a segment');
+$receiver{1}->kill_kill(grace => 1);
+done_testing();
+
+sub unconfirmed_wal
+{
+	my $walreceiver = $cluster->walreceiver(3);
+
+	$cluster->query(1, "INSERT INTO writes VALUES ('acknowledged', 1)");
+	ok(gets($directory{$_}, 'acknowledged'), "the client of server $_ gets an acknowledged commit") for 1, 2;
+	kill('STOP', $walreceiver) == 1 or die 'could not stop the walreceiver';
+	$cluster->query(1, "BEGIN; SET LOCAL synchronous_commit = local; INSERT INTO writes VALUES ('unconfirmed', 1); COMMIT");
+	for my $id (1, 2)
+	{
+		$cluster->eventually_is($id, "SELECT wait_event FROM pg_stat_activity WHERE pid = (SELECT pid $sender)",
+			'SyncRep', "the walsender of server $id waits for the sync set");
+		$cluster->node($id)->backup('waiting');
+		ok(-e $cluster->node($id)->backup_dir . '/waiting/backup_manifest', "a base backup of server $id streams its WAL meanwhile");
+		ok(!has($directory{$id}, 'unconfirmed'), "the client of server $id has not got the unconfirmed commit");
+	}
+	kill('CONT', $walreceiver);
+	ok(gets($directory{$_}, 'unconfirmed'), "the client of server $_ gets it once the sync set has it") for 1, 2;
+	return;
+}
+
+# The standbys confirm the first part of a record, up to the end of a segment.
+sub write_half_record
+{
+	$cluster->wait_stable;
+	kill('STOP', $cluster->query(1, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'")) == 1 or die 'could not stop the walwriter';
+	$cluster->query(1, <<'SQL');
+DO $$
+DECLARE
+	size int := setting FROM pg_settings WHERE name = 'wal_segment_size';
+	rest int := size - (pg_current_wal_insert_lsn() - '0/0') % size;
+BEGIN
+	IF rest < 20000 THEN
+		rest := rest + size;
+	END IF;
+	PERFORM pg_logical_emit_message(false, 'fill', repeat('a', rest - (rest / 8192 + 1) * 24 - 1500));
+	PERFORM pg_logical_emit_message(false, 'long', repeat('b', 200000));
+END $$
+SQL
+	my $flushed = $cluster->query(1, 'SELECT pg_current_wal_flush_lsn()');
+
+	$cluster->eventually_is(1, "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= '$flushed' AND sync_state = 'quorum'",
+		2, 'both standbys have the flushed part of a record');
+	$cluster->eventually_is(1, "SELECT sent_lsn >= '$flushed' $sender", 't', 'the walsender of the client has read that part');
+	return;
+}
+
+# Kills the primary, and starts the client again on the next one, which it returns.
+sub fail_over
+{
+	my ($old, $what) = @_;
+
+	$cluster->kill_all($old);
+	$receiver{1}->finish;
+	$cluster->wait_until('a standby is promoted',
+		sub { grep { $_ != $old && ($cluster->ask($_, 'SELECT pg_is_in_recovery()') // '') eq 'f' } $cluster->ids });
+	$cluster->start_node($old);
+	my $new = $cluster->wait_stable(repair => 1);
+
+	$receiver{1} = receiver($new, $directory{1});
+	$cluster->query($new, "INSERT INTO writes VALUES ('$what', 1)");
+	ok(gets($directory{1}, $what), "the client continues after $what");
+	return $new;
+}
+
+sub receiver
+{
+	my ($id, $directory) = @_;
+	my $run = IPC::Run::start([ 'pg_receivewal', '--no-loop', '--no-sync', '-D', $directory, '-d', $cluster->connection($id) . ' application_name=pg_receivewal' ],
+		'2>>', "$directory/log");
+
+	$cluster->wait_until('the client streams', sub { $cluster->ask($id, "SELECT count(*) $sender AND state <> 'startup'") });
+	return $run;
+}
+
+# The header of a page may interrupt the text, and a file may be renamed meanwhile.
+sub has
+{
+	my ($directory, $text) = @_;
+	my $wal = '';
+
+	for my $file (glob("$directory/" . '?' x 24 . '*'))
+	{
+		my $bytes = eval { slurp_file($file) } // '';
+		my $page = 0;
+
+		$wal .= substr($_, $page++ ? 24 : 40) for unpack('(a8192)' . int(length($bytes) / 8192), $bytes);
+	}
+	return index($wal, $text) >= 0;
+}
+
+sub gets
+{
+	my ($directory, $text) = @_;
+
+	return $cluster->wait_until(sub { "\"$text\" arrives: " . slurp_file("$directory/log") }, sub { has($directory, $text) });
+}
