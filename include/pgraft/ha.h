@@ -247,6 +247,13 @@ typedef struct PgraftHaShared
 	slock_t		senders_lock;	/* spinlock of those that register, and of
 								 * claims */
 
+	/*
+	 * members whose certificate is revoked, and zeros; by the consensus
+	 * worker
+	 */
+	pg_atomic_uint32 revoked_version;
+	uint32		revoked[PGRAFT_HA_MAX_MEMBERS];
+
 	/* k of these others must have a commit; written by "pgraft ha" */
 	pg_atomic_uint32 awaited_version;
 	PgraftHaSyncSet awaited;
@@ -307,8 +314,8 @@ typedef struct PgraftHaShared
 										 * "pgraft ha" resets it */
 
 	/*
-	 * Logical decoding on a standby (standby_decoding.c): the WAL that it
-	 * wants the primary to confirm, 0 = none, and the greatest answer.
+	 * Replication from a standby (standby_decoding.c): the WAL that it wants
+	 * the primary to confirm, 0 = none, and the greatest answer.
 	 */
 	pg_atomic_uint64 decoding_wants;
 	pg_atomic_uint64 decoding_may;
@@ -373,6 +380,9 @@ extern bool pgraft_ha_is_behind_handover(XLogRecPtr lsn);
 
 /* The walsender whose client has proved that it is this member; 0 = none. */
 extern pid_t pgraft_ha_sender_of(uint32 member);
+
+/* Whether this server's revocation list names that member's certificate.  0 is no member. */
+extern bool pgraft_ha_is_revoked(uint32 member);
 extern void pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded);
 extern void pgraft_ha_publish_local(const PgraftHaLocal *local);
 

@@ -227,6 +227,9 @@ extern int	pgraft_ha_count_kept_tablespaces(void);
 /* ---- member_roles.c ---- */
 extern void pgraft_ha_install_member_roles(void);
 
+/* Returns the member whose secret is in a connection's "options", or else whose role it has; 0 = none. */
+extern uint32 pgraft_ha_member_of_login(const char *role, const char *options);
+
 /* ---- reliance.c: what needs a lease though it reaches no table ---- */
 extern void pgraft_ha_install_reliance(void);
 
@@ -291,6 +294,9 @@ extern void pgraft_ha_create_places(void);
 /* In a walsender: notes that it sends a base backup, and tells whether its client takes one in another. */
 extern void pgraft_ha_note_base_backup(void);
 extern bool pgraft_ha_belongs_to_base_backup(void);
+
+/* In "pgraft ha", each turn: ends the walsenders of members whose certificate is revoked. */
+extern void pgraft_ha_end_revoked_senders(void);
 
 /* ---- sender_shutdown.c ---- */
 extern void pgraft_ha_install_sender_shutdown(void);

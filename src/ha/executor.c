@@ -210,6 +210,7 @@ run_turn(void)
 	/* asked once, or a demotion could precede what the end of recovery needs */
 	input.in_recovery = RecoveryInProgress();
 	complete_start(&here->document, input.in_recovery);
+	pgraft_ha_end_revoked_senders();
 	pgraft_ha_watch_poolers();
 	pgraft_ha_watch_proxies(&here->document, pgraft_ha_task_stops_server(&here->local));
 	pause = take_step();

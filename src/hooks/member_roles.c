@@ -12,6 +12,8 @@
  * rule for all roles may let passwords expire.  So only pgraftctl changes these roles, and
  * whoever takes its name in application_name: this prevents an accident, not an attack.
  *
+ * A member whose certificate is revoked cannot log in, on any server.  Its role may read all files.
+ *
  * Logins and changes of roles also keep the copy of src/shared/login_roles.c up to date.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -50,7 +52,7 @@ static void after_transaction(XactEvent event, void *arg);
 static bool changes_roles(Node *statement);
 static void check_statement(Node *statement);
 static void refuse_for_member(const char *role);
-static bool belongs_to_member(const char *role);
+static uint32 member_of_role(const char *role);
 static bool has_password(const char *role);
 
 static ProcessUtility_hook_type previous_process_utility = NULL;
@@ -67,13 +69,26 @@ pgraft_ha_install_member_roles(void)
 	RegisterXactCallback(after_transaction, NULL);
 }
 
-/* The standbys log in to each new primary, so it has a copy even without clients. */
+/*
+ * Refuses a revoked member, and refreshes the copy of the roles.  The standbys log in to each new
+ * primary, so it has a copy even without clients.
+ */
 static void
 after_login(Port *port, int status)
 {
+	uint32		member;
+
 	if (previous_authentication)
 		previous_authentication(port, status);
-	if (status == STATUS_OK && pgraft_ha_shared != NULL && !RecoveryInProgress())
+	if (status != STATUS_OK || pgraft_ha_shared == NULL)
+		return;
+	member = pgraft_ha_member_of_login(port->user_name, port->cmdline_options);
+	if (pgraft_ha_is_revoked(member))
+		ereport(FATAL,
+				(errcode(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION),
+				 errmsg("member %u cannot log in because its certificate is revoked", member),
+				 errhint("Give that member a new certificate, and reload its configuration.")));
+	if (!RecoveryInProgress())
 		pgraft_refresh_login_roles();
 }
 
@@ -136,11 +151,15 @@ check_statement(Node *statement)
 			refuse_for_member(lfirst_node(RoleSpec, cell)->rolename);
 }
 
-/* role: NULL for CURRENT_USER and the like. */
+/*
+ * role: NULL for CURRENT_USER and the like.  A role without a password lets nobody log in: a dump
+ * may just have created it again.
+ */
 static void
 refuse_for_member(const char *role)
 {
-	if (role != NULL && strcmp(application_name, PROGRAM) != 0 && belongs_to_member(role))
+	if (role != NULL && strcmp(application_name, PROGRAM) != 0 && member_of_role(role) != 0 &&
+		has_password(role))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_IN_USE),
 				 errmsg("role \"%s\" is not changed, because a member of the cluster logs in with it",
@@ -149,27 +168,33 @@ refuse_for_member(const char *role)
 						 PROGRAM)));
 }
 
-static bool
-belongs_to_member(const char *role)
+uint32
+pgraft_ha_member_of_login(const char *role, const char *options)
+{
+	uint32		member = pgraft_ha_proved_member(options);
+
+	return member != 0 ? member : member_of_role(role);
+}
+
+/* Returns the member that logs in with this role, 0 if there is none. */
+static uint32
+member_of_role(const char *role)
 {
 	PgraftMembers *members;
-	bool		found = false;
+	uint32		found = 0;
 	int			i;
 
-	/*
-	 * a role without a password lets nobody log in: a dump may just have made
-	 * it anew
-	 */
-	if (strncmp(role, PGRAFT_HA_LOGIN_PREFIX, strlen(PGRAFT_HA_LOGIN_PREFIX)) != 0 || !has_password(role))
-		return false;
+	if (strncmp(role, PGRAFT_HA_LOGIN_PREFIX, strlen(PGRAFT_HA_LOGIN_PREFIX)) != 0)
+		return 0;
 	members = palloc(sizeof(PgraftMembers));
 	pgraft_read_members(members);
-	for (i = 0; i < members->n_members && !found; i++)
+	for (i = 0; i < members->n_members && found == 0; i++)
 	{
 		char	   *name = psprintf(PGRAFT_HA_LOGIN_PREFIX "%s", members->members[i].member.name);
 
 		truncate_identifier(name, (int) strlen(name), false);
-		found = strcmp(role, name) == 0;
+		if (strcmp(role, name) == 0)
+			found = members->members[i].member.id;
 		pfree(name);
 	}
 	pfree(members);

@@ -133,7 +133,7 @@ admit_sender(Port *port, int status)
 		return;
 	mine.since = pgraft_monotonic_ms();
 	mine.client = hash_client(port);
-	mine.member = pgraft_ha_proved_member(port->cmdline_options);
+	mine.member = pgraft_ha_member_of_login(port->user_name, port->cmdline_options);
 	if (!am_db_walsender)
 		mine.rank = pgraft_ha_proved_member(port->cmdline_options) != 0 ? RANK_MEMBER :
 			has_member_role(port->user_name) ? RANK_COPY : RANK_OTHER;
@@ -269,6 +269,32 @@ pgraft_ha_belongs_to_base_backup(void)
 			places->at[i].client == own_place->client && places->at[i].since <= own_place->since;
 	SpinLockRelease(&places->lock);
 	return found;
+}
+
+void
+pgraft_ha_end_revoked_senders(void)
+{
+	raft_time	now = pgraft_monotonic_ms();
+	int			i;
+
+	for (i = 0; i < max_wal_senders; i++)
+	{
+		Place		seen;
+
+		SpinLockAcquire(&places->lock);
+		seen = places->at[i];
+		SpinLockRelease(&places->lock);
+		if (seen.pid == 0 || seen.ended_at != 0 || !pgraft_ha_is_revoked(seen.member))
+			continue;
+		SpinLockAcquire(&places->lock);
+		if (places->at[i].pid == seen.pid)
+			places->at[i].ended_at = now;
+		SpinLockRelease(&places->lock);
+		if (kill(seen.pid, SIGTERM) == 0)
+			ereport(LOG,
+					(errmsg("pgraft ends walsender %d: the certificate of member %u is revoked",
+							(int) seen.pid, seen.member)));
+	}
 }
 
 static void

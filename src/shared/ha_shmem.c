@@ -69,6 +69,7 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u64(&pgraft_ha_shared->lease_awaited, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->serving_epoch, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->awaited_version, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->revoked_version, 0);
 		for (i = 0; i < (int) lengthof(pgraft_ha_shared->senders); i++)
 			pg_atomic_init_u64(&pgraft_ha_shared->senders[i], 0);
 		for (i = 0; i < (int) lengthof(pgraft_ha_shared->confirmed); i++)
@@ -411,4 +412,20 @@ pgraft_ha_sender_of(uint32 member)
 			return (pid_t) (uint32) sender;
 	}
 	return 0;
+}
+
+bool
+pgraft_ha_is_revoked(uint32 member)
+{
+	uint32		revoked[PGRAFT_HA_MAX_MEMBERS];
+	int			i;
+
+	if (member == 0)
+		return false;
+	pgraft_read_block(&pgraft_ha_shared->revoked_version, pgraft_ha_shared->revoked,
+					  revoked, sizeof(revoked));
+	for (i = 0; i < (int) lengthof(revoked); i++)
+		if (revoked[i] == member)
+			return true;
+	return false;
 }

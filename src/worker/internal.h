@@ -503,6 +503,11 @@ extern void pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft
 extern bool pgraft_ha_may_answer(PgraftNode *node, raft_id from);
 extern void pgraft_ha_hear_pulse(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
+/* ---- revoked.c ---- */
+extern void pgraft_revoked_restore(PgraftNode *node);	/* after the network got
+														 * its peers */
+extern void pgraft_revoked_step(PgraftNode *node);	/* once per turn */
+
 /* ---- standby_decoding.c ---- */
 extern void pgraft_ask_confirmed(PgraftNode *node); /* once per turn */
 extern void pgraft_hear_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *request);

@@ -250,6 +250,8 @@ pgraft_peers_refresh(PgraftNode *node)
 	if (pgraft_net_set_peers(node->net, peers, n, &error) != PGRAFT_OK)
 		pgraft_report(LOG, &error);
 	pfree(peers);
+	if (pgraft_ssl_cert_file[0] != '\0')
+		pgraft_revoked_restore(node);
 }
 
 /* Writes a new inviter to the identity file.  After a failure, the next refresh tries again. */

@@ -204,6 +204,7 @@ run_turn(void)
 		pgraft_net_flush(node.net);
 	pgraft_queue_wake_answered();
 	pgraft_kv_wake_watchers();
+	pgraft_revoked_step(&node);
 	pgraft_turn_housekeeping(&node);
 	pgraft_turn_snapshot(&node);
 	pgraft_publish(&node, false);
