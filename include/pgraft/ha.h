@@ -274,6 +274,8 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 replay_hurries;	/* boolean: replay waits for no query
 										 * (replay.c); written by "pgraft ha" */
 	pg_atomic_uint32 archives;	/* PgraftHaArchives; written by "pgraft ha" */
+	pg_atomic_uint32 segment_wanted;	/* boolean: the archiver asks "pgraft
+										 * ha" to complete a WAL segment */
 
 	/*
 	 * room.c: pg_control's true settings, while shared memory has lower ones;

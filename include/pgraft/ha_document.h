@@ -672,6 +672,15 @@ extern uint32 pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *
 extern int	pgraft_ha_judge_wal(const PgraftHaDocument *document, uint64 wal_epoch,
 								uint64 tag, uint32 timeline, uint64 lsn);
 
+/* A word among a member's problems: the archive has this timeline, which is newer than the cluster's. */
+#define PGRAFT_ARCHIVE_TIMELINE "archive_timeline"
+
+/* Returns the greatest timeline of any promotion in the history, also of a lost one; 0 = none. */
+extern uint32 pgraft_ha_last_timeline(const PgraftHaDocument *document);
+
+/* Like that, with the timelines that members have found in the archive.  A promotion takes a greater one. */
+extern uint32 pgraft_ha_taken_timeline(const PgraftHaDocument *document);
+
 /* Returns the epoch of a copy that knows only its timeline; 0 = that does not tell. */
 extern uint64 pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline);
 

@@ -18,6 +18,7 @@
 #define PGRAFT_HOOKS_H
 
 #include "access/xlogreader.h"
+#include "nodes/pg_list.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
@@ -71,6 +72,19 @@ extern void pgraft_ha_restore_control_file(void);
  */
 extern void pgraft_ha_keep_brief_timelines(TimeLineID timeline, XLogRecPtr fork);
 extern void pgraft_ha_keep_replayed_timeline(XLogReaderState *record);
+
+/* ---- timeline_skip.c; `own` is the timeline that this server replays ---- */
+/* Makes the next promotion choose a number above `taken`. */
+extern void pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken);
+
+/* Like findNewestTimeLine(), but returns no skipped number. */
+extern TimeLineID pgraft_ha_newest_timeline(TimeLineID own);
+
+/*
+ * Replaces the history files of real timelines that the timeline `followed` has skipped.  Returns
+ * whether there was one: recovery may be heading for it, and would never turn back.
+ */
+extern bool pgraft_ha_replace_skipped_timelines(TimeLineID own, TimeLineID followed);
 
 /* ---- unlogged.c: tables that are not emptied by an orderly restart ---- */
 extern void pgraft_ha_keep_unlogged(bool as_standby);	/* shmem_startup_hook */
@@ -187,6 +201,12 @@ extern void pgraft_ha_open_archive(void);
 /* There is one, and recovery may ask it. */
 extern bool pgraft_ha_archive_is_open(void);
 
+/* Returns restore_command as the administrator has written it. */
+extern const char *pgraft_ha_restore_command(void);
+
+/* Kills a shell, and all that it has started. */
+extern void pgraft_ha_kill_command(pid_t shell);
+
 /* ---- archive_gate.c ---- */
 /* What this server may archive.  It holds until the next start of the server's processes. */
 typedef enum PgraftHaArchives
@@ -198,9 +218,43 @@ typedef enum PgraftHaArchives
 
 extern void pgraft_ha_open_own_archive(PgraftHaArchives what);
 
-/* In the archiver: calls `archive` if the file may be archived.  True = the file is done. */
-extern bool pgraft_ha_pass_archive_gate(const char *file, const char *path,
-										bool (*archive) (const char *file, const char *path));
+/* In the archiver: returns whether files may be archived.  Logs that this one must wait if not. */
+extern bool pgraft_ha_pass_archive_gate(const char *file);
+
+/* ---- archive_refusal.c ---- */
+/* Runs the administrator's command or library.  Returns whether it has archived the file. */
+typedef bool (*PgraftArchiveFile) (const char *name, const char *path);
+
+/* In the archiver: returns true if the archive has the file, or refuses it and a copy is kept. */
+extern bool pgraft_ha_archive_or_keep(const char *name, const char *path, PgraftArchiveFile archive);
+
+/* ---- archive_copies.c; all allocate in the current memory context ---- */
+/* Copies a refused file durably.  Returns false after a message. */
+extern bool pgraft_ha_keep_refused(const char *name, const char *path);
+
+/* Returns the names of the copies, sorted. */
+extern List *pgraft_ha_list_refused(void);
+extern char *pgraft_ha_refused_path(const char *name);
+
+/* ---- archive_fetch.c ---- */
+typedef struct PgraftFetch
+{
+	const char *path;			/* where the file goes; set by the caller */
+	raft_time	timeout;		/* in ms; set by the caller */
+	raft_time	begun_at;
+	pid_t		pid;			/* 0 = no command runs */
+} PgraftFetch;
+
+typedef enum PgraftFetchState
+{
+	PGRAFT_FETCH_RUNNING,
+	PGRAFT_FETCH_DONE,
+	PGRAFT_FETCH_FAILED			/* no such file, no answer, or no command */
+} PgraftFetchState;
+
+/* Starts restore_command for a file.  The caller polls until it no longer runs, and removes the file. */
+extern void pgraft_ha_begin_fetch(PgraftFetch *fetch, const char *name);
+extern PgraftFetchState pgraft_ha_poll_fetch(PgraftFetch *fetch);
 
 /* ---- archive_module.c ---- */
 extern void pgraft_ha_install_archive_module(void);
@@ -362,8 +416,5 @@ extern void pgraft_ha_refuse_half_record(void);
 extern void pgraft_ha_own_secret(char *secret);
 extern void pgraft_ha_fingerprint(const char *secret, char *fingerprint);
 extern void pgraft_ha_hide_secret(char *conninfo);
-
-/* ---- archive_doubts.c, on the primary ---- */
-#define PGRAFT_DOUBTS "pgraft.doubts"
 
 #endif							/* PGRAFT_HOOKS_H */

@@ -110,9 +110,35 @@ shared_until(const PgraftHaEpoch *entry)
 	return entry->base_lsn;
 }
 
+uint32
+pgraft_ha_last_timeline(const PgraftHaDocument *document)
+{
+	uint32		last = 0;
+	int			i;
+
+	for (i = 0; i < document->n_history; i++)
+		last = Max(last, document->history[i].timeline);
+	return last;
+}
+
+uint32
+pgraft_ha_taken_timeline(const PgraftHaDocument *document)
+{
+	uint32		taken = pgraft_ha_last_timeline(document);
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		uint32		found = (uint32) pgraft_told_value(&document->members[i], PGRAFT_ARCHIVE_TIMELINE);
+
+		taken = Max(taken, found);
+	}
+	return taken;
+}
+
 /*
- * A clone that was made by hand may know its timeline only.  After a loss that an
- * operator accepted two epochs can have one number: then it has no known WAL.
+ * A clone that was made by hand may know its timeline only.  Two epochs can have one number
+ * if a member of release 1.2 was promoted: then the clone has no known WAL.
  */
 uint64
 pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline)

@@ -11,7 +11,7 @@
  * archive is not complete (its own kept_lsn, POSITIONS), standbys keep the WAL from
  * there on like that of an absent member, and whoever is promoted marks it ".ready".
  *
- * Some of these can be in the archive already: archive_doubts.c.
+ * Some of these can be in the archive already: src/hooks/archive_refusal.c.
  *
  * With archive_mode = always each server archives by itself, and nothing is done here.
  *
@@ -31,7 +31,9 @@
 #include "access/xlog_internal.h"
 #include "access/xlogarchive.h"
 #include "miscadmin.h"
+#include "postmaster/pgarch.h"
 #include "storage/fd.h"
+#include "storage/standby.h"
 
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -39,12 +41,16 @@
 #include "executor_internal.h"
 
 #define STATUS_DIRECTORY XLOGDIR "/archive_status"
+#define DOUBTS_DIRECTORY "pgraft.doubts"
 
+static bool find_first_unarchived(XLogSegNo *first);
 static bool is_segment_file(const char *name, const char *suffix, XLogSegNo *segment);
 static void mark_others_archived(XLogSegNo first);
 static int	mark_segments(XLogSegNo first, XLogSegNo end, char *first_missing);
 static void mark_histories(XLogRecPtr from);
 static bool mark_ready(const char *name);
+static void take_over_doubts(void);
+static void wake_archiver(void);
 
 /* ----------------------------------------------------------------
  * How far the archive goes
@@ -60,21 +66,14 @@ pgraft_ha_archived_until(void)
 
 	if (!XLogArchivingActive() || XLogArchivingAlways())
 		return flushed;
-	if (pgraft_ha_first_unarchived(&segment))
-		first = Min(first, segment);
-
-	/*
-	 * a segment in doubt that the archive refused is marked as archived for a
-	 * while
-	 */
-	if (pgraft_ha_first_doubt(&segment))
+	if (find_first_unarchived(&segment))
 		first = Min(first, segment);
 	return first * (XLogRecPtr) wal_segment_size;
 }
 
-/* Status files suffice to find it: every complete segment has one. */
-bool
-pgraft_ha_first_unarchived(XLogSegNo *first)
+/* Finds the first segment that waits for the archive.  Returns false if there is none. */
+static bool
+find_first_unarchived(XLogSegNo *first)
 {
 	DIR		   *directory = AllocateDir(STATUS_DIRECTORY);
 	struct dirent *entry;
@@ -121,12 +120,11 @@ pgraft_ha_take_over_archive(PgraftHaDocument *document)
 	char		name[MAXFNAMELEN];
 	XLogSegNo	first;
 	int			missing;
-	int			doubts;
+	int			marked;
 
 	if (local->archive_epoch == document->epoch || entry == NULL || me == NULL)
 		return;
-	if (document->old_primary != (uint32) pgraft_node_id)
-		pgraft_ha_forget_doubts();
+	take_over_doubts();
 	if (XLogArchivingActive() && !XLogArchivingAlways() && me->kept_lsn != 0 &&
 		document->old_primary != (uint32) pgraft_node_id)
 	{
@@ -135,11 +133,11 @@ pgraft_ha_take_over_archive(PgraftHaDocument *document)
 		mark_histories(me->kept_lsn);
 		missing = mark_segments(first, entry->fork_lsn / wal_segment_size,
 								name);
-		doubts = pgraft_ha_count_doubts();
-		if (doubts > 0)
+		marked = (int) (entry->fork_lsn / wal_segment_size - first) - missing;
+		if (marked > 0)
 			ereport(LOG,
-					(errmsg("pgraft: this server archives %d files that member %u may not have archived",
-							doubts, document->old_primary)));
+					(errmsg("pgraft: this server archives %d segments that member %u may not have archived",
+							marked, document->old_primary)));
 		if (missing > 0)
 		{
 			pgraft_ha_record_hole(missing, entry->fork_lsn);
@@ -149,7 +147,7 @@ pgraft_ha_take_over_archive(PgraftHaDocument *document)
 					 errdetail("The first segment is \"%s\".", name),
 					 errhint("Look for this segment in the archive.  If it is missing, take a new base backup, because older backups cannot be recovered beyond this failover.")));
 		}
-		pgraft_ha_wake_archiver();
+		wake_archiver();
 	}
 	local->archive_epoch = document->epoch;
 	pgraft_ha_publish();
@@ -208,22 +206,20 @@ mark_segments(XLogSegNo first, XLogSegNo end, char *first_missing)
 	return missing;
 }
 
-/* A timeline's history goes before its first segment. */
+/* Marks the history files of the timelines that began since then, and of the numbers that they skipped. */
 static void
 mark_histories(XLogRecPtr from)
 {
-	List	   *history = readTimeLineHistory(GetWALInsertionTimeLine());
-	ListCell   *cell;
+	TimeLineID	own = GetWALInsertionTimeLine();
+	List	   *history = readTimeLineHistory(own);
+	XLogRecPtr	start = from - XLogSegmentOffset(from, wal_segment_size);
+	TimeLineID	before = tliOfPointInHistory(Max(start, 1) - 1, history);
 
-	foreach(cell, history)
+	for (TimeLineID timeline = before + 1; timeline < own; timeline++)
 	{
-		TimeLineHistoryEntry *entry = (TimeLineHistoryEntry *) lfirst(cell);
 		char		name[MAXFNAMELEN];
 
-		if (entry->tli == 1 || entry->tli == GetWALInsertionTimeLine() ||
-			entry->begin / wal_segment_size < from / wal_segment_size)
-			continue;
-		TLHistoryFileName(name, entry->tli);
+		TLHistoryFileName(name, timeline);
 		(void) mark_ready(name);
 	}
 	list_free_deep(history);
@@ -240,10 +236,49 @@ mark_ready(const char *name)
 	snprintf(path, sizeof(path), "%s/%s", XLOGDIR, name);
 	if (access(path, F_OK) != 0)
 		return false;
-	pgraft_ha_add_doubt(name);
 	StatusFilePath(done, name, ".done");
 	StatusFilePath(ready, name, ".ready");
 	if (access(ready, F_OK) != 0 && rename(done, ready) != 0)
 		XLogArchiveNotify(name);
 	return true;
+}
+
+/* Release 1.2 marks refused files as archived, and lists them in a directory.  They are offered again. */
+static void
+take_over_doubts(void)
+{
+	DIR		   *directory;
+	struct dirent *entry;
+
+	if (access(DOUBTS_DIRECTORY, F_OK) != 0)
+		return;
+	directory = AllocateDir(DOUBTS_DIRECTORY);
+	while ((entry = ReadDirExtended(directory, DOUBTS_DIRECTORY, LOG)) != NULL)
+		if (entry->d_name[0] != '.' && XLogArchivingActive())
+			(void) mark_ready(entry->d_name);
+	FreeDir(directory);
+	(void) rmtree(DOUBTS_DIRECTORY, true);
+	wake_archiver();
+}
+
+/* ----------------------------------------------------------------
+ * The archiver
+ * ----------------------------------------------------------------
+ */
+
+/* A fenced server writes nothing.  An empty segment would not be completed. */
+void
+pgraft_ha_serve_archiver(void)
+{
+	if (pgraft_ha_fenced() || pg_atomic_exchange_u32(&pgraft_ha_shared->segment_wanted, 0) == 0)
+		return;
+	(void) LogStandbySnapshot();
+	XLogFlush(RequestXLogSwitch(true));
+}
+
+static void
+wake_archiver(void)
+{
+	PgArchForceDirScan();
+	PgArchWakeup();
 }

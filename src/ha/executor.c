@@ -219,7 +219,12 @@ run_turn(void)
 		pgraft_ha_mark_data(&here->wal);
 	pgraft_ha_tell_role(&here->local, &here->document);
 	if (input.loaded)
+	{
+		long		until_answer = pgraft_ha_watch_archive_timelines(&here->document);
+
+		pause = Min(pause, until_answer);
 		pgraft_ha_tell_wait(&here->document, &here->local);
+	}
 	return pause;
 }
 

@@ -177,7 +177,7 @@ serve(const PgraftRoleAction *action)
 	pgraft_ha_admit_members(&here->document);
 	pgraft_ha_watch_sync(&here->document);
 	pgraft_ha_watch_slots(&here->document);
-	pgraft_ha_watch_archive();
+	pgraft_ha_serve_archiver();
 	pgraft_ha_note_primary_position();
 }
 

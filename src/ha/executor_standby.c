@@ -36,6 +36,7 @@ static void promote(const PgraftRoleAction *action);
 static void hurry_replay(void);
 static void follow(const PgraftRoleAction *action);
 static void keep_following(const PgraftRoleAction *action);
+static void leave_skipped_timeline(void);
 static void let_replay_wait(void);
 static void cut_wal(XLogRecPtr end);
 static void await_repair(const PgraftRoleAction *action);
@@ -253,7 +254,7 @@ promote(const PgraftRoleAction *action)
 	hurry_replay();
 	pgraft_ha_drop_left_slots(&here->document);
 	pgraft_ha_keep_wal_for_rewinds(&here->document);
-	(void) pgraft_ha_promote(epoch, here->promotion_tag);
+	(void) pgraft_ha_promote(&here->document, here->promotion_tag);
 	if (here->wal.epoch != epoch)
 		(void) pgraft_ha_read_wal(&here->wal);
 }
@@ -297,6 +298,7 @@ follow(const PgraftRoleAction *action)
 static void
 keep_following(const PgraftRoleAction *action)
 {
+	leave_skipped_timeline();
 	let_replay_wait();
 	if (here->local.role == PGRAFT_HA_ROLE_REWIND)
 		forget_verdict();
@@ -305,6 +307,22 @@ keep_following(const PgraftRoleAction *action)
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_note_position(GetXLogReplayRecPtr(NULL));
 	pgraft_ha_flush_position(false);
+}
+
+/*
+ * Restarts recovery if it may be heading for a timeline that the primary has skipped.  That happens
+ * if a lost primary has sent its history file, and none of its WAL.  An open archive would only
+ * bring that file back.
+ */
+static void
+leave_skipped_timeline(void)
+{
+	const PgraftHaEpoch *promotion = pgraft_ha_find_epoch(&here->document, here->document.primary_epoch);
+	TimeLineID	own;
+
+	if (promotion != NULL && GetXLogReplayRecPtr(&own) != InvalidXLogRecPtr && !pgraft_ha_archive_is_open() &&
+		pgraft_ha_replace_skipped_timelines(own, promotion->timeline))
+		pgraft_ha_start_anew("it knows a timeline that the primary has skipped");
 }
 
 /* Lets replay wait for queries again, and for the archive if the primary lacks WAL. */

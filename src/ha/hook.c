@@ -123,7 +123,7 @@ static const char *const state_names[] = {"logged", "begun", "exit", "killed"};
 /* What the file said last.  A new process reads the file before it relies on this. */
 static HookRecord told;
 static bool must_look = true;
-static int	n_keepers = 0;		/* children of this process */
+static pid_t last_keeper = 0;	/* a child of this process; 0 = it is reaped */
 static raft_time failed_at = 0;
 
 /*
@@ -137,8 +137,8 @@ pgraft_ha_tell_role(const PgraftHaLocal *local, const PgraftHaDocument *document
 	HookRole	old_role;
 	int			fd;
 
-	while (n_keepers > 0 && waitpid(-1, NULL, WNOHANG) > 0)
-		n_keepers--;
+	if (last_keeper != 0 && waitpid(last_keeper, NULL, WNOHANG) != 0)
+		last_keeper = 0;
 	if (!must_look && (role == HOOK_NONE || (int) role == told.role))
 		return;
 	if (failed_at != 0 && pgraft_monotonic_ms() - failed_at < TRY_AGAIN_MS)
@@ -336,7 +336,11 @@ start_command(int fd, HookRole old_role, HookRecord *record, const PgraftHaDocum
 		(void) write_record(fd, record);
 		return false;
 	}
-	n_keepers++;
+
+	/* the previous one has released the lock, so it is exiting */
+	if (last_keeper != 0)
+		(void) waitpid(last_keeper, NULL, 0);
+	last_keeper = keeper;
 	return true;
 }
 

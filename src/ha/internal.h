@@ -19,7 +19,7 @@
  *		changes of its role			promote.c, demote.c, switchover.c
  *		for whom commits wait		sync_quorum.c
  *		WAL for other members		slots.c, reservations.c, logical_slots.c, space.c
- *		the archive					archive.c, archive_doubts.c
+ *		the archive					archive.c, archive_hole.c, archive_timelines.c
  *		what administrators see		problems.c, waiting.c, hook.c
  *		connection poolers			poolers.c, proxies.c
  *		settings and memory			auto_conf.c, cluster_conf.c, more_room.c
@@ -124,7 +124,7 @@ extern bool pgraft_ha_replay_meets_damage(void);
 
 /* ---- promote.c ---- */
 /* Asks for the promotion; true once this server is out of recovery. */
-extern bool pgraft_ha_promote(uint64 epoch, uint64 tag);
+extern bool pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag);
 
 /* Where the timeline of this server, which is not in recovery, began. */
 extern void pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork);
@@ -264,8 +264,8 @@ extern void pgraft_ha_watch_failover_slots(const PgraftHaDocument *document);
 /* Up to where all WAL is archived; without an archive, up to where it is flushed. */
 extern XLogRecPtr pgraft_ha_archived_until(void);
 
-/* The first segment that waits for the archive; false when there is none. */
-extern bool pgraft_ha_first_unarchived(XLogSegNo *first);
+/* Each turn: completes a segment if the archiver needs one to try the archive with. */
+extern void pgraft_ha_serve_archiver(void);
 
 /*
  * After a promotion: archives what the old primary left.  Returns at once when that is
@@ -281,21 +281,15 @@ extern void pgraft_ha_record_hole(int segments, XLogRecPtr end);
 extern void pgraft_ha_close_hole(void);
 extern int	pgraft_ha_hole_segments(void);	/* 0 = no hole */
 
-/* ---- archive_doubts.c, on the primary ---- */
-/*
- * Notes that the archive may have this segment or history already.  It is archived all
- * the same.
- */
-extern void pgraft_ha_add_doubt(const char *name);
-extern void pgraft_ha_forget_doubts(void);
-extern int	pgraft_ha_count_doubts(void);
+/* ---- archive_timelines.c ---- */
+/* Each turn: asks the archive for newer timelines.  Returns in how many milliseconds to look again. */
+extern long pgraft_ha_watch_archive_timelines(const PgraftHaDocument *document);
 
-/* The first segment in doubt; false when there is none. */
-extern bool pgraft_ha_first_doubt(XLogSegNo *segment);
+/* Returns the archive's newest timeline if that is newer than the cluster's, and otherwise 0. */
+extern TimeLineID pgraft_ha_foreign_timeline(const PgraftHaDocument *document);
 
-/* Each turn: forgets doubts about files that turn out to be in the archive. */
-extern void pgraft_ha_watch_archive(void);
-extern void pgraft_ha_wake_archiver(void);
+/* Before a promotion: makes it choose a number above those of the cluster and the archive. */
+extern void pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own);
 
 /* ---- waiting.c ---- */
 /* Each turn: says in the log for whom the cluster waits, once that takes long. */

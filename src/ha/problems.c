@@ -75,7 +75,8 @@ static uint64 fullest_tablespace(Disks *seen);
 static void find_in_files(StringInfo text, bool urgent);
 static void find_wal_senders(const PgraftHaDocument *document, StringInfo text);
 static void find_replay(StringInfo text);
-static void find_archiver(StringInfo text);
+static void find_archiver(const PgraftHaDocument *document, StringInfo text);
+static bool archiver_fails(void);
 static void find_logical_slots(StringInfo text);
 static void find_settings(StringInfo text);
 static void find_overruled(StringInfo text);
@@ -152,7 +153,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, "rival", 1);
 	if (twin != 0 && pgraft_monotonic_ms() - (raft_time) twin < TWIN_MS)
 		pgraft_add_problem(text, "twin", pg_atomic_read_u32(&pgraft_ha_shared->twin_of));
-	find_archiver(text);
+	find_archiver(document, text);
 	if (has_data && !pgraft_ha_is_set_to_archive() && pgraft_ha_others_say(document, PGRAFT_ARCHIVES))
 		pgraft_add_problem(text, "no_archive", 1);
 	find_in_files(text, true);
@@ -363,30 +364,43 @@ find_replay(StringInfo text)
 		pgraft_add_problem(text, "behind", pgraft_round_for_report((received - replayed) / MEGABYTE));
 }
 
-/* The archiver works on the primary only, unless archive_mode is always. */
+/* Reports the archive's problems.  A failing archiver comes before warnings that can last for days. */
 static void
-find_archiver(StringInfo text)
+find_archiver(const PgraftHaDocument *document, StringInfo text)
 {
+	TimeLineID	foreign = pgraft_ha_foreign_timeline(document);
+	List	   *refused = pgraft_ha_list_refused();
+	int			missing = pgraft_ha_hole_segments();
 	XLogRecPtr	flushed;
 	XLogRecPtr	archived;
-	PgStat_ArchiverStats *archiver;
-	int			missing;
 
-	missing = pgraft_ha_hole_segments();
 	if (missing > 0)
 		pgraft_add_problem(text, "hole", (uint64) missing);
-	if (!XLogArchivingActive() || (RecoveryInProgress() && !XLogArchivingAlways()))
-		return;
-	pgstat_clear_snapshot();
-	archiver = pgstat_fetch_stat_archiver();
-	if (archiver->last_failed_timestamp > archiver->last_archived_timestamp)
+	if (archiver_fails())
 		pgraft_add_problem(text, "archiver", 1);
-	if (RecoveryInProgress())
+	if (foreign != 0)
+		pgraft_add_problem(text, PGRAFT_ARCHIVE_TIMELINE, foreign);
+	if (refused != NIL)
+		pgraft_add_problem(text, "archive_refused", (uint64) list_length(refused));
+	if (!XLogArchivingActive() || RecoveryInProgress())
 		return;
 	archived = pgraft_ha_archived_until();
 	flushed = GetFlushRecPtr(NULL);
 	if (flushed > archived && flushed - archived >= (uint64) max_wal_size_mb * MEGABYTE)
 		pgraft_add_problem(text, "unarchived", pgraft_round_for_report((flushed - archived) / MEGABYTE));
+}
+
+/* Returns whether the archiver's last attempt failed.  A standby has one only with archive_mode = always. */
+static bool
+archiver_fails(void)
+{
+	PgStat_ArchiverStats *archiver;
+
+	if (!XLogArchivingActive() || (RecoveryInProgress() && !XLogArchivingAlways()))
+		return false;
+	pgstat_clear_snapshot();
+	archiver = pgstat_fetch_stat_archiver();
+	return archiver->last_failed_timestamp > archiver->last_archived_timestamp;
 }
 
 /*

@@ -40,6 +40,7 @@
 #include "miscadmin.h"
 #include "postmaster/bgwriter.h"
 
+#include "pgraft/archive_files.h"
 #include "pgraft/compat.h"
 #include "pgraft/shmem.h"
 
@@ -55,8 +56,9 @@ static bool is_checkpointed(void);
 static uint64 requested_epoch = 0;
 
 bool
-pgraft_ha_promote(uint64 epoch, uint64 tag)
+pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag)
 {
+	uint64		epoch = document->epoch;
 	PgraftHaWal wal;
 	TimeLineID	timeline;
 	XLogRecPtr	replayed = GetXLogReplayRecPtr(&timeline);
@@ -79,6 +81,7 @@ pgraft_ha_promote(uint64 epoch, uint64 tag)
 	 */
 	pgraft_ha_put_unlogged_back();
 	pgraft_ha_set_segments_aside(replayed - Min(replayed, (XLogRecPtr) wal_segment_size));
+	pgraft_ha_skip_taken_timelines(document, timeline);
 	fd = open(PROMOTE_SIGNAL, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
 	if (fd < 0)
 		ereport(ERROR,
@@ -164,6 +167,7 @@ pgraft_ha_finish_promotion(bool anybodys)
 	}
 	if (complete)
 	{
+		(void) unlink(pgraft_ha_path(PGRAFT_RECOVERED_FILE));
 		pgraft_ha_remove_file(marker);
 		asked = 0;
 		ereport(LOG,

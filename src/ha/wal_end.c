@@ -136,7 +136,7 @@ pgraft_ha_replay_meets_damage(void)
 static List *
 timelines_from(TimeLineID timeline)
 {
-	TimeLineID	newest = findNewestTimeLine(timeline);
+	TimeLineID	newest = pgraft_ha_newest_timeline(timeline);
 	List	   *history = readTimeLineHistory(newest);
 	List	   *timelines = NIL;
 	ListCell   *cell;

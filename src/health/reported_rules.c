@@ -107,6 +107,21 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"recovered beyond the failover.  If the segments are in the archive, or the backup is from "
 		"another server, remove the file \"archive_hole\" in that member's consensus directory.",
 	},
+	{.code = "archive_refused", .check = "archive", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_COUNT,
+		.meaning = "The archive has refused WAL files, and is not known to have them.",
+		.detail = "keeps copies of WAL files ($1) that the archive has refused, and may lack",
+		.hint = "Run \"pgraftctl archive retry\" on that member's machine.  It archives the files, or says why "
+		"it cannot.  Until then, older backups may not be recoverable beyond these files.",
+	},
+	{.code = "archive_timeline", .check = "archive", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_COUNT,
+		.meaning = "The archive has a newer timeline than the cluster.",
+		.detail = "knows of timeline $1 in the archive, which is not the cluster's, so a restore to the latest "
+		"timeline can return another server's data",
+		.hint = "Make sure that no other server writes to this archive.  Then run \"pgraftctl switchover\", or "
+		"restart the server if it is the only member.  The cluster then continues on a newer timeline.",
+	},
 	{.code = "archiver", .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "\"archive_command\" fails.",

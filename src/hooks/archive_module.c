@@ -23,9 +23,15 @@
 
 #include "access/xlog.h"
 #include "fmgr.h"
+#include "miscadmin.h"
+#include "storage/fd.h"
+#include "storage/lwlock.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
+#include "utils/hsearch.h"
 #include "utils/memutils.h"
+#include "utils/resowner.h"
+#include "utils/timeout.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
@@ -35,6 +41,7 @@ static void load_module(void);
 static bool is_configured(PGRAFT_ARCHIVE_STATE_ONLY);
 static bool archive_file(PGRAFT_ARCHIVE_STATE_AND const char *file, const char *path);
 static bool pass_on(const char *file, const char *path);
+static void clean_up_after_error(void);
 static void shut_down(PGRAFT_ARCHIVE_STATE_ONLY);
 
 static char own_name[] = "pgraft";
@@ -47,6 +54,9 @@ static char *command = NULL;
 /* In the archiver: the administrator's module, and the value of "library" that named it. */
 static PgraftArchiveModule module;
 static char *loaded = NULL;
+
+/* The memory context in which PostgreSQL would call that module. */
+static MemoryContext module_context = NULL;
 
 void
 pgraft_ha_install_archive_module(void)
@@ -146,15 +156,32 @@ is_configured(PGRAFT_ARCHIVE_STATE_ONLY)
 	return configured;
 }
 
+/* PostgreSQL 15 and 16 free nothing between two files. */
 static bool
 archive_file(PGRAFT_ARCHIVE_STATE_AND const char *file, const char *path)
 {
-	return pgraft_ha_pass_archive_gate(file, path, pass_on);
+	static MemoryContext context = NULL;
+	bool		done;
+
+	if (!pgraft_ha_pass_archive_gate(file))
+		return false;
+	if (context == NULL)
+		context = AllocSetContextCreate(TopMemoryContext, "pgraft archiver", ALLOCSET_SMALL_SIZES);
+	module_context = MemoryContextSwitchTo(context);
+	done = pgraft_ha_archive_or_keep(file, path, pass_on);
+	MemoryContextSwitchTo(module_context);
+	MemoryContextReset(context);
+	return done;
 }
 
+/*
+ * Gives a file to the administrator's module, and returns whether that has archived it.  From
+ * PostgreSQL 17 on, a library refuses with an error, and expects its caller to clean up.
+ */
 static bool
 pass_on(const char *file, const char *path)
 {
+	MemoryContext context = MemoryContextSwitchTo(module_context);
 	volatile bool archived = false;
 
 	XLogArchiveCommand = command;
@@ -162,12 +189,32 @@ pass_on(const char *file, const char *path)
 	{
 		archived = pgraft_archive_file(&module, file, path);
 	}
-	PG_FINALLY();
+	PG_CATCH();
 	{
-		XLogArchiveCommand = no_command;
+		MemoryContextSwitchTo(module_context);
+		clean_up_after_error();
 	}
 	PG_END_TRY();
+	XLogArchiveCommand = no_command;
+	MemoryContextSwitchTo(context);
 	return archived;
+}
+
+static void
+clean_up_after_error(void)
+{
+	HOLD_INTERRUPTS();
+	EmitErrorReport();
+	FlushErrorState();
+	disable_all_timeouts(false);
+	LWLockReleaseAll();
+	ConditionVariableCancelSleep();
+	pgstat_report_wait_end();
+	if (AuxProcessResourceOwner != NULL)
+		ReleaseAuxProcessResources(false);
+	AtEOXact_Files(false);
+	AtEOXact_HashTables(false);
+	RESUME_INTERRUPTS();
 }
 
 static void

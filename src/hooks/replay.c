@@ -83,13 +83,12 @@ static void end_early_shutdown(void);
 static void prepare_startup_process(void);
 static void change_pace(SIGNAL_ARGS);
 static bool wrap_command(char **newval, void **extra, GucSource source);
-static const char *show_command(void);
 static bool is_wrapped(const char *command);
 static pid_t find_startup_process(void);
 static raft_time measure_standstill(void);
 static int	end_stuck_sessions(pid_t startup);
 static bool holds_up(const PGPROC *session, uint32 replay_waits_for);
-static void kill_restore(pid_t startup);
+static void kill_descendants(pid_t ancestor, bool spare_children);
 static int	list_processes(pid_t (*processes)[2]);
 
 static void (*next_rm_startup) (void) = NULL;
@@ -105,7 +104,7 @@ pgraft_ha_install_replay(void)
 	RmgrTable[RM_XLOG_ID].rm_startup = prepare_startup_process;
 	next_check = command->check_hook;
 	command->check_hook = wrap_command;
-	command->show_hook = show_command;
+	command->show_hook = pgraft_ha_restore_command;
 
 	/* no check hook has seen the present value yet */
 	if (recoveryRestoreCommand != NULL && recoveryRestoreCommand[0] != '\0')
@@ -311,8 +310,8 @@ wrap_command(char **newval, void **extra, GucSource source)
 	return *newval != NULL;
 }
 
-static const char *
-show_command(void)
+const char *
+pgraft_ha_restore_command(void)
 {
 	const char *command = recoveryRestoreCommand != NULL ? recoveryRestoreCommand : "";
 
@@ -352,7 +351,7 @@ pgraft_ha_close_archive(void)
 	startup = MyProcPid != PostmasterPid ? find_startup_process() : 0;
 	process = startup != 0 ? AuxiliaryPidGetProc(startup) : NULL;
 	if (process != NULL && process->wait_event_info == WAIT_EVENT_RESTORE_COMMAND)
-		kill_restore(startup);
+		kill_descendants(startup, true);
 	return !was_open;
 }
 
@@ -372,9 +371,18 @@ pgraft_ha_open_archive(void)
 				 errmsg("could not remove file \"%s\": %m", CLOSED_FILE)));
 }
 
-/* Kills what the shell of restore_command has started, but not the shell itself. */
+void
+pgraft_ha_kill_command(pid_t shell)
+{
+	/* or it would start the next part of its command */
+	(void) kill(shell, SIGSTOP);
+	kill_descendants(shell, false);
+	(void) kill(shell, SIGKILL);
+}
+
+/* The child of the startup process is the shell of restore_command, which must live to answer. */
 static void
-kill_restore(pid_t startup)
+kill_descendants(pid_t ancestor, bool spare_children)
 {
 	pid_t		(*processes)[2] = palloc(MAX_PROCESSES * sizeof(*processes));
 	int			n = list_processes(processes);
@@ -389,7 +397,7 @@ kill_restore(pid_t startup)
 		for (i = 0; i < n; i++)
 			for (j = 0; !below[i] && j < n; j++)
 				if (processes[j][0] == processes[i][1] &&
-					(below[j] || processes[j][1] == startup))
+					(below[j] || processes[j][spare_children ? 1 : 0] == ancestor))
 					below[i] = found = true;
 	}
 	for (i = 0; i < n; i++)

@@ -60,6 +60,7 @@
 #include "storage/fd.h"
 #include "utils/guc_tables.h"
 
+#include "pgraft/archive_files.h"
 #include "pgraft/claim.h"
 #include "pgraft/compat.h"
 #include "pgraft/copy.h"
@@ -313,6 +314,11 @@ set_foreign_timelines_aside(void)
 		char		forked_path[MAXPGPATH + sizeof(PGRAFT_HA_FORKED)];
 
 		TLHistoryFilePath(path, newest);
+		if (pgraft_is_placeholder(path))
+		{
+			(void) durable_unlink(path, FATAL);
+			continue;
+		}
 		snprintf(forked_path, sizeof(forked_path), "%s" PGRAFT_HA_FORKED, path);
 		(void) durable_rename(path, forked_path, FATAL);
 		ereport(LOG,
@@ -417,7 +423,7 @@ pgraft_ha_set_segments_aside(XLogRecPtr from)
 
 	if (!good)
 		return;					/* the startup process will say so */
-	history = readTimeLineHistory(findNewestTimeLine(control->checkPointCopy.ThisTimeLineID));
+	history = readTimeLineHistory(pgraft_ha_newest_timeline(control->checkPointCopy.ThisTimeLineID));
 	for (i = 0; i + 1 < list_length(history); i++)
 	{
 		const TimeLineHistoryEntry *parent = list_nth(history, i + 1);

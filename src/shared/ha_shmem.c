@@ -89,6 +89,7 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u32(&pgraft_ha_shared->backups, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->claim_removed, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->replay_hurries, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->segment_wanted, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->archives, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->demotes, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->orphans, 0);

@@ -26,8 +26,15 @@
  */
 #include "postgres.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "common/file_perm.h"
+
 #include "pgraft/admission.h"
+#include "pgraft/archive_files.h"
 #include "pgraft/command.h"
+#include "pgraft/ha.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
@@ -51,6 +58,7 @@ static bool listens_longer(PgraftNode *node, const struct raft_status *status,
 						   const PgraftOperation *op);
 static bool can_elect(PgraftNode *node, raft_time heard_since);
 static bool make_cluster(PgraftNode *node, PgraftError *error);
+static void note_recovery(const PgraftNode *node);
 static bool append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revision,
 							 PgraftError *error);
 static int	note_snapshot(void *context, const struct raft_snapshot_meta *meta);
@@ -212,6 +220,8 @@ make_cluster(PgraftNode *node, PgraftError *error)
 	}
 	identity.cluster_uid = pgraft_admission_next_cluster(identity.cluster_uid, pgraft_random_u64());
 	identity.removed = false;
+	if (pgraft_ha_mode)
+		note_recovery(node);
 	if (pgraft_storage_write_identity(&node->io, node->directory, &identity, error) != PGRAFT_OK ||
 		!append_beginning(node, &self, stats.revision + PGRAFT_REVISIONS_SKIPPED, error))
 	{
@@ -231,6 +241,26 @@ make_cluster(PgraftNode *node, PgraftError *error)
 					identity.node_id, identity.cluster_id),
 			 errdetail("Members of the old cluster are refused.  Data that this member did not have is lost.")));
 	return true;
+}
+
+/*
+ * Tells the next promotion that the lost members may have used more timelines (src/ha/archive_timelines.c).
+ * The file becomes durable with the new identity.
+ */
+static void
+note_recovery(const PgraftNode *node)
+{
+	char		path[MAXPGPATH];
+	int			fd;
+
+	join_path_components(path, node->directory, PGRAFT_RECOVERED_FILE);
+	fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
+	if (fd >= 0)
+		close(fd);
+	else
+		ereport(LOG,
+				(errcode_for_file_access(),
+				 errmsg("could not create file \"%s\": %m", path)));
 }
 
 /* In one batch: all of it is there after a crash, or nothing. */

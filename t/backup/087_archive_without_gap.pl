@@ -66,7 +66,7 @@ sub not_set_up
 	$cluster->wait_until('all members would archive', sub { $shown->($old) =~ /^ok: / });
 	pass('pgraft_health names members that are not set up to archive');
 	$cluster->wait_stable(primary => $new);
-	unlike(slurp_file($cluster->node($new)->logfile), qr/may not have archived/, 'after a switchover no archived segment is in doubt');
+	unlike(slurp_file($cluster->node($new)->logfile), qr/may not have archived/, 'after a switchover no archived segment is offered again');
 	$cluster->wait_stable;
 	return;
 }
@@ -127,9 +127,11 @@ sub is_complete
 	wait_archived('the primary archives', @names);
 	append_to_file("$directory/broken", '');
 	push @names, finish_segments($old, 2);
+
+	# the row can also name a former primary, for the copies that it keeps
 	$cluster->wait_until('a standby shows that archiving fails',
 		sub { ($cluster->ask($standby, "SELECT detail FROM pgraft_health WHERE check_name = 'archive' AND status = 'warning'") // '')
-			=~ /^Member $old cannot archive/ });
+			=~ /[Mm]ember $old cannot archive/ });
 	$cluster->query($_, 'CHECKPOINT') for grep { $_ != $old } $cluster->ids;
 	$cluster->kill_all($old);
 	unlink("$directory/broken");
@@ -152,12 +154,8 @@ sub full
 	my @names = finish_segments($old, 2);
 	$cluster->kill_all($old);
 	my $new = $cluster->wait_primary(not => $old);
-	my $data = $cluster->node($new)->data_dir;
-	for my $name (@names)
-	{
-		$cluster->wait_until("$name was refused", sub {
-			grep({ /$name$/ } glob("$data/pgraft.doubts/*")) && grep({ /$name\.done$/ } glob("$data/pg_wal/archive_status/*")) });
-	}
+	$cluster->wait_until('the new primary fails to archive a segment',
+		sub { ($cluster->ask($new, 'SELECT last_failed_wal FROM pg_stat_archiver') // '') =~ /^[0-9A-F]{24}$/ });
 	push @names, finish_segments($new, 1);
 	unlink("$directory/full");
 	wait_archived('an archive that has room again lacks nothing', @names);
@@ -176,18 +174,24 @@ sub already_there
 	kill('STOP', $worker) == 1 or die 'could not stop it';
 	my @names = finish_segments($old, 1);
 	wait_archived('the primary archives and tells nobody', @names);
-	my %before = map { $_ => -s $cluster->node($_)->logfile } $cluster->ids;
 	$cluster->kill_all($old);
 	my $new = $cluster->wait_primary(not => $old);
 	wait_archived('what is there twice holds up nothing', finish_segments($new, 1));
 
-	# a quiet server finds out by itself; until then all WAL since is held
-	$cluster->wait_until('pgraft finds that the refused files were archived already', sub { slurp_file($cluster->node($new)->logfile) =~ /files of the failed primary were already in the archive/ });
-	unlike(slurp_file($cluster->node($new)->logfile, $before{$new}), qr/archive command failed/, 'PostgreSQL sees no failed archive command');
-	$cluster->wait_until('all is archived', sub { ($cluster->ask($new, "SELECT status FROM pgraft_health WHERE check_name = 'archive'") // '') eq 'ok' });
-	pass('the archive is complete');
+	# without restore_command nobody can tell what the archive has
+	my $data = $cluster->node($new)->data_dir;
+	$cluster->wait_until('the refused segment is kept', sub { grep { /$names[0]$/ } glob("$data.pgraft/archive_refused/*") });
+	$cluster->eventually_is($new, "SELECT count(*) > 0 FROM pgraft_health WHERE code = 'archive_refused'", 't', 'pgraft_health warns of it');
 	$cluster->start_node($old);
 	$cluster->wait_stable(repair => 1);
+	$cluster->wait_until('the new primary has archived all finished segments',
+		sub { ($cluster->ask($new, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") // '') eq '0' });
+	for my $member (map { $cluster->node($_)->data_dir } $cluster->ids)
+	{
+		system_or_bail('pgraftctl', 'archive', 'discard', '--yes', '-D', $member);
+	}
+	$cluster->wait_until('all is archived', sub { ($cluster->ask($new, "SELECT status FROM pgraft_health WHERE check_name = 'archive'") // '') eq 'ok' });
+	pass('the archive is complete');
 	return;
 }
 

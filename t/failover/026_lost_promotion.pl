@@ -1,9 +1,10 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A promoted server dies before any standby has followed it.  Another one is promoted with
-# the same timeline number, and the first server returns.  The cluster must not mistake it
-# for a standby of the second.  The test tries this with a promotion that the cluster knew
-# of, with one that was never reported, and with a server that returns in time and wins.
+# A promoted server dies before any standby has followed it.  Another one is promoted, with
+# the same timeline number unless the cluster knew of the first, and the first server returns.
+# The cluster must not mistake it for a standby of the second.  The test tries this with a
+# promotion that the cluster knew of, with one that was never reported, and with a server
+# that returns in time and wins.
 # A server that cannot be promoted gives way to another one with the same WAL.
 # In the end promoted servers die one after the other, without waiting for the previous
 # one to return.
@@ -66,7 +67,9 @@ sub same_number
 	$cluster->start_node($old);
 	my $new = $cluster->wait_primary(not => $lost);
 	my ($new_file) = lost_history($new);
-	is($new_file, $lost_file, "$what: the next promoted server, $new, has a timeline of the same number");
+	my $told = $step eq 'follow';
+	is(hex(substr($new_file, 0, 8)), hex(substr($lost_file, 0, 8)) + ($told ? 1 : 0),
+		"$what: the next promoted server, $new, " . ($told ? 'skips that timeline' : 'has a timeline of the same number'));
 	$cluster->follows_or_rewound((grep { $_ != $new && $_ != $lost } $cluster->ids)[0]);
 	$cluster->wait_writes($writers[0], 20);
 
@@ -78,8 +81,8 @@ sub same_number
 	$cluster->start_node($lost);
 	$cluster->wait_until("$what: the first one is judged",
 		sub { ($cluster->ask($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost") // '') =~ /^(reclone|rewind|streaming)$/ });
-	is($cluster->query($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost"), 'reclone',
-		"$what: a server that pg_rewind cannot repair must be cloned");
+	is($cluster->query($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost"), $told ? 'rewind' : 'reclone',
+		"$what: the first one must be cloned only if pg_rewind cannot tell the timelines apart");
 	$cluster->wait_stable(repair => 1);
 	$cluster->wait_writes($writers[0], 20);
 	return;

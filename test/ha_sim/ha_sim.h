@@ -201,6 +201,7 @@ typedef struct Postgres
 	/* as a standby */
 	uint64		replayed_lsn;
 	raft_time	promoted_at;	/* when its recovery ends; 0 = not asked */
+	uint32		taken_timeline; /* that promotion skips the numbers up to it */
 	uint64		open_epoch;		/* of the seal */
 	PgraftHaWalEnd open_promotion;
 	uint32		upstream;

@@ -227,6 +227,7 @@ ask_for_promotion(World *world, Server *server)
 		return;
 	note.tag = draw(world, 1, PG_INT32_MAX);
 	server->data.note = note;
+	server->postgres.taken_timeline = pgraft_ha_taken_timeline(&server->worker.document);
 	server->postgres.promoted_at = world->now + draw(world, TICK_MS, 3 * TICK_MS);
 }
 

@@ -99,7 +99,9 @@ promote_server(World *world, Server *server)
 		abort();
 	branch->parent = end.branch;
 	branch->fork_lsn = end.lsn;
-	branch->timeline = Max(world->branches[data->wal.branch].timeline, data->note.timeline) + 1;
+	branch->timeline = Max(world->branches[data->wal.branch].timeline, data->note.timeline);
+	branch->timeline = Max(branch->timeline, server->postgres.taken_timeline) + 1;
+	server->postgres.taken_timeline = 0;
 	branch->tag = draw(world, 1, PG_INT32_MAX);
 	trace(world, "server %u is promoted at %lu, timeline %u", server->id, end.lsn, branch->timeline);
 	data->overwritten |= end.lsn < data->wal.lsn;

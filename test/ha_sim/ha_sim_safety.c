@@ -147,6 +147,15 @@ check_pause(World *world, const PgraftHaDocument *before, const PgraftHaCommand 
 		world->violation = "safety: a restart during a pause replaces the primary";
 }
 
+/* The archive may have files of each promotion in the history, also of a lost one. */
+static void
+check_timeline(World *world, const PgraftHaDocument *before, uint32 timeline)
+{
+	for (int i = 0; i < before->n_history; i++)
+		if (before->history[i].promoted && before->history[i].timeline >= timeline)
+			world->violation = "safety: a promotion takes a timeline number that is not above those in the history";
+}
+
 /* Keeps track of the position that the primary has told the cluster. */
 static void
 record_position(World *world, const PgraftHaCommand *command)
@@ -209,6 +218,8 @@ check_command(World *world, const PgraftHaCommand *command)
 		world->violation = "safety: the report of a removed member counts";
 	if (command->kind == PGRAFT_HA_RESIGN)
 		check_resignation(world, command);
+	if (command->kind == PGRAFT_HA_PROMOTED)
+		check_timeline(world, &before, command->as.promoted.timeline);
 	record_position(world, command);
 	if (document->phase != before.phase || document->epoch != before.epoch)
 		world->phase_since = world->now;

@@ -191,6 +191,17 @@ full_history_forgets_epochs_without_promotion(void)
 	ok(FOLLOWS(1, 11, 2, 500), "a member of the last promoted epoch may follow after a full history of failed ones");
 }
 
+static void
+timelines_of_history_and_archive_are_taken(void)
+{
+	begin_with_unheard_promotions();
+	is_u64(pgraft_ha_taken_timeline(&document), 3, "the timelines of the history are taken");
+	strlcpy(document.members[1].problems, "archive_timeline=7 archives=1", PGRAFT_HA_REASON_SIZE);
+	strlcpy(document.members[2].problems, "archiver=1 archive_timeline=5", PGRAFT_HA_REASON_SIZE);
+	is_u64(pgraft_ha_taken_timeline(&document), 7, "the newest timeline that any member has found in the archive is taken");
+	is_u64(pgraft_ha_last_timeline(&document), 3, "a timeline of the archive is not the cluster's");
+}
+
 int
 main(void)
 {
@@ -202,5 +213,6 @@ main(void)
 	members_are_cloned_after_the_choice_of_an_own_timeline();
 	member_that_was_promoted_by_hand_is_not_heard();
 	full_history_forgets_epochs_without_promotion();
+	timelines_of_history_and_archive_are_taken();
 	return tap_done();
 }

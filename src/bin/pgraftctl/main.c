@@ -96,6 +96,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_stop,
 	&ctl_cmd_run,
 	&ctl_cmd_rejoin,
+	&ctl_cmd_archive,
 	&ctl_cmd_accept,
 	&ctl_cmd_recover,
 	&ctl_cmd_restore,

@@ -16,6 +16,7 @@
 extern const CtlCommand ctl_cmd_accept;
 extern const CtlCommand ctl_cmd_add;
 extern const CtlCommand ctl_cmd_adopt;
+extern const CtlCommand ctl_cmd_archive;
 extern const CtlCommand ctl_cmd_check;
 extern const CtlCommand ctl_cmd_config;
 extern const CtlCommand ctl_cmd_failover;

@@ -1,0 +1,40 @@
+/*-------------------------------------------------------------------------
+ *
+ * archive_files.h
+ *	  What the server and pgraftctl both do with files for the WAL archive.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_ARCHIVE_FILES_H
+#define PGRAFT_ARCHIVE_FILES_H
+
+/* In the consensus directory: has a copy of each file that the archive has refused. */
+#define PGRAFT_REFUSED_DIRECTORY "archive_refused"
+
+/* In the consensus directory: no promotion has followed "pgraftctl recover" yet. */
+#define PGRAFT_RECOVERED_FILE "recovered"
+
+/*
+ * Returns archive_command or restore_command with its placeholders replaced.  The result is
+ * malloc'd, and NULL if there is no memory.  Neither name nor path is quoted.
+ */
+extern char *pgraft_expand_archive_command(const char *command, const char *name, const char *path);
+
+/* The history file of a timeline number that a promotion has skipped (src/hooks/timeline_skip.c). */
+#define PGRAFT_PLACEHOLDER "0\t0/0\tskipped by pgraft\n"
+
+/* Returns whether the file is such a history file, or an empty one. */
+extern bool pgraft_is_placeholder(const char *path);
+
+/*
+ * Returns whether a file need not be archived, because the archive has returned `fetched` for its
+ * name.  Both must have the same contents, but any history file serves for a placeholder.
+ */
+extern bool pgraft_is_archived_as(const char *path, const char *fetched);
+
+/* Copies a file, and flushes the copy.  Returns false with errno, and leaves no copy then. */
+extern bool pgraft_copy_file(const char *from, const char *to, int mode);
+
+#endif							/* PGRAFT_ARCHIVE_FILES_H */

@@ -1,0 +1,140 @@
+/*-------------------------------------------------------------------------
+ *
+ * archive_timelines.c
+ *	  Learns which timeline numbers the archive has, before a promotion needs to know.
+ *
+ * Called by "pgraft ha" alone.
+ *
+ * The archive can have timelines that the cluster does not know: that of a trial restore, or those
+ * of members that "pgraftctl recover" has left out.  A promotion cannot wait for the archive.
+ * So each data member asks restore_command for the next history file in the background, at
+ * intervals and when a change of the primary begins.  It reports a timeline that it finds as one
+ * of its problems, so the next primary knows of it even if its own archive does not answer.
+ *
+ * restore_command fails alike for a missing file and for an archive that is down.  So a number
+ * that was found is never forgotten.  And "pgraftctl recover" does not rely on the answer: the
+ * disaster may have hit the archive, too.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/ha/archive_timelines.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <unistd.h>
+
+#include "access/xlog.h"
+#include "access/xlog_internal.h"
+#include "access/xlogrecovery.h"
+
+#include "pgraft/archive_files.h"
+
+#include "executor_internal.h"
+
+#define FETCH_MS 60000
+#define QUICK_MS 100			/* so long an answer is awaited closely */
+#define PAUSE_FACTOR 30			/* times as long as the last answer took */
+#define SHORTEST_PAUSE_MS 2000
+#define LONGEST_PAUSE_MS 60000
+#define MAX_AHEAD 1024			/* some commands "find" every file */
+#define RECOVERY_MARGIN 16		/* promotions that the lost members may have
+								 * made unseen */
+
+static void take_answer(PgraftFetchState state);
+static void ask(const PgraftHaDocument *document);
+static TimeLineID own_timeline(void);
+
+static PgraftFetch fetch = {.path = XLOGDIR "/xlogtemp.pgraft_history", .timeout = FETCH_MS};
+static TimeLineID asked = 0;	/* by the command that runs; 0 = none runs */
+static TimeLineID found = 0;	/* the newest that the archive is known to
+								 * have */
+static raft_time due = 0;
+
+long
+pgraft_ha_watch_archive_timelines(const PgraftHaDocument *document)
+{
+	static uint64 epoch = 0;
+	static bool was_draining = false;
+	bool		drains = document->phase == PGRAFT_HA_DRAINING;
+
+	if (asked != 0)
+		take_answer(pgraft_ha_poll_fetch(&fetch));
+	if (asked == 0)
+	{
+		if (document->epoch != epoch || (drains && !was_draining))
+			due = 0;
+		epoch = document->epoch;
+		was_draining = drains;
+		if (pgraft_monotonic_ms() >= due)
+			ask(document);
+	}
+	return asked != 0 && pgraft_monotonic_ms() - fetch.begun_at < QUICK_MS ? PGRAFT_NEAR_MS : PG_INT32_MAX;
+}
+
+TimeLineID
+pgraft_ha_foreign_timeline(const PgraftHaDocument *document)
+{
+	TimeLineID	newest = Max(found, pgraft_ha_taken_timeline(document));
+
+	return newest > pgraft_ha_last_timeline(document) ? newest : 0;
+}
+
+void
+pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own)
+{
+	TimeLineID	taken = Max(own, Max(found, pgraft_ha_taken_timeline(document)));
+
+	if (pgraft_ha_is_set_to_archive() && access(pgraft_ha_path(PGRAFT_RECOVERED_FILE), F_OK) == 0)
+		taken += RECOVERY_MARGIN;
+	pgraft_ha_skip_timelines(own, taken);
+}
+
+static void
+take_answer(PgraftFetchState state)
+{
+	raft_time	now = pgraft_monotonic_ms();
+
+	if (state == PGRAFT_FETCH_RUNNING)
+		return;
+	(void) unlink(fetch.path);
+	if (state == PGRAFT_FETCH_DONE)
+		found = Max(found, asked);
+	else
+		due = now + Min(Max(PAUSE_FACTOR * (now - fetch.begun_at), SHORTEST_PAUSE_MS), LONGEST_PAUSE_MS);
+	asked = 0;
+}
+
+/* Asks for the history file of the first number that is not known to be taken. */
+static void
+ask(const PgraftHaDocument *document)
+{
+	TimeLineID	known;
+	TimeLineID	next;
+	char		name[MAXFNAMELEN];
+
+	if (!pgraft_ha_is_set_to_archive() || pgraft_ha_restore_command()[0] == '\0' ||
+		document->phase == PGRAFT_HA_NONE || pgraft_ha_is_witness())
+		return;
+	known = Max(own_timeline(), pgraft_ha_last_timeline(document));
+	next = Max(known, pgraft_ha_foreign_timeline(document)) + 1;
+	if (known == 0 || next - known > MAX_AHEAD)
+		return;
+	TLHistoryFileName(name, next);
+	pgraft_ha_begin_fetch(&fetch, name);
+	asked = next;
+}
+
+/* Returns the timeline that this server writes or replays, or 0 before recovery has begun. */
+static TimeLineID
+own_timeline(void)
+{
+	TimeLineID	timeline;
+
+	if (!RecoveryInProgress())
+		return GetWALInsertionTimeLine();
+	(void) GetXLogReplayRecPtr(&timeline);
+	return timeline;
+}

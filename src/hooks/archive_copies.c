@@ -1,0 +1,98 @@
+/*-------------------------------------------------------------------------
+ *
+ * archive_copies.c
+ *	  Keeps copies of the files that the archive has refused.
+ *
+ * The archiver writes and removes them (archive_refusal.c), and "pgraft ha" reports how many there
+ * are.  "pgraftctl archive" removes them, too.
+ *
+ * They lie in the consensus directory, which a rewind or a clone leaves alone, and which is in
+ * no backup.  A copy is durable before PostgreSQL may remove the original.  None is made that
+ * would fill that disk, because the member needs it to vote.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/archive_copies.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/file_perm.h"
+#include "storage/fd.h"
+
+#include "pgraft/archive_files.h"
+#include "pgraft/hooks.h"
+
+/* A copy leaves a quarter of its disk free, or this much. */
+#define SPARE_BYTES (UINT64CONST(1024) * 1024 * 1024)
+
+static bool has_room(const char *directory, const char *path);
+static int	compare_names(const ListCell *a, const ListCell *b);
+
+char *
+pgraft_ha_refused_path(const char *name)
+{
+	return psprintf("%s/%s", pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY), name);
+}
+
+bool
+pgraft_ha_keep_refused(const char *name, const char *path)
+{
+	char	   *directory = pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY);
+	char	   *temporary = pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY ".tmp");
+
+	if ((MakePGDirectory(directory) != 0 && errno != EEXIST) || !has_room(directory, path) ||
+		!pgraft_copy_file(path, temporary, pg_file_create_mode))
+	{
+		ereport(LOG,
+				(errcode_for_file_access(),
+				 errmsg("could not keep a copy of \"%s\" in \"%s\": %m", name, directory),
+				 errdetail("The archive refuses this file, so it stays in \"pg_wal\".")));
+		return false;
+	}
+	return durable_rename(temporary, pgraft_ha_refused_path(name), LOG) == 0 &&
+		fsync_fname_ext(pgraft_ha_path("."), true, false, LOG) == 0;
+}
+
+List *
+pgraft_ha_list_refused(void)
+{
+	char	   *path = pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY);
+	DIR		   *directory = AllocateDir(path);
+	struct dirent *entry;
+	List	   *names = NIL;
+
+	if (directory == NULL && errno == ENOENT)
+		return NIL;
+	while ((entry = ReadDirExtended(directory, path, LOG)) != NULL)
+		if (entry->d_name[0] != '.')
+			names = lappend(names, pstrdup(entry->d_name));
+	FreeDir(directory);
+	list_sort(names, compare_names);
+	return names;
+}
+
+/* Returns whether the directory's disk has room for a copy of that file.  Sets errno if not. */
+static bool
+has_room(const char *directory, const char *path)
+{
+	struct stat status;
+	uint64		total;
+	uint64		available;
+
+	if (stat(path, &status) != 0 || !pgraft_ha_disk_space(directory, &total, &available))
+		return false;
+	errno = ENOSPC;
+	return available >= (uint64) status.st_size + Min(total / 4, SPARE_BYTES);
+}
+
+static int
+compare_names(const ListCell *a, const ListCell *b)
+{
+	return strcmp(lfirst(a), lfirst(b));
+}

@@ -1,0 +1,117 @@
+/*-------------------------------------------------------------------------
+ *
+ * timeline_skip.c
+ *	  Makes a promotion skip timeline numbers that are taken.
+ *
+ * PostgreSQL gives a new timeline the first number that has no history file.  Standbys and
+ * restores look for the newest timeline in the same way, and stop at the first gap.  A standby
+ * also asks its primary for the history file of every number up to the primary's.
+ *
+ * So each skipped number gets a placeholder: a history file whose timeline descends from
+ * timeline 0, which no server has.  Nobody can follow it.  It has an entry because Barman
+ * rejects a history file without one.  Placeholders reach standbys like other history files.
+ * They reach the archive unless it has a file of their name (archive_refusal.c).
+ *
+ * A placeholder is not flushed.  Its name becomes durable with the history file of the
+ * promotion, and it works as well if it is empty.  A start removes those that no real
+ * timeline follows (start.c).
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/timeline_skip.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "access/timeline.h"
+#include "access/xlog.h"
+#include "access/xlog_internal.h"
+#include "access/xlogarchive.h"
+#include "common/file_perm.h"
+
+#include "pgraft/archive_files.h"
+#include "pgraft/hooks.h"
+
+static bool is_skipped(TimeLineID timeline);
+static bool write_placeholder(TimeLineID timeline);
+
+/* Numbers that earlier promotions have skipped get a placeholder, too: a clone lacks those. */
+void
+pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken)
+{
+	List	   *history = readTimeLineHistory(own);
+	TimeLineID	oldest = ((TimeLineHistoryEntry *) llast(history))->tli;
+
+	for (TimeLineID timeline = oldest + 1; timeline <= Max(own, taken); timeline++)
+	{
+		char		name[MAXFNAMELEN];
+
+		if (tliInHistory(timeline, history) || existsTimeLineHistory(timeline) ||
+			!write_placeholder(timeline) || !XLogArchivingActive())
+			continue;
+		TLHistoryFileName(name, timeline);
+		if (timeline > own)
+			XLogArchiveNotify(name);
+		else
+			XLogArchiveForceDone(name);
+	}
+	list_free_deep(history);
+}
+
+TimeLineID
+pgraft_ha_newest_timeline(TimeLineID own)
+{
+	TimeLineID	newest = findNewestTimeLine(own);
+
+	while (newest > own && is_skipped(newest))
+		newest--;
+	return newest;
+}
+
+bool
+pgraft_ha_replace_skipped_timelines(TimeLineID own, TimeLineID followed)
+{
+	List	   *history;
+	bool		replaced = false;
+
+	if (followed <= own + 1 || !existsTimeLineHistory(followed))
+		return false;
+	history = readTimeLineHistory(followed);
+	for (TimeLineID timeline = own + 1; timeline < followed; timeline++)
+		if (!tliInHistory(timeline, history) && existsTimeLineHistory(timeline) && !is_skipped(timeline))
+			replaced |= write_placeholder(timeline);
+	list_free_deep(history);
+	return replaced;
+}
+
+static bool
+is_skipped(TimeLineID timeline)
+{
+	char		path[MAXPGPATH];
+
+	TLHistoryFilePath(path, timeline);
+	return pgraft_is_placeholder(path);
+}
+
+/* Returns false after a message if the file cannot be created.  That must not prevent a failover. */
+static bool
+write_placeholder(TimeLineID timeline)
+{
+	char		path[MAXPGPATH];
+	int			fd;
+
+	TLHistoryFilePath(path, timeline);
+	fd = open(path, O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
+	if (fd < 0 || write(fd, PGRAFT_PLACEHOLDER, strlen(PGRAFT_PLACEHOLDER)) < 0)
+		ereport(LOG,
+				(errcode_for_file_access(),
+				 errmsg("could not write file \"%s\": %m", path)));
+	if (fd >= 0)
+		close(fd);
+	return fd >= 0;
+}

@@ -1,0 +1,171 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A file that the archive refuses is compared through restore_command, or a copy is kept.  Later
+# files are archived, and health warns until the copy is archived or discarded.  An archive
+# that is down refuses nothing.  The manual's archive_command leaves no part of a file.
+# Takes 8 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use File::Compare qw(compare);
+use PgraftCluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $archive = PostgreSQL::Test::Utils::tempdir();
+my $cluster = PgraftCluster->new(ha => 1, nodes => 2, small => 1, conf => <<"CONF");
+archive_mode = on
+archive_command = 'test ! -e $archive/down && test ! -e $archive/%f && cp %p $archive/new && mv $archive/new $archive/%f'
+wal_keep_size = 256MB
+CONF
+$cluster->expect_failovers(switchover => 1);
+$cluster->form;
+my $primary = $cluster->wait_stable;
+
+manual_command();
+archive_is_down();
+without_restore_command();
+with_restore_command();
+with_library();
+done_testing();
+
+sub data { my ($id) = @_; return $cluster->node($id)->data_dir; }
+sub copies { my ($id) = @_; return join(' ', map { s{.*/}{}r } glob(data($id) . '.pgraft/archive_refused/*')); }
+sub is_complete { my ($id, $name) = @_; return compare("$archive/$name", data($id) . "/pg_wal/$name") == 0; }
+
+sub finish_segment
+{
+	$cluster->query($primary, "SELECT pg_logical_emit_message(true, 'fill', 'x')");
+	return $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
+}
+
+# The reload wakes an archiver that has given up for a minute.
+sub wait_done
+{
+	my ($name) = @_;
+
+	$cluster->node($primary)->reload;
+	$cluster->wait_until("the archiver is done with $name", sub { -e data($primary) . "/pg_wal/archive_status/$name.done" }, 120);
+	return;
+}
+
+# Leaves a part of the current segment in the archive, as a killed cp does, and finishes that segment.
+sub refuse_segment
+{
+	wait_done(finish_segment());
+	$cluster->query($primary, "SELECT pg_logical_emit_message(true, 'fill', 'x')");
+	my $name = $cluster->query($primary, 'SELECT pg_walfile_name(pg_current_wal_insert_lsn())');
+	append_to_file("$archive/$name", 'part');
+	finish_segment();
+	wait_done($name);
+	return $name;
+}
+
+sub warns
+{
+	my ($expected, $what) = @_;
+
+	return $cluster->eventually_is($primary, "SELECT count(*) > 0 FROM pgraft_health WHERE code = 'archive_refused'", $expected, $what);
+}
+
+sub configure
+{
+	my ($name, $value, $more) = @_;
+
+	$cluster->node($primary)->append_conf('postgresql.conf', "$name = '$value'\n" . ($more // ''));
+	$cluster->node($primary)->reload;
+	$cluster->wait_until("$name is set", sub { ($cluster->ask($primary, "SHOW $name") // '') eq $value });
+	return;
+}
+
+sub manual_command
+{
+	my ($command) = slurp_file($cluster->source('docs/operate/backups.md')) =~ /^\| no tool \| `([^`]+)`/m or die 'no command';
+	my $area = PostgreSQL::Test::Utils::tempdir();
+
+	$command =~ s{/archive}{$area}g;
+	$command =~ s{%f}{archived}g;
+	$command =~ s{%p}{$area/segment}g;
+	append_to_file("$area/segment", 'x' x 100_000);
+	isnt(system('sh', '-c', "ulimit -c 0; ulimit -f 8; $command"), 0, "the manual's command fails if cp is killed");
+	ok(!-e "$area/archived", 'it leaves no part of the file under its name');
+	is(system('sh', '-c', $command), 0, "it accepts the file $_") for 'then', 'once more';
+	append_to_file("$area/segment", 'y');
+	isnt(system('sh', '-c', $command), 0, 'it refuses other contents');
+	is(-s "$area/archived", 100_000, 'it overwrites nothing');
+	return;
+}
+
+sub archive_is_down
+{
+	wait_done(finish_segment());
+	append_to_file("$archive/down", '');
+	my @names = map { finish_segment() } 1 .. 2;
+	$cluster->wait_until('archiving has failed twice', sub { ($cluster->ask($primary, 'SELECT failed_count FROM pg_stat_archiver') // 0) >= 2 });
+	is(copies($primary), '', 'no copy is kept while the archive is down');
+	unlink("$archive/down") or die "could not remove the file: $!";
+	wait_done($names[-1]);
+	ok(is_complete($primary, $_), "$_ is archived when the archive is back") for @names;
+	return;
+}
+
+sub without_restore_command
+{
+	my $old = $primary;
+	my $name = refuse_segment();
+
+	is(copies($old), $name, 'an idle primary keeps a copy of the refused segment');
+	my $later = finish_segment();
+	$cluster->eventually_is($old, "SELECT last_archived_wal >= '$later' FROM pg_stat_archiver", 't', 'later segments are archived');
+	ok(is_complete($old, $later), 'the archive has the later segment');
+	warns('t', 'health warns');
+
+	$primary = $cluster->query(3 - $old, 'SELECT pgraft_switchover(' . (3 - $old) . ')');
+	$cluster->wait_stable(primary => $primary);
+	warns('t', 'health still warns after a switchover');
+	command_checks_all([ 'pgraftctl', 'archive', 'retry', '-D', data($old) ], 1, [qr/^$name: archive_command fails/m],
+		[qr/hint: .*archive discard -D/], 'retry while the archive has the part');
+	unlink("$archive/$name") or die "could not remove the part: $!";
+	command_like([ 'pgraftctl', 'archive', 'retry', '-D', data($old) ], qr/^$name: archived/m, 'retry on a standby');
+	ok(is_complete($old, $name), 'the archive has the whole segment');
+
+	# the switchover may have left the new primary a segment that was archived
+	wait_done(finish_segment());
+	system_or_bail('pgraftctl', 'archive', 'discard', '--yes', '-D', data($primary));
+	warns('f', 'the warning ends');
+	return;
+}
+
+sub with_restore_command
+{
+	configure('restore_command', "cp $archive/%f %p");
+	wait_done(finish_segment());
+	append_to_file("$archive/down", '');
+	my $name = finish_segment();
+	system_or_bail('cp', data($primary) . "/pg_wal/$name", "$archive/same");
+	rename("$archive/same", "$archive/$name") or die "could not rename the file: $!";
+	unlink("$archive/down") or die "could not remove the file: $!";
+	wait_done($name);
+	is(copies($primary), '', 'no copy is kept of a segment that the archive has');
+
+	$name = refuse_segment();
+	is(copies($primary), $name, 'a copy is kept of a segment that differs');
+	command_checks_all([ 'pgraftctl', 'archive', 'retry', '-D', data($primary) ], 1,
+		[qr/^$name: the archive has a different file/m], [qr/archive_refused/], 'retry names the difference');
+	unlink("$archive/$name") or die "could not remove the part: $!";
+	$cluster->wait_until('the primary offers the copy again', sub { wait_done(finish_segment()); copies($primary) eq '' }, 120);
+	is(-s "$archive/$name", -s data($primary) . '/pg_wal/' . finish_segment(), 'the primary archives the copy automatically');
+	return;
+}
+
+sub with_library
+{
+	configure('archive_library', 'basic_archive', "archive_command = ''\nrestore_command = ''\nbasic_archive.archive_directory = '$archive'\n");
+	my $name = refuse_segment();
+	is(copies($primary), $name, 'a copy is kept of a segment that a library refuses');
+	warns('t', 'health warns of it');
+	command_like([ 'pgraftctl', 'archive', 'discard', '--yes', '-D', data($primary) ], qr/^$name$/m, 'discard names the copy');
+	warns('f', 'discard ends the warning');
+	return;
+}
