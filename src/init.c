@@ -235,4 +235,5 @@ install_ha(void)
 	pgraft_ha_install_places();
 	pgraft_ha_install_wal_gate();
 	pgraft_ha_install_sender_shutdown();
+	pgraft_ha_install_session_probe();
 }

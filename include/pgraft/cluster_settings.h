@@ -70,6 +70,9 @@ extern const char *pgraft_check_setting(const char *name, const char *value);
 /* The same for values that exclude each other; `text` has them all. */
 extern void pgraft_check_together(const char *text);
 
+/* Raises ERROR if a library that each session loads is not installed.  Loads none. */
+extern void pgraft_check_session_libraries(void);
+
 #endif							/* FRONTEND */
 
 /* Returns the number of replication slots on disk. */

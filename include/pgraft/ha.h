@@ -125,6 +125,39 @@ typedef struct PgraftHaSettings
 	int			locks;
 } PgraftHaSettings;
 
+/* How far the last probe of sessions has got (session_probe.c). */
+typedef enum PgraftProbeState
+{
+	PGRAFT_PROBE_REQUESTED = 0,
+	PGRAFT_PROBE_CONNECTING,
+	PGRAFT_PROBE_SUCCEEDED,
+	PGRAFT_PROBE_FAILED,
+	PGRAFT_PROBE_INCONCLUSIVE	/* its error says nothing of this server's
+								 * health */
+} PgraftProbeState;
+
+#define PGRAFT_PROBE_FUNCTION "pgraft_session_probe_main"
+
+/* The argument of that function: which database the probe tries. */
+typedef enum PgraftProbeDatabase
+{
+	PGRAFT_PROBE_POSTGRES = 0,
+	PGRAFT_PROBE_TEMPLATE,
+	PGRAFT_PROBE_CLIENTS,		/* that of the newest client session */
+	PGRAFT_PROBE_DATABASES
+} PgraftProbeDatabase;
+
+typedef struct PgraftSessionProbe
+{
+	pg_atomic_uint64 started_at;	/* pgraft_monotonic_ms() when a client or
+									 * the probe last started a session */
+	pg_atomic_uint32 client_database;
+	pg_atomic_uint32 state;		/* PgraftProbeState; written after the next
+								 * two */
+	struct PGPROC *process;		/* with CONNECTING */
+	char		error[256];		/* with FAILED */
+} PgraftSessionProbe;
+
 typedef struct PgraftHaShared
 {
 	/*
@@ -185,6 +218,7 @@ typedef struct PgraftHaShared
 									 * walreceiver's last message */
 	pg_atomic_uint32 standbys_late; /* boolean: commits wait for standbys that
 									 * confirm nothing; by "pgraft ha" */
+	PgraftSessionProbe probe;
 
 	/*
 	 * The seal.  The walreceiver may receive and acknowledge only while

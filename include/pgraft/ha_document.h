@@ -35,8 +35,9 @@
  * The course of a failover: BEGIN_EPOCH -> phase SEALING, every data member
  * seals itself and sends REPORT -> applying the report that completes the
  * quorum chooses the primary (greatest wal_epoch, then lsn, then who is not delayed
- * and has little to replay, then priority, then smallest id): phase ASSIGNED -> the
- * chosen one promotes and sends PROMOTED -> phase STEADY.  Every step may be taken up by the next leader;
+ * and has little to replay, then priority, then the primary's C library, then smallest id):
+ * phase ASSIGNED -> the chosen one promotes and sends PROMOTED -> phase STEADY.
+ * Every step may be taken up by the next leader;
  * a command for another epoch or phase than the current one changes nothing.
  * Members that are not to lead (limits.c) report like others, and are passed over.
  *
@@ -127,10 +128,13 @@ typedef enum PgraftHaCause
 	PGRAFT_HA_CAUSE_DISK_HANGS,
 	PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
 	PGRAFT_HA_CAUSE_UNREACHABLE,
-	PGRAFT_HA_CAUSE_NO_SPACE
+	PGRAFT_HA_CAUSE_NO_SPACE,
+	/* since the level PGRAFT_SINCE_LOGINS */
+	PGRAFT_HA_CAUSE_NO_SESSIONS,
+	PGRAFT_HA_CAUSE_LOG_BLOCKED
 } PgraftHaCause;
 
-#define PGRAFT_HA_LAST_CAUSE PGRAFT_HA_CAUSE_NO_SPACE
+#define PGRAFT_HA_LAST_CAUSE PGRAFT_HA_CAUSE_LOG_BLOCKED
 #define PGRAFT_HA_MAX_STRIKES 3
 
 /* Returns a stable code such as "disk_hangs"; "unknown" for PGRAFT_HA_CAUSE_NONE. */
@@ -710,6 +714,16 @@ extern uint64 pgraft_told_value(const PgraftHaMember *member, const char *word);
 
 /* The problem of a member that has less WAL than it confirmed.  Its value is the confirmed position. */
 #define PGRAFT_LOST_WAL "lost_wal"
+
+/* The problem of a standby that has another C library than the primary, and may sort text differently. */
+#define PGRAFT_OTHER_COLLATION "sorts"
+
+/*
+ * Compares two candidates that are equally able to take over: by priority, then by whether they
+ * have the primary's C library.  Returns more than 0 if `a` comes first, and 0 for a tie.
+ */
+extern int	pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMember *a,
+										 const PgraftHaMember *b);
 
 /*
  * Whether that member may become the primary without an operator who names it.

@@ -67,6 +67,12 @@ extern void pgraft_ha_watch_problems(const PgraftHaDocument *document);
 /* Whether another member has one of the words that are no problems. */
 extern bool pgraft_ha_others_say(const PgraftHaDocument *document, const char *word);
 
+/* ---- collation.c ---- */
+extern void pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo text);
+
+/* Before a promotion: records whether the indexes were written with another C library.  Raises ERROR. */
+extern void pgraft_ha_inherit_collation(const PgraftHaDocument *document);
+
 /* ---- durability.c ---- */
 extern void pgraft_ha_find_unsafe_settings(const PgraftHaDocument *document, StringInfo text);
 

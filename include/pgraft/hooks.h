@@ -265,6 +265,12 @@ extern bool pgraft_ha_is_set_to_archive(void);
 /* ---- subscriber.c ---- */
 extern void pgraft_ha_install_subscriber(void);
 
+/* ---- session_probe.c ---- */
+extern void pgraft_ha_install_session_probe(void);
+
+/* Notes that this client's session has started. */
+extern void pgraft_ha_note_session(void);
+
 /* ---- clients.c ---- */
 extern void pgraft_ha_install_clients(void);
 

@@ -63,6 +63,8 @@ typedef struct PgraftPulse
 	uint64		wal_lsn;
 	int			n_ports;		/* those that it has tried */
 	PgraftPulsePort ports[PGRAFT_HA_MAX_MEMBERS];
+	bool		starts_sessions;	/* it has started one within the stall
+									 * timeout */
 } PgraftPulse;
 
 /* encode writes at most PGRAFT_PULSE_MAX_BYTES.  decode returns false for malformed bytes. */
@@ -119,6 +121,12 @@ typedef struct PgraftPolicyServer
 									 * and none to that disk has completed */
 	raft_time	postmaster_stuck_since; /* it has not served a signal since */
 	raft_time	full_since;		/* a disk has had no space since then */
+	bool		consensus_disk_is_full; /* that of the consensus directory */
+	raft_time	log_blocked_since;	/* the pipe of the server log is full, and
+									 * nothing was read from it since then */
+	raft_time	session_started_at; /* by a client or by the probe */
+	raft_time	no_sessions_since;	/* every probe has failed since then, and
+									 * no client has started a session */
 } PgraftPolicyServer;
 
 typedef struct PgraftPolicyInput

@@ -42,6 +42,13 @@ enum PgraftLevels
 	PGRAFT_LEVELS_END			/* new ones go before this line */
 };
 
+/* What else came with that level */
+#define PGRAFT_SINCE_LOGINS PGRAFT_SINCE_LEASE_BOUND	/* the ailments
+														 * no_sessions and
+														 * log_blocked */
+#define PGRAFT_SINCE_COLLATION PGRAFT_SINCE_LEASE_BOUND /* the C library breaks
+														 * a tie of candidates */
+
 /* The greatest that this library can read */
 #define PGRAFT_LEVEL (PGRAFT_LEVELS_END - 1)
 

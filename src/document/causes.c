@@ -38,7 +38,9 @@ static const struct
 	{"disk_hangs", "the primary's disk did not answer"},
 	{"postmaster_hangs", "the primary's postmaster did not answer"},
 	{"unreachable", "the primary's PostgreSQL port was unreachable"},
-	{"no_space", "the primary's disk was full"}
+	{"no_space", "the primary's disk was full"},
+	{"no_sessions", "the primary could not start sessions"},
+	{"log_blocked", "the primary's server log was blocked"}
 };
 
 StaticAssertDecl(lengthof(causes) == PGRAFT_HA_LAST_CAUSE + 1, "each cause needs a name");

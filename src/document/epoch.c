@@ -14,6 +14,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 #define REPLAY_TIME_LONG 1000000	/* microseconds; less does not matter
@@ -182,7 +184,7 @@ choose_successor(const PgraftHaDocument *document)
 		if (!pgraft_ha_may_lead(document, member))
 			continue;
 		if (other == NULL || (other->delayed && !member->delayed) ||
-			(other->delayed == member->delayed && member->priority > other->priority))
+			(other->delayed == member->delayed && pgraft_ha_compare_preference(document, member, other) > 0))
 			other = member;
 	}
 	return document->switchover_target == 0 && other != NULL ? other->id : 0;
@@ -241,8 +243,21 @@ pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
 	if (order == 0)
 		order = pgraft_ha_times_failed(document, b->id) - pgraft_ha_times_failed(document, a->id);
 	if (order == 0)
-		order = a->priority - b->priority;
+		order = pgraft_ha_compare_preference(document, a, b);
 	return order > 0;
+}
+
+/* Members of an older release do not look at the C library, and all members must choose alike. */
+int
+pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMember *a,
+							 const PgraftHaMember *b)
+{
+	if (a->priority != b->priority)
+		return a->priority > b->priority ? 1 : -1;
+	if (document->level < PGRAFT_SINCE_COLLATION)
+		return 0;
+	return (pgraft_told_value(b, PGRAFT_OTHER_COLLATION) != 0) -
+		(pgraft_told_value(a, PGRAFT_OTHER_COLLATION) != 0);
 }
 
 /* Until it could serve. */

@@ -19,7 +19,11 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
+
+static bool all_know_ailment(const PgraftHaDocument *document, int ailment);
 
 PgraftHaVerdict
 pgraft_ha_apply_ailment(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
@@ -27,7 +31,7 @@ pgraft_ha_apply_ailment(PgraftHaDocument *document, const PgraftHaCommand *comma
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
 	int			ailment = command->as.ailment.ailment;
 
-	if (ailment != PGRAFT_HA_CAUSE_NONE && !pgraft_ha_is_ailment(ailment))
+	if (ailment != PGRAFT_HA_CAUSE_NONE && !all_know_ailment(document, ailment))
 	{
 		*why = "this release does not know the ailment";
 		return PGRAFT_HA_REFUSED;
@@ -41,13 +45,21 @@ pgraft_ha_apply_ailment(PgraftHaDocument *document, const PgraftHaCommand *comma
 	return PGRAFT_HA_DONE;
 }
 
+/* Returns whether that cause is an ailment for each member.  An older one would refuse the command. */
+static bool
+all_know_ailment(const PgraftHaDocument *document, int ailment)
+{
+	return pgraft_ha_is_ailment(ailment) &&
+		(ailment < PGRAFT_HA_CAUSE_NO_SESSIONS || document->level >= PGRAFT_SINCE_LOGINS);
+}
+
 /* Also applies while the cluster is paused: the primary has stopped, and cannot take that back. */
 PgraftHaVerdict
 pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaResignCommand *said = &command->as.resign;
 
-	if (!pgraft_ha_is_ailment(said->ailment))
+	if (!all_know_ailment(document, said->ailment))
 	{
 		*why = "this release does not know the ailment";
 		return PGRAFT_HA_REFUSED;

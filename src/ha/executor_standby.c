@@ -21,6 +21,7 @@
 #include "miscadmin.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/ha_problems.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -246,6 +247,7 @@ promote(const PgraftRoleAction *action)
 
 		/* an operator may have chosen a member that could not follow */
 		forget_verdict();
+		pgraft_ha_inherit_collation(&here->document);
 		ereport(LOG,
 				(errmsg("pgraft promotes this server for epoch %llu after %lld ms",
 						(unsigned long long) epoch, pgraft_ha_elapsed_ms())));

@@ -19,9 +19,6 @@
 #include "postgres.h"
 
 #include <sys/stat.h>
-#ifdef __GLIBC__
-#include <gnu/libc-version.h>
-#endif
 
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
@@ -67,8 +64,6 @@ typedef struct Disks
 } Disks;
 
 static void find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text);
-static void find_sort_order(const PgraftHaDocument *document, StringInfo text);
-static uint64 c_library_version(void);
 static void find_full_disks(StringInfo text);
 static uint64 used_percent(const char *path, Disks *seen);
 static uint64 fullest_tablespace(Disks *seen);
@@ -172,7 +167,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, "hba", 1);
 	find_overruled(text);
 	if (has_data)
-		find_sort_order(document, text);
+		pgraft_ha_find_collation_problems(document, text);
 	if (pgraft_ha_turn.local.maintenance)
 		pgraft_add_problem(text, "maintenance", 1);
 	if (has_data)
@@ -452,38 +447,4 @@ find_settings(StringInfo text)
 	for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
 		if (settings[i].own != settings[i].primary)
 			pgraft_add_problem(text, settings[i].word, (uint64) settings[i].own);
-}
-
-/*
- * Indexes on text are in the order of the server that wrote them, and standbys have copies.
- * The order changes with the release of the C library.
- */
-static void
-find_sort_order(const PgraftHaDocument *document, StringInfo text)
-{
-	const PgraftHaMember *primary =
-		pgraft_ha_find_member(unconstify(PgraftHaDocument *, document), document->primary);
-	uint64		of_primary = pgraft_told_value(primary, PGRAFT_C_LIBRARY);
-	uint64		own = c_library_version();
-
-	if (own == 0)
-		return;
-	if (!RecoveryInProgress())
-		pgraft_add_problem(text, PGRAFT_C_LIBRARY, own);
-	else if (of_primary != 0 && of_primary != own)
-		pgraft_add_problem(text, "sorts", 1);
-}
-
-/* 2036 for 2.36; 0 = not known */
-static uint64
-c_library_version(void)
-{
-	unsigned int major = 0;
-	unsigned int minor = 0;
-
-#ifdef __GLIBC__
-	if (sscanf(gnu_get_libc_version(), "%u.%u", &major, &minor) != 2)
-		return 0;
-#endif
-	return major * 1000 + minor;
 }

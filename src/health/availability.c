@@ -131,7 +131,9 @@ pgraft_check_ailments(Exam *exam)
 		[PGRAFT_HA_CAUSE_DISK_HANGS] = "disk_hangs",
 		[PGRAFT_HA_CAUSE_POSTMASTER_HANGS] = "postmaster_hangs",
 		[PGRAFT_HA_CAUSE_UNREACHABLE] = "port_unreachable",
-		[PGRAFT_HA_CAUSE_NO_SPACE] = "no_space"
+		[PGRAFT_HA_CAUSE_NO_SPACE] = "no_space",
+		[PGRAFT_HA_CAUSE_NO_SESSIONS] = "no_sessions",
+		[PGRAFT_HA_CAUSE_LOG_BLOCKED] = "log_blocked"
 	};
 	int			own = (int) pg_atomic_read_u32(&pgraft_ha_shared->ailment);
 	int			i;

@@ -337,6 +337,15 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"members.  If that is not possible, run \"REINDEX DATABASE\" in each database right after "
 		"the change of the primary.",
 	},
+	{.code = "reindex", .check = "sort order", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "The primary has taken over indexes that were written with another C library.",
+		.detail = "has become the primary with indexes that were written with another version of the C library, so "
+		"queries can miss rows until a REINDEX",
+		.hint = "Run \"REINDEX DATABASE\" and \"ALTER DATABASE ... REFRESH COLLATION VERSION\" in each database that uses "
+		"a collation of the C library other than \"C\".  Then remove the file \"reindex\" in that member's consensus "
+		"directory.",
+	},
 	{.code = "logical", .check = "logical slots", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "A failover would lose logical slots.",

@@ -323,9 +323,22 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Check the firewall, \"listen_addresses\" and \"pgraft.postgres_address\" of that member.",
 	},
 	{.code = "no_space", .check = "member progress", .severity = PGRAFT_WARNING,
-		.meaning = "A member has no space for writes.  Critical on the primary.",
+		.meaning = "A member has no space for writes, or a standby has none in its consensus directory.  Critical on the primary.",
 		.detail = "Member $M$1 has no disk space for writes.",
 		.hint = "Free some disk space on that member, or enlarge the disk.",
+	},
+	{.code = "no_sessions", .check = "member progress", .severity = PGRAFT_WARNING,
+		.meaning = "A member cannot start sessions.  Critical on the primary.",
+		.detail = "Member $M$1 cannot start sessions, so nobody can log in there.",
+		.hint = "Look for \"cannot start sessions\" in the server log of that member.  If its files in /dev/shm were "
+		"removed, restart the server, and set \"RemoveIPC=no\" in logind.conf.  If it cannot fork, check its memory and "
+		"its limit of processes.",
+	},
+	{.code = "log_blocked", .check = "member progress", .severity = PGRAFT_WARNING,
+		.meaning = "Nothing reads a member's server log.  Critical on the primary.",
+		.detail = "Member $M$1 has a blocked server log, so each process there hangs at its next message.",
+		.hint = "Check that member's logging collector and the disk of \"log_directory\", or the program that reads the "
+		"server's standard error, such as journald or a container runtime.",
 	},
 	{.code = "slow_failover", .check = "failover time", .severity = PGRAFT_WARNING,
 		.meaning = "A candidate needs 5 s or more to replay its WAL.",

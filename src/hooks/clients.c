@@ -76,6 +76,9 @@ static ClientAuthentication_hook_type previous_authentication = NULL;
 /* This session was told that it is read-only, because the server had no lease. */
 static bool looks_on = false;
 
+/* This client has logged in, and has run no statement yet. */
+static bool is_new_session = false;
+
 static ErrorContextCallback hint_context = {NULL, add_hint, NULL};
 
 void
@@ -106,6 +109,7 @@ admit_client(Port *port, int status)
 		return;
 	if (!am_walsender)
 	{
+		is_new_session = true;
 		pqsignal(SIGQUIT, end_at_once);
 		before_shmem_exit(yield_to_failover, (Datum) 0);
 	}
@@ -228,6 +232,11 @@ yield_to_failover(int code, Datum arg)
 void
 pgraft_ha_before_statement(void)
 {
+	if (is_new_session)
+	{
+		is_new_session = false;
+		pgraft_ha_note_session();
+	}
 	if (error_context_stack == NULL && RecoveryInProgress())
 		error_context_stack = &hint_context;
 	if (looks_on && !pgraft_ha_fenced())

@@ -3,9 +3,9 @@
  * ailments.c
  *	  Which members answer but could not work as the primary.
  *
- * A member observes its own disks and its postmaster, and tells the others in its pulses.  Whether
- * its PostgreSQL port can be reached only the others know.  It is unreachable if a data member
- * fails to reach it and no member succeeds: one broken link proves nothing about either end.
+ * A member observes its own disks, postmaster, server log and sessions, and tells the others in its pulses.
+ * Whether its PostgreSQL port can be reached only the others know.  It is unreachable if a data
+ * member fails to reach it and no member succeeds: one broken link proves nothing about either end.
  *
  * The leader records ailments that last in the document, so that such a member is chosen last.
  *
@@ -23,6 +23,8 @@
 #define SUSPECT_MS 1000			/* a member tells of an ailment after that */
 #define CONFIRMED_MS 2000		/* and it is recorded and shown after that */
 
+static void consider_logins(Step *step);
+static void consider_consensus_disk(Step *step);
 static void consider(Step *step, int cause, raft_time since);
 static raft_time unreachable_for(const Step *step, raft_id id);
 static int	confirmed(Ailment ailment);
@@ -53,6 +55,9 @@ pgraft_policy_observe_self(Step *step)
 	 */
 	if (step->status.disk_waiting_since != 0 && !in->log_is_full)
 		consider(step, PGRAFT_HA_CAUSE_DISK_HANGS, Max(step->status.disk_waiting_since, policy->durable_at));
+	if (step->document->level >= PGRAFT_SINCE_LOGINS)
+		consider_logins(step);
+	consider_consensus_disk(step);
 	step->out->ailment = confirmed(pgraft_policy_ailment_of(step, step->status.id));
 	for (i = 0; i < in->n_peers; i++)
 	{
@@ -61,6 +66,37 @@ pgraft_policy_observe_self(Step *step)
 		if (peer->up && peer->port_missed_since != 0 &&
 			step->now >= Max(peer->port_missed_since, policy->awake_since) + CONFIRMED_MS)
 			step->out->unreached = peer->id;
+	}
+}
+
+/*
+ * Considers the server log and new sessions.  The history is to name the cause, not its effect: a blocked
+ * log stops the postmaster at its next message, and each other ailment can keep sessions from starting.
+ */
+static void
+consider_logins(Step *step)
+{
+	const PgraftPolicyServer *server = &step->in->server;
+
+	consider(step, PGRAFT_HA_CAUSE_LOG_BLOCKED, server->log_blocked_since);
+	if (step->observed.cause == PGRAFT_HA_CAUSE_POSTMASTER_HANGS && server->log_blocked_since != 0)
+		step->observed.cause = PGRAFT_HA_CAUSE_LOG_BLOCKED;
+	if (step->observed.cause == PGRAFT_HA_CAUSE_NONE)
+		consider(step, PGRAFT_HA_CAUSE_NO_SESSIONS, server->no_sessions_since);
+}
+
+/*
+ * Considers the disk of the consensus directory.  A primary works on while it is full, but a promotion
+ * writes there.  No timeout depends on this ailment, so it counts at once.
+ */
+static void
+consider_consensus_disk(Step *step)
+{
+	if ((step->in->log_is_full || step->in->server.consensus_disk_is_full) &&
+		step->document->primary != step->status.id && step->observed.lasted < CONFIRMED_MS)
+	{
+		step->observed.cause = PGRAFT_HA_CAUSE_NO_SPACE;
+		step->observed.lasted = CONFIRMED_MS;
 	}
 }
 
@@ -94,7 +130,7 @@ pgraft_policy_ailment_of(const Step *step, raft_id id)
 	if (unreachable > ailment.lasted)
 	{
 		/* a hung postmaster is the reason why its port does not answer */
-		if (ailment.cause != PGRAFT_HA_CAUSE_POSTMASTER_HANGS)
+		if (ailment.cause != PGRAFT_HA_CAUSE_POSTMASTER_HANGS && ailment.cause != PGRAFT_HA_CAUSE_LOG_BLOCKED)
 			ailment.cause = PGRAFT_HA_CAUSE_UNREACHABLE;
 		ailment.lasted = unreachable;
 	}

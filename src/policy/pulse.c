@@ -14,6 +14,7 @@
  *	8	wal_epoch				8	wal_lsn
  *	1	number of ports, then for each:
  *		4	member				4	missed_for
+ *	1	starts_sessions, if it is 1.  Release 1.2 ends before this byte, which then counts as 0.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -104,6 +105,8 @@ fill_pulse(const Step *step, PgraftPulse *pulse)
 	pulse->worked_ago = age_of(step, step->policy->worked_at);
 	pulse->wal_epoch = in->server.wal_epoch;
 	pulse->wal_lsn = in->server.wal_lsn;
+	pulse->starts_sessions = in->server.session_started_at != 0 &&
+		step->now < in->server.session_started_at + pgraft_policy_stall_timeout(step);
 	for (i = 0; i < in->n_peers; i++)
 	{
 		const PgraftPolicyPeer *peer = &in->peers[i];
@@ -195,6 +198,8 @@ pgraft_pulse_encode(const PgraftPulse *pulse, unsigned char *buffer)
 		out = put_u32(out, pulse->ports[i].member);
 		out = put_u32(out, pulse->ports[i].missed_for);
 	}
+	if (pulse->starts_sessions)
+		out = put_u8(out, 1);
 	return (size_t) (out - buffer);
 }
 
@@ -218,5 +223,6 @@ pgraft_pulse_decode(PgraftPulse *pulse, const unsigned char *data, size_t length
 		pulse->ports[i].member = take_u32(&reader);
 		pulse->ports[i].missed_for = take_u32(&reader);
 	}
+	pulse->starts_sessions = reader.left > 0 && take_u8(&reader, 0xFF) == 1;
 	return reader.good && (pulse->ailment == PGRAFT_HA_CAUSE_NONE || pgraft_ha_is_ailment(pulse->ailment));
 }

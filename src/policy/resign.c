@@ -26,8 +26,10 @@
 
 static void sample_acknowledged(Step *step);
 static bool may_resign(const Step *step, Ailment ailment);
+static bool shuts_out_standbys(int cause);
 static int	continue_trial(Step *step, Ailment ailment);
 static raft_id find_successor(const Step *step, uint64 acknowledged_lsn);
+static bool is_better_off(const Step *step, const PgraftPolicyHeard *heard);
 static bool is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b);
 
 bool
@@ -49,8 +51,7 @@ pgraft_policy_decide_resign(Step *step)
 	if (server->resignation != PGRAFT_RESIGNATION_FINAL && may_resign(step, ailment))
 	{
 		/* commits without standbys would leave no member that can take over */
-		out->keeps_standbys = (ailment.cause == PGRAFT_HA_CAUSE_UNREACHABLE ||
-							   ailment.cause == PGRAFT_HA_CAUSE_POSTMASTER_HANGS) &&
+		out->keeps_standbys = shuts_out_standbys(ailment.cause) &&
 			find_successor(step, server->acknowledged_lsn) != 0;
 		if (step->status.leader != 0)
 			out->resignation = continue_trial(step, ailment);
@@ -91,6 +92,13 @@ may_resign(const Step *step, Ailment ailment)
 		!step->document->paused &&
 		pgraft_policy_is_majority(step, ailment.cause == PGRAFT_HA_CAUSE_UNREACHABLE ? CONNECTED_WITH_SELF :
 								  CONNECTED_WITHOUT_SELF);
+}
+
+/* Returns whether a standby that loses its connection to a primary with that ailment gets no other. */
+static bool
+shuts_out_standbys(int cause)
+{
+	return cause != PGRAFT_HA_CAUSE_DISK_HANGS && cause != PGRAFT_HA_CAUSE_NO_SPACE;
 }
 
 /* Returns the PgraftResignation of this step. */
@@ -137,6 +145,7 @@ find_successor(const Step *step, uint64 acknowledged_lsn)
 			member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
 			(!pgraft_ha_may_lead(document, member) && member->id != document->switchover_target) ||
 			pgraft_policy_ailment_of(step, member->id).cause != PGRAFT_HA_CAUSE_NONE ||
+			!is_better_off(step, heard) ||
 			!pgraft_ha_has_acknowledged(document, acknowledged_lsn, heard->pulse.wal_epoch,
 										heard->pulse.wal_lsn))
 			continue;
@@ -148,6 +157,19 @@ find_successor(const Step *step, uint64 acknowledged_lsn)
 	return best != NULL ? best->id : 0;
 }
 
+/*
+ * Returns false if this primary starts no sessions, and that standby is not known to do better.  A mistake
+ * that all members share is corrected on one after the other, so the standby must have been healthy for
+ * the whole stall timeout.
+ */
+static bool
+is_better_off(const Step *step, const PgraftPolicyHeard *heard)
+{
+	return step->observed.cause != PGRAFT_HA_CAUSE_NO_SESSIONS ||
+		(heard->pulse.starts_sessions &&
+		 (heard->ailed_at == 0 || step->now >= heard->ailed_at + pgraft_policy_stall_timeout(step)));
+}
+
 /* More WAL comes before priority: a standby that has more than its primary must be rewound. */
 static bool
 is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b)
@@ -157,5 +179,5 @@ is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b)
 
 	if (a->delayed != b->delayed)
 		return b->delayed;
-	return has_a != has_b ? has_a > has_b : a->priority > b->priority;
+	return has_a != has_b ? has_a > has_b : pgraft_ha_compare_preference(step->document, a, b) > 0;
 }

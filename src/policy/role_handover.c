@@ -123,8 +123,8 @@ prepare(RoleStep *step)
 }
 
 /*
- * Returns the member that was named, if it is ready.  If none was named, returns the one with the highest
- * priority of those that are ready, and of equals the one with the most WAL.  0 = none is ready.
+ * Returns the member that was named, if it is ready.  If none was named, returns the preferred one
+ * of those that are ready, and of equals the one with the most WAL.  0 = none is ready.
  */
 static uint32
 choose_target(const RoleStep *step, Obstacle *obstacle)
@@ -140,14 +140,15 @@ choose_target(const RoleStep *step, Obstacle *obstacle)
 	for (i = 0; i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
+		int			order;
 
 		if (member->id == step->in->id || member->delayed || !pgraft_ha_may_lead(document, member) ||
 			member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
 			!is_ready(step, member, obstacle))
 			continue;
-		if (best == NULL || member->priority > best->priority ||
-			(member->priority == best->priority &&
-			 progress_of(step, member)->flushed_lsn > progress_of(step, best)->flushed_lsn))
+		order = best == NULL ? 1 : pgraft_ha_compare_preference(document, member, best);
+		if (order > 0 ||
+			(order == 0 && progress_of(step, member)->flushed_lsn > progress_of(step, best)->flushed_lsn))
 			best = member;
 	}
 	if (best == NULL)

@@ -56,6 +56,7 @@ static const char *next_value(const List *lines, const char *name);
 static int	next_number(const List *lines, const char *name, int by_default);
 static void check_timeout(const char *name, const char *value);
 static void check_libraries(const ConfigVariable *common, const List *lines, const char *setting);
+static void require_libraries(const char *setting, const char *list, const char *places);
 static bool is_library_in(const char *places, const char *name);
 static bool is_library(const char *path);
 static int	number_of(const ConfigVariable *items, const char *name);
@@ -501,17 +502,29 @@ next_number(const List *lines, const char *name, int by_default)
 static void
 check_libraries(const ConfigVariable *common, const List *lines, const char *setting)
 {
-	const char *places = next_value(lines, "dynamic_library_path");
+	if (has_setting(common, setting) || has_setting(common, "dynamic_library_path"))
+		require_libraries(setting, next_value(lines, setting), next_value(lines, "dynamic_library_path"));
+}
+
+void
+pgraft_check_session_libraries(void)
+{
+	require_libraries("session_preload_libraries", session_preload_libraries_string, Dynamic_library_path);
+	require_libraries("local_preload_libraries", local_preload_libraries_string, Dynamic_library_path);
+}
+
+/* Raises ERROR unless the libraries in `list`, the value of that setting, are installed. */
+static void
+require_libraries(const char *setting, const char *list, const char *places)
+{
 	bool		shared = strcmp(setting, "shared_preload_libraries") == 0;
 	bool		has_pgraft = false;
 	List	   *names;
 	ListCell   *cell;
 
-	if (!has_setting(common, setting) && !has_setting(common, "dynamic_library_path"))
-		return;
 	if (strcmp(setting, "local_preload_libraries") == 0)
 		places = "$libdir/plugins";
-	if (!SplitDirectoriesString(pstrdup(next_value(lines, setting)), ',', &names))
+	if (!SplitDirectoriesString(pstrdup(list), ',', &names))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid list syntax in parameter \"%s\"", setting)));

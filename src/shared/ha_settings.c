@@ -38,8 +38,8 @@
 #include "pgraft/settings.h"
 #include "pgraft/sync_policy.h"
 
-/* PostgreSQL's launcher for subscriptions comes first, then "pgraft consensus" and "pgraft ha". */
-#define WORKERS 3
+/* PostgreSQL's launcher for subscriptions comes first, then "pgraft consensus", "pgraft ha" and the probe. */
+#define WORKERS 4
 #define HTTP_WORKERS 2			/* the service, and a change that it makes */
 #define MAX_TIMEOUT_MS (3600 * 1000)
 #define MAJORITY (-1)			/* in place of a number of standbys */
@@ -123,7 +123,7 @@ define_timeouts(void)
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.stall_timeout",
 							"Sets how long the primary may be unable to work before another member replaces it.",
-							"This covers a hung disk or postmaster, an unreachable PostgreSQL port, and a full disk.  The primary's setting applies.",
+							"This covers a hung disk or postmaster, an unreachable PostgreSQL port, a full disk, sessions that cannot start, and a blocked server log.  The primary's setting applies.",
 							&pgraft_stall_timeout,
 							10000, 1000, MAX_TIMEOUT_MS,
 							PGC_SIGHUP, GUC_UNIT_MS,

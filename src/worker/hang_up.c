@@ -3,8 +3,8 @@
  * hang_up.c
  *	  Ends the connections of sessions that are stuck on a primary that may have been replaced.
  *
- * A session that waits for a hung disk reacts to no signal, and "pgraft ha" may wait for that disk,
- * too.  The kernel keeps the connection alive, so the client would never look for the new primary.
+ * A session that waits for a hung disk or a blocked server log reacts to no signal, and "pgraft ha" may
+ * wait, too.  The kernel keeps the connection alive, so the client would never look for the new primary.
  * The consensus worker therefore takes a copy of the session's socket and shuts it down.  That
  * needs Linux 5.6 and the right to trace the process.  Without them the client has to time out.
  *
@@ -40,17 +40,19 @@ pg_attribute_unused() static bool is_socket(int pid, int number);
 pg_attribute_unused() static bool is_client_socket(int fd);
 
 /*
- * Only on a server whose disk hangs: elsewhere "pgraft ha" ends sessions with a message.  The condition is
- * the same, and does not need the new epoch, which the consensus log on that disk may never deliver.  But
- * this acts again and again, because any session can get stuck later.
+ * Only on a server whose disk or server log hangs: elsewhere "pgraft ha" ends sessions with a message.  The
+ * condition is the same, and does not need the new epoch, which the consensus log on that disk may never
+ * deliver.  But this acts again and again, because any session can get stuck later.
  */
 void
 pgraft_hang_up_stuck_clients(raft_time now)
 {
 	static raft_time looked = 0;
+	uint32		ailment = pg_atomic_read_u32(&pgraft_ha_shared->ailment);
+	bool		log_is_blocked = ailment == PGRAFT_HA_CAUSE_LOG_BLOCKED;
 	uint32		i;
 
-	if (pg_atomic_read_u32(&pgraft_ha_shared->ailment) != PGRAFT_HA_CAUSE_DISK_HANGS ||
+	if ((ailment != PGRAFT_HA_CAUSE_DISK_HANGS && !log_is_blocked) ||
 		now - looked < LOOK_MS || pgraft_ha_admit(NULL) != PGRAFT_ADMIT_DISMISS)
 		return;
 	looked = now;
@@ -62,9 +64,10 @@ pgraft_hang_up_stuck_clients(raft_time now)
 
 		/*
 		 * a session that waits for its client gets an error at its next
-		 * statement
+		 * statement; a write to the server log has no wait event
 		 */
-		if (pid != 0 && OidIsValid(process->databaseId) && wait_class != 0 && wait_class != PG_WAIT_CLIENT)
+		if (pid != 0 && OidIsValid(process->databaseId) && wait_class != PG_WAIT_CLIENT &&
+			(wait_class != 0 || log_is_blocked))
 			hang_up(pid);
 	}
 }

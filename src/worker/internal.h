@@ -30,6 +30,7 @@
  *		members.c, change_members.c	requests that change members or the leader
  *		catchup.c, policy_host.c	HA mode: runs src/policy, and carries out its actions
  *		vitals.c, prober.c, hang_up.c	HA mode: this server, other ports, stuck clients
+ *		session_check.c, log_pipe.c	HA mode: whether sessions start, and the server log is read
  *		publish.c, lag.c, report.c	status for the views, lines for the log
  *
  * Copyright (c) 2026, pgraft contributors
@@ -530,6 +531,14 @@ extern void pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good,
 /* Updates *server, which the caller keeps between turns. */
 extern void pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed);
 extern void pgraft_ask_primary_for_keepalive(void);
+
+/* ---- session_check.c ---- */
+/* Updates what *server says of sessions, and starts a probe if one is due.  Several times a second. */
+extern void pgraft_check_sessions(PgraftPolicyServer *server, raft_time now);
+
+/* ---- log_pipe.c ---- */
+/* Returns since when the server log has been blocked; 0 = it is not. */
+extern raft_time pgraft_watch_log_pipe(void);
 
 /* ---- prober.c ---- */
 /* Aims the probes at the input's peers, and adds the results to the input. */

@@ -79,6 +79,8 @@ static Target targets[RAFT_MAX_MEMBERS];	/* in the order of the policy's
 											 * peers */
 static bool hurries = false;
 static raft_time full_since = 0;
+static bool consensus_disk_is_full = false;
+static char consensus_directory[MAXPGPATH]; /* set before the thread starts */
 
 /* ----------------------------------------------------------------
  * The event loop
@@ -95,6 +97,7 @@ pgraft_prober_observe(PgraftPolicyInput *input)
 
 	if (!started)
 	{
+		strlcpy(consensus_directory, pgraft_storage_directory(), sizeof(consensus_directory));
 		if (!pgraft_condition_init(&wake) || pgraft_thread_start(&thread, run, NULL) != 0)
 			ereport(ERROR,
 					(errcode(ERRCODE_INSUFFICIENT_RESOURCES),
@@ -113,6 +116,7 @@ pgraft_prober_observe(PgraftPolicyInput *input)
 		peer->port_missed_since = peer->port_tried ? target->missed_since : 0;
 	}
 	input->server.full_since = full_since;
+	input->server.consensus_disk_is_full = consensus_disk_is_full;
 	pthread_mutex_unlock(&lock);
 }
 
@@ -161,15 +165,18 @@ run(void *arg)
 		raft_time	began = pgraft_monotonic_ms();
 		struct timespec until;
 		bool		full;
+		bool		consensus_full;
 		int			i;
 
 		for (i = 0; i < RAFT_MAX_MEMBERS; i++)
 			probes[i].target = targets[i];
 		pthread_mutex_unlock(&lock);
 		full = pgraft_ha_mode && has_full_disk();
+		consensus_full = pgraft_ha_mode && is_full(consensus_directory);
 		run_round(probes, Max(LEAST_WAIT_MS, pgraft_election_timeout / 2));
 		pthread_mutex_lock(&lock);
 		full_since = !full ? 0 : full_since != 0 ? full_since : began;
+		consensus_disk_is_full = consensus_full;
 		for (i = 0; i < RAFT_MAX_MEMBERS; i++)
 		{
 			if (!probes[i].tried || probes[i].target.serial != targets[i].serial)

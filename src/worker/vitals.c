@@ -11,6 +11,8 @@
  *				tell that from many calls, but the kernel counts the calls that have ended.
  *	postmaster	it does not serve a signal
  *
+ * log_pipe.c observes the server log, and session_check.c new sessions.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -84,6 +86,8 @@ pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed)
 		sampled = now;
 		server->disk_stuck_since = wal != 0 && data != 0 ? Min(wal, data) : Max(wal, data);
 		server->postmaster_stuck_since = watch_postmaster(now);
+		server->log_blocked_since = pgraft_watch_log_pipe();
+		pgraft_check_sessions(server, now);
 		read_wal_position(server);
 	}
 }

@@ -33,6 +33,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		   "a pulse has an unknown ailment");
 	length = pgraft_pulse_encode(&pulse, bytes);
 	demand(length <= size && memcmp(bytes, data, length) == 0, "a pulse encodes to other bytes");
+
+	/* that byte is optional */
+	length -= pulse.starts_sessions;
 	demand(!pgraft_pulse_decode(&pulse, data, length - 1), "a truncated pulse is accepted");
 	return 0;
 }

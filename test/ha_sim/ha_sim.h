@@ -38,6 +38,8 @@ typedef enum Fault
 	FAULT_WAL,					/* only PostgreSQL's disk hangs */
 	FAULT_FULL,					/* PostgreSQL's disk has no space */
 	FAULT_POSTMASTER,			/* hangs; open connections work */
+	FAULT_SESSIONS,				/* no session starts; open ones work */
+	FAULT_LOG,					/* the server log is blocked */
 	FAULT_PORT,					/* PostgreSQL's port is blocked */
 	/* the rest only affects a standby */
 	FAULT_RECEIVER,				/* the walreceiver hangs */
@@ -45,6 +47,8 @@ typedef enum Fault
 	FAULT_CUT,					/* its replication connections are refused */
 	FAULT_REPLAY,				/* replay is paused */
 	FAULT_PROMOTION,			/* recovery does not end */
+	FAULT_CONSENSUS_FULL,		/* no space for a new file beside its log */
+	FAULT_NO_PROBE,				/* it cannot tell whether sessions start */
 	FAULT_REMOVED_WAL,			/* no primary has the WAL that it needs */
 	FAULT_DAMAGE,				/* its WAL is readable only up to `intact` */
 	N_FAULTS
@@ -266,6 +270,7 @@ typedef struct Server
 	uint64		next_incarnation;	/* in the committed configuration */
 	bool		is_witness;
 	bool		knows_removal;
+	int			c_library;		/* its version */
 	PgraftAnnouncement settings;
 	raft_time	election_timeout;
 	raft_time	next_election_timeout;	/* from its next start on */

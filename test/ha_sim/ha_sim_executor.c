@@ -50,18 +50,25 @@ end_proposal(World *world, Server *server, uint32 number)
 	executor->proposed_at = world->now;
 }
 
-/* Tells the cluster of WAL that this server has lost, as src/ha/problems.c does. */
+/* Tells the cluster of WAL that this server has lost, and of its C library, as src/ha/problems.c does. */
 static void
 tell_problems(World *world, Server *server)
 {
-	const PgraftHaMember *me = pgraft_ha_known_member(&server->worker.document, server->id);
+	const PgraftHaDocument *document = &server->worker.document;
+	const PgraftHaMember *me = pgraft_ha_known_member(document, server->id);
+	bool		sorts_otherwise = document->phase == PGRAFT_HA_STEADY ?
+		server->c_library != server_of(world, document->primary)->c_library :
+		pgraft_told_value(me, PGRAFT_OTHER_COLLATION) != 0;
 	PgraftHaCommand command = {.kind = PGRAFT_HA_PROBLEMS, .member = server->id};
 
 	if (suffers(world, server, FAULT_DAMAGE))
 		snprintf(command.as.problems.problems, PGRAFT_HA_REASON_SIZE, "disk=1 " PGRAFT_LOST_WAL "=%lu",
 				 server->data.wal.lsn);
+	else if (sorts_otherwise)
+		strlcpy(command.as.problems.problems, PGRAFT_OTHER_COLLATION "=1", PGRAFT_HA_REASON_SIZE);
 	if (me != NULL && me->incarnation == server->incarnation &&
-		strcmp(me->problems, command.as.problems.problems) != 0 && one_in(world, 5))
+		strcmp(me->problems, command.as.problems.problems) != 0 &&
+		(!suffers(world, server, FAULT_DAMAGE) || one_in(world, 5)))
 		propose(world, server, &command);
 }
 
@@ -223,7 +230,7 @@ ask_for_promotion(World *world, Server *server)
 
 	if (server->data.note.epoch == note.epoch && server->postgres.promoted_at != 0)
 		return;
-	if (!can_write(world, server))
+	if (!can_write(world, server) || suffers(world, server, FAULT_CONSENSUS_FULL))
 		return;
 	note.tag = draw(world, 1, PG_INT32_MAX);
 	server->data.note = note;

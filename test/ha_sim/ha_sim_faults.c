@@ -13,8 +13,9 @@
 
 static const char *const fault_names[N_FAULTS] = {
 	"crash", "pause", "paused worker", "cut link", "hung disk", "hung WAL disk", "full disk",
-	"hung postmaster", "blocked port", "hung walreceiver", "slow disk", "refused connection",
-	"paused replay", "failing promotion", "removed WAL", "damaged WAL"
+	"hung postmaster", "no sessions", "blocked log", "blocked port", "hung walreceiver", "slow disk",
+	"refused connection", "paused replay", "failing promotion", "full consensus disk", "no probe",
+	"removed WAL", "damaged WAL"
 };
 
 void
@@ -116,6 +117,28 @@ disturb_one(World *world)
 	longest = (ails ? world->stall_timeout : world->failover_timeout) - 500;
 	begin_fault(world, server, fault, draw(world, 0, 1) == 0 ? longest : draw(world, 100, longest));
 	world->next_fault = server->until[fault] + SETTLE_MS;
+}
+
+/*
+ * The primary starts no sessions for longer than the stall timeout, and no standby is known to do better.
+ * Either they cannot tell, or they share the mistake, which is corrected on the primary last.
+ */
+static void
+lock_out_clients(World *world)
+{
+	raft_time	length = world->stall_timeout + draw(world, 1000, 4000);
+	bool		is_shared = one_in(world, 2);
+
+	foreach_server(server, world)
+	{
+		if (server->id == world->document.primary)
+			begin_fault(world, server, FAULT_SESSIONS, length + 2000);
+		else if (is_data_member(server) && is_shared)
+			begin_fault(world, server, FAULT_SESSIONS, length);
+		else if (is_data_member(server))
+			begin_fault(world, server, FAULT_NO_PROBE, length + 2000);
+	}
+	world->next_fault = world->now + length + 2000 + SETTLE_MS;
 }
 
 /* The fault lasts until the primary has been replaced. */
@@ -279,6 +302,9 @@ repeat_command(World *world)
 	Server	   *leader = find_leader(world);
 	uint32		number = world->n_commands - (uint32) draw(world, 0, Min(world->n_commands - 1, 30));
 
+	/* an outdated address interrupts replication until the member corrects it */
+	if (command_of(number)->kind == PGRAFT_HA_MEMBER)
+		world->faults_changed = world->now;
 	switch (command_of(number)->kind)
 	{
 		case PGRAFT_HA_MEMBER:
@@ -353,6 +379,8 @@ inject_faults(World *world)
 		world->keeps_set = one_in(world, 3);
 		if (world->keeps_set)
 			disturb_all(world);
+		else if (one_in(world, 8))
+			lock_out_clients(world);
 		else
 			disturb_one(world);
 		statistics[STAT_DISTURBANCES]++;

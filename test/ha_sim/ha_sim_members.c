@@ -18,6 +18,7 @@ draw_settings(World *world, Server *server)
 	member->system_identifier = SYSTEM_IDENTIFIER;
 	member->port = 5432;
 	member->priority = (int) draw(world, 0, 2);
+	server->c_library = one_in(world, 4) ? 2041 : 2036;
 	snprintf(member->host, sizeof(member->host), "host%u", server->id);
 }
 

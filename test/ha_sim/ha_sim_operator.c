@@ -66,23 +66,31 @@ count_members(World *world, bool with_data)
 	return n;
 }
 
-/* Returns a bit for each standby that may take over unnamed; if `best`, only for the highest priority. */
+/* Returns the member's rank as a successor: its priority, then whether it has the primary's C library. */
+static int
+rank_of(const Operation *op, const PgraftHaMember *member)
+{
+	return 2 * member->priority + (op->document->level >= PGRAFT_SINCE_COLLATION &&
+								   server_of(op->world, member->id)->c_library == op->primary->c_library);
+}
+
+/* Returns a bit for each standby that may take over unnamed; if `best`, only for the highest rank. */
 static unsigned int
 find_candidates(const Operation *op, bool best)
 {
 	unsigned int candidates = 0;
-	int			priority = 0;
+	int			rank = 0;
 
 	for (int i = 0; i < op->document->n_members; i++)
 	{
 		const PgraftHaMember *member = &op->document->members[i];
 
 		if (member->id == op->primary->id || !pgraft_ha_may_lead(op->document, member) ||
-			(best && (member->delayed || member->priority < priority)))
+			(best && (member->delayed || rank_of(op, member) < rank)))
 			continue;
-		if (best && member->priority > priority)
+		if (best && rank_of(op, member) > rank)
 			candidates = 0;
-		priority = member->priority;
+		rank = rank_of(op, member);
 		candidates |= bit_of(member->id);
 	}
 	return candidates;
@@ -136,6 +144,19 @@ switch_to_unready(Operation *op)
 	op->outcome.is_aborted = true;
 	if (fault == FAULT_CUT)
 		op->outcome.longest_pause = 0;
+}
+
+/* The target's consensus disk fills before a scheduled switchover.  The primary must stay. */
+static void
+switch_to_full(Operation *op)
+{
+	PgraftHaCommand command = make_command(op, PGRAFT_HA_SCHEDULE, op->standby->id);
+
+	command.as.schedule.delay = 2000 * 1000;
+	if (op->document->level < PGRAFT_SINCE_PATIENCE || !submit(op, command))
+		return;
+	begin_fault(op->world, op->standby, FAULT_CONSENSUS_FULL, 6000);
+	op->outcome.deadline += 4000;
 }
 
 /* The target or the primary fails in the middle (spring_trap).  Some primary must work again soon. */
@@ -605,7 +626,7 @@ draw_operation(Operation *op)
 {
 	static void (*const operations[]) (Operation *op) = {
 		switch_over, switch_over, switch_over, switch_to_unready, interrupt_switchover, schedule,
-		make_mistake,
+		make_mistake, switch_to_full,
 		fail_over, force, toggle_pause, restart_primary, restart_primary, promote_manually, change_roles,
 		change_roles, change_mode, change_mode, change_timeouts, raise_level, remove_member, add_member,
 		fail_promotion, move_primary, delete_wal

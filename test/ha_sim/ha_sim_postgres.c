@@ -413,12 +413,20 @@ void
 run_postgres(World *world, Server *server)
 {
 	PgraftPolicyServer *vitals = &server->worker.input.server;
+	bool		fails_logins = suffers(world, server, FAULT_SESSIONS) || disk_hangs(world, server);
+	bool		has_probe = !suffers(world, server, FAULT_NO_PROBE) &&
+		!suffers(world, server, FAULT_POSTMASTER);
 
 	if (!server->postgres.is_started)
 		start_postgres(world, server);
 	watch(server, disk_hangs(world, server), &vitals->disk_stuck_since);
 	watch(server, suffers(world, server, FAULT_POSTMASTER), &vitals->postmaster_stuck_since);
 	watch(server, suffers(world, server, FAULT_FULL), &vitals->full_since);
+	watch(server, suffers(world, server, FAULT_LOG), &vitals->log_blocked_since);
+	watch(server, fails_logins && has_probe, &vitals->no_sessions_since);
+	if (!fails_logins && has_probe)
+		vitals->session_started_at = server->clock;
+	vitals->consensus_disk_is_full = suffers(world, server, FAULT_CONSENSUS_FULL);
 	vitals->wal_epoch = server->executor.input.role == PGRAFT_HA_ROLE_STANDBY ? server->data.note.epoch : 0;
 	vitals->wal_lsn = server->data.wal.lsn;
 	if (server->postgres.in_recovery)

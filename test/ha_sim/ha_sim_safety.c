@@ -105,6 +105,27 @@ check_candidate(World *world, const PgraftHaMember *chosen)
 		world->violation = "safety: an excluded member is chosen automatically";
 }
 
+/* In a failover no member with another C library is chosen while an equal one has the old primary's. */
+static void
+check_collation(World *world, const PgraftHaMember *chosen)
+{
+	const PgraftHaDocument *document = &world->document;
+
+	if (document->level < PGRAFT_SINCE_COLLATION || pgraft_told_value(chosen, PGRAFT_OTHER_COLLATION) == 0)
+		return;
+	for (int i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *other = &document->members[i];
+
+		if (other->reported && other->wal_epoch == chosen->wal_epoch && other->lsn == chosen->lsn &&
+			other->priority == chosen->priority && other->replay_time <= chosen->replay_time &&
+			other->ailment == PGRAFT_HA_CAUSE_NONE && !other->delayed &&
+			pgraft_ha_may_lead(document, other) && pgraft_ha_times_failed(document, other->id) == 0 &&
+			pgraft_told_value(other, PGRAFT_OTHER_COLLATION) == 0)
+			world->violation = "calm: a member with another C library is chosen needlessly";
+	}
+}
+
 /* Checks the primary that a command has just assigned. */
 static void
 check_choice(World *world, const PgraftHaDocument *before, const PgraftHaCommand *command)
@@ -124,7 +145,11 @@ check_choice(World *world, const PgraftHaDocument *before, const PgraftHaCommand
 	world->chosen_epoch = document->epoch;
 	if (document->force_target == 0 && document->switchover_target != member->id &&
 		before->successor != member->id)
+	{
 		check_candidate(world, member);
+		if (command->kind == PGRAFT_HA_REPORT && document->switchover_from == 0)
+			check_collation(world, member);
+	}
 	if (command->kind == PGRAFT_HA_ACCEPT_LAG)
 		check_lag(world, before, pgraft_ha_find_epoch(document, document->epoch));
 	if (command->kind == PGRAFT_HA_ACCEPT_LAG || document->force_target != 0)

@@ -42,6 +42,7 @@ typedef struct Host
 	int			proposals;		/* of the watched kind */
 	PgraftHaCommand proposal;	/* the last one */
 	int			transfers;		/* to any member */
+	int			transfers_to_primary;
 } Host;
 
 static Cluster *cluster = NULL;
@@ -69,6 +70,7 @@ step(raft_id id)
 	pgraft_policy_step(&host->policy, &host->input, &host->actions);
 	host->input.server.resignation = host->actions.resignation;
 	host->transfers += host->actions.transfers && host->actions.transfer_target == 0;
+	host->transfers_to_primary += host->actions.transfers && host->actions.transfer_target == PRIMARY;
 	if (host->actions.proposes && host->actions.command.kind == watched_kind)
 	{
 		host->proposals++;
@@ -325,6 +327,115 @@ test_successor(void)
 	is_u64(successor(), 3, "a primary that falls sick in a switchover resigns in favour of the target");
 }
 
+/* The primary starts no sessions from now on.  Both standbys do. */
+static void
+begin_locked_out(void)
+{
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
+	document.level = PGRAFT_SINCE_LOGINS;
+	hosts[2].pulses = hosts[3].pulses = true;
+	hosts[2].pulse.starts_sessions = hosts[3].pulse.starts_sessions = true;
+	primary->input.server.no_sessions_since = cluster->now;
+}
+
+static void
+test_logins(void)
+{
+	begin_locked_out();
+	ok(is_about(time_to_proposal(PRIMARY), STALL_MS + 300) &&
+	   primary->proposal.as.resign.ailment == PGRAFT_HA_CAUSE_NO_SESSIONS,
+	   "a primary that starts no sessions resigns after the stall timeout");
+
+	begin_locked_out();
+	document.strikes = 1;
+	ok(is_about(time_to_proposal(PRIMARY), 2 * STALL_MS + 300), "a strike doubles that time");
+
+	begin_locked_out();
+	hosts[2].pulse.starts_sessions = false;
+	is_u64(successor(), 3, "a standby that is not known to start sessions is no successor");
+
+	begin_locked_out();
+	hosts[2].pulse.ailment = hosts[3].pulse.ailment = PGRAFT_HA_CAUSE_NO_SESSIONS;
+	run(2 * STALL_MS);
+	hosts[2].pulse.ailment = PGRAFT_HA_CAUSE_NONE;
+	ok(is_about(time_to_proposal(PRIMARY), STALL_MS + 300),
+	   "a standby that shared the mistake must be healthy for the stall timeout");
+
+	begin_locked_out();
+	strlcpy(pgraft_ha_find_member(&document, 2)->problems, PGRAFT_OTHER_COLLATION "=1", PGRAFT_HA_REASON_SIZE);
+	is_u64(successor(), 3, "of equal successors the one with the primary's C library comes first");
+
+	begin_locked_out();
+	document.level = PGRAFT_SINCE_LOGINS - 1;
+	run(2 * STALL_MS);
+	ok(primary->proposals == 0 && !primary->actions.alarmed, "older members hear of no ailment that they lack");
+
+	begin_locked_out();
+	run(STEP_MS);
+	primary->input.server.disk_stuck_since = cluster->now;
+	(void) time_to_proposal(PRIMARY);
+	is_u64(primary->proposal.as.resign.ailment, PGRAFT_HA_CAUSE_DISK_HANGS,
+		   "a hung disk that stops logins is the cause");
+
+	begin_locked_out();
+	primary->input.server.postmaster_stuck_since = cluster->now;
+	run(500);
+	primary->input.server.log_blocked_since = cluster->now;
+	(void) time_to_proposal(PRIMARY);
+	is_u64(primary->proposal.as.resign.ailment, PGRAFT_HA_CAUSE_LOG_BLOCKED,
+		   "a blocked log that stops the postmaster is the cause");
+
+	begin_locked_out();
+	primary->input.server.postmaster_stuck_since = cluster->now + 500;
+	hosts[2].pulse.n_ports = 1;
+	hosts[2].pulse.ports[0] = (PgraftPulsePort) {PRIMARY, 2 * STALL_MS};
+	hosts[2].pulses = false;
+	run(2000);
+	hosts[2].pulses = true;
+	(void) time_to_proposal(PRIMARY);
+	is_u64(primary->proposal.as.resign.ailment, PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
+		   "a hung postmaster whose port does not answer is the cause");
+
+	begin(PRIMARY, FAILOVER_MS, 0);
+	hosts[2].input.peers[0].port_missed_since = hosts[2].input.server.session_started_at = cluster->now;
+	run(STALL_MS - STEP_MS);
+	ok(hosts[2].actions.pulse.starts_sessions, "a pulse tells of a recent session");
+	run(STEP_MS);
+	ok(!hosts[2].actions.pulse.starts_sessions, "a session before the stall timeout proves nothing");
+}
+
+static void
+test_full_consensus_disk(void)
+{
+	begin(PRIMARY, FAILOVER_MS, 0);
+	primary->input.server.consensus_disk_is_full = hosts[2].input.server.consensus_disk_is_full = true;
+	hosts[3].input.log_is_full = true;
+	run(STEP_MS);
+	is_u64(hosts[2].actions.ailment, PGRAFT_HA_CAUSE_NO_SPACE, "a full consensus disk rules a standby out at once");
+	is_u64(hosts[3].actions.ailment, PGRAFT_HA_CAUSE_NO_SPACE, "so does a log that has no space");
+	run(STALL_MS);
+	is_u64(primary->actions.ailment, PGRAFT_HA_CAUSE_NONE, "a primary with a full consensus disk works on");
+}
+
+/* The primary does not observe that ailment itself, so its pulses lack it. */
+static void
+test_transfer_to_unreachable(void)
+{
+	begin(2, FAILOVER_MS, 0);
+	hosts[2].transfers_to_primary = 0;
+	hosts[2].input.peers[0].port_tried = true;
+	hosts[2].input.peers[0].port_missed_since = cluster->now;
+
+	/* a leader that has an ailment to record transfers nothing anyway */
+	pgraft_ha_find_member(&document, PRIMARY)->ailment = PGRAFT_HA_CAUSE_UNREACHABLE;
+	run(60000);
+	is_u64(hosts[2].transfers_to_primary, 0, "a primary whose port is blocked does not get the leadership");
+	hosts[2].input.peers[0].port_missed_since = 0;
+	pgraft_ha_find_member(&document, PRIMARY)->ailment = PGRAFT_HA_CAUSE_NONE;
+	run(STEP_MS);
+	is_u64(hosts[2].transfers_to_primary, 1, "it does when its port answers again");
+}
+
 static void
 test_alarms(void)
 {
@@ -479,6 +590,9 @@ main(void)
 	test_end_of_lease();
 	test_repetition();
 	test_successor();
+	test_logins();
+	test_full_consensus_disk();
+	test_transfer_to_unreachable();
 	test_alarms();
 	test_sick_primary_in_election();
 	test_copy_of_unknown_epoch();

@@ -62,6 +62,22 @@ test_round_trip(int n_ports)
 	is_u64(accepted, 0, "every truncated pulse is refused");
 }
 
+static void
+test_sessions(void)
+{
+	unsigned char bytes[PGRAFT_PULSE_MAX_BYTES];
+	PgraftPulse pulse;
+	size_t		length;
+
+	fill(&pulse, PGRAFT_HA_MAX_MEMBERS);
+	pulse.starts_sessions = true;
+	length = pgraft_pulse_encode(&pulse, bytes);
+	ok(length <= sizeof(bytes) && pgraft_pulse_decode(&pulse, bytes, length) && pulse.starts_sessions,
+	   "a pulse tells that sessions start");
+	ok(pgraft_pulse_decode(&pulse, bytes, length - 1) && !pulse.starts_sessions,
+	   "a pulse of release 1.2 does not");
+}
+
 static bool
 decodes_with(size_t place, int value)
 {
@@ -80,6 +96,7 @@ main(void)
 	test_round_trip(0);
 	test_round_trip(1);
 	test_round_trip(PGRAFT_HA_MAX_MEMBERS);
+	test_sessions();
 	ok(decodes_with(ALARMED_AT, 0), "a member need not be alarmed");
 	ok(!decodes_with(ALARMED_AT, 2), "an alarm other than 0 or 1 is refused");
 	ok(decodes_with(AILMENT_AT, PGRAFT_HA_CAUSE_NONE), "a member need not have an ailment");

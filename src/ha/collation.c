@@ -1,0 +1,89 @@
+/*-------------------------------------------------------------------------
+ *
+ * collation.c
+ *	  Notices members whose C library may sort text differently.
+ *
+ * Called by "pgraft ha" alone.  Indexes on text are in the order of the server that wrote them, and standbys
+ * have copies.  The order changes with the release of the C library.  The primary tells its version, and a
+ * standby tells whether it has another.
+ *
+ * A server that is promoted with another version creates the file "reindex" in its consensus directory, and
+ * warns until an operator removes it.  Each later primary inherits the file with the indexes.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/ha/collation.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <unistd.h>
+#ifdef __GLIBC__
+#include <gnu/libc-version.h>
+#endif
+
+#include "access/xlog.h"
+
+#include "pgraft/ha.h"
+#include "pgraft/ha_problems.h"
+#include "pgraft/settings.h"
+
+#define REINDEX "reindex"		/* the file, and the problem */
+
+static uint64 c_library_version(void);
+
+/* A primary that was restarted repeats the version that it had, because its successor compares with that. */
+void
+pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo text)
+{
+	const PgraftHaMember *primary = pgraft_ha_known_member(document, document->primary);
+	uint64		of_primary = pgraft_told_value(primary, PGRAFT_C_LIBRARY);
+	uint64		own = c_library_version();
+
+	if (document->primary == (uint32) pgraft_node_id)
+	{
+		uint64		version = RecoveryInProgress() ? of_primary : own;
+
+		if (access(pgraft_ha_path(REINDEX), F_OK) == 0)
+			pgraft_add_problem(text, REINDEX, 1);
+		if (version != 0)
+			pgraft_add_problem(text, PGRAFT_C_LIBRARY, version);
+	}
+	else if (own != 0 && of_primary != 0 && of_primary != own)
+		pgraft_add_problem(text, PGRAFT_OTHER_COLLATION, 1);
+}
+
+/* Of an old primary that was removed, only this member's own comparison is left. */
+void
+pgraft_ha_inherit_collation(const PgraftHaDocument *document)
+{
+	const PgraftHaMember *old = pgraft_ha_known_member(document, document->old_primary);
+	const PgraftHaMember *self = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
+	uint64		of_old = pgraft_told_value(old, PGRAFT_C_LIBRARY);
+	uint64		own = c_library_version();
+	bool		differs = of_old != 0 ? own != 0 && own != of_old :
+		pgraft_told_value(self, PGRAFT_OTHER_COLLATION) != 0;
+	char	   *path = pgraft_ha_path(REINDEX);
+
+	if (differs || (old != self && pgraft_told_value(old, REINDEX) != 0))
+		pgraft_ha_create_file(path, "");
+	else if (old != self)
+		pgraft_ha_remove_file(path);
+	pfree(path);
+}
+
+/* Returns 2036 for 2.36; 0 = not known. */
+static uint64
+c_library_version(void)
+{
+	unsigned int major = 0;
+	unsigned int minor = 0;
+
+#ifdef __GLIBC__
+	if (sscanf(gnu_get_libc_version(), "%u.%u", &major, &minor) != 2)
+		return 0;
+#endif
+	return major * 1000 + minor;
+}
