@@ -26,6 +26,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
+#include "pgraft/remedies.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 
@@ -168,6 +169,7 @@ static void release_slot(PgraftSlot *slot);
 static void raise_timeout(bool proposed, int timeout_ms);
 static void raise_no_worker(void);
 static void raise_result(const PgraftCall *call);
+static int	attach_remedy(PgraftResult result);
 
 /* ----------------------------------------------------------------
  * Backend side
@@ -524,6 +526,7 @@ raise_timeout(bool proposed, int timeout_ms)
 						timeout_ms),
 				 errdetail("Nothing was changed.  %lu bytes wait for the disk of this member.",
 						   status->pending_write_bytes),
+				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
 				 errhint("The leader is member %u; see pg_stat_pgraft_network and pg_stat_pgraft_storage.",
 						 status->raft.leader)));
 	ereport(ERROR,
@@ -546,8 +549,11 @@ pgraft_hint_no_leader(void)
 	if (status->num_nodes == 0 && pgraft_node_id > 1 && pgraft_initial_cluster[0] != '\0')
 		return errhint("Call pgraft_init() on the first member of \"pgraft.initial_cluster\", which then invites this one.");
 	if (pgraft_find_majority(status) != PGRAFT_MAJORITY_LOST)
+	{
+		(void) pgraft_errremedy(PGRAFT_REMEDY_RESTORE_MAJORITY);
 		return errhint("A majority of the voters must be running and reach each other; see pg_stat_pgraft_network.");
-	return errhint("A majority of the voters must be running and reach each other; see pg_stat_pgraft_network.  If the majority is permanently lost, \"pgraftctl recover -D %s\" creates a new cluster from this member.",
+	}
+	return errhint("A majority of the voters must be running and reach each other.  If the majority is permanently lost, \"pgraftctl recover -D %s\" creates a new cluster from this member.",
 				   pgraft_ha_data_argument());
 }
 
@@ -577,10 +583,33 @@ raise_result(const PgraftCall *call)
 			(errcode(result_errors[i].code),
 			 errmsg("%s", result_errors[i].message),
 			 call->detail[0] != '\0' ? errdetail("%s", call->detail) : 0,
+			 attach_remedy(call->result),
 			 result_errors[i].hint != NULL ? errhint("%s", result_errors[i].hint) :
 			 call->result == PGRAFT_RESULT_NOT_INITIALIZED ? errhint("%s", pgraft_no_member_hint()) :
 			 call->result == PGRAFT_RESULT_NOT_LEADER ?
 			 pgraft_hint_no_leader() : 0));
+}
+
+/* Attaches the remedy for a result whose hint names SQL objects; use it within ereport(). */
+static int
+attach_remedy(PgraftResult result)
+{
+	switch (result)
+	{
+		case PGRAFT_RESULT_NOT_INITIALIZED:
+			return pgraft_node_id != 0 ? pgraft_errremedy(PGRAFT_REMEDY_BECOME_MEMBER) : 0;
+		case PGRAFT_RESULT_MEMBER_EXISTS:
+		case PGRAFT_RESULT_UNKNOWN_MEMBER:
+			return pgraft_errremedy(PGRAFT_REMEDY_SEE_MEMBERS);
+		case PGRAFT_RESULT_REMOVED:
+			return pgraft_errremedy(PGRAFT_REMEDY_JOIN_AGAIN);
+		case PGRAFT_RESULT_NOT_ALONE:
+			return pgraft_errremedy(PGRAFT_REMEDY_REMOVE_LOST);
+		case PGRAFT_RESULT_AWAY:
+			return pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS);
+		default:
+			return 0;
+	}
 }
 
 /* ----------------------------------------------------------------

@@ -24,6 +24,7 @@
 #include "pgraft/cluster_hba.h"
 #include "pgraft/ha.h"
 #include "pgraft/hba_text.h"
+#include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 #include "pgraft/version.h"
 
@@ -145,6 +146,7 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("members of an older release of pgraft would ignore shared rules"),
+				 pgraft_errremedy(PGRAFT_REMEDY_UPGRADE_MEMBERS),
 				 errhint("Upgrade pgraft on all members, and turn off \"pgraft.hold_level\".  "
 						 "\"SELECT * FROM pgraft_releases()\" shows the members' releases.")));
 	given = pgraft_argument_bytea(fcinfo, 0, "rules");

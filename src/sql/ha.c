@@ -30,6 +30,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/health.h"
+#include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 
 #include "support.h"
@@ -102,6 +103,7 @@ require_document(void)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("the cluster has no primary yet"),
+				 pgraft_errremedy(PGRAFT_REMEDY_AWAIT_PRIMARY),
 				 errhint("Call pgraft_init() on the first member, and wait until it is the primary.")));
 	return document;
 }
@@ -128,6 +130,7 @@ require_member(PgraftHaDocument *document, uint32 id)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("member %u has no PostgreSQL server that can become the primary", id),
+				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
 				 errhint("See pgraft_ha_members().")));
 }
 
@@ -146,6 +149,7 @@ require_report(PgraftHaDocument *document, uint32 id)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("member %u is not connected and cannot become the primary", id),
 				 errdetail("Nothing was changed."),
+				 pgraft_errremedy(PGRAFT_REMEDY_START_MEMBER),
 				 errhint("Start its server first, or choose another member: see pg_stat_pgraft_ha_members.")));
 	if (document->phase == PGRAFT_HA_STEADY && is_connected(document->primary) &&
 		(member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE))
@@ -153,6 +157,7 @@ require_report(PgraftHaDocument *document, uint32 id)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("member %u cannot follow the primary, so it would not be promoted", id),
 				 errdetail("Nothing was changed: member %u is the primary.", document->primary),
+				 pgraft_errremedy(PGRAFT_REMEDY_REPAIR_MEMBER),
 				 errhint("Repair this member first.  \"SELECT hint FROM pgraft_health WHERE check_name = 'own server'\" on this member says how.")));
 }
 
@@ -199,6 +204,7 @@ carry_out(const PgraftHaDocument *document, const PgraftHaCommand *command)
 			 errmsg("the cluster refused the command \"%s\"",
 					pgraft_ha_command_name(command->kind)),
 			 errdetail("The reason is: %s.", why),
+			 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
 			 errhint("See pg_stat_pgraft_ha and pgraft_ha_members().")));
 }
 
@@ -232,6 +238,7 @@ wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
 					 errdetail("The cluster is in phase \"%s\" of epoch %llu and continues to try.",
 							   pgraft_ha_phase_name(document->phase),
 							   (unsigned long long) document->epoch),
+					 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
 					 errhint("pgraft_ha_members() shows which members have not reported.")));
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
 						 pgraft_wait_event());
@@ -282,6 +289,7 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("a switchover can only be scheduled for a time in the future"),
+					 pgraft_errremedy(PGRAFT_REMEDY_OMIT_TIME),
 					 errhint("To switch over now, omit \"at\".")));
 		command.kind = PGRAFT_HA_SCHEDULE;
 		command.as.schedule.delay = unix_of_timestamp(at) - command.time;

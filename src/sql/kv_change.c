@@ -14,6 +14,7 @@
 
 #include "utils/builtins.h"
 
+#include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 #include "pgraft/version.h"
 
@@ -54,6 +55,7 @@ pgraft_prepare_change(const char *function)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("members of an older release of pgraft could not apply pgraft_%s()", function),
+					 pgraft_errremedy(PGRAFT_REMEDY_UPGRADE_MEMBERS),
 					 errhint("Upgrade pgraft on all members, start them all, and turn off \"pgraft.hold_level\".  "
 							 "\"SELECT * FROM pgraft_releases()\" shows the members' releases.")));
 		(void) pgraft_wait_for_status(pgraft_status_applied_index() + 1, false, LEVEL_LOOK_MS);
@@ -105,6 +107,7 @@ pgraft_raise_locked(PgraftText key, bool is_prefix)
 			 is_prefix ? errmsg("a key with prefix \"%s\" is locked", key_for_message(key)) :
 			 errmsg("key \"%s\" is locked", key_for_message(key)),
 			 errdetail("Only pgraft_kv_write() with the lock's number as its fence changes a lock."),
+			 pgraft_errremedy(PGRAFT_REMEDY_AWAIT_LOCK),
 			 errhint("\"SELECT * FROM pgraft_leases\" shows the leases.  pgraft_release() ends one.")));
 }
 

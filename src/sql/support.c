@@ -35,6 +35,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
+#include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 
@@ -428,6 +429,7 @@ pgraft_prepare_read(bool linearizable)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("this server is not a member of a pgraft cluster"),
+				 pgraft_node_id != 0 ? pgraft_errremedy(PGRAFT_REMEDY_BECOME_MEMBER) : 0,
 				 errhint("%s", pgraft_no_member_hint())));
 	ereport(ERROR,
 			(errcode(ERRCODE_CANNOT_CONNECT_NOW),

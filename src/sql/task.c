@@ -21,6 +21,7 @@
 #include "utils/builtins.h"
 
 #include "pgraft/ha.h"
+#include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 
 #include "support.h"
@@ -61,6 +62,7 @@ require_data_member(uint32 id)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("member %u has no PostgreSQL server that can become the primary", id),
+				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
 				 errhint("See pgraft_ha_members().")));
 	return document;
 }
@@ -78,6 +80,7 @@ pgraft_sql_restart_node(PG_FUNCTION_ARGS)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("member %u is the primary and is not restarted", id),
 				 errdetail("Its restart would interrupt all clients, and another member would become the primary unless the cluster is paused."),
+				 pgraft_errremedy(PGRAFT_REMEDY_SWITCH_OVER_OR_FORCE),
 				 errhint("Call pgraft_switchover() first, or use \"force\".  \"pgraftctl restart --rolling\" restarts all members, the primary last.")));
 	if (!force)
 		require_other_votes(id);
@@ -94,6 +97,7 @@ pgraft_sql_reinit_node(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("member %u is the primary, and its data is what the others copy", id),
+				 pgraft_errremedy(PGRAFT_REMEDY_SWITCH_OVER),
 				 errhint("Call pgraft_switchover() first.")));
 	require_other_copies(document, id);
 	require_other_votes(id);
@@ -113,6 +117,7 @@ pgraft_sql_maintain_node(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("member %u is the primary, and clients need it", id),
+				 pgraft_errremedy(PGRAFT_REMEDY_SWITCH_OVER),
 				 errhint("Call pgraft_switchover() first.")));
 	PG_RETURN_INT64((int64) give_task(id, begins ? PGRAFT_TASK_MAINTENANCE_ON :
 									  PGRAFT_TASK_MAINTENANCE_OFF).index);
@@ -149,6 +154,7 @@ require_other_votes(uint32 id)
 				 errmsg("member %u is needed for a majority", id),
 				 errdetail("Only %d of %d voters answer.  No server would accept writes while member %u is down.",
 						   present, status.num_voters, id),
+				 pgraft_errremedy(PGRAFT_REMEDY_REPAIR_OTHERS),
 				 errhint("Start or repair the other members first: see pg_stat_pgraft_members.")));
 }
 
@@ -180,12 +186,14 @@ require_other_copies(PgraftHaDocument *document, uint32 id)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("the cluster has no primary whose data member %u could copy", id),
 				 errdetail("Member %u may be the last one with every acknowledged transaction.", id),
+				 pgraft_errremedy(PGRAFT_REMEDY_AWAIT_PRIMARY),
 				 errhint("Wait until there is a primary: see pg_stat_pgraft_ha.")));
 	if (pgraft_ha_spare_members(document, others, n) < 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("the data of member %u is needed", id),
 				 errdetail("Other members are missing.  If the primary were lost, member %u would be the last one with every acknowledged transaction.", id),
+				 pgraft_errremedy(PGRAFT_REMEDY_REPAIR_OTHERS),
 				 errhint("Start or repair the other members first: see pg_stat_pgraft_ha_members.")));
 }
 

@@ -29,7 +29,7 @@ $cluster->{patience} = 40;
 refused([], 2, qr/no command given.*hint: Try "pgraftctl --help"/s, 'no command');
 refused(['nonsense'], 2, qr/unrecognized command "nonsense"/, 'an unknown command');
 refused([ 'status', '--nonsense' ], 2, qr/"--nonsense".*Try "pgraftctl status --help"/s, 'an unknown option');
-refused([ 'status', '-D', 'x' ], 2, qr/"x"|"-D"/, 'an option of another command');
+refused([ 'status', '-i', '1' ], 2, qr/"-i"/, 'an option of another command');
 refused([ 'init' ], 2, qr/no data directory given/, 'init without a directory');
 refused([ 'init', '-D', "$directory/x", '--node-id', 'one' ], 2, qr/"--node-id": "one".*number from 1/s, 'a node id that is not a number');
 refused([ 'init', '-D', "$directory/x", '--name', 'Node 1' ], 2, qr/invalid member name.*lower-case/s, 'an invalid member name');
@@ -49,14 +49,13 @@ refused([ 'join', '-D', "$directory/x", '--node-id', 2, '--from', $_->[0] ], 1, 
   for [ '127.0.0.1:1', '127.0.0.1', 1 ], [ 'localhost:2', 'localhost', 2 ], [ '::1', '::1', '\d+' ];
 ok(!-e "$directory/x", 'no refused command has made a data directory');
 refused([ 'remove' ], 2, qr/wrong number of arguments: "pgraftctl remove ID"/, 'remove without a member');
-refused([ 'remove', '3' ], 1, qr/Use --yes/, 'remove without a confirmation');
 refused([ 'failover', '2' ], 2, qr/without loss of data cannot choose its target.*switchover 2/s, 'failover to a member without --allow-data-loss');
 refused([ 'failover', '--allow-data-loss' ], 2, qr/needs the member/, 'failover with --allow-data-loss but without a member');
 refused([ 'rejoin', '--yes', '-D', "$directory/x" ], 1, qr/no data directory|not a data directory|does not exist/, 'rejoin without a data directory');
 refused([ 'status', '-h', $sockets, '-p', $port{1} ], 1, qr/connection to server/, 'status of a server that does not run');
 
 # what each command takes, by its long name
-my $connect = 'dbname host pg-port port username';
+my $connect = 'dbname host pg-port port username pgdata cluster';
 my %option = (
 	init => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates username timeout password-file networks members no-start'
 	  . ' encoding locale locale-provider icu-locale data-checksums no-data-checksums',

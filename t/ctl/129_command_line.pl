@@ -46,6 +46,39 @@ refused([ 'status', '--host', $directory, '--port', 1 ], 1, qr/\Q$directory\E\/\
 refused([ 'join', '-D', "$directory/x", '-i', 2, '-h', $directory, '-d', 'port=2' ], 1, qr/\Q$directory\E\/\.s\.PGSQL\.2"/,
 	"psql's options in place of --from");
 
+# A word that is mistyped, or that belongs to patronictl.
+my %suggested = (
+	'stauts' => 'Did you mean "pgraftctl status"?',
+	'stat' => '"pgraftctl status" or "pgraftctl start"?',
+	'switch-over' => '"pgraftctl switchover"?',
+	'config-set' => '"pgraftctl config set"?',
+	'help topolgy' => '"pgraftctl topology"?',
+	'config shwo --yes' => '"pgraftctl config show"?',
+	'kv delete k' => '"pgraftctl kv del"?',
+	'--verison' => '"--version"?',
+	'status --fromat=json' => '"--format"?',
+	'remove 3 -yes' => '"--yes"?',
+	'init --pg' => '"--pgdata", "--pg-address" or "--pg-port"?',
+	'edit-config' => 'pgraftctl config edit',
+	'show-config' => 'pgraftctl config show',
+	'reload' => 'pg_ctl reload',
+	'flush' => 'switchover --cancel',
+	'dsn' => 'pgraftctl list',
+	'version' => 'pgraftctl --version',
+	'-c patroni.yml list' => 'no configuration file',
+	'switchover --force' => '--yes',
+	'switchover --candidate db2' => 'pgraftctl switchover NAME',
+	'switchover --leader db1' => 'finds the primary itself',
+	'switchover --scheduled now' => '--at',
+	'failover --candidate db2' => '--allow-data-loss',
+	'pause --wait' => 'Omit it',
+	'list -e' => 'Omit it',
+	'config edit -s ttl=30' => 'config set');
+refused([ split(' ') ], 2, qr/\A(?!.*begins with a dash).*hint: [^\n]*\Q$suggested{$_}\E/s, $_) for sort keys %suggested;
+refused($_, 2, qr/\A[^\n]*unrecognized[^\n]*\n[^\n]*hint: Try[^\n]*\n\z/, "no suggestion for @$_") for ['nonsense'], [ 'remove', '--nonsense' ];
+refused([ 'join', '-D', "$directory/x", '--from', 'db1' ], 2, qr/error: option --node-id is required/, 'join without a number');
+refused([ 'join', '-D', "$directory/x", '--node-id', 2 ], 2, qr/error: option --from is required/, 'join without a source');
+
 sub output_of
 {
 	my (@command) = @_;

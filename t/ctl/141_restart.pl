@@ -94,12 +94,13 @@ sub rolling
 		servers => [ map { [ $_, $cluster->connection($_) . ' target_session_attrs=read-write' ] } 1 .. 3 ]);
 	$cluster->wait_until('rows are written', sub { $writer->acknowledged > 10 });
 	my ($status, $said, $error) = pgraftctl('restart', '--rolling', '--pending', '--yes', at(3));
+	unlike((pgraftctl('list', at(3)))[1], qr/Pending restart/, 'no restart is shown as pending when the command has ended');
 	my $count = $writer->acknowledged;
 	$cluster->wait_until('rows are written after the restart', sub { $writer->acknowledged > $count + 10 });
 	my @record = $writer->stop;
 
 	is($status, 0, 'rolling restart: exit code 0') or diag($error);
-	like($said, qr/\ARestarting member 2 .*Restarting member 3 .*Done: member ([23]) is the primary.*Restarting member 1 .*Done: no member is left/s,
+	like($said, qr/\ARestarting member 2 .*Restarting member 3 .*\nMember [23] is the primary now.*Restarting member 1 .*Done: no member is left/s,
 		'the standbys are restarted first, and the primary after a switchover') or diag($said);
 	is_deeply([ grep { $cluster->postmaster($_) == $before{$_} } 1 .. 3 ], [], 'each server was restarted');
 	$cluster->wait_until('list marks no member', sub { (pgraftctl('list', at(3)))[1] =~ /\A(?!.*Pending restart).*Leader/s });

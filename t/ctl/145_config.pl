@@ -115,7 +115,7 @@ sub refusals
 	$cluster->query($primary, "CREATE ROLE somebody LOGIN PASSWORD 'simple'");
 	my %wrong = (
 		'work_mem=much' => qr/invalid value for parameter "work_mem": "much"/,
-		'pgraft.failover_timout=10s' => qr/unrecognized configuration parameter.*LIKE 'pgraft.%'" lists the settings/s,
+		'pgraft.failover_timout=10s' => qr/unrecognized configuration parameter.*Did you mean "pgraft\.failover_timeout"/s,
 		'wrok_mem=5MB' => qr/unrecognized configuration parameter "wrok_mem"/,
 		'synchronous_standby_names=x' => qr/belongs to pgraft.*"pgraft\.synchronous_standbys"/s,
 		'primary_conninfo=x' => qr/belongs to pgraft.*pgraft\.conf/s,
@@ -243,7 +243,7 @@ sub editor
 {
 	local $ENV{EDITOR} = q{sed -i -e "s/6MB/7MB/" -e '$a temp_buffers 10MB # simple'};
 
-	refused([ 'config', 'edit', at(1) ], 1, qr/Apply these changes\?.*your text is in \S*-\w{6}\.conf/s, 'config edit without a confirmation');
+	refused([ 'config', 'edit', at(1) ], 1, qr/Apply these changes to cluster "pgraft"\?.*your text is in \S*-\w{6}\.conf/s, 'config edit without a confirmation');
 	is($cluster->query(1, 'SHOW work_mem'), '6MB', 'what was not confirmed is not applied');
 	succeeds([ 'config', 'edit', '--yes', at(1) ], qr/^-work_mem = '6MB'\n\+work_mem = '7MB'\n\+temp_buffers = '10MB'\nDone/, 'config edit');
 	is_deeply([ everywhere('work_mem'), everywhere('temp_buffers') ], [ ('7MB') x 3, ('10MB') x 3 ], 'the edited values are in force');

@@ -82,6 +82,8 @@ like(run('pgraftctl', 'tls', $one, 'node1=127.0.0.1,db1'), qr/^0 .*keeping.*warn
 move("$one/ca.key", "$top/safe");
 refuses([ $one, 'node2' ], qr/^1 .*could not open file ".*ca.key"/, 'a new member without the key of the CA');
 like(run('pgraftctl', 'tls', $one, 'node1'), qr/^0 .*keeping/, 'existing members need no key of the CA');
+like(run('pgraftctl', 'tls', $one, 'node1'), qr/\A(?=.*No certificate was created or renewed).*node1\.crt", which expires on 2\d{3}-.*To renew/s,
+	'a call that renews nothing says so');
 copy("$two/ca.key", "$one/ca.key") or die "could not copy: $!";
 refuses([ $one, 'node2' ], qr/^1 .*ca.key" does not match/, 'the key of another CA');
 move("$one/ca.crt", "$top/aside");

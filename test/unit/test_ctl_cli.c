@@ -17,12 +17,13 @@
 #include "cli/output.h"
 #include "cli/parser.h"
 #include "cli/streams.h"
+#include "cli/suggestions.h"
 #include "cli/values.h"
 #include "tap.h"
 #include "util/conninfo.h"
 
 static const CtlCommand put = {
-	.name = "store put", .arguments = "KEY VALUE", .ends_with_value = true,
+	.name = "store put", .arguments = "KEY VALUE", .ends_with_value = true, .takes_keys = true,
 	.options = {CTL_OPTS_CONNECTION, &ctl_opt_yes, &ctl_opt_timeout, &ctl_opt_role}
 };
 static const CtlCommand list = {
@@ -93,7 +94,7 @@ parse(const CtlCommand *command, const char *line)
 static void
 test_accepted(void)
 {
-	static const char *const values[] = {"-1", "-.5", "-", "-x", "--verbose", "-----BEGIN", ""};
+	static const char *const values[] = {"-1", "-.5", "-", "-x", "--verbose", "-----BEGIN", "", "-Dx=1", "--cluster", "--pgd"};
 
 	for (size_t i = 0; i < lengthof(values); i++)
 		ok(same(parse(&store, psprintf("put k %s -h a", values[i])), "") &&
@@ -141,6 +142,37 @@ test_refused(void)
 	for (size_t i = 0; i < lengthof(cases); i++)
 		ok(strstr(parse(cases[i].command, cases[i].line), cases[i].error) != NULL, "\"%s\": %s",
 		   cases[i].line, cases[i].error);
+}
+
+static void
+test_suggested_settings(void)
+{
+	static const char *const names[] = {
+		"port", "work_mem", "TimeZone", "pgraft.port", "max_wal_size", "min_wal_size", "pgraft.failover_timeout",
+		"pgraft.failover_priority", "pgraft.synchronous_mode", NULL
+	};
+	static const char *const cases[][2] = {
+		{"wrok_mem", "Did you mean \"work_mem\"?"}, {"work-mem", "\"work_mem\"?"}, {"time_zone", "\"TimeZone\"?"},
+		{"mix_wal_size", "\"max_wal_size\" or \"min_wal_size\"?"}, {"pgraft.prot", "mean \"pgraft.port\"?"},
+		{"failover_timeout", "\"pgraft.failover_timeout\"?"}, {"failover_timout", "\"pgraft.failover_timeout\"?"},
+		{"pgraft_failover_timeout", "\"pgraft.failover_timeout\"?"}, {"pgraft.work_mem", "\"work_mem\"?"},
+		{"postgresql.parameters.work_mem", "\"work_mem\"?"}, {"postgresql.parameters.x", "Omit"},
+		{"ttl", "\"pgraft.failover_timeout\""}, {"pgraft.ttl", "\"pgraft.failover_timeout\""},
+		{"synchronous_mode", "\"quorum\""}, {"synchronous_mode_strict", "to \"strict\""},
+		{"tags.nofailover", "\"pgraft.primary_candidate\" to"}, {"tags.failover_priority", "\"pgraft.failover_priority\"?"},
+		{"postgresql.callbacks.on_start", "\"pgraft.on_role_change\""}
+	};
+	char		endless[300] = "";
+
+	for (size_t i = 0; i < lengthof(cases); i++)
+	{
+		const char *hint = ctl_suggest_setting(names, cases[i][0]);
+
+		ok(hint != NULL && strstr(hint, cases[i][1]) != NULL, "%s: %s", cases[i][0], hint != NULL ? hint : "no hint");
+	}
+	memset(endless, 'x', sizeof(endless) - 1);
+	ok(ctl_suggest_setting(names, "nonsense") == NULL && ctl_suggest_setting(names, "") == NULL &&
+	   ctl_suggest_setting(names, endless) == NULL, "nothing is suggested for a word that resembles no setting");
 }
 
 static void
@@ -242,6 +274,7 @@ main(void)
 	pg_logging_init("test");
 	test_accepted();
 	test_refused();
+	test_suggested_settings();
 	test_durations();
 	test_passwords();
 	test_yaml();

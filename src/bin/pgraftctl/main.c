@@ -22,14 +22,18 @@
 #include "cli/parser.h"
 #include "cli/reference.h"
 #include "cli/streams.h"
+#include "cli/suggestions.h"
 #include "cli/values.h"
-#include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "cluster/members.h"
 #include "commands/commands.h"
 #include "server/locate.h"
 #include "util/environment.h"
 
 static int	run(const CtlCommand *command, CtlOptions *options);
+static int	refuse_command(const CtlCommand *const *list, const CtlCommand *parent, const char *word);
+static int	refuse_option(const char *word);
 static int	run_help(CtlOptions *options);
 static int	run_completion(CtlOptions *options);
 
@@ -135,8 +139,7 @@ main(int argc, char **argv)
 	}
 	command = ctl_find_command(commands, argv[1]);
 	if (command == NULL)
-		return ctl_wrong_usage(argv[1][0] == '-' ? "the command must come before option \"%s\"" :
-							   "unrecognized command \"%s\"", argv[1]);
+		return argv[1][0] == '-' ? refuse_option(argv[1]) : refuse_command(commands, NULL, argv[1]);
 	command = ctl_parse(command, argv + 2, &options);
 	if (command == NULL)
 		return CTL_USAGE;
@@ -156,13 +159,43 @@ run(const CtlCommand *command, CtlOptions *options)
 	if ((command->server != CTL_NO_SERVER && !ctl_locate_server(options, false)) ||
 		(command->server == CTL_OWNS_SERVER && !ctl_check_not_root()))
 		return CTL_USAGE;
+	if (options->connects_locally && (code = ctl_choose_local_server(options)) != CTL_OK)
+		return code;
 	ctl_allow_statements(options->timeout_seconds);
 	if (command->run != NULL)
 		return command->run(options);
-	connection = ctl_connect(options);
+	connection = ctl_connect_to_cluster(options);
 	code = connection != NULL ? command->run_connected(connection, options) : CTL_FAILED;
 	PQfinish(connection);
 	return code;
+}
+
+/* Reports a word that is not in the list, which may be NULL.  Returns the exit code. */
+static int
+refuse_command(const CtlCommand *const *list, const CtlCommand *parent, const char *word)
+{
+	const char *suggestion = list != NULL ? ctl_suggest_command(list, parent, word) : NULL;
+
+	pg_log_error("unrecognized command \"%s\"", word);
+	if (suggestion != NULL)
+		pg_log_error_hint("%s", suggestion);
+	pg_log_error_hint("Try \"pgraftctl --help\" for more information.");
+	return CTL_USAGE;
+}
+
+/* Reports an option in place of the command.  Returns the exit code. */
+static int
+refuse_option(const char *word)
+{
+	static const CtlOption version = {.name = "version"};
+	static const CtlCommand program = {.options = {&version}};
+	const char *suggestion = strcmp(word, "--force") != 0 ? ctl_suggest_option(&program, word) : NULL;
+
+	pg_log_error("the command must come before option \"%s\"", word);
+	if (suggestion != NULL)
+		pg_log_error_hint("%s", suggestion);
+	pg_log_error_hint("Try \"pgraftctl --help\" for more information.");
+	return CTL_USAGE;
 }
 
 static int
@@ -176,13 +209,11 @@ run_help(CtlOptions *options)
 		return ctl_wrong_usage("option --as cannot be used together with a command");
 	for (i = 0; i < options->n_arguments; i++)
 	{
+		const CtlCommand *parent = command;
+
 		command = list != NULL ? ctl_find_command(list, options->arguments[i]) : NULL;
 		if (command == NULL)
-		{
-			pg_log_error("unrecognized command \"%s\"", options->arguments[i]);
-			pg_log_error_hint("\"pgraftctl --help\" lists the commands.");
-			return CTL_USAGE;
-		}
+			return refuse_command(list, parent, options->arguments[i]);
 		list = command->subcommands;
 	}
 	if (command != NULL)

@@ -63,6 +63,12 @@ typedef struct CtlOption
 	 * others.
 	 */
 	bool		is_early;
+
+	/*
+	 * The option was added to a command whose last argument may begin with a
+	 * dash.  In that position the word remains the argument.
+	 */
+	bool		yields_to_value;
 } CtlOption;
 
 typedef enum CtlGroup
@@ -92,10 +98,12 @@ typedef struct CtlCommand
 
 	/*
 	 * The parser counts these words: "[A]" is optional, "A..." can be
-	 * repeated, and "--" does not count.
+	 * repeated, and "--" does not count.  If the first is "[CLUSTER]" and all
+	 * are given, the parser moves it to CtlOptions.cluster_name.
 	 */
 	const char *arguments;
 	bool		ends_with_value;	/* the last argument may begin with a dash */
+	bool		takes_keys;		/* so an unknown option may be meant as a key */
 	const char *summary;
 	const char *details;
 	const char *example;		/* what follows "pgraftctl " */
@@ -108,7 +116,7 @@ typedef struct CtlCommand
 	/*
 	 * A command has either one handler, which returns the exit code, or
 	 * subcommands up to a NULL.  The second kind of handler gets the
-	 * connection of ctl_connect().
+	 * connection of ctl_connect_to_cluster().
 	 */
 	int			(*run) (struct CtlOptions *options);
 	int			(*run_connected) (PGconn *connection, const struct CtlOptions *options);

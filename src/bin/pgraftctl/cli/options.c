@@ -29,6 +29,7 @@
 #define MAX_NAME_LENGTH (NAMEDATALEN - sizeof("pgraft_"))
 
 static bool check_ports(CtlOptions *options, const char *value);
+static bool take_local_server(CtlOptions *options, const char *value);
 static bool take_own_port(CtlOptions *options, const char *value);
 static bool take_format(CtlOptions *options, const char *value);
 static bool take_watch(CtlOptions *options, const char *value);
@@ -80,6 +81,20 @@ const CtlOption ctl_opt_username = {
 	.name = "username", .letter = 'U', .argument = "NAME",
 	.text = "role to connect as",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, user)
+};
+
+const CtlOption ctl_opt_local_pgdata = {
+	.name = "pgdata", .letter = 'D', .argument = "DIR",
+	.text = "connect to the server of this data directory",
+	.kind = CTL_VALUE_PATH, .field = offsetof(CtlOptions, data_directory), .take = take_local_server,
+	.is_newer = true, .yields_to_value = true
+};
+
+const CtlOption ctl_opt_local_cluster = {
+	.name = "cluster", .argument = "VERSION/NAME",
+	.text = "connect to this cluster of Debian's `postgresql-common`",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, packaged), .take = take_local_server,
+	.is_newer = true, .yields_to_value = true
 };
 
 const CtlOption ctl_opt_format = {
@@ -262,6 +277,13 @@ check_ports(CtlOptions *options, const char *value)
 	while ((port = strsep(&rest, ",")) != NULL)
 		if (!ctl_read_number("the port of PostgreSQL", port, MAX_PORT, &options->postgres_port))
 			return false;
+	return true;
+}
+
+static bool
+take_local_server(CtlOptions *options, const char *value)
+{
+	options->connects_locally = value != NULL;
 	return true;
 }
 

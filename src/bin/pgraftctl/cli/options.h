@@ -31,6 +31,8 @@ typedef struct CtlOptions
 	const char *port;
 	const char *user;
 	const char *data_directory; /* -D */
+	bool		connects_locally;	/* to the server of -D or --cluster */
+	const char *cluster_name;	/* the argument CLUSTER; NULL = not given */
 	CtlFormat	format;
 	bool		yes;
 	int			watch_ms;		/* 0 = once */
@@ -77,6 +79,8 @@ extern const CtlOption ctl_opt_host;
 extern const CtlOption ctl_opt_server_port;
 extern const CtlOption ctl_opt_psql_port;
 extern const CtlOption ctl_opt_username;
+extern const CtlOption ctl_opt_local_pgdata;
+extern const CtlOption ctl_opt_local_cluster;
 extern const CtlOption ctl_opt_format;
 extern const CtlOption ctl_opt_json;
 extern const CtlOption ctl_opt_watch;
@@ -104,9 +108,10 @@ extern const CtlOption ctl_opt_check;
 extern const CtlOption ctl_opt_timeout;
 extern const CtlOption ctl_opt_yes;
 
-/* psql's options, for a command that works through any member. */
+/* For a command that works through any member: psql's options, or those that name a local server. */
 #define CTL_OPTS_CONNECTION \
-	&ctl_opt_dbname, &ctl_opt_host, &ctl_opt_server_port, &ctl_opt_psql_port, &ctl_opt_username
+	&ctl_opt_dbname, &ctl_opt_host, &ctl_opt_server_port, &ctl_opt_psql_port, &ctl_opt_username, \
+	&ctl_opt_local_pgdata, &ctl_opt_local_cluster
 
 #define CTL_OPTS_FORMAT &ctl_opt_format, &ctl_opt_json
 

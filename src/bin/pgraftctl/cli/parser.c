@@ -21,7 +21,10 @@
 
 #include "cli/help.h"
 #include "cli/parser.h"
+#include "cli/suggestions.h"
 #include "cli/values.h"
+
+#define CLUSTER_ARGUMENT "[CLUSTER]"
 
 /* An option as it was found on the command line. */
 typedef struct Given
@@ -38,6 +41,7 @@ typedef struct Line
 	Given	   *given;
 	Given	  **end;
 	char	   *error;			/* the first one */
+	const char *suggestion;		/* for that error; NULL = none */
 	bool		wants_help;
 	bool		has_dashes;		/* the user may have meant one as an argument */
 } Line;
@@ -48,7 +52,8 @@ static void add_argument(Line *line, char *word, CtlOptions *options);
 static void read_long(Line *line, const char *word);
 static void read_letters(Line *line, const char *word);
 static void add_option(Line *line, const CtlOption *option, const char *value, const char *word);
-static void note_error(Line *line, char *error);
+static void note_error(Line *line, char *error, const char *suggestion);
+static void check_arguments(Line *line, CtlOptions *options);
 static const CtlOption *find_long(const CtlCommand *command, const char *word, int *matches);
 static const CtlOption *find_letter(const CtlCommand *command, char letter);
 static void count_arguments(const CtlCommand *command, int *least, int *most);
@@ -80,23 +85,43 @@ ctl_parse(const CtlCommand *command, char *const *words, CtlOptions *options)
 		return NULL;
 	if (options->format == CTL_JSON)
 		ctl_say_errors_as_json();
-	count_arguments(command, &least, &most);
-	if (command->subcommands != NULL)
-		note_error(&line, psprintf("\"pgraftctl %s\" needs one of %s", command->name,
-								   ctl_subcommand_names(command, ", ")));
-	else if (most == 0 && options->n_arguments > 0)
-		note_error(&line, psprintf("unexpected argument \"%s\": \"pgraftctl %s\" takes no arguments",
-								   options->arguments[0], parsed_command));
-	else if (options->n_arguments < least || options->n_arguments > most)
-		note_error(&line, psprintf("wrong number of arguments: \"pgraftctl %s %s\"",
-								   parsed_command, command->arguments));
+	check_arguments(&line, options);
 	if (line.error == NULL)
 		return take_all(&line, false, options) ? command : NULL;
 	pg_log_error("%s", line.error);
-	if (line.has_dashes && most > 0 && options->n_arguments < most)
+	count_arguments(command, &least, &most);
+	if (line.suggestion != NULL)
+		pg_log_error_hint("%s", line.suggestion);
+	if (line.has_dashes && command->takes_keys && options->n_arguments < most)
 		pg_log_error_hint("If an argument begins with a dash, put \"--\" between the options and the arguments.");
 	hint_at_help();
 	return NULL;
+}
+
+/* Notes an error if their number is wrong.  Takes the name of the cluster out of them. */
+static void
+check_arguments(Line *line, CtlOptions *options)
+{
+	const CtlCommand *command = line->command;
+	int			least;
+	int			most;
+
+	count_arguments(command, &least, &most);
+	if (command->subcommands != NULL)
+		note_error(line, psprintf("\"pgraftctl %s\" needs one of %s", command->name,
+								  ctl_subcommand_names(command, ", ")), NULL);
+	else if (most == 0 && options->n_arguments > 0)
+		note_error(line, psprintf("unexpected argument \"%s\": \"pgraftctl %s\" takes no arguments",
+								  options->arguments[0], parsed_command), NULL);
+	else if (options->n_arguments < least || options->n_arguments > most)
+		note_error(line, psprintf("wrong number of arguments: \"pgraftctl %s %s\"",
+								  parsed_command, command->arguments), NULL);
+	else if (most > 0 && options->n_arguments == most &&
+			 strncmp(command->arguments, CLUSTER_ARGUMENT, strlen(CLUSTER_ARGUMENT)) == 0)
+	{
+		options->cluster_name = *options->arguments++;
+		options->n_arguments--;
+	}
 }
 
 const CtlCommand *
@@ -169,24 +194,27 @@ is_argument(const Line *line, const char *word, int n_arguments)
 	int			least;
 	int			most;
 	int			matches;
+	const CtlOption *option;
 
 	if (word[0] != '-' || word[1] == '\0' || word[1] == '.' || isdigit((unsigned char) word[1]))
 		return true;
 	count_arguments(line->command, &least, &most);
 	if (!line->command->ends_with_value || n_arguments != most - 1)
 		return false;
-	if (word[1] != '-')
-		return find_letter(line->command, word[1]) == NULL;
-	(void) find_long(line->command, word, &matches);
-	return matches == 0;
+	option = word[1] != '-' ? find_letter(line->command, word[1]) : find_long(line->command, word, &matches);
+	return option == NULL || option->yields_to_value;
 }
 
 static void
 add_argument(Line *line, char *word, CtlOptions *options)
 {
-	const CtlCommand *subcommand = line->command->subcommands != NULL && options->n_arguments == 0 ?
-		ctl_find_command(line->command->subcommands, word) : NULL;
+	const CtlCommand *const *subcommands = options->n_arguments == 0 ? line->command->subcommands : NULL;
+	const CtlCommand *subcommand = subcommands != NULL ? ctl_find_command(subcommands, word) : NULL;
 
+	if (subcommands != NULL && subcommand == NULL)
+		note_error(line, psprintf("unrecognized command \"%s\": \"pgraftctl %s\" needs one of %s", word,
+								  line->command->name, ctl_subcommand_names(line->command, ", ")),
+				   ctl_suggest_command(subcommands, line->command, word));
 	if (subcommand != NULL)
 		line->command = subcommand;
 	else
@@ -202,9 +230,9 @@ read_long(Line *line, const char *word)
 
 	if (matches != 1)
 		note_error(line, psprintf(matches == 0 ? "unrecognized option \"%.*s\"" : "option \"%.*s\" is ambiguous",
-								  (int) strcspn(word, "="), word));
+								  (int) strcspn(word, "="), word), ctl_suggest_option(line->command, word));
 	else if (option->argument == NULL && equals != NULL)
-		note_error(line, psprintf("option \"--%s\" takes no value", option->name));
+		note_error(line, psprintf("option \"--%s\" takes no value", option->name), NULL);
 	else
 		add_option(line, option, equals != NULL ? equals + 1 : NULL, word);
 }
@@ -221,7 +249,7 @@ read_letters(Line *line, const char *word)
 
 		if (option == NULL)
 		{
-			note_error(line, psprintf("unrecognized option \"%s\"", word));
+			note_error(line, psprintf("unrecognized option \"%s\"", word), ctl_suggest_option(line->command, word));
 			return;
 		}
 		add_option(line, option, option->argument != NULL && p[1] != '\0' ? p + 1 : NULL, word);
@@ -240,7 +268,7 @@ add_option(Line *line, const CtlOption *option, const char *value, const char *w
 	{
 		if (*line->rest == NULL)
 		{
-			note_error(line, psprintf("option \"%s\" needs a value", word));
+			note_error(line, psprintf("option \"%s\" needs a value", word), NULL);
 			return;
 		}
 		value = *line->rest++;
@@ -254,10 +282,12 @@ add_option(Line *line, const CtlOption *option, const char *value, const char *w
 }
 
 static void
-note_error(Line *line, char *error)
+note_error(Line *line, char *error, const char *suggestion)
 {
-	if (line->error == NULL)
-		line->error = error;
+	if (line->error != NULL)
+		return;
+	line->error = error;
+	line->suggestion = suggestion;
 }
 
 /* Looks for "--name" or "--name=value".  The result is valid if *matches is 1. */

@@ -76,7 +76,7 @@ print_option_table(FILE *out, const CtlCommand *command)
 		if (is_connection_option(*option) && command->options[0] == &ctl_opt_dbname)
 		{
 			if (*option == &ctl_opt_dbname)
-				fprintf(out, "%s| `-h`, `-p`, `-U`, `-d` | the [connection options](#connect) |\n", titles);
+				fprintf(out, "%s| `-h`, `-p`, `-U`, `-d`, `-D`, `--cluster` | the [connection options](#connect) |\n", titles);
 		}
 		else
 			fprintf(out, "%s| %s`--%s%s%s` | %s |\n", option == command->options ? titles : "",

@@ -21,6 +21,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "pgraft/net.h"
+
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/schema.h"
@@ -33,6 +35,7 @@
 #define ANSWER_SECONDS 5
 #define CONNECT_SECONDS 30		/* for the only server that can help */
 #define RETRY_MS 100
+#define PROBE_MS 2000
 
 typedef struct HeldOutput
 {
@@ -115,6 +118,7 @@ open_patiently(const char *conninfo, const char *first_database)
 	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
 	PGconn	   *connection = open_anywhere(conninfo, first_database);
 	bool		has_spare_try = true;
+	const char *place = NULL;
 
 	/*
 	 * A change of the role can end a session during or right after its login.
@@ -135,7 +139,13 @@ open_patiently(const char *conninfo, const char *first_database)
 	}
 	if (PQstatus(connection) != CONNECTION_OK)
 		fputs(printed_by_failure, stderr);
-	return report_failure(connection);
+	if (PQstatus(connection) != CONNECTION_OK && !PQconnectionNeedsPassword(connection) &&
+		!PQconnectionUsedPassword(connection) && ctl_now_ms() < end)
+		place = ctl_place_of(connection);
+	connection = report_failure(connection);
+	if (place != NULL)
+		ctl_hint_at_port(place);
+	return connection;
 }
 
 /*
@@ -334,9 +344,27 @@ report_failure(PGconn *connection)
 	else
 		pg_log_error("%s", PQerrorMessage(connection));
 	if (strstr(PQerrorMessage(connection), "pg_hba.conf") != NULL)
-		pg_log_error_hint("Add a line for this host and role to \"pg_hba.conf\" of that server, and run \"SELECT pg_reload_conf()\" there.");
+		pg_log_error_hint("Add a line for this host and role to \"pg_hba.conf\" of that server, and run \"pg_ctl reload\" there.");
 	PQfinish(connection);
 	return NULL;
+}
+
+/* libpq has no code for a connection that was closed without an answer.  A hung server closes nothing. */
+void
+ctl_hint_at_port(const char *place)
+{
+	const char *address = ctl_option_of(place, "hostaddr");
+	const char *host = address != NULL ? address : ctl_option_of(place, "host");
+	const char *port = ctl_option_of(place, "port");
+	int64		end = ctl_now_ms() + PROBE_MS;
+
+	if (host == NULL || port == NULL || is_absolute_path(host) ||
+		pgraft_probe_postgres(host, (unsigned int) ctl_number_of(port), PROBE_MS) != PGRAFT_PROBE_LISTENS)
+		return;
+	if (ctl_ping(psprintf("%s sslmode=disable connect_timeout=%d", place, PROBE_MS / 1000 + 1)) == PQPING_NO_RESPONSE &&
+		ctl_now_ms() < end)
+		pg_log_error_hint("Port %s is open, but PostgreSQL does not answer there.  If it is the consensus port (\"pgraft.port\"), use the port of PostgreSQL instead, which is 5432 by default.",
+						  port);
 }
 
 void

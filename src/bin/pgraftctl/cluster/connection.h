@@ -48,6 +48,9 @@ extern bool ctl_is_busy(const char *conninfo);
 /* Like ctl_connect_within(), with a long deadline.  Returns NULL after an error message. */
 extern PGconn *ctl_connect_string(const char *conninfo);
 
+/* Call it after the error for a failed connection.  Adds a hint if another service has that host and port. */
+extern void ctl_hint_at_port(const char *place);
+
 /* Closes the connection and opens it again. */
 extern void ctl_reset(PGconn *connection);
 

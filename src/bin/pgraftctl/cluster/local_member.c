@@ -16,14 +16,18 @@
  */
 #include "pgraftctl.h"
 
+#include <unistd.h>
+
 #include "utils/pidfile.h"
 
 #include "cli/options.h"
+#include "cli/parser.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/member_state.h"
 #include "datadir/config_files.h"
+#include "server/locate.h"
 #include "server/postmaster.h"
 
 #define ANSWER_SECONDS 2		/* a server that is frozen is to be noticed
@@ -109,6 +113,37 @@ ctl_own_place(const char *data_directory)
 
 	return ctl_place(sockets[0] != '\0' ? sockets : "localhost",
 					 ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PORT));
+}
+
+int
+ctl_choose_local_server(CtlOptions *options)
+{
+	const char *typed = options->conninfo != NULL ? options->conninfo : "";
+	const char *place;
+
+	if (options->host != NULL || options->port != NULL || ctl_option_of(typed, "host") != NULL ||
+		ctl_option_of(typed, "hostaddr") != NULL || ctl_option_of(typed, "port") != NULL ||
+		ctl_option_of(typed, "service") != NULL)
+		return ctl_wrong_usage("options --pgdata and --cluster cannot be used together with a host, port or service");
+	if (!ctl_locate_server(options, false))
+		return CTL_USAGE;
+	if (access(options->data_directory, X_OK) != 0)
+	{
+		pg_log_error("could not access directory \"%s\": %m", options->data_directory);
+		pg_log_error_hint("Name a data directory that this user can read, or connect with --host.");
+		return CTL_FAILED;
+	}
+	if (!ctl_server_is_running(options->data_directory))
+	{
+		pg_log_error("no server is running in \"%s\"", options->data_directory);
+		pg_log_error_hint("Start it with \"pgraftctl start -D %s\", or connect to another member with --host.",
+						  ctl_shell_word(options->data_directory));
+		return CTL_FAILED;
+	}
+	place = ctl_own_place(options->data_directory);
+	options->host = ctl_option_of(place, "host");
+	options->port = ctl_option_of(place, "port");
+	return CTL_OK;
 }
 
 char *

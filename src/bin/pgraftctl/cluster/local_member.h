@@ -30,6 +30,9 @@ typedef struct CtlOwn
 extern PGconn *ctl_connect_to_own(const char *data_directory);
 extern char *ctl_own_place(const char *data_directory);
 
+/* Sets host and port to those of the server that --pgdata or --cluster names.  Returns the exit code. */
+extern int	ctl_choose_local_server(CtlOptions *options);
+
 /* Like ctl_command(). */
 extern char *ctl_own_command(const char *data_directory, const char *command);
 extern void ctl_look_at_own(const char *data_directory, CtlOwn *own);

@@ -20,6 +20,28 @@
 #define ANSWER_SECONDS 5
 #define RETRY_MS 50
 
+PGconn *
+ctl_connect_to_cluster(const CtlOptions *options)
+{
+	PGconn	   *connection = ctl_connect(options);
+	PGresult   *name;
+	int			code;
+
+	if (connection == NULL || options->cluster_name == NULL)
+		return connection;
+	name = ctl_read(connection, "SELECT current_setting('pgraft.cluster_id')", 0, NULL, &code);
+	if (name != NULL && strcmp(PQgetvalue(name, 0, 0), options->cluster_name) != 0)
+	{
+		pg_log_error("the server belongs to cluster \"%s\", not to \"%s\"", PQgetvalue(name, 0, 0), options->cluster_name);
+		code = CTL_FAILED;
+	}
+	PQclear(name);
+	if (code == CTL_OK)
+		return connection;
+	PQfinish(connection);
+	return NULL;
+}
+
 char *
 ctl_find_member(PGconn *connection, const char *id_or_name)
 {
@@ -27,8 +49,8 @@ ctl_find_member(PGconn *connection, const char *id_or_name)
 	PGresult   *found = ctl_read(connection,
 								 "SELECT min(node_id) FILTER (WHERE node_id::text = $1),"
 								 " min(node_id) FILTER (WHERE name = $1),"
-								 " string_agg(format('%s (%s)', node_id, name), ', ' ORDER BY node_id)"
-								 " FROM pgraft_get_nodes()", 1, &id_or_name, &code);
+								 " string_agg(format('%s (%s)', node_id, name), ', ' ORDER BY node_id),"
+								 " current_setting('pgraft.cluster_id') FROM pgraft_get_nodes()", 1, &id_or_name, &code);
 	char	   *id = NULL;
 
 	if (found == NULL)
@@ -37,9 +59,11 @@ ctl_find_member(PGconn *connection, const char *id_or_name)
 		id = pg_strdup(PQgetvalue(found, 0, PQgetisnull(found, 0, 0) ? 1 : 0));
 	else
 	{
-		pg_log_error("there is no member \"%s\"", id_or_name);
+		pg_log_error("there is no member \"%s\" in cluster \"%s\"", id_or_name, PQgetvalue(found, 0, 3));
 		if (!PQgetisnull(found, 0, 2))
 			pg_log_error_detail("The members are: %s.", PQgetvalue(found, 0, 2));
+		if (strcmp(id_or_name, PQgetvalue(found, 0, 3)) == 0)
+			pg_log_error_hint("That is the name of the cluster.  Omit it: the connection chooses the cluster.");
 	}
 	PQclear(found);
 	return id;

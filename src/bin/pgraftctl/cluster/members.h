@@ -10,6 +10,11 @@
 #ifndef PGRAFTCTL_CLUSTER_MEMBERS_H
 #define PGRAFTCTL_CLUSTER_MEMBERS_H
 
+#include "cli/options.h"
+
+/* Like ctl_connect(), and also fails if the argument CLUSTER names another cluster. */
+extern PGconn *ctl_connect_to_cluster(const CtlOptions *options);
+
 /* The number of a member; NULL after a message. */
 extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
 

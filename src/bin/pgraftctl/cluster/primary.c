@@ -27,6 +27,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/member_state.h"
 #include "cluster/primary.h"
@@ -179,6 +180,8 @@ explain_login(const Candidates *candidates)
 		pg_log_error_hint("The superuser's password is on the machine of the first member, in the file DIR.superuser.pgpass beside the data directory DIR.  Copy this file to the same place beside your data directory, readable only by you, or name it with passfile=FILE in --from.");
 	else if (strstr(reasons, "pg_hba.conf") != NULL)
 		pg_log_error_hint("Add a line for this host and role to \"pg_hba.conf\" of that server, and run \"pg_ctl reload\" there.");
+	else if (candidates->n > 0 && !candidates->answered && !candidates->silent)
+		ctl_hint_at_port(candidates->address[0]);
 }
 
 void

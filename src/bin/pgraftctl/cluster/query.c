@@ -18,6 +18,7 @@
 #include "cli/output.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/hints.h"
 #include "cluster/query.h"
 #include "cluster/schema.h"
 
@@ -126,7 +127,7 @@ ctl_report(PGconn *connection, const PGresult *result, int *code)
 	const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
 	const char *primary = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
 	const char *detail = PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL);
-	const char *hint = PQresultErrorField(result, PG_DIAG_MESSAGE_HINT);
+	const char *hint = ctl_hint_of(connection, result);
 
 	*code = CTL_FAILED;
 	if (state == NULL)

@@ -97,13 +97,13 @@ confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_t
 {
 	if (identity->replaced_by != 0 &&
 		!ctl_confirm(options,
-					 psprintf("\"pgraftctl recover\" has replaced this cluster, and member %u belongs to the new one.  The old one lacks what was written there.  One of its members that starts again is a second primary, and can stop the old cluster.  Are they all stopped, and their directories emptied?",
-							  identity->replaced_by)))
+					 psprintf("\"pgraftctl recover\" has replaced cluster \"%s\" of member %u, and member %u belongs to the new one.  The old one lacks what was written there.  One of its members that starts again is a second primary, and can stop the old cluster.  Are they all stopped, and their directories emptied?",
+							  identity->cluster_id, identity->node_id, identity->replaced_by)))
 		return false;
 	if (identity->removed &&
 		!ctl_confirm(options,
-					 psprintf("Member %u was told that it was removed from its cluster.  If that is true, the other members will tell it again.  Should it forget its removal?",
-							  identity->node_id)))
+					 psprintf("Member %u was told that it was removed from cluster \"%s\".  If that is true, the other members will tell it again.  Should it forget its removal?",
+							  identity->node_id, identity->cluster_id)))
 		return false;
 	return moved_to == NULL ||
 		ctl_confirm(options,

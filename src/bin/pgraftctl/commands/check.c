@@ -69,7 +69,7 @@ static const char *const comparison =
 " SELECT CASE kind WHEN 'order' THEN 'pg_hba.conf' ELSE kind END AS \"What\", name AS \"Name\","
 " CASE kind WHEN 'order' THEN 'not in the same order on all members' ELSE difference END AS \"Difference\","
 " CASE WHEN kind = 'setting' THEN 'Run \"' || %s || ' ''' || replace(name || '=' || coalesce(value, '...'), '''', '''\\''''') || '''\".'"
-" WHEN kind IN ('pg_hba.conf', 'order') THEN 'Change the file on that member, and run \"SELECT pg_reload_conf()\" there.'"
+" WHEN kind IN ('pg_hba.conf', 'order') THEN 'Change the file on that member, and run \"pg_ctl reload\" there.'"
 " || '  \"pgraftctl hba\" sets rules for all members.'"
 " WHEN kind = 'version' THEN 'Install the same version on all members, and run \"pgraftctl restart --rolling\".'"
 " WHEN kind = 'sort order' THEN 'Install the same C library and ICU on all members.  Indexes on text can be wrong: see REINDEX.'"
@@ -155,7 +155,7 @@ add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n)
 		cause = PQescapeLiteral(connection, causes[i], strlen(causes[i]));
 		sql = psprintf("(%s) UNION ALL SELECT 'pg_hba.conf', 'the shared rules',"
 					   " concat_ws(': ', 'not in force on member %s', %s),"
-					   " 'Fix the cause on that member, and run \"SELECT pg_reload_conf()\" there.'",
+					   " 'Fix the cause on that member, and run \"pg_ctl reload\" there.'",
 					   sql, members[i].id, cause != NULL ? cause : "NULL");
 	}
 	return sql;

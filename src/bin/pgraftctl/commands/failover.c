@@ -13,6 +13,7 @@
 #include "pgraftctl.h"
 
 #include "cli/parser.h"
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/members.h"
 #include "commands/commands.h"
@@ -59,7 +60,8 @@ run(CtlOptions *options)
 						  ctl_command(options, psprintf("switchover %s", target)), target);
 		return CTL_USAGE;
 	}
-	if (target == NULL && !ctl_confirm(options, "The old primary may still be alive.  Choose a new one?"))
+	if (target == NULL &&
+		!ctl_confirm_change(options, NULL, NULL, "The old primary of {cluster}, {primary}, may still be alive.  Choose a new one?"))
 		return CTL_FAILED;
 	connection = ctl_connect(options);
 	if (connection == NULL)

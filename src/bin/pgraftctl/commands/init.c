@@ -105,8 +105,8 @@ const CtlCommand ctl_cmd_init = {
 static int
 run(CtlOptions *options)
 {
-	if (options->data_directory == NULL)
-		return ctl_wrong_usage("no data directory given");
+	if (!ctl_require_directory(options))
+		return CTL_USAGE;
 	if (database.checksums && database.no_checksums)
 		return ctl_wrong_usage("options --data-checksums and --no-data-checksums cannot be used together");
 	if (ctl_has_data(options->data_directory) &&

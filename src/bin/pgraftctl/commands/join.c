@@ -56,8 +56,12 @@ run(CtlOptions *options)
 {
 	if (!ctl_locate_server(options, true) || !ctl_check_not_root())
 		return CTL_USAGE;
-	if (options->from == NULL || options->node_id == 0)
+	if (options->from == NULL && options->node_id == 0)
 		return ctl_wrong_usage("options --from and --node-id are required");
+	if (options->from == NULL)
+		return ctl_wrong_usage("option --from is required: name the host of any running member");
+	if (options->node_id == 0)
+		return ctl_wrong_usage("option --node-id is required: choose a number that \"pgraftctl members\" does not list");
 
 	/* a supervisor that waits for a primary would fill the directory, too */
 	if (!ctl_has_data(options->data_directory) &&

@@ -58,6 +58,7 @@ const CtlCommand ctl_cmd_lock = {
 	.name = "lock",
 	.group = CTL_GROUP_OTHER,
 	.arguments = "KEY -- COMMAND [ARG...]",
+	.takes_keys = true,
 	.summary = "run a command while holding a lock",
 	.details = "Waits for the lock `KEY`, runs `COMMAND`, and releases the lock.  `PGRAFT_FENCE` in the "
 	"command's environment is the fencing number.  Signals are passed on to the command.  Processes that it "

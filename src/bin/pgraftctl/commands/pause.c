@@ -20,8 +20,10 @@ static int	run(PGconn *connection, const CtlOptions *options);
 const CtlCommand ctl_cmd_pause = {
 	.name = "pause",
 	.group = CTL_GROUP_PRIMARY,
+	.arguments = "[CLUSTER]",
 	.summary = "stop automatic failovers for maintenance",
-	.details = "Stops automatic failovers and scheduled switchovers until `pgraftctl resume`.",
+	.details = "Stops automatic failovers and scheduled switchovers until `pgraftctl resume`.\n"
+	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "pause -h db1",
 	.options = {CTL_OPTS_CONNECTION},
 	.run_connected = run

@@ -12,6 +12,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cluster/confirmation.h"
 #include "commands/commands.h"
 #include "operations/restart.h"
 
@@ -20,11 +21,12 @@ static int	run(CtlOptions *options);
 const CtlCommand ctl_cmd_reinit = {
 	.name = "reinit",
 	.group = CTL_GROUP_REMOTE,
-	.arguments = "ID",
+	.arguments = "[CLUSTER] ID",
 	.summary = "replace the data of a standby by a new copy",
 	.details = "Replaces the data of a standby by a new copy of the primary's data, from any machine, "
 	"and waits until the standby streams.  Use this if a standby is broken.\n"
-	"`ID` is the number or the name of a member.",
+	"`ID` is the number or the name of a member.  "
+	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "reinit -h db1 node3 --timeout 30min",
 	.see = "[re-clone a standby](../operate/maintenance.md#re-clone-a-standby)",
 	.options = {CTL_OPTS_CONNECTION, &ctl_opt_timeout, &ctl_opt_yes},
@@ -37,7 +39,8 @@ run(CtlOptions *options)
 	char	   *id;
 	int			code;
 
-	if (!ctl_confirm(options, "This replaces all data of that server by a copy of the primary's.  Continue?"))
+	if (!ctl_confirm_change(options, NULL, options->arguments[0],
+							"This replaces all data of {member} of {cluster} with a copy of the primary's.  Continue?"))
 		return CTL_FAILED;
 	code = ctl_request(options, CTL_REQUEST_REINIT, options->arguments[0], &id);
 	if (code == CTL_OK)

@@ -12,6 +12,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/members.h"
 #include "commands/commands.h"
@@ -41,7 +42,7 @@ run(CtlOptions *options)
 	const char *id;
 	int			code;
 
-	if (!ctl_confirm(options, "Remove this member from the cluster?") ||
+	if (!ctl_confirm_change(options, NULL, options->arguments[0], "Remove {member} from {cluster}?") ||
 		(connection = ctl_connect(options)) == NULL)
 		return CTL_FAILED;
 	id = ctl_find_member(connection, options->arguments[0]);

@@ -13,6 +13,7 @@
 #include "pgraftctl.h"
 
 #include "cli/parser.h"
+#include "cluster/confirmation.h"
 #include "commands/commands.h"
 #include "operations/restart.h"
 
@@ -42,13 +43,14 @@ static const CtlOption pending_option = {
 const CtlCommand ctl_cmd_restart = {
 	.name = "restart",
 	.group = CTL_GROUP_REMOTE,
-	.arguments = "[ID]",
+	.arguments = "[CLUSTER] [ID]",
 	.summary = "restart the server of a member, or all with `--rolling`",
 	.details = "Restarts the PostgreSQL server of a member from any machine, and waits until it works "
 	"again.  With `--rolling` and without `ID`, it restarts all members: each standby after "
 	"the other one is back, and the primary after a switchover.  The timeout applies to each "
 	"member.\n"
-	"`ID` is the number or the name of a member.",
+	"`ID` is the number or the name of a member.  "
+	"Before it, `CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "restart -h db1 --rolling --pending",
 	.see = "[restart members](../operate/maintenance.md#restart-members)",
 	.options = {
@@ -68,9 +70,10 @@ run(CtlOptions *options)
 	if (rolling && (options->force || options->n_arguments > 0))
 		return ctl_wrong_usage("option --rolling cannot be used together with --force or a member");
 	if (!rolling && options->n_arguments == 0)
-		return ctl_wrong_usage("wrong number of arguments: \"pgraftctl restart ID\"");
-	if (!ctl_confirm(options, rolling ? "This restarts all members, one after the other, and switches over.  Continue?" :
-					 "This ends all sessions on that server.  Continue?"))
+		return ctl_wrong_usage("wrong number of arguments: \"pgraftctl restart ID\", or --rolling for all members");
+	if (!ctl_confirm_change(options, NULL, options->arguments[0],
+							rolling ? "This restarts all members of {cluster}, one after the other, and switches over.  Continue?" :
+							"This ends all sessions on {member} of {cluster}, and restarts it.  Continue?"))
 		return CTL_FAILED;
 	if (rolling)
 		return ctl_restart_all(options, pending);

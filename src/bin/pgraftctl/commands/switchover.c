@@ -17,6 +17,7 @@
 #include <time.h>
 
 #include "cli/parser.h"
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/members.h"
@@ -27,6 +28,7 @@
 static int	run(CtlOptions *options);
 static bool choose_date_order(PGconn *connection);
 static int	schedule(PGconn *connection, const char *target);
+static int	refuse_time(PGconn *connection, const PGresult *error);
 
 static const char *at = NULL;
 static bool cancel = false;
@@ -69,7 +71,10 @@ run(CtlOptions *options)
 	if (at != NULL && pgraft_has_posix_offset(at))
 		return ctl_wrong_usage("the sign of the offset in \"%s\" is ambiguous: write it like \"+02\", or name a zone",
 							   at);
-	if (!cancel && at == NULL && !ctl_confirm(options, "This ends all sessions on the primary.  Continue?"))
+	if (!cancel && at == NULL &&
+		!ctl_confirm_change(options, NULL, target, target != NULL ?
+							"This ends all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :
+							"This ends all sessions on the primary of {cluster}, {primary}, and promotes a standby.  Continue?"))
 		return CTL_FAILED;
 	connection = ctl_connect(options);
 	if (connection == NULL)
@@ -81,7 +86,7 @@ run(CtlOptions *options)
 	else if (at != NULL)
 		code = choose_date_order(connection) ? schedule(connection, target) : CTL_USAGE;
 	else
-		code = ctl_switch_over(connection, options, target);
+		code = ctl_switch_over(connection, options, target, false);
 	PQfinish(connection);
 	return code;
 }
@@ -120,15 +125,15 @@ static int
 schedule(PGconn *connection, const char *target)
 {
 	int			code;
-	PGresult   *moment = ctl_query(connection, "SELECT t, current_setting('TimeZone'), extract(epoch FROM t)"
-								   " FROM (SELECT $1::timestamptz) AS moment (t)", 1, &at, &code);
+	PGresult   *moment = ctl_statement(connection, "SELECT t, current_setting('TimeZone'), extract(epoch FROM t)"
+									   " FROM (SELECT $1::timestamptz) AS moment (t)", 1, &at);
 	const char *parameters[2] = {target, NULL};
 	char		local[64];
 	time_t		seconds;
 	struct tm	fields;
 
-	if (moment == NULL)
-		return code;
+	if (PQresultStatus(moment) != PGRES_TUPLES_OK)
+		return refuse_time(connection, moment);
 	parameters[1] = PQgetvalue(moment, 0, 0);
 	seconds = (time_t) strtoll(PQgetvalue(moment, 0, 2), NULL, 10);
 	tzset();
@@ -138,5 +143,19 @@ schedule(PGconn *connection, const char *target)
 							psprintf("Scheduled for %s (time zone %s).  On this machine that is %s.",
 									 parameters[1], PQgetvalue(moment, 0, 1), local));
 	PQclear(moment);
+	return code;
+}
+
+/* Reports why the server could not read the time, with an example that it accepts.  Returns the exit code. */
+static int
+refuse_time(PGconn *connection, const PGresult *error)
+{
+	int			code;
+	const char *example;
+
+	ctl_report(connection, error, &code);
+	if (ctl_has_state(error, "22") &&
+		(example = ctl_query_text(connection, "SELECT date_trunc('minute', now() + interval '1 hour')", 0, NULL, &(int) {0})) != NULL)
+		pg_log_error_hint("Give a date and a time.  For example, --at '%s' is in one hour.", example);
 	return code;
 }

@@ -34,6 +34,7 @@
 #include "pgraft/claim.h"
 
 #include "cli/options.h"
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
@@ -149,7 +150,7 @@ adopt(CtlOptions *options, const char *name, CtlRecord *record)
 		return CTL_FAILED;
 	if (options->check || !changes.possible)
 		return changes.possible ? CTL_OK : CTL_FAILED;
-	if (!ctl_confirm(options, "Change the settings and restart the server now?"))
+	if (!ctl_confirm_local(options, "Change the settings of {server}, and restart the server now?"))
 		return CTL_FAILED;
 	prepared = prepare(options, name, record, &changes);
 	PQfinish(changes.connection);

@@ -21,6 +21,7 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <openssl/bn.h>
@@ -80,6 +81,7 @@ ctl_make_certificates(const char *path, char *const *members, int n_members)
 	const char *directory = ctl_absolute_path(path);
 	Pair	   *pairs = pg_malloc0(sizeof(Pair) * (n_members + 1));
 	Chain	   *trusted;
+	int			n_kept = 0;
 
 	name_pair(&pairs[0], directory, "ca");
 	for (int i = 1; i <= n_members; i++)
@@ -94,6 +96,15 @@ ctl_make_certificates(const char *path, char *const *members, int n_members)
 			return CTL_FAILED;
 	if (!write_all(directory, pairs, n_members + 1))
 		return CTL_FAILED;
+	for (int i = 1; i <= n_members; i++)
+		n_kept += pairs[i].is_new ? 0 : 1;
+	if (n_kept > 0)
+		pg_log_info_hint("To renew a certificate, move its .crt and .key files away, and run the command again.");
+	if (n_kept == n_members)
+	{
+		printf("No certificate was created or renewed: \"%s\" has one for each of these members.\n", directory);
+		return CTL_OK;
+	}
 	printf("Certificates are in \"%s\".  Each member needs ca.crt and its own .crt and .key file;\n"
 		   "do not copy ca.key to the servers.\n", directory);
 	return CTL_OK;
@@ -240,6 +251,7 @@ check_existing(Pair *member, const Pair *ca, Chain *trusted)
 {
 	Chain	   *chain;
 	const char *fault;
+	struct tm	end = {0};
 
 	if (ca->is_new || !exists(member->path) || !exists(member->key_path))
 		return ctl_fail("file \"%s\" exists, but \"%s\" is missing", exists(member->path) ? member->path : member->key_path,
@@ -248,7 +260,9 @@ check_existing(Pair *member, const Pair *ca, Chain *trusted)
 		return false;
 	if ((fault = verify(member->certificate, chain, trusted)) != NULL)
 		return ctl_fail("certificate \"%s\" is not valid with \"%s\": %s", member->path, ca->path, fault);
-	pg_log_info("keeping the existing file \"%s\"", member->key_path);
+	(void) ASN1_TIME_to_tm(X509_get0_notAfter(member->certificate), &end);
+	pg_log_info("keeping the existing certificate \"%s\", which expires on %04d-%02d-%02d, and its key", member->path,
+				end.tm_year + 1900, end.tm_mon + 1, end.tm_mday);
 	warn_of_addresses(member);
 	return true;
 }

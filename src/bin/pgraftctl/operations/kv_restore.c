@@ -36,6 +36,7 @@
 #include "pgraft/kv_size.h"
 #include "pgraft/version.h"
 
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/query.h"
@@ -142,7 +143,7 @@ ctl_kv_restore(const CtlOptions *options, const char *path)
 	if (!ctl_open_dump(path, &restore.file))
 		return CTL_FAILED;
 	if (ctl_scan_dump(&restore.file, measure_entry, &restore) &&
-		ctl_confirm(options, "This overwrites the keys that are in the dump.  Continue?") &&
+		ctl_confirm_change(options, NULL, NULL, "This overwrites the keys of {cluster} that are in the dump.  Continue?") &&
 		(restore.connection = ctl_connect(options)) != NULL && check_store(&restore) &&
 		check_locks(&restore))
 		code = write_all(&restore);

@@ -25,6 +25,7 @@
 #include "pgraftctl.h"
 
 #include "cli/options.h"
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
@@ -137,7 +138,7 @@ static bool
 leave_as_last(const CtlOptions *options, const char *members)
 {
 	if (members == NULL)
-		return ctl_confirm(options, "Restart this server as an ordinary PostgreSQL, without a cluster?");
+		return ctl_confirm_local(options, "Restart {server} as an ordinary PostgreSQL, without a cluster?");
 	pg_log_error("the server in \"%s\" is the primary of a cluster that has other members: %s",
 				 options->data_directory, members);
 	pg_log_error_hint("Make another server the primary with \"%s\", and retry the command.  To end the cluster, let the other members leave first.",
@@ -154,7 +155,7 @@ leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *o
 	int			code;
 
 	if (!keep_supervisor_away(options->data_directory) ||
-		!ctl_confirm(options, psprintf("Remove member %s from the cluster, and stop its server?", id)))
+		!ctl_confirm_local(options, "Remove {server} from its cluster, and stop its server?"))
 		return false;
 	if (own->removed)
 		return true;

@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "cli/options.h"
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
@@ -183,7 +184,7 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 	pg_log_warning("this member will continue alone, as a new cluster with its own data");
 	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
 						  lost != NULL ? lost : "all others");
-	if (!ctl_confirm(options, "Are the other members permanently lost?"))
+	if (!ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost?"))
 		return CTL_FAILED;
 	code = make_cluster(connection, options);
 	return code == CTL_OK ? become_primary(connection, options) : code;
@@ -253,6 +254,7 @@ become_primary(PGconn *connection, const CtlOptions *options)
 		ctl_pause(200);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
 	pg_log_error("the new cluster was created, but this server did not become its primary in time: %s", reason);
-	pg_log_error_hint("See pgraft_health, and retry the command.");
+	pg_log_error_hint("See \"%s\", and retry the command.",
+					  options->data_directory != NULL ? ctl_own_command(options->data_directory, "status") : ctl_command(options, "status"));
 	return CTL_FAILED;
 }

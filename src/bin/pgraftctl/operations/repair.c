@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "cli/options.h"
+#include "cluster/confirmation.h"
 #include "cluster/local_member.h"
 #include "cluster/member_state.h"
 #include "cluster/primary.h"
@@ -107,9 +108,9 @@ ctl_rejoin(const CtlOptions *options, bool running)
 
 	if (running && !decide_to_copy(options, &code))
 		return code;
-	if (!ctl_confirm(options, ctl_will_keep_given_up(options) ?
-					 "This server will get the data of the primary, and keep a copy of its own.  Continue?" :
-					 "Data that only this server has will be lost.  Continue?"))
+	if (!ctl_confirm_local(options, ctl_will_keep_given_up(options) ?
+						   "This replaces the data of {server} with the primary's, and keeps a copy of the old data.  Continue?" :
+						   "This repairs {server}.  Data that only this server has will be lost.  Continue?"))
 		return CTL_FAILED;
 
 	/* a server that runs goes on until there is somebody to copy */

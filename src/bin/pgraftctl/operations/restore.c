@@ -28,6 +28,7 @@
 #include "pgraft/restored.h"
 
 #include "cli/options.h"
+#include "cluster/confirmation.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "datadir/identity.h"
@@ -78,7 +79,7 @@ ctl_restore(CtlOptions *options)
 	}
 	if (timeline == 0)
 		print_target(directory);
-	if (!ctl_confirm(options, "All members will continue with this data, and lose what is newer.  Continue?") ||
+	if (!ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") ||
 		!ctl_wish_restored(directory, true, timeline))
 		return CTL_FAILED;
 	if (recover_to_target(options))
@@ -174,7 +175,8 @@ wait_for_role(const CtlOptions *options)
 		ctl_pause(200);
 	}
 	pg_log_error("the data is restored, but this server did not become the primary in time");
-	pg_log_error_hint("See pgraft_health on this server.  The request stays in force, so the server keeps trying.");
+	pg_log_error_hint("See \"pgraftctl status -D %s\".  The request stays in force, so the server keeps trying.",
+					  ctl_shell_word(options->data_directory));
 	return CTL_FAILED;
 }
 

@@ -32,9 +32,11 @@
 #include "cli/parser.h"
 #include "cli/streams.h"
 #include "cluster/comparison.h"
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/query.h"
+#include "cluster/setting_names.h"
 #include "conf/syntax.h"
 #include "conf/typed_settings.h"
 #include "operations/login_trial.h"
@@ -55,8 +57,9 @@ static char *array_of(char *const *texts, int n);
 static int	change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 				   const char *text);
 static int	check_values(PGconn *connection, const CtlSettings *changes, const char *text);
+static const char *find_refused(PGconn *connection, const CtlSettings *changes, const PGresult *error);
 static bool cause_error(PGconn *connection, const CtlSettings *changes, const PGresult *error);
-static bool confirm_risks(const CtlOptions *options, const CtlSettings *changes);
+static bool confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *changes);
 static int	read_common(PGconn *connection, CtlSettings *present);
 static int	apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 				  CtlMember *members, int n);
@@ -113,6 +116,7 @@ ctl_config_show(PGconn *connection, const CtlOptions *options)
 	char	   *names;
 	int			found = 0;
 	int			code = CTL_FAILED;
+	bool		all_exist = true;
 	int			n = ctl_connect_members(connection, &members);
 
 	names = array_of(options->arguments, options->n_arguments);
@@ -121,18 +125,21 @@ ctl_config_show(PGconn *connection, const CtlOptions *options)
 		answers = ctl_ask_everybody(connection, members, n, facts_query);
 	if (answers != NULL)
 		code = ctl_print_found(connection, psprintf(show_query, answers, names, names), options->format,
+							   options->n_arguments > 0 ? "There is no such setting." :
 							   "No setting is set for all members, and none differs.", &found);
 	if (code == CTL_OK && options->format == CTL_PRETTY &&
 		(names = ctl_query_text(connection, "SELECT string_agg(node_id::text, ', ' ORDER BY node_id)"
 								" FROM pg_stat_pgraft_members WHERE role = 'witness'", 0, NULL, &code)) != NULL)
 		printf("Witnesses keep their own settings, and are not shown: %s\n", names);
-	if (code == CTL_OK && found < options->n_arguments)
-	{
-		pg_log_error("some of these settings do not exist");
-		code = CTL_FAILED;
-	}
+	fflush(stdout);
+	for (int i = 0; code == CTL_OK && found < options->n_arguments && i < options->n_arguments; i++)
+		if (!ctl_has_setting(connection, options->arguments[i]))
+		{
+			ctl_report_unknown_setting(connection, options->arguments[i]);
+			all_exist = false;
+		}
 	ctl_close_members(members, n);
-	return code;
+	return all_exist ? code : CTL_FAILED;
 }
 
 /* ----------------------------------------------------------------
@@ -168,7 +175,8 @@ ctl_config_set(const CtlOptions *options, bool reset)
 		}
 	}
 	if (options->restart &&
-		!ctl_confirm(options, "This restarts the members that need it, one after the other, and can switch over.  Continue?"))
+		!ctl_confirm_change(options, NULL, NULL,
+							"This restarts the members of {cluster} that need it, one after the other, and can switch over.  Continue?"))
 		return CTL_FAILED;
 	connection = ctl_connect(options);
 	if (connection == NULL)
@@ -222,7 +230,7 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 	code = check_values(connection, changes, text);
 	if (code != CTL_OK)
 		return code;
-	if (!confirm_risks(options, changes))
+	if (!confirm_risks(connection, options, changes))
 		return CTL_FAILED;
 	n = ctl_connect_members(connection, &members);
 	if (n < 0)
@@ -242,28 +250,40 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 	return code;
 }
 
-/*
- * The server names no line, so this looks for the value that causes the same error alone.  Returns
- * the exit code.
- */
+/* Lets the server check the changes, and reports its error.  Returns the exit code. */
 static int
 check_values(PGconn *connection, const CtlSettings *changes, const char *text)
 {
-	static const CtlSettings none = {0};
 	PGresult   *result = ctl_statement(connection, check_query, 2, arrays_of(changes));
-	int			code = CTL_OK;
-	int			line = 0;
+	bool		is_refused = PQresultStatus(result) != PGRES_TUPLES_OK;
+	bool		is_undefined = ctl_has_state(result, "42704");
+	const char *name = is_refused && (text != NULL || is_undefined) ?
+		find_refused(connection, changes, result) : NULL;
+	int			line = name != NULL && text != NULL ? ctl_line_of_setting(text, name) : 0;
+	int			code = is_refused ? CTL_FAILED : CTL_OK;
 
-	if (PQresultStatus(result) != PGRES_TUPLES_OK)
+	if (is_undefined && name != NULL && !ctl_has_setting(connection, name))
+		ctl_report_unknown_setting(connection, name);
+	else if (is_refused)
 		ctl_report(connection, result, &code);
-	if (code == CTL_FAILED && text != NULL && !cause_error(connection, &none, result))
-		for (int i = 0; i < changes->n && line == 0; i++)
-			if (cause_error(connection, &(CtlSettings) {1, &changes->names[i], &changes->values[i]}, result))
-				line = ctl_line_of_setting(text, changes->names[i]);
 	if (line > 0)
 		pg_log_error_hint("See line %d.", line);
 	PQclear(result);
 	return code;
+}
+
+/* Returns the name of the setting that causes the same error alone, or NULL. */
+static const char *
+find_refused(PGconn *connection, const CtlSettings *changes, const PGresult *error)
+{
+	static const CtlSettings none = {0};
+
+	if (PQresultErrorField(error, PG_DIAG_SQLSTATE) == NULL || cause_error(connection, &none, error))
+		return NULL;
+	for (int i = 0; i < changes->n; i++)
+		if (cause_error(connection, &(CtlSettings) {1, &changes->names[i], &changes->values[i]}, error))
+			return changes->names[i];
+	return NULL;
 }
 
 /* Returns whether these changes get that error.  One about the encoding also shows the bytes that follow. */
@@ -280,10 +300,10 @@ cause_error(PGconn *connection, const CtlSettings *changes, const PGresult *erro
 
 /* The server has accepted the values, so their beginnings tell them apart. */
 static bool
-confirm_risks(const CtlOptions *options, const CtlSettings *changes)
+confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *changes)
 {
-	static const char loses[] = "Acknowledged commits can be lost with this change.  Continue?";
-	static const char locks[] = "This change locks clients out.  Continue?";
+	static const char loses[] = "Acknowledged commits can be lost with this change.  Apply it to {cluster}?";
+	static const char locks[] = "This change locks clients out.  Apply it to {cluster}?";
 	static const char *const off[] = {"0", "f", "n", "of", "local", NULL};
 	static const char *const on[] = {"1", "t", "y", "on", "serializable", NULL};
 	static const struct
@@ -316,7 +336,7 @@ confirm_risks(const CtlOptions *options, const CtlSettings *changes)
 			question = risks[risk].question;
 		}
 	}
-	return question == NULL || ctl_confirm(options, question);
+	return question == NULL || ctl_confirm_change(options, connection, NULL, question);
 }
 
 /* Adds the settings that all members have now.  Returns the exit code. */
@@ -500,7 +520,7 @@ report_later_lines(const CtlMember *member, const CtlSettings *changes)
 		pg_log_warning("member %s keeps the value of %s from line %s of \"%s\"", member->id,
 					   PQgetvalue(own, i, 0), PQgetvalue(own, i, 1), PQgetvalue(own, i, 2));
 	if (i > 0)
-		pg_log_warning_hint("Remove the line, and run \"SELECT pg_reload_conf()\" on that member.");
+		pg_log_warning_hint("Remove the line, and run \"pg_ctl reload\" on that member.");
 	PQclear(own);
 	return i > 0;
 }
@@ -530,7 +550,7 @@ report_witnesses(PGconn *connection, const CtlSettings *changes)
 		else
 			printf("    # no line for %s\n", changes->names[i]);
 	}
-	printf("Then run \"SELECT pg_reload_conf()\" there, or restart it if the setting needs that.\n");
+	printf("Then run \"pg_ctl reload\" there, or restart it if the setting needs that.\n");
 	return true;
 }
 
@@ -603,7 +623,7 @@ ctl_config_edit(PGconn *connection, const CtlOptions *options)
 		code = CTL_FAILED;
 	else if (!find_differences(&present, &wanted, &changes))
 		printf("Nothing was changed.\n");
-	else if (!ctl_confirm(options, "Apply these changes?"))
+	else if (!ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?"))
 		code = CTL_FAILED;
 	else
 		code = change(connection, options, &changes, text);

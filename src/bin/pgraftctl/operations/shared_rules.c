@@ -25,6 +25,7 @@
 #include "pgraft/hba_text.h"
 
 #include "cli/options.h"
+#include "cluster/confirmation.h"
 #include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "cluster/schema.h"
@@ -125,7 +126,7 @@ ctl_replace_rules(PGconn *connection, const CtlOptions *options, const CtlRules 
 	if (code == CTL_OK && options->check)
 		printf("Dry run: the members that answer accept the change.  Nothing was changed.\n");
 	else if (code == CTL_OK)
-		code = ask && !ctl_confirm(options, "Apply these changes?") ? CTL_FAILED :
+		code = ask && !ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?") ? CTL_FAILED :
 			store(connection, options, parameters, members, n);
 	ctl_close_members(members, n);
 	return code;

@@ -22,6 +22,7 @@
 #include "cli/options.h"
 #include "cli/output.h"
 #include "cluster/connection.h"
+#include "cluster/members.h"
 #include "cluster/query.h"
 #include "operations/status.h"
 
@@ -60,7 +61,6 @@ typedef struct View
 	bool		fixed_columns;	/* also while the cluster is not found */
 } View;
 
-static PGconn *connect_to_named(const CtlOptions *options);
 static int	show(PGconn *connection, const CtlOptions *options, const View *view);
 static int	read_state(PGconn *connection, const CtlOptions *options, const View *view,
 					   PGresult **parts);
@@ -218,7 +218,7 @@ ctl_show_members(CtlOptions *options)
 int
 ctl_show_rows(const CtlOptions *options, const char *sql)
 {
-	PGconn	   *connection = connect_to_named(options);
+	PGconn	   *connection = ctl_connect_to_cluster(options);
 	int			code = connection != NULL ? ctl_print_query(connection, sql, options->format) : CTL_FAILED;
 
 	PQfinish(connection);
@@ -231,7 +231,7 @@ ctl_show_status(const CtlOptions *options, CtlTable table)
 	PGconn	   *connection;
 	int			code;
 
-	connection = connect_to_named(options);
+	connection = ctl_connect_to_cluster(options);
 	if (connection == NULL)
 		return CTL_FAILED;
 	for (;;)
@@ -247,29 +247,6 @@ ctl_show_status(const CtlOptions *options, CtlTable table)
 	}
 	PQfinish(connection);
 	return code;
-}
-
-/* Scripts that were written for patronictl name the cluster in the first argument. */
-static PGconn *
-connect_to_named(const CtlOptions *options)
-{
-	PGconn	   *connection = ctl_connect(options);
-	PGresult   *name;
-	int			code;
-
-	if (connection == NULL || options->n_arguments == 0)
-		return connection;
-	name = ctl_read(connection, "SELECT current_setting('pgraft.cluster_id')", 0, NULL, &code);
-	if (name != NULL && strcmp(PQgetvalue(name, 0, 0), options->arguments[0]) != 0)
-	{
-		pg_log_error("the server belongs to cluster \"%s\", not to \"%s\"", PQgetvalue(name, 0, 0), options->arguments[0]);
-		code = CTL_FAILED;
-	}
-	PQclear(name);
-	if (code == CTL_OK)
-		return connection;
-	PQfinish(connection);
-	return NULL;
 }
 
 static int

@@ -17,6 +17,7 @@
 #include "pgraftctl.h"
 
 #include "cli/options.h"
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/members.h"
@@ -38,6 +39,7 @@ typedef struct Change
 	bool		another;		/* the old primary again means that it failed */
 	PGresult   *before;			/* epoch, primary, host and port: a row for
 								 * each member */
+	bool		is_step;		/* of a command that continues afterwards */
 } Change;
 
 static int	change_primary(PGconn *connection, Change *change);
@@ -76,9 +78,9 @@ static const char *const position_query =
 " ELSE pg_current_wal_flush_lsn() END";
 
 int
-ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target)
+ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target, bool is_step)
 {
-	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL};
+	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL, is_step};
 
 	return change_primary(connection, &change);
 }
@@ -86,7 +88,7 @@ ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *targe
 int
 ctl_fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 {
-	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL};
+	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL, false};
 
 	if (target != NULL && ctl_has_lost_majority(connection, target))
 		return ctl_recover(connection, options);
@@ -158,7 +160,7 @@ judge(const Change *change, const char *primary)
 
 	if (change->target != NULL ? atol(change->target) == atol(primary) : !same || !change->another)
 	{
-		printf("Done: member %s is the primary.\n", primary);
+		printf(change->is_step ? "Member %s is the primary now.\n" : "Done: member %s is the primary.\n", primary);
 		return CTL_OK;
 	}
 	if (change->target != NULL)
@@ -194,7 +196,8 @@ confirm_loss(PGconn *connection, const CtlOptions *options, const char *target)
 		return false;
 	pg_log_warning("%s", warning);
 	pg_free(warning);
-	return ctl_confirm(options, "Data that this member lacks is permanently lost, except in the copies that other members keep.  Continue?");
+	return ctl_confirm_change(options, connection, target,
+							  "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?");
 }
 
 /*

@@ -12,8 +12,12 @@
 
 #include "cli/options.h"
 
-/* Switches over to the member with this number, or with NULL to the best one.  Returns the exit code. */
-extern int	ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target);
+/*
+ * Switches over to the member with this number, or with NULL to the best one.  Returns the exit code.
+ * With is_step, the command continues afterwards, so the output does not say "Done".
+ */
+extern int	ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target,
+							bool is_step);
 
 /*
  * Fails over to the member with the newest data.  With a target, it promotes that member after a

@@ -36,6 +36,7 @@
 
 #include "cli/options.h"
 #include "cli/parser.h"
+#include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
@@ -193,7 +194,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 
 	if (possible)
 		printf("\nNothing stands in the way.\n");
-	if (possible && !options->check && ctl_confirm(options, "Stop the server and upgrade it now?"))
+	if (possible && !options->check && ctl_confirm_local(options, "Stop the primary, {server}, and upgrade it now?"))
 		begun = pause_cluster(upgrade, connection);
 	PQfinish(connection);
 	if (begun && convert(upgrade, options->timeout_seconds))
@@ -274,7 +275,8 @@ upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 			   is_witness ? "witness" : "standby", upgrade->major,
 			   is_witness ? "an empty database" : "a new copy of the primary", upgrade->new_directory);
 	if (possible && !options->check &&
-		ctl_confirm(options, is_witness ? "Restart this witness now?" : "Stop this standby and copy the primary now?") &&
+		ctl_confirm_local(options, is_witness ? "Restart the witness, {server}, now?" :
+						  "Stop the standby, {server}, and copy the primary now?") &&
 		ctl_note_upgrade(upgrade, CTL_UPGRADE_BEGUN) && leave_old_data(upgrade))
 		return finish(options, upgrade);
 	return give_up(options, upgrade, possible);

@@ -22,6 +22,7 @@
 
 #include "cli/options.h"
 #include "cli/parser.h"
+#include "cli/values.h"
 #include "datadir/paths.h"
 #include "server/locate.h"
 #include "util/spawn.h"
@@ -39,11 +40,8 @@ ctl_locate_server(CtlOptions *options, bool may_be_new)
 {
 	char	   *major;
 
-	if (options->data_directory == NULL && options->packaged == NULL)
-	{
-		(void) ctl_wrong_usage("no data directory given");
+	if (options->packaged == NULL && !ctl_require_directory(options))
 		return false;
-	}
 	if (options->packaged != NULL && !is_cluster_name(options->packaged))
 	{
 		pg_log_error("invalid value for --cluster: \"%s\"", options->packaged);
@@ -61,6 +59,19 @@ ctl_locate_server(CtlOptions *options, bool may_be_new)
 		return false;
 	}
 	return options->packaged == NULL || take_cluster(options, may_be_new);
+}
+
+bool
+ctl_require_directory(CtlOptions *options)
+{
+	const char *variable = getenv("PGDATA");
+
+	if (options->data_directory == NULL && variable != NULL && variable[0] != '\0')
+		options->data_directory = ctl_read_path("PGDATA", variable);
+	if (options->data_directory != NULL)
+		return true;
+	(void) ctl_wrong_usage("no data directory given: use -D DIR, or set PGDATA");
+	return false;
 }
 
 bool
