@@ -39,8 +39,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"\"strict\".  Only over HTTP.",
 		.detail = "has acknowledged commits that a failover can lose, because \"synchronous_commit\" is off "
 		"or local for a role or a database",
-		.hint = "\"SELECT detail, hint FROM pgraft_health WHERE code = 'local_default'\" names the roles and "
-		"databases.",
+		.hint = "\"pgraftctl status\" names the roles and databases.",
 	},
 	{.code = "no_fsync", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
@@ -66,14 +65,14 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member cannot apply the shared rules of \"pg_hba.conf\".",
 		.detail = "cannot apply the shared rules of \"pg_hba.conf\", so other rules are in force there",
-		.hint = "\"SELECT * FROM pgraft_hba_status()\" on member $M shows the cause.  "
+		.hint = "\"pgraftctl check\" and the server log of member $M show the cause.  "
 		"Fix it, and run \"SELECT pg_reload_conf()\" there.",
 	},
 	{.code = "config", .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "Another member has an error that blocks reloads.",
 		.detail = "has an error in its configuration files, so PostgreSQL ignores each reload there",
-		.hint = "\"SELECT * FROM pg_file_settings WHERE error IS NOT NULL\" on member $M shows the line.  "
+		.hint = "\"pgraftctl status\" on member $M shows the line.  "
 		"Correct it, and run \"SELECT pg_reload_conf()\" there.",
 	},
 	{.code = "wal_senders", .check = "WAL senders", .severity = PGRAFT_WARNING,
@@ -325,8 +324,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "Another member has configuration lines without effect.",
 		.detail = "has lines ($1) in its configuration files that have no effect",
-		.hint = "\"SELECT * FROM pgraft_overruled_settings()\" on that member shows the lines, and what to "
-		"do.",
+		.hint = "\"pgraftctl status\" on that member shows the lines, and what to do.",
 	},
 	{.code = "sorts", .check = "sort order", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,

@@ -89,13 +89,13 @@ static const PgraftHealthRule rules[] = {
 	{.code = "no_primary", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "No primary was chosen yet, or the chosen one is not promoted yet.",
 		.detail = "Epoch $1 is in phase \"$2\".",
-		.advice = "Wait for the promotion.  If this lasts, \"SELECT action FROM pg_stat_pgraft_ha\" on each "
+		.advice = "Wait for the promotion.  If this lasts, \"pgraftctl status\" on each "
 		"server says what it waits for.",
 	},
 	{.code = "reports_missing", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "A failover waits for members.",
 		.detail = "Epoch $1 has no primary yet and waits for the reports of $2.",
-		.hint = "Start the servers that do not answer.  On the other servers, pg_stat_pgraft_ha.action says "
+		.hint = "Start the servers that do not answer.  On the other servers, \"pgraftctl status\" says "
 		"what they wait for.",
 	},
 	{.code = "manual_failover", .check = "primary", .severity = PGRAFT_CRITICAL,
@@ -120,14 +120,13 @@ static const PgraftHealthRule rules[] = {
 	{.code = "primary_silent_paused", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "The primary does not answer, and the cluster is paused.",
 		.detail = "Member $M is the primary of epoch $1, and does not answer this server.",
-		.hint = "The cluster is paused.  Start the primary, or promote another member with \"SELECT "
-		"pgraft_failover()\".",
+		.hint = "The cluster is paused.  Start the primary, or promote another member with "
+		"\"pgraftctl failover\".",
 	},
 	{.code = "role_changes", .check = "own server", .severity = PGRAFT_WARNING,
 		.meaning = "This server is starting, or changing its role.",
 		.detail = "The role of this server is $1.",
-		.advice = "Wait.  If this lasts, \"SELECT action FROM pg_stat_pgraft_ha\" says what the server waits "
-		"for.",
+		.advice = "Wait.  The detail says what the server waits for.",
 	},
 	{.code = "server_failed", .check = "own server", .severity = PGRAFT_CRITICAL,
 		.meaning = "This server reports a failure.",
@@ -207,12 +206,12 @@ static const PgraftHealthRule rules[] = {
 	{.code = "member_needs_repair", .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "A standby must be rewound or cloned.",
 		.detail = "$N ($1)",
-		.hint = "On $N, pgraft_health names the command that repairs it.",
+		.hint = "On $N, \"pgraftctl status\" names the command that repairs it.",
 	},
 	{.code = "not_streaming", .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "A standby does not stream from the primary.",
 		.detail = "$N ($1)",
-		.hint = "If this lasts, see pgraft_health on $N.",
+		.hint = "If this lasts, run \"pgraftctl status\" on $N.",
 	},
 	{.code = "member_without_primary", .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "A standby has no working primary.",
@@ -276,7 +275,7 @@ static const PgraftHealthRule rules[] = {
 	{.code = "cluster_paused", .check = "maintenance", .severity = PGRAFT_WARNING,
 		.meaning = "Automatic failover is paused.",
 		.detail = "The cluster is paused: no automatic failover happens.",
-		.hint = "\"SELECT pgraft_resume()\" ends the pause.",
+		.hint = "\"pgraftctl resume\" ends the pause.",
 	},
 	{.code = "setting_differs", .check = "settings", .severity = PGRAFT_WARNING,
 		.meaning = "A limit such as \"max_connections\" differs from the primary's.",
@@ -293,7 +292,7 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "A line in this server's configuration files has no effect.",
 		.detail = "On this server, $1 in $2, has no effect.",
 		.hint = "$3",
-		.advice = "\"SELECT * FROM pgraft_overruled_settings()\" shows the lines, and what to do.",
+		.advice = "\"pgraftctl status\" shows the lines, and what to do.",
 	},
 	{.code = "config_error", .check = "configuration files", .severity = PGRAFT_WARNING,
 		.meaning = "A syntax error, a missing include file or an unrecognized name blocks reloads on this "
@@ -343,7 +342,7 @@ static const PgraftHealthRule rules[] = {
 	{.code = "slow_failover", .check = "failover time", .severity = PGRAFT_WARNING,
 		.meaning = "A candidate needs 5 s or more to replay its WAL.",
 		.detail = "$1",
-		.hint = "\"SELECT name, replay_lag_bytes FROM pg_stat_pgraft_ha_members\" on the primary shows the "
+		.hint = "\"pgraftctl list\" on the primary shows the "
 		"lag.  Look for paused replay, long queries and a slow disk on $N.",
 	},
 	{.code = "flapping", .check = "flapping", .severity = PGRAFT_WARNING,
