@@ -51,7 +51,7 @@ my @faults = (
 	[ 'restart', 'pg_ctl restart, fast or immediate', 2, sub { return restart(@_, rand() < 0.5 ? 'fast' : 'immediate'); } ],
 	[ 'smart', 'pg_ctl restart -m smart, while clients stay connected', 1, sub { return restart(@_, 'smart'); } ],
 	[ 'settings', 'max_connections and its like are raised and lowered, with a restart', 2, \&change_settings, 'alone' ],
-	[ 'archive', 'the archive fails or hangs for a while, for who writes and who reads, and another fault comes', 2, \&break_archive, 'alone' ],
+	[ 'archive', 'the archive fails, hangs, or stalls in the middle of a segment, and another fault comes', 2, \&break_archive, 'alone' ],
 	[ 'calm', 'nothing for a while', 1, sub { usleep(3_000_000); return ''; } ],
 	[ 'syncset', 'pgraft.synchronous_standbys changes, and another fault comes', 2, \&change_standbys, 'alone' ],
 );
@@ -578,7 +578,7 @@ sub change_settings
 sub break_archive
 {
 	my ($lab) = @_;
-	my $how = rand() < 0.5 ? 'fails' : 'hangs';
+	my $how = (qw(fails hangs stalls))[ rand(3) ];
 	my $file = "$lab->{directory}/archive.$how";
 
 	open(my $out, '>', $file) or die "could not write \"$file\": $!\n";

@@ -12,6 +12,8 @@ package PgraftLife;
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftArchive;
+
 use constant {
 	# VACUUM FULL and CREATE INDEX CONCURRENTLY wait for others; one that nobody waits
 	# for any more must not keep others waiting
@@ -23,39 +25,12 @@ use constant {
 	REPORTERS => 2,
 };
 
-# All members share it.  While one of two files is there it fails, or hangs.  It takes
-# a segment again only if that is the same.
-my $archive = <<'SHELL';
-#!/bin/sh
-# archive put PATH NAME, or archive get NAME PATH
-own=$(dirname "$0")
-while [ -e "$own/archive.hangs" ]; do sleep 0.2; done
-[ ! -e "$own/archive.fails" ] || exit 1
-if [ "$1" = get ]; then
-	exec cp "$own/archive/$2" "$3"
-elif [ -e "$own/archive/$3" ]; then
-	exec cmp "$2" "$own/archive/$3"
-fi
-cp "$2" "$own/archive/new.$$" && mv "$own/archive/new.$$" "$own/archive/$3"
-SHELL
-
 # For the first member, before others are its clones.
 sub configuration
 {
 	my ($lab) = @_;
-	my $program = "$lab->{directory}/archive.sh";
 
-	mkdir("$lab->{directory}/archive") or die "could not make the archive: $!\n";
-	open(my $out, '>', $program) or die "could not write \"$program\": $!\n";
-	print $out $archive;
-	close($out);
-	return <<"CONF";
-wal_level = logical
-allow_in_place_tablespaces = on
-archive_mode = on
-archive_command = 'sh "$program" put "%p" "%f"'
-restore_command = 'sh "$program" get "%f" "%p"'
-CONF
+	return "wal_level = logical\nallow_in_place_tablespaces = on\n" . PgraftArchive::configuration($lab);
 }
 
 # Name, what it is, its acts: each line a statement, an empty line ends an act.
@@ -136,7 +111,8 @@ SQL
 push @parts,
   [ 'sequences', 'clients draw numbers in transactions that write nothing, and none gets one twice' ],
   [ 'consumer', 'a logical replication client streams the changes, and sees no row that is lost' ],
-  [ 'archiving', 'the archive has every segment, whoever was primary' ],
+  [ 'archiving', 'the archive has every segment, and a restore of the first base backup has every row' ],
+  [ 'streaming', 'pg_receivewal follows the primary, and gets the segments that the archive has' ],
   [ 'subscription', 'the cluster subscribes to a server outside, and lacks none of its rows' ];
 
 my $reports = <<'SQL';
@@ -165,6 +141,8 @@ sub start
 {
 	my ($lab, @names) = @_;
 
+	PgraftArchive::start_receiver($lab) if grep { $_ eq 'streaming' } @names;
+	PgraftArchive::take_backup($lab) if grep { $_ eq 'archiving' } @names;
 	for my $part (grep { my $name = $_->[0]; $_->[2] && grep { $_ eq $name } @names } @parts)
 	{
 		my ($name, undef, $acts) = @$part;
@@ -287,7 +265,8 @@ sub judge
 	my @figures;
 
 	push @figures, same_objects($lab) if $chosen{objects};
-	push @figures, whole_archive($lab) if $chosen{archiving};
+	push @figures, PgraftArchive::check_archive($lab) if $chosen{archiving};
+	push @figures, PgraftArchive::check_received($lab) if $chosen{streaming};
 	push @figures, whole_feed($lab) if $chosen{subscription};
 	return @figures;
 }
@@ -312,58 +291,6 @@ sub whole_feed
 	eval { $lab->wait_until('all is there', sub { ($there = $lab->ask($lab->wait_primary, $sql) // '') eq $published }) }
 	  or die "the subscription has other rows than were published: $there instead of $published\n";
 	return (split /\|/, $published)[0] . ' rows from outside';
-}
-
-# From the first segment of the archive, or from where it was looked at last, to the last
-# that is finished now, each is there on the timeline that it belongs to.  What was looked
-# at goes, and may come once more: a server that had not archived it does when it is the
-# primary again.
-sub whole_archive
-{
-	my ($lab) = @_;
-	my $primary = $lab->wait_primary;
-	my $archive = "$lab->{directory}/archive";
-	my $size = $lab->query($primary, "SELECT setting FROM pg_settings WHERE name = 'wal_segment_size'");
-	my $last = $lab->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
-	# its name is the timeline and its place in the log
-	my $number = sub { my ($name) = @_; return hex(substr($name, 8, 8)) * 2**32 / $size + hex(substr($name, 16, 8)); };
-
-	$lab->wait_until("segment $last is archived", sub { -e "$archive/$last" });
-	my ($first) = sort { $a <=> $b } map { $number->($_) } grep { /^[0-9A-F]{24}$/ } map { s{.*/}{}r } glob("$archive/*");
-	$first = $lab->{archive_seen} if $lab->{archive_seen};
-	my @timelines = timelines($lab, $primary, substr($last, 0, 8));
-	my @missing;
-	for my $n ($first .. $number->($last))
-	{
-		my ($timeline) = map { $_->[0] } grep { $_->[1] < ($n + 1) * $size } @timelines;
-		my $name = sprintf('%08X%08X%08X', $timeline, $n * $size / 2**32, $n % (2**32 / $size));
-
-		push @missing, $name if !-e "$archive/$name";
-	}
-	PgraftVerdict::complain('the archive lacks segments', @missing);
-	unlink(grep { /[0-9A-F]{24}$/ && !/$last$/ } glob("$archive/*"));
-	$lab->{archive_seen} = $number->($last);
-	return $number->($last) - $first + 1 . ' segments archived';
-}
-
-# [timeline, where it begins], the newest first
-sub timelines
-{
-	my ($lab, $id, $newest) = @_;
-	my @found;
-	my $begin = 0;
-
-	if (open(my $in, '<', $lab->node($id)->{data} . "/pg_wal/$newest.history"))
-	{
-		while (my $line = <$in>)
-		{
-			my ($timeline, $high, $low) = $line =~ m{^\s*(\d+)\s+([0-9A-F]+)/([0-9A-F]+)} or next;
-
-			unshift @found, [ $timeline, $begin ];
-			$begin = hex($high) * 2**32 + hex($low);
-		}
-	}
-	return ([ hex($newest), $begin ], @found);
 }
 
 1;

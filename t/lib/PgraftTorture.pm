@@ -18,6 +18,7 @@ use parent 'PgraftCluster';
 use Carp qw(croak);
 use List::Util qw(max min);
 use Scalar::Util qw(weaken);
+use PgraftArchive;
 use PgraftFaults;
 use PgraftLife;
 use PgraftProgress;
@@ -174,6 +175,7 @@ sub run_segments
 		$self->judge;
 	}
 	PgraftVerdict::check_everything_again($self);
+	PgraftArchive::check_restore($self) if grep { $_ eq 'archiving' } @{ $self->{life} };
 	return;
 }
 
@@ -286,6 +288,9 @@ sub one_round
 		$self->settle;
 		$self->{states} = {};
 		$self->hold($bound, 0, $self->{repaired_at});
+
+		# before a later fault removes the member that has the copy of a segment
+		print '           ', PgraftArchive::check_archive($self), "\n" if $faults =~ /archive stalls/;
 		1;
 	} or die "after $faults: $@";
 

@@ -78,12 +78,21 @@ sub earlier_segments
 	for my $id ($lab->ids)
 	{
 		$lab->wait_replayed($id);
-		my %found = map { $_ => 1 } split /\n/, $lab->query($id, 'SELECT name FROM writes');
-		complain("server $id lacks rows that were acknowledged in an earlier segment", grep { !$found{$_} } @{ $lab->{acknowledged} });
-		my $parts = parts($lab, $id, 's');
-		complain("server $id differs in two-phase transactions of an earlier segment",
-			grep { ($parts->{$_} || 0) != $lab->{pairs}{$_} } sort keys %{ $lab->{pairs} });
+		check_acknowledged($lab, $id);
 	}
+	return;
+}
+
+# Checks that a server has what was acknowledged in all segments so far.
+sub check_acknowledged
+{
+	my ($lab, $id) = @_;
+	my %found = map { $_ => 1 } split /\n/, $lab->query($id, 'SELECT name FROM writes');
+	my $parts = parts($lab, $id, 's');
+
+	complain("server $id lacks rows that were acknowledged in an earlier segment", grep { !$found{$_} } @{ $lab->{acknowledged} });
+	complain("server $id differs in two-phase transactions of an earlier segment",
+		grep { ($parts->{$_} || 0) != $lab->{pairs}{$_} } sort keys %{ $lab->{pairs} });
 	return;
 }
 
