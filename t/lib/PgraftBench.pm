@@ -73,6 +73,24 @@ sub lab
 	return $lab;
 }
 
+# Dies unless each server has each row that a writer's record calls acknowledged.
+sub check_rows
+{
+	my ($lab, @record) = @_;
+	my @acknowledged = map { $_->{name} } PgraftCluster::acknowledged(@record);
+
+	$lab->wait_replayed;
+	for my $id ($lab->ids)
+	{
+		my %found = map { $_ => 1 } split /\n/, $lab->query($id, 'SELECT name FROM writes');
+		my $lost = grep { !$found{$_} } @acknowledged;
+
+		die "server $id lacks $lost acknowledged rows\n" if $lost;
+	}
+	print 'all servers have the ' . @acknowledged . " acknowledged rows\n";
+	return;
+}
+
 sub print_machine
 {
 	my ($area) = @_;
