@@ -189,6 +189,14 @@ const CtlOption ctl_opt_certificates = {
 	.kind = CTL_VALUE_PATH, .field = offsetof(CtlOptions, certificates)
 };
 
+const CtlOption ctl_opt_server_certificate = {
+	.name = "server-certificate", .argument = "ACTION",
+	.text = "with `--certificates`: `keep` the certificate that PostgreSQL shows to its clients (default), or "
+	"`replace` it with the member's",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, server_certificate),
+	.choices = "keep|replace", .is_newer = true
+};
+
 const CtlOption ctl_opt_password_file = {
 	.name = "password-file", .argument = "FILE",
 	.text = "file with the superuser's password in its first line; `-` is standard input",

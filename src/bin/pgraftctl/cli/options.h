@@ -48,6 +48,8 @@ typedef struct CtlOptions
 	const char *limits;			/* more lines for a new pgraft.conf, or NULL */
 	const char *cluster_id;		/* NULL = not given */
 	const char *certificates;	/* directory of pgraftctl tls */
+	const char *server_certificate; /* keep or replace; NULL = not given */
+	bool		binds_channel;	/* see ctl_member_conninfo() */
 	const char *from;			/* conninfo of a running member */
 	const char *with;			/* a command that restores a backup; NULL =
 								 * copy the primary */
@@ -96,6 +98,7 @@ extern const CtlOption ctl_opt_pg_port;
 extern const CtlOption ctl_opt_socket_directory;
 extern const CtlOption ctl_opt_cluster_id;
 extern const CtlOption ctl_opt_certificates;
+extern const CtlOption ctl_opt_server_certificate;
 extern const CtlOption ctl_opt_password_file;
 extern const CtlOption ctl_opt_role;
 extern const CtlOption ctl_opt_from;

@@ -37,7 +37,8 @@ const CtlCommand ctl_cmd_adopt = {
 	.example = "adopt --cluster 15/main --address 10.0.0.1 --check",
 	.see = "[adopt an existing database](../deploy/existing-database.md)",
 	.options = {
-		CTL_OPTS_SERVER, CTL_OPTS_MEMBER, &ctl_opt_username, &ctl_opt_check, &undo, &ctl_opt_timeout,
+		CTL_OPTS_SERVER, CTL_OPTS_MEMBER, &ctl_opt_server_certificate,
+		&ctl_opt_username, &ctl_opt_check, &undo, &ctl_opt_timeout,
 		&ctl_opt_yes
 	},
 	.server = CTL_OWNS_SERVER,

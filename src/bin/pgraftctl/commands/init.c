@@ -95,7 +95,8 @@ const CtlCommand ctl_cmd_init = {
 	.example = "init -D /srv/pg/data --address 10.0.0.1 --certificates /etc/pgraft",
 	.see = "[what is checked of certificates](../deploy/certificates.md#what-is-checked)",
 	.options = {
-		&ctl_opt_pgdata, CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &superuser,
+		&ctl_opt_pgdata, CTL_OPTS_MEMBER, &ctl_opt_server_certificate,
+		&ctl_opt_pg_port, &ctl_opt_socket_directory, &superuser,
 		&ctl_opt_password_file, &networks, &members, &encoding, &locale, &locale_provider, &icu_locale,
 		&checksums, &no_checksums, &ctl_opt_no_start, &ctl_opt_timeout
 	},

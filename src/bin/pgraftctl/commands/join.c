@@ -45,7 +45,8 @@ const CtlCommand ctl_cmd_join = {
 	"Debian](../deploy/debian.md#add-two-standbys), [witnesses](../deploy/member-roles.md#witness)",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_username, &ctl_opt_password_file,
-		CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &with,
+		CTL_OPTS_MEMBER, &ctl_opt_server_certificate,
+		&ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &with,
 		&ctl_opt_timeout
 	},
 	.run = run

@@ -39,6 +39,8 @@
 #define PASSWORD_BYTES 24
 
 static void append_setting(PQExpBuffer buffer, const char *name, const char *value);
+static bool binds_channel(const CtlOptions *options);
+static bool is_own(const CtlOptions *options);
 
 char *
 ctl_random_password(void)
@@ -86,7 +88,14 @@ ctl_write_passfile(const char *data_directory, const char *user, const char *pas
 	return written;
 }
 
-/* How a member logs in to another's PostgreSQL, wherever that is. */
+/*
+ * Returns how a member logs in to another's PostgreSQL, wherever that is.
+ *
+ * A standby must know that it talks to a member.  The members' CA proves that, unless servers
+ * show certificates of their own.  Then SCRAM with channel binding does: the server proves that
+ * it has the role's verifier, and that it is the other end of this TLS session.  libpq also
+ * verifies the certificate if "server-ca.crt" exists, and does not look into ~/.postgresql.
+ */
 char *
 ctl_member_conninfo(const CtlOptions *options, const char *name)
 {
@@ -96,7 +105,13 @@ ctl_member_conninfo(const CtlOptions *options, const char *name)
 	ctl_append_option(text, "passfile", ctl_passfile(options->data_directory));
 	ctl_append_option(text, "password", "");
 	ctl_append_option(text, "application_name", name);
-	if (options->certificates != NULL)
+	if (options->certificates != NULL && binds_channel(options))
+	{
+		ctl_append_option(text, "sslmode", "require");
+		ctl_append_option(text, "channel_binding", "require");
+		ctl_append_option(text, "sslrootcert", psprintf("%s/server-ca.crt", options->certificates));
+	}
+	else if (options->certificates != NULL)
 	{
 		ctl_append_option(text, "sslmode", "verify-ca");
 		ctl_append_option(text, "sslrootcert", psprintf("%s/ca.crt", options->certificates));
@@ -104,22 +119,22 @@ ctl_member_conninfo(const CtlOptions *options, const char *name)
 	return text->data;
 }
 
-/* Members check each other's certificate, also for the WAL. */
-char *
-ctl_certificate_settings(const CtlOptions *options, const char *name)
+/* All members do alike, so the file of any of them tells. */
+static bool
+binds_channel(const CtlOptions *options)
 {
-	const char *directory = options->certificates;
-	char	   *certificate;
-	char	   *key;
-	char	   *authority;
+	return options->binds_channel ||
+		ctl_binds_channel(ctl_conf_get(ctl_read_or_empty(ctl_member_file(options->data_directory)), "primary_conninfo"));
+}
 
-	if (directory == NULL)
-		return pg_strdup("");
-	certificate = ctl_conf_entry("ssl_cert_file", psprintf("%s/%s.crt", directory, name));
-	key = ctl_conf_entry("ssl_key_file", psprintf("%s/%s.key", directory, name));
-	authority = ctl_conf_entry("ssl_ca_file", psprintf("%s/ca.crt", directory));
-	return psprintf("pgraft.%spgraft.%spgraft.%sssl = 'on'\n%s%s%s",
-					certificate, key, authority, certificate, key, authority);
+CtlServerTls
+ctl_member_tls(const CtlOptions *options)
+{
+	CtlServerTls tls = ctl_find_server_tls(options, options->certificates != NULL && is_own(options), "");
+
+	if (!tls.is_trusted && !binds_channel(options))
+		tls.certificate = NULL;
+	return tls;
 }
 
 char *
@@ -172,6 +187,7 @@ member_settings(const CtlOptions *options, const char *name)
 	PQExpBuffer text = createPQExpBuffer();
 	const char *postgres_address = options->postgres_address != NULL ?
 		options->postgres_address : options->address;
+	CtlServerTls tls = ctl_member_tls(options);
 
 	appendPQExpBufferStr(text, "# Written by pgraftctl: what makes this server a member of its cluster.\n"
 						 "# You can change the values, and add other settings.\n");
@@ -189,7 +205,7 @@ member_settings(const CtlOptions *options, const char *name)
 	 */
 	append_setting(text, "primary_conninfo",
 				   psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
-	appendPQExpBufferStr(text, ctl_certificate_settings(options, name));
+	appendPQExpBufferStr(text, ctl_certificate_settings(options, name, &tls));
 	return text->data;
 }
 
@@ -240,6 +256,7 @@ ctl_write_auto(const char *data_directory)
 bool
 ctl_write_configuration(const CtlOptions *options, const char *name)
 {
+	static const char *const replaced[] = {"ssl_cert_file", "ssl_key_file", NULL};
 	char	   *own = ctl_member_file(options->data_directory);
 	char	   *main_file = ctl_main_file(options->data_directory);
 	char	   *text = member_settings(options, name);
@@ -253,6 +270,11 @@ ctl_write_configuration(const CtlOptions *options, const char *name)
 	else
 		return false;
 	if (!ctl_write_file(own, text, 0600) || !ctl_read_file(main_file, &old))
+		return false;
+
+	/* ALTER SYSTEM's file would override the member's certificate */
+	if (options->certificates != NULL && options->server_certificate != NULL &&
+		strcmp(options->server_certificate, "replace") == 0 && !ctl_forget_settings(options->data_directory, replaced))
 		return false;
 	text = ctl_with_includes(old, options->data_directory);
 	return (strcmp(text, old) == 0 || ctl_write_file(main_file, text, ctl_file_mode(main_file))) &&

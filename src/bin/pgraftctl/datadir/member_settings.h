@@ -11,6 +11,7 @@
 #define PGRAFTCTL_DATADIR_MEMBER_SETTINGS_H
 
 #include "cli/options.h"
+#include "datadir/server_tls.h"
 
 extern bool ctl_write_auto(const char *data_directory);
 extern char *ctl_random_password(void);
@@ -27,8 +28,10 @@ extern char *ctl_member_name(const CtlOptions *options);
 /* Returns --username, or else the name of the user who runs this program, as initdb and libpq do. */
 extern const char *ctl_superuser(const CtlOptions *options);
 
-/* Return lines of pgraft.conf: those that say which member a server is, and those for --certificates. */
+/* Returns the lines of pgraft.conf that say which member a server is. */
 extern char *ctl_identity_settings(const CtlOptions *options, const char *name);
-extern char *ctl_certificate_settings(const CtlOptions *options, const char *name);
+
+/* Returns the TLS files that the server keeps: no certificate that the other members would refuse. */
+extern CtlServerTls ctl_member_tls(const CtlOptions *options);
 
 #endif							/* PGRAFTCTL_DATADIR_MEMBER_SETTINGS_H */

@@ -36,6 +36,7 @@
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "operations/adopt_plan.h"
+#include "operations/former_settings.h"
 #include "operations/host_checks.h"
 #include "operations/other_managers.h"
 #include "operations/plain_server.h"
@@ -66,6 +67,7 @@ static void check_files(const CtlOptions *options, const CtlRecord *record, CtlC
 static void check_configuration(const char *directory, const CtlRecord *record, CtlChanges *changes);
 static void check_agents(void);
 static void plan_settings(CtlOptions *options, const char *name, CtlChanges *changes);
+static char *tls_options(const CtlChanges *changes);
 static void change_all(CtlChanges *changes, const char *lines);
 static void change(CtlChanges *changes, const char *name, const char *value);
 static void keep_options(CtlChanges *changes);
@@ -75,6 +77,7 @@ static void print_plan(const CtlOptions *options, const CtlRecord *record, const
 					   const CtlChanges *changes);
 static void print_waiting(const CtlChanges *changes);
 static void print_kept(const CtlChanges *changes);
+static void print_tls(const CtlOptions *options, const CtlChanges *changes);
 static void obstruct(CtlChanges *changes, const char *what, const char *hint);
 static char *ask(const CtlChanges *changes, const char *sql, const char *parameter);
 static char *next_setting(const CtlChanges *changes, const char *name);
@@ -217,6 +220,8 @@ plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 
 	if (options->postgres_address == NULL)
 		options->postgres_address = options->address;
+	changes->tls = ctl_find_server_tls(options, false, tls_options(changes));
+	options->binds_channel = ctl_needs_binding(options, &changes->tls);
 	change(changes, "shared_preload_libraries", ctl_with_pgraft(libraries));
 	change_all(changes, ctl_identity_settings(options, name));
 	change(changes, "primary_conninfo", psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
@@ -231,8 +236,25 @@ plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 	raise_setting(changes, "max_worker_processes", LEAST_WORKERS);
 	keep_limit(changes, "max_wal_senders");
 	keep_limit(changes, "max_worker_processes");
-	change_all(changes, ctl_certificate_settings(options, name));
+	change_all(changes, ctl_certificate_settings(options, name, &changes->tls));
 	keep_options(changes);
+}
+
+/* Returns the TLS settings on the server's command line, as entries of a file. */
+static char *
+tls_options(const CtlChanges *changes)
+{
+	char	   *lines = pg_strdup("");
+	int			code;
+	PGresult   *rows = ctl_query(changes->connection, "SELECT name, setting FROM pg_catalog.pg_settings"
+								 " WHERE source = 'command line' AND name ~ '^ssl'", 0, NULL, &code);
+
+	if (rows == NULL)
+		exit(CTL_FAILED);
+	for (int i = 0; i < PQntuples(rows); i++)
+		lines = psprintf("%s%s", lines, ctl_conf_entry(PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1)));
+	PQclear(rows);
+	return lines;
 }
 
 static void
@@ -348,6 +370,8 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 	}
 	print_waiting(changes);
 	print_kept(changes);
+	print_tls(options, changes);
+	ctl_print_former_settings(options, ctl_member_name(options), changes->connection);
 	printf("\nFiles that change:\n  %s\n  %s\n", record->main_file, record->hba_file);
 	if (strcmp(automatic, ctl_without_settings(automatic, changes->settings)) != 0)
 		printf("  %s\n", auto_file);
@@ -383,6 +407,26 @@ print_kept(const CtlChanges *changes)
 	for (i = 0; i < lengthof(names); i++)
 		if (ctl_conf_get(changes->settings, names[i]) == NULL)
 			printf("  %s", ctl_conf_entry(names[i], next_setting(changes, names[i])));
+}
+
+/* Says what becomes of the TLS files of a server that has TLS already. */
+static void
+print_tls(const CtlOptions *options, const CtlChanges *changes)
+{
+	const CtlServerTls *tls = &changes->tls;
+
+	if (options->certificates == NULL || strcmp(setting(changes, "ssl"), "on") != 0)
+		return;
+	if (tls->certificate != NULL)
+		printf("\nThe server keeps the certificate that it shows to its clients, \"%s\".\n", tls->certificate);
+	else
+		printf("\nThe member's certificate replaces \"%s\".  Clients that verify that one will refuse the server.\n"
+			   "To avoid that, use --server-certificate keep.\n", setting(changes, "ssl_cert_file"));
+	if (tls->authority != NULL)
+		printf("It keeps the CA that verifies its clients, \"%s\".\n", tls->authority);
+	if (tls->certificate != NULL && !tls->is_trusted)
+		printf("The members' CA has not issued that certificate.  So standbys identify the primary by SCRAM channel binding,\n"
+			   "and \"pgraftctl proxy\" needs the CA of that certificate.\n");
 }
 
 /* One value; NULL when there is none.  An error ends the program, which has changed nothing yet. */

@@ -12,6 +12,7 @@
 
 #include "cli/options.h"
 #include "datadir/journal.h"
+#include "datadir/server_tls.h"
 
 typedef struct CtlChanges
 {
@@ -20,6 +21,7 @@ typedef struct CtlChanges
 	bool		possible;		/* nothing stands in the way */
 	bool		repeats_options;	/* a restart has the same command line */
 	char	   *redundant;		/* options that it will not have */
+	CtlServerTls tls;
 } CtlChanges;
 
 /*

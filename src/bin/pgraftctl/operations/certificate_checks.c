@@ -20,6 +20,9 @@
 
 #include "cli/options.h"
 #include "cluster/deadline.h"
+#include "cluster/query.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
 #include "operations/certificate_checks.h"
 
 #define ANSWER_SECONDS 5
@@ -88,6 +91,53 @@ ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection)
 		PQfreemem(primary[i].data);
 	PQclear(result);
 	return trusted;
+}
+
+bool
+ctl_check_server_certificate(CtlOptions *options, PGconn *connection, bool is_new, CtlPrimaryTls *primary)
+{
+	int			code;
+	PGresult   *row = ctl_query(connection, "SELECT current_setting('primary_conninfo'),"
+								" current_setting('ssl_cert_file') <> current_setting('pgraft.ssl_cert_file'),"
+								" current_setting('ssl_ca_file') NOT IN ('', current_setting('pgraft.ssl_ca_file'))",
+								0, NULL, &code);
+	CtlServerTls own = ctl_find_server_tls(options, false, "");
+
+	if (row == NULL)
+		return false;
+	options->binds_channel = ctl_binds_channel(PQgetvalue(row, 0, 0));
+	primary->has_own_certificate = PQgetvalue(row, 0, 1)[0] == 't';
+	primary->has_own_authority = PQgetvalue(row, 0, 2)[0] == 't';
+	PQclear(row);
+	if (!is_new || own.certificate == NULL || own.is_trusted || options->binds_channel)
+		return true;
+	pg_log_error("the other members would refuse this server's certificate \"%s\"", own.certificate);
+	pg_log_error_detail("They verify their primary with the members' CA, and this server's clients may depend on its certificate.");
+	pg_log_error_hint("If no client verifies it, add --server-certificate replace.  Otherwise see \"Servers with certificates of their own\" in the manual.");
+	return false;
+}
+
+void
+ctl_report_server_tls(const CtlOptions *options, const CtlPrimaryTls *primary)
+{
+	CtlServerTls own = ctl_member_tls(options);
+
+	if (own.certificate != NULL)
+		printf("PostgreSQL shows its clients the certificate \"%s\".\n", own.certificate);
+	fflush(stdout);
+	if (own.certificate == NULL && primary->has_own_certificate)
+	{
+		pg_log_warning("the primary shows its clients a certificate of its own, but this server shows the member's");
+		pg_log_warning_detail("Clients that verify the certificate may refuse this server, also after a failover.");
+		pg_log_warning_hint("Set \"ssl_cert_file\" and \"ssl_key_file\" in \"%s\", and reload the server.",
+							ctl_member_file(options->data_directory));
+	}
+	if (own.authority == NULL && primary->has_own_authority)
+	{
+		pg_log_warning("the primary verifies the certificates of clients with a CA that this server does not have");
+		pg_log_warning_hint("Copy the primary's \"ssl_ca_file\" to this machine, set it in \"%s\", and reload the server.",
+							ctl_member_file(options->data_directory));
+	}
 }
 
 static bool

@@ -64,6 +64,8 @@ ctl_check_members_port(const CtlOptions *options, const char *name)
 	strlcpy(wanted.self.address, options->address, sizeof(wanted.self.address));
 	wanted.listen_port = (unsigned int) options->consensus_port;
 	wanted.max_frame_bytes = MAX_FRAME_BYTES;
+	if (options->certificates == NULL && options->server_certificate != NULL)
+		return ctl_fail("option --server-certificate needs --certificates");
 	if (options->certificates != NULL && !ctl_check_certificates(options, name, &wanted))
 		return false;
 	code = pgraft_net_create(&net, &wanted, &callbacks, 0, &error);

@@ -78,6 +78,7 @@ static PGconn *wait_for_server(const CtlOptions *options, const char *conninfo);
 int
 ctl_init(CtlOptions *options, const CtlNewDatabase *database)
 {
+	CtlServerTls tls = ctl_find_server_tls(options, false, "");
 	CtlPast		past;
 	char	   *name;
 	int			code;
@@ -86,6 +87,7 @@ ctl_init(CtlOptions *options, const CtlNewDatabase *database)
 		return CTL_USAGE;
 	name = ctl_member_name(options);
 	ctl_keep_port(options);
+	options->binds_channel = ctl_needs_binding(options, &tls);
 	if (!ctl_check_new_name(options->data_directory, name) ||
 		!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
 		!ctl_check_place(options, name) || !make_way_for_init(options, name, &past) ||

@@ -50,7 +50,9 @@
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
+#include "operations/certificate_checks.h"
 #include "operations/clone.h"
+#include "operations/former_settings.h"
 #include "operations/host_checks.h"
 #include "operations/inherited_settings.h"
 #include "operations/join.h"
@@ -67,9 +69,11 @@
 #define ANSWER_SECONDS 5
 #define LOOK_AGAIN_MS 100
 
+static bool brings_data(const CtlOptions *options, const CtlPast *past);
 static PGconn *open_database(const CtlSource *source);
 static bool make_extension(PGconn *connection);
-static bool begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past);
+static bool begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past,
+				  CtlPrimaryTls *tls);
 static bool fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *past,
 								CtlSource *source);
 static bool fill_witness(const CtlOptions *options, const CtlPast *past, const CtlSource *source);
@@ -96,6 +100,7 @@ ctl_join(CtlOptions *options)
 	CtlSource	source;
 	CtlPast		past;
 	CtlStandby	standby;
+	CtlPrimaryTls tls = {0};
 	bool		has_own_data;
 	bool		joined;
 
@@ -111,14 +116,13 @@ ctl_join(CtlOptions *options)
 	if (past.node_id == 0 && !past.unfinished)
 		ctl_keep_port(options);
 	ctl_keep_addresses(options, &past);
-	has_own_data = past.unfinished ? past.keeps_data :
-		past.node_id == 0 && ctl_exists(options->data_directory, CTL_CONTROL_FILE);
+	has_own_data = brings_data(options, &past);
 	if (!ctl_check_place(options, name) ||
 		!ctl_find_primary(options->from, "", options->timeout_seconds,
 						  ctl_confirmed_epoch(past.directory), NULL, &source))
 		return CTL_FAILED;
 	joined = ctl_look_at_standby(options, &source, &standby) &&
-		begin(options, name, &source, &past) &&
+		begin(options, name, &source, &past, &tls) &&
 		(ctl_joins_as_witness(options) ? fill_witness(options, &past, &source) :
 		 fill_data_directory(options, name, &past, &source)) &&
 		inherit_configuration(options, &source) &&
@@ -133,9 +137,19 @@ ctl_join(CtlOptions *options)
 	ctl_forget_source(&source);
 	if (!joined)
 		return CTL_FAILED;
+	if (options->certificates != NULL && !ctl_joins_as_witness(options))
+		ctl_report_server_tls(options, &tls);
 	printf("Member %d (\"%s\") %s, on port %d.\n", options->node_id, name,
 		   ctl_joins_as_witness(options) ? "is a witness" : "follows the primary", options->postgres_port);
 	return CTL_OK;
+}
+
+/* Returns whether the server had a database before its first attempt to join. */
+static bool
+brings_data(const CtlOptions *options, const CtlPast *past)
+{
+	return past->unfinished ? past->keeps_data :
+		past->node_id == 0 && ctl_exists(options->data_directory, CTL_CONTROL_FILE);
 }
 
 /*
@@ -165,7 +179,7 @@ ctl_from_with_password(const CtlOptions *options)
 
 /* All that can be said against it, and then the first changes. */
 static bool
-begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past)
+begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past, CtlPrimaryTls *tls)
 {
 	const char *directory = options->data_directory;
 	char	   *login = ctl_login(PQconninfoParse(options->from, NULL), false);
@@ -176,7 +190,11 @@ begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past)
 	if (!ctl_server_is_running(directory) && !ctl_finish_copy(directory, past->directory))
 		return false;
 	connection = open_database(source);
-	good = connection != NULL && ctl_check_join(options, name, connection, past);
+	good = connection != NULL && ctl_check_join(options, name, connection, past) &&
+		(options->certificates == NULL ||
+		 ctl_check_server_certificate(options, connection, brings_data(options, past), tls));
+	if (good && brings_data(options, past))
+		ctl_report_former_standby(options, name, connection);
 	if (good)
 		past->wanted_uid = ctl_query_text(connection, "SELECT cluster_uid FROM pgraft_stat()", 0, NULL, &code);
 	past->is_complete = good && past->is_member && past->node_id == options->node_id &&
@@ -244,7 +262,7 @@ fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *
 	filled = ctl_exists(directory, CTL_CONTROL_FILE) && !past->is_foreign;
 	if (filled && !make_role(options, name, source))
 		return false;
-	if (filled && !past->unfinished)
+	if (filled && (!past->unfinished || past->keeps_data))
 		return ctl_forget_settings(directory, followed);
 	if (!ctl_make_directory(directory, pg_dir_create_mode))
 		return false;

@@ -36,9 +36,16 @@
 #define OLD_SLOTS \
 	" FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND slot_name !~ '^pgraft_'"
 
+/* Patroni copies logical slots to its standbys.  Those that PostgreSQL synchronizes are kept up to date. */
+#define COPIED_SLOTS \
+	" FROM pg_catalog.pg_replication_slots s WHERE slot_type = 'logical' AND NOT active" \
+	" AND pg_catalog.to_jsonb(s) ->> 'synced' IS DISTINCT FROM 'true'"
+
 static PGconn *connect_as_superuser(const char *login, const char *place);
 static char *limits_of_primary(PGconn *own, const CtlSource *source);
 static void report_slots(PGconn *connection, const char *server);
+static void report_copied_slots(PGconn *connection);
+static char *drop_calls(PGconn *connection, const char *from);
 
 /* Clients may use each of these addresses.  A member that has moved gets new ones. */
 void
@@ -151,20 +158,42 @@ ctl_drop_old_slot(const char *data_directory, const CtlSource *source, const Ctl
 	PQfinish(connection);
 	connection = connect_as_superuser(source->login, ctl_own_place(data_directory));
 	report_slots(connection, "this server");
+	report_copied_slots(connection);
 	PQfinish(connection);
 }
 
 static void
 report_slots(PGconn *connection, const char *server)
 {
-	int			code;
-	char	   *calls = connection == NULL ? NULL :
-		ctl_query_text(connection, "SELECT string_agg(format('pg_drop_replication_slot(%L)', slot_name), ', ')" OLD_SLOTS,
-					   0, NULL, &code);
+	char	   *calls = drop_calls(connection, OLD_SLOTS);
 
 	if (calls == NULL)
 		return;
 	fflush(stdout);
 	pg_log_warning("%s has unused replication slots, which keep WAL", server);
 	pg_log_warning_hint("If nobody needs them, run on %s: SELECT %s;", server, calls);
+}
+
+static void
+report_copied_slots(PGconn *connection)
+{
+	char	   *calls = drop_calls(connection, COPIED_SLOTS);
+
+	if (calls == NULL)
+		return;
+	fflush(stdout);
+	pg_log_warning("this server has unused logical replication slots, which pgraft does not advance");
+	pg_log_warning_detail("They keep WAL.  After a failover to this server, their consumers would continue from an old position.");
+	pg_log_warning_hint("Unless a consumer reads them here, run on this server: SELECT %s;", calls);
+}
+
+/* Returns the calls that drop these slots, or NULL if there are none.  The connection may be NULL. */
+static char *
+drop_calls(PGconn *connection, const char *from)
+{
+	int			code;
+
+	return connection == NULL ? NULL :
+		ctl_query_text(connection, psprintf("SELECT string_agg(format('pg_drop_replication_slot(%%L)', slot_name), ', ')%s", from),
+					   0, NULL, &code);
 }

@@ -110,6 +110,6 @@ ctl_regain_settings(const char *data_directory)
 		note.options.cluster_id = pg_strdup(identity.cluster_id);
 	pg_log_info("the restored backup has the settings of another member, writing those of member %d again",
 				note.options.node_id);
-	return ctl_configure_server(&note.options, ctl_member_name(&note.options)) &&
-		ctl_forget_settings(data_directory, ctl_places);
+	return ctl_forget_settings(data_directory, ctl_places) &&
+		ctl_configure_server(&note.options, ctl_member_name(&note.options));
 }
