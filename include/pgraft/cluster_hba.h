@@ -41,11 +41,23 @@ extern PgraftHbaPlan *pgraft_plan_hba(const char *rules, bool is_witness);
 /* Returns the valid rules of a text as HbaLine. */
 extern List *pgraft_parse_hba(const char *text);
 
+/* Returns whether this line of a file has one of the shared rules. */
+extern bool pgraft_hba_is_shared(const PgraftHbaPlan *plan, const char *file, int line);
+
 /* Returns "line 3 of the shared rules", or the same for a line of the member's own. */
 extern char *pgraft_name_hba_line(const PgraftHbaPlan *plan, const char *file, int line);
 
 /* ---- src/shared/hba_logins.c ---- */
 /* Raises an error if the plan would lock out this session's login, or a member. */
 extern void pgraft_check_hba_logins(const PgraftHbaPlan *plan);
+
+/* These return whether a rule matches a role, and a database of that role.  NULL is physical replication. */
+struct HbaLine;
+extern bool pgraft_hba_matches_role(const struct HbaLine *rule, const char *role);
+extern bool pgraft_hba_matches_database(const struct HbaLine *rule, const char *database, const char *role);
+
+/* ---- src/shared/hba_shadow.c ---- */
+/* Warns of each shared rule that can never match, because earlier rules match all of its logins. */
+extern void pgraft_warn_of_shadowed_rules(const PgraftHbaPlan *plan);
 
 #endif							/* PGRAFT_CLUSTER_HBA_H */

@@ -28,7 +28,6 @@ static char *find_write_error(void);
 static List *tokenize(const char *text);
 static void parse_line(PgraftHbaPlan *plan, TokenizedAuthLine *line);
 static char *catch_error(TokenizedAuthLine *line);
-static bool is_shared(const PgraftHbaPlan *plan, const char *file, int line);
 
 char *
 pgraft_read_hba(void)
@@ -127,7 +126,7 @@ parse_line(PgraftHbaPlan *plan, TokenizedAuthLine *line)
 							   line->err_msg != NULL ? line->err_msg : catch_error(line));
 		return;
 	}
-	if (line->err_msg != NULL && plan->useless == NULL && is_shared(plan, file, line->line_num))
+	if (line->err_msg != NULL && plan->useless == NULL && pgraft_hba_is_shared(plan, file, line->line_num))
 		plan->useless = psprintf("%s: %s", pgraft_name_hba_line(plan, file, line->line_num), line->err_msg);
 	plan->rules = lappend(plan->rules, rule);
 }
@@ -170,8 +169,8 @@ pgraft_parse_hba(const char *text)
 	return rules;
 }
 
-static bool
-is_shared(const PgraftHbaPlan *plan, const char *file, int line)
+bool
+pgraft_hba_is_shared(const PgraftHbaPlan *plan, const char *file, int line)
 {
 	return strcmp(file, HbaFileName) == 0 && line >= plan->first_line &&
 		line < plan->first_line + plan->n_lines;
@@ -183,7 +182,7 @@ pgraft_name_hba_line(const PgraftHbaPlan *plan, const char *file, int line)
 {
 	const char *p;
 
-	if (is_shared(plan, file, line))
+	if (pgraft_hba_is_shared(plan, file, line))
 		return psprintf("line %d of the shared rules", line - plan->first_line + 1);
 	if (strcmp(file, HbaFileName) == 0 && line >= plan->first_line - 1)
 	{

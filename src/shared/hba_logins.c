@@ -70,8 +70,6 @@ static bool matches_type(const HbaLine *rule, const Login *login);
 static bool matches_address(const HbaLine *rule, const Login *login);
 static void try_interface(struct sockaddr *address, struct sockaddr *netmask, void *arg);
 static bool is_in_network(const Login *login, const void *address, const void *netmask);
-static bool matches_database(const HbaLine *rule, const Login *login);
-static bool matches_role(const HbaLine *rule, const Login *login);
 static bool matches_name(const AuthToken *token, const char *name);
 static bool is_keyword(const AuthToken *token, const char *keyword);
 static bool belongs_to(const char *role, const char *group);
@@ -263,7 +261,8 @@ find_rule(const List *rules, const Login *login)
 	{
 		const HbaLine *rule = lfirst(cell);
 
-		if (matches_type(rule, login) && matches_database(rule, login) && matches_role(rule, login) &&
+		if (matches_type(rule, login) && pgraft_hba_matches_database(rule, login->database, login->role) &&
+			pgraft_hba_matches_role(rule, login->role) &&
 			(rule->conntype == ctLocal || matches_address(rule, login)))
 			return rule;
 	}
@@ -317,8 +316,8 @@ is_in_network(const Login *login, const void *address, const void *netmask)
 		pg_range_sockaddr(&login->address, address, netmask);
 }
 
-static bool
-matches_database(const HbaLine *rule, const Login *login)
+bool
+pgraft_hba_matches_database(const HbaLine *rule, const char *database, const char *role)
 {
 	ListCell   *cell;
 
@@ -327,22 +326,22 @@ matches_database(const HbaLine *rule, const Login *login)
 		const AuthToken *token = lfirst(cell);
 		bool		matches;
 
-		if (login->database == NULL || is_keyword(token, "replication"))
-			matches = login->database == NULL && is_keyword(token, "replication");
+		if (database == NULL || is_keyword(token, "replication"))
+			matches = database == NULL && is_keyword(token, "replication");
 		else if (is_keyword(token, "sameuser"))
-			matches = strcmp(login->database, login->role) == 0;
+			matches = strcmp(database, role) == 0;
 		else if (is_keyword(token, "samerole") || is_keyword(token, "samegroup"))
-			matches = belongs_to(login->role, login->database);
+			matches = belongs_to(role, database);
 		else
-			matches = matches_name(token, login->database);
+			matches = matches_name(token, database);
 		if (matches)
 			return true;
 	}
 	return false;
 }
 
-static bool
-matches_role(const HbaLine *rule, const Login *login)
+bool
+pgraft_hba_matches_role(const HbaLine *rule, const char *role)
 {
 	ListCell   *cell;
 
@@ -350,8 +349,8 @@ matches_role(const HbaLine *rule, const Login *login)
 	{
 		const AuthToken *token = lfirst(cell);
 
-		if (!token->quoted && token->string[0] == '+' ? belongs_to(login->role, token->string + 1) :
-			matches_name(token, login->role))
+		if (!token->quoted && token->string[0] == '+' ? belongs_to(role, token->string + 1) :
+			matches_name(token, role))
 			return true;
 	}
 	return false;

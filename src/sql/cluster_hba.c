@@ -38,6 +38,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_set_hba);
 static void require_ha_mode(void);
 static void require_reader(void);
 static char *check_rules(FunctionCallInfo fcinfo, bool warn);
+static int	hint_at_prefix_length(const char *rules);
 static void warn_of_earlier_rule(const PgraftHbaPlan *plan);
 
 /* If the store has lost the rules, this member's file has them until the primary puts them back. */
@@ -161,11 +162,35 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 	if (plan->error != NULL || plan->useless != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("%s", plan->error != NULL ? plan->error : plan->useless)));
+				 errmsg("%s", plan->error != NULL ? plan->error : plan->useless),
+				 hint_at_prefix_length(rules)));
 	pgraft_check_hba_logins(plan);
+	if (warn && local.role != PGRAFT_HA_ROLE_WITNESS)
+		pgraft_warn_of_shadowed_rules(plan);
 	if (warn && rules[0] != '\0' && local.role != PGRAFT_HA_ROLE_WITNESS)
 		warn_of_earlier_rule(plan);
 	return rules;
+}
+
+/* Adds a hint to the error if an IP address has neither a prefix length nor a netmask.  Returns 0. */
+static int
+hint_at_prefix_length(const char *rules)
+{
+	PgraftHbaLine line = {0};
+
+	while (pgraft_hba_next_line(rules, &line))
+	{
+		const char *address = pgraft_hba_split(line.joined).address;
+		const char *mask = strchr(address, ' ');
+
+		if (mask != NULL && address[0] != '"' && strpbrk(mask, ".:") == NULL)
+		{
+			address = pnstrdup(address, mask - address);
+			return errhint("An IP address needs a prefix length.  For one host, write \"%s/%d\" in line %d.",
+						   address, strchr(address, ':') != NULL ? 128 : 32, line.number);
+		}
+	}
+	return 0;
 }
 
 /* A shared "reject" has no effect on a login that one of the member's own rules admits first. */

@@ -30,6 +30,7 @@ first_rule();
 new_members();
 saved_file();
 refusals();
+shadowed_rules();
 two_administrators();
 member_down();
 lost_rules();
@@ -87,6 +88,8 @@ sub refusals
 	my @cases = (
 		[ 'hostssl all all all md5', qr/line 7 of the shared rules: hostssl record cannot match.*member 1 refused/s ],
 		[ 'host all all all sspi', qr/line 7 of the shared rules: invalid authentication method "sspi"/ ],
+		[ 'host all all 10.77.0.9 md5', qr{invalid IP mask.*hint: .*write "10.77.0.9/32" in line 7}s ],
+		[ 'host all all fd00::9 md5', qr{write "fd00::9/128"} ],
 		[ 'host all all all md5 map=x', qr/line 7 of the shared rules: authentication option "map" is only valid/ ],
 		[ 'local all @names md5', qr/line 7 of the shared rules: could not open .*names.*member 2 refused the change, and no member was changed/s ],
 		[ 'local all all reject', qr/would lock out your own login.*line 7 of the shared rules.*hint: Begin the shared rules with: local all "\Q$user\E" peer/s ],
@@ -111,11 +114,59 @@ sub refusals
 		qr/could not write to standard output/, 'a dry run fails on a full disk');
 	replace(2, $file =~ s/^host \w+ \+pgraft_replication .*\n//mgr);
 	refused([ hba(1, 'add', 'host replication all all reject') ], 1, qr/would lock out member \d.*stream WAL.*member 2 refused/s, 'a rule that cuts replication');
-	replace(2, "# a comment\nhost all all 192.0.2.0/24 trust\n$file");
+	replace(2, "# a comment\nhost all all 198.51.100.0/24 trust\n$file");
 	like((pgraftctl(hba(1, 'add', '--dry-run', 'host all all 192.0.2.1/32 reject')))[2],
 		qr/\AWARNING:  on member 2, line 2 of "[^"]+" takes precedence over the shared rules\nHINT: .*\n\z/, 'a warning names an own rule that comes first');
+	like((pgraftctl(hba(1, 'add', '--dry-run', 'host all all 198.51.100.1/32 reject')))[2],
+		qr/line 7 of the shared rules can never match\nDETAIL: .* line 2 of "[^"]+", with method "trust"/, 'such a rule can shadow a shared one');
 	replace(2, $file);
 	is_deeply([ block(1), block(2) ], [ $before, $before ], 'no refused change was made');
+	return;
+}
+
+# Each case has earlier rules, a later one, and whether that can never match.
+sub shadowed_rules
+{
+	my @cases = (
+		[ 'host all ann 10.0.0.0/8', 'host shop ann 10.1.0.0/16', 1 ],
+		[ 'host all ann 10.1.0.0/16', 'host all ann 10.0.0.0/8', 0 ],
+		[ 'host all ann 10.1.0.0/16', 'host all ann 10.2.0.0/16', 0 ],
+		[ 'host all ann 10.0.0.0 255.0.0.0', 'hostnossl all "ann" 10.0.0.1/32', 1 ],
+		[ 'host all ann fd00::/8', 'host all ann fd00::1/128', 1 ],
+		[ 'host all ann 0.0.0.0/0', 'host all ann all', 0 ],
+		[ 'host all ann 0.0.0.0/0', 'host all ann ::/0', 'host all ann all', 1 ],
+		[ 'hostnossl all ann all', 'host all ann all', 0 ],
+		[ 'host all ann all', 'local all ann', 0 ],
+		[ 'local all ann', 'local shop ann', 1 ],
+		[ 'host all ann all', 'host replication ann all', 0 ],
+		[ 'host replication ann all', 'host "replication" ann all', 0 ],
+		[ 'host "all" ann all', 'host all ann all', 0 ],
+		[ 'host a ann all', 'host a,b ann all', 0 ],
+		[ 'host a ann all', 'host b ann,bob all', 'host a,b ann all', 1 ],
+		[ 'host sameuser ann all', 'host ann ann all', 1 ],
+		[ 'host all +pgraft_admin all', 'host all clerk all', 1 ],
+		[ 'host all +pgraft_admin all', 'host all +clerk all', 1 ],
+		[ 'host all +pgraft_admin all', 'host all ann all', 0 ],
+		[ 'host all clerk all', 'host all +clerk all', 0 ],
+		[ 'host all ann .example.com', 'host all ann db.EXAMPLE.com', 1 ],
+		[ 'host all ann .example.com', 'host all ann 10.0.0.1/32', 0 ],
+		[ 'host all ann samenet', 'host all ann samehost', 1 ],
+		[ 'host all ann samehost', 'host all ann samenet', 0 ],
+		[ 'host all pgraft_node2 10.0.0.0/8', 1 ]);
+
+	for my $case (@cases)
+	{
+		my @rules = @$case;
+		my $shadowed = pop @rules;
+		my $text = join('', map { "$_ reject\n" } @rules);
+		my (undef, $warnings) = run_command([ 'psql', '-XAt', '-d', $cluster->connection(1), '-c', "SELECT pgraft_check_hba('$text')" ]);
+
+		is($warnings =~ s/\n.*//sr, $shadowed ? 'WARNING:  line ' . @rules . ' of the shared rules can never match' : '', join(', then ', @rules));
+	}
+	my @add = ('add', '--dry-run', 'host shop "a b" 192.0.2.7/32 reject');
+	like((pgraftctl(hba(1, @add)))[2], qr/\AWARNING:  line 7 .* can never match\nDETAIL: .* line 3 .*"ident"\.\nHINT: .*--before 3\.\n\z/,
+		'hba add warns once, and says where the rule belongs');
+	is((pgraftctl(hba(1, @add, '--before', 3)))[2], '', 'there the rule can match');
 	return;
 }
 

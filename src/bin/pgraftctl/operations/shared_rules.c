@@ -22,6 +22,8 @@
  */
 #include "pgraftctl.h"
 
+#include "fe_utils/simple_list.h"
+
 #include "pgraft/hba_text.h"
 
 #include "cli/options.h"
@@ -34,7 +36,14 @@
 
 #define ASK_SECONDS 10
 
+typedef struct Notices
+{
+	PQnoticeReceiver print;		/* the usual receiver of a session */
+	SimpleStringList printed;
+} Notices;
+
 static int	check_everywhere(const CtlMember *members, int n, const char *rules);
+static void print_once(void *arg, const PGresult *notice);
 static int	store(PGconn *connection, const CtlOptions *options, const char *const *parameters,
 				  const CtlMember *members, int n);
 static void report_unchecked(PGconn *connection, const CtlMember *members, int n);
@@ -135,16 +144,33 @@ ctl_replace_rules(PGconn *connection, const CtlOptions *options, const CtlRules 
 static int
 check_everywhere(const CtlMember *members, int n, const char *rules)
 {
+	Notices		notices = {0};
 	int			code = CTL_OK;
 	int			i;
 
 	for (i = 0; i < n && code == CTL_OK; i++)
 		if (members[i].answers)
+		{
+			notices.print = PQsetNoticeReceiver(members[i].connection, print_once, &notices);
 			PQclear(ctl_read(members[i].connection, "SELECT pgraft_check_hba($1::bytea)", 1, &rules, &code));
+			(void) PQsetNoticeReceiver(members[i].connection, notices.print, NULL);
+		}
 	if (code == CTL_OK)
 		return CTL_OK;
 	pg_log_error("member %s refused the change, and no member was changed", members[i - 1].id);
 	return CTL_FAILED;
+}
+
+/* Prints a server's warning, unless another member has given the same one. */
+static void
+print_once(void *arg, const PGresult *notice)
+{
+	Notices    *notices = arg;
+
+	if (simple_string_list_member(&notices->printed, PQresultErrorMessage(notice)))
+		return;
+	simple_string_list_append(&notices->printed, PQresultErrorMessage(notice));
+	notices->print(NULL, notice);
 }
 
 /* A witness has none of the cluster's roles, so we cannot log in to it. */
