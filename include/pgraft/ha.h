@@ -77,6 +77,7 @@ typedef struct PgraftHaLocal
 	uint64		hba_revision;	/* of the shared rules that are in force; 0 =
 								 * none, or not the stored ones */
 	char		hba_failure[512];	/* why they are not; "" = no failure */
+	char		unreadable[512];	/* files that block a copy; "" = none */
 } PgraftHaLocal;
 
 /* How the names of the roles begin with which members log in. */

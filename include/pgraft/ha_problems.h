@@ -41,6 +41,7 @@
 #define PGRAFT_CONFIG_ERROR "config"
 #define PGRAFT_LOCAL_COMMIT "local_commit"
 #define PGRAFT_LOCAL_SESSIONS "local_sessions"
+#define PGRAFT_UNREADABLE "unreadable"
 
 /* The problem of a member that has a setting which waits for its restart. */
 #define PGRAFT_WAITS_FOR_RESTART "restart"
@@ -75,6 +76,10 @@ extern void pgraft_ha_inherit_collation(const PgraftHaDocument *document);
 
 /* ---- durability.c ---- */
 extern void pgraft_ha_find_unsafe_settings(const PgraftHaDocument *document, StringInfo text);
+
+/* ---- unreadable.c ---- */
+/* Continues the search for files that this server cannot read, and writes the names of those found. */
+extern void pgraft_ha_find_unreadable(char *names, size_t size);
 
 /* ---- pace.c ---- */
 /* Whether a commit has waited for standbys for a second.  Each turn of "pgraft ha". */

@@ -75,6 +75,7 @@ static bool archiver_fails(void);
 static void find_logical_slots(StringInfo text);
 static void find_settings(StringInfo text);
 static void find_overruled(StringInfo text);
+static void find_unreadable(StringInfo text);
 
 void
 pgraft_ha_watch_problems(const PgraftHaDocument *document)
@@ -207,12 +208,32 @@ find_in_files(StringInfo text, bool urgent)
 				pgraft_add_problem(&fresh, PGRAFT_CONFIG_ERROR, 1);
 		}
 		else
+		{
 			find_settings(&fresh);
+			find_unreadable(&fresh);
+		}
 		strlcpy(found[urgent], fresh.data, sizeof(found[urgent]));
 	}
 	rest = pstrdup(found[urgent]);
 	while ((word = strsep(&rest, "=")) != NULL && rest != NULL)
 		pgraft_add_problem(text, word, strtoull(strsep(&rest, " "), NULL, 10));
+}
+
+/* The names do not fit into the document, so only this server's own views have them. */
+static void
+find_unreadable(StringInfo text)
+{
+	PgraftHaLocal *local = &pgraft_ha_turn.local;
+	char		names[sizeof(local->unreadable)];
+
+	pgraft_ha_find_unreadable(names, sizeof(names));
+	if (names[0] != '\0')
+		pgraft_add_problem(text, PGRAFT_UNREADABLE, 1);
+	if (strcmp(names, local->unreadable) != 0)
+	{
+		strlcpy(local->unreadable, names, sizeof(local->unreadable));
+		pgraft_ha_publish();
+	}
 }
 
 /* As the primary, this server needs a sender for each other member, and two for a new copy. */

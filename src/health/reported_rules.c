@@ -75,6 +75,13 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.hint = "\"pgraftctl status\" on member $M shows the line.  "
 		"Correct it, and run \"SELECT pg_reload_conf()\" there.",
 	},
+	{.code = "unreadable", .check = "configuration files", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "Another member cannot read a file in its data directory, so it cannot be the source of a repair.",
+		.detail = "has no permission to read a file in its data directory, so no member can be rewound or cloned from it",
+		.hint = "\"pgraftctl status\" on member $M names the files.  Move them out of the data directory, or let "
+		"the server's user read them.",
+	},
 	{.code = "wal_senders", .check = "WAL senders", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "Other clients leave fewer WAL senders than the members and one new copy need.",

@@ -300,6 +300,12 @@ static const PgraftHealthRule rules[] = {
 		.detail = "PostgreSQL ignores each reload on this server, and would not start again: $1.",
 		.hint = "Correct that line, and run \"SELECT pg_reload_conf()\".",
 	},
+	{.code = "unreadable_files", .check = "configuration files", .severity = PGRAFT_WARNING,
+		.meaning = "This server cannot read a file in its data directory, so it cannot be the source of a repair.",
+		.detail = "This server has no permission to read $1 in its data directory.  While it is the primary, "
+		"no member can be rewound or cloned, and base backups fail.",
+		.hint = "Move these files out of the data directory, or make the server's user their owner and let it read them.",
+	},
 	{.code = "election_timeouts_differ", .check = "election timeout", .severity = PGRAFT_WARNING,
 		.meaning = "The members have different values of \"pgraft.election_timeout\".",
 		.detail = "The members have different values of \"pgraft.election_timeout\": $1.",

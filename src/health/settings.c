@@ -238,6 +238,9 @@ pgraft_check_config_files(Exam *exam)
 	exam->fine = "No error in the configuration files blocks a reload.";
 	if (error != NULL)
 		FIND(exam, "config_error", exam->self, error);
+	(void) pgraft_health_take(exam, PGRAFT_UNREADABLE, exam->self);
+	if (exam->local.unreadable[0] != '\0')
+		FIND(exam, "unreadable_files", exam->self, exam->local.unreadable);
 }
 
 void

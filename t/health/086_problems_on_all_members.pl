@@ -26,6 +26,7 @@ for my $check ('fault tolerance', 'replay', 'archive', 'certificates', 'logical 
 }
 replay();
 slot();
+unreadable_files();
 what_runs_out();
 full_tablespace();
 absent_target();
@@ -43,6 +44,23 @@ sub health
 		return $found =~ /^$status: / && substr($found, length($status) + 2) =~ $detail;
 	});
 	pass("server $id, $check: $found");
+	return;
+}
+
+# Such files make a base backup of that member fail.
+sub unreadable_files
+{
+	my $data = $cluster->node($standby)->data_dir;
+	my @files = ('pg_hba.conf.bak', 'base/1/notes');
+
+	append_to_file("$data/$_", "left here\n") for @files;
+	chmod(0, map { "$data/$_" } @files) == @files or die "could not chmod: $!";
+	$cluster->query($standby, 'SELECT pg_reload_conf()');
+	health($standby, 'configuration files', 'warning', qr/no permission to read .*"\Q$_\E"/) for @files;
+	health($primary, 'configuration files', 'warning', qr/Member $standby .* no permission to read a file/);
+	chmod(0600, map { "$data/$_" } @files) == @files or die "could not chmod: $!";
+	$cluster->query($standby, 'SELECT pg_reload_conf()');
+	health($_, 'configuration files', 'ok', qr/./) for $standby, $primary;
 	return;
 }
 
