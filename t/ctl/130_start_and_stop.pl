@@ -47,6 +47,10 @@ for my $case ([ "work_mem = 'much'", qr/invalid value for parameter "work_mem"/ 
 	refused([ 'start', @server ], 1, qr/could not start the server(?:(?!ready to accept).)*$case->[1]/s, 'a failed start shows its own log');
 	truncate("$data{1}/postgresql.auto.conf", 0) or die "could not truncate postgresql.auto.conf: $!";
 }
+append_to_file("$data{1}/postgresql.auto.conf", "session_preload_libraries = '$ENV{PGRAFT_PRELOAD}/pgraft_fatal_login.so'\n");
+refused([ 'start', @server ], 1, qr/has started, but stopped again.*The server has logged/s, 'start of a server that dies after it accepts connections');
+$cluster->wait_until('that server has exited', sub { !runs() });
+truncate("$data{1}/postgresql.auto.conf", 0) or die "could not truncate postgresql.auto.conf: $!";
 system_or_bail('cp', '-a', $data{1}, "$directory/copy");
 append_to_file("$directory/copy/postgresql.conf", "data_directory = '$data{1}'\n");
 refused([ $_, '-D', "$directory/copy" ], 1, qr/belongs to the data directory ".*\/data1"/, "$_ of a copy with the original's configuration") for qw(start run);

@@ -20,8 +20,9 @@ const CtlCommand ctl_cmd_start = {
 	.group = CTL_GROUP_SERVER,
 	.required = "-D DIR",
 	.summary = "start a server",
-	.details = "Starts the server in `DIR` in the background, and waits until it has started.  A server "
-	"that is already running is no error.\n"
+	.details = "Starts the server in `DIR` in the background, and waits until it has started.  Then it "
+	"watches the server until that works as the primary or has caught up as a standby, for a few seconds at "
+	"most, and fails if the server stops meanwhile.  A server that is already running is no error.\n"
 	"If an enabled systemd service runs this directory, the command starts that service with `sudo`.  "
 	"If `pgraftctl run` supervises the directory, it waits until that has started the server."
 	"  It starts no supervisor itself, and no Debian cluster that is `disabled` in "

@@ -24,16 +24,19 @@
 #include "datadir/wal_notes.h"
 #include "operations/lost_data.h"
 #include "operations/start_stop.h"
+#include "operations/start_watch.h"
 #include "server/postmaster.h"
 #include "server/service.h"
 #include "server/start.h"
 #include "server/units.h"
 #include "util/spawn.h"
 
+static int	await_start(const CtlOptions *options, bool managed, bool in_doubt);
 static int	start_unmanaged(const CtlOptions *options);
 static bool is_disabled(const char *directory);
 static int	stop_unmanaged(const CtlOptions *options);
-static int	await(const CtlOptions *options, bool (*is_done) (const char *), const char *state);
+static int	await_stop(const CtlOptions *options);
+static int	give_up(const CtlOptions *options, const char *state);
 static bool is_up(const char *directory);
 static bool is_down(const char *directory);
 
@@ -46,23 +49,25 @@ ctl_start(CtlOptions *options)
 	char	   *name;
 	char	   *unit;
 	char	   *command;
+	bool		in_doubt;
 
 	if (is_up(directory))
 	{
 		printf("The server in \"%s\" is already running.\n", directory);
 		return CTL_OK;
 	}
+	in_doubt = ctl_warn_of_full_disk(directory);
 	if (ctl_server_is_running(directory) || ctl_supervisor_pid(directory) != 0)
-		return await(options, is_up, "running");
+		return await_start(options, true, in_doubt);
 	if (packaged == NULL && ctl_packaged_cluster(directory, &version, &name))
 		packaged = psprintf("%s/%s", version, name);
 	unit = ctl_configured_unit(directory, packaged);
 	if (unit == NULL || ctl_runs_in_unit(unit))
-		return start_unmanaged(options) == CTL_OK ? await(options, is_up, "running") : CTL_FAILED;
+		return start_unmanaged(options) == CTL_OK ? await_start(options, false, in_doubt) : CTL_FAILED;
 	command = ctl_ask_systemd("start", unit, 0);
 	if (command == NULL)
 	{
-		int			code = await(options, is_up, "running");
+		int			code = await_start(options, true, in_doubt);
 
 		if (code == CTL_OK)
 			ctl_wait_for_job(unit, options->timeout_seconds);
@@ -70,6 +75,32 @@ ctl_start(CtlOptions *options)
 	}
 	pg_log_error("could not start service %s, which runs this server", unit);
 	pg_log_error_hint("Run \"%s\".", command);
+	return CTL_FAILED;
+}
+
+/*
+ * Waits until the server has started, and has survived its first moments.  Returns the exit code.
+ * `managed` is false if this process has started it.  A supervisor also stops a server in order to
+ * repair it, so its next start counts.
+ */
+static int
+await_start(const CtlOptions *options, bool managed, bool in_doubt)
+{
+	const char *directory = options->data_directory;
+	int64		end = ctl_now_ms() + options->timeout_seconds * 1000L;
+
+	do
+	{
+		if (managed && !ctl_await_server(directory, is_up, Max(end - ctl_now_ms(), 1)))
+			return give_up(options, "running");
+		if (ctl_survives_start(directory, in_doubt))
+		{
+			printf("The server in \"%s\" is running.\n", directory);
+			return CTL_OK;
+		}
+	} while (managed && ctl_supervisor_pid(directory) != 0 && ctl_now_ms() < end);
+	pg_log_error("the server in \"%s\" has started, but stopped again", directory);
+	ctl_explain_failed_start(directory);
 	return CTL_FAILED;
 }
 
@@ -143,7 +174,7 @@ ctl_stop(CtlOptions *options)
 		char	   *command = ctl_ask_systemd("stop", unit, leader);
 
 		if (command == NULL)
-			return await(options, is_down, "stopped");
+			return await_stop(options);
 
 		/* Debian's service does not start the server again */
 		if (strncmp(unit, "postgresql@", 11) != 0)
@@ -161,7 +192,7 @@ ctl_stop(CtlOptions *options)
 		return CTL_FAILED;
 	}
 	printf("Stopping \"pgraftctl run\", process %d, with its server ...\n", (int) supervisor);
-	return await(options, is_down, "stopped");
+	return await_stop(options);
 }
 
 /* The lock keeps this from disturbing a repair, which would also start the server again. */
@@ -180,24 +211,27 @@ stop_unmanaged(const CtlOptions *options)
 	(void) setenv("PGCTLTIMEOUT", psprintf("%d", options->timeout_seconds), 1);
 	if (ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK)
 		return CTL_FAILED;
-	return await(options, is_down, "stopped");
+	return await_stop(options);
 }
 
-/* Prints the state as soon as the server has it. */
+/* Waits until the server has stopped, and says so.  Returns the exit code. */
 static int
-await(const CtlOptions *options, bool (*is_done) (const char *), const char *state)
+await_stop(const CtlOptions *options)
 {
-	const char *directory = options->data_directory;
-
-	if (!ctl_await_server(directory, is_done, options->timeout_seconds * 1000L))
-	{
-		pg_log_error("the server in \"%s\" is not %s after %d s", directory, state, options->timeout_seconds);
-		pg_log_error_detail("The outcome is unknown.  The request is not cancelled.");
-		pg_log_error_hint("See the log of the server or of its supervisor, and use --timeout to wait longer.");
-		return CTL_UNKNOWN;
-	}
-	printf("The server in \"%s\" is %s.\n", directory, state);
+	if (!ctl_await_server(options->data_directory, is_down, options->timeout_seconds * 1000L))
+		return give_up(options, "stopped");
+	printf("The server in \"%s\" is stopped.\n", options->data_directory);
 	return CTL_OK;
+}
+
+/* Reports that the server has not reached a state in time.  Returns the exit code. */
+static int
+give_up(const CtlOptions *options, const char *state)
+{
+	pg_log_error("the server in \"%s\" is not %s after %d s", options->data_directory, state, options->timeout_seconds);
+	pg_log_error_detail("The outcome is unknown.  The request is not cancelled.");
+	pg_log_error_hint("See the log of the server or of its supervisor, and use --timeout to wait longer.");
+	return CTL_UNKNOWN;
 }
 
 static bool

@@ -56,6 +56,14 @@ static const char *default_port = NULL;
 
 static bool shares_output = false;
 
+/* Where the log of the last start by ctl_start_server() begins. */
+static struct
+{
+	const char *log_file;		/* NULL = there was no such start */
+	long		log_size;
+	time_t		began;
+}			last_start;
+
 void
 ctl_share_output(void)
 {
@@ -135,10 +143,11 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 	char	  **argv = ctl_postgres_command(data_directory);
 	char	   *unit;
 	struct stat log;
-	long		log_size = stat(log_file, &log) == 0 ? (long) log.st_size : 0;
-	time_t		began = time(NULL);
 	pid_t		postmaster;
 
+	last_start.log_file = log_file;
+	last_start.log_size = stat(log_file, &log) == 0 ? (long) log.st_size : 0;
+	last_start.began = time(NULL);
 	if (default_port == NULL && remembered_argv == NULL)
 		default_port = ctl_user_variable("PGPORT");
 	for (; settings != NULL && *settings != NULL; settings++)
@@ -153,11 +162,19 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 		return CTL_OK;
 	}
 	pg_log_error("could not start the server in \"%s\"", data_directory);
+	ctl_explain_failed_start(data_directory);
+	return CTL_FAILED;
+}
+
+void
+ctl_explain_failed_start(const char *data_directory)
+{
 	if (!ctl_server_is_running(data_directory))
 		ctl_await_collector(data_directory);
-	if (!shares_output)
-		show_failure(data_directory, log_file, log_size, began);
-	return CTL_FAILED;
+	if (last_start.log_file == NULL)
+		pg_log_error_hint("See the log of the server or of its supervisor.");
+	else if (!shares_output)
+		show_failure(data_directory, last_start.log_file, last_start.log_size, last_start.began);
 }
 
 /* Shows the end of what the server has logged in this start.  A logging collector names its own file. */

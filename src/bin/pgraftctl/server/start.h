@@ -14,6 +14,9 @@
 extern int	ctl_start_server(const char *data_directory, const char *const *settings,
 							 int timeout_seconds);
 
+/* Adds the end of the server log to an error message about the last start. */
+extern void ctl_explain_failed_start(const char *data_directory);
+
 /* Like ctl_start_server(), unless the server runs.  Returns false after an error message. */
 extern bool ctl_ensure_running(const char *data_directory, const char *const *settings, int timeout_seconds);
 
