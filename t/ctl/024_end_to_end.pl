@@ -57,12 +57,12 @@ refused([ 'status', '-h', $sockets, '-p', $port{1} ], 1, qr/connection to server
 # what each command takes, by its long name
 my $connect = 'dbname host pg-port port username pgdata cluster';
 my %option = (
-	init => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates username timeout password-file networks members no-start'
+	init => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates server-certificate username timeout password-file networks members no-start'
 	  . ' encoding locale locale-provider icu-locale data-checksums no-data-checksums',
-	adopt => 'pgdata cluster node-id name address port pg-address cluster-id certificates username timeout yes check undo',
+	adopt => 'pgdata cluster node-id name address port pg-address cluster-id certificates server-certificate username timeout yes check undo',
 	leave => 'pgdata cluster from host port dbname username timeout yes drop-extension',
 	restore => 'pgdata cluster timeout yes',
-	join => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates from host username dbname with role timeout cluster password-file',
+	join => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates server-certificate from host username dbname with role timeout cluster password-file',
 	tls => '',
 	help => 'as',
 	completion => '',

@@ -15,6 +15,7 @@
 #include "cli/parser.h"
 #include "cluster/confirmation.h"
 #include "cluster/connection.h"
+#include "cluster/logical_slots.h"
 #include "cluster/members.h"
 #include "commands/commands.h"
 #include "operations/switchover.h"
@@ -60,12 +61,18 @@ run(CtlOptions *options)
 						  ctl_command(options, psprintf("switchover %s", target)), target);
 		return CTL_USAGE;
 	}
+
+	/* with --yes one connection does for both, which saves time in an outage */
+	if (!options->yes && !ctl_connect_and_warn_of_slots(options, CTL_RISK_FAILOVER, target))
+		return CTL_FAILED;
 	if (target == NULL &&
 		!ctl_confirm_change(options, NULL, NULL, "The old primary of {cluster}, {primary}, may still be alive.  Choose a new one?"))
 		return CTL_FAILED;
 	connection = ctl_connect(options);
 	if (connection == NULL)
 		return CTL_FAILED;
+	if (options->yes)
+		ctl_warn_of_slots(connection, CTL_RISK_FAILOVER, target);
 	if (target == NULL || (target = ctl_find_member(connection, target)) != NULL)
 		code = ctl_fail_over(connection, options, target);
 	PQfinish(connection);

@@ -13,6 +13,7 @@
 #include "pgraftctl.h"
 
 #include "cluster/confirmation.h"
+#include "cluster/logical_slots.h"
 #include "commands/commands.h"
 #include "operations/restart.h"
 
@@ -39,6 +40,8 @@ run(CtlOptions *options)
 	char	   *id;
 	int			code;
 
+	if (!ctl_connect_and_warn_of_slots(options, CTL_RISK_CLONE, options->arguments[0]))
+		return CTL_FAILED;
 	if (!ctl_confirm_change(options, NULL, options->arguments[0],
 							"This replaces all data of {member} of {cluster} with a copy of the primary's.  Continue?"))
 		return CTL_FAILED;

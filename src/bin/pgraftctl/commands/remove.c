@@ -14,6 +14,7 @@
 
 #include "cluster/confirmation.h"
 #include "cluster/connection.h"
+#include "cluster/logical_slots.h"
 #include "cluster/members.h"
 #include "commands/commands.h"
 #include "operations/removal.h"
@@ -42,6 +43,8 @@ run(CtlOptions *options)
 	const char *id;
 	int			code;
 
+	if (!ctl_connect_and_warn_of_slots(options, CTL_RISK_REMOVAL, options->arguments[0]))
+		return CTL_FAILED;
 	if (!ctl_confirm_change(options, NULL, options->arguments[0], "Remove {member} from {cluster}?") ||
 		(connection = ctl_connect(options)) == NULL)
 		return CTL_FAILED;

@@ -14,6 +14,7 @@
 
 #include "cli/parser.h"
 #include "cluster/confirmation.h"
+#include "cluster/logical_slots.h"
 #include "commands/commands.h"
 #include "operations/restart.h"
 
@@ -71,6 +72,9 @@ run(CtlOptions *options)
 		return ctl_wrong_usage("option --rolling cannot be used together with --force or a member");
 	if (!rolling && options->n_arguments == 0)
 		return ctl_wrong_usage("wrong number of arguments: \"pgraftctl restart ID\", or --rolling for all members");
+	if (!ctl_connect_and_warn_of_slots(options, rolling ? CTL_RISK_SWITCHOVER : CTL_RISK_STOP,
+									   options->arguments[0]))
+		return CTL_FAILED;
 	if (!ctl_confirm_change(options, NULL, options->arguments[0],
 							rolling ? "This restarts all members of {cluster}, one after the other, and switches over.  Continue?" :
 							"This ends all sessions on {member} of {cluster}, and restarts it.  Continue?"))

@@ -20,6 +20,7 @@
 #include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/logical_slots.h"
 #include "cluster/members.h"
 #include "cluster/query.h"
 #include "commands/commands.h"
@@ -71,6 +72,8 @@ run(CtlOptions *options)
 	if (at != NULL && pgraft_has_posix_offset(at))
 		return ctl_wrong_usage("the sign of the offset in \"%s\" is ambiguous: write it like \"+02\", or name a zone",
 							   at);
+	if (!cancel && !ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, target))
+		return CTL_FAILED;
 	if (!cancel && at == NULL &&
 		!ctl_confirm_change(options, NULL, target, target != NULL ?
 							"This ends all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :

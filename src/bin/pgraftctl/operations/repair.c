@@ -24,6 +24,7 @@
 #include "cli/options.h"
 #include "cluster/confirmation.h"
 #include "cluster/local_member.h"
+#include "cluster/logical_slots.h"
 #include "cluster/member_state.h"
 #include "cluster/primary.h"
 #include "datadir/config_files.h"
@@ -108,6 +109,7 @@ ctl_rejoin(const CtlOptions *options, bool running)
 
 	if (running && !decide_to_copy(options, &code))
 		return code;
+	ctl_warn_of_slots_at_repair(options->data_directory);
 	if (!ctl_confirm_local(options, ctl_will_keep_given_up(options) ?
 						   "This replaces the data of {server} with the primary's, and keeps a copy of the old data.  Continue?" :
 						   "This repairs {server}.  Data that only this server has will be lost.  Continue?"))

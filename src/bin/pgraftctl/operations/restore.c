@@ -31,6 +31,7 @@
 #include "cluster/confirmation.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
+#include "cluster/logical_slots.h"
 #include "datadir/identity.h"
 #include "datadir/wal_notes.h"
 #include "operations/lost_data.h"
@@ -79,6 +80,7 @@ ctl_restore(CtlOptions *options)
 	}
 	if (timeline == 0)
 		print_target(directory);
+	ctl_warn_of_slots_at_restore(directory);
 	if (!ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") ||
 		!ctl_wish_restored(directory, true, timeline))
 		return CTL_FAILED;

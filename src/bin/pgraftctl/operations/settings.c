@@ -35,6 +35,7 @@
 #include "cluster/confirmation.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/logical_slots.h"
 #include "cluster/query.h"
 #include "cluster/setting_names.h"
 #include "conf/syntax.h"
@@ -174,6 +175,8 @@ ctl_config_set(const CtlOptions *options, bool reset)
 			return CTL_USAGE;
 		}
 	}
+	if (options->restart && !ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, NULL))
+		return CTL_FAILED;
 	if (options->restart &&
 		!ctl_confirm_change(options, NULL, NULL,
 							"This restarts the members of {cluster} that need it, one after the other, and can switch over.  Continue?"))
@@ -618,6 +621,8 @@ ctl_config_edit(PGconn *connection, const CtlOptions *options)
 		path = edit_in_editor(&present);
 	if (path == NULL)
 		return CTL_FAILED;
+	if (options->restart)
+		ctl_warn_of_slots(connection, CTL_RISK_SWITCHOVER, NULL);
 	text = read_settings(path, options->n_arguments == 0 || present.n == 0, &wanted);
 	if (text == NULL)
 		code = CTL_FAILED;

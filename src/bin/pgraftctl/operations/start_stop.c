@@ -16,6 +16,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cluster/logical_slots.h"
 #include "datadir/claim.h"
 #include "datadir/copy.h"
 #include "datadir/journal.h"
@@ -169,6 +170,7 @@ ctl_stop(CtlOptions *options)
 		pg_log_error_hint("Stop the container.");
 		return CTL_FAILED;
 	}
+	ctl_warn_of_slots_at_stop(directory);
 	if (unit != NULL && !ctl_runs_in_unit(unit))
 	{
 		char	   *command = ctl_ask_systemd("stop", unit, leader);

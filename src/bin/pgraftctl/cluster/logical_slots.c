@@ -1,0 +1,246 @@
+/*-------------------------------------------------------------------------
+ *
+ * logical_slots.c
+ *	  Names the logical replication slots that a command is about to lose.
+ *
+ * A former primary drops its logical slots (src/ha/logical_slots.c), and a repair replaces those of
+ * any server.  Only a slot that PostgreSQL has synchronized to the next primary survives.
+ *
+ * This file only warns, also with --yes, so that scripts continue.  A question that fails stops no
+ * command.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/cluster/logical_slots.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "cluster/logical_slots.h"
+#include "cluster/members.h"
+#include "cluster/session.h"
+#include "datadir/paths.h"
+#include "datadir/wal_notes.h"
+#include "util/trees.h"
+
+#define ANSWER_SECONDS 5
+
+/* The column "synced" exists from PostgreSQL 17 on.  Each query returns a list, "" if it is empty. */
+#define SLOTS \
+	"SELECT coalesce(pg_catalog.string_agg(slot_name::text, ', ' ORDER BY slot_name), '')" \
+	" FROM pg_catalog.pg_replication_slots s WHERE slot_type = 'logical' AND NOT temporary"
+#define IS_SYNCED "(pg_catalog.pg_is_in_recovery() AND pg_catalog.to_jsonb(s) ->> 'synced' IS NOT DISTINCT FROM 'true')"
+
+/* The columns of members_query.  $1 is the member that the command names. */
+enum
+{
+	MEMBER_ID, MEMBER_HOST, MEMBER_PORT, MEMBER_IS_SELF, MEMBER_IS_NAMED, MEMBER_IS_PRIMARY, CLUSTER_IS_PAUSED
+};
+
+static const char *const members_query =
+"SELECT m.node_id, m.host, m.port, m.node_id = h.node_id, $1 IN (m.node_id::text, m.name),"
+" m.node_id = coalesce(h.primary_id, h.old_primary_id), h.paused"
+" FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m";
+
+/* How the file "state" of a slot begins, in all versions of PostgreSQL (ReplicationSlotOnDisk). */
+typedef struct SlotFile
+{
+	uint32		header[4];		/* magic, checksum, version and length */
+	char		name[NAMEDATALEN];
+	Oid			database;		/* InvalidOid for a physical slot */
+} SlotFile;
+
+static void warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target);
+static char *ask(PGconn *connection, const PGresult *members, int row, const char *sql);
+static bool has_logical_wal(PGconn *connection);
+static int	find_row(const PGresult *members, int column);
+static char *slots_on_disk(const char *data_directory);
+static void warn(const char *cause, const char *slots);
+
+void
+ctl_warn_of_slots(PGconn *connection, CtlSlotRisk risk, const char *member)
+{
+	PGresult   *members = ctl_statement(connection, members_query, 1, &member);
+	int			primary = find_row(members, MEMBER_IS_PRIMARY);
+	bool		means_self = member == NULL && risk == CTL_RISK_STOP;
+	int			named = find_row(members, means_self ? MEMBER_IS_SELF : MEMBER_IS_NAMED);
+	bool		has_successor = primary >= 0 && PQntuples(members) > 1 && (member == NULL || named >= 0);
+
+	switch (risk)
+	{
+		case CTL_RISK_SWITCHOVER:
+		case CTL_RISK_FAILOVER:
+			/* a failover must not wait for a silent primary without a reason */
+			if (has_successor && named != primary &&
+				(risk == CTL_RISK_SWITCHOVER || has_logical_wal(connection)))
+				warn_of_primary(connection, members, primary, named);
+			break;
+		case CTL_RISK_STOP:
+		case CTL_RISK_REMOVAL:
+			if (has_successor && named == primary &&
+				(risk == CTL_RISK_REMOVAL || find_row(members, CLUSTER_IS_PAUSED) < 0))
+				warn_of_primary(connection, members, primary, -1);
+			break;
+		case CTL_RISK_CLONE:
+			if (named >= 0 && named != primary)
+				warn(psprintf("a new copy for member %s", PQgetvalue(members, named, MEMBER_ID)),
+					 ask(connection, members, named, SLOTS " AND NOT " IS_SYNCED));
+			break;
+	}
+	PQclear(members);
+}
+
+bool
+ctl_connect_and_warn_of_slots(const CtlOptions *options, CtlSlotRisk risk, const char *member)
+{
+	PGconn	   *connection = ctl_connect(options);
+
+	if (connection == NULL)
+		return false;
+	ctl_warn_of_slots(connection, risk, member);
+	PQfinish(connection);
+	return true;
+}
+
+/* Warns of the primary's slots that the target lacks.  With -1, each standby that answers must have them. */
+static void
+warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target)
+{
+	char	   *slots = ask(connection, members, primary, SLOTS " AND NOT " IS_SYNCED);
+	char	   *lost = NULL;
+
+	if (slots == NULL && has_logical_wal(connection))
+	{
+		pg_log_warning("could not ask the primary, member %s, for its logical replication slots",
+					   PQgetvalue(members, primary, MEMBER_ID));
+		pg_log_warning_detail("A change of the primary loses them, unless PostgreSQL has synchronized them to the standbys.");
+	}
+	if (slots == NULL || slots[0] == '\0')
+		return;
+
+	/* names of slots have only letters, digits and underscores */
+	for (int i = 0; i < PQntuples(members); i++)
+	{
+		char	   *lacking = i == primary || (target >= 0 && i != target) ? NULL :
+			ask(connection, members, i, psprintf("SELECT coalesce(pg_catalog.string_agg(n, ', ' ORDER BY n), '')"
+												 " FROM pg_catalog.unnest('{%s}'::text[]) n WHERE n = ANY ('{%s}') OR NOT EXISTS"
+												 " (SELECT FROM pg_catalog.pg_replication_slots s WHERE slot_name = n"
+												 " AND NOT temporary AND " IS_SYNCED ")", slots, lost != NULL ? lost : ""));
+
+		lost = lacking != NULL ? lacking : lost;
+		if (lost != NULL && strcmp(lost, slots) == 0)
+			break;
+	}
+	warn("a change of the primary", lost != NULL ? lost : slots);
+}
+
+/* Returns the only value that a member answers, or NULL.  Members on one machine share a socket directory. */
+static char *
+ask(PGconn *connection, const PGresult *members, int row, const char *sql)
+{
+	const char *port = PQgetvalue(members, row, MEMBER_PORT);
+	char	   *answer;
+
+	if (PQgetvalue(members, row, MEMBER_IS_SELF)[0] == 't')
+		return ctl_ask_text(connection, sql, ANSWER_SECONDS);
+	answer = ctl_ask_member(ctl_login_of(connection), PQgetvalue(members, row, MEMBER_HOST), port, sql);
+	if (answer == NULL && PQhost(connection)[0] == '/')
+		answer = ctl_ask_member(ctl_login_of(connection), PQhost(connection), port,
+								psprintf("SELECT (%s) WHERE pg_catalog.current_setting('pgraft.node_id') = '%s'", sql,
+										 PQgetvalue(members, row, MEMBER_ID)));
+	return answer;
+}
+
+static bool
+has_logical_wal(PGconn *connection)
+{
+	return ctl_ask_text(connection, "SELECT 1 WHERE 'logical' IN (pg_catalog.current_setting('wal_level'),"
+						" pg_catalog.current_setting('effective_wal_level', true))", ANSWER_SECONDS) != NULL;
+}
+
+/* Returns the first row in which the column is true, or -1. */
+static int
+find_row(const PGresult *members, int column)
+{
+	for (int i = 0; i < PQntuples(members); i++)
+		if (PQgetvalue(members, i, column)[0] == 't')
+			return i;
+	return -1;
+}
+
+/* ----------------------------------------------------------------
+ * The server of a data directory
+ * ----------------------------------------------------------------
+ */
+
+/* The server may hang, so it is asked only if it has logical slots. */
+void
+ctl_warn_of_slots_at_stop(const char *data_directory)
+{
+	PGconn	   *connection = slots_on_disk(data_directory)[0] != '\0' ?
+		ctl_connect_to_own(data_directory) : NULL;
+
+	if (PQstatus(connection) == CONNECTION_OK)
+	{
+		ctl_find_schema(connection);
+		ctl_warn_of_slots(connection, CTL_RISK_STOP, NULL);
+	}
+	PQfinish(connection);
+}
+
+void
+ctl_warn_of_slots_at_repair(const char *data_directory)
+{
+	warn("a repair of this server", slots_on_disk(data_directory));
+}
+
+void
+ctl_warn_of_slots_at_restore(const char *data_directory)
+{
+	char	   *hosts = ctl_noted_hosts(ctl_consensus_directory(data_directory));
+	PGconn	   *primary = hosts == NULL ? NULL :
+		ctl_connect_within(psprintf("dbname=postgres %s %s target_session_attrs=primary", ctl_read_login(data_directory), hosts),
+						   ANSWER_SECONDS);
+
+	if (PQstatus(primary) == CONNECTION_OK)
+		warn("the restore", ctl_ask_text(primary, SLOTS, ANSWER_SECONDS));
+	PQfinish(primary);
+}
+
+/* Returns the list of the logical slots in a data directory, whose server need not run. */
+static char *
+slots_on_disk(const char *data_directory)
+{
+	char	  **names = ctl_list_directory(psprintf("%s/pg_replslot", data_directory));
+	PQExpBuffer list = createPQExpBuffer();
+
+	for (char **name = names; *name != NULL; name++)
+	{
+		FILE	   *file = fopen(psprintf("%s/pg_replslot/%s/state", data_directory, *name), "rb");
+		SlotFile	slot;
+
+		if (file == NULL)
+			continue;
+		if (fread(&slot, sizeof(slot), 1, file) == 1 && slot.database != InvalidOid)
+			appendPQExpBuffer(list, "%s%s", list->len > 0 ? ", " : "", *name);
+		fclose(file);
+	}
+	ctl_free_list(names);
+	return list->data;
+}
+
+/* Prints the warning, unless the list is NULL or empty. */
+static void
+warn(const char *cause, const char *slots)
+{
+	if (slots == NULL || slots[0] == '\0')
+		return;
+	fflush(stdout);
+	pg_log_warning("%s loses these logical replication slots: %s", cause, slots);
+	pg_log_warning_detail("Their consumers need a new slot and a new copy of the data.");
+}
