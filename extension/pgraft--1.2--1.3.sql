@@ -8,3 +8,79 @@
 -- Other users may have functions and operators in the schema of this extension.  So this script
 -- must use no operator, and call only its own functions, until it has set the search_path.
 -- Replace views, so that the views and privileges of users stay.
+
+ALTER TYPE pgraft_ha_history_row ADD ATTRIBUTE loss_accepted boolean;
+CREATE OR REPLACE VIEW pgraft_history AS
+	SELECT * FROM pgraft_ha_history();
+COMMENT ON VIEW pgraft_history IS
+'The newest 64 epochs, oldest first: each failover and switchover with its cause.
+began_at and ended_at come from the clocks of different servers.
+If loss_accepted is true, possible_loss is a lower bound, and null means that the loss is unknown.  It
+refers to recorded_at of pg_stat_pgraft_ha.  WAL that the old primary wrote later is lost, too.';
+COMMENT ON COLUMN pgraft_history.possible_loss IS 'Bytes of WAL that the new primary is known to lack, or null.';
+COMMENT ON COLUMN pgraft_history.loss_accepted IS
+'Whether the primary was chosen although it may lack acknowledged commits: in mode async, or with allow_data_loss.';
+COMMENT ON COLUMN pg_stat_pgraft_ha.lsn IS 'End of the WAL on this server''s disk, or null if it is unknown.';
+
+-- Its operators are named in full.  NULLIF finds an exact match in pg_catalog, which is searched first.
+CREATE OR REPLACE FUNCTION pgraft_ha_members()
+RETURNS SETOF pgraft_ha_members_row
+LANGUAGE sql VOLATILE PARALLEL RESTRICTED SECURITY DEFINER ROWS 5
+BEGIN ATOMIC
+	SELECT m.node_id, m.name, m.host, m.port, m.role,
+		CASE WHEN NOT c.confirmed THEN 'unknown'
+			WHEN n.health OPERATOR(pg_catalog.=) 'unreachable' THEN n.health
+			WHEN m.state OPERATOR(pg_catalog.=) 'steady' AND NOT h.accepts_writes
+				AND m.node_id OPERATOR(pg_catalog.=) h.node_id THEN 'fenced'
+			-- the cluster document shows this a moment later
+			WHEN m.state OPERATOR(pg_catalog.=) 'lagging' AND h.phase OPERATOR(pg_catalog.=) 'steady'
+				AND r.status OPERATOR(pg_catalog.=) 'streaming' THEN r.status
+			ELSE m.state END, m.synchronous, m.priority,
+		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.flushed), r.flushed)::bigint,
+		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.replayed), r.replayed)::bigint,
+		r.replay_lag, m.lsn, r.flushed, r.replayed,
+		pg_catalog.json_object_field_text(
+			nullif(pg_catalog.current_setting('pgraft.member_tags', true), '')::json, m.node_id::text)
+	FROM pgraft_resilience() c, pg_stat_pgraft_ha h, pgraft_ha_member_list() m
+		LEFT JOIN pg_stat_pgraft_members n ON n.node_id OPERATOR(pg_catalog.=) m.node_id
+		LEFT JOIN LATERAL (
+			(SELECT pg_catalog.pg_current_wal_flush_lsn() AS sent, s.flush_lsn AS flushed,
+				s.replay_lsn AS replayed, s.replay_lag, s.state AS status
+			FROM pg_catalog.pg_stat_replication s
+			WHERE NOT pg_catalog.pg_is_in_recovery()
+				AND s.pid OPERATOR(pg_catalog.=) m.sender_pid)
+			UNION ALL
+			-- on a slow link the walreceiver hears late of new WAL, and without a majority nobody may tell it
+			SELECT CASE WHEN c.confirmed THEN greatest(w.latest_end_lsn, h.recorded_lsn) END,
+				w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL, w.status
+			FROM pg_catalog.pg_stat_wal_receiver w
+			WHERE w.latest_end_lsn IS NOT NULL
+				AND m.node_id OPERATOR(pg_catalog.=) pg_catalog.current_setting('pgraft.node_id')::integer) r ON true;
+END;
+
+CREATE FUNCTION pgraft_node_position(node_id integer, OUT wal_epoch bigint, OUT lsn pg_lsn, OUT last_index bigint)
+RETURNS record
+AS 'MODULE_PATHNAME', 'pgraft_sql_node_position'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_node_position(integer) IS
+'Asks a member how much data it has.  This also works without a majority.
+wal_epoch and lsn are those of pg_stat_pgraft_ha on that member, and last_index is the end of its
+consensus log.  Null means unknown.  A witness has no WAL, and neither has a member outside HA mode.
+SQLSTATE 55000: the member runs an older release, or not preloaded
+         22023: invalid node id
+         42704: no such member
+         57P03: the member does not answer.';
+REVOKE EXECUTE ON FUNCTION pgraft_node_position(integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_node_position(integer) TO pgraft_admin;
+
+CREATE FUNCTION pgraft_health_findings(
+	OUT check_name text, OUT status text, OUT code text, OUT node_id integer, OUT detail text, OUT hint text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_health_findings'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 5;
+COMMENT ON FUNCTION pgraft_health_findings() IS
+'Returns one row for each problem that the checks of pgraft_health have found.
+Each problem has its own code and hint.  node_id is the member that it concerns, or null.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_health_findings() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_health_findings() TO pgraft_monitor;

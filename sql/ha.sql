@@ -20,6 +20,10 @@ SELECT count(*) FROM pgraft_ha_members();
 SELECT count(*) FROM pgraft_ha_member_list();
 SELECT count(*) FROM pgraft_history;
 SELECT check_name, status, hint FROM pgraft_health;
+SELECT count(*) FROM pgraft_health_findings();
+SELECT wal_epoch IS NULL, lsn IS NULL, last_index > 0 FROM pgraft_node_position(1);
+SELECT failure('SELECT pgraft_node_position(99)');
+SELECT failure('SELECT pgraft_node_position(0)');
 
 -- the settings cannot be changed while the server runs
 SELECT failure('SET pgraft.mode = ''ha''');

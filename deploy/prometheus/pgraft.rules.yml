@@ -43,7 +43,7 @@ groups:
           action: Start the missing standbys. With pgraft.synchronous_mode = 'quorum' on the primary, commits wait for fewer standbys.
 
       - alert: PgraftMemberMissing
-        expr: max by (scope, member) (pgraft_health_finding{code=~"member_down|primary_silent_paused"})
+        expr: max by (scope, member) (pgraft_health_finding{code=~"member_down|consensus_unreachable|primary_silent_paused"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -73,7 +73,7 @@ groups:
       - alert: PgraftProblem
         expr: >-
           max by (scope, member, check, code) (pgraft_health_finding{
-          check!~"worker|leader|primary|fence|members|fault tolerance|waiting commits|key-value store|failover time|flapping",
+          check!~"worker|leader|primary|fence|members|fault tolerance|waiting commits|key-value store|failover time|flapping|replication lag",
           code!~"members_unknown|certificate|authority|crl|server_certificate|cluster_paused|behind|role_changes|no_wal.*|needs_rejoin|needs_upgrade"})
         for: 1m
         labels: {severity: warning}
@@ -101,12 +101,12 @@ groups:
           action: Run "pgraftctl status" on that server. It says whether the standby must be repaired, and how.
 
       - alert: PgraftStandbyLags
-        expr: max by (scope, member) (pgraft_health_finding{code=~"behind|slow_failover"})
+        expr: max by (scope, member) (pgraft_health_finding{code=~"receive_lag|behind|slow_failover"})
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Standby {{ $labels.member }} of cluster {{ $labels.scope }} lags behind
-          description: For 5 minutes this standby has had so much WAL to replay that a failover would be slow.
+          description: For 5 minutes this standby has had much WAL to receive or to replay, so a failover to it would lose data or be slow.
           action: Run "pgraftctl status". Look for long queries on the standby, and for a slow disk or network.
 
       - alert: PgraftStoreFull

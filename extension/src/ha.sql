@@ -154,6 +154,21 @@ SQLSTATE 55000: the member does not run in HA mode, or not preloaded
 REVOKE EXECUTE ON FUNCTION pgraft_node_task(integer) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_node_task(integer) TO pgraft_admin;
 
+CREATE FUNCTION pgraft_node_position(node_id integer, OUT wal_epoch bigint, OUT lsn pg_lsn, OUT last_index bigint)
+RETURNS record
+AS 'MODULE_PATHNAME', 'pgraft_sql_node_position'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_node_position(integer) IS
+'Asks a member how much data it has.  This also works without a majority.
+wal_epoch and lsn are those of pg_stat_pgraft_ha on that member, and last_index is the end of its
+consensus log.  Null means unknown.  A witness has no WAL, and neither has a member outside HA mode.
+SQLSTATE 55000: the member runs an older release, or not preloaded
+         22023: invalid node id
+         42704: no such member
+         57P03: the member does not answer.';
+REVOKE EXECUTE ON FUNCTION pgraft_node_position(integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_node_position(integer) TO pgraft_admin;
+
 CREATE FUNCTION pgraft_is_primary()
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'pgraft_sql_is_primary'

@@ -68,7 +68,7 @@ COMMENT ON COLUMN pg_stat_pgraft_ha.recorded_at IS 'When the primary reported th
 COMMENT ON COLUMN pg_stat_pgraft_ha.promoted_epoch IS 'Epoch of which this server is the promoted primary.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.wal_epoch IS 'Epoch of the primary whose WAL this server has.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.timeline IS 'Timeline of this server''s WAL.';
-COMMENT ON COLUMN pg_stat_pgraft_ha.lsn IS 'End of the WAL on this server''s disk.';
+COMMENT ON COLUMN pg_stat_pgraft_ha.lsn IS 'End of the WAL on this server''s disk, or null if it is unknown.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.open_epoch IS
 'Epoch whose WAL this standby may receive, or null if it may receive none.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.guarded IS
@@ -164,8 +164,8 @@ BEGIN ATOMIC
 			WHEN m.state OPERATOR(pg_catalog.=) 'lagging' AND h.phase OPERATOR(pg_catalog.=) 'steady'
 				AND r.status OPERATOR(pg_catalog.=) 'streaming' THEN r.status
 			ELSE m.state END, m.synchronous, m.priority,
-		pg_catalog.pg_wal_lsn_diff(greatest(r.sent, r.flushed), r.flushed)::bigint,
-		pg_catalog.pg_wal_lsn_diff(greatest(r.sent, r.replayed), r.replayed)::bigint,
+		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.flushed), r.flushed)::bigint,
+		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.replayed), r.replayed)::bigint,
 		r.replay_lag, m.lsn, r.flushed, r.replayed,
 		pg_catalog.json_object_field_text(
 			nullif(pg_catalog.current_setting('pgraft.member_tags', true), '')::json, m.node_id::text)
@@ -178,7 +178,9 @@ BEGIN ATOMIC
 			WHERE NOT pg_catalog.pg_is_in_recovery()
 				AND s.pid OPERATOR(pg_catalog.=) m.sender_pid)
 			UNION ALL
-			SELECT w.latest_end_lsn, w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL, w.status
+			-- on a slow link the walreceiver hears late of new WAL, and without a majority nobody may tell it
+			SELECT CASE WHEN c.confirmed THEN greatest(w.latest_end_lsn, h.recorded_lsn) END,
+				w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL, w.status
 			FROM pg_catalog.pg_stat_wal_receiver w
 			WHERE w.latest_end_lsn IS NOT NULL
 				AND m.node_id OPERATOR(pg_catalog.=) pg_catalog.current_setting('pgraft.node_id')::integer) r ON true;
@@ -224,7 +226,7 @@ GRANT SELECT ON pg_stat_pgraft_ha_members TO pgraft_monitor;
 CREATE TYPE pgraft_ha_history_row AS (
 	epoch bigint, reason text, old_primary integer, new_primary integer, promoted boolean,
 	began_at timestamptz, ended_at timestamptz, duration double precision, timeline bigint,
-	fork_lsn pg_lsn, possible_loss bigint, cause text);
+	fork_lsn pg_lsn, possible_loss bigint, cause text, loss_accepted boolean);
 CREATE FUNCTION pgraft_ha_history()
 RETURNS SETOF pgraft_ha_history_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_ha_history'
@@ -240,8 +242,8 @@ CREATE VIEW pgraft_history AS
 COMMENT ON VIEW pgraft_history IS
 'The newest 64 epochs, oldest first: each failover and switchover with its cause.
 began_at and ended_at come from the clocks of different servers.
-possible_loss is set only in mode async, and if an operator accepted a loss.  It refers to
-recorded_at of pg_stat_pgraft_ha.  WAL that the old primary wrote later is lost, too.';
+If loss_accepted is true, possible_loss is a lower bound, and null means that the loss is unknown.  It
+refers to recorded_at of pg_stat_pgraft_ha.  WAL that the old primary wrote later is lost, too.';
 COMMENT ON COLUMN pgraft_history.epoch IS 'Number of the epoch.';
 COMMENT ON COLUMN pgraft_history.reason IS 'Why the epoch began, as text for people.';
 COMMENT ON COLUMN pgraft_history.old_primary IS 'Id of the primary before the epoch.';
@@ -253,7 +255,9 @@ COMMENT ON COLUMN pgraft_history.duration IS
 'Milliseconds without a working primary, including the detection and any wait for members.  Null if unknown.';
 COMMENT ON COLUMN pgraft_history.timeline IS 'Timeline that began with the promotion.';
 COMMENT ON COLUMN pgraft_history.fork_lsn IS 'Position at which that timeline began.';
-COMMENT ON COLUMN pgraft_history.possible_loss IS 'Bytes of WAL that the new primary is known to lack.';
+COMMENT ON COLUMN pgraft_history.possible_loss IS 'Bytes of WAL that the new primary is known to lack, or null.';
 COMMENT ON COLUMN pgraft_history.cause IS
 'Why the epoch began, as a stable code.  It is unknown if an older release began the epoch.';
+COMMENT ON COLUMN pgraft_history.loss_accepted IS
+'Whether the primary was chosen although it may lack acknowledged commits: in mode async, or with allow_data_loss.';
 GRANT SELECT ON pgraft_history TO pgraft_monitor;

@@ -37,3 +37,15 @@ COMMENT ON COLUMN pgraft_health.hint IS 'What to do, as text for people, or null
 COMMENT ON COLUMN pgraft_health.code IS
 'Stable code of the most severe problem that the check has found.  Null if the status is ok.';
 GRANT SELECT ON pgraft_health TO pgraft_monitor;
+
+CREATE FUNCTION pgraft_health_findings(
+	OUT check_name text, OUT status text, OUT code text, OUT node_id integer, OUT detail text, OUT hint text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_health_findings'
+LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 5;
+COMMENT ON FUNCTION pgraft_health_findings() IS
+'Returns one row for each problem that the checks of pgraft_health have found.
+Each problem has its own code and hint.  node_id is the member that it concerns, or null.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_health_findings() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_health_findings() TO pgraft_monitor;

@@ -96,6 +96,9 @@ extern PgraftHealth *pgraft_check_health(void);
 /* Returns NULL if that check has no row on this server. */
 extern const PgraftHealthRow *pgraft_health_row(const PgraftHealth *health, const char *check);
 
+/* Returns the detail of a finding as a text that can stand alone. */
+extern char *pgraft_finding_text(const PgraftFinding *finding);
+
 /* Returns "ok", "warning" or "critical". */
 extern const char *pgraft_severity_name(PgraftSeverity severity);
 

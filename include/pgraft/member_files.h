@@ -27,6 +27,9 @@
 /* The sessions of one copy or rewind share an application_name that begins with this. */
 #define PGRAFT_COPY_SESSION "pgraftctl_copy_"
 
+/* That of a base backup continues with two numbers, with this, and with the id of the member that gets it. */
+#define PGRAFT_COPY_FOR "_for_"
+
 typedef struct PgraftHaWal
 {
 	uint64		epoch;			/* 0 = not known */

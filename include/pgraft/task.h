@@ -57,6 +57,9 @@ typedef enum PgraftTaskKind
 /* With the kind, in a request: also if this server is the primary. */
 #define PGRAFT_TASK_FORCE 0x100
 
+/* In place of a kind, in a request: only asks how much WAL and consensus log the member has. */
+#define PGRAFT_TASK_POSITION 0x200
+
 typedef enum PgraftTaskState
 {
 	PGRAFT_TASK_ASKED = 0,

@@ -23,7 +23,7 @@
  *		what administrators see		problems.c, waiting.c, hook.c
  *		connection poolers			poolers.c, proxies.c
  *		settings and memory			auto_conf.c, cluster_conf.c, more_room.c
- *		restarts and new copies		task.c
+ *		restarts and new copies		task.c, clones.c
  *
  * Copyright (c) 2026, pgraft contributors
  *

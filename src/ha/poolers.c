@@ -87,7 +87,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 			ereport(LOG,
 					(errmsg("connection poolers do not pause for this switchover, because member %u does not reach all of them",
 							document->switchover_target),
-					 errhint("Set \"pgraft.poolers\" on that member, too.  Its server log says what is wrong with a pooler.")));
+					 errhint("Set \"pgraft.poolers\" for all members, with \"pgraftctl config set\".  The server log of that member says what is wrong with a pooler.")));
 			given_up = serial;
 			return true;
 		}

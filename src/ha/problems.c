@@ -35,10 +35,12 @@
 #include "utils/guc.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/clones.h"
 #include "pgraft/compat.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
 #include "pgraft/overruled.h"
+#include "pgraft/positions.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/units.h"
@@ -53,7 +55,6 @@
 #define MAX_DISKS 32
 #define SPACES "pg_tblspc"
 #define STANDS_MS 3000
-#define BEHIND_BYTES (UINT64CONST(256) * 1024 * 1024)
 #define LEAST_REPLAY_MS 200
 
 /* Those that were looked at, so that directories of one disk are named once. */
@@ -69,6 +70,7 @@ static uint64 used_percent(const char *path, Disks *seen);
 static uint64 fullest_tablespace(Disks *seen);
 static void find_in_files(StringInfo text, bool urgent);
 static void find_wal_senders(const PgraftHaDocument *document, StringInfo text);
+static void find_receive_lag(const PgraftHaDocument *document, StringInfo text);
 static void find_replay(StringInfo text);
 static void find_archiver(const PgraftHaDocument *document, StringInfo text);
 static bool archiver_fails(void);
@@ -97,7 +99,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 		looked = told = 0;
 	was_in_maintenance = local->maintenance;
 
-	if (stuck != was_stuck || local->lost_lsn != had_lost)
+	if (pgraft_ha_backups_have_changed() || stuck != was_stuck || local->lost_lsn != had_lost)
 		looked = told = 0;
 	was_stuck = stuck;
 	had_lost = local->lost_lsn;
@@ -149,6 +151,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, "rival", 1);
 	if (twin != 0 && pgraft_monotonic_ms() - (raft_time) twin < TWIN_MS)
 		pgraft_add_problem(text, "twin", pg_atomic_read_u32(&pgraft_ha_shared->twin_of));
+	find_receive_lag(document, text);
+	pgraft_ha_find_clones(text);
 	find_archiver(document, text);
 	if (has_data && !pgraft_ha_is_set_to_archive() && pgraft_ha_others_say(document, PGRAFT_ARCHIVES))
 		pgraft_add_problem(text, "no_archive", 1);
@@ -349,6 +353,17 @@ fullest_tablespace(Disks *seen)
  */
 
 static void
+find_receive_lag(const PgraftHaDocument *document, StringInfo text)
+{
+	XLogRecPtr	own = pgraft_own_wal_end(&pgraft_ha_turn.local).lsn;
+	XLogRecPtr	of_primary = pgraft_primary_wal_end(document);
+
+	if (pgraft_ha_turn.local.role == PGRAFT_HA_ROLE_STANDBY && own != InvalidXLogRecPtr &&
+		of_primary >= own + PGRAFT_FAR_BEHIND)
+		pgraft_add_problem(text, "receive_lag", pgraft_round_for_report((of_primary - own) / MEGABYTE));
+}
+
+static void
 find_replay(StringInfo text)
 {
 	static XLogRecPtr last = InvalidXLogRecPtr;
@@ -376,7 +391,7 @@ find_replay(StringInfo text)
 	needs = pgraft_ha_estimate_replay(received, replayed);
 	if (needs >= LEAST_REPLAY_MS)
 		pgraft_add_problem(text, PGRAFT_REPLAY_TIME, pgraft_round_for_report(needs));
-	if (received > replayed && received - replayed >= BEHIND_BYTES)
+	if (received > replayed && received - replayed >= PGRAFT_FAR_BEHIND)
 		pgraft_add_problem(text, "behind", pgraft_round_for_report((received - replayed) / MEGABYTE));
 }
 

@@ -12,7 +12,12 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
 #include "pgtime.h"
+
+#include "pgraft/hooks.h"
+#include "pgraft/positions.h"
+#include "pgraft/units.h"
 
 #include "internal.h"
 
@@ -121,6 +126,26 @@ pgraft_check_commits(Exam *exam)
 	if (waiting > 0 && (reported || streaming < document->sync.k ||
 						pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0))
 		FIND(exam, "commits_wait", exam->self, NULL);
+}
+
+/* The primary measures the lag itself, because a slow link can also hold up a standby's report. */
+void
+pgraft_check_receive_lag(Exam *exam)
+{
+	int			i;
+
+	for (i = 0; exam->accepts_writes && i < exam->document.n_members; i++)
+	{
+		uint32		id = exam->document.members[i].id;
+		XLogRecPtr	received = pgraft_ha_standby_flush(id);
+		XLogRecPtr	flushed = GetFlushRecPtr(NULL);
+
+		if (received == InvalidXLogRecPtr)
+			continue;
+		(void) pgraft_health_take(exam, "receive_lag", id);
+		if (flushed >= received + PGRAFT_FAR_BEHIND)
+			FIND(exam, "receive_lag", id, psprintf("%s MB", NUMBER((flushed - received) / MEGABYTE)));
+	}
 }
 
 /* This server knows its own ailment even if it cannot write the log. */

@@ -13,8 +13,10 @@
 #include "postgres.h"
 
 #include "pgtime.h"
+#include "replication/walreceiver.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/clones.h"
 #include "pgraft/state_machine.h"
 #include "pgraft/units.h"
 
@@ -22,7 +24,11 @@
 
 #define STORE_PERCENT 80
 
+static bool is_majority_lost(const Exam *exam);
+static bool hears_primary(const Exam *exam);
+static List *find_clones(Exam *exam);
 static bool find_silence(Exam *exam, const PgraftMemberStatus *member);
+static bool replicates(const Exam *exam, uint32 member);
 static bool find_standby(Exam *exam, const PgraftHaMember *member);
 static bool lacks_candidate(const PgraftHaDocument *document);
 
@@ -60,7 +66,37 @@ pgraft_check_leader(Exam *exam)
 	else if (leader != 0)
 		FIND(exam, "leader_silent", leader, NULL);
 	else
-		FIND(exam, exam->majority == PGRAFT_MAJORITY_LOST ? "leader_lost" : "no_leader", 0, NULL);
+		FIND(exam, is_majority_lost(exam) ? "leader_lost" : "no_leader", 0, NULL);
+}
+
+/*
+ * Returns whether "pgraftctl recover" may be advised.  A primary that sends WAL and does not answer on
+ * its consensus port may well have a majority, and a recovery beside it would cause a split brain.
+ */
+static bool
+is_majority_lost(const Exam *exam)
+{
+	int			i;
+
+	if (exam->majority != PGRAFT_MAJORITY_LOST)
+		return false;
+	for (i = 0; i < exam->members.n_members; i++)
+		if (exam->members.members[i].member.id == exam->document.primary &&
+			pgraft_member_answers(&exam->status, &exam->members.members[i]))
+			return true;
+	return !hears_primary(exam);
+}
+
+/*
+ * Returns whether this standby's replication connection is open, and has brought a message since
+ * a leader was missed.
+ */
+static bool
+hears_primary(const Exam *exam)
+{
+	return exam->ha && exam->local.role == PGRAFT_HA_ROLE_STANDBY && WalRcvStreaming() &&
+		pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) == 0 &&
+		pg_atomic_read_u64(&pgraft_ha_shared->primary_heard) > exam->status.missed_since;
 }
 
 void
@@ -84,10 +120,12 @@ pgraft_check_members(Exam *exam)
 {
 	int			counted = 0;
 	int			well = 0;
+	List	   *cloned;
 	int			i;
 
 	if (exam->members.n_members == 0)
 		return;
+	cloned = find_clones(exam);
 	for (i = 0; i < exam->members.n_members; i++)
 	{
 		const PgraftMemberStatus *member = &exam->members.members[i];
@@ -95,8 +133,13 @@ pgraft_check_members(Exam *exam)
 		bool		missing;
 
 		if (data != NULL && data->id == exam->document.primary)
+		{
+			if (!exam->confirmed && hears_primary(exam))
+				(void) find_silence(exam, member);
 			continue;
-		missing = find_silence(exam, member) || (data != NULL && find_standby(exam, data));
+		}
+		missing = list_member_int(cloned, (int) member->member.id) || find_silence(exam, member) ||
+			(data != NULL && find_standby(exam, data));
 		if (data != NULL || !exam->ha)
 		{
 			counted++;
@@ -107,11 +150,33 @@ pgraft_check_members(Exam *exam)
 							 exam->ha ? "standbys follow the primary" : "members answer");
 }
 
+/* Adds a finding for each server that is being cloned, also for one that joins.  Returns their ids. */
+static List *
+find_clones(Exam *exam)
+{
+	List	   *ids = NIL;
+	ListCell   *cell;
+
+	if (!exam->primary_works)
+		return NIL;
+	foreach(cell, pgraft_read_clones(&exam->document, &exam->local))
+	{
+		const PgraftClone *clone = lfirst(cell);
+		bool		is_member = pgraft_ha_known_member(&exam->document, clone->member) != NULL;
+
+		FIND(exam, "member_cloning", clone->member,
+			 is_member ? pgraft_health_name(exam, clone->member) : psprintf("new member %u", clone->member),
+			 clone->progress);
+		ids = lappend_int(ids, (int) clone->member);
+	}
+	return ids;
+}
+
 /* Only a majority can remove a member, so only then is that advised. */
 static bool
 find_silence(Exam *exam, const PgraftMemberStatus *member)
 {
-	char		since[64] = "";
+	char		silence[80] = "does not answer";
 
 	if (pgraft_member_answers(&exam->status, member))
 		return false;
@@ -119,10 +184,28 @@ find_silence(Exam *exam, const PgraftMemberStatus *member)
 	{
 		pg_time_t	moment = timestamptz_to_time_t (member->last_contact);
 
-		pg_strftime(since, sizeof(since), " since %Y-%m-%d %H:%M:%S %Z", pg_localtime(&moment, log_timezone));
+		pg_strftime(silence, sizeof(silence), "has not answered since %Y-%m-%d %H:%M:%S %Z",
+					pg_localtime(&moment, log_timezone));
 	}
-	FIND(exam, exam->confirmed ? "member_down" : "member_out_of_reach", member->member.id, since);
+	FIND(exam, replicates(exam, member->member.id) ? "consensus_unreachable" :
+		 exam->confirmed ? "member_down" : "member_out_of_reach",
+		 member->member.id, silence, NUMBER(member->member.port));
 	return true;
+}
+
+/* Returns whether a member's replication connection is open and not known to be silent. */
+static bool
+replicates(const Exam *exam, uint32 member)
+{
+	const PgraftHaMember *data = pgraft_ha_known_member(&exam->document, member);
+
+	if (data == NULL)
+		return false;
+	if (exam->document.primary == member)
+		return hears_primary(exam);
+	if (exam->document.primary == exam->self)
+		return pgraft_ha_sender_of(member) != 0 && pgraft_health_streams(exam, data);
+	return exam->confirmed && exam->primary_works && pgraft_health_streams(exam, data);
 }
 
 static bool
@@ -135,7 +218,7 @@ find_standby(Exam *exam, const PgraftHaMember *member)
 	else if (!exam->primary_works)
 		FIND(exam, "member_without_primary", member->id, NULL);
 	else if (!pgraft_health_streams(exam, member))
-		FIND(exam, "not_streaming", member->id, state);
+		FIND(exam, "not_streaming", member->id, NULL);
 	else
 		return false;
 	return true;
@@ -161,10 +244,10 @@ pgraft_check_tolerance(Exam *exam)
 	else if (exam->local.role == PGRAFT_HA_ROLE_FAILED || exam->status.worker_state == PGRAFT_WORKER_FAILED)
 		FIND(exam, "not_taking_part", 0, NULL);
 	else if (!exam->confirmed)
-		FIND(exam, exam->majority == PGRAFT_MAJORITY_LOST ? "majority_lost" : "no_majority", 0, NULL);
+		FIND(exam, is_majority_lost(exam) ? "majority_lost" : "no_majority", 0, NULL);
 	else if (spare > 0)
-		exam->fine = spare == 1 ? "1 more member may fail." :
-			psprintf("%d more members may fail at the same time.", spare);
+		exam->fine = spare == 1 ? "The cluster tolerates the failure of 1 more member." :
+			psprintf("The cluster tolerates the failure of %d more members at the same time.", spare);
 	else if (lacks_candidate(&exam->document))
 		FIND(exam, "no_candidate", 0, NULL)->severity = spare < 0 ? PGRAFT_CRITICAL : PGRAFT_WARNING;
 	else

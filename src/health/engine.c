@@ -61,6 +61,7 @@ static const Check checks[] = {
 	{"failover time", HA_ONLY, pgraft_check_failover_time, NULL, NULL},
 	{"flapping", HA_ONLY, pgraft_check_flapping, NULL, NULL},
 	{"cluster identity", HA_ONLY, NULL, "No member has contact with another cluster of the same name.", NULL},
+	{"replication lag", HA_ONLY, pgraft_check_receive_lag, "No standby is known to lack 256 MB of the primary's WAL.", NULL},
 	{"replay", HA_ONLY, NULL, "All standbys replay the WAL that they receive.", NULL},
 	{"disk space", HA_ONLY, NULL, "No disk is nearly full.", NULL},
 	{"held WAL", BOTH_MODES, NULL, "Replication slots keep little WAL.", NULL},
@@ -104,6 +105,13 @@ pgraft_health_row(const PgraftHealth *health, const char *check)
 		if (strcmp(((PgraftHealthRow *) lfirst(cell))->check, check) == 0)
 		return lfirst(cell);
 	return NULL;
+}
+
+char *
+pgraft_finding_text(const PgraftFinding *finding)
+{
+	return finding->rule->unit == PGRAFT_UNIT_UNREPORTED ? finding->detail :
+		psprintf("Member %u %s.", finding->member, finding->detail);
 }
 
 const char *
@@ -290,11 +298,8 @@ join_details(const Exam *exam, const Check *check)
 			text.len--;			/* the sentence continues */
 			appendStringInfo(&text, "; member %u %s.", finding->member, finding->detail);
 		}
-		else if (is_report)
-			appendStringInfo(&text, "%sMember %u %s.", text.len > 0 ? " " : "", finding->member,
-							 finding->detail);
 		else
-			appendStringInfo(&text, "%s%s", text.len > 0 ? " " : "", finding->detail);
+			appendStringInfo(&text, "%s%s", text.len > 0 ? " " : "", pgraft_finding_text(finding));
 		after_report = is_report;
 	}
 	if (check->list != NULL)

@@ -53,6 +53,11 @@ typedef struct Exam
 #define FIND(exam, code, member, ...) \
 	pgraft_health_find(exam, code, member, (const char *const[3]) {__VA_ARGS__})
 
+/* The end of a hint.  ALTER SYSTEM SET would override what "pgraftctl config" sets later. */
+#define REMOVE_DELAY \
+	"\"SELECT sourcefile FROM pg_settings WHERE name = 'recovery_min_apply_delay'\" on that member shows where " \
+	"the delay is set.  Remove it there and reload, or use \"pgraftctl config edit\" if all members share it."
+
 #define NUMBER(value) psprintf(INT64_FORMAT, (int64) (value))
 #define SECONDS(ms) psprintf("%.1f s", (double) (ms) / 1000)
 
@@ -97,6 +102,7 @@ extern void pgraft_check_primary(Exam *exam);
 extern void pgraft_check_fence(Exam *exam);
 extern void pgraft_check_sync_standbys(Exam *exam);
 extern void pgraft_check_commits(Exam *exam);
+extern void pgraft_check_receive_lag(Exam *exam);
 extern void pgraft_check_ailments(Exam *exam);
 extern void pgraft_check_failover_time(Exam *exam);
 extern void pgraft_check_flapping(Exam *exam);

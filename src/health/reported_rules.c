@@ -24,7 +24,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.meaning = "A commit has waited for standbys for a second, or the standbys that it needs are missing.",
 		.detail = "has commits that wait for standbys which do not confirm them",
 		.hint = "\"pgraftctl status\" on the primary shows which standbys lag.  Start or repair them.  In "
-		"mode strict you can also lower \"pgraft.synchronous_standbys\" on the primary.",
+		"mode strict you can also lower \"pgraft.synchronous_standbys\" with \"pgraftctl config set\".",
 	},
 	{.code = "local_commit", .check = "synchronous standbys", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
@@ -87,7 +87,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.meaning = "Other clients leave fewer WAL senders than the members and one new copy need.",
 		.detail = "has given $1 WAL senders to clients that are no members, so that nearly none is left",
 		.hint = "\"SELECT pid, application_name, client_addr FROM pg_stat_replication\" on member $M shows "
-		"the clients.  Stop some, or raise \"max_wal_senders\" on all members.",
+		"the clients.  Stop some, or raise \"max_wal_senders\" with \"pgraftctl config set\".",
 	},
 	{.code = "rival", .check = "cluster identity", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE, .critical = 1,
@@ -138,8 +138,8 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member is not set up to archive, although others are.",
 		.detail = "does not archive WAL as the primary, although other members are set up to do so",
-		.hint = "On that member, set \"archive_mode\" and \"archive_command\" or \"archive_library\" as on "
-		"the others, and restart the server.  Then take a base backup if that member is the primary "
+		.hint = "Set \"archive_mode\" and \"archive_command\" or \"archive_library\" for all members, with "
+		"\"pgraftctl config set --restart\".  Then take a base backup if that member is the primary "
 		"already.",
 	},
 	{.code = "unarchived", .check = "archive", .severity = PGRAFT_WARNING,
@@ -279,6 +279,13 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"ORDER BY xact_start\" on that member shows the oldest query first.  pg_cancel_backend(pid) "
 		"ends a query.",
 	},
+	{.code = "receive_lag", .check = "replication lag", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_MB,
+		.meaning = "A standby has not received 256 MB or more of the primary's WAL.",
+		.detail = "has not received $1 of the primary's WAL",
+		.hint = "A failover to that member would lose this WAL.  Check the bandwidth of its link to the primary, "
+		"and its disk.  \"pgraftctl config set wal_compression=on\" can reduce the amount of WAL.",
+	},
 	{.code = "behind", .check = "replay", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_MB,
 		.meaning = "A standby has 256 MB or more to replay.",
@@ -289,8 +296,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_SECONDS,
 		.meaning = "A standby has \"recovery_min_apply_delay\".",
 		.detail = "replays WAL with a configured delay of $1",
-		.hint = "To remove the delay, run \"ALTER SYSTEM SET recovery_min_apply_delay = 0\" and \"SELECT "
-		"pg_reload_conf()\" on that member.",
+		.hint = REMOVE_DELAY,
 	},
 	{.code = "connections", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
@@ -384,15 +390,15 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "A member reaches fewer processes of poolers than another member.",
 		.detail = "reaches fewer than the $1 pooler processes that another member reaches",
-		.hint = "Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" there as on "
-		"the others, and run \"SELECT pg_reload_conf()\".",
+		.hint = "Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" for all "
+		"members, with \"pgraftctl config set\".",
 	},
 	{.code = "no_poolers", .check = "connection poolers", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member has no \"pgraft.poolers\", although others have.",
 		.detail = "has no \"pgraft.poolers\", although other members have",
-		.hint = "Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" there as on "
-		"the others, and run \"SELECT pg_reload_conf()\".",
+		.hint = "Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" for all "
+		"members, with \"pgraftctl config set\".",
 	},
 	{.code = "restart", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,

@@ -16,6 +16,8 @@
  */
 #include "postgres.h"
 
+#include <unistd.h>
+
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
@@ -30,12 +32,14 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
 #include "pgraft/overruled.h"
 
 #include "internal.h"
 
 static void find_difference(Exam *exam, const PgraftHaSetting *setting);
+static const char *advise_value(const Exam *exam, const char *name, int most);
 static int	value_of(const Exam *exam, const PgraftHaSetting *setting, uint32 member);
 static void find_pending(Exam *exam, const PgraftHaSetting *settings);
 static void find_overridden(Exam *exam);
@@ -59,7 +63,6 @@ pgraft_check_settings(Exam *exam)
 	find_overridden(exam);
 }
 
-/* The hint names the greatest value, since a member with less would serve fewer clients. */
 static void
 find_difference(Exam *exam, const PgraftHaSetting *setting)
 {
@@ -76,10 +79,35 @@ find_difference(Exam *exam, const PgraftHaSetting *setting)
 		(void) pgraft_health_take(exam, setting->word, id);
 		if (value != setting->primary)
 			FIND(exam, "setting_differs", id, psprintf("%s is %d", setting->name, value), NUMBER(setting->primary),
-				 psprintf("%s, run \"ALTER SYSTEM SET %s = %d\"",
-						  most > setting->primary ? "each member that has less" : psprintf("member %u", id),
-						  setting->name, most));
+				 advise_value(exam, setting->name, most));
 	}
+}
+
+/*
+ * Returns the part of a hint that gives all members one value, or "" if only restarts are missing.
+ * A shared value is never advised away.  Without one, the greatest value is advised, since a member
+ * with less would serve fewer clients.
+ */
+static const char *
+advise_value(const Exam *exam, const char *name, int most)
+{
+	ConfigVariable *first = NULL;
+	ConfigVariable *last = NULL;
+	const ConfigVariable *item;
+	bool		is_shared = false;
+	int			value = most;
+	int			i;
+
+	if (access(PGRAFT_CLUSTER_CONF, F_OK) == 0)
+		(void) ParseConfigFile(PGRAFT_CLUSTER_CONF, false, NULL, 0, 0, DEBUG1, &first, &last);
+	for (item = first; item != NULL; item = item->next)
+		if (!item->ignore && pg_strcasecmp(item->name, name) == 0)
+			is_shared = parse_int(item->value, &value, 0, NULL);
+	FreeConfigVariables(first);
+	for (i = 0; is_shared && i < exam->document.n_members; i++)
+		if (pgraft_health_told(exam, exam->document.members[i].id, PGRAFT_WAITS_FOR_RESTART) != 0)
+			return "";
+	return psprintf("\"pgraftctl config set %s=%d\" sets one value on all members.  ", name, is_shared ? value : most);
 }
 
 /* A member reports its value only if the primary has another one.  The value can be zero. */

@@ -34,6 +34,7 @@ static const char *state_of(const PgraftHttpView *view, const PgraftHaMember *da
 static PgraftSeverity severity_of(const PgraftHealth *health, uint32 member);
 static const char *lag_of(const PgraftHttpView *view, uint32 member);
 static void say_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity);
+static void say_finding(StringInfo text, const char *check, const PgraftFinding *finding);
 static void say_passed(StringInfo text, const PgraftHealth *health);
 static void say_changes(StringInfo text, const PgraftHttpView *view);
 static void begin_table(StringInfo text, const char *title, const char *id,
@@ -206,8 +207,8 @@ lag_of(const PgraftHttpView *view, uint32 member)
 	uint64		lag = position.end > position.replayed ? position.end - position.replayed : 0;
 
 	if (position.end == InvalidXLogRecPtr || position.replayed == InvalidXLogRecPtr)
-		return "not known here";
-	return lag == 0 ? "nothing" : lag < 1024 * 1024 ? psprintf(UINT64_FORMAT " kB", (lag + 1023) / 1024) :
+		return "unknown";
+	return lag < 1024 * 1024 ? psprintf(UINT64_FORMAT " kB", (lag + 1023) / 1024) :
 		psprintf(UINT64_FORMAT " MB", lag / (1024 * 1024));
 }
 
@@ -219,26 +220,37 @@ lag_of(const PgraftHttpView *view, uint32 member)
 static void
 say_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity)
 {
-	ListCell   *cell;
+	ListCell   *rows;
+	ListCell   *findings;
 
-	foreach(cell, health->rows)
+	foreach(rows, health->rows)
 	{
-		const PgraftHealthRow *row = lfirst(cell);
+		const PgraftHealthRow *row = lfirst(rows);
 
-		if (row->severity != severity)
-			continue;
-		appendStringInfo(text, "<li><strong class=\"%s\">%s:</strong> ", classes[severity],
-						 severity == PGRAFT_CRITICAL ? "Critical" : "Warning");
-		append_text(text, row->detail);
-		appendStringInfo(text, " (%s, <code>%s</code>)", row->check, row->code);
-		if (row->hint != NULL)
+		foreach(findings, row->findings)
 		{
-			appendStringInfoString(text, "<br><span class=\"hint\">");
-			append_hint(text, row->hint);
-			appendStringInfoString(text, "</span>");
+			const PgraftFinding *finding = lfirst(findings);
+
+			if (finding->severity == severity)
+				say_finding(text, row->check, finding);
 		}
-		appendStringInfoString(text, "</li>\n");
 	}
+}
+
+static void
+say_finding(StringInfo text, const char *check, const PgraftFinding *finding)
+{
+	appendStringInfo(text, "<li><strong class=\"%s\">%s:</strong> ", classes[finding->severity],
+					 finding->severity == PGRAFT_CRITICAL ? "Critical" : "Warning");
+	append_text(text, pgraft_finding_text(finding));
+	appendStringInfo(text, " (%s, <code>%s</code>)", check, finding->rule->code);
+	if (finding->hint != NULL)
+	{
+		appendStringInfoString(text, "<br><span class=\"hint\">");
+		append_hint(text, finding->hint);
+		appendStringInfoString(text, "</span>");
+	}
+	appendStringInfoString(text, "</li>\n");
 }
 
 static void
@@ -277,6 +289,7 @@ say_changes(StringInfo text, const PgraftHttpView *view)
 	for (i = view->document.n_history - 1; i >= 0 && shown < SHOWN_CHANGES; i--)
 	{
 		const PgraftHaEpoch *epoch = &view->document.history[i];
+		const char *cause = pgraft_ha_cause_name(epoch->cause);
 		time_t		seconds = (time_t) (epoch->ended_at / 1000000);
 		char		when[32];
 
@@ -286,8 +299,8 @@ say_changes(StringInfo text, const PgraftHttpView *view)
 		strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", gmtime(&seconds));
 		begin_row(text, when);
 		append_cell(text, "New primary", pgraft_http_name_of(view, epoch->new_primary));
-		append_cell(text, "Why", epoch->cause == PGRAFT_HA_CAUSE_NONE ? epoch->reason :
-					psprintf("%s (%s)", epoch->reason, pgraft_ha_cause_name(epoch->cause)));
+		append_cell(text, "Why", epoch->cause == PGRAFT_HA_CAUSE_NONE || strstr(epoch->reason, cause) != NULL ?
+					epoch->reason : psprintf("%s (%s)", epoch->reason, cause));
 		append_cell(text, "The change took", epoch->old_primary == 0 || epoch->duration <= 0 ? "" :
 					psprintf("%.2f s", (double) epoch->duration / 1000000));
 		appendStringInfoString(text, "</tr>\n");

@@ -25,6 +25,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/positions.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -158,7 +159,7 @@ look_at_standby(PgraftHttpView *view)
 	 * heard nothing of what the others write.
 	 */
 	if (end != InvalidXLogRecPtr && view->confirmed && (view->streams || !view->has_leader))
-		view->leader_end = Max(end, view->received);
+		view->leader_end = Max(pgraft_primary_wal_end(&view->document), view->received);
 }
 
 /* ----------------------------------------------------------------

@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * report.c
- *	  Writes the words with which a server reports its problems (ha_problems.h).
+ *	  Writes the words with which a server reports its problems (ha_problems.h), and reads
+ *	  those about clones.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,7 +13,11 @@
  */
 #include "postgres.h"
 
+#include "nodes/pg_list.h"
+
+#include "pgraft/clones.h"
 #include "pgraft/ha_problems.h"
+#include "pgraft/settings.h"
 
 /* A word that does not fit is left out: half of one would mean something else. */
 void
@@ -34,4 +39,37 @@ pgraft_round_for_report(uint64 value)
 	while (value / unit >= 100)
 		unit *= 10;
 	return value / unit * unit;
+}
+
+List *
+pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local)
+{
+	const PgraftHaMember *known = pgraft_ha_known_member(document, document->primary);
+	PgraftHaMember primary;
+	List	   *clones = NIL;
+	char	   *rest;
+	char	   *word;
+
+	if (known == NULL)
+		return NIL;
+	strlcpy(primary.problems, known->id == (uint32) pgraft_node_id ? local->problems : known->problems,
+			sizeof(primary.problems));
+	rest = pstrdup(primary.problems);
+	while ((word = strsep(&rest, " ")) != NULL)
+	{
+		PgraftClone *clone;
+		unsigned int member;
+		unsigned int percent;
+		uint64		size;
+
+		if (sscanf(word, PGRAFT_CLONE_PERCENT "%u=%u", &member, &percent) != 2)
+			continue;
+		size = pgraft_told_value(&primary, psprintf(PGRAFT_CLONE_SIZE "%u", member));
+		clone = palloc(sizeof(PgraftClone));
+		clone->member = member;
+		clone->progress = size > 0 ? psprintf("%u %% of " UINT64_FORMAT " MB", percent, size) :
+			percent > 0 ? psprintf("%u %%", percent) : pstrdup("waiting for a checkpoint and the size of the data");
+		clones = lappend(clones, clone);
+	}
+	return clones;
 }

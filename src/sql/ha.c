@@ -30,6 +30,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/health.h"
+#include "pgraft/positions.h"
 #include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 
@@ -514,6 +515,7 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 {
 	PgraftHaDocument *document;
 	PgraftHaLocal local;
+	PgraftHaWalEnd end;
 	PgraftRow	row;
 	int64		lease;
 
@@ -523,6 +525,7 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 		return (Datum) 0;
 	document = read_document();
 	pgraft_ha_read_local(&local);
+	end = pgraft_own_wal_end(&local);
 	lease = (int64) pg_atomic_read_u64(&pgraft_ha_shared->fence_until) - pgraft_boottime_us();
 
 	pgraft_row_begin(&row);
@@ -564,19 +567,13 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 	pgraft_row_string(&row, pgraft_ha_mode_name(document->mode));
 	pgraft_row_int(&row, document->wanted_k);
 	pgraft_row_u64(&row, document->maximum_lag);
-	if (document->primary_lsn != 0)
-		pgraft_row_datum(&row, LSNGetDatum((XLogRecPtr) document->primary_lsn));
-	else
-		pgraft_row_null(&row);
+	pgraft_row_lsn(&row, document->primary_lsn);
 	pgraft_row_timestamp(&row, timestamp_of_unix(document->primary_lsn_at));
 
 	pgraft_row_id(&row, local.promoted_epoch);
-	pgraft_row_id(&row, local.wal_epoch);
-	pgraft_row_id(&row, local.timeline);
-	if (local.lsn_known)
-		pgraft_row_datum(&row, LSNGetDatum((XLogRecPtr) local.lsn));
-	else
-		pgraft_row_null(&row);
+	pgraft_row_id(&row, end.epoch);
+	pgraft_row_id(&row, end.timeline);
+	pgraft_row_lsn(&row, end.lsn);
 	pgraft_row_id(&row, pg_atomic_read_u64(&pgraft_ha_shared->open_epoch));
 	pgraft_row_u64(&row, pg_atomic_read_u64(&pgraft_ha_shared->guarded));
 	pgraft_row_u64(&row, pg_atomic_read_u64(&pgraft_ha_shared->refused));
@@ -706,11 +703,13 @@ pgraft_sql_ha_history(PG_FUNCTION_ARGS)
 			pgraft_row_datum(&row, LSNGetDatum((XLogRecPtr) entry->fork_lsn));
 		else
 			pgraft_row_null(&row);
-		if (entry->lagged)
+		/* that no WAL is known to be missing does not mean that none is */
+		if (entry->lagged && entry->lag > 0)
 			pgraft_row_u64(&row, entry->lag);
 		else
 			pgraft_row_null(&row);
 		pgraft_row_string(&row, pgraft_ha_cause_name(entry->cause));
+		pgraft_row_bool(&row, entry->lagged || strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) == 0);
 		pgraft_row_store(&row, fcinfo);
 	}
 	return (Datum) 0;

@@ -27,6 +27,7 @@
 #include "support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_health_checks);
+PG_FUNCTION_INFO_V1(pgraft_sql_health_findings);
 PG_FUNCTION_INFO_V1(pgraft_sql_problems);
 PG_FUNCTION_INFO_V1(pgraft_sql_resilience);
 PG_FUNCTION_INFO_V1(pgraft_sql_majority);
@@ -52,6 +53,36 @@ pgraft_sql_health_checks(PG_FUNCTION_ARGS)
 		pgraft_row_string(&row, check->hint);
 		pgraft_row_string(&row, check->code);
 		pgraft_row_store(&row, fcinfo);
+	}
+	return (Datum) 0;
+}
+
+Datum
+pgraft_sql_health_findings(PG_FUNCTION_ARGS)
+{
+	ListCell   *checks;
+	ListCell   *findings;
+
+	pgraft_require_preloaded();
+	InitMaterializedSRF(fcinfo, 0);
+	foreach(checks, pgraft_check_health()->rows)
+	{
+		const PgraftHealthRow *check = lfirst(checks);
+
+		foreach(findings, check->findings)
+		{
+			const PgraftFinding *finding = lfirst(findings);
+			PgraftRow	row;
+
+			pgraft_row_begin(&row);
+			pgraft_row_string(&row, check->check);
+			pgraft_row_string(&row, pgraft_severity_name(finding->severity));
+			pgraft_row_string(&row, finding->rule->code);
+			pgraft_row_id(&row, finding->member);
+			pgraft_row_string(&row, pgraft_finding_text(finding));
+			pgraft_row_string(&row, finding->hint);
+			pgraft_row_store(&row, fcinfo);
+		}
 	}
 	return (Datum) 0;
 }

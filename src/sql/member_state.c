@@ -32,6 +32,9 @@
  *
  * SHOW pgraft.pending_restarts has the ids of the members whose settings wait for a restart.
  *
+ * SHOW pgraft.member_clones has the progress of each copy that the primary sends to a member, as a
+ * JSON object with their ids as names.
+ *
  * SHOW pgraft.system_identifier has that of the cluster's data, which a witness does not have.
  *
  * SHOW pgraft.member_tags has the tags of all members that have any, as a JSON object with
@@ -59,6 +62,7 @@
 #include "utils/guc.h"
 #include "utils/wait_event.h"
 
+#include "pgraft/clones.h"
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
@@ -69,6 +73,7 @@
 
 static const char *show_member_state(void);
 static const char *show_member_tags(void);
+static const char *show_member_clones(void);
 static const char *show_pending_restarts(void);
 static const char *show_system_identifier(void);
 static uint64 primary_of(const PgraftHaDocument *document, const PgraftHaLocal *local);
@@ -81,6 +86,7 @@ static bool is_stopped(int pid);
 
 static char *member_state = NULL;
 static char *member_tags = NULL;
+static char *member_clones = NULL;
 static char *pending_restarts = NULL;
 static char *system_identifier = NULL;
 
@@ -101,6 +107,13 @@ pgraft_ha_define_member_state(void)
 							   "",
 							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
 							   NULL, NULL, show_member_tags);
+	DefineCustomStringVariable("pgraft.member_clones",
+							   "Shows the members that are being cloned, and the progress of each copy.",
+							   NULL,
+							   &member_clones,
+							   "",
+							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							   NULL, NULL, show_member_clones);
 	DefineCustomStringVariable("pgraft.pending_restarts",
 							   "Shows the members on which a changed setting is pending restart.",
 							   NULL,
@@ -137,10 +150,41 @@ show_system_identifier(void)
 	return identifier != 0 ? psprintf(UINT64_FORMAT, identifier) : "unknown";
 }
 
+/* Without a majority the primary's report may be outdated. */
+static const char *
+show_member_clones(void)
+{
+	PgraftHaDocument *document;
+	PgraftHaLocal local;
+	PgraftStatus status;
+	StringInfoData text;
+	ListCell   *cell;
+
+	if (pgraft_ha_shared == NULL)
+		return "{}";
+	pgraft_read_status(&status);
+	if (!pgraft_is_confirmed(&status))
+		return "{}";
+	document = palloc(sizeof(PgraftHaDocument));
+	pgraft_ha_read_document(document);
+	pgraft_ha_read_local(&local);
+	initStringInfo(&text);
+	foreach(cell, pgraft_read_clones(document, &local))
+	{
+		const PgraftClone *clone = lfirst(cell);
+
+		appendStringInfo(&text, "%s\"%u\": \"%s\"", text.len > 0 ? ", " : "", clone->member, clone->progress);
+	}
+	pfree(document);
+	return psprintf("{%s}", text.data);
+}
+
+/* This server knows its own state a moment before the cluster does. */
 static const char *
 show_pending_restarts(void)
 {
 	PgraftHaDocument *document;
+	PgraftHaLocal local;
 	StringInfoData text;
 	int			i;
 
@@ -148,9 +192,11 @@ show_pending_restarts(void)
 		return "";
 	document = palloc(sizeof(PgraftHaDocument));
 	pgraft_ha_read_document(document);
+	pgraft_ha_read_local(&local);
 	initStringInfo(&text);
 	for (i = 0; i < document->n_members; i++)
-		if (pgraft_told_value(&document->members[i], PGRAFT_WAITS_FOR_RESTART) != 0)
+		if (document->members[i].id == (uint32) pgraft_node_id ? local.pending_restart :
+			pgraft_told_value(&document->members[i], PGRAFT_WAITS_FOR_RESTART) != 0)
 			appendStringInfo(&text, "%s%u", text.len > 0 ? "," : "", document->members[i].id);
 	pfree(document);
 	return text.data;

@@ -30,6 +30,7 @@
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/guc_tables.h"
+#include "utils/pg_lsn.h"
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
 
@@ -586,6 +587,16 @@ pgraft_row_id(PgraftRow *row, uint64 value)
 		pgraft_row_null(row);
 	else
 		pgraft_row_u64(row, value);
+}
+
+/* Adds a position in the WAL, or null for an invalid one. */
+void
+pgraft_row_lsn(PgraftRow *row, uint64 lsn)
+{
+	if (lsn == InvalidXLogRecPtr)
+		pgraft_row_null(row);
+	else
+		pgraft_row_datum(row, LSNGetDatum(lsn));
 }
 
 void

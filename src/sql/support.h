@@ -127,6 +127,7 @@ extern void pgraft_row_u64(PgraftRow *row, uint64 value);
 
 /* NULL for zero, where zero means unknown or none */
 extern void pgraft_row_id(PgraftRow *row, uint64 value);
+extern void pgraft_row_lsn(PgraftRow *row, uint64 lsn);
 extern void pgraft_row_float(PgraftRow *row, double value);
 
 /* NULL for NULL and for "" */

@@ -30,6 +30,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_restart_node);
 PG_FUNCTION_INFO_V1(pgraft_sql_reinit_node);
 PG_FUNCTION_INFO_V1(pgraft_sql_maintain_node);
 PG_FUNCTION_INFO_V1(pgraft_sql_node_task);
+PG_FUNCTION_INFO_V1(pgraft_sql_node_position);
 
 static void require_ha(void);
 static PgraftHaDocument *require_data_member(uint32 id);
@@ -233,5 +234,27 @@ pgraft_sql_node_task(PG_FUNCTION_ARGS)
 	pgraft_row_string(&row, task.id != 0 ? pgraft_task_kind_name(task.kind) : NULL);
 	pgraft_row_string(&row, task.id != 0 ? pgraft_task_state_name(task.state) : NULL);
 	pgraft_row_string(&row, task.reason);
+	return pgraft_row_result(&row, fcinfo);
+}
+
+Datum
+pgraft_sql_node_position(PG_FUNCTION_ARGS)
+{
+	uint32		id = pgraft_argument_node_id(fcinfo, 0);
+	unsigned long long wal_epoch;
+	unsigned long long lsn;
+	unsigned long long last_index;
+	PgraftCall	call;
+	PgraftRow	row;
+
+	pgraft_require_preloaded();
+	pgraft_refuse_parallel();
+	call = give_task(id, PGRAFT_TASK_POSITION);
+	if (sscanf(call.detail, "%llu %llu %llu", &wal_epoch, &lsn, &last_index) != 3)
+		wal_epoch = lsn = last_index = 0;
+	pgraft_row_begin(&row);
+	pgraft_row_id(&row, wal_epoch);
+	pgraft_row_lsn(&row, lsn);
+	pgraft_row_id(&row, last_index);
 	return pgraft_row_result(&row, fcinfo);
 }

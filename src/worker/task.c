@@ -16,7 +16,9 @@
  *
  * The answer has the id of the task as its index.  The answer to PGRAFT_TASK_NONE has a
  * text: whether the server works as a member should, whether a setting waits for a
- * restart (both 0 or 1), and the last task as task.h describes it.
+ * restart (both 0 or 1), and the last task as task.h describes it.  That to PGRAFT_TASK_POSITION
+ * has three numbers: the epoch and the end of the WAL, and the last index of the consensus log.
+ * Each is 0 if it is unknown.
  *
  * A member of an older release answers that it is not the leader, or that it does not
  * understand.
@@ -35,6 +37,7 @@
 #include "replication/walreceiver.h"
 
 #include "pgraft/ha.h"
+#include "pgraft/positions.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -43,10 +46,12 @@
 #define CLOSE_BYTES (1024 * 1024)	/* a standby that lacks less follows
 									 * closely */
 
+static bool is_question(uint64 wanted);
 static void give_up(PgraftNode *node, PgraftOperation *op);
 static PgraftResult take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size);
 static const char *find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local);
 static void describe(const PgraftHaLocal *local, char *text, size_t size);
+static void describe_position(char *text, size_t size);
 static bool works(const PgraftHaLocal *local);
 static bool follows_closely(void);
 
@@ -62,7 +67,7 @@ pgraft_task_step(PgraftNode *node, PgraftOperation *op)
 		if (node->now >= op->retry_at)
 			give_up(node, op);
 	}
-	else if (op->argument2 != PGRAFT_TASK_NONE && !pgraft_operation_set_proposed(op))
+	else if (!is_question(op->argument2) && !pgraft_operation_set_proposed(op))
 		return;					/* its backend has gone */
 	else if (op->argument == node->identity.node_id)
 	{
@@ -78,11 +83,18 @@ pgraft_task_step(PgraftNode *node, PgraftOperation *op)
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_AWAY, NULL);
 }
 
+/* Returns whether a request changes nothing. */
+static bool
+is_question(uint64 wanted)
+{
+	return wanted == PGRAFT_TASK_NONE || wanted == PGRAFT_TASK_POSITION;
+}
+
 /* The member did not answer in time, or its connection broke. */
 static void
 give_up(PgraftNode *node, PgraftOperation *op)
 {
-	pgraft_operation_answer(node, op, op->argument2 == PGRAFT_TASK_NONE ? PGRAFT_RESULT_AWAY :
+	pgraft_operation_answer(node, op, is_question(op->argument2) ? PGRAFT_RESULT_AWAY :
 							PGRAFT_RESULT_UNKNOWN, NULL);
 }
 
@@ -122,6 +134,11 @@ take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size)
 	bool		is_primary;
 	const char *objection;
 
+	if (wanted == PGRAFT_TASK_POSITION)
+	{
+		describe_position(detail, size);
+		return PGRAFT_RESULT_OK;
+	}
 	if (pgraft_ha_shared == NULL)
 	{
 		strlcpy(detail, "That server does not run in HA mode.", size);
@@ -179,6 +196,24 @@ describe(const PgraftHaLocal *local, char *text, size_t size)
 	snprintf(text, size, "%d %d %s", works(local), local->pending_restart, line);
 }
 
+static void
+describe_position(char *text, size_t size)
+{
+	PgraftHaWalEnd end = {0};
+	PgraftStatus status;
+
+	if (pgraft_ha_shared != NULL)
+	{
+		PgraftHaLocal local;
+
+		pgraft_ha_read_local(&local);
+		end = pgraft_own_wal_end(&local);
+	}
+	pgraft_read_status(&status);
+	snprintf(text, size, "%llu %llu %llu", (unsigned long long) end.epoch, (unsigned long long) end.lsn,
+			 (unsigned long long) status.raft.last_index);
+}
+
 /* Accepts writes as the primary, or queries as a standby that follows closely. */
 static bool
 works(const PgraftHaLocal *local)
@@ -205,6 +240,7 @@ follows_closely(void)
 	received = Max(received, GetXLogReplayRecPtr(NULL));
 
 	/* one that must not follow yet is only connected */
-	return streams && end != InvalidXLogRecPtr && end < received + CLOSE_BYTES &&
+	return streams && end != InvalidXLogRecPtr &&
+		pgraft_primary_wal_end(pgraft_ha_state_document()) < received + CLOSE_BYTES &&
 		pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == pgraft_ha_state_document()->epoch;
 }

@@ -65,7 +65,7 @@ sub old_members_return
 	$cluster->wait_until('the old member answers load balancers', sub { $cluster->status_of(1, '/liveness') == 200 });
 	is($cluster->status_of(1, '/replica'), 503, 'load balancers send no readers to an old member');
 	is($cluster->metric(1, 'pgraft_consensus_running'), 0, 'the metric of the alert says that an old member has stopped');
-	unlike($cluster->query(1, 'SELECT hint FROM pgraft_health'), qr/Start the missing members/, 'nobody is advised to start more old members');
+	unlike($cluster->query(1, 'SELECT hint FROM pgraft_health'), qr/Start (?:or reconnect )?the missing members/, 'nobody is advised to start more old members');
 	cmp_ok($cluster->query(1, 'SELECT loop_turns FROM pg_stat_pgraft'), '<', 1000, 'a worker that has stopped sleeps');
 	return;
 }

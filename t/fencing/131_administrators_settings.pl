@@ -90,11 +90,16 @@ sub room_for_clients
 		for my $lesser ($standby, $other)
 		{
 			like($row, qr/On member $lesser max_connections is 100, but on the primary it is 120/, "server $id reports the lower setting of member $lesser");
-			my ($command) = $row =~ /On member $lesser, run "([^"]*)"/;
-
-			# it may begin its recovery anew, with more room, at this moment
-			$cluster->wait_until("server $lesser takes the command", sub { defined $cluster->ask($lesser, $command) }) if $id == $standby;
 		}
+		like($row, qr/"pgraftctl config set max_connections=120"/, "server $id advises one value for all members");
+	}
+
+	# a standby may begin its recovery anew, with more room, at this moment
+	$cluster->wait_until('the cluster takes the value', sub { defined $cluster->ask($primary, "SELECT pgraft_set_settings('{max_connections}', '{120}')") });
+	for my $id ($standby, $other)
+	{
+		$cluster->wait_until("server $id has read the value",
+			sub { $cluster->ask($id, "SELECT 1 FROM pg_file_settings WHERE name = 'max_connections' AND setting = '120'") });
 	}
 	for my $id ($standby, $other)
 	{

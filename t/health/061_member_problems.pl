@@ -87,7 +87,7 @@ sub no_login
 	$conf->reload;
 	health($standby, 'own server', 'warning', qr/receives no WAL/);
 	health($standby, 'primary', 'ok', qr/^Member $primary is the primary/);
-	health($primary, 'members', 'warning', qr/^1 of 2 standbys follow the primary; missing: node$standby \(lagging\)/);
+	health($primary, 'members', 'warning', qr/^1 of 2 standbys follow the primary; missing: node$standby \(not streaming\)/);
 	$conf->append_conf('postgresql.conf', "primary_conninfo = 'application_name=node$standby'\n");
 	$conf->reload;
 	health($standby, 'own server', 'ok', qr/^The role of this server is standby\.$/);

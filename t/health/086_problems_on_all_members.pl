@@ -154,7 +154,7 @@ sub absent_target
 	my $epoch = $cluster->query($primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 	$cluster->node($other)->stop('fast');
-	health($primary, 'fault tolerance', 'warning', qr/^No more members may fail/);
+	health($primary, 'fault tolerance', 'warning', qr/^The cluster tolerates no further failure/);
 	health($standby, 'members', 'warning', qr/node$other/);
 	my ($ok, undef, $error) = $cluster->try_query($standby, "SELECT pgraft_failover($other, true)");
 	ok(!$ok, 'a failover to a missing member is refused');
@@ -162,7 +162,7 @@ sub absent_target
 	is($cluster->query($primary, 'SELECT epoch FROM pg_stat_pgraft_ha'), $epoch, 'a refused failover does not begin a new epoch');
 	$cluster->start_node($other);
 	$cluster->wait_streaming($other);
-	health($primary, 'fault tolerance', 'ok', qr/^1 more member may fail/);
+	health($primary, 'fault tolerance', 'ok', qr/^The cluster tolerates the failure of 1 more member/);
 	health($standby, 'members', 'ok', qr/./);
 	return;
 }

@@ -35,7 +35,8 @@ $cluster->wait_until('the follower gives up its connection',
 	sub { $cluster->query($follower, "SELECT connected FROM pg_stat_pgraft_network WHERE node_id = $other") eq 'f' });
 my $detail = $cluster->query($follower, q{SELECT detail FROM pgraft_health WHERE code = 'member_down'});
 like($detail, qr/^2 of 3 members answer; missing: node$other /, 'the member stays missing');
-like(page(), qr/class="verdict warning".*\Q$detail\E/s, 'the page has the same detail');
+my ($missing) = $detail =~ /missing: (.*?)\.?$/;
+like(page(), qr/class="verdict warning".*\Q$missing\E \(members, <code>member_down</s, 'the page has the same finding');
 is($cluster->metric($follower, 'pgraft_health_finding', qq{check="members",code="member_down",member="node$other"}), 1, 'a metric has the code');
 is($cluster->metric($follower, 'pgraft_health_status', 'check="members"'), 1, 'and one has the status');
 my ($json) = run_command([ 'pgraftctl', 'status', '--json', '-h', $node->host, '-p', $node->port ]);

@@ -478,7 +478,7 @@ sub lost_wal
 
 	complain('damaged WAL went unnoticed', map { "$_->{what} on server $_->{id}" } grep { !names_loss($_) } @damages);
 	complain('epochs with possible loss', split /\n/,
-		$lab->query($lab->wait_primary, 'SELECT epoch FROM pgraft_history WHERE possible_loss IS NOT NULL'));
+		$lab->query($lab->wait_primary, 'SELECT epoch FROM pgraft_history WHERE loss_accepted'));
 	return @damages . ' losses of WAL noticed';
 }
 

@@ -185,7 +185,7 @@ sub async_beyond
 	$cluster->start_node($old);
 	is($cluster->wait_primary(seconds => 60), $old, 'the old primary is promoted when it returns');
 	is($cluster->query($old, "SELECT count(*) FROM writes WHERE name = 'beyond the bound'"), 1, 'the old primary has all its rows');
-	is($cluster->query($old, 'SELECT possible_loss IS NULL FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 't',
+	is($cluster->query($old, 'SELECT NOT loss_accepted FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 't',
 		'the history shows no loss');
 
 	set_on_all("pgraft.synchronous_mode = 'quorum'");

@@ -24,7 +24,7 @@ $node->start;
 $node->safe_psql('postgres', 'CREATE DATABASE other');
 $node->safe_psql($_, <<'SQL') for @databases;
 CREATE EXTENSION amcheck;
-CREATE VIEW pgraft_history AS SELECT 1 AS epoch, NULL::bigint AS possible_loss;
+CREATE VIEW pgraft_history AS SELECT 1 AS epoch, false AS loss_accepted;
 CREATE TABLE writes (name text PRIMARY KEY, value bigint, epoch bigint);
 CREATE TABLE pairs (name text, part int, PRIMARY KEY (name, part));
 CREATE SEQUENCE numbers;
@@ -137,7 +137,7 @@ my $log = "$lab->{directory}/log";
 append_to_file($log, "LOG:  the data of this server is older than the WAL that it has confirmed\n");
 is(judge_damage(0), '1 losses of WAL noticed', 'a loss of WAL that the member has logged is accepted');
 like(judge_damage(-s $log), qr/^damaged WAL went unnoticed: 1, for example zeros on server 2/, 'an earlier message does not count for it');
-$node->safe_psql('postgres', 'CREATE OR REPLACE VIEW pgraft_history AS SELECT 1 AS epoch, 0::bigint AS possible_loss');
+$node->safe_psql('postgres', 'CREATE OR REPLACE VIEW pgraft_history AS SELECT 1 AS epoch, true AS loss_accepted');
 like(judge_damage(0), qr/^epochs with possible loss: 1/, 'a failover with possible loss is detected');
 
 $node->safe_psql('postgres', <<'SQL');

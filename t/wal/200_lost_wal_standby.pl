@@ -56,7 +56,7 @@ is($cluster->wait_primary, $damaged, 'the standby is promoted when its WAL is in
 is($cluster->has_row($damaged, $_), 1, "it has the $_ commit") for 'first', 'last';
 $cluster->wait_until('health is rid of the loss',
 	sub { ($cluster->ask($behind, "SELECT count(*) FROM pgraft_health WHERE code = 'lost_wal'") // 1) == 0 });
-is($cluster->query($damaged, 'SELECT count(possible_loss) FROM pgraft_history'), 0, 'the history records no loss');
+is($cluster->query($damaged, 'SELECT count(*) FROM pgraft_history WHERE loss_accepted'), 0, 'the history records no loss');
 done_testing();
 
 sub repair

@@ -62,7 +62,7 @@ sub damaged_after_choice
 		qr/"pgraftctl failover $chosen --allow-data-loss"/, 'health names the way out');
 	is($cluster->query($behind, "SELECT pgraft_failover($chosen, true)"), $chosen, 'an operator accepts the loss');
 	is($cluster->has_row($cluster->wait_primary, 'chosen'), 0, 'the commit is gone');
-	is($cluster->query($chosen, 'SELECT possible_loss IS NOT NULL FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
+	is($cluster->query($chosen, 'SELECT loss_accepted FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
 		't', 'the history records possible loss');
 
 	$cluster->wait_stable(primary => $chosen);

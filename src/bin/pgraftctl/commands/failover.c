@@ -37,7 +37,8 @@ const CtlCommand ctl_cmd_failover = {
 	.summary = "choose a new primary without the old one",
 	.details = "Chooses a new primary when the old one does not answer, also during a pause.  No "
 	"acknowledged transaction is lost.  With `--allow-data-loss`, member `ID` becomes the "
-	"primary even if it lacks acknowledged transactions.\n"
+	"primary even if it lacks acknowledged transactions.  The command first shows how much WAL "
+	"each member has.\n"
 	"`ID` is the number or the name of a member.",
 	.example = "failover -h db2",
 	.options = {CTL_OPTS_CONNECTION, &loss_option, &ctl_opt_yes},

@@ -26,15 +26,15 @@ static int	run(CtlOptions *options);
 static const char *const data_query = "SELECT *, " NEW_PRIMARY_NAME " FROM pgraft_history";
 
 /*
- * The view of version 1.1 has no column "cause".  If an operator accepted a loss, 0 only means that
- * nobody knows of missing WAL.
+ * The view of version 1.1 has no column "cause".  That of 1.2 has no "loss_accepted", and its library
+ * shows an unknown loss as 0.
  */
 static const char *const table_query =
 "SELECT epoch, reason, old_primary, new_primary, " NEW_PRIMARY_NAME ", promoted, began_at, ended_at,"
 " round(duration)::text || ' ms' AS duration, timeline, fork_lsn,"
-" CASE reason WHEN '" PGRAFT_HA_LOSS_ACCEPTED "'"
-" THEN coalesce('at least ' || nullif(possible_loss, 0)::text || ' bytes', 'unknown')"
-" ELSE possible_loss::text || ' bytes' END AS possible_loss,"
+" CASE WHEN coalesce((row_to_json(h) ->> 'loss_accepted')::boolean,"
+" reason = '" PGRAFT_HA_LOSS_ACCEPTED "' OR possible_loss IS NOT NULL)"
+" THEN coalesce('at least ' || nullif(possible_loss, 0)::text || ' bytes', 'unknown') END AS possible_loss,"
 " row_to_json(h) ->> 'cause' AS cause FROM pgraft_history h";
 
 const CtlCommand ctl_cmd_history = {
@@ -47,7 +47,7 @@ const CtlCommand ctl_cmd_history = {
 	"`old_primary` and `new_primary` are numbers of members.  `new_primary_name` is empty if "
 	"that member was removed.  `possible_loss` is empty unless acknowledged transactions may "
 	"have been lost: in mode async, or with `--allow-data-loss`.  It counts the WAL that is "
-	"known to be missing, and the old primary may have written more.\n"
+	"known to be missing, or says `unknown`.  The old primary may have written more.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "history -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},

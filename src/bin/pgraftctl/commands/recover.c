@@ -23,7 +23,8 @@ const CtlCommand ctl_cmd_recover = {
 	.details = "Creates a new cluster from the server in `DIR` when a majority is permanently lost, or "
 	"after the server was restored to a point in time.  First stop the other members.  In HA "
 	"mode this server becomes the primary.  Data that it lacks is lost.  If the other members"
-	" still work, there are two clusters afterwards: a split brain.",
+	" still work, there are two clusters afterwards: a split brain.  Before it asks for "
+	"confirmation, the command shows how much data each member has that still answers.",
 	.example = "recover -D /srv/pg/data",
 	.see = "[disaster recovery](../operate/disaster-recovery.md)",
 	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout, &ctl_opt_yes},

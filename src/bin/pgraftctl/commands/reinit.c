@@ -25,7 +25,8 @@ const CtlCommand ctl_cmd_reinit = {
 	.arguments = "[CLUSTER] ID",
 	.summary = "replace the data of a standby by a new copy",
 	.details = "Replaces the data of a standby by a new copy of the primary's data, from any machine, "
-	"and waits until the standby streams.  Use this if a standby is broken.\n"
+	"and waits until the standby streams.  Use this if a standby is broken.  The command shows "
+	"the progress of the copy, and so does `status`.  The copy continues after the timeout.\n"
 	"`ID` is the number or the name of a member.  "
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "reinit -h db1 node3 --timeout 30min",

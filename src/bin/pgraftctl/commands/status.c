@@ -23,7 +23,8 @@ const CtlCommand ctl_cmd_status = {
 	.arguments = "[CLUSTER]",
 	.summary = "show members, roles, timelines, lag and problems",
 	.details = "Shows the members as the connected server knows them, with their roles, timelines and "
-	"lag in bytes.  Below the table it lists problems, each with a way to solve it.  A server"
+	"lag in bytes.  Below the table it lists each problem on a line, with its health code in brackets and "
+	"a way to solve it.  A member that is being cloned is listed with the progress of its copy.  A server"
 	" that has just started says so.  Exit status 0 does not mean that the cluster is "
 	"healthy.\n"
 	"JSON and YAML have one object with the members, the problems and the state of the "

@@ -36,7 +36,7 @@
 
 static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source);
 static CtlTransfer run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
-								   const char *conninfo, const char *slot);
+								   const char *conninfo, const char *slot, const char *node_id);
 
 bool
 ctl_clone(const char *data_directory, const char *consensus_directory, const char *node_id,
@@ -64,7 +64,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 	bool		remove_old;
 	char	   *slot;
 
-	if (!ctl_plan_copy(data_directory, source->conninfo, &plan, &remove_old))
+	if (!ctl_plan_copy(data_directory, source->conninfo, node_id, &plan, &remove_old))
 		return CTL_TRANSFER_FAILED;
 	if (remove_old)
 		pg_log_info("not enough space for two copies in \"%s\", removing the old data first",
@@ -74,7 +74,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 	if (remove_old && ctl_exists(data_directory, "base"))
 		(void) ctl_note_mending(data_directory);
 	slot = ctl_hold_wal(source->conninfo, node_id);
-	outcome = run_base_backup(data_directory, &plan, remove_old, source->conninfo, slot);
+	outcome = run_base_backup(data_directory, &plan, remove_old, source->conninfo, slot, node_id);
 	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
 	if (source->deposed || ctl_end_requested)
 		outcome = CTL_TRANSFER_FAILED;
@@ -88,7 +88,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 
 static CtlTransfer
 run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
-				const char *conninfo, const char *slot)
+				const char *conninfo, const char *slot, const char *node_id)
 {
 	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 11));
 	int			n = 0;
@@ -104,7 +104,7 @@ run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old
 	for (char **place = ctl_begin_copy(data_directory, plan, remove_old); *place != NULL; place++)
 		argv[n++] = *place;
 	return ctl_run_transfer(argv, "--dbname", conninfo,
-							psprintf("%s/backup_manifest.tmp", ctl_half_copy(data_directory)));
+							psprintf("%s/backup_manifest.tmp", ctl_half_copy(data_directory)), node_id);
 }
 
 /* pg_basebackup needs one for the files and one for the WAL. */

@@ -56,7 +56,8 @@ static uint64 old_size(const char *data_directory);
 
 /* False after a message.  *remove_old: there is no space for two. */
 bool
-ctl_plan_copy(const char *data_directory, const char *conninfo, CtlPlan *plan, bool *remove_old)
+ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node_id, CtlPlan *plan,
+			  bool *remove_old)
 {
 	Disk	   *disks;
 	char	   *wal = psprintf("%s/pg_wal", data_directory);
@@ -67,7 +68,7 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, CtlPlan *plan, b
 
 	*remove_old = false;
 	for (i = 0; i < CTL_ATTEMPTS && asked == CTL_TRANSFER_STALLED && !ctl_end_requested; i++)
-		asked = ask_source(ctl_name_transfer(conninfo), plan);
+		asked = ask_source(ctl_name_clone(conninfo, node_id), plan);
 	if (asked != CTL_TRANSFER_DONE || !choose_directories(data_directory, plan))
 		return false;
 	disks = pg_malloc0(sizeof(Disk) * (plan->n + 2));

@@ -12,7 +12,7 @@
 
 #include "datadir/copy.h"
 
-extern bool ctl_plan_copy(const char *data_directory, const char *conninfo, CtlPlan *plan,
-						  bool *remove_old);
+extern bool ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node_id,
+						  CtlPlan *plan, bool *remove_old);
 
 #endif							/* PGRAFTCTL_OPERATIONS_COPY_PLAN_H */

@@ -34,6 +34,7 @@
 #include "cluster/query.h"
 #include "operations/lost_data.h"
 #include "operations/pitr.h"
+#include "operations/positions.h"
 #include "operations/recover.h"
 #include "server/postmaster.h"
 #include "server/service.h"
@@ -181,6 +182,8 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 						  0, NULL, &code);
 	if (code != CTL_OK)
 		return code;
+	if (!ctl_compare_positions(connection, NULL))
+		return CTL_FAILED;
 	pg_log_warning("this member will continue alone, as a new cluster with its own data");
 	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
 						  lost != NULL ? lost : "all others");

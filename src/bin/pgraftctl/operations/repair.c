@@ -357,7 +357,8 @@ ctl_can_mend(const CtlOptions *options, CtlSource *source, int seconds)
 	if (!options->force && refuse_rewind(options->data_directory, source) == NULL)
 		return ctl_wait_while_busy(source, ctl_lacks_session, seconds);
 	return ctl_wait_while_busy(source, ctl_lacks_senders, seconds) &&
-		ctl_plan_copy(options->data_directory, source->conninfo, &plan, &remove_old);
+		ctl_plan_copy(options->data_directory, source->conninfo, ctl_read_member_id(options->data_directory),
+					  &plan, &remove_old);
 }
 
 int

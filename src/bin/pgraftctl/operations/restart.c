@@ -31,6 +31,10 @@
 #define ANSWER_SECONDS 5
 #define LOOK_MS 50
 
+/* A restarted member withdraws this report a moment after it works. */
+#define REPORTS_RESTART \
+	"coalesce(m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ',')), false)"
+
 /* A member of a rolling restart. */
 typedef struct Member
 {
@@ -43,7 +47,8 @@ static int	give_task(PGconn *connection, const CtlOptions *options, CtlRequest r
 					  const char *synchronous);
 static int	wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
 							const char *task, const char *synchronous);
-static int	give_up(const CtlOptions *options, const char *id, const char *task);
+static char *ask_progress(PGconn *connection, const char *id);
+static int	give_up(const CtlOptions *options, const char *id, const char *task, const char *progress);
 static int	restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
 							bool only_pending);
 static void await_reports(PGconn *connection, const CtlOptions *options);
@@ -95,12 +100,14 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 	const char *parameters[3] = {id, task, synchronous};
 	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
 	CtlWait		wait = {0};
+	char	   *progress;
 
 	do
 	{
 		PGresult   *result = ctl_ask_with(connection,
 										  "SELECT ($2::bigint IS NULL OR t.task = $2::bigint AND t.state = 'done')"
-										  " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean)),"
+										  " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean))"
+										  " AND ($2::bigint IS NOT NULL OR t.pending_restart OR NOT " REPORTS_RESTART "),"
 										  " CASE WHEN t.task = $2::bigint AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
 										  " FROM pgraft_node_task($1::int) t, pgraft_ha_member_list() m WHERE m.node_id = $1::int",
 										  3, parameters, ANSWER_SECONDS);
@@ -128,15 +135,35 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 		}
 		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
 			ctl_reset(connection);
-		ctl_say_waiting(&wait, psprintf("member %s to work", id), NULL, options->timeout_seconds);
+		progress = ask_progress(connection, id);
+		ctl_say_waiting(&wait, progress != NULL ? psprintf("the copy for member %s (%s)", id, progress) :
+						psprintf("member %s to work", id), NULL, options->timeout_seconds);
 		ctl_pause(LOOK_MS);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
-	return give_up(options, id, task);
+	return give_up(options, id, task, progress);
+}
+
+/* Returns the progress of the copy that the primary sends to a member, or NULL if there is none. */
+static char *
+ask_progress(PGconn *connection, const char *id)
+{
+	char	   *sql = psprintf("SELECT current_setting('pgraft.member_clones', true)::json ->> '%s'", id);
+	char	   *progress = ctl_ask_text(connection, sql, ANSWER_SECONDS);
+
+	pg_free(sql);
+	return progress;
 }
 
 static int
-give_up(const CtlOptions *options, const char *id, const char *task)
+give_up(const CtlOptions *options, const char *id, const char *task, const char *progress)
 {
+	if (task != NULL && progress != NULL)
+	{
+		pg_log_error("the copy for member %s did not finish within %d s", id, options->timeout_seconds);
+		pg_log_error_detail("The copy continues: %s.", progress);
+		pg_log_error_hint("\"%s\" shows its progress.", ctl_command(options, "status"));
+		return CTL_UNKNOWN;
+	}
 	if (task == NULL)
 	{
 		pg_log_error("member %s does not work, or does not follow the primary closely", id);

@@ -116,7 +116,7 @@ rewind_in(const char *place, const char *database, CtlSource *source, int second
 	while (failures < CTL_ATTEMPTS)
 	{
 		char	   *argv[7] = {ctl_find_program("pg_rewind"), "--no-ensure-shutdown", "-D", unconstify(char *, place)};
-		CtlTransfer outcome = ctl_run_transfer(argv, "--source-server", conninfo, NULL);
+		CtlTransfer outcome = ctl_run_transfer(argv, "--source-server", conninfo, NULL, NULL);
 
 		if (outcome == CTL_TRANSFER_DONE)
 			return CTL_REWIND_DONE;

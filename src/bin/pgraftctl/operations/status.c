@@ -49,6 +49,16 @@ enum
 	STATE_TITLE
 };
 
+/* Columns of PART_PROBLEMS */
+enum
+{
+	PROBLEM_STATUS,
+	PROBLEM_CHECK,
+	PROBLEM_DETAIL,
+	PROBLEM_HINT,
+	PROBLEM_CODE
+};
+
 typedef struct View
 {
 	const char *table;			/* in HA mode */
@@ -102,14 +112,24 @@ static void print_problems(const PGresult *problems);
 	", CASE WHEN m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ','))" \
 	" THEN '*' END AS \"Pending restart\""
 
-#define HA_MEMBERS \
+/* A standby is copied while its old server may still run.  Older libraries lack the setting. */
+#define IS_CLONED "current_setting('pgraft.member_clones', true)::json ->> m.node_id::text IS NOT NULL"
+
+#define MEMBERS_WITH_LAG(lag) \
 	"SELECT m.node_id AS \"Member\", m.name AS \"Name\", m.host || ':' || m.port::text AS \"Host\"," \
-	" m.role AS \"Role\", CASE WHEN c.health = 'unreachable' THEN c.health" \
+	" m.role AS \"Role\", CASE WHEN " IS_CLONED " THEN 'cloning' WHEN c.health = 'unreachable' THEN c.health" \
 	" WHEN m.state = 'lagging' THEN 'not streaming' ELSE m.state END AS \"State\"," \
-	TIMELINE " CASE WHEN m.role = 'primary' THEN NULL ELSE m.lag_bytes END AS \"Lag (bytes)\"," \
+	TIMELINE " CASE WHEN m.role = 'primary' THEN NULL ELSE " lag " END AS \"Lag (bytes)\"," \
 	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") PENDING_RESTART TAGS \
 	" FROM pg_stat_pgraft_ha h, pgraft_ha_members() m" \
 	" LEFT JOIN pg_stat_pgraft_members c ON c.node_id = m.node_id ORDER BY m.node_id"
+
+/*
+ * Programs get a number or null.  People could take an empty cell for no lag, so the table has a
+ * text, which is padded to align like a number.
+ */
+#define HA_MEMBERS MEMBERS_WITH_LAG("m.lag_bytes")
+#define HA_TABLE MEMBERS_WITH_LAG("format('%11s', coalesce(m.lag_bytes::text, 'unknown'))")
 
 #define CONSENSUS_MEMBERS \
 	"SELECT node_id AS \"Member\", name AS \"Name\", address || ':' || port::text AS \"Address\"," \
@@ -126,7 +146,8 @@ static void print_problems(const PGresult *problems);
 	" m.host || CASE WHEN m.port <> 5432 OR count(*) OVER (PARTITION BY m.host) > 1 THEN ':' || m.port ELSE '' END AS \"Host\"," \
 	" CASE WHEN m.state IN ('steady', 'draining') THEN 'Leader' WHEN m.role = 'primary' OR NOT m.synchronous THEN 'Replica'" \
 	" WHEN h.sync_standbys >= cardinality(h.sync_members) - 1 THEN 'Sync Standby' ELSE 'Quorum Standby' END AS \"Role\"," \
-	" CASE WHEN m.state IN ('steady', 'draining', 'lagging') THEN 'running' WHEN m.state = 'assigned' THEN 'starting'" \
+	" CASE WHEN " IS_CLONED " THEN 'creating replica'" \
+	" WHEN m.state IN ('steady', 'draining', 'lagging') THEN 'running' WHEN m.state = 'assigned' THEN 'starting'" \
 	" WHEN m.state IN ('rewind', 'reclone') THEN 'start failed' ELSE m.state END AS \"State\"," TIMELINE \
 	" CASE WHEN m.role = 'standby' THEN coalesce(m.receive_lsn::text, 'unknown') END AS \"Receive LSN\"," \
 	" CASE WHEN m.role = 'standby' THEN m.lag_bytes / 1048576 END AS \"" receive_lag "\"," \
@@ -143,16 +164,25 @@ static void print_problems(const PGresult *problems);
 #define ROWS_WITHOUT_NULLS(rows) \
 	"SELECT coalesce(json_agg(json_strip_nulls(row_to_json(rows))), '[]') FROM (" rows ") rows"
 
+/* Only the finding about the majority reports that the state of other members is unknown. */
+#define FINDINGS \
+	"SELECT status, check_name, detail, hint, code FROM pgraft_health_findings() WITH ORDINALITY" \
+	" WHERE code <> 'members_unknown' ORDER BY status, check_name, ordinality"
+
+/* That function came with version 1.3 of the SQL objects and of the library, like the setting. */
+#define HAS_FINDINGS \
+	"SELECT 1 FROM pg_extension WHERE extname = 'pgraft' AND string_to_array(extversion, '.')::int[] >= '{1,3}'" \
+	" AND current_setting('pgraft.member_clones', true) IS NOT NULL"
+
 /*
- * Only the row about the majority reports that the state of other members is unknown.  The view
- * of version 1.1 has no codes, but its text can no longer change.  Up to that version, the view calls
- * a running worker "ok" even if it reports a failure.
+ * Older versions join the findings of a check.  The view of version 1.1 has no codes, but its text
+ * can no longer change.  Up to that version, the view calls a running worker "ok" even if it reports a failure.
  */
-#define PROBLEMS \
-	"SELECT status, check_name, detail, hint FROM pgraft_health h WHERE status <> 'ok'" \
+#define JOINED_FINDINGS \
+	"SELECT status, check_name, detail, hint, row_to_json(h) ->> 'code' FROM pgraft_health h WHERE status <> 'ok'" \
 	" AND coalesce(row_to_json(h) ->> 'code' <> 'members_unknown'," \
 	" detail <> 'The state of the other members is unknown.')" \
-	" UNION ALL SELECT 'warning', check_name, detail, hint FROM pgraft_health" \
+	" UNION ALL SELECT 'warning', check_name, detail, hint, NULL FROM pgraft_health" \
 	" WHERE check_name = 'worker' AND status = 'ok' AND detail = (SELECT failure FROM pg_stat_pgraft)" \
 	" ORDER BY status, check_name"
 
@@ -167,7 +197,7 @@ static void print_problems(const PGresult *problems);
 
 /* In JSON one object: the members, and in HA mode what the table has above and below it. */
 static const View status_view = {
-	.table = HA_MEMBERS,
+	.table = HA_TABLE,
 	.tsv = HA_MEMBERS,
 	.ha_json = "SELECT pg_catalog.json_build_object('members', " ROWS_AS_JSON(HA_MEMBERS) ","
 	" 'cluster', current_setting('pgraft.cluster_id'),"
@@ -296,18 +326,29 @@ static int
 read_state(PGconn *connection, const CtlOptions *options, const View *view, PGresult **parts)
 {
 	bool		json = options->format == CTL_JSON || options->format == CTL_YAML;
-	const char *const questions[N_PARTS] = {
+	const char *questions[N_PARTS] = {
 		[PART_STATE] = STATE,
 		[PART_HA] = json ? view->ha_json : options->format != CTL_PRETTY ? view->tsv : view->table,
 		[PART_CONSENSUS] = json ? view->consensus_json : CONSENSUS_MEMBERS,
 		[PART_NOTES] = view->notes,
-		[PART_PROBLEMS] = PROBLEMS
+		[PART_PROBLEMS] = JOINED_FINDINGS
 	};
 	int			n = options->format != CTL_PRETTY ? PART_NOTES :
 		view->problems ? N_PARTS : PART_PROBLEMS;
 	int			session = 0;
 	int64		end = 0;
 
+	if (n == N_PARTS)
+	{
+		int			code;
+		PGresult   *has_findings = ctl_read(connection, HAS_FINDINGS, 0, NULL, &code);
+
+		if (has_findings == NULL)
+			return code;
+		if (PQntuples(has_findings) > 0)
+			questions[PART_PROBLEMS] = FINDINGS;
+		PQclear(has_findings);
+	}
 	for (;;)
 	{
 		int			code = ctl_read_all(connection, questions, n, parts);
@@ -340,7 +381,10 @@ print_notes(const CtlOptions *options, const PGresult *notes)
 	}
 }
 
-/* Critical ones first; nothing when all is well. */
+/*
+ * Prints each finding on a line, the critical ones first.  Findings with the same hint have it
+ * once, below the last.
+ */
 static void
 print_problems(const PGresult *problems)
 {
@@ -348,9 +392,15 @@ print_problems(const PGresult *problems)
 
 	for (i = 0; i < PQntuples(problems); i++)
 	{
-		printf("%s: %s: %s\n", PQgetvalue(problems, i, 0), PQgetvalue(problems, i, 1),
-			   PQgetvalue(problems, i, 2));
-		if (!PQgetisnull(problems, i, 3))
-			printf("    %s\n", PQgetvalue(problems, i, 3));
+		const char *hint = PQgetvalue(problems, i, PROBLEM_HINT);
+
+		printf("%s: %s: %s", PQgetvalue(problems, i, PROBLEM_STATUS), PQgetvalue(problems, i, PROBLEM_CHECK),
+			   PQgetvalue(problems, i, PROBLEM_DETAIL));
+		if (!PQgetisnull(problems, i, PROBLEM_CODE))
+			printf(" [%s]", PQgetvalue(problems, i, PROBLEM_CODE));
+		putchar('\n');
+		if (hint[0] != '\0' &&
+			(i + 1 == PQntuples(problems) || strcmp(hint, PQgetvalue(problems, i + 1, PROBLEM_HINT)) != 0))
+			printf("    %s\n", hint);
 	}
 }

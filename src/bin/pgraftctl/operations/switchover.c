@@ -22,6 +22,7 @@
 #include "cluster/deadline.h"
 #include "cluster/members.h"
 #include "cluster/query.h"
+#include "operations/positions.h"
 #include "operations/recover.h"
 #include "operations/switchover.h"
 
@@ -45,37 +46,6 @@ typedef struct Change
 static int	change_primary(PGconn *connection, Change *change);
 static int	find_out(PGconn *lost, const Change *change);
 static int	judge(const Change *change, const char *primary);
-static bool confirm_loss(PGconn *connection, const CtlOptions *options, const char *target);
-static void ask_positions(PGconn *connection, PGresult *members, const char **parameters);
-static uint64 position_of(const char *text);
-
-/*
- * $1 the member that is to be the primary, $2 up to where it has WAL, $3 who of the others
- * has most, $4 up to where; null where nobody answered.  The server that is asked may know
- * the second all the same.
- */
-static const char *const loss_query =
-"WITH target AS (SELECT coalesce($2::pg_lsn,"
-" CASE WHEN NOT pg_is_in_recovery() THEN (SELECT max(s.flush_lsn) FROM pg_stat_replication s"
-" WHERE s.application_name = m.name)"
-" WHEN m.node_id = h.node_id THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())"
-" END) AS lsn FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m WHERE m.node_id = $1::int)"
-" SELECT 'member ' || $1 || ' has WAL up to ' || coalesce(t.lsn::text, 'an unknown position')"
-" || '; the last primary had WAL up to at least ' || coalesce(h.recorded_lsn::text || ' '"
-" || extract(epoch FROM now() - h.recorded_at)::int::text || ' s ago', 'an unknown position')"
-" || coalesce(', ' || nullif(greatest(pg_wal_lsn_diff(h.recorded_lsn, t.lsn), 0), 0::numeric)::text"
-" || ' bytes more', '')"
-" || coalesce('; member ' || $3 || ' has ' || nullif(greatest(pg_wal_lsn_diff($4::pg_lsn, t.lsn), 0), 0::numeric)::text"
-" || ' bytes more, so a failover to it would lose less', '')"
-" || coalesce('; members that have not reported: ' ||"
-" (SELECT string_agg(o.node_id::text, ', ' ORDER BY o.node_id)"
-" FROM pgraft_ha_member_list() o WHERE h.phase = 'sealing' AND NOT o.reported), '')"
-" FROM pg_stat_pgraft_ha h LEFT JOIN target t ON true";
-
-static const char *const position_query =
-"SELECT CASE WHEN pg_is_in_recovery()"
-" THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())"
-" ELSE pg_current_wal_flush_lsn() END";
 
 int
 ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target, bool is_step)
@@ -92,7 +62,10 @@ ctl_fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 
 	if (target != NULL && ctl_has_lost_majority(connection, target))
 		return ctl_recover(connection, options);
-	if (target != NULL && !confirm_loss(connection, options, target))
+	if (target != NULL &&
+		(!ctl_compare_positions(connection, target) ||
+		 !ctl_confirm_change(options, connection, target,
+							 "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?")))
 		return CTL_FAILED;
 	return change_primary(connection, &change);
 }
@@ -169,76 +142,4 @@ judge(const Change *change, const char *primary)
 		pg_log_error("the switchover was given up");
 	pg_log_error_detail("Member %s is the primary.", primary);
 	return CTL_FAILED;
-}
-
-/*
- * Says what a primary by force costs, as far as anybody knows, and asks.  Each member
- * that answers is asked itself; what it reported counts only during the election that
- * it was for.
- */
-static bool
-confirm_loss(PGconn *connection, const CtlOptions *options, const char *target)
-{
-	int			code;
-	const char *parameters[4] = {target, NULL, NULL, NULL};
-	PGresult   *members = ctl_query(connection,
-									"SELECT m.node_id, m.host, m.port,"
-									" CASE WHEN h.phase IN ('sealing', 'assigned') THEN m.lsn END"
-									" FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, &code);
-	char	   *warning;
-
-	if (members == NULL)
-		return false;
-	ask_positions(connection, members, parameters);
-	warning = ctl_query_text(connection, loss_query, 4, parameters, &code);
-	PQclear(members);
-	if (code != CTL_OK || warning == NULL)
-		return false;
-	pg_log_warning("%s", warning);
-	pg_free(warning);
-	return ctl_confirm_change(options, connection, target,
-							  "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?");
-}
-
-/*
- * parameters: the target's id; to them come its position, who of the others has most WAL,
- * and up to where.
- */
-static void
-ask_positions(PGconn *connection, PGresult *members, const char **parameters)
-{
-	char	   *login = ctl_login_of(connection);
-	uint64		most = 0;
-	int			i;
-
-	for (i = 0; i < PQntuples(members); i++)
-	{
-		char	   *position = PQgetisnull(members, i, 3) ?
-			ctl_ask_member(login, PQgetvalue(members, i, 1), PQgetvalue(members, i, 2), position_query) :
-			pg_strdup(PQgetvalue(members, i, 3));
-		uint64		lsn;
-
-		if (position == NULL)
-			continue;
-		lsn = position_of(position);
-		if (atol(PQgetvalue(members, i, 0)) == atol(parameters[0]))
-			parameters[1] = position;
-		else if (lsn > most)
-		{
-			most = lsn;
-			parameters[2] = PQgetvalue(members, i, 0);
-			parameters[3] = position;
-		}
-	}
-	pg_free(login);
-}
-
-static uint64
-position_of(const char *text)
-{
-	unsigned int hi = 0;
-	unsigned int lo = 0;
-
-	(void) sscanf(text, "%X/%X", &hi, &lo);
-	return (uint64) hi << 32 | lo;
 }

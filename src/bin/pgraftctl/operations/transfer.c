@@ -53,12 +53,21 @@ ctl_name_transfer(const char *conninfo)
 					conninfo, (int) getpid(), (long long) ctl_unix_us());
 }
 
+char *
+ctl_name_clone(const char *conninfo, const char *node_id)
+{
+	char	   *named = ctl_name_transfer(conninfo);
+
+	return node_id != NULL ? psprintf("%s" PGRAFT_COPY_FOR "%s", named, node_id) : named;
+}
+
 CtlTransfer
-ctl_run_transfer(char **argv, const char *option, const char *conninfo, const char *last_file)
+ctl_run_transfer(char **argv, const char *option, const char *conninfo, const char *last_file,
+				 const char *node_id)
 {
 	/* the child that streams WAL would outlive a kill -9, and keep the slot */
 	CtlChild	child = {.lifetime = CTL_TREE_DIES_WITH_US};
-	Watch		watch = {.conninfo = ctl_name_transfer(conninfo), .began = ctl_now_ms()};
+	Watch		watch = {.conninfo = ctl_name_clone(conninfo, node_id), .began = ctl_now_ms()};
 	uint64		activity = 0;
 	int			n = 0;
 

@@ -1,0 +1,38 @@
+/*-------------------------------------------------------------------------
+ *
+ * clones.h
+ *	  The copies of its data that the primary sends to members, and their progress.
+ *
+ * The primary tells them with its problems (ha_problems.h), so every member can show them.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_CLONES_H
+#define PGRAFT_CLONES_H
+
+#include "pgraft/ha.h"
+
+/* The words are "cloneID=PERCENT", and once the size is known "clone_mbID=SIZE". */
+#define PGRAFT_CLONE_PERCENT "clone"
+#define PGRAFT_CLONE_SIZE "clone_mb"
+
+typedef struct PgraftClone
+{
+	uint32		member;			/* one that joins is not a member yet */
+	char	   *progress;		/* for people, as in "45 % of 1200 MB" */
+} PgraftClone;
+
+/* ---- src/shared/report.c ---- */
+/* Returns a list of PgraftClone from the primary's report.  It is palloc'd. */
+extern struct List *pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local);
+
+/* ---- src/ha/clones.c ---- */
+/* Adds the words for the running copies to this server's report. */
+extern void pgraft_ha_find_clones(StringInfo text);
+
+/* Returns true once after a base backup of this server has begun or ended. */
+extern bool pgraft_ha_backups_have_changed(void);
+
+#endif							/* PGRAFT_CLONES_H */

@@ -1,0 +1,84 @@
+/*-------------------------------------------------------------------------
+ *
+ * positions.c
+ *	  Finds how much WAL this server and its primary have now, for views and health checks.
+ *
+ * Runs in any process, in HA mode, and reads only shared memory.  No failover relies on these figures.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/shared/positions.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "access/xlogrecovery.h"
+#include "replication/walreceiver.h"
+
+#include "pgraft/positions.h"
+
+static void raise_to_present(const PgraftHaLocal *local, PgraftHaWalEnd *end);
+
+/* WAL of an unknown epoch cannot be compared with another member's.  A witness has only such WAL. */
+PgraftHaWalEnd
+pgraft_own_wal_end(const PgraftHaLocal *local)
+{
+	PgraftHaWalEnd end = {local->wal_epoch, local->wal_tag, local->timeline, InvalidXLogRecPtr};
+
+	if (local->role == PGRAFT_HA_ROLE_WITNESS || (local->wal_epoch == 0 && !local->lsn_known))
+		return end;
+	if (RecoveryInProgress())
+		raise_to_present(local, &end);
+	else
+		end.lsn = GetFlushRecPtr(NULL);
+	return end;
+}
+
+/*
+ * Sets the end of a standby's WAL.  "pgraft ha" searches for it only when it seals the server, and
+ * that result is outdated as soon as the server follows a primary.
+ */
+static void
+raise_to_present(const PgraftHaLocal *local, PgraftHaWalEnd *end)
+{
+	bool		follows = pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) != 0 ||
+		local->role == PGRAFT_HA_ROLE_STANDBY;
+	TimeLineID	replayed_timeline;
+	TimeLineID	received_timeline;
+	XLogRecPtr	replayed = GetXLogReplayRecPtr(&replayed_timeline);
+	XLogRecPtr	received = GetWalRcvFlushRecPtr(NULL, &received_timeline);
+
+	end->lsn = Max(replayed, local->lsn_known ? local->lsn : InvalidXLogRecPtr);
+
+	/* what was received may have been damaged since */
+	if ((local->lsn_known && !follows) || local->lost_lsn != InvalidXLogRecPtr)
+		return;
+	end->lsn = Max(end->lsn, received);
+	if (follows)
+		end->timeline = received > replayed ? received_timeline : replayed_timeline;
+
+	/*
+	 * After a restart, only the position note knows of WAL that is not
+	 * replayed yet.  When a walreceiver waits, all intact WAL is replayed.
+	 */
+	if (pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) == 0)
+		end->lsn = Max(end->lsn, pg_atomic_read_u64(&pgraft_ha_shared->noted_lsn));
+}
+
+/*
+ * The walreceiver's figure alone is too low on a slow link: messages wait behind older WAL, and a
+ * keepalive message tells only what was sent.  So the position in the cluster document counts, too.
+ */
+XLogRecPtr
+pgraft_primary_wal_end(const PgraftHaDocument *document)
+{
+	XLogRecPtr	heard;
+
+	SpinLockAcquire(&WalRcv->mutex);
+	heard = WalRcv->latestWalEnd;
+	SpinLockRelease(&WalRcv->mutex);
+	return Max(heard, document->primary_lsn);
+}
