@@ -95,6 +95,7 @@ my %option = (
 	config => $connect,
 	hba => $connect,
 	accept => 'pgdata cluster yes',
+	archive => 'pgdata cluster',
 	recover => 'pgdata cluster timeout yes');
 $option{$_} .= ' no-password' for grep { !/^(?:init|proxy)$/ && $option{$_} =~ /username/ } keys %option;
 my ($code, $out) = pgraftctl('--help');

@@ -65,7 +65,9 @@ $cluster->wait_until(
 	$cluster->start_run(2);
 }
 $cluster->wait_until('the supervisor says that a copy does not fit', sub { $cluster->said(2) =~ /does not fit into/ });
-is($cluster->ask(2, 'SELECT max(n) FROM t'), 1, 'the server still serves reads if a copy does not fit');
+
+# the supervisor can say that while the server is still starting
+$cluster->eventually_is(2, 'SELECT max(n) FROM t', 1, 'the server still serves reads if a copy does not fit');
 unlike($cluster->said(2), qr/Cloning/, 'run starts no copy that does not fit');
 $cluster->stop_run(2, 'TERM');
 unlink("$directory/run2.log");
