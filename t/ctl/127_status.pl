@@ -154,6 +154,7 @@ sub as_patronictl
 	eventually(sub { (grep { $_->{Member} eq "node$standby" } @{ decode_json((pgraftctl('list', '-f', 'json', at($standby)))[1]) })[0]{'Receive Lag'} },
 		0, 'a standby knows its own lag');
 	is($row{"node$other"}{'Receive LSN'}, 'unknown', 'a standby does not invent the position of another one');
+	like((pgraftctl('list', at($standby)))[1], qr/^\| node$other .*(?:\| unknown +){4}\|$/m, 'list shows its lag as unknown');
 
 	$cluster->query($primary, 'SELECT pgraft_pause()');
 	$cluster->query($primary, "SELECT pgraft_switchover($other, '2099-01-01 00:00+00')");

@@ -137,11 +137,17 @@ static void print_problems(const PGresult *problems);
 	" ELSE coalesce(health, 'unknown') END AS \"State\", match_index AS \"Match\"," \
 	SINCE("health", "last_contact") " FROM pg_stat_pgraft_members ORDER BY node_id"
 
+/* A lag in megabytes as a column for programs, and as one for people, like those of "status". */
+#define LAG_NUMBER(bytes, title) " CASE WHEN m.role = 'standby' THEN " bytes " / 1048576 END AS \"" title "\""
+#define LAG_WORD(bytes) "CASE WHEN m.role = 'standby' THEN coalesce((" bytes " / 1048576)::text, 'unknown') END"
+#define LAG_TEXT(bytes, title) \
+	" lpad(" LAG_WORD(bytes) ", greatest(3, max(length(" LAG_WORD(bytes) ")) OVER ())) AS \"Lag\""
+
 /*
  * The words of Patroni.  Only a primary that works is a leader.  The table has two columns
  * "Lag", and the cluster in its border.
  */
-#define LISTED(cluster, member, receive_lag, replay_lag, order) \
+#define LISTED(cluster, member, lag, order) \
 	"SELECT " cluster member " AS \"Member\"," \
 	" m.host || CASE WHEN m.port <> 5432 OR count(*) OVER (PARTITION BY m.host) > 1 THEN ':' || m.port ELSE '' END AS \"Host\"," \
 	" CASE WHEN m.state IN ('steady', 'draining') THEN 'Leader' WHEN m.role = 'primary' OR NOT m.synchronous THEN 'Replica'" \
@@ -150,13 +156,13 @@ static void print_problems(const PGresult *problems);
 	" WHEN m.state IN ('steady', 'draining', 'lagging') THEN 'running' WHEN m.state = 'assigned' THEN 'starting'" \
 	" WHEN m.state IN ('rewind', 'reclone') THEN 'start failed' ELSE m.state END AS \"State\"," TIMELINE \
 	" CASE WHEN m.role = 'standby' THEN coalesce(m.receive_lsn::text, 'unknown') END AS \"Receive LSN\"," \
-	" CASE WHEN m.role = 'standby' THEN m.lag_bytes / 1048576 END AS \"" receive_lag "\"," \
+	lag("m.lag_bytes", "Receive Lag") "," \
 	" CASE WHEN m.role = 'standby' THEN coalesce(m.replay_lsn::text, 'unknown') END AS \"Replay LSN\"," \
-	" CASE WHEN m.role = 'standby' THEN m.replay_lag_bytes / 1048576 END AS \"" replay_lag "\"" PENDING_RESTART TAGS \
+	lag("m.replay_lag_bytes", "Replay Lag") PENDING_RESTART TAGS \
 	" FROM pg_stat_pgraft_ha h, pgraft_ha_members() m ORDER BY " order
 
 #define CLUSTER "current_setting('pgraft.cluster_id') AS \"Cluster\","
-#define LIST_ROWS LISTED(CLUSTER, " m.name", "Receive Lag", "Replay Lag", "m.name")
+#define LIST_ROWS LISTED(CLUSTER, " m.name", LAG_NUMBER, "m.name")
 
 #define ROWS_AS_JSON(rows) \
 	"(SELECT coalesce(pg_catalog.json_agg(pg_catalog.row_to_json(rows)), '[]') FROM (" rows ") rows)"
@@ -169,9 +175,13 @@ static void print_problems(const PGresult *problems);
 	"SELECT status, check_name, detail, hint, code FROM pgraft_health_findings() WITH ORDINALITY" \
 	" WHERE code <> 'members_unknown' ORDER BY status, check_name, ordinality"
 
-/* That function came with version 1.3 of the SQL objects and of the library, like the setting. */
+/*
+ * That function came with version 1.3 of the SQL objects and of the library, like the setting.  A
+ * role that was granted single objects before then may not call it.
+ */
 #define HAS_FINDINGS \
-	"SELECT 1 FROM pg_extension WHERE extname = 'pgraft' AND string_to_array(extversion, '.')::int[] >= '{1,3}'" \
+	"SELECT 1 FROM pg_proc p JOIN pg_extension e ON e.extnamespace = p.pronamespace WHERE e.extname = 'pgraft'" \
+	" AND p.proname = 'pgraft_health_findings' AND has_function_privilege(p.oid, 'EXECUTE')" \
 	" AND current_setting('pgraft.member_clones', true) IS NOT NULL"
 
 /*
@@ -216,7 +226,7 @@ static const View status_view = {
 };
 
 static const View list_view = {
-	.table = LISTED("", "m.name", "Lag", "Lag", "m.name"),
+	.table = LISTED("", "m.name", LAG_TEXT, "m.name"),
 	.tsv = LIST_ROWS,
 	.ha_json = ROWS_WITHOUT_NULLS(LIST_ROWS),
 	.consensus_json = "SELECT " ROWS_AS_JSON(CONSENSUS_MEMBERS),
@@ -226,9 +236,9 @@ static const View list_view = {
 };
 
 static const View topology_view = {
-	.table = LISTED("", "CASE WHEN m.role = 'primary' THEN '' ELSE '+ ' END || m.name", "Lag", "Lag", "m.role, m.name"),
-	.tsv = LISTED(CLUSTER, " m.name", "Receive Lag", "Replay Lag", "m.role, m.name"),
-	.ha_json = ROWS_WITHOUT_NULLS(LISTED(CLUSTER, " m.name", "Receive Lag", "Replay Lag", "m.role, m.name")),
+	.table = LISTED("", "CASE WHEN m.role = 'primary' THEN '' ELSE '+ ' END || m.name", LAG_TEXT, "m.role, m.name"),
+	.tsv = LISTED(CLUSTER, " m.name", LAG_NUMBER, "m.role, m.name"),
+	.ha_json = ROWS_WITHOUT_NULLS(LISTED(CLUSTER, " m.name", LAG_NUMBER, "m.role, m.name")),
 	.consensus_json = "SELECT " ROWS_AS_JSON(CONSENSUS_MEMBERS),
 	.notes = LIST_NOTES,
 	.notes_below = true,
