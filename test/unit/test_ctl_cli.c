@@ -149,7 +149,7 @@ test_suggested_settings(void)
 {
 	static const char *const names[] = {
 		"port", "work_mem", "TimeZone", "pgraft.port", "max_wal_size", "min_wal_size", "pgraft.failover_timeout",
-		"pgraft.failover_priority", "pgraft.synchronous_mode", NULL
+		"pgraft.failover_priority", "pgraft.synchronous_mode", "pgraft.mode", NULL
 	};
 	static const char *const cases[][2] = {
 		{"wrok_mem", "Did you mean \"work_mem\"?"}, {"work-mem", "\"work_mem\"?"}, {"time_zone", "\"TimeZone\"?"},
@@ -159,7 +159,8 @@ test_suggested_settings(void)
 		{"postgresql.parameters.work_mem", "\"work_mem\"?"}, {"postgresql.parameters.x", "Omit"},
 		{"ttl", "\"pgraft.failover_timeout\""}, {"pgraft.ttl", "\"pgraft.failover_timeout\""},
 		{"synchronous_mode", "\"quorum\""}, {"synchronous_mode_strict", "to \"strict\""},
-		{"tags.nofailover", "\"pgraft.primary_candidate\" to"}, {"tags.failover_priority", "\"pgraft.failover_priority\"?"},
+		{"tags.nofailover", "\"pgraft.primary_candidate\" to"}, {"tags.failover_priority", "\"pgraft.failover_priority\" on"},
+		{"watchdog.mode", "no watchdog"}, {"etcd3.port", "no DCS"}, {"restapi.port", "\"pgraft.http_port\""},
 		{"postgresql.callbacks.on_start", "\"pgraft.on_role_change\""}
 	};
 	char		endless[300] = "";

@@ -82,7 +82,11 @@ static const Translation settings[] = {
 	{.words = "maximum_lag_on_syncnode|failsafe_mode|check_timeline|use_pg_rewind|use_slots|member_slots_ttl|max_timelines_history",
 		.hint = "pgraft needs no such setting."
 	},
+	{.words = "etcd|etcd3|consul|zookeeper|kubernetes|namespace", .hint = "pgraft needs no DCS: the members themselves keep the consensus."},
+	{.words = "watchdog", .hint = "pgraft needs no watchdog: a primary without a lease fences itself."},
 	{.words = "nofailover", .hint = "Set \"pgraft.primary_candidate\" to \"off\" on that member."},
+	{.words = "failover_priority", .hint = "Set \"pgraft.failover_priority\" on that member."},
+	{.words = "replicatefrom|clonefrom", .hint = "Each standby streams from the primary, and is cloned from it."},
 	{.words = "noloadbalance", .hint = "Set \"pgraft.readers\" to \"off\" on that member."},
 	{.words = "nosync", .hint = "Commits do not wait for a member after \"pgraftctl maintenance NAME on\"."},
 	{.words = "tags", .hint = "Use \"pgraft.primary_candidate\", \"pgraft.failover_priority\", \"pgraft.readers\" or \"pgraft.http_tags\"."},

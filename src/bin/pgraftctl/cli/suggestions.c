@@ -91,6 +91,9 @@ ctl_suggest_setting(const char *const *names, const char *word)
 	const char *translation = is_parameter ? NULL : ctl_translate_setting(word);
 	Nearest		nearest = {0};
 
+	/* a namesake would mislead: "watchdog.mode" is not "pgraft.mode" */
+	if (translation != NULL)
+		return translation;
 	for (; *names != NULL; names++)
 	{
 		if (edit_distance(word, *names) <= 1)
@@ -98,13 +101,6 @@ ctl_suggest_setting(const char *const *names, const char *word)
 		else
 			consider(&nearest, last_part(word), last_part(*names), *names);
 	}
-
-	/*
-	 * "tags.failover_priority" has a namesake, but "synchronous_mode" has
-	 * other values
-	 */
-	if (translation != NULL && (strchr(word, '.') == NULL || nearest.n == 0 || nearest.distance > 0))
-		return translation;
 	if (nearest.n == 0 && is_parameter)
 		return "Omit \"postgresql.parameters.\": settings have the same names as in PostgreSQL.";
 	return did_you_mean(&nearest);
