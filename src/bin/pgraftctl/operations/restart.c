@@ -51,7 +51,6 @@ static char *ask_progress(PGconn *connection, const char *id);
 static int	give_up(const CtlOptions *options, const char *id, const char *task, const char *progress);
 static int	restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
 							bool only_pending);
-static void await_reports(PGconn *connection, const CtlOptions *options);
 static int	switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
 static Member *choose_next(Member *members, int n, const char *primary);
 static char *read_text(PGconn *connection, const char *sql, const char *parameter);
@@ -252,24 +251,8 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		if (code != CTL_OK)
 			return code;
 	}
-	await_reports(connection, options);
 	printf("Done: no member is left to restart.\n");
 	return CTL_OK;
-}
-
-/*
- * Waits until "status" shows no pending restart that is over.  It shows what the members have reported
- * to the cluster, which they do a moment after their start.  The restarts have succeeded in any case.
- */
-static void
-await_reports(PGconn *connection, const CtlOptions *options)
-{
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
-
-	while (ctl_ask_text(connection, "SELECT 1 FROM unnest(string_to_array(current_setting('pgraft.pending_restarts', true), ',')) id,"
-						" pgraft_node_task(id::int) t WHERE NOT t.pending_restart LIMIT 1", ANSWER_SECONDS) != NULL &&
-		   ctl_now_ms() < end && !ctl_end_requested)
-		ctl_pause(LOOK_MS);
 }
 
 /*
