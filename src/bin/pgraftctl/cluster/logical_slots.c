@@ -98,7 +98,7 @@ ctl_warn_of_slots(PGconn *connection, CtlSlotRisk risk, const char *member)
 bool
 ctl_connect_and_warn_of_slots(const CtlOptions *options, CtlSlotRisk risk, const char *member)
 {
-	PGconn	   *connection = ctl_connect(options);
+	PGconn	   *connection = ctl_connect_to_cluster(options);
 
 	if (connection == NULL)
 		return false;
