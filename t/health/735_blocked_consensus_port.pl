@@ -9,6 +9,7 @@ use warnings FATAL => 'all';
 
 use PgraftNetwork;
 use PgraftCluster;
+use PgraftEventually;
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, network => 1, small => 1, timers => { election => '1s' });
@@ -22,7 +23,8 @@ $cluster->deafen_consensus($blocked, $primary, $other);
 $cluster->deafen_consensus($_, $blocked) for $primary, $other;
 $cluster->eventually_is($_, "$codes $blocked", 'consensus_unreachable', "server $_ tells the blocked port from a stopped server") for $primary, $other;
 my $port = $cluster->port($blocked);
-like($cluster->query($primary, "SELECT hint FROM pgraft_health WHERE check_name = 'members'"), qr/^Check the firewall .* port $port /, 'the hint names the port');
+eventually(sub { $cluster->ask($primary, "SELECT hint FROM pgraft_health WHERE check_name = 'members'") },
+	qr/^Check the firewall .* port $port /, 'the hint names the port');
 
 $cluster->wait_until('the standby has missed a leader for long', sub { ($cluster->ask($blocked, 'SELECT pgraft_majority()') // '') eq 'lost' });
 $cluster->wait_until('the primary writes', sub { defined $cluster->ask($primary, "INSERT INTO writes VALUES (clock_timestamp(), 1)") });
