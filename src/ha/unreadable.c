@@ -1,14 +1,15 @@
 /*-------------------------------------------------------------------------
  *
  * unreadable.c
- *	  Finds files in the data directory that this server cannot read.
+ *	  Finds files in the data directory that this server cannot read, or cannot put into a base backup.
  *
  * A base backup and pg_rewind read the whole data directory of their source, and fail at such a
  * file.  So no member could be repaired or added while this server is the primary.
  *
  * Called by "pgraft ha", which must not be held up.  Each call reads the top directory, where
  * people leave most files, and continues a sweep through the others for a few milliseconds.  Like
- * a base backup, it follows only the links to tablespaces, and leaves out pg_wal.
+ * a base backup, it follows only the links to tablespaces, and leaves out pg_wal, the slots and
+ * temporary files.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -23,8 +24,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/file_utils.h"
 #include "common/relpath.h"
 #include "nodes/pg_list.h"
+#include "storage/fd.h"
 #include "utils/memutils.h"
 
 #include "pgraft/ha_problems.h"
@@ -35,11 +38,13 @@
 #define SWEEP_MS 5
 #define ENTRIES_AT_ONCE 64		/* between two looks at the clock */
 #define SPACES "pg_tblspc"
+#define MAX_TAR_NAME 99			/* see tarCreateHeader() */
 
 static void read_top(bool begins_sweep);
 static bool continue_sweep(void);
 static void examine(const char *directory, const struct dirent *entry, bool descend);
 static bool is_unreadable(const char *path);
+static bool is_too_long(const char *path);
 static void note_unreadable(const char *path);
 
 static char found[MAX_NAMED][MAXPGPATH];	/* "" = free */
@@ -77,7 +82,8 @@ read_top(bool begins_sweep)
 	if (top == NULL)
 		return;
 	while ((entry = readdir(top)) != NULL)
-		examine("", entry, begins_sweep && strcmp(entry->d_name, "pg_wal") != 0);
+		examine("", entry, begins_sweep && strcmp(entry->d_name, "pg_wal") != 0 &&
+				strcmp(entry->d_name, "pg_replslot") != 0);
 	closedir(top);
 }
 
@@ -118,9 +124,10 @@ examine(const char *directory, const struct dirent *entry, bool descend)
 	struct stat status;
 
 	if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+		strncmp(entry->d_name, PG_TEMP_FILE_PREFIX, strlen(PG_TEMP_FILE_PREFIX)) == 0 ||
 		snprintf(path, sizeof(path), "%s%s%s", directory, entry->d_name,
 				 is_space ? "/" TABLESPACE_VERSION_DIRECTORY : "") >= (int) sizeof(path) ||
-		(entry->d_type == DT_REG && access(path, R_OK) == 0))
+		(entry->d_type == DT_REG && !is_too_long(path) && access(path, R_OK) == 0))
 		return;
 	if (is_unreadable(path))
 		note_unreadable(path);
@@ -133,13 +140,24 @@ examine(const char *directory, const struct dirent *entry, bool descend)
 	}
 }
 
+/* Returns whether a base backup would fail at this file or directory. */
 static bool
 is_unreadable(const char *path)
 {
 	struct stat status;
 
 	return lstat(path, &status) == 0 && (S_ISREG(status.st_mode) || S_ISDIR(status.st_mode)) &&
-		access(path, S_ISDIR(status.st_mode) ? R_OK | X_OK : R_OK) != 0 && errno == EACCES;
+		(is_too_long(path) ||
+		 (access(path, S_ISDIR(status.st_mode) ? R_OK | X_OK : R_OK) != 0 && errno == EACCES));
+}
+
+/* Returns whether the path does not fit into a tar header.  Each tablespace has an archive of its own. */
+static bool
+is_too_long(const char *path)
+{
+	const char *in_space = strncmp(path, SPACES "/", sizeof(SPACES)) == 0 ? strchr(path + sizeof(SPACES), '/') : NULL;
+
+	return strlen(in_space != NULL ? in_space + 1 : path) > MAX_TAR_NAME;
 }
 
 static void

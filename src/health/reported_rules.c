@@ -77,10 +77,10 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = "unreadable", .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "Another member cannot read a file in its data directory, so it cannot be the source of a repair.",
-		.detail = "has no permission to read a file in its data directory, so no member can be rewound or cloned from it",
-		.hint = "\"pgraftctl status\" on member $M names the files.  Move them out of the data directory, or let "
-		"the server's user read them.",
+		.meaning = "Another member cannot copy a file in its data directory, so it cannot be the source of a repair.",
+		.detail = "has no permission to read a file in its data directory, or one with too long a path, so no member "
+		"can be cloned from it",
+		.hint = "\"pgraftctl status\" on member $M names the files.  Move them out of the data directory.",
 	},
 	{.code = "wal_senders", .check = "WAL senders", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,

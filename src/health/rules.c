@@ -95,15 +95,15 @@ static const PgraftHealthRule rules[] = {
 	{.code = "reports_missing", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "A failover waits for members.",
 		.detail = "Epoch $1 has no primary yet and waits for the reports of $2.",
-		.hint = "Start the servers that do not answer.  On the other servers, \"pgraftctl status\" says "
+		.hint = "Start the servers that do not answer, or check their firewalls.  On the other servers, \"pgraftctl status\" says "
 		"what they wait for.",
 	},
 	{.code = "manual_failover", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "A failover waits, and a member that is excluded from failover could be forced.",
 		.detail = "Epoch $1 has no primary yet and waits for the reports of $2.",
-		.hint = "Start the servers that do not answer.  If they are lost, \"pgraftctl failover $3 "
+		.hint = "Start the servers that do not answer, or check their firewalls.  If they are lost, \"pgraftctl failover $3 "
 		"--allow-data-loss\" promotes a member that is excluded from automatic failover.",
-		.advice = "Start the servers that do not answer.  If they are lost, \"pgraftctl failover ID "
+		.advice = "Start the servers that do not answer, or check their firewalls.  If they are lost, \"pgraftctl failover ID "
 		"--allow-data-loss\" promotes a member that is excluded from automatic failover.  Transactions that "
 		"it lacks are lost.",
 	},
@@ -120,7 +120,8 @@ static const PgraftHealthRule rules[] = {
 	{.code = "primary_silent_paused", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "The primary does not answer, and the cluster is paused.",
 		.detail = "Member $M is the primary of epoch $1, and does not answer this server.",
-		.hint = "The cluster is paused.  Start the primary, or promote another member with "
+		.hint = "The cluster is paused.  Start the primary, or check the firewall for its \"pgraft.port\".  If it is lost, "
+		"promote another member with "
 		"\"pgraftctl failover\".",
 	},
 	{.code = "role_changes", .check = "own server", .severity = PGRAFT_WARNING,
@@ -257,7 +258,8 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "The majority has been missing for ten election timeouts.",
 		.detail = "This server has no contact with a majority, so its information about the other members may "
 		"be outdated.",
-		.hint = "Start the missing members.  If they are permanently lost, \"pgraftctl recover -D $D\" creates a "
+		.hint = "Start the missing members.  If they are running, check the network and the firewall.  "
+		"If they are permanently lost, \"pgraftctl recover -D $D\" creates a "
 		"new cluster from this member.",
 	},
 	{.code = "not_taking_part", .check = "fault tolerance", .severity = PGRAFT_CRITICAL,
@@ -317,10 +319,11 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Correct that line, and run \"SELECT pg_reload_conf()\".",
 	},
 	{.code = "unreadable_files", .check = "configuration files", .severity = PGRAFT_WARNING,
-		.meaning = "This server cannot read a file in its data directory, so it cannot be the source of a repair.",
-		.detail = "This server has no permission to read $1 in its data directory.  While it is the primary, "
-		"no member can be rewound or cloned, and base backups fail.",
-		.hint = "Move these files out of the data directory, or make the server's user their owner and let it read them.",
+		.meaning = "This server cannot copy a file in its data directory, so it cannot be the source of a repair.",
+		.detail = "This server has no permission to read $1 in its data directory, or the path is too long.  "
+		"While it is the primary, no member can be cloned, and base backups fail.",
+		.hint = "Move these files out of the data directory.  Otherwise give the server's user the permission to read "
+		"them, and shorten each path of more than 99 bytes.",
 	},
 	{.code = "election_timeouts_differ", .check = "election timeout", .severity = PGRAFT_WARNING,
 		.meaning = "The members have different values of \"pgraft.election_timeout\".",

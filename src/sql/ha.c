@@ -151,7 +151,7 @@ require_report(PgraftHaDocument *document, uint32 id)
 				 errmsg("member %u is not connected and cannot become the primary", id),
 				 errdetail("Nothing was changed."),
 				 pgraft_errremedy(PGRAFT_REMEDY_START_MEMBER),
-				 errhint("Start its server first, or choose another member: see pg_stat_pgraft_ha_members.")));
+				 errhint("If it is stopped, start it.  If it is running, check the firewall for its \"pgraft.port\".  pg_stat_pgraft_ha_members shows the other members.")));
 	if (document->phase == PGRAFT_HA_STEADY && is_connected(document->primary) &&
 		(member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE))
 		ereport(ERROR,

@@ -52,12 +52,14 @@ sub unreadable_files
 {
 	my $data = $cluster->node($standby)->data_dir;
 	my @files = ('pg_hba.conf.bak', 'base/1/notes');
+	my ($longest, $too_long) = map { 'base/' . 'x' x ($_ - length('base/')) } 99, 100;
 
-	append_to_file("$data/$_", "left here\n") for @files;
+	append_to_file("$data/$_", "left here\n") for @files, $longest, $too_long;
 	chmod(0, map { "$data/$_" } @files) == @files or die "could not chmod: $!";
 	$cluster->query($standby, 'SELECT pg_reload_conf()');
-	health($standby, 'configuration files', 'warning', qr/no permission to read .*"\Q$_\E"/) for @files;
+	health($standby, 'configuration files', 'warning', qr/no permission to read .*"\Q$_\E"/) for @files, $too_long;
 	health($primary, 'configuration files', 'warning', qr/Member $standby .* no permission to read a file/);
+	unlink("$data/$too_long") or die "could not unlink: $!";
 	chmod(0600, map { "$data/$_" } @files) == @files or die "could not chmod: $!";
 	$cluster->query($standby, 'SELECT pg_reload_conf()');
 	health($_, 'configuration files', 'ok', qr/./) for $standby, $primary;

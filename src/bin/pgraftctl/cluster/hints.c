@@ -37,7 +37,9 @@ static const struct
 	{PGRAFT_REMEDY_REMOVE_LOST, "{members} shows the members.  {remove ID} removes one that is permanently lost."},
 	{PGRAFT_REMEDY_RESTORE_MAJORITY, "A majority of the voters must be running and reach each other; {status} shows which do not answer."},
 	{PGRAFT_REMEDY_AWAIT_PRIMARY, "Wait until {status} shows a primary."},
-	{PGRAFT_REMEDY_START_MEMBER, "Run \"pgraftctl start\" on its machine first, or choose another member: see {status}."},
+	{PGRAFT_REMEDY_START_MEMBER,
+		"If it is stopped, run \"pgraftctl start\" on its machine.  If it is running, check the firewall for its \"pgraft.port\".  {status} shows the other members."
+	},
 	{PGRAFT_REMEDY_REPAIR_MEMBER, "Run \"pgraftctl rejoin\" on its machine first, or choose another member: see {status}."},
 	{PGRAFT_REMEDY_REPAIR_OTHERS, "Start or repair the other members first: see {status}."},
 	{PGRAFT_REMEDY_SWITCH_OVER, "Make another member the primary first, with {switchover}."},
