@@ -38,7 +38,7 @@ is(join(' ', map { 0 + $cluster->metric($primary, "pgraft_$_") } qw(failover_str
 	'2 4 12', 'so have the metrics');
 is($cluster->query($primary, 'SELECT cause FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 'silent', 'the history has the cause');
 is($cluster->metric($primary, 'pgraft_last_failover_info', 'cause="silent"'), 1, 'so has a metric');
-like($cluster->http($primary, '/', head => "Accept: text/html\r\n")->{text}, qr/\(silent\)</, 'and the page');
+like($cluster->http($primary, '/', head => "Accept: text/html\r\n")->{text}, qr/>the primary was silent</, 'and the page');
 done_testing();
 
 # Returns the old primary, which is killed once it has been replaced.
