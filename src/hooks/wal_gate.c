@@ -82,7 +82,8 @@ static ClientAuthentication_hook_type previous_authentication = NULL;
 static const PQcommMethods *original = NULL;
 static PQcommMethods wrapped;
 static bool has_streamed = false;	/* in the present command */
-static bool is_gated = false;	/* the present stream */
+static bool is_physical = false;	/* the present stream */
+static bool is_gated = false;	/* the present stream, from some message on */
 static Held held;
 
 void
@@ -131,8 +132,8 @@ put_message(char type, const char *data, size_t length)
 	if (type == COPY_BOTH)
 	{
 		has_streamed = true;
-		is_gated = (MyReplicationSlot == NULL || SlotIsPhysical(MyReplicationSlot)) &&
-			!pgraft_ha_belongs_to_base_backup();
+		is_physical = MyReplicationSlot == NULL || SlotIsPhysical(MyReplicationSlot);
+		is_gated = false;
 		held.start = held.end;
 	}
 	return original->putmessage(type, data, length);
@@ -162,6 +163,9 @@ put_empty_stream(void)
 static void
 put_stream_message(char type, const char *data, size_t length)
 {
+	/* a client that outlives the base backup has only had the same name */
+	if (is_physical && !is_gated)
+		is_gated = !pgraft_ha_belongs_to_base_backup();
 	if (is_gated && type == COPY_DATA && length > PGRAFT_WAL_DATA && data[0] == 'w')
 	{
 		hold(data, length);

@@ -28,7 +28,7 @@ $cluster->form;
 $cluster->eventually_is(1, 'SELECT sync_standbys, next_sync_standbys IS NULL FROM pg_stat_pgraft_ha', '2|t', 'commits wait for both standbys');
 $cluster->let_primary_lead;
 my %directory = map { $_ => PostgreSQL::Test::Utils::tempdir() } 1, 2;
-my %receiver = map { $_ => receiver($_, $directory{$_}) } 1, 2;
+my %receiver = (1 => receiver_beside_backup(), 2 => receiver(2, $directory{2}));
 
 unconfirmed_wal();
 $receiver{2}->kill_kill(grace => 1);
@@ -39,6 +39,20 @@ ok($cluster->wait_until('the segment arrives', sub { -e "$directory{1}/$segment"
 fail_over($primary, 'a timeline that ends with a segment');
 $receiver{1}->kill_kill(grace => 1);
 done_testing();
+
+# This client has the name of a running base backup, so at first it passes for the backup's WAL stream.
+sub receiver_beside_backup
+{
+	my $backup = IPC::Run::start([ 'pg_basebackup', qw(-X none -c fast --max-rate 32k --no-sync -D), PostgreSQL::Test::Utils::tempdir(),
+			'-d', $cluster->connection(1) . ' application_name=pg_receivewal' ], '2>', \my $ignored);
+	my $pid = $cluster->wait_until('the backup runs',
+		sub { $cluster->ask(1, "SELECT pid FROM pg_stat_progress_basebackup WHERE phase = 'streaming database files'") });
+	my $run = receiver(1, $directory{1});
+
+	$backup->kill_kill(grace => 1);
+	$cluster->wait_until('its walsender has exited', sub { !kill(0, $pid) });
+	return $run;
+}
 
 sub unconfirmed_wal
 {
@@ -111,7 +125,7 @@ sub receiver
 	my $run = IPC::Run::start([ 'pg_receivewal', '--no-loop', '--no-sync', '-D', $directory, '-d', $cluster->connection($id) . ' application_name=pg_receivewal' ],
 		'2>>', "$directory/log");
 
-	$cluster->wait_until('the client streams', sub { $cluster->ask($id, "SELECT count(*) $sender AND state <> 'startup'") });
+	$cluster->wait_until('the client streams', sub { $cluster->ask($id, "SELECT count(*) $sender AND state IN ('catchup', 'streaming')") });
 	return $run;
 }
 
