@@ -32,39 +32,40 @@
 
 #define REINDEX "reindex"		/* the file, and the problem */
 
+static bool differs_from(const PgraftHaMember *self, uint64 version);
 static uint64 c_library_version(void);
 
-/* A primary that was restarted repeats the version that it had, because its successor compares with that. */
+/*
+ * Adds what this member has to tell.  A primary that was restarted repeats the version that it had, because its
+ * successor compares with that.  A standby keeps its result until a new primary has told its version.
+ */
 void
 pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo text)
 {
 	const PgraftHaMember *primary = pgraft_ha_known_member(document, document->primary);
+	const PgraftHaMember *self = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
 	uint64		of_primary = pgraft_told_value(primary, PGRAFT_C_LIBRARY);
-	uint64		own = c_library_version();
 
 	if (document->primary == (uint32) pgraft_node_id)
 	{
-		uint64		version = RecoveryInProgress() ? of_primary : own;
+		uint64		version = RecoveryInProgress() ? of_primary : c_library_version();
 
 		if (access(pgraft_ha_path(REINDEX), F_OK) == 0)
 			pgraft_add_problem(text, REINDEX, 1);
 		if (version != 0)
 			pgraft_add_problem(text, PGRAFT_C_LIBRARY, version);
 	}
-	else if (own != 0 && of_primary != 0 && of_primary != own)
+	else if (differs_from(self, of_primary))
 		pgraft_add_problem(text, PGRAFT_OTHER_COLLATION, 1);
 }
 
-/* Of an old primary that was removed, only this member's own comparison is left. */
+/* The version of an old primary that was removed is no longer known. */
 void
 pgraft_ha_inherit_collation(const PgraftHaDocument *document)
 {
 	const PgraftHaMember *old = pgraft_ha_known_member(document, document->old_primary);
 	const PgraftHaMember *self = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
-	uint64		of_old = pgraft_told_value(old, PGRAFT_C_LIBRARY);
-	uint64		own = c_library_version();
-	bool		differs = of_old != 0 ? own != 0 && own != of_old :
-		pgraft_told_value(self, PGRAFT_OTHER_COLLATION) != 0;
+	bool		differs = differs_from(self, pgraft_told_value(old, PGRAFT_C_LIBRARY));
 	char	   *path = pgraft_ha_path(REINDEX);
 
 	if (differs || (old != self && pgraft_told_value(old, REINDEX) != 0))
@@ -72,6 +73,17 @@ pgraft_ha_inherit_collation(const PgraftHaDocument *document)
 	else if (old != self)
 		pgraft_ha_remove_file(path);
 	pfree(path);
+}
+
+/* Returns whether this member has another version.  If `version` is 0, its last result counts. */
+static bool
+differs_from(const PgraftHaMember *self, uint64 version)
+{
+	uint64		own = c_library_version();
+
+	if (version == 0)
+		return pgraft_told_value(self, PGRAFT_OTHER_COLLATION) != 0;
+	return own != 0 && own != version;
 }
 
 /* Returns 2036 for 2.36; 0 = not known. */

@@ -28,8 +28,17 @@ $cluster->disk(3, no_room => 0);
 $cluster->eventually_is(1, "SELECT status FROM pgraft_health WHERE check_name = 'member progress'", 'ok', 'the member recovers');
 
 $cluster->eventually_is(1, $sorting, 'sorts Member 2', 'a standby with another C library is named');
-switch_to(3);
-$cluster->eventually_is(3, $sorting, 'sorts Member 2', 'a primary with the same library needs no REINDEX');
+{
+	my %seen;
+	local $cluster->{meanwhile} = sub { $seen{ $cluster->ask(2, $sorting) // 'no answer' } = 1 };
+
+	$cluster->eventually_is(2, $sorting, 'sorts Member 2', 'that standby knows it, too');
+	%seen = ();
+	switch_to(3);
+	$cluster->eventually_is(3, $sorting, 'sorts Member 2', 'a primary with the same library needs no REINDEX');
+	delete $seen{'no answer'};
+	is_deeply([ keys %seen ], ['sorts Member 2'], 'the standby stays named while the new primary has not told its library');
+}
 
 switch_to(2);
 $cluster->eventually_is(1, $sorting, 'reindex Member 2', 'health names the new primary that has another library');
