@@ -268,8 +268,8 @@ extern void pgraft_ha_install_subscriber(void);
 /* ---- session_probe.c ---- */
 extern void pgraft_ha_install_session_probe(void);
 
-/* Notes that this client's session has started. */
-extern void pgraft_ha_note_session(void);
+/* Notes that this client's session works.  That proves nothing of the time after its login. */
+extern void pgraft_ha_note_session(raft_time logged_in_at);
 
 /* ---- clients.c ---- */
 extern void pgraft_ha_install_clients(void);
@@ -359,6 +359,9 @@ extern bool pgraft_ha_belongs_to_base_backup(void);
 extern void pgraft_ha_end_revoked_senders(void);
 
 /* ---- sender_shutdown.c ---- */
+/* For so long at most, clients from outside the cluster delay a shutdown checkpoint. */
+#define PGRAFT_HA_CLIENTS_STOP_MS 3400
+
 extern void pgraft_ha_install_sender_shutdown(void);
 
 /* ---- senders.c ---- */

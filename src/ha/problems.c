@@ -70,6 +70,7 @@ static uint64 used_percent(const char *path, Disks *seen);
 static uint64 fullest_tablespace(Disks *seen);
 static void find_in_files(StringInfo text, bool urgent);
 static void find_wal_senders(const PgraftHaDocument *document, StringInfo text);
+static int	count_outside_senders(const PgraftHaDocument *document);
 static void find_receive_lag(const PgraftHaDocument *document, StringInfo text);
 static void find_replay(StringInfo text);
 static void find_archiver(const PgraftHaDocument *document, StringInfo text);
@@ -171,6 +172,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 	if (pgraft_ha_turn.local.hba_failure[0] != '\0')
 		pgraft_add_problem(text, "hba", 1);
 	find_overruled(text);
+	if (has_data && pg_atomic_read_u32(&pgraft_ha_shared->probe.lacks_slot) != 0)
+		pgraft_add_problem(text, "no_probe_slot", 1);
 	if (has_data)
 		pgraft_ha_find_collation_problems(document, text);
 	if (pgraft_ha_turn.local.maintenance)
@@ -185,6 +188,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, PGRAFT_WAITS_FOR_RESTART, 1);
 	if (pgraft_http_port != 0)
 		pgraft_add_problem(text, PGRAFT_HTTP_AT, (uint64) pgraft_http_port);
+	if (!RecoveryInProgress() && count_outside_senders(document) > 0)
+		pgraft_add_problem(text, PGRAFT_STOP_DELAY, PGRAFT_HA_CLIENTS_STOP_MS);
 }
 
 /* Adds the urgent or the other problems of disks and files, as they were at the last look. */
@@ -244,6 +249,16 @@ find_unreadable(StringInfo text)
 static void
 find_wal_senders(const PgraftHaDocument *document, StringInfo text)
 {
+	int			foreign = count_outside_senders(document);
+
+	if (foreign > 0 && max_wal_senders - foreign < document->n_members - 1 + 2)
+		pgraft_add_problem(text, "wal_senders", (uint64) foreign);
+}
+
+/* Returns the number of walsenders that serve no member. */
+static int
+count_outside_senders(const PgraftHaDocument *document)
+{
 	PgraftWalsender sender;
 	int			foreign = 0;
 	int			i;
@@ -252,8 +267,7 @@ find_wal_senders(const PgraftHaDocument *document, StringInfo text)
 		foreign += pgraft_read_walsender(i, &sender);
 	for (i = 0; i < document->n_members; i++)
 		foreign -= pgraft_ha_sender_of(document->members[i].id) != 0;
-	if (foreign > 0 && max_wal_senders - foreign < document->n_members - 1 + 2)
-		pgraft_add_problem(text, "wal_senders", (uint64) foreign);
+	return foreign;
 }
 
 /* This reads the configuration files, so it is done once for each reload. */

@@ -264,6 +264,13 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"restart it.  If no intact WAL is left, \"pgraftctl failover $M "
 		"--allow-data-loss\" continues with what that member has, and shows whether another one has more.",
 	},
+	{.code = "no_probe_slot", .check = "member progress", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "A member cannot check whether sessions start, because \"max_worker_processes\" is used up.",
+		.detail = "has no free slot in max_worker_processes for the session probe, so failing logins are not detected",
+		.hint = "\"pgraftctl config set max_worker_processes=VALUE\" sets a higher value on all members, and "
+		"\"pgraftctl restart --rolling\" applies it.",
+	},
 	{.code = "paused", .check = "replay", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A standby has paused replay.",

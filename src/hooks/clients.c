@@ -56,6 +56,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
+#include "pgraft/shmem.h"
 
 #define ONLOOKER_MS 500			/* a superuser waits for the lease */
 #define CACHE_BYTES (256 * 1024)	/* for the files of the relation cache */
@@ -76,8 +77,8 @@ static ClientAuthentication_hook_type previous_authentication = NULL;
 /* This session was told that it is read-only, because the server had no lease. */
 static bool looks_on = false;
 
-/* This client has logged in, and has run no statement yet. */
-static bool is_new_session = false;
+/* When this client logged in; 0 from its first statement on. */
+static raft_time logged_in_at = 0;
 
 static ErrorContextCallback hint_context = {NULL, add_hint, NULL};
 
@@ -109,7 +110,7 @@ admit_client(Port *port, int status)
 		return;
 	if (!am_walsender)
 	{
-		is_new_session = true;
+		logged_in_at = pgraft_monotonic_ms();
 		pqsignal(SIGQUIT, end_at_once);
 		before_shmem_exit(yield_to_failover, (Datum) 0);
 	}
@@ -232,10 +233,10 @@ yield_to_failover(int code, Datum arg)
 void
 pgraft_ha_before_statement(void)
 {
-	if (is_new_session)
+	if (logged_in_at != 0)
 	{
-		is_new_session = false;
-		pgraft_ha_note_session();
+		pgraft_ha_note_session(logged_in_at);
+		logged_in_at = 0;
 	}
 	if (error_context_stack == NULL && RecoveryInProgress())
 		error_context_stack = &hint_context;

@@ -42,7 +42,7 @@
 #include "pgraft/request.h"
 
 #define LOOK_MS 200
-#define FIRST_WAIT_MS 3000
+#define FIRST_WAIT_MS (PGRAFT_HA_CLIENTS_STOP_MS - 2 * LOOK_MS)
 #define SECOND_WAIT_MS 1000
 
 static void install_in_walsender(Port *port, int status);

@@ -52,10 +52,14 @@ pgraft_ha_install_session_probe(void)
 }
 
 void
-pgraft_ha_note_session(void)
+pgraft_ha_note_session(raft_time logged_in_at)
 {
-	pg_atomic_write_u32(&pgraft_ha_shared->probe.client_database, MyDatabaseId);
-	pg_atomic_write_u64(&pgraft_ha_shared->probe.started_at, pgraft_monotonic_ms());
+	PgraftSessionProbe *probe = &pgraft_ha_shared->probe;
+	uint64		newest = pg_atomic_read_u64(&probe->started_at);
+
+	pg_atomic_write_u32(&probe->client_database, MyDatabaseId);
+	while (newest < logged_in_at && !pg_atomic_compare_exchange_u64(&probe->started_at, &newest, logged_in_at))
+		;
 }
 
 /* The libraries of sessions are only looked for: their code may expect a client, or act on each login. */

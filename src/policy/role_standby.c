@@ -68,14 +68,18 @@ pgraft_role_step_standby(RoleStep *step)
 
 /*
  * A primary that is shut down sends its last WAL after its consensus worker has gone.  It would need a
- * rewind if its standbys sealed at once.  So they wait for up to half an election timeout.
+ * rewind if its standbys sealed at once.  So they wait for up to half an election timeout, and also for
+ * as long as its replication clients can delay that WAL.
  */
 bool
 pgraft_role_must_seal(const PgraftHaDocument *document, uint32 id, uint64 open_epoch,
 					  raft_time epoch_age, raft_time election_timeout)
 {
-	return open_epoch != 0 && open_epoch < document->epoch &&
-		!(pgraft_ha_last_wal_may_come(document, id) && epoch_age < election_timeout / 2);
+	if (open_epoch == 0 || open_epoch >= document->epoch)
+		return false;
+	return !pgraft_ha_last_wal_may_come(document, id) ||
+		epoch_age >= election_timeout / 2 +
+		pgraft_told_value(pgraft_ha_known_member(document, document->old_primary), PGRAFT_STOP_DELAY);
 }
 
 /* ----------------------------------------------------------------

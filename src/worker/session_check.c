@@ -8,7 +8,8 @@
  * a failure the next probe tries another one, and only several failures in a row count.
  *
  * A probe fails if it is not forked, if it gets an error, or if it hangs in the kernel.  One that is slow,
- * waits for a lock or finds no free worker slot proves nothing, and earlier failures then expire.
+ * waits for a lock or finds no free worker slot proves nothing, and earlier failures then expire.  Health
+ * warns if the lack of a slot lasts.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -33,7 +34,7 @@
 #define PROBES_PER_TIMEOUT 5
 #define LONGEST_INTERVAL_MS 60000
 #define URGENT_INTERVAL_MS 1000 /* while failures run up to the stall timeout */
-#define SLOW_MS 1000			/* a probe that takes longer may hang */
+#define HUNG_MS 2000			/* a probe that sleeps for so long hangs */
 #define EXPIRY_MS 2000			/* after the next probe was due */
 
 typedef struct Check
@@ -41,7 +42,10 @@ typedef struct Check
 	BackgroundWorkerHandle *probe;	/* NULL = none is under way */
 	raft_time	began;			/* of the last probe */
 	int			database;		/* PgraftProbeDatabase, of the next one */
+	raft_time	had_slot;		/* when the last probe got a worker slot */
 	uint64		switches;		/* of a slow probe, at the last look */
+	raft_time	asleep_since;	/* the first look that saw this number */
+	bool		hangs;
 	int			failures;		/* in a row */
 	raft_time	first_failure;	/* when it began */
 	raft_time	last_failure;
@@ -50,7 +54,7 @@ typedef struct Check
 
 static void start_probe(raft_time now);
 static void watch_probe(raft_time now);
-static bool hangs(pid_t pid);
+static void watch_sleep(pid_t pid, raft_time now);
 static uint64 count_switches(pid_t pid);
 static void note_failure(raft_time since, raft_time now, const char *reason);
 
@@ -65,7 +69,7 @@ pgraft_check_sessions(PgraftPolicyServer *server, raft_time now)
 	raft_time	started;
 
 	if (check.began == 0)
-		check.began = now;
+		check.began = check.had_slot = now;
 	if (check.probe != NULL)
 		watch_probe(now);
 	started = pg_atomic_read_u64(&pgraft_ha_shared->probe.started_at);
@@ -84,6 +88,7 @@ pgraft_check_sessions(PgraftPolicyServer *server, raft_time now)
 		interval = Min(interval, check.failures < PGRAFT_PROBE_DATABASES ? 0 : URGENT_INTERVAL_MS);
 	if (check.probe == NULL && now >= Max(check.began, started) + interval)
 		start_probe(now);
+	pg_atomic_write_u32(&pgraft_ha_shared->probe.lacks_slot, check.began > Max(check.had_slot, started) + timeout);
 }
 
 static void
@@ -104,7 +109,10 @@ start_probe(raft_time now)
 	pg_atomic_write_u32(&pgraft_ha_shared->probe.state, PGRAFT_PROBE_REQUESTED);
 	check.began = now;
 	check.switches = 0;
-	if (!RegisterDynamicBackgroundWorker(&worker, &check.probe))
+	check.hangs = false;
+	if (RegisterDynamicBackgroundWorker(&worker, &check.probe))
+		check.had_slot = now;
+	else
 		check.probe = NULL;
 	MemoryContextSwitchTo(context);
 }
@@ -121,9 +129,8 @@ watch_probe(raft_time now)
 	pg_read_barrier();
 	if (status != BGWH_STOPPED)
 	{
-		if (status == BGWH_STARTED && state == PGRAFT_PROBE_CONNECTING && now >= check.began + SLOW_MS &&
-			pg_atomic_read_u64(&shared->started_at) < check.began && hangs(pid))
-			note_failure(now, now, "it hangs while it connects to a database");
+		if (status == BGWH_STARTED && state == PGRAFT_PROBE_CONNECTING)
+			watch_sleep(pid, now);
 		return;
 	}
 	pfree(check.probe);
@@ -137,15 +144,30 @@ watch_probe(raft_time now)
 					 state == PGRAFT_PROBE_FAILED ? shared->error : "its process could not be started");
 }
 
-/* Returns whether the probe has not run since the last look.  A lock is somebody's intention. */
-static bool
-hangs(pid_t pid)
+/*
+ * Counts failures while the probe stays in one sleep and no client logs in, and takes them back if it wakes
+ * up: then it is only slow.  A lock is somebody's intention.
+ */
+static void
+watch_sleep(pid_t pid, raft_time now)
 {
-	const volatile PGPROC *process = pgraft_ha_shared->probe.process;
-	uint64		before = check.switches;
+	PgraftSessionProbe *shared = &pgraft_ha_shared->probe;
+	const volatile PGPROC *process = shared->process;
+	uint64		switches = (process->wait_event_info & 0xFF000000) == PG_WAIT_LOCK ? 0 : count_switches(pid);
 
-	check.switches = (process->wait_event_info & 0xFF000000) == PG_WAIT_LOCK ? 0 : count_switches(pid);
-	return check.switches != 0 && check.switches == before;
+	if (switches == 0 || switches != check.switches)
+	{
+		if (check.hangs)
+			check.failures = 0;
+		check.hangs = false;
+		check.switches = switches;
+		check.asleep_since = now;
+	}
+	else if (now >= check.asleep_since + HUNG_MS && pg_atomic_read_u64(&shared->started_at) < check.asleep_since)
+	{
+		check.hangs = true;
+		note_failure(check.asleep_since, now, "it hangs while it connects to a database");
+	}
 }
 
 /* Returns how often that process has gone to sleep.  0 = it is awake, or the kernel does not say. */

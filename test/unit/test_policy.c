@@ -581,6 +581,24 @@ test_outage(bool just_started)
 	   just_started ? "a leader that had just started corrects the duration" : "the leader corrects the duration");
 }
 
+static void
+test_wait_for_last_wal(void)
+{
+	PgraftHaCommand begin;
+
+	begin_quorum(1);
+	begin = make(PGRAFT_HA_BEGIN_EPOCH, 0);
+	strcpy(begin.as.begin_epoch.reason, PGRAFT_HA_PROCESS_GONE);
+	(void) apply(begin);
+	ok(!pgraft_role_must_seal(&document, 2, 1, ELECTION_MS / 2 - 1, ELECTION_MS) &&
+	   pgraft_role_must_seal(&document, 2, 1, ELECTION_MS / 2, ELECTION_MS),
+	   "a standby waits half an election timeout for the last WAL");
+	strcpy(pgraft_ha_find_member(&document, PRIMARY)->problems, PGRAFT_STOP_DELAY "=3000");
+	ok(!pgraft_role_must_seal(&document, 2, 1, 3000 + ELECTION_MS / 2 - 1, ELECTION_MS) &&
+	   pgraft_role_must_seal(&document, 2, 1, 3000 + ELECTION_MS / 2, ELECTION_MS),
+	   "it also waits for as long as the old primary's clients can delay that WAL");
+}
+
 int
 main(void)
 {
@@ -599,6 +617,7 @@ main(void)
 	test_failed_transfer();
 	test_aborted_switchover();
 	test_abort_after_handover();
+	test_wait_for_last_wal();
 	test_timeouts();
 	test_outage(false);
 	test_outage(true);
