@@ -718,7 +718,10 @@ extern uint64 pgraft_told_value(const PgraftHaMember *member, const char *word);
 /* The problem of a standby that has another C library than the primary, and may sort text differently. */
 #define PGRAFT_OTHER_COLLATION "sorts"
 
-/* No problem: the milliseconds by which the primary's replication clients can delay its shutdown checkpoint. */
+/*
+ * No problem: the milliseconds by which the primary's replication clients can delay its shutdown
+ * checkpoint.
+ */
 #define PGRAFT_STOP_DELAY "stop_ms"
 
 /*

@@ -36,8 +36,9 @@ static bool differs_from(const PgraftHaMember *self, uint64 version);
 static uint64 c_library_version(void);
 
 /*
- * Adds what this member has to tell.  A primary that was restarted repeats the version that it had, because its
- * successor compares with that.  A standby keeps its result until a new primary has told its version.
+ * Adds what this member has to tell.  A primary that was restarted repeats the version that it had,
+ * because its successor compares with that.  A standby keeps its result until a new primary has told
+ * its version.
  */
 void
 pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo text)

@@ -58,7 +58,8 @@ pgraft_ha_note_session(raft_time logged_in_at)
 	uint64		newest = pg_atomic_read_u64(&probe->started_at);
 
 	pg_atomic_write_u32(&probe->client_database, MyDatabaseId);
-	while (newest < logged_in_at && !pg_atomic_compare_exchange_u64(&probe->started_at, &newest, logged_in_at))
+	while (newest < logged_in_at && !pg_atomic_compare_exchange_u64(&probe->started_at, &newest,
+																	logged_in_at))
 		;
 }
 

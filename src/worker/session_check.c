@@ -88,7 +88,8 @@ pgraft_check_sessions(PgraftPolicyServer *server, raft_time now)
 		interval = Min(interval, check.failures < PGRAFT_PROBE_DATABASES ? 0 : URGENT_INTERVAL_MS);
 	if (check.probe == NULL && now >= Max(check.began, started) + interval)
 		start_probe(now);
-	pg_atomic_write_u32(&pgraft_ha_shared->probe.lacks_slot, check.began > Max(check.had_slot, started) + timeout);
+	pg_atomic_write_u32(&pgraft_ha_shared->probe.lacks_slot,
+						check.began > Max(check.had_slot, started) + timeout);
 }
 
 static void
@@ -153,7 +154,8 @@ watch_sleep(pid_t pid, raft_time now)
 {
 	PgraftSessionProbe *shared = &pgraft_ha_shared->probe;
 	const volatile PGPROC *process = shared->process;
-	uint64		switches = (process->wait_event_info & 0xFF000000) == PG_WAIT_LOCK ? 0 : count_switches(pid);
+	uint64		switches = (process->wait_event_info & 0xFF000000) == PG_WAIT_LOCK ? 0 :
+		count_switches(pid);
 
 	if (switches == 0 || switches != check.switches)
 	{
@@ -163,7 +165,8 @@ watch_sleep(pid_t pid, raft_time now)
 		check.switches = switches;
 		check.asleep_since = now;
 	}
-	else if (now >= check.asleep_since + HUNG_MS && pg_atomic_read_u64(&shared->started_at) < check.asleep_since)
+	else if (now >= check.asleep_since + HUNG_MS &&
+			 pg_atomic_read_u64(&shared->started_at) < check.asleep_since)
 	{
 		check.hangs = true;
 		note_failure(check.asleep_since, now, "it hangs while it connects to a database");
