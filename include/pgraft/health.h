@@ -60,6 +60,7 @@ typedef struct PgraftHealthRule
 	PgraftProblemUnit unit;
 	int64		critical;		/* from this reported value on; for a time,
 								 * the seconds that are left; 0 = never */
+	bool		persists;		/* shown also while the member is down */
 } PgraftHealthRule;
 
 typedef struct PgraftFinding

@@ -156,9 +156,17 @@ read_facts(void)
 	for (i = 0; i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
+		ListCell   *cell;
 
-		if (member->id != exam->self && pgraft_health_answers(exam, member->id))
-			exam->reported = list_concat(exam->reported, pgraft_read_problems(member->id, member->problems));
+		if (member->id == exam->self)
+			continue;
+		foreach(cell, pgraft_read_problems(member->id, member->problems))
+		{
+			PgraftFinding *finding = lfirst(cell);
+
+			if (finding->rule->persists || pgraft_health_answers(exam, member->id))
+				exam->reported = lappend(exam->reported, finding);
+		}
 	}
 	return exam;
 }

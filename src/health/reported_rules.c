@@ -104,7 +104,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"cluster.  Stop it.  The server log of the member that refused it has its address.",
 	},
 	{.code = "hole", .check = "archive", .severity = PGRAFT_WARNING,
-		.unit = PGRAFT_UNIT_COUNT, .critical = 1,
+		.unit = PGRAFT_UNIT_COUNT, .critical = 1, .persists = true,
 		.meaning = "The WAL archive may have a gap.",
 		.detail = "may have a gap in the archive: it lacks $1 WAL segments that the failed primary had not "
 		"reported as archived",
@@ -114,11 +114,13 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"another server, remove the file \"archive_hole\" in that member's consensus directory.",
 	},
 	{.code = "archive_refused", .check = "archive", .severity = PGRAFT_WARNING,
-		.unit = PGRAFT_UNIT_COUNT,
+		.unit = PGRAFT_UNIT_COUNT, .persists = true,
 		.meaning = "The archive has refused WAL files, and is not known to have them.",
 		.detail = "keeps copies of WAL files ($1) that the archive has refused, and may lack",
-		.hint = "Run \"pgraftctl archive retry\" on that member's machine.  It archives the files, or says why "
-		"it cannot.  Until then, older backups may not be recoverable beyond these files.",
+		.hint = "Run \"pgraftctl archive retry\" with the data directory of member $M.  It archives the files, "
+		"or says why it cannot.  Until then, older backups may not be recoverable beyond these files.",
+		.advice = "Run \"pgraftctl archive retry -D DATADIR\" on that member's machine.  It archives the "
+		"files, or says why it cannot.  Until then, older backups may not be recoverable beyond these files.",
 	},
 	{.code = "archive_timeline", .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,

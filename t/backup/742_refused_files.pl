@@ -14,9 +14,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $archive = PostgreSQL::Test::Utils::tempdir();
-my $cluster = PgraftCluster->new(ha => 1, nodes => 2, small => 1, conf => <<"CONF");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, small => 1, conf => <<"CONF");
 archive_mode = on
-archive_command = 'test ! -e $archive/down && test ! -e $archive/%f && cp %p $archive/new && mv $archive/new $archive/%f'
+archive_command = 'test ! -e $archive/down && test ! -e $archive/%f && cp %p $archive/%f.\$\$ && mv $archive/%f.\$\$ $archive/%f'
 wal_keep_size = 256MB
 CONF
 $cluster->expect_failovers(switchover => 1);
@@ -121,18 +121,27 @@ sub without_restore_command
 	ok(is_complete($old, $later), 'the archive has the later segment');
 	warns('t', 'health warns');
 
-	$primary = $cluster->query(3 - $old, 'SELECT pgraft_switchover(' . (3 - $old) . ')');
+	my ($new) = grep { $_ != $old } $cluster->ids;
+	$primary = $cluster->query($new, "SELECT pgraft_switchover($new)");
 	$cluster->wait_stable(primary => $primary);
+
+	# the new primary may offer the same segments, and must not be the one that resolves them
+	wait_done(finish_segment());
+	system_or_bail('pgraftctl', 'archive', 'discard', '--yes', '-D', data($primary));
 	warns('t', 'health still warns after a switchover');
+	command_checks_all([ 'pgraftctl', 'remove', $old, '-d', $cluster->node($primary)->connstr('postgres') ], 1, [],
+		[qr/keeps copies of WAL files.*archive retry.*--yes/s], 'remove warns of the copies before it asks');
+	$cluster->stop($old);
+	$cluster->wait_until('the old primary counts as down',
+		sub { ($cluster->ask($primary, "SELECT state FROM pg_stat_pgraft_ha_members WHERE node_id = $old") // '') eq 'unreachable' });
+	warns('t', 'health still warns while that member is down');
+	$cluster->start($old);
+	$cluster->wait_stable(primary => $primary);
 	command_checks_all([ 'pgraftctl', 'archive', 'retry', '-D', data($old) ], 1, [qr/^$name: archive_command fails/m],
 		[qr/hint: .*archive discard -D/], 'retry while the archive has the part');
 	unlink("$archive/$name") or die "could not remove the part: $!";
 	command_like([ 'pgraftctl', 'archive', 'retry', '-D', data($old) ], qr/^$name: archived/m, 'retry on a standby');
 	ok(is_complete($old, $name), 'the archive has the whole segment');
-
-	# the switchover may have left the new primary a segment that was archived
-	wait_done(finish_segment());
-	system_or_bail('pgraftctl', 'archive', 'discard', '--yes', '-D', data($primary));
 	warns('f', 'the warning ends');
 	return;
 }

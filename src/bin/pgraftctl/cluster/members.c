@@ -102,3 +102,20 @@ ctl_ask_member(const char *login, const char *host, const char *port, const char
 	PQfinish(connection);
 	return answer;
 }
+
+void
+ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name)
+{
+	PGresult   *result = ctl_statement(connection, "SELECT f.detail, f.hint"
+									   " FROM pgraft_health_findings() f JOIN pgraft_ha_member_list() m USING (node_id)"
+									   " WHERE f.code = 'archive_refused' AND $1 IN (m.node_id::text, m.name)",
+									   1, &id_or_name);
+
+	if (PQntuples(result) > 0)
+	{
+		pg_log_warning("%s", PQgetvalue(result, 0, 0));
+		pg_log_warning_detail("Health no longer warns of them once this member has left the cluster.");
+		pg_log_warning_hint("%s", PQgetvalue(result, 0, 1));
+	}
+	PQclear(result);
+}

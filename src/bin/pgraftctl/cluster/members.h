@@ -18,6 +18,9 @@ extern PGconn *ctl_connect_to_cluster(const CtlOptions *options);
 /* The number of a member; NULL after a message. */
 extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
 
+/* Warns of WAL files that the archive has refused, of which a member that is about to go keeps copies. */
+extern void ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name);
+
 /*
  * Returns these columns of pgraft_ha_member_list(), ordered by id, or NULL after an error message.
  * There is at least one row.  *code is set to the exit code.

@@ -39,12 +39,15 @@ const CtlCommand ctl_cmd_remove = {
 static int
 run(CtlOptions *options)
 {
-	PGconn	   *connection;
+	PGconn	   *connection = ctl_connect_to_cluster(options);
 	const char *id;
 	int			code;
 
-	if (!ctl_connect_and_warn_of_slots(options, CTL_RISK_REMOVAL, options->arguments[0]))
+	if (connection == NULL)
 		return CTL_FAILED;
+	ctl_warn_of_slots(connection, CTL_RISK_REMOVAL, options->arguments[0]);
+	ctl_warn_of_refused_wal(connection, options->arguments[0]);
+	PQfinish(connection);
 	if (!ctl_confirm_change(options, NULL, options->arguments[0], "Remove {member} from {cluster}?") ||
 		(connection = ctl_connect(options)) == NULL)
 		return CTL_FAILED;

@@ -29,6 +29,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
+#include "cluster/members.h"
 #include "cluster/objects.h"
 #include "cluster/primary.h"
 #include "cluster/query.h"
@@ -154,6 +155,7 @@ leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *o
 	PGconn	   *primary;
 	int			code;
 
+	ctl_warn_of_refused_wal(connection, id);
 	if (!keep_supervisor_away(options->data_directory) ||
 		!ctl_confirm_local(options, "Remove {server} from its cluster, and stop its server?"))
 		return false;
