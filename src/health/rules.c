@@ -68,7 +68,8 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "There has been no leader for ten election timeouts.",
 		.detail = "This member knows no leader.",
 		.hint = "A majority of the voters must be running and must reach each other.  If the majority is "
-		"permanently lost, \"pgraftctl recover -D $D\" creates a new cluster from this member.",
+		"permanently lost, create a new cluster from the member with the most WAL: "
+		"\"pgraftctl recover -D $D\" compares this member with the others before it asks.",
 	},
 	{.code = "store_full", .check = "key-value store", .severity = PGRAFT_WARNING,
 		.meaning = "The store is 80 % full.",
@@ -259,8 +260,8 @@ static const PgraftHealthRule rules[] = {
 		.detail = "This server has no contact with a majority, so its information about the other members may "
 		"be outdated.",
 		.hint = "Start the missing members.  If they are running, check the network and the firewall.  "
-		"If they are permanently lost, \"pgraftctl recover -D $D\" creates a "
-		"new cluster from this member.",
+		"If they are permanently lost, create a new cluster from the member with the most WAL: "
+		"\"pgraftctl recover -D $D\" compares this member with the others before it asks.",
 	},
 	{.code = "not_taking_part", .check = "fault tolerance", .severity = PGRAFT_CRITICAL,
 		.meaning = "This server has failed or was removed.",

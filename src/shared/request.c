@@ -553,7 +553,7 @@ pgraft_hint_no_leader(void)
 		(void) pgraft_errremedy(PGRAFT_REMEDY_RESTORE_MAJORITY);
 		return errhint("A majority of the voters must be running and reach each other; see pg_stat_pgraft_network.");
 	}
-	return errhint("A majority of the voters must be running and reach each other.  If the majority is permanently lost, \"pgraftctl recover -D %s\" creates a new cluster from this member.",
+	return errhint("A majority of the voters must be running and reach each other.  If the majority is permanently lost, create a new cluster from the member with the most WAL: \"pgraftctl recover -D %s\" compares this member with the others before it asks.",
 				   pgraft_ha_data_argument());
 }
 

@@ -72,7 +72,7 @@ static const Translation settings[] = {
 	{.words = "ttl|retry_timeout",
 		.hint = "\"pgraft.failover_timeout\" sets how long a silent primary keeps its role.  Give a unit, as in \"10s\"."
 	},
-	{.words = "loop_wait", .hint = "\"pgraft.heartbeat_interval\" sets the time between heartbeats."},
+	{.words = "loop_wait", .hint = "No setting is needed: the members react to events, and do not poll."},
 	{.words = "primary_start_timeout|master_start_timeout|primary_stop_timeout|master_stop_timeout",
 		.hint = "A primary that has crashed is replaced at once, and one that hangs after \"pgraft.stall_timeout\"."
 	},

@@ -21,6 +21,7 @@
 
 #include "cli/options.h"
 #include "cluster/local_member.h"
+#include "datadir/copy.h"
 #include "datadir/hba_file.h"
 #include "operations/host_checks.h"
 #include "operations/join_instructions.h"
@@ -49,9 +50,16 @@ ctl_print_next(const CtlOptions *options, const char *login)
 static void
 print_local(const CtlOptions *options, const char *login)
 {
+	const char *directory = next_directory(options);
+
+	/*
+	 * without --pg-port, an existing standby keeps the port that its clients
+	 * know
+	 */
 	printf("\nTo add a member on this machine, run:\n");
-	print_command(options, next_directory(options), NULL, ctl_free_port(options->consensus_port + 1),
-				  ctl_free_port(options->postgres_port + 1), psprintf("%s %s", ctl_local_place(options), login));
+	print_command(options, directory, NULL, ctl_free_port(options->consensus_port + 1),
+				  ctl_has_data(directory) ? DEFAULT_POSTGRES_PORT : ctl_free_port(options->postgres_port + 1),
+				  psprintf("%s %s", ctl_local_place(options), login));
 	if (options->certificates == NULL)
 		printf("\nIn a cluster on several machines each member, also this one, needs certificates and an --address that\n"
 			   "the others can reach.  \"pgraftctl tls\" creates test certificates.\n");
