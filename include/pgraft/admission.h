@@ -87,6 +87,7 @@ extern PgraftVerdict pgraft_admission_judge(const PgraftAdmission *own,
 extern bool pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *header,
 									  const PgraftHello *hello);
 extern raft_u64 pgraft_admission_next_cluster(raft_u64 cluster_uid, raft_u64 chance);
+extern bool pgraft_admission_has_replaced(raft_u64 cluster_uid, raft_u64 other);
 extern void pgraft_admission_follow_config(const PgraftAdmission *own);
 extern const struct raft_member *pgraft_admission_vouch(const struct raft *raft, raft_id id);
 extern bool pgraft_admission_believe(const PgraftAdmission *own, raft_id from,

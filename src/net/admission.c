@@ -68,7 +68,6 @@ typedef struct Greeting
 static PgraftHelloStatus check_address(const PgraftAdmission *own, Greeting *greeting);
 static PgraftHelloStatus judge_as_blank(const PgraftAdmission *own, Greeting *greeting);
 static PgraftHelloStatus judge_as_member(const PgraftAdmission *own, Greeting *greeting);
-static bool has_replaced(raft_u64 cluster_uid, raft_u64 other);
 static bool check_sender(const PgraftAdmission *own, Greeting *greeting);
 static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header);
 static bool has_leader(const PgraftAdmission *own);
@@ -184,7 +183,7 @@ judge_as_member(const PgraftAdmission *own, Greeting *greeting)
 		snprintf(greeting->text, greeting->text_size,
 				 "it belongs to another cluster that is also named \"%s\"", own->cluster_id);
 		greeting->step = PGRAFT_ADMISSION_NOTE_RIVAL;
-		return has_replaced(own->cluster_uid, header->cluster_uid) ?
+		return pgraft_admission_has_replaced(own->cluster_uid, header->cluster_uid) ?
 			PGRAFT_HELLO_REPLACED : PGRAFT_HELLO_WRONG_CLUSTER;
 	}
 	if (!(own->removed && greeting->hello->invite) &&
@@ -234,9 +233,9 @@ pgraft_admission_next_cluster(raft_u64 cluster_uid, raft_u64 chance)
 	return family << FAMILY_SHIFT | generation << GENERATION_SHIFT | Max((uint32) chance, 1);
 }
 
-/* Generations wrap around, so half of them count as earlier. */
-static bool
-has_replaced(raft_u64 cluster_uid, raft_u64 other)
+/* Returns whether "recover" has made the first cluster of the other.  Generations wrap around, so half count as earlier. */
+bool
+pgraft_admission_has_replaced(raft_u64 cluster_uid, raft_u64 other)
 {
 	raft_u64	distance = ((cluster_uid >> GENERATION_SHIFT) - (other >> GENERATION_SHIFT)) % GENERATIONS;
 

@@ -12,25 +12,29 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/parser.h"
 #include "cli/values.h"
 #include "commands/commands.h"
-#include "operations/proxy.h"
+#include "proxy/proxy.h"
 
 #define MAX_PORT 65535
 
 static int	run(CtlOptions *options);
 static bool take_password(CtlOptions *options, const char *value);
+static bool take_setting(CtlOptions *options, const char *value);
 static bool has_valid_ports(const char *ports);
+static bool has_distinct_ports(void);
 static bool is_name(const char *text);
 
 static CtlProxy proxy = {
-	.listen = "127.0.0.1", .ports = {6432, 6433}, .inner_ports = {5000}, .pool_mode = "transaction",
+	.listen = "127.0.0.1", .ports = {6432, 6433}, .pool_mode = "transaction",
 	.wait_seconds = 60, .max_lag_mb = 16
 };
 static bool prints = false;
+static int	first_haproxy_port = 5000;
 
 static const CtlOption username = {
 	.name = "username", .letter = 'U', .argument = "NAME",
@@ -80,6 +84,12 @@ static const CtlOption read_port = {
 	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_READ_PORT]
 };
 
+static const CtlOption session_port = {
+	.name = "session-port", .argument = "PORT",
+	.text = "a further port to the primary in session mode, for dumps, migrations and `LISTEN` (default: none)",
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_SESSION_PORT], .is_newer = true
+};
+
 static const CtlOption max_lag = {
 	.name = "max-lag", .argument = "MEGABYTES",
 	.text = "most WAL that a standby with readers may lack (default 16)",
@@ -94,8 +104,8 @@ static const CtlOption pool_mode = {
 
 static const CtlOption pool_size = {
 	.name = "pool-size", .argument = "N",
-	.text = "most server connections for each port, database and role (default 20, in session mode 100)",
-	.kind = CTL_VALUE_NUMBER, .maximum = CTL_HAPROXY_CONNECTIONS, .variable = &proxy.pool_size
+	.text = "most connections to a server for each port, database and role (default 20, in session mode 100)",
+	.kind = CTL_VALUE_NUMBER, .maximum = CTL_MAX_POOL_SIZE, .variable = &proxy.pool_size
 };
 
 static const CtlOption timeout = {
@@ -110,6 +120,18 @@ static const CtlOption directory = {
 	.kind = CTL_VALUE_PATH, .variable = &proxy.directory
 };
 
+static const CtlOption log_logins = {
+	.name = "log-logins",
+	.text = "log each login with the client's address",
+	.kind = CTL_VALUE_FLAG, .variable = &proxy.logs_logins, .is_newer = true
+};
+
+static const CtlOption pgbouncer_setting = {
+	.name = "pgbouncer-setting", .argument = "NAME=VALUE",
+	.text = "a further setting of PgBouncer; can be repeated",
+	.take = take_setting, .is_newer = true
+};
+
 static const CtlOption print = {
 	.name = "print",
 	.text = "start nothing, and print a configuration that works without this command",
@@ -119,7 +141,7 @@ static const CtlOption print = {
 static const CtlOption haproxy_port = {
 	.name = "haproxy-port", .argument = "PORT",
 	.text = "with `--print`, the first of HAProxy's two ports on 127.0.0.1 (default 5000)",
-	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT - 1, .variable = &proxy.inner_ports[CTL_WRITE_PORT]
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT - 1, .variable = &first_haproxy_port
 };
 
 const CtlCommand ctl_cmd_proxy = {
@@ -127,18 +149,18 @@ const CtlCommand ctl_cmd_proxy = {
 	.group = CTL_GROUP_OTHER,
 	.required = "--from HOST",
 	.summary = "give applications one address for the cluster",
-	.details = "Runs PgBouncer and HAProxy, and leads one port to the primary and one to the standbys.  "
+	.details = "Runs PgBouncer, and leads one port to the primary and one to the standbys.  "
 	"Clients log in with the roles and passwords of the database.  They wait while there is no primary.  "
 	"In transaction mode, a switchover or a rolling restart fails no transaction.\n"
 	"The proxy finds all members through `--from`, and waits if none answers.  With `--directory` it "
-	"remembers them for its next start.  SIGTERM stops it, and SIGHUP loads its certificate again.\n"
+	"remembers them for its next start with the same `--from`.  SIGTERM stops it.  SIGHUP loads its password and its certificate again.\n"
 	"With `--print` and `--directory`, the files are written into `DIR`.",
 	.example = "proxy --from 10.0.0.1 --certificates /etc/pgraft --password-file /etc/pgraft/proxy.password",
 	.see = "[one address for applications](../connect/proxy.md)",
 	.options = {
 		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name,
-		&listen_addresses, &write_port, &read_port, &max_lag, &pool_mode, &pool_size, &timeout, &directory,
-		&print, &haproxy_port
+		&listen_addresses, &write_port, &read_port, &session_port, &max_lag, &pool_mode, &pool_size, &timeout,
+		&directory, &log_logins, &pgbouncer_setting, &print, &haproxy_port
 	},
 	.run = run
 };
@@ -154,8 +176,8 @@ run(CtlOptions *options)
 		return ctl_wrong_usage("option --from with a host is required");
 	if (!has_valid_ports(ctl_option_of(options->from, "port")))
 		return CTL_USAGE;
-	if (proxy.ports[CTL_WRITE_PORT] == proxy.ports[CTL_READ_PORT])
-		return ctl_wrong_usage("options --write-port and --read-port must differ");
+	if (!has_distinct_ports())
+		return CTL_USAGE;
 	if (options->name != NULL && !is_name(options->name))
 		return ctl_wrong_usage("option --name takes up to 63 letters, digits and the characters \"._-:\"");
 	if (proxy.tls_name != NULL && options->certificates == NULL)
@@ -167,9 +189,7 @@ run(CtlOptions *options)
 	(void) gethostname(host, sizeof(host) - 1);
 	proxy.name = options->name != NULL ? options->name :
 		psprintf("%s:%d", is_name(host) ? host : "proxy", proxy.ports[CTL_WRITE_PORT]);
-	if (proxy.pool_size == 0)
-		proxy.pool_size = strcmp(proxy.pool_mode, "session") == 0 ? 100 : 20;
-	proxy.inner_ports[CTL_READ_PORT] = proxy.inner_ports[CTL_WRITE_PORT] + 1;
+	proxy.haproxy_port = prints ? first_haproxy_port : 0;
 	if (prints)
 		return ctl_print_proxy(options, &proxy);
 	if (geteuid() != 0)
@@ -179,11 +199,35 @@ run(CtlOptions *options)
 	return CTL_USAGE;
 }
 
-/* The shared option has another text. */
+/* Reads the password as the shared option does, and keeps the file's path for SIGHUP.  A pipe can be read only once. */
 static bool
 take_password(CtlOptions *options, const char *value)
 {
+	struct stat status;
+
+	proxy.password_file = strcmp(value, "-") != 0 && stat(value, &status) == 0 && S_ISREG(status.st_mode) ?
+		ctl_absolute_path(value) : NULL;
 	return ctl_opt_password_file.take(options, value);
+}
+
+static bool
+take_setting(CtlOptions *options, const char *value)
+{
+	(void) options;
+	return ctl_add_pgbouncer_setting(&proxy, value);
+}
+
+/* Returns false after an error message if two options name the same port. */
+static bool
+has_distinct_ports(void)
+{
+	const CtlOption *const all[] = {&write_port, &read_port, &session_port};
+
+	for (size_t i = 0; i < lengthof(all); i++)
+		for (size_t j = i + 1; j < lengthof(all); j++)
+			if (*(int *) all[i]->variable != 0 && *(int *) all[i]->variable == *(int *) all[j]->variable)
+				return ctl_wrong_usage("options --%s and --%s must differ", all[i]->name, all[j]->name) == CTL_OK;
+	return true;
 }
 
 /* A proxy waits for servers that do not answer, so it would hide a typing mistake. */

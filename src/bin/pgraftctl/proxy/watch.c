@@ -3,16 +3,17 @@
  * watch.c
  *	  The sessions in which a proxy watches all members at once.
  *
- * Each session repeats two queries.  The first waits in the server until its service changes, for at
- * most half a second.  So a new primary is known at once, and a silent one soon.  The second reads the
- * members and their lag.  Nothing here waits for one server, except for the lookup of a host name.
+ * A session first asks which cluster its server belongs to.  Then it repeats three queries.  The first waits
+ * in the server until its service changes, for at most half a second.  So a new primary is known at once,
+ * and a silent one soon.  The others read the members with their lag, and the roles and databases.
+ * Nothing here waits for one server, except for the lookup of a host name.
  *
  * A proxy runs for years, so a turn must leave no memory behind.
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/cluster/watch.c
+ *	  src/bin/pgraftctl/proxy/watch.c
  *
  *-------------------------------------------------------------------------
  */
@@ -23,7 +24,7 @@
 #include "cluster/connection.h"
 #include "cluster/schema.h"
 #include "cluster/session.h"
-#include "cluster/watch.h"
+#include "proxy/internal.h"
 
 #define WAIT_MS 500
 #define SILENT_MS 1500			/* then a server gets no new work */
@@ -32,9 +33,17 @@
 #define RETRY_MS 1000
 
 #define WAIT "SELECT pgraft_proxy_wait($1, $2, $3, $4)"
+#define IDENTITY \
+	"SELECT cluster_uid, system_identifier, current_setting('pgraft.proxy_pool_mode', true) IS NULL" \
+	" FROM pgraft_stat(), pg_control_system()"
 #define MEMBERS \
-	"SELECT host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)'," \
-	" pg_conf_load_time() FROM pgraft_ha_members()"
+	"SELECT host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
+	" (SELECT cluster_uid FROM pgraft_stat()), (SELECT extversion <> '1.2' FROM pg_extension WHERE extname = 'pgraft')," \
+	" (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
+	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
+	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL)" \
+	" FROM pgraft_ha_members()"
+#define LOGINS "SELECT kind, name, settings, password, terminations, connection_limit FROM pgraft_proxy_logins($1)"
 
 /* Columns of MEMBERS */
 enum
@@ -43,7 +52,10 @@ enum
 	MEMBER_PORT,
 	MEMBER_LAG,
 	MEMBER_SHUNS_READERS,
-	MEMBER_LOADED_AT
+	MEMBER_LOADED_AT,
+	MEMBER_CLUSTER,
+	MEMBER_LISTS_LOGINS,
+	MEMBER_FREE_CONNECTIONS
 };
 
 typedef enum Step
@@ -51,10 +63,13 @@ typedef enum Step
 	STEP_NONE = 0,
 	STEP_LOGIN,
 	STEP_SETTLE,
+	STEP_IDENTITY,
 	STEP_WAIT,
-	STEP_MEMBERS
+	STEP_MEMBERS,
+	STEP_LOGINS
 } Step;
 
+static CtlServerState *state_of(const CtlWatch *watch);
 static CtlWatch *find_or_add(const char *host, int port);
 static bool was_heard_lately(const CtlWatch *watch, int64 now);
 static void tend(CtlWatch *watch, bool needs_seeds, int64 now);
@@ -63,39 +78,62 @@ static void continue_login(CtlWatch *watch, int64 now);
 static void ask(CtlWatch *watch, Step step, int64 now);
 static void hear(CtlWatch *watch, int64 now);
 static void take_answer(CtlWatch *watch, const PGresult *answer, int64 now);
+static bool verify(CtlWatch *watch, const char *uid, int64 now);
+static CtlClusterContact find_contact(const CtlWatch *except);
 static void take_service(CtlWatch *watch, const char *row, int64 now);
 static void take_members(CtlWatch *source, const PGresult *rows, int64 now);
 static void take_lag(CtlWatch *watch, const PGresult *rows, int row, int64 now);
+static void take_logins(CtlWatch *watch, const PGresult *rows);
 static void drop_member(CtlWatch *watch);
 static void lose(CtlWatch *watch, const char *reason, int64 now);
 static void disconnect(CtlWatch *watch);
 
 CtlWatch	ctl_watches[CTL_PROXY_SLOTS];
+CtlServerState ctl_servers[CTL_PROXY_SLOTS];
+CtlClusterIdentity ctl_cluster_identity;
 
 static const char *const service_names[] = {"none", "primary", "standby", "leaving"};
-static const CtlProxy *proxy;
+static CtlProxy *proxy;
 static const char *login;
 static bool may_be_remote;
 static bool members_changed = false;
 static bool has_logged_in = false;
 
 void
-ctl_begin_watching(const CtlProxy *own_proxy, const char *own_login, bool remote)
+ctl_begin_watching(CtlProxy *own_proxy, bool remote)
 {
 	proxy = own_proxy;
-	login = own_login;
 	may_be_remote = remote;
 }
 
 void
-ctl_watch_server(const char *host, int port, bool is_seed)
+ctl_set_watch_login(const char *own_login)
+{
+	login = own_login;
+	for (CtlWatch *watch = ctl_watches; watch < ctl_watches + CTL_PROXY_SLOTS; watch++)
+	{
+		pg_free(watch->conninfo);
+		watch->conninfo = NULL;
+	}
+}
+
+void
+ctl_watch_server(const char *host, int port, bool is_seed, int64 due)
 {
 	CtlWatch   *watch = find_or_add(host, port);
 
-	if (watch != NULL && is_seed)
-		watch->is_seed = true;
-	else if (watch != NULL)
-		watch->is_member = true;
+	if (watch == NULL)
+		return;
+	watch->is_seed = watch->is_seed || is_seed;
+	state_of(watch)->is_member = state_of(watch)->is_member || !is_seed;
+	if (!watch->is_seed)
+		watch->due = due;
+}
+
+static CtlServerState *
+state_of(const CtlWatch *watch)
+{
+	return &ctl_servers[watch - ctl_watches];
 }
 
 static CtlWatch *
@@ -114,27 +152,18 @@ find_or_add(const char *host, int port)
 		return NULL;
 	vacant->host = pg_strdup(host);
 	vacant->port = port;
-	vacant->conninfo = ctl_complete_conninfo(psprintf("%s %s", login, ctl_place(host, psprintf("%d", port))));
+	state_of(vacant)->free_connections = CTL_MAX_POOL_SIZE;
 	return vacant;
 }
 
-/* An answer can be long on its way, so two servers can seem to be the primary. */
-int
-ctl_watched_primary(void)
+bool
+ctl_is_admitted(void)
 {
-	int			primary = -1;
+	bool		is_refused = false;
 
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
-		if (ctl_watches[i].is_member && ctl_watches[i].service == CTL_SERVES_WRITERS &&
-			(primary < 0 || ctl_watches[i].epoch > ctl_watches[primary].epoch))
-			primary = i;
-	return primary;
-}
-
-bool
-ctl_watch_is_connected(int index)
-{
-	return ctl_watches[index].connection != NULL && ctl_watches[index].step != STEP_LOGIN;
+		is_refused = is_refused || ctl_watches[i].refuses_login;
+	return has_logged_in && (!is_refused || find_contact(NULL) != CTL_HAS_NO_CONTACT);
 }
 
 bool
@@ -155,7 +184,7 @@ ctl_await_news(int ms)
 	bool		needs_seeds = true;
 
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
-		if (ctl_watches[i].is_member && was_heard_lately(&ctl_watches[i], now))
+		if (ctl_servers[i].is_member && was_heard_lately(&ctl_watches[i], now))
 			needs_seeds = false;
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
 	{
@@ -181,28 +210,28 @@ ctl_await_news(int ms)
 		else if (watch->step != STEP_NONE && now - watch->asked_at >= GIVE_UP_MS)
 			lose(watch, "it does not answer", now);
 		else if (watch->step != STEP_NONE && now - watch->asked_at >= SILENT_MS)
-			watch->service = CTL_SERVES_NOBODY;
+			state_of(watch)->service = CTL_SERVES_NOBODY;
 	}
 }
 
 static bool
 was_heard_lately(const CtlWatch *watch, int64 now)
 {
-	return watch->heard_at != 0 && now - watch->heard_at < GIVE_UP_MS;
+	return state_of(watch)->heard_at != 0 && now - state_of(watch)->heard_at < GIVE_UP_MS;
 }
 
 /* Begins the next step if it is due.  A server that is leaving hears of its release at once. */
 static void
 tend(CtlWatch *watch, bool needs_seeds, int64 now)
 {
-	if (!watch->is_member && !needs_seeds)
+	if (!state_of(watch)->is_member && !needs_seeds)
 		disconnect(watch);
 	else if (watch->step != STEP_NONE || (now < watch->due && !watch->is_released))
 		return;
 	else if (watch->connection == NULL)
 		begin_login(watch, now);
 	else
-		ask(watch, STEP_WAIT, now);
+		ask(watch, watch->is_verified ? STEP_WAIT : STEP_IDENTITY, now);
 }
 
 static void
@@ -210,6 +239,8 @@ begin_login(CtlWatch *watch, int64 now)
 {
 	const char *address;
 
+	if (watch->conninfo == NULL)
+		watch->conninfo = ctl_complete_conninfo(psprintf("%s %s", login, ctl_place(watch->host, psprintf("%d", watch->port))));
 	watch->connection = ctl_begin_connection(watch->conninfo);
 	watch->step = STEP_LOGIN;
 	watch->events = POLLOUT;
@@ -217,7 +248,7 @@ begin_login(CtlWatch *watch, int64 now)
 	address = PQhostaddr(watch->connection);
 	if (PQstatus(watch->connection) == CONNECTION_BAD)
 		lose(watch, PQerrorMessage(watch->connection), now);
-	else if (address[0] == '\0' && watch->is_member)
+	else if (address[0] == '\0' && state_of(watch)->is_member)
 		lose(watch, "a proxy cannot use a Unix socket; set \"pgraft.postgres_address\" there", now);
 	else if (address[0] != '\0' && !may_be_remote && !ctl_is_loopback(address))
 		lose(watch, "a server on another machine needs --certificates, or an sslmode in --from", now);
@@ -230,6 +261,7 @@ continue_login(CtlWatch *watch, int64 now)
 	const char *is_superuser = PQparameterStatus(watch->connection, "is_superuser");
 
 	watch->events = status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN;
+	watch->refuses_login = status == PGRES_POLLING_FAILED && PQconnectionUsedPassword(watch->connection);
 	if (status == PGRES_POLLING_FAILED)
 		lose(watch, PQerrorMessage(watch->connection), now);
 	if (status != PGRES_POLLING_OK)
@@ -240,7 +272,6 @@ continue_login(CtlWatch *watch, int64 now)
 		pg_log_error_hint("Run \"ALTER ROLE pgraft_proxy LOGIN\" and \"\\password pgraft_proxy\" in psql, and use that role.");
 		exit(CTL_FAILED);
 	}
-	strlcpy(watch->address, PQhostaddr(watch->connection), sizeof(watch->address));
 	ask(watch, STEP_SETTLE, now);
 }
 
@@ -248,15 +279,17 @@ continue_login(CtlWatch *watch, int64 now)
 static void
 ask(CtlWatch *watch, Step step, int64 now)
 {
-	bool		is_busy = watch->service == CTL_IS_LEAVING && !watch->is_released;
+	bool		is_busy = state_of(watch)->service == CTL_IS_LEAVING && !watch->is_released;
 	const char *parameters[] = {
-		proxy->name, service_names[watch->service], watch->is_released ? "t" : "f",
+		proxy->name, service_names[state_of(watch)->service], watch->is_released ? "t" : "f",
 		is_busy ? "0" : CppAsString2(WAIT_MS)
 	};
-	char	   *sql = ctl_full_names(watch->connection, step == STEP_WAIT ? WAIT : MEMBERS);
+	const char *known = watch->logins_hash[0] != '\0' ? watch->logins_hash : "0";
+	char	   *sql = ctl_full_names(watch->connection, step == STEP_WAIT ? WAIT : step == STEP_MEMBERS ? MEMBERS :
+									 step == STEP_LOGINS ? LOGINS : IDENTITY);
 	bool		is_sent = step == STEP_SETTLE ? ctl_begin_settling(watch->connection) :
-		PQsendQueryParams(watch->connection, sql, step == STEP_WAIT ? lengthof(parameters) : 0, NULL,
-						  parameters, NULL, NULL, 0) != 0;
+		PQsendQueryParams(watch->connection, sql, step == STEP_WAIT ? (int) lengthof(parameters) : step == STEP_LOGINS, NULL,
+						  step == STEP_WAIT ? parameters : &known, NULL, NULL, 0) != 0;
 
 	pg_free(sql);
 	watch->step = step;
@@ -298,45 +331,115 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 	Step		step = (Step) watch->step;
 
 	watch->step = STEP_NONE;
-	if (PQresultStatus(answer) != PGRES_TUPLES_OK)
+	if (step == STEP_LOGINS)
+		take_logins(watch, answer);
+	else if (PQresultStatus(answer) != PGRES_TUPLES_OK)
 		lose(watch, PQresultErrorMessage(answer), now);
 	else if (step == STEP_MEMBERS)
+	{
+		if (PQntuples(answer) == 0 || !verify(watch, PQgetvalue(answer, 0, MEMBER_CLUSTER), now))
+			return;
 		take_members(watch, answer, now);
+		if (watch->connection != NULL && PQgetvalue(answer, 0, MEMBER_LISTS_LOGINS)[0] == 't')
+			ask(watch, STEP_LOGINS, now);
+	}
 	else if (PQntuples(answer) != 1)
 		lose(watch, "the database lacks the extension; name another one with --dbname", now);
 	else if (step == STEP_WAIT)
 		take_service(watch, PQgetvalue(answer, 0, 0), now);
+	else if (step == STEP_IDENTITY)
+	{
+		bool		is_old = PQgetvalue(answer, 0, 2)[0] == 't';
+
+		watch->identity.system_identifier = strtou64(PQgetvalue(answer, 0, 1), NULL, 10);
+		if (verify(watch, PQgetvalue(answer, 0, 0), now) && is_old)
+			proxy->has_old_member = true;
+	}
 	else
 		ctl_note_schema(watch->connection, PQgetvalue(answer, 0, 0));
+}
+
+/* Returns whether the server belongs to the proxy's cluster.  Only then its address can be given to PgBouncer. */
+static bool
+verify(CtlWatch *watch, const char *uid, int64 now)
+{
+	static uint32 last_serial = 0;
+	const char *address = PQhostaddr(watch->connection);
+	char		reason[256];
+	CtlIdentityVerdict verdict;
+
+	watch->identity.uid = strtou64(uid, NULL, 16);
+	verdict = ctl_judge_identity(ctl_cluster_identity, watch->identity, watch->is_seed, find_contact(watch));
+	if (verdict == CTL_IDENTITY_UNKNOWN || verdict == CTL_IDENTITY_FOREIGN)
+	{
+		snprintf(reason, sizeof(reason), "it belongs to another cluster; to use that one, change --from, "
+				 "or remove the file \"%s/members\" and restart the proxy", proxy->directory);
+		lose(watch, verdict == CTL_IDENTITY_FOREIGN ? reason : "it belongs to no cluster yet", now);
+		return false;
+	}
+	if (verdict == CTL_IDENTITY_SUCCESSOR)
+	{
+		pg_log_info("following cluster %s, which server %s:%d belongs to", uid, watch->host, watch->port);
+		for (CtlWatch *other = ctl_watches; other < ctl_watches + CTL_PROXY_SLOTS; other++)
+			if (other != watch && other->is_verified)
+				disconnect(other);
+		ctl_cluster_identity = watch->identity;
+		members_changed = true;
+	}
+
+	/* "upgrade" gives the cluster another system identifier */
+	if (state_of(watch)->service == CTL_SERVES_WRITERS &&
+		ctl_cluster_identity.system_identifier != watch->identity.system_identifier)
+	{
+		ctl_cluster_identity.system_identifier = watch->identity.system_identifier;
+		members_changed = true;
+	}
+	if (strcmp(watch->address, address) != 0)
+		state_of(watch)->address_serial = ++last_serial;
+	strlcpy(watch->address, address, sizeof(watch->address));
+	watch->is_verified = true;
+	return true;
+}
+
+/* Returns what the other sessions show of the proxy's cluster. */
+static CtlClusterContact
+find_contact(const CtlWatch *except)
+{
+	CtlClusterContact contact = CTL_HAS_NO_CONTACT;
+
+	for (const CtlWatch *watch = ctl_watches; watch < ctl_watches + CTL_PROXY_SLOTS; watch++)
+		if (watch != except && watch->is_verified)
+			contact = Max(contact, state_of(watch)->service == CTL_SERVES_WRITERS ? CTL_HAS_PRIMARY : CTL_HAS_NO_PRIMARY);
+	return contact;
 }
 
 /* The row is "(service,epoch)".  Only a call that is the whole statement waits without a snapshot. */
 static void
 take_service(CtlWatch *watch, const char *row, int64 now)
 {
-	CtlService	before = watch->service;
+	CtlService	before = state_of(watch)->service;
 	char		name[16] = "";
 	long long	epoch = 0;
 
-	watch->service = CTL_SERVES_NOBODY;
+	state_of(watch)->service = CTL_SERVES_NOBODY;
 	if (sscanf(row, "(%15[a-z],%lld)", name, &epoch) == 2)
 		for (int i = 0; i < (int) lengthof(service_names); i++)
 			if (strcmp(name, service_names[i]) == 0)
-				watch->service = (CtlService) i;
-	watch->epoch = epoch;
-	watch->heard_at = now;
+				state_of(watch)->service = (CtlService) i;
+	state_of(watch)->epoch = epoch;
+	state_of(watch)->heard_at = now;
 	has_logged_in = true;
 	if (watch->complaint != NULL)
 		pg_log_info("server %s:%d answers again", watch->host, watch->port);
 	pg_free(watch->complaint);
 	watch->complaint = NULL;
-	watch->due = watch->service == CTL_IS_LEAVING ? now + WAIT_MS : now;
-	if (watch->service != CTL_IS_LEAVING)
+	watch->due = state_of(watch)->service == CTL_IS_LEAVING ? now + WAIT_MS : now;
+	if (state_of(watch)->service != CTL_IS_LEAVING)
 	{
 		watch->is_released = false;
 
 		/* after a change, the next one may follow at once */
-		if (watch->service == before || watch->loaded_at[0] == '\0')
+		if (state_of(watch)->service == before || watch->loaded_at[0] == '\0')
 			ask(watch, STEP_MEMBERS, now);
 	}
 }
@@ -345,17 +448,16 @@ take_service(CtlWatch *watch, const char *row, int64 now)
 static void
 take_members(CtlWatch *source, const PGresult *rows, int64 now)
 {
-	int			primary = ctl_watched_primary();
+	int			primary = ctl_choose_primary(ctl_servers);
 	bool		is_listed[CTL_PROXY_SLOTS] = {false};
 
-	if (PQntuples(rows) == 0)
-		return;
+	state_of(source)->free_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_FREE_CONNECTIONS));
 	if (source->loaded_at[0] != '\0' && strcmp(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT)) != 0)
 		source->has_reloaded = true;
 	strlcpy(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT), sizeof(source->loaded_at));
 
 	/* at the start, the server that the user has named is no member yet */
-	if (primary < 0 && source->service == CTL_SERVES_WRITERS)
+	if (primary < 0 && state_of(source)->service == CTL_SERVES_WRITERS)
 		primary = (int) (source - ctl_watches);
 	if (primary >= 0 && source != &ctl_watches[primary])
 		return;
@@ -366,13 +468,13 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 
 		if (watch == NULL)
 			continue;
-		members_changed = members_changed || !watch->is_member;
-		watch->is_member = is_listed[watch - ctl_watches] = true;
+		members_changed = members_changed || !state_of(watch)->is_member;
+		state_of(watch)->is_member = is_listed[watch - ctl_watches] = true;
 		if (primary >= 0)
 			take_lag(watch, rows, row, now);
 	}
 	for (int i = 0; i < CTL_PROXY_SLOTS && primary >= 0; i++)
-		if (ctl_watches[i].is_member && !is_listed[i])
+		if (ctl_servers[i].is_member && !is_listed[i])
 			drop_member(&ctl_watches[i]);
 }
 
@@ -383,10 +485,38 @@ take_lag(CtlWatch *watch, const PGresult *rows, int row, int64 now)
 	int64		limit = (int64) proxy->max_lag_mb * 1024 * 1024;
 
 	if (PQgetvalue(rows, row, MEMBER_SHUNS_READERS)[0] == 't')
-		watch->current_at = 0;
+		state_of(watch)->current_at = 0;
 	else if (!PQgetisnull(rows, row, MEMBER_LAG))
-		watch->current_at = strtoll(PQgetvalue(rows, row, MEMBER_LAG), NULL, 10) <=
-			(watch->current_at != 0 ? limit : limit / 2) ? now : 0;
+		state_of(watch)->current_at = strtoll(PQgetvalue(rows, row, MEMBER_LAG), NULL, 10) <=
+			(state_of(watch)->current_at != 0 ? limit : limit / 2) ? now : 0;
+}
+
+/* Keeps the roles and databases for logins.c.  An error must not take the server out of service. */
+static void
+take_logins(CtlWatch *watch, const PGresult *rows)
+{
+	CtlLoginList *list = &watch->new_logins;
+	bool		has_failed = PQresultStatus(rows) != PGRES_TUPLES_OK;
+
+	if (has_failed && !watch->has_failed_logins)
+		pg_log_warning("could not read the roles of server %s:%d: %s", watch->host, watch->port, PQresultErrorMessage(rows));
+	watch->has_failed_logins = has_failed;
+	if (PQntuples(rows) <= 1)
+		return;
+	strlcpy(watch->logins_hash, PQgetvalue(rows, 0, 2), sizeof(watch->logins_hash));
+	list->n = PQntuples(rows) - 1;
+	list->objects = pg_realloc(list->objects, sizeof(CtlLoginObject) * list->n);
+	for (int row = 1; row <= list->n; row++)
+	{
+		CtlLoginObject *object = &list->objects[row - 1];
+
+		object->is_role = strcmp(PQgetvalue(rows, row, 0), "role") == 0;
+		strlcpy(object->name, PQgetvalue(rows, row, 1), sizeof(object->name));
+		object->settings = strtoi64(PQgetvalue(rows, row, 2), NULL, 10);
+		object->password = strtoi64(PQgetvalue(rows, row, 3), NULL, 10);
+		object->terminations = strtoi64(PQgetvalue(rows, row, 4), NULL, 10);
+		object->connection_limit = ctl_number_of(PQgetvalue(rows, row, 5));
+	}
 }
 
 static void
@@ -395,13 +525,14 @@ drop_member(CtlWatch *watch)
 	pg_log_info("server %s:%d is no longer a member", watch->host, watch->port);
 	members_changed = true;
 	disconnect(watch);
-	watch->is_member = false;
-	watch->heard_at = watch->current_at = 0;
+	state_of(watch)->is_member = false;
+	state_of(watch)->heard_at = state_of(watch)->current_at = 0;
 	if (watch->is_seed)
 		return;
 	pg_free(watch->host);
 	pg_free(watch->conninfo);
 	pg_free(watch->complaint);
+	pg_free(watch->new_logins.objects);
 	memset(watch, 0, sizeof(*watch));
 }
 
@@ -433,6 +564,6 @@ disconnect(CtlWatch *watch)
 	watch->answer = NULL;
 	watch->connection = NULL;
 	watch->step = STEP_NONE;
-	watch->service = CTL_SERVES_NOBODY;
-	watch->is_released = false;
+	state_of(watch)->service = CTL_SERVES_NOBODY;
+	watch->is_released = watch->is_verified = false;
 }

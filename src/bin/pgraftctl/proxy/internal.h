@@ -1,0 +1,294 @@
+/*-------------------------------------------------------------------------
+ *
+ * internal.h
+ *	  What the files of the proxy share.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_PROXY_INTERNAL_H
+#define PGRAFTCTL_PROXY_INTERNAL_H
+
+#include "proxy/proxy.h"
+#include "proxy/routing.h"
+#include "util/spawn.h"
+
+#define CTL_ADDRESS_SIZE 64
+#define CTL_USERS_FILE "userlist.txt"
+#define CTL_RULES_FILE "hba.conf"
+
+/* The readers' port has a PgBouncer for each standby, and each other port has one. */
+#define CTL_MAX_READERS 16
+#define CTL_MAX_POOLERS (CTL_MAX_READERS + CTL_N_PORTS - 1)
+
+/* The first releases of PgBouncer that ... */
+#define CTL_PGBOUNCER_HAS_PEERS 119 /* forward a cancel request, and survive
+									 * an abandoned one */
+#define CTL_PGBOUNCER_TRACKS 120	/* keep further settings for each client */
+#define CTL_PGBOUNCER_PREPARES 121	/* have prepared statements in transaction
+									 * mode */
+#define CTL_PGBOUNCER_CURRENT 124	/* have KILL_CLIENT, and limits for roles
+									 * that they look up */
+
+/* A role or a database: a row of pgraft_proxy_logins(). */
+typedef struct CtlLoginObject
+{
+	bool		is_role;
+	char		name[NAMEDATALEN];
+	int64		settings;		/* a hash of what a session keeps from its
+								 * login */
+	int64		password;		/* a hash */
+	int64		terminations;	/* of its pooled sessions */
+	int			connection_limit;	/* not positive = none */
+} CtlLoginObject;
+
+typedef struct CtlLoginList
+{
+	CtlLoginObject *objects;	/* sorted; NULL = not read yet */
+	int			n;
+} CtlLoginList;
+
+/* The session in which the proxy watches a server.  ctl_servers has the rest at the same index. */
+typedef struct CtlWatch
+{
+	char	   *host;			/* NULL = the entry is free */
+	int			port;
+	char		address[CTL_ADDRESS_SIZE];	/* of the host, as a number */
+	bool		is_released;	/* set by the caller, while it is leaving */
+
+	/* News, which the caller resets. */
+	bool		has_reloaded;	/* its configuration */
+	CtlLoginList new_logins;
+
+	/* private */
+	bool		is_seed;
+	char	   *conninfo;
+	PGconn	   *connection;
+	int			step;
+	short		events;
+	PGresult   *answer;
+	int64		due;			/* of the next step, if none is under way */
+	int64		asked_at;
+	CtlClusterIdentity identity;
+	bool		is_verified;	/* the session leads to the proxy's cluster */
+	bool		refuses_login;	/* at the last attempt, after it had asked for
+								 * the password */
+	bool		has_failed_logins;	/* the last call of pgraft_proxy_logins() */
+	char		logins_hash[24];
+	char		loaded_at[64];
+	char	   *complaint;		/* the last one that was logged */
+} CtlWatch;
+
+/* The settings of PgBouncer that change while it runs. */
+typedef enum CtlTunable
+{
+	CTL_POOL_SIZE = 0,
+	CTL_MIN_POOL_SIZE,
+	CTL_FAST_CLOSE,
+	CTL_SERVER_LIFETIME,
+	CTL_SERVER_IDLE_TIMEOUT,
+	CTL_N_TUNABLES
+} CtlTunable;
+
+/* What differs between the configuration files of a proxy's PgBouncers. */
+typedef struct CtlPoolerConfig
+{
+	CtlPort		port;
+	int			number;			/* from 1, among those that share the port; 0
+								 * = it has the port alone */
+	const char *host;			/* of its server */
+	int			server_port;
+	int			tunables[CTL_N_TUNABLES];
+	CtlLoginList limits;		/* what has, or had, a connection limit */
+} CtlPoolerConfig;
+
+/* One PgBouncer. */
+typedef struct CtlPooler
+{
+	CtlPoolerConfig config;
+	CtlRoute	route;
+	bool		is_running;
+	int64		starts_at;		/* again, at the earliest */
+	CtlChild	child;
+
+	/* private to pooler.c */
+	char	   *file;
+	char	   *conninfo;		/* of its console */
+	PGconn	   *console;
+	PGconn	   *pause_console;	/* PAUSE answers only when all transactions
+								 * have ended */
+
+	/* private to steer.c: its largest pool at the last two checks */
+	int			largest_pool[2];
+
+	/* private to lookups.c */
+	PGresult   *pools;			/* at the last check, or NULL */
+
+	/* private to lockout.c */
+	struct CtlOldClient *old_clients;
+	int			n_old_clients;
+} CtlPooler;
+
+/* What a proxy has done since its start. */
+typedef struct CtlProxyCounters
+{
+	int64		route_changes[CTL_N_PORTS];
+	int64		pooler_restarts;
+} CtlProxyCounters;
+
+/* ---- setup.c ---- */
+
+/* Derives the rest of the proxy.  Returns the connection string for all members, or NULL after an error message. */
+extern char *ctl_complete_proxy(const CtlOptions *options, CtlProxy *proxy);
+
+/* Reads the proxy's password again.  Returns like ctl_complete_proxy(), and keeps the old password after an error. */
+extern char *ctl_reload_proxy_password(const CtlOptions *options, CtlProxy *proxy);
+
+/* Each returns false after an error message. */
+extern bool ctl_check_proxy_texts(const CtlProxy *proxy);
+extern bool ctl_check_proxy_files_and_ports(const CtlProxy *proxy);
+
+/* ---- config.c ---- */
+
+/* "primary", "readers" and "session": the names in messages, and of PgBouncer's files. */
+extern const char *const ctl_port_names[CTL_N_PORTS];
+extern const char *const ctl_tunable_names[CTL_N_TUNABLES];
+
+/* Returns whether a configuration file can have the text as a value. */
+extern bool ctl_is_one_line(const char *text);
+
+extern bool ctl_has_session_mode(const CtlProxy *proxy, CtlPort port);
+
+/* Sets the tunables to the values that the user has chosen, or to the defaults. */
+extern void ctl_default_tunables(const CtlProxy *proxy, CtlPort port, int *tunables);
+
+/* These return allocated texts. */
+extern char *ctl_socket_directory(const CtlProxy *proxy, int number);
+extern char *ctl_pgbouncer_text(const CtlProxy *proxy, const CtlPoolerConfig *config);
+extern char *ctl_users_text(const CtlProxy *proxy);
+extern char *ctl_rules_text(const CtlProxy *proxy);
+
+/* Appends the value between quotes, and replaces each quote in it. */
+extern void ctl_append_quoted(PQExpBuffer text, const char *value, char quote, const char *escaped_quote);
+
+/* ---- pooler.c ---- */
+
+extern CtlPooler ctl_poolers[CTL_MAX_POOLERS];
+extern int	ctl_n_poolers;
+
+/* Returns the path of PgBouncer, or NULL. */
+extern char *ctl_find_pgbouncer(void);
+
+/* Returns the version of PgBouncer as in CtlProxy. */
+extern int	ctl_pgbouncer_version(void);
+
+/* Adds a PgBouncer for a port, which does not run yet. */
+extern CtlPooler *ctl_add_pooler(const CtlProxy *proxy, CtlPort port);
+
+/* Writes its configuration file.  Returns false after an error message. */
+extern bool ctl_write_pooler_config(const CtlProxy *proxy, const CtlPooler *pooler);
+
+/* Starts it, and waits until it takes commands.  Returns false after an error message. */
+extern bool ctl_start_pooler(const CtlProxy *proxy, CtlPooler *pooler);
+
+/* Returns whether it does not run, and may be started now. */
+extern bool ctl_pooler_needs_start(CtlPooler *pooler);
+
+/* Kills it with all its connections. */
+extern void ctl_kill_pooler(CtlPooler *pooler);
+
+/* Lets transactions end for a few seconds, and stops all PgBouncers. */
+extern void ctl_stop_poolers(void);
+
+/* Runs a command in its console.  Returns NULL, and kills a PgBouncer that does not answer. */
+extern PGresult *ctl_ask_pooler(CtlPooler *pooler, const char *command);
+
+/* Like ctl_ask_pooler(), for a command without rows.  Warns if it is refused. */
+extern void ctl_tell_pooler(CtlPooler *pooler, const char *format,...) pg_attribute_printf(2, 3);
+
+/* Runs PAUSE and returns when it has taken effect, without waiting for transactions. */
+extern void ctl_pause_pooler(CtlPooler *pooler);
+extern void ctl_resume_pooler(CtlPooler *pooler);
+
+/* Returns a value of a console's result, or "" if this version of PgBouncer lacks the column. */
+extern const char *ctl_field(const PGresult *result, int row, const char *name);
+
+/* ---- sockets.c ---- */
+
+/* Returns whether ctl_close_sockets() works with this PgBouncer on this system. */
+extern bool ctl_can_close_sockets(const CtlProxy *proxy, const CtlPooler *pooler);
+
+/* Closes the connections in the chosen rows of SHOW SOCKETS.  Returns false if there is no way to do that. */
+extern bool ctl_close_sockets(const CtlProxy *proxy, CtlPooler *pooler, const PGresult *sockets, const bool *chosen);
+
+/* ---- watch.c ---- */
+
+extern CtlWatch ctl_watches[CTL_PROXY_SLOTS];
+extern CtlServerState ctl_servers[CTL_PROXY_SLOTS];
+
+/* The proxy's cluster.  The caller may set it before the first ctl_await_news(). */
+extern CtlClusterIdentity ctl_cluster_identity;
+
+/* Unless servers may be remote, only those on the loopback interface are used. */
+extern void ctl_begin_watching(CtlProxy *proxy, bool may_be_remote);
+
+/* Sets the connection string, without a server, for all later logins. */
+extern void ctl_set_watch_login(const char *login);
+
+/* Adds a server, which is first asked at that time.  A seed is asked again whenever no member answers. */
+extern void ctl_watch_server(const char *host, int port, bool is_seed, int64 due);
+
+/* Waits for up to ms milliseconds for news, and takes them in. */
+extern void ctl_await_news(int ms);
+
+/* Returns true once after each change of the members or of the cluster's identity. */
+extern bool ctl_members_have_changed(void);
+
+/* Returns whether the proxy has logged in to its cluster, and has not been locked out since. */
+extern bool ctl_is_admitted(void);
+
+/* ---- members_file.c ---- */
+
+/* Watches the servers of --from, and those that an earlier run with the same --from has remembered. */
+extern void ctl_watch_first_servers(const CtlProxy *proxy, const char *from);
+extern void ctl_remember_members(const CtlProxy *proxy, const char *from);
+
+/* ---- lookups.c ---- */
+
+/* Disconnects clients whose password lookup cannot log in.  Frees "pools".  Returns true if a lookup waits. */
+extern bool ctl_reject_stranded_clients(const CtlProxy *proxy, CtlPooler *pooler, PGresult *pools);
+
+/* Makes PgBouncer forget the failed logins to a database, unless somebody uses it. */
+extern void ctl_forget_unused_database(CtlPooler *pooler, const PGresult *pools, const char *database);
+
+/* ---- lockout.c ---- */
+
+/* Notes the present clients of a role whose password has changed. */
+extern void ctl_note_old_clients(CtlPooler *pooler, const char *role);
+
+/* Notes that an administrator has terminated a session of the role. */
+extern void ctl_note_termination(CtlPooler *pooler, const char *role);
+
+/* Disconnects the clients with an old password whose time has come. */
+extern void ctl_lock_out_old_clients(const CtlProxy *proxy, CtlPooler *pooler, int64 now);
+
+/* ---- logins.c ---- */
+
+/* Acts on the changes of roles and databases that the members have reported. */
+extern void ctl_follow_logins(const CtlProxy *proxy);
+
+/* Returns the roles and databases whose pools PgBouncer must limit. */
+extern CtlLoginList ctl_connection_limits(void);
+
+/* ---- steer.c ---- */
+
+extern CtlProxyCounters ctl_proxy_counters;
+
+/* Starts the first PgBouncer of each port.  Returns false after an error message. */
+extern bool ctl_begin_steering(const CtlProxy *proxy);
+
+/* Acts on what the members have said.  Returns the milliseconds after which it must be called again. */
+extern int	ctl_steer(void);
+
+#endif							/* PGRAFTCTL_PROXY_INTERNAL_H */

@@ -1,0 +1,158 @@
+/*-------------------------------------------------------------------------
+ *
+ * logins.c
+ *	  Follows the changes of roles and databases.
+ *
+ * A pooled session keeps the settings that it got at its login, and pg_hba.conf was applied only then.  So
+ * the proxy replaces the connections of a PgBouncer when a role or database that it has a pool for changes.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/proxy/logins.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "proxy/internal.h"
+
+/* The syntax of PgBouncer's file has no quotes for names. */
+#define PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+
+static int	compare_objects(const void *a, const void *b);
+static void follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlLoginList after);
+static void follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLoginObject *before,
+						  const CtlLoginObject *after);
+static bool has_pool(const PGresult *pools, const CtlLoginObject *object);
+static bool update_limits(const CtlProxy *proxy, CtlLoginList list);
+
+static CtlLoginList lists[CTL_PROXY_SLOTS];
+static CtlLoginList limits;
+
+void
+ctl_follow_logins(const CtlProxy *proxy)
+{
+	for (int server = 0; server < CTL_PROXY_SLOTS; server++)
+	{
+		CtlLoginList list = ctl_watches[server].new_logins;
+		bool		has_new_limits;
+
+		if (list.objects == NULL && ctl_watches[server].host != NULL)
+			continue;
+		ctl_watches[server].new_logins = (CtlLoginList) {0};
+		if (list.objects != NULL)
+			qsort(list.objects, list.n, sizeof(CtlLoginObject), compare_objects);
+		has_new_limits = ctl_servers[server].service == CTL_SERVES_WRITERS && update_limits(proxy, list);
+		for (int i = 0; i < ctl_n_poolers && list.objects != NULL; i++)
+		{
+			if (lists[server].objects != NULL)
+				follow_list(&ctl_poolers[i], server, lists[server], list);
+			if (has_new_limits)
+				ctl_poolers[i].route.needs_reload = true;
+		}
+		pg_free(lists[server].objects);
+		lists[server] = list;
+	}
+}
+
+CtlLoginList
+ctl_connection_limits(void)
+{
+	return limits;
+}
+
+static int
+compare_objects(const void *a, const void *b)
+{
+	const CtlLoginObject *one = a;
+	const CtlLoginObject *other = b;
+
+	return one->is_role != other->is_role ? one->is_role - other->is_role : strcmp(one->name, other->name);
+}
+
+/* Walks through both sorted lists, and acts on each object. */
+static void
+follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlLoginList after)
+{
+	PGresult   *pools = ctl_ask_pooler(pooler, "SHOW POOLS");
+	int			i = 0;
+	int			j = 0;
+
+	while (i < before.n || j < after.n)
+	{
+		int			order = i == before.n ? 1 : j == after.n ? -1 : compare_objects(&before.objects[i], &after.objects[j]);
+
+		follow_object(pooler, server, pools, order <= 0 ? &before.objects[i] : NULL, order >= 0 ? &after.objects[j] : NULL);
+		i += order <= 0;
+		j += order >= 0;
+	}
+	PQclear(pools);
+}
+
+/*
+ * Acts on one object, which is NULL before it was created or after it was dropped.  A PgBouncer follows its own
+ * server, or any while it has none.  A termination counts on all ports.
+ */
+static void
+follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLoginObject *before,
+			  const CtlLoginObject *after)
+{
+	const CtlLoginObject *object = before != NULL ? before : after;
+	bool		follows = pooler->route.server == server || pooler->route.is_paused;
+
+	if (follows && before != NULL && before->is_role && (after == NULL || after->password != before->password) &&
+		has_pool(pools, object))
+		ctl_note_old_clients(pooler, object->name);
+	if (before != NULL && after != NULL && after->terminations > before->terminations)
+		ctl_note_termination(pooler, object->name);
+	if (!follows || (before != NULL && after != NULL && after->settings == before->settings) || !has_pool(pools, object))
+		return;
+	if (before == NULL && !object->is_role)
+		ctl_forget_unused_database(pooler, pools, object->name);
+	if (before != NULL)
+		pooler->route.needs_reconnect = true;
+}
+
+static bool
+has_pool(const PGresult *pools, const CtlLoginObject *object)
+{
+	int			column = PQfnumber(pools, object->is_role ? "user" : "database");
+
+	for (int row = 0; row < PQntuples(pools); row++)
+		if (strcmp(PQgetvalue(pools, row, column), object->name) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Takes the connection limits from the primary's list, and returns whether they have changed.  An entry
+ * stays with the limit 0, because PgBouncer would keep a role's limit, and drop a database's clients.
+ */
+static bool
+update_limits(const CtlProxy *proxy, CtlLoginList list)
+{
+	bool		has_changed = false;
+
+	for (const CtlLoginObject *object = list.objects; object < list.objects + list.n; object++)
+	{
+		int			limit = Max(object->connection_limit, 0);
+		CtlLoginObject *known = limits.n > 0 ?
+			bsearch(object, limits.objects, limits.n, sizeof(CtlLoginObject), compare_objects) : NULL;
+
+		if (limit == (known != NULL ? known->connection_limit : 0) ||
+			(object->is_role && proxy->version < CTL_PGBOUNCER_CURRENT) ||
+			object->name[strspn(object->name, PLAIN_CHARACTERS)] != '\0' || strcmp(object->name, "pgbouncer") == 0)
+			continue;
+		has_changed = true;
+		if (known != NULL)
+		{
+			known->connection_limit = limit;
+			continue;
+		}
+		limits.objects = pg_realloc(limits.objects, sizeof(CtlLoginObject) * (limits.n + 1));
+		limits.objects[limits.n++] = *object;
+		qsort(limits.objects, limits.n, sizeof(CtlLoginObject), compare_objects);
+	}
+	return has_changed;
+}

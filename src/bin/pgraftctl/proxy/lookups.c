@@ -1,0 +1,114 @@
+/*-------------------------------------------------------------------------
+ *
+ * lookups.c
+ *	  Deals with password lookups that cannot log in, as to a database that does not exist.
+ *
+ * PgBouncer 1.18 keeps such a client waiting, and tries twenty times a second.  Each version remembers the
+ * failure, and refuses the next client even if the database exists by then.  KILL ends both, but it also
+ * disconnects all other clients of the database.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/proxy/lookups.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "proxy/internal.h"
+
+static bool has_only_lookups(const PGresult *pools, const char *database, const char *user);
+static bool lookup_waits(const PGresult *pools, const char *database, const char *user);
+static int	count(const PGresult *pools, int row, const char *column);
+static void kill_database(CtlPooler *pooler, const char *database);
+
+/*
+ * A lookup that waits while no login is under way means that the last one has failed, or that the
+ * first one is about to begin.  So it must have waited at the last check, too.
+ */
+bool
+ctl_reject_stranded_clients(const CtlProxy *proxy, CtlPooler *pooler, PGresult *pools)
+{
+	bool		waits = false;
+
+	if (!ctl_route_is_settled(&pooler->route, ctl_now_ms()))
+	{
+		PQclear(pools);
+		pools = NULL;
+	}
+	for (int row = 0; row < PQntuples(pools); row++)
+	{
+		const char *database = ctl_field(pools, row, "database");
+
+		if (strcmp(ctl_field(pools, row, "user"), proxy->user) != 0 || count(pools, row, "cl_waiting") == 0 ||
+			!lookup_waits(pools, database, proxy->user))
+			continue;
+		waits = true;
+		if (count(pools, row, "sv_login") > 0 || !lookup_waits(pooler->pools, database, proxy->user))
+			continue;
+		pg_log_warning("clients of database \"%s\" are turned away, because role \"%s\" cannot log in to it",
+					   database, proxy->user);
+		pg_log_warning_hint("If the database exists, that role needs CONNECT and a line in \"pg_hba.conf\".");
+		kill_database(pooler, database);
+	}
+	PQclear(pooler->pools);
+	pooler->pools = pools;
+	return waits;
+}
+
+void
+ctl_forget_unused_database(CtlPooler *pooler, const PGresult *pools, const char *database)
+{
+	if (!pooler->route.is_paused && has_only_lookups(pools, database, ""))
+		kill_database(pooler, database);
+}
+
+/* Returns whether KILL would harm nobody but clients that wait for a lookup by this user, which has no connection. */
+static bool
+has_only_lookups(const PGresult *pools, const char *database, const char *user)
+{
+	static const char *const connections[] = {"sv_active", "sv_idle", "sv_used", "sv_tested"};
+
+	for (int row = 0; row < PQntuples(pools); row++)
+	{
+		bool		is_lookup = strcmp(ctl_field(pools, row, "user"), user) == 0;
+
+		if (strcmp(ctl_field(pools, row, "database"), database) != 0)
+			continue;
+		if (count(pools, row, "cl_active") > 0 || (!is_lookup && count(pools, row, "cl_waiting") > 0))
+			return false;
+		for (size_t i = 0; i < lengthof(connections); i++)
+			if ((is_lookup || user[0] == '\0') && count(pools, row, connections[i]) > 0)
+				return false;
+	}
+	return ctl_is_one_line(database);
+}
+
+/* Returns whether a lookup waits, and KILL would harm nobody else. */
+static bool
+lookup_waits(const PGresult *pools, const char *database, const char *user)
+{
+	for (int row = 0; row < PQntuples(pools); row++)
+		if (strcmp(ctl_field(pools, row, "database"), database) == 0 && count(pools, row, "cl_waiting") > 0)
+			return has_only_lookups(pools, database, user);
+	return false;
+}
+
+static int
+count(const PGresult *pools, int row, const char *column)
+{
+	return ctl_number_of(ctl_field(pools, row, column));
+}
+
+/* KILL also pauses the database. */
+static void
+kill_database(CtlPooler *pooler, const char *database)
+{
+	PQExpBuffer name = createPQExpBuffer();
+
+	ctl_append_quoted(name, database, '"', "\"\"");
+	ctl_tell_pooler(pooler, "KILL %s", name->data);
+	ctl_tell_pooler(pooler, "RESUME %s", name->data);
+	destroyPQExpBuffer(name);
+}

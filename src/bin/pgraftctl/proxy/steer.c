@@ -1,0 +1,327 @@
+/*-------------------------------------------------------------------------
+ *
+ * steer.c
+ *	  Carries out the decisions of routing.c on a proxy's PgBouncers.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/proxy/steer.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "proxy/internal.h"
+
+#define POLL_MS 2
+#define UPKEEP_MS 500
+#define LOOKUP_MS 150			/* between two checks of a lookup that waits */
+#define UNLIMITED_SECONDS 99999999
+
+static bool check_pools(CtlPooler *pooler, int64 now);
+static void choose_servers(int *wanted, int64 now);
+static bool start(CtlPooler *pooler, int server);
+static bool follow_route(CtlPooler *pooler, int wanted);
+static void configure(CtlPooler *pooler);
+static void choose_tunables(const CtlPooler *pooler, int *tunables);
+static void apply_tunables(CtlPooler *pooler);
+static void inspect(CtlPooler *pooler, CtlPoolState *pools);
+static void cut(CtlPooler *pooler);
+static int	server_in_row(const PGresult *result, int row);
+static void release_servers(void);
+static void log_route(CtlPort port);
+
+CtlProxyCounters ctl_proxy_counters;
+
+static const CtlProxy *proxy;
+
+bool
+ctl_begin_steering(const CtlProxy *own_proxy)
+{
+	proxy = own_proxy;
+	for (int port = 0; port < CTL_N_PORTS; port++)
+	{
+		CtlPooler  *pooler = proxy->ports[port] != 0 ? ctl_add_pooler(proxy, (CtlPort) port) : NULL;
+
+		if (pooler != NULL && !start(pooler, CTL_NO_SERVER))
+			return false;
+		if (pooler != NULL)
+			(void) follow_route(pooler, CTL_NO_SERVER);
+	}
+	return true;
+}
+
+int
+ctl_steer(void)
+{
+	static int64 upkeep_at = 0;
+	int64		now = ctl_now_ms();
+	int			wanted[CTL_MAX_POOLERS];
+	bool		polls = false;
+
+	ctl_follow_logins(proxy);
+	choose_servers(wanted, now);
+	for (int i = 0; i < ctl_n_poolers; i++)
+	{
+		CtlPooler  *pooler = &ctl_poolers[i];
+		int			server = pooler->route.server;
+
+		/* PostgreSQL applies a changed pg_hba.conf only to new connections */
+		if (server != CTL_NO_SERVER && ctl_watches[server].has_reloaded)
+			pooler->route.needs_reconnect = true;
+		if (pooler->is_running)
+			polls = follow_route(pooler, wanted[i]) || polls;
+	}
+	for (int i = 0; i < ctl_n_poolers; i++)
+		if (ctl_pooler_needs_start(&ctl_poolers[i]) && start(&ctl_poolers[i], wanted[i]))
+			polls = follow_route(&ctl_poolers[i], wanted[i]) || polls;
+	release_servers();
+	for (int port = 0; port < CTL_N_PORTS; port++)
+		log_route((CtlPort) port);
+	if (now >= upkeep_at)
+	{
+		upkeep_at = now + UPKEEP_MS;
+		for (CtlPooler *pooler = ctl_poolers; pooler < ctl_poolers + ctl_n_poolers; pooler++)
+			if (check_pools(pooler, now))
+				upkeep_at = ctl_now_ms() + LOOKUP_MS;
+	}
+	return polls ? POLL_MS : (int) Max(upkeep_at - ctl_now_ms(), POLL_MS);
+}
+
+/* Does the periodic work for a PgBouncer.  Returns true if a password lookup waits. */
+static bool
+check_pools(CtlPooler *pooler, int64 now)
+{
+	static const char *const states[] = {"sv_active", "sv_idle", "sv_used", "sv_tested", "sv_login"};
+	PGresult   *pools = ctl_ask_pooler(pooler, "SHOW POOLS");
+
+	pooler->largest_pool[0] = pooler->largest_pool[1];
+	pooler->largest_pool[1] = 0;
+	for (int row = 0; row < PQntuples(pools); row++)
+	{
+		int			size = 0;
+
+		for (size_t i = 0; i < lengthof(states); i++)
+			size += ctl_number_of(ctl_field(pools, row, states[i]));
+		pooler->largest_pool[1] = Max(pooler->largest_pool[1], size);
+	}
+	ctl_lock_out_old_clients(proxy, pooler, now);
+	return ctl_reject_stranded_clients(proxy, pooler, pools);
+}
+
+/* Chooses a server for each PgBouncer, and adds one for each standby.  None is removed, because it has clients. */
+static void
+choose_servers(int *wanted, int64 now)
+{
+	int			readers[CTL_MAX_READERS];
+	int			n = 0;
+
+	for (int i = 0; i < ctl_n_poolers; i++)
+		if (ctl_poolers[i].config.port == CTL_READ_PORT)
+			readers[n++] = ctl_poolers[i].route.server;
+	while (n < Min(ctl_count_readable(ctl_servers, now), CTL_MAX_READERS))
+		readers[n++] = ctl_add_pooler(proxy, CTL_READ_PORT)->route.server;
+	ctl_choose_readers(ctl_servers, readers, n, now);
+	for (int i = 0; i < ctl_n_poolers; i++)
+		wanted[i] = ctl_poolers[i].config.port == CTL_READ_PORT ? readers[ctl_poolers[i].config.number - 1] :
+			ctl_choose_primary(ctl_servers);
+}
+
+/* Starts a PgBouncer with this server.  Returns false after an error message. */
+static bool
+start(CtlPooler *pooler, int server)
+{
+	ctl_proxy_counters.pooler_restarts += pooler->child.pid != 0;
+	ctl_begin_route(&pooler->route, pooler->config.port != CTL_READ_PORT, ctl_servers, server, ctl_now_ms());
+	configure(pooler);
+	return ctl_start_pooler(proxy, pooler);
+}
+
+/* Runs the steps of a route.  Returns true if it must be called again soon. */
+static bool
+follow_route(CtlPooler *pooler, int wanted)
+{
+	CtlRouteAction action = CTL_ROUTE_IDLE;
+	CtlPoolState pools;
+
+	do
+	{
+		action = ctl_route_step(&pooler->route, ctl_servers, wanted, action == CTL_ROUTE_INSPECT ? &pools : NULL,
+								ctl_now_ms());
+		switch (action)
+		{
+			case CTL_ROUTE_IDLE:
+			case CTL_ROUTE_POLL:
+				apply_tunables(pooler);
+				break;
+			case CTL_ROUTE_INSPECT:
+				apply_tunables(pooler);
+				inspect(pooler, &pools);
+				break;
+			case CTL_ROUTE_PAUSE:
+				ctl_pause_pooler(pooler);
+				break;
+			case CTL_ROUTE_RELOAD:
+				memset(pooler->largest_pool, 0, sizeof(pooler->largest_pool));
+				configure(pooler);
+				if (!ctl_write_pooler_config(proxy, pooler))
+					ctl_kill_pooler(pooler);
+				ctl_tell_pooler(pooler, "RELOAD");
+				break;
+			case CTL_ROUTE_RECONNECT:
+				ctl_tell_pooler(pooler, "RECONNECT");
+				break;
+			case CTL_ROUTE_RESUME:
+				ctl_resume_pooler(pooler);
+				break;
+			case CTL_ROUTE_CUT:
+				cut(pooler);
+				break;
+		}
+	} while (action != CTL_ROUTE_IDLE && action != CTL_ROUTE_POLL && pooler->is_running && !ctl_end_requested);
+	return action == CTL_ROUTE_POLL;
+}
+
+/* Brings the configuration up to date, for a start or a reload.  Without a server it names a socket that cannot exist. */
+static void
+configure(CtlPooler *pooler)
+{
+	int			server = pooler->route.server;
+
+	pooler->config.host = server != CTL_NO_SERVER ? ctl_watches[server].address : "/dev/null";
+	pooler->config.server_port = server != CTL_NO_SERVER ? ctl_watches[server].port : DEF_PGPORT;
+	pooler->config.limits = ctl_connection_limits();
+	choose_tunables(pooler, pooler->config.tunables);
+}
+
+/* PgBouncers of one port that use the same server share the pool size. */
+static void
+choose_tunables(const CtlPooler *pooler, int *tunables)
+{
+	const CtlRoute *route = &pooler->route;
+	int			sharers = 1;
+
+	for (const CtlPooler *other = ctl_poolers; other < ctl_poolers + ctl_n_poolers; other++)
+		sharers += other != pooler && other->config.port == pooler->config.port && other->route.server == route->server;
+	ctl_default_tunables(proxy, pooler->config.port, tunables);
+	if (route->server != CTL_NO_SERVER)
+		tunables[CTL_POOL_SIZE] = Min(tunables[CTL_POOL_SIZE],
+									  ctl_fit_pool_size(&ctl_servers[route->server], pooler->largest_pool[0], pooler->largest_pool[1]));
+	tunables[CTL_POOL_SIZE] = route->stops_growth ? 1 : Max(tunables[CTL_POOL_SIZE] / sharers, 1);
+	tunables[CTL_MIN_POOL_SIZE] = route->stops_growth ? 0 : Max(tunables[CTL_MIN_POOL_SIZE], (int) route->refills);
+	tunables[CTL_FAST_CLOSE] = route->closes_sessions;
+	if (pooler->n_old_clients > 0)
+		tunables[CTL_SERVER_LIFETIME] = tunables[CTL_SERVER_IDLE_TIMEOUT] = UNLIMITED_SECONDS;
+}
+
+static void
+apply_tunables(CtlPooler *pooler)
+{
+	int			tunables[CTL_N_TUNABLES];
+
+	choose_tunables(pooler, tunables);
+	for (int i = 0; i < CTL_N_TUNABLES; i++)
+	{
+		if (tunables[i] != pooler->config.tunables[i])
+			ctl_tell_pooler(pooler, "SET %s = %d", ctl_tunable_names[i], tunables[i]);
+		pooler->config.tunables[i] = tunables[i];
+	}
+}
+
+static void
+inspect(CtlPooler *pooler, CtlPoolState *pools)
+{
+	PGresult   *servers = ctl_ask_pooler(pooler, "SHOW SERVERS");
+
+	memset(pools, 0, sizeof(*pools));
+	for (int row = 0; row < PQntuples(servers); row++)
+	{
+		bool		is_login = strcmp(ctl_field(servers, row, "state"), "new") == 0;
+		int			server = server_in_row(servers, row);
+
+		pools->logins += is_login;
+		if (server != CTL_NO_SERVER && (is_login || strcmp(ctl_field(servers, row, "state"), "active") == 0))
+			pools->is_busy[server] = true;
+	}
+	PQclear(servers);
+}
+
+/* Closes the busy connections to lost servers.  The last resort also disconnects all other clients. */
+static void
+cut(CtlPooler *pooler)
+{
+	PGresult   *sockets = ctl_ask_pooler(pooler, "SHOW SOCKETS");
+	bool	   *chosen = pg_malloc0(PQntuples(sockets));
+
+	for (int row = 0; row < PQntuples(sockets); row++)
+	{
+		int			server;
+
+		if (strcmp(ctl_field(sockets, row, "state"), "sv_active") != 0)
+			continue;
+		server = server_in_row(sockets, row);
+		chosen[row] = server == CTL_NO_SERVER || pooler->route.cuts[server];
+	}
+	if (!ctl_close_sockets(proxy, pooler, sockets, chosen))
+		ctl_kill_pooler(pooler);
+	pg_free(chosen);
+	PQclear(sockets);
+}
+
+/* Returns the member that has the address of a server connection, or CTL_NO_SERVER. */
+static int
+server_in_row(const PGresult *result, int row)
+{
+	const char *address = ctl_field(result, row, "addr");
+	int			port = ctl_number_of(ctl_field(result, row, "port"));
+
+	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
+		if (ctl_servers[i].is_member && ctl_watches[i].port == port && strcmp(ctl_watches[i].address, address) == 0)
+			return i;
+	return CTL_NO_SERVER;
+}
+
+/* Releases each server that is leaving, once no PgBouncer uses it. */
+static void
+release_servers(void)
+{
+	for (int server = 0; server < CTL_PROXY_SLOTS; server++)
+	{
+		CtlWatch   *watch = &ctl_watches[server];
+
+		watch->has_reloaded = false;
+		watch->is_released = ctl_servers[server].service == CTL_IS_LEAVING;
+		for (int i = 0; i < ctl_n_poolers; i++)
+			if (ctl_poolers[i].is_running && ctl_route_uses(&ctl_poolers[i].route, server))
+				watch->is_released = false;
+	}
+}
+
+/* Logs and counts a change of the servers that a port leads to. */
+static void
+log_route(CtlPort port)
+{
+	static char *logged[CTL_N_PORTS];
+	PQExpBufferData text;
+
+	initPQExpBuffer(&text);
+	for (int server = 0; server < CTL_PROXY_SLOTS; server++)
+	{
+		bool		is_used = false;
+
+		for (const CtlPooler *pooler = ctl_poolers; pooler < ctl_poolers + ctl_n_poolers; pooler++)
+			is_used = is_used || (pooler->config.port == port && pooler->is_running && !pooler->route.is_paused &&
+								  pooler->route.server == server);
+		if (is_used)
+			appendPQExpBuffer(&text, "%s%s:%d", text.len > 0 ? ", " : "", ctl_watches[server].host, ctl_watches[server].port);
+	}
+	if (proxy->ports[port] != 0 && (logged[port] == NULL || strcmp(logged[port], text.data) != 0))
+	{
+		pg_log_info("%s: %s", ctl_port_names[port], text.len > 0 ? text.data : "none, so clients wait");
+		ctl_proxy_counters.route_changes[port] += logged[port] != NULL;
+		pg_free(logged[port]);
+		logged[port] = pg_strdup(text.data);
+	}
+	termPQExpBuffer(&text);
+}
