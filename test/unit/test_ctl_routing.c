@@ -149,7 +149,10 @@ connected(const Pool *pool)
  * ----------------------------------------------------------------
  */
 
-/* Closes a connection.  The proxy cannot keep an empty pool from logging in, nor save a login to a lost server. */
+/*
+ * Closes a connection.  The proxy cannot keep an empty pool from logging in, nor save a login to a
+ * lost server.
+ */
 static void
 disconnect(Pool *pool, Connection *connection)
 {
@@ -169,7 +172,8 @@ disconnect(Pool *pool, Connection *connection)
 static void
 launch(Pool *pool)
 {
-	if (count(pool, LOGIN) > 0 || (pool->last_login_failed && w.now - pool->last_login_at < CTL_LOGIN_RETRY_MS) ||
+	if (count(pool, LOGIN) > 0 || (pool->last_login_failed &&
+								   w.now - pool->last_login_at < CTL_LOGIN_RETRY_MS) ||
 		(connected(pool) >= w.pool_size && pool->welcome_ready))
 		return;
 	pool->was_empty = connected(pool) == 0 || !pool->welcome_ready;
@@ -178,7 +182,8 @@ launch(Pool *pool)
 	{
 		if (connection->state != FREE)
 			continue;
-		*connection = (Connection) {.state = LOGIN, .server = w.host, .due = w.now + draw(w.login_ms / 2, w.login_ms)};
+		*connection = (Connection) {.state = LOGIN, .server = w.host,
+									.due = w.now + draw(w.login_ms / 2, w.login_ms)};
 		return;
 	}
 }
@@ -190,7 +195,8 @@ find_server(Pool *pool, int index)
 	Client	   *client = &pool->clients[index];
 
 	client->waits = true;
-	for (Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS && !w.is_paused; connection++)
+	for (Connection *connection = pool->connections;
+		 connection < pool->connections + CONNECTIONS && !w.is_paused; connection++)
 	{
 		if (connection->state == IDLE && connection->close_needed)
 			disconnect(pool, connection);
@@ -246,9 +252,11 @@ advance(Pool *pool, Connection *connection)
 static void
 run_janitor(Pool *pool)
 {
-	for (Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS; connection++)
+	for (Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS;
+		 connection++)
 		if ((connection->state == IDLE && (connection->close_needed || connected(pool) > w.pool_size)) ||
-			(connection->state == ACTIVE && connection->due == PG_INT64_MAX && connection->close_needed && w.fast_close))
+			(connection->state == ACTIVE && connection->due == PG_INT64_MAX && connection->close_needed &&
+			 w.fast_close))
 			disconnect(pool, connection);
 	if (!w.is_paused && connected(pool) < w.min_pool_size)
 		launch(pool);
@@ -257,7 +265,8 @@ run_janitor(Pool *pool)
 static void
 run_pool(Pool *pool)
 {
-	for (Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS; connection++)
+	for (Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS;
+		 connection++)
 	{
 		if (w.is_paused && (connection->state == IDLE || connection->state == LOGIN))
 			disconnect(pool, connection);
@@ -302,16 +311,19 @@ run_command(CtlRouteAction action, CtlPoolState *state)
 	for (Pool *pool = w.pools; pool < w.pools + POOLS; pool++)
 	{
 		pool->welcome_ready = pool->welcome_ready && !marks;
-		for (Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS; connection++)
+		for (Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS;
+			 connection++)
 		{
-			bool		is_cut = action == CTL_ROUTE_CUT && connection->state == ACTIVE && w.route.cuts[connection->server];
+			bool		is_cut = action == CTL_ROUTE_CUT && connection->state == ACTIVE &&
+				w.route.cuts[connection->server];
 
 			connection->close_needed = connection->close_needed || marks;
 			totals.cut_early += is_cut && w.conditions[connection->server] == UP;
 			if (is_cut || (marks && connection->state == LOGIN))
 				disconnect(pool, connection);
 			state->logins += connection->state == LOGIN;
-			if ((connection->state == LOGIN || connection->state == ACTIVE) && connection->server != CTL_NO_SERVER)
+			if ((connection->state == LOGIN || connection->state == ACTIVE) &&
+				connection->server != CTL_NO_SERVER)
 				state->is_busy[connection->server] = true;
 		}
 	}
@@ -344,7 +356,8 @@ steer(void)
 		wanted = ctl_choose_primary(servers);
 	do
 	{
-		action = ctl_route_step(&w.route, servers, wanted, action == CTL_ROUTE_INSPECT ? &state : NULL, w.now);
+		action = ctl_route_step(&w.route, servers, wanted, action == CTL_ROUTE_INSPECT ? &state : NULL,
+								w.now);
 		if (traces && action > CTL_ROUTE_INSPECT)
 			printf("# %8ld %s, server %d\n", (long) w.now, names[action], w.route.server);
 		if (action > CTL_ROUTE_POLL && draw(0, 1) == 1)
@@ -405,7 +418,8 @@ transactions_on(int server)
 	int			n = 0;
 
 	for (const Pool *pool = w.pools; pool < w.pools + POOLS; pool++)
-		for (const Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS; connection++)
+		for (const Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS;
+			 connection++)
 			n += connection->state == ACTIVE && connection->server == server;
 	return n;
 }
@@ -580,7 +594,8 @@ test_identity(void)
 	};
 
 	for (size_t i = 0; i < lengthof(cases); i++)
-		is_u64(ctl_judge_identity(own, cases[i].seen, cases[i].is_seed, cases[i].contact), cases[i].verdict, cases[i].name);
+		is_u64(ctl_judge_identity(own, cases[i].seen, cases[i].is_seed, cases[i].contact), cases[i].verdict,
+			   cases[i].name);
 }
 
 static void

@@ -87,7 +87,8 @@ static const CtlOption read_port = {
 static const CtlOption session_port = {
 	.name = "session-port", .argument = "PORT",
 	.text = "a further port to the primary in session mode, for dumps, migrations and `LISTEN` (default: none)",
-	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_SESSION_PORT], .is_newer = true
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_SESSION_PORT],
+	.is_newer = true
 };
 
 static const CtlOption max_lag = {
@@ -199,7 +200,10 @@ run(CtlOptions *options)
 	return CTL_USAGE;
 }
 
-/* Reads the password as the shared option does, and keeps the file's path for SIGHUP.  A pipe can be read only once. */
+/*
+ * Reads the password as the shared option does, and keeps the file's path for SIGHUP.  A pipe can be
+ * read only once.
+ */
 static bool
 take_password(CtlOptions *options, const char *value)
 {

@@ -13,7 +13,7 @@
 #include "pgraftctl.h"
 
 #include "cli/parser.h"
-#include "proxy/internal.h"
+#include "internal.h"
 
 /* Operators and functions have their schema, because a database's owner chooses the search path. */
 #define LOOKUP \
@@ -26,7 +26,10 @@
 #define TRANSACTION_POOL_SIZE 20
 #define SESSION_POOL_SIZE 100
 
-/* PgBouncer 1.18 does not notice a connection that ends during the TLS handshake, and begins no other login. */
+/*
+ * PgBouncer 1.18 does not notice a connection that ends during the TLS handshake, and begins no other
+ * login.
+ */
 #define LOGIN_SECONDS 5
 
 static bool is_reserved(const char *name);
@@ -168,7 +171,10 @@ append_limits(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *co
 			appendPQExpBuffer(text, "%s = max_user_connections=%d\n", objects[i].name, objects[i].connection_limit);
 }
 
-/* The console has no user, so only PgBouncer's own account reaches it.  A later line overrides an earlier one. */
+/*
+ * The console has no user, so only PgBouncer's own account reaches it.  A later line overrides an
+ * earlier one.
+ */
 static void
 append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config)
 {

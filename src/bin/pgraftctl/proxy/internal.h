@@ -139,10 +139,16 @@ typedef struct CtlProxyCounters
 
 /* ---- setup.c ---- */
 
-/* Derives the rest of the proxy.  Returns the connection string for all members, or NULL after an error message. */
+/*
+ * Derives the rest of the proxy.  Returns the connection string for all members, or NULL after an
+ * error message.
+ */
 extern char *ctl_complete_proxy(const CtlOptions *options, CtlProxy *proxy);
 
-/* Reads the proxy's password again.  Returns like ctl_complete_proxy(), and keeps the old password after an error. */
+/*
+ * Reads the proxy's password again.  Returns like ctl_complete_proxy(), and keeps the old password
+ * after an error.
+ */
 extern char *ctl_reload_proxy_password(const CtlOptions *options, CtlProxy *proxy);
 
 /* Each returns false after an error message. */
@@ -220,7 +226,8 @@ extern const char *ctl_field(const PGresult *result, int row, const char *name);
 extern bool ctl_can_close_sockets(const CtlProxy *proxy, const CtlPooler *pooler);
 
 /* Closes the connections in the chosen rows of SHOW SOCKETS.  Returns false if there is no way to do that. */
-extern bool ctl_close_sockets(const CtlProxy *proxy, CtlPooler *pooler, const PGresult *sockets, const bool *chosen);
+extern bool ctl_close_sockets(const CtlProxy *proxy, CtlPooler *pooler, const PGresult *sockets,
+							  const bool *chosen);
 
 /* ---- watch.c ---- */
 

@@ -17,7 +17,7 @@
  */
 #include "pgraftctl.h"
 
-#include "proxy/internal.h"
+#include "internal.h"
 
 typedef struct CtlOldClient
 {
@@ -84,7 +84,8 @@ ctl_lock_out_old_clients(const CtlProxy *proxy, CtlPooler *pooler, int64 now)
 		client->is_present = true;
 		if (ctl_has_session_mode(proxy, pooler->config.port) && ctl_field(sockets, row, "link")[0] != '\0')
 			continue;
-		chosen[row] = client->is_terminated || (ctl_route_is_settled(&pooler->route, now) && has_empty_pool(sockets, row));
+		chosen[row] = client->is_terminated ||
+			(ctl_route_is_settled(&pooler->route, now) && has_empty_pool(sockets, row));
 		n_chosen += chosen[row];
 	}
 	if (n_chosen > 0 && ctl_close_sockets(proxy, pooler, sockets, chosen))

@@ -15,7 +15,7 @@
  */
 #include "pgraftctl.h"
 
-#include "proxy/internal.h"
+#include "internal.h"
 
 /* The syntax of PgBouncer's file has no quotes for names. */
 #define PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
@@ -81,9 +81,11 @@ follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlLoginList aft
 
 	while (i < before.n || j < after.n)
 	{
-		int			order = i == before.n ? 1 : j == after.n ? -1 : compare_objects(&before.objects[i], &after.objects[j]);
+		int			order = i == before.n ? 1 : j == after.n ? -1 :
+			compare_objects(&before.objects[i], &after.objects[j]);
 
-		follow_object(pooler, server, pools, order <= 0 ? &before.objects[i] : NULL, order >= 0 ? &after.objects[j] : NULL);
+		follow_object(pooler, server, pools, order <= 0 ? &before.objects[i] : NULL,
+					  order >= 0 ? &after.objects[j] : NULL);
 		i += order <= 0;
 		j += order >= 0;
 	}
@@ -91,8 +93,8 @@ follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlLoginList aft
 }
 
 /*
- * Acts on one object, which is NULL before it was created or after it was dropped.  A PgBouncer follows its own
- * server, or any while it has none.  A termination counts on all ports.
+ * Acts on one object, which is NULL before it was created or after it was dropped.  A PgBouncer
+ * follows its own server, or any while it has none.  A termination counts on all ports.
  */
 static void
 follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLoginObject *before,
@@ -101,12 +103,14 @@ follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLog
 	const CtlLoginObject *object = before != NULL ? before : after;
 	bool		follows = pooler->route.server == server || pooler->route.is_paused;
 
-	if (follows && before != NULL && before->is_role && (after == NULL || after->password != before->password) &&
+	if (follows && before != NULL && before->is_role &&
+		(after == NULL || after->password != before->password) &&
 		has_pool(pools, object))
 		ctl_note_old_clients(pooler, object->name);
 	if (before != NULL && after != NULL && after->terminations > before->terminations)
 		ctl_note_termination(pooler, object->name);
-	if (!follows || (before != NULL && after != NULL && after->settings == before->settings) || !has_pool(pools, object))
+	if (!follows || (before != NULL && after != NULL && after->settings == before->settings) ||
+		!has_pool(pools, object))
 		return;
 	if (before == NULL && !object->is_role)
 		ctl_forget_unused_database(pooler, pools, object->name);

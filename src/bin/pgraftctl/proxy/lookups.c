@@ -16,7 +16,7 @@
  */
 #include "pgraftctl.h"
 
-#include "proxy/internal.h"
+#include "internal.h"
 
 static bool has_only_lookups(const PGresult *pools, const char *database, const char *user);
 static bool lookup_waits(const PGresult *pools, const char *database, const char *user);
@@ -64,7 +64,10 @@ ctl_forget_unused_database(CtlPooler *pooler, const PGresult *pools, const char 
 		kill_database(pooler, database);
 }
 
-/* Returns whether KILL would harm nobody but clients that wait for a lookup by this user, which has no connection. */
+/*
+ * Returns whether KILL would harm nobody but clients that wait for a lookup by this user, which has no
+ * connection.
+ */
 static bool
 has_only_lookups(const PGresult *pools, const char *database, const char *user)
 {

@@ -16,7 +16,7 @@
  */
 #include "pgraftctl.h"
 
-#include "proxy/internal.h"
+#include "internal.h"
 
 #define MEMBERS_FILE "members"
 

@@ -21,7 +21,7 @@
 
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
-#include "proxy/internal.h"
+#include "internal.h"
 
 #define ANSWER_SECONDS 10
 #define START_POLL_MS 2
@@ -121,7 +121,8 @@ ctl_start_pooler(const CtlProxy *proxy, CtlPooler *pooler)
 	ctl_spawn(&pooler->child, argv);
 	while (!pooler->is_running && !ctl_await_child(&pooler->child, START_POLL_MS) && !ctl_end_requested &&
 		   ctl_now_ms() < deadline)
-		pooler->is_running = open_console(pooler, &pooler->console) && open_console(pooler, &pooler->pause_console);
+		pooler->is_running = open_console(pooler, &pooler->console) &&
+			open_console(pooler, &pooler->pause_console);
 	if (pooler->is_running)
 		return true;
 	if (!ctl_end_requested)
@@ -169,7 +170,10 @@ ctl_kill_pooler(CtlPooler *pooler)
 	pg_log_warning("PgBouncer for \"%s\" has stopped, and is started again", ctl_port_names[pooler->config.port]);
 }
 
-/* On SIGINT PgBouncer begins no transaction, and exits after the last one.  A second one would end it at once. */
+/*
+ * On SIGINT PgBouncer begins no transaction, and exits after the last one.  A second one would end it
+ * at once.
+ */
 void
 ctl_stop_poolers(void)
 {

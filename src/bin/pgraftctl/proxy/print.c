@@ -21,7 +21,7 @@
 #include "cluster/connection.h"
 #include "cluster/members.h"
 #include "cluster/query.h"
-#include "proxy/internal.h"
+#include "internal.h"
 
 #define PRINTED_DIRECTORY "/etc/pgraft-proxy"
 #define WAIT_FILE "wait.lua"
@@ -62,7 +62,8 @@ typedef struct CheckedMember
 
 static bool read_checked_member(CtlProxy *proxy, const char *login, CheckedMember *member);
 static char *haproxy_text(const CtlProxy *proxy, const CheckedMember *members, int n);
-static void append_checked_servers(PQExpBuffer text, const CtlProxy *proxy, const CheckedMember *members, int n);
+static void append_checked_servers(PQExpBuffer text, const CtlProxy *proxy, const CheckedMember *members,
+								   int n);
 static void append_haproxy_word(PQExpBuffer text, const char *value);
 static bool print_pgbouncer_files(const CtlProxy *proxy, bool writes);
 static bool print_file(const CtlProxy *proxy, bool writes, const char *name, const char *text);

@@ -31,7 +31,8 @@
 #define SPARE_CONNECTIONS 2		/* for password lookups */
 
 static bool is_readable(const CtlServerState *server, int64 now);
-static CtlRouteAction next_change(const CtlRoute *route, const CtlServerState *servers, int wanted, int64 now);
+static CtlRouteAction next_change(const CtlRoute *route, const CtlServerState *servers, int wanted,
+								  int64 now);
 static bool has_lost_server(const CtlRoute *route, const CtlServerState *servers, int wanted);
 static void make_change(CtlRoute *route, const CtlServerState *servers, int wanted, CtlRouteAction change,
 						int64 now);
@@ -78,7 +79,8 @@ ctl_choose_readers(const CtlServerState *servers, int *chosen, int n, int64 now)
 
 	for (int i = 0; i < n; i++)
 	{
-		stays[i] = chosen[i] != CTL_NO_SERVER && is_readable(&servers[chosen[i]], now) && load[chosen[i]] == 0;
+		stays[i] = chosen[i] != CTL_NO_SERVER && is_readable(&servers[chosen[i]], now) &&
+			load[chosen[i]] == 0;
 		if (stays[i])
 			load[chosen[i]]++;
 	}
@@ -114,7 +116,8 @@ ctl_begin_route(CtlRoute *route, bool writes, const CtlServerState *servers, int
 
 /* A change interrupts logins.  So while the server still works, it waits for a moment without one. */
 CtlRouteAction
-ctl_route_step(CtlRoute *route, const CtlServerState *servers, int wanted, const CtlPoolState *pools, int64 now)
+ctl_route_step(CtlRoute *route, const CtlServerState *servers, int wanted, const CtlPoolState *pools,
+			   int64 now)
 {
 	CtlRouteAction change = next_change(route, servers, wanted, now);
 
@@ -140,14 +143,18 @@ ctl_route_step(CtlRoute *route, const CtlServerState *servers, int wanted, const
 	return change == CTL_ROUTE_IDLE && route->is_paused && wanted != CTL_NO_SERVER ? CTL_ROUTE_POLL : change;
 }
 
-/* Returns the command that PgBouncer needs next, or IDLE.  It could not log in sooner after a failed login. */
+/*
+ * Returns the command that PgBouncer needs next, or IDLE.  It could not log in sooner after a failed
+ * login.
+ */
 static CtlRouteAction
 next_change(const CtlRoute *route, const CtlServerState *servers, int wanted, int64 now)
 {
 	if (!route->is_paused && (wanted == CTL_NO_SERVER || has_lost_server(route, servers, wanted)))
 		return CTL_ROUTE_PAUSE;
 	if (wanted != CTL_NO_SERVER &&
-		(route->needs_reload || wanted != route->server || servers[wanted].address_serial != route->address_serial))
+		(route->needs_reload || wanted != route->server ||
+		 servers[wanted].address_serial != route->address_serial))
 		return CTL_ROUTE_RELOAD;
 	if (route->needs_reconnect)
 		return CTL_ROUTE_RECONNECT;
@@ -218,7 +225,8 @@ leave_former_servers(CtlRoute *route, const CtlServerState *servers, const CtlPo
 		if (pools != NULL && is_former(route, i))
 			route->may_be_busy[i] = pools->is_busy[i];
 		route->cuts[i] = is_former(route, i) &&
-			(route->writes ? !route->is_paused : !servers[i].is_member || now - servers[i].heard_at >= LOST_MS);
+			(route->writes ? !route->is_paused :
+			 !servers[i].is_member || now - servers[i].heard_at >= LOST_MS);
 		cuts = cuts || route->cuts[i];
 		drains = drains || (is_former(route, i) && servers[i].service == CTL_IS_LEAVING);
 	}
@@ -282,5 +290,6 @@ ctl_judge_identity(CtlClusterIdentity own, CtlClusterIdentity seen, bool is_seed
 		return contact != CTL_HAS_PRIMARY ? CTL_IDENTITY_SUCCESSOR : CTL_IDENTITY_FOREIGN;
 	if (pgraft_admission_has_replaced(own.uid, seen.uid))
 		return CTL_IDENTITY_FOREIGN;
-	return has_same_data && is_seed && contact == CTL_HAS_NO_CONTACT ? CTL_IDENTITY_SUCCESSOR : CTL_IDENTITY_FOREIGN;
+	return has_same_data && is_seed && contact == CTL_HAS_NO_CONTACT ? CTL_IDENTITY_SUCCESSOR :
+		CTL_IDENTITY_FOREIGN;
 }

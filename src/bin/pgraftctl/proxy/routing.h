@@ -127,7 +127,8 @@ extern int	ctl_count_readable(const CtlServerState *servers, int64 now);
 extern void ctl_choose_readers(const CtlServerState *servers, int *chosen, int n, int64 now);
 
 /* Initializes the route of a PgBouncer that was just started with this server, or with CTL_NO_SERVER. */
-extern void ctl_begin_route(CtlRoute *route, bool writes, const CtlServerState *servers, int server, int64 now);
+extern void ctl_begin_route(CtlRoute *route, bool writes, const CtlServerState *servers, int server,
+							int64 now);
 
 /*
  * Returns the next action that leads a PgBouncer to the wanted server, and assumes that it is carried out.

@@ -20,7 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proxy/internal.h"
+#include "internal.h"
 
 static bool start(CtlProxy *proxy);
 static bool write_login_files(const CtlProxy *proxy);
@@ -79,7 +79,8 @@ start(CtlProxy *proxy)
 	if (!claim_directory(proxy->directory))
 		return false;
 	proxy->directory = own_directory;
-	if (!ctl_check_proxy_texts(proxy) || !ctl_check_proxy_files_and_ports(proxy) || !write_login_files(proxy) ||
+	if (!ctl_check_proxy_texts(proxy) || !ctl_check_proxy_files_and_ports(proxy) ||
+		!write_login_files(proxy) ||
 		!ctl_begin_steering(proxy))
 		return false;
 	warn_of_old_pgbouncer(proxy);

@@ -20,7 +20,7 @@
 #include "cli/streams.h"
 #include "cluster/connection.h"
 #include "operations/host_checks.h"
-#include "proxy/internal.h"
+#include "internal.h"
 
 #define LONGEST_DIRECTORY 88	/* leaves room for the name of a socket */
 
@@ -44,9 +44,11 @@ ctl_complete_proxy(const CtlOptions *options, CtlProxy *proxy)
 char *
 ctl_reload_proxy_password(const CtlOptions *options, CtlProxy *proxy)
 {
-	const char *password = proxy->password_file != NULL ? ctl_read_password(proxy->password_file) : options->password;
+	const char *password = proxy->password_file != NULL ? ctl_read_password(proxy->password_file) :
+		options->password;
 	CtlProxy	changed = *proxy;
-	char	   *login = password != NULL || proxy->password_file == NULL ? complete_login(options, &changed, password) : NULL;
+	char	   *login = password != NULL || proxy->password_file == NULL ?
+		complete_login(options, &changed, password) : NULL;
 
 	if (login == NULL || !ctl_check_proxy_texts(&changed))
 		return NULL;
@@ -55,8 +57,8 @@ ctl_reload_proxy_password(const CtlOptions *options, CtlProxy *proxy)
 }
 
 /*
- * Sets the proxy's password, and returns the connection string for all members, or NULL after an error message.
- * PgBouncer needs the password, too, and only libpq knows all places for it.
+ * Sets the proxy's password, and returns the connection string for all members, or NULL after an error
+ * message.  PgBouncer needs the password, too, and only libpq knows all places for it.
  */
 static char *
 complete_login(const CtlOptions *options, CtlProxy *proxy, const char *password)

@@ -22,7 +22,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "proxy/internal.h"
+#include "internal.h"
 
 #define ENDS_SIZE (2 * CTL_ADDRESS_SIZE)
 
@@ -83,7 +83,10 @@ may_copy_descriptors(const CtlPooler *pooler)
 	return fd >= 0;
 }
 
-/* Shuts down the sockets that have the addresses of the chosen rows.  Returns false if it cannot list them. */
+/*
+ * Shuts down the sockets that have the addresses of the chosen rows.  Returns false if it cannot list
+ * them.
+ */
 static bool
 shut_down(const CtlPooler *pooler, const PGresult *sockets, const bool *chosen)
 {
@@ -119,7 +122,10 @@ shut_down(const CtlPooler *pooler, const PGresult *sockets, const bool *chosen)
 	return true;
 }
 
-/* Writes the peer's address, its port and the local port.  Returns false unless it is a connected TCP socket. */
+/*
+ * Writes the peer's address, its port and the local port.  Returns false unless it is a connected TCP
+ * socket.
+ */
 static bool
 describe_ends(int fd, char *ends)
 {
@@ -135,7 +141,8 @@ describe_ends(int fd, char *ends)
 		getsockname(fd, (struct sockaddr *) &local, &local_size) != 0 ||
 		getnameinfo((struct sockaddr *) &peer, peer_size, address, sizeof(address), port, sizeof(port),
 					NI_NUMERICHOST | NI_NUMERICSERV) != 0 ||
-		getnameinfo((struct sockaddr *) &local, local_size, NULL, 0, local_port, sizeof(local_port), NI_NUMERICSERV) != 0)
+		getnameinfo((struct sockaddr *) &local, local_size, NULL, 0, local_port, sizeof(local_port),
+					NI_NUMERICSERV) != 0)
 		return false;
 
 	/* PgBouncer shows no zone */

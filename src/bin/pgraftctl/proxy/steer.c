@@ -12,7 +12,7 @@
  */
 #include "pgraftctl.h"
 
-#include "proxy/internal.h"
+#include "internal.h"
 
 #define POLL_MS 2
 #define UPKEEP_MS 500
@@ -110,7 +110,10 @@ check_pools(CtlPooler *pooler, int64 now)
 	return ctl_reject_stranded_clients(proxy, pooler, pools);
 }
 
-/* Chooses a server for each PgBouncer, and adds one for each standby.  None is removed, because it has clients. */
+/*
+ * Chooses a server for each PgBouncer, and adds one for each standby.  None is removed, because it has
+ * clients.
+ */
 static void
 choose_servers(int *wanted, int64 now)
 {
@@ -147,7 +150,8 @@ follow_route(CtlPooler *pooler, int wanted)
 
 	do
 	{
-		action = ctl_route_step(&pooler->route, ctl_servers, wanted, action == CTL_ROUTE_INSPECT ? &pools : NULL,
+		action = ctl_route_step(&pooler->route, ctl_servers, wanted,
+								action == CTL_ROUTE_INSPECT ? &pools : NULL,
 								ctl_now_ms());
 		switch (action)
 		{
@@ -179,11 +183,15 @@ follow_route(CtlPooler *pooler, int wanted)
 				cut(pooler);
 				break;
 		}
-	} while (action != CTL_ROUTE_IDLE && action != CTL_ROUTE_POLL && pooler->is_running && !ctl_end_requested);
+	} while (action != CTL_ROUTE_IDLE && action != CTL_ROUTE_POLL && pooler->is_running &&
+			 !ctl_end_requested);
 	return action == CTL_ROUTE_POLL;
 }
 
-/* Brings the configuration up to date, for a start or a reload.  Without a server it names a socket that cannot exist. */
+/*
+ * Brings the configuration up to date, for a start or a reload.  Without a server it names a socket
+ * that cannot exist.
+ */
 static void
 configure(CtlPooler *pooler)
 {
@@ -203,13 +211,16 @@ choose_tunables(const CtlPooler *pooler, int *tunables)
 	int			sharers = 1;
 
 	for (const CtlPooler *other = ctl_poolers; other < ctl_poolers + ctl_n_poolers; other++)
-		sharers += other != pooler && other->config.port == pooler->config.port && other->route.server == route->server;
+		sharers += other != pooler && other->config.port == pooler->config.port &&
+			other->route.server == route->server;
 	ctl_default_tunables(proxy, pooler->config.port, tunables);
 	if (route->server != CTL_NO_SERVER)
 		tunables[CTL_POOL_SIZE] = Min(tunables[CTL_POOL_SIZE],
-									  ctl_fit_pool_size(&ctl_servers[route->server], pooler->largest_pool[0], pooler->largest_pool[1]));
+									  ctl_fit_pool_size(&ctl_servers[route->server],
+														pooler->largest_pool[0], pooler->largest_pool[1]));
 	tunables[CTL_POOL_SIZE] = route->stops_growth ? 1 : Max(tunables[CTL_POOL_SIZE] / sharers, 1);
-	tunables[CTL_MIN_POOL_SIZE] = route->stops_growth ? 0 : Max(tunables[CTL_MIN_POOL_SIZE], (int) route->refills);
+	tunables[CTL_MIN_POOL_SIZE] = route->stops_growth ? 0 :
+		Max(tunables[CTL_MIN_POOL_SIZE], (int) route->refills);
 	tunables[CTL_FAST_CLOSE] = route->closes_sessions;
 	if (pooler->n_old_clients > 0)
 		tunables[CTL_SERVER_LIFETIME] = tunables[CTL_SERVER_IDLE_TIMEOUT] = UNLIMITED_SECONDS;
@@ -277,7 +288,8 @@ server_in_row(const PGresult *result, int row)
 	int			port = ctl_number_of(ctl_field(result, row, "port"));
 
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
-		if (ctl_servers[i].is_member && ctl_watches[i].port == port && strcmp(ctl_watches[i].address, address) == 0)
+		if (ctl_servers[i].is_member && ctl_watches[i].port == port &&
+			strcmp(ctl_watches[i].address, address) == 0)
 			return i;
 	return CTL_NO_SERVER;
 }
@@ -311,7 +323,8 @@ log_route(CtlPort port)
 		bool		is_used = false;
 
 		for (const CtlPooler *pooler = ctl_poolers; pooler < ctl_poolers + ctl_n_poolers; pooler++)
-			is_used = is_used || (pooler->config.port == port && pooler->is_running && !pooler->route.is_paused &&
+			is_used = is_used || (pooler->config.port == port && pooler->is_running &&
+								  !pooler->route.is_paused &&
 								  pooler->route.server == server);
 		if (is_used)
 			appendPQExpBuffer(&text, "%s%s:%d", text.len > 0 ? ", " : "", ctl_watches[server].host, ctl_watches[server].port);

@@ -24,7 +24,7 @@
 #include "cluster/connection.h"
 #include "cluster/schema.h"
 #include "cluster/session.h"
-#include "proxy/internal.h"
+#include "internal.h"
 
 #define WAIT_MS 500
 #define SILENT_MS 1500			/* then a server gets no new work */
@@ -285,10 +285,12 @@ ask(CtlWatch *watch, Step step, int64 now)
 		is_busy ? "0" : CppAsString2(WAIT_MS)
 	};
 	const char *known = watch->logins_hash[0] != '\0' ? watch->logins_hash : "0";
-	char	   *sql = ctl_full_names(watch->connection, step == STEP_WAIT ? WAIT : step == STEP_MEMBERS ? MEMBERS :
+	char	   *sql = ctl_full_names(watch->connection,
+									 step == STEP_WAIT ? WAIT : step == STEP_MEMBERS ? MEMBERS :
 									 step == STEP_LOGINS ? LOGINS : IDENTITY);
 	bool		is_sent = step == STEP_SETTLE ? ctl_begin_settling(watch->connection) :
-		PQsendQueryParams(watch->connection, sql, step == STEP_WAIT ? (int) lengthof(parameters) : step == STEP_LOGINS, NULL,
+		PQsendQueryParams(watch->connection, sql,
+						  step == STEP_WAIT ? (int) lengthof(parameters) : step == STEP_LOGINS, NULL,
 						  step == STEP_WAIT ? parameters : &known, NULL, NULL, 0) != 0;
 
 	pg_free(sql);
@@ -359,7 +361,10 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 		ctl_note_schema(watch->connection, PQgetvalue(answer, 0, 0));
 }
 
-/* Returns whether the server belongs to the proxy's cluster.  Only then its address can be given to PgBouncer. */
+/*
+ * Returns whether the server belongs to the proxy's cluster.  Only then its address can be given to
+ * PgBouncer.
+ */
 static bool
 verify(CtlWatch *watch, const char *uid, int64 now)
 {
@@ -409,7 +414,8 @@ find_contact(const CtlWatch *except)
 
 	for (const CtlWatch *watch = ctl_watches; watch < ctl_watches + CTL_PROXY_SLOTS; watch++)
 		if (watch != except && watch->is_verified)
-			contact = Max(contact, state_of(watch)->service == CTL_SERVES_WRITERS ? CTL_HAS_PRIMARY : CTL_HAS_NO_PRIMARY);
+			contact = Max(contact, state_of(watch)->service == CTL_SERVES_WRITERS ? CTL_HAS_PRIMARY :
+						  CTL_HAS_NO_PRIMARY);
 	return contact;
 }
 
