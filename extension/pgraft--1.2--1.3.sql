@@ -84,3 +84,19 @@ Each problem has its own code and hint.  node_id is the member that it concerns,
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_health_findings() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_health_findings() TO pgraft_monitor;
+
+CREATE FUNCTION pgraft_proxy_logins(known bigint, OUT kind text, OUT name text, OUT settings bigint,
+	OUT password bigint, OUT terminations bigint, OUT connection_limit integer)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_proxy_logins'
+LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 50;
+COMMENT ON FUNCTION pgraft_proxy_logins(bigint) IS
+'Returns hashes from which a proxy learns that roles or databases have changed.
+It is meant for "pgraftctl proxy", and returns no row unless pgraft_proxy has pgraft.trusted_proxy.
+The first row has the kind all, and in "settings" a hash of the other rows, which is never 0.  They
+follow only if "known" differs from it.  Each role with a password has a row of the kind role: "settings"
+changes with its memberships and ALTER ROLE SET, and "password" with the salt of its verifier.
+"terminations" counts its pooled sessions that were terminated on this server.  Roles may share that
+counter.  Each database has a row of the kind database: "settings" changes with ALTER DATABASE SET.';
+REVOKE EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) TO pgraft_proxy;

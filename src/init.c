@@ -62,6 +62,7 @@ _PG_init(void)
 	pgraft_ha_define_standby();
 	pgraft_ha_define_member_state();
 	pgraft_define_verifier_lookup();
+	pgraft_define_pooled_sessions();
 	pgraft_define_settings();
 
 	/* nobody else can write while they run */
@@ -217,6 +218,10 @@ install_ha(void)
 {
 	runs_ha = true;
 	pgraft_check_table_layouts();
+
+	/* before the fence, so that it acts only on statements that have passed */
+	pgraft_ha_install_lookup_sessions();
+	pgraft_ha_install_pooled_sessions();
 	pgraft_ha_install_fence();
 	pgraft_ha_install_precommit();
 	pgraft_ha_install_guard();

@@ -41,7 +41,24 @@ extern bool pgraft_next_proxy(int *position, PgraftProxy *proxy);
 extern bool pgraft_is_leaving(void);
 extern void pgraft_set_leaving(bool leaving);
 
+/* How many pooled sessions of a role were terminated.  Roles may share a counter.  0 outside HA mode. */
+extern void pgraft_count_termination(Oid role);
+extern uint32 pgraft_read_terminations(Oid role);
+
+/* ---- src/hooks/pooled_sessions.c ---- */
+extern void pgraft_define_pooled_sessions(void);
+extern void pgraft_ha_install_pooled_sessions(void);
+
+/* ---- src/hooks/lookup_sessions.c ---- */
+extern void pgraft_ha_install_lookup_sessions(void);
+
+/* Returns whether the role has the privileges of pgraft_proxy, and is no superuser. */
+extern bool pgraft_is_proxy_role(Oid role);
+
 /* ---- src/sql/verifier.c ---- */
 extern void pgraft_define_verifier_lookup(void);
+
+/* Returns whether this session has the privileges of pgraft_proxy, and a superuser has trusted that role. */
+extern bool pgraft_is_trusted_proxy(void);
 
 #endif							/* PGRAFT_PROXIES_H */

@@ -24,6 +24,8 @@
 #include "pgraft/proxies.h"
 #include "pgraft/shmem.h"
 
+#define N_COUNTERS 1024
+
 typedef struct Entry
 {
 	pg_atomic_uint32 pid;		/* 0 = free */
@@ -36,6 +38,7 @@ typedef struct Entry
 typedef struct Proxies
 {
 	pg_atomic_uint32 leaving;
+	pg_atomic_uint32 terminations[N_COUNTERS];	/* by the role's OID */
 	Entry		entries[FLEXIBLE_ARRAY_MEMBER];
 } Proxies;
 
@@ -66,6 +69,8 @@ pgraft_proxies_create_shmem(void)
 	{
 		memset(proxies, 0, pgraft_proxies_shmem_size());
 		pg_atomic_init_u32(&proxies->leaving, 0);
+		for (int i = 0; i < N_COUNTERS; i++)
+			pg_atomic_init_u32(&proxies->terminations[i], 0);
 		for (int i = 0; i < n_entries; i++)
 		{
 			pg_atomic_init_u32(&proxies->entries[i].pid, 0);
@@ -152,4 +157,16 @@ pgraft_set_leaving(bool leaving)
 {
 	if (pg_atomic_exchange_u32(&proxies->leaving, leaving) != (uint32) leaving)
 		ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
+}
+
+void
+pgraft_count_termination(Oid role)
+{
+	pg_atomic_fetch_add_u32(&proxies->terminations[role % N_COUNTERS], 1);
+}
+
+uint32
+pgraft_read_terminations(Oid role)
+{
+	return proxies == NULL ? 0 : pg_atomic_read_u32(&proxies->terminations[role % N_COUNTERS]);
 }

@@ -40,7 +40,6 @@
 #define TRUSTED "pgraft.trusted_proxy"
 
 static const char *show_verifier(void);
-static bool is_proxy(void);
 static bool is_trusted(Oid role);
 static bool has_trust(ArrayType *settings);
 static bool may_log_in(HeapTuple tuple);
@@ -76,7 +75,7 @@ show_verifier(void)
 	Datum		password;
 	bool		is_null;
 
-	if (role_name[0] == '\0' || strlen(role_name) >= NAMEDATALEN || !IsTransactionState() || !is_proxy())
+	if (role_name[0] == '\0' || strlen(role_name) >= NAMEDATALEN || !IsTransactionState() || !pgraft_is_trusted_proxy())
 		return "";
 	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(role_name));
 	if (!HeapTupleIsValid(tuple))
@@ -92,8 +91,8 @@ show_verifier(void)
  * Both users count.  Otherwise a superuser's SECURITY DEFINER function would show verifiers to its
  * callers, and another user's function would see them when a superuser calls it.
  */
-static bool
-is_proxy(void)
+bool
+pgraft_is_trusted_proxy(void)
 {
 	Oid			proxy = get_role_oid("pgraft_proxy", true);
 
