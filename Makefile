@@ -321,6 +321,8 @@ $(shlib): $(SHLIB_PREREQS)
 # MHD_run_wait() came with 0.9.72 (00097206)
 ifeq ($(shell $(SRC)scripts/has-microhttpd $(CC)),found)
 HTTP_MODULE = pgraft_httpd$(DLSUFFIX)
+HTTP_CPPFLAGS = -DHAVE_MICROHTTPD
+HTTP_LIBS = -lmicrohttpd
 endif
 
 all: $(PROGRAMS) $(HTTP_MODULE)
@@ -383,8 +385,8 @@ $(BUILD)/bin/%: src/bin/%.c $(FRONT_LIB) $(RAFT_LIB)
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -o $@ $< $(FRONT_LIB) $(RAFT_LIB) $(LDFLAGS) $(FRONT_LIBS)
 
-CTL_CPPFLAGS = -iquote $(SRC)src/bin/pgraftctl $(FRONT_CPPFLAGS)
-CTL_LIBS = -L$(pkglibdir) -lpgfeutils $(libpq_pgport) -lrt
+CTL_CPPFLAGS = -iquote $(SRC)src/bin/pgraftctl $(HTTP_CPPFLAGS) $(FRONT_CPPFLAGS)
+CTL_LIBS = -L$(pkglibdir) -lpgfeutils $(libpq_pgport) $(HTTP_LIBS) -lrt
 
 $(BUILD)/ctl/%.o: src/bin/%.c
 	@$(MAKEDIR)

@@ -91,6 +91,12 @@ static const CtlOption session_port = {
 	.is_newer = true
 };
 
+static const CtlOption http_port = {
+	.name = "http-port", .argument = "PORT",
+	.text = "port for `/readiness`, `/liveness` and `/metrics`, on the addresses of `--listen` (default: none)",
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.http_port, .is_newer = true
+};
+
 static const CtlOption max_lag = {
 	.name = "max-lag", .argument = "MEGABYTES",
 	.text = "most WAL that a standby with readers may lack (default 16)",
@@ -160,8 +166,8 @@ const CtlCommand ctl_cmd_proxy = {
 	.see = "[one address for applications](../connect/proxy.md)",
 	.options = {
 		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name,
-		&listen_addresses, &write_port, &read_port, &session_port, &max_lag, &pool_mode, &pool_size, &timeout,
-		&directory, &log_logins, &pgbouncer_setting, &print, &haproxy_port
+		&listen_addresses, &write_port, &read_port, &session_port, &http_port, &max_lag, &pool_mode,
+		&pool_size, &timeout, &directory, &log_logins, &pgbouncer_setting, &print, &haproxy_port
 	},
 	.run = run
 };
@@ -225,7 +231,7 @@ take_setting(CtlOptions *options, const char *value)
 static bool
 has_distinct_ports(void)
 {
-	const CtlOption *const all[] = {&write_port, &read_port, &session_port};
+	const CtlOption *const all[] = {&write_port, &read_port, &session_port, &http_port};
 
 	for (size_t i = 0; i < lengthof(all); i++)
 		for (size_t j = i + 1; j < lengthof(all); j++)

@@ -72,8 +72,6 @@ typedef struct CtlWatch
 	int64		asked_at;
 	CtlClusterIdentity identity;
 	bool		is_verified;	/* the session leads to the proxy's cluster */
-	bool		refuses_login;	/* at the last attempt, after it had asked for
-								 * the password */
 	bool		has_failed_logins;	/* the last call of pgraft_proxy_logins() */
 	char		logins_hash[24];
 	char		loaded_at[64];
@@ -103,6 +101,18 @@ typedef struct CtlPoolerConfig
 	CtlLoginList limits;		/* what has, or had, a connection limit */
 } CtlPoolerConfig;
 
+/* The pools of a PgBouncer at one moment. */
+typedef struct CtlPoolerLoad
+{
+	int			clients;
+	int			waiting_clients;
+	double		longest_wait;	/* seconds */
+	int			active_connections;
+	int			idle_connections;
+	int			largest_pool;	/* with its logins */
+	double		usage;			/* of the fullest pool; 1 = it is exhausted */
+} CtlPoolerLoad;
+
 /* One PgBouncer. */
 typedef struct CtlPooler
 {
@@ -111,6 +121,7 @@ typedef struct CtlPooler
 	bool		is_running;
 	int64		starts_at;		/* again, at the earliest */
 	CtlChild	child;
+	CtlPoolerLoad load;			/* at the last check */
 
 	/* private to pooler.c */
 	char	   *file;
@@ -119,8 +130,8 @@ typedef struct CtlPooler
 	PGconn	   *pause_console;	/* PAUSE answers only when all transactions
 								 * have ended */
 
-	/* private to steer.c: its largest pool at the last two checks */
-	int			largest_pool[2];
+	/* private to steer.c: at the check before the last */
+	int			earlier_largest_pool;
 
 	/* private to lookups.c */
 	PGresult   *pools;			/* at the last check, or NULL */
@@ -220,6 +231,9 @@ extern void ctl_resume_pooler(CtlPooler *pooler);
 /* Returns a value of a console's result, or "" if this version of PgBouncer lacks the column. */
 extern const char *ctl_field(const PGresult *result, int row, const char *name);
 
+/* Like ctl_field(), for a number. */
+extern int	ctl_count_field(const PGresult *result, int row, const char *name);
+
 /* ---- sockets.c ---- */
 
 /* Returns whether ctl_close_sockets() works with this PgBouncer on this system. */
@@ -252,8 +266,8 @@ extern void ctl_await_news(int ms);
 /* Returns true once after each change of the members or of the cluster's identity. */
 extern bool ctl_members_have_changed(void);
 
-/* Returns whether the proxy has logged in to its cluster, and has not been locked out since. */
-extern bool ctl_is_admitted(void);
+/* Returns whether a member of the proxy's cluster has answered within the last seconds. */
+extern bool ctl_is_logged_in(void);
 
 /* ---- members_file.c ---- */
 
@@ -297,5 +311,24 @@ extern bool ctl_begin_steering(const CtlProxy *proxy);
 
 /* Acts on what the members have said.  Returns the milliseconds after which it must be called again. */
 extern int	ctl_steer(void);
+
+/* Returns whether new transactions on the port can reach that server. */
+extern bool ctl_port_leads_to(CtlPort port, int server);
+
+/* ---- metrics.c ---- */
+
+/* Returns NULL if the proxy is ready for clients, or else a line with the reason. */
+extern const char *ctl_why_not_ready(void);
+
+/* Returns the allocated answer to /metrics. */
+extern char *ctl_proxy_metrics(const CtlProxy *proxy);
+
+/* ---- http.c ---- */
+
+/* Listens on the port of --http-port.  Returns false after an error message. */
+extern bool ctl_start_proxy_http(const CtlProxy *proxy);
+
+/* Answers the requests that have arrived, without waiting. */
+extern void ctl_serve_proxy_http(void);
 
 #endif							/* PGRAFTCTL_PROXY_INTERNAL_H */

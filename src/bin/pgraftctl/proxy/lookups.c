@@ -20,7 +20,6 @@
 
 static bool has_only_lookups(const PGresult *pools, const char *database, const char *user);
 static bool lookup_waits(const PGresult *pools, const char *database, const char *user);
-static int	count(const PGresult *pools, int row, const char *column);
 static void kill_database(CtlPooler *pooler, const char *database);
 
 /*
@@ -41,11 +40,11 @@ ctl_reject_stranded_clients(const CtlProxy *proxy, CtlPooler *pooler, PGresult *
 	{
 		const char *database = ctl_field(pools, row, "database");
 
-		if (strcmp(ctl_field(pools, row, "user"), proxy->user) != 0 || count(pools, row, "cl_waiting") == 0 ||
+		if (strcmp(ctl_field(pools, row, "user"), proxy->user) != 0 || ctl_count_field(pools, row, "cl_waiting") == 0 ||
 			!lookup_waits(pools, database, proxy->user))
 			continue;
 		waits = true;
-		if (count(pools, row, "sv_login") > 0 || !lookup_waits(pooler->pools, database, proxy->user))
+		if (ctl_count_field(pools, row, "sv_login") > 0 || !lookup_waits(pooler->pools, database, proxy->user))
 			continue;
 		pg_log_warning("clients of database \"%s\" are turned away, because role \"%s\" cannot log in to it",
 					   database, proxy->user);
@@ -79,10 +78,10 @@ has_only_lookups(const PGresult *pools, const char *database, const char *user)
 
 		if (strcmp(ctl_field(pools, row, "database"), database) != 0)
 			continue;
-		if (count(pools, row, "cl_active") > 0 || (!is_lookup && count(pools, row, "cl_waiting") > 0))
+		if (ctl_count_field(pools, row, "cl_active") > 0 || (!is_lookup && ctl_count_field(pools, row, "cl_waiting") > 0))
 			return false;
 		for (size_t i = 0; i < lengthof(connections); i++)
-			if ((is_lookup || user[0] == '\0') && count(pools, row, connections[i]) > 0)
+			if ((is_lookup || user[0] == '\0') && ctl_count_field(pools, row, connections[i]) > 0)
 				return false;
 	}
 	return ctl_is_one_line(database);
@@ -93,15 +92,9 @@ static bool
 lookup_waits(const PGresult *pools, const char *database, const char *user)
 {
 	for (int row = 0; row < PQntuples(pools); row++)
-		if (strcmp(ctl_field(pools, row, "database"), database) == 0 && count(pools, row, "cl_waiting") > 0)
+		if (strcmp(ctl_field(pools, row, "database"), database) == 0 && ctl_count_field(pools, row, "cl_waiting") > 0)
 			return has_only_lookups(pools, database, user);
 	return false;
-}
-
-static int
-count(const PGresult *pools, int row, const char *column)
-{
-	return ctl_number_of(ctl_field(pools, row, column));
 }
 
 /* KILL also pauses the database. */

@@ -236,3 +236,9 @@ ctl_field(const PGresult *result, int row, const char *name)
 
 	return column >= 0 ? PQgetvalue(result, row, column) : "";
 }
+
+int
+ctl_count_field(const PGresult *result, int row, const char *name)
+{
+	return ctl_number_of(ctl_field(result, row, name));
+}

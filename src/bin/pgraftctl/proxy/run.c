@@ -54,6 +54,7 @@ ctl_run_proxy(const CtlOptions *options, CtlProxy *proxy)
 
 		if (ctl_members_have_changed())
 			ctl_remember_members(proxy, options->from);
+		ctl_serve_proxy_http();
 		ctl_await_news(ms);
 		if (proxy->has_old_member && !had_old_member)
 			adapt_to_old_member(proxy);
@@ -80,7 +81,7 @@ start(CtlProxy *proxy)
 		return false;
 	proxy->directory = own_directory;
 	if (!ctl_check_proxy_texts(proxy) || !ctl_check_proxy_files_and_ports(proxy) ||
-		!write_login_files(proxy) ||
+		(proxy->http_port != 0 && !ctl_start_proxy_http(proxy)) || !write_login_files(proxy) ||
 		!ctl_begin_steering(proxy))
 		return false;
 	warn_of_old_pgbouncer(proxy);

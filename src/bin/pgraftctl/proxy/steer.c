@@ -20,6 +20,7 @@
 #define UNLIMITED_SECONDS 99999999
 
 static bool check_pools(CtlPooler *pooler, int64 now);
+static CtlPoolerLoad measure_load(const PGresult *pools, int pool_size);
 static void choose_servers(int *wanted, int64 now);
 static bool start(CtlPooler *pooler, int server);
 static bool follow_route(CtlPooler *pooler, int wanted);
@@ -93,21 +94,39 @@ ctl_steer(void)
 static bool
 check_pools(CtlPooler *pooler, int64 now)
 {
-	static const char *const states[] = {"sv_active", "sv_idle", "sv_used", "sv_tested", "sv_login"};
 	PGresult   *pools = ctl_ask_pooler(pooler, "SHOW POOLS");
 
-	pooler->largest_pool[0] = pooler->largest_pool[1];
-	pooler->largest_pool[1] = 0;
-	for (int row = 0; row < PQntuples(pools); row++)
-	{
-		int			size = 0;
-
-		for (size_t i = 0; i < lengthof(states); i++)
-			size += ctl_number_of(ctl_field(pools, row, states[i]));
-		pooler->largest_pool[1] = Max(pooler->largest_pool[1], size);
-	}
+	pooler->earlier_largest_pool = pooler->load.largest_pool;
+	pooler->load = measure_load(pools, pooler->config.tunables[CTL_POOL_SIZE]);
 	ctl_lock_out_old_clients(proxy, pooler, now);
 	return ctl_reject_stranded_clients(proxy, pooler, pools);
+}
+
+/* Adds up the rows of SHOW POOLS, except that of the console. */
+static CtlPoolerLoad
+measure_load(const PGresult *pools, int pool_size)
+{
+	CtlPoolerLoad load = {0};
+
+	for (int row = 0; row < PQntuples(pools); row++)
+	{
+		int			waiting = ctl_count_field(pools, row, "cl_waiting");
+		int			active = ctl_count_field(pools, row, "sv_active");
+		int			idle = ctl_count_field(pools, row, "sv_idle") + ctl_count_field(pools, row, "sv_used") +
+			ctl_count_field(pools, row, "sv_tested");
+
+		if (strcmp(ctl_field(pools, row, "database"), "pgbouncer") == 0)
+			continue;
+		load.clients += ctl_count_field(pools, row, "cl_active") + waiting;
+		load.waiting_clients += waiting;
+		load.longest_wait = Max(load.longest_wait, ctl_count_field(pools, row, "maxwait") +
+								ctl_count_field(pools, row, "maxwait_us") / 1e6);
+		load.active_connections += active;
+		load.idle_connections += idle;
+		load.largest_pool = Max(load.largest_pool, active + idle + ctl_count_field(pools, row, "sv_login"));
+		load.usage = Max(load.usage, (double) active / Max(pool_size, Max(active, 1)));
+	}
+	return load;
 }
 
 /*
@@ -167,7 +186,7 @@ follow_route(CtlPooler *pooler, int wanted)
 				ctl_pause_pooler(pooler);
 				break;
 			case CTL_ROUTE_RELOAD:
-				memset(pooler->largest_pool, 0, sizeof(pooler->largest_pool));
+				pooler->earlier_largest_pool = pooler->load.largest_pool = 0;
 				configure(pooler);
 				if (!ctl_write_pooler_config(proxy, pooler))
 					ctl_kill_pooler(pooler);
@@ -217,7 +236,7 @@ choose_tunables(const CtlPooler *pooler, int *tunables)
 	if (route->server != CTL_NO_SERVER)
 		tunables[CTL_POOL_SIZE] = Min(tunables[CTL_POOL_SIZE],
 									  ctl_fit_pool_size(&ctl_servers[route->server],
-														pooler->largest_pool[0], pooler->largest_pool[1]));
+														pooler->earlier_largest_pool, pooler->load.largest_pool));
 	tunables[CTL_POOL_SIZE] = route->stops_growth ? 1 : Max(tunables[CTL_POOL_SIZE] / sharers, 1);
 	tunables[CTL_MIN_POOL_SIZE] = route->stops_growth ? 0 :
 		Max(tunables[CTL_MIN_POOL_SIZE], (int) route->refills);
@@ -285,7 +304,7 @@ static int
 server_in_row(const PGresult *result, int row)
 {
 	const char *address = ctl_field(result, row, "addr");
-	int			port = ctl_number_of(ctl_field(result, row, "port"));
+	int			port = ctl_count_field(result, row, "port");
 
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
 		if (ctl_servers[i].is_member && ctl_watches[i].port == port &&
@@ -310,6 +329,16 @@ release_servers(void)
 	}
 }
 
+bool
+ctl_port_leads_to(CtlPort port, int server)
+{
+	for (const CtlPooler *pooler = ctl_poolers; pooler < ctl_poolers + ctl_n_poolers; pooler++)
+		if (pooler->config.port == port && pooler->is_running && !pooler->route.is_paused &&
+			pooler->route.server == server)
+			return true;
+	return false;
+}
+
 /* Logs and counts a change of the servers that a port leads to. */
 static void
 log_route(CtlPort port)
@@ -319,16 +348,8 @@ log_route(CtlPort port)
 
 	initPQExpBuffer(&text);
 	for (int server = 0; server < CTL_PROXY_SLOTS; server++)
-	{
-		bool		is_used = false;
-
-		for (const CtlPooler *pooler = ctl_poolers; pooler < ctl_poolers + ctl_n_poolers; pooler++)
-			is_used = is_used || (pooler->config.port == port && pooler->is_running &&
-								  !pooler->route.is_paused &&
-								  pooler->route.server == server);
-		if (is_used)
+		if (ctl_port_leads_to(port, server))
 			appendPQExpBuffer(&text, "%s%s:%d", text.len > 0 ? ", " : "", ctl_watches[server].host, ctl_watches[server].port);
-	}
 	if (proxy->ports[port] != 0 && (logged[port] == NULL || strcmp(logged[port], text.data) != 0))
 	{
 		pg_log_info("%s: %s", ctl_port_names[port], text.len > 0 ? text.data : "none, so clients wait");

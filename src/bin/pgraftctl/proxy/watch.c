@@ -157,13 +157,14 @@ find_or_add(const char *host, int port)
 }
 
 bool
-ctl_is_admitted(void)
+ctl_is_logged_in(void)
 {
-	bool		is_refused = false;
+	int64		now = ctl_now_ms();
 
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
-		is_refused = is_refused || ctl_watches[i].refuses_login;
-	return has_logged_in && (!is_refused || find_contact(NULL) != CTL_HAS_NO_CONTACT);
+		if (ctl_servers[i].is_member && was_heard_lately(&ctl_watches[i], now))
+			return true;
+	return false;
 }
 
 bool
@@ -181,11 +182,8 @@ ctl_await_news(int ms)
 {
 	struct pollfd sockets[CTL_PROXY_SLOTS];
 	int64		now = ctl_now_ms();
-	bool		needs_seeds = true;
+	bool		needs_seeds = !ctl_is_logged_in();
 
-	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
-		if (ctl_servers[i].is_member && was_heard_lately(&ctl_watches[i], now))
-			needs_seeds = false;
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
 	{
 		CtlWatch   *watch = &ctl_watches[i];
@@ -261,7 +259,6 @@ continue_login(CtlWatch *watch, int64 now)
 	const char *is_superuser = PQparameterStatus(watch->connection, "is_superuser");
 
 	watch->events = status == PGRES_POLLING_WRITING ? POLLOUT : POLLIN;
-	watch->refuses_login = status == PGRES_POLLING_FAILED && PQconnectionUsedPassword(watch->connection);
 	if (status == PGRES_POLLING_FAILED)
 		lose(watch, PQerrorMessage(watch->connection), now);
 	if (status != PGRES_POLLING_OK)

@@ -1,0 +1,154 @@
+/*-------------------------------------------------------------------------
+ *
+ * http.c
+ *	  Serves a proxy's health checks and metrics.
+ *
+ * libmicrohttpd runs in the main loop, and never blocks.  So a proxy that no longer steers does not answer.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/proxy/http.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "internal.h"
+
+#ifdef HAVE_MICROHTTPD
+
+#include <microhttpd.h>
+#include <netdb.h>
+
+#define MAX_DAEMONS 16
+#define MAX_CONNECTIONS 64
+#define IDLE_SECONDS 5
+
+/* A request takes several passes: accept, read and write. */
+#define PASSES 3
+
+static bool listen_on(const CtlProxy *proxy, const char *host);
+static enum MHD_Result answer(void *proxy, struct MHD_Connection *connection, const char *path,
+							  const char *method, const char *version, const char *body, size_t *body_size,
+							  void **request);
+static enum MHD_Result respond(struct MHD_Connection *connection, unsigned int status, const char *text);
+
+static struct MHD_Daemon *daemons[MAX_DAEMONS];
+static int	n_daemons = 0;
+
+bool
+ctl_start_proxy_http(const CtlProxy *proxy)
+{
+	for (int i = 0; i < ctl_count_items(proxy->listen); i++)
+	{
+		const char *item = ctl_item_of(proxy->listen, i);
+
+		if (listen_on(proxy, item + strspn(item, " ")))
+			continue;
+		pg_log_error("could not listen on %s, port %d: %m", item, proxy->http_port);
+		pg_log_error_hint("Choose another port with --http-port.");
+		return false;
+	}
+	return true;
+}
+
+/* One address of a host is enough, because a machine may lack IPv6.  Returns false and sets errno. */
+static bool
+listen_on(const CtlProxy *proxy, const char *host)
+{
+	struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
+	struct addrinfo *addresses;
+	int			before = n_daemons;
+	int			error = EADDRNOTAVAIL;
+
+	if (getaddrinfo(strcmp(host, "*") != 0 ? host : NULL, psprintf("%d", proxy->http_port), &hints, &addresses) != 0)
+		addresses = NULL;
+	for (const struct addrinfo *address = addresses; address != NULL && n_daemons < MAX_DAEMONS; address = address->ai_next)
+	{
+		daemons[n_daemons] = MHD_start_daemon(MHD_USE_AUTO | (address->ai_family == AF_INET6 ? MHD_USE_IPv6 : 0),
+											  proxy->http_port, NULL, NULL, answer, unconstify(CtlProxy *, proxy),
+											  MHD_OPTION_SOCK_ADDR, address->ai_addr,
+											  MHD_OPTION_CONNECTION_LIMIT, (unsigned int) MAX_CONNECTIONS,
+											  MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned int) MAX_CONNECTIONS / 4,
+											  MHD_OPTION_CONNECTION_TIMEOUT, (unsigned int) IDLE_SECONDS,
+											  MHD_OPTION_END);
+		if (daemons[n_daemons] != NULL)
+			n_daemons++;
+		else if (error != EADDRINUSE)
+			error = errno;
+	}
+	if (addresses != NULL)
+		freeaddrinfo(addresses);
+	errno = error;
+	return n_daemons > before && error != EADDRINUSE;
+}
+
+void
+ctl_serve_proxy_http(void)
+{
+	for (int i = 0; i < n_daemons * PASSES; i++)
+		(void) MHD_run(daemons[i / PASSES]);
+}
+
+static enum MHD_Result
+answer(void *proxy, struct MHD_Connection *connection, const char *path, const char *method,
+	   const char *version, const char *body, size_t *body_size, void **request)
+{
+	const char *obstacle = ctl_why_not_ready();
+	enum MHD_Result result;
+	char	   *metrics;
+
+	(void) version;
+	(void) body;
+	(void) body_size;
+	(void) request;
+	if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0 &&
+		strcmp(method, MHD_HTTP_METHOD_OPTIONS) != 0)
+		return respond(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "use GET\n");
+	if (strcmp(path, "/liveness") == 0)
+		return respond(connection, MHD_HTTP_OK, "running\n");
+	if (strcmp(path, "/readiness") == 0)
+		return obstacle == NULL ? respond(connection, MHD_HTTP_OK, "ready\n") :
+			respond(connection, MHD_HTTP_SERVICE_UNAVAILABLE, obstacle);
+	if (strcmp(path, "/metrics") != 0)
+		return respond(connection, MHD_HTTP_NOT_FOUND, "a proxy has /readiness, /liveness and /metrics\n");
+	metrics = ctl_proxy_metrics(proxy);
+	result = respond(connection, MHD_HTTP_OK, metrics);
+	pg_free(metrics);
+	return result;
+}
+
+static enum MHD_Result
+respond(struct MHD_Connection *connection, unsigned int status, const char *text)
+{
+	struct MHD_Response *response = MHD_create_response_from_buffer(strlen(text), unconstify(char *, text),
+																	MHD_RESPMEM_MUST_COPY);
+	enum MHD_Result result;
+
+	if (response == NULL)
+		return MHD_NO;
+	(void) MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8");
+	(void) MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD, OPTIONS");
+	result = MHD_queue_response(connection, status, response);
+	MHD_destroy_response(response);
+	return result;
+}
+
+#else
+
+bool
+ctl_start_proxy_http(const CtlProxy *proxy)
+{
+	(void) proxy;
+	pg_log_error("option --http-port is not supported by this build");
+	pg_log_error_hint("Install libmicrohttpd 0.9.72 or later with its headers, and build pgraft again.");
+	return false;
+}
+
+void
+ctl_serve_proxy_http(void)
+{
+}
+
+#endif							/* HAVE_MICROHTTPD */
