@@ -137,4 +137,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum 207b531d308e8da3
+# checksum 871de1e01adace3e

@@ -99,6 +99,7 @@ spec:
             - --certificates=/run/secrets/pgraft
             - --tls-name=front
             - --password-file=/run/secrets/pgraft/password
+            - --http-port=8009
           env:
             - name: POD_NAME
               valueFrom:
@@ -106,9 +107,12 @@ spec:
           ports:
             - {name: primary, containerPort: 6432}
             - {name: readers, containerPort: 6433}
+            - {name: http, containerPort: 8009}
           # a proxy stays ready while there is no primary, so that its clients wait
           readinessProbe:
-            tcpSocket: {port: 6432}
+            httpGet: {path: /readiness, port: 8009}
+            # the proxy does not answer while it waits for the name server
+            timeoutSeconds: 5
             periodSeconds: 2
           # the Services send new clients for a moment after the pod was deleted
           lifecycle:
@@ -135,4 +139,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum d51d4b7b57441d7f
+# checksum 03d5fe246e9a1804

@@ -155,6 +155,7 @@ sub all_values
 		image => 'registry.example.com/pgraft:1', imagePullPolicy => 'Always', imagePullSecrets => [ { name => 'login' } ], fullnameOverride => 'a' x 52,
 		members => { %pods, count => 1, existingSecret => 'mine', probeScheme => 'HTTPS', storage => { size => '1Ti', className => 'fast' } },
 		proxy => { %pods, count => 1, existingSecret => 'theirs', options => ['--pool-mode=session'],
+			sessionPort => 6434, httpPort => 9000, logLogins => \1, pgbouncerSettings => { max_packet_size => 100_000_000 },
 			service => { type => 'LoadBalancer', annotations => { internal => 'true' } } });
 
 	create_namespace('values', 'restricted');
@@ -171,6 +172,13 @@ sub all_values
 			[ @values{qw(image imagePullPolicy)}, $pods{resources}{limits}, $values{imagePullSecrets}, @pods{qw(nodeSelector priorityClassName)},
 				$pods{tolerations}[0], $pods{podAnnotations} ], "the container $container->{name} has them");
 	}
+	my $proxy = get(qw(values deployments))->{items}[0]{spec}{template}{spec}{containers}[0];
+
+	is_deeply([ @{ $proxy->{command} }[ -5 .. -1 ], $proxy->{readinessProbe}{httpGet}{port} ],
+		[ qw(--session-port=6434 --http-port=9000 --log-logins --pgbouncer-setting=max_packet_size=100000000 --pool-mode=session), 9000 ],
+		'the proxy has its options, and its probe asks the HTTP port');
+	is_deeply([ map { $_->{port} } @{ get('values', 'service', 'a' x 52 . '-primary')->{spec}{ports} } ], [ 5432, 6434 ],
+		'the Service for the primary has the session port');
 	is(get(qw(values pvc))->{items}[0]{spec}{storageClassName}, 'fast', 'so has the claim');
 	is_deeply(get(qw(values secrets -l app.kubernetes.io/name=pgraft))->{items}, [], 'with existing Secrets, none is generated');
 

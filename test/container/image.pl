@@ -82,6 +82,8 @@ sub first_start
 	$kubelet->create($_) for @members, @proxies;
 	wait_until("$_ waits", sub { $runc->said($_) =~ /waiting for a primary to copy/ }) for @members;
 	ok($kubelet->passes($members[0], 'liveness') && !$kubelet->passes($members[0], 'readiness'), 'an empty member is alive, and not ready');
+	wait_until('the proxy listens', sub { $runc->said($proxies[0]) =~ /listening on \*: port/ });
+	ok(!$kubelet->passes($proxies[0], 'readiness'), 'a proxy without a cluster is not ready');
 	like(in($members[0], qw(pgraft init)), qr/is the primary.*proxies can log in/s, 'one command creates the cluster and admits the proxies');
 	settle();
 	ok($kubelet->passes($_, 'liveness'), "$_ has joined, and is alive") for @members;
@@ -129,7 +131,7 @@ sub proxies
 		"@proxies", 'each proxy shows under the name of its pod');
 	for my $proxy (@proxies)
 	{
-		ok($kubelet->passes($proxy, 'readiness'), "$proxy is ready");
+		eventually(sub { $kubelet->passes($proxy, 'readiness') }, 1, "$proxy is ready");
 		is(through($proxy, 'primary', 'INSERT INTO orders VALUES (0)'), 'INSERT 0 1', 'it leads the Service for the primary there, with verify-full');
 		eventually(sub { through($proxy, 'readers', 'SELECT pg_is_in_recovery()') }, 't', 'and the Service for readers to a standby');
 	}

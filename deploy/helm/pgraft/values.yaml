@@ -38,6 +38,14 @@ proxy:
   existingSecret: ""
   # More host names for the generated certificate, such as that of a load balancer.
   hostNames: []
+  # A further port of the Service for the primary, in session mode, such as 6434.  0 means none.
+  sessionPort: 0
+  # The port of the pods for /readiness and /metrics.  An image of release 1.2 needs 0, which means none.
+  httpPort: 8009
+  # Log each login with the client's address.
+  logLogins: false
+  # More settings of PgBouncer, such as max_client_conn: 2000.
+  pgbouncerSettings: {}
   # More options of "pgraftctl proxy", such as --pool-mode=session.
   options: []
   service:

@@ -14,6 +14,10 @@ spec:
   selector: {app: {{ quote $app }}}
   ports:
     - {name: postgresql, port: 5432, targetPort: {{ $port }}}
+    {{- /* it keeps its number, because the server's hint for pg_dump names that */}}
+    {{- if and (eq $ending "-primary") $.Values.proxy.sessionPort }}
+    - {name: session, port: {{ $.Values.proxy.sessionPort }}, targetPort: {{ $.Values.proxy.sessionPort }}}
+    {{- end }}
 ---
 {{- end }}
 apiVersion: policy/v1
@@ -56,6 +60,19 @@ spec:
             - --certificates=/run/secrets/pgraft
             - --tls-name=front
             - --password-file=/run/secrets/pgraft/password
+            {{- with .Values.proxy.sessionPort }}
+            - --session-port={{ . }}
+            {{- end }}
+            {{- with .Values.proxy.httpPort }}
+            - --http-port={{ . }}
+            {{- end }}
+            {{- if .Values.proxy.logLogins }}
+            - --log-logins
+            {{- end }}
+            {{- /* toJson keeps a large number from getting an exponent */}}
+            {{- range $name, $value := .Values.proxy.pgbouncerSettings }}
+            - {{ printf "--pgbouncer-setting=%s=%s" $name (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
+            {{- end }}
             {{- range .Values.proxy.options }}
             - {{ quote . }}
             {{- end }}
@@ -66,9 +83,21 @@ spec:
           ports:
             - {name: primary, containerPort: 6432}
             - {name: readers, containerPort: 6433}
+            {{- with .Values.proxy.sessionPort }}
+            - {name: session, containerPort: {{ . }}}
+            {{- end }}
+            {{- with .Values.proxy.httpPort }}
+            - {name: http, containerPort: {{ . }}}
+            {{- end }}
           # a proxy stays ready while there is no primary, so that its clients wait
           readinessProbe:
+            {{- with .Values.proxy.httpPort }}
+            httpGet: {path: /readiness, port: {{ . }}}
+            # the proxy does not answer while it waits for the name server
+            timeoutSeconds: 5
+            {{- else }}
             tcpSocket: {port: 6432}
+            {{- end }}
             periodSeconds: 2
           # the Services send new clients for a moment after the pod was deleted
           lifecycle:
