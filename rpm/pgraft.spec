@@ -19,7 +19,7 @@ BuildRequires:	postgresql%{pgmajorversion}-devel
 Requires:	postgresql%{pgmajorversion}-server
 Requires(post):	/usr/sbin/update-alternatives
 Requires(postun):	/usr/sbin/update-alternatives
-Suggests:	haproxy pgbouncer
+Suggests:	pgbouncer
 
 %description
 pgraft promotes a standby when the primary fails. The servers elect the

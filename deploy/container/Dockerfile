@@ -6,6 +6,7 @@ ARG DEBIAN=13
 FROM debian:$DEBIAN-slim AS postgresql
 # The user has the same number in each image, because files on volumes have it, too.  Debian's
 # packages would create a database, and a private key that all users of the image would share.
+# HAProxy is only for the files of "pgraftctl proxy --print".
 RUN groupadd -r -g 999 postgres && useradd -r -u 999 -g 999 -d /var/lib/postgresql postgres && \
 	mkdir -p /etc/postgresql-common/createcluster.d && \
 	echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.d/pgraft.conf && \

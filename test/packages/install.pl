@@ -35,7 +35,7 @@ my $clone = "git clone -q file:///shared/pgraft.git\ncd pgraft\n";
 my ($make_deb, $install_deb) = commands('Debian and Ubuntu');
 my ($prerequisites, $make_install) = commands('From source');
 my $git = 'sudo apt-get install --no-install-recommends git';
-my $proxy = 'sudo apt-get install --no-install-recommends pgbouncer haproxy';
+my $proxy = 'sudo apt-get install --no-install-recommends pgbouncer';
 my $packager = "${unpack}scripts/install-deps deb\nrm -r ../$name";    # as make deb would, but only once
 my $checkers = 'sudo apt-get install --no-install-recommends lintian autopkgtest rpm pgxnclient';
 
