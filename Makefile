@@ -251,7 +251,13 @@ screenshots:
 .PHONY: test-older
 test-older: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/older-release "$(BUILD)/older"
-	@PGRAFT_OLDER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/releases/147* t/releases/219*" tap
+	@PGRAFT_OLDER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/releases/147* t/releases/219* t/releases/762*" tap
+
+.PHONY: test-pgbouncer
+test-pgbouncer: deps
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http pgbouncer-source
+	@scripts/get-pgbouncer "$(BUILD)/pgbouncer"
+	@PGRAFT_PGBOUNCER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/clients/*_proxy_*)" tap
 
 test-matrix: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-matrix $(DO)

@@ -2,7 +2,7 @@
 
 # Who gets in through "pgraftctl proxy": the roles of the database, with TLS on both sides, and
 # nobody whom the server would refuse.  The proxy starts while the cluster is down, and supervises
-# its programs.  The configuration of --print works alone.
+# PgBouncer.  The configuration of --print works alone.
 # Runs alone: the proxy has timeouts of its own.
 # Takes 14 s.
 
@@ -61,12 +61,8 @@ sub through
 sub psql
 {
 	my ($connection, $sql) = @_;
-	my $out = '';
 
-	IPC::Run::run([ 'psql', '-XAtw', '-d', $connection, '-c', $sql // 'SELECT current_user' ], '<', \'', '>&', \$out,
-		IPC::Run::timeout(60));
-	chomp $out;
-	return $out;
+	return PgraftProxy::output('psql', '-XAtw', '-d', $connection, '-c', $sql // 'SELECT current_user');
 }
 
 sub make_cluster
@@ -108,8 +104,13 @@ sub refusals
 	refused([ 'proxy', '--from', $from, '--certificates', $tls, '--name', 'frnt' ], 1, qr/frnt.crt.*--name selects/s, 'a wrong name');
 	refused([ 'proxy', '--from', $from, '--write-port', free_port(), '--read-port', $port{1} ],
 		1, qr/could not listen on 127.0.0.1, port ${\ $port{1}}/, 'a port that is in use');
-	local $ENV{PATH} = $ENV{PATH} =~ s/:.*//r;
-	refused([ 'proxy', '--from', $from ], 1, qr/apt-get install pgbouncer haproxy/, 'missing programs');
+	refused([ 'proxy', '--from', $from, '--write-port', free_port(), '--read-port', free_port(), '--http-port', $port{1} ],
+		1, qr/could not listen on 127.0.0.1, port ${\ $port{1}}: Address already in use/, 'an HTTP port that is in use');
+	refused([ 'proxy', '--from', $from, '--session-port', 6432 ], 2, qr/--write-port and --session-port must differ/, 'one port twice');
+	refused([ 'proxy', '--from', $from, '--pgbouncer-setting', 'auth_type=trust' ], 2, qr/sets "auth_type" of PgBouncer itself/, 'a reserved setting');
+	refused([ 'proxy', '--from', $from, '--pgbouncer-setting', "verbose=0\nauth_type=trust" ], 2, qr/on one line/, 'a setting with two lines');
+	local $ENV{PATH} = (grep { -x "$_/pgraftctl" } split /:/, $ENV{PATH})[0];
+	refused([ 'proxy', '--from', $from ], 1, qr/apt-get install pgbouncer/, 'a missing PgBouncer');
 	return;
 }
 
@@ -119,13 +120,19 @@ sub cluster_is_down
 
 	$cluster->stop(1);
 	$proxy = PgraftProxy->new(
-		from => '127.0.0.1:' . free_port() . ", 127.0.0.1:$port{1}", log => "$directory/proxy.log", password => PASSWORD, options => [ @options, '--directory', $own ]);
+		from => '127.0.0.1:' . free_port() . ", 127.0.0.1:$port{1}", log => "$directory/proxy.log", password => PASSWORD,
+		more_ports => ['http'], options => [ @options, '--directory', $own ]);
 	my $client = IPC::Run::start([ 'psql', '-XAtw', '-d', $proxy->connection('write', $shop), '-c', 'SELECT current_user' ],
 		'<', \'', '>&', \$out, IPC::Run::timeout(60));
 	eventually(sub { $proxy->console('SHOW CLIENTS') }, qr/\|postgres\|(none\|)?waiting\|/, 'a client waits while the cluster is down');
+	eventually(sub { $proxy->metric('waiting_clients', 'port="primary"') }, 1, 'the metrics count it');
+	eventually(sub { $proxy->metric('longest_wait_seconds', 'port="primary"') > 0 }, 1, 'and show its wait');
+	is($proxy->get('/readiness')->{status}, 503, 'the proxy is not ready');
+	is($proxy->get('/liveness')->{status}, 200, 'but it is alive');
 	$cluster->start(1);
 	$client->finish;
-	is($out, "shop\n", 'and is served when it is up');
+	is($out, "shop\n", 'the client is served when the cluster is up');
+	eventually(sub { $proxy->get('/readiness')->{status} }, 200, 'and the proxy is ready');
 	is(psql($proxy->connection('read', $shop)), 'shop', 'without a standby, readers use the primary');
 	refused([ 'proxy', '--from', "$from password=x", '--directory', $own ], 1, qr/another proxy uses/, 'the same directory');
 	return;
@@ -289,14 +296,12 @@ sub renewal
 
 sub supervision
 {
-	for my $name (qw(haproxy pgbouncer))
-	{
-		my %old = map { $_ => 1 } $proxy->programs($name);
+	my %old = map { $_ => 1 } $proxy->programs('pgbouncer');
 
-		kill('KILL', keys %old);
-		eventually(sub { scalar grep { !$old{$_} } $proxy->programs($name) }, scalar keys %old, "$name is started again");
-		eventually(sub { through($shop) }, 'shop', 'and clients get in');
-	}
+	kill('KILL', keys %old);
+	eventually(sub { scalar grep { !$old{$_} } $proxy->programs('pgbouncer') }, 2, 'each PgBouncer is started again');
+	eventually(sub { through($shop) }, 'shop', 'and clients get in');
+	is($proxy->metric('pgbouncer_restarts_total'), 2, 'the metrics count the restarts');
 	is($proxy->stop, 0, 'SIGTERM ends the proxy with exit code 0');
 	ok(!-e "$own/userlist.txt", 'and its password is gone');
 	return;

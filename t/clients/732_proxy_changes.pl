@@ -2,7 +2,8 @@
 
 # Clients of "pgraftctl proxy" while the cluster changes.  Switchovers and a rolling restart fail no
 # transaction, and the loss of the primary only those in flight.  Readers leave a standby that lags.
-# A proxy that hangs or dies holds up a switchover for a bounded time.  A member is replaced.
+# A proxy that hangs or dies holds up a switchover for a bounded time.  A member is replaced,
+# and another one removed.  Two proxies run at once.
 # Runs alone: the proxy must pause in time.
 # Takes 35 s.
 
@@ -12,10 +13,8 @@ use warnings FATAL => 'all';
 use IO::Select;
 use IO::Socket::INET;
 use IPC::Run;
-use List::Util qw(uniq);
 use PgraftCtl;
 use PgraftEventually;
-use PgraftPoolers;
 use PgraftProxy;
 use PgraftSession;
 use PgraftSystem qw(free_port);
@@ -23,8 +22,7 @@ use PgraftWriter;
 use Test::More;
 use Time::HiRes qw(time);
 
-my @missing = PgraftPoolers::missing();
-plan(skip_all => "there is no @missing") if @missing;
+plan(skip_all => 'there is no PgBouncer') if !PgraftProxy::pgbouncer_version();
 
 set_up('changes');
 $cluster->expect_failovers(crash => 1, switchover => 'any', silent => 1);
@@ -35,12 +33,14 @@ make_cluster();
 readers();
 newcomer();
 planned_changes();
-login_during_change();
+transaction_during_change();
 session_mode();
 killed_during_pause();
 frozen_proxy();
 lost_primary('freeze_all');
+make_primary(1);
 replace(lost_primary('kill9'));
+remove_standby();
 done_testing();
 
 # A busy machine must cause no failover, and end no pause.
@@ -77,12 +77,12 @@ sub others { my ($id) = @_; return grep { $_ != $id } 1 .. 3; }
 
 sub writer
 {
-	my ($name) = @_;
+	my ($name, $through) = @_;
 
 	return PgraftWriter->new(
 		program => $cluster->built('bench/writer'), file => "$directory/$name", prefix => $name,
 		options => [ '--table', 'writes', '--pause', 5, '--connect-timeout', 120_000, '--answer-timeout', 120_000 ],
-		servers => [ [ 1, $proxy->connection('write', $login) ] ]);
+		servers => [ [ 1, ($through // $proxy)->connection('write', $login) ] ]);
 }
 
 sub wait_writes
@@ -114,6 +114,14 @@ sub switch_over
 	return $target;
 }
 
+sub make_primary
+{
+	my ($id) = @_;
+
+	$cluster->run('pgraftctl', 'switchover', '--yes', $id, '-d', $cluster->connection($id)) if $cluster->wait_stable(repair => 1) != $id;
+	return;
+}
+
 # Returns the old primary, and the running command.
 sub begin_switchover
 {
@@ -131,11 +139,18 @@ sub readers
 {
 	eventually(sub { $proxy->leads_to('readers') }, ports(2, 3), 'readers get the members that join');
 
-	# HAProxy also counts the connection of the password lookup, and a retired one.
-	my @sessions = map { PgraftSession->new($proxy->connection('read', $login)) } 1 .. 4;
+	# the kernel chooses a PgBouncer for each client
+	my %sessions;
+	eventually(sub {
+		my $session = PgraftSession->new($proxy->connection('read', $login));
 
-	$_->say('BEGIN') for @sessions;
-	is(join(' ', sort { $a <=> $b } uniq(map { value($_, 'inet_server_port()') } @sessions)), ports(2, 3), 'and are spread over them');
+		$session->say('BEGIN');
+		my $server = value($session, 'inet_server_port()');
+		$sessions{$server} ? $session->end : ($sessions{$server} = $session);
+		return join(' ', sort keys %sessions);
+	}, join(' ', sort @port{ 2, 3 }), 'and are spread over them');
+	my @sessions = values %sessions;
+
 	$cluster->query(1, "INSERT INTO writes VALUES ('fresh', 1)");
 	for my $session (@sessions)
 	{
@@ -162,9 +177,6 @@ sub newcomer
 	my $startup = pack('N', 3 << 16) . "user\0client\0database\0template1\0\0";
 	my $answer = '';
 
-	# from then on, the proxy's next command is SHOW POOLS
-	$cluster->wait_until('the proxy limits logins', sub { $proxy->console('SHOW CONFIG') =~ /^server_connect_timeout\|5\b/m });
-
 	# the refusal of TLS shows that the connection was accepted
 	syswrite($client, pack('NN', 8, 80877103));
 	sysread($client, my $refusal, 1);
@@ -187,14 +199,15 @@ sub planned_changes
 	PgraftSystem::append("$directory/read.sql", "BEGIN;\nSELECT pg_sleep(0.03);\nSELECT count(*) FROM writes WHERE name = '';\nCOMMIT;\n");
 	my $readers = IPC::Run::start([ 'pgbench', '-n', '-c', 3, '-T', 600, '-f', "$directory/read.sql", $proxy->connection('read', $login) ],
 		'<', \'', '>&', \$out);
-	my @writers = map { writer("planned$_") } 1 .. 3;
+	my $second = start_proxy('second');
+	my @writers = ((map { writer("planned$_") } 1 .. 2), writer('planned3', $second));
 
 	wait_writes(@writers);
 	my $primary = switch_over();
 	wait_writes(@writers);
 	succeeds([ 'restart', '--rolling', '--yes', '-d', $cluster->connection($primary) ], qr/Done/, 'a rolling restart');
 	wait_writes(@writers);
-	is_deeply([ map { failures($_) } @writers ], [ 0, 0, 0 ], 'no write fails in a switchover and a rolling restart');
+	is_deeply([ map { failures($_) } @writers ], [ 0, 0, 0 ], 'no write through two proxies fails in a switchover and a rolling restart');
 	$readers->pump_nb;
 	ok($readers->pumpable, 'the readers still run');
 	unlike($out, qr/error|abort/i, 'and no read fails');
@@ -202,35 +215,22 @@ sub planned_changes
 	return;
 }
 
-# A reload has emptied a pool.  It begins a login while the proxy waits for HAProxy, and another pool has
-# a connection to retire.  After an interrupted login, PgBouncer would refuse each new transaction.
-sub login_during_change
+# test_ctl_routing has the logins that are under way during a change.
+sub transaction_during_change
 {
 	my $old = $cluster->wait_stable(repair => 1);
-	my ($early, $late) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 2;
-	my ($haproxy) = $proxy->programs('haproxy');
+	my $late = PgraftSession->new($proxy->connection('write', $login));
 
-	$cluster->wait_until('the readers need no change', sub { $proxy->leads_to('readers') eq ports(others($old)) });
 	$cluster->pause_at($old, 'drained');
-	$cluster->wait_until('the pools are empty', sub { $proxy->console('SHOW SERVERS') eq '' });
-	my $other = PgraftSession->new($proxy->connection('write', "$login dbname=template1"));
-
-	kill('STOP', $haproxy);
 	my (undef, $run) = begin_switchover($old);
-	$cluster->wait_until('the proxy begins the change', sub { $proxy->console('SHOW CONFIG') =~ /^default_pool_size\|1\|/m });
-	$early->say("SELECT 'done'");
-	$cluster->wait_until('a login is under way', sub { $early->pump; $proxy->console('SHOW SERVERS') =~ /\|new\|/ });
-	kill('CONT', $haproxy);
 	$cluster->wait_paused('drained', $old);
-	ok($early->heard(qr/^done$/m, 10), 'a switchover lets a login that is under way finish') or diag($early->{out});
-
 	$late->say("SELECT 'done'");
 	$cluster->wait_until('PgBouncer has the next transaction', sub { $late->pump; $late->{lost} || $proxy->console('SHOW CLIENTS') =~ /\|waiting\|/ });
 	$cluster->pause_at($old);
-	ok($run->finish, 'it goes on afterwards');
+	ok($run->finish, 'a switchover does not wait for a new transaction');
 	$late->heard(qr/^done$|LOST/m, 60);
-	is($late->{out}, "done\n", 'and the next transaction waits for the new primary');
-	$_->end for $early, $late, $other;
+	is($late->{out}, "done\n", 'which waits for the new primary');
+	$late->end;
 	return;
 }
 
@@ -255,7 +255,7 @@ sub session_mode
 sub killed_during_pause
 {
 	my $session = PgraftSession->new($proxy->connection('write', $login));
-	my @programs = map { $proxy->programs($_) } qw(haproxy pgbouncer);
+	my @programs = $proxy->programs('pgbouncer');
 
 	$session->say('BEGIN');
 	value($session, '1');
@@ -263,12 +263,11 @@ sub killed_during_pause
 	eventually(sub { $proxy->leads_to('primary') }, '', 'the proxy pauses');
 	$proxy->stop('KILL');
 	ok($run->finish, 'the switchover goes on when the proxy is killed');
-	eventually(sub { scalar grep { PgraftSystem::slurp("/proc/$_/stat") =~ /\) [^Z]/ } @programs }, 0, 'its programs are gone');
+	eventually(sub { scalar grep { PgraftSystem::slurp("/proc/$_/stat") =~ /\) [^Z]/ } @programs }, 0, 'its PgBouncers are gone');
 	$session->end;
 
-	$proxy->{from} = '127.0.0.1:' . free_port();
 	$proxy->start;
-	eventually(sub { $proxy->leads_to('primary') }, ports($cluster->wait_stable(repair => 1)), 'the next start remembers the members');
+	eventually(sub { $proxy->leads_to('primary') }, ports($cluster->wait_stable(repair => 1)), 'the next start finds the new primary');
 	return;
 }
 
@@ -330,10 +329,27 @@ sub replace
 	join_at($id, $primary);
 	eventually(sub { $proxy->leads_to('readers') }, ports(others($primary)), 'readers get a member that was replaced');
 	like($proxy->said, qr/:$old_port is no longer a member/, 'and its old address is forgotten');
-	$cluster->wait_stable(repair => 1);
-	$cluster->run('pgraftctl', 'switchover', '--yes', $id, '-d', $cluster->connection($id));
+	$proxy->stop;
+	$proxy->start;
+	eventually(sub { $proxy->leads_to('primary') }, ports($primary), 'the proxy starts, even if the server in --from is gone');
+	make_primary($id);
 	my $session = PgraftSession->new($proxy->connection('write', $login));
 	is(value($session, 'inet_server_port()'), $port{$id}, 'writers follow it when it becomes the primary');
 	$session->end;
+	return;
+}
+
+sub remove_standby
+{
+	my $primary = $cluster->wait_stable(repair => 1);
+	my ($gone, $left) = others($primary);
+	my $writer = writer('removal');
+
+	eventually(sub { $proxy->leads_to('readers') }, ports($gone, $left), 'readers use both standbys');
+	$cluster->run('pgraftctl', 'remove', '--yes', $gone, '-d', $cluster->connection($primary));
+	eventually(sub { $proxy->leads_to('readers') }, ports($left), 'they leave a member that was removed');
+	is($proxy->ask('read', $login, 'SELECT inet_server_port()'), $port{$left}, "reader $_ gets the remaining standby") for 1 .. 4;
+	wait_writes($writer);
+	is(failures($writer), 0, 'and no write fails');
 	return;
 }

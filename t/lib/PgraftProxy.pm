@@ -8,6 +8,8 @@ use strict;
 use warnings FATAL => 'all';
 
 use Carp qw(croak);
+use HTTP::Tiny;
+use IPC::Run ();
 use PgraftEventually qw(poll);
 use PgraftSystem qw(children free_port slurp spawn);
 use POSIX ();
@@ -16,14 +18,61 @@ use constant PASSWORD => 'choose-a-password';
 use constant ROLE => "ALTER ROLE pgraft_proxy LOGIN PASSWORD '" . PASSWORD . "'";
 
 # Options: from, the value of --from; log, a file; options, more words for the command; program, if
-# that is not in the PATH; password, if it is not that of ROLE.
+# that is not in the PATH; password, if it is not that of ROLE; more_ports, a list of "session" and "http".
 sub new
 {
 	my ($class, %options) = @_;
 	my $self = bless { owner => $$, ports => { write => free_port(), read => free_port() }, %options }, $class;
 
+	$self->{ports}{$_} = free_port() for @{ $self->{more_ports} || [] };
 	$self->start;
 	return $self;
+}
+
+# Returns the version of the PgBouncer that a proxy finds, as 118 for 1.18, or 0 if there is none.
+sub pgbouncer_version
+{
+	my ($program) = grep { -x } map { ("$_/pgbouncer", "$_/../sbin/pgbouncer") } split /:/, $ENV{PATH};
+	my $said = '';
+
+	IPC::Run::run([ $program, '--version' ], '>', \$said) if $program;
+	return $said =~ /PgBouncer (\d+)\.(\d+)/ ? $1 * 100 + $2 : 0;
+}
+
+# Runs a program, and returns its output and errors without the last line break.
+sub output
+{
+	my @command = @_;
+	my $out = '';
+
+	IPC::Run::run(\@command, '<', \'', '>&', \$out, IPC::Run::timeout(120));
+	chomp $out;
+	return $out;
+}
+
+# Returns what a new client of this port sees, an answer or an error.
+sub ask
+{
+	my ($self, $which, $login, $sql) = @_;
+
+	return output('psql', '-XAtwq', '-d', $self->connection($which, $login), '-c', $sql // 'SELECT current_user');
+}
+
+# Returns the response of its HTTP port.
+sub get
+{
+	my ($self, $path) = @_;
+
+	return HTTP::Tiny->new(no_proxy => '127.0.0.1')->get("http://127.0.0.1:$self->{ports}{http}$path");
+}
+
+# Returns the value of a metric, whose labels after the proxy's name are given as text.
+sub metric
+{
+	my ($self, $name, $labels) = @_;
+
+	$labels = defined $labels ? ",$labels" : '';
+	return ($self->get('/metrics')->{content} =~ /^pgraft_proxy_$name\{name="[^"]*"\Q$labels\E\} (\S+)$/m)[0] // 'none';
 }
 
 # Returns when the proxy listens.
@@ -34,7 +83,7 @@ sub start
 
 	$self->{offset} = -s $self->{log} || 0;
 	$self->{pid} = spawn($self->{log}, $self->{program} // 'pgraftctl', 'proxy', '--from', $self->{from},
-		'--write-port', $self->{ports}{write}, '--read-port', $self->{ports}{read}, @{ $self->{options} || [] });
+		(map { ("--$_-port", $self->{ports}{$_}) } sort keys %{ $self->{ports} }), @{ $self->{options} || [] });
 	poll(sub { $self->said =~ /port \d+ for the primary/ || waitpid($self->{pid}, POSIX::WNOHANG()) != 0 });
 	croak 'the proxy does not start: ' . $self->said if $self->said !~ /port \d+ for the primary/;
 	return;
@@ -52,7 +101,7 @@ sub leads_to
 	return join ' ', sort { $a <=> $b } $last =~ /:(\d+)/g;
 }
 
-# Returns a connection string for the port "write" or "read".
+# Returns a connection string for the port "write", "read" or "session".
 sub connection
 {
 	my ($self, $which, $login) = @_;

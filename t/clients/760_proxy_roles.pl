@@ -1,0 +1,270 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A client of "pgraftctl proxy" gets what the server would give it: after changes of roles, databases
+# and passwords, with startup parameters, and at a connection limit.  Tools that need a session have
+# their port, and harm nobody on the other one.
+# Runs alone: the proxy has timeouts of its own.
+# Takes 20 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftCtl;
+use PgraftEventually;
+use PgraftProxy;
+use PgraftSession;
+use PgraftSystem qw(append slurp);
+use Test::More;
+
+my $version = PgraftProxy::pgbouncer_version();
+plan(skip_all => 'there is no PgBouncer') if !$version;
+
+set_up('roles');
+my $shop = 'user=shop password=one dbname=shop';
+my $password_file = "$directory/proxy.password";
+my $proxy;
+
+make_cluster();
+metrics();
+memberships();
+settings();
+renamed_and_dropped();
+leaked_password();
+databases();
+dumps();
+session_port();
+startup_parameters();
+connection_limit();
+own_password();
+done_testing();
+
+sub through { my ($login, $sql) = @_; return $proxy->ask('write', $login, $sql); }
+sub session { my ($login, $which) = @_; return PgraftSession->new($proxy->connection($which // 'write', $login)); }
+
+# Returns whether the session still answers.
+sub works
+{
+	my ($session) = @_;
+
+	$session->say("SELECT 'still ' || 'here'");
+	$session->heard(qr/still here|LOST/, 60);
+	return scalar($session->{out} =~ /still here/);
+}
+
+sub make_cluster
+{
+	$cluster->run('pgraftctl', 'init', member_options(1), '--networks', '127.0.0.0/8');
+	$cluster->install_timers($data{1});
+	$cluster->query(1, PgraftProxy::ROLE . "; CREATE ROLE shop LOGIN CREATEDB PASSWORD 'one'; CREATE ROLE staff; CREATE ROLE team IN ROLE staff");
+	$cluster->query(1, $_) for 'CREATE DATABASE shop OWNER shop', 'CREATE DATABASE office';
+	my $rules = slurp("$data{1}/pg_hba.conf");
+	unlink("$data{1}/pg_hba.conf");
+	append("$data{1}/pg_hba.conf", "host office +staff,pgraft_proxy all scram-sha-256\nhost office all all reject\n$rules");
+	$cluster->run('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+	$cluster->expect_failovers(crash => 1);
+	$cluster->wait_primary;
+	append($password_file, PgraftProxy::PASSWORD . "\n");
+	$proxy = PgraftProxy->new(
+		from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", password => 'not this one', more_ports => [qw(session http)],
+		options => [ '--password-file', $password_file, '--directory', "$sockets/proxy", '--pool-size', 4, '--log-logins',
+			'--pgbouncer-setting', 'max_client_conn = 777' ]);
+	is(through($shop, 'CREATE TABLE orders AS SELECT 1 AS id'), '', 'a client gets in');
+	like($proxy->said, qr/shop\@127\.0\.0\.1:\d+ login attempt/, 'the log has its address');
+	like($proxy->console('SHOW CONFIG'), qr/^max_client_conn\|777\|/m, 'PgBouncer has a further setting');
+	is(scalar(() = $proxy->said =~ /older than 1\.24/g), $version < 124 ? 1 : 0, 'the proxy warns once of an old PgBouncer');
+	return;
+}
+
+sub metrics
+{
+	my ($idle, $busy) = map { session($shop) } 1 .. 2;
+
+	$busy->say('BEGIN');
+	eventually(sub { join ' ', map { $proxy->metric($_, 'port="primary"') } qw(clients pool_usage_ratio servers route_changes_total) },
+		'2 0.25 1 1', 'the metrics have the clients, the use of the pool, and the route');
+	is($proxy->metric('server_connections', 'port="primary",state="active"'), 1, 'and the active connection');
+	my $text = $proxy->get('/metrics')->{content};
+	unlike($text, qr/shop/, 'they name no role and no database');
+  SKIP:
+	{
+		skip 'there is no promtool', 1 if !grep { -x "$_/promtool" } split /:/, $ENV{PATH};
+		ok(IPC::Run::run([qw(promtool check metrics)], '<', \$text, '>&', \my $said), 'Prometheus accepts them');
+	}
+	is($proxy->get('/primary')->{status}, 404, "a member's health check does not succeed on a proxy");
+	$_->end for $idle, $busy;
+	return;
+}
+
+# The pool has a connection before each change, here and below.
+sub memberships
+{
+	my $office = "$shop dbname=office";
+
+	$cluster->query(1, 'GRANT team TO shop');
+	is(through($office), 'shop', 'an indirect member of a group gets in');
+	$cluster->query(1, 'REVOKE staff FROM team');
+	eventually(sub { $proxy->console('SHOW SERVERS') !~ /^S\|shop\|office\|/m }, 1, 'a revoked membership ends its pooled sessions');
+	like(through($office), qr/pg_hba.conf rejects/, 'and it is refused');
+	return;
+}
+
+sub settings
+{
+	for my $owner ('ROLE shop', 'ROLE shop IN DATABASE shop', 'DATABASE shop', 'ROLE ALL')
+	{
+		is(through($shop, 'SHOW work_mem'), '4MB', 'a client has the default');
+		$cluster->query(1, "ALTER $owner SET work_mem = '7MB'");
+		eventually(sub { through($shop, 'SHOW work_mem') }, '7MB', "ALTER $owner SET reaches new clients");
+		$cluster->query(1, "ALTER $owner RESET work_mem");
+		eventually(sub { through($shop, 'SHOW work_mem') }, '4MB', 'and so does RESET');
+	}
+	return;
+}
+
+sub renamed_and_dropped
+{
+	my $anna = 'user=anna password=one';
+
+	$cluster->query(1, "CREATE ROLE anna LOGIN PASSWORD 'one'");
+	is(through($anna), 'anna', 'a new role gets in');
+	$cluster->query(1, "ALTER ROLE anna RENAME TO former; CREATE ROLE anna LOGIN PASSWORD 'one'");
+	eventually(sub { through($anna) }, 'anna', 'a role does not get the sessions of the former owner of its name');
+	$cluster->query(1, "DROP ROLE anna; CREATE ROLE anna LOGIN PASSWORD 'one'");
+	eventually(sub { through($anna) }, 'anna', 'nor those of a dropped one');
+	return;
+}
+
+# The setting shows when the proxy has seen the change.
+sub leaked_password
+{
+	my ($old, $new) = map { "user=bert password=$_" } qw(one two);
+
+	$cluster->query(1, "CREATE ROLE bert LOGIN PASSWORD 'one'");
+	my %before = map { $_ => session($old, $_) } qw(write read session);
+	my $bystander = session($shop);
+
+	$cluster->query(1, "ALTER ROLE bert PASSWORD 'two'; CREATE ROLE marker LOGIN PASSWORD 'one' CONNECTION LIMIT 3");
+	wait_for_proxy();
+	like(through($old), qr/authentication failed/, 'the old password is refused');
+	ok(works($before{$_}), "a new password disconnects nobody on port $_") for sort keys %before;
+	my $after = session($new);
+
+	$cluster->query(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'bert'");
+	eventually(sub { $proxy->said }, qr/$_: disconnected 1 client/, "after pg_terminate_backend(), the proxy acts on port $_") for qw(primary readers);
+	is(through($new), 'bert', 'the new password works');
+	ok(!works($before{$_}), "the client with the old password is out on port $_") for sort keys %before;
+	ok(works($after), 'a client with the new password stays');
+	ok(works($bystander), 'and so does another role');
+	$_->end for values %before, $after, $bystander;
+	return;
+}
+
+# Waits until the proxy has read the roles twice.
+sub wait_for_proxy
+{
+	for (1 .. 2)
+	{
+		my $now = $cluster->query(1, 'SELECT now()');
+
+		$cluster->wait_until('the proxy has asked again', sub {
+			$cluster->query(1, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgraftctl proxy' AND query_start > '$now' AND query ~ 'proxy_wait'");
+		});
+	}
+	return;
+}
+
+# The lookup of a password leaves a session in each database.  A wrong password leaves no other one.
+sub databases
+{
+	is(through($shop, 'CREATE DATABASE trial'), '', 'a client creates a database');
+	for my $sql ('CREATE DATABASE copy TEMPLATE trial', 'DROP DATABASE trial')
+	{
+		eventually(sub { through("$shop dbname=trial password=wrong") }, qr/authentication failed/, 'a password is looked up there');
+		is(through($shop, $sql), '', "that does not block $sql");
+	}
+	is(through("$shop dbname=copy"), 'shop', 'a client uses the copy');
+	is(through($shop, 'DROP DATABASE copy WITH (FORCE)'), '', 'its owner drops it by force');
+	return;
+}
+
+sub dumps
+{
+	my $hint = qr/Connect to port $proxy->{ports}{session} of the proxy/;
+	my ($pooled, $own) = map { $proxy->connection($_, $shop) } qw(write session);
+	my $client = session($shop);
+
+	like(PgraftProxy::output('pg_dump', '-d', $pooled), $hint, 'pg_dump is refused in transaction mode, with the right port');
+	like(PgraftProxy::output('pg_dump', '-d', $proxy->connection('read', $shop)), $hint, "also on the readers' port");
+	is(PgraftProxy::output('pg_dump', '-d', $own, "-F$_", '-f', "$directory/dump.$_"), '', "it writes format $_ in session mode") for qw(p c);
+	like(PgraftProxy::output('pg_restore', '--clean', '-d', $pooled, "$directory/dump.c"), $hint, 'pg_restore is refused, too');
+	like(PgraftProxy::output('psql', '-Xq', '-d', $pooled, '-f', "$directory/dump.p"), $hint, 'and so is a plain dump');
+	$client->say('SELECT count(*) FROM orders');
+	ok($client->heard(qr/^1$/m, 60), 'another client still finds its table');
+	is(through($shop, 'SHOW search_path'), '"$user", public', 'and the pool has its search path');
+	is(PgraftProxy::output('pg_restore', '--clean', '-d', $own, "$directory/dump.c"), '', 'pg_restore works in session mode');
+	is(PgraftProxy::output('createdb', '--maintenance-db', $pooled, 'small'), '', 'createdb needs no session');
+	$client->end;
+	return;
+}
+
+sub session_port
+{
+	my $listener = session($shop, 'session');
+
+	$listener->say("LISTEN news; SELECT 'locked' FROM pg_advisory_lock(1)");
+	$listener->heard(qr/^locked/m, 60);
+	is($proxy->ask('session', $shop, 'SELECT pg_try_advisory_lock(1)'), 'f', 'an advisory lock excludes other clients');
+	through($shop, 'NOTIFY news');
+	eventually(sub { $listener->say('SELECT 1'); $listener->heard(qr/notification "news"/, 0.5) }, 1, 'LISTEN works');
+	$listener->end;
+	eventually(sub { $proxy->ask('session', $shop, 'SELECT pg_try_advisory_lock(1)') }, 't', 'the lock ends with its client');
+	return;
+}
+
+sub startup_parameters
+{
+	my $show = q{SELECT current_setting('statement_timeout') || ' ' || current_setting('search_path')};
+	my $answer = through("$shop options='-c statement_timeout=5000 -c search_path=app,public'", $show);
+
+	if ($version < 120)
+	{
+		like($answer, qr/unsupported startup parameter/, 'an old PgBouncer refuses startup parameters');
+		like($proxy->said, qr/Use ALTER ROLE \.\.\. SET for them/, 'and the proxy has said what to do');
+		return;
+	}
+	like($answer, qr/^5s app, ?public$/, 'a client has its startup parameters');
+	is(through($shop, $show), '0 "$user", public', 'and the next one has its own');
+	$cluster->query(1, 'CREATE SEQUENCE reached; GRANT USAGE ON SEQUENCE reached TO PUBLIC');
+	through(q{user=shop password=wrong options='-c search_path=public;SELECT/**/nextval($$reached$$)'});
+	is($cluster->query(1, 'SELECT is_called FROM reached'), 'f', "they do not reach the session that looks up a client's password");
+	return;
+}
+
+# The pool would have four connections.
+sub connection_limit
+{
+	return if $version < 124;
+	my @sessions = map { session('user=marker password=one') } 1 .. 4;
+
+	$_->say("BEGIN; SELECT 'has ' || 'begun'") for @sessions;
+	eventually(sub { $_->pump for @sessions; $proxy->metric('waiting_clients', 'port="primary"') }, 1, "a client waits at its role's connection limit");
+	unlike(slurp("$data{1}.log"), qr/too many connections/, 'and the server refuses no login');
+	$_->end for @sessions;
+	return;
+}
+
+sub own_password
+{
+	$cluster->query(1, "ALTER ROLE pgraft_proxy PASSWORD 'another'");
+	$cluster->query(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'pgraft_proxy'");
+	eventually(sub { $proxy->get('/readiness')->{status} }, 503, 'a proxy that is locked out is not ready');
+	unlink($password_file);
+	kill('HUP', $proxy->{pid});
+	eventually(sub { $proxy->said }, qr/keeps its present password/, 'it survives SIGHUP without its file');
+	append($password_file, "another\r\n");
+	kill('HUP', $proxy->{pid});
+	eventually(sub { $proxy->get('/readiness')->{status} }, 200, 'SIGHUP reads its new password');
+	eventually(sub { through($shop) }, 'shop', 'and PgBouncer has it, too');
+	return;
+}
