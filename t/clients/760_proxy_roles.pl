@@ -57,7 +57,7 @@ sub make_cluster
 	$cluster->run('pgraftctl', 'init', member_options(1), '--networks', '127.0.0.0/8');
 	$cluster->install_timers($data{1});
 	$cluster->query(1, PgraftProxy::ROLE . "; CREATE ROLE shop LOGIN CREATEDB PASSWORD 'one'; CREATE ROLE staff; CREATE ROLE team IN ROLE staff");
-	$cluster->query(1, $_) for 'CREATE DATABASE shop OWNER shop', 'CREATE DATABASE office';
+	$cluster->query(1, $_) for 'CREATE DATABASE shop OWNER shop TEMPLATE template0', 'CREATE DATABASE office';
 	my $rules = slurp("$data{1}/pg_hba.conf");
 	unlink("$data{1}/pg_hba.conf");
 	append("$data{1}/pg_hba.conf", "host office +staff,pgraft_proxy all scram-sha-256\nhost office all all reject\n$rules");
@@ -135,16 +135,16 @@ sub renamed_and_dropped
 	return;
 }
 
-# The setting shows when the proxy has seen the change.
 sub leaked_password
 {
 	my ($old, $new) = map { "user=bert password=$_" } qw(one two);
 
 	$cluster->query(1, "CREATE ROLE bert LOGIN PASSWORD 'one'");
+	wait_for_proxy();
 	my %before = map { $_ => session($old, $_) } qw(write read session);
 	my $bystander = session($shop);
 
-	$cluster->query(1, "ALTER ROLE bert PASSWORD 'two'; CREATE ROLE marker LOGIN PASSWORD 'one' CONNECTION LIMIT 3");
+	$cluster->query(1, "ALTER ROLE bert PASSWORD 'two'");
 	wait_for_proxy();
 	like(through($old), qr/authentication failed/, 'the old password is refused');
 	ok(works($before{$_}), "a new password disconnects nobody on port $_") for sort keys %before;
@@ -203,6 +203,7 @@ sub dumps
 	ok($client->heard(qr/^1$/m, 60), 'another client still finds its table');
 	is(through($shop, 'SHOW search_path'), '"$user", public', 'and the pool has its search path');
 	is(PgraftProxy::output('pg_restore', '--clean', '-d', $own, "$directory/dump.c"), '', 'pg_restore works in session mode');
+	delete local $ENV{PGAPPNAME};
 	is(PgraftProxy::output('createdb', '--maintenance-db', $pooled, 'small'), '', 'createdb needs no session');
 	$client->end;
 	return;
@@ -245,7 +246,9 @@ sub startup_parameters
 sub connection_limit
 {
 	return if $version < 124;
-	my @sessions = map { session('user=marker password=one') } 1 .. 4;
+	$cluster->query(1, "CREATE ROLE carl LOGIN PASSWORD 'one' CONNECTION LIMIT 3");
+	eventually(sub { $proxy->console('SHOW USERS') }, qr/^carl\|.*\|3\|/m, 'PgBouncer learns of a connection limit');
+	my @sessions = map { session('user=carl password=one') } 1 .. 4;
 
 	$_->say("BEGIN; SELECT 'has ' || 'begun'") for @sessions;
 	eventually(sub { $_->pump for @sessions; $proxy->metric('waiting_clients', 'port="primary"') }, 1, "a client waits at its role's connection limit");

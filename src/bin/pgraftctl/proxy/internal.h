@@ -130,8 +130,9 @@ typedef struct CtlPooler
 	PGconn	   *pause_console;	/* PAUSE answers only when all transactions
 								 * have ended */
 
-	/* private to steer.c: at the check before the last */
-	int			earlier_largest_pool;
+	/* private to steer.c */
+	int			earlier_largest_pool;	/* at the check before the last */
+	int64		blocked_since;	/* clients wait and it is paused; 0 = not so */
 
 	/* private to lookups.c */
 	PGresult   *pools;			/* at the last check, or NULL */

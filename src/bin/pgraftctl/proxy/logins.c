@@ -114,8 +114,9 @@ follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLog
 		return;
 	if (before == NULL && !object->is_role)
 		ctl_forget_unused_database(pooler, pools, object->name);
-	if (before != NULL)
-		pooler->route.needs_reconnect = true;
+
+	/* even a new object may have changed since its first login */
+	pooler->route.needs_reconnect = true;
 }
 
 static bool

@@ -98,6 +98,15 @@ check_pools(CtlPooler *pooler, int64 now)
 
 	pooler->earlier_largest_pool = pooler->load.largest_pool;
 	pooler->load = measure_load(pools, pooler->config.tunables[CTL_POOL_SIZE]);
+
+	/* PgBouncer does not measure the wait of a client that is logging in */
+	if (!pooler->route.is_paused || pooler->load.waiting_clients == 0)
+		pooler->blocked_since = 0;
+	else if (pooler->blocked_since == 0)
+		pooler->blocked_since = now;
+	else
+		pooler->load.longest_wait = Max(pooler->load.longest_wait,
+										Min((now - pooler->blocked_since) / 1000.0, proxy->wait_seconds));
 	ctl_lock_out_old_clients(proxy, pooler, now);
 	return ctl_reject_stranded_clients(proxy, pooler, pools);
 }
