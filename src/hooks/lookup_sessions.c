@@ -92,7 +92,8 @@ find_database(Node *statement)
 		case T_DropdbStmt:
 			return ((DropdbStmt *) statement)->dbname;
 		case T_RenameStmt:
-			return ((RenameStmt *) statement)->renameType == OBJECT_DATABASE ? ((RenameStmt *) statement)->subname : NULL;
+			return ((RenameStmt *) statement)->renameType == OBJECT_DATABASE ?
+				((RenameStmt *) statement)->subname : NULL;
 		case T_AlterDatabaseStmt:
 			option = find_option_named(((AlterDatabaseStmt *) statement)->options, "tablespace");
 			return option != NULL ? ((AlterDatabaseStmt *) statement)->dbname : NULL;
@@ -124,7 +125,8 @@ clear_database(Node *statement, const char *name, bool is_top_level)
 
 	if (!may_run(statement, database, is_top_level))
 		return;
-	LockSharedObject(DatabaseRelationId, database, 0, IsA(statement, CreatedbStmt) ? ShareLock : AccessExclusiveLock);
+	LockSharedObject(DatabaseRelationId, database, 0,
+					 IsA(statement, CreatedbStmt) ? ShareLock : AccessExclusiveLock);
 
 	/* it may have been renamed during the wait for the lock */
 	if (get_database_oid(name, true) != database)
@@ -132,7 +134,8 @@ clear_database(Node *statement, const char *name, bool is_top_level)
 	end = pgraft_monotonic_ms() + WAIT_MS;
 	while (terminate_lookups(database) > 0 && pgraft_monotonic_ms() < end)
 	{
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS, pgraft_wait_event());
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
+						 pgraft_wait_event());
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}

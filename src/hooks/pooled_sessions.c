@@ -68,7 +68,8 @@ static const struct config_enum_entry pool_modes[] = {
 };
 
 static const char *const tracked_settings[] = {
-	"search_path", "statement_timeout", "lock_timeout", "idle_in_transaction_session_timeout"
+	"extra_float_digits", "search_path", "statement_timeout", "lock_timeout",
+	"idle_in_transaction_session_timeout"
 };
 
 static post_parse_analyze_hook_type previous_analysis = NULL;

@@ -101,7 +101,8 @@ pgraft_sql_proxy_logins(PG_FUNCTION_ARGS)
 static void
 read_logins(Logins *logins)
 {
-	HASHCTL		options = {.keysize = sizeof(Oid), .entrysize = sizeof(Entry), .hcxt = CurrentMemoryContext};
+	HASHCTL		options = {.keysize = sizeof(Oid), .entrysize = sizeof(Entry),
+	.hcxt = CurrentMemoryContext};
 	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
 	ListCell   *cell;
 
@@ -198,7 +199,8 @@ read_settings(Logins *logins, HeapTuple tuple, TupleDesc descriptor)
 	if (is_null)
 		return;
 	settings = DatumGetArrayTypeP(value);
-	hash = hash_data(ARR_DATA_PTR(settings), ARR_SIZE(settings) - ARR_DATA_OFFSET(settings), form->setdatabase);
+	hash = hash_data(ARR_DATA_PTR(settings), ARR_SIZE(settings) - ARR_DATA_OFFSET(settings),
+					 form->setdatabase);
 	if (OidIsValid(form->setrole))
 		owner = hash_search(logins->roles, &form->setrole, HASH_FIND, NULL);
 	else
@@ -246,9 +248,11 @@ hash_groups(Entry *role)
 static uint64
 hash_row(const Entry *entry)
 {
-	uint64		columns[] = {entry->kind[0], entry->settings, entry->password, entry->terminations, entry->connection_limit};
+	uint64		columns[] = {entry->kind[0], entry->settings, entry->password, entry->terminations,
+	entry->connection_limit};
 
-	return hash_data(columns, sizeof(columns), hash_data(NameStr(entry->name), strlen(NameStr(entry->name)), 0));
+	return hash_data(columns, sizeof(columns),
+					 hash_data(NameStr(entry->name), strlen(NameStr(entry->name)), 0));
 }
 
 static uint64

@@ -75,7 +75,8 @@ show_verifier(void)
 	Datum		password;
 	bool		is_null;
 
-	if (role_name[0] == '\0' || strlen(role_name) >= NAMEDATALEN || !IsTransactionState() || !pgraft_is_trusted_proxy())
+	if (role_name[0] == '\0' || strlen(role_name) >= NAMEDATALEN || !IsTransactionState() ||
+		!pgraft_is_trusted_proxy())
 		return "";
 	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(role_name));
 	if (!HeapTupleIsValid(tuple))

@@ -235,6 +235,7 @@ sub startup_parameters
 		return;
 	}
 	like($answer, qr/^5s app, ?public$/, 'a client has its startup parameters');
+	is(through("$shop options='-c extra_float_digits=3'", 'SHOW extra_float_digits'), 3, 'also the one that JDBC sends');
 	is(through($shop, $show), '0 "$user", public', 'and the next one has its own');
 	$cluster->query(1, 'CREATE SEQUENCE reached; GRANT USAGE ON SEQUENCE reached TO PUBLIC');
 	through(q{user=shop password=wrong options='-c search_path=public;SELECT/**/nextval($$reached$$)'});
@@ -260,6 +261,7 @@ sub connection_limit
 sub own_password
 {
 	$cluster->query(1, "ALTER ROLE pgraft_proxy PASSWORD 'another'");
+	eventually(sub { $proxy->said }, qr/password of role "pgraft_proxy" has changed/, 'the proxy warns of its own new password');
 	$cluster->query(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'pgraft_proxy'");
 	eventually(sub { $proxy->get('/readiness')->{status} }, 503, 'a proxy that is locked out is not ready');
 	unlink($password_file);

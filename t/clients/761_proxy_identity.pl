@@ -22,7 +22,7 @@ local $ENV{PATH} = "$old_bin:$ENV{PATH}";
 
 set_up('identity');
 $cluster->expect_failovers(crash => 'any', operator => 3);
-my $third_port = delete $consensus_port{3};    # server 3 is no member
+$cluster->{wanted} = 2;    # server 3 is no member
 my $shop = 'user=shop password=one';
 
 create_cluster(1, 'own');
@@ -97,7 +97,6 @@ sub upgrade
 sub other_cluster
 {
 	local $ENV{PATH} = "$new_bin:$ENV{PATH}";
-	local $consensus_port{3} = $third_port;
 
 	create_cluster(3, 'other');
 	stop_server($_) for 1, 3;

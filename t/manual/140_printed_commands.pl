@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 
 use PgraftNetwork;
 use PgraftManual;
-use PgraftPoolers;
+use PgraftProxy;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -28,7 +28,7 @@ sub follow
 
 	# the tutorial needs the cluster, so t/manual/517 stops and starts it
 	$text =~ s/^## Stop and start the cluster.*//ms;
-	$text =~ s/^## One address.*?(?=^## )//ms if PgraftPoolers::missing();
+	$text =~ s/^## One address.*?(?=^## )//ms if !PgraftProxy::pgbouncer_version();
 	my @blocks = blocks($text);
 
 	ok(@blocks > 0, "$page.md has commands");

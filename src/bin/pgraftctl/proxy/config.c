@@ -21,7 +21,9 @@
 	" WHERE v OPERATOR(pg_catalog.<>) '' AND v OPERATOR(pg_catalog.<>) $1"
 
 /* A pooled session reports these settings, but a lookup session does not. */
-#define TRACKED "IntervalStyle, search_path, statement_timeout, lock_timeout, idle_in_transaction_session_timeout"
+#define TRACKED \
+	"IntervalStyle, extra_float_digits, search_path, statement_timeout, lock_timeout," \
+	" idle_in_transaction_session_timeout"
 
 #define TRANSACTION_POOL_SIZE 20
 #define SESSION_POOL_SIZE 100
@@ -145,7 +147,7 @@ append_server(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *co
 {
 	appendPQExpBuffer(text, "host=%s port=%d auth_user=", config->host, config->server_port);
 	ctl_append_quoted(text, proxy->user, '\'', "''");
-	if (!proxy->has_old_member)
+	if (!config->has_old_server)
 		appendPQExpBuffer(text, " connect_query='SET pgraft.proxy_session_port = %d; SET pgraft.proxy_pool_mode = ''%s'''",
 						  proxy->ports[CTL_SESSION_PORT],
 						  ctl_has_session_mode(proxy, config->port) ? "session" : "transaction");
@@ -188,15 +190,21 @@ append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *
 					  ctl_has_session_mode(proxy, config->port) ? "session" : "transaction");
 	if (proxy->version >= CTL_PGBOUNCER_PREPARES)
 		appendPQExpBufferStr(text, "max_prepared_statements = 200\n");
+
+	/*
+	 * JDBC sends extra_float_digits.  From 1.20 on, an ignored parameter
+	 * opens CVE-2026-107349.
+	 */
 	if (proxy->version >= CTL_PGBOUNCER_TRACKS && !proxy->has_old_member)
 		appendPQExpBufferStr(text, "track_extra_parameters = " TRACKED "\n");
+	else
+		appendPQExpBufferStr(text, "ignore_startup_parameters = extra_float_digits\n");
 
 	/* the HAProxy of --print lets a login wait */
 	appendPQExpBuffer(text, "query_wait_timeout = %d\nclient_login_timeout = %d\nserver_connect_timeout = %d\n",
 					  proxy->wait_seconds, proxy->wait_seconds,
 					  proxy->haproxy_port != 0 ? proxy->wait_seconds : LOGIN_SECONDS);
-	appendPQExpBuffer(text, "server_login_retry = 0.%03d\nignore_startup_parameters = extra_float_digits\n",
-					  CTL_LOGIN_RETRY_MS);
+	appendPQExpBuffer(text, "server_login_retry = 0.%03d\n", CTL_LOGIN_RETRY_MS);
 	appendPQExpBuffer(text, "log_connections = %d\nlog_disconnections = 0\nlog_stats = 0\n", proxy->logs_logins);
 	appendPQExpBuffer(text, "server_tls_sslmode = %s\n", proxy->sslmode);
 	if (proxy->authority != NULL)

@@ -64,13 +64,17 @@ listen_on(const CtlProxy *proxy, const char *host)
 
 	if (getaddrinfo(strcmp(host, "*") != 0 ? host : NULL, psprintf("%d", proxy->http_port), &hints, &addresses) != 0)
 		addresses = NULL;
-	for (const struct addrinfo *address = addresses; address != NULL && n_daemons < MAX_DAEMONS; address = address->ai_next)
+	for (const struct addrinfo *address = addresses; address != NULL && n_daemons < MAX_DAEMONS;
+		 address = address->ai_next)
 	{
-		daemons[n_daemons] = MHD_start_daemon(MHD_USE_AUTO | (address->ai_family == AF_INET6 ? MHD_USE_IPv6 : 0),
-											  proxy->http_port, NULL, NULL, answer, unconstify(CtlProxy *, proxy),
+		daemons[n_daemons] = MHD_start_daemon(MHD_USE_AUTO | (address->ai_family == AF_INET6 ?
+															  MHD_USE_IPv6 : 0),
+											  proxy->http_port, NULL, NULL, answer,
+											  unconstify(CtlProxy *, proxy),
 											  MHD_OPTION_SOCK_ADDR, address->ai_addr,
 											  MHD_OPTION_CONNECTION_LIMIT, (unsigned int) MAX_CONNECTIONS,
-											  MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned int) MAX_CONNECTIONS / 4,
+											  MHD_OPTION_PER_IP_CONNECTION_LIMIT,
+											  (unsigned int) MAX_CONNECTIONS / 4,
 											  MHD_OPTION_CONNECTION_TIMEOUT, (unsigned int) IDLE_SECONDS,
 											  MHD_OPTION_END);
 		if (daemons[n_daemons] != NULL)

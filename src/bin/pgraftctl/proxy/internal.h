@@ -55,6 +55,7 @@ typedef struct CtlWatch
 	char	   *host;			/* NULL = the entry is free */
 	int			port;
 	char		address[CTL_ADDRESS_SIZE];	/* of the host, as a number */
+	bool		is_old;			/* of release 1.2, without pooled sessions */
 	bool		is_released;	/* set by the caller, while it is leaving */
 
 	/* News, which the caller resets. */
@@ -97,6 +98,7 @@ typedef struct CtlPoolerConfig
 								 * = it has the port alone */
 	const char *host;			/* of its server */
 	int			server_port;
+	bool		has_old_server; /* as in CtlWatch */
 	int			tunables[CTL_N_TUNABLES];
 	CtlLoginList limits;		/* what has, or had, a connection limit */
 } CtlPoolerConfig;

@@ -21,6 +21,7 @@
 #define PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
 static int	compare_objects(const void *a, const void *b);
+static bool has_new_password(const char *role, CtlLoginList before, CtlLoginList after);
 static void follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlLoginList after);
 static void follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLoginObject *before,
 						  const CtlLoginObject *after);
@@ -44,6 +45,9 @@ ctl_follow_logins(const CtlProxy *proxy)
 		if (list.objects != NULL)
 			qsort(list.objects, list.n, sizeof(CtlLoginObject), compare_objects);
 		has_new_limits = ctl_servers[server].service == CTL_SERVES_WRITERS && update_limits(proxy, list);
+		if (ctl_servers[server].service == CTL_SERVES_WRITERS &&
+			has_new_password(proxy->user, lists[server], list))
+			pg_log_warning("the password of role \"%s\" has changed; put it into the proxy's file, and send SIGHUP", proxy->user);
 		for (int i = 0; i < ctl_n_poolers && list.objects != NULL; i++)
 		{
 			if (lists[server].objects != NULL)
@@ -71,6 +75,21 @@ compare_objects(const void *a, const void *b)
 	return one->is_role != other->is_role ? one->is_role - other->is_role : strcmp(one->name, other->name);
 }
 
+static bool
+has_new_password(const char *role, CtlLoginList before, CtlLoginList after)
+{
+	CtlLoginObject key = {.is_role = true};
+	const CtlLoginObject *old;
+	const CtlLoginObject *new;
+
+	if (before.n == 0 || after.n == 0)
+		return false;
+	strlcpy(key.name, role, sizeof(key.name));
+	old = bsearch(&key, before.objects, before.n, sizeof(key), compare_objects);
+	new = bsearch(&key, after.objects, after.n, sizeof(key), compare_objects);
+	return old != NULL && new != NULL && old->password != new->password;
+}
+
 /* Walks through both sorted lists, and acts on each object. */
 static void
 follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlLoginList after)
@@ -94,7 +113,8 @@ follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlLoginList aft
 
 /*
  * Acts on one object, which is NULL before it was created or after it was dropped.  A PgBouncer
- * follows its own server, or any while it has none.  A termination counts on all ports.
+ * follows its own server, or any while it has none.  The primary's new password and a termination count
+ * on all ports, because they can be reported before a standby has replayed that password.
  */
 static void
 follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLoginObject *before,
@@ -103,7 +123,7 @@ follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLog
 	const CtlLoginObject *object = before != NULL ? before : after;
 	bool		follows = pooler->route.server == server || pooler->route.is_paused;
 
-	if (follows && before != NULL && before->is_role &&
+	if ((follows || ctl_servers[server].service == CTL_SERVES_WRITERS) && before != NULL && before->is_role &&
 		(after == NULL || after->password != before->password) &&
 		has_pool(pools, object))
 		ctl_note_old_clients(pooler, object->name);

@@ -187,7 +187,8 @@ print_pgbouncer_files(const CtlProxy *proxy, bool writes)
 	for (int port = 0; port < CTL_N_PORTS; port++)
 	{
 		CtlPoolerConfig config = {
-			.port = (CtlPort) port, .host = "127.0.0.1", .server_port = proxy->haproxy_port + (port == CTL_READ_PORT)
+			.port = (CtlPort) port, .host = "127.0.0.1", .server_port = proxy->haproxy_port + (port == CTL_READ_PORT),
+			.has_old_server = proxy->has_old_member
 		};
 
 		ctl_default_tunables(proxy, config.port, config.tunables);

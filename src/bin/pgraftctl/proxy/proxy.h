@@ -49,8 +49,7 @@ typedef struct CtlProxy
 	const char *certificate;	/* shown to clients, needs a CA; NULL = no TLS */
 	const char *key;
 	int			version;		/* of PgBouncer: 118 is 1.18; 0 = unknown */
-	bool		has_old_member; /* one of release 1.2, which knows no pooled
-								 * sessions */
+	bool		has_old_member; /* it has seen one of release 1.2 */
 } CtlProxy;
 
 /* Adds "name=value" to the settings of PgBouncer.  Returns false after an error message. */

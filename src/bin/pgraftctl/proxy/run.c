@@ -105,7 +105,7 @@ warn_of_old_pgbouncer(const CtlProxy *proxy)
 		return;
 	pg_log_warning("this PgBouncer is older than 1.24, and has faults that the proxy cannot work around");
 	if (proxy->version < CTL_PGBOUNCER_HAS_PEERS)
-		pg_log_warning_detail("A client that exits while it cancels a query can disconnect all clients of its port.");
+		pg_log_warning_detail("A client that exits while it cancels a query can disconnect all clients of its port.  Readers cannot always cancel a query.");
 	if (proxy->version < CTL_PGBOUNCER_TRACKS)
 		pg_log_warning_detail("It refuses startup parameters such as statement_timeout and search_path.  Use ALTER ROLE ... SET for them.");
 	if (proxy->version < CTL_PGBOUNCER_PREPARES && !ctl_has_session_mode(proxy, CTL_WRITE_PORT))
@@ -140,14 +140,13 @@ reload(const CtlOptions *options, CtlProxy *proxy)
 static void
 adapt_to_old_member(const CtlProxy *proxy)
 {
-	pg_log_warning("a member runs release 1.2 of pgraft, so the proxy accepts no further startup parameters, and does not refuse pg_dump");
+	pg_log_warning("a member runs release 1.2 of pgraft, so the proxy accepts no further startup parameters");
+	pg_log_warning_detail("That member does not refuse pg_dump in transaction mode.");
 	pg_log_warning_hint("Upgrade all members, and then restart the proxy.");
-	for (int i = 0; i < ctl_n_poolers; i++)
+	for (int i = 0; i < ctl_n_poolers && proxy->version >= CTL_PGBOUNCER_TRACKS; i++)
 	{
-		ctl_poolers[i].route.needs_reload = true;
 		ctl_poolers[i].starts_at = 0;
-		if (proxy->version >= CTL_PGBOUNCER_TRACKS)
-			ctl_kill_pooler(&ctl_poolers[i]);
+		ctl_kill_pooler(&ctl_poolers[i]);
 	}
 }
 

@@ -71,6 +71,8 @@ ctl_steer(void)
 		/* PostgreSQL applies a changed pg_hba.conf only to new connections */
 		if (server != CTL_NO_SERVER && ctl_watches[server].has_reloaded)
 			pooler->route.needs_reconnect = true;
+		if (server != CTL_NO_SERVER && ctl_watches[server].is_old != pooler->config.has_old_server)
+			pooler->route.needs_reload = true;
 		if (pooler->is_running)
 			polls = follow_route(pooler, wanted[i]) || polls;
 	}
@@ -227,6 +229,7 @@ configure(CtlPooler *pooler)
 
 	pooler->config.host = server != CTL_NO_SERVER ? ctl_watches[server].address : "/dev/null";
 	pooler->config.server_port = server != CTL_NO_SERVER ? ctl_watches[server].port : DEF_PGPORT;
+	pooler->config.has_old_server = server != CTL_NO_SERVER && ctl_watches[server].is_old;
 	pooler->config.limits = ctl_connection_limits();
 	choose_tunables(pooler, pooler->config.tunables);
 }
@@ -245,7 +248,8 @@ choose_tunables(const CtlPooler *pooler, int *tunables)
 	if (route->server != CTL_NO_SERVER)
 		tunables[CTL_POOL_SIZE] = Min(tunables[CTL_POOL_SIZE],
 									  ctl_fit_pool_size(&ctl_servers[route->server],
-														pooler->earlier_largest_pool, pooler->load.largest_pool));
+														pooler->earlier_largest_pool,
+														pooler->load.largest_pool));
 	tunables[CTL_POOL_SIZE] = route->stops_growth ? 1 : Max(tunables[CTL_POOL_SIZE] / sharers, 1);
 	tunables[CTL_MIN_POOL_SIZE] = route->stops_growth ? 0 :
 		Max(tunables[CTL_MIN_POOL_SIZE], (int) route->refills);

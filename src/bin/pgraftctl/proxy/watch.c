@@ -84,6 +84,7 @@ static void take_service(CtlWatch *watch, const char *row, int64 now);
 static void take_members(CtlWatch *source, const PGresult *rows, int64 now);
 static void take_lag(CtlWatch *watch, const PGresult *rows, int row, int64 now);
 static void take_logins(CtlWatch *watch, const PGresult *rows);
+static void warn_of_old_extension(void);
 static void drop_member(CtlWatch *watch);
 static void lose(CtlWatch *watch, const char *reason, int64 now);
 static void disconnect(CtlWatch *watch);
@@ -341,6 +342,8 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 		take_members(watch, answer, now);
 		if (watch->connection != NULL && PQgetvalue(answer, 0, MEMBER_LISTS_LOGINS)[0] == 't')
 			ask(watch, STEP_LOGINS, now);
+		else if (watch->connection != NULL && !watch->is_old)
+			warn_of_old_extension();
 	}
 	else if (PQntuples(answer) != 1)
 		lose(watch, "the database lacks the extension; name another one with --dbname", now);
@@ -348,10 +351,9 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 		take_service(watch, PQgetvalue(answer, 0, 0), now);
 	else if (step == STEP_IDENTITY)
 	{
-		bool		is_old = PQgetvalue(answer, 0, 2)[0] == 't';
-
+		watch->is_old = PQgetvalue(answer, 0, 2)[0] == 't';
 		watch->identity.system_identifier = strtou64(PQgetvalue(answer, 0, 1), NULL, 10);
-		if (verify(watch, PQgetvalue(answer, 0, 0), now) && is_old)
+		if (verify(watch, PQgetvalue(answer, 0, 0), now) && watch->is_old)
 			proxy->has_old_member = true;
 	}
 	else
@@ -520,6 +522,18 @@ take_logins(CtlWatch *watch, const PGresult *rows)
 		object->terminations = strtoi64(PQgetvalue(rows, row, 4), NULL, 10);
 		object->connection_limit = ctl_number_of(PQgetvalue(rows, row, 5));
 	}
+}
+
+static void
+warn_of_old_extension(void)
+{
+	static bool has_warned = false;
+
+	if (has_warned)
+		return;
+	has_warned = true;
+	pg_log_warning("the extension has version 1.2, so changes of roles do not reach pooled sessions");
+	pg_log_warning_hint("When all members are upgraded, run \"ALTER EXTENSION pgraft UPDATE\" on the primary.");
 }
 
 static void
