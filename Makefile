@@ -146,8 +146,10 @@ help:
 #: make raft-mutants    deliberate bugs that the engine's unit tests must catch
 #: make ha-mutants      deliberate bugs in the cluster document that its tests must catch
 #: make store-mutants   deliberate bugs in the rules of the key-value store that its unit tests must catch
+#: make routing-mutants  deliberate bugs in the routing of a proxy that its seeded test must catch
 #: make security-mutants  each check of SECURITY.md is taken out, and its test must fail
 #: make tap             only the TAP tests with clusters; TAP=t/ctl or TAP=lost_wal selects some
+#: make test-pgbouncer  the tests of the proxy with the PgBouncer of a newer Debian; part of "make test-full"
 #: make test-older      upgrades from the real builds of the releases in test/releases/list; needs the git history
 #: make fuzz            libFuzzer on each target of test/fuzz; FUZZ_SECONDS=60
 #: make fuzz-replay     only the inputs of test/fuzz/corpus, without libFuzzer
@@ -199,6 +201,7 @@ test: deps
 test-full:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http clients backup model
 	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" RUN="--fresh $(FRESH) $(if $(REST),--rest,unit regress) sim tap model" test-run
+	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" test-pgbouncer
 
 model:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps model
@@ -569,6 +572,10 @@ ha-mutants:
 .PHONY: store-mutants
 store-mutants:
 	@PG_CONFIG="$(PG_CONFIG)" test/unit/store_mutants.sh
+
+.PHONY: routing-mutants
+routing-mutants:
+	@PG_CONFIG="$(PG_CONFIG)" test/unit/routing_mutants.sh
 
 .PHONY: security-mutants
 security-mutants: all

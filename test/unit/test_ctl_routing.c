@@ -548,6 +548,46 @@ test_model(int first, int last)
  * ----------------------------------------------------------------
  */
 
+/* The model has no login that hangs on a working server. */
+static void
+test_hanging_login(void)
+{
+	CtlServerState servers[CTL_PROXY_SLOTS] = {{.is_member = true, .service = CTL_SERVES_WRITERS}};
+	const CtlPoolState pools = {.logins = 1, .is_busy = {true}};
+	CtlRoute	route;
+
+	ctl_begin_route(&route, true, servers, 0, 1);
+	route.needs_reload = true;
+	is_u64(ctl_route_step(&route, servers, 0, &pools, 5000), CTL_ROUTE_POLL, "a reload waits for a login");
+	ok(route.stops_growth, "no pool begins another one meanwhile");
+	is_u64(ctl_route_step(&route, servers, 0, &pools, 5700), CTL_ROUTE_RELOAD, "the wait is bounded");
+	ok(ctl_route_step(&route, servers, 0, NULL, 5701) == CTL_ROUTE_IDLE && route.refills,
+	   "idle pools log in again after a change");
+	ok(ctl_route_step(&route, servers, 0, NULL, 6700) == CTL_ROUTE_IDLE && !route.refills,
+	   "later they may be empty");
+}
+
+/* The model excuses refusals during the first login after a fault.  These steps keep them rare. */
+static void
+test_failover(void)
+{
+	CtlServerState servers[CTL_PROXY_SLOTS] = {
+		{.is_member = true, .service = CTL_SERVES_WRITERS, .epoch = 1},
+		{.is_member = true, .service = CTL_SERVES_WRITERS, .epoch = 2}
+	};
+	const CtlPoolState pools = {.logins = 1, .is_busy = {true, true}};
+	CtlRoute	route;
+
+	is_u64(ctl_choose_primary(servers), 1, "the primary of the later epoch wins");
+	ctl_begin_route(&route, true, servers, 0, 1);
+	is_u64(ctl_route_step(&route, servers, 1, NULL, 5000), CTL_ROUTE_PAUSE, "a failover pauses at once");
+	is_u64(ctl_route_step(&route, servers, 1, NULL, 5001), CTL_ROUTE_RELOAD, "then it reloads");
+	is_u64(ctl_route_step(&route, servers, 1, NULL, 5002), CTL_ROUTE_POLL, "it waits until pools may log in");
+	is_u64(ctl_route_step(&route, servers, 1, NULL, 5050), CTL_ROUTE_RESUME, "then it resumes");
+	is_u64(ctl_route_step(&route, servers, 1, &pools, 5051), CTL_ROUTE_POLL, "the cut waits for the first login");
+	is_u64(ctl_route_step(&route, servers, 1, &pools, 5150), CTL_ROUTE_CUT, "but not for long");
+}
+
 static void
 test_readers(void)
 {
@@ -613,8 +653,12 @@ test_pool_size(void)
 int
 main(int argc, char **argv)
 {
+	int			seed = argc > 1 ? (int) strtol(argv[1], NULL, 10) : 0;
+
 	traces = argc > 1;
-	test_model(traces ? ctl_number_of(argv[1]) : 1, traces ? ctl_number_of(argv[1]) : SEEDS);
+	test_model(traces ? seed : 1, traces ? seed : SEEDS);
+	test_hanging_login();
+	test_failover();
 	test_readers();
 	test_identity();
 	test_pool_size();
