@@ -189,7 +189,7 @@ sub report
 	return;
 }
 
-# The plain PgBouncer has the proxy's own configuration, but connects straight to the primary.
+# The plain PgBouncer has the proxy's logins, TLS and pool size.  Nobody steers it, and the server does not know its sessions.
 sub throughput
 {
 	my ($lab, $proxy) = @_;
@@ -197,11 +197,12 @@ sub throughput
 	my $primary = $lab->wait_stable(repair => 1, seconds => 120);
 	my ($file) = grep { /primary\.ini/ } map { split /\0/, slurp("/proc/$_/cmdline") } $proxy->programs('pgbouncer');
 	my $port = free_port();
-	my $server = 'host=' . $lab->address($primary) . ' port=' . $lab->node($primary)->{port};
 	my @ways = ($proxy->connection('write', LOGIN), "host=127.0.0.1 port=$port dbname=postgres " . LOGIN);
 
 	return if $rounds == 0;
-	append("$lab->{directory}/plain.ini", slurp($file) =~ s/host=\S+ port=\d+/$server/r =~ s/^listen_port = \K\d+/$port/mr);
+	$lab->wait_until('the proxy leads to the primary', sub { $proxy->leads_to('primary') eq $lab->node($primary)->{port} });
+	append("$lab->{directory}/plain.ini", slurp($file) =~ s/ connect_query=.*//r =~ s/^listen_port = \K\d+/$port/mr
+		  =~ s/^(?:track_extra_parameters|default_pool_size|min_pool_size) .*\n//mgr);
 	my $plain = spawn("$lab->{directory}/plain.log", 'pgbouncer', "$lab->{directory}/plain.ini");
 	$lab->run("$lab->{bindir}/pgbench", '-i', '-q', '-s', 4, $ways[0]);
 	print "\nthroughput of pgbench with 8 clients, as a share of that through a plain PgBouncer, $rounds rounds of $seconds s\n";
