@@ -69,7 +69,7 @@ static const struct config_enum_entry pool_modes[] = {
 
 static const char *const tracked_settings[] = {
 	"extra_float_digits", "search_path", "statement_timeout", "lock_timeout",
-	"idle_in_transaction_session_timeout"
+	"idle_in_transaction_session_timeout", "default_transaction_isolation"
 };
 
 static post_parse_analyze_hook_type previous_analysis = NULL;

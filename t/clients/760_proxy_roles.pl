@@ -236,6 +236,10 @@ sub startup_parameters
 	}
 	like($answer, qr/^5s app, ?public$/, 'a client has its startup parameters');
 	is(through("$shop options='-c extra_float_digits=3'", 'SHOW extra_float_digits'), 3, 'also the one that JDBC sends');
+	is(through(qq{$shop options='-c search_path="my-app"'}, 'SHOW search_path'), '"my-app"', 'a schema can be in quotes');
+	through($shop, 'SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY, ISOLATION LEVEL SERIALIZABLE');
+	is(through($shop, "SELECT current_setting('transaction_read_only'), current_setting('transaction_isolation')"), 'off|read committed',
+		"a driver's defaults for transactions do not reach the next client");
 	is(through($shop, $show), '0 "$user", public', 'and the next one has its own');
 	$cluster->query(1, 'CREATE SEQUENCE reached; GRANT USAGE ON SEQUENCE reached TO PUBLIC');
 	through(q{user=shop password=wrong options='-c search_path=public;SELECT/**/nextval($$reached$$)'});
@@ -261,9 +265,9 @@ sub connection_limit
 sub own_password
 {
 	$cluster->query(1, "ALTER ROLE pgraft_proxy PASSWORD 'another'");
-	eventually(sub { $proxy->said }, qr/password of role "pgraft_proxy" has changed/, 'the proxy warns of its own new password');
+	eventually(sub { $proxy->said }, qr/refuses the password of role "pgraft_proxy"/, 'the proxy warns of its own new password');
+	eventually(sub { $proxy->get('/readiness')->{status} }, 503, 'it is not ready, although its sessions go on');
 	$cluster->query(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'pgraft_proxy'");
-	eventually(sub { $proxy->get('/readiness')->{status} }, 503, 'a proxy that is locked out is not ready');
 	unlink($password_file);
 	kill('HUP', $proxy->{pid});
 	eventually(sub { $proxy->said }, qr/keeps its present password/, 'it survives SIGHUP without its file');
@@ -271,5 +275,9 @@ sub own_password
 	kill('HUP', $proxy->{pid});
 	eventually(sub { $proxy->get('/readiness')->{status} }, 200, 'SIGHUP reads its new password');
 	eventually(sub { through($shop) }, 'shop', 'and PgBouncer has it, too');
+	unlink($password_file);
+	append($password_file, "mistyped\n");
+	kill('HUP', $proxy->{pid});
+	eventually(sub { $proxy->get('/readiness')->{content} }, qr/^not ready: .* refuses the proxy's password/, 'a wrong one makes it unready');
 	return;
 }

@@ -29,6 +29,7 @@
 #include "cluster/session.h"
 #include "util/environment.h"
 
+#define INVALID_PASSWORD "28P01"
 #define TOO_MANY_CONNECTIONS "53300"
 #define CANNOT_CONNECT_NOW "57P03"
 #define BUSY_SECONDS 5
@@ -283,6 +284,16 @@ ctl_is_busy(const char *conninfo)
 
 	PQfinish(connection);
 	return busy;
+}
+
+bool
+ctl_is_wrong_password(const char *conninfo)
+{
+	PGconn	   *connection = open_connection(conninfo, BUSY_SECONDS, PQERRORS_SQLSTATE);
+	bool		is_wrong = strstr(PQerrorMessage(connection), " " INVALID_PASSWORD "\n") != NULL;
+
+	PQfinish(connection);
+	return is_wrong;
 }
 
 static PGconn *

@@ -12,7 +12,6 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/parser.h"
 #include "internal.h"
 
 /* Operators and functions have their schema, because a database's owner chooses the search path. */
@@ -23,7 +22,7 @@
 /* A pooled session reports these settings, but a lookup session does not. */
 #define TRACKED \
 	"IntervalStyle, extra_float_digits, search_path, statement_timeout, lock_timeout," \
-	" idle_in_transaction_session_timeout"
+	" idle_in_transaction_session_timeout, default_transaction_isolation, default_transaction_read_only"
 
 #define TRANSACTION_POOL_SIZE 20
 #define SESSION_POOL_SIZE 100
@@ -70,13 +69,24 @@ ctl_add_pgbouncer_setting(CtlProxy *proxy, const char *setting)
 	const char *value = *rest == '=' ? rest + 1 + strspn(rest + 1, " ") : NULL;
 
 	if (name[0] == '\0' || value == NULL || !ctl_is_one_line(value))
-		return ctl_wrong_usage("option --pgbouncer-setting takes NAME=VALUE on one line, such as max_client_conn=2000") == CTL_OK;
+	{
+		pg_log_error("option --pgbouncer-setting takes name=value on one line, such as max_client_conn=2000");
+		return false;
+	}
 	if (is_reserved(name))
-		return ctl_wrong_usage("the proxy sets \"%s\" of PgBouncer itself", name) == CTL_OK;
+	{
+		pg_log_error("the proxy sets \"%s\" of PgBouncer itself", name);
+		pg_log_error_hint("It has the options --pool-mode, --pool-size, --timeout, --listen and --certificates.");
+		return false;
+	}
 	for (int i = 0; i < CTL_N_TUNABLES; i++)
-		if (strcmp(name, ctl_tunable_names[i]) == 0 &&
-			(value[0] == '\0' || strlen(value) > 8 || value[strspn(value, "0123456789")] != '\0'))
-			return ctl_wrong_usage("\"%s\" of PgBouncer takes a whole number of up to 8 digits", name) == CTL_OK;
+	{
+		if (strcmp(name, ctl_tunable_names[i]) != 0 ||
+			(value[0] != '\0' && strlen(value) <= 8 && value[strspn(value, "0123456789")] == '\0'))
+			continue;
+		pg_log_error("\"%s\" of PgBouncer takes a whole number of up to 8 digits", name);
+		return false;
+	}
 	simple_string_list_append(&proxy->settings, psprintf("%s=%s", name, value));
 	return true;
 }
@@ -88,8 +98,8 @@ is_reserved(const char *name)
 	static const char *const prefixes[] = {
 		"admin_users", "auth_", "client_tls_ca_file", "client_tls_cert_file", "client_tls_key_file",
 		"client_tls_sslmode", "conffile", "default_pool_size", "listen_addr", "listen_port", "peer_id", "pidfile",
-		"pool_mode", "server_fast_close", "server_login_retry", "server_tls_ca_file", "server_tls_sslmode",
-		"so_reuseport", "stats_users", "track_extra_parameters", "unix_socket_", "user"
+		"pool_mode", "query_wait_timeout", "server_fast_close", "server_login_retry", "server_tls_ca_file",
+		"server_tls_sslmode", "so_reuseport", "stats_users", "track_extra_parameters", "unix_socket_", "user"
 	};
 
 	for (size_t i = 0; i < lengthof(prefixes); i++)

@@ -263,6 +263,9 @@ extern void ctl_set_watch_login(const char *login);
 /* Adds a server, which is first asked at that time.  A seed is asked again whenever no member answers. */
 extern void ctl_watch_server(const char *host, int port, bool is_seed, int64 due);
 
+/* Returns the connection string for a server. */
+extern const char *ctl_watch_conninfo(CtlWatch *watch);
+
 /* Waits for up to ms milliseconds for news, and takes them in. */
 extern void ctl_await_news(int ms);
 
@@ -271,6 +274,16 @@ extern bool ctl_members_have_changed(void);
 
 /* Returns whether a member of the proxy's cluster has answered within the last seconds. */
 extern bool ctl_is_logged_in(void);
+
+/* ---- password.c ---- */
+
+extern void ctl_schedule_password_check(void);
+
+/* Tries a login at the primary, if a check is scheduled. */
+extern void ctl_check_proxy_password(const CtlProxy *proxy);
+
+/* Returns the result of the last check. */
+extern bool ctl_proxy_password_is_refused(void);
 
 /* ---- members_file.c ---- */
 

@@ -47,7 +47,7 @@ ctl_follow_logins(const CtlProxy *proxy)
 		has_new_limits = ctl_servers[server].service == CTL_SERVES_WRITERS && update_limits(proxy, list);
 		if (ctl_servers[server].service == CTL_SERVES_WRITERS &&
 			has_new_password(proxy->user, lists[server], list))
-			pg_log_warning("the password of role \"%s\" has changed; put it into the proxy's file, and send SIGHUP", proxy->user);
+			ctl_schedule_password_check();
 		for (int i = 0; i < ctl_n_poolers && list.objects != NULL; i++)
 		{
 			if (lists[server].objects != NULL)

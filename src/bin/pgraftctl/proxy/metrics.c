@@ -62,6 +62,8 @@ ctl_why_not_ready(void)
 	for (int i = 0; i < ctl_n_poolers; i++)
 		if (!is_served[ctl_poolers[i].config.port])
 			return "not ready: PgBouncer does not run\n";
+	if (ctl_proxy_password_is_refused())
+		return "not ready: the primary refuses the proxy's password\n";
 	return ctl_is_logged_in() ? NULL : "not ready: the proxy is not logged in to its cluster; see its log\n";
 }
 

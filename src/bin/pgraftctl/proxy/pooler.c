@@ -127,6 +127,8 @@ ctl_start_pooler(const CtlProxy *proxy, CtlPooler *pooler)
 		return true;
 	if (!ctl_end_requested)
 		pg_log_error("could not start PgBouncer for port %d", proxy->ports[pooler->config.port]);
+	if (!ctl_end_requested && proxy->settings.head != NULL)
+		pg_log_error_hint("Check the names and values of --pgbouncer-setting.  PgBouncer's own message is above.");
 	(void) ctl_end_child(&pooler->child, SIGKILL);
 	return false;
 }

@@ -54,6 +54,7 @@ ctl_run_proxy(const CtlOptions *options, CtlProxy *proxy)
 
 		if (ctl_members_have_changed())
 			ctl_remember_members(proxy, options->from);
+		ctl_check_proxy_password(proxy);
 		ctl_serve_proxy_http();
 		ctl_await_news(ms);
 		if (proxy->has_old_member && !had_old_member)
@@ -126,7 +127,11 @@ reload(const CtlOptions *options, CtlProxy *proxy)
 	reload_requested = 0;
 	login = ctl_reload_proxy_password(options, proxy);
 	if (login != NULL && write_login_files(proxy))
+	{
+		pg_log_info("reloaded the password and the certificates");
 		ctl_set_watch_login(login);
+		ctl_schedule_password_check();
+	}
 	else
 		pg_log_warning("the proxy keeps its present password");
 	for (int i = 0; i < ctl_n_poolers; i++)

@@ -118,6 +118,14 @@ ctl_set_watch_login(const char *own_login)
 	}
 }
 
+const char *
+ctl_watch_conninfo(CtlWatch *watch)
+{
+	if (watch->conninfo == NULL)
+		watch->conninfo = ctl_complete_conninfo(psprintf("%s %s", login, ctl_place(watch->host, psprintf("%d", watch->port))));
+	return watch->conninfo;
+}
+
 void
 ctl_watch_server(const char *host, int port, bool is_seed, int64 due)
 {
@@ -238,9 +246,7 @@ begin_login(CtlWatch *watch, int64 now)
 {
 	const char *address;
 
-	if (watch->conninfo == NULL)
-		watch->conninfo = ctl_complete_conninfo(psprintf("%s %s", login, ctl_place(watch->host, psprintf("%d", watch->port))));
-	watch->connection = ctl_begin_connection(watch->conninfo);
+	watch->connection = ctl_begin_connection(ctl_watch_conninfo(watch));
 	watch->step = STEP_LOGIN;
 	watch->events = POLLOUT;
 	watch->asked_at = now;
