@@ -366,6 +366,13 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define PgraftCacheId int
 #endif
 
+/* post_parse_analyze_hook: 19 made the last argument const.  The includer includes analyze.h. */
+#if PG_VERSION_NUM >= 190000
+#define PGRAFT_ANALYSIS_PARAMETERS ParseState *state, Query *query, const JumbleState *jumble
+#else
+#define PGRAFT_ANALYSIS_PARAMETERS ParseState *state, Query *query, JumbleState *jumble
+#endif
+
 /* 19 renamed the flag. */
 #if PG_VERSION_NUM < 190000
 #define CHECKPOINT_FAST CHECKPOINT_IMMEDIATE

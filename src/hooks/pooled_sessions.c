@@ -54,7 +54,7 @@ static void report_setting(const char *name);
 static void watch_for_termination(void);
 static void note_sender(int number, siginfo_t *info, void *context);
 static void count_termination(int code, Datum arg);
-static void after_analysis(ParseState *state, Query *query, JumbleState *jumble);
+static void after_analysis(PGRAFT_ANALYSIS_PARAMETERS);
 static Const *find_clearing_of_path(const Query *query);
 static bool is_text(const Const *value, const char *expected);
 static bool needs_no_session(const char *program);
@@ -222,7 +222,7 @@ count_termination(int code, Datum arg)
  * Statements inside functions do not count.
  */
 static void
-after_analysis(ParseState *state, Query *query, JumbleState *jumble)
+after_analysis(PGRAFT_ANALYSIS_PARAMETERS)
 {
 	if (pool_mode == POOL_TRANSACTION && state->p_sourcetext == debug_query_string)
 	{
