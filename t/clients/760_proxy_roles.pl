@@ -81,9 +81,14 @@ sub metrics
 	my ($idle, $busy) = map { session($shop) } 1 .. 2;
 
 	$busy->say('BEGIN');
-	eventually(sub { join ' ', map { $proxy->metric($_, 'port="primary"') } qw(clients pool_usage_ratio servers route_changes_total) },
-		'2 0.25 1 1', 'the metrics have the clients, the use of the pool, and the route');
-	is($proxy->metric('server_connections', 'port="primary",state="active"'), 1, 'and the active connection');
+	$busy->heard(qr/^BEGIN$/m, 60);
+	eventually(sub { join ' ', map { $proxy->metric($_, 'port="primary"') } qw(clients pool_usage_ratio servers) },
+		'2 0.25 1', 'the metrics have the clients, the use of the pool, and the route');
+	eventually(sub { $proxy->metric('server_connections', 'port="primary",state="active"') }, 1, 'and the active connection');
+
+	# on a busy machine the server can be silent for a while, which is a change, too
+	eventually(sub { (() = $proxy->said =~ /^pgraftctl: primary: /mg) - $proxy->metric('route_changes_total', 'port="primary"') },
+		1, 'they count each route in the log but the first');
 	my $text = $proxy->get('/metrics')->{content};
 	unlike($text, qr/shop/, 'they name no role and no database');
   SKIP:
@@ -109,8 +114,10 @@ sub memberships
 	return;
 }
 
+# A late RECONNECT for an earlier change would deliver a setting, and the proxy could miss both SET and RESET.
 sub settings
 {
+	$proxy->wait_for_roles($cluster, 1);
 	for my $owner ('ROLE shop', 'ROLE shop IN DATABASE shop', 'DATABASE shop', 'ROLE ALL')
 	{
 		is(through($shop, 'SHOW work_mem'), '4MB', 'a client has the default');
@@ -140,12 +147,12 @@ sub leaked_password
 	my ($old, $new) = map { "user=bert password=$_" } qw(one two);
 
 	$cluster->query(1, "CREATE ROLE bert LOGIN PASSWORD 'one'");
-	wait_for_proxy();
+	$proxy->wait_for_roles($cluster, 1);
 	my %before = map { $_ => session($old, $_) } qw(write read session);
 	my $bystander = session($shop);
 
 	$cluster->query(1, "ALTER ROLE bert PASSWORD 'two'");
-	wait_for_proxy();
+	$proxy->wait_for_roles($cluster, 1);
 	like(through($old), qr/authentication failed/, 'the old password is refused');
 	ok(works($before{$_}), "a new password disconnects nobody on port $_") for sort keys %before;
 	my $after = session($new);
@@ -157,20 +164,6 @@ sub leaked_password
 	ok(works($after), 'a client with the new password stays');
 	ok(works($bystander), 'and so does another role');
 	$_->end for values %before, $after, $bystander;
-	return;
-}
-
-# Waits until the proxy has read the roles twice.
-sub wait_for_proxy
-{
-	for (1 .. 2)
-	{
-		my $now = $cluster->query(1, 'SELECT now()');
-
-		$cluster->wait_until('the proxy has asked again', sub {
-			$cluster->query(1, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgraftctl proxy' AND query_start > '$now' AND query ~ 'proxy_wait'");
-		});
-	}
 	return;
 }
 

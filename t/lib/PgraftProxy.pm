@@ -101,6 +101,22 @@ sub leads_to
 	return join ' ', sort { $a <=> $b } $last =~ /:(\d+)/g;
 }
 
+# Waits until the proxy has acted on the present roles and databases of a member.  It reads them between two waits.
+sub wait_for_roles
+{
+	my ($self, $cluster, $id) = @_;
+
+	for (1 .. 2)
+	{
+		my $now = $cluster->wait_until("member $id answers", sub { $cluster->ask($id, 'SELECT now()') });
+
+		$cluster->wait_until('the proxy has asked again', sub {
+			$cluster->query($id, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgraftctl proxy' AND query_start > '$now' AND query ~ 'proxy_wait'");
+		});
+	}
+	return;
+}
+
 # Returns a connection string for the port "write", "read" or "session".
 sub connection
 {
