@@ -4,7 +4,7 @@
 # nobody whom the server would refuse.  The proxy starts while the cluster is down, and supervises
 # PgBouncer.  The configuration of --print works alone.
 # Runs alone: the proxy has timeouts of its own.
-# Takes 14 s.
+# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -83,6 +83,7 @@ CREATE ROLE bare LOGIN;
 SET password_encryption = md5;
 CREATE ROLE old LOGIN PASSWORD 'one'
 SQL
+	$cluster->query(1, 'CREATE DATABASE small CONNECTION LIMIT 7');
 	$cluster->node(1)->append_conf('postgresql.conf', 'pgraft.http_port = ' . free_port());
 	return;
 }
@@ -129,10 +130,14 @@ sub cluster_is_down
 	eventually(sub { $proxy->metric('longest_wait_seconds', 'port="primary"') > 0 }, 1, 'and show its wait');
 	is($proxy->get('/readiness')->{status}, 503, 'the proxy is not ready');
 	is($proxy->get('/liveness')->{status}, 200, 'but it is alive');
+	$cluster->pause_at(1, 'promote');
 	$cluster->start(1);
+	$proxy->wait_for_roles($cluster, 1);
+	$cluster->pause_at(1);
 	$client->finish;
 	is($out, "shop\n", 'the client is served when the cluster is up');
 	eventually(sub { $proxy->get('/readiness')->{status} }, 200, 'and the proxy is ready');
+	eventually(sub { $proxy->console('SHOW DATABASES') }, qr/^small\|.*\|7\|/m, 'it applies a connection limit that it has read before the promotion');
 	is(psql($proxy->connection('read', $shop)), 'shop', 'without a standby, readers use the primary');
 	refused([ 'proxy', '--from', "$from password=x", '--directory', $own ], 1, qr/another proxy uses/, 'the same directory');
 	return;
@@ -213,20 +218,28 @@ sub changed_roles
 	return;
 }
 
+# A client that logs in before RECONNECT counts as connected: a rule that rejects it makes it wait for --timeout.
+sub reload
+{
+	my ($change) = @_;
+	my $size = length $proxy->said;
+
+	$cluster->run('pg_ctl', 'reload', '-s', '-D', $data{1});
+	eventually(sub { substr($proxy->said, $size) }, qr/RECONNECT.*RECONNECT/s, "$change reaches both PgBouncers");
+	return;
+}
+
 sub changed_rules
 {
 	my $file = "$data{1}/pg_hba.conf";
 	my $rules = slurp($file);
 
-	# A client that logs in before RECONNECT counts as connected: a rule that rejects it makes it wait for --timeout.
 	my $set = sub {
-		my ($rule, $reload) = @_;
-		my $size = length $proxy->said;
+		my ($rule, $change) = @_;
 
 		unlink($file);
 		append_to_file($file, "$rule\n$rules");
-		$cluster->query(1, 'SELECT pg_reload_conf()');
-		eventually(sub { substr($proxy->said, $size) }, qr/RECONNECT.*RECONNECT/s, "$reload reaches both PgBouncers");
+		reload($change);
 	};
 
 	$set->('hostssl all shop 127.0.0.0/8 reject', 'a rule of type reject');
@@ -254,6 +267,12 @@ sub databases
 		cmp_ok(time - $begun, '<', 10, 'long before its timeout');
 	}
 	like($proxy->said, qr/database "no "such"" does not exist/, 'and the log says why');
+
+	$cluster->node(1)->append_conf('postgresql.conf', 'pre_auth_delay = 1');
+	reload('a delay of logins');
+	like(through("$shop dbname=slow"), qr/database removed|does not exist/, 'also if the server is slow to refuse');
+	$cluster->node(1)->append_conf('postgresql.conf', 'pre_auth_delay = 0');
+	reload('its end');
 	return;
 }
 

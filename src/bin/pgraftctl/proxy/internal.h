@@ -138,6 +138,7 @@ typedef struct CtlPooler
 
 	/* private to lookups.c */
 	PGresult   *pools;			/* at the last check, or NULL */
+	PGresult   *sockets;		/* the same, if a lookup was logging in */
 
 	/* private to lockout.c */
 	struct CtlOldClient *old_clients;

@@ -26,10 +26,13 @@ static void follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlL
 static void follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLoginObject *before,
 						  const CtlLoginObject *after);
 static bool has_pool(const PGresult *pools, const CtlLoginObject *object);
+static void follow_limits(const CtlProxy *proxy);
 static bool update_limits(const CtlProxy *proxy, CtlLoginList list);
 
 static CtlLoginList lists[CTL_PROXY_SLOTS];
 static CtlLoginList limits;
+static int	limits_source = CTL_NO_SERVER;	/* the server whose present list
+											 * is in "limits" */
 
 void
 ctl_follow_logins(const CtlProxy *proxy)
@@ -37,27 +40,23 @@ ctl_follow_logins(const CtlProxy *proxy)
 	for (int server = 0; server < CTL_PROXY_SLOTS; server++)
 	{
 		CtlLoginList list = ctl_watches[server].new_logins;
-		bool		has_new_limits;
 
 		if (list.objects == NULL && ctl_watches[server].host != NULL)
 			continue;
 		ctl_watches[server].new_logins = (CtlLoginList) {0};
 		if (list.objects != NULL)
 			qsort(list.objects, list.n, sizeof(CtlLoginObject), compare_objects);
-		has_new_limits = ctl_servers[server].service == CTL_SERVES_WRITERS && update_limits(proxy, list);
 		if (ctl_servers[server].service == CTL_SERVES_WRITERS &&
 			has_new_password(proxy->user, lists[server], list))
 			ctl_schedule_password_check();
-		for (int i = 0; i < ctl_n_poolers && list.objects != NULL; i++)
-		{
-			if (lists[server].objects != NULL)
-				follow_list(&ctl_poolers[i], server, lists[server], list);
-			if (has_new_limits)
-				ctl_poolers[i].route.needs_reload = true;
-		}
+		for (int i = 0; i < ctl_n_poolers && list.objects != NULL && lists[server].objects != NULL; i++)
+			follow_list(&ctl_poolers[i], server, lists[server], list);
 		pg_free(lists[server].objects);
 		lists[server] = list;
+		if (server == limits_source)
+			limits_source = CTL_NO_SERVER;
 	}
+	follow_limits(proxy);
 }
 
 CtlLoginList
@@ -150,6 +149,21 @@ has_pool(const PGresult *pools, const CtlLoginObject *object)
 	return false;
 }
 
+/* Gives the PgBouncers the primary's limits.  It may have sent its list before it became the primary. */
+static void
+follow_limits(const CtlProxy *proxy)
+{
+	int			primary = ctl_choose_primary(ctl_servers);
+
+	if (primary == CTL_NO_SERVER || primary == limits_source)
+		return;
+	limits_source = primary;
+	if (!update_limits(proxy, lists[primary]))
+		return;
+	for (int i = 0; i < ctl_n_poolers; i++)
+		ctl_poolers[i].route.needs_reload = true;
+}
+
 /*
  * Takes the connection limits from the primary's list, and returns whether they have changed.  An entry
  * stays with the limit 0, because PgBouncer would keep a role's limit, and drop a database's clients.
@@ -159,8 +173,9 @@ update_limits(const CtlProxy *proxy, CtlLoginList list)
 {
 	bool		has_changed = false;
 
-	for (const CtlLoginObject *object = list.objects; object < list.objects + list.n; object++)
+	for (int i = 0; i < list.n; i++)
 	{
+		const CtlLoginObject *object = &list.objects[i];
 		int			limit = Max(object->connection_limit, 0);
 		CtlLoginObject *known = limits.n > 0 ?
 			bsearch(object, limits.objects, limits.n, sizeof(CtlLoginObject), compare_objects) : NULL;

@@ -20,15 +20,20 @@
 
 static bool has_only_lookups(const PGresult *pools, const char *database, const char *user);
 static bool lookup_waits(const PGresult *pools, const char *database, const char *user);
+static bool has_retried(const PGresult *before, const PGresult *after, const char *database);
+static const char *find_socket(const PGresult *sockets, const char *database, const char *state,
+							   const char *column);
 static void kill_database(CtlPooler *pooler, const char *database);
 
 /*
  * A lookup that waits while no login is under way means that the last one has failed, or that the
- * first one is about to begin.  So it must have waited at the last check, too.
+ * first one is about to begin.  So it must have waited at the last check, too.  If a server is slow to
+ * refuse, there is no pause between two logins, and only the sockets show that one has failed.
  */
 bool
 ctl_reject_stranded_clients(const CtlProxy *proxy, CtlPooler *pooler, PGresult *pools)
 {
+	PGresult   *sockets = NULL;
 	bool		waits = false;
 
 	if (!ctl_route_is_settled(&pooler->route, ctl_now_ms()))
@@ -44,15 +49,24 @@ ctl_reject_stranded_clients(const CtlProxy *proxy, CtlPooler *pooler, PGresult *
 			!lookup_waits(pools, database, proxy->user))
 			continue;
 		waits = true;
-		if (ctl_count_field(pools, row, "sv_login") > 0 || !lookup_waits(pooler->pools, database, proxy->user))
+		if (!lookup_waits(pooler->pools, database, proxy->user))
 			continue;
+		if (ctl_count_field(pools, row, "sv_login") > 0)
+		{
+			if (sockets == NULL)
+				sockets = ctl_ask_pooler(pooler, "SHOW SOCKETS");
+			if (!has_retried(pooler->sockets, sockets, database))
+				continue;
+		}
 		pg_log_warning("clients of database \"%s\" are turned away, because role \"%s\" cannot log in to it",
 					   database, proxy->user);
 		pg_log_warning_hint("If the database exists, that role needs CONNECT and a line in \"pg_hba.conf\".");
 		kill_database(pooler, database);
 	}
 	PQclear(pooler->pools);
+	PQclear(pooler->sockets);
 	pooler->pools = pools;
+	pooler->sockets = sockets;
 	return waits;
 }
 
@@ -95,6 +109,28 @@ lookup_waits(const PGresult *pools, const char *database, const char *user)
 		if (strcmp(ctl_field(pools, row, "database"), database) == 0 && ctl_count_field(pools, row, "cl_waiting") > 0)
 			return has_only_lookups(pools, database, user);
 	return false;
+}
+
+/* Returns whether the same client still waits for this database, but for another login. */
+static bool
+has_retried(const PGresult *before, const PGresult *after, const char *database)
+{
+	const char *client = find_socket(before, database, "cl_waiting", "port");
+	const char *login = find_socket(before, database, "sv_login", "connect_time");
+	const char *next_login = find_socket(after, database, "sv_login", "connect_time");
+
+	return client[0] != '\0' && strcmp(client, find_socket(after, database, "cl_waiting", "port")) == 0 &&
+		login[0] != '\0' && next_login[0] != '\0' && strcmp(login, next_login) != 0;
+}
+
+/* Returns a column of the database's first socket in this state, or "". */
+static const char *
+find_socket(const PGresult *sockets, const char *database, const char *state, const char *column)
+{
+	for (int row = 0; row < PQntuples(sockets); row++)
+		if (strcmp(ctl_field(sockets, row, "state"), state) == 0 && strcmp(ctl_field(sockets, row, "database"), database) == 0)
+			return ctl_field(sockets, row, column);
+	return "";
 }
 
 /* KILL also pauses the database. */
