@@ -221,6 +221,7 @@ install_ha(void)
 
 	/* before the fence, so that it acts only on statements that have passed */
 	pgraft_ha_install_lookup_sessions();
+	pgraft_ha_install_login_changes();
 	pgraft_ha_install_pooled_sessions();
 	pgraft_ha_install_fence();
 	pgraft_ha_install_precommit();

@@ -27,6 +27,15 @@ typedef struct PgraftProxy
 								 * none */
 } PgraftProxy;
 
+typedef enum PgraftProxyCounter
+{
+	PGRAFT_TERMINATIONS,		/* of a role's pooled sessions */
+	PGRAFT_MEMBERSHIP_CHANGES,	/* of a role, as a direct member */
+	PGRAFT_SETTING_CHANGES,		/* of a role or database; InvalidOid = of all
+								 * roles */
+	PGRAFT_N_PROXY_COUNTERS
+} PgraftProxyCounter;
+
 /* ---- src/shared/proxies.c ---- */
 extern Size pgraft_proxies_shmem_size(void);
 extern void pgraft_proxies_create_shmem(void);
@@ -41,13 +50,16 @@ extern bool pgraft_next_proxy(int *position, PgraftProxy *proxy);
 extern bool pgraft_is_leaving(void);
 extern void pgraft_set_leaving(bool leaving);
 
-/* How many pooled sessions of a role were terminated.  Roles may share a counter.  0 outside HA mode. */
-extern void pgraft_count_termination(Oid role);
-extern uint32 pgraft_read_terminations(Oid role);
+/* Counts since the server's start.  Roles and databases may share a counter.  0 outside HA mode. */
+extern void pgraft_count_for_proxies(PgraftProxyCounter counter, Oid object);
+extern uint32 pgraft_read_proxy_counter(PgraftProxyCounter counter, Oid object);
 
 /* ---- src/hooks/pooled_sessions.c ---- */
 extern void pgraft_define_pooled_sessions(void);
 extern void pgraft_ha_install_pooled_sessions(void);
+
+/* ---- src/hooks/login_changes.c ---- */
+extern void pgraft_ha_install_login_changes(void);
 
 /* ---- src/hooks/lookup_sessions.c ---- */
 extern void pgraft_ha_install_lookup_sessions(void);

@@ -208,7 +208,7 @@ count_termination(int code, Datum arg)
 		return;
 	worker = terminated_by == 0 ? NULL : GetBackgroundWorkerTypeByPid(terminated_by);
 	if (worker == NULL || strncmp(worker, WORKER_PREFIX, strlen(WORKER_PREFIX)) != 0)
-		pgraft_count_termination(DatumGetObjectId(arg));
+		pgraft_count_for_proxies(PGRAFT_TERMINATIONS, DatumGetObjectId(arg));
 }
 
 /* ----------------------------------------------------------------

@@ -24,7 +24,8 @@
 #include "pgraft/proxies.h"
 #include "pgraft/shmem.h"
 
-#define N_COUNTERS 1024
+#define N_COUNTERS 1021			/* a prime, so that the first OID does not
+								 * share the counter of InvalidOid */
 
 typedef struct Entry
 {
@@ -38,7 +39,7 @@ typedef struct Entry
 typedef struct Proxies
 {
 	pg_atomic_uint32 leaving;
-	pg_atomic_uint32 terminations[N_COUNTERS];	/* by the role's OID */
+	pg_atomic_uint32 counts[PGRAFT_N_PROXY_COUNTERS][N_COUNTERS];	/* by OID */
 	Entry		entries[FLEXIBLE_ARRAY_MEMBER];
 } Proxies;
 
@@ -69,8 +70,9 @@ pgraft_proxies_create_shmem(void)
 	{
 		memset(proxies, 0, pgraft_proxies_shmem_size());
 		pg_atomic_init_u32(&proxies->leaving, 0);
-		for (int i = 0; i < N_COUNTERS; i++)
-			pg_atomic_init_u32(&proxies->terminations[i], 0);
+		for (int counter = 0; counter < PGRAFT_N_PROXY_COUNTERS; counter++)
+			for (int i = 0; i < N_COUNTERS; i++)
+				pg_atomic_init_u32(&proxies->counts[counter][i], 0);
 		for (int i = 0; i < n_entries; i++)
 		{
 			pg_atomic_init_u32(&proxies->entries[i].pid, 0);
@@ -160,13 +162,14 @@ pgraft_set_leaving(bool leaving)
 }
 
 void
-pgraft_count_termination(Oid role)
+pgraft_count_for_proxies(PgraftProxyCounter counter, Oid object)
 {
-	pg_atomic_fetch_add_u32(&proxies->terminations[role % N_COUNTERS], 1);
+	if (proxies != NULL)
+		pg_atomic_fetch_add_u32(&proxies->counts[counter][object % N_COUNTERS], 1);
 }
 
 uint32
-pgraft_read_terminations(Oid role)
+pgraft_read_proxy_counter(PgraftProxyCounter counter, Oid object)
 {
-	return proxies == NULL ? 0 : pg_atomic_read_u32(&proxies->terminations[role % N_COUNTERS]);
+	return proxies == NULL ? 0 : pg_atomic_read_u32(&proxies->counts[counter][object % N_COUNTERS]);
 }

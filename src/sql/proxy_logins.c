@@ -47,6 +47,7 @@ typedef struct Entry
 	uint64		settings;
 	uint64		password;
 	uint64		terminations;
+	uint64		changes;		/* see src/hooks/login_changes.c */
 	int			connection_limit;
 	List	   *groups;			/* the roles of which it is a direct member */
 	Oid			visited_for;	/* see hash_groups() */
@@ -158,7 +159,9 @@ read_role(Logins *logins, HeapTuple tuple, TupleDesc descriptor)
 	}
 	role->kind = "role";
 	role->password = hash_data(salt, strcspn(salt, "$"), role->id);
-	role->terminations = pgraft_read_terminations(role->id);
+	role->terminations = pgraft_read_proxy_counter(PGRAFT_TERMINATIONS, role->id);
+	role->changes += pgraft_read_proxy_counter(PGRAFT_SETTING_CHANGES, InvalidOid) +
+		pgraft_read_proxy_counter(PGRAFT_MEMBERSHIP_CHANGES, role->id);
 	logins->rows = lappend(logins->rows, role);
 	pfree(verifier);
 }
@@ -220,10 +223,14 @@ add_entry(HTAB *table, Oid id, const NameData *name, int connection_limit)
 
 	*entry = (Entry) {.id = id, .name = *name, .connection_limit = connection_limit};
 	entry->settings = hash_data(&id, sizeof(id), 0);
+	entry->changes = pgraft_read_proxy_counter(PGRAFT_SETTING_CHANGES, id);
 	return entry;
 }
 
-/* Returns a hash of all roles of which the role is a direct or indirect member.  Each counts once. */
+/*
+ * Returns a hash of all roles of which the role is a direct or indirect member, and adds the changes of
+ * their memberships to its own.  Each counts once.
+ */
 static uint64
 hash_groups(Entry *role)
 {
@@ -239,6 +246,7 @@ hash_groups(Entry *role)
 		if (group->visited_for == role->id)
 			continue;
 		group->visited_for = role->id;
+		role->changes += pgraft_read_proxy_counter(PGRAFT_MEMBERSHIP_CHANGES, group->id);
 		hash += hash_data(NameStr(group->name), strlen(NameStr(group->name)), group->id);
 		pending = list_concat(pending, group->groups);
 	}
@@ -249,7 +257,7 @@ static uint64
 hash_row(const Entry *entry)
 {
 	uint64		columns[] = {entry->kind[0], entry->settings, entry->password, entry->terminations,
-	entry->connection_limit};
+	entry->connection_limit, entry->changes};
 
 	return hash_data(columns, sizeof(columns),
 					 hash_data(NameStr(entry->name), strlen(NameStr(entry->name)), 0));
@@ -273,5 +281,6 @@ store_row(FunctionCallInfo fcinfo, const Entry *entry)
 	pgraft_row_u64(&row, entry->password);
 	pgraft_row_u64(&row, entry->terminations);
 	pgraft_row_int(&row, entry->connection_limit);
+	pgraft_row_u64(&row, entry->changes);
 	pgraft_row_store(&row, fcinfo);
 }

@@ -28,6 +28,7 @@ my $proxy;
 make_cluster();
 metrics();
 memberships();
+undone_changes();
 settings();
 renamed_and_dropped();
 leaked_password();
@@ -114,10 +115,29 @@ sub memberships
 	return;
 }
 
-# A late RECONNECT for an earlier change would deliver a setting, and the proxy could miss both SET and RESET.
+# A pooled session can log in between a change and its reversal, and the proxy may poll before and after both.
+sub undone_changes
+{
+	my $of_shop = "SELECT sum(changes) FROM pgraft_proxy_logins(0) WHERE name = 'shop'";
+
+	for my $sql ('GRANT staff TO shop', 'GRANT staff TO team', 'ALTER GROUP staff ADD USER shop', 'CREATE ROLE guests ROLE shop',
+		map { "ALTER $_ SET work_mem = '7MB'" } 'ROLE shop', 'ROLE ALL', 'ROLE ALL IN DATABASE shop', 'DATABASE shop')
+	{
+		my $before = $cluster->query(1, $of_shop);
+
+		$cluster->query(1, "BEGIN; $sql; ROLLBACK");
+		cmp_ok($cluster->query(1, $of_shop), '>', $before, "the server counts $sql");
+	}
+	$proxy->wait_for_roles($cluster, 1);
+	is(through($shop), 'shop', 'the pool has a connection');
+	my $size = length $proxy->said;
+	$cluster->query(1, 'GRANT staff TO shop; REVOKE staff FROM shop');
+	eventually(sub { substr($proxy->said, $size) }, qr/RECONNECT/, 'a change that no poll can see replaces it');
+	return;
+}
+
 sub settings
 {
-	$proxy->wait_for_roles($cluster, 1);
 	for my $owner ('ROLE shop', 'ROLE shop IN DATABASE shop', 'DATABASE shop', 'ROLE ALL')
 	{
 		is(through($shop, 'SHOW work_mem'), '4MB', 'a client has the default');

@@ -40,6 +40,7 @@ typedef struct CtlLoginObject
 								 * login */
 	int64		password;		/* a hash */
 	int64		terminations;	/* of its pooled sessions */
+	int64		changes;		/* of the settings, since the server's start */
 	int			connection_limit;	/* not positive = none */
 } CtlLoginObject;
 

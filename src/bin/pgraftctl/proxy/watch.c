@@ -43,7 +43,7 @@
 	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
 	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL)" \
 	" FROM pgraft_ha_members()"
-#define LOGINS "SELECT kind, name, settings, password, terminations, connection_limit FROM pgraft_proxy_logins($1)"
+#define LOGINS "SELECT kind, name, settings, password, terminations, connection_limit, changes FROM pgraft_proxy_logins($1)"
 
 /* Columns of MEMBERS */
 enum
@@ -527,6 +527,7 @@ take_logins(CtlWatch *watch, const PGresult *rows)
 		object->password = strtoi64(PQgetvalue(rows, row, 3), NULL, 10);
 		object->terminations = strtoi64(PQgetvalue(rows, row, 4), NULL, 10);
 		object->connection_limit = ctl_number_of(PQgetvalue(rows, row, 5));
+		object->changes = strtoi64(PQgetvalue(rows, row, 6), NULL, 10);
 	}
 }
 
