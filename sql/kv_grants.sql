@@ -66,6 +66,17 @@ SELECT ARRAY(SELECT key FROM pgraft_kv LIMIT 3), ARRAY(SELECT key FROM pgraft_kv
 	ARRAY(SELECT key FROM pgraft_kv WHERE key = 'app'), ARRAY(SELECT key FROM pgraft_kv WHERE key IN ('a', 'app/2', 'flags/1', 'z'));
 SELECT ARRAY(SELECT key FROM pgraft_kv_dump() ORDER BY key COLLATE "C"), (SELECT count(key) FROM pgraft_kv_dump_bytes());
 
+-- a prefix without any right, or a named key, gets one warning
+SELECT count(*) FROM pgraft_kv_list('secret/');
+SELECT count(*) FROM pgraft_kv WHERE key LIKE 'secret/%';
+SELECT count(*) FROM pgraft_kv_entries('{app/1,secret/1,z}');
+SELECT count(key) FROM pgraft_kv_dump('secret/');
+SELECT count(key) FROM pgraft_kv_dump_bytes('secret/');
+SELECT kind FROM pgraft_kv_changes('secret/');
+SELECT kind FROM pgraft_kv_changes('secret/', 40000000);
+CALL pgraft_kv_wait('secret/', NULL, '10 ms');
+SELECT count(*) FROM pgraft_kv_entries('{app/1,app/absent}');
+
 -- changes need write, and conditions need read
 SELECT pgraft_kv_put('app/3', 'x'), pgraft_kv_cas('app/4', 0, 'x'), pgraft_kv_delete('app/3'), pgraft_kv_delete_prefix('app/4');
 SELECT * FROM pgraft_kv_write('[{"key": "flags/1", "if_value": "FLAGS/1"}, {"key": "app/1", "value": "new"}]');
@@ -118,6 +129,8 @@ SET ROLE regress_app;
 SELECT pgraft_lock('app/lock', 'holder', '1 hour') AS lock, pgraft_lease('1 hour') AS lease \gset
 SELECT pgraft_kv_put('app/5', '', :lease), pgraft_renew(:lease), pgraft_release(pgraft_kv_put('app/6', '', '1 hour'));
 SELECT outcome('SELECT pgraft_release(' || :theirs || ')');
+SELECT failed_key IS NULL FROM pgraft_kv_write('{"key": "app/absent", "delete": true}', fence => :theirs);
+SELECT outcome(format($$SELECT pgraft_kv_write('{"key": "app/theirs", "delete": true}', fence => %s)$$, :lock));
 RESET ROLE;
 SELECT pgraft_kv_put('secret/3', '', :lock);
 SET ROLE regress_app;
@@ -193,8 +206,29 @@ SELECT in_worker('app/1');
 SELECT in_worker('z');
 ROLLBACK;
 
--- a list of several pieces
+-- a cursor has the grants of its owner, whatever the caller has
 RESET ROLE;
+CREATE FUNCTION open_as_app(c refcursor) RETURNS refcursor SECURITY DEFINER LANGUAGE plpgsql AS $$
+BEGIN
+	OPEN c FOR SELECT ARRAY(SELECT key FROM pgraft_kv), pgraft_kv_get('app/1'), (SELECT count(*) FROM pgraft_leases);
+	RETURN c;
+END
+$$;
+ALTER FUNCTION open_as_app OWNER TO regress_app;
+SELECT pgraft_kv_grant('z', 'regress_heir', 'read');
+BEGIN;
+SELECT open_as_app('without_grant'), open_as_app('other_grant'), open_as_app('all_keys');
+SET LOCAL ROLE regress_nobody;
+FETCH without_grant;
+SET LOCAL ROLE regress_heir;
+FETCH other_grant;
+SELECT ARRAY(SELECT key FROM pgraft_kv);
+SET LOCAL ROLE regress_writer;
+FETCH all_keys;
+COMMIT;
+SELECT pgraft_kv_revoke('z', 'regress_heir');
+
+-- a list of several pieces
 SELECT count(*) FROM (SELECT pgraft_kv_write(jsonb_agg(jsonb_build_object('key', p || i, 'value', '')))
 	FROM generate_series(1000, 1999) i, unnest('{app/1,app/2,flags/}'::text[]) p GROUP BY p) writes;
 SET ROLE regress_app;
@@ -208,5 +242,5 @@ SELECT pgraft_kv_grant('one more', 'regress_nobody', 'read');
 SELECT pgraft_kv_grant('5/', 'regress_nobody', 'write');
 SELECT count(*) FILTER (WHERE pgraft_kv_revoke(prefix, role)) FROM pgraft_kv_grants;
 DROP VIEW calls;
-DROP FUNCTION outcome, as_writer, as_app, open_keys, in_worker;
+DROP FUNCTION outcome, as_writer, as_app, open_keys, open_as_app, in_worker;
 DROP ROLE regress_app, regress_heir, regress_no_heir, "regress_o'""; x", regress_nobody, regress_admin, regress_writer, regress_later;

@@ -22,6 +22,7 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "catalog/pg_extension.h"
 #include "catalog/pg_init_privs.h"
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
@@ -55,7 +56,6 @@ typedef struct Granted
 {
 	uint64		catalogs;		/* 0 = not valid */
 	uint64		revision;
-	Oid			user;
 	MemoryContext context;
 	PgraftAccess access;
 } Granted;
@@ -65,13 +65,15 @@ static void count_change(Datum arg, PgraftCacheId cache, uint32 hash);
 static bool acl_gives_all_keys(Oid function, Oid user);
 static Acl *read_acl(Oid function);
 static Oid	initial_grantor_to_public(Oid function);
-static const PgraftAccess *granted_access(FunctionCallInfo fcinfo, bool linearizable);
+static const PgraftAccess *granted_access(FunctionCallInfo fcinfo, Oid user, bool linearizable);
 static bool is_member(void);
-static void collect_grants(void);
-static void deny_function(FunctionCallInfo fcinfo, const char *privilege);
+static void collect_grants(Oid user);
+static void deny_function(FunctionCallInfo fcinfo, Oid user, const char *privilege);
+static void deny_keys(const PgraftAccess *access, PgraftText key, bool is_prefix, bool to_write, int elevel);
+static bool has_sql_version(const char *version);
 
 static const PgraftText empty = {"", 0};
-static const PgraftAccess unlimited = {false, {&empty, 1}, {&empty, 1}};
+static const PgraftAccess unlimited = {false, {&empty, 1}, {&empty, 1}, InvalidOid};
 
 static uint64 catalog_changes = 0;	/* 0 = not watched yet */
 static Decision decisions[DECISIONS];
@@ -207,12 +209,11 @@ initial_grantor_to_public(Oid function)
 const PgraftAccess *
 pgraft_access(FunctionCallInfo fcinfo, bool linearizable)
 {
-	Oid			function = fcinfo->flinfo->fn_oid;
+	Oid			user = pgraft_query_starter(fcinfo);
 
-	if (pgraft_has_all_keys(function, GetUserId()) ||
-		pgraft_has_all_keys(function, pgraft_query_starter(fcinfo)))
+	if (pgraft_has_all_keys(fcinfo->flinfo->fn_oid, user))
 		return &unlimited;
-	return granted_access(fcinfo, linearizable);
+	return granted_access(fcinfo, user, linearizable);
 }
 
 const PgraftAccess *
@@ -231,21 +232,21 @@ pgraft_access_to_write(FunctionCallInfo fcinfo)
 	const PgraftAccess *access = pgraft_access(fcinfo, true);
 
 	if (access->writable.n == 0)
-		deny_function(fcinfo, "write");
+		deny_function(fcinfo, access->user, "write");
 	return access;
 }
 
 static const PgraftAccess *
-granted_access(FunctionCallInfo fcinfo, bool linearizable)
+granted_access(FunctionCallInfo fcinfo, Oid user, bool linearizable)
 {
 	if (!is_member())
-		deny_function(fcinfo, "use");
+		deny_function(fcinfo, user, "use");
 	pgraft_prepare_read(linearizable);
-	if (granted.catalogs != catalog_changes || granted.user != GetUserId() ||
+	if (granted.catalogs != catalog_changes || granted.access.user != user ||
 		granted.revision != pgraft_grants_revision())
-		collect_grants();
+		collect_grants(user);
 	if (granted.access.readable.n == 0)
-		deny_function(fcinfo, "use");
+		deny_function(fcinfo, user, "use");
 	return &granted.access;
 }
 
@@ -262,7 +263,7 @@ is_member(void)
 }
 
 static void
-collect_grants(void)
+collect_grants(Oid user)
 {
 	uint64		catalogs = catalog_changes;
 	PgraftGrants grants = pgraft_read_grants(false);
@@ -284,7 +285,7 @@ collect_grants(void)
 		const PgraftGrant *grant = lfirst(cell);
 		PgraftText	prefix = grant->prefix;
 
-		if (!pgraft_has_privileges_of(grant->role))
+		if (!pgraft_user_has_privileges_of(user, grant->role))
 			continue;
 		prefix.data = MemoryContextStrdup(granted.context, prefix.data);
 		readable[n_readable++] = prefix;
@@ -295,16 +296,22 @@ collect_grants(void)
 	granted.access.readable = pgraft_prefixes_make(readable, n_readable);
 	granted.access.writable = pgraft_prefixes_make(writable, n_writable);
 	granted.revision = grants.revision;
-	granted.user = GetUserId();
+	granted.access.user = user;
 	granted.catalogs = catalogs;
+}
+
+bool
+pgraft_user_has_privileges_of(Oid user, const char *role)
+{
+	Oid			oid = get_role_oid(role, true);
+
+	return OidIsValid(oid) && has_privs_of_role(user, oid);
 }
 
 bool
 pgraft_has_privileges_of(const char *role)
 {
-	Oid			oid = get_role_oid(role, true);
-
-	return OidIsValid(oid) && has_privs_of_role(GetUserId(), oid);
+	return pgraft_user_has_privileges_of(GetUserId(), role);
 }
 
 /* ----------------------------------------------------------------
@@ -314,7 +321,7 @@ pgraft_has_privileges_of(const char *role)
 
 /* The message is the one of PostgreSQL's own check. */
 static void
-deny_function(FunctionCallInfo fcinfo, const char *privilege)
+deny_function(FunctionCallInfo fcinfo, Oid user, const char *privilege)
 {
 	Oid			function = fcinfo->flinfo->fn_oid;
 
@@ -323,25 +330,79 @@ deny_function(FunctionCallInfo fcinfo, const char *privilege)
 			 errmsg("permission denied for %s %s",
 					get_func_prokind(function) == PROKIND_PROCEDURE ? "procedure" : "function",
 					get_func_name(function)),
-			 errdetail("Role \"%s\" has no grant to %s keys.", GetUserNameFromId(GetUserId(), false), privilege),
+			 errdetail("Role \"%s\" has no grant to %s keys.", GetUserNameFromId(user, false), privilege),
 			 errhint("A member of pgraft_admin can grant a prefix with pgraft_kv_grant().")));
 }
 
 void
 pgraft_require_key(const PgraftAccess *access, PgraftText key, bool to_write)
 {
-	text	   *converted;
-	char	   *name;
+	if (!pgraft_prefixes_cover(to_write ? &access->writable : &access->readable, key))
+		deny_keys(access, key, false, to_write, ERROR);
+}
 
-	if (pgraft_prefixes_cover(to_write ? &access->writable : &access->readable, key))
+bool
+pgraft_report_hidden_prefix(const PgraftAccess *access, PgraftText prefix, int elevel)
+{
+	if (pgraft_prefixes_within(&access->readable, &prefix).n > 0)
+		return false;
+	deny_keys(access, prefix, true, false, elevel);
+	return true;
+}
+
+bool
+pgraft_report_hidden_key(const PgraftAccess *access, PgraftText key, int elevel)
+{
+	if (pgraft_prefixes_cover(&access->readable, key))
+		return false;
+	deny_keys(access, key, false, false, elevel);
+	return true;
+}
+
+/*
+ * Reports that the user lacks a key, or all keys with a prefix.  Grants came with SQL version 1.2, whose
+ * functions were released without warnings.  A database keeps that behavior until its extension is updated.
+ */
+static void
+deny_keys(const PgraftAccess *access, PgraftText key, bool is_prefix, bool to_write, int elevel)
+{
+	const char *privilege = to_write ? "write" : "read";
+	text	   *converted = pgraft_bytes_to_text_or_null(key.data, key.length);
+	char	   *name = converted != NULL ? text_to_cstring(converted) : "?";
+
+	if (elevel < ERROR && has_sql_version("1.2"))
 		return;
-	converted = pgraft_bytes_to_text_or_null(key.data, key.length);
-	name = converted != NULL ? text_to_cstring(converted) : NULL;
-	ereport(ERROR,
+	ereport(elevel,
 			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			 errmsg("permission denied to %s \"%s\"", to_write ? "write" : "read", name != NULL ? name : "?"),
-			 name == NULL ? 0 :
+			 is_prefix ? errmsg("permission denied to %s keys with prefix \"%s\"", privilege, name) :
+			 errmsg("permission denied to %s \"%s\"", privilege, name),
+			 converted == NULL ? 0 :
 			 errhint("A member of pgraft_admin can run \"SELECT pgraft_kv_grant(%s, %s, '%s')\", also with a shorter prefix.",
-					 quote_literal_cstr(name), quote_literal_cstr(GetUserNameFromId(GetUserId(), false)),
-					 to_write ? "write" : "read")));
+					 quote_literal_cstr(name), quote_literal_cstr(GetUserNameFromId(access->user, false)),
+					 privilege)));
+}
+
+/* Returns whether the extension has this version in the current database. */
+static bool
+has_sql_version(const char *version)
+{
+	Relation	catalog = table_open(ExtensionRelationId, AccessShareLock);
+	bool		matches = false;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple	tuple;
+
+	ScanKeyInit(&key, Anum_pg_extension_extname, BTEqualStrategyNumber, F_NAMEEQ, CStringGetDatum("pgraft"));
+	scan = systable_beginscan(catalog, ExtensionNameIndexId, true, NULL, 1, &key);
+	if (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		bool		is_null;
+		Datum		datum;
+
+		datum = heap_getattr(tuple, Anum_pg_extension_extversion, RelationGetDescr(catalog), &is_null);
+		matches = !is_null && strcmp(TextDatumGetCString(datum), version) == 0;
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return matches;
 }

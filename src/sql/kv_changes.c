@@ -84,7 +84,8 @@ pgraft_sql_kv_changes(PG_FUNCTION_ARGS)
 	PgraftText	prefix = pgraft_text_of(pgraft_argument_key(fcinfo, 0, "prefix", true));
 	uint64		limit = pgraft_has_argument(fcinfo, 2) ? pgraft_argument_count(fcinfo, 2, "limit") : PG_UINT64_MAX;
 	Rows		rows = {fcinfo, NULL};
-	PgraftPrefixes keys = pgraft_prefixes_within(&pgraft_access(fcinfo, true)->readable, &prefix);
+	const PgraftAccess *access = pgraft_access(fcinfo, true);
+	PgraftPrefixes keys = pgraft_prefixes_within(&access->readable, &prefix);
 	PgraftChange last = {0};
 
 	if (limit == 0)
@@ -93,6 +94,7 @@ pgraft_sql_kv_changes(PG_FUNCTION_ARGS)
 				 errmsg("argument \"%s\" must be at least 1", "limit"),
 				 errhint("Use null for no limit.")));
 	pgraft_require_preloaded();
+	(void) pgraft_report_hidden_prefix(access, prefix, WARNING);
 	InitMaterializedSRF(fcinfo, 0);
 	rows.context = AllocSetContextCreate(CurrentMemoryContext, "pgraft change row", ALLOCSET_DEFAULT_SIZES);
 	if (!pgraft_has_argument(fcinfo, 1))
@@ -177,14 +179,17 @@ static bool
 wait_for_change(FunctionCallInfo fcinfo, PgraftText prefix, uint64 *position, raft_time deadline)
 {
 	bool		confirmed = false;
+	bool		warned = false;
 
 	for (;;)
 	{
-		PgraftPrefixes keys = pgraft_prefixes_within(&pgraft_access(fcinfo, false)->readable, &prefix);
+		const PgraftAccess *access = pgraft_access(fcinfo, false);
+		PgraftPrefixes keys = pgraft_prefixes_within(&access->readable, &prefix);
 		uint64		next = *position;
 		uint64		quiet_until;
 		bool		changed;
 
+		warned = warned || pgraft_report_hidden_prefix(access, prefix, WARNING);
 		pgraft_kv_watch(prefix);
 		changed = read_changes(&keys, &next, 1, NULL);
 		if (!changed)

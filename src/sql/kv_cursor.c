@@ -5,7 +5,7 @@
  *
  * PostgreSQL checks EXECUTE when a query starts, and kv_access.c checks when the function runs.  The
  * user is another one by then if a SECURITY DEFINER function has returned a cursor.  Such a cursor must
- * still read all keys.  A call finds its query by the memory context that both belong to.
+ * still read the owner's keys.  A call finds its query by the memory context that both belong to.
  *
  * Copyright (c) 2026, pgraft contributors
  *

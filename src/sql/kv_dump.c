@@ -76,11 +76,14 @@ dump(FunctionCallInfo fcinfo, PgraftBytes prefix, PgraftKvReader reader)
 {
 	int			timeout_ms = pgraft_argument_timeout(fcinfo, 1);
 	PgraftKvRange range = {.prefix = prefix.data, .prefix_length = prefix.length, .limit = -1};
+	const PgraftAccess *access = pgraft_access(fcinfo, true);
 	PgraftRow	row;
+
+	(void) pgraft_report_hidden_prefix(access, pgraft_text_of(prefix), WARNING);
+	range.visible = &access->readable;
 
 	/* no restore could bring their leases back */
 	range.without_leases = true;
-	range.visible = &pgraft_access(fcinfo, true)->readable;
 	InitMaterializedSRF(fcinfo, 0);
 	pgraft_scan_one_revision(&range, &reader, timeout_ms);
 

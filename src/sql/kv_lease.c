@@ -247,7 +247,7 @@ pgraft_sql_get_leases(PG_FUNCTION_ARGS)
 	old_context = MemoryContextSwitchTo(row_context);
 	while (pgraft_kv_next_lease(lease.number, &lease, &deadline))
 	{
-		if (!access->by_grants || pgraft_has_privileges_of(lease.role))
+		if (!access->by_grants || pgraft_user_has_privileges_of(access->user, lease.role))
 			store_lease(fcinfo, access, &lease, deadline);
 		MemoryContextReset(row_context);
 		CHECK_FOR_INTERRUPTS();

@@ -33,6 +33,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_list_keys);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_list);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_entries);
 
+static void restrict_range(FunctionCallInfo fcinfo, PgraftKvRange *range, int consistency);
 static void list_range(FunctionCallInfo fcinfo, const PgraftKvRange *range, bool want_values);
 static void store_entry(void *arg, const PgraftKvEntry *entry);
 static void store_entry_bytes(void *arg, const PgraftKvEntry *entry);
@@ -48,7 +49,7 @@ pgraft_sql_kv_list_keys(PG_FUNCTION_ARGS)
 {
 	PgraftKvRange range = argument_range(fcinfo, 3);
 
-	range.visible = &pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 2))->readable;
+	restrict_range(fcinfo, &range, 2);
 	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
 	list_range(fcinfo, &range, false);
 	return (Datum) 0;
@@ -59,7 +60,7 @@ pgraft_sql_kv_list(PG_FUNCTION_ARGS)
 {
 	PgraftKvRange range = argument_range(fcinfo, 3);
 
-	range.visible = &pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 2))->readable;
+	restrict_range(fcinfo, &range, 2);
 	InitMaterializedSRF(fcinfo, 0);
 	list_range(fcinfo, &range, true);
 	return (Datum) 0;
@@ -70,10 +71,29 @@ pgraft_sql_kv_entries(PG_FUNCTION_ARGS)
 {
 	PgraftKvRange range = argument_keys(fcinfo);
 
-	range.visible = &pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 1))->readable;
+	restrict_range(fcinfo, &range, 1);
 	InitMaterializedSRF(fcinfo, 0);
 	list_range(fcinfo, &range, true);
 	return (Datum) 0;
+}
+
+/*
+ * Limits the range to the keys that the user may read.  Warns once if that hides its whole prefix, or a key
+ * that it names.  consistency is the number of that argument.
+ */
+static void
+restrict_range(FunctionCallInfo fcinfo, PgraftKvRange *range, int consistency)
+{
+	bool		linearizable = pgraft_argument_consistency(fcinfo, consistency);
+	const PgraftAccess *access = pgraft_access_to_read(fcinfo, linearizable);
+	int			i;
+
+	range->visible = &access->readable;
+	if (range->keys == NULL)
+		(void) pgraft_report_hidden_prefix(access, pgraft_text(range->prefix, range->prefix_length), WARNING);
+	for (i = 0; access->by_grants && i < range->n_keys; i++)
+		if (pgraft_report_hidden_key(access, pgraft_text(range->keys[i], strlen(range->keys[i])), WARNING))
+			break;
 }
 
 static void

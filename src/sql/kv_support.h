@@ -74,12 +74,13 @@ extern Oid	pgraft_query_starter(FunctionCallInfo fcinfo);
 
 /* ---- kv_access.c ---- */
 
-/* The keys that the current user may use through a function.  Valid until the next one is asked for. */
+/* The keys that pgraft_query_starter() may use through a function.  Valid until the next one is asked for. */
 typedef struct PgraftAccess
 {
 	bool		by_grants;		/* else the ACL gives all keys */
 	PgraftPrefixes readable;
 	PgraftPrefixes writable;
+	Oid			user;			/* whose grants these are, if by_grants */
 } PgraftAccess;
 
 /*
@@ -95,10 +96,22 @@ extern const PgraftAccess *pgraft_access_to_read(FunctionCallInfo fcinfo, bool l
 /* ERROR unless the user has this key, and so all keys that begin with it. */
 extern void pgraft_require_key(const PgraftAccess *access, PgraftText key, bool to_write);
 
+/*
+ * Reports SQLSTATE 42501 at this level if the user may read no key with the prefix, and returns whether that
+ * is so.  SQL version 1.2 gets no WARNING.
+ */
+extern bool pgraft_report_hidden_prefix(const PgraftAccess *access, PgraftText prefix, int elevel);
+
+/* The same for one key. */
+extern bool pgraft_report_hidden_key(const PgraftAccess *access, PgraftText key, int elevel);
+
 /* For a function that the user may execute. */
 extern bool pgraft_has_all_keys(Oid function, Oid user);
 
 /* False if there is no such role. */
+extern bool pgraft_user_has_privileges_of(Oid user, const char *role);
+
+/* The same for the current user. */
 extern bool pgraft_has_privileges_of(const char *role);
 
 /* ---- kv_lease.c ---- */

@@ -136,7 +136,7 @@ require_keys(const PgraftAccess *access, const PgraftStoreCommand *change)
 	{
 		bool		changes = (change->items[i].flags & (PGRAFT_ITEM_PUT | PGRAFT_ITEM_DELETE)) != 0;
 
-		if (changes || !pgraft_has_privileges_of("pgraft_reader"))
+		if (changes || !pgraft_user_has_privileges_of(access->user, "pgraft_reader"))
 			pgraft_require_key(access, change->items[i].key, changes);
 	}
 }

@@ -28,6 +28,7 @@ formats();
 batches();
 locks();
 begins_again();
+denied_prefix();
 interrupted();
 older_objects();
 done_testing();
@@ -123,6 +124,34 @@ sub begins_again
 	refused([ 'kv', 'watch', @at, '--after', $before ], 1, qr/not available.*Leave out --after/s, 'a revision before the restore');
 	$watch->signal('TERM');
 	$watch->finish;
+	return;
+}
+
+# The role keeps its grant on another prefix.
+sub denied_prefix
+{
+	my @granted = (@at, qw(-U granted -d postgres));
+	my $denied = qr/\Apgraftctl: error: permission denied to read keys with prefix "d\/".*pgraft_kv_grant\('d\/', 'granted', 'read'\)[^\n]*\n\z/s;
+
+	$cluster->query(1, "SELECT pgraft_kv_put('d/a', ''), pgraft_kv_grant('d/', 'granted', 'read')");
+	my $watch = PgraftBackground->new('kv', 'watch', @granted, 'd/');
+	$watch->prints(qr/position/);
+	$cluster->query(1, "SELECT pgraft_kv_revoke('d/', 'granted'), pgraft_kv_put('d/hidden', '')");
+	is($watch->finish, 1, 'a watcher fails when it loses its prefix');
+	like($watch->errors, $denied, 'it says why');
+	unlike($watch->output, qr/hidden/, 'it has printed no later change');
+
+	for my $after ([], [ '--after', revision() ])
+	{
+		$watch = PgraftBackground->new('kv', 'watch', @granted, @$after, 'd/');
+		is($watch->finish . $watch->output, '1', "a watcher without a right fails, and prints nothing (@$after)");
+		like($watch->errors, $denied, 'it says why');
+	}
+	my $old_dump = slurp_file($file);
+	refused([ 'kv', 'dump', @granted, qw(--yes --prefix d/), $file ], 1, $denied, 'a dump without a right');
+	is(slurp_file($file), $old_dump, 'the old file stays');
+	unlike((pgraftctl('kv', 'dump', @granted, qw(--prefix d/ -)))[1], qr/"keys"/, 'a stream does not look complete');
+	like(join('', pgraftctl('kv', 'dump', @granted, '--yes', $file)), qr/\A0Wrote 1 keys [^\n]*\n\z/, 'a right on a part of the prefix is enough');
 	return;
 }
 

@@ -109,6 +109,12 @@ sub waiting
 	like(answer($session), qr/\|t\z/, 'a visible change does');
 	send_to($session, "SELECT revision > $hidden, key FROM pgraft_kv_changes('', $after, 1) WHERE kind <> 'position'");
 	is(answer($session), 't|flags/1', 'and is the first one in the feed');
+
+	grant();
+	send_to($session, "CALL pgraft_kv_wait('app/', NULL, '1 hour')");
+	revoke();
+	$cluster->query($leader, q{SELECT pgraft_kv_put('app/own', 'own')});
+	ok($session->heard(qr/WARNING:  42501/, 100), 'a wait warns when it loses its whole prefix');
 	$session->end;
 	return;
 }

@@ -55,6 +55,20 @@ static void print_notice(void *arg, const PGresult *notice);
 static bool is_for_replication(PGconn *connection);
 
 static bool allows_poolers = false;
+static bool fails_at_denied_prefix = false;
+static bool prefix_was_denied = false;
+
+void
+ctl_fail_at_denied_prefix(void)
+{
+	fails_at_denied_prefix = true;
+}
+
+bool
+ctl_prefix_was_denied(void)
+{
+	return prefix_was_denied;
+}
 
 void
 ctl_allow_poolers(void)
@@ -132,7 +146,16 @@ print_notice(void *arg, const PGresult *notice)
 	(void) arg;
 	if (state != NULL && strcmp(state, "57P01") == 0)	/* admin_shutdown */
 		return;
-	if (severity == NULL || strcmp(severity, "FATAL") != 0)
+	if (fails_at_denied_prefix && state != NULL && strcmp(state, "42501") == 0)
+	{
+		const char *hint = PQresultErrorField(notice, PG_DIAG_MESSAGE_HINT);
+
+		pg_log_error("%s", PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY));
+		if (hint != NULL)
+			pg_log_error_hint("%s", hint);
+		prefix_was_denied = true;
+	}
+	else if (severity == NULL || strcmp(severity, "FATAL") != 0)
 		fputs(PQresultErrorMessage(notice), stderr);
 }
 

@@ -19,6 +19,13 @@ extern void ctl_settle_session(PGconn *connection, int seconds);
  */
 extern void ctl_allow_poolers(void);
 
+/*
+ * From now on, the server's warning that the role may read no key of a prefix is printed as an error.  The
+ * query still succeeds, so the caller must ask ctl_prefix_was_denied() before it uses the result.
+ */
+extern void ctl_fail_at_denied_prefix(void);
+extern bool ctl_prefix_was_denied(void);
+
 /* Returns true if a connection pooler is in between, or the server does not answer. */
 extern bool ctl_is_pooled(PGconn *connection, int seconds);
 

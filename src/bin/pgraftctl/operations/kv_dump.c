@@ -33,6 +33,7 @@
 #include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "cluster/schema.h"
+#include "cluster/session.h"
 #include "operations/kv_dump.h"
 
 #define ROW_SECONDS 60
@@ -109,6 +110,7 @@ ctl_kv_dump(const CtlOptions *options, const char *path)
 	connection = ctl_connect(options);
 	if (connection == NULL)
 		return CTL_FAILED;
+	ctl_fail_at_denied_prefix();
 	if (is_stream)
 		code = write_stream(connection, options, to_stdout ? fdopen(dup(STDOUT_FILENO), "w") : fopen(path, "w"), path, &end);
 	else
@@ -201,7 +203,9 @@ write_keys(PGconn *connection, int seconds, FILE *file, DumpEnd *end)
 		}
 		PQclear(row);
 	}
-	if (PQresultStatus(row) == PGRES_TUPLES_OK)
+	if (ctl_prefix_was_denied())
+		code = CTL_FAILED;
+	else if (PQresultStatus(row) == PGRES_TUPLES_OK)
 		fprintf(file, "{\"keys\":%lld,\"revision\":%s}\n", end->keys, end->revision);
 	else
 		ctl_report(connection, row, &code);

@@ -20,6 +20,7 @@
 
 #include "cli/output.h"
 #include "cluster/query.h"
+#include "cluster/session.h"
 #include "operations/kv_watch.h"
 
 #define CHANGES "SELECT * FROM pgraft_kv_changes($1::pg_catalog.text, $2::bigint, 1000::bigint)"
@@ -60,6 +61,7 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 	if (!ctl_connect_any_member(&watch.any, options))
 		return CTL_FAILED;
 	strlcpy(watch.position, after != NULL ? after : "", sizeof(watch.position));
+	ctl_fail_at_denied_prefix();
 	ctl_end_on_signals();
 	(void) signal(SIGPIPE, SIG_IGN);
 	(void) signal(SIGALRM, look_at_output);
@@ -92,7 +94,7 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 		watch.position[0] = '\0';
 	}
 	PQfinish(watch.any.connection);
-	return code;
+	return ctl_prefix_was_denied() ? CTL_FAILED : code;
 }
 
 /* Prints one answer.  Returns an error, or NULL. */
@@ -107,6 +109,11 @@ print_changes(Watch *watch)
 
 	if (PQresultStatus(rows) != PGRES_TUPLES_OK)
 		return rows;
+	if (ctl_prefix_was_denied())
+	{
+		PQclear(rows);
+		return NULL;
+	}
 	if (!watch->has_begun && (watch->format == CTL_CSV || watch->format == CTL_TSV))
 		ctl_print_line(rows, -1, watch->format);
 	if (watch->has_begun && all_keys)
@@ -204,7 +211,7 @@ print_row(const PGresult *rows, int row, CtlFormat format)
 static bool
 goes_on(void)
 {
-	return !ctl_end_requested && !ferror(stdout);
+	return !ctl_end_requested && !ferror(stdout) && !ctl_prefix_was_denied();
 }
 
 /* Notices a closed pipe without a write, so that "| head -1" ends also if nothing more changes. */
