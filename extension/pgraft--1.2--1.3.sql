@@ -58,6 +58,46 @@ BEGIN ATOMIC
 				AND m.node_id OPERATOR(pg_catalog.=) pg_catalog.current_setting('pgraft.node_id')::integer) r ON true;
 END;
 
+CREATE PROCEDURE pgraft_kv_watch(prefix text, INOUT after bigint DEFAULT NULL,
+	timeout interval DEFAULT '30 seconds', INOUT changes json DEFAULT NULL)
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_watch'
+LANGUAGE C;
+COMMENT ON PROCEDURE pgraft_kv_watch(text, bigint, interval, json) IS
+'Waits until keys with this prefix have changes after a revision, and returns them.
+"changes" is an array of objects with revision, kind, key and value.  It is empty after the timeout.
+Pass the returned "after" to the next call.  Without "after", returns all present keys as puts at once.
+An answer never splits a revision.  The procedure commits first, so it holds no snapshot.
+SQLSTATE: like pgraft_kv_wait(); also 42501 if the role may read no key with this prefix.';
+REVOKE EXECUTE ON PROCEDURE pgraft_kv_watch(text, bigint, interval, json) FROM PUBLIC;
+GRANT EXECUTE ON PROCEDURE pgraft_kv_watch(text, bigint, interval, json) TO pgraft_reader;
+
+-- Opens it to roles with a grant by prefix, as extension/src/kv_grants.sql does.  The grantor may have been
+-- renamed.  If it is gone, the procedure stays closed.
+DO $$
+DECLARE
+	watch regprocedure := 'pgraft_kv_watch(text, bigint, interval, json)';
+	wait regprocedure := 'pgraft_kv_wait(text, bigint, interval, boolean)';
+	former_path text := pg_catalog.current_setting('search_path');
+	opener regrole;
+	everybody aclitem;
+	initial aclitem[];
+BEGIN
+	SET LOCAL search_path = pg_catalog, pg_temp;
+	opener := coalesce((SELECT a.grantor FROM pg_init_privs i, aclexplode(i.initprivs) a
+		WHERE i.classoid = 'pg_proc'::regclass AND i.objoid = wait AND a.grantee = 0 LIMIT 1),
+		to_regrole('pgraft_grantor')::oid);
+	IF opener IS NOT NULL THEN
+		everybody := makeaclitem(0, opener, 'EXECUTE', false);
+		SELECT i.initprivs || makeaclitem(opener, p.proowner, 'EXECUTE', true) || everybody INTO initial
+			FROM pg_proc p JOIN pg_init_privs i ON i.classoid = p.tableoid AND i.objoid = p.oid WHERE p.oid = watch;
+		EXECUTE format('GRANT EXECUTE ON PROCEDURE %s TO %s WITH GRANT OPTION', watch, opener);
+		UPDATE pg_proc SET proacl = proacl || everybody WHERE oid = watch;
+		UPDATE pg_init_privs SET initprivs = initial WHERE classoid = 'pg_proc'::regclass AND objoid = watch;
+	END IF;
+	PERFORM set_config('search_path', former_path, true);
+END
+$$;
+
 CREATE FUNCTION pgraft_node_position(node_id integer, OUT wal_epoch bigint, OUT lsn pg_lsn, OUT last_index bigint)
 RETURNS record
 AS 'MODULE_PATHNAME', 'pgraft_sql_node_position'

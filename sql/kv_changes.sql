@@ -56,3 +56,45 @@ SELECT pgraft_kv_changes(NULL);
 
 SELECT pgraft_kv_reset();
 SELECT * FROM pgraft_kv_changes('f/', 30000010);
+
+-- a watch returns the changes itself
+\pset format unaligned
+\pset tuples_only on
+SELECT pgraft_kv_put('w/"\', E'\n\x01"\\'), pgraft_kv_put('other', '');
+SELECT * FROM pgraft_kv_write('[{"key": "w/a", "value": "1"}, {"key": "w/b", "value": ""}]');
+SELECT pgraft_kv_delete('w/a'), pgraft_kv_delete_prefix('w/b'), pgraft_kv_put('other', '');
+CALL pgraft_kv_watch('w/');
+CALL pgraft_kv_watch('none/', timeout => '1 hour');
+CALL pgraft_kv_watch('w/', 30000011, '1 hour');
+CALL pgraft_kv_watch('w/', 30000016, '10 ms');
+DO $$
+DECLARE
+	after bigint := 30000011;
+	changes json;
+BEGIN
+	CALL pgraft_kv_watch('w/', after, changes => changes);
+	ASSERT changes->0->>'value' = pgraft_kv_get(changes->0->>'key') AND after = 30000017;
+END
+$$;
+
+-- large answers end after a whole revision, but the present keys are complete
+CALL pgraft_kv_watch('', 30000007) \gset
+SELECT :after, json_array_length(:'changes');
+SELECT count(pgraft_kv_write(jsonb_build_array(jsonb_build_object('key', 'big/a' || i, 'value', repeat('x', 900000)),
+	jsonb_build_object('key', 'big/b' || i, 'value', '')))) FROM generate_series(1, 7) i;
+CALL pgraft_kv_watch('big/', 30000017) \gset
+SELECT :after, json_array_length(:'changes');
+CALL pgraft_kv_watch('big/', :after) \gset
+SELECT :after, json_array_length(:'changes');
+CALL pgraft_kv_watch('big/') \gset
+SELECT :after, json_array_length(:'changes');
+SELECT pgraft_kv_delete_prefix('big/');
+
+CALL pgraft_kv_watch('', 0);
+CALL pgraft_kv_watch('', 39999999);
+CALL pgraft_kv_watch('', -1);
+CALL pgraft_kv_watch('', 30000011, '-1 s');
+CALL pgraft_kv_watch(NULL);
+BEGIN;
+CALL pgraft_kv_watch('', 30000011);
+ROLLBACK;

@@ -75,6 +75,8 @@ SELECT count(key) FROM pgraft_kv_dump_bytes('secret/');
 SELECT kind FROM pgraft_kv_changes('secret/');
 SELECT kind FROM pgraft_kv_changes('secret/', 40000000);
 CALL pgraft_kv_wait('secret/', NULL, '10 ms');
+CALL pgraft_kv_watch('secret/');
+CALL pgraft_kv_watch('secret/', 40000000);
 SELECT count(*) FROM pgraft_kv_entries('{app/1,app/absent}');
 
 -- changes need write, and conditions need read
@@ -118,6 +120,8 @@ SELECT * FROM pgraft_kv_changes('');
 SELECT * FROM pgraft_kv_changes('', :start, 1);
 SELECT * FROM pgraft_kv_changes('', :start);
 SELECT * FROM pgraft_kv_changes('fx', :start);
+CALL pgraft_kv_watch('');
+CALL pgraft_kv_watch('', :start);
 CALL pgraft_kv_wait('', :start);
 CALL pgraft_kv_wait('', :last - 1, '10 ms');
 SELECT pgraft_kv_revision() = :last;

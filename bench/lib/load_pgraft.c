@@ -24,6 +24,7 @@ static int	open_session(Client *client, int port);
 static void send_statement(Client *client);
 static bool receive_result(Client *client);
 static bool take_result(Client *client, const PGresult *result);
+static bool is_one_put(const char *changes);
 static PGresult *checked(PGresult *result);
 
 const Store load_pgraft = {open_session, send_statement, receive_result};
@@ -35,7 +36,7 @@ static const char *const statements[][2] = {
 	[WORK_WRITE] = {"SELECT revision FROM pgraft_kv_write($1)"},
 	[WORK_LOCK] = {"SELECT pgraft_lock($1, $1)", "SELECT pgraft_release($1)"},
 	[WORK_LEASE] = {"SELECT pgraft_kv_put($1, $2, interval '1 day')"},
-	[WORK_WAIT] = {"CALL pgraft_kv_wait($1, $2, '1 hour')", "SELECT * FROM pgraft_kv_changes($1, $2)"}
+	[WORK_WAIT] = {"CALL pgraft_kv_watch($1, $2, '1 hour')"}
 };
 static const char *const statement_names[] = {"first", "second"};
 
@@ -134,19 +135,24 @@ static bool
 take_result(Client *client, const PGresult *result)
 {
 	Session    *session = client->connection;
-	int			rows = PQntuples(result);
 
-	if (rows == 0 || PQgetisnull(result, 0, 0))
+	if (PQntuples(result) != 1 || PQgetisnull(result, 0, 0))
 		return false;
 	if (client->work == WORK_GET)
 		return strcmp(PQgetvalue(result, 0, 0), LOAD_VALUE) == 0;
 	if (client->work == WORK_LOCK && client->step == 1)
 		return PQgetvalue(result, 0, 0)[0] == 't';
-	strlcpy(session->number, PQgetvalue(result, rows - 1, 0), sizeof(session->number));
-	if (client->work != WORK_WAIT)
-		return true;
-	return client->step == 0 ? PQgetvalue(result, 0, 1)[0] == 't' :
-		rows == 2 && strcmp(PQgetvalue(result, 0, 3), LOAD_VALUE) == 0;
+	strlcpy(session->number, PQgetvalue(result, 0, 0), sizeof(session->number));
+	return client->work != WORK_WAIT || is_one_put(PQgetvalue(result, 0, 1));
+}
+
+/* Returns whether the first change of a watch has the value, and is the last one. */
+static bool
+is_one_put(const char *changes)
+{
+	const char *value = strstr(changes, "\"value\"");
+
+	return value != NULL && strcmp(value, "\"value\": \"" LOAD_VALUE "\"}]") == 0;
 }
 
 static PGresult *

@@ -38,3 +38,16 @@ SQLSTATE: like pgraft_kv_changes(); also
          25001: inside a transaction block.';
 REVOKE EXECUTE ON PROCEDURE pgraft_kv_wait(text, bigint, interval, boolean) FROM PUBLIC;
 GRANT EXECUTE ON PROCEDURE pgraft_kv_wait(text, bigint, interval, boolean) TO pgraft_reader;
+
+CREATE PROCEDURE pgraft_kv_watch(prefix text, INOUT after bigint DEFAULT NULL,
+	timeout interval DEFAULT '30 seconds', INOUT changes json DEFAULT NULL)
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_watch'
+LANGUAGE C;
+COMMENT ON PROCEDURE pgraft_kv_watch(text, bigint, interval, json) IS
+'Waits until keys with this prefix have changes after a revision, and returns them.
+"changes" is an array of objects with revision, kind, key and value.  It is empty after the timeout.
+Pass the returned "after" to the next call.  Without "after", returns all present keys as puts at once.
+An answer never splits a revision.  The procedure commits first, so it holds no snapshot.
+SQLSTATE: like pgraft_kv_wait(); also 42501 if the role may read no key with this prefix.';
+REVOKE EXECUTE ON PROCEDURE pgraft_kv_watch(text, bigint, interval, json) FROM PUBLIC;
+GRANT EXECUTE ON PROCEDURE pgraft_kv_watch(text, bigint, interval, json) TO pgraft_reader;

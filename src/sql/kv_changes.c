@@ -18,6 +18,8 @@
 
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/inval.h"
+#include "utils/json.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/tuplestore.h"
@@ -31,26 +33,64 @@
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_revision);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_changes);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_wait);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_watch);
 
 #define SNAPSHOT_TIMEOUT_MS 60000	/* as pgraft_kv_dump() has by default */
 
 /* A pooler cannot pause for a switchover while one of its sessions waits. */
 #define DRAINING_WAIT_MS 20
 
-/* Where the rows go. */
+/* An answer of pgraft_kv_watch() takes no further revision beyond these limits. */
+#define BATCH_CHANGES 1000
+#define BATCH_BYTES (4 * 1024 * 1024)
+
+/* Receives the changes that are read. */
+typedef struct Output
+{
+	uint64		limit;			/* on their number; never splits a revision */
+	void		(*add) (void *arg, const PgraftChange *change); /* may be NULL */
+	void		(*clear) (void *arg);
+	void	   *arg;
+} Output;
+
+/* The result of pgraft_kv_changes(). */
 typedef struct Rows
 {
 	FunctionCallInfo fcinfo;
 	MemoryContext context;		/* of one row */
 } Rows;
 
+/* The result of pgraft_kv_watch(). */
+typedef struct Batch
+{
+	StringInfoData json;		/* an array without its closing bracket */
+	bool		may_end_early;
+	bool		has_ended_early;
+	uint64		revision;		/* of the last element */
+} Batch;
+
+/* A wait for changes. */
+typedef struct Wait
+{
+	PgraftText	prefix;
+	raft_time	deadline;
+	int			elevel;			/* if the user may read no key with the prefix */
+	uint64		quiet_until;	/* starts at the caller's position */
+	uint64		read_until;		/* the position after the changes */
+} Wait;
+
 static uint64 read_revision(bool linearizable);
-static uint64 read_present_keys(const PgraftPrefixes *keys, Rows *rows);
-static bool read_changes(const PgraftPrefixes *keys, uint64 *position, uint64 limit, Rows *rows);
-static bool wait_for_change(FunctionCallInfo fcinfo, PgraftText prefix, uint64 *position, raft_time deadline);
-static void store_change(void *arg, const PgraftChange *change);
-static void store_entry(void *arg, const PgraftKvEntry *entry);
-static void forget_rows(void *arg);
+static uint64 argument_limit(FunctionCallInfo fcinfo, int n);
+static uint64 read_present_keys(const PgraftPrefixes *keys, Output *output);
+static void add_entry(void *arg, const PgraftKvEntry *entry);
+static void clear_output(void *arg);
+static bool read_changes(const PgraftPrefixes *keys, uint64 *position, const Output *output);
+static bool wait_for_changes(FunctionCallInfo fcinfo, Wait *wait, const Output *output);
+static void add_row(void *arg, const PgraftChange *change);
+static void clear_rows(void *arg);
+static void add_to_batch(void *arg, const PgraftChange *change);
+static void append_json_string(StringInfo json, PgraftText utf8);
+static void clear_batch(void *arg);
 static void raise_lost(uint64 position, PgraftKvHistory why);
 
 /* by PgraftChangeKind */
@@ -82,58 +122,88 @@ Datum
 pgraft_sql_kv_changes(PG_FUNCTION_ARGS)
 {
 	PgraftText	prefix = pgraft_text_of(pgraft_argument_key(fcinfo, 0, "prefix", true));
-	uint64		limit = pgraft_has_argument(fcinfo, 2) ? pgraft_argument_count(fcinfo, 2, "limit") : PG_UINT64_MAX;
-	Rows		rows = {fcinfo, NULL};
 	const PgraftAccess *access = pgraft_access(fcinfo, true);
 	PgraftPrefixes keys = pgraft_prefixes_within(&access->readable, &prefix);
+	Rows		rows = {fcinfo, NULL};
+	Output		output = {argument_limit(fcinfo, 2), add_row, clear_rows, &rows};
 	PgraftChange last = {0};
 
-	if (limit == 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("argument \"%s\" must be at least 1", "limit"),
-				 errhint("Use null for no limit.")));
 	pgraft_require_preloaded();
 	(void) pgraft_report_hidden_prefix(access, prefix, WARNING);
 	InitMaterializedSRF(fcinfo, 0);
 	rows.context = AllocSetContextCreate(CurrentMemoryContext, "pgraft change row", ALLOCSET_DEFAULT_SIZES);
 	if (!pgraft_has_argument(fcinfo, 1))
-		last.revision = read_present_keys(&keys, &rows);
+		last.revision = read_present_keys(&keys, &output);
 	else
 	{
 		last.revision = pgraft_argument_count(fcinfo, 1, "after");
-		if (!read_changes(&keys, &last.revision, limit, &rows))
+		if (!read_changes(&keys, &last.revision, &output))
 		{
 			pgraft_prepare_read(true);
-			(void) read_changes(&keys, &last.revision, limit, &rows);
+			(void) read_changes(&keys, &last.revision, &output);
 		}
 	}
-	store_change(&rows, &last);
+	add_row(&rows, &last);
 	MemoryContextDelete(rows.context);
 	return (Datum) 0;
 }
 
 static uint64
-read_present_keys(const PgraftPrefixes *keys, Rows *rows)
+argument_limit(FunctionCallInfo fcinfo, int n)
+{
+	uint64		limit;
+
+	if (!pgraft_has_argument(fcinfo, n))
+		return PG_UINT64_MAX;
+	limit = pgraft_argument_count(fcinfo, n, "limit");
+	if (limit == 0)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("argument \"%s\" must be at least 1", "limit"),
+				 errhint("Use null for no limit.")));
+	return limit;
+}
+
+/* Adds each present key as a put, and returns the revision at which they were read. */
+static uint64
+read_present_keys(const PgraftPrefixes *keys, Output *output)
 {
 	PgraftKvRange range = {.prefix = "", .limit = -1, .visible = keys};
-	PgraftKvReader reader = {.want_values = true, .entry = store_entry, .restart = forget_rows, .arg = rows};
+	PgraftKvReader reader = {.want_values = true, .entry = add_entry, .restart = clear_output, .arg = output};
 
 	pgraft_scan_one_revision(&range, &reader, SNAPSHOT_TIMEOUT_MS);
 	return reader.revision;
 }
 
-/* Moves the position, and returns whether there were changes.  rows may be NULL. */
+static void
+add_entry(void *arg, const PgraftKvEntry *entry)
+{
+	const Output *output = arg;
+	PgraftChange change = {entry->mod_revision, PGRAFT_CHANGE_PUT,
+	{entry->key, entry->key_length}, {entry->value, entry->value_length}};
+
+	output->add(output->arg, &change);
+}
+
+static void
+clear_output(void *arg)
+{
+	const Output *output = arg;
+
+	output->clear(output->arg);
+}
+
+/* Moves the position, and returns whether there were changes. */
 static bool
-read_changes(const PgraftPrefixes *keys, uint64 *position, uint64 limit, Rows *rows)
+read_changes(const PgraftPrefixes *keys, uint64 *position, const Output *output)
 {
 	uint64		revision = PG_UINT64_MAX;
 
 	for (;;)
 	{
 		uint64		found;
-		PgraftKvHistory answer = pgraft_kv_read_history(keys, position, limit,
-														rows != NULL ? store_change : NULL, rows, &found);
+		PgraftKvHistory answer = pgraft_kv_read_history(keys, position, output->limit,
+														output->add, output->arg, &found);
 
 		if (answer == PGRAFT_HISTORY_READ)
 			return found > 0;
@@ -148,8 +218,8 @@ pgraft_sql_kv_wait(PG_FUNCTION_ARGS)
 {
 	PgraftText	prefix = pgraft_text_of(pgraft_argument_key(fcinfo, 0, "prefix", true));
 	uint64		after = pgraft_has_argument(fcinfo, 1) ? pgraft_argument_count(fcinfo, 1, "after") : 0;
-	raft_time	deadline = pgraft_argument_deadline(fcinfo, 2);
-	uint64		position;
+	Wait		wait = {.prefix = prefix, .deadline = pgraft_argument_deadline(fcinfo, 2), .elevel = WARNING};
+	Output		nowhere = {.limit = 1};
 	bool		changed;
 	PgraftRow	row;
 
@@ -158,25 +228,66 @@ pgraft_sql_kv_wait(PG_FUNCTION_ARGS)
 	pgraft_commit_before_wait(fcinfo, "pgraft_kv_wait");
 	if (!pgraft_has_argument(fcinfo, 1))
 		after = read_revision(true);
-	position = after;
-	changed = wait_for_change(fcinfo, prefix, &position, deadline);
+	wait.quiet_until = after;
+	changed = wait_for_changes(fcinfo, &wait, &nowhere);
 
 	/*
 	 * changes of other prefixes may have pushed the caller's position out of
 	 * the history
 	 */
 	pgraft_row_begin(&row);
-	pgraft_row_u64(&row, changed && after >= pgraft_kv_history_floor() ? after : position);
+	pgraft_row_u64(&row, changed && after >= pgraft_kv_history_floor() ? after : wait.quiet_until);
 	pgraft_row_bool(&row, changed);
 	return pgraft_row_result(&row, fcinfo);
 }
 
+Datum
+pgraft_sql_kv_watch(PG_FUNCTION_ARGS)
+{
+	PgraftText	prefix = pgraft_text_of(pgraft_argument_key(fcinfo, 0, "prefix", true));
+	Wait		wait = {.prefix = prefix, .deadline = pgraft_argument_deadline(fcinfo, 2), .elevel = ERROR};
+	Batch		batch = {.may_end_early = pgraft_has_argument(fcinfo, 1)};
+	Output		output = {BATCH_CHANGES, add_to_batch, clear_batch, &batch};
+	const PgraftAccess *access;
+	PgraftRow	row;
+
+	(void) pgraft_access(fcinfo, true);
+	pgraft_require_preloaded();
+	pgraft_commit_before_wait(fcinfo, "pgraft_kv_watch");
+
+	/* a trigger that the commit has run may have outdated the first result */
+	access = pgraft_access(fcinfo, false);
+	(void) pgraft_report_hidden_prefix(access, prefix, ERROR);
+	initStringInfo(&batch.json);
+	clear_batch(&batch);
+	if (pgraft_has_argument(fcinfo, 1))
+	{
+		wait.quiet_until = pgraft_argument_count(fcinfo, 1, "after");
+		(void) wait_for_changes(fcinfo, &wait, &output);
+	}
+	else
+	{
+		PgraftPrefixes keys = pgraft_prefixes_within(&access->readable, &prefix);
+
+		wait.read_until = read_present_keys(&keys, &output);
+	}
+	appendStringInfoChar(&batch.json, ']');
+
+	pgraft_row_begin(&row);
+	pgraft_row_u64(&row, batch.has_ended_early ? batch.revision : wait.read_until);
+	pgraft_row_datum(&row, PointerGetDatum(cstring_to_text_with_len(batch.json.data, batch.json.len)));
+	return pgraft_row_result(&row, fcinfo);
+}
+
 /*
+ * Waits until there are changes, and adds them to the output.  Returns false if there are none at the
+ * deadline.
+ *
  * The watch begins before the look at the history, so no change falls between them.  Each look uses the
- * grants of that moment.
+ * roles and grants of that moment.
  */
 static bool
-wait_for_change(FunctionCallInfo fcinfo, PgraftText prefix, uint64 *position, raft_time deadline)
+wait_for_changes(FunctionCallInfo fcinfo, Wait *wait, const Output *output)
 {
 	bool		confirmed = false;
 	bool		warned = false;
@@ -184,16 +295,16 @@ wait_for_change(FunctionCallInfo fcinfo, PgraftText prefix, uint64 *position, ra
 	for (;;)
 	{
 		const PgraftAccess *access = pgraft_access(fcinfo, false);
-		PgraftPrefixes keys = pgraft_prefixes_within(&access->readable, &prefix);
-		uint64		next = *position;
+		PgraftPrefixes keys = pgraft_prefixes_within(&access->readable, &wait->prefix);
 		uint64		quiet_until;
 		bool		changed;
 
-		warned = warned || pgraft_report_hidden_prefix(access, prefix, WARNING);
-		pgraft_kv_watch(prefix);
-		changed = read_changes(&keys, &next, 1, NULL);
+		warned = warned || pgraft_report_hidden_prefix(access, wait->prefix, wait->elevel);
+		pgraft_kv_watch(wait->prefix);
+		wait->read_until = wait->quiet_until;
+		changed = read_changes(&keys, &wait->read_until, output);
 		if (!changed)
-			*position = next;
+			wait->quiet_until = wait->read_until;
 		if (changed || confirmed)
 		{
 			(void) pgraft_kv_unwatch();
@@ -201,19 +312,20 @@ wait_for_change(FunctionCallInfo fcinfo, PgraftText prefix, uint64 *position, ra
 		}
 		InvalidateCatalogSnapshot();
 		if (pgraft_ha_is_draining())
-			deadline = Min(deadline, pgraft_monotonic_ms() + DRAINING_WAIT_MS);
-		if (!pgraft_kv_sleep(deadline) || pgraft_monotonic_ms() >= deadline)
+			wait->deadline = Min(wait->deadline, pgraft_monotonic_ms() + DRAINING_WAIT_MS);
+		if (!pgraft_kv_sleep(wait->deadline) || pgraft_monotonic_ms() >= wait->deadline)
 		{
 			pgraft_prepare_read(true);
 			confirmed = true;
 		}
 		quiet_until = pgraft_kv_unwatch();
-		*position = Max(*position, quiet_until);
+		wait->quiet_until = Max(wait->quiet_until, quiet_until);
+		AcceptInvalidationMessages();
 	}
 }
 
 static void
-store_change(void *arg, const PgraftChange *change)
+add_row(void *arg, const PgraftChange *change)
 {
 	Rows	   *rows = arg;
 	MemoryContext old_context = MemoryContextSwitchTo(rows->context);
@@ -232,18 +344,53 @@ store_change(void *arg, const PgraftChange *change)
 }
 
 static void
-store_entry(void *arg, const PgraftKvEntry *entry)
+clear_rows(void *arg)
 {
-	PgraftChange change = {entry->mod_revision, PGRAFT_CHANGE_PUT,
-	{entry->key, entry->key_length}, {entry->value, entry->value_length}};
+	tuplestore_clear(((ReturnSetInfo *) ((Rows *) arg)->fcinfo->resultinfo)->setResult);
+}
 
-	store_change(arg, &change);
+/* Appends a change as an object.  A full batch ends after a whole revision. */
+static void
+add_to_batch(void *arg, const PgraftChange *change)
+{
+	Batch	   *batch = arg;
+
+	if (batch->may_end_early && batch->json.len > BATCH_BYTES && change->revision != batch->revision)
+	{
+		batch->has_ended_early = true;
+		return;
+	}
+	batch->revision = change->revision;
+	appendStringInfo(&batch->json, "%s{\"revision\": %llu, \"kind\": \"%s\", \"key\": ",
+					 batch->json.len > 1 ? ", " : "", (unsigned long long) change->revision,
+					 kind_names[change->kind]);
+	append_json_string(&batch->json, change->key);
+	appendStringInfoString(&batch->json, ", \"value\": ");
+	if (change->kind == PGRAFT_CHANGE_PUT)
+		append_json_string(&batch->json, change->value);
+	else
+		appendStringInfoString(&batch->json, "null");
+	appendStringInfoChar(&batch->json, '}');
 }
 
 static void
-forget_rows(void *arg)
+append_json_string(StringInfo json, PgraftText utf8)
 {
-	tuplestore_clear(((ReturnSetInfo *) ((Rows *) arg)->fcinfo->resultinfo)->setResult);
+	text	   *converted = pgraft_utf8_to_text(utf8.data, utf8.length);
+	char	   *string = text_to_cstring(converted);
+
+	escape_json(json, string);
+	pfree(string);
+	pfree(converted);
+}
+
+static void
+clear_batch(void *arg)
+{
+	Batch	   *batch = arg;
+
+	resetStringInfo(&batch->json);
+	appendStringInfoChar(&batch->json, '[');
 }
 
 static void

@@ -29,6 +29,7 @@ batches();
 locks();
 begins_again();
 denied_prefix();
+without_procedure();
 interrupted();
 older_objects();
 done_testing();
@@ -152,6 +153,32 @@ sub denied_prefix
 	is(slurp_file($file), $old_dump, 'the old file stays');
 	unlike((pgraftctl('kv', 'dump', @granted, qw(--prefix d/ -)))[1], qr/"keys"/, 'a stream does not look complete');
 	like(join('', pgraftctl('kv', 'dump', @granted, '--yes', $file)), qr/\A0Wrote 1 keys [^\n]*\n\z/, 'a right on a part of the prefix is enough');
+	return;
+}
+
+# In SJIS the second byte of that character is a backslash.
+sub without_procedure
+{
+	$cluster->query(1, 'CREATE ROLE direct LOGIN; GRANT EXECUTE ON ROUTINE pgraft_kv_changes, pgraft_kv_wait TO direct');
+	system_or_bail('psql', '-Xq', @at, '-d', 'latin', '-c', "DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '1.2'");
+	for my $case (
+		[ 'usually', 'watch', 'v', 'v' ],
+		[ 'with SQL version 1.2', 'wait', 'v', 'v', qw(-d latin) ],
+		[ 'with privileges on the older calls', 'wait', 'v', 'v', qw(-U direct -d postgres) ],
+		[ 'with a client-only encoding', 'wait', '\8868', "\x95\x5c", '-d', 'client_encoding=SJIS' ])
+	{
+		my ($name, $procedure, $value, $printed, @options) = @$case;
+		my $watch = PgraftBackground->new('kv', 'watch', @at, @options, '--format', 'csv', "$name/");
+		my $since = $cluster->query(1, 'SELECT now()');
+
+		$watch->prints(qr/position/);
+		my $put = $cluster->query(1, "SELECT pgraft_kv_put('$name/a', U&'$value')");
+		is(($watch->prints(qr/^($put,put,.*)\n/m))[0], "$put,put,$name/a,$printed", "$name a watcher prints a change");
+		$cluster->eventually_is(1, "SELECT count(*) > 0 FROM pg_stat_activity WHERE query LIKE 'CALL %kv_$procedure(%' AND query_start > '$since'",
+			't', "$name it calls pgraft_kv_$procedure");
+		$watch->signal('TERM');
+		is($watch->finish . $watch->errors, '0', "$name it reports nothing");
+	}
 	return;
 }
 

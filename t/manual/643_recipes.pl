@@ -38,7 +38,7 @@ is(said('paused leader'), '[false, "b"]', 'a dead service goes, another leader t
 is(said('quota'), '[25, [["0"], ["25"]]]', 'concurrent clients move exactly what there is');
 is(said('flags'), '[{"flag/a": "on"}, {"flag/a": "on", "flag/b": "off"}, {"flag/b": "off"}, {}, {}]', 'the reader sees each state of the flags');
 
-$cluster->eventually_is($standby, q{SELECT backend_xmin IS NULL FROM pg_stat_activity WHERE query LIKE 'CALL pgraft_kv_wait%' AND wait_event_type = 'Extension'},
+$cluster->eventually_is($standby, q{SELECT backend_xmin IS NULL FROM pg_stat_activity WHERE query LIKE 'CALL pgraft_kv_watch%' AND wait_event_type = 'Extension'},
 	't', 'it waits on a standby without a snapshot');
 $cluster->query($primary, 'DELETE FROM dead; VACUUM dead; CREATE TABLE replayed ()');
 $cluster->wait_replayed;

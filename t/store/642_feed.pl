@@ -18,6 +18,7 @@ my $waiter = $cluster->session(2);
 
 woken();
 short_history();
+watch();
 new_leader();
 cut_off();
 done_testing();
@@ -26,15 +27,15 @@ sub revision { return $cluster->query(1, 'SELECT pgraft_kv_revision()'); }
 
 sub begin_wait
 {
-	my ($arguments) = @_;
+	my ($arguments, $procedure) = @_;
 
-	$waiter->say("CALL pgraft_kv_wait($arguments)");
+	$waiter->say('CALL ' . ($procedure // 'pgraft_kv_wait') . "($arguments)");
 	$cluster->wait_until('the session waits',
 		sub { $waiter->pump; $cluster->ask(2, "SELECT 1 FROM pg_stat_activity WHERE pid = $waiter->{pid} AND state = 'active' AND wait_event_type = 'Extension'") });
 	return;
 }
 
-sub answer { $waiter->heard(qr/\|[tf]\n|LOCATION|LOST/, 100); return $waiter->{out} =~ s/\n\z//r; }
+sub answer { $waiter->heard(qr/(\|[tf]|\])\n|LOCATION|LOST/, 100); return $waiter->{out} =~ s/\n\z//r; }
 
 sub woken
 {
@@ -79,6 +80,17 @@ sub short_history
 	return;
 }
 
+sub watch
+{
+	$cluster->wait_converged;
+	begin_wait("'watched/', " . revision() . ", '1 hour'", 'pgraft_kv_watch');
+	is($cluster->query(2, "SELECT backend_xmin IS NULL AND backend_xid IS NULL FROM pg_stat_activity WHERE pid = $waiter->{pid}"), 't', 'a watch holds no snapshot');
+	$cluster->query(1, q{SELECT count(pgraft_kv_put('busy', repeat('x', 10000))) FROM generate_series(1, 20)});
+	my $put = $cluster->query(3, q{SELECT pgraft_kv_put('watched/a', '1')});
+	is(answer(), qq{$put|[{"revision": $put, "kind": "put", "key": "watched/a", "value": "1"}]}, 'it returns the change, and is not overrun by other keys');
+	return;
+}
+
 # One reader goes from member to member with its position.
 sub new_leader
 {
@@ -119,6 +131,8 @@ sub cut_off
 	like(answer(), qr/ERROR:  57P03/, 'a member that is cut off does not say that nothing has changed');
 	$waiter->say("CALL pgraft_kv_wait('n/', $after, '10ms')");
 	like(answer(), qr/ERROR:  57P03/, 'nor does its wait');
+	$waiter->say("CALL pgraft_kv_watch('n/', $after, '10ms')");
+	like(answer(), qr/ERROR:  57P03/, 'nor does its watch');
 	$waiter->say("CALL pgraft_kv_wait('n/', $after - 1)");
 	is(answer(), ($after - 1) . '|t', 'it still has the committed changes');
 	$cluster->thaw($_) for 1, 3;

@@ -116,6 +116,21 @@ sub waiting
 	$cluster->query($leader, q{SELECT pgraft_kv_put('app/own', 'own')});
 	ok($session->heard(qr/WARNING:  42501/, 100), 'a wait warns when it loses its whole prefix');
 	$session->end;
+
+	$session = session_of_app();
+	for my $loss ([ 'its grant', \&grant, \&revoke ],
+		[ 'its role', map { my $sql = $_; sub { $cluster->query($follower, $sql) } } 'GRANT pgraft_reader TO app', 'REVOKE pgraft_reader FROM app' ])
+	{
+		my ($name, $give, $take) = @$loss;
+
+		$give->();
+		$cluster->wait_converged;
+		send_to($session, "CALL pgraft_kv_watch('app/', " . $cluster->query($leader, 'SELECT pgraft_kv_revision()') . ", '1 hour')");
+		$take->();
+		$cluster->query($leader, q{SELECT pgraft_kv_put('app/own', 'own')});
+		is(answer($session), '42501', "a watch fails when it loses $name");
+	}
+	$session->end;
 	return;
 }
 

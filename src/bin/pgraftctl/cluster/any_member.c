@@ -162,7 +162,7 @@ attempt(CtlAnyMember *any, CtlQuestion *question, int seconds)
 	params[question->n_params] = timeout;
 	result = ctl_ask_with(any->connection, question->sql, question->n_params + question->takes_timeout,
 						  params, seconds + (question->waits_ms + 999) / 1000);
-	if (is_final(any, result))
+	if (is_final(any, result) || (question->is_optional && ctl_has_state(result, "42883")))
 	{
 		any->has_answered = true;
 		forget_problems(any);

@@ -42,6 +42,7 @@ typedef struct CtlQuestion
 	int			waits_ms;		/* what the query itself may wait beyond that */
 	bool		takes_timeout;	/* in one more parameter, for
 								 * pgraft.request_timeout */
+	bool		is_optional;	/* a missing function is an answer */
 	int64		give_up;		/* by ctl_uptime_ms(); 0 = never */
 	int64		sent;			/* set to the time before the last attempt */
 	int			n_sent;			/* counts the attempts that may have reached a

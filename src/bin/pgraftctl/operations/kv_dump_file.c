@@ -20,7 +20,6 @@
 
 #include <unistd.h>
 
-#include "common/jsonapi.h"
 #include "lib/stringinfo.h"
 #include "mb/pg_wchar.h"
 
@@ -28,6 +27,7 @@
 
 #include "cli/streams.h"
 #include "operations/kv_dump_file.h"
+#include "util/json_lexer.h"
 
 /* The first object has only a prefix.  No other one exceeds the largest "pgraft.max_entry_size". */
 #define MAX_HEADER_BYTES (64 * 1024)
@@ -316,15 +316,6 @@ check_fields(Scan *scan, unsigned required, unsigned optional)
  * ----------------------------------------------------------------
  */
 
-/* PostgreSQL 17 changed how a lexer is created and freed, and added this flag with that change. */
-#ifdef JSONLEX_FREE_STRUCT
-#define create_lexer(text) makeJsonLexContextCstringLen(NULL, (text).data, (text).len, PG_UTF8, true)
-#define free_lexer(lex) freeJsonLexContext(lex)
-#else
-#define create_lexer(text) makeJsonLexContextCstringLen((text).data, (text).len, PG_UTF8, true)
-#define free_lexer(lex) (pfree((lex)->strval->data), pfree((lex)->strval), pfree(lex))
-#endif
-
 static bool
 read_object(Scan *scan)
 {
@@ -338,9 +329,9 @@ read_object(Scan *scan)
 	if (valid_bytes < scan->text.len)
 		return refuse(scan, line_of(scan, scan->text.data + valid_bytes), "byte 0x%02x is not valid in UTF-8 text",
 					  (unsigned char) scan->text.data[valid_bytes]);
-	lex = create_lexer(scan->text);
+	lex = ctl_create_lexer(scan->text.data, scan->text.len);
 	parsed = parse_fields(scan, lex);
-	free_lexer(lex);
+	ctl_free_lexer(lex);
 	return parsed;
 }
 
