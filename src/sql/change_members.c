@@ -72,6 +72,7 @@ pgraft_sql_change_members(PG_FUNCTION_ARGS)
 	PgraftCall	call;
 	int			n;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	pgraft_argument_required(fcinfo, 0, "changes");
 	changes = palloc0(sizeof(struct raft_change) * RAFT_MAX_MEMBERS);

@@ -62,6 +62,7 @@ pgraft_sql_init(PG_FUNCTION_ARGS)
 {
 	bool		anyway = pgraft_has_argument(fcinfo, 0) && PG_GETARG_BOOL(0);
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	PG_RETURN_BOOL(request(PGRAFT_REQUEST_INIT, anyway ? 1 : 0, NULL).flag != 0);
 }
@@ -72,7 +73,7 @@ pgraft_sql_recover(PG_FUNCTION_ARGS)
 {
 	PgraftCall	call;
 
-	(void) fcinfo;
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	memset(&call, 0, sizeof(call));
 	call.kind = PGRAFT_REQUEST_RECOVER;
@@ -86,6 +87,7 @@ pgraft_sql_add_node(PG_FUNCTION_ARGS)
 {
 	struct raft_member member;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	memset(&member, 0, sizeof(member));
 	member.id = pgraft_argument_node_id(fcinfo, 0);
@@ -101,6 +103,7 @@ pgraft_sql_add_node(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_remove_node(PG_FUNCTION_ARGS)
 {
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	(void) request(PGRAFT_REQUEST_REMOVE_MEMBER, pgraft_argument_node_id(fcinfo, 0), NULL);
 	PG_RETURN_BOOL(true);
@@ -111,6 +114,7 @@ pgraft_sql_update_node(PG_FUNCTION_ARGS)
 {
 	struct raft_member member;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	memset(&member, 0, sizeof(member));
 	member.id = pgraft_argument_node_id(fcinfo, 0);
@@ -126,6 +130,7 @@ pgraft_sql_update_node(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_promote_learner(PG_FUNCTION_ARGS)
 {
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	(void) request(PGRAFT_REQUEST_PROMOTE_MEMBER, pgraft_argument_node_id(fcinfo, 0), NULL);
 	PG_RETURN_BOOL(true);
@@ -137,6 +142,7 @@ pgraft_sql_transfer_leadership(PG_FUNCTION_ARGS)
 {
 	raft_id		target = 0;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	if (pgraft_has_argument(fcinfo, 0))
 		target = pgraft_argument_node_id(fcinfo, 0);
@@ -147,7 +153,7 @@ pgraft_sql_transfer_leadership(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_step_down(PG_FUNCTION_ARGS)
 {
-	(void) fcinfo;
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	(void) request(PGRAFT_REQUEST_STEP_DOWN, 0, NULL);
 	PG_RETURN_BOOL(true);

@@ -275,8 +275,10 @@ Datum
 pgraft_sql_switchover(PG_FUNCTION_ARGS)
 {
 	PgraftHaCommand command;
-	PgraftHaDocument *document = begin_wish(&command, PGRAFT_HA_SWITCHOVER);
+	PgraftHaDocument *document;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = begin_wish(&command, PGRAFT_HA_SWITCHOVER);
 	if (pgraft_has_argument(fcinfo, 0))
 	{
 		command.member = pgraft_argument_node_id(fcinfo, 0);
@@ -311,9 +313,10 @@ Datum
 pgraft_sql_cancel_switchover(PG_FUNCTION_ARGS)
 {
 	PgraftHaCommand command;
-	PgraftHaDocument *document = begin_wish(&command, PGRAFT_HA_CANCEL_SCHEDULE);
+	PgraftHaDocument *document;
 
-	(void) fcinfo;
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = begin_wish(&command, PGRAFT_HA_CANCEL_SCHEDULE);
 	carry_out(document, &command);
 	PG_RETURN_BOOL(document->scheduled_at != 0);
 }
@@ -322,8 +325,10 @@ Datum
 pgraft_sql_failover(PG_FUNCTION_ARGS)
 {
 	PgraftHaCommand command;
-	PgraftHaDocument *document = begin_wish(&command, PGRAFT_HA_BEGIN_EPOCH);
+	PgraftHaDocument *document;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = begin_wish(&command, PGRAFT_HA_BEGIN_EPOCH);
 	if (pgraft_has_argument(fcinfo, 1) && PG_GETARG_BOOL(1))
 	{
 		pgraft_argument_required(fcinfo, 0, "target");
@@ -355,9 +360,10 @@ Datum
 pgraft_sql_fence(PG_FUNCTION_ARGS)
 {
 	PgraftHaCommand command;
-	PgraftHaDocument *document = begin_wish(&command, PGRAFT_HA_BEGIN_EPOCH);
+	PgraftHaDocument *document;
 
-	(void) fcinfo;
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = begin_wish(&command, PGRAFT_HA_BEGIN_EPOCH);
 	command.as.begin_epoch.forced = true;
 	strlcpy(command.as.begin_epoch.reason, "fenced by an operator",
 			sizeof(command.as.begin_epoch.reason));
@@ -381,14 +387,14 @@ set_paused(PgraftHaCommandKind kind)
 Datum
 pgraft_sql_pause(PG_FUNCTION_ARGS)
 {
-	(void) fcinfo;
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	PG_RETURN_BOOL(set_paused(PGRAFT_HA_PAUSE));
 }
 
 Datum
 pgraft_sql_resume(PG_FUNCTION_ARGS)
 {
-	(void) fcinfo;
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	PG_RETURN_BOOL(set_paused(PGRAFT_HA_RESUME));
 }
 

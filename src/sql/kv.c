@@ -124,7 +124,7 @@ pgraft_sql_kv_delete_prefix(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_kv_reset(PG_FUNCTION_ARGS)
 {
-	(void) fcinfo;
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_RESET, no_bytes, no_bytes, 0).value);
 }
 
@@ -132,8 +132,10 @@ pgraft_sql_kv_reset(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_kv_raise_revision(PG_FUNCTION_ARGS)
 {
-	uint64		revision = pgraft_argument_count(fcinfo, 0, "revision");
+	uint64		revision;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	revision = pgraft_argument_count(fcinfo, 0, "revision");
 	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_RAISE, no_bytes, no_bytes, revision).value);
 }
 

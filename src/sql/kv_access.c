@@ -6,7 +6,8 @@
  * A role with a grant by prefix (kv_grants.c) needs no GRANT in any database.  So everybody may execute
  * the functions, through an entry of their ACLs that pgraft_grantor has granted to PUBLIC.  That
  * entry gives no key.  Any other entry that applies to the current user gives all keys.  So a GRANT by an
- * administrator, also one to PUBLIC, means the same with and without our entry.
+ * administrator, also one to PUBLIC, means the same with and without our entry.  privileges.c reads the
+ * ACLs, and does not let a routine grant write.
  *
  * A session keeps its decisions until a function, a role or a grant changes.
  *
@@ -23,33 +24,19 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/pg_extension.h"
-#include "catalog/pg_init_privs.h"
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
-#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
-#include "utils/syscache.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/request.h"
 
 #include "kv_support.h"
-
-#define DECISIONS 32			/* more than there are functions */
-
-typedef struct Decision
-{
-	uint64		catalogs;		/* catalog_changes when it was made */
-	Oid			function;
-	Oid			user;
-	bool		all_keys;
-} Decision;
 
 /* What the grants give to one user. */
 typedef struct Granted
@@ -60,11 +47,6 @@ typedef struct Granted
 	PgraftAccess access;
 } Granted;
 
-static void watch_catalogs(void);
-static void count_change(Datum arg, PgraftCacheId cache, uint32 hash);
-static bool acl_gives_all_keys(Oid function, Oid user);
-static Acl *read_acl(Oid function);
-static Oid	initial_grantor_to_public(Oid function);
 static const PgraftAccess *granted_access(FunctionCallInfo fcinfo, Oid user, bool linearizable);
 static bool is_member(void);
 static void collect_grants(Oid user);
@@ -75,131 +57,7 @@ static bool has_sql_version(const char *version);
 static const PgraftText empty = {"", 0};
 static const PgraftAccess unlimited = {false, {&empty, 1}, {&empty, 1}, InvalidOid};
 
-static uint64 catalog_changes = 0;	/* 0 = not watched yet */
-static Decision decisions[DECISIONS];
-static int	next_decision = 0;
 static Granted granted;
-
-/* ----------------------------------------------------------------
- * All keys, by the ACL
- * ----------------------------------------------------------------
- */
-
-bool
-pgraft_has_all_keys(Oid function, Oid user)
-{
-	Decision	decision = {0, function, user, false};
-	int			i;
-
-	for (i = 0; i < DECISIONS; i++)
-		if (decisions[i].function == function && decisions[i].user == user &&
-			decisions[i].catalogs == catalog_changes)
-			return decisions[i].all_keys;
-	if (catalog_changes == 0)
-		watch_catalogs();
-
-	/* a change that arrives while the catalogs are read outdates the result */
-	decision.catalogs = catalog_changes;
-	decision.all_keys = superuser_arg(user) || acl_gives_all_keys(function, user);
-	decisions[next_decision] = decision;
-	next_decision = (next_decision + 1) % DECISIONS;
-	return decision.all_keys;
-}
-
-/* The owner of the database is a member of pg_database_owner. */
-static void
-watch_catalogs(void)
-{
-	CacheRegisterSyscacheCallback(PROCOID, count_change, (Datum) 0);
-	CacheRegisterSyscacheCallback(AUTHOID, count_change, (Datum) 0);
-	CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, count_change, (Datum) 0);
-	CacheRegisterSyscacheCallback(DATABASEOID, count_change, (Datum) 0);
-	catalog_changes = 1;
-}
-
-static void
-count_change(Datum arg, PgraftCacheId cache, uint32 hash)
-{
-	(void) arg;
-	(void) cache;
-	(void) hash;
-	catalog_changes++;
-}
-
-/*
- * A mistake about our entry would give all keys to everybody, so either of two signs is enough.  The role
- * can be renamed, and some administrators delete the initial privileges before pg_upgrade.
- *
- * Older SQL versions never had that entry.  There PostgreSQL's own check is the whole one.
- */
-static bool
-acl_gives_all_keys(Oid function, Oid user)
-{
-	Oid			named = get_role_oid("pgraft_grantor", true);
-	Oid			initial = initial_grantor_to_public(function);
-	bool		was_opened = OidIsValid(initial);
-	Acl		   *acl = read_acl(function);
-	int			i;
-
-	for (i = 0; i < ACL_NUM(acl); i++)
-	{
-		const AclItem *item = &ACL_DAT(acl)[i];
-
-		if (item->ai_grantee == ACL_ID_PUBLIC && (item->ai_grantor == named || item->ai_grantor == initial))
-			was_opened = true;
-		else if (item->ai_grantee == ACL_ID_PUBLIC || has_privs_of_role(user, item->ai_grantee))
-			return true;
-	}
-	return !was_opened;
-}
-
-static Acl *
-read_acl(Oid function)
-{
-	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
-	bool		is_null;
-	Datum		datum;
-	Acl		   *acl;
-
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "cache lookup failed for function %u", function);
-	datum = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_proacl, &is_null);
-	acl = is_null ? make_empty_acl() : DatumGetAclPCopy(datum);
-	ReleaseSysCache(tuple);
-	return acl;
-}
-
-/* InvalidOid if the extension's scripts have granted nothing to PUBLIC. */
-static Oid
-initial_grantor_to_public(Oid function)
-{
-	Oid			grantor = InvalidOid;
-	ScanKeyData keys[2];
-	Relation	catalog;
-	SysScanDesc scan;
-	HeapTuple	tuple;
-
-	ScanKeyInit(&keys[0], Anum_pg_init_privs_objoid, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(function));
-	ScanKeyInit(&keys[1], Anum_pg_init_privs_classoid, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(ProcedureRelationId));
-	catalog = table_open(InitPrivsRelationId, AccessShareLock);
-	scan = systable_beginscan(catalog, InitPrivsObjIndexId, true, NULL, lengthof(keys), keys);
-	if (HeapTupleIsValid(tuple = systable_getnext(scan)))
-	{
-		bool		is_null;
-		Acl		   *acl = DatumGetAclP(heap_getattr(tuple, Anum_pg_init_privs_initprivs,
-													RelationGetDescr(catalog), &is_null));
-		int			i;
-
-		for (i = 0; i < ACL_NUM(acl); i++)
-			if (ACL_DAT(acl)[i].ai_grantee == ACL_ID_PUBLIC)
-				grantor = ACL_DAT(acl)[i].ai_grantor;
-	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return grantor;
-}
 
 /* ----------------------------------------------------------------
  * Some keys, by grants
@@ -229,7 +87,8 @@ pgraft_access_to_read(FunctionCallInfo fcinfo, bool linearizable)
 const PgraftAccess *
 pgraft_access_to_write(FunctionCallInfo fcinfo)
 {
-	const PgraftAccess *access = pgraft_access(fcinfo, true);
+	const PgraftAccess *access = pgraft_may_act_as(fcinfo, "pgraft_writer") ? &unlimited :
+		granted_access(fcinfo, pgraft_query_starter(fcinfo), true);
 
 	if (access->writable.n == 0)
 		deny_function(fcinfo, access->user, "write");
@@ -242,7 +101,7 @@ granted_access(FunctionCallInfo fcinfo, Oid user, bool linearizable)
 	if (!is_member())
 		deny_function(fcinfo, user, "use");
 	pgraft_prepare_read(linearizable);
-	if (granted.catalogs != catalog_changes || granted.access.user != user ||
+	if (granted.catalogs != pgraft_catalog_changes() || granted.access.user != user ||
 		granted.revision != pgraft_grants_revision())
 		collect_grants(user);
 	if (granted.access.readable.n == 0)
@@ -265,7 +124,7 @@ is_member(void)
 static void
 collect_grants(Oid user)
 {
-	uint64		catalogs = catalog_changes;
+	uint64		catalogs = pgraft_catalog_changes();
 	PgraftGrants grants = pgraft_read_grants(false);
 	Size		size = list_length(grants.list) * sizeof(PgraftText);
 	PgraftText *readable;
@@ -319,12 +178,14 @@ pgraft_has_privileges_of(const char *role)
  * ----------------------------------------------------------------
  */
 
-/* The message is the one of PostgreSQL's own check. */
+/* Raises the error of PostgreSQL's own check.  A user with a routine grant learns why that is not enough. */
 static void
 deny_function(FunctionCallInfo fcinfo, Oid user, const char *privilege)
 {
 	Oid			function = fcinfo->flinfo->fn_oid;
 
+	if (pgraft_has_all_keys(function, user))
+		pgraft_require_role(fcinfo, "pgraft_writer");
 	ereport(ERROR,
 			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 			 errmsg("permission denied for %s %s",

@@ -55,11 +55,14 @@ static const PgraftItem note_change = {.flags = PGRAFT_ITEM_PUT, .key = {GRANTS,
 Datum
 pgraft_sql_kv_grant(PG_FUNCTION_ARGS)
 {
-	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_PUT, .key = argument_grant(fcinfo)}, note_change};
+	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_PUT}, note_change};
 	PgraftStoreCommand change = {.kind = PGRAFT_STORE_WRITE, .n_items = lengthof(items), .items = items};
-	char	   *role = text_to_cstring(PG_GETARG_TEXT_PP(1));
+	char	   *role;
 	uint64		revision;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	items[0].key = argument_grant(fcinfo);
+	role = text_to_cstring(PG_GETARG_TEXT_PP(1));
 	items[0].value = argument_privilege(fcinfo);
 	items[1].flags |= PGRAFT_ITEM_IF_REVISION;
 	pgraft_prepare_change("kv_grant");
@@ -88,12 +91,14 @@ pgraft_sql_kv_grant(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_kv_revoke(PG_FUNCTION_ARGS)
 {
-	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_DELETE, .key = argument_grant(fcinfo)}, note_change};
+	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_DELETE}, note_change};
 	PgraftStoreCommand change = {.kind = PGRAFT_STORE_WRITE, .n_items = lengthof(items), .items = items};
 	PgraftGrants present;
 	ListCell   *cell;
 	uint64		revision;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	items[0].key = argument_grant(fcinfo);
 	pgraft_prepare_change("kv_revoke");
 	present = pgraft_read_grants(true);
 	foreach(cell, present.list)
@@ -205,9 +210,11 @@ forget_grants(void *arg)
 Datum
 pgraft_sql_kv_get_grants(PG_FUNCTION_ARGS)
 {
-	PgraftGrants grants = pgraft_read_grants(false);
+	PgraftGrants grants;
 	ListCell   *cell;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	grants = pgraft_read_grants(false);
 	InitMaterializedSRF(fcinfo, 0);
 	foreach(cell, grants.list)
 	{

@@ -105,9 +105,6 @@ extern bool pgraft_report_hidden_prefix(const PgraftAccess *access, PgraftText p
 /* The same for one key. */
 extern bool pgraft_report_hidden_key(const PgraftAccess *access, PgraftText key, int elevel);
 
-/* For a function that the user may execute. */
-extern bool pgraft_has_all_keys(Oid function, Oid user);
-
 /* False if there is no such role. */
 extern bool pgraft_user_has_privileges_of(Oid user, const char *role);
 

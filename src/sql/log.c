@@ -56,12 +56,14 @@ static void add_bytes(PgraftRow *row, const char *data, size_t length);
 Datum
 pgraft_sql_log_append_text(PG_FUNCTION_ARGS)
 {
+	pgraft_require_role(fcinfo, "pgraft_writer");
 	return append(pgraft_argument_text(fcinfo, 0, "data"));
 }
 
 Datum
 pgraft_sql_log_append_bytea(PG_FUNCTION_ARGS)
 {
+	pgraft_require_role(fcinfo, "pgraft_writer");
 	return append(pgraft_argument_bytea(fcinfo, 0, "data"));
 }
 
@@ -84,7 +86,7 @@ pgraft_sql_snapshot(PG_FUNCTION_ARGS)
 {
 	PgraftCall	call;
 
-	(void) fcinfo;
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_preloaded();
 	pgraft_refuse_parallel();
 	memset(&call, 0, sizeof(call));

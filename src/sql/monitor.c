@@ -415,7 +415,7 @@ milliseconds(uint64 microseconds)
 Datum
 pgraft_sql_reset_stats(PG_FUNCTION_ARGS)
 {
-	(void) fcinfo;
+	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_reset_statistics();
 	PG_RETURN_VOID();
 }

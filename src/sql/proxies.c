@@ -42,6 +42,7 @@ pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
 	raft_time	now;
 	PgraftRow	row;
 
+	pgraft_require_role(fcinfo, "pgraft_proxy");
 	if (pgraft_ha_shared == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -155,6 +155,23 @@ extern void pgraft_commit_before_wait(FunctionCallInfo fcinfo, const char *proce
 /* The same, but it also works in a transaction block that has no snapshot besides that of the CALL. */
 extern void pgraft_drop_snapshots_before_wait(FunctionCallInfo fcinfo, const char *procedure);
 
+/* ---- privileges.c ---- */
+
+/* Returns whether a function that the user may execute gives all keys to read. */
+extern bool pgraft_has_all_keys(Oid function, Oid user);
+
+/* Returns whether the caller has this function of that role by more than a routine grant. */
+extern bool pgraft_may_act_as(FunctionCallInfo fcinfo, const char *role);
+
+/*
+ * Raises an ERROR otherwise.  Each function of pgraft_admin, pgraft_writer and pgraft_proxy begins with this,
+ * unless it calls pgraft_access_to_write().
+ */
+extern void pgraft_require_role(FunctionCallInfo fcinfo, const char *role);
+
+/* Returns a number that changes with each function and role, and is never 0. */
+extern uint64 pgraft_catalog_changes(void);
+
 /* ---- kv_list.c: makes entries the rows of a function that called InitMaterializedSRF() ---- */
 extern PgraftKvReader pgraft_row_reader(FunctionCallInfo fcinfo, bool want_values);
 

@@ -72,10 +72,13 @@ require_data_member(uint32 id)
 Datum
 pgraft_sql_restart_node(PG_FUNCTION_ARGS)
 {
-	uint32		id = pgraft_argument_node_id(fcinfo, 0);
+	uint32		id;
 	bool		force = pgraft_has_argument(fcinfo, 1) && PG_GETARG_BOOL(1);
-	PgraftHaDocument *document = require_data_member(id);
+	PgraftHaDocument *document;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	id = pgraft_argument_node_id(fcinfo, 0);
+	document = require_data_member(id);
 	if (document->primary == id && !force)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -91,9 +94,12 @@ pgraft_sql_restart_node(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_reinit_node(PG_FUNCTION_ARGS)
 {
-	uint32		id = pgraft_argument_node_id(fcinfo, 0);
-	PgraftHaDocument *document = require_data_member(id);
+	uint32		id;
+	PgraftHaDocument *document;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	id = pgraft_argument_node_id(fcinfo, 0);
+	document = require_data_member(id);
 	if (document->primary == id)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -108,10 +114,13 @@ pgraft_sql_reinit_node(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_maintain_node(PG_FUNCTION_ARGS)
 {
-	uint32		id = pgraft_argument_node_id(fcinfo, 0);
-	PgraftHaDocument *document = require_data_member(id);
+	uint32		id;
+	PgraftHaDocument *document;
 	bool		begins;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	id = pgraft_argument_node_id(fcinfo, 0);
+	document = require_data_member(id);
 	pgraft_argument_required(fcinfo, 1, "maintenance");
 	begins = PG_GETARG_BOOL(1);
 	if (begins && document->primary == id)
@@ -214,7 +223,7 @@ give_task(uint32 id, uint64 wanted)
 Datum
 pgraft_sql_node_task(PG_FUNCTION_ARGS)
 {
-	uint32		id = pgraft_argument_node_id(fcinfo, 0);
+	uint32		id;
 	PgraftCall	call;
 	PgraftTask	task;
 	PgraftRow	row;
@@ -222,6 +231,8 @@ pgraft_sql_node_task(PG_FUNCTION_ARGS)
 	int			pending = 0;
 	int			begin = 0;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	id = pgraft_argument_node_id(fcinfo, 0);
 	require_ha();
 	call = give_task(id, PGRAFT_TASK_NONE);
 	if (sscanf(call.detail, "%d %d %n", &works, &pending, &begin) != 2 || begin == 0 ||
@@ -240,13 +251,15 @@ pgraft_sql_node_task(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_node_position(PG_FUNCTION_ARGS)
 {
-	uint32		id = pgraft_argument_node_id(fcinfo, 0);
+	uint32		id;
 	unsigned long long wal_epoch;
 	unsigned long long lsn;
 	unsigned long long last_index;
 	PgraftCall	call;
 	PgraftRow	row;
 
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	id = pgraft_argument_node_id(fcinfo, 0);
 	pgraft_require_preloaded();
 	pgraft_refuse_parallel();
 	call = give_task(id, PGRAFT_TASK_POSITION);

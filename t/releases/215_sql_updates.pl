@@ -45,7 +45,7 @@ for my $version (@released)
 	is_deeply([ objects($database) ], \@new, "the update from $version equals a new installation");
 }
 
-$node->safe_psql('postgres', 'CREATE ROLE watcher');
+$node->safe_psql('postgres', 'CREATE ROLE watcher; CREATE ROLE auditor ROLE watcher');
 for my $version (grep { $_ ne '1.0' } @released)
 {
 	my $database = install("used $version", $version);
@@ -54,6 +54,9 @@ for my $version (grep { $_ ne '1.0' } @released)
 	$node->safe_psql($database, join('', map { "CREATE VIEW my_$_ AS SELECT * FROM $_;" } @views)
 		  . 'GRANT SELECT ON ALL TABLES IN SCHEMA public TO watcher; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO watcher');
 	$node->safe_psql($database, 'ALTER EXTENSION pgraft UPDATE');
+
+	# a grant on all functions gives none of pgraft_admin
+	$node->safe_psql($database, 'GRANT EXECUTE ON FUNCTION pgraft_kv_get_grants() TO auditor');
 	is(($node->psql($database, "SET ROLE watcher; SELECT * FROM $_; SELECT * FROM my_$_"))[2], '',
 		"$version: a user's privilege on $_ and a view of it survive the update")
 	  for @views;
