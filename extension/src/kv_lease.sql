@@ -82,7 +82,8 @@ SQLSTATE: like pgraft_renew().';
 REVOKE EXECUTE ON FUNCTION pgraft_release(bigint) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_release(bigint) TO pgraft_writer, pgraft_admin;
 
-CREATE FUNCTION pgraft_get_leases(OUT lease bigint, OUT ttl interval, OUT remaining interval, OUT keys text[])
+CREATE FUNCTION pgraft_get_leases(OUT lease bigint, OUT ttl interval, OUT remaining interval, OUT keys text[],
+	OUT role text)
 RETURNS SETOF record
 AS 'MODULE_PATHNAME', 'pgraft_sql_get_leases'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED;
@@ -102,4 +103,5 @@ COMMENT ON COLUMN pgraft_leases.ttl IS 'Time to live after each renewal.';
 COMMENT ON COLUMN pgraft_leases.remaining IS
 'Time until the lease expires, by this member''s count.  The leader''s count decides.';
 COMMENT ON COLUMN pgraft_leases.keys IS 'Keys that are deleted with the lease.';
+COMMENT ON COLUMN pgraft_leases.role IS 'Name of the role that has created the lease.';
 GRANT SELECT ON pgraft_leases TO pgraft_reader, pgraft_admin;

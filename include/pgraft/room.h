@@ -24,14 +24,14 @@ typedef struct PgraftRoom
 	raft_term	term;			/* commands of this term are counted */
 	raft_index	from;			/* once this entry is applied */
 	raft_u64	on_the_way;		/* bytes */
+	int			exchanging;		/* they may include an exchange */
 } PgraftRoom;
 
 typedef enum PgraftRoomAnswer
 {
 	PGRAFT_ROOM_TAKEN,			/* counted until it is applied or given back */
 	PGRAFT_ROOM_FULL,
-	PGRAFT_ROOM_NOT_YET			/* entries of earlier terms are not applied
-								 * yet */
+	PGRAFT_ROOM_NOT_YET			/* earlier entries must be applied first */
 } PgraftRoomAnswer;
 
 /*
@@ -42,6 +42,13 @@ typedef enum PgraftRoomAnswer
 extern PgraftRoomAnswer pgraft_room_take(PgraftRoom *room, const struct raft_status *status,
 										 raft_u64 used, raft_u64 limit, raft_u64 growth,
 										 raft_u64 whole);
+
+/*
+ * The same for an exchange: a command that frees at least as much of that store as it adds.  The answer
+ * is never PGRAFT_ROOM_FULL.
+ */
+extern PgraftRoomAnswer pgraft_room_exchange(PgraftRoom *room, const struct raft_status *status,
+											 raft_u64 used, raft_u64 limit, raft_u64 whole);
 
 /* A command was applied, whoever proposed it, or was not proposed after all. */
 extern void pgraft_room_give_back(PgraftRoom *room, raft_u64 whole);

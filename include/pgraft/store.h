@@ -267,4 +267,11 @@ extern bool pgraft_store_holds_lock(const PgraftStore *store, const PgraftStoreC
 extern uint64 pgraft_store_whole(const PgraftStoreCommand *command);
 extern uint64 pgraft_store_growth(const PgraftStore *store, const PgraftStoreCommand *command);
 
+/* What a write frees in this store if it is done, and never too much.  Its keys must differ. */
+extern uint64 pgraft_store_freed(const PgraftStore *store, const PgraftStoreCommand *command);
+
+/* What a key takes with the entries that tie it to its lease, and what a lease takes without its keys. */
+extern uint64 pgraft_store_key_size(const PgraftKvRecord *record, bool is_lock);
+extern uint64 pgraft_store_lease_size(const PgraftLease *lease);
+
 #endif							/* PGRAFT_STORE_H */

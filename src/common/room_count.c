@@ -9,6 +9,9 @@
  * what its predecessors have accepted.  So all earlier entries must have been applied
  * before.
  *
+ * An exchange pays for its keys with others that it deletes or shrinks.  Until it is applied, those still
+ * seem to be there, and a second command could count on their room, too.  In a full store that command waits.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -32,10 +35,25 @@ pgraft_room_take(PgraftRoom *room, const struct raft_status *status, raft_u64 us
 		return PGRAFT_ROOM_NOT_YET;
 	if (growth > 0 && used + room->on_the_way + growth > limit)
 		return PGRAFT_ROOM_FULL;
+	if (room->on_the_way == 0)
+		room->exchanging = 0;
+	if (room->exchanging && used + room->on_the_way > limit)
+		return PGRAFT_ROOM_NOT_YET;
 
 	/* what it replaces may be gone by the time, and its room taken */
 	room->on_the_way += whole;
 	return PGRAFT_ROOM_TAKEN;
+}
+
+PgraftRoomAnswer
+pgraft_room_exchange(PgraftRoom *room, const struct raft_status *status, raft_u64 used,
+					 raft_u64 limit, raft_u64 whole)
+{
+	PgraftRoomAnswer answer = pgraft_room_take(room, status, used, limit, 0, whole);
+
+	if (answer == PGRAFT_ROOM_TAKEN)
+		room->exchanging = 1;
+	return answer;
 }
 
 void

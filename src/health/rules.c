@@ -74,8 +74,8 @@ static const PgraftHealthRule rules[] = {
 	{.code = "store_full", .check = "key-value store", .severity = PGRAFT_WARNING,
 		.meaning = "The store is 80 % full.",
 		.detail = "$1",
-		.hint = "Delete keys, or raise \"pgraft.max_store_size\" on all members.  Puts that do not fit are "
-		"refused.",
+		.hint = "Delete keys or release leases, or raise \"pgraft.max_store_size\" on all members.  Puts that do "
+		"not fit are refused.  \"SELECT * FROM pgraft_kv_usage\" shows which roles hold the space.",
 	},
 	{.code = "primary_awaited", .check = "primary", .severity = PGRAFT_WARNING,
 		.meaning = "This server has just started and knows no primary yet.",

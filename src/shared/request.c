@@ -115,7 +115,7 @@ static const struct
 	},
 	{PGRAFT_RESULT_STORE_FULL, ERRCODE_CONFIGURATION_LIMIT_EXCEEDED,
 		"the key-value store is full",
-		"Delete keys, or raise \"pgraft.max_store_size\" on all members and restart them one after the other."
+		"Delete keys or release leases, or raise \"pgraft.max_store_size\" on all members and restart them one after the other.  \"SELECT * FROM pgraft_kv_usage\" shows pgraft_admin which roles hold the space."
 	},
 	{PGRAFT_RESULT_LOST, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		"this server already belongs to a cluster, and would create a second one",

@@ -47,7 +47,6 @@ static PgraftText argument_grant(FunctionCallInfo fcinfo);
 static PgraftText argument_privilege(FunctionCallInfo fcinfo);
 static void add_grant(void *arg, const PgraftKvEntry *entry);
 static void forget_grants(void *arg);
-static void add_text_or_null(PgraftRow *row, text *value);
 
 static const PgraftItem note_change = {.flags = PGRAFT_ITEM_PUT, .key = {GRANTS, TAG_BYTES}};
 
@@ -219,23 +218,30 @@ pgraft_sql_kv_get_grants(PG_FUNCTION_ARGS)
 	foreach(cell, grants.list)
 	{
 		const PgraftGrant *grant = lfirst(cell);
-		bool		is_text = pg_verifymbstr(grant->role, (int) strlen(grant->role), true);
 		PgraftRow	row;
 
 		pgraft_row_begin(&row);
-		add_text_or_null(&row, pgraft_bytes_to_text_or_null(grant->prefix.data, grant->prefix.length));
-		pgraft_row_string(&row, is_text ? grant->role : NULL);
+		pgraft_row_prefix(&row, grant->prefix);
+		pgraft_row_role(&row, grant->role);
 		pgraft_row_string(&row, grant->writes ? "write" : "read");
 		pgraft_row_store(&row, fcinfo);
 	}
 	return (Datum) 0;
 }
 
-static void
-add_text_or_null(PgraftRow *row, text *value)
+void
+pgraft_row_prefix(PgraftRow *row, PgraftText prefix)
 {
-	if (value != NULL)
-		pgraft_row_datum(row, PointerGetDatum(value));
+	text	   *converted = pgraft_bytes_to_text_or_null(prefix.data, prefix.length);
+
+	if (converted != NULL)
+		pgraft_row_datum(row, PointerGetDatum(converted));
 	else
 		pgraft_row_null(row);
+}
+
+void
+pgraft_row_role(PgraftRow *row, const char *role)
+{
+	pgraft_row_string(row, pg_verifymbstr(role, (int) strlen(role), true) ? role : NULL);
 }

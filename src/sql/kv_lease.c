@@ -281,6 +281,7 @@ store_lease(FunctionCallInfo fcinfo, const PgraftAccess *access, const PgraftLea
 	pgraft_row_datum(&row, make_interval_of(lease->ttl));
 	pgraft_row_datum(&row, make_interval_of(Min(deadline - Min(deadline, now), lease->ttl)));
 	pgraft_row_datum(&row, makeArrayResult(keys, CurrentMemoryContext));
+	pgraft_row_role(&row, lease->role);
 	pgraft_row_store(&row, fcinfo);
 }
 

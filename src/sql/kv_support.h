@@ -65,6 +65,10 @@ extern PgraftGrants pgraft_read_grants(bool linearizable);
 /* The revision alone, from this member's copy. */
 extern uint64 pgraft_grants_revision(void);
 
+/* Add a column, which is null if the encoding of this database cannot show the text. */
+extern void pgraft_row_prefix(PgraftRow *row, PgraftText prefix);
+extern void pgraft_row_role(PgraftRow *row, const char *role);
+
 /* ---- kv_cursor.c ---- */
 
 extern void pgraft_note_query_starters(void);

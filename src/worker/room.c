@@ -6,7 +6,7 @@
  * What is in the log must be applied by every member, so it is too late there to
  * find that there is no room.  An entry takes the same on all members
  * (kv_memory.c), and the leader knows what is on its way: it lets a command in only
- * if it fits beside all of that.  One that adds nothing always has its room (src/store/cost.c).
+ * if it fits beside all of that.  One that frees as much as it adds always has its room (src/store/cost.c).
  *
  * Members can have different settings and memory.  So each member tells every other how
  * large its store can get, as the first message on each connection, and none lets in more
@@ -43,6 +43,7 @@ static uint64 decode_whole(const void *data, size_t length, PgraftStoreCommand *
 static bool is_put_of(const PgraftStoreCommand *change, const char *key);
 static bool fits_into_reserve(const PgraftStoreCommand *change, uint64 whole, uint64 growth);
 static uint64 estimate_growth(const PgraftStoreCommand *change, uint64 whole, uint64 on_the_way);
+static bool needs_exchange(const PgraftStoreCommand *change, uint64 growth, uint64 on_the_way);
 static void record_smaller(PgraftNode *node, raft_id id, uint64 bytes);
 
 static PgraftRoom room;
@@ -93,6 +94,21 @@ estimate_growth(const PgraftStoreCommand *change, uint64 whole, uint64 on_the_wa
 	return fits_into_reserve(change, whole, growth) ? 0 : growth;
 }
 
+/*
+ * Returns whether a command fits only by what it frees.  Members apply its items in order, so their memory
+ * must hold its growth for a moment.
+ */
+static bool
+needs_exchange(const PgraftStoreCommand *change, uint64 growth, uint64 on_the_way)
+{
+	uint64		used = pgraft_kv_store_used();
+	uint64		limit = pgraft_kv_store_limit();
+
+	return growth > 0 && used + on_the_way + growth > limit &&
+		Max(used, limit) + growth <= pgraft_kv_store_common_capacity() &&
+		pgraft_store_freed(&pgraft_kv_store, change) >= growth;
+}
+
 /* Spares the way to the leader if the command does not even fit into this member's store. */
 PgraftResult
 pgraft_room_check_own(const void *data, size_t length)
@@ -101,8 +117,8 @@ pgraft_room_check_own(const void *data, size_t length)
 	uint64		whole = decode_whole(data, length, &change);
 	uint64		growth = whole > 0 ? estimate_growth(&change, whole, 0) : 0;
 
-	return growth > 0 && pgraft_kv_store_used() + growth > pgraft_kv_store_limit() ?
-		PGRAFT_RESULT_STORE_FULL : PGRAFT_RESULT_OK;
+	return growth > 0 && pgraft_kv_store_used() + growth > pgraft_kv_store_limit() &&
+		!needs_exchange(&change, growth, 0) ? PGRAFT_RESULT_STORE_FULL : PGRAFT_RESULT_OK;
 }
 
 /*
@@ -116,14 +132,19 @@ pgraft_room_reserve(PgraftNode *node, const void *data, size_t length, uint64 *r
 	struct raft_status status;
 	uint64		whole = decode_whole(data, length, &change);
 	uint64		growth;
+	PgraftRoomAnswer answer;
 
 	*reserved = 0;
 	if (whole == 0)
 		return PGRAFT_RESULT_OK;
 	raft_status(node->raft, &status);
 	growth = estimate_growth(&change, whole, room.on_the_way);
-	switch (pgraft_room_take(&room, &status, pgraft_kv_store_used(), pgraft_kv_store_limit(),
-							 growth, whole))
+	if (needs_exchange(&change, growth, room.on_the_way))
+		answer = pgraft_room_exchange(&room, &status, pgraft_kv_store_used(), pgraft_kv_store_limit(), whole);
+	else
+		answer = pgraft_room_take(&room, &status, pgraft_kv_store_used(), pgraft_kv_store_limit(),
+								  growth, whole);
+	switch (answer)
 	{
 		case PGRAFT_ROOM_FULL:
 			return PGRAFT_RESULT_STORE_FULL;

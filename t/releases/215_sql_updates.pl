@@ -67,6 +67,11 @@ for my $version (grep { $_ ne '1.0' } @released)
 		"$version: a dump has the privilege that the update has passed on");
 }
 
+my $leases = install('leases', '1.2');
+$node->safe_psql($leases, q{CREATE VIEW mine AS SELECT * FROM pgraft_get_leases(); SELECT pgraft_lock('k', 'me', '1 hour')});
+is($node->safe_psql($leases, 'ALTER EXTENSION pgraft UPDATE; SELECT m.keys, l.role = user FROM mine m JOIN pgraft_leases l USING (lease)'),
+	'{k}|t', 'a view of a function that gets a column survives the update');
+
 my $oldest = install('blocked', '1.0');
 $node->safe_psql($oldest, 'CREATE VIEW mine AS SELECT * FROM pgraft_health');
 like(($node->psql($oldest, 'ALTER EXTENSION pgraft UPDATE'))[2], qr/view public\.mine depends on .*HINT:  Drop these objects/s,

@@ -19,6 +19,7 @@ $cluster->start;
 $cluster->form;
 
 fill_it();
+exchanges();
 room_for_what_is_there();
 pages();
 read_only();
@@ -44,6 +45,37 @@ sub fill_it
 	cmp_ok($used, '>', 0.9 * $size, 'the store was almost full');
 	like($cluster->query(1, "SELECT status || ': ' || hint FROM pgraft_health WHERE check_name = 'key-value store'"),
 		qr/^warning: Delete keys/, 'pgraft_health warns');
+	return;
+}
+
+# The store is full to its last block.
+sub exchanges
+{
+	my $used = 'SELECT memory_bytes FROM pgraft_kv_get_stats()';
+	my $write = sub { "SELECT failed_key IS NULL FROM pgraft_kv_write(jsonb_build_array($_[0]))" };
+	my $delete = sub { "jsonb_build_object('key', $_[0], 'delete', true)" };
+	my $put = sub { "jsonb_build_object('key', $_[0], 'value', repeat('x', $_[1]))" };
+	my $fill = sub { like(error(1, "SELECT count(pgraft_kv_put('$_[0]/' || i, '')) FROM generate_series(1, 9000) i"), qr/53400/, 'no block is left') };
+
+	$cluster->query(1, q{SELECT pgraft_kv_delete('2/1'), pgraft_kv_put('beat', '1', '1 hour')});
+	$fill->('small');
+	$cluster->wait_converged;
+	is($cluster->query($_, q{SELECT pgraft_kv_put('beat', '2', '1 hour') > 0}), 't', "member $_ replaces a key with a ttl") for 1 .. 3;
+	is($cluster->query(2, $write->($put->(q{'moved'}, 1000) . ',' . $delete->(q{'2/2'}))), 't', 'a full store moves a value to a new key');
+	is($cluster->query(2, $write->($put->(q{'moved'}, 0) . ',' . $put->(q{'2/3'}, 1900))), 't', 'one key grows by what another shrinks');
+	like(error(2, $write->($put->(q{'larger'}, 5000) . ',' . $delete->(q{'2/4'}))), qr/53400/, 'a write that adds more than it frees is refused');
+
+	# all clients count on the same keys, and only one of them can have each
+	$fill->('smaller');
+	my @clients = map {
+		background($_ % 3 + 1, 'DO $$ BEGIN FOR i IN 100 .. 299 LOOP BEGIN PERFORM FROM (' . $write->($put->("'$_-' || i", 1000) . ',' . $delete->(q{'2/' || i}))
+			  . ') w; EXCEPTION WHEN configuration_limit_exceeded THEN NULL; END; END LOOP; END $$')
+	} 1 .. 6;
+	$_->{handle}->finish for @clients;
+	$cluster->wait_converged;
+	is(join('', map { $_->{err} } @clients) . $cluster->query(1, q{SELECT count(*) FROM pgraft_kv WHERE key ~ '^[0-9]-'}), 200, 'the room of each key is taken once');
+	cmp_ok($cluster->query(1, $used), '<=', 4 * 1024 * 1024, 'concurrent writes keep the limit');
+	$cluster->query(1, q{SELECT pgraft_kv_delete('beat')});
 	return;
 }
 

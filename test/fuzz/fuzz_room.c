@@ -3,10 +3,10 @@
  * fuzz_room.c
  *	  Fuzz target: the leader's count of room in the bounded store (room_count.c).
  *
- * An input is a series of puts, deletes, applied entries and new terms.  A new term loses
+ * An input is a series of puts, deletes, exchanges, applied entries and new terms.  A new term loses
  * entries at the end of the log, or finds one that another leader has accepted.
  *
- * The store must never exceed its limit.  A key that does not grow is never refused.  With
+ * The store must never exceed its limit.  A write that does not enlarge it is never refused.  With
  * nothing on its way, whatever fits is accepted.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -36,6 +36,7 @@ typedef struct Put
 {
 	raft_u64	key;
 	raft_u64	size;			/* 0 = delete */
+	bool		deletes_next;	/* the key after this one, in the same write */
 } Put;
 
 typedef struct Leader
@@ -51,6 +52,8 @@ change(Store *store, Put put)
 {
 	store->used = store->used - store->sizes[put.key] + put.size;
 	store->sizes[put.key] = put.size;
+	if (put.deletes_next)
+		change(store, (Put) {.key = (put.key + 1) % KEYS});
 }
 
 static void
@@ -58,10 +61,17 @@ propose(Leader *leader, Put put, bool engine_refuses)
 {
 	raft_u64	there = leader->store.sizes[put.key];
 	raft_u64	growth = put.size > there ? put.size - there : 0;
-	PgraftRoomAnswer answer = pgraft_room_take(&leader->room, &leader->status, leader->store.used,
-											   LIMIT, growth, put.size);
+	PgraftRoomAnswer answer;
 
-	demand(growth > 0 || answer != PGRAFT_ROOM_FULL, "a key that does not grow is refused");
+	if (put.deletes_next && growth <= leader->store.sizes[(put.key + 1) % KEYS])
+	{
+		answer = pgraft_room_exchange(&leader->room, &leader->status, leader->store.used, LIMIT, put.size);
+		growth = 0;
+	}
+	else
+		answer = pgraft_room_take(&leader->room, &leader->status, leader->store.used, LIMIT, growth,
+								  put.size);
+	demand(growth > 0 || answer != PGRAFT_ROOM_FULL, "a write that does not enlarge the store is refused");
 	if (answer != PGRAFT_ROOM_TAKEN)
 		demand(leader->status.applied_index < leader->status.last_index ||
 			   leader->store.used + growth > LIMIT, "a put that fits is refused");
@@ -112,6 +122,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		put.key = input_draw(&input, KEYS);
 		put.size = input_draw(&input, 16) * 5;
+		put.deletes_next = event == 6 || event == 7;
 		if (event < 9)
 			propose(leader, put, event == 8);
 		else if (event == 9)

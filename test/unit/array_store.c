@@ -410,10 +410,24 @@ array_store_skips(const PgraftStoreCommand *command)
 	return command->kind == PGRAFT_STORE_RAISE || command->kind == PGRAFT_STORE_RECOVER;
 }
 
+static bool
+repeats_key(const PgraftStoreCommand *command)
+{
+	const PgraftItem *items = command->items;
+
+	for (uint32 i = 0; i < command->n_items; i++)
+		for (uint32 j = 0; j < i; j++)
+			if (items[i].key.length == items[j].key.length &&
+				pgraft_text_begins_with(items[i].key, items[j].key))
+				return true;
+	return false;
+}
+
 const char *
 array_store_apply(ArrayStore *array, const PgraftStoreCommand *command, PgraftStoreResult *result)
 {
 	uint64		growth = pgraft_store_growth(&array->store, command);
+	uint64		freed = repeats_key(command) ? 0 : pgraft_store_freed(&array->store, command);
 	uint64		used = array_store_used(array);
 	uint64		digest = array_store_digest(array, false);
 	uint64		revision = array->store.revision;
@@ -422,6 +436,8 @@ array_store_apply(ArrayStore *array, const PgraftStoreCommand *command, PgraftSt
 	pgraft_store_apply(&array->store, command, result);
 	if (array_store_used(array) > used + growth)
 		return "a command takes more than its growth";
+	if (result->verdict == PGRAFT_STORE_DONE && array_store_used(array) + freed > used + growth)
+		return "a command frees less than was counted";
 	if (growth > pgraft_store_whole(command))
 		return "the growth of a command is more than its whole";
 	if (array->store.revision < revision ||

@@ -289,6 +289,17 @@ test_full_lease(void)
 	   array->n_entries == 0, "a large lease ends with all its keys");
 }
 
+/* Applies the command, and checks that its growth and what it frees were counted exactly. */
+static void
+check_balance(const PgraftStoreCommand *command, const char *name)
+{
+	uint64		wanted = array_store_used(array) + pgraft_store_growth(&array->store, command) -
+		pgraft_store_freed(&array->store, command);
+
+	(void) apply(command);
+	is_u64(result.verdict == PGRAFT_STORE_DONE ? array_store_used(array) : 0, wanted, name);
+}
+
 static void
 test_costs(void)
 {
@@ -304,6 +315,18 @@ test_costs(void)
 		   "keys that do not grow take nothing");
 	is_u64(pgraft_store_growth(&array->store, WRITE(PUT("c", "2"))), PGRAFT_KV_BLOCK_BYTES,
 		   "a small new key takes one block");
+	check_balance(WRITE(PUT("c", "1"), DELETE("a")), "a deleted key frees its entry");
+	check_balance(WRITE(PUT_WITH("b", "3", 1)), "a key that keeps its lease frees nothing");
+	check_balance(WRITE(PUT("b", "4")), "a key that leaves its lease frees the tie");
+	check_balance(FENCED(1, PUT("d", "forty-seven bytes fill the first block of a key")), "a fence takes nothing");
+	check_balance(FENCED(1, PUT("l", "forty-seven bytes fill the first block of a key")), "a lock keeps its lease");
+	check_balance(FENCED(1, PUT("l", "")), "a shorter value frees its blocks");
+	check_balance(FENCED(1, DELETE("l")), "a deleted lock frees its lease");
+	(void) apply(PUT_FOR_A_TIME("t", "1"));
+	check_balance(PUT_FOR_A_TIME("t", "2"), "a put with a ttl frees the key's former lease");
+	check_balance(WRITE(DELETE("t"), PUT_WITH("u", "", array->store.revision)), "a lease that gets another key stays");
+	(void) apply(WRITE(PUT_WITH("v", "", array->store.revision - 1)));
+	check_balance(WRITE(DELETE("u")), "a lease that has another key stays");
 }
 
 static pg_prng_state generator;
