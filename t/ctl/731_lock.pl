@@ -3,7 +3,7 @@
 # pgraftctl lock passes everything through to its command, and waits without polling.  The command and its
 # children end before the lease, whatever happens to pgraftctl or its server.
 # Runs alone: leases of a few seconds must be renewed in time.
-# Takes 12 s.
+# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -33,6 +33,8 @@ my $pids = qr/^(\d+) (\d+) (\d+) (\d+)$/m;
 usage();
 passes_through();
 waits();
+same_holder();
+once_per_period();
 pooler(\&loses_lock);
 silent_server();
 inherited_child();
@@ -112,6 +114,61 @@ sub waits
 	$cluster->query(1, "SELECT pgraft_release($lease)");
 	is($job->finish, 0, 'the waiter gets the lock');
 	cmp_ok($job->output, '>', $lease, 'its number is greater');
+	return;
+}
+
+# An earlier run with the same text has sent its release, which comes late.
+sub same_holder
+{
+	my $earlier = PgraftBackground->new(@lock, qw(--ttl 1h --holder me same -- sh -c), 'echo $PGRAFT_FENCE; exec sleep 300');
+	my ($lease) = $earlier->prints(qr/^(\d+)$/m);
+
+	$earlier->signal('KILL');
+	$earlier->finish;
+	refused([ @lock, qw(-n --holder me same -- true) ], 75, qr/holder is "me"/, "a run does not continue an earlier run's lease");
+	$cluster->query(1, "SELECT pgraft_release($lease)");
+	refused([ @lock, '--holder', '', qw(same -- true) ], 1, qr/must not be empty/, 'an empty holder');
+
+	$cluster->query(1, "SELECT pgraft_lock('k', 'other', '1h')");
+	$cluster->query(1, "SELECT pgraft_kv_grant('other/', 'granted', 'read')");
+	my $since = $cluster->query(1, 'SELECT now()');
+	my $waiter = PgraftBackground->new('lock', @at, qw(-U granted k -- true));
+	$cluster->wait_until('it waits', sub { $cluster->ask(1, "SELECT 1 FROM pg_stat_activity WHERE query LIKE 'CALL%' AND query_start > '$since'") });
+	$cluster->query(1, "SELECT pgraft_kv_revoke('k', 'granted'), pgraft_release(lease) FROM pgraft_leases WHERE keys = '{k}'");
+	like($waiter->finish . $waiter->errors, qr/\A1pgraftctl: error: permission denied/, 'a waiter fails when it loses its grant');
+	return;
+}
+
+# The test moves the time of the last start, instead of waiting for the next period.
+sub once_per_period
+{
+	my @hourly = ('lock', @at, qw(-U granted --once-per 1h));
+	my $set = sub { $cluster->query(1, "SELECT pgraft_kv_put('cron.last-start', $_[0])") };
+	my $started_at = sub { $set->("(1000 * extract(epoch FROM now() + '$_[0]'))::bigint::text") };
+
+	$cluster->query(1, "SELECT pgraft_kv_grant('cron', 'granted', 'write')");
+	my @jobs = map { PgraftBackground->new(@hourly, @$_, qw(-E 0 cron -- echo ran)) } [], [], ['-n'], ['-n'];
+	is(join('', map { $_->finish } @jobs) . join('', map { $_->output . $_->errors } @jobs), "0000ran\n", 'of four machines one runs the job');
+	refused([ @hourly, qw(cron -- true) ], 75, qr/already run in this period/, 'a machine that comes later');
+	is(holder_of('cron'), '', 'it leaves the lock free');
+	$started_at->('-40 min');
+	is(join('', pgraftctl(@hourly, qw(-E 0 cron -- echo ran))), '0', 'most of the period later the job is not due');
+	$started_at->('-55 min');
+	is(join('', pgraftctl(@hourly, qw(cron -- echo ran))), "0ran\n", 'the next run may come a little early');
+
+	$started_at->('-1 day');
+	my $killed = PgraftBackground->new(@hourly, qw(--ttl 1h cron -- sh -c), 'echo $PGRAFT_FENCE; exec sleep 300');
+	my ($lease) = $killed->prints(qr/^(\d+)$/m);
+	$killed->signal('KILL');
+	$killed->finish;
+	$cluster->query(1, "SELECT pgraft_release($lease)");
+	refused([ @hourly, qw(cron -- true) ], 75, qr/already run/, 'a run that was killed counts');
+
+	$started_at->('1 day');
+	refused([ @hourly, qw(-E 0 cron -- true) ], 1, qr/in the future.*clocks/s, 'a wrong clock');
+	$set->("'other'");
+	refused([ @hourly, qw(-E 0 cron -- true) ], 1, qr/does not have the time/, 'a key with another use');
+	refused([ @lock, qw(--once-per 0 cron -- true) ], 2, qr/invalid value for option "--once-per"/, 'an empty period');
 	return;
 }
 

@@ -2,8 +2,9 @@
 
 # The functions in docs/connect/recipes.md work as printed, with psycopg and the role pgraft_writer.  Writers
 # go through PgBouncer in transaction mode if it is installed.  The reader waits on a standby, and
-# does not hold up replay.  Leases and locks survive a switchover.
-# Takes 11 s.
+# does not hold up replay.  Leases and locks survive a switchover.  A client that is stopped, cut off or killed
+# blocks no other one.
+# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -23,18 +24,28 @@ $cluster->expect_failovers(switchover => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } 1 .. 3;
-$cluster->query($primary, 'CREATE ROLE app LOGIN IN ROLE pgraft_writer; GRANT CREATE ON SCHEMA public TO app;
+$cluster->query($primary, 'CREATE ROLE app LOGIN IN ROLE pgraft_writer; CREATE ROLE other LOGIN IN ROLE pgraft_writer;
+	GRANT CREATE ON SCHEMA public TO app;
 	GRANT EXECUTE ON FUNCTION pgraft_kv_raise_revision TO app; CREATE TABLE dead AS SELECT 1');
 $cluster->wait_replayed;
 
 my ($pooler, $writers) = start_pooler();
 my $program = IPC::Run::start(
-	[ $python, $cluster->source('t/manual/programs/recipes.py'), $cluster->source('docs/connect/recipes.md'), $writers, connection($standby) ],
+	[ $python, $cluster->source('t/manual/programs/recipes.py'), $cluster->source('docs/connect/recipes.md'), $writers, connection($standby),
+		connection($primary) . ' user=other' ],
 	'<', \$input, '>&', \$output);
 
 is(said('one leader'), '[true, false, true]', 'one instance leads, again and again');
 is(said('registered'), '["10.0.0.2", "10.0.0.1"]', 'services are listed');
 is(said('paused leader'), '[false, "b"]', 'a dead service goes, another leader takes over, and the fence stops the former one');
+is(said('failing movers'), '{"cut_off": [true, false, "1"], "killed": [true, null, "1"], "stopped": [true, false, "1"]}',
+	'a client that fails between its read and its write blocks nobody, and moves nothing twice');
+is(said('failing followers'), '{"cut_off": true, "killed": null, "stopped": true}', 'a reader that comes back has missed nothing');
+is(said("leader $_"), '[false, [["second"]]]', "$_: a leader that fails in its transaction is replaced, and its work is undone")
+  for qw(stopped cut_off killed in_statement other_role);
+is(said('failing services'), '{"cut_off": [true, ["address"]], "killed": [null, []], "stopped": [true, ["address"]]}',
+	'a failed service expires, and registers again if it comes back');
+is(said('late release'), '[true, false, true, false, true]', 'a late release ends no later lock');
 is(said('quota'), '[25, [["0"], ["25"]]]', 'concurrent clients move exactly what there is');
 is(said('flags'), '[{"flag/a": "on"}, {"flag/a": "on", "flag/b": "off"}, {"flag/b": "off"}, {}, {}]', 'the reader sees each state of the flags');
 

@@ -19,6 +19,7 @@
 
 static bool take_ttl(CtlOptions *options, const char *value);
 static bool take_timeout(CtlOptions *options, const char *value);
+static bool take_period(CtlOptions *options, const char *value);
 static bool take_conflict_code(CtlOptions *options, const char *value);
 static int	run(CtlOptions *options);
 
@@ -32,7 +33,7 @@ static const CtlOption ttl = {
 
 static const CtlOption holder = {
 	.name = "holder", .argument = "TEXT",
-	.text = "value of the key, which no other process may use (default: host, process id and a random number)",
+	.text = "value of the key while the command runs (default: host, process id and a random number)",
 	.kind = CTL_VALUE_TEXT, .variable = &wishes.holder
 };
 
@@ -48,9 +49,15 @@ static const CtlOption timeout = {
 	.take = take_timeout
 };
 
+static const CtlOption once_per = {
+	.name = "once-per", .argument = "PERIOD",
+	.text = "do not run if any machine has started the command within 90% of this period",
+	.take = take_period
+};
+
 static const CtlOption conflict_code = {
 	.name = "conflict-exit-code", .letter = 'E', .argument = "NUMBER",
-	.text = "exit status if the lock is taken (default 75); 0 also omits the message",
+	.text = "exit status if the lock is taken or the command is not due (default 75); 0 also omits the message",
 	.take = take_conflict_code
 };
 
@@ -66,10 +73,10 @@ const CtlCommand ctl_cmd_lock = {
 	"The lock is renewed at a third of `--ttl`, through any member that answers.  If that fails, or pgraftctl "
 	"is stopped or killed, the command and its children get SIGTERM and then SIGKILL before the lock expires.\n"
 	"The exit status is that of the command, or 128 plus the signal that ended it.  It is 75 if the lock is "
-	"taken, 76 if it was lost, and 127 if the command could not be executed.",
+	"taken or the command is not due, 76 if the lock was lost, and 127 if the command could not be executed.",
 	.example = "lock -h db1,db2,db3 --no-wait jobs/report -- make report",
 	.see = "[locks in shell scripts](../connect/locks.md#run-a-command-under-a-lock)",
-	.options = {CTL_OPTS_CONNECTION, &ttl, &holder, &no_wait, &timeout, &conflict_code},
+	.options = {CTL_OPTS_CONNECTION, &ttl, &holder, &no_wait, &timeout, &once_per, &conflict_code},
 	.run = run
 };
 
@@ -85,6 +92,13 @@ take_timeout(CtlOptions *options, const char *value)
 {
 	(void) options;
 	return ctl_read_duration("option \"--timeout\"", value, &wishes.timeout_ms);
+}
+
+static bool
+take_period(CtlOptions *options, const char *value)
+{
+	(void) options;
+	return ctl_read_duration("option \"--once-per\"", value, &wishes.period_ms);
 }
 
 static bool
@@ -111,5 +125,10 @@ run(CtlOptions *options)
 		return ctl_wrong_usage("\"--\" must stand before the command");
 	if (wishes.no_wait && wishes.timeout_ms > 0)
 		return ctl_wrong_usage("options --no-wait and --timeout cannot be used together");
+	if (wishes.holder != NULL && wishes.holder[0] == '\0')
+	{
+		pg_log_error("option \"--holder\" must not be empty");
+		return CTL_FAILED;
+	}
 	return ctl_kv_lock(options, &wishes, options->arguments[0], options->arguments + 1);
 }

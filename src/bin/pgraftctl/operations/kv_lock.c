@@ -7,6 +7,13 @@
  * is the deadline of the guard (util/guard.c).  So nothing here has to be on time: a renewal that hangs
  * only fails to move the deadline.
  *
+ * Each process takes the lock with a text that was never used before.  With an earlier text it could get an
+ * earlier lease, whose release may still be on its way.  The user's text is written to the key afterwards.
+ *
+ * For --once-per, a second key has the time at which the last run was started.  It is the wall clock of that
+ * machine, by which cron has started it, so the times of one run agree even if the clocks do not.  A lease
+ * would not do: a restart of the leader prolongs it, and the next run would be skipped.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -16,12 +23,14 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/query.h"
+#include "cluster/session.h"
 #include "operations/kv_lock.h"
 #include "operations/kv_watch.h"
 #include "util/guard.h"
@@ -31,6 +40,10 @@
 	" FROM pg_catalog.set_config('pgraft.request_timeout', $4, true)"
 #define RENEW "SELECT pgraft_renew($1::bigint)"
 #define RELEASE "SELECT pgraft_release($1::bigint)"
+#define GET "SELECT pgraft_kv_get($1::pg_catalog.text)"
+#define FENCED_PUT \
+	"SELECT pgraft_kv_write(pg_catalog.jsonb_build_object('key', $1::pg_catalog.text," \
+	" 'value', $2::pg_catalog.text), $3::bigint)"
 
 /* Only a reader sees the leases of other roles.  The key is read again, because it can go with its lease. */
 #define HOLDER \
@@ -38,6 +51,11 @@
 	" EXISTS (SELECT FROM pgraft_leases WHERE $1 = ANY (keys))," \
 	" pg_catalog.pg_has_role('pgraft_reader', 'USAGE') AND pgraft_kv_get($1, 'local') = e.value" \
 	" FROM pgraft_kv_entry($1::pg_catalog.text) e"
+
+#define LAST_START_SUFFIX ".last-start"
+
+/* A run may come this much before a whole period has passed, because the previous one may have been late. */
+#define EARLY_PERCENT 10
 
 #define LONGEST_GRACE_MS 10000
 #define LONGEST_ANSWER_SECONDS 5
@@ -50,29 +68,38 @@ typedef struct Lock
 	int			seconds;		/* that one member gets for an answer */
 	char	   *lease;			/* NULL until the lock is ours */
 	int64		renewed;		/* when the last successful call was sent */
+	int64		started;		/* this process, by wall_clock_ms() */
 } Lock;
 
 static bool acquire(Lock *lock, const CtlLockOptions *wishes);
 static bool await_change(Lock *lock, char **position, int64 end);
 static void report_taken(const Lock *lock);
-static char *own_holder(void);
+static char *own_holder(const char *label);
+static bool prepare_run(Lock *lock, const CtlLockOptions *wishes, int *code);
+static bool is_due(Lock *lock, const CtlLockOptions *wishes, const char *start_key, int *code);
+static PGresult *put_fenced(Lock *lock, const char *key, const char *value, int64 give_up);
 static int	run_command(Lock *lock, char *const *command);
 static const char *keep_renewing(Lock *lock);
+static bool renew(Lock *lock, int64 give_up, const char **problem);
 static bool release(Lock *lock);
 static int64 end_of_lease(const Lock *lock);
+static int64 wall_clock_ms(void);
 
 int
 ctl_kv_lock(const CtlOptions *options, const CtlLockOptions *wishes, const char *key, char *const *command)
 {
-	Lock		lock = {.key = key, .ttl_ms = wishes->ttl_ms};
+	Lock		lock = {.key = key, .ttl_ms = wishes->ttl_ms, .started = wall_clock_ms()};
 	int			code = wishes->conflict_code;
 
 	/* several members can be tried between a renewal and SIGTERM */
 	lock.seconds = Max(Min(lock.ttl_ms / 6000, LONGEST_ANSWER_SECONDS), 1);
+	ctl_fail_at_denied_prefix();
 	if (!ctl_connect_any_member(&lock.any, options) || !acquire(&lock, wishes))
 		code = CTL_FAILED;
-	else if (lock.lease != NULL)
+	else if (lock.lease != NULL && prepare_run(&lock, wishes, &code))
 		code = run_command(&lock, command);
+	else if (lock.lease != NULL)
+		(void) release(&lock);
 	else if (code != CTL_OK)
 		report_taken(&lock);
 	PQfinish(lock.any.connection);
@@ -89,7 +116,7 @@ acquire(Lock *lock, const CtlLockOptions *wishes)
 	int64		end = wishes->timeout_ms > 0 ? ctl_uptime_ms() + wishes->timeout_ms : 0;
 	CtlQuestion question = {LOCK,
 		3,
-		{lock->key, wishes->holder != NULL ? wishes->holder : own_holder(), psprintf("%d ms", lock->ttl_ms)},
+		{lock->key, own_holder(wishes->holder), psprintf("%d ms", lock->ttl_ms)},
 		.seconds = lock->seconds, .takes_timeout = true,
 	.give_up = wishes->no_wait ? ctl_uptime_ms() + CTL_RECONNECT_MS : end};
 	char	   *position = NULL;
@@ -148,6 +175,8 @@ await_change(Lock *lock, char **position, int64 end)
 		*position = PQntuples(row) == 1 && (is_new || PQgetvalue(row, 0, 1)[0] == 'f') ?
 			pg_strdup(PQgetvalue(row, 0, 0)) : NULL;
 		PQclear(row);
+		if (ctl_prefix_was_denied())
+			return false;
 		if (is_new)
 			return true;
 	}
@@ -171,9 +200,9 @@ report_taken(const Lock *lock)
 	PQclear(row);
 }
 
-/* Containers can have the same host name and process id. */
+/* Returns a new holder text.  Containers can have the same host name and process id.  label may be NULL. */
 static char *
-own_holder(void)
+own_holder(const char *label)
 {
 	char		host[256] = "";
 	uint64		random_part;
@@ -181,7 +210,104 @@ own_holder(void)
 	(void) gethostname(host, sizeof(host) - 1);
 	if (!pg_strong_random(&random_part, sizeof(random_part)))
 		pg_fatal("could not generate a random number");
-	return psprintf("%s:%d:%016llx", host, (int) getpid(), (unsigned long long) random_part);
+	return psprintf("%s%s%s:%d:%016llx", label != NULL ? label : "", label != NULL ? " " : "",
+					host, (int) getpid(), (unsigned long long) random_part);
+}
+
+/* Prepares the command under the lock.  If it must not run, sets *code and returns false. */
+static bool
+prepare_run(Lock *lock, const CtlLockOptions *wishes, int *code)
+{
+	char	   *start_key = psprintf("%s" LAST_START_SUFFIX, lock->key);
+	const char *problem = NULL;
+	PGresult   *row;
+
+	if (wishes->period_ms > 0 && !is_due(lock, wishes, start_key, code))
+		return false;
+	if (wishes->holder != NULL)
+	{
+		row = put_fenced(lock, lock->key, wishes->holder, lock->renewed + lock->ttl_ms / 3);
+		if (PQntuples(row) != 1)
+			pg_log_warning("could not set the value of lock \"%s\" to \"%s\"", lock->key, wishes->holder);
+		PQclear(row);
+	}
+	if (wishes->period_ms > 0)
+	{
+		row = put_fenced(lock, start_key, psprintf(INT64_FORMAT, lock->started), end_of_lease(lock));
+		if (PQntuples(row) != 1)
+		{
+			ctl_report_any_member(&lock->any, row);
+			*code = CTL_FAILED;
+			return false;
+		}
+		PQclear(row);
+	}
+
+	/* slow answers may have left no time for a renewal beside the command */
+	while (ctl_uptime_ms() >= lock->renewed + lock->ttl_ms / 2)
+		if (!renew(lock, end_of_lease(lock), &problem))
+		{
+			pg_log_error("lock \"%s\" could not be kept, so the command was not started", lock->key);
+			if (problem != NULL)
+				pg_log_error_detail("%s", problem);
+			*code = CTL_LOCK_LOST;
+			return false;
+		}
+	return true;
+}
+
+/*
+ * Returns whether the last run belongs to an earlier period.  Otherwise it sets *code.  That run may have
+ * started after this process, which has waited for the lock.
+ */
+static bool
+is_due(Lock *lock, const CtlLockOptions *wishes, const char *start_key, int *code)
+{
+	CtlQuestion question = {GET, 1, {start_key}, .seconds = lock->seconds, .give_up = end_of_lease(lock)};
+	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
+	int64		period = wishes->period_ms;
+	int64		last;
+	char	   *end;
+	bool		due = false;
+
+	*code = CTL_FAILED;
+	if (PQntuples(row) != 1)
+	{
+		ctl_report_any_member(&lock->any, row);
+		return false;
+	}
+	last = strtoll(PQgetvalue(row, 0, 0), &end, 10);
+	if (*end != '\0' || last < 0)
+	{
+		pg_log_error("key \"%s\" does not have the time of the last run", start_key);
+		pg_log_error_hint("Delete that key, or choose another lock.");
+	}
+	else if (last > wall_clock_ms() + period)
+	{
+		pg_log_error("the last run under lock \"%s\" has a time %lld s in the future",
+					 lock->key, (long long) ((last - wall_clock_ms()) / 1000));
+		pg_log_error_hint("Correct the clocks of the machines.  If that time is wrong, delete key \"%s\".",
+						  start_key);
+	}
+	else if (lock->started - last >= period - period * EARLY_PERCENT / 100)
+		due = true;
+	else if ((*code = wishes->conflict_code) != CTL_OK)
+	{
+		pg_log_error("the command of lock \"%s\" has already run in this period", lock->key);
+		pg_log_error_detail("It was started %lld s ago.", (long long) (Max(wall_clock_ms() - last, 0) / 1000));
+	}
+	PQclear(row);
+	return due;
+}
+
+/* Sets a key while the lease lives.  Returns the result of ctl_ask_any_member(). */
+static PGresult *
+put_fenced(Lock *lock, const char *key, const char *value, int64 give_up)
+{
+	CtlQuestion question = {FENCED_PUT, 3, {key, value, lock->lease},
+	.seconds = lock->seconds, .give_up = give_up};
+
+	return ctl_ask_any_member(&lock->any, &question);
 }
 
 static int
@@ -228,30 +354,42 @@ run_command(Lock *lock, char *const *command)
 static const char *
 keep_renewing(Lock *lock)
 {
-	CtlQuestion question = {RENEW, 1, {lock->lease}, .seconds = lock->seconds};
+	const char *problem = NULL;
 
 	while (!ctl_end_requested)
 	{
 		int64		left = lock->renewed + lock->ttl_ms / 3 - ctl_uptime_ms();
-		PGresult   *row;
 
 		if (left > 0)
-		{
 			ctl_pause((int) Min(left, CTL_SLICE_MS));
-			continue;
-		}
-		row = ctl_ask_any_member(&lock->any, &question);
-		if (row == NULL)
+		else if (renew(lock, 0, &problem))
+			ctl_extend_guard(end_of_lease(lock));
+		else
 			break;
-		if (PQntuples(row) != 1)
-			return PQresultErrorField(row, PG_DIAG_MESSAGE_PRIMARY);
-		if (PQgetvalue(row, 0, 0)[0] != 't')
-			return "Its lease has expired, or somebody has released it.";
+	}
+	return problem;
+}
+
+/* Renews the lease.  Otherwise returns false, and sets *problem to what went wrong last, or to NULL. */
+static bool
+renew(Lock *lock, int64 give_up, const char **problem)
+{
+	CtlQuestion question = {RENEW, 1, {lock->lease}, .seconds = lock->seconds, .give_up = give_up};
+	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
+
+	if (row == NULL)
+		*problem = lock->any.problem;
+	else if (PQntuples(row) != 1)
+		*problem = PQresultErrorField(row, PG_DIAG_MESSAGE_PRIMARY);
+	else if (PQgetvalue(row, 0, 0)[0] != 't')
+		*problem = "Its lease has expired, or somebody has released it.";
+	else
+	{
 		PQclear(row);
 		lock->renewed = question.sent;
-		ctl_extend_guard(end_of_lease(lock));
+		return true;
 	}
-	return lock->any.problem;
+	return false;
 }
 
 /*
@@ -276,4 +414,14 @@ static int64
 end_of_lease(const Lock *lock)
 {
 	return lock->renewed + lock->ttl_ms - (lock->ttl_ms + 99) / 100;
+}
+
+/* Returns the milliseconds since 1970. */
+static int64
+wall_clock_ms(void)
+{
+	struct timeval now;
+
+	(void) gettimeofday(&now, NULL);
+	return (int64) now.tv_sec * 1000 + now.tv_usec / 1000;
 }

@@ -18,11 +18,14 @@
 
 typedef struct CtlLockOptions
 {
-	const char *holder;			/* NULL = a text of this process */
+	const char *holder;			/* the key's value; NULL = a text of this
+								 * process */
 	int			ttl_ms;
 	bool		no_wait;
 	int			timeout_ms;		/* 0 = wait for ever */
-	int			conflict_code;	/* the exit code if the lock is taken */
+	int			period_ms;		/* run once in this time; 0 = always */
+	int			conflict_code;	/* the exit code if the lock is taken, or the
+								 * command has run */
 } CtlLockOptions;
 
 /* Takes the lock, runs the command, and releases the lock.  Returns an exit code. */
