@@ -72,6 +72,11 @@ $node->safe_psql($leases, q{CREATE VIEW mine AS SELECT * FROM pgraft_get_leases(
 is($node->safe_psql($leases, 'ALTER EXTENSION pgraft UPDATE; SELECT m.keys, l.role = user FROM mine m JOIN pgraft_leases l USING (lease)'),
 	'{k}|t', 'a view of a function that gets a column survives the update');
 
+my $renamed = install('renamed', '1.2');
+is( $node->safe_psql($renamed, q{BEGIN; ALTER ROLE pgraft_grantor RENAME TO opener; ALTER EXTENSION pgraft UPDATE;
+		SELECT grantor::regrole FROM pg_proc, aclexplode(proacl) WHERE proname = 'pgraft_kv_watch' AND grantee = 0; ROLLBACK}),
+	'opener', 'an update opens a new procedure also if the grantor was renamed');
+
 my $oldest = install('blocked', '1.0');
 $node->safe_psql($oldest, 'CREATE VIEW mine AS SELECT * FROM pgraft_health');
 like(($node->psql($oldest, 'ALTER EXTENSION pgraft UPDATE'))[2], qr/view public\.mine depends on .*HINT:  Drop these objects/s,
