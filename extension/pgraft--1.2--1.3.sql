@@ -22,6 +22,12 @@ COMMENT ON COLUMN pgraft_history.loss_accepted IS
 'Whether the primary was chosen although it may lack acknowledged commits: in mode async, or with allow_data_loss.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.lsn IS 'End of the WAL on this server''s disk, or null if it is unknown.';
 
+COMMENT ON FUNCTION pgraft_kv_raise_revision(bigint) IS
+'Raises the revision of the store to at least this value, and returns the new revision.
+"pgraftctl kv restore" calls this function before it restores keys.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put(); also 22023 for a negative revision, or a jump beyond 4000000000000000000.';
+
 -- No command adds a column to a function.  A new function would lack the grants and the views of users.
 UPDATE pg_catalog.pg_proc
 	SET proallargtypes = '{int8,interval,interval,text[],text}'::pg_catalog.regtype[]::pg_catalog.oid[],

@@ -75,7 +75,7 @@ COMMENT ON FUNCTION pgraft_kv_raise_revision(bigint) IS
 'Raises the revision of the store to at least this value, and returns the new revision.
 "pgraftctl kv restore" calls this function before it restores keys.
 ROLLBACK does not undo this command.
-SQLSTATE: like pgraft_kv_put(); also 22023 for a negative revision.';
+SQLSTATE: like pgraft_kv_put(); also 22023 for a negative revision, or a jump beyond 4000000000000000000.';
 REVOKE EXECUTE ON FUNCTION pgraft_kv_raise_revision(bigint) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_kv_raise_revision(bigint) TO pgraft_admin;
 

@@ -19,6 +19,9 @@
 #define PGRAFT_PLACES_BEGIN "pgraft-places 1\n"
 #define PGRAFT_PLACE_LINE "%u %u %s\n"	/* id, port, host */
 
+/* Which primary wrote the WAL (src/shared/local_state.c).  This file gets into every copy, too. */
+#define PGRAFT_DATA_EPOCH "pgraft.epoch"
+
 /* This server is an ordinary one, although its settings are a member's. */
 extern bool pgraft_is_copy;
 

@@ -56,11 +56,11 @@
 #include "storage/fd.h"
 #include "utils/pidfile.h"
 
+#include "pgraft/copy.h"
 #include "pgraft/ha.h"
 #include "pgraft/settings.h"
 
 #define MAX_LINE 256
-#define DATA_FILE "pgraft.epoch"
 
 static bool read_wal(const char *path, PgraftHaWal *wal);
 static bool is_in_history(const PgraftHaWal *wal);
@@ -107,7 +107,7 @@ pgraft_ha_read_wal(PgraftHaWal *wal)
 		good = read_wal(path, wal);
 	else
 	{
-		good = read_wal(DATA_FILE, wal) && is_in_history(wal);
+		good = read_wal(PGRAFT_DATA_EPOCH, wal) && is_in_history(wal);
 		if (!good)
 			memset(wal, 0, sizeof(*wal));
 	}
@@ -178,7 +178,7 @@ pgraft_ha_mark_data(const PgraftHaWal *wal)
 
 	if (marked == wal->epoch)
 		return;
-	write_wal(DATA_FILE, wal);
+	write_wal(PGRAFT_DATA_EPOCH, wal);
 	marked = wal->epoch;
 }
 

@@ -29,6 +29,11 @@
 
 #include "kv_support.h"
 
+/* A revision never goes down, so it must stay far below 2^62, where the revisions of a dump end. */
+#define MAX_RAISE UINT64CONST(4000000000000000000)
+#define SMALL_RAISE UINT64CONST(10000000000000)
+#define MAX_SMALL_RAISE UINT64CONST(4100000000000000000)
+
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_put);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_put_bytes);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_cas);
@@ -43,6 +48,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_exists);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_get_stats);
 PG_FUNCTION_INFO_V1(pgraft_sql_store_memory);
 
+static bool is_small_raise(uint64 revision);
 static PgraftCall propose_put(FunctionCallInfo fcinfo, PgraftCommandKind kind, PgraftBytes key,
 							  PgraftBytes value, uint64 expected);
 static PgraftCall propose_delete(FunctionCallInfo fcinfo, PgraftCommandKind kind, PgraftBytes key);
@@ -136,7 +142,24 @@ pgraft_sql_kv_raise_revision(PG_FUNCTION_ARGS)
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	revision = pgraft_argument_count(fcinfo, 0, "revision");
+	if (revision > MAX_RAISE && !is_small_raise(revision))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("argument \"%s\" is out of range", "revision"),
+				 errdetail("The revision can be raised to at most %llu, because later writes need greater ones.",
+						   (unsigned long long) MAX_RAISE)));
 	PG_RETURN_INT64((int64) propose_kv(PGRAFT_COMMAND_KV_RAISE, no_bytes, no_bytes, revision).value);
+}
+
+/* Returns whether this is a step that a restore needs in a store that was raised to MAX_RAISE. */
+static bool
+is_small_raise(uint64 revision)
+{
+	PgraftKvStats stats;
+
+	pgraft_prepare_read(true);
+	pgraft_kv_get_stats(&stats);
+	return revision <= Min(stats.revision + SMALL_RAISE, MAX_SMALL_RAISE);
 }
 
 static PgraftCall

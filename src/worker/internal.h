@@ -173,6 +173,10 @@ extern void pgraft_lost_note_member(PgraftNode *node);
 extern bool pgraft_lost_find(PgraftNode *node);
 extern bool pgraft_lost_is_founder(void);
 
+/* ---- revision.c ---- */
+extern void pgraft_revision_step(const PgraftNode *node);
+extern uint64 pgraft_first_revision(void);
+
 /* ---- initial.c ---- */
 extern bool pgraft_initial_config(struct raft_config *config, PgraftError *error);
 extern void pgraft_use_initial_place(PgraftNetPeer *peer);

@@ -18,12 +18,14 @@
  */
 #include "postgres.h"
 
+#include "pgraft/command.h"
 #include "pgraft/settings.h"
 #include "pgraft/store_size.h"
 
 #include "internal.h"
 
 static bool wait_for_space(PgraftNode *node, const PgraftError *error);
+static struct raft_entry raise_entry(uint64 revision);
 
 static bool
 wait_for_space(PgraftNode *node, const PgraftError *error)
@@ -33,24 +35,42 @@ wait_for_space(PgraftNode *node, const PgraftError *error)
 	return false;
 }
 
+/* Returns the second entry of a new log, which sets the store's revision before any client can write. */
+static struct raft_entry
+raise_entry(uint64 revision)
+{
+	PgraftCommand command = {.kind = PGRAFT_COMMAND_KV_RAISE, .expected = revision};
+	struct raft_entry entry = {.index = 2, .term = 1, .type = RAFT_ENTRY_NORMAL};
+	StringInfoData buffer;
+
+	initStringInfo(&buffer);
+	pgraft_command_encode(&buffer, &command);
+	entry.data = (unsigned char *) buffer.data;
+	entry.length = (size_t) buffer.len;
+	return entry;
+}
+
 bool
 pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 {
 	struct raft_config *config = palloc0(sizeof(struct raft_config));
 	unsigned char *payload = palloc(RAFT_CONFIG_MAX_BYTES);
-	struct raft_entry entry;
+	uint64		revision = pgraft_first_revision();
+	struct raft_entry entries[2];
 	struct raft_hard_state hard_state;
 	PgraftIdentity identity;
 
 	if (!pgraft_initial_config(config, error))
 		return false;
 
-	memset(&entry, 0, sizeof(entry));
-	entry.index = 1;
-	entry.term = 1;
-	entry.type = RAFT_ENTRY_CONFIG;
-	entry.data = payload;
-	entry.length = raft_config_encode(config, payload, RAFT_CONFIG_MAX_BYTES);
+	memset(entries, 0, sizeof(entries));
+	entries[0].index = 1;
+	entries[0].term = 1;
+	entries[0].type = RAFT_ENTRY_CONFIG;
+	entries[0].data = payload;
+	entries[0].length = raft_config_encode(config, payload, RAFT_CONFIG_MAX_BYTES);
+	if (revision > 0)
+		entries[1] = raise_entry(revision);
 	memset(&hard_state, 0, sizeof(hard_state));
 	hard_state.term = 1;
 
@@ -62,7 +82,7 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 	identity.member_uid = pgraft_random_u64();
 	strlcpy(identity.cluster_id, pgraft_cluster_id, sizeof(identity.cluster_id));
 	if (pgraft_storage_create(&node->io, node->directory, &node->storage_options, &identity,
-							  &hard_state, &entry, 1, error) != PGRAFT_OK)
+							  &hard_state, entries, revision > 0 ? 2 : 1, error) != PGRAFT_OK)
 		return error->code == PGRAFT_ERR_NO_SPACE ? wait_for_space(node, error) : false;
 	node->identity = identity;
 	if (!pgraft_node_open(node, error))
@@ -77,6 +97,10 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 	ereport(LOG,
 			(errmsg("pgraft created cluster \"%s\" with %d initial members",
 					pgraft_cluster_id, config->n_members)));
+	if (revision > 0)
+		ereport(LOG,
+				(errmsg("pgraft begins the key-value store at revision %llu, because the data has belonged to another cluster",
+						(unsigned long long) revision)));
 	pfree(config);
 	pfree(payload);
 	pgraft_peers_self_changed(node);

@@ -185,6 +185,7 @@ run_turn(void)
 		pgraft_ha_step(&node);
 		pgraft_ask_confirmed(&node);
 		pgraft_level_step(&node);
+		pgraft_revision_step(&node);
 		pgraft_turn_updates(&node);
 
 		/* new proposals are on their way before answers wake their backends */

@@ -46,6 +46,7 @@ is(said("leader $_"), '[false, [["second"]]]', "$_: a leader that fails in its t
 is(said('failing services'), '{"cut_off": [true, ["address"]], "killed": [null, []], "stopped": [true, ["address"]]}',
 	'a failed service expires, and registers again if it comes back');
 is(said('late release'), '[true, false, true, false, true]', 'a late release ends no later lock');
+is(said('moved table'), '["error", "error", true]', 'a table with the numbers of another cluster is an error, until the revision is raised');
 is(said('quota'), '[25, [["0"], ["25"]]]', 'concurrent clients move exactly what there is');
 is(said('flags'), '[{"flag/a": "on"}, {"flag/a": "on", "flag/b": "off"}, {"flag/b": "off"}, {}, {}]', 'the reader sees each state of the flags');
 

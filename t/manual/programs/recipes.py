@@ -239,6 +239,22 @@ def late_release(conn):
     say("late release", steps + [run("rival")])
 
 
+def moved_table(conn):
+    """The table has the number of another cluster, until the revision is raised."""
+    own = load(page.replace("report", "moved"))
+    conn.execute("INSERT INTO job VALUES ('moved', pgraft_kv_revision() + 1000)")
+
+    def run():
+        try:
+            return own["run_if_leader"](conn, "a", lambda _: None, "1 hour")
+        except RuntimeError:
+            return "error"
+
+    steps = [run(), run()]
+    conn.execute("SELECT pgraft_kv_raise_revision(max(fence)) FROM job")
+    say("moved table", steps + [run()])
+
+
 def quota(conn):
     def client():
         own = connect()
@@ -271,6 +287,7 @@ first = connect()
 after_switchover = cron_and_registry(first)
 faults(first)
 late_release(first)
+moved_table(first)
 quota(first)
 flags(first)
 sys.stdin.readline()
