@@ -43,6 +43,7 @@ my @clusters;
 # Others:
 #	nodes		the number of servers (3).
 #	name		for files, if a program has several clusters.
+#	numbers		is added to the ids for addresses, if several clusters share a network.
 #	conf		text for each postgresql.conf.
 #	timers		the timeouts that the test asks for, as in { failover => 0, silence => '2s' }.
 #				PgraftCluster/Timers.pm has their names and defaults.

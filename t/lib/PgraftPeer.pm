@@ -1,6 +1,6 @@
 # PgraftPeer.pm
 #
-# Three PostgreSQL servers under some tool for high availability, for bench/peers.  Each server is on
+# Three PostgreSQL servers under some tool for high availability, for benchmarks.  Each server is on
 # a "machine": a network namespace with all the processes in it.  This class has the faults, which are
 # the same for all tools.  A class in PgraftPeer/ adds what one tool needs:
 #
@@ -14,7 +14,10 @@ package PgraftPeer;
 use strict;
 use warnings FATAL => 'all';
 
+use List::Util qw(sum0);
+use PgraftBench;
 use PgraftCluster;
+use POSIX ();
 use Time::HiRes qw(time sleep);
 
 use constant SERVERS => (1, 2, 3);
@@ -26,7 +29,12 @@ use constant TABLE => 'CREATE TABLE notes (written numeric); GRANT INSERT ON not
 use constant CLIENT_RULE => 'host postgres client 10.77.0.0/24 trust';
 use constant PATIENCE => 240;    # seconds
 
-# Options: area, name (for files), and those of the tool's class.
+# the timeouts of pgraft_connection_string()
+use constant TIMEOUTS => 'connect_timeout=2 tcp_user_timeout=3000 keepalives_idle=1 keepalives_interval=1 keepalives_count=3';
+use constant INSERT => 'INSERT INTO notes VALUES (extract(epoch FROM clock_timestamp()))';
+
+# Options: area, name (for files), numbers (as in PgraftCluster), disk_faults (for hang_disk()), parameters
+# (a hash of PostgreSQL's settings), and those of the tool's class.
 sub new
 {
 	my ($class, %options) = @_;
@@ -39,12 +47,91 @@ sub place_servers
 {
 	my ($self) = @_;
 	my $lab = $self->{lab} =
-	  PgraftCluster->new(area => $self->{area}, network => $self->{area}{network}, name => $self->{name}, plain => 1, nodes => ARBITER);
+	  PgraftCluster->new(area => $self->{area}, network => $self->{area}{network}, %$self{qw(name numbers)}, plain => 1, nodes => ARBITER);
 
 	$lab->{answer_seconds} = 10;
 	$lab->{patience} = PATIENCE;
-	$lab->make_disk($_, $lab->node($_), $lab->node($_)->data_dir) for SERVERS;
+	$lab->make_disk($_, $lab->node($_), $lab->node($_)->data_dir) for $self->{disk_faults} ? SERVERS : ();
 	return $lab;
+}
+
+# Returns the option "parameters" as text for postgresql.conf.
+sub conf
+{
+	my ($self) = @_;
+
+	return join '', map { "$_ = '$self->{parameters}{$_}'\n" } sort keys %{ $self->{parameters} || {} };
+}
+
+# Returns a connection string for all servers.  The primary is the first host, so after a fault each new
+# connection tries the failed server first.
+sub connection
+{
+	my ($self, $primary) = @_;
+	my @servers = map { $self->{lab}->node($_) } $primary, grep { $_ != $primary } SERVERS;
+
+	return sprintf 'host=%s port=%s dbname=postgres user=client sslmode=disable target_session_attrs=read-write %s',
+	  join(',', map { $_->{address} } @servers), join(',', map { $_->port } @servers), TIMEOUTS;
+}
+
+# Starts a client that repeats a statement, with a pause in milliseconds.
+sub start_client
+{
+	my ($self, $primary, $pause, $statement) = @_;
+	my $lab = $self->{lab};
+
+	return $lab->launch_writer(
+		'writer',
+		program => PgraftBench::program($lab->{area}, 'session'), options => [ $pause, $statement ],
+		string => $self->connection($primary), servers => [], ports => { map { $lab->node($_)->port => $_ } SERVERS });
+}
+
+# Returns how many of one client's acknowledged INSERTs the primary lacks.  A row holds the time of its
+# INSERT, and client and servers have the same clock.
+sub lost
+{
+	my ($self, $primary, @acknowledged) = @_;
+	my @rows = split /\n/, $self->{lab}->query($primary, "SELECT written FROM notes WHERE written >= $acknowledged[0]{start} - 1 ORDER BY 1");
+	my $lost = 0;
+
+	for my $statement (@acknowledged)
+	{
+		shift @rows while @rows && $rows[0] < $statement->{start};
+		$lost++ if !@rows || $rows[0] > $statement->{end};
+	}
+	return $lost;
+}
+
+# Creates the tables of pgbench, and waits until all servers have them on disk.
+sub create_tables
+{
+	my ($self, $scale) = @_;
+	my $lab = $self->{lab};
+	my $primary = $self->settled;
+
+	$lab->query($primary, 'GRANT CREATE ON SCHEMA public TO client');
+	$lab->run("$lab->{bindir}/pgbench", qw(-i -q -I dtGvp -s), $scale, $self->connection($primary) =~ s/ connect_timeout.*//r);
+	$self->checkpoint($self->settled);
+	return;
+}
+
+sub checkpoint
+{
+	my ($self, $primary) = @_;
+
+	$self->{lab}->query($primary, 'CHECKPOINT');
+	$self->{lab}->wait_replayed_from($primary, SERVERS);
+	$self->{lab}->query($_, 'CHECKPOINT') for grep { $_ != $primary } SERVERS;
+	return;
+}
+
+# Returns the seconds of processor time that a machine has used, with its processes that have ended.
+sub processor_time
+{
+	my ($self, $id) = @_;
+	my @stats = map { [ split ' ', s/^.*\) //sr ] } map { PgraftBench::lines("/proc/$_/stat") } $self->processes($id);
+
+	return sum0(map { @$_[ 11 .. 14 ] } @stats) / POSIX::sysconf(POSIX::_SC_CLK_TCK());
 }
 
 # Other clusters are being measured meanwhile, so this looks seldom.

@@ -17,7 +17,7 @@ use constant MEMBERS_PORT => 7001;
 use constant PLAIN_NUMBERS => 100;
 
 # Returns the last part of a server's address.
-sub number { my ($self, $id) = @_; return $id + ($self->{plain} ? PLAIN_NUMBERS : 0); }
+sub number { my ($self, $id) = @_; return $id + ($self->{numbers} // ($self->{plain} ? PLAIN_NUMBERS : 0)); }
 
 sub address
 {

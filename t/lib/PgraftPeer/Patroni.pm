@@ -1,7 +1,7 @@
 # PgraftPeer/Patroni.pm
 #
 # Patroni as a PgraftPeer, in its quorum commit mode, with one etcd.  The option "dcs" is a hash for its
-# dynamic configuration, and "parameters" one for PostgreSQL.
+# dynamic configuration.
 
 package PgraftPeer::Patroni;
 

@@ -1,7 +1,6 @@
 # PgraftPeer/Pgraft.pm
 #
-# pgraft as a PgraftPeer: a database with initdb's defaults, and servers under "pgraftctl run".  The
-# option "conf" is text for postgresql.conf.
+# pgraft as a PgraftPeer: a database with initdb's defaults, and servers under "pgraftctl run".
 
 package PgraftPeer::Pgraft;
 
@@ -14,8 +13,8 @@ sub form
 {
 	my ($self) = @_;
 	my $lab = $self->{lab} = PgraftCluster->new(
-		area => $self->{area}, network => $self->{area}{network}, name => $self->{name}, ctl => 1, initdb => 1,
-		disk_faults => 1, conf => $self->{conf}, prepare => PgraftPeer::TABLE);
+		area => $self->{area}, network => $self->{area}{network}, %$self{qw(name numbers disk_faults)}, ctl => 1, initdb => 1,
+		conf => $self->conf, prepare => PgraftPeer::TABLE);
 
 	$lab->form;
 	$lab->{answer_seconds} = 10;
