@@ -95,6 +95,12 @@ pgraft_access_to_write(FunctionCallInfo fcinfo)
 	return access;
 }
 
+bool
+pgraft_access_is_current(const PgraftAccess *access)
+{
+	return !access->by_grants || granted.revision == pgraft_grants_revision();
+}
+
 static const PgraftAccess *
 granted_access(FunctionCallInfo fcinfo, Oid user, bool linearizable)
 {

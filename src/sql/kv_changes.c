@@ -49,7 +49,7 @@ typedef struct Output
 {
 	uint64		limit;			/* on their number; never splits a revision */
 	void		(*add) (void *arg, const PgraftChange *change); /* may be NULL */
-	void		(*clear) (void *arg);
+	void		(*clear) (void *arg);	/* NULL if add is */
 	void	   *arg;
 } Output;
 
@@ -284,7 +284,8 @@ pgraft_sql_kv_watch(PG_FUNCTION_ARGS)
  * deadline.
  *
  * The watch begins before the look at the history, so no change falls between them.  Each look uses the
- * roles and grants of that moment.
+ * roles and grants of that moment.  It is repeated if the grants change meanwhile, because it may have found
+ * a change that came after a revoke.
  */
 static bool
 wait_for_changes(FunctionCallInfo fcinfo, Wait *wait, const Output *output)
@@ -303,6 +304,13 @@ wait_for_changes(FunctionCallInfo fcinfo, Wait *wait, const Output *output)
 		pgraft_kv_watch(wait->prefix);
 		wait->read_until = wait->quiet_until;
 		changed = read_changes(&keys, &wait->read_until, output);
+		if (!pgraft_access_is_current(access))
+		{
+			(void) pgraft_kv_unwatch();
+			if (output->clear != NULL)
+				output->clear(output->arg);
+			continue;
+		}
 		if (!changed)
 			wait->quiet_until = wait->read_until;
 		if (changed || confirmed)
@@ -389,6 +397,7 @@ clear_batch(void *arg)
 {
 	Batch	   *batch = arg;
 
+	batch->has_ended_early = false;
 	resetStringInfo(&batch->json);
 	appendStringInfoChar(&batch->json, '[');
 }

@@ -97,6 +97,9 @@ extern const PgraftAccess *pgraft_access_to_write(FunctionCallInfo fcinfo);
 /* Includes pgraft_prepare_read() for all users. */
 extern const PgraftAccess *pgraft_access_to_read(FunctionCallInfo fcinfo, bool linearizable);
 
+/* Returns false if this member has applied a change of the grants since it gave that access. */
+extern bool pgraft_access_is_current(const PgraftAccess *access);
+
 /* ERROR unless the user has this key, and so all keys that begin with it. */
 extern void pgraft_require_key(const PgraftAccess *access, PgraftText key, bool to_write);
 
