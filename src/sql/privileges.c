@@ -8,7 +8,9 @@
  * functions of pgraft_admin, pgraft_writer and pgraft_proxy.  A grant of single functions does.
  *
  * An ACL does not say which command has written an entry.  So an entry counts as routine if its grantee
- *	- is named on most functions of the extension, or
+ *	- is named on most functions of the extension,
+ *	- is named on many functions of pgraft_admin, and on many that everybody has anyway.  That remains of
+ *	  a routine grant in a dump of an old version, or after the functions of the store were revoked.  Or it
  *	- got the function by default privileges, and still has most of the functions that it got that way.
  *	  An update of the extension gives it only the new ones.
  * That needs no SQL object, so it holds for each SQL version, and after an update or a restore.
@@ -48,6 +50,7 @@
 #include "kv_support.h"
 
 #define DECISIONS 32			/* more than an application calls */
+#define MANY 10					/* version 1.0 has more of both kinds */
 
 typedef struct Decision
 {
@@ -197,12 +200,14 @@ static bool
 is_routine(const Privileges *privileges, Oid grantee, const char *role)
 {
 	Oid			own = get_role_oid(role, true);
+	Oid			admin = get_role_oid("pgraft_admin", true);
+	int			of_admin = 0;	/* its grants on functions of that role */
+	int			needless = 0;	/* and on those that were created open */
 	int			all = 0;		/* functions with a grant, less those without */
 	int			by_default = 0; /* the same among those that had one initially */
 	ListCell   *cell;
 
-	if (grantee != ACL_ID_PUBLIC &&
-		(grantee == privileges->owner || grantee == own || grantee == get_role_oid("pgraft_admin", true)))
+	if (grantee != ACL_ID_PUBLIC && (grantee == privileges->owner || grantee == own || grantee == admin))
 		return false;
 	foreach(cell, functions_of_extension(privileges->function))
 	{
@@ -212,10 +217,16 @@ is_routine(const Privileges *privileges, Oid grantee, const char *role)
 		all += vote;
 		if (has_grant(other.initial, other.owner, grantee))
 			by_default += vote;
+		if (vote < 0)
+			continue;
+		if (ACL_NUM(other.initial) == 0 || has_grant(other.initial, other.owner, ACL_ID_PUBLIC))
+			needless++;
+		else if (OidIsValid(admin) && has_grant(other.initial, other.owner, admin))
+			of_admin++;
 	}
 
 	/* if the role was renamed, the initial grantee may be that role */
-	return all > 0 ||
+	return all > 0 || (of_admin >= MANY && needless >= MANY) ||
 		(by_default > 0 && has_grant(privileges->initial, privileges->owner, grantee) &&
 		 OidIsValid(own) && has_grant(privileges->initial, privileges->owner, own));
 }

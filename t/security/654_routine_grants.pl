@@ -8,6 +8,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PostgreSQL::Test::Utils;
 use Test::More;
 
 use constant ALL => 'GRANT EXECUTE ON ALL ROUTINES IN SCHEMA public TO';
@@ -34,6 +35,9 @@ routine('a grant on all functions', create(), ALL . ' shop');
 routine('a grant to a group', create(), ALL . ' team');
 routine('a grant to PUBLIC', create(), ALL . ' PUBLIC');
 routine('a grant of which a part was revoked', create(), ALL . ' shop', 'REVOKE ALL ON FUNCTION pgraft_init, pgraft_get_version FROM shop');
+routine('a grant without the functions that everybody has', create(), ALL . ' shop', revoke(q{proacl::text !~ 'pgraft_(admin|reader|writer|monitor|proxy)'}));
+routine('a grant without the store and the statistics', create(), ALL . ' shop', revoke(q{proacl::text ~ 'pgraft_(reader|writer|monitor)'}));
+routine('a grant in a dump of version 1.0', create(), dumped_grants('1.0'));
 routine('a grant that was passed on', create(), ALL . ' shop WITH GRANT OPTION', 'SET ROLE shop', 'GRANT EXECUTE ON FUNCTION pgraft_pause TO team', 'RESET ROLE');
 routine('default privileges', DEFAULTS, create());
 for my $version (qw(1.0 1.1 1.2))
@@ -45,6 +49,8 @@ for my $version (qw(1.0 1.1 1.2))
 is($cluster->query(1, q{SELECT pgraft_kv_get('billing/rate'), paused FROM pg_stat_pgraft_ha}), '7|f', 'nothing has changed');
 
 deliberate('a grant of one function', create(), 'GRANT EXECUTE ON FUNCTION pgraft_kv_revoke TO shop');
+deliberate('a grant of one function beside those that everybody has', create(), ALL . ' shop',
+	revoke(q{proacl::text ~ 'pgraft_(admin|reader|writer|monitor|proxy)' AND proname <> 'pgraft_kv_revoke'}));
 deliberate('a grant of one function to PUBLIC', create(), 'GRANT EXECUTE ON FUNCTION pgraft_kv_revoke TO PUBLIC');
 deliberate('a grant of one function to a second role', create(), ALL . ' shop', 'GRANT EXECUTE ON FUNCTION pgraft_kv_revoke TO team');
 deliberate('a grant of one function after the default privileges were revoked', create('1.1'), DEFAULTS, UPDATE,
@@ -57,6 +63,27 @@ sub create
 	my ($version) = @_;
 
 	return 'CREATE EXTENSION pgraft' . ($version ? " VERSION '$version'" : '');
+}
+
+# Returns a command that revokes the routines with this condition from the role shop.
+sub revoke
+{
+	my ($condition) = @_;
+
+	return qq{SELECT format('REVOKE ALL ON ROUTINE %s FROM shop', oid::regprocedure) FROM pg_proc
+		WHERE pronamespace = 'public'::regnamespace AND $condition \\gexec\n};
+}
+
+# Returns a command that restores the grants of a dump, except those on functions that no longer exist.
+sub dumped_grants
+{
+	my ($version) = @_;
+
+	$cluster->query(1, 'CREATE DATABASE dumped');
+	$node->safe_psql('dumped', create($version) . ';' . ALL . ' shop');
+	my ($dump) = run_command([ 'pg_dump', '-d', $node->connstr('dumped') ]);
+	my @grants = $dump =~ /^(GRANT .* TO shop;)$/mg or die "the dump has no grants\n";
+	return 'DO $$ BEGIN ' . join('', map { "BEGIN $_ EXCEPTION WHEN undefined_function THEN NULL; END;" } @grants) . ' END $$';
 }
 
 # Runs the commands in a transaction that is rolled back.  Returns the output and the errors.
