@@ -3,7 +3,7 @@
 # What the benchmarks share: where they run, the machine's description, and
 # minimum, median and maximum in one form.
 #
-# PGRAFT_TMPDIR chooses the disk (the default /tmp may be no disk at all).
+# PGRAFT_TMPDIR chooses the disk (the default /tmp may be no disk at all).  KEEP=1 keeps the logs.
 
 package PgraftBench;
 
@@ -48,8 +48,8 @@ sub main
 		print "no network of its own: $refusal\n" if $refusal;
 		$passed = $area->run_unprivileged(sub { $work->($area); return 0; });
 	}
-	$area->remove if $passed;
-	print "logs are in $area->{directory}\n" if !$passed;
+	$area->remove if $passed && !$ENV{KEEP};
+	print "logs are in $area->{directory}\n" if !$passed || $ENV{KEEP};
 	exit($passed ? 0 : 1);
 }
 
