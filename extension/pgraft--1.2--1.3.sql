@@ -167,7 +167,7 @@ REVOKE EXECUTE ON FUNCTION pgraft_health_findings() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_health_findings() TO pgraft_monitor;
 
 CREATE FUNCTION pgraft_proxy_logins(known bigint, OUT kind text, OUT name text, OUT settings bigint,
-	OUT password bigint, OUT terminations bigint, OUT connection_limit integer, OUT changes bigint)
+	OUT salt bigint, OUT terminations bigint, OUT connlimit integer, OUT changes bigint)
 RETURNS SETOF record
 AS 'MODULE_PATHNAME', 'pgraft_sql_proxy_logins'
 LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 50;
@@ -176,7 +176,7 @@ COMMENT ON FUNCTION pgraft_proxy_logins(bigint) IS
 It is meant for "pgraftctl proxy", and returns no row unless pgraft_proxy has pgraft.trusted_proxy.
 The first row has the kind all, and in "settings" a hash of the other rows, which is never 0.  They
 follow only if "known" differs from it.  Each role with a password has a row of the kind role: "settings"
-changes with its memberships and ALTER ROLE SET, and "password" with the salt of its verifier.
+changes with its memberships and ALTER ROLE SET, and "salt" with the salt of its verifier.
 "terminations" counts its pooled sessions that were terminated on this server.  Roles may share that
 counter.  Each database has a row of the kind database: "settings" changes with ALTER DATABASE SET.
 "changes" rises with each statement on this server that affects "settings", even if it is undone later.';

@@ -227,7 +227,8 @@ extern void ctl_stop_poolers(void);
 extern PGresult *ctl_ask_pooler(CtlPooler *pooler, const char *command);
 
 /* Like ctl_ask_pooler(), for a command without rows.  Warns if it is refused. */
-extern void ctl_tell_pooler(CtlPooler *pooler, const char *format,...) pg_attribute_printf(2, 3);
+extern void ctl_tell_pooler(CtlPooler *pooler, const char *format,...)
+			__attribute__((format(printf, 2, 3)));
 
 /* Runs PAUSE and returns when it has taken effect, without waiting for transactions. */
 extern void ctl_pause_pooler(CtlPooler *pooler);

@@ -42,7 +42,11 @@ ctl_can_close_sockets(const CtlProxy *proxy, const CtlPooler *pooler)
 bool
 ctl_close_sockets(const CtlProxy *proxy, CtlPooler *pooler, const PGresult *sockets, const bool *chosen)
 {
-	if (!pooler->is_running || memchr(chosen, true, PQntuples(sockets)) == NULL ||
+	bool		has_any = false;
+
+	for (int row = 0; row < PQntuples(sockets); row++)
+		has_any = has_any || chosen[row];
+	if (!pooler->is_running || !has_any ||
 		(may_copy_descriptors(pooler) && shut_down(pooler, sockets, chosen)))
 		return true;
 	if (proxy->version < CTL_PGBOUNCER_CURRENT)

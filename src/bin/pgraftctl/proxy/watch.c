@@ -43,7 +43,7 @@
 	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
 	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL)" \
 	" FROM pgraft_ha_members()"
-#define LOGINS "SELECT kind, name, settings, password, terminations, connection_limit, changes FROM pgraft_proxy_logins($1)"
+#define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 
 /* Columns of MEMBERS */
 enum
