@@ -77,6 +77,10 @@ sub empty_parent
 		my $history = slurp_file("$wal/$timeline.history");
 
 		$node->stop('immediate');
+
+		# a timeline that begins before this point would be set aside as a whole
+		my ($minimum) = (run_command([ 'pg_controldata', $node->data_dir ]))[0] =~ /^Minimum recovery ending location:\s+(\S+)/m;
+		$end = $cluster->query($primary, "SELECT greatest('$end'::pg_lsn, '$minimum')");
 		for my $new ([ $parent, $parent_pages ], [ $child, 4 ])
 		{
 			my ($number, $pages) = @$new;
