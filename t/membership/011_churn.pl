@@ -164,9 +164,12 @@ sub join_member
 	}
 	else
 	{
-		$cluster->make_node($id);
+		my $data = $cluster->make_node($id)->data_dir;
+
+		# clients reach the server as soon as it listens
+		$cluster->run('sh', '-c',
+			'echo "CREATE EXTENSION pgraft" | postgres --single -D "$0" -c shared_preload_libraries= -c exit_on_error=on postgres', $data);
 		$cluster->start($id);
-		$cluster->query($id, 'CREATE EXTENSION pgraft');
 	}
 	retry(
 		"server $id joins" . ($back ? ' with what it had' : $old ? ' again' : ''),
