@@ -116,4 +116,5 @@ nav:
       - Files and ports: reference/files-and-ports.md
       - TLS and privileges: reference/security.md
       - Threat model: reference/threats.md
+      - Support and tested platforms: reference/support.md
       - Release notes: reference/release-notes.md
