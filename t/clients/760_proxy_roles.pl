@@ -32,6 +32,7 @@ undone_changes();
 settings();
 renamed_and_dropped();
 leaked_password();
+leaked_password_in_busy_pool();
 databases();
 dumps();
 session_port();
@@ -187,6 +188,29 @@ sub leaked_password
 	return;
 }
 
+# Other clients use every pooled session, so only the server's count tells the proxy of the termination.
+sub leaked_password_in_busy_pool
+{
+	$cluster->query(1, "CREATE ROLE dora LOGIN PASSWORD 'one'");
+	$proxy->wait_for_roles($cluster, 1);
+	my $intruder = session('user=dora password=one');
+
+	$cluster->query(1, "ALTER ROLE dora PASSWORD 'two'");
+	$proxy->wait_for_roles($cluster, 1);
+	my @busy = map { session('user=dora password=two') } 1 .. 2;
+	for my $client (@busy)
+	{
+		$client->say('BEGIN');
+		$client->heard(qr/^BEGIN$/m, 60);
+	}
+	my $size = length $proxy->said;
+	$cluster->query(1, "SELECT pg_terminate_backend(min(pid), 60000) FROM pg_stat_activity WHERE usename = 'dora' AND state = 'idle in transaction'");
+	eventually(sub { substr($proxy->said, $size) }, qr/primary: disconnected 1 client/, 'the proxy notices a termination in a pool that stays in use');
+	ok(!works($intruder), 'the client with the old password is disconnected from a pool in use');
+	$_->end for $intruder, @busy;
+	return;
+}
+
 # The lookup of a password leaves a session in each database.  A wrong password leaves no other one.
 sub databases
 {
@@ -292,5 +316,14 @@ sub own_password
 	append($password_file, "mistyped\n");
 	kill('HUP', $proxy->{pid});
 	eventually(sub { $proxy->get('/readiness')->{content} }, qr/^not ready: .* refuses the proxy's password/, 'a wrong one makes it unready');
+
+	my ($postmaster) = slurp("$data{1}/postmaster.pid") =~ /^(\d+)/;
+	my $size = length $proxy->said;
+	kill('STOP', $postmaster);
+	kill('HUP', $proxy->{pid});
+	eventually(sub { substr($proxy->said, $size) }, qr/reloaded the password/, 'the proxy reloads while the postmaster hangs');
+	is($proxy->get('/readiness')->{status}, 503, 'a password check without an answer does not make the proxy ready');
+	kill('CONT', $postmaster);
+	eventually(sub { substr($proxy->said, $size) }, qr/refuses the password/, 'the password check ends when the postmaster continues');
 	return;
 }

@@ -287,13 +287,9 @@ ctl_is_busy(const char *conninfo)
 }
 
 bool
-ctl_is_wrong_password(const char *conninfo)
+ctl_is_wrong_password(const PGconn *connection)
 {
-	PGconn	   *connection = open_connection(conninfo, BUSY_SECONDS, PQERRORS_SQLSTATE);
-	bool		is_wrong = strstr(PQerrorMessage(connection), " " INVALID_PASSWORD "\n") != NULL;
-
-	PQfinish(connection);
-	return is_wrong;
+	return strstr(PQerrorMessage(connection), " " INVALID_PASSWORD "\n") != NULL;
 }
 
 static PGconn *

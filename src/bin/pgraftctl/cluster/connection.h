@@ -45,8 +45,8 @@ extern PGconn *ctl_connect_to_console(const char *complete, int seconds);
  */
 extern bool ctl_is_busy(const char *conninfo);
 
-/* Returns whether the server refuses a login because of its password. */
-extern bool ctl_is_wrong_password(const char *conninfo);
+/* Returns whether a login with PQERRORS_SQLSTATE has failed because of its password. */
+extern bool ctl_is_wrong_password(const PGconn *connection);
 
 /* Like ctl_connect_within(), with a long deadline.  Returns NULL after an error message. */
 extern PGconn *ctl_connect_string(const char *conninfo);

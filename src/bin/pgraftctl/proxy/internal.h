@@ -282,7 +282,7 @@ extern bool ctl_is_logged_in(void);
 
 extern void ctl_schedule_password_check(void);
 
-/* Tries a login at the primary, if a check is scheduled. */
+/* Begins or continues a login at the primary, if a check is scheduled.  Never blocks. */
 extern void ctl_check_proxy_password(const CtlProxy *proxy);
 
 /* Returns the result of the last check. */
