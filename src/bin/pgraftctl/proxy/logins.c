@@ -128,9 +128,9 @@ follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLog
 		ctl_note_old_clients(pooler, object->name);
 	if (before != NULL && after != NULL && after->terminations > before->terminations)
 		ctl_note_termination(pooler, object->name);
-	if (!follows || !has_pool(pools, object) ||
+	if (!follows ||
 		(before != NULL && after != NULL && after->settings == before->settings &&
-		 after->changes <= before->changes))
+		 after->changes <= before->changes) || !has_pool(pools, object))
 		return;
 	if (before == NULL && !object->is_role)
 		ctl_forget_unused_database(pooler, pools, object->name);
