@@ -64,7 +64,7 @@ pgraft_ha_install_fence(void)
 	ExecutorStart_hook = start_executor;
 	previous_executor_run = ExecutorRun_hook;
 	ExecutorRun_hook = run_executor;
-	previous_process_utility = ProcessUtility_hook;
+	previous_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 	pgraft_ha_install_reliance();
 }
@@ -109,12 +109,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	pgraft_ha_before_statement();
 	if (pgraft_ha_fenced() && (relies || utility_is_fenced(statement)))
 		pgraft_ha_require_lease();
-	if (previous_process_utility)
-		previous_process_utility(statement, query_string, read_only_tree, context,
-								 parameters, environment, destination, completion);
-	else
-		standard_ProcessUtility(statement, query_string, read_only_tree, context,
-								parameters, environment, destination, completion);
+	previous_process_utility(statement, query_string, read_only_tree, context,
+							 parameters, environment, destination, completion);
 
 	/*
 	 * LOCK TABLE may have waited, and PL/pgSQL calls functions without the

@@ -74,7 +74,7 @@ pgraft_ha_install_guard(void)
 {
 	if (pgraft_ha_disabled("guard"))
 		return;
-	previous_process_utility = ProcessUtility_hook;
+	previous_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 	RegisterXactCallback(after_transaction, NULL);
 }
@@ -187,12 +187,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 		commits = kind == TRANS_STMT_COMMIT_PREPARED;
 		rolls_back = kind == TRANS_STMT_ROLLBACK_PREPARED;
 	}
-	if (previous_process_utility)
-		previous_process_utility(statement, query_string, read_only_tree, context,
-								 parameters, environment, destination, completion);
-	else
-		standard_ProcessUtility(statement, query_string, read_only_tree, context,
-								parameters, environment, destination, completion);
+	previous_process_utility(statement, query_string, read_only_tree, context,
+							 parameters, environment, destination, completion);
 	if (commits && !SyncRepRequested())
 		pgraft_ha_note_acknowledged_locally(XactLastRecEnd);
 	if ((commits || rolls_back) && whereToSendOutput == DestRemote && SyncRepRequested() &&

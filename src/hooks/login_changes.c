@@ -37,7 +37,7 @@ static ProcessUtility_hook_type previous_process_utility = NULL;
 void
 pgraft_ha_install_login_changes(void)
 {
-	previous_process_utility = ProcessUtility_hook;
+	previous_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 }
 
@@ -50,12 +50,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 {
 	NodeTag		tag = nodeTag(statement->utilityStmt);
 
-	if (previous_process_utility)
-		previous_process_utility(statement, query_string, read_only_tree, context,
-								 parameters, environment, destination, completion);
-	else
-		standard_ProcessUtility(statement, query_string, read_only_tree, context,
-								parameters, environment, destination, completion);
+	previous_process_utility(statement, query_string, read_only_tree, context,
+							 parameters, environment, destination, completion);
 
 	/* the tree of other statements may be freed by now */
 	if (tag == T_GrantRoleStmt || tag == T_CreateRoleStmt || tag == T_AlterRoleStmt ||

@@ -56,7 +56,7 @@ static ProcessUtility_hook_type previous_process_utility = NULL;
 void
 pgraft_ha_install_lookup_sessions(void)
 {
-	previous_process_utility = ProcessUtility_hook;
+	previous_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 }
 
@@ -70,12 +70,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 
 	if (database != NULL)
 		clear_database(statement->utilityStmt, database, context == PROCESS_UTILITY_TOPLEVEL);
-	if (previous_process_utility)
-		previous_process_utility(statement, query_string, read_only_tree, context,
-								 parameters, environment, destination, completion);
-	else
-		standard_ProcessUtility(statement, query_string, read_only_tree, context,
-								parameters, environment, destination, completion);
+	previous_process_utility(statement, query_string, read_only_tree, context,
+							 parameters, environment, destination, completion);
 }
 
 /* Returns the name of the database that must have no other session for the statement, or NULL. */

@@ -62,7 +62,7 @@ static bool roles_changed = false;	/* in this transaction */
 void
 pgraft_ha_install_member_roles(void)
 {
-	previous_process_utility = ProcessUtility_hook;
+	previous_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 	previous_authentication = ClientAuthentication_hook;
 	ClientAuthentication_hook = after_login;
@@ -128,12 +128,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 {
 	check_statement(statement->utilityStmt);
 	roles_changed = roles_changed || changes_roles(statement->utilityStmt);
-	if (previous_process_utility)
-		previous_process_utility(statement, query_string, read_only_tree, context,
-								 parameters, environment, destination, completion);
-	else
-		standard_ProcessUtility(statement, query_string, read_only_tree, context,
-								parameters, environment, destination, completion);
+	previous_process_utility(statement, query_string, read_only_tree, context,
+							 parameters, environment, destination, completion);
 }
 
 /* ALTER ROLE ... SET is another statement, and harmless. */

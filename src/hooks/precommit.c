@@ -57,7 +57,7 @@ pgraft_ha_install_precommit(void)
 	awaits_sequences = !pgraft_ha_disabled("guard");
 	previous_executor_finish = ExecutorFinish_hook;
 	ExecutorFinish_hook = finish_executor;
-	previous_process_utility = ProcessUtility_hook;
+	previous_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 	RegisterXactCallback(check_last, NULL);
 }
@@ -92,12 +92,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 		(((TransactionStmt *) tree)->kind == TRANS_STMT_COMMIT ||
 		 ((TransactionStmt *) tree)->kind == TRANS_STMT_PREPARE);
 
-	if (previous_process_utility)
-		previous_process_utility(statement, query_string, read_only_tree, context,
-								 parameters, environment, destination, completion);
-	else
-		standard_ProcessUtility(statement, query_string, read_only_tree, context,
-								parameters, environment, destination, completion);
+	previous_process_utility(statement, query_string, read_only_tree, context,
+							 parameters, environment, destination, completion);
 	used_wrapper = used_wrapper || may_use_wrapper;
 	if (may_use_wrapper || commits)
 		get_ahead();
