@@ -14,7 +14,7 @@
 
 #include <unistd.h>
 
-#include "operations/kv_dump_file.h"
+#include "kv/kv.h"
 
 #include "messages.h"
 #include "tap.h"

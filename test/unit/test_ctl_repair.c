@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "datadir/damage.h"
-#include "operations/repair_rules.h"
+#include "repair/repair.h"
 #include "tap.h"
 #include "util/trees.h"
 

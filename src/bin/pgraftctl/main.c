@@ -17,8 +17,10 @@
 
 #include "pgraft/version.h"
 
+#include "cli/command.h"
 #include "cli/completion.h"
 #include "cli/help.h"
+#include "cli/options.h"
 #include "cli/parser.h"
 #include "cli/reference.h"
 #include "cli/streams.h"
@@ -27,8 +29,16 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/members.h"
-#include "commands/commands.h"
+#include "config/config.h"
+#include "control/control.h"
+#include "kv/kv.h"
+#include "provision/provision.h"
+#include "proxy/proxy.h"
+#include "repair/repair.h"
 #include "server/locate.h"
+#include "status/status.h"
+#include "supervise/supervise.h"
+#include "upgrade/upgrade.h"
 #include "util/environment.h"
 
 static int	run(const CtlCommand *command, CtlOptions *options);

@@ -36,7 +36,7 @@ sub dotted_names { return found('', qr/"(pgraft(?:\.[a-z_]+)+)"/); }
 
 sub reserved_names
 {
-	return map { /"(\w+)"/g } found('src/bin/pgraftctl/operations/join_checks.c', qr/reserved\[\] = \{(.*?)\}/s);
+	return map { /"(\w+)"/g } found('src/bin/pgraftctl/provision/join_checks.c', qr/reserved\[\] = \{(.*?)\}/s);
 }
 
 # Returns "METHOD /path" for each request that changes something.

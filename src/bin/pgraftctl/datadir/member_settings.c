@@ -40,6 +40,9 @@
 
 static void append_setting(PQExpBuffer buffer, const char *name, const char *value);
 static bool binds_channel(const CtlOptions *options);
+static char *listen_addresses(const char *address);
+static char *member_settings(const CtlOptions *options, const char *name);
+static char *needed_settings(const char *data_directory);
 static bool is_own(const CtlOptions *options);
 
 char *
@@ -285,4 +288,23 @@ const char *
 ctl_superuser(const CtlOptions *options)
 {
 	return options->user != NULL ? options->user : pg_strdup(get_user_name_or_exit("pgraftctl"));
+}
+
+char *
+ctl_role_of_passfile(const char *data_directory)
+{
+	char	   *line = ctl_read_optional(ctl_passfile(data_directory));
+	char		role[NAMEDATALEN + 1] = "";
+
+	if (line == NULL || sscanf(line, "*:*:*:pgraft_%64[^:]", role) != 1)
+		return NULL;
+	return pg_strdup(role);
+}
+
+bool
+ctl_has_role(const char *data_directory, const char *name)
+{
+	char	   *role = ctl_role_of_passfile(data_directory);
+
+	return role != NULL && strcmp(role, name) == 0;
 }

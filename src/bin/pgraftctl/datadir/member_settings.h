@@ -23,6 +23,13 @@ extern char *ctl_passfile(const char *data_directory);
 
 extern bool ctl_write_passfile(const char *data_directory, const char *user,
 							   const char *password);
+
+/* Returns the name of the member whose login role is in the password file, or NULL. */
+extern char *ctl_role_of_passfile(const char *data_directory);
+
+/* Returns whether that is the member with this name. */
+extern bool ctl_has_role(const char *data_directory, const char *name);
+
 extern char *ctl_member_name(const CtlOptions *options);
 
 /* Returns --username, or else the name of the user who runs this program, as initdb and libpq do. */

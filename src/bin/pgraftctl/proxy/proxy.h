@@ -13,6 +13,8 @@
 #include "cli/options.h"
 #include "fe_utils/simple_list.h"
 
+extern const CtlCommand ctl_cmd_proxy;
+
 #define CTL_MAX_POOL_SIZE 4000
 
 typedef enum CtlPort

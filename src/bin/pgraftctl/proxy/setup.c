@@ -19,8 +19,8 @@
 #include "cli/parser.h"
 #include "cli/streams.h"
 #include "cluster/connection.h"
-#include "operations/host_checks.h"
 #include "internal.h"
+#include "util/processes.h"
 
 #define LONGEST_DIRECTORY 88	/* leaves room for the name of a socket */
 

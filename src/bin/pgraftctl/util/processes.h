@@ -41,4 +41,7 @@ extern char *ctl_control_groups(pid_t pid);
 /* Returns whether the kernel knows the process by this name. */
 extern bool ctl_is_program(pid_t pid, const char *program);
 
+/* Returns 0 if a server could listen there, or else errno.  A NULL host means all addresses. */
+extern int	ctl_try_port(const char *host, int port);
+
 #endif							/* PGRAFTCTL_UTIL_PROCESSES_H */

@@ -1,0 +1,159 @@
+/*-------------------------------------------------------------------------
+ *
+ * check.c
+ *	  pgraftctl check: shows what differs between the members and should not.
+ *
+ * After a failover clients get the configuration of another server.  So this command compares
+ * settings, rules of pg_hba.conf, versions, files of extensions, and sort orders.  What must
+ * differ, or may, is left out: pgraft_setting_owner() knows the settings.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/config/check.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/query.h"
+#include "config/config.h"
+
+static int	run(PGconn *connection, const CtlOptions *options);
+static void name_witnesses(PGconn *connection);
+static int	compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
+static char *add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n);
+
+/*
+ * By kind, then by name.  Of a setting that a session of pgraftctl has changed, the value that
+ * other sessions begin with counts.  Where pgraft has raised a value, it is null.
+ */
+static const char *const facts_query =
+"SELECT json_build_object('id', current_setting('pgraft.node_id')::int, 'primary', pgraft_is_primary(),"
+" 'facts', json_build_object("
+"'setting', (SELECT json_object_agg(name, CASE WHEN source = 'override' THEN NULL"
+" WHEN setting = reset_val THEN current_setting(name) ELSE reset_val END)"
+" FROM pg_settings WHERE pgraft_setting_owner(name) = 'common' AND context <> 'internal'"
+" AND name NOT LIKE 'transaction\\_%'),"
+"'pg_hba.conf', (SELECT json_object_agg(rule, 'present') FROM hba),"
+"'order', (SELECT json_build_object('the rules', md5(string_agg(rule, ' ' ORDER BY number))) FROM hba),"
+"'version', json_build_object('PostgreSQL', current_setting('server_version'), 'pgraft', pgraft_get_version()),"
+"'extension', (SELECT json_object_agg(name, 'version ' || default_version) FROM pg_available_extensions),"
+"'library', (SELECT json_object_agg(file, 'present') FROM pg_config, pg_ls_dir(setting) file"
+" WHERE name = 'PKGLIBDIR' AND file LIKE '%.so'),"
+"'sort order', (SELECT json_object_agg(datname, concat_ws(' ', datcollate, 'of',"
+" CASE datlocprovider WHEN 'i' THEN 'ICU' WHEN 'c' THEN 'the C library' ELSE 'PostgreSQL' END,"
+" pg_database_collation_actual_version(oid))) FROM pg_database)))"
+" FROM (SELECT 1) one";
+
+static const char *const hba_query =
+"WITH hba AS (SELECT ordinality AS number, coalesce('error: ' || error, concat_ws(' ', type,"
+" array_to_string(database, ','), array_to_string(user_name, ','), address, netmask, auth_method,"
+" array_to_string(options, ' '))) AS rule FROM pg_hba_file_rules() WITH ORDINALITY) ";
+
+/* $1 the answers, $2 how "pgraftctl config set" is called. */
+static const char *const comparison =
+"WITH member AS (SELECT (answer->>'id')::int AS id, (answer->>'primary')::boolean AS is_primary, answer->'facts' AS facts"
+" FROM json_array_elements(%s::json) answer),"
+" fact AS (SELECT id, kind.key AS kind, item.key AS name, item.value FROM member, json_each(facts) kind,"
+" json_each_text(CASE WHEN json_typeof(kind.value) = 'object' THEN kind.value ELSE '{}' END) item),"
+" seen AS (SELECT e.kind, e.name, coalesce(f.value, 'missing') AS value, bool_or(m.is_primary) AS is_primary,"
+" min(m.id) AS first, CASE WHEN count(*) > 1 THEN 'members ' ELSE 'member ' END || string_agg(m.id::text, ', ' ORDER BY m.id) AS ids"
+" FROM (SELECT kind, name FROM fact GROUP BY 1, 2 HAVING count(*) = count(value)) e CROSS JOIN member m"
+" LEFT JOIN fact f ON f.id = m.id AND f.kind = e.kind AND f.name = e.name GROUP BY 1, 2, 3),"
+" differing AS (SELECT kind, name, string_agg(CASE value WHEN '' THEN 'empty' ELSE value END || ' on ' || ids, '; ' ORDER BY first) AS difference,"
+" max(value) FILTER (WHERE is_primary) AS value FROM seen GROUP BY 1, 2 HAVING count(*) > 1)"
+" SELECT CASE kind WHEN 'order' THEN 'pg_hba.conf' ELSE kind END AS \"What\", name AS \"Name\","
+" CASE kind WHEN 'order' THEN 'not in the same order on all members' ELSE difference END AS \"Difference\","
+" CASE WHEN kind = 'setting' THEN 'Run \"' || %s || ' ''' || replace(name || '=' || coalesce(value, '...'), '''', '''\\''''') || '''\".'"
+" WHEN kind IN ('pg_hba.conf', 'order') THEN 'Change the file on that member, and run \"pg_ctl reload\" there.'"
+" || '  \"pgraftctl hba\" sets rules for all members.'"
+" WHEN kind = 'version' THEN 'Install the same version on all members, and run \"pgraftctl restart --rolling\".'"
+" WHEN kind = 'sort order' THEN 'Install the same C library and ICU on all members.  Indexes on text can be wrong: see REINDEX.'"
+" ELSE 'Install the same packages on all members.' END AS \"What to do\""
+" FROM differing d WHERE kind <> 'order' OR NOT EXISTS (SELECT FROM differing o WHERE o.kind = 'pg_hba.conf')"
+" ORDER BY kind COLLATE \"C\", name COLLATE \"C\"";
+
+const CtlCommand ctl_cmd_check = {
+	.name = "check",
+	.group = CTL_GROUP_SHOW,
+	.summary = "show what differs between the members",
+	.details = "Compares settings, rules of `pg_hba.conf`, versions, files of extensions, and collations"
+	" of the members that have data.  Each row says what to do.  The command needs a "
+	"superuser.\n"
+	"Exit status 0 means that all members answer and are alike, and 1 that they are not.",
+	.example = "check -h db1 -U postgres",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
+	.run_connected = run
+};
+
+static int
+run(PGconn *connection, const CtlOptions *options)
+{
+	CtlMember  *members = NULL;
+	int			n = ctl_check_superuser(connection) ? ctl_connect_members(connection, &members) : -1;
+	int			code = n > 0 ? compare(connection, options, members, n) : CTL_FAILED;
+
+	if (n > 0 && options->format == CTL_PRETTY)
+		name_witnesses(connection);
+	ctl_close_members(members, n);
+	return code;
+}
+
+/* A witness has no data, and none of the roles with which this command could log in. */
+static void
+name_witnesses(PGconn *connection)
+{
+	int			code;
+	PGresult   *rows = ctl_read(connection, "SELECT node_id, name FROM pg_stat_pgraft_members"
+								" WHERE role = 'witness' ORDER BY node_id", 0, NULL, &code);
+	int			i;
+
+	for (i = 0; i < PQntuples(rows); i++)
+		printf("Member %s (%s) is a witness, and is not compared.\n", PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1));
+	PQclear(rows);
+}
+
+/* Exit code 0 = all members answer, and are alike. */
+static int
+compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n)
+{
+	char	   *answers = ctl_ask_everybody(connection, members, n, psprintf("%s%s", hba_query, facts_query));
+	char	   *command = ctl_command(options, "config set");
+	char	   *sql;
+	int			differences = 0;
+	int			code;
+	int			i;
+
+	if (answers == NULL)
+		return CTL_FAILED;
+	sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
+	code = ctl_print_found(connection, add_shared_rules(connection, sql, members, n),
+						   options->format, "The members that answer are alike.", &differences);
+	for (i = 0; i < n; i++)
+		differences += !members[i].answers;
+	return code != CTL_OK ? code : differences > 0 ? CTL_FAILED : CTL_OK;
+}
+
+/* Returns the query with one more row for each member on which the shared rules are not in force. */
+static char *
+add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n)
+{
+	char	  **causes = ctl_find_rules_not_in_force(members, n);
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		char	   *cause;
+
+		if (causes[i] == NULL)
+			continue;
+		cause = PQescapeLiteral(connection, causes[i], strlen(causes[i]));
+		sql = psprintf("(%s) UNION ALL SELECT 'pg_hba.conf', 'the shared rules',"
+					   " concat_ws(': ', 'not in force on member %s', %s),"
+					   " 'Fix the cause on that member, and run \"pg_ctl reload\" there.'",
+					   sql, members[i].id, cause != NULL ? cause : "NULL");
+	}
+	return sql;
+}

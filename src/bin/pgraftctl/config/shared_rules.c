@@ -1,0 +1,526 @@
+/*-------------------------------------------------------------------------
+ *
+ * shared_rules.c
+ *	  pgraftctl hba: shows and changes the rules of pg_hba.conf that all members share.
+ *
+ * A change goes the way of a shared setting:
+ *
+ *		each member that answers checks the new rules, and nothing is changed if one refuses
+ *		the cluster stores them, unless somebody else has changed them meanwhile
+ *		each member writes them to its file, also one that we cannot ask (src/ha/cluster_hba.c)
+ *		we wait until they are in force on the members that answer
+ *
+ * A member checks that the login of our session still works.  So each is asked through the
+ * connection that the next change would use, too.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/config/shared_rules.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "fe_utils/simple_list.h"
+#include "pgraft/hba_text.h"
+
+#include "cli/editor.h"
+#include "cli/streams.h"
+#include "cli/values.h"
+#include "cluster/confirmation.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/query.h"
+#include "cluster/schema.h"
+#include "conf/hba.h"
+#include "config/config.h"
+
+#define ATTEMPTS 10
+#define TEMPLATE "# Rules for all members, as in pg_hba.conf.  The first rule that matches decides.\n" \
+	"# TYPE  DATABASE  USER  ADDRESS  METHOD  [OPTIONS]\n"
+
+/* Returns the new text, or NULL after an error message. */
+typedef char *(*Change) (const CtlOptions *options, const char *text, const char *rule);
+
+#define ASK_SECONDS 10
+
+typedef struct Notices
+{
+	PQnoticeReceiver print;		/* the usual receiver of a session */
+	SimpleStringList printed;
+} Notices;
+
+static int	run_show(CtlOptions *options);
+static int	run_edit(PGconn *connection, const CtlOptions *options);
+static int	edit(PGconn *connection, const CtlOptions *options, const CtlRules *present);
+static int	run_add(CtlOptions *options);
+static int	run_remove(CtlOptions *options);
+static char *rule_argument(const CtlOptions *options);
+static int	change_rule(const CtlOptions *options, Change change, const char *rule);
+static char *with_rule(const CtlOptions *options, const char *text, const char *rule);
+static char *without_rule(const CtlOptions *options, const char *text, const char *rule);
+static bool require_line(const CtlOptions *options, const char *text);
+static int	refuse_outdated(void);
+static bool read_rules(PGconn *connection, CtlRules *rules);
+static int	print_rules(PGconn *connection, const char *text, CtlFormat format);
+static int	replace_rules(PGconn *connection, const CtlOptions *options, const CtlRules *present,
+						  const char *wanted, bool ask);
+static int	check_everywhere(const CtlMember *members, int n, const char *rules);
+static void print_once(void *arg, const PGresult *notice);
+static void report_unchecked(PGconn *connection, const CtlMember *members, int n);
+static int	store(PGconn *connection, const CtlOptions *options, const char *const *parameters,
+				  const CtlMember *members, int n);
+
+static bool as_text = false;
+static int	line_number = 0;	/* 0 = not given */
+
+static const CtlOption text_option = {
+	.name = "text",
+	.text = "print the rules as lines of a file, with their comments",
+	.kind = CTL_VALUE_FLAG, .variable = &as_text
+};
+
+static const CtlOption before_option = {
+	.name = "before", .argument = "LINE",
+	.text = "put the rule before the rule in this line (default: last)",
+	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &line_number
+};
+
+static const CtlOption dry_run_option = {
+	.name = "dry-run",
+	.text = "let the members check the change, and change nothing",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, check)
+};
+
+static const CtlCommand show_command = {
+	.name = "hba show",
+	.summary = "show the shared rules",
+	.details = "Shows the rules that all members share, with the number of each rule's line.",
+	.example = "hba show -h db1",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &text_option},
+	.only_prints = true,
+	.run = run_show
+};
+
+static const CtlCommand edit_command = {
+	.name = "hba edit",
+	.arguments = "[FILE]",
+	.summary = "change them in an editor, or replace them with a file",
+	.details = "Opens the shared rules in the editor that the environment variable `EDITOR` names.  With "
+	"`FILE`, replaces them with its text; `-` is standard input.  Shows the difference, and applies it "
+	"after a confirmation.",
+	.example = "hba edit -h db1 --yes rules.conf",
+	.options = {CTL_OPTS_CONNECTION, &dry_run_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.run_connected = run_edit
+};
+
+static const CtlCommand add_command = {
+	.name = "hba add",
+	.arguments = "RULE...",
+	.summary = "add one rule",
+	.details = "Adds one rule, written as in `pg_hba.conf`.  If the rule exists, nothing is changed.",
+	.example = "hba add -h db1 'hostssl shop shop 10.0.0.0/8 scram-sha-256'",
+	.options = {CTL_OPTS_CONNECTION, &before_option, &dry_run_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.run = run_add
+};
+
+static const CtlCommand remove_command = {
+	.name = "hba remove",
+	.arguments = "RULE...",
+	.summary = "remove one rule",
+	.details = "Removes one rule.  Give the rule itself, or the number of its line in `pgraftctl hba show`.",
+	.example = "hba remove -h db1 3",
+	.options = {CTL_OPTS_CONNECTION, &dry_run_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.run = run_remove
+};
+
+static const CtlCommand *const subcommands[] = {
+	&show_command, &edit_command, &add_command, &remove_command, NULL
+};
+
+const CtlCommand ctl_cmd_hba = {
+	.name = "hba",
+	.group = CTL_GROUP_REMOTE,
+	.summary = "show and change pg_hba.conf of all members",
+	.details = "Shows and changes the rules of `pg_hba.conf` that all members share.  They come before each "
+	"member's own rules.  All members that answer check a change first.  They refuse an invalid rule, and a "
+	"change that would lock out you or a member.  Members that are down get the rules when they are back.",
+	.example = "hba -h db1 show",
+	.see = "[client authentication](../operate/hba.md)",
+	.options = {CTL_OPTS_CONNECTION},
+	.subcommands = subcommands
+};
+
+static int
+run_show(CtlOptions *options)
+{
+	PGconn	   *connection;
+	CtlRules	rules;
+	int			code = CTL_OK;
+
+	if (as_text && options->format != CTL_PRETTY)
+	{
+		pg_log_error("options --text and --format cannot be used together");
+		return CTL_USAGE;
+	}
+	connection = ctl_connect(options);
+	if (connection == NULL || !read_rules(connection, &rules))
+		code = CTL_FAILED;
+	else if (as_text)
+		printf("%s", rules.text);
+	else
+		code = print_rules(connection, rules.text, options->format);
+	PQfinish(connection);
+	return code;
+}
+
+static int
+run_edit(PGconn *connection, const CtlOptions *options)
+{
+	CtlRules	present;
+
+	return read_rules(connection, &present) ? edit(connection, options, &present) : CTL_FAILED;
+}
+
+static int
+edit(PGconn *connection, const CtlOptions *options, const CtlRules *present)
+{
+	bool		in_editor = options->n_arguments == 0;
+	const char *offered = present->text[0] != '\0' ? present->text : TEMPLATE;
+	const char *path = in_editor ? ctl_edit_text("hba", offered) : options->arguments[0];
+	const char *wanted;
+	int			code = CTL_FAILED;
+
+	if (path == NULL)
+		return CTL_FAILED;
+	wanted = ctl_read_input(path);
+	if (wanted != NULL && in_editor && strcmp(wanted, offered) == 0)
+		wanted = present->text;
+	if (wanted != NULL && (in_editor || present->text[0] == '\0' || ctl_check_not_blank(wanted, path, "shared rules")))
+		code = replace_rules(connection, options, present, wanted, true);
+	if (code == CTL_RULES_OUTDATED)
+		code = refuse_outdated();
+	if (in_editor)
+		ctl_finish_edit(path, code == CTL_OK && !options->check);
+	return code;
+}
+
+static int
+run_add(CtlOptions *options)
+{
+	char	   *rule = rule_argument(options);
+
+	return rule != NULL ? change_rule(options, with_rule, rule) : CTL_USAGE;
+}
+
+static int
+run_remove(CtlOptions *options)
+{
+	const char *first = options->arguments[0];
+	char	   *rule = rule_argument(options);
+
+	if (rule == NULL || (options->n_arguments == 1 && first[strspn(first, "0123456789")] == '\0' &&
+						 !ctl_read_number("LINE", first, PG_INT32_MAX, &line_number)))
+		return CTL_USAGE;
+	return change_rule(options, without_rule, rule);
+}
+
+/* Returns the arguments as one clean line, or NULL after an error message. */
+static char *
+rule_argument(const CtlOptions *options)
+{
+	PgraftHbaLine line = {0};
+	char	   *rule = options->arguments[0];
+	int			i;
+
+	for (i = 1; i < options->n_arguments; i++)
+		rule = psprintf("%s %s", rule, options->arguments[i]);
+	rule = pgraft_hba_clean(rule);
+	if (ctl_hba_has_rule_at(rule, 1) && pgraft_hba_next_line(rule, &line) && *line.end == '\0')
+		return rule;
+	pg_log_error("the arguments must be exactly one rule");
+	pg_log_error_hint("To change several rules at once, run \"%s\".", ctl_command(options, "hba edit"));
+	return NULL;
+}
+
+/* After somebody else's change it starts again, unless the user has named a line of the old text. */
+static int
+change_rule(const CtlOptions *options, Change change, const char *rule)
+{
+	PGconn	   *connection = ctl_connect(options);
+	int			attempts = line_number != 0 ? 1 : ATTEMPTS;
+	int			code = connection != NULL ? CTL_RULES_OUTDATED : CTL_FAILED;
+
+	while (code == CTL_RULES_OUTDATED && attempts-- > 0)
+	{
+		CtlRules	present;
+		char	   *wanted = NULL;
+
+		if (read_rules(connection, &present))
+			wanted = change(options, present.text, rule);
+		code = wanted != NULL ? replace_rules(connection, options, &present, wanted, false) : CTL_FAILED;
+	}
+	PQfinish(connection);
+	return code == CTL_RULES_OUTDATED ? refuse_outdated() : code;
+}
+
+/*
+ * A rule that comes only after the wanted place may never match, so it is moved there.  The default
+ * place is the end, but before a rule that rejects all other connections.
+ */
+static char *
+with_rule(const CtlOptions *options, const char *text, const char *rule)
+{
+	int			found = ctl_hba_find(text, rule);
+	int			place = line_number != 0 ? line_number : ctl_hba_find(text, "host all all all reject");
+
+	if (line_number != 0 && !require_line(options, text))
+		return NULL;
+	if (found != 0 && (place == 0 || found <= place))
+		return pg_strdup(text);
+	return ctl_hba_insert(ctl_hba_remove(text, found), rule, place);
+}
+
+/* A rule that is given as text is removed from each line that has it. */
+static char *
+without_rule(const CtlOptions *options, const char *text, const char *rule)
+{
+	char	   *rest = NULL;
+	int			found;
+
+	if (line_number != 0)
+		return require_line(options, text) ? ctl_hba_remove(text, line_number) : NULL;
+	while ((found = ctl_hba_find(text, rule)) != 0)
+		text = rest = ctl_hba_remove(text, found);
+	if (rest == NULL)
+	{
+		pg_log_error("the members do not share this rule");
+		pg_log_error_hint("\"%s\" shows the shared rules.  A member's own rules are in its \"pg_hba.conf\".",
+						  ctl_command(options, "hba show"));
+	}
+	return rest;
+}
+
+static bool
+require_line(const CtlOptions *options, const char *text)
+{
+	if (ctl_hba_has_rule_at(text, line_number))
+		return true;
+	pg_log_error("no shared rule begins in line %d", line_number);
+	pg_log_error_hint("\"%s\" shows the lines.", ctl_command(options, "hba show"));
+	return false;
+}
+
+static int
+refuse_outdated(void)
+{
+	pg_log_error("somebody else has changed the shared rules meanwhile, so your change was not applied");
+	pg_log_error_hint("Look at the present rules, and repeat your change.");
+	return CTL_FAILED;
+}
+
+/* Reads the newest rules.  Returns false after an error message. */
+static bool
+read_rules(PGconn *connection, CtlRules *rules)
+{
+	int			code;
+	PGresult   *row = ctl_read(connection, "SELECT rules, revision FROM pgraft_hba()", 0, NULL, &code);
+	unsigned char *bytes;
+	size_t		length;
+
+	if (row == NULL)
+		return false;
+	bytes = PQunescapeBytea((const unsigned char *) PQgetvalue(row, 0, 0), &length);
+	if (bytes == NULL)
+		pg_fatal("out of memory");
+	rules->text = psprintf("%.*s", (int) length, (const char *) bytes);
+	rules->revision = pg_strdup(PQgetvalue(row, 0, 1));
+	PQfreemem(bytes);
+	PQclear(row);
+	return true;
+}
+
+/* Prints one row for each rule of the text.  Returns the exit code. */
+static int
+print_rules(PGconn *connection, const char *text, CtlFormat format)
+{
+	PQExpBuffer sql = createPQExpBuffer();
+	PgraftHbaLine line = {0};
+	int			n;
+
+	appendPQExpBufferStr(sql, "SELECT * FROM (VALUES (0, '', '', '', '', '', '')");
+	while (pgraft_hba_next_line(text, &line))
+	{
+		PgraftHbaRule rule = pgraft_hba_split(line.joined);
+		const char *fields[] = {rule.type, rule.database, rule.user, rule.address, rule.method, rule.options};
+		size_t		i;
+
+		appendPQExpBuffer(sql, ", (%d", line.number);
+		for (i = 0; i < lengthof(fields); i++)
+		{
+			char	   *literal = PQescapeLiteral(connection, fields[i], strlen(fields[i]));
+
+			if (literal == NULL)
+			{
+				pg_log_error("line %d is not in the encoding of this terminal", line.number);
+				pg_log_error_hint("Use --text.");
+				return CTL_FAILED;
+			}
+			appendPQExpBuffer(sql, ", nullif(%s, '')", literal);
+			PQfreemem(literal);
+		}
+		appendPQExpBufferChar(sql, ')');
+	}
+	appendPQExpBufferStr(sql, ") rule (\"Line\", \"Type\", \"Database\", \"User\", \"Address\", \"Method\", \"Options\")"
+						 " WHERE \"Type\" <> '' ORDER BY 1");
+	return ctl_print_found(connection, sql->data, format, "The members share no rules.", &n);
+}
+
+/*
+ * Prints the difference, has each member check the wanted text, and puts it into force.  With
+ * `ask`, the user must confirm first.  With options->check, nothing is changed.  Returns the exit
+ * code, or CTL_RULES_OUTDATED without a message if the rules are no longer the present ones.
+ */
+static int
+replace_rules(PGconn *connection, const CtlOptions *options, const CtlRules *present,
+			  const char *wanted, bool ask)
+{
+	PQExpBuffer bytes = createPQExpBuffer();
+	const char *parameters[2];
+	CtlMember  *members = NULL;
+	int			code;
+	int			n;
+
+	wanted = pgraft_hba_clean(wanted);
+	if (strcmp(wanted, present->text) == 0)
+	{
+		printf("Nothing was changed.\n");
+		return CTL_OK;
+	}
+	printf("%s", ctl_hba_diff(present->text, wanted));
+	fflush(stdout);
+	appendPQExpBufferStr(bytes, "\\x");
+	for (; *wanted != '\0'; wanted++)
+		appendPQExpBuffer(bytes, "%02x", (unsigned char) *wanted);
+	parameters[0] = bytes->data;
+	parameters[1] = present->revision;
+	n = ctl_connect_members(connection, &members);
+	if (n < 0)
+		return CTL_FAILED;
+	code = check_everywhere(members, n, parameters[0]);
+	if (code == CTL_OK)
+		report_unchecked(connection, members, n);
+	if (code == CTL_OK && options->check)
+		printf("Dry run: the members that answer accept the change.  Nothing was changed.\n");
+	else if (code == CTL_OK)
+		code = ask && !ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?") ? CTL_FAILED :
+			store(connection, options, parameters, members, n);
+	ctl_close_members(members, n);
+	return code;
+}
+
+static int
+check_everywhere(const CtlMember *members, int n, const char *rules)
+{
+	Notices		notices = {0};
+	int			code = CTL_OK;
+	int			i;
+
+	for (i = 0; i < n && code == CTL_OK; i++)
+		if (members[i].answers)
+		{
+			notices.print = PQsetNoticeReceiver(members[i].connection, print_once, &notices);
+			PQclear(ctl_read(members[i].connection, "SELECT pgraft_check_hba($1::bytea)", 1, &rules, &code));
+			(void) PQsetNoticeReceiver(members[i].connection, notices.print, NULL);
+		}
+	if (code == CTL_OK)
+		return CTL_OK;
+	pg_log_error("member %s refused the change, and no member was changed", members[i - 1].id);
+	return CTL_FAILED;
+}
+
+/* Prints a server's warning, unless another member has given the same one. */
+static void
+print_once(void *arg, const PGresult *notice)
+{
+	Notices    *notices = arg;
+
+	if (simple_string_list_member(&notices->printed, PQresultErrorMessage(notice)))
+		return;
+	simple_string_list_append(&notices->printed, PQresultErrorMessage(notice));
+	notices->print(NULL, notice);
+}
+
+/* A witness has none of the cluster's roles, so we cannot log in to it. */
+static void
+report_unchecked(PGconn *connection, const CtlMember *members, int n)
+{
+	int			code;
+	PGresult   *witnesses = ctl_read(connection, "SELECT node_id FROM pgraft_get_nodes()"
+									 " WHERE role = 'witness' ORDER BY node_id", 0, NULL, &code);
+	int			i;
+
+	for (i = 0; i < n; i++)
+		if (!members[i].answers)
+			pg_log_warning("member %s checks the change only when it gets it, and keeps its rules if it cannot load the new ones",
+						   members[i].id);
+	for (i = 0; i < PQntuples(witnesses); i++)
+		printf("Member %s is a witness.  It checks the change when it gets it.\n", PQgetvalue(witnesses, i, 0));
+	PQclear(witnesses);
+	fflush(stdout);
+}
+
+static int
+store(PGconn *connection, const CtlOptions *options, const char *const *parameters,
+	  const CtlMember *members, int n)
+{
+	int			code;
+	char	   *revision = ctl_query_text(connection, "SELECT pgraft_set_hba($1::bytea, $2::bigint)", 2, parameters,
+										  &code);
+	bool		all = true;
+	int			i;
+
+	if (revision == NULL)
+		return code == CTL_OK ? CTL_RULES_OUTDATED : code;
+	for (i = 0; i < n; i++)
+	{
+		all = all && members[i].answers;
+		if (!members[i].answers ||
+			ctl_wait_until(members[i].connection, psprintf("SELECT revision >= %s FROM pgraft_hba_status()", revision),
+						   options->timeout_seconds, psprintf("member %s to load the new rules", members[i].id)))
+			continue;
+		pg_log_error_detail("The cluster has stored the change.  The member applies it as soon as it can.");
+		pg_log_error_hint("\"%s\" shows the cause.", ctl_command(options, "check"));
+		return CTL_UNKNOWN;
+	}
+	printf("Done: the change is in force%s.\n", all ? "" : " on the members that answer");
+	return CTL_OK;
+}
+
+/* The query fails on a member of an older release.  Such a cluster has no shared rules. */
+char	  **
+ctl_find_rules_not_in_force(const CtlMember *members, int n)
+{
+	char	  **causes = pg_malloc0(sizeof(char *) * (size_t) n);
+	int64	   *revisions = pg_malloc0(sizeof(int64) * (size_t) n);
+	int64		newest = 0;
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		PGconn	   *connection = members[i].connection;
+		PGresult   *status = !members[i].answers ? NULL :
+			ctl_ask(connection, ctl_full_names(connection, "SELECT * FROM pgraft_hba_status()"), ASK_SECONDS);
+
+		revisions[i] = PQntuples(status) == 1 ? strtoll(PQgetvalue(status, 0, 0), NULL, 10) : -1;
+		newest = Max(newest, revisions[i]);
+		if (PQntuples(status) == 1 && !PQgetisnull(status, 0, 1))
+			causes[i] = pg_strdup(PQgetvalue(status, 0, 1));
+		PQclear(status);
+	}
+	for (i = 0; i < n; i++)
+		if (causes[i] == NULL && revisions[i] >= 0 && revisions[i] < newest)
+			causes[i] = "it has not loaded the newest ones yet";
+	return causes;
+}

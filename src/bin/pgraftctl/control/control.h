@@ -1,0 +1,46 @@
+/*-------------------------------------------------------------------------
+ *
+ * control.h
+ *	  The commands that change the primary, or restart or re-clone a member from any machine.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_CONTROL_H
+#define PGRAFTCTL_CONTROL_H
+
+#include "cli/command.h"
+#include "cli/options.h"
+
+extern const CtlCommand ctl_cmd_switchover;
+extern const CtlCommand ctl_cmd_failover;
+extern const CtlCommand ctl_cmd_pause;
+extern const CtlCommand ctl_cmd_resume;
+extern const CtlCommand ctl_cmd_restart;
+extern const CtlCommand ctl_cmd_reinit;
+extern const CtlCommand ctl_cmd_maintenance;
+
+/* ---- switchover.c ---- */
+
+/*
+ * Switches over to the member with this number, or with NULL to the best one.  Returns the exit code.
+ * With is_step, the command continues afterwards, so the output does not say "Done".
+ */
+extern int	ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target,
+							bool is_step);
+
+/* ---- restart.c ---- */
+
+typedef enum CtlRequest
+{
+	CTL_REQUEST_RESTART,
+	CTL_REQUEST_REINIT,
+	CTL_REQUEST_MAINTENANCE_ON,
+	CTL_REQUEST_MAINTENANCE_OFF
+} CtlRequest;
+
+/* Restarts all members in turn, or only those with a pending restart.  Returns the exit code. */
+extern int	ctl_restart_all(const CtlOptions *options, bool only_pending);
+
+#endif							/* PGRAFTCTL_CONTROL_H */

@@ -1,0 +1,455 @@
+/*-------------------------------------------------------------------------
+ *
+ * restart.c
+ *	  pgraftctl restart, reinit and maintenance: restart the server of any member, copy its
+ *	  data anew, or keep it from becoming the primary, from anywhere.
+ *
+ * The member that we are connected to passes the request on, and answers how far that is.
+ * It may be the one that restarts: then the questions go on in a new session.
+ *
+ * A rolling restart takes the standbys first.  Each member must work again, and count for
+ * commits as before, before the next one is stopped.  The primary comes last, after a
+ * switchover.  Which member is the primary is asked anew each time.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/control/restart.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/parser.h"
+#include "cli/values.h"
+#include "cluster/confirmation.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/logical_slots.h"
+#include "cluster/members.h"
+#include "cluster/query.h"
+#include "control/control.h"
+
+#define ANSWER_SECONDS 5
+#define LOOK_MS 50
+
+/* A restarted member withdraws this report a moment after it works. */
+#define REPORTS_RESTART \
+	"coalesce(m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ',')), false)"
+
+/* A member of a rolling restart. */
+typedef struct Member
+{
+	char	   *id;
+	char	   *synchronous;	/* commits counted it at the beginning: "t" */
+	bool		done;
+} Member;
+
+static int	run_restart(CtlOptions *options);
+static int	run_reinit(CtlOptions *options);
+static int	run_maintenance(CtlOptions *options);
+static int	request_task(const CtlOptions *options, CtlRequest request, const char *member, char **id);
+static int	give_task(PGconn *connection, const CtlOptions *options, CtlRequest request, const char *id,
+					  const char *synchronous);
+static int	wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
+							const char *task, const char *synchronous);
+static char *ask_progress(PGconn *connection, const char *id);
+static int	give_up(const CtlOptions *options, const char *id, const char *task, const char *progress);
+static int	restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
+							bool only_pending);
+static int	switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
+static Member *choose_next(Member *members, int n, const char *primary);
+static char *read_text(PGconn *connection, const char *sql, const char *parameter);
+
+static bool rolling = false;
+static bool pending_only = false;
+
+static const CtlOption force_option = {
+	.name = "force",
+	.text = "restart the member also if it is the primary",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force)
+};
+
+static const CtlOption rolling_option = {
+	.name = "rolling",
+	.text = "restart all members, one after the other",
+	.kind = CTL_VALUE_FLAG, .variable = &rolling
+};
+
+static const CtlOption pending_option = {
+	.name = "pending",
+	.text = "with `--rolling`: only members with a pending restart",
+	.kind = CTL_VALUE_FLAG, .variable = &pending_only
+};
+
+const CtlCommand ctl_cmd_restart = {
+	.name = "restart",
+	.group = CTL_GROUP_REMOTE,
+	.arguments = "[CLUSTER] [ID]",
+	.summary = "restart the server of a member, or all with `--rolling`",
+	.details = "Restarts the PostgreSQL server of a member from any machine, and waits until it works "
+	"again.  With `--rolling` and without `ID`, it restarts all members: each standby after "
+	"the other one is back, and the primary after a switchover.  The timeout applies to each "
+	"member.\n"
+	"`ID` is the number or the name of a member.  "
+	"Before it, `CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
+	.example = "restart -h db1 --rolling --pending",
+	.see = "[restart members](../operate/maintenance.md#restart-members)",
+	.options = {
+		CTL_OPTS_CONNECTION, &force_option, &rolling_option, &pending_option, &ctl_opt_timeout, &ctl_opt_yes
+	},
+	.run = run_restart
+};
+
+const CtlCommand ctl_cmd_reinit = {
+	.name = "reinit",
+	.group = CTL_GROUP_REMOTE,
+	.arguments = "[CLUSTER] ID",
+	.summary = "replace the data of a standby by a new copy",
+	.details = "Replaces the data of a standby by a new copy of the primary's data, from any machine, "
+	"and waits until the standby streams.  Use this if a standby is broken.  The command shows "
+	"the progress of the copy, and so does `status`.  The copy continues after the timeout.\n"
+	"`ID` is the number or the name of a member.  "
+	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
+	.example = "reinit -h db1 node3 --timeout 30min",
+	.see = "[re-clone a standby](../operate/maintenance.md#re-clone-a-standby)",
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_timeout, &ctl_opt_yes},
+	.run = run_reinit
+};
+
+const CtlCommand ctl_cmd_maintenance = {
+	.name = "maintenance",
+	.group = CTL_GROUP_REMOTE,
+	.arguments = "ID on|off",
+	.summary = "keep one member from becoming the primary",
+	.details = "While another member can, a standby in maintenance does not become the primary, commits "
+	"do not wait for it, and load balancers send it no readers.  It still streams from the "
+	"primary.\n"
+	"`ID` is the number or the name of a member.",
+	.example = "maintenance -h db1 node3 on",
+	.see = "[maintenance of one member](../operate/maintenance.md#maintenance-of-one-member)",
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_timeout},
+	.run = run_maintenance
+};
+
+/* $1 is the member, and $2 is the option --force. */
+static const char *const task_queries[] = {
+	[CTL_REQUEST_RESTART] = "SELECT pgraft_restart_node($1::int, $2::boolean)",
+	[CTL_REQUEST_REINIT] = "SELECT pgraft_reinit_node($1::int) WHERE $2::boolean IS NOT NULL",
+	[CTL_REQUEST_MAINTENANCE_ON] = "SELECT pgraft_maintain_node($1::int, true) WHERE $2::boolean IS NOT NULL",
+	[CTL_REQUEST_MAINTENANCE_OFF] = "SELECT pgraft_maintain_node($1::int, false) WHERE $2::boolean IS NOT NULL"
+};
+
+static int
+run_restart(CtlOptions *options)
+{
+	char	   *id;
+	int			code;
+
+	if (pending_only && !rolling)
+		return ctl_wrong_usage("option --pending needs --rolling");
+	if (rolling && (options->force || options->n_arguments > 0))
+		return ctl_wrong_usage("option --rolling cannot be used together with --force or a member");
+	if (!rolling && options->n_arguments == 0)
+		return ctl_wrong_usage("wrong number of arguments: \"pgraftctl restart ID\", or --rolling for all members");
+	if (!ctl_connect_and_warn_of_slots(options, rolling ? CTL_RISK_SWITCHOVER : CTL_RISK_STOP,
+									   options->arguments[0]))
+		return CTL_FAILED;
+	if (!ctl_confirm_change(options, NULL, options->arguments[0],
+							rolling ? "This restarts all members of {cluster}, one after the other, and switches over.  Continue?" :
+							"This ends all sessions on {member} of {cluster}, and restarts it.  Continue?"))
+		return CTL_FAILED;
+	if (rolling)
+		return ctl_restart_all(options, pending_only);
+	code = request_task(options, CTL_REQUEST_RESTART, options->arguments[0], &id);
+	if (code == CTL_OK)
+		printf("Done: member %s was restarted.\n", id);
+	return code;
+}
+
+static int
+run_reinit(CtlOptions *options)
+{
+	char	   *id;
+	int			code;
+
+	if (!ctl_connect_and_warn_of_slots(options, CTL_RISK_CLONE, options->arguments[0]))
+		return CTL_FAILED;
+	if (!ctl_confirm_change(options, NULL, options->arguments[0],
+							"This replaces all data of {member} of {cluster} with a copy of the primary's.  Continue?"))
+		return CTL_FAILED;
+	code = request_task(options, CTL_REQUEST_REINIT, options->arguments[0], &id);
+	if (code == CTL_OK)
+		printf("Done: member %s has a new copy of the primary's data, and follows the primary.\n", id);
+	return code;
+}
+
+static int
+run_maintenance(CtlOptions *options)
+{
+	const char *state = ctl_read_choice("state of maintenance", options->arguments[1], "on|off");
+	bool		begins = state != NULL && strcmp(state, "on") == 0;
+	char	   *id;
+	int			code;
+
+	if (state == NULL)
+		return CTL_USAGE;
+	code = request_task(options, begins ? CTL_REQUEST_MAINTENANCE_ON : CTL_REQUEST_MAINTENANCE_OFF,
+						options->arguments[0], &id);
+	if (code == CTL_OK && begins)
+		printf("Member %s is in maintenance until \"%s\".\n", id,
+			   ctl_command(options, psprintf("maintenance %s off", id)));
+	else if (code == CTL_OK)
+		printf("The maintenance of member %s has ended.\n", id);
+	return code;
+}
+
+/*
+ * Passes a request to the member with that number or name, and waits for the result.  Returns the
+ * exit code, and on success the member's number in *id.
+ */
+static int
+request_task(const CtlOptions *options, CtlRequest request, const char *member, char **id)
+{
+	bool		stops = request == CTL_REQUEST_RESTART || request == CTL_REQUEST_REINIT;
+	PGconn	   *connection = ctl_connect_to_cluster(options);
+	int			code = CTL_FAILED;
+
+	if (connection != NULL && (*id = ctl_find_member(connection, member)) != NULL)
+		code = give_task(connection, options, request, *id, stops ? "f" : NULL);
+	PQfinish(connection);
+	return code;
+}
+
+/*
+ * Waits until the member works again, and with synchronous = "t" until commits count it.  NULL means
+ * that the task stops nothing, and only has to be done.
+ */
+static int
+give_task(PGconn *connection, const CtlOptions *options, CtlRequest request, const char *id,
+		  const char *synchronous)
+{
+	const char *parameters[2] = {id, options->force ? "t" : "f"};
+	int			code;
+	char	   *task = ctl_query_text(connection, task_queries[request], 2, parameters, &code);
+
+	return task != NULL ? wait_for_member(connection, options, id, task, synchronous) : code;
+}
+
+/* task: NULL = there is none, and the member should only work. */
+static int
+wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, const char *task,
+				const char *synchronous)
+{
+	const char *parameters[3] = {id, task, synchronous};
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	CtlWait		wait = {0};
+	char	   *progress;
+
+	do
+	{
+		PGresult   *result = ctl_ask_with(connection,
+										  "SELECT ($2::bigint IS NULL OR t.task = $2::bigint AND t.state = 'done')"
+										  " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean))"
+										  " AND ($2::bigint IS NOT NULL OR t.pending_restart OR NOT " REPORTS_RESTART "),"
+										  " CASE WHEN t.task = $2::bigint AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
+										  " FROM pgraft_node_task($1::int) t, pgraft_ha_member_list() m WHERE m.node_id = $1::int",
+										  3, parameters, ANSWER_SECONDS);
+		const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+		bool		works = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't';
+		char	   *reason = PQntuples(result) == 1 && !PQgetisnull(result, 0, 1) ?
+			pg_strdup(PQgetvalue(result, 0, 1)) : NULL;
+
+		/* the SQL objects are of an older release */
+		if (state != NULL && strcmp(state, "42883") == 0)
+		{
+			int			code;
+
+			ctl_report(connection, result, &code);
+			PQclear(result);
+			return code;
+		}
+		PQclear(result);
+		if (works)
+			return CTL_OK;
+		if (reason != NULL)
+		{
+			pg_log_error("member %s could not do it: %s", id, reason);
+			return CTL_FAILED;
+		}
+		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
+			ctl_reset(connection);
+		progress = ask_progress(connection, id);
+		ctl_say_waiting(&wait, progress != NULL ? psprintf("the copy for member %s (%s)", id, progress) :
+						psprintf("member %s to work", id), NULL, options->timeout_seconds);
+		ctl_pause(LOOK_MS);
+	} while (ctl_now_ms() < end && !ctl_end_requested);
+	return give_up(options, id, task, progress);
+}
+
+/* Returns the progress of the copy that the primary sends to a member, or NULL if there is none. */
+static char *
+ask_progress(PGconn *connection, const char *id)
+{
+	char	   *sql = psprintf("SELECT current_setting('pgraft.member_clones', true)::json ->> '%s'", id);
+	char	   *progress = ctl_ask_text(connection, sql, ANSWER_SECONDS);
+
+	pg_free(sql);
+	return progress;
+}
+
+static int
+give_up(const CtlOptions *options, const char *id, const char *task, const char *progress)
+{
+	if (task != NULL && progress != NULL)
+	{
+		pg_log_error("the copy for member %s did not finish within %d s", id, options->timeout_seconds);
+		pg_log_error_detail("The copy continues: %s.", progress);
+		pg_log_error_hint("\"%s\" shows its progress.", ctl_command(options, "status"));
+		return CTL_UNKNOWN;
+	}
+	if (task == NULL)
+	{
+		pg_log_error("member %s does not work, or does not follow the primary closely", id);
+		pg_log_error_detail("No other member is restarted.");
+		pg_log_error_hint("Repair that member first: see \"%s\".", ctl_command(options, "status"));
+		return CTL_FAILED;
+	}
+	pg_log_error("member %s did not report within %d s that it works again", id, options->timeout_seconds);
+	pg_log_error_detail("The outcome is unknown.  A task that has begun continues.");
+	pg_log_error_hint("See \"%s\", and use --timeout to wait longer.  If the server is down, \"pgraftctl start\" on its machine shows the cause.",
+					  ctl_command(options, "status"));
+	return CTL_UNKNOWN;
+}
+
+/* ----------------------------------------------------------------
+ * Rolling restart
+ * ----------------------------------------------------------------
+ */
+
+int
+ctl_restart_all(const CtlOptions *options, bool only_pending)
+{
+	PGconn	   *connection = ctl_connect(options);
+	PGresult   *rows;
+	Member	   *members;
+	int			code;
+	int			i;
+
+	if (connection == NULL)
+		return CTL_FAILED;
+	rows = ctl_read_members(connection, "node_id, synchronous", &code);
+	if (rows != NULL)
+	{
+		members = pg_malloc0(sizeof(Member) * PQntuples(rows));
+		for (i = 0; i < PQntuples(rows); i++)
+		{
+			members[i].id = PQgetvalue(rows, i, 0);
+			members[i].synchronous = PQgetvalue(rows, i, 1);
+		}
+		code = restart_members(connection, options, members, PQntuples(rows), only_pending);
+	}
+	PQclear(rows);
+	PQfinish(connection);
+	return code;
+}
+
+static int
+restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n, bool only_pending)
+{
+	for (;;)
+	{
+		char	   *primary;
+		char	   *pending;
+		Member	   *next;
+		int			code = CTL_OK;
+		int			i;
+
+		for (i = 0; i < n && code == CTL_OK; i++)
+			code = wait_for_member(connection, options, members[i].id, NULL, members[i].synchronous);
+		if (code != CTL_OK)
+			return code;
+		primary = read_text(connection, "SELECT coalesce(pgraft_get_primary(), 0) WHERE $1::int IS NULL", NULL);
+		if (primary == NULL)
+			return CTL_FAILED;
+		if (strcmp(primary, "0") == 0)
+			continue;			/* a failover began after the last look */
+		next = choose_next(members, n, primary);
+		if (next == NULL)
+			break;
+		pending = only_pending ?
+			read_text(connection, "SELECT pending_restart FROM pgraft_node_task($1::int)", next->id) : "t";
+		if (pending == NULL)
+			return CTL_FAILED;
+		next->done = pending[0] != 't';
+		if (next->done)
+			printf("Member %s needs no restart.\n", next->id);
+		else if (strcmp(next->id, primary) == 0)
+			code = switch_over(connection, options, members, n);
+		else
+		{
+			printf("Restarting member %s ...\n", next->id);
+			fflush(stdout);
+			code = give_task(connection, options, CTL_REQUEST_RESTART, next->id, next->synchronous);
+			next->done = true;
+		}
+		if (code != CTL_OK)
+			return code;
+	}
+	printf("Done: no member is left to restart.\n");
+	return CTL_OK;
+}
+
+/*
+ * Whether commits count a member with a site or another tag depends on who is the primary.  So
+ * such a member only has to work from here on.  Older releases have no column for tags.
+ */
+static int
+switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n)
+{
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		char	   *tags = read_text(connection, "SELECT pg_catalog.to_jsonb(m) ->> 'tags' FROM pgraft_ha_members() m"
+									 " WHERE node_id = $1::int", members[i].id);
+
+		if (tags == NULL)
+			return CTL_FAILED;
+		if (tags[0] != '\0')
+			members[i].synchronous = "f";
+	}
+	printf("Switching over, so that the primary can be restarted ...\n");
+	fflush(stdout);
+	return ctl_switch_over(connection, options, NULL, true);
+}
+
+/* A standby, or the primary if that is the last one; NULL = none. */
+static Member *
+choose_next(Member *members, int n, const char *primary)
+{
+	Member	   *last = NULL;
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		if (members[i].done)
+			continue;
+		if (strcmp(members[i].id, primary) != 0)
+			return &members[i];
+		last = &members[i];
+	}
+	return last;
+}
+
+/* In a new session if the last one has ended; NULL after a message. */
+static char *
+read_text(PGconn *connection, const char *sql, const char *parameter)
+{
+	int			code;
+	PGresult   *result = ctl_read(connection, sql, 1, &parameter, &code);
+	char	   *text = PQntuples(result) == 1 ? pg_strdup(PQgetvalue(result, 0, 0)) : NULL;
+
+	PQclear(result);
+	return text;
+}

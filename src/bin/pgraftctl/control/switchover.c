@@ -1,0 +1,390 @@
+/*-------------------------------------------------------------------------
+ *
+ * switchover.c
+ *	  pgraftctl switchover, failover, pause and resume: change the primary, with or without the old
+ *	  one, and suspend automatic failovers.
+ *
+ * If pgraftctl is connected to the old primary, its session ends with the primary's
+ * role.  So pgraftctl reads the list of members first, and asks them afterwards for the
+ * outcome.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/control/switchover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <time.h>
+
+#include "pgraft/setting_syntax.h"
+
+#include "cli/parser.h"
+#include "cluster/confirmation.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/logical_slots.h"
+#include "cluster/members.h"
+#include "cluster/query.h"
+#include "control/control.h"
+#include "repair/repair.h"
+
+#define COMMAND_SECONDS 60		/* the server answers after 40 s, if it can */
+#define OUTCOME_MS 60000		/* the cluster gives a switchover up after 30
+								 * s */
+#define LOOK_MS 200
+
+/* What was asked for, and of whom. */
+typedef struct Change
+{
+	const CtlOptions *options;
+	const char *sql;
+	const char *target;			/* NULL = whoever is best */
+	bool		another;		/* the old primary again means that it failed */
+	PGresult   *before;			/* epoch, primary, host and port: a row for
+								 * each member */
+	bool		is_step;		/* of a command that continues afterwards */
+} Change;
+
+static int	run_switchover(CtlOptions *options);
+static bool choose_date_order(PGconn *connection);
+static int	schedule(PGconn *connection, const char *target);
+static int	refuse_time(PGconn *connection, const PGresult *error);
+static int	run_failover(CtlOptions *options);
+static int	run_pause(PGconn *connection, const CtlOptions *options);
+static int	run_resume(PGconn *connection, const CtlOptions *options);
+static int	fail_over(PGconn *connection, const CtlOptions *options, const char *target);
+static int	change_primary(PGconn *connection, Change *change);
+static int	find_out(PGconn *lost, const Change *change);
+static int	judge(const Change *change, const char *primary);
+
+static const char *at = NULL;
+static bool cancel = false;
+
+static const CtlOption at_option = {
+	.name = "at", .argument = "TIME",
+	.text = "schedule the switchover; a time without a zone is in the zone of the server, or of `PGTZ`",
+	.kind = CTL_VALUE_TEXT, .variable = &at
+};
+
+static const CtlOption cancel_option = {
+	.name = "cancel",
+	.text = "cancel the scheduled switchover",
+	.kind = CTL_VALUE_FLAG, .variable = &cancel
+};
+
+const CtlCommand ctl_cmd_switchover = {
+	.name = "switchover",
+	.group = CTL_GROUP_PRIMARY,
+	.arguments = "[ID]",
+	.summary = "make another server the primary, now or at a given time",
+	.details = "Makes another server the primary, and the old primary a standby, without loss of data.  "
+	"Sessions on the old primary are terminated.  Without `ID`, the standby with the most WAL"
+	" becomes the primary.\n"
+	"`ID` is the number or the name of a member.",
+	.example = "switchover -h db1 node2 --at '2030-01-31 23:00 Europe/Berlin'",
+	.options = {CTL_OPTS_CONNECTION, &at_option, &cancel_option, &ctl_opt_yes},
+	.run = run_switchover
+};
+
+static bool allow_data_loss = false;
+
+static const CtlOption loss_option = {
+	.name = "allow-data-loss",
+	.text = "accept that acknowledged transactions are lost",
+	.kind = CTL_VALUE_FLAG, .variable = &allow_data_loss
+};
+
+const CtlCommand ctl_cmd_failover = {
+	.name = "failover",
+	.group = CTL_GROUP_PRIMARY,
+	.arguments = "[ID]",
+	.summary = "choose a new primary without the old one",
+	.details = "Chooses a new primary when the old one does not answer, also during a pause.  No "
+	"acknowledged transaction is lost.  With `--allow-data-loss`, member `ID` becomes the "
+	"primary even if it lacks acknowledged transactions.  The command first shows how much WAL "
+	"each member has.\n"
+	"`ID` is the number or the name of a member.",
+	.example = "failover -h db2",
+	.options = {CTL_OPTS_CONNECTION, &loss_option, &ctl_opt_yes},
+	.run = run_failover
+};
+
+const CtlCommand ctl_cmd_pause = {
+	.name = "pause",
+	.group = CTL_GROUP_PRIMARY,
+	.arguments = "[CLUSTER]",
+	.summary = "stop automatic failovers for maintenance",
+	.details = "Stops automatic failovers and scheduled switchovers until `pgraftctl resume`.\n"
+	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
+	.example = "pause -h db1",
+	.options = {CTL_OPTS_CONNECTION},
+	.run_connected = run_pause
+};
+
+const CtlCommand ctl_cmd_resume = {
+	.name = "resume",
+	.group = CTL_GROUP_PRIMARY,
+	.arguments = "[CLUSTER]",
+	.summary = "allow automatic failovers again",
+	.details = "Ends a pause, so that automatic failovers and scheduled switchovers can happen again.\n"
+	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
+	.example = "resume -h db1",
+	.options = {CTL_OPTS_CONNECTION},
+	.run_connected = run_resume
+};
+
+static int
+run_switchover(CtlOptions *options)
+{
+	const char *target = options->arguments[0];
+	PGconn	   *connection;
+	int			code;
+
+	if (cancel && (at != NULL || target != NULL))
+		return ctl_wrong_usage("option --cancel cannot be used together with %s", at != NULL ? "--at" : "a member");
+	if (at != NULL && pgraft_has_posix_offset(at))
+		return ctl_wrong_usage("the sign of the offset in \"%s\" is ambiguous: write it like \"+02\", or name a zone",
+							   at);
+	if (!cancel && !ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, target))
+		return CTL_FAILED;
+	if (!cancel && at == NULL &&
+		!ctl_confirm_change(options, NULL, target, target != NULL ?
+							"This ends all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :
+							"This ends all sessions on the primary of {cluster}, {primary}, and promotes a standby.  Continue?"))
+		return CTL_FAILED;
+	connection = ctl_connect(options);
+	if (connection == NULL)
+		return CTL_FAILED;
+	if (target != NULL && (target = ctl_find_member(connection, target)) == NULL)
+		code = CTL_FAILED;
+	else if (cancel)
+		code = ctl_run_function(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, "Cancelled.");
+	else if (at != NULL)
+		code = choose_date_order(connection) ? schedule(connection, target) : CTL_USAGE;
+	else
+		code = ctl_switch_over(connection, options, target, false);
+	PQfinish(connection);
+	return code;
+}
+
+/* Lets the session read the date in an order that fits.  Returns false after an error if two disagree. */
+static bool
+choose_date_order(PGconn *connection)
+{
+	static const char *const styles[] = {"SET DateStyle = YMD", "SET DateStyle = MDY", "SET DateStyle = DMY"};
+	const char *fitting = styles[0];
+	const char *date = NULL;
+
+	for (size_t i = 0; i < lengthof(styles); i++)
+	{
+		PGresult   *read;
+
+		PQclear(ctl_statement(connection, styles[i], 0, NULL));
+		read = ctl_statement(connection, "SELECT $1::timestamptz::date", 1, &at);
+		if (PQntuples(read) != 1)
+			continue;
+		if (date != NULL && strcmp(date, PQgetvalue(read, 0, 0)) != 0)
+		{
+			pg_log_error("the date in \"%s\" is ambiguous: it can mean %s or %s", at, date, PQgetvalue(read, 0, 0));
+			pg_log_error_hint("Write the date as YYYY-MM-DD.");
+			return false;
+		}
+		date = PQgetvalue(read, 0, 0);
+		fitting = styles[i];
+	}
+	PQclear(ctl_statement(connection, fitting, 0, NULL));
+	return true;
+}
+
+/* Says which moment the server has understood, because its time zone need not be the user's. */
+static int
+schedule(PGconn *connection, const char *target)
+{
+	int			code;
+	PGresult   *moment = ctl_statement(connection, "SELECT t, current_setting('TimeZone'), extract(epoch FROM t)"
+									   " FROM (SELECT $1::timestamptz) AS moment (t)", 1, &at);
+	const char *parameters[2] = {target, NULL};
+	char		local[64];
+	time_t		seconds;
+	struct tm	fields;
+
+	if (PQresultStatus(moment) != PGRES_TUPLES_OK)
+		return refuse_time(connection, moment);
+	parameters[1] = PQgetvalue(moment, 0, 0);
+	seconds = (time_t) strtoll(PQgetvalue(moment, 0, 2), NULL, 10);
+	tzset();
+	if (localtime_r(&seconds, &fields) == NULL || strftime(local, sizeof(local), "%Y-%m-%d %H:%M:%S %Z", &fields) == 0)
+		strlcpy(local, "an unknown time", sizeof(local));
+	code = ctl_run_function(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)", 2, parameters,
+							psprintf("Scheduled for %s (time zone %s).  On this machine that is %s.",
+									 parameters[1], PQgetvalue(moment, 0, 1), local));
+	PQclear(moment);
+	return code;
+}
+
+/* Reports why the server could not read the time, with an example that it accepts.  Returns the exit code. */
+static int
+refuse_time(PGconn *connection, const PGresult *error)
+{
+	int			code;
+	const char *example;
+
+	ctl_report(connection, error, &code);
+	if (ctl_has_state(error, "22") &&
+		(example = ctl_query_text(connection, "SELECT date_trunc('minute', now() + interval '1 hour')", 0, NULL, &(int) {0})) != NULL)
+		pg_log_error_hint("Give a date and a time.  For example, --at '%s' is in one hour.", example);
+	return code;
+}
+
+static int
+run_failover(CtlOptions *options)
+{
+	const char *target = options->arguments[0];
+	PGconn	   *connection;
+	int			code = CTL_FAILED;
+
+	if (allow_data_loss && target == NULL)
+		return ctl_wrong_usage("option --allow-data-loss needs the member that will become the primary");
+	if (!allow_data_loss && target != NULL)
+	{
+		pg_log_error("a failover without loss of data cannot choose its target");
+		pg_log_error_detail("The member with the newest data becomes the primary.");
+		pg_log_error_hint("Omit the member, or run \"%s\" if the primary works.  With --allow-data-loss, member %s becomes the primary even if it lacks data.",
+						  ctl_command(options, psprintf("switchover %s", target)), target);
+		return CTL_USAGE;
+	}
+
+	/* with --yes one connection does for both, which saves time in an outage */
+	if (!options->yes && !ctl_connect_and_warn_of_slots(options, CTL_RISK_FAILOVER, target))
+		return CTL_FAILED;
+	if (target == NULL &&
+		!ctl_confirm_change(options, NULL, NULL, "The old primary of {cluster}, {primary}, may still be alive.  Choose a new one?"))
+		return CTL_FAILED;
+	connection = ctl_connect(options);
+	if (connection == NULL)
+		return CTL_FAILED;
+	if (options->yes)
+		ctl_warn_of_slots(connection, CTL_RISK_FAILOVER, target);
+	if (target == NULL || (target = ctl_find_member(connection, target)) != NULL)
+		code = fail_over(connection, options, target);
+	PQfinish(connection);
+	return code;
+}
+
+static int
+run_pause(PGconn *connection, const CtlOptions *options)
+{
+	return ctl_run_function(connection, "SELECT pgraft_pause()", 0, NULL,
+							psprintf("Paused.  No automatic failover happens until \"%s\".", ctl_command(options, "resume")));
+}
+
+static int
+run_resume(PGconn *connection, const CtlOptions *options)
+{
+	(void) options;
+	return ctl_run_function(connection, "SELECT pgraft_resume()", 0, NULL, "Resumed.");
+}
+
+int
+ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target, bool is_step)
+{
+	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL, is_step};
+
+	return change_primary(connection, &change);
+}
+
+/*
+ * Fails over to the member with the newest data.  With a target, it promotes that member after a
+ * confirmation, even if data is lost.  Returns the exit code.
+ */
+static int
+fail_over(PGconn *connection, const CtlOptions *options, const char *target)
+{
+	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL, false};
+
+	if (target != NULL && ctl_has_lost_majority(connection, target))
+		return ctl_recover(connection, options);
+	if (target != NULL &&
+		(!ctl_compare_positions(connection, target) ||
+		 !ctl_confirm_change(options, connection, target,
+							 "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?")))
+		return CTL_FAILED;
+	return change_primary(connection, &change);
+}
+
+static int
+change_primary(PGconn *connection, Change *change)
+{
+	PGresult   *result;
+	int			code;
+
+	change->before = ctl_query(connection,
+							   "SELECT h.epoch, h.primary_id, m.host, m.port"
+							   " FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, &code);
+	if (change->before == NULL)
+		return code;
+	result = ctl_ask_with(connection, change->sql, 1, &change->target, COMMAND_SECONDS);
+	if (PQresultStatus(result) == PGRES_TUPLES_OK)
+		code = judge(change, PQgetvalue(result, 0, 0));
+	else if ((result == NULL || PQstatus(connection) != CONNECTION_OK) &&
+			 PQntuples(change->before) > 0)
+		code = find_out(connection, change);
+	else
+		ctl_report(connection, result, &code);
+	PQclear(result);
+	PQclear(change->before);
+	return code;
+}
+
+/*
+ * From the server that we were connected to, which comes back as a standby, or from
+ * another member: the primary, once that is settled in a newer epoch.  In the old one the
+ * command may still take effect.
+ */
+static int
+find_out(PGconn *lost, const Change *change)
+{
+	int64		end = ctl_now_ms() + OUTCOME_MS;
+	char	   *login = ctl_login_of(lost);
+	char	   *outcome = psprintf("SELECT primary_id FROM pg_stat_pgraft_ha WHERE phase = 'steady'"
+								   " AND epoch > %s", PQgetvalue(change->before, 0, 0));
+	char	   *primary;
+	int			i;
+
+	do
+	{
+		primary = ctl_ask_member(login, PQhost(lost), PQport(lost), outcome);
+		for (i = 0; i < PQntuples(change->before) && primary == NULL; i++)
+			primary = ctl_ask_member(login, PQgetvalue(change->before, i, 2),
+									 PQgetvalue(change->before, i, 3), outcome);
+		if (primary != NULL)
+			return judge(change, primary);
+		ctl_pause(LOOK_MS);
+	} while (ctl_now_ms() < end);
+	pg_log_error("the connection was lost, and no member knows of a new primary");
+	pg_log_error_detail("The outcome of the command is unknown.");
+	pg_log_error_hint("Check the cluster with \"%s\".", ctl_command(change->options, "status"));
+	return CTL_UNKNOWN;
+}
+
+static int
+judge(const Change *change, const char *primary)
+{
+	bool		same = PQntuples(change->before) > 0 &&
+		strcmp(primary, PQgetvalue(change->before, 0, 1)) == 0;
+
+	if (change->target != NULL ? atol(change->target) == atol(primary) : !same || !change->another)
+	{
+		printf(change->is_step ? "Member %s is the primary now.\n" : "Done: member %s is the primary.\n", primary);
+		return CTL_OK;
+	}
+	if (change->target != NULL)
+		pg_log_error("member %s did not become the primary", change->target);
+	else
+		pg_log_error("the switchover was given up");
+	pg_log_error_detail("Member %s is the primary.", primary);
+	return CTL_FAILED;
+}

@@ -1,0 +1,119 @@
+/*-------------------------------------------------------------------------
+ *
+ * kv.h
+ *	  The commands for the key-value store and its locks.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_KV_H
+#define PGRAFTCTL_KV_H
+
+#include <sys/stat.h>
+
+#include "cli/command.h"
+#include "cli/options.h"
+#include "cluster/any_member.h"
+
+extern const CtlCommand ctl_cmd_kv;
+extern const CtlCommand ctl_cmd_lock;
+
+/* ---- lock.c ---- */
+
+/* Exit codes that few commands use themselves.  The first is EX_TEMPFAIL of sysexits.h. */
+#define CTL_LOCK_TAKEN 75
+#define CTL_LOCK_LOST 76
+
+typedef struct CtlLockOptions
+{
+	const char *holder;			/* the key's value; NULL = a text of this
+								 * process */
+	int			ttl_ms;
+	bool		no_wait;
+	int			timeout_ms;		/* 0 = wait for ever */
+	int			period_ms;		/* run once in this time; 0 = always */
+	int			conflict_code;	/* the exit code if the lock is taken, or the
+								 * command has run */
+} CtlLockOptions;
+
+/* ---- dump.c ---- */
+
+/* How the key-value store is reached through the database of a connection. */
+typedef enum CtlKvAccess
+{
+	CTL_KV_TEXT,				/* as text, which holds UTF-8 unchanged */
+	CTL_KV_BYTES,				/* by the functions for bytea */
+	CTL_KV_CONVERTED			/* as text in another encoding, because the
+								 * extension is older than those functions */
+} CtlKvAccess;
+
+/* Asks the database for that.  Returns an exit code. */
+extern int	ctl_find_kv_access(PGconn *connection, CtlKvAccess *access);
+
+/* Returns the bytes as a parameter of type bytea, in allocated memory. */
+extern char *ctl_bytea_parameter(const char *data, size_t length);
+
+/* Writes the keys with options->prefix to a file; "-" is the standard output.  Returns an exit code. */
+extern int	ctl_kv_dump(const CtlOptions *options, const char *path);
+
+/* ---- dump_file.c ---- */
+
+typedef struct CtlDumpFile
+{
+	const char *name;			/* for messages: file "x", or standard input */
+	FILE	   *stream;
+	off_t		start;			/* of the dump in the stream */
+	FILE	   *copy;			/* of a pipe, while that is read; else NULL */
+	struct stat status;			/* of a regular file, when it was opened */
+	int64		revision;		/* of the dumped store, after a scan */
+} CtlDumpFile;
+
+/* Key and value are valid UTF-8, and end with their only zero byte.  They last until the visitor returns. */
+typedef struct CtlDumpEntry
+{
+	const char *key;
+	size_t		key_length;
+	const char *value;
+	size_t		value_length;
+	long long	line;
+} CtlDumpEntry;
+
+/* Returns false, after an error message, to end the scan. */
+typedef bool (*CtlDumpVisitor) (const CtlDumpEntry *entry, void *arg);
+
+/* Opens a file or a pipe; "-" is the standard input.  Returns false after an error message. */
+extern bool ctl_open_dump(const char *path, CtlDumpFile *file);
+
+/*
+ * Reads the dump from its beginning, and calls the visitor for each key.  Returns true if the whole
+ * dump is valid, and false after an error message.  After a successful scan there can be another one.
+ */
+extern bool ctl_scan_dump(CtlDumpFile *file, CtlDumpVisitor visitor, void *arg);
+
+/* Closes the file, and removes the copy of a pipe. */
+extern void ctl_close_dump(CtlDumpFile *file);
+
+/* ---- restore.c ---- */
+
+/*
+ * Checks the whole dump, and then writes its keys with options->prefix.  The path "-" is the
+ * standard input.  Returns an exit code.
+ */
+extern int	ctl_kv_restore(const CtlOptions *options, const char *path);
+
+/* ---- watch.c ---- */
+
+/* Prints changes until a signal comes or nobody reads them.  after may be NULL.  Returns an exit code. */
+extern int	ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after);
+
+/* The longest single wait for a change.  A member that has fallen silent is noticed only after it. */
+#define CTL_KV_WAIT_MS 5000
+
+/*
+ * Calls pgraft_kv_wait(), as ctl_ask_any_member() does.  The caller sets seconds, waits_ms and give_up of the
+ * question.  The row has the next position, and whether there is a change.
+ */
+extern PGresult *ctl_kv_wait(CtlAnyMember *any, CtlQuestion question, const char *prefix, const char *after);
+
+#endif							/* PGRAFTCTL_KV_H */

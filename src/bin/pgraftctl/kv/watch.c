@@ -1,0 +1,328 @@
+/*-------------------------------------------------------------------------
+ *
+ * watch.c
+ *	  Prints the changes of the key-value store as they happen.
+ *
+ * The position moves only with a whole answer, and any member can go on from it.  So each change is printed
+ * once, however often the connection is lost.
+ *
+ * pgraft_kv_changes() gives the present keys, because it has no limit on their size.  pgraft_kv_watch() gives
+ * the changes.  Where that procedure cannot be used, pgraft_kv_wait() and pgraft_kv_changes() take its place.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/kv/watch.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include "cli/output.h"
+#include "cluster/query.h"
+#include "cluster/session.h"
+#include "kv/kv.h"
+#include "util/json_lexer.h"
+
+/* Behind a pooler the session has none of our settings, but we need the warning of a denied prefix. */
+#define CHANGES \
+	"SELECT * FROM pgraft_kv_changes($1::pg_catalog.text, $2::bigint," \
+	" CASE WHEN pg_catalog.set_config('client_min_messages', 'notice', true) IS NOT NULL THEN 1000::bigint END)"
+
+/* A wait ends well before the session's statement_timeout.  LEAST ignores a null. */
+#define TIMEOUT "LEAST($3::interval, NULLIF(pg_catalog.current_setting('statement_timeout'), '0')::interval / 2)"
+#define WAIT "CALL pgraft_kv_wait($1::pg_catalog.text, $2::bigint, " TIMEOUT ", NULL::boolean)"
+#define WATCH "CALL pgraft_kv_watch($1::pg_catalog.text, $2::bigint, " TIMEOUT ", NULL::pg_catalog.json)"
+
+#define ANSWER_SECONDS 3
+#define ALL_KEYS_MS 60000		/* the member may need a snapshot for them */
+
+/* A wait takes one of a pooler's few connections, for which the holder of a lock may be queued. */
+#define POOLED_WAIT_MS 250
+
+typedef struct Watch
+{
+	CtlAnyMember any;
+	const char *prefix;
+	CtlFormat	format;
+	char		position[32];	/* empty: the present keys come next */
+	bool		has_begun;		/* to print */
+	bool		waits_separately;	/* instead of calling pgraft_kv_watch() */
+} Watch;
+
+static PGresult *print_changes(Watch *watch);
+static PGresult *fetch_changes(Watch *watch);
+static PGresult *parse_changes(const PGresult *answer);
+static void set_value(PGresult *rows, int row, int column, const char *value, size_t length);
+static PGresult *await_change(Watch *watch);
+static PGresult *call_with_timeout(CtlAnyMember *any, CtlQuestion question, const char *prefix,
+								   const char *after);
+static void print_reset(const Watch *watch, const PGresult *rows);
+static void print_row(const PGresult *rows, int row, CtlFormat format);
+static bool goes_on(void);
+static void look_at_output(int signal_number);
+
+int
+ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
+{
+	Watch		watch = {.prefix = prefix, .format = options->format};
+	int			code = CTL_OK;
+
+	if (!ctl_connect_any_member(&watch.any, options))
+		return CTL_FAILED;
+
+	/*
+	 * in an encoding that only clients have, a byte of a character can look
+	 * like JSON's backslash
+	 */
+	watch.waits_separately = !pg_valid_server_encoding_id(PQclientEncoding(watch.any.connection));
+	strlcpy(watch.position, after != NULL ? after : "", sizeof(watch.position));
+	ctl_fail_at_denied_prefix();
+	ctl_end_on_signals();
+	(void) signal(SIGPIPE, SIG_IGN);
+	(void) signal(SIGALRM, look_at_output);
+	(void) alarm(1);
+	while (code == CTL_OK && goes_on())
+	{
+		PGresult   *error = print_changes(&watch);
+
+		if (ferror(stdout) && errno != EPIPE && !ctl_end_requested)
+			pg_fatal("could not write to standard output: %m");
+		if (error == NULL && watch.waits_separately)
+			error = await_change(&watch);
+		if (error == NULL)
+			continue;
+		if (!ctl_has_state(error, "RF002"))
+		{
+			ctl_report_any_member(&watch.any, error);
+			code = CTL_FAILED;
+			break;
+		}
+		ctl_log(after != NULL ? PG_LOG_ERROR : PG_LOG_WARNING, PG_LOG_PRIMARY,
+				"the changes after revision %s are not available%s", watch.position,
+				after != NULL ? "" : "; beginning again with the present keys");
+		pg_log_error_detail("%s", PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL));
+		if (after != NULL)
+		{
+			pg_log_error_hint("Leave out --after to begin with the present keys.");
+			code = CTL_FAILED;
+		}
+		ctl_end_error();
+		PQclear(error);
+		watch.position[0] = '\0';
+	}
+	PQfinish(watch.any.connection);
+	return ctl_prefix_was_denied() ? CTL_FAILED : code;
+}
+
+/* Prints one answer.  Returns an error, or NULL. */
+static PGresult *
+print_changes(Watch *watch)
+{
+	bool		all_keys = watch->position[0] == '\0';
+	PGresult   *rows = fetch_changes(watch);
+	int			last = PQntuples(rows) - 1;
+
+	if (PQresultStatus(rows) != PGRES_TUPLES_OK)
+		return rows;
+	if (ctl_prefix_was_denied())
+	{
+		PQclear(rows);
+		return NULL;
+	}
+	if (!watch->has_begun && (watch->format == CTL_CSV || watch->format == CTL_TSV))
+		ctl_print_line(rows, -1, watch->format);
+	if (watch->has_begun && all_keys)
+		print_reset(watch, rows);
+	watch->has_begun = true;
+
+	/* the row "position" tells the reader that it has all keys */
+	for (int i = 0; i < last + all_keys && !ferror(stdout); i++)
+		print_row(rows, i, watch->format);
+	strlcpy(watch->position, PQgetvalue(rows, last, 0), sizeof(watch->position));
+	PQclear(rows);
+	if (!ferror(stdout))
+		(void) fflush(stdout);
+	return NULL;
+}
+
+/* Returns the next changes as pgraft_kv_changes() does, or an error.  Returns NULL after a signal. */
+static PGresult *
+fetch_changes(Watch *watch)
+{
+	bool		all_keys = watch->position[0] == '\0';
+	CtlQuestion question = {CHANGES, 2, {watch->prefix, all_keys ? NULL : watch->position},
+	.seconds = ANSWER_SECONDS, .waits_ms = all_keys ? ALL_KEYS_MS : CTL_KV_WAIT_MS};
+
+	if (!all_keys && !watch->waits_separately)
+	{
+		CtlQuestion call = {WATCH, .seconds = ANSWER_SECONDS, .is_optional = true,
+		.waits_ms = watch->has_begun ? CTL_KV_WAIT_MS : 0};
+		PGresult   *answer = call_with_timeout(&watch->any, call, watch->prefix, watch->position);
+
+		if (PQntuples(answer) == 1)
+		{
+			PGresult   *rows = parse_changes(answer);
+
+			PQclear(answer);
+			return rows;
+		}
+
+		/*
+		 * release 1.2 lacks the procedure, and a role may have privileges on
+		 * the older ones only
+		 */
+		if (!ctl_has_state(answer, "42883") && !ctl_has_state(answer, "42501"))
+			return answer;
+		PQclear(answer);
+		watch->waits_separately = true;
+	}
+	return ctl_ask_any_member(&watch->any, &question);
+}
+
+/* Turns an answer of pgraft_kv_watch() into a row for each change, and a last one with the position. */
+static PGresult *
+parse_changes(const PGresult *answer)
+{
+	static PGresAttDesc columns[] = {{.name = "revision"}, {.name = "kind"}, {.name = "key"}, {.name = "value"}};
+	PGresult   *rows = PQmakeEmptyPGresult(NULL, PGRES_TUPLES_OK);
+	JsonLexContext *lex = ctl_create_lexer(PQgetvalue(answer, 0, 1), PQgetlength(answer, 0, 1));
+	JsonTokenType previous = JSON_TOKEN_INVALID;
+	int			row = 0;
+	int			column = -1;
+
+	if (rows == NULL || !PQsetResultAttrs(rows, lengthof(columns), columns))
+		pg_fatal("out of memory");
+	while (previous != JSON_TOKEN_END)
+	{
+		if (json_lex(lex) != JSON_SUCCESS)
+			pg_fatal("the server has sent changes that are not valid JSON");
+		if (lex->token_type == JSON_TOKEN_OBJECT_END)
+			row++;
+		else if (lex->token_type == JSON_TOKEN_STRING && previous != JSON_TOKEN_COLON)
+			column = PQfnumber(rows, lex->strval->data);
+		else if (lex->token_type == JSON_TOKEN_STRING && column >= 0)
+			set_value(rows, row, column, lex->strval->data, lex->strval->len);
+		else if (lex->token_type == JSON_TOKEN_NUMBER && column >= 0)
+			set_value(rows, row, column, lex->token_start, lex->token_terminator - lex->token_start);
+		previous = lex->token_type;
+	}
+	ctl_free_lexer(lex);
+	set_value(rows, row, 0, PQgetvalue(answer, 0, 0), PQgetlength(answer, 0, 0));
+	return rows;
+}
+
+static void
+set_value(PGresult *rows, int row, int column, const char *value, size_t length)
+{
+	if (!PQsetvalue(rows, row, column, unconstify(char *, value), (int) length))
+		pg_fatal("out of memory");
+}
+
+/* Returns an error, or NULL. */
+static PGresult *
+await_change(Watch *watch)
+{
+	CtlQuestion question = {.seconds = ANSWER_SECONDS, .waits_ms = CTL_KV_WAIT_MS};
+	bool		changed = false;
+
+	while (!changed && goes_on())
+	{
+		PGresult   *row = ctl_kv_wait(&watch->any, question, watch->prefix, watch->position);
+
+		if (PQresultStatus(row) != PGRES_TUPLES_OK)
+			return row;
+		strlcpy(watch->position, PQgetvalue(row, 0, 0), sizeof(watch->position));
+		changed = PQgetvalue(row, 0, 1)[0] == 't';
+		PQclear(row);
+	}
+	return NULL;
+}
+
+PGresult *
+ctl_kv_wait(CtlAnyMember *any, CtlQuestion question, const char *prefix, const char *after)
+{
+	question.sql = WAIT;
+	return call_with_timeout(any, question, prefix, after);
+}
+
+/* Asks a question whose parameters are a prefix, a position, and its own waits_ms. */
+static PGresult *
+call_with_timeout(CtlAnyMember *any, CtlQuestion question, const char *prefix, const char *after)
+{
+	char		timeout[32];
+
+	if (any->is_pooled)
+		question.waits_ms = Min(question.waits_ms, POOLED_WAIT_MS);
+	snprintf(timeout, sizeof(timeout), "%d ms", question.waits_ms);
+	question.n_params = 3;
+	question.params[0] = prefix;
+	question.params[1] = after;
+	question.params[2] = timeout;
+	return ctl_ask_any_member(any, &question);
+}
+
+/* Tells the reader to forget the keys that it knows. */
+static void
+print_reset(const Watch *watch, const PGresult *rows)
+{
+	PGresult   *reset = PQcopyResult(rows, PG_COPYRES_ATTRS);
+
+	if (reset == NULL || !PQsetvalue(reset, 0, 1, "reset", (int) strlen("reset")))
+		pg_fatal("out of memory");
+	print_row(reset, 0, watch->format);
+	PQclear(reset);
+}
+
+/* In YAML each row is a list of one item, so that all rows together are a list, too. */
+static void
+print_row(const PGresult *rows, int row, CtlFormat format)
+{
+	PQExpBufferData json;
+
+	if (format != CTL_JSON && format != CTL_YAML)
+	{
+		ctl_print_line(rows, row, format);
+		return;
+	}
+	initPQExpBuffer(&json);
+	appendPQExpBufferStr(&json, format == CTL_YAML ? "[{" : "{");
+	for (int i = 0; i < PQnfields(rows); i++)
+	{
+		appendPQExpBuffer(&json, "%s\"%s\": ", i > 0 ? ", " : "", PQfname(rows, i));
+		if (PQgetisnull(rows, row, i))
+			appendPQExpBufferStr(&json, "null");
+		else if (i == 0)
+			appendPQExpBufferStr(&json, PQgetvalue(rows, row, i));
+		else
+			ctl_append_json_string(&json, PQgetvalue(rows, row, i));
+	}
+	appendPQExpBufferStr(&json, format == CTL_YAML ? "}]" : "}");
+	if (PQExpBufferDataBroken(json))
+		pg_fatal("out of memory");
+	ctl_print_json(json.data, format);
+	termPQExpBuffer(&json);
+}
+
+static bool
+goes_on(void)
+{
+	return !ctl_end_requested && !ferror(stdout) && !ctl_prefix_was_denied();
+}
+
+/* Notices a closed pipe without a write, so that "| head -1" ends also if nothing more changes. */
+static void
+look_at_output(int signal_number)
+{
+	struct pollfd output = {.fd = STDOUT_FILENO};
+	int			save_errno = errno;
+
+	(void) signal_number;
+	if (poll(&output, 1, 0) > 0)
+		ctl_end_requested = 1;
+	(void) alarm(1);
+	errno = save_errno;
+}

@@ -1,0 +1,183 @@
+/*-------------------------------------------------------------------------
+ *
+ * empty_directory.c
+ *	  What happens to an empty data directory.
+ *
+ * An empty directory does not say whether its cluster exists.  The disk may be new, or the
+ * data may be lost.  So no supervisor ever makes a cluster.  It waits for a primary, and
+ * copies that.  An operator makes the cluster, once, with "pgraftctl init", which refuses to
+ * do so while another member runs or may run.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/provision/empty_directory.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pgraft/net.h"
+
+#include "datadir/copy.h"
+#include "datadir/lock.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "datadir/wal_notes.h"
+#include "provision/provision.h"
+#include "server/postmaster.h"
+#include "server/start.h"
+
+#define ANSWER_MS 2000
+#define LOOK_AGAIN_MS 1000
+#define MAX_BACKOFF_MS 60000	/* each attempt may copy the database */
+#define PATIENCE_MS 30000		/* in which a cluster with a majority has a
+								 * primary */
+
+static PgraftProbe probe_hosts(const char *conninfo, char **place);
+static bool is_whole(const CtlOptions *options);
+static bool find_primary(const CtlOptions *options);
+
+bool
+ctl_check_no_member_runs(const char *members)
+{
+	char	   *place = NULL;
+	PgraftProbe found = members != NULL ? probe_hosts(members, &place) : PGRAFT_PROBE_REFUSES;
+
+	if (found == PGRAFT_PROBE_REFUSES)
+		return true;
+	if (found == PGRAFT_PROBE_LISTENS)
+	{
+		pg_log_error("a server runs at %s, so the cluster exists already", place);
+		pg_log_error_hint("\"pgraftctl run\" makes this server a member as soon as the cluster has a primary.  If a majority of the members is permanently lost, run \"pgraftctl recover\" on the member with the newest data.");
+	}
+	else
+	{
+		pg_log_error("could not find out whether a server runs at %s", place);
+		pg_log_error_hint("Start that machine or container first.");
+	}
+	return false;
+}
+
+/*
+ * Whether a server listens at any of these hosts.  The place is that one, or one that does
+ * not answer.
+ */
+static PgraftProbe
+probe_hosts(const char *conninfo, char **place)
+{
+	const char *hosts = ctl_option_of(conninfo, "host");
+	const char *ports = ctl_option_of(conninfo, "port");
+	PgraftProbe found = PGRAFT_PROBE_REFUSES;
+	int			i;
+
+	if (hosts == NULL)
+		hosts = "localhost";
+	if (ports == NULL)
+		ports = DEF_PGPORT_STR;
+	for (i = 0; i < ctl_count_items(hosts) && found != PGRAFT_PROBE_LISTENS; i++)
+	{
+		char	   *host = ctl_item_of(hosts, i);
+		char	   *port = ctl_item_of(ports, i);
+		PgraftProbe answer = pgraft_probe_postgres(host, (unsigned int) strtoul(port, NULL, 10), ANSWER_MS);
+
+		if (answer != PGRAFT_PROBE_REFUSES)
+		{
+			found = answer;
+			pg_free(*place);
+			*place = psprintf("%s, port %s", host, port);
+		}
+		pg_free(host);
+		pg_free(port);
+	}
+	return found;
+}
+
+bool
+ctl_wait_for_member(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	int64		next_attempt = 0;
+	int			backoff = LOOK_AGAIN_MS;
+
+	ctl_share_output();
+	if (!ctl_make_parent(options->data_directory))
+		return false;
+	while (!ctl_end_requested)
+	{
+		if ((is_whole(options) || (ctl_now_ms() >= next_attempt && find_primary(options))) &&
+			ctl_try_lock_supervisor(directory))
+		{
+			CtlOptions	how = *options;
+
+			/* an operator may have filled it meanwhile */
+			if (is_whole(options) || ctl_join(&how) == CTL_OK || ctl_server_is_running(directory))
+				return true;
+			ctl_unlock_supervisor();
+			next_attempt = ctl_now_ms() + backoff;
+			backoff = Min(backoff * 2, MAX_BACKOFF_MS);
+		}
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	return false;
+}
+
+/*
+ * Whether the server can be started.  An init or join that was interrupted at its end may have
+ * made a member that the others count: it must not wait for them, as they wait for it.
+ */
+static bool
+is_whole(const CtlOptions *options)
+{
+	CtlOptions	wanted = *options;
+	CtlPast		past;
+
+	if (!ctl_has_data(options->data_directory) || !ctl_read_past(options->data_directory, &past))
+		return false;
+	if (!past.unfinished)
+		return true;
+	if (wanted.cluster_id == NULL)
+		wanted.cluster_id = past.cluster_id;
+	return past.node_id == options->node_id && ctl_is_configured(&wanted, ctl_member_name(options));
+}
+
+/* Says what it waits for: once while no server runs, and when no primary comes. */
+static bool
+find_primary(const CtlOptions *options)
+{
+	static bool said_empty = false;
+	static int64 servers_since = 0;
+	static bool said_stuck = false;
+	char	   *place = NULL;
+	CtlSource	source;
+
+	if (probe_hosts(options->from, &place) != PGRAFT_PROBE_LISTENS)
+	{
+		pg_free(place);
+		servers_since = 0;
+		if (!said_empty)
+		{
+			pg_log_info("\"%s\" is empty, and no other member runs: waiting for a primary to copy", options->data_directory);
+			pg_log_info_hint("If this cluster is new, create it with \"pgraftctl init\" on one member, once (in the container image: \"pgraft init\").");
+		}
+		said_empty = true;
+		return false;
+	}
+	pg_free(place);
+	if (ctl_find_primary(ctl_from_with_password(options), "", 0,
+						 ctl_confirmed_epoch(ctl_consensus_directory(options->data_directory)),
+						 NULL, &source))
+	{
+		ctl_forget_source(&source);
+		return true;
+	}
+	if (servers_since == 0)
+		servers_since = ctl_now_ms();
+	if (!said_stuck && ctl_now_ms() >= servers_since + PATIENCE_MS)
+	{
+		pg_log_warning("the cluster has no primary, so this member cannot join");
+		pg_log_warning_hint("If a majority of the members is permanently lost, run \"pgraftctl recover\" on the member with the newest data.");
+		said_stuck = true;
+	}
+	return false;
+}

@@ -1,0 +1,117 @@
+/*-------------------------------------------------------------------------
+ *
+ * inherited_settings.c
+ *	  Gives a new member a configuration if the copy of the primary has none.
+ *
+ * The configuration comes with the data if it is in the data directory.  Debian's primaries
+ * keep it in /etc/postgresql.  Then the new member gets the values that the primary's files
+ * set, and its rules for who may connect.  Places stay out: they are each server's own.
+ *
+ * A configuration that is there already is not touched.
+ *
+ * With --cluster the new member becomes a cluster of postgresql-common, so that the
+ * distribution's commands know it, and the machine starts it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/provision/inherited_settings.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cluster/query.h"
+#include "conf/syntax.h"
+#include "datadir/copy.h"
+#include "datadir/paths.h"
+#include "provision/provision.h"
+#include "util/spawn.h"
+
+#define CREATE_CLUSTER "/usr/bin/pg_createcluster"
+
+static bool copy_text(PGconn *primary, const char *setting, const char *path);
+
+/* primary: a superuser's connection.  False after a message. */
+bool
+ctl_inherit_configuration(const char *data_directory, PGconn *primary)
+{
+	char	   *main_file = ctl_main_file(data_directory);
+	PQExpBuffer text = createPQExpBuffer();
+	PGresult   *rows;
+	int			code;
+	int			i;
+
+	if (access(main_file, F_OK) == 0)
+		return true;
+
+	/*
+	 * pg_settings would show what this session has set.  The files that the
+	 * server itself writes are left out: the new member has its own.
+	 */
+	rows = ctl_query(primary, "SELECT DISTINCT ON (lower(name)) name, setting FROM pg_catalog.pg_file_settings"
+					 " WHERE (error IS NULL OR name IN (SELECT name FROM pg_catalog.pg_settings WHERE pending_restart))"
+					 " AND sourcefile !~ '/((postgresql|pgraft)[.](auto|cluster)[.]conf$|pg_replslot/)'"
+					 " AND name !~* '^(pgraft[.]|primary_|recovery_|ssl|unix_socket_|krb_|.*_file$)'"
+					 " AND lower(name) NOT IN ('port', 'listen_addresses', 'cluster_name', 'data_directory',"
+					 " 'synchronous_standby_names', 'stats_temp_directory') ORDER BY lower(name), seqno DESC", 0, NULL, &code);
+	if (rows == NULL)
+		return false;
+	appendPQExpBufferStr(text, "# Values of the primary from which this server was copied.  You may change them.\n");
+	for (i = 0; i < PQntuples(rows); i++)
+		appendPQExpBufferStr(text, ctl_conf_entry(PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1)));
+	PQclear(rows);
+
+	/* last, because it says that the others are there */
+	return copy_text(primary, "hba_file", psprintf("%s/pg_hba.conf", data_directory)) &&
+		copy_text(primary, "ident_file", psprintf("%s/pg_ident.conf", data_directory)) &&
+		ctl_write_file(main_file, text->data, 0600);
+}
+
+/*
+ * Makes the cluster that --cluster names, unless it exists.  It gets the primary's
+ * configuration and no data.  False after a message.
+ *
+ * pg_createcluster takes over a directory with PG_VERSION, and moves its configuration.  If it
+ * fails, it deletes that directory.  So this happens before there is any data.
+ */
+bool
+ctl_make_packaged(const CtlOptions *options, PGconn *primary)
+{
+	char	   *directory = pg_strdup(options->data_directory);
+	char	   *version = psprintf("%s/PG_VERSION", directory);
+	char	   *argv[] = {
+		CREATE_CLUSTER, "--quiet", "--createclusterconf=/dev/null", "-o", "include_dir=conf.d", "-o", "cluster_name=%v/%c",
+		"-p", psprintf("%d", options->postgres_port), "-d", directory, PG_MAJORVERSION,
+		options->packaged != NULL ? pg_strdup(strchr(options->packaged, '/') + 1) : NULL, NULL
+	};
+
+	if (options->packaged == NULL || ctl_is_packaged(options->packaged))
+		return true;
+	if (access(CREATE_CLUSTER, X_OK) != 0 || !ctl_is_free(directory))
+	{
+		pg_log_error("cannot create cluster %s: %s", options->packaged, ctl_is_free(directory) ?
+					 "postgresql-common is not installed" : psprintf("directory \"%s\" is not empty", directory));
+		pg_log_error_hint("Use --pgdata without --cluster.");
+		return false;
+	}
+	if (!ctl_make_directory(directory, S_IRWXU))
+		return false;
+	if (ctl_inherit_configuration(directory, primary) && ctl_write_file(version, PG_MAJORVERSION "\n", 0600) &&
+		ctl_run_quietly(argv) == 0 && unlink(version) == 0)
+		return true;
+	return ctl_fail("could not create cluster %s", options->packaged);
+}
+
+static bool
+copy_text(PGconn *primary, const char *setting, const char *path)
+{
+	int			code;
+	char	   *text = ctl_query_text(primary, "SELECT pg_catalog.pg_read_file(pg_catalog.current_setting($1))",
+									  1, &setting, &code);
+
+	return text != NULL && ctl_write_file(path, text, 0600);
+}

@@ -1,0 +1,367 @@
+/*-------------------------------------------------------------------------
+ *
+ * join_checks.c
+ *	  Checks what a cluster knows of a server that wants to join, and whether that fits.
+ *
+ * ctl_check_join() checks everything before any change and any copy.  Then ctl_make_room()
+ * undoes the parts of an earlier call that do not fit.
+ *
+ * A server that has its consensus directory is still the same member.  Without this
+ * directory, the old member must be dead.  Then its membership ends here, and the server
+ * gets a new one.  A voter that has lost its votes must not return as the same member,
+ * because it could vote twice.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/provision/join_checks.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "catalog/catversion.h"
+#include "catalog/pg_control.h"
+#include "common/controldata_utils.h"
+#include "pgraft/claim.h"
+
+#include "cluster/query.h"
+#include "datadir/member_settings.h"
+#include "provision/provision.h"
+#include "server/postmaster.h"
+#include "server/start.h"
+
+#define SILENT_MS 8000			/* a machine that lost power is connected for
+								 * so long */
+#define LOOK_AGAIN_MS 200
+#define ITSELF "itself"
+
+static bool check_cluster(CtlOptions *options, PGconn *connection);
+static bool check_data(const CtlOptions *options, PGconn *connection, CtlPast *past);
+static bool check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past);
+static char *noted_cluster(const char *data_directory);
+static bool check_past(const CtlOptions *options, PGconn *connection, CtlPast *past);
+static bool check_place(const CtlOptions *options, const char *name, PGconn *connection,
+						const CtlPast *past);
+static bool find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast *past);
+static char *free_id(PGconn *connection);
+static char *received(PGconn *connection, const char *id);
+static bool is_true(PGconn *connection, const char *sql, int n_params, const char *const *params);
+
+/* False after a message.  Fills in what the options leave to the cluster. */
+bool
+ctl_check_join(CtlOptions *options, const char *name, PGconn *connection, CtlPast *past)
+{
+	return check_cluster(options, connection) &&
+		(options->certificates == NULL || ctl_check_trust(options, name, connection)) &&
+		check_past(options, connection, past) &&
+		ctl_settle_role(options, connection, past) &&
+		check_data(options, connection, past) &&
+		check_place(options, name, connection, past) &&
+		!find_living_member(options, connection, past);
+}
+
+static bool
+check_cluster(CtlOptions *options, PGconn *connection)
+{
+	int			code;
+	PGresult   *result = ctl_query(connection, "SELECT catalog_version_no, current_setting('server_version'),"
+								   " current_setting('pgraft.cluster_id'), current_setting('pgraft.ssl_cert_file') <> ''"
+								   " FROM pg_catalog.pg_control_system()", 0, NULL, &code);
+	const char *cluster;
+	bool		fits = false;
+
+	if (result == NULL)
+		return false;
+	cluster = PQgetvalue(result, 0, 2);
+	if (options->cluster_id == NULL)
+		options->cluster_id = pg_strdup(cluster);
+	if (strtol(PQgetvalue(result, 0, 0), NULL, 10) != CATALOG_VERSION_NO)
+	{
+		pg_log_error("the cluster runs PostgreSQL %s, whose data this version of PostgreSQL cannot read",
+					 PQgetvalue(result, 0, 1));
+		pg_log_error_hint("Use the pgraftctl of the cluster's PostgreSQL version.");
+	}
+	else if (strcmp(options->cluster_id, cluster) != 0)
+	{
+		pg_log_error("the primary belongs to cluster \"%s\", not \"%s\"", cluster, options->cluster_id);
+		pg_log_error_hint("Omit --cluster-id, or name a member of the other cluster with --from.");
+	}
+	else if (PQgetvalue(result, 0, 3)[0] != 't' && options->certificates != NULL)
+	{
+		pg_log_error("the members of this cluster do not use certificates");
+		pg_log_error_hint("Omit --certificates.");
+	}
+	else if (PQgetvalue(result, 0, 3)[0] == 't' && options->certificates == NULL)
+	{
+		pg_log_error("the members of this cluster need certificates");
+		pg_log_error_hint("Use --certificates with a directory that has \"ca.crt\" and this member's \".crt\" and \".key\" file.");
+	}
+	else
+		fits = true;
+	PQclear(result);
+	return fits;
+}
+
+/* Whose consensus directory is there. */
+static bool
+check_past(const CtlOptions *options, PGconn *connection, CtlPast *past)
+{
+	const char *parameters[3];
+	CtlOptions	primary;
+
+	if (past->node_id == 0)
+		return true;
+	parameters[0] = psprintf("%d", past->node_id);
+	parameters[1] = psprintf("%lu", (unsigned long) past->incarnation);
+	parameters[2] = past->cluster_uid;
+	past->is_member = is_true(connection, "SELECT cluster_uid = $3 AND EXISTS (SELECT 1 FROM pgraft_stat_members()"
+							  " WHERE node_id = $1::int AND incarnation = $2::bigint) FROM pgraft_stat()",
+							  3, parameters);
+	if (!past->is_member || past->node_id == options->node_id || past->unfinished)
+		return true;
+	pg_log_error("the server in \"%s\" is member %d of this cluster", options->data_directory, past->node_id);
+	memset(&primary, 0, sizeof(primary));
+	primary.host = PQhost(connection);
+	primary.port = PQport(connection);
+	primary.user = PQuser(connection);
+	pg_log_error_hint("Use --node-id %d, or first run \"%s %d\" to end that membership.",
+					  past->node_id, ctl_command(&primary, "remove"), past->node_id);
+	return false;
+}
+
+/*
+ * What an unfinished call copied from elsewhere is copied anew; nobody else's data is.  After
+ * "recover" there may be members of the cluster that was before, with data of the same
+ * database.  Started, they would go on with that one.
+ */
+static bool
+check_data(const CtlOptions *options, PGconn *connection, CtlPast *past)
+{
+	const char *directory = options->data_directory;
+	const char *parameters[2];
+	ControlFileData *control;
+	bool		good;
+	bool		same_database;
+
+	if (!ctl_exists(directory, CTL_CONTROL_FILE))
+		return true;
+	control = get_controlfile(directory, &good);
+	parameters[0] = psprintf("%llu", (unsigned long long) control->system_identifier);
+	parameters[1] = noted_cluster(directory);
+	same_database = is_true(connection, "SELECT system_identifier = $1::numeric FROM pg_catalog.pg_control_system()",
+							1, parameters);
+	if (ctl_joins_as_witness(options))
+		return check_witness_data(options, same_database, past);
+	if (same_database &&
+		is_true(connection, "SELECT $2::text IS NULL OR cluster_uid = $2 FROM pgraft_stat() WHERE $1::text IS NOT NULL",
+				2, parameters))
+		return true;
+	past->is_foreign = true;
+	if (past->unfinished && !past->keeps_data)
+		return true;
+	pg_log_error(same_database ? "the data in \"%s\" belongs to a member of another cluster" :
+				 "the data in \"%s\" belongs to another database", directory);
+	if (options->packaged != NULL && past->node_id == 0)
+		pg_log_error_hint("If you do not need that database, delete it with \"pg_dropcluster --stop " PG_MAJORVERSION " %s\".",
+						  strchr(options->packaged, '/') + 1);
+	else
+		pg_log_error_hint("To create a new member here, empty \"%s\" and remove \"%s\" first.", directory,
+						  past->directory);
+	return false;
+}
+
+/* A witness keeps the database that it has.  A copy that an unfinished call made is replaced. */
+static bool
+check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past)
+{
+	bool		goes_on = past->is_member && past->node_id == options->node_id;
+
+	if (past->unfinished && !past->keeps_data)
+		past->is_foreign = same_database || !goes_on;
+	else if (!goes_on)
+	{
+		pg_log_error("directory \"%s\" has a database, but a witness begins without data", options->data_directory);
+		pg_log_error_hint("To create a witness here, stop that server, empty \"%s\" and remove \"%s\" first.",
+						  options->data_directory, past->directory);
+		return false;
+	}
+	return true;
+}
+
+/* The number of the cluster that a data directory belongs to; NULL = none. */
+static char *
+noted_cluster(const char *data_directory)
+{
+	char	   *text = ctl_read_or_empty(psprintf("%s/" PGRAFT_MEMBER_FILE, data_directory));
+	char		noted[32];
+
+	return sscanf(text, "%*[^\n] %31[0-9a-f]", noted) == 1 ? pg_strdup(noted) : NULL;
+}
+
+/* Name and address: no other member has them, but one that this server is no longer to be. */
+static bool
+check_place(const CtlOptions *options, const char *name, PGconn *connection, const CtlPast *past)
+{
+	const char *parameters[5];
+	char	   *other;
+	int			code;
+
+	parameters[0] = psprintf("%d", options->node_id);
+	parameters[1] = name;
+	parameters[2] = options->address;
+	parameters[3] = psprintf("%d", options->consensus_port);
+	parameters[4] = psprintf("%d", past->is_member ? past->node_id : 0);
+	other = ctl_query_text(connection, "SELECT CASE WHEN name = $2 THEN format('member %s has the name \"%s\"', node_id, name)"
+						   " ELSE format('member %s has the address %s:%s', node_id, address, port) END"
+						   " FROM pgraft_get_nodes() WHERE node_id NOT IN ($1::int, $5::int)"
+						   " AND (name = $2 OR (address = $3 AND port = $4::int)) LIMIT 1", 5, parameters, &code);
+	if (other == NULL)
+		return code == CTL_OK;
+	pg_log_error("%s", other);
+	pg_log_error_hint("Each member needs its own --name, --address and --port.  If the other server is permanently lost, first run \"pgraftctl remove\".");
+	return false;
+}
+
+/* Another server works under this id. */
+static bool
+find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast *past)
+{
+	const char *id = psprintf("%d", options->node_id);
+	int64		end = ctl_now_ms() + SILENT_MS;
+	char	   *place;
+	char	   *first;
+	char	   *now;
+	int			code;
+
+	place = ctl_query_text(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
+						   " WHERE node_id = $1::int", 1, &id, &code);
+	if (place == NULL)
+		return code != CTL_OK;
+
+	/* this member itself; with other addresses it must have gone where it was */
+	if (past->is_member && past->node_id == options->node_id &&
+		(ctl_server_is_running(options->data_directory) ||
+		 strcmp(place, psprintf("%s:%d", options->address, options->consensus_port)) == 0))
+		return false;
+	first = received(connection, id);
+	for (now = first; now != NULL; now = received(connection, id))
+	{
+		if (strcmp(now, first) != 0 || strcmp(now, ITSELF) == 0 || ctl_now_ms() >= end || ctl_end_requested)
+		{
+			pg_log_error("member %s is alive, at %s", id, place);
+			pg_log_error_hint("Choose a free --node-id, for example %s.  To replace that server, stop it first.",
+							  free_id(connection));
+			return true;
+		}
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	return false;
+}
+
+static char *
+free_id(PGconn *connection)
+{
+	int			code;
+	char	   *id = ctl_query_text(connection, "SELECT min(i) FROM generate_series(1, 1 + (SELECT count(*) FROM pgraft_get_nodes())) i"
+									" WHERE i NOT IN (SELECT node_id FROM pgraft_get_nodes())", 0, NULL, &code);
+
+	return id != NULL ? id : pg_strdup("a higher one");
+}
+
+/*
+ * How much the primary has heard from a member: it grows while that one lives.  NULL when
+ * there is no connection.
+ */
+static char *
+received(PGconn *connection, const char *id)
+{
+	int			code;
+
+	return ctl_query_text(connection, "SELECT CASE WHEN $1::text = current_setting('pgraft.node_id') THEN '" ITSELF "'"
+						  " ELSE (SELECT bytes_received::text FROM pgraft_stat_network()"
+						  " WHERE node_id = $1::int AND connected) END", 1, &id, &code);
+}
+
+static bool
+is_true(PGconn *connection, const char *sql, int n_params, const char *const *params)
+{
+	int			code;
+	char	   *answer = ctl_query_text(connection, sql, n_params, params, &code);
+
+	return answer != NULL && answer[0] == 't';
+}
+
+/* ----------------------------------------------------------------
+ * Changes
+ * ----------------------------------------------------------------
+ */
+
+/*
+ * After ctl_check_join(): ends the memberships that this server does not go on with, and
+ * stops a server whose state or data are not those of the member to be.
+ */
+bool
+ctl_make_room(const CtlOptions *options, const char *name, PGconn *connection, CtlPast *past)
+{
+	bool		goes_on = past->is_member && past->node_id == options->node_id;
+	const char *id = psprintf("%d", options->node_id);
+	char	   *place;
+	int			code;
+
+	if (ctl_server_is_running(options->data_directory) &&
+		((past->node_id != 0 && !goes_on) || past->is_foreign) &&
+		ctl_stop_server(options->data_directory) != CTL_OK)
+		return false;
+	if (past->is_member && !goes_on &&
+		ctl_remove_member(connection, psprintf("%d", past->node_id),
+						  psprintf("Member %d, an earlier attempt of this server to join, was removed.", past->node_id)) != CTL_OK)
+		return false;
+	if (past->unfinished)
+		ctl_forget_old_role(options, name, connection);
+	if (goes_on)
+		return true;
+	if (past->node_id != 0 && !ctl_set_aside(past))
+		return false;
+	place = ctl_query_text(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
+						   " WHERE node_id = $1::int", 1, &id, &code);
+	if (place == NULL)
+		return code == CTL_OK;
+	printf("Member %s at %s does not answer: this server replaces it.\n", id, place);
+	fflush(stdout);
+	return ctl_execute(connection, "SELECT pgraft_remove_node($1::int)", 1, &id) == CTL_OK;
+}
+
+bool
+ctl_check_new_name(const char *data_directory, const char *name)
+{
+	static const char *const reserved[] = {"admin", "grantor", "monitor", "proxy", "reader", "replication", "writer"};
+
+	for (size_t i = 0; i < lengthof(reserved); i++)
+		if (strcmp(name, reserved[i]) == 0 && !ctl_has_role(data_directory, name))
+		{
+			pg_log_error("member name \"%s\" is reserved", name);
+			pg_log_error_detail("The member would log in as \"pgraft_%s\", which is one of pgraft's own roles.", name);
+			pg_log_error_hint("Choose another name, for example with --name %s1.", name);
+			return false;
+		}
+	return true;
+}
+
+void
+ctl_forget_old_role(const CtlOptions *options, const char *name, PGconn *connection)
+{
+	const char *role = ctl_role_of_passfile(options->data_directory);
+	char	   *drop;
+	int			code;
+
+	if (role == NULL || strcmp(role, name) == 0)
+		return;
+	drop = ctl_query_text(connection, "SELECT format('DROP ROLE %I', rolname) FROM pg_catalog.pg_roles"
+						  " WHERE rolname = 'pgraft_' || $1 AND rolreplication AND NOT rolsuper"
+						  " AND NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE name = $1)", 1, &role, &code);
+	if (drop != NULL)
+		ctl_drop_role(connection, drop);
+}

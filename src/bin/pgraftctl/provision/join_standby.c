@@ -1,0 +1,194 @@
+/*-------------------------------------------------------------------------
+ *
+ * join_standby.c
+ *	  Takes over a running standby that becomes a member with its own data.
+ *
+ * The standby is asked before "pgraftctl join" restarts it.  The lines that say whom it follows
+ * become comments, in whichever file they are.  Its old replication slot keeps the WAL until
+ * it follows as a member, and is dropped then.  Other unused slots are only reported, because
+ * their owners may come back.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/provision/join_standby.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "cluster/query.h"
+#include "conf/syntax.h"
+#include "datadir/config_files.h"
+#include "datadir/copy.h"
+#include "provision/provision.h"
+#include "server/postmaster.h"
+
+#define ANSWER_SECONDS 10
+#define OLD_SLOTS \
+	" FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND slot_name !~ '^pgraft_'"
+
+/* Patroni copies logical slots to its standbys.  Those that PostgreSQL synchronizes are kept up to date. */
+#define COPIED_SLOTS \
+	" FROM pg_catalog.pg_replication_slots s WHERE slot_type = 'logical' AND NOT active" \
+	" AND pg_catalog.to_jsonb(s) ->> 'synced' IS DISTINCT FROM 'true'"
+
+static PGconn *connect_as_superuser(const char *login, const char *place);
+static char *limits_of_primary(PGconn *own, const CtlSource *source);
+static void report_slots(PGconn *connection, const char *server);
+static void report_copied_slots(PGconn *connection);
+static char *drop_calls(PGconn *connection, const char *from);
+
+/* Clients may use each of these addresses.  A member that has moved gets new ones. */
+void
+ctl_keep_addresses(CtlOptions *options, const CtlPast *past)
+{
+	const char *directory = options->data_directory;
+	char	   *present = ctl_has_data(directory) && (!past->unfinished || past->keeps_data) ?
+		ctl_read_setting(directory, "listen_addresses") : NULL;
+	char	   *wanted;
+
+	if (present == NULL || present[0] == '\0')
+		return;
+	wanted = ctl_with_address(present, options->postgres_address != NULL ?
+							  options->postgres_address : options->address);
+	if (strcmp(wanted, present) == 0 || (past->node_id == 0 && ctl_server_is_running(directory)))
+		options->listen_addresses = wanted;
+}
+
+bool
+ctl_look_at_standby(CtlOptions *options, const CtlSource *source, CtlStandby *standby)
+{
+	const char *directory = options->data_directory;
+	PGconn	   *own;
+	bool		unmanaged;
+	int			code;
+
+	memset(standby, 0, sizeof(*standby));
+	if (!ctl_server_is_running(directory) || ctl_has_includes(directory))
+		return true;
+	own = connect_as_superuser(source->login, ctl_own_place(directory));
+	unmanaged = ctl_check_no_manager(directory, own);
+	if (own == NULL)
+		return unmanaged;
+	standby->slot = ctl_query_text(own, "SELECT pg_catalog.current_setting('primary_slot_name')"
+								   " WHERE pg_catalog.pg_is_in_recovery()", 0, NULL, &code);
+
+	/* ALTER SYSTEM's file loses these lines in any case */
+	standby->lines = ctl_query(own, "SELECT sourcefile, sourceline, name FROM pg_catalog.pg_file_settings"
+							   " WHERE lower(name) IN ('primary_conninfo', 'primary_slot_name', 'synchronous_standby_names')"
+							   " AND sourcefile !~ '/postgresql[.]auto[.]conf$'", 0, NULL, &code);
+	options->limits = limits_of_primary(own, source);
+	PQfinish(own);
+	return unmanaged;
+}
+
+/* NULL after a warning. */
+static PGconn *
+connect_as_superuser(const char *login, const char *place)
+{
+	PGconn	   *connection = ctl_connect_within(psprintf("dbname=postgres %s %s target_session_attrs=any", login, place),
+												ANSWER_SECONDS);
+
+	if (PQstatus(connection) == CONNECTION_OK)
+		return connection;
+	pg_log_warning("could not ask for old settings and replication slots: %s", ctl_reason(connection));
+	PQfinish(connection);
+	return NULL;
+}
+
+/* With pgraft's higher defaults this server would differ from an adopted primary (adopt_plan.c). */
+static char *
+limits_of_primary(PGconn *own, const CtlSource *source)
+{
+	int			code;
+	const char *names = ctl_query_text(own, "SELECT array_agg(name) FROM pg_catalog.pg_settings WHERE source = 'default'"
+									   " AND name IN ('max_wal_senders', 'max_worker_processes')", 0, NULL, &code);
+	PGconn	   *primary = names != NULL ? connect_as_superuser(source->login, source->address) : NULL;
+	char	   *lines;
+
+	if (primary == NULL)
+		return NULL;
+	lines = ctl_query_text(primary, "SELECT string_agg(format(E'%s = %L\\n', name, setting), '') FROM pg_catalog.pg_settings"
+						   " WHERE name = ANY ($1::text[]) AND source <> 'default'", 1, &names, &code);
+	PQfinish(primary);
+	return lines;
+}
+
+bool
+ctl_forget_old_primary(const CtlStandby *standby)
+{
+	int			i;
+
+	for (i = 0; i < PQntuples(standby->lines); i++)
+	{
+		const char *path = PQgetvalue(standby->lines, i, 0);
+		int			number = (int) strtol(PQgetvalue(standby->lines, i, 1), NULL, 10);
+		char	   *text;
+
+		if (!ctl_read_file(path, &text) || !ctl_replace_file(path, ctl_conf_comment_out(text, number, "")))
+		{
+			pg_log_error_hint("Remove \"%s\" from \"%s\", and retry the command.", PQgetvalue(standby->lines, i, 2), path);
+			return false;
+		}
+		printf("Made a comment of \"%s\" in \"%s\".\n", PQgetvalue(standby->lines, i, 2), path);
+	}
+	return true;
+}
+
+void
+ctl_drop_old_slot(const char *data_directory, const CtlSource *source, const CtlStandby *standby)
+{
+	PGconn	   *connection = connect_as_superuser(source->login, source->address);
+	int			code;
+
+	if (connection != NULL && standby->slot != NULL &&
+		ctl_query_text(connection, "SELECT slot_name, pg_catalog.pg_drop_replication_slot(slot_name)" OLD_SLOTS
+					   " AND slot_name = $1", 1, &standby->slot, &code) != NULL)
+		printf("Dropped the replication slot \"%s\", which this standby used before.\n", standby->slot);
+	report_slots(connection, "the primary");
+	PQfinish(connection);
+	connection = connect_as_superuser(source->login, ctl_own_place(data_directory));
+	report_slots(connection, "this server");
+	report_copied_slots(connection);
+	PQfinish(connection);
+}
+
+static void
+report_slots(PGconn *connection, const char *server)
+{
+	char	   *calls = drop_calls(connection, OLD_SLOTS);
+
+	if (calls == NULL)
+		return;
+	fflush(stdout);
+	pg_log_warning("%s has unused replication slots, which keep WAL", server);
+	pg_log_warning_hint("If nobody needs them, run on %s: SELECT %s;", server, calls);
+}
+
+static void
+report_copied_slots(PGconn *connection)
+{
+	char	   *calls = drop_calls(connection, COPIED_SLOTS);
+
+	if (calls == NULL)
+		return;
+	fflush(stdout);
+	pg_log_warning("this server has unused logical replication slots, which pgraft does not advance");
+	pg_log_warning_detail("They keep WAL.  After a failover to this server, their consumers would continue from an old position.");
+	pg_log_warning_hint("Unless a consumer reads them here, run on this server: SELECT %s;", calls);
+}
+
+/* Returns the calls that drop these slots, or NULL if there are none.  The connection may be NULL. */
+static char *
+drop_calls(PGconn *connection, const char *from)
+{
+	int			code;
+
+	return connection == NULL ? NULL :
+		ctl_query_text(connection, psprintf("SELECT string_agg(format('pg_drop_replication_slot(%%L)', slot_name), ', ')%s", from),
+					   0, NULL, &code);
+}

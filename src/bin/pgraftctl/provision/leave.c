@@ -1,0 +1,340 @@
+/*-------------------------------------------------------------------------
+ *
+ * leave.c
+ *	  pgraftctl leave: a member becomes an ordinary PostgreSQL server again.
+ *
+ *		the last member		goes on as the primary that it is, after one restart
+ *		a standby			leaves the cluster, is promoted apart from all clients, and stays
+ *							stopped: clients that look for a primary among all servers would
+ *							find two
+ *		another primary		is refused; after a switchover it is a standby
+ *
+ * The promotion gives the copy a timeline of its own, so that its WAL is never taken for that
+ * of the cluster.
+ *
+ * The journal DIR.leave (datadir/journal.c) exists from when the cluster no longer counts the
+ * server until all is done.  A call that finds it continues.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/provision/leave.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/confirmation.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/local_member.h"
+#include "cluster/members.h"
+#include "cluster/objects.h"
+#include "cluster/query.h"
+#include "datadir/hba_file.h"
+#include "datadir/lock.h"
+#include "datadir/paths.h"
+#include "provision/provision.h"
+#include "repair/repair.h"
+#include "server/postmaster.h"
+#include "server/restart.h"
+#include "server/service.h"
+#include "server/start.h"
+#include "util/spawn.h"
+
+#define ANSWER_SECONDS 30
+
+static int	run_leave(CtlOptions *options);
+static bool can_change_files(const char *data_directory, const CtlRecord *record);
+static bool leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leaving);
+static bool leave_as_last(const CtlOptions *options, const char *members);
+static bool leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
+							 PGconn *connection);
+static bool keep_supervisor_away(const char *data_directory);
+static PGconn *connect_to_primary(const CtlOptions *options);
+static int	go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows);
+static bool promote_apart(const CtlOptions *options);
+static bool detach_subscriptions(PGconn *connection, const char *place);
+static bool wait_until_ready(const CtlOptions *options);
+static void report(const CtlOptions *options, const char *start, bool follows);
+
+static const CtlOption drop_extension_option = {
+	.name = "drop-extension",
+	.text = "also drop the extension, with its keys",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, drop_extension)
+};
+
+const CtlCommand ctl_cmd_leave = {
+	.name = "leave",
+	.group = CTL_GROUP_MEMBERS,
+	.required = "-D DIR",
+	.summary = "make a member an ordinary PostgreSQL server again",
+	.details = "Takes the server of `DIR` out of its cluster.  The last member continues as an ordinary "
+	"primary, after one restart.  A standby becomes an independent copy, and stays stopped, "
+	"so that no client takes it for the primary.\n"
+	"`--from` says how a superuser logs in to the primary.  Only there can a standby's login "
+	"role be dropped.",
+	.example = "leave -D /srv/pg/data --drop-extension",
+	.see = "[leave the cluster](../deploy/existing-database.md#leave-the-cluster)",
+	.options = {
+		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_username, &drop_extension_option,
+		&ctl_opt_timeout, &ctl_opt_yes
+	},
+	.server = CTL_OWNS_SERVER,
+	.run = run_leave
+};
+
+/* Takes the server out of its cluster, or completes an earlier attempt.  Returns the exit code. */
+static int
+run_leave(CtlOptions *options)
+{
+	CtlRecord	record;
+	CtlPast		past;
+	CtlLeaving	leaving;
+	int			code;
+
+	if (!ctl_read_leaving(options->data_directory, &leaving) ||
+		!ctl_read_record(options->data_directory, &record) ||
+		!ctl_read_identity(options->data_directory, &past))
+		return CTL_FAILED;
+
+	/*
+	 * also if "adopt" was killed right before it could say so: its keys are
+	 * kept
+	 */
+	record.finished = true;
+	if (leaving == CTL_LEAVING_NONE)
+	{
+		if (past.node_id == 0)
+		{
+			printf("The server in \"%s\" is no member of a cluster.\n", options->data_directory);
+			return CTL_OK;
+		}
+		if (!can_change_files(options->data_directory, &record) || !leave_cluster(options, &past, &leaving))
+			return CTL_FAILED;
+	}
+	if (leaving == CTL_LEAVING_STANDBY && !keep_supervisor_away(options->data_directory))
+		return CTL_FAILED;
+	code = go_on_alone(options, &record, leaving == CTL_LEAVING_STANDBY);
+	if (code == CTL_OK && !ctl_forget_leaving(options->data_directory))
+		return CTL_FAILED;
+	return code;
+}
+
+/* Debian's start.conf lies beside the main file, and the journal beside the data directory. */
+static bool
+can_change_files(const char *data_directory, const CtlRecord *record)
+{
+	return ctl_can_replace(ctl_member_file(data_directory)) &&
+		ctl_can_replace(ctl_leave_journal(data_directory)) &&
+		ctl_check_plain(data_directory, record) && ctl_can_replace(ctl_hba_file(data_directory));
+}
+
+/* Changes nothing on this server but the journal. */
+static bool
+leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leaving)
+{
+	const char *directory = options->data_directory;
+	PGconn	   *connection;
+	CtlOwn		own;
+	char	   *members;
+	bool		left;
+	int			code;
+
+	if (!ctl_require_role(directory, &own))
+		return false;
+	connection = ctl_connect_string(ctl_running_place(options));
+	if (connection == NULL)
+		return false;
+	members = ctl_query_text(connection, "SELECT pg_catalog.string_agg(node_id::text, ', ') FROM pgraft_get_nodes()"
+							 " WHERE node_id <> pg_catalog.current_setting('pgraft.node_id')::int", 0, NULL, &code);
+	left = code == CTL_OK && ctl_check_login_rules(connection) &&
+		(own.is_primary ? leave_as_last(options, members) :
+		 leave_as_standby(options, past, &own, connection));
+	PQfinish(connection);
+	*leaving = own.is_primary ? CTL_LEAVING_PRIMARY : CTL_LEAVING_STANDBY;
+	return left && ctl_note_leaving(directory, *leaving);
+}
+
+/* members: the others; NULL = none */
+static bool
+leave_as_last(const CtlOptions *options, const char *members)
+{
+	if (members == NULL)
+		return ctl_confirm_local(options, "Restart {server} as an ordinary PostgreSQL, without a cluster?");
+	pg_log_error("the server in \"%s\" is the primary of a cluster that has other members: %s",
+				 options->data_directory, members);
+	pg_log_error_hint("Make another server the primary with \"%s\", and retry the command.  To end the cluster, let the other members leave first.",
+					  ctl_own_command(options->data_directory, "switchover"));
+	return false;
+}
+
+static bool
+leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
+				 PGconn *connection)
+{
+	char	   *id = psprintf("%d", past->node_id);
+	PGconn	   *primary;
+	int			code;
+
+	ctl_warn_of_refused_wal(connection, id);
+	if (!keep_supervisor_away(options->data_directory) ||
+		!ctl_confirm_local(options, "Remove {server} from its cluster, and stop its server?"))
+		return false;
+	if (own->removed)
+		return true;
+	primary = connect_to_primary(options);
+	code = ctl_remove_member(primary != NULL ? primary : connection, id,
+							 psprintf("Member %s has left the cluster.", id));
+	PQfinish(primary);
+	return code == CTL_OK;
+}
+
+/* A supervisor would start the promoted server, and clients would find two primaries. */
+static bool
+keep_supervisor_away(const char *data_directory)
+{
+	static bool locked = false;
+
+	locked = locked || ctl_try_lock_supervisor(data_directory);
+	if (locked)
+		return true;
+	pg_log_error("\"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\", and would start the server again",
+				 data_directory);
+	pg_log_error_hint("Stop and disable that service, and retry the command.  A server that is still a member must run for that: start it with \"%s\".",
+					  ctl_manager_command(data_directory, "", "start"));
+	return false;
+}
+
+/*
+ * Only there can the member's login role be dropped.  NULL when it does not let us in.  --from
+ * can say how to log in.
+ */
+static PGconn *
+connect_to_primary(const CtlOptions *options)
+{
+	CtlSource	source;
+	PGconn	   *connection;
+	char	   *place;
+
+	if (!ctl_find_source(options, options->timeout_seconds, false, &source))
+		return NULL;
+	place = psprintf("%s %s dbname=postgres", options->from != NULL ? source.login : "", source.address);
+	ctl_forget_source(&source);
+	connection = ctl_connect_within(ctl_with_option(place, "user", options->user), ANSWER_SECONDS);
+	if (PQstatus(connection) == CONNECTION_OK)
+		return connection;
+	PQfinish(connection);
+	return NULL;
+}
+
+/* Each step can be repeated.  Exit code. */
+static int
+go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows)
+{
+	const char *directory = options->data_directory;
+	char	   *unit = record->exists && record->unit[0] != '\0' ? record->unit : ctl_find_unit(directory);
+	PGconn	   *connection;
+	bool		detached;
+
+	if (follows && !ctl_keep_stopped(directory))
+		return CTL_FAILED;
+	if ((ctl_was_member(directory) && ctl_server_is_running(directory) &&
+		 ctl_stop_server(directory) != CTL_OK) ||
+		!ctl_make_plain(directory, record, follows))
+		return CTL_FAILED;
+	if (follows ? !promote_apart(options) :
+		!ctl_server_is_running(directory) &&
+		!ctl_restart_managed(directory, unit, options->timeout_seconds))
+		return CTL_FAILED;
+	connection = ctl_connect_string(ctl_running_place(options));
+	if (connection == NULL)
+		return CTL_FAILED;
+	detached = !follows || detach_subscriptions(connection, ctl_running_place(options));
+	ctl_drop_objects(connection, ctl_running_place(options), options->drop_extension);
+	PQfinish(connection);
+	if ((follows && ctl_stop_server(directory) != CTL_OK) || !detached || !ctl_remove_record(record))
+		return CTL_FAILED;
+	report(options, ctl_manager_command(directory, unit, "start"), follows);
+	return CTL_OK;
+}
+
+/* Reachable through its socket only, and without an effect on the cluster's archive and subscriptions. */
+static bool
+promote_apart(const CtlOptions *options)
+{
+	static const char *const apart[] = {
+		"listen_addresses=", "hot_standby=off", "archive_mode=off", "primary_conninfo=",
+		"restore_command=", "synchronous_standby_names=", "max_logical_replication_workers=0", NULL
+	};
+	char	   *directory = unconstify(char *, options->data_directory);
+	char	   *argv[] = {
+		ctl_find_program("pg_ctl"), "promote", "-s", "-w", "-t", psprintf("%d", options->timeout_seconds),
+		"-D", directory, NULL
+	};
+	bool		follows = ctl_exists(directory, "standby.signal");
+
+	if (!ctl_ensure_running(directory, apart, options->timeout_seconds))
+		return false;
+	return (!follows || ctl_run_quietly(argv) == 0) && wait_until_ready(options);
+}
+
+/*
+ * The slots at the publishers belong to the cluster.  The copy would take changes from them that
+ * the cluster then never gets, and its DROP SUBSCRIPTION would drop them.  False after a message.
+ */
+static bool
+detach_subscriptions(PGconn *connection, const char *place)
+{
+	int			code;
+	PGresult   *rows = ctl_query(connection, "SELECT d.datname, pg_catalog.quote_ident(s.subname)"
+								 " FROM pg_catalog.pg_subscription s JOIN pg_catalog.pg_database d ON d.oid = s.subdbid"
+								 " WHERE s.subslotname IS NOT NULL", 0, NULL, &code);
+	int			i;
+
+	for (i = 0; i < PQntuples(rows) && code == CTL_OK; i++)
+	{
+		const char *name = PQgetvalue(rows, i, 1);
+		PGconn	   *database = ctl_connect_within(ctl_with_option(place, "dbname", PQgetvalue(rows, i, 0)),
+												  ANSWER_SECONDS);
+		PGresult   *result;
+
+		result = PQstatus(database) != CONNECTION_OK ? NULL :
+			ctl_statement(database, psprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %s SET (slot_name = NONE)", name, name),
+						  0, NULL);
+		code = PQresultStatus(result) == PGRES_COMMAND_OK ? CTL_OK : CTL_FAILED;
+		if (code == CTL_OK)
+			printf("Subscription %s is disabled in this copy, because its slot belongs to the cluster.\n", name);
+		else
+			pg_log_error("could not disable subscription %s: %s", name, ctl_reason(database));
+		PQclear(result);
+		PQfinish(database);
+	}
+	PQclear(rows);
+	return code == CTL_OK;
+}
+
+/* pg_ctl looks at the control file, which is a moment ahead. */
+static bool
+wait_until_ready(const CtlOptions *options)
+{
+	if (ctl_await_server(options->data_directory, ctl_is_ready, options->timeout_seconds * 1000L))
+		return true;
+	pg_log_error("the server in \"%s\" does not accept connections", options->data_directory);
+	pg_log_error_hint("See the server log \"%s\", and retry the command.", ctl_server_log(options->data_directory));
+	return false;
+}
+
+static void
+report(const CtlOptions *options, const char *start, bool follows)
+{
+	if (!follows)
+	{
+		printf("The server in \"%s\" is an ordinary PostgreSQL now.\n", options->data_directory);
+		return;
+	}
+	printf("The data in \"%s\" belongs to an ordinary PostgreSQL now, which accepts writes.  It is stopped.\n"
+		   "Before you start it, remove it from the connection strings of the cluster's clients, and let it\n"
+		   "archive its WAL to another place than the cluster's.  To start it, run:\n  %s\n",
+		   options->data_directory, start);
+}

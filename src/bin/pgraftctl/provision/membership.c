@@ -1,0 +1,180 @@
+/*-------------------------------------------------------------------------
+ *
+ * membership.c
+ *	  pgraftctl add and remove: add a running server to the cluster, or remove a member with its
+ *	  login role and its sessions.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/provision/membership.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/comparison.h"
+#include "cluster/confirmation.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/logical_slots.h"
+#include "cluster/members.h"
+#include "cluster/query.h"
+#include "provision/provision.h"
+
+#define LEASE_MS 3000			/* for the primary to get its lease back */
+#define END_SECONDS 30
+
+static int	run_add(PGconn *connection, const CtlOptions *options);
+static int	run_remove(CtlOptions *options);
+static int	expel_member(PGconn *connection, const char *id);
+static void end_sessions(PGconn *connection, const char *role);
+
+const CtlCommand ctl_cmd_add = {
+	.name = "add",
+	.group = CTL_GROUP_MEMBERS,
+	.arguments = "ID ADDRESS PORT",
+	.summary = "add a running server as a member",
+	.details = "Adds a server that runs with `pgraft.node_id = ID` and belongs to no cluster yet.\n"
+	"In HA mode use `pgraftctl join` for a member with data, also after `remove`.  `add` "
+	"creates no login role, so the member would get no WAL.",
+	.example = "add -h db1 2 10.0.0.2 7001",
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_role},
+	.run_connected = run_add
+};
+
+const CtlCommand ctl_cmd_remove = {
+	.name = "remove",
+	.group = CTL_GROUP_MEMBERS,
+	.arguments = "ID",
+	.summary = "remove a member",
+	.details = "Removes a member from the cluster.  The removed server stops streaming from the primary,"
+	" and its replication slots and its login role are dropped.  Sessions of that role are "
+	"terminated on all members.  `pgraft_remove_node()` leaves the role, and `pgraft_health` "
+	"on the primary says so.\n"
+	"`ID` is the number or the name of a member.",
+	.example = "remove -h db1 node3",
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_yes},
+	.run = run_remove
+};
+
+/* The role which "pgraftctl join" made for a member. */
+#define FROM_LOGIN_ROLE \
+	" FROM pgraft_get_nodes() n" \
+	" JOIN pg_catalog.pg_roles r ON r.rolname = 'pgraft_' || n.name AND r.rolreplication AND NOT r.rolsuper" \
+	" WHERE n.node_id = $1::int"
+
+static const char *const drop_role = "SELECT pg_catalog.format('DROP ROLE %I', r.rolname)" FROM_LOGIN_ROLE;
+
+static int
+run_add(PGconn *connection, const CtlOptions *options)
+{
+	const char *parameters[] = {
+		options->arguments[0], options->arguments[1], options->arguments[2], options->role
+	};
+
+	return ctl_run_function(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $4)", 4, parameters, "Added.");
+}
+
+static int
+run_remove(CtlOptions *options)
+{
+	PGconn	   *connection = ctl_connect_to_cluster(options);
+	const char *id;
+	int			code;
+
+	if (connection == NULL)
+		return CTL_FAILED;
+	ctl_warn_of_slots(connection, CTL_RISK_REMOVAL, options->arguments[0]);
+	ctl_warn_of_refused_wal(connection, options->arguments[0]);
+	PQfinish(connection);
+	if (!ctl_confirm_change(options, NULL, options->arguments[0], "Remove {member} from {cluster}?") ||
+		(connection = ctl_connect(options)) == NULL)
+		return CTL_FAILED;
+	id = ctl_find_member(connection, options->arguments[0]);
+	code = id != NULL ? expel_member(connection, id) : CTL_FAILED;
+	PQfinish(connection);
+	return code;
+}
+
+/* Does the same, and then terminates the sessions of that role on all members. */
+static int
+expel_member(PGconn *connection, const char *id)
+{
+	int			code;
+	char	   *role = ctl_query_text(connection, "SELECT r.oid" FROM_LOGIN_ROLE, 1, &id, &code);
+
+	if (code == CTL_OK)
+		code = ctl_remove_member(connection, id, "Removed.");
+	if (code == CTL_OK && role != NULL)
+		end_sessions(connection, role);
+	return code;
+}
+
+/* Sessions outlive their role.  On a stolen machine they would go on reading WAL and files. */
+static void
+end_sessions(PGconn *connection, const char *role)
+{
+	char	   *end = psprintf("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity"
+							   " WHERE usesysid = %s AND pid <> pg_backend_pid()", role);
+	CtlMember  *members;
+	int			n = ctl_connect_members(connection, &members);
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		PGresult   *result = members[i].answers ? ctl_ask(members[i].connection, end, END_SECONDS) : NULL;
+
+		if (PQresultStatus(result) != PGRES_TUPLES_OK)
+		{
+			pg_log_warning("the removed member may still have sessions on member %s", members[i].id);
+			pg_log_warning_hint("If that server runs, run \"%s\" there.", end);
+		}
+		PQclear(result);
+	}
+	ctl_close_members(members, n);
+}
+
+int
+ctl_remove_member(PGconn *connection, const char *id, const char *done)
+{
+	int			code;
+	char	   *drop = ctl_query_text(connection, drop_role, 1, &id, &code);
+
+	if (code == CTL_OK)
+		code = ctl_run_function(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, done);
+	if (code == CTL_OK && drop != NULL)
+		ctl_drop_role(connection, drop);
+	return code;
+}
+
+/*
+ * What the removed member logged in with.  An administrator may have given it to others.
+ * The primary may be without a lease for a moment if that member led the cluster.
+ */
+void
+ctl_drop_role(PGconn *connection, const char *drop)
+{
+	int64		until = ctl_now_ms() + LEASE_MS;
+	PGresult   *result;
+	const char *reason;
+
+	/* the server lets nobody else drop it (member_roles.c) */
+	PQclear(ctl_statement(connection, "SET application_name = 'pgraftctl'", 0, NULL));
+	result = ctl_statement(connection, drop, 0, NULL);
+
+	while (ctl_has_state(result, "25006") && ctl_now_ms() < until)
+	{
+		ctl_pause(100);
+		PQclear(result);
+		result = ctl_statement(connection, drop, 0, NULL);
+	}
+	reason = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+	if (PQresultStatus(result) != PGRES_COMMAND_OK)
+	{
+		pg_log_warning("could not drop the login role of the member: %s",
+					   reason != NULL ? reason : ctl_reason(connection));
+		pg_log_warning_hint("Run \"%s\" on the primary.", drop);
+	}
+	PQclear(result);
+}

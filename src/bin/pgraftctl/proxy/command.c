@@ -1,0 +1,263 @@
+/*-------------------------------------------------------------------------
+ *
+ * command.c
+ *	  pgraftctl proxy: give applications one address for the cluster.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/proxy/command.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/parser.h"
+#include "cli/values.h"
+#include "proxy/proxy.h"
+
+#define MAX_PORT 65535
+
+static int	run(CtlOptions *options);
+static bool take_password(CtlOptions *options, const char *value);
+static bool take_setting(CtlOptions *options, const char *value);
+static bool has_valid_ports(const char *ports);
+static bool has_distinct_ports(void);
+static bool is_name(const char *text);
+
+static CtlProxy proxy = {
+	.listen = "127.0.0.1", .ports = {6432, 6433}, .pool_mode = "transaction",
+	.wait_seconds = 60, .max_lag_mb = 16
+};
+static bool prints = false;
+static int	first_haproxy_port = 5000;
+
+static const CtlOption username = {
+	.name = "username", .letter = 'U', .argument = "NAME",
+	.text = "the proxy's own role (default `pgraft_proxy`)",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, user)
+};
+
+static const CtlOption password_file = {
+	.name = "password-file", .argument = "FILE",
+	.text = "file with that role's password in its first line; `-` is standard input",
+	.take = take_password
+};
+
+static const CtlOption certificates = {
+	.name = "certificates", .argument = "DIR",
+	.text = "directory with `ca.crt`, which verifies the servers",
+	.kind = CTL_VALUE_PATH, .field = offsetof(CtlOptions, certificates)
+};
+
+static const CtlOption name = {
+	.name = "name", .argument = "NAME",
+	.text = "name in `status` (default: host name and port)",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, name)
+};
+
+static const CtlOption tls_name = {
+	.name = "tls-name", .argument = "NAME",
+	.text = "clients get TLS with `NAME.crt` and `NAME.key` of `--certificates` (default: `--name`, if given)",
+	.kind = CTL_VALUE_TEXT, .variable = &proxy.tls_name
+};
+
+static const CtlOption listen_addresses = {
+	.name = "listen", .argument = "ADDRESSES",
+	.text = "where clients connect, with commas, or `*` (default 127.0.0.1)",
+	.kind = CTL_VALUE_TEXT, .variable = &proxy.listen
+};
+
+static const CtlOption write_port = {
+	.name = "write-port", .argument = "PORT",
+	.text = "port that leads to the primary (default 6432)",
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_WRITE_PORT]
+};
+
+static const CtlOption read_port = {
+	.name = "read-port", .argument = "PORT",
+	.text = "port that leads to the standbys (default 6433)",
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_READ_PORT]
+};
+
+static const CtlOption session_port = {
+	.name = "session-port", .argument = "PORT",
+	.text = "a further port to the primary in session mode, for dumps, migrations and `LISTEN` (default: none)",
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_SESSION_PORT],
+	.is_newer = true
+};
+
+static const CtlOption http_port = {
+	.name = "http-port", .argument = "PORT",
+	.text = "port for `/readiness`, `/liveness` and `/metrics`, on the addresses of `--listen` (default: none)",
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.http_port, .is_newer = true
+};
+
+static const CtlOption max_lag = {
+	.name = "max-lag", .argument = "MEGABYTES",
+	.text = "most WAL that a standby with readers may lack (default 16)",
+	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &proxy.max_lag_mb
+};
+
+static const CtlOption pool_mode = {
+	.name = "pool-mode", .argument = "MODE",
+	.text = "a client has a server connection for a `transaction` (default) or its `session`",
+	.kind = CTL_VALUE_TEXT, .variable = &proxy.pool_mode, .choices = "transaction|session"
+};
+
+static const CtlOption pool_size = {
+	.name = "pool-size", .argument = "N",
+	.text = "most connections to a server for each port, database and role (default 20, in session mode 100)",
+	.kind = CTL_VALUE_NUMBER, .maximum = CTL_MAX_POOL_SIZE, .variable = &proxy.pool_size
+};
+
+static const CtlOption timeout = {
+	.name = "timeout", .letter = 't', .argument = "SECONDS",
+	.text = "longest time that a client waits for a server (default 60)",
+	.kind = CTL_VALUE_SECONDS, .variable = &proxy.wait_seconds
+};
+
+static const CtlOption directory = {
+	.name = "directory", .argument = "DIR",
+	.text = "private directory for the proxy's files (default: a temporary one)",
+	.kind = CTL_VALUE_PATH, .variable = &proxy.directory
+};
+
+static const CtlOption log_logins = {
+	.name = "log-logins",
+	.text = "log each login with the client's address",
+	.kind = CTL_VALUE_FLAG, .variable = &proxy.logs_logins, .is_newer = true
+};
+
+static const CtlOption pgbouncer_setting = {
+	.name = "pgbouncer-setting", .argument = "NAME=VALUE",
+	.text = "a further setting of PgBouncer; can be repeated",
+	.take = take_setting, .is_newer = true
+};
+
+static const CtlOption print = {
+	.name = "print",
+	.text = "start nothing, and print a configuration that works without this command",
+	.kind = CTL_VALUE_FLAG, .variable = &prints
+};
+
+static const CtlOption haproxy_port = {
+	.name = "haproxy-port", .argument = "PORT",
+	.text = "with `--print`, the first of HAProxy's two ports on 127.0.0.1 (default 5000)",
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT - 1, .variable = &first_haproxy_port
+};
+
+const CtlCommand ctl_cmd_proxy = {
+	.name = "proxy",
+	.group = CTL_GROUP_OTHER,
+	.required = "--from HOST",
+	.summary = "give applications one address for the cluster",
+	.details = "Runs PgBouncer, and leads one port to the primary and one to the standbys.  "
+	"Clients log in with the roles and passwords of the database.  They wait while there is no primary.  "
+	"In transaction mode, a switchover or a rolling restart fails no transaction.\n"
+	"The proxy finds all members through `--from`, and waits if none answers.  With `--directory` it "
+	"remembers them for its next start with the same `--from`.  SIGTERM stops it.  SIGHUP loads its password and its certificate again.\n"
+	"With `--print` and `--directory`, the files are written into `DIR`.",
+	.example = "proxy --from 10.0.0.1 --certificates /etc/pgraft --password-file /etc/pgraft/proxy.password",
+	.see = "[one address for applications](../connect/proxy.md)",
+	.options = {
+		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name,
+		&listen_addresses, &write_port, &read_port, &session_port, &http_port, &max_lag, &pool_mode,
+		&pool_size, &timeout, &directory, &log_logins, &pgbouncer_setting, &print, &haproxy_port
+	},
+	.run = run
+};
+
+static int
+run(CtlOptions *options)
+{
+	char		host[48] = "";
+
+	if (options->from != NULL && !ctl_is_conninfo(options->from))
+		return ctl_wrong_usage("invalid connection string in option --from");
+	if (options->from == NULL || ctl_option_of(options->from, "host") == NULL)
+		return ctl_wrong_usage("option --from with a host is required");
+	if (!has_valid_ports(ctl_option_of(options->from, "port")))
+		return CTL_USAGE;
+	if (!has_distinct_ports())
+		return CTL_USAGE;
+	if (options->name != NULL && !is_name(options->name))
+		return ctl_wrong_usage("option --name takes up to 63 letters, digits and the characters \"._-:\"");
+	if (proxy.tls_name != NULL && options->certificates == NULL)
+		return ctl_wrong_usage("option --tls-name needs --certificates");
+	if (proxy.tls_name == NULL)
+		proxy.tls_name = options->name;
+	if (options->user != NULL)
+		options->from = ctl_with_option(ctl_without_option(options->from, ""), "user", options->user);
+	(void) gethostname(host, sizeof(host) - 1);
+	proxy.name = options->name != NULL ? options->name :
+		psprintf("%s:%d", is_name(host) ? host : "proxy", proxy.ports[CTL_WRITE_PORT]);
+	proxy.haproxy_port = prints ? first_haproxy_port : 0;
+	if (prints)
+		return ctl_print_proxy(options, &proxy);
+	if (geteuid() != 0)
+		return ctl_run_proxy(options, &proxy);
+	pg_log_error("cannot be run as root");
+	pg_log_error_hint("PgBouncer refuses that.  Any other user can run a proxy.");
+	return CTL_USAGE;
+}
+
+/*
+ * Reads the password as the shared option does, and keeps the file's path for SIGHUP.  A pipe can be
+ * read only once.
+ */
+static bool
+take_password(CtlOptions *options, const char *value)
+{
+	struct stat status;
+
+	proxy.password_file = strcmp(value, "-") != 0 && stat(value, &status) == 0 && S_ISREG(status.st_mode) ?
+		ctl_absolute_path(value) : NULL;
+	return ctl_opt_password_file.take(options, value);
+}
+
+static bool
+take_setting(CtlOptions *options, const char *value)
+{
+	(void) options;
+	return ctl_add_pgbouncer_setting(&proxy, value);
+}
+
+/* Returns false after an error message if two options name the same port. */
+static bool
+has_distinct_ports(void)
+{
+	const CtlOption *const all[] = {&write_port, &read_port, &session_port, &http_port};
+
+	for (size_t i = 0; i < lengthof(all); i++)
+		for (size_t j = i + 1; j < lengthof(all); j++)
+			if (*(int *) all[i]->variable != 0 && *(int *) all[i]->variable == *(int *) all[j]->variable)
+				return ctl_wrong_usage("options --%s and --%s must differ", all[i]->name, all[j]->name) == CTL_OK;
+	return true;
+}
+
+/* A proxy waits for servers that do not answer, so it would hide a typing mistake. */
+static bool
+has_valid_ports(const char *ports)
+{
+	for (int i = 0; ports != NULL && i < ctl_count_items(ports); i++)
+	{
+		const char *text = ctl_item_of(ports, i);
+		int			port;
+
+		if (*text != '\0' && !ctl_read_number("the port in option \"--from\"", text, MAX_PORT, &port))
+			return false;
+	}
+	return true;
+}
+
+static bool
+is_name(const char *text)
+{
+	size_t		length = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:");
+
+	return length > 0 && length < NAMEDATALEN && text[length] == '\0';
+}

@@ -1,0 +1,111 @@
+/*-------------------------------------------------------------------------
+ *
+ * accept.c
+ *	  pgraftctl accept: confirms that a moved consensus directory is the original.
+ *
+ * A member that finds its directory moved waits until other members connect to it (see
+ * src/worker/moved.c).  After all directories were restored from a cold copy, no member
+ * can do that.  Then an operator must confirm that no other server uses them.  The
+ * server may run: it reads the identity file every second.
+ *
+ * The same command lets a member go on whose cluster "recover" has replaced by mistake
+ * (src/worker/replaced.c), or that was told of a removal by somebody with a stolen key.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/accept.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pgraft/storage.h"
+
+#include "datadir/wal_notes.h"
+#include "repair/repair.h"
+#include "server/locate.h"
+
+static int	run(CtlOptions *options);
+static bool confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to);
+
+const CtlCommand ctl_cmd_accept = {
+	.name = "accept",
+	.group = CTL_GROUP_SERVER,
+	.required = "-D DIR",
+	.summary = "confirm that a moved consensus directory is the original",
+	.details = "Lets a member vote again after its consensus directory was moved or restored.  First "
+	"make sure that no other server uses a copy of this directory.\n"
+	"It also lets a member continue whose cluster `recover` has replaced by mistake.  A "
+	"member that was told of its removal forgets that at its next start.",
+	.example = "accept -D /srv/pg/data",
+	.see = "[disaster recovery](../operate/disaster-recovery.md)",
+	.options = {CTL_OPTS_SERVER, &ctl_opt_yes},
+	.server = CTL_FINDS_SERVER,
+	.run = run
+};
+
+static int
+run(CtlOptions *options)
+{
+	PgraftIo	io;
+	PgraftError error;
+	PgraftIdentity identity;
+	PgraftErrorCode code;
+	char	   *directory;
+	bool		was_removed = false;
+
+	if (!ctl_check_not_root())
+		return CTL_FAILED;
+	directory = ctl_consensus_directory(options->data_directory);
+	memset(&error, 0, sizeof(error));
+	pgraft_io_posix(&io);
+	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
+	if (code == PGRAFT_OK && identity.replaced_by == 0 && !identity.removed)
+	{
+		printf("Nothing to do: \"%s\" was not moved.\n", directory);
+		return CTL_OK;
+	}
+	if (code == PGRAFT_OK || code == PGRAFT_ERR_CLONE)
+	{
+		if (!confirm(options, &identity, code == PGRAFT_ERR_CLONE ? directory : NULL))
+			return CTL_FAILED;
+		was_removed = identity.removed;
+		identity.replaced_by = 0;
+		identity.removed = false;
+		memset(&error, 0, sizeof(error));
+		code = pgraft_storage_write_identity(&io, directory, &identity, &error);
+	}
+	if (code != PGRAFT_OK)
+	{
+		pg_log_error("%s", error.message);
+		if (error.hint[0] != '\0')
+			pg_log_error_hint("%s", error.hint);
+		return CTL_FAILED;
+	}
+	if (was_removed)
+		printf("Accepted.  If the server is running, restart it.\n");
+	else
+		printf("Accepted.  If the server is running, it returns to the cluster within a second.\n");
+	return CTL_OK;
+}
+
+/* Asks one question for each record that is taken back.  `moved_to` is NULL for a directory at home. */
+static bool
+confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to)
+{
+	if (identity->replaced_by != 0 &&
+		!ctl_confirm(options,
+					 psprintf("\"pgraftctl recover\" has replaced cluster \"%s\" of member %u, and member %u belongs to the new one.  The old one lacks what was written there.  One of its members that starts again is a second primary, and can stop the old cluster.  Are they all stopped, and their directories emptied?",
+							  identity->cluster_id, identity->node_id, identity->replaced_by)))
+		return false;
+	if (identity->removed &&
+		!ctl_confirm(options,
+					 psprintf("Member %u was told that it was removed from cluster \"%s\".  If that is true, the other members will tell it again.  Should it forget its removal?",
+							  identity->node_id, identity->cluster_id)))
+		return false;
+	return moved_to == NULL ||
+		ctl_confirm(options,
+					psprintf("Two servers with the state of member %u would damage cluster \"%s\".  Is \"%s\" the newest copy, and the only one in use?",
+							 identity->node_id, identity->cluster_id, moved_to));
+}

@@ -1,0 +1,150 @@
+/*-------------------------------------------------------------------------
+ *
+ * clone.c
+ *	  Fills or repairs a data directory with a copy of the primary, by pg_basebackup.
+ *
+ * The member's own files stay (datadir/own_files.c).  The consensus directory lies outside the data
+ * directory and is not changed, except for its notes about the replaced WAL.
+ *
+ * A replication slot on the source keeps the WAL for this member from before the copy
+ * until the member follows.  Then the source drops the slot itself
+ * (src/ha/reservations.c).
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/clone.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pgraft/claim.h"
+#include "pgraft/copy.h"
+
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "datadir/wal_notes.h"
+#include "repair/repair.h"
+#include "util/spawn.h"
+
+#define ANSWER_SECONDS 10
+
+static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source);
+static CtlTransfer run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
+								   const char *conninfo, const char *slot, const char *node_id);
+
+bool
+ctl_clone(const char *data_directory, const char *consensus_directory, const char *node_id,
+		  CtlSource *source, int seconds)
+{
+	for (int i = 0; i < CTL_ATTEMPTS && ctl_wait_while_busy(source, ctl_lacks_senders, seconds); i++)
+	{
+		CtlTransfer outcome = try_copy(data_directory, node_id, source);
+
+		if (outcome == CTL_TRANSFER_DONE)
+			return ctl_accept_copy(data_directory, consensus_directory);
+		if (source->deposed || ctl_end_requested ||
+			(outcome == CTL_TRANSFER_FAILED && !ctl_lacks_senders(source->conninfo)))
+			break;
+	}
+	return false;
+}
+
+/* Leaves a complete copy beside the old data, or none. */
+static CtlTransfer
+try_copy(const char *data_directory, const char *node_id, CtlSource *source)
+{
+	CtlTransfer outcome;
+	CtlPlan		plan;
+	bool		remove_old;
+	char	   *slot;
+
+	if (!ctl_plan_copy(data_directory, source->conninfo, node_id, &plan, &remove_old))
+		return CTL_TRANSFER_FAILED;
+	if (remove_old)
+		pg_log_info("not enough space for two copies in \"%s\", removing the old data first",
+					data_directory);
+
+	/* half of the old data must not pass for damaged data */
+	if (remove_old && ctl_exists(data_directory, "base"))
+		(void) ctl_note_mending(data_directory);
+	slot = ctl_hold_wal(source->conninfo, node_id);
+	outcome = run_base_backup(data_directory, &plan, remove_old, source->conninfo, slot, node_id);
+	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
+	if (source->deposed || ctl_end_requested)
+		outcome = CTL_TRANSFER_FAILED;
+	if (outcome != CTL_TRANSFER_DONE)
+	{
+		ctl_discard_copy(data_directory, &plan);
+		ctl_let_wal_go(source->conninfo, slot);
+	}
+	return outcome;
+}
+
+static CtlTransfer
+run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
+				const char *conninfo, const char *slot, const char *node_id)
+{
+	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 11));
+	int			n = 0;
+
+	argv[n++] = ctl_find_program("pg_basebackup");
+	argv[n++] = "--no-password";
+	argv[n++] = "--checkpoint=fast";
+	argv[n++] = "--label=" PGRAFT_COPY_LABEL;
+	argv[n++] = "--wal-method=stream";
+
+	/* if no slot was free for the copy, none is free for a temporary one */
+	argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
+	for (char **place = ctl_begin_copy(data_directory, plan, remove_old); *place != NULL; place++)
+		argv[n++] = *place;
+	return ctl_run_transfer(argv, "--dbname", conninfo,
+							psprintf("%s/backup_manifest.tmp", ctl_half_copy(data_directory)), node_id);
+}
+
+/* pg_basebackup needs one for the files and one for the WAL. */
+bool
+ctl_lacks_senders(const char *conninfo)
+{
+	char	   *sender = psprintf("%s replication=true", ctl_name_transfer(conninfo));
+	PGconn	   *first = ctl_connect_within(sender, ANSWER_SECONDS);
+	PGconn	   *second = PQstatus(first) == CONNECTION_OK ?
+		ctl_connect_within(sender, ANSWER_SECONDS) : NULL;
+	bool		lacks = PQstatus(second != NULL ? second : first) == CONNECTION_BAD && ctl_is_busy(sender);
+
+	PQfinish(first);
+	PQfinish(second);
+	return lacks;
+}
+
+char *
+ctl_hold_wal(const char *conninfo, const char *node_id)
+{
+	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), ANSWER_SECONDS);
+	char	   *slot = psprintf("pgraft_copy%s", node_id);
+	char	   *create = psprintf("CREATE_REPLICATION_SLOT %s PHYSICAL RESERVE_WAL", slot);
+
+	/* of a copy that was interrupted */
+	PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
+	if (ctl_ask_text(connection, create, ANSWER_SECONDS) == NULL)
+	{
+		pg_log_warning("the primary does not keep WAL for this member during the copy: %s",
+					   ctl_reason(connection));
+		slot = NULL;
+	}
+	PQfinish(connection);
+	return slot;
+}
+
+void
+ctl_let_wal_go(const char *conninfo, const char *slot)
+{
+	PGconn	   *connection;
+
+	if (slot == NULL)
+		return;
+	connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), ANSWER_SECONDS);
+	PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
+	PQfinish(connection);
+}

@@ -1,0 +1,133 @@
+/*-------------------------------------------------------------------------
+ *
+ * lost_data.c
+ *	  Helps a member whose data directory was lost, or replaced by a backup.
+ *
+ * The configuration is lost with the data directory, and a backup may bring that of another member.
+ * The journal of "init" or "join" still has the member's options (datadir/journal.c).  The current
+ * addresses of the members come from the consensus directory.
+ *
+ * pgraftctl only prints the command that copies the data again, because a disk that is not mounted
+ * looks like lost data.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/lost_data.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "pgraft/storage.h"
+#include "pgraft/witness.h"
+
+#include "conf/member_text.h"
+#include "datadir/config_files.h"
+#include "datadir/journal.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "datadir/wal_notes.h"
+#include "repair/repair.h"
+#include "server/postmaster.h"
+#include "server/restart.h"
+#include "util/spawn.h"
+
+static bool check_own_configuration(const char *data_directory);
+
+bool
+ctl_require_data(const char *data_directory)
+{
+	char	   *command;
+
+	if (ctl_has_data(data_directory))
+		return check_own_configuration(data_directory);
+	command = ctl_join_command(data_directory, NULL);
+	pg_log_error("\"%s\" is not a data directory", data_directory);
+	pg_log_error_hint("If the data of this member was lost, copy it from the primary with: %s", command);
+	return false;
+}
+
+/* With the configuration of its original, a copy would start the original's server. */
+static bool
+check_own_configuration(const char *data_directory)
+{
+	char	   *configured = ctl_read_setting(data_directory, "data_directory");
+
+	if (configured == NULL || ctl_is_same_file(configured, data_directory))
+		return true;
+	pg_log_error("the configuration of \"%s\" belongs to the data directory \"%s\"", data_directory, configured);
+	pg_log_error_detail("The configuration file is \"%s\".", ctl_main_file(data_directory));
+	pg_log_error_hint("If you have moved the data, correct \"data_directory\" there.  A copy needs a postgresql.conf of its own, without that setting.");
+	return false;
+}
+
+char *
+ctl_join_command(const char *data_directory, const char *place)
+{
+	char	   *hosts = ctl_noted_hosts(psprintf("%s.pgraft", data_directory));
+	CtlMemberNote note;
+
+	if (!ctl_read_member_note(data_directory, &note) || !note.exists || hosts == NULL)
+		return pg_strdup("pgraftctl join, with the same options as before");
+	return psprintf("%s join%s --from %s", ctl_program(), ctl_noted_arguments(&note),
+					ctl_shell_word(psprintf("%s %s", place != NULL ? place : hosts, note.login)));
+}
+
+bool
+ctl_regain_settings(const char *data_directory)
+{
+	char	   *settings = psprintf("%s/pgraft.conf", data_directory);
+	char	   *text;
+	PgraftIo	io;
+	PgraftIdentity identity;
+	PgraftError error;
+	PgraftErrorCode code;
+	CtlMemberNote note;
+
+	if (!ctl_exists(data_directory, "recovery.signal") || access(settings, F_OK) != 0 ||
+		ctl_server_is_running(data_directory))
+		return true;
+	memset(&error, 0, sizeof(error));
+	pgraft_io_posix(&io);
+	code = pgraft_storage_read_identity(&io, pgraft_own_path(data_directory, "pgraft"), &identity, &error);
+	if (code != PGRAFT_OK && code != PGRAFT_ERR_CLONE)
+		return true;			/* it is no member's, or the server says more */
+	if (!ctl_read_file(settings, &text))
+		return false;
+	if (ctl_has_settings(text, psprintf("pgraft.node_id = %u", identity.node_id)))
+		return true;
+	if (!ctl_read_member_note(data_directory, &note))
+		return false;
+	if (note.options.node_id != (int) identity.node_id)
+		return true;
+	note.options.data_directory = data_directory;
+	if (note.options.role == NULL)
+		note.options.role = "voter";
+	if (note.options.cluster_id == NULL)
+		note.options.cluster_id = pg_strdup(identity.cluster_id);
+	pg_log_info("the restored backup has the settings of another member, writing those of member %d again",
+				note.options.node_id);
+	return ctl_forget_settings(data_directory, ctl_places) &&
+		ctl_configure_server(&note.options, ctl_member_name(&note.options));
+}
+
+bool
+ctl_is_witness(const char *data_directory)
+{
+	return ctl_exists(ctl_consensus_directory(data_directory), PGRAFT_WITNESS_FILE);
+}
+
+bool
+ctl_refuse_witness(const char *data_directory)
+{
+	if (!ctl_is_witness(data_directory))
+		return false;
+	pg_log_error("the server in \"%s\" is a witness, which has none of the cluster's data", data_directory);
+	pg_log_error_hint("To create its database again, stop the server, empty the directory, and run: %s",
+					  ctl_join_command(data_directory, NULL));
+	return true;
+}

@@ -1,0 +1,185 @@
+/*-------------------------------------------------------------------------
+ *
+ * lost_transactions.c
+ *	  Keeps a member's data before a repair, if a failover with --allow-data-loss has given up
+ *	  transactions that this member has.
+ *
+ * The server notes the epoch of that failover (src/shared/local_state.c).  Its data is then
+ * copied to DIR.before-epoch-N, and only an operator deletes that copy.  It has its own WAL and
+ * tablespaces, so a server that is started there touches nothing of the member.  The copy gets
+ * its name when it is complete and on disk.
+ *
+ * Without space for the copy there is no repair, unless the operator asks for one with --force.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/lost_transactions.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "catalog/catversion.h"
+#include "common/file_utils.h"
+#include "common/relpath.h"
+
+#include "datadir/config_files.h"
+#include "datadir/wal_notes.h"
+#include "repair/repair.h"
+#include "util/spawn.h"
+#include "util/trees.h"
+
+static char *wanted_copy(const char *data_directory);
+static bool check_space(const char *data_directory, const char *copy);
+static bool copy_data(const char *from, const char *to);
+static bool copy_tablespaces(const char *from, const char *to);
+static bool copy_entries(const char *from, const char *to);
+
+void
+ctl_note_given_up(const char *data_directory, const CtlSource *source)
+{
+	char	   *note = psprintf("%s/" PGRAFT_GIVEN_UP, ctl_consensus_directory(data_directory));
+	uint64		judged = ctl_read_verdict(data_directory).epoch;
+
+	if (access(note, F_OK) == 0)
+		return;
+	for (int i = 0; i < ctl_count_items(source->losses); i++)
+	{
+		char	   *epoch = ctl_item_of(source->losses, i);
+
+		if (strtou64(epoch, NULL, 10) <= Max(source->confirmed, judged))
+			continue;
+		if (!ctl_write_file(note, psprintf("%s\n", epoch), 0600))
+			pg_fatal("could not record that the data in \"%s\" must be kept", data_directory);
+		return;
+	}
+}
+
+bool
+ctl_will_keep_given_up(const CtlOptions *options)
+{
+	return !options->force && wanted_copy(options->data_directory) != NULL;
+}
+
+bool
+ctl_can_keep_given_up(const CtlOptions *options)
+{
+	return !ctl_will_keep_given_up(options) ||
+		check_space(options->data_directory, wanted_copy(options->data_directory));
+}
+
+bool
+ctl_keep_given_up(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	char	   *copy = wanted_copy(directory);
+	char	   *half;
+
+	if (copy == NULL || options->force)
+		return true;
+	half = psprintf("%s.half", copy);
+	if (!check_space(directory, copy))
+		return false;
+	printf("A failover has given up transactions that this server has.  Keeping its data in \"%s\" ...\n", copy);
+	fflush(stdout);
+	(void) ctl_remove_tree(half);
+	if (!copy_data(directory, half) || !ctl_move_tree(half, copy) || fsync_parent_path(copy) != 0)
+	{
+		pg_log_error("could not copy \"%s\" to \"%s\"", directory, copy);
+		(void) ctl_remove_tree(half);
+		return false;
+	}
+	printf("To read that data, start a server there, on another port.  Delete it when you no longer need it.\n");
+	return true;
+}
+
+/* NULL when nothing is to be kept, or the copy exists. */
+static char *
+wanted_copy(const char *data_directory)
+{
+	char	   *epoch = ctl_read_optional(psprintf("%s/" PGRAFT_GIVEN_UP,
+												   ctl_consensus_directory(data_directory)));
+	char	   *copy;
+
+	if (epoch == NULL || ctl_mending_was_interrupted(data_directory))
+		return NULL;
+	copy = pgraft_own_path(data_directory, psprintf("before-epoch-%lu", strtoul(epoch, NULL, 10)));
+	return access(copy, F_OK) == 0 ? NULL : copy;
+}
+
+/* A tenth more than the copy needs, because the member must go on working. */
+static bool
+check_space(const char *data_directory, const char *copy)
+{
+	char	   *parent = ctl_parent(copy);
+	char	   *wal = psprintf("%s/pg_wal", data_directory);
+	char	  **names = ctl_list_directory(psprintf("%s/pg_tblspc", data_directory));
+	char	  **name;
+	uint64		size;
+	uint64		free_bytes;
+
+	/* behind "/." is what a link leads to */
+	size = ctl_tree_size(psprintf("%s/.", data_directory)) + ctl_tree_size(psprintf("%s/.", wal)) - ctl_tree_size(wal);
+	for (name = names; *name != NULL; name++)
+		size += ctl_tree_size(psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, data_directory, *name));
+	ctl_free_list(names);
+	size += size / 10;
+	if (ctl_free_space(parent, &free_bytes) && free_bytes + ctl_tree_size(psprintf("%s.half", copy)) >= size)
+		return true;
+	pg_log_error("a failover has given up transactions that this server has, and there is no space to keep its data");
+	pg_log_error_detail("A copy needs %llu MB in \"%s\".", (unsigned long long) (size / MEGABYTE), parent);
+	pg_log_error_hint("Make space, or read what you need from this server and then discard its data with \"pgraftctl reinit %s\".",
+					  ctl_read_member_id(data_directory));
+	return false;
+}
+
+static bool
+copy_data(const char *from, const char *to)
+{
+	char	   *flush[] = {"sync", "--file-system", unconstify(char *, to), NULL};
+
+	return copy_entries(from, to) && copy_entries(psprintf("%s/pg_wal", from), psprintf("%s/pg_wal", to)) &&
+		copy_tablespaces(from, to) && ctl_run(flush) == 0;
+}
+
+/* PostgreSQL wants links in pg_tblspc.  These are relative, so that the copy can be moved. */
+static bool
+copy_tablespaces(const char *from, const char *to)
+{
+	char	  **names = ctl_list_directory(psprintf("%s/pg_tblspc", from));
+	char	  **name;
+	bool		copied = mkdir(psprintf("%s/pg_tblspc", to), S_IRWXU) == 0;
+
+	for (name = names; *name != NULL && copied; name++)
+		copied = copy_entries(psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, from, *name),
+							  psprintf("%s/tablespaces/%s/" TABLESPACE_VERSION_DIRECTORY, to, *name)) &&
+			symlink(psprintf("../tablespaces/%s", *name), psprintf("%s/pg_tblspc/%s", to, *name)) == 0;
+	ctl_free_list(names);
+	return copied;
+}
+
+/* Leaves out what may be on other disks, temporary files, and what belongs to another user. */
+static bool
+copy_entries(const char *from, const char *to)
+{
+	char	  **names = ctl_list_directory(from);
+	char	  **name;
+	bool		copied = pg_mkdir_p(pg_strdup(to), S_IRWXU) == 0;
+
+	for (name = names; *name != NULL && copied; name++)
+	{
+		char	   *path = psprintf("%s/%s", from, *name);
+		char	   *argv[] = {"cp", "-RH", "--reflink=auto", "--", path, unconstify(char *, to), NULL};
+
+		if (strcmp(*name, "pg_wal") != 0 && strcmp(*name, "pg_tblspc") != 0 &&
+			strncmp(*name, "pgsql_tmp", 9) != 0 && access(path, R_OK) == 0)
+			copied = ctl_run(argv) == 0;
+		pg_free(path);
+	}
+	ctl_free_list(names);
+	return copied;
+}

@@ -1,0 +1,207 @@
+/*-------------------------------------------------------------------------
+ *
+ * pitr.c
+ *	  Finds out whether an administrator restored a server to a point in time, and whether
+ *	  the cluster is to continue with that data.
+ *
+ * PostgreSQL ends such a recovery with a new timeline, and writes into the timeline's
+ * history why it ended there.  No promotion by pgraft has a recovery target.  So the
+ * history tells a deliberate restore from an old copy, whoever started the server.
+ *
+ * Somebody who stops the whole cluster, restores one member as PostgreSQL's manual says, and
+ * starts it first, wants the others to follow it.  So "pgraftctl run" sees to that, but only
+ * if each member's address refuses a connection: then nobody works with newer data.  An
+ * address that does not answer proves nothing, since the network may be down.  In all other
+ * cases an operator decides, by "pgraftctl restore".
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/pitr.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "pgraft/copy.h"
+#include "pgraft/net.h"
+#include "pgraft/restored.h"
+
+#include "cluster/connection.h"
+#include "cluster/objects.h"
+#include "conf/syntax.h"
+#include "datadir/config_files.h"
+#include "datadir/member_settings.h"
+#include "datadir/wal_notes.h"
+#include "repair/repair.h"
+#include "util/spawn.h"
+
+#define NO_TARGET "no recovery target specified"
+#define ANSWER_MS 2000
+
+static const char *last_reason(char *history);
+static bool all_are_down(const char *consensus_directory);
+
+bool
+ctl_was_restored(const char *data_directory, uint32 timeline)
+{
+	char	   *history = ctl_read_optional(psprintf("%s/pg_wal/%08X.history", data_directory, timeline));
+	const char *reason = history != NULL ? last_reason(history) : NULL;
+	bool		restored = reason != NULL && strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
+
+	pg_free(history);
+	return restored;
+}
+
+/* A line for each older timeline: its number, where it ended, and why.  NULL = there is none. */
+static const char *
+last_reason(char *history)
+{
+	const char *reason = NULL;
+	char	   *rest = NULL;
+	char	   *line;
+
+	for (line = strtok_r(history, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
+	{
+		char	   *end = strchr(line, '\t');
+		char	   *why = end != NULL ? strchr(end + 1, '\t') : NULL;
+
+		if (why != NULL)
+			reason = why + 1;
+	}
+	return reason;
+}
+
+void
+ctl_report_restored(const char *data_directory)
+{
+	pg_log_warning("the server in \"%s\" was restored to a point in time, but the cluster continues with other data",
+				   data_directory);
+	pg_log_warning_detail("The restored data can be read.  It is not replaced automatically.");
+	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D %s\".  To give the restored data up, stop this supervisor and run \"%s rejoin -D %s\".",
+						ctl_program(), ctl_shell_word(data_directory),
+						ctl_program(), ctl_shell_word(data_directory));
+}
+
+/*
+ * For src/ha/restored.c.  always: whatever the other members do.  timeline: on which the data
+ * was restored, 0 = recovery is still to come.  False after a message.
+ */
+bool
+ctl_wish_restored(const char *data_directory, bool always, uint32 timeline)
+{
+	return ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(data_directory)),
+						  psprintf(PGRAFT_RESTORED_LINE,
+								   always ? PGRAFT_RESTORED_ALWAYS : PGRAFT_RESTORED_ALONE, timeline),
+						  0600);
+}
+
+/* The server reports no pending restart for this (src/hooks/start.c). */
+void
+ctl_forget_target(const char *data_directory)
+{
+	if (!ctl_exists(data_directory, "recovery.signal") &&
+		!ctl_comment_out_settings(data_directory, "recovery_target*"))
+		pg_log_error_hint("Remove the settings whose names begin with \"recovery_target\" before the next backup.");
+}
+
+/*
+ * This member may have joined after the recovery target.  It would miss its role only after the
+ * next failover.
+ */
+bool
+ctl_renew_login(const char *data_directory)
+{
+	char	   *name = ctl_read_setting(data_directory, "pgraft.name");
+	char	   *host = ctl_read_postgres_host(data_directory);
+	PGconn	   *own = ctl_connect_to_own(data_directory);
+	bool		done = PQstatus(own) == CONNECTION_OK;
+
+	if (done && name != NULL && ctl_has_role(data_directory, name))
+	{
+		PGconn	   *member = ctl_connect_within(psprintf("%s %s replication=true", ctl_read_login(data_directory),
+														 ctl_place(host, PQport(own))),
+												ANSWER_MS / 1000);
+
+		done = PQstatus(member) == CONNECTION_OK || ctl_make_role(own, data_directory, name);
+		PQfinish(member);
+	}
+	PQfinish(own);
+	return done;
+}
+
+/* Before "pgraftctl run" starts a server. */
+void
+ctl_look_for_restore(const char *data_directory)
+{
+	char	   *directory;
+	char	   *wish;
+	char	   *text;
+
+	if (!ctl_exists(data_directory, "recovery.signal") || ctl_read_target(data_directory) == NULL)
+		return;
+	directory = ctl_consensus_directory(data_directory);
+	wish = psprintf("%s/" PGRAFT_RESTORED, directory);
+	if (!ctl_exists(directory, PGRAFT_PLACES))
+		return;
+
+	/* one with a timeline is about data that was restored before */
+	if (access(wish, F_OK) == 0 && (!ctl_read_file(wish, &text) || strstr(text, " timeline 0\n") != NULL))
+		return;
+	if (all_are_down(directory))
+	{
+		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member runs: the cluster will continue with this data",
+					data_directory);
+		(void) ctl_wish_restored(data_directory, false, 0);
+		return;
+	}
+	pg_log_warning("the data in \"%s\" is restored to a point in time, but other members may be running with newer data",
+				   data_directory);
+	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D %s\".",
+						ctl_program(), ctl_shell_word(data_directory));
+}
+
+char *
+ctl_read_target(const char *data_directory)
+{
+	static const char *const names[] = {
+		"recovery_target", "recovery_target_name", "recovery_target_time", "recovery_target_xid",
+		"recovery_target_lsn"
+	};
+
+	for (size_t i = 0; i < lengthof(names); i++)
+	{
+		char	   *value = ctl_read_setting(data_directory, names[i]);
+
+		if (value != NULL && value[0] != '\0')
+			return ctl_conf_entry(names[i], value);
+	}
+	return NULL;
+}
+
+/* This server, which does not run yet, is one of them. */
+static bool
+all_are_down(const char *consensus_directory)
+{
+	char	   *text;
+	char	   *rest = NULL;
+	char	   *line;
+	bool		down;
+
+	if (!ctl_read_file(psprintf("%s/" PGRAFT_PLACES, consensus_directory), &text))
+		return false;
+	line = strtok_r(text, "\n", &rest);
+	down = line != NULL && strncmp(line, PGRAFT_PLACES_BEGIN, strlen(line)) == 0;
+	while (down && (line = strtok_r(NULL, "\n", &rest)) != NULL)
+	{
+		unsigned int port;
+		int			at = 0;
+
+		down = sscanf(line, "%*u %u %n", &port, &at) == 1 && at > 0 &&
+			pgraft_probe_postgres(line + at, port, ANSWER_MS) == PGRAFT_PROBE_REFUSES;
+	}
+	pg_free(text);
+	return down;
+}

@@ -1,0 +1,277 @@
+/*-------------------------------------------------------------------------
+ *
+ * recover.c
+ *	  pgraftctl recover: makes a new cluster from one member when a majority is lost for
+ *	  good.
+ *
+ * The server makes the cluster itself (src/worker/recover.c), and refuses to while it
+ * has a majority.  It cannot tell a dead machine from one that it cannot reach, so the
+ * operator must confirm.  If the other members still work, there are two clusters
+ * afterwards.
+ *
+ * In HA mode the primary of the old cluster is gone, and this member becomes the new
+ * primary with its own data.  Members that join later copy this data.
+ *
+ * The same makes a cluster of a member that was restored to a point in time.  That member
+ * must have reached its target first, because it has no end of its WAL to report before.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/recover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "cluster/confirmation.h"
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/query.h"
+#include "repair/repair.h"
+#include "server/postmaster.h"
+#include "server/service.h"
+#include "server/start.h"
+
+#define COMMAND_SECONDS 60
+#define ANSWER_SECONDS 5
+#define NOTICE_LOSS_MS 10000	/* connections to a machine without power have
+								 * ended by then */
+
+static int	run_recover(CtlOptions *options);
+static int	make_cluster(PGconn *connection, const CtlOptions *options);
+static int	become_primary(PGconn *connection, const CtlOptions *options);
+
+const CtlCommand ctl_cmd_recover = {
+	.name = "recover",
+	.group = CTL_GROUP_SERVER,
+	.required = "-D DIR",
+	.summary = "create a new cluster from the last remaining member",
+	.details = "Creates a new cluster from the server in `DIR` when a majority is permanently lost, or "
+	"after the server was restored to a point in time.  First stop the other members.  In HA "
+	"mode this server becomes the primary.  Data that it lacks is lost.  If the other members"
+	" still work, there are two clusters afterwards: a split brain.  Before it asks for "
+	"confirmation, the command shows how much data each member has that still answers.",
+	.example = "recover -D /srv/pg/data",
+	.see = "[disaster recovery](../operate/disaster-recovery.md)",
+	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout, &ctl_opt_yes},
+	.server = CTL_FINDS_SERVER,
+	.run = run_recover
+};
+
+/* Starts the server if necessary, and creates a new cluster from it.  Returns the exit code. */
+static int
+run_recover(CtlOptions *options)
+{
+	PGconn	   *connection;
+	int			code;
+
+	if (!ctl_require_data(options->data_directory))
+		return CTL_FAILED;
+	if (!ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds))
+		return CTL_FAILED;
+	connection = ctl_wait_for_own(options);
+	if (connection == NULL)
+		return CTL_FAILED;
+	code = ctl_has_reached_target(connection, options) ? ctl_recover(connection, options) : CTL_FAILED;
+	PQfinish(connection);
+	if (code != CTL_OK)
+		return code;
+
+	/* in mode consensus a standby still stops at its target */
+	if (!ctl_exists(options->data_directory, "standby.signal"))
+		ctl_forget_target(options->data_directory);
+	printf("Done.  To add members, run \"pgraftctl join\" with empty directories.\n");
+	return CTL_OK;
+}
+
+/* NULL after a message. */
+PGconn *
+ctl_wait_for_own(const CtlOptions *options)
+{
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	PGconn	   *connection = ctl_connect_to_own(options->data_directory);
+
+	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested &&
+		   !ctl_recovery_has_died(options->data_directory))
+	{
+		PQfinish(connection);
+		ctl_pause(200);
+		connection = ctl_connect_to_own(options->data_directory);
+	}
+	if (PQstatus(connection) == CONNECTION_OK)
+		return connection;
+	pg_log_error("could not connect to the server in \"%s\": %s", options->data_directory,
+				 connection != NULL ? ctl_reason(connection) : "it does not accept connections");
+	pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
+	PQfinish(connection);
+	return NULL;
+}
+
+/*
+ * PostgreSQL removes the signal file at the end of such a recovery.  It pauses at the target
+ * unless it was told otherwise, so that somebody can look at the data.
+ */
+bool
+ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
+{
+	char	   *recovers = psprintf("%s/recovery.signal", options->data_directory);
+	char	   *follows = psprintf("%s/standby.signal", options->data_directory);
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	bool		paused = false;
+
+	while (access(recovers, F_OK) == 0 && access(follows, F_OK) != 0)
+	{
+		char	   *state = ctl_ask_text(connection, "SELECT CASE WHEN pg_catalog.pg_is_in_recovery()"
+										 " THEN pg_catalog.pg_get_wal_replay_pause_state() END", ANSWER_SECONDS);
+
+		paused = state != NULL && strcmp(state, "paused") == 0;
+		if (ctl_recovery_has_died(options->data_directory))
+		{
+			pg_log_error("the server in \"%s\" has stopped before its recovery target", options->data_directory);
+			pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
+			return false;
+		}
+		if (paused || ctl_end_requested || ctl_now_ms() >= end)
+		{
+			pg_log_error("the server in \"%s\" %s", options->data_directory,
+						 paused ? "pauses at its recovery target" : "has not reached its recovery target yet");
+			pg_log_error_hint(paused ? "If the data is what you want, run \"SELECT pg_wal_replay_resume()\" on this server, and retry the command." :
+							  "Retry the command later.");
+			return false;
+		}
+		ctl_pause(200);
+	}
+	return true;
+}
+
+bool
+ctl_recovery_has_died(const char *data_directory)
+{
+	return !ctl_server_is_running(data_directory) && ctl_exists(data_directory, "recovery.signal");
+}
+
+/*
+ * Whether the target is this member, and has no majority.  A member believes in the others for a
+ * while after their end, and has no leader during each election.
+ * Only a linearizable read proves that they are there.
+ */
+bool
+ctl_has_lost_majority(PGconn *connection, const char *target)
+{
+	static const char *const question =
+		"SELECT pgraft_get_leader() IS NULL AND may_fail < 0 FROM pgraft_resilience()"
+		" WHERE $1::int = current_setting('pgraft.node_id')::int";
+	int64		end = ctl_now_ms() + NOTICE_LOSS_MS;
+
+	while (ctl_ask_text(connection, "SELECT pgraft_kv_exists('any')", COMMAND_SECONDS) == NULL)
+	{
+		int			code;
+		PGresult   *lost = ctl_read(connection, question, 1, &target, &code);
+		bool		is_target = PQntuples(lost) == 1;
+		bool		is_lost = is_target && PQgetvalue(lost, 0, 0)[0] == 't';
+
+		PQclear(lost);
+		if (is_lost || !is_target || ctl_now_ms() >= end || ctl_end_requested)
+			return is_lost;
+		ctl_pause(200);
+	}
+	return false;
+}
+
+int
+ctl_recover(PGconn *connection, const CtlOptions *options)
+{
+	int			code;
+	char	   *lost;
+
+	if (!ctl_wait_until(connection, "SELECT pgraft_get_worker_state() NOT IN ('starting', 'stopped')",
+						options->timeout_seconds, "the consensus worker to start"))
+		return CTL_FAILED;
+	lost = ctl_query_text(connection,
+						  "SELECT string_agg(format('%s (%s:%s)', node_id, address, port), ', ' ORDER BY node_id)"
+						  " FROM pgraft_get_nodes() WHERE node_id <> current_setting('pgraft.node_id')::int",
+						  0, NULL, &code);
+	if (code != CTL_OK)
+		return code;
+	if (!ctl_compare_positions(connection, NULL))
+		return CTL_FAILED;
+	pg_log_warning("this member will continue alone, as a new cluster with its own data");
+	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
+						  lost != NULL ? lost : "all others");
+	if (!ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost?"))
+		return CTL_FAILED;
+	code = make_cluster(connection, options);
+	return code == CTL_OK ? become_primary(connection, options) : code;
+}
+
+/*
+ * A primary that has lost the others ends all sessions, ours as well, and it may have
+ * done what we asked for.
+ */
+static int
+make_cluster(PGconn *connection, const CtlOptions *options)
+{
+	static const char *const recover =
+		"SELECT pgraft_is_leader() AND (SELECT count(*) FROM pgraft_get_nodes()) = 1 OR pgraft_recover()";
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	PGresult   *result = ctl_ask(connection, recover, COMMAND_SECONDS);
+	int			code = CTL_OK;
+
+	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested)
+	{
+		PQclear(result);
+		ctl_pause(200);
+		ctl_reset(connection);
+		result = ctl_ask(connection, recover, COMMAND_SECONDS);
+	}
+	if (PQresultStatus(result) != PGRES_TUPLES_OK)
+		ctl_report(connection, result, &code);
+	PQclear(result);
+	return code;
+}
+
+/*
+ * Nothing to do without HA mode.  Sessions may end while the server changes its role.  One
+ * that was the primary is it again by itself, and its data need no other epoch.
+ */
+static int
+become_primary(PGconn *connection, const CtlOptions *options)
+{
+	static const char *const state =
+		"SELECT CASE WHEN current_setting('pgraft.mode') <> 'ha' OR pgraft_is_primary() THEN 'done'"
+		" WHEN primary_id = node_id THEN 'wait' ELSE 'force' END FROM pg_stat_pgraft_ha";
+	static const char *const force =
+		"SELECT pgraft_failover(current_setting('pgraft.node_id')::int, true)";
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	char	   *reason = "it does not answer";
+
+	do
+	{
+		PGresult   *result;
+		const char *answer = "wait";
+
+		if (PQstatus(connection) != CONNECTION_OK)
+			ctl_reset(connection);
+		result = ctl_ask(connection, state, ANSWER_SECONDS);
+		if (PQresultStatus(result) == PGRES_TUPLES_OK)
+			answer = PQntuples(result) == 0 ? "done" : PQgetvalue(result, 0, 0);
+		if (strcmp(answer, "done") == 0)
+			return CTL_OK;
+		if (strcmp(answer, "force") == 0)
+		{
+			PQclear(result);
+			result = ctl_ask(connection, force, COMMAND_SECONDS);
+		}
+		if (PQresultStatus(result) != PGRES_TUPLES_OK)
+			reason = pg_strdup(ctl_reason(connection));
+		PQclear(result);
+		ctl_pause(200);
+	} while (ctl_now_ms() < end && !ctl_end_requested);
+	pg_log_error("the new cluster was created, but this server did not become its primary in time: %s", reason);
+	pg_log_error_hint("See \"%s\", and retry the command.",
+					  options->data_directory != NULL ? ctl_own_command(options->data_directory, "status") : ctl_command(options, "status"));
+	return CTL_FAILED;
+}

@@ -1,0 +1,566 @@
+/*-------------------------------------------------------------------------
+ *
+ * rejoin.c
+ *	  pgraftctl rejoin: repairs a server that cannot follow the primary.  "pgraftctl run"
+ *	  (supervise/supervisor.c) uses some of these functions.
+ *
+ * If two different timelines have the same number, pg_rewind takes them for one
+ * timeline, does nothing and reports success.  The server records whether a rewind is
+ * possible, for the epoch that it knows (local_state.c).  This file compares the
+ * timeline numbers as well.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/rejoin.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cluster/confirmation.h"
+#include "cluster/logical_slots.h"
+#include "cluster/member_state.h"
+#include "datadir/config_files.h"
+#include "datadir/identity.h"
+#include "datadir/journal.h"
+#include "datadir/lock.h"
+#include "datadir/wal_notes.h"
+#include "repair/repair.h"
+#include "server/leftovers.h"
+#include "server/postmaster.h"
+#include "server/start.h"
+
+#define ANSWER_SECONDS 5
+#define LOOK_AGAIN_MS 200
+#define RIVAL_MS 5000			/* in which a cluster with a majority has a
+								 * primary */
+
+static int	run_rejoin(CtlOptions *options);
+static int	rejoin_witness(const CtlOptions *options, bool running);
+static bool may_follow(const CtlOptions *options);
+static bool try_to_start(const CtlOptions *options);
+static int	start(const CtlOptions *options);
+static bool decide_to_copy(const CtlOptions *options, int *code);
+static bool wait_until_settled(const CtlOptions *options, CtlOwn *own);
+static bool examine_follower(const CtlOptions *options, CtlOwn *own, int *code);
+static bool look_for_rival(const CtlOptions *options);
+static bool is_settled(const CtlOwn *own);
+static bool refuse_itself(const CtlOptions *options, const CtlSource *source);
+static void refuse_primary(const CtlOptions *options);
+static bool prepare_for_source(const CtlOptions *options, const CtlSource *source);
+static char *refuse_rewind(const char *data_directory, const CtlSource *source);
+static bool find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
+static bool wait_for_checkpoint(CtlSource *source, int seconds);
+
+static const CtlOption force_option = {
+	.name = "force",
+	.text = "copy the primary even if this server does not need it",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force)
+};
+
+const CtlCommand ctl_cmd_rejoin = {
+	.name = "rejoin",
+	.group = CTL_GROUP_SERVER,
+	.required = "-D DIR",
+	.summary = "repair a server that cannot stream from the primary",
+	.details = "Stops the server in `DIR`, rewinds or clones it, and starts it as a standby.  Use this "
+	"if the server has WAL that the cluster does not have.  That WAL is lost.\n"
+	"The command does nothing if the server can stream from the primary.  It starts a stopped"
+	" server first, because only a running server can tell.  `--from` says where to find the "
+	"primary if the other members do not answer.",
+	.example = "rejoin -D /srv/pg/data",
+	.options = {
+		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_from_username, &force_option,
+		&ctl_opt_no_start, &ctl_opt_timeout, &ctl_opt_yes
+	},
+	.server = CTL_FINDS_SERVER,
+	.run = run_rejoin
+};
+
+/* Rewinds or clones a server, running or not, if it cannot stream.  Returns the exit code. */
+static int
+run_rejoin(CtlOptions *options)
+{
+	bool		running;
+	bool		started;
+	bool		completed;
+	int			code;
+
+	if (!ctl_require_data(options->data_directory) || !ctl_check_not_leaving(options->data_directory))
+		return CTL_FAILED;
+	if (!ctl_lock_supervisor(options->data_directory))
+	{
+		pg_log_error_hint("That command repairs the server.");
+		return CTL_FAILED;
+	}
+	running = ctl_server_is_running(options->data_directory);
+	if (ctl_is_witness(options->data_directory))
+		return rejoin_witness(options, running);
+	completed = !running && ctl_copy_is_complete(options->data_directory);
+	if (!running && !ctl_finish_copy(options->data_directory,
+									 ctl_consensus_directory(options->data_directory)))
+		return CTL_FAILED;
+	if (completed)
+		return start(options);
+	started = !running && may_follow(options) && try_to_start(options);
+	code = ctl_rejoin(options, running || started);
+
+	/* what this command began for nothing does not stay */
+	if (started && code != CTL_OK && ctl_server_is_running(options->data_directory))
+		(void) ctl_stop_server(options->data_directory);
+	return code;
+}
+
+int
+ctl_rejoin(const CtlOptions *options, bool running)
+{
+	CtlSource	source;
+	int			code;
+
+	if (running && !decide_to_copy(options, &code))
+		return code;
+	ctl_warn_of_slots_at_repair(options->data_directory);
+	if (!ctl_confirm_local(options, ctl_will_keep_given_up(options) ?
+						   "This replaces the data of {server} with the primary's, and keeps a copy of the old data.  Continue?" :
+						   "This repairs {server}.  Data that only this server has will be lost.  Continue?"))
+		return CTL_FAILED;
+
+	/* a server that runs goes on until there is somebody to copy */
+	if (!ctl_find_source(options, options->timeout_seconds, !running, &source))
+	{
+		if (source.rival != NULL)
+			ctl_report_rival(options->data_directory, source.rival);
+		else if (!source.ended && !source.refuses_login)
+			pg_log_error_hint("Name the primary with --from, for example --from 'host=10.0.0.2 port=5432'.");
+		return CTL_FAILED;
+	}
+
+	if (source.rival != NULL)
+		ctl_report_rival(options->data_directory, source.rival);
+
+	/* there may have been no primary before, and this server be it now */
+	if (running && refuse_itself(options, &source))
+		return CTL_FAILED;
+	if (running && !decide_to_copy(options, &code))
+		return code;
+	if (running && (!ctl_can_mend(options, &source, options->timeout_seconds) ||
+					ctl_stop_server(options->data_directory) != CTL_OK))
+		return CTL_FAILED;
+	if (ctl_mend(options, &source) == CTL_OK)
+		return start(options);
+
+	/* with its old data it can still be read */
+	if (running && !options->no_start && !ctl_mending_was_interrupted(options->data_directory))
+		(void) ctl_start_server(options->data_directory, NULL, options->timeout_seconds);
+	return CTL_FAILED;
+}
+
+/* It only has to run. */
+static int
+rejoin_witness(const CtlOptions *options, bool running)
+{
+	CtlOwn		own;
+
+	if ((options->force || ctl_mending_was_interrupted(options->data_directory)) &&
+		ctl_refuse_witness(options->data_directory))
+		return CTL_FAILED;
+	if (!running)
+		return start(options);
+	ctl_look_at_own(options->data_directory, &own);
+	if (own.removed)
+	{
+		ctl_report_removed(options->data_directory);
+		return CTL_FAILED;
+	}
+	printf("Nothing to do: this server is a witness.\n");
+	return CTL_OK;
+}
+
+/*
+ * Nothing says that a stopped server cannot follow.  It says so itself once it runs; a copy
+ * for nothing takes hours.
+ */
+static bool
+may_follow(const CtlOptions *options)
+{
+	return !options->force && !options->no_start &&
+		access(ctl_verdict_file(options->data_directory), F_OK) != 0 &&
+		!ctl_mending_was_interrupted(options->data_directory);
+}
+
+/* Whether it runs afterwards, also when it does not accept connections yet. */
+static bool
+try_to_start(const CtlOptions *options)
+{
+	printf("Starting the server in \"%s\", which says whether it can follow ...\n", options->data_directory);
+	fflush(stdout);
+	return ctl_start_server(options->data_directory, NULL, options->timeout_seconds) == CTL_OK ||
+		ctl_server_is_running(options->data_directory);
+}
+
+static int
+start(const CtlOptions *options)
+{
+	if (!options->no_start &&
+		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
+		return CTL_FAILED;
+	printf("Done.\n");
+	return CTL_OK;
+}
+
+/*
+ * Whether a server that runs is to be stopped and copied; if not, *code is for that.
+ * One that does not say so may only be starting, with data that is good.
+ */
+static bool
+decide_to_copy(const CtlOptions *options, int *code)
+{
+	CtlOwn		own;
+	bool		known = options->force || wait_until_settled(options, &own);
+
+	*code = CTL_FAILED;
+	if (options->force)
+		ctl_look_at_own(options->data_directory, &own);
+	if (own.is_primary)
+	{
+		refuse_primary(options);
+		if (own.rival)
+			(void) look_for_rival(options);
+	}
+	else if (own.removed)
+		ctl_report_removed(options->data_directory);
+	else if (options->force)
+		return true;
+	else if (own.follows)
+		return examine_follower(options, &own, code);
+	else if (known && own.role != NULL)
+		return true;
+	else if (!own.answers && own.reason == NULL &&
+			 access(ctl_verdict_file(options->data_directory), F_OK) == 0)
+		return true;			/* it takes no connections, but has recorded
+								 * that it cannot follow */
+	else if (own.rival && look_for_rival(options))
+		pg_log_error("the cluster of the server in \"%s\" has no primary", options->data_directory);
+	else
+	{
+		pg_log_error("could not find out whether the server in \"%s\" needs a repair: %s",
+					 options->data_directory,
+					 own.role != NULL ? psprintf("its role is \"%s\"", own.role) :
+					 own.reason != NULL ? own.reason : "it does not accept connections");
+		pg_log_error_hint("See the server log.  If the member's password is refused, repeat the \"join\" command that created it.  Use --force to copy the primary anyway.");
+	}
+	return false;
+}
+
+static bool
+wait_until_settled(const CtlOptions *options, CtlOwn *own)
+{
+	int64		begin = ctl_now_ms();
+	CtlWait		wait = {0};
+
+	for (;;)
+	{
+		int64		waited = ctl_now_ms() - begin;
+
+		ctl_look_at_own(options->data_directory, own);
+
+		/*
+		 * what is left of a cluster that was given up has no majority, and
+		 * never will
+		 */
+		if (is_settled(own) || ctl_end_requested || (own->rival && waited >= RIVAL_MS) ||
+			waited >= (int64) options->timeout_seconds * 1000)
+			return is_settled(own);
+		ctl_say_waiting(&wait, "this server to report whether it follows the primary",
+						own->role != NULL ? psprintf("Its role is \"%s\".", own->role) : own->reason,
+						options->timeout_seconds);
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+}
+
+/*
+ * A server may receive WAL from a primary that does not count it, or that died just now.
+ * False with a code, or true: the next primary is one that it cannot follow.
+ */
+static bool
+examine_follower(const CtlOptions *options, CtlOwn *own, int *code)
+{
+	CtlSource	source;
+	bool		found = find_primary(options, options->timeout_seconds, false, &source);
+
+	if (!found && source.rival != NULL)
+		ctl_report_rival(options->data_directory, source.rival);
+	if (!found)
+		return false;
+	ctl_forget_source(&source);
+	ctl_look_at_own(options->data_directory, own);
+	if (own->role != NULL && !own->follows && !own->is_primary && is_settled(own))
+		return true;
+	printf("Nothing to do: this server follows the primary.\n");
+	fflush(stdout);
+	if (own->rival)
+		(void) look_for_rival(options);
+	*code = CTL_OK;
+	return false;
+}
+
+/* False when there is none that answers, else after a message. */
+static bool
+look_for_rival(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	char	   *hosts = ctl_noted_hosts(ctl_consensus_directory(directory));
+	char	   *credentials = ctl_read_login(directory);
+	char	   *place;
+	CtlPast		past;
+
+	if (hosts == NULL || !ctl_read_identity(directory, &past) || past.node_id == 0)
+		return false;
+	place = ctl_find_rival(hosts, credentials, past.cluster_uid);
+	if (place != NULL)
+		ctl_report_rival(directory, place);
+	return place != NULL;
+}
+
+/* Waiting would not change what it is. */
+static bool
+is_settled(const CtlOwn *own)
+{
+	return own->role == NULL ? own->answers :
+		own->is_primary || own->follows || strcmp(own->role, "rewind") == 0 ||
+		strcmp(own->role, "reclone") == 0 || strcmp(own->role, "failed") == 0 ||
+		strcmp(own->role, "witness") == 0;
+}
+
+/*
+ * True, after a message, when the source is this server itself: its address is in every
+ * list, and it need not have told us what it is.
+ */
+static bool
+refuse_itself(const CtlOptions *options, const CtlSource *source)
+{
+	char	   *own = ctl_read_member_id(options->data_directory);
+
+	if (own == NULL || strcmp(own, source->node) != 0)
+		return false;
+	refuse_primary(options);
+	return true;
+}
+
+static void
+refuse_primary(const CtlOptions *options)
+{
+	pg_log_error("the server in \"%s\" is the primary", options->data_directory);
+	pg_log_error_hint("To make another server the primary, run \"%s\".",
+					  ctl_own_command(options->data_directory, "switchover"));
+}
+
+bool
+ctl_can_mend(const CtlOptions *options, CtlSource *source, int seconds)
+{
+	CtlPlan		plan;
+	bool		remove_old;
+
+	ctl_note_given_up(options->data_directory, source);
+	if (!ctl_check_major(options->data_directory, source) || !ctl_can_keep_given_up(options))
+		return false;
+	if (!options->force && refuse_rewind(options->data_directory, source) == NULL)
+		return ctl_wait_while_busy(source, ctl_lacks_session, seconds);
+	return ctl_wait_while_busy(source, ctl_lacks_senders, seconds) &&
+		ctl_plan_copy(options->data_directory, source->conninfo, ctl_read_member_id(options->data_directory),
+					  &plan, &remove_old);
+}
+
+int
+ctl_mend(const CtlOptions *options, CtlSource *source)
+{
+	const char *directory = options->data_directory;
+	char	   *consensus_directory = ctl_consensus_directory(directory);
+	char	   *id = ctl_read_member_id(directory);
+	const char *refusal;
+	bool		mended = false;
+	bool		again = true;
+
+	if (id == NULL)
+		pg_log_error("could not read the configuration in \"%s\"", directory);
+	(void) ctl_end_orphans(directory);
+	if (id == NULL || !prepare_for_source(options, source))
+	{
+		ctl_forget_source(source);
+		return CTL_FAILED;
+	}
+	refusal = options->force ? "" : refuse_rewind(directory, source);
+	if (refusal != NULL && refusal[0] != '\0')
+		pg_log_info("%s", refusal);
+	if (refusal == NULL)
+	{
+		CtlRewind	outcome;
+
+		printf("Rewinding \"%s\" ...\n", directory);
+		outcome = ctl_rewind(directory, consensus_directory, id, source, options->timeout_seconds);
+		mended = outcome == CTL_REWIND_DONE;
+		again = outcome == CTL_REWIND_FAILED;
+		if (again)
+			pg_log_info("the rewind failed, cloning instead");
+		else if (!mended && !ctl_end_requested)
+			pg_log_error("could not rewind from the primary now; the data is unchanged");
+	}
+	while (!mended && again && !ctl_end_requested)
+	{
+		if (!source->deposed)
+		{
+			printf("Cloning \"%s\" ...\n", directory);
+			mended = ctl_clone(directory, consensus_directory, id, source, options->timeout_seconds);
+		}
+		again = !mended && source->deposed;
+		if (again)
+		{
+			ctl_forget_source(source);
+			again = !ctl_end_requested &&
+				ctl_find_source(options, options->timeout_seconds, true, source) &&
+				prepare_for_source(options, source);
+		}
+	}
+	ctl_forget_source(source);
+	return mended ? CTL_OK : CTL_FAILED;
+}
+
+/* Keeps the old data if the source may lack some of its commits.  Returns false after an error message. */
+static bool
+prepare_for_source(const CtlOptions *options, const CtlSource *source)
+{
+	ctl_note_given_up(options->data_directory, source);
+	return ctl_check_major(options->data_directory, source) && ctl_keep_given_up(options);
+}
+
+/* The postmaster writes postmaster.opts when it starts.  An older verdict may be outdated. */
+void
+ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
+{
+	char	   *path = ctl_verdict_file(data_directory);
+	char	   *options = psprintf("%s/postmaster.opts", data_directory);
+	struct stat recorded;
+	struct stat started;
+	CtlVerdict	verdict;
+
+	if (stat(path, &recorded) == 0 && stat(options, &started) == 0 &&
+		(recorded.st_mtime != started.st_mtime ? recorded.st_mtime > started.st_mtime :
+		 recorded.st_mtim.tv_nsec > started.st_mtim.tv_nsec) &&
+		strcmp((verdict = ctl_read_verdict(data_directory)).role, "reclone") == 0)
+	{
+		own->role = "reclone";
+		own->timeline = verdict.timeline;
+	}
+	pg_free(options);
+	pg_free(path);
+}
+
+/*
+ * Returns NULL if a rewind will do.  Otherwise it returns the reason, or "" if the server has
+ * given that itself.
+ */
+static char *
+refuse_rewind(const char *data_directory, const CtlSource *source)
+{
+	CtlVerdict	verdict = ctl_read_verdict(data_directory);
+	TimeLineID	timeline = source->timeline;
+	ControlFileData control;
+
+	if (!verdict.exists)
+		return pg_strdup("this server has not recorded whether a rewind is possible");
+	if (strcmp(verdict.role, "rewind") != 0 || ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
+		return pg_strdup("");
+	if (verdict.epoch != source->epoch)
+		return psprintf("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
+						verdict.epoch, (unsigned long long) source->epoch);
+	if (timeline == verdict.timeline || timeline == control.checkPointCopy.ThisTimeLineID ||
+		timeline == control.minRecoveryPointTLI)
+		return psprintf("this server and the primary have different timelines with the same number, %u: cloning instead",
+						timeline);
+	return NULL;
+}
+
+bool
+ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
+{
+	memset(source, 0, sizeof(*source));
+	if (ctl_refuse_witness(options->data_directory) || !find_primary(options, seconds, stopped, source))
+		return false;
+	if (wait_for_checkpoint(source, options->timeout_seconds))
+		return true;
+	ctl_forget_source(source);
+	return false;
+}
+
+/*
+ * --from, or the hosts that this server noted last: the one among them that is
+ * the primary.  User and password of the copy are those of primary_conninfo.
+ */
+static bool
+find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
+{
+	static bool was_refused = false;	/* a supervisor asks again and again */
+	char	   *consensus_directory = ctl_consensus_directory(options->data_directory);
+	char	   *credentials = ctl_read_login(options->data_directory);
+	char	   *hosts;
+	CtlPast		past;
+
+	memset(source, 0, sizeof(*source));
+	if (!ctl_read_identity(options->data_directory, &past))
+		return false;
+	hosts = options->from != NULL ? ctl_choose_server(options->from) : ctl_noted_hosts(consensus_directory);
+	if (hosts == NULL)
+		return ctl_fail("could not find a running primary");
+	if (!ctl_find_primary(hosts, credentials, seconds,
+						  stopped ? ctl_confirmed_epoch(consensus_directory) : 0,
+						  past.cluster_uid, source))
+	{
+		if (source->refuses_login && !was_refused)
+			ctl_report_lost_login(options->data_directory);
+		was_refused = source->refuses_login;
+		return false;
+	}
+	was_refused = false;
+	if (!ctl_check_counted(options->data_directory, source))
+	{
+		ctl_forget_source(source);
+		source->ended = true;
+		return false;
+	}
+
+	/* from now on it will be */
+	source->confirmed = ctl_confirmed_epoch(consensus_directory);
+	source->conninfo = psprintf("%s %s", credentials, source->address);
+	return true;
+}
+
+/*
+ * pg_rewind takes the source's timeline from its last checkpoint; before a new primary's
+ * first one it would find that nothing needs to be done.
+ */
+static bool
+wait_for_checkpoint(CtlSource *source, int seconds)
+{
+	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+	CtlState	state;
+	CtlWait		wait = {0};
+
+	while (ctl_ask_state(source->connection, ANSWER_SECONDS, &state) && !ctl_end_requested)
+	{
+		source->timeline = state.checkpoint_timeline;
+		if (state.checkpoint_timeline == state.timeline)
+			return true;
+		if (ctl_now_ms() >= end)
+			break;
+		ctl_say_waiting(&wait, "the new primary's first checkpoint", NULL, seconds);
+		ctl_pause(LOOK_AGAIN_MS);
+	}
+	if (!ctl_end_requested)
+		pg_log_error("gave up waiting for the new primary's first checkpoint%s%s",
+					 state.reason != NULL ? ": " : "", state.reason != NULL ? state.reason : "");
+	return false;
+}

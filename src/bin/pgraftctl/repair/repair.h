@@ -1,0 +1,259 @@
+/*-------------------------------------------------------------------------
+ *
+ * repair.h
+ *	  The commands that repair a member or a cluster, and the copying of data.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_REPAIR_H
+#define PGRAFTCTL_REPAIR_H
+
+#include "cli/command.h"
+#include "cli/options.h"
+#include "cluster/local_member.h"
+#include "cluster/primary.h"
+#include "datadir/copy.h"
+#include "datadir/damage.h"
+
+extern const CtlCommand ctl_cmd_rejoin;
+extern const CtlCommand ctl_cmd_recover;
+extern const CtlCommand ctl_cmd_restore;
+extern const CtlCommand ctl_cmd_accept;
+extern const CtlCommand ctl_cmd_archive;
+
+/* ---- rejoin.c ---- */
+
+/*
+ * Finds the primary within `seconds`, and sets source->conninfo.  If our server is `stopped`, a
+ * primary without a lease may do.  Returns false after an error message.
+ */
+extern bool ctl_find_source(const CtlOptions *options, int seconds, bool stopped,
+							CtlSource *source);
+
+/* Like ctl_repair_server(), for a caller that has the supervisor's lock. */
+extern int	ctl_rejoin(const CtlOptions *options, bool running);
+
+/*
+ * Rewinds or clones a stopped server; --force always clones.  Forgets the source, and returns the
+ * exit code.
+ */
+extern int	ctl_mend(const CtlOptions *options, CtlSource *source);
+
+/*
+ * Checks that ctl_mend() can work, while the server still serves reads.  It waits up to `seconds`
+ * for a busy source.  Returns false with source->busy, or after an error message.
+ */
+extern bool ctl_can_mend(const CtlOptions *options, CtlSource *source, int seconds);
+
+/* Sets the role of a server that accepts no connections, if it has recorded that it must be cloned. */
+extern void ctl_read_own_verdict(const char *data_directory, CtlOwn *own);
+
+/* ---- recover.c ---- */
+
+extern PGconn *ctl_wait_for_own(const CtlOptions *options);
+
+/* False after a message, for example when recovery pauses there. */
+extern bool ctl_has_reached_target(PGconn *connection, const CtlOptions *options);
+
+/* Whether a server that was started has ended before its recovery did. */
+extern bool ctl_recovery_has_died(const char *data_directory);
+
+/* Whether the cluster can do nothing, as far as this server knows. */
+extern bool ctl_has_lost_majority(PGconn *connection, const char *target);
+
+/* After asking: the server is a cluster of its own, and in HA mode the primary. */
+extern int	ctl_recover(PGconn *connection, const CtlOptions *options);
+
+/* ---- restore.c ---- */
+
+/* ---- rules.c ---- */
+
+/* What is known about a server that has exited by itself. */
+typedef struct CtlFailure
+{
+	int			damaged_starts; /* in a row, that have ended with damage */
+	bool		is_restored;	/* its data is older on purpose */
+	bool		lacks_disk;
+	CtlCopies	copies;
+} CtlFailure;
+
+/* All but the last mean that the server is only started again. */
+typedef enum CtlRemedy
+{
+	CTL_REMEDY_RESTART,
+	CTL_REMEDY_KEEP_RESTORED,
+	CTL_REMEDY_NEEDS_DISK,
+	CTL_REMEDY_COPIES_FAIL,
+	CTL_REMEDY_COPY				/* as soon as a primary has a lease */
+} CtlRemedy;
+
+/* A transfer that receives nothing. */
+typedef struct CtlSilence
+{
+	int64		moving_ms;		/* from its start until it fell silent */
+	int64		quiet_ms;
+	int			denials;		/* CTL_PEER_IDLE in a row */
+} CtlSilence;
+
+/* What the source says about the sessions of such a transfer. */
+typedef enum CtlPeer
+{
+	CTL_PEER_WORKS,				/* at a checkpoint, for example */
+	CTL_PEER_IDLE,				/* or it does not answer at all */
+	CTL_PEER_UNKNOWN			/* it is busy, or runs an older release */
+} CtlPeer;
+
+/* Returns what the supervisor does about a failed server. */
+extern CtlRemedy ctl_choose_remedy(const CtlFailure *failure);
+
+/* Returns true if it is time to ask the source. */
+extern bool ctl_is_overdue(const CtlSilence *silence);
+
+/* Records the source's answer.  Returns true if the transfer is to be aborted. */
+extern bool ctl_is_stalled(CtlSilence *silence, CtlPeer answer);
+
+/* ---- clone.c ---- */
+
+/*
+ * Replaces the data of a stopped server, or fills an empty directory, by a copy of the source.
+ * It waits up to `seconds` for a busy source, and retries a stalled copy.  Returns false after an
+ * error message, with source->deposed if another source may do.
+ */
+extern bool ctl_clone(const char *data_directory, const char *consensus_directory,
+					  const char *node_id, CtlSource *source, int seconds);
+
+/* Returns true if the source is too busy for a copy now. */
+extern bool ctl_lacks_senders(const char *conninfo);
+
+/* Creates a replication slot on the source, and returns its name.  Returns NULL after a warning. */
+extern char *ctl_hold_wal(const char *conninfo, const char *node_id);
+
+/* Drops that slot, which may be NULL. */
+extern void ctl_let_wal_go(const char *conninfo, const char *slot);
+
+/* ---- copy_plan.c ---- */
+
+extern bool ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node_id,
+						  CtlPlan *plan, bool *remove_old);
+
+/* ---- transfer.c ---- */
+
+/* A command makes so many attempts before it fails. */
+#define CTL_ATTEMPTS 3
+
+typedef enum CtlTransfer
+{
+	CTL_TRANSFER_DONE,
+	CTL_TRANSFER_FAILED,
+	CTL_TRANSFER_STALLED
+} CtlTransfer;
+
+/* Returns the connection string with a new application_name, by which the source knows one transfer. */
+extern char *ctl_name_transfer(const char *conninfo);
+
+/* The same for a base backup, which then shows as a clone of that member.  node_id may be NULL. */
+extern char *ctl_name_clone(const char *conninfo, const char *node_id);
+
+/*
+ * Runs the program until it exits or stalls, and shows its progress on a terminal.  argv ends with
+ * NULL and has room for two more.  The program gets conninfo in that option.  It creates last_file,
+ * which may be NULL, when only its children still have to receive something.  node_id is
+ * that of ctl_name_clone().
+ */
+extern CtlTransfer ctl_run_transfer(char **argv, const char *option, const char *conninfo,
+									const char *last_file, const char *node_id);
+
+/* Like ctl_next_result(), for as long as the source works.  conninfo comes from ctl_name_transfer(). */
+extern PGresult *ctl_await_transfer(PGconn *connection, const char *conninfo);
+
+/*
+ * Closes source->connection, and waits until is_busy() denies.  Returns false, with source->busy,
+ * when the time is over.  That is an error with a message, unless seconds is 0.
+ */
+extern bool ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), int seconds);
+
+/* ---- rewind.c ---- */
+
+typedef enum CtlRewind
+{
+	CTL_REWIND_DONE,
+	CTL_REWIND_LATER,			/* the source was busy or silent, and nothing
+								 * has changed */
+	CTL_REWIND_FAILED			/* the server must be cloned */
+} CtlRewind;
+
+/* Rewinds a stopped server.  It waits up to `seconds` for a busy source. */
+extern CtlRewind ctl_rewind(const char *data_directory, const char *consensus_directory,
+							const char *node_id, CtlSource *source, int seconds);
+
+/* Returns true if the source is too busy for a rewind now. */
+extern bool ctl_lacks_session(const char *conninfo);
+
+/* ---- lost_data.c ---- */
+
+/* Returns false after an error message if the directory has no data, or the configuration of another one. */
+extern bool ctl_require_data(const char *data_directory);
+
+/* Returns the command that makes the server a member again.  place is that of a primary; NULL = as noted. */
+extern char *ctl_join_command(const char *data_directory, const char *place);
+
+/*
+ * Writes the member's own settings again if a restored backup has another member's.  Returns
+ * false after an error message.
+ */
+extern bool ctl_regain_settings(const char *data_directory);
+
+/* Returns whether the server has recorded that it is a witness. */
+extern bool ctl_is_witness(const char *data_directory);
+
+/* Like ctl_is_witness(), and prints an error if it is one. */
+extern bool ctl_refuse_witness(const char *data_directory);
+
+/* ---- ended_membership.c ---- */
+
+/* Whether the cluster of that primary counts this server; a message when it does not. */
+extern bool ctl_check_counted(const char *data_directory, const CtlSource *source);
+extern void ctl_report_removed(const char *data_directory);
+extern void ctl_report_lost_login(const char *data_directory);
+extern void ctl_report_rival(const char *data_directory, const char *place);
+
+/* ---- lost_transactions.c ---- */
+
+/* Notes a loss that the server has not seen: one after its last epoch, and after its last verdict. */
+extern void ctl_note_given_up(const char *data_directory, const CtlSource *source);
+
+extern bool ctl_will_keep_given_up(const CtlOptions *options);
+
+/* True also if there is nothing to keep, false after a message.  Keeping needs a stopped server. */
+extern bool ctl_can_keep_given_up(const CtlOptions *options);
+extern bool ctl_keep_given_up(const CtlOptions *options);
+
+/* ---- pitr.c ---- */
+
+/* Whether that timeline began where an administrator wanted recovery to end. */
+extern bool ctl_was_restored(const char *data_directory, uint32 timeline);
+extern void ctl_report_restored(const char *data_directory);
+extern bool ctl_wish_restored(const char *data_directory, bool always, uint32 timeline);
+
+/* Returns the recovery target as a line of postgresql.conf, or NULL if there is none. */
+extern char *ctl_read_target(const char *data_directory);
+
+/* Comments out the recovery target after its recovery has ended, so that later backups lack it. */
+extern void ctl_forget_target(const char *data_directory);
+
+/* Lets the restored primary's role log in again.  Returns false if that must be retried. */
+extern bool ctl_renew_login(const char *data_directory);
+extern void ctl_look_for_restore(const char *data_directory);
+
+/* ---- positions.c ---- */
+
+/*
+ * Asks each member how much data it has, and prints a warning that compares them with the member
+ * that is to continue.  target is the number of that member, or NULL for the connected one.  Returns
+ * false after an error message.
+ */
+extern bool ctl_compare_positions(PGconn *connection, const char *target);
+
+#endif							/* PGRAFTCTL_REPAIR_H */

@@ -1,0 +1,205 @@
+/*-------------------------------------------------------------------------
+ *
+ * restore.c
+ *	  pgraftctl restore: lets the cluster continue with the data of a member that was
+ *	  restored to a point in time.
+ *
+ * The administrator, or a backup tool, has restored a backup into the member's data directory
+ * and made recovery.signal.  This command leaves a wish in the consensus directory, starts
+ * the server and waits until recovery has ended.  The server does the rest
+ * (src/ha/restored.c): it becomes the primary as soon as there is a majority.
+ *
+ * So the command can come before the other members are started, and can be repeated.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/restore.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "catalog/pg_control.h"
+#include "common/controldata_utils.h"
+#include "pgraft/restored.h"
+
+#include "cluster/confirmation.h"
+#include "cluster/deadline.h"
+#include "cluster/logical_slots.h"
+#include "datadir/identity.h"
+#include "datadir/wal_notes.h"
+#include "repair/repair.h"
+#include "server/postmaster.h"
+#include "server/start.h"
+#include "util/spawn.h"
+
+#define ANSWER_SECONDS 5
+#define ALONE_MS 3000			/* without a leader, until the others count as
+								 * absent */
+
+static int	run_restore(CtlOptions *options);
+static void print_target(const char *data_directory);
+static bool recover_to_target(const CtlOptions *options);
+static bool find_restored(const char *data_directory, uint32 *timeline);
+static int	wait_for_role(const CtlOptions *options);
+static bool has_leader(const char *data_directory);
+
+const CtlCommand ctl_cmd_restore = {
+	.name = "restore",
+	.group = CTL_GROUP_SERVER,
+	.required = "-D DIR",
+	.summary = "continue with data that was restored to a point in time",
+	.details = "Makes the server in `DIR` the primary, after a backup was restored into `DIR` with "
+	"`recovery.signal` and a recovery target (PITR).  Starts the server if it is not running."
+	"  The other members take over its data, and lose what is newer.  They may be running, or"
+	" you can start them afterwards.  When recovery has ended, it comments out the `recovery_target` settings.",
+	.example = "restore -D /srv/pg/data --timeout 1h",
+	.see = "[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
+	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout, &ctl_opt_yes},
+	.server = CTL_FINDS_SERVER,
+	.run = run_restore
+};
+
+/* Makes the restored server the primary.  Returns the exit code. */
+static int
+run_restore(CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	CtlPast		past;
+	uint32		timeline;
+
+	if (!ctl_require_data(directory))
+		return CTL_FAILED;
+	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) ||
+		!ctl_read_identity(directory, &past))
+		return CTL_FAILED;
+	if (past.node_id == 0)
+	{
+		pg_log_error("the server in \"%s\" is not a member of a cluster", directory);
+		pg_log_error_hint("To create a new cluster from its database, let the server end its recovery, stop it, and run \"%s init -D %s\".",
+						  ctl_program(), ctl_shell_word(directory));
+		return CTL_FAILED;
+	}
+	if (!find_restored(directory, &timeline))
+	{
+		pg_log_error("the data in \"%s\" was not restored to a point in time", directory);
+		pg_log_error_hint("Stop the server, restore a backup into this directory with \"recovery.signal\" and a recovery target, and retry the command.");
+		return CTL_FAILED;
+	}
+	if (timeline == 0)
+		print_target(directory);
+	ctl_warn_of_slots_at_restore(directory);
+	if (!ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") ||
+		!ctl_wish_restored(directory, true, timeline))
+		return CTL_FAILED;
+	if (recover_to_target(options))
+	{
+		ctl_forget_target(directory);
+		return wait_for_role(options);
+	}
+	if (ctl_recovery_has_died(directory))
+	{
+		/*
+		 * the next backup in this directory may be restored for another
+		 * purpose
+		 */
+		(void) unlink(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(directory)));
+		pg_log_error("recovery has failed, and the other members keep their data");
+		pg_log_error_hint("Check the recovery target and \"restore_command\", restore the backup again, and retry the command.");
+	}
+	return CTL_FAILED;
+}
+
+/* It may be left from an earlier restore, or commented out after one. */
+static void
+print_target(const char *data_directory)
+{
+	const char *target = ctl_read_target(data_directory);
+
+	if (target != NULL)
+		printf("Recovery ends at %s", target);
+	else
+		printf("There is no recovery target, so recovery replays the whole archive.\n");
+	fflush(stdout);
+}
+
+/* False after a message. */
+static bool
+recover_to_target(const CtlOptions *options)
+{
+	PGconn	   *connection;
+	bool		reached;
+
+	if (!ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds))
+		return false;
+	connection = ctl_wait_for_own(options);
+	reached = connection != NULL && ctl_has_reached_target(connection, options);
+	PQfinish(connection);
+	return reached;
+}
+
+/* Whether recovery has ended at a target, on that timeline, or will (0). */
+static bool
+find_restored(const char *data_directory, uint32 *timeline)
+{
+	bool		running = ctl_server_is_running(data_directory);
+	bool		follows = running && ctl_exists(data_directory, "standby.signal");
+	CtlOwn		own;
+	bool		good;
+
+	*timeline = 0;
+	if (!follows && ctl_exists(data_directory, "recovery.signal"))
+		return true;
+	memset(&own, 0, sizeof(own));
+	if (running)
+		ctl_look_at_own(data_directory, &own);
+	*timeline = own.timeline != 0 ? own.timeline :
+		get_controlfile(data_directory, &good)->checkPointCopy.ThisTimeLineID;
+	return ctl_was_restored(data_directory, *timeline);
+}
+
+static int
+wait_for_role(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		led_at = ctl_now_ms();
+	CtlOwn		own;
+
+	while (!ctl_end_requested && ctl_now_ms() < end)
+	{
+		ctl_look_at_own(directory, &own);
+		if (own.is_primary && ctl_renew_login(directory))
+		{
+			printf("Done.  This server is the primary, with the restored data.\n");
+			return CTL_OK;
+		}
+		if (has_leader(directory))
+			led_at = ctl_now_ms();
+		else if (own.role != NULL && strcmp(own.role, "sealed") == 0 && ctl_now_ms() - led_at >= ALONE_MS)
+		{
+			printf("The data is restored.  Start the other members now, with \"pgraftctl run\" or \"pgraftctl rejoin\".\n"
+				   "This server becomes the primary when a majority runs, and the others take over its data.\n");
+			return CTL_OK;
+		}
+		ctl_pause(200);
+	}
+	pg_log_error("the data is restored, but this server did not become the primary in time");
+	pg_log_error_hint("See \"pgraftctl status -D %s\".  The request stays in force, so the server keeps trying.",
+					  ctl_shell_word(options->data_directory));
+	return CTL_FAILED;
+}
+
+/* Unknown counts as yes: this server ends all sessions when it changes its role. */
+static bool
+has_leader(const char *data_directory)
+{
+	PGconn	   *connection = ctl_connect_to_own(data_directory);
+	char	   *none = ctl_ask_text(connection, "SELECT pgraft_get_leader() IS NULL", ANSWER_SECONDS);
+
+	PQfinish(connection);
+	return none == NULL || none[0] != 't';
+}

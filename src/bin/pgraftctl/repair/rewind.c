@@ -1,0 +1,278 @@
+/*-------------------------------------------------------------------------
+ *
+ * rewind.c
+ *	  Repairs a server whose WAL has diverged from the primary's, by pg_rewind.
+ *
+ * pg_rewind cannot continue what it has begun.  But as long as it has changed no file, a failure
+ * costs nothing.  So a busy primary or a lost connection leads to another attempt, not to a copy.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/rewind.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "pgraft/copy.h"
+
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "datadir/config_files.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "datadir/wal_notes.h"
+#include "repair/repair.h"
+#include "util/spawn.h"
+#include "util/trees.h"
+
+#define ANSWER_SECONDS 10
+
+typedef enum Access
+{
+	ACCESS_GRANTED,
+	ACCESS_DENIED,
+	ACCESS_BUSY,
+	ACCESS_NO_ANSWER
+} Access;
+
+static CtlRewind rewind_in(const char *place, const char *database, CtlSource *source, int seconds);
+static uint64 fingerprint(const char *place);
+static Access find_database(const char *conninfo, char **database);
+static Access try_database(const char *conninfo, PGresult **names);
+static bool end_recovery(const char *data_directory);
+static bool was_rewound(const char *copy, const char *data_directory);
+static bool has_first_segment(const char *copy, const char *label);
+static bool check_tablespaces(const char *copy);
+
+CtlRewind
+ctl_rewind(const char *data_directory, const char *consensus_directory, const char *node_id,
+		   CtlSource *source, int seconds)
+{
+	char	   *verdict_file = ctl_verdict_file(data_directory);
+	ControlFileData control;
+	bool		was_shut_down = ctl_read_control(data_directory, &control) == CTL_CONTROL_GOOD &&
+		(control.state == DB_SHUTDOWNED || control.state == DB_SHUTDOWNED_IN_RECOVERY);
+	CtlRewind	outcome;
+	char	   *database;
+	char	   *verdict;
+	char	   *place;
+	char	   *slot;
+
+	if (!ctl_wait_while_busy(source, ctl_lacks_session, seconds))
+		return CTL_REWIND_LATER;
+	if (find_database(source->conninfo, &database) == ACCESS_DENIED)
+	{
+		pg_log_info("the role of this member may not read the primary's files in any database");
+		return CTL_REWIND_FAILED;
+	}
+	if (database == NULL || !ctl_read_file(verdict_file, &verdict) || !ctl_note_mending(data_directory))
+		return CTL_REWIND_LATER;
+	if ((!was_shut_down && !end_recovery(data_directory)) ||
+		(place = ctl_begin_rewind(data_directory)) == NULL)
+		return CTL_REWIND_FAILED;
+	slot = ctl_hold_wal(source->conninfo, node_id);
+	outcome = rewind_in(place, database, source, seconds);
+	if (outcome == CTL_REWIND_DONE)
+	{
+		bool		usable = was_rewound(place, data_directory) && check_tablespaces(place);
+
+		source->deposed = usable && !ctl_confirm_primary(source);
+		if (usable && !source->deposed && ctl_write_auto(place))
+		{
+			/*
+			 * by that list it would be taken for a copy if it is at a new
+			 * place
+			 */
+			(void) unlink(psprintf("%s/" PGRAFT_DATA_PLACES, place));
+			return ctl_end_rewind(data_directory, true) &&
+				ctl_finish_copy(data_directory, consensus_directory) ?
+				CTL_REWIND_DONE : CTL_REWIND_FAILED;
+		}
+	}
+	ctl_let_wal_go(source->conninfo, slot);
+
+	/* a single-user run has written WAL that is not the cluster's */
+	return ctl_end_rewind(data_directory, false) && outcome == CTL_REWIND_LATER && was_shut_down &&
+		ctl_write_file(verdict_file, verdict, 0600) ? CTL_REWIND_LATER : CTL_REWIND_FAILED;
+}
+
+/* pg_rewind has one exit code for all failures.  One that recurs with a free source is the data's. */
+static CtlRewind
+rewind_in(const char *place, const char *database, CtlSource *source, int seconds)
+{
+	char	   *conninfo = ctl_with_option(source->conninfo, "dbname", database);
+	uint64		before = fingerprint(place);
+	int			failures = 0;
+	int			postponed = 0;
+
+	while (failures < CTL_ATTEMPTS)
+	{
+		char	   *argv[7] = {ctl_find_program("pg_rewind"), "--no-ensure-shutdown", "-D", unconstify(char *, place)};
+		CtlTransfer outcome = ctl_run_transfer(argv, "--source-server", conninfo, NULL, NULL);
+
+		if (outcome == CTL_TRANSFER_DONE)
+			return CTL_REWIND_DONE;
+		if (fingerprint(place) != before)
+			break;
+		if (outcome == CTL_TRANSFER_FAILED && try_database(conninfo, NULL) <= ACCESS_DENIED)
+			failures++;
+		else if (++postponed == CTL_ATTEMPTS || !ctl_wait_while_busy(source, ctl_lacks_session, seconds))
+			return CTL_REWIND_LATER;
+	}
+	return CTL_REWIND_FAILED;
+}
+
+/* Behind "/." is what a link leads to. */
+static uint64
+fingerprint(const char *place)
+{
+	char	  **names = ctl_list_directory(psprintf("%s/pg_tblspc", place));
+	uint64		sum = ctl_tree_fingerprint(place) + ctl_tree_fingerprint(psprintf("%s/pg_wal/.", place));
+
+	for (char **name = names; *name != NULL; name++)
+		sum += ctl_tree_fingerprint(psprintf("%s/pg_tblspc/%s/.", place, *name));
+	ctl_free_list(names);
+	return sum;
+}
+
+bool
+ctl_lacks_session(const char *conninfo)
+{
+	char	   *database;
+
+	return find_database(conninfo, &database) == ACCESS_BUSY;
+}
+
+/*
+ * pg_rewind reads the source's files by functions, through any database where the member's role may
+ * call them.  *database is NULL unless access is granted.  It is denied only if each one denies it.
+ */
+static Access
+find_database(const char *conninfo, char **database)
+{
+	static const char *const first[] = {"postgres", "template1"};
+	PGresult   *names = NULL;
+	Access		best = ACCESS_DENIED;
+
+	*database = NULL;
+	for (int i = 0; i < (int) lengthof(first) + PQntuples(names) && best != ACCESS_NO_ANSWER; i++)
+	{
+		const char *name = i < (int) lengthof(first) ? first[i] :
+			PQgetvalue(names, i - (int) lengthof(first), 0);
+		Access		found = try_database(ctl_with_option(conninfo, "dbname", name), names == NULL ? &names : NULL);
+
+		if (found != ACCESS_DENIED)
+			best = found;
+		if (found == ACCESS_GRANTED)
+		{
+			*database = pg_strdup(name);
+			break;
+		}
+	}
+	PQclear(names);
+	return best;
+}
+
+/* If it gets in and may read no files, it sets *names to the other databases. */
+static Access
+try_database(const char *conninfo, PGresult **names)
+{
+	PGconn	   *connection = ctl_connect_within(ctl_name_transfer(conninfo), ANSWER_SECONDS);
+	Access		found = ACCESS_NO_ANSWER;
+	PGresult   *result = NULL;
+
+	if (PQstatus(connection) == CONNECTION_OK)
+		result = ctl_ask(connection, "SELECT pg_catalog.has_function_privilege("
+						 "'pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'EXECUTE')"
+						 " AND pg_catalog.has_function_privilege("
+						 "'pg_catalog.pg_stat_file(text, boolean)', 'EXECUTE')", ANSWER_SECONDS);
+	else if (!ctl_is_silent(connection))
+		found = ctl_is_busy(conninfo) ? ACCESS_BUSY :
+			ctl_ping(conninfo) == PQPING_OK ? ACCESS_DENIED : ACCESS_NO_ANSWER;
+	if (result != NULL && PQstatus(connection) == CONNECTION_OK)
+		found = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't' ? ACCESS_GRANTED : ACCESS_DENIED;
+	if (result != NULL && found == ACCESS_DENIED && names != NULL)
+		*names = ctl_ask(connection, "SELECT datname FROM pg_catalog.pg_database"
+						 " WHERE datallowconn AND NOT datistemplate", ANSWER_SECONDS);
+	PQclear(result);
+	PQfinish(connection);
+	return found;
+}
+
+/*
+ * pg_rewind wants a server that was shut down.  It would see to that itself, but finds
+ * no configuration where the data is by then.
+ */
+static bool
+end_recovery(const char *data_directory)
+{
+	char	   *single[] = {ctl_find_program("postgres"), "--single", "-F", NULL};
+	char	  **argv = ctl_more_arguments(single, ctl_postgres_command(data_directory) + 1);
+
+	/* a single-user server refuses to be a standby */
+	return ctl_remove_file(psprintf("%s/standby.signal", data_directory)) &&
+		ctl_run_quietly(ctl_more_arguments(argv, (char *[]) {"template1", NULL})) == 0;
+}
+
+/*
+ * pg_rewind looks at what a standby has replayed.  If the WAL behind the fork was only
+ * received, it changes nothing and reports success.  After a rewind there is a backup label.
+ * A server with an archive looks for its first segment there, and asks for a copy if that fails.
+ */
+static bool
+was_rewound(const char *copy, const char *data_directory)
+{
+	char	   *label = ctl_read_optional(psprintf("%s/backup_label", copy));
+	char	   *archive = ctl_read_setting(data_directory, "restore_command");
+
+	return label != NULL && strstr(label, "pg_rewind") != NULL &&
+		((archive != NULL && archive[0] != '\0') || has_first_segment(copy, label));
+}
+
+/* pg_rewind removes WAL that the source lacks, even that in which recovery must begin. */
+static bool
+has_first_segment(const char *copy, const char *label)
+{
+	char		first[25];
+	char	  **names;
+	char	  **name;
+	bool		found = false;
+
+	if (sscanf(label, "START WAL LOCATION: %*X/%*X (file %24s", first) != 1)
+		return false;
+
+	/* of any timeline: the label names that of the checkpoint record */
+	names = ctl_list_directory(psprintf("%s/pg_wal", copy));
+	for (name = names; *name != NULL && !found; name++)
+		found = strlen(*name) == 24 && strcmp(*name + 8, first + 8) == 0;
+	ctl_free_list(names);
+	if (!found)
+		pg_log_warning("the primary no longer has WAL segment %s, which a rewound server needs", first);
+	return found;
+}
+
+/*
+ * pg_rewind makes a link to itself of a tablespace that lies in the data directory
+ * (allow_in_place_tablespaces), and says that it is done.  Recovery would end there.
+ */
+static bool
+check_tablespaces(const char *copy)
+{
+	char	   *spaces = psprintf("%s/pg_tblspc", copy);
+	char	  **names = ctl_list_directory(spaces);
+	char	  **name;
+	bool		complete = true;
+
+	for (name = names; *name != NULL && complete; name++)
+	{
+		complete = access(psprintf("%s/%s", spaces, *name), F_OK) == 0;
+		if (!complete)
+			pg_log_warning("after the rewind the link \"%s/%s\" points to a missing directory", spaces, *name);
+	}
+	ctl_free_list(names);
+	return complete;
+}

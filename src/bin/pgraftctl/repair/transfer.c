@@ -1,0 +1,191 @@
+/*-------------------------------------------------------------------------
+ *
+ * transfer.c
+ *	  Runs pg_basebackup or pg_rewind, and aborts it if its connection goes silent.
+ *
+ * Neither program has a timeout, and TCP keepalives do not notice a stuck proxy or server process.
+ * So pgraftctl watches the program: each packet wakes it up.  But a source is also silent during
+ * a checkpoint, and while it lists its files.  So after some seconds pgraftctl asks it, through a
+ * new connection, whether it works for the transfer (src/sql/member_state.c).
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/transfer.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "cluster/deadline.h"
+#include "cluster/member_state.h"
+#include "repair/repair.h"
+#include "util/processes.h"
+#include "util/spawn.h"
+
+#define LOOK_SECONDS 1
+#define ANSWER_SECONDS 5
+
+typedef struct Watch
+{
+	const char *conninfo;
+	int64		began;
+	int64		moved;
+	CtlSilence	silence;
+} Watch;
+
+static bool has_moved(pid_t program, const char *last_file, uint64 *activity);
+static bool has_stalled(Watch *watch);
+static CtlPeer ask_peer(const char *conninfo);
+static void report_stall(const Watch *watch);
+
+/*
+ * Under the member's own name the stream of a base backup would count as that standby.  Commits
+ * would be acknowledged that are nowhere but in half a copy.
+ */
+char *
+ctl_name_transfer(const char *conninfo)
+{
+	return psprintf("%s application_name=" PGRAFT_COPY_SESSION "%d_%lld",
+					conninfo, (int) getpid(), (long long) ctl_unix_us());
+}
+
+char *
+ctl_name_clone(const char *conninfo, const char *node_id)
+{
+	char	   *named = ctl_name_transfer(conninfo);
+
+	return node_id != NULL ? psprintf("%s" PGRAFT_COPY_FOR "%s", named, node_id) : named;
+}
+
+CtlTransfer
+ctl_run_transfer(char **argv, const char *option, const char *conninfo, const char *last_file,
+				 const char *node_id)
+{
+	/* the child that streams WAL would outlive a kill -9, and keep the slot */
+	CtlChild	child = {.lifetime = CTL_TREE_DIES_WITH_US};
+	Watch		watch = {.conninfo = ctl_name_clone(conninfo, node_id), .began = ctl_now_ms()};
+	uint64		activity = 0;
+	int			n = 0;
+
+	while (argv[n] != NULL)
+		n++;
+	argv[n++] = psprintf("%s=%s", option, ctl_pass_connection(&child, watch.conninfo));
+	argv[n++] = isatty(STDERR_FILENO) ? "--progress" : NULL;
+	argv[n] = NULL;
+	ctl_spawn(&child, argv);
+	watch.moved = watch.began;
+	while (!ctl_end_requested && !ctl_await_child(&child, LOOK_SECONDS * 1000))
+	{
+		if (has_moved(child.pid, last_file, &activity))
+		{
+			watch.moved = ctl_now_ms();
+			watch.silence.denials = 0;
+		}
+		else if (has_stalled(&watch) && !has_moved(child.pid, last_file, &activity))
+		{
+			report_stall(&watch);
+			(void) ctl_end_child(&child, SIGTERM);
+			return CTL_TRANSFER_STALLED;
+		}
+	}
+	return ctl_wait_for_child(&child) == 0 ? CTL_TRANSFER_DONE : CTL_TRANSFER_FAILED;
+}
+
+/*
+ * A program that does not sleep is held up by this machine.  WAL may flow beside a stalled copy,
+ * so it counts only when nothing else is left to come.
+ */
+static bool
+has_moved(pid_t program, const char *last_file, uint64 *activity)
+{
+	uint64		before = *activity;
+	CtlProcess	process;
+	bool		sleeps = ctl_read_process(program, &process) && process.state == 'S';
+
+	*activity = ctl_process_counter(program, "status", "voluntary_ctxt_switches");
+	if (last_file != NULL && access(last_file, F_OK) == 0)
+	{
+		pid_t	   *children = ctl_children(program);
+
+		for (pid_t *child = children; *child != 0; child++)
+		{
+			*activity += ctl_process_counter(*child, "io", "wchar");
+			sleeps = sleeps && !(ctl_read_process(*child, &process) && process.state == 'D');
+		}
+		pg_free(children);
+	}
+	return !sleeps || *activity != before;
+}
+
+PGresult *
+ctl_await_transfer(PGconn *connection, const char *conninfo)
+{
+	Watch		watch = {.conninfo = conninfo, .began = ctl_now_ms()};
+	PGresult   *result;
+
+	watch.moved = watch.began;
+	while ((result = ctl_next_result(connection, LOOK_SECONDS)) == NULL && !ctl_end_requested &&
+		   PQstatus(connection) == CONNECTION_OK && ctl_is_silent(connection))
+		if (has_stalled(&watch))
+		{
+			report_stall(&watch);
+			break;
+		}
+	return result;
+}
+
+static bool
+has_stalled(Watch *watch)
+{
+	watch->silence.moving_ms = watch->moved - watch->began;
+	watch->silence.quiet_ms = ctl_now_ms() - watch->moved;
+	return ctl_is_overdue(&watch->silence) && ctl_is_stalled(&watch->silence, ask_peer(watch->conninfo));
+}
+
+static CtlPeer
+ask_peer(const char *conninfo)
+{
+	PGconn	   *connection = ctl_connect_to_member(conninfo);
+	CtlPeer		answer = CTL_PEER_IDLE;
+	CtlState	state;
+
+	if (ctl_ask_state(connection, ANSWER_SECONDS, &state))
+		answer = state.working[0] == '\0' ? CTL_PEER_UNKNOWN :
+			strcmp(state.working, "on") == 0 ? CTL_PEER_WORKS : CTL_PEER_IDLE;
+	else if (!ctl_is_silent(connection) && ctl_member_is_busy(conninfo))
+		answer = CTL_PEER_UNKNOWN;
+	PQfinish(connection);
+	return answer;
+}
+
+static void
+report_stall(const Watch *watch)
+{
+	pg_log_warning("the connection to the primary has been silent for %d s, aborting this attempt",
+				   (int) (watch->silence.quiet_ms / 1000));
+}
+
+bool
+ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), int seconds)
+{
+	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+	CtlWait		wait = {0};
+
+	/* it may take the last free place, and a switchover need not wait for it */
+	PQfinish(source->connection);
+	source->connection = NULL;
+	while ((source->busy = is_busy(source->conninfo)) && !ctl_end_requested && ctl_now_ms() < end)
+	{
+		ctl_say_waiting(&wait, "a free connection to the primary", NULL, seconds);
+		ctl_pause(LOOK_SECONDS * 1000);
+	}
+	if (source->busy && seconds > 0 && !ctl_end_requested)
+	{
+		pg_log_error("the primary has had no free connection for %d s", seconds);
+		pg_log_error_hint("Retry later, or raise \"max_connections\" or \"max_wal_senders\".");
+	}
+	return !source->busy && !ctl_end_requested;
+}

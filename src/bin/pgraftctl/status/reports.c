@@ -1,0 +1,141 @@
+/*-------------------------------------------------------------------------
+ *
+ * reports.c
+ *	  pgraftctl history, settings and log: print the rows of one query each.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/status/reports.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pgraft/cluster_settings.h"
+#include "pgraft/ha_document.h"
+
+#include "cli/values.h"
+#include "cluster/connection.h"
+#include "cluster/query.h"
+#include "status/status.h"
+
+static int	run_history(CtlOptions *options);
+static int	run_settings(CtlOptions *options);
+static int	run_log(CtlOptions *options);
+
+/* A member that was removed has no name any more. */
+#define NEW_PRIMARY_NAME \
+	"(SELECT m.name FROM pg_stat_pgraft_members m WHERE m.node_id = new_primary) AS new_primary_name"
+
+static const char *const data_query = "SELECT *, " NEW_PRIMARY_NAME " FROM pgraft_history";
+
+/*
+ * The view of version 1.1 has no column "cause".  That of 1.2 has no "loss_accepted", and its library
+ * shows an unknown loss as 0.
+ */
+static const char *const table_query =
+"SELECT epoch, reason, old_primary, new_primary, " NEW_PRIMARY_NAME ", promoted, began_at, ended_at,"
+" round(duration)::text || ' ms' AS duration, timeline, fork_lsn,"
+" CASE WHEN coalesce((row_to_json(h) ->> 'loss_accepted')::boolean,"
+" reason = '" PGRAFT_HA_LOSS_ACCEPTED "' OR possible_loss IS NOT NULL)"
+" THEN coalesce('at least ' || nullif(possible_loss, 0)::text || ' bytes', 'unknown') END AS possible_loss,"
+" row_to_json(h) ->> 'cause' AS cause FROM pgraft_history h";
+
+const CtlCommand ctl_cmd_history = {
+	.name = "history",
+	.group = CTL_GROUP_SHOW,
+	.arguments = "[CLUSTER]",
+	.summary = "show each primary, since when and why",
+	.details = "Shows the newest 64 changes of the primary, oldest first: when and why each happened, "
+	"and how long it took.  That time includes the detection and any wait for members.\n"
+	"`old_primary` and `new_primary` are numbers of members.  `new_primary_name` is empty if "
+	"that member was removed.  `possible_loss` is empty unless acknowledged transactions may "
+	"have been lost: in mode async, or with `--allow-data-loss`.  It counts the WAL that is "
+	"known to be missing, or says `unknown`.  The old primary may have written more.\n"
+	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
+	.example = "history -h db1",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
+	.run = run_history
+};
+
+/* The primary's values apply, and "pgraftctl settings" shows their defaults, too. */
+#define PRIMARY_SETTINGS \
+	"'pgraft.synchronous_standbys', 'pgraft.synchronous_mode', 'pgraft.failover_timeout', 'pgraft.stall_timeout'"
+
+/* Files and ALTER SYSTEM are a member's own, and stay when its data is copied. */
+static const char *const query =
+"SELECT name AS \"Setting\", current_setting(name) AS \"Value\","
+" CASE WHEN name IN (" PRIMARY_SETTINGS ", 'pgraft.maximum_lag_on_failover',"
+" 'pgraft.synchronous_site') THEN 'cluster: the primary''s value applies'"
+" WHEN name IN ('pgraft.cluster_id', 'wal_segment_size', 'data_checksums')"
+" THEN 'cluster: all members need the same'"
+" WHEN sourcefile LIKE '%/" PGRAFT_CLUSTER_CONF "' THEN 'cluster: pgraftctl config'"
+" ELSE 'member' END AS \"Belongs to\","
+" coalesce(sourcefile || ':' || sourceline, source) AS \"Set in\""
+" FROM pg_catalog.pg_settings WHERE source NOT IN ('default', 'client', 'session')"
+" OR name IN (" PRIMARY_SETTINGS ", 'wal_segment_size')"
+" UNION ALL SELECT split_part(item, '=', 1), substr(item, strpos(item, '=') + 1),"
+" 'cluster: replicated', concat_ws(' ', 'ALTER', 'ROLE ' || r.rolname, 'DATABASE ' || d.datname)"
+" FROM pg_catalog.pg_db_role_setting s"
+" LEFT JOIN pg_catalog.pg_roles r ON r.oid = s.setrole"
+" LEFT JOIN pg_catalog.pg_database d ON d.oid = s.setdatabase, unnest(s.setconfig) item"
+" ORDER BY 3, 1";
+
+const CtlCommand ctl_cmd_settings = {
+	.name = "settings",
+	.group = CTL_GROUP_SHOW,
+	.summary = "show which settings belong to a member or to the cluster",
+	.details = "Shows the settings of the connected server, their owner, and the file and line that set "
+	"them.",
+	.example = "settings -h db1",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
+	.run = run_settings
+};
+
+const CtlCommand ctl_cmd_log = {
+	.name = "log",
+	.group = CTL_GROUP_SHOW,
+	.arguments = "[FROM [TO]]",
+	.summary = "show entries of the consensus log",
+	.details = "Shows the committed log entries from position `FROM` to position `TO` that are still "
+	"kept.",
+	.example = "log -h db1 100 120",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
+	.run = run_log
+};
+
+static int
+run_history(CtlOptions *options)
+{
+	return ctl_show_rows(options, options->format == CTL_PRETTY ? table_query : data_query);
+}
+
+static int
+run_settings(CtlOptions *options)
+{
+	return ctl_show_rows(options, query);
+}
+
+static int
+run_log(CtlOptions *options)
+{
+	int64		range[2] = {1, PG_INT32_MAX};
+	PGconn	   *connection;
+	int			code;
+	int			i;
+
+	for (i = 0; i < options->n_arguments; i++)
+		if (!ctl_read_int64("a log position", options->arguments[i], 1, PG_INT64_MAX, &range[i]))
+			return CTL_USAGE;
+	connection = ctl_connect(options);
+	if (connection == NULL)
+		return CTL_FAILED;
+	code = ctl_print_query(connection, psprintf("SELECT * FROM pgraft_log_entries(%lld, %lld)",
+												(long long) range[0], (long long) range[1]), options->format);
+	PQfinish(connection);
+	return code;
+}

@@ -1,0 +1,501 @@
+/*-------------------------------------------------------------------------
+ *
+ * status.c
+ *	  pgraftctl status, list, topology and members: show the members, their roles and
+ *	  problems.
+ *
+ * A session ends when the role of its server changes, and the server then knows nothing of
+ * the cluster for a moment.  So all questions are asked together, in one session, until the
+ * server has found the cluster.  Only then is anything printed.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/status/status.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "cli/output.h"
+#include "cluster/members.h"
+#include "cluster/query.h"
+#include "status/status.h"
+
+#define LOAD_MS 3000
+#define LOOK_MS 100
+
+/* What is asked, in this order */
+enum
+{
+	PART_STATE,
+	PART_HA,					/* in HA mode: the members, or all as JSON */
+	PART_CONSENSUS,				/* the same of a cluster without it */
+	PART_NOTES,
+	PART_PROBLEMS,
+	N_PARTS
+};
+
+/* Columns of PART_STATE */
+enum
+{
+	STATE_LOADED,				/* the server has found its cluster; null =
+								 * not in HA mode */
+	STATE_LOADS,				/* it may find the cluster soon */
+	STATE_TITLE
+};
+
+/* Columns of PART_PROBLEMS */
+enum
+{
+	PROBLEM_STATUS,
+	PROBLEM_CHECK,
+	PROBLEM_DETAIL,
+	PROBLEM_HINT,
+	PROBLEM_CODE
+};
+
+typedef struct View
+{
+	const char *table;			/* in HA mode */
+	const char *tsv;
+	const char *ha_json;
+	const char *consensus_json;
+	const char *notes;			/* a text, and a command that belongs to it */
+	bool		notes_below;
+	bool		problems;
+	bool		fixed_columns;	/* also while the cluster is not found */
+} View;
+
+static int	run_status(CtlOptions *options);
+static int	run_list(CtlOptions *options);
+static int	run_topology(CtlOptions *options);
+static int	run_members(CtlOptions *options);
+static int	show_status(const CtlOptions *options, CtlTable table);
+static int	show(PGconn *connection, const CtlOptions *options, const View *view);
+static int	read_state(PGconn *connection, const CtlOptions *options, const View *view,
+					   PGresult **parts);
+static void print_notes(const CtlOptions *options, const PGresult *notes);
+static void print_problems(const PGresult *problems);
+
+const CtlCommand ctl_cmd_status = {
+	.name = "status",
+	.group = CTL_GROUP_SHOW,
+	.arguments = "[CLUSTER]",
+	.summary = "show members, roles, timelines, lag and problems",
+	.details = "Shows the members as the connected server knows them, with their roles, timelines and "
+	"lag in bytes.  Below the table it lists each problem on a line, with its health code in brackets and "
+	"a way to solve it.  A member that is being cloned is listed with the progress of its copy.  A server"
+	" that has just started says so.  Exit status 0 does not mean that the cluster is "
+	"healthy.\n"
+	"JSON and YAML have one object with the members, the problems and the state of the "
+	"cluster.  TSV and CSV have only the members.\n"
+	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
+	.example = "status -h db1 --watch 5",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
+	.only_prints = true,
+	.run = run_status
+};
+
+const CtlCommand ctl_cmd_list = {
+	.name = "list",
+	.group = CTL_GROUP_SHOW,
+	.arguments = "[CLUSTER]",
+	.summary = "show the same in the columns of `patronictl list`",
+	.details = "Shows the members in the columns and words of `patronictl list`.  Lag is in megabytes.  "
+	"A standby knows only its own positions, and shows `unknown` for the others.  The primary"
+	" knows all.\n"
+	"A member that does not answer has the state `unreachable`.  A server without a majority "
+	"shows the members that it knew last, with the state `unknown`.  Without HA mode, the "
+	"command shows the table of `pgraftctl members`.\n"
+	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
+	.example = "list -h db1 --format json",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
+	.only_prints = true,
+	.run = run_list
+};
+
+const CtlCommand ctl_cmd_topology = {
+	.name = "topology",
+	.group = CTL_GROUP_SHOW,
+	.arguments = "[CLUSTER]",
+	.summary = "show the primary, and below it its standbys",
+	.details = "Shows the table of `pgraftctl list` with the primary first, and its standbys below.\n"
+	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
+	.example = "topology -h db1",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
+	.only_prints = true,
+	.run = run_topology
+};
+
+const CtlCommand ctl_cmd_members = {
+	.name = "members",
+	.group = CTL_GROUP_SHOW,
+	.summary = "show the members of the consensus",
+	.details = "Shows which member leads, which members vote and which answer, with their addresses and "
+	"log positions.  It works in every mode.",
+	.example = "members -h db1",
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
+	.only_prints = true,
+	.run = run_members
+};
+
+/* A witness has a database of its own.  Older libraries lack the setting. */
+#define SYSTEM_IDENTIFIER \
+	"coalesce(current_setting('pgraft.system_identifier', true), (SELECT system_identifier::text FROM pg_control_system()))"
+
+#define STATE \
+	"SELECT h.loaded AND worker = 'running', worker IN ('stopped', 'starting', 'running')," \
+	" 'Cluster: ' || current_setting('pgraft.cluster_id') || ' (' || " SYSTEM_IDENTIFIER " || ')'" \
+	" FROM pgraft_get_worker_state() AS worker LEFT JOIN pg_stat_pgraft_ha h ON true"
+
+#define SINCE(health, last_contact) \
+	" CASE WHEN " health " = 'unreachable' THEN date_trunc('second', " last_contact ") END AS \"No answer since\""
+
+/*
+ * A timeline where it is known: of the server that is asked, of the primary, and there
+ * of those that stream from it.
+ */
+#define TIMELINE \
+	" CASE WHEN m.node_id = h.node_id THEN coalesce((SELECT r.received_tli FROM pg_stat_wal_receiver r" \
+	" WHERE r.status = 'streaming'), h.timeline)" \
+	" WHEN m.role = 'primary' THEN (SELECT e.timeline FROM pgraft_history e WHERE e.epoch = h.epoch AND e.promoted)" \
+	" WHEN EXISTS (SELECT 1 FROM pg_stat_replication s WHERE s.application_name = m.name AND s.state = 'streaming')" \
+	" THEN h.timeline END AS \"TL\","
+
+/*
+ * Shown only if a member has any, as with patronictl.  The view has tags only if the extension
+ * was created by a release that knows them.
+ */
+#define TAGS \
+	", replace(nullif(current_setting('pgraft.member_tags', true), '')::json ->> m.node_id::text, ',', ', ') AS \"Tags\""
+
+/* Likewise. */
+#define PENDING_RESTART \
+	", CASE WHEN m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ','))" \
+	" THEN '*' END AS \"Pending restart\""
+
+/* A standby is copied while its old server may still run.  Older libraries lack the setting. */
+#define IS_CLONED "current_setting('pgraft.member_clones', true)::json ->> m.node_id::text IS NOT NULL"
+
+#define MEMBERS_WITH_LAG(lag) \
+	"SELECT m.node_id AS \"Member\", m.name AS \"Name\", m.host || ':' || m.port::text AS \"Host\"," \
+	" m.role AS \"Role\", CASE WHEN " IS_CLONED " THEN 'cloning' WHEN c.health = 'unreachable' THEN c.health" \
+	" WHEN m.state = 'lagging' THEN 'not streaming' ELSE m.state END AS \"State\"," \
+	TIMELINE " CASE WHEN m.role = 'primary' THEN NULL ELSE " lag " END AS \"Lag (bytes)\"," \
+	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") PENDING_RESTART TAGS \
+	" FROM pg_stat_pgraft_ha h, pgraft_ha_members() m" \
+	" LEFT JOIN pg_stat_pgraft_members c ON c.node_id = m.node_id ORDER BY m.node_id"
+
+/*
+ * Programs get a number or null.  People could take an empty cell for no lag, so the table has a
+ * text, which is padded to align like a number.
+ */
+#define HA_MEMBERS MEMBERS_WITH_LAG("m.lag_bytes")
+#define HA_TABLE MEMBERS_WITH_LAG("format('%11s', coalesce(m.lag_bytes::text, 'unknown'))")
+
+#define CONSENSUS_MEMBERS \
+	"SELECT node_id AS \"Member\", name AS \"Name\", address || ':' || port::text AS \"Address\"," \
+	" role AS \"Role\", CASE WHEN is_leader THEN 'leader' WHEN health = 'ok' THEN 'follower'" \
+	" ELSE coalesce(health, 'unknown') END AS \"State\", match_index AS \"Match\"," \
+	SINCE("health", "last_contact") " FROM pg_stat_pgraft_members ORDER BY node_id"
+
+/* A lag in megabytes as a column for programs, and as one for people, like those of "status". */
+#define LAG_NUMBER(bytes, title) " CASE WHEN m.role = 'standby' THEN " bytes " / 1048576 END AS \"" title "\""
+#define LAG_WORD(bytes) "CASE WHEN m.role = 'standby' THEN coalesce((" bytes " / 1048576)::text, 'unknown') END"
+#define LAG_TEXT(bytes, title) \
+	" lpad(" LAG_WORD(bytes) ", greatest(3, max(length(" LAG_WORD(bytes) ")) OVER ())) AS \"Lag\""
+
+/*
+ * The words of Patroni.  Only a primary that works is a leader.  The table has two columns
+ * "Lag", and the cluster in its border.
+ */
+#define LISTED(cluster, member, lag, order) \
+	"SELECT " cluster member " AS \"Member\"," \
+	" m.host || CASE WHEN m.port <> 5432 OR count(*) OVER (PARTITION BY m.host) > 1 THEN ':' || m.port ELSE '' END AS \"Host\"," \
+	" CASE WHEN m.state IN ('steady', 'draining') THEN 'Leader' WHEN m.role = 'primary' OR NOT m.synchronous THEN 'Replica'" \
+	" WHEN h.sync_standbys >= cardinality(h.sync_members) - 1 THEN 'Sync Standby' ELSE 'Quorum Standby' END AS \"Role\"," \
+	" CASE WHEN " IS_CLONED " THEN 'creating replica'" \
+	" WHEN m.state IN ('steady', 'draining', 'lagging') THEN 'running' WHEN m.state = 'assigned' THEN 'starting'" \
+	" WHEN m.state IN ('rewind', 'reclone') THEN 'start failed' ELSE m.state END AS \"State\"," TIMELINE \
+	" CASE WHEN m.role = 'standby' THEN coalesce(m.receive_lsn::text, 'unknown') END AS \"Receive LSN\"," \
+	lag("m.lag_bytes", "Receive Lag") "," \
+	" CASE WHEN m.role = 'standby' THEN coalesce(m.replay_lsn::text, 'unknown') END AS \"Replay LSN\"," \
+	lag("m.replay_lag_bytes", "Replay Lag") PENDING_RESTART TAGS \
+	" FROM pg_stat_pgraft_ha h, pgraft_ha_members() m ORDER BY " order
+
+#define CLUSTER "current_setting('pgraft.cluster_id') AS \"Cluster\","
+#define LIST_ROWS LISTED(CLUSTER, " m.name", LAG_NUMBER, "m.name")
+
+#define ROWS_AS_JSON(rows) \
+	"(SELECT coalesce(pg_catalog.json_agg(pg_catalog.row_to_json(rows)), '[]') FROM (" rows ") rows)"
+
+#define ROWS_WITHOUT_NULLS(rows) \
+	"SELECT coalesce(json_agg(json_strip_nulls(row_to_json(rows))), '[]') FROM (" rows ") rows"
+
+/* Only the finding about the majority reports that the state of other members is unknown. */
+#define FINDINGS \
+	"SELECT status, check_name, detail, hint, code FROM pgraft_health_findings() WITH ORDINALITY" \
+	" WHERE code <> 'members_unknown' ORDER BY status, check_name, ordinality"
+
+/*
+ * That function came with version 1.3 of the SQL objects and of the library, like the setting.  A
+ * role that was granted single objects before then may not call it.
+ */
+#define HAS_FINDINGS \
+	"SELECT 1 FROM pg_proc p JOIN pg_extension e ON e.extnamespace = p.pronamespace WHERE e.extname = 'pgraft'" \
+	" AND p.proname = 'pgraft_health_findings' AND has_function_privilege(p.oid, 'EXECUTE')" \
+	" AND current_setting('pgraft.member_clones', true) IS NOT NULL"
+
+/*
+ * Older versions join the findings of a check.  The view of version 1.1 has no codes, but its text
+ * can no longer change.  Up to that version, the view calls a running worker "ok" even if it reports a failure.
+ */
+#define JOINED_FINDINGS \
+	"SELECT status, check_name, detail, hint, row_to_json(h) ->> 'code' FROM pgraft_health h WHERE status <> 'ok'" \
+	" AND coalesce(row_to_json(h) ->> 'code' <> 'members_unknown'," \
+	" detail <> 'The state of the other members is unknown.')" \
+	" UNION ALL SELECT 'warning', check_name, detail, hint, NULL FROM pgraft_health" \
+	" WHERE check_name = 'worker' AND status = 'ok' AND detail = (SELECT failure FROM pg_stat_pgraft)" \
+	" ORDER BY status, check_name"
+
+#define PROBLEMS_AS_JSON ROWS_AS_JSON("SELECT * FROM pgraft_health WHERE status <> 'ok'")
+
+#define LIST_NOTES \
+	"SELECT ' Maintenance mode: on', NULL FROM pg_stat_pgraft_ha WHERE paused" \
+	" UNION ALL SELECT ' Switchover scheduled at: ' || h.scheduled_at || E'\\n                    from: ' || f.name" \
+	" || coalesce(E'\\n                      to: ' || t.name, ''), NULL" \
+	" FROM pg_stat_pgraft_ha h JOIN pg_stat_pgraft_members f ON f.node_id = h.primary_id" \
+	" LEFT JOIN pg_stat_pgraft_members t ON t.node_id = h.scheduled_target WHERE h.scheduled_at IS NOT NULL"
+
+/* In JSON one object: the members, and in HA mode what the table has above and below it. */
+static const View status_view = {
+	.table = HA_TABLE,
+	.tsv = HA_MEMBERS,
+	.ha_json = "SELECT pg_catalog.json_build_object('members', " ROWS_AS_JSON(HA_MEMBERS) ","
+	" 'cluster', current_setting('pgraft.cluster_id'),"
+	" 'system_identifier', " SYSTEM_IDENTIFIER ","
+	" 'epoch', epoch, 'phase', phase, 'paused', paused, 'scheduled_at', scheduled_at,"
+	" 'scheduled_target', scheduled_target, 'problems', " PROBLEMS_AS_JSON ") FROM pg_stat_pgraft_ha",
+	.consensus_json = "SELECT pg_catalog.json_build_object('members', " ROWS_AS_JSON(CONSENSUS_MEMBERS) ","
+	" 'problems', " PROBLEMS_AS_JSON ")",
+	.notes = "SELECT 'The cluster is paused.  No automatic failover happens until', 'resume'"
+	" FROM pg_stat_pgraft_ha WHERE paused"
+	" UNION ALL SELECT 'A switchover' || coalesce(' to member ' || scheduled_target::text, '')"
+	" || ' is scheduled for ' || scheduled_at::text || '.  To cancel it, run', 'switchover --cancel'"
+	" FROM pg_stat_pgraft_ha WHERE scheduled_at IS NOT NULL"
+	" UNION ALL SELECT detail, NULL FROM pgraft_health WHERE check_name = 'proxies' AND status = 'ok'",
+	.problems = true
+};
+
+static const View list_view = {
+	.table = LISTED("", "m.name", LAG_TEXT, "m.name"),
+	.tsv = LIST_ROWS,
+	.ha_json = ROWS_WITHOUT_NULLS(LIST_ROWS),
+	.consensus_json = "SELECT " ROWS_AS_JSON(CONSENSUS_MEMBERS),
+	.notes = LIST_NOTES,
+	.notes_below = true,
+	.fixed_columns = true
+};
+
+static const View topology_view = {
+	.table = LISTED("", "CASE WHEN m.role = 'primary' THEN '' ELSE '+ ' END || m.name", LAG_TEXT, "m.role, m.name"),
+	.tsv = LISTED(CLUSTER, " m.name", LAG_NUMBER, "m.role, m.name"),
+	.ha_json = ROWS_WITHOUT_NULLS(LISTED(CLUSTER, " m.name", LAG_NUMBER, "m.role, m.name")),
+	.consensus_json = "SELECT " ROWS_AS_JSON(CONSENSUS_MEMBERS),
+	.notes = LIST_NOTES,
+	.notes_below = true,
+	.fixed_columns = true
+};
+
+static const View *const views[] = {
+	[CTL_TABLE_STATUS] = &status_view,[CTL_TABLE_LIST] = &list_view,[CTL_TABLE_TOPOLOGY] = &topology_view
+};
+
+static int
+run_status(CtlOptions *options)
+{
+	return show_status(options, CTL_TABLE_STATUS);
+}
+
+static int
+run_list(CtlOptions *options)
+{
+	return show_status(options, CTL_TABLE_LIST);
+}
+
+static int
+run_topology(CtlOptions *options)
+{
+	return show_status(options, CTL_TABLE_TOPOLOGY);
+}
+
+/* Prints the members of the consensus. */
+static int
+run_members(CtlOptions *options)
+{
+	return ctl_show_rows(options, CONSENSUS_MEMBERS);
+}
+
+int
+ctl_show_rows(const CtlOptions *options, const char *sql)
+{
+	PGconn	   *connection = ctl_connect_to_cluster(options);
+	int			code = connection != NULL ? ctl_print_query(connection, sql, options->format) : CTL_FAILED;
+
+	PQfinish(connection);
+	return code;
+}
+
+/* Prints the members.  With --watch, it repeats that until the program is interrupted. */
+static int
+show_status(const CtlOptions *options, CtlTable table)
+{
+	PGconn	   *connection;
+	int			code;
+
+	connection = ctl_connect_to_cluster(options);
+	if (connection == NULL)
+		return CTL_FAILED;
+	for (;;)
+	{
+		if (options->watch_ms > 0 && options->format == CTL_PRETTY && isatty(fileno(stdout)))
+			printf("\033[H\033[2J");
+		code = show(connection, options, views[table]);
+		if (options->watch_ms == 0)
+			break;
+		fflush(stdout);
+		ctl_end_error();
+		ctl_pause(options->watch_ms);
+	}
+	PQfinish(connection);
+	return code;
+}
+
+static int
+show(PGconn *connection, const CtlOptions *options, const View *view)
+{
+	PGresult   *parts[N_PARTS] = {NULL};
+	int			code = read_state(connection, options, view, parts);
+	const PGresult *state = parts[PART_STATE];
+	bool		json = options->format == CTL_JSON || options->format == CTL_YAML;
+	int			i;
+
+	if (code == CTL_OK)
+	{
+		/* a server that has not found its cluster still knows the consensus */
+		bool		is_known = PQgetvalue(state, 0, STATE_LOADED)[0] == 't';
+		bool		ha = json || view->fixed_columns ? !PQgetisnull(state, 0, STATE_LOADED) : is_known;
+		const PGresult *members;
+
+		parts[PART_HA] = ctl_drop_empty_column(parts[PART_HA], "Tags");
+		parts[PART_HA] = ctl_drop_empty_column(parts[PART_HA], "Pending restart");
+		members = parts[ha ? PART_HA : PART_CONSENSUS];
+		if (json)
+			ctl_print_json(PQgetvalue(members, 0, 0), options->format);
+		else if (options->format != CTL_PRETTY)
+			ctl_print_rows(connection, members, options->format, NULL);
+		else
+		{
+			if (!view->notes_below)
+				print_notes(options, parts[PART_NOTES]);
+			ctl_print_rows(connection, members, CTL_PRETTY, PQgetvalue(state, 0, STATE_TITLE));
+			if (view->notes_below)
+				print_notes(options, parts[PART_NOTES]);
+			if (view->problems)
+				print_problems(parts[PART_PROBLEMS]);
+		}
+	}
+	for (i = 0; i < N_PARTS; i++)
+		PQclear(parts[i]);
+	return code;
+}
+
+/*
+ * A server that has just started does not know yet who is the primary.  Without a majority it
+ * never will, so that it is waited for only so long.
+ */
+static int
+read_state(PGconn *connection, const CtlOptions *options, const View *view, PGresult **parts)
+{
+	bool		json = options->format == CTL_JSON || options->format == CTL_YAML;
+	const char *questions[N_PARTS] = {
+		[PART_STATE] = STATE,
+		[PART_HA] = json ? view->ha_json : options->format != CTL_PRETTY ? view->tsv : view->table,
+		[PART_CONSENSUS] = json ? view->consensus_json : CONSENSUS_MEMBERS,
+		[PART_NOTES] = view->notes,
+		[PART_PROBLEMS] = JOINED_FINDINGS
+	};
+	int			n = options->format != CTL_PRETTY ? PART_NOTES :
+		view->problems ? N_PARTS : PART_PROBLEMS;
+	int			session = 0;
+	int64		end = 0;
+
+	if (n == N_PARTS)
+	{
+		int			code;
+		PGresult   *has_findings = ctl_read(connection, HAS_FINDINGS, 0, NULL, &code);
+
+		if (has_findings == NULL)
+			return code;
+		if (PQntuples(has_findings) > 0)
+			questions[PART_PROBLEMS] = FINDINGS;
+		PQclear(has_findings);
+	}
+	for (;;)
+	{
+		int			code = ctl_read_all(connection, questions, n, parts);
+		const PGresult *state = parts[PART_STATE];
+
+		/* each start of the server takes its time */
+		if (PQbackendPID(connection) != session)
+			end = ctl_now_ms() + LOAD_MS;
+		session = PQbackendPID(connection);
+		if (code != CTL_OK || PQgetisnull(state, 0, STATE_LOADED) ||
+			PQgetvalue(state, 0, STATE_LOADED)[0] == 't' ||
+			PQgetvalue(state, 0, STATE_LOADS)[0] == 'f' || ctl_now_ms() >= end)
+			return code;
+		ctl_pause(LOOK_MS);
+	}
+}
+
+static void
+print_notes(const CtlOptions *options, const PGresult *notes)
+{
+	int			i;
+
+	for (i = 0; i < PQntuples(notes); i++)
+	{
+		if (PQgetisnull(notes, i, 1))
+			printf("%s\n", PQgetvalue(notes, i, 0));
+		else
+			printf("%s \"%s\".\n", PQgetvalue(notes, i, 0),
+				   ctl_command(options, PQgetvalue(notes, i, 1)));
+	}
+}
+
+/*
+ * Prints each finding on a line, the critical ones first.  Findings with the same hint have it
+ * once, below the last.
+ */
+static void
+print_problems(const PGresult *problems)
+{
+	int			i;
+
+	for (i = 0; i < PQntuples(problems); i++)
+	{
+		const char *hint = PQgetvalue(problems, i, PROBLEM_HINT);
+
+		printf("%s: %s: %s", PQgetvalue(problems, i, PROBLEM_STATUS), PQgetvalue(problems, i, PROBLEM_CHECK),
+			   PQgetvalue(problems, i, PROBLEM_DETAIL));
+		if (!PQgetisnull(problems, i, PROBLEM_CODE))
+			printf(" [%s]", PQgetvalue(problems, i, PROBLEM_CODE));
+		putchar('\n');
+		if (hint[0] != '\0' &&
+			(i + 1 == PQntuples(problems) || strcmp(hint, PQgetvalue(problems, i + 1, PROBLEM_HINT)) != 0))
+			printf("    %s\n", hint);
+	}
+}

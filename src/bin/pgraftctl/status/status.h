@@ -1,0 +1,36 @@
+/*-------------------------------------------------------------------------
+ *
+ * status.h
+ *	  The commands that show the state of a cluster.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_STATUS_H
+#define PGRAFTCTL_STATUS_H
+
+#include "cli/command.h"
+#include "cli/options.h"
+
+extern const CtlCommand ctl_cmd_status;
+extern const CtlCommand ctl_cmd_list;
+extern const CtlCommand ctl_cmd_topology;
+extern const CtlCommand ctl_cmd_members;
+extern const CtlCommand ctl_cmd_settings;
+extern const CtlCommand ctl_cmd_log;
+extern const CtlCommand ctl_cmd_history;
+
+/* ---- status.c ---- */
+
+typedef enum CtlTable
+{
+	CTL_TABLE_STATUS,
+	CTL_TABLE_LIST,
+	CTL_TABLE_TOPOLOGY
+} CtlTable;
+
+/* Prints the rows of a query. */
+extern int	ctl_show_rows(const CtlOptions *options, const char *sql);
+
+#endif							/* PGRAFTCTL_STATUS_H */

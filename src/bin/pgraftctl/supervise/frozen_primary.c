@@ -1,0 +1,88 @@
+/*-------------------------------------------------------------------------
+ *
+ * frozen_primary.c
+ *	  Kills a frozen primary: its processes exist and keep the connections of their
+ *	  clients, but do not answer, for example because the machine was suspended or the
+ *	  disk hangs.
+ *
+ * Clients cannot notice that, because the kernel still acknowledges their packets.  Once
+ * another member is the primary, the frozen server can acknowledge no commit, so killing
+ * it loses nothing.  A server that is only slow keeps its lease, and no other member
+ * replaces it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/supervise/frozen_primary.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "catalog/pg_control.h"
+#include "common/controldata_utils.h"
+
+#include "cluster/connection.h"
+#include "cluster/local_member.h"
+#include "cluster/member_state.h"
+#include "datadir/config_files.h"
+#include "datadir/wal_notes.h"
+#include "supervise/supervise.h"
+#include "util/processes.h"
+
+#define ANSWER_SECONDS 2
+
+static bool is_newer_primary(const char *conninfo, const char *own_node, uint64 own_epoch);
+
+bool
+ctl_is_replaced(const char *data_directory)
+{
+	char	   *consensus_directory = ctl_consensus_directory(data_directory);
+	char	   *noted = ctl_noted_hosts(consensus_directory);
+	char	   *hosts = ctl_option_of(noted, "host");
+	char	   *ports = ctl_option_of(noted, "port");
+	char	   *id = ctl_read_member_id(data_directory);
+	char	   *credentials = ctl_read_login(data_directory);
+	char	   *own_place = ctl_place(ctl_read_postgres_host(data_directory),
+									  ctl_read_setting(data_directory, "port"));
+	bool		good;
+
+	if (id == NULL || hosts == NULL || ports == NULL ||
+		get_controlfile(data_directory, &good)->state != DB_IN_PRODUCTION)
+		return false;
+	for (int i = 0; i < ctl_count_items(hosts) && !ctl_end_requested; i++)
+	{
+		char	   *place = ctl_place(ctl_item_of(hosts, i), ctl_item_of(ports, i));
+
+		/* it would only cost time to ask the frozen one */
+		if (strcmp(place, own_place) != 0 &&
+			is_newer_primary(psprintf("%s %s", credentials, place), id, ctl_confirmed_epoch(consensus_directory)))
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_newer_primary(const char *conninfo, const char *own_node, uint64 own_epoch)
+{
+	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
+	CtlState	state;
+	bool		newer = ctl_ask_state(connection, ANSWER_SECONDS, &state) && state.writes &&
+		strcmp(state.node, own_node) != 0 && state.primary_of > own_epoch;
+
+	PQfinish(connection);
+	return newer;
+}
+
+/* Stopped first, so that it starts no more processes; they do not outlive it. */
+void
+ctl_end_frozen(pid_t postmaster)
+{
+	pid_t	   *child;
+
+	(void) kill(postmaster, SIGSTOP);
+	child = ctl_children(postmaster);
+	(void) kill(postmaster, SIGKILL);
+	for (; *child != 0; child++)
+		(void) kill(*child, SIGKILL);
+}

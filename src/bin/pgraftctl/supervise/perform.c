@@ -1,0 +1,228 @@
+/*-------------------------------------------------------------------------
+ *
+ * perform.c
+ *	  pgraftctl perform: restarts a server, or copies its data anew, because the cluster
+ *	  asked for that.
+ *
+ * "pgraft ha" starts this program (src/ha/task.c), which outlives the server.  If
+ * "pgraftctl run" supervises the server, that takes the task within a second, and this
+ * program ends.
+ *
+ * Some servers cannot be restarted from inside: systemd ends all processes of a unit when
+ * its main process ends, and a container ends with its first process.  Such a task is
+ * refused while the server still runs, and the reason says what to do.  If sudo allows it,
+ * systemd is asked for the restart instead.  systemd starts the next server only after this
+ * program has ended, so the task is noted as done when the old server is gone.  No member
+ * learns that too early: only the next server can report the note.
+ *
+ * The server is started again as it was: with the same arguments, which may name a
+ * configuration file elsewhere, and the same log file.
+ *
+ * The output goes to a file beside that of the task.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/supervise/perform.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "cli/options.h"
+#include "cli/parser.h"
+#include "datadir/lock.h"
+#include "datadir/task.h"
+#include "repair/repair.h"
+#include "server/postmaster.h"
+#include "server/service.h"
+#include "server/start.h"
+#include "supervise/supervise.h"
+#include "util/processes.h"
+#include "util/spawn.h"
+
+#define LOOK_MS 20
+#define START_SECONDS 60		/* without any progress */
+#define STOP_SECONDS "86400"
+#define ERROR_WORD " error: "
+
+static int	run_perform(CtlOptions *options);
+static int	perform_task(CtlOptions *options, const char *file);
+static bool redirect_output(const char *path);
+static bool lock_or_leave(const char *data_directory, const char *path, bool *locked);
+static char *find_obstacle(const char *data_directory, const PgraftTask *task);
+static bool begin_restart_of(const char *unit);
+static int	restart(const CtlOptions *options);
+static char *first_error(const char *log);
+
+const CtlCommand ctl_cmd_perform = {
+	.name = "perform",
+	.group = CTL_GROUP_SERVER,
+	.required = "-D DIR",
+	.arguments = "FILE",
+	.summary = "carry out what `restart` or `reinit` asked of a server",
+	.details = "The server itself starts this command after `pgraftctl restart` or `pgraftctl reinit`.  "
+	"`FILE` says what to do.",
+	.example = "perform -D /srv/pg/data /srv/pg/data.pgraft/task",
+	.options = {&ctl_opt_pgdata},
+	.run = run_perform
+};
+
+static int
+run_perform(CtlOptions *options)
+{
+	if (options->data_directory == NULL)
+		return ctl_wrong_usage("no data directory given");
+	return perform_task(options, options->arguments[0]);
+}
+
+/* Restarts or clones the server as the file says, and notes the result there.  Returns the exit code. */
+static int
+perform_task(CtlOptions *options, const char *file)
+{
+	PgraftTask	task;
+	char	   *log;
+	char	   *obstacle;
+	bool		locked;
+	int			code;
+
+	if (!ctl_task_waits(file))
+	{
+		pg_log_error("nothing was asked of the server in \"%s\"", options->data_directory);
+		return CTL_FAILED;
+	}
+	log = psprintf("%s.log", file);
+	if (!redirect_output(log))
+		return CTL_FAILED;
+	if (!lock_or_leave(options->data_directory, file, &locked))
+		return CTL_OK;
+	if (!ctl_take_task(file, &task))
+		return CTL_FAILED;
+	options->yes = options->force = true;
+	obstacle = locked ? find_obstacle(options->data_directory, &task) :
+		pg_strdup("another \"pgraftctl\" works on that server, and does not do this");
+	if (obstacle != NULL)
+	{
+		ctl_note_task(file, &task, PGRAFT_TASK_FAILED, obstacle);
+		return CTL_FAILED;
+	}
+	ctl_remember_start(options->data_directory);
+
+	/* if pg_ctl gave up after a minute, nobody would start the server again */
+	(void) setenv("PGCTLTIMEOUT", STOP_SECONDS, 1);
+	code = task.kind == PGRAFT_TASK_RESTART ? restart(options) : ctl_rejoin(options, true);
+	if (code == CTL_OK)
+		ctl_note_task(file, &task, PGRAFT_TASK_DONE, "");
+	else
+		ctl_note_task(file, &task, PGRAFT_TASK_FAILED, first_error(log));
+	return code;
+}
+
+/* The old output may be a pipe to a process of the server, which would wait for us. */
+static bool
+redirect_output(const char *path)
+{
+	int			fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND, 0600);
+
+	if (fd < 0)
+		return ctl_fail("could not open file \"%s\": %m", path);
+	(void) dup2(fd, STDOUT_FILENO);
+	(void) dup2(fd, STDERR_FILENO);
+	if (fd > STDERR_FILENO)
+		close(fd);
+	return true;
+}
+
+/*
+ * False when a supervisor has taken the task.  Without a lock in the end, whoever has it
+ * does not know of tasks: "pgraftctl rejoin", or a supervisor of an older release.
+ */
+static bool
+lock_or_leave(const char *data_directory, const char *path, bool *locked)
+{
+	int64		end = ctl_now_ms() + PGRAFT_TASK_BEGIN_US / 1000 / 2;
+
+	while (!(*locked = ctl_try_lock_supervisor(data_directory)) && ctl_now_ms() < end)
+	{
+		if (!ctl_task_waits(path))
+			return false;
+		ctl_pause(LOOK_MS);
+	}
+	return *locked || ctl_task_waits(path);
+}
+
+/* Why the server must not be stopped from here; NULL = it may be. */
+static char *
+find_obstacle(const char *data_directory, const PgraftTask *task)
+{
+	pid_t		postmaster = ctl_server_pid(data_directory);
+	char	   *unit;
+
+	if (!ctl_is_server(postmaster, data_directory))
+		return pg_strdup("the server does not run");
+	if (postmaster == 1)
+		return pg_strdup("the server is the first process of a container, which would end with it: restart the container");
+	unit = task->kind == PGRAFT_TASK_RESTART ? NULL : ctl_unit_led_by(postmaster);
+	if (unit != NULL)
+		return psprintf("systemd would end the copy with %s: run \"pgraftctl rejoin --force\" there, or use \"pgraftctl run\" in the unit",
+						unit);
+	return NULL;
+}
+
+/* systemd sends us SIGTERM after the server has ended, and waits until we have noted the outcome. */
+static bool
+begin_restart_of(const char *unit)
+{
+	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", "--no-block", unconstify(char *, unit), NULL};
+
+	/*
+	 * we are in the server's unit; sudo would restart the system's unit of
+	 * that name
+	 */
+	if (strstr(ctl_control_groups(getpid()), "/user@") != NULL)
+		return ctl_fail("the server is a service of a user: run \"systemctl --user restart %s\" there", unit);
+	(void) signal(SIGTERM, SIG_IGN);
+	if (ctl_capture(argv) != NULL)
+		return true;
+	return ctl_fail("sudo does not allow the restart: run \"systemctl restart %s\" there, or use \"pgraftctl run\" in the unit", unit);
+}
+
+static int
+restart(const CtlOptions *options)
+{
+	pid_t		postmaster = ctl_server_pid(options->data_directory);
+	char	   *unit = ctl_unit_led_by(postmaster);
+	char	   *obstacle = ctl_why_no_restart(options->data_directory);
+
+	/* one that would not start again is not stopped */
+	if (obstacle != NULL)
+	{
+		pg_log_error("%s", obstacle);
+		return CTL_FAILED;
+	}
+	if (unit == NULL)
+		(void) kill(postmaster, SIGINT);
+	else if (!begin_restart_of(unit))
+		return CTL_FAILED;
+
+	/* however long that takes: nobody else would start it */
+	while (ctl_is_server(postmaster, options->data_directory))
+		ctl_pause(LOOK_MS);
+	return unit != NULL ? CTL_OK : ctl_start_server(options->data_directory, NULL, START_SECONDS);
+}
+
+/* What went wrong, for whoever asked. */
+static char *
+first_error(const char *log)
+{
+	char	   *text;
+	char	   *found;
+
+	if (!ctl_read_file(log, &text) || (found = strstr(text, ERROR_WORD)) == NULL)
+		return psprintf("see \"%s\" on that machine", log);
+	found += strlen(ERROR_WORD);
+	return pnstrdup(found, strcspn(found, "\n"));
+}

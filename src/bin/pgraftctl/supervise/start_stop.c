@@ -1,0 +1,288 @@
+/*-------------------------------------------------------------------------
+ *
+ * start_stop.c
+ *	  pgraftctl start and stop: start and stop the server on this machine through whoever manages it.
+ *
+ * A server that is stopped behind the back of "pgraftctl run" or systemd starts again, and one
+ * that is started there is out of their control.  So the request goes to the outermost
+ * manager: the service, else the supervisor, else the postmaster.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/supervise/start_stop.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/options.h"
+#include "cluster/logical_slots.h"
+#include "datadir/claim.h"
+#include "datadir/copy.h"
+#include "datadir/journal.h"
+#include "datadir/lock.h"
+#include "datadir/paths.h"
+#include "datadir/wal_notes.h"
+#include "repair/repair.h"
+#include "server/postmaster.h"
+#include "server/service.h"
+#include "server/start.h"
+#include "server/units.h"
+#include "supervise/supervise.h"
+#include "util/spawn.h"
+
+static int	run_start(CtlOptions *options);
+static int	await_start(const CtlOptions *options, bool managed, bool in_doubt);
+static int	start_unmanaged(const CtlOptions *options);
+static bool is_disabled(const char *directory);
+static int	run_stop(CtlOptions *options);
+static int	stop_unmanaged(const CtlOptions *options);
+static int	await_stop(const CtlOptions *options);
+static int	give_up(const CtlOptions *options, const char *state);
+static bool is_up(const char *directory);
+static bool is_down(const char *directory);
+
+const CtlCommand ctl_cmd_start = {
+	.name = "start",
+	.group = CTL_GROUP_SERVER,
+	.required = "-D DIR",
+	.summary = "start a server",
+	.details = "Starts the server in `DIR` in the background, and waits until it has started.  Then it "
+	"watches the server until that works as the primary or has caught up as a standby, for a few seconds at "
+	"most, and fails if the server stops meanwhile.  A server that is already running is no error.\n"
+	"If an enabled systemd service runs this directory, the command starts that service with `sudo`.  "
+	"If `pgraftctl run` supervises the directory, it waits until that has started the server."
+	"  It starts no supervisor itself, and no Debian cluster that is `disabled` in "
+	"`start.conf`.",
+	.example = "start --cluster 15/main",
+	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout},
+	.server = CTL_OWNS_SERVER,
+	.run = run_start
+};
+
+const CtlCommand ctl_cmd_stop = {
+	.name = "stop",
+	.group = CTL_GROUP_SERVER,
+	.required = "-D DIR",
+	.summary = "stop a server, and its supervisor",
+	.details = "Stops the server in `DIR` with a fast shutdown, and waits for that.  A server that is "
+	"already stopped is no error.  If the server is the primary, another member takes over, "
+	"unless the cluster is paused.\n"
+	"If a systemd service runs the server, the command stops that service with `sudo`.  If "
+	"`pgraftctl run` supervises the server, it stops that, too, so that the server stays "
+	"stopped.",
+	.example = "stop -D /srv/pg/data",
+	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout},
+	.server = CTL_OWNS_SERVER,
+	.run = run_stop
+};
+
+/* Starts the server, and waits until it has started.  A server that runs is no error. */
+static int
+run_start(CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	const char *packaged = options->packaged;
+	char	   *version;
+	char	   *name;
+	char	   *unit;
+	char	   *command;
+	bool		in_doubt;
+
+	if (is_up(directory))
+	{
+		printf("The server in \"%s\" is already running.\n", directory);
+		return CTL_OK;
+	}
+	in_doubt = ctl_warn_of_full_disk(directory);
+	if (ctl_server_is_running(directory) || ctl_supervisor_pid(directory) != 0)
+		return await_start(options, true, in_doubt);
+	if (packaged == NULL && ctl_packaged_cluster(directory, &version, &name))
+		packaged = psprintf("%s/%s", version, name);
+	unit = ctl_configured_unit(directory, packaged);
+	if (unit == NULL || ctl_runs_in_unit(unit))
+		return start_unmanaged(options) == CTL_OK ? await_start(options, false, in_doubt) : CTL_FAILED;
+	command = ctl_ask_systemd("start", unit, 0);
+	if (command == NULL)
+	{
+		int			code = await_start(options, true, in_doubt);
+
+		if (code == CTL_OK)
+			ctl_wait_for_job(unit, options->timeout_seconds);
+		return code;
+	}
+	pg_log_error("could not start service %s, which runs this server", unit);
+	pg_log_error_hint("Run \"%s\".", command);
+	return CTL_FAILED;
+}
+
+/*
+ * Waits until the server has started, and has survived its first moments.  Returns the exit code.
+ * `managed` is false if this process has started it.  A supervisor also stops a server in order to
+ * repair it, so its next start counts.
+ */
+static int
+await_start(const CtlOptions *options, bool managed, bool in_doubt)
+{
+	const char *directory = options->data_directory;
+	int64		end = ctl_now_ms() + options->timeout_seconds * 1000L;
+
+	do
+	{
+		if (managed && !ctl_await_server(directory, is_up, Max(end - ctl_now_ms(), 1)))
+			return give_up(options, "running");
+		if (ctl_survives_start(directory, in_doubt))
+		{
+			printf("The server in \"%s\" is running.\n", directory);
+			return CTL_OK;
+		}
+	} while (managed && ctl_supervisor_pid(directory) != 0 && ctl_now_ms() < end);
+	pg_log_error("the server in \"%s\" has started, but stopped again", directory);
+	ctl_explain_failed_start(directory);
+	return CTL_FAILED;
+}
+
+/* Makes the checks that a supervisor makes before each start. */
+static int
+start_unmanaged(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	CtlUpgrade	upgrade;
+
+	if (!ctl_require_data(directory))
+		return CTL_FAILED;
+	if (is_disabled(directory) || !ctl_lock_supervisor(directory) || !ctl_read_upgrade(directory, &upgrade))
+		return CTL_FAILED;
+	if (upgrade.exists && upgrade.state != CTL_UPGRADE_NONE)
+	{
+		pg_log_error("an upgrade of the server in \"%s\" has begun, or has replaced it", directory);
+		pg_log_error_hint("\"%s upgrade -D %s\" completes the upgrade.", ctl_program(), ctl_shell_word(directory));
+		return CTL_FAILED;
+	}
+	if (!ctl_check_not_leaving(directory) || !ctl_finish_copy(directory, ctl_consensus_directory(directory)))
+		return CTL_FAILED;
+	if (ctl_mending_was_interrupted(directory))
+	{
+		pg_log_error("a repair of the data in \"%s\" was interrupted", directory);
+		pg_log_error_hint("Run \"%s rejoin -D %s\".", ctl_program(), ctl_shell_word(directory));
+		return CTL_FAILED;
+	}
+	if (!ctl_regain_settings(directory) || !ctl_check_claim(directory))
+		return CTL_FAILED;
+	return ctl_start_server(directory, NULL, options->timeout_seconds);
+}
+
+/* Debian's start.conf lies beside postgresql.conf.  Prints an error if it forbids the start. */
+static bool
+is_disabled(const char *directory)
+{
+	char	   *path = psprintf("%s/start.conf", ctl_parent(ctl_main_file(directory)));
+	char	   *text = ctl_read_or_empty(path);
+	char	   *line;
+
+	while ((line = strsep(&text, "\n")) != NULL)
+		if (strncmp(line + strspn(line, " \t"), "disabled", 8) == 0)
+		{
+			pg_log_error("the cluster is disabled in \"%s\"", path);
+			pg_log_error_hint("Write \"auto\" or \"manual\" into that file.");
+			return true;
+		}
+	return false;
+}
+
+/* Stops the server and its supervisor, and waits for both.  A stopped server is no error. */
+static int
+run_stop(CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	pid_t		supervisor = ctl_supervisor_pid(directory);
+	pid_t		leader = supervisor == 0 && ctl_server_is_running(directory) ?
+		ctl_server_pid(directory) : supervisor;
+	char	   *unit = leader != 0 ? ctl_unit_led_by(leader) : NULL;
+
+	if (leader == 0)
+		return stop_unmanaged(options);
+	if (leader == 1)
+	{
+		pg_log_error("the server in \"%s\" is the main process of a container", directory);
+		pg_log_error_hint("Stop the container.");
+		return CTL_FAILED;
+	}
+	ctl_warn_of_slots_at_stop(directory);
+	if (unit != NULL && !ctl_runs_in_unit(unit))
+	{
+		char	   *command = ctl_ask_systemd("stop", unit, leader);
+
+		if (command == NULL)
+			return await_stop(options);
+
+		/* Debian's service does not start the server again */
+		if (strncmp(unit, "postgresql@", 11) != 0)
+		{
+			pg_log_error("could not stop service %s, which runs this server", unit);
+			pg_log_error_hint("Run \"%s\".", command);
+			return CTL_FAILED;
+		}
+	}
+	if (supervisor == 0)
+		return stop_unmanaged(options);
+	if (kill(supervisor, SIGTERM) != 0 && errno != ESRCH)
+	{
+		pg_log_error("could not signal \"pgraftctl run\", process %d: %m", (int) supervisor);
+		return CTL_FAILED;
+	}
+	printf("Stopping \"pgraftctl run\", process %d, with its server ...\n", (int) supervisor);
+	return await_stop(options);
+}
+
+/* The lock keeps this from disturbing a repair, which would also start the server again. */
+static int
+stop_unmanaged(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+
+	if (!ctl_has_data(directory))
+	{
+		pg_log_error("\"%s\" is not a data directory", directory);
+		return CTL_FAILED;
+	}
+	if (!ctl_lock_supervisor(directory))
+		return CTL_FAILED;
+	(void) setenv("PGCTLTIMEOUT", psprintf("%d", options->timeout_seconds), 1);
+	if (ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK)
+		return CTL_FAILED;
+	return await_stop(options);
+}
+
+/* Waits until the server has stopped, and says so.  Returns the exit code. */
+static int
+await_stop(const CtlOptions *options)
+{
+	if (!ctl_await_server(options->data_directory, is_down, options->timeout_seconds * 1000L))
+		return give_up(options, "stopped");
+	printf("The server in \"%s\" is stopped.\n", options->data_directory);
+	return CTL_OK;
+}
+
+/* Reports that the server has not reached a state in time.  Returns the exit code. */
+static int
+give_up(const CtlOptions *options, const char *state)
+{
+	pg_log_error("the server in \"%s\" is not %s after %d s", options->data_directory, state, options->timeout_seconds);
+	pg_log_error_detail("The outcome is unknown.  The request is not cancelled.");
+	pg_log_error_hint("See the log of the server or of its supervisor, and use --timeout to wait longer.");
+	return CTL_UNKNOWN;
+}
+
+static bool
+is_up(const char *directory)
+{
+	return ctl_server_is_running(directory) && ctl_has_started(directory);
+}
+
+static bool
+is_down(const char *directory)
+{
+	return ctl_supervisor_pid(directory) == 0 && !ctl_server_is_running(directory);
+}

@@ -1,0 +1,583 @@
+/*-------------------------------------------------------------------------
+ *
+ * supervisor.c
+ *	  pgraftctl run: supervises one server automatically.
+ *
+ * This process is the parent of the postmaster, in a container (also as its first
+ * process) or in a systemd unit of Type=notify.  It starts the server and restarts it
+ * after it has ended.  Once a second it asks the server for its role.  If the role is
+ * "rewind" or "reclone", it waits for a primary, stops the server, repairs the data and
+ * starts the server again.  SIGTERM and SIGINT end the server (fast shutdown) and the
+ * supervisor.  SIGHUP is passed on to the server.
+ *
+ * With --node-id it also fills an empty data directory, as soon as there is a primary to copy
+ * (provision/empty_directory.c).
+ *
+ * If the server runs already, the supervisor takes it over.  This happens after
+ * "pgraftctl init" and "join", after a manual "pg_ctl restart", and after a supervisor
+ * was killed.  Such a server is not a child of this process, so the supervisor watches
+ * its process id.
+ *
+ * If damaged data keeps the server from starting, it copies the primary (datadir/damage.c).
+ * repair/rules.c decides when.
+ *
+ * It does not repair a server that an administrator restored to a point in time.  That data
+ * is older than the cluster's on purpose, and a repair would throw it away.
+ *
+ * It restarts the server, or copies its data anew, when the cluster asks for that (datadir/task.c).
+ *
+ * The supervisor kills a frozen primary after another server has taken its place.
+ * Otherwise clients would wait for the frozen server as long as it keeps their
+ * connections.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/supervise/supervisor.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "pgraft/restored.h"
+
+#include "cli/options.h"
+#include "cli/parser.h"
+#include "cluster/local_member.h"
+#include "cluster/primary.h"
+#include "datadir/claim.h"
+#include "datadir/copy.h"
+#include "datadir/damage.h"
+#include "datadir/journal.h"
+#include "datadir/lock.h"
+#include "datadir/paths.h"
+#include "datadir/task.h"
+#include "datadir/wal_notes.h"
+#include "provision/provision.h"
+#include "repair/repair.h"
+#include "server/locate.h"
+#include "server/postmaster.h"
+#include "server/start.h"
+#include "supervise/supervise.h"
+#include "upgrade/upgrade.h"
+#include "util/environment.h"
+#include "util/spawn.h"
+
+#define LOOK_INTERVAL_MS 1000
+#define TAKEN_OVER_MS 50		/* between two looks whether such a server has
+								 * ended */
+#define FIRST_BACKOFF_MS 100
+#define MAX_BACKOFF_MS 30000
+#define MAX_MEND_BACKOFF_MS 600000	/* each attempt may copy the database */
+#define HOPELESS_MS 60000		/* between two looks for space */
+#define RESTART_MS 1500			/* in which "pg_ctl restart" starts a server
+								 * that it ended */
+
+/* What one life of the server showed. */
+typedef struct Life
+{
+	bool		taken_over;		/* it is not our child */
+	bool		ready;			/* it accepted connections */
+	bool		followed;		/* it received WAL, or was the primary */
+	bool		mend;			/* stopped for that */
+	bool		damaged;		/* it needs that because it cannot start */
+	CtlSource	source;			/* from there */
+	bool		restart;		/* stopped to be started again at once */
+	PgraftTask	task;			/* for which it was stopped; id 0 = for none */
+	int			status;			/* of waitpid() */
+	char	   *said;			/* the role, or why it is not known */
+	bool		restores;		/* its data is to become the cluster's */
+} Life;
+
+static int	run_supervisor(CtlOptions *options);
+static int	supervise(CtlOptions *options);
+static int	check(const CtlOptions *options);
+static bool take_turn(const CtlOptions *options, Life *life);
+static void examine_failure(const CtlOptions *options, Life *life);
+static void advise(const char *data_directory, CtlRemedy remedy, const char *damage);
+static bool mend(const CtlOptions *options, Life *life);
+static void live(const CtlOptions *options, Life *life);
+static bool collect_children(const CtlOptions *options, pid_t postmaster, Life *life);
+static void look(const CtlOptions *options, pid_t postmaster, Life *life);
+static void tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Life *life);
+static bool find_source(const CtlOptions *options, CtlSource *source);
+static void look_for_task(const CtlOptions *options, Life *life);
+static pid_t start_postmaster(const char *data_directory);
+static void install_handlers(void);
+static void take_signal(int signal_number);
+static void notify_systemd(const char *state);
+
+const CtlCommand ctl_cmd_run = {
+	.name = "run",
+	.group = CTL_GROUP_SERVER,
+	.required = "-D DIR",
+	.summary = "supervise a server: start, restart and repair it",
+	.details = "Starts the server in `DIR`, restarts it after it has exited, and rewinds or clones it "
+	"when it cannot stream from the primary.  It is meant for systemd or a container.  "
+	"SIGTERM stops the server and this command.  It does not replace data that was restored "
+	"to a point in time.\n"
+	"With `--node-id` and `--from`, it also fills an empty `DIR`: it waits until one of the "
+	"hosts in `--from` is a primary, and then does what `join` does.  It never creates a "
+	"cluster.  So a new member needs no other command, and a member whose disk was lost "
+	"returns by itself.  The options of `join` have no effect on a directory that has data.",
+	.example = "run -D /srv/pg/data",
+	.see = "[servers under supervision](../operate/supervision.md), "
+	"[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
+	.options = {
+		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_username, &ctl_opt_password_file,
+		CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_timeout
+	},
+	.server = CTL_FINDS_SERVER,
+	.run = run_supervisor
+};
+
+/* No mending before then, and how long the next failure puts it off. */
+static int64 next_mending = 0;
+static int	mend_backoff = LOOK_INTERVAL_MS;
+
+static char *consensus_directory;
+static char *task_file;
+
+static volatile sig_atomic_t reload_requested = 0;
+static char *notify_socket = NULL;
+
+static int
+run_supervisor(CtlOptions *options)
+{
+	if (options->node_id != 0 && options->from == NULL)
+		return ctl_wrong_usage("option --node-id needs --from");
+	if (options->node_id != 0 && !ctl_check_not_root())
+		return CTL_USAGE;
+	return supervise(options);
+}
+
+/* Runs until a signal requests the end, or the server can never start.  Returns the exit code. */
+static int
+supervise(CtlOptions *options)
+{
+	int			backoff = FIRST_BACKOFF_MS;
+	int			code;
+
+	code = check(options);
+	if (code != CTL_OK)
+		return code;
+	/* a server that notifies, too, waits for whoever reads there too slowly */
+	if (getenv("NOTIFY_SOCKET") != NULL)
+		notify_socket = pg_strdup(getenv("NOTIFY_SOCKET"));
+	unsetenv("NOTIFY_SOCKET");
+	ctl_share_environment();
+	install_handlers();
+	if (options->node_id != 0)
+	{
+		notify_systemd("STATUS=looking for a primary, if there is no data");
+		ctl_unlock_supervisor();
+		if (!ctl_wait_for_member(options))
+			return ctl_end_requested ? CTL_OK : CTL_FAILED;
+	}
+
+	/* one that was joined when the end was requested may be running */
+	while (!ctl_end_requested || ctl_server_is_running(options->data_directory))
+	{
+		Life		life = {0};
+
+		if (!ctl_await_upgrade(options))
+			return ctl_end_requested ? CTL_OK : CTL_FAILED;
+		if (!ctl_check_not_leaving(options->data_directory) || !take_turn(options, &life))
+			return CTL_FAILED;
+		if (ctl_end_requested)
+			break;
+		if (life.ready)
+			backoff = FIRST_BACKOFF_MS;
+		if (life.restart)
+			continue;
+		if (!life.mend)
+			examine_failure(options, &life);
+		if (life.mend)
+		{
+			notify_systemd("STATUS=repairing the server with the primary's data");
+			if (mend(options, &life))
+				continue;
+		}
+		else if (WIFEXITED(life.status) && WEXITSTATUS(life.status) == CTL_NOT_EXECUTED)
+			return CTL_FAILED;
+		else if (life.ready && life.status == 0)
+			(void) ctl_await_server(options->data_directory, ctl_server_is_running, RESTART_MS);
+		if (ctl_end_requested)
+			break;
+		if (ctl_server_is_running(options->data_directory))
+			continue;
+		pg_log_warning("the server in \"%s\" is not running, trying again in %.1f s",
+					   options->data_directory, backoff / 1000.0);
+		ctl_pause(backoff);
+		backoff = Min(backoff * 2, MAX_BACKOFF_MS);
+	}
+	pg_log_info("the supervisor and the server in \"%s\" have ended", options->data_directory);
+	return CTL_OK;
+}
+
+/* Exit code.  With data in the directory this process has the supervisor's lock afterwards. */
+static int
+check(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+
+	if (options->node_id != 0 && !ctl_has_data(directory))
+		return CTL_OK;
+	return ctl_require_data(directory) && ctl_lock_supervisor(directory) ? CTL_OK : CTL_FAILED;
+}
+
+/* Runs the server until it exits, if it may start.  Returns false if it never will. */
+static bool
+take_turn(const CtlOptions *options, Life *life)
+{
+	const char *directory = options->data_directory;
+
+	/* the configuration may have been unreadable before */
+	consensus_directory = ctl_consensus_directory(directory);
+	task_file = psprintf("%s/%s", consensus_directory, PGRAFT_TASK_FILE);
+	if (!ctl_server_is_running(directory))
+	{
+		if (!ctl_finish_copy(directory, consensus_directory))
+			return true;
+
+		/* half a rewind is nothing to start from */
+		if (ctl_mending_was_interrupted(directory))
+		{
+			life->mend = ctl_now_ms() >= next_mending && ctl_find_source(options, 0, true, &life->source);
+			return true;
+		}
+		if (!ctl_regain_settings(directory) || !ctl_check_claim(directory))
+			return false;
+	}
+	live(options, life);
+	return true;
+}
+
+/* After the server has exited by itself.  Only a primary with a lease has each acknowledged commit. */
+static void
+examine_failure(const CtlOptions *options, Life *life)
+{
+	static CtlFailure failure;
+	static CtlRemedy said = CTL_REMEDY_RESTART;
+	const char *directory = options->data_directory;
+	char	   *damage = life->status != 0 ? ctl_find_damage(directory, consensus_directory) : NULL;
+	CtlRemedy	remedy;
+
+	failure.damaged_starts = damage != NULL ? failure.damaged_starts + 1 : 0;
+	if (damage != NULL)
+	{
+		/* restored data that met another cluster has left a verdict */
+		failure.is_restored = life->restores ||
+			ctl_was_restored(directory, ctl_read_verdict(directory).timeline);
+		failure.lacks_disk = ctl_lacks_disk(directory);
+		failure.copies = ctl_read_copies(consensus_directory);
+	}
+	remedy = ctl_choose_remedy(&failure);
+	if (remedy != said && remedy != CTL_REMEDY_RESTART)
+		advise(directory, remedy, damage);
+	said = remedy;
+	if (remedy != CTL_REMEDY_COPY || ctl_now_ms() < next_mending || ctl_server_is_running(directory))
+		return;
+
+	/* no rewind cures damage, whatever the server has recorded */
+	(void) unlink(ctl_verdict_file(directory));
+	life->mend = life->damaged = find_source(options, &life->source);
+	if (life->mend)
+	{
+		failure.damaged_starts = 0;
+		said = CTL_REMEDY_RESTART;
+	}
+}
+
+static void
+advise(const char *data_directory, CtlRemedy remedy, const char *damage)
+{
+	static const char *const details[] = {
+		[CTL_REMEDY_KEEP_RESTORED] = "Data that was restored from a backup is not replaced automatically.",
+		[CTL_REMEDY_NEEDS_DISK] = "\"base\", \"global\", \"pg_wal\" or a tablespace is a link to a missing or empty directory.  Mount its disk.",
+		[CTL_REMEDY_COPIES_FAIL] = "Copying the primary has not helped, so the data is not copied again.",
+		[CTL_REMEDY_COPY] = "Its data is replaced as soon as another member is the primary."
+	};
+
+	pg_log_warning("the server in \"%s\" cannot start: %s", data_directory, damage);
+	pg_log_warning_detail("%s", details[remedy]);
+	if (remedy != CTL_REMEDY_COPY)
+		pg_log_warning_hint("See the server log.  To copy the primary anyway, stop this supervisor and run: %s rejoin -D %s",
+							ctl_program(), ctl_shell_word(data_directory));
+}
+
+static bool
+mend(const CtlOptions *options, Life *life)
+{
+	CtlOptions	how = *options;
+	bool		mended;
+
+	how.force = life->task.id != 0;
+	mended = ctl_mend(&how, &life->source) == CTL_OK;
+	if (life->task.id != 0)
+		ctl_note_task(task_file, &life->task, mended ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
+					  mended ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
+	if (mended && life->damaged)
+		ctl_write_copies(consensus_directory, (CtlCopies) {ctl_read_copies(consensus_directory).n + 1, true});
+	if (mended)
+	{
+		mend_backoff = LOOK_INTERVAL_MS;
+		return true;
+	}
+	next_mending = ctl_now_ms() + mend_backoff;
+	mend_backoff = Min(mend_backoff * 2, MAX_MEND_BACKOFF_MS);
+	return false;
+}
+
+/* From the start of the server, or from when it was found, until it has ended. */
+static void
+live(const CtlOptions *options, Life *life)
+{
+	pid_t		postmaster = ctl_server_pid(options->data_directory);
+
+	life->restores = ctl_exists(options->data_directory, "recovery.signal") ||
+		ctl_exists(consensus_directory, PGRAFT_RESTORED);
+	life->taken_over = ctl_is_server(postmaster, options->data_directory);
+	if (life->taken_over)
+		pg_log_info("taking over the server in \"%s\", process %d", options->data_directory,
+					(int) postmaster);
+	else
+		postmaster = start_postmaster(options->data_directory);
+	while (!collect_children(options, postmaster, life))
+	{
+		if (ctl_end_requested || life->mend || life->restart)
+		{
+			if (ctl_end_requested)
+				notify_systemd("STOPPING=1");
+			kill(postmaster, SIGINT);
+
+			/* the end of a child ends this pause */
+			pg_usleep((life->taken_over ? TAKEN_OVER_MS : LOOK_INTERVAL_MS) * 1000);
+			continue;
+		}
+		if (reload_requested)
+		{
+			reload_requested = 0;
+			kill(postmaster, SIGHUP);
+		}
+		if (ctl_server_pid(options->data_directory) == postmaster)
+		{
+			look(options, postmaster, life);
+			if (!life->mend)
+				look_for_task(options, life);
+		}
+		if (!life->mend && !life->restart)
+			ctl_pause(LOOK_INTERVAL_MS);
+	}
+	if (life->restart)
+		ctl_note_task(task_file, &life->task, PGRAFT_TASK_DONE, "");
+	pg_free(life->said);
+}
+
+/*
+ * True when the postmaster has ended.  Children that others have left to us are collected,
+ * too: we may be a container's first process.
+ */
+static bool
+collect_children(const CtlOptions *options, pid_t postmaster, Life *life)
+{
+	pid_t		child;
+	int			any;
+
+	while ((child = waitpid(-1, &any, WNOHANG)) > 0)
+		if (child == postmaster)
+		{
+			life->status = any;
+			return true;
+		}
+	if (life->taken_over)
+		return !ctl_is_server(postmaster, options->data_directory);
+	return child < 0 && errno == ECHILD;
+}
+
+/*
+ * Asks the server for its role, and for a source of its data when it cannot follow.
+ *
+ * systemd is told that it is ready when it accepts connections, even if not ours:
+ * clients can work then, and to end a good server for that would help nobody.  But
+ * the log says that we do not look after it.
+ */
+static void
+look(const CtlOptions *options, pid_t postmaster, Life *life)
+{
+	CtlOwn		own;
+	bool		stuck;
+	bool		restored;
+
+	ctl_look_at_own(options->data_directory, &own);
+
+	/* a server that has lost WAL may never become consistent */
+	if (!own.answers && own.reason == NULL)
+		ctl_read_own_verdict(options->data_directory, &own);
+	if (ctl_end_requested || (!own.answers && own.reason == NULL && own.role == NULL))
+		return;
+	if (own.answers && !life->ready)
+		notify_systemd("READY=1");
+	life->ready = life->ready || own.answers;
+	if (!life->followed && (own.follows || own.is_primary))
+	{
+		CtlCopies	copies = ctl_read_copies(consensus_directory);
+
+		life->followed = true;
+		if (copies.in_vain)
+			ctl_write_copies(consensus_directory, (CtlCopies) {copies.n, false});
+	}
+	stuck = own.role != NULL && (strcmp(own.role, "reclone") == 0 || strcmp(own.role, "rewind") == 0);
+	restored = stuck && ctl_was_restored(options->data_directory, own.timeline);
+	tell(options, &own, stuck, restored, life);
+	if (life->restores && own.is_primary && ctl_renew_login(options->data_directory))
+	{
+		ctl_forget_target(options->data_directory);
+		life->restores = false;
+	}
+	if (stuck && !restored && ctl_now_ms() >= next_mending)
+		life->mend = find_source(options, &life->source);
+	if (own.silent && ctl_is_replaced(options->data_directory))
+	{
+		pg_log_warning("the server in \"%s\" does not answer and was replaced as the primary, killing it",
+					   options->data_directory);
+		ctl_end_frozen(postmaster);
+	}
+}
+
+static void
+tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Life *life)
+{
+	char	   *status = own->role != NULL ? own->role :
+		psprintf("its role is not known: %.*s", (int) strcspn(own->reason, "\n"), own->reason);
+
+	if (life->said != NULL && strcmp(life->said, status) == 0)
+		return;
+	notify_systemd(psprintf("STATUS=%s", status));
+	if (restored)
+		ctl_report_restored(options->data_directory);
+	else if (stuck)
+		pg_log_info("the server in \"%s\" cannot follow, repairing it with the primary's data",
+					options->data_directory);
+	else if (own->role == NULL)
+	{
+		pg_log_warning("the server in \"%s\" can only be restarted, not repaired: %s",
+					   options->data_directory, status);
+		pg_log_warning_hint("If the data of this standby is damaged, stop this supervisor and run: %s rejoin --force -D %s",
+							ctl_program(), ctl_shell_word(options->data_directory));
+	}
+	else if (life->said != NULL && strncmp(life->said, "its role", 8) == 0)
+		pg_log_info("the role of the server in \"%s\" is known now: %s", options->data_directory, status);
+	pg_free(life->said);
+	life->said = pg_strdup(status);
+}
+
+/* What cannot work is found out while the server still serves reads. */
+static bool
+find_source(const CtlOptions *options, CtlSource *source)
+{
+	static bool was_busy = false;
+	bool		possible;
+
+	if (!ctl_find_source(options, 0, false, source))
+		return false;
+	possible = ctl_can_mend(options, source, 0);
+	if (source->busy && !was_busy)
+		pg_log_info("waiting for a free connection to the primary");
+	was_busy = source->busy;
+	if (possible)
+		return true;
+	next_mending = ctl_now_ms() + (source->busy ? LOOK_INTERVAL_MS : HOPELESS_MS);
+	ctl_forget_source(source);
+	return false;
+}
+
+/* What cannot work is refused while the server still serves. */
+static void
+look_for_task(const CtlOptions *options, Life *life)
+{
+	CtlOptions	how = *options;
+	PgraftTask *task = &life->task;
+	const char *obstacle = "there is no primary to copy: see the output of \"pgraftctl run\" on that machine";
+
+	if (!ctl_take_task(task_file, task))
+		return;
+	pg_log_info("the cluster asks for the task \"%s\" of the server in \"%s\"",
+				pgraft_task_kind_name(task->kind), options->data_directory);
+	how.force = true;
+	if (task->kind == PGRAFT_TASK_RESTART)
+		life->restart = (obstacle = ctl_why_no_restart(options->data_directory)) == NULL;
+	else if (ctl_find_source(&how, 0, false, &life->source))
+	{
+		life->mend = ctl_can_mend(&how, &life->source, options->timeout_seconds);
+		if (!life->mend)
+			ctl_forget_source(&life->source);
+	}
+	if (life->restart || life->mend)
+		return;
+	ctl_note_task(task_file, task, PGRAFT_TASK_FAILED, obstacle);
+	memset(task, 0, sizeof(*task));
+}
+
+static pid_t
+start_postmaster(const char *data_directory)
+{
+	CtlChild	child = {.lifetime = CTL_OUTLIVES_US};
+
+	ctl_look_for_restore(data_directory);
+	pg_log_info("starting the server in \"%s\"", data_directory);
+	return ctl_spawn_postmaster(&child, ctl_postgres_command(data_directory), data_directory);
+}
+
+static void
+install_handlers(void)
+{
+	struct sigaction action;
+
+	memset(&action, 0, sizeof(action));
+	action.sa_handler = take_signal;
+	sigaction(SIGTERM, &action, NULL);
+	sigaction(SIGINT, &action, NULL);
+	sigaction(SIGHUP, &action, NULL);
+
+	/* a child's end ends the pause between two looks, and nothing else */
+	action.sa_flags = SA_RESTART;
+	sigaction(SIGCHLD, &action, NULL);
+}
+
+static void
+take_signal(int signal_number)
+{
+	if (signal_number == SIGHUP)
+		reload_requested = 1;
+	else if (signal_number != SIGCHLD)
+		ctl_end_requested = 1;
+}
+
+/* sd_notify(3) without its library: one datagram. */
+static void
+notify_systemd(const char *state)
+{
+	const char *path = notify_socket;
+	struct sockaddr_un address;
+	int			fd;
+
+	if (path == NULL || strlen(path) >= sizeof(address.sun_path))
+		return;
+	memset(&address, 0, sizeof(address));
+	address.sun_family = AF_UNIX;
+	strlcpy(address.sun_path, path, sizeof(address.sun_path));
+	if (path[0] == '@')
+		address.sun_path[0] = '\0';
+	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return;
+	(void) sendto(fd, state, strlen(state), MSG_DONTWAIT, (struct sockaddr *) &address,
+				  offsetof(struct sockaddr_un, sun_path) + strlen(path));
+	close(fd);
+}

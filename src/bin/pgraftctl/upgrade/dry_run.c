@@ -1,0 +1,137 @@
+/*-------------------------------------------------------------------------
+ *
+ * dry_run.c
+ *	  Restores the schema in a scratch server of the new PostgreSQL, while the old server runs.
+ *
+ * "pg_upgrade --check" knows a fixed list of obstacles.  pg_upgrade finds all others only
+ * when it restores the schema, and then the primary is stopped.  The trial dumps and restores
+ * as pg_upgrade does, but leaves out tablespaces, large objects and passwords.
+ *
+ * The scratch server is a copy of the empty new database, in WORK/trial.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/upgrade/dry_run.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/query.h"
+#include "provision/provision.h"
+#include "upgrade/upgrade.h"
+#include "util/trees.h"
+
+typedef struct Trial
+{
+	const CtlUpgrade *upgrade;
+	int			timeout_seconds;
+	char	   *dump;
+	char	   *from;			/* connection string of the old server */
+	char	   *to;				/* the same for the scratch server */
+} Trial;
+
+static bool try_roles(const Trial *trial);
+static bool try_databases(const Trial *trial, PGconn *connection);
+static bool try_database(const Trial *trial, const char *name);
+static bool transfer(const Trial *trial, char *const *dump, char *const *restore, const char *what);
+
+bool
+ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection)
+{
+	char	   *directory = psprintf("%s/trial", upgrade->work);
+	Trial		trial = {
+		.upgrade = upgrade,
+		.timeout_seconds = options->timeout_seconds,
+		.dump = psprintf("%s/schema.dump", directory),
+		.from = ctl_running_place(options)
+	};
+	char	   *copy[] = {"cp", "-RLp", "--", psprintf("%s/data", upgrade->work), directory, NULL};
+	CtlPrivateServer server;
+	bool		restored;
+
+	printf("Trying the schema in a scratch server ...\n");
+	if (ctl_run_quietly(copy) != 0)
+		return false;
+	if (!ctl_start_private(upgrade, upgrade->bindir, directory, false, options->timeout_seconds, &server))
+	{
+		pg_log_error_hint("To upgrade without a test restore of the schema, use --no-trial.");
+		return false;
+	}
+	trial.to = server.place;
+	restored = try_roles(&trial) && try_databases(&trial, connection);
+	(void) ctl_stop_private(&server);
+	(void) ctl_remove_tree(directory);
+	return restored;
+}
+
+static bool
+try_roles(const Trial *trial)
+{
+	char	   *dump[] = {
+		ctl_program_of(trial->upgrade->bindir, "pg_dumpall"), "--roles-only", "--no-role-passwords", "--binary-upgrade",
+		"--quote-all-identifiers", "--no-sync", "-w", "-f", trial->dump, "-d", trial->from, NULL
+	};
+	char	   *restore[] = {
+		ctl_program_of(trial->upgrade->bindir, "psql"), "-Xq", "--set=ON_ERROR_STOP=on", "--output=/dev/null",
+		"-f", trial->dump, "-d", trial->to, NULL
+	};
+
+	return transfer(trial, dump, restore, "the roles");
+}
+
+static bool
+try_databases(const Trial *trial, PGconn *connection)
+{
+	int			code;
+	PGresult   *rows = ctl_query(connection, "SELECT datname FROM pg_catalog.pg_database WHERE datallowconn"
+								 " ORDER BY datname <> 'template1', oid", 0, NULL, &code);
+	bool		restored = code == CTL_OK;
+	int			i;
+
+	for (i = 0; i < PQntuples(rows) && restored; i++)
+		restored = try_database(trial, PQgetvalue(rows, i, 0));
+	PQclear(rows);
+	return restored;
+}
+
+/* The two databases that initdb has made are replaced, each from a session in the other one. */
+static bool
+try_database(const Trial *trial, const char *name)
+{
+	bool		is_template = strcmp(name, "template1") == 0;
+	char	   *dump[] = {
+		ctl_program_of(trial->upgrade->bindir, "pg_dump"), "--schema-only", "--no-blobs", "--no-tablespaces",
+		"--binary-upgrade", "--quote-all-identifiers", "--format=custom", "--no-sync", "-w",
+		psprintf("--lock-wait-timeout=%d000", trial->timeout_seconds),
+		"-f", trial->dump, "-d", ctl_with_option(trial->from, "dbname", name), NULL
+	};
+	char	   *restore[] = {
+		ctl_program_of(trial->upgrade->bindir, "pg_restore"), "--exit-on-error", "--no-tablespaces",
+		is_template || strcmp(name, "postgres") == 0 ? "-cC" : "-C",
+		"-d", is_template ? ctl_with_option(trial->to, "dbname", "postgres") : trial->to, trial->dump, NULL
+	};
+
+	return transfer(trial, dump, restore, psprintf("the schema of database \"%s\"", name));
+}
+
+static bool
+transfer(const Trial *trial, char *const *dump, char *const *restore, const char *what)
+{
+	const CtlUpgrade *upgrade = trial->upgrade;
+
+	if (ctl_run_quietly(dump) != 0)
+	{
+		pg_log_error("could not dump %s", what);
+		pg_log_error_hint("To upgrade without a test restore of the schema, use --no-trial.");
+		return false;
+	}
+	if (ctl_run_quietly(restore) == 0)
+		return true;
+	pg_log_error("PostgreSQL %s cannot restore %s", upgrade->major, what);
+	pg_log_error_detail("pg_upgrade would fail with the error above.  The server was not stopped, and nothing has changed.");
+	pg_log_error_hint("Install the newest minor release of PostgreSQL %s: it must not be older than that of PostgreSQL %s.  "
+					  "If the error stays, change or drop the object that it names.", upgrade->major, upgrade->old_major);
+	return false;
+}

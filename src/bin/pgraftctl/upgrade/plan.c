@@ -1,0 +1,376 @@
+/*-------------------------------------------------------------------------
+ *
+ * plan.c
+ *	  Looks whether a server can be upgraded, and prints what will happen.
+ *
+ * What the new programs must say is asked in upgrade_new.c and upgrade_settings.c, with a new
+ * database in the work directory.  Nothing else changes.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/upgrade/plan.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <limits.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "pgraft/version.h"
+
+#include "cluster/query.h"
+#include "datadir/paths.h"
+#include "datadir/wal_notes.h"
+#include "server/locate.h"
+#include "server/service.h"
+#include "upgrade/upgrade.h"
+#include "util/trees.h"
+
+#define CATALOG_MB 16			/* of each database, at least */
+#define SPARE_MB 64
+
+/* what a shell interprets between double quotes */
+#define SHELL_CHARACTERS "$`\"\\"
+
+static bool check_programs(CtlUpgrade *upgrade);
+static char *major_of(const char *bindir);
+static bool choose_places(const CtlOptions *options, CtlUpgrade *upgrade);
+static bool choose_wal(CtlUpgrade *upgrade);
+static char *beside(const CtlUpgrade *upgrade, const char *directory);
+static char *with_major(const CtlUpgrade *upgrade, const char *path);
+static bool check_place(const CtlUpgrade *upgrade);
+static bool check_names(const CtlUpgrade *upgrade);
+static bool check_members(PGconn *connection);
+static bool check_space(const CtlUpgrade *upgrade, PGconn *connection);
+static bool check_free_space(const CtlUpgrade *upgrade, uint64 megabytes);
+static void print_plan(const CtlUpgrade *upgrade, PGconn *connection);
+
+bool
+ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade)
+{
+	char	   *version;
+
+	upgrade->bindir = ctl_absolute_path(options->to);
+	upgrade->old_bindir = ctl_find_program("postgres");
+	if (!is_absolute_path(upgrade->old_bindir))
+	{
+		pg_log_error("could not find the programs of the present PostgreSQL");
+		pg_log_error_hint("Use the pgraftctl that is beside them.");
+		return false;
+	}
+	get_parent_directory(upgrade->old_bindir);
+	if (!ctl_read_file(psprintf("%s/PG_VERSION", upgrade->directory), &version))
+		return false;
+	upgrade->old_major = pnstrdup(version, strcspn(version, "\n"));
+	upgrade->mode = pg_strdup(options->transfer != NULL ? options->transfer : "link");
+	return check_programs(upgrade) && choose_places(options, upgrade) &&
+		choose_wal(upgrade) && check_place(upgrade);
+}
+
+/* ----------------------------------------------------------------
+ * Programs
+ * ----------------------------------------------------------------
+ */
+
+static bool
+check_programs(CtlUpgrade *upgrade)
+{
+	static const char *const names[] = {"postgres", "initdb", "pg_upgrade", "pg_resetwal", "pgraftctl"};
+	char	   *version[] = {NULL, "--version", NULL};
+	char	   *own = psprintf("pgraftctl (pgraft) %s\n", PGRAFT_VERSION);
+	char	   *found;
+	size_t		i;
+
+	for (i = 0; i < lengthof(names); i++)
+		if (access(ctl_program_of(upgrade->bindir, names[i]), X_OK) != 0)
+		{
+			pg_log_error("there is no program \"%s\" in \"%s\"", names[i], upgrade->bindir);
+			pg_log_error_hint(strcmp(names[i], "pgraftctl") != 0 ?
+							  "Name the directory with the programs of the new PostgreSQL, for example --to /usr/lib/postgresql/17/bin." :
+							  "Install pgraft for the new PostgreSQL: install its package, or run \"make install\" with PG_CONFIG set to its pg_config.");
+			return false;
+		}
+	upgrade->major = major_of(upgrade->bindir);
+	if (upgrade->major == NULL || strtol(upgrade->major, NULL, 10) < strtol(upgrade->old_major, NULL, 10))
+		return ctl_fail("the server in \"%s\" runs PostgreSQL %s, and \"%s\" has PostgreSQL %s", upgrade->directory,
+						upgrade->old_major, upgrade->bindir, upgrade->major != NULL ? upgrade->major : "of an unknown version");
+	version[0] = ctl_program_of(upgrade->bindir, "pgraftctl");
+	found = ctl_capture(version);
+	if (found != NULL && strcmp(found, own) == 0)
+		return true;
+	pg_log_error("pgraft for PostgreSQL %s has another version than this one: %s", upgrade->major,
+				 found != NULL ? found : "unknown");
+	pg_log_error_hint("Install pgraft " PGRAFT_VERSION " for both.  Upgrade pgraft itself before or after PostgreSQL.");
+	return false;
+}
+
+/* postgres (PostgreSQL) 17.5 (Debian 17.5-1) */
+static char *
+major_of(const char *bindir)
+{
+	char	   *argv[] = {ctl_program_of(bindir, "postgres"), "--version", NULL};
+	char	   *text = ctl_capture(argv);
+	char	   *number = text != NULL ? strstr(text, "(PostgreSQL) ") : NULL;
+
+	if (number == NULL)
+		return NULL;
+	number += strlen("(PostgreSQL) ");
+	return pnstrdup(number, strspn(number, "0123456789"));
+}
+
+/* ----------------------------------------------------------------
+ * Places
+ * ----------------------------------------------------------------
+ */
+
+static bool
+choose_places(const CtlOptions *options, CtlUpgrade *upgrade)
+{
+	char	   *configuration = ctl_parent(ctl_main_file(upgrade->directory));
+	char	   *packaged = ctl_packaged_directory();
+
+	upgrade->new_directory = options->new_data != NULL ? pg_strdup(options->new_data) :
+		beside(upgrade, upgrade->directory);
+	upgrade->work = psprintf("%s.upgrade-work", upgrade->new_directory);
+	upgrade->configuration = upgrade->new_configuration = pg_strdup("");
+	if (strcmp(configuration, upgrade->directory) != 0)
+	{
+		upgrade->configuration = configuration;
+		upgrade->new_configuration = with_major(upgrade, configuration);
+		if (strncmp(configuration, packaged, strlen(packaged)) != 0 ||
+			strcmp(upgrade->new_configuration, configuration) == 0)
+		{
+			pg_log_error("the configuration of this server is in \"%s\"", configuration);
+			pg_log_error_hint("Move its files to \"%s\", and restart the server without options that name them.", upgrade->directory);
+			return false;
+		}
+	}
+	upgrade->consensus = ctl_consensus_directory(upgrade->directory);
+	upgrade->new_consensus = ctl_at_new_place(upgrade, upgrade->consensus);
+
+	/* a unit without the version in its name would start the old server */
+	upgrade->old_unit = ctl_find_unit(upgrade->directory);
+	upgrade->unit = with_major(upgrade, upgrade->old_unit);
+	if (strcmp(upgrade->unit, upgrade->old_unit) == 0)
+		upgrade->unit = pg_strdup("");
+	return true;
+}
+
+/* WAL that has a place of its own stays on that disk. */
+static bool
+choose_wal(CtlUpgrade *upgrade)
+{
+	char	   *link = psprintf("%s/pg_wal", upgrade->directory);
+	char		wal[PATH_MAX];
+	char		data[PATH_MAX];
+	struct stat old;
+	struct stat status;
+	char	   *place;
+
+	if (realpath(link, wal) == NULL || realpath(upgrade->directory, data) == NULL ||
+		stat(wal, &old) != 0 || stat(data, &status) != 0)
+		return ctl_fail("could not open directory \"%s\": %m", link);
+	if (!path_is_prefix_of_path(data, wal))
+	{
+		upgrade->new_wal = beside(upgrade, wal);
+		place = pg_strdup(upgrade->new_wal);
+		while (stat(place, &status) != 0 && strlen(place) > 1)
+			get_parent_directory(place);
+	}
+	if (status.st_dev == old.st_dev)
+		return true;
+	pg_log_error("there is no place for the new WAL beside \"%s\" on the same file system", wal);
+	pg_log_error_hint("Stop the server, move its WAL into a subdirectory of that file system, and make \"%s\" a link to it.", link);
+	return false;
+}
+
+/* /var/lib/postgresql/15/main -> /var/lib/postgresql/17/main, and /srv/data -> /srv/data-17 */
+static char *
+beside(const CtlUpgrade *upgrade, const char *directory)
+{
+	char	   *path = with_major(upgrade, directory);
+
+	return strcmp(path, directory) != 0 ? path : psprintf("%s-%s", directory, upgrade->major);
+}
+
+static char *
+with_major(const CtlUpgrade *upgrade, const char *path)
+{
+	return ctl_with_major(path, upgrade->old_major, upgrade->major);
+}
+
+/* The consensus directory and the data are moved by renaming them. */
+static bool
+check_place(const CtlUpgrade *upgrade)
+{
+	char	   *parent = ctl_parent(upgrade->new_directory);
+	struct stat status;
+	struct stat state;
+
+	/* the path replaces the old one in settings, with the quotes of that one */
+	for (const char *c = " \t#'\\"; *c != '\0'; c++)
+		if (strchr(upgrade->new_directory, *c) != NULL && strchr(upgrade->directory, *c) == NULL)
+		{
+			pg_log_error("the path \"%s\" cannot replace the old one in the settings", upgrade->new_directory);
+			pg_log_error_hint("Give --new-data a path without blanks, single quotes, backslashes and \"#\".");
+			return false;
+		}
+	if (!ctl_directory_is_empty(upgrade->new_directory) ||
+		(upgrade->new_configuration[0] != '\0' && !ctl_directory_is_empty(upgrade->new_configuration)))
+	{
+		pg_log_error("\"%s\" exists already", ctl_directory_is_empty(upgrade->new_directory) ?
+					 upgrade->new_configuration : upgrade->new_directory);
+		pg_log_error_hint(upgrade->new_configuration[0] != '\0' ?
+						  "If this is the empty cluster that Debian's package has created, remove it with \"pg_dropcluster --stop %s %s\"." :
+						  "Name another directory for PostgreSQL %s with --new-data.",
+						  upgrade->major, last_dir_separator(upgrade->new_directory) + 1);
+		return false;
+	}
+	if (!ctl_make_parent(upgrade->new_directory))
+		return false;
+	if (stat(parent, &status) != 0 || access(parent, W_OK | X_OK) != 0)
+		return ctl_fail("cannot write to directory \"%s\": %m", parent);
+	if (strcmp(upgrade->consensus, upgrade->new_consensus) == 0 || stat(upgrade->consensus, &state) != 0 ||
+		state.st_dev == status.st_dev)
+		return true;
+	pg_log_error("\"%s\" is on another file system than \"%s\"", parent, upgrade->consensus);
+	pg_log_error_hint("Name a directory on the same file system with --new-data.");
+	return false;
+}
+
+/* ----------------------------------------------------------------
+ * What the primary says
+ * ----------------------------------------------------------------
+ */
+
+bool
+ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection)
+{
+	char	   *passwords = pgraft_own_path(upgrade->directory, "superuser.pgpass");
+
+	if (!ctl_check_superuser(connection))
+		return false;
+	upgrade->user = ctl_query_or_empty(connection, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid = 10");
+	upgrade->sockets = ctl_query_or_empty(connection, "SHOW unix_socket_directories");
+	upgrade->sockets[strcspn(upgrade->sockets, ", ")] = '\0';
+	if (upgrade->sockets[0] != '/' || strpbrk(upgrade->sockets, SHELL_CHARACTERS "'") != NULL)
+		upgrade->sockets = pg_strdup("/tmp");
+	if (access(passwords, R_OK) == 0)
+		(void) setenv("PGPASSFILE", passwords, 0);
+	print_plan(upgrade, connection);
+	return check_names(upgrade) && check_members(connection) && check_space(upgrade, connection);
+}
+
+/* pg_upgrade passes these paths to a shell. */
+static bool
+check_names(const CtlUpgrade *upgrade)
+{
+	const char *paths[] = {
+		upgrade->directory, upgrade->configuration, upgrade->new_directory,
+		upgrade->old_bindir, upgrade->bindir
+	};
+	size_t		i;
+
+	for (i = 0; i < lengthof(paths); i++)
+		if (strpbrk(paths[i], SHELL_CHARACTERS) != NULL)
+		{
+			pg_log_error("pg_upgrade would let a shell interpret the name \"%s\"", paths[i]);
+			pg_log_error_hint("Use a directory whose path has none of these characters: %s", SHELL_CHARACTERS);
+			return false;
+		}
+	return true;
+}
+
+static bool
+check_members(PGconn *connection)
+{
+	int			code;
+	PGresult   *row = ctl_query(connection, "SELECT (SELECT pg_catalog.string_agg(name, ', ') FROM pg_stat_pgraft_members WHERE health = 'unreachable'),"
+								" (SELECT pg_catalog.string_agg(name || ' (' || state || ')', ', ') FROM pgraft_ha_members()"
+								" WHERE role <> 'primary' AND state <> 'streaming')", 0, NULL, &code);
+	const char *absent;
+	const char *behind;
+
+	if (row == NULL)
+		return false;
+	absent = PQgetvalue(row, 0, 0);
+	behind = PQgetvalue(row, 0, 1);
+	if (absent[0] == '\0' && behind[0] == '\0')
+		return true;
+	if (absent[0] != '\0')
+		pg_log_error("these members do not answer: %s", absent);
+	else
+		pg_log_error("these members do not follow the primary: %s", behind);
+	pg_log_error_hint("\"pgraftctl status\" says how to repair them.  A member that is permanently lost can be removed with \"pgraftctl remove\".");
+	return false;
+}
+
+/* With links the new database needs room for its catalogs only. */
+static bool
+check_space(const CtlUpgrade *upgrade, PGconn *connection)
+{
+	int			code;
+	char	   *megabytes = ctl_query_text(connection, strcmp(upgrade->mode, "copy") == 0 ?
+										   "SELECT sum(pg_catalog.pg_database_size(oid))::bigint / 1048576 FROM pg_catalog.pg_database" :
+										   psprintf("SELECT count(*) * %d FROM pg_catalog.pg_database", CATALOG_MB), 0, NULL, &code);
+
+	return megabytes != NULL && check_free_space(upgrade, strtou64(megabytes, NULL, 10));
+}
+
+/* The old data stays until the operator removes it.  The copy will be about as large. */
+bool
+ctl_check_space_for_copy(const CtlUpgrade *upgrade)
+{
+	return check_free_space(upgrade, ctl_tree_size(psprintf("%s/base/.", upgrade->directory)) / MEGABYTE);
+}
+
+static bool
+check_free_space(const CtlUpgrade *upgrade, uint64 megabytes)
+{
+	uint64		needed = megabytes + SPARE_MB;
+	char	   *parent = ctl_parent(upgrade->new_directory);
+	uint64		free_space;
+
+	if (!ctl_free_space(parent, &free_space))
+		return ctl_fail("could not read the free space of \"%s\": %m", parent);
+	free_space /= MEGABYTE;
+	if (free_space >= needed)
+		return true;
+	pg_log_error("the new database does not fit into \"%s\"", parent);
+	pg_log_error_detail("It needs %llu MB, and %llu MB are free.", (unsigned long long) needed, (unsigned long long) free_space);
+	return false;
+}
+
+static void
+print_plan(const CtlUpgrade *upgrade, PGconn *connection)
+{
+	char	   *others = ctl_query_or_empty(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pgraft_ha_members() WHERE role <> 'primary'");
+
+	printf("The server in \"%s\" runs PostgreSQL %s, and is the primary.\n", upgrade->directory, ctl_query_or_empty(connection, "SHOW server_version"));
+	printf("It will run PostgreSQL %s, with the same port, settings, roles and membership:\n\n", upgrade->major);
+	printf("  programs          %s\n  data directory    %s\n", upgrade->bindir, upgrade->new_directory);
+	if (upgrade->new_configuration[0] != '\0')
+		printf("  configuration     %s\n", upgrade->new_configuration);
+	if (upgrade->new_wal != NULL)
+		printf("  WAL               %s\n", upgrade->new_wal);
+	printf("  data files        pg_upgrade --%s\n\n", upgrade->mode);
+	printf("The server is stopped for as long as pg_upgrade takes.  The cluster is paused meanwhile: no standby takes over,\n"
+		   "and the standbys continue to answer queries.\n");
+	if (strcmp(upgrade->mode, "copy") != 0)
+		printf("Until the new server starts, all can be undone.%s\n", strcmp(upgrade->mode, "link") == 0 ?
+			   "  After its first start the old data directory is of no use." : "");
+	else
+		printf("Until the new server starts, all can be undone.\n");
+	if (others[0] != '\0')
+		printf("Afterwards, run this command for each of the other members, which re-clones them from the primary: %s\n", others);
+	printf("\npg_upgrade does not carry over:\n\n  %s, which this command collects afterwards\n",
+		   ctl_keeps_statistics(upgrade) ? "extended statistics for the planner" : "statistics for the planner");
+	printf("  the counters in the views pg_stat_*, which begin at zero\n");
+	if (strcmp(ctl_query_or_empty(connection, "SHOW track_commit_timestamp"), "on") == 0)
+		printf("  the commit timestamps of earlier transactions\n");
+	printf("  files that were added to the old programs, such as dictionaries for text search\n\n");
+	fflush(stdout);
+}

@@ -1,0 +1,81 @@
+/*-------------------------------------------------------------------------
+ *
+ * private_server.c
+ *	  Runs a server that only this command can reach, in pg_upgrade's mode.
+ *
+ * Such a server trusts each client, so its only socket is in its data directory.  It has no
+ * background workers, because a subscription would go on reading from its publisher.  pgraft
+ * does nothing in it (src/init.c).  It ends when this process ends.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/upgrade/private_server.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "cluster/connection.h"
+#include "server/postmaster.h"
+#include "upgrade/upgrade.h"
+
+#define LOOK_AGAIN_MS 20
+#define PORT "5432"				/* only names the socket */
+
+static bool wait_until_ready(CtlPrivateServer *server, int seconds);
+
+bool
+ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *directory, bool durable,
+				  int seconds, CtlPrivateServer *server)
+{
+	char	   *log_file = psprintf("%s/private.log", upgrade->work);
+	char	   *hba_file = psprintf("%s/private_hba.conf", upgrade->work);
+	char	   *argv[] = {
+		ctl_program_of(bindir, "postgres"), "-b", "-D", unconstify(char *, directory), "-p", PORT,
+		"--listen_addresses=", "--unix_socket_directories=.", "--unix_socket_permissions=0700",
+		psprintf("--hba_file=%s", hba_file), "--max_worker_processes=0", "--max_slot_wal_keep_size=-1",
+		"--synchronous_standby_names=", "--logging_collector=off", "--log_destination=stderr",
+		durable ? NULL : "--fsync=off", "--full_page_writes=off", NULL
+	};
+	char	   *log;
+
+	if (!ctl_write_file(hba_file, "local all all trust\n", 0600))
+		return false;
+	(void) unlink(log_file);
+	server->postmaster = (CtlChild) {.output = CTL_OUTPUT_LOGGED, .log_file = log_file};
+	server->postmaster.lifetime = CTL_STOPS_WITH_US;
+	(void) ctl_spawn_postmaster(&server->postmaster, argv, directory);
+	server->durable = durable;
+
+	/* the directory's own path can be too long for a socket */
+	server->place = ctl_with_option(psprintf("host=/proc/%d/cwd port=" PORT " dbname=template1",
+											 (int) server->postmaster.pid), "user", upgrade->user);
+	server->place = ctl_with_option(server->place, "options", "-c default_transaction_read_only=off");
+	if (wait_until_ready(server, seconds))
+		return true;
+	(void) ctl_stop_private(server);
+	pg_log_error("could not start a temporary server in \"%s\"", directory);
+	if (ctl_read_file(log_file, &log))
+		pg_log_error_detail("%s", log);
+	return false;
+}
+
+static bool
+wait_until_ready(CtlPrivateServer *server, int seconds)
+{
+	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+
+	while (ctl_now_ms() < end && !ctl_end_requested && !ctl_await_child(&server->postmaster, LOOK_AGAIN_MS))
+		if (ctl_ping(server->place) == PQPING_OK)
+			return true;
+	return false;
+}
+
+bool
+ctl_stop_private(CtlPrivateServer *server)
+{
+	return ctl_end_child(&server->postmaster, server->durable ? SIGINT : SIGQUIT) == 0;
+}

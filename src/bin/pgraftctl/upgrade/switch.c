@@ -1,0 +1,294 @@
+/*-------------------------------------------------------------------------
+ *
+ * switch.c
+ *	  Switches from the old database to the new one, and back.
+ *
+ * The consensus directory makes a server the member that it is.  It moves to the new database
+ * with one rename, and keeps its inode, so the member still trusts it.  Files in it that speak
+ * of the old database's WAL are set aside.
+ *
+ * The old database cannot be started afterwards, because its control file has another name.
+ * pg_upgrade does the same with --link.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/upgrade/switch.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/file_utils.h"
+#include "pgraft/restored.h"
+
+#include "datadir/wal_notes.h"
+#include "server/postmaster.h"
+#include "server/start.h"
+#include "upgrade/upgrade.h"
+#include "util/trees.h"
+
+#define ASIDE ".before-upgrade"
+#define START_OPTIONS "postmaster.opts"
+
+static bool put_start_options_back(const CtlUpgrade *upgrade);
+static bool set_aside(const char *directory, bool follows);
+static bool put_back(const char *directory);
+static bool end_server_of_upgrade(const char *data_directory);
+static bool copy_files_beside(const CtlUpgrade *upgrade);
+static bool copy_member_note(const CtlUpgrade *upgrade);
+static bool copy_record(const CtlUpgrade *upgrade);
+static bool move(const char *from, const char *to);
+static bool remove_tablespaces(const CtlUpgrade *upgrade);
+
+/* ----------------------------------------------------------------
+ * There, with a stopped server
+ * ----------------------------------------------------------------
+ */
+
+bool
+ctl_keep_start_options(const CtlUpgrade *upgrade)
+{
+	char	   *text;
+
+	return ctl_read_file(psprintf("%s/" START_OPTIONS, upgrade->directory), &text) &&
+		ctl_write_file(psprintf("%s/" START_OPTIONS, upgrade->work), text, 0600);
+}
+
+static bool
+put_start_options_back(const CtlUpgrade *upgrade)
+{
+	char	   *kept = psprintf("%s/" START_OPTIONS, upgrade->work);
+	char	   *text;
+
+	return access(kept, F_OK) != 0 ||
+		(ctl_read_file(kept, &text) &&
+		 ctl_write_file(psprintf("%s/" START_OPTIONS, upgrade->directory), text, 0600));
+}
+
+bool
+ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
+{
+	char	   *data = psprintf("%s/data", upgrade->work);
+	char	   *control = psprintf("%s/" CTL_CONTROL_FILE, upgrade->directory);
+
+	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_member_note(upgrade) ||
+		!copy_record(upgrade) ||
+		!move(upgrade->consensus, upgrade->new_consensus) ||
+		!set_aside(upgrade->new_consensus, upgrade->follows))
+		return false;
+	if (timeline != 0 &&
+		!ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, upgrade->new_consensus),
+						psprintf(PGRAFT_RESTORED_LINE, PGRAFT_RESTORED_UPGRADE, timeline), 0600))
+		return false;
+
+	/* of the server that pg_upgrade has started: a restart would repeat them */
+	(void) unlink(psprintf("%s/" START_OPTIONS, data));
+	return move(control, psprintf("%s.old", control)) && move(data, upgrade->new_directory);
+}
+
+/*
+ * A standby remembers the epoch that it has confirmed until it has its copy.  The primary may have
+ * no lease while this member is away, and only that epoch allows a copy then (cluster/primary.c).
+ */
+static bool
+set_aside(const char *directory, bool follows)
+{
+	size_t		i;
+
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		if (!(follows && strcmp(ctl_wal_notes[i], PGRAFT_WAL_NOTE) == 0) &&
+			!move(psprintf("%s/%s", directory, ctl_wal_notes[i]),
+				  psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i])))
+			return false;
+	return true;
+}
+
+static bool
+copy_files_beside(const CtlUpgrade *upgrade)
+{
+	size_t		i;
+
+	for (i = 0; i < lengthof(ctl_password_files); i++)
+	{
+		char	   *path = psprintf("%s.%s", upgrade->directory, ctl_password_files[i]);
+		char	   *text;
+
+		if (access(path, F_OK) == 0 &&
+			(!ctl_read_file(path, &text) ||
+			 !ctl_write_file(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]),
+							 ctl_at_new_place(upgrade, text), 0600)))
+			return false;
+	}
+	return true;
+}
+
+static bool
+copy_member_note(const CtlUpgrade *upgrade)
+{
+	CtlMemberNote note;
+	const char *passfile;
+
+	if (!ctl_read_member_note(upgrade->directory, &note))
+		return false;
+	if (!note.exists)
+		return true;
+	note.options.data_directory = upgrade->new_directory;
+	if (note.options.certificates != NULL)
+		note.options.certificates = ctl_at_new_place(upgrade, note.options.certificates);
+	if (note.options.socket_directory != NULL)
+		note.options.socket_directory = ctl_at_new_place(upgrade, note.options.socket_directory);
+	if ((passfile = ctl_option_of(note.login, "passfile")) != NULL)
+		note.login = ctl_with_option(note.login, "passfile", ctl_at_new_place(upgrade, passfile));
+	return ctl_write_member_note(upgrade->new_directory, &note);
+}
+
+/* "pgraftctl leave" compares the files in the record of "adopt" with the server's, so both get the new paths. */
+static bool
+copy_record(const CtlUpgrade *upgrade)
+{
+	CtlRecord	old;
+	CtlRecord	copy;
+	char	  **names;
+	char	  **name;
+	bool		done = true;
+
+	if (!ctl_read_record(upgrade->directory, &old))
+		return false;
+	if (!old.exists)
+		return true;
+	copy = old;
+	copy.directory = ctl_record_directory(upgrade->new_directory);
+	copy.main_file = ctl_at_new_place(upgrade, old.main_file);
+	copy.hba_file = ctl_at_new_place(upgrade, old.hba_file);
+	copy.unit = upgrade->unit;
+	if (!ctl_make_directory(copy.directory, S_IRWXU))
+		return false;
+	names = ctl_list_directory(old.directory);
+	for (name = names; *name != NULL && done; name++)
+	{
+		char	   *text = ctl_recorded_file(&old, *name);
+
+		done = text != NULL &&
+			ctl_write_file(psprintf("%s/%s", copy.directory, *name), ctl_adapt_settings(upgrade, text), 0600);
+	}
+	ctl_free_list(names);
+	return done && ctl_finish_record(&copy);
+}
+
+/* Nothing to do where it is not, or not any more. */
+static bool
+move(const char *from, const char *to)
+{
+	struct stat status;
+
+	/* the marker of a promotion is a link to nothing */
+	if (strcmp(from, to) == 0 || lstat(from, &status) != 0)
+		return true;
+	if (rename(from, to) == 0 && fsync_parent_path(to) == 0 && fsync_parent_path(from) == 0)
+		return true;
+	return ctl_fail("could not rename \"%s\" to \"%s\": %m", from, to);
+}
+
+/* ----------------------------------------------------------------
+ * And back
+ * ----------------------------------------------------------------
+ */
+
+bool
+ctl_switch_back(CtlUpgrade *upgrade)
+{
+	char	   *control = psprintf("%s/" CTL_CONTROL_FILE, upgrade->directory);
+	size_t		i;
+
+	if (!end_server_of_upgrade(upgrade->directory) ||
+		!end_server_of_upgrade(psprintf("%s/data", upgrade->work)))
+		return false;
+
+	/* it is the new database, which has never served anybody */
+	if (access(upgrade->work, F_OK) == 0 && !ctl_exists(upgrade->work, "data") &&
+		!ctl_directory_is_empty(upgrade->new_directory) &&
+		!move(upgrade->new_directory, psprintf("%s/data", upgrade->work)))
+		return false;
+	if (access(upgrade->consensus, F_OK) != 0 && !move(upgrade->new_consensus, upgrade->consensus))
+		return false;
+	if (!put_back(upgrade->consensus) || !move(psprintf("%s.old", control), control) ||
+		!put_start_options_back(upgrade) || !remove_tablespaces(upgrade))
+		return false;
+	for (i = 0; i < lengthof(ctl_password_files); i++)
+		(void) unlink(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]));
+	(void) ctl_remove_member_note(upgrade->new_directory);
+	(void) ctl_remove_tree(ctl_record_directory(upgrade->new_directory));
+	if (upgrade->new_configuration[0] != '\0')
+		(void) ctl_remove_tree(upgrade->new_configuration);
+	if (ctl_remove_work(upgrade))
+		return true;
+	return ctl_fail("could not remove directory \"%s\": %m", upgrade->work);
+}
+
+/* The new server has its own by now. */
+void
+ctl_forget_old_notes(const CtlUpgrade *upgrade)
+{
+	size_t		i;
+
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_notes[i]));
+	(void) ctl_remove_tree(ctl_record_directory(upgrade->directory));
+}
+
+/* pg_upgrade that was killed leaves a server that is for itself alone. */
+static bool
+end_server_of_upgrade(const char *data_directory)
+{
+	char	   *path = psprintf("%s/" START_OPTIONS, data_directory);
+	char	   *text;
+
+	return !ctl_server_is_running(data_directory) || !ctl_read_file(path, &text) ||
+		strstr(text, "\"-b\"") == NULL || ctl_stop_server(data_directory) == CTL_OK;
+}
+
+static bool
+put_back(const char *directory)
+{
+	size_t		i;
+
+	(void) unlink(psprintf("%s/" PGRAFT_RESTORED, directory));
+	for (i = 0; ctl_wal_notes[i] != NULL; i++)
+		if (!move(psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i]),
+				  psprintf("%s/%s", directory, ctl_wal_notes[i])))
+			return false;
+	return true;
+}
+
+/* The new server has made a directory of its own in each.  pg_upgrade refuses one that is there. */
+static bool
+remove_tablespaces(const CtlUpgrade *upgrade)
+{
+	char	   *links = psprintf("%s/pg_tblspc", upgrade->directory);
+	char	   *beginning = psprintf("PG_%s_", upgrade->major);
+	char	  **names = ctl_list_directory(links);
+	char	  **name;
+	bool		removed = true;
+
+	if (strcmp(upgrade->major, upgrade->old_major) == 0)
+		return true;
+	for (name = names; *name != NULL; name++)
+	{
+		char	   *space = psprintf("%s/%s", links, *name);
+		char	  **versions = ctl_list_directory(space);
+		char	  **version;
+
+		for (version = versions; *version != NULL; version++)
+			if (strncmp(*version, beginning, strlen(beginning)) == 0)
+				removed = ctl_remove_tree(psprintf("%s/%s", space, *version)) && removed;
+		ctl_free_list(versions);
+	}
+	ctl_free_list(names);
+	if (!removed)
+		pg_log_error("could not remove the new server's directories in the tablespaces: %m");
+	return removed;
+}
