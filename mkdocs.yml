@@ -84,9 +84,9 @@ nav:
       - Troubleshooting: operate/troubleshooting.md
   - Connect:
       - To the database:
-          - Choose a method: connect/index.md
+          - Choose a connection method: connect/index.md
           - Clients and drivers: connect/clients.md
-          - Proxy: connect/proxy.md
+          - One address with the proxy: connect/proxy.md
           - Load balancers and virtual IPs: connect/load-balancers.md
           - Connection poolers: connect/poolers.md
       - To the key-value store:
@@ -100,7 +100,7 @@ nav:
       - Split brain: concepts/split-brain.md
       - Durability, RPO and RTO: concepts/durability.md
       - Performance: concepts/performance.md
-      - Comparison: concepts/comparison.md
+      - Comparison with other tools: concepts/comparison.md
       - Limits: concepts/limits.md
       - FAQ: concepts/faq.md
       - Glossary: concepts/glossary.md
@@ -112,9 +112,12 @@ nav:
       - REST API: reference/http-api.md
       - Metrics: reference/metrics.md
       - Health checks: reference/health-checks.md
+      - Failover details: reference/failover.md
+      - Proxy details: reference/proxy.md
+      - Key-value store details: reference/key-value.md
       - Error codes: reference/error-codes.md
       - Files and ports: reference/files-and-ports.md
       - TLS and privileges: reference/security.md
-      - Threat model: reference/threats.md
+      - Security: reference/threats.md
       - Support and tested platforms: reference/support.md
       - Release notes: reference/release-notes.md
