@@ -205,7 +205,7 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 wait_limit;	/* ms that sessions wait for a lease */
 	pg_atomic_uint32 keeps_standbys;	/* boolean: commits must not stop
 										 * waiting for standbys */
-	pg_atomic_uint32 ailment;	/* PgraftHaCause, of this server */
+	pg_atomic_uint32 fault;		/* PgraftHaCause, of this server */
 	pg_atomic_uint32 unreached; /* a member whose PostgreSQL port this server
 								 * cannot reach; 0 = none */
 	pg_atomic_uint32 asks_primary;	/* boolean: the walreceiver is to ask for

@@ -27,9 +27,9 @@
  *	report		what a sealed member says of its WAL: it has the WAL of primary
  *				epoch `wal_epoch` up to `lsn`, and will acknowledge nothing of
  *				an older epoch any more.
- *	ailment		why a member that answers could not work as the primary.  Such a
+ *	fault		why a member that answers could not work as the primary.  Such a
  *				member is chosen last, and such a primary resigns.
- *	strike		a recent failover for silence or an ailment.  Each one doubles the
+ *	strike		a recent failover for silence or a fault.  Each one doubles the
  *				timeouts.
  *
  * The course of a failover: BEGIN_EPOCH -> phase SEALING, every data member
@@ -113,7 +113,7 @@ extern const char *pgraft_ha_member_state_name(int state);
 /* Why an epoch began.  These numbers are in the log: add new ones at the end. */
 typedef enum PgraftHaCause
 {
-	PGRAFT_HA_CAUSE_NONE = 0,	/* not recorded; as an ailment: none */
+	PGRAFT_HA_CAUSE_NONE = 0,	/* not recorded; as a fault: none */
 	PGRAFT_HA_CAUSE_FIRST,
 	PGRAFT_HA_CAUSE_SWITCHOVER,
 	PGRAFT_HA_CAUSE_OPERATOR,
@@ -124,7 +124,7 @@ typedef enum PgraftHaCause
 	/* from here on, each failover is a strike */
 	PGRAFT_HA_CAUSE_SILENT,
 	PGRAFT_HA_CAUSE_WORKER_HANGS,
-	/* from here on, each is an ailment, too */
+	/* from here on, each is a fault, too */
 	PGRAFT_HA_CAUSE_DISK_HANGS,
 	PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
 	PGRAFT_HA_CAUSE_UNREACHABLE,
@@ -142,7 +142,7 @@ extern const char *pgraft_ha_cause_name(int cause);
 
 /* Returns the cause as the reason of an epoch: "the primary was silent". */
 extern const char *pgraft_ha_cause_text(int cause);
-extern bool pgraft_ha_is_ailment(int cause);
+extern bool pgraft_ha_is_fault(int cause);
 
 /* What a member is not for: bits of PgraftHaMember.limits. */
 #define PGRAFT_HA_NEVER_PRIMARY 0x01	/* unless an operator forces it */
@@ -184,7 +184,7 @@ typedef struct PgraftHaMember
 	uint32		limits;			/* PGRAFT_HA_NEVER_PRIMARY and others */
 	int			sites;			/* PgraftHaSites, while it is the primary */
 	char		site[PGRAFT_HA_SITE_SIZE];	/* where it stands; "" = not said */
-	int			ailment;		/* PgraftHaCause, as the leader has recorded */
+	int			fault;			/* PgraftHaCause, as the leader has recorded */
 	/* its report for document.epoch */
 	bool		reported;
 	int64		replay_time;	/* microseconds that it needs to replay what
@@ -334,7 +334,7 @@ typedef enum PgraftHaCommandKind
 	/* since the level PGRAFT_SINCE_PATIENCE */
 	PGRAFT_HA_TIMEOUTS,
 	PGRAFT_HA_FORGIVE,
-	PGRAFT_HA_AILMENT,
+	PGRAFT_HA_FAULT,
 	PGRAFT_HA_RESIGN,
 	PGRAFT_HA_OUTAGE
 } PgraftHaCommandKind;
@@ -546,10 +546,10 @@ typedef struct PgraftHaForgiveCommand
 } PgraftHaForgiveCommand;
 
 /* The leader records what keeps `member` from working as the primary. */
-typedef struct PgraftHaAilmentCommand
+typedef struct PgraftHaFaultCommand
 {
-	int			ailment;		/* PgraftHaCause; none = it has recovered */
-} PgraftHaAilmentCommand;
+	int			fault;			/* PgraftHaCause; none = it has recovered */
+} PgraftHaFaultCommand;
 
 /*
  * The primary, `member`, is sick.  It is fenced, and acknowledges nothing of this epoch any
@@ -558,7 +558,7 @@ typedef struct PgraftHaAilmentCommand
  */
 typedef struct PgraftHaResignCommand
 {
-	int			ailment;		/* PgraftHaCause */
+	int			fault;			/* PgraftHaCause */
 	uint32		successor;		/* has every acknowledged commit, as it seems */
 	uint64		acknowledged_lsn;	/* see PgraftHaDocument */
 	int64		sick_for;		/* microseconds */
@@ -602,7 +602,7 @@ typedef struct PgraftHaCommand
 		PgraftHaLimitsCommand limits;
 		PgraftHaTimeoutsCommand timeouts;
 		PgraftHaForgiveCommand forgive;
-		PgraftHaAilmentCommand ailment;
+		PgraftHaFaultCommand fault;
 		PgraftHaResignCommand resign;
 		PgraftHaOutageCommand outage;
 	}			as;				/* the one that is named like the kind */

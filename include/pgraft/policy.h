@@ -53,8 +53,8 @@ typedef struct PgraftPulsePort
 typedef struct PgraftPulse
 {
 	bool		alarmed;		/* the sender wants everybody's pulses */
-	int			ailment;		/* PgraftHaCause that it observes in itself */
-	uint32		ailing_for;		/* ms */
+	int			fault;			/* PgraftHaCause that it observes in itself */
+	uint32		faulty_for;		/* ms */
 	uint32		primary_heard_ago;	/* ms since its walreceiver got a message,
 									 * or PGRAFT_PULSE_NEVER */
 	uint32		worked_ago;		/* ms since it last knew of a working primary,
@@ -186,7 +186,7 @@ typedef struct PgraftPolicyActions
 	bool		keeps_standbys;
 
 	/* for health */
-	int			ailment;		/* PgraftHaCause of this server */
+	int			fault;			/* PgraftHaCause of this server */
 	uint32		unreached;		/* a member whose port this one cannot reach */
 
 	/*
@@ -206,7 +206,7 @@ typedef struct PgraftPolicyHeard
 {
 	raft_id		from;			/* 0 = this place is free */
 	raft_time	at;
-	raft_time	ailed_at;		/* its last pulse with an ailment */
+	raft_time	fault_heard_at; /* its last pulse with a fault */
 	PgraftPulse pulse;
 } PgraftPolicyHeard;
 

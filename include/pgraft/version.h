@@ -34,7 +34,7 @@ enum PgraftLevels
 	PGRAFT_SINCE_LEVELS = 1,	/* 1.0.0: a member stops at an entry that it
 								 * cannot read, and does not skip it */
 	PGRAFT_SINCE_LIMITS,		/* 1.0.0: members say what they are not for */
-	PGRAFT_SINCE_PATIENCE,		/* timeouts, ailments and causes are in the
+	PGRAFT_SINCE_PATIENCE,		/* timeouts, faults and causes are in the
 								 * document; a sick primary resigns */
 	PGRAFT_SINCE_LEASES,		/* commands of kind STORE; keys with leases */
 	PGRAFT_SINCE_LEASE_BOUND,	/* the primary's election timeout is in the
@@ -43,7 +43,7 @@ enum PgraftLevels
 };
 
 /* What else came with that level */
-#define PGRAFT_SINCE_LOGINS PGRAFT_SINCE_LEASE_BOUND	/* the ailments
+#define PGRAFT_SINCE_LOGINS PGRAFT_SINCE_LEASE_BOUND	/* the faults
 														 * no_sessions and
 														 * log_blocked */
 #define PGRAFT_SINCE_COLLATION PGRAFT_SINCE_LEASE_BOUND /* the C library breaks

@@ -109,7 +109,7 @@ static const Transition transitions[] = {
 	{"limits", ANY_PHASE, false, true, false, pgraft_ha_apply_limits},
 	{"timeouts", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_timeouts},
 	{"forgive", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_forgive},
-	{"ailment", AFTER_FIRST, false, true, false, pgraft_ha_apply_ailment},
+	{"ailment", AFTER_FIRST, false, true, false, pgraft_ha_apply_fault},
 	{"resign", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_resign},
 	{"outage", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_outage}
 };

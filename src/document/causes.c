@@ -58,7 +58,7 @@ pgraft_ha_cause_text(int cause)
 }
 
 bool
-pgraft_ha_is_ailment(int cause)
+pgraft_ha_is_fault(int cause)
 {
 	return cause >= PGRAFT_HA_CAUSE_DISK_HANGS && cause <= PGRAFT_HA_LAST_CAUSE;
 }

@@ -82,8 +82,8 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 		return "a switchover is scheduled only while there is a primary";
 	for (i = 0; i < document->n_members; i++)
 	{
-		if (document->members[i].ailment != PGRAFT_HA_CAUSE_NONE &&
-			!pgraft_ha_is_ailment(document->members[i].ailment))
+		if (document->members[i].fault != PGRAFT_HA_CAUSE_NONE &&
+			!pgraft_ha_is_fault(document->members[i].fault))
 			return "each ailment of a member is a known one";
 	}
 	if (document->strikes > PGRAFT_HA_MAX_STRIKES)

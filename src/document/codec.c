@@ -84,7 +84,7 @@
  *	4	failover_timeout		4	stall_timeout
  *	1	strikes					1	resigned, 0 or 1
  *	4	successor				8	acknowledged_lsn
- *	1	ailment of each member; then 1 for the cause of each epoch
+ *	1	fault of each member; then 1 for the cause of each epoch
  *
  * Since level PGRAFT_SINCE_LEASE_BOUND, then
  *	4	election_timeout
@@ -214,8 +214,8 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.election_timeout, priority)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.keeps_strikes, forced)},
 	{PLACE(PGRAFT_HA_FORGIVE, forgive.strikes, port)},
-	{PLACE(PGRAFT_HA_AILMENT, ailment.ailment, port)},
-	{PLACE(PGRAFT_HA_RESIGN, resign.ailment, port)},
+	{PLACE(PGRAFT_HA_FAULT, fault.fault, port)},
+	{PLACE(PGRAFT_HA_RESIGN, resign.fault, port)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.successor, timeline)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.acknowledged_lsn, lsn)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.sick_for, patience)},
@@ -567,7 +567,7 @@ put_patience(unsigned char *out, const PgraftHaDocument *document)
 	out = put_u32(out, document->successor);
 	out = put_u64(out, document->acknowledged_lsn);
 	for (i = 0; i < document->n_members; i++)
-		out = put_u8(out, (unsigned int) document->members[i].ailment);
+		out = put_u8(out, (unsigned int) document->members[i].fault);
 	for (i = 0; i < document->n_history; i++)
 		out = put_u8(out, (unsigned int) document->history[i].cause);
 	return out;
@@ -585,7 +585,7 @@ take_patience(Reader *reader, PgraftHaDocument *document)
 	document->successor = take_u32(reader);
 	document->acknowledged_lsn = take_u64(reader);
 	for (i = 0; i < document->n_members; i++)
-		document->members[i].ailment = (int) take_u8(reader, PGRAFT_HA_LAST_CAUSE);
+		document->members[i].fault = (int) take_u8(reader, PGRAFT_HA_LAST_CAUSE);
 	for (i = 0; i < document->n_history; i++)
 		document->history[i].cause = (int) take_u8(reader, PGRAFT_HA_LAST_CAUSE);
 }

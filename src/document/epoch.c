@@ -25,7 +25,7 @@ typedef enum Choice
 {
 	ALL_MEMBERS,
 	CANDIDATES,					/* those that may lead */
-	HEALTHY_CANDIDATES			/* and have no ailment */
+	HEALTHY_CANDIDATES			/* and have no fault */
 } Choice;
 
 static bool has_what_counts(const PgraftHaDocument *document, const PgraftHaMember *member,
@@ -158,7 +158,7 @@ find_best(const PgraftHaDocument *document, Choice among)
 
 		if (member->reported && !is_spare(document, member) &&
 			(among == ALL_MEMBERS || pgraft_ha_may_lead(document, member)) &&
-			(among != HEALTHY_CANDIDATES || member->ailment == PGRAFT_HA_CAUSE_NONE) &&
+			(among != HEALTHY_CANDIDATES || member->fault == PGRAFT_HA_CAUSE_NONE) &&
 			pgraft_ha_is_better(document, member, best))
 			best = member;
 	}
@@ -235,7 +235,7 @@ pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
 		return true;
 	order = pgraft_ha_compare_reports(a, b);
 	if (order == 0)
-		order = (b->ailment != PGRAFT_HA_CAUSE_NONE) - (a->ailment != PGRAFT_HA_CAUSE_NONE);
+		order = (b->fault != PGRAFT_HA_CAUSE_NONE) - (a->fault != PGRAFT_HA_CAUSE_NONE);
 	if (order == 0)
 		order = (int) b->delayed - (int) a->delayed;
 	if (order == 0)

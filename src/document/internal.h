@@ -99,9 +99,9 @@ extern PgraftHaVerdict pgraft_ha_apply_forgive(PgraftHaDocument *document,
 											   const char **why);
 
 /* ---- sickness.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_ailment(PgraftHaDocument *document,
-											   const PgraftHaCommand *command,
-											   const char **why);
+extern PgraftHaVerdict pgraft_ha_apply_fault(PgraftHaDocument *document,
+											 const PgraftHaCommand *command,
+											 const char **why);
 extern PgraftHaVerdict pgraft_ha_apply_resign(PgraftHaDocument *document,
 											  const PgraftHaCommand *command,
 											  const char **why);

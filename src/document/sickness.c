@@ -23,34 +23,34 @@
 
 #include "internal.h"
 
-static bool all_know_ailment(const PgraftHaDocument *document, int ailment);
+static bool all_know_fault(const PgraftHaDocument *document, int fault);
 
 PgraftHaVerdict
-pgraft_ha_apply_ailment(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+pgraft_ha_apply_fault(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
-	int			ailment = command->as.ailment.ailment;
+	int			fault = command->as.fault.fault;
 
-	if (ailment != PGRAFT_HA_CAUSE_NONE && !all_know_ailment(document, ailment))
+	if (fault != PGRAFT_HA_CAUSE_NONE && !all_know_fault(document, fault))
 	{
 		*why = "this release does not know the ailment";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (member->ailment == ailment)
+	if (member->fault == fault)
 		return PGRAFT_HA_UNCHANGED;
-	member->ailment = ailment;
-	*why = ailment == PGRAFT_HA_CAUSE_NONE ? "a member can work as the primary again" :
+	member->fault = fault;
+	*why = fault == PGRAFT_HA_CAUSE_NONE ? "a member can work as the primary again" :
 		"a member cannot work as the primary: see pgraft_health";
 	(void) pgraft_ha_settle(document);
 	return PGRAFT_HA_DONE;
 }
 
-/* Returns whether that cause is an ailment for each member.  An older one would refuse the command. */
+/* Returns whether that cause is a fault for each member.  An older one would refuse the command. */
 static bool
-all_know_ailment(const PgraftHaDocument *document, int ailment)
+all_know_fault(const PgraftHaDocument *document, int fault)
 {
-	return pgraft_ha_is_ailment(ailment) &&
-		(ailment < PGRAFT_HA_CAUSE_NO_SESSIONS || document->level >= PGRAFT_SINCE_LOGINS);
+	return pgraft_ha_is_fault(fault) &&
+		(fault < PGRAFT_HA_CAUSE_NO_SESSIONS || document->level >= PGRAFT_SINCE_LOGINS);
 }
 
 /* Also applies while the cluster is paused: the primary has stopped, and cannot take that back. */
@@ -59,13 +59,13 @@ pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *comman
 {
 	const PgraftHaResignCommand *said = &command->as.resign;
 
-	if (!all_know_ailment(document, said->ailment))
+	if (!all_know_fault(document, said->fault))
 	{
 		*why = "this release does not know the ailment";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_ha_find_member(document, command->member)->ailment = said->ailment;
-	pgraft_ha_begin_epoch(document, command, said->ailment, pgraft_ha_cause_text(said->ailment));
+	pgraft_ha_find_member(document, command->member)->fault = said->fault;
+	pgraft_ha_begin_epoch(document, command, said->fault, pgraft_ha_cause_text(said->fault));
 	pgraft_ha_current_entry(document)->duration = Max(said->sick_for, 0);
 	document->resigned = true;
 	document->acknowledged_lsn = said->acknowledged_lsn;

@@ -96,7 +96,7 @@ check_target(const PgraftHaDocument *document, uint32 target, const char **why)
 		*why = "the target must be rewound or cloned first";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (member != NULL && member->ailment != PGRAFT_HA_CAUSE_NONE)
+	if (member != NULL && member->fault != PGRAFT_HA_CAUSE_NONE)
 	{
 		*why = "the target is sick: see the row \"member progress\" of pgraft_health";
 		return PGRAFT_HA_REFUSED;

@@ -80,7 +80,7 @@ observe(const PgraftHaDocument *document, PgraftSyncInput *input)
 	input->election_timeout = (raft_time) pgraft_election_timeout;
 	input->silence_timeout = (raft_time) pgraft_silence_timeout;
 	input->has_lease = !pgraft_ha_fenced();
-	input->disk_hangs = pg_atomic_read_u32(&pgraft_ha_shared->ailment) == PGRAFT_HA_CAUSE_DISK_HANGS;
+	input->disk_hangs = pg_atomic_read_u32(&pgraft_ha_shared->fault) == PGRAFT_HA_CAUSE_DISK_HANGS;
 	input->keeps_standbys = pg_atomic_read_u32(&pgraft_ha_shared->keeps_standbys) != 0;
 	input->flushed = GetFlushRecPtr(NULL);
 	for (i = 0; i < document->n_members; i++)

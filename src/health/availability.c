@@ -148,9 +148,9 @@ pgraft_check_receive_lag(Exam *exam)
 	}
 }
 
-/* This server knows its own ailment even if it cannot write the log. */
+/* This server knows its own fault even if it cannot write the log. */
 void
-pgraft_check_ailments(Exam *exam)
+pgraft_check_member_faults(Exam *exam)
 {
 	static const char *const codes[PGRAFT_HA_LAST_CAUSE + 1] = {
 		[PGRAFT_HA_CAUSE_DISK_HANGS] = "disk_hangs",
@@ -160,22 +160,22 @@ pgraft_check_ailments(Exam *exam)
 		[PGRAFT_HA_CAUSE_NO_SESSIONS] = "no_sessions",
 		[PGRAFT_HA_CAUSE_LOG_BLOCKED] = "log_blocked"
 	};
-	int			own = (int) pg_atomic_read_u32(&pgraft_ha_shared->ailment);
+	int			own = (int) pg_atomic_read_u32(&pgraft_ha_shared->fault);
 	int			i;
 
 	for (i = 0; i < exam->document.n_members; i++)
 	{
 		const PgraftHaMember *member = &exam->document.members[i];
-		int			ailment = member->ailment;
+		int			fault = member->fault;
 
-		if (member->id == exam->self && pgraft_ha_is_ailment(own))
-			ailment = own;
-		if (!pgraft_ha_is_ailment(ailment) || codes[ailment] == NULL)
+		if (member->id == exam->self && pgraft_ha_is_fault(own))
+			fault = own;
+		if (!pgraft_ha_is_fault(fault) || codes[fault] == NULL)
 			continue;
 		if (member->id == exam->document.primary)
-			FIND(exam, codes[ailment], member->id, ", the primary,")->severity = PGRAFT_CRITICAL;
+			FIND(exam, codes[fault], member->id, ", the primary,")->severity = PGRAFT_CRITICAL;
 		else
-			FIND(exam, codes[ailment], member->id, NULL);
+			FIND(exam, codes[fault], member->id, NULL);
 	}
 }
 

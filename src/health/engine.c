@@ -55,7 +55,7 @@ static const Check checks[] = {
 	{"synchronous standbys", HA_ONLY, pgraft_check_sync_standbys, NULL, NULL},
 	{"waiting commits", HA_ONLY, pgraft_check_commits, NULL, NULL},
 	{"members", BOTH_MODES, pgraft_check_members, NULL, "; missing: "},
-	{"member progress", HA_ONLY, pgraft_check_ailments, "No member hangs, lacks space or is unreachable.", NULL},
+	{"member progress", HA_ONLY, pgraft_check_member_faults, "No member hangs, lacks space or is unreachable.", NULL},
 	{"replication slots", HA_ONLY, pgraft_check_slots, NULL, "; problems: "},
 	{"fault tolerance", BOTH_MODES, pgraft_check_tolerance, NULL, NULL},
 	{"failover time", HA_ONLY, pgraft_check_failover_time, NULL, NULL},

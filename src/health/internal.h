@@ -103,7 +103,7 @@ extern void pgraft_check_fence(Exam *exam);
 extern void pgraft_check_sync_standbys(Exam *exam);
 extern void pgraft_check_commits(Exam *exam);
 extern void pgraft_check_receive_lag(Exam *exam);
-extern void pgraft_check_ailments(Exam *exam);
+extern void pgraft_check_member_faults(Exam *exam);
 extern void pgraft_check_failover_time(Exam *exam);
 extern void pgraft_check_flapping(Exam *exam);
 extern void pgraft_check_maintenance(Exam *exam);

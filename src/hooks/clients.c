@@ -152,7 +152,7 @@ cannot_write_cache(const char *database)
 {
 	struct statvfs disk;
 
-	if (pg_atomic_read_u32(&pgraft_ha_shared->ailment) != PGRAFT_HA_CAUSE_NO_SPACE)
+	if (pg_atomic_read_u32(&pgraft_ha_shared->fault) != PGRAFT_HA_CAUSE_NO_SPACE)
 		return false;
 	if (statvfs("base", &disk) != 0 || disk.f_blocks == 0 ||
 		(uint64) disk.f_bavail * disk.f_frsize >= CACHE_BYTES)

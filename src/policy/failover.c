@@ -149,17 +149,17 @@ begin_after_silence(Step *step, int cause, raft_time heard)
 {
 	raft_id		primary = step->document->primary;
 	raft_time	last_frame = pgraft_policy_peer(step, primary)->last_frame;
-	Ailment		ailment = pgraft_policy_ailment_of(step, primary);
+	MemberFault fault = pgraft_policy_fault_of(step, primary);
 
 	/* another member, such as a witness, has led for a moment in between */
 	if (heard == step->policy->leading.since && last_frame + 2 * step->in->election_timeout >= heard)
 		heard = Min(heard, last_frame);
 
 	/* a member cannot answer a new leader until its disk has the new term */
-	if (ailment.cause == PGRAFT_HA_CAUSE_DISK_HANGS)
+	if (fault.cause == PGRAFT_HA_CAUSE_DISK_HANGS)
 	{
-		cause = ailment.cause;
-		heard = Min(heard, step->now - Min(step->now, ailment.lasted));
+		cause = fault.cause;
+		heard = Min(heard, step->now - Min(step->now, fault.lasted));
 	}
 	return begin_epoch(step, cause, heard, NULL);
 }

@@ -8,7 +8,7 @@
  *		planned.c		the leader: switchovers, chosen members, removed members
  *		leadership.c	what a leader remembers, and when it hands over
  *		resign.c		a sick primary
- *		ailments.c		who cannot work as the primary
+ *		faults.c		who cannot work as the primary
  *		pulse.c			what members tell each other outside the log
  *		lease.c			how long the primary may work alone
  *		sessions.c		what becomes of its sessions and its role
@@ -30,11 +30,11 @@
 #define PULSE_MS 250			/* between two pulses of an alarmed member */
 #define PULSE_FRESH_MS 1500		/* an older pulse says nothing */
 
-typedef struct Ailment
+typedef struct MemberFault
 {
 	int			cause;			/* PgraftHaCause */
 	raft_time	lasted;
-} Ailment;
+} MemberFault;
 
 /* What one step works with. */
 typedef struct Step
@@ -45,7 +45,7 @@ typedef struct Step
 	const PgraftHaDocument *document;
 	struct raft_status status;
 	raft_time	now;
-	Ailment		observed;		/* by this member in itself */
+	MemberFault observed;		/* by this member in itself */
 } Step;
 
 /* A pgraft_policy_decide_ function returns true after it has filled out->command. */
@@ -65,10 +65,10 @@ extern void pgraft_policy_move_leadership(Step *step);
 /* ---- resign.c ---- */
 extern bool pgraft_policy_decide_resign(Step *step);
 
-/* ---- ailments.c ---- */
+/* ---- faults.c ---- */
 extern void pgraft_policy_observe_self(Step *step);
-extern Ailment pgraft_policy_ailment_of(const Step *step, raft_id id);
-extern bool pgraft_policy_decide_ailment(Step *step);
+extern MemberFault pgraft_policy_fault_of(const Step *step, raft_id id);
+extern bool pgraft_policy_decide_fault(Step *step);
 
 /* ---- pulse.c ---- */
 extern void pgraft_policy_pulse(Step *step);

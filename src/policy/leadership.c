@@ -124,10 +124,10 @@ primary_should_lead(Step *step)
 
 	if (leading->transferred_at != 0)
 		calm = Max(calm, leading->transferred_at + TRANSFER_RETRY_MS);
-	if (heard != NULL && heard->ailed_at != 0)
-		calm = Max(calm, heard->ailed_at + TRANSFER_RETRY_MS);
+	if (heard != NULL && heard->fault_heard_at != 0)
+		calm = Max(calm, heard->fault_heard_at + TRANSFER_RETRY_MS);
 	return !step->document->paused && !step->in->log_is_full && pgraft_policy_is_due(step, calm) &&
-		pgraft_policy_ailment_of(step, primary).cause == PGRAFT_HA_CAUSE_NONE &&
+		pgraft_policy_fault_of(step, primary).cause == PGRAFT_HA_CAUSE_NONE &&
 		member != NULL && member->role == RAFT_VOTER &&
 		raft_peer_status(step->in->raft, primary, &peer) == RAFT_OK && peer.connected &&
 		peer.progress == RAFT_PROGRESS_REPLICATE && peer.match_index == step->status.last_index &&

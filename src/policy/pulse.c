@@ -8,8 +8,8 @@
  *
  * Bytes, with integers as in fields.h.  A newer release may add more.
  *
- *	1	alarmed, 0 or 1			1	ailment
- *	4	ailing_for				4	primary_heard_ago
+ *	1	alarmed, 0 or 1			1	fault
+ *	4	faulty_for				4	primary_heard_ago
  *	4	worked_ago
  *	8	wal_epoch				8	wal_lsn
  *	1	number of ports, then for each:
@@ -99,8 +99,8 @@ fill_pulse(const Step *step, PgraftPulse *pulse)
 	const PgraftPolicyInput *in = step->in;
 	int			i;
 
-	pulse->ailment = step->observed.cause;
-	pulse->ailing_for = age_of(step, step->now - step->observed.lasted);
+	pulse->fault = step->observed.cause;
+	pulse->faulty_for = age_of(step, step->now - step->observed.lasted);
 	pulse->primary_heard_ago = age_of(step, in->server.primary_heard);
 	pulse->worked_ago = age_of(step, step->policy->worked_at);
 	pulse->wal_epoch = in->server.wal_epoch;
@@ -126,7 +126,7 @@ has_news(const PgraftPulse *pulse, const PgraftPulse *sent)
 {
 	int			i;
 
-	if (pulse->ailment != sent->ailment || pulse->n_ports != sent->n_ports)
+	if (pulse->fault != sent->fault || pulse->n_ports != sent->n_ports)
 		return true;
 	for (i = 0; i < pulse->n_ports; i++)
 	{
@@ -163,12 +163,12 @@ pgraft_policy_hear(PgraftPolicy *policy, raft_id from, const PgraftPulse *pulse,
 			place = &policy->heard[i];
 	}
 	if (place->from != from)
-		place->ailed_at = 0;
+		place->fault_heard_at = 0;
 	place->from = from;
 	place->at = now;
 	place->pulse = *pulse;
-	if (pulse->ailment != PGRAFT_HA_CAUSE_NONE)
-		place->ailed_at = now;
+	if (pulse->fault != PGRAFT_HA_CAUSE_NONE)
+		place->fault_heard_at = now;
 	policy->primary_alive = Max(policy->primary_alive, moment_of(now, pulse->primary_heard_ago));
 
 	/*
@@ -186,8 +186,8 @@ pgraft_pulse_encode(const PgraftPulse *pulse, unsigned char *buffer)
 	int			i;
 
 	out = put_u8(out, pulse->alarmed ? 1 : 0);
-	out = put_u8(out, (unsigned int) pulse->ailment);
-	out = put_u32(out, pulse->ailing_for);
+	out = put_u8(out, (unsigned int) pulse->fault);
+	out = put_u32(out, pulse->faulty_for);
 	out = put_u32(out, pulse->primary_heard_ago);
 	out = put_u32(out, pulse->worked_ago);
 	out = put_u64(out, pulse->wal_epoch);
@@ -211,8 +211,8 @@ pgraft_pulse_decode(PgraftPulse *pulse, const unsigned char *data, size_t length
 
 	memset(pulse, 0, sizeof(*pulse));
 	pulse->alarmed = take_u8(&reader, 1) != 0;
-	pulse->ailment = (int) take_u8(&reader, PGRAFT_HA_LAST_CAUSE);
-	pulse->ailing_for = take_u32(&reader);
+	pulse->fault = (int) take_u8(&reader, PGRAFT_HA_LAST_CAUSE);
+	pulse->faulty_for = take_u32(&reader);
 	pulse->primary_heard_ago = take_u32(&reader);
 	pulse->worked_ago = take_u32(&reader);
 	pulse->wal_epoch = take_u64(&reader);
@@ -224,5 +224,5 @@ pgraft_pulse_decode(PgraftPulse *pulse, const unsigned char *data, size_t length
 		pulse->ports[i].missed_for = take_u32(&reader);
 	}
 	pulse->starts_sessions = reader.left > 0 && take_u8(&reader, 0xFF) == 1;
-	return reader.good && (pulse->ailment == PGRAFT_HA_CAUSE_NONE || pgraft_ha_is_ailment(pulse->ailment));
+	return reader.good && (pulse->fault == PGRAFT_HA_CAUSE_NONE || pgraft_ha_is_fault(pulse->fault));
 }

@@ -25,9 +25,9 @@
 #define TRIAL_MOST_MS 1500
 
 static void sample_acknowledged(Step *step);
-static bool may_resign(const Step *step, Ailment ailment);
+static bool may_resign(const Step *step, MemberFault fault);
 static bool shuts_out_standbys(int cause);
-static int	continue_trial(Step *step, Ailment ailment);
+static int	continue_trial(Step *step, MemberFault fault);
 static raft_id find_successor(const Step *step, uint64 acknowledged_lsn);
 static bool is_better_off(const Step *step, const PgraftPolicyHeard *heard);
 static bool is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b);
@@ -39,7 +39,7 @@ pgraft_policy_decide_resign(Step *step)
 	const PgraftHaDocument *document = step->document;
 	const PgraftPolicyServer *server = &step->in->server;
 	PgraftPolicyActions *out = step->out;
-	Ailment		ailment;
+	MemberFault fault;
 
 	if (server->resignation == PGRAFT_RESIGNATION_FINAL)
 		out->resignation = PGRAFT_RESIGNATION_FINAL;
@@ -47,14 +47,14 @@ pgraft_policy_decide_resign(Step *step)
 		Max(server->promoted_epoch, server->leased_epoch) != document->epoch)
 		return false;
 	sample_acknowledged(step);
-	ailment = pgraft_policy_ailment_of(step, step->status.id);
-	if (server->resignation != PGRAFT_RESIGNATION_FINAL && may_resign(step, ailment))
+	fault = pgraft_policy_fault_of(step, step->status.id);
+	if (server->resignation != PGRAFT_RESIGNATION_FINAL && may_resign(step, fault))
 	{
 		/* commits without standbys would leave no member that can take over */
-		out->keeps_standbys = shuts_out_standbys(ailment.cause) &&
+		out->keeps_standbys = shuts_out_standbys(fault.cause) &&
 			find_successor(step, server->acknowledged_lsn) != 0;
 		if (step->status.leader != 0)
-			out->resignation = continue_trial(step, ailment);
+			out->resignation = continue_trial(step, fault);
 	}
 	if (out->resignation != PGRAFT_RESIGNATION_FINAL)
 		return false;
@@ -64,8 +64,8 @@ pgraft_policy_decide_resign(Step *step)
 	out->command.as.resign.acknowledged_lsn = server->acknowledged_lsn;
 
 	/* an earlier process has resigned, and its reason is gone with it */
-	if (policy->resignation.ailment == PGRAFT_HA_CAUSE_NONE)
-		out->command.as.resign.ailment = ailment.cause != PGRAFT_HA_CAUSE_NONE ? ailment.cause :
+	if (policy->resignation.fault == PGRAFT_HA_CAUSE_NONE)
+		out->command.as.resign.fault = fault.cause != PGRAFT_HA_CAUSE_NONE ? fault.cause :
 			PGRAFT_HA_CAUSE_DISK_HANGS;
 	else
 		out->command.as.resign.sick_for += (int64) (step->now - policy->trial_at) * 1000;
@@ -86,15 +86,15 @@ sample_acknowledged(Step *step)
 
 /* A server with a broken disk or postmaster does not come back, so the others must do without it. */
 static bool
-may_resign(const Step *step, Ailment ailment)
+may_resign(const Step *step, MemberFault fault)
 {
-	return ailment.cause != PGRAFT_HA_CAUSE_NONE && step->document->level >= PGRAFT_SINCE_PATIENCE &&
+	return fault.cause != PGRAFT_HA_CAUSE_NONE && step->document->level >= PGRAFT_SINCE_PATIENCE &&
 		!step->document->paused &&
-		pgraft_policy_is_majority(step, ailment.cause == PGRAFT_HA_CAUSE_UNREACHABLE ? CONNECTED_WITH_SELF :
+		pgraft_policy_is_majority(step, fault.cause == PGRAFT_HA_CAUSE_UNREACHABLE ? CONNECTED_WITH_SELF :
 								  CONNECTED_WITHOUT_SELF);
 }
 
-/* Returns whether a standby that loses its connection to a primary with that ailment gets no other. */
+/* Returns whether a standby that loses its connection to a primary with that fault gets no other. */
 static bool
 shuts_out_standbys(int cause)
 {
@@ -103,7 +103,7 @@ shuts_out_standbys(int cause)
 
 /* Returns the PgraftResignation of this step. */
 static int
-continue_trial(Step *step, Ailment ailment)
+continue_trial(Step *step, MemberFault fault)
 {
 	PgraftPolicy *policy = step->policy;
 	raft_time	timeout = pgraft_policy_stall_timeout(step);
@@ -111,13 +111,13 @@ continue_trial(Step *step, Ailment ailment)
 
 	if (step->in->server.resignation == PGRAFT_RESIGNATION_NONE)
 	{
-		if (!pgraft_policy_is_due(step, step->now + timeout - Min(timeout, ailment.lasted)) ||
+		if (!pgraft_policy_is_due(step, step->now + timeout - Min(timeout, fault.lasted)) ||
 			(policy->trial_at != 0 && step->now < policy->trial_at + TRIAL_MOST_MS + timeout) ||
 			find_successor(step, policy->earlier_lsn) == 0)
 			return PGRAFT_RESIGNATION_NONE;
 		policy->trial_at = step->now;
-		policy->resignation.ailment = ailment.cause;
-		policy->resignation.sick_for = (int64) ailment.lasted * 1000;
+		policy->resignation.fault = fault.cause;
+		policy->resignation.sick_for = (int64) fault.lasted * 1000;
 	}
 	if (!pgraft_policy_is_due(step, policy->trial_at + TRIAL_LEAST_MS))
 		return PGRAFT_RESIGNATION_TRIAL;
@@ -144,7 +144,7 @@ find_successor(const Step *step, uint64 acknowledged_lsn)
 		if (member->id == step->status.id || !pgraft_policy_is_fresh(step, heard) ||
 			member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
 			(!pgraft_ha_may_lead(document, member) && member->id != document->switchover_target) ||
-			pgraft_policy_ailment_of(step, member->id).cause != PGRAFT_HA_CAUSE_NONE ||
+			pgraft_policy_fault_of(step, member->id).cause != PGRAFT_HA_CAUSE_NONE ||
 			!is_better_off(step, heard) ||
 			!pgraft_ha_has_acknowledged(document, acknowledged_lsn, heard->pulse.wal_epoch,
 										heard->pulse.wal_lsn))
@@ -167,7 +167,8 @@ is_better_off(const Step *step, const PgraftPolicyHeard *heard)
 {
 	return step->observed.cause != PGRAFT_HA_CAUSE_NO_SESSIONS ||
 		(heard->pulse.starts_sessions &&
-		 (heard->ailed_at == 0 || step->now >= heard->ailed_at + pgraft_policy_stall_timeout(step)));
+		 (heard->fault_heard_at == 0 || step->now >=
+		  heard->fault_heard_at + pgraft_policy_stall_timeout(step)));
 }
 
 /* More WAL comes before priority: a standby that has more than its primary must be rewound. */

@@ -162,7 +162,7 @@ choose_target(const RoleStep *step, Obstacle *obstacle)
 static bool
 is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle)
 {
-	if (member->ailment != PGRAFT_HA_CAUSE_NONE)
+	if (member->fault != PGRAFT_HA_CAUSE_NONE)
 		obstacle->text = "is sick";
 	else if (!is_close(step, progress_of(step, member)->flushed_lsn))
 		obstacle->text = "does not follow the primary closely";

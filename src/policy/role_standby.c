@@ -187,7 +187,7 @@ report(RoleStep *step)
 /*
  * Returns true while this member delays its report.  One that has the most WAL and cannot be promoted
  * would be chosen again and again, if its report and one other suffice.  So after its second failure it
- * reports later than the others, one of whom may have as much.  So does a member with an ailment.  Mode
+ * reports later than the others, one of whom may have as much.  So does a member with a fault.  Mode
  * async waits longer than that for reports.
  */
 static bool
@@ -197,7 +197,7 @@ lets_others_report(const RoleStep *step, const PgraftHaMember *me)
 	int			failures = pgraft_ha_times_failed(document, me->id);
 	raft_time	delay = (raft_time) Min(Max(failures - 1, 0), MAX_REPORT_DELAY) * step->in->election_timeout;
 
-	if (me->ailment != PGRAFT_HA_CAUSE_NONE && document->switchover_target != me->id)
+	if (me->fault != PGRAFT_HA_CAUSE_NONE && document->switchover_target != me->id)
 		delay = Max(delay, step->in->election_timeout / 4);
 	return document->force_target != me->id && step->in->epoch_age < delay;
 }

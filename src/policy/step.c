@@ -78,7 +78,7 @@ decide(Step *step)
 		return true;
 	if (step->document->level < PGRAFT_SINCE_PATIENCE)
 		return false;
-	if (leads && (pgraft_policy_decide_ailment(step) || pgraft_policy_decide_outage(step) ||
+	if (leads && (pgraft_policy_decide_fault(step) || pgraft_policy_decide_outage(step) ||
 				  pgraft_policy_decide_forgive(step)))
 		return true;
 	return pgraft_policy_decide_timeouts(step);

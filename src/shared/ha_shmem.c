@@ -121,7 +121,7 @@ init_policy(void)
 	pg_atomic_init_u32(&pgraft_ha_shared->replaceable, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->wait_limit, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->keeps_standbys, 0);
-	pg_atomic_init_u32(&pgraft_ha_shared->ailment, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->fault, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->unreached, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->asks_primary, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->standbys_late, 0);

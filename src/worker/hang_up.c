@@ -48,11 +48,11 @@ void
 pgraft_hang_up_stuck_clients(raft_time now)
 {
 	static raft_time looked = 0;
-	uint32		ailment = pg_atomic_read_u32(&pgraft_ha_shared->ailment);
-	bool		log_is_blocked = ailment == PGRAFT_HA_CAUSE_LOG_BLOCKED;
+	uint32		fault = pg_atomic_read_u32(&pgraft_ha_shared->fault);
+	bool		log_is_blocked = fault == PGRAFT_HA_CAUSE_LOG_BLOCKED;
 	uint32		i;
 
-	if ((ailment != PGRAFT_HA_CAUSE_DISK_HANGS && !log_is_blocked) ||
+	if ((fault != PGRAFT_HA_CAUSE_DISK_HANGS && !log_is_blocked) ||
 		now - looked < LOOK_MS || pgraft_ha_admit(NULL) != PGRAFT_ADMIT_DISMISS)
 		return;
 	looked = now;

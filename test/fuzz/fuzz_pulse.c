@@ -29,7 +29,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!pgraft_pulse_decode(&pulse, data, size))
 		return 0;
 	demand(pulse.n_ports >= 0 && pulse.n_ports <= PGRAFT_HA_MAX_MEMBERS, "a pulse has too many ports");
-	demand(pulse.ailment == PGRAFT_HA_CAUSE_NONE || pgraft_ha_is_ailment(pulse.ailment),
+	demand(pulse.fault == PGRAFT_HA_CAUSE_NONE || pgraft_ha_is_fault(pulse.fault),
 		   "a pulse has an unknown ailment");
 	length = pgraft_pulse_encode(&pulse, bytes);
 	demand(length <= size && memcmp(bytes, data, length) == 0, "a pulse encodes to other bytes");
@@ -44,7 +44,7 @@ void
 fuzz_write_seeds(const char *directory)
 {
 	unsigned char bytes[PGRAFT_PULSE_MAX_BYTES];
-	PgraftPulse pulse = {.alarmed = true, .ailment = PGRAFT_HA_CAUSE_NO_SPACE, .ailing_for = 1000};
+	PgraftPulse pulse = {.alarmed = true, .fault = PGRAFT_HA_CAUSE_NO_SPACE, .faulty_for = 1000};
 
 	seed_write(directory, "no-ports", bytes, pgraft_pulse_encode(&pulse, bytes));
 	pulse.n_ports = PGRAFT_HA_MAX_MEMBERS;

@@ -102,7 +102,7 @@ watch_sync(World *world, Server *primary)
 	input.election_timeout = primary->election_timeout;
 	input.silence_timeout = PGRAFT_DEFAULT_SILENCE_TIMEOUT_MS;
 	input.has_lease = has_lease(world, primary);
-	input.disk_hangs = worker->actions.ailment == PGRAFT_HA_CAUSE_DISK_HANGS;
+	input.disk_hangs = worker->actions.fault == PGRAFT_HA_CAUSE_DISK_HANGS;
 	input.keeps_standbys = worker->actions.keeps_standbys;
 	input.flushed = primary->data.wal.lsn;
 	for (int i = 0; i < worker->document.n_members; i++)

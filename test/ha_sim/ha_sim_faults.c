@@ -109,12 +109,12 @@ disturb_one(World *world)
 {
 	Server	   *server = draw_server(world);
 	Fault		fault = (Fault) draw(world, FAULT_PAUSE, FAULT_PORT);
-	bool		ails = fault > FAULT_DISK;
+	bool		has_fault = fault > FAULT_DISK;
 	raft_time	longest;
 
-	if (world->failover_timeout == 0 && !ails)
+	if (world->failover_timeout == 0 && !has_fault)
 		return;
-	longest = (ails ? world->stall_timeout : world->failover_timeout) - 500;
+	longest = (has_fault ? world->stall_timeout : world->failover_timeout) - 500;
 	begin_fault(world, server, fault, draw(world, 0, 1) == 0 ? longest : draw(world, 100, longest));
 	world->next_fault = server->until[fault] + SETTLE_MS;
 }
@@ -322,7 +322,7 @@ repeat_command(World *world)
 		case PGRAFT_HA_RESIGN:
 		case PGRAFT_HA_PROBLEMS:
 		case PGRAFT_HA_LIMITS:
-		case PGRAFT_HA_AILMENT:
+		case PGRAFT_HA_FAULT:
 		case PGRAFT_HA_TIMEOUTS:
 		case PGRAFT_HA_OUTAGE:
 		case PGRAFT_HA_FORGET:

@@ -85,11 +85,11 @@ spoil_fields(World *world, const PgraftHaDocument *document, PgraftHaCommand *co
 		case PGRAFT_HA_FORGIVE:
 			command->as.forgive.strikes++;
 			break;
-		case PGRAFT_HA_AILMENT:
-			command->as.ailment.ailment = UNKNOWN_CAUSE;
+		case PGRAFT_HA_FAULT:
+			command->as.fault.fault = UNKNOWN_CAUSE;
 			break;
 		case PGRAFT_HA_RESIGN:
-			command->as.resign.ailment = UNKNOWN_CAUSE;
+			command->as.resign.fault = UNKNOWN_CAUSE;
 			break;
 		default:
 			return false;

@@ -392,7 +392,7 @@ check_member(World *world, const Server *server, const Server *primary)
 		(document->level >= PGRAFT_SINCE_LIMITS ? member->limits != own->limits.limits ||
 		 strcmp(member->site, own->limits.site) != 0 : member->limits != 0))
 		return "truth: the document lacks the settings of a member";
-	if (member->ailment != PGRAFT_HA_CAUSE_NONE)
+	if (member->fault != PGRAFT_HA_CAUSE_NONE)
 		return "truth: a healthy member has an ailment";
 	if (server != primary && !server->postgres.in_recovery)
 		return "progress: an old primary is not demoted";
@@ -401,7 +401,7 @@ check_member(World *world, const Server *server, const Server *primary)
 	return NULL;
 }
 
-/* Once nothing has happened for a while, the document has the ailments and the settings. */
+/* Once nothing has happened for a while, the document has the faults and the settings. */
 static void
 check_rest(World *world, unsigned int faulty)
 {
@@ -424,7 +424,7 @@ check_rest(World *world, unsigned int faulty)
 		alarmed |= server->membership == MEMBER && server->worker.actions.alarmed;
 		for (Fault fault = FAULT_WAL; fault <= FAULT_PORT && member != NULL && has_patience; fault++)
 			if ((world->plan == PLAN_CALM || world->plan == PLAN_LOSS) && suffers(world, server, fault) &&
-				member->ailment != causes[fault])
+				member->fault != causes[fault])
 				world->violation = "truth: an ailment is not recorded";
 	}
 	if (!is_healthy)

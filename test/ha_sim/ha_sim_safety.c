@@ -119,7 +119,7 @@ check_collation(World *world, const PgraftHaMember *chosen)
 
 		if (other->reported && other->wal_epoch == chosen->wal_epoch && other->lsn == chosen->lsn &&
 			other->priority == chosen->priority && other->replay_time <= chosen->replay_time &&
-			other->ailment == PGRAFT_HA_CAUSE_NONE && !other->delayed &&
+			other->fault == PGRAFT_HA_CAUSE_NONE && !other->delayed &&
 			pgraft_ha_may_lead(document, other) && pgraft_ha_times_failed(document, other->id) == 0 &&
 			pgraft_told_value(other, PGRAFT_OTHER_COLLATION) == 0)
 			world->violation = "calm: a member with another C library is chosen needlessly";

@@ -219,7 +219,7 @@ list_members(const PgraftHaDocument *document, Items *items)
 				 pgraft_ha_sites_name(member->sites));
 		items->items[items->n - 1].of_member = true;
 		snprintf(name, sizeof(name), "%u ailment", member->id);
-		add_text(items, name, "%s", member->ailment != 0 ? pgraft_ha_cause_name(member->ailment) : "none");
+		add_text(items, name, "%s", member->fault != 0 ? pgraft_ha_cause_name(member->fault) : "none");
 		items->items[items->n - 1].of_member = true;
 		snprintf(name, sizeof(name), "%u says", member->id);
 		add_text(items, name, "\"%s\"", member->problems);

@@ -160,13 +160,13 @@ static const Sample samples[] = {
 	"05190000 a0a1a2a3 00000000 c0c1c2c3 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 000000000000"},
-	{{.kind = PGRAFT_HA_AILMENT, COMMON, .level = PGRAFT_SINCE_PATIENCE,
-	.as.ailment = {PRIORITY}},
+	{{.kind = PGRAFT_HA_FAULT, COMMON, .level = PGRAFT_SINCE_PATIENCE,
+	.as.fault = {PRIORITY}},
 	"051a0000 a0a1a2a3 00000000 b0b1b2b3 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 000000000000"},
 	{{.kind = PGRAFT_HA_RESIGN, COMMON, .level = PGRAFT_SINCE_PATIENCE,
-	.as.resign = {.ailment = PRIORITY, .successor = TIMELINE, .acknowledged_lsn = LSN, .sick_for = PATIENCE}},
+	.as.resign = {.fault = PRIORITY, .successor = TIMELINE, .acknowledged_lsn = LSN, .sick_for = PATIENCE}},
 	"051b0000 a0a1a2a3 00000000 b0b1b2b3 d0d1d2d3 "
 	"1011121314151617 2021222324252627 0000000000000000 4041424344454647 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 98999a9b9c9d9e9f 000000000000"},
@@ -483,7 +483,7 @@ test_patience(void)
 	ok(apply(command) == PGRAFT_HA_DONE && document.stall_timeout == TIMELINE && document_survives(),
 	   "a document with timeouts, a strike and a resignation is read as it was written");
 	test_damaged_document();
-	document.members[0].ailment = PGRAFT_HA_CAUSE_SILENT;
+	document.members[0].fault = PGRAFT_HA_CAUSE_SILENT;
 	ok(!document_survives(), "a document is refused if a member has a cause that is no ailment");
 }
 

@@ -193,7 +193,7 @@ test_own_pause(void)
 	cluster_run(cluster, 2 * STALL_MS);
 	ok(time_to_proposal(PRIMARY) >= STALL_MS, "a write that waited during a pause of the machine is no hung disk");
 
-	begin(2, FAILOVER_MS, PGRAFT_HA_AILMENT);
+	begin(2, FAILOVER_MS, PGRAFT_HA_FAULT);
 	hosts[2].input.peers[0].port_tried = true;
 	hosts[2].input.peers[0].port_missed_since = cluster->now;
 	cluster_run(cluster, 2 * STALL_MS);
@@ -315,11 +315,11 @@ test_successor(void)
 	is_u64(successor(), 2, "the successor of a sick primary is the member with the most WAL");
 
 	begin_sick_primary();
-	hosts[2].pulse.ailment = PGRAFT_HA_CAUSE_DISK_HANGS;
+	hosts[2].pulse.fault = PGRAFT_HA_CAUSE_DISK_HANGS;
 	is_u64(successor(), 3, "a sick member is no successor");
 
 	begin_sick_primary();
-	hosts[2].pulse.ailment = hosts[3].pulse.ailment = PGRAFT_HA_CAUSE_NO_SPACE;
+	hosts[2].pulse.fault = hosts[3].pulse.fault = PGRAFT_HA_CAUSE_NO_SPACE;
 	is_u64(successor(), 0, "a primary with a full disk stays while no standby has space");
 
 	begin_sick_primary();
@@ -343,7 +343,7 @@ test_logins(void)
 {
 	begin_locked_out();
 	ok(is_about(time_to_proposal(PRIMARY), STALL_MS + 300) &&
-	   primary->proposal.as.resign.ailment == PGRAFT_HA_CAUSE_NO_SESSIONS,
+	   primary->proposal.as.resign.fault == PGRAFT_HA_CAUSE_NO_SESSIONS,
 	   "a primary that starts no sessions resigns after the stall timeout");
 
 	begin_locked_out();
@@ -355,9 +355,9 @@ test_logins(void)
 	is_u64(successor(), 3, "a standby that is not known to start sessions is no successor");
 
 	begin_locked_out();
-	hosts[2].pulse.ailment = hosts[3].pulse.ailment = PGRAFT_HA_CAUSE_NO_SESSIONS;
+	hosts[2].pulse.fault = hosts[3].pulse.fault = PGRAFT_HA_CAUSE_NO_SESSIONS;
 	run(2 * STALL_MS);
-	hosts[2].pulse.ailment = PGRAFT_HA_CAUSE_NONE;
+	hosts[2].pulse.fault = PGRAFT_HA_CAUSE_NONE;
 	ok(is_about(time_to_proposal(PRIMARY), STALL_MS + 300),
 	   "a standby that shared the mistake must be healthy for the stall timeout");
 
@@ -374,7 +374,7 @@ test_logins(void)
 	run(STEP_MS);
 	primary->input.server.disk_stuck_since = cluster->now;
 	(void) time_to_proposal(PRIMARY);
-	is_u64(primary->proposal.as.resign.ailment, PGRAFT_HA_CAUSE_DISK_HANGS,
+	is_u64(primary->proposal.as.resign.fault, PGRAFT_HA_CAUSE_DISK_HANGS,
 		   "a hung disk that stops logins is the cause");
 
 	begin_locked_out();
@@ -382,7 +382,7 @@ test_logins(void)
 	run(500);
 	primary->input.server.log_blocked_since = cluster->now;
 	(void) time_to_proposal(PRIMARY);
-	is_u64(primary->proposal.as.resign.ailment, PGRAFT_HA_CAUSE_LOG_BLOCKED,
+	is_u64(primary->proposal.as.resign.fault, PGRAFT_HA_CAUSE_LOG_BLOCKED,
 		   "a blocked log that stops the postmaster is the cause");
 
 	begin_locked_out();
@@ -393,7 +393,7 @@ test_logins(void)
 	run(2000);
 	hosts[2].pulses = true;
 	(void) time_to_proposal(PRIMARY);
-	is_u64(primary->proposal.as.resign.ailment, PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
+	is_u64(primary->proposal.as.resign.fault, PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
 		   "a hung postmaster whose port does not answer is the cause");
 
 	begin(PRIMARY, FAILOVER_MS, 0);
@@ -411,13 +411,13 @@ test_full_consensus_disk(void)
 	primary->input.server.consensus_disk_is_full = hosts[2].input.server.consensus_disk_is_full = true;
 	hosts[3].input.log_is_full = true;
 	run(STEP_MS);
-	is_u64(hosts[2].actions.ailment, PGRAFT_HA_CAUSE_NO_SPACE, "a full consensus disk rules a standby out at once");
-	is_u64(hosts[3].actions.ailment, PGRAFT_HA_CAUSE_NO_SPACE, "so does a log that has no space");
+	is_u64(hosts[2].actions.fault, PGRAFT_HA_CAUSE_NO_SPACE, "a full consensus disk rules a standby out at once");
+	is_u64(hosts[3].actions.fault, PGRAFT_HA_CAUSE_NO_SPACE, "so does a log that has no space");
 	run(STALL_MS);
-	is_u64(primary->actions.ailment, PGRAFT_HA_CAUSE_NONE, "a primary with a full consensus disk works on");
+	is_u64(primary->actions.fault, PGRAFT_HA_CAUSE_NONE, "a primary with a full consensus disk works on");
 }
 
-/* The primary does not observe that ailment itself, so its pulses lack it. */
+/* The primary does not observe that fault itself, so its pulses lack it. */
 static void
 test_transfer_to_unreachable(void)
 {
@@ -426,12 +426,12 @@ test_transfer_to_unreachable(void)
 	hosts[2].input.peers[0].port_tried = true;
 	hosts[2].input.peers[0].port_missed_since = cluster->now;
 
-	/* a leader that has an ailment to record transfers nothing anyway */
-	pgraft_ha_find_member(&document, PRIMARY)->ailment = PGRAFT_HA_CAUSE_UNREACHABLE;
+	/* a leader that has a fault to record transfers nothing anyway */
+	pgraft_ha_find_member(&document, PRIMARY)->fault = PGRAFT_HA_CAUSE_UNREACHABLE;
 	run(60000);
 	is_u64(hosts[2].transfers_to_primary, 0, "a primary whose port is blocked does not get the leadership");
 	hosts[2].input.peers[0].port_missed_since = 0;
-	pgraft_ha_find_member(&document, PRIMARY)->ailment = PGRAFT_HA_CAUSE_NONE;
+	pgraft_ha_find_member(&document, PRIMARY)->fault = PGRAFT_HA_CAUSE_NONE;
 	run(STEP_MS);
 	is_u64(hosts[2].transfers_to_primary, 1, "it does when its port answers again");
 }

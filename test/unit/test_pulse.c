@@ -17,7 +17,7 @@
 #include "tap.h"
 
 #define ALARMED_AT 0
-#define AILMENT_AT 1
+#define FAULT_AT 1
 #define N_PORTS_AT 30
 #define PORT_BYTES 8
 
@@ -26,8 +26,8 @@ fill(PgraftPulse *pulse, int n_ports)
 {
 	memset(pulse, 0, sizeof(*pulse));
 	pulse->alarmed = true;
-	pulse->ailment = PGRAFT_HA_CAUSE_NO_SPACE;
-	pulse->ailing_for = 0x01020304;
+	pulse->fault = PGRAFT_HA_CAUSE_NO_SPACE;
+	pulse->faulty_for = 0x01020304;
 	pulse->primary_heard_ago = PGRAFT_PULSE_NEVER;
 	pulse->worked_ago = 5;
 	pulse->wal_epoch = UINT64CONST(0x0102030405060708);
@@ -99,9 +99,9 @@ main(void)
 	test_sessions();
 	ok(decodes_with(ALARMED_AT, 0), "a member need not be alarmed");
 	ok(!decodes_with(ALARMED_AT, 2), "an alarm other than 0 or 1 is refused");
-	ok(decodes_with(AILMENT_AT, PGRAFT_HA_CAUSE_NONE), "a member need not have an ailment");
-	ok(!decodes_with(AILMENT_AT, PGRAFT_HA_CAUSE_SILENT), "a cause that is no ailment is refused");
-	ok(!decodes_with(AILMENT_AT, PGRAFT_HA_LAST_CAUSE + 1), "an unknown ailment is refused");
+	ok(decodes_with(FAULT_AT, PGRAFT_HA_CAUSE_NONE), "a member need not have an ailment");
+	ok(!decodes_with(FAULT_AT, PGRAFT_HA_CAUSE_SILENT), "a cause that is no ailment is refused");
+	ok(!decodes_with(FAULT_AT, PGRAFT_HA_LAST_CAUSE + 1), "an unknown ailment is refused");
 	ok(!decodes_with(N_PORTS_AT, PGRAFT_HA_MAX_MEMBERS + 1), "more ports than members are refused");
 	return tap_done();
 }

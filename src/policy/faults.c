@@ -1,18 +1,18 @@
 /*-------------------------------------------------------------------------
  *
- * ailments.c
+ * faults.c
  *	  Which members answer but could not work as the primary.
  *
  * A member observes its own disks, postmaster, server log and sessions, and tells the others in its pulses.
  * Whether its PostgreSQL port can be reached only the others know.  It is unreachable if a data
  * member fails to reach it and no member succeeds: one broken link proves nothing about either end.
  *
- * The leader records ailments that last in the document, so that such a member is chosen last.
+ * The leader records faults that last in the document, so that such a member is chosen last.
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/policy/ailments.c
+ *	  src/policy/faults.c
  *
  *-------------------------------------------------------------------------
  */
@@ -20,14 +20,14 @@
 
 #include "internal.h"
 
-#define SUSPECT_MS 1000			/* a member tells of an ailment after that */
+#define SUSPECT_MS 1000			/* a member tells of a fault after that */
 #define CONFIRMED_MS 2000		/* and it is recorded and shown after that */
 
 static void consider_logins(Step *step);
 static void consider_consensus_disk(Step *step);
 static void consider(Step *step, int cause, raft_time since);
 static raft_time unreachable_for(const Step *step, raft_id id);
-static int	confirmed(Ailment ailment);
+static int	confirmed(MemberFault fault);
 
 void
 pgraft_policy_observe_self(Step *step)
@@ -58,7 +58,7 @@ pgraft_policy_observe_self(Step *step)
 	if (step->document->level >= PGRAFT_SINCE_LOGINS)
 		consider_logins(step);
 	consider_consensus_disk(step);
-	step->out->ailment = confirmed(pgraft_policy_ailment_of(step, step->status.id));
+	step->out->fault = confirmed(pgraft_policy_fault_of(step, step->status.id));
 	for (i = 0; i < in->n_peers; i++)
 	{
 		const PgraftPolicyPeer *peer = &in->peers[i];
@@ -71,7 +71,7 @@ pgraft_policy_observe_self(Step *step)
 
 /*
  * Considers the server log and new sessions.  The history is to name the cause, not its effect: a blocked
- * log stops the postmaster at its next message, and each other ailment can keep sessions from starting.
+ * log stops the postmaster at its next message, and each other fault can keep sessions from starting.
  */
 static void
 consider_logins(Step *step)
@@ -87,7 +87,7 @@ consider_logins(Step *step)
 
 /*
  * Considers the disk of the consensus directory.  A primary works on while it is full, but a promotion
- * writes there.  No timeout depends on this ailment, so it counts at once.
+ * writes there.  No timeout depends on this fault, so it counts at once.
  */
 static void
 consider_consensus_disk(Step *step)
@@ -100,7 +100,7 @@ consider_consensus_disk(Step *step)
 	}
 }
 
-/* The oldest ailment counts.  A pause of the whole machine is none. */
+/* The oldest fault counts.  A pause of the whole machine is none. */
 static void
 consider(Step *step, int cause, raft_time since)
 {
@@ -113,28 +113,28 @@ consider(Step *step, int cause, raft_time since)
 	}
 }
 
-Ailment
-pgraft_policy_ailment_of(const Step *step, raft_id id)
+MemberFault
+pgraft_policy_fault_of(const Step *step, raft_id id)
 {
 	const PgraftPolicyHeard *heard = pgraft_policy_heard(step, id);
 	raft_time	unreachable = unreachable_for(step, id);
-	Ailment		ailment = {PGRAFT_HA_CAUSE_NONE, 0};
+	MemberFault fault = {PGRAFT_HA_CAUSE_NONE, 0};
 
 	if (id == step->status.id)
-		ailment = step->observed;
+		fault = step->observed;
 	else if (pgraft_policy_is_fresh(step, heard))
 	{
-		ailment.cause = heard->pulse.ailment;
-		ailment.lasted = heard->pulse.ailing_for;
+		fault.cause = heard->pulse.fault;
+		fault.lasted = heard->pulse.faulty_for;
 	}
-	if (unreachable > ailment.lasted)
+	if (unreachable > fault.lasted)
 	{
 		/* a hung postmaster is the reason why its port does not answer */
-		if (ailment.cause != PGRAFT_HA_CAUSE_POSTMASTER_HANGS && ailment.cause != PGRAFT_HA_CAUSE_LOG_BLOCKED)
-			ailment.cause = PGRAFT_HA_CAUSE_UNREACHABLE;
-		ailment.lasted = unreachable;
+		if (fault.cause != PGRAFT_HA_CAUSE_POSTMASTER_HANGS && fault.cause != PGRAFT_HA_CAUSE_LOG_BLOCKED)
+			fault.cause = PGRAFT_HA_CAUSE_UNREACHABLE;
+		fault.lasted = unreachable;
 	}
-	return ailment;
+	return fault;
 }
 
 /* Returns for how long no member has reached that member's port; 0 = it is not known to be so. */
@@ -173,9 +173,9 @@ unreachable_for(const Step *step, raft_id id)
 }
 
 static int
-confirmed(Ailment ailment)
+confirmed(MemberFault fault)
 {
-	return ailment.lasted >= CONFIRMED_MS ? ailment.cause : PGRAFT_HA_CAUSE_NONE;
+	return fault.lasted >= CONFIRMED_MS ? fault.cause : PGRAFT_HA_CAUSE_NONE;
 }
 
 /*
@@ -183,7 +183,7 @@ confirmed(Ailment ailment)
  * a leader must have listened for a while before it takes that for a recovery.
  */
 bool
-pgraft_policy_decide_ailment(Step *step)
+pgraft_policy_decide_fault(Step *step)
 {
 	const PgraftHaDocument *document = step->document;
 	bool		has_listened = step->now >= Max(step->policy->leading.since, step->policy->awake_since) +
@@ -193,16 +193,16 @@ pgraft_policy_decide_ailment(Step *step)
 	for (i = 0; document->phase != PGRAFT_HA_NONE && i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
-		Ailment		ailment = pgraft_policy_ailment_of(step, member->id);
+		MemberFault fault = pgraft_policy_fault_of(step, member->id);
 
-		if (ailment.cause == member->ailment || confirmed(ailment) != ailment.cause ||
-			(ailment.cause == PGRAFT_HA_CAUSE_NONE && !has_listened) ||
+		if (fault.cause == member->fault || confirmed(fault) != fault.cause ||
+			(fault.cause == PGRAFT_HA_CAUSE_NONE && !has_listened) ||
 			!pgraft_policy_answers(step, member->id))
 			continue;
-		step->out->command.kind = PGRAFT_HA_AILMENT;
+		step->out->command.kind = PGRAFT_HA_FAULT;
 		step->out->command.member = member->id;
 		step->out->command.incarnation = member->incarnation;
-		step->out->command.as.ailment.ailment = ailment.cause;
+		step->out->command.as.fault.fault = fault.cause;
 		return true;
 	}
 	return false;
