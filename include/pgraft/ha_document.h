@@ -552,7 +552,7 @@ typedef struct PgraftHaFaultCommand
 } PgraftHaFaultCommand;
 
 /*
- * The primary, `member`, is sick.  It is fenced, and acknowledges nothing of this epoch any
+ * The primary, `member`, is unhealthy.  It is fenced, and acknowledges nothing of this epoch any
  * more.  Begins epoch + 1, in which the report of one member with its last acknowledged commit
  * suffices.  This is no report: a server whose disk hangs does not know where its WAL will end.
  */
@@ -561,7 +561,7 @@ typedef struct PgraftHaResignCommand
 	int			fault;			/* PgraftHaCause */
 	uint32		successor;		/* has every acknowledged commit, as it seems */
 	uint64		acknowledged_lsn;	/* see PgraftHaDocument */
-	int64		sick_for;		/* microseconds */
+	int64		unhealthy_for;	/* microseconds */
 } PgraftHaResignCommand;
 
 /* A member has seen the outage before this epoch last longer than the history says. */

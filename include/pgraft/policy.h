@@ -11,7 +11,7 @@
  *
  *	dead	its process is gone, or it was restarted: at once
  *	silent	nothing comes from it, by any path: after the failover timeout
- *	sick	it answers but cannot work: it resigns after the stall timeout, if a healthy
+ *	unhealthy	it answers but cannot work: it resigns after the stall timeout, if a healthy
  *			member has every acknowledged commit
  *
  * One turn of a host, on every member:
@@ -92,7 +92,7 @@ typedef struct PgraftPolicyPeer
 									 * since the last good one */
 } PgraftPolicyPeer;
 
-/* How far a sick primary has got.  Unless NONE, it is fenced and acknowledges no commit. */
+/* How far an unhealthy primary has got.  Unless NONE, it is fenced and acknowledges no commit. */
 typedef enum PgraftResignation
 {
 	PGRAFT_RESIGNATION_NONE = 0,

@@ -35,7 +35,7 @@ enum PgraftLevels
 								 * cannot read, and does not skip it */
 	PGRAFT_SINCE_LIMITS,		/* 1.0.0: members say what they are not for */
 	PGRAFT_SINCE_PATIENCE,		/* timeouts, faults and causes are in the
-								 * document; a sick primary resigns */
+								 * document; an unhealthy primary resigns */
 	PGRAFT_SINCE_LEASES,		/* commands of kind STORE; keys with leases */
 	PGRAFT_SINCE_LEASE_BOUND,	/* the primary's election timeout is in the
 								 * document, and bounds its lease */

@@ -20,7 +20,7 @@
  *	  of each set say no more than its own: one of these has the commit, so it has
  *	  the commit, too.
  *	- A primary that resigns says where its last acknowledged commit ends, and acknowledges
- *	  nothing afterwards.  One report that reaches so far suffices then (sickness.c).
+ *	  nothing afterwards.  One report that reaches so far suffices then (unhealthy.c).
  *
  * A chosen primary that dies before PROMOTED may have promoted itself: its WAL
  * of that epoch then holds nothing acknowledged.  If it reports to a later

@@ -218,7 +218,7 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_RESIGN, resign.fault, port)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.successor, timeline)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.acknowledged_lsn, lsn)},
-	{PLACE(PGRAFT_HA_RESIGN, resign.sick_for, patience)},
+	{PLACE(PGRAFT_HA_RESIGN, resign.unhealthy_for, patience)},
 	{PLACE(PGRAFT_HA_OUTAGE, outage.duration, patience)}
 };
 

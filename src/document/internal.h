@@ -5,7 +5,7 @@
  *
  *		apply.c			table of transitions
  *		switchover.c, mode.c, sync.c, health.c, limits.c,
- *		patience.c, sickness.c	what their commands change
+ *		patience.c, unhealthy.c	what their commands change
  *		epoch.c			when an epoch begins, whom it gets
  *		history.c		epochs of the past, and whose WAL fits
  *		sets.c, members.c	looking things up
@@ -98,7 +98,7 @@ extern PgraftHaVerdict pgraft_ha_apply_forgive(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
 
-/* ---- sickness.c ---- */
+/* ---- unhealthy.c ---- */
 extern PgraftHaVerdict pgraft_ha_apply_fault(PgraftHaDocument *document,
 											 const PgraftHaCommand *command,
 											 const char **why);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * patience.c
- *	  The timeouts of the cluster: how long it waits for a silent or a sick primary.
+ *	  The timeouts of the cluster: how long it waits for a silent or an unhealthy primary.
  *
  * Pure like apply.c.  The primary records its settings, so that every leader waits equally long.
  * Each strike (causes.c) doubles both timeouts.  A cluster in which the trouble follows the

@@ -255,7 +255,10 @@ reread_wal_note(void)
 	if (here->local.wal_epoch == here->wal.epoch && here->local.wal_tag == here->wal.tag)
 		return;
 
-	/* a sick primary resigns only to a member that tells of its epoch's WAL */
+	/*
+	 * an unhealthy primary resigns only to a member that tells of its epoch's
+	 * WAL
+	 */
 	here->local.wal_epoch = here->wal.epoch;
 	here->local.wal_tag = here->wal.tag;
 	pgraft_ha_publish();

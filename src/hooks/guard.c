@@ -136,7 +136,7 @@ after_transaction(XactEvent event, void *arg)
 }
 
 /*
- * A commit with synchronous_commit = local or off may be lost in a failover.  But a sick primary
+ * A commit with synchronous_commit = local or off may be lost in a failover.  But an unhealthy primary
  * must not resign to a member that lacks any amount of them, and a switchover loses none.
  */
 static void

@@ -7,7 +7,7 @@
  *		failover.c		the leader: when a dead or silent primary is replaced
  *		planned.c		the leader: switchovers, chosen members, removed members
  *		leadership.c	what a leader remembers, and when it hands over
- *		resign.c		a sick primary
+ *		resign.c		an unhealthy primary
  *		faults.c		who cannot work as the primary
  *		pulse.c			what members tell each other outside the log
  *		lease.c			how long the primary may work alone

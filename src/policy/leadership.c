@@ -109,7 +109,7 @@ lacks_lease(Step *step)
 
 /*
  * With both in one place a failure of either costs one detection, not two.  But there is no
- * leader, and so no lease, until the primary's disk has recorded its vote.  A sick primary would
+ * leader, and so no lease, until the primary's disk has recorded its vote.  An unhealthy primary would
  * also have to begin its resignation again.
  */
 static bool

@@ -40,7 +40,7 @@ pgraft_policy_decide_planned(Step *step)
 }
 
 /*
- * Stops waiting for the report of a member that an operator or a sick primary has chosen.  The
+ * Stops waiting for the report of a member that an operator or an unhealthy primary has chosen.  The
  * next epoch is an ordinary one, so the primary that worked before may come back.
  */
 static bool

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * resign.c
- *	  A primary that has been sick for the stall timeout resigns, if a healthy member
+ *	  A primary that has been unhealthy for the stall timeout resigns, if a healthy member
  *	  has every acknowledged commit.  Otherwise it stays.
  *
  * The primary decides this itself, because only it knows what it has acknowledged.  That number
@@ -68,7 +68,7 @@ pgraft_policy_decide_resign(Step *step)
 		out->command.as.resign.fault = fault.cause != PGRAFT_HA_CAUSE_NONE ? fault.cause :
 			PGRAFT_HA_CAUSE_DISK_HANGS;
 	else
-		out->command.as.resign.sick_for += (int64) (step->now - policy->trial_at) * 1000;
+		out->command.as.resign.unhealthy_for += (int64) (step->now - policy->trial_at) * 1000;
 	return true;
 }
 
@@ -117,7 +117,7 @@ continue_trial(Step *step, MemberFault fault)
 			return PGRAFT_RESIGNATION_NONE;
 		policy->trial_at = step->now;
 		policy->resignation.fault = fault.cause;
-		policy->resignation.sick_for = (int64) fault.lasted * 1000;
+		policy->resignation.unhealthy_for = (int64) fault.lasted * 1000;
 	}
 	if (!pgraft_policy_is_due(step, policy->trial_at + TRIAL_LEAST_MS))
 		return PGRAFT_RESIGNATION_TRIAL;

@@ -98,7 +98,7 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_RESIGN, resign, fault, CAUSE),
 	FIELD(PGRAFT_HA_RESIGN, resign, successor, U32),
 	FIELD(PGRAFT_HA_RESIGN, resign, acknowledged_lsn, U64),
-	FIELD(PGRAFT_HA_RESIGN, resign, sick_for, I64),
+	FIELD(PGRAFT_HA_RESIGN, resign, unhealthy_for, I64),
 	FIELD(PGRAFT_HA_OUTAGE, outage, duration, I64)
 };
 

@@ -293,7 +293,7 @@ test_repetition(void)
 
 /* Member 2 has more WAL than member 3. */
 static void
-begin_sick_primary(void)
+begin_unhealthy_primary(void)
 {
 	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
 	hosts[2].pulses = hosts[3].pulses = true;
@@ -311,18 +311,18 @@ successor(void)
 static void
 test_successor(void)
 {
-	begin_sick_primary();
+	begin_unhealthy_primary();
 	is_u64(successor(), 2, "the successor of a sick primary is the member with the most WAL");
 
-	begin_sick_primary();
+	begin_unhealthy_primary();
 	hosts[2].pulse.fault = PGRAFT_HA_CAUSE_DISK_HANGS;
 	is_u64(successor(), 3, "a sick member is no successor");
 
-	begin_sick_primary();
+	begin_unhealthy_primary();
 	hosts[2].pulse.fault = hosts[3].pulse.fault = PGRAFT_HA_CAUSE_NO_SPACE;
 	is_u64(successor(), 0, "a primary with a full disk stays while no standby has space");
 
-	begin_sick_primary();
+	begin_unhealthy_primary();
 	is_u64(plain(PGRAFT_HA_SWITCHOVER, 3), PGRAFT_HA_DONE, "a switchover begins");
 	is_u64(successor(), 3, "a primary that falls sick in a switchover resigns in favour of the target");
 }
@@ -453,7 +453,7 @@ test_alarms(void)
 
 /* The engine's messages stop, while the pulses still arrive. */
 static void
-test_sick_primary_in_election(void)
+test_unhealthy_primary_in_election(void)
 {
 	begin(2, FAILOVER_MS, 0);
 	primary->input.server.postmaster_stuck_since = cluster->now;
@@ -612,7 +612,7 @@ main(void)
 	test_full_consensus_disk();
 	test_transfer_to_unreachable();
 	test_alarms();
-	test_sick_primary_in_election();
+	test_unhealthy_primary_in_election();
 	test_copy_of_unknown_epoch();
 	test_failed_transfer();
 	test_aborted_switchover();

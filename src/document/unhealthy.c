@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * sickness.c
+ * unhealthy.c
  *	  Members that answer but cannot work as the primary, and a primary that resigns.
  *
  * Pure like apply.c.
@@ -13,7 +13,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/document/sickness.c
+ *	  src/document/unhealthy.c
  *
  *-------------------------------------------------------------------------
  */
@@ -66,7 +66,7 @@ pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *comman
 	}
 	pgraft_ha_find_member(document, command->member)->fault = said->fault;
 	pgraft_ha_begin_epoch(document, command, said->fault, pgraft_ha_cause_text(said->fault));
-	pgraft_ha_current_entry(document)->duration = Max(said->sick_for, 0);
+	pgraft_ha_current_entry(document)->duration = Max(said->unhealthy_for, 0);
 	document->resigned = true;
 	document->acknowledged_lsn = said->acknowledged_lsn;
 	if (said->successor != command->member && pgraft_ha_known_member(document, said->successor) != NULL)
