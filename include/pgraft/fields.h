@@ -2,7 +2,7 @@
  *
  * fields.h
  *	  Writes and reads the fields of what members exchange in HA mode: the cluster
- *	  document, its commands, and pulses.
+ *	  document, its commands, and health messages.
  *
  * Integers are little-endian.  A text is its length in 2 bytes and the bytes, of which none is
  * zero.  Each put function returns the position behind the field.

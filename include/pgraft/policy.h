@@ -16,7 +16,7 @@
  *
  * One turn of a host, on every member:
  *
- *	pgraft_policy_hear()			for each pulse that has arrived
+ *	pgraft_policy_hear()			for each health message that has arrived
  *	pgraft_policy_may_answer()		for each question that has arrived
  *	pgraft_policy_lease_answered()	if the leader has answered the last question
  *	pgraft_policy_step()			after the engine's updates; then carry out the actions
@@ -34,42 +34,44 @@
 #include "pgraft/ha_document.h"
 
 /* ----------------------------------------------------------------
- * Pulses
+ * Health messages
  *
- * A pulse is what a member tells all others of its server, outside the log: a member whose disk
- * hangs can still send one.  Pulses flow only while some member is alarmed.
+ * A health message is what a member tells all others of its server, outside the log: a member whose disk
+ * hangs can still send one.  Health messages flow only while some member is alarmed.
  * ----------------------------------------------------------------
  */
-#define PGRAFT_PULSE_NEVER 0xFFFFFFFFu
-#define PGRAFT_PULSE_MAX_BYTES (40 + 8 * PGRAFT_HA_MAX_MEMBERS)
+#define PGRAFT_HEALTH_MESSAGE_NEVER 0xFFFFFFFFu
+#define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (40 + 8 * PGRAFT_HA_MAX_MEMBERS)
 
-typedef struct PgraftPulsePort
+typedef struct PgraftHealthMessagePort
 {
 	uint32		member;
 	uint32		missed_for;		/* ms for which its PostgreSQL port has not
 								 * answered the sender; 0 = it answers */
-} PgraftPulsePort;
+} PgraftHealthMessagePort;
 
-typedef struct PgraftPulse
+typedef struct PgraftHealthMessage
 {
-	bool		alarmed;		/* the sender wants everybody's pulses */
+	bool		alarmed;		/* the sender wants everybody's health
+								 * messages */
 	int			fault;			/* PgraftHaCause that it observes in itself */
 	uint32		faulty_for;		/* ms */
 	uint32		primary_heard_ago;	/* ms since its walreceiver got a message,
-									 * or PGRAFT_PULSE_NEVER */
+									 * or PGRAFT_HEALTH_MESSAGE_NEVER */
 	uint32		worked_ago;		/* ms since it last knew of a working primary,
-								 * or PGRAFT_PULSE_NEVER */
+								 * or PGRAFT_HEALTH_MESSAGE_NEVER */
 	uint64		wal_epoch;		/* what WAL it has as a standby; 0 = none */
 	uint64		wal_lsn;
 	int			n_ports;		/* those that it has tried */
-	PgraftPulsePort ports[PGRAFT_HA_MAX_MEMBERS];
+	PgraftHealthMessagePort ports[PGRAFT_HA_MAX_MEMBERS];
 	bool		starts_sessions;	/* it has started one within the stall
 									 * timeout */
-} PgraftPulse;
+} PgraftHealthMessage;
 
-/* encode writes at most PGRAFT_PULSE_MAX_BYTES.  decode returns false for malformed bytes. */
-extern size_t pgraft_pulse_encode(const PgraftPulse *pulse, unsigned char *buffer);
-extern bool pgraft_pulse_decode(PgraftPulse *pulse, const unsigned char *data, size_t length);
+/* encode writes at most PGRAFT_HEALTH_MESSAGE_MAX_BYTES.  decode returns false for malformed bytes. */
+extern size_t pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned char *buffer);
+extern bool pgraft_health_message_decode(PgraftHealthMessage *health_message, const unsigned char *data,
+										 size_t length);
 
 /* ----------------------------------------------------------------
  * Observations
@@ -191,11 +193,11 @@ typedef struct PgraftPolicyActions
 
 	/*
 	 * While alarmed, probe ports more often, and have the walreceiver ask for
-	 * a keepalive message with each pulse.
+	 * a keepalive message with each health message.
 	 */
 	bool		alarmed;
-	bool		sends_pulse;	/* to every other member */
-	PgraftPulse pulse;
+	bool		sends_health_message;	/* to every other member */
+	PgraftHealthMessage health_message;
 } PgraftPolicyActions;
 
 /* ----------------------------------------------------------------
@@ -206,8 +208,8 @@ typedef struct PgraftPolicyHeard
 {
 	raft_id		from;			/* 0 = this place is free */
 	raft_time	at;
-	raft_time	fault_heard_at; /* its last pulse with a fault */
-	PgraftPulse pulse;
+	raft_time	fault_heard_at; /* its last health message with a fault */
+	PgraftHealthMessage health_message;
 } PgraftPolicyHeard;
 
 typedef struct PgraftPolicyLeadership
@@ -263,9 +265,9 @@ typedef struct PgraftPolicy
 	PgraftPolicyLease lease;
 	PgraftPolicyProposal proposed;
 
-	/* pulses */
+	/* health messages */
 	PgraftPolicyHeard heard[RAFT_MAX_MEMBERS];
-	PgraftPulse sent;
+	PgraftHealthMessage sent;
 	raft_time	sent_at;
 
 	/* its own health */
@@ -288,7 +290,8 @@ typedef struct PgraftPolicy
 
 extern void pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input,
 							   PgraftPolicyActions *actions);
-extern void pgraft_policy_hear(PgraftPolicy *policy, raft_id from, const PgraftPulse *pulse, raft_time now);
+extern void pgraft_policy_hear(PgraftPolicy *policy, raft_id from,
+							   const PgraftHealthMessage *health_message, raft_time now);
 
 /*
  * Returns whether this leader may answer a question of member `from`, and so give it a lease.  `input`

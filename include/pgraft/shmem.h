@@ -217,7 +217,8 @@ typedef enum PgraftRequestKind
 								 * out = id of the task */
 	PGRAFT_REQUEST_HAS_ROOM,	/* between members only (room.c); argument =
 								 * bytes of the sender's store */
-	PGRAFT_REQUEST_PULSE,		/* between members only; data = PgraftPulse */
+	PGRAFT_REQUEST_HEALTH_MESSAGE,	/* between members only; data =
+									 * PgraftHealthMessage */
 	PGRAFT_REQUEST_ASK_CONFIRMED,	/* between members only
 									 * (standby_decoding.c) */
 	PGRAFT_REQUEST_CONFIRMED,	/* the answer */

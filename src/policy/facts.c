@@ -72,7 +72,7 @@ pgraft_policy_heard(const Step *step, raft_id id)
 bool
 pgraft_policy_is_fresh(const Step *step, const PgraftPolicyHeard *heard)
 {
-	return heard != NULL && step->now < heard->at + PULSE_FRESH_MS;
+	return heard != NULL && step->now < heard->at + HEALTH_MESSAGE_FRESH_MS;
 }
 
 bool

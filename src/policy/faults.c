@@ -3,9 +3,9 @@
  * faults.c
  *	  Which members answer but could not work as the primary.
  *
- * A member observes its own disks, postmaster, server log and sessions, and tells the others in its pulses.
- * Whether its PostgreSQL port can be reached only the others know.  It is unreachable if a data
- * member fails to reach it and no member succeeds: one broken link proves nothing about either end.
+ * A member observes its own disks, postmaster, server log and sessions, and tells the others in its
+ * health messages.  Whether its PostgreSQL port can be reached only the others know.  It is unreachable
+ * if a data member fails to reach it and no member succeeds: one broken link proves nothing about either end.
  *
  * The leader records faults that last in the document, so that such a member is chosen last.
  *
@@ -124,8 +124,8 @@ pgraft_policy_fault_of(const Step *step, raft_id id)
 		fault = step->observed;
 	else if (pgraft_policy_is_fresh(step, heard))
 	{
-		fault.cause = heard->pulse.fault;
-		fault.lasted = heard->pulse.faulty_for;
+		fault.cause = heard->health_message.fault;
+		fault.lasted = heard->health_message.faulty_for;
 	}
 	if (unreachable > fault.lasted)
 	{
@@ -154,9 +154,9 @@ unreachable_for(const Step *step, raft_id id)
 	{
 		const PgraftPolicyHeard *heard = &step->policy->heard[i];
 
-		for (j = 0; pgraft_policy_is_fresh(step, heard) && j < heard->pulse.n_ports; j++)
+		for (j = 0; pgraft_policy_is_fresh(step, heard) && j < heard->health_message.n_ports; j++)
 		{
-			const PgraftPulsePort *port = &heard->pulse.ports[j];
+			const PgraftHealthMessagePort *port = &heard->health_message.ports[j];
 
 			if (port->member != id)
 				continue;
@@ -179,7 +179,7 @@ confirmed(MemberFault fault)
 }
 
 /*
- * What is recorded of a member that does not answer stays.  A healthy member sends no pulse, so
+ * What is recorded of a member that does not answer stays.  A healthy member sends no health message, so
  * a leader must have listened for a while before it takes that for a recovery.
  */
 bool
@@ -187,7 +187,7 @@ pgraft_policy_decide_fault(Step *step)
 {
 	const PgraftHaDocument *document = step->document;
 	bool		has_listened = step->now >= Max(step->policy->leading.since, step->policy->awake_since) +
-		PULSE_FRESH_MS;
+		HEALTH_MESSAGE_FRESH_MS;
 	int			i;
 
 	for (i = 0; document->phase != PGRAFT_HA_NONE && i < document->n_members; i++)

@@ -9,7 +9,7 @@
  *		leadership.c	what a leader remembers, and when it hands over
  *		resign.c		an unhealthy primary
  *		faults.c		who cannot work as the primary
- *		pulse.c			what members tell each other outside the log
+ *		health_message.c			what members tell each other outside the log
  *		lease.c			how long the primary may work alone
  *		sessions.c		what becomes of its sessions and its role
  *		outage.c		for how long there was no primary
@@ -27,8 +27,10 @@
 #include "pgraft/policy.h"
 #include "pgraft/version.h"
 
-#define PULSE_MS 250			/* between two pulses of an alarmed member */
-#define PULSE_FRESH_MS 1500		/* an older pulse says nothing */
+#define HEALTH_MESSAGE_MS 250	/* between two health messages of an alarmed
+								 * member */
+#define HEALTH_MESSAGE_FRESH_MS 1500	/* an older health message says
+										 * nothing */
 
 typedef struct MemberFault
 {
@@ -70,8 +72,8 @@ extern void pgraft_policy_observe_self(Step *step);
 extern MemberFault pgraft_policy_fault_of(const Step *step, raft_id id);
 extern bool pgraft_policy_decide_fault(Step *step);
 
-/* ---- pulse.c ---- */
-extern void pgraft_policy_pulse(Step *step);
+/* ---- health_message.c ---- */
+extern void pgraft_policy_send_health_message(Step *step);
 
 /* ---- lease.c ---- */
 extern void pgraft_policy_renew_lease(Step *step);
@@ -102,7 +104,7 @@ extern bool pgraft_policy_is_due(Step *step, raft_time moment);
 /* Returns an entry of zeros for a member of which nothing is known. */
 extern const PgraftPolicyPeer *pgraft_policy_peer(const Step *step, raft_id id);
 
-/* Returns that member's last pulse, however old, or NULL. */
+/* Returns that member's last health message, however old, or NULL. */
 extern const PgraftPolicyHeard *pgraft_policy_heard(const Step *step, raft_id id);
 extern bool pgraft_policy_is_fresh(const Step *step, const PgraftPolicyHeard *heard);
 

@@ -6,7 +6,7 @@
  * The history adds the time that the leader took to notice a loss to the time that the promoted
  * server has known of it.  That is too little if this server was down meanwhile, or if there was
  * no majority.  So each member remembers when a primary last seemed to work.  A member that was
- * cut off has an older time than others, so all take the newest one from the pulses.  After the
+ * cut off has an older time than others, so all take the newest one from the health messages.  After the
  * promotion the leader corrects the history.  If all members were down, nobody knows.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -21,7 +21,8 @@
 #include "internal.h"
 
 #define SAMPLE_MS 1000			/* a successor must be as close for a trial */
-#define TRIAL_LEAST_MS (PULSE_MS + 50)	/* for a new pulse of each member */
+#define TRIAL_LEAST_MS (HEALTH_MESSAGE_MS + 50) /* for a new health message of
+												 * each member */
 #define TRIAL_MOST_MS 1500
 
 static void sample_acknowledged(Step *step);
@@ -128,7 +129,7 @@ continue_trial(Step *step, MemberFault fault)
 	return successor != 0 ? PGRAFT_RESIGNATION_FINAL : PGRAFT_RESIGNATION_TRIAL;
 }
 
-/* Returns the best healthy member whose last pulse shows all commits up to there; 0 = none. */
+/* Returns the best healthy member whose last health message shows all commits up to there; 0 = none. */
 static raft_id
 find_successor(const Step *step, uint64 acknowledged_lsn)
 {
@@ -146,8 +147,8 @@ find_successor(const Step *step, uint64 acknowledged_lsn)
 			(!pgraft_ha_may_lead(document, member) && member->id != document->switchover_target) ||
 			pgraft_policy_fault_of(step, member->id).cause != PGRAFT_HA_CAUSE_NONE ||
 			!is_better_off(step, heard) ||
-			!pgraft_ha_has_acknowledged(document, acknowledged_lsn, heard->pulse.wal_epoch,
-										heard->pulse.wal_lsn))
+			!pgraft_ha_has_acknowledged(document, acknowledged_lsn, heard->health_message.wal_epoch,
+										heard->health_message.wal_lsn))
 			continue;
 		if (member->id == document->switchover_target)
 			return member->id;
@@ -166,7 +167,7 @@ static bool
 is_better_off(const Step *step, const PgraftPolicyHeard *heard)
 {
 	return step->observed.cause != PGRAFT_HA_CAUSE_NO_SESSIONS ||
-		(heard->pulse.starts_sessions &&
+		(heard->health_message.starts_sessions &&
 		 (heard->fault_heard_at == 0 || step->now >=
 		  heard->fault_heard_at + pgraft_policy_stall_timeout(step)));
 }
@@ -175,8 +176,8 @@ is_better_off(const Step *step, const PgraftPolicyHeard *heard)
 static bool
 is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b)
 {
-	uint64		has_a = pgraft_policy_heard(step, a->id)->pulse.wal_lsn;
-	uint64		has_b = pgraft_policy_heard(step, b->id)->pulse.wal_lsn;
+	uint64		has_a = pgraft_policy_heard(step, a->id)->health_message.wal_lsn;
+	uint64		has_b = pgraft_policy_heard(step, b->id)->health_message.wal_lsn;
 
 	if (a->delayed != b->delayed)
 		return b->delayed;

@@ -47,7 +47,7 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 		pgraft_policy_move_leadership(&step);
 	pgraft_policy_renew_lease(&step);
 	pgraft_policy_judge_sessions(&step);
-	pgraft_policy_pulse(&step);
+	pgraft_policy_send_health_message(&step);
 }
 
 /*
@@ -60,10 +60,11 @@ notice_own_pause(Step *step)
 	PgraftPolicy *policy = step->policy;
 	raft_time	interval = step->in->election_timeout * 2 / 5;
 
-	if (policy->last_step == 0 || step->now - policy->last_step > interval + Max(interval / 4, PULSE_MS))
+	if (policy->last_step == 0 || step->now - policy->last_step >
+		interval + Max(interval / 4, HEALTH_MESSAGE_MS))
 		policy->awake_since = step->now;
 	policy->last_step = step->now;
-	step->out->next_step = step->now + Min(interval, 2 * PULSE_MS);
+	step->out->next_step = step->now + Min(interval, 2 * HEALTH_MESSAGE_MS);
 }
 
 /* In the order of urgency. */

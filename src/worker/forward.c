@@ -174,8 +174,8 @@ serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *r
 		case PGRAFT_REQUEST_WHO_IS:
 			pgraft_tell_who_is(node, peer, request);
 			return true;
-		case PGRAFT_REQUEST_PULSE:
-			pgraft_ha_hear_pulse(node, peer, request);
+		case PGRAFT_REQUEST_HEALTH_MESSAGE:
+			pgraft_ha_receive_health_message(node, peer, request);
 			return true;
 		case PGRAFT_REQUEST_ASK_CONFIRMED:
 		case PGRAFT_REQUEST_CONFIRMED:

@@ -506,7 +506,8 @@ extern void pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft
 
 /* Returns whether this leader may answer a question of HA mode from that member. */
 extern bool pgraft_ha_may_answer(PgraftNode *node, raft_id from);
-extern void pgraft_ha_hear_pulse(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
+extern void pgraft_ha_receive_health_message(PgraftNode *node, raft_id from,
+											 const PgraftWireRequest *request);
 
 /* ---- revoked.c ---- */
 extern void pgraft_revoked_restore(PgraftNode *node);	/* after the network got

@@ -29,7 +29,7 @@ static void publish_conclusions(void);
 static bool propose(PgraftNode *node, const struct raft_status *status);
 static void log_command(PgraftNode *node, const PgraftHaCommand *command);
 static bool transfer(PgraftNode *node);
-static void send_pulse(PgraftNode *node);
+static void send_health_message(PgraftNode *node);
 
 static PgraftPolicy policy;
 static PgraftPolicyInput input;
@@ -60,8 +60,8 @@ pgraft_ha_step(PgraftNode *node)
 	if ((actions.proposes && !propose(node, &status)) || (actions.transfers && !transfer(node)))
 		pgraft_policy_not_sent(&policy, &input, &actions);
 	pgraft_prober_hurry(actions.alarmed);
-	if (actions.sends_pulse)
-		send_pulse(node);
+	if (actions.sends_health_message)
+		send_health_message(node);
 	next_look = Min(next_look, actions.next_step);
 }
 
@@ -196,7 +196,7 @@ publish_conclusions(void)
 }
 
 /* ----------------------------------------------------------------
- * Commands and pulses
+ * Commands and health messages
  * ----------------------------------------------------------------
  */
 
@@ -263,16 +263,17 @@ transfer(PgraftNode *node)
 
 /* Members of an older release get none. */
 static void
-send_pulse(PgraftNode *node)
+send_health_message(PgraftNode *node)
 {
-	unsigned char bytes[PGRAFT_PULSE_MAX_BYTES];
-	size_t		length = pgraft_pulse_encode(&actions.pulse, bytes);
+	unsigned char bytes[PGRAFT_HEALTH_MESSAGE_MAX_BYTES];
+	size_t		length = pgraft_health_message_encode(&actions.health_message, bytes);
 	int			i;
 
 	for (i = 0; i < input.n_peers; i++)
 	{
 		if (input.peers[i].up && pgraft_contact(node, input.peers[i].id)->level >= PGRAFT_SINCE_PATIENCE)
-			(void) pgraft_send_request(node, input.peers[i].id, PGRAFT_REQUEST_PULSE, PGRAFT_NO_QUESTION,
+			(void) pgraft_send_request(node, input.peers[i].id, PGRAFT_REQUEST_HEALTH_MESSAGE,
+									   PGRAFT_NO_QUESTION,
 									   bytes, length);
 	}
 	if (pgraft_ha_shared != NULL)
@@ -280,10 +281,10 @@ send_pulse(PgraftNode *node)
 }
 
 void
-pgraft_ha_hear_pulse(PgraftNode *node, raft_id from, const PgraftWireRequest *request)
+pgraft_ha_receive_health_message(PgraftNode *node, raft_id from, const PgraftWireRequest *request)
 {
-	PgraftPulse pulse;
+	PgraftHealthMessage health_message;
 
-	if (pgraft_pulse_decode(&pulse, request->data, request->length))
-		pgraft_policy_hear(&policy, from, &pulse, node->now);
+	if (pgraft_health_message_decode(&health_message, request->data, request->length))
+		pgraft_policy_hear(&policy, from, &health_message, node->now);
 }

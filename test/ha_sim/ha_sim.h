@@ -74,7 +74,7 @@ typedef enum Statistic
 	STAT_OPERATIONS,
 	STAT_REPLACED_CHANGES,
 	STAT_LATE_TICKS,
-	STAT_PULSES,
+	STAT_HEALTH_MESSAGES,
 	STAT_DAMAGES,
 	STAT_CUTS,
 	STAT_REWINDS,
@@ -112,19 +112,20 @@ typedef enum PacketKind
 	PACKET_PROPOSAL,
 	PACKET_QUESTION,
 	PACKET_ANSWER,
-	PACKET_PULSE
+	PACKET_HEALTH_MESSAGE
 } PacketKind;
 
 typedef struct Packet
 {
 	PacketKind	kind;
-	uint64		number;			/* command, token, or length of the pulse */
+	uint64		number;			/* command, token, or length of the health
+								 * message */
 	raft_index	index;			/* of an answer; 0 = it is an error */
 	struct raft_message message;
 	union
 	{
 		struct raft_entry entries[PACKET_ENTRIES];
-		unsigned char pulse[PGRAFT_PULSE_MAX_BYTES];
+		unsigned char health_message[PGRAFT_HEALTH_MESSAGE_MAX_BYTES];
 	}			as;
 } Packet;
 

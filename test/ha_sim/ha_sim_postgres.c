@@ -263,7 +263,7 @@ replicate(World *world, Server *primary, Server *standby)
 		return;
 	if (standby->data.wal.lsn == primary->data.wal.lsn || disk_hangs(world, primary))
 	{
-		if (standby->worker.actions.sends_pulse && !suffers(world, standby, FAULT_WORKER))
+		if (standby->worker.actions.sends_health_message && !suffers(world, standby, FAULT_WORKER))
 			standby->worker.input.server.primary_heard = standby->clock;
 	}
 	else if (suffers(world, standby, FAULT_SLOW) ? world->now - postgres->flushed_at >= SLOW_FLUSH_MS :

@@ -125,12 +125,12 @@ handle_packet(World *world, Server *server, raft_id from, const Packet *packet)
 			raft_read(worker->raft, number) != RAFT_OK)
 			answer(world, server, number, 0);
 	}
-	else if (packet->kind == PACKET_PULSE)
+	else if (packet->kind == PACKET_HEALTH_MESSAGE)
 	{
-		PgraftPulse pulse;
+		PgraftHealthMessage health_message;
 
-		if (pgraft_pulse_decode(&pulse, packet->as.pulse, number))
-			pgraft_policy_hear(&worker->policy, from, &pulse, server->clock);
+		if (pgraft_health_message_decode(&health_message, packet->as.health_message, number))
+			pgraft_policy_hear(&worker->policy, from, &health_message, server->clock);
 		else
 			world->violation = "safety: a pulse cannot be decoded";
 	}
@@ -365,7 +365,7 @@ observe(World *world, Server *server)
 }
 
 static void
-send_pulse(World *world, Server *server)
+send_health_message(World *world, Server *server)
 {
 	const Worker *worker = &server->worker;
 
@@ -375,9 +375,10 @@ send_pulse(World *world, Server *server)
 
 		if (!worker->input.peers[i].up)
 			continue;
-		packet = send_packet(world, server, worker->input.peers[i].id, PACKET_PULSE);
-		packet->number = pgraft_pulse_encode(&worker->actions.pulse, packet->as.pulse);
-		statistics[STAT_PULSES]++;
+		packet = send_packet(world, server, worker->input.peers[i].id, PACKET_HEALTH_MESSAGE);
+		packet->number = pgraft_health_message_encode(&worker->actions.health_message,
+													  packet->as.health_message);
+		statistics[STAT_HEALTH_MESSAGES]++;
 	}
 }
 
@@ -415,8 +416,8 @@ step_policy(World *world, Server *server)
 	if ((actions->proposes && !send_command(world, server, register_command(world, &actions->command))) ||
 		(actions->transfers && raft_transfer(worker->raft, actions->transfer_target) != RAFT_OK))
 		pgraft_policy_not_sent(&worker->policy, input, actions);
-	if (actions->sends_pulse)
-		send_pulse(world, server);
+	if (actions->sends_health_message)
+		send_health_message(world, server);
 }
 
 void

@@ -37,8 +37,8 @@ typedef struct Host
 	PgraftPolicyInput input;
 	PgraftPolicyActions actions;
 	int64		suspended_us;	/* the engine's clock has missed that much */
-	bool		pulses;
-	PgraftPulse pulse;			/* that it sends to the primary */
+	bool		health_messages;
+	PgraftHealthMessage health_message; /* that it sends to the primary */
 	int			proposals;		/* of the watched kind */
 	PgraftHaCommand proposal;	/* the last one */
 	int			transfers;		/* to any member */
@@ -64,8 +64,8 @@ step(raft_id id)
 		if (cluster->cut[peer->id][id])
 			continue;
 		peer->last_frame = cluster->now;
-		if (hosts[peer->id].pulses)
-			pgraft_policy_hear(&host->policy, peer->id, &hosts[peer->id].pulse, cluster->now);
+		if (hosts[peer->id].health_messages)
+			pgraft_policy_hear(&host->policy, peer->id, &hosts[peer->id].health_message, cluster->now);
 	}
 	pgraft_policy_step(&host->policy, &host->input, &host->actions);
 	host->input.server.resignation = host->actions.resignation;
@@ -124,9 +124,10 @@ begin_host(raft_id id)
 	for (raft_id other = 1; other <= MEMBERS; other++)
 		if (other != id)
 			input->peers[input->n_peers++] = (PgraftPolicyPeer) {.id = other, .up = true};
-	hosts[id].pulse.primary_heard_ago = hosts[id].pulse.worked_ago = PGRAFT_PULSE_NEVER;
-	hosts[id].pulse.wal_epoch = document.epoch;
-	hosts[id].pulse.wal_lsn = ACKNOWLEDGED;
+	hosts[id].health_message.primary_heard_ago = hosts[id].health_message.worked_ago =
+		PGRAFT_HEALTH_MESSAGE_NEVER;
+	hosts[id].health_message.wal_epoch = document.epoch;
+	hosts[id].health_message.wal_lsn = ACKNOWLEDGED;
 }
 
 static void
@@ -188,7 +189,7 @@ test_own_pause(void)
 	ok(is_about(time_to_proposal(2), ELECTION_MS / 2), "without a failover timeout it still listens after its pause");
 
 	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
-	hosts[2].pulses = true;
+	hosts[2].health_messages = true;
 	primary->input.server.disk_stuck_since = cluster->now;
 	cluster_run(cluster, 2 * STALL_MS);
 	ok(time_to_proposal(PRIMARY) >= STALL_MS, "a write that waited during a pause of the machine is no hung disk");
@@ -296,8 +297,8 @@ static void
 begin_unhealthy_primary(void)
 {
 	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
-	hosts[2].pulses = hosts[3].pulses = true;
-	hosts[2].pulse.wal_lsn++;
+	hosts[2].health_messages = hosts[3].health_messages = true;
+	hosts[2].health_message.wal_lsn++;
 	primary->input.server.full_since = cluster->now;
 }
 
@@ -315,11 +316,11 @@ test_successor(void)
 	is_u64(successor(), 2, "the successor of a sick primary is the member with the most WAL");
 
 	begin_unhealthy_primary();
-	hosts[2].pulse.fault = PGRAFT_HA_CAUSE_DISK_HANGS;
+	hosts[2].health_message.fault = PGRAFT_HA_CAUSE_DISK_HANGS;
 	is_u64(successor(), 3, "a sick member is no successor");
 
 	begin_unhealthy_primary();
-	hosts[2].pulse.fault = hosts[3].pulse.fault = PGRAFT_HA_CAUSE_NO_SPACE;
+	hosts[2].health_message.fault = hosts[3].health_message.fault = PGRAFT_HA_CAUSE_NO_SPACE;
 	is_u64(successor(), 0, "a primary with a full disk stays while no standby has space");
 
 	begin_unhealthy_primary();
@@ -333,8 +334,8 @@ begin_locked_out(void)
 {
 	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
 	document.level = PGRAFT_SINCE_LOGINS;
-	hosts[2].pulses = hosts[3].pulses = true;
-	hosts[2].pulse.starts_sessions = hosts[3].pulse.starts_sessions = true;
+	hosts[2].health_messages = hosts[3].health_messages = true;
+	hosts[2].health_message.starts_sessions = hosts[3].health_message.starts_sessions = true;
 	primary->input.server.no_sessions_since = cluster->now;
 }
 
@@ -351,13 +352,13 @@ test_logins(void)
 	ok(is_about(time_to_proposal(PRIMARY), 2 * STALL_MS + 300), "a strike doubles that time");
 
 	begin_locked_out();
-	hosts[2].pulse.starts_sessions = false;
+	hosts[2].health_message.starts_sessions = false;
 	is_u64(successor(), 3, "a standby that is not known to start sessions is no successor");
 
 	begin_locked_out();
-	hosts[2].pulse.fault = hosts[3].pulse.fault = PGRAFT_HA_CAUSE_NO_SESSIONS;
+	hosts[2].health_message.fault = hosts[3].health_message.fault = PGRAFT_HA_CAUSE_NO_SESSIONS;
 	run(2 * STALL_MS);
-	hosts[2].pulse.fault = PGRAFT_HA_CAUSE_NONE;
+	hosts[2].health_message.fault = PGRAFT_HA_CAUSE_NONE;
 	ok(is_about(time_to_proposal(PRIMARY), STALL_MS + 300),
 	   "a standby that shared the mistake must be healthy for the stall timeout");
 
@@ -387,11 +388,11 @@ test_logins(void)
 
 	begin_locked_out();
 	primary->input.server.postmaster_stuck_since = cluster->now + 500;
-	hosts[2].pulse.n_ports = 1;
-	hosts[2].pulse.ports[0] = (PgraftPulsePort) {PRIMARY, 2 * STALL_MS};
-	hosts[2].pulses = false;
+	hosts[2].health_message.n_ports = 1;
+	hosts[2].health_message.ports[0] = (PgraftHealthMessagePort) {PRIMARY, 2 * STALL_MS};
+	hosts[2].health_messages = false;
 	run(2000);
-	hosts[2].pulses = true;
+	hosts[2].health_messages = true;
 	(void) time_to_proposal(PRIMARY);
 	is_u64(primary->proposal.as.resign.fault, PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
 		   "a hung postmaster whose port does not answer is the cause");
@@ -399,9 +400,9 @@ test_logins(void)
 	begin(PRIMARY, FAILOVER_MS, 0);
 	hosts[2].input.peers[0].port_missed_since = hosts[2].input.server.session_started_at = cluster->now;
 	run(STALL_MS - STEP_MS);
-	ok(hosts[2].actions.pulse.starts_sessions, "a pulse tells of a recent session");
+	ok(hosts[2].actions.health_message.starts_sessions, "a pulse tells of a recent session");
 	run(STEP_MS);
-	ok(!hosts[2].actions.pulse.starts_sessions, "a session before the stall timeout proves nothing");
+	ok(!hosts[2].actions.health_message.starts_sessions, "a session before the stall timeout proves nothing");
 }
 
 static void
@@ -417,7 +418,7 @@ test_full_consensus_disk(void)
 	is_u64(primary->actions.fault, PGRAFT_HA_CAUSE_NONE, "a primary with a full consensus disk works on");
 }
 
-/* The primary does not observe that fault itself, so its pulses lack it. */
+/* The primary does not observe that fault itself, so its health messages lack it. */
 static void
 test_transfer_to_unreachable(void)
 {
@@ -451,7 +452,7 @@ test_alarms(void)
 	ok(hosts[2].actions.alarmed, "a leader that does not hear the primary is alarmed");
 }
 
-/* The engine's messages stop, while the pulses still arrive. */
+/* The engine's messages stop, while the health messages still arrive. */
 static void
 test_unhealthy_primary_in_election(void)
 {
@@ -459,7 +460,7 @@ test_unhealthy_primary_in_election(void)
 	primary->input.server.postmaster_stuck_since = cluster->now;
 	cluster_isolate(cluster, PRIMARY);
 	run(2 * ELECTION_MS);
-	pgraft_policy_hear(&primary->policy, 3, &hosts[3].pulse, cluster->now);
+	pgraft_policy_hear(&primary->policy, 3, &hosts[3].health_message, cluster->now);
 	step(PRIMARY);
 	ok(cluster_status(cluster, PRIMARY)->leader == 0 && primary->actions.keeps_standbys,
 	   "a sick primary keeps its standbys while it knows no leader");

@@ -1,0 +1,231 @@
+/*-------------------------------------------------------------------------
+ *
+ * health_message.c
+ *	  Health messages: what members tell each other of their servers, outside the log.
+ *
+ * A member that has a worry is alarmed, and sends health messages.  Whoever hears an alarmed member sends
+ * health messages, too, but does not pass the alarm on.  So a healthy cluster sends none.
+ *
+ * Bytes, with integers as in fields.h.  A newer release may add more.
+ *
+ *	1	alarmed, 0 or 1			1	fault
+ *	4	faulty_for				4	primary_heard_ago
+ *	4	worked_ago
+ *	8	wal_epoch				8	wal_lsn
+ *	1	number of ports, then for each:
+ *		4	member				4	missed_for
+ *	1	starts_sessions, if it is 1.  Release 1.2 ends before this byte, which then counts as 0.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/health_message.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/fields.h"
+
+#include "internal.h"
+
+static bool has_worry(const Step *step);
+static bool hears_alarm(const Step *step);
+static void fill_health_message(const Step *step, PgraftHealthMessage *health_message);
+static bool has_news(const PgraftHealthMessage *health_message, const PgraftHealthMessage *sent);
+static uint32 age_of(const Step *step, raft_time moment);
+static raft_time moment_of(raft_time now, uint32 ago);
+
+void
+pgraft_policy_send_health_message(Step *step)
+{
+	PgraftPolicy *policy = step->policy;
+	PgraftPolicyActions *out = step->out;
+
+	policy->primary_alive = Max(policy->primary_alive, step->in->server.primary_heard);
+	out->health_message.alarmed = has_worry(step);
+	out->alarmed = out->health_message.alarmed || hears_alarm(step);
+	if (!out->alarmed)
+		return;
+	fill_health_message(step, &out->health_message);
+	if (!has_news(&out->health_message, &policy->sent) &&
+		!pgraft_policy_is_due(step, policy->sent_at + HEALTH_MESSAGE_MS))
+		return;
+	out->sends_health_message = true;
+	policy->sent = out->health_message;
+	policy->sent_at = step->now;
+	(void) pgraft_policy_is_due(step, step->now + HEALTH_MESSAGE_MS);
+}
+
+static bool
+has_worry(const Step *step)
+{
+	const PgraftPolicyInput *in = step->in;
+	raft_time	contact = step->status.leader_contact;
+	struct raft_peer_status primary;
+	int			i;
+
+	if (step->document->phase == PGRAFT_HA_NONE)
+		return false;
+	if (!pgraft_policy_has_primary(step) || step->observed.cause != PGRAFT_HA_CAUSE_NONE ||
+		in->server.standbys_late)
+		return true;
+	for (i = 0; in->server.managed && i < in->n_peers; i++)
+	{
+		if (in->peers[i].up && in->peers[i].port_missed_since != 0)
+			return true;
+	}
+	if (raft_peer_status(in->raft, step->document->primary, &primary) == RAFT_OK)
+		contact = primary.last_contact;
+	return step->now > contact + in->election_timeout / 2;
+}
+
+static bool
+hears_alarm(const Step *step)
+{
+	const PgraftPolicyHeard *heard = step->policy->heard;
+	int			i;
+
+	for (i = 0; i < RAFT_MAX_MEMBERS && heard[i].from != 0; i++)
+	{
+		if (heard[i].health_message.alarmed && pgraft_policy_is_fresh(step, &heard[i]))
+			return true;
+	}
+	return false;
+}
+
+static void
+fill_health_message(const Step *step, PgraftHealthMessage *health_message)
+{
+	const PgraftPolicyInput *in = step->in;
+	int			i;
+
+	health_message->fault = step->observed.cause;
+	health_message->faulty_for = age_of(step, step->now - step->observed.lasted);
+	health_message->primary_heard_ago = age_of(step, in->server.primary_heard);
+	health_message->worked_ago = age_of(step, step->policy->worked_at);
+	health_message->wal_epoch = in->server.wal_epoch;
+	health_message->wal_lsn = in->server.wal_lsn;
+	health_message->starts_sessions = in->server.session_started_at != 0 &&
+		step->now < in->server.session_started_at + pgraft_policy_stall_timeout(step);
+	for (i = 0; i < in->n_peers; i++)
+	{
+		const PgraftPolicyPeer *peer = &in->peers[i];
+		PgraftHealthMessagePort *port = &health_message->ports[health_message->n_ports];
+
+		if (!peer->port_tried)
+			continue;
+		port->member = peer->id;
+		port->missed_for = peer->port_missed_since == 0 ? 0 : Max(age_of(step, peer->port_missed_since), 1);
+		health_message->n_ports++;
+	}
+}
+
+/* Whether the health message says what must not wait for the next regular one. */
+static bool
+has_news(const PgraftHealthMessage *health_message, const PgraftHealthMessage *sent)
+{
+	int			i;
+
+	if (health_message->fault != sent->fault || health_message->n_ports != sent->n_ports)
+		return true;
+	for (i = 0; i < health_message->n_ports; i++)
+	{
+		if ((health_message->ports[i].missed_for == 0) != (sent->ports[i].missed_for == 0))
+			return true;
+	}
+	return false;
+}
+
+static uint32
+age_of(const Step *step, raft_time moment)
+{
+	raft_time	age = step->now - Min(step->now, moment);
+
+	return moment == 0 ? PGRAFT_HEALTH_MESSAGE_NEVER : (uint32) Min(age, PGRAFT_HEALTH_MESSAGE_NEVER);
+}
+
+static raft_time
+moment_of(raft_time now, uint32 ago)
+{
+	return ago == PGRAFT_HEALTH_MESSAGE_NEVER || ago >= now ? 0 : now - ago;
+}
+
+/* When all places are taken, the member that was heard longest ago gives way. */
+void
+pgraft_policy_hear(PgraftPolicy *policy, raft_id from, const PgraftHealthMessage *health_message,
+				   raft_time now)
+{
+	PgraftPolicyHeard *place = &policy->heard[0];
+	int			i;
+
+	for (i = 0; i < RAFT_MAX_MEMBERS && place->from != from; i++)
+	{
+		if (policy->heard[i].from == from || policy->heard[i].at < place->at)
+			place = &policy->heard[i];
+	}
+	if (place->from != from)
+		place->fault_heard_at = 0;
+	place->from = from;
+	place->at = now;
+	place->health_message = *health_message;
+	if (health_message->fault != PGRAFT_HA_CAUSE_NONE)
+		place->fault_heard_at = now;
+	policy->primary_alive = Max(policy->primary_alive, moment_of(now, health_message->primary_heard_ago));
+
+	/*
+	 * during a vacancy a newer time comes from a member that has not heard of
+	 * it
+	 */
+	if (!policy->is_vacant || policy->worked_at == 0)
+		policy->worked_at = Max(policy->worked_at, moment_of(now, health_message->worked_ago));
+}
+
+size_t
+pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned char *buffer)
+{
+	unsigned char *out = buffer;
+	int			i;
+
+	out = put_u8(out, health_message->alarmed ? 1 : 0);
+	out = put_u8(out, (unsigned int) health_message->fault);
+	out = put_u32(out, health_message->faulty_for);
+	out = put_u32(out, health_message->primary_heard_ago);
+	out = put_u32(out, health_message->worked_ago);
+	out = put_u64(out, health_message->wal_epoch);
+	out = put_u64(out, health_message->wal_lsn);
+	out = put_u8(out, (unsigned int) health_message->n_ports);
+	for (i = 0; i < health_message->n_ports; i++)
+	{
+		out = put_u32(out, health_message->ports[i].member);
+		out = put_u32(out, health_message->ports[i].missed_for);
+	}
+	if (health_message->starts_sessions)
+		out = put_u8(out, 1);
+	return (size_t) (out - buffer);
+}
+
+bool
+pgraft_health_message_decode(PgraftHealthMessage *health_message, const unsigned char *data, size_t length)
+{
+	Reader		reader = begin_reading(data, length);
+	int			i;
+
+	memset(health_message, 0, sizeof(*health_message));
+	health_message->alarmed = take_u8(&reader, 1) != 0;
+	health_message->fault = (int) take_u8(&reader, PGRAFT_HA_LAST_CAUSE);
+	health_message->faulty_for = take_u32(&reader);
+	health_message->primary_heard_ago = take_u32(&reader);
+	health_message->worked_ago = take_u32(&reader);
+	health_message->wal_epoch = take_u64(&reader);
+	health_message->wal_lsn = take_u64(&reader);
+	health_message->n_ports = (int) take_u8(&reader, PGRAFT_HA_MAX_MEMBERS);
+	for (i = 0; i < health_message->n_ports; i++)
+	{
+		health_message->ports[i].member = take_u32(&reader);
+		health_message->ports[i].missed_for = take_u32(&reader);
+	}
+	health_message->starts_sessions = reader.left > 0 && take_u8(&reader, 0xFF) == 1;
+	return reader.good && (health_message->fault == PGRAFT_HA_CAUSE_NONE ||
+						   pgraft_ha_is_fault(health_message->fault));
+}
