@@ -163,7 +163,7 @@ request_shared_memory(void)
 	 * memory
 	 */
 	if (runs_ha)
-		pgraft_ha_request_room(false);
+		pgraft_ha_request_recovery_shmem(false);
 	if (previous_request_hook)
 		previous_request_hook();
 	RequestAddinShmemSpace(pgraft_shmem_size());
@@ -234,7 +234,7 @@ install_ha(void)
 	pgraft_ha_install_damage_note();
 	pgraft_ha_install_tablespaces();
 	pgraft_ha_install_archive_module();
-	pgraft_ha_install_room();
+	pgraft_ha_install_recovery_shmem();
 	pgraft_ha_install_subscriber();
 	pgraft_ha_install_clients();
 	pgraft_ha_install_member_roles();

@@ -316,16 +316,17 @@ typedef struct PgraftHaShared
 										 * ha" to complete a WAL segment */
 
 	/*
-	 * room.c: pg_control's true settings, while shared memory has lower ones;
-	 * the startup process waits for more room, or may need more soon
+	 * recovery_shmem.c: pg_control's true settings, while shared memory has
+	 * lower ones; the startup process waits for more room, or may need more
+	 * soon
 	 */
 	PgraftHaSettings true_settings;
 	bool		settings_lowered;
-	bool		short_of_room;
+	bool		short_of_recovery_shmem;
 	bool		may_be_short;
 	bool		starts_again;	/* after a crash or a demotion, in the same
 								 * postmaster */
-	bool		more_room_is_no_use;
+	bool		more_recovery_shmem_is_useless;
 	int			unlogged;		/* PgraftHaUnlogged */
 
 	/*

@@ -55,14 +55,14 @@ extern void pgraft_ha_cut_wal(void);
  */
 extern bool pgraft_ha_plan_cut(TimeLineID timeline, XLogRecPtr end);
 
-/* ---- room.c: for what recovery replays ---- */
-extern void pgraft_ha_install_room(void);
+/* ---- recovery_shmem.c: for what recovery replays ---- */
+extern void pgraft_ha_install_recovery_shmem(void);
 
-/* Before shared memory is made; short_of_room: there was not enough. */
-extern void pgraft_ha_request_room(bool short_of_room);
+/* Before shared memory is made; short_of_recovery_shmem: there was not enough. */
+extern void pgraft_ha_request_recovery_shmem(bool short_of_recovery_shmem);
 
 /* In shmem_startup_hook. */
-extern void pgraft_ha_settle_room(bool as_standby);
+extern void pgraft_ha_init_recovery_shmem(bool as_standby);
 extern void pgraft_ha_restore_control_file(void);
 
 /* ---- timeline_end.c ---- */

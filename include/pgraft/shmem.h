@@ -215,8 +215,8 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_TASK,		/* argument = id of the member that is asked,
 								 * argument2 = PgraftTaskKind (task.h); index
 								 * out = id of the task */
-	PGRAFT_REQUEST_HAS_ROOM,	/* between members only (room.c); argument =
-								 * bytes of the sender's store */
+	PGRAFT_REQUEST_STORE_QUOTA, /* between members only (store_quota.c);
+								 * argument = bytes of the sender's store */
 	PGRAFT_REQUEST_HEALTH_MESSAGE,	/* between members only; data =
 									 * PgraftHealthMessage */
 	PGRAFT_REQUEST_ASK_CONFIRMED,	/* between members only

@@ -261,7 +261,7 @@ extern bool pgraft_store_holds_lock(const PgraftStore *store, const PgraftStoreC
 									PgraftLease *lease);
 
 /*
- * What a command takes, in bytes of pgraft.max_store_size and never too few (room.h).  The whole
+ * What a command takes, in bytes of pgraft.max_store_size and never too few (quota.h).  The whole
  * is what it needs in an empty store.  The growth is what it would add to this one.
  */
 extern uint64 pgraft_store_whole(const PgraftStoreCommand *command);

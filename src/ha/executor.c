@@ -232,7 +232,7 @@ run_turn(void)
 static void
 complete_start(const PgraftHaDocument *document, bool in_recovery)
 {
-	pgraft_ha_watch_room(document);
+	pgraft_ha_watch_recovery_shmem(document);
 	if (!pgraft_ha_recovery_has_begun())
 		return;
 	pgraft_ha_restore_control_file();

@@ -22,7 +22,7 @@
  *		the archive					archive.c, archive_hole.c, archive_timelines.c
  *		what administrators see		problems.c, waiting.c, hook.c
  *		connection poolers			poolers.c, proxies.c
- *		settings and memory			auto_conf.c, cluster_conf.c, more_room.c
+ *		settings and memory			auto_conf.c, cluster_conf.c, recovery_shmem_restart.c
  *		restarts and new copies		task.c, clones.c
  *
  * Copyright (c) 2026, pgraft contributors
@@ -321,9 +321,9 @@ extern bool pgraft_ha_task_stops_server(const PgraftHaLocal *local);
 /* After the settings were read. */
 extern bool pgraft_ha_waits_for_restart(void);
 
-/* ---- more_room.c ---- */
+/* ---- recovery_shmem_restart.c ---- */
 /* Each turn: starts recovery anew if it needs more room, and does not return then. */
-extern void pgraft_ha_watch_room(const PgraftHaDocument *document);
+extern void pgraft_ha_watch_recovery_shmem(const PgraftHaDocument *document);
 
 /* ---- role.c ---- */
 /*

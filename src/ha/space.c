@@ -104,12 +104,12 @@ bound_for_slots(void)
 {
 	uint64		total;
 	uint64		available;
-	uint64		room;
+	uint64		space;
 	uint64		reserve = 2 * (uint64) max_wal_size_mb;
 
 	if (!pgraft_ha_disk_space(XLOGDIR, &total, &available))
 		return 0;
-	room = (available + pgraft_ha_wal_size()) / MEGABYTE;
-	room = Max(Min(room / 2, room - Min(room, reserve)), room / 8);
-	return Min(Max(room, 1), (uint64) INT_MAX);
+	space = (available + pgraft_ha_wal_size()) / MEGABYTE;
+	space = Max(Min(space / 2, space - Min(space, reserve)), space / 8);
+	return Min(Max(space, 1), (uint64) INT_MAX);
 }

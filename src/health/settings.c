@@ -142,7 +142,7 @@ find_pending(Exam *exam, const PgraftHaSetting *settings)
 				 (all[i]->flags & GUC_SUPERUSER_ONLY) != 0 ? "unchanged" :
 				 GetConfigOptionByName(all[i]->name, NULL, false), " until a restart");
 
-	/* src/hooks/room.c raises a value until the next restart */
+	/* src/hooks/recovery_shmem.c raises a value until the next restart */
 	for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
 	{
 		const char *next = pstrdup(GetConfigOptionResetString(settings[i].name));

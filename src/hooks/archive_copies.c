@@ -31,7 +31,7 @@
 /* A copy leaves a quarter of its disk free, or this much. */
 #define SPARE_BYTES (UINT64CONST(1024) * 1024 * 1024)
 
-static bool has_room(const char *directory, const char *path);
+static bool has_space(const char *directory, const char *path);
 static int	compare_names(const ListCell *a, const ListCell *b);
 
 char *
@@ -46,7 +46,7 @@ pgraft_ha_keep_refused(const char *name, const char *path)
 	char	   *directory = pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY);
 	char	   *temporary = pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY ".tmp");
 
-	if ((MakePGDirectory(directory) != 0 && errno != EEXIST) || !has_room(directory, path) ||
+	if ((MakePGDirectory(directory) != 0 && errno != EEXIST) || !has_space(directory, path) ||
 		!pgraft_copy_file(path, temporary, pg_file_create_mode))
 	{
 		ereport(LOG,
@@ -79,7 +79,7 @@ pgraft_ha_list_refused(void)
 
 /* Returns whether the directory's disk has room for a copy of that file.  Sets errno if not. */
 static bool
-has_room(const char *directory, const char *path)
+has_space(const char *directory, const char *path)
 {
 	struct stat status;
 	uint64		total;

@@ -4,7 +4,7 @@
  *	  Gives members a WAL sender even if other clients have taken all of max_wal_senders.
  *
  * PostgreSQL refuses a walsender for which no process structure is free, before it knows the
- * client.  So there are some more structures (room.c), and the limit is applied here instead:
+ * client.  So there are some more structures (recovery_shmem.c), and the limit is applied here instead:
  * after authentication, and before the walsender takes one of the max_wal_senders entries of
  * WalSndCtl.  Each walsender must hold a place until it has freed that entry.
  *

@@ -31,7 +31,7 @@
 #define TLS_RECORD_CONTENT_HANDSHAKE 0x16
 #define TLS_RECORD_MAJOR_VERSION 0x03
 
-static bool make_room(PgraftConn *conn);
+static bool make_space(PgraftConn *conn);
 static void give_back(PgraftBuffer *buffer);
 static PgraftIo plain_read(PgraftConn *conn, unsigned char *data, size_t size, size_t *n_read);
 static PgraftIo plain_write(PgraftConn *conn, const unsigned char *data, size_t length,
@@ -131,7 +131,7 @@ pgraft_conn_fill(PgraftConn *conn, size_t *n_read)
 	PgraftIo	result;
 
 	*n_read = 0;
-	if (!make_room(conn))
+	if (!make_space(conn))
 	{
 		snprintf(conn->reason, sizeof(conn->reason), "out of memory");
 		return IO_FAILED;
@@ -145,7 +145,7 @@ pgraft_conn_fill(PgraftConn *conn, size_t *n_read)
 }
 
 static bool
-make_room(PgraftConn *conn)
+make_space(PgraftConn *conn)
 {
 	PgraftBuffer *in = &conn->in;
 	size_t		length = pgraft_buffer_length(in);

@@ -17,7 +17,7 @@
 #define FIRST_ALLOCATION 64
 
 static size_t *count_of(PgraftHeld *held, raft_id peer);
-static bool make_room(PgraftHeld *held);
+static bool make_space(PgraftHeld *held);
 
 bool
 pgraft_held_add(PgraftHeld *held, raft_u64 epoch, const struct raft_message *message)
@@ -25,7 +25,7 @@ pgraft_held_add(PgraftHeld *held, raft_u64 epoch, const struct raft_message *mes
 	size_t	   *count = count_of(held, message->to);
 	PgraftHeldEntry *entry;
 
-	if (count == NULL || !make_room(held))
+	if (count == NULL || !make_space(held))
 		return false;
 	entry = &held->entries[held->end++];
 	entry->epoch = epoch;
@@ -60,7 +60,7 @@ count_of(PgraftHeld *held, raft_id peer)
 }
 
 static bool
-make_room(PgraftHeld *held)
+make_space(PgraftHeld *held)
 {
 	size_t		n = held->end - held->first;
 	size_t		wanted;

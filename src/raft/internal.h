@@ -107,7 +107,7 @@ int			raft_log_append(struct raft_log *log, const struct raft_entry *entry);
 int			raft_log_reserve(struct raft_log *log, size_t length);
 
 /* Would n_entries with a payload of n_bytes altogether find room now? */
-int			raft_log_has_room(const struct raft_log *log, size_t n_entries, size_t n_bytes);
+int			raft_log_has_space(const struct raft_log *log, size_t n_entries, size_t n_bytes);
 
 /* Recovery: the entry last + 1 is on disk and not cached. */
 int			raft_log_restore(struct raft_log *log, raft_index index, raft_term term);

@@ -176,7 +176,7 @@ raft_log_append(struct raft_log *log, const struct raft_entry *entry)
 		return RAFT_E_INVALID;
 	if (entry->length > log->n_bytes)
 		return RAFT_E_TOO_LARGE;
-	if (!raft_log_has_room(log, 1, entry->length))
+	if (!raft_log_has_space(log, 1, entry->length))
 		return RAFT_E_BUSY;
 	result = reserve_run(log, entry->term);
 	if (result != RAFT_OK)
@@ -198,7 +198,7 @@ raft_log_append(struct raft_log *log, const struct raft_entry *entry)
  * enough in the second.
  */
 int
-raft_log_has_room(const struct raft_log *log, size_t n_entries, size_t n_bytes)
+raft_log_has_space(const struct raft_log *log, size_t n_entries, size_t n_bytes)
 {
 	raft_index	oldest = first_kept(log);
 	size_t		head;

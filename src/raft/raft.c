@@ -424,7 +424,7 @@ raft_propose(struct raft *raft, const struct raft_proposal *batch, size_t n,
 	if (raft->uncommitted_bytes > 0 &&
 		raft->uncommitted_bytes + total > raft->params.max_uncommitted_bytes)
 		return RAFT_E_BUSY;
-	if (!raft_log_has_room(&raft->log, n, total))
+	if (!raft_log_has_space(&raft->log, n, total))
 		return RAFT_E_BUSY;
 	*first_index = raft->log.last + 1;
 	*term = raft->term;

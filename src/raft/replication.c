@@ -350,16 +350,16 @@ generate_one(struct raft *raft, int position)
 	struct raft_peer *peer = &raft->peers[position];
 	struct raft_message *message;
 	struct raft_entry *entries = raft->send_entries + raft->n_send_entries;
-	size_t		room = RAFT_SEND_ENTRIES - raft->n_send_entries;
+	size_t		space = RAFT_SEND_ENTRIES - raft->n_send_entries;
 	size_t		n = 0;
 	size_t		bytes = 0;
 	raft_term	prev_term;
 
-	if (raft->out.count >= RAFT_GENERATED_MESSAGES || room == 0 ||
+	if (raft->out.count >= RAFT_GENERATED_MESSAGES || space == 0 ||
 		raft_log_term(&raft->log, peer->next - 1, &prev_term) != RAFT_OK)
 		return 0;
 	if (peer->next <= raft->log.last && !raft_inflight_full(raft, peer) &&
-		!read_for_sending(raft, peer->next, entries, room, &n, &bytes))
+		!read_for_sending(raft, peer->next, entries, space, &n, &bytes))
 		return 0;
 	if (raft_queue_reserve(raft, &raft->out) != RAFT_OK)
 		return 0;

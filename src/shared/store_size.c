@@ -6,7 +6,7 @@
  * Each member has a default of its own, which its identity file records:
  *
  *		the first member of a cluster		at most DEFAULT_MB
- *		a member that joins					the cluster's limit (src/worker/room.c)
+ *		a member that joins					the cluster's limit (src/worker/store_quota.c)
  *		a member from an older release		that release's default, at most FORMER_MB
  *
  * The main shared memory segment has room for the limit.  The exception is a larger limit that

@@ -365,7 +365,7 @@ text *
 pgraft_bytes_to_text_or_null(const char *data, size_t length)
 {
 	int			encoding = GetDatabaseEncoding();
-	size_t		room;
+	size_t		space;
 	Oid			converter;
 	unsigned char *converted;
 
@@ -377,11 +377,11 @@ pgraft_bytes_to_text_or_null(const char *data, size_t length)
 	converter = FindDefaultConversionProc(PG_UTF8, encoding);
 	if (!OidIsValid(converter))
 		return NULL;
-	room = length * MAX_CONVERSION_GROWTH + 1;
-	converted = MemoryContextAllocHuge(CurrentMemoryContext, room);
+	space = length * MAX_CONVERSION_GROWTH + 1;
+	converted = MemoryContextAllocHuge(CurrentMemoryContext, space);
 	if (pg_do_encoding_conversion_buf(converter, PG_UTF8, encoding,
 									  (unsigned char *) unconstify(char *, data), (int) length,
-									  converted, (int) Min(room, PG_INT32_MAX), true) != (int) length)
+									  converted, (int) Min(space, PG_INT32_MAX), true) != (int) length)
 		return NULL;
 	return cstring_to_text((char *) converted);
 }

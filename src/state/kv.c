@@ -68,7 +68,7 @@ typedef struct KvShared
 } KvShared;
 
 static uint32 blocks_with_reserve(int megabytes);
-static void make_room(uint32 blocks);
+static void make_space(uint32 blocks);
 static KvSums sums_of_record(const PgraftKvRecord *record);
 static KvSums store_sums(void);
 
@@ -162,7 +162,7 @@ pgraft_kv_store_set(const PgraftKvRecord *record)
 	if (ref != 0)
 		blocks -= pgraft_kv_own_sums(pgraft_kv_node(ref)).blocks;
 	if (blocks > pgraft_kv_root->n_blocks + pgraft_kv_root->n_overflow)
-		make_room(blocks);
+		make_space(blocks);
 
 	if (ref != 0)
 	{
@@ -183,7 +183,7 @@ pgraft_kv_store_set(const PgraftKvRecord *record)
 }
 
 static void
-make_room(uint32 blocks)
+make_space(uint32 blocks)
 {
 	too_small = true;			/* until it has worked */
 	if (blocks > blocks_with_reserve(pgraft_largest_store_size()))
@@ -280,9 +280,9 @@ pgraft_kv_store_used(void)
 uint64
 pgraft_kv_store_limit(void)
 {
-	uint64		room = pgraft_kv_store_common_capacity();
+	uint64		space = pgraft_kv_store_common_capacity();
 
-	return Min((uint64) pgraft_store_size() * 1024 * 1024, room - Min(room, PGRAFT_KV_RESERVE));
+	return Min((uint64) pgraft_store_size() * 1024 * 1024, space - Min(space, PGRAFT_KV_RESERVE));
 }
 
 uint64

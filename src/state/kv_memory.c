@@ -35,7 +35,7 @@
 typedef struct Writer
 {
 	char	   *to;
-	size_t		room;
+	size_t		space;
 	KvRef	   *next;			/* of the block that is being written */
 } Writer;
 
@@ -201,7 +201,7 @@ pgraft_kv_write(KvNode *node, const PgraftKvRecord *record)
 	KvRef		rest;
 
 	writer.to = node->bytes;
-	writer.room = KV_NODE_BYTES;
+	writer.space = KV_NODE_BYTES;
 	writer.next = &node->next;
 	write_bytes(&writer, record->key, record->key_length);
 	write_bytes(&writer, record->value, record->value_length);
@@ -232,7 +232,7 @@ write_bytes(Writer *writer, const char *data, size_t length)
 	{
 		size_t		n;
 
-		if (writer->room == 0)
+		if (writer->space == 0)
 		{
 			KvMore	   *more;
 
@@ -240,13 +240,13 @@ write_bytes(Writer *writer, const char *data, size_t length)
 				*writer->next = pgraft_kv_take_block();
 			more = &pgraft_kv_block(*writer->next)->more;
 			writer->to = more->bytes;
-			writer->room = KV_MORE_BYTES;
+			writer->space = KV_MORE_BYTES;
 			writer->next = &more->next;
 		}
-		n = Min(length, writer->room);
+		n = Min(length, writer->space);
 		memcpy(writer->to, data, n);
 		writer->to += n;
-		writer->room -= n;
+		writer->space -= n;
 		data += n;
 		length -= n;
 	}

@@ -75,7 +75,7 @@ static bool take_node(Scan *scan, const KvNode *node);
 static bool copy_node(Scan *scan, const KvNode *node);
 static const char *copy_text(ScanBuffer *buffer, const KvNode *node, uint32 offset, uint32 length);
 static void hand_over(Scan *scan);
-static void make_room(ScanBuffer *buffer, int entries, Size bytes);
+static void make_space(ScanBuffer *buffer, int entries, Size bytes);
 
 /*
  * A small result is read under one lock.  A larger one meets writers.  It aims
@@ -96,7 +96,7 @@ pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader)
 	scan.range = range;
 	scan.reader = reader;
 	scan.prefixes = pgraft_prefixes_within(range->visible, &prefix);
-	make_room(&scan.buffer, 64, 8192);
+	make_space(&scan.buffer, 64, 8192);
 	for (;;)
 	{
 		scan_range(&scan, attempts++ >= UNLOCKED_ATTEMPTS);
@@ -132,7 +132,7 @@ scan_range(Scan *scan, bool locked)
 	bool		more = true;
 
 	if (locked)
-		make_room(buffer, 2 * (int) scan->n_entries, 2 * (scan->bytes + 2 * scan->n_entries));
+		make_space(buffer, 2 * (int) scan->n_entries, 2 * (scan->bytes + 2 * scan->n_entries));
 	scan->begun = false;
 	scan->disturbed = false;
 	scan->n_entries = 0;
@@ -158,7 +158,7 @@ scan_range(Scan *scan, bool locked)
 		entries = buffer->n_entries;
 		hand_over(scan);
 		if (scan->needed > 0)
-			make_room(buffer, 2 * entries, 2 * buffer->used + scan->needed);
+			make_space(buffer, 2 * entries, 2 * buffer->used + scan->needed);
 		buffer->used = 0;
 		CHECK_FOR_INTERRUPTS();
 	}
@@ -322,7 +322,7 @@ hand_over(Scan *scan)
 
 /* For at least so much.  The buffer's contents are lost. */
 static void
-make_room(ScanBuffer *buffer, int entries, Size bytes)
+make_space(ScanBuffer *buffer, int entries, Size bytes)
 {
 	if (entries > buffer->max_entries)
 	{

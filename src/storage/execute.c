@@ -100,7 +100,7 @@ write_batch(PgraftStorage *storage, PgraftJob *job, PgraftError *error)
 	PgraftErrorCode code;
 	char		name[PGRAFT_NAME_BYTES];
 
-	code = pgraft_ensure_room(storage, bytes, job, error);
+	code = pgraft_ensure_space(storage, bytes, job, error);
 	if (code != PGRAFT_OK)
 		return code;
 	Assert(job->after.next_batch == storage->written.next_batch + 1);

@@ -353,10 +353,10 @@ struct PgraftJob
 
 /* segment.c: flush half */
 extern PgraftErrorCode pgraft_activate_segment(PgraftStorage *storage,
-											   size_t room, PgraftJob *job,
+											   size_t space, PgraftJob *job,
 											   PgraftError *error);
-extern PgraftErrorCode pgraft_ensure_room(PgraftStorage *storage, size_t bytes,
-										  PgraftJob *job, PgraftError *error);
+extern PgraftErrorCode pgraft_ensure_space(PgraftStorage *storage, size_t bytes,
+										   PgraftJob *job, PgraftError *error);
 extern PgraftErrorCode pgraft_sync_log(PgraftStorage *storage, PgraftJob *job,
 									   PgraftError *error);
 extern PgraftErrorCode pgraft_sync_last_mark(PgraftStorage *storage,

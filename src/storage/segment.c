@@ -28,7 +28,7 @@
 static PgraftErrorCode find_free_slot(PgraftStorage *storage, PgraftError *error);
 static PgraftErrorCode create_file(PgraftStorage *storage, size_t bytes,
 								   uint32 *slot, PgraftError *error);
-static PgraftErrorCode choose_file(PgraftStorage *storage, size_t room,
+static PgraftErrorCode choose_file(PgraftStorage *storage, size_t space,
 								   PgraftError *error);
 static void write_last_mark(PgraftStorage *storage);
 static bool can_retire(const PgraftStorage *storage);
@@ -103,9 +103,9 @@ create_file(PgraftStorage *storage, size_t bytes, uint32 *slot, PgraftError *err
  * and no sequence can get two.
  */
 static PgraftErrorCode
-choose_file(PgraftStorage *storage, size_t room, PgraftError *error)
+choose_file(PgraftStorage *storage, size_t space, PgraftError *error)
 {
-	size_t		wanted = PGRAFT_SEGMENT_HEADER_BYTES + room +
+	size_t		wanted = PGRAFT_SEGMENT_HEADER_BYTES + space +
 		PGRAFT_BATCH_HEADER_BYTES;
 	PgraftErrorCode code;
 
@@ -127,11 +127,11 @@ choose_file(PgraftStorage *storage, size_t room, PgraftError *error)
 }
 
 /*
- * Goes on in a new segment with space for a batch of `room` bytes, header
+ * Goes on in a new segment with space for a batch of `space` bytes, header
  * included.  Its header becomes durable with the first batch.
  */
 PgraftErrorCode
-pgraft_activate_segment(PgraftStorage *storage, size_t room, PgraftJob *job,
+pgraft_activate_segment(PgraftStorage *storage, size_t space, PgraftJob *job,
 						PgraftError *error)
 {
 	PgraftIo   *io = storage->io;
@@ -156,7 +156,7 @@ pgraft_activate_segment(PgraftStorage *storage, size_t room, PgraftJob *job,
 	if (!pgraft_grow((void **) &storage->live, &storage->live_allocated,
 					 storage->n_live + 1, sizeof(PgraftSegment)))
 		return pgraft_error(error, PGRAFT_ERR_NOMEM, "out of memory");
-	code = choose_file(storage, room, error);
+	code = choose_file(storage, space, error);
 	if (code != PGRAFT_OK)
 		return code;
 
@@ -206,8 +206,8 @@ pgraft_activate_segment(PgraftStorage *storage, size_t room, PgraftJob *job,
 
 /* Switches segments unless `bytes` and a mark fit into the present one. */
 PgraftErrorCode
-pgraft_ensure_room(PgraftStorage *storage, size_t bytes, PgraftJob *job,
-				   PgraftError *error)
+pgraft_ensure_space(PgraftStorage *storage, size_t bytes, PgraftJob *job,
+					PgraftError *error)
 {
 	if (storage->write_fd >= 0 &&
 		storage->write_offset + bytes + PGRAFT_BATCH_HEADER_BYTES <=

@@ -3,7 +3,7 @@
  * cost.c
  *	  How much of "pgraft.max_store_size" a command takes.
  *
- * The leader asks before it lets a command into the log (src/worker/room.c).  What a command adds and
+ * The leader asks before it lets a command into the log (src/worker/store_quota.c).  What a command adds and
  * what it frees are counted separately.  Renewing, releasing and deleting add nothing, so they work
  * in a full store.
  *

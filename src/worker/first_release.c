@@ -68,7 +68,7 @@ pgraft_release_admits(PgraftNode *node, const PgraftFrameHeader *header, const u
 	memset(&error, 0, sizeof(error));
 	if (header->type == PGRAFT_FRAME_REQUEST &&
 		pgraft_wire_decode_request(payload, header->length, &request, &error) == PGRAFT_OK &&
-		request.kind == PGRAFT_REQUEST_HAS_ROOM)
+		request.kind == PGRAFT_REQUEST_STORE_QUOTA)
 		return true;
 	if (header->type == PGRAFT_FRAME_REPLY &&
 		pgraft_wire_decode_reply(payload, header->length, &reply, &error) == PGRAFT_OK &&
@@ -81,7 +81,7 @@ pgraft_release_admits(PgraftNode *node, const PgraftFrameHeader *header, const u
 
 	/* an earlier answer is lost if the sender had no connection to us yet */
 	if (!contact->is_first_release)
-		pgraft_room_tell(node, header->from);
+		pgraft_store_quota_publish(node, header->from);
 	else if (!contact->was_reported)
 	{
 		contact->was_reported = true;

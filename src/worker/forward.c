@@ -135,10 +135,10 @@ pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 		pgraft_report(LOG, &error);
 		return 1;
 	}
-	if (request.kind == PGRAFT_REQUEST_HAS_ROOM)
+	if (request.kind == PGRAFT_REQUEST_STORE_QUOTA)
 	{
 		/* also of a newcomer that is not in our configuration yet */
-		pgraft_room_note(node, header->from, request.argument);
+		pgraft_store_quota_record(node, header->from, request.argument);
 		pgraft_level_note(node, header->from, &request);
 		return 0;
 	}
@@ -221,8 +221,8 @@ propose_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *requ
 	if (!is_readable(request->data, request->length))
 		result = PGRAFT_RESULT_INVALID;
 	else if ((result = pgraft_node_admit_command(node)) == PGRAFT_RESULT_OK &&
-			 (result = pgraft_room_reserve(node, request->data, request->length,
-										   &reserved)) == PGRAFT_RESULT_OK)
+			 (result = pgraft_store_quota_reserve(node, request->data, request->length,
+												  &reserved)) == PGRAFT_RESULT_OK)
 		result = pgraft_result_of_raft(raft_propose(node->raft, &proposal, 1, &index, &term));
 	if (result == PGRAFT_RESULT_OK)
 	{
@@ -231,7 +231,7 @@ propose_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *requ
 		node->status.proposal_bytes += proposal.length;
 		return;					/* it is answered by being applied */
 	}
-	pgraft_room_release(reserved);
+	pgraft_store_quota_release(reserved);
 	pgraft_send_reply(node, peer, request->request, result, index, NULL);
 }
 

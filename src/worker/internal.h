@@ -20,7 +20,7 @@
  *		recover.c		a new cluster of this member alone
  *		moved.c, lost.c, removed.c	a directory that was moved, is missing, has ended
  *		replaced.c	a member of the cluster that was before "recover"
- *		disk.c, room.c	what to do when there is little space
+ *		disk.c, store_quota.c	what to do when there is little space
  *		peers.c, contact.c, vouch.c	other members: connections, silence, newcomers
  *		operations.c	the table of requests on their way
  *		service.c		requests of this server's sessions
@@ -262,17 +262,17 @@ extern void pgraft_service_read_ready(PgraftNode *node, const struct raft_read_r
 extern void pgraft_service_snapshot_done(PgraftNode *node, raft_index index,
 										 const PgraftError *error);
 
-/* ---- room.c ---- */
-extern PgraftResult pgraft_room_check_own(const void *data, size_t length);
-extern PgraftResult pgraft_room_reserve(PgraftNode *node, const void *data, size_t length,
-										uint64 *reserved);
-extern void pgraft_room_release(uint64 reserved);
-extern void pgraft_room_applied(const PgraftCommand *command);
-extern void pgraft_room_tell(PgraftNode *node, raft_id peer);
-extern void pgraft_room_tell_all(PgraftNode *node);
-extern void pgraft_room_note(PgraftNode *node, raft_id peer, uint64 bytes);
-extern void pgraft_room_inherit(PgraftNode *node, uint32 limit, uint32 by_default);
-extern void pgraft_room_find_smallest(PgraftNode *node);
+/* ---- store_quota.c ---- */
+extern PgraftResult pgraft_store_quota_check_own(const void *data, size_t length);
+extern PgraftResult pgraft_store_quota_reserve(PgraftNode *node, const void *data, size_t length,
+											   uint64 *reserved);
+extern void pgraft_store_quota_release(uint64 reserved);
+extern void pgraft_store_quota_applied(const PgraftCommand *command);
+extern void pgraft_store_quota_publish(PgraftNode *node, raft_id peer);
+extern void pgraft_store_quota_publish_all(PgraftNode *node);
+extern void pgraft_store_quota_record(PgraftNode *node, raft_id peer, uint64 bytes);
+extern void pgraft_store_quota_inherit(PgraftNode *node, uint32 limit, uint32 by_default);
+extern void pgraft_store_quota_find_smallest(PgraftNode *node);
 
 /* ---- first_release.c ---- */
 
@@ -292,7 +292,7 @@ extern void pgraft_release_trouble(PgraftNode *node, char *text, size_t size);
 /* The token of the request in which a member names its release.  It is the token of no question. */
 #define PGRAFT_RELEASE_TOKEN PG_UINT32_MAX
 
-/* Writes what this member can read, for the message of room.c; returns the bytes. */
+/* Writes what this member can read, for the message of store_quota.c; returns the bytes. */
 extern size_t pgraft_level_encode(const PgraftNode *node, unsigned char *buffer);
 extern void pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 

@@ -4,7 +4,7 @@
  *	  What all members can read: the cluster's level (include/pgraft/version.h).
  *
  * During an upgrade members of two releases work together.  Each member tells every other the
- * greatest level that its library can read, in the first message on each connection (room.c).
+ * greatest level that its library can read, in the first message on each connection (store_quota.c).
  * Members of the first release say nothing, which is level 0 (first_release.c).
  *
  * The leader raises the cluster's level to the greatest that all members can read: voters,
@@ -75,9 +75,9 @@ pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *reque
 	char	   *c;
 
 	if (rest >= 12)
-		pgraft_room_inherit(node, pgraft_get_u32(end + 5), pgraft_get_u32(end + 9));
+		pgraft_store_quota_inherit(node, pgraft_get_u32(end + 5), pgraft_get_u32(end + 9));
 	else
-		pgraft_room_inherit(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
+		pgraft_store_quota_inherit(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
 	if (request->length < 4)
 		return;
 	if (rest >= 4)

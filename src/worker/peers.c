@@ -187,7 +187,7 @@ pgraft_peers_reload(PgraftNode *node)
 		node->net_retry_at = 0;
 	else
 	{
-		pgraft_room_tell_all(node);
+		pgraft_store_quota_publish_all(node);
 		if (pgraft_net_reload_tls(node->net, options, &error) != PGRAFT_OK)
 		{
 			char	   *cause = pstrdup(error.detail);
@@ -240,7 +240,7 @@ pgraft_peers_refresh(PgraftNode *node)
 	own = describe(node);
 	pgraft_admission_follow_config(&own);
 	record_inviter(node, &own);
-	pgraft_room_find_smallest(node);
+	pgraft_store_quota_find_smallest(node);
 	peers = palloc(sizeof(PgraftNetPeer) * PGRAFT_MAX_PEERS);
 	n = pgraft_admission_list_peers(&own, peers);
 	for (i = 0; i < n; i++)
@@ -487,7 +487,7 @@ on_peer_up(void *context, raft_id peer)
 	node->members_published = 0;	/* sessions decide by who answers */
 	if (node->raft == NULL)
 		return;
-	pgraft_room_tell(node, peer);
+	pgraft_store_quota_publish(node, peer);
 	raft_peer_found(node->raft, peer);
 	pgraft_service_peer_changed(node, peer);
 }

@@ -46,7 +46,7 @@ static void step_init(PgraftNode *node, PgraftOperation *op);
 static void step_barrier(PgraftNode *node, PgraftOperation *op);
 static void step_snapshot(PgraftNode *node, PgraftOperation *op);
 static void propose_waiting(PgraftNode *node);
-static bool reserve_room(PgraftNode *node, PgraftOperation *op, uint64 *room);
+static bool reserve_quota(PgraftNode *node, PgraftOperation *op, uint64 *quota);
 static bool propose_batch(PgraftNode *node, int n);
 static bool propose(PgraftNode *node, PgraftOperation **ops, int n);
 static bool admit_batch(PgraftNode *node, PgraftOperation **ops, int n);
@@ -318,7 +318,7 @@ step_waiting(PgraftNode *node, PgraftOperation *op)
 	if (op->kind == PGRAFT_REQUEST_PROPOSE && !op->again)
 	{
 		PgraftSlot *slot = pgraft_operation_slot(op);
-		PgraftResult result = pgraft_room_check_own(pgraft_slot_payload(slot), slot->length);
+		PgraftResult result = pgraft_store_quota_check_own(pgraft_slot_payload(slot), slot->length);
 
 		if (result != PGRAFT_RESULT_OK)
 		{
@@ -352,11 +352,11 @@ propose_waiting(PgraftNode *node)
 
 		if (op->kind != PGRAFT_REQUEST_PROPOSE || op->slot < 0 ||
 			op->phase != PGRAFT_PHASE_WAITING || node->now < op->retry_at ||
-			!reserve_room(node, op, &reserved[n]))
+			!reserve_quota(node, op, &reserved[n]))
 			continue;
 		if (!pgraft_slot_set_proposed(pgraft_operation_slot(op)))
 		{
-			pgraft_room_release(reserved[n]);
+			pgraft_store_quota_release(reserved[n]);
 			continue;
 		}
 		batch[n++] = op;
@@ -373,11 +373,11 @@ propose_waiting(PgraftNode *node)
 
 /* False when there is no room; the command is refused or held back then. */
 static bool
-reserve_room(PgraftNode *node, PgraftOperation *op, uint64 *room)
+reserve_quota(PgraftNode *node, PgraftOperation *op, uint64 *quota)
 {
 	PgraftSlot *slot = pgraft_operation_slot(op);
-	PgraftResult result = pgraft_room_reserve(node, pgraft_slot_payload(slot), slot->length,
-											  room);
+	PgraftResult result = pgraft_store_quota_reserve(node, pgraft_slot_payload(slot), slot->length,
+													 quota);
 
 	if (result == PGRAFT_RESULT_OK)
 		return true;
@@ -396,7 +396,7 @@ propose_batch(PgraftNode *node, int n)
 
 	for (i = 0; i < n; i++)
 		if (batch[i]->phase != PGRAFT_PHASE_PROPOSED)
-			pgraft_room_release(reserved[i]);
+			pgraft_store_quota_release(reserved[i]);
 	return go_on;
 }
 
@@ -494,7 +494,7 @@ pgraft_service_applied(PgraftNode *node, const struct raft_entry *entry,
 	if (entry->type != RAFT_ENTRY_NORMAL ||
 		!pgraft_command_decode(entry->data, entry->length, &command))
 		return;
-	pgraft_room_applied(&command);
+	pgraft_store_quota_applied(&command);
 	if ((command.session & ~(uint64) 0xffff) != node->boot_session)
 		return;
 	number = (uint32) (command.session & 0xffff);

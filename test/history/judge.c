@@ -174,9 +174,9 @@ last_before(const Moment *moments, size_t n, long time)
 static bool
 judge_order(Judge *judge)
 {
-	size_t		room = (size_t) (judge->end - judge->calls) * sizeof(Moment);
-	Moment	   *ends = history_allocate(NULL, room);
-	Moment	   *starts = history_allocate(NULL, room);
+	size_t		space = (size_t) (judge->end - judge->calls) * sizeof(Moment);
+	Moment	   *ends = history_allocate(NULL, space);
+	Moment	   *starts = history_allocate(NULL, space);
 	size_t		n_ends = 0;
 	size_t		n_starts = 0;
 

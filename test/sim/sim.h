@@ -51,7 +51,7 @@
 
 #include "pgraft/net.h"
 #include "pgraft/raft.h"
-#include "pgraft/room.h"
+#include "pgraft/quota.h"
 #include "pgraft/storage.h"
 #include "pgraft/wire.h"
 
@@ -303,7 +303,7 @@ struct SimNode
 	SimApply   *apply_head;
 	SimApply   *apply_tail;
 	int			apply_scheduled;
-	PgraftRoom	room;			/* in the bounded store, while it leads */
+	PgraftQuota quota;			/* in the bounded store, while it leads */
 	SimPendingRead reads[SIM_MAX_READS];
 	int			n_reads;
 

@@ -133,7 +133,7 @@ new_command(SimWorld *world, SimClient *client, int number)
  * it was ever proposed is over; one that may be in a log is tried until it is known.
  */
 static int
-find_room(SimWorld *world, SimClient *client, SimNode *node, raft_u64 *taken)
+reserve_quota(SimWorld *world, SimClient *client, SimNode *node, raft_u64 *taken)
 {
 	raft_u64	whole = sim_machine_size(client->command.value);
 	raft_u64	there = sim_machine_size(node->machine.registers[client->command.key].value);
@@ -145,18 +145,18 @@ find_room(SimWorld *world, SimClient *client, SimNode *node, raft_u64 *taken)
 	raft_status(node->raft, &status);
 	if (status.state != RAFT_LEADER)
 		return 1;
-	switch (pgraft_room_take(&node->room, &status, sim_machine_used(&node->machine),
-							 world->settings.store_limit, whole > there ? whole - there : 0,
-							 whole))
+	switch (pgraft_quota_take(&node->quota, &status, sim_machine_used(&node->machine),
+							  world->settings.store_limit, whole > there ? whole - there : 0,
+							  whole))
 	{
-		case PGRAFT_ROOM_TAKEN:
+		case PGRAFT_QUOTA_TAKEN:
 			*taken = whole;
 			return 1;
-		case PGRAFT_ROOM_FULL:
+		case PGRAFT_QUOTA_FULL:
 			SIM_COUNT(world, store_full);
 			client->command_open = client->command_proposed;
 			return 0;
-		case PGRAFT_ROOM_NOT_YET:
+		case PGRAFT_QUOTA_NOT_YET:
 			return 0;
 	}
 	return 0;
@@ -175,7 +175,7 @@ propose(SimWorld *world, SimClient *client, SimNode *node)
 	raft_u64	taken;
 	int			result;
 
-	if (!find_room(world, client, node, &taken))
+	if (!reserve_quota(world, client, node, &taken))
 		return;
 	payload = sim_alloc(SIM_COMMAND_BYTES + padding);
 	batch[0].length = sim_command_encode(&client->command, padding, payload);
@@ -195,7 +195,7 @@ propose(SimWorld *world, SimClient *client, SimNode *node)
 	free(payload);
 	if (result != RAFT_OK)
 	{
-		pgraft_room_give_back(&node->room, taken);
+		pgraft_quota_give_back(&node->quota, taken);
 		refused(world, client, node, result);
 		return;
 	}

@@ -407,7 +407,7 @@ apply_entry(SimWorld *world, SimNode *node, const struct raft_entry *entry)
 		sim_store_apply(world, node, entry);
 	SIM_COUNT(world, applied);
 	if (sim_command_decode(entry, &command))
-		pgraft_room_give_back(&node->room, sim_machine_size(command.value));
+		pgraft_quota_give_back(&node->quota, sim_machine_size(command.value));
 	if (world->settings.store_limit > 0 &&
 		sim_machine_used(&node->machine) > world->settings.store_limit)
 		sim_violation(world, "bounded store", "member %u applies %lu and has no room for it",

@@ -421,7 +421,7 @@ sim_node_start(SimWorld *world, SimNode *node)
 	node->skip_until = 0;
 	memset(&node->known, 0, sizeof(node->known));
 	node->admitted = 0;
-	memset(&node->room, 0, sizeof(node->room));
+	memset(&node->quota, 0, sizeof(node->quota));
 	sim_machine_reset(&node->machine);
 	sim_store_begin(world, node);
 	sim_net_hints(world, node->slot);

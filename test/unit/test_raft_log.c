@@ -63,24 +63,24 @@ test_arguments(void)
 }
 
 static void
-test_room(void)
+test_space(void)
 {
 	int			i;
 
 	model_begin(100, 0, 0);
-	ok(raft_log_has_room(&raft_log, 1, 100), "an empty ring has room for its size");
-	ok(!raft_log_has_room(&raft_log, 1, 101), "an empty ring has no room for more than its size");
-	ok(raft_log_has_room(&raft_log, 1024, 100),
+	ok(raft_log_has_space(&raft_log, 1, 100), "an empty ring has room for its size");
+	ok(!raft_log_has_space(&raft_log, 1, 101), "an empty ring has no room for more than its size");
+	ok(raft_log_has_space(&raft_log, 1024, 100),
 	   "an empty ring has room for as many entries as slots");
-	ok(!raft_log_has_room(&raft_log, 1025, 0),
+	ok(!raft_log_has_space(&raft_log, 1025, 0),
 	   "an empty ring has no room for more entries than slots");
 	model_append(1, RAFT_ENTRY_NORMAL, 60);
-	ok(raft_log_has_room(&raft_log, 1, 40) && !raft_log_has_room(&raft_log, 1, 41),
+	ok(raft_log_has_space(&raft_log, 1, 40) && !raft_log_has_space(&raft_log, 1, 41),
 	   "beside an entry there is room for the rest of the ring");
 	is_u64(model_append(1, RAFT_ENTRY_NORMAL, 41), RAFT_E_BUSY,
 		   "a payload larger than the rest of the ring is refused as busy");
 	raft_log.evictable = 1;
-	ok(raft_log_has_room(&raft_log, 1, 100),
+	ok(raft_log_has_space(&raft_log, 1, 100),
 	   "entries that may be evicted leave room for a new one");
 	is_u64(raft_log.n_cached, 1, "asking for room evicts nothing");
 	is_u64(model_append(1, RAFT_ENTRY_NORMAL, 40), RAFT_OK,
@@ -95,7 +95,7 @@ test_room(void)
 	raft_log_reset(&raft_log, 5, 1);
 	model_base = model_last = 5;
 	model[5].term = 1;
-	ok(model_agrees() && raft_log_has_room(&raft_log, 1, 100), "a reset empties everything");
+	ok(model_agrees() && raft_log_has_space(&raft_log, 1, 100), "a reset empties everything");
 	raft_log.evictable = 5;
 	for (i = 0; i < 1024; i++)
 		model_append(1, RAFT_ENTRY_EMPTY, 0);
@@ -103,7 +103,7 @@ test_room(void)
 	is_u64(model_append(1, RAFT_ENTRY_EMPTY, 0), RAFT_E_BUSY,
 		   "an entry without a free slot is refused as busy");
 	raft_log.evictable = 7;
-	ok(raft_log_has_room(&raft_log, 2, 0) && !raft_log_has_room(&raft_log, 3, 0),
+	ok(raft_log_has_space(&raft_log, 2, 0) && !raft_log_has_space(&raft_log, 3, 0),
 	   "two slots that may be evicted leave room for two entries");
 	ok(model_append(1, RAFT_ENTRY_EMPTY, 0) == RAFT_OK && model_append(1, RAFT_ENTRY_EMPTY, 0) == RAFT_OK &&
 	   model_append(1, RAFT_ENTRY_EMPTY, 0) == RAFT_E_BUSY,
@@ -121,7 +121,7 @@ test_empty_entries_at_the_end(void)
 	model_append(1, RAFT_ENTRY_EMPTY, 0);
 	model_append(1, RAFT_ENTRY_EMPTY, 0);
 	raft_log.evictable = 1;
-	ok(raft_log_has_room(&raft_log, 1, 100), "entries without payload take no bytes");
+	ok(raft_log_has_space(&raft_log, 1, 100), "entries without payload take no bytes");
 	is_u64(model_append(1, RAFT_ENTRY_NORMAL, 50), RAFT_OK, "a payload wraps past them");
 	is_u64(model_oldest_cached(), 2, "entries without payload stay when a payload wraps past them");
 	is_u64(model_append(1, RAFT_ENTRY_NORMAL, 50), RAFT_OK, "the whole ring can be used");
@@ -354,7 +354,7 @@ main(void)
 	test_growth();
 	test_sizes();
 	test_arguments();
-	test_room();
+	test_space();
 	test_empty_entries_at_the_end();
 	test_truncation();
 	test_compaction();

@@ -40,14 +40,14 @@ draw_length(const struct history *history)
 
 /* An answer of raft_log_append() that the rules of the cache allow. */
 static int
-append_is_right(size_t length, int result, raft_index cached_before, int room)
+append_is_right(size_t length, int result, raft_index cached_before, int space)
 {
 	raft_index	kept = raft_log.evictable + 1 > cached_before ?
 		raft_log.evictable + 1 : cached_before;
 	size_t		kept_bytes = 0;
 	raft_index	index;
 
-	if (room != (result == RAFT_OK))
+	if (space != (result == RAFT_OK))
 		return 0;
 	if (result == RAFT_OK)
 		return model_oldest_cached() <= kept && model_oldest_cached() >= cached_before;
@@ -72,14 +72,14 @@ append_step(const struct history *history)
 	raft_index	cached_before = model_oldest_cached();
 	size_t		offset_before = model_last > model_base && raft_log.n_cached > 0 ?
 		raft_log.slots[model_last % raft_log.n_slots].offset : 0;
-	int			room = raft_log_has_room(&raft_log, 1, length);
+	int			space = raft_log_has_space(&raft_log, 1, length);
 	int			result = model_append(term, (int) model_draw(3), length);
 
 	n_busy += result == RAFT_E_BUSY;
 	n_evictions += model_oldest_cached() > cached_before;
 	n_wraps += result == RAFT_OK &&
 		raft_log.slots[model_last % raft_log.n_slots].offset < offset_before;
-	return append_is_right(length, result, cached_before, room);
+	return append_is_right(length, result, cached_before, space);
 }
 
 /* When there is room for a batch, every way to split it must fit. */
@@ -96,7 +96,7 @@ batch_step(const struct history *history)
 		lengths[i] = draw_length(history);
 		total += lengths[i];
 	}
-	if (!raft_log_has_room(&raft_log, n, total))
+	if (!raft_log_has_space(&raft_log, n, total))
 		return raft_log.evictable < model_last || total > raft_log.n_bytes / 2;
 	for (i = 0; i < n; i++)
 	{

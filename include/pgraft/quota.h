@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * room.h
+ * quota.h
  *	  Room in a replicated store for what is on its way into the log.
  *
  * A command in the log must be applied by every member, so the leader lets it in
@@ -13,44 +13,44 @@
  *
  *-------------------------------------------------------------------------
  */
-#ifndef PGRAFT_ROOM_H
-#define PGRAFT_ROOM_H
+#ifndef PGRAFT_QUOTA_H
+#define PGRAFT_QUOTA_H
 
 #include "pgraft/raft.h"
 
 /* Zeroed at the start of a process. */
-typedef struct PgraftRoom
+typedef struct PgraftQuota
 {
 	raft_term	term;			/* commands of this term are counted */
 	raft_index	from;			/* once this entry is applied */
 	raft_u64	on_the_way;		/* bytes */
 	int			exchanging;		/* they may include an exchange */
-} PgraftRoom;
+} PgraftQuota;
 
-typedef enum PgraftRoomAnswer
+typedef enum PgraftQuotaAnswer
 {
-	PGRAFT_ROOM_TAKEN,			/* counted until it is applied or given back */
-	PGRAFT_ROOM_FULL,
-	PGRAFT_ROOM_NOT_YET			/* earlier entries must be applied first */
-} PgraftRoomAnswer;
+	PGRAFT_QUOTA_TAKEN,			/* counted until it is applied or given back */
+	PGRAFT_QUOTA_FULL,
+	PGRAFT_QUOTA_NOT_YET		/* earlier entries must be applied first */
+} PgraftQuotaAnswer;
 
 /*
  * On the leader, before it proposes a command.  `used`, `limit`: bytes of the store as it
  * is applied here; `growth`: by how much the command would enlarge that store; `whole`:
  * what the command needs when nothing of it is there.
  */
-extern PgraftRoomAnswer pgraft_room_take(PgraftRoom *room, const struct raft_status *status,
-										 raft_u64 used, raft_u64 limit, raft_u64 growth,
-										 raft_u64 whole);
+extern PgraftQuotaAnswer pgraft_quota_take(PgraftQuota *quota, const struct raft_status *status,
+										   raft_u64 used, raft_u64 limit, raft_u64 growth,
+										   raft_u64 whole);
 
 /*
  * The same for an exchange: a command that frees at least as much of that store as it adds.  The answer
- * is never PGRAFT_ROOM_FULL.
+ * is never PGRAFT_QUOTA_FULL.
  */
-extern PgraftRoomAnswer pgraft_room_exchange(PgraftRoom *room, const struct raft_status *status,
-											 raft_u64 used, raft_u64 limit, raft_u64 whole);
+extern PgraftQuotaAnswer pgraft_quota_exchange(PgraftQuota *quota, const struct raft_status *status,
+											   raft_u64 used, raft_u64 limit, raft_u64 whole);
 
 /* A command was applied, whoever proposed it, or was not proposed after all. */
-extern void pgraft_room_give_back(PgraftRoom *room, raft_u64 whole);
+extern void pgraft_quota_give_back(PgraftQuota *quota, raft_u64 whole);
 
-#endif							/* PGRAFT_ROOM_H */
+#endif							/* PGRAFT_QUOTA_H */

@@ -1,15 +1,15 @@
 /*-------------------------------------------------------------------------
  *
- * more_room.c
+ * recovery_shmem_restart.c
  *	  Starts a standby anew when recovery needs more room than there is.
  *
- * Called by "pgraft ha" alone.  Standbys take turns at that: src/hooks/room.c says why, and
+ * Called by "pgraft ha" alone.  Standbys take turns at that: src/hooks/recovery_shmem.c says why, and
  * makes the room.
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/ha/more_room.c
+ *	  src/ha/recovery_shmem_restart.c
  *
  *-------------------------------------------------------------------------
  */
@@ -33,9 +33,9 @@ static bool hand_leadership_over(void);
 
 /* Each turn of "pgraft ha". */
 void
-pgraft_ha_watch_room(const PgraftHaDocument *document)
+pgraft_ha_watch_recovery_shmem(const PgraftHaDocument *document)
 {
-	if ((pgraft_ha_shared->short_of_room || pgraft_ha_shared->may_be_short) &&
+	if ((pgraft_ha_shared->short_of_recovery_shmem || pgraft_ha_shared->may_be_short) &&
 		RecoveryInProgress() && await_turn(document) && !hand_leadership_over())
 		pgraft_ha_start_anew("it needs more shared memory for transactions and locks than the settings of this server allow");
 }
@@ -54,7 +54,7 @@ await_turn(const PgraftHaDocument *document)
 	int			i;
 
 	if (document->phase != PGRAFT_HA_STEADY)
-		return pgraft_ha_shared->short_of_room;
+		return pgraft_ha_shared->short_of_recovery_shmem;
 	if (since == 0)
 		since = pgraft_monotonic_ms();
 	due = since;

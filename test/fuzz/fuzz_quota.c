@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
- * fuzz_room.c
- *	  Fuzz target: the leader's count of room in the bounded store (room_count.c).
+ * fuzz_quota.c
+ *	  Fuzz target: the leader's count of room in the bounded store (quota_count.c).
  *
  * An input is a series of puts, deletes, exchanges, applied entries and new terms.  A new term loses
  * entries at the end of the log, or finds one that another leader has accepted.
@@ -12,13 +12,13 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  test/fuzz/fuzz_room.c
+ *	  test/fuzz/fuzz_quota.c
  *
  *-------------------------------------------------------------------------
  */
 #include "pgraft/platform.h"
 
-#include "pgraft/room.h"
+#include "pgraft/quota.h"
 
 #include "input.h"
 
@@ -41,7 +41,7 @@ typedef struct Put
 
 typedef struct Leader
 {
-	PgraftRoom	room;
+	PgraftQuota quota;
 	struct raft_status status;
 	Store		store;
 	Put			entries[MAX_ENTRIES];	/* [0] is index 1 */
@@ -61,22 +61,22 @@ propose(Leader *leader, Put put, bool engine_refuses)
 {
 	raft_u64	there = leader->store.sizes[put.key];
 	raft_u64	growth = put.size > there ? put.size - there : 0;
-	PgraftRoomAnswer answer;
+	PgraftQuotaAnswer answer;
 
 	if (put.deletes_next && growth <= leader->store.sizes[(put.key + 1) % KEYS])
 	{
-		answer = pgraft_room_exchange(&leader->room, &leader->status, leader->store.used, LIMIT, put.size);
+		answer = pgraft_quota_exchange(&leader->quota, &leader->status, leader->store.used, LIMIT, put.size);
 		growth = 0;
 	}
 	else
-		answer = pgraft_room_take(&leader->room, &leader->status, leader->store.used, LIMIT, growth,
-								  put.size);
-	demand(growth > 0 || answer != PGRAFT_ROOM_FULL, "a write that does not enlarge the store is refused");
-	if (answer != PGRAFT_ROOM_TAKEN)
+		answer = pgraft_quota_take(&leader->quota, &leader->status, leader->store.used, LIMIT, growth,
+								   put.size);
+	demand(growth > 0 || answer != PGRAFT_QUOTA_FULL, "a write that does not enlarge the store is refused");
+	if (answer != PGRAFT_QUOTA_TAKEN)
 		demand(leader->status.applied_index < leader->status.last_index ||
 			   leader->store.used + growth > LIMIT, "a put that fits is refused");
 	else if (engine_refuses)
-		pgraft_room_give_back(&leader->room, put.size);
+		pgraft_quota_give_back(&leader->quota, put.size);
 	else
 		leader->entries[leader->status.last_index++] = put;
 }
@@ -87,7 +87,7 @@ apply(Leader *leader)
 	Put			put = leader->entries[leader->status.applied_index++];
 
 	change(&leader->store, put);
-	pgraft_room_give_back(&leader->room, put.size);
+	pgraft_quota_give_back(&leader->quota, put.size);
 	demand(leader->store.used <= LIMIT, "the store exceeds its limit");
 }
 

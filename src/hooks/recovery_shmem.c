@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * room.c
+ * recovery_shmem.c
  *	  Room for what recovery replays, whatever this server's settings say.
  *
  * A standby needs room for the transactions, locks and prepared transactions of its
@@ -32,13 +32,13 @@
  * soon as the primary may have more.  All standbys come to such a record at the same
  * moment, and the cluster needs most of its members: they take turns.
  *
- * pgraft_ha_request_room() runs in the postmaster, in shmem_request_hook and whenever shared
- * memory is about to be made anew.  pgraft_ha_settle_room() runs in shmem_startup_hook.
+ * pgraft_ha_request_recovery_shmem() runs in the postmaster, in shmem_request_hook and whenever shared
+ * memory is about to be made anew.  pgraft_ha_init_recovery_shmem() runs in shmem_startup_hook.
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/room.c
+ *	  src/hooks/recovery_shmem.c
  *
  *-------------------------------------------------------------------------
  */
@@ -76,21 +76,21 @@
 #define WAIT_FOR_WORKER 500		/* times, until "pgraft ha" must be there
 								 * again */
 
-typedef struct Room
+typedef struct RecoveryShmem
 {
 	int64		backends;
 	int64		prepared;
 	int64		locks;			/* in all */
-} Room;
+} RecoveryShmem;
 
-static void read_needed(const ControlFileData *control, Room *needed);
+static void read_needed(const ControlFileData *control, RecoveryShmem *needed);
 static int	count_prepared_files(void);
 static void request_more(int code, Datum arg);
 static ControlFileData *shared_control_file(void);
 static void start_redo(void);
 static void redo_xlog(XLogReaderState *record);
 static void watch_for_shortage(ErrorData *error);
-static void wait_for_room(int code, Datum arg);
+static void wait_for_recovery_shmem(int code, Datum arg);
 static void end_waiting(SIGNAL_ARGS);
 
 static RmgrData original;
@@ -99,7 +99,7 @@ static RmgrData original;
 static int	set_backends = 0;
 static int	set_prepared = 0;
 static int	set_locks = 0;
-static Room room;
+static RecoveryShmem recovery_shmem;
 static int	times_doubled = 0;
 
 /* in the startup process */
@@ -108,7 +108,7 @@ static bool is_short = false;
 static volatile sig_atomic_t is_shut_down = false;
 
 void
-pgraft_ha_install_room(void)
+pgraft_ha_install_recovery_shmem(void)
 {
 	original = RmgrTable[RM_XLOG_ID];
 	RmgrTable[RM_XLOG_ID].rm_startup = start_redo;
@@ -121,11 +121,11 @@ pgraft_ha_install_room(void)
  */
 
 void
-pgraft_ha_request_room(bool short_of_room)
+pgraft_ha_request_recovery_shmem(bool short_of_recovery_shmem)
 {
 	bool		good;
 	ControlFileData *control = get_controlfile(DataDir, &good);
-	Room		needed;
+	RecoveryShmem needed;
 
 	if (set_backends == 0)
 	{
@@ -137,26 +137,28 @@ pgraft_ha_request_room(bool short_of_room)
 	pfree(control);
 
 	/* pg_control may have lower settings by now than the WAL that is replayed */
-	times_doubled = short_of_room ? times_doubled : 0;
-	if (short_of_room && needed.backends <= room.backends && needed.prepared <= room.prepared &&
-		needed.locks <= room.locks)
+	times_doubled = short_of_recovery_shmem ? times_doubled : 0;
+	if (short_of_recovery_shmem && needed.backends <= recovery_shmem.backends &&
+		needed.prepared <= recovery_shmem.prepared &&
+		needed.locks <= recovery_shmem.locks)
 	{
 		times_doubled++;
-		needed.backends = 2 * room.backends;
-		needed.prepared = Max(2 * room.prepared, PREPARED_AT_LEAST);
-		needed.locks = 2 * room.locks;
+		needed.backends = 2 * recovery_shmem.backends;
+		needed.prepared = Max(2 * recovery_shmem.prepared, PREPARED_AT_LEAST);
+		needed.locks = 2 * recovery_shmem.locks;
 	}
 	MaxBackends = (int) Min(Max(needed.backends, set_backends), Max((int64) MAX_BACKENDS, set_backends));
 	max_prepared_xacts = (int) Min(Max(needed.prepared, set_prepared), (int64) MAX_BACKENDS);
-	room.backends = MaxBackends;
-	room.prepared = max_prepared_xacts;
-	room.locks = Max(needed.locks, set_locks * (room.backends + room.prepared));
-	max_locks_per_xact = (int) (room.locks / (room.backends + room.prepared)) + 1;
+	recovery_shmem.backends = MaxBackends;
+	recovery_shmem.prepared = max_prepared_xacts;
+	recovery_shmem.locks = Max(needed.locks, set_locks * (recovery_shmem.backends + recovery_shmem.prepared));
+	max_locks_per_xact = (int) (recovery_shmem.locks / (recovery_shmem.backends +
+														recovery_shmem.prepared)) + 1;
 }
 
 /* What the WAL that is to be replayed may use, as far as pg_control knows. */
 static void
-read_needed(const ControlFileData *control, Room *needed)
+read_needed(const ControlFileData *control, RecoveryShmem *needed)
 {
 	int			others = set_backends - MaxConnections - max_worker_processes - max_wal_senders;
 
@@ -183,7 +185,7 @@ count_prepared_files(void)
 }
 
 void
-pgraft_ha_settle_room(bool as_standby)
+pgraft_ha_init_recovery_shmem(bool as_standby)
 {
 	ControlFileData *control = shared_control_file();
 	int			n;
@@ -199,7 +201,7 @@ pgraft_ha_settle_room(bool as_standby)
 		pgraft_drop_free_walsender();
 
 	on_shmem_exit(request_more, (Datum) 0);
-	pgraft_ha_shared->more_room_is_no_use = times_doubled >= MAX_DOUBLED;
+	pgraft_ha_shared->more_recovery_shmem_is_useless = times_doubled >= MAX_DOUBLED;
 	if (!as_standby)
 		return;
 	pgraft_ha_shared->true_settings.connections = control->MaxConnections;
@@ -222,7 +224,7 @@ request_more(int code, Datum arg)
 	(void) code;
 	(void) arg;
 	if (!proc_exit_inprogress)
-		pgraft_ha_request_room(pgraft_ha_shared->short_of_room);
+		pgraft_ha_request_recovery_shmem(pgraft_ha_shared->short_of_recovery_shmem);
 }
 
 static ControlFileData *
@@ -273,7 +275,7 @@ start_redo(void)
 	pgraft_ha_forget_unlogged();
 	previous_log_hook = emit_log_hook;
 	emit_log_hook = watch_for_shortage;
-	before_shmem_exit(wait_for_room, (Datum) 0);
+	before_shmem_exit(wait_for_recovery_shmem, (Datum) 0);
 }
 
 /* Without hot standby PostgreSQL compares nothing. */
@@ -319,16 +321,16 @@ watch_for_shortage(ErrorData *error)
 
 /* Until the postmaster ends all processes, since "pgraft ha" asks for that. */
 static void
-wait_for_room(int code, Datum arg)
+wait_for_recovery_shmem(int code, Datum arg)
 {
 	int			times_alone = 0;
 
 	(void) code;
 	(void) arg;
-	if (!is_short || pgraft_ha_shared->more_room_is_no_use)
+	if (!is_short || pgraft_ha_shared->more_recovery_shmem_is_useless)
 		return;
 	pqsignal(SIGTERM, end_waiting);
-	pgraft_ha_shared->short_of_room = true;
+	pgraft_ha_shared->short_of_recovery_shmem = true;
 	while (!is_shut_down && times_alone < WAIT_FOR_WORKER && PostmasterIsAlive())
 	{
 		pgraft_ha_wake_executor();

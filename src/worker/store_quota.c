@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * room.c
+ * store_quota.c
  *	  Whether a command fits into the key-value store, before it enters the log.
  *
  * What is in the log must be applied by every member, so it is too late there to
@@ -20,12 +20,12 @@
  * Clients cannot use the last PGRAFT_KV_RESERVE bytes of the smallest store.  So the settings
  * of the cluster can be changed in a full store, and older members can apply that, too.
  *
- * room_count.c counts.  Event loop only.
+ * quota_count.c counts.  Event loop only.
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/worker/room.c
+ *	  src/worker/store_quota.c
  *
  *-------------------------------------------------------------------------
  */
@@ -34,7 +34,7 @@
 #include "pgraft/cluster_hba.h"
 #include "pgraft/kv_store.h"
 #include "pgraft/question.h"
-#include "pgraft/room.h"
+#include "pgraft/quota.h"
 #include "pgraft/store_size.h"
 
 #include "internal.h"
@@ -46,7 +46,7 @@ static uint64 estimate_growth(const PgraftStoreCommand *change, uint64 whole, ui
 static bool needs_exchange(const PgraftStoreCommand *change, uint64 growth, uint64 on_the_way);
 static void record_smaller(PgraftNode *node, raft_id id, uint64 bytes);
 
-static PgraftRoom room;
+static PgraftQuota quota;
 
 /* Returns what a command needs in an empty store. */
 static uint64
@@ -111,7 +111,7 @@ needs_exchange(const PgraftStoreCommand *change, uint64 growth, uint64 on_the_wa
 
 /* Spares the way to the leader if the command does not even fit into this member's store. */
 PgraftResult
-pgraft_room_check_own(const void *data, size_t length)
+pgraft_store_quota_check_own(const void *data, size_t length)
 {
 	PgraftStoreCommand change;
 	uint64		whole = decode_whole(data, length, &change);
@@ -126,31 +126,32 @@ pgraft_room_check_own(const void *data, size_t length)
  * applied; whoever does not propose it gives that back.
  */
 PgraftResult
-pgraft_room_reserve(PgraftNode *node, const void *data, size_t length, uint64 *reserved)
+pgraft_store_quota_reserve(PgraftNode *node, const void *data, size_t length, uint64 *reserved)
 {
 	PgraftStoreCommand change;
 	struct raft_status status;
 	uint64		whole = decode_whole(data, length, &change);
 	uint64		growth;
-	PgraftRoomAnswer answer;
+	PgraftQuotaAnswer answer;
 
 	*reserved = 0;
 	if (whole == 0)
 		return PGRAFT_RESULT_OK;
 	raft_status(node->raft, &status);
-	growth = estimate_growth(&change, whole, room.on_the_way);
-	if (needs_exchange(&change, growth, room.on_the_way))
-		answer = pgraft_room_exchange(&room, &status, pgraft_kv_store_used(), pgraft_kv_store_limit(), whole);
+	growth = estimate_growth(&change, whole, quota.on_the_way);
+	if (needs_exchange(&change, growth, quota.on_the_way))
+		answer = pgraft_quota_exchange(&quota, &status, pgraft_kv_store_used(), pgraft_kv_store_limit(),
+									   whole);
 	else
-		answer = pgraft_room_take(&room, &status, pgraft_kv_store_used(), pgraft_kv_store_limit(),
-								  growth, whole);
+		answer = pgraft_quota_take(&quota, &status, pgraft_kv_store_used(), pgraft_kv_store_limit(),
+								   growth, whole);
 	switch (answer)
 	{
-		case PGRAFT_ROOM_FULL:
+		case PGRAFT_QUOTA_FULL:
 			return PGRAFT_RESULT_STORE_FULL;
-		case PGRAFT_ROOM_NOT_YET:
+		case PGRAFT_QUOTA_NOT_YET:
 			return PGRAFT_RESULT_BUSY;
-		case PGRAFT_ROOM_TAKEN:
+		case PGRAFT_QUOTA_TAKEN:
 			break;
 	}
 	*reserved = whole;
@@ -158,19 +159,19 @@ pgraft_room_reserve(PgraftNode *node, const void *data, size_t length, uint64 *r
 }
 
 void
-pgraft_room_release(uint64 reserved)
+pgraft_store_quota_release(uint64 reserved)
 {
-	pgraft_room_give_back(&room, reserved);
+	pgraft_quota_give_back(&quota, reserved);
 }
 
 /* A command was applied, whichever member proposed it: its reservation is given back. */
 void
-pgraft_room_applied(const PgraftCommand *command)
+pgraft_store_quota_applied(const PgraftCommand *command)
 {
 	PgraftStoreCommand change;
 
-	if (room.on_the_way > 0 && pgraft_command_for_store(command, &change))
-		pgraft_room_release(pgraft_store_whole(&change));
+	if (quota.on_the_way > 0 && pgraft_command_for_store(command, &change))
+		pgraft_store_quota_release(pgraft_store_whole(&change));
 }
 
 /*
@@ -178,7 +179,7 @@ pgraft_room_applied(const PgraftCommand *command)
  * Only a member of the first release answers (first_release.c).
  */
 void
-pgraft_room_tell(PgraftNode *node, raft_id peer)
+pgraft_store_quota_publish(PgraftNode *node, raft_id peer)
 {
 	PgraftWireRequest request;
 	unsigned char buffer[128];
@@ -187,7 +188,7 @@ pgraft_room_tell(PgraftNode *node, raft_id peer)
 	memset(&request, 0, sizeof(request));
 	request.request = PGRAFT_RELEASE_TOKEN;
 	Assert(pgraft_question_token(request.request));
-	request.kind = PGRAFT_REQUEST_HAS_ROOM;
+	request.kind = PGRAFT_REQUEST_STORE_QUOTA;
 	request.argument = pgraft_kv_store_capacity();
 	request.length = pgraft_level_encode(node, readable);
 	request.data = readable;
@@ -199,22 +200,22 @@ pgraft_room_tell(PgraftNode *node, raft_id peer)
 
 /* After a change of the settings */
 void
-pgraft_room_tell_all(PgraftNode *node)
+pgraft_store_quota_publish_all(PgraftNode *node)
 {
 	int			i;
 
 	for (i = 0; i < node->n_contacts; i++)
 	{
 		if (node->contacts[i].up && node->raft != NULL)
-			pgraft_room_tell(node, node->contacts[i].id);
+			pgraft_store_quota_publish(node, node->contacts[i].id);
 	}
 }
 
 void
-pgraft_room_note(PgraftNode *node, raft_id peer, uint64 bytes)
+pgraft_store_quota_record(PgraftNode *node, raft_id peer, uint64 bytes)
 {
 	pgraft_contact(node, peer)->store_bytes = bytes;
-	pgraft_room_find_smallest(node);
+	pgraft_store_quota_find_smallest(node);
 }
 
 /*
@@ -222,7 +223,7 @@ pgraft_room_note(PgraftNode *node, raft_id peer, uint64 bytes)
  * the default, so that all members agree when the setting is removed everywhere.
  */
 void
-pgraft_room_inherit(PgraftNode *node, uint32 limit, uint32 by_default)
+pgraft_store_quota_inherit(PgraftNode *node, uint32 limit, uint32 by_default)
 {
 	uint32		size = pgraft_store_size_is_set() ? by_default : limit;
 	PgraftError error;
@@ -236,12 +237,12 @@ pgraft_room_inherit(PgraftNode *node, uint32 limit, uint32 by_default)
 	memset(&error, 0, sizeof(error));
 	if (!pgraft_node_save_identity(node, &error))
 		pgraft_report(LOG, &error); /* the others say it again after a start */
-	pgraft_room_tell_all(node);
+	pgraft_store_quota_publish_all(node);
 }
 
 /* After a member's word, and after a change of the members. */
 void
-pgraft_room_find_smallest(PgraftNode *node)
+pgraft_store_quota_find_smallest(PgraftNode *node)
 {
 	uint64		smallest = PG_UINT64_MAX;
 	raft_id		id = 0;
