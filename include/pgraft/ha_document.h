@@ -39,7 +39,7 @@
  * phase ASSIGNED -> the chosen one promotes and sends PROMOTED -> phase STEADY.
  * Every step may be taken up by the next leader;
  * a command for another epoch or phase than the current one changes nothing.
- * Members that are not to lead (limits.c) report like others, and are passed over.
+ * Members that are not to lead (role_flags.c) report like others, and are passed over.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -147,7 +147,7 @@ extern bool pgraft_ha_is_fault(int cause);
 /* What a member is not for: bits of PgraftHaMember.limits. */
 #define PGRAFT_HA_NEVER_PRIMARY 0x01	/* unless an operator forces it */
 #define PGRAFT_HA_NO_READERS 0x02	/* clients that only read go elsewhere */
-#define PGRAFT_HA_ALL_LIMITS 0x03
+#define PGRAFT_HA_ALL_ROLE_FLAGS 0x03
 
 /* At which sites the standbys are for which the commits of a primary wait. */
 typedef enum PgraftHaSites
@@ -181,7 +181,7 @@ typedef struct PgraftHaMember
 	bool		delayed;		/* replays late on purpose
 								 * (recovery_min_apply_delay): is chosen only
 								 * if nobody else has everything */
-	uint32		limits;			/* PGRAFT_HA_NEVER_PRIMARY and others */
+	uint32		role_flags;		/* PGRAFT_HA_NEVER_PRIMARY and others */
 	int			sites;			/* PgraftHaSites, while it is the primary */
 	char		site[PGRAFT_HA_SITE_SIZE];	/* where it stands; "" = not said */
 	int			fault;			/* PgraftHaCause, as the leader has recorded */
@@ -330,7 +330,7 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_CANCEL_SCHEDULE,
 	PGRAFT_HA_SWITCHOVER_TARGET,
 	PGRAFT_HA_PROBLEMS,
-	PGRAFT_HA_LIMITS,
+	PGRAFT_HA_ROLE_FLAGS,
 	/* since the level PGRAFT_SINCE_PATIENCE */
 	PGRAFT_HA_TIMEOUTS,
 	PGRAFT_HA_FORGIVE,
@@ -520,14 +520,14 @@ typedef struct PgraftHaProblemsCommand
 /*
  * `member` says what it is not for, and where it stands.  Releases before this one skip the
  * command, and would choose another primary.  So it is proposed only when the cluster has the
- * level PGRAFT_SINCE_LIMITS (version.h).
+ * level PGRAFT_SINCE_ROLE_FLAGS (version.h).
  */
-typedef struct PgraftHaLimitsCommand
+typedef struct PgraftHaRoleFlagsCommand
 {
-	uint32		limits;
+	uint32		role_flags;
 	int			sites;			/* PgraftHaSites */
 	char		site[PGRAFT_HA_REASON_SIZE];
-} PgraftHaLimitsCommand;
+} PgraftHaRoleFlagsCommand;
 
 /* The primary, `member`, records its timeouts.  Other values of the first two forgive all strikes. */
 typedef struct PgraftHaTimeoutsCommand
@@ -599,7 +599,7 @@ typedef struct PgraftHaCommand
 		PgraftHaScheduleCommand schedule;
 		PgraftHaSwitchoverTargetCommand switchover_target;
 		PgraftHaProblemsCommand problems;
-		PgraftHaLimitsCommand limits;
+		PgraftHaRoleFlagsCommand role_flags;
 		PgraftHaTimeoutsCommand timeouts;
 		PgraftHaForgiveCommand forgive;
 		PgraftHaFaultCommand fault;

@@ -253,7 +253,7 @@ typedef struct PgraftRolePolicy
 
 	/* when each command was last proposed */
 	raft_time	member_at;
-	raft_time	limits_at;
+	raft_time	role_flags_at;
 	raft_time	verdict_at;
 } PgraftRolePolicy;
 
@@ -284,10 +284,10 @@ typedef struct PgraftAnnouncement
 {
 	uint64		incarnation;
 	PgraftHaMemberCommand member;
-	PgraftHaLimitsCommand limits;
+	PgraftHaRoleFlagsCommand role_flags;
 } PgraftAnnouncement;
 
-/* Returns true with a MEMBER or LIMITS command, if the document lacks one of the settings. */
+/* Returns true with a MEMBER or ROLE_FLAGS command, if the document lacks one of the settings. */
 extern bool pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input,
 								 const PgraftAnnouncement *own, PgraftHaCommand *command);
 

@@ -16,7 +16,7 @@
  *	  has the commit, or has a newer epoch's WAL, which began with it.
  *	- One server at most has ever been primary of an epoch, so equal epochs mean
  *	  the same WAL, and the greatest (epoch, position) has what any other has.
- *	- If that one is not to lead (limits.c), another is chosen only if n - k reports
+ *	- If that one is not to lead (role_flags.c), another is chosen only if n - k reports
  *	  of each set say no more than its own: one of these has the commit, so it has
  *	  the commit, too.
  *	- A primary that resigns says where its last acknowledged commit ends, and acknowledges
@@ -106,7 +106,7 @@ static const Transition transitions[] = {
 	{"cancel_schedule", ANY_PHASE, false, false, false, pgraft_ha_apply_cancel_schedule},
 	{"switchover_target", IN(PGRAFT_HA_DRAINING), true, true, false, pgraft_ha_apply_switchover_target},
 	{"problems", ANY_PHASE, false, true, false, pgraft_ha_apply_problems},
-	{"limits", ANY_PHASE, false, true, false, pgraft_ha_apply_limits},
+	{"limits", ANY_PHASE, false, true, false, pgraft_ha_apply_role_flags},
 	{"timeouts", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_timeouts},
 	{"forgive", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_forgive},
 	{"ailment", AFTER_FIRST, false, true, false, pgraft_ha_apply_fault},

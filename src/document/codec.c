@@ -76,7 +76,7 @@
  *		1	lagged, 0 or 1		8	duration
  *		text reason
  *
- * Since level PGRAFT_SINCE_LIMITS, then for each member, in the same order
+ * Since level PGRAFT_SINCE_ROLE_FLAGS, then for each member, in the same order
  *	1	limits					1	sites
  *	text site
  *
@@ -206,9 +206,9 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_SCHEDULE, schedule.delay, patience)},
 	{PLACE(PGRAFT_HA_SWITCHOVER_TARGET, switchover_target.serial, generation)},
 	{PLACE(PGRAFT_HA_PROBLEMS, problems.problems, reason)},
-	{PLACE(PGRAFT_HA_LIMITS, limits.limits, port)},
-	{PLACE(PGRAFT_HA_LIMITS, limits.sites, state)},
-	{PLACE(PGRAFT_HA_LIMITS, limits.site, reason)},
+	{PLACE(PGRAFT_HA_ROLE_FLAGS, role_flags.role_flags, port)},
+	{PLACE(PGRAFT_HA_ROLE_FLAGS, role_flags.sites, state)},
+	{PLACE(PGRAFT_HA_ROLE_FLAGS, role_flags.site, reason)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.failover_timeout, port)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.stall_timeout, timeline)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.election_timeout, priority)},
@@ -393,9 +393,9 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 	out = put_u8(out, (unsigned int) document->n_history);
 	for (i = 0; i < document->n_history; i++)
 		out = put_epoch(out, &document->history[i]);
-	for (i = 0; document->level >= PGRAFT_SINCE_LIMITS && i < document->n_members; i++)
+	for (i = 0; document->level >= PGRAFT_SINCE_ROLE_FLAGS && i < document->n_members; i++)
 	{
-		out = put_u8(out, document->members[i].limits);
+		out = put_u8(out, document->members[i].role_flags);
 		out = put_u8(out, (unsigned int) document->members[i].sites);
 		out = put_text(out, document->members[i].site);
 	}
@@ -450,11 +450,11 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	document->n_history = (int) take_u8(&reader, PGRAFT_HA_HISTORY);
 	for (i = 0; i < document->n_history; i++)
 		take_epoch(&reader, &document->history[i]);
-	for (i = 0; document->level >= PGRAFT_SINCE_LIMITS && i < document->n_members; i++)
+	for (i = 0; document->level >= PGRAFT_SINCE_ROLE_FLAGS && i < document->n_members; i++)
 	{
 		PgraftHaMember *member = &document->members[i];
 
-		member->limits = take_u8(&reader, PGRAFT_HA_ALL_LIMITS);
+		member->role_flags = take_u8(&reader, PGRAFT_HA_ALL_ROLE_FLAGS);
 		member->sites = (int) take_u8(&reader, PGRAFT_HA_SITES_OTHER);
 		take_text(&reader, member->site, sizeof(member->site));
 	}

@@ -4,7 +4,7 @@
  *	  What the files of the cluster document share, and nobody else sees.
  *
  *		apply.c			table of transitions
- *		switchover.c, mode.c, sync.c, health.c, limits.c,
+ *		switchover.c, mode.c, sync.c, health.c, role_flags.c,
  *		patience.c, unhealthy.c	what their commands change
  *		epoch.c			when an epoch begins, whom it gets
  *		history.c		epochs of the past, and whose WAL fits
@@ -85,10 +85,10 @@ extern PgraftHaVerdict pgraft_ha_apply_problems(PgraftHaDocument *document,
 												const PgraftHaCommand *command,
 												const char **why);
 
-/* ---- limits.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_limits(PgraftHaDocument *document,
-											  const PgraftHaCommand *command,
-											  const char **why);
+/* ---- role_flags.c ---- */
+extern PgraftHaVerdict pgraft_ha_apply_role_flags(PgraftHaDocument *document,
+												  const PgraftHaCommand *command,
+												  const char **why);
 
 /* ---- patience.c ---- */
 extern PgraftHaVerdict pgraft_ha_apply_timeouts(PgraftHaDocument *document,

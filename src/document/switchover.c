@@ -106,7 +106,7 @@ check_target(const PgraftHaDocument *document, uint32 target, const char **why)
 		*why = "the target replays with a delay on purpose (recovery_min_apply_delay), or is in maintenance";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (member != NULL && (member->limits & PGRAFT_HA_NEVER_PRIMARY) != 0)
+	if (member != NULL && (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) != 0)
 	{
 		*why = "the target is never to be the primary (pgraft.primary_candidate is off there)";
 		return PGRAFT_HA_REFUSED;

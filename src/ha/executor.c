@@ -45,7 +45,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/copy.h"
 #include "pgraft/ha_problems.h"
-#include "pgraft/limits.h"
+#include "pgraft/role_flags.h"
 #include "pgraft/overruled.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -473,7 +473,7 @@ announce(void)
 			sizeof(own.member.host));
 	pgraft_ha_own_secret(secret);
 	pgraft_ha_fingerprint(secret, own.member.fingerprint);
-	pgraft_read_own_limits(&own.limits);
+	pgraft_read_own_role_flags(&own.role_flags);
 	if (pgraft_role_announce(&policy, &input, &own, &command))
 		(void) pgraft_ha_try_propose(&command);
 }

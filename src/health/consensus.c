@@ -275,5 +275,5 @@ lacks_candidate(const PgraftHaDocument *document)
 bool
 pgraft_health_is_manual(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	return (member->limits & PGRAFT_HA_NEVER_PRIMARY) != 0 || !pgraft_ha_may_lead(document, member);
+	return (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) != 0 || !pgraft_ha_may_lead(document, member);
 }

@@ -20,7 +20,7 @@
 #include "utils/guc.h"
 #include "utils/timestamp.h"
 
-#include "pgraft/limits.h"
+#include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -57,7 +57,7 @@ static void
 say_role(StringInfo text, const PgraftHttpView *view)
 {
 	bool		replica = view->role == PGRAFT_HTTP_REPLICA;
-	PgraftHaLimitsCommand own;
+	PgraftHaRoleFlagsCommand own;
 
 	pgraft_metric_gauge(text, "patroni_primary", "Whether this server is the primary and accepts writes.",
 						view->role == PGRAFT_HTTP_PRIMARY);
@@ -71,10 +71,10 @@ say_role(StringInfo text, const PgraftHttpView *view)
 						"Whether this standby belongs to a quorum, of which commits wait for some standbys.",
 						replica && view->sync == PGRAFT_HTTP_QUORUM);
 
-	pgraft_read_own_limits(&own);
+	pgraft_read_own_role_flags(&own);
 	pgraft_metric_gauge(text, "patroni_failover_priority",
 						"Higher is preferred among members with the same data: pgraft.failover_priority + 1, or 0 for never.",
-						(own.limits & PGRAFT_HA_NEVER_PRIMARY) != 0 ? 0 : pgraft_failover_priority + 1);
+						(own.role_flags & PGRAFT_HA_NEVER_PRIMARY) != 0 ? 0 : pgraft_failover_priority + 1);
 }
 
 static void

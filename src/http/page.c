@@ -15,7 +15,7 @@
 
 #include <time.h>
 
-#include "pgraft/limits.h"
+#include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"

@@ -19,7 +19,7 @@
 
 #include "utils/builtins.h"
 
-#include "pgraft/limits.h"
+#include "pgraft/role_flags.h"
 #include "pgraft/setting_syntax.h"
 #include "pgraft/settings.h"
 
@@ -39,16 +39,16 @@ own_tags(const PgraftHttpView *view)
 {
 	const PgraftHaMember *known =
 		pgraft_ha_find_member(unconstify(PgraftHaDocument *, &view->document), (uint32) pgraft_node_id);
-	PgraftHaLimitsCommand own;
+	PgraftHaRoleFlagsCommand own;
 	PgraftHaMember member;
 	const char *tags;
 	char	   *list = pgraft_unquote(pstrdup(pgraft_http_tags));
 
 	if (known == NULL)
 		return list;
-	pgraft_read_own_limits(&own);
+	pgraft_read_own_role_flags(&own);
 	member = *known;
-	member.limits = own.limits;
+	member.role_flags = own.role_flags;
 	strlcpy(member.site, own.site, sizeof(member.site));
 	tags = pgraft_member_tags(&view->document, &member);
 	return tags != NULL ? psprintf("%s,%s", tags, list) : list;

@@ -41,13 +41,13 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 		command->kind = PGRAFT_HA_MEMBER;
 		command->as.member = own->member;
 	}
-	else if (known != NULL && input->document->level >= PGRAFT_SINCE_LIMITS &&
-			 (known->limits != own->limits.limits || known->sites != own->limits.sites ||
-			  strcmp(known->site, own->limits.site) != 0) &&
-			 pgraft_policy_may_repeat(&policy->limits_at, input->now))
+	else if (known != NULL && input->document->level >= PGRAFT_SINCE_ROLE_FLAGS &&
+			 (known->role_flags != own->role_flags.role_flags || known->sites != own->role_flags.sites ||
+			  strcmp(known->site, own->role_flags.site) != 0) &&
+			 pgraft_policy_may_repeat(&policy->role_flags_at, input->now))
 	{
-		command->kind = PGRAFT_HA_LIMITS;
-		command->as.limits = own->limits;
+		command->kind = PGRAFT_HA_ROLE_FLAGS;
+		command->as.role_flags = own->role_flags;
 	}
 	return command->kind != 0;
 }

@@ -19,7 +19,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/ha.h"
-#include "pgraft/limits.h"
+#include "pgraft/role_flags.h"
 #include "pgraft/raft.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/member_files.h"

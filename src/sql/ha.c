@@ -462,7 +462,7 @@ append_value(StringInfo text, const char *value)
 static bool
 has_readers(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	return (member->limits & PGRAFT_HA_NO_READERS) == 0 || member->id == document->primary;
+	return (member->role_flags & PGRAFT_HA_NO_READERS) == 0 || member->id == document->primary;
 }
 
 Datum

@@ -67,7 +67,7 @@
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
-#include "pgraft/limits.h"
+#include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 

@@ -321,7 +321,7 @@ repeat_command(World *world)
 		case PGRAFT_HA_ACCEPT_LAG:
 		case PGRAFT_HA_RESIGN:
 		case PGRAFT_HA_PROBLEMS:
-		case PGRAFT_HA_LIMITS:
+		case PGRAFT_HA_ROLE_FLAGS:
 		case PGRAFT_HA_FAULT:
 		case PGRAFT_HA_TIMEOUTS:
 		case PGRAFT_HA_OUTAGE:

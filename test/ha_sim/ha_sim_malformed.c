@@ -76,8 +76,8 @@ spoil_fields(World *world, const PgraftHaDocument *document, PgraftHaCommand *co
 		case PGRAFT_HA_MODE:
 			command->as.mode.mode = PGRAFT_HA_ASYNC + 1;
 			break;
-		case PGRAFT_HA_LIMITS:
-			command->as.limits.limits = PGRAFT_HA_ALL_LIMITS + 1;
+		case PGRAFT_HA_ROLE_FLAGS:
+			command->as.role_flags.role_flags = PGRAFT_HA_ALL_ROLE_FLAGS + 1;
 			break;
 		case PGRAFT_HA_TIMEOUTS:
 			command->as.timeouts.stall_timeout = 0;

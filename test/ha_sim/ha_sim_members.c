@@ -25,7 +25,7 @@ draw_settings(World *world, Server *server)
 void
 install_server(World *world, Server *server, const Data *source)
 {
-	int			sites = server->settings.limits.sites;
+	int			sites = server->settings.role_flags.sites;
 
 	begin_fault(world, server, FAULT_CRASH, 0);
 	memset(server->until, 0, sizeof(server->until));
@@ -37,7 +37,7 @@ install_server(World *world, Server *server, const Data *source)
 	server->next_election_timeout = world->document.level < PGRAFT_LEVEL ? world->longest_election :
 		Min(draw(world, 6, 20) * 100, world->longest_election);
 	draw_settings(world, server);
-	server->settings.limits.sites = sites;
+	server->settings.role_flags.sites = sites;
 	copy_data(world, server, source);
 	foreach_server(other, world)
 		memset(&other->postgres.senders[server->id - 1], 0, sizeof(PgraftStandbyProgress));

@@ -118,7 +118,8 @@ expect_switchover(Operation *op, uint32 target)
 	/* the old primary may be needed as a standby, and must restart for that */
 	if (op->document->sync.k > 0 && op->document->sync.n <= op->document->sync.k + 1)
 		op->outcome.longest_pause += 2000 + 2 * op->world->longest_election;
-	else if (op->document->sync.k > 0 && op->world->servers[0].settings.limits.sites != PGRAFT_HA_SITES_ANY)
+	else if (op->document->sync.k > 0 && op->world->servers[0].settings.role_flags.sites !=
+			 PGRAFT_HA_SITES_ANY)
 		op->outcome.longest_pause = 0;
 }
 
@@ -387,12 +388,12 @@ change_roles(Operation *op)
 
 	settings->member.priority = (int) draw(world, 0, 3);
 	settings->member.delayed = one_in(world, 3);
-	settings->limits.limits = one_in(world, 2) ? PGRAFT_HA_NEVER_PRIMARY : 0;
+	settings->role_flags.role_flags = one_in(world, 2) ? PGRAFT_HA_NEVER_PRIMARY : 0;
 	trace(world, "operator: %s has other roles, sites %s", settings->member.host, pgraft_ha_sites_name(sites));
 	foreach_server(server, world)
 	{
-		server->settings.limits.sites = sites;
-		server->settings.limits.site[0] = server->id % 2 == 0 ? 'a' : 'b';
+		server->settings.role_flags.sites = sites;
+		server->settings.role_flags.site[0] = server->id % 2 == 0 ? 'a' : 'b';
 	}
 }
 
@@ -402,7 +403,7 @@ change_mode(Operation *op)
 	World	   *world = op->world;
 
 	world->mode = (int) draw(world, PGRAFT_HA_QUORUM, PGRAFT_HA_ASYNC);
-	if (world->plan == PLAN_OPERATOR && world->servers[0].settings.limits.sites != PGRAFT_HA_SITES_ANY &&
+	if (world->plan == PLAN_OPERATOR && world->servers[0].settings.role_flags.sites != PGRAFT_HA_SITES_ANY &&
 		world->mode == PGRAFT_HA_STRICT)
 		world->mode = PGRAFT_HA_QUORUM;
 	world->wanted = (int) draw(world, 1, (uint64) Max(count_members(world, true) - 2, 1));
@@ -563,8 +564,8 @@ clean_up(Operation *op)
 	foreach_server(server, world)
 	{
 		server->postgres.is_stopping = false;
-		server->settings.limits.limits = 0;
-		server->settings.limits.sites = PGRAFT_HA_SITES_ANY;
+		server->settings.role_flags.role_flags = 0;
+		server->settings.role_flags.sites = PGRAFT_HA_SITES_ANY;
 	}
 	if (document->paused)
 		(void) submit(op, make_command(op, PGRAFT_HA_RESUME, 0));

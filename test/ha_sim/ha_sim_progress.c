@@ -389,8 +389,8 @@ check_member(World *world, const Server *server, const Server *primary)
 		return member != NULL ? "truth: the document has a member that was removed" : NULL;
 	if (member == NULL || member->incarnation != server->incarnation || member->port != own->member.port ||
 		member->priority != own->member.priority || member->delayed != own->member.delayed ||
-		(document->level >= PGRAFT_SINCE_LIMITS ? member->limits != own->limits.limits ||
-		 strcmp(member->site, own->limits.site) != 0 : member->limits != 0))
+		(document->level >= PGRAFT_SINCE_ROLE_FLAGS ? member->role_flags != own->role_flags.role_flags ||
+		 strcmp(member->site, own->role_flags.site) != 0 : member->role_flags != 0))
 		return "truth: the document lacks the settings of a member";
 	if (member->fault != PGRAFT_HA_CAUSE_NONE)
 		return "truth: a healthy member has an ailment";

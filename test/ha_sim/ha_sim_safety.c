@@ -99,7 +99,7 @@ check_candidate(World *world, const PgraftHaMember *chosen)
 	const PgraftHaMember *last = pgraft_ha_known_member(&world->document, world->document.old_primary);
 
 	if (chosen != last &&
-		((chosen->limits & PGRAFT_HA_NEVER_PRIMARY) != 0 ||
+		((chosen->role_flags & PGRAFT_HA_NEVER_PRIMARY) != 0 ||
 		 (last != NULL && last->sites == PGRAFT_HA_SITES_SAME && last->site[0] != '\0' &&
 		  chosen->site[0] != '\0' && strcmp(last->site, chosen->site) != 0)))
 		world->violation = "safety: an excluded member is chosen automatically";

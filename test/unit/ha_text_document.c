@@ -215,7 +215,7 @@ list_members(const PgraftHaDocument *document, Items *items)
 		add_text(items, name, "%llu", (unsigned long long) member->kept_lsn);
 		items->items[items->n - 1].of_member = true;
 		snprintf(name, sizeof(name), "%u limits", member->id);
-		add_text(items, name, "%u site=\"%s\" sites=%s", member->limits, member->site,
+		add_text(items, name, "%u site=\"%s\" sites=%s", member->role_flags, member->site,
 				 pgraft_ha_sites_name(member->sites));
 		items->items[items->n - 1].of_member = true;
 		snprintf(name, sizeof(name), "%u ailment", member->id);

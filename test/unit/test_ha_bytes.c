@@ -145,7 +145,8 @@ static const Sample samples[] = {
 	"01160000 a0a1a2a3 00000000 00000000 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 00000000080070726f626c656d73"},
-	{{.kind = PGRAFT_HA_LIMITS, COMMON, .as.limits = {.limits = PORT, .sites = PGRAFT_HA_SITES_OTHER,
+	{{.kind = PGRAFT_HA_ROLE_FLAGS, COMMON, .as.role_flags = {.role_flags = PORT,
+				.sites = PGRAFT_HA_SITES_OTHER,
 	.site = "site"}},
 	"01170002 a0a1a2a3 00000000 c0c1c2c3 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
@@ -382,7 +383,7 @@ test_damaged_document(void)
 	is_u64(wrong_ones, 0, "a document that was cut or has a flipped bit is refused, or means what it says");
 }
 
-static void test_limits(void);
+static void test_role_flags(void);
 
 static void
 test_document_levels(void)
@@ -417,7 +418,7 @@ test_leaving_level_zero(void)
 
 	begin_quorum(1);
 	document.members[0].kept_lsn = LSN;
-	pgraft_ha_document_set_level(&document, PGRAFT_SINCE_LIMITS);
+	pgraft_ha_document_set_level(&document, PGRAFT_SINCE_ROLE_FLAGS);
 	pgraft_ha_document_set_level(&document, PGRAFT_SINCE_PATIENCE);
 	is_u64(document.members[0].kept_lsn, LSN, "the levels of the second release keep all fields");
 }
@@ -450,20 +451,20 @@ test_documents(void)
 	(void) tell_positions(3, 2000, 1500, 0);
 	ok(document.mode == PGRAFT_HA_ASYNC && document.scheduled_at != 0 && document_survives(),
 	   "a document with a mode, positions and a schedule is read as it was written");
-	test_limits();
+	test_role_flags();
 }
 
 static void
-test_limits(void)
+test_role_flags(void)
 {
 	PgraftHaCommand command;
 
 	begin_quorum(1);
-	document.level = PGRAFT_SINCE_LIMITS;
-	command = make(PGRAFT_HA_LIMITS, 2);
-	command.as.limits.limits = PGRAFT_HA_NO_READERS;
-	command.as.limits.sites = PGRAFT_HA_SITES_SAME;
-	strcpy(command.as.limits.site, "east");
+	document.level = PGRAFT_SINCE_ROLE_FLAGS;
+	command = make(PGRAFT_HA_ROLE_FLAGS, 2);
+	command.as.role_flags.role_flags = PGRAFT_HA_NO_READERS;
+	command.as.role_flags.sites = PGRAFT_HA_SITES_SAME;
+	strcpy(command.as.role_flags.site, "east");
 	ok(apply(command) == PGRAFT_HA_DONE && document_survives(),
 	   "a document with limits is read as it was written");
 	test_damaged_document();
@@ -510,7 +511,7 @@ test_failover_before_patience(void)
 	PgraftHaCommand command;
 
 	begin_quorum(1);
-	document.level = PGRAFT_SINCE_LIMITS;
+	document.level = PGRAFT_SINCE_ROLE_FLAGS;
 	command = make(PGRAFT_HA_BEGIN_EPOCH, 0);
 	command.as.begin_epoch.cause = PGRAFT_HA_CAUSE_SILENT;
 	command.as.begin_epoch.undetected_for = 7;

@@ -246,7 +246,7 @@ test_create_with_entries(void)
  * ----------------------------------------------------------------
  */
 static void
-test_limits(void)
+test_role_flags(void)
 {
 	struct raft_update update;
 	struct raft_entry entry;
@@ -672,7 +672,7 @@ main(void)
 	test_lock();
 	test_clone();
 	test_create_with_entries();
-	test_limits();
+	test_role_flags();
 	test_flushes();
 	test_full_in_the_middle();
 	test_recycling();

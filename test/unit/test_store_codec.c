@@ -158,7 +158,7 @@ test_kinds(void)
 	(sample(PGRAFT_STORE_##kind), (change), ok(!is_decoded(encode()), "%s refuses %s", #kind, #change))
 
 static void
-test_limits(void)
+test_role_flags(void)
 {
 	memset(long_text, 'x', sizeof(long_text));
 	ACCEPTED(WRITE, command.n_items = PGRAFT_WRITE_MAX_ITEMS);
@@ -213,7 +213,7 @@ main(void)
 {
 	test_frozen();
 	test_kinds();
-	test_limits();
+	test_role_flags();
 	test_items();
 	test_lengths_that_wrap();
 	return tap_done();

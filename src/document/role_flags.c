@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * limits.c
+ * role_flags.c
  *	  What a member is not for: who may become the primary without an operator, and for
  *	  whom commits wait.
  *
@@ -14,7 +14,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/document/limits.c
+ *	  src/document/role_flags.c
  *
  *-------------------------------------------------------------------------
  */
@@ -26,22 +26,22 @@ static const PgraftHaMember *last_primary(const PgraftHaDocument *document);
 static bool is_elsewhere(const PgraftHaMember *a, const PgraftHaMember *b);
 
 PgraftHaVerdict
-pgraft_ha_apply_limits(PgraftHaDocument *document, const PgraftHaCommand *command,
-					   const char **why)
+pgraft_ha_apply_role_flags(PgraftHaDocument *document, const PgraftHaCommand *command,
+						   const char **why)
 {
-	const PgraftHaLimitsCommand *said = &command->as.limits;
+	const PgraftHaRoleFlagsCommand *said = &command->as.role_flags;
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
 
-	if (said->limits > PGRAFT_HA_ALL_LIMITS || said->sites < PGRAFT_HA_SITES_ANY ||
+	if (said->role_flags > PGRAFT_HA_ALL_ROLE_FLAGS || said->sites < PGRAFT_HA_SITES_ANY ||
 		said->sites > PGRAFT_HA_SITES_OTHER || strlen(said->site) >= PGRAFT_HA_SITE_SIZE)
 	{
 		*why = "this release does not know these limits of a member";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (member->limits == said->limits && member->sites == said->sites &&
+	if (member->role_flags == said->role_flags && member->sites == said->sites &&
 		strcmp(member->site, said->site) == 0)
 		return PGRAFT_HA_UNCHANGED;
-	member->limits = said->limits;
+	member->role_flags = said->role_flags;
 	member->sites = said->sites;
 	memset(member->site, 0, sizeof(member->site));
 	strlcpy(member->site, said->site, sizeof(member->site));
@@ -77,7 +77,7 @@ pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *membe
 
 	if (member == primary)
 		return true;
-	return (member->limits & PGRAFT_HA_NEVER_PRIMARY) == 0 &&
+	return (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) == 0 &&
 		(primary == NULL || primary->sites != PGRAFT_HA_SITES_SAME || !is_elsewhere(member, primary));
 }
 
@@ -97,6 +97,6 @@ pgraft_ha_voucher(const PgraftHaDocument *document, const PgraftHaMember *member
 	if (sites == PGRAFT_HA_SITES_OTHER && !elsewhere)
 		return document->mode == PGRAFT_HA_STRICT ? PGRAFT_HA_VOUCHES_NEVER :
 			PGRAFT_HA_VOUCHES_IN_NEED;
-	return member->delayed || (member->limits & PGRAFT_HA_NEVER_PRIMARY) != 0 ?
+	return member->delayed || (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) != 0 ?
 		PGRAFT_HA_VOUCHES_IN_NEED : PGRAFT_HA_VOUCHES;
 }

@@ -1,15 +1,15 @@
 /*-------------------------------------------------------------------------
  *
- * limits.h
+ * role_flags.h
  *	  What this member is not for, by its settings, and the tags that show it
- *	  (src/shared/limit_settings.c).
+ *	  (src/shared/role_settings.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
  *-------------------------------------------------------------------------
  */
-#ifndef PGRAFT_LIMITS_H
-#define PGRAFT_LIMITS_H
+#ifndef PGRAFT_ROLE_FLAGS_H
+#define PGRAFT_ROLE_FLAGS_H
 
 #include "lib/stringinfo.h"
 #include "pgraft/ha_document.h"
@@ -17,7 +17,7 @@
 extern void pgraft_define_limit_settings(void);
 
 /* What this member's settings say. */
-extern void pgraft_read_own_limits(PgraftHaLimitsCommand *own);
+extern void pgraft_read_own_role_flags(PgraftHaRoleFlagsCommand *own);
 
 /*
  * The tags of a member, "NAME" or "NAME=VALUE", with commas between them: nofailover,
@@ -26,4 +26,4 @@ extern void pgraft_read_own_limits(PgraftHaLimitsCommand *own);
  */
 extern char *pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *member);
 
-#endif							/* PGRAFT_LIMITS_H */
+#endif							/* PGRAFT_ROLE_FLAGS_H */

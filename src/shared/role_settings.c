@@ -1,16 +1,16 @@
 /*-------------------------------------------------------------------------
  *
- * limit_settings.c
+ * role_settings.c
  *	  Settings by which a member says what it is not for, and where it stands; and the tags
  *	  that show this to people and to load balancers.
  *
  * Each member says so for itself.  "pgraft ha" tells the cluster (src/policy/announce.c), and the
- * cluster document decides by it (src/document/limits.c).
+ * cluster document decides by it (src/document/role_flags.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/shared/limit_settings.c
+ *	  src/shared/role_settings.c
  *
  *-------------------------------------------------------------------------
  */
@@ -19,7 +19,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/ha_problems.h"
-#include "pgraft/limits.h"
+#include "pgraft/role_flags.h"
 
 static bool check_site(char **newval, void **extra, GucSource source);
 static void add_tag(StringInfo text, const char *tag);
@@ -86,10 +86,10 @@ check_site(char **newval, void **extra, GucSource source)
 }
 
 void
-pgraft_read_own_limits(PgraftHaLimitsCommand *own)
+pgraft_read_own_role_flags(PgraftHaRoleFlagsCommand *own)
 {
 	memset(own, 0, sizeof(*own));
-	own->limits = (primary_candidate ? 0 : PGRAFT_HA_NEVER_PRIMARY) |
+	own->role_flags = (primary_candidate ? 0 : PGRAFT_HA_NEVER_PRIMARY) |
 		(readers ? 0 : PGRAFT_HA_NO_READERS);
 	own->sites = synchronous_site;
 	strlcpy(own->site, site, sizeof(own->site));
@@ -107,9 +107,9 @@ pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *membe
 	StringInfoData text;
 
 	initStringInfo(&text);
-	if ((member->limits & PGRAFT_HA_NEVER_PRIMARY) != 0 || !pgraft_ha_may_lead(document, member))
+	if ((member->role_flags & PGRAFT_HA_NEVER_PRIMARY) != 0 || !pgraft_ha_may_lead(document, member))
 		add_tag(&text, "nofailover");
-	if ((member->limits & PGRAFT_HA_NO_READERS) != 0)
+	if ((member->role_flags & PGRAFT_HA_NO_READERS) != 0)
 		add_tag(&text, "noloadbalance");
 	if (is_remote && member->id != document->primary)
 		add_tag(&text, "nosync");
