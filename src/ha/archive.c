@@ -41,7 +41,7 @@
 #include "executor_internal.h"
 
 #define STATUS_DIRECTORY XLOGDIR "/archive_status"
-#define DOUBTS_DIRECTORY "pgraft.doubts"
+#define POSSIBLY_ARCHIVED_DIRECTORY "pgraft.doubts"
 
 static bool find_first_unarchived(XLogSegNo *first);
 static bool is_segment_file(const char *name, const char *suffix, XLogSegNo *segment);
@@ -49,7 +49,7 @@ static void mark_others_archived(XLogSegNo first);
 static int	mark_segments(XLogSegNo first, XLogSegNo end, char *first_missing);
 static void mark_histories(XLogRecPtr from);
 static bool mark_ready(const char *name);
-static void take_over_doubts(void);
+static void take_over_possibly_archived(void);
 static void wake_archiver(void);
 
 /* ----------------------------------------------------------------
@@ -124,7 +124,7 @@ pgraft_ha_take_over_archive(PgraftHaDocument *document)
 
 	if (local->archive_epoch == document->epoch || entry == NULL || me == NULL)
 		return;
-	take_over_doubts();
+	take_over_possibly_archived();
 	if (XLogArchivingActive() && !XLogArchivingAlways() && me->kept_lsn != 0 &&
 		document->old_primary != (uint32) pgraft_node_id)
 	{
@@ -245,19 +245,19 @@ mark_ready(const char *name)
 
 /* Release 1.2 marks refused files as archived, and lists them in a directory.  They are offered again. */
 static void
-take_over_doubts(void)
+take_over_possibly_archived(void)
 {
 	DIR		   *directory;
 	struct dirent *entry;
 
-	if (access(DOUBTS_DIRECTORY, F_OK) != 0)
+	if (access(POSSIBLY_ARCHIVED_DIRECTORY, F_OK) != 0)
 		return;
-	directory = AllocateDir(DOUBTS_DIRECTORY);
-	while ((entry = ReadDirExtended(directory, DOUBTS_DIRECTORY, LOG)) != NULL)
+	directory = AllocateDir(POSSIBLY_ARCHIVED_DIRECTORY);
+	while ((entry = ReadDirExtended(directory, POSSIBLY_ARCHIVED_DIRECTORY, LOG)) != NULL)
 		if (entry->d_name[0] != '.' && XLogArchivingActive())
 			(void) mark_ready(entry->d_name);
 	FreeDir(directory);
-	(void) rmtree(DOUBTS_DIRECTORY, true);
+	(void) rmtree(POSSIBLY_ARCHIVED_DIRECTORY, true);
 	wake_archiver();
 }
 
