@@ -304,9 +304,9 @@ typedef struct PgraftHaShared
 	 */
 	pg_atomic_uint64 rival_heard;
 
-	/* the same for a second server that runs as member twin_of */
-	pg_atomic_uint64 twin_heard;
-	pg_atomic_uint32 twin_of;
+	/* the same for a second server that runs as member duplicate_of */
+	pg_atomic_uint64 duplicate_heard;
+	pg_atomic_uint32 duplicate_of;
 	pg_atomic_uint32 backups;	/* sessions that make one (claim.c) */
 	pg_atomic_uint32 claim_removed; /* boolean: by one of them */
 	pg_atomic_uint32 replay_hurries;	/* boolean: replay waits for no query

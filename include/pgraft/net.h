@@ -174,8 +174,8 @@ extern void pgraft_net_set_self(PgraftNet *net, const PgraftNetSelf *self);
  * For the hello callback, of a sender that is a member: TWIN when another process is
  * that member, else OK; OK also while that is found out.
  */
-extern PgraftHelloStatus pgraft_net_find_twin(PgraftNet *net, const PgraftFrameHeader *header,
-											  const PgraftHello *hello);
+extern PgraftHelloStatus pgraft_net_find_duplicate(PgraftNet *net, const PgraftFrameHeader *header,
+												   const PgraftHello *hello);
 
 /*
  * Replaces the list of peers to dial; connections of unchanged ones stay.  An accepted

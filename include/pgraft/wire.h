@@ -94,7 +94,7 @@ typedef enum PgraftHelloStatus
 	PGRAFT_HELLO_BUSY,
 	PGRAFT_HELLO_UNPROVEN,		/* who the sender is has to be found out: to
 								 * be asked again soon */
-	PGRAFT_HELLO_TWIN,			/* another server runs with the sender's
+	PGRAFT_HELLO_DUPLICATE,		/* another server runs with the sender's
 								 * identity */
 	PGRAFT_HELLO_REPLACED		/* "recover" has replaced the sender's
 								 * cluster.  An older release takes this

@@ -47,7 +47,8 @@
 
 #include "executor_internal.h"
 
-#define TWIN_MS 600000			/* a twin greets no more once it was told */
+#define DUPLICATE_MS 600000		/* a duplicate member greets no more once it
+								 * was told */
 #define LOOK_MS 1000
 #define LOOK_AT_FILES_MS 3000
 #define PROPOSE_MS 100			/* a report of problems must hold up nothing */
@@ -139,7 +140,7 @@ static void
 find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 {
 	uint32		unreached = pg_atomic_read_u32(&pgraft_ha_shared->unreached);
-	uint64		twin = pg_atomic_read_u64(&pgraft_ha_shared->twin_heard);
+	uint64		duplicate = pg_atomic_read_u64(&pgraft_ha_shared->duplicate_heard);
 	bool		has_data = !pgraft_ha_is_witness();
 
 	if (pgraft_ha_turn.local.lost_lsn != InvalidXLogRecPtr)
@@ -150,8 +151,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, "unreached", unreached);
 	if (pgraft_ha_hears_rival())
 		pgraft_add_problem(text, "rival", 1);
-	if (twin != 0 && pgraft_monotonic_ms() - (raft_time) twin < TWIN_MS)
-		pgraft_add_problem(text, "twin", pg_atomic_read_u32(&pgraft_ha_shared->twin_of));
+	if (duplicate != 0 && pgraft_monotonic_ms() - (raft_time) duplicate < DUPLICATE_MS)
+		pgraft_add_problem(text, "twin", pg_atomic_read_u32(&pgraft_ha_shared->duplicate_of));
 	find_receive_lag(document, text);
 	pgraft_ha_find_clones(text);
 	find_archiver(document, text);

@@ -411,7 +411,7 @@ received_on_dialed(PgraftConn *conn, PgraftNetPeerStats *stats,
 	pgraft_net_due(conn->net, conn->ping_at);
 	rtt = (long) (pgraft_net_clock_us() - conn->ping_sent_us);
 	stats->rtt_us = stats->rtt_us < 0 ? rtt : (7 * stats->rtt_us + rtt) / 8;
-	pgraft_twin_answered(conn->peer, conn);
+	pgraft_duplicate_answered(conn->peer, conn);
 }
 
 static void

@@ -13,7 +13,7 @@
  *		admission.c	who may speak, and who is dialed: decisions without I/O
  *		handshake.c	what a handshake must show and may reveal, also without I/O
  *		revocation.c	whether the certificate that a peer has last shown is revoked
- *		twin.c		two processes that run as one member
+ *		duplicate.c		two processes that run as one member
  *		resolve.c	host names, in a thread
  *		report.c	log lines that a stranger can cause, limited in number
  *		wire*.c		bytes of frames
@@ -252,8 +252,8 @@ struct PgraftPeer
 	char		logged[REASON_SIZE];	/* last failure that was logged */
 
 	/*
-	 * twin.c: another process that greeted as this member, and when it did so
-	 * first
+	 * duplicate.c: another process that greeted as this member, and when it
+	 * did so first
 	 */
 	raft_u64	suspect;
 	raft_u64	suspected_us;
@@ -389,9 +389,9 @@ extern void pgraft_revocation_note(PgraftPeer *peer, PgraftConn *conn);
 extern void pgraft_revocation_forget(PgraftPeer *peer);
 extern void pgraft_revocation_judge_all(PgraftNet *net);
 
-/* twin.c */
-extern void pgraft_twin_end(PgraftPeer *peer);
-extern void pgraft_twin_answered(PgraftPeer *peer, const PgraftConn *conn);
+/* duplicate.c */
+extern void pgraft_duplicate_end(PgraftPeer *peer);
+extern void pgraft_duplicate_answered(PgraftPeer *peer, const PgraftConn *conn);
 
 /* listener.c */
 extern PgraftErrorCode pgraft_listener_open(PgraftNet *net, PgraftError *error);

@@ -542,7 +542,7 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	peer->logged[0] = '\0';
 	peer->stats.connects++;
 	peer->stats.last_error[0] = '\0';
-	pgraft_twin_end(peer);
+	pgraft_duplicate_end(peer);
 	address = place(peer, &port);
 	pgraft_net_log(net, PGRAFT_NET_LOG, "connected to member %u \"%s\" at %s port %u",
 				   peer->config.id, peer->config.name, address, port);
@@ -568,7 +568,7 @@ pgraft_hello_status_text(PgraftHelloStatus status)
 			return "the receiver cannot take part now";
 		case PGRAFT_HELLO_UNPROVEN:
 			return "the receiver must first check the identity of the sender";
-		case PGRAFT_HELLO_TWIN:
+		case PGRAFT_HELLO_DUPLICATE:
 			return "another server runs with the sender's identity";
 		case PGRAFT_HELLO_REPLACED:
 			return "the sender's cluster was replaced";

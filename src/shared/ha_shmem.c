@@ -84,8 +84,8 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u64(&pgraft_ha_shared->removed_segment, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->removed_times, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->rival_heard, 0);
-		pg_atomic_init_u64(&pgraft_ha_shared->twin_heard, 0);
-		pg_atomic_init_u32(&pgraft_ha_shared->twin_of, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->duplicate_heard, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->duplicate_of, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->backups, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->claim_removed, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->replay_hurries, 0);

@@ -22,7 +22,7 @@
  * first member that was accepted finds the others before their turn comes.
  *
  * A copy that the disk or the machine's host has made has the same inode, and passes for
- * the original until another member hears of both (src/net/twin.c).  It then takes the
+ * the original until another member hears of both (src/net/duplicate.c).  It then takes the
  * same way from the beginning on, which it records first: the original may be gone when
  * it is started again, and it lacks what that one has promised since.
  *

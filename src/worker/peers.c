@@ -40,8 +40,8 @@ static void record_inviter(PgraftNode *node, const PgraftAdmission *own);
 static PgraftHelloStatus on_hello(void *context, const PgraftFrameHeader *header,
 								  const PgraftHello *hello, const char *remote,
 								  char *text, size_t text_size);
-static PgraftHelloStatus admit_unless_twin(PgraftNode *node, const PgraftFrameHeader *header,
-										   const PgraftHello *hello, char *text, size_t text_size);
+static PgraftHelloStatus admit_unless_duplicate(PgraftNode *node, const PgraftFrameHeader *header,
+												const PgraftHello *hello, char *text, size_t text_size);
 static bool retire(PgraftNode *node);
 static PgraftHelloStatus accept_invitation(PgraftNode *node, const PgraftFrameHeader *header,
 										   const PgraftHello *hello,
@@ -323,24 +323,24 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 		pgraft_ask_who_is(node, header->from);
 	if (verdict.status != PGRAFT_HELLO_OK)
 		return verdict.status;
-	return admit_unless_twin(node, header, hello, text, text_size);
+	return admit_unless_duplicate(node, header, hello, text, text_size);
 }
 
 /* Lets a member in, unless the sender is a copy of that member on another server. */
 static PgraftHelloStatus
-admit_unless_twin(PgraftNode *node, const PgraftFrameHeader *header, const PgraftHello *hello,
-				  char *text, size_t text_size)
+admit_unless_duplicate(PgraftNode *node, const PgraftFrameHeader *header, const PgraftHello *hello,
+					   char *text, size_t text_size)
 {
-	PgraftHelloStatus status = pgraft_net_find_twin(node->net, header, hello);
+	PgraftHelloStatus status = pgraft_net_find_duplicate(node->net, header, hello);
 
 	if (status == PGRAFT_HELLO_OK)
 		remember_sender(node, header, hello);
 	else
 		snprintf(text, text_size, "another server answers at the address of member %u", header->from);
-	if (status == PGRAFT_HELLO_TWIN && pgraft_ha_mode)
+	if (status == PGRAFT_HELLO_DUPLICATE && pgraft_ha_mode)
 	{
-		pg_atomic_write_u32(&pgraft_ha_shared->twin_of, header->from);
-		pg_atomic_write_u64(&pgraft_ha_shared->twin_heard, (uint64) pgraft_monotonic_ms());
+		pg_atomic_write_u32(&pgraft_ha_shared->duplicate_of, header->from);
+		pg_atomic_write_u64(&pgraft_ha_shared->duplicate_heard, (uint64) pgraft_monotonic_ms());
 	}
 	return status;
 }
@@ -537,7 +537,7 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 		pgraft_replaced_told(node, peer);
 	if (status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED)
 		pgraft_peers_note_rival();
-	if (status == PGRAFT_HELLO_TWIN && node->raft != NULL)
+	if (status == PGRAFT_HELLO_DUPLICATE && node->raft != NULL)
 		node->is_copy = true;
 	if (pgraft_admission_is_told_removed(&own, peer, status))
 		raft_told_removed(node->raft, peer);

@@ -75,7 +75,7 @@ typedef struct Member
 	PgraftHelloStatus hello_answer;
 	const char *hello_text;
 	bool		adopt;			/* take over the sender's cluster */
-	bool		looks_for_twins;
+	bool		detects_duplicates;
 	bool		know_names;		/* expected_name() knows "node<id>" */
 	int			frame_result;
 } Member;
@@ -168,8 +168,8 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 	}
 	if (member->hello_text != NULL)
 		snprintf(text, text_size, "%s", member->hello_text);
-	if (member->looks_for_twins)
-		return pgraft_net_find_twin(member->net, header, hello);
+	if (member->detects_duplicates)
+		return pgraft_net_find_duplicate(member->net, header, hello);
 	return member->hello_answer;
 }
 

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * twin.c
+ * duplicate.c
  *	  Detects two servers that run as one member: the original, and a copy of its machine
  *	  or disk.
  *
@@ -20,7 +20,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/net/twin.c
+ *	  src/net/duplicate.c
  *
  *-------------------------------------------------------------------------
  */
@@ -29,7 +29,7 @@
 #include "net_internal.h"
 
 PgraftHelloStatus
-pgraft_net_find_twin(PgraftNet *net, const PgraftFrameHeader *header, const PgraftHello *hello)
+pgraft_net_find_duplicate(PgraftNet *net, const PgraftFrameHeader *header, const PgraftHello *hello)
 {
 	PgraftPeer *peer = pgraft_peer_find(net, header->from);
 	PgraftConn *main = peer != NULL ? peer->main : NULL;
@@ -44,7 +44,7 @@ pgraft_net_find_twin(PgraftNet *net, const PgraftFrameHeader *header, const Pgra
 		peer->suspected_us = pgraft_net_clock_us();
 	}
 	else if (main->answered_us > peer->suspected_us)
-		return PGRAFT_HELLO_TWIN;
+		return PGRAFT_HELLO_DUPLICATE;
 	if (!main->ping_outstanding)
 		pgraft_conn_send_ping(main);
 	return PGRAFT_HELLO_OK;
@@ -52,17 +52,17 @@ pgraft_net_find_twin(PgraftNet *net, const PgraftFrameHeader *header, const Pgra
 
 /* The process at the member's address has answered a ping. */
 void
-pgraft_twin_answered(PgraftPeer *peer, const PgraftConn *conn)
+pgraft_duplicate_answered(PgraftPeer *peer, const PgraftConn *conn)
 {
 	/* after a restart it is the member itself that was suspected */
 	if (conn == peer->main && peer->suspect != 0 && peer->suspect != conn->process &&
 		conn->answered_us > peer->suspected_us)
-		pgraft_twin_end(peer);
+		pgraft_duplicate_end(peer);
 }
 
 /* The member has answered at its address: another process was let in too early. */
 void
-pgraft_twin_end(PgraftPeer *peer)
+pgraft_duplicate_end(PgraftPeer *peer)
 {
 	PgraftNet  *net = peer->net;
 	PgraftConn *conn;

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * test_net_twin.c
+ * test_net_duplicate.c
  *	  A second process that greets as a member: a copy is told so, and no member that is
  *	  restarted ever is.
  *
@@ -33,14 +33,14 @@ static bool
 is_told(raft_id id)
 {
 	return members[id].n_hello_refused[1] > 0 &&
-		members[id].hello_refused_status == PGRAFT_HELLO_TWIN;
+		members[id].hello_refused_status == PGRAFT_HELLO_DUPLICATE;
 }
 
 static void
 start_with_copy(void)
 {
 	start_cluster(2);
-	members[1].looks_for_twins = true;
+	members[1].detects_duplicates = true;
 	ok(UNTIL(is_connected(1, 2) && is_connected(2, 1)),
 	   "two members connect before a copy of one appears");
 	start_second_process();
@@ -70,7 +70,7 @@ static void
 test_copy_comes_first(void)
 {
 	start_cluster(2);
-	members[1].looks_for_twins = true;
+	members[1].detects_duplicates = true;
 	member_stop(2);
 	start_second_process();
 	ok(UNTIL(is_connected(3, 1)), "without an original its copy is let in");
@@ -87,7 +87,7 @@ static void
 test_lost_machine(void)
 {
 	start_cluster(2);
-	members[1].looks_for_twins = true;
+	members[1].detects_duplicates = true;
 	ok(UNTIL(is_connected(1, 2) && is_connected(2, 1)),
 	   "two members connect before one machine is lost");
 	members[2].frozen = true;
@@ -107,7 +107,7 @@ test_restarts(void)
 	bool		all = true;
 
 	start_cluster(2);
-	members[1].looks_for_twins = true;
+	members[1].detects_duplicates = true;
 	for (i = 0; i < 50; i++)
 	{
 		all = all && UNTIL(is_connected(2, 1)) && !is_told(2);
