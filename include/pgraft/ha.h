@@ -302,7 +302,7 @@ typedef struct PgraftHaShared
 	 * pgraft_monotonic_ms() when a member of another cluster of this name was
 	 * heard of
 	 */
-	pg_atomic_uint64 rival_heard;
+	pg_atomic_uint64 foreign_cluster_heard;
 
 	/* the same for a second server that runs as member duplicate_of */
 	pg_atomic_uint64 duplicate_heard;
@@ -460,7 +460,7 @@ extern void pgraft_ha_map_role_changes(void);
 extern void pgraft_ha_count_role_change(void);
 
 /* Members of another cluster of the same name greeted this one lately.  In any process. */
-extern bool pgraft_ha_hears_rival(void);
+extern bool pgraft_ha_hears_foreign_cluster(void);
 
 /* In shmem_startup_hook. */
 extern void pgraft_ha_create_shmem(void);

@@ -149,7 +149,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, PGRAFT_COMMITS_WAIT, 1);
 	if (unreached != 0)
 		pgraft_add_problem(text, "unreached", unreached);
-	if (pgraft_ha_hears_rival())
+	if (pgraft_ha_hears_foreign_cluster())
 		pgraft_add_problem(text, "rival", 1);
 	if (duplicate != 0 && pgraft_monotonic_ms() - (raft_time) duplicate < DUPLICATE_MS)
 		pgraft_add_problem(text, "twin", pg_atomic_read_u32(&pgraft_ha_shared->duplicate_of));

@@ -182,7 +182,7 @@ judge_as_member(const PgraftAdmission *own, Greeting *greeting)
 	{
 		snprintf(greeting->text, greeting->text_size,
 				 "it belongs to another cluster that is also named \"%s\"", own->cluster_id);
-		greeting->step = PGRAFT_ADMISSION_NOTE_RIVAL;
+		greeting->step = PGRAFT_ADMISSION_FOREIGN_CLUSTER;
 		return pgraft_admission_has_replaced(own->cluster_uid, header->cluster_uid) ?
 			PGRAFT_HELLO_REPLACED : PGRAFT_HELLO_WRONG_CLUSTER;
 	}
@@ -233,7 +233,10 @@ pgraft_admission_next_cluster(raft_u64 cluster_uid, raft_u64 chance)
 	return family << FAMILY_SHIFT | generation << GENERATION_SHIFT | Max((uint32) chance, 1);
 }
 
-/* Returns whether "recover" has made the first cluster of the other.  Generations wrap around, so half count as earlier. */
+/*
+ * Returns whether "recover" has made the first cluster of the other.  Generations wrap around, so half
+ * count as earlier.
+ */
 bool
 pgraft_admission_has_replaced(raft_u64 cluster_uid, raft_u64 other)
 {

@@ -33,7 +33,7 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
-#define RIVAL_MS 30000			/* members greet more often than that */
+#define FOREIGN_CLUSTER_MS 30000	/* members greet more often than that */
 
 static void init_policy(void);
 static int64 clock_us(clockid_t clock);
@@ -83,7 +83,7 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u64(&pgraft_ha_shared->removed_epoch, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->removed_segment, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->removed_times, 0);
-		pg_atomic_init_u64(&pgraft_ha_shared->rival_heard, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->foreign_cluster_heard, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->duplicate_heard, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->duplicate_of, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->backups, 0);
@@ -397,11 +397,11 @@ pgraft_ha_role_name(int role)
 }
 
 bool
-pgraft_ha_hears_rival(void)
+pgraft_ha_hears_foreign_cluster(void)
 {
-	uint64		heard = pg_atomic_read_u64(&pgraft_ha_shared->rival_heard);
+	uint64		heard = pg_atomic_read_u64(&pgraft_ha_shared->foreign_cluster_heard);
 
-	return heard != 0 && pgraft_monotonic_ms() - (raft_time) heard < RIVAL_MS;
+	return heard != 0 && pgraft_monotonic_ms() - (raft_time) heard < FOREIGN_CLUSTER_MS;
 }
 
 pid_t

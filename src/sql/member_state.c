@@ -23,7 +23,7 @@
  *		ids, incarnations	of the members and their memberships
  *		cluster				number of the cluster; another cluster of the same name has another one
  *		worker				state of the consensus worker; "removed" if this is no longer a member
- *		rival				on: this server had contact with another cluster of the same name lately
+ *		foreign cluster				on: this server had contact with another cluster of the same name lately
  *		losses				epochs in which an operator gave up transactions, oldest first
  *		working				on: another session of the asker's copy or rewind is at work; only such
  *							a session gets this answer
@@ -258,7 +258,7 @@ show_member_state(void)
 	pgraft_read_status(&status);
 	appendStringInfo(&text, " cluster=%016lx worker=%s rival=%s", status.cluster_uid,
 					 pgraft_worker_state_name(status.worker_state),
-					 pgraft_ha_hears_rival() ? "on" : "off");
+					 pgraft_ha_hears_foreign_cluster() ? "on" : "off");
 	append_losses(&text, document);
 	if (strncmp(application_name, PGRAFT_COPY_SESSION, strlen(PGRAFT_COPY_SESSION)) == 0)
 		appendStringInfo(&text, " working=%s", works_for_copy() ? "on" : "off");

@@ -236,7 +236,7 @@ extern bool pgraft_start_snapshot(PgraftNode *node, raft_index *index, PgraftErr
 /* ---- peers.c ---- */
 extern void pgraft_peers_open(PgraftNode *node);
 extern bool pgraft_peers_should_listen(const PgraftNode *node);
-extern void pgraft_peers_note_rival(void);
+extern void pgraft_peers_record_foreign_cluster(void);
 extern void pgraft_peers_refresh(PgraftNode *node);
 extern void pgraft_peers_self_changed(PgraftNode *node);
 extern void pgraft_peers_reload(PgraftNode *node);

@@ -317,8 +317,8 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 	}
 	if (verdict.step == PGRAFT_ADMISSION_JOIN)
 		return accept_invitation(node, header, hello, text, text_size);
-	if (verdict.step == PGRAFT_ADMISSION_NOTE_RIVAL)
-		pgraft_peers_note_rival();
+	if (verdict.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER)
+		pgraft_peers_record_foreign_cluster();
 	if (verdict.step == PGRAFT_ADMISSION_ASK)
 		pgraft_ask_who_is(node, header->from);
 	if (verdict.status != PGRAFT_HELLO_OK)
@@ -536,7 +536,7 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 	if (status == PGRAFT_HELLO_REPLACED)
 		pgraft_replaced_told(node, peer);
 	if (status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED)
-		pgraft_peers_note_rival();
+		pgraft_peers_record_foreign_cluster();
 	if (status == PGRAFT_HELLO_DUPLICATE && node->raft != NULL)
 		node->is_copy = true;
 	if (pgraft_admission_is_told_removed(&own, peer, status))
@@ -545,10 +545,10 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 
 /* After "recover" the old members may have a primary, too.  pgraft_health says so. */
 void
-pgraft_peers_note_rival(void)
+pgraft_peers_record_foreign_cluster(void)
 {
 	if (pgraft_ha_mode)
-		pg_atomic_write_u64(&pgraft_ha_shared->rival_heard, (uint64) pgraft_monotonic_ms());
+		pg_atomic_write_u64(&pgraft_ha_shared->foreign_cluster_heard, (uint64) pgraft_monotonic_ms());
 }
 
 static void

@@ -178,7 +178,7 @@ check_verdict(const Caller *caller, PgraftVerdict verdict)
 		(facts.data_cluster == 0 || facts.data_cluster == header->cluster_uid);
 
 	demand(may_join == (verdict.step == PGRAFT_ADMISSION_JOIN), "wrong decision about joining");
-	if (verdict.status == PGRAFT_HELLO_REPLACED || verdict.step == PGRAFT_ADMISSION_NOTE_RIVAL)
+	if (verdict.status == PGRAFT_HELLO_REPLACED || verdict.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER)
 		demand((verdict.status == PGRAFT_HELLO_REPLACED) == is_ancestor(header->cluster_uid),
 			   "wrong word about a replaced cluster");
 	if (verdict.status == PGRAFT_HELLO_OK)
