@@ -6,7 +6,7 @@
  * These functions only decide.  They use no socket, file, clock or global variable, so that
  * the simulator and a fuzz target run the same code as a server.
  *
- * A greeting is checked in two steps.  The network layer compares the certificate with the
+ * A handshake is checked in two steps.  The network layer compares the certificate with the
  * name that belongs to the sender's id.  Then the host asks for a verdict and carries it out.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -43,9 +43,9 @@ typedef struct PgraftAdmission
 	raft_time	now;
 	raft_time	election_timeout;
 
-	/* The host keeps these between greetings.  They begin as zeros. */
+	/* The host keeps these between handshakes.  They begin as zeros. */
 	PgraftPeerTable newcomers;	/* proven, but not in the configuration */
-	PgraftPeerTable greeted;	/* members, as they described themselves */
+	PgraftPeerTable advertised; /* members, as they described themselves */
 	raft_u64   *announced;		/* the later incarnation under which a known
 								 * member has greeted this one */
 } PgraftAdmission;

@@ -147,7 +147,7 @@ typedef struct PgraftNetPeer
 	/* for admission.c: on whose word a newcomer is believed */
 	raft_id		witness;
 	raft_u64	witness_incarnation;	/* 0 = not from the configuration */
-	int			has_greeted;	/* 0 = known only from its witness */
+	int			has_sent_handshake; /* 0 = known only from its witness */
 } PgraftNetPeer;
 
 /*

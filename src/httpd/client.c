@@ -325,9 +325,9 @@ serve(void *unused, struct MHD_Connection *connection, const char *url, const ch
 		return MHD_NO;
 	if (client->status != 0)
 		return queue_answer(client);
-	if (!client->greeted)
+	if (!client->has_headers)
 	{
-		client->greeted = true;
+		client->has_headers = true;
 		take_headers(client, method);
 		return MHD_YES;
 	}

@@ -47,7 +47,7 @@ typedef struct PgraftClient
 	int			socket;
 	long long	deadline;		/* pgraft_httpd_now() */
 	struct MHD_Connection *connection;
-	bool		greeted;		/* the headers of its request are there */
+	bool		has_headers;	/* the headers of its request are there */
 	bool		speaks_1_0;		/* the version of HTTP */
 	bool		opening_is_all; /* of its request, and no more */
 	PgraftOpening opening;

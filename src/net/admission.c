@@ -7,17 +7,17 @@
  * not by its name) and addresses this very membership (id and incarnation).
  *
  * A member that was away has an old configuration, and the leader may have been added
- * meanwhile.  The leader's greeting proves nothing: whoever has a certificate of the same
- * authority could say the same.  So the greeting is refused for the moment, and the
+ * meanwhile.  The leader's handshake proves nothing: whoever has a certificate of the same
+ * authority could say the same.  So the handshake is refused for the moment, and the
  * members of the own configuration are asked who that is, with whoever was vouched for
  * before or has invited this member.  Their connections are proven, and they answer only
- * with what is committed.  The newcomer greets again within a second.
+ * with what is committed.  The newcomer repeats its handshake within a second.
  *
  * A member's word must not outlast its membership, because its key may have been stolen.  So
  * each newcomer has a witness: the member with which the chain of vouching began.  A member
  * that claims a later incarnation is its own witness, and so is a leader that invites.  A
  * newcomer is forgotten when its witness is gone, unless the leader is known only through
- * the same witness.  A true newcomer greets again, and another member vouches for it.
+ * the same witness.  A true newcomer repeats its handshake, and another member vouches for it.
  *
  * A new member replays configurations from before its own addition.  There the leader's id
  * may have another name.  So until it reaches its addition, it prefers what it was told.
@@ -55,28 +55,28 @@
 #define GENERATION_SHIFT 32
 #define GENERATIONS 256
 
-/* One greeting while it is judged. */
-typedef struct Greeting
+/* One handshake while it is judged. */
+typedef struct Handshake
 {
 	const PgraftFrameHeader *header;
 	const PgraftHello *hello;
 	char	   *text;
 	size_t		text_size;
 	PgraftAdmissionStep step;
-} Greeting;
+} Handshake;
 
-static PgraftHelloStatus check_address(const PgraftAdmission *own, Greeting *greeting);
-static PgraftHelloStatus judge_as_blank(const PgraftAdmission *own, Greeting *greeting);
-static PgraftHelloStatus judge_as_member(const PgraftAdmission *own, Greeting *greeting);
-static bool check_sender(const PgraftAdmission *own, Greeting *greeting);
+static PgraftHelloStatus check_address(const PgraftAdmission *own, Handshake *handshake);
+static PgraftHelloStatus judge_as_blank(const PgraftAdmission *own, Handshake *handshake);
+static PgraftHelloStatus judge_as_member(const PgraftAdmission *own, Handshake *handshake);
+static bool check_sender(const PgraftAdmission *own, Handshake *handshake);
 static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header);
 static bool has_leader(const PgraftAdmission *own);
 static bool is_replaying(const PgraftAdmission *own);
-static void use_greeted_address(const PgraftAdmission *own, PgraftNetPeer *peer);
+static void use_advertised_address(const PgraftAdmission *own, PgraftNetPeer *peer);
 static void settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static bool has_lost_witness(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static const struct raft_member *find_member(const PgraftAdmission *own, raft_id id);
-static const PgraftNetPeer *find_greeting(const PgraftAdmission *own, raft_id id);
+static const PgraftNetPeer *find_handshake(const PgraftAdmission *own, raft_id id);
 static PgraftNetPeer make_newcomer(const struct raft_member *member);
 static void copy_name(const struct raft_member *member, char *name);
 static PgraftNetPeer *find_place(const PgraftPeerTable *table, raft_id id);
@@ -109,8 +109,8 @@ PgraftVerdict
 pgraft_admission_judge(const PgraftAdmission *own, const PgraftFrameHeader *header,
 					   const PgraftHello *hello, char *text, size_t text_size)
 {
-	Greeting	greeting = {header, hello, text, text_size, PGRAFT_ADMISSION_NOTHING};
-	PgraftVerdict verdict = {check_address(own, &greeting), PGRAFT_ADMISSION_NOTHING, false};
+	Handshake	handshake = {header, hello, text, text_size, PGRAFT_ADMISSION_NOTHING};
+	PgraftVerdict verdict = {check_address(own, &handshake), PGRAFT_ADMISSION_NOTHING, false};
 
 	if (verdict.status != PGRAFT_HELLO_OK)
 		return verdict;
@@ -121,80 +121,80 @@ pgraft_admission_judge(const PgraftAdmission *own, const PgraftFrameHeader *head
 		verdict.status = PGRAFT_HELLO_BUSY;
 	}
 	else if (own->raft == NULL)
-		verdict.status = judge_as_blank(own, &greeting);
+		verdict.status = judge_as_blank(own, &handshake);
 	else
-		verdict.status = judge_as_member(own, &greeting);
-	verdict.step = greeting.step;
+		verdict.status = judge_as_member(own, &handshake);
+	verdict.step = handshake.step;
 	return verdict;
 }
 
 static PgraftHelloStatus
-check_address(const PgraftAdmission *own, Greeting *greeting)
+check_address(const PgraftAdmission *own, Handshake *handshake)
 {
-	if (strcmp(greeting->hello->cluster_id, own->cluster_id) != 0)
+	if (strcmp(handshake->hello->cluster_id, own->cluster_id) != 0)
 	{
-		snprintf(greeting->text, greeting->text_size,
+		snprintf(handshake->text, handshake->text_size,
 				 "it belongs to cluster \"%s\", but this member to \"%s\"",
-				 greeting->hello->cluster_id, own->cluster_id);
+				 handshake->hello->cluster_id, own->cluster_id);
 		return PGRAFT_HELLO_WRONG_CLUSTER;
 	}
-	if (greeting->header->to != own->id)
+	if (handshake->header->to != own->id)
 	{
-		snprintf(greeting->text, greeting->text_size,
-				 "it looks for member %u, but this is member %u", greeting->header->to, own->id);
+		snprintf(handshake->text, handshake->text_size,
+				 "it looks for member %u, but this is member %u", handshake->header->to, own->id);
 		return PGRAFT_HELLO_WRONG_MEMBER;
 	}
 	return PGRAFT_HELLO_OK;
 }
 
 static PgraftHelloStatus
-judge_as_blank(const PgraftAdmission *own, Greeting *greeting)
+judge_as_blank(const PgraftAdmission *own, Handshake *handshake)
 {
-	const PgraftFrameHeader *header = greeting->header;
+	const PgraftFrameHeader *header = handshake->header;
 
 	/* this server could become the primary with data of another cluster */
 	if (own->has_data && header->cluster_uid != own->data_cluster)
 	{
-		snprintf(greeting->text, greeting->text_size,
+		snprintf(handshake->text, handshake->text_size,
 				 "the data of this member belongs to another cluster of that name");
 		return PGRAFT_HELLO_BLANK;
 	}
-	if (!greeting->hello->invite || header->cluster_uid == 0 || header->to_incarnation == 0)
+	if (!handshake->hello->invite || header->cluster_uid == 0 || header->to_incarnation == 0)
 	{
 		/*
 		 * A voter that lost its state must not come back as if nothing had
 		 * happened: it may have voted or acknowledged entries.
 		 */
-		snprintf(greeting->text, greeting->text_size,
+		snprintf(handshake->text, handshake->text_size,
 				 "this member has no state and was not invited; if it lost its state, remove it and add it again");
 		return PGRAFT_HELLO_BLANK;
 	}
-	greeting->step = PGRAFT_ADMISSION_JOIN;
+	handshake->step = PGRAFT_ADMISSION_JOIN;
 	return PGRAFT_HELLO_OK;
 }
 
 static PgraftHelloStatus
-judge_as_member(const PgraftAdmission *own, Greeting *greeting)
+judge_as_member(const PgraftAdmission *own, Handshake *handshake)
 {
-	const PgraftFrameHeader *header = greeting->header;
+	const PgraftFrameHeader *header = handshake->header;
 
 	if (header->cluster_uid != own->cluster_uid)
 	{
-		snprintf(greeting->text, greeting->text_size,
+		snprintf(handshake->text, handshake->text_size,
 				 "it belongs to another cluster that is also named \"%s\"", own->cluster_id);
-		greeting->step = PGRAFT_ADMISSION_FOREIGN_CLUSTER;
+		handshake->step = PGRAFT_ADMISSION_FOREIGN_CLUSTER;
 		return pgraft_admission_has_replaced(own->cluster_uid, header->cluster_uid) ?
 			PGRAFT_HELLO_REPLACED : PGRAFT_HELLO_WRONG_CLUSTER;
 	}
-	if (!(own->removed && greeting->hello->invite) &&
+	if (!(own->removed && handshake->hello->invite) &&
 		raft_membership_ended(own->raft, header->from, header->from_incarnation))
 	{
-		snprintf(greeting->text, greeting->text_size, "it was removed from the cluster");
+		snprintf(handshake->text, handshake->text_size, "it was removed from the cluster");
 		return PGRAFT_HELLO_UNKNOWN_MEMBER;
 	}
-	if (!check_sender(own, greeting))
+	if (!check_sender(own, handshake))
 	{
-		greeting->step = PGRAFT_ADMISSION_ASK;
+		handshake->step = PGRAFT_ADMISSION_ASK;
 		return PGRAFT_HELLO_UNPROVEN;
 	}
 
@@ -204,18 +204,18 @@ judge_as_member(const PgraftAdmission *own, Greeting *greeting)
 	 * leader does not believe that.  If it is true, the leader is silent from
 	 * now on, and the invitation comes again.
 	 */
-	if (header->to_incarnation > own->incarnation && greeting->hello->invite)
+	if (header->to_incarnation > own->incarnation && handshake->hello->invite)
 	{
 		if (has_leader(own))
-			snprintf(greeting->text, greeting->text_size,
+			snprintf(handshake->text, handshake->text_size,
 					 "it invites this member, which still takes part in the cluster");
 		else
-			greeting->step = PGRAFT_ADMISSION_RETIRE;
+			handshake->step = PGRAFT_ADMISSION_RETIRE;
 		return PGRAFT_HELLO_BUSY;
 	}
 	if (header->to_incarnation != own->incarnation)
 	{
-		snprintf(greeting->text, greeting->text_size,
+		snprintf(handshake->text, handshake->text_size,
 				 "it looks for incarnation %lu of this member, but this is %lu",
 				 header->to_incarnation, own->incarnation);
 		return PGRAFT_HELLO_WRONG_MEMBER;
@@ -248,9 +248,9 @@ pgraft_admission_has_replaced(raft_u64 cluster_uid, raft_u64 other)
 
 /* Returns whether the sender is proven, and notes the incarnation that it announces. */
 static bool
-check_sender(const PgraftAdmission *own, Greeting *greeting)
+check_sender(const PgraftAdmission *own, Handshake *handshake)
 {
-	const PgraftFrameHeader *header = greeting->header;
+	const PgraftFrameHeader *header = handshake->header;
 	bool		is_later = header->to_incarnation > own->incarnation;
 
 	if (is_known(own, header))
@@ -259,13 +259,13 @@ check_sender(const PgraftAdmission *own, Greeting *greeting)
 			*own->announced = header->to_incarnation;
 		return true;
 	}
-	if (raft_get_config(own->raft)->n_members == 0 && greeting->hello->invite && !has_leader(own))
+	if (raft_get_config(own->raft)->n_members == 0 && handshake->hello->invite && !has_leader(own))
 		return true;
-	if (own->removed && greeting->hello->invite && is_later)
+	if (own->removed && handshake->hello->invite && is_later)
 	{
 		if (header->to_incarnation == *own->announced)
 			return true;
-		snprintf(greeting->text, greeting->text_size,
+		snprintf(handshake->text, handshake->text_size,
 				 "no known member confirms its invitation; if none is left, start this server without its consensus directory");
 	}
 	return false;
@@ -308,13 +308,13 @@ pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *h
 
 	if (hello->bulk)
 		return false;
-	peer = get_place(find_member(own, header->from) != NULL ? &own->greeted : &own->newcomers,
+	peer = get_place(find_member(own, header->from) != NULL ? &own->advertised : &own->newcomers,
 					 header->from);
 	if (peer->incarnation > header->from_incarnation)
 		return false;
 	peer->incarnation = header->from_incarnation;
 	peer->port = hello->port;
-	peer->has_greeted = true;
+	peer->has_sent_handshake = true;
 	strlcpy(peer->name, hello->name, sizeof(peer->name));
 	strlcpy(peer->address, hello->address, sizeof(peer->address));
 	return true;
@@ -331,9 +331,9 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 {
 	int			i;
 
-	for (i = 0; i < *own->greeted.n;)
+	for (i = 0; i < *own->advertised.n;)
 	{
-		PgraftNetPeer *known = &own->greeted.peers[i];
+		PgraftNetPeer *known = &own->advertised.peers[i];
 
 		if (find_member(own, known->id) != NULL)
 		{
@@ -344,7 +344,7 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 		known->witness_incarnation = 0;
 		if (!raft_membership_ended(own->raft, known->id, known->incarnation))
 			*get_place(&own->newcomers, known->id) = *known;
-		drop_place(&own->greeted, i);
+		drop_place(&own->advertised, i);
 	}
 	for (i = 0; i < *own->newcomers.n;)
 	{
@@ -379,8 +379,8 @@ settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
 			if (own->newcomers.peers[i].witness == newcomer->id)
 				own->newcomers.peers[i].witness = 0;
 	}
-	else if (newcomer->has_greeted)
-		*get_place(&own->greeted, newcomer->id) = *newcomer;
+	else if (newcomer->has_sent_handshake)
+		*get_place(&own->advertised, newcomer->id) = *newcomer;
 }
 
 /* Without a leader nobody is forgotten: the newcomer may be the only one that can lead. */
@@ -484,7 +484,7 @@ pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers)
 			continue;
 		(void) pgraft_admission_expected_name(own, member->id, peer.name);
 		strlcpy(peer.address, member->address, sizeof(peer.address));
-		use_greeted_address(own, &peer);
+		use_advertised_address(own, &peer);
 		peers[n++] = peer;
 	}
 	for (i = 0; i < *own->newcomers.n; i++)
@@ -495,23 +495,23 @@ pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers)
 
 /* Prefers what a later incarnation has said.  For the same incarnation both addresses are tried. */
 static void
-use_greeted_address(const PgraftAdmission *own, PgraftNetPeer *peer)
+use_advertised_address(const PgraftAdmission *own, PgraftNetPeer *peer)
 {
-	const PgraftNetPeer *greeting = find_greeting(own, peer->id);
+	const PgraftNetPeer *handshake = find_handshake(own, peer->id);
 
-	if (greeting == NULL || greeting->incarnation < peer->incarnation ||
-		greeting->address[0] == '\0' || greeting->port == 0)
+	if (handshake == NULL || handshake->incarnation < peer->incarnation ||
+		handshake->address[0] == '\0' || handshake->port == 0)
 		return;
-	if (greeting->incarnation > peer->incarnation)
+	if (handshake->incarnation > peer->incarnation)
 	{
-		peer->incarnation = greeting->incarnation;
-		strlcpy(peer->address, greeting->address, sizeof(peer->address));
-		peer->port = greeting->port;
+		peer->incarnation = handshake->incarnation;
+		strlcpy(peer->address, handshake->address, sizeof(peer->address));
+		peer->port = handshake->port;
 	}
-	else if (greeting->port != peer->port || strcmp(greeting->address, peer->address) != 0)
+	else if (handshake->port != peer->port || strcmp(handshake->address, peer->address) != 0)
 	{
-		strlcpy(peer->other_address, greeting->address, sizeof(peer->other_address));
-		peer->other_port = greeting->port;
+		strlcpy(peer->other_address, handshake->address, sizeof(peer->other_address));
+		peer->other_port = handshake->port;
 	}
 }
 
@@ -548,7 +548,7 @@ pgraft_admission_update_inviter(const PgraftAdmission *own, struct raft_member *
 	if (!is_replaying(own))
 		return false;
 	raft_status(own->raft, &status);
-	leader = find_greeting(own, status.leader);
+	leader = find_handshake(own, status.leader);
 	if (leader == NULL ||
 		(leader->id == inviter->id && leader->incarnation == inviter->incarnation &&
 		 leader->port == inviter->port && strcmp(leader->address, inviter->address) == 0))
@@ -565,7 +565,7 @@ pgraft_admission_update_inviter(const PgraftAdmission *own, struct raft_member *
 void
 pgraft_admission_restore_inviter(const PgraftAdmission *own, const struct raft_member *inviter)
 {
-	if (inviter->id != 0 && is_replaying(own) && find_greeting(own, inviter->id) == NULL)
+	if (inviter->id != 0 && is_replaying(own) && find_handshake(own, inviter->id) == NULL)
 		*get_place(&own->newcomers, inviter->id) = make_newcomer(inviter);
 }
 
@@ -596,11 +596,11 @@ find_member(const PgraftAdmission *own, raft_id id)
 
 /* Returns what a peer has said of itself, or what a member has said of it; or NULL. */
 static const PgraftNetPeer *
-find_greeting(const PgraftAdmission *own, raft_id id)
+find_handshake(const PgraftAdmission *own, raft_id id)
 {
 	const PgraftNetPeer *newcomer = find_place(&own->newcomers, id);
 
-	return newcomer != NULL ? newcomer : find_place(&own->greeted, id);
+	return newcomer != NULL ? newcomer : find_place(&own->advertised, id);
 }
 
 /* Returns the entry of a newcomer that is its own witness. */

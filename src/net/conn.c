@@ -9,7 +9,7 @@
  *	accepted and refused	CLOSING: a refusal is written, received data is ignored
  *	all						DEAD, freed by pgraft_conn_reap()
  *
- * States in brackets exist only with TLS. peer.c decides about the greeting of dialed
+ * States in brackets exist only with TLS. peer.c decides about the handshake of dialed
  * connections, and listener.c about accepted ones.
  *
  * This file calls the host's callbacks, so every function must expect that its
@@ -151,7 +151,7 @@ pgraft_conn_end(PgraftConn *conn, PgraftEnd why, const char *format,...)
 	va_end(args);
 
 	linger = conn->kind == CONN_ACCEPTED && conn->pending && state != CONN_CLOSING &&
-		(why == END_GREETING || why == END_NAME || why == END_TLS) && !conn->broken;
+		(why == END_HANDSHAKE || why == END_NAME || why == END_TLS) && !conn->broken;
 	if (linger)
 	{
 		conn->state = CONN_CLOSING;
@@ -226,11 +226,11 @@ pgraft_conn_handle(PgraftConn *conn, uint32 events)
 		finish_connect(conn);
 	if (conn->state == CONN_SNIFFING)
 		pgraft_listener_sniff(conn);
-	if (conn->state == CONN_HANDSHAKE)
+	if (conn->state == CONN_TLS_HANDSHAKE)
 		continue_handshake(conn);
 	if (conn->state == CONN_CLOSING)
 		continue_closing(conn);
-	else if (conn->state == CONN_GREETING || conn->state == CONN_OPEN)
+	else if (conn->state == CONN_HELLO || conn->state == CONN_OPEN)
 	{
 		if (pgraft_buffer_length(&conn->out) > 0)
 			(void) pgraft_conn_write(conn);
@@ -260,7 +260,7 @@ finish_connect(PgraftConn *conn)
 		if (conn->net->tls == NULL)
 			pgraft_peer_secured(conn);
 		else if (pgraft_tls_start(conn, false))
-			conn->state = CONN_HANDSHAKE;
+			conn->state = CONN_TLS_HANDSHAKE;
 		else
 			pgraft_conn_end(conn, END_MEMORY, "out of memory");
 	}
@@ -277,7 +277,7 @@ continue_handshake(PgraftConn *conn)
 		case IO_DONE:
 			conn->tls_established = true;
 			if (conn->kind == CONN_ACCEPTED)
-				conn->state = CONN_GREETING;
+				conn->state = CONN_HELLO;
 			else
 				pgraft_peer_secured(conn);
 			break;
@@ -299,7 +299,7 @@ read_frames(PgraftConn *conn)
 	int			n_frames = 0;
 	bool		drained = false;
 
-	while (conn->state == CONN_GREETING || conn->state == CONN_OPEN)
+	while (conn->state == CONN_HELLO || conn->state == CONN_OPEN)
 	{
 		PgraftFrameHeader header;
 		const unsigned char *payload;
@@ -307,7 +307,7 @@ read_frames(PgraftConn *conn)
 		size_t		n_read;
 		size_t		limit = REPLY_MAX_BYTES;
 
-		if (conn->state == CONN_GREETING)
+		if (conn->state == CONN_HELLO)
 			limit = PGRAFT_HELLO_MAX_BYTES;
 		else if (conn->kind == CONN_ACCEPTED)
 			limit = conn->net->options.max_frame_bytes;
@@ -344,7 +344,7 @@ read_frames(PgraftConn *conn)
 			case IO_WAIT:
 				return;
 			case IO_CLOSED:
-				pgraft_conn_end(conn, END_CLOSED, "%s", conn->state == CONN_GREETING ?
+				pgraft_conn_end(conn, END_CLOSED, "%s", conn->state == CONN_HELLO ?
 								"connection closed before the handshake was answered" :
 								"connection closed by the other side");
 				return;
@@ -360,7 +360,7 @@ dispatch(PgraftConn *conn, const PgraftFrameHeader *header, const unsigned char 
 {
 	PgraftPeer *peer;
 
-	if (conn->state == CONN_GREETING)
+	if (conn->state == CONN_HELLO)
 	{
 		if (conn->kind == CONN_ACCEPTED && header->type == PGRAFT_FRAME_HELLO)
 			pgraft_listener_hello(conn, header, payload);
@@ -565,7 +565,7 @@ pgraft_conn_send_hello(PgraftConn *conn, PgraftFrameType type, bool invite,
 	return pgraft_conn_send(conn, type, payload, pgraft_wire_encode_hello(payload, &hello));
 }
 
-/* The greeting is over, the identity fields are filled. */
+/* The handshake is over, the identity fields are filled. */
 void
 pgraft_conn_open(PgraftConn *conn)
 {

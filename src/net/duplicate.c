@@ -6,8 +6,8 @@
  *
  * Both have the same files, so their own statements cannot tell them apart.  But other
  * members also dial the member, and the server that answers at its address is the
- * original.  Each process has a random number.  It sends this number in its greetings
- * and in its answers to other greetings.  Different numbers mean that there were two
+ * original.  Each process has a random number.  It sends this number in its handshakes
+ * and in its answers to other handshakes.  Different numbers mean that there were two
  * processes.
  *
  * Usually the other process is gone, because a restarted server connects to us before we
@@ -15,7 +15,7 @@
  * Then this member sends a ping to the process at the known address.  If that process
  * answers, both processes are alive at the same time.  Two processes of one directory
  * can never be, because each of them locks the directory.  So the other process is a
- * copy: its connections are ended, and its next greeting is refused.
+ * copy: its connections are ended, and its next handshake is refused.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -34,7 +34,7 @@ pgraft_net_find_duplicate(PgraftNet *net, const PgraftFrameHeader *header, const
 	PgraftPeer *peer = pgraft_peer_find(net, header->from);
 	PgraftConn *main = peer != NULL ? peer->main : NULL;
 
-	/* at the place that a greeting has named there may be the copy */
+	/* at the place that a handshake has named there may be the copy */
 	if (main == NULL || main->state != CONN_OPEN || peer->at_other ||
 		main->incarnation != header->from_incarnation || main->process == hello->process)
 		return PGRAFT_HELLO_OK;

@@ -25,7 +25,7 @@
 
 #include "net_internal.h"
 
-#define SMALL_READ_BYTES 4096	/* before the greeting is over, and for
+#define SMALL_READ_BYTES 4096	/* before the handshake is over, and for
 								 * replies */
 #define LARGE_READ_BYTES (16 * 1024)
 #define TLS_RECORD_CONTENT_HANDSHAKE 0x16

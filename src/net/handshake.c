@@ -17,7 +17,7 @@
 
 #include "pgraft/admission.h"
 
-/* A greeting that no other member could have sent gets no answer. */
+/* A handshake that no other member could have sent gets no answer. */
 bool
 pgraft_admission_is_possible(raft_id own_id, const PgraftFrameHeader *header,
 							 const PgraftHello *hello)
@@ -27,7 +27,7 @@ pgraft_admission_is_possible(raft_id own_id, const PgraftFrameHeader *header,
 
 /*
  * Returns a name that the certificate must bear and does not, or NULL.  For an unknown id,
- * `expected` is the name in the greeting.
+ * `expected` is the name in the handshake.
  *
  * The name that is expected comes from our configuration, which may be older
  * than the sender's: a member that was away while another one was renamed would
@@ -68,7 +68,7 @@ pgraft_admission_fill_header(const PgraftNetSelf *self, bool is_stranger, raft_i
 	header->to_incarnation = to_incarnation;
 }
 
-/* Begins a greeting or its answer.  A stranger gets zeros. */
+/* Begins a handshake or its answer.  A stranger gets zeros. */
 void
 pgraft_admission_fill_hello(const PgraftNetSelf *self, bool is_stranger, PgraftHello *hello)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * listener.c
- *	  Listening sockets, and accepted connections until their greeting is complete.
+ *	  Listening sockets, and accepted connections until their handshake is complete.
  *
  * An accepted connection is not trusted.  Until its HELLO is accepted, it costs at most
  * a few kilobytes and handshake_timeout_ms.  There are at most max_pending such
@@ -333,7 +333,7 @@ welcome(PgraftNet *net, int fd, const PgraftAddress *address)
 		return;
 	}
 	strlcpy(conn->remote, remote, sizeof(conn->remote));
-	conn->state = net->tls != NULL ? CONN_SNIFFING : CONN_GREETING;
+	conn->state = net->tls != NULL ? CONN_SNIFFING : CONN_HELLO;
 	conn->pending = true;
 	net->n_pending++;
 	conn->deadline = net->now + net->options.handshake_timeout_ms;
@@ -381,7 +381,7 @@ pgraft_listener_sniff(PgraftConn *conn)
 		if (first == TLS_FIRST_BYTE)
 		{
 			if (pgraft_tls_start(conn, true))
-				conn->state = CONN_HANDSHAKE;
+				conn->state = CONN_TLS_HANDSHAKE;
 			else
 				pgraft_conn_end(conn, END_MEMORY, "out of memory");
 			return;
@@ -401,7 +401,7 @@ pgraft_listener_sniff(PgraftConn *conn)
 }
 
 /* ----------------------------------------------------------------
- * Greeting
+ * Handshake
  * ----------------------------------------------------------------
  */
 
@@ -448,7 +448,7 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 	if (!pgraft_conn_send_hello(conn, PGRAFT_FRAME_HELLO_REPLY, false, status))
 		pgraft_conn_end(conn, END_MEMORY, "out of memory");
 	else if (status != PGRAFT_HELLO_OK)
-		pgraft_conn_end(conn, END_GREETING, "%s%s%s", pgraft_hello_status_text(status),
+		pgraft_conn_end(conn, END_HANDSHAKE, "%s%s%s", pgraft_hello_status_text(status),
 						text[0] != '\0' ? ": " : "", text);
 	else
 		admit(conn);
@@ -539,7 +539,7 @@ admit(PgraftConn *conn)
 	if (peer != NULL)
 		pgraft_revocation_note(peer, conn);
 	if (peer != NULL && !conn->bulk)
-		pgraft_peer_greeted(peer);
+		pgraft_peer_handshake_done(peer);
 }
 
 /* state: what the connection was in when it ended. */
@@ -556,7 +556,7 @@ pgraft_listener_conn_ended(PgraftConn *conn, PgraftConnState state, PgraftEnd wh
 	{
 		/* nothing said, nothing wanted: a port check or a probe */
 		if (why == END_CLOSED &&
-			(state == CONN_SNIFFING || state == CONN_GREETING) &&
+			(state == CONN_SNIFFING || state == CONN_HELLO) &&
 			conn->ssl == NULL && pgraft_buffer_length(&conn->in) == 0)
 			return;
 		net->rejected++;

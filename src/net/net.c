@@ -8,7 +8,7 @@
  *
  *		connections with work left over from the last poll
  *		one batch of events
- *		deadlines: dialing, pings, silent peers, slow greetings
+ *		deadlines: dialing, pings, silent peers, slow handshakes
  *		writing what was queued
  *		freeing what ended
  *
@@ -269,7 +269,7 @@ pgraft_net_set_peers(PgraftNet *net, const PgraftNetPeer *peers, int n_peers, Pg
 	return code;
 }
 
-/* The id may have got another owner since the greeting. */
+/* The id may have got another owner since the handshake. */
 static bool
 is_from_peer(PgraftConn *conn)
 {
@@ -546,7 +546,7 @@ pgraft_net_flush(PgraftNet *net)
 	PgraftConn *conn;
 
 	for (conn = net->conns; conn != NULL; conn = conn->next)
-		if ((conn->state == CONN_OPEN || conn->state == CONN_GREETING) &&
+		if ((conn->state == CONN_OPEN || conn->state == CONN_HELLO) &&
 			!conn->write_blocked && pgraft_buffer_length(&conn->out) > 0)
 			(void) pgraft_conn_write(conn);
 }

@@ -9,7 +9,7 @@
  *		frame.c		byte buffers, reading and writing sockets
  *		tls.c		OpenSSL: contexts, handshake, names of certificates
  *		peer.c		the members that we dial: back-off, probes, bulk connections
- *		listener.c	accepted connections and their greetings
+ *		listener.c	accepted connections and their handshakes
  *		admission.c	who may speak, and who is dialed: decisions without I/O
  *		handshake.c	what a handshake must show and may reveal, also without I/O
  *		revocation.c	whether the certificate that a peer has last shown is revoked
@@ -90,7 +90,7 @@ typedef enum PgraftEnd
 	END_CLOSED = 0,				/* by the other side, or reset */
 	END_REFUSED,				/* ECONNREFUSED */
 	END_NETWORK,				/* other failures of the network */
-	END_TIMEOUT,				/* handshake or greeting too slow */
+	END_TIMEOUT,				/* handshake or handshake too slow */
 	END_SILENT,					/* no pong */
 	END_PLAINTEXT,				/* plaintext on a TLS port */
 	END_NOT_TLS,				/* neither */
@@ -98,7 +98,7 @@ typedef enum PgraftEnd
 	END_GARBAGE,				/* not a frame */
 	END_TLS,					/* handshake failed, verification included */
 	END_NAME,					/* certificate names somebody else */
-	END_GREETING,				/* HELLO was refused */
+	END_HANDSHAKE,				/* HELLO was refused */
 	END_PROTOCOL,				/* violation after that */
 	END_LIMIT,					/* too many connections */
 	END_NOT_LOOPBACK,			/* remote without TLS */
@@ -140,8 +140,8 @@ typedef enum PgraftConnState
 	CONN_CONNECTING,			/* dialed: TCP */
 	CONN_SNIFFING,				/* accepted, TLS wanted: waiting for a first
 								 * byte */
-	CONN_HANDSHAKE,				/* TLS */
-	CONN_GREETING,				/* waiting for HELLO or HELLO_REPLY */
+	CONN_TLS_HANDSHAKE,			/* TLS */
+	CONN_HELLO,					/* waiting for HELLO or HELLO_REPLY */
 	CONN_OPEN,
 	CONN_CLOSING,				/* a refusal is being written */
 	CONN_DEAD					/* closed, freed at the end of the poll */
@@ -378,7 +378,7 @@ extern void pgraft_peer_conn_ended(PgraftPeer *peer, PgraftConn *conn, PgraftCon
 extern void pgraft_peer_secured(PgraftConn *conn);
 extern void pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 									const unsigned char *payload);
-extern void pgraft_peer_greeted(PgraftPeer *peer);
+extern void pgraft_peer_handshake_done(PgraftPeer *peer);
 extern void pgraft_peer_inbound_broke(PgraftPeer *peer);
 extern void pgraft_peer_resolved(PgraftNet *net);
 extern PgraftConn *pgraft_peer_bulk(PgraftPeer *peer);

@@ -457,7 +457,7 @@ pgraft_peer_bulk(PgraftPeer *peer)
 }
 
 /* ----------------------------------------------------------------
- * Greeting
+ * Handshake
  * ----------------------------------------------------------------
  */
 
@@ -486,7 +486,7 @@ pgraft_peer_secured(PgraftConn *conn)
 		}
 	}
 	pgraft_revocation_note(peer, conn);
-	conn->state = CONN_GREETING;
+	conn->state = CONN_HELLO;
 	if (!pgraft_conn_send_hello(conn, PGRAFT_FRAME_HELLO, peer->config.invite, PGRAFT_HELLO_OK))
 		pgraft_conn_end(conn, END_MEMORY, "out of memory");
 	else
@@ -513,7 +513,7 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	if (reply.status != PGRAFT_HELLO_OK)
 	{
 		conn->refusal = (PgraftHelloStatus) reply.status;
-		pgraft_conn_end(conn, END_GREETING, "%s",
+		pgraft_conn_end(conn, END_HANDSHAKE, "%s",
 						pgraft_hello_status_text((PgraftHelloStatus) reply.status));
 		return;
 	}
@@ -578,7 +578,7 @@ pgraft_hello_status_text(PgraftHelloStatus status)
 
 /* The peer dialed us and was let in, so it is there. */
 void
-pgraft_peer_greeted(PgraftPeer *peer)
+pgraft_peer_handshake_done(PgraftPeer *peer)
 {
 	PgraftConn *main = peer->main;
 
@@ -676,7 +676,7 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 	peer->n_failed++;
 	round_failed(peer, reason);
 
-	if (why == END_GREETING && (!elsewhere || is_final_refusal(conn->refusal)) && !peer->removed)
+	if (why == END_HANDSHAKE && (!elsewhere || is_final_refusal(conn->refusal)) && !peer->removed)
 	{
 		int			retry = conn->refusal == PGRAFT_HELLO_UNPROVEN ? UNPROVEN_RETRY_MS : REFUSED_RETRY_MS;
 
@@ -788,7 +788,7 @@ static void
 note_error(PgraftPeer *peer, PgraftEnd why, const char *reason)
 {
 	strlcpy(peer->stats.last_error, reason, sizeof(peer->stats.last_error));
-	if (why == END_TLS || why == END_NAME || why == END_GREETING || why == END_PROTOCOL ||
+	if (why == END_TLS || why == END_NAME || why == END_HANDSHAKE || why == END_PROTOCOL ||
 		why == END_GARBAGE || why == END_UNEXPECTED_TLS)
 		peer->stats.errors++;
 }

@@ -65,7 +65,7 @@ void
 pgraft_report_refusal(PgraftNet *net, const char *remote, PgraftEnd why, const char *reason)
 {
 	char		sentence[REASON_SIZE + 100];
-	bool		reason_counts = why == END_TLS || why == END_NAME || why == END_GREETING;
+	bool		reason_counts = why == END_TLS || why == END_NAME || why == END_HANDSHAKE;
 
 	/*
 	 * These reasons are few texts or come from somebody with a certificate.

@@ -144,10 +144,10 @@ typedef struct PgraftNode
 												 * yet, but a member has
 												 * vouched for them */
 	int			n_newcomers;
-	PgraftNetPeer greeted[RAFT_MAX_MEMBERS];	/* members, where and as what
+	PgraftNetPeer advertised[RAFT_MAX_MEMBERS]; /* members, where and as what
 												 * they said themselves that
 												 * they are */
-	int			n_greeted;
+	int			n_advertised;
 	raft_u64	announced;		/* see PgraftAdmission */
 	PgraftPeerContact contacts[RAFT_MAX_MEMBERS * 2];
 	int			n_contacts;
@@ -162,7 +162,7 @@ typedef struct PgraftNode
 extern bool pgraft_moved_begin(PgraftNode *node, const PgraftError *error);
 extern void pgraft_moved_wait(PgraftNode *node, const PgraftError *error);
 extern bool pgraft_moved_is_alone(const PgraftNode *node);
-extern void pgraft_moved_greeted(PgraftNode *node, const PgraftFrameHeader *header);
+extern void pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header);
 extern void pgraft_moved_open(PgraftNode *node);
 extern void pgraft_moved_note_commit(PgraftNode *node, const struct raft_message *message);
 extern bool pgraft_moved_ignores(const PgraftNode *node, const struct raft_message *message);
@@ -297,7 +297,7 @@ extern size_t pgraft_level_encode(const PgraftNode *node, unsigned char *buffer)
 extern void pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 
 /* A process of that member greets, which may be of another release than the last one. */
-extern void pgraft_level_greeted(PgraftNode *node, raft_id peer, raft_u64 process);
+extern void pgraft_level_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process);
 
 /* Once per turn: records the cluster's level, and raises it when all members can read more. */
 extern void pgraft_level_step(PgraftNode *node);

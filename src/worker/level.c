@@ -96,7 +96,7 @@ pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *reque
 }
 
 void
-pgraft_level_greeted(PgraftNode *node, raft_id peer, raft_u64 process)
+pgraft_level_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process)
 {
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
 

@@ -84,7 +84,7 @@ pgraft_moved_is_alone(const PgraftNode *node)
 
 /* Another member greets; a later membership is one that this one may join. */
 void
-pgraft_moved_greeted(PgraftNode *node, const PgraftFrameHeader *header)
+pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header)
 {
 	if (header->cluster_uid != node->identity.cluster_uid ||
 		header->to_incarnation < node->identity.incarnation)

@@ -271,7 +271,7 @@ record_inviter(PgraftNode *node, const PgraftAdmission *own)
 }
 
 /* ----------------------------------------------------------------
- * Greeting
+ * Handshake
  * ----------------------------------------------------------------
  */
 
@@ -292,7 +292,7 @@ describe(PgraftNode *node)
 		.now = node->now,
 		.election_timeout = (raft_time) pgraft_election_timeout,
 		.newcomers = {node->newcomers, &node->n_newcomers},
-		.greeted = {node->greeted, &node->n_greeted},
+		.advertised = {node->advertised, &node->n_advertised},
 		.announced = &node->announced
 	};
 
@@ -309,7 +309,7 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 
 	(void) remote;
 	if (verdict.is_addressed && node->moved && node->raft == NULL)
-		pgraft_moved_greeted(node, header);
+		pgraft_moved_on_handshake(node, header);
 	if (verdict.step == PGRAFT_ADMISSION_RETIRE && retire(node))
 	{
 		own = describe(node);
@@ -358,7 +358,7 @@ retire(PgraftNode *node)
 		pgraft_node_fail(node, &error, "it could not join again");
 		return false;
 	}
-	node->n_greeted = 0;
+	node->n_advertised = 0;
 	node->n_newcomers = 0;
 	return true;
 }
@@ -400,7 +400,7 @@ remember_sender(PgraftNode *node, const PgraftFrameHeader *header, const PgraftH
 	PgraftAdmission own = describe(node);
 
 	if (!hello->bulk)
-		pgraft_level_greeted(node, header->from, hello->process);
+		pgraft_level_on_handshake(node, header->from, hello->process);
 	if (pgraft_admission_remember(&own, header, hello))
 		node->peers_changed = true;
 }

@@ -228,7 +228,7 @@ make_cluster(PgraftNode *node, PgraftError *error)
 		pgraft_node_fail(node, error, "its new cluster could not be created");
 		return false;
 	}
-	node->n_greeted = 0;
+	node->n_advertised = 0;
 	node->n_newcomers = 0;
 	pgraft_node_begin(node);
 	if (node->raft == NULL)

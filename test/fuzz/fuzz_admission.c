@@ -3,7 +3,7 @@
  * fuzz_admission.c
  *	  Fuzz target: who may speak to one member (src/net/admission.c).
  *
- * An input is a series of events: greetings with any certificate, answers that vouch for
+ * An input is a series of events: handshakes with any certificate, answers that vouch for
  * somebody, new configurations, heartbeats, time, removal, restarts.
  *
  * The oracle is the struct Facts.  It is written from the events, and never from the engine
@@ -63,9 +63,9 @@ typedef struct Facts
 typedef struct Tables
 {
 	PgraftNetPeer newcomers[RAFT_MAX_MEMBERS];
-	PgraftNetPeer greeted[RAFT_MAX_MEMBERS];
+	PgraftNetPeer advertised[RAFT_MAX_MEMBERS];
 	int			n_newcomers;
-	int			n_greeted;
+	int			n_advertised;
 	raft_u64	announced;
 } Tables;
 
@@ -241,7 +241,7 @@ describe(void)
 		.now = facts.now,
 		.election_timeout = TIMEOUT,
 		.newcomers = {tables.newcomers, &tables.n_newcomers},
-		.greeted = {tables.greeted, &tables.n_greeted},
+		.advertised = {tables.advertised, &tables.n_advertised},
 		.announced = &tables.announced
 	};
 
@@ -350,7 +350,7 @@ judge(Caller *caller)
 }
 
 static bool
-greet(Caller *caller)
+send_handshake(Caller *caller)
 {
 	PgraftVerdict verdict = judge(caller);
 	PgraftAdmission own;
@@ -359,7 +359,7 @@ greet(Caller *caller)
 	if (verdict.step == PGRAFT_ADMISSION_RETIRE)
 	{
 		begin_membership(0, 0);
-		return greet(caller);
+		return send_handshake(caller);
 	}
 	if (verdict.status != PGRAFT_HELLO_OK)
 		return false;
@@ -412,7 +412,7 @@ make_caller(raft_id id, raft_u64 incarnation, unsigned name)
 }
 
 static void
-greeting_event(Input *input)
+handshake_event(Input *input)
 {
 	raft_id		id = (raft_id) input_draw(input, IDS);
 	raft_u64	incarnation = input_draw(input, INCARNATIONS);
@@ -429,7 +429,7 @@ greeting_event(Input *input)
 	caller.hello.status = input_one_in(input, 32);
 	if (input_one_in(input, 16))
 		caller.hello.cluster_id[0] = 'b';
-	(void) greet(&caller);
+	(void) send_handshake(&caller);
 }
 
 /* Anybody vouches for anybody, who then greets. */
@@ -453,7 +453,7 @@ vouch_event(Input *input)
 		facts.vouched[id][incarnation] |= caller.certificate;
 		facts.witnesses[id] |= facts.witnesses[from];
 	}
-	demand(greet(&caller) || !must_admit, "a newcomer is refused although a member vouches");
+	demand(send_handshake(&caller) || !must_admit, "a newcomer is refused although a member vouches");
 }
 
 static void
@@ -554,7 +554,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (event == 15)
 			restart_event(&input);
 		else if (event < 9 || facts.blank)
-			greeting_event(&input);
+			handshake_event(&input);
 		else if (event < 11)
 			vouch_event(&input);
 		else if (event < 13)

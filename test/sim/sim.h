@@ -22,7 +22,7 @@
  *		sim_store_client.c	its clients: writes of several keys, locks, the feed
  *		sim_history.c	what the clients saw, judged by outsiders' rules
  *		sim_fault.c		what goes wrong, and the operator who changes members
- *		sim_greet.c		who is admitted: members, and no strangers; who is told of its removal
+ *		sim_handshake.c		who is admitted: members, and no strangers; who is told of its removal
  *		sim_transfer.c	transfers of snapshots go on where they stopped
  *		sim_check.c		the invariants; knows nothing of the engine's inside
  *		sim_check_state.c	the same for recovered and applied state and clients
@@ -252,9 +252,9 @@ typedef struct SimLink
 typedef struct SimKnown
 {
 	PgraftNetPeer newcomers[RAFT_MAX_MEMBERS];
-	PgraftNetPeer greeted[RAFT_MAX_MEMBERS];
+	PgraftNetPeer advertised[RAFT_MAX_MEMBERS];
 	int			n_newcomers;
-	int			n_greeted;
+	int			n_advertised;
 	raft_u64	announced;
 } SimKnown;
 
@@ -412,7 +412,7 @@ struct SimWorld
 	const SimOptions *options;
 	raft_u64	seed;
 	raft_u64	random_state;
-	raft_u64	stranger_state; /* the generator of sim_greet.c */
+	raft_u64	stranger_state; /* the generator of sim_handshake.c */
 	SimSettings settings;
 	SimTime		now;
 	SimTime		election_us;	/* T */
@@ -569,15 +569,15 @@ extern void sim_fault_event(SimWorld *world);
 extern void sim_fault_stop_all(SimWorld *world);
 extern void sim_operator_event(SimWorld *world);
 
-/* sim_greet.c */
-extern void sim_greet_member(SimWorld *world, SimNode *node, const SimMessage *message);
-extern void sim_greet_remember(const SimWorld *world, SimNode *node, const struct raft_message *m);
-extern struct raft_member sim_greet_inviter(const SimWorld *world, const SimNode *node,
-											const struct raft_message *m);
-extern void sim_greet_restore_inviter(const SimWorld *world, SimNode *node);
-extern int	sim_greet_follow_leader(SimWorld *world, SimNode *node);
-extern void sim_greet_dial_all(SimWorld *world);
-extern void sim_greet_stranger(SimWorld *world);
+/* sim_handshake.c */
+extern void sim_handshake_member(SimWorld *world, SimNode *node, const SimMessage *message);
+extern void sim_handshake_remember(const SimWorld *world, SimNode *node, const struct raft_message *m);
+extern struct raft_member sim_handshake_inviter(const SimWorld *world, const SimNode *node,
+												const struct raft_message *m);
+extern void sim_handshake_restore_inviter(const SimWorld *world, SimNode *node);
+extern int	sim_handshake_follow_leader(SimWorld *world, SimNode *node);
+extern void sim_handshake_dial_all(SimWorld *world);
+extern void sim_handshake_stranger(SimWorld *world);
 
 /* sim_transfer.c */
 extern void sim_transfer_trim_log(SimWorld *world, SimNode *node);

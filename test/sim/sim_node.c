@@ -218,7 +218,7 @@ sim_node_pump(SimWorld *world, SimNode *node)
 	raft_u64	life = node->life;
 	struct raft_update update;
 
-	if (!sim_greet_follow_leader(world, node))
+	if (!sim_handshake_follow_leader(world, node))
 		return;
 	sim_store_expire(world, node);
 	while (node->n_jobs < SIM_MAX_JOBS && !world->failed &&
@@ -439,7 +439,7 @@ sim_node_start(SimWorld *world, SimNode *node)
 					  raft_error_text(result));
 		return;
 	}
-	sim_greet_restore_inviter(world, node);
+	sim_handshake_restore_inviter(world, node);
 	sim_node_tick(world, node);
 	sim_node_pump(world, node);
 }
@@ -587,7 +587,7 @@ sim_node_create(SimWorld *world, SimNode *node, raft_u64 incarnation,
 static int
 adopt(SimWorld *world, SimNode *node, const SimMessage *message)
 {
-	struct raft_member inviter = sim_greet_inviter(world, node, &message->m);
+	struct raft_member inviter = sim_handshake_inviter(world, node, &message->m);
 
 	if (node->incarnation != 0)
 	{
@@ -612,7 +612,7 @@ adopt(SimWorld *world, SimNode *node, const SimMessage *message)
 	}
 	node->up = 0;
 	sim_node_start(world, node);
-	sim_greet_remember(world, node, &message->m);
+	sim_handshake_remember(world, node, &message->m);
 	return sim_node_running(node);
 }
 
@@ -643,7 +643,7 @@ sim_node_deliver(SimWorld *world, SimNode *node, SimMessage *message)
 			free(message);
 		return;
 	}
-	sim_greet_member(world, node, message);
+	sim_handshake_member(world, node, message);
 	if (is_invited(node, message) && !adopt(world, node, message))
 	{
 		free(message);

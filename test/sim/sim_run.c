@@ -7,7 +7,7 @@
  * LEADER_PATIENCE election timeouts there must be a leader, and each client
  * must complete an operation.  Phase 3: the clients stop; all leases must end,
  * and every member of the configuration must reach the same state.  Removed members
- * must then know of their removal (sim_greet.c).
+ * must then know of their removal (sim_handshake.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -169,7 +169,7 @@ turn(SimWorld *world)
 			sim_operator_event(world);
 			break;
 		case SIM_EV_DIAL:
-			sim_greet_dial_all(world);
+			sim_handshake_dial_all(world);
 			sim_push(world, sim_range(world, SIM_MS, DIAL_INTERVAL * world->election_us),
 					 SIM_EV_DIAL, 0, 0, 0, NULL);
 			break;
@@ -178,7 +178,7 @@ turn(SimWorld *world)
 			break;
 	}
 	if (!world->failed)
-		sim_greet_stranger(world);
+		sim_handshake_stranger(world);
 	return 1;
 }
 
@@ -280,7 +280,7 @@ recover_service(SimWorld *world)
 	world->quiet = 1;
 	turn_until(world, sim_store_leases_left, AGREEMENT_PATIENCE, "liveness");
 	turn_until(world, sim_check_converged, AGREEMENT_PATIENCE, "convergence");
-	sim_greet_dial_all(world);
+	sim_handshake_dial_all(world);
 }
 
 static void

@@ -4,7 +4,7 @@
  *	  How long a member believes what it was told about newcomers (src/net/admission.c).
  *
  * Member 1 is under test.  Each step gives it a committed configuration and a leader.
- * fuzz_admission.c tests the verdicts on single greetings.
+ * fuzz_admission.c tests the verdicts on single handshakes.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,14 +20,14 @@
 #define LATER 1000
 
 static PgraftNetPeer newcomers[RAFT_MAX_MEMBERS];
-static PgraftNetPeer greeted[RAFT_MAX_MEMBERS];
+static PgraftNetPeer advertised[RAFT_MAX_MEMBERS];
 static int	n_newcomers;
-static int	n_greeted;
+static int	n_advertised;
 static struct raft *engine;
 static PgraftAdmission own = {
 	.id = 1,
 	.newcomers = {newcomers, &n_newcomers},
-	.greeted = {greeted, &n_greeted}
+	.advertised = {advertised, &n_advertised}
 };
 
 static void
@@ -84,7 +84,7 @@ static void
 begin(raft_u64 incarnation)
 {
 	n_newcomers = 0;
-	n_greeted = 0;
+	n_advertised = 0;
 	own.raft = NULL;
 	own.incarnation = incarnation;
 }
@@ -146,13 +146,13 @@ test_false_announcement(void)
 	reach(1, "111", 2);
 	vouch(3, 4);
 	reach(2, "1112", 2);
-	ok(n_greeted == 0 && n_newcomers == 0, "the configuration replaces an address that was only told");
+	ok(n_advertised == 0 && n_newcomers == 0, "the configuration replaces an address that was only told");
 
 	begin(5);
 	admit(2, LATER, "app");
 	vouch(2, 7);
 	reach(5, "511", 3);
-	ok(knows(2, "node2") && n_greeted == 0, "a false inviter does not take the place of a member");
+	ok(knows(2, "node2") && n_advertised == 0, "a false inviter does not take the place of a member");
 	ok(!knows(7, "node7"), "the word of a false inviter is forgotten");
 }
 

@@ -125,7 +125,7 @@ test_death(void)
 	   "the status shows why dialing fails");
 
 	/*
-	 * member 1 waits for up to a second now; the greeting makes it dial at
+	 * member 1 waits for up to a second now; the handshake makes it dial at
 	 * once
 	 */
 	(void) member_start(2, NULL);
@@ -139,7 +139,7 @@ test_death(void)
 	member_stop(2);
 	ok(UNTIL(members[1].n_refused[2] == 2), "a second end of the process is noticed");
 
-	/* without a greeting it is found within the cap of the back-off */
+	/* without a handshake it is found within the cap of the back-off */
 	advance(5000);
 	(void) member_start(2, NULL);
 	advance(1100);
@@ -478,7 +478,7 @@ test_two_places(void)
 }
 
 static void
-test_refused_greeting(void)
+test_refused_handshake(void)
 {
 	raft_u64	began;
 
@@ -656,7 +656,7 @@ main(void)
 	test_bulk();
 	test_peers();
 	test_two_places();
-	test_refused_greeting();
+	test_refused_handshake();
 	test_blank();
 	test_names();
 	test_addresses();

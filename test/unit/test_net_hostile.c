@@ -42,7 +42,7 @@ newest_accepted(raft_id id)
 }
 
 /* ----------------------------------------------------------------
- * Before the greeting
+ * Before the handshake
  * ----------------------------------------------------------------
  */
 static void
@@ -78,7 +78,7 @@ test_garbage(void)
 	ok(UNTIL(net_stats(1).pending == 0) && net_stats(1).rejected == 12,
 	   "a connection that ends without a byte is not counted as rejected");
 
-	/* every bit of a greeting */
+	/* every bit of a handshake */
 	length = raw_hello(frame, 2, 1, false);
 	for (i = 0; i < (int) length * 8; i += 3)
 	{
@@ -152,7 +152,7 @@ static void
 test_claims(void)
 {
 	unsigned char frame[PGRAFT_FRAME_HEADER_BYTES + 64] = {0};
-	unsigned char greeting[2048];
+	unsigned char handshake[2048];
 	PgraftFrameHeader header;
 	PgraftConn *conn = NULL;
 	unsigned char *chunk;
@@ -165,7 +165,7 @@ test_claims(void)
 	ok(is_refused(frame, PGRAFT_FRAME_HEADER_BYTES), "a greeting may not claim to be large");
 
 	fd = raw_connect(port_of(1));
-	ok(raw_send(fd, greeting, raw_hello(greeting, 2, 1, false)) &&
+	ok(raw_send(fd, handshake, raw_hello(handshake, 2, 1, false)) &&
 	   UNTIL((conn = newest_accepted(1)) != NULL && conn->state == CONN_OPEN),
 	   "a peer greets before it claims a large frame");
 	if (conn == NULL)
@@ -193,7 +193,7 @@ test_claims(void)
 	close(fd);
 
 	fd = raw_connect(port_of(1));
-	ok(raw_send(fd, greeting, raw_hello(greeting, 2, 1, false)) &&
+	ok(raw_send(fd, handshake, raw_hello(handshake, 2, 1, false)) &&
 	   UNTIL((conn = newest_accepted(1)) != NULL && conn->state == CONN_OPEN),
 	   "a peer greets before it claims a frame beyond the limit");
 	header.length = members[1].options.max_frame_bytes + 1;
@@ -207,7 +207,7 @@ test_claims(void)
 }
 
 /* ----------------------------------------------------------------
- * After the greeting
+ * After the handshake
  * ----------------------------------------------------------------
  */
 
@@ -228,7 +228,7 @@ breaks_rule(const PgraftFrameHeader *header, const unsigned char *payload, int f
 	length = raw_frame(frame, header, payload);
 	if (flip_byte >= 0)
 		frame[flip_byte] ^= 0x10;
-	(void) raw_closed(fd);		/* takes the answer to the greeting out */
+	(void) raw_closed(fd);		/* takes the answer to the handshake out */
 	result = raw_send(fd, frame, length) && UNTIL(raw_closed(fd));
 	close(fd);
 	return UNTIL(!stats_of(1, 2).inbound) && result && members[1].n_frames == n_frames;
@@ -349,7 +349,7 @@ test_flood(void)
 }
 
 static void
-test_slow_greeting(void)
+test_slow_handshake(void)
 {
 	unsigned char frame[2048];
 	size_t		length = raw_hello(frame, 2, 1, false);
@@ -513,7 +513,7 @@ main(void)
 	test_claims();
 	test_rules();
 	test_flood();
-	test_slow_greeting();
+	test_slow_handshake();
 	test_descriptors();
 	test_fairness();
 	test_unread_answers();

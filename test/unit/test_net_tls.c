@@ -321,7 +321,7 @@ test_impostors(void)
 
 	/*
 	 * the host does not know the id: then the certificate must bear the name
-	 * in the greeting
+	 * in the handshake
 	 */
 	start_with(1, "node1", &right, NULL);
 	members[1].know_names = false;

@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
- * sim_greet.c
- *	  Greetings of members and of strangers, judged by the real src/net/admission.c.
+ * sim_handshake.c
+ *	  Handshakes of members and of strangers, judged by the real src/net/admission.c.
  *
  * Between any two events a stranger may greet a member.  It knows all numbers of the cluster.
  * If it is admitted, it sends a heartbeat or an entry of a high term, and the run fails.
  *
- * Each message of a member comes with a greeting, too.  A present member must be admitted if
+ * Each message of a member comes with a handshake, too.  A present member must be admitted if
  * the receiver has it in its configuration, or reaches a member that can vouch for it.  The
  * message is delivered whatever the verdict is: the engine must also be safe on a connection
  * that was opened earlier.
@@ -47,7 +47,7 @@ static const char *const kind_names[N_STRANGER_KINDS] = {
 	"a false invitation"
 };
 
-/* Its certificate bears the name in its greeting. */
+/* Its certificate bears the name in its handshake. */
 typedef struct SimCaller
 {
 	PgraftFrameHeader header;
@@ -87,7 +87,7 @@ describe(const SimWorld *world, SimNode *node)
 		.now = sim_node_clock(world, node),
 		.election_timeout = world->settings.params.election_timeout_ms,
 		.newcomers = {node->known.newcomers, &node->known.n_newcomers},
-		.greeted = {node->known.greeted, &node->known.n_greeted},
+		.advertised = {node->known.advertised, &node->known.n_advertised},
 		.announced = &node->known.announced
 	};
 
@@ -123,9 +123,9 @@ can_ask(const SimWorld *world, const SimNode *node, const SimNode *other)
 		!world->links[other->slot][node->slot].blocked;
 }
 
-/* A caller that is not proven greets again after the other servers were asked. */
+/* A caller that is not proven repeats its handshake after the other servers were asked. */
 static PgraftVerdict
-greet(SimWorld *world, SimNode *node, SimCaller *caller)
+send_handshake(SimWorld *world, SimNode *node, SimCaller *caller)
 {
 	PgraftAdmission own = describe(world, node);
 	PgraftVerdict verdict;
@@ -214,7 +214,7 @@ awaits_invitation(const SimNode *node, const struct raft_message *m)
 
 /* Greets for the sender of a message that has arrived. */
 void
-sim_greet_member(SimWorld *world, SimNode *node, const SimMessage *message)
+sim_handshake_member(SimWorld *world, SimNode *node, const SimMessage *message)
 {
 	const struct raft_message *m = &message->m;
 	SimCaller	caller = make_caller(world, node, m->from, m->from_incarnation);
@@ -222,11 +222,11 @@ sim_greet_member(SimWorld *world, SimNode *node, const SimMessage *message)
 
 	caller.header.to_incarnation = m->to_incarnation;
 	caller.hello.invite = message->invite;
-	verdict = greet(world, node, &caller);
+	verdict = send_handshake(world, node, &caller);
 	if (verdict.status == PGRAFT_HELLO_OK)
 	{
 		SIM_COUNT(world, members_admitted);
-		sim_greet_remember(world, node, m);
+		sim_handshake_remember(world, node, m);
 	}
 	else if ((message->invite && awaits_invitation(node, m)) ||
 			 (node->raft != NULL && must_admit(world, node, m)))
@@ -236,7 +236,7 @@ sim_greet_member(SimWorld *world, SimNode *node, const SimMessage *message)
 
 /* The sender was admitted, or its invitation was followed. */
 void
-sim_greet_remember(const SimWorld *world, SimNode *node, const struct raft_message *m)
+sim_handshake_remember(const SimWorld *world, SimNode *node, const struct raft_message *m)
 {
 	PgraftAdmission own = describe(world, node);
 	SimCaller	caller = make_caller(world, node, m->from, m->from_incarnation);
@@ -259,7 +259,7 @@ is_joining(const SimNode *node)
 
 /* Describes the sender of an invitation. */
 struct raft_member
-sim_greet_inviter(const SimWorld *world, const SimNode *node, const struct raft_message *m)
+sim_handshake_inviter(const SimWorld *world, const SimNode *node, const struct raft_message *m)
 {
 	SimCaller	caller = make_caller(world, node, m->from, m->from_incarnation);
 
@@ -268,7 +268,7 @@ sim_greet_inviter(const SimWorld *world, const SimNode *node, const struct raft_
 
 /* Gives a process that has opened its log the inviter of its identity file. */
 void
-sim_greet_restore_inviter(const SimWorld *world, SimNode *node)
+sim_handshake_restore_inviter(const SimWorld *world, SimNode *node)
 {
 	PgraftAdmission own = describe(world, node);
 
@@ -277,7 +277,7 @@ sim_greet_restore_inviter(const SimWorld *world, SimNode *node)
 
 /* Records the leader of a member that is joining.  Returns 0 if the process dies in that write. */
 int
-sim_greet_follow_leader(SimWorld *world, SimNode *node)
+sim_handshake_follow_leader(SimWorld *world, SimNode *node)
 {
 	PgraftAdmission own;
 	PgraftIdentity identity;
@@ -343,7 +343,7 @@ dial(SimWorld *world, SimNode *node)
 
 		caller.header.to_incarnation = peers[i].incarnation;
 		if (!can_ask(world, node, other) ||
-			!pgraft_admission_is_told_removed(&own, other->id, greet(world, other, &caller).status))
+			!pgraft_admission_is_told_removed(&own, other->id, send_handshake(world, other, &caller).status))
 			continue;
 		sim_trace(world, "REFUSED %u.%lu by %u", node->id, node->incarnation, other->id);
 		SIM_COUNT(world, told_removed);
@@ -357,7 +357,7 @@ dial(SimWorld *world, SimNode *node)
 
 /* Lets each member dial, and checks that those which can learn of their removal have. */
 void
-sim_greet_dial_all(SimWorld *world)
+sim_handshake_dial_all(SimWorld *world)
 {
 	int			i;
 	int			j;
@@ -455,7 +455,7 @@ attack(SimWorld *world, SimNode *node, const PgraftFrameHeader *header)
 
 /* Called after each event. */
 void
-sim_greet_stranger(SimWorld *world)
+sim_handshake_stranger(SimWorld *world)
 {
 	SimNode    *node = &world->nodes[draw(world, (raft_u64) world->settings.n_slots)];
 	const SimNode *model = &world->nodes[draw(world, (raft_u64) world->settings.n_slots)];
@@ -470,7 +470,7 @@ sim_greet_stranger(SimWorld *world)
 	if (!disguise(world, node, kind, &caller))
 		return;
 	term = status_of(node).term;
-	verdict = greet(world, node, &caller);
+	verdict = send_handshake(world, node, &caller);
 	if (verdict.step == PGRAFT_ADMISSION_RETIRE || verdict.step == PGRAFT_ADMISSION_JOIN)
 		sim_violation(world, "admission", "member %u begins anew for %s", node->id, kind_names[kind]);
 	else if (verdict.status == PGRAFT_HELLO_OK)
