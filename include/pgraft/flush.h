@@ -33,12 +33,12 @@ typedef struct PgraftFlushDone
 extern PgraftFlush *pgraft_flush_start(PgraftStorage *storage, PgraftError *error);
 
 /*
- * Waits at most patience_ms for what is being written; unfinished jobs are
+ * Waits at most timeout_ms for what is being written; unfinished jobs are
  * dropped.  False: the disk does not answer.  Then the thread is left behind
  * with everything that it uses: the storage must not be closed or freed, and
  * its directory not be used again, before this process has ended.
  */
-extern bool pgraft_flush_stop(PgraftFlush *flush, int patience_ms);
+extern bool pgraft_flush_stop(PgraftFlush *flush, int timeout_ms);
 
 /*
  * Readable when pgraft_flush_reap(), pgraft_flush_no_space() or

@@ -224,7 +224,7 @@ typedef struct PgraftHaEpoch
 } PgraftHaEpoch;
 
 /* Microseconds that a switchover may take unless somebody asks for another time. */
-#define PGRAFT_HA_SWITCHOVER_PATIENCE INT64CONST(30000000)
+#define PGRAFT_HA_SWITCHOVER_TIMEOUT INT64CONST(30000000)
 
 typedef struct PgraftHaDocument
 {
@@ -251,9 +251,9 @@ typedef struct PgraftHaDocument
 									 * SEALING that follows */
 	uint32		switchover_from;	/* who demoted itself for it; 0 = no
 									 * switchover */
-	int64		switchover_patience;	/* microseconds from its begin, by the
-										 * leader's monotonic clock; then it
-										 * is given up */
+	int64		switchover_timeout; /* microseconds from its begin, by the
+									 * leader's monotonic clock; then it is
+									 * given up */
 	uint64		switchover_serial;	/* grows with each one; tells them apart */
 	uint64		switchover_lsn; /* where the old primary stopped; 0 = not yet */
 	char		given_up[PGRAFT_HA_REASON_SIZE];	/* why the last one was;
@@ -331,7 +331,7 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_SWITCHOVER_TARGET,
 	PGRAFT_HA_PROBLEMS,
 	PGRAFT_HA_ROLE_FLAGS,
-	/* since the level PGRAFT_SINCE_PATIENCE */
+	/* since the level PGRAFT_SINCE_TIMEOUTS */
 	PGRAFT_HA_TIMEOUTS,
 	PGRAFT_HA_FORGIVE,
 	PGRAFT_HA_FAULT,
@@ -403,7 +403,7 @@ typedef struct PgraftHaPromotedCommand
 
 /*
  * The primary, `member`, begins to replace the sync set.  While another change is under
- * way, the two sets in force are merged.  Below the level PGRAFT_SINCE_PATIENCE only k = 0 is
+ * way, the two sets in force are merged.  Below the level PGRAFT_SINCE_TIMEOUTS only k = 0 is
  * accepted then, or the set that was to be replaced.
  */
 typedef struct PgraftHaSyncBeginCommand
@@ -434,7 +434,7 @@ typedef struct PgraftHaSwitchoverCommand
 	uint64		serial;			/* switchover_serial of the document: a late
 								 * copy of a switchover that was given up
 								 * begins no other */
-	int64		patience;		/* microseconds; then it is given up */
+	int64		timeout;		/* microseconds; then it is given up */
 } PgraftHaSwitchoverCommand;
 
 /*

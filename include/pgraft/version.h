@@ -34,7 +34,7 @@ enum PgraftLevels
 	PGRAFT_SINCE_LEVELS = 1,	/* 1.0.0: a member stops at an entry that it
 								 * cannot read, and does not skip it */
 	PGRAFT_SINCE_ROLE_FLAGS,	/* 1.0.0: members say what they are not for */
-	PGRAFT_SINCE_PATIENCE,		/* timeouts, faults and causes are in the
+	PGRAFT_SINCE_TIMEOUTS,		/* timeouts, faults and causes are in the
 								 * document; an unhealthy primary resigns */
 	PGRAFT_SINCE_LEASES,		/* commands of kind STORE; keys with leases */
 	PGRAFT_SINCE_LEASE_BOUND,	/* the primary's election timeout is in the

@@ -140,7 +140,7 @@ pgraft_ha_document_set_level(PgraftHaDocument *document, int level)
 {
 	int			i;
 
-	if (document->level == 0 && level >= PGRAFT_SINCE_PATIENCE)
+	if (document->level == 0 && level >= PGRAFT_SINCE_TIMEOUTS)
 	{
 		memset(document->given_up, 0, sizeof(document->given_up));
 		for (i = 0; i < document->n_members; i++)
@@ -163,7 +163,7 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 		*why = "this release does not know the command";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (command->kind >= PGRAFT_HA_TIMEOUTS && document->level < PGRAFT_SINCE_PATIENCE)
+	if (command->kind >= PGRAFT_HA_TIMEOUTS && document->level < PGRAFT_SINCE_TIMEOUTS)
 	{
 		*why = "the cluster does not have the level of the command";
 		return PGRAFT_HA_REFUSED;
@@ -409,7 +409,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	if (cause <= PGRAFT_HA_CAUSE_NONE || cause > PGRAFT_HA_LAST_CAUSE)
 		cause = PGRAFT_HA_CAUSE_OPERATOR;
 	pgraft_ha_begin_epoch(document, command, cause, reason);
-	if (document->level >= PGRAFT_SINCE_PATIENCE)
+	if (document->level >= PGRAFT_SINCE_TIMEOUTS)
 		pgraft_ha_current_entry(document)->duration += Max(command->as.begin_epoch.undetected_for, 0);
 	*why = "a new epoch begins: the members seal themselves and report";
 	return PGRAFT_HA_DONE;

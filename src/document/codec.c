@@ -47,7 +47,7 @@
  *	1	paused, 0 or 1			1	mode
  *	8	system_identifier		8	epoch
  *	8	primary_epoch			8	changes
- *	8	sync_generation			8	switchover_patience
+ *	8	sync_generation			8	switchover_timeout
  *	8	switchover_serial		8	switchover_lsn
  *	4	primary					4	old_primary
  *	4	switchover_target		4	switchover_from
@@ -80,7 +80,7 @@
  *	1	limits					1	sites
  *	text site
  *
- * Since level PGRAFT_SINCE_PATIENCE, then
+ * Since level PGRAFT_SINCE_TIMEOUTS, then
  *	4	failover_timeout		4	stall_timeout
  *	1	strikes					1	resigned, 0 or 1
  *	4	successor				8	acknowledged_lsn
@@ -138,7 +138,7 @@ typedef struct Slots
 	uint64		generation;
 	uint64		tag;
 	uint64		system_identifier;
-	int64		patience;
+	int64		timeout;
 	PgraftHaSyncSet sync;
 	char		host[PGRAFT_HA_HOST_SIZE];
 	char		reason[PGRAFT_HA_REASON_SIZE];
@@ -174,13 +174,13 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.forced, forced)},
 	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.reason, reason)},
 	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.cause, port)},
-	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.undetected_for, patience)},
+	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.undetected_for, timeout)},
 	PLACES_OF_WAL(PGRAFT_HA_REPORT, report.wal),
-	{PLACE(PGRAFT_HA_REPORT, report.replay_time, patience)},
+	{PLACE(PGRAFT_HA_REPORT, report.replay_time, timeout)},
 	{PLACE(PGRAFT_HA_PROMOTED, promoted.timeline, timeline)},
 	{PLACE(PGRAFT_HA_PROMOTED, promoted.fork_lsn, lsn)},
 	{PLACE(PGRAFT_HA_PROMOTED, promoted.tag, tag)},
-	{PLACE(PGRAFT_HA_PROMOTED, promoted.known_for, patience)},
+	{PLACE(PGRAFT_HA_PROMOTED, promoted.known_for, timeout)},
 	{PLACE(PGRAFT_HA_PROMOTED, promoted.system_identifier, system_identifier)},
 	{PLACE(PGRAFT_HA_SYNC_BEGIN, sync_begin.generation, generation)},
 	{PLACE(PGRAFT_HA_SYNC_BEGIN, sync_begin.next, sync)},
@@ -188,14 +188,14 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_SYNC_END, sync_end.primary_lsn, lsn)},
 	{PLACE(PGRAFT_HA_MEMBER_STATE, member_state.state, state)},
 	{PLACE(PGRAFT_HA_SWITCHOVER, switchover.serial, generation)},
-	{PLACE(PGRAFT_HA_SWITCHOVER, switchover.patience, patience)},
+	{PLACE(PGRAFT_HA_SWITCHOVER, switchover.timeout, timeout)},
 	PLACES_OF_WAL(PGRAFT_HA_DEMOTED, demoted.wal),
 	{PLACE(PGRAFT_HA_DEMOTED, demoted.reason, reason)},
 	{PLACE(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort.reason, reason)},
 	{PLACE(PGRAFT_HA_FORCE, force.reason, reason)},
 	{PLACE(PGRAFT_HA_DRAINED, drained.serial, generation)},
 	PLACES_OF_WAL(PGRAFT_HA_DRAINED, drained.wal),
-	{PLACE(PGRAFT_HA_DRAINED, drained.stopped_for, patience)},
+	{PLACE(PGRAFT_HA_DRAINED, drained.stopped_for, timeout)},
 	{PLACE(PGRAFT_HA_POSITIONS, positions.primary_lsn, lsn)},
 	{PLACE(PGRAFT_HA_POSITIONS, positions.n, sync.n)},
 	{PLACE(PGRAFT_HA_POSITIONS, positions.members, sync.members)},
@@ -203,7 +203,7 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_MODE, mode.wanted_k, priority)},
 	{PLACE(PGRAFT_HA_MODE, mode.maximum_lag, generation)},
 	{PLACE(PGRAFT_HA_MODE, mode.primary_lsn, lsn)},
-	{PLACE(PGRAFT_HA_SCHEDULE, schedule.delay, patience)},
+	{PLACE(PGRAFT_HA_SCHEDULE, schedule.delay, timeout)},
 	{PLACE(PGRAFT_HA_SWITCHOVER_TARGET, switchover_target.serial, generation)},
 	{PLACE(PGRAFT_HA_PROBLEMS, problems.problems, reason)},
 	{PLACE(PGRAFT_HA_ROLE_FLAGS, role_flags.role_flags, port)},
@@ -218,15 +218,15 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_RESIGN, resign.fault, port)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.successor, timeline)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.acknowledged_lsn, lsn)},
-	{PLACE(PGRAFT_HA_RESIGN, resign.unhealthy_for, patience)},
-	{PLACE(PGRAFT_HA_OUTAGE, outage.duration, patience)}
+	{PLACE(PGRAFT_HA_RESIGN, resign.unhealthy_for, timeout)},
+	{PLACE(PGRAFT_HA_OUTAGE, outage.duration, timeout)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
 static unsigned char *put_member(unsigned char *out, const PgraftHaMember *member);
 static unsigned char *put_epoch(unsigned char *out, const PgraftHaEpoch *entry);
-static unsigned char *put_patience(unsigned char *out, const PgraftHaDocument *document);
-static void take_patience(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_timeouts(unsigned char *out, const PgraftHaDocument *document);
+static void take_timeouts(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
 static void take_epoch(Reader *reader, PgraftHaEpoch *entry);
@@ -302,7 +302,7 @@ pgraft_ha_command_encode(const PgraftHaCommand *command, unsigned char *buffer)
 	out = put_u64(out, slots.tag);
 	out = put_u64(out, slots.system_identifier);
 	out = put_u64(out, (uint64) command->time);
-	out = put_u64(out, (uint64) slots.patience);
+	out = put_u64(out, (uint64) slots.timeout);
 	out = put_set(out, &slots.sync);
 	out = put_text(out, slots.host);
 	out = put_text(out, slots.reason);
@@ -340,7 +340,7 @@ pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data, si
 	slots.tag = take_u64(&reader);
 	slots.system_identifier = take_u64(&reader);
 	command->time = (int64) take_u64(&reader);
-	slots.patience = (int64) take_u64(&reader);
+	slots.timeout = (int64) take_u64(&reader);
 	take_set(&reader, &slots.sync);
 	take_text(&reader, slots.host, sizeof(slots.host));
 	take_text(&reader, slots.reason, sizeof(slots.reason));
@@ -370,7 +370,7 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 	out = put_u64(out, document->primary_epoch);
 	out = put_u64(out, document->changes);
 	out = put_u64(out, document->sync_generation);
-	out = put_u64(out, (uint64) document->switchover_patience);
+	out = put_u64(out, (uint64) document->switchover_timeout);
 	out = put_u64(out, document->switchover_serial);
 	out = put_u64(out, document->switchover_lsn);
 	out = put_u32(out, document->primary);
@@ -399,8 +399,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_u8(out, (unsigned int) document->members[i].sites);
 		out = put_text(out, document->members[i].site);
 	}
-	if (document->level >= PGRAFT_SINCE_PATIENCE)
-		out = put_patience(out, document);
+	if (document->level >= PGRAFT_SINCE_TIMEOUTS)
+		out = put_timeouts(out, document);
 	if (document->level >= PGRAFT_SINCE_LEASE_BOUND)
 		out = put_u32(out, document->election_timeout);
 	return (size_t) (out - buffer);
@@ -426,7 +426,7 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	document->primary_epoch = take_u64(&reader);
 	document->changes = take_u64(&reader);
 	document->sync_generation = take_u64(&reader);
-	document->switchover_patience = (int64) take_u64(&reader);
+	document->switchover_timeout = (int64) take_u64(&reader);
 	document->switchover_serial = take_u64(&reader);
 	document->switchover_lsn = take_u64(&reader);
 	document->primary = take_u32(&reader);
@@ -458,8 +458,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		member->sites = (int) take_u8(&reader, PGRAFT_HA_SITES_OTHER);
 		take_text(&reader, member->site, sizeof(member->site));
 	}
-	if (document->level >= PGRAFT_SINCE_PATIENCE)
-		take_patience(&reader, document);
+	if (document->level >= PGRAFT_SINCE_TIMEOUTS)
+		take_timeouts(&reader, document);
 	if (document->level >= PGRAFT_SINCE_LEASE_BOUND)
 		document->election_timeout = take_u32(&reader);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
@@ -556,7 +556,7 @@ take_epoch(Reader *reader, PgraftHaEpoch *entry)
 }
 
 static unsigned char *
-put_patience(unsigned char *out, const PgraftHaDocument *document)
+put_timeouts(unsigned char *out, const PgraftHaDocument *document)
 {
 	int			i;
 
@@ -574,7 +574,7 @@ put_patience(unsigned char *out, const PgraftHaDocument *document)
 }
 
 static void
-take_patience(Reader *reader, PgraftHaDocument *document)
+take_timeouts(Reader *reader, PgraftHaDocument *document)
 {
 	int			i;
 

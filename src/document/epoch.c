@@ -300,6 +300,6 @@ pgraft_ha_end_switchover(PgraftHaDocument *document)
 {
 	document->switchover_target = 0;
 	document->switchover_from = 0;
-	document->switchover_patience = 0;
+	document->switchover_timeout = 0;
 	document->switchover_lsn = 0;
 }

@@ -5,7 +5,7 @@
  *
  *		apply.c			table of transitions
  *		switchover.c, mode.c, sync.c, health.c, role_flags.c,
- *		patience.c, unhealthy.c	what their commands change
+ *		timeouts.c, unhealthy.c	what their commands change
  *		epoch.c			when an epoch begins, whom it gets
  *		history.c		epochs of the past, and whose WAL fits
  *		sets.c, members.c	looking things up
@@ -90,7 +90,7 @@ extern PgraftHaVerdict pgraft_ha_apply_role_flags(PgraftHaDocument *document,
 												  const PgraftHaCommand *command,
 												  const char **why);
 
-/* ---- patience.c ---- */
+/* ---- timeouts.c ---- */
 extern PgraftHaVerdict pgraft_ha_apply_timeouts(PgraftHaDocument *document,
 												const PgraftHaCommand *command,
 												const char **why);

@@ -42,7 +42,7 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 	document->phase = PGRAFT_HA_DRAINING;
 	document->switchover_target = command->member;
 	document->switchover_from = document->primary;
-	document->switchover_patience = command->as.switchover.patience;
+	document->switchover_timeout = command->as.switchover.timeout;
 	document->switchover_serial++;
 	memset(document->given_up, 0, sizeof(document->given_up));
 	*why = "a switchover begins: the primary prepares it";
@@ -186,7 +186,7 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
 	bool		planned = document->phase == PGRAFT_HA_DRAINING;
 	int			cause = planned ? PGRAFT_HA_CAUSE_SWITCHOVER : PGRAFT_HA_CAUSE_RESTARTED;
 	uint32		target = document->switchover_target;
-	int64		patience = document->switchover_patience;
+	int64		timeout = document->switchover_timeout;
 	PgraftHaMember *member;
 
 	pgraft_ha_begin_epoch(document, command, cause,
@@ -195,7 +195,7 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
 	{
 		document->switchover_target = target;
 		document->switchover_from = command->member;
-		document->switchover_patience = patience;
+		document->switchover_timeout = timeout;
 		document->switchover_lsn = wal->lsn;
 		pgraft_ha_current_entry(document)->duration = Max(stopped_for, 0);
 	}

@@ -25,7 +25,7 @@
 #include "internal.h"
 
 #define TURN_MS 3000			/* for which a standby may be away */
-#define PATIENCE_MS 15000		/* with others that are away anyway */
+#define TIMEOUT_MS 15000		/* with others that are away anyway */
 #define TRANSFER_MS 1000
 
 static bool await_turn(const PgraftHaDocument *document);
@@ -68,7 +68,7 @@ await_turn(const PgraftHaDocument *document)
 			due += TURN_MS;
 		others_follow = others_follow && member->state == PGRAFT_HA_MEMBER_STREAMING;
 	}
-	return pgraft_monotonic_ms() >= due + (others_follow ? 0 : PATIENCE_MS);
+	return pgraft_monotonic_ms() >= due + (others_follow ? 0 : TIMEOUT_MS);
 }
 
 /* A leader that is gone without a word costs the primary its lease. */

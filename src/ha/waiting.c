@@ -22,7 +22,7 @@
 
 #include "internal.h"
 
-#define PATIENCE_MS 1000
+#define TIMEOUT_MS 1000
 #define LOOK_MS 200
 
 static char *describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local);
@@ -40,7 +40,7 @@ pgraft_ha_tell_wait(const PgraftHaDocument *document, const PgraftHaLocal *local
 		told[0] = '\0';
 		return;
 	}
-	if (pgraft_ha_elapsed_ms() < PATIENCE_MS || pgraft_monotonic_ms() - looked < LOOK_MS)
+	if (pgraft_ha_elapsed_ms() < TIMEOUT_MS || pgraft_monotonic_ms() - looked < LOOK_MS)
 		return;
 	looked = pgraft_monotonic_ms();
 	text = describe_wait(document, local);

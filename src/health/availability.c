@@ -240,14 +240,14 @@ pgraft_check_flapping(Exam *exam)
 {
 	uint32		strikes = exam->document.strikes;
 	raft_time	stall = pgraft_ha_stall_timeout(&exam->document, (raft_time) pgraft_stall_timeout);
-	char	   *patience = psprintf("A silent primary is replaced after %s, and a sick one after %s.",
+	char	   *timeouts = psprintf("A silent primary is replaced after %s, and a sick one after %s.",
 									SECONDS(failover_timeout(exam)),
 									SECONDS(stall));
 
 	if (strikes > 1)
-		FIND(exam, "flapping", 0, NUMBER(strikes), patience);
+		FIND(exam, "flapping", 0, NUMBER(strikes), timeouts);
 	else
-		exam->fine = psprintf("%s%s", strikes == 1 ? "One recent failover has doubled the timeouts.  " : "", patience);
+		exam->fine = psprintf("%s%s", strikes == 1 ? "One recent failover has doubled the timeouts.  " : "", timeouts);
 }
 
 void

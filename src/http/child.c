@@ -61,7 +61,7 @@ static const PgraftTls *certificates = NULL;
 int
 pgraft_http_start_child(const int *listeners, int n_listeners, const PgraftTls *tls)
 {
-	const struct timeval patience = {1, 0};
+	const struct timeval timeout = {1, 0};
 	int			pair[2];
 	sigset_t	all;
 	sigset_t	before;
@@ -75,7 +75,7 @@ pgraft_http_start_child(const int *listeners, int n_listeners, const PgraftTls *
 	}
 
 	/* a child that hangs must not hold up the end of the server */
-	(void) setsockopt(pair[0], SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+	(void) setsockopt(pair[0], SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
 
 	/*
 	 * a handler of ours must not run in the child: it would touch shared

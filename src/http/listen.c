@@ -30,7 +30,7 @@
 
 #include "internal.h"
 
-#define PATIENCE_MS 1000		/* before a port that is taken is a fault */
+#define TIMEOUT_MS 1000			/* before a port that is taken is a fault */
 #define QUEUE 128
 
 static int	listen_on(const char *host, int *listeners, int n, StringInfo faults);
@@ -58,7 +58,7 @@ pgraft_http_listen(int *listeners)
 	else
 		foreach(name, names)
 			n = listen_on(lfirst(name), listeners, n, &faults);
-	if (faults.len > 0 && pgraft_monotonic_ms() - tried_since < PATIENCE_MS)
+	if (faults.len > 0 && pgraft_monotonic_ms() - tried_since < TIMEOUT_MS)
 		while (n > 0)
 			close(listeners[--n]);
 	else if (faults.len > 0)
@@ -143,7 +143,7 @@ complain(const char *faults)
 	static raft_time told = 0;
 	raft_time	now = pgraft_monotonic_ms();
 
-	if (told != 0 && now - told < 60 * PATIENCE_MS)
+	if (told != 0 && now - told < 60 * TIMEOUT_MS)
 		return;
 	told = now;
 	ereport(LOG,

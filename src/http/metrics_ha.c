@@ -21,7 +21,7 @@ static void say_failover(StringInfo text, const PgraftHaDocument *document);
 static void say_standbys(StringInfo text, const PgraftHttpView *view);
 static void say_lag(StringInfo text, const PgraftHttpView *view, const char *name,
 					const char *help, bool replayed);
-static void say_patience(StringInfo text, const PgraftHaDocument *document);
+static void say_timeouts(StringInfo text, const PgraftHaDocument *document);
 
 void
 pgraft_http_say_ha_metrics(StringInfo text, const PgraftHttpView *view)
@@ -40,11 +40,11 @@ pgraft_http_say_ha_metrics(StringInfo text, const PgraftHttpView *view)
 	}
 	say_failover(text, document);
 	say_standbys(text, view);
-	say_patience(text, document);
+	say_timeouts(text, document);
 }
 
 static void
-say_patience(StringInfo text, const PgraftHaDocument *document)
+say_timeouts(StringInfo text, const PgraftHaDocument *document)
 {
 	raft_time	failover = pgraft_ha_failover_timeout(document, (raft_time) pgraft_failover_timeout);
 	raft_time	stall = pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout);

@@ -23,8 +23,8 @@
 #define PROMOTION_BOUND_MS 10000	/* an assigned primary must be promoted by
 									 * then */
 #define HANDOVER_BOUND_MS 4000	/* the same for the target of a switchover */
-#define REPLAY_PATIENCE 10		/* times as long as it had estimated for its
-								 * replay */
+#define REPLAY_TIMEOUT_FACTOR 10	/* times as long as it had estimated for
+									 * its replay */
 #define FORGIVE_MS (5 * 60 * 1000)
 
 static bool decide_first(Step *step);
@@ -108,7 +108,7 @@ detect_silence(Step *step, const struct raft_peer_status *peer)
 {
 	const PgraftPolicy *policy = step->policy;
 	raft_time	election = step->in->election_timeout;
-	raft_time	patience = pgraft_policy_has_primary(step) ? pgraft_policy_failover_timeout(step) : 0;
+	raft_time	timeout = pgraft_policy_has_primary(step) ? pgraft_policy_failover_timeout(step) : 0;
 	raft_time	heard = Max(peer->last_contact, policy->leading.since);
 	raft_time	counted = heard;
 	raft_time	lost_at = heard + election;
@@ -126,13 +126,13 @@ detect_silence(Step *step, const struct raft_peer_status *peer)
 		counted = Max(heard, counted - Min(counted, election));
 	}
 	counted = Max(counted, policy->awake_since);
-	if (patience == 0)
+	if (timeout == 0)
 		lost_at = Max(lost_at, policy->awake_since + election / 2);
 	else
 	{
-		raft_time	stalled_at = counted + Max(patience, pgraft_policy_stall_timeout(step));
+		raft_time	stalled_at = counted + Max(timeout, pgraft_policy_stall_timeout(step));
 
-		lost_at = Max(counted, policy->primary_alive) + patience;
+		lost_at = Max(counted, policy->primary_alive) + timeout;
 		if (lost_at > stalled_at)
 		{
 			lost_at = stalled_at;
@@ -197,7 +197,7 @@ promotion_bound(const Step *step)
 	raft_time	bound = document->switchover_from != 0 ? HANDOVER_BOUND_MS : PROMOTION_BOUND_MS;
 
 	return step->policy->leading.phase_since + Max(bound, 5 * step->in->election_timeout) +
-		(raft_time) (member->replay_time / 1000 * REPLAY_PATIENCE);
+		(raft_time) (member->replay_time / 1000 * REPLAY_TIMEOUT_FACTOR);
 }
 
 /* Returns true.  worked_at: 0 = not known.  reason: NULL = that of the cause. */

@@ -123,7 +123,7 @@ decide_schedule(Step *step)
 		return false;
 	command->kind = PGRAFT_HA_SWITCHOVER;
 	command->member = document->scheduled_target;
-	command->as.switchover.patience = PGRAFT_HA_SWITCHOVER_PATIENCE;
+	command->as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	command->as.switchover.serial = document->switchover_serial;
 	copy = *document;
 	if (wait < -(int64) SCHEDULE_LATE_MS * 1000)
@@ -150,7 +150,7 @@ decide_switchover(Step *step)
 	if (document->switchover_from == 0)
 		return false;
 	if (document->phase == PGRAFT_HA_DRAINING)
-		bound = leading->switchover_since + (raft_time) (document->switchover_patience / 1000);
+		bound = leading->switchover_since + (raft_time) (document->switchover_timeout / 1000);
 	else if (document->phase == PGRAFT_HA_SEALING)
 		bound = give_up_at(step, document->switchover_target,
 						   leading->phase_since + Max(HANDOVER_MS, 2 * step->in->election_timeout));

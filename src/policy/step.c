@@ -77,7 +77,7 @@ decide(Step *step)
 		return true;
 	if (leads && (pgraft_policy_decide_failover(step) || pgraft_policy_decide_planned(step)))
 		return true;
-	if (step->document->level < PGRAFT_SINCE_PATIENCE)
+	if (step->document->level < PGRAFT_SINCE_TIMEOUTS)
 		return false;
 	if (leads && (pgraft_policy_decide_fault(step) || pgraft_policy_decide_outage(step) ||
 				  pgraft_policy_decide_forgive(step)))
@@ -96,13 +96,13 @@ is_repetition(Step *step)
 	PgraftPolicyProposal *last = &step->policy->proposed;
 	const PgraftHaCommand *command = &step->out->command;
 	const PgraftHaDocument *document = step->document;
-	raft_time	patience = step->status.state == RAFT_LEADER ? 2 * step->in->election_timeout :
+	raft_time	timeout = step->status.state == RAFT_LEADER ? 2 * step->in->election_timeout :
 		step->in->election_timeout / 2;
 
 	if (last->kind == command->kind && last->member == command->member &&
 		last->phase == document->phase && last->epoch == document->epoch &&
 		last->switchover == document->switchover_serial && last->term == step->status.term &&
-		!pgraft_policy_is_due(step, last->at + patience))
+		!pgraft_policy_is_due(step, last->at + timeout))
 		return true;
 	last->kind = command->kind;
 	last->member = command->member;

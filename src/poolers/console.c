@@ -115,13 +115,13 @@ PgraftConsole *
 pgraft_console_open(const char *conninfo, const char *name, raft_time now)
 {
 	PgraftConsole *console = MemoryContextAllocZero(TopMemoryContext, sizeof(PgraftConsole));
-	char		patience[16];
+	char		timeout[16];
 	const char *keywords[] = {
 		"application_name", "gssencmode", "tcp_user_timeout", "dbname", "dbname", NULL
 	};
-	const char *values[] = {"pgraft", "disable", patience, conninfo, CONSOLE_DATABASE, NULL};
+	const char *values[] = {"pgraft", "disable", timeout, conninfo, CONSOLE_DATABASE, NULL};
 
-	snprintf(patience, sizeof(patience), "%d", delivery_ms());
+	snprintf(timeout, sizeof(timeout), "%d", delivery_ms());
 	console->name = name;
 	console->connection = PQconnectStartParams(keywords, values, 1);
 	console->asked_at = now;

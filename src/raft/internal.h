@@ -199,7 +199,7 @@ struct raft_peer
 	int			chunk_resync;	/* boolean: sent again, no answer since */
 	raft_time	chunk_heard;	/* last answer, or begin of the waiting for
 								 * one */
-	raft_time	chunk_patience; /* sent again when nothing was heard for so
+	raft_time	chunk_timeout;	/* sent again when nothing was heard for so
 								 * long */
 	raft_time	chunk_due;		/* not before */
 	raft_u64	sample_end;		/* end of the chunk that is timed; 0 = none is */

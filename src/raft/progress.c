@@ -74,7 +74,7 @@ raft_progress_snapshot(struct raft *raft, struct raft_peer *peer, raft_index ind
 	peer->progress = RAFT_PROGRESS_SNAPSHOT;
 	peer->snapshot_index = index;
 	peer->snapshot_total = 0;
-	peer->chunk_patience = raft->params.election_timeout_ms / 2;
+	peer->chunk_timeout = raft->params.election_timeout_ms / 2;
 	peer->chunk_due = 0;
 	peer->transfer_begun = raft->now;
 	raft_snapshot_go_back(peer, 0);

@@ -30,11 +30,11 @@
 
 #define CHUNK_WINDOW 16			/* chunks on their way to one follower, at
 								 * most */
-#define CHUNK_PATIENCE 16		/* T: the longest time to wait for an answer */
-#define TRANSFER_PATIENCE 64	/* T: one that does not move keeps nothing
+#define CHUNK_TIMEOUT 16		/* T: the longest time to wait for an answer */
+#define TRANSFER_TIMEOUT 64		/* T: one that does not move keeps nothing
 								 * back */
 #define STOPPED_AFTER 2			/* T: without more of a snapshot or the log */
-#define CATCH_UP_PATIENCE 10	/* T: after a transfer, and four times its
+#define CATCH_UP_TIMEOUT 10		/* T: after a transfer, and four times its
 								 * length */
 #define MAX_CHUNK_BYTES (64 * 1024 * 1024)
 
@@ -44,7 +44,7 @@ static raft_index without_needed(const struct raft *raft, raft_index index, raft
 static raft_time chunk_moment(const struct raft *raft, const struct raft_peer *peer);
 static int	send_chunk(struct raft *raft, int position);
 static void chunk_sent(struct raft *raft, struct raft_peer *peer, size_t n, raft_u64 total);
-static void set_patience(const struct raft *raft, struct raft_peer *peer, raft_time patience);
+static void set_chunk_timeout(const struct raft *raft, struct raft_peer *peer, raft_time max_wait);
 static void chunk_timed(const struct raft *raft, struct raft_peer *peer);
 static void transfer_complete(struct raft *raft, struct raft_peer *peer);
 static int	is_incoming(const struct raft *raft, const struct raft_message *message);
@@ -121,7 +121,7 @@ transfer_moves(const struct raft *raft, const struct raft_peer *peer)
 		peer->snapshot_index == raft->sending.index &&
 		peer->snapshot_index >= raft->log.base_index &&
 		raft->now - peer->transfer_moved <=
-		TRANSFER_PATIENCE * raft->params.election_timeout_ms;
+		TRANSFER_TIMEOUT * raft->params.election_timeout_ms;
 }
 
 /* Nobody gets it any more: the host may forget it. */
@@ -176,7 +176,7 @@ without_needed(const struct raft *raft, raft_index index, raft_index oldest)
 static raft_time
 chunk_moment(const struct raft *raft, const struct raft_peer *peer)
 {
-	raft_time	again = peer->chunk_heard + peer->chunk_patience;
+	raft_time	again = peer->chunk_heard + peer->chunk_timeout;
 	raft_u64	window = (raft_u64) peer->chunk_window * raft->params.snapshot_chunk_bytes;
 
 	if (!peer->chunk_inflight)
@@ -251,11 +251,11 @@ send_chunk(struct raft *raft, int position)
 
 	if (raft->sending.index == 0 || peer->snapshot_index != raft->sending.index)
 		raft_snapshot_begin_transfer(raft, peer);
-	if (peer->chunk_inflight && raft->now >= peer->chunk_heard + peer->chunk_patience)
+	if (peer->chunk_inflight && raft->now >= peer->chunk_heard + peer->chunk_timeout)
 	{
 		/* lost, or still on its way: the more often, the longer it may take */
 		raft_snapshot_go_back(peer, peer->snapshot_offset);
-		set_patience(raft, peer, 2 * peer->chunk_patience);
+		set_chunk_timeout(raft, peer, 2 * peer->chunk_timeout);
 	}
 	error = raft->callbacks.read_snapshot(raft->callbacks.context, peer->snapshot_index,
 										  peer->snapshot_next,
@@ -304,15 +304,15 @@ chunk_sent(struct raft *raft, struct raft_peer *peer, size_t n, raft_u64 total)
 }
 
 static void
-set_patience(const struct raft *raft, struct raft_peer *peer, raft_time patience)
+set_chunk_timeout(const struct raft *raft, struct raft_peer *peer, raft_time max_wait)
 {
 	raft_time	timeout = raft->params.election_timeout_ms;
 
-	if (patience < timeout / 2)
-		patience = timeout / 2;
-	if (patience > CHUNK_PATIENCE * timeout)
-		patience = CHUNK_PATIENCE * timeout;
-	peer->chunk_patience = patience;
+	if (max_wait < timeout / 2)
+		max_wait = timeout / 2;
+	if (max_wait > CHUNK_TIMEOUT * timeout)
+		max_wait = CHUNK_TIMEOUT * timeout;
+	peer->chunk_timeout = max_wait;
 }
 
 /*
@@ -325,7 +325,7 @@ chunk_timed(const struct raft *raft, struct raft_peer *peer)
 	raft_time	took = raft->now - peer->sample_sent;
 
 	peer->sample_end = 0;
-	set_patience(raft, peer, 4 * took);
+	set_chunk_timeout(raft, peer, 4 * took);
 	if (took > raft->params.election_timeout_ms / 4)
 		peer->chunk_window = (peer->chunk_window + 1) / 2;
 	else if (peer->chunk_window < CHUNK_WINDOW)
@@ -388,7 +388,7 @@ transfer_complete(struct raft *raft, struct raft_peer *peer)
 		peer->match = peer->snapshot_index;
 	peer->transfer_moved = raft->now;
 	peer->keep_log_until = raft->now + 4 * (raft->now - peer->transfer_begun) +
-		CATCH_UP_PATIENCE * raft->params.election_timeout_ms;
+		CATCH_UP_TIMEOUT * raft->params.election_timeout_ms;
 	if (peer->match >= raft->log.base_index)
 		raft_progress_replicate(peer);
 	else

@@ -51,7 +51,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_ha_history);
 
 #define POLL_MS 20				/* between two looks at the document */
 /* then the old primary is primary again */
-#define SWITCHOVER_SECONDS ((int) (PGRAFT_HA_SWITCHOVER_PATIENCE / 1000000))
+#define SWITCHOVER_SECONDS ((int) (PGRAFT_HA_SWITCHOVER_TIMEOUT / 1000000))
 /* microseconds between the two epochs of time, Unix's and PostgreSQL's */
 #define EPOCH_DIFFERENCE \
 	((int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY * USECS_PER_SEC)
@@ -299,7 +299,7 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 		carry_out(document, &command);
 		PG_RETURN_NULL();
 	}
-	command.as.switchover.patience = PGRAFT_HA_SWITCHOVER_PATIENCE;
+	command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	command.as.switchover.serial = document->switchover_serial;
 	pgraft_release_snapshot(fcinfo);
 	carry_out(document, &command);

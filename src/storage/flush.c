@@ -166,12 +166,12 @@ tear_down(PgraftFlush *flush)
 }
 
 bool
-pgraft_flush_stop(PgraftFlush *flush, int patience_ms)
+pgraft_flush_stop(PgraftFlush *flush, int timeout_ms)
 {
 	struct timespec until;
 	bool		has_ended;
 
-	pgraft_deadline_after(&until, patience_ms);
+	pgraft_deadline_after(&until, timeout_ms);
 	pgraft_saver_ask_to_stop(flush->saver);
 	pthread_mutex_lock(&flush->mutex);
 	flush->stop = true;

@@ -49,7 +49,7 @@ pgraft_ha_catch_up_anew(void)
 raft_time
 pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status)
 {
-	raft_time	patience = (raft_time) pgraft_heartbeat_interval * 2;
+	raft_time	timeout = (raft_time) pgraft_heartbeat_interval * 2;
 
 	if (!caught_up && wanted > 0 && status->applied_index >= wanted)
 	{
@@ -60,12 +60,12 @@ pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status)
 		return node->now + 3600 * 1000;
 	if (wanted == 0 && status->leader != 0 &&
 		(asked_at == 0 || question.asked != status->leader ||
-		 question.term != status->term || node->now >= asked_at + patience))
+		 question.term != status->term || node->now >= asked_at + timeout))
 	{
 		pgraft_question_ask(&question, status->leader, status->term, pgraft_random_u64());
 		asked_at = pgraft_ha_ask_leader(node, status, question.token) ? node->now : 0;
 	}
-	return node->now + patience;
+	return node->now + timeout;
 }
 
 bool

@@ -299,7 +299,7 @@ pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, cons
 
 /* Sends an operation to one member, which need not lead.  False if that is not connected. */
 bool
-pgraft_ask_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument, raft_time patience)
+pgraft_ask_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument, raft_time max_wait)
 {
 	PgraftWireRequest request = {.kind = op->kind, .argument = argument};
 
@@ -309,7 +309,7 @@ pgraft_ask_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 ar
 	op->phase = PGRAFT_PHASE_ASKED;
 	op->leader = peer;
 	op->attempts++;
-	op->retry_at = node->now + patience;
+	op->retry_at = node->now + max_wait;
 	return true;
 }
 

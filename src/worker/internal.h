@@ -423,7 +423,7 @@ extern bool pgraft_forward(PgraftNode *node, PgraftOperation *op);
 extern bool pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data,
 								size_t length);
 extern bool pgraft_ask_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument,
-							  raft_time patience);
+							  raft_time max_wait);
 extern void pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request,
 							  PgraftResult result, raft_index index, const char *detail);
 

@@ -32,7 +32,7 @@
 
 #include "internal.h"
 
-#define STOP_PATIENCE_MS 1000	/* for a write that is under way */
+#define STOP_TIMEOUT_MS 1000	/* for a write that is under way */
 #define OPEN_RETRY_MS 1000		/* while there is no space to open the log */
 
 static void resume_membership(PgraftNode *node, const PgraftError *moved);
@@ -386,7 +386,7 @@ pgraft_node_close(PgraftNode *node)
 	bool		whole = true;
 
 	if (node->flush != NULL)
-		whole = pgraft_flush_stop(node->flush, STOP_PATIENCE_MS);
+		whole = pgraft_flush_stop(node->flush, STOP_TIMEOUT_MS);
 	if (!whole)
 		ereport(LOG,
 				(errmsg("pgraft leaves a write of its log unfinished because the disk does not answer"),

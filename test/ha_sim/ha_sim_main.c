@@ -57,7 +57,7 @@ trace(World *world, const char *format,...)
 static void
 draw_world(World *world, int n_data)
 {
-	static const int older_levels[] = {0, PGRAFT_SINCE_PATIENCE - 1, PGRAFT_LEVEL - 1};
+	static const int older_levels[] = {0, PGRAFT_SINCE_TIMEOUTS - 1, PGRAFT_LEVEL - 1};
 	bool		has_faults = world->plan <= PLAN_CHAOS;
 	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS ||
 		world->plan == PLAN_LONG;

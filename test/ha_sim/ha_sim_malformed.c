@@ -102,7 +102,7 @@ static void
 spoil_header(World *world, PgraftHaDocument *document, PgraftHaCommand *command)
 {
 	if (command->kind >= PGRAFT_HA_TIMEOUTS && one_in(world, 2))
-		document->level = PGRAFT_SINCE_PATIENCE - 1;
+		document->level = PGRAFT_SINCE_TIMEOUTS - 1;
 	else if (command->kind == PGRAFT_HA_REPORT)
 		command->incarnation += 1;
 	else if (command->kind == PGRAFT_HA_PROMOTED || command->kind == PGRAFT_HA_SYNC_END)

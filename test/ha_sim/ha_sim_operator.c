@@ -38,7 +38,7 @@ make_command(const Operation *op, int kind, uint32 member)
 	if (kind == PGRAFT_HA_SWITCHOVER)
 	{
 		command.as.switchover.serial = op->document->switchover_serial;
-		command.as.switchover.patience = PGRAFT_HA_SWITCHOVER_PATIENCE;
+		command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	}
 	return command;
 }
@@ -154,7 +154,7 @@ switch_to_full(Operation *op)
 	PgraftHaCommand command = make_command(op, PGRAFT_HA_SCHEDULE, op->standby->id);
 
 	command.as.schedule.delay = 2000 * 1000;
-	if (op->document->level < PGRAFT_SINCE_PATIENCE || !submit(op, command))
+	if (op->document->level < PGRAFT_SINCE_TIMEOUTS || !submit(op, command))
 		return;
 	begin_fault(op->world, op->standby, FAULT_CONSENSUS_FULL, 6000);
 	op->outcome.deadline += 4000;
@@ -501,7 +501,7 @@ remove_member(Operation *op)
 		return;
 
 	/* older members cannot replace a change that waits for a removed member */
-	if (op->document->level < PGRAFT_SINCE_PATIENCE)
+	if (op->document->level < PGRAFT_SINCE_TIMEOUTS)
 		return;
 	world->wanted = Min(world->wanted, count_members(world, true) - 2);
 	if (world->plan == PLAN_CHAOS && server != op->leader && one_in(world, 2))

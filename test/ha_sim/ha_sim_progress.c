@@ -218,7 +218,7 @@ check_standbys(World *world)
 	 * standbys
 	 */
 	if (document->mode == PGRAFT_HA_STRICT || primary->worker.actions.keeps_standbys)
-		needed = document->level < PGRAFT_SINCE_PATIENCE ? Max(document->n_members - 1, world->wanted) :
+		needed = document->level < PGRAFT_SINCE_TIMEOUTS ? Max(document->n_members - 1, world->wanted) :
 			Max(document->sync.k, document->next_sync.k);
 	world->stalled_for = healthy < needed || world->faults_changed == world->now ? 0 :
 		world->stalled_for + TICK_MS;
@@ -407,7 +407,7 @@ check_rest(World *world, unsigned int faulty)
 {
 	const PgraftHaDocument *document = &world->document;
 	const Server *primary = serving_primary(world);
-	bool		has_patience = document->level >= PGRAFT_SINCE_PATIENCE;
+	bool		is_within_timeout = document->level >= PGRAFT_SINCE_TIMEOUTS;
 	raft_time	quiet = Max(QUIET_MS, 3 * world->longest_election);
 	bool		is_healthy = faulty == 0 && primary != NULL && document->phase == PGRAFT_HA_STEADY &&
 		world->now >= world->phase_since + quiet;
@@ -422,7 +422,7 @@ check_rest(World *world, unsigned int faulty)
 		if (is_healthy && check_member(world, server, primary) != NULL)
 			world->violation = check_member(world, server, primary);
 		alarmed |= server->membership == MEMBER && server->worker.actions.alarmed;
-		for (Fault fault = FAULT_WAL; fault <= FAULT_PORT && member != NULL && has_patience; fault++)
+		for (Fault fault = FAULT_WAL; fault <= FAULT_PORT && member != NULL && is_within_timeout; fault++)
 			if ((world->plan == PLAN_CALM || world->plan == PLAN_LOSS) && suffers(world, server, fault) &&
 				member->fault != causes[fault])
 				world->violation = "truth: an ailment is not recorded";
@@ -430,7 +430,7 @@ check_rest(World *world, unsigned int faulty)
 	if (!is_healthy)
 		return;
 	if (document->mode != world->mode || document->wanted_k != world->wanted ||
-		(has_patience && document->stall_timeout != world->stall_timeout))
+		(is_within_timeout && document->stall_timeout != world->stall_timeout))
 		world->violation = "truth: the document lacks the primary's settings";
 	if (document->mode == PGRAFT_HA_ASYNC &&
 		(document->sync.k > 0 || world->now > (raft_time) document->primary_lsn_at / 1000 + 2500))

@@ -369,7 +369,7 @@ send_health_message(World *world, Server *server)
 {
 	const Worker *worker = &server->worker;
 
-	for (int i = 0; i < worker->input.n_peers && worker->document.level >= PGRAFT_SINCE_PATIENCE; i++)
+	for (int i = 0; i < worker->input.n_peers && worker->document.level >= PGRAFT_SINCE_TIMEOUTS; i++)
 	{
 		Packet	   *packet;
 

@@ -68,7 +68,7 @@ claims_to_lead(const SimNode *node)
 
 /* Doubles with each failure, up to 8 T, or a slow cluster would drown in retries. */
 static SimTime
-patience(SimWorld *world, const SimClient *client)
+timeout(SimWorld *world, const SimClient *client)
 {
 	SimTime		base = sim_range(world, world->election_us / 16, world->election_us);
 
@@ -292,7 +292,7 @@ sim_client_event(SimWorld *world, int number)
 		return;
 	}
 	client->life = node->life;
-	client->deadline = world->now + patience(world, client);
+	client->deadline = world->now + timeout(world, client);
 	sim_node_tick(world, node);
 	if (sim_chance(world, 10))
 		propose_too_much(world, node);

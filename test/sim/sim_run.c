@@ -4,7 +4,7 @@
  *	  One run: a cluster from its first entry to agreement after the faults.
  *
  * Phase 1: `steps` events with faults.  Phase 2: everything is healed; within
- * LEADER_PATIENCE election timeouts there must be a leader, and each client
+ * LEADER_TIMEOUT election timeouts there must be a leader, and each client
  * must complete an operation.  Phase 3: the clients stop; all leases must end,
  * and every member of the configuration must reach the same state.  Removed members
  * must then know of their removal (sim_handshake.c).
@@ -20,10 +20,10 @@
 #include "history.h"
 #include "sim.h"
 
-#define LEADER_PATIENCE 10		/* election timeouts */
+#define LEADER_TIMEOUT 10		/* election timeouts */
 #define DIAL_INTERVAL 4			/* election timeouts, at most */
 #define HARD_LIMIT 10			/* times the patience, whatever the progress */
-#define AGREEMENT_PATIENCE 20	/* without progress; a snapshot in tiny chunks
+#define AGREEMENT_TIMEOUT 20	/* without progress; a snapshot in tiny chunks
 								 * makes none until it is whole */
 
 /* ----------------------------------------------------------------
@@ -220,12 +220,12 @@ progress(const SimWorld *world)
  * progress.
  */
 static void
-turn_until(SimWorld *world, const char *(*done) (SimWorld *world), int patience,
+turn_until(SimWorld *world, const char *(*done) (SimWorld *world), int timeout,
 		   const char *invariant)
 {
-	SimTime		deadline = world->now + (SimTime) patience * world->election_us;
+	SimTime		deadline = world->now + (SimTime) timeout * world->election_us;
 	SimTime		last_deadline = world->now +
-		(SimTime) patience * HARD_LIMIT * world->election_us;
+		(SimTime) timeout * HARD_LIMIT * world->election_us;
 	raft_u64	best = progress(world);
 	const char *missing = done(world);
 
@@ -235,7 +235,7 @@ turn_until(SimWorld *world, const char *(*done) (SimWorld *world), int patience,
 
 		if (world->now > deadline || world->now > last_deadline)
 		{
-			sim_violation(world, invariant, "%d T %s, %s", patience,
+			sim_violation(world, invariant, "%d T %s, %s", timeout,
 						  world->now > deadline ? "without progress" :
 						  "many times over", missing);
 			break;
@@ -246,7 +246,7 @@ turn_until(SimWorld *world, const char *(*done) (SimWorld *world), int patience,
 		if (reached > best)
 		{
 			best = reached;
-			deadline = world->now + (SimTime) patience * world->election_us;
+			deadline = world->now + (SimTime) timeout * world->election_us;
 		}
 		missing = done(world);
 	}
@@ -267,19 +267,19 @@ recover_service(SimWorld *world)
 	sim_fault_stop_all(world);
 	for (i = 0; i < world->settings.n_clients; i++)
 		world->clients[i].completed_at_heal = world->clients[i].completed;
-	deadline = world->now + LEADER_PATIENCE * world->election_us;
+	deadline = world->now + LEADER_TIMEOUT * world->election_us;
 	while (!world->failed && sim_leader(world) == NULL)
 	{
 		if (world->now > deadline)
 			sim_violation(world, "liveness", "no leader %d T after the faults stopped",
-						  LEADER_PATIENCE);
+						  LEADER_TIMEOUT);
 		if (!turn(world))
 			break;
 	}
-	turn_until(world, service_missing, LEADER_PATIENCE, "liveness");
+	turn_until(world, service_missing, LEADER_TIMEOUT, "liveness");
 	world->quiet = 1;
-	turn_until(world, sim_store_leases_left, AGREEMENT_PATIENCE, "liveness");
-	turn_until(world, sim_check_converged, AGREEMENT_PATIENCE, "convergence");
+	turn_until(world, sim_store_leases_left, AGREEMENT_TIMEOUT, "liveness");
+	turn_until(world, sim_check_converged, AGREEMENT_TIMEOUT, "convergence");
 	sim_handshake_dial_all(world);
 }
 

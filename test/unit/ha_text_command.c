@@ -69,7 +69,7 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_SYNC_END, sync_end, generation, U64),
 	FIELD(PGRAFT_HA_MEMBER_STATE, member_state, state, STATE),
 	FIELD(PGRAFT_HA_SWITCHOVER, switchover, serial, U64),
-	FIELD(PGRAFT_HA_SWITCHOVER, switchover, patience, I64),
+	FIELD(PGRAFT_HA_SWITCHOVER, switchover, timeout, I64),
 	FIELD(PGRAFT_HA_DEMOTED, demoted, wal, WAL),
 	FIELD(PGRAFT_HA_DEMOTED, demoted, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort, reason, SHORT_TEXT),
@@ -206,7 +206,7 @@ fill_defaults(PgraftHaCommand *command)
 			command->as.sync_end.primary_lsn = document.primary_lsn;
 			break;
 		case PGRAFT_HA_SWITCHOVER:
-			command->as.switchover.patience = PGRAFT_HA_SWITCHOVER_PATIENCE;
+			command->as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 			break;
 		case PGRAFT_HA_POSITIONS:
 			command->as.positions.primary_lsn = document.primary_lsn;

@@ -34,7 +34,7 @@ static void list_items(const PgraftHaDocument *document, Items *items);
 static void list_reports(const PgraftHaDocument *document, Items *items);
 static void list_members(const PgraftHaDocument *document, Items *items);
 static void list_switchover(const PgraftHaDocument *document, Items *items);
-static void list_patience(const PgraftHaDocument *document, Items *items);
+static void list_timeouts(const PgraftHaDocument *document, Items *items);
 static Item *add(Items *items, const char *name);
 static void add_text(Items *items, const char *name, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
@@ -131,12 +131,12 @@ list_items(const PgraftHaDocument *document, Items *items)
 			 document->wanted_k, (unsigned long long) document->maximum_lag);
 	if (document->primary_lsn != 0)
 		add_text(items, "primary at", "%llu", (unsigned long long) document->primary_lsn);
-	list_patience(document, items);
+	list_timeouts(document, items);
 	list_members(document, items);
 }
 
 static void
-list_patience(const PgraftHaDocument *document, Items *items)
+list_timeouts(const PgraftHaDocument *document, Items *items)
 {
 	if (document->stall_timeout != 0)
 		add_text(items, "timeouts", "%u %u", document->failover_timeout, document->stall_timeout);

@@ -18,7 +18,7 @@
 #include "tap.h"
 
 #define HOUR_MS (3600 * 1000)
-#define PATIENCE_SECONDS 30
+#define TIMEOUT_SECONDS 30
 
 static PgraftBell *bell;
 
@@ -29,7 +29,7 @@ start_sleeper(int sleeper, uint32 ticket, int timeout_ms)
 
 	if (pid != 0)
 		return pid;
-	alarm(PATIENCE_SECONDS);
+	alarm(TIMEOUT_SECONDS);
 	pgraft_bell_wait(bell, sleeper, ticket, timeout_ms);
 	_exit(0);
 }

@@ -23,7 +23,7 @@
 #include "tap.h"
 
 #define MANY 6000				/* jobs, more than any limit in flush.c */
-#define PATIENCE_MS 10000		/* for anything that must happen */
+#define TIMEOUT_MS 10000		/* for anything that must happen */
 
 static Fixture f;
 static PgraftIo disk_io;		/* what the faulty disk itself does */
@@ -107,7 +107,7 @@ setup(void)
 static void
 teardown(void)
 {
-	ok(pgraft_flush_stop(flush, PATIENCE_MS), "the thread that flushes ends");
+	ok(pgraft_flush_stop(flush, TIMEOUT_MS), "the thread that flushes ends");
 	fixture_close(&f);
 	is_u64(faulty_disk_open_files(f.disk), 0, "no descriptor is left open");
 	faulty_disk_destroy(f.disk);
@@ -134,7 +134,7 @@ submit(void)
 static int
 reap(int n, raft_u64 epoch, PgraftErrorCode code)
 {
-	long		deadline = now_ms() + PATIENCE_MS;
+	long		deadline = now_ms() + TIMEOUT_MS;
 	PgraftFlushDone done;
 	PgraftError error;
 	int			right = 0;
@@ -169,7 +169,7 @@ reap(int n, raft_u64 epoch, PgraftErrorCode code)
 static void
 wait_for(int *gate, int value)
 {
-	long		deadline = now_ms() + PATIENCE_MS;
+	long		deadline = now_ms() + TIMEOUT_MS;
 
 	while (get(gate) != value && now_ms() < deadline)
 		usleep(500);
@@ -196,7 +196,7 @@ test_stall(void)
 	ok(now_ms() - started < 2000,
 	   "a stalled disk does not hold up the thread that hands over jobs");
 	ok(pgraft_flush_full(flush), "many waiting jobs are reported as too many");
-	while (pgraft_flush_waiting_ms(flush) < 50 && now_ms() - started < PATIENCE_MS)
+	while (pgraft_flush_waiting_ms(flush) < 50 && now_ms() - started < TIMEOUT_MS)
 		usleep(1000);
 	ok(pgraft_flush_waiting_ms(flush) >= 50, "the wait of the oldest job is known");
 	is_u64(get(&gate_waiting), 1, "all waiting jobs wait for one flush");
@@ -206,7 +206,7 @@ test_stall(void)
 	ok(!pgraft_flush_full(flush), "there is room for jobs again when the disk has gone on");
 	is_u64(pgraft_flush_waiting_ms(flush), 0, "no job waits when all have come back");
 	ok(get(&gate_syncs) < MANY / 10, "jobs that waited together share flushes");
-	ok(pgraft_flush_stop(flush, PATIENCE_MS), "the thread ends before its storage is closed");
+	ok(pgraft_flush_stop(flush, TIMEOUT_MS), "the thread ends before its storage is closed");
 	fixture_close(&f);
 	is_u64(fixture_open(&f), PGRAFT_OK, "the storage can be opened after a stall");
 	is_u64(f.seen.hard_state.term, MANY, "the storage has the last job after a stall");
@@ -231,7 +231,7 @@ test_no_space(void)
 	ok(submit() && submit(), "two jobs are handed over while the disk is full");
 	news.fd = pgraft_flush_fd(flush);
 	news.events = POLLIN;
-	is_u64(poll(&news, 1, PATIENCE_MS), 1, "a full disk wakes the owner of the jobs");
+	is_u64(poll(&news, 1, TIMEOUT_MS), 1, "a full disk wakes the owner of the jobs");
 	ok(pgraft_flush_no_space(flush), "the thread says that the disk is full");
 	is_u64(get(&gate_syncs), syncs, "a full disk flushes nothing");
 	set(&gate_no_space, 0);
@@ -239,7 +239,7 @@ test_no_space(void)
 	ok(!pgraft_flush_no_space(flush), "the disk is not reported as full when there is space again");
 	set(&gate_no_space, 1);
 	ok(submit(), "another job is handed over while the disk is full");
-	while (!pgraft_flush_no_space(flush) && now_ms() - started < PATIENCE_MS)
+	while (!pgraft_flush_no_space(flush) && now_ms() - started < TIMEOUT_MS)
 		usleep(1000);
 	teardown();
 }
@@ -306,7 +306,7 @@ test_stop_idle(void)
 		   "a job that needs no flush can be prepared");
 	ok(pgraft_flush_submit(flush, job), "a job that needs no flush is handed over");
 	is_u64(reap(1, 2, PGRAFT_OK), 1, "a job that needs no flush comes back");
-	ok(pgraft_flush_stop(flush, PATIENCE_MS), "an idle thread ends");
+	ok(pgraft_flush_stop(flush, TIMEOUT_MS), "an idle thread ends");
 	set(&gate_syncs, 0);
 	fixture_close(&f);
 	is_u64(get(&gate_syncs), 0, "closing after an idle thread flushes nothing");

@@ -151,7 +151,7 @@ begin(raft_id leader, uint32 failover_timeout, int kind)
 		transfer(cluster_leader(cluster), leader);
 	cluster_run(cluster, ELECTION_MS);
 	begin_quorum(1);
-	document.level = PGRAFT_SINCE_PATIENCE;
+	document.level = PGRAFT_SINCE_TIMEOUTS;
 	document.failover_timeout = failover_timeout;
 	document.stall_timeout = STALL_MS;
 	watched_kind = kind;

@@ -23,7 +23,7 @@
 #include "storage_fixture.h"
 #include "tap.h"
 
-#define PATIENCE_MS 10000
+#define TIMEOUT_MS 10000
 #define STEPS 6
 
 static Fixture f;
@@ -134,7 +134,7 @@ setup(size_t capacity)
 static void
 teardown(void)
 {
-	ok(pgraft_flush_stop(flush, PATIENCE_MS), "the thread that flushes ends");
+	ok(pgraft_flush_stop(flush, TIMEOUT_MS), "the thread that flushes ends");
 	fixture_close(&f);
 	is_u64(faulty_disk_open_files(f.disk), 0, "no descriptor is left open");
 }
@@ -143,7 +143,7 @@ teardown(void)
 static bool
 reap(PgraftFlushDone *done, PgraftError *error)
 {
-	long		deadline = now_ms() + PATIENCE_MS;
+	long		deadline = now_ms() + TIMEOUT_MS;
 
 	memset(error, 0, sizeof(*error));
 	while (now_ms() < deadline)
@@ -254,7 +254,7 @@ snapshots(void)
 static bool
 wait_for(const int *what, int value)
 {
-	long		deadline = now_ms() + PATIENCE_MS;
+	long		deadline = now_ms() + TIMEOUT_MS;
 
 	while (__atomic_load_n(what, __ATOMIC_SEQ_CST) != value && now_ms() < deadline)
 		usleep(500);
@@ -307,7 +307,7 @@ large_snapshot(void)
 	PgraftSnapshotWriter *writer = NULL;
 	PgraftFlushDone done;
 	PgraftError error;
-	long		deadline = now_ms() + PATIENCE_MS;
+	long		deadline = now_ms() + TIMEOUT_MS;
 	int			pieces;
 
 	setup(0);
@@ -387,7 +387,7 @@ segments_ahead(void)
 	long		deadline;
 
 	setup(100 * 1024);
-	deadline = now_ms() + PATIENCE_MS;
+	deadline = now_ms() + TIMEOUT_MS;
 	while (__atomic_load_n(&renames, __ATOMIC_SEQ_CST) < f.options.recycle_segments &&
 		   now_ms() < deadline)
 		usleep(1000);
@@ -411,7 +411,7 @@ segments_ahead_fail(void)
 
 	setup(100 * 1024);
 	__atomic_store_n(&fail_renames, 1, __ATOMIC_SEQ_CST);
-	deadline = now_ms() + PATIENCE_MS;
+	deadline = now_ms() + TIMEOUT_MS;
 	while (__atomic_load_n(&fail_renames, __ATOMIC_SEQ_CST) > 0 && now_ms() < deadline)
 		usleep(1000);
 	ok(submit_hard_state(70), "a job is handed over after a failure in idle time");

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * patience.c
+ * timeouts.c
  *	  The timeouts of the cluster: how long it waits for a silent or an unhealthy primary.
  *
  * Pure like apply.c.  The primary records its settings, so that every leader waits equally long.
@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/document/patience.c
+ *	  src/document/timeouts.c
  *
  *-------------------------------------------------------------------------
  */
