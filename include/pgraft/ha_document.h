@@ -29,7 +29,7 @@
  *				an older epoch any more.
  *	fault		why a member that answers could not work as the primary.  Such a
  *				member is chosen last, and such a primary resigns.
- *	strike		a recent failover for silence or a fault.  Each one doubles the
+ *	backoff step		a recent failover for silence or a fault.  Each one doubles the
  *				timeouts.
  *
  * The course of a failover: BEGIN_EPOCH -> phase SEALING, every data member
@@ -121,7 +121,7 @@ typedef enum PgraftHaCause
 	PGRAFT_HA_CAUSE_RESTARTED,
 	PGRAFT_HA_CAUSE_REMOVED,
 	PGRAFT_HA_CAUSE_NOT_PROMOTED,
-	/* from here on, each failover is a strike */
+	/* from here on, each failover is a backoff step */
 	PGRAFT_HA_CAUSE_SILENT,
 	PGRAFT_HA_CAUSE_WORKER_HANGS,
 	/* from here on, each is a fault, too */
@@ -135,7 +135,7 @@ typedef enum PgraftHaCause
 } PgraftHaCause;
 
 #define PGRAFT_HA_LAST_CAUSE PGRAFT_HA_CAUSE_LOG_BLOCKED
-#define PGRAFT_HA_MAX_STRIKES 3
+#define PGRAFT_HA_MAX_BACKOFF_STEPS 3
 
 /* Returns a stable code such as "disk_hangs"; "unknown" for PGRAFT_HA_CAUSE_NONE. */
 extern const char *pgraft_ha_cause_name(int cause);
@@ -275,7 +275,7 @@ typedef struct PgraftHaDocument
 	 */
 	uint32		failover_timeout;	/* milliseconds */
 	uint32		stall_timeout;	/* milliseconds; 0 = neither is recorded */
-	uint32		strikes;
+	uint32		backoff_steps;
 	uint32		election_timeout;	/* milliseconds; no lease of the primary
 									 * lasts longer than half; 0 = not
 									 * recorded */
@@ -529,20 +529,20 @@ typedef struct PgraftHaRoleFlagsCommand
 	char		site[PGRAFT_HA_REASON_SIZE];
 } PgraftHaRoleFlagsCommand;
 
-/* The primary, `member`, records its timeouts.  Other values of the first two forgive all strikes. */
+/* The primary, `member`, records its timeouts.  Other values of the first two forgive all backoff steps. */
 typedef struct PgraftHaTimeoutsCommand
 {
 	uint32		failover_timeout;	/* milliseconds */
 	uint32		stall_timeout;
 	uint32		election_timeout;	/* since the level
 									 * PGRAFT_SINCE_LEASE_BOUND; 0 = as before */
-	bool		keeps_strikes;	/* only the primary has changed, no setting */
+	bool		keeps_backoff;	/* only the primary has changed, no setting */
 } PgraftHaTimeoutsCommand;
 
-/* The primary has worked for a while, so one strike is forgiven. */
+/* The primary has worked for a while, so one backoff step is forgiven. */
 typedef struct PgraftHaForgiveCommand
 {
-	uint32		strikes;		/* of the document: a copy forgives no other */
+	uint32		backoff_steps;	/* of the document: a copy forgives no other */
 } PgraftHaForgiveCommand;
 
 /* The leader records what keeps `member` from working as the primary. */
@@ -641,7 +641,7 @@ extern bool pgraft_ha_has_acknowledged(const PgraftHaDocument *document, uint64 
 
 /*
  * Return the timeouts in force, in milliseconds: what the primary has recorded, doubled for each
- * strike.  The caller's own setting applies until a primary has recorded one.
+ * backoff step.  The caller's own setting applies until a primary has recorded one.
  */
 extern raft_time pgraft_ha_failover_timeout(const PgraftHaDocument *document, raft_time own);
 extern raft_time pgraft_ha_stall_timeout(const PgraftHaDocument *document, raft_time own);

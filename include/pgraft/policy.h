@@ -222,8 +222,8 @@ typedef struct PgraftPolicyLeadership
 	raft_time	phase_since;	/* seen here */
 	uint64		switchover;		/* serial of the one under way; 0 = none */
 	raft_time	switchover_since;
-	uint32		strikes;
-	raft_time	strikes_since;
+	uint32		backoff_steps;
+	raft_time	backoff_since;
 	raft_time	transferred_at;
 	raft_index	deposing_index; /* its BEGIN_EPOCH may be in the log up to
 								 * there */

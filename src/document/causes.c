@@ -75,8 +75,8 @@ pgraft_ha_note_cause(PgraftHaDocument *document, int cause)
 	entry->cause = cause;
 	if (before != NULL && !before->promoted)
 		entry->duration = before->duration;
-	else if (cause >= PGRAFT_HA_CAUSE_SILENT && document->strikes < PGRAFT_HA_MAX_STRIKES)
-		document->strikes++;
+	else if (cause >= PGRAFT_HA_CAUSE_SILENT && document->backoff_steps < PGRAFT_HA_MAX_BACKOFF_STEPS)
+		document->backoff_steps++;
 }
 
 PgraftHaVerdict

@@ -86,7 +86,7 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 			!pgraft_ha_is_fault(document->members[i].fault))
 			return "each ailment of a member is a known one";
 	}
-	if (document->strikes > PGRAFT_HA_MAX_STRIKES)
+	if (document->backoff_steps > PGRAFT_HA_MAX_BACKOFF_STEPS)
 		return "the strikes are within their limit";
 	if (document->successor != 0 && (!document->resigned || document->phase != PGRAFT_HA_SEALING))
 		return "a successor is awaited only after a resignation";

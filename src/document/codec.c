@@ -82,7 +82,7 @@
  *
  * Since level PGRAFT_SINCE_TIMEOUTS, then
  *	4	failover_timeout		4	stall_timeout
- *	1	strikes					1	resigned, 0 or 1
+ *	1	backoff steps					1	resigned, 0 or 1
  *	4	successor				8	acknowledged_lsn
  *	1	fault of each member; then 1 for the cause of each epoch
  *
@@ -212,8 +212,8 @@ static const Place places[] = {
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.failover_timeout, port)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.stall_timeout, timeline)},
 	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.election_timeout, priority)},
-	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.keeps_strikes, forced)},
-	{PLACE(PGRAFT_HA_FORGIVE, forgive.strikes, port)},
+	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.keeps_backoff, forced)},
+	{PLACE(PGRAFT_HA_FORGIVE, forgive.backoff_steps, port)},
 	{PLACE(PGRAFT_HA_FAULT, fault.fault, port)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.fault, port)},
 	{PLACE(PGRAFT_HA_RESIGN, resign.successor, timeline)},
@@ -562,7 +562,7 @@ put_timeouts(unsigned char *out, const PgraftHaDocument *document)
 
 	out = put_u32(out, document->failover_timeout);
 	out = put_u32(out, document->stall_timeout);
-	out = put_u8(out, document->strikes);
+	out = put_u8(out, document->backoff_steps);
 	out = put_u8(out, document->resigned ? 1 : 0);
 	out = put_u32(out, document->successor);
 	out = put_u64(out, document->acknowledged_lsn);
@@ -580,7 +580,7 @@ take_timeouts(Reader *reader, PgraftHaDocument *document)
 
 	document->failover_timeout = take_u32(reader);
 	document->stall_timeout = take_u32(reader);
-	document->strikes = take_u8(reader, PGRAFT_HA_MAX_STRIKES);
+	document->backoff_steps = take_u8(reader, PGRAFT_HA_MAX_BACKOFF_STEPS);
 	document->resigned = take_u8(reader, 1) != 0;
 	document->successor = take_u32(reader);
 	document->acknowledged_lsn = take_u64(reader);

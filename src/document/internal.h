@@ -111,7 +111,7 @@ extern PgraftHaVerdict pgraft_ha_apply_outage(PgraftHaDocument *document,
 											  const PgraftHaCommand *command,
 											  const char **why);
 
-/* Records the cause of the epoch that has just begun, and counts a strike for it. */
+/* Records the cause of the epoch that has just begun, and counts a backoff step for it. */
 extern void pgraft_ha_note_cause(PgraftHaDocument *document, int cause);
 
 /* ---- epoch.c ---- */

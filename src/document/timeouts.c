@@ -4,7 +4,7 @@
  *	  The timeouts of the cluster: how long it waits for a silent or an unhealthy primary.
  *
  * Pure like apply.c.  The primary records its settings, so that every leader waits equally long.
- * Each strike (causes.c) doubles both timeouts.  A cluster in which the trouble follows the
+ * Each backoff step (causes.c) doubles both timeouts.  A cluster in which the trouble follows the
  * primary therefore stops moving it.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -40,8 +40,8 @@ pgraft_ha_apply_timeouts(PgraftHaDocument *document, const PgraftHaCommand *comm
 	document->failover_timeout = said->failover_timeout;
 	document->stall_timeout = said->stall_timeout;
 	document->election_timeout = election_timeout;
-	if (!is_same && !said->keeps_strikes)
-		document->strikes = 0;
+	if (!is_same && !said->keeps_backoff)
+		document->backoff_steps = 0;
 	*why = "the primary's failover timeout and stall timeout apply";
 	return PGRAFT_HA_DONE;
 }
@@ -49,9 +49,9 @@ pgraft_ha_apply_timeouts(PgraftHaDocument *document, const PgraftHaCommand *comm
 PgraftHaVerdict
 pgraft_ha_apply_forgive(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
-	if (document->strikes == 0 || document->strikes != command->as.forgive.strikes)
+	if (document->backoff_steps == 0 || document->backoff_steps != command->as.forgive.backoff_steps)
 		return PGRAFT_HA_UNCHANGED;
-	document->strikes--;
+	document->backoff_steps--;
 	*why = "the primary has been stable: the raised timeouts are halved";
 	return PGRAFT_HA_DONE;
 }
@@ -59,11 +59,11 @@ pgraft_ha_apply_forgive(PgraftHaDocument *document, const PgraftHaCommand *comma
 raft_time
 pgraft_ha_failover_timeout(const PgraftHaDocument *document, raft_time own)
 {
-	return (document->stall_timeout != 0 ? document->failover_timeout : own) << document->strikes;
+	return (document->stall_timeout != 0 ? document->failover_timeout : own) << document->backoff_steps;
 }
 
 raft_time
 pgraft_ha_stall_timeout(const PgraftHaDocument *document, raft_time own)
 {
-	return (document->stall_timeout != 0 ? document->stall_timeout : own) << document->strikes;
+	return (document->stall_timeout != 0 ? document->stall_timeout : own) << document->backoff_steps;
 }

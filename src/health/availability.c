@@ -238,16 +238,16 @@ failover_timeout(const Exam *exam)
 void
 pgraft_check_flapping(Exam *exam)
 {
-	uint32		strikes = exam->document.strikes;
+	uint32		backoff_steps = exam->document.backoff_steps;
 	raft_time	stall = pgraft_ha_stall_timeout(&exam->document, (raft_time) pgraft_stall_timeout);
 	char	   *timeouts = psprintf("A silent primary is replaced after %s, and a sick one after %s.",
 									SECONDS(failover_timeout(exam)),
 									SECONDS(stall));
 
-	if (strikes > 1)
-		FIND(exam, "flapping", 0, NUMBER(strikes), timeouts);
+	if (backoff_steps > 1)
+		FIND(exam, "flapping", 0, NUMBER(backoff_steps), timeouts);
 	else
-		exam->fine = psprintf("%s%s", strikes == 1 ? "One recent failover has doubled the timeouts.  " : "", timeouts);
+		exam->fine = psprintf("%s%s", backoff_steps == 1 ? "One recent failover has doubled the timeouts.  " : "", timeouts);
 }
 
 void

@@ -50,7 +50,7 @@ say_timeouts(StringInfo text, const PgraftHaDocument *document)
 	raft_time	stall = pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout);
 
 	pgraft_metric_gauge(text, "pgraft_failover_strikes",
-						"Recent failovers for silence or sickness; each doubles the timeouts.", document->strikes);
+						"Recent failovers for silence or sickness; each doubles the timeouts.", document->backoff_steps);
 	pgraft_metric_head(text, "pgraft_failover_timeout_seconds", "gauge",
 					   "After how long a silent primary is replaced now.");
 	pgraft_metric_seconds(text, "pgraft_failover_timeout_seconds", NULL, NULL, (int64) failover * 1000);

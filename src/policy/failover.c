@@ -220,11 +220,11 @@ pgraft_policy_decide_forgive(Step *step)
 {
 	const PgraftPolicyLeadership *leading = &step->policy->leading;
 
-	if (step->document->strikes == 0 || step->document->phase != PGRAFT_HA_STEADY ||
-		!pgraft_policy_is_due(step, Max(leading->strikes_since, leading->phase_since) + FORGIVE_MS))
+	if (step->document->backoff_steps == 0 || step->document->phase != PGRAFT_HA_STEADY ||
+		!pgraft_policy_is_due(step, Max(leading->backoff_since, leading->phase_since) + FORGIVE_MS))
 		return false;
 	step->out->command.kind = PGRAFT_HA_FORGIVE;
-	step->out->command.as.forgive.strikes = step->document->strikes;
+	step->out->command.as.forgive.backoff_steps = step->document->backoff_steps;
 	return true;
 }
 
@@ -247,7 +247,7 @@ pgraft_policy_decide_timeouts(Step *step)
 		return false;
 	}
 	command->kind = PGRAFT_HA_TIMEOUTS;
-	command->as.timeouts.keeps_strikes = step->policy->timeouts_epoch != document->epoch;
+	command->as.timeouts.keeps_backoff = step->policy->timeouts_epoch != document->epoch;
 	command->member = step->status.id;
 	command->as.timeouts.failover_timeout = (uint32) in->failover_timeout;
 	command->as.timeouts.stall_timeout = (uint32) in->stall_timeout;

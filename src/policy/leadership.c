@@ -42,10 +42,10 @@ pgraft_policy_watch_leadership(Step *step)
 		leading->switchover = document->switchover_serial;
 		leading->switchover_since = step->now;
 	}
-	if (leading->strikes != document->strikes)
+	if (leading->backoff_steps != document->backoff_steps)
 	{
-		leading->strikes = document->strikes;
-		leading->strikes_since = step->now;
+		leading->backoff_steps = document->backoff_steps;
+		leading->backoff_since = step->now;
 	}
 	if (leading->phase_since == 0 || leading->phase != document->phase || leading->epoch != document->epoch)
 	{

@@ -586,7 +586,7 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 	pgraft_row_int(&row, pgraft_ha_count_waiting());
 	pgraft_row_u64(&row, pgraft_ha_failover_timeout(document, (raft_time) pgraft_failover_timeout));
 	pgraft_row_u64(&row, pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout));
-	pgraft_row_int(&row, (int) document->strikes);
+	pgraft_row_int(&row, (int) document->backoff_steps);
 	pgraft_row_store(&row, fcinfo);
 	return (Datum) 0;
 }

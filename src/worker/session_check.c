@@ -65,7 +65,8 @@ pgraft_check_sessions(PgraftPolicyServer *server, raft_time now)
 {
 	const PgraftHaDocument *document = pgraft_ha_state_document();
 	raft_time	timeout = pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout);
-	raft_time	interval = Min((timeout >> document->strikes) / PROBES_PER_TIMEOUT, LONGEST_INTERVAL_MS);
+	raft_time	interval = Min((timeout >> document->backoff_steps) / PROBES_PER_TIMEOUT,
+							   LONGEST_INTERVAL_MS);
 	raft_time	started;
 
 	if (check.began == 0)

@@ -160,9 +160,9 @@ lose_primary(World *world)
 	if (loss->fault == FAULT_CRASH)
 		loss->timeout = 0;
 	else if (loss->fault >= FAULT_DISK || (loss->fault == FAULT_WORKER && world->failover_timeout != 0))
-		loss->timeout = world->stall_timeout << world->document.strikes;
+		loss->timeout = world->stall_timeout << world->document.backoff_steps;
 	else
-		loss->timeout = world->failover_timeout << world->document.strikes;
+		loss->timeout = world->failover_timeout << world->document.backoff_steps;
 	begin_fault(world, loss->victim, loss->fault, NEVER);
 	world->next_fault = NEVER;
 }

@@ -83,7 +83,7 @@ spoil_fields(World *world, const PgraftHaDocument *document, PgraftHaCommand *co
 			command->as.timeouts.stall_timeout = 0;
 			break;
 		case PGRAFT_HA_FORGIVE:
-			command->as.forgive.strikes++;
+			command->as.forgive.backoff_steps++;
 			break;
 		case PGRAFT_HA_FAULT:
 			command->as.fault.fault = UNKNOWN_CAUSE;

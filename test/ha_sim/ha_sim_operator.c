@@ -576,7 +576,7 @@ clean_up(Operation *op)
 }
 
 /*
- * PLAN_LONG: a strike is forgiven after five minutes.  For as long a standby waits for an archive that
+ * PLAN_LONG: a backoff step is forgiven after five minutes.  For as long a standby waits for an archive that
  * lacks its WAL.  Then it is away for more epochs than the history keeps.
  */
 static void
@@ -595,7 +595,7 @@ take_time(Operation *op)
 		begin_fault(world, op->primary, FAULT_PAUSE, SETTLE_MS);
 		world->next_operation = world->now + FORGIVE_MS;
 	}
-	else if (world->stage <= 3 && op->document->strikes != (world->stage == 2 ? 1 : 0))
+	else if (world->stage <= 3 && op->document->backoff_steps != (world->stage == 2 ? 1 : 0))
 		world->violation = "calm: a strike is forgiven at the wrong time";
 	else if (world->stage == 2 && op->leader != op->primary)
 		world->violation = "progress: the primary has not become the leader";

@@ -142,8 +142,8 @@ list_timeouts(const PgraftHaDocument *document, Items *items)
 		add_text(items, "timeouts", "%u %u", document->failover_timeout, document->stall_timeout);
 	if (document->election_timeout != 0)
 		add_text(items, "election timeout", "%u", document->election_timeout);
-	if (document->strikes != 0)
-		add_text(items, "strikes", "%u", document->strikes);
+	if (document->backoff_steps != 0)
+		add_text(items, "strikes", "%u", document->backoff_steps);
 	if (document->resigned)
 		add_text(items, "resignation", "at %llu", (unsigned long long) document->acknowledged_lsn);
 	if (document->successor != 0)

@@ -348,7 +348,7 @@ test_logins(void)
 	   "a primary that starts no sessions resigns after the stall timeout");
 
 	begin_locked_out();
-	document.strikes = 1;
+	document.backoff_steps = 1;
 	ok(is_about(time_to_proposal(PRIMARY), 2 * STALL_MS + 300), "a strike doubles that time");
 
 	begin_locked_out();
@@ -555,10 +555,10 @@ test_timeouts(void)
 	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_TIMEOUTS);
 	primary->input.failover_timeout = 2 * FAILOVER_MS;
 	run(STEP_MS);
-	ok(primary->proposals == 1 && !primary->proposal.as.timeouts.keeps_strikes, "a changed setting forgives the strikes");
+	ok(primary->proposals == 1 && !primary->proposal.as.timeouts.keeps_backoff, "a changed setting forgives the strikes");
 	memset(&primary->policy, 0, sizeof(PgraftPolicy));
 	run(STEP_MS);
-	ok(primary->proposals == 2 && primary->proposal.as.timeouts.keeps_strikes, "a new primary's own timeouts do not");
+	ok(primary->proposals == 2 && primary->proposal.as.timeouts.keeps_backoff, "a new primary's own timeouts do not");
 }
 
 /* The history knows only the milliseconds between the commands.  The leader has seen 5 s. */
