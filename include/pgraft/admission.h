@@ -7,7 +7,7 @@
  * the simulator and a fuzz target run the same code as a server.
  *
  * A handshake is checked in two steps.  The network layer compares the certificate with the
- * name that belongs to the sender's id.  Then the host asks for a verdict and carries it out.
+ * name that belongs to the sender's id.  Then the host asks for a result and carries it out.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -60,12 +60,12 @@ typedef enum PgraftAdmissionStep
 	PGRAFT_ADMISSION_JOIN		/* admitted: take the offered membership */
 } PgraftAdmissionStep;
 
-typedef struct PgraftVerdict
+typedef struct PgraftAdmissionResult
 {
 	PgraftHelloStatus status;	/* the answer */
 	PgraftAdmissionStep step;	/* what the host does first */
 	bool		is_addressed;	/* the cluster's name and the id are ours */
-} PgraftVerdict;
+} PgraftAdmissionResult;
 
 typedef bool (*PgraftHasName) (void *certificate, const char *name);
 
@@ -82,9 +82,9 @@ extern void pgraft_admission_fill_hello(const PgraftNetSelf *self, bool is_stran
 
 /* ---- for the host ---- */
 extern bool pgraft_admission_expected_name(const PgraftAdmission *own, raft_id id, char *name);
-extern PgraftVerdict pgraft_admission_judge(const PgraftAdmission *own,
-											const PgraftFrameHeader *header,
-											const PgraftHello *hello, char *text, size_t text_size);
+extern PgraftAdmissionResult pgraft_admission_check(const PgraftAdmission *own,
+													const PgraftFrameHeader *header,
+													const PgraftHello *hello, char *text, size_t text_size);
 extern bool pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *header,
 									  const PgraftHello *hello);
 extern raft_u64 pgraft_admission_next_cluster(raft_u64 cluster_uid, raft_u64 chance);

@@ -81,11 +81,11 @@ typedef struct PgraftApplyResult
 								 * first time, for a duplicate) */
 	uint64		value;			/* PUT, CAS: the new revision; DELETE*: keys
 								 * deleted; LOG: the index; HA:
-								 * PgraftHaVerdict; STORE: as in
+								 * PgraftHaResult; STORE: as in
 								 * PgraftStoreResult */
 	int			flag;			/* CAS: succeeded; DELETE*: something was
 								 * deleted; STORE, and all that a lock has
-								 * refused: PgraftStoreVerdict */
+								 * refused: PgraftStoreStatus */
 	bool		duplicate;		/* it had been applied before */
 } PgraftApplyResult;
 

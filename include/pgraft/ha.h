@@ -45,7 +45,7 @@ extern const char *pgraft_ha_role_name(int role);
 typedef struct PgraftHaLocal
 {
 	int			role;			/* PgraftHaRole */
-	int			verdict;		/* PgraftHaMemberState; only with the role
+	int			needed_repair;	/* PgraftHaMemberState; only with the role
 								 * PGRAFT_HA_ROLE_REWIND */
 	bool		needs_upgrade;	/* with that role: the data is from before an
 								 * upgrade of the cluster */
@@ -502,7 +502,7 @@ extern void pgraft_ha_mark_data(const PgraftHaWal *wal);
  * primary of `epoch` to a server whose WAL ends on `timeline`; anything else removes
  * it; raises ERROR.
  */
-extern void pgraft_ha_write_verdict(int state, uint64 epoch, uint32 timeline);
+extern void pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timeline);
 
 /* For pgraftctl: the failover of that epoch gave up WAL that this server has; raises ERROR. */
 extern void pgraft_ha_note_given_up(uint64 epoch);
@@ -518,7 +518,7 @@ extern void pgraft_ha_replace_file(const char *path, const char *contents);
 extern void pgraft_ha_state_reset(void);
 
 /* Applies an encoded command (the value of PGRAFT_COMMAND_HA); false: cannot read it. */
-extern bool pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *verdict);
+extern bool pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *needed_repair);
 
 /* The cluster has a new level (version.h). */
 extern void pgraft_ha_state_set_level(int level);
@@ -535,7 +535,7 @@ extern void pgraft_ha_state_obey(void);
 extern void pgraft_ha_define_member_state(void);
 
 /* ---- propose.c ---- */
-/* Returns the PgraftHaVerdict; raises what pgraft_call() raises. */
+/* Returns the PgraftHaResult; raises what pgraft_call() raises. */
 extern int	pgraft_ha_propose(const PgraftHaCommand *command, int timeout_ms);
 
 /* Appends the encoded log entry */

@@ -608,13 +608,13 @@ typedef struct PgraftHaCommand
 	}			as;				/* the one that is named like the kind */
 } PgraftHaCommand;
 
-typedef enum PgraftHaVerdict
+typedef enum PgraftHaResult
 {
 	PGRAFT_HA_DONE = 0,			/* the document changed */
 	PGRAFT_HA_UNCHANGED,		/* it says so already */
 	PGRAFT_HA_STALE,			/* for another epoch, phase or generation */
 	PGRAFT_HA_REFUSED			/* contradicts the rules; see why */
-} PgraftHaVerdict;
+} PgraftHaResult;
 
 extern void pgraft_ha_document_init(PgraftHaDocument *document);
 
@@ -625,9 +625,9 @@ extern void pgraft_ha_document_set_level(PgraftHaDocument *document, int level);
  * Applies one committed command.  *why (static storage) says what became of
  * it, for the log: one line per transition, "" when there is nothing to tell.
  */
-extern PgraftHaVerdict pgraft_ha_document_apply(PgraftHaDocument *document,
-												const PgraftHaCommand *command,
-												const char **why);
+extern PgraftHaResult pgraft_ha_document_apply(PgraftHaDocument *document,
+											   const PgraftHaCommand *command,
+											   const char **why);
 
 /* Whether the reports suffice for every sync set in force. */
 extern bool pgraft_ha_reports_suffice(const PgraftHaDocument *document);
@@ -673,7 +673,7 @@ extern uint32 pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *
  * history: STREAMING = it may follow the newest promoted epoch, REWIND or
  * RECLONE.  `tag` is that of the promotion it last followed, 0 = unknown.
  */
-extern int	pgraft_ha_judge_wal(const PgraftHaDocument *document, uint64 wal_epoch,
+extern int	pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch,
 								uint64 tag, uint32 timeline, uint64 lsn);
 
 /* A word among a member's problems: the archive has this timeline, which is newer than the cluster's. */

@@ -120,7 +120,7 @@ typedef struct PgraftRoleAction
 	const PgraftHaMember *upstream;
 	const PgraftHaEpoch *promotion; /* FOLLOW: that of `upstream` */
 	PgraftRepairReason repair;
-	int			verdict;		/* AWAIT_REPAIR: PGRAFT_HA_MEMBER_REWIND or
+	int			needed_repair;	/* AWAIT_REPAIR: PGRAFT_HA_MEMBER_REWIND or
 								 * RECLONE */
 	uint64		loss_epoch;		/* AWAIT_REPAIR: it may have commits that an
 								 * operator gave up then; 0 = none */
@@ -254,7 +254,7 @@ typedef struct PgraftRolePolicy
 	/* when each command was last proposed */
 	raft_time	member_at;
 	raft_time	role_flags_at;
-	raft_time	verdict_at;
+	raft_time	repair_proposed_at;
 } PgraftRolePolicy;
 
 /* Decides the next action of a server with data. */

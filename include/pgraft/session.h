@@ -28,16 +28,16 @@ typedef struct PgraftSession
 	PgraftApplyResult result;	/* what it answered */
 } PgraftSession;
 
-typedef enum PgraftSessionVerdict
+typedef enum PgraftSessionStatus
 {
 	PGRAFT_SESSION_NEW,			/* apply it, then record it */
 	PGRAFT_SESSION_DUPLICATE,	/* applied before, result is the first answer */
 	PGRAFT_SESSION_STALE		/* given up by its session: do not apply */
-} PgraftSessionVerdict;
+} PgraftSessionStatus;
 
 extern void pgraft_session_reset(void);
-extern PgraftSessionVerdict pgraft_session_check(uint64 session, uint64 sequence,
-												 PgraftApplyResult *result);
+extern PgraftSessionStatus pgraft_session_check(uint64 session, uint64 sequence,
+												PgraftApplyResult *result);
 
 /* Results must be recorded in ascending order of their index. */
 extern void pgraft_session_record(uint64 session, uint64 sequence,

@@ -123,7 +123,7 @@ typedef struct PgraftStoreCommand
 } PgraftStoreCommand;
 
 /* Snapshots have these numbers.  Only DONE changes anything that clients see. */
-typedef enum PgraftStoreVerdict
+typedef enum PgraftStoreStatus
 {
 	PGRAFT_STORE_FAILED = 0,	/* a condition does not hold, the key is
 								 * taken, or the lease has ended */
@@ -132,11 +132,11 @@ typedef enum PgraftStoreVerdict
 	PGRAFT_STORE_NO_FENCE,		/* the fence has ended */
 	PGRAFT_STORE_NO_LEASE,		/* the item's lease has ended */
 	PGRAFT_STORE_LEASE_FULL		/* the item's lease would have too many keys */
-} PgraftStoreVerdict;
+} PgraftStoreStatus;
 
 typedef struct PgraftStoreResult
 {
-	int			verdict;
+	int			status;
 	uint64		number;			/* DONE: the revision, or the lease of a lock;
 								 * else the place of the item, from 0 */
 	uint64		puts;			/* keys of clients, for statistics */

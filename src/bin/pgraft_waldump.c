@@ -40,7 +40,7 @@ typedef struct Options
 	bool		payload;
 	bool		quiet;			/* no records */
 	bool		summary;
-	bool		verify;			/* a verdict */
+	bool		verify;			/* a result */
 } Options;
 
 static const char *progname;
@@ -54,8 +54,8 @@ static int	print_json(void *arg, const PgraftLogRecord *record);
 static void print_identity(const PgraftIdentity *identity, const Options *options);
 static void print_summary(const PgraftStorageStats *stats, const Options *options);
 static void print_damage(const PgraftError *error, const Options *options);
-static void print_verdict(const char *directory, const PgraftStorageStats *stats,
-						  const Options *options);
+static void print_result(const char *directory, const PgraftStorageStats *stats,
+						 const Options *options);
 static int	dump(const char *directory, const Options *options);
 
 static void
@@ -256,8 +256,8 @@ print_damage(const PgraftError *error, const Options *options)
 
 /* Of an intact log; one that is damaged has had its error printed. */
 static void
-print_verdict(const char *directory, const PgraftStorageStats *stats,
-			  const Options *options)
+print_result(const char *directory, const PgraftStorageStats *stats,
+			 const Options *options)
 {
 	if (options->json)
 	{
@@ -297,7 +297,7 @@ dump(const char *directory, const Options *options)
 	if (options->summary && code == PGRAFT_OK)
 		print_summary(&stats, options);
 	if (options->verify && code == PGRAFT_OK)
-		print_verdict(directory, &stats, options);
+		print_result(directory, &stats, options);
 	if (code != PGRAFT_OK)
 		print_damage(&error, options);
 	if (fflush(stdout) != 0 || ferror(stdout))

@@ -24,7 +24,7 @@
  *
  * A chosen primary that dies before PROMOTED may have promoted itself: its WAL
  * of that epoch then holds nothing acknowledged.  If it reports to a later
- * epoch it may win with it; if not, it is rewound (pgraft_ha_judge_wal).
+ * epoch it may win with it; if not, it is rewound (pgraft_ha_check_wal).
  *
  * In here are the table of transitions and those of members.  Whom an epoch gets is in
  * epoch.c, the others have the names of what they change.
@@ -42,9 +42,9 @@
 
 #include "internal.h"
 
-typedef PgraftHaVerdict (*ApplyFunction) (PgraftHaDocument *document,
-										  const PgraftHaCommand *command,
-										  const char **why);
+typedef PgraftHaResult (*ApplyFunction) (PgraftHaDocument *document,
+										 const PgraftHaCommand *command,
+										 const char **why);
 
 /* One line of the table of transitions: when a command can do anything. */
 typedef struct Transition
@@ -63,22 +63,22 @@ typedef struct Transition
 				   IN(PGRAFT_HA_DRAINING))
 #define AFTER_FIRST (ANY_PHASE & ~IN(PGRAFT_HA_NONE))
 
-static PgraftHaVerdict apply_member(PgraftHaDocument *document,
-									const PgraftHaCommand *command, const char **why);
-static PgraftHaVerdict apply_forget(PgraftHaDocument *document,
-									const PgraftHaCommand *command, const char **why);
-static PgraftHaVerdict apply_begin(PgraftHaDocument *document,
+static PgraftHaResult apply_member(PgraftHaDocument *document,
 								   const PgraftHaCommand *command, const char **why);
-static PgraftHaVerdict apply_report(PgraftHaDocument *document,
-									const PgraftHaCommand *command, const char **why);
-static PgraftHaVerdict apply_promoted(PgraftHaDocument *document,
-									  const PgraftHaCommand *command, const char **why);
-static PgraftHaVerdict apply_member_state(PgraftHaDocument *document,
-										  const PgraftHaCommand *command, const char **why);
-static PgraftHaVerdict apply_pause(PgraftHaDocument *document,
+static PgraftHaResult apply_forget(PgraftHaDocument *document,
 								   const PgraftHaCommand *command, const char **why);
-static PgraftHaVerdict apply_force(PgraftHaDocument *document,
+static PgraftHaResult apply_begin(PgraftHaDocument *document,
+								  const PgraftHaCommand *command, const char **why);
+static PgraftHaResult apply_report(PgraftHaDocument *document,
 								   const PgraftHaCommand *command, const char **why);
+static PgraftHaResult apply_promoted(PgraftHaDocument *document,
+									 const PgraftHaCommand *command, const char **why);
+static PgraftHaResult apply_member_state(PgraftHaDocument *document,
+										 const PgraftHaCommand *command, const char **why);
+static PgraftHaResult apply_pause(PgraftHaDocument *document,
+								  const PgraftHaCommand *command, const char **why);
+static PgraftHaResult apply_force(PgraftHaDocument *document,
+								  const PgraftHaCommand *command, const char **why);
 static void member_is_gone(PgraftHaDocument *document, uint32 id);
 
 /* In the order of PgraftHaCommandKind. */
@@ -149,13 +149,13 @@ pgraft_ha_document_set_level(PgraftHaDocument *document, int level)
 	document->level = level;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *command,
 						 const char **why)
 {
 	const Transition *transition;
 	const PgraftHaMember *member = pgraft_ha_known_member(document, command->member);
-	PgraftHaVerdict verdict;
+	PgraftHaResult result;
 
 	*why = "";
 	if (command->kind < PGRAFT_HA_MEMBER || command->kind >= N_KINDS)
@@ -200,10 +200,10 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 		*why = "the member is not the primary of the epoch";
 		return PGRAFT_HA_STALE;
 	}
-	verdict = transition->apply(document, command, why);
-	if (verdict == PGRAFT_HA_DONE)
+	result = transition->apply(document, command, why);
+	if (result == PGRAFT_HA_DONE)
 		document->changes++;
-	return verdict;
+	return result;
 }
 
 /* ----------------------------------------------------------------
@@ -211,7 +211,7 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
  * ----------------------------------------------------------------
  */
 
-static PgraftHaVerdict
+static PgraftHaResult
 apply_member(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaMemberCommand *said = &command->as.member;
@@ -282,7 +282,7 @@ apply_member(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 	return PGRAFT_HA_DONE;
 }
 
-static PgraftHaVerdict
+static PgraftHaResult
 apply_forget(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
@@ -336,7 +336,7 @@ member_is_gone(PgraftHaDocument *document, uint32 id)
 		pgraft_ha_end_schedule(document);
 }
 
-static PgraftHaVerdict
+static PgraftHaResult
 apply_member_state(PgraftHaDocument *document, const PgraftHaCommand *command,
 				   const char **why)
 {
@@ -374,7 +374,7 @@ apply_member_state(PgraftHaDocument *document, const PgraftHaCommand *command,
  * ----------------------------------------------------------------
  */
 
-static PgraftHaVerdict
+static PgraftHaResult
 apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	bool		forced = command->as.begin_epoch.forced;
@@ -415,7 +415,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	return PGRAFT_HA_DONE;
 }
 
-static PgraftHaVerdict
+static PgraftHaResult
 apply_report(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaWalEnd *wal = &command->as.report.wal;
@@ -461,7 +461,7 @@ apply_report(PgraftHaDocument *document, const PgraftHaCommand *command, const c
  * From here on the primary may acknowledge.  A set that it is not in is made to
  * include it: it has everything that was acknowledged under the old one.
  */
-static PgraftHaVerdict
+static PgraftHaResult
 apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaPromotedCommand *promotion = &command->as.promoted;
@@ -507,7 +507,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	return PGRAFT_HA_DONE;
 }
 
-static PgraftHaVerdict
+static PgraftHaResult
 apply_force(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const char *reason = command->as.force.reason;
@@ -524,7 +524,7 @@ apply_force(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
  * ----------------------------------------------------------------
  */
 
-static PgraftHaVerdict
+static PgraftHaResult
 apply_pause(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	bool		pause = command->kind == PGRAFT_HA_PAUSE;

@@ -79,7 +79,7 @@ pgraft_ha_note_cause(PgraftHaDocument *document, int cause)
 		document->backoff_steps++;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_outage(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	PgraftHaEpoch *entry = pgraft_ha_current_entry(document);

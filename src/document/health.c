@@ -19,7 +19,7 @@
 
 static int	spare_in_set(const PgraftHaSyncSet *set, const uint32 *alive, int n);
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_problems(PgraftHaDocument *document, const PgraftHaCommand *command,
 						 const char **why)
 {

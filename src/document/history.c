@@ -197,7 +197,7 @@ pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint32 timeline)
  * epoch's, and the member may have nothing that it would have to be rewound for.
  */
 int
-pgraft_ha_judge_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 tag,
+pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 tag,
 					uint32 timeline, uint64 lsn)
 {
 	uint64		noted = wal_epoch;

@@ -21,50 +21,50 @@
 #include "pgraft/ha_document.h"
 
 /* ---- switchover.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_switchover(PgraftHaDocument *document,
-												  const PgraftHaCommand *command,
-												  const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_switchover_target(PgraftHaDocument *document,
-														 const PgraftHaCommand *command,
-														 const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_demoted(PgraftHaDocument *document,
-											   const PgraftHaCommand *command,
-											   const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_drained(PgraftHaDocument *document,
-											   const PgraftHaCommand *command,
-											   const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_abort(PgraftHaDocument *document,
-											 const PgraftHaCommand *command,
-											 const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_schedule(PgraftHaDocument *document,
-												const PgraftHaCommand *command,
-												const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_cancel_schedule(PgraftHaDocument *document,
-													   const PgraftHaCommand *command,
-													   const char **why);
-
-/* ---- mode.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_positions(PgraftHaDocument *document,
+extern PgraftHaResult pgraft_ha_apply_switchover(PgraftHaDocument *document,
 												 const PgraftHaCommand *command,
 												 const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_mode(PgraftHaDocument *document,
+extern PgraftHaResult pgraft_ha_apply_switchover_target(PgraftHaDocument *document,
+														const PgraftHaCommand *command,
+														const char **why);
+extern PgraftHaResult pgraft_ha_apply_demoted(PgraftHaDocument *document,
+											  const PgraftHaCommand *command,
+											  const char **why);
+extern PgraftHaResult pgraft_ha_apply_drained(PgraftHaDocument *document,
+											  const PgraftHaCommand *command,
+											  const char **why);
+extern PgraftHaResult pgraft_ha_apply_abort(PgraftHaDocument *document,
 											const PgraftHaCommand *command,
 											const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_accept_lag(PgraftHaDocument *document,
-												  const PgraftHaCommand *command,
-												  const char **why);
+extern PgraftHaResult pgraft_ha_apply_schedule(PgraftHaDocument *document,
+											   const PgraftHaCommand *command,
+											   const char **why);
+extern PgraftHaResult pgraft_ha_apply_cancel_schedule(PgraftHaDocument *document,
+													  const PgraftHaCommand *command,
+													  const char **why);
+
+/* ---- mode.c ---- */
+extern PgraftHaResult pgraft_ha_apply_positions(PgraftHaDocument *document,
+												const PgraftHaCommand *command,
+												const char **why);
+extern PgraftHaResult pgraft_ha_apply_mode(PgraftHaDocument *document,
+										   const PgraftHaCommand *command,
+										   const char **why);
+extern PgraftHaResult pgraft_ha_apply_accept_lag(PgraftHaDocument *document,
+												 const PgraftHaCommand *command,
+												 const char **why);
 
 /* The archive is as complete as the old primary has left it. */
 extern void pgraft_ha_inherit_archive(const PgraftHaDocument *document,
 									  PgraftHaMember *primary);
 
 /* ---- sync.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_sync_begin(PgraftHaDocument *document,
-												  const PgraftHaCommand *command,
-												  const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_sync_end(PgraftHaDocument *document,
-												const PgraftHaCommand *command,
-												const char **why);
+extern PgraftHaResult pgraft_ha_apply_sync_begin(PgraftHaDocument *document,
+												 const PgraftHaCommand *command,
+												 const char **why);
+extern PgraftHaResult pgraft_ha_apply_sync_end(PgraftHaDocument *document,
+											   const PgraftHaCommand *command,
+											   const char **why);
 
 /* ---- history.c ---- */
 
@@ -81,35 +81,35 @@ extern bool pgraft_ha_left_its_timeline(const PgraftHaDocument *document, uint64
 										uint64 tag, uint32 timeline);
 
 /* ---- health.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_problems(PgraftHaDocument *document,
-												const PgraftHaCommand *command,
-												const char **why);
-
-/* ---- role_flags.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_role_flags(PgraftHaDocument *document,
-												  const PgraftHaCommand *command,
-												  const char **why);
-
-/* ---- timeouts.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_timeouts(PgraftHaDocument *document,
-												const PgraftHaCommand *command,
-												const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_forgive(PgraftHaDocument *document,
+extern PgraftHaResult pgraft_ha_apply_problems(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
 
-/* ---- unhealthy.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_fault(PgraftHaDocument *document,
-											 const PgraftHaCommand *command,
-											 const char **why);
-extern PgraftHaVerdict pgraft_ha_apply_resign(PgraftHaDocument *document,
+/* ---- role_flags.c ---- */
+extern PgraftHaResult pgraft_ha_apply_role_flags(PgraftHaDocument *document,
+												 const PgraftHaCommand *command,
+												 const char **why);
+
+/* ---- timeouts.c ---- */
+extern PgraftHaResult pgraft_ha_apply_timeouts(PgraftHaDocument *document,
+											   const PgraftHaCommand *command,
+											   const char **why);
+extern PgraftHaResult pgraft_ha_apply_forgive(PgraftHaDocument *document,
 											  const PgraftHaCommand *command,
 											  const char **why);
 
+/* ---- unhealthy.c ---- */
+extern PgraftHaResult pgraft_ha_apply_fault(PgraftHaDocument *document,
+											const PgraftHaCommand *command,
+											const char **why);
+extern PgraftHaResult pgraft_ha_apply_resign(PgraftHaDocument *document,
+											 const PgraftHaCommand *command,
+											 const char **why);
+
 /* ---- causes.c ---- */
-extern PgraftHaVerdict pgraft_ha_apply_outage(PgraftHaDocument *document,
-											  const PgraftHaCommand *command,
-											  const char **why);
+extern PgraftHaResult pgraft_ha_apply_outage(PgraftHaDocument *document,
+											 const PgraftHaCommand *command,
+											 const char **why);
 
 /* Records the cause of the epoch that has just begun, and counts a backoff step for it. */
 extern void pgraft_ha_note_cause(PgraftHaDocument *document, int cause);

@@ -30,7 +30,7 @@
 
 #include "internal.h"
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_positions(PgraftHaDocument *document, const PgraftHaCommand *command,
 						  const char **why)
 {
@@ -62,7 +62,7 @@ pgraft_ha_inherit_archive(const PgraftHaDocument *document, PgraftHaMember *prim
 		primary->kept_lsn = old->kept_lsn;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_mode(PgraftHaDocument *document, const PgraftHaCommand *command,
 					 const char **why)
 {
@@ -95,7 +95,7 @@ pgraft_ha_apply_mode(PgraftHaDocument *document, const PgraftHaCommand *command,
  * ----------------------------------------------------------------
  */
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_accept_lag(PgraftHaDocument *document, const PgraftHaCommand *command,
 						   const char **why)
 {
@@ -133,7 +133,7 @@ pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *lag)
 		const PgraftHaMember *member = &document->members[i];
 
 		if (!member->reported || !pgraft_ha_may_lead(document, member) ||
-			pgraft_ha_judge_wal(document, member->wal_epoch, 0, member->timeline,
+			pgraft_ha_check_wal(document, member->wal_epoch, 0, member->timeline,
 								member->lsn) != PGRAFT_HA_MEMBER_STREAMING)
 			continue;
 		if (member->lsn < document->primary_lsn &&

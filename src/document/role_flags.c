@@ -25,7 +25,7 @@
 static const PgraftHaMember *last_primary(const PgraftHaDocument *document);
 static bool is_elsewhere(const PgraftHaMember *a, const PgraftHaMember *b);
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_role_flags(PgraftHaDocument *document, const PgraftHaCommand *command,
 						   const char **why)
 {

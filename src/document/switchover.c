@@ -17,27 +17,27 @@
 
 #include "internal.h"
 
-static PgraftHaVerdict check_target(const PgraftHaDocument *document, uint32 target,
-									const char **why);
+static PgraftHaResult check_target(const PgraftHaDocument *document, uint32 target,
+								   const char **why);
 static bool has_successor(const PgraftHaDocument *document);
 static void demote(PgraftHaDocument *document, const PgraftHaCommand *command,
 				   const PgraftHaWalEnd *wal, const char *reason, int64 stopped_for,
 				   const char **why);
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *command,
 						   const char **why)
 {
-	PgraftHaVerdict verdict;
+	PgraftHaResult result;
 
 	if (command->as.switchover.serial != document->switchover_serial)
 	{
 		*why = "there was another switchover since";
 		return PGRAFT_HA_STALE;
 	}
-	verdict = check_target(document, command->member, why);
-	if (verdict != PGRAFT_HA_DONE)
-		return verdict;
+	result = check_target(document, command->member, why);
+	if (result != PGRAFT_HA_DONE)
+		return result;
 	pgraft_ha_end_schedule(document);
 	document->phase = PGRAFT_HA_DRAINING;
 	document->switchover_target = command->member;
@@ -49,11 +49,11 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 	return PGRAFT_HA_DONE;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_switchover_target(PgraftHaDocument *document, const PgraftHaCommand *command,
 								  const char **why)
 {
-	PgraftHaVerdict verdict;
+	PgraftHaResult result;
 
 	if (command->as.switchover_target.serial != document->switchover_serial ||
 		document->switchover_target != 0)
@@ -61,16 +61,16 @@ pgraft_ha_apply_switchover_target(PgraftHaDocument *document, const PgraftHaComm
 		*why = "it is for another switchover";
 		return PGRAFT_HA_STALE;
 	}
-	verdict = check_target(document, command->member, why);
-	if (verdict != PGRAFT_HA_DONE)
-		return verdict;
+	result = check_target(document, command->member, why);
+	if (result != PGRAFT_HA_DONE)
+		return result;
 	document->switchover_target = command->member;
 	*why = "the primary has chosen who takes over";
 	return PGRAFT_HA_DONE;
 }
 
 /* 0 = whoever is best */
-static PgraftHaVerdict
+static PgraftHaResult
 check_target(const PgraftHaDocument *document, uint32 target, const char **why)
 {
 	const PgraftHaMember *member = pgraft_ha_known_member(document, target);
@@ -133,14 +133,14 @@ has_successor(const PgraftHaDocument *document)
 	return false;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_schedule(PgraftHaDocument *document, const PgraftHaCommand *command,
 						 const char **why)
 {
-	PgraftHaVerdict verdict = check_target(document, command->member, why);
+	PgraftHaResult result = check_target(document, command->member, why);
 
-	if (verdict != PGRAFT_HA_DONE)
-		return verdict;
+	if (result != PGRAFT_HA_DONE)
+		return result;
 	if (command->as.schedule.delay <= 0)
 	{
 		*why = "the time has passed";
@@ -152,7 +152,7 @@ pgraft_ha_apply_schedule(PgraftHaDocument *document, const PgraftHaCommand *comm
 	return PGRAFT_HA_DONE;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_cancel_schedule(PgraftHaDocument *document, const PgraftHaCommand *command,
 								const char **why)
 {
@@ -164,7 +164,7 @@ pgraft_ha_apply_cancel_schedule(PgraftHaDocument *document, const PgraftHaComman
 	return PGRAFT_HA_DONE;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_demoted(PgraftHaDocument *document, const PgraftHaCommand *command,
 						const char **why)
 {
@@ -220,7 +220,7 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
  * Only for the switchover that it was said for: after one that was given up the
  * primary has acknowledged more.
  */
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_drained(PgraftHaDocument *document, const PgraftHaCommand *command,
 						const char **why)
 {
@@ -239,7 +239,7 @@ pgraft_ha_apply_drained(PgraftHaDocument *document, const PgraftHaCommand *comma
 	return PGRAFT_HA_DONE;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_abort(PgraftHaDocument *document, const PgraftHaCommand *command,
 					  const char **why)
 {

@@ -22,7 +22,7 @@
 static bool merge_sets(PgraftHaDocument *document);
 static bool sets_equal(const PgraftHaSyncSet *a, const PgraftHaSyncSet *b);
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_sync_begin(PgraftHaDocument *document, const PgraftHaCommand *command,
 						   const char **why)
 {
@@ -90,7 +90,7 @@ pgraft_ha_apply_sync_begin(PgraftHaDocument *document, const PgraftHaCommand *co
 	return PGRAFT_HA_DONE;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_sync_end(PgraftHaDocument *document, const PgraftHaCommand *command,
 						 const char **why)
 {

@@ -20,7 +20,7 @@
 
 #include "internal.h"
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_timeouts(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaTimeoutsCommand *said = &command->as.timeouts;
@@ -46,7 +46,7 @@ pgraft_ha_apply_timeouts(PgraftHaDocument *document, const PgraftHaCommand *comm
 	return PGRAFT_HA_DONE;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_forgive(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	if (document->backoff_steps == 0 || document->backoff_steps != command->as.forgive.backoff_steps)

@@ -25,7 +25,7 @@
 
 static bool all_know_fault(const PgraftHaDocument *document, int fault);
 
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_fault(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
@@ -54,7 +54,7 @@ all_know_fault(const PgraftHaDocument *document, int fault)
 }
 
 /* Also applies while the cluster is paused: the primary has stopped, and cannot take that back. */
-PgraftHaVerdict
+PgraftHaResult
 pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaResignCommand *said = &command->as.resign;

@@ -42,7 +42,7 @@ static void let_replay_wait(void);
 static void cut_wal(XLogRecPtr end);
 static void await_repair(const PgraftRoleAction *action);
 static void log_repair(PgraftRepairReason reason);
-static void forget_verdict(void);
+static void remove_repair_request(void);
 static void leave_cluster(void);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
@@ -246,7 +246,7 @@ promote(const PgraftRoleAction *action)
 			here->promotion_tag = 1;
 
 		/* an operator may have chosen a member that could not follow */
-		forget_verdict();
+		remove_repair_request();
 		pgraft_ha_inherit_collation(&here->document);
 		ereport(LOG,
 				(errmsg("pgraft promotes this server for epoch %llu after %lld ms",
@@ -285,7 +285,7 @@ follow(const PgraftRoleAction *action)
 {
 	PgraftHaWal promotion;
 
-	forget_verdict();
+	remove_repair_request();
 	promotion.epoch = action->promotion->epoch;
 	promotion.tag = action->promotion->tag;
 	promotion.timeline = action->promotion->timeline;
@@ -303,7 +303,7 @@ keep_following(const PgraftRoleAction *action)
 	leave_skipped_timeline();
 	let_replay_wait();
 	if (here->local.role == PGRAFT_HA_ROLE_REWIND)
-		forget_verdict();
+		remove_repair_request();
 	pgraft_ha_set_role(action->role, action->activity);
 	pgraft_ha_open_own_archive(PGRAFT_HA_ARCHIVES_RECEIVED);
 	pgraft_ha_watch_slots(&here->document);
@@ -352,11 +352,11 @@ cut_wal(XLogRecPtr end)
 								  LSN_FORMAT_ARGS(here->local.lsn), LSN_FORMAT_ARGS(end)));
 }
 
-/* Leaves the verdict for pgraftctl, before anybody can read of the role. */
+/* Leaves the result for pgraftctl, before anybody can read of the role. */
 static void
 await_repair(const PgraftRoleAction *action)
 {
-	static uint64 judged_epoch = 0;
+	static uint64 checked_epoch = 0;
 	bool		needs_upgrade = action->repair == PGRAFT_REPAIR_OLD_DATABASE;
 	XLogRecPtr	lsn;
 	TimeLineID	timeline;
@@ -369,14 +369,14 @@ await_repair(const PgraftRoleAction *action)
 		pgraft_ha_note_given_up(action->loss_epoch);
 	if (here->local.role != PGRAFT_HA_ROLE_REWIND)
 		log_repair(action->repair);
-	if (judged_epoch != here->document.epoch || here->local.failure[0] == '\0' ||
-		here->local.verdict != action->verdict || here->local.needs_upgrade != needs_upgrade)
-		pgraft_ha_write_verdict(action->verdict, here->document.epoch, here->local.timeline);
-	judged_epoch = here->document.epoch;
+	if (checked_epoch != here->document.epoch || here->local.failure[0] == '\0' ||
+		here->local.needed_repair != action->needed_repair || here->local.needs_upgrade != needs_upgrade)
+		pgraft_ha_write_repair_request(action->needed_repair, here->document.epoch, here->local.timeline);
+	checked_epoch = here->document.epoch;
 	strlcpy(here->local.failure, needs_upgrade ? "has the data from before the upgrade of the cluster" :
-			action->verdict == PGRAFT_HA_MEMBER_RECLONE ? "must be cloned again" : "must be rewound",
+			action->needed_repair == PGRAFT_HA_MEMBER_RECLONE ? "must be cloned again" : "must be rewound",
 			sizeof(here->local.failure));
-	here->local.verdict = action->verdict;
+	here->local.needed_repair = action->needed_repair;
 	here->local.needs_upgrade = needs_upgrade;
 
 	/*
@@ -413,9 +413,9 @@ log_repair(PgraftRepairReason reason)
 }
 
 static void
-forget_verdict(void)
+remove_repair_request(void)
 {
-	pgraft_ha_write_verdict(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch, here->local.timeline);
+	pgraft_ha_write_repair_request(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch, here->local.timeline);
 	here->local.failure[0] = '\0';
 }
 

@@ -73,9 +73,9 @@ pgraft_ha_try_propose_within(PgraftHaCommand *command, int timeout_ms)
 	command->time = pgraft_unix_us();
 	PG_TRY();
 	{
-		int			verdict = pgraft_ha_propose(command, timeout_ms);
+		int			result = pgraft_ha_propose(command, timeout_ms);
 
-		done = verdict == PGRAFT_HA_DONE || verdict == PGRAFT_HA_UNCHANGED;
+		done = result == PGRAFT_HA_DONE || result == PGRAFT_HA_UNCHANGED;
 	}
 	PG_CATCH();
 	{

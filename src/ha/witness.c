@@ -87,7 +87,8 @@ pgraft_ha_witness_step(void)
 	if (here->local.role != PGRAFT_HA_ROLE_WITNESS)
 	{
 		/* it may have been judged before it knew its role */
-		pgraft_ha_write_verdict(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch, here->local.timeline);
+		pgraft_ha_write_repair_request(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch,
+									   here->local.timeline);
 		here->local.failure[0] = '\0';
 		if (has_copy)
 			ereport(LOG,

@@ -172,7 +172,7 @@ pgraft_ha_own_role(PgraftHaDocument *document, const PgraftHaLocal *local)
 	const PgraftHaMember *self = pgraft_ha_find_member(document, (uint32) pgraft_node_id);
 
 	if (local->role == PGRAFT_HA_ROLE_REWIND &&
-		(local->verdict == PGRAFT_HA_MEMBER_RECLONE ||
+		(local->needed_repair == PGRAFT_HA_MEMBER_RECLONE ||
 		 (self != NULL && self->state == PGRAFT_HA_MEMBER_RECLONE)))
 		return "reclone";
 	return pgraft_ha_role_name(local->role);

@@ -24,7 +24,7 @@
 #define SHOWN_CHANGES 12
 
 static const char *describe_cluster(const PgraftHttpView *view);
-static void say_verdict(StringInfo text, const PgraftHealth *health);
+static void say_summary(StringInfo text, const PgraftHealth *health);
 static void say_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health);
 static void say_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health,
 					   const PgraftMemberStatus *member);
@@ -62,7 +62,7 @@ pgraft_http_say_page(StringInfo text, PgraftHttpView *view)
 	append_text(text, pgraft_cluster_id);
 	appendStringInfoString(text, "</h1>\n<p id=\"silent\" class=\"verdict critical\" role=\"alert\" hidden>"
 						   "<span>This server does not answer any more.  What is below may be old.</span></p>\n<main>\n");
-	say_verdict(text, health);
+	say_summary(text, health);
 	say_members(text, view, health);
 	appendStringInfoString(text, "<h2>What to do</h2>\n<ul>\n");
 	say_problems(text, health, PGRAFT_CRITICAL);
@@ -89,7 +89,7 @@ describe_cluster(const PgraftHttpView *view)
 
 /* Repeats the rows that say who leads and how many members may fail. */
 static void
-say_verdict(StringInfo text, const PgraftHealth *health)
+say_summary(StringInfo text, const PgraftHealth *health)
 {
 	const PgraftHealthRow *primary = pgraft_health_row(health, "primary");
 	const PgraftHealthRow *tolerance = pgraft_health_row(health, "fault tolerance");

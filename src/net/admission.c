@@ -66,8 +66,8 @@ typedef struct Handshake
 } Handshake;
 
 static PgraftHelloStatus check_address(const PgraftAdmission *own, Handshake *handshake);
-static PgraftHelloStatus judge_as_blank(const PgraftAdmission *own, Handshake *handshake);
-static PgraftHelloStatus judge_as_member(const PgraftAdmission *own, Handshake *handshake);
+static PgraftHelloStatus check_as_blank(const PgraftAdmission *own, Handshake *handshake);
+static PgraftHelloStatus check_as_member(const PgraftAdmission *own, Handshake *handshake);
 static bool check_sender(const PgraftAdmission *own, Handshake *handshake);
 static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header);
 static bool has_leader(const PgraftAdmission *own);
@@ -84,7 +84,7 @@ static PgraftNetPeer *get_place(const PgraftPeerTable *table, raft_id id);
 static void drop_place(const PgraftPeerTable *table, int i);
 
 /* ----------------------------------------------------------------
- * The verdict
+ * The result
  * ----------------------------------------------------------------
  */
 
@@ -105,27 +105,27 @@ pgraft_admission_expected_name(const PgraftAdmission *own, raft_id id, char *nam
 }
 
 /* The certificate was checked before.  `text` may get a reason for the log; it is never sent. */
-PgraftVerdict
-pgraft_admission_judge(const PgraftAdmission *own, const PgraftFrameHeader *header,
+PgraftAdmissionResult
+pgraft_admission_check(const PgraftAdmission *own, const PgraftFrameHeader *header,
 					   const PgraftHello *hello, char *text, size_t text_size)
 {
 	Handshake	handshake = {header, hello, text, text_size, PGRAFT_ADMISSION_NOTHING};
-	PgraftVerdict verdict = {check_address(own, &handshake), PGRAFT_ADMISSION_NOTHING, false};
+	PgraftAdmissionResult result = {check_address(own, &handshake), PGRAFT_ADMISSION_NOTHING, false};
 
-	if (verdict.status != PGRAFT_HELLO_OK)
-		return verdict;
-	verdict.is_addressed = true;
+	if (result.status != PGRAFT_HELLO_OK)
+		return result;
+	result.is_addressed = true;
 	if (own->failure != NULL)
 	{
 		snprintf(text, text_size, "this member has stopped: %s", own->failure);
-		verdict.status = PGRAFT_HELLO_BUSY;
+		result.status = PGRAFT_HELLO_BUSY;
 	}
 	else if (own->raft == NULL)
-		verdict.status = judge_as_blank(own, &handshake);
+		result.status = check_as_blank(own, &handshake);
 	else
-		verdict.status = judge_as_member(own, &handshake);
-	verdict.step = handshake.step;
-	return verdict;
+		result.status = check_as_member(own, &handshake);
+	result.step = handshake.step;
+	return result;
 }
 
 static PgraftHelloStatus
@@ -148,7 +148,7 @@ check_address(const PgraftAdmission *own, Handshake *handshake)
 }
 
 static PgraftHelloStatus
-judge_as_blank(const PgraftAdmission *own, Handshake *handshake)
+check_as_blank(const PgraftAdmission *own, Handshake *handshake)
 {
 	const PgraftFrameHeader *header = handshake->header;
 
@@ -174,7 +174,7 @@ judge_as_blank(const PgraftAdmission *own, Handshake *handshake)
 }
 
 static PgraftHelloStatus
-judge_as_member(const PgraftAdmission *own, Handshake *handshake)
+check_as_member(const PgraftAdmission *own, Handshake *handshake)
 {
 	const PgraftFrameHeader *header = handshake->header;
 

@@ -55,7 +55,7 @@ static void evict_oldest(PgraftNet *net, bool pending);
 static bool check_name(PgraftConn *conn, const PgraftFrameHeader *header,
 					   const PgraftHello *hello);
 static bool has_name(void *certificate, const char *name);
-static PgraftHelloStatus judge(PgraftConn *conn, const PgraftFrameHeader *header,
+static PgraftHelloStatus check(PgraftConn *conn, const PgraftFrameHeader *header,
 							   const PgraftHello *hello, char *text, size_t text_size);
 static void admit(PgraftConn *conn);
 
@@ -432,7 +432,7 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 	if (conn->ssl != NULL && !check_name(conn, header, &hello))
 		return;
 
-	status = judge(conn, header, &hello, text, sizeof(text));
+	status = check(conn, header, &hello, text, sizeof(text));
 	if (conn->state == CONN_DEAD)
 		return;
 	conn->id = header->from;
@@ -490,7 +490,7 @@ has_name(void *certificate, const char *name)
 }
 
 static PgraftHelloStatus
-judge(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello *hello,
+check(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello *hello,
 	  char *text, size_t text_size)
 {
 	PgraftNet  *net = conn->net;

@@ -193,7 +193,7 @@ pgraft_net_reload_tls(PgraftNet *net, const PgraftNetOptions *options, PgraftErr
 	if (code != PGRAFT_OK)
 		return code;
 
-	pgraft_revocation_judge_all(net);
+	pgraft_revocation_check_all(net);
 
 	/* who was let in before, or was dialed, may have been revoked */
 	for (conn = net->conns; conn != NULL; conn = conn->next)

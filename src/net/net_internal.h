@@ -387,7 +387,7 @@ extern const char *pgraft_hello_status_text(PgraftHelloStatus status);
 /* revocation.c */
 extern void pgraft_revocation_note(PgraftPeer *peer, PgraftConn *conn);
 extern void pgraft_revocation_forget(PgraftPeer *peer);
-extern void pgraft_revocation_judge_all(PgraftNet *net);
+extern void pgraft_revocation_check_all(PgraftNet *net);
 
 /* duplicate.c */
 extern void pgraft_duplicate_end(PgraftPeer *peer);

@@ -3,7 +3,7 @@
  * revocation.c
  *	  Knows whether the certificate that a peer has last shown is revoked.
  *
- * The verdict must not depend on a connection, which a stolen machine can avoid.  So each peer's
+ * The result must not depend on a connection, which a stolen machine can avoid.  So each peer's
  * chain is kept, and judged again by each new revocation list.  The host stores the chains over a
  * restart.  Only a list makes a peer revoked: neither a date nor a missing CA does.
  *
@@ -23,7 +23,7 @@
 #include "tls_internal.h"
 
 static char *encode_chain(const PgraftCertificates *chain);
-static void judge_peer(PgraftPeer *peer);
+static void check_peer_revocation(PgraftPeer *peer);
 
 void
 pgraft_revocation_note(PgraftPeer *peer, PgraftConn *conn)
@@ -44,7 +44,7 @@ pgraft_revocation_note(PgraftPeer *peer, PgraftConn *conn)
 	free(peer->chain);
 	peer->chain = text;
 	peer->chain_is_new = true;
-	judge_peer(peer);
+	check_peer_revocation(peer);
 }
 
 void
@@ -56,12 +56,12 @@ pgraft_revocation_forget(PgraftPeer *peer)
 }
 
 void
-pgraft_revocation_judge_all(PgraftNet *net)
+pgraft_revocation_check_all(PgraftNet *net)
 {
 	PgraftPeer *peer;
 
 	for (peer = net->peers; peer != NULL; peer = peer->next)
-		judge_peer(peer);
+		check_peer_revocation(peer);
 }
 
 /* An open connection has a certificate that is not revoked, whatever another server has shown. */
@@ -92,7 +92,7 @@ pgraft_net_restore_chain(PgraftNet *net, raft_id id, const char *chain)
 	if (peer == NULL || peer->chain != NULL)
 		return;
 	peer->chain = strdup(chain);
-	judge_peer(peer);
+	check_peer_revocation(peer);
 }
 
 /* Returns the chain in PEM, from malloc().  NULL = out of memory. */
@@ -115,7 +115,7 @@ encode_chain(const PgraftCertificates *chain)
 }
 
 static void
-judge_peer(PgraftPeer *peer)
+check_peer_revocation(PgraftPeer *peer)
 {
 	peer->is_revoked = peer->chain != NULL && peer->net->tls != NULL &&
 		pgraft_verify_is_revoked(peer->net->tls, peer->chain);

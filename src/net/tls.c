@@ -380,7 +380,7 @@ failed(PgraftConn *conn, int result, const char *what)
 {
 	int			system_error = errno;
 	int			kind = SSL_get_error(conn->ssl, result);
-	long		verdict;
+	long		outcome;
 
 	if (kind == SSL_ERROR_WANT_READ)
 		return IO_WAIT;
@@ -401,14 +401,14 @@ failed(PgraftConn *conn, int result, const char *what)
 		snprintf(conn->reason, sizeof(conn->reason), "%s: %s", what, strerror(system_error));
 		return IO_FAILED;
 	}
-	verdict = SSL_get_verify_result(conn->ssl);
+	outcome = SSL_get_verify_result(conn->ssl);
 	if (ERR_GET_LIB(ERR_peek_error()) == ERR_LIB_SSL &&
 		ERR_GET_REASON(ERR_peek_error()) == SSL_R_CERTIFICATE_VERIFY_FAILED &&
-		verdict != X509_V_OK)
+		outcome != X509_V_OK)
 	{
 		ERR_clear_error();
 		snprintf(conn->reason, sizeof(conn->reason), "certificate verify failed: %s",
-				 X509_verify_cert_error_string(verdict));
+				 X509_verify_cert_error_string(outcome));
 	}
 	else
 		snprintf(conn->reason, sizeof(conn->reason), "%s: %s", what, pgraft_tls_queued_error());

@@ -276,22 +276,22 @@ check_purpose(Trial *trial, bool as_client, PgraftError *error)
 static int
 tolerate_dates(int valid, X509_STORE_CTX *check)
 {
-	int			verdict = X509_STORE_CTX_get_error(check);
+	int			outcome = X509_STORE_CTX_get_error(check);
 
-	return valid || verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID;
+	return valid || outcome == X509_V_ERR_CERT_HAS_EXPIRED || outcome == X509_V_ERR_CERT_NOT_YET_VALID;
 }
 
 static PgraftTlsFault
 explain(const Trial *trial, X509_STORE_CTX *check, bool as_client, PgraftError *error)
 {
 	X509	   *culprit = X509_STORE_CTX_get_current_cert(check);
-	int			verdict = X509_STORE_CTX_get_error(check);
+	int			outcome = X509_STORE_CTX_get_error(check);
 	char		label[PGRAFT_TLS_LABEL_SIZE];
 
 	if (culprit == NULL)
 		culprit = trial->certificate;
 	pgraft_verify_label(X509_get_subject_name(culprit), label);
-	switch (verdict)
+	switch (outcome)
 	{
 		case X509_V_ERR_INVALID_PURPOSE:
 			pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" is not valid for TLS %s: the key usage of \"%s\" does not allow %s",
@@ -317,7 +317,7 @@ explain(const Trial *trial, X509_STORE_CTX *check, bool as_client, PgraftError *
 		default:
 			pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" does not verify against CA file \"%s\" at \"%s\": %s",
 						 trial->certificate_file, trial->ca_file, label,
-						 X509_verify_cert_error_string(verdict));
+						 X509_verify_cert_error_string(outcome));
 			return PGRAFT_TLS_UNTRUSTED;
 	}
 }

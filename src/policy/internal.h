@@ -82,7 +82,7 @@ extern void pgraft_policy_renew_lease(Step *step);
 extern bool pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary);
 
 /* ---- sessions.c ---- */
-extern void pgraft_policy_judge_sessions(Step *step);
+extern void pgraft_policy_check_sessions(Step *step);
 
 /* ---- outage.c ---- */
 extern void pgraft_policy_watch_outage(Step *step);

@@ -38,7 +38,7 @@ static void follow(RoleStep *step);
 static void check_lineage(RoleStep *step);
 static bool wal_is_removed(RoleStep *step);
 static bool has_older_database(const RoleStep *step);
-static void await_repair(RoleStep *step, PgraftRepairReason reason, int verdict);
+static void await_repair(RoleStep *step, PgraftRepairReason reason, int needed_repair);
 
 void
 pgraft_role_step_standby(RoleStep *step)
@@ -302,7 +302,7 @@ check_lineage(RoleStep *step)
 	const PgraftHaDocument *document = step->document;
 	const PgraftHaWalEnd *wal = &step->in->wal;
 	PgraftRoleAction *out = step->out;
-	int			verdict;
+	int			needed_repair;
 
 	if (step->in->standby.search == PGRAFT_SEARCH_PENDING)
 	{
@@ -315,21 +315,21 @@ check_lineage(RoleStep *step)
 		await_repair(step, PGRAFT_REPAIR_LOST_WAL, PGRAFT_HA_MEMBER_RECLONE);
 		return;
 	}
-	verdict = pgraft_ha_judge_wal(document, wal->epoch, wal->tag, wal->timeline,
-								  Max(wal->lsn, step->in->standby.needed_lsn));
-	if (verdict == PGRAFT_HA_MEMBER_STREAMING && has_unknown_wal(step))
-		verdict = PGRAFT_HA_MEMBER_RECLONE;
-	if (verdict == PGRAFT_HA_MEMBER_STREAMING)
+	needed_repair = pgraft_ha_check_wal(document, wal->epoch, wal->tag, wal->timeline,
+										Max(wal->lsn, step->in->standby.needed_lsn));
+	if (needed_repair == PGRAFT_HA_MEMBER_STREAMING && has_unknown_wal(step))
+		needed_repair = PGRAFT_HA_MEMBER_RECLONE;
+	if (needed_repair == PGRAFT_HA_MEMBER_STREAMING)
 	{
 		out->promotion = pgraft_ha_find_epoch(document, document->epoch);
 		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "");
 		pgraft_role_act(step, PGRAFT_ROLE_FOLLOW, PGRAFT_CALM_MS);
 		return;
 	}
-	if (verdict == PGRAFT_HA_MEMBER_REWIND && out->loss_epoch == 0)
+	if (needed_repair == PGRAFT_HA_MEMBER_REWIND && out->loss_epoch == 0)
 		out->lsn = pgraft_ha_shared_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn);
 	if (out->lsn == 0 || !pgraft_role_first(step, PGRAFT_ROLE_CUT_WAL))
-		await_repair(step, PGRAFT_REPAIR_DIVERGED, verdict);
+		await_repair(step, PGRAFT_REPAIR_DIVERGED, needed_repair);
 }
 
 /*
@@ -368,15 +368,16 @@ has_older_database(const RoleStep *step)
 }
 
 static void
-await_repair(RoleStep *step, PgraftRepairReason reason, int verdict)
+await_repair(RoleStep *step, PgraftRepairReason reason, int needed_repair)
 {
 	const PgraftHaMember *me = pgraft_ha_known_member(step->document, step->in->id);
 
 	step->out->repair = reason;
-	step->out->verdict = verdict;
-	if (me != NULL && me->state != verdict && pgraft_policy_may_repeat(&step->policy->verdict_at,
-																	   step->in->now))
-		pgraft_role_propose(step, PGRAFT_HA_MEMBER_STATE)->as.member_state.state = verdict;
+	step->out->needed_repair = needed_repair;
+	if (me != NULL && me->state != needed_repair &&
+		pgraft_policy_may_repeat(&step->policy->repair_proposed_at,
+								 step->in->now))
+		pgraft_role_propose(step, PGRAFT_HA_MEMBER_STATE)->as.member_state.state = needed_repair;
 	pgraft_role_show(step, PGRAFT_HA_ROLE_REWIND, reason == PGRAFT_REPAIR_OLD_DATABASE ?
 					 "waiting for pgraftctl upgrade" : "waiting for pgraftctl rejoin");
 	pgraft_role_act(step, PGRAFT_ROLE_AWAIT_REPAIR, PGRAFT_CALM_MS);

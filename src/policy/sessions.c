@@ -27,7 +27,7 @@
 static bool is_replaceable(const Step *step);
 
 void
-pgraft_policy_judge_sessions(Step *step)
+pgraft_policy_check_sessions(Step *step)
 {
 	const PgraftPolicyServer *server = &step->in->server;
 	PgraftPolicyActions *out = step->out;

@@ -46,7 +46,7 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	else if (policy->leading.term != 0)
 		pgraft_policy_move_leadership(&step);
 	pgraft_policy_renew_lease(&step);
-	pgraft_policy_judge_sessions(&step);
+	pgraft_policy_check_sessions(&step);
 	pgraft_policy_send_health_message(&step);
 }
 

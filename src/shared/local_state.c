@@ -192,7 +192,7 @@ write_wal(const char *path, const PgraftHaWal *wal)
 }
 
 void
-pgraft_ha_write_verdict(int state, uint64 epoch, uint32 timeline)
+pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timeline)
 {
 	char	   *path = pgraft_ha_path("rejoin");
 

@@ -185,17 +185,17 @@ is_connected(uint32 id)
 }
 
 /*
- * The verdict comes without a reason: the same command applied to a copy of
+ * The result comes without a reason: the same command applied to a copy of
  * the same document tells it.
  */
 static void
 carry_out(const PgraftHaDocument *document, const PgraftHaCommand *command)
 {
 	PgraftHaDocument *copy = palloc(sizeof(PgraftHaDocument));
-	int			verdict = pgraft_ha_propose(command, 0);
+	int			result = pgraft_ha_propose(command, 0);
 	const char *why;
 
-	if (verdict == PGRAFT_HA_DONE || verdict == PGRAFT_HA_UNCHANGED)
+	if (result == PGRAFT_HA_DONE || result == PGRAFT_HA_UNCHANGED)
 		return;
 	*copy = *document;
 	if (pgraft_ha_document_apply(copy, command, &why) == PGRAFT_HA_DONE)

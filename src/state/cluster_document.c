@@ -33,7 +33,7 @@
 
 static void note_begin(void);
 static void publish(void);
-static void log_transition(const PgraftHaCommand *command, PgraftHaVerdict verdict,
+static void log_transition(const PgraftHaCommand *command, PgraftHaResult outcome,
 						   const char *why);
 
 static PgraftHaDocument document;
@@ -74,17 +74,17 @@ pgraft_ha_state_set_loaded(bool is_loaded)
 }
 
 bool
-pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *verdict)
+pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *outcome)
 {
 	PgraftHaCommand command;
-	PgraftHaVerdict result;
+	PgraftHaResult result;
 	const char *why;
 
-	*verdict = PGRAFT_HA_REFUSED;
+	*outcome = PGRAFT_HA_REFUSED;
 	if (!pgraft_ha_command_decode(&command, data, length))
 		return false;
 	result = pgraft_ha_document_apply(&document, &command, &why);
-	*verdict = (uint64) result;
+	*outcome = (uint64) result;
 	if (result == PGRAFT_HA_DONE)
 	{
 		note_begin();
@@ -165,20 +165,20 @@ publish(void)
  * once more, to a member that goes on asking.
  */
 static void
-log_transition(const PgraftHaCommand *command, PgraftHaVerdict verdict, const char *why)
+log_transition(const PgraftHaCommand *command, PgraftHaResult outcome, const char *why)
 {
 	static const char *refused = NULL;
-	int			level = loaded && (verdict != PGRAFT_HA_REFUSED || why != refused) ? LOG : DEBUG1;
+	int			level = loaded && (outcome != PGRAFT_HA_REFUSED || why != refused) ? LOG : DEBUG1;
 
-	if (verdict == PGRAFT_HA_UNCHANGED || why[0] == '\0')
+	if (outcome == PGRAFT_HA_UNCHANGED || why[0] == '\0')
 		return;
 	if (begun_at == 0)
 		begun_at = pgraft_monotonic_ms();	/* no epoch has begun yet */
-	if (verdict != PGRAFT_HA_STALE)
-		refused = verdict == PGRAFT_HA_REFUSED ? why : NULL;
-	if (verdict != PGRAFT_HA_DONE)
+	if (outcome != PGRAFT_HA_STALE)
+		refused = outcome == PGRAFT_HA_REFUSED ? why : NULL;
+	if (outcome != PGRAFT_HA_DONE)
 	{
-		ereport(verdict == PGRAFT_HA_REFUSED ? level : DEBUG1,
+		ereport(outcome == PGRAFT_HA_REFUSED ? level : DEBUG1,
 				(errmsg("pgraft document: command \"%s\" for epoch %llu, member %u changes nothing: %s",
 						pgraft_ha_command_name(command->kind),
 						(unsigned long long) command->epoch, command->member, why)));

@@ -71,7 +71,7 @@ pgraft_session_reset(void)
  * Session 0 is none: always new.  result is set only for a duplicate and for a
  * stale command, where it says no more than that.
  */
-PgraftSessionVerdict
+PgraftSessionStatus
 pgraft_session_check(uint64 session, uint64 sequence, PgraftApplyResult *result)
 {
 	uint16		slot;

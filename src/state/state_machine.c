@@ -255,8 +255,8 @@ apply_store(const PgraftCommand *command, PgraftApplyResult *result)
 	if (command->kind != PGRAFT_COMMAND_KV_CAS)
 		counters.puts += outcome.puts;
 	result->value = outcome.number;
-	result->flag = outcome.verdict;
-	if (command->kind != PGRAFT_COMMAND_STORE && outcome.verdict <= PGRAFT_STORE_DONE)
+	result->flag = outcome.status;
+	if (command->kind != PGRAFT_COMMAND_STORE && outcome.status <= PGRAFT_STORE_DONE)
 		answer_older_kind(command, &outcome, result);
 	return true;
 }
@@ -289,7 +289,7 @@ answer_older_kind(const PgraftCommand *command, const PgraftStoreResult *outcome
 		case PGRAFT_COMMAND_KV_PUT:
 			break;
 		case PGRAFT_COMMAND_KV_CAS:
-			if (outcome->verdict == PGRAFT_STORE_DONE)
+			if (outcome->status == PGRAFT_STORE_DONE)
 			{
 				counters.cas_succeeded++;
 				break;

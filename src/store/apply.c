@@ -36,25 +36,25 @@ void
 pgraft_store_apply(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
 {
 	memset(result, 0, sizeof(*result));
-	result->verdict = PGRAFT_STORE_DONE;
+	result->status = PGRAFT_STORE_DONE;
 	switch (command->kind)
 	{
 		case PGRAFT_STORE_WRITE:
 			pgraft_store_write(store, command, result);
 			return;
 		case PGRAFT_STORE_LOCK:
-			result->verdict = take_lock(store, command, result);
+			result->status = take_lock(store, command, result);
 			return;
 		case PGRAFT_STORE_LEASE:
-			result->verdict = make_lease(store, command, result);
+			result->status = make_lease(store, command, result);
 			break;
 		case PGRAFT_STORE_RENEW:
 		case PGRAFT_STORE_RELEASE:
 		case PGRAFT_STORE_EXPIRE:
-			result->verdict = use_lease(store, command, result);
+			result->status = use_lease(store, command, result);
 			break;
 		case PGRAFT_STORE_DELETE_PREFIX:
-			result->verdict = delete_prefix(store, command->items[0].key, result);
+			result->status = delete_prefix(store, command->items[0].key, result);
 			break;
 		case PGRAFT_STORE_RESET:
 			reset(store, result);
@@ -67,7 +67,7 @@ pgraft_store_apply(PgraftStore *store, const PgraftStoreCommand *command, Pgraft
 			outdate_leases(store);
 			break;
 	}
-	if (result->verdict == PGRAFT_STORE_DONE)
+	if (result->status == PGRAFT_STORE_DONE)
 		result->number = store->revision;
 }
 

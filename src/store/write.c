@@ -24,9 +24,9 @@ typedef struct Findings
 	bool		joins[PGRAFT_WRITE_MAX_ITEMS];	/* a lease that the key lacks */
 } Findings;
 
-static int	judge(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
-				  uint64 *place);
-static int	judge_change(const PgraftStore *store, uint64 fence, const PgraftItem *item,
+static int	check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
+						  uint64 *place);
+static int	check_change(const PgraftStore *store, uint64 fence, const PgraftItem *item,
 						 const PgraftKvRecord *old);
 static bool conditions_hold(const PgraftStore *store, const PgraftItem *item, const PgraftKvRecord *old);
 static bool leases_take_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
@@ -40,8 +40,8 @@ pgraft_store_write(PgraftStore *store, const PgraftStoreCommand *command, Pgraft
 	Findings	findings;
 	uint32		i;
 
-	result->verdict = judge(store, command, &findings, &result->number);
-	if (result->verdict != PGRAFT_STORE_DONE)
+	result->status = check_command(store, command, &findings, &result->number);
+	if (result->status != PGRAFT_STORE_DONE)
 		return;
 	if (findings.changes)
 		store->revision++;
@@ -56,7 +56,7 @@ pgraft_store_write(PgraftStore *store, const PgraftStoreCommand *command, Pgraft
 }
 
 static int
-judge(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *place)
+check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *place)
 {
 	uint32		failed = command->n_items;
 	uint32		i;
@@ -69,12 +69,12 @@ judge(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
 		const PgraftItem *item = &command->items[i];
 		PgraftKvRecord record;
 		const PgraftKvRecord *old = pgraft_store_find(store, item->key, &record) ? &record : NULL;
-		int			verdict = judge_change(store, command->number, item, old);
+		int			status = check_change(store, command->number, item, old);
 
-		if (verdict != PGRAFT_STORE_DONE)
+		if (status != PGRAFT_STORE_DONE)
 		{
 			*place = i;
-			return verdict;
+			return status;
 		}
 		if (i < failed && !conditions_hold(store, item, old))
 			failed = i;
@@ -92,7 +92,7 @@ judge(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
 
 /* A lock keeps its lease, also in a write with its fence. */
 static int
-judge_change(const PgraftStore *store, uint64 fence, const PgraftItem *item, const PgraftKvRecord *old)
+check_change(const PgraftStore *store, uint64 fence, const PgraftItem *item, const PgraftKvRecord *old)
 {
 	if ((item->flags & (PGRAFT_ITEM_PUT | PGRAFT_ITEM_DELETE)) == 0)
 		return PGRAFT_STORE_DONE;

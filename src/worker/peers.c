@@ -8,7 +8,7 @@
  * peer's misbehaviour must not end the worker.  They feed the engine and the
  * service tables; nothing is sent from here but answers.
  *
- * src/net/admission.c decides who is dialed and let in, and this file carries its verdicts out.
+ * src/net/admission.c decides who is dialed and let in, and this file carries its results out.
  * The address that a sender gives for itself is kept.  While we
  * replay the log, our configuration may have an address that the sender left long ago, or
  * a membership that has ended, and without answers nothing more would come.
@@ -305,24 +305,24 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 {
 	PgraftNode *node = context;
 	PgraftAdmission own = describe(node);
-	PgraftVerdict verdict = pgraft_admission_judge(&own, header, hello, text, text_size);
+	PgraftAdmissionResult result = pgraft_admission_check(&own, header, hello, text, text_size);
 
 	(void) remote;
-	if (verdict.is_addressed && node->moved && node->raft == NULL)
+	if (result.is_addressed && node->moved && node->raft == NULL)
 		pgraft_moved_on_handshake(node, header);
-	if (verdict.step == PGRAFT_ADMISSION_RETIRE && retire(node))
+	if (result.step == PGRAFT_ADMISSION_RETIRE && retire(node))
 	{
 		own = describe(node);
-		verdict = pgraft_admission_judge(&own, header, hello, text, text_size);
+		result = pgraft_admission_check(&own, header, hello, text, text_size);
 	}
-	if (verdict.step == PGRAFT_ADMISSION_JOIN)
+	if (result.step == PGRAFT_ADMISSION_JOIN)
 		return accept_invitation(node, header, hello, text, text_size);
-	if (verdict.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER)
+	if (result.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER)
 		pgraft_peers_record_foreign_cluster();
-	if (verdict.step == PGRAFT_ADMISSION_ASK)
+	if (result.step == PGRAFT_ADMISSION_ASK)
 		pgraft_ask_who_is(node, header->from);
-	if (verdict.status != PGRAFT_HELLO_OK)
-		return verdict.status;
+	if (result.status != PGRAFT_HELLO_OK)
+		return result.status;
 	return admit_unless_duplicate(node, header, hello, text, text_size);
 }
 

@@ -167,7 +167,7 @@ is_in_order(const Caller *caller)
 }
 
 static void
-check_verdict(const Caller *caller, PgraftVerdict verdict)
+check_result(const Caller *caller, PgraftAdmissionResult result)
 {
 	const PgraftFrameHeader *header = &caller->header;
 	bool		invites = is_in_order(caller) && caller->hello.invite &&
@@ -177,16 +177,16 @@ check_verdict(const Caller *caller, PgraftVerdict verdict)
 	bool		may_join = facts.blank && invites && header->cluster_uid != 0 &&
 		(facts.data_cluster == 0 || facts.data_cluster == header->cluster_uid);
 
-	demand(may_join == (verdict.step == PGRAFT_ADMISSION_JOIN), "wrong decision about joining");
-	if (verdict.status == PGRAFT_HELLO_REPLACED || verdict.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER)
-		demand((verdict.status == PGRAFT_HELLO_REPLACED) == is_ancestor(header->cluster_uid),
+	demand(may_join == (result.step == PGRAFT_ADMISSION_JOIN), "wrong decision about joining");
+	if (result.status == PGRAFT_HELLO_REPLACED || result.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER)
+		demand((result.status == PGRAFT_HELLO_REPLACED) == is_ancestor(header->cluster_uid),
 			   "wrong word about a replaced cluster");
-	if (verdict.status == PGRAFT_HELLO_OK)
+	if (result.status == PGRAFT_HELLO_OK)
 		demand(may_speak || may_join, "a stranger is admitted");
 	else
 		demand(!may_speak || facts.added_at[header->from] == 0 || may_be_superseded(header->from),
 			   "a member is refused");
-	if (verdict.step == PGRAFT_ADMISSION_RETIRE)
+	if (result.step == PGRAFT_ADMISSION_RETIRE)
 	{
 		demand(invites && header->cluster_uid == facts.cluster_uid &&
 			   (is_proven(caller) || (facts.removed && facts.announced[header->to_incarnation])),
@@ -325,12 +325,12 @@ has_name(void *certificate, const char *name)
 }
 
 /* The steps of the listener and of the worker.  Without an answer the status is BUSY. */
-static PgraftVerdict
-judge(Caller *caller)
+static PgraftAdmissionResult
+check_caller(Caller *caller)
 {
 	static Tables before;
 	PgraftAdmission own = describe();
-	PgraftVerdict verdict = {PGRAFT_HELLO_BUSY, PGRAFT_ADMISSION_NOTHING, false};
+	PgraftAdmissionResult result = {PGRAFT_HELLO_BUSY, PGRAFT_ADMISSION_NOTHING, false};
 	char		name[RAFT_NAME_SIZE];
 	char		text[40];
 	bool		is_known = pgraft_admission_expected_name(&own, caller->header.from, name);
@@ -338,32 +338,32 @@ judge(Caller *caller)
 	if (!pgraft_admission_is_possible(OWN_ID, &caller->header, &caller->hello) ||
 		pgraft_admission_missing_name(is_known ? name : caller->hello.name, &caller->hello,
 									  has_name, &caller->certificate) != NULL)
-		return verdict;
+		return result;
 	memcpy(&before, &tables, sizeof(before));
-	verdict = pgraft_admission_judge(&own, &caller->header, &caller->hello, text, sizeof(text));
-	if (verdict.status != PGRAFT_HELLO_OK && !is_named(caller, vouched_since(caller->header.from, 0)))
+	result = pgraft_admission_check(&own, &caller->header, &caller->hello, text, sizeof(text));
+	if (result.status != PGRAFT_HELLO_OK && !is_named(caller, vouched_since(caller->header.from, 0)))
 	{
-		check_answer(caller, pgraft_admission_is_stranger(verdict.status, is_known));
+		check_answer(caller, pgraft_admission_is_stranger(result.status, is_known));
 		demand(memcmp(&before, &tables, sizeof(before)) == 0, "a stranger leaves a trace");
 	}
-	return verdict;
+	return result;
 }
 
 static bool
 send_handshake(Caller *caller)
 {
-	PgraftVerdict verdict = judge(caller);
+	PgraftAdmissionResult result = check_caller(caller);
 	PgraftAdmission own;
 
-	check_verdict(caller, verdict);
-	if (verdict.step == PGRAFT_ADMISSION_RETIRE)
+	check_result(caller, result);
+	if (result.step == PGRAFT_ADMISSION_RETIRE)
 	{
 		begin_membership(0, 0);
 		return send_handshake(caller);
 	}
-	if (verdict.status != PGRAFT_HELLO_OK)
+	if (result.status != PGRAFT_HELLO_OK)
 		return false;
-	if (verdict.step == PGRAFT_ADMISSION_JOIN)
+	if (result.step == PGRAFT_ADMISSION_JOIN)
 		begin_membership(caller->header.cluster_uid, caller->header.to_incarnation);
 	own = describe();
 	(void) pgraft_admission_remember(&own, &caller->header, &caller->hello);

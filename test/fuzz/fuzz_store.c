@@ -112,7 +112,7 @@ apply(World *world, const PgraftStoreCommand *command)
 	demand(broken == NULL, broken);
 	broken = array_store_apply(world->restarted, command, &other);
 	demand(broken == NULL, broken);
-	demand(result.verdict == other.verdict && result.number == other.number &&
+	demand(result.status == other.status && result.number == other.number &&
 		   array_store_digest(world->member, true) == array_store_digest(world->restarted, true),
 		   "two members differ");
 	if (!array_store_skips(command))

@@ -215,8 +215,8 @@ typedef struct Postgres
 	uint32		refusals;
 	raft_time	flushed_at;
 	raft_time	repair_at;		/* when its supervisor acts; 0 = not needed */
-	int			verdict;
-	uint64		verdict_epoch;
+	int			needed_repair;
+	uint64		repair_epoch;
 
 	/* as a primary */
 	PgraftStandbyProgress senders[MAX_SERVERS];

@@ -368,8 +368,8 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 			cut_wal(world, server, action->lsn);
 			break;
 		case PGRAFT_ROLE_AWAIT_REPAIR:
-			server->postgres.verdict = action->verdict;
-			server->postgres.verdict_epoch = server->worker.document.epoch;
+			server->postgres.needed_repair = action->needed_repair;
+			server->postgres.repair_epoch = server->worker.document.epoch;
 			break;
 		case PGRAFT_ROLE_CLAIM:
 			server->data.overwritten = false;

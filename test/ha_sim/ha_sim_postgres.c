@@ -131,20 +131,20 @@ copy_data(World *world, Server *server, const Data *source)
 		server->until[fault] = Min(server->until[fault], world->now);
 }
 
-/* Does what "pgraftctl run" does with a verdict. */
+/* Does what "pgraftctl run" does with a result. */
 static void
 repair(World *world, Server *server)
 {
 	Postgres   *postgres = &server->postgres;
 	const Server *source = serving_primary(world);
-	bool		rewinds = postgres->verdict == PGRAFT_HA_MEMBER_REWIND;
+	bool		rewinds = postgres->needed_repair == PGRAFT_HA_MEMBER_REWIND;
 
 	if (server->executor.input.role != PGRAFT_HA_ROLE_REWIND)
 		postgres->repair_at = 0;
 	else if (postgres->repair_at == 0)
 		postgres->repair_at = world->now + draw(world, TICK_MS, 2000);
 	else if (world->now >= postgres->repair_at && source != NULL && can_write(world, server) &&
-			 port_answers(world, server, source) && postgres->verdict_epoch == world->document.epoch)
+			 port_answers(world, server, source) && postgres->repair_epoch == world->document.epoch)
 	{
 		trace(world, "server %u is %s", server->id, rewinds ? "rewound" : "cloned");
 		if (rewinds)

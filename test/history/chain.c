@@ -44,14 +44,14 @@ static char *describe(const History *history, const char *why,
 					  const HistoryOperation *operation);
 
 /* HISTORY_TOO_HARD: it is no chain, somebody else must decide. */
-HistoryVerdict
+HistoryResult
 history_check_chain(const History *history, HistoryOperation **operations, size_t n,
 					char **report)
 {
 	Link	   *links = history_allocate(NULL, (history->n_texts + 1) * sizeof(Link));
 	const HistoryOperation *first = NULL;
 	const HistoryOperation *bad;
-	HistoryVerdict verdict = HISTORY_TOO_HARD;
+	HistoryResult outcome = HISTORY_TOO_HARD;
 	size_t		n_writers = 0;
 	size_t		i;
 
@@ -66,12 +66,12 @@ history_check_chain(const History *history, HistoryOperation **operations, size_
 		for (i = 0; i < n; i++)
 			n_writers += operations[i]->kind != HISTORY_READ;
 		bad = follow(links, first, n_writers);
-		verdict = bad == NULL ? HISTORY_GOOD : HISTORY_BAD;
+		outcome = bad == NULL ? HISTORY_GOOD : HISTORY_BAD;
 		*report = bad == NULL ? NULL :
 			describe(history, "no moment is left for this write in the only order of writes", bad);
 	}
 	free(links);
-	return verdict;
+	return outcome;
 }
 
 /* Returns whether the values form a chain, from one first write on. */

@@ -21,20 +21,20 @@
 
 static int	compare_operations(const void *a, const void *b);
 static int	is_list_operation(const HistoryOperation *operation);
-static HistoryVerdict check_positions(const History *history, HistoryOperation **operations,
-									  size_t n, char **report);
-static HistoryVerdict check_reads(const History *history, HistoryOperation **operations,
-								  size_t n, char **report);
+static HistoryResult check_positions(const History *history, HistoryOperation **operations,
+									 size_t n, char **report);
+static HistoryResult check_reads(const History *history, HistoryOperation **operations,
+								 size_t n, char **report);
 static size_t place_in_list(const char *list, const char *value);
-static HistoryVerdict bad(const History *history, char **report, const char *why,
-						  const HistoryOperation *first, const HistoryOperation *second);
+static HistoryResult bad(const History *history, char **report, const char *why,
+						 const HistoryOperation *first, const HistoryOperation *second);
 
-HistoryVerdict
+HistoryResult
 history_check(History *history, char **report)
 {
 	HistoryOperation **sorted = history_allocate(NULL,
 												 history->n_operations * sizeof(HistoryOperation *));
-	HistoryVerdict worst = HISTORY_GOOD;
+	HistoryResult worst = HISTORY_GOOD;
 	size_t		first = 0;
 	size_t		i;
 
@@ -89,12 +89,12 @@ compare_operations(const void *a, const void *b)
 	return order != 0 ? order : left->line - right->line;
 }
 
-HistoryVerdict
+HistoryResult
 history_check_list(const History *history, HistoryOperation **operations, size_t n, char **report)
 {
-	HistoryVerdict verdict = check_positions(history, operations, n, report);
+	HistoryResult outcome = check_positions(history, operations, n, report);
 
-	return verdict == HISTORY_GOOD ? check_reads(history, operations, n, report) : verdict;
+	return outcome == HISTORY_GOOD ? check_reads(history, operations, n, report) : outcome;
 }
 
 static int
@@ -116,12 +116,12 @@ compare_positions(const void *a, const void *b)
 }
 
 /* Positions are unique, and follow the order in which appends came one after the other. */
-static HistoryVerdict
+static HistoryResult
 check_positions(const History *history, HistoryOperation **operations, size_t n, char **report)
 {
 	HistoryOperation **by_end = history_allocate(NULL, n * sizeof(HistoryOperation *));
 	const HistoryOperation *highest = NULL;
-	HistoryVerdict verdict = HISTORY_GOOD;
+	HistoryResult outcome = HISTORY_GOOD;
 	size_t		n_ended = 0;
 	size_t		ended = 0;
 	size_t		i;
@@ -131,12 +131,12 @@ check_positions(const History *history, HistoryOperation **operations, size_t n,
 			operations[i]->end != HISTORY_UNKNOWN_END)
 			by_end[n_ended++] = operations[i];
 	qsort(by_end, n_ended, sizeof(HistoryOperation *), compare_positions);
-	for (i = 1; i < n_ended && verdict == HISTORY_GOOD; i++)
+	for (i = 1; i < n_ended && outcome == HISTORY_GOOD; i++)
 		if (by_end[i]->position == by_end[i - 1]->position)
-			verdict = bad(history, report, "two values have one position",
+			outcome = bad(history, report, "two values have one position",
 						  by_end[i - 1], by_end[i]);
 	qsort(by_end, n_ended, sizeof(HistoryOperation *), compare_ends);
-	for (i = 0; i < n && verdict == HISTORY_GOOD; i++)
+	for (i = 0; i < n && outcome == HISTORY_GOOD; i++)
 	{
 		if (operations[i]->kind != HISTORY_APPEND || operations[i]->end == HISTORY_UNKNOWN_END)
 			continue;
@@ -144,11 +144,11 @@ check_positions(const History *history, HistoryOperation **operations, size_t n,
 			if (highest == NULL || by_end[ended]->position > highest->position)
 				highest = by_end[ended];
 		if (highest != NULL && highest->position > operations[i]->position)
-			verdict = bad(history, report, "a later append has the smaller position",
+			outcome = bad(history, report, "a later append has the smaller position",
 						  highest, operations[i]);
 	}
 	free(by_end);
-	return verdict;
+	return outcome;
 }
 
 /*
@@ -156,7 +156,7 @@ check_positions(const History *history, HistoryOperation **operations, size_t n,
  * and nothing that was appended after it; the longest is in an order in which
  * things can have happened.
  */
-static HistoryVerdict
+static HistoryResult
 check_reads(const History *history, HistoryOperation **operations, size_t n, char **report)
 {
 	const HistoryOperation *longest = NULL;
@@ -232,7 +232,7 @@ place_in_list(const char *list, const char *value)
 	return 0;
 }
 
-static HistoryVerdict
+static HistoryResult
 bad(const History *history, char **report, const char *why, const HistoryOperation *first,
 	const HistoryOperation *second)
 {

@@ -55,20 +55,20 @@ read_file(const char *path)
 
 /* Judges one file; 0, 1 or 2 as the exit status. */
 static int
-judge_file(const char *path, int quiet)
+check_file(const char *path, int quiet)
 {
 	static const char *const words[] = {"linearizable", "NOT LINEARIZABLE", "not decided"};
 	History    *history = read_file(path);
-	HistoryVerdict verdict;
+	HistoryResult result;
 	char	   *report;
 	int			code;
 
 	if (history == NULL)
 		return 2;
-	verdict = history_check(history, &report);
-	code = verdict == HISTORY_GOOD ? 0 : verdict == HISTORY_BAD ? 1 : 2;
+	result = history_check(history, &report);
+	code = result == HISTORY_GOOD ? 0 : result == HISTORY_BAD ? 1 : 2;
 	if (code != 0 || !quiet)
-		printf("%s: %zu operations, %s\n", path, history_size(history), words[verdict]);
+		printf("%s: %zu operations, %s\n", path, history_size(history), words[result]);
 	if (report != NULL)
 		fputs(report, stdout);
 	free(report);
@@ -97,7 +97,7 @@ main(int argc, char **argv)
 	}
 	for (; i < argc; i++)
 	{
-		int			code = judge_file(argv[i], quiet);
+		int			code = check_file(argv[i], quiet);
 
 		status = code > status ? code : status;
 	}

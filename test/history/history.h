@@ -44,7 +44,7 @@
  * Each value is written once.  A write that deletes also puts.  No write changes the key of a lock,
  * and a holder always asks for the same ttl.  Other clients may change other keys.
  *
- * The checker demands of these calls (judge.h):
+ * The checker demands of these calls (store_checker.h):
  *
  *	writes		Revisions follow real time.  A write changes all its keys at one revision, or none.
  *				Its conditions held just before.  A failure has a reason while the call lasted.
@@ -123,14 +123,14 @@ extern size_t history_size(const History *history);
 /* Writes it in the format above. */
 extern void history_print(const History *history, FILE *file);
 
-typedef enum HistoryVerdict
+typedef enum HistoryResult
 {
 	HISTORY_GOOD,
 	HISTORY_BAD,
 	HISTORY_TOO_HARD			/* the search did not end within its bound */
-} HistoryVerdict;
+} HistoryResult;
 
 /* Judges all keys.  *report (malloc'd) says why when it is not GOOD. */
-extern HistoryVerdict history_check(History *history, char **report);
+extern HistoryResult history_check(History *history, char **report);
 
 #endif							/* PGRAFT_HISTORY_H */

@@ -37,21 +37,21 @@ extern bool history_parse_long(const char *text, long *number);
 /* Into CALL_TEXT bytes.  False if it was cut. */
 extern bool history_copy_text(char *to, const char *text);
 
-/* All calls of the store together (judge.c) */
-extern HistoryVerdict history_check_calls(History *history, char **report);
+/* All calls of the store together (store_checker.c) */
+extern HistoryResult history_check_calls(History *history, char **report);
 
 /* One key's operations, by start. */
-extern HistoryVerdict history_check_register(const History *history,
-											 HistoryOperation **operations, size_t n,
-											 char **report);
+extern HistoryResult history_check_register(const History *history,
+											HistoryOperation **operations, size_t n,
+											char **report);
 
 /* The same, for values that form a chain; HISTORY_TOO_HARD = they do not. */
-extern HistoryVerdict history_check_chain(const History *history,
-										  HistoryOperation **operations, size_t n,
-										  char **report);
-extern HistoryVerdict history_check_list(const History *history,
+extern HistoryResult history_check_chain(const History *history,
 										 HistoryOperation **operations, size_t n,
 										 char **report);
+extern HistoryResult history_check_list(const History *history,
+										HistoryOperation **operations, size_t n,
+										char **report);
 extern char *history_describe(const History *history, const HistoryOperation *operation);
 
 #endif							/* PGRAFT_HISTORY_INTERNAL_H */

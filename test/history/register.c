@@ -82,34 +82,34 @@ typedef struct Search
 
 static size_t settle_unknown(HistoryOperation **operations, size_t n);
 static void set_up(Search *search, HistoryOperation **operations, size_t n);
-static HistoryVerdict run(Search *search);
+static HistoryResult run(Search *search);
 static int	apply(const HistoryOperation *operation, int value, int *after);
 static int	remember(Search *search, Sum done, int value);
 static void lift(Event *call);
 static void unlift(Event *call);
-static char *explain(const Search *search, HistoryVerdict verdict);
+static char *explain(const Search *search, HistoryResult outcome);
 
-HistoryVerdict
+HistoryResult
 history_check_register(const History *history, HistoryOperation **operations, size_t n,
 					   char **report)
 {
 	Search		search;
-	HistoryVerdict verdict;
+	HistoryResult outcome;
 
 	n = settle_unknown(operations, n);
-	verdict = history_check_chain(history, operations, n, report);
-	if (verdict != HISTORY_TOO_HARD)
-		return verdict;
+	outcome = history_check_chain(history, operations, n, report);
+	if (outcome != HISTORY_TOO_HARD)
+		return outcome;
 	memset(&search, 0, sizeof(search));
 	search.history = history;
 	set_up(&search, operations, n);
-	verdict = run(&search);
-	*report = verdict == HISTORY_GOOD ? NULL : explain(&search, verdict);
+	outcome = run(&search);
+	*report = outcome == HISTORY_GOOD ? NULL : explain(&search, outcome);
 	free(search.events);
 	free(search.numbers);
 	free(search.tried);
 	free(search.stack);
-	return verdict;
+	return outcome;
 }
 
 /* ----------------------------------------------------------------
@@ -267,7 +267,7 @@ set_up(Search *search, HistoryOperation **operations, size_t n)
 	free(calls);
 }
 
-static HistoryVerdict
+static HistoryResult
 run(Search *search)
 {
 	Event	   *event = search->head.next;
@@ -429,7 +429,7 @@ unlift(Event *call)
  */
 
 static char *
-explain(const Search *search, HistoryVerdict verdict)
+explain(const Search *search, HistoryResult outcome)
 {
 	char	   *text = history_allocate(NULL, 16384);
 	const HistoryOperation *blamed = search->stuck != NULL ? search->stuck->operation : NULL;
@@ -437,7 +437,7 @@ explain(const Search *search, HistoryVerdict verdict)
 	size_t		i;
 	int			shown = 0;
 
-	if (verdict == HISTORY_TOO_HARD || blamed == NULL)
+	if (outcome == HISTORY_TOO_HARD || blamed == NULL)
 	{
 		snprintf(text, 16384, "gave up after %zu states\n", search->n_tried);
 		return text;

@@ -328,7 +328,7 @@ inline resign()
 /* ---- WAL and commits --------------------------------------------- */
 
 /*
- * follow(), pgraft_ha_judge_wal().  A standby turns to a primary that is not older than its seal, and is
+ * follow(), pgraft_ha_check_wal().  A standby turns to a primary that is not older than its seal, and is
  * rewound to the WAL that they share.  Then it receives and confirms one record at a time.
  */
 #define IS_SOURCE(x)	(role[x] >= PRIMARY && !TRUSTS_CLOCKS)

@@ -559,7 +559,7 @@ extern void sim_store_client_confirmed(SimWorld *world, SimClient *owner, const 
 /* sim_history.c */
 extern void sim_history_wrote(SimWorld *world, SimClient *client, const SimNode *node);
 extern void sim_history_read(SimWorld *world, SimClient *client, const SimNode *node);
-extern void sim_history_judge(SimWorld *world);
+extern void sim_history_check(SimWorld *world);
 
 /* sim_fault.c */
 extern int	sim_fault_switches(void);

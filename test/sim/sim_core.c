@@ -107,7 +107,7 @@ sim_trace(SimWorld *world, const char *format,...)
 		puts(line);
 }
 
-/* Where everybody stands, as the last lines before the verdict. */
+/* Where everybody stands, as the last lines before the result. */
 static void
 trace_members(SimWorld *world)
 {

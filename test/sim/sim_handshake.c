@@ -8,7 +8,7 @@
  *
  * Each message of a member comes with a handshake, too.  A present member must be admitted if
  * the receiver has it in its configuration, or reaches a member that can vouch for it.  The
- * message is delivered whatever the verdict is: the engine must also be safe on a connection
+ * message is delivered whatever the result is: the engine must also be safe on a connection
  * that was opened earlier.
  *
  * Now and then each member dials its peers, as a server does whose connections were closed.
@@ -100,10 +100,10 @@ has_name(void *certificate, const char *name)
 	return strcmp(certificate, name) == 0;
 }
 
-static PgraftVerdict
-judge(const PgraftAdmission *own, SimCaller *caller)
+static PgraftAdmissionResult
+check(const PgraftAdmission *own, SimCaller *caller)
 {
-	PgraftVerdict closed = {PGRAFT_HELLO_BUSY, PGRAFT_ADMISSION_NOTHING, false};
+	PgraftAdmissionResult closed = {PGRAFT_HELLO_BUSY, PGRAFT_ADMISSION_NOTHING, false};
 	char		name[RAFT_NAME_SIZE];
 	char		text[8];
 	bool		is_known = pgraft_admission_expected_name(own, caller->header.from, name);
@@ -112,7 +112,7 @@ judge(const PgraftAdmission *own, SimCaller *caller)
 		pgraft_admission_missing_name(is_known ? name : caller->hello.name, &caller->hello,
 									  has_name, caller->hello.name) != NULL)
 		return closed;
-	return pgraft_admission_judge(own, &caller->header, &caller->hello, text, sizeof(text));
+	return pgraft_admission_check(own, &caller->header, &caller->hello, text, sizeof(text));
 }
 
 static bool
@@ -124,18 +124,18 @@ can_ask(const SimWorld *world, const SimNode *node, const SimNode *other)
 }
 
 /* A caller that is not proven repeats its handshake after the other servers were asked. */
-static PgraftVerdict
+static PgraftAdmissionResult
 send_handshake(SimWorld *world, SimNode *node, SimCaller *caller)
 {
 	PgraftAdmission own = describe(world, node);
-	PgraftVerdict verdict;
+	PgraftAdmissionResult result;
 	int			i;
 
 	if (node->raft != NULL)
 		pgraft_admission_follow_config(&own);
-	verdict = judge(&own, caller);
-	if (verdict.step != PGRAFT_ADMISSION_ASK)
-		return verdict;
+	result = check(&own, caller);
+	if (result.step != PGRAFT_ADMISSION_ASK)
+		return result;
 	for (i = 0; i < world->settings.n_slots; i++)
 	{
 		const SimNode *other = &world->nodes[i];
@@ -151,7 +151,7 @@ send_handshake(SimWorld *world, SimNode *node, SimCaller *caller)
 		if (pgraft_admission_believe(&own, other->id, member, &changed) && changed)
 			SIM_COUNT(world, vouched);
 	}
-	return judge(&own, caller);
+	return check(&own, caller);
 }
 
 static SimCaller
@@ -218,12 +218,12 @@ sim_handshake_member(SimWorld *world, SimNode *node, const SimMessage *message)
 {
 	const struct raft_message *m = &message->m;
 	SimCaller	caller = make_caller(world, node, m->from, m->from_incarnation);
-	PgraftVerdict verdict;
+	PgraftAdmissionResult result;
 
 	caller.header.to_incarnation = m->to_incarnation;
 	caller.hello.invite = message->invite;
-	verdict = send_handshake(world, node, &caller);
-	if (verdict.status == PGRAFT_HELLO_OK)
+	result = send_handshake(world, node, &caller);
+	if (result.status == PGRAFT_HELLO_OK)
 	{
 		SIM_COUNT(world, members_admitted);
 		sim_handshake_remember(world, node, m);
@@ -231,7 +231,7 @@ sim_handshake_member(SimWorld *world, SimNode *node, const SimMessage *message)
 	else if ((message->invite && awaits_invitation(node, m)) ||
 			 (node->raft != NULL && must_admit(world, node, m)))
 		sim_violation(world, "admission", "member %u refuses member %u.%lu with status %d",
-					  node->id, m->from, m->from_incarnation, (int) verdict.status);
+					  node->id, m->from, m->from_incarnation, (int) result.status);
 }
 
 /* The sender was admitted, or its invitation was followed. */
@@ -461,7 +461,7 @@ sim_handshake_stranger(SimWorld *world)
 	const SimNode *model = &world->nodes[draw(world, (raft_u64) world->settings.n_slots)];
 	StrangerKind kind = (StrangerKind) draw(world, N_STRANGER_KINDS);
 	SimCaller	caller;
-	PgraftVerdict verdict;
+	PgraftAdmissionResult result;
 	raft_term	term;
 
 	if (draw(world, EVENTS_PER_STRANGER) != 0 || !node->up || node->paused)
@@ -470,10 +470,10 @@ sim_handshake_stranger(SimWorld *world)
 	if (!disguise(world, node, kind, &caller))
 		return;
 	term = status_of(node).term;
-	verdict = send_handshake(world, node, &caller);
-	if (verdict.step == PGRAFT_ADMISSION_RETIRE || verdict.step == PGRAFT_ADMISSION_JOIN)
+	result = send_handshake(world, node, &caller);
+	if (result.step == PGRAFT_ADMISSION_RETIRE || result.step == PGRAFT_ADMISSION_JOIN)
 		sim_violation(world, "admission", "member %u begins anew for %s", node->id, kind_names[kind]);
-	else if (verdict.status == PGRAFT_HELLO_OK)
+	else if (result.status == PGRAFT_HELLO_OK)
 	{
 		attack(world, node, &caller.header);
 		sim_violation(world, "admission", "member %u admits %s as %u.%lu; term %lu, then %lu",

@@ -117,7 +117,7 @@ write_file(SimWorld *world)
 
 /* At the end of a run. */
 void
-sim_history_judge(SimWorld *world)
+sim_history_check(SimWorld *world)
 {
 	char	   *report;
 	int			i;

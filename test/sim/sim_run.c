@@ -332,7 +332,7 @@ sim_run(raft_u64 seed, const SimOptions *options, raft_u64 *totals,
 		if (!world->failed)
 			recover_service(world);
 		if (!world->failed)
-			sim_history_judge(world);
+			sim_history_check(world);
 		end(world);
 	}
 	for (i = 0; i < SIM_N_STATISTICS; i++)

@@ -38,11 +38,11 @@ sim_store_end(SimNode *node)
 }
 
 static void
-count_expiry(SimWorld *world, const SimNode *node, const PgraftStoreCommand *command, int verdict)
+count_expiry(SimWorld *world, const SimNode *node, const PgraftStoreCommand *command, int status)
 {
 	PgraftLease lease;
 
-	if (verdict == PGRAFT_STORE_DONE)
+	if (status == PGRAFT_STORE_DONE)
 		SIM_COUNT(world, expiries);
 	else if (pgraft_store_find_lease(&node->store->array->store, command->number, &lease))
 		SIM_COUNT(world, void_expiries);
@@ -73,10 +73,10 @@ sim_store_apply(SimWorld *world, SimNode *node, const struct raft_entry *entry)
 	else if (entry->index > world->expiry_counted)
 	{
 		world->expiry_counted = entry->index;
-		count_expiry(world, node, &change, result.verdict);
+		count_expiry(world, node, &change, result.status);
 	}
 	state[0] = array_store_digest(node->store->array, true);
-	state[1] = (uint64) result.verdict;
+	state[1] = (uint64) result.status;
 	state[2] = result.number;
 	node->machine.chain = sim_hash(node->machine.chain, state, sizeof(state));
 }

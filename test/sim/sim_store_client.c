@@ -261,11 +261,11 @@ static void
 count_answer(SimWorld *world, const SimStoreClient *client, const PgraftStoreResult *result)
 {
 	CallKind	kind = client->call.kind;
-	bool		done = result->verdict == PGRAFT_STORE_DONE;
+	bool		done = result->status == PGRAFT_STORE_DONE;
 
 	SIM_ADD(world, multi_key_writes, kind == CALL_WRITE && result->puts + result->deletes > 1);
-	SIM_ADD(world, failed_conditions, kind == CALL_WRITE && result->verdict == PGRAFT_STORE_FAILED);
-	SIM_ADD(world, fenced_off, result->verdict == PGRAFT_STORE_NO_FENCE);
+	SIM_ADD(world, failed_conditions, kind == CALL_WRITE && result->status == PGRAFT_STORE_FAILED);
+	SIM_ADD(world, fenced_off, result->status == PGRAFT_STORE_NO_FENCE);
 	SIM_ADD(world, locks_granted, kind == CALL_LOCK && result->puts > 0);
 	SIM_ADD(world, locks_asked_again, kind == CALL_LOCK && done && result->puts == 0);
 	SIM_ADD(world, locks_refused, kind == CALL_LOCK && !done);
@@ -290,19 +290,19 @@ sim_store_client_answered(SimWorld *world, SimClient *owner, const SimNode *node
 	}
 	result = &node->store->results[owner->command.client];
 	count_answer(world, client, result);
-	if (result->verdict == PGRAFT_STORE_DONE)
+	if (result->status == PGRAFT_STORE_DONE)
 	{
 		call->number = call->kind < CALL_RENEW ? (long) result->number : 0;
 		record(world, client, CALL_DONE);
 	}
-	else if (result->verdict == PGRAFT_STORE_FAILED && call->kind < CALL_RENEW)
+	else if (result->status == PGRAFT_STORE_FAILED && call->kind < CALL_RENEW)
 	{
 		if (call->kind == CALL_WRITE)
 			strlcpy(call->key, command_of(call, items).items[result->number].key.data, sizeof(call->key));
 		record(world, client, CALL_FAILED);
 	}
-	else if (result->verdict == PGRAFT_STORE_LOCKED || result->verdict == PGRAFT_STORE_LEASE_FULL)
-		sim_violation(world, "store", "member %u answers with verdict %d", node->id, result->verdict);
+	else if (result->status == PGRAFT_STORE_LOCKED || result->status == PGRAFT_STORE_LEASE_FULL)
+		sim_violation(world, "store", "member %u answers with verdict %d", node->id, result->status);
 	else
 		record(world, client, CALL_ENDED);
 }

@@ -436,14 +436,14 @@ array_store_apply(ArrayStore *array, const PgraftStoreCommand *command, PgraftSt
 	pgraft_store_apply(&array->store, command, result);
 	if (array_store_used(array) > used + growth)
 		return "a command takes more than its growth";
-	if (result->verdict == PGRAFT_STORE_DONE && array_store_used(array) + freed > used + growth)
+	if (result->status == PGRAFT_STORE_DONE && array_store_used(array) + freed > used + growth)
 		return "a command frees less than was counted";
 	if (growth > pgraft_store_whole(command))
 		return "the growth of a command is more than its whole";
 	if (array->store.revision < revision ||
 		(array->store.revision > revision + 1 && !array_store_skips(command)))
 		return "a command has more than one revision";
-	if (result->verdict != PGRAFT_STORE_DONE && array->store.revision != revision)
+	if (result->status != PGRAFT_STORE_DONE && array->store.revision != revision)
 		return "a command that failed has a revision";
 	if (array->store.revision == revision &&
 		(array->feed.head != head || array_store_digest(array, false) != digest))

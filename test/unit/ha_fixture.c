@@ -84,12 +84,12 @@ make(int kind, uint32 member)
 	return command;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 apply(PgraftHaCommand command)
 {
 	const char *name = pgraft_ha_command_name(command.kind);
 	const char *why;
-	PgraftHaVerdict verdict = pgraft_ha_document_apply(&document, &command, &why);
+	PgraftHaResult result = pgraft_ha_document_apply(&document, &command, &why);
 	const char *broken = pgraft_ha_document_check(&document);
 
 	if (broken != NULL)
@@ -97,15 +97,15 @@ apply(PgraftHaCommand command)
 		printf("not ok - after the command \"%s\" it does not hold any more that %s\n", name, broken);
 		exit(1);
 	}
-	if (verdict >= PGRAFT_HA_STALE && why[0] == '\0')
+	if (result >= PGRAFT_HA_STALE && why[0] == '\0')
 	{
 		printf("not ok - the command \"%s\" was refused without a reason\n", name);
 		exit(1);
 	}
-	return verdict;
+	return result;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 plain(int kind, uint32 member)
 {
 	return apply(make(kind, member));
@@ -124,7 +124,7 @@ make_member(uint32 id, int priority)
 	return command;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 announce(uint32 id, uint64 incarnation, int priority)
 {
 	PgraftHaCommand command = make_member(id, priority);
@@ -133,7 +133,7 @@ announce(uint32 id, uint64 incarnation, int priority)
 	return apply(command);
 }
 
-PgraftHaVerdict
+PgraftHaResult
 announce_delay(uint32 id, bool delayed)
 {
 	PgraftHaCommand command = make_member(id, 50);
@@ -142,7 +142,7 @@ announce_delay(uint32 id, bool delayed)
 	return apply(command);
 }
 
-PgraftHaVerdict
+PgraftHaResult
 report(uint32 id, uint64 wal_epoch, uint64 lsn)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_REPORT, id);
@@ -153,7 +153,7 @@ report(uint32 id, uint64 wal_epoch, uint64 lsn)
 	return apply(command);
 }
 
-PgraftHaVerdict
+PgraftHaResult
 promoted(uint32 id, uint32 timeline, uint64 lsn, uint64 tag)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_PROMOTED, id);
@@ -178,7 +178,7 @@ wal_of_primary(uint64 lsn)
 	return wal;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 demoted(uint32 id, uint64 lsn)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_DEMOTED, id);
@@ -196,7 +196,7 @@ make_drained(uint32 id, uint64 lsn)
 	return command;
 }
 
-PgraftHaVerdict
+PgraftHaResult
 change_set(int k, int n, uint32 a, uint32 b, uint32 c)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_SYNC_BEGIN, document.primary);
@@ -210,13 +210,13 @@ change_set(int k, int n, uint32 a, uint32 b, uint32 c)
 	return apply(command);
 }
 
-PgraftHaVerdict
+PgraftHaResult
 end_change(void)
 {
 	return plain(PGRAFT_HA_SYNC_END, document.primary);
 }
 
-PgraftHaVerdict
+PgraftHaResult
 set_mode(int mode, int wanted_k, uint64 maximum_lag, uint64 lsn)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_MODE, document.primary);
@@ -228,7 +228,7 @@ set_mode(int mode, int wanted_k, uint64 maximum_lag, uint64 lsn)
 	return apply(command);
 }
 
-PgraftHaVerdict
+PgraftHaResult
 tell_positions(uint32 from, uint64 lsn, uint64 second, uint64 third)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_POSITIONS, from);

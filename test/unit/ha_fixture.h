@@ -6,7 +6,7 @@
  * Each test begins with one of the begin functions, which make a new document.  Every
  * command is filled with what is right at that moment: the document's epoch, the
  * member's incarnation, the serial number that it must name.  Each function that
- * applies a command returns its verdict.
+ * applies a command returns its result.
  *
  * After each command the invariants of the document are checked.  The program ends
  * when one is broken, and when a command was refused without a reason.
@@ -45,32 +45,32 @@ extern void begin_failover(void);
 
 /* A command of that kind, right for the document as it is now. */
 extern PgraftHaCommand make(int kind, uint32 member);
-extern PgraftHaVerdict apply(PgraftHaCommand command);
+extern PgraftHaResult apply(PgraftHaCommand command);
 
 /* Makes such a command and applies it. */
-extern PgraftHaVerdict plain(int kind, uint32 member);
+extern PgraftHaResult plain(int kind, uint32 member);
 
-extern PgraftHaVerdict announce(uint32 id, uint64 incarnation, int priority);
+extern PgraftHaResult announce(uint32 id, uint64 incarnation, int priority);
 
 /* With priority 50; a delayed member replays late on purpose. */
-extern PgraftHaVerdict announce_delay(uint32 id, bool delayed);
+extern PgraftHaResult announce_delay(uint32 id, bool delayed);
 
 /* The member's WAL is that of the epoch up to lsn, on timeline wal_epoch + 1. */
-extern PgraftHaVerdict report(uint32 id, uint64 wal_epoch, uint64 lsn);
-extern PgraftHaVerdict promoted(uint32 id, uint32 timeline, uint64 lsn, uint64 tag);
+extern PgraftHaResult report(uint32 id, uint64 wal_epoch, uint64 lsn);
+extern PgraftHaResult promoted(uint32 id, uint32 timeline, uint64 lsn, uint64 tag);
 
 /* The primary is a standby again, with WAL up to lsn on the timeline of its epoch. */
-extern PgraftHaVerdict demoted(uint32 id, uint64 lsn);
+extern PgraftHaResult demoted(uint32 id, uint64 lsn);
 
 /* DRAINED for the switchover that is under way: the primary stopped at lsn. */
 extern PgraftHaCommand make_drained(uint32 id, uint64 lsn);
 
 /* The primary begins to replace the sync set by the first n of a, b and c. */
-extern PgraftHaVerdict change_set(int k, int n, uint32 a, uint32 b, uint32 c);
-extern PgraftHaVerdict end_change(void);
-extern PgraftHaVerdict set_mode(int mode, int wanted_k, uint64 maximum_lag, uint64 lsn);
+extern PgraftHaResult change_set(int k, int n, uint32 a, uint32 b, uint32 c);
+extern PgraftHaResult end_change(void);
+extern PgraftHaResult set_mode(int mode, int wanted_k, uint64 maximum_lag, uint64 lsn);
 
 /* `from` is at lsn; members 2 and 3 need WAL from `second` and `third` on. */
-extern PgraftHaVerdict tell_positions(uint32 from, uint64 lsn, uint64 second, uint64 third);
+extern PgraftHaResult tell_positions(uint32 from, uint64 lsn, uint64 second, uint64 third);
 
 #endif							/* PGRAFT_TEST_HA_FIXTURE_H */

@@ -34,12 +34,12 @@
 #define FIXTURE_READS 1024
 
 /* What a filter decides about a message. */
-typedef enum Verdict
+typedef enum FilterAction
 {
 	DELIVER,
 	DROP,
 	HOLD						/* until cluster_release() */
-} Verdict;
+} FilterAction;
 
 typedef struct Packet
 {
@@ -139,7 +139,7 @@ typedef struct Applied
 } Applied;
 
 typedef struct Cluster Cluster;
-typedef Verdict (*Filter) (Cluster *cluster, const struct raft_message *message);
+typedef FilterAction (*Filter) (Cluster *cluster, const struct raft_message *message);
 
 struct Cluster
 {

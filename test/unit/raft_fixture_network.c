@@ -27,7 +27,7 @@ void
 send_packet(Cluster *cluster, Packet *packet)
 {
 	const struct raft_message *message = &packet->message;
-	Verdict		verdict = DELIVER;
+	FilterAction result = DELIVER;
 	size_t		i;
 
 	check_promise(cluster, message);
@@ -35,15 +35,15 @@ send_packet(Cluster *cluster, Packet *packet)
 	for (i = 0; i < message->n_entries; i++)
 		cluster->bytes_sent += message->entries[i].length;
 	if (message->to >= FIXTURE_NODES || cluster->cut[message->from][message->to])
-		verdict = DROP;
+		result = DROP;
 	else if (cluster->filter != NULL)
-		verdict = cluster->filter(cluster, message);
-	if (verdict == DELIVER && cluster->loss_percent > 0 &&
+		result = cluster->filter(cluster, message);
+	if (result == DELIVER && cluster->loss_percent > 0 &&
 		cluster_random(cluster, 100) < (raft_u64) cluster->loss_percent)
-		verdict = DROP;
-	if (verdict == DROP)
+		result = DROP;
+	if (result == DROP)
 		free_packet(packet);
-	else if (verdict == HOLD)
+	else if (result == HOLD)
 		append_packet(&cluster->held, packet);
 	else
 	{

@@ -4,7 +4,7 @@
  *	  How long a member believes what it was told about newcomers (src/net/admission.c).
  *
  * Member 1 is under test.  Each step gives it a committed configuration and a leader.
- * fuzz_admission.c tests the verdicts on single handshakes.
+ * fuzz_admission.c tests the results on single handshakes.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -214,7 +214,7 @@ says_replaced(raft_u64 cluster_uid, raft_u64 caller)
 
 	own.cluster_id = "";
 	own.cluster_uid = cluster_uid;
-	return pgraft_admission_judge(&own, &header, &hello, text, sizeof(text)).status == PGRAFT_HELLO_REPLACED;
+	return pgraft_admission_check(&own, &header, &hello, text, sizeof(text)).status == PGRAFT_HELLO_REPLACED;
 }
 
 static void

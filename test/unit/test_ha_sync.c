@@ -254,7 +254,7 @@ lag_is_accepted_within_the_bound(void)
 	ok(promoted(3, 3, 900, 33) == PGRAFT_HA_DONE && document.sync.k == 0 &&
 	   pgraft_ha_set_contains(&document.sync, 3) && document.primary_lsn == 900,
 	   "the member that lagged is alone in the sync set once it was promoted");
-	ok(pgraft_ha_judge_wal(&document, 1, 11, 2, 1000) == PGRAFT_HA_MEMBER_REWIND,
+	ok(pgraft_ha_check_wal(&document, 1, 11, 2, 1000) == PGRAFT_HA_MEMBER_REWIND,
 	   "the old primary must be rewound when a member that lagged has taken over");
 }
 

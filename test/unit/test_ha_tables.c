@@ -367,11 +367,11 @@ begin_cluster(const char *text)
 static void
 run_command(Line *line)
 {
-	static const char *const verdicts[] = {"done", "unchanged", "stale", "refused"};
+	static const char *const result_names[] = {"done", "unchanged", "stale", "refused"};
 	static PgraftHaDocument before;
 	char	   *result = line->found[RESULT];
 	PgraftHaCommand command;
-	PgraftHaVerdict verdict;
+	PgraftHaResult outcome;
 	const char *why;
 	const char *wrong = ha_text_to_command(line->found[COMMAND], &command);
 
@@ -381,14 +381,14 @@ run_command(Line *line)
 		return;
 	}
 	before = document;
-	verdict = pgraft_ha_document_apply(&document, &command, &why);
-	strlcpy(result, verdicts[verdict], HA_TEXT_SIZE);
-	if (verdict >= PGRAFT_HA_STALE)
+	outcome = pgraft_ha_document_apply(&document, &command, &why);
+	strlcpy(result, result_names[outcome], HA_TEXT_SIZE);
+	if (outcome >= PGRAFT_HA_STALE)
 	{
 		strlcat(result, ": ", HA_TEXT_SIZE);
 		strlcat(result, why, HA_TEXT_SIZE);
 	}
-	if (verdict == PGRAFT_HA_DONE)
+	if (outcome == PGRAFT_HA_DONE)
 	{
 		kinds_done[command.kind] = true;
 		ha_text_of_changes(&before, &document, line->found[CHANGED]);
@@ -439,7 +439,7 @@ ask(const char *text, char *answer)
 				 (unsigned long long) pgraft_ha_stall_timeout(&document, 200));
 	else if (strncmp(text, "judge ", 6) == 0 && ha_text_to_wal(argument, &wal))
 	{
-		int			state = pgraft_ha_judge_wal(&document, wal.epoch, wal.tag, wal.timeline, wal.lsn);
+		int			state = pgraft_ha_check_wal(&document, wal.epoch, wal.tag, wal.timeline, wal.lsn);
 
 		strlcpy(answer, pgraft_ha_member_state_name(state), HA_TEXT_SIZE);
 	}

@@ -17,11 +17,11 @@
 
 /* What a member must do whose newest WAL is this: follow, be rewound, be cloned. */
 #define FOLLOWS(epoch, tag, timeline, lsn) \
-	(pgraft_ha_judge_wal(&document, epoch, tag, timeline, lsn) == PGRAFT_HA_MEMBER_STREAMING)
+	(pgraft_ha_check_wal(&document, epoch, tag, timeline, lsn) == PGRAFT_HA_MEMBER_STREAMING)
 #define IS_REWOUND(epoch, tag, timeline, lsn) \
-	(pgraft_ha_judge_wal(&document, epoch, tag, timeline, lsn) == PGRAFT_HA_MEMBER_REWIND)
+	(pgraft_ha_check_wal(&document, epoch, tag, timeline, lsn) == PGRAFT_HA_MEMBER_REWIND)
 #define IS_CLONED(epoch, tag, timeline, lsn) \
-	(pgraft_ha_judge_wal(&document, epoch, tag, timeline, lsn) == PGRAFT_HA_MEMBER_RECLONE)
+	(pgraft_ha_check_wal(&document, epoch, tag, timeline, lsn) == PGRAFT_HA_MEMBER_RECLONE)
 
 /*
  * Three promotions.  Epoch 1: member 1, timeline 2, tag 11.  Epoch 2: member 2 was
@@ -69,7 +69,7 @@ unheard_promotions_leave_wal_of_their_own(void)
 }
 
 static void
-clones_are_judged_by_their_timeline(void)
+clones_are_checked_by_their_timeline(void)
 {
 	begin_with_unheard_promotions();
 	ok(FOLLOWS(0, 0, 2, 430) && IS_REWOUND(0, 0, 2, 450),
@@ -99,7 +99,7 @@ unheard_promotion_can_win_later(void)
  */
 
 /* Recovered to a target: the member has the beginning of epoch 1, then timeline 9. */
-static PgraftHaVerdict
+static PgraftHaResult
 report_own_timeline(uint32 id, uint64 wal_epoch, uint64 tag)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_REPORT, id);
@@ -207,7 +207,7 @@ main(void)
 {
 	members_follow_up_to_the_fork();
 	unheard_promotions_leave_wal_of_their_own();
-	clones_are_judged_by_their_timeline();
+	clones_are_checked_by_their_timeline();
 	unheard_promotion_can_win_later();
 	only_an_operator_can_want_a_timeline_of_its_own();
 	members_are_cloned_after_the_choice_of_an_own_timeline();

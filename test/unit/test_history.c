@@ -39,7 +39,7 @@ is_printed_again(const char *line)
 }
 
 static int
-judge_directory(const char *parent, const char *name, HistoryVerdict wanted)
+check_directory(const char *parent, const char *name, HistoryResult wanted)
 {
 	char		path[1024];
 	DIR		   *directory;
@@ -85,12 +85,12 @@ judge_directory(const char *parent, const char *name, HistoryVerdict wanted)
 }
 
 /* One writer and one reader in turn, half of the writes of unknown outcome. */
-static HistoryVerdict
-judge_many(int spoil)
+static HistoryResult
+check_many(int spoil)
 {
 	History    *history = history_new();
 	HistoryOperation operation;
-	HistoryVerdict verdict;
+	HistoryResult outcome;
 	char	   *report;
 	char		value[32];
 	int			i;
@@ -116,10 +116,10 @@ judge_many(int spoil)
 			operation.result = history_value(history, "0");
 		history_add(history, &operation);
 	}
-	verdict = history_check(history, &report);
+	outcome = history_check(history, &report);
 	free(report);
 	history_free(history);
-	return verdict;
+	return outcome;
 }
 
 static void
@@ -152,12 +152,12 @@ main(void)
 
 	if (parent == NULL)
 		parent = "test/history";
-	ok(judge_directory(parent, "good", HISTORY_GOOD) >= 17,
+	ok(check_directory(parent, "good", HISTORY_GOOD) >= 17,
 	   "each of the good histories is accepted");
-	ok(judge_directory(parent, "bad", HISTORY_BAD) >= 48, "each of the bad histories is rejected");
-	ok(judge_many(-1) == HISTORY_GOOD,
+	ok(check_directory(parent, "bad", HISTORY_BAD) >= 48, "each of the bad histories is rejected");
+	ok(check_many(-1) == HISTORY_GOOD,
 	   "%d writes are accepted, half of them of unknown outcome", MANY);
-	ok(judge_many(MANY - 3) == HISTORY_BAD, "one stale read near the end of %d writes is found",
+	ok(check_many(MANY - 3) == HISTORY_BAD, "one stale read near the end of %d writes is found",
 	   MANY);
 	test_refused_lines();
 	return tap_done();

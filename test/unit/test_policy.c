@@ -486,7 +486,7 @@ test_copy_of_unknown_epoch(void)
 	input.standby.end_is_known = input.standby.is_consistent = true;
 	input.wal.lsn = ACKNOWLEDGED - 1;
 	pgraft_role_step(&policy, &input, &action);
-	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.verdict == PGRAFT_HA_MEMBER_RECLONE,
+	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.needed_repair == PGRAFT_HA_MEMBER_RECLONE,
 	   "a copy that knows only a timeline outside the primary's history is cloned");
 
 	/*
@@ -502,7 +502,7 @@ test_copy_of_unknown_epoch(void)
 	(void) report(2, 1, ACKNOWLEDGED);
 	(void) promoted(2, 9, ACKNOWLEDGED, 12);
 	pgraft_role_step(&policy, &input, &action);
-	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.verdict == PGRAFT_HA_MEMBER_RECLONE,
+	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.needed_repair == PGRAFT_HA_MEMBER_RECLONE,
 	   "a member with less WAL than it was chosen with is cloned");
 }
 

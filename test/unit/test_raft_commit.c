@@ -163,7 +163,7 @@ figure_8(void)
 }
 
 /* Drops entries of a new term wherever they would be accepted. */
-static Verdict
+static FilterAction
 only_old_terms(Cluster *cluster, const struct raft_message *message)
 {
 	raft_term	term = *(raft_term *) cluster->filter_data;

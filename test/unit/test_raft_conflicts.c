@@ -126,7 +126,7 @@ full_cache_of_conflicts(void)
 }
 
 /* Entries of an old leader arrive when another one has gone on. */
-static Verdict
+static FilterAction
 hold_appends(Cluster *cluster, const struct raft_message *message)
 {
 	return message->type == RAFT_MSG_APPEND && message->n_entries > 0 &&
@@ -219,7 +219,7 @@ limits_of_belief(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 entries_from_one_only(Cluster *cluster, const struct raft_message *message)
 {
 	return message->type == RAFT_MSG_APPEND && message->n_entries > 0 &&

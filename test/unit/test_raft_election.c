@@ -491,7 +491,7 @@ vote_compares_logs(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 no_leader_messages(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;

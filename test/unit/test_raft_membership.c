@@ -152,7 +152,7 @@ refusals(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 no_appends(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;
@@ -401,7 +401,7 @@ reads_of_a_leaving_leader(void)
 	}
 }
 
-static Verdict
+static FilterAction
 hold_from(Cluster *cluster, const struct raft_message *message)
 {
 	return message->from == *(raft_id *) cluster->filter_data ? HOLD : DELIVER;

@@ -24,7 +24,7 @@ static raft_u64 last_offset;
 static raft_index hint = 1;		/* in rejects */
 
 /* The leader and the third member are a quorum; what the peer is sent is seen. */
-static Verdict
+static FilterAction
 watch_peer(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;

@@ -28,7 +28,7 @@ lease_cluster(int n, raft_u64 seed)
 	return cluster;
 }
 
-static Verdict
+static FilterAction
 no_appends(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;
@@ -186,7 +186,7 @@ sleeping_leader(Cluster *cluster, const char *what)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 late_heartbeat_answers(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;
@@ -298,7 +298,7 @@ restarted_voter_keeps_the_lease(void)
 	}
 }
 
-static Verdict
+static FilterAction
 hold_timeout_now(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;

@@ -466,7 +466,7 @@ lost_entries_are_noticed_without_a_write(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 hold_heartbeat_answers(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;

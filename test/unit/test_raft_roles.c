@@ -54,7 +54,7 @@ with_learner(raft_u64 seed, int max_message_entries, raft_id *leader, raft_index
 static int	acknowledgements;
 
 /* Of what the learner acknowledges the first message only arrives. */
-static Verdict
+static FilterAction
 one_acknowledgement(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;
@@ -127,7 +127,7 @@ not_at_the_first_heartbeat(void)
 	   shortest);
 }
 
-static Verdict
+static FilterAction
 no_acknowledgement_of_voters(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;
@@ -223,7 +223,7 @@ witness_asks_last(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 nothing_to_full_members(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;
@@ -259,7 +259,7 @@ no_transfer_to_a_witness(void)
 static struct raft_message answer;
 
 /* Nothing gets through but what the test injects; answers are looked at. */
-static Verdict
+static FilterAction
 catch_answers(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;

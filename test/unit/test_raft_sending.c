@@ -105,7 +105,7 @@ newer_snapshots_do_not_interrupt(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 hold_entries(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;
@@ -250,7 +250,7 @@ several_chunks_are_on_their_way(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 hold_chunks(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;
@@ -288,7 +288,7 @@ a_slow_link(void)
 
 static Packet *first_chunk;
 
-static Verdict
+static FilterAction
 copy_first_chunk(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;

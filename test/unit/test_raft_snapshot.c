@@ -90,7 +90,7 @@ late_joiner(void)
 
 static int	lose_every;
 
-static Verdict
+static FilterAction
 lose_some_chunks(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;
@@ -204,7 +204,7 @@ rate_limit(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 only_snapshots(Cluster *cluster, const struct raft_message *message)
 {
 	return message->type == RAFT_MSG_APPEND && message->to == *(raft_id *) cluster->filter_data ?
@@ -601,7 +601,7 @@ impossible_positions(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 hold_installed(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;

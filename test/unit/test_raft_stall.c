@@ -168,7 +168,7 @@ nobody_to_hand_over_to(void)
 	cluster_destroy(cluster);
 }
 
-static Verdict
+static FilterAction
 no_order_to_campaign(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;

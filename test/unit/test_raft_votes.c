@@ -18,7 +18,7 @@
 static struct raft_message answer;
 
 /* Nothing gets through but what a test injects; answers are looked at. */
-static Verdict
+static FilterAction
 catch_answers(Cluster *cluster, const struct raft_message *message)
 {
 	(void) cluster;

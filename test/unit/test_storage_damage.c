@@ -138,13 +138,13 @@ same_files(const FaultyDisk *a, const FaultyDisk *b)
 	return 1;
 }
 
-typedef enum Verdict
+typedef enum Outcome
 {
 	REFUSED,
 	FINAL,						/* the state after the last step */
 	EARLIER,					/* the state after an earlier one */
 	BROKEN						/* `broken` says what */
-} Verdict;
+} Outcome;
 
 static char broken[700];
 static int	earlier;			/* step number when EARLIER */
@@ -153,14 +153,14 @@ static int	earlier;			/* step number when EARLIER */
  * Opens f.disk and judges.  The offline reader must agree about damage of the
  * log.  Does not destroy the disk.
  */
-static Verdict
-judge(void)
+static Outcome
+check(void)
 {
 	FaultyDisk *before = faulty_disk_copy(f.disk);
 	PgraftError scan_error;
 	PgraftErrorCode scanned;
 	PgraftErrorCode code;
-	Verdict		verdict = BROKEN;
+	Outcome		result = BROKEN;
 
 	memset(&f.error, 0, sizeof(f.error));
 	scanned = pgraft_log_scan(faulty_disk_io(f.disk), FIXTURE_DIRECTORY, NULL,
@@ -169,16 +169,16 @@ judge(void)
 		snprintf(broken, sizeof(broken), "offline reading changed a file");
 	else if ((code = fixture_open(&f)) == PGRAFT_ERR_CORRUPT)
 	{
-		verdict = REFUSED;
+		result = REFUSED;
 		if (scanned != PGRAFT_ERR_CORRUPT)
 		{
-			verdict = BROKEN;
+			result = BROKEN;
 			snprintf(broken, sizeof(broken), "offline reader sees no damage: %s",
 					 f.error.message);
 		}
 		else if (!same_files(before, f.disk))
 		{
-			verdict = BROKEN;
+			result = BROKEN;
 			snprintf(broken, sizeof(broken), "refusing changed a file");
 		}
 	}
@@ -193,10 +193,10 @@ judge(void)
 	else if (fixture_check_snapshot(&f, &f.history[earlier]) > 0)
 		snprintf(broken, sizeof(broken), "wrong snapshot loaded");
 	else
-		verdict = earlier == f.n_steps ? FINAL : EARLIER;
+		result = earlier == f.n_steps ? FINAL : EARLIER;
 	fixture_close(&f);
 	faulty_disk_destroy(before);
-	return verdict;
+	return result;
 }
 
 /* Is file and place named? */
@@ -225,20 +225,20 @@ flip_every_byte(const DirectoryFile *file)
 	{
 		unsigned char mask = offset % 9 == 8 ? 0xFF : 1 << offset % 9;
 		bool		log = file->sequence != 0;
-		Verdict		verdict;
+		Outcome		result;
 
 		f.disk = faulty_disk_copy(whole);
 		faulty_disk_flip(f.disk, file->path, offset, mask);
-		verdict = judge();
-		if (verdict == BROKEN)
+		result = check();
+		if (result == BROKEN)
 			wrong = broken;
-		else if (verdict == EARLIER)
+		else if (result == EARLIER)
 			wrong = "silently an earlier state";
-		else if (verdict == REFUSED && !names(file->name))
+		else if (result == REFUSED && !names(file->name))
 			wrong = f.error.message;
-		else if (verdict == FINAL && log && offset < file->end)
+		else if (result == FINAL && log && offset < file->end)
 			wrong = "flip inside of the log went unnoticed";
-		if (verdict == REFUSED)
+		if (result == REFUSED)
 			refused++;
 		else
 			harmless++;
@@ -267,19 +267,19 @@ flip_without_last_mark(void)
 
 	for (offset = 0; wrong == NULL && offset < file->size; offset++)
 	{
-		Verdict		verdict;
+		Outcome		result;
 
 		f.disk = faulty_disk_copy(whole);
 		faulty_disk_zero(f.disk, file->path, file->end, file->end + 64);
 		faulty_disk_flip(f.disk, file->path, offset, 0x10);
-		verdict = judge();
-		if (verdict == BROKEN)
+		result = check();
+		if (result == BROKEN)
 			wrong = broken;
-		else if (verdict == EARLIER && earlier < low)
+		else if (result == EARLIER && earlier < low)
 			wrong = "a later batch proves more";
-		else if (verdict == EARLIER)
+		else if (result == EARLIER)
 			cut++;
-		else if (verdict == REFUSED)
+		else if (result == REFUSED)
 			refused++;
 		faulty_disk_destroy(f.disk);
 	}
@@ -301,14 +301,14 @@ cut_at_every_length(const DirectoryFile *file)
 
 	for (length = 0; wrong == NULL && length < file->size; length++)
 	{
-		Verdict		verdict;
+		Outcome		result;
 
 		f.disk = faulty_disk_copy(whole);
 		faulty_disk_cut(f.disk, file->path, length);
-		verdict = judge();
-		if (verdict == BROKEN)
+		result = check();
+		if (result == BROKEN)
 			wrong = broken;
-		else if (verdict != REFUSED)
+		else if (result != REFUSED)
 			wrong = "a shorter file went unnoticed";
 		else if (!names(file->name))
 			wrong = f.error.message;
@@ -341,19 +341,19 @@ lose_from_every_offset(const DirectoryFile *file)
 
 	for (offset = 0; wrong == NULL && offset < file->size; offset++)
 	{
-		Verdict		verdict;
+		Outcome		result;
 
 		f.disk = faulty_disk_copy(whole);
 		faulty_disk_zero(f.disk, file->path, offset, file->size);
-		verdict = judge();
-		if (verdict == BROKEN)
+		result = check();
+		if (result == BROKEN)
 			wrong = broken;
-		else if (file->sequence != newest && verdict == EARLIER)
+		else if (file->sequence != newest && result == EARLIER)
 			wrong = "loss in an older segment went unnoticed";
-		else if (verdict == FINAL && offset < file->end &&
+		else if (result == FINAL && offset < file->end &&
 				 !only_zeros(file, offset))
 			wrong = "loss inside of the log went unnoticed";
-		else if (verdict == EARLIER && earlier != last)
+		else if (result == EARLIER && earlier != last)
 		{
 			states++;
 			if (earlier < last)
@@ -377,16 +377,16 @@ lose_every_sector(const DirectoryFile *file)
 
 	for (offset = 0; wrong == NULL && offset < file->size; offset += 512)
 	{
-		Verdict		verdict;
+		Outcome		result;
 		size_t		mark = file->end + 64;
 
 		f.disk = faulty_disk_copy(whole);
 		faulty_disk_zero(f.disk, file->path, offset, offset + 512);
-		verdict = judge();
-		if (verdict == BROKEN)
+		result = check();
+		if (result == BROKEN)
 			wrong = broken;
-		else if (verdict == EARLIER && (file->sequence != newest ||
-										offset >= mark || offset + 512 <= file->end))
+		else if (result == EARLIER && (file->sequence != newest ||
+									   offset >= mark || offset + 512 <= file->end))
 			wrong = "silently an earlier state";
 		faulty_disk_destroy(f.disk);
 	}
@@ -411,13 +411,13 @@ missing_files(void)
 		bool		needed = files[i].sequence != 0 ||
 			strcmp(files[i].name, snapshot) == 0 ||
 			strcmp(files[i].name, "identity") == 0;
-		Verdict		verdict;
+		Outcome		result;
 
 		f.disk = faulty_disk_copy(whole);
 		faulty_disk_remove(f.disk, files[i].path);
-		verdict = judge();
-		ok(verdict == (needed ? REFUSED : FINAL), "without %s: %s", files[i].name,
-		   verdict == BROKEN ? broken : verdict == REFUSED ? f.error.message : "opens");
+		result = check();
+		ok(result == (needed ? REFUSED : FINAL), "without %s: %s", files[i].name,
+		   result == BROKEN ? broken : result == REFUSED ? f.error.message : "opens");
 		faulty_disk_destroy(f.disk);
 	}
 }
@@ -432,18 +432,18 @@ doubled_files(void)
 		const DirectoryFile *file = segment_file(sequence);
 		const unsigned char *data;
 		size_t		size;
-		Verdict		verdict;
+		Outcome		result;
 
 		if (file == NULL)
 			continue;
 		f.disk = faulty_disk_copy(whole);
 		data = faulty_disk_data(whole, file->path, &size);
 		faulty_disk_put(f.disk, FIXTURE_DIRECTORY "/log-000000ff", data, size);
-		verdict = judge();
-		ok(verdict == REFUSED && strstr(f.error.message, "log-000000ff") != NULL &&
+		result = check();
+		ok(result == REFUSED && strstr(f.error.message, "log-000000ff") != NULL &&
 		   strstr(f.error.message, file->name) != NULL,
 		   "segment %lu twice: %s", sequence,
-		   verdict == BROKEN ? broken : f.error.message);
+		   result == BROKEN ? broken : f.error.message);
 		faulty_disk_destroy(f.disk);
 	}
 }
@@ -470,7 +470,7 @@ extra_files(void)
 	faulty_disk_put(f.disk, FIXTURE_DIRECTORY
 					"/snapshot-0000000000000001-0000000000000001",
 					(const unsigned char *) "old", 3);
-	ok(judge() == FINAL, "foreign files do not matter");
+	ok(check() == FINAL, "foreign files do not matter");
 	for (i = 0; i < lengthof(ignored); i++)
 	{
 		snprintf(path, sizeof(path), "%s/%s", FIXTURE_DIRECTORY, ignored[i]);
@@ -494,7 +494,7 @@ foreign_segment(void)
 	PgraftSegmentHeader header;
 	const char *reason;
 	size_t		size;
-	Verdict		verdict;
+	Outcome		result;
 
 	memcpy(buffer, faulty_disk_data(whole, file->path, &size), sizeof(buffer));
 	pgraft_segment_decode(buffer, &header, &reason);
@@ -502,8 +502,8 @@ foreign_segment(void)
 	pgraft_segment_encode(buffer, &header);
 	f.disk = faulty_disk_copy(whole);
 	faulty_disk_put(f.disk, file->path, buffer, sizeof(buffer));
-	verdict = judge();
-	ok(verdict == REFUSED && strstr(f.error.message, "another member") != NULL,
+	result = check();
+	ok(result == REFUSED && strstr(f.error.message, "another member") != NULL,
 	   "another member's segment is refused");
 	faulty_disk_destroy(f.disk);
 }
@@ -604,7 +604,7 @@ main(void)
 
 	build();
 	f.disk = faulty_disk_copy(whole);
-	ok(judge() == FINAL, "an undamaged log can be opened");
+	ok(check() == FINAL, "an undamaged log can be opened");
 	faulty_disk_destroy(f.disk);
 	for (i = 0; i < n_files; i++)
 	{

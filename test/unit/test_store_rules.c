@@ -41,7 +41,7 @@
 #define EXPIRE(lease, r) COMMAND(EXPIRE, .number = (lease), .renewal = (r))
 #define DELETE_PREFIX(prefix) COMMAND(DELETE_PREFIX, ITEMS(DELETE(prefix)))
 
-static const char *const verdicts[] = {"failed", "done", "locked", "no fence", "no lease", "lease full"};
+static const char *const result_names[] = {"failed", "done", "locked", "no fence", "no lease", "lease full"};
 static ArrayStore *array;
 static PgraftStoreResult result;
 
@@ -80,7 +80,7 @@ step(const PgraftStoreCommand *command, const char *wanted, const char *name)
 	StringInfoData text;
 
 	initStringInfo(&text);
-	appendStringInfo(&text, "%s %d |", verdicts[result.verdict], (int) result.number);
+	appendStringInfo(&text, "%s %d |", result_names[result.status], (int) result.number);
 	for (const PgraftKvRecord *entry = array->entries; entry < array->entries + array->n_entries; entry++)
 	{
 		if (entry->key[0] == PGRAFT_OWN_KEYS[0])
@@ -97,7 +97,7 @@ step(const PgraftStoreCommand *command, const char *wanted, const char *name)
 	pfree(text.data);
 }
 
-/* Returns the verdict. */
+/* Returns the result. */
 static int
 apply(const PgraftStoreCommand *command)
 {
@@ -105,7 +105,7 @@ apply(const PgraftStoreCommand *command)
 
 	if (broken != NULL)
 		ok(false, "%s", broken);
-	return result.verdict;
+	return result.status;
 }
 
 static void
@@ -297,7 +297,7 @@ check_balance(const PgraftStoreCommand *command, const char *name)
 		pgraft_store_freed(&array->store, command);
 
 	(void) apply(command);
-	is_u64(result.verdict == PGRAFT_STORE_DONE ? array_store_used(array) : 0, wanted, name);
+	is_u64(result.status == PGRAFT_STORE_DONE ? array_store_used(array) : 0, wanted, name);
 }
 
 static void
@@ -399,12 +399,12 @@ test_random_commands(void)
 			begin();
 		draw_command(&command, items);
 		broken = array_store_apply(array, &command, &result);
-		seen[result.verdict]++;
+		seen[result.status]++;
 	}
 	if (!ok(broken == NULL, "random commands keep the invariants, and take no more than they say"))
 		printf("#   %s\n", broken);
-	for (int verdict = 0; verdict < PGRAFT_STORE_LEASE_FULL; verdict++)
-		ok(seen[verdict] > 50, "random commands often end with \"%s\"", verdicts[verdict]);
+	for (int status = 0; status < PGRAFT_STORE_LEASE_FULL; status++)
+		ok(seen[status] > 50, "random commands often end with \"%s\"", result_names[status]);
 }
 
 int

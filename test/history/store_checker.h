@@ -1,13 +1,13 @@
 /*-------------------------------------------------------------------------
  *
- * judge.h
+ * store_checker.h
  *	  Shared by the files that judge the calls of the store.
  *
  * Revisions put all changes into one order, so no search is needed.
  *
- *	judge.c			the whole; revisions follow real time
- *	judge_keys.c	what each key was at each revision; the feed; conditions
- *	judge_leases.c	holders, fencing numbers, and when leases end
+ *	store_checker.c			the whole; revisions follow real time
+ *	store_checker_keys.c	what each key was at each revision; the feed; conditions
+ *	store_checker_leases.c	holders, fencing numbers, and when leases end
  *
  * A step that finds a contradiction reports it and returns false.  Where no client has seen what
  * happened at a revision, a key's state is unknown until its next change, and contradicts nothing.
@@ -16,8 +16,8 @@
  *
  *-------------------------------------------------------------------------
  */
-#ifndef PGRAFT_HISTORY_JUDGE_H
-#define PGRAFT_HISTORY_JUDGE_H
+#ifndef PGRAFT_HISTORY_STORE_CHECKER_H
+#define PGRAFT_HISTORY_STORE_CHECKER_H
 
 #include "history_internal.h"
 
@@ -49,8 +49,8 @@ typedef struct Key
 	State	   *states;
 	size_t		n_states;
 	bool		unknown_delete; /* a write that nobody saw would delete it */
-	const Call *next_grant;		/* judge_leases.c goes through the locks
-								 * backwards */
+	const Call *next_grant;		/* store_checker_leases.c goes through the
+								 * locks backwards */
 	const Call *earliest_grant; /* the first to end of all later ones */
 } Key;
 
@@ -64,7 +64,7 @@ typedef struct Lease
 	long		revision;		/* without it */
 } Lease;
 
-typedef struct Judge
+typedef struct Checker
 {
 	History    *history;
 	Call	   *calls;
@@ -76,22 +76,22 @@ typedef struct Judge
 	Lease	   *leases;			/* by number */
 	size_t		n_leases;
 	char	   *report;
-} Judge;
+} Checker;
 
-/* judge.c.  second may be NULL.  Returns false. */
-extern bool judge_refute(Judge *judge, const char *why, const Call *first, const Call *second);
-extern Key *judge_key(const Judge *judge, const char *name);
+/* store_checker.c.  second may be NULL.  Returns false. */
+extern bool checker_refute(Checker *checker, const char *why, const Call *first, const Call *second);
+extern Key *check_key(const Checker *checker, const char *name);
 
-/* judge_keys.c */
-extern bool judge_rows(Judge *judge);
-extern bool judge_claims(Judge *judge);
-extern bool judge_answers(Judge *judge);
+/* store_checker_keys.c */
+extern bool check_rows(Checker *checker);
+extern bool check_claims(Checker *checker);
+extern bool check_answers(Checker *checker);
 
 /* NULL if it is unknown. */
-extern State *judge_state(const Key *key, long revision);
+extern State *checker_state(const Key *key, long revision);
 
-/* judge_leases.c */
-extern bool judge_grants(Judge *judge);
-extern bool judge_leases(Judge *judge);
+/* store_checker_leases.c */
+extern bool check_grants(Checker *checker);
+extern bool check_leases(Checker *checker);
 
-#endif							/* PGRAFT_HISTORY_JUDGE_H */
+#endif							/* PGRAFT_HISTORY_STORE_CHECKER_H */

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * judge_leases.c
+ * store_checker_leases.c
  *	  Judges leases and locks: one holder at most, rising numbers, and no early end.
  *
  * A client learns that a lease has ended when it is refused, when it sees one of its keys expire, or
@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "judge.h"
+#include "store_checker.h"
 
 static int
 compare_grants(const void *a, const void *b)
@@ -38,9 +38,9 @@ compare_lease(const void *number, const void *lease)
 
 /* NULL for a lease whose grant nobody has seen. */
 static Lease *
-find_lease(const Judge *judge, long number)
+find_lease(const Checker *checker, long number)
 {
-	return bsearch(&number, judge->leases, judge->n_leases, sizeof(Lease), compare_lease);
+	return bsearch(&number, checker->leases, checker->n_leases, sizeof(Lease), compare_lease);
 }
 
 static bool
@@ -64,20 +64,20 @@ note_end(Lease *lease, const Call *call, long revision)
 
 /* Each lock has ended when a greater number is granted for its key. */
 static bool
-judge_fences(Judge *judge)
+check_fences(Checker *checker)
 {
-	for (size_t i = judge->n_leases; i-- > 0;)
+	for (size_t i = checker->n_leases; i-- > 0;)
 	{
-		Lease	   *lease = &judge->leases[i];
+		Lease	   *lease = &checker->leases[i];
 		const Call *grant = lease->grant;
-		Key		   *key = grant->kind == CALL_LOCK ? judge_key(judge, grant->key) : NULL;
+		Key		   *key = grant->kind == CALL_LOCK ? check_key(checker, grant->key) : NULL;
 
 		if (key == NULL)
 			continue;
 		if (key->next_grant != NULL)
 		{
 			if (key->earliest_grant->end < grant->start)
-				return judge_refute(judge, "a later holder has a smaller number", key->earliest_grant, grant);
+				return checker_refute(checker, "a later holder has a smaller number", key->earliest_grant, grant);
 			note_end(lease, key->next_grant, key->next_grant->number - 1);
 			note_end(lease, key->earliest_grant, LONG_MAX);
 		}
@@ -90,37 +90,37 @@ judge_fences(Judge *judge)
 
 /* Makes the list of leases.  Only the first call with a number has made that revision. */
 bool
-judge_grants(Judge *judge)
+check_grants(Checker *checker)
 {
-	Call	  **sorted = history_allocate(NULL, (size_t) (judge->end - judge->calls) * sizeof(Call *));
+	Call	  **sorted = history_allocate(NULL, (size_t) (checker->end - checker->calls) * sizeof(Call *));
 	size_t		n = 0;
 
-	for (Call *call = judge->calls; call < judge->end; call++)
+	for (Call *call = checker->calls; call < checker->end; call++)
 		if (grants(call))
 			sorted[n++] = call;
 	qsort(sorted, n, sizeof(Call *), compare_grants);
-	judge->leases = history_allocate(NULL, n * sizeof(Lease));
-	for (size_t i = 0; i < n && judge->report == NULL; i++)
+	checker->leases = history_allocate(NULL, n * sizeof(Lease));
+	for (size_t i = 0; i < n && checker->report == NULL; i++)
 	{
 		Call	   *call = sorted[i];
 
 		if (i == 0 || sorted[i - 1]->number != call->number)
 		{
 			call->own = call->number;
-			judge->leases[judge->n_leases++] = (Lease) {call, call, LONG_MAX, NULL, NULL, LONG_MAX};
+			checker->leases[checker->n_leases++] = (Lease) {call, call, LONG_MAX, NULL, NULL, LONG_MAX};
 		}
 		else if (call->kind != CALL_LOCK || strcmp(sorted[i - 1]->key, call->key) != 0 ||
 				 strcmp(sorted[i - 1]->holder, call->holder) != 0)
-			(void) judge_refute(judge, "two holders have one number", sorted[i - 1], call);
+			(void) checker_refute(checker, "two holders have one number", sorted[i - 1], call);
 	}
 	free(sorted);
-	return judge->report == NULL && judge_fences(judge);
+	return checker->report == NULL && check_fences(checker);
 }
 
 static Lease *
-lease_of(const Judge *judge, const Call *call)
+lease_of(const Checker *checker, const Call *call)
 {
-	return find_lease(judge, grants(call) ? call->number : call->lease);
+	return find_lease(checker, grants(call) ? call->number : call->lease);
 }
 
 static void
@@ -138,11 +138,11 @@ note_call(Lease *lease, const Call *call)
 
 /* Judges how the keys of leases go. */
 static bool
-judge_leased_key(Judge *judge, const Key *key)
+check_leased_key(Checker *checker, const Key *key)
 {
 	for (const State *state = key->states + 1; state < key->states + key->n_states; state++)
 	{
-		Lease	   *lease = state[-1].to + 1 == state->from ? find_lease(judge, state[-1].lease) : NULL;
+		Lease	   *lease = state[-1].to + 1 == state->from ? find_lease(checker, state[-1].lease) : NULL;
 
 		if (lease == NULL)
 			continue;
@@ -150,66 +150,66 @@ judge_leased_key(Judge *judge, const Key *key)
 			note_end(lease, state->call, state->from);
 		else if (state->change->kind == PART_DELETE && !state->explained && !key->unknown_delete &&
 				 lease->released > state->call->end)
-			return judge_refute(judge, "a key goes without a reason", state[-1].call, state->call);
+			return checker_refute(checker, "a key goes without a reason", state[-1].call, state->call);
 		else if (state->lease == state->from)
-			return judge_refute(judge, "a lock has two holders", state[-1].call, state->call);
+			return checker_refute(checker, "a lock has two holders", state[-1].call, state->call);
 	}
 	return true;
 }
 
 /* The clocks of the members may be 1 % fast. */
 static bool
-judge_end(Judge *judge, const Lease *lease)
+check_end(Checker *checker, const Lease *lease)
 {
 	long		ttl = lease->grant->ttl;
 
 	if (lease->ended == NULL || lease->released <= lease->ended->end ||
 		lease->ended->end >= lease->renewal->start + ttl - ttl / 100)
 		return true;
-	return judge_refute(judge, grants(lease->ended) ? "a lock has two holders" : "a lease ends early",
-						lease->renewal, lease->ended);
+	return checker_refute(checker, grants(lease->ended) ? "a lock has two holders" : "a lease ends early",
+						  lease->renewal, lease->ended);
 }
 
 static bool
-judge_use(Judge *judge, const Lease *lease, const Call *call)
+check_use(Checker *checker, const Lease *lease, const Call *call)
 {
 	if (lease->ended == NULL || call == lease->grant || (call->outcome != CALL_DONE && call->own == 0))
 		return true;
 	if (lease->ended->end < call->start)
-		return judge_refute(judge, "a lease is used after its end", lease->ended, call);
+		return checker_refute(checker, "a lease is used after its end", lease->ended, call);
 	if (lease->revision <= call->low)
-		return judge_refute(judge, "a lease is used after its end", lease->ended_at, call);
+		return checker_refute(checker, "a lease is used after its end", lease->ended_at, call);
 	return true;
 }
 
 static bool
-judge_leftovers(Judge *judge, const Key *key)
+check_leftovers(Checker *checker, const Key *key)
 {
 	for (const State *state = key->states; state < key->states + key->n_states; state++)
 	{
-		const Lease *lease = find_lease(judge, state->lease);
+		const Lease *lease = find_lease(checker, state->lease);
 
 		if (lease != NULL && state->to >= lease->revision)
-			return judge_refute(judge, "a key outlives its lease", state->call, lease->ended_at);
+			return checker_refute(checker, "a key outlives its lease", state->call, lease->ended_at);
 	}
 	return true;
 }
 
 bool
-judge_leases(Judge *judge)
+check_leases(Checker *checker)
 {
 	bool		good = true;
 
-	for (const Call *call = judge->calls; call < judge->end; call++)
-		if (lease_of(judge, call) != NULL)
-			note_call(lease_of(judge, call), call);
-	for (size_t i = 0; i < judge->n_keys && good; i++)
-		good = judge_leased_key(judge, &judge->keys[i]);
-	for (const Call *call = judge->calls; call < judge->end && good; call++)
-		good = lease_of(judge, call) == NULL || judge_use(judge, lease_of(judge, call), call);
-	for (size_t i = 0; i < judge->n_leases && good; i++)
-		good = judge_end(judge, &judge->leases[i]);
-	for (size_t i = 0; i < judge->n_keys && good; i++)
-		good = judge_leftovers(judge, &judge->keys[i]);
+	for (const Call *call = checker->calls; call < checker->end; call++)
+		if (lease_of(checker, call) != NULL)
+			note_call(lease_of(checker, call), call);
+	for (size_t i = 0; i < checker->n_keys && good; i++)
+		good = check_leased_key(checker, &checker->keys[i]);
+	for (const Call *call = checker->calls; call < checker->end && good; call++)
+		good = lease_of(checker, call) == NULL || check_use(checker, lease_of(checker, call), call);
+	for (size_t i = 0; i < checker->n_leases && good; i++)
+		good = check_end(checker, &checker->leases[i]);
+	for (size_t i = 0; i < checker->n_keys && good; i++)
+		good = check_leftovers(checker, &checker->keys[i]);
 	return good;
 }

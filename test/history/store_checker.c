@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
- * judge.c
- *	  Judges the calls of the store step by step (judge.h), and their order in real time.
+ * store_checker.c
+ *	  Judges the calls of the store step by step (store_checker.h), and their order in real time.
  *
  * A call sees at least what any call had seen that ended before it began.  It sees less than the
  * revision of any write that began after its end.  So a call without a revision gets a range of
@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "judge.h"
+#include "store_checker.h"
 
 /* A call has shown a revision at a time. */
 typedef struct Moment
@@ -26,11 +26,11 @@ typedef struct Moment
 } Moment;
 
 bool
-judge_refute(Judge *judge, const char *why, const Call *first, const Call *second)
+checker_refute(Checker *checker, const char *why, const Call *first, const Call *second)
 {
 	const Call *calls[] = {first, second != first ? second : NULL};
 	size_t		length;
-	FILE	   *file = open_memstream(&judge->report, &length);
+	FILE	   *file = open_memstream(&checker->report, &length);
 
 	if (file == NULL)
 		abort();
@@ -48,45 +48,45 @@ judge_refute(Judge *judge, const char *why, const Call *first, const Call *secon
 
 /* Histories have few keys. */
 Key *
-judge_key(const Judge *judge, const char *name)
+check_key(const Checker *checker, const char *name)
 {
-	for (size_t i = 0; i < judge->n_keys; i++)
-		if (strcmp(judge->keys[i].name, name) == 0)
-			return &judge->keys[i];
+	for (size_t i = 0; i < checker->n_keys; i++)
+		if (strcmp(checker->keys[i].name, name) == 0)
+			return &checker->keys[i];
 	return NULL;
 }
 
 static void
-note_key(Judge *judge, const char *name, const char *value)
+note_key(Checker *checker, const char *name, const char *value)
 {
-	(void) history_value(judge->history, value);
-	if (judge_key(judge, name) != NULL)
+	(void) history_value(checker->history, value);
+	if (check_key(checker, name) != NULL)
 		return;
-	judge->keys = history_allocate(judge->keys, (judge->n_keys + 1) * sizeof(Key));
-	judge->keys[judge->n_keys++] = (Key) {.name = name};
+	checker->keys = history_allocate(checker->keys, (checker->n_keys + 1) * sizeof(Key));
+	checker->keys[checker->n_keys++] = (Key) {.name = name};
 }
 
 /* Finds all keys, and the call that wrote each value.  A holder's is its first unknown call, if any. */
 static void
-collect(Judge *judge)
+collect(Checker *checker)
 {
-	History    *history = judge->history;
+	History    *history = checker->history;
 
-	for (Call *call = judge->calls; call < judge->end; call++)
+	for (Call *call = checker->calls; call < checker->end; call++)
 	{
 		call->own = 0;
 		if (call->kind == CALL_LOCK)
-			note_key(judge, call->key, call->holder);
+			note_key(checker, call->key, call->holder);
 		for (int i = 0; i < call->n_parts; i++)
-			note_key(judge, call->parts[i].key, call->parts[i].value);
+			note_key(checker, call->parts[i].key, call->parts[i].value);
 	}
-	judge->origins = history_allocate(NULL, history->n_texts * sizeof(Call *));
-	memset(judge->origins, 0, history->n_texts * sizeof(Call *));
-	for (Call *call = judge->calls; call < judge->end; call++)
+	checker->origins = history_allocate(NULL, history->n_texts * sizeof(Call *));
+	memset(checker->origins, 0, history->n_texts * sizeof(Call *));
+	for (Call *call = checker->calls; call < checker->end; call++)
 	{
 		if (call->kind == CALL_LOCK)
 		{
-			Call	  **origin = &judge->origins[history_value(history, call->holder)];
+			Call	  **origin = &checker->origins[history_value(history, call->holder)];
 
 			if (*origin == NULL || (call->outcome == CALL_UNKNOWN &&
 									((*origin)->outcome != CALL_UNKNOWN || call->start < (*origin)->start)))
@@ -96,7 +96,7 @@ collect(Judge *judge)
 		{
 			if (!call_part_puts(&call->parts[i]))
 				continue;
-			judge->origins[history_value(history, call->parts[i].value)] = call;
+			checker->origins[history_value(history, call->parts[i].value)] = call;
 			call->own = call->outcome == CALL_DONE ? call->number : 0;
 		}
 	}
@@ -104,13 +104,13 @@ collect(Judge *judge)
 
 /* A lock may have been granted to an earlier call of its holder, whose answer was lost. */
 static long
-begin_of(const Judge *judge, const Call *call)
+begin_of(const Checker *checker, const Call *call)
 {
 	const Call *origin;
 
 	if (call->kind != CALL_LOCK || call->own == 0)
 		return call->start;
-	origin = judge->origins[history_value(judge->history, call->holder)];
+	origin = checker->origins[history_value(checker->history, call->holder)];
 	return origin->outcome == CALL_UNKNOWN && origin->start < call->start ? origin->start : call->start;
 }
 
@@ -172,26 +172,26 @@ last_before(const Moment *moments, size_t n, long time)
 
 /* Sets low and high.  The starts are negated, so that the same search finds the least later revision. */
 static bool
-judge_order(Judge *judge)
+check_order(Checker *checker)
 {
-	size_t		space = (size_t) (judge->end - judge->calls) * sizeof(Moment);
+	size_t		space = (size_t) (checker->end - checker->calls) * sizeof(Moment);
 	Moment	   *ends = history_allocate(NULL, space);
 	Moment	   *starts = history_allocate(NULL, space);
 	size_t		n_ends = 0;
 	size_t		n_starts = 0;
 
-	for (const Call *call = judge->calls; call < judge->end; call++)
+	for (const Call *call = checker->calls; call < checker->end; call++)
 	{
 		if (call->outcome == CALL_DONE)
 			ends[n_ends++] = (Moment) {call->end, call->number, call};
 		if (revision_met(call) != CALL_NONE)
-			starts[n_starts++] = (Moment) {-begin_of(judge, call), -revision_met(call), call};
+			starts[n_starts++] = (Moment) {-begin_of(checker, call), -revision_met(call), call};
 	}
 	accumulate(ends, n_ends);
 	accumulate(starts, n_starts);
-	for (Call *call = judge->calls; call < judge->end && judge->report == NULL; call++)
+	for (Call *call = checker->calls; call < checker->end && checker->report == NULL; call++)
 	{
-		const Moment *before = last_before(ends, n_ends, begin_of(judge, call));
+		const Moment *before = last_before(ends, n_ends, begin_of(checker, call));
 		const Moment *after = call->end != CALL_NONE ? last_before(starts, n_starts, -call->end) : NULL;
 
 		call->low = before != NULL ? before->revision : 0;
@@ -199,34 +199,35 @@ judge_order(Judge *judge)
 		if (revision_met(call) == CALL_NONE)
 			continue;
 		if (before != NULL && revision_met(call) < call->low)
-			(void) judge_refute(judge, "a later call meets an older revision", before->call, call);
+			(void) checker_refute(checker, "a later call meets an older revision", before->call, call);
 		call->low = call->high = revision_met(call);
 	}
 	free(ends);
 	free(starts);
-	return judge->report == NULL;
+	return checker->report == NULL;
 }
 
-HistoryVerdict
+HistoryResult
 history_check_calls(History *history, char **report)
 {
-	Judge		judge = {.history = history, .calls = history->calls};
+	Checker		checker = {.history = history, .calls = history->calls};
 	bool		good;
 
 	if (history->n_calls == 0)
 		return HISTORY_GOOD;
-	judge.end = history->calls + history->n_calls;
-	collect(&judge);
-	good = judge_rows(&judge) && judge_grants(&judge) && judge_order(&judge) && judge_claims(&judge) &&
-		judge_answers(&judge) && judge_leases(&judge);
-	for (size_t i = 0; i < judge.n_keys; i++)
+	checker.end = history->calls + history->n_calls;
+	collect(&checker);
+	good = check_rows(&checker) && check_grants(&checker) && check_order(&checker) &&
+		check_claims(&checker) &&
+		check_answers(&checker) && check_leases(&checker);
+	for (size_t i = 0; i < checker.n_keys; i++)
 	{
-		free(judge.keys[i].claims);
-		free(judge.keys[i].states);
+		free(checker.keys[i].claims);
+		free(checker.keys[i].states);
 	}
-	free(judge.keys);
-	free(judge.origins);
-	free(judge.leases);
-	*report = judge.report;
+	free(checker.keys);
+	free(checker.origins);
+	free(checker.leases);
+	*report = checker.report;
 	return good ? HISTORY_GOOD : HISTORY_BAD;
 }

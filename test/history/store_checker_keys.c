@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * judge_keys.c
+ * store_checker_keys.c
  *	  Finds what each key was at each revision, and judges writes and the feed by that.
  *
  * A write says what happened to all keys at its revision.  A read of changes says it for the keys of
@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "judge.h"
+#include "store_checker.h"
 
 static const CallPart nothing_yet = {.kind = PART_DELETE};
 static const CallPart lock_taken = {.kind = PART_PUT};
@@ -35,9 +35,9 @@ change_of(const Call *call, const char *key)
 }
 
 static Call *
-origin_of(const Judge *judge, const CallPart *put)
+origin_of(const Checker *checker, const CallPart *put)
 {
-	return judge->origins[history_value(judge->history, put->value)];
+	return checker->origins[history_value(checker->history, put->value)];
 }
 
 /* ----------------------------------------------------------------
@@ -47,53 +47,53 @@ origin_of(const Judge *judge, const CallPart *put)
 
 /* A row tells the revision of a write whose outcome was unknown. */
 static bool
-judge_put(Judge *judge, const Call *call, const CallPart *row)
+check_put(Checker *checker, const Call *call, const CallPart *row)
 {
-	Call	   *origin = origin_of(judge, row);
+	Call	   *origin = origin_of(checker, row);
 	const CallPart *item = origin != NULL ? change_of(origin, row->key) : NULL;
 
 	if (origin != NULL && origin->kind == CALL_LOCK)
 		return true;
 	if (item == NULL || strcmp(item->value, row->value) != 0 || origin->start > call->end)
-		return judge_refute(judge, "a change shows a value that nobody had written", call, origin);
+		return checker_refute(checker, "a change shows a value that nobody had written", call, origin);
 	if (origin->outcome != CALL_DONE && origin->outcome != CALL_UNKNOWN)
-		return judge_refute(judge, "a write that failed has changed a key", origin, call);
+		return checker_refute(checker, "a write that failed has changed a key", origin, call);
 	if (origin->own != 0 && origin->own != row->revision)
-		return judge_refute(judge, "a write has two revisions", origin, call);
+		return checker_refute(checker, "a write has two revisions", origin, call);
 	origin->own = row->revision;
 	return true;
 }
 
 static bool
-judge_row(Judge *judge, const Call *call, int place)
+check_row(Checker *checker, const Call *call, int place)
 {
 	const CallPart *row = &call->parts[place];
 	bool		lists = call->after == CALL_NONE;
 
 	if (!is_watched(call, row->key) || row->revision > call->number || row->revision == 0 ||
 		(lists && row->kind != PART_PUT))
-		return judge_refute(judge, "a change is outside of what was asked for", call, NULL);
+		return checker_refute(checker, "a change is outside of what was asked for", call, NULL);
 	if (row->revision <= call->after)
-		return judge_refute(judge, "a change is repeated", call, NULL);
+		return checker_refute(checker, "a change is repeated", call, NULL);
 	if (!lists && place > 0 && row->revision < row[-1].revision)
-		return judge_refute(judge, "changes are out of order", call, NULL);
+		return checker_refute(checker, "changes are out of order", call, NULL);
 	for (int i = place - 1; i >= 0 && (lists || call->parts[i].revision == row->revision); i--)
 		if (strcmp(call->parts[i].key, row->key) == 0)
-			return judge_refute(judge, "a change is repeated", call, NULL);
-	return row->kind != PART_PUT || judge_put(judge, call, row);
+			return checker_refute(checker, "a change is repeated", call, NULL);
+	return row->kind != PART_PUT || check_put(checker, call, row);
 }
 
 bool
-judge_rows(Judge *judge)
+check_rows(Checker *checker)
 {
-	for (const Call *call = judge->calls; call < judge->end; call++)
+	for (const Call *call = checker->calls; call < checker->end; call++)
 	{
 		if (call->kind != CALL_CHANGES || call->outcome != CALL_DONE)
 			continue;
 		if (call->number < call->after)
-			return judge_refute(judge, "the position goes back", call, NULL);
+			return checker_refute(checker, "the position goes back", call, NULL);
 		for (int i = 0; i < call->n_parts; i++)
-			if (!judge_row(judge, call, i))
+			if (!check_row(checker, call, i))
 				return false;
 	}
 	return true;
@@ -166,25 +166,25 @@ value_of(const CallPart *change, const Call *call)
 }
 
 static bool
-agree(Judge *judge, const Claim *a, const Claim *b)
+agree(Checker *checker, const Claim *a, const Claim *b)
 {
 	const Claim *quiet = a->change == NULL ? a : b;
 
 	if (a->change == NULL && b->change == NULL)
 		return true;
 	if (quiet->change == NULL && quiet->call->kind == CALL_CHANGES)
-		return judge_refute(judge, "a change is missing", quiet->call, (quiet == a ? b : a)->call);
+		return checker_refute(checker, "a change is missing", quiet->call, (quiet == a ? b : a)->call);
 	if (quiet->change != NULL && (a->change->kind == PART_EXPIRE) == (b->change->kind == PART_EXPIRE) &&
 		strcmp(value_of(a->change, a->call), value_of(b->change, b->call)) == 0)
 		return true;
-	return judge_refute(judge, "two calls disagree about a revision", a->call, b->call);
+	return checker_refute(checker, "two calls disagree about a revision", a->call, b->call);
 }
 
 /* A lock's lease has the number of the revision that has put its key. */
 static long
-lease_of(const Judge *judge, const Key *key, const Claim *put)
+lease_of(const Checker *checker, const Key *key, const Claim *put)
 {
-	const Call *origin = put->change == &lock_taken ? put->call : origin_of(judge, put->change);
+	const Call *origin = put->change == &lock_taken ? put->call : origin_of(checker, put->change);
 
 	if (origin->kind == CALL_LOCK)
 		return put->from;
@@ -192,7 +192,7 @@ lease_of(const Judge *judge, const Key *key, const Claim *put)
 }
 
 static bool
-merge_claims(Judge *judge, Key *key)
+merge_claims(Checker *checker, Key *key)
 {
 	const Claim *farthest = NULL;
 	State	   *last = key->states = history_allocate(NULL, (key->n_claims + 1) * sizeof(State));
@@ -204,14 +204,14 @@ merge_claims(Judge *judge, Key *key)
 	{
 		const Claim *one = &key->claims[i];
 
-		if (farthest != NULL && one->from <= farthest->to && !agree(judge, farthest, one))
+		if (farthest != NULL && one->from <= farthest->to && !agree(checker, farthest, one))
 			return false;
 		if (farthest != NULL && one->to <= farthest->to)
 			continue;
 		farthest = one;
 		if (one->change != NULL)
 			*++last = (State) {one->from, one->to, one->change, one->call,
-							   call_part_puts(one->change) ? lease_of(judge, key, one) : 0, false};
+							   call_part_puts(one->change) ? lease_of(checker, key, one) : 0, false};
 		else if (one->from <= last->to + 1)
 			last->to = one->to;
 	}
@@ -220,20 +220,20 @@ merge_claims(Judge *judge, Key *key)
 }
 
 bool
-judge_claims(Judge *judge)
+check_claims(Checker *checker)
 {
-	for (Key *key = judge->keys; key < judge->keys + judge->n_keys; key++)
+	for (Key *key = checker->keys; key < checker->keys + checker->n_keys; key++)
 	{
-		for (const Call *call = judge->calls; call < judge->end; call++)
+		for (const Call *call = checker->calls; call < checker->end; call++)
 			make_claims(key, call);
-		if (!merge_claims(judge, key))
+		if (!merge_claims(checker, key))
 			return false;
 	}
 	return true;
 }
 
 State *
-judge_state(const Key *key, long revision)
+checker_state(const Key *key, long revision)
 {
 	size_t		low = 0;
 	size_t		high = key->n_states;
@@ -275,85 +275,85 @@ permits(const Key *key, const State *state, const Call *call)
 }
 
 static bool
-judge_failure(Judge *judge, const Call *call)
+check_failure(Checker *checker, const Call *call)
 {
-	const Key  *key = judge_key(judge, call->key);
+	const Key  *key = check_key(checker, call->key);
 	const State *state = NULL;
 
 	for (long revision = call->low; key != NULL && revision <= call->high; revision = state->to + 1)
 	{
-		state = judge_state(key, revision);
+		state = checker_state(key, revision);
 		if (state == NULL || !permits(key, state, call))
 			return true;
 	}
-	return judge_refute(judge, "a call fails without a reason", call, state != NULL ? state->call : NULL);
+	return checker_refute(checker, "a call fails without a reason", call, state != NULL ? state->call : NULL);
 }
 
 static bool
-judge_success(Judge *judge, const Call *call, const Key *key)
+check_success(Checker *checker, const Call *call, const Key *key)
 {
-	const State *before = judge_state(key, call->low);
+	const State *before = checker_state(key, call->low);
 	const CallPart *change = change_of(call, key->name);
 	State	   *after;
 
 	if (before != NULL && !permits(key, before, call))
-		return judge_refute(judge, "a write succeeds although a condition does not hold", before->call, call);
-	if (change == NULL || change->kind != PART_DELETE || (after = judge_state(key, call->own)) == NULL)
+		return checker_refute(checker, "a write succeeds although a condition does not hold", before->call, call);
+	if (change == NULL || change->kind != PART_DELETE || (after = checker_state(key, call->own)) == NULL)
 		return true;
 	if (after->from == call->own && after->change->kind == PART_DELETE)
 		after->explained = true;
 	else if (after->from == call->own || call_part_puts(after->change))
-		return judge_refute(judge, "a delete is missing", call, after->call);
+		return checker_refute(checker, "a delete is missing", call, after->call);
 	return true;
 }
 
 /* The rows of a list are claims, but what it lacks is not. */
 static bool
-judge_list(Judge *judge, const Call *call, const Key *key)
+check_list(Checker *checker, const Call *call, const Key *key)
 {
-	const State *state = judge_state(key, call->number);
+	const State *state = checker_state(key, call->number);
 
 	if (state != NULL && call_part_puts(state->change) && is_watched(call, key->name) &&
 		change_of(call, key->name) == NULL)
-		return judge_refute(judge, "a list lacks a key", state->call, call);
+		return checker_refute(checker, "a list lacks a key", state->call, call);
 	return true;
 }
 
-/* judge_leases.c judges the keys that have a lease. */
+/* store_checker_leases.c judges the keys that have a lease. */
 static bool
-judge_removals(Judge *judge, const Key *key)
+check_removals(Checker *checker, const Key *key)
 {
 	for (const State *state = key->states + 1; state < key->states + key->n_states; state++)
 	{
 		if (call_part_puts(state->change) || state[-1].to + 1 != state->from)
 			continue;
 		if (!call_part_puts(state[-1].change))
-			return judge_refute(judge, "an absent key is removed", state[-1].call, state->call);
+			return checker_refute(checker, "an absent key is removed", state[-1].call, state->call);
 		if (state[-1].lease == 0 &&
 			(state->change->kind == PART_EXPIRE || !(state->explained || key->unknown_delete)))
-			return judge_refute(judge, "a key goes without a reason", state[-1].call, state->call);
+			return checker_refute(checker, "a key goes without a reason", state[-1].call, state->call);
 	}
 	return true;
 }
 
 bool
-judge_answers(Judge *judge)
+check_answers(Checker *checker)
 {
-	for (const Call *call = judge->calls; call < judge->end; call++)
+	for (const Call *call = checker->calls; call < checker->end; call++)
 	{
 		bool		wrote = call->kind == CALL_WRITE && (call->outcome == CALL_DONE || call->own != 0);
 		bool		listed = call->kind == CALL_CHANGES && call->outcome == CALL_DONE &&
 			call->after == CALL_NONE;
 
-		if (call->outcome == CALL_FAILED && !judge_failure(judge, call))
+		if (call->outcome == CALL_FAILED && !check_failure(checker, call))
 			return false;
-		for (size_t i = 0; i < judge->n_keys; i++)
-			if ((wrote && !judge_success(judge, call, &judge->keys[i])) ||
-				(listed && !judge_list(judge, call, &judge->keys[i])))
+		for (size_t i = 0; i < checker->n_keys; i++)
+			if ((wrote && !check_success(checker, call, &checker->keys[i])) ||
+				(listed && !check_list(checker, call, &checker->keys[i])))
 				return false;
 	}
-	for (size_t i = 0; i < judge->n_keys; i++)
-		if (!judge_removals(judge, &judge->keys[i]))
+	for (size_t i = 0; i < checker->n_keys; i++)
+		if (!check_removals(checker, &checker->keys[i]))
 			return false;
 	return true;
 }
