@@ -98,7 +98,7 @@ typedef struct PgraftPolicyPeer
 typedef enum PgraftResignation
 {
 	PGRAFT_RESIGNATION_NONE = 0,
-	PGRAFT_RESIGNATION_TRIAL,	/* it waits for a successor to catch up, and
+	PGRAFT_RESIGNATION_DRY_RUN, /* it waits for a successor to catch up, and
 								 * may continue */
 	PGRAFT_RESIGNATION_FINAL	/* RESIGN may be in the log */
 } PgraftResignation;
@@ -276,7 +276,7 @@ typedef struct PgraftPolicy
 	uint64		earlier_lsn;	/* what it had acknowledged a moment ago */
 	uint64		later_lsn;
 	raft_time	sampled_at;
-	raft_time	trial_at;		/* when its last trial began */
+	raft_time	dry_run_at;		/* when its last dry run began */
 	PgraftHaResignCommand resignation;
 
 	/* the outage under way, or the last one */

@@ -24,7 +24,7 @@
 #include "tls_internal.h"
 
 /* A certificate with its intermediate CAs, and who verifies it. */
-typedef struct Trial
+typedef struct Verification
 {
 	X509	   *certificate;
 	PgraftCertificates *intermediates;
@@ -32,7 +32,7 @@ typedef struct Trial
 	const char *certificate_file;
 	const char *ca_file;
 	PgraftCertificates *chain;	/* the result */
-} Trial;
+} Verification;
 
 /* Returns true to end the walk. */
 typedef bool (*NameVisitor) (const char *name, size_t length, void *argument);
@@ -54,14 +54,15 @@ typedef struct NameList
 static int	check_revocation(X509_STORE_CTX *check);
 static bool is_list_of(X509_CRL *list, X509 *authority);
 static PgraftTlsFault unless_ignored(PgraftTlsFault fault, uint32 ignored);
-static PgraftTlsFault check_chain(Trial *trial, PgraftError *error);
-static PgraftTlsFault check_purpose(Trial *trial, bool as_client, PgraftError *error);
+static PgraftTlsFault check_chain(Verification *verification, PgraftError *error);
+static PgraftTlsFault check_purpose(Verification *verification, bool as_client, PgraftError *error);
 static int	tolerate_dates(int valid, X509_STORE_CTX *check);
-static PgraftTlsFault explain(const Trial *trial, X509_STORE_CTX *check, bool as_client, PgraftError *error);
-static PgraftTlsFault check_dates(const Trial *trial, PgraftError *error);
-static bool has_name(const Trial *trial, const char *name, PgraftError *error);
+static PgraftTlsFault explain(const Verification *verification, X509_STORE_CTX *check, bool as_client,
+							  PgraftError *error);
+static PgraftTlsFault check_dates(const Verification *verification, PgraftError *error);
+static bool has_name(const Verification *verification, const char *name, PgraftError *error);
 static PgraftTlsFault check_marks(const PgraftTls *tls, PgraftError *error);
-static PgraftTlsFault check_binding(const Trial *trial, PgraftError *error);
+static PgraftTlsFault check_binding(const Verification *verification, PgraftError *error);
 static PgraftTlsFault check_handshake(const PgraftTls *tls, PgraftError *error);
 static bool visit_names(X509 *certificate, NameVisitor visit, void *argument);
 static bool visit_name(const ASN1_STRING *value, NameVisitor visit, void *argument);
@@ -146,20 +147,20 @@ bool
 pgraft_verify_is_revoked(const PgraftTls *tls, const char *chain)
 {
 	BIO		   *input = BIO_new_mem_buf(chain, -1);
-	Trial		trial = {NULL, sk_X509_new_null(), SSL_CTX_get_cert_store(tls->server), "", "", NULL};
+	Verification verification = {NULL, sk_X509_new_null(), SSL_CTX_get_cert_store(tls->server), "", "", NULL};
 	X509	   *certificate;
 	char		no_passphrase[] = "";
 	bool		revoked;
 
 	while (input != NULL && (certificate = PEM_read_bio_X509(input, NULL, NULL, no_passphrase)) != NULL)
 	{
-		if (sk_X509_push(trial.intermediates, certificate) < 1)
+		if (sk_X509_push(verification.intermediates, certificate) < 1)
 			X509_free(certificate);
 	}
-	trial.certificate = sk_X509_value(trial.intermediates, 0);
-	revoked = trial.certificate != NULL && check_chain(&trial, NULL) == PGRAFT_TLS_REVOKED;
-	sk_X509_pop_free(trial.chain, X509_free);
-	sk_X509_pop_free(trial.intermediates, X509_free);
+	verification.certificate = sk_X509_value(verification.intermediates, 0);
+	revoked = verification.certificate != NULL && check_chain(&verification, NULL) == PGRAFT_TLS_REVOKED;
+	sk_X509_pop_free(verification.chain, X509_free);
+	sk_X509_pop_free(verification.intermediates, X509_free);
 	BIO_free(input);
 	ERR_clear_error();
 	return revoked;
@@ -174,35 +175,35 @@ PgraftTlsFault
 pgraft_verify_own(const PgraftTls *tls, uint32 ignored, PgraftCertificates **chain, PgraftError *error)
 {
 	const PgraftNetOptions *options = &tls->options;
-	Trial		trial = {
+	Verification verification = {
 		sk_X509_value(tls->credentials.own, 0), tls->credentials.own, SSL_CTX_get_cert_store(tls->server),
 		options->ssl_cert_file, options->ssl_ca_file, NULL
 	};
-	PgraftTlsFault of_chain = check_chain(&trial, error);
-	PgraftTlsFault of_dates = check_dates(&trial, NULL);
+	PgraftTlsFault of_chain = check_chain(&verification, error);
+	PgraftTlsFault of_dates = check_dates(&verification, NULL);
 	PgraftTlsFault fault = unless_ignored(of_chain, ignored);
 
 	if (unless_ignored(check_marks(tls, NULL), ignored) != PGRAFT_TLS_FINE)
 		fault = check_marks(tls, error);
 	if (fault == PGRAFT_TLS_FINE)
-		fault = unless_ignored(check_dates(&trial, error), ignored);
+		fault = unless_ignored(check_dates(&verification, error), ignored);
 
 	/* time cures a certificate that is not yet valid, but not its names */
 	if ((fault == PGRAFT_TLS_FINE || fault == PGRAFT_TLS_NOT_YET_VALID) &&
 		unless_ignored(PGRAFT_TLS_NAME, ignored) != PGRAFT_TLS_FINE &&
-		(!has_name(&trial, options->self.name, error) ||
-		 (options->known_as[0] != '\0' && !has_name(&trial, options->known_as, error))))
+		(!has_name(&verification, options->self.name, error) ||
+		 (options->known_as[0] != '\0' && !has_name(&verification, options->known_as, error))))
 		fault = PGRAFT_TLS_NAME;
 
 	/* a handshake would fail for an ignored fault, too */
 	if (fault == PGRAFT_TLS_FINE && of_chain == PGRAFT_TLS_FINE && of_dates == PGRAFT_TLS_FINE)
 		fault = unless_ignored(check_handshake(tls, error), ignored);
 	if (fault == PGRAFT_TLS_FINE && options->binds_logins)
-		fault = unless_ignored(check_binding(&trial, error), ignored);
+		fault = unless_ignored(check_binding(&verification, error), ignored);
 	if (chain != NULL)
-		*chain = trial.chain;
+		*chain = verification.chain;
 	else
-		sk_X509_pop_free(trial.chain, X509_free);
+		sk_X509_pop_free(verification.chain, X509_free);
 	ERR_clear_error();
 	return fault;
 }
@@ -218,24 +219,24 @@ pgraft_tls_check_peer(const PgraftTlsText *shown, const PgraftTlsText *verifier,
 {
 	PgraftCredentials own = {0};
 	PgraftCredentials other = {0};
-	Trial		trial = {
+	Verification verification = {
 		NULL, NULL, X509_STORE_new(), shown[PGRAFT_TLS_CERTIFICATE].path, verifier[PGRAFT_TLS_CA].path, NULL
 	};
 	PgraftTlsFault fault = PGRAFT_TLS_UNUSABLE;
 
 	if (pgraft_credentials_parse(&own, shown, error) == PGRAFT_TLS_FINE &&
 		pgraft_credentials_parse(&other, verifier, error) == PGRAFT_TLS_FINE &&
-		pgraft_verify_fill_store(trial.store, &other))
+		pgraft_verify_fill_store(verification.store, &other))
 	{
 		/* OpenSSL completes a lone certificate from the sender's CA file */
-		trial.certificate = sk_X509_value(own.own, 0);
-		trial.intermediates = sk_X509_num(own.own) > 1 ? own.own : own.authorities;
-		fault = check_chain(&trial, error);
+		verification.certificate = sk_X509_value(own.own, 0);
+		verification.intermediates = sk_X509_num(own.own) > 1 ? own.own : own.authorities;
+		fault = check_chain(&verification, error);
 		if (fault == PGRAFT_TLS_FINE)
-			fault = check_dates(&trial, error);
+			fault = check_dates(&verification, error);
 	}
-	sk_X509_pop_free(trial.chain, X509_free);
-	X509_STORE_free(trial.store);
+	sk_X509_pop_free(verification.chain, X509_free);
+	X509_STORE_free(verification.store);
 	pgraft_credentials_free(&own);
 	pgraft_credentials_free(&other);
 	return fault;
@@ -243,21 +244,22 @@ pgraft_tls_check_peer(const PgraftTlsText *shown, const PgraftTlsText *verifier,
 
 /* A member is the server of some connections and the client of others. */
 static PgraftTlsFault
-check_chain(Trial *trial, PgraftError *error)
+check_chain(Verification *verification, PgraftError *error)
 {
-	PgraftTlsFault fault = check_purpose(trial, false, error);
+	PgraftTlsFault fault = check_purpose(verification, false, error);
 
-	return fault != PGRAFT_TLS_FINE ? fault : check_purpose(trial, true, error);
+	return fault != PGRAFT_TLS_FINE ? fault : check_purpose(verification, true, error);
 }
 
 static PgraftTlsFault
-check_purpose(Trial *trial, bool as_client, PgraftError *error)
+check_purpose(Verification *verification, bool as_client, PgraftError *error)
 {
 	X509_STORE_CTX *check = X509_STORE_CTX_new();
 	PgraftTlsFault fault = PGRAFT_TLS_FINE;
 
 	if (check == NULL ||
-		X509_STORE_CTX_init(check, trial->store, trial->certificate, trial->intermediates) != 1 ||
+		X509_STORE_CTX_init(check, verification->store, verification->certificate,
+							verification->intermediates) != 1 ||
 		X509_STORE_CTX_set_default(check, as_client ? "ssl_client" : "ssl_server") != 1)
 	{
 		X509_STORE_CTX_free(check);
@@ -265,9 +267,9 @@ check_purpose(Trial *trial, bool as_client, PgraftError *error)
 	}
 	X509_STORE_CTX_set_verify_cb(check, tolerate_dates);
 	if (X509_verify_cert(check) != 1)
-		fault = explain(trial, check, as_client, error);
-	if (trial->chain == NULL)
-		trial->chain = X509_STORE_CTX_get1_chain(check);
+		fault = explain(verification, check, as_client, error);
+	if (verification->chain == NULL)
+		verification->chain = X509_STORE_CTX_get1_chain(check);
 	X509_STORE_CTX_free(check);
 	return fault;
 }
@@ -282,26 +284,26 @@ tolerate_dates(int valid, X509_STORE_CTX *check)
 }
 
 static PgraftTlsFault
-explain(const Trial *trial, X509_STORE_CTX *check, bool as_client, PgraftError *error)
+explain(const Verification *verification, X509_STORE_CTX *check, bool as_client, PgraftError *error)
 {
 	X509	   *culprit = X509_STORE_CTX_get_current_cert(check);
 	int			outcome = X509_STORE_CTX_get_error(check);
 	char		label[PGRAFT_TLS_LABEL_SIZE];
 
 	if (culprit == NULL)
-		culprit = trial->certificate;
+		culprit = verification->certificate;
 	pgraft_verify_label(X509_get_subject_name(culprit), label);
 	switch (outcome)
 	{
 		case X509_V_ERR_INVALID_PURPOSE:
 			pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" is not valid for TLS %s: the key usage of \"%s\" does not allow %s",
-						 trial->certificate_file, as_client ? "clients" : "servers", label,
+						 verification->certificate_file, as_client ? "clients" : "servers", label,
 						 as_client ? "clientAuth" : "serverAuth");
 			pgraft_error_hint(error, "Ask the CA for the key usage digitalSignature, and the extended key usages serverAuth and clientAuth.");
 			return PGRAFT_TLS_PURPOSE;
 		case X509_V_ERR_CERT_REVOKED:
 			pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" is not valid: the certificate of \"%s\" is revoked",
-						 trial->certificate_file, label);
+						 verification->certificate_file, label);
 			pgraft_error_hint(error, "Ask the CA for a new certificate.");
 			return PGRAFT_TLS_REVOKED;
 		case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
@@ -310,27 +312,27 @@ explain(const Trial *trial, X509_STORE_CTX *check, bool as_client, PgraftError *
 		case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 		case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
 			pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" has no chain to a root in CA file \"%s\": the certificate of CA \"%s\" is missing",
-						 trial->certificate_file, trial->ca_file,
+						 verification->certificate_file, verification->ca_file,
 						 pgraft_verify_label(X509_get_issuer_name(culprit), label));
 			pgraft_error_hint(error, "Put the root CA into the CA file, and append each intermediate CA to the certificate file.");
 			return PGRAFT_TLS_UNTRUSTED;
 		default:
 			pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" does not verify against CA file \"%s\" at \"%s\": %s",
-						 trial->certificate_file, trial->ca_file, label,
+						 verification->certificate_file, verification->ca_file, label,
 						 X509_verify_cert_error_string(outcome));
 			return PGRAFT_TLS_UNTRUSTED;
 	}
 }
 
 static PgraftTlsFault
-check_dates(const Trial *trial, PgraftError *error)
+check_dates(const Verification *verification, PgraftError *error)
 {
 	int64		now = (int64) time(NULL);
 	int			i;
 
-	for (i = 0; i < sk_X509_num(trial->chain); i++)
+	for (i = 0; i < sk_X509_num(verification->chain); i++)
 	{
-		X509	   *link = sk_X509_value(trial->chain, i);
+		X509	   *link = sk_X509_value(verification->chain, i);
 		bool		expired = pgraft_expiry_time(X509_get0_notAfter(link)) <= now;
 		time_t		limit = (time_t) pgraft_expiry_time(expired ? X509_get0_notAfter(link) :
 														X509_get0_notBefore(link));
@@ -342,7 +344,7 @@ check_dates(const Trial *trial, PgraftError *error)
 			continue;
 		strftime(date, sizeof(date), "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&limit, &fields));
 		pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" %s: the certificate of %s\"%s\" is valid %s %s",
-					 trial->certificate_file, expired ? "has expired" : "is not yet valid", i > 0 ? "CA " : "",
+					 verification->certificate_file, expired ? "has expired" : "is not yet valid", i > 0 ? "CA " : "",
 					 pgraft_verify_label(X509_get_subject_name(link), label), expired ? "until" : "from", date);
 		pgraft_error_hint(error, expired ? "Renew that certificate." : "Check this machine's clock, or wait until then.");
 		return expired ? PGRAFT_TLS_EXPIRED : PGRAFT_TLS_NOT_YET_VALID;
@@ -351,15 +353,15 @@ check_dates(const Trial *trial, PgraftError *error)
 }
 
 static bool
-has_name(const Trial *trial, const char *name, PgraftError *error)
+has_name(const Verification *verification, const char *name, PgraftError *error)
 {
 	char		found[PGRAFT_TLS_LABEL_SIZE];
 
-	if (pgraft_verify_name(trial->certificate, name, found, sizeof(found)))
+	if (pgraft_verify_name(verification->certificate, name, found, sizeof(found)))
 		return true;
 	pgraft_error(error, PGRAFT_ERR_CONFIG,
 				 "certificate file \"%s\" is for \"%s\", but this member is \"%s\": others will refuse it",
-				 trial->certificate_file, found, name);
+				 verification->certificate_file, found, name);
 	pgraft_error_hint(error, "The common name or a DNS name of the certificate must be the member's name.  Wildcards do not count.");
 	return false;
 }
@@ -379,14 +381,16 @@ check_marks(const PgraftTls *tls, PgraftError *error)
 
 /* Channel binding hashes the server's certificate with the hash function of its signature. */
 static PgraftTlsFault
-check_binding(const Trial *trial, PgraftError *error)
+check_binding(const Verification *verification, PgraftError *error)
 {
 	int			digest = NID_undef;
 
-	if (X509_get_signature_info(trial->certificate, &digest, NULL, NULL, NULL) == 1 && digest != NID_undef)
+	if (X509_get_signature_info(verification->certificate, &digest, NULL, NULL, NULL) == 1 &&
+		digest != NID_undef)
 		return PGRAFT_TLS_FINE;
 	pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" is signed with %s, for which PostgreSQL has no SCRAM channel binding",
-				 trial->certificate_file, OBJ_nid2ln(X509_get_signature_nid(trial->certificate)));
+				 verification->certificate_file,
+				 OBJ_nid2ln(X509_get_signature_nid(verification->certificate)));
 	pgraft_error_detail(error, "Standbys and clients cannot log in with a password.");
 	pgraft_error_hint(error, "Use an issuing CA with an RSA or ECDSA key.");
 	return PGRAFT_TLS_NO_BINDING;
@@ -468,21 +472,21 @@ size_t
 pgraft_tls_identify(const PgraftTls *tls, const unsigned char *chain, size_t length, char *names, size_t size)
 {
 	const unsigned char *end = chain + length;
-	Trial		trial = {NULL, sk_X509_new_null(), SSL_CTX_get_cert_store(tls->server), "", "", NULL};
+	Verification verification = {NULL, sk_X509_new_null(), SSL_CTX_get_cert_store(tls->server), "", "", NULL};
 	NameList	list = {names, size, 0};
 	X509	   *certificate;
 
 	while (chain < end && (certificate = d2i_X509(NULL, &chain, end - chain)) != NULL)
 	{
-		if (sk_X509_push(trial.intermediates, certificate) < 1)
+		if (sk_X509_push(verification.intermediates, certificate) < 1)
 			X509_free(certificate);
 	}
-	trial.certificate = sk_X509_value(trial.intermediates, 0);
-	if (trial.certificate != NULL && check_purpose(&trial, true, NULL) == PGRAFT_TLS_FINE &&
-		trial.chain != NULL && check_dates(&trial, NULL) == PGRAFT_TLS_FINE)
-		(void) visit_names(trial.certificate, collect_name, &list);
-	sk_X509_pop_free(trial.chain, X509_free);
-	sk_X509_pop_free(trial.intermediates, X509_free);
+	verification.certificate = sk_X509_value(verification.intermediates, 0);
+	if (verification.certificate != NULL && check_purpose(&verification, true, NULL) == PGRAFT_TLS_FINE &&
+		verification.chain != NULL && check_dates(&verification, NULL) == PGRAFT_TLS_FINE)
+		(void) visit_names(verification.certificate, collect_name, &list);
+	sk_X509_pop_free(verification.chain, X509_free);
+	sk_X509_pop_free(verification.intermediates, X509_free);
 	ERR_clear_error();
 	return list.length;
 }

@@ -5,7 +5,7 @@
  *	  has every acknowledged commit.  Otherwise it stays.
  *
  * The primary decides this itself, because only it knows what it has acknowledged.  That number
- * grows while it works, so it first stops for a trial: it is fenced and acknowledges nothing, and
+ * grows while it works, so it first stops for a dry run: it is fenced and acknowledges nothing, and
  * its sessions wait.  If a member then has everything, the resignation is final and is proposed
  * until the epoch has ended.  If none has within a moment, the primary continues.
  *
@@ -20,15 +20,15 @@
 
 #include "internal.h"
 
-#define SAMPLE_MS 1000			/* a successor must be as close for a trial */
-#define TRIAL_LEAST_MS (HEALTH_MESSAGE_MS + 50) /* for a new health message of
-												 * each member */
-#define TRIAL_MOST_MS 1500
+#define SAMPLE_MS 1000			/* a successor must be as close for a dry run */
+#define DRY_RUN_LEAST_MS (HEALTH_MESSAGE_MS + 50)	/* for a new health
+													 * message of each member */
+#define DRY_RUN_MOST_MS 1500
 
 static void sample_acknowledged(Step *step);
 static bool may_resign(const Step *step, MemberFault fault);
 static bool shuts_out_standbys(int cause);
-static int	continue_trial(Step *step, MemberFault fault);
+static int	continue_dry_run(Step *step, MemberFault fault);
 static raft_id find_successor(const Step *step, uint64 acknowledged_lsn);
 static bool is_better_off(const Step *step, const PgraftPolicyHeard *heard);
 static bool is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b);
@@ -55,7 +55,7 @@ pgraft_policy_decide_resign(Step *step)
 		out->keeps_standbys = shuts_out_standbys(fault.cause) &&
 			find_successor(step, server->acknowledged_lsn) != 0;
 		if (step->status.leader != 0)
-			out->resignation = continue_trial(step, fault);
+			out->resignation = continue_dry_run(step, fault);
 	}
 	if (out->resignation != PGRAFT_RESIGNATION_FINAL)
 		return false;
@@ -69,7 +69,7 @@ pgraft_policy_decide_resign(Step *step)
 		out->command.as.resign.fault = fault.cause != PGRAFT_HA_CAUSE_NONE ? fault.cause :
 			PGRAFT_HA_CAUSE_DISK_HANGS;
 	else
-		out->command.as.resign.unhealthy_for += (int64) (step->now - policy->trial_at) * 1000;
+		out->command.as.resign.unhealthy_for += (int64) (step->now - policy->dry_run_at) * 1000;
 	return true;
 }
 
@@ -104,7 +104,7 @@ shuts_out_standbys(int cause)
 
 /* Returns the PgraftResignation of this step. */
 static int
-continue_trial(Step *step, MemberFault fault)
+continue_dry_run(Step *step, MemberFault fault)
 {
 	PgraftPolicy *policy = step->policy;
 	raft_time	timeout = pgraft_policy_stall_timeout(step);
@@ -113,20 +113,20 @@ continue_trial(Step *step, MemberFault fault)
 	if (step->in->server.resignation == PGRAFT_RESIGNATION_NONE)
 	{
 		if (!pgraft_policy_is_due(step, step->now + timeout - Min(timeout, fault.lasted)) ||
-			(policy->trial_at != 0 && step->now < policy->trial_at + TRIAL_MOST_MS + timeout) ||
+			(policy->dry_run_at != 0 && step->now < policy->dry_run_at + DRY_RUN_MOST_MS + timeout) ||
 			find_successor(step, policy->earlier_lsn) == 0)
 			return PGRAFT_RESIGNATION_NONE;
-		policy->trial_at = step->now;
+		policy->dry_run_at = step->now;
 		policy->resignation.fault = fault.cause;
 		policy->resignation.unhealthy_for = (int64) fault.lasted * 1000;
 	}
-	if (!pgraft_policy_is_due(step, policy->trial_at + TRIAL_LEAST_MS))
-		return PGRAFT_RESIGNATION_TRIAL;
-	if (policy->trial_at == 0 || pgraft_policy_is_due(step, policy->trial_at + TRIAL_MOST_MS))
+	if (!pgraft_policy_is_due(step, policy->dry_run_at + DRY_RUN_LEAST_MS))
+		return PGRAFT_RESIGNATION_DRY_RUN;
+	if (policy->dry_run_at == 0 || pgraft_policy_is_due(step, policy->dry_run_at + DRY_RUN_MOST_MS))
 		return PGRAFT_RESIGNATION_NONE;
 	successor = find_successor(step, step->in->server.acknowledged_lsn);
 	policy->resignation.successor = successor;
-	return successor != 0 ? PGRAFT_RESIGNATION_FINAL : PGRAFT_RESIGNATION_TRIAL;
+	return successor != 0 ? PGRAFT_RESIGNATION_FINAL : PGRAFT_RESIGNATION_DRY_RUN;
 }
 
 /* Returns the best healthy member whose last health message shows all commits up to there; 0 = none. */
