@@ -22,19 +22,19 @@ static void add_cause(PgraftFinding *finding, const PgraftError *error);
 static void add_ca(PgraftFinding *finding, const char *ca);
 
 void
-pgraft_check_certificates(Exam *exam)
+pgraft_check_certificates(HealthContext *context)
 {
 	PgraftCertificateStatus status;
 	ListCell   *cell;
 
 	pgraft_read_certificates(&status);
-	foreach(cell, exam->findings)
+	foreach(cell, context->findings)
 	{
 		PgraftFinding *finding = lfirst(cell);
 		const char *code = finding->rule->code;
 		const char *paths;
 
-		if (finding->member != exam->self)
+		if (finding->member != context->self)
 			continue;
 		if (strcmp(code, PGRAFT_TLS_FAULT_WORD) == 0)
 			add_cause(finding, &status.in_use.error);

@@ -32,7 +32,7 @@ static void note_file(const char *path);
 static uint64 stamp_files(void);
 static bool is_recognized(const char *name);
 
-static MemoryContext context = NULL;	/* has the next two */
+static MemoryContext memory_context = NULL; /* has the next two */
 static List *files = NIL;
 static const char *first_error = NULL;
 
@@ -65,12 +65,12 @@ parse_files(void)
 	const ConfigVariable *item;
 	MemoryContext caller;
 
-	if (context == NULL)
-		context = AllocSetContextCreate(TopMemoryContext, "pgraft configuration files", ALLOCSET_SMALL_SIZES);
+	if (memory_context == NULL)
+		memory_context = AllocSetContextCreate(TopMemoryContext, "pgraft configuration files", ALLOCSET_SMALL_SIZES);
 	files = NIL;
 	first_error = NULL;
-	MemoryContextReset(context);
-	caller = MemoryContextSwitchTo(context);
+	MemoryContextReset(memory_context);
+	caller = MemoryContextSwitchTo(memory_context);
 	note_file(ConfigFileName);
 	note_file(PG_AUTOCONF_FILENAME);
 	(void) ParseConfigFile(ConfigFileName, true, NULL, 0, 0, DEBUG1, &first, &last);

@@ -24,49 +24,49 @@
 
 #define STORE_PERCENT 80
 
-static bool is_majority_lost(const Exam *exam);
-static bool hears_primary(const Exam *exam);
-static List *find_clones(Exam *exam);
-static bool find_silence(Exam *exam, const PgraftMemberStatus *member);
-static bool replicates(const Exam *exam, uint32 member);
-static bool find_standby(Exam *exam, const PgraftHaMember *member);
+static bool is_majority_lost(const HealthContext *context);
+static bool hears_primary(const HealthContext *context);
+static List *find_clones(HealthContext *context);
+static bool find_silence(HealthContext *context, const PgraftMemberStatus *member);
+static bool replicates(const HealthContext *context, uint32 member);
+static bool find_standby(HealthContext *context, const PgraftHaMember *member);
 static bool lacks_candidate(const PgraftHaDocument *document);
 
 void
-pgraft_check_worker(Exam *exam)
+pgraft_check_worker(HealthContext *context)
 {
-	const PgraftStatus *status = &exam->status;
-	bool		starts = exam->majority == PGRAFT_MAJORITY_AWAITED;
+	const PgraftStatus *status = &context->status;
+	bool		starts = context->majority == PGRAFT_MAJORITY_AWAITED;
 	int64		idle = (int64) pgraft_monotonic_ms() - (int64) status->turned_at;
 	const char *detail = status->failure[0] != '\0' ? status->failure :
 		psprintf("The worker is %s.", starts ? "starting" : pgraft_worker_state_name(status->worker_state));
 
-	exam->fine = "The worker is running.";
+	context->fine = "The worker is running.";
 	if (status->replaced)
-		FIND(exam, "cluster_replaced", exam->self, detail);
+		FIND(context, "cluster_replaced", context->self, detail);
 	else if (status->worker_state != PGRAFT_WORKER_RUNNING)
-		FIND(exam, starts ? "worker_starting" : "worker_stopped", exam->self, detail);
+		FIND(context, starts ? "worker_starting" : "worker_stopped", context->self, detail);
 	else if (status->failure[0] != '\0')
-		FIND(exam, "worker_trouble", exam->self, detail);
+		FIND(context, "worker_trouble", context->self, detail);
 	else if (status->num_voters > 1 && !starts && idle > 2 * (int64) Max(pgraft_election_timeout, 1000))
-		FIND(exam, "worker_silent", exam->self, SECONDS(idle), NUMBER(status->worker_pid));
+		FIND(context, "worker_silent", context->self, SECONDS(idle), NUMBER(status->worker_pid));
 }
 
 void
-pgraft_check_leader(Exam *exam)
+pgraft_check_leader(HealthContext *context)
 {
-	uint32		leader = exam->status.raft.leader;
+	uint32		leader = context->status.raft.leader;
 
-	if (exam->confirmed)
-		exam->fine = psprintf("Member %u leads.", leader);
-	else if (exam->majority == PGRAFT_MAJORITY_AWAITED)
-		FIND(exam, "leader_awaited", 0, NULL);
-	else if (exam->status.worker_state != PGRAFT_WORKER_RUNNING)
-		FIND(exam, "no_leader", 0, NULL)->hint = NULL;	/* "worker" has it */
+	if (context->confirmed)
+		context->fine = psprintf("Member %u leads.", leader);
+	else if (context->majority == PGRAFT_MAJORITY_AWAITED)
+		FIND(context, "leader_awaited", 0, NULL);
+	else if (context->status.worker_state != PGRAFT_WORKER_RUNNING)
+		FIND(context, "no_leader", 0, NULL)->hint = NULL;	/* "worker" has it */
 	else if (leader != 0)
-		FIND(exam, "leader_silent", leader, NULL);
+		FIND(context, "leader_silent", leader, NULL);
 	else
-		FIND(exam, is_majority_lost(exam) ? "leader_lost" : "no_leader", 0, NULL);
+		FIND(context, is_majority_lost(context) ? "leader_lost" : "no_leader", 0, NULL);
 }
 
 /*
@@ -74,17 +74,17 @@ pgraft_check_leader(Exam *exam)
  * its consensus port may well have a majority, and a recovery beside it would cause a split brain.
  */
 static bool
-is_majority_lost(const Exam *exam)
+is_majority_lost(const HealthContext *context)
 {
 	int			i;
 
-	if (exam->majority != PGRAFT_MAJORITY_LOST)
+	if (context->majority != PGRAFT_MAJORITY_LOST)
 		return false;
-	for (i = 0; i < exam->members.n_members; i++)
-		if (exam->members.members[i].member.id == exam->document.primary &&
-			pgraft_member_answers(&exam->status, &exam->members.members[i]))
+	for (i = 0; i < context->members.n_members; i++)
+		if (context->members.members[i].member.id == context->document.primary &&
+			pgraft_member_answers(&context->status, &context->members.members[i]))
 			return true;
-	return !hears_primary(exam);
+	return !hears_primary(context);
 }
 
 /*
@@ -92,80 +92,80 @@ is_majority_lost(const Exam *exam)
  * a leader was missed.
  */
 static bool
-hears_primary(const Exam *exam)
+hears_primary(const HealthContext *context)
 {
-	return exam->ha && exam->local.role == PGRAFT_HA_ROLE_STANDBY && WalRcvStreaming() &&
+	return context->ha && context->local.role == PGRAFT_HA_ROLE_STANDBY && WalRcvStreaming() &&
 		pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) == 0 &&
-		pg_atomic_read_u64(&pgraft_ha_shared->primary_heard) > exam->status.missed_since;
+		pg_atomic_read_u64(&pgraft_ha_shared->primary_heard) > context->status.missed_since;
 }
 
 void
-pgraft_check_store(Exam *exam)
+pgraft_check_store(HealthContext *context)
 {
 	PgraftKvStats store;
 	uint32		smallest = (uint32) pgraft_kv_limited_by();
 
 	pgraft_kv_get_stats(&store);
-	exam->fine = psprintf("Keys and values use %s of %s MB.%s", NUMBER(store.memory_bytes / MEGABYTE),
-						  NUMBER(store.limit_bytes / MEGABYTE), smallest == 0 ? "" :
-						  psprintf(" \"pgraft.max_store_size\" allows more here, but member %u lacks the memory for it.",
-								   smallest));
+	context->fine = psprintf("Keys and values use %s of %s MB.%s", NUMBER(store.memory_bytes / MEGABYTE),
+							 NUMBER(store.limit_bytes / MEGABYTE), smallest == 0 ? "" :
+							 psprintf(" \"pgraft.max_store_size\" allows more here, but member %u lacks the memory for it.",
+									  smallest));
 	if (store.memory_bytes * 100 >= store.limit_bytes * STORE_PERCENT)
-		FIND(exam, "store_full", 0, exam->fine);
+		FIND(context, "store_full", 0, context->fine);
 }
 
 /* Witnesses and learners count, too.  The check "primary" speaks of a silent primary. */
 void
-pgraft_check_members(Exam *exam)
+pgraft_check_members(HealthContext *context)
 {
 	int			counted = 0;
 	int			well = 0;
 	List	   *cloned;
 	int			i;
 
-	if (exam->members.n_members == 0)
+	if (context->members.n_members == 0)
 		return;
-	cloned = find_clones(exam);
-	for (i = 0; i < exam->members.n_members; i++)
+	cloned = find_clones(context);
+	for (i = 0; i < context->members.n_members; i++)
 	{
-		const PgraftMemberStatus *member = &exam->members.members[i];
-		const PgraftHaMember *data = pgraft_ha_known_member(&exam->document, member->member.id);
+		const PgraftMemberStatus *member = &context->members.members[i];
+		const PgraftHaMember *data = pgraft_ha_known_member(&context->document, member->member.id);
 		bool		missing;
 
-		if (data != NULL && data->id == exam->document.primary)
+		if (data != NULL && data->id == context->document.primary)
 		{
-			if (!exam->confirmed && hears_primary(exam))
-				(void) find_silence(exam, member);
+			if (!context->confirmed && hears_primary(context))
+				(void) find_silence(context, member);
 			continue;
 		}
-		missing = list_member_int(cloned, (int) member->member.id) || find_silence(exam, member) ||
-			(data != NULL && find_standby(exam, data));
-		if (data != NULL || !exam->ha)
+		missing = list_member_int(cloned, (int) member->member.id) || find_silence(context, member) ||
+			(data != NULL && find_standby(context, data));
+		if (data != NULL || !context->ha)
 		{
 			counted++;
 			well += !missing;
 		}
 	}
-	exam->summary = psprintf("%d of %d %s", well, counted,
-							 exam->ha ? "standbys follow the primary" : "members answer");
+	context->summary = psprintf("%d of %d %s", well, counted,
+								context->ha ? "standbys follow the primary" : "members answer");
 }
 
 /* Adds a finding for each server that is being cloned, also for one that joins.  Returns their ids. */
 static List *
-find_clones(Exam *exam)
+find_clones(HealthContext *context)
 {
 	List	   *ids = NIL;
 	ListCell   *cell;
 
-	if (!exam->primary_works)
+	if (!context->primary_works)
 		return NIL;
-	foreach(cell, pgraft_read_clones(&exam->document, &exam->local))
+	foreach(cell, pgraft_read_clones(&context->document, &context->local))
 	{
 		const PgraftClone *clone = lfirst(cell);
-		bool		is_member = pgraft_ha_known_member(&exam->document, clone->member) != NULL;
+		bool		is_member = pgraft_ha_known_member(&context->document, clone->member) != NULL;
 
-		FIND(exam, "member_cloning", clone->member,
-			 is_member ? pgraft_health_name(exam, clone->member) : psprintf("new member %u", clone->member),
+		FIND(context, "member_cloning", clone->member,
+			 is_member ? pgraft_health_name(context, clone->member) : psprintf("new member %u", clone->member),
 			 clone->progress);
 		ids = lappend_int(ids, (int) clone->member);
 	}
@@ -174,11 +174,11 @@ find_clones(Exam *exam)
 
 /* Only a majority can remove a member, so only then is that advised. */
 static bool
-find_silence(Exam *exam, const PgraftMemberStatus *member)
+find_silence(HealthContext *context, const PgraftMemberStatus *member)
 {
 	char		silence[80] = "does not answer";
 
-	if (pgraft_member_answers(&exam->status, member))
+	if (pgraft_member_answers(&context->status, member))
 		return false;
 	if (member->last_contact != 0)
 	{
@@ -187,38 +187,38 @@ find_silence(Exam *exam, const PgraftMemberStatus *member)
 		pg_strftime(silence, sizeof(silence), "has not answered since %Y-%m-%d %H:%M:%S %Z",
 					pg_localtime(&moment, log_timezone));
 	}
-	FIND(exam, replicates(exam, member->member.id) ? "consensus_unreachable" :
-		 exam->confirmed ? "member_down" : "member_out_of_reach",
+	FIND(context, replicates(context, member->member.id) ? "consensus_unreachable" :
+		 context->confirmed ? "member_down" : "member_out_of_reach",
 		 member->member.id, silence, NUMBER(member->member.port));
 	return true;
 }
 
 /* Returns whether a member's replication connection is open and not known to be silent. */
 static bool
-replicates(const Exam *exam, uint32 member)
+replicates(const HealthContext *context, uint32 member)
 {
-	const PgraftHaMember *data = pgraft_ha_known_member(&exam->document, member);
+	const PgraftHaMember *data = pgraft_ha_known_member(&context->document, member);
 
 	if (data == NULL)
 		return false;
-	if (exam->document.primary == member)
-		return hears_primary(exam);
-	if (exam->document.primary == exam->self)
-		return pgraft_ha_sender_of(member) != 0 && pgraft_health_streams(exam, data);
-	return exam->confirmed && exam->primary_works && pgraft_health_streams(exam, data);
+	if (context->document.primary == member)
+		return hears_primary(context);
+	if (context->document.primary == context->self)
+		return pgraft_ha_sender_of(member) != 0 && pgraft_health_streams(context, data);
+	return context->confirmed && context->primary_works && pgraft_health_streams(context, data);
 }
 
 static bool
-find_standby(Exam *exam, const PgraftHaMember *member)
+find_standby(HealthContext *context, const PgraftHaMember *member)
 {
 	const char *state = pgraft_ha_member_state_name(member->state);
 
 	if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE)
-		FIND(exam, "member_needs_repair", member->id, state);
-	else if (!exam->primary_works)
-		FIND(exam, "member_without_primary", member->id, NULL);
-	else if (!pgraft_health_streams(exam, member))
-		FIND(exam, "not_streaming", member->id, NULL);
+		FIND(context, "member_needs_repair", member->id, state);
+	else if (!context->primary_works)
+		FIND(context, "member_without_primary", member->id, NULL);
+	else if (!pgraft_health_streams(context, member))
+		FIND(context, "not_streaming", member->id, NULL);
 	else
 		return false;
 	return true;
@@ -226,32 +226,34 @@ find_standby(Exam *exam, const PgraftHaMember *member)
 
 /* An open connection proves nothing: the primary records which standbys make progress. */
 bool
-pgraft_health_streams(const Exam *exam, const PgraftHaMember *member)
+pgraft_health_streams(const HealthContext *context, const PgraftHaMember *member)
 {
-	return member->id != exam->document.primary && member->state == PGRAFT_HA_MEMBER_STREAMING;
+	return member->id != context->document.primary && member->state == PGRAFT_HA_MEMBER_STREAMING;
 }
 
 /* Outside HA mode, a server that is alone has no such row. */
 void
-pgraft_check_tolerance(Exam *exam)
+pgraft_check_tolerance(HealthContext *context)
 {
-	int			spare = pgraft_count_spare_members(&exam->status, &exam->members, &exam->document);
+	int			spare = pgraft_count_spare_members(&context->status, &context->members,
+												   &context->document);
 
-	if (!exam->ha && exam->members.n_members <= 1)
+	if (!context->ha && context->members.n_members <= 1)
 		return;
-	if (exam->majority == PGRAFT_MAJORITY_AWAITED)
-		FIND(exam, "members_awaited", 0, NULL);
-	else if (exam->local.role == PGRAFT_HA_ROLE_FAILED || exam->status.worker_state == PGRAFT_WORKER_FAILED)
-		FIND(exam, "not_taking_part", 0, NULL);
-	else if (!exam->confirmed)
-		FIND(exam, is_majority_lost(exam) ? "majority_lost" : "no_majority", 0, NULL);
+	if (context->majority == PGRAFT_MAJORITY_AWAITED)
+		FIND(context, "members_awaited", 0, NULL);
+	else if (context->local.role == PGRAFT_HA_ROLE_FAILED ||
+			 context->status.worker_state == PGRAFT_WORKER_FAILED)
+		FIND(context, "not_taking_part", 0, NULL);
+	else if (!context->confirmed)
+		FIND(context, is_majority_lost(context) ? "majority_lost" : "no_majority", 0, NULL);
 	else if (spare > 0)
-		exam->fine = spare == 1 ? "The cluster tolerates the failure of 1 more member." :
+		context->fine = spare == 1 ? "The cluster tolerates the failure of 1 more member." :
 			psprintf("The cluster tolerates the failure of %d more members at the same time.", spare);
-	else if (lacks_candidate(&exam->document))
-		FIND(exam, "no_candidate", 0, NULL)->severity = spare < 0 ? PGRAFT_CRITICAL : PGRAFT_WARNING;
+	else if (lacks_candidate(&context->document))
+		FIND(context, "no_candidate", 0, NULL)->severity = spare < 0 ? PGRAFT_CRITICAL : PGRAFT_WARNING;
 	else
-		FIND(exam, spare < 0 ? "too_few_members" : "no_spare_member", 0, NULL);
+		FIND(context, spare < 0 ? "too_few_members" : "no_spare_member", 0, NULL);
 }
 
 /* Whether there are standbys, and none of them becomes the primary by itself. */

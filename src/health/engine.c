@@ -31,14 +31,15 @@ typedef struct Check
 {
 	const char *name;
 	bool		both_modes;
-	void		(*look) (Exam *exam);	/* NULL = it only has reports */
+	void		(*look) (HealthContext *context);	/* NULL = it only has
+													 * reports */
 	const char *none_reported;	/* the detail if no member has a problem */
 	const char *list;			/* joins the summary and a list of findings */
 } Check;
 
-static Exam *read_facts(void);
-static void run_check(Exam *exam, const Check *check);
-static char *join_details(const Exam *exam, const Check *check);
+static HealthContext *read_facts(void);
+static void run_check(HealthContext *context, const Check *check);
+static char *join_details(const HealthContext *context, const Check *check);
 static char *join_hints(const List *findings);
 static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, const char *name,
 								   const char *const *arguments);
@@ -83,16 +84,16 @@ static const Check checks[] = {
 PgraftHealth *
 pgraft_check_health(void)
 {
-	Exam	   *exam = read_facts();
+	HealthContext *context = read_facts();
 	PgraftHealth *health = palloc0(sizeof(PgraftHealth));
 	size_t		i;
 
 	health->replay_ms = health->failover_ms = -1;
-	exam->health = health;
+	context->health = health;
 	for (i = 0; i < lengthof(checks); i++)
-		if (exam->ha || checks[i].both_modes)
-			run_check(exam, &checks[i]);
-	pfree(exam);
+		if (context->ha || checks[i].both_modes)
+			run_check(context, &checks[i]);
+	pfree(context);
 	return health;
 }
 
@@ -127,48 +128,48 @@ pgraft_severity_name(PgraftSeverity severity)
  * ----------------------------------------------------------------
  */
 
-static Exam *
+static HealthContext *
 read_facts(void)
 {
-	Exam	   *exam = palloc0(sizeof(Exam));
-	const PgraftHaDocument *document = &exam->document;
+	HealthContext *context = palloc0(sizeof(HealthContext));
+	const PgraftHaDocument *document = &context->document;
 	int			i;
 
-	pgraft_read_status(&exam->status);
-	pgraft_read_members(&exam->members);
-	exam->self = (uint32) pgraft_node_id;
-	exam->ha = pgraft_ha_shared != NULL;
-	exam->has_database = IsTransactionState();
-	exam->majority = pgraft_find_majority(&exam->status);
-	exam->confirmed = exam->majority == PGRAFT_MAJORITY_PRESENT;
-	if (!exam->ha)
+	pgraft_read_status(&context->status);
+	pgraft_read_members(&context->members);
+	context->self = (uint32) pgraft_node_id;
+	context->ha = pgraft_ha_shared != NULL;
+	context->has_database = IsTransactionState();
+	context->majority = pgraft_find_majority(&context->status);
+	context->confirmed = context->majority == PGRAFT_MAJORITY_PRESENT;
+	if (!context->ha)
 	{
-		exam->reported = pgraft_read_problems(exam->self, pgraft_find_consensus_problems());
-		return exam;
+		context->reported = pgraft_read_problems(context->self, pgraft_find_consensus_problems());
+		return context;
 	}
-	pgraft_ha_read_document(&exam->document);
-	pgraft_ha_read_local(&exam->local);
-	exam->accepts_writes = !RecoveryInProgress() && !pgraft_ha_fenced();
-	exam->primary_works = (document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING) &&
-		(document->primary == exam->self ? exam->accepts_writes :
-		 pgraft_health_answers(exam, document->primary));
-	exam->reported = pgraft_read_problems(exam->self, exam->local.problems);
+	pgraft_ha_read_document(&context->document);
+	pgraft_ha_read_local(&context->local);
+	context->accepts_writes = !RecoveryInProgress() && !pgraft_ha_fenced();
+	context->primary_works = (document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING) &&
+		(document->primary == context->self ? context->accepts_writes :
+		 pgraft_health_answers(context, document->primary));
+	context->reported = pgraft_read_problems(context->self, context->local.problems);
 	for (i = 0; i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
 		ListCell   *cell;
 
-		if (member->id == exam->self)
+		if (member->id == context->self)
 			continue;
 		foreach(cell, pgraft_read_problems(member->id, member->problems))
 		{
 			PgraftFinding *finding = lfirst(cell);
 
-			if (finding->rule->persists || pgraft_health_answers(exam, member->id))
-				exam->reported = lappend(exam->reported, finding);
+			if (finding->rule->persists || pgraft_health_answers(context, member->id))
+				context->reported = lappend(context->reported, finding);
 		}
 	}
-	return exam;
+	return context;
 }
 
 char *
@@ -184,35 +185,35 @@ pgraft_find_consensus_problems(void)
 }
 
 bool
-pgraft_health_answers(const Exam *exam, uint32 member)
+pgraft_health_answers(const HealthContext *context, uint32 member)
 {
 	int			i;
 
-	for (i = 0; i < exam->members.n_members; i++)
-		if (exam->members.members[i].member.id == member)
-			return pgraft_member_answers(&exam->status, &exam->members.members[i]);
-	return member == exam->self;
+	for (i = 0; i < context->members.n_members; i++)
+		if (context->members.members[i].member.id == member)
+			return pgraft_member_answers(&context->status, &context->members.members[i]);
+	return member == context->self;
 }
 
 const char *
-pgraft_health_name(const Exam *exam, uint32 member)
+pgraft_health_name(const HealthContext *context, uint32 member)
 {
 	int			i;
 
-	for (i = 0; i < exam->members.n_members; i++)
-		if (exam->members.members[i].member.id == member)
-			return exam->members.members[i].member.name;
+	for (i = 0; i < context->members.n_members; i++)
+		if (context->members.members[i].member.id == member)
+			return context->members.members[i].member.name;
 	return psprintf("node%u", member);
 }
 
 uint64
-pgraft_health_told(const Exam *exam, uint32 member, const char *word)
+pgraft_health_told(const HealthContext *context, uint32 member, const char *word)
 {
 	PgraftHaMember own;
 
-	if (member != exam->self)
-		return pgraft_told_value(pgraft_ha_known_member(&exam->document, member), word);
-	strlcpy(own.problems, exam->local.problems, sizeof(own.problems));
+	if (member != context->self)
+		return pgraft_told_value(pgraft_ha_known_member(&context->document, member), word);
+	strlcpy(own.problems, context->local.problems, sizeof(own.problems));
 	return pgraft_told_value(&own, word);
 }
 
@@ -247,28 +248,28 @@ sorted(const List *findings)
 }
 
 static void
-run_check(Exam *exam, const Check *check)
+run_check(HealthContext *context, const Check *check)
 {
 	PgraftHealthRow *row;
 	ListCell   *cell;
 
-	exam->findings = NIL;
-	exam->summary = NULL;
-	exam->fine = check->none_reported;
-	foreach(cell, exam->reported)
+	context->findings = NIL;
+	context->summary = NULL;
+	context->fine = check->none_reported;
+	foreach(cell, context->reported)
 		if (strcmp(((PgraftFinding *) lfirst(cell))->rule->check, check->name) == 0)
-		exam->findings = lappend(exam->findings, lfirst(cell));
+		context->findings = lappend(context->findings, lfirst(cell));
 	if (check->look != NULL)
-		check->look(exam);
-	if (exam->findings == NIL && check->none_reported != NULL && !exam->confirmed)
-		FIND(exam, "members_unknown", 0, NULL);
-	if (exam->findings == NIL && exam->summary == NULL && exam->fine == NULL)
+		check->look(context);
+	if (context->findings == NIL && check->none_reported != NULL && !context->confirmed)
+		FIND(context, "members_unknown", 0, NULL);
+	if (context->findings == NIL && context->summary == NULL && context->fine == NULL)
 		return;
 
 	row = palloc0(sizeof(PgraftHealthRow));
 	row->check = check->name;
-	row->findings = exam->findings = sorted(exam->findings);
-	row->detail = join_details(exam, check);
+	row->findings = context->findings = sorted(context->findings);
+	row->detail = join_details(context, check);
 	row->hint = join_hints(row->findings);
 	if (row->findings != NIL)
 	{
@@ -277,23 +278,23 @@ run_check(Exam *exam, const Check *check)
 		row->severity = worst->severity;
 		row->code = worst->rule->code;
 	}
-	exam->health->severity = Max(exam->health->severity, row->severity);
-	exam->health->rows = lappend(exam->health->rows, row);
+	context->health->severity = Max(context->health->severity, row->severity);
+	context->health->rows = lappend(context->health->rows, row);
 }
 
 static char *
-join_details(const Exam *exam, const Check *check)
+join_details(const HealthContext *context, const Check *check)
 {
 	StringInfoData text;
 	bool		after_report = false;
 	ListCell   *cell;
 
 	initStringInfo(&text);
-	if (exam->findings == NIL && exam->fine != NULL)
-		appendStringInfo(&text, "%s%s", exam->fine, exam->summary != NULL ? " " : "");
-	if (exam->summary != NULL)
-		appendStringInfoString(&text, exam->summary);
-	foreach(cell, exam->findings)
+	if (context->findings == NIL && context->fine != NULL)
+		appendStringInfo(&text, "%s%s", context->fine, context->summary != NULL ? " " : "");
+	if (context->summary != NULL)
+		appendStringInfoString(&text, context->summary);
+	foreach(cell, context->findings)
 	{
 		const PgraftFinding *finding = lfirst(cell);
 		bool		is_report = finding->rule->unit != PGRAFT_UNIT_UNREPORTED;
@@ -339,29 +340,29 @@ join_hints(const List *findings)
  */
 
 PgraftFinding *
-pgraft_health_find(Exam *exam, const char *code, uint32 member, const char *const *arguments)
+pgraft_health_find(HealthContext *context, const char *code, uint32 member, const char *const *arguments)
 {
 	const PgraftHealthRule *rule = pgraft_health_rule(code);
 
 	if (rule == NULL)
 		elog(ERROR, "unrecognized health code \"%s\"", code);
-	exam->findings = lappend(exam->findings,
-							 make_finding(rule, member, pgraft_health_name(exam, member), arguments));
-	return llast(exam->findings);
+	context->findings = lappend(context->findings,
+								make_finding(rule, member, pgraft_health_name(context, member), arguments));
+	return llast(context->findings);
 }
 
 bool
-pgraft_health_take(Exam *exam, const char *code, uint32 member)
+pgraft_health_take(HealthContext *context, const char *code, uint32 member)
 {
 	ListCell   *cell;
 
-	foreach(cell, exam->findings)
+	foreach(cell, context->findings)
 	{
 		const PgraftFinding *finding = lfirst(cell);
 
 		if (finding->member == member && strcmp(finding->rule->code, code) == 0)
 		{
-			exam->findings = list_delete_cell(exam->findings, cell);
+			context->findings = list_delete_cell(context->findings, cell);
 			return true;
 		}
 	}

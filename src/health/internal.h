@@ -27,7 +27,7 @@
 #include "pgraft/settings.h"
 
 /* One run of the engine: the facts, read once, and the check that is under way. */
-typedef struct Exam
+typedef struct HealthContext
 {
 	PgraftHealth *health;
 	PgraftStatus status;
@@ -47,11 +47,11 @@ typedef struct Exam
 	List	   *findings;		/* at first, those that were reported */
 	const char *summary;		/* comes before the findings; NULL = none */
 	const char *fine;			/* the detail if there is no finding */
-} Exam;
+} HealthContext;
 
 /* Adds a finding to the present check.  The arguments are strings, for $1 and so on. */
-#define FIND(exam, code, member, ...) \
-	pgraft_health_find(exam, code, member, (const char *const[3]) {__VA_ARGS__})
+#define FIND(context, code, member, ...) \
+	pgraft_health_find(context, code, member, (const char *const[3]) {__VA_ARGS__})
 
 /* The end of a hint.  ALTER SYSTEM SET would override what "pgraftctl config" sets later. */
 #define REMOVE_DELAY \
@@ -73,61 +73,61 @@ extern const PgraftHealthRule pgraft_reported_rules[];
 extern const size_t pgraft_n_reported_rules;
 
 /* ---- engine.c ---- */
-extern PgraftFinding *pgraft_health_find(Exam *exam, const char *code, uint32 member,
+extern PgraftFinding *pgraft_health_find(HealthContext *context, const char *code, uint32 member,
 										 const char *const *arguments);
 
 /* Removes a reported finding, because the check can say more.  Returns whether it was there. */
-extern bool pgraft_health_take(Exam *exam, const char *code, uint32 member);
-extern bool pgraft_health_answers(const Exam *exam, uint32 member);
-extern const char *pgraft_health_name(const Exam *exam, uint32 member);
+extern bool pgraft_health_take(HealthContext *context, const char *code, uint32 member);
+extern bool pgraft_health_answers(const HealthContext *context, uint32 member);
+extern const char *pgraft_health_name(const HealthContext *context, uint32 member);
 
 /* Returns the value of a word in a member's report, 0 if it has none. */
-extern uint64 pgraft_health_told(const Exam *exam, uint32 member, const char *word);
+extern uint64 pgraft_health_told(const HealthContext *context, uint32 member, const char *word);
 
 /* ---- consensus.c ---- */
-extern void pgraft_check_worker(Exam *exam);
-extern void pgraft_check_leader(Exam *exam);
-extern void pgraft_check_store(Exam *exam);
-extern void pgraft_check_members(Exam *exam);
-extern void pgraft_check_tolerance(Exam *exam);
+extern void pgraft_check_worker(HealthContext *context);
+extern void pgraft_check_leader(HealthContext *context);
+extern void pgraft_check_store(HealthContext *context);
+extern void pgraft_check_members(HealthContext *context);
+extern void pgraft_check_tolerance(HealthContext *context);
 
 /* Whether a standby streams from the primary, as far as this server knows. */
-extern bool pgraft_health_streams(const Exam *exam, const PgraftHaMember *member);
+extern bool pgraft_health_streams(const HealthContext *context, const PgraftHaMember *member);
 
 /* Whether a member becomes the primary only if an operator names it. */
 extern bool pgraft_health_is_manual(const PgraftHaDocument *document, const PgraftHaMember *member);
 
 /* ---- availability.c ---- */
-extern void pgraft_check_primary(Exam *exam);
-extern void pgraft_check_fence(Exam *exam);
-extern void pgraft_check_sync_standbys(Exam *exam);
-extern void pgraft_check_commits(Exam *exam);
-extern void pgraft_check_receive_lag(Exam *exam);
-extern void pgraft_check_member_faults(Exam *exam);
-extern void pgraft_check_failover_time(Exam *exam);
-extern void pgraft_check_flapping(Exam *exam);
-extern void pgraft_check_maintenance(Exam *exam);
+extern void pgraft_check_primary(HealthContext *context);
+extern void pgraft_check_fence(HealthContext *context);
+extern void pgraft_check_sync_standbys(HealthContext *context);
+extern void pgraft_check_commits(HealthContext *context);
+extern void pgraft_check_receive_lag(HealthContext *context);
+extern void pgraft_check_member_faults(HealthContext *context);
+extern void pgraft_check_failover_time(HealthContext *context);
+extern void pgraft_check_flapping(HealthContext *context);
+extern void pgraft_check_maintenance(HealthContext *context);
 
 /* ---- server.c ---- */
-extern void pgraft_check_own_server(Exam *exam);
-extern void pgraft_check_slots(Exam *exam);
-extern void pgraft_check_login_roles(Exam *exam);
+extern void pgraft_check_own_server(HealthContext *context);
+extern void pgraft_check_slots(HealthContext *context);
+extern void pgraft_check_login_roles(HealthContext *context);
 
 /* ---- proxies.c ---- */
-extern void pgraft_check_proxies(Exam *exam);
+extern void pgraft_check_proxies(HealthContext *context);
 
 /* ---- certificates.c ---- */
-extern void pgraft_check_certificates(Exam *exam);
+extern void pgraft_check_certificates(HealthContext *context);
 extern const char *pgraft_tls_fault_text(int64 fault);
 extern const char *pgraft_tls_files_text(int64 files, bool as_paths);
 
 /* ---- settings.c ---- */
-extern void pgraft_check_settings(Exam *exam);
-extern void pgraft_check_config_files(Exam *exam);
-extern void pgraft_check_election_timeouts(Exam *exam);
-extern void pgraft_check_developer_settings(Exam *exam);
+extern void pgraft_check_settings(HealthContext *context);
+extern void pgraft_check_config_files(HealthContext *context);
+extern void pgraft_check_election_timeouts(HealthContext *context);
+extern void pgraft_check_developer_settings(HealthContext *context);
 
 /* Adds the settings with which commits wait for no standby to the present check. */
-extern void pgraft_find_local_commits(Exam *exam);
+extern void pgraft_find_local_commits(HealthContext *context);
 
 #endif							/* PGRAFT_HEALTH_INTERNAL_H */

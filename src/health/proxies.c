@@ -18,7 +18,7 @@
 
 /* A cluster without proxies has no such row. */
 void
-pgraft_check_proxies(Exam *exam)
+pgraft_check_proxies(HealthContext *context)
 {
 	const char *names = NULL;
 	PgraftProxy proxy;
@@ -27,10 +27,10 @@ pgraft_check_proxies(Exam *exam)
 	while (pgraft_next_proxy(&position, &proxy))
 	{
 		if (proxy.silent_for >= PGRAFT_PROXY_SILENT_MS)
-			FIND(exam, "proxy_silent", 0, proxy.name, SECONDS(proxy.silent_for));
+			FIND(context, "proxy_silent", 0, proxy.name, SECONDS(proxy.silent_for));
 		else
 			names = names == NULL ? pstrdup(proxy.name) : psprintf("%s, %s", names, proxy.name);
 	}
 	if (names != NULL)
-		exam->summary = psprintf("Proxies: %s.", names);
+		context->summary = psprintf("Proxies: %s.", names);
 }

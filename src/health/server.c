@@ -22,38 +22,38 @@
 
 #include "internal.h"
 
-static const char *why_no_wal(const Exam *exam);
+static const char *why_no_wal(const HealthContext *context);
 static bool receives_wal(void);
 static bool is_being_copied(void);
-static bool is_members_role(const Exam *exam, const char *role);
+static bool is_members_role(const HealthContext *context, const char *role);
 
 void
-pgraft_check_own_server(Exam *exam)
+pgraft_check_own_server(HealthContext *context)
 {
-	const PgraftHaLocal *local = &exam->local;
+	const PgraftHaLocal *local = &context->local;
 	const char *more = psprintf("%s%s%s%s", local->action[0] != '\0' ? "; " : "", local->action,
 								local->failure[0] != '\0' ? "; " : "", local->failure);
-	const char *role = psprintf("%s%s", pgraft_ha_own_role(&exam->document, local), more);
+	const char *role = psprintf("%s%s", pgraft_ha_own_role(&context->document, local), more);
 
 	if (local->role == PGRAFT_HA_ROLE_REWIND)
-		FIND(exam, local->needs_upgrade ? "needs_upgrade" : "needs_rejoin", exam->self, role);
-	else if (exam->status.worker_state == PGRAFT_WORKER_REMOVED)
-		FIND(exam, "server_removed", exam->self, role);
+		FIND(context, local->needs_upgrade ? "needs_upgrade" : "needs_rejoin", context->self, role);
+	else if (context->status.worker_state == PGRAFT_WORKER_REMOVED)
+		FIND(context, "server_removed", context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_FAILED || local->failure[0] != '\0')
-		FIND(exam, "server_failed", exam->self, role);
+		FIND(context, "server_failed", context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_STANDBY && !receives_wal())
-		FIND(exam, why_no_wal(exam), exam->self, more);
+		FIND(context, why_no_wal(context), context->self, more);
 	else if (local->role != PGRAFT_HA_ROLE_STANDBY && local->role != PGRAFT_HA_ROLE_PRIMARY &&
 			 local->role != PGRAFT_HA_ROLE_WITNESS)
-		FIND(exam, "role_changes", exam->self, role);
+		FIND(context, "role_changes", context->self, role);
 	else
-		exam->fine = psprintf("The role of this server is %s.", role);
+		context->fine = psprintf("The role of this server is %s.", role);
 }
 
 static const char *
-why_no_wal(const Exam *exam)
+why_no_wal(const HealthContext *context)
 {
-	if (!exam->primary_works)
+	if (!context->primary_works)
 		return "no_wal_no_primary";
 	if (GetRecoveryPauseState() != RECOVERY_NOT_PAUSED)
 		return "no_wal_paused";
@@ -74,21 +74,21 @@ receives_wal(void)
 
 /* Each data member keeps a slot for each other one.  "held WAL" says if one keeps much. */
 void
-pgraft_check_slots(Exam *exam)
+pgraft_check_slots(HealthContext *context)
 {
 	int			others = 0;
 	int			i;
 
-	if (exam->local.role == PGRAFT_HA_ROLE_WITNESS)
+	if (context->local.role == PGRAFT_HA_ROLE_WITNESS)
 		return;
-	for (i = 0; i < exam->document.n_members; i++)
+	for (i = 0; i < context->document.n_members; i++)
 	{
-		uint32		id = exam->document.members[i].id;
+		uint32		id = context->document.members[i].id;
 		char		name[NAMEDATALEN];
 		ReplicationSlot *slot;
 		bool		has_wal = false;
 
-		if (id == exam->self)
+		if (id == context->self)
 			continue;
 		others++;
 		pgraft_ha_slot_name(id, name);
@@ -102,11 +102,11 @@ pgraft_check_slots(Exam *exam)
 		}
 		LWLockRelease(ReplicationSlotControlLock);
 		if (!has_wal)
-			FIND(exam, slot == NULL ? "slot_missing" : "slot_lost", id, NULL);
+			FIND(context, slot == NULL ? "slot_missing" : "slot_lost", id, NULL);
 	}
 	if (others > 0)
-		exam->summary = psprintf("%d of %d members' replication slots are in order",
-								 others - list_length(exam->findings), others);
+		context->summary = psprintf("%d of %d members' replication slots are in order",
+									others - list_length(context->findings), others);
 }
 
 /*
@@ -114,25 +114,25 @@ pgraft_check_slots(Exam *exam)
  * copied has its role before it is a member.
  */
 void
-pgraft_check_login_roles(Exam *exam)
+pgraft_check_login_roles(HealthContext *context)
 {
 	PgraftLoginRoles roles;
 	StringInfoData strangers;
 	int			i;
 
-	if (!exam->accepts_writes || is_being_copied())
+	if (!context->accepts_writes || is_being_copied())
 		return;
-	if (exam->has_database)
+	if (context->has_database)
 		pgraft_read_login_roles(&roles);
 	else
 		pgraft_recall_login_roles(&roles);
 	initStringInfo(&strangers);
 	for (i = 0; i < roles.n; i++)
-		if (!is_members_role(exam, NameStr(roles.names[i])))
+		if (!is_members_role(context, NameStr(roles.names[i])))
 			appendStringInfo(&strangers, "%s%s", strangers.len > 0 ? ", " : "",
 							 quote_identifier(NameStr(roles.names[i])));
 	if (strangers.len > 0)
-		FIND(exam, "login_roles", 0, strangers.data);
+		FIND(context, "login_roles", 0, strangers.data);
 }
 
 static bool
@@ -155,12 +155,12 @@ is_being_copied(void)
 }
 
 static bool
-is_members_role(const Exam *exam, const char *role)
+is_members_role(const HealthContext *context, const char *role)
 {
 	int			i;
 
-	for (i = 0; i < exam->members.n_members; i++)
-		if (strncmp(role, psprintf("pgraft_%s", exam->members.members[i].member.name), NAMEDATALEN - 1) == 0)
+	for (i = 0; i < context->members.n_members; i++)
+		if (strncmp(role, psprintf("pgraft_%s", context->members.members[i].member.name), NAMEDATALEN - 1) == 0)
 			return true;
 	return false;
 }

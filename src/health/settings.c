@@ -38,48 +38,48 @@
 
 #include "internal.h"
 
-static void find_difference(Exam *exam, const PgraftHaSetting *setting);
-static const char *advise_value(const Exam *exam, const char *name, int most);
-static int	value_of(const Exam *exam, const PgraftHaSetting *setting, uint32 member);
-static void find_pending(Exam *exam, const PgraftHaSetting *settings);
-static void find_overridden(Exam *exam);
-static void find_local_defaults(Exam *exam);
+static void find_difference(HealthContext *context, const PgraftHaSetting *setting);
+static const char *advise_value(const HealthContext *context, const char *name, int most);
+static int	value_of(const HealthContext *context, const PgraftHaSetting *setting, uint32 member);
+static void find_pending(HealthContext *context, const PgraftHaSetting *settings);
+static void find_overridden(HealthContext *context);
+static void find_local_defaults(HealthContext *context);
 static bool commits_locally(ArrayType *settings);
-static void find_local_default(Exam *exam, Oid database_id, Oid role_id);
+static void find_local_default(HealthContext *context, Oid database_id, Oid role_id);
 
 void
-pgraft_check_settings(Exam *exam)
+pgraft_check_settings(HealthContext *context)
 {
 	PgraftHaSetting settings[PGRAFT_HA_SETTINGS];
 	int			i;
 
-	exam->fine = "All members have the primary's values, and no setting of this server is pending restart.";
-	if (!exam->has_database && exam->findings == NIL)
+	context->fine = "All members have the primary's values, and no setting of this server is pending restart.";
+	if (!context->has_database && context->findings == NIL)
 		return;
 	if (pgraft_ha_read_settings(settings))
 		for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
-			find_difference(exam, &settings[i]);
-	find_pending(exam, settings);
-	find_overridden(exam);
+			find_difference(context, &settings[i]);
+	find_pending(context, settings);
+	find_overridden(context);
 }
 
 static void
-find_difference(Exam *exam, const PgraftHaSetting *setting)
+find_difference(HealthContext *context, const PgraftHaSetting *setting)
 {
 	int			most = setting->primary;
 	int			i;
 
-	for (i = 0; i < exam->document.n_members; i++)
-		most = Max(most, value_of(exam, setting, exam->document.members[i].id));
-	for (i = 0; i < exam->document.n_members; i++)
+	for (i = 0; i < context->document.n_members; i++)
+		most = Max(most, value_of(context, setting, context->document.members[i].id));
+	for (i = 0; i < context->document.n_members; i++)
 	{
-		uint32		id = exam->document.members[i].id;
-		int			value = value_of(exam, setting, id);
+		uint32		id = context->document.members[i].id;
+		int			value = value_of(context, setting, id);
 
-		(void) pgraft_health_take(exam, setting->word, id);
+		(void) pgraft_health_take(context, setting->word, id);
 		if (value != setting->primary)
-			FIND(exam, "setting_differs", id, psprintf("%s is %d", setting->name, value), NUMBER(setting->primary),
-				 advise_value(exam, setting->name, most));
+			FIND(context, "setting_differs", id, psprintf("%s is %d", setting->name, value), NUMBER(setting->primary),
+				 advise_value(context, setting->name, most));
 	}
 }
 
@@ -89,7 +89,7 @@ find_difference(Exam *exam, const PgraftHaSetting *setting)
  * with less would serve fewer clients.
  */
 static const char *
-advise_value(const Exam *exam, const char *name, int most)
+advise_value(const HealthContext *context, const char *name, int most)
 {
 	ConfigVariable *first = NULL;
 	ConfigVariable *last = NULL;
@@ -104,41 +104,41 @@ advise_value(const Exam *exam, const char *name, int most)
 		if (!item->ignore && pg_strcasecmp(item->name, name) == 0)
 			is_shared = parse_int(item->value, &value, 0, NULL);
 	FreeConfigVariables(first);
-	for (i = 0; is_shared && i < exam->document.n_members; i++)
-		if (pgraft_health_told(exam, exam->document.members[i].id, PGRAFT_WAITS_FOR_RESTART) != 0)
+	for (i = 0; is_shared && i < context->document.n_members; i++)
+		if (pgraft_health_told(context, context->document.members[i].id, PGRAFT_WAITS_FOR_RESTART) != 0)
 			return "";
 	return psprintf("\"pgraftctl config set %s=%d\" sets one value on all members.  ", name, is_shared ? value : most);
 }
 
 /* A member reports its value only if the primary has another one.  The value can be zero. */
 static int
-value_of(const Exam *exam, const PgraftHaSetting *setting, uint32 member)
+value_of(const HealthContext *context, const PgraftHaSetting *setting, uint32 member)
 {
 	ListCell   *cell;
 
-	if (member == exam->self)
+	if (member == context->self)
 		return setting->own;
-	foreach(cell, exam->reported)
+	foreach(cell, context->reported)
 	{
 		const PgraftFinding *finding = lfirst(cell);
 
 		if (finding->member == member && strcmp(finding->rule->code, setting->word) == 0)
-			return (int) pgraft_health_told(exam, member, setting->word);
+			return (int) pgraft_health_told(context, member, setting->word);
 	}
 	return setting->primary;
 }
 
 static void
-find_pending(Exam *exam, const PgraftHaSetting *settings)
+find_pending(HealthContext *context, const PgraftHaSetting *settings)
 {
 	int			n;
 	struct config_generic **all = pgraft_all_settings(&n);
 	int			i;
 
-	(void) pgraft_health_take(exam, PGRAFT_WAITS_FOR_RESTART, exam->self);
+	(void) pgraft_health_take(context, PGRAFT_WAITS_FOR_RESTART, context->self);
 	for (i = 0; i < n; i++)
 		if (pgraft_setting_is_pending(all[i]))
-			FIND(exam, "restart_pending", exam->self, all[i]->name,
+			FIND(context, "restart_pending", context->self, all[i]->name,
 				 (all[i]->flags & GUC_SUPERUSER_ONLY) != 0 ? "unchanged" :
 				 GetConfigOptionByName(all[i]->name, NULL, false), " until a restart");
 
@@ -148,53 +148,53 @@ find_pending(Exam *exam, const PgraftHaSetting *settings)
 		const char *next = pstrdup(GetConfigOptionResetString(settings[i].name));
 
 		if (strcmp(next, NUMBER(settings[i].own)) != 0)
-			FIND(exam, "restart_pending", exam->self, settings[i].name, NUMBER(settings[i].own),
+			FIND(context, "restart_pending", context->self, settings[i].name, NUMBER(settings[i].own),
 				 psprintf(".  After the next restart it will be %s", next));
 	}
 }
 
 static void
-find_overridden(Exam *exam)
+find_overridden(HealthContext *context)
 {
 	ListCell   *cell;
 
-	if (!pgraft_health_take(exam, "overruled", exam->self) && !exam->has_database)
+	if (!pgraft_health_take(context, "overruled", context->self) && !context->has_database)
 		return;
 	foreach(cell, pgraft_find_overruled())
 	{
 		const PgraftOverruled *line = lfirst(cell);
 
-		FIND(exam, "setting_overridden", exam->self, line->name,
+		FIND(context, "setting_overridden", context->self, line->name,
 			 psprintf("\"%s\", line %d", line->file, line->line), line->advice);
 	}
 }
 
 /* Mode strict promises that no commit is on one server alone. */
 void
-pgraft_find_local_commits(Exam *exam)
+pgraft_find_local_commits(HealthContext *context)
 {
 	ListCell   *cell;
 	int			i;
 
-	if (exam->has_database && exam->local.role != PGRAFT_HA_ROLE_WITNESS &&
-		exam->document.mode != PGRAFT_HA_ASYNC)
+	if (context->has_database && context->local.role != PGRAFT_HA_ROLE_WITNESS &&
+		context->document.mode != PGRAFT_HA_ASYNC)
 	{
-		for (i = 0; i < exam->document.n_members; i++)
-			(void) pgraft_health_take(exam, PGRAFT_LOCAL_SESSIONS, exam->document.members[i].id);
-		find_local_defaults(exam);
+		for (i = 0; i < context->document.n_members; i++)
+			(void) pgraft_health_take(context, PGRAFT_LOCAL_SESSIONS, context->document.members[i].id);
+		find_local_defaults(context);
 	}
-	foreach(cell, exam->findings)
+	foreach(cell, context->findings)
 	{
 		PgraftFinding *finding = lfirst(cell);
 
-		if (exam->document.mode == PGRAFT_HA_STRICT && strcmp(finding->rule->code, "few_sync_standbys") != 0)
+		if (context->document.mode == PGRAFT_HA_STRICT && strcmp(finding->rule->code, "few_sync_standbys") != 0)
 			finding->severity = PGRAFT_CRITICAL;
 	}
 }
 
 /* This catalog is the same in all databases and on all data members. */
 static void
-find_local_defaults(Exam *exam)
+find_local_defaults(HealthContext *context)
 {
 	Relation	catalog = table_open(DbRoleSettingRelationId, AccessShareLock);
 	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
@@ -208,7 +208,7 @@ find_local_defaults(Exam *exam)
 											RelationGetDescr(catalog), &is_null);
 
 		if (!is_null && commits_locally(DatumGetArrayTypeP(settings)))
-			find_local_default(exam, row->setdatabase, row->setrole);
+			find_local_default(context, row->setdatabase, row->setrole);
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
@@ -237,7 +237,7 @@ commits_locally(ArrayType *settings)
 
 /* No role and no database is ALTER ROLE ALL.  Either may have been dropped a moment ago. */
 static void
-find_local_default(Exam *exam, Oid database_id, Oid role_id)
+find_local_default(HealthContext *context, Oid database_id, Oid role_id)
 {
 	const char *database = OidIsValid(database_id) ? get_database_name(database_id) : "";
 	const char *role = OidIsValid(role_id) ? GetUserNameFromId(role_id, true) : "";
@@ -247,64 +247,64 @@ find_local_default(Exam *exam, Oid database_id, Oid role_id)
 	database = quote_identifier(database);
 	role = quote_identifier(role);
 	if (OidIsValid(role_id) && OidIsValid(database_id))
-		FIND(exam, "local_default", 0, psprintf("role %s in database %s", role, database),
+		FIND(context, "local_default", 0, psprintf("role %s in database %s", role, database),
 			 psprintf("ROLE %s IN DATABASE %s", role, database));
 	else if (OidIsValid(database_id))
-		FIND(exam, "local_default", 0, psprintf("database %s", database), psprintf("DATABASE %s", database));
+		FIND(context, "local_default", 0, psprintf("database %s", database), psprintf("DATABASE %s", database));
 	else if (OidIsValid(role_id))
-		FIND(exam, "local_default", 0, psprintf("role %s", role), psprintf("ROLE %s", role));
+		FIND(context, "local_default", 0, psprintf("role %s", role), psprintf("ROLE %s", role));
 	else
-		FIND(exam, "local_default", 0, "all roles", "ROLE ALL");
+		FIND(context, "local_default", 0, "all roles", "ROLE ALL");
 }
 
 void
-pgraft_check_config_files(Exam *exam)
+pgraft_check_config_files(HealthContext *context)
 {
-	bool		reported = pgraft_health_take(exam, PGRAFT_CONFIG_ERROR, exam->self);
-	const char *error = reported || exam->has_database || !exam->ha ? pgraft_find_config_error() : NULL;
+	bool		reported = pgraft_health_take(context, PGRAFT_CONFIG_ERROR, context->self);
+	const char *error = reported || context->has_database || !context->ha ? pgraft_find_config_error() : NULL;
 
-	exam->fine = "No error in the configuration files blocks a reload.";
+	context->fine = "No error in the configuration files blocks a reload.";
 	if (error != NULL)
-		FIND(exam, "config_error", exam->self, error);
-	(void) pgraft_health_take(exam, PGRAFT_UNREADABLE, exam->self);
-	if (exam->local.unreadable[0] != '\0')
-		FIND(exam, "unreadable_files", exam->self, exam->local.unreadable);
+		FIND(context, "config_error", context->self, error);
+	(void) pgraft_health_take(context, PGRAFT_UNREADABLE, context->self);
+	if (context->local.unreadable[0] != '\0')
+		FIND(context, "unreadable_files", context->self, context->local.unreadable);
 }
 
 void
-pgraft_check_election_timeouts(Exam *exam)
+pgraft_check_election_timeouts(HealthContext *context)
 {
 	StringInfoData values;
 	bool		differ = false;
 	int			i;
 
 	initStringInfo(&values);
-	for (i = 0; i < exam->members.n_members; i++)
+	for (i = 0; i < context->members.n_members; i++)
 	{
-		const PgraftMemberStatus *member = &exam->members.members[i];
-		raft_time	timeout = member->member.id == exam->self ? (raft_time) pgraft_election_timeout :
+		const PgraftMemberStatus *member = &context->members.members[i];
+		raft_time	timeout = member->member.id == context->self ? (raft_time) pgraft_election_timeout :
 			member->election_timeout;
 
-		if (timeout == 0 || !pgraft_member_answers(&exam->status, member))
+		if (timeout == 0 || !pgraft_member_answers(&context->status, member))
 			continue;
 		differ = differ || timeout != (raft_time) pgraft_election_timeout;
 		appendStringInfo(&values, "%s%s has %s ms", values.len > 0 ? ", " : "", member->member.name,
 						 NUMBER(timeout));
 	}
-	exam->fine = psprintf("No member is known to have another election timeout than %d ms.",
-						  pgraft_election_timeout);
+	context->fine = psprintf("No member is known to have another election timeout than %d ms.",
+							 pgraft_election_timeout);
 	if (differ)
-		FIND(exam, "election_timeouts_differ", 0, values.data);
+		FIND(context, "election_timeouts_differ", 0, values.data);
 }
 
 void
-pgraft_check_developer_settings(Exam *exam)
+pgraft_check_developer_settings(HealthContext *context)
 {
 	const char *disabled = GetConfigOption("pgraft.developer_disable", false, false);
 
-	exam->fine = "All mechanisms that keep data safe are active.";
+	context->fine = "All mechanisms that keep data safe are active.";
 	if (disabled[0] != '\0')
-		FIND(exam, "safety_disabled", exam->self, disabled);
+		FIND(context, "safety_disabled", context->self, disabled);
 }
 
 /* What pgraft has set stays as it is after a restart, too. */
