@@ -90,7 +90,7 @@ extern bool pgraft_admission_remember(const PgraftAdmission *own, const PgraftFr
 extern raft_u64 pgraft_admission_next_cluster(raft_u64 cluster_uid, raft_u64 chance);
 extern bool pgraft_admission_has_replaced(raft_u64 cluster_uid, raft_u64 other);
 extern void pgraft_admission_follow_config(const PgraftAdmission *own);
-extern const struct raft_member *pgraft_admission_vouch(const struct raft *raft, raft_id id);
+extern const struct raft_member *pgraft_admission_find_committed_member(const struct raft *raft, raft_id id);
 extern bool pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 									 const struct raft_member *member, bool *changed);
 extern int	pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers);

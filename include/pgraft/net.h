@@ -145,9 +145,9 @@ typedef struct PgraftNetPeer
 	int			invite;			/* see PgraftHello */
 
 	/* for admission.c: on whose word a newcomer is believed */
-	raft_id		witness;
-	raft_u64	witness_incarnation;	/* 0 = not from the configuration */
-	int			has_sent_handshake; /* 0 = known only from its witness */
+	raft_id		sponsor;
+	raft_u64	sponsor_incarnation;	/* 0 = not from the configuration */
+	int			has_sent_handshake; /* 0 = known only from its sponsor */
 } PgraftNetPeer;
 
 /*

@@ -209,8 +209,8 @@ typedef enum PgraftRequestKind
 								 * PgraftLogReadRecord */
 	PGRAFT_REQUEST_CHANGE_MEMBERS,	/* data = array of struct raft_change; all
 									 * of them or none */
-	PGRAFT_REQUEST_WHO_IS,		/* between members only (vouch.c); argument =
-								 * id */
+	PGRAFT_REQUEST_WHO_IS,		/* between members only (sponsor.c); argument
+								 * = id */
 	PGRAFT_REQUEST_RECOVER,		/* local: a new cluster of this member alone */
 	PGRAFT_REQUEST_TASK,		/* argument = id of the member that is asked,
 								 * argument2 = PgraftTaskKind (task.h); index

@@ -14,10 +14,10 @@
  * with what is committed.  The newcomer repeats its handshake within a second.
  *
  * A member's word must not outlast its membership, because its key may have been stolen.  So
- * each newcomer has a witness: the member with which the chain of vouching began.  A member
- * that claims a later incarnation is its own witness, and so is a leader that invites.  A
- * newcomer is forgotten when its witness is gone, unless the leader is known only through
- * the same witness.  A true newcomer repeats its handshake, and another member vouches for it.
+ * each newcomer has a sponsor: the member with which the chain of vouching began.  A member
+ * that claims a later incarnation is its own sponsor, and so is a leader that invites.  A
+ * newcomer is forgotten when its sponsor is gone, unless the leader is known only through
+ * the same sponsor.  A true newcomer repeats its handshake, and another member vouches for it.
  *
  * A new member replays configurations from before its own addition.  There the leader's id
  * may have another name.  So until it reaches its addition, it prefers what it was told.
@@ -74,7 +74,7 @@ static bool has_leader(const PgraftAdmission *own);
 static bool is_replaying(const PgraftAdmission *own);
 static void use_advertised_address(const PgraftAdmission *own, PgraftNetPeer *peer);
 static void settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
-static bool has_lost_witness(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
+static bool has_lost_sponsor(const PgraftAdmission *own, const PgraftNetPeer *newcomer);
 static const struct raft_member *find_member(const PgraftAdmission *own, raft_id id);
 static const PgraftNetPeer *find_handshake(const PgraftAdmission *own, raft_id id);
 static PgraftNetPeer make_newcomer(const struct raft_member *member);
@@ -340,8 +340,8 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 			i++;
 			continue;
 		}
-		known->witness = known->id;
-		known->witness_incarnation = 0;
+		known->sponsor = known->id;
+		known->sponsor_incarnation = 0;
 		if (!raft_membership_ended(own->raft, known->id, known->incarnation))
 			*get_place(&own->newcomers, known->id) = *known;
 		drop_place(&own->advertised, i);
@@ -361,7 +361,7 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 			i++;
 	}
 	for (i = *own->newcomers.n - 1; i >= 0; i--)
-		if (has_lost_witness(own, &own->newcomers.peers[i]))
+		if (has_lost_sponsor(own, &own->newcomers.peers[i]))
 			drop_place(&own->newcomers, i);
 }
 
@@ -376,8 +376,8 @@ settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
 	if (strcmp(name, newcomer->name) != 0)
 	{
 		for (i = 0; i < *own->newcomers.n; i++)
-			if (own->newcomers.peers[i].witness == newcomer->id)
-				own->newcomers.peers[i].witness = 0;
+			if (own->newcomers.peers[i].sponsor == newcomer->id)
+				own->newcomers.peers[i].sponsor = 0;
 	}
 	else if (newcomer->has_sent_handshake)
 		*get_place(&own->advertised, newcomer->id) = *newcomer;
@@ -385,25 +385,25 @@ settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
 
 /* Without a leader nobody is forgotten: the newcomer may be the only one that can lead. */
 static bool
-has_lost_witness(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
+has_lost_sponsor(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
 {
-	const struct raft_member *witness = find_member(own, newcomer->witness);
+	const struct raft_member *sponsor = find_member(own, newcomer->sponsor);
 	const PgraftNetPeer *leader;
 	struct raft_status status;
 
-	if (witness != NULL &&
-		(newcomer->witness_incarnation == 0 || newcomer->witness_incarnation == witness->incarnation))
+	if (sponsor != NULL &&
+		(newcomer->sponsor_incarnation == 0 || newcomer->sponsor_incarnation == sponsor->incarnation))
 		return false;
 	raft_status(own->raft, &status);
 	if (status.leader == 0 || !raft_config_committed(own->raft) || is_replaying(own))
 		return false;
 	leader = find_place(&own->newcomers, status.leader);
-	return leader == NULL || leader->witness != newcomer->witness;
+	return leader == NULL || leader->sponsor != newcomer->sponsor;
 }
 
 /* Answers the question who that is: a member whose addition is committed, or NULL. */
 const struct raft_member *
-pgraft_admission_vouch(const struct raft *raft, raft_id id)
+pgraft_admission_find_committed_member(const struct raft *raft, raft_id id)
 {
 	const struct raft_member *member = raft_config_find(raft_get_config(raft), id);
 	struct raft_status status;
@@ -420,9 +420,9 @@ bool
 pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 						 const struct raft_member *member, bool *changed)
 {
-	const struct raft_member *witness = find_member(own, from);
+	const struct raft_member *sponsor = find_member(own, from);
 	const PgraftNetPeer *relay = find_place(&own->newcomers, from);
-	bool		proven = witness != NULL || relay != NULL;
+	bool		proven = sponsor != NULL || relay != NULL;
 	PgraftNetPeer told = make_newcomer(member);
 	PgraftNetPeer *peer;
 
@@ -430,13 +430,13 @@ pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 		return false;
 	if (find_member(own, member->id) != NULL)
 		return true;
-	told.witness = from;
-	if (witness != NULL)
-		told.witness_incarnation = witness->incarnation;
+	told.sponsor = from;
+	if (sponsor != NULL)
+		told.sponsor_incarnation = sponsor->incarnation;
 	else if (relay != NULL)
 	{
-		told.witness = relay->witness;
-		told.witness_incarnation = relay->witness_incarnation;
+		told.sponsor = relay->sponsor;
+		told.sponsor_incarnation = relay->sponsor_incarnation;
 	}
 	peer = get_place(&own->newcomers, member->id);
 	if (peer->incarnation >= member->incarnation)
@@ -603,13 +603,13 @@ find_handshake(const PgraftAdmission *own, raft_id id)
 	return newcomer != NULL ? newcomer : find_place(&own->advertised, id);
 }
 
-/* Returns the entry of a newcomer that is its own witness. */
+/* Returns the entry of a newcomer that is its own sponsor. */
 static PgraftNetPeer
 make_newcomer(const struct raft_member *member)
 {
 	PgraftNetPeer peer = {.id = member->id, .incarnation = member->incarnation, .port = member->port};
 
-	peer.witness = member->id;
+	peer.sponsor = member->id;
 	strlcpy(peer.address, member->address, sizeof(peer.address));
 	copy_name(member, peer.name);
 	return peer;
@@ -651,7 +651,7 @@ get_place(const PgraftPeerTable *table, raft_id id)
 	peer = &table->peers[(*table->n)++];
 	memset(peer, 0, sizeof(*peer));
 	peer->id = id;
-	peer->witness = id;
+	peer->sponsor = id;
 	return peer;
 }
 

@@ -6,7 +6,7 @@
  *
  * Event loop only; the receiving functions run inside pgraft_net_poll().
  * Requests are accepted from members of the configuration only, and only while
- * this member leads, except those that need no leader (vouch.c, task.c,
+ * this member leads, except those that need no leader (sponsor.c, task.c,
  * last_commit.c).  A forwarded command is not answered when it succeeds: its sender sees it
  * applied.  A forwarded request that gets no answer within an election timeout is sent
  * again with the mark "again".

@@ -21,7 +21,7 @@
  *		moved.c, lost.c, removed.c	a directory that was moved, is missing, has ended
  *		replaced.c	a member of the cluster that was before "recover"
  *		disk.c, store_quota.c	what to do when there is little space
- *		peers.c, contact.c, vouch.c	other members: connections, silence, newcomers
+ *		peers.c, contact.c, sponsor.c	other members: connections, silence, newcomers
  *		operations.c	the table of requests on their way
  *		service.c		requests of this server's sessions
  *		forward.c		requests between members
@@ -245,7 +245,7 @@ extern void pgraft_peers_reload(PgraftNode *node);
 extern bool pgraft_peers_admit_newcomer(PgraftNode *node, raft_id from,
 										const PgraftWireReply *reply);
 
-/* ---- vouch.c ---- */
+/* ---- sponsor.c ---- */
 extern void pgraft_ask_who_is(PgraftNode *node, raft_id newcomer);
 extern void pgraft_tell_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request);
 extern bool pgraft_heard_who_is(const PgraftWireReply *reply, struct raft_member *member);

@@ -483,7 +483,7 @@ config_event(Input *input)
 		for (i = 0; i < INCARNATIONS; i++)
 			if (facts.added_at[id] == 0 && has_ended(id, i))
 				facts.vouched[id][i] = 0;
-		demand((pgraft_admission_vouch(engine, id) != NULL) ==
+		demand((pgraft_admission_find_committed_member(engine, id) != NULL) ==
 			   (facts.added_at[id] != 0 && facts.added_at[id] <= facts.commit),
 			   "vouching does not follow what is committed");
 	}

@@ -140,7 +140,7 @@ send_handshake(SimWorld *world, SimNode *node, SimCaller *caller)
 	{
 		const SimNode *other = &world->nodes[i];
 		const struct raft_member *member = can_ask(world, node, other) ?
-			pgraft_admission_vouch(other->raft, caller->header.from) : NULL;
+			pgraft_admission_find_committed_member(other->raft, caller->header.from) : NULL;
 		bool		changed = false;
 
 		if (member == NULL)

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * vouch.c
+ * sponsor.c
  *	  Newcomers that this member has not heard of: other members vouch for them.
  *
  * This file sends the questions and the answers.  src/net/admission.c decides when to ask,
@@ -12,7 +12,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/worker/vouch.c
+ *	  src/worker/sponsor.c
  *
  *-------------------------------------------------------------------------
  */
@@ -72,7 +72,7 @@ void
 pgraft_tell_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request)
 {
 	const struct raft_member *member =
-		pgraft_admission_vouch(node->raft, (raft_id) request->argument);
+		pgraft_admission_find_committed_member(node->raft, (raft_id) request->argument);
 	struct raft_member plain;
 	unsigned char *buffer;
 	unsigned char *data = palloc(RAFT_CONFIG_MAX_BYTES);
