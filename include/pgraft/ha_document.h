@@ -737,15 +737,15 @@ extern int	pgraft_ha_compare_preference(const PgraftHaDocument *document, const 
 extern bool pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *member);
 
 /* Whether the primary's commits may wait for that member. */
-typedef enum PgraftHaVoucher
+typedef enum PgraftHaSyncEligibility
 {
-	PGRAFT_HA_VOUCHES,
-	PGRAFT_HA_VOUCHES_IN_NEED,	/* where there are too few others */
-	PGRAFT_HA_VOUCHES_NEVER
-} PgraftHaVoucher;
+	PGRAFT_HA_SYNC_ELIGIBLE,
+	PGRAFT_HA_SYNC_LAST_RESORT, /* where there are too few others */
+	PGRAFT_HA_SYNC_INELIGIBLE
+} PgraftHaSyncEligibility;
 
-extern PgraftHaVoucher pgraft_ha_voucher(const PgraftHaDocument *document,
-										 const PgraftHaMember *member);
+extern PgraftHaSyncEligibility pgraft_ha_sync_eligibility(const PgraftHaDocument *document,
+														  const PgraftHaMember *member);
 
 /* Both return NULL if there is no such data member. */
 extern const PgraftHaMember *pgraft_ha_known_member(const PgraftHaDocument *document, uint32 id);

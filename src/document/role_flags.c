@@ -85,18 +85,18 @@ pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *membe
  * Commits rather wait for members that could be the next primary, and have replayed what they
  * confirm.
  */
-PgraftHaVoucher
-pgraft_ha_voucher(const PgraftHaDocument *document, const PgraftHaMember *member)
+PgraftHaSyncEligibility
+pgraft_ha_sync_eligibility(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
 	const PgraftHaMember *primary = last_primary(document);
 	int			sites = primary != NULL ? primary->sites : PGRAFT_HA_SITES_ANY;
 	bool		elsewhere = primary != NULL && is_elsewhere(member, primary);
 
 	if (sites == PGRAFT_HA_SITES_SAME && elsewhere)
-		return PGRAFT_HA_VOUCHES_NEVER;
+		return PGRAFT_HA_SYNC_INELIGIBLE;
 	if (sites == PGRAFT_HA_SITES_OTHER && !elsewhere)
-		return document->mode == PGRAFT_HA_STRICT ? PGRAFT_HA_VOUCHES_NEVER :
-			PGRAFT_HA_VOUCHES_IN_NEED;
+		return document->mode == PGRAFT_HA_STRICT ? PGRAFT_HA_SYNC_INELIGIBLE :
+			PGRAFT_HA_SYNC_LAST_RESORT;
 	return member->delayed || (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) != 0 ?
-		PGRAFT_HA_VOUCHES_IN_NEED : PGRAFT_HA_VOUCHES;
+		PGRAFT_HA_SYNC_LAST_RESORT : PGRAFT_HA_SYNC_ELIGIBLE;
 }

@@ -327,9 +327,9 @@ rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
 {
 	const PgraftHaDocument *document = input->document;
 	const PgraftSyncStandby *standby = &policy->standbys[place];
-	PgraftHaVoucher voucher = pgraft_ha_voucher(document, &document->members[place]);
+	PgraftHaSyncEligibility eligibility = pgraft_ha_sync_eligibility(document, &document->members[place]);
 
-	if (standby->id == document->primary || voucher == PGRAFT_HA_VOUCHES_NEVER ||
+	if (standby->id == document->primary || eligibility == PGRAFT_HA_SYNC_INELIGIBLE ||
 		!confirms(policy, input, place))
 		return RANK_NONE;
 	if (!is_standby_in(document, awaited_set(document), place))
@@ -339,7 +339,7 @@ rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
 		if (input->now - standby->silent_at < standby->probation)
 			return RANK_LAST_RESORT;
 	}
-	return voucher == PGRAFT_HA_VOUCHES ? RANK_GOOD : RANK_RESERVE;
+	return eligibility == PGRAFT_HA_SYNC_ELIGIBLE ? RANK_GOOD : RANK_RESERVE;
 }
 
 /* Returns false if no permitted set has enough standbys that confirm WAL now. */
@@ -372,7 +372,7 @@ choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftH
 	{
 		const PgraftHaMember *member = &document->members[i];
 		bool		stays = is_standby_in(document, awaited, i) && may_return(policy, input, i) &&
-			(worst != RANK_GOOD || pgraft_ha_voucher(document, member) == PGRAFT_HA_VOUCHES);
+			(worst != RANK_GOOD || pgraft_ha_sync_eligibility(document, member) == PGRAFT_HA_SYNC_ELIGIBLE);
 
 		if (member->id == document->primary || stays || rank_of(policy, input, i) <= worst)
 			next->members[next->n++] = member->id;

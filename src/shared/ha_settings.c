@@ -264,12 +264,12 @@ pgraft_ha_wanted_standbys(const PgraftHaDocument *document)
 		return standbys;
 	for (i = 0; i < document->n_members; i++)
 	{
-		PgraftHaVoucher voucher = pgraft_ha_voucher(document, &document->members[i]);
+		PgraftHaSyncEligibility eligibility = pgraft_ha_sync_eligibility(document, &document->members[i]);
 
 		if (document->members[i].id == document->primary)
 			continue;
-		regular += voucher == PGRAFT_HA_VOUCHES;
-		in_need += voucher == PGRAFT_HA_VOUCHES_IN_NEED;
+		regular += eligibility == PGRAFT_HA_SYNC_ELIGIBLE;
+		in_need += eligibility == PGRAFT_HA_SYNC_LAST_RESORT;
 	}
 	return Max(Min((1 + regular + in_need) / 2, regular), 1);
 }

@@ -103,7 +103,7 @@ pgraft_read_own_role_flags(PgraftHaRoleFlagsCommand *own)
 char *
 pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	bool		is_remote = pgraft_ha_voucher(document, member) == PGRAFT_HA_VOUCHES_NEVER;
+	bool		is_remote = pgraft_ha_sync_eligibility(document, member) == PGRAFT_HA_SYNC_INELIGIBLE;
 	StringInfoData text;
 
 	initStringInfo(&text);

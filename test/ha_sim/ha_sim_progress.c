@@ -183,7 +183,7 @@ count_healthy_standbys(World *world, const Server *primary)
 			standby->stuck_for + TICK_MS;
 		healthy += receives && standby->postgres.promoted_at == 0 &&
 			standby->postgres.open_epoch == document->epoch &&
-			pgraft_ha_voucher(document, member) != PGRAFT_HA_VOUCHES_NEVER;
+			pgraft_ha_sync_eligibility(document, member) != PGRAFT_HA_SYNC_INELIGIBLE;
 		if (standby->stuck_for > 2 * PROGRESS_MS && world->now > world->faults_changed + 2 * PROGRESS_MS &&
 			member->state == PGRAFT_HA_MEMBER_STREAMING && primary->executor.n_proposals == 0)
 			world->violation = "truth: a silent standby is shown as streaming";

@@ -403,13 +403,13 @@ run_command(Line *line)
 static void
 answer_part(uint32 id, char *answer)
 {
-	static const char *const vouchers[] = {"commits wait for it", "commits wait for it in need",
+	static const char *const eligibilities[] = {"commits wait for it", "commits wait for it in need",
 	"commits never wait for it"};
 	const PgraftHaMember *member = pgraft_ha_find_member(&document, id);
 
 	snprintf(answer, HA_TEXT_SIZE, "%s, %s",
 			 pgraft_ha_may_lead(&document, member) ? "may lead" : "leads only by hand",
-			 vouchers[pgraft_ha_voucher(&document, member)]);
+			 eligibilities[pgraft_ha_sync_eligibility(&document, member)]);
 }
 
 /* False when the text is no question. */
