@@ -31,8 +31,8 @@ typedef enum PgraftCommandKind
 	PGRAFT_COMMAND_HA,			/* value = encoded PgraftHaCommand */
 	PGRAFT_COMMAND_KV_RAISE,	/* expected = what the revision is at least
 								 * from now on */
-	PGRAFT_COMMAND_LEVEL,		/* expected = the cluster's level from now on
-								 * (version.h) */
+	PGRAFT_COMMAND_FORMAT_VERSION,	/* expected = the cluster's format version
+									 * from now on (version.h) */
 	PGRAFT_COMMAND_STORE		/* value = encoded PgraftStoreCommand; needs
 								 * PGRAFT_SINCE_LEASES */
 } PgraftCommandKind;
@@ -44,8 +44,8 @@ typedef struct PgraftCommand
 	int			kind;
 	uint64		session;		/* 0 = none: no de-duplication */
 	uint64		sequence;
-	uint64		expected;		/* CAS: mod revision; RAISE: revision; LEVEL:
-								 * level */
+	uint64		expected;		/* CAS: mod revision; RAISE: revision;
+								 * FORMAT_VERSION: format version */
 	uint32		key_length;
 	const char *key;
 	uint32		value_length;

@@ -521,7 +521,7 @@ extern void pgraft_ha_state_reset(void);
 extern bool pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *needed_repair);
 
 /* The cluster has a new level (version.h). */
-extern void pgraft_ha_state_set_level(int level);
+extern void pgraft_ha_state_set_format_version(int format_version);
 extern size_t pgraft_ha_state_save(unsigned char *buffer);	/* DOCUMENT_MAX bytes */
 extern bool pgraft_ha_state_load(const unsigned char *data, size_t length);
 extern uint64 pgraft_ha_state_digest(void);

@@ -129,7 +129,7 @@ typedef enum PgraftHaCause
 	PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
 	PGRAFT_HA_CAUSE_UNREACHABLE,
 	PGRAFT_HA_CAUSE_NO_SPACE,
-	/* since the level PGRAFT_SINCE_LOGINS */
+	/* since the format version PGRAFT_SINCE_LOGINS */
 	PGRAFT_HA_CAUSE_NO_SESSIONS,
 	PGRAFT_HA_CAUSE_LOG_BLOCKED
 } PgraftHaCause;
@@ -228,7 +228,7 @@ typedef struct PgraftHaEpoch
 
 typedef struct PgraftHaDocument
 {
-	int			level;			/* of the cluster (version.h): which fields
+	int			format_version; /* of the cluster (version.h): which fields
 								 * the document has */
 	uint64		system_identifier;	/* of the PostgreSQL cluster; 0 = none yet */
 	uint64		epoch;
@@ -331,7 +331,7 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_SWITCHOVER_TARGET,
 	PGRAFT_HA_PROBLEMS,
 	PGRAFT_HA_ROLE_FLAGS,
-	/* since the level PGRAFT_SINCE_TIMEOUTS */
+	/* since the format version PGRAFT_SINCE_TIMEOUTS */
 	PGRAFT_HA_TIMEOUTS,
 	PGRAFT_HA_FORGIVE,
 	PGRAFT_HA_FAULT,
@@ -403,7 +403,7 @@ typedef struct PgraftHaPromotedCommand
 
 /*
  * The primary, `member`, begins to replace the sync set.  While another change is under
- * way, the two sets in force are merged.  Below the level PGRAFT_SINCE_TIMEOUTS only k = 0 is
+ * way, the two sets in force are merged.  Below the format version PGRAFT_SINCE_TIMEOUTS only k = 0 is
  * accepted then, or the set that was to be replaced.
  */
 typedef struct PgraftHaSyncBeginCommand
@@ -520,7 +520,7 @@ typedef struct PgraftHaProblemsCommand
 /*
  * `member` says what it is not for, and where it stands.  Releases before this one skip the
  * command, and would choose another primary.  So it is proposed only when the cluster has the
- * level PGRAFT_SINCE_ROLE_FLAGS (version.h).
+ * format version PGRAFT_SINCE_ROLE_FLAGS (version.h).
  */
 typedef struct PgraftHaRoleFlagsCommand
 {
@@ -534,7 +534,7 @@ typedef struct PgraftHaTimeoutsCommand
 {
 	uint32		failover_timeout;	/* milliseconds */
 	uint32		stall_timeout;
-	uint32		election_timeout;	/* since the level
+	uint32		election_timeout;	/* since the format version
 									 * PGRAFT_SINCE_LEASE_BOUND; 0 = as before */
 	bool		keeps_backoff;	/* only the primary has changed, no setting */
 } PgraftHaTimeoutsCommand;
@@ -578,7 +578,7 @@ typedef struct PgraftHaCommand
 	uint32		member;			/* whom it is about, or who says it */
 	uint64		incarnation;	/* of that member; 0 = not said */
 	int64		time;			/* microseconds since the Unix epoch */
-	int			level;			/* of the cluster when it was proposed: fields
+	int			format_version; /* of the cluster when it was proposed: fields
 								 * of a greater one are missing */
 	union
 	{
@@ -618,8 +618,8 @@ typedef enum PgraftHaResult
 
 extern void pgraft_ha_document_init(PgraftHaDocument *document);
 
-/* Applies the log entry that raises the cluster's level. */
-extern void pgraft_ha_document_set_level(PgraftHaDocument *document, int level);
+/* Applies the log entry that raises the cluster's format version. */
+extern void pgraft_ha_document_set_format_version(PgraftHaDocument *document, int format_version);
 
 /*
  * Applies one committed command.  *why (static storage) says what became of

@@ -72,7 +72,7 @@ typedef struct PgraftShared
 	pg_atomic_uint32 members_version;
 	pg_atomic_uint32 reset_requested;
 	pg_atomic_uint32 status_waiters;
-	pg_atomic_uint32 level;		/* of the cluster; the worker writes */
+	pg_atomic_uint32 format_version;	/* of the cluster; the worker writes */
 	pg_atomic_uint32 store_size;	/* default of pgraft.max_store_size; 0 =
 									 * as at the server's start */
 	ConditionVariable status_changed;

@@ -32,9 +32,10 @@ extern int	pgraft_request_timeout; /* ms */
 extern int	pgraft_max_requests;	/* slots of the request queue */
 extern bool pgraft_fast_detection;
 extern int	pgraft_segment_size;	/* kB; 0 for the storage's default */
-extern bool pgraft_hold_level;	/* the cluster's level stays as it is */
-extern int	pgraft_readable_level;	/* the greatest that this member reads
-									 * (version.h) */
+extern bool pgraft_hold_format_version; /* the cluster's format version stays
+										 * as it is */
+extern int	pgraft_readable_format_version; /* the greatest that this member
+											 * reads (version.h) */
 extern char *pgraft_ssl_cert_file;
 extern char *pgraft_ssl_key_file;
 extern char *pgraft_ssl_ca_file;

@@ -111,7 +111,7 @@ typedef struct PgraftMemberStatus
 								 * that it lacks was there; 0 = lacks nothing */
 	TimestampTz last_contact;	/* 0 = never; a frame from it, or the end of
 								 * our connection */
-	int			level;			/* the greatest that it can read (version.h) */
+	int			format_version; /* the greatest that it can read (version.h) */
 	char		release[PGRAFT_RELEASE_SIZE];	/* "" = not known */
 	raft_time	election_timeout;	/* its setting; 0 = not known */
 	int			has_net;		/* boolean: false for this member itself */
@@ -165,15 +165,15 @@ extern bool pgraft_member_answers(const PgraftStatus *status, const PgraftMember
 extern bool pgraft_wait_for_status(uint64 index, bool leader, int timeout_ms);
 
 /*
- * The level of the cluster (version.h): new commands and fields may be used from it on.  While
+ * The format version of the cluster (version.h): new commands and fields may be used from it on.  While
  * a server reads its log after a start, this is what it knew when it was stopped.
  */
-extern int	pgraft_cluster_level(void);
+extern int	pgraft_cluster_format_version(void);
 
 /* Returns false if there is no consensus worker. */
 extern bool pgraft_wake_worker(void);
 
-extern void pgraft_set_cluster_level(int level);
+extern void pgraft_set_cluster_format_version(int format_version);
 
 /* Counters start again from zero (reset_at = now). */
 extern void pgraft_reset_statistics(void);

@@ -45,8 +45,8 @@ extern size_t pgraft_state_prefetch(const struct raft_entry *entries, size_t n);
 /* Whether an entry or a snapshot could not be used because a newer release wrote it. */
 extern bool pgraft_state_is_newer(void);
 
-/* The level that the cluster has as far as this member has applied the log (version.h) */
-extern int	pgraft_state_level(void);
+/* The format version that the cluster has as far as this member has applied the log (version.h) */
+extern int	pgraft_state_format_version(void);
 
 /*
  * Serialises the state as it is when save_begin is called (state_image.c).  step

@@ -94,7 +94,7 @@ typedef struct PgraftIdentity
 	raft_u64	member_uid;		/* random, made when this directory was
 								 * created */
 	char		cluster_id[64]; /* pgraft.cluster_id when the cluster was made */
-	int			level;			/* of the cluster, as far as the member has
+	int			format_version; /* of the cluster, as far as the member has
 								 * applied the log (version.h) */
 	raft_id		replaced_by;	/* who has said that "recover" has replaced
 								 * this cluster; 0 = nobody */

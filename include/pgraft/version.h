@@ -1,18 +1,18 @@
 /*-------------------------------------------------------------------------
  *
  * version.h
- *	  The release of the library, and the levels of what members share.
+ *	  The release of the library, and the format versions of what members share.
  *
  * Programs and packages have the same version, and the SQL objects have its first two parts.
  *
- * A level says what the log, snapshots and the cluster document may contain.  Each member
- * tells the others the greatest level that its library can read.  When all members can
- * read a level, the leader records it in the log (src/worker/level.c), and from that entry on
- * its contents may be used.  A level never goes down.  So members of two releases work
+ * A format version says what the log, snapshots and the cluster document may contain.  Each member
+ * tells the others the greatest format version that its library can read.  When all members can
+ * read a format version, the leader records it in the log (src/worker/format_version.c), and from that
+ * entry on its contents may be used.  A format version never goes down.  So members of two releases work
  * together, and none gets anything that it would misread.
  *
- * Whatever older members cannot read begins with a new level: add a line to the enum, and
- * write the new field or command only if the cluster has that level (src/document/codec.c
+ * Whatever older members cannot read begins with a new format version: add a line to the enum, and
+ * write the new field or command only if the cluster has that format version (src/document/codec.c
  * shows how).  Nothing else is needed.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -28,21 +28,22 @@
 /* A store that is recovered or restored skips the revisions that a lost cluster may have given out. */
 #define PGRAFT_REVISIONS_SKIPPED 1000000000
 
-/* Level 0 is what members had that knew of no levels. */
-enum PgraftLevels
+/* Format version 0 is what members had that knew of no format versions. */
+enum PgraftFormatVersions
 {
-	PGRAFT_SINCE_LEVELS = 1,	/* 1.0.0: a member stops at an entry that it
-								 * cannot read, and does not skip it */
+	PGRAFT_SINCE_FORMAT_VERSIONS = 1,	/* 1.0.0: a member stops at an entry
+										 * that it cannot read, and does not
+										 * skip it */
 	PGRAFT_SINCE_ROLE_FLAGS,	/* 1.0.0: members say what they are not for */
 	PGRAFT_SINCE_TIMEOUTS,		/* timeouts, faults and causes are in the
 								 * document; an unhealthy primary resigns */
 	PGRAFT_SINCE_LEASES,		/* commands of kind STORE; keys with leases */
 	PGRAFT_SINCE_LEASE_BOUND,	/* the primary's election timeout is in the
 								 * document, and bounds its lease */
-	PGRAFT_LEVELS_END			/* new ones go before this line */
+	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };
 
-/* What else came with that level */
+/* What else came with that format version */
 #define PGRAFT_SINCE_LOGINS PGRAFT_SINCE_LEASE_BOUND	/* the faults
 														 * no_sessions and
 														 * log_blocked */
@@ -50,6 +51,6 @@ enum PgraftLevels
 														 * a tie of candidates */
 
 /* The greatest that this library can read */
-#define PGRAFT_LEVEL (PGRAFT_LEVELS_END - 1)
+#define PGRAFT_MAX_FORMAT_VERSION (PGRAFT_FORMAT_VERSIONS_END - 1)
 
 #endif							/* PGRAFT_VERSION_H */

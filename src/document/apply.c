@@ -130,23 +130,23 @@ pgraft_ha_document_init(PgraftHaDocument *document)
 }
 
 /*
- * The first release, which had no levels, did not record why a switchover was given up, and did
+ * The first release, which had no format versions, did not record why a switchover was given up, and did
  * not pass kept_lsn on at a promotion.  So a member that has loaded a snapshot of that release
  * can differ in these fields from one that has replayed its log.  They are cleared when the cluster
- * leaves level 0.  The primary then records the positions again.
+ * leaves format version 0.  The primary then records the positions again.
  */
 void
-pgraft_ha_document_set_level(PgraftHaDocument *document, int level)
+pgraft_ha_document_set_format_version(PgraftHaDocument *document, int format_version)
 {
 	int			i;
 
-	if (document->level == 0 && level >= PGRAFT_SINCE_TIMEOUTS)
+	if (document->format_version == 0 && format_version >= PGRAFT_SINCE_TIMEOUTS)
 	{
 		memset(document->given_up, 0, sizeof(document->given_up));
 		for (i = 0; i < document->n_members; i++)
 			document->members[i].kept_lsn = 0;
 	}
-	document->level = level;
+	document->format_version = format_version;
 }
 
 PgraftHaResult
@@ -163,7 +163,7 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 		*why = "this release does not know the command";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (command->kind >= PGRAFT_HA_TIMEOUTS && document->level < PGRAFT_SINCE_TIMEOUTS)
+	if (command->kind >= PGRAFT_HA_TIMEOUTS && document->format_version < PGRAFT_SINCE_TIMEOUTS)
 	{
 		*why = "the cluster does not have the level of the command";
 		return PGRAFT_HA_REFUSED;
@@ -409,7 +409,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	if (cause <= PGRAFT_HA_CAUSE_NONE || cause > PGRAFT_HA_LAST_CAUSE)
 		cause = PGRAFT_HA_CAUSE_OPERATOR;
 	pgraft_ha_begin_epoch(document, command, cause, reason);
-	if (document->level >= PGRAFT_SINCE_TIMEOUTS)
+	if (document->format_version >= PGRAFT_SINCE_TIMEOUTS)
 		pgraft_ha_current_entry(document)->duration += Max(command->as.begin_epoch.undetected_for, 0);
 	*why = "a new epoch begins: the members seal themselves and report";
 	return PGRAFT_HA_DONE;

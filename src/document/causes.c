@@ -3,7 +3,7 @@
  * causes.c
  *	  Why epochs began, and for how long clients had no primary.
  *
- * Pure like apply.c.  Below the level PGRAFT_SINCE_TIMEOUTS no cause is recorded, because a
+ * Pure like apply.c.  Below the format version PGRAFT_SINCE_TIMEOUTS no cause is recorded, because a
  * snapshot would not have it.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -70,7 +70,7 @@ pgraft_ha_note_cause(PgraftHaDocument *document, int cause)
 	PgraftHaEpoch *entry = pgraft_ha_current_entry(document);
 	const PgraftHaEpoch *before = pgraft_ha_find_epoch(document, document->epoch - 1);
 
-	if (document->level < PGRAFT_SINCE_TIMEOUTS)
+	if (document->format_version < PGRAFT_SINCE_TIMEOUTS)
 		return;
 	entry->cause = cause;
 	if (before != NULL && !before->promoted)

@@ -5,12 +5,12 @@
  *
  * Commands are kept in the log for good, the document in snapshots; members of
  * different versions read both.  So what is written here is never changed, and a
- * new field belongs to a new level (version.h).  The format number follows from the
- * level.  A field that exists since level N is written and read under one condition,
+ * new field belongs to a new format version (version.h).  The format number follows from the
+ * format version.  A field that exists since format version N is written and read under one condition,
  *
  *		if (document->level >= N)		or		if (command->level >= N)
  *
- * and comes last in its part.  A document or command of a greater level than this library
+ * and comes last in its part.  A document or command of a greater format version than this library
  * knows is refused, and the member stops (state_machine.c).
  *
  * Pure functions over bytes, no allocation.  Each value has one encoding: decode accepts
@@ -35,14 +35,14 @@
  * Command, format 2: POSITIONS, and no other kind
  *	as format 1, then 8 bytes for each member of the sync set
  *
- * Command, format 2 + L: any kind, in a cluster of level L > 0
+ * Command, format 2 + L: any kind, in a cluster of format version L > 0
  *	as format 2 for POSITIONS, as format 1 for the others
  *
  * So a command has the same slots whatever its kind.  The table "places" says which
  * field of a kind is in which slot.  The other slots are written as zero, and are not
  * looked at when a command is read: older logs may have something in them.
  *
- * Document, format 3 + L, in a cluster of level L
+ * Document, format 3 + L, in a cluster of format version L
  *	1	format					1	phase
  *	1	paused, 0 or 1			1	mode
  *	8	system_identifier		8	epoch
@@ -76,17 +76,17 @@
  *		1	lagged, 0 or 1		8	duration
  *		text reason
  *
- * Since level PGRAFT_SINCE_ROLE_FLAGS, then for each member, in the same order
+ * Since format version PGRAFT_SINCE_ROLE_FLAGS, then for each member, in the same order
  *	1	limits					1	sites
  *	text site
  *
- * Since level PGRAFT_SINCE_TIMEOUTS, then
+ * Since format version PGRAFT_SINCE_TIMEOUTS, then
  *	4	failover_timeout		4	stall_timeout
  *	1	backoff steps					1	resigned, 0 or 1
  *	4	successor				8	acknowledged_lsn
  *	1	fault of each member; then 1 for the cause of each epoch
  *
- * Since level PGRAFT_SINCE_LEASE_BOUND, then
+ * Since format version PGRAFT_SINCE_LEASE_BOUND, then
  *	4	election_timeout
  *
  * Document, format 2: as format 3, without given_up, and without delayed, replay_time, problems and
@@ -242,8 +242,8 @@ static void slots_to_fields(const Slots *slots, PgraftHaCommand *command);
 static unsigned int
 format_of_command(const PgraftHaCommand *command)
 {
-	if (command->level > 0)
-		return COMMAND_FORMAT_POSITIONS + (unsigned int) command->level;
+	if (command->format_version > 0)
+		return COMMAND_FORMAT_POSITIONS + (unsigned int) command->format_version;
 	return command->kind == PGRAFT_HA_POSITIONS ? COMMAND_FORMAT_POSITIONS : COMMAND_FORMAT;
 }
 
@@ -321,9 +321,9 @@ pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data, si
 
 	memset(command, 0, sizeof(*command));
 	memset(&slots, 0, sizeof(slots));
-	format = take_u8(&reader, COMMAND_FORMAT_POSITIONS + PGRAFT_LEVEL);
+	format = take_u8(&reader, COMMAND_FORMAT_POSITIONS + PGRAFT_MAX_FORMAT_VERSION);
 	command->kind = (int) take_u8(&reader, PGRAFT_HA_LAST_KIND);
-	command->level = (int) Max(format, COMMAND_FORMAT_POSITIONS) - COMMAND_FORMAT_POSITIONS;
+	command->format_version = (int) Max(format, COMMAND_FORMAT_POSITIONS) - COMMAND_FORMAT_POSITIONS;
 	if (!reader.good || format != format_of_command(command))
 		return false;
 	slots.forced = take_u8(&reader, 1) != 0;
@@ -361,7 +361,7 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 	unsigned char *out = buffer;
 	int			i;
 
-	out = put_u8(out, DOCUMENT_FORMAT + (unsigned int) document->level);
+	out = put_u8(out, DOCUMENT_FORMAT + (unsigned int) document->format_version);
 	out = put_u8(out, (unsigned int) document->phase);
 	out = put_u8(out, document->paused ? 1 : 0);
 	out = put_u8(out, (unsigned int) document->mode);
@@ -393,15 +393,15 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 	out = put_u8(out, (unsigned int) document->n_history);
 	for (i = 0; i < document->n_history; i++)
 		out = put_epoch(out, &document->history[i]);
-	for (i = 0; document->level >= PGRAFT_SINCE_ROLE_FLAGS && i < document->n_members; i++)
+	for (i = 0; document->format_version >= PGRAFT_SINCE_ROLE_FLAGS && i < document->n_members; i++)
 	{
 		out = put_u8(out, document->members[i].role_flags);
 		out = put_u8(out, (unsigned int) document->members[i].sites);
 		out = put_text(out, document->members[i].site);
 	}
-	if (document->level >= PGRAFT_SINCE_TIMEOUTS)
+	if (document->format_version >= PGRAFT_SINCE_TIMEOUTS)
 		out = put_timeouts(out, document);
-	if (document->level >= PGRAFT_SINCE_LEASE_BOUND)
+	if (document->format_version >= PGRAFT_SINCE_LEASE_BOUND)
 		out = put_u32(out, document->election_timeout);
 	return (size_t) (out - buffer);
 }
@@ -411,13 +411,13 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 						  size_t length)
 {
 	Reader		reader = begin_reading(data, length);
-	unsigned int format = take_u8(&reader, DOCUMENT_FORMAT + PGRAFT_LEVEL);
+	unsigned int format = take_u8(&reader, DOCUMENT_FORMAT + PGRAFT_MAX_FORMAT_VERSION);
 	int			i;
 
 	memset(document, 0, sizeof(*document));
 	if (format < DOCUMENT_FORMAT_FIRST)
 		return false;
-	document->level = (int) Max(format, DOCUMENT_FORMAT) - DOCUMENT_FORMAT;
+	document->format_version = (int) Max(format, DOCUMENT_FORMAT) - DOCUMENT_FORMAT;
 	document->phase = (int) take_u8(&reader, PGRAFT_HA_DRAINING);
 	document->paused = take_u8(&reader, 1) != 0;
 	document->mode = (int) take_u8(&reader, PGRAFT_HA_ASYNC);
@@ -450,7 +450,7 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	document->n_history = (int) take_u8(&reader, PGRAFT_HA_HISTORY);
 	for (i = 0; i < document->n_history; i++)
 		take_epoch(&reader, &document->history[i]);
-	for (i = 0; document->level >= PGRAFT_SINCE_ROLE_FLAGS && i < document->n_members; i++)
+	for (i = 0; document->format_version >= PGRAFT_SINCE_ROLE_FLAGS && i < document->n_members; i++)
 	{
 		PgraftHaMember *member = &document->members[i];
 
@@ -458,9 +458,9 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		member->sites = (int) take_u8(&reader, PGRAFT_HA_SITES_OTHER);
 		take_text(&reader, member->site, sizeof(member->site));
 	}
-	if (document->level >= PGRAFT_SINCE_TIMEOUTS)
+	if (document->format_version >= PGRAFT_SINCE_TIMEOUTS)
 		take_timeouts(&reader, document);
-	if (document->level >= PGRAFT_SINCE_LEASE_BOUND)
+	if (document->format_version >= PGRAFT_SINCE_LEASE_BOUND)
 		document->election_timeout = take_u32(&reader);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }

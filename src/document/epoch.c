@@ -254,7 +254,7 @@ pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMem
 {
 	if (a->priority != b->priority)
 		return a->priority > b->priority ? 1 : -1;
-	if (document->level < PGRAFT_SINCE_COLLATION)
+	if (document->format_version < PGRAFT_SINCE_COLLATION)
 		return 0;
 	return (pgraft_told_value(b, PGRAFT_OTHER_COLLATION) != 0) -
 		(pgraft_told_value(a, PGRAFT_OTHER_COLLATION) != 0);

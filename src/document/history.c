@@ -252,7 +252,8 @@ pgraft_ha_note_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
 	uint64		most = Max(document->primary_lsn, fork_lsn);
 	int			i;
 
-	if (document->level < PGRAFT_SINCE_TIMEOUTS || strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) != 0)
+	if (document->format_version < PGRAFT_SINCE_TIMEOUTS ||
+		strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) != 0)
 		return;
 	for (i = 0; i < document->n_members; i++)
 	{

@@ -79,7 +79,7 @@ pgraft_ha_apply_sync_begin(PgraftHaDocument *document, const PgraftHaCommand *co
 	 * on the primary: without whose report nothing can be chosen when k = 0.
 	 */
 	if (document->next_sync.n > 0 && next.k > 0 &&
-		(document->level < PGRAFT_SINCE_TIMEOUTS || !merge_sets(document)))
+		(document->format_version < PGRAFT_SINCE_TIMEOUTS || !merge_sets(document)))
 	{
 		*why = "another change of the sync set is under way";
 		return PGRAFT_HA_REFUSED;

@@ -26,7 +26,7 @@ pgraft_ha_apply_timeouts(PgraftHaDocument *document, const PgraftHaCommand *comm
 	const PgraftHaTimeoutsCommand *said = &command->as.timeouts;
 	bool		is_same = document->failover_timeout == said->failover_timeout &&
 		document->stall_timeout == said->stall_timeout;
-	uint32		election_timeout = document->level >= PGRAFT_SINCE_LEASE_BOUND &&
+	uint32		election_timeout = document->format_version >= PGRAFT_SINCE_LEASE_BOUND &&
 		said->election_timeout != 0 ?
 		said->election_timeout : document->election_timeout;
 

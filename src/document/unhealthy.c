@@ -50,7 +50,7 @@ static bool
 all_know_fault(const PgraftHaDocument *document, int fault)
 {
 	return pgraft_ha_is_fault(fault) &&
-		(fault < PGRAFT_HA_CAUSE_NO_SESSIONS || document->level >= PGRAFT_SINCE_LOGINS);
+		(fault < PGRAFT_HA_CAUSE_NO_SESSIONS || document->format_version >= PGRAFT_SINCE_LOGINS);
 }
 
 /* Also applies while the cluster is paused: the primary has stopped, and cannot take that back. */

@@ -192,7 +192,7 @@ put_back(void)
 	publish(0, "");
 	if (rules == NULL || rules[0] == '\0')
 		return true;
-	if (pgraft_cluster_level() >= PGRAFT_SINCE_TIMEOUTS)
+	if (pgraft_cluster_format_version() >= PGRAFT_SINCE_TIMEOUTS)
 		pgraft_ha_put_back(PGRAFT_HBA_KEY, rules);
 	return false;
 }

@@ -25,7 +25,8 @@ static bool is_announced(const PgraftHaMember *known, const PgraftAnnouncement *
 
 /*
  * Members of an older release would go on choosing without a member's limits, and two members could take
- * themselves for the primary of one epoch.  So limits are told only when the cluster has their level.
+ * themselves for the primary of one epoch.  So limits are told only when the cluster has their format
+ * version.
  */
 bool
 pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, const PgraftAnnouncement *own,
@@ -41,7 +42,7 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 		command->kind = PGRAFT_HA_MEMBER;
 		command->as.member = own->member;
 	}
-	else if (known != NULL && input->document->level >= PGRAFT_SINCE_ROLE_FLAGS &&
+	else if (known != NULL && input->document->format_version >= PGRAFT_SINCE_ROLE_FLAGS &&
 			 (known->role_flags != own->role_flags.role_flags || known->sites != own->role_flags.sites ||
 			  strcmp(known->site, own->role_flags.site) != 0) &&
 			 pgraft_policy_may_repeat(&policy->role_flags_at, input->now))

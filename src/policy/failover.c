@@ -235,7 +235,8 @@ pgraft_policy_decide_timeouts(Step *step)
 	const PgraftHaDocument *document = step->document;
 	const PgraftPolicyInput *in = step->in;
 	PgraftHaCommand *command = &step->out->command;
-	raft_time	election_timeout = document->level >= PGRAFT_SINCE_LEASE_BOUND ? in->election_timeout : 0;
+	raft_time	election_timeout = document->format_version >= PGRAFT_SINCE_LEASE_BOUND ?
+		in->election_timeout : 0;
 
 	if (document->phase != PGRAFT_HA_STEADY || document->primary != step->status.id || !in->loaded ||
 		in->server.promoted_epoch != document->epoch)

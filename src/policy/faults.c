@@ -55,7 +55,7 @@ pgraft_policy_observe_self(Step *step)
 	 */
 	if (step->status.disk_waiting_since != 0 && !in->log_is_full)
 		consider(step, PGRAFT_HA_CAUSE_DISK_HANGS, Max(step->status.disk_waiting_since, policy->durable_at));
-	if (step->document->level >= PGRAFT_SINCE_LOGINS)
+	if (step->document->format_version >= PGRAFT_SINCE_LOGINS)
 		consider_logins(step);
 	consider_consensus_disk(step);
 	step->out->fault = confirmed(pgraft_policy_fault_of(step, step->status.id));

@@ -6,7 +6,7 @@
  *
  * A lease is shorter than half of the primary's election timeout, as the document has it.  So every
  * leader knows how long to wait, whatever its own settings are and whatever restarts have made the
- * voters forget.  Leaders of a cluster below the level PGRAFT_SINCE_LEASE_BOUND wait by their own
+ * voters forget.  Leaders of a cluster below the format version PGRAFT_SINCE_LEASE_BOUND wait by their own
  * timeout, so a lease is also shorter than half of that of any member.  Patience with a silent
  * primary comes from waiting (sessions.c), never from a longer lease.  It counts
  *

@@ -77,7 +77,7 @@ decide(Step *step)
 		return true;
 	if (leads && (pgraft_policy_decide_failover(step) || pgraft_policy_decide_planned(step)))
 		return true;
-	if (step->document->level < PGRAFT_SINCE_TIMEOUTS)
+	if (step->document->format_version < PGRAFT_SINCE_TIMEOUTS)
 		return false;
 	if (leads && (pgraft_policy_decide_fault(step) || pgraft_policy_decide_outage(step) ||
 				  pgraft_policy_decide_forgive(step)))

@@ -402,7 +402,7 @@ continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSy
 	}
 	if (can_confirm(policy, input, &document->next_sync) || !choose_set(policy, input, &next))
 		return;
-	if (document->level < PGRAFT_SINCE_TIMEOUTS && !choose_detour(policy, input, &next))
+	if (document->format_version < PGRAFT_SINCE_TIMEOUTS && !choose_detour(policy, input, &next))
 		return;
 	propose_set(policy, input, &next, actions);
 }

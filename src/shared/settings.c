@@ -57,8 +57,8 @@ int			pgraft_request_timeout = 5000;
 int			pgraft_max_requests = 256;
 bool		pgraft_fast_detection = true;
 int			pgraft_segment_size = 0;
-bool		pgraft_hold_level = false;
-int			pgraft_readable_level = PGRAFT_LEVEL;
+bool		pgraft_hold_format_version = false;
+int			pgraft_readable_format_version = PGRAFT_MAX_FORMAT_VERSION;
 char	   *pgraft_ssl_cert_file = NULL;
 char	   *pgraft_ssl_key_file = NULL;
 char	   *pgraft_ssl_ca_file = NULL;
@@ -242,20 +242,20 @@ define_log_settings(void)
 }
 
 static void
-define_level_settings(void)
+define_format_version_settings(void)
 {
 	DefineCustomBoolVariable("pgraft.hold_level",
 							 "Keeps the cluster from using what only newer releases of pgraft can read.",
 							 "While it is on for any member, the members can be downgraded to the release that they came from.",
-							 &pgraft_hold_level,
+							 &pgraft_hold_format_version,
 							 false,
 							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.developer_level",
 							"Makes this member read no greater format version than this, as an older release does, for tests.",
 							NULL,
-							&pgraft_readable_level,
-							PGRAFT_LEVEL, 0, PGRAFT_LEVEL,
+							&pgraft_readable_format_version,
+							PGRAFT_MAX_FORMAT_VERSION, 0, PGRAFT_MAX_FORMAT_VERSION,
 							PGC_POSTMASTER, GUC_NOT_IN_SAMPLE,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.developer_segment_size",
@@ -314,7 +314,7 @@ pgraft_define_settings(void)
 	define_log_settings();
 	pgraft_define_store_size();
 	define_tls_settings();
-	define_level_settings();
+	define_format_version_settings();
 	pgraft_ha_define_settings();
 	pgraft_define_http_settings();
 	pgraft_define_pooler_settings();

@@ -105,7 +105,7 @@ lay_out(char *base)
 	pg_atomic_init_u32(&shared->certificates_version, 0);
 	pg_atomic_init_u32(&shared->reset_requested, 0);
 	pg_atomic_init_u32(&shared->status_waiters, 0);
-	pg_atomic_init_u32(&shared->level, 0);
+	pg_atomic_init_u32(&shared->format_version, 0);
 	pg_atomic_init_u32(&shared->store_size, 0);
 	ConditionVariableInit(&shared->status_changed);
 	ConditionVariableInit(&shared->slot_freed);
@@ -132,15 +132,15 @@ create_area(void)
 }
 
 int
-pgraft_cluster_level(void)
+pgraft_cluster_format_version(void)
 {
-	return pgraft_shared != NULL ? (int) pg_atomic_read_u32(&pgraft_shared->level) : 0;
+	return pgraft_shared != NULL ? (int) pg_atomic_read_u32(&pgraft_shared->format_version) : 0;
 }
 
 void
-pgraft_set_cluster_level(int level)
+pgraft_set_cluster_format_version(int format_version)
 {
-	pg_atomic_write_u32(&pgraft_shared->level, (uint32) level);
+	pg_atomic_write_u32(&pgraft_shared->format_version, (uint32) format_version);
 }
 
 dsa_area *

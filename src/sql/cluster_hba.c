@@ -143,7 +143,7 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 				 errhint("Connect as a superuser.")));
 	require_ha_mode();
 	pgraft_prepare_read(true);
-	if (pgraft_cluster_level() < PGRAFT_SINCE_TIMEOUTS)
+	if (pgraft_cluster_format_version() < PGRAFT_SINCE_TIMEOUTS)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("members of an older release of pgraft would ignore shared rules"),

@@ -21,8 +21,8 @@
 #include "kv_support.h"
 
 /* A cluster gets its level a moment after it was created, or after its last member was upgraded. */
-#define LEVEL_WAIT_MS 500
-#define LEVEL_LOOK_MS 20
+#define FORMAT_VERSION_WAIT_MS 500
+#define FORMAT_VERSION_POLL_MS 20
 
 static char *key_for_message(PgraftText key);
 
@@ -45,11 +45,11 @@ pgraft_prepare_change(const char *function)
 	pgraft_require_preloaded();
 	pgraft_refuse_parallel();
 	pgraft_refuse_read_only(function);
-	if (pgraft_cluster_level() >= PGRAFT_SINCE_LEASES)
+	if (pgraft_cluster_format_version() >= PGRAFT_SINCE_LEASES)
 		return;
 	pgraft_prepare_read(true);
-	end = pgraft_monotonic_ms() + LEVEL_WAIT_MS;
-	while (pgraft_cluster_level() < PGRAFT_SINCE_LEASES)
+	end = pgraft_monotonic_ms() + FORMAT_VERSION_WAIT_MS;
+	while (pgraft_cluster_format_version() < PGRAFT_SINCE_LEASES)
 	{
 		if (pgraft_monotonic_ms() >= end)
 			ereport(ERROR,
@@ -58,7 +58,7 @@ pgraft_prepare_change(const char *function)
 					 pgraft_errremedy(PGRAFT_REMEDY_UPGRADE_MEMBERS),
 					 errhint("Upgrade pgraft on all members, start them all, and turn off \"pgraft.hold_level\".  "
 							 "\"SELECT * FROM pgraft_releases()\" shows the members' releases.")));
-		(void) pgraft_wait_for_status(pgraft_status_applied_index() + 1, false, LEVEL_LOOK_MS);
+		(void) pgraft_wait_for_status(pgraft_status_applied_index() + 1, false, FORMAT_VERSION_POLL_MS);
 	}
 }
 

@@ -3,7 +3,7 @@
  * releases.c
  *	  SQL function that shows which release of pgraft each member runs.
  *
- * It reads the members block in shared memory.  src/worker/level.c explains levels.
+ * It reads the members block in shared memory.  src/worker/format_version.c explains format versions.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -37,10 +37,10 @@ pgraft_sql_releases(PG_FUNCTION_ARGS)
 		pgraft_row_string(&row, status->member.name);
 		pgraft_row_string(&row, status->release);
 		if (status->release[0] != '\0')
-			pgraft_row_int(&row, status->level);
+			pgraft_row_int(&row, status->format_version);
 		else
 			pgraft_row_null(&row);
-		pgraft_row_int(&row, pgraft_cluster_level());
+		pgraft_row_int(&row, pgraft_cluster_format_version());
 		pgraft_row_store(&row, fcinfo);
 	}
 	return (Datum) 0;

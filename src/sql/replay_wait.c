@@ -159,7 +159,7 @@ raise_timeout(const Wait *wait)
 			 wait->epoch != 0 ?
 			 errdetail("It has replayed %X/%X, and needs %X/%X.",
 					   LSN_FORMAT_ARGS(replayed), LSN_FORMAT_ARGS(wait->target)) :
-			 pgraft_cluster_level() < PGRAFT_SINCE_LEASES ?
+			 pgraft_cluster_format_version() < PGRAFT_SINCE_LEASES ?
 			 errdetail("No primary has answered.  One that runs an older release of pgraft cannot.") :
 			 errdetail("It follows no primary that answers and has a lease."),
 			 errhint("Read on the primary or on another standby.  \"SELECT * FROM pgraft_health\" shows the problem.")));

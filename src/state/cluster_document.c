@@ -98,9 +98,9 @@ pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *outcome)
 }
 
 void
-pgraft_ha_state_set_level(int level)
+pgraft_ha_state_set_format_version(int format_version)
 {
-	pgraft_ha_document_set_level(&document, level);
+	pgraft_ha_document_set_format_version(&document, format_version);
 	publish();
 }
 
@@ -168,7 +168,7 @@ static void
 log_transition(const PgraftHaCommand *command, PgraftHaResult outcome, const char *why)
 {
 	static const char *refused = NULL;
-	int			level = loaded && (outcome != PGRAFT_HA_REFUSED || why != refused) ? LOG : DEBUG1;
+	int			elevel = loaded && (outcome != PGRAFT_HA_REFUSED || why != refused) ? LOG : DEBUG1;
 
 	if (outcome == PGRAFT_HA_UNCHANGED || why[0] == '\0')
 		return;
@@ -178,13 +178,13 @@ log_transition(const PgraftHaCommand *command, PgraftHaResult outcome, const cha
 		refused = outcome == PGRAFT_HA_REFUSED ? why : NULL;
 	if (outcome != PGRAFT_HA_DONE)
 	{
-		ereport(outcome == PGRAFT_HA_REFUSED ? level : DEBUG1,
+		ereport(outcome == PGRAFT_HA_REFUSED ? elevel : DEBUG1,
 				(errmsg("pgraft document: command \"%s\" for epoch %llu, member %u changes nothing: %s",
 						pgraft_ha_command_name(command->kind),
 						(unsigned long long) command->epoch, command->member, why)));
 		return;
 	}
-	ereport(level,
+	ereport(elevel,
 			(errmsg("pgraft epoch %llu, %s, %lld ms: %s (member %u)",
 					(unsigned long long) document.epoch,
 					pgraft_ha_phase_name(document.phase),
@@ -218,7 +218,8 @@ pgraft_ha_state_load(const unsigned char *data, size_t length)
 
 	/*
 	 * The snapshot's hash covers these bytes, which may have an older format.
-	 * pgraft_ha_state_set_level() follows, and hashes the present format.
+	 * pgraft_ha_state_set_format_version() follows, and hashes the present
+	 * format.
 	 */
 	digest = pgraft_digest_bytes(1, data, length);
 	return true;

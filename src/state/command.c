@@ -8,7 +8,7 @@
  * functions use no shared memory and no lock.  The
  * log keeps the bytes for good, and members of different versions exchange them.  So
  * the format never changes: a new meaning gets a new kind or a new format number, and a
- * level (version.h).  A member that meets an unknown one stops if the cluster has a level,
+ * format version (version.h).  A member that meets an unknown one stops if the cluster has a format version,
  * and skips the entry if it has none.
  *
  * Format 1.  Integers are little-endian, whatever the machine.
@@ -20,7 +20,7 @@
  *	4		4		key length K, in bytes
  *	8		8		session, 0 = none
  *	16		8		sequence within the session
- *	24		8		revision (KV_CAS: expected, KV_RAISE: new) or LEVEL's level,
+ *	24		8		revision (KV_CAS: expected, KV_RAISE: new) or FORMAT_VERSION's format version,
  *					else zero
  *	32		4		value length V, in bytes
  *	36		4		zero
@@ -36,7 +36,7 @@
  *	KV_RESET			K = 0					V = 0
  *	HA					K = 0					V = 1.. (codec.c)
  *	STORE				K = 0					V = 1.. (src/store/codec.c)
- *	KV_RAISE, LEVEL		K = 0					V = 0
+ *	KV_RAISE, FORMAT_VERSION		K = 0					V = 0
  *
  * A key has no zero byte.  A command has no checksum, because the log's records and
  * the network's frames have their own.
@@ -212,7 +212,7 @@ pgraft_command_name(const PgraftCommand *command)
 			return "ha";
 		case PGRAFT_COMMAND_KV_RAISE:
 			return "kv_raise";
-		case PGRAFT_COMMAND_LEVEL:
+		case PGRAFT_COMMAND_FORMAT_VERSION:
 			return "level";
 	}
 	return NULL;
@@ -241,7 +241,7 @@ command_is_valid(const PgraftCommand *command)
 			break;
 		case PGRAFT_COMMAND_KV_RESET:
 		case PGRAFT_COMMAND_KV_RAISE:
-		case PGRAFT_COMMAND_LEVEL:
+		case PGRAFT_COMMAND_FORMAT_VERSION:
 			break;
 		case PGRAFT_COMMAND_HA:
 		case PGRAFT_COMMAND_STORE:
@@ -265,7 +265,7 @@ command_is_valid(const PgraftCommand *command)
 	if (!may_have_value && command->value_length != 0)
 		return false;
 	if (command->kind != PGRAFT_COMMAND_KV_CAS && command->kind != PGRAFT_COMMAND_KV_RAISE &&
-		command->kind != PGRAFT_COMMAND_LEVEL && command->expected != 0)
+		command->kind != PGRAFT_COMMAND_FORMAT_VERSION && command->expected != 0)
 		return false;
 	return true;
 }

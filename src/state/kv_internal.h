@@ -118,7 +118,7 @@ pgraft_kv_node(KvRef ref)
 	return &pgraft_kv_block(ref)->node;
 }
 
-/* Inline, because a search needs it at each level of the tree. */
+/* Inline, because a search needs it at each format version of the tree. */
 static inline KvPiece
 pgraft_kv_first_piece(const KvNode *node)
 {

@@ -388,7 +388,7 @@ link_child(KvRef ref, KvRef *link, KvRef child)
 /*
  * Two trees out of one: keys before the given one, and the others.  With
  * as_prefix, keys that begin with it are in the first.  As deep as the tree,
- * which is some dozen levels for any number of keys that fits into memory.
+ * which is some dozen format versions for any number of keys that fits into memory.
  */
 static void
 split_tree(KvRef ref, const char *key, uint32 key_length, bool as_prefix,

@@ -28,7 +28,7 @@ pgraft_ha_encode_entry(StringInfo buffer, const PgraftHaCommand *command)
 	PgraftHaCommand leveled = *command;
 	PgraftCommand outer;
 
-	leveled.level = pgraft_cluster_level();
+	leveled.format_version = pgraft_cluster_format_version();
 	memset(&outer, 0, sizeof(outer));
 	outer.kind = PGRAFT_COMMAND_HA;
 	outer.value = (const char *) value;

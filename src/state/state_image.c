@@ -16,7 +16,7 @@
  * are 64 bits, little-endian, unless they say otherwise.
  *
  *	header		8 bytes "pgraftS1", or "pgraftS2" when there is a document, or
- *				"pgraftS3" when the cluster has a level (version.h)
+ *				"pgraftS3" when the cluster has a format version (version.h)
  *				applied index
  *				revision
  *				number of log commands applied
@@ -24,7 +24,7 @@
  *				number of sessions
  *				number of keys
  *				length of the document, not 0; "pgraftS1": zero; "pgraftS3": this length
- *				(32 bits; 0 = no document) and the level (32 bits)
+ *				(32 bits; 0 = no document) and the format version (32 bits)
  *	document	the cluster document (src/document/codec.c)
  *	session		session, sequence, and of its last command: index, value,
  *				flag; sessions are in the order of their last application
@@ -34,8 +34,8 @@
  *	trailer		state hash; 8 bytes "pgraftE1"
  *
  * The storage adds its own checksum.  The state hash proves that the loaded state is
- * equal to the saved state.  A member stops if the level is greater than its library can
- * read.  Releases that know of no levels refuse "pgraftS3".
+ * equal to the saved state.  A member stops if the format version is greater than its library can
+ * read.  Releases that know of no format versions refuse "pgraftS3".
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -61,7 +61,7 @@
 
 #define MAGIC_BEGIN "pgraftS1"
 #define MAGIC_BEGIN_HA "pgraftS2"
-#define MAGIC_BEGIN_LEVEL "pgraftS3"
+#define MAGIC_BEGIN_FORMAT_VERSION "pgraftS3"
 #define MAGIC_END "pgraftE1"
 #define MAGIC_BYTES 8
 #define HEADER_BYTES 64
@@ -148,7 +148,7 @@ pgraft_state_save_begin(void (*write) (void *arg, const void *data, size_t lengt
 	saver.hash = pgraft_state_hash();
 
 	memset(header, 0, sizeof(header));
-	memcpy(header, numbers.level > 0 ? MAGIC_BEGIN_LEVEL :
+	memcpy(header, numbers.format_version > 0 ? MAGIC_BEGIN_FORMAT_VERSION :
 		   document_length > 0 ? MAGIC_BEGIN_HA : MAGIC_BEGIN, MAGIC_BYTES);
 	pgraft_put_u64(header + 8, numbers.applied_index);
 	pgraft_put_u64(header + 16, numbers.revision);
@@ -156,7 +156,7 @@ pgraft_state_save_begin(void (*write) (void *arg, const void *data, size_t lengt
 	pgraft_put_u64(header + 32, numbers.log_chain);
 	pgraft_put_u64(header + 40, pgraft_session_count());
 	pgraft_put_u64(header + 48, pgraft_kv_store_keys());
-	pgraft_put_u64(header + 56, document_length | (uint64) numbers.level << 32);
+	pgraft_put_u64(header + 56, document_length | (uint64) numbers.format_version << 32);
 	save_bytes(header, sizeof(header));
 	save_bytes(document, document_length);
 	save_sessions();
@@ -392,23 +392,23 @@ load_one(const unsigned char *data, size_t length)
 static bool
 load_header(const unsigned char *data)
 {
-	bool		has_level = memcmp(data, MAGIC_BEGIN_LEVEL, MAGIC_BYTES) == 0;
+	bool		has_format_version = memcmp(data, MAGIC_BEGIN_FORMAT_VERSION, MAGIC_BYTES) == 0;
 	bool		has_document = memcmp(data, MAGIC_BEGIN_HA, MAGIC_BYTES) == 0;
 
-	if (!has_level && !has_document && memcmp(data, MAGIC_BEGIN, MAGIC_BYTES) != 0)
+	if (!has_format_version && !has_document && memcmp(data, MAGIC_BEGIN, MAGIC_BYTES) != 0)
 		return false;
 	loader.document_length = pgraft_get_u64(data + 56);
-	loader.numbers.level = 0;
-	if (has_level)
+	loader.numbers.format_version = 0;
+	if (has_format_version)
 	{
-		uint64		level = loader.document_length >> 32;
+		uint64		format_version = loader.document_length >> 32;
 
-		if (level > (uint64) pgraft_readable_level)
+		if (format_version > (uint64) pgraft_readable_format_version)
 		{
 			pgraft_state_note_newer();
 			return false;
 		}
-		loader.numbers.level = (int) level;
+		loader.numbers.format_version = (int) format_version;
 		loader.document_length &= PG_UINT32_MAX;
 	}
 	else if (has_document != (loader.document_length > 0))

@@ -20,7 +20,7 @@ typedef struct StateNumbers
 	uint64		revision;
 	uint64		log_count;
 	uint64		log_chain;
-	int			level;			/* of the cluster (version.h) */
+	int			format_version; /* of the cluster (version.h) */
 } StateNumbers;
 
 extern StateNumbers pgraft_state_numbers(void);

@@ -12,7 +12,7 @@
  *	- A repeated command (same session, same sequence number) returns the result of its
  *	  first application.
  *	- A member stops at an entry that it cannot decode, because a newer release wrote it.
- *	  Before the cluster has a level (version.h), all members skip such an entry.
+ *	  Before the cluster has a format version (version.h), all members skip such an entry.
  *
  * What survives a crash: nothing in this file.  The snapshot (state_image.c) and the log
  * restore the state.
@@ -42,7 +42,7 @@
 static bool pass_over(uint64 index);
 static bool apply_normal(const struct raft_entry *entry, PgraftApplyResult *result);
 static bool apply_command(const PgraftCommand *command, PgraftApplyResult *result);
-static bool apply_level(uint64 level);
+static bool apply_format_version(uint64 format_version);
 static bool apply_store(const PgraftCommand *command, PgraftApplyResult *result);
 static void prefetch_items(const PgraftStoreCommand *change);
 static void answer_older_kind(const PgraftCommand *command, const PgraftStoreResult *outcome,
@@ -146,13 +146,13 @@ pgraft_state_apply(const struct raft_entry *entry, PgraftApplyResult *result)
 }
 
 /*
- * This library cannot read an entry.  Without a level, members of several releases may have
+ * This library cannot read an entry.  Without a format version, members of several releases may have
  * the entry in their logs, and those that could not read it have skipped it.
  */
 static bool
 pass_over(uint64 index)
 {
-	if (state.level >= PGRAFT_SINCE_LEVELS)
+	if (state.format_version >= PGRAFT_SINCE_FORMAT_VERSIONS)
 	{
 		is_newer = true;
 		return false;
@@ -205,27 +205,27 @@ apply_command(const PgraftCommand *command, PgraftApplyResult *result)
 			return pgraft_ha_state_apply((const unsigned char *) command->value,
 										 command->value_length, &result->value) ||
 				pass_over(result->index);
-		case PGRAFT_COMMAND_LEVEL:
-			return apply_level(command->expected);
+		case PGRAFT_COMMAND_FORMAT_VERSION:
+			return apply_format_version(command->expected);
 		default:
 			return apply_store(command, result);
 	}
 	return true;
 }
 
-/* Two leaders may have recorded levels, and the later one need not be greater. */
+/* Two leaders may have recorded format versions, and the later one need not be greater. */
 static bool
-apply_level(uint64 level)
+apply_format_version(uint64 format_version)
 {
-	if (level > (uint64) pgraft_readable_level)
+	if (format_version > (uint64) pgraft_readable_format_version)
 	{
 		is_newer = true;
 		return false;
 	}
-	if (level > (uint64) state.level)
+	if (format_version > (uint64) state.format_version)
 	{
-		state.level = (int) level;
-		pgraft_ha_state_set_level(state.level);
+		state.format_version = (int) format_version;
+		pgraft_ha_state_set_format_version(state.format_version);
 	}
 	return true;
 }
@@ -234,7 +234,7 @@ static bool
 apply_store(const PgraftCommand *command, PgraftApplyResult *result)
 {
 	PgraftItem	everything = {.flags = PGRAFT_ITEM_DELETE, .key = {"", 0}};
-	bool		has_leases = state.level >= PGRAFT_SINCE_LEASES;
+	bool		has_leases = state.format_version >= PGRAFT_SINCE_LEASES;
 	PgraftStoreCommand change;
 	PgraftStoreResult outcome;
 
@@ -320,8 +320,8 @@ pgraft_state_hash(void)
 	digest = pgraft_digest_u64(digest, state.log_chain);
 	if (pgraft_ha_state_digest() != 0)
 		digest = pgraft_digest_u64(digest, pgraft_ha_state_digest());
-	if (state.level > 0)
-		digest = pgraft_digest_u64(digest, (uint64) state.level);
+	if (state.format_version > 0)
+		digest = pgraft_digest_u64(digest, (uint64) state.format_version);
 	return digest;
 }
 
@@ -343,9 +343,9 @@ pgraft_state_is_newer(void)
 }
 
 int
-pgraft_state_level(void)
+pgraft_state_format_version(void)
 {
-	return state.level;
+	return state.format_version;
 }
 
 /*
@@ -386,7 +386,7 @@ pgraft_state_adopt(const StateNumbers *numbers, uint64 hash)
 		state = before;
 		return false;
 	}
-	pgraft_ha_state_set_level(state.level);
+	pgraft_ha_state_set_format_version(state.format_version);
 	pgraft_kv_store_lock();
 	pgraft_kv_store_begin(state.revision);
 	publish();

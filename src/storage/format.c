@@ -8,8 +8,8 @@
  * VERSIONS
  *
  * A segment or a snapshot file of another format version is refused as damaged.  But the
- * identity file, which names the level of the cluster, is read before them (identity.c).  So
- * a new version must begin with a level.  Then an older library says that it needs a newer
+ * identity file, which names the format version of the cluster, is read before them (identity.c).  So
+ * a new version must begin with a format version.  Then an older library says that it needs a newer
  * release, and does not call the log damaged.
  *
  * GENERAL
@@ -249,7 +249,7 @@ pgraft_segment_encode(unsigned char *buffer, const PgraftSegmentHeader *header)
 
 	memset(buffer, 0, PGRAFT_SEGMENT_HEADER_BYTES);
 	memcpy(buffer, segment_magic, sizeof(segment_magic));
-	pgraft_put32(buffer + 8, PGRAFT_FORMAT_VERSION);
+	pgraft_put32(buffer + 8, PGRAFT_FILE_LAYOUT_VERSION);
 	pgraft_put32(buffer + 12, PGRAFT_SEGMENT_HEADER_BYTES);
 	pgraft_put64(buffer + 16, header->sequence);
 	pgraft_put64(buffer + 24, header->salt);
@@ -287,7 +287,7 @@ pgraft_segment_decode(const unsigned char *buffer, PgraftSegmentHeader *header,
 		*reason = "segment header has a wrong magic number";
 	else if (pgraft_get32(buffer + 508) != pgraft_crc32c(buffer, 508))
 		*reason = "segment header checksum does not match";
-	else if (pgraft_get32(buffer + 8) != PGRAFT_FORMAT_VERSION)
+	else if (pgraft_get32(buffer + 8) != PGRAFT_FILE_LAYOUT_VERSION)
 		*reason = "format version is not supported";
 	if (*reason != NULL)
 		return PGRAFT_HEADER_DAMAGED;

@@ -17,7 +17,7 @@
 
 #include "pgraft/storage.h"
 
-#define PGRAFT_FORMAT_VERSION 1
+#define PGRAFT_FILE_LAYOUT_VERSION 1
 
 #define PGRAFT_SEGMENT_HEADER_BYTES 512
 #define PGRAFT_SEGMENT_UNIT 4096	/* segment sizes are multiples of it */

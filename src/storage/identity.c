@@ -19,7 +19,7 @@
  * FORMAT of "identity": 256 or 596 bytes, integers little-endian
  *
  *	  0	 8	magic "PGRAFTID"
- *	  8	 4	format version: 1, or 2 if the cluster has a level
+ *	  8	 4	format version: 1, or 2 if the cluster has a format version
  *	 12	 4	node id
  *	 16	 8	cluster uid
  *	 24	 8	incarnation
@@ -28,7 +28,7 @@
  *	 48	 8	inode of the directory, 0 = of another one that is in use
  *	 56	64	cluster id, padded with zeros, at least one
  *	120	 8	birth of the directory in ns, 0 = the file system does not say
- *	128	 4	level of the cluster (include/pgraft/version.h), in version 2
+ *	128	 4	format version of the cluster (include/pgraft/version.h), in version 2
  *	132	 4	member that belongs to the cluster which has replaced this one, or 0
  *	136	 4	1 if the member knows that it was removed, or 0
  *	140	 4	member whose key-value store is the smallest, and smaller than this one's; or 0
@@ -47,9 +47,9 @@
  *	336	256	address, padded with zeros
  *	592	 4	CRC of bytes 256 to 591
  *
- * This file is read before all others.  So a release that cannot read the level stops here,
+ * This file is read before all others.  So a release that cannot read the format version stops here,
  * with a message that says so, and does not misread the log.  A later change of the other
- * files' formats must therefore begin with a level, too.  Releases that know of no levels
+ * files' formats must therefore begin with a format version, too.  Releases that know of no format versions
  * refuse version 2.
  *
  * Called on the loop, before there is a flush thread.
@@ -73,8 +73,8 @@
 #define LOCK_TEXT_BYTES 24
 
 /* Of the identity file alone */
-#define VERSION_WITHOUT_LEVEL 1
-#define VERSION_WITH_LEVEL 2
+#define LAYOUT_WITHOUT_FORMAT_VERSION 1
+#define LAYOUT_WITH_FORMAT_VERSION 2
 
 static const unsigned char identity_magic[8] = {'P', 'G', 'R', 'A', 'F', 'T', 'I', 'D'};
 
@@ -127,20 +127,20 @@ decode_identity(const unsigned char *buffer, const char *path,
 				PgraftError *error)
 {
 	uint32		version;
-	uint32		level;
+	uint32		format_version;
 
 	if (memcmp(buffer, identity_magic, sizeof(identity_magic)) != 0)
 		return pgraft_corrupt(error, path, 0, "identity file has a wrong magic number");
 	if (pgraft_get32(buffer + 252) != pgraft_crc32c(buffer, 252))
 		return pgraft_corrupt(error, path, 252, "identity file checksum does not match");
 	version = pgraft_get32(buffer + 8);
-	level = pgraft_get32(buffer + 128);
-	if (version > VERSION_WITH_LEVEL || level > PGRAFT_LEVEL)
+	format_version = pgraft_get32(buffer + 128);
+	if (version > LAYOUT_WITH_FORMAT_VERSION || format_version > PGRAFT_MAX_FORMAT_VERSION)
 		return refuse_newer(path, error);
-	if (version != (level > 0 ? VERSION_WITH_LEVEL : VERSION_WITHOUT_LEVEL))
+	if (version != (format_version > 0 ? LAYOUT_WITH_FORMAT_VERSION : LAYOUT_WITHOUT_FORMAT_VERSION))
 		return pgraft_corrupt(error, path, 8, "format version is not supported");
 	memset(identity, 0, sizeof(*identity));
-	identity->level = (int) level;
+	identity->format_version = (int) format_version;
 	identity->replaced_by = pgraft_get32(buffer + 132);
 	identity->removed = pgraft_get32(buffer + 136) != 0;
 	identity->smaller_id = pgraft_get32(buffer + 140);
@@ -312,7 +312,8 @@ write_identity(PgraftIo *io, const char *directory, const PgraftIdentity *identi
 	pgraft_path(path, directory, "identity");
 	memset(buffer, 0, sizeof(buffer));
 	memcpy(buffer, identity_magic, sizeof(identity_magic));
-	pgraft_put32(buffer + 8, identity->level > 0 ? VERSION_WITH_LEVEL : VERSION_WITHOUT_LEVEL);
+	pgraft_put32(buffer + 8, identity->format_version > 0 ? LAYOUT_WITH_FORMAT_VERSION :
+				 LAYOUT_WITHOUT_FORMAT_VERSION);
 	pgraft_put32(buffer + 12, identity->node_id);
 	pgraft_put64(buffer + 16, identity->cluster_uid);
 	pgraft_put64(buffer + 24, identity->incarnation);
@@ -321,7 +322,7 @@ write_identity(PgraftIo *io, const char *directory, const PgraftIdentity *identi
 	memcpy(buffer + 56, identity->cluster_id,
 		   strnlen(identity->cluster_id, sizeof(identity->cluster_id) - 1));
 	pgraft_put64(buffer + 120, birth);
-	pgraft_put32(buffer + 128, (uint32) identity->level);
+	pgraft_put32(buffer + 128, (uint32) identity->format_version);
 	pgraft_put32(buffer + 132, identity->replaced_by);
 	pgraft_put32(buffer + 136, identity->removed ? 1 : 0);
 	pgraft_put32(buffer + 140, identity->smaller_id);

@@ -198,7 +198,7 @@ encode_header(unsigned char *buffer, const PgraftSnapshotFile *file,
 
 	memset(buffer, 0, PGRAFT_SNAPSHOT_HEADER_BYTES);
 	memcpy(buffer, snapshot_magic, sizeof(snapshot_magic));
-	pgraft_put32(buffer + 8, PGRAFT_FORMAT_VERSION);
+	pgraft_put32(buffer + 8, PGRAFT_FILE_LAYOUT_VERSION);
 	pgraft_put32(buffer + 12, (uint32) file->config_length);
 	pgraft_put64(buffer + 16, file->index);
 	pgraft_put64(buffer + 24, file->term);
@@ -292,7 +292,7 @@ decode_header(PgraftSnapshotReader *reader, const unsigned char *buffer, off_t s
 
 	if (memcmp(buffer, snapshot_magic, sizeof(snapshot_magic)) != 0)
 		return "snapshot header has a wrong magic number";
-	if (pgraft_get32(buffer + 8) != PGRAFT_FORMAT_VERSION)
+	if (pgraft_get32(buffer + 8) != PGRAFT_FILE_LAYOUT_VERSION)
 		return "format version is not supported";
 	if (config_length > RAFT_CONFIG_MAX_BYTES ||
 		data_offset(config_length) > (size_t) size)

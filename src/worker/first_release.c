@@ -5,12 +5,12 @@
  *
  * That release applies commands of the cluster document by other rules, so the two could choose
  * different primaries.  It also skips log entries that it cannot read.  Therefore no Raft message
- * passes in either direction, unless the cluster has neither a document nor a level.  To each side
+ * passes in either direction, unless the cluster has neither a document nor a format version.  To each side
  * the other one is silent, as in a network partition.
  *
- * Later releases name themselves in the first request on each connection (level.c), and do not
+ * Later releases name themselves in the first request on each connection (format_version.c), and do not
  * answer it.  The first release answers it, which identifies it.  It can be a member of a cluster
- * of level 0, so there a process must have named itself before it is heard.
+ * of format version 0, so there a process must have named itself before it is heard.
  *
  * Event loop only.
  *
@@ -39,7 +39,7 @@ static bool needs_distance(const PgraftNode *node);
 static bool
 needs_distance(const PgraftNode *node)
 {
-	return pgraft_ha_mode || pgraft_ha_state_document()->n_members > 0 || node->identity.level > 0;
+	return pgraft_ha_mode || pgraft_ha_state_document()->n_members > 0 || node->identity.format_version > 0;
 }
 
 bool
@@ -51,7 +51,7 @@ pgraft_release_fits(PgraftNode *node, raft_id peer)
 		return true;
 	if (contact->is_first_release)
 		return false;
-	return node->identity.level > 0 ||
+	return node->identity.format_version > 0 ||
 		(contact->unnamed_since != 0 && node->now > contact->unnamed_since + ANSWER_MS);
 }
 

@@ -139,7 +139,7 @@ pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 	{
 		/* also of a newcomer that is not in our configuration yet */
 		pgraft_store_quota_record(node, header->from, request.argument);
-		pgraft_level_note(node, header->from, &request);
+		pgraft_format_version_record(node, header->from, &request);
 		return 0;
 	}
 	member = raft_config_find(raft_get_config(node->raft), header->from);
@@ -201,7 +201,7 @@ is_readable(const void *data, size_t length)
 
 	return pgraft_command_decode(data, length, &command) &&
 		(command.kind != PGRAFT_COMMAND_STORE || pgraft_command_for_store(&command, &store)) &&
-		command.kind != PGRAFT_COMMAND_LEVEL &&
+		command.kind != PGRAFT_COMMAND_FORMAT_VERSION &&
 		(command.kind != PGRAFT_COMMAND_HA ||
 		 pgraft_ha_command_decode(&change, (const unsigned char *) command.value,
 								  command.value_length));

@@ -25,7 +25,7 @@
  *		operations.c	the table of requests on their way
  *		service.c		requests of this server's sessions
  *		forward.c		requests between members
- *		level.c			what all members can read
+ *		format_version.c			what all members can read
  *		first_release.c	members that are too old to work with
  *		members.c, change_members.c	requests that change members or the leader
  *		catchup.c, policy_host.c	HA mode: runs src/policy, and carries out its actions
@@ -69,7 +69,7 @@ typedef struct PgraftPeerContact
 	uint64		store_bytes;	/* room of its key-value store; 0 = it has not
 								 * said so */
 	raft_u64	process;		/* random number of its process */
-	int			level;			/* the greatest that this process can read; 0
+	int			format_version; /* the greatest that this process can read; 0
 								 * also if it has not said so */
 	char		release[PGRAFT_RELEASE_SIZE];	/* the same */
 	raft_time	election_timeout;	/* as it has said last; 0 = it has not */
@@ -286,24 +286,24 @@ extern bool pgraft_release_admits(PgraftNode *node, const PgraftFrameHeader *hea
 /* Writes what to do if a connected member is ignored for its release.  Else leaves the text alone. */
 extern void pgraft_release_trouble(PgraftNode *node, char *text, size_t size);
 
-/* ---- level.c ---- */
-#define PGRAFT_LEVEL_BYTES (4 + PGRAFT_RELEASE_SIZE + 12)
+/* ---- format_version.c ---- */
+#define PGRAFT_FORMAT_VERSION_BYTES (4 + PGRAFT_RELEASE_SIZE + 12)
 
 /* The token of the request in which a member names its release.  It is the token of no question. */
 #define PGRAFT_RELEASE_TOKEN PG_UINT32_MAX
 
 /* Writes what this member can read, for the message of store_quota.c; returns the bytes. */
-extern size_t pgraft_level_encode(const PgraftNode *node, unsigned char *buffer);
-extern void pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
+extern size_t pgraft_format_version_encode(const PgraftNode *node, unsigned char *buffer);
+extern void pgraft_format_version_record(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 
 /* A process of that member greets, which may be of another release than the last one. */
-extern void pgraft_level_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process);
+extern void pgraft_format_version_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process);
 
-/* Once per turn: records the cluster's level, and raises it when all members can read more. */
-extern void pgraft_level_step(PgraftNode *node);
+/* Once per turn: records the cluster's format version, and raises it when all members can read more. */
+extern void pgraft_format_version_step(PgraftNode *node);
 
 /* Why an entry or a snapshot cannot be used that a newer release wrote. */
-extern void pgraft_level_error(PgraftError *error, const char *what, raft_index index);
+extern void pgraft_format_version_error(PgraftError *error, const char *what, raft_index index);
 
 /* ---- expire.c ---- */
 extern void pgraft_expire_step(PgraftNode *node);

@@ -443,7 +443,7 @@ pgraft_node_load_snapshot(PgraftNode *node, PgraftError *error)
 		pgraft_error(error, PGRAFT_ERR_CORRUPT,
 					 "the snapshot at index %lu has invalid contents", meta->index);
 	if (!whole && pgraft_state_is_newer())
-		pgraft_level_error(error, "the snapshot at index", meta->index);
+		pgraft_format_version_error(error, "the snapshot at index", meta->index);
 	else if (!whole && pgraft_kv_store_too_small())
 		pgraft_error(error, PGRAFT_ERR_CONFIG,
 					 "the key-value store does not fit into \"pgraft.max_store_size\" (%d MB)",

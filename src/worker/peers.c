@@ -400,7 +400,7 @@ remember_sender(PgraftNode *node, const PgraftFrameHeader *header, const PgraftH
 	PgraftAdmission own = describe(node);
 
 	if (!hello->bulk)
-		pgraft_level_on_handshake(node, header->from, hello->process);
+		pgraft_format_version_on_handshake(node, header->from, hello->process);
 	if (pgraft_admission_remember(&own, header, hello))
 		node->peers_changed = true;
 }

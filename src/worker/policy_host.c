@@ -271,7 +271,8 @@ send_health_message(PgraftNode *node)
 
 	for (i = 0; i < input.n_peers; i++)
 	{
-		if (input.peers[i].up && pgraft_contact(node, input.peers[i].id)->level >= PGRAFT_SINCE_TIMEOUTS)
+		if (input.peers[i].up && pgraft_contact(node, input.peers[i].id)->format_version >=
+			PGRAFT_SINCE_TIMEOUTS)
 			(void) pgraft_send_request(node, input.peers[i].id, PGRAFT_REQUEST_HEALTH_MESSAGE,
 									   PGRAFT_NO_QUESTION,
 									   bytes, length);

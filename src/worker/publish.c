@@ -265,7 +265,7 @@ fill_member(PgraftNode *node, PgraftMemberStatus *target, const struct raft_memb
 	{
 		pgraft_lag_of(status.durable_index, &target->lag_bytes, &target->lag_since);
 		target->last_contact = GetCurrentTimestamp();
-		target->level = pgraft_readable_level;
+		target->format_version = pgraft_readable_format_version;
 		target->election_timeout = (raft_time) pgraft_election_timeout;
 		strlcpy(target->release, PGRAFT_VERSION, sizeof(target->release));
 		return;
@@ -276,7 +276,7 @@ fill_member(PgraftNode *node, PgraftMemberStatus *target, const struct raft_memb
 		pgraft_lag_of(target->progress.match_index, &target->lag_bytes,
 					  &target->lag_since);
 	contact = pgraft_contact(node, member->id);
-	target->level = contact->level;
+	target->format_version = contact->format_version;
 	target->election_timeout = contact->election_timeout;
 	strlcpy(target->release, contact->release, sizeof(target->release));
 

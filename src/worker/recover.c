@@ -301,7 +301,7 @@ append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revisi
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_COMMAND_KV_RAISE;
 	command.expected = revision;
-	if (node->identity.level >= PGRAFT_SINCE_LEASES)
+	if (node->identity.format_version >= PGRAFT_SINCE_LEASES)
 		command = pgraft_command_of_store(&recover);
 	initStringInfo(&raise);
 	pgraft_command_encode(&raise, &command);

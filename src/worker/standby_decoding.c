@@ -44,7 +44,8 @@ pgraft_ask_confirmed(PgraftNode *node)
 		return;
 	wanted = pg_atomic_exchange_u64(&pgraft_ha_shared->decoding_wants, 0);
 	if (pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == document->epoch &&
-		document->primary != node->identity.node_id && pgraft_cluster_level() >= PGRAFT_SINCE_TIMEOUTS)
+		document->primary != node->identity.node_id &&
+		pgraft_cluster_format_version() >= PGRAFT_SINCE_TIMEOUTS)
 		send_position(node, document->primary, PGRAFT_REQUEST_ASK_CONFIRMED, document->epoch, wanted);
 }
 

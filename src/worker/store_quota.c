@@ -12,7 +12,7 @@
  * large its store can get, as the first message on each connection, and none lets in more
  * than the smallest store can hold.  A member that is away counts, too, because it must
  * apply the log when it returns.  The identity file remembers it across restarts.  Older members
- * say nothing and limit nobody.  The same message says what the sender can read (level.c).
+ * say nothing and limit nobody.  The same message says what the sender can read (format_version.c).
  *
  * A member that joins takes the limit of the first member that it hears, normally the leader,
  * as its own default (src/shared/store_size.c).
@@ -183,14 +183,14 @@ pgraft_store_quota_publish(PgraftNode *node, raft_id peer)
 {
 	PgraftWireRequest request;
 	unsigned char buffer[128];
-	unsigned char readable[PGRAFT_LEVEL_BYTES];
+	unsigned char readable[PGRAFT_FORMAT_VERSION_BYTES];
 
 	memset(&request, 0, sizeof(request));
 	request.request = PGRAFT_RELEASE_TOKEN;
 	Assert(pgraft_question_token(request.request));
 	request.kind = PGRAFT_REQUEST_STORE_QUOTA;
 	request.argument = pgraft_kv_store_capacity();
-	request.length = pgraft_level_encode(node, readable);
+	request.length = pgraft_format_version_encode(node, readable);
 	request.data = readable;
 	Assert(pgraft_wire_request_bytes(&request) <= sizeof(buffer));
 	pgraft_wire_encode_request(buffer, &request);

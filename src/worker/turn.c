@@ -303,7 +303,7 @@ apply_update(PgraftNode *node, const struct raft_update *update)
 
 			memset(&error, 0, sizeof(error));
 			if (pgraft_state_is_newer())
-				pgraft_level_error(&error, "log entry", update->apply[i].index);
+				pgraft_format_version_error(&error, "log entry", update->apply[i].index);
 			else
 				pgraft_error(&error, PGRAFT_ERR_CONFIG,
 							 "the key-value store does not fit into \"pgraft.max_store_size\" (%d MB) at log entry %lu",

@@ -52,7 +52,7 @@ MemoryContext TopMemoryContext;
 sigjmp_buf *PG_exception_stack;
 ErrorContextCallback *error_context_stack;
 volatile sig_atomic_t InterruptPending;
-int			pgraft_readable_level = PGRAFT_SINCE_LEASES;
+int			pgraft_readable_format_version = PGRAFT_SINCE_LEASES;
 
 void
 pg_re_throw(void)
@@ -108,7 +108,7 @@ uint64
 pgraft_state_hash(void)
 {
 	uint64		parts[] = {loaded_numbers.log_count, loaded_numbers.log_chain,
-	(uint64) loaded_numbers.level, array_store_digest(array, true), pgraft_session_digest()};
+	(uint64) loaded_numbers.format_version, array_store_digest(array, true), pgraft_session_digest()};
 
 	return pgraft_digest_bytes(pgraft_digest_bytes(0, parts, sizeof(parts)), document_bytes, document_size);
 }

@@ -500,7 +500,7 @@ extern void reset_logs(void);
 
 /*
  * Returns the number by which log entries and packets name the command.  One of kind 0 raises the
- * cluster to its level.
+ * cluster to its format version.
  */
 extern uint32 register_command(World *world, const PgraftHaCommand *command);
 extern const PgraftHaCommand *command_of(uint32 number);

@@ -50,7 +50,7 @@ register_command(World *world, const PgraftHaCommand *command)
 		world->violation = "calm: too many commands are proposed";
 		return world->n_commands;
 	}
-	copy.level = world->document.level;
+	copy.format_version = world->document.format_version;
 	copy.time = (int64) world->now * 1000;
 	if (command->kind == 0)
 		commands[number] = *command;

@@ -57,7 +57,7 @@ trace(World *world, const char *format,...)
 static void
 draw_world(World *world, int n_data)
 {
-	static const int older_levels[] = {0, PGRAFT_SINCE_TIMEOUTS - 1, PGRAFT_LEVEL - 1};
+	static const int older_format_versions[] = {0, PGRAFT_SINCE_TIMEOUTS - 1, PGRAFT_MAX_FORMAT_VERSION - 1};
 	bool		has_faults = world->plan <= PLAN_CHAOS;
 	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS ||
 		world->plan == PLAN_LONG;
@@ -73,7 +73,8 @@ draw_world(World *world, int n_data)
 	world->failover_timeout = one_in(world, 3) ? 0 : 3000;
 	world->stall_timeout = one_in(world, 2) ? 5000 : 10000;
 	pgraft_ha_document_init(&world->document);
-	world->document.level = !is_measured && one_in(world, 3) ? older_levels[draw(world, 0, 2)] : PGRAFT_LEVEL;
+	world->document.format_version = !is_measured && one_in(world, 3) ?
+		older_format_versions[draw(world, 0, 2)] : PGRAFT_MAX_FORMAT_VERSION;
 }
 
 /* All servers begin as standbys with the WAL of initdb, and a snapshot that has the members. */
@@ -88,7 +89,8 @@ form_cluster(World *world)
 	raft_time	uniform = one_in(world, 2) ? 1000 : 0;
 
 	draw_world(world, n_data);
-	if (world->plan == PLAN_CHAOS && world->document.level == PGRAFT_LEVEL && one_in(world, 4))
+	if (world->plan == PLAN_CHAOS && world->document.format_version == PGRAFT_MAX_FORMAT_VERSION &&
+		one_in(world, 4))
 		uniform = 8000;
 	memset(&first, 0, sizeof(first));
 	first.index = first.term = first.config.index = 1;
@@ -164,7 +166,7 @@ describe_failure(World *world, unsigned long seed)
 				   server->data.wal.lsn, world->branches[server->data.wal.branch].timeline);
 	}
 	printf("plan %d, mode %s, %d wanted, level %d, failover timeout %lu, stall timeout %lu, %s at %lu ms\n",
-		   world->plan, pgraft_ha_mode_name(world->mode), world->wanted, world->document.level,
+		   world->plan, pgraft_ha_mode_name(world->mode), world->wanted, world->document.format_version,
 		   world->failover_timeout, world->stall_timeout, pgraft_ha_phase_name(world->document.phase),
 		   world->now);
 	printf("seed %lu: %s\n%lu passed, 1 failed\n", seed, world->violation, passed);

@@ -97,12 +97,12 @@ spoil_fields(World *world, const PgraftHaDocument *document, PgraftHaCommand *co
 	return true;
 }
 
-/* Spoils the kind, the level or the sender. */
+/* Spoils the kind, the format version or the sender. */
 static void
 spoil_header(World *world, PgraftHaDocument *document, PgraftHaCommand *command)
 {
 	if (command->kind >= PGRAFT_HA_TIMEOUTS && one_in(world, 2))
-		document->level = PGRAFT_SINCE_TIMEOUTS - 1;
+		document->format_version = PGRAFT_SINCE_TIMEOUTS - 1;
 	else if (command->kind == PGRAFT_HA_REPORT)
 		command->incarnation += 1;
 	else if (command->kind == PGRAFT_HA_PROMOTED || command->kind == PGRAFT_HA_SYNC_END)

@@ -34,7 +34,8 @@ install_server(World *world, Server *server, const Data *source)
 	server->log.last = 0;
 	server->membership = JOINING;
 	server->knows_removal = server->is_witness = false;
-	server->next_election_timeout = world->document.level < PGRAFT_LEVEL ? world->longest_election :
+	server->next_election_timeout = world->document.format_version < PGRAFT_MAX_FORMAT_VERSION ?
+		world->longest_election :
 		Min(draw(world, 6, 20) * 100, world->longest_election);
 	draw_settings(world, server);
 	server->settings.role_flags.sites = sites;

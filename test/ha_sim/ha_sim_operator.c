@@ -70,7 +70,7 @@ count_members(World *world, bool with_data)
 static int
 rank_of(const Operation *op, const PgraftHaMember *member)
 {
-	return 2 * member->priority + (op->document->level >= PGRAFT_SINCE_COLLATION &&
+	return 2 * member->priority + (op->document->format_version >= PGRAFT_SINCE_COLLATION &&
 								   server_of(op->world, member->id)->c_library == op->primary->c_library);
 }
 
@@ -154,7 +154,7 @@ switch_to_full(Operation *op)
 	PgraftHaCommand command = make_command(op, PGRAFT_HA_SCHEDULE, op->standby->id);
 
 	command.as.schedule.delay = 2000 * 1000;
-	if (op->document->level < PGRAFT_SINCE_TIMEOUTS || !submit(op, command))
+	if (op->document->format_version < PGRAFT_SINCE_TIMEOUTS || !submit(op, command))
 		return;
 	begin_fault(op->world, op->standby, FAULT_CONSENSUS_FULL, 6000);
 	op->outcome.deadline += 4000;
@@ -421,7 +421,7 @@ change_timeouts(Operation *op)
 	world->failover_timeout = one_in(world, 3) ? 0 : draw(world, 2, 4) * 1000;
 	world->stall_timeout = draw(world, 5, 10) * 1000;
 	trace(world, "operator: failover timeout %lu, election timeout %lu", world->failover_timeout, election);
-	if (world->plan != PLAN_CHAOS || op->document->level < PGRAFT_LEVEL)
+	if (world->plan != PLAN_CHAOS || op->document->format_version < PGRAFT_MAX_FORMAT_VERSION)
 		return;
 	world->longest_election = Max(world->longest_election, election);
 	foreach_server(server, world)
@@ -449,11 +449,11 @@ restart_next(World *world)
 }
 
 static void
-raise_level(Operation *op)
+raise_format_version(Operation *op)
 {
-	PgraftHaCommand command = {.level = PGRAFT_LEVEL};
+	PgraftHaCommand command = {.format_version = PGRAFT_MAX_FORMAT_VERSION};
 
-	if (op->document->level < PGRAFT_LEVEL)
+	if (op->document->format_version < PGRAFT_MAX_FORMAT_VERSION)
 		(void) send_command(op->world, op->leader, register_command(op->world, &command));
 }
 
@@ -501,7 +501,7 @@ remove_member(Operation *op)
 		return;
 
 	/* older members cannot replace a change that waits for a removed member */
-	if (op->document->level < PGRAFT_SINCE_TIMEOUTS)
+	if (op->document->format_version < PGRAFT_SINCE_TIMEOUTS)
 		return;
 	world->wanted = Min(world->wanted, count_members(world, true) - 2);
 	if (world->plan == PLAN_CHAOS && server != op->leader && one_in(world, 2))
@@ -629,7 +629,8 @@ draw_operation(Operation *op)
 		switch_over, switch_over, switch_over, switch_to_unready, interrupt_switchover, schedule,
 		make_mistake, switch_to_full,
 		fail_over, force, toggle_pause, restart_primary, restart_primary, promote_manually, change_roles,
-		change_roles, change_mode, change_mode, change_timeouts, raise_level, remove_member, add_member,
+		change_roles, change_mode, change_mode, change_timeouts, raise_format_version, remove_member,
+		add_member,
 		fail_promotion, move_primary, delete_wal
 	};
 	World	   *world = op->world;

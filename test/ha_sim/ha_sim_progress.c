@@ -218,7 +218,8 @@ check_standbys(World *world)
 	 * standbys
 	 */
 	if (document->mode == PGRAFT_HA_STRICT || primary->worker.actions.keeps_standbys)
-		needed = document->level < PGRAFT_SINCE_TIMEOUTS ? Max(document->n_members - 1, world->wanted) :
+		needed = document->format_version < PGRAFT_SINCE_TIMEOUTS ?
+			Max(document->n_members - 1, world->wanted) :
 			Max(document->sync.k, document->next_sync.k);
 	world->stalled_for = healthy < needed || world->faults_changed == world->now ? 0 :
 		world->stalled_for + TICK_MS;
@@ -389,7 +390,8 @@ check_member(World *world, const Server *server, const Server *primary)
 		return member != NULL ? "truth: the document has a member that was removed" : NULL;
 	if (member == NULL || member->incarnation != server->incarnation || member->port != own->member.port ||
 		member->priority != own->member.priority || member->delayed != own->member.delayed ||
-		(document->level >= PGRAFT_SINCE_ROLE_FLAGS ? member->role_flags != own->role_flags.role_flags ||
+		(document->format_version >= PGRAFT_SINCE_ROLE_FLAGS ?
+		 member->role_flags != own->role_flags.role_flags ||
 		 strcmp(member->site, own->role_flags.site) != 0 : member->role_flags != 0))
 		return "truth: the document lacks the settings of a member";
 	if (member->fault != PGRAFT_HA_CAUSE_NONE)
@@ -407,7 +409,7 @@ check_rest(World *world, unsigned int faulty)
 {
 	const PgraftHaDocument *document = &world->document;
 	const Server *primary = serving_primary(world);
-	bool		is_within_timeout = document->level >= PGRAFT_SINCE_TIMEOUTS;
+	bool		is_within_timeout = document->format_version >= PGRAFT_SINCE_TIMEOUTS;
 	raft_time	quiet = Max(QUIET_MS, 3 * world->longest_election);
 	bool		is_healthy = faulty == 0 && primary != NULL && document->phase == PGRAFT_HA_STEADY &&
 		world->now >= world->phase_since + quiet;

@@ -111,7 +111,8 @@ check_collation(World *world, const PgraftHaMember *chosen)
 {
 	const PgraftHaDocument *document = &world->document;
 
-	if (document->level < PGRAFT_SINCE_COLLATION || pgraft_told_value(chosen, PGRAFT_OTHER_COLLATION) == 0)
+	if (document->format_version < PGRAFT_SINCE_COLLATION ||
+		pgraft_told_value(chosen, PGRAFT_OTHER_COLLATION) == 0)
 		return;
 	for (int i = 0; i < document->n_members; i++)
 	{
@@ -221,8 +222,8 @@ check_command(World *world, const PgraftHaCommand *command)
 
 	if (command->kind == 0)
 	{
-		trace(world, "level %d", command->level);
-		pgraft_ha_document_set_level(document, command->level);
+		trace(world, "level %d", command->format_version);
+		pgraft_ha_document_set_format_version(document, command->format_version);
 		return;
 	}
 	memcpy(&before, document, sizeof(before));

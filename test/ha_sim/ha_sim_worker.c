@@ -287,7 +287,7 @@ apply_entry(World *world, Server *server, const struct raft_entry *entry)
 	memcpy(&number, entry->data, sizeof(number));
 	command = command_of(number);
 	if (command->kind == 0)
-		pgraft_ha_document_set_level(&server->worker.document, command->level);
+		pgraft_ha_document_set_format_version(&server->worker.document, command->format_version);
 	else
 		(void) pgraft_ha_document_apply(&server->worker.document, command, &why);
 	obey_document(world, server);
@@ -369,7 +369,8 @@ send_health_message(World *world, Server *server)
 {
 	const Worker *worker = &server->worker;
 
-	for (int i = 0; i < worker->input.n_peers && worker->document.level >= PGRAFT_SINCE_TIMEOUTS; i++)
+	for (int i = 0; i < worker->input.n_peers && worker->document.format_version >= PGRAFT_SINCE_TIMEOUTS;
+		 i++)
 	{
 		Packet	   *packet;
 

@@ -71,7 +71,7 @@ test_round_trips(void)
 	ok(round_trip(&command), "delete of a prefix survives");
 	fill(&command, PGRAFT_COMMAND_KV_RESET, "", "");
 	ok(round_trip(&command), "reset survives");
-	fill(&command, PGRAFT_COMMAND_LEVEL, "", "");
+	fill(&command, PGRAFT_COMMAND_FORMAT_VERSION, "", "");
 	command.expected = 1;
 	ok(round_trip(&command), "a new level survives");
 

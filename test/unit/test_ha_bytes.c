@@ -151,37 +151,37 @@ static const Sample samples[] = {
 	"01170002 a0a1a2a3 00000000 c0c1c2c3 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 00000000040073697465"},
-	{{.kind = PGRAFT_HA_TIMEOUTS, COMMON, .level = PGRAFT_SINCE_TIMEOUTS,
+	{{.kind = PGRAFT_HA_TIMEOUTS, COMMON, .format_version = PGRAFT_SINCE_TIMEOUTS,
 	.as.timeouts = {PORT, TIMELINE, 0, false}},
 	"05180000 a0a1a2a3 00000000 c0c1c2c3 d0d1d2d3 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 000000000000"},
-	{{.kind = PGRAFT_HA_FORGIVE, COMMON, .level = PGRAFT_SINCE_TIMEOUTS,
+	{{.kind = PGRAFT_HA_FORGIVE, COMMON, .format_version = PGRAFT_SINCE_TIMEOUTS,
 	.as.forgive = {PORT}},
 	"05190000 a0a1a2a3 00000000 c0c1c2c3 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 000000000000"},
-	{{.kind = PGRAFT_HA_FAULT, COMMON, .level = PGRAFT_SINCE_TIMEOUTS,
+	{{.kind = PGRAFT_HA_FAULT, COMMON, .format_version = PGRAFT_SINCE_TIMEOUTS,
 	.as.fault = {PRIORITY}},
 	"051a0000 a0a1a2a3 00000000 b0b1b2b3 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 0000000000000000 000000000000"},
-	{{.kind = PGRAFT_HA_RESIGN, COMMON, .level = PGRAFT_SINCE_TIMEOUTS,
+	{{.kind = PGRAFT_HA_RESIGN, COMMON, .format_version = PGRAFT_SINCE_TIMEOUTS,
 			.as.resign = {.fault = PRIORITY, .successor = TIMELINE, .acknowledged_lsn = LSN,
 	.unhealthy_for = TIMEOUT}},
 	"051b0000 a0a1a2a3 00000000 b0b1b2b3 d0d1d2d3 "
 	"1011121314151617 2021222324252627 0000000000000000 4041424344454647 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 98999a9b9c9d9e9f 000000000000"},
-	{{.kind = PGRAFT_HA_OUTAGE, COMMON, .level = PGRAFT_SINCE_TIMEOUTS,
+	{{.kind = PGRAFT_HA_OUTAGE, COMMON, .format_version = PGRAFT_SINCE_TIMEOUTS,
 	.as.outage = {TIMEOUT}},
 	"051c0000 a0a1a2a3 00000000 00000000 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 88898a8b8c8d8e8f 98999a9b9c9d9e9f 000000000000"}
 };
 
-/* Commands that a level has given more fields. */
+/* Commands that a format version has given more fields. */
 static const Sample later_samples[] = {
-	{{.kind = PGRAFT_HA_BEGIN_EPOCH, COMMON, .level = PGRAFT_SINCE_TIMEOUTS,
+	{{.kind = PGRAFT_HA_BEGIN_EPOCH, COMMON, .format_version = PGRAFT_SINCE_TIMEOUTS,
 	.as.begin_epoch = {.cause = PRIORITY, .undetected_for = TIMEOUT}},
 	"05030000 a0a1a2a3 00000000 b0b1b2b3 00000000 "
 	"1011121314151617 2021222324252627 0000000000000000 0000000000000000 0000000000000000 "
@@ -287,9 +287,9 @@ test_damage(const Sample *sample)
 	ok(wrong_ones == 0, "the command \"%s\" with a flipped bit is refused, or means what it says", name);
 }
 
-/* In a cluster with a level, the first byte tells it, also for fields that come later. */
+/* In a cluster with a format version, the first byte tells it, also for fields that come later. */
 static void
-test_levels(void)
+test_format_versions(void)
 {
 	int			wrong_ones = 0;
 	int			i;
@@ -301,9 +301,9 @@ test_levels(void)
 		unsigned char bytes[PGRAFT_HA_COMMAND_MAX];
 		size_t		length;
 
-		command.level = PGRAFT_LEVEL;
+		command.format_version = PGRAFT_MAX_FORMAT_VERSION;
 		length = pgraft_ha_command_encode(&command, bytes);
-		wrong_ones += bytes[FORMAT_OFFSET] != 2 + PGRAFT_LEVEL ||
+		wrong_ones += bytes[FORMAT_OFFSET] != 2 + PGRAFT_MAX_FORMAT_VERSION ||
 			!pgraft_ha_command_decode(&decoded, bytes, length) ||
 			memcmp(&decoded, &command, sizeof(decoded)) != 0;
 		bytes[FORMAT_OFFSET]++;
@@ -386,7 +386,7 @@ test_damaged_document(void)
 static void test_role_flags(void);
 
 static void
-test_document_levels(void)
+test_document_format_versions(void)
 {
 	static unsigned char buffer[PGRAFT_HA_DOCUMENT_MAX];
 	static PgraftHaDocument decoded;
@@ -395,7 +395,7 @@ test_document_levels(void)
 	begin_quorum(1);
 	length = pgraft_ha_document_encode(&document, buffer);
 	is_u64(buffer[FORMAT_OFFSET], 3, "without a level, a document has the format that older members read");
-	document.level = PGRAFT_LEVEL;
+	document.format_version = PGRAFT_MAX_FORMAT_VERSION;
 	ok(document_survives(), "a document of the newest level is read as it was written");
 	length = pgraft_ha_document_encode(&document, buffer);
 	buffer[FORMAT_OFFSET]++;
@@ -404,7 +404,7 @@ test_document_levels(void)
 
 /* A member with a snapshot of the first release must not differ from one that replays its log. */
 static void
-test_leaving_level_zero(void)
+test_leaving_format_version_zero(void)
 {
 	static PgraftHaDocument loaded;
 
@@ -412,14 +412,14 @@ test_leaving_level_zero(void)
 	loaded = document;
 	strlcpy(document.given_up, "it took too long", sizeof(document.given_up));
 	document.members[0].kept_lsn = LSN;
-	pgraft_ha_document_set_level(&document, PGRAFT_SINCE_TIMEOUTS);
-	pgraft_ha_document_set_level(&loaded, PGRAFT_SINCE_TIMEOUTS);
+	pgraft_ha_document_set_format_version(&document, PGRAFT_SINCE_TIMEOUTS);
+	pgraft_ha_document_set_format_version(&loaded, PGRAFT_SINCE_TIMEOUTS);
 	ok(memcmp(&loaded, &document, sizeof(document)) == 0, "documents of level 0 become equal");
 
 	begin_quorum(1);
 	document.members[0].kept_lsn = LSN;
-	pgraft_ha_document_set_level(&document, PGRAFT_SINCE_ROLE_FLAGS);
-	pgraft_ha_document_set_level(&document, PGRAFT_SINCE_TIMEOUTS);
+	pgraft_ha_document_set_format_version(&document, PGRAFT_SINCE_ROLE_FLAGS);
+	pgraft_ha_document_set_format_version(&document, PGRAFT_SINCE_TIMEOUTS);
 	is_u64(document.members[0].kept_lsn, LSN, "the levels of the second release keep all fields");
 }
 
@@ -460,7 +460,7 @@ test_role_flags(void)
 	PgraftHaCommand command;
 
 	begin_quorum(1);
-	document.level = PGRAFT_SINCE_ROLE_FLAGS;
+	document.format_version = PGRAFT_SINCE_ROLE_FLAGS;
 	command = make(PGRAFT_HA_ROLE_FLAGS, 2);
 	command.as.role_flags.role_flags = PGRAFT_HA_NO_READERS;
 	command.as.role_flags.sites = PGRAFT_HA_SITES_SAME;
@@ -476,7 +476,7 @@ test_timeouts(void)
 	PgraftHaCommand command;
 
 	begin_quorum(1);
-	document.level = PGRAFT_SINCE_TIMEOUTS;
+	document.format_version = PGRAFT_SINCE_TIMEOUTS;
 	command = make(PGRAFT_HA_TIMEOUTS, 1);
 	command.as.timeouts = (PgraftHaTimeoutsCommand) {PORT, TIMELINE, 1000, false};
 	(void) apply(command);
@@ -496,7 +496,7 @@ test_lease_bound(void)
 	PgraftHaCommand command;
 
 	begin_quorum(1);
-	document.level = PGRAFT_SINCE_LEASE_BOUND;
+	document.format_version = PGRAFT_SINCE_LEASE_BOUND;
 	command = make(PGRAFT_HA_TIMEOUTS, 1);
 	command.as.timeouts = (PgraftHaTimeoutsCommand) {PORT, TIMELINE, 20000, false};
 	ok(pgraft_ha_command_decode(&command, bytes, pgraft_ha_command_encode(&command, bytes)) &&
@@ -511,7 +511,7 @@ test_failover_before_timeouts(void)
 	PgraftHaCommand command;
 
 	begin_quorum(1);
-	document.level = PGRAFT_SINCE_ROLE_FLAGS;
+	document.format_version = PGRAFT_SINCE_ROLE_FLAGS;
 	command = make(PGRAFT_HA_BEGIN_EPOCH, 0);
 	command.as.begin_epoch.cause = PGRAFT_HA_CAUSE_SILENT;
 	command.as.begin_epoch.undetected_for = 7;
@@ -537,11 +537,11 @@ main(void)
 	test_timeouts();
 	test_lease_bound();
 	test_failover_before_timeouts();
-	test_levels();
+	test_format_versions();
 	test_unused_slots();
 	test_documents();
-	test_document_levels();
-	test_leaving_level_zero();
+	test_document_format_versions();
+	test_leaving_format_version_zero();
 	for (i = 0; i < (int) lengthof(samples) && samples[i].command.kind == i + 1; i++)
 		;
 	ok(i == (int) lengthof(samples) && strcmp(pgraft_ha_command_name(i + 1), "?") == 0,

@@ -37,7 +37,7 @@
  * These are no commands:
  *
  *	cluster N [SET]	begins anew with N members, of which 1 is the primary of epoch 1
- *	level N			gives the document that level (version.h); it begins without one
+ *	format version N			gives the document that format version (version.h); it begins without one
  *	patience		the timeouts in force for a member whose own are 100 and 200
  *	judge WAL		what a member with that WAL must do
  *	shared WAL		up to where its WAL is also the primary's
@@ -433,7 +433,7 @@ ask(const char *text, char *answer)
 			snprintf(answer, HA_TEXT_SIZE, "%u lacks %llu", id, (unsigned long long) number);
 	}
 	else if (strncmp(text, "level ", 6) == 0)
-		document.level = atoi(argument);
+		document.format_version = atoi(argument);
 	else if (strcmp(text, "patience") == 0)
 		snprintf(answer, HA_TEXT_SIZE, "%llu %llu", (unsigned long long) pgraft_ha_failover_timeout(&document, 100),
 				 (unsigned long long) pgraft_ha_stall_timeout(&document, 200));

@@ -151,7 +151,7 @@ begin(raft_id leader, uint32 failover_timeout, int kind)
 		transfer(cluster_leader(cluster), leader);
 	cluster_run(cluster, ELECTION_MS);
 	begin_quorum(1);
-	document.level = PGRAFT_SINCE_TIMEOUTS;
+	document.format_version = PGRAFT_SINCE_TIMEOUTS;
 	document.failover_timeout = failover_timeout;
 	document.stall_timeout = STALL_MS;
 	watched_kind = kind;
@@ -333,7 +333,7 @@ static void
 begin_locked_out(void)
 {
 	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
-	document.level = PGRAFT_SINCE_LOGINS;
+	document.format_version = PGRAFT_SINCE_LOGINS;
 	hosts[2].health_messages = hosts[3].health_messages = true;
 	hosts[2].health_message.starts_sessions = hosts[3].health_message.starts_sessions = true;
 	primary->input.server.no_sessions_since = cluster->now;
@@ -367,7 +367,7 @@ test_logins(void)
 	is_u64(successor(), 3, "of equal successors the one with the primary's C library comes first");
 
 	begin_locked_out();
-	document.level = PGRAFT_SINCE_LOGINS - 1;
+	document.format_version = PGRAFT_SINCE_LOGINS - 1;
 	run(2 * STALL_MS);
 	ok(primary->proposals == 0 && !primary->actions.alarmed, "older members hear of no ailment that they lack");
 

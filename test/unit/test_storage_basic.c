@@ -47,17 +47,17 @@ teardown(void)
  */
 /* An older library must stop at this file, before it misreads the log. */
 static void
-test_identity_level(PgraftIo *io, const PgraftIdentity *identity, PgraftError *error)
+test_identity_format_version(PgraftIo *io, const PgraftIdentity *identity, PgraftError *error)
 {
 	PgraftIdentity leveled = *identity;
 	PgraftIdentity found;
 
-	leveled.level = PGRAFT_LEVEL;
+	leveled.format_version = PGRAFT_MAX_FORMAT_VERSION;
 	ok(pgraft_storage_write_identity(io, FIXTURE_DIRECTORY, &leveled, error) == PGRAFT_OK &&
 	   pgraft_storage_read_identity(io, FIXTURE_DIRECTORY, &found, error) == PGRAFT_OK &&
-	   found.level == PGRAFT_LEVEL && found.member_uid == identity->member_uid,
+	   found.format_version == PGRAFT_MAX_FORMAT_VERSION && found.member_uid == identity->member_uid,
 	   "an identity keeps the level of its cluster");
-	leveled.level++;
+	leveled.format_version++;
 	ok(pgraft_storage_write_identity(io, FIXTURE_DIRECTORY, &leveled, error) == PGRAFT_OK &&
 	   pgraft_storage_read_identity(io, FIXTURE_DIRECTORY, &found, error) == PGRAFT_ERR_MISMATCH &&
 	   strstr(error->message, "newer release") != NULL && strstr(error->hint, "Install") != NULL,
@@ -123,7 +123,7 @@ test_identity(void)
 	   identity.member_uid == f.identity.member_uid &&
 	   strcmp(identity.cluster_id, f.identity.cluster_id) == 0,
 	   "the identity of a new storage is the one that was given");
-	test_identity_level(io, &identity, &f.error);
+	test_identity_format_version(io, &identity, &f.error);
 	test_identity_inviter(f.disk, &identity, &f.error);
 	other = f.identity;
 	other.member_uid++;

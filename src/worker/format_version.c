@@ -1,18 +1,18 @@
 /*-------------------------------------------------------------------------
  *
- * level.c
- *	  What all members can read: the cluster's level (include/pgraft/version.h).
+ * format_version.c
+ *	  What all members can read: the cluster's format version (include/pgraft/version.h).
  *
  * During an upgrade members of two releases work together.  Each member tells every other the
- * greatest level that its library can read, in the first message on each connection (store_quota.c).
- * Members of the first release say nothing, which is level 0 (first_release.c).
+ * greatest format version that its library can read, in the first message on each connection (store_quota.c).
+ * Members of the first release say nothing, which is format version 0 (first_release.c).
  *
- * The leader raises the cluster's level to the greatest that all members can read: voters,
+ * The leader raises the cluster's format version to the greatest that all members can read: voters,
  * learners and witnesses.  It does so only while all of them are connected, because a member
- * that is away may return with another release.  A log entry records the new level, so the
- * level begins at the same place of the log for every member.
+ * that is away may return with another release.  A log entry records the new format version, so the
+ * format version begins at the same place of the log for every member.
  *
- * The identity file records the level, too.  A library that cannot read it then refuses the
+ * The identity file records the format version, too.  A library that cannot read it then refuses the
  * directory at its start (src/storage/identity.c).  One that is given a new entry by the
  * leader stops when it applies that entry.
  *
@@ -21,7 +21,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/worker/level.c
+ *	  src/worker/format_version.c
  *
  *-------------------------------------------------------------------------
  */
@@ -35,13 +35,13 @@
 #include "internal.h"
 
 static void record(PgraftNode *node);
-static int	find_common_level(PgraftNode *node);
-static void raise_level(PgraftNode *node, const struct raft_status *status, int level);
+static int	find_common_format_version(PgraftNode *node);
+static void raise_format_version(PgraftNode *node, const struct raft_status *status, int format_version);
 
 /* ----------------------------------------------------------------
  * What members tell each other
  *
- *	 0	4	the greatest level that the sender can read
+ *	 0	4	the greatest format version that the sender can read
  *	 4		its release, as text
  *		1	NUL; older senders end before it
  *		4	its election timeout in milliseconds, which limits leases
@@ -53,11 +53,12 @@ static void raise_level(PgraftNode *node, const struct raft_status *status, int 
  */
 
 size_t
-pgraft_level_encode(const PgraftNode *node, unsigned char *buffer)
+pgraft_format_version_encode(const PgraftNode *node, unsigned char *buffer)
 {
 	unsigned char *rest = buffer + 4 + sizeof(PGRAFT_VERSION);
 
-	pgraft_put_u32(buffer, (uint32) (pgraft_hold_level ? pgraft_cluster_level() : pgraft_readable_level));
+	pgraft_put_u32(buffer, (uint32) (pgraft_hold_format_version ? pgraft_cluster_format_version() :
+									 pgraft_readable_format_version));
 	memcpy(buffer + 4, PGRAFT_VERSION, sizeof(PGRAFT_VERSION));
 	pgraft_put_u32(rest, (uint32) pgraft_election_timeout);
 	pgraft_put_u32(rest + 4, (uint32) pgraft_store_size());
@@ -66,7 +67,7 @@ pgraft_level_encode(const PgraftNode *node, unsigned char *buffer)
 }
 
 void
-pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *request)
+pgraft_format_version_record(PgraftNode *node, raft_id peer, const PgraftWireRequest *request)
 {
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
 	const unsigned char *end = request->length < 4 ? NULL :
@@ -82,7 +83,7 @@ pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *reque
 		return;
 	if (rest >= 4)
 		contact->election_timeout = pgraft_get_u32(end + 1);
-	contact->level = (int) Min(pgraft_get_u32(request->data), PG_INT16_MAX);
+	contact->format_version = (int) Min(pgraft_get_u32(request->data), PG_INT16_MAX);
 	memset(contact->release, 0, sizeof(contact->release));
 	memcpy(contact->release, request->data + 4,
 		   Min(request->length - 4, sizeof(contact->release) - 1));
@@ -96,14 +97,14 @@ pgraft_level_note(PgraftNode *node, raft_id peer, const PgraftWireRequest *reque
 }
 
 void
-pgraft_level_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process)
+pgraft_format_version_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process)
 {
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
 
 	if (contact->process == process)
 		return;
 	contact->process = process;
-	contact->level = 0;
+	contact->format_version = 0;
 	contact->release[0] = '\0';
 	contact->unnamed_since = 0;
 	contact->is_first_release = false;
@@ -111,12 +112,12 @@ pgraft_level_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process)
 }
 
 /* ----------------------------------------------------------------
- * The cluster's level
+ * The cluster's format version
  * ----------------------------------------------------------------
  */
 
 void
-pgraft_level_step(PgraftNode *node)
+pgraft_format_version_step(PgraftNode *node)
 {
 	struct raft_status status;
 	int			common;
@@ -124,14 +125,14 @@ pgraft_level_step(PgraftNode *node)
 	if (node->raft == NULL || node->installing)
 		return;
 	record(node);
-	if (pgraft_state_level() >= pgraft_readable_level)
+	if (pgraft_state_format_version() >= pgraft_readable_format_version)
 		return;
 	raft_status(node->raft, &status);
 	if (status.state != RAFT_LEADER || !status.own_term_committed)
 		return;
-	common = find_common_level(node);
-	if (common > pgraft_state_level())
-		raise_level(node, &status, common);
+	common = find_common_format_version(node);
+	if (common > pgraft_state_format_version())
+		raise_format_version(node, &status, common);
 }
 
 /* While the log is read after a start, the identity file knows more than the state. */
@@ -139,29 +140,29 @@ static void
 record(PgraftNode *node)
 {
 	PgraftError error;
-	int			level = pgraft_state_level();
+	int			format_version = pgraft_state_format_version();
 
 	/* to write the file of a moved directory is to accept it (moved.c) */
-	if (level > node->identity.level && !node->moved)
+	if (format_version > node->identity.format_version && !node->moved)
 	{
-		node->identity.level = level;
+		node->identity.format_version = format_version;
 		memset(&error, 0, sizeof(error));
 		if (pgraft_storage_write_identity(&node->io, node->directory, &node->identity,
 										  &error) != PGRAFT_OK)
 			pgraft_report(LOG, &error); /* the next start tries again */
 		ereport(LOG,
-				(errmsg("pgraft: the cluster has format version %d now, which older releases cannot read", level)));
+				(errmsg("pgraft: the cluster has format version %d now, which older releases cannot read", format_version)));
 	}
-	if (pgraft_cluster_level() != node->identity.level)
-		pgraft_set_cluster_level(node->identity.level);
+	if (pgraft_cluster_format_version() != node->identity.format_version)
+		pgraft_set_cluster_format_version(node->identity.format_version);
 }
 
 /* The greatest that all members can read, as long as all are there; else 0. */
 static int
-find_common_level(PgraftNode *node)
+find_common_format_version(PgraftNode *node)
 {
 	const struct raft_config *config = raft_get_config(node->raft);
-	int			common = pgraft_hold_level ? 0 : pgraft_readable_level;
+	int			common = pgraft_hold_format_version ? 0 : pgraft_readable_format_version;
 	int			i;
 
 	for (i = 0; i < config->n_members && common > 0; i++)
@@ -171,16 +172,16 @@ find_common_level(PgraftNode *node)
 		if (config->members[i].id == node->identity.node_id)
 			continue;
 		contact = pgraft_contact(node, config->members[i].id);
-		common = contact->up ? Min(common, contact->level) : 0;
+		common = contact->up ? Min(common, contact->format_version) : 0;
 	}
 	return common;
 }
 
 static void
-raise_level(PgraftNode *node, const struct raft_status *status, int level)
+raise_format_version(PgraftNode *node, const struct raft_status *status, int format_version)
 {
 	static raft_term proposed_term = 0;
-	static int	proposed_level = 0;
+	static int	proposed_format_version = 0;
 	struct raft_proposal proposal;
 	PgraftCommand command;
 	StringInfoData buffer;
@@ -188,11 +189,11 @@ raise_level(PgraftNode *node, const struct raft_status *status, int level)
 	raft_term	term;
 
 	/* what a leader has in its log is committed, or the leader is deposed */
-	if (proposed_term == status->term && proposed_level >= level)
+	if (proposed_term == status->term && proposed_format_version >= format_version)
 		return;
 	memset(&command, 0, sizeof(command));
-	command.kind = PGRAFT_COMMAND_LEVEL;
-	command.expected = (uint64) level;
+	command.kind = PGRAFT_COMMAND_FORMAT_VERSION;
+	command.expected = (uint64) format_version;
 	initStringInfo(&buffer);
 	pgraft_command_encode(&buffer, &command);
 	proposal.data = (const unsigned char *) buffer.data;
@@ -200,7 +201,7 @@ raise_level(PgraftNode *node, const struct raft_status *status, int level)
 	if (raft_propose(node->raft, &proposal, 1, &index, &term) == RAFT_OK)
 	{
 		proposed_term = status->term;
-		proposed_level = level;
+		proposed_format_version = format_version;
 	}
 	pfree(buffer.data);
 }
@@ -211,7 +212,7 @@ raise_level(PgraftNode *node, const struct raft_status *status, int level)
  */
 
 void
-pgraft_level_error(PgraftError *error, const char *what, raft_index index)
+pgraft_format_version_error(PgraftError *error, const char *what, raft_index index)
 {
 	pgraft_error(error, PGRAFT_ERR_MISMATCH,
 				 "%s %lu was written by a newer release of pgraft than %s", what, index,
