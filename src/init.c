@@ -231,7 +231,7 @@ install_ha(void)
 	pgraft_ha_install_seal();
 	pgraft_ha_install_conninfo();
 	pgraft_ha_install_replay();
-	pgraft_ha_install_damage_note();
+	pgraft_ha_install_damage_file();
 	pgraft_ha_install_tablespaces();
 	pgraft_ha_install_archive_module();
 	pgraft_ha_install_recovery_shmem();

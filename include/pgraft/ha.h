@@ -250,9 +250,9 @@ typedef struct PgraftHaShared
 	/* first WAL of open_epoch was received: wal_epoch may be recorded */
 	pg_atomic_uint64 received_epoch;
 
-	/* position_note.c: `confirmed` and `overwritten` of PgraftOwnWal */
-	pg_atomic_uint64 noted_lsn;
-	pg_atomic_uint32 noted_overwritten;
+	/* position_file.c: `confirmed` and `overwritten` of PgraftOwnWal */
+	pg_atomic_uint64 recorded_lsn;
+	pg_atomic_uint32 recorded_overwritten;
 
 	/*
 	 * Written by the walreceiver: how often in a row the primary of
@@ -448,8 +448,8 @@ extern PgraftAdmit pgraft_ha_admit(PgraftLeaseState *state);
 extern bool pgraft_ha_is_draining(void);
 
 /* Notes that commits up to there may have been acknowledged.  A full barrier. */
-extern void pgraft_ha_note_acknowledged(XLogRecPtr lsn);
-extern void pgraft_ha_note_acknowledged_locally(XLogRecPtr lsn);
+extern void pgraft_ha_record_acknowledged(XLogRecPtr lsn);
+extern void pgraft_ha_record_acknowledged_locally(XLogRecPtr lsn);
 
 /*
  * Counts what may change the answer to a health check: fences, roles, documents, reloads.
@@ -505,7 +505,7 @@ extern void pgraft_ha_mark_data(const PgraftHaWal *wal);
 extern void pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timeline);
 
 /* For pgraftctl: the failover of that epoch gave up WAL that this server has; raises ERROR. */
-extern void pgraft_ha_note_given_up(uint64 epoch);
+extern void pgraft_ha_record_discarded_wal(uint64 epoch);
 
 /* Creates or removes a file of the consensus directory, durably; raises ERROR. */
 extern void pgraft_ha_create_file(const char *path, const char *contents);
@@ -549,7 +549,7 @@ extern void pgraft_read_login_roles(PgraftLoginRoles *roles);
 extern void pgraft_recall_login_roles(PgraftLoginRoles *roles);
 
 /* These two write the copy: after a commit, and at a login. */
-extern void pgraft_note_changed_login_roles(const PgraftLoginRoles *roles);
+extern void pgraft_record_changed_login_roles(const PgraftLoginRoles *roles);
 extern void pgraft_refresh_login_roles(void);
 
 /* ---- src/shared/disk_space.c ---- */

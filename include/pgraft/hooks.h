@@ -97,7 +97,7 @@ extern void pgraft_ha_forget_unlogged(void);	/* before the first record is
 extern bool pgraft_ha_data_is_claimed(void);
 extern void pgraft_ha_claim_data(void); /* raises ERROR */
 extern void pgraft_ha_release_data(void);	/* for a start; raises FATAL */
-extern void pgraft_ha_note_backup(void);	/* begins in this session */
+extern void pgraft_ha_record_backup(void);	/* begins in this session */
 extern void pgraft_ha_lend_data(void);	/* until this process ends */
 extern void pgraft_ha_refuse_claimed_data(void);	/* raises ERROR if it is
 													 * claimed */
@@ -172,8 +172,8 @@ extern void pgraft_ha_install_conninfo(void);
 extern char *pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
 										 const char *name);
 
-/* ---- damage_note.c ---- */
-extern void pgraft_ha_install_damage_note(void);
+/* ---- damage_file.c ---- */
+extern void pgraft_ha_install_damage_file(void);
 
 /* ---- replay.c ---- */
 extern void pgraft_ha_install_replay(void);
@@ -269,7 +269,7 @@ extern void pgraft_ha_install_subscriber(void);
 extern void pgraft_ha_install_session_probe(void);
 
 /* Notes that this client's session works.  That proves nothing of the time after its login. */
-extern void pgraft_ha_note_session(raft_time logged_in_at);
+extern void pgraft_ha_record_session(raft_time logged_in_at);
 
 /* ---- clients.c ---- */
 extern void pgraft_ha_install_clients(void);
@@ -295,7 +295,7 @@ extern void pgraft_ha_install_reliance(void);
 
 /* Whether the statement relies on the primary; noted until the transaction ends. */
 struct Node;
-extern bool pgraft_ha_note_reliance(struct Node *statement);
+extern bool pgraft_ha_record_reliance(struct Node *statement);
 extern bool pgraft_ha_transaction_relies(void);
 extern bool pgraft_ha_calls_sequences(void);
 extern void pgraft_ha_forget_reliance(void);
@@ -352,7 +352,7 @@ extern Size pgraft_ha_places_size(void);
 extern void pgraft_ha_create_places(void);
 
 /* In a walsender: notes that it sends a base backup, and tells whether its client takes one in another. */
-extern void pgraft_ha_note_base_backup(void);
+extern void pgraft_ha_record_base_backup(void);
 extern bool pgraft_ha_belongs_to_base_backup(void);
 
 /* In "pgraft ha", each turn: ends the walsenders of members whose certificate is revoked. */
@@ -392,14 +392,14 @@ extern char *pgraft_ha_own_options(void);
 /* On the primary, each turn: members that connected before it knew their secret connect again. */
 extern void pgraft_ha_admit_members(PgraftHaDocument *document);
 
-/* ---- position_note.c: how far the WAL of this data directory has reached ---- */
+/* ---- position_file.c: how far the WAL of this data directory has reached ---- */
 extern void pgraft_ha_load_position(void);	/* in the postmaster */
 
 /* Returns the note, which may be from before a restart; Invalid = there is none. */
-extern XLogRecPtr pgraft_ha_noted_position(void);
+extern XLogRecPtr pgraft_ha_recorded_position(void);
 
 /* Raises the note to the end of a record that is flushed.  Waits for no disk. */
-extern void pgraft_ha_note_position(XLogRecPtr lsn);
+extern void pgraft_ha_record_position(XLogRecPtr lsn);
 
 /* In "pgraft ha": makes the note durable, at once or now and then. */
 extern void pgraft_ha_flush_position(bool at_once);
@@ -409,8 +409,8 @@ extern void pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten);
 
 /* ---- confirmed.c: in the walreceiver ---- */
 /* For each message from the primary, and after each standby status update. */
-extern void pgraft_ha_note_received(const char *message, int length);
-extern void pgraft_ha_note_confirmed(const char *status);
+extern void pgraft_ha_record_received(const char *message, int length);
+extern void pgraft_ha_record_confirmed(const char *status);
 
 /* ---- half_record.c ---- */
 /*

@@ -20,9 +20,9 @@
 #define PGRAFT_HA_SLOT_PREFIX "pgraft_node"
 
 /* Files of the consensus directory; src/shared/local_state.c describes them. */
-#define PGRAFT_WAL_NOTE "ha_state"
+#define PGRAFT_WAL_STATE_FILE "ha_state"
 #define PGRAFT_GIVEN_UP "given_up"
-#define PGRAFT_DAMAGE_NOTE "damage" /* see src/hooks/damage_note.c */
+#define PGRAFT_DAMAGE_FILE "damage" /* see src/hooks/damage_file.c */
 
 /* The sessions of one copy or rewind share an application_name that begins with this. */
 #define PGRAFT_COPY_SESSION "pgraftctl_copy_"
@@ -37,13 +37,13 @@ typedef struct PgraftHaWal
 	uint32		timeline;
 } PgraftHaWal;
 
-typedef enum PgraftNoteState
+typedef enum PgraftStateFileStatus
 {
-	PGRAFT_NOTE_GOOD,
-	PGRAFT_NOTE_NEWER,			/* intact, but in the format of a newer
+	PGRAFT_STATE_FILE_GOOD,
+	PGRAFT_STATE_FILE_NEWER,	/* intact, but in the format of a newer
 								 * release */
-	PGRAFT_NOTE_DAMAGED
-} PgraftNoteState;
+	PGRAFT_STATE_FILE_DAMAGED
+} PgraftStateFileStatus;
 
 /*
  * The path of a member's own file with that ending, for example "pgraft" for the default
@@ -52,9 +52,9 @@ typedef enum PgraftNoteState
 extern char *pgraft_own_path(const char *data_directory, const char *ending);
 
 /* The line with its end.  The caller owns the result. */
-extern char *pgraft_format_wal_note(const PgraftHaWal *wal);
+extern char *pgraft_format_wal_state(const PgraftHaWal *wal);
 
 /* *wal is zero unless the line is good. */
-extern PgraftNoteState pgraft_parse_wal_note(const char *line, PgraftHaWal *wal);
+extern PgraftStateFileStatus pgraft_parse_wal_state(const char *line, PgraftHaWal *wal);
 
 #endif							/* PGRAFT_MEMBER_FILES_H */

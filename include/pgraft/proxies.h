@@ -41,7 +41,7 @@ extern Size pgraft_proxies_shmem_size(void);
 extern void pgraft_proxies_create_shmem(void);
 
 /* Notes a call of the proxy that has this session.  The entry ends with the session. */
-extern void pgraft_note_proxy(const char *name, bool released);
+extern void pgraft_record_proxy(const char *name, bool released);
 
 /* Copies the next proxy.  *position is 0 at first.  Returns false after the last one. */
 extern bool pgraft_next_proxy(int *position, PgraftProxy *proxy);

@@ -22,7 +22,7 @@
 #define BOM "\xEF\xBB\xBF"
 #define BLOCK_BEGIN "# BEGIN pgraft shared rules"
 #define BLOCK_END "# END pgraft shared rules"
-#define BLOCK_NOTE ": changes here are overwritten.  Use \"pgraftctl hba\"."
+#define BLOCK_COMMENT ": changes here are overwritten.  Use \"pgraftctl hba\"."
 #define MEMBERS "+pgraft_replication"
 #define MEMBERS_METHOD "scram-sha-256"
 
@@ -266,7 +266,7 @@ pgraft_hba_with_shared(const char *file, const char *rules, bool last, int *firs
 	for (i = 0; i < result.len; i++)
 		*first_line += result.data[i] == '\n';
 	if (rules[0] != '\0')
-		appendStringInfo(&result, BLOCK_BEGIN BLOCK_NOTE "\n%s" BLOCK_END "\n", rules);
+		appendStringInfo(&result, BLOCK_BEGIN BLOCK_COMMENT "\n%s" BLOCK_END "\n", rules);
 	appendStringInfoString(&result, rest);
 	return result.data;
 }

@@ -32,7 +32,7 @@
 
 #include "port/pg_crc32c.h"
 
-#define NOTE_FORMAT "pgraft-wal 1 epoch %lu tag %lu timeline %u"
+#define WAL_STATE_FORMAT "pgraft-wal 1 epoch %lu tag %lu timeline %u"
 #define CRC_WORD " crc "
 
 static bool exists(const char *directory, const char *rest);
@@ -71,17 +71,17 @@ is_volume_of_container(const char *directory)
 }
 
 char *
-pgraft_format_wal_note(const PgraftHaWal *wal)
+pgraft_format_wal_state(const PgraftHaWal *wal)
 {
 	char		head[128];
 
-	snprintf(head, sizeof(head), NOTE_FORMAT, (unsigned long) wal->epoch, (unsigned long) wal->tag,
+	snprintf(head, sizeof(head), WAL_STATE_FORMAT, (unsigned long) wal->epoch, (unsigned long) wal->tag,
 			 wal->timeline);
 	return psprintf("%s" CRC_WORD "%08x\n", head, checksum(head, strlen(head)));
 }
 
-PgraftNoteState
-pgraft_parse_wal_note(const char *line, PgraftHaWal *wal)
+PgraftStateFileStatus
+pgraft_parse_wal_state(const char *line, PgraftHaWal *wal)
 {
 	const char *crc = strstr(line, CRC_WORD);
 	unsigned long epoch;
@@ -89,12 +89,12 @@ pgraft_parse_wal_note(const char *line, PgraftHaWal *wal)
 
 	memset(wal, 0, sizeof(*wal));
 	if (crc == NULL || strtoul(crc + strlen(CRC_WORD), NULL, 16) != checksum(line, crc - line))
-		return PGRAFT_NOTE_DAMAGED;
-	if (sscanf(line, NOTE_FORMAT, &epoch, &tag, &wal->timeline) != 3)
-		return PGRAFT_NOTE_NEWER;
+		return PGRAFT_STATE_FILE_DAMAGED;
+	if (sscanf(line, WAL_STATE_FORMAT, &epoch, &tag, &wal->timeline) != 3)
+		return PGRAFT_STATE_FILE_NEWER;
 	wal->epoch = epoch;
 	wal->tag = tag;
-	return PGRAFT_NOTE_GOOD;
+	return PGRAFT_STATE_FILE_GOOD;
 }
 
 static uint32

@@ -473,7 +473,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 		*why = "timeline or position is missing";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_ha_note_accepted_loss(document, promotion->fork_lsn);
+	pgraft_ha_record_accepted_loss(document, promotion->fork_lsn);
 	document->phase = PGRAFT_HA_STEADY;
 	document->primary_epoch = document->epoch;
 	document->primary_lsn = promotion->fork_lsn;

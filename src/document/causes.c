@@ -65,7 +65,7 @@ pgraft_ha_is_fault(int cause)
 
 /* An epoch that came to nothing hands on the time before it: clients have waited since then. */
 void
-pgraft_ha_note_cause(PgraftHaDocument *document, int cause)
+pgraft_ha_record_cause(PgraftHaDocument *document, int cause)
 {
 	PgraftHaEpoch *entry = pgraft_ha_current_entry(document);
 	const PgraftHaEpoch *before = pgraft_ha_find_epoch(document, document->epoch - 1);

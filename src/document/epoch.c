@@ -53,7 +53,7 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 	entry.old_primary = document->old_primary;
 	strlcpy(entry.reason, reason, sizeof(entry.reason));
 	pgraft_ha_push_history(document, &entry);
-	pgraft_ha_note_cause(document, cause);
+	pgraft_ha_record_cause(document, cause);
 
 	document->phase = PGRAFT_HA_SEALING;
 	document->primary = 0;

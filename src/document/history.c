@@ -200,15 +200,15 @@ int
 pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 tag,
 					uint32 timeline, uint64 lsn)
 {
-	uint64		noted = wal_epoch;
+	uint64		recorded = wal_epoch;
 	uint64		ancestor = document->primary_epoch;
 	bool		number_clashes = false;
 	bool		forked_before = false;
 	bool		has_surplus = false;
 
 	/* a tag that was noted for a promotion that did not happen says nothing */
-	wal_epoch = pgraft_ha_epoch_of_wal(document, noted, timeline, lsn);
-	if (wal_epoch != noted)
+	wal_epoch = pgraft_ha_epoch_of_wal(document, recorded, timeline, lsn);
+	if (wal_epoch != recorded)
 		tag = 0;
 	while (ancestor != wal_epoch)
 	{
@@ -246,7 +246,7 @@ pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
  * Members that are away may have more.
  */
 void
-pgraft_ha_note_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
+pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
 {
 	PgraftHaEpoch *entry = pgraft_ha_current_entry(document);
 	uint64		most = Max(document->primary_lsn, fork_lsn);

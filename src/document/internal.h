@@ -71,7 +71,7 @@ extern PgraftHaResult pgraft_ha_apply_sync_end(PgraftHaDocument *document,
 /* Of document.epoch, which must be > 0. */
 extern PgraftHaEpoch *pgraft_ha_current_entry(PgraftHaDocument *document);
 extern void pgraft_ha_push_history(PgraftHaDocument *document, const PgraftHaEpoch *entry);
-extern void pgraft_ha_note_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn);
+extern void pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn);
 
 /* 0 = of none that is known. */
 extern uint64 pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint32 timeline);
@@ -112,7 +112,7 @@ extern PgraftHaResult pgraft_ha_apply_outage(PgraftHaDocument *document,
 											 const char **why);
 
 /* Records the cause of the epoch that has just begun, and counts a backoff step for it. */
-extern void pgraft_ha_note_cause(PgraftHaDocument *document, int cause);
+extern void pgraft_ha_record_cause(PgraftHaDocument *document, int cause);
 
 /* ---- epoch.c ---- */
 /* > 0: a has more than b */
@@ -136,7 +136,7 @@ extern void pgraft_ha_end_schedule(PgraftHaDocument *document);
 
 /* ---- members.c ---- */
 /* The primary was known to have that at that time. */
-extern void pgraft_ha_note_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time);
+extern void pgraft_ha_record_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time);
 
 /* ---- sets.c ---- */
 /* Makes a set contain a primary that has everything. */

@@ -69,7 +69,7 @@ pgraft_ha_member_state_name(int state)
 
 /* Commands of one primary may come in another order. */
 void
-pgraft_ha_note_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time)
+pgraft_ha_record_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time)
 {
 	if (lsn <= document->primary_lsn)
 		return;

@@ -42,7 +42,7 @@ pgraft_ha_apply_positions(PgraftHaDocument *document, const PgraftHaCommand *com
 		*why = "the position is missing";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_ha_note_primary_lsn(document, said->primary_lsn, command->time);
+	pgraft_ha_record_primary_lsn(document, said->primary_lsn, command->time);
 	for (i = 0; i < said->n; i++)
 	{
 		PgraftHaMember *member = pgraft_ha_find_member(document, said->members[i]);
@@ -85,7 +85,7 @@ pgraft_ha_apply_mode(PgraftHaDocument *document, const PgraftHaCommand *command,
 	document->mode = said->mode;
 	document->wanted_k = said->wanted_k;
 	document->maximum_lag = said->maximum_lag;
-	pgraft_ha_note_primary_lsn(document, said->primary_lsn, command->time);
+	pgraft_ha_record_primary_lsn(document, said->primary_lsn, command->time);
 	*why = texts[document->mode];
 	return PGRAFT_HA_DONE;
 }

@@ -107,7 +107,7 @@ pgraft_ha_apply_sync_end(PgraftHaDocument *document, const PgraftHaCommand *comm
 	document->sync_generation++;
 
 	/* so that what the old set vouched for counts when lag is accepted */
-	pgraft_ha_note_primary_lsn(document, command->as.sync_end.primary_lsn, command->time);
+	pgraft_ha_record_primary_lsn(document, command->as.sync_end.primary_lsn, command->time);
 	return PGRAFT_HA_DONE;
 }
 

@@ -72,7 +72,7 @@ static bool propose(PgraftHaCommand *command);
 static void update_files(void);
 static void announce(void);
 static void write_hosts_file(void);
-static void reread_wal_note(void);
+static void reread_wal_state(void);
 static void complete_start(const PgraftHaDocument *document, bool in_recovery);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
@@ -205,7 +205,7 @@ run_turn(void)
 	input.loaded = pgraft_ha_shared->document_loaded != 0;
 	pg_read_barrier();
 	pgraft_ha_read_document(&here->document);
-	reread_wal_note();
+	reread_wal_state();
 
 	/* asked once, or a demotion could precede what the end of recovery needs */
 	input.in_recovery = RecoveryInProgress();
@@ -239,14 +239,14 @@ complete_start(const PgraftHaDocument *document, bool in_recovery)
 	if (!in_recovery)
 	{
 		pgraft_ha_complete_unlogged();
-		pgraft_ha_note_restored();
+		pgraft_ha_record_restored();
 	}
 	if (document->phase != PGRAFT_HA_NONE)
 		pgraft_ha_claim_data();
 }
 
 static void
-reread_wal_note(void)
+reread_wal_state(void)
 {
 	uint64		received = pg_atomic_read_u64(&pgraft_ha_shared->received_epoch);
 
@@ -313,8 +313,8 @@ observe(void)
 	input.role = here->local.role;
 	input.wal.epoch = here->wal.epoch;
 	input.wal.tag = here->wal.tag;
-	input.confirmed_lsn = pgraft_ha_noted_position();
-	input.overwritten = pg_atomic_read_u32(&pgraft_ha_shared->noted_overwritten) != 0;
+	input.confirmed_lsn = pgraft_ha_recorded_position();
+	input.overwritten = pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) != 0;
 }
 
 static bool
@@ -486,7 +486,7 @@ static void
 write_hosts_file(void)
 {
 	static uint64 seen = 0;
-	static char *noted = NULL;
+	static char *recorded = NULL;
 	StringInfoData hosts;
 	StringInfoData ports;
 	StringInfoData places;
@@ -506,14 +506,14 @@ write_hosts_file(void)
 		appendStringInfo(&ports, "%s%u", i > 0 ? "," : " port=", here->document.members[i].port);
 	}
 	appendStringInfo(&hosts, "%s\n", ports.data);
-	if (noted == NULL || strcmp(noted, places.data) != 0)
+	if (recorded == NULL || strcmp(recorded, places.data) != 0)
 	{
 		pgraft_ha_create_file(pgraft_ha_path("hosts"), hosts.data);
 		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_PLACES), places.data);
 		pgraft_ha_create_file(PGRAFT_DATA_PLACES, places.data);
-		if (noted != NULL)
-			pfree(noted);
-		noted = MemoryContextStrdup(TopMemoryContext, places.data);
+		if (recorded != NULL)
+			pfree(recorded);
+		recorded = MemoryContextStrdup(TopMemoryContext, places.data);
 	}
 	seen = here->document.changes;
 }

@@ -40,7 +40,7 @@ extern void pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleI
 /* ---- restored.c ---- */
 extern bool pgraft_ha_is_restoring(void);
 extern void pgraft_ha_watch_restore(void);
-extern void pgraft_ha_note_restored(void);
+extern void pgraft_ha_record_restored(void);
 extern bool pgraft_ha_demand_restored(void);
 extern void pgraft_ha_end_restore(void);
 

@@ -28,7 +28,7 @@
 
 #include "executor_internal.h"
 
-static void complete_wal_note(void);
+static void complete_wal_state(void);
 static void claim_epoch(const PgraftRoleInput *input);
 static void serve(const PgraftRoleAction *action);
 static void shut_down_fast(void);
@@ -45,7 +45,7 @@ pgraft_ha_observe_primary(PgraftRoleInput *input)
 
 	pgraft_ha_check_recovery_end();
 	if (here->wal.epoch != 0 && here->wal.timeline == 0)
-		complete_wal_note();
+		complete_wal_state();
 	input->wal.timeline = GetWALInsertionTimeLine();
 	if (here->document.phase == PGRAFT_HA_ASSIGNED && here->document.primary == (uint32) pgraft_node_id)
 		pgraft_ha_find_fork(&input->wal.timeline, &primary->fork_lsn);
@@ -114,7 +114,7 @@ pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleInput *input)
  * promotion has made.  Both can be found out again, so nothing is written while clients wait.
  */
 static void
-complete_wal_note(void)
+complete_wal_state(void)
 {
 	PgraftHaWal complete;
 	TimeLineID	timeline;
@@ -145,7 +145,7 @@ claim_epoch(const PgraftRoleInput *input)
 		pgraft_ha_keep_brief_timelines(input->wal.timeline, fork);
 
 	/* what earlier primaries have acknowledged ends there (last_commit.c) */
-	pgraft_ha_note_acknowledged_locally(fork);
+	pgraft_ha_record_acknowledged_locally(fork);
 	here->local.timeline = input->wal.timeline;
 	here->local.promoted_epoch = here->document.epoch;
 	pgraft_ha_publish();
@@ -161,7 +161,7 @@ serve(const PgraftRoleAction *action)
 	if (here->local.promoted_epoch != here->document.epoch)
 	{
 		/* after a crash, nothing else tells what this server has acknowledged */
-		pgraft_ha_note_acknowledged(GetFlushRecPtr(NULL));
+		pgraft_ha_record_acknowledged(GetFlushRecPtr(NULL));
 		here->local.promoted_epoch = here->document.epoch;
 		pgraft_ha_publish();
 	}
@@ -178,7 +178,7 @@ serve(const PgraftRoleAction *action)
 	pgraft_ha_watch_sync(&here->document);
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_serve_archiver();
-	pgraft_ha_note_primary_position();
+	pgraft_ha_record_primary_position();
 }
 
 static void

@@ -87,7 +87,7 @@ pgraft_ha_act_as_standby(const PgraftRoleAction *action, PgraftStandbyInput *sta
 			pgraft_ha_open_archive();
 			break;
 		case PGRAFT_ROLE_REPORT:
-			pgraft_ha_note_position(here->local.lsn);
+			pgraft_ha_record_position(here->local.lsn);
 			pgraft_ha_flush_position(true);
 			break;
 		case PGRAFT_ROLE_PROMOTE:
@@ -307,7 +307,7 @@ keep_following(const PgraftRoleAction *action)
 	pgraft_ha_set_role(action->role, action->activity);
 	pgraft_ha_open_own_archive(PGRAFT_HA_ARCHIVES_RECEIVED);
 	pgraft_ha_watch_slots(&here->document);
-	pgraft_ha_note_position(GetXLogReplayRecPtr(NULL));
+	pgraft_ha_record_position(GetXLogReplayRecPtr(NULL));
 	pgraft_ha_flush_position(false);
 }
 
@@ -366,7 +366,7 @@ await_repair(const PgraftRoleAction *action)
 	else if (action->repair == PGRAFT_REPAIR_REMOVED_WAL)
 		let_replay_wait();
 	if (action->loss_epoch != 0)
-		pgraft_ha_note_given_up(action->loss_epoch);
+		pgraft_ha_record_discarded_wal(action->loss_epoch);
 	if (here->local.role != PGRAFT_HA_ROLE_REWIND)
 		log_repair(action->repair);
 	if (checked_epoch != here->document.epoch || here->local.failure[0] == '\0' ||

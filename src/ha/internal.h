@@ -52,7 +52,7 @@ extern void pgraft_ha_check_recovery_end(void);
 extern void pgraft_ha_accept_loss(XLogRecPtr fork);
 
 /* Each turn of a primary that serves. */
-extern void pgraft_ha_note_primary_position(void);
+extern void pgraft_ha_record_primary_position(void);
 
 /* Where the last record of WAL ends, on a server that is out of recovery. */
 extern XLogRecPtr pgraft_ha_end_of_records(void);

@@ -3,7 +3,7 @@
  * position.c
  *	  Compares this server's WAL with what it has confirmed, and with what its data files need.
  *
- * Called by "pgraft ha" alone.  src/hooks/position_note.c knows what was confirmed, and
+ * Called by "pgraft ha" alone.  src/hooks/position_file.c knows what was confirmed, and
  * src/policy/own_wal.c decides what follows from a loss.
  *
  * A standby compares whenever it has found the end of its WAL.  But damage can come later, or lie in a
@@ -43,8 +43,8 @@ own_wal(XLogRecPtr end)
 	PgraftOwnWal wal;
 
 	wal.end = end;
-	wal.confirmed = pgraft_ha_noted_position();
-	wal.overwritten = pg_atomic_read_u32(&pgraft_ha_shared->noted_overwritten) != 0;
+	wal.confirmed = pgraft_ha_recorded_position();
+	wal.overwritten = pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) != 0;
 	return wal;
 }
 
@@ -102,7 +102,7 @@ pgraft_ha_accept_loss(XLogRecPtr fork)
 
 /* The flushed position may lie within a record, so the end of a record waits until it is flushed. */
 void
-pgraft_ha_note_primary_position(void)
+pgraft_ha_record_primary_position(void)
 {
 	static XLogRecPtr candidate = InvalidXLogRecPtr;
 	XLogRecPtr	end = pgraft_ha_end_of_records();
@@ -110,7 +110,7 @@ pgraft_ha_note_primary_position(void)
 
 	if (flushed >= candidate)
 	{
-		pgraft_ha_note_position(flushed >= end ? end : candidate);
+		pgraft_ha_record_position(flushed >= end ? end : candidate);
 		candidate = end;
 	}
 	pgraft_ha_flush_position(false);

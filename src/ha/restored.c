@@ -94,12 +94,12 @@ pgraft_ha_watch_restore(void)
 
 /* Each turn out of recovery, and so before this process makes the server a standby. */
 void
-pgraft_ha_note_restored(void)
+pgraft_ha_record_restored(void)
 {
-	static bool noted = false;
+	static bool recorded = false;
 	Wish		wish;
 
-	if (noted || !pgraft_ha_is_restoring())
+	if (recorded || !pgraft_ha_is_restoring())
 		return;
 	wish = read_wish();
 	if (wish.exists && wish.timeline == 0)
@@ -107,7 +107,7 @@ pgraft_ha_note_restored(void)
 							  psprintf(PGRAFT_RESTORED_LINE,
 									   wish.only_alone ? PGRAFT_RESTORED_ALONE : PGRAFT_RESTORED_ALWAYS,
 									   GetWALInsertionTimeLine()));
-	noted = true;
+	recorded = true;
 }
 
 /*

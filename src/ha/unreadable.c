@@ -45,7 +45,7 @@ static bool continue_sweep(void);
 static void examine(const char *directory, const struct dirent *entry, bool descend);
 static bool is_unreadable(const char *path);
 static bool is_too_long(const char *path);
-static void note_unreadable(const char *path);
+static void record_unreadable(const char *path);
 
 static char found[MAX_NAMED][MAXPGPATH];	/* "" = free */
 static List *pending = NIL;		/* directories, in TopMemoryContext */
@@ -130,7 +130,7 @@ examine(const char *directory, const struct dirent *entry, bool descend)
 		(entry->d_type == DT_REG && !is_too_long(path) && access(path, R_OK) == 0))
 		return;
 	if (is_unreadable(path))
-		note_unreadable(path);
+		record_unreadable(path);
 	else if (descend && lstat(path, &status) == 0 && S_ISDIR(status.st_mode))
 	{
 		MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
@@ -161,7 +161,7 @@ is_too_long(const char *path)
 }
 
 static void
-note_unreadable(const char *path)
+record_unreadable(const char *path)
 {
 	char	   *place = NULL;
 

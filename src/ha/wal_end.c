@@ -110,7 +110,7 @@ pgraft_ha_replay_meets_damage(void)
 	bool		readable = false;
 	ListCell   *cell;
 
-	if (replayed != seen || replayed >= pgraft_ha_noted_position())
+	if (replayed != seen || replayed >= pgraft_ha_recorded_position())
 		since = pgraft_monotonic_ms();
 	seen = replayed;
 	if (pgraft_monotonic_ms() - since < STILL_MS)

@@ -56,22 +56,22 @@ pgraft_ha_listed_role(void)
 bool
 pgraft_ha_is_witness(void)
 {
-	static int	noted = -1;
+	static int	recorded = -1;
 	bool		is_witness = false;
 
-	if (noted < 0)
-		noted = access(pgraft_ha_path(PGRAFT_WITNESS_FILE), F_OK) == 0;
+	if (recorded < 0)
+		recorded = access(pgraft_ha_path(PGRAFT_WITNESS_FILE), F_OK) == 0;
 	if (pgraft_ha_find_member(&here->document, (uint32) pgraft_node_id) == NULL)
 	{
 		int			role = pgraft_ha_listed_role();
 
-		is_witness = role != RAFT_ROLE_NONE ? role == RAFT_WITNESS : noted;
+		is_witness = role != RAFT_ROLE_NONE ? role == RAFT_WITNESS : recorded;
 	}
-	if (is_witness && !noted)
+	if (is_witness && !recorded)
 		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_WITNESS_FILE), "");
-	else if (!is_witness && noted)
+	else if (!is_witness && recorded)
 		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_WITNESS_FILE));
-	noted = is_witness;
+	recorded = is_witness;
 	return is_witness;
 }
 

@@ -28,7 +28,7 @@
 #include "pgraft/health.h"
 
 static void parse_files(void);
-static void note_file(const char *path);
+static void record_file(const char *path);
 static uint64 stamp_files(void);
 static bool is_recognized(const char *name);
 
@@ -71,8 +71,8 @@ parse_files(void)
 	first_error = NULL;
 	MemoryContextReset(memory_context);
 	caller = MemoryContextSwitchTo(memory_context);
-	note_file(ConfigFileName);
-	note_file(PG_AUTOCONF_FILENAME);
+	record_file(ConfigFileName);
+	record_file(PG_AUTOCONF_FILENAME);
 	(void) ParseConfigFile(ConfigFileName, true, NULL, 0, 0, DEBUG1, &first, &last);
 	if (access(PG_AUTOCONF_FILENAME, F_OK) == 0)
 		(void) ParseConfigFile(PG_AUTOCONF_FILENAME, false, NULL, 0, 0, DEBUG1, &first, &last);
@@ -81,7 +81,7 @@ parse_files(void)
 		const char *error = item->errmsg;
 
 		if (item->filename != NULL)
-			note_file(item->filename);
+			record_file(item->filename);
 		if (error == NULL && !is_recognized(item->name))
 			error = psprintf("unrecognized configuration parameter \"%s\"", item->name);
 		if (error != NULL && first_error == NULL)
@@ -92,7 +92,7 @@ parse_files(void)
 }
 
 static void
-note_file(const char *path)
+record_file(const char *path)
 {
 	ListCell   *cell;
 

@@ -120,7 +120,7 @@ pgraft_ha_release_data(void)
 
 /* In a session that is about to begin a backup with pg_backup_start(). */
 void
-pgraft_ha_note_backup(void)
+pgraft_ha_record_backup(void)
 {
 	static bool registered = false;
 

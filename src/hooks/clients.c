@@ -235,7 +235,7 @@ pgraft_ha_before_statement(void)
 {
 	if (logged_in_at != 0)
 	{
-		pgraft_ha_note_session(logged_in_at);
+		pgraft_ha_record_session(logged_in_at);
 		logged_in_at = 0;
 	}
 	if (error_context_stack == NULL && RecoveryInProgress())

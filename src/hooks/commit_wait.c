@@ -68,7 +68,7 @@ static void change_awaited(const PgraftHaSyncSet *awaited);
 static void read_awaited(PgraftHaSyncSet *awaited);
 static bool is_send_pending(void);
 static void look_at_reply(void);
-static void note_released(XLogRecPtr lsn);
+static void record_released(XLogRecPtr lsn);
 static void release_commits(void);
 static void set_confirmed(int wait_mode, XLogRecPtr lsn);
 static bool mark_sender(const PgraftWalsender *sender, const PgraftHaSyncSet *awaited);
@@ -178,16 +178,16 @@ look_at_reply(void)
 	LWLockAcquire(SyncRepLock, LW_EXCLUSIVE);
 	release_commits();
 	LWLockRelease(SyncRepLock);
-	note_released(now.positions[SYNC_REP_WAIT_FLUSH]);
+	record_released(now.positions[SYNC_REP_WAIT_FLUSH]);
 }
 
 /* The sessions are awake already.  Only a position at the end of a page can lie within a record. */
 static void
-note_released(XLogRecPtr lsn)
+record_released(XLogRecPtr lsn)
 {
 	if (lsn % XLOG_BLCKSZ != 0 && pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch) != 0 &&
 		lsn <= GetFlushRecPtr(NULL))
-		pgraft_ha_note_position(lsn);
+		pgraft_ha_record_position(lsn);
 }
 
 /* Under SyncRepLock. */

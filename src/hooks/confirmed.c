@@ -31,7 +31,7 @@ static XLogRecPtr in_all = InvalidXLogRecPtr;
 static XLogRecPtr in_segment = InvalidXLogRecPtr;
 
 void
-pgraft_ha_note_received(const char *message, int length)
+pgraft_ha_record_received(const char *message, int length)
 {
 	XLogRecPtr	start;
 	XLogRecPtr	end;
@@ -52,12 +52,12 @@ pgraft_ha_note_received(const char *message, int length)
 }
 
 void
-pgraft_ha_note_confirmed(const char *status)
+pgraft_ha_record_confirmed(const char *status)
 {
 	XLogRecPtr	flushed = pgraft_read_lsn(status + STATUS_FLUSH);
 
 	if (flushed >= in_all)
-		pgraft_ha_note_position(in_all);
+		pgraft_ha_record_position(in_all);
 	else if (flushed >= in_segment)
-		pgraft_ha_note_position(in_segment);
+		pgraft_ha_record_position(in_segment);
 }

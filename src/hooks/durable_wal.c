@@ -55,7 +55,7 @@ pgraft_ha_await_durable_wal(int *looks)
 	if (RecoveryInProgress())
 	{
 		XLogRecPtr	replayed = GetXLogReplayRecPtr(NULL);
-		XLogRecPtr	received = pgraft_ha_noted_position();
+		XLogRecPtr	received = pgraft_ha_recorded_position();
 
 		pg_atomic_write_u64(&pgraft_ha_shared->decoding_wants, Max(replayed, received));
 		if (!pgraft_wake_worker())

@@ -103,7 +103,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 				QueryEnvironment *environment, DestReceiver *destination,
 				QueryCompletion *completion)
 {
-	bool		relies = pgraft_ha_note_reliance(statement->utilityStmt);
+	bool		relies = pgraft_ha_record_reliance(statement->utilityStmt);
 	bool		runs_code = IsA(statement->utilityStmt, CallStmt) || IsA(statement->utilityStmt, DoStmt);
 
 	pgraft_ha_before_statement();

@@ -55,7 +55,7 @@ static void process_utility(PlannedStmt *statement, const char *query_string,
 							bool read_only_tree, ProcessUtilityContext context,
 							ParamListInfo parameters, QueryEnvironment *environment,
 							DestReceiver *destination, QueryCompletion *completion);
-static void note_local_commit(void);
+static void record_local_commit(void);
 static bool wrote_wal(void);
 static int	wait_mode(bool commit);
 static bool wait_for_quorum(XLogRecPtr lsn, int mode);
@@ -106,7 +106,7 @@ after_transaction(XactEvent event, void *arg)
 	{
 		if (event == XACT_EVENT_COMMIT && whereToSendOutput == DestRemote &&
 			TransactionIdIsValid(GetTopTransactionIdIfAny()) && wrote_wal())
-			note_local_commit();
+			record_local_commit();
 		return;
 	}
 	if (event == XACT_EVENT_COMMIT)
@@ -140,7 +140,7 @@ after_transaction(XactEvent event, void *arg)
  * must not resign to a member that lacks any amount of them, and a switchover loses none.
  */
 static void
-note_local_commit(void)
+record_local_commit(void)
 {
 	static const struct config_generic *setting = NULL;
 
@@ -150,8 +150,9 @@ note_local_commit(void)
 	if (setting->source >= PGC_S_GLOBAL && setting->source <= PGC_S_DATABASE_USER &&
 		pg_atomic_read_u32(&pgraft_ha_shared->commits_locally) == 0)
 		pg_atomic_write_u32(&pgraft_ha_shared->commits_locally, 1);
-	pgraft_ha_note_acknowledged_locally(XactLastCommitEnd);
-	pgraft_ha_note_acknowledged(XactLastCommitEnd - Min(XactLastCommitEnd, (XLogRecPtr) pgraft_maximum_lag));
+	pgraft_ha_record_acknowledged_locally(XactLastCommitEnd);
+	pgraft_ha_record_acknowledged(XactLastCommitEnd -
+								  Min(XactLastCommitEnd, (XLogRecPtr) pgraft_maximum_lag));
 	if (pgraft_ha_is_behind_handover(XactLastCommitEnd))
 		withhold_answer();
 }
@@ -190,7 +191,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	previous_process_utility(statement, query_string, read_only_tree, context,
 							 parameters, environment, destination, completion);
 	if (commits && !SyncRepRequested())
-		pgraft_ha_note_acknowledged_locally(XactLastRecEnd);
+		pgraft_ha_record_acknowledged_locally(XactLastRecEnd);
 	if ((commits || rolls_back) && whereToSendOutput == DestRemote && SyncRepRequested() &&
 		!wait_for_members(XactLastRecEnd, wait_mode(commits)))
 		withhold_answer();

@@ -108,7 +108,7 @@ after_transaction(XactEvent event, void *arg)
 		return;
 	}
 	if (event == XACT_EVENT_COMMIT)
-		pgraft_note_changed_login_roles(&roles);
+		pgraft_record_changed_login_roles(&roles);
 	roles_changed = false;
 }
 

@@ -52,7 +52,7 @@ static void assign_pool_mode(int mode, void *extra);
 static void before_commit(XactEvent event, void *arg);
 static void report_setting(const char *name);
 static void watch_for_termination(void);
-static void note_sender(int number, siginfo_t *info, void *context);
+static void record_sender(int number, siginfo_t *info, void *context);
 static void count_termination(int code, Datum arg);
 static void after_analysis(PGRAFT_ANALYSIS_PARAMETERS);
 static Const *find_clearing_of_path(const Query *query);
@@ -181,13 +181,13 @@ watch_for_termination(void)
 	on_shmem_exit(count_termination, ObjectIdGetDatum(GetAuthenticatedUserId()));
 	(void) sigaction(SIGTERM, NULL, &previous_action);
 	action = previous_action;
-	action.sa_sigaction = note_sender;
+	action.sa_sigaction = record_sender;
 	action.sa_flags |= SA_SIGINFO;
 	(void) sigaction(SIGTERM, &action, NULL);
 }
 
 static void
-note_sender(int number, siginfo_t *info, void *context)
+record_sender(int number, siginfo_t *info, void *context)
 {
 	if (terminated_by < 0)
 		terminated_by = info->si_pid;

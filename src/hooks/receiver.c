@@ -85,14 +85,14 @@ static bool start_with_slot(WalReceiverConn *connection, const WalRcvStreamOptio
 static bool try_slot(WalReceiverConn *connection, const WalRcvStreamOptions *options,
 					 char *slot, bool *streams);
 static int	receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd);
-static void note_refusal(void);
+static void record_refusal(void);
 static bool says_removed(const char *message, uint64 segment);
 static void send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes);
 static uint64 wait_for_upstream(void);
 static void wait_until_open(void);
 static void wait_a_moment(long milliseconds);
 static void check_open(void);
-static void note_epoch(const PgraftHaWal *promotion);
+static void record_epoch(const PgraftHaWal *promotion);
 static void stop_waiting(int code, Datum arg);
 
 /* The table is changed in place: this server's may be longer than a copy would be. */
@@ -277,7 +277,7 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	asked_from = options->startpoint;
 	question[0] = '\0';
 	if (timeline == promotion.timeline)
-		note_epoch(&promotion);
+		record_epoch(&promotion);
 
 	/*
 	 * an administrator's own slot has its reasons, or is a name that a
@@ -423,7 +423,7 @@ try_slot(WalReceiverConn *connection, const WalRcvStreamOptions *options, char *
  * that has less.
  */
 static void
-note_epoch(const PgraftHaWal *promotion)
+record_epoch(const PgraftHaWal *promotion)
 {
 	if (pg_atomic_read_u64(&pgraft_ha_shared->received_epoch) == promotion->epoch)
 		return;
@@ -456,7 +456,7 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(context);
-		note_refusal();
+		record_refusal();
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
@@ -464,7 +464,7 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	if (length > 0)
 		pg_atomic_write_u64(&pgraft_ha_shared->primary_heard, pgraft_monotonic_ms());
 
-	pgraft_ha_note_received(*buffer, length);
+	pgraft_ha_record_received(*buffer, length);
 
 	/* WAL, and no keepalive */
 	if (length > 0 && (*buffer)[0] == 'w' &&
@@ -474,7 +474,7 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 }
 
 static void
-note_refusal(void)
+record_refusal(void)
 {
 	ErrorData  *error = CopyErrorData();
 	uint64		segment = asked_from / wal_segment_size;
@@ -535,5 +535,5 @@ send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 	}
 	(original->walrcv_send) (connection, buffer, nbytes);
 	if (is_status && pgraft_ha_shared != NULL)
-		pgraft_ha_note_confirmed(buffer);
+		pgraft_ha_record_confirmed(buffer);
 }

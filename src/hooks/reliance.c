@@ -63,7 +63,7 @@ access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 	if (access != OAT_FUNCTION_EXECUTE || object_id >= FirstNormalObjectId)
 		return;
 	if (object_id == F_PG_BACKUP_START)
-		pgraft_ha_note_backup();
+		pgraft_ha_record_backup();
 	if (object_id == F_NEXTVAL || object_id == F_CURRVAL || object_id == F_LASTVAL)
 		calls_sequences = true;
 
@@ -104,7 +104,7 @@ has_name_that_needs_primary(Oid function)
 
 /* LISTEN counts, too: notifications from the true primary do not arrive here. */
 bool
-pgraft_ha_note_reliance(struct Node *statement)
+pgraft_ha_record_reliance(struct Node *statement)
 {
 	if (!IsA(statement, LockStmt) && !IsA(statement, NotifyStmt) && !IsA(statement, ListenStmt))
 		return false;

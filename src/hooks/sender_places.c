@@ -249,7 +249,7 @@ yields_before(const Place *place, const Place *other, const Place *mine)
 }
 
 void
-pgraft_ha_note_base_backup(void)
+pgraft_ha_record_base_backup(void)
 {
 	SpinLockAcquire(&places->lock);
 	own_place->sent_backup = true;

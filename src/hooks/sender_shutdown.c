@@ -47,7 +47,7 @@
 
 static void install_in_walsender(Port *port, int status);
 static int	put_message(char type, const char *data, size_t length);
-static void note_checkpoint(int signal_number, siginfo_t *info, void *context);
+static void record_checkpoint(int signal_number, siginfo_t *info, void *context);
 static void check_shutdown(void);
 static void report_disconnection(int code, Datum arg);
 
@@ -79,7 +79,7 @@ install_in_walsender(Port *port, int status)
 	on_shmem_exit(report_disconnection, (Datum) 0);
 	(void) sigaction(SIGUSR2, NULL, &previous_action);
 	action = previous_action;
-	action.sa_sigaction = note_checkpoint;
+	action.sa_sigaction = record_checkpoint;
 	action.sa_flags |= SA_SIGINFO;
 	(void) sigaction(SIGUSR2, &action, NULL);
 	original = PqCommMethods;
@@ -99,7 +99,7 @@ put_message(char type, const char *data, size_t length)
 
 /* Handles SIGUSR2, by which the postmaster says that the shutdown checkpoint is written. */
 static void
-note_checkpoint(int signal_number, siginfo_t *info, void *context)
+record_checkpoint(int signal_number, siginfo_t *info, void *context)
 {
 	checkpoint_is_written = true;
 

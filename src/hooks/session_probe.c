@@ -37,7 +37,7 @@ PGDLLEXPORT void pgraft_session_probe_main(Datum main_arg);
 
 static void set_state(PgraftProbeState state);
 static void watch_messages(ErrorData *error);
-static void note_error(const ErrorData *error);
+static void record_error(const ErrorData *error);
 static bool is_inconclusive(int sqlerrcode);
 static void exit_quietly(int code, Datum arg) pg_attribute_noreturn();
 
@@ -52,7 +52,7 @@ pgraft_ha_install_session_probe(void)
 }
 
 void
-pgraft_ha_note_session(raft_time logged_in_at)
+pgraft_ha_record_session(raft_time logged_in_at)
 {
 	PgraftSessionProbe *probe = &pgraft_ha_shared->probe;
 	uint64		newest = pg_atomic_read_u64(&probe->started_at);
@@ -109,7 +109,7 @@ watch_messages(ErrorData *error)
 	{
 		error->output_to_server = false;
 		if (error->elevel >= ERROR)
-			note_error(error);
+			record_error(error);
 		return;
 	}
 	if (!IsUnderPostmaster && pgraft_ha_shared != NULL && error->elevel == LOG &&
@@ -121,7 +121,7 @@ watch_messages(ErrorData *error)
 
 /* Records the first error of the probe as its result.  Any error ends the process. */
 static void
-note_error(const ErrorData *error)
+record_error(const ErrorData *error)
 {
 	PgraftSessionProbe *probe = &pgraft_ha_shared->probe;
 

@@ -124,7 +124,7 @@ put_message(char type, const char *data, size_t length)
 	PgraftWalsender sender;
 
 	if (type == ROW_DESCRIPTION && pgraft_read_own_walsender(&sender) && sender.sends_backup)
-		pgraft_ha_note_base_backup();
+		pgraft_ha_record_base_backup();
 	if (type == ROW_DESCRIPTION && !has_streamed && names_next_timeline(data, length))
 		put_empty_stream();
 	if (type == READY_FOR_QUERY)

@@ -199,10 +199,10 @@ load_library(const char *path, int fd)
 static void
 say_and_exit(int worker, const char *message)
 {
-	PgraftHttpRequest note;
+	PgraftHttpRequest notification;
 
-	memset(&note, 0, sizeof(note));
-	strlcpy(note.message, message != NULL ? message : "out of memory", sizeof(note.message));
-	(void) send(worker, &note, sizeof(note), MSG_NOSIGNAL);
+	memset(&notification, 0, sizeof(notification));
+	strlcpy(notification.message, message != NULL ? message : "out of memory", sizeof(notification.message));
+	(void) send(worker, &notification, sizeof(notification), MSG_NOSIGNAL);
 	_exit(1);
 }

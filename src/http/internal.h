@@ -105,7 +105,7 @@ extern const PgraftMemberStatus *pgraft_http_status_of(const PgraftHttpView *vie
 extern uint32 pgraft_http_member_of(const PgraftHttpView *view, const char *name);
 
 /* After the configuration files were read. */
-extern void pgraft_http_note_settings(void);
+extern void pgraft_http_record_settings(void);
 
 /* Microseconds since the Unix epoch. */
 extern int64 pgraft_http_unix_us(TimestampTz moment);

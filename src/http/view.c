@@ -246,7 +246,7 @@ pgraft_http_unix_us(TimestampTz moment)
  */
 
 void
-pgraft_http_note_settings(void)
+pgraft_http_record_settings(void)
 {
 	int			n;
 	struct config_generic **settings = pgraft_all_settings(&n);

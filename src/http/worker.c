@@ -100,7 +100,7 @@ set_up(void)
 	SetDatabaseEncoding(PG_UTF8);	/* for Unicode escapes in JSON */
 	request_timeout = RegisterTimeout(USER_TIMEOUT, give_up_request);
 	request_context = AllocSetContextCreate(TopMemoryContext, "pgraft http", ALLOCSET_DEFAULT_SIZES);
-	pgraft_http_note_settings();
+	pgraft_http_record_settings();
 	pgraft_http_forget_change();
 	MemoryContextSwitchTo(request_context);
 }
@@ -119,7 +119,7 @@ reload(void)
 {
 	ConfigReloadPending = false;
 	ProcessConfigFile(PGC_SIGHUP);
-	pgraft_http_note_settings();
+	pgraft_http_record_settings();
 	pgraft_ha_count_role_change();	/* tags may have changed */
 	if (load_certificates() && child >= 0)
 	{

@@ -39,7 +39,7 @@
 #define WORKER_MS 90000			/* longer than a switchover may take */
 #define CONNECTION_MEMORY (16 * 1024)	/* also bounds the headers */
 
-static void note_error(void *unused, const char *format, va_list arguments)
+static void record_error(void *unused, const char *format, va_list arguments)
 			__attribute__((format(printf, 2, 0)));
 static void follow_connection(void *unused, struct MHD_Connection *connection,
 							  void **client, enum MHD_ConnectionNotificationCode what);
@@ -98,7 +98,7 @@ pgraft_httpd_start(const PgraftHttpOptions *options)
 		tls[0].option = MHD_OPTION_END;
 	pgraft_httpd_trust(options->identify);
 	daemon = MHD_start_daemon(flags, 0, NULL, NULL, serve, NULL,
-							  MHD_OPTION_EXTERNAL_LOGGER, note_error, NULL,
+							  MHD_OPTION_EXTERNAL_LOGGER, record_error, NULL,
 							  MHD_OPTION_URI_LOG_CALLBACK, take_target, NULL,
 							  MHD_OPTION_NOTIFY_CONNECTION, follow_connection, NULL,
 							  MHD_OPTION_CONNECTION_LIMIT, 2 * PGRAFT_HTTPD_MAX_CLIENTS,
@@ -111,7 +111,7 @@ pgraft_httpd_start(const PgraftHttpOptions *options)
 
 /* Why there is no daemon.  Later messages are about what clients do. */
 static void
-note_error(void *unused, const char *format, va_list arguments)
+record_error(void *unused, const char *format, va_list arguments)
 {
 	(void) unused;
 	if (started)

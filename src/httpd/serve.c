@@ -190,9 +190,9 @@ hear_worker(int worker, int flags)
 static void
 tell_worker(int worker, const char *message)
 {
-	PgraftHttpRequest note;
+	PgraftHttpRequest notification;
 
-	memset(&note, 0, sizeof(note));
-	snprintf(note.message, sizeof(note.message), "%s", message);
-	(void) send(worker, &note, sizeof(note), MSG_NOSIGNAL);
+	memset(&notification, 0, sizeof(notification));
+	snprintf(notification.message, sizeof(notification.message), "%s", message);
+	(void) send(worker, &notification, sizeof(notification), MSG_NOSIGNAL);
 }

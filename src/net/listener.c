@@ -537,7 +537,7 @@ admit(PgraftConn *conn)
 	pgraft_net_log(net, PGRAFT_NET_DEBUG, "accepted %s connection of member %u from %s",
 				   conn->bulk ? "a bulk" : "the", conn->id, conn->remote);
 	if (peer != NULL)
-		pgraft_revocation_note(peer, conn);
+		pgraft_revocation_record(peer, conn);
 	if (peer != NULL && !conn->bulk)
 		pgraft_peer_handshake_done(peer);
 }

@@ -385,7 +385,7 @@ extern PgraftConn *pgraft_peer_bulk(PgraftPeer *peer);
 extern const char *pgraft_hello_status_text(PgraftHelloStatus status);
 
 /* revocation.c */
-extern void pgraft_revocation_note(PgraftPeer *peer, PgraftConn *conn);
+extern void pgraft_revocation_record(PgraftPeer *peer, PgraftConn *conn);
 extern void pgraft_revocation_forget(PgraftPeer *peer);
 extern void pgraft_revocation_check_all(PgraftNet *net);
 

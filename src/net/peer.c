@@ -64,7 +64,7 @@ static bool is_final_refusal(PgraftHelloStatus refusal);
 static void main_lost(PgraftPeer *peer, PgraftConn *conn, const char *reason);
 static void count_failed_address(PgraftPeer *peer, PgraftEnd why, int error);
 static void log_failure(PgraftPeer *peer, const char *reason);
-static void note_error(PgraftPeer *peer, PgraftEnd why, const char *reason);
+static void record_error(PgraftPeer *peer, PgraftEnd why, const char *reason);
 
 /* ----------------------------------------------------------------
  * The list of peers
@@ -485,7 +485,7 @@ pgraft_peer_secured(PgraftConn *conn)
 			return;
 		}
 	}
-	pgraft_revocation_note(peer, conn);
+	pgraft_revocation_record(peer, conn);
 	conn->state = CONN_HELLO;
 	if (!pgraft_conn_send_hello(conn, PGRAFT_FRAME_HELLO, peer->config.invite, PGRAFT_HELLO_OK))
 		pgraft_conn_end(conn, END_MEMORY, "out of memory");
@@ -641,7 +641,7 @@ pgraft_peer_conn_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state
 		if (why != END_QUIET)
 		{
 			peer->bulk_at = peer->net->now + BULK_RETRY_MS;
-			note_error(peer, why, reason);
+			record_error(peer, why, reason);
 		}
 	}
 	else if (peer->main == conn)
@@ -658,7 +658,7 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 	PgraftNet  *net = peer->net;
 	bool		elsewhere = has_other_place(peer) && !peer->stood;
 
-	note_error(peer, why, reason);
+	record_error(peer, why, reason);
 	if (state == CONN_OPEN)
 	{
 		main_lost(peer, conn, reason);
@@ -785,7 +785,7 @@ log_failure(PgraftPeer *peer, const char *reason)
 }
 
 static void
-note_error(PgraftPeer *peer, PgraftEnd why, const char *reason)
+record_error(PgraftPeer *peer, PgraftEnd why, const char *reason)
 {
 	strlcpy(peer->stats.last_error, reason, sizeof(peer->stats.last_error));
 	if (why == END_TLS || why == END_NAME || why == END_HANDSHAKE || why == END_PROTOCOL ||

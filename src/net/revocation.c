@@ -26,7 +26,7 @@ static char *encode_chain(const PgraftCertificates *chain);
 static void check_peer_revocation(PgraftPeer *peer);
 
 void
-pgraft_revocation_note(PgraftPeer *peer, PgraftConn *conn)
+pgraft_revocation_record(PgraftPeer *peer, PgraftConn *conn)
 {
 	PgraftCertificates *chain = conn->ssl != NULL ? SSL_get0_verified_chain(conn->ssl) : NULL;
 	char		found[PGRAFT_TLS_LABEL_SIZE];

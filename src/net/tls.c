@@ -324,7 +324,7 @@ pgraft_tls_handshake(PgraftConn *conn)
 		return IO_DONE;
 	io = failed(conn, result, "TLS handshake failed");
 	if (conn->peer != NULL && SSL_get_verify_result(conn->ssl) == X509_V_ERR_CERT_REVOKED)
-		pgraft_revocation_note(conn->peer, conn);
+		pgraft_revocation_record(conn->peer, conn);
 	return io;
 }
 

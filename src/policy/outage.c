@@ -23,7 +23,7 @@
 #define CORRECTION_MS 500		/* a smaller error is not worth a log entry */
 #define GAP(step) (2 * (step)->in->election_timeout)
 
-static void note_contact(Step *step);
+static void record_contact(Step *step);
 
 void
 pgraft_policy_watch_outage(Step *step)
@@ -53,7 +53,7 @@ pgraft_policy_watch_outage(Step *step)
 		policy->outage = policy->worked_at != 0 ? step->now - policy->worked_at : 0;
 		policy->worked_at = step->now;
 	}
-	note_contact(step);
+	record_contact(step);
 }
 
 /*
@@ -61,7 +61,7 @@ pgraft_policy_watch_outage(Step *step)
  * has had the time to notice a loss.
  */
 static void
-note_contact(Step *step)
+record_contact(Step *step)
 {
 	PgraftPolicy *policy = step->policy;
 	raft_time	gap = GAP(step);

@@ -124,11 +124,11 @@ has_unknown_wal(const RoleStep *step)
 {
 	const PgraftHaDocument *document = step->document;
 	const PgraftHaWalEnd *wal = &step->in->wal;
-	const PgraftHaEpoch *noted = pgraft_ha_find_epoch(document, wal->epoch);
+	const PgraftHaEpoch *recorded = pgraft_ha_find_epoch(document, wal->epoch);
 	int			i;
 
 	if (wal->epoch != 0)
-		return noted != NULL && !noted->promoted && wal->lsn < noted->base_lsn;
+		return recorded != NULL && !recorded->promoted && wal->lsn < recorded->base_lsn;
 	if (pgraft_ha_epoch_of_clone(document, wal->timeline) != 0)
 		return false;
 	for (i = 0; i < document->n_history; i++)

@@ -35,7 +35,7 @@
 								 * to be gone */
 
 static PgraftPooler *find_or_add(const char *conninfo);
-static void note_file(const char *text);
+static void record_file(const char *text);
 
 List	   *pgraft_pooler_list = NIL;
 
@@ -56,7 +56,7 @@ pgraft_poolers_recall(void)
 	while (pg_get_line_append(file, &text, NULL))
 		continue;
 	fclose(file);
-	note_file(text.data);
+	record_file(text.data);
 	rest = text.data;
 	while ((conninfo = pgraft_next_item(&rest)) != NULL)
 		find_or_add(conninfo)->may_be_paused = true;
@@ -117,7 +117,7 @@ pgraft_poolers_expect_pause(bool durably)
 	if (durably && strcmp(text.data, written != NULL ? written : "") != 0)
 	{
 		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_PAUSED_POOLERS), text.data);
-		note_file(text.data);
+		record_file(text.data);
 	}
 }
 
@@ -151,12 +151,12 @@ pgraft_poolers_settle(const PgraftPoolerWish *wish, raft_time now)
 	if (!any_paused && written != NULL)
 	{
 		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_PAUSED_POOLERS));
-		note_file(NULL);
+		record_file(NULL);
 	}
 }
 
 static void
-note_file(const char *text)
+record_file(const char *text)
 {
 	if (written != NULL)
 		pfree(written);

@@ -392,7 +392,7 @@ void		raft_handle_vote_reply(struct raft *raft, const struct raft_message *messa
 int			raft_must_refuse_vote(const struct raft *raft, const struct raft_message *message);
 
 /* term.c */
-void		raft_note_term(struct raft *raft);
+void		raft_record_term(struct raft *raft);
 int			raft_term_is_possible(const struct raft *raft, raft_term term);
 int			raft_believes_term(const struct raft *raft, const struct raft_message *message);
 
@@ -442,7 +442,7 @@ void		raft_snapshot_go_back(struct raft_peer *peer, raft_u64 offset);
 /* read.c */
 void		raft_fail_reads(struct raft *raft);
 void		raft_release_reads(struct raft *raft);
-void		raft_note_round(struct raft *raft);
+void		raft_record_round(struct raft *raft);
 raft_time	raft_lease_until(const struct raft *raft);
 
 /* transfer.c */

@@ -279,7 +279,7 @@ raft_start(struct raft *raft, raft_time now)
 
 	raft->now = now;
 	raft->started_at = now;
-	raft_note_term(raft);
+	raft_record_term(raft);
 	if (raft->restore_skips)
 		return RAFT_E_CORRUPT;	/* the truncation never came */
 	if (raft->log.last < raft->snapshot.index)

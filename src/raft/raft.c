@@ -168,7 +168,7 @@ raft_tick(struct raft *raft, raft_time now)
 	/* a clock that steps back is a host's bug; time stands still for us then */
 	if (now > raft->now)
 		raft->now = now;
-	raft_note_term(raft);
+	raft_record_term(raft);
 	if (raft->state == RAFT_LEADER)
 	{
 		raft_leader_tick(raft);

@@ -22,7 +22,7 @@ static raft_u64 quorum_round(const struct raft *raft);
 
 /* A new round of heartbeats begins now. */
 void
-raft_note_round(struct raft *raft)
+raft_record_round(struct raft *raft)
 {
 	raft->round++;
 	raft->round_due = 0;

@@ -63,7 +63,7 @@ raft_broadcast_heartbeat(struct raft *raft)
 {
 	int			i;
 
-	raft_note_round(raft);
+	raft_record_round(raft);
 	for (i = 0; i < raft->config.n_members; i++)
 	{
 		const struct raft_member *member = &raft->config.members[i];

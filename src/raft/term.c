@@ -37,7 +37,7 @@ raft_set_date(struct raft *raft, raft_time date)
 
 /* Called at the start and at each tick.  Elections must go on when the date goes back. */
 void
-raft_note_term(struct raft *raft)
+raft_record_term(struct raft *raft)
 {
 	if (raft->term_reached == 0 || raft->term > limit_without_date(raft))
 	{

@@ -49,7 +49,7 @@ static List *tolerated = NIL;
 static bool checking = false;
 
 void
-pgraft_note_asked_settings(void)
+pgraft_save_configured_settings(void)
 {
 	ListCell   *name;
 

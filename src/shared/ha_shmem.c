@@ -335,13 +335,13 @@ advance(pg_atomic_uint64 *position, XLogRecPtr lsn)
 }
 
 void
-pgraft_ha_note_acknowledged(XLogRecPtr lsn)
+pgraft_ha_record_acknowledged(XLogRecPtr lsn)
 {
 	advance(&pgraft_ha_shared->acknowledged, lsn);
 }
 
 void
-pgraft_ha_note_acknowledged_locally(XLogRecPtr lsn)
+pgraft_ha_record_acknowledged_locally(XLogRecPtr lsn)
 {
 	advance(&pgraft_ha_shared->acknowledged_locally, lsn);
 }
@@ -361,7 +361,7 @@ pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode)
 {
 	if (!pgraft_ha_standbys_have(lsn, wait_mode))
 		return false;
-	pgraft_ha_note_acknowledged(lsn);
+	pgraft_ha_record_acknowledged(lsn);
 	return !pgraft_ha_is_behind_handover(lsn) &&
 		pg_atomic_read_u32(&pgraft_ha_shared->resignation) == PGRAFT_RESIGNATION_NONE;
 }

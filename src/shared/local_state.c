@@ -100,7 +100,7 @@ pgraft_ha_data_argument(void)
 bool
 pgraft_ha_read_wal(PgraftHaWal *wal)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_WAL_NOTE);
+	char	   *path = pgraft_ha_path(PGRAFT_WAL_STATE_FILE);
 	bool		good;
 
 	if (access(path, F_OK) == 0)
@@ -135,7 +135,7 @@ read_wal(const char *path, PgraftHaWal *wal)
 {
 	char		line[MAX_LINE];
 	FILE	   *file = fopen(path, "r");
-	PgraftNoteState state;
+	PgraftStateFileStatus state;
 
 	memset(wal, 0, sizeof(*wal));
 	if (file == NULL)
@@ -146,26 +146,26 @@ read_wal(const char *path, PgraftHaWal *wal)
 					 errmsg("could not open file \"%s\": %m", path)));
 		return false;
 	}
-	state = pgraft_parse_wal_note(fgets(line, sizeof(line), file) != NULL ? line : "", wal);
+	state = pgraft_parse_wal_state(fgets(line, sizeof(line), file) != NULL ? line : "", wal);
 	fclose(file);
-	if (state == PGRAFT_NOTE_NEWER)
+	if (state == PGRAFT_STATE_FILE_NEWER)
 		ereport(LOG,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("file \"%s\" was written by a newer release of pgraft", path),
 				 errhint("Install the release that the other members run, and restart this server.")));
-	else if (state == PGRAFT_NOTE_DAMAGED)
+	else if (state == PGRAFT_STATE_FILE_DAMAGED)
 		ereport(LOG,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("file \"%s\" is damaged", path),
 				 errhint("This server does not know which primary wrote its WAL.  \"pgraftctl rejoin -D %s\" makes it a standby again.",
 						 pgraft_ha_data_argument())));
-	return state == PGRAFT_NOTE_GOOD;
+	return state == PGRAFT_STATE_FILE_GOOD;
 }
 
 void
 pgraft_ha_write_wal(const PgraftHaWal *wal)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_WAL_NOTE);
+	char	   *path = pgraft_ha_path(PGRAFT_WAL_STATE_FILE);
 
 	write_wal(path, wal);
 	pfree(path);
@@ -185,7 +185,7 @@ pgraft_ha_mark_data(const PgraftHaWal *wal)
 static void
 write_wal(const char *path, const PgraftHaWal *wal)
 {
-	char	   *line = pgraft_format_wal_note(wal);
+	char	   *line = pgraft_format_wal_state(wal);
 
 	pgraft_ha_create_file(path, line);
 	pfree(line);
@@ -206,7 +206,7 @@ pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timeline)
 }
 
 void
-pgraft_ha_note_given_up(uint64 epoch)
+pgraft_ha_record_discarded_wal(uint64 epoch)
 {
 	char	   *path = pgraft_ha_path(PGRAFT_GIVEN_UP);
 

@@ -84,7 +84,7 @@ pgraft_recall_login_roles(PgraftLoginRoles *roles)
 
 /* The transaction did not see concurrent changes, so the next login checks the copy. */
 void
-pgraft_note_changed_login_roles(const PgraftLoginRoles *roles)
+pgraft_record_changed_login_roles(const PgraftLoginRoles *roles)
 {
 	PgraftLoginRolesCopy *copy = &pgraft_ha_shared->login_roles;
 

@@ -65,7 +65,7 @@ raise_to_present(const PgraftHaLocal *local, PgraftHaWalEnd *end)
 	 * replayed yet.  When a walreceiver waits, all intact WAL is replayed.
 	 */
 	if (pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) == 0)
-		end->lsn = Max(end->lsn, pg_atomic_read_u64(&pgraft_ha_shared->noted_lsn));
+		end->lsn = Max(end->lsn, pg_atomic_read_u64(&pgraft_ha_shared->recorded_lsn));
 }
 
 /*

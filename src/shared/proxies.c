@@ -84,7 +84,7 @@ pgraft_proxies_create_shmem(void)
 }
 
 void
-pgraft_note_proxy(const char *name, bool released)
+pgraft_record_proxy(const char *name, bool released)
 {
 	if (own == NULL)
 		own = take_entry(name);

@@ -307,7 +307,7 @@ define_tls_settings(void)
 void
 pgraft_define_settings(void)
 {
-	pgraft_note_asked_settings();
+	pgraft_save_configured_settings();
 	define_identity_settings();
 	define_place_settings();
 	define_timing_settings();

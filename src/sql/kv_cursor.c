@@ -38,7 +38,7 @@ static ExecutorStart_hook_type previous_hook = NULL;
 static dlist_head queries = DLIST_STATIC_INIT(queries);
 
 void
-pgraft_note_query_starters(void)
+pgraft_record_query_starters(void)
 {
 	previous_hook = ExecutorStart_hook ? ExecutorStart_hook : standard_ExecutorStart;
 	ExecutorStart_hook = start_executor;

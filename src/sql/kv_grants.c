@@ -48,13 +48,13 @@ static PgraftText argument_privilege(FunctionCallInfo fcinfo);
 static void add_grant(void *arg, const PgraftKvEntry *entry);
 static void forget_grants(void *arg);
 
-static const PgraftItem note_change = {.flags = PGRAFT_ITEM_PUT, .key = {GRANTS, TAG_BYTES}};
+static const PgraftItem record_change = {.flags = PGRAFT_ITEM_PUT, .key = {GRANTS, TAG_BYTES}};
 
 /* The condition keeps concurrent calls within the limit. */
 Datum
 pgraft_sql_kv_grant(PG_FUNCTION_ARGS)
 {
-	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_PUT}, note_change};
+	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_PUT}, record_change};
 	PgraftStoreCommand change = {.kind = PGRAFT_STORE_WRITE, .n_items = lengthof(items), .items = items};
 	char	   *role;
 	uint64		revision;
@@ -90,7 +90,7 @@ pgraft_sql_kv_grant(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_kv_revoke(PG_FUNCTION_ARGS)
 {
-	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_DELETE}, note_change};
+	PgraftItem	items[] = {{.flags = PGRAFT_ITEM_DELETE}, record_change};
 	PgraftStoreCommand change = {.kind = PGRAFT_STORE_WRITE, .n_items = lengthof(items), .items = items};
 	PgraftGrants present;
 	ListCell   *cell;

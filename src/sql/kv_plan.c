@@ -95,7 +95,7 @@ pgraft_kv_install_hook(void)
 {
 	previous_hook = set_rel_pathlist_hook;
 	set_rel_pathlist_hook = set_pathlist;
-	pgraft_note_query_starters();
+	pgraft_record_query_starters();
 }
 
 static void

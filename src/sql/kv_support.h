@@ -71,7 +71,7 @@ extern void pgraft_row_role(PgraftRow *row, const char *role);
 
 /* ---- kv_cursor.c ---- */
 
-extern void pgraft_note_query_starters(void);
+extern void pgraft_record_query_starters(void);
 
 /* The owner of a SECURITY DEFINER function that has started the calling query, or else the current user. */
 extern Oid	pgraft_query_starter(FunctionCallInfo fcinfo);

@@ -55,7 +55,7 @@ pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
 	end = pgraft_monotonic_ms() + (raft_time) Max(PG_GETARG_INT32(3), 0);
 	pgraft_check_plain_text(name, "name", NAMEDATALEN);
 	pgraft_release_snapshot(fcinfo);
-	pgraft_note_proxy(name, released);
+	pgraft_record_proxy(name, released);
 	ConditionVariablePrepareToSleep(&pgraft_ha_shared->lease_changed);
 	while (strcmp(service = find_service(), seen) == 0 && !ConfigReloadPending &&
 		   (now = pgraft_monotonic_ms()) < end)
@@ -64,7 +64,7 @@ pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
 	ConditionVariableCancelSleep();
 
 	/* after any other answer the proxy may use this server again */
-	pgraft_note_proxy(name, released && strcmp(service, "leaving") == 0);
+	pgraft_record_proxy(name, released && strcmp(service, "leaving") == 0);
 	pgraft_row_begin(&row);
 	pgraft_row_string(&row, service);
 	pgraft_row_u64(&row, pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch));

@@ -31,7 +31,7 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
-static void note_begin(void);
+static void record_begin(void);
 static void publish(void);
 static void log_transition(const PgraftHaCommand *command, PgraftHaResult outcome,
 						   const char *why);
@@ -87,7 +87,7 @@ pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *outcome)
 	*outcome = (uint64) result;
 	if (result == PGRAFT_HA_DONE)
 	{
-		note_begin();
+		record_begin();
 		pgraft_ha_state_obey();
 		publish();
 		if (pgraft_ha_is_draining())
@@ -106,7 +106,7 @@ pgraft_ha_state_set_format_version(int format_version)
 
 /* The times in commands are other machines' and tell nothing of how long a step took. */
 static void
-note_begin(void)
+record_begin(void)
 {
 	if (begun_epoch == document.epoch && begun_switchover == document.switchover_serial)
 		return;
@@ -212,7 +212,7 @@ pgraft_ha_state_load(const unsigned char *data, size_t length)
 		pgraft_ha_document_init(&document);
 		return false;
 	}
-	note_begin();
+	record_begin();
 	pgraft_ha_state_obey();
 	publish();
 

@@ -29,14 +29,14 @@ static uint64 count_keys(void *arg, PgraftText prefix);
 static void set_entry(void *arg, const PgraftKvRecord *record);
 static void remove_key(void *arg, PgraftText key);
 static uint64 remove_prefix(void *arg, PgraftText prefix);
-static void note_change(void *arg, const PgraftChange *change);
+static void record_change(void *arg, const PgraftChange *change);
 static void begin_time(void *arg, const PgraftLease *lease);
 static void end_time(void *arg, uint64 lease);
 static KvNode *node_of_lease(uint64 lease);
 
 static const PgraftStoreHost host = {
 	find_entry, has_value, next_key, count_keys, set_entry, remove_key, remove_prefix,
-	note_change, begin_time, end_time
+	record_change, begin_time, end_time
 };
 
 PgraftStore pgraft_kv_store = {&host, NULL, 0};
@@ -127,7 +127,7 @@ remove_prefix(void *arg, PgraftText prefix)
 }
 
 static void
-note_change(void *arg, const PgraftChange *change)
+record_change(void *arg, const PgraftChange *change)
 {
 	(void) arg;
 	pgraft_kv_history_add(change);

@@ -67,7 +67,7 @@ typedef struct Scan
 
 static void scan_range(Scan *scan, bool locked);
 static bool is_large(const Scan *scan);
-static void note_changes(Scan *scan);
+static void record_changes(Scan *scan);
 static bool scan_piece(Scan *scan, int max_entries, Size max_bytes);
 static bool look_up_piece(Scan *scan, int max_entries, Size max_bytes);
 static KvRef first_of_prefix(const PgraftKvRange *range, PgraftText prefix);
@@ -145,7 +145,7 @@ scan_range(Scan *scan, bool locked)
 
 		scan->needed = 0;
 		pgraft_kv_read_lock();
-		note_changes(scan);
+		record_changes(scan);
 		if (scan->range->keys != NULL)
 			more = look_up_piece(scan, max_entries, max_bytes);
 		else
@@ -173,7 +173,7 @@ is_large(const Scan *scan)
 
 /* What was deleted since the last piece may have been in the range. */
 static void
-note_changes(Scan *scan)
+record_changes(Scan *scan)
 {
 	PgraftKvStats stats;
 

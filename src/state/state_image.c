@@ -405,7 +405,7 @@ load_header(const unsigned char *data)
 
 		if (format_version > (uint64) pgraft_readable_format_version)
 		{
-			pgraft_state_note_newer();
+			pgraft_state_record_newer();
 			return false;
 		}
 		loader.numbers.format_version = (int) format_version;

@@ -32,7 +32,7 @@ extern StateNumbers pgraft_state_numbers(void);
 extern bool pgraft_state_adopt(const StateNumbers *numbers, uint64 hash);
 
 /* What is being loaded was written by a newer release. */
-extern void pgraft_state_note_newer(void);
+extern void pgraft_state_record_newer(void);
 
 /* In a PG_CATCH block of the worker: reports, releases what was locked. */
 extern void pgraft_state_report_caught(MemoryContext context);

@@ -370,7 +370,7 @@ pgraft_state_numbers(void)
 }
 
 void
-pgraft_state_note_newer(void)
+pgraft_state_record_newer(void)
 {
 	is_newer = true;
 }

@@ -47,8 +47,8 @@ static PgraftErrorCode check_incoming(const struct raft_update *update,
 									  PgraftIncoming *incoming, PgraftError *error);
 static PgraftErrorCode copy_chunk(const struct raft_snapshot_chunk *chunk,
 								  PgraftJob *job, PgraftError *error);
-static void note_prepared(PgraftStorage *storage, const struct raft_update *update,
-						  PgraftJob *job, const PgraftIncoming *incoming);
+static void record_prepared(PgraftStorage *storage, const struct raft_update *update,
+							PgraftJob *job, const PgraftIncoming *incoming);
 static void complete_snapshot(PgraftStorage *storage, PgraftJob *job);
 static void complete_statistics(PgraftStorage *storage, const PgraftJob *job);
 
@@ -285,8 +285,8 @@ copy_chunk(const struct raft_snapshot_chunk *chunk, PgraftJob *job,
 
 /* The job is complete: now, and only now, the storage changes. */
 static void
-note_prepared(PgraftStorage *storage, const struct raft_update *update,
-			  PgraftJob *job, const PgraftIncoming *incoming)
+record_prepared(PgraftStorage *storage, const struct raft_update *update,
+				PgraftJob *job, const PgraftIncoming *incoming)
 {
 	size_t		i;
 
@@ -352,7 +352,7 @@ pgraft_storage_prepare(PgraftStorage *storage, const struct raft_update *update,
 		free(job);
 		return code;
 	}
-	note_prepared(storage, update, job, &incoming);
+	record_prepared(storage, update, job, &incoming);
 	*result = job;
 	return PGRAFT_OK;
 }

@@ -164,12 +164,12 @@ extern void pgraft_moved_wait(PgraftNode *node, const PgraftError *error);
 extern bool pgraft_moved_is_alone(const PgraftNode *node);
 extern void pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header);
 extern void pgraft_moved_open(PgraftNode *node);
-extern void pgraft_moved_note_commit(PgraftNode *node, const struct raft_message *message);
+extern void pgraft_moved_record_commit(PgraftNode *node, const struct raft_message *message);
 extern bool pgraft_moved_ignores(const PgraftNode *node, const struct raft_message *message);
 extern void pgraft_moved_watch(PgraftNode *node);
 
 /* ---- lost.c ---- */
-extern void pgraft_lost_note_member(PgraftNode *node);
+extern void pgraft_lost_record_member(PgraftNode *node);
 extern bool pgraft_lost_find(PgraftNode *node);
 extern bool pgraft_lost_is_founder(void);
 
@@ -185,7 +185,7 @@ extern void pgraft_use_initial_place(PgraftNetPeer *peer);
 extern void pgraft_node_begin(PgraftNode *node);
 extern void pgraft_node_fail(PgraftNode *node, const PgraftError *error, const char *what);
 extern bool pgraft_node_save_identity(PgraftNode *node, PgraftError *error);
-extern void pgraft_node_note_removal(PgraftNode *node);
+extern void pgraft_node_record_removal(PgraftNode *node);
 
 /* False: the disk does not answer, and keeps the storage open. */
 extern bool pgraft_node_close(PgraftNode *node);

@@ -49,16 +49,16 @@
 
 /* Notes that this data directory belongs to a member. */
 void
-pgraft_lost_note_member(PgraftNode *node)
+pgraft_lost_record_member(PgraftNode *node)
 {
 	char		line[MAX_LINE];
-	uint64		noted;
+	uint64		recorded;
 	int			fd;
 
 	node->lost = false;
 	node->lost_cluster = 0;
 	snprintf(line, MAX_LINE, PGRAFT_MEMBER_LINE, pgraft_node_id, pgraft_cluster_id);
-	if (pgraft_data_are_marked(PGRAFT_MEMBER_LINE, &noted) && noted == node->identity.cluster_uid)
+	if (pgraft_data_are_marked(PGRAFT_MEMBER_LINE, &recorded) && recorded == node->identity.cluster_uid)
 		return;
 	snprintf(line + strlen(line), MAX_LINE - strlen(line), "%016llx\n",
 			 (unsigned long long) node->identity.cluster_uid);

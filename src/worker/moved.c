@@ -120,7 +120,7 @@ is_one_of_two(const PgraftNode *node)
 
 /* A leader's message says what is committed, which this member needs before it votes. */
 void
-pgraft_moved_note_commit(PgraftNode *node, const struct raft_message *message)
+pgraft_moved_record_commit(PgraftNode *node, const struct raft_message *message)
 {
 	if (node->moved &&
 		(message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT))

@@ -212,7 +212,7 @@ pgraft_node_save_identity(PgraftNode *node, PgraftError *error)
  * next start.  So the identity file records it.
  */
 void
-pgraft_node_note_removal(PgraftNode *node)
+pgraft_node_record_removal(PgraftNode *node)
 {
 	PgraftError error;
 
@@ -283,13 +283,13 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 	node->status.began = pgraft_monotonic_ms(); /* the log may be long */
 	node->failure[0] = '\0';
 	node->join_full = false;
-	pgraft_lost_note_member(node);
+	pgraft_lost_record_member(node);
 	node->notices = RAFT_NOTICE_STATE | RAFT_NOTICE_LEADER | RAFT_NOTICE_CONFIG;
 	node->peers_changed = true;
 	if (node->identity.removed)
 	{
 		raft_told_removed(node->raft, node->identity.node_id);
-		pgraft_node_note_removal(node);
+		pgraft_node_record_removal(node);
 	}
 	return true;
 }

@@ -443,7 +443,7 @@ on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *pa
 				pgraft_report(LOG, &error);
 				return 1;
 			}
-			pgraft_moved_note_commit(node, &message);
+			pgraft_moved_record_commit(node, &message);
 			if (!pgraft_moved_ignores(node, &message) && !pgraft_replaced_ignores(&message))
 				say_refused(node, &message, raft_receive(node->raft, &message));
 			return 0;

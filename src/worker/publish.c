@@ -22,7 +22,7 @@
 #define MEMBERS_INTERVAL_MS 50
 
 static void reset_counters(PgraftNode *node);
-static void note_contacts(PgraftNode *node);
+static void record_contacts(PgraftNode *node);
 static void publish_members(PgraftNode *node);
 static void fill_member(PgraftNode *node, PgraftMemberStatus *target,
 						const struct raft_member *member,
@@ -83,7 +83,7 @@ pgraft_publish(PgraftNode *node, bool force)
 				status->num_voters++;
 		status->config_index = config->index;
 		status->store_loaded = !node->installing;
-		note_contacts(node);
+		record_contacts(node);
 	}
 	else
 	{
@@ -204,7 +204,7 @@ reset_counters(PgraftNode *node)
 
 /* These times outlast changes of leader, and epochs that come to nothing. */
 static void
-note_contacts(PgraftNode *node)
+record_contacts(PgraftNode *node)
 {
 	PgraftStatus *status = &node->status;
 	const PgraftHaDocument *document = pgraft_ha_state_document();

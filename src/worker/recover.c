@@ -58,14 +58,14 @@ static bool listens_longer(PgraftNode *node, const struct raft_status *status,
 						   const PgraftOperation *op);
 static bool can_elect(PgraftNode *node, raft_time heard_since);
 static bool make_cluster(PgraftNode *node, PgraftError *error);
-static void note_recovery(const PgraftNode *node);
+static void record_recovery(const PgraftNode *node);
 static bool append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revision,
 							 PgraftError *error);
-static int	note_snapshot(void *context, const struct raft_snapshot_meta *meta);
-static int	note_log_start(void *context, raft_index index, raft_term term);
-static int	note_hard_state(void *context, const struct raft_hard_state *state);
-static int	note_entry(void *context, const struct raft_entry *entry);
-static int	note_truncate(void *context, raft_index from);
+static int	record_snapshot(void *context, const struct raft_snapshot_meta *meta);
+static int	record_log_start(void *context, raft_index index, raft_term term);
+static int	record_hard_state(void *context, const struct raft_hard_state *state);
+static int	record_entry(void *context, const struct raft_entry *entry);
+static int	record_truncate(void *context, raft_index from);
 
 /* Answered once this member leads its new cluster. */
 void
@@ -221,7 +221,7 @@ make_cluster(PgraftNode *node, PgraftError *error)
 	identity.cluster_uid = pgraft_admission_next_cluster(identity.cluster_uid, pgraft_random_u64());
 	identity.removed = false;
 	if (pgraft_ha_mode)
-		note_recovery(node);
+		record_recovery(node);
 	if (pgraft_storage_write_identity(&node->io, node->directory, &identity, error) != PGRAFT_OK ||
 		!append_beginning(node, &self, stats.revision + PGRAFT_REVISIONS_SKIPPED, error))
 	{
@@ -248,7 +248,7 @@ make_cluster(PgraftNode *node, PgraftError *error)
  * The file becomes durable with the new identity.
  */
 static void
-note_recovery(const PgraftNode *node)
+record_recovery(const PgraftNode *node)
 {
 	char		path[MAXPGPATH];
 	int			fd;
@@ -284,11 +284,11 @@ append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revisi
 	memset(&end, 0, sizeof(end));
 	memset(&recovery, 0, sizeof(recovery));
 	recovery.context = &end;
-	recovery.snapshot = note_snapshot;
-	recovery.log_start = note_log_start;
-	recovery.hard_state = note_hard_state;
-	recovery.entry = note_entry;
-	recovery.truncate = note_truncate;
+	recovery.snapshot = record_snapshot;
+	recovery.log_start = record_log_start;
+	recovery.hard_state = record_hard_state;
+	recovery.entry = record_entry;
+	recovery.truncate = record_truncate;
 	if (pgraft_storage_open(&node->io, node->directory, &node->storage_options, &recovery,
 							&node->identity, &storage, error) != PGRAFT_OK)
 		return false;
@@ -343,14 +343,14 @@ append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revisi
  */
 
 static int
-note_snapshot(void *context, const struct raft_snapshot_meta *meta)
+record_snapshot(void *context, const struct raft_snapshot_meta *meta)
 {
 	((LogEnd *) context)->index = meta->index;
 	return 0;
 }
 
 static int
-note_log_start(void *context, raft_index index, raft_term term)
+record_log_start(void *context, raft_index index, raft_term term)
 {
 	LogEnd	   *end = context;
 
@@ -360,21 +360,21 @@ note_log_start(void *context, raft_index index, raft_term term)
 }
 
 static int
-note_hard_state(void *context, const struct raft_hard_state *state)
+record_hard_state(void *context, const struct raft_hard_state *state)
 {
 	((LogEnd *) context)->hard_state = *state;
 	return 0;
 }
 
 static int
-note_entry(void *context, const struct raft_entry *entry)
+record_entry(void *context, const struct raft_entry *entry)
 {
 	((LogEnd *) context)->index = entry->index;
 	return 0;
 }
 
 static int
-note_truncate(void *context, raft_index from)
+record_truncate(void *context, raft_index from)
 {
 	((LogEnd *) context)->index = from - 1;
 	return 0;

@@ -43,7 +43,7 @@
 #define RETURNING_MS 10000
 
 static raft_time election_span(void);
-static void note_absence(const PgraftNode *node);
+static void record_absence(const PgraftNode *node);
 static void stop_member(PgraftNode *node);
 
 static raft_time leader_seen = 0;
@@ -72,7 +72,7 @@ pgraft_replaced_begin(void)
 void
 pgraft_replaced_told(PgraftNode *node, raft_id peer)
 {
-	note_absence(node);
+	record_absence(node);
 	if (told_by != 0 || node->now >= returning_until || !pgraft_is_member(node, peer))
 		return;
 	told_by = peer;
@@ -97,7 +97,7 @@ pgraft_replaced_watch(PgraftNode *node)
 	if (node->raft == NULL)
 		return;
 	raft_status(node->raft, &status);
-	note_absence(node);
+	record_absence(node);
 	if (status.state == RAFT_LEADER)
 		leader_seen = node->now;
 	else if (status.leader != 0)
@@ -139,7 +139,7 @@ election_span(void)
 
 /* The engine's clock stands still while the machine is suspended, so another one is asked, too. */
 static void
-note_absence(const PgraftNode *node)
+record_absence(const PgraftNode *node)
 {
 	static raft_time looked_at = 0;
 	raft_time	since_boot = (raft_time) (pgraft_boottime_us() / 1000);

@@ -57,16 +57,16 @@ pgraft_revision_step(const PgraftNode *node)
 {
 	static uint64 due = 0;
 	uint64		revision = pgraft_kv_store.revision;
-	uint64		noted;
+	uint64		recorded;
 
 	if (node->raft == NULL || revision < due)
 		return;
-	if (!read_revision(&noted) || revision >= noted + PGRAFT_REVISIONS_SKIPPED)
+	if (!read_revision(&recorded) || revision >= recorded + PGRAFT_REVISIONS_SKIPPED)
 	{
 		write_revision(revision);
-		noted = revision;
+		recorded = revision;
 	}
-	due = noted + PGRAFT_REVISIONS_SKIPPED;
+	due = recorded + PGRAFT_REVISIONS_SKIPPED;
 }
 
 /*
@@ -77,10 +77,10 @@ uint64
 pgraft_first_revision(void)
 {
 	uint64		clock = (uint64) Max(timestamptz_to_time_t (GetCurrentTimestamp()), 0) * USECS_PER_SEC;
-	uint64		noted;
+	uint64		recorded;
 
-	if (read_revision(&noted))
-		return Max(noted, clock) + MARGIN;
+	if (read_revision(&recorded))
+		return Max(recorded, clock) + MARGIN;
 	if (access(REVISION_FILE, F_OK) == 0 || access(PGRAFT_DATA_EPOCH, F_OK) == 0 ||
 		pgraft_data_are_marked(PGRAFT_MEMBER_LINE, NULL))
 		return clock + MARGIN;

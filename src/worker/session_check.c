@@ -56,7 +56,7 @@ static void start_probe(raft_time now);
 static void watch_probe(raft_time now);
 static void watch_sleep(pid_t pid, raft_time now);
 static uint64 count_switches(pid_t pid);
-static void note_failure(raft_time since, raft_time now, const char *reason);
+static void record_failure(raft_time since, raft_time now, const char *reason);
 
 static Check check;
 
@@ -142,8 +142,8 @@ watch_probe(raft_time now)
 	check.database = state == PGRAFT_PROBE_SUCCEEDED ? PGRAFT_PROBE_POSTGRES :
 		(check.database + 1) % PGRAFT_PROBE_DATABASES;
 	if (state != PGRAFT_PROBE_SUCCEEDED && state != PGRAFT_PROBE_INCONCLUSIVE)
-		note_failure(check.began, now,
-					 state == PGRAFT_PROBE_FAILED ? shared->error : "its process could not be started");
+		record_failure(check.began, now,
+					   state == PGRAFT_PROBE_FAILED ? shared->error : "its process could not be started");
 }
 
 /*
@@ -170,7 +170,7 @@ watch_sleep(pid_t pid, raft_time now)
 			 pg_atomic_read_u64(&shared->started_at) < check.asleep_since)
 	{
 		check.hangs = true;
-		note_failure(check.asleep_since, now, "it hangs while it connects to a database");
+		record_failure(check.asleep_since, now, "it hangs while it connects to a database");
 	}
 }
 
@@ -199,7 +199,7 @@ count_switches(pid_t pid)
 
 /* Counts a failure that began at `since`, and logs the reason when there first are enough. */
 static void
-note_failure(raft_time since, raft_time now, const char *reason)
+record_failure(raft_time since, raft_time now, const char *reason)
 {
 	if (check.failures == 0)
 		check.first_failure = since;

@@ -52,7 +52,7 @@ static void finish_snapshot(PgraftNode *node, const PgraftFlushDone *done,
 							const PgraftError *error);
 static void trim_log(PgraftNode *node, const struct raft_status *status);
 static void forget_log(PgraftNode *node, raft_index first_kept);
-static void note_snapshot_failure(PgraftNode *node, const PgraftError *error);
+static void record_snapshot_failure(PgraftNode *node, const PgraftError *error);
 static void cancel_snapshot(PgraftNode *node);
 static PgraftJob *write_hint(PgraftNode *node, bool sync);
 static void snapshot_piece(void *arg, const void *data, size_t length);
@@ -327,7 +327,7 @@ take_notice(PgraftNode *node, unsigned notices)
 	if (notices & (RAFT_NOTICE_CONFIG | RAFT_NOTICE_STATE | RAFT_NOTICE_LEADER))
 		node->peers_changed = true;
 	if ((notices & RAFT_NOTICE_REMOVED) && node->state == PGRAFT_WORKER_RUNNING)
-		pgraft_node_note_removal(node);
+		pgraft_node_record_removal(node);
 	if (notices & (RAFT_NOTICE_STATE | RAFT_NOTICE_LEADER))
 	{
 		log_state(node);
@@ -479,7 +479,7 @@ finish_snapshot(PgraftNode *node, const PgraftFlushDone *done, const PgraftError
 	if (done->code != PGRAFT_OK)
 	{
 		pgraft_snapshot_abort(done->snapshot);
-		note_snapshot_failure(node, error);
+		record_snapshot_failure(node, error);
 		pgraft_service_snapshot_done(node, index, error);
 		return;
 	}
@@ -565,7 +565,7 @@ entries_to_keep(const PgraftNode *node, raft_index index)
 
 /* A snapshot is tried again and again, and only the first failure is worth a line. */
 static void
-note_snapshot_failure(PgraftNode *node, const PgraftError *error)
+record_snapshot_failure(PgraftNode *node, const PgraftError *error)
 {
 	snapshot_retry_at = node->now + SNAPSHOT_RETRY_MS;
 	if (!snapshot_failure_said)
@@ -616,7 +616,7 @@ pgraft_turn_housekeeping(PgraftNode *node)
 
 		memset(&error, 0, sizeof(error));
 		if (!pgraft_start_snapshot(node, &index, &error))
-			note_snapshot_failure(node, &error);
+			record_snapshot_failure(node, &error);
 	}
 	if (node->hint_dirty && node->n_inflight == 0 &&
 		node->now - node->hint_written >= HINT_INTERVAL_MS)

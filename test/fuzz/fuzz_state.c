@@ -74,7 +74,7 @@ pgraft_state_report_caught(MemoryContext context)
 }
 
 void
-pgraft_state_note_newer(void)
+pgraft_state_record_newer(void)
 {
 }
 

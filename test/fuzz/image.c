@@ -88,7 +88,7 @@ make_base(int number)
  * ----------------------------------------------------------------
  */
 static void
-note_name(void *arg, const char *name)
+record_name(void *arg, const char *name)
 {
 	Image	   *image = arg;
 
@@ -119,7 +119,7 @@ image_load(Image *image, FaultyDisk *disk)
 
 	image->n = 0;
 	(void) faulty_disk_io(disk)->list(faulty_disk_io(disk), FIXTURE_DIRECTORY,
-									  note_name, image);
+									  record_name, image);
 	qsort(image->files, (size_t) image->n, sizeof(image->files[0]), compare_names);
 	for (i = 0; i < image->n; i++)
 	{
@@ -158,7 +158,7 @@ remove_files(FaultyDisk *disk)
 
 	names.n = 0;
 	(void) faulty_disk_io(disk)->list(faulty_disk_io(disk), FIXTURE_DIRECTORY,
-									  note_name, &names);
+									  record_name, &names);
 	for (i = 0; i < names.n; i++)
 	{
 		path_of(path, names.files[i].name);

@@ -187,7 +187,7 @@ typedef struct Wal
 typedef struct Data
 {
 	Wal			wal;			/* that it has confirmed */
-	PgraftHaWalEnd note;		/* whose WAL that is; without a position */
+	PgraftHaWalEnd wal_state;	/* whose WAL that is; without a position */
 	uint64		needed_lsn;		/* the data files have changes up to there */
 	uint64		intact;			/* see FAULT_DAMAGE; 0 = the first record is
 								 * lost */
@@ -539,7 +539,7 @@ extern bool contains_wal(const World *world, Wal whole, Wal part);
 /* Returns the WAL that the server can read. */
 extern Wal	readable_wal(const World *world, const Server *server);
 
-/* Returns the server's note, or that of a newer promotion whose WAL it has (src/ha/timeline.c). */
+/* Returns the server's WAL state, or that of a newer promotion whose WAL it has (src/ha/timeline.c). */
 extern PgraftHaWalEnd recognize_wal(const World *world, const PgraftHaDocument *document,
 									const Server *server);
 extern bool can_receive(const World *world, const Server *primary, const Server *standby);

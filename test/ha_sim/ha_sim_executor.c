@@ -145,22 +145,22 @@ observe_standby(World *world, Server *server)
 	standby->refused_segment = server->data.wal.lsn / SEGMENT_BYTES;
 }
 
-/* The note of a promotion is written before it, and gets its tag and its timeline afterwards. */
+/* The WAL state of a promotion is written before it, and gets its tag and its timeline afterwards. */
 static void
 observe_primary(World *world, Server *server)
 {
 	PgraftRoleInput *input = &server->executor.input;
 	const PgraftHaDocument *document = input->document;
 	const Branch *branch = &world->branches[server->data.wal.branch];
-	PgraftHaWalEnd *note = &server->data.note;
+	PgraftHaWalEnd *wal_state = &server->data.wal_state;
 
-	if (note->epoch != 0 && note->timeline == 0)
+	if (wal_state->epoch != 0 && wal_state->timeline == 0)
 	{
 		input->wal.tag = branch->tag;
 		if (document->phase != PGRAFT_HA_ASSIGNED || document->primary != server->id)
 		{
-			note->tag = branch->tag;
-			note->timeline = branch->timeline;
+			wal_state->tag = branch->tag;
+			wal_state->timeline = branch->timeline;
 		}
 	}
 	server->worker.input.server.promoted_tag = input->wal.tag;
@@ -188,8 +188,8 @@ observe(World *world, Server *server)
 	input->loaded = server->worker.input.loaded;
 	input->removed = server->knows_removal;
 	input->in_recovery = server->postgres.in_recovery;
-	input->wal.epoch = server->data.note.epoch;
-	input->wal.tag = server->data.note.tag;
+	input->wal.epoch = server->data.wal_state.epoch;
+	input->wal.tag = server->data.wal_state.tag;
 	input->confirmed_lsn = server->data.wal.lsn;
 	input->overwritten = server->data.overwritten;
 	if (input->in_recovery)
@@ -219,21 +219,21 @@ seal(World *world, Server *server)
 	input->standby.is_consistent = end.lsn >= server->data.needed_lsn;
 	input->wal.timeline = world->branches[end.branch].timeline;
 	if (input->standby.end_is_known)
-		server->data.note = recognize_wal(world, &server->worker.document, server);
+		server->data.wal_state = recognize_wal(world, &server->worker.document, server);
 	input->wal.lsn = end.lsn;
 }
 
 static void
 ask_for_promotion(World *world, Server *server)
 {
-	PgraftHaWalEnd note = {server->worker.document.epoch, 0, 0, 0};
+	PgraftHaWalEnd wal_state = {server->worker.document.epoch, 0, 0, 0};
 
-	if (server->data.note.epoch == note.epoch && server->postgres.promoted_at != 0)
+	if (server->data.wal_state.epoch == wal_state.epoch && server->postgres.promoted_at != 0)
 		return;
 	if (!can_write(world, server) || suffers(world, server, FAULT_CONSENSUS_FULL))
 		return;
-	note.tag = draw(world, 1, PG_INT32_MAX);
-	server->data.note = note;
+	wal_state.tag = draw(world, 1, PG_INT32_MAX);
+	server->data.wal_state = wal_state;
 	server->postgres.taken_timeline = pgraft_ha_taken_timeline(&server->worker.document);
 	server->postgres.promoted_at = world->now + draw(world, TICK_MS, 3 * TICK_MS);
 }

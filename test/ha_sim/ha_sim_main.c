@@ -162,7 +162,7 @@ describe_failure(World *world, unsigned long seed)
 		if (server->membership >= MEMBER)
 			printf("server %u%s%s: election timeout %lu, role %d, WAL of epoch %lu up to %lu on timeline %u\n",
 				   server->id, server->is_witness ? ", witness" : "", server->membership == REMOVED ? ", removed" : "",
-				   server->election_timeout, server->executor.input.role, server->data.note.epoch,
+				   server->election_timeout, server->executor.input.role, server->data.wal_state.epoch,
 				   server->data.wal.lsn, world->branches[server->data.wal.branch].timeline);
 	}
 	printf("plan %d, mode %s, %d wanted, level %d, failover timeout %lu, stall timeout %lu, %s at %lu ms\n",

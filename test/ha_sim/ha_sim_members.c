@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_members.c
- *	  Installs and starts new servers, and notes removed ones, as the committed configuration says.
+ *	  Installs and starts new servers, and WAL states removed ones, as the committed configuration says.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -362,9 +362,10 @@ promote_manually(Operation *op)
 	Server	   *server = op->standby;
 
 	if (!server->postgres.receives || server->postgres.promoted_at != 0 || !can_write(op->world, server) ||
-		server->data.note.epoch != server->postgres.open_epoch || suffers(op->world, server, FAULT_DAMAGE) ||
+		server->data.wal_state.epoch != server->postgres.open_epoch ||
+		suffers(op->world, server, FAULT_DAMAGE) ||
 		server->data.wal.lsn < server->data.needed_lsn ||
-		op->world->branches[server->data.wal.branch].tag != server->data.note.tag)
+		op->world->branches[server->data.wal.branch].tag != server->data.wal_state.tag)
 		return;
 	promote_server(op->world, server);
 	server->postgres.receives = false;

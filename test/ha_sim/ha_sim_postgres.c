@@ -58,16 +58,17 @@ PgraftHaWalEnd
 recognize_wal(const World *world, const PgraftHaDocument *document, const Server *server)
 {
 	const Branch *branch = &world->branches[readable_wal(world, server).branch];
-	PgraftHaWalEnd note = server->data.note;
+	PgraftHaWalEnd wal_state = server->data.wal_state;
 
-	for (int i = 0; note.timeline != 0 && branch->timeline > note.timeline && i < document->n_history; i++)
+	for (int i = 0; wal_state.timeline != 0 && branch->timeline > wal_state.timeline &&
+		 i < document->n_history; i++)
 	{
 		const PgraftHaEpoch *entry = &document->history[i];
 
-		if (entry->promoted && entry->tag == branch->tag && entry->epoch > note.epoch)
-			note = (PgraftHaWalEnd) {entry->epoch, entry->tag, entry->timeline, 0};
+		if (entry->promoted && entry->tag == branch->tag && entry->epoch > wal_state.epoch)
+			wal_state = (PgraftHaWalEnd) {entry->epoch, entry->tag, entry->timeline, 0};
 	}
-	return note;
+	return wal_state;
 }
 
 /* ----------------------------------------------------------------
@@ -99,7 +100,7 @@ promote_server(World *world, Server *server)
 		abort();
 	branch->parent = end.branch;
 	branch->fork_lsn = end.lsn;
-	branch->timeline = Max(world->branches[data->wal.branch].timeline, data->note.timeline);
+	branch->timeline = Max(world->branches[data->wal.branch].timeline, data->wal_state.timeline);
 	branch->timeline = Max(branch->timeline, server->postgres.taken_timeline) + 1;
 	server->postgres.taken_timeline = 0;
 	branch->tag = draw(world, 1, PG_INT32_MAX);
@@ -126,7 +127,7 @@ copy_data(World *world, Server *server, const Data *source)
 	if (one_in(world, 4))
 		data->wal.lsn = draw(world, world->branches[data->wal.branch].fork_lsn + 1, data->wal.lsn);
 	if (!one_in(world, 4))
-		data->note = source->note;
+		data->wal_state = source->wal_state;
 	for (Fault fault = FAULT_REMOVED_WAL; fault <= FAULT_DAMAGE; fault++)
 		server->until[fault] = Min(server->until[fault], world->now);
 }
@@ -190,7 +191,7 @@ is_open_for(const World *world, const Server *primary, const Server *standby)
 		postgres->open_promotion.tag == world->branches[primary->data.wal.branch].tag;
 }
 
-/* Gives the standby the next part of the WAL: up to the fork, then its note, then the rest. */
+/* Gives the standby the next part of the WAL: up to the fork, then its WAL state, then the rest. */
 static void
 receive_wal(World *world, const Server *primary, Server *standby)
 {
@@ -201,8 +202,8 @@ receive_wal(World *world, const Server *primary, Server *standby)
 		world->violation = "safety: a member streams onto diverged WAL";
 	if (data->wal.lsn < fork_lsn)
 		data->wal = wal_up_to(world, primary->data.wal, fork_lsn);
-	else if (data->note.epoch != standby->postgres.open_epoch)
-		data->note = standby->postgres.open_promotion;
+	else if (data->wal_state.epoch != standby->postgres.open_epoch)
+		data->wal_state = standby->postgres.open_promotion;
 	else
 		data->wal = primary->data.wal;
 	standby->postgres.flushed_at = world->now;
@@ -269,8 +270,9 @@ replicate(World *world, Server *primary, Server *standby)
 	else if (suffers(world, standby, FAULT_SLOW) ? world->now - postgres->flushed_at >= SLOW_FLUSH_MS :
 			 world->now - postgres->flushed_at > TICK_MS || one_in(world, 2))
 		receive_wal(world, primary, standby);
-	if (standby->data.wal.lsn == primary->data.wal.lsn && standby->data.note.epoch != postgres->open_epoch)
-		standby->data.note = postgres->open_promotion;
+	if (standby->data.wal.lsn == primary->data.wal.lsn &&
+		standby->data.wal_state.epoch != postgres->open_epoch)
+		standby->data.wal_state = postgres->open_promotion;
 	sender->flushed_lsn = standby->data.wal.lsn;
 	sender->replayed_lsn = postgres->replayed_lsn;
 }
@@ -427,7 +429,8 @@ run_postgres(World *world, Server *server)
 	if (!fails_logins && has_probe)
 		vitals->session_started_at = server->clock;
 	vitals->consensus_disk_is_full = suffers(world, server, FAULT_CONSENSUS_FULL);
-	vitals->wal_epoch = server->executor.input.role == PGRAFT_HA_ROLE_STANDBY ? server->data.note.epoch : 0;
+	vitals->wal_epoch = server->executor.input.role == PGRAFT_HA_ROLE_STANDBY ?
+		server->data.wal_state.epoch : 0;
 	vitals->wal_lsn = server->data.wal.lsn;
 	if (server->postgres.in_recovery)
 	{

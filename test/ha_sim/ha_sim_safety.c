@@ -34,13 +34,13 @@ bool
 can_report(const World *world, const Server *server)
 {
 	const PgraftHaMember *known = pgraft_ha_known_member(&world->document, server->id);
-	PgraftHaWalEnd note = recognize_wal(world, &world->document, server);
-	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&world->document, note.epoch);
-	bool		has_own_timeline = entry != NULL && entry->promoted && entry->tag == note.tag &&
+	PgraftHaWalEnd wal_state = recognize_wal(world, &world->document, server);
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&world->document, wal_state.epoch);
+	bool		has_own_timeline = entry != NULL && entry->promoted && entry->tag == wal_state.tag &&
 		world->branches[server->data.wal.branch].timeline > entry->timeline;
 	uint32		timeline = world->branches[server->data.wal.branch].timeline;
 
-	if (note.epoch == 0 && server->data.wal.branch != 0 &&
+	if (wal_state.epoch == 0 && server->data.wal.branch != 0 &&
 		pgraft_ha_epoch_of_clone(&world->document, timeline) == 0)
 		return false;
 	if (entry != NULL && !entry->promoted && server->data.wal.lsn < entry->base_lsn)
@@ -308,7 +308,7 @@ check_report(World *world, const Server *server, const PgraftHaCommand *command)
 void
 check_promotion(World *world, const Server *server)
 {
-	if (server->data.note.epoch != world->document.epoch)
+	if (server->data.wal_state.epoch != world->document.epoch)
 		return;
 	if (world->document.force_target == server->id)
 		accept_loss(world, readable_wal(world, server));
@@ -353,7 +353,7 @@ check_copies(World *world, const Server *primary, Wal commit)
 	int			copies = 0;
 
 	if (document->mode != PGRAFT_HA_STRICT || primary->executor.seen_changes != document->changes ||
-		document->epoch != primary->data.note.epoch || document->epoch != world->document.epoch)
+		document->epoch != primary->data.wal_state.epoch || document->epoch != world->document.epoch)
 		return;
 	for (int i = 0; i < document->n_members; i++)
 		copies += contains_wal(world, complete_wal(server_of(world, document->members[i].id)), commit);
@@ -364,7 +364,7 @@ check_copies(World *world, const Server *primary, Wal commit)
 void
 check_commit(World *world, const Server *primary, uint64 lsn)
 {
-	uint64		epoch = primary->data.note.epoch;
+	uint64		epoch = primary->data.wal_state.epoch;
 	Wal			commit = wal_up_to(world, primary->data.wal, lsn);
 
 	statistics[STAT_COMMITS]++;

@@ -57,7 +57,7 @@ check_key(const Checker *checker, const char *name)
 }
 
 static void
-note_key(Checker *checker, const char *name, const char *value)
+record_key(Checker *checker, const char *name, const char *value)
 {
 	(void) history_value(checker->history, value);
 	if (check_key(checker, name) != NULL)
@@ -76,9 +76,9 @@ collect(Checker *checker)
 	{
 		call->own = 0;
 		if (call->kind == CALL_LOCK)
-			note_key(checker, call->key, call->holder);
+			record_key(checker, call->key, call->holder);
 		for (int i = 0; i < call->n_parts; i++)
-			note_key(checker, call->parts[i].key, call->parts[i].value);
+			record_key(checker, call->parts[i].key, call->parts[i].value);
 	}
 	checker->origins = history_allocate(NULL, history->n_texts * sizeof(Call *));
 	memset(checker->origins, 0, history->n_texts * sizeof(Call *));

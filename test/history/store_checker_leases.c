@@ -51,7 +51,7 @@ grants(const Call *call)
 
 /* The call shows that the lease is gone at this revision. */
 static void
-note_end(Lease *lease, const Call *call, long revision)
+record_end(Lease *lease, const Call *call, long revision)
 {
 	if (lease->ended == NULL || call->end < lease->ended->end)
 		lease->ended = call;
@@ -78,8 +78,8 @@ check_fences(Checker *checker)
 		{
 			if (key->earliest_grant->end < grant->start)
 				return checker_refute(checker, "a later holder has a smaller number", key->earliest_grant, grant);
-			note_end(lease, key->next_grant, key->next_grant->number - 1);
-			note_end(lease, key->earliest_grant, LONG_MAX);
+			record_end(lease, key->next_grant, key->next_grant->number - 1);
+			record_end(lease, key->earliest_grant, LONG_MAX);
 		}
 		if (key->next_grant == NULL || grant->end < key->earliest_grant->end)
 			key->earliest_grant = grant;
@@ -124,14 +124,14 @@ lease_of(const Checker *checker, const Call *call)
 }
 
 static void
-note_call(Lease *lease, const Call *call)
+record_call(Lease *lease, const Call *call)
 {
 	bool		releases = call->kind == CALL_RELEASE && call->outcome != CALL_ENDED;
 
 	if (releases && call->start < lease->released)
 		lease->released = call->start;
 	if (call->outcome == CALL_ENDED || (releases && call->outcome == CALL_DONE))
-		note_end(lease, call, call->high);
+		record_end(lease, call, call->high);
 	else if (call->outcome == CALL_DONE && call->kind != CALL_WRITE && call->start > lease->renewal->start)
 		lease->renewal = call;
 }
@@ -147,7 +147,7 @@ check_leased_key(Checker *checker, const Key *key)
 		if (lease == NULL)
 			continue;
 		if (state->change->kind == PART_EXPIRE)
-			note_end(lease, state->call, state->from);
+			record_end(lease, state->call, state->from);
 		else if (state->change->kind == PART_DELETE && !state->explained && !key->unknown_delete &&
 				 lease->released > state->call->end)
 			return checker_refute(checker, "a key goes without a reason", state[-1].call, state->call);
@@ -202,7 +202,7 @@ check_leases(Checker *checker)
 
 	for (const Call *call = checker->calls; call < checker->end; call++)
 		if (lease_of(checker, call) != NULL)
-			note_call(lease_of(checker, call), call);
+			record_call(lease_of(checker, call), call);
 	for (size_t i = 0; i < checker->n_keys && good; i++)
 		good = check_leased_key(checker, &checker->keys[i]);
 	for (const Call *call = checker->calls; call < checker->end && good; call++)

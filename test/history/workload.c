@@ -111,7 +111,7 @@ workload_next(Workload *workload, long now, bool is_watcher, Call *call)
 }
 
 static void
-note_changes(Workload *workload, const Call *call)
+record_changes(Workload *workload, const Call *call)
 {
 	for (const CallPart *part = call->parts; part < call->parts + call->n_parts; part++)
 	{
@@ -139,7 +139,7 @@ workload_learn(Workload *workload, const Call *call)
 		return;
 	else if (call->kind == CALL_WRITE || call->kind == CALL_CHANGES)
 	{
-		note_changes(workload, call);
+		record_changes(workload, call);
 		if (call->kind == CALL_CHANGES)
 			workload->position = call->number;
 	}

@@ -78,7 +78,7 @@ static int	is_below(const char *path);
 static int	is_wal(int fd);
 static int	is_snapshot(int fd);
 static int	before_sync(int fd);
-static int	note_failed_file(int fd, int add);
+static int	record_failed_file(int fd, int add);
 static int	refuse_write(int fd, off_t end);
 static size_t allowed_bytes(size_t n);
 static void sleep_ns(long ns);
@@ -232,7 +232,7 @@ before_sync(int fd)
 		sleep_ns(POLL_NS);
 	if (control->delay_ms > 0)
 		sleep_ns((long) control->delay_ms * 1000000L);
-	if (note_failed_file(fd, 0))
+	if (record_failed_file(fd, 0))
 		__sync_fetch_and_add(&control->retried, 1);
 	to_fail = control->fail_snapshots > 0 && is_snapshot(fd) ? &control->fail_snapshots :
 		&control->fail_syncs;
@@ -240,7 +240,7 @@ before_sync(int fd)
 	{
 		__sync_fetch_and_sub(to_fail, 1);
 		__sync_fetch_and_add(&control->failed, 1);
-		(void) note_failed_file(fd, 1);
+		(void) record_failed_file(fd, 1);
 		errno = EIO;
 		return -1;
 	}
@@ -249,7 +249,7 @@ before_sync(int fd)
 }
 
 static int
-note_failed_file(int fd, int add)
+record_failed_file(int fd, int add)
 {
 	struct stat st;
 	int			i;

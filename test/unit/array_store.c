@@ -176,7 +176,7 @@ remove_prefix(void *arg, PgraftText prefix)
 }
 
 static void
-note_change(void *arg, const PgraftChange *change)
+record_change(void *arg, const PgraftChange *change)
 {
 	pgraft_feed_add(&((ArrayStore *) arg)->feed, change);
 }
@@ -198,7 +198,7 @@ end_time(void *arg, uint64 lease)
 
 static const PgraftStoreHost host = {
 	find_entry, has_value, next_key, count_keys, set_entry, remove_key, remove_prefix,
-	note_change, begin_time, end_time
+	record_change, begin_time, end_time
 };
 
 /* ----------------------------------------------------------------
@@ -294,7 +294,7 @@ array_store_begin(ArrayStore *array, uint64 revision)
 	PgraftLease lease = {0};
 
 	array->store.revision = revision;
-	note_change(array, &gap);
+	record_change(array, &gap);
 	end_time(array, 0);
 	while (pgraft_store_next_lease(&array->store, lease.number, &lease))
 		begin_time(array, &lease);

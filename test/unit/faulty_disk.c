@@ -128,7 +128,7 @@ faulty_apply_change(EntryList *list, const Change *change)
 
 /* Changes the current entries at once, the durable ones later. */
 void
-faulty_note_change(FaultyDisk *disk, const char *from, const char *to, Node *node)
+faulty_record_change(FaultyDisk *disk, const char *from, const char *to, Node *node)
 {
 	Change	   *change;
 
@@ -336,7 +336,7 @@ faulty_disk_copy(const FaultyDisk *from)
 		if (change->to.node != NULL)
 			for (target = disk->nodes; target->inode != change->to.node->inode;)
 				target = target->next;
-		faulty_note_change(disk, change->from.path, change->to.path, target);
+		faulty_record_change(disk, change->from.path, change->to.path, target);
 	}
 	return disk;
 }

@@ -89,8 +89,8 @@ extern void faulty_parent_of(char *to, const char *path);
 extern Entry *faulty_find_entry(EntryList *list, const char *path);
 extern void faulty_set_entry(EntryList *list, const char *path, Node *node);
 extern void faulty_apply_change(EntryList *list, const Change *change);
-extern void faulty_note_change(FaultyDisk *disk, const char *from, const char *to,
-							   Node *node);
+extern void faulty_record_change(FaultyDisk *disk, const char *from, const char *to,
+								 Node *node);
 extern Node *faulty_new_node(FaultyDisk *disk, bool directory);
 extern void faulty_resize_node(Node *node, size_t size);
 extern bool faulty_write_back(FaultyDisk *disk, Node *node, unsigned long keep_in_8);

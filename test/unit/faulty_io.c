@@ -150,7 +150,7 @@ faulty_open(PgraftIo *io, const char *path, int flags)
 			return -1;
 		}
 		node = faulty_new_node(disk, false);
-		faulty_note_change(disk, "", name, node);
+		faulty_record_change(disk, "", name, node);
 		if (end_call(last) < 0)
 			return -1;
 	}
@@ -376,7 +376,7 @@ faulty_rename(PgraftIo *io, const char *from, const char *to)
 	}
 	if (begin_call(disk, FAULTY_RENAME, &last) < 0)
 		return -1;
-	faulty_note_change(disk, old_name, new_name, entry->node);
+	faulty_record_change(disk, old_name, new_name, entry->node);
 	return end_call(last);
 }
 
@@ -395,7 +395,7 @@ faulty_unlink(PgraftIo *io, const char *path)
 	}
 	if (begin_call(disk, FAULTY_UNLINK, &last) < 0)
 		return -1;
-	faulty_note_change(disk, name, "", NULL);
+	faulty_record_change(disk, name, "", NULL);
 	return end_call(last);
 }
 
@@ -419,7 +419,7 @@ faulty_mkdir(PgraftIo *io, const char *path)
 		errno = ENOSPC;
 		return -1;
 	}
-	faulty_note_change(disk, "", name, faulty_new_node(disk, true));
+	faulty_record_change(disk, "", name, faulty_new_node(disk, true));
 	return end_call(last);
 }
 

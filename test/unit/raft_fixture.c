@@ -321,7 +321,7 @@ load_state_machine(Cluster *cluster, Node *node, const struct raft_snapshot_meta
 }
 
 static void
-note_reads(Cluster *cluster, Node *node, const struct raft_update *update)
+record_reads(Cluster *cluster, Node *node, const struct raft_update *update)
 {
 	size_t		i;
 
@@ -378,7 +378,7 @@ take_updates(Cluster *cluster, Node *node)
 			load_state_machine(cluster, node, update.install);
 		for (i = 0; i < update.n_apply; i++)
 			apply_entry(cluster, node, &update.apply[i]);
-		note_reads(cluster, node, &update);
+		record_reads(cluster, node, &update);
 		if (update.n_apply > 0)
 		{
 			node->apply_done = update.apply[update.n_apply - 1].index;

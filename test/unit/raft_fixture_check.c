@@ -50,8 +50,8 @@ mix(raft_u64 hash, const void *data, size_t length)
  */
 
 static void
-note_applied(Cluster *cluster, Node *node, raft_index index, raft_term term, raft_u64 hash,
-			 raft_u64 state)
+record_applied(Cluster *cluster, Node *node, raft_index index, raft_term term, raft_u64 hash,
+			   raft_u64 state)
 {
 	Applied    *slot;
 
@@ -86,7 +86,7 @@ apply_entry(Cluster *cluster, Node *node, const struct raft_entry *entry)
 					 node->applied);
 	node->state = mix(node->state, &hash, sizeof(hash));
 	node->applied = entry->index;
-	note_applied(cluster, node, entry->index, entry->term, hash, node->state);
+	record_applied(cluster, node, entry->index, entry->term, hash, node->state);
 }
 
 /* Bytes that follow from state and position, so that wrong ones are noticed. */

@@ -40,7 +40,7 @@ static int	n_files;
 static raft_u64 newest;			/* highest sequence */
 
 static void
-note_file(void *arg, const char *name)
+record_file(void *arg, const char *name)
 {
 	DirectoryFile *file = &files[n_files++];
 
@@ -58,7 +58,7 @@ survey(void)
 	n_files = 0;
 	newest = 0;
 	faulty_disk_io(whole)->list(faulty_disk_io(whole), FIXTURE_DIRECTORY,
-								note_file, NULL);
+								record_file, NULL);
 	for (i = 0; i < n_files; i++)
 	{
 		DirectoryFile *file = &files[i];

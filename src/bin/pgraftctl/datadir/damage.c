@@ -4,7 +4,7 @@
  *	  Finds out whether damaged data keeps a server from starting, and counts the copies that were
  *	  made for that reason.
  *
- * The server reports errors of its recovery (src/hooks/damage_note.c).  This file examines what the
+ * The server reports errors of its recovery (src/hooks/damage_file.c).  This file examines what the
  * postmaster needs before that.
  *
  * The file "damage_copies" in the consensus directory has two numbers: the copies, and 1 if the
@@ -61,7 +61,7 @@ ctl_find_damage(const char *data_directory, const char *consensus_directory)
 	static const char *const needed[] = {
 		"base", "pg_dynshmem", "pg_notify", "pg_replslot", "pg_tblspc", "pg_twophase", "pg_wal"
 	};
-	char	   *note = psprintf("%s/" PGRAFT_DAMAGE_NOTE, consensus_directory);
+	char	   *note = psprintf("%s/" PGRAFT_DAMAGE_FILE, consensus_directory);
 	char	   *text;
 	ControlFileData control;
 

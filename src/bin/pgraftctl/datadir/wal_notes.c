@@ -28,7 +28,7 @@
 
 /* "rejoin" is last: until it is removed, a mending counts as interrupted. */
 const char *const ctl_wal_notes[] = {
-	PGRAFT_PLACES, PGRAFT_RESTORED, PGRAFT_WAL_NOTE, PGRAFT_GIVEN_UP, "promotion", "position", "rejoin", NULL
+	PGRAFT_PLACES, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_GIVEN_UP, "promotion", "position", "rejoin", NULL
 };
 
 char *
@@ -53,10 +53,10 @@ ctl_forget_wal(const char *directory)
 uint64
 ctl_confirmed_epoch(const char *consensus_directory)
 {
-	char	   *line = ctl_read_optional(psprintf("%s/" PGRAFT_WAL_NOTE, consensus_directory));
+	char	   *line = ctl_read_optional(psprintf("%s/" PGRAFT_WAL_STATE_FILE, consensus_directory));
 	PgraftHaWal wal;
 
-	return line != NULL && pgraft_parse_wal_note(line, &wal) == PGRAFT_NOTE_GOOD ? wal.epoch : 0;
+	return line != NULL && pgraft_parse_wal_state(line, &wal) == PGRAFT_STATE_FILE_GOOD ? wal.epoch : 0;
 }
 
 char *

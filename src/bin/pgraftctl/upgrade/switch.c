@@ -100,7 +100,7 @@ set_aside(const char *directory, bool follows)
 	size_t		i;
 
 	for (i = 0; ctl_wal_notes[i] != NULL; i++)
-		if (!(follows && strcmp(ctl_wal_notes[i], PGRAFT_WAL_NOTE) == 0) &&
+		if (!(follows && strcmp(ctl_wal_notes[i], PGRAFT_WAL_STATE_FILE) == 0) &&
 			!move(psprintf("%s/%s", directory, ctl_wal_notes[i]),
 				  psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i])))
 			return false;
@@ -146,7 +146,10 @@ copy_member_note(const CtlUpgrade *upgrade)
 	return ctl_write_member_note(upgrade->new_directory, &note);
 }
 
-/* "pgraftctl leave" compares the files in the record of "adopt" with the server's, so both get the new paths. */
+/*
+ * "pgraftctl leave" compares the files in the record of "adopt" with the server's, so both get the new
+ * paths.
+ */
 static bool
 copy_record(const CtlUpgrade *upgrade)
 {

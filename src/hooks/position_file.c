@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * position_note.c
+ * position_file.c
  *	  Notes how far the WAL on this server's disk has reached.
  *
  * Damaged or deleted WAL looks like the end of the WAL, and so does an old backup.  Only a note
@@ -21,7 +21,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/position_note.c
+ *	  src/hooks/position_file.c
  *
  *-------------------------------------------------------------------------
  */
@@ -39,10 +39,10 @@
 #define POSITION_FILE "position"
 #define FLUSH_MS 1000
 
-static bool write_note(void);
-static void close_note(void);
+static bool write_position_file(void);
+static void close_position_file(void);
 
-static int	note_file = -1;
+static int	record_file = -1;
 
 /* An empty file was created just before a power loss. */
 void
@@ -71,27 +71,27 @@ pgraft_ha_load_position(void)
 		}
 		fclose(file);
 	}
-	pg_atomic_init_u64(&pgraft_ha_shared->noted_lsn, (XLogRecPtr) hi << 32 | lo);
-	pg_atomic_init_u32(&pgraft_ha_shared->noted_overwritten, overwritten != 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->recorded_lsn, (XLogRecPtr) hi << 32 | lo);
+	pg_atomic_init_u32(&pgraft_ha_shared->recorded_overwritten, overwritten != 0);
 	pfree(path);
 }
 
 XLogRecPtr
-pgraft_ha_noted_position(void)
+pgraft_ha_recorded_position(void)
 {
-	return pg_atomic_read_u64(&pgraft_ha_shared->noted_lsn);
+	return pg_atomic_read_u64(&pgraft_ha_shared->recorded_lsn);
 }
 
 /* A write that fails is repeated and reported by the next flush. */
 void
-pgraft_ha_note_position(XLogRecPtr lsn)
+pgraft_ha_record_position(XLogRecPtr lsn)
 {
-	uint64		noted = pgraft_ha_noted_position();
+	uint64		recorded = pgraft_ha_recorded_position();
 
-	while (noted < lsn)
-		if (pg_atomic_compare_exchange_u64(&pgraft_ha_shared->noted_lsn, &noted, lsn))
+	while (recorded < lsn)
+		if (pg_atomic_compare_exchange_u64(&pgraft_ha_shared->recorded_lsn, &recorded, lsn))
 		{
-			(void) write_note();
+			(void) write_position_file();
 			return;
 		}
 }
@@ -99,8 +99,8 @@ pgraft_ha_note_position(XLogRecPtr lsn)
 void
 pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten)
 {
-	pg_atomic_write_u64(&pgraft_ha_shared->noted_lsn, lsn);
-	pg_atomic_write_u32(&pgraft_ha_shared->noted_overwritten, overwritten);
+	pg_atomic_write_u64(&pgraft_ha_shared->recorded_lsn, lsn);
+	pg_atomic_write_u32(&pgraft_ha_shared->recorded_overwritten, overwritten);
 	pgraft_ha_flush_position(true);
 }
 
@@ -111,13 +111,13 @@ pgraft_ha_flush_position(bool at_once)
 	static XLogRecPtr flushed = InvalidXLogRecPtr;
 	static raft_time tried_at = 0;
 	static bool failed = false;
-	XLogRecPtr	noted = pgraft_ha_noted_position();
+	XLogRecPtr	recorded = pgraft_ha_recorded_position();
 	bool		good;
 
-	if (!at_once && (noted == flushed || pgraft_monotonic_ms() - tried_at < FLUSH_MS))
+	if (!at_once && (recorded == flushed || pgraft_monotonic_ms() - tried_at < FLUSH_MS))
 		return;
 	tried_at = pgraft_monotonic_ms();
-	good = write_note() && fdatasync(note_file) == 0;
+	good = write_position_file() && fdatasync(record_file) == 0;
 	if (!good && !failed)
 		ereport(LOG,
 				(errcode_for_file_access(),
@@ -125,48 +125,48 @@ pgraft_ha_flush_position(bool at_once)
 	failed = !good;
 
 	/* the consensus directory may be replaced while the server runs */
-	close_note();
+	close_position_file();
 	if (good && flushed == InvalidXLogRecPtr)
 		(void) fsync_fname_ext(pgraft_ha_path("."), true, false, LOG);
 	if (good)
-		flushed = noted;
+		flushed = recorded;
 }
 
 /* Several processes may write at once.  The last one sees that its line is outdated. */
 static bool
-write_note(void)
+write_position_file(void)
 {
 	XLogRecPtr	lsn;
 
-	if (note_file < 0)
+	if (record_file < 0)
 	{
 		char	   *path = pgraft_ha_path(POSITION_FILE);
 
-		note_file = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
+		record_file = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
 		pfree(path);
 	}
-	if (note_file < 0)
+	if (record_file < 0)
 		return false;
 	do
 	{
 		char		line[64];
 		int			length;
 
-		lsn = pgraft_ha_noted_position();
+		lsn = pgraft_ha_recorded_position();
 		length = snprintf(line, sizeof(line), "pgraft-position 1 lsn %08X/%08X overwritten %u\n",
 						  (uint32) (lsn >> 32), (uint32) lsn,
-						  pg_atomic_read_u32(&pgraft_ha_shared->noted_overwritten));
+						  pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten));
 		errno = ENOSPC;			/* for a short write */
-		if (pwrite(note_file, line, (size_t) length, 0) != length)
+		if (pwrite(record_file, line, (size_t) length, 0) != length)
 			return false;
-	} while (lsn != pgraft_ha_noted_position());
+	} while (lsn != pgraft_ha_recorded_position());
 	return true;
 }
 
 static void
-close_note(void)
+close_position_file(void)
 {
-	if (note_file >= 0)
-		close(note_file);
-	note_file = -1;
+	if (record_file >= 0)
+		close(record_file);
+	record_file = -1;
 }

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * damage_note.c
+ * damage_file.c
  *	  Tells "pgraftctl run" that recovery has failed because of this server's data.
  *
  * PostgreSQL exits with the same code whatever kept it from starting, and its log may be in any
@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/damage_note.c
+ *	  src/hooks/damage_file.c
  *
  *-------------------------------------------------------------------------
  */
@@ -30,16 +30,16 @@ static bool is_damage(const ErrorData *error);
 static bool comes_from(const ErrorData *error, const char *file);
 
 static emit_log_hook_type previous_log_hook = NULL;
-static char note_path[MAXPGPATH];
+static char damage_path[MAXPGPATH];
 
 void
-pgraft_ha_install_damage_note(void)
+pgraft_ha_install_damage_file(void)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_DAMAGE_NOTE);
+	char	   *path = pgraft_ha_path(PGRAFT_DAMAGE_FILE);
 
-	strlcpy(note_path, path, sizeof(note_path));
+	strlcpy(damage_path, path, sizeof(damage_path));
 	pfree(path);
-	(void) unlink(note_path);
+	(void) unlink(damage_path);
 	previous_log_hook = emit_log_hook;
 	emit_log_hook = watch_for_damage;
 }
@@ -49,7 +49,7 @@ static void
 watch_for_damage(ErrorData *error)
 {
 	int			fd = is_damage(error) ?
-		open(note_path, O_CREAT | O_WRONLY | O_TRUNC | O_CLOEXEC, pg_file_create_mode) : -1;
+		open(damage_path, O_CREAT | O_WRONLY | O_TRUNC | O_CLOEXEC, pg_file_create_mode) : -1;
 
 	if (fd >= 0)
 	{
