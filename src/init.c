@@ -171,7 +171,7 @@ request_shared_memory(void)
 	if (runs_ha)
 	{
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
-		RequestAddinShmemSpace(pgraft_ha_places_size());
+		RequestAddinShmemSpace(pgraft_ha_sender_slots_size());
 		RequestAddinShmemSpace(pgraft_proxies_shmem_size());
 	}
 	if (runs_http)
@@ -192,7 +192,7 @@ start_shared_memory(void)
 	if (!runs_ha)
 		return;
 	pgraft_ha_create_shmem();
-	pgraft_ha_create_places();
+	pgraft_ha_create_sender_slots();
 	pgraft_proxies_create_shmem();
 
 	/* here, because it runs before each startup process and in no other mode */
@@ -238,7 +238,7 @@ install_ha(void)
 	pgraft_ha_install_subscriber();
 	pgraft_ha_install_clients();
 	pgraft_ha_install_member_roles();
-	pgraft_ha_install_places();
+	pgraft_ha_install_sender_slots();
 	pgraft_ha_install_wal_gate();
 	pgraft_ha_install_sender_shutdown();
 	pgraft_ha_install_session_probe();

@@ -343,13 +343,13 @@ extern void pgraft_set_walsender_priority(const PgraftWalsender *sender, int pri
 /* Under SyncRepLock: commits up to lsn wait no longer, and later ones do. */
 extern void pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn);
 
-/* ---- sender_places.c ---- */
+/* ---- sender_slots.c ---- */
 /* So many walsenders can authenticate their clients while max_wal_senders others work. */
 #define PGRAFT_HA_SPARE_SENDERS 8
 
-extern void pgraft_ha_install_places(void);
-extern Size pgraft_ha_places_size(void);
-extern void pgraft_ha_create_places(void);
+extern void pgraft_ha_install_sender_slots(void);
+extern Size pgraft_ha_sender_slots_size(void);
+extern void pgraft_ha_create_sender_slots(void);
 
 /* In a walsender: notes that it sends a base backup, and tells whether its client takes one in another. */
 extern void pgraft_ha_record_base_backup(void);

@@ -90,7 +90,7 @@ typedef struct PgraftShared
 	uint32		ring_head;
 	uint32		ring_count;
 	int			dsa_tranche;
-	void	   *dsa_place;
+	void	   *dsa_memory;
 	int		   *free_slots;		/* stack of n_free */
 	int		   *ring;			/* n_slots numbers, ring_count used */
 	PgraftSlot *slots;

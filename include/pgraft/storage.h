@@ -125,8 +125,8 @@ typedef struct PgraftStorageOptions
 	int			recycle_segments;	/* how many spare segments are kept ready;
 									 * 2 */
 	size_t		max_job_bytes;	/* largest encoded batch the host will make */
-	int			any_place;		/* boolean: opens a directory that was moved
-								 * or copied */
+	int			allows_moved_directory; /* boolean: opens a directory that was
+										 * moved or copied */
 } PgraftStorageOptions;
 
 extern void pgraft_storage_default_options(PgraftStorageOptions *options);

@@ -19,7 +19,7 @@
 static char *trim(char *text);
 static char *closing_quote(char *text);
 static char *end_of_item(char *list);
-static const char *parse_place(char *place, PgraftListedMember *member);
+static const char *parse_endpoint(char *endpoint, PgraftListedMember *member);
 
 char *
 pgraft_unquote(char *text)
@@ -149,23 +149,23 @@ pgraft_parse_member(char *item, PgraftListedMember *member)
 		return "its name is empty or contains a blank";
 	if (strlcpy(member->name, name, sizeof(member->name)) >= sizeof(member->name))
 		return "its name is too long";
-	return parse_place(pgraft_unquote(equals + 1), member);
+	return parse_endpoint(pgraft_unquote(equals + 1), member);
 }
 
 /* The scheme of a URL has no effect, because the certificates decide about TLS. */
 static const char *
-parse_place(char *place, PgraftListedMember *member)
+parse_endpoint(char *endpoint, PgraftListedMember *member)
 {
 	const char *fault;
 	char	   *colon;
 	char	   *end;
 	long		port;
 
-	if (pg_strncasecmp(place, "http://", 7) == 0 || pg_strncasecmp(place, "https://", 8) == 0)
-		place = strchr(place, '/') + 2;
-	else if (strstr(place, "://") != NULL)
+	if (pg_strncasecmp(endpoint, "http://", 7) == 0 || pg_strncasecmp(endpoint, "https://", 8) == 0)
+		endpoint = strchr(endpoint, '/') + 2;
+	else if (strstr(endpoint, "://") != NULL)
 		return "only URLs with http:// or https:// are accepted";
-	colon = strrchr(place, ':');
+	colon = strrchr(endpoint, ':');
 	if (colon == NULL || strchr(colon, ']') != NULL)
 		return "it has no port";
 	*colon = '\0';
@@ -175,10 +175,10 @@ parse_place(char *place, PgraftListedMember *member)
 	if (*end != '\0' && strcmp(end, "/") != 0)
 		return "there is text after its port";
 	member->port = (int) port;
-	fault = pgraft_parse_host(&place);
+	fault = pgraft_parse_host(&endpoint);
 	if (fault != NULL)
 		return fault;
-	if (place[0] == '\0' || strlcpy(member->host, place, sizeof(member->host)) >= sizeof(member->host))
+	if (endpoint[0] == '\0' || strlcpy(member->host, endpoint, sizeof(member->host)) >= sizeof(member->host))
 		return "its host is empty or too long";
 	return NULL;
 }

@@ -489,31 +489,31 @@ write_hosts_file(void)
 	static char *recorded = NULL;
 	StringInfoData hosts;
 	StringInfoData ports;
-	StringInfoData places;
+	StringInfoData endpoints;
 	int			i;
 
 	if (seen == here->document.changes || here->document.n_members == 0)
 		return;
 	initStringInfo(&hosts);
 	initStringInfo(&ports);
-	initStringInfo(&places);
-	appendStringInfoString(&places, PGRAFT_PLACES_BEGIN);
+	initStringInfo(&endpoints);
+	appendStringInfoString(&endpoints, PGRAFT_ENDPOINTS_BEGIN);
 	for (i = 0; i < here->document.n_members; i++)
 	{
-		appendStringInfo(&places, PGRAFT_PLACE_LINE, here->document.members[i].id,
+		appendStringInfo(&endpoints, PGRAFT_ENDPOINT_LINE, here->document.members[i].id,
 						 here->document.members[i].port, here->document.members[i].host);
 		appendStringInfo(&hosts, "%s%s", i > 0 ? "," : "host=", here->document.members[i].host);
 		appendStringInfo(&ports, "%s%u", i > 0 ? "," : " port=", here->document.members[i].port);
 	}
 	appendStringInfo(&hosts, "%s\n", ports.data);
-	if (recorded == NULL || strcmp(recorded, places.data) != 0)
+	if (recorded == NULL || strcmp(recorded, endpoints.data) != 0)
 	{
 		pgraft_ha_create_file(pgraft_ha_path("hosts"), hosts.data);
-		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_PLACES), places.data);
-		pgraft_ha_create_file(PGRAFT_DATA_PLACES, places.data);
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_ENDPOINTS_FILE), endpoints.data);
+		pgraft_ha_create_file(PGRAFT_DATA_ENDPOINTS_FILE, endpoints.data);
 		if (recorded != NULL)
 			pfree(recorded);
-		recorded = MemoryContextStrdup(TopMemoryContext, places.data);
+		recorded = MemoryContextStrdup(TopMemoryContext, endpoints.data);
 	}
 	seen = here->document.changes;
 }

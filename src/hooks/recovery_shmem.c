@@ -23,7 +23,7 @@
  * pg_control is put right after that.  The comparison at a change of the primary's settings
  * does not happen.
  *
- * MaxBackends always includes some spare walsenders (sender_places.c).
+ * MaxBackends always includes some spare walsenders (sender_slots.c).
  *
  * When the primary has more by now than this server has room for, replay goes on until
  * the room is used up, which may be never.  The startup process then waits with its

@@ -43,7 +43,7 @@ static void record_error(void *unused, const char *format, va_list arguments)
 			__attribute__((format(printf, 2, 0)));
 static void follow_connection(void *unused, struct MHD_Connection *connection,
 							  void **client, enum MHD_ConnectionNotificationCode what);
-static PgraftClient *find_place(struct MHD_Daemon *daemon);
+static PgraftClient *find_slot(struct MHD_Daemon *daemon);
 static PgraftClient *find_oldest(void);
 static void drop(PgraftClient *client);
 static bool is_local(const struct sockaddr_storage *address);
@@ -66,7 +66,7 @@ static void settle_with(PgraftClient *client, int status, int type, const char *
 static void release(PgraftClient *client);
 
 static PgraftClient clients[PGRAFT_HTTPD_MAX_CLIENTS];
-static int	n_places = 0;		/* all behind these are free */
+static int	n_slots = 0;		/* all behind these are free */
 static unsigned int last_number = 0;
 static bool encrypted = false;
 static bool started = false;
@@ -131,7 +131,7 @@ pgraft_httpd_accept(struct MHD_Daemon *daemon, int listener)
 {
 	struct sockaddr_storage address;
 	socklen_t	length = sizeof(address);
-	PgraftClient *client = find_place(daemon);
+	PgraftClient *client = find_slot(daemon);
 	PgraftOpening opening = {0};
 	int			fd;
 
@@ -158,7 +158,7 @@ pgraft_httpd_accept(struct MHD_Daemon *daemon, int listener)
 
 /* NULL: everybody waits for the worker; newcomers wait in the socket's queue. */
 static PgraftClient *
-find_place(struct MHD_Daemon *daemon)
+find_slot(struct MHD_Daemon *daemon)
 {
 	int			tries;
 	int			i;
@@ -167,11 +167,11 @@ find_place(struct MHD_Daemon *daemon)
 	{
 		PgraftClient *oldest;
 
-		for (i = 0; i < n_places; i++)
+		for (i = 0; i < n_slots; i++)
 			if (clients[i].state == PGRAFT_CLIENT_FREE)
 				return &clients[i];
-		if (n_places < PGRAFT_HTTPD_MAX_CLIENTS)
-			return &clients[n_places++];
+		if (n_slots < PGRAFT_HTTPD_MAX_CLIENTS)
+			return &clients[n_slots++];
 		oldest = find_oldest();
 		if (oldest == NULL)
 			return NULL;
@@ -188,7 +188,7 @@ find_oldest(void)
 	PgraftClient *oldest = NULL;
 	int			i;
 
-	for (i = 0; i < n_places; i++)
+	for (i = 0; i < n_slots; i++)
 		if ((clients[i].state == PGRAFT_CLIENT_SPEAKS || clients[i].state == PGRAFT_CLIENT_ANSWERED) &&
 			(oldest == NULL || clients[i].deadline < oldest->deadline))
 			oldest = &clients[i];
@@ -215,7 +215,7 @@ follow_connection(void *unused, struct MHD_Connection *connection, void **client
 		int			fd = MHD_get_connection_info(connection,
 												 MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 
-		for (i = 0; i < n_places; i++)
+		for (i = 0; i < n_slots; i++)
 			if (clients[i].state != PGRAFT_CLIENT_FREE && clients[i].socket == fd)
 			{
 				clients[i].connection = connection;
@@ -237,9 +237,9 @@ pgraft_httpd_watch_deadlines(void)
 	int			i;
 
 	/* each place has its own page of memory, so looking at all is slow */
-	while (n_places > 0 && clients[n_places - 1].state == PGRAFT_CLIENT_FREE)
-		n_places--;
-	for (i = 0; i < n_places; i++)
+	while (n_slots > 0 && clients[n_slots - 1].state == PGRAFT_CLIENT_FREE)
+		n_slots--;
+	for (i = 0; i < n_slots; i++)
 	{
 		PgraftClient *client = &clients[i];
 
@@ -255,7 +255,7 @@ pgraft_httpd_watch_deadlines(void)
 		else
 			drop(client);
 	}
-	return n_places > 0 ? next : -1;
+	return n_slots > 0 ? next : -1;
 }
 
 int
@@ -264,7 +264,7 @@ pgraft_httpd_count_clients(void)
 	int			n = 0;
 	int			i;
 
-	for (i = 0; i < n_places; i++)
+	for (i = 0; i < n_slots; i++)
 		n += clients[i].state != PGRAFT_CLIENT_FREE;
 	return n;
 }
@@ -473,7 +473,7 @@ pgraft_httpd_next_to_ask(void)
 {
 	int			i;
 
-	for (i = 0; i < n_places; i++)
+	for (i = 0; i < n_slots; i++)
 		if (clients[i].state == PGRAFT_CLIENT_TO_ASK)
 			return &clients[i];
 	return NULL;
@@ -489,7 +489,7 @@ pgraft_httpd_answer(const PgraftHttpAnswer *answer, const char *text, size_t len
 {
 	int			i;
 
-	for (i = 0; i < n_places; i++)
+	for (i = 0; i < n_slots; i++)
 	{
 		PgraftClient *client = &clients[i];
 
@@ -507,7 +507,7 @@ pgraft_httpd_answer_all(void)
 {
 	int			i;
 
-	for (i = 0; i < n_places; i++)
+	for (i = 0; i < n_slots; i++)
 	{
 		PgraftClient *client = &clients[i];
 

@@ -29,7 +29,7 @@
 
 #include "internal.h"
 
-#define N_PLACES 16
+#define N_SLOTS 16
 #define MAX_RESPONSE 2048		/* the smallest socket buffer takes it at once */
 #define TEXT_HOLDS_US 250000
 
@@ -43,12 +43,12 @@ typedef struct Remembered
 } Remembered;
 
 static bool is_plain_check(const PgraftClient *client);
-static bool format_response(Remembered *place, const PgraftClient *client);
+static bool format_response(Remembered *slot, const PgraftClient *client);
 static const Remembered *find_answer(const PgraftOpening *request);
-static bool still_holds(const Remembered *place);
+static bool still_holds(const Remembered *slot);
 static long long boottime_us(void);
 
-static Remembered remembered[N_PLACES];
+static Remembered remembered[N_SLOTS];
 
 const volatile unsigned int *pgraft_httpd_role_changes = NULL;
 
@@ -56,20 +56,20 @@ const volatile unsigned int *pgraft_httpd_role_changes = NULL;
 void
 pgraft_httpd_remember(const PgraftClient *client, const PgraftHttpAnswer *answer)
 {
-	Remembered *place = remembered;
+	Remembered *slot = remembered;
 	long long	text_end = boottime_us() + TEXT_HOLDS_US;
 
 	if (answer->holds_until == 0 || !is_plain_check(client) || find_answer(&client->opening) != NULL)
 		return;
-	while (still_holds(place))
-		if (++place == remembered + N_PLACES)
+	while (still_holds(slot))
+		if (++slot == remembered + N_SLOTS)
 			return;
-	place->holds_until = 0;
-	if (!format_response(place, client))
+	slot->holds_until = 0;
+	if (!format_response(slot, client))
 		return;
-	place->request = client->opening;
-	place->role_changes = answer->role_changes;
-	place->holds_until = client->length > 0 && text_end < answer->holds_until ?
+	slot->request = client->opening;
+	slot->role_changes = answer->role_changes;
+	slot->holds_until = client->length > 0 && text_end < answer->holds_until ?
 		text_end : answer->holds_until;
 }
 
@@ -88,7 +88,7 @@ is_plain_check(const PgraftClient *client)
 
 /* False if it does not fit. */
 static bool
-format_response(Remembered *place, const PgraftClient *client)
+format_response(Remembered *slot, const PgraftClient *client)
 {
 	time_t		now = time(NULL);
 	struct tm	fields;
@@ -96,15 +96,15 @@ format_response(Remembered *place, const PgraftClient *client)
 
 	/* PostgreSQL keeps LC_TIME at "C" */
 	(void) strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S GMT", gmtime_r(&now, &fields));
-	place->response_length =
-		(size_t) snprintf(place->response, sizeof(place->response),
+	slot->response_length =
+		(size_t) snprintf(slot->response, sizeof(slot->response),
 						  "HTTP/1.1 %d %s\r\nDate: %s\r\nConnection: close\r\n"
 						  "Content-Type: application/json\r\nCache-Control: no-store\r\n"
 						  "Content-Length: %zu\r\n\r\n%.*s",
 						  client->status, MHD_get_reason_phrase_for((unsigned int) client->status),
 						  date, client->length, (int) client->length,
 						  client->length > 0 ? client->text : "");
-	return place->response_length < sizeof(place->response);
+	return slot->response_length < sizeof(slot->response);
 }
 
 bool
@@ -130,20 +130,20 @@ pgraft_httpd_repeat_answer(int fd, PgraftOpening *opening)
 static const Remembered *
 find_answer(const PgraftOpening *request)
 {
-	const Remembered *place;
+	const Remembered *slot;
 
-	for (place = remembered; place < remembered + N_PLACES; place++)
-		if (place->request.length == request->length &&
-			memcmp(place->request.bytes, request->bytes, request->length) == 0 && still_holds(place))
-			return place;
+	for (slot = remembered; slot < remembered + N_SLOTS; slot++)
+		if (slot->request.length == request->length &&
+			memcmp(slot->request.bytes, request->bytes, request->length) == 0 && still_holds(slot))
+			return slot;
 	return NULL;
 }
 
 static bool
-still_holds(const Remembered *place)
+still_holds(const Remembered *slot)
 {
-	return pgraft_httpd_role_changes != NULL && *pgraft_httpd_role_changes == place->role_changes &&
-		boottime_us() < place->holds_until;
+	return pgraft_httpd_role_changes != NULL && *pgraft_httpd_role_changes == slot->role_changes &&
+		boottime_us() < slot->holds_until;
 }
 
 static long long

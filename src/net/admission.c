@@ -79,9 +79,9 @@ static const struct raft_member *find_member(const PgraftAdmission *own, raft_id
 static const PgraftNetPeer *find_handshake(const PgraftAdmission *own, raft_id id);
 static PgraftNetPeer make_newcomer(const struct raft_member *member);
 static void copy_name(const struct raft_member *member, char *name);
-static PgraftNetPeer *find_place(const PgraftPeerTable *table, raft_id id);
-static PgraftNetPeer *get_place(const PgraftPeerTable *table, raft_id id);
-static void drop_place(const PgraftPeerTable *table, int i);
+static PgraftNetPeer *find_entry(const PgraftPeerTable *table, raft_id id);
+static PgraftNetPeer *get_entry(const PgraftPeerTable *table, raft_id id);
+static void drop_entry(const PgraftPeerTable *table, int i);
 
 /* ----------------------------------------------------------------
  * The result
@@ -93,7 +93,7 @@ bool
 pgraft_admission_expected_name(const PgraftAdmission *own, raft_id id, char *name)
 {
 	const struct raft_member *member = find_member(own, id);
-	const PgraftNetPeer *newcomer = find_place(&own->newcomers, id);
+	const PgraftNetPeer *newcomer = find_entry(&own->newcomers, id);
 
 	if (member != NULL)
 		copy_name(member, name);
@@ -275,7 +275,7 @@ check_sender(const PgraftAdmission *own, Handshake *handshake)
 static bool
 is_known(const PgraftAdmission *own, const PgraftFrameHeader *header)
 {
-	const PgraftNetPeer *newcomer = find_place(&own->newcomers, header->from);
+	const PgraftNetPeer *newcomer = find_entry(&own->newcomers, header->from);
 
 	return find_member(own, header->from) != NULL ||
 		(newcomer != NULL && newcomer->incarnation == header->from_incarnation);
@@ -308,7 +308,7 @@ pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *h
 
 	if (hello->bulk)
 		return false;
-	peer = get_place(find_member(own, header->from) != NULL ? &own->advertised : &own->newcomers,
+	peer = get_entry(find_member(own, header->from) != NULL ? &own->advertised : &own->newcomers,
 					 header->from);
 	if (peer->incarnation > header->from_incarnation)
 		return false;
@@ -343,8 +343,8 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 		known->sponsor = known->id;
 		known->sponsor_incarnation = 0;
 		if (!raft_membership_ended(own->raft, known->id, known->incarnation))
-			*get_place(&own->newcomers, known->id) = *known;
-		drop_place(&own->advertised, i);
+			*get_entry(&own->newcomers, known->id) = *known;
+		drop_entry(&own->advertised, i);
 	}
 	for (i = 0; i < *own->newcomers.n;)
 	{
@@ -353,16 +353,16 @@ pgraft_admission_follow_config(const PgraftAdmission *own)
 		if (find_member(own, newcomer->id) != NULL)
 		{
 			settle_newcomer(own, newcomer);
-			drop_place(&own->newcomers, i);
+			drop_entry(&own->newcomers, i);
 		}
 		else if (raft_membership_ended(own->raft, newcomer->id, newcomer->incarnation))
-			drop_place(&own->newcomers, i);
+			drop_entry(&own->newcomers, i);
 		else
 			i++;
 	}
 	for (i = *own->newcomers.n - 1; i >= 0; i--)
 		if (has_lost_sponsor(own, &own->newcomers.peers[i]))
-			drop_place(&own->newcomers, i);
+			drop_entry(&own->newcomers, i);
 }
 
 /* The configuration has the newcomer's id now.  If it names another, the newcomer's word is void. */
@@ -380,7 +380,7 @@ settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
 				own->newcomers.peers[i].sponsor = 0;
 	}
 	else if (newcomer->has_sent_handshake)
-		*get_place(&own->advertised, newcomer->id) = *newcomer;
+		*get_entry(&own->advertised, newcomer->id) = *newcomer;
 }
 
 /* Without a leader nobody is forgotten: the newcomer may be the only one that can lead. */
@@ -397,7 +397,7 @@ has_lost_sponsor(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
 	raft_status(own->raft, &status);
 	if (status.leader == 0 || !raft_config_committed(own->raft) || is_replaying(own))
 		return false;
-	leader = find_place(&own->newcomers, status.leader);
+	leader = find_entry(&own->newcomers, status.leader);
 	return leader == NULL || leader->sponsor != newcomer->sponsor;
 }
 
@@ -421,7 +421,7 @@ pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 						 const struct raft_member *member, bool *changed)
 {
 	const struct raft_member *sponsor = find_member(own, from);
-	const PgraftNetPeer *relay = find_place(&own->newcomers, from);
+	const PgraftNetPeer *relay = find_entry(&own->newcomers, from);
 	bool		proven = sponsor != NULL || relay != NULL;
 	PgraftNetPeer told = make_newcomer(member);
 	PgraftNetPeer *peer;
@@ -438,7 +438,7 @@ pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 		told.sponsor = relay->sponsor;
 		told.sponsor_incarnation = relay->sponsor_incarnation;
 	}
-	peer = get_place(&own->newcomers, member->id);
+	peer = get_entry(&own->newcomers, member->id);
 	if (peer->incarnation >= member->incarnation)
 		return true;
 	*peer = told;
@@ -523,7 +523,7 @@ bool
 pgraft_admission_is_told_removed(const PgraftAdmission *own, raft_id peer, PgraftHelloStatus refusal)
 {
 	return refusal == PGRAFT_HELLO_UNKNOWN_MEMBER && own->raft != NULL &&
-		(find_member(own, peer) != NULL || (is_replaying(own) && find_place(&own->newcomers, peer) != NULL));
+		(find_member(own, peer) != NULL || (is_replaying(own) && find_entry(&own->newcomers, peer) != NULL));
 }
 
 /* Describes the sender of an invitation, for the identity file of the new member. */
@@ -566,7 +566,7 @@ void
 pgraft_admission_restore_inviter(const PgraftAdmission *own, const struct raft_member *inviter)
 {
 	if (inviter->id != 0 && is_replaying(own) && find_handshake(own, inviter->id) == NULL)
-		*get_place(&own->newcomers, inviter->id) = make_newcomer(inviter);
+		*get_entry(&own->newcomers, inviter->id) = make_newcomer(inviter);
 }
 
 /* ----------------------------------------------------------------
@@ -587,7 +587,7 @@ find_member(const PgraftAdmission *own, raft_id id)
 {
 	const struct raft_member *member =
 		own->raft != NULL ? raft_config_find(raft_get_config(own->raft), id) : NULL;
-	const PgraftNetPeer *told = find_place(&own->newcomers, id);
+	const PgraftNetPeer *told = find_entry(&own->newcomers, id);
 
 	if (member != NULL && told != NULL && is_replaying(own) && told->incarnation >= member->incarnation)
 		return NULL;
@@ -598,9 +598,9 @@ find_member(const PgraftAdmission *own, raft_id id)
 static const PgraftNetPeer *
 find_handshake(const PgraftAdmission *own, raft_id id)
 {
-	const PgraftNetPeer *newcomer = find_place(&own->newcomers, id);
+	const PgraftNetPeer *newcomer = find_entry(&own->newcomers, id);
 
-	return newcomer != NULL ? newcomer : find_place(&own->advertised, id);
+	return newcomer != NULL ? newcomer : find_entry(&own->advertised, id);
 }
 
 /* Returns the entry of a newcomer that is its own sponsor. */
@@ -625,7 +625,7 @@ copy_name(const struct raft_member *member, char *name)
 }
 
 static PgraftNetPeer *
-find_place(const PgraftPeerTable *table, raft_id id)
+find_entry(const PgraftPeerTable *table, raft_id id)
 {
 	int			i;
 
@@ -637,9 +637,9 @@ find_place(const PgraftPeerTable *table, raft_id id)
 
 /* Returns the member's entry, or makes one.  In a full table the oldest entry goes. */
 static PgraftNetPeer *
-get_place(const PgraftPeerTable *table, raft_id id)
+get_entry(const PgraftPeerTable *table, raft_id id)
 {
-	PgraftNetPeer *peer = find_place(table, id);
+	PgraftNetPeer *peer = find_entry(table, id);
 
 	if (peer != NULL)
 		return peer;
@@ -656,7 +656,7 @@ get_place(const PgraftPeerTable *table, raft_id id)
 }
 
 static void
-drop_place(const PgraftPeerTable *table, int i)
+drop_entry(const PgraftPeerTable *table, int i)
 {
 	table->peers[i] = table->peers[--*table->n];
 }

@@ -46,9 +46,9 @@
 #define STALE_DIAL_MS 50		/* an attempt older than this is given up when
 								 * the peer greets */
 
-static const char *place(const PgraftPeer *peer, unsigned int *port);
-static bool has_other_place(const PgraftPeer *peer);
-static void change_place(PgraftPeer *peer);
+static const char *endpoint(const PgraftPeer *peer, unsigned int *port);
+static bool has_other_endpoint(const PgraftPeer *peer);
+static void change_endpoint(PgraftPeer *peer);
 static void locate(PgraftPeer *peer);
 static void prefer_address(PgraftPeer *peer, const PgraftAddress *address);
 static void ask_resolver(PgraftPeer *peer);
@@ -108,7 +108,7 @@ void
 pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config)
 {
 	unsigned int port;
-	const char *address = place(peer, &port);
+	const char *address = endpoint(peer, &port);
 	bool		at_first = strcmp(address, config->address) == 0 && port == config->port;
 	bool		at_other = strcmp(address, config->other_address) == 0 &&
 		port == config->other_port;
@@ -187,20 +187,20 @@ pgraft_peer_reap(PgraftNet *net)
  */
 
 static const char *
-place(const PgraftPeer *peer, unsigned int *port)
+endpoint(const PgraftPeer *peer, unsigned int *port)
 {
 	*port = peer->at_other ? peer->config.other_port : peer->config.port;
 	return peer->at_other ? peer->config.other_address : peer->config.address;
 }
 
 static bool
-has_other_place(const PgraftPeer *peer)
+has_other_endpoint(const PgraftPeer *peer)
 {
 	return peer->config.other_address[0] != '\0';
 }
 
 static void
-change_place(PgraftPeer *peer)
+change_endpoint(PgraftPeer *peer)
 {
 	peer->at_other = !peer->at_other;
 	locate(peer);
@@ -211,7 +211,7 @@ static void
 locate(PgraftPeer *peer)
 {
 	unsigned int port;
-	const char *address = place(peer, &port);
+	const char *address = endpoint(peer, &port);
 
 	peer->stood = false;
 	peer->first_address = 0;
@@ -240,7 +240,7 @@ ask_resolver(PgraftPeer *peer)
 {
 	PgraftNet  *net = peer->net;
 	unsigned int port;
-	const char *address = place(peer, &port);
+	const char *address = endpoint(peer, &port);
 
 	if (peer->ticket != 0)
 		return;
@@ -301,7 +301,7 @@ pgraft_peer_resolved(PgraftNet *net)
 			unsigned int port;
 
 			snprintf(reason, sizeof(reason), "could not resolve \"%s\": %s",
-					 place(peer, &port), gai_strerror(answer.error));
+					 endpoint(peer, &port), gai_strerror(answer.error));
 			round_failed(peer, reason);
 		}
 	}
@@ -543,7 +543,7 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	peer->stats.connects++;
 	peer->stats.last_error[0] = '\0';
 	pgraft_duplicate_end(peer);
-	address = place(peer, &port);
+	address = endpoint(peer, &port);
 	pgraft_net_log(net, PGRAFT_NET_LOG, "connected to member %u \"%s\" at %s port %u",
 				   peer->config.id, peer->config.name, address, port);
 	net->callbacks.peer_up(net->callbacks.context, peer->config.id);
@@ -656,7 +656,7 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 		   PgraftEnd why, const char *reason)
 {
 	PgraftNet  *net = peer->net;
-	bool		elsewhere = has_other_place(peer) && !peer->stood;
+	bool		elsewhere = has_other_endpoint(peer) && !peer->stood;
 
 	record_error(peer, why, reason);
 	if (state == CONN_OPEN)
@@ -732,14 +732,14 @@ round_failed(PgraftPeer *peer, const char *reason)
 	bool		proves = peer->n_refused > 0 && peer->n_failed == 0;
 
 	/* where it never was, nobody need be */
-	if (has_other_place(peer) && !peer->stood)
+	if (has_other_endpoint(peer) && !peer->stood)
 		proves = false;
 	peer->stats.connect_failures++;
 	strlcpy(peer->stats.last_error, reason, sizeof(peer->stats.last_error));
 	log_failure(peer, reason);
 	schedule(peer);
-	if (has_other_place(peer))
-		change_place(peer);
+	if (has_other_endpoint(peer))
+		change_endpoint(peer);
 	if (proves && !peer->reported_refused)
 	{
 		peer->reported_refused = true;
@@ -774,7 +774,7 @@ static void
 log_failure(PgraftPeer *peer, const char *reason)
 {
 	unsigned int port;
-	const char *address = place(peer, &port);
+	const char *address = endpoint(peer, &port);
 
 	if (strcmp(peer->logged, reason) == 0)
 		return;

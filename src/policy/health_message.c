@@ -156,21 +156,21 @@ void
 pgraft_policy_hear(PgraftPolicy *policy, raft_id from, const PgraftHealthMessage *health_message,
 				   raft_time now)
 {
-	PgraftPolicyHeard *place = &policy->heard[0];
+	PgraftPolicyHeard *slot = &policy->heard[0];
 	int			i;
 
-	for (i = 0; i < RAFT_MAX_MEMBERS && place->from != from; i++)
+	for (i = 0; i < RAFT_MAX_MEMBERS && slot->from != from; i++)
 	{
-		if (policy->heard[i].from == from || policy->heard[i].at < place->at)
-			place = &policy->heard[i];
+		if (policy->heard[i].from == from || policy->heard[i].at < slot->at)
+			slot = &policy->heard[i];
 	}
-	if (place->from != from)
-		place->fault_heard_at = 0;
-	place->from = from;
-	place->at = now;
-	place->health_message = *health_message;
+	if (slot->from != from)
+		slot->fault_heard_at = 0;
+	slot->from = from;
+	slot->at = now;
+	slot->health_message = *health_message;
 	if (health_message->fault != PGRAFT_HA_CAUSE_NONE)
-		place->fault_heard_at = now;
+		slot->fault_heard_at = now;
 	policy->primary_alive = Max(policy->primary_alive, moment_of(now, health_message->primary_heard_ago));
 
 	/*

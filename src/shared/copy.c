@@ -110,8 +110,8 @@ is_copy(Place *place)
 	PgraftIo	io;
 
 	if (pgraft_data_are_marked(PGRAFT_JOINS_LINE, NULL) ||
-		(!find_place(psprintf("%s/" PGRAFT_PLACES, directory), place) &&
-		 !find_place(PGRAFT_DATA_PLACES, place)))
+		(!find_place(psprintf("%s/" PGRAFT_ENDPOINTS_FILE, directory), place) &&
+		 !find_place(PGRAFT_DATA_ENDPOINTS_FILE, place)))
 		return false;
 	if (!marked)
 		return place->port != (unsigned int) PostPortNumber ||
@@ -156,7 +156,7 @@ find_place(const char *path, Place *place)
 
 	if (file == NULL)
 		return false;
-	if (fgets(line, sizeof(line), file) != NULL && strcmp(line, PGRAFT_PLACES_BEGIN) == 0)
+	if (fgets(line, sizeof(line), file) != NULL && strcmp(line, PGRAFT_ENDPOINTS_BEGIN) == 0)
 		while (!found && fgets(line, sizeof(line), file) != NULL)
 		{
 			unsigned int id;

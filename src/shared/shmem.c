@@ -37,7 +37,7 @@
 #define MEMBERS_SIZE(n) (offsetof(PgraftMembers, members) + (n) * sizeof(PgraftMemberStatus))
 
 /* enough for the cluster document of HA mode when /dev/shm is full */
-#define DSA_PLACE_BYTES (1024 * 1024)
+#define DSA_MEMORY_BYTES (1024 * 1024)
 
 static void lay_out(char *base);
 static void create_area(void);
@@ -56,7 +56,7 @@ pgraft_shmem_size(void)
 	size = add_size(size, MAXALIGN(mul_size(pgraft_max_requests, sizeof(int))));
 	size = add_size(size, MAXALIGN(mul_size(pgraft_max_requests, sizeof(int))));
 	size = add_size(size, MAXALIGN(mul_size(pgraft_max_requests, sizeof(PgraftSlot))));
-	size = add_size(size, MAXALIGN(DSA_PLACE_BYTES));
+	size = add_size(size, MAXALIGN(DSA_MEMORY_BYTES));
 	return size;
 }
 
@@ -98,7 +98,7 @@ lay_out(char *base)
 	base += MAXALIGN(shared->n_slots * sizeof(int));
 	shared->slots = (PgraftSlot *) base;
 	base += MAXALIGN(shared->n_slots * sizeof(PgraftSlot));
-	shared->dsa_place = base;
+	shared->dsa_memory = base;
 
 	pg_atomic_init_u32(&shared->status_version, 0);
 	pg_atomic_init_u32(&shared->members_version, 0);
@@ -125,7 +125,7 @@ create_area(void)
 
 	pgraft_shared->dsa_tranche = pgraft_new_tranche("PgraftArea");
 	pgraft_name_tranche(pgraft_shared->dsa_tranche, "PgraftArea");
-	area = dsa_create_in_place(pgraft_shared->dsa_place, DSA_PLACE_BYTES,
+	area = dsa_create_in_place(pgraft_shared->dsa_memory, DSA_MEMORY_BYTES,
 							   pgraft_shared->dsa_tranche, NULL);
 	dsa_pin(area);
 	dsa_detach(area);
@@ -153,7 +153,7 @@ pgraft_dsa(void)
 	pgraft_require_preloaded();
 	pgraft_name_tranche(pgraft_shared->dsa_tranche, "PgraftArea");
 	old = MemoryContextSwitchTo(TopMemoryContext);
-	attached_area = dsa_attach_in_place(pgraft_shared->dsa_place, NULL);
+	attached_area = dsa_attach_in_place(pgraft_shared->dsa_memory, NULL);
 	dsa_pin_mapping(attached_area);
 	MemoryContextSwitchTo(old);
 	before_shmem_exit(release_area, (Datum) 0);
@@ -169,7 +169,7 @@ release_area(int code, Datum arg)
 	if (attached_area == NULL)
 		return;
 	dsa_detach(attached_area);
-	dsa_release_in_place(pgraft_shared->dsa_place);
+	dsa_release_in_place(pgraft_shared->dsa_memory);
 	attached_area = NULL;
 }
 

@@ -74,7 +74,7 @@ static PgraftFeedStep read_piece(PgraftFeedReader *reader, const PgraftPrefixes 
 								 uint64 *found);
 static bool concerns(const PgraftChange *change, const PgraftPrefixes *keys);
 static void hand_over(StringInfo piece, void (*take) (void *arg, const PgraftChange *change), void *arg);
-static int	own_place(void);
+static int	own_sender_slot(void);
 static uint64 own_bit(void);
 
 /* Inherited from the postmaster */
@@ -295,7 +295,7 @@ pgraft_kv_history_floor(void)
  */
 
 static int
-own_place(void)
+own_sender_slot(void)
 {
 	return (int) (MyProc - ProcGlobal->allProcs);
 }
@@ -303,7 +303,7 @@ own_place(void)
 static uint64
 own_bit(void)
 {
-	return UINT64CONST(1) << own_place() % 64;
+	return UINT64CONST(1) << own_sender_slot() % 64;
 }
 
 void
@@ -311,13 +311,13 @@ pgraft_kv_watch(PgraftText prefix)
 {
 	Watch	   *watch;
 
-	if (own_place() >= history->n_processes)
+	if (own_sender_slot() >= history->n_processes)
 		elog(ERROR, "this process cannot wait for changes");
-	watch = &history->watches[own_place()];
+	watch = &history->watches[own_sender_slot()];
 	pgraft_kv_read_lock();
 	watch->length = Min(prefix.length, (uint32) sizeof(watch->prefix));
 	memcpy(watch->prefix, prefix.data, watch->length);
-	(void) pg_atomic_fetch_or_u64(&history->waiting[own_place() / 64], own_bit());
+	(void) pg_atomic_fetch_or_u64(&history->waiting[own_sender_slot() / 64], own_bit());
 	pgraft_kv_read_unlock();
 }
 
@@ -329,13 +329,13 @@ pgraft_kv_sleep(raft_time deadline)
 
 	for (;;)
 	{
-		uint32		ticket = pgraft_bell_ticket(&history->bell, own_place());
+		uint32		ticket = pgraft_bell_ticket(&history->bell, own_sender_slot());
 		raft_time	now = pgraft_monotonic_ms();
 
 		CHECK_FOR_INTERRUPTS();
 		if (!PostmasterIsAlive())
 			proc_exit(1);
-		if ((pg_atomic_read_u64(&history->waiting[own_place() / 64]) & own_bit()) == 0)
+		if ((pg_atomic_read_u64(&history->waiting[own_sender_slot() / 64]) & own_bit()) == 0)
 			return true;
 		if (now >= deadline)
 			return false;
@@ -351,7 +351,8 @@ pgraft_kv_sleep(raft_time deadline)
 			continue;
 		}
 		pgstat_report_wait_start(pgraft_wait_event());
-		pgraft_bell_wait(&history->bell, own_place(), ticket, (int) Min(deadline - now, LOOK_FOR_SIGNALS_MS));
+		pgraft_bell_wait(&history->bell, own_sender_slot(), ticket,
+						 (int) Min(deadline - now, LOOK_FOR_SIGNALS_MS));
 		pgstat_report_wait_end();
 	}
 }
@@ -364,10 +365,10 @@ pgraft_kv_unwatch(void)
 
 	pgraft_kv_read_lock();
 	pgraft_kv_read_stats(&stats);
-	if (pg_atomic_fetch_and_u64(&history->waiting[own_place() / 64], ~own_bit()) & own_bit())
+	if (pg_atomic_fetch_and_u64(&history->waiting[own_sender_slot() / 64], ~own_bit()) & own_bit())
 		quiet_until = stats.revision;
 	else
-		quiet_until = history->watches[own_place()].quiet_until;
+		quiet_until = history->watches[own_sender_slot()].quiet_until;
 	pgraft_kv_read_unlock();
 	return quiet_until;
 }

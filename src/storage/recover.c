@@ -474,7 +474,7 @@ pgraft_storage_open(PgraftIo *io, const char *directory,
 
 	*result = NULL;
 	code = pgraft_storage_read_identity(io, directory, identity, error);
-	if (code != PGRAFT_OK && !(code == PGRAFT_ERR_CLONE && options->any_place))
+	if (code != PGRAFT_OK && !(code == PGRAFT_ERR_CLONE && options->allows_moved_directory))
 		return code;
 	storage = pgraft_storage_allocate(io, directory, options, identity);
 	if (storage == NULL)

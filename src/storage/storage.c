@@ -39,7 +39,7 @@ pgraft_storage_default_options(PgraftStorageOptions *options)
 	options->segment_bytes = DEFAULT_SEGMENT_BYTES;
 	options->recycle_segments = DEFAULT_SPARES;
 	options->max_job_bytes = DEFAULT_MAX_JOB_BYTES;
-	options->any_place = 0;
+	options->allows_moved_directory = 0;
 }
 
 /* Recorded in a prepared batch, or published and about to be. */

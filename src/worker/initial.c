@@ -116,7 +116,7 @@ parse_initial_member(char *item, int number, struct raft_member *member, PgraftE
  * the member has given itself counts more.
  */
 void
-pgraft_use_initial_place(PgraftNetPeer *peer)
+pgraft_use_initial_endpoint(PgraftNetPeer *peer)
 {
 	char	   *list = pstrdup(pgraft_initial_cluster);
 	PgraftListedMember listed;

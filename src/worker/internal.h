@@ -179,7 +179,7 @@ extern uint64 pgraft_first_revision(void);
 
 /* ---- initial.c ---- */
 extern bool pgraft_initial_config(struct raft_config *config, PgraftError *error);
-extern void pgraft_use_initial_place(PgraftNetPeer *peer);
+extern void pgraft_use_initial_endpoint(PgraftNetPeer *peer);
 
 /* ---- node.c ---- */
 extern void pgraft_node_begin(PgraftNode *node);

@@ -46,7 +46,7 @@ static void watch_join(PgraftNode *node, PgraftOperation *op,
 					   const struct raft_status *status);
 static void undo_join(PgraftNode *node, PgraftOperation *op,
 					  const struct raft_status *status);
-static bool same_place(const struct raft_member *a, const struct raft_member *b);
+static bool same_endpoint(const struct raft_member *a, const struct raft_member *b);
 
 /* A member on the wire: a configuration with nobody else in it. */
 size_t
@@ -259,7 +259,7 @@ pgraft_member_go_on(PgraftNode *node, PgraftOperation *op, int result, PgraftPha
 }
 
 static bool
-same_place(const struct raft_member *a, const struct raft_member *b)
+same_endpoint(const struct raft_member *a, const struct raft_member *b)
 {
 	return a->port == b->port && strcmp(a->address, b->address) == 0;
 }
@@ -275,14 +275,14 @@ begin_add(PgraftNode *node, PgraftOperation *op)
 		const struct raft_member *member = &config->members[i];
 		char		detail[256 + RAFT_ADDRESS_SIZE];
 
-		if (member->id == op->member.id && same_place(member, &op->member) && op->again)
+		if (member->id == op->member.id && same_endpoint(member, &op->member) && op->again)
 		{
 			/* our earlier attempt did it: see it through */
 			op->index = config->index;
 			pgraft_member_go_on(node, op, RAFT_OK, PGRAFT_PHASE_JOINING);
 			return;
 		}
-		if (member->id != op->member.id && !same_place(member, &op->member))
+		if (member->id != op->member.id && !same_endpoint(member, &op->member))
 			continue;
 		snprintf(detail, sizeof(detail), "Member %u has the address %s:%u.",
 				 member->id, member->address, member->port);
@@ -352,7 +352,7 @@ begin_update(PgraftNode *node, PgraftOperation *op)
 	for (i = 0; i < config->n_members; i++)
 	{
 		if (config->members[i].id != op->member.id &&
-			same_place(&config->members[i], &op->member))
+			same_endpoint(&config->members[i], &op->member))
 		{
 			pgraft_operation_answer(node, op, PGRAFT_RESULT_MEMBER_EXISTS, NULL);
 			return;

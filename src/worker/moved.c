@@ -61,7 +61,7 @@ pgraft_moved_begin(PgraftNode *node, const PgraftError *error)
 	}
 	node->moved = true;
 	node->moved_commit = 0;
-	node->storage_options.any_place = 1;
+	node->storage_options.allows_moved_directory = 1;
 	return first || node->moved_found;
 }
 

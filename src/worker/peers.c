@@ -245,7 +245,7 @@ pgraft_peers_refresh(PgraftNode *node)
 	n = pgraft_admission_list_peers(&own, peers);
 	for (i = 0; i < n; i++)
 		if (pgraft_is_member(node, peers[i].id))
-			pgraft_use_initial_place(&peers[i]);
+			pgraft_use_initial_endpoint(&peers[i]);
 	memset(&error, 0, sizeof(error));
 	if (pgraft_net_set_peers(node->net, peers, n, &error) != PGRAFT_OK)
 		pgraft_report(LOG, &error);

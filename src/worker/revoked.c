@@ -9,7 +9,7 @@
  * file is written only when the chain changes.
  *
  * In HA mode only.  src/hooks/member_roles.c refuses the logins of these members, and
- * src/hooks/sender_places.c ends their walsenders.
+ * src/hooks/sender_slots.c ends their walsenders.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -422,7 +422,7 @@ unused_port(void)
  * itself tells.
  */
 static void
-test_two_places(void)
+test_two_endpoints(void)
 {
 	PgraftNetPeer peer;
 	PgraftConn *before;
@@ -655,7 +655,7 @@ main(void)
 	test_queue();
 	test_bulk();
 	test_peers();
-	test_two_places();
+	test_two_endpoints();
 	test_refused_handshake();
 	test_blank();
 	test_names();

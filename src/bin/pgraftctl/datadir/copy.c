@@ -103,7 +103,7 @@ ctl_accept_copy(const char *data_directory, const char *consensus_directory)
 		return false;
 
 	/* by that list it would be taken for a copy if it is at a new place */
-	(void) unlink(psprintf("%s/" HALF "/" PGRAFT_DATA_PLACES, data_directory));
+	(void) unlink(psprintf("%s/" HALF "/" PGRAFT_DATA_ENDPOINTS_FILE, data_directory));
 	if (!rename_copy(data_directory, HALF, WHOLE))
 		return false;
 	return ctl_finish_copy(data_directory, consensus_directory);

@@ -248,7 +248,7 @@ prepare(const CtlOptions *options, const CtlNewDatabase *database, const char *n
 		return false;
 
 	/* of the cluster that a restored backup comes from */
-	(void) unlink(psprintf("%s/" PGRAFT_DATA_PLACES, options->data_directory));
+	(void) unlink(psprintf("%s/" PGRAFT_DATA_ENDPOINTS_FILE, options->data_directory));
 	return
 		ctl_note_progress(options, name, administrator_login(options), false) &&
 		make_cluster_directory(options, database) &&

@@ -89,7 +89,7 @@ ctl_fill_with(const CtlOptions *options, const CtlSource *source)
 	if (code == 0 && check_database(directory, source->conninfo))
 	{
 		/* a copy knows by that list that it is none of the members */
-		(void) unlink(psprintf("%s/" PGRAFT_DATA_PLACES, directory));
+		(void) unlink(psprintf("%s/" PGRAFT_DATA_ENDPOINTS_FILE, directory));
 		return unlink(marker) == 0;
 	}
 	ctl_let_wal_go(source->conninfo, slot);

@@ -144,7 +144,7 @@ ctl_look_for_restore(const char *data_directory)
 		return;
 	directory = ctl_consensus_directory(data_directory);
 	wish = psprintf("%s/" PGRAFT_RESTORED, directory);
-	if (!ctl_exists(directory, PGRAFT_PLACES))
+	if (!ctl_exists(directory, PGRAFT_ENDPOINTS_FILE))
 		return;
 
 	/* one with a timeline is about data that was restored before */
@@ -190,10 +190,10 @@ all_are_down(const char *consensus_directory)
 	char	   *line;
 	bool		down;
 
-	if (!ctl_read_file(psprintf("%s/" PGRAFT_PLACES, consensus_directory), &text))
+	if (!ctl_read_file(psprintf("%s/" PGRAFT_ENDPOINTS_FILE, consensus_directory), &text))
 		return false;
 	line = strtok_r(text, "\n", &rest);
-	down = line != NULL && strncmp(line, PGRAFT_PLACES_BEGIN, strlen(line)) == 0;
+	down = line != NULL && strncmp(line, PGRAFT_ENDPOINTS_BEGIN, strlen(line)) == 0;
 	while (down && (line = strtok_r(NULL, "\n", &rest)) != NULL)
 	{
 		unsigned int port;

@@ -87,7 +87,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 			 * by that list it would be taken for a copy if it is at a new
 			 * place
 			 */
-			(void) unlink(psprintf("%s/" PGRAFT_DATA_PLACES, place));
+			(void) unlink(psprintf("%s/" PGRAFT_DATA_ENDPOINTS_FILE, place));
 			return ctl_end_rewind(data_directory, true) &&
 				ctl_finish_copy(data_directory, consensus_directory) ?
 				CTL_REWIND_DONE : CTL_REWIND_FAILED;

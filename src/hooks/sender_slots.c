@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * sender_places.c
+ * sender_slots.c
  *	  Gives members a WAL sender even if other clients have taken all of max_wal_senders.
  *
  * PostgreSQL refuses a walsender for which no process structure is free, before it knows the
@@ -19,7 +19,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/sender_places.c
+ *	  src/hooks/sender_slots.c
  *
  *-------------------------------------------------------------------------
  */
@@ -59,7 +59,7 @@ typedef enum Rank
 	RANK_MEMBER					/* has a member's secret */
 } Rank;
 
-typedef struct Place
+typedef struct SenderSlot
 {
 	pid_t		pid;			/* 0 = free */
 	Rank		rank;
@@ -68,31 +68,31 @@ typedef struct Place
 	raft_time	ended_at;		/* when it was told to end; 0 = it was not */
 	uint32		client;			/* hash of its role, host and application */
 	bool		sent_backup;	/* it has begun a base backup */
-} Place;
+} SenderSlot;
 
-typedef struct Places
+typedef struct SenderSlots
 {
 	slock_t		lock;
-	Place		at[FLEXIBLE_ARRAY_MEMBER];	/* max_wal_senders */
-} Places;
+	SenderSlot	at[FLEXIBLE_ARRAY_MEMBER];	/* max_wal_senders */
+} SenderSlots;
 
 static void admit_sender(Port *port, int status);
 static uint32 hash_client(const Port *port);
 static bool has_member_role(const char *user);
-static bool take_place(const Place *mine);
+static bool take_sender_slot(const SenderSlot *mine);
 static bool is_ending(raft_time now);
-static bool end_another(const Place *mine);
-static bool yields_before(const Place *place, const Place *other, const Place *mine);
-static void leave_place(int code, Datum arg);
+static bool end_another(const SenderSlot *mine);
+static bool yields_before(const SenderSlot *slot, const SenderSlot *other, const SenderSlot *mine);
+static void release_sender_slot(int code, Datum arg);
 static void end_without_waiting(ErrorData *error);
 
 static ClientAuthentication_hook_type previous_authentication = NULL;
 static emit_log_hook_type previous_log_hook = NULL;
-static Places *places = NULL;
-static Place *own_place = NULL;
+static SenderSlots *sender_slots = NULL;
+static SenderSlot *own_sender_slot = NULL;
 
 void
-pgraft_ha_install_places(void)
+pgraft_ha_install_sender_slots(void)
 {
 	previous_authentication = ClientAuthentication_hook;
 	ClientAuthentication_hook = admit_sender;
@@ -101,22 +101,22 @@ pgraft_ha_install_places(void)
 }
 
 Size
-pgraft_ha_places_size(void)
+pgraft_ha_sender_slots_size(void)
 {
-	return MAXALIGN(offsetof(Places, at) + (Size) max_wal_senders * sizeof(Place));
+	return MAXALIGN(offsetof(SenderSlots, at) + (Size) max_wal_senders * sizeof(SenderSlot));
 }
 
 void
-pgraft_ha_create_places(void)
+pgraft_ha_create_sender_slots(void)
 {
 	bool		found;
 
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
-	places = ShmemInitStruct("pgraft walsenders", pgraft_ha_places_size(), &found);
+	sender_slots = ShmemInitStruct("pgraft walsenders", pgraft_ha_sender_slots_size(), &found);
 	if (!found)
 	{
-		memset(places, 0, pgraft_ha_places_size());
-		SpinLockInit(&places->lock);
+		memset(sender_slots, 0, pgraft_ha_sender_slots_size());
+		SpinLockInit(&sender_slots->lock);
 	}
 	LWLockRelease(AddinShmemInitLock);
 }
@@ -124,7 +124,7 @@ pgraft_ha_create_places(void)
 static void
 admit_sender(Port *port, int status)
 {
-	Place		mine = {.pid = MyProcPid, .rank = RANK_OTHER};
+	SenderSlot	mine = {.pid = MyProcPid, .rank = RANK_OTHER};
 	int			attempts = 0;
 
 	if (previous_authentication)
@@ -139,8 +139,8 @@ admit_sender(Port *port, int status)
 			has_member_role(port->user_name) ? RANK_COPY : RANK_OTHER;
 
 	/* registered before PostgreSQL's own callback, so it runs after that */
-	on_shmem_exit(leave_place, (Datum) 0);
-	while (!take_place(&mine))
+	on_shmem_exit(release_sender_slot, (Datum) 0);
+	while (!take_sender_slot(&mine))
 	{
 		if (mine.rank == RANK_OTHER ||
 			(!is_ending(pgraft_monotonic_ms()) && (attempts++ == ATTEMPTS || !end_another(&mine))))
@@ -174,20 +174,20 @@ has_member_role(const char *user)
 }
 
 static bool
-take_place(const Place *mine)
+take_sender_slot(const SenderSlot *mine)
 {
 	int			i;
 
-	SpinLockAcquire(&places->lock);
-	for (i = 0; i < max_wal_senders && own_place == NULL; i++)
+	SpinLockAcquire(&sender_slots->lock);
+	for (i = 0; i < max_wal_senders && own_sender_slot == NULL; i++)
 	{
-		if (places->at[i].pid != 0)
+		if (sender_slots->at[i].pid != 0)
 			continue;
-		own_place = &places->at[i];
-		*own_place = *mine;
+		own_sender_slot = &sender_slots->at[i];
+		*own_sender_slot = *mine;
 	}
-	SpinLockRelease(&places->lock);
-	return own_place != NULL;
+	SpinLockRelease(&sender_slots->lock);
+	return own_sender_slot != NULL;
 }
 
 /* Whether a place is free, or will be in a moment. */
@@ -197,33 +197,33 @@ is_ending(raft_time now)
 	bool		found = false;
 	int			i;
 
-	SpinLockAcquire(&places->lock);
+	SpinLockAcquire(&sender_slots->lock);
 	for (i = 0; i < max_wal_senders && !found; i++)
-		found = places->at[i].pid == 0 ||
-			(places->at[i].ended_at != 0 && places->at[i].ended_at + ENDING_MS > now);
-	SpinLockRelease(&places->lock);
+		found = sender_slots->at[i].pid == 0 ||
+			(sender_slots->at[i].ended_at != 0 && sender_slots->at[i].ended_at + ENDING_MS > now);
+	SpinLockRelease(&sender_slots->lock);
 	return found;
 }
 
 /* False if no walsender has to yield to this one. */
 static bool
-end_another(const Place *mine)
+end_another(const SenderSlot *mine)
 {
 	raft_time	now = pgraft_monotonic_ms();
-	Place	   *chosen = NULL;
+	SenderSlot *chosen = NULL;
 	pid_t		pid = 0;
 	int			i;
 
-	SpinLockAcquire(&places->lock);
+	SpinLockAcquire(&sender_slots->lock);
 	for (i = 0; i < max_wal_senders; i++)
-		if (yields_before(&places->at[i], chosen, mine))
-			chosen = &places->at[i];
+		if (yields_before(&sender_slots->at[i], chosen, mine))
+			chosen = &sender_slots->at[i];
 	if (chosen != NULL)
 	{
 		chosen->ended_at = now;
 		pid = chosen->pid;
 	}
-	SpinLockRelease(&places->lock);
+	SpinLockRelease(&sender_slots->lock);
 	if (pid != 0 && kill(pid, SIGTERM) == 0)
 		ereport(LOG,
 				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
@@ -233,27 +233,27 @@ end_another(const Place *mine)
 	return pid != 0;
 }
 
-/* Whether `place` has to yield to `mine`, and rather than `other`, which may be NULL. */
+/* Whether `slot` has to yield to `mine`, and rather than `other`, which may be NULL. */
 static bool
-yields_before(const Place *place, const Place *other, const Place *mine)
+yields_before(const SenderSlot *slot, const SenderSlot *other, const SenderSlot *mine)
 {
-	if (place->pid == 0 || place->ended_at != 0)
+	if (slot->pid == 0 || slot->ended_at != 0)
 		return false;
-	if (place->rank == RANK_MEMBER)
-		return mine->rank == RANK_MEMBER && place->member == mine->member;
-	if (place->rank >= mine->rank)
+	if (slot->rank == RANK_MEMBER)
+		return mine->rank == RANK_MEMBER && slot->member == mine->member;
+	if (slot->rank >= mine->rank)
 		return false;
 	return other == NULL ||
 		(other->rank != RANK_MEMBER &&
-		 (place->rank != other->rank ? place->rank < other->rank : place->since > other->since));
+		 (slot->rank != other->rank ? slot->rank < other->rank : slot->since > other->since));
 }
 
 void
 pgraft_ha_record_base_backup(void)
 {
-	SpinLockAcquire(&places->lock);
-	own_place->sent_backup = true;
-	SpinLockRelease(&places->lock);
+	SpinLockAcquire(&sender_slots->lock);
+	own_sender_slot->sent_backup = true;
+	SpinLockRelease(&sender_slots->lock);
 }
 
 /* pg_basebackup opens its second connection after the backup has begun, and closes the first one last. */
@@ -263,11 +263,12 @@ pgraft_ha_belongs_to_base_backup(void)
 	bool		found = false;
 	int			i;
 
-	SpinLockAcquire(&places->lock);
+	SpinLockAcquire(&sender_slots->lock);
 	for (i = 0; i < max_wal_senders && !found; i++)
-		found = places->at[i].pid != 0 && places->at[i].sent_backup &&
-			places->at[i].client == own_place->client && places->at[i].since <= own_place->since;
-	SpinLockRelease(&places->lock);
+		found = sender_slots->at[i].pid != 0 && sender_slots->at[i].sent_backup &&
+			sender_slots->at[i].client == own_sender_slot->client &&
+			sender_slots->at[i].since <= own_sender_slot->since;
+	SpinLockRelease(&sender_slots->lock);
 	return found;
 }
 
@@ -279,17 +280,17 @@ pgraft_ha_end_revoked_senders(void)
 
 	for (i = 0; i < max_wal_senders; i++)
 	{
-		Place		seen;
+		SenderSlot	seen;
 
-		SpinLockAcquire(&places->lock);
-		seen = places->at[i];
-		SpinLockRelease(&places->lock);
+		SpinLockAcquire(&sender_slots->lock);
+		seen = sender_slots->at[i];
+		SpinLockRelease(&sender_slots->lock);
 		if (seen.pid == 0 || seen.ended_at != 0 || !pgraft_ha_is_revoked(seen.member))
 			continue;
-		SpinLockAcquire(&places->lock);
-		if (places->at[i].pid == seen.pid)
-			places->at[i].ended_at = now;
-		SpinLockRelease(&places->lock);
+		SpinLockAcquire(&sender_slots->lock);
+		if (sender_slots->at[i].pid == seen.pid)
+			sender_slots->at[i].ended_at = now;
+		SpinLockRelease(&sender_slots->lock);
 		if (kill(seen.pid, SIGTERM) == 0)
 			ereport(LOG,
 					(errmsg("pgraft ends walsender %d: the certificate of member %u is revoked",
@@ -298,16 +299,16 @@ pgraft_ha_end_revoked_senders(void)
 }
 
 static void
-leave_place(int code, Datum arg)
+release_sender_slot(int code, Datum arg)
 {
 	(void) code;
 	(void) arg;
-	if (own_place == NULL)
+	if (own_sender_slot == NULL)
 		return;
-	SpinLockAcquire(&places->lock);
-	own_place->pid = 0;
-	SpinLockRelease(&places->lock);
-	own_place = NULL;
+	SpinLockAcquire(&sender_slots->lock);
+	own_sender_slot->pid = 0;
+	SpinLockRelease(&sender_slots->lock);
+	own_sender_slot = NULL;
 }
 
 /*
@@ -318,8 +319,8 @@ leave_place(int code, Datum arg)
 static void
 end_without_waiting(ErrorData *error)
 {
-	if (error->elevel == FATAL && error->sqlerrcode == ERRCODE_ADMIN_SHUTDOWN && own_place != NULL &&
-		(own_place->ended_at != 0 || GetConfigOption(PGRAFT_HA_STANDBY, false, false)[0] != '\0'))
+	if (error->elevel == FATAL && error->sqlerrcode == ERRCODE_ADMIN_SHUTDOWN && own_sender_slot != NULL &&
+		(own_sender_slot->ended_at != 0 || GetConfigOption(PGRAFT_HA_STANDBY, false, false)[0] != '\0'))
 		error->output_to_client = false;
 	if (previous_log_hook != NULL)
 		previous_log_hook(error);
