@@ -94,8 +94,8 @@ extern const struct raft_member *pgraft_admission_find_committed_member(const st
 extern bool pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 									 const struct raft_member *member, bool *changed);
 extern int	pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers);
-extern bool pgraft_admission_is_told_removed(const PgraftAdmission *own, raft_id peer,
-											 PgraftHelloStatus refusal);
+extern bool pgraft_admission_confirms_removal(const PgraftAdmission *own, raft_id peer,
+											  PgraftHelloStatus refusal);
 extern struct raft_member pgraft_admission_inviter(const PgraftFrameHeader *header,
 												   const PgraftHello *hello);
 extern bool pgraft_admission_update_inviter(const PgraftAdmission *own, struct raft_member *inviter);

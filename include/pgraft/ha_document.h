@@ -710,7 +710,7 @@ extern int	pgraft_ha_spare_members(const PgraftHaDocument *document, const uint3
 									int n);
 
 /* Returns the value of a word in the member's problems (ha_problems.h).  0 if it has none, or is NULL. */
-extern uint64 pgraft_told_value(const PgraftHaMember *member, const char *word);
+extern uint64 pgraft_reported_value(const PgraftHaMember *member, const char *word);
 
 /* The problem of a member that has less WAL than it confirmed.  Its value is the confirmed position. */
 #define PGRAFT_LOST_WAL "lost_wal"

@@ -25,6 +25,6 @@ typedef struct PgraftOverruled
 extern List *pgraft_find_overruled(void);
 
 /* In the server log, unless that was said before. */
-extern void pgraft_tell_overruled(void);
+extern void pgraft_log_overruled(void);
 
 #endif							/* PGRAFT_OVERRULED_H */

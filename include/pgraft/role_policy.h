@@ -308,8 +308,8 @@ typedef struct PgraftPositionsInput
 	uint64		kept_lsn[PGRAFT_HA_MAX_MEMBERS];
 } PgraftPositionsInput;
 
-/* Returns true with a POSITIONS command, if one is due.  *told_at is 0 at first. */
-extern bool pgraft_role_positions(raft_time *told_at, const PgraftPositionsInput *input,
+/* Returns true with a POSITIONS command, if one is due.  *published_at is 0 at first. */
+extern bool pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input,
 								  PgraftHaCommand *command);
 
 /* Returns true once a second for each *last, which is 0 at first.  A command may have been lost. */

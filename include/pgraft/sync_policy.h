@@ -47,7 +47,7 @@ typedef struct PgraftSyncActions
 {
 	bool		proposes;
 	PgraftHaCommand command;	/* MODE, SYNC_BEGIN or SYNC_END */
-	bool		tells_state;
+	bool		publishes_state;
 	PgraftHaCommand state;		/* MEMBER_STATE of a standby */
 	bool		standbys_late;	/* too few standbys confirm commits */
 } PgraftSyncActions;
@@ -63,7 +63,7 @@ typedef struct PgraftSyncStandby
 	raft_time	absent_for;		/* not connected */
 	raft_time	silent_at;		/* when it was last seen silent; 0 = never */
 	raft_time	probation;		/* it stays out for so long after that */
-	raft_time	told_at;		/* when its state was last proposed */
+	raft_time	published_at;	/* when its state was last proposed */
 } PgraftSyncStandby;
 
 /* What the policy remembers.  All zeros at first. */

@@ -256,8 +256,8 @@ pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMem
 		return a->priority > b->priority ? 1 : -1;
 	if (document->format_version < PGRAFT_SINCE_COLLATION)
 		return 0;
-	return (pgraft_told_value(b, PGRAFT_OTHER_COLLATION) != 0) -
-		(pgraft_told_value(a, PGRAFT_OTHER_COLLATION) != 0);
+	return (pgraft_reported_value(b, PGRAFT_OTHER_COLLATION) != 0) -
+		(pgraft_reported_value(a, PGRAFT_OTHER_COLLATION) != 0);
 }
 
 /* Until it could serve. */

@@ -35,7 +35,7 @@ pgraft_ha_apply_problems(PgraftHaDocument *document, const PgraftHaCommand *comm
 }
 
 uint64
-pgraft_told_value(const PgraftHaMember *member, const char *word)
+pgraft_reported_value(const PgraftHaMember *member, const char *word)
 {
 	size_t		length = strlen(word);
 	uint64		value = 0;

@@ -129,7 +129,7 @@ pgraft_ha_taken_timeline(const PgraftHaDocument *document)
 
 	for (i = 0; i < document->n_members; i++)
 	{
-		uint32		found = (uint32) pgraft_told_value(&document->members[i], PGRAFT_ARCHIVE_TIMELINE);
+		uint32		found = (uint32) pgraft_reported_value(&document->members[i], PGRAFT_ARCHIVE_TIMELINE);
 
 		taken = Max(taken, found);
 	}
@@ -257,7 +257,7 @@ pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
 		return;
 	for (i = 0; i < document->n_members; i++)
 	{
-		uint64		confirmed = pgraft_told_value(&document->members[i], PGRAFT_LOST_WAL);
+		uint64		confirmed = pgraft_reported_value(&document->members[i], PGRAFT_LOST_WAL);
 
 		most = Max(most, Max(confirmed, document->members[i].lsn));
 	}

@@ -60,7 +60,7 @@ pgraft_ha_watch_settings(const PgraftHaDocument *document)
 		seen = stats.revision;
 	}
 	else if (document->primary == (uint32) pgraft_node_id && document->phase == PGRAFT_HA_STEADY &&
-			 pgraft_ha_begin_telling(&told) && !put_back())
+			 pgraft_ha_may_propose_again(&told) && !put_back())
 		seen = stats.revision;
 }
 

@@ -79,7 +79,8 @@ pgraft_ha_watch_hba(void)
 	 * parser
 	 */
 	if (!status.store_loaded || here->document.phase != PGRAFT_HA_STEADY || written_at == PgReloadTime ||
-		(!pgraft_ha_begin_telling(&looked) && stats.revision == looked_at && done.reloaded == PgReloadTime))
+		(!pgraft_ha_may_propose_again(&looked) && stats.revision == looked_at &&
+		 done.reloaded == PgReloadTime))
 		return;
 	looked_at = stats.revision;
 	is_stored = pgraft_kv_lookup(PGRAFT_HBA_KEY, strlen(PGRAFT_HBA_KEY), &entry);

@@ -45,7 +45,7 @@ pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo t
 {
 	const PgraftHaMember *primary = pgraft_ha_known_member(document, document->primary);
 	const PgraftHaMember *self = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
-	uint64		of_primary = pgraft_told_value(primary, PGRAFT_C_LIBRARY);
+	uint64		of_primary = pgraft_reported_value(primary, PGRAFT_C_LIBRARY);
 
 	if (document->primary == (uint32) pgraft_node_id)
 	{
@@ -66,10 +66,10 @@ pgraft_ha_inherit_collation(const PgraftHaDocument *document)
 {
 	const PgraftHaMember *old = pgraft_ha_known_member(document, document->old_primary);
 	const PgraftHaMember *self = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
-	bool		differs = differs_from(self, pgraft_told_value(old, PGRAFT_C_LIBRARY));
+	bool		differs = differs_from(self, pgraft_reported_value(old, PGRAFT_C_LIBRARY));
 	char	   *path = pgraft_ha_path(REINDEX);
 
-	if (differs || (old != self && pgraft_told_value(old, REINDEX) != 0))
+	if (differs || (old != self && pgraft_reported_value(old, REINDEX) != 0))
 		pgraft_ha_create_file(path, "");
 	else if (old != self)
 		pgraft_ha_remove_file(path);
@@ -83,7 +83,7 @@ differs_from(const PgraftHaMember *self, uint64 version)
 	uint64		own = c_library_version();
 
 	if (version == 0)
-		return pgraft_told_value(self, PGRAFT_OTHER_COLLATION) != 0;
+		return pgraft_reported_value(self, PGRAFT_OTHER_COLLATION) != 0;
 	return own != 0 && own != version;
 }
 

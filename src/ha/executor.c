@@ -191,7 +191,7 @@ run_turn(void)
 		ProcessConfigFile(PGC_SIGHUP);
 		here->local.pending_restart = pgraft_ha_waits_for_restart();
 		pgraft_ha_publish();
-		pgraft_tell_overruled();
+		pgraft_log_overruled();
 	}
 
 	/* first: a server whose turns fail may need just that */
@@ -217,13 +217,13 @@ run_turn(void)
 	if (here->document.phase == PGRAFT_HA_STEADY && here->wal.epoch == here->document.epoch &&
 		(here->local.role == PGRAFT_HA_ROLE_PRIMARY || here->local.role == PGRAFT_HA_ROLE_STANDBY))
 		pgraft_ha_mark_data(&here->wal);
-	pgraft_ha_tell_role(&here->local, &here->document);
+	pgraft_ha_notify_role_change(&here->local, &here->document);
 	if (input.loaded)
 	{
 		long		until_answer = pgraft_ha_watch_archive_timelines(&here->document);
 
 		pause = Min(pause, until_answer);
-		pgraft_ha_tell_wait(&here->document, &here->local);
+		pgraft_ha_log_wait(&here->document, &here->local);
 	}
 	return pause;
 }

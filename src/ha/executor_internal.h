@@ -52,7 +52,7 @@ extern void pgraft_ha_set_role(int role, const char *action);
 extern void pgraft_ha_publish(void);
 
 /* True once a second for each *last: a command that was proposed may have been lost. */
-extern bool pgraft_ha_begin_telling(raft_time *last);
+extern bool pgraft_ha_may_propose_again(raft_time *last);
 
 /* ---- witness.c ---- */
 extern bool pgraft_ha_is_witness(void);

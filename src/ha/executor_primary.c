@@ -222,6 +222,6 @@ demote(const PgraftRoleAction *action)
 		pgraft_ha_end_sessions();
 		return;
 	}
-	pgraft_ha_tell_role(&here->local, &here->document);
+	pgraft_ha_notify_role_change(&here->local, &here->document);
 	pgraft_ha_demote(action->activity);
 }

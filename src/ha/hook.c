@@ -102,7 +102,7 @@ typedef struct HookRecord
 	int			ms;
 } HookRecord;
 
-static HookRole role_to_tell(const PgraftHaLocal *local, const PgraftHaDocument *document);
+static HookRole role_to_notify(const PgraftHaLocal *local, const PgraftHaDocument *document);
 static int	open_record(HookRecord *record);
 static void read_record(int fd, HookRecord *record);
 static bool write_record(int fd, const HookRecord *record);
@@ -131,9 +131,9 @@ static raft_time failed_at = 0;
  * this server from its role.
  */
 void
-pgraft_ha_tell_role(const PgraftHaLocal *local, const PgraftHaDocument *document)
+pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument *document)
 {
-	HookRole	role = role_to_tell(local, document);
+	HookRole	role = role_to_notify(local, document);
 	HookRole	old_role;
 	int			fd;
 
@@ -171,7 +171,7 @@ pgraft_ha_tell_role(const PgraftHaLocal *local, const PgraftHaDocument *document
 }
 
 static HookRole
-role_to_tell(const PgraftHaLocal *local, const PgraftHaDocument *document)
+role_to_notify(const PgraftHaLocal *local, const PgraftHaDocument *document)
 {
 	switch (local->role)
 	{

@@ -242,7 +242,7 @@ extern void pgraft_ha_watch_slots(PgraftHaDocument *document);
  * handover it tells the archive's progress at once.  Otherwise the next primary would report a gap for
  * archived WAL that it lacks.
  */
-extern void pgraft_ha_tell_positions(const PgraftHaDocument *document, bool before_handover);
+extern void pgraft_ha_publish_positions(const PgraftHaDocument *document, bool before_handover);
 extern void pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document);
 extern bool pgraft_ha_slot_is_active(const char *name);
 
@@ -293,7 +293,7 @@ extern void pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, Tim
 
 /* ---- waiting.c ---- */
 /* Each turn: says in the log for whom the cluster waits, once that takes long. */
-extern void pgraft_ha_tell_wait(const PgraftHaDocument *document, const PgraftHaLocal *local);
+extern void pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local);
 
 /* ---- reservations.c ---- */
 #define PGRAFT_HA_COPY_SLOT_PREFIX "pgraft_copy"	/* and the id of who is
@@ -306,7 +306,7 @@ extern void pgraft_ha_watch_reservations(PgraftHaDocument *document);
  * Runs the command of pgraft.on_role_change if this server has another role than the command
  * was told last.  Logs how the last command ended.  Does not wait.
  */
-extern void pgraft_ha_tell_role(const PgraftHaLocal *local, const PgraftHaDocument *document);
+extern void pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument *document);
 
 /* ---- task.c ---- */
 /*

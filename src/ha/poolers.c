@@ -108,7 +108,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 static uint32
 count_reached(const PgraftHaMember *member)
 {
-	return (uint32) pgraft_told_value(member, PGRAFT_REACHES_POOLERS);
+	return (uint32) pgraft_reported_value(member, PGRAFT_REACHES_POOLERS);
 }
 
 static uint32

@@ -110,7 +110,8 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	 * while clients wait for a primary, only a reason for that is worth the
 	 * time
 	 */
-	if ((document->phase != PGRAFT_HA_STEADY && local->lost_lsn <= pgraft_told_value(me, PGRAFT_LOST_WAL)) ||
+	if ((document->phase != PGRAFT_HA_STEADY && local->lost_lsn <=
+		 pgraft_reported_value(me, PGRAFT_LOST_WAL)) ||
 		pgraft_monotonic_ms() - looked < LOOK_MS)
 		return;
 	looked = pgraft_monotonic_ms();
@@ -124,7 +125,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 		pgraft_ha_publish();
 	}
 	if (me == NULL || strcmp(me->problems, local->problems) == 0 ||
-		!pgraft_ha_begin_telling(&told))
+		!pgraft_ha_may_propose_again(&told))
 		return;
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_HA_PROBLEMS;

@@ -91,7 +91,7 @@ pgraft_ha_try_propose_within(PgraftHaCommand *command, int timeout_ms)
 }
 
 bool
-pgraft_ha_begin_telling(raft_time *last)
+pgraft_ha_may_propose_again(raft_time *last)
 {
 	return pgraft_policy_may_repeat(last, pgraft_monotonic_ms());
 }

@@ -93,7 +93,7 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 	pgraft_ha_watch_failover_slots(document);
 	pgraft_ha_watch_reservations(document);
 	if (!RecoveryInProgress())
-		pgraft_ha_tell_positions(document, false);
+		pgraft_ha_publish_positions(document, false);
 }
 
 static void
@@ -370,9 +370,9 @@ drop_orphans(PgraftHaDocument *document, bool being_freed)
  */
 
 void
-pgraft_ha_tell_positions(const PgraftHaDocument *document, bool before_handover)
+pgraft_ha_publish_positions(const PgraftHaDocument *document, bool before_handover)
 {
-	static raft_time told_at = 0;
+	static raft_time published_at = 0;
 	PgraftPositionsInput input;
 	PgraftHaCommand command;
 	int			i;
@@ -391,6 +391,6 @@ pgraft_ha_tell_positions(const PgraftHaDocument *document, bool before_handover)
 		input.kept_lsn[i] = document->members[i].id == (uint32) pgraft_node_id ?
 			pgraft_ha_archived_until() : slot_state(name).restart_lsn;
 	}
-	if (pgraft_role_positions(&told_at, &input, &command))
+	if (pgraft_role_positions(&published_at, &input, &command))
 		(void) pgraft_ha_try_propose(&command);
 }

@@ -55,7 +55,7 @@ pgraft_ha_begin_handover(const PgraftHaDocument *document)
 	memset(&handover, 0, sizeof(handover));
 	handover.old_checkpoint = newest_checkpoint();
 	RequestCheckpoint(CHECKPOINT_FAST | CHECKPOINT_FORCE);
-	pgraft_ha_tell_positions(document, true);
+	pgraft_ha_publish_positions(document, true);
 }
 
 static XLogRecPtr

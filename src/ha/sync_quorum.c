@@ -49,7 +49,7 @@ pgraft_ha_watch_sync(const PgraftHaDocument *document)
 	pg_atomic_write_u32(&pgraft_ha_shared->standbys_late, enabled && actions.standbys_late);
 	if (enabled && actions.proposes)
 		propose_change(&actions.command);
-	if (actions.tells_state)
+	if (actions.publishes_state)
 		(void) pgraft_ha_try_propose(&actions.state);
 }
 

@@ -29,7 +29,7 @@ static char *describe_wait(const PgraftHaDocument *document, const PgraftHaLocal
 static const char *why_missing(uint32 id);
 
 void
-pgraft_ha_tell_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
+pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 {
 	static char told[512] = "";
 	static raft_time looked = 0;

@@ -195,7 +195,8 @@ pgraft_check_failover_time(HealthContext *context)
 		for (i = 0; i < context->document.n_members; i++)
 		{
 			const PgraftHaMember *member = &context->document.members[i];
-			int64		needs = (int64) pgraft_health_told(context, member->id, PGRAFT_REPLAY_TIME);
+			int64		needs = (int64) pgraft_health_reported_value(context, member->id,
+																	 PGRAFT_REPLAY_TIME);
 
 			if (is_candidate(context, member, delayed != 0) && needs > health->replay_ms)
 			{

@@ -207,14 +207,14 @@ pgraft_health_name(const HealthContext *context, uint32 member)
 }
 
 uint64
-pgraft_health_told(const HealthContext *context, uint32 member, const char *word)
+pgraft_health_reported_value(const HealthContext *context, uint32 member, const char *word)
 {
 	PgraftHaMember own;
 
 	if (member != context->self)
-		return pgraft_told_value(pgraft_ha_known_member(&context->document, member), word);
+		return pgraft_reported_value(pgraft_ha_known_member(&context->document, member), word);
 	strlcpy(own.problems, context->local.problems, sizeof(own.problems));
-	return pgraft_told_value(&own, word);
+	return pgraft_reported_value(&own, word);
 }
 
 /* ----------------------------------------------------------------

@@ -82,7 +82,7 @@ extern bool pgraft_health_answers(const HealthContext *context, uint32 member);
 extern const char *pgraft_health_name(const HealthContext *context, uint32 member);
 
 /* Returns the value of a word in a member's report, 0 if it has none. */
-extern uint64 pgraft_health_told(const HealthContext *context, uint32 member, const char *word);
+extern uint64 pgraft_health_reported_value(const HealthContext *context, uint32 member, const char *word);
 
 /* ---- consensus.c ---- */
 extern void pgraft_check_worker(HealthContext *context);

@@ -105,7 +105,8 @@ advise_value(const HealthContext *context, const char *name, int most)
 			is_shared = parse_int(item->value, &value, 0, NULL);
 	FreeConfigVariables(first);
 	for (i = 0; is_shared && i < context->document.n_members; i++)
-		if (pgraft_health_told(context, context->document.members[i].id, PGRAFT_WAITS_FOR_RESTART) != 0)
+		if (pgraft_health_reported_value(context, context->document.members[i].id,
+										 PGRAFT_WAITS_FOR_RESTART) != 0)
 			return "";
 	return psprintf("\"pgraftctl config set %s=%d\" sets one value on all members.  ", name, is_shared ? value : most);
 }
@@ -123,7 +124,7 @@ value_of(const HealthContext *context, const PgraftHaSetting *setting, uint32 me
 		const PgraftFinding *finding = lfirst(cell);
 
 		if (finding->member == member && strcmp(finding->rule->code, setting->word) == 0)
-			return (int) pgraft_health_told(context, member, setting->word);
+			return (int) pgraft_health_reported_value(context, member, setting->word);
 	}
 	return setting->primary;
 }

@@ -38,7 +38,7 @@ static void end_soon(int signal_number);
 static void turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options);
 static bool ask_worker(int worker);
 static bool hear_worker(int worker, int flags);
-static void tell_worker(int worker, const char *message);
+static void notify_worker(int worker, const char *message);
 
 static bool worker_lives = true;
 
@@ -53,12 +53,12 @@ pgraft_httpd_run(const PgraftHttpOptions *options)
 
 	if (options->size != PGRAFT_HTTP_SIZES)
 	{
-		tell_worker(options->worker, "the library is of another release than the server's");
+		notify_worker(options->worker, "the library is of another release than the server's");
 		return 1;
 	}
 	if (setsockopt(options->worker, SOL_SOCKET, SO_RCVTIMEO, &prompt, sizeof(prompt)) != 0)
 	{
-		tell_worker(options->worker, strerror(errno));
+		notify_worker(options->worker, strerror(errno));
 		return 1;
 	}
 	(void) signal(SIGPIPE, SIG_IGN);
@@ -66,7 +66,7 @@ pgraft_httpd_run(const PgraftHttpOptions *options)
 	daemon = pgraft_httpd_start(options);
 	if (daemon == NULL)
 	{
-		tell_worker(options->worker, pgraft_httpd_error);
+		notify_worker(options->worker, pgraft_httpd_error);
 		return 1;
 	}
 	pgraft_httpd_role_changes = options->role_changes;
@@ -188,7 +188,7 @@ hear_worker(int worker, int flags)
 }
 
 static void
-tell_worker(int worker, const char *message)
+notify_worker(int worker, const char *message)
 {
 	PgraftHttpRequest notification;
 

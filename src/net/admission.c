@@ -520,7 +520,7 @@ use_advertised_address(const PgraftAdmission *own, PgraftNetPeer *peer)
  * counts only until this member has reached its own addition: before, it may know nobody else.
  */
 bool
-pgraft_admission_is_told_removed(const PgraftAdmission *own, raft_id peer, PgraftHelloStatus refusal)
+pgraft_admission_confirms_removal(const PgraftAdmission *own, raft_id peer, PgraftHelloStatus refusal)
 {
 	return refusal == PGRAFT_HELLO_UNKNOWN_MEMBER && own->raft != NULL &&
 		(find_member(own, peer) != NULL || (is_replaying(own) && find_entry(&own->newcomers, peer) != NULL));

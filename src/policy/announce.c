@@ -67,7 +67,7 @@ is_announced(const PgraftHaMember *known, const PgraftAnnouncement *own)
  * gap for archived WAL that it lacks.
  */
 bool
-pgraft_role_positions(raft_time *told_at, const PgraftPositionsInput *input, PgraftHaCommand *command)
+pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input, PgraftHaCommand *command)
 {
 	const PgraftHaDocument *document = input->document;
 	PgraftHaPositionsCommand *positions = &command->as.positions;
@@ -99,9 +99,9 @@ pgraft_role_positions(raft_time *told_at, const PgraftPositionsInput *input, Pgr
 	}
 	interval = is_async || archive_moved ? POSITIONS_OFTEN_MS : POSITIONS_MS;
 	if (input->hands_over ? !archive_moved : (!wal_moved && !archive_moved) ||
-		input->now - *told_at < interval)
+		input->now - *published_at < interval)
 		return false;
-	*told_at = input->now;
+	*published_at = input->now;
 	return true;
 }
 

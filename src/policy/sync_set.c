@@ -45,7 +45,7 @@ typedef enum Rank
 } Rank;
 
 static bool record_mode(const PgraftSyncInput *input, PgraftSyncActions *actions);
-static void tell_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions);
+static void publish_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions);
 static void observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input);
 static void observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input,
 							const PgraftSyncLink *link, raft_time elapsed);
@@ -80,7 +80,7 @@ pgraft_sync_step(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftS
 	actions->command.member = document->primary;
 	observe(policy, input);
 	actions->standbys_late = standbys_are_late(policy, input);
-	tell_state(policy, input, actions);
+	publish_state(policy, input, actions);
 	if (record_mode(input, actions))
 		return;
 	if (document->next_sync.n > 0)
@@ -110,20 +110,20 @@ record_mode(const PgraftSyncInput *input, PgraftSyncActions *actions)
 
 /* Tells the cluster of one standby that has begun or ceased to stream. */
 static void
-tell_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions)
+publish_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions)
 {
 	const PgraftHaDocument *document = input->document;
 	int			i;
 
-	for (i = 0; i < document->n_members && !actions->tells_state; i++)
+	for (i = 0; i < document->n_members && !actions->publishes_state; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
 		bool		streams = confirms(policy, input, i);
 
 		if (member->id == document->primary || streams == (member->state == PGRAFT_HA_MEMBER_STREAMING) ||
-			!pgraft_policy_may_repeat(&policy->standbys[i].told_at, input->now))
+			!pgraft_policy_may_repeat(&policy->standbys[i].published_at, input->now))
 			continue;
-		actions->tells_state = true;
+		actions->publishes_state = true;
 		actions->state.kind = PGRAFT_HA_MEMBER_STATE;
 		actions->state.epoch = document->epoch;
 		actions->state.member = member->id;

@@ -277,7 +277,7 @@ struct raft
 
 	/* the limit of terms (term.c) */
 	raft_time	date;
-	raft_time	date_told_at;
+	raft_time	date_set_at;
 	raft_term	term_reached;	/* the limit grows from here without a date */
 	raft_time	term_reached_at;
 

@@ -32,7 +32,7 @@ void
 raft_set_date(struct raft *raft, raft_time date)
 {
 	raft->date = date;
-	raft->date_told_at = raft->now;
+	raft->date_set_at = raft->now;
 }
 
 /* Called at the start and at each tick.  Elections must go on when the date goes back. */
@@ -56,7 +56,7 @@ int
 raft_term_is_possible(const struct raft *raft, raft_term term)
 {
 	return term <= limit_without_date(raft) ||
-		term <= (raft->date + (raft->now - raft->date_told_at)) / TERM_INTERVAL;
+		term <= (raft->date + (raft->now - raft->date_set_at)) / TERM_INTERVAL;
 }
 
 /*

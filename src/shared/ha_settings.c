@@ -316,7 +316,7 @@ pgraft_ha_apply_settings(void)
 	if (PGRAFT_SYNCS_SLOTS && wal_level >= WAL_LEVEL_LOGICAL)
 		take_slots_along();
 	if (IsPostmasterEnvironment && !IsUnderPostmaster)
-		pgraft_tell_overruled();
+		pgraft_log_overruled();
 }
 
 /*

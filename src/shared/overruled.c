@@ -140,7 +140,7 @@ overrules(const ConfigVariable *later, const ConfigVariable *item)
 
 /* Each one once, until another one comes; a new process knows what the postmaster has said. */
 void
-pgraft_tell_overruled(void)
+pgraft_log_overruled(void)
 {
 	static char *told = NULL;
 	StringInfoData now;

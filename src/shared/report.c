@@ -64,7 +64,7 @@ pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local)
 
 		if (sscanf(word, PGRAFT_CLONE_PERCENT "%u=%u", &member, &percent) != 2)
 			continue;
-		size = pgraft_told_value(&primary, psprintf(PGRAFT_CLONE_SIZE "%u", member));
+		size = pgraft_reported_value(&primary, psprintf(PGRAFT_CLONE_SIZE "%u", member));
 		clone = palloc(sizeof(PgraftClone));
 		clone->member = member;
 		clone->progress = size > 0 ? psprintf("%u %% of " UINT64_FORMAT " MB", percent, size) :

@@ -114,7 +114,7 @@ pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *membe
 	if (is_remote && member->id != document->primary)
 		add_tag(&text, "nosync");
 	if (member->delayed)
-		add_tag(&text, pgraft_told_value(member, "maintenance") != 0 ? "maintenance" : "delayed");
+		add_tag(&text, pgraft_reported_value(member, "maintenance") != 0 ? "maintenance" : "delayed");
 	if (member->site[0] != '\0')
 		add_tag(&text, psprintf("site=%s", member->site));
 	return text.len > 0 ? text.data : NULL;

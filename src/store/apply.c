@@ -175,7 +175,7 @@ delete_prefix(PgraftStore *store, PgraftText prefix, PgraftStoreResult *result)
 	if (result->deletes > 0)
 	{
 		store->revision++;
-		pgraft_store_tell(store, PGRAFT_CHANGE_DELETE_PREFIX, prefix, nothing);
+		pgraft_store_publish_change(store, PGRAFT_CHANGE_DELETE_PREFIX, prefix, nothing);
 	}
 	return PGRAFT_STORE_DONE;
 }
@@ -192,7 +192,7 @@ reset(PgraftStore *store, PgraftStoreResult *result)
 	if (result->deletes > 0)
 	{
 		store->revision++;
-		pgraft_store_tell(store, PGRAFT_CHANGE_DELETE_PREFIX, nothing, nothing);
+		pgraft_store_publish_change(store, PGRAFT_CHANGE_DELETE_PREFIX, nothing, nothing);
 	}
 }
 
@@ -203,7 +203,7 @@ raise_revision(PgraftStore *store, uint64 revision)
 	if (revision <= store->revision)
 		return;
 	store->revision = revision;
-	pgraft_store_tell(store, PGRAFT_CHANGE_GAP, nothing, nothing);
+	pgraft_store_publish_change(store, PGRAFT_CHANGE_GAP, nothing, nothing);
 }
 
 /*

@@ -26,7 +26,7 @@ extern void pgraft_store_put(PgraftStore *store, const PgraftItem *item, uint64 
 							 const PgraftKvRecord *old, PgraftStoreResult *result);
 extern void pgraft_store_delete(PgraftStore *store, const PgraftKvRecord *old, int kind,
 								PgraftStoreResult *result);
-extern void pgraft_store_tell(PgraftStore *store, int kind, PgraftText key, PgraftText value);
+extern void pgraft_store_publish_change(PgraftStore *store, int kind, PgraftText key, PgraftText value);
 
 /* Deletes the lease with its keys, which are changes of that kind. */
 extern void pgraft_store_end_lease(PgraftStore *store, const PgraftLease *lease, int kind,

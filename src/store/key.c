@@ -23,7 +23,7 @@ pgraft_store_find(const PgraftStore *store, PgraftText key, PgraftKvRecord *reco
 }
 
 void
-pgraft_store_tell(PgraftStore *store, int kind, PgraftText key, PgraftText value)
+pgraft_store_publish_change(PgraftStore *store, int kind, PgraftText key, PgraftText value)
 {
 	PgraftChange change;
 
@@ -56,7 +56,7 @@ pgraft_store_put(PgraftStore *store, const PgraftItem *item, uint64 lease, const
 	store->host->set(store->arg, &record);
 	if (old_lease != lease && lease != 0)
 		pgraft_store_attach(store, lease, item->key);
-	pgraft_store_tell(store, PGRAFT_CHANGE_PUT, item->key, item->value);
+	pgraft_store_publish_change(store, PGRAFT_CHANGE_PUT, item->key, item->value);
 	result->puts++;
 }
 
@@ -68,7 +68,7 @@ pgraft_store_delete(PgraftStore *store, const PgraftKvRecord *old, int kind, Pgr
 	if (old->lease != 0)
 		pgraft_store_detach(store, old->lease, key);
 	store->host->remove(store->arg, key);
-	pgraft_store_tell(store, kind, key, pgraft_text("", 0));
+	pgraft_store_publish_change(store, kind, key, pgraft_text("", 0));
 	result->deletes++;
 }
 
@@ -85,7 +85,7 @@ pgraft_store_end_lease(PgraftStore *store, const PgraftLease *lease, int kind, P
 		if (lease->use == PGRAFT_LEASE_OF_LOCK)
 			pgraft_store_set_lock(store, key, false);
 		store->host->remove(store->arg, key);
-		pgraft_store_tell(store, kind, key, pgraft_text("", 0));
+		pgraft_store_publish_change(store, kind, key, pgraft_text("", 0));
 		result->deletes++;
 	}
 	pgraft_store_forget_lease(store, lease->number);

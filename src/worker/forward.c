@@ -172,7 +172,7 @@ serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *r
 	switch (request->kind)
 	{
 		case PGRAFT_REQUEST_WHO_IS:
-			pgraft_tell_who_is(node, peer, request);
+			pgraft_answer_who_is(node, peer, request);
 			return true;
 		case PGRAFT_REQUEST_HEALTH_MESSAGE:
 			pgraft_ha_receive_health_message(node, peer, request);

@@ -207,7 +207,7 @@ extern bool pgraft_node_open(PgraftNode *node, PgraftError *error);
 
 /* ---- replaced.c ---- */
 extern void pgraft_replaced_begin(void);
-extern void pgraft_replaced_told(PgraftNode *node, raft_id peer);
+extern void pgraft_replaced_reported(PgraftNode *node, raft_id peer);
 extern bool pgraft_replaced_ignores(const struct raft_message *message);
 extern void pgraft_replaced_watch(PgraftNode *node);
 extern void pgraft_replaced_wait(PgraftNode *node);
@@ -247,7 +247,7 @@ extern bool pgraft_peers_admit_newcomer(PgraftNode *node, raft_id from,
 
 /* ---- sponsor.c ---- */
 extern void pgraft_ask_who_is(PgraftNode *node, raft_id newcomer);
-extern void pgraft_tell_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request);
+extern void pgraft_answer_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request);
 extern bool pgraft_heard_who_is(const PgraftWireReply *reply, struct raft_member *member);
 
 /* ---- service.c ---- */

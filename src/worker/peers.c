@@ -534,12 +534,12 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 	contact->up = false;
 	contact->refused = true;
 	if (status == PGRAFT_HELLO_REPLACED)
-		pgraft_replaced_told(node, peer);
+		pgraft_replaced_reported(node, peer);
 	if (status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED)
 		pgraft_peers_record_foreign_cluster();
 	if (status == PGRAFT_HELLO_DUPLICATE && node->raft != NULL)
 		node->is_copy = true;
-	if (pgraft_admission_is_told_removed(&own, peer, status))
+	if (pgraft_admission_confirms_removal(&own, peer, status))
 		raft_told_removed(node->raft, peer);
 }
 

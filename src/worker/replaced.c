@@ -49,7 +49,7 @@ static void stop_member(PgraftNode *node);
 static raft_time leader_seen = 0;
 static raft_time returning_until = 0;
 static raft_id told_by = 0;		/* 0 = nobody, or it is forgotten */
-static raft_time told_at = 0;
+static raft_time published_at = 0;
 
 /*
  * The member opens its log.  A new worker of a server that has run for long does not return from
@@ -70,13 +70,13 @@ pgraft_replaced_begin(void)
 
 /* `peer` has refused us as a member of the cluster that it has replaced. */
 void
-pgraft_replaced_told(PgraftNode *node, raft_id peer)
+pgraft_replaced_reported(PgraftNode *node, raft_id peer)
 {
 	record_absence(node);
 	if (told_by != 0 || node->now >= returning_until || !pgraft_is_member(node, peer))
 		return;
 	told_by = peer;
-	told_at = node->now;
+	published_at = node->now;
 }
 
 /* Whether this message must be dropped, be it our own or another member's. */
@@ -104,7 +104,7 @@ pgraft_replaced_watch(PgraftNode *node)
 		leader_seen = status.leader_contact;
 	if (leader_seen >= returning_until || !pgraft_is_member(node, told_by))
 		told_by = 0;
-	else if (status.state == RAFT_LEADER || node->now >= Max(told_at, leader_seen) + election_span())
+	else if (status.state == RAFT_LEADER || node->now >= Max(published_at, leader_seen) + election_span())
 		stop_member(node);
 }
 

@@ -69,7 +69,7 @@ ask(PgraftNode *node, raft_id member, raft_id newcomer)
 
 /* Answers with the member's committed entry in the configuration, or not at all. */
 void
-pgraft_tell_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request)
+pgraft_answer_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request)
 {
 	const struct raft_member *member =
 		pgraft_admission_find_committed_member(node->raft, (raft_id) request->argument);

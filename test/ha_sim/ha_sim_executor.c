@@ -52,13 +52,13 @@ end_proposal(World *world, Server *server, uint32 number)
 
 /* Tells the cluster of WAL that this server has lost, and of its C library, as src/ha/problems.c does. */
 static void
-tell_problems(World *world, Server *server)
+publish_problems(World *world, Server *server)
 {
 	const PgraftHaDocument *document = &server->worker.document;
 	const PgraftHaMember *me = pgraft_ha_known_member(document, server->id);
 	bool		sorts_otherwise = document->phase == PGRAFT_HA_STEADY ?
 		server->c_library != server_of(world, document->primary)->c_library :
-		pgraft_told_value(me, PGRAFT_OTHER_COLLATION) != 0;
+		pgraft_reported_value(me, PGRAFT_OTHER_COLLATION) != 0;
 	PgraftHaCommand command = {.kind = PGRAFT_HA_PROBLEMS, .member = server->id};
 
 	if (suffers(world, server, FAULT_DAMAGE))
@@ -73,7 +73,7 @@ tell_problems(World *world, Server *server)
 }
 
 static void
-tell_positions(World *world, Server *primary, bool hands_over)
+publish_positions(World *world, Server *primary, bool hands_over)
 {
 	const PgraftHaDocument *document = &primary->worker.document;
 	PgraftPositionsInput input = {.now = primary->clock, .document = document, .segment_size = SEGMENT_BYTES};
@@ -117,7 +117,7 @@ watch_sync(World *world, Server *primary)
 		check_sync_proposal(world, &input, &actions.command);
 		propose(world, primary, &actions.command);
 	}
-	if (actions.tells_state)
+	if (actions.publishes_state)
 		propose(world, primary, &actions.state);
 }
 
@@ -298,7 +298,7 @@ serve(World *world, Server *server)
 	if (server->clock - server->executor.positions_looked >= POSITIONS_MS)
 	{
 		server->executor.positions_looked = server->clock;
-		tell_positions(world, server, false);
+		publish_positions(world, server, false);
 	}
 }
 
@@ -321,7 +321,7 @@ hand_over(World *world, Server *server, const PgraftRoleAction *action)
 	{
 		release_wal(server);
 		postgres->checkpoint_at = world->now + (one_in(world, 8) ? 20000 : draw(world, 150, 400));
-		tell_positions(world, server, true);
+		publish_positions(world, server, true);
 	}
 	else if (action->kind == PGRAFT_ROLE_PAUSE_CLIENTS && postgres->paused_at == 0)
 		postgres->paused_at = world->now + (one_in(world, 2) ? 0 : draw(world, 0, 500));
@@ -445,7 +445,7 @@ run_executor(World *world, Server *server)
 	{
 		pgraft_sync_awaited(document, server->id, &server->postgres.awaited);
 		server->postgres.has_awaited = true;
-		tell_problems(world, server);
+		publish_problems(world, server);
 		server->settings.incarnation = server->incarnation;
 		if (raft_config_find(raft_get_config(server->worker.raft), server->id) != NULL &&
 			pgraft_role_announce(&executor->policy, &executor->input, &server->settings, &command))

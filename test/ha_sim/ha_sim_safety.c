@@ -112,7 +112,7 @@ check_collation(World *world, const PgraftHaMember *chosen)
 	const PgraftHaDocument *document = &world->document;
 
 	if (document->format_version < PGRAFT_SINCE_COLLATION ||
-		pgraft_told_value(chosen, PGRAFT_OTHER_COLLATION) == 0)
+		pgraft_reported_value(chosen, PGRAFT_OTHER_COLLATION) == 0)
 		return;
 	for (int i = 0; i < document->n_members; i++)
 	{
@@ -122,7 +122,7 @@ check_collation(World *world, const PgraftHaMember *chosen)
 			other->priority == chosen->priority && other->replay_time <= chosen->replay_time &&
 			other->fault == PGRAFT_HA_CAUSE_NONE && !other->delayed &&
 			pgraft_ha_may_lead(document, other) && pgraft_ha_times_failed(document, other->id) == 0 &&
-			pgraft_told_value(other, PGRAFT_OTHER_COLLATION) == 0)
+			pgraft_reported_value(other, PGRAFT_OTHER_COLLATION) == 0)
 			world->violation = "calm: a member with another C library is chosen needlessly";
 	}
 }

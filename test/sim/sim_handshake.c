@@ -343,7 +343,7 @@ dial(SimWorld *world, SimNode *node)
 
 		caller.header.to_incarnation = peers[i].incarnation;
 		if (!can_ask(world, node, other) ||
-			!pgraft_admission_is_told_removed(&own, other->id, send_handshake(world, other, &caller).status))
+			!pgraft_admission_confirms_removal(&own, other->id, send_handshake(world, other, &caller).status))
 			continue;
 		sim_trace(world, "REFUSED %u.%lu by %u", node->id, node->incarnation, other->id);
 		SIM_COUNT(world, told_removed);

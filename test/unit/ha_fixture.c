@@ -229,7 +229,7 @@ set_mode(int mode, int wanted_k, uint64 maximum_lag, uint64 lsn)
 }
 
 PgraftHaResult
-tell_positions(uint32 from, uint64 lsn, uint64 second, uint64 third)
+publish_positions(uint32 from, uint64 lsn, uint64 second, uint64 third)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_POSITIONS, from);
 	PgraftHaPositionsCommand *said = &command.as.positions;

@@ -71,6 +71,6 @@ extern PgraftHaResult end_change(void);
 extern PgraftHaResult set_mode(int mode, int wanted_k, uint64 maximum_lag, uint64 lsn);
 
 /* `from` is at lsn; members 2 and 3 need WAL from `second` and `third` on. */
-extern PgraftHaResult tell_positions(uint32 from, uint64 lsn, uint64 second, uint64 third);
+extern PgraftHaResult publish_positions(uint32 from, uint64 lsn, uint64 second, uint64 third);
 
 #endif							/* PGRAFT_TEST_HA_FIXTURE_H */

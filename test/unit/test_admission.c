@@ -171,7 +171,7 @@ test_replay(void)
 static bool
 can_remove(raft_id peer)
 {
-	return pgraft_admission_is_told_removed(&own, peer, PGRAFT_HELLO_UNKNOWN_MEMBER);
+	return pgraft_admission_confirms_removal(&own, peer, PGRAFT_HELLO_UNKNOWN_MEMBER);
 }
 
 static void
@@ -187,7 +187,7 @@ test_inviter(void)
 	ok(pgraft_admission_list_peers(&own, peers) == 2 && peers[1].id == 2 && knows(2, "second"),
 	   "a member that restarts while it replays dials its inviter");
 	ok(can_remove(2), "the inviter can tell a member that it was removed");
-	ok(!pgraft_admission_is_told_removed(&own, 2, PGRAFT_HELLO_UNPROVEN),
+	ok(!pgraft_admission_confirms_removal(&own, 2, PGRAFT_HELLO_UNPROVEN),
 	   "a peer that has not heard of a new member does not remove it");
 
 	admit(4, LATER, "fourth");

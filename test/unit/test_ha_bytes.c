@@ -448,7 +448,7 @@ test_documents(void)
 	command = make(PGRAFT_HA_SCHEDULE, 2);
 	command.as.schedule.delay = 1;
 	(void) apply(command);
-	(void) tell_positions(3, 2000, 1500, 0);
+	(void) publish_positions(3, 2000, 1500, 0);
 	ok(document.mode == PGRAFT_HA_ASYNC && document.scheduled_at != 0 && document_survives(),
 	   "a document with a mode, positions and a schedule is read as it was written");
 	test_role_flags();

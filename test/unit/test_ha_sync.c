@@ -164,15 +164,15 @@ removed_member_stays_in_the_set_as_gone(void)
  */
 
 static void
-primary_tells_positions(void)
+primary_publishes_positions(void)
 {
 	begin_quorum(1);
 	is_u64(document.primary_lsn, 100, "the promotion says how much WAL the primary has");
-	ok(tell_positions(1, 500, 400, 300) == PGRAFT_HA_DONE, "the primary tells positions");
+	ok(publish_positions(1, 500, 400, 300) == PGRAFT_HA_DONE, "the primary tells positions");
 	ok(document.primary_lsn == 500 && document.members[1].kept_lsn == 400 &&
 	   document.members[2].kept_lsn == 300,
 	   "the positions that the primary tells are recorded");
-	ok(tell_positions(1, 450, 0, 350) == PGRAFT_HA_DONE && document.primary_lsn == 500 &&
+	ok(publish_positions(1, 450, 0, 350) == PGRAFT_HA_DONE && document.primary_lsn == 500 &&
 	   document.members[1].kept_lsn == 400 && document.members[2].kept_lsn == 350,
 	   "the primary's own position does not go back, and a position that it does not know stays");
 }
@@ -181,8 +181,8 @@ static void
 positions_that_say_nothing_are_refused(void)
 {
 	begin_quorum(1);
-	ok(tell_positions(2, 900, 1, 1) == PGRAFT_HA_STALE, "positions that a standby tells change nothing");
-	ok(tell_positions(1, 0, 1, 1) == PGRAFT_HA_REFUSED, "positions without the primary's own are refused");
+	ok(publish_positions(2, 900, 1, 1) == PGRAFT_HA_STALE, "positions that a standby tells change nothing");
+	ok(publish_positions(1, 0, 1, 1) == PGRAFT_HA_REFUSED, "positions without the primary's own are refused");
 }
 
 /* ----------------------------------------------------------------
@@ -228,7 +228,7 @@ begin_async(uint64 maximum_lag)
 {
 	begin_alone(3);
 	(void) set_mode(PGRAFT_HA_ASYNC, 1, maximum_lag, 500);
-	(void) tell_positions(1, 1000, 0, 0);
+	(void) publish_positions(1, 1000, 0, 0);
 	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
 }
 
@@ -344,7 +344,7 @@ main(void)
 	primary_cannot_leave();
 	returned_member_does_not_vouch_for_what_it_lost();
 	removed_member_stays_in_the_set_as_gone();
-	primary_tells_positions();
+	primary_publishes_positions();
 	positions_that_say_nothing_are_refused();
 	mode_is_one_that_is_known();
 	strict_mode_keeps_the_wanted_standbys();
