@@ -55,7 +55,7 @@ typedef enum PgraftAdmissionStep
 	PGRAFT_ADMISSION_NOTHING,
 	PGRAFT_ADMISSION_FOREIGN_CLUSTER,	/* refused: another cluster of this
 										 * name */
-	PGRAFT_ADMISSION_ASK,		/* refused: ask the members who that is */
+	PGRAFT_ADMISSION_QUERY_MEMBERS, /* refused: ask the members who that is */
 	PGRAFT_ADMISSION_RETIRE,	/* become blank, then judge again */
 	PGRAFT_ADMISSION_JOIN		/* admitted: take the offered membership */
 } PgraftAdmissionStep;

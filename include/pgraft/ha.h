@@ -208,8 +208,8 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 fault;		/* PgraftHaCause, of this server */
 	pg_atomic_uint32 unreached; /* a member whose PostgreSQL port this server
 								 * cannot reach; 0 = none */
-	pg_atomic_uint32 asks_primary;	/* boolean: the walreceiver is to ask for
-									 * a keepalive message */
+	pg_atomic_uint32 requests_keepalive;	/* boolean: the walreceiver is to
+											 * ask for a keepalive message */
 
 	/* What other processes observe for the policy. */
 	pg_atomic_uint64 acknowledged;	/* end of the newest commit that may have
@@ -345,7 +345,7 @@ typedef struct PgraftHaShared
 	 * (its serial) they are to pause, "pgraft poolers" for which one all that
 	 * answer have.
 	 */
-	pg_atomic_uint64 pause_asked;
+	pg_atomic_uint64 pause_requested;
 	pg_atomic_uint64 pause_done;
 	pg_atomic_uint32 poolers_working;	/* processes; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;

@@ -177,7 +177,7 @@ typedef struct PgraftPolicyActions
 	int			resignation;	/* PgraftResignation to carry out */
 	bool		ends_lease;		/* lower it to the present */
 	int64		lease_until;	/* raise it to that boottime; 0 = no change */
-	bool		asks_leader;	/* for a linearizable read; this replaces the
+	bool		queries_leader; /* for a linearizable read; this replaces the
 								 * last question */
 
 	/* for pgraft_policy_admit() and the sync policy */
@@ -235,8 +235,8 @@ typedef struct PgraftPolicyLease
 	raft_time	untrusted_until;	/* leases that end earlier may be from
 									 * before a suspension */
 	raft_id		asked;			/* as a follower; 0 = no question is open */
-	raft_term	asked_term;
-	int64		asked_at;		/* boottime, like the next two */
+	raft_term	queried_term;
+	int64		queried_at;		/* boottime, like the next two */
 	int64		answered_at;	/* when the answered question was asked */
 	int64		confirmed_at;	/* the same, once its index is applied */
 	raft_index	answered_index;

@@ -35,7 +35,7 @@ typedef struct PgraftQuestion
  * another term makes a new question of it.
  */
 static inline void
-pgraft_question_ask(PgraftQuestion *question, raft_id member, raft_term term, uint64 random)
+pgraft_question_open(PgraftQuestion *question, raft_id member, raft_term term, uint64 random)
 {
 	if (question->asked == member && question->term == term)
 		return;

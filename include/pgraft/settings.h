@@ -52,11 +52,11 @@ extern void pgraft_check_timing(int heartbeat_interval, int election_timeout);
 extern void pgraft_check_cache(int cache_size, int max_entry_size);
 extern void pgraft_check_ssl_files(const char *cert, const char *key, const char *ca);
 
-/* ---- asked_settings.c: called by pgraft_define_settings(), before and behind its work ---- */
+/* ---- configured_settings.c: called by pgraft_define_settings(), before and behind its work ---- */
 extern void pgraft_save_configured_settings(void);
 
 /* ERROR for one that cannot be in force. */
-extern void pgraft_check_asked_settings(void);
+extern void pgraft_check_configured_settings(void);
 
 /*
  * For a check hook that has described a fault which a release accepted.  Returns the hook's

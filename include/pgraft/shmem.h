@@ -219,7 +219,7 @@ typedef enum PgraftRequestKind
 								 * argument = bytes of the sender's store */
 	PGRAFT_REQUEST_HEALTH_MESSAGE,	/* between members only; data =
 									 * PgraftHealthMessage */
-	PGRAFT_REQUEST_ASK_CONFIRMED,	/* between members only
+	PGRAFT_REQUEST_QUERY_CONFIRMED, /* between members only
 									 * (standby_decoding.c) */
 	PGRAFT_REQUEST_CONFIRMED,	/* the answer */
 	PGRAFT_REQUEST_LAST_COMMIT	/* asks the primary (last_commit.c); index out

@@ -62,7 +62,7 @@ typedef enum PgraftTaskKind
 
 typedef enum PgraftTaskState
 {
-	PGRAFT_TASK_ASKED = 0,
+	PGRAFT_TASK_REQUESTED = 0,
 	PGRAFT_TASK_BEGUN,
 	PGRAFT_TASK_DONE,
 	PGRAFT_TASK_FAILED

@@ -83,7 +83,7 @@ pgraft_task_is_open(const PgraftTask *task, int64 now)
 {
 	if (task->id == 0)
 		return false;
-	if (task->state == PGRAFT_TASK_ASKED)
+	if (task->state == PGRAFT_TASK_REQUESTED)
 		return now - (int64) task->id < PGRAFT_TASK_BEGIN_US;
 	return task->state == PGRAFT_TASK_BEGUN && task->pid > 0 && kill(task->pid, 0) == 0;
 }

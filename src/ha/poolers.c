@@ -79,7 +79,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 
 	if (working == 0 || given_up == serial || pg_atomic_read_u64(&pgraft_ha_shared->pause_done) == serial)
 		return true;
-	if (pg_atomic_read_u64(&pgraft_ha_shared->pause_asked) != serial)
+	if (pg_atomic_read_u64(&pgraft_ha_shared->pause_requested) != serial)
 	{
 		if (count_reached(pgraft_ha_find_member(unconstify(PgraftHaDocument *, document),
 												document->switchover_target)) < working)
@@ -91,7 +91,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 			given_up = serial;
 			return true;
 		}
-		pg_atomic_write_u64(&pgraft_ha_shared->pause_asked, serial);
+		pg_atomic_write_u64(&pgraft_ha_shared->pause_requested, serial);
 		pgraft_ha_wake_executor();
 	}
 	if (pgraft_monotonic_ms() - since < (raft_time) pgraft_pooler_timeout)

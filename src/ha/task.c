@@ -67,7 +67,7 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 		task.kind = (int) (wanted & PGRAFT_WANTED_KIND);
 		begin(&task, (wanted & PGRAFT_WANTED_OF_PRIMARY) == 0 && is_or_becomes_primary());
 	}
-	else if (!known || task.state == PGRAFT_TASK_ASKED || task.state == PGRAFT_TASK_BEGUN)
+	else if (!known || task.state == PGRAFT_TASK_REQUESTED || task.state == PGRAFT_TASK_BEGUN)
 	{
 		if (!read_task(&task))
 			memset(&task, 0, sizeof(task));
@@ -76,7 +76,7 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 		else if (task.state < PGRAFT_TASK_DONE && !pgraft_task_is_open(&task, pgraft_unix_us()) &&
 				 read_task(&task) && task.state < PGRAFT_TASK_DONE)
 		{
-			strlcpy(task.reason, task.state == PGRAFT_TASK_ASKED ? "no program has begun the task" :
+			strlcpy(task.reason, task.state == PGRAFT_TASK_REQUESTED ? "no program has begun the task" :
 					"the program that carried out the task was killed", sizeof(task.reason));
 			task.state = PGRAFT_TASK_FAILED;
 		}
@@ -125,7 +125,7 @@ pgraft_ha_task_stops_server(const PgraftHaLocal *local)
 {
 	return stops_server((int) (pg_atomic_read_u64(&pgraft_ha_shared->wanted_task) & PGRAFT_WANTED_KIND)) ||
 		(stops_server(local->task.kind) &&
-		 (local->task.state == PGRAFT_TASK_ASKED || local->task.state == PGRAFT_TASK_BEGUN));
+		 (local->task.state == PGRAFT_TASK_REQUESTED || local->task.state == PGRAFT_TASK_BEGUN));
 }
 
 static bool

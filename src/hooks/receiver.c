@@ -444,9 +444,9 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	/* 0 keeps this server from confirming anything, and commits wait for it */
 	if (wal_receiver_status_interval == 0)
 		wal_receiver_status_interval = STATUS_SECONDS;
-	if (pg_atomic_read_u32(&pgraft_ha_shared->asks_primary) != 0 && question[0] != '\0')
+	if (pg_atomic_read_u32(&pgraft_ha_shared->requests_keepalive) != 0 && question[0] != '\0')
 	{
-		pg_atomic_write_u32(&pgraft_ha_shared->asks_primary, 0);
+		pg_atomic_write_u32(&pgraft_ha_shared->requests_keepalive, 0);
 		(original->walrcv_send) (connection, question, STATUS_BYTES);
 	}
 	PG_TRY();

@@ -247,7 +247,7 @@ pgraft_httpd_watch_deadlines(void)
 			continue;
 		if (client->deadline > now)
 			next = client->deadline - now < next ? client->deadline - now : next;
-		else if (client->state == PGRAFT_CLIENT_TO_ASK || client->state == PGRAFT_CLIENT_ASKED)
+		else if (client->state == PGRAFT_CLIENT_TO_FORWARD || client->state == PGRAFT_CLIENT_FORWARDED)
 		{
 			settle(client, MHD_HTTP_GATEWAY_TIMEOUT, "the server did not answer in time\n");
 			release(client);
@@ -450,7 +450,7 @@ complete_request(PgraftClient *client)
 	if (++last_number == 0)
 		last_number = 1;
 	request->number = last_number;
-	client->state = PGRAFT_CLIENT_TO_ASK;
+	client->state = PGRAFT_CLIENT_TO_FORWARD;
 	client->deadline = pgraft_httpd_now() + WORKER_MS;
 	(void) MHD_suspend_connection(client->connection);
 }
@@ -469,12 +469,12 @@ identify(PgraftClient *client)
 }
 
 PgraftClient *
-pgraft_httpd_next_to_ask(void)
+pgraft_httpd_next_to_forward(void)
 {
 	int			i;
 
 	for (i = 0; i < n_slots; i++)
-		if (clients[i].state == PGRAFT_CLIENT_TO_ASK)
+		if (clients[i].state == PGRAFT_CLIENT_TO_FORWARD)
 			return &clients[i];
 	return NULL;
 }
@@ -493,7 +493,7 @@ pgraft_httpd_answer(const PgraftHttpAnswer *answer, const char *text, size_t len
 	{
 		PgraftClient *client = &clients[i];
 
-		if (client->state != PGRAFT_CLIENT_ASKED || client->request.number != answer->number)
+		if (client->state != PGRAFT_CLIENT_FORWARDED || client->request.number != answer->number)
 			continue;
 		settle_with(client, answer->status, answer->type, text, length);
 		pgraft_httpd_remember(client, answer);
@@ -511,7 +511,7 @@ pgraft_httpd_answer_all(void)
 	{
 		PgraftClient *client = &clients[i];
 
-		if (client->state != PGRAFT_CLIENT_ASKED && client->state != PGRAFT_CLIENT_TO_ASK)
+		if (client->state != PGRAFT_CLIENT_FORWARDED && client->state != PGRAFT_CLIENT_TO_FORWARD)
 			continue;
 		if (client->status == 0)
 			settle(client, MHD_HTTP_SERVICE_UNAVAILABLE,

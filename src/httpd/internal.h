@@ -28,8 +28,8 @@ typedef enum PgraftClientState
 {
 	PGRAFT_CLIENT_FREE = 0,
 	PGRAFT_CLIENT_SPEAKS,		/* its request is not complete */
-	PGRAFT_CLIENT_TO_ASK,		/* the worker has not been asked yet */
-	PGRAFT_CLIENT_ASKED,
+	PGRAFT_CLIENT_TO_FORWARD,	/* the worker has not been asked yet */
+	PGRAFT_CLIENT_FORWARDED,
 	PGRAFT_CLIENT_ANSWERED,		/* until it has taken the answer */
 	PGRAFT_CLIENT_DROPPED		/* until libmicrohttpd lets go of it */
 } PgraftClientState;
@@ -72,7 +72,7 @@ extern char pgraft_httpd_error[PGRAFT_HTTP_MESSAGE_SIZE];
 extern void pgraft_httpd_accept(struct MHD_Daemon *daemon, int listener);
 
 /* The next one whose request is complete and was not passed on; NULL = none. */
-extern PgraftClient *pgraft_httpd_next_to_ask(void);
+extern PgraftClient *pgraft_httpd_next_to_forward(void);
 extern void pgraft_httpd_answer(const PgraftHttpAnswer *answer, const char *text, size_t length);
 
 /* There will be no other answers than those that are there. */

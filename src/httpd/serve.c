@@ -36,7 +36,7 @@
 
 static void end_soon(int signal_number);
 static void turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options);
-static bool ask_worker(int worker);
+static bool forward_to_worker(int worker);
 static bool hear_worker(int worker, int flags);
 static void notify_worker(int worker, const char *message);
 
@@ -111,7 +111,7 @@ turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options)
 	if (wait_ms > 0 && MHD_get_timeout(daemon, &due) == MHD_YES && (long long) due < wait_ms)
 		wait_ms = (long long) due;
 	fds[0].fd = options->worker;
-	fds[0].events = POLLIN | (pgraft_httpd_next_to_ask() != NULL ? POLLOUT : 0);
+	fds[0].events = POLLIN | (pgraft_httpd_next_to_forward() != NULL ? POLLOUT : 0);
 	fds[1].fd = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
 	fds[1].events = POLLIN;
 	for (i = 0; i < options->n_listen; i++)
@@ -131,7 +131,7 @@ turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options)
 	(void) MHD_run(daemon);
 
 	/* a client that is alone gets its answer without the cost of another turn */
-	if (ask_worker(options->worker) && worker_lives && pgraft_httpd_count_clients() == 1)
+	if (forward_to_worker(options->worker) && worker_lives && pgraft_httpd_count_clients() == 1)
 	{
 		worker_lives = hear_worker(options->worker, 0);
 		(void) MHD_run(daemon);
@@ -140,12 +140,12 @@ turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options)
 
 /* Returns whether the worker took a request.  The rest is passed on in a later turn. */
 static bool
-ask_worker(int worker)
+forward_to_worker(int worker)
 {
 	PgraftClient *client;
 	bool		asked = false;
 
-	while ((client = pgraft_httpd_next_to_ask()) != NULL)
+	while ((client = pgraft_httpd_next_to_forward()) != NULL)
 	{
 		static char names[PGRAFT_HTTP_MAX_CHAIN];
 		struct iovec parts[3] = {
@@ -157,7 +157,7 @@ ask_worker(int worker)
 
 		if (sendmsg(worker, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 			break;
-		client->state = PGRAFT_CLIENT_ASKED;
+		client->state = PGRAFT_CLIENT_FORWARDED;
 		asked = true;
 	}
 	return asked;

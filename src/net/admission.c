@@ -194,7 +194,7 @@ check_as_member(const PgraftAdmission *own, Handshake *handshake)
 	}
 	if (!check_sender(own, handshake))
 	{
-		handshake->step = PGRAFT_ADMISSION_ASK;
+		handshake->step = PGRAFT_ADMISSION_QUERY_MEMBERS;
 		return PGRAFT_HELLO_UNPROVEN;
 	}
 

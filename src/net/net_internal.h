@@ -424,7 +424,7 @@ typedef struct PgraftResolution
 
 extern PgraftResolver *pgraft_resolver_create(void);
 extern int	pgraft_resolver_fd(PgraftResolver *resolver);
-extern raft_u64 pgraft_resolver_ask(PgraftResolver *resolver, const char *host, unsigned int port);
+extern raft_u64 pgraft_resolver_query(PgraftResolver *resolver, const char *host, unsigned int port);
 extern bool pgraft_resolver_take(PgraftResolver *resolver, PgraftResolution *resolution);
 extern void pgraft_resolver_destroy(PgraftResolver *resolver);
 extern int	pgraft_resolve_now(const char *host, unsigned int port, int flags,

@@ -51,7 +51,7 @@ static bool has_other_endpoint(const PgraftPeer *peer);
 static void change_endpoint(PgraftPeer *peer);
 static void locate(PgraftPeer *peer);
 static void prefer_address(PgraftPeer *peer, const PgraftAddress *address);
-static void ask_resolver(PgraftPeer *peer);
+static void query_resolver(PgraftPeer *peer);
 static void begin_round(PgraftPeer *peer);
 static void try_next_address(PgraftPeer *peer);
 static bool dial(PgraftPeer *peer, const PgraftAddress *address, PgraftConnKind kind,
@@ -236,7 +236,7 @@ prefer_address(PgraftPeer *peer, const PgraftAddress *address)
 }
 
 static void
-ask_resolver(PgraftPeer *peer)
+query_resolver(PgraftPeer *peer)
 {
 	PgraftNet  *net = peer->net;
 	unsigned int port;
@@ -262,7 +262,7 @@ ask_resolver(PgraftPeer *peer)
 			return;
 		}
 	}
-	peer->ticket = pgraft_resolver_ask(net->resolver, address, port);
+	peer->ticket = pgraft_resolver_query(net->resolver, address, port);
 }
 
 /* Answers of the resolver are there. */
@@ -351,7 +351,7 @@ begin_round(PgraftPeer *peer)
 	peer->n_refused = 0;
 	peer->n_failed = 0;
 	if (peer->is_name)
-		ask_resolver(peer);
+		query_resolver(peer);
 	if (peer->n_addresses > 0)
 		try_next_address(peer);
 	else if (peer->ticket != 0)

@@ -86,7 +86,7 @@ pgraft_resolver_fd(PgraftResolver *resolver)
 
 /* Returns a ticket that the answer will bear, 0 when that is impossible now. */
 raft_u64
-pgraft_resolver_ask(PgraftResolver *resolver, const char *host, unsigned int port)
+pgraft_resolver_query(PgraftResolver *resolver, const char *host, unsigned int port)
 {
 	Question   *question;
 	raft_u64	ticket = 0;

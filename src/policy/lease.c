@@ -127,9 +127,9 @@ lease_as_follower(Step *step, raft_time timeout)
 	int64		now = step->in->boottime;
 	int64		length = (int64) timeout * 1000 / 2 / 100 * (100 - DRIFT_PERCENT);
 	int64		interval = (int64) Min(step->in->heartbeat_interval, timeout / 3) * 1000;
-	bool		due = lease->asked == 0 ? now - lease->asked_at >= interval :
-		lease->asked != status->leader || lease->asked_term != status->term ||
-		now - lease->asked_at >= length;
+	bool		due = lease->asked == 0 ? now - lease->queried_at >= interval :
+		lease->asked != status->leader || lease->queried_term != status->term ||
+		now - lease->queried_at >= length;
 
 	if (lease->answered_at != 0 && status->applied_index >= lease->answered_index)
 	{
@@ -139,9 +139,9 @@ lease_as_follower(Step *step, raft_time timeout)
 	if (due && status->leader != 0)
 	{
 		lease->asked = status->leader;
-		lease->asked_term = status->term;
-		lease->asked_at = now;
-		step->out->asks_leader = true;
+		lease->queried_term = status->term;
+		lease->queried_at = now;
+		step->out->queries_leader = true;
 	}
 	return lease->confirmed_at != 0 && lease->confirmed_at + length > now ? lease->confirmed_at + length : 0;
 }
@@ -202,7 +202,7 @@ pgraft_policy_lease_answered(PgraftPolicy *policy, bool good, raft_index index)
 
 	if (lease->asked != 0 && good)
 	{
-		lease->answered_at = lease->asked_at;
+		lease->answered_at = lease->queried_at;
 		lease->answered_index = index;
 	}
 	lease->asked = 0;

@@ -70,7 +70,7 @@ pgraft_console_tend(PgraftConsole *console, const PgraftPoolerWish *wish, raft_t
 		return now + FAR_AHEAD_MS;
 	if (!console->connected || console->question != PGRAFT_POOLER_NOTHING)
 	{
-		raft_time	deadline = console->asked_at + (console->connected ? ANSWER_MS : CONNECT_MS);
+		raft_time	deadline = console->queried_at + (console->connected ? ANSWER_MS : CONNECT_MS);
 
 		if (now >= deadline)
 			lose(console, PGRAFT_POOLER_SILENT, "It does not answer.");
@@ -124,7 +124,7 @@ pgraft_console_open(const char *conninfo, const char *name, raft_time now)
 	snprintf(timeout, sizeof(timeout), "%d", delivery_ms());
 	console->name = name;
 	console->connection = PQconnectStartParams(keywords, values, 1);
-	console->asked_at = now;
+	console->queried_at = now;
 	console->waits_for = WL_SOCKET_WRITEABLE;
 	if (console->connection == NULL)
 		lose(console, PGRAFT_POOLER_SILENT, "out of memory");
@@ -233,7 +233,7 @@ ignore_notice(void *arg, const char *message)
 static void
 ask(PgraftConsole *console, PgraftPoolerQuestion question, raft_time now)
 {
-	console->asked_at = now;
+	console->queried_at = now;
 	console->ping_at = now + PING_MS;
 	if (PQsendQuery(console->connection, commands[question]))
 		console->question = question;
@@ -267,7 +267,7 @@ take_answer(PgraftConsole *console, const PGresult *result, raft_time now)
 		ereport(LOG,
 				(errmsg(console->question == PGRAFT_POOLER_PAUSE ? "pooler \"%s\" has paused after %lld ms" :
 						"pooler \"%s\" has resumed after %lld ms",
-						console->name, (long long) (now - console->asked_at))));
+						console->name, (long long) (now - console->queried_at))));
 }
 
 /* The pooler was in that state already. */

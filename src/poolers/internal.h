@@ -65,7 +65,7 @@ typedef struct PgraftConsole
 	int			question;		/* PgraftPoolerQuestion, not answered yet */
 	PgraftPoolerWish asked;		/* the wish that the question is for */
 	PgraftPoolerWish done;		/* the last one that came true */
-	raft_time	asked_at;
+	raft_time	queried_at;
 	raft_time	ping_at;
 	raft_time	again_at;		/* when to say RESUME once more; 0 = never */
 } PgraftConsole;

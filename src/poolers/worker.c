@@ -136,7 +136,7 @@ take_turn(raft_time now)
 	static uint32 version = 0;
 
 	/* first, so that the document is no older than these */
-	uint64		asked = pg_atomic_read_u64(&pgraft_ha_shared->pause_asked);
+	uint64		asked = pg_atomic_read_u64(&pgraft_ha_shared->pause_requested);
 	bool		loaded = pgraft_ha_shared->document_loaded != 0;
 	bool		is_primary;
 	PgraftPoolerWish wish = {PGRAFT_POOLER_NOTHING, 0, 0};

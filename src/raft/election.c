@@ -22,7 +22,7 @@
 
 #include "internal.h"
 
-static void ask_for_votes(struct raft *raft, int type, raft_term term, int flags,
+static void request_votes(struct raft *raft, int type, raft_term term, int flags,
 						  struct raft_message_queue *queue);
 static int	log_is_up_to_date(const struct raft *raft, const struct raft_message *message);
 static int	better_than_us(const struct raft *raft, const struct raft_message *message);
@@ -146,7 +146,7 @@ raft_start_prevote(struct raft *raft)
 	if (self != NULL)
 		self->vote = RAFT_VOTE_YES;
 	raft_trace(raft, "prevote", raft->term + 1, raft->log.last);
-	ask_for_votes(raft, RAFT_MSG_PREVOTE, raft->term + 1, raft->campaign_flags,
+	request_votes(raft, RAFT_MSG_PREVOTE, raft->term + 1, raft->campaign_flags,
 				  &raft->now_queue);
 	count_votes(raft);
 }
@@ -172,11 +172,11 @@ raft_start_election(struct raft *raft, int flags)
 	raft->self_vote_waiting = 1;
 	raft->self_vote_epoch = 0;
 	raft_trace(raft, "election", raft->term, raft->log.last);
-	ask_for_votes(raft, RAFT_MSG_VOTE, raft->term, flags, &raft->after_queue);
+	request_votes(raft, RAFT_MSG_VOTE, raft->term, flags, &raft->after_queue);
 }
 
 static void
-ask_for_votes(struct raft *raft, int type, raft_term term, int flags,
+request_votes(struct raft *raft, int type, raft_term term, int flags,
 			  struct raft_message_queue *queue)
 {
 	const struct raft_member *self = raft_self(raft);

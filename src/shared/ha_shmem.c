@@ -96,7 +96,7 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u64(&pgraft_ha_shared->wanted_task, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->guarded, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->refused, 0);
-		pg_atomic_init_u64(&pgraft_ha_shared->pause_asked, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->pause_requested, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->pause_done, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_working, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_silent, 0);
@@ -123,7 +123,7 @@ init_policy(void)
 	pg_atomic_init_u32(&pgraft_ha_shared->keeps_standbys, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->fault, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->unreached, 0);
-	pg_atomic_init_u32(&pgraft_ha_shared->asks_primary, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->requests_keepalive, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->standbys_late, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged_locally, 0);

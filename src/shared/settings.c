@@ -319,7 +319,7 @@ pgraft_define_settings(void)
 	pgraft_define_http_settings();
 	pgraft_define_pooler_settings();
 	pgraft_define_limit_settings();
-	pgraft_check_asked_settings();
+	pgraft_check_configured_settings();
 	MarkGUCPrefixReserved("pgraft");
 	check_combinations();
 	pgraft_ha_apply_settings();

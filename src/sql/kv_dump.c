@@ -53,7 +53,7 @@ static void scan_snapshot(raft_index index, int timeout_ms, const PgraftKvRange 
 						  PgraftKvReader *reader);
 static void await_snapshot(OpenSnapshot *snapshot, raft_index index, int timeout_ms);
 static bool open_snapshot(OpenSnapshot *snapshot, const char *directory, raft_index index);
-static bool ask_for_snapshot(const char *directory, raft_index index, raft_time deadline);
+static bool request_snapshot(const char *directory, raft_index index, raft_time deadline);
 static void require_space(const char *directory, uint64 bytes);
 static void read_snapshot(void *arg, void *to, size_t length);
 static void read_block(OpenSnapshot *snapshot);
@@ -143,7 +143,7 @@ await_snapshot(OpenSnapshot *snapshot, raft_index index, int timeout_ms)
 					 errmsg("this member had no new snapshot for the dump within %d ms", timeout_ms),
 					 errdetail("After a snapshot for a dump, the next one waits a second for each 20 MB of the store."),
 					 errhint("Try again with a longer timeout.")));
-		if (!taken && (taken = ask_for_snapshot(directory, index, deadline)))
+		if (!taken && (taken = request_snapshot(directory, index, deadline)))
 			continue;
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
 						 pgraft_wait_event());
@@ -173,7 +173,7 @@ open_snapshot(OpenSnapshot *snapshot, const char *directory, raft_index index)
 
 /* False during the pause.  The pause begins first, so that cancelling does not avoid it. */
 static bool
-ask_for_snapshot(const char *directory, raft_index index, raft_time deadline)
+request_snapshot(const char *directory, raft_index index, raft_time deadline)
 {
 	PgraftKvStats stats;
 	PgraftCall	call;

@@ -49,7 +49,7 @@ typedef struct Wait
 
 static void wait_for_replay(FunctionCallInfo fcinfo, const char *procedure, XLogRecPtr wanted);
 static bool has_arrived(Wait *wait);
-static XLogRecPtr ask_primary(uint64 epoch, raft_time deadline);
+static XLogRecPtr query_primary(uint64 epoch, raft_time deadline);
 static void pause_for(long microseconds);
 static void raise_timeout(const Wait *wait);
 
@@ -104,7 +104,7 @@ has_arrived(Wait *wait)
 	}
 	if (epoch != wait->epoch)
 	{
-		XLogRecPtr	last_commit = epoch != 0 ? ask_primary(epoch, wait->deadline) : InvalidXLogRecPtr;
+		XLogRecPtr	last_commit = epoch != 0 ? query_primary(epoch, wait->deadline) : InvalidXLogRecPtr;
 
 		wait->epoch = last_commit != InvalidXLogRecPtr ? epoch : 0;
 		wait->target = wait->wanted != InvalidXLogRecPtr ? wait->wanted : last_commit;
@@ -116,7 +116,7 @@ has_arrived(Wait *wait)
 
 /* Also a call without patience gets the time for one answer. */
 static XLogRecPtr
-ask_primary(uint64 epoch, raft_time deadline)
+query_primary(uint64 epoch, raft_time deadline)
 {
 	raft_time	now = pgraft_monotonic_ms();
 	raft_time	left = Min(deadline - Min(deadline, now), PG_INT32_MAX / 2);

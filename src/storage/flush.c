@@ -132,7 +132,7 @@ pgraft_flush_start(PgraftStorage *storage, PgraftError *error)
 		pgraft_error(error, PGRAFT_ERR_IO, "could not create flush thread: %s",
 					 strerror(result));
 		pgraft_deadline_after(&at_once, 1000);
-		pgraft_saver_ask_to_stop(flush->saver);
+		pgraft_saver_request_stop(flush->saver);
 		if (pgraft_saver_stop(flush->saver, &at_once))
 			tear_down(flush);
 		return NULL;
@@ -172,7 +172,7 @@ pgraft_flush_stop(PgraftFlush *flush, int timeout_ms)
 	bool		has_ended;
 
 	pgraft_deadline_after(&until, timeout_ms);
-	pgraft_saver_ask_to_stop(flush->saver);
+	pgraft_saver_request_stop(flush->saver);
 	pthread_mutex_lock(&flush->mutex);
 	flush->stop = true;
 	pthread_cond_signal(&flush->work);

@@ -103,7 +103,7 @@ pgraft_saver_start(int event_fd, PgraftError *error)
 }
 
 void
-pgraft_saver_ask_to_stop(PgraftSaver *saver)
+pgraft_saver_request_stop(PgraftSaver *saver)
 {
 	pthread_mutex_lock(&saver->mutex);
 	saver->stop = true;

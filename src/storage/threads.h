@@ -46,7 +46,7 @@ typedef struct PgraftSaver PgraftSaver;
 extern PgraftSaver *pgraft_saver_start(int event_fd, PgraftError *error);
 
 /* Two steps, so that both threads are asked before either is waited for. */
-extern void pgraft_saver_ask_to_stop(PgraftSaver *saver);
+extern void pgraft_saver_request_stop(PgraftSaver *saver);
 
 /*
  * False: still busy at that time; it ends by itself later, and what it uses

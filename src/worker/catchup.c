@@ -31,7 +31,7 @@
 
 static bool caught_up = false;
 static raft_index wanted = 0;	/* 0 = not told yet */
-static raft_time asked_at = 0;	/* 0 = not under way */
+static raft_time queried_at = 0;	/* 0 = not under way */
 static PgraftQuestion question; /* to the leader, which may be this member */
 
 /* A running worker replays its log again, as after "recover".  Old documents pass by then. */
@@ -40,7 +40,7 @@ pgraft_ha_catch_up_anew(void)
 {
 	caught_up = false;
 	wanted = 0;
-	asked_at = 0;
+	queried_at = 0;
 	memset(&question, 0, sizeof(question));
 	pgraft_ha_state_set_loaded(false);
 }
@@ -59,17 +59,17 @@ pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status)
 	if (caught_up)
 		return node->now + 3600 * 1000;
 	if (wanted == 0 && status->leader != 0 &&
-		(asked_at == 0 || question.asked != status->leader ||
-		 question.term != status->term || node->now >= asked_at + timeout))
+		(queried_at == 0 || question.asked != status->leader ||
+		 question.term != status->term || node->now >= queried_at + timeout))
 	{
-		pgraft_question_ask(&question, status->leader, status->term, pgraft_random_u64());
-		asked_at = pgraft_ha_ask_leader(node, status, question.token) ? node->now : 0;
+		pgraft_question_open(&question, status->leader, status->term, pgraft_random_u64());
+		queried_at = pgraft_ha_query_leader(node, status, question.token) ? node->now : 0;
 	}
 	return node->now + timeout;
 }
 
 bool
-pgraft_ha_ask_leader(PgraftNode *node, const struct raft_status *status, uint64 token)
+pgraft_ha_query_leader(PgraftNode *node, const struct raft_status *status, uint64 token)
 {
 	if (status->state == RAFT_LEADER)
 		return raft_read(node->raft, token) == RAFT_OK;

@@ -177,7 +177,7 @@ serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *r
 		case PGRAFT_REQUEST_HEALTH_MESSAGE:
 			pgraft_ha_receive_health_message(node, peer, request);
 			return true;
-		case PGRAFT_REQUEST_ASK_CONFIRMED:
+		case PGRAFT_REQUEST_QUERY_CONFIRMED:
 		case PGRAFT_REQUEST_CONFIRMED:
 			pgraft_hear_confirmed(node, peer, request);
 			return true;
@@ -299,14 +299,14 @@ pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, cons
 
 /* Sends an operation to one member, which need not lead.  False if that is not connected. */
 bool
-pgraft_ask_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument, raft_time max_wait)
+pgraft_query_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument, raft_time max_wait)
 {
 	PgraftWireRequest request = {.kind = op->kind, .argument = argument};
 
 	request.request = pgraft_operation_token(op);
 	if (!send_request(node, peer, &request))
 		return false;
-	op->phase = PGRAFT_PHASE_ASKED;
+	op->phase = PGRAFT_PHASE_QUERIED;
 	op->leader = peer;
 	op->attempts++;
 	op->retry_at = node->now + max_wait;
@@ -376,13 +376,13 @@ pgraft_service_reply(PgraftNode *node, const PgraftFrameHeader *header,
 	}
 	op = pgraft_operation_of_token(reply.request);
 	if (op == NULL || op->leader != header->from ||
-		(op->phase != PGRAFT_PHASE_FORWARDED && op->phase != PGRAFT_PHASE_ASKED))
+		(op->phase != PGRAFT_PHASE_FORWARDED && op->phase != PGRAFT_PHASE_QUERIED))
 		return 0;
 	snprintf(detail, sizeof(detail), "%.*s", (int) Min(reply.length, sizeof(detail) - 1),
 			 (const char *) reply.data);
 	if (op->kind == PGRAFT_REQUEST_LAST_COMMIT)
 		pgraft_last_commit_answered(node, op, &reply);
-	else if (op->phase == PGRAFT_PHASE_ASKED)
+	else if (op->phase == PGRAFT_PHASE_QUERIED)
 		pgraft_task_answered(node, op, &reply, detail);
 	else
 		take_leaders_answer(node, op, &reply, detail);
@@ -492,7 +492,7 @@ pgraft_service_peer_changed(PgraftNode *node, raft_id peer)
 			op->again = true;
 			pgraft_operation_wait(node, op, RETRY_MS);
 		}
-		else if (op->phase == PGRAFT_PHASE_ASKED && op->leader == peer)
+		else if (op->phase == PGRAFT_PHASE_QUERIED && op->leader == peer)
 			op->retry_at = node->now;
 	}
 }

@@ -246,8 +246,8 @@ extern bool pgraft_peers_admit_newcomer(PgraftNode *node, raft_id from,
 										const PgraftWireReply *reply);
 
 /* ---- sponsor.c ---- */
-extern void pgraft_ask_who_is(PgraftNode *node, raft_id newcomer);
-extern void pgraft_answer_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request);
+extern void pgraft_query_who_is(PgraftNode *node, raft_id newcomer);
+extern void pgraft_answer_who_is(PgraftNode *node, raft_id requester, const PgraftWireRequest *request);
 extern bool pgraft_heard_who_is(const PgraftWireReply *reply, struct raft_member *member);
 
 /* ---- service.c ---- */
@@ -330,7 +330,7 @@ typedef enum PgraftPhase
 	PGRAFT_PHASE_MOVING,		/* leadership is being transferred */
 	PGRAFT_PHASE_SNAPSHOT,		/* until a local snapshot is done */
 	PGRAFT_PHASE_LEADING,		/* init: until this member leads */
-	PGRAFT_PHASE_ASKED			/* until another member answers */
+	PGRAFT_PHASE_QUERIED		/* until another member answers */
 } PgraftPhase;
 
 typedef struct PgraftOperation
@@ -422,8 +422,8 @@ extern bool pgraft_forward(PgraftNode *node, PgraftOperation *op);
 /* Sends a request that belongs to no operation; its token is a question's (question.h). */
 extern bool pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data,
 								size_t length);
-extern bool pgraft_ask_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument,
-							  raft_time max_wait);
+extern bool pgraft_query_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument,
+								raft_time max_wait);
 extern void pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request,
 							  PgraftResult result, raft_index index, const char *detail);
 
@@ -515,7 +515,7 @@ extern void pgraft_revoked_restore(PgraftNode *node);	/* after the network got
 extern void pgraft_revoked_step(PgraftNode *node);	/* once per turn */
 
 /* ---- standby_decoding.c ---- */
-extern void pgraft_ask_confirmed(PgraftNode *node); /* once per turn */
+extern void pgraft_query_confirmed(PgraftNode *node);	/* once per turn */
 extern void pgraft_hear_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
 /* ---- catchup.c ---- */
@@ -524,8 +524,8 @@ extern void pgraft_hear_confirmed(PgraftNode *node, raft_id from, const PgraftWi
  * (question.h) go to pgraft_ha_catch_up_answered() and pgraft_ha_lease_answered(), with the
  * member that the connection belongs to.
  */
-extern bool pgraft_ha_ask_leader(PgraftNode *node, const struct raft_status *status,
-								 uint64 token);
+extern bool pgraft_ha_query_leader(PgraftNode *node, const struct raft_status *status,
+								   uint64 token);
 extern raft_time pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status);
 extern void pgraft_ha_catch_up_anew(void);
 extern bool pgraft_ha_is_caught_up(void);
@@ -535,7 +535,7 @@ extern void pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good,
 /* ---- vitals.c ---- */
 /* Updates *server, which the caller keeps between turns. */
 extern void pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed);
-extern void pgraft_ask_primary_for_keepalive(void);
+extern void pgraft_request_keepalive(void);
 
 /* ---- session_check.c ---- */
 /* Updates what *server says of sessions, and starts a probe if one is due.  Several times a second. */

@@ -29,13 +29,13 @@ pgraft_last_commit_step(PgraftNode *node, PgraftOperation *op)
 	const PgraftHaDocument *document = pgraft_ha_state_document();
 	uint64		epoch = op->argument;
 
-	if (op->phase == PGRAFT_PHASE_ASKED)
+	if (op->phase == PGRAFT_PHASE_QUERIED)
 	{
 		if (node->now < op->retry_at)
 			return;
 	}
 	else if (document->epoch == epoch && document->primary != node->identity.node_id &&
-			 pgraft_ask_member(node, op, document->primary, epoch, (raft_time) op->argument2))
+			 pgraft_query_member(node, op, document->primary, epoch, (raft_time) op->argument2))
 		return;
 	pgraft_last_commit_answered(node, op, NULL);
 }

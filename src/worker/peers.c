@@ -319,8 +319,8 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 		return accept_invitation(node, header, hello, text, text_size);
 	if (result.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER)
 		pgraft_peers_record_foreign_cluster();
-	if (result.step == PGRAFT_ADMISSION_ASK)
-		pgraft_ask_who_is(node, header->from);
+	if (result.step == PGRAFT_ADMISSION_QUERY_MEMBERS)
+		pgraft_query_who_is(node, header->from);
 	if (result.status != PGRAFT_HELLO_OK)
 		return result.status;
 	return admit_unless_duplicate(node, header, hello, text, text_size);

@@ -132,11 +132,11 @@ carry_out_lease(PgraftNode *node, const struct raft_status *status)
 	}
 	if (ends && (int64) pg_atomic_read_u64(&pgraft_ha_shared->fence_until) > input.boottime)
 		pgraft_ha_fence_now();
-	if (actions.asks_leader)
+	if (actions.queries_leader)
 	{
 		question.asked = 0;		/* each has a token of its own */
-		pgraft_question_ask(&question, status->leader, status->term, pgraft_random_u64());
-		if (!pgraft_ha_ask_leader(node, status, question.token))
+		pgraft_question_open(&question, status->leader, status->term, pgraft_random_u64());
+		if (!pgraft_ha_query_leader(node, status, question.token))
 			pgraft_ha_lease_answered(question.asked, question.token, false, 0);
 	}
 }
@@ -278,7 +278,7 @@ send_health_message(PgraftNode *node)
 									   bytes, length);
 	}
 	if (pgraft_ha_shared != NULL)
-		pgraft_ask_primary_for_keepalive();
+		pgraft_request_keepalive();
 }
 
 void

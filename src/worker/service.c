@@ -103,7 +103,7 @@ pgraft_service_deadline(PgraftNode *node)
 
 		if (op->retry_at > 0 && op->retry_at < deadline &&
 			(op->phase == PGRAFT_PHASE_WAITING || op->phase == PGRAFT_PHASE_FORWARDED ||
-			 op->phase == PGRAFT_PHASE_ASKED))
+			 op->phase == PGRAFT_PHASE_QUERIED))
 			deadline = op->retry_at;
 
 		/*
@@ -259,7 +259,7 @@ step_phase(PgraftNode *node, PgraftOperation *op)
 			if (status.applied_index >= op->index)
 				pgraft_operation_answer(node, op, PGRAFT_RESULT_OK, NULL);
 			break;
-		case PGRAFT_PHASE_ASKED:
+		case PGRAFT_PHASE_QUERIED:
 			pgraft_task_step(node, op);
 			break;
 		case PGRAFT_PHASE_COMMITTING:

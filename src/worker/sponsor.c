@@ -22,28 +22,28 @@
 
 #include "internal.h"
 
-#define ASK_AGAIN_MS 100
+#define QUERY_RETRY_MS 100
 
 static void ask(PgraftNode *node, raft_id member, raft_id newcomer);
 
 /* the number of a question is this one with the newcomer's id in its lower half */
 static uint64 token_base = 0;
 static raft_id asked_for = 0;
-static raft_time asked_at = 0;
+static raft_time queried_at = 0;
 
 /* Asks all proven members who that newcomer is. */
 void
-pgraft_ask_who_is(PgraftNode *node, raft_id newcomer)
+pgraft_query_who_is(PgraftNode *node, raft_id newcomer)
 {
 	const struct raft_config *config = raft_get_config(node->raft);
 	int			i;
 
-	if (asked_for == newcomer && node->now - asked_at < ASK_AGAIN_MS)
+	if (asked_for == newcomer && node->now - queried_at < QUERY_RETRY_MS)
 		return;
 	if (token_base == 0)
 		token_base = pgraft_random_u64() & ~UINT64CONST(0xffffffff);
 	asked_for = newcomer;
-	asked_at = node->now;
+	queried_at = node->now;
 	for (i = 0; i < config->n_members; i++)
 		if (config->members[i].id != node->identity.node_id)
 			ask(node, config->members[i].id, newcomer);
@@ -69,7 +69,7 @@ ask(PgraftNode *node, raft_id member, raft_id newcomer)
 
 /* Answers with the member's committed entry in the configuration, or not at all. */
 void
-pgraft_answer_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *request)
+pgraft_answer_who_is(PgraftNode *node, raft_id requester, const PgraftWireRequest *request)
 {
 	const struct raft_member *member =
 		pgraft_admission_find_committed_member(node->raft, (raft_id) request->argument);
@@ -95,7 +95,7 @@ pgraft_answer_who_is(PgraftNode *node, raft_id asker, const PgraftWireRequest *r
 	length = pgraft_wire_reply_bytes(&reply);
 	buffer = palloc(length);
 	pgraft_wire_encode_reply(buffer, &reply);
-	(void) pgraft_net_send_frame(node->net, asker, PGRAFT_FRAME_REPLY, buffer, length);
+	(void) pgraft_net_send_frame(node->net, requester, PGRAFT_FRAME_REPLY, buffer, length);
 }
 
 /* Whether the reply answers our question; *member is the newcomer then. */

@@ -35,7 +35,7 @@ static void send_position(PgraftNode *node, raft_id to, int kind, uint64 epoch, 
 
 /* Only the WAL of a standby whose epoch is open is a part of the primary's. */
 void
-pgraft_ask_confirmed(PgraftNode *node)
+pgraft_query_confirmed(PgraftNode *node)
 {
 	const PgraftHaDocument *document = pgraft_ha_state_document();
 	XLogRecPtr	wanted;
@@ -46,7 +46,7 @@ pgraft_ask_confirmed(PgraftNode *node)
 	if (pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == document->epoch &&
 		document->primary != node->identity.node_id &&
 		pgraft_cluster_format_version() >= PGRAFT_SINCE_TIMEOUTS)
-		send_position(node, document->primary, PGRAFT_REQUEST_ASK_CONFIRMED, document->epoch, wanted);
+		send_position(node, document->primary, PGRAFT_REQUEST_QUERY_CONFIRMED, document->epoch, wanted);
 }
 
 /* The primary's answer is an acknowledgement like that of a commit. */
@@ -60,7 +60,7 @@ pgraft_hear_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *r
 
 	if (shared == NULL || !reader.good || epoch == 0)
 		return;
-	if (request->kind == PGRAFT_REQUEST_ASK_CONFIRMED)
+	if (request->kind == PGRAFT_REQUEST_QUERY_CONFIRMED)
 	{
 		XLogRecPtr	confirmed = pg_atomic_read_u64(&shared->confirmed[SYNC_REP_WAIT_FLUSH]);
 		XLogRecPtr	flushed;

@@ -62,7 +62,7 @@ pgraft_task_step(PgraftNode *node, PgraftOperation *op)
 	char		detail[PGRAFT_TASK_LINE_SIZE] = "";
 	uint64		id = 0;
 
-	if (op->phase == PGRAFT_PHASE_ASKED)
+	if (op->phase == PGRAFT_PHASE_QUERIED)
 	{
 		if (node->now >= op->retry_at)
 			give_up(node, op);
@@ -79,7 +79,7 @@ pgraft_task_step(PgraftNode *node, PgraftOperation *op)
 	}
 	else if (raft_config_find(raft_get_config(node->raft), (raft_id) op->argument) == NULL)
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_UNKNOWN_MEMBER, NULL);
-	else if (!pgraft_ask_member(node, op, (raft_id) op->argument, op->argument2, ANSWER_MS))
+	else if (!pgraft_query_member(node, op, (raft_id) op->argument, op->argument2, ANSWER_MS))
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_AWAY, NULL);
 }
 

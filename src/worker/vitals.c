@@ -103,13 +103,13 @@ read_wal_position(PgraftPolicyServer *server)
 
 /* The answer shows that the primary's server runs, whatever its consensus worker does. */
 void
-pgraft_ask_primary_for_keepalive(void)
+pgraft_request_keepalive(void)
 {
 	PGPROC	   *receiver = AuxiliaryPidGetProc(WalRcv->pid);
 
 	if (receiver == NULL)
 		return;
-	pg_atomic_write_u32(&pgraft_ha_shared->asks_primary, 1);
+	pg_atomic_write_u32(&pgraft_ha_shared->requests_keepalive, 1);
 	SetLatch(&receiver->procLatch);
 }
 

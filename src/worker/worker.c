@@ -183,7 +183,7 @@ run_turn(void)
 
 		/* a new leader whose primary is lost acts in the turn that elected it */
 		pgraft_ha_step(&node);
-		pgraft_ask_confirmed(&node);
+		pgraft_query_confirmed(&node);
 		pgraft_format_version_step(&node);
 		pgraft_revision_step(&node);
 		pgraft_turn_updates(&node);

@@ -224,7 +224,7 @@ seal(World *world, Server *server)
 }
 
 static void
-ask_for_promotion(World *world, Server *server)
+request_promotion(World *world, Server *server)
 {
 	PgraftHaWalEnd wal_state = {server->worker.document.epoch, 0, 0, 0};
 
@@ -359,7 +359,7 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 			seal(world, server);
 			break;
 		case PGRAFT_ROLE_PROMOTE:
-			ask_for_promotion(world, server);
+			request_promotion(world, server);
 			break;
 		case PGRAFT_ROLE_FOLLOW:
 			follow(world, server, action);

@@ -96,7 +96,7 @@ answer(World *world, Server *server, uint64 token, raft_index index)
 
 /* Asks for a linearizable read, and returns the token of the answer. */
 static uint64
-ask_leader(World *world, Server *server, raft_id leader)
+query_leader(World *world, Server *server, raft_id leader)
 {
 	uint64		token = ++world->n_tokens * TOKENS_PER_ASKER + server->id;
 
@@ -344,7 +344,7 @@ catch_up(World *world, Server *server, const struct raft_status *status)
 	else if (status->leader != 0 && server->clock >= worker->load_asked_at + CATCH_UP_MS)
 	{
 		worker->load_asked_at = server->clock;
-		worker->load_token = ask_leader(world, server, status->leader);
+		worker->load_token = query_leader(world, server, status->leader);
 	}
 }
 
@@ -407,8 +407,8 @@ step_policy(World *world, Server *server)
 		*lease_until = (raft_time) actions->lease_until / 1000;
 		input->server.leased_epoch = worker->document.epoch;
 	}
-	if (actions->asks_leader)
-		worker->lease_token = ask_leader(world, server, status.leader);
+	if (actions->queries_leader)
+		worker->lease_token = query_leader(world, server, status.leader);
 	if (actions->proposes)
 	{
 		check_decision(world, server);

@@ -134,7 +134,7 @@ send_handshake(SimWorld *world, SimNode *node, SimCaller *caller)
 	if (node->raft != NULL)
 		pgraft_admission_follow_config(&own);
 	result = check(&own, caller);
-	if (result.step != PGRAFT_ADMISSION_ASK)
+	if (result.step != PGRAFT_ADMISSION_QUERY_MEMBERS)
 		return result;
 	for (i = 0; i < world->settings.n_slots; i++)
 	{

@@ -30,7 +30,7 @@ main(void)
 	ok(!pgraft_question_answered(&question, 2, PG_UINT64_MAX),
 	   "an answer without a question does not count, whatever its token");
 
-	pgraft_question_ask(&question, 2, 7, RANDOM);
+	pgraft_question_open(&question, 2, 7, RANDOM);
 	token = question.token;
 	ok(pgraft_question_token(token), "the token of a question is no operation's");
 	ok(!pgraft_question_token(UINT64CONST(0xffffffff00000010)),
@@ -44,14 +44,14 @@ main(void)
 	ok(!pgraft_question_answered(&question, 2, token ^ (UINT64CONST(1) << 40)),
 	   "an answer with a guessed token does not count");
 
-	pgraft_question_ask(&question, 2, 7, OTHER_RANDOM);
+	pgraft_question_open(&question, 2, 7, OTHER_RANDOM);
 	ok(pgraft_question_answered(&question, 2, token),
 	   "a late answer counts when the same question was asked again");
-	pgraft_question_ask(&question, 2, 8, OTHER_RANDOM);
+	pgraft_question_open(&question, 2, 8, OTHER_RANDOM);
 	ok(!pgraft_question_answered(&question, 2, token),
 	   "an answer from an earlier term does not count");
 	token = question.token;
-	pgraft_question_ask(&question, 3, 8, RANDOM);
+	pgraft_question_open(&question, 3, 8, RANDOM);
 	ok(!pgraft_question_answered(&question, 2, token),
 	   "an answer does not count when another member was asked since");
 	ok(!pgraft_question_answered(&question, 3, token),

@@ -63,7 +63,7 @@ test_faults(void)
 static void
 test_open(void)
 {
-	PgraftTask	task = {(uint64) ASKED_AT, PGRAFT_TASK_RESTART, PGRAFT_TASK_ASKED, 0, ""};
+	PgraftTask	task = {(uint64) ASKED_AT, PGRAFT_TASK_RESTART, PGRAFT_TASK_REQUESTED, 0, ""};
 
 	ok(pgraft_task_is_open(&task, ASKED_AT + 1), "a task that was asked for a moment ago may be begun");
 	ok(!pgraft_task_is_open(&task, ASKED_AT + PGRAFT_TASK_BEGIN_US), "an old task is not begun any more");

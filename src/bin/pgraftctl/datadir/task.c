@@ -40,7 +40,7 @@ ctl_task_waits(const char *path)
 {
 	PgraftTask	task;
 
-	return read_task(path, &task) && task.state == PGRAFT_TASK_ASKED &&
+	return read_task(path, &task) && task.state == PGRAFT_TASK_REQUESTED &&
 		pgraft_task_is_open(&task, ctl_unix_us());
 }
 

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * asked_settings.c
+ * configured_settings.c
  *	  Keeps the server from starting if one of pgraft's settings is wrong.
  *
  * PostgreSQL reads its configuration before it loads this library.  If a value turns out
@@ -17,7 +17,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/shared/asked_settings.c
+ *	  src/shared/configured_settings.c
  *
  *-------------------------------------------------------------------------
  */
@@ -42,7 +42,7 @@ static void check_name(const char *name);
 static void check_value(const char *name, const char *value);
 
 /* Names and values by turns */
-static List *asked = NIL;
+static List *configured = NIL;
 
 /* The wrong values with which the server has started. */
 static List *tolerated = NIL;
@@ -55,8 +55,8 @@ pgraft_save_configured_settings(void)
 
 	foreach(name, settings_like_ours(false))
 	{
-		asked = lappend(asked, lfirst(name));
-		asked = lappend(asked, pstrdup(GetConfigOption(lfirst(name), false, false)));
+		configured = lappend(configured, lfirst(name));
+		configured = lappend(configured, pstrdup(GetConfigOption(lfirst(name), false, false)));
 	}
 }
 
@@ -77,7 +77,7 @@ settings_like_ours(bool defined)
 }
 
 void
-pgraft_check_asked_settings(void)
+pgraft_check_configured_settings(void)
 {
 	ListCell   *unknown;
 	int			i;
@@ -85,8 +85,8 @@ pgraft_check_asked_settings(void)
 	foreach(unknown, settings_like_ours(false))
 		check_name(lfirst(unknown));
 	checking = true;
-	for (i = 0; i < list_length(asked); i += 2)
-		check_value(list_nth(asked, i), list_nth(asked, i + 1));
+	for (i = 0; i < list_length(configured); i += 2)
+		check_value(list_nth(configured, i), list_nth(configured, i + 1));
 	checking = false;
 }
 
