@@ -26,7 +26,7 @@
 extern bool pgraft_is_copy;
 
 /* In the postmaster, while the library is preloaded: finds that out. */
-extern void pgraft_look_for_copy(void);
+extern void pgraft_detect_copy(void);
 
 /*
  * Whether the file in the data directory begins with that line (claim.h), for this member and

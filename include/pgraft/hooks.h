@@ -112,12 +112,12 @@ extern PgraftAdmit pgraft_ha_await_lease(raft_time at_most);
 extern void pgraft_ha_require_lease(void);
 
 /*
- * Returns whether the sync set has the WAL before lsn, and pauses for a moment if not.  *looks is
+ * Returns whether the sync set has the WAL before lsn, and pauses for a moment if not.  *polls is
  * 0 at first.  Raises ERROR if the statement is cancelled, or if the lease does not return.
  */
-extern bool pgraft_ha_look_at_standbys(XLogRecPtr lsn, int *looks);
-extern void pgraft_ha_await_standbys(int *looks);	/* only that pause */
-extern void pgraft_ha_pause_between_looks(int *looks);
+extern bool pgraft_ha_poll_standbys(XLogRecPtr lsn, int *polls);
+extern void pgraft_ha_await_standbys(int *polls);	/* only that pause */
+extern void pgraft_ha_pause_between_polls(int *polls);
 
 /* ---- precommit.c ---- */
 extern void pgraft_ha_install_precommit(void);
@@ -139,8 +139,8 @@ extern XLogRecPtr pgraft_ha_durable_wal(void);
 /* Returns whether the records before lsn may leave the cluster.  Then the next primary must have them. */
 extern bool pgraft_ha_rely_on_wal(XLogRecPtr lsn);
 
-/* Waits a moment for more.  *looks is 0 at first.  Raises ERROR if no more can come. */
-extern void pgraft_ha_await_durable_wal(int *looks);
+/* Waits a moment for more.  *polls is 0 at first.  Raises ERROR if no more can come. */
+extern void pgraft_ha_await_durable_wal(int *polls);
 
 /* ---- wal_messages.c ---- */
 /* Offsets in a message with WAL: of its position, and of the WAL. */

@@ -60,7 +60,7 @@ pgraft_ha_watch_hba(void)
 {
 	static Inputs done = {.reloaded = -1};
 	static uint64 looked_at = 0;
-	static raft_time looked = 0;
+	static raft_time polled_at = 0;
 	Inputs		inputs;
 	PgraftStatus status;
 	PgraftKvStats stats;
@@ -79,7 +79,7 @@ pgraft_ha_watch_hba(void)
 	 * parser
 	 */
 	if (!status.store_loaded || here->document.phase != PGRAFT_HA_STEADY || written_at == PgReloadTime ||
-		(!pgraft_ha_may_propose_again(&looked) && stats.revision == looked_at &&
+		(!pgraft_ha_may_propose_again(&polled_at) && stats.revision == looked_at &&
 		 done.reloaded == PgReloadTime))
 		return;
 	looked_at = stats.revision;

@@ -42,7 +42,7 @@
 
 #define SESSION_WAIT_MS 200		/* for sessions to end; the crash ends the
 								 * others */
-#define SESSION_LOOK_MS 5
+#define SESSION_POLL_MS 5
 #define DORMANT_MS 1000
 #define DEMOTION_STATUS 2		/* neither 0 nor 1: a crash */
 
@@ -137,11 +137,11 @@ pgraft_ha_end_sessions(void)
 	int			n = pgraft_ha_signal_sessions(pids, true);
 	int			waited;
 
-	for (waited = 0; waited < SESSION_WAIT_MS; waited += SESSION_LOOK_MS)
+	for (waited = 0; waited < SESSION_WAIT_MS; waited += SESSION_POLL_MS)
 	{
 		if (pgraft_ha_count_sessions(pids, n) == 0)
 			break;
-		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, SESSION_LOOK_MS,
+		(void) WaitLatch(MyLatch, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, SESSION_POLL_MS,
 						 pgraft_wait_event());
 	}
 	pfree(pids);

@@ -122,7 +122,7 @@ static const char *const state_names[] = {"logged", "begun", "exit", "killed"};
 
 /* What the file said last.  A new process reads the file before it relies on this. */
 static HookRecord told;
-static bool must_look = true;
+static bool must_poll = true;
 static pid_t last_keeper = 0;	/* a child of this process; 0 = it is reaped */
 static raft_time failed_at = 0;
 
@@ -139,14 +139,14 @@ pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument 
 
 	if (last_keeper != 0 && waitpid(last_keeper, NULL, WNOHANG) != 0)
 		last_keeper = 0;
-	if (!must_look && (role == HOOK_NONE || (int) role == told.role))
+	if (!must_poll && (role == HOOK_NONE || (int) role == told.role))
 		return;
 	if (failed_at != 0 && pgraft_monotonic_ms() - failed_at < TRY_AGAIN_MS)
 		return;
 	fd = open_record(&told);
 	if (fd < 0)
 		return;
-	must_look = false;
+	must_poll = false;
 	if (told.state != STATE_LOGGED)
 	{
 		log_end(&told);
@@ -161,7 +161,7 @@ pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument 
 		if (start_command(fd, old_role, &record, document))
 		{
 			told = record;
-			must_look = record.state == STATE_BEGUN;
+			must_poll = record.state == STATE_BEGUN;
 			failed_at = 0;
 		}
 		else

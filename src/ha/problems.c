@@ -49,8 +49,8 @@
 
 #define DUPLICATE_MS 600000		/* a duplicate member greets no more once it
 								 * was told */
-#define LOOK_MS 1000
-#define LOOK_AT_FILES_MS 3000
+#define POLL_MS 1000
+#define FILE_POLL_MS 3000
 #define PROPOSE_MS 100			/* a report of problems must hold up nothing */
 #define DISK_PERCENT 80
 #define MAX_DISKS 32
@@ -84,7 +84,7 @@ static void find_unreadable(StringInfo text);
 void
 pgraft_ha_watch_problems(const PgraftHaDocument *document)
 {
-	static raft_time looked = 0;
+	static raft_time polled_at = 0;
 	static raft_time told = 0;
 	static bool was_in_maintenance = false;
 	static bool was_stuck = false;
@@ -98,11 +98,11 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 
 	/* the member stands back in this turn, and would pass for a delayed one */
 	if (local->maintenance && !was_in_maintenance)
-		looked = told = 0;
+		polled_at = told = 0;
 	was_in_maintenance = local->maintenance;
 
 	if (pgraft_ha_backups_have_changed() || stuck != was_stuck || local->lost_lsn != had_lost)
-		looked = told = 0;
+		polled_at = told = 0;
 	was_stuck = stuck;
 	had_lost = local->lost_lsn;
 
@@ -112,9 +112,9 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	 */
 	if ((document->phase != PGRAFT_HA_STEADY && local->lost_lsn <=
 		 pgraft_reported_value(me, PGRAFT_LOST_WAL)) ||
-		pgraft_monotonic_ms() - looked < LOOK_MS)
+		pgraft_monotonic_ms() - polled_at < POLL_MS)
 		return;
-	looked = pgraft_monotonic_ms();
+	polled_at = pgraft_monotonic_ms();
 	if (!RecoveryInProgress())
 		pgraft_ha_close_hole();
 	initStringInfo(&text);
@@ -199,16 +199,16 @@ static void
 find_in_files(StringInfo text, bool urgent)
 {
 	static char found[2][PGRAFT_HA_REASON_SIZE];
-	static raft_time looked[2] = {0, 0};
+	static raft_time polled_at[2] = {0, 0};
 	static TimestampTz looked_for[2] = {-1, -1};
 	char	   *rest;
 	char	   *word;
 
-	if (looked_for[urgent] != PgReloadTime || pgraft_monotonic_ms() - looked[urgent] >= LOOK_AT_FILES_MS)
+	if (looked_for[urgent] != PgReloadTime || pgraft_monotonic_ms() - polled_at[urgent] >= FILE_POLL_MS)
 	{
 		StringInfoData fresh;
 
-		looked[urgent] = pgraft_monotonic_ms();
+		polled_at[urgent] = pgraft_monotonic_ms();
 		looked_for[urgent] = PgReloadTime;
 		initStringInfo(&fresh);
 		if (urgent)

@@ -47,7 +47,7 @@
 #include "internal.h"
 
 #define PROMOTE_SIGNAL "promote"
-#define CONTROL_LOOK_MS 200		/* between two looks at pg_control */
+#define CONTROL_POLL_MS 200		/* between two looks at pg_control */
 
 static void mark_promotion(TimeLineID timeline);
 static bool is_checkpointed(void);
@@ -136,7 +136,7 @@ bool
 pgraft_ha_finish_promotion(bool anybodys)
 {
 	static raft_time asked = 0;
-	static raft_time looked = 0;
+	static raft_time polled_at = 0;
 	char	   *marker = pgraft_ha_promotion_marker();
 	raft_time	now = pgraft_monotonic_ms();
 	struct stat status;
@@ -157,12 +157,12 @@ pgraft_ha_finish_promotion(bool anybodys)
 	if (asked == 0)
 	{
 		RequestCheckpoint(CHECKPOINT_FAST | CHECKPOINT_FORCE);
-		asked = looked = now;
+		asked = polled_at = now;
 	}
 	complete = false;
-	if (now - looked >= CONTROL_LOOK_MS)
+	if (now - polled_at >= CONTROL_POLL_MS)
 	{
-		looked = now;
+		polled_at = now;
 		complete = is_checkpointed();
 	}
 	if (complete)

@@ -41,7 +41,7 @@
 
 #include "internal.h"
 
-#define LOOK_MS 1000
+#define POLL_MS 1000
 #define FREE_MS 100				/* for a walsender to end */
 
 /* What is there of one slot. */
@@ -70,19 +70,19 @@ static bool complained = false;
 void
 pgraft_ha_watch_slots(PgraftHaDocument *document)
 {
-	static raft_time looked = 0;
+	static raft_time polled_at = 0;
 	static int	members = 0;
 	raft_time	now = pgraft_monotonic_ms();
 	int			i;
 
 	if (document->phase != PGRAFT_HA_STEADY ||
-		(now - looked < LOOK_MS && members == document->n_members) ||
+		(now - polled_at < POLL_MS && members == document->n_members) ||
 		pgraft_ha_find_member(document, (uint32) pgraft_node_id) == NULL)
 		return;
 
 	/* a newcomer's slot is made at once, before WAL that it lacks is let go */
 	members = document->n_members;
-	looked = now;
+	polled_at = now;
 	for (i = 0; i < document->n_members; i++)
 	{
 		if (document->members[i].id != (uint32) pgraft_node_id)

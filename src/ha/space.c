@@ -34,7 +34,7 @@
 #include "internal.h"
 
 #define SETTING "max_slot_wal_keep_size"
-#define LOOK_MS 5000
+#define POLL_MS 5000
 
 static uint64 bound_for_slots(void);
 static void check_in_force(void);
@@ -59,15 +59,15 @@ pgraft_ha_wal_size(void)
 void
 pgraft_ha_watch_space(const PgraftHaDocument *document)
 {
-	static raft_time looked = 0;
+	static raft_time polled_at = 0;
 	raft_time	now = pgraft_monotonic_ms();
 	const char *present;
 	uint64		bound;			/* MB; 0 = none is set */
 	uint64		wanted;
 
-	if (document->phase != PGRAFT_HA_STEADY || (looked != 0 && now - looked < LOOK_MS))
+	if (document->phase != PGRAFT_HA_STEADY || (polled_at != 0 && now - polled_at < POLL_MS))
 		return;
-	looked = now;
+	polled_at = now;
 	present = pgraft_ha_get_auto(SETTING);
 	bound = present != NULL ? strtoul(present, NULL, 10) : 0;
 	wanted = pgraft_ha_is_set_by_hand(SETTING) ? 0 : bound_for_slots();

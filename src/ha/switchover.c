@@ -29,12 +29,12 @@
 
 #include "internal.h"
 
-#define CONTROL_LOOK_MS 20		/* between two looks at pg_control */
+#define CONTROL_POLL_MS 20		/* between two looks at pg_control */
 
 typedef struct Handover
 {
 	XLogRecPtr	old_checkpoint;
-	raft_time	looked;			/* at pg_control */
+	raft_time	polled_at;		/* at pg_control */
 	bool		checkpointed;
 	pid_t	   *sessions;		/* those that were there when it stopped */
 	int			n_sessions;
@@ -74,11 +74,11 @@ pgraft_ha_handover_is_checkpointed(void)
 {
 	raft_time	now = pgraft_monotonic_ms();
 
-	if (!handover.checkpointed && now - handover.looked >= CONTROL_LOOK_MS)
+	if (!handover.checkpointed && now - handover.polled_at >= CONTROL_POLL_MS)
 	{
 		XLogRecPtr	newest = newest_checkpoint();
 
-		handover.looked = now;
+		handover.polled_at = now;
 		handover.checkpointed = newest != InvalidXLogRecPtr && newest != handover.old_checkpoint;
 	}
 	return handover.checkpointed;

@@ -23,7 +23,7 @@
 #include "internal.h"
 
 #define TIMEOUT_MS 1000
-#define LOOK_MS 200
+#define POLL_MS 200
 
 static char *describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local);
 static const char *why_missing(uint32 id);
@@ -32,7 +32,7 @@ void
 pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 {
 	static char told[512] = "";
-	static raft_time looked = 0;
+	static raft_time polled_at = 0;
 	char	   *text;
 
 	if (document->phase != PGRAFT_HA_SEALING && document->phase != PGRAFT_HA_ASSIGNED)
@@ -40,9 +40,9 @@ pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 		told[0] = '\0';
 		return;
 	}
-	if (pgraft_ha_elapsed_ms() < TIMEOUT_MS || pgraft_monotonic_ms() - looked < LOOK_MS)
+	if (pgraft_ha_elapsed_ms() < TIMEOUT_MS || pgraft_monotonic_ms() - polled_at < POLL_MS)
 		return;
-	looked = pgraft_monotonic_ms();
+	polled_at = pgraft_monotonic_ms();
 	text = describe_wait(document, local);
 	if (strncmp(told, text, sizeof(told) - 1) != 0)
 		ereport(LOG,

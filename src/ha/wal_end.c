@@ -49,7 +49,7 @@
 #define TURN_MS 50				/* for one call */
 #define STILL_MS 1000			/* without replay, before the next record is
 								 * read */
-#define RECORDS_BETWEEN_LOOKS 256
+#define RECORDS_BETWEEN_POLLS 256
 
 static List *timelines_from(TimeLineID timeline);
 static bool read_to_end(TimeLineID timeline, XLogRecPtr limit, raft_time until);
@@ -185,7 +185,7 @@ read_to_end(TimeLineID timeline, XLogRecPtr limit, raft_time until)
 			break;
 		reached = reader->EndRecPtr;
 		reached_timeline = timeline;
-		if (++n % RECORDS_BETWEEN_LOOKS == 0)
+		if (++n % RECORDS_BETWEEN_POLLS == 0)
 			in_time = pgraft_monotonic_ms() < until;
 	}
 	XLogReaderFree(reader);

@@ -32,8 +32,8 @@
 
 #include "pgraft/hooks.h"
 
-#define LOOKS 100				/* at a closed gate; a promotion opens it soon */
-#define LOOK_US 10000
+#define POLLS 100				/* at a closed gate; a promotion opens it soon */
+#define POLL_US 10000
 
 static bool is_open(void);
 
@@ -48,18 +48,18 @@ pgraft_ha_open_own_archive(PgraftHaArchives what)
 bool
 pgraft_ha_pass_archive_gate(const char *file)
 {
-	int			looks;
+	int			polls;
 
-	for (looks = 0; !is_open(); looks++)
+	for (polls = 0; !is_open(); polls++)
 	{
-		if (looks == LOOKS)
+		if (polls == POLLS)
 		{
 			ereport(LOG,
 					(errmsg("pgraft does not archive \"%s\" yet", file),
 					 errdetail("It is not known that the timeline of this server is the cluster's.")));
 			return false;
 		}
-		pg_usleep(LOOK_US);
+		pg_usleep(POLL_US);
 	}
 	return true;
 }

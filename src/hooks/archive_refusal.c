@@ -49,7 +49,7 @@
 
 #define FETCH_MS 10000
 #define SEGMENT_MS 2000			/* to wait for a requested segment */
-#define LOOK_US 10000
+#define POLL_US 10000
 #define MAX_REQUESTS 3			/* of segments, for one file */
 #define FIRST_PAUSE_MS 1000
 #define LONGEST_PAUSE_MS (10 * 60 * 1000)
@@ -154,7 +154,7 @@ compare(const char *name, const char *path)
 	{
 		if (pgraft_is_stopping())
 			fetch.timeout = Min(fetch.timeout, FIRST_PAUSE_MS);
-		pg_usleep(LOOK_US);
+		pg_usleep(POLL_US);
 	}
 	if (state == PGRAFT_FETCH_DONE)
 		comparison = pgraft_is_archived_as(path, FETCHED_FILE) ? COMPARISON_EQUAL : COMPARISON_DIFFERENT;
@@ -224,7 +224,7 @@ choose_later_segment(void)
 		pg_atomic_write_u32(&pgraft_ha_shared->segment_wanted, 1);
 		pgraft_ha_wake_executor();
 		while (!(found = find_later_segment()) && pgraft_monotonic_ms() < until)
-			pg_usleep(LOOK_US);
+			pg_usleep(POLL_US);
 	}
 	if (found)
 		postpone(&failure.next_later);

@@ -67,7 +67,7 @@ StaticAssertDecl(lengthof(((PgraftHaShared *) 0)->confirmed) == NUM_SYNC_REP_WAI
 static void change_awaited(const PgraftHaSyncSet *awaited);
 static void read_awaited(PgraftHaSyncSet *awaited);
 static bool is_send_pending(void);
-static void look_at_reply(void);
+static void check_reply(void);
 static void record_released(XLogRecPtr lsn);
 static void release_commits(void);
 static void set_confirmed(int wait_mode, XLogRecPtr lsn);
@@ -153,12 +153,12 @@ static bool
 is_send_pending(void)
 {
 	if (am_walsender && !am_db_walsender && !am_cascading_walsender)
-		look_at_reply();
+		check_reply();
 	return original->is_send_pending();
 }
 
 static void
-look_at_reply(void)
+check_reply(void)
 {
 	static PgraftWalsender seen;
 	PgraftWalsender now;

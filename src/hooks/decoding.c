@@ -76,13 +76,13 @@ decode_message(LogicalDecodingContext *context, XLogRecordBuffer *record)
 static void
 await_record(LogicalDecodingContext *context, const XLogRecordBuffer *record)
 {
-	int			looks = 0;
+	int			polls = 0;
 
 	if (context->fast_forward)
 		return;
 	while (!pgraft_ha_rely_on_wal(record->endptr))
 	{
-		pgraft_ha_await_durable_wal(&looks);
+		pgraft_ha_await_durable_wal(&polls);
 		if (am_walsender)
 			serve_client(context);
 	}

@@ -50,7 +50,7 @@ pgraft_ha_rely_on_wal(XLogRecPtr lsn)
 
 /* A standby asks only for whole records.  Its shutdown ends the consensus worker before the walsenders. */
 void
-pgraft_ha_await_durable_wal(int *looks)
+pgraft_ha_await_durable_wal(int *polls)
 {
 	if (RecoveryInProgress())
 	{
@@ -63,8 +63,8 @@ pgraft_ha_await_durable_wal(int *looks)
 					(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 					 errmsg("replication from this standby cannot continue because the consensus worker is not running"),
 					 pgraft_ha_hint_primary()));
-		pgraft_ha_pause_between_looks(looks);
+		pgraft_ha_pause_between_polls(polls);
 	}
 	else
-		pgraft_ha_await_standbys(looks);
+		pgraft_ha_await_standbys(polls);
 }

@@ -38,9 +38,9 @@
 
 #include "pgraft/hooks.h"
 
-#define LOOK_MS 100
-#define QUICK_LOOKS 100			/* at standbys, a millisecond apart */
-#define SLOW_LOOK_MS 10
+#define POLL_MS 100
+#define QUICK_POLLS 100			/* at standbys, a millisecond apart */
+#define SLOW_POLL_MS 10
 
 static void start_executor(QueryDesc *query, int flags);
 static void run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS);
@@ -171,7 +171,7 @@ pgraft_ha_await_lease(raft_time at_most)
 	PgraftAdmit admit;
 
 	while ((admit = pgraft_ha_admit(&state)) == PGRAFT_ADMIT_WAIT && state.missed_for < at_most)
-		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, LOOK_MS, pgraft_wait_event());
+		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, POLL_MS, pgraft_wait_event());
 	ConditionVariableCancelSleep();
 	return admit;
 }
@@ -196,11 +196,11 @@ pgraft_ha_require_lease(void)
 }
 
 bool
-pgraft_ha_look_at_standbys(XLogRecPtr lsn, int *looks)
+pgraft_ha_poll_standbys(XLogRecPtr lsn, int *polls)
 {
 	if (pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH))
 		return true;
-	pgraft_ha_await_standbys(looks);
+	pgraft_ha_await_standbys(polls);
 	return false;
 }
 
@@ -209,19 +209,19 @@ pgraft_ha_look_at_standbys(XLogRecPtr lsn, int *looks)
  * for the lease.  A primary that shuts down has no lease, but its standbys still confirm.
  */
 void
-pgraft_ha_await_standbys(int *looks)
+pgraft_ha_await_standbys(int *polls)
 {
 	if (pgraft_ha_admit(NULL) != PGRAFT_ADMIT_WAIT)
 		pgraft_ha_require_lease();
-	pgraft_ha_pause_between_looks(looks);
+	pgraft_ha_pause_between_polls(polls);
 }
 
 void
-pgraft_ha_pause_between_looks(int *looks)
+pgraft_ha_pause_between_polls(int *polls)
 {
-	*looks = Min(*looks + 1, QUICK_LOOKS);
+	*polls = Min(*polls + 1, QUICK_POLLS);
 	ResetLatch(MyLatch);
 	CHECK_FOR_INTERRUPTS();
 	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-					 *looks < QUICK_LOOKS ? 1 : SLOW_LOOK_MS, WAIT_EVENT_SYNC_REP);
+					 *polls < QUICK_POLLS ? 1 : SLOW_POLL_MS, WAIT_EVENT_SYNC_REP);
 }

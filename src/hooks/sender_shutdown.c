@@ -41,8 +41,8 @@
 #include "pgraft/hooks.h"
 #include "pgraft/request.h"
 
-#define LOOK_MS 200
-#define FIRST_WAIT_MS (PGRAFT_HA_CLIENTS_STOP_MS - 2 * LOOK_MS)
+#define POLL_MS 200
+#define FIRST_WAIT_MS (PGRAFT_HA_CLIENTS_STOP_MS - 2 * POLL_MS)
 #define SECOND_WAIT_MS 1000
 
 static void install_in_walsender(Port *port, int status);
@@ -93,7 +93,7 @@ static int
 put_message(char type, const char *data, size_t length)
 {
 	if (!get_timeout_active(timer))
-		enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), LOOK_MS), LOOK_MS);
+		enable_timeout_every(timer, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), POLL_MS), POLL_MS);
 	return original->putmessage(type, data, length);
 }
 

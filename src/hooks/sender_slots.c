@@ -46,7 +46,7 @@
 #include "pgraft/hooks.h"
 #include "pgraft/shmem.h"
 
-#define LOOK_MS 2				/* between two looks for a free place */
+#define POLL_MS 2				/* between two looks for a free place */
 #define ENDING_MS 1000			/* for a walsender to end; then another is
 								 * ended */
 #define ATTEMPTS 3
@@ -149,7 +149,7 @@ admit_sender(Port *port, int status)
 					 errmsg("number of requested standby connections exceeds \"max_wal_senders\" (currently %d)",
 							max_wal_senders),
 					 errhint("Raise \"max_wal_senders\".  Each other member of the cluster needs one WAL sender, and two while it is copied.")));
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, LOOK_MS,
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
 						 pgraft_wait_event());
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();

@@ -50,7 +50,7 @@ pgraft_ha_await_sequences(void)
 {
 	XLogRecPtr	newest = InvalidXLogRecPtr;
 	ListCell   *cell;
-	int			looks = 0;
+	int			polls = 0;
 
 	if (!SyncRepRequested() || !OidIsValid(MyDatabaseId) || RecoveryInProgress())
 		return;
@@ -68,7 +68,7 @@ pgraft_ha_await_sequences(void)
 	if (newest == InvalidXLogRecPtr)
 		return;
 	XLogFlush(newest);
-	while (!pgraft_ha_look_at_standbys(newest, &looks))
+	while (!pgraft_ha_poll_standbys(newest, &polls))
 		continue;
 }
 

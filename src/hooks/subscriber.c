@@ -47,7 +47,7 @@
 #include "pgraft/hooks.h"
 
 #define CONFIRM_MS 50			/* how long members are waited for */
-#define LOOK_MS 1
+#define POLL_MS 1
 
 /* The standby status update of the replication protocol. */
 #define STATUS_TYPE 'r'
@@ -184,9 +184,9 @@ wait_for_members(void)
 
 	if (data_socket == PGINVALID_SOCKET)
 		return;
-	for (waited = 0; waited < CONFIRM_MS && n_positions > 0; waited += LOOK_MS)
+	for (waited = 0; waited < CONFIRM_MS && n_positions > 0; waited += POLL_MS)
 	{
-		if (WaitLatchOrSocket(MyLatch, events | WL_SOCKET_READABLE, data_socket, LOOK_MS,
+		if (WaitLatchOrSocket(MyLatch, events | WL_SOCKET_READABLE, data_socket, POLL_MS,
 							  pgraft_wait_event()) != WL_TIMEOUT)
 			break;
 		(void) take_confirmed();

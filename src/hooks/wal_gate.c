@@ -64,7 +64,7 @@ typedef struct Held
 	XLogRecPtr	end;
 	XLogRecPtr	segment_end;	/* within the message; Invalid = none */
 	XLogRecPtr	record_end;		/* of the record that crosses segment_end */
-	int			looks;
+	int			polls;
 } Held;
 
 static void install_in_walsender(Port *port, int status);
@@ -212,7 +212,7 @@ flush_if_writable(void)
 		result = original->flush_if_writable();
 		if (result != 0 || !is_holding() || original->is_send_pending() || pgraft_monotonic_ms() >= until)
 			break;
-		pgraft_ha_await_durable_wal(&held.looks);
+		pgraft_ha_await_durable_wal(&held.polls);
 		has_waited = true;
 	}
 
@@ -239,7 +239,7 @@ hold(const char *message, size_t length)
 	held.start = pgraft_read_lsn(message + PGRAFT_WAL_START);
 	held.end = held.start + (length - PGRAFT_WAL_DATA);
 	held.segment_end = held.end - XLogSegmentOffset(held.end, wal_segment_size);
-	held.looks = 0;
+	held.polls = 0;
 	if (held.segment_end > held.start)
 		held.record_end = pgraft_split_record_end(held.data, held.start, held.segment_end);
 	else
@@ -270,5 +270,5 @@ send_durable_part(void)
 	memmove(header + (end - held.start), header, PGRAFT_WAL_DATA);
 	held.data += end - held.start;
 	held.start = end;
-	held.looks = 0;
+	held.polls = 0;
 }

@@ -28,7 +28,7 @@ static bool answer_page(const PgraftHttpRequest *request, PgraftHttpView *view,
 void
 pgraft_http_answer(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text)
 {
-	PgraftHttpView *view = pgraft_http_look();
+	PgraftHttpView *view = pgraft_http_read_view();
 
 	if (!answer_probe(request, view, answer) && !answer_page(request, view, answer, text))
 		answer_check(request, view, answer, text);

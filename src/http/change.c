@@ -35,7 +35,7 @@
 #include "change.h"
 #include "internal.h"
 
-#define LOOK_MS 5				/* a server that hands over its role has not
+#define POLL_MS 5				/* a server that hands over its role has not
 								 * much time */
 
 typedef void (*Handler) (const PgraftHttpRequest *request, const PgraftHttpBody *body,
@@ -181,7 +181,7 @@ change_primary(const PgraftHttpRequest *request, const PgraftHttpBody *body, Pgr
 			   StringInfo text)
 {
 	bool		failover = strcmp(request->path, "/failover") == 0 && body->leader[0] == '\0';
-	const PgraftHttpView *view = pgraft_http_look();
+	const PgraftHttpView *view = pgraft_http_read_view();
 	int			status;
 	const char *fault = find_fault(body, failover, view, &status);
 
@@ -243,7 +243,7 @@ static void
 restart(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,
 		StringInfo text)
 {
-	const PgraftHttpView *view = pgraft_http_look();
+	const PgraftHttpView *view = pgraft_http_read_view();
 	bool		has_role = body->role[0] != '\0';
 	bool		is_replica = pg_strcasecmp(body->role, "replica") == 0;
 	bool		is_standby_leader = pg_strcasecmp(body->role, "standby_leader") == 0;
@@ -344,7 +344,7 @@ start_worker(void)
 long
 pgraft_http_change_pause(void)
 {
-	return asked_by != 0 ? LOOK_MS : -1;
+	return asked_by != 0 ? POLL_MS : -1;
 }
 
 void
@@ -374,7 +374,7 @@ pgraft_http_watch_change(void)
 	{
 		answer.status = 200;
 		answer.type = PGRAFT_HTTP_JSON;
-		pgraft_http_say_config(&text, pgraft_http_look());
+		pgraft_http_say_config(&text, pgraft_http_read_view());
 	}
 	else
 		refuse(&answer, &text, change->status, change->text);

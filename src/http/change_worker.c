@@ -43,7 +43,7 @@ extern Datum pgraft_sql_resume(PG_FUNCTION_ARGS);
 extern Datum pgraft_sql_restart_node(PG_FUNCTION_ARGS);
 extern Datum pgraft_sql_reinit_node(PG_FUNCTION_ARGS);
 
-#define LOOK_MS 20
+#define POLL_MS 20
 #define TIME_EXAMPLE "Write a time like \"2030-01-31T23:00:00+01:00\" or \"2030-01-31 23:00 Europe/Paris\"."
 
 static void carry_out(PgraftHttpChange *change);
@@ -97,7 +97,7 @@ carry_out(PgraftHttpChange *change)
 			primary = (uint32) DatumGetInt32(call_switchover(change, NULL));
 			say(200, "Successfully %s over to \"%s\"",
 				change->wish == PGRAFT_HTTP_FAILOVER ? "failed" : "switched",
-				pgraft_http_name_of(pgraft_http_look(), primary));
+				pgraft_http_name_of(pgraft_http_read_view(), primary));
 			break;
 		case PGRAFT_HTTP_SCHEDULE:
 			schedule(change);
@@ -139,7 +139,7 @@ restart(bool force)
 	restarts = true;
 	do
 	{
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, LOOK_MS,
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
 						 pgraft_wait_event());
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();

@@ -91,7 +91,7 @@ typedef struct PgraftHttpView
 
 /* ---- view.c ---- */
 /* Static; valid until the next call. */
-extern PgraftHttpView *pgraft_http_look(void);
+extern PgraftHttpView *pgraft_http_read_view(void);
 extern PgraftHttpSync pgraft_http_sync_of(const PgraftHttpView *view, uint32 member);
 extern const char *pgraft_http_name_of(const PgraftHttpView *view, uint32 member);
 

@@ -30,8 +30,8 @@
 
 #include "internal.h"
 
-static void look_at_primary(PgraftHttpView *view);
-static void look_at_standby(PgraftHttpView *view);
+static void view_primary(PgraftHttpView *view);
+static void view_standby(PgraftHttpView *view);
 static PgraftHttpRole find_role(const PgraftHttpView *view);
 static bool knows_leader(const PgraftHttpView *view);
 static PgraftHttpSync sync_in(const PgraftHaSyncSet *set, uint32 member);
@@ -39,7 +39,7 @@ static PgraftHttpSync sync_in(const PgraftHaSyncSet *set, uint32 member);
 static bool pending_restart = false;
 
 PgraftHttpView *
-pgraft_http_look(void)
+pgraft_http_read_view(void)
 {
 	static PgraftHttpView view;
 	static raft_time began = 0;
@@ -74,9 +74,9 @@ pgraft_http_look(void)
 	view.role = find_role(&view);
 	view.has_leader = knows_leader(&view);
 	if (view.recovers)
-		look_at_standby(&view);
+		view_standby(&view);
 	else
-		look_at_primary(&view);
+		view_primary(&view);
 	return &view;
 }
 
@@ -124,7 +124,7 @@ pgraft_http_status_of(const PgraftHttpView *view, uint32 member)
 }
 
 static void
-look_at_primary(PgraftHttpView *view)
+view_primary(PgraftHttpView *view)
 {
 	TimeLineID	timeline;
 
@@ -133,7 +133,7 @@ look_at_primary(PgraftHttpView *view)
 }
 
 static void
-look_at_standby(PgraftHttpView *view)
+view_standby(PgraftHttpView *view)
 {
 	TimeLineID	timeline;
 	XLogRecPtr	end;

@@ -43,7 +43,7 @@
 
 #include "internal.h"
 
-#define FENCE_LOOK_MS 2			/* while a new primary waits for its lease */
+#define FENCE_POLL_MS 2			/* while a new primary waits for its lease */
 #define FENCE_TIMEOUT_MS 2000	/* then it may take long */
 #define FENCE_CALM_MS 100
 #define PRIMARY_FIRST_MS 2000	/* a late RESUME could meet the next PAUSE */
@@ -190,7 +190,7 @@ find_wish(const PgraftHaDocument *document, uint64 asked, PgraftPoolerWish *wish
 	}
 	if (fenced_since == 0)
 		fenced_since = now;
-	return now + (now - fenced_since < FENCE_TIMEOUT_MS ? FENCE_LOOK_MS : FENCE_CALM_MS);
+	return now + (now - fenced_since < FENCE_TIMEOUT_MS ? FENCE_POLL_MS : FENCE_CALM_MS);
 }
 
 /* The same on all other servers. */

@@ -77,7 +77,7 @@ static void take_room_of_member(void);
 bool		pgraft_is_copy = false;
 
 void
-pgraft_look_for_copy(void)
+pgraft_detect_copy(void)
 {
 	Place		place;
 

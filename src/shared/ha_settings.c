@@ -285,7 +285,7 @@ pgraft_ha_apply_settings(void)
 				 errmsg("\"pgraft.mode\" is \"ha\" but \"pgraft.node_id\" is not set"),
 				 errhint("%s", pgraft_no_member_hint())));
 	if (pgraft_ha_mode && IsPostmasterEnvironment && !IsUnderPostmaster && !IsBinaryUpgrade)
-		pgraft_look_for_copy();
+		pgraft_detect_copy();
 	pgraft_ha_mode = pgraft_ha_mode && !pgraft_is_copy;
 	if (!pgraft_ha_mode)
 		return;

@@ -141,7 +141,7 @@ static const struct
 
 /* A worker that ended comes back after a second; then no one waits for it. */
 #define WORKER_RETURNS_MS 1500
-#define WORKER_LOOK_MS 250
+#define WORKER_POLL_MS 250
 #define BELL_MS 20				/* most answers come within that time */
 
 /* A slot that this backend waits for, unless it gave it up. */
@@ -241,7 +241,7 @@ claim_slot(raft_time deadline, int timeout_ms)
 				raise_no_worker();
 			if (left <= 0)
 				break;
-			ConditionVariableTimedSleep(&pgraft_shared->slot_freed, Min(left, WORKER_LOOK_MS),
+			ConditionVariableTimedSleep(&pgraft_shared->slot_freed, Min(left, WORKER_POLL_MS),
 										pgraft_wait_event());
 		}
 		ConditionVariableCancelSleep();
@@ -350,7 +350,7 @@ wait_for_answer(Waiting *waiting, raft_time deadline)
 			return false;
 		(void) WaitLatch(MyLatch,
 						 WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 Min(left, WORKER_LOOK_MS), pgraft_wait_event());
+						 Min(left, WORKER_POLL_MS), pgraft_wait_event());
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}

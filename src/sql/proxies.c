@@ -23,7 +23,7 @@
 #include "support.h"
 
 /* Nobody wakes the session when a lease ends, or for a reload. */
-#define LOOK_MS 100
+#define POLL_MS 100
 
 PG_FUNCTION_INFO_V1(pgraft_sql_proxy_wait);
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_proxies);
@@ -59,7 +59,7 @@ pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
 	ConditionVariablePrepareToSleep(&pgraft_ha_shared->lease_changed);
 	while (strcmp(service = find_service(), seen) == 0 && !ConfigReloadPending &&
 		   (now = pgraft_monotonic_ms()) < end)
-		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, (long) Min(end - now, LOOK_MS),
+		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, (long) Min(end - now, POLL_MS),
 										   pgraft_wait_event());
 	ConditionVariableCancelSleep();
 

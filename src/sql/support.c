@@ -42,7 +42,7 @@
 
 #include "support.h"
 
-#define LOAD_LOOK_MS 10
+#define LOAD_POLL_MS 10
 
 static char *plain_text(FunctionCallInfo fcinfo, int n, const char *name, size_t size);
 static void check_key_length(size_t length, const char *name, bool may_be_empty);
@@ -421,8 +421,8 @@ pgraft_prepare_read(bool linearizable)
 	{
 		if (!linearizable || status.worker_state != PGRAFT_WORKER_RUNNING || waited >= pgraft_request_timeout)
 			break;
-		(void) pgraft_wait_for_status(PG_UINT64_MAX, false, LOAD_LOOK_MS);
-		waited += LOAD_LOOK_MS;
+		(void) pgraft_wait_for_status(PG_UINT64_MAX, false, LOAD_POLL_MS);
+		waited += LOAD_POLL_MS;
 	}
 	if (status.store_loaded)
 		return;

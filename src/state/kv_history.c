@@ -48,7 +48,7 @@
 #define PIECE_BYTES 8000
 
 /* A signal that comes just before the sleep does not end it. */
-#define LOOK_FOR_SIGNALS_MS 1000
+#define SIGNAL_POLL_MS 1000
 
 #define WORDS(processes) (((processes) + 63) / 64)
 
@@ -325,7 +325,7 @@ pgraft_kv_watch(PgraftText prefix)
 bool
 pgraft_kv_sleep(raft_time deadline)
 {
-	raft_time	next_check = pgraft_monotonic_ms() + LOOK_FOR_SIGNALS_MS;
+	raft_time	next_check = pgraft_monotonic_ms() + SIGNAL_POLL_MS;
 
 	for (;;)
 	{
@@ -347,12 +347,12 @@ pgraft_kv_sleep(raft_time deadline)
 			 */
 			if (!pq_check_connection())
 				ClientConnectionLost = InterruptPending = true;
-			next_check = now + LOOK_FOR_SIGNALS_MS;
+			next_check = now + SIGNAL_POLL_MS;
 			continue;
 		}
 		pgstat_report_wait_start(pgraft_wait_event());
 		pgraft_bell_wait(&history->bell, own_sender_slot(), ticket,
-						 (int) Min(deadline - now, LOOK_FOR_SIGNALS_MS));
+						 (int) Min(deadline - now, SIGNAL_POLL_MS));
 		pgstat_report_wait_end();
 	}
 }

@@ -32,7 +32,7 @@
 
 #include "internal.h"
 
-#define LOOK_MS 200
+#define POLL_MS 200
 #define MAX_DESCRIPTOR 64		/* a session gets its socket before its files */
 
 static void hang_up(int pid);
@@ -47,15 +47,15 @@ pg_attribute_unused() static bool is_client_socket(int fd);
 void
 pgraft_hang_up_stuck_clients(raft_time now)
 {
-	static raft_time looked = 0;
+	static raft_time polled_at = 0;
 	uint32		fault = pg_atomic_read_u32(&pgraft_ha_shared->fault);
 	bool		log_is_blocked = fault == PGRAFT_HA_CAUSE_LOG_BLOCKED;
 	uint32		i;
 
 	if ((fault != PGRAFT_HA_CAUSE_DISK_HANGS && !log_is_blocked) ||
-		now - looked < LOOK_MS || pgraft_ha_admit(NULL) != PGRAFT_ADMIT_DISMISS)
+		now - polled_at < POLL_MS || pgraft_ha_admit(NULL) != PGRAFT_ADMIT_DISMISS)
 		return;
-	looked = now;
+	polled_at = now;
 	for (i = 0; i < ProcGlobal->allProcCount; i++)
 	{
 		const PGPROC *process = &ProcGlobal->allProcs[i];

@@ -31,7 +31,7 @@
 
 #include "internal.h"
 
-#define LOOK_MS 1000			/* between two looks at a pipe that has room */
+#define POLL_MS 1000			/* between two looks at a pipe that has room */
 #define WAIT_MS 500				/* for room */
 
 static void start_watching(void);
@@ -94,7 +94,7 @@ run(void *arg)
 {
 	for (;;)
 		if (!observe())
-			(void) poll(NULL, 0, LOOK_MS);
+			(void) poll(NULL, 0, POLL_MS);
 	return arg;
 }
 

@@ -39,7 +39,7 @@
 
 #include "internal.h"
 
-#define LOOK_AGAIN_MS 1000
+#define RECHECK_MS 1000
 
 static void give_way(PgraftNode *node);
 static bool was_accepted(PgraftNode *node);
@@ -71,7 +71,7 @@ pgraft_moved_wait(PgraftNode *node, const PgraftError *error)
 {
 	node->state = PGRAFT_WORKER_FAILED;
 	strlcpy(node->failure, error->message, sizeof(node->failure));
-	node->open_again_at = node->now + LOOK_AGAIN_MS;
+	node->open_again_at = node->now + RECHECK_MS;
 }
 
 bool
@@ -195,7 +195,7 @@ was_accepted(PgraftNode *node)
 
 	if (node->now < look_at)
 		return false;
-	look_at = node->now + LOOK_AGAIN_MS;
+	look_at = node->now + RECHECK_MS;
 	memset(&ignored, 0, sizeof(ignored));
 	return pgraft_storage_read_identity(&node->io, node->directory, &identity,
 										&ignored) == PGRAFT_OK;

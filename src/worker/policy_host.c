@@ -20,7 +20,7 @@
 
 #include "internal.h"
 
-#define LOOK_AGAIN_MS 3600000
+#define RECHECK_MS 3600000
 
 static void observe(PgraftNode *node);
 static void carry_out_lease(PgraftNode *node, const struct raft_status *status);
@@ -35,20 +35,20 @@ static PgraftPolicy policy;
 static PgraftPolicyInput input;
 static PgraftPolicyActions actions;
 static PgraftQuestion question; /* for the lease, as a follower */
-static raft_time next_look = 0;
+static raft_time next_poll = 0;
 
 void
 pgraft_ha_step(PgraftNode *node)
 {
 	struct raft_status status;
 
-	next_look = node->now + LOOK_AGAIN_MS;
+	next_poll = node->now + RECHECK_MS;
 	if (node->raft == NULL || node->installing ||
 		(pgraft_ha_shared == NULL && pgraft_ha_state_document()->changes == 0))
 		return;
 	raft_status(node->raft, &status);
 	pgraft_ha_state_obey();
-	next_look = pgraft_ha_catch_up(node, &status);
+	next_poll = pgraft_ha_catch_up(node, &status);
 	observe(node);
 	pgraft_policy_step(&policy, &input, &actions);
 	if (pgraft_ha_shared != NULL)
@@ -62,14 +62,14 @@ pgraft_ha_step(PgraftNode *node)
 	pgraft_prober_hurry(actions.alarmed);
 	if (actions.sends_health_message)
 		send_health_message(node);
-	next_look = Min(next_look, actions.next_step);
+	next_poll = Min(next_poll, actions.next_step);
 }
 
 /* Until then the loop may sleep, as far as HA mode is concerned. */
 raft_time
 pgraft_ha_deadline(void)
 {
-	return next_look;
+	return next_poll;
 }
 
 static void

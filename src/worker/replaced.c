@@ -37,7 +37,7 @@
 
 #include "internal.h"
 
-#define LOOK_AGAIN_MS 1000
+#define RECHECK_MS 1000
 
 /* A dial that hangs ends after 5 s.  The next one must have its answer in this time. */
 #define RETURNING_MS 10000
@@ -126,7 +126,7 @@ pgraft_replaced_wait(PgraftNode *node)
 	node->state = PGRAFT_WORKER_FAILED;
 	node->status.replaced = true;
 	node->moved = false;
-	node->open_again_at = node->now + LOOK_AGAIN_MS;
+	node->open_again_at = node->now + RECHECK_MS;
 	pgraft_peers_record_foreign_cluster();
 }
 
