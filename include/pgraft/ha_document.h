@@ -256,9 +256,9 @@ typedef struct PgraftHaDocument
 									 * given up */
 	uint64		switchover_serial;	/* grows with each one; tells them apart */
 	uint64		switchover_lsn; /* where the old primary stopped; 0 = not yet */
-	char		given_up[PGRAFT_HA_REASON_SIZE];	/* why the last one was;
-													 * "" = it was not, or is
-													 * under way */
+	char		abort_reason[PGRAFT_HA_REASON_SIZE];	/* why the last one was;
+														 * "" = it was not, or
+														 * is under way */
 	int64		scheduled_at;	/* a switchover is to begin then; 0 = none is */
 	uint32		scheduled_target;	/* 0 = best */
 	uint32		force_target;	/* SEALING: becomes primary once it reported,

@@ -21,7 +21,7 @@
 
 /* Files of the consensus directory; src/shared/local_state.c describes them. */
 #define PGRAFT_WAL_STATE_FILE "ha_state"
-#define PGRAFT_GIVEN_UP "given_up"
+#define PGRAFT_DISCARDED_WAL_FILE "given_up"
 #define PGRAFT_DAMAGE_FILE "damage" /* see src/hooks/damage_file.c */
 
 /* The sessions of one copy or rewind share an application_name that begins with this. */

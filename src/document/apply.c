@@ -142,7 +142,7 @@ pgraft_ha_document_set_format_version(PgraftHaDocument *document, int format_ver
 
 	if (document->format_version == 0 && format_version >= PGRAFT_SINCE_TIMEOUTS)
 	{
-		memset(document->given_up, 0, sizeof(document->given_up));
+		memset(document->abort_reason, 0, sizeof(document->abort_reason));
 		for (i = 0; i < document->n_members; i++)
 			document->members[i].kept_lsn = 0;
 	}

@@ -384,7 +384,7 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 	out = put_u64(out, document->primary_lsn);
 	out = put_u64(out, (uint64) document->primary_lsn_at);
 	out = put_u32(out, (uint32) document->wanted_k);
-	out = put_text(out, document->given_up);
+	out = put_text(out, document->abort_reason);
 	out = put_set(out, &document->sync);
 	out = put_set(out, &document->next_sync);
 	out = put_u8(out, (unsigned int) document->n_members);
@@ -441,7 +441,7 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	document->primary_lsn_at = (int64) take_u64(&reader);
 	document->wanted_k = (int) take_u32(&reader);
 	if (format > DOCUMENT_FORMAT_FIRST)
-		take_text(&reader, document->given_up, sizeof(document->given_up));
+		take_text(&reader, document->abort_reason, sizeof(document->abort_reason));
 	take_set(&reader, &document->sync);
 	take_set(&reader, &document->next_sync);
 	document->n_members = (int) take_u8(&reader, PGRAFT_HA_MAX_MEMBERS);

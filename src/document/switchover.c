@@ -44,7 +44,7 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 	document->switchover_from = document->primary;
 	document->switchover_timeout = command->as.switchover.timeout;
 	document->switchover_serial++;
-	memset(document->given_up, 0, sizeof(document->given_up));
+	memset(document->abort_reason, 0, sizeof(document->abort_reason));
 	*why = "a switchover begins: the primary prepares it";
 	return PGRAFT_HA_DONE;
 }
@@ -247,9 +247,9 @@ pgraft_ha_apply_abort(PgraftHaDocument *document, const PgraftHaCommand *command
 
 	if (document->switchover_from == 0)
 		return PGRAFT_HA_UNCHANGED;
-	memset(document->given_up, 0, sizeof(document->given_up));
-	strlcpy(document->given_up, reason[0] != '\0' ? reason : "it took too long",
-			sizeof(document->given_up));
+	memset(document->abort_reason, 0, sizeof(document->abort_reason));
+	strlcpy(document->abort_reason, reason[0] != '\0' ? reason : "it took too long",
+			sizeof(document->abort_reason));
 	pgraft_ha_end_switchover(document);
 	if (document->phase == PGRAFT_HA_DRAINING)
 	{

@@ -72,12 +72,12 @@ has_poolers(void)
 bool
 pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 {
-	static uint64 given_up = 0; /* the switchover asks again while it waits
-								 * for proxies */
+	static uint64 timed_out = 0;	/* the switchover asks again while it
+									 * waits for proxies */
 	uint64		serial = document->switchover_serial;
 	uint32		working = pg_atomic_read_u32(&pgraft_ha_shared->poolers_working);
 
-	if (working == 0 || given_up == serial || pg_atomic_read_u64(&pgraft_ha_shared->pause_done) == serial)
+	if (working == 0 || timed_out == serial || pg_atomic_read_u64(&pgraft_ha_shared->pause_done) == serial)
 		return true;
 	if (pg_atomic_read_u64(&pgraft_ha_shared->pause_requested) != serial)
 	{
@@ -88,7 +88,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 					(errmsg("connection poolers do not pause for this switchover, because member %u does not reach all of them",
 							document->switchover_target),
 					 errhint("Set \"pgraft.poolers\" for all members, with \"pgraftctl config set\".  The server log of that member says what is wrong with a pooler.")));
-			given_up = serial;
+			timed_out = serial;
 			return true;
 		}
 		pg_atomic_write_u64(&pgraft_ha_shared->pause_requested, serial);
@@ -100,7 +100,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 			(errmsg("the switchover continues, although connection poolers have not paused within %d ms",
 					pgraft_pooler_timeout),
 			 errhint("Transactions that last longer than \"pgraft.pooler_timeout\" are ended by a switchover.  Poolers need the pool mode \"transaction\" or \"statement\".")));
-	given_up = serial;
+	timed_out = serial;
 	return true;
 }
 

@@ -49,7 +49,7 @@
 PGDLLEXPORT void pgraft_http_main(Datum main_arg);
 
 static void set_up(void);
-static void give_up_request(void);
+static void abandon_request(void);
 static void reload(void);
 static bool load_certificates(void);
 static long keep_service(void);
@@ -98,7 +98,7 @@ set_up(void)
 	pqsignal(SIGCHLD, PG_SIG_IGN);	/* nobody asks how the child ended */
 	BackgroundWorkerUnblockSignals();
 	SetDatabaseEncoding(PG_UTF8);	/* for Unicode escapes in JSON */
-	request_timeout = RegisterTimeout(USER_TIMEOUT, give_up_request);
+	request_timeout = RegisterTimeout(USER_TIMEOUT, abandon_request);
 	request_context = AllocSetContextCreate(TopMemoryContext, "pgraft http", ALLOCSET_DEFAULT_SIZES);
 	pgraft_http_record_settings();
 	pgraft_http_forget_change();
@@ -107,7 +107,7 @@ set_up(void)
 
 /* In a signal handler; CHECK_FOR_INTERRUPTS() raises the error. */
 static void
-give_up_request(void)
+abandon_request(void)
 {
 	QueryCancelPending = true;
 	InterruptPending = true;

@@ -28,7 +28,7 @@ static bool decide_lag(Step *step);
 static bool somebody_may_report(const Step *step);
 static bool decide_schedule(Step *step);
 static bool decide_switchover(Step *step);
-static raft_time give_up_at(const Step *step, raft_id target, raft_time bound);
+static raft_time abort_at(const Step *step, raft_id target, raft_time bound);
 static bool decide_forget(Step *step);
 
 bool
@@ -55,7 +55,7 @@ decide_chosen(Step *step)
 
 	if (document->phase != PGRAFT_HA_SEALING || chosen == 0 ||
 		!pgraft_policy_is_due(step, Max(since + 2 * step->in->election_timeout,
-										give_up_at(step, chosen, bound))))
+										abort_at(step, chosen, bound))))
 		return false;
 	step->out->command.kind = PGRAFT_HA_BEGIN_EPOCH;
 	begin->forced = true;		/* also while paused: there is no primary now */
@@ -144,7 +144,7 @@ decide_switchover(Step *step)
 {
 	const PgraftHaDocument *document = step->document;
 	const PgraftPolicyLeadership *leading = &step->policy->leading;
-	PgraftHaSwitchoverAbortCommand *given_up = &step->out->command.as.switchover_abort;
+	PgraftHaSwitchoverAbortCommand *abort_command = &step->out->command.as.switchover_abort;
 	raft_time	bound;
 
 	if (document->switchover_from == 0)
@@ -152,22 +152,22 @@ decide_switchover(Step *step)
 	if (document->phase == PGRAFT_HA_DRAINING)
 		bound = leading->switchover_since + (raft_time) (document->switchover_timeout / 1000);
 	else if (document->phase == PGRAFT_HA_SEALING)
-		bound = give_up_at(step, document->switchover_target,
-						   leading->phase_since + Max(HANDOVER_MS, 2 * step->in->election_timeout));
+		bound = abort_at(step, document->switchover_target,
+						 leading->phase_since + Max(HANDOVER_MS, 2 * step->in->election_timeout));
 	else
 		return false;
 	if (!pgraft_policy_is_due(step, bound))
 		return false;
 	step->out->command.kind = PGRAFT_HA_SWITCHOVER_ABORT;
-	strlcpy(given_up->reason, document->phase == PGRAFT_HA_DRAINING ?
+	strlcpy(abort_command->reason, document->phase == PGRAFT_HA_DRAINING ?
 			"the primary was not ready to hand over in time" : "the target did not take over in time",
-			sizeof(given_up->reason));
+			sizeof(abort_command->reason));
 	return true;
 }
 
 /* Returns `bound`, or the earlier moment at which the target counts as lost unless it is heard. */
 static raft_time
-give_up_at(const Step *step, raft_id target, raft_time bound)
+abort_at(const Step *step, raft_id target, raft_time bound)
 {
 	struct raft_peer_status peer;
 

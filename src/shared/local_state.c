@@ -208,7 +208,7 @@ pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timeline)
 void
 pgraft_ha_record_discarded_wal(uint64 epoch)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_GIVEN_UP);
+	char	   *path = pgraft_ha_path(PGRAFT_DISCARDED_WAL_FILE);
 
 	if (access(path, F_OK) != 0)
 		pgraft_ha_create_file(path, psprintf("%llu\n", (unsigned long long) epoch));

@@ -148,7 +148,7 @@ static const struct
 typedef struct Waiting
 {
 	PgraftSlot *slot;
-	bool		given_up;
+	bool		abandoned;
 	bool		no_worker;		/* ended because there is none */
 } Waiting;
 
@@ -164,7 +164,7 @@ static bool worker_stays_away(raft_time *since);
 static void explain_cancel(void *waiting);
 static void take_answer(PgraftSlot *slot, PgraftCall *call);
 static uint32 abandon(PgraftSlot *slot);
-static void give_up_at_exit(int code, Datum waiting);
+static void abandon_at_exit(int code, Datum waiting);
 static void release_slot(PgraftSlot *slot);
 static void raise_timeout(bool proposed, int timeout_ms);
 static void raise_no_worker(void);
@@ -190,11 +190,11 @@ pgraft_call(PgraftCall *call)
 	deadline = pgraft_monotonic_ms() + (raft_time) timeout_ms;
 
 	waiting.slot = claim_slot(deadline, timeout_ms);
-	waiting.given_up = false;
+	waiting.abandoned = false;
 	waiting.no_worker = false;
 
 	/* also when this session is terminated: FATAL passes PG_TRY by */
-	PG_ENSURE_ERROR_CLEANUP(give_up_at_exit, PointerGetDatum(&waiting));
+	PG_ENSURE_ERROR_CLEANUP(abandon_at_exit, PointerGetDatum(&waiting));
 	{
 		fill_slot(waiting.slot, call, timeout_ms);
 		context.callback = explain_cancel;
@@ -205,7 +205,7 @@ pgraft_call(PgraftCall *call)
 		answered = wait_for_answer(&waiting, deadline);
 		error_context_stack = context.previous;
 	}
-	PG_END_ENSURE_ERROR_CLEANUP(give_up_at_exit, PointerGetDatum(&waiting));
+	PG_END_ENSURE_ERROR_CLEANUP(abandon_at_exit, PointerGetDatum(&waiting));
 
 	if (!answered)
 	{
@@ -407,21 +407,21 @@ worker_stays_away(raft_time *since)
 static void
 explain_cancel(void *waiting)
 {
-	Waiting    *given_up = (Waiting *) waiting;
-	PgraftSlot *slot = given_up->slot;
+	Waiting    *abandoned = (Waiting *) waiting;
+	PgraftSlot *slot = abandoned->slot;
 
-	if (given_up->given_up || geterrcode() != ERRCODE_QUERY_CANCELED ||
+	if (abandoned->abandoned || geterrcode() != ERRCODE_QUERY_CANCELED ||
 		slot->kind == PGRAFT_REQUEST_READ_BARRIER || slot->kind == PGRAFT_REQUEST_LOG_READ)
 		return;
 	switch (abandon(slot))
 	{
 		case PGRAFT_SLOT_PROPOSED:
-			given_up->given_up = true;
+			abandoned->abandoned = true;
 			errdetail("The outcome is unknown: the command may have been applied, or may be applied later.");
 			errhint("Check the state before retrying the command.");
 			break;
 		case PGRAFT_SLOT_SUBMITTED:
-			given_up->given_up = true;
+			abandoned->abandoned = true;
 			errdetail("Nothing was changed.");
 			break;
 		default:
@@ -477,18 +477,18 @@ abandon(PgraftSlot *slot)
 }
 
 static void
-give_up_at_exit(int code, Datum waiting)
+abandon_at_exit(int code, Datum waiting)
 {
-	Waiting    *given_up = (Waiting *) DatumGetPointer(waiting);
+	Waiting    *abandoned = (Waiting *) DatumGetPointer(waiting);
 	uint32		state;
 
 	(void) code;
-	if (given_up->given_up)
+	if (abandoned->abandoned)
 		return;
-	given_up->given_up = true;
-	state = abandon(given_up->slot);
+	abandoned->abandoned = true;
+	state = abandon(abandoned->slot);
 	if (state == PGRAFT_SLOT_FILLING || state == PGRAFT_SLOT_DONE)
-		release_slot(given_up->slot);
+		release_slot(abandoned->slot);
 }
 
 static void

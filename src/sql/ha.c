@@ -230,7 +230,7 @@ wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
 		if (document->phase == PGRAFT_HA_STEADY && document->epoch == before->epoch)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("the switchover was given up: %s", document->given_up),
+					 errmsg("the switchover was given up: %s", document->abort_reason),
 					 errdetail("Member %u is still the primary.", document->primary)));
 		if (pgraft_monotonic_ms() >= end)
 			ereport(ERROR,
@@ -259,14 +259,14 @@ check_outcome(const PgraftHaDocument *document, const PgraftHaDocument *before,
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("member %u did not become the primary", command->member),
-				 command->kind == PGRAFT_HA_SWITCHOVER && document->given_up[0] != '\0' ?
+				 command->kind == PGRAFT_HA_SWITCHOVER && document->abort_reason[0] != '\0' ?
 				 errdetail("Member %u is the primary.  The switchover was given up: %s.", primary,
-						   document->given_up) :
+						   document->abort_reason) :
 				 errdetail("Member %u is the primary.", primary)));
 	if (command->kind == PGRAFT_HA_SWITCHOVER && primary == before->primary)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the switchover was given up: %s", document->given_up),
+				 errmsg("the switchover was given up: %s", document->abort_reason),
 				 errdetail("Member %u is the primary again.", primary)));
 }
 

@@ -362,7 +362,7 @@ check_outcome(World *world)
 		world->violation = "calm: an operation begins the wrong number of epochs";
 	else if (anybody_suffers(world, FAULT_DAMAGE))
 		world->violation = "progress: a member with damaged WAL is not cloned";
-	else if (outcome->is_aborted && document->given_up[0] == '\0')
+	else if (outcome->is_aborted && document->abort_reason[0] == '\0')
 		world->violation = "truth: an aborted switchover has no reason";
 	statistics[STAT_OPERATIONS]++;
 	memset(&world->outcome, 0, sizeof(world->outcome));

@@ -207,7 +207,7 @@ trace_command(World *world, const PgraftHaCommand *command, const char *why)
 		trace(world, "%s of %u: %.70s (epoch %d, primary %u, sync %d of 0x%x, next %d of 0x%x)",
 			  pgraft_ha_command_name(command->kind), command->member,
 			  command->kind == PGRAFT_HA_BEGIN_EPOCH ? command->as.begin_epoch.reason :
-			  command->kind == PGRAFT_HA_SWITCHOVER_ABORT ? document->given_up : why,
+			  command->kind == PGRAFT_HA_SWITCHOVER_ABORT ? document->abort_reason : why,
 			  (int) document->epoch, document->primary, document->sync.k, bits_of(&document->sync),
 			  document->next_sync.k, bits_of(&document->next_sync));
 }

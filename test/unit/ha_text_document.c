@@ -182,8 +182,8 @@ list_switchover(const PgraftHaDocument *document, Items *items)
 		if (document->switchover_lsn != 0)
 			append(item->value, " stopped at %llu", (unsigned long long) document->switchover_lsn);
 	}
-	if (document->given_up[0] != '\0')
-		add_text(items, "failure", "\"%s\"", document->given_up);
+	if (document->abort_reason[0] != '\0')
+		add_text(items, "failure", "\"%s\"", document->abort_reason);
 	if (document->scheduled_at != 0)
 	{
 		item = add(items, "schedule");

@@ -410,7 +410,7 @@ test_leaving_format_version_zero(void)
 
 	begin_quorum(1);
 	loaded = document;
-	strlcpy(document.given_up, "it took too long", sizeof(document.given_up));
+	strlcpy(document.abort_reason, "it took too long", sizeof(document.abort_reason));
 	document.members[0].kept_lsn = LSN;
 	pgraft_ha_document_set_format_version(&document, PGRAFT_SINCE_TIMEOUTS);
 	pgraft_ha_document_set_format_version(&loaded, PGRAFT_SINCE_TIMEOUTS);

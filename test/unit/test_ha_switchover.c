@@ -234,7 +234,7 @@ chosen_target_is_waited_for(void)
  */
 
 static void
-given_up_before_the_stop_changes_nothing(void)
+abort_before_the_stop_changes_nothing(void)
 {
 	begin_quorum(1);
 	(void) plain(PGRAFT_HA_SWITCHOVER, 3);
@@ -244,7 +244,7 @@ given_up_before_the_stop_changes_nothing(void)
 }
 
 static void
-given_up_after_the_stop_brings_the_old_primary_back(void)
+abort_after_the_stop_brings_the_old_primary_back(void)
 {
 	begin_handover(0);
 	(void) report(3, 1, 690);
@@ -359,8 +359,8 @@ main(void)
 	without_target_priority_0_is_good_enough();
 	primary_may_choose_the_target();
 	chosen_target_is_waited_for();
-	given_up_before_the_stop_changes_nothing();
-	given_up_after_the_stop_brings_the_old_primary_back();
+	abort_before_the_stop_changes_nothing();
+	abort_after_the_stop_brings_the_old_primary_back();
 	schedule_is_for_a_time_to_come();
 	schedule_has_the_rules_of_a_switchover();
 	later_schedule_replaces_the_earlier();

@@ -28,7 +28,7 @@
 
 /* "rejoin" is last: until it is removed, a mending counts as interrupted. */
 const char *const ctl_wal_notes[] = {
-	PGRAFT_ENDPOINTS_FILE, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_GIVEN_UP, "promotion", "position", "rejoin", NULL
+	PGRAFT_ENDPOINTS_FILE, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_DISCARDED_WAL_FILE, "promotion", "position", "rejoin", NULL
 };
 
 char *

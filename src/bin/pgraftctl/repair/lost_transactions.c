@@ -42,7 +42,7 @@ static bool copy_entries(const char *from, const char *to);
 void
 ctl_note_given_up(const char *data_directory, const CtlSource *source)
 {
-	char	   *note = psprintf("%s/" PGRAFT_GIVEN_UP, ctl_consensus_directory(data_directory));
+	char	   *note = psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE, ctl_consensus_directory(data_directory));
 	uint64		judged = ctl_read_verdict(data_directory).epoch;
 
 	if (access(note, F_OK) == 0)
@@ -101,7 +101,7 @@ ctl_keep_given_up(const CtlOptions *options)
 static char *
 wanted_copy(const char *data_directory)
 {
-	char	   *epoch = ctl_read_optional(psprintf("%s/" PGRAFT_GIVEN_UP,
+	char	   *epoch = ctl_read_optional(psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE,
 												   ctl_consensus_directory(data_directory)));
 	char	   *copy;
 
