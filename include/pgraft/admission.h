@@ -28,7 +28,7 @@ typedef struct PgraftPeerTable
 	int		   *n;
 } PgraftPeerTable;
 
-/* What a member knows at this moment.  The host fills it anew after each change. */
+/* What a member knows at this moment.  The host fills it again after each change. */
 typedef struct PgraftAdmission
 {
 	const struct raft *raft;	/* NULL = blank */

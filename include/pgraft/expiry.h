@@ -5,7 +5,7 @@
  *
  * Each member counts the time of each lease, from when it has applied the last renewal or has
  * loaded a snapshot.  That is after the client has sent its call, so no lease ends early.  An
- * election does not begin the time anew.  Times are monotonic milliseconds of this member, and are
+ * election does not begin the time again.  Times are monotonic milliseconds of this member, and are
  * inputs.  Strict C89 without I/O.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -3,7 +3,7 @@
  * feed.h
  *	  The history of the key-value store: its newest changes, in a ring (src/store/feed.c).
  *
- * Each member has its own.  It is in no snapshot, so it begins anew when one is loaded.  Strict
+ * Each member has its own.  It is in no snapshot, so it begins again when one is loaded.  Strict
  * C89 without I/O.  The host keeps readers out while it adds the changes of a command.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -29,7 +29,7 @@
 
 /*
  * The file name without its ending.  It must never be "pgraft_http" again: a running server of
- * release 1.1 loads that file anew for each child.  Later ones keep theirs open.
+ * release 1.1 loads that file again for each child.  Later ones keep theirs open.
  */
 #define PGRAFT_HTTP_LIBRARY "pgraft_httpd"
 #define PGRAFT_HTTP_FUNCTION "pgraft_httpd_run"

@@ -32,7 +32,7 @@ extern void pgraft_kv_store_set(const PgraftKvRecord *record);
 extern PgraftStore pgraft_kv_store;
 extern PgraftExpiry pgraft_kv_expiry;
 
-/* With the lock, when the store was emptied or loaded: history and times of leases begin anew. */
+/* With the lock, when the store was emptied or loaded: history and times of leases begin again. */
 extern void pgraft_kv_store_begin(uint64 revision);
 
 /* kv_history.c: wakes the sessions for which there are changes. */

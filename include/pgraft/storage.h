@@ -372,7 +372,7 @@ typedef struct PgraftLogRecord
 	raft_u64	batch;			/* its number */
 	const char *kind;			/* "entry", "hard_state", "truncate",
 								 * "log_start", "snapshot", "install_snapshot"
-								 * (the log begins anew after it) */
+								 * (the log begins again after it) */
 	struct raft_entry entry;	/* kind "entry" */
 	struct raft_hard_state hard_state;
 	raft_index	index;			/* truncate, log_start, snapshots */

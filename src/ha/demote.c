@@ -5,7 +5,7 @@
  *	  being restarted.
  *
  * The worker ends with a status that PostgreSQL takes for a crash; the postmaster
- * ends all other processes, makes shared memory anew (zero, hence fenced and
+ * ends all other processes, makes shared memory again (zero, hence fenced and
  * sealed), and starts recovery, which finds standby.signal (start.c).  Clients
  * are told to leave before, so that they see an administrator's command and not
  * a crash.
@@ -48,7 +48,7 @@
 
 static bool is_session(const LocalPgBackendStatus *local);
 static bool is_dormant(const PgBackendStatus *session, const LockData *locks);
-static void start_anew(void) pg_attribute_noreturn();
+static void restart_recovery(void) pg_attribute_noreturn();
 static int	compare_pids(const void *a, const void *b);
 
 /* Background workers count only if they have written something. */
@@ -155,19 +155,19 @@ pgraft_ha_demote(const char *reason)
 	ereport(LOG,
 			(errmsg("pgraft demotes this server to a standby after %lld ms: %s",
 					pgraft_ha_elapsed_ms(), reason)));
-	start_anew();
+	restart_recovery();
 }
 
 void
-pgraft_ha_start_anew(const char *reason)
+pgraft_ha_restart_recovery(const char *reason)
 {
 	ereport(LOG,
 			(errmsg("pgraft restarts the recovery of this server: %s", reason)));
-	start_anew();
+	restart_recovery();
 }
 
 static void
-start_anew(void)
+restart_recovery(void)
 {
 	pgraft_ha_end_sessions();
 

@@ -271,7 +271,7 @@ hurry_replay(void)
 		return;
 	told = pgraft_monotonic_ms();
 	if (!pgraft_ha_hurry_replay(true))
-		pgraft_ha_start_anew("a session that does not end holds up its replay");
+		pgraft_ha_restart_recovery("a session that does not end holds up its replay");
 	(void) pgraft_ha_close_archive();
 }
 
@@ -324,7 +324,7 @@ leave_skipped_timeline(void)
 
 	if (promotion != NULL && GetXLogReplayRecPtr(&own) != InvalidXLogRecPtr && !pgraft_ha_archive_is_open() &&
 		pgraft_ha_replace_skipped_timelines(own, promotion->timeline))
-		pgraft_ha_start_anew("it knows a timeline that the primary has skipped");
+		pgraft_ha_restart_recovery("it knows a timeline that the primary has skipped");
 }
 
 /* Lets replay wait for queries again, and for the archive if the primary lacks WAL. */
@@ -348,8 +348,8 @@ cut_wal(XLogRecPtr end)
 	 * that position
 	 */
 	pgraft_ha_replace_position(end, false);
-	pgraft_ha_start_anew(psprintf("it has WAL up to %X/%X, and the new primary up to %X/%X",
-								  LSN_FORMAT_ARGS(here->local.lsn), LSN_FORMAT_ARGS(end)));
+	pgraft_ha_restart_recovery(psprintf("it has WAL up to %X/%X, and the new primary up to %X/%X",
+										LSN_FORMAT_ARGS(here->local.lsn), LSN_FORMAT_ARGS(end)));
 }
 
 /* Leaves the result for pgraftctl, before anybody can read of the role. */

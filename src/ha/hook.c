@@ -5,7 +5,7 @@
  *	  server changes.
  *
  * Called by "pgraft ha" alone.  Four roles are told: primary (it accepts writes), standby
- * (it follows a primary), demoting (it was the primary; it is fenced, and starts anew as
+ * (it follows a primary), demoting (it was the primary; it is fenced, and starts again as
  * a standby), rewind (it cannot follow; see pgraftctl rejoin).  What lies between them is
  * not.  One command runs at a time; of several roles that become due meanwhile the newest
  * is told, and none that is the one told last.

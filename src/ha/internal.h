@@ -157,7 +157,7 @@ extern void pgraft_ha_end_sessions(void);
 extern void pgraft_ha_demote(const char *reason) pg_attribute_noreturn();
 
 /* Does not return either: the server, a standby, begins recovery once more. */
-extern void pgraft_ha_start_anew(const char *reason) pg_attribute_noreturn();
+extern void pgraft_ha_restart_recovery(const char *reason) pg_attribute_noreturn();
 
 /* ---- switchover.c, on the primary ---- */
 /* Forgets an earlier switchover, and requests a checkpoint. */
@@ -322,7 +322,7 @@ extern bool pgraft_ha_task_stops_server(const PgraftHaLocal *local);
 extern bool pgraft_ha_waits_for_restart(void);
 
 /* ---- recovery_shmem_restart.c ---- */
-/* Each turn: starts recovery anew if it needs more room, and does not return then. */
+/* Each turn: starts recovery again if it needs more room, and does not return then. */
 extern void pgraft_ha_watch_recovery_shmem(const PgraftHaDocument *document);
 
 /* ---- role.c ---- */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * recovery_shmem_restart.c
- *	  Starts a standby anew when recovery needs more room than there is.
+ *	  Starts a standby again when recovery needs more room than there is.
  *
  * Called by "pgraft ha" alone.  Standbys take turns at that: src/hooks/recovery_shmem.c says why, and
  * makes the room.
@@ -37,7 +37,7 @@ pgraft_ha_watch_recovery_shmem(const PgraftHaDocument *document)
 {
 	if ((pgraft_ha_shared->short_of_recovery_shmem || pgraft_ha_shared->may_be_short) &&
 		RecoveryInProgress() && await_turn(document) && !hand_leadership_over())
-		pgraft_ha_start_anew("it needs more shared memory for transactions and locks than the settings of this server allow");
+		pgraft_ha_restart_recovery("it needs more shared memory for transactions and locks than the settings of this server allow");
 }
 
 /*

@@ -275,7 +275,7 @@ move_slot(const char *name, XLogRecPtr position)
 /*
  * With hot_standby_feedback a slot keeps the xmin of its member's queries.  A standby
  * would feed that back to the primary for as long as the slot is there, and vacuum would
- * remove nothing any more.  A member that comes back says anew what it needs.
+ * remove nothing any more.  A member that comes back says again what it needs.
  */
 void
 pgraft_ha_forget_xmin(const char *name)

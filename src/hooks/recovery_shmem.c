@@ -27,13 +27,13 @@
  *
  * When the primary has more by now than this server has room for, replay goes on until
  * the room is used up, which may be never.  The startup process then waits with its
- * error, which would end the server, and "pgraft ha" has shared memory made anew, with
+ * error, which would end the server, and "pgraft ha" has shared memory made again, with
  * more room.  Of prepared transactions there may be no room at all, so it does that as
  * soon as the primary may have more.  All standbys come to such a record at the same
  * moment, and the cluster needs most of its members: they take turns.
  *
  * pgraft_ha_request_recovery_shmem() runs in the postmaster, in shmem_request_hook and whenever shared
- * memory is about to be made anew.  pgraft_ha_init_recovery_shmem() runs in shmem_startup_hook.
+ * memory is about to be made again.  pgraft_ha_init_recovery_shmem() runs in shmem_startup_hook.
  *
  * Copyright (c) 2026, pgraft contributors
  *

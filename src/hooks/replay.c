@@ -19,7 +19,7 @@
  * whose reader has stopped would hold up replay for ever.  So while replay stands still, the
  * sessions in its way are ended as an administrator would do it, which they notice.
  * A session in a long call that looks for no signal ignores even that.  Then this server's
- * recovery has to begin anew, because the postmaster ends all processes for that.
+ * recovery has to begin again, because the postmaster ends all processes for that.
  *
  * The archive.  restore_command is kept in a shell that first looks for the file
  * "pgraft.archive_closed" in the data directory: while that is there, the archive has
@@ -144,7 +144,7 @@ prepare_startup_process(void)
 		pqsignal(SIGWINCH, change_pace);
 }
 
-/* Both variables are read anew after each wait; the latch ends one. */
+/* Both variables are read again after each wait; the latch ends one. */
 static void
 change_pace(SIGNAL_ARGS)
 {

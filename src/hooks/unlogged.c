@@ -53,7 +53,7 @@
 #define LIST_FILE "base/" ASIDE
 #define INIT_SUFFIX "_init"
 
-/* The counter that GiST needs begins anew; this many steps take a tenth of a second. */
+/* The counter that GiST needs begins again; this many steps take a tenth of a second. */
 #define MAX_UNLOGGED_LSN 5000000
 
 typedef enum Place

@@ -37,7 +37,7 @@
  * removed, and added again without its consensus directory.
  *
  * The number of a new cluster is random.  "recover" keeps its upper 24 bits, adds one to the next
- * 8, and draws the lower 32 anew.  So every later member recognises the clusters that were
+ * 8, and draws the lower 32 again.  So every later member recognises the clusters that were
  * before, without a list of them.
  *
  * Copyright (c) 2026, pgraft contributors

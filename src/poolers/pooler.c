@@ -9,7 +9,7 @@
  *
  * The search is fast until so many scouts in a row have found nothing new that another process is
  * most unlikely: each known process asks for ten more.  It goes on slowly for processes that start
- * later, and begins anew when a connection ends.  A process that was not found is not paused.
+ * later, and begins again when a connection ends.  A process that was not found is not paused.
  *
  * Copyright (c) 2026, pgraft contributors
  *

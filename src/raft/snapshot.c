@@ -18,7 +18,7 @@
  * The receiver writes chunks as they come (each answered when its batch is
  * through) and installs with the last one: the host makes file and log switch
  * durable in one batch.  Where it stands belongs to one snapshot of one leader; a
- * first chunk that comes late or again does not begin anew.
+ * first chunk that comes late or again does not begin again.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -355,7 +355,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, FAILOVER_SECONDS));
 }
 
-/* The primary acknowledges nothing more, and the cluster chooses anew. */
+/* The primary acknowledges nothing more, and the cluster chooses again. */
 Datum
 pgraft_sql_fence(PG_FUNCTION_ARGS)
 {

@@ -95,7 +95,7 @@
  * RECORD
  *
  *	  0	 1	kind
- *	  1	 1	entry: its type; snapshot: 1 = the log begins anew after it; else 0
+ *	  1	 1	entry: its type; snapshot: 1 = the log begins again after it; else 0
  *	  2	 2	0
  *	  4	 4	length of the body, padding not counted
  *	  8		body

@@ -95,7 +95,7 @@ typedef struct PgraftRecord
 	struct raft_entry entry;	/* ENTRY; data points into the payload */
 	raft_index	index;			/* TRUNCATE, LOG_START, SNAPSHOT */
 	raft_term	term;			/* LOG_START, SNAPSHOT */
-	bool		restart;		/* SNAPSHOT: the log begins anew after it */
+	bool		restart;		/* SNAPSHOT: the log begins again after it */
 } PgraftRecord;
 
 /* Where reading of one segment's bytes stands. */

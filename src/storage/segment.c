@@ -35,7 +35,7 @@ static bool can_retire(const PgraftStorage *storage);
 
 /*
  * Moves next_slot to a number that no file has: after the greatest one they
- * begin anew.
+ * begin again.
  */
 static PgraftErrorCode
 find_free_slot(PgraftStorage *storage, PgraftError *error)

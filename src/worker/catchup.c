@@ -36,7 +36,7 @@ static PgraftQuestion question; /* to the leader, which may be this member */
 
 /* A running worker replays its log again, as after "recover".  Old documents pass by then. */
 void
-pgraft_ha_catch_up_anew(void)
+pgraft_ha_restart_catch_up(void)
 {
 	caught_up = false;
 	wanted = 0;

@@ -527,7 +527,7 @@ extern void pgraft_hear_confirmed(PgraftNode *node, raft_id from, const PgraftWi
 extern bool pgraft_ha_query_leader(PgraftNode *node, const struct raft_status *status,
 								   uint64 token);
 extern raft_time pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status);
-extern void pgraft_ha_catch_up_anew(void);
+extern void pgraft_ha_restart_catch_up(void);
 extern bool pgraft_ha_is_caught_up(void);
 extern void pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good,
 										raft_index index);

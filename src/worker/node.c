@@ -239,7 +239,7 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 	PgraftStorageStats stats;
 
 	pgraft_replaced_begin();
-	pgraft_ha_catch_up_anew();
+	pgraft_ha_restart_catch_up();
 	memset(&node->log_sizes, 0, sizeof(node->log_sizes));
 
 	/* the engine must exist before recovery feeds it */

@@ -294,7 +294,7 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 
 /*
  * A member repeats its request until it has the answer, and the two can cross.  Without the
- * kept answer, a change that its client knows as refused would begin anew.
+ * kept answer, a change that its client knows as refused would begin again.
  */
 static void
 keep_answer(const PgraftOperation *op, PgraftResult result, const char *detail)

@@ -2,7 +2,7 @@
  *
  * task.c
  *	  Requests that one member sends to another: to restart its server, to copy its data
- *	  anew, or to say how far that is.
+ *	  again, or to say how far that is.
  *
  * Event loop only.  A backend on any member asks, and its worker sends the request straight
  * to the member that it is about, by the connection that also carries the engine's

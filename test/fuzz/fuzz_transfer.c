@@ -3,7 +3,7 @@
  * fuzz_transfer.c
  *	  Fuzz target: a snapshot on its way from a leader to a learner.
  *
- * An input decides which messages arrive, late or twice, when the connection is made anew,
+ * An input decides which messages arrive, late or twice, when the connection is made again,
  * and when the leader takes a newer snapshot.  After that the network is good.
  *
  * The learner must write each byte of one snapshot exactly once, and then catch up from the

@@ -602,7 +602,10 @@ adopt(SimWorld *world, SimNode *node, const SimMessage *message)
 	node->joined_through = message->m.from;
 	sim_node_create(world, node, message->m.to_incarnation, &inviter, NULL, NULL, 0);
 
-	/* the process dies in the middle of it, or begins anew with the directory */
+	/*
+	 * the process dies in the middle of it, or begins again with the
+	 * directory
+	 */
 	if (sim_node_check_disk(world, node))
 		return 0;
 	if (!node->has_state)
@@ -617,7 +620,7 @@ adopt(SimWorld *world, SimNode *node, const SimMessage *message)
 }
 
 /*
- * Is this member to begin anew under another incarnation?  The rule of
+ * Is this member to begin again under another incarnation?  The rule of
  * src/net/admission.c: a leader invites only under a membership whose entry is
  * committed, and incarnations are the indexes of these entries, so a greater one
  * was added after ours had ended, and a smaller one ended before ours began.

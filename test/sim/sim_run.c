@@ -216,7 +216,7 @@ progress(const SimWorld *world)
 
 /*
  * Turns the world until done(), which returns what is still missing.  Tiny
- * windows make catching up slow, so patience starts anew with each step of
+ * windows make catching up slow, so patience starts again with each step of
  * progress.
  */
 static void

@@ -3,7 +3,7 @@
  * sim_transfer.c
  *	  Checks that the transfer of a snapshot goes on where it stopped.
  *
- * A transfer that always begins anew breaks no rule of Raft, and it completes when the clients
+ * A transfer that always begins again breaks no rule of Raft, and it completes when the clients
  * stop.  So no other invariant notices it.
  *
  * Copyright (c) 2026, pgraft contributors

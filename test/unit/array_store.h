@@ -37,7 +37,7 @@ extern uint64 array_store_used(const ArrayStore *array);
 /* Of the revision and the entries; optionally without pgraft's own. */
 extern uint64 array_store_digest(const ArrayStore *array, bool with_own_keys);
 
-/* After its entries were loaded: the history and the times of leases begin anew. */
+/* After its entries were loaded: the history and the times of leases begin again. */
 extern void array_store_begin(ArrayStore *array, uint64 revision);
 
 /* Both return the length of the image.  Without a buffer, saving only measures. */

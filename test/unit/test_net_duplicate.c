@@ -55,7 +55,7 @@ test_copy(void)
 	ok(UNTIL(is_connected(2, 1)) && !is_told(2),
 	   "the original stays connected, and is not taken for a copy");
 
-	/* nothing changes when either connects anew */
+	/* nothing changes when either connects again */
 	member_stop(2);
 	members[2].options.self.process += 10;
 	ok(member_start(2, NULL) == PGRAFT_OK, "the original starts again");

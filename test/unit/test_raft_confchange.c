@@ -8,7 +8,7 @@
  * address).  A configuration is written as its voters, in a joint one those of
  * both halves ("1 2 3 & 1 2"), then learners behind "l", witnesses behind "w".
  * Each line of a table is a step: the configuration goes on from the one
- * before, until a line begins anew.
+ * before, until a line begins again.
  *
  * Random sequences are compared with a slow model: sets of ids as bits.
  *

@@ -118,7 +118,7 @@ real_paths(void)
 	faulty_disk_destroy(f.disk);
 }
 
-/* The greatest number is taken: numbers begin anew, over no other file. */
+/* The greatest number is taken: numbers begin again, over no other file. */
 static void
 file_numbers(void)
 {
