@@ -20,7 +20,7 @@
 #ifndef PGRAFT_REQUEST_H
 #define PGRAFT_REQUEST_H
 
-#include "pgraft/bell.h"
+#include "pgraft/wakeup.h"
 #include "pgraft/certificates.h"
 #include "pgraft/shmem.h"
 #include "port/atomics.h"
@@ -94,7 +94,7 @@ typedef struct PgraftShared
 	int		   *free_slots;		/* stack of n_free */
 	int		   *ring;			/* n_slots numbers, ring_count used */
 	PgraftSlot *slots;
-	PgraftBell	answered;		/* sleepers have the numbers of their slots */
+	PgraftWakeup answered;		/* sleepers have the numbers of their slots */
 } PgraftShared;
 
 extern PgraftShared *pgraft_shared; /* NULL when not preloaded */

@@ -142,7 +142,7 @@ static const struct
 /* A worker that ended comes back after a second; then no one waits for it. */
 #define WORKER_RETURNS_MS 1500
 #define WORKER_POLL_MS 250
-#define BELL_MS 20				/* most answers come within that time */
+#define WAKEUP_MS 20			/* most answers come within that time */
 
 /* A slot that this backend waits for, unless it gave it up. */
 typedef struct Waiting
@@ -158,7 +158,7 @@ static void push_free_slot(PgraftSlot *slot);
 static void fill_slot(PgraftSlot *slot, const PgraftCall *call, int timeout_ms);
 static void submit_slot(PgraftSlot *slot);
 static bool wait_for_answer(Waiting *waiting, raft_time deadline);
-static void wait_for_bell(PgraftSlot *slot, raft_time deadline);
+static void wait_for_wakeup(PgraftSlot *slot, raft_time deadline);
 static long ms_until(raft_time deadline);
 static bool worker_stays_away(raft_time *since);
 static void explain_cancel(void *waiting);
@@ -337,7 +337,7 @@ wait_for_answer(Waiting *waiting, raft_time deadline)
 {
 	raft_time	away = 0;
 
-	wait_for_bell(waiting->slot, deadline);
+	wait_for_wakeup(waiting->slot, deadline);
 	for (;;)
 	{
 		long		left;
@@ -358,16 +358,16 @@ wait_for_answer(Waiting *waiting, raft_time deadline)
 
 /* While the backend sleeps here, setting its latch costs the worker no signal. */
 static void
-wait_for_bell(PgraftSlot *slot, raft_time deadline)
+wait_for_wakeup(PgraftSlot *slot, raft_time deadline)
 {
 	int			number = (int) (slot - pgraft_shared->slots);
-	uint32		ticket = pgraft_bell_ticket(&pgraft_shared->answered, number);
+	uint32		ticket = pgraft_wakeup_ticket(&pgraft_shared->answered, number);
 	long		left = ms_until(deadline);
 
 	if (pg_atomic_read_u32(&slot->state) == PGRAFT_SLOT_DONE || InterruptPending)
 		return;
 	pgstat_report_wait_start(pgraft_wait_event());
-	pgraft_bell_wait(&pgraft_shared->answered, number, ticket, (int) Min(left, BELL_MS));
+	pgraft_wakeup_wait(&pgraft_shared->answered, number, ticket, (int) Min(left, WAKEUP_MS));
 	pgstat_report_wait_end();
 	ResetLatch(MyLatch);
 	CHECK_FOR_INTERRUPTS();
@@ -726,7 +726,7 @@ pgraft_slot_answer(PgraftSlot *slot)
 		if (pg_atomic_compare_exchange_u32(&slot->state, &state, PGRAFT_SLOT_DONE))
 		{
 			SetLatch(latch);
-			pgraft_bell_mark(&pgraft_shared->answered, (int) (slot - pgraft_shared->slots));
+			pgraft_wakeup_mark(&pgraft_shared->answered, (int) (slot - pgraft_shared->slots));
 			return;
 		}
 	}
@@ -736,5 +736,5 @@ pgraft_slot_answer(PgraftSlot *slot)
 void
 pgraft_queue_wake_answered(void)
 {
-	pgraft_bell_ring(&pgraft_shared->answered);
+	pgraft_wakeup_broadcast(&pgraft_shared->answered);
 }

@@ -10,7 +10,7 @@
  * the prefixes of waiting processes, and wakes only those that it concerns.  So a waiter also knows
  * up to which revision nothing has concerned it, even if the ring has moved on meanwhile.  A process
  * changes its place with the lock in shared mode, so never while the worker looks.  A place that was
- * left after an error costs one needless ring of the bell.
+ * left after an error costs one needless ring of the wakeup futex.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -35,7 +35,7 @@
 #include "storage/pmsignal.h"
 #include "storage/proc.h"
 
-#include "pgraft/bell.h"
+#include "pgraft/wakeup.h"
 #include "pgraft/compat.h"
 #include "pgraft/feed.h"
 #include "pgraft/settings.h"
@@ -62,7 +62,7 @@ typedef struct Watch
 typedef struct History
 {
 	PgraftFeed	feed;
-	PgraftBell	bell;
+	PgraftWakeup wakeup;
 	Size		mapped;
 	int			n_processes;
 	pg_atomic_uint64 *waiting;	/* a bit for each process */
@@ -143,7 +143,7 @@ wake_concerned(const PgraftChange *change)
 				continue;
 			watch->quiet_until = change->kind == PGRAFT_CHANGE_GAP ? 0 : change->revision - 1;
 			woken |= UINT64CONST(1) << bit;
-			pgraft_bell_mark(&history->bell, word * 64 + bit);
+			pgraft_wakeup_mark(&history->wakeup, word * 64 + bit);
 		}
 		if (woken != 0)
 			(void) pg_atomic_fetch_and_u64(&history->waiting[word], ~woken);
@@ -162,7 +162,7 @@ pgraft_kv_interrupt_watchers(void)
 void
 pgraft_kv_wake_watchers(void)
 {
-	pgraft_bell_ring(&history->bell);
+	pgraft_wakeup_broadcast(&history->wakeup);
 }
 
 /* ----------------------------------------------------------------
@@ -329,7 +329,7 @@ pgraft_kv_sleep(raft_time deadline)
 
 	for (;;)
 	{
-		uint32		ticket = pgraft_bell_ticket(&history->bell, own_sender_slot());
+		uint32		ticket = pgraft_wakeup_ticket(&history->wakeup, own_sender_slot());
 		raft_time	now = pgraft_monotonic_ms();
 
 		CHECK_FOR_INTERRUPTS();
@@ -351,8 +351,8 @@ pgraft_kv_sleep(raft_time deadline)
 			continue;
 		}
 		pgstat_report_wait_start(pgraft_wait_event());
-		pgraft_bell_wait(&history->bell, own_sender_slot(), ticket,
-						 (int) Min(deadline - now, SIGNAL_POLL_MS));
+		pgraft_wakeup_wait(&history->wakeup, own_sender_slot(), ticket,
+						   (int) Min(deadline - now, SIGNAL_POLL_MS));
 		pgstat_report_wait_end();
 	}
 }

@@ -393,7 +393,7 @@ finish_group(PgraftFlush *flush)
 	flush->n_group = 0;
 	clock_gettime(CLOCK_MONOTONIC, &flush->progress);
 	pthread_mutex_unlock(&flush->mutex);
-	pgraft_ring(flush->event_fd);
+	pgraft_wake_event_loop(flush->event_fd);
 }
 
 static void
@@ -449,7 +449,7 @@ wait_for_space(PgraftFlush *flush)
 	news = !flush->no_space;
 	flush->no_space = true;
 	if (news)
-		pgraft_ring(flush->event_fd);
+		pgraft_wake_event_loop(flush->event_fd);
 	while (!flush->stop &&
 		   pthread_cond_timedwait(&flush->work, &flush->mutex, &until) == 0)
 		;

@@ -236,7 +236,7 @@ saver_main(void *arg)
 	while (wait_for_work(saver))
 	{
 		work(saver);
-		pgraft_ring(saver->event_fd);
+		pgraft_wake_event_loop(saver->event_fd);
 	}
 	pthread_mutex_lock(&saver->mutex);
 	saver->has_ended = true;

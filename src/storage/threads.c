@@ -69,7 +69,7 @@ pgraft_ms_between(const struct timespec *from, const struct timespec *until)
 }
 
 void
-pgraft_ring(int event_fd)
+pgraft_wake_event_loop(int event_fd)
 {
 	uint64		one = 1;
 

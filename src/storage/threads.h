@@ -32,7 +32,7 @@
 extern long pgraft_ms_between(const struct timespec *from, const struct timespec *until);
 
 /* Wakes the loop through its event descriptor. */
-extern void pgraft_ring(int event_fd);
+extern void pgraft_wake_event_loop(int event_fd);
 
 /* ----------------------------------------------------------------
  * saver.c

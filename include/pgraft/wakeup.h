@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
- * bell.h
+ * wakeup.h
  *	  Wakes many processes with one system call.
  *
  * A latch costs its setter one signal for each sleeper, and each sleeper that wakes may take
- * the setter's processor.  A bell wakes 32 sleepers at once.  It knows nothing of the
+ * the setter's processor.  A wakeup futex wakes 32 sleepers at once.  It knows nothing of the
  * postmaster's death, and a signal just before the wait does not end it.  So a process waits
  * here only briefly, and then on its latch.
  *
@@ -12,31 +12,31 @@
  *
  *-------------------------------------------------------------------------
  */
-#ifndef PGRAFT_BELL_H
-#define PGRAFT_BELL_H
+#ifndef PGRAFT_WAKEUP_H
+#define PGRAFT_WAKEUP_H
 
 #include "pgraft/platform.h"
 
-#define PGRAFT_BELL_GROUPS 32
+#define PGRAFT_WAKEUP_GROUPS 32
 
 /* In shared memory, with zeros at first.  Only one process marks and rings. */
-typedef struct PgraftBell
+typedef struct PgraftWakeup
 {
-	uint32		rings[PGRAFT_BELL_GROUPS];	/* futex words */
-	uint32		marked[PGRAFT_BELL_GROUPS]; /* a bit for each sleeper */
-} PgraftBell;
+	uint32		rings[PGRAFT_WAKEUP_GROUPS];	/* futex words */
+	uint32		marked[PGRAFT_WAKEUP_GROUPS];	/* a bit for each sleeper */
+} PgraftWakeup;
 
 /* A sleeper (any number from 0) takes a ticket before it looks whether it has to wait. */
-extern uint32 pgraft_bell_ticket(const PgraftBell *bell, int sleeper);
+extern uint32 pgraft_wakeup_ticket(const PgraftWakeup *wakeup, int sleeper);
 
 /*
- * Returns when the bell has rung for the sleeper since it took the ticket, and at the latest
+ * Returns when the wakeup futex has rung for the sleeper since it took the ticket, and at the latest
  * after timeout_ms.  It may return earlier, for example after a signal.
  */
-extern void pgraft_bell_wait(PgraftBell *bell, int sleeper, uint32 ticket, int timeout_ms);
+extern void pgraft_wakeup_wait(PgraftWakeup *wakeup, int sleeper, uint32 ticket, int timeout_ms);
 
 /* The next ring is for this sleeper, too. */
-extern void pgraft_bell_mark(PgraftBell *bell, int sleeper);
-extern void pgraft_bell_ring(PgraftBell *bell);
+extern void pgraft_wakeup_mark(PgraftWakeup *wakeup, int sleeper);
+extern void pgraft_wakeup_broadcast(PgraftWakeup *wakeup);
 
-#endif							/* PGRAFT_BELL_H */
+#endif							/* PGRAFT_WAKEUP_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
- * test_bell.c
- *	  The bell wakes other processes, and no ring is lost.
+ * test_wakeup.c
+ *	  The wakeup futex wakes other processes, and no ring is lost.
  *
  * A sleeper that is not woken waits for an hour, so its alarm ends it first.
  *
@@ -9,7 +9,7 @@
  *
  *-------------------------------------------------------------------------
  */
-#include "pgraft/bell.h"
+#include "pgraft/wakeup.h"
 
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -20,7 +20,7 @@
 #define HOUR_MS (3600 * 1000)
 #define TIMEOUT_SECONDS 30
 
-static PgraftBell *bell;
+static PgraftWakeup *wakeup;
 
 static pid_t
 start_sleeper(int sleeper, uint32 ticket, int timeout_ms)
@@ -30,7 +30,7 @@ start_sleeper(int sleeper, uint32 ticket, int timeout_ms)
 	if (pid != 0)
 		return pid;
 	alarm(TIMEOUT_SECONDS);
-	pgraft_bell_wait(bell, sleeper, ticket, timeout_ms);
+	pgraft_wakeup_wait(wakeup, sleeper, ticket, timeout_ms);
 	_exit(0);
 }
 
@@ -72,25 +72,25 @@ main(void)
 	uint32		ticket;
 	size_t		i;
 
-	bell = mmap(NULL, sizeof(*bell), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	wakeup = mmap(NULL, sizeof(*wakeup), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	for (i = 0; i < lengthof(sleepers); i++)
 	{
-		pids[i] = start_sleeper(sleepers[i], pgraft_bell_ticket(bell, sleepers[i]), HOUR_MS);
+		pids[i] = start_sleeper(sleepers[i], pgraft_wakeup_ticket(wakeup, sleepers[i]), HOUR_MS);
 		ok(await_sleep(pids[i]), "a process sleeps while nobody rings");
 	}
 	for (i = 1; i < lengthof(sleepers); i++)
-		pgraft_bell_mark(bell, sleepers[i]);
-	pgraft_bell_ring(bell);
+		pgraft_wakeup_mark(wakeup, sleepers[i]);
+	pgraft_wakeup_broadcast(wakeup);
 	for (i = 1; i < lengthof(sleepers); i++)
 		ok(await_end(pids[i]), "one ring wakes each that was marked");
 	ok(await_sleep(pids[0]), "their neighbour sleeps on");
 
-	ticket = pgraft_bell_ticket(bell, sleepers[0]);
-	pgraft_bell_mark(bell, sleepers[0]);
-	pgraft_bell_ring(bell);
+	ticket = pgraft_wakeup_ticket(wakeup, sleepers[0]);
+	pgraft_wakeup_mark(wakeup, sleepers[0]);
+	pgraft_wakeup_broadcast(wakeup);
 	ok(await_end(pids[0]), "the next ring wakes it");
 	ok(await_end(start_sleeper(sleepers[0], ticket, HOUR_MS)),
 	   "a ring between the ticket and the wait is not lost");
-	ok(await_end(start_sleeper(0, pgraft_bell_ticket(bell, 0), 1)), "a wait ends with its time");
+	ok(await_end(start_sleeper(0, pgraft_wakeup_ticket(wakeup, 0), 1)), "a wait ends with its time");
 	return tap_done();
 }
