@@ -3,7 +3,7 @@
  * internal.h
  *	  What the files of the engine share; nobody outside src/raft includes it.
  *
- *		life.c			creation, recovery, end
+ *		lifecycle.c			creation, recovery, end
  *		raft.c			clock, inputs, dispatch of messages
  *		status.c		looking in
  *		update.c		assembly of struct raft_update, durability bookkeeping

@@ -30,7 +30,7 @@
  *	snapshot-I-T		snapshot covering entry I of term T, 16 hex digits each
  *						(snapshot.c)
  *	*.tmp				unfinished; removed when the storage is opened
- *	removed				an ended membership that had to stay in this directory (aside.c)
+ *	removed				an ended membership that had to stay in this directory (set_aside.c)
  *
  * Any other name is ignored.
  *

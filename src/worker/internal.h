@@ -29,7 +29,7 @@
  *		first_release.c	members that are too old to work with
  *		members.c, change_members.c	requests that change members or the leader
  *		catchup.c, policy_host.c	HA mode: runs src/policy, and carries out its actions
- *		vitals.c, prober.c, hang_up.c	HA mode: this server, other ports, stuck clients
+ *		server_monitor.c, prober.c, stuck_clients.c	HA mode: this server, other ports, stuck clients
  *		session_check.c, log_pipe.c	HA mode: whether sessions start, and the server log is read
  *		publish.c, lag.c, report.c	status for the views, lines for the log
  *
@@ -532,7 +532,7 @@ extern bool pgraft_ha_is_caught_up(void);
 extern void pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good,
 										raft_index index);
 
-/* ---- vitals.c ---- */
+/* ---- server_monitor.c ---- */
 /* Updates *server, which the caller keeps between turns. */
 extern void pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed);
 extern void pgraft_request_keepalive(void);
@@ -550,7 +550,7 @@ extern raft_time pgraft_watch_log_pipe(void);
 extern void pgraft_prober_observe(PgraftPolicyInput *input);
 extern void pgraft_prober_hurry(bool hurry);
 
-/* ---- hang_up.c ---- */
-extern void pgraft_hang_up_stuck_clients(raft_time now);
+/* ---- stuck_clients.c ---- */
+extern void pgraft_disconnect_stuck_clients(raft_time now);
 
 #endif							/* PGRAFT_WORKER_INTERNAL_H */

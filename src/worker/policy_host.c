@@ -55,7 +55,7 @@ pgraft_ha_step(PgraftNode *node)
 	{
 		publish_conclusions();
 		carry_out_lease(node, &status);
-		pgraft_hang_up_stuck_clients(node->now);
+		pgraft_disconnect_stuck_clients(node->now);
 	}
 	if ((actions.proposes && !propose(node, &status)) || (actions.transfers && !transfer(node)))
 		pgraft_policy_not_sent(&policy, &input, &actions);

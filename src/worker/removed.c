@@ -8,7 +8,7 @@
  *
  *		<directory>.removed-<incarnation>-<member uid, 16 hexadecimal digits>
  *
- * unless it has to stay where it is (src/storage/aside.c).
+ * unless it has to stay where it is (src/storage/set_aside.c).
  * Nothing reads such a directory again; it is there for people, who may want to
  * see what the member knew.  For that the latest one is enough: the others are
  * removed when the member has opened the log of a later membership.  Directories

@@ -287,12 +287,12 @@ release_wal(Server *server)
 static void
 serve(World *world, Server *server)
 {
-	PgraftPolicyServer *vitals = &server->worker.input.server;
+	PgraftPolicyServer *observed = &server->worker.input.server;
 
 	release_wal(server);
-	if (vitals->promoted_epoch != server->worker.document.epoch)
-		vitals->acknowledged_lsn = server->data.wal.lsn;
-	vitals->promoted_epoch = server->worker.document.epoch;
+	if (observed->promoted_epoch != server->worker.document.epoch)
+		observed->acknowledged_lsn = server->data.wal.lsn;
+	observed->promoted_epoch = server->worker.document.epoch;
 	(void) finish_promotion(world, server);
 	watch_sync(world, server);
 	if (server->clock - server->executor.positions_looked >= POSITIONS_MS)

@@ -376,12 +376,12 @@ static void
 answer_commits(World *world, Server *primary)
 {
 	Postgres   *postgres = &primary->postgres;
-	PgraftPolicyServer *vitals = &primary->worker.input.server;
+	PgraftPolicyServer *observed = &primary->worker.input.server;
 	const PgraftHaSyncSet *awaited = &postgres->awaited;
 	uint64		flushed[MAX_SERVERS * 2];
 	uint64		newest = awaited->k == 0 ? postgres->last_commit : 0;
 
-	if (!postgres->has_awaited || vitals->resignation != PGRAFT_RESIGNATION_NONE)
+	if (!postgres->has_awaited || observed->resignation != PGRAFT_RESIGNATION_NONE)
 		return;
 	for (int i = 0; i < awaited->n; i++)
 		flushed[i] = awaited->members[i] <= MAX_SERVERS ?
@@ -398,7 +398,7 @@ answer_commits(World *world, Server *primary)
 	if (newest <= postgres->last_answered || newest < postgres->first_commit)
 		return;
 	postgres->last_answered = newest;
-	vitals->acknowledged_lsn = Max(vitals->acknowledged_lsn, newest);
+	observed->acknowledged_lsn = Max(observed->acknowledged_lsn, newest);
 	check_commit(world, primary, newest);
 }
 
@@ -414,24 +414,24 @@ watch(const Server *server, bool stuck, raft_time *since)
 void
 run_postgres(World *world, Server *server)
 {
-	PgraftPolicyServer *vitals = &server->worker.input.server;
+	PgraftPolicyServer *observed = &server->worker.input.server;
 	bool		fails_logins = suffers(world, server, FAULT_SESSIONS) || disk_hangs(world, server);
 	bool		has_probe = !suffers(world, server, FAULT_NO_PROBE) &&
 		!suffers(world, server, FAULT_POSTMASTER);
 
 	if (!server->postgres.is_started)
 		start_postgres(world, server);
-	watch(server, disk_hangs(world, server), &vitals->disk_stuck_since);
-	watch(server, suffers(world, server, FAULT_POSTMASTER), &vitals->postmaster_stuck_since);
-	watch(server, suffers(world, server, FAULT_FULL), &vitals->full_since);
-	watch(server, suffers(world, server, FAULT_LOG), &vitals->log_blocked_since);
-	watch(server, fails_logins && has_probe, &vitals->no_sessions_since);
+	watch(server, disk_hangs(world, server), &observed->disk_stuck_since);
+	watch(server, suffers(world, server, FAULT_POSTMASTER), &observed->postmaster_stuck_since);
+	watch(server, suffers(world, server, FAULT_FULL), &observed->full_since);
+	watch(server, suffers(world, server, FAULT_LOG), &observed->log_blocked_since);
+	watch(server, fails_logins && has_probe, &observed->no_sessions_since);
 	if (!fails_logins && has_probe)
-		vitals->session_started_at = server->clock;
-	vitals->consensus_disk_is_full = suffers(world, server, FAULT_CONSENSUS_FULL);
-	vitals->wal_epoch = server->executor.input.role == PGRAFT_HA_ROLE_STANDBY ?
+		observed->session_started_at = server->clock;
+	observed->consensus_disk_is_full = suffers(world, server, FAULT_CONSENSUS_FULL);
+	observed->wal_epoch = server->executor.input.role == PGRAFT_HA_ROLE_STANDBY ?
 		server->data.wal_state.epoch : 0;
-	vitals->wal_lsn = server->data.wal.lsn;
+	observed->wal_lsn = server->data.wal.lsn;
 	if (server->postgres.in_recovery)
 	{
 		repair(world, server);

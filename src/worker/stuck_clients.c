@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * hang_up.c
+ * stuck_clients.c
  *	  Ends the connections of sessions that are stuck on a primary that may have been replaced.
  *
  * A session that waits for a hung disk or a blocked server log reacts to no signal, and "pgraft ha" may
@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/worker/hang_up.c
+ *	  src/worker/stuck_clients.c
  *
  *-------------------------------------------------------------------------
  */
@@ -35,7 +35,7 @@
 #define POLL_MS 200
 #define MAX_DESCRIPTOR 64		/* a session gets its socket before its files */
 
-static void hang_up(int pid);
+static void disconnect_client(int pid);
 pg_attribute_unused() static bool is_socket(int pid, int number);
 pg_attribute_unused() static bool is_client_socket(int fd);
 
@@ -45,7 +45,7 @@ pg_attribute_unused() static bool is_client_socket(int fd);
  * deliver.  But this acts again and again, because any session can get stuck later.
  */
 void
-pgraft_hang_up_stuck_clients(raft_time now)
+pgraft_disconnect_stuck_clients(raft_time now)
 {
 	static raft_time polled_at = 0;
 	uint32		fault = pg_atomic_read_u32(&pgraft_ha_shared->fault);
@@ -68,12 +68,12 @@ pgraft_hang_up_stuck_clients(raft_time now)
 		 */
 		if (pid != 0 && OidIsValid(process->databaseId) && wait_class != PG_WAIT_CLIENT &&
 			(wait_class != 0 || log_is_blocked))
-			hang_up(pid);
+			disconnect_client(pid);
 	}
 }
 
 static void
-hang_up(int pid)
+disconnect_client(int pid)
 {
 #ifdef SYS_pidfd_getfd
 	int			process = (int) syscall(SYS_pidfd_open, pid, 0);

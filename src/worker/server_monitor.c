@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * vitals.c
+ * server_monitor.c
  *	  Observes this member's PostgreSQL server for the policy: whether its disks and its
  *	  postmaster make progress, and what WAL it has.
  *
@@ -16,7 +16,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/worker/vitals.c
+ *	  src/worker/server_monitor.c
  *
  *-------------------------------------------------------------------------
  */

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * aside.c
+ * set_aside.c
  *	  Puts the state of an ended membership aside, so that a new one can begin in the same
  *	  directory.
  *
@@ -16,7 +16,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/storage/aside.c
+ *	  src/storage/set_aside.c
  *
  *-------------------------------------------------------------------------
  */

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * life.c
+ * lifecycle.c
  *	  Creation, recovery and end of an engine.
  *
  * Everything is allocated here, once.  Recovery feeds the engine what the disk
