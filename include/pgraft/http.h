@@ -160,7 +160,7 @@ typedef struct PgraftHttpOptions
 	int			listen[PGRAFT_HTTP_MAX_LISTEN]; /* non-blocking */
 	char	   *certificate;	/* PEM; NULL = no TLS */
 	char	   *key;
-	char	   *authorities;
+	char	   *ca_certificates;
 	PgraftHttpIdentify identify;
 	const volatile unsigned int *role_changes;	/* NULL = not counted */
 } PgraftHttpOptions;

@@ -4,7 +4,7 @@
  *	  Who may change the cluster by HTTP.
  *
  * Everybody may read, as with Patroni.  Whoever changes something has a certificate that the
- * members' authority has signed and that bears a member's name, or knows the password.  The
+ * members' CA has signed and that bears a member's name, or knows the password.  The
  * password lies in a file, since settings can be read by many, and is taken only where
  * nobody can listen: from this machine, or encrypted.
  *

@@ -138,9 +138,9 @@ run_child(int worker, const int *listeners, int n_listeners)
 	{
 		options.certificate = pgraft_tls_export(certificates, PGRAFT_TLS_CERTIFICATE);
 		options.key = pgraft_tls_export(certificates, PGRAFT_TLS_KEY);
-		options.authorities = pgraft_tls_export(certificates, PGRAFT_TLS_CA);
+		options.ca_certificates = pgraft_tls_export(certificates, PGRAFT_TLS_CA);
 		options.identify = identify;
-		if (options.certificate == NULL || options.key == NULL || options.authorities == NULL)
+		if (options.certificate == NULL || options.key == NULL || options.ca_certificates == NULL)
 			say_and_exit(options.worker, NULL);
 	}
 

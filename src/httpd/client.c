@@ -84,7 +84,7 @@ pgraft_httpd_start(const PgraftHttpOptions *options)
 	struct MHD_OptionItem tls[] = {
 		{MHD_OPTION_HTTPS_MEM_CERT, 0, options->certificate},
 		{MHD_OPTION_HTTPS_MEM_KEY, 0, options->key},
-		{MHD_OPTION_HTTPS_MEM_TRUST, 0, options->authorities},
+		{MHD_OPTION_HTTPS_MEM_TRUST, 0, options->ca_certificates},
 		{MHD_OPTION_END, 0, NULL}
 	};
 	unsigned int flags = MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME |

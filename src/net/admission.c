@@ -8,7 +8,7 @@
  *
  * A member that was away has an old configuration, and the leader may have been added
  * meanwhile.  The leader's handshake proves nothing: whoever has a certificate of the same
- * authority could say the same.  So the handshake is refused for the moment, and the
+ * CA could say the same.  So the handshake is refused for the moment, and the
  * members of the own configuration are asked who that is, with whoever was vouched for
  * before or has invited this member.  Their connections are proven, and they answer only
  * with what is committed.  The newcomer repeats its handshake within a second.

@@ -242,7 +242,7 @@ pgraft_credentials_free(PgraftCredentials *credentials)
 {
 	sk_X509_pop_free(credentials->own, X509_free);
 	EVP_PKEY_free(credentials->key);
-	sk_X509_pop_free(credentials->authorities, X509_free);
+	sk_X509_pop_free(credentials->ca_certificates, X509_free);
 	sk_X509_CRL_pop_free(credentials->lists, X509_CRL_free);
 	ERR_clear_error();
 }
@@ -260,7 +260,7 @@ parse_certificates(PgraftCredentials *credentials, const PgraftTlsText *texts, P
 	X509	   *certificate;
 	int			n_written = 0;
 
-	*(file == PGRAFT_TLS_CA ? &credentials->authorities : &credentials->own) = all;
+	*(file == PGRAFT_TLS_CA ? &credentials->ca_certificates : &credentials->own) = all;
 	ERR_clear_error();
 	while (input != NULL &&
 		   (certificate = PEM_read_bio_X509_AUX(input, NULL, refuse_passphrase, NULL)) != NULL)

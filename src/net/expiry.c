@@ -19,7 +19,7 @@
 
 #include "tls_internal.h"
 
-static int64 end_in_ca_file(const PgraftCertificates *authorities, X509 *link);
+static int64 end_in_ca_file(const PgraftCertificates *ca_certificates, X509 *link);
 static void take_earlier(PgraftTlsReport *report, PgraftTlsFile file, int64 end, const X509_NAME *ca);
 
 void
@@ -31,7 +31,7 @@ pgraft_expiry_describe(const PgraftTls *tls, PgraftTlsReport *report)
 	for (i = 0; i < sk_X509_num(tls->chain); i++)
 	{
 		X509	   *link = sk_X509_value(tls->chain, i);
-		int64		trusted_until = end_in_ca_file(credentials->authorities, link);
+		int64		trusted_until = end_in_ca_file(credentials->ca_certificates, link);
 
 		report->begins = Max(report->begins, pgraft_expiry_time(X509_get0_notBefore(link)));
 		take_earlier(report, PGRAFT_TLS_CA, trusted_until, X509_get_subject_name(link));
@@ -61,14 +61,14 @@ pgraft_expiry_time(const ASN1_TIME *time)
  * key may be there twice, and then the later certificate takes over.
  */
 static int64
-end_in_ca_file(const PgraftCertificates *authorities, X509 *link)
+end_in_ca_file(const PgraftCertificates *ca_certificates, X509 *link)
 {
 	int64		latest = 0;
 	int			i;
 
-	for (i = 0; i < sk_X509_num(authorities); i++)
+	for (i = 0; i < sk_X509_num(ca_certificates); i++)
 	{
-		X509	   *authority = sk_X509_value(authorities, i);
+		X509	   *authority = sk_X509_value(ca_certificates, i);
 
 		if (X509_subject_name_cmp(authority, link) == 0 &&
 			ASN1_STRING_cmp(X509_get0_pubkey_bitstr(authority), X509_get0_pubkey_bitstr(link)) == 0)

@@ -164,11 +164,11 @@ find_dropped_list(const PgraftCredentials *fresh, const PgraftCredentials *old)
 	int			i;
 	int			j;
 
-	for (i = 0; i < sk_X509_num(old->authorities); i++)
+	for (i = 0; i < sk_X509_num(old->ca_certificates); i++)
 	{
-		X509	   *authority = sk_X509_value(old->authorities, i);
+		X509	   *authority = sk_X509_value(old->ca_certificates, i);
 
-		if (X509_find_by_subject(fresh->authorities, X509_get_subject_name(authority)) == NULL)
+		if (X509_find_by_subject(fresh->ca_certificates, X509_get_subject_name(authority)) == NULL)
 			return NULL;
 	}
 	for (i = 0; i < sk_X509_CRL_num(old->lists); i++)
@@ -250,7 +250,7 @@ char *
 pgraft_tls_export(const PgraftTls *tls, PgraftTlsFile file)
 {
 	/* as in OpenSSL, a lone certificate is completed from the CA file */
-	const PgraftCertificates *certificates = file == PGRAFT_TLS_CA ? tls->credentials.authorities :
+	const PgraftCertificates *certificates = file == PGRAFT_TLS_CA ? tls->credentials.ca_certificates :
 		sk_X509_num(tls->credentials.own) > 1 ? tls->credentials.own : tls->chain;
 	BIO		   *output = BIO_new(BIO_s_secmem());
 	bool		written = output != NULL && file != PGRAFT_TLS_CRL;

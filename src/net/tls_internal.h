@@ -30,7 +30,7 @@ typedef struct PgraftCredentials
 {
 	PgraftCertificates *own;	/* the member's certificate comes first */
 	EVP_PKEY   *key;
-	PgraftCertificates *authorities;
+	PgraftCertificates *ca_certificates;
 	PgraftLists *lists;
 	bool		has_stray_mark[PGRAFT_TLS_FILES];	/* a byte order mark hides
 													 * a certificate */

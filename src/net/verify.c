@@ -80,8 +80,8 @@ pgraft_verify_fill_store(X509_STORE *store, const PgraftCredentials *credentials
 	bool		filled = store != NULL;
 	int			i;
 
-	for (i = 0; filled && i < sk_X509_num(credentials->authorities); i++)
-		filled = X509_STORE_add_cert(store, sk_X509_value(credentials->authorities, i)) == 1;
+	for (i = 0; filled && i < sk_X509_num(credentials->ca_certificates); i++)
+		filled = X509_STORE_add_cert(store, sk_X509_value(credentials->ca_certificates, i)) == 1;
 	for (i = 0; filled && i < sk_X509_CRL_num(credentials->lists); i++)
 		filled = X509_STORE_add_crl(store, sk_X509_CRL_value(credentials->lists, i)) == 1;
 	if (filled)
@@ -230,7 +230,7 @@ pgraft_tls_check_peer(const PgraftTlsText *shown, const PgraftTlsText *verifier,
 	{
 		/* OpenSSL completes a lone certificate from the sender's CA file */
 		verification.certificate = sk_X509_value(own.own, 0);
-		verification.intermediates = sk_X509_num(own.own) > 1 ? own.own : own.authorities;
+		verification.intermediates = sk_X509_num(own.own) > 1 ? own.own : own.ca_certificates;
 		fault = check_chain(&verification, error);
 		if (fault == PGRAFT_TLS_FINE)
 			fault = check_dates(&verification, error);

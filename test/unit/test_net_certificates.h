@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_net_certificates.h
- *	  Authorities, certificates and revocation lists for the tests of TLS,
+ *	  CAs, certificates and revocation lists for the tests of TLS,
  *	  made in the process so that they can be expired, revoked or odd.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -20,12 +20,12 @@
 #define PATH_SIZE 256
 #define DAY_SECONDS (24 * 60 * 60)
 
-typedef struct Authority
+typedef struct TestCa
 {
 	EVP_PKEY   *key;
 	X509	   *certificate;
 	char		file[PATH_SIZE];
-} Authority;
+} TestCa;
 
 static char certificate_directory[PATH_SIZE];
 static long next_serial = 1;
@@ -106,26 +106,26 @@ write_key(const char *file, EVP_PKEY *key, const EVP_CIPHER *cipher)
 }
 
 static inline void
-make_authority(Authority *authority, const char *name)
+make_ca(TestCa *ca, const char *name)
 {
-	authority->key = make_key();
-	authority->certificate = begin_certificate(authority->key, name, -1, 10);
-	(void) X509_set_issuer_name(authority->certificate,
-								X509_get_subject_name(authority->certificate));
-	add_extension(authority->certificate, authority->certificate, NID_basic_constraints,
+	ca->key = make_key();
+	ca->certificate = begin_certificate(ca->key, name, -1, 10);
+	(void) X509_set_issuer_name(ca->certificate,
+								X509_get_subject_name(ca->certificate));
+	add_extension(ca->certificate, ca->certificate, NID_basic_constraints,
 				  "critical,CA:TRUE");
-	add_extension(authority->certificate, authority->certificate, NID_key_usage,
+	add_extension(ca->certificate, ca->certificate, NID_key_usage,
 				  "critical,keyCertSign,cRLSign");
-	(void) X509_sign(authority->certificate, authority->key, EVP_sha256());
-	in_directory(authority->file, name, ".crt");
-	write_certificate(authority->file, authority->certificate);
+	(void) X509_sign(ca->certificate, ca->key, EVP_sha256());
+	in_directory(ca->file, name, ".crt");
+	write_certificate(ca->file, ca->certificate);
 }
 
 static inline void
-free_authority(Authority *authority)
+free_ca(TestCa *ca)
 {
-	EVP_PKEY_free(authority->key);
-	X509_free(authority->certificate);
+	EVP_PKEY_free(ca->key);
+	X509_free(ca->certificate);
 }
 
 /*
@@ -133,7 +133,7 @@ free_authority(Authority *authority)
  * none.  Returns the serial number.
  */
 static inline long
-make_certificate(const Authority *authority, const char *stem, const char *common_name,
+make_certificate(const TestCa *ca, const char *stem, const char *common_name,
 				 const char *alternative_names, int from_days, int to_days)
 {
 	EVP_PKEY   *key = make_key();
@@ -141,11 +141,11 @@ make_certificate(const Authority *authority, const char *stem, const char *commo
 	long		serial = ASN1_INTEGER_get(X509_get_serialNumber(certificate));
 	char		file[PATH_SIZE];
 
-	(void) X509_set_issuer_name(certificate, X509_get_subject_name(authority->certificate));
+	(void) X509_set_issuer_name(certificate, X509_get_subject_name(ca->certificate));
 	if (alternative_names != NULL)
-		add_extension(certificate, authority->certificate, NID_subject_alt_name,
+		add_extension(certificate, ca->certificate, NID_subject_alt_name,
 					  alternative_names);
-	(void) X509_sign(certificate, authority->key, EVP_sha256());
+	(void) X509_sign(certificate, ca->key, EVP_sha256());
 	in_directory(file, stem, ".crt");
 	write_certificate(file, certificate);
 	in_directory(file, stem, ".key");
@@ -157,7 +157,7 @@ make_certificate(const Authority *authority, const char *stem, const char *commo
 
 /* A list that revokes one certificate (serial 0 = an empty list) and is valid for a day. */
 static inline void
-make_revocation_list(const Authority *authority, const char *file, long serial, long begins_s)
+make_revocation_list(const TestCa *ca, const char *file, long serial, long begins_s)
 {
 	X509_CRL   *list = X509_CRL_new();
 	ASN1_TIME  *now = X509_gmtime_adj(NULL, begins_s);
@@ -165,7 +165,7 @@ make_revocation_list(const Authority *authority, const char *file, long serial, 
 	FILE	   *stream = fopen(file, "w");
 
 	(void) X509_CRL_set_version(list, 1);
-	(void) X509_CRL_set_issuer_name(list, X509_get_subject_name(authority->certificate));
+	(void) X509_CRL_set_issuer_name(list, X509_get_subject_name(ca->certificate));
 	(void) X509_CRL_set1_lastUpdate(list, now);
 	(void) X509_CRL_set1_nextUpdate(list, later);
 	if (serial != 0)
@@ -179,7 +179,7 @@ make_revocation_list(const Authority *authority, const char *file, long serial, 
 		(void) X509_CRL_add0_revoked(list, revoked);
 		ASN1_INTEGER_free(number);
 	}
-	(void) X509_CRL_sign(list, authority->key, EVP_sha256());
+	(void) X509_CRL_sign(list, ca->key, EVP_sha256());
 	(void) PEM_write_X509_CRL(stream, list);
 	fclose(stream);
 	ASN1_TIME_free(now);

@@ -14,12 +14,12 @@
 
 #include "test_net_certificates.h"
 
-static Authority right;
-static Authority wrong;
+static TestCa right;
+static TestCa wrong;
 static long serial_of_two;
 
 static void
-use_files(raft_id id, const char *stem, const Authority *trusted)
+use_files(raft_id id, const char *stem, const TestCa *trusted)
 {
 	PgraftNetOptions *options = &members[id].options;
 
@@ -29,7 +29,7 @@ use_files(raft_id id, const char *stem, const Authority *trusted)
 }
 
 static void
-start_with(raft_id id, const char *stem, const Authority *trusted, const char *crl)
+start_with(raft_id id, const char *stem, const TestCa *trusted, const char *crl)
 {
 	PgraftError error;
 
@@ -51,8 +51,8 @@ make_files(void)
 	strlcpy(certificate_directory, "/tmp/pgraft_test_tls_XXXXXX", sizeof(certificate_directory));
 	if (mkdtemp(certificate_directory) == NULL)
 		exit(1);
-	make_authority(&right, "authority");
-	make_authority(&wrong, "stranger");
+	make_ca(&right, "authority");
+	make_ca(&wrong, "stranger");
 	(void) make_certificate(&right, "node1", "node1", "DNS:node1", -1, 5);
 	serial_of_two = make_certificate(&right, "node2", "node2", "DNS:node2", -1, 5);
 	serial_of_three = make_certificate(&right, "node3", "some host", "DNS:a.example,DNS:node3", -1, 5);
@@ -88,8 +88,8 @@ remove_files(void)
 		(void) unlink(file);
 	}
 	(void) rmdir(certificate_directory);
-	free_authority(&right);
-	free_authority(&wrong);
+	free_ca(&right);
+	free_ca(&wrong);
 }
 
 /* ----------------------------------------------------------------
@@ -235,7 +235,7 @@ test_versions(void)
  * does not let it in.
  */
 static void
-inbound_refused(const char *stem, const Authority *trusted, const char *crl_of_one,
+inbound_refused(const char *stem, const TestCa *trusted, const char *crl_of_one,
 				const char *text)
 {
 	start_with(1, "node1", &right, crl_of_one);
@@ -256,7 +256,7 @@ inbound_refused(const char *stem, const Authority *trusted, const char *crl_of_o
 
 /* Member 1 dials a member 2 that is not what it should be. */
 static void
-dial_refused(const char *stem, const Authority *trusted, const char *crl_of_one,
+dial_refused(const char *stem, const TestCa *trusted, const char *crl_of_one,
 			 const char *text)
 {
 	start_with(1, "node1", &right, crl_of_one);
