@@ -29,7 +29,7 @@
  *				an older epoch any more.
  *	fault		why a member that answers could not work as the primary.  Such a
  *				member is chosen last, and such a primary resigns.
- *	backoff step		a recent failover for silence or a fault.  Each one doubles the
+ *	backoff step	a recent failover for silence or a fault.  Each one doubles the
  *				timeouts.
  *
  * The course of a failover: BEGIN_EPOCH -> phase SEALING, every data member

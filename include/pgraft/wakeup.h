@@ -30,7 +30,7 @@ typedef struct PgraftWakeup
 extern uint32 pgraft_wakeup_ticket(const PgraftWakeup *wakeup, int sleeper);
 
 /*
- * Returns when the wakeup futex has rung for the sleeper since it took the ticket, and at the latest
+ * Returns when a wakeup was sent to the sleeper since it took the ticket, and at the latest
  * after timeout_ms.  It may return earlier, for example after a signal.
  */
 extern void pgraft_wakeup_wait(PgraftWakeup *wakeup, int sleeper, uint32 ticket, int timeout_ms);

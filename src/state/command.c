@@ -20,7 +20,7 @@
  *	4		4		key length K, in bytes
  *	8		8		session, 0 = none
  *	16		8		sequence within the session
- *	24		8		revision (KV_CAS: expected, KV_RAISE: new) or FORMAT_VERSION's format version,
+ *	24		8		revision (KV_CAS: expected, KV_RAISE: new) or the format version,
  *					else zero
  *	32		4		value length V, in bytes
  *	36		4		zero

@@ -10,7 +10,7 @@
  * the prefixes of waiting processes, and wakes only those that it concerns.  So a waiter also knows
  * up to which revision nothing has concerned it, even if the ring has moved on meanwhile.  A process
  * changes its place with the lock in shared mode, so never while the worker looks.  A place that was
- * left after an error costs one needless ring of the wakeup futex.
+ * left after an error costs one needless wakeup.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -19,7 +19,7 @@
  * FORMAT of "identity": 256 or 596 bytes, integers little-endian
  *
  *	  0	 8	magic "PGRAFTID"
- *	  8	 4	format version: 1, or 2 if the cluster has a format version
+ *	  8	 4	layout of this file: 1, or 2 if the cluster has a format version
  *	 12	 4	node id
  *	 16	 8	cluster uid
  *	 24	 8	incarnation
@@ -28,7 +28,7 @@
  *	 48	 8	inode of the directory, 0 = of another one that is in use
  *	 56	64	cluster id, padded with zeros, at least one
  *	120	 8	birth of the directory in ns, 0 = the file system does not say
- *	128	 4	format version of the cluster (include/pgraft/version.h), in version 2
+ *	128	 4	format version of the cluster (include/pgraft/version.h), in layout 2
  *	132	 4	member that belongs to the cluster which has replaced this one, or 0
  *	136	 4	1 if the member knows that it was removed, or 0
  *	140	 4	member whose key-value store is the smallest, and smaller than this one's; or 0

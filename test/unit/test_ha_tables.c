@@ -37,7 +37,7 @@
  * These are no commands:
  *
  *	cluster N [SET]	begins again with N members, of which 1 is the primary of epoch 1
- *	format version N			gives the document that format version (version.h); it begins without one
+ *	level N			gives the document that format version (version.h); it begins without one
  *	patience		the timeouts in force for a member whose own are 100 and 200
  *	judge WAL		what a member with that WAL must do
  *	shared WAL		up to where its WAL is also the primary's
