@@ -31,60 +31,44 @@ static void become_leader(struct raft *raft);
 static raft_time retry_delay(struct raft *raft);
 static raft_time split_delay(struct raft *raft);
 
-/*
- * Silence after which this member campaigns: [T/2, T], where a higher priority
- * draws from the earlier part.
- */
-void
-raft_reset_election_deadline(struct raft *raft)
-{
-	const struct raft_member *self = raft_self(raft);
-	raft_time	half = raft->params.election_timeout_ms / 2;
-	raft_time	span = raft->params.election_timeout_ms - half;
-	raft_time	draw = raft_random(raft, span);
-
-	if (self != NULL && self->priority > 0)
-		draw = draw * (raft_time) (200 - (self->priority > 100 ? 100 : self->priority)) / 200;
-	if (self != NULL && self->role == RAFT_WITNESS)
-		draw = span - 1;		/* leads only when nobody else does */
-	raft->election_deadline = raft->now + half + draw;
-}
-
-void
-raft_become_follower(struct raft *raft, raft_term term, raft_id leader)
-{
-	RAFT_ASSERT(raft, term >= raft->term);
-	if (raft->state == RAFT_LEADER)
-	{
-		raft_fail_reads(raft);
-		raft_transfer_end(raft);
-		raft->uncommitted_bytes = 0;
-		raft->leave_when_sent = 0;
-		raft->round_due = 0;
-	}
-	if (term > raft->term)
-	{
-		raft->term = term;
-		raft->vote = 0;
-		raft->hard_state_dirty = 1;
-		raft->notices |= RAFT_NOTICE_STATE;
-	}
-	if (raft->state != RAFT_FOLLOWER)
-		raft->notices |= RAFT_NOTICE_STATE;
-	if (raft->leader != leader)
-		raft->notices |= RAFT_NOTICE_LEADER;
-	raft->state = RAFT_FOLLOWER;
-	raft->leader = leader;
-	raft->self_vote_waiting = 0;
-	raft->self_vote_epoch = 0;
-	raft->campaign_flags = 0;
-	raft_reset_election_deadline(raft);
-}
-
 /* ----------------------------------------------------------------
  * Candidate
  * ----------------------------------------------------------------
  */
+
+/*
+ * Voters campaign whose disk answers (durable.c).  So does one that the newest
+ * configuration has removed or demoted, as long as it does not know that to be
+ * committed (diss. 4.2.2): the entry may be in no other log, and then nobody
+ * else can be elected.
+ */
+int
+raft_may_campaign(const struct raft *raft)
+{
+	const struct raft_member *before;
+
+	if (raft->removed || raft_disk_is_stalled(raft))
+		return 0;
+	if (!raft_term_is_possible(raft, raft->term + 1))
+		return 0;
+	if (raft_self(raft) != NULL && raft_config_is_voter(&raft->config, raft->params.id))
+		return 1;
+	if (!raft->has_previous || raft->config.index <= raft->commit)
+		return 0;
+	before = raft_config_find(&raft->previous, raft->params.id);
+	return before != NULL && before->incarnation == raft->params.incarnation &&
+		raft_config_is_voter(&raft->previous, raft->params.id);
+}
+
+void
+raft_handle_timeout_now(struct raft *raft, const struct raft_message *message)
+{
+	/* only the leader that we follow may send us */
+	if (raft->state == RAFT_LEADER || raft->leader != message->from ||
+		!raft_may_campaign(raft))
+		return;
+	raft_start_election(raft, RAFT_FLAG_TRANSFER);
+}
 
 static void
 reset_votes(struct raft *raft)

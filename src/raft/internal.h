@@ -9,7 +9,7 @@
  *		update.c		assembly of struct raft_update, durability bookkeeping
  *		election.c		PreVote, votes, terms
  *		term.c			which higher terms a member takes
- *		replication.c	AppendEntries and heartbeats, both sides; commit rule
+ *		replication.c	AppendEntries and heartbeats, both sides
  *		progress.c		what a leader knows of each follower
  *		membership.c	when the configuration changes, and what follows
  *		confchange.c	what a change makes of a configuration
@@ -18,7 +18,10 @@
  *		snapshot.c		snapshots in chunks, both sides; compaction
  *		read.c			ReadIndex and leases
  *		transfer.c		leadership transfer
- *		stall.c			a disk that does not answer
+ *		durable.c		what is not durable yet; a stalled disk
+ *		commit.c		the commit rule
+ *		follower.c		the transition to follower; the election timer
+ *		support.c		assertions, random numbers, tracing, queues
  *		log.c			terms of the whole log, cache of its end
  *		invariants.c	what must hold between two events
  *		names.c			texts
@@ -362,14 +365,14 @@ struct raft
 	raft_u64	stall_transfers;
 };
 
-/* raft.c */
+/* support.c */
 void		raft_assertion_failed(const struct raft *raft, const char *condition,
 								  const char *file, int line);
 raft_u64	raft_random(struct raft *raft, raft_u64 below); /* [0, below) */
 void		raft_trace(struct raft *raft, const char *event, raft_u64 a, raft_u64 b);
 struct raft_peer *raft_find_peer(struct raft *raft, raft_id id);
 const struct raft_member *raft_self(const struct raft *raft);	/* NULL = no member */
-int			raft_may_campaign(const struct raft *raft);
+int			raft_queue_reserve(struct raft *raft, struct raft_message_queue *queue);
 
 /* Queues a message without payload; term, ids and incarnations are filled in.
  * Lost when memory is short, which Raft tolerates. */
@@ -379,17 +382,24 @@ struct raft_message *raft_queue(struct raft *raft, struct raft_message_queue *qu
 /* An answer: after the next batch when it may depend on undurable state. */
 struct raft_message *raft_answer(struct raft *raft, const struct raft_message *request,
 								 int type);
+int			raft_leader_append(struct raft *raft, int type, size_t length, const unsigned char *data);
 
 /* election.c */
-void		raft_become_follower(struct raft *raft, raft_term term, raft_id leader);
 void		raft_start_prevote(struct raft *raft);
 void		raft_start_election(struct raft *raft, int flags);
 void		raft_count_self_vote(struct raft *raft);
-void		raft_reset_election_deadline(struct raft *raft);
 void		raft_handle_prevote(struct raft *raft, const struct raft_message *message);
 void		raft_handle_vote(struct raft *raft, const struct raft_message *message);
 void		raft_handle_vote_reply(struct raft *raft, const struct raft_message *message);
 int			raft_must_refuse_vote(const struct raft *raft, const struct raft_message *message);
+int			raft_may_campaign(const struct raft *raft);
+void		raft_handle_timeout_now(struct raft *raft, const struct raft_message *message);
+
+/* follower.c */
+void		raft_reset_election_deadline(struct raft *raft);
+void		raft_transfer_end(struct raft *raft);
+void		raft_become_follower(struct raft *raft, raft_term term, raft_id leader);
+void		raft_leader_contact(struct raft *raft, raft_id leader);
 
 /* term.c */
 void		raft_record_term(struct raft *raft);
@@ -397,18 +407,17 @@ int			raft_term_is_possible(const struct raft *raft, raft_term term);
 int			raft_believes_term(const struct raft *raft, const struct raft_message *message);
 
 /* replication.c */
-int			raft_leader_append(struct raft *raft, int type, size_t length, const unsigned char *data);
 void		raft_broadcast_heartbeat(struct raft *raft);
-void		raft_maybe_commit(struct raft *raft);
-void		raft_set_commit(struct raft *raft, raft_index index);
-void		raft_leader_contact(struct raft *raft, raft_id leader);
 int			raft_handle_append(struct raft *raft, const struct raft_message *message);
 int			raft_handle_append_reply(struct raft *raft, const struct raft_message *message);
 int			raft_handle_heartbeat(struct raft *raft, const struct raft_message *message);
 int			raft_handle_heartbeat_reply(struct raft *raft, const struct raft_message *message);
 void		raft_leader_tick(struct raft *raft);
 void		raft_generate_appends(struct raft *raft);
-raft_time	raft_quorum_contact(const struct raft *raft);
+
+/* commit.c */
+void		raft_maybe_commit(struct raft *raft);
+void		raft_set_commit(struct raft *raft, raft_index index);
 
 /* progress.c */
 void		raft_progress_reset(struct raft *raft, struct raft_peer *peer);
@@ -421,6 +430,8 @@ int			raft_inflight_full(const struct raft *raft, const struct raft_peer *peer);
 void		raft_inflight_add(struct raft *raft, struct raft_peer *peer, raft_index last, size_t bytes);
 void		raft_inflight_free(struct raft *raft, struct raft_peer *peer, raft_index up_to);
 void		raft_inflight_free_first(struct raft *raft, struct raft_peer *peer);
+void		raft_snapshot_go_back(struct raft_peer *peer, raft_u64 offset);
+raft_time	raft_quorum_contact(const struct raft *raft);
 
 /* membership.c */
 void		raft_adopt_config(struct raft *raft, const struct raft_config *config);
@@ -437,7 +448,6 @@ int			raft_handle_snapshot_reply(struct raft *raft, const struct raft_message *m
 void		raft_generate_snapshot(struct raft *raft);
 raft_time	raft_snapshot_deadline(const struct raft *raft);
 void		raft_snapshot_begin_transfer(struct raft *raft, struct raft_peer *peer);
-void		raft_snapshot_go_back(struct raft_peer *peer, raft_u64 offset);
 
 /* read.c */
 void		raft_fail_reads(struct raft *raft);
@@ -447,19 +457,14 @@ raft_time	raft_lease_until(const struct raft *raft);
 
 /* transfer.c */
 void		raft_transfer_progress(struct raft *raft, struct raft_peer *peer);
-void		raft_transfer_end(struct raft *raft);
 void		raft_witness_hands_over(struct raft *raft);
 int			raft_transfer_to_ready(struct raft *raft);
-void		raft_handle_timeout_now(struct raft *raft, const struct raft_message *message);
-
-/* stall.c */
-raft_time	raft_disk_waiting_since(const struct raft *raft);
-int			raft_disk_is_stalled(const struct raft *raft);
 void		raft_stalled_leader_hands_over(struct raft *raft);
 
-/* update.c */
+/* durable.c */
+raft_time	raft_disk_waiting_since(const struct raft *raft);
+int			raft_disk_is_stalled(const struct raft *raft);
 void		raft_forget_undurable(struct raft *raft, raft_index from);
 int			raft_state_undurable(const struct raft *raft);
-int			raft_queue_reserve(struct raft *raft, struct raft_message_queue *queue);
 
 #endif							/* PGRAFT_RAFT_INTERNAL_H */

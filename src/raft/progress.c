@@ -150,3 +150,31 @@ raft_inflight_free(struct raft *raft, struct raft_peer *peer, raft_index up_to)
 	while (peer->inflight_count > 0 && peer->inflight[peer->inflight_first].last <= up_to)
 		raft_inflight_free_first(raft, peer);
 }
+
+/*
+ * Sends again from `offset` on, one chunk until it is answered.  What was timed
+ * says nothing any more: the answer may be to the first sending.
+ */
+void
+raft_snapshot_go_back(struct raft_peer *peer, raft_u64 offset)
+{
+	peer->snapshot_offset = offset;
+	peer->snapshot_next = offset;
+	peer->chunk_window = 1;
+	peer->chunk_inflight = 0;
+	peer->chunk_resync = 1;
+	peer->sample_end = 0;
+}
+
+/* The moment since which a majority has been heard from (CheckQuorum). */
+raft_time
+raft_quorum_contact(const struct raft *raft)
+{
+	raft_index	contact[RAFT_MAX_MEMBERS];
+	int			i;
+
+	for (i = 0; i < raft->config.n_members; i++)
+		contact[i] = raft->config.members[i].id == raft->params.id ?
+			raft->now : raft->peers[i].last_contact;
+	return raft_quorum_index(&raft->config, contact);
+}

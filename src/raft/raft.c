@@ -3,17 +3,18 @@
  * raft.c
  *	  The engine's clock, its inputs, and the dispatch of messages.
  *
- * Nothing decides here; each event goes to the room of its concern.  What is
- * decided here is only which messages are looked at: addressed to this very
- * membership, not from an older incarnation, and what a term higher or lower
- * than ours means (diss. fig. 3.1, "rules for servers").
+ * Each event is passed to the file that handles its subject.  This file decides only which
+ * messages count: those addressed to this very membership and not sent by an older
+ * incarnation.  It also handles terms that are higher or lower than ours (diss. fig. 3.1,
+ * "rules for servers").
  *
  * Copyright (c) 2026, pgraft contributors
  *
+ * IDENTIFICATION
+ *	  src/raft/raft.c
+ *
  *-------------------------------------------------------------------------
  */
-#include <stdlib.h>
-#include <string.h>
 
 #include "internal.h"
 
@@ -23,139 +24,6 @@ static int	handle_higher_term(struct raft *raft, const struct raft_message *mess
 static int	handle_lower_term(struct raft *raft, const struct raft_message *message);
 static int	dispatch(struct raft *raft, const struct raft_message *message);
 static int	is_leader_message(int type);
-
-/* ----------------------------------------------------------------
- * Small services
- * ----------------------------------------------------------------
- */
-
-void
-raft_assertion_failed(const struct raft *raft, const char *condition,
-					  const char *file, int line)
-{
-	if (raft->callbacks.assertion_failed != NULL)
-		raft->callbacks.assertion_failed(raft->callbacks.context, condition, file, line);
-	abort();
-}
-
-/* splitmix64: small, and equal everywhere. */
-raft_u64
-raft_random(struct raft *raft, raft_u64 below)
-{
-	raft_u64	z;
-
-	raft->random_state += 0x9E3779B97F4A7C15UL;
-	z = raft->random_state;
-	z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9UL;
-	z = (z ^ (z >> 27)) * 0x94D049BB133111EBUL;
-	z = z ^ (z >> 31);
-	return below == 0 ? 0 : z % below;
-}
-
-static char *
-put_number(char *p, raft_u64 value)
-{
-	char		digits[24];
-	int			n = 0;
-
-	do
-	{
-		digits[n++] = (char) ('0' + (int) (value % 10));
-		value /= 10;
-	} while (value > 0);
-	while (n > 0)
-		*p++ = digits[--n];
-	return p;
-}
-
-/* "<event> <a> <b>"; event is a short literal. */
-void
-raft_trace(struct raft *raft, const char *event, raft_u64 a, raft_u64 b)
-{
-	char		line[160];
-	char	   *p = line;
-	size_t		length = strlen(event);
-
-	if (raft->callbacks.trace == NULL)
-		return;
-	if (length > 100)
-		length = 100;
-	memcpy(p, event, length);
-	p += length;
-	*p++ = ' ';
-	p = put_number(p, a);
-	*p++ = ' ';
-	p = put_number(p, b);
-	*p = '\0';
-	raft->callbacks.trace(raft->callbacks.context, line);
-}
-
-struct raft_peer *
-raft_find_peer(struct raft *raft, raft_id id)
-{
-	int			position = raft_config_position(&raft->config, id);
-
-	return position < 0 ? NULL : &raft->peers[position];
-}
-
-const struct raft_member *
-raft_self(const struct raft *raft)
-{
-	const struct raft_member *member = raft_config_find(&raft->config, raft->params.id);
-
-	if (member != NULL && member->incarnation != raft->params.incarnation)
-		return NULL;
-	return member;
-}
-
-/*
- * Voters campaign whose disk answers (stall.c).  So does one that the newest
- * configuration has removed or demoted, as long as it does not know that to be
- * committed (diss. 4.2.2): the entry may be in no other log, and then nobody
- * else can be elected.
- */
-int
-raft_may_campaign(const struct raft *raft)
-{
-	const struct raft_member *before;
-
-	if (raft->removed || raft_disk_is_stalled(raft))
-		return 0;
-	if (!raft_term_is_possible(raft, raft->term + 1))
-		return 0;
-	if (raft_self(raft) != NULL && raft_config_is_voter(&raft->config, raft->params.id))
-		return 1;
-	if (!raft->has_previous || raft->config.index <= raft->commit)
-		return 0;
-	before = raft_config_find(&raft->previous, raft->params.id);
-	return before != NULL && before->incarnation == raft->params.incarnation &&
-		raft_config_is_voter(&raft->previous, raft->params.id);
-}
-
-struct raft_message *
-raft_queue(struct raft *raft, struct raft_message_queue *queue, int type,
-		   raft_id to, raft_u64 to_incarnation)
-{
-	struct raft_message *message = &raft->lost_message;
-
-	if (raft_queue_reserve(raft, queue) == RAFT_OK)
-		message = &queue->messages[queue->count++];
-	memset(message, 0, sizeof(*message));
-	message->type = type;
-	message->from = raft->params.id;
-	message->from_incarnation = raft->params.incarnation;
-	message->to = to;
-	message->to_incarnation = to_incarnation;
-	message->term = raft->term;
-	return message;
-}
-
-struct raft_message *
-raft_answer(struct raft *raft, const struct raft_message *request, int type)
-{
-	return raft_queue(raft, &raft->after_queue, type, request->from,
-					  request->from_incarnation);
-}
 
 /* ----------------------------------------------------------------
  * Time

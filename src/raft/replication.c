@@ -1,14 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * replication.c
- *	  AppendEntries and heartbeats, sender and receiver; the commit rule
- *	  (diss. 3.5, 3.6.2, fig. 3.1).
+ *	  AppendEntries and heartbeats, sender and receiver (diss. 3.5, fig. 3.1).
  *
  * Messages with entries are not queued: raft_generate_appends() makes them when
  * the host takes an update, so that everything proposed since goes together.
  *
  * A follower answers what is in its log; the answer leaves when that is
- * durable.  A leader counts its own log only as far as it is durable.
+ * durable.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -39,25 +38,6 @@ static int	copy_to_arena(struct raft *raft, struct raft_entry *entries, size_t n
  * ----------------------------------------------------------------
  */
 
-/* Appends to our own log; the entry is sent and written by the next update. */
-int
-raft_leader_append(struct raft *raft, int type, size_t length, const unsigned char *data)
-{
-	struct raft_entry entry;
-	int			error;
-
-	RAFT_ASSERT(raft, raft->state == RAFT_LEADER);
-	entry.index = raft->log.last + 1;
-	entry.term = raft->term;
-	entry.type = type;
-	entry.length = length;
-	entry.data = data;
-	error = raft_log_append(&raft->log, &entry);
-	if (error == RAFT_OK)
-		raft->uncommitted_bytes += length;
-	return error;
-}
-
 void
 raft_broadcast_heartbeat(struct raft *raft)
 {
@@ -86,19 +66,6 @@ raft_broadcast_heartbeat(struct raft *raft)
 		}
 	}
 	raft->heartbeat_due = raft->now + raft->params.heartbeat_interval_ms;
-}
-
-/* The moment since which a majority has been heard from (CheckQuorum). */
-raft_time
-raft_quorum_contact(const struct raft *raft)
-{
-	raft_index	contact[RAFT_MAX_MEMBERS];
-	int			i;
-
-	for (i = 0; i < raft->config.n_members; i++)
-		contact[i] = raft->config.members[i].id == raft->params.id ?
-			raft->now : raft->peers[i].last_contact;
-	return raft_quorum_index(&raft->config, contact);
 }
 
 void
@@ -135,41 +102,6 @@ measure_rounds(struct raft *raft)
 
 	for (i = 0; i < raft->config.n_members; i++)
 		raft_progress_round(raft, &raft->peers[i]);
-}
-
-/* fig. 3.1: counting works for entries of the leader's own term only */
-void
-raft_maybe_commit(struct raft *raft)
-{
-	raft_index	acked[RAFT_MAX_MEMBERS];
-	raft_index	index;
-	raft_term	term;
-	int			i;
-
-	if (raft->state != RAFT_LEADER)
-		return;
-	for (i = 0; i < raft->config.n_members; i++)
-		acked[i] = raft->config.members[i].id == raft->params.id ?
-			raft->durable : raft->peers[i].match;
-	index = raft_quorum_index(&raft->config, acked);
-	if (index <= raft->commit)
-		return;
-	if (raft_log_term(&raft->log, index, &term) != RAFT_OK || term != raft->term)
-		return;
-	raft_set_commit(raft, index);
-	raft_config_committed_event(raft);
-}
-
-void
-raft_set_commit(struct raft *raft, raft_index index)
-{
-	if (index <= raft->commit)
-		return;
-	RAFT_ASSERT(raft, index <= raft->log.last);
-	raft->commit = index;
-	raft->commit_dirty = 1;
-	if (raft->config.index <= index)
-		raft_check_own_membership(raft);
 }
 
 int
@@ -440,17 +372,6 @@ copy_to_arena(struct raft *raft, struct raft_entry *entries, size_t n)
  * Follower
  * ----------------------------------------------------------------
  */
-
-void
-raft_leader_contact(struct raft *raft, raft_id leader)
-{
-	if (raft->state != RAFT_FOLLOWER || raft->leader != leader)
-		raft_become_follower(raft, raft->term, leader);
-	raft->leader_contact = raft->now;
-	raft->hint_active = 0;
-	raft->vain_elections = 0;
-	raft_reset_election_deadline(raft);
-}
 
 /* Whatever a peer may send: consecutive, ordered, of a term not in the future. */
 static int

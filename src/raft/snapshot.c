@@ -223,21 +223,6 @@ raft_generate_snapshot(struct raft *raft)
 	}
 }
 
-/*
- * Sends again from `offset` on, one chunk until it is answered.  What was timed
- * says nothing any more: the answer may be to the first sending.
- */
-void
-raft_snapshot_go_back(struct raft_peer *peer, raft_u64 offset)
-{
-	peer->snapshot_offset = offset;
-	peer->snapshot_next = offset;
-	peer->chunk_window = 1;
-	peer->chunk_inflight = 0;
-	peer->chunk_resync = 1;
-	peer->sample_end = 0;
-}
-
 static int
 send_chunk(struct raft *raft, int position)
 {

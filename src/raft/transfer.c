@@ -120,13 +120,6 @@ raft_transfer_progress(struct raft *raft, struct raft_peer *peer)
 					  peer->incarnation);
 }
 
-void
-raft_transfer_end(struct raft *raft)
-{
-	raft->transfer_target = 0;
-	raft->transfer_sent = 0;
-}
-
 int
 raft_step_down(struct raft *raft)
 {
@@ -137,12 +130,16 @@ raft_step_down(struct raft *raft)
 	return RAFT_OK;
 }
 
+/* Starts a transfer if this leader's disk has stalled (durable.c).  Called at each heartbeat interval. */
 void
-raft_handle_timeout_now(struct raft *raft, const struct raft_message *message)
+raft_stalled_leader_hands_over(struct raft *raft)
 {
-	/* only the leader that we follow may send us */
-	if (raft->state == RAFT_LEADER || raft->leader != message->from ||
-		!raft_may_campaign(raft))
+	if (!raft_disk_is_stalled(raft) || raft->transfer_target != 0 ||
+		raft->commit < raft->term_start || raft->now < raft->stall_retry_at)
 		return;
-	raft_start_election(raft, RAFT_FLAG_TRANSFER);
+	if (!raft_transfer_to_ready(raft))
+		return;
+	raft->stall_retry_at = raft->now + 2 * raft->params.election_timeout_ms;
+	raft->stall_transfers++;
+	raft_trace(raft, "disk stalled", raft->transfer_target, raft_disk_waiting_since(raft));
 }

@@ -35,27 +35,6 @@ static void release_now(struct raft *raft);
  * ----------------------------------------------------------------
  */
 
-int
-raft_queue_reserve(struct raft *raft, struct raft_message_queue *queue)
-{
-	struct raft_message *bigger;
-	size_t		size;
-
-	if (queue->count < queue->size)
-		return RAFT_OK;
-	size = queue->size == 0 ? 256 : queue->size * 2;
-	bigger = raft->allocator.allocate(raft->allocator.context,
-									  size * sizeof(struct raft_message));
-	if (bigger == NULL)
-		return RAFT_E_NOMEM;
-	if (queue->count > 0)
-		memcpy(bigger, queue->messages, queue->count * sizeof(struct raft_message));
-	raft->allocator.release(raft->allocator.context, queue->messages);
-	queue->messages = bigger;
-	queue->size = size;
-	return RAFT_OK;
-}
-
 static void
 swap_queues(struct raft_message_queue *a, struct raft_message_queue *b)
 {
@@ -81,39 +60,6 @@ move_queue(struct raft *raft, struct raft_message_queue *from, struct raft_messa
  * Durability
  * ----------------------------------------------------------------
  */
-
-/* Entries from `from` on were cut off the log. */
-void
-raft_forget_undurable(struct raft *raft, raft_index from)
-{
-	size_t		i;
-
-	for (i = 0; i < raft->epochs_count; i++)
-	{
-		struct raft_epoch *epoch =
-			&raft->epochs[(raft->epochs_first + i) % raft->epochs_size];
-
-		if (epoch->last >= from)
-			epoch->last = from - 1;
-	}
-	if (raft->durable >= from)
-		raft->durable = from - 1;
-	if (raft->written >= from)
-	{
-		raft->written = from - 1;
-		if (raft->truncate_from == 0 || from < raft->truncate_from)
-			raft->truncate_from = from;
-	}
-	if (raft->log.evictable >= from)
-		raft->log.evictable = from - 1;
-}
-
-/* Is the current term or vote still on its way to the disk? */
-int
-raft_state_undurable(const struct raft *raft)
-{
-	return raft->hard_state_dirty || raft->hard_state_epoch != 0;
-}
 
 void
 raft_persisted(struct raft *raft, raft_u64 epoch)

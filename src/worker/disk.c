@@ -6,7 +6,7 @@
  * Event loop only.  The flush thread (flush.h) waits for the disk.  This file says so in the
  * server log, once, decides which commands may still enter the log, and gives leadership away
  * when there is no space.  The engine gives it away by itself when the disk stalls
- * (src/raft/stall.c).
+ * (src/raft/durable.c).
  *
  * Nothing here survives a crash, and nothing needs to.
  *

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_raft_stall.c
- *	  Disks that do not answer (src/raft/stall.c).
+ *	  Disks that do not answer (src/raft/durable.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
