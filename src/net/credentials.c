@@ -20,6 +20,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "tls_internal.h"
@@ -427,4 +428,12 @@ pgraft_tls_queued_error(void)
 #endif
 	ERR_clear_error();
 	return reason != NULL ? reason : "unrecognized TLS error";
+}
+
+int64
+pgraft_expiry_time(const ASN1_TIME *time)
+{
+	struct tm	fields;
+
+	return time != NULL && ASN1_TIME_to_tm(time, &fields) == 1 ? (int64) timegm(&fields) : 0;
 }

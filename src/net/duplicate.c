@@ -72,5 +72,5 @@ pgraft_duplicate_end(PgraftPeer *peer)
 	for (conn = net->conns; conn != NULL; conn = conn->next)
 		if (conn->kind == CONN_ACCEPTED && conn->state == CONN_OPEN &&
 			conn->id == peer->config.id && conn->process != peer->main->process)
-			pgraft_conn_end(conn, END_QUIET, "another process answers at the member's address");
+			pgraft_conn_close(conn);
 }

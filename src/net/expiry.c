@@ -15,8 +15,6 @@
  */
 #include "pgraft/platform.h"
 
-#include <time.h>
-
 #include "tls_internal.h"
 
 static int64 end_in_ca_file(const PgraftCertificates *ca_certificates, X509 *link);
@@ -46,14 +44,6 @@ pgraft_expiry_describe(const PgraftTls *tls, PgraftTlsReport *report)
 		take_earlier(report, PGRAFT_TLS_CRL, pgraft_expiry_time(X509_CRL_get0_nextUpdate(list)),
 					 X509_CRL_get_issuer(list));
 	}
-}
-
-int64
-pgraft_expiry_time(const ASN1_TIME *time)
-{
-	struct tm	fields;
-
-	return time != NULL && ASN1_TIME_to_tm(time, &fields) == 1 ? (int64) timegm(&fields) : 0;
 }
 
 /*

@@ -4,7 +4,7 @@
  *	  Converts between the bytes of a connection and frames: growing buffers, reading and
  *	  writing (plain or TLS), and splitting received bytes into frames.
  *
- * Called by conn.c and by the sending functions of net.c, in the thread of the event
+ * Called by conn.c, event.c and send.c, in the thread of the event
  * loop.  This file does not interpret frames and calls no callback.
  *
  * A receive buffer grows only when bytes arrive, so a header that announces 64 MB

@@ -26,16 +26,12 @@
 
 #include <errno.h>
 #include <netdb.h>
-#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
 #include "net_internal.h"
 
 #define BACKLOG 64
-#define KEEPALIVE_IDLE_S 10
-#define KEEPALIVE_INTERVAL_S 5
-#define KEEPALIVE_COUNT 3
 #define TLS_FIRST_BYTE 0x16
 
 typedef struct PeerCertificate
@@ -540,97 +536,4 @@ admit(PgraftConn *conn)
 		pgraft_revocation_record(peer, conn);
 	if (peer != NULL && !conn->bulk)
 		pgraft_peer_handshake_done(peer);
-}
-
-/* state: what the connection was in when it ended. */
-void
-pgraft_listener_conn_ended(PgraftConn *conn, PgraftConnState state, PgraftEnd why,
-						   const char *reason)
-{
-	PgraftNet  *net = conn->net;
-	PgraftPeer *peer;
-
-	if (why == END_QUIET)
-		return;
-	if (state != CONN_OPEN)
-	{
-		/* nothing said, nothing wanted: a port check or a probe */
-		if (why == END_CLOSED &&
-			(state == CONN_SNIFFING || state == CONN_HELLO) &&
-			conn->ssl == NULL && pgraft_buffer_length(&conn->in) == 0)
-			return;
-		net->rejected++;
-		pgraft_report_refusal(net, conn->remote, why, reason);
-		return;
-	}
-
-	peer = conn->bulk ? NULL : pgraft_peer_find(net, conn->id);
-	if (why == END_PROTOCOL || why == END_GARBAGE || why == END_UNEXPECTED_TLS)
-	{
-		char		text[REASON_SIZE];
-		char		key[REMOTE_TEXT_SIZE];
-
-		snprintf(key, sizeof(key), "member %u", conn->id);
-		snprintf(text, sizeof(text), "member %u at %s violated the protocol: %.150s",
-				 conn->id, conn->remote, reason);
-		net->rejected++;
-		pgraft_report_problem(net, key, why, text);
-		if (peer != NULL)
-			peer->stats.errors++;
-	}
-	pgraft_net_log(net, PGRAFT_NET_DEBUG, "connection of member %u from %s ended: %s",
-				   conn->id, conn->remote, reason);
-	if (peer != NULL)
-		pgraft_peer_inbound_broke(peer);
-}
-
-/* ----------------------------------------------------------------
- * Sockets
- * ----------------------------------------------------------------
- */
-
-bool
-pgraft_is_loopback(const struct sockaddr *addr)
-{
-	if (addr->sa_family == AF_INET)
-	{
-		const struct sockaddr_in *in = (const struct sockaddr_in *) addr;
-
-		return (ntohl(in->sin_addr.s_addr) >> 24) == IN_LOOPBACKNET;
-	}
-	if (addr->sa_family == AF_INET6)
-	{
-		const struct in6_addr *in6 = &((const struct sockaddr_in6 *) addr)->sin6_addr;
-
-		return IN6_IS_ADDR_LOOPBACK(in6) ||
-			(IN6_IS_ADDR_V4MAPPED(in6) && in6->s6_addr[12] == IN_LOOPBACKNET);
-	}
-	return false;
-}
-
-/* Numeric and without the port. */
-void
-pgraft_address_text(const struct sockaddr *addr, socklen_t length, char *text, size_t size)
-{
-	if (getnameinfo(addr, length, text, (socklen_t) size, NULL, 0, NI_NUMERICHOST) != 0)
-		strlcpy(text, "???", size);
-}
-
-/* None of them is worth giving up a connection for. */
-void
-pgraft_set_socket_options(PgraftNet *net, int fd)
-{
-	int			one = 1;
-	int			idle = KEEPALIVE_IDLE_S;
-	int			interval = KEEPALIVE_INTERVAL_S;
-	int			count = KEEPALIVE_COUNT;
-
-	(void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-	(void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
-	(void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof(idle));
-	(void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof(interval));
-	(void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
-	if (net->options.tcp_user_timeout_ms > 0)
-		(void) setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &net->options.tcp_user_timeout_ms,
-						  sizeof(net->options.tcp_user_timeout_ms));
 }

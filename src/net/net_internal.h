@@ -3,20 +3,7 @@
  * net_internal.h
  *	  Internal declarations that the files of src/net share.
  *
- * What each file does:
- *		net.c		the public functions, the poll loop, deadlines
- *		conn.c		one connection: state machine, frames in and out
- *		frame.c		byte buffers, reading and writing sockets
- *		tls.c		OpenSSL: contexts, handshake, names of certificates
- *		peer.c		the members that we dial: back-off, probes, bulk connections
- *		listener.c	accepted connections and their handshakes
- *		admission.c	who may speak, and who is dialed: decisions without I/O
- *		handshake.c	what a handshake must show and may reveal, also without I/O
- *		revocation.c	whether the certificate that a peer has last shown is revoked
- *		duplicate.c		two processes that run as one member
- *		resolve.c	host names, in a thread
- *		report.c	log lines that a stranger can cause, limited in number
- *		wire*.c		bytes of frames
+ * README.md says what each file does.
  *
  * Everything belongs to the thread of the event loop, except for resolve.c's thread,
  * which uses only its own queue.
@@ -46,6 +33,7 @@
 #define REASON_SIZE 256
 #define MAX_ADDRESSES 8			/* kept of one host name */
 #define MAX_LISTENERS 16
+#define PING_BYTES 8
 
 /* Work done for one connection in one poll, so that none starves the others. */
 #define READ_BUDGET_BYTES (256 * 1024)
@@ -337,9 +325,6 @@ extern PgraftConn *pgraft_conn_new(PgraftNet *net, int fd, PgraftConnKind kind, 
 								   uint32 interest);
 extern void pgraft_conn_close(PgraftConn *conn);
 extern void pgraft_conn_reap(PgraftNet *net);
-extern void pgraft_conn_end(PgraftConn *conn, PgraftEnd why, const char *format,...)
-			__attribute__((format(printf, 3, 4)));
-extern void pgraft_conn_handle(PgraftConn *conn, uint32 events);
 extern bool pgraft_conn_write(PgraftConn *conn);
 extern bool pgraft_conn_send(PgraftConn *conn, PgraftFrameType type,
 							 const unsigned char *payload, size_t length);
@@ -349,8 +334,21 @@ extern void pgraft_conn_fill_header(const PgraftConn *conn, PgraftFrameType type
 									PgraftFrameHeader *header);
 extern void pgraft_conn_open(PgraftConn *conn);
 extern void pgraft_conn_send_ping(PgraftConn *conn);
-extern void pgraft_conn_run_deadlines(PgraftConn *conn);
 extern void pgraft_conn_mark_ready(PgraftConn *conn);
+
+/* Makes epoll report the events that the connection waits for. */
+extern void pgraft_conn_update_interest(PgraftConn *conn);
+
+/* Writes the rest of a refusal, discards received data, and closes the connection after that. */
+extern void pgraft_conn_continue_closing(PgraftConn *conn);
+
+/* end.c */
+extern void pgraft_conn_end(PgraftConn *conn, PgraftEnd why, const char *format,...)
+			__attribute__((format(printf, 3, 4)));
+
+/* event.c */
+extern void pgraft_conn_handle(PgraftConn *conn, uint32 events);
+extern void pgraft_conn_run_deadlines(PgraftConn *conn);
 
 /* tls.c */
 extern bool pgraft_tls_start(PgraftConn *conn, bool is_server);
@@ -365,7 +363,6 @@ extern bool pgraft_tls_is_still_valid(PgraftTls *tls, PgraftConn *conn, char *re
 extern bool pgraft_tls_peer_is(PgraftConn *conn, const char *name, char *found, size_t found_size);
 
 /* peer.c */
-extern PgraftPeer *pgraft_peer_find(PgraftNet *net, raft_id id);
 extern PgraftPeer *pgraft_peer_add(PgraftNet *net, const PgraftNetPeer *config);
 extern void pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config);
 extern void pgraft_peer_drop(PgraftPeer *peer);
@@ -373,8 +370,6 @@ extern void pgraft_peer_remove(PgraftPeer *peer);
 extern void pgraft_peer_reap(PgraftNet *net);
 extern void pgraft_peer_redial(PgraftPeer *peer);
 extern void pgraft_peer_run_deadlines(PgraftPeer *peer);
-extern void pgraft_peer_conn_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
-								   PgraftEnd why, const char *reason);
 extern void pgraft_peer_secured(PgraftConn *conn);
 extern void pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 									const unsigned char *payload);
@@ -382,7 +377,10 @@ extern void pgraft_peer_handshake_done(PgraftPeer *peer);
 extern void pgraft_peer_inbound_broke(PgraftPeer *peer);
 extern void pgraft_peer_resolved(PgraftNet *net);
 extern PgraftConn *pgraft_peer_bulk(PgraftPeer *peer);
-extern const char *pgraft_hello_status_text(PgraftHelloStatus status);
+
+/* Closes a dialed connection, and lets its peer react: report, dial again, or tell the host. */
+extern void pgraft_peer_end_conn(PgraftConn *conn, PgraftEnd why, const char *format,...)
+			__attribute__((format(printf, 3, 4)));
 
 /* revocation.c */
 extern void pgraft_revocation_record(PgraftPeer *peer, PgraftConn *conn);
@@ -401,17 +399,16 @@ extern void pgraft_listener_run_deadlines(PgraftNet *net);
 extern void pgraft_listener_sniff(PgraftConn *conn);
 extern void pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 								  const unsigned char *payload);
-extern void pgraft_listener_conn_ended(PgraftConn *conn, PgraftConnState state, PgraftEnd why,
-									   const char *reason);
+
+/* support.c */
+extern void pgraft_net_due(PgraftNet *net, raft_time when);
+extern raft_u64 pgraft_net_random(PgraftNet *net);
+extern raft_u64 pgraft_net_clock_us(void);
+extern PgraftPeer *pgraft_peer_find(PgraftNet *net, raft_id id);
 extern bool pgraft_is_loopback(const struct sockaddr *addr);
 extern void pgraft_address_text(const struct sockaddr *addr, socklen_t length,
 								char *text, size_t size);
 extern void pgraft_set_socket_options(PgraftNet *net, int fd);
-
-/* net.c */
-extern void pgraft_net_due(PgraftNet *net, raft_time when);
-extern raft_u64 pgraft_net_random(PgraftNet *net);
-extern raft_u64 pgraft_net_clock_us(void);
 
 /* resolve.c */
 typedef struct PgraftResolution
@@ -439,5 +436,21 @@ extern void pgraft_report_problem(PgraftNet *net, const char *key, PgraftEnd why
 								  const char *sentence);
 extern void pgraft_net_log(PgraftNet *net, PgraftNetLogLevel level, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
+extern const char *pgraft_hello_status_text(PgraftHelloStatus status);
+
+/* endpoint.c */
+/* Returns the host of the endpoint in use, and sets *port. */
+extern const char *pgraft_endpoint_host(const PgraftPeer *peer, unsigned int *port);
+extern bool pgraft_endpoint_has_other(const PgraftPeer *peer);
+extern void pgraft_endpoint_switch(PgraftPeer *peer);
+
+/* Forgets the addresses, and finds out whether the host is a name that must be resolved. */
+extern void pgraft_endpoint_reset(PgraftPeer *peer);
+
+/* Makes each round begin with this address, as long as the host name has it. */
+extern void pgraft_endpoint_prefer(PgraftPeer *peer, const PgraftAddress *address);
+
+/* Starts a lookup of the host name, unless one is under way. */
+extern void pgraft_endpoint_resolve(PgraftPeer *peer);
 
 #endif							/* PGRAFT_NET_INTERNAL_H */

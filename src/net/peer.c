@@ -46,12 +46,6 @@
 #define STALE_DIAL_MS 50		/* an attempt older than this is given up when
 								 * the peer greets */
 
-static const char *endpoint(const PgraftPeer *peer, unsigned int *port);
-static bool has_other_endpoint(const PgraftPeer *peer);
-static void change_endpoint(PgraftPeer *peer);
-static void locate(PgraftPeer *peer);
-static void prefer_address(PgraftPeer *peer, const PgraftAddress *address);
-static void query_resolver(PgraftPeer *peer);
 static void begin_round(PgraftPeer *peer);
 static void try_next_address(PgraftPeer *peer);
 static bool dial(PgraftPeer *peer, const PgraftAddress *address, PgraftConnKind kind,
@@ -71,17 +65,6 @@ static void record_error(PgraftPeer *peer, PgraftEnd why, const char *reason);
  * ----------------------------------------------------------------
  */
 
-PgraftPeer *
-pgraft_peer_find(PgraftNet *net, raft_id id)
-{
-	PgraftPeer *peer;
-
-	for (peer = net->peers; peer != NULL; peer = peer->next)
-		if (peer->config.id == id && !peer->removed)
-			return peer;
-	return NULL;
-}
-
 /* NULL: out of memory. */
 PgraftPeer *
 pgraft_peer_add(PgraftNet *net, const PgraftNetPeer *config)
@@ -98,7 +81,7 @@ pgraft_peer_add(PgraftNet *net, const PgraftNetPeer *config)
 	while (*link != NULL)
 		link = &(*link)->next;
 	*link = peer;
-	locate(peer);
+	pgraft_endpoint_reset(peer);
 	pgraft_peer_redial(peer);
 	return peer;
 }
@@ -108,7 +91,7 @@ void
 pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config)
 {
 	unsigned int port;
-	const char *address = endpoint(peer, &port);
+	const char *address = pgraft_endpoint_host(peer, &port);
 	bool		at_first = strcmp(address, config->address) == 0 && port == config->port;
 	bool		at_other = strcmp(address, config->other_address) == 0 &&
 		port == config->other_port;
@@ -123,7 +106,7 @@ pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config)
 	peer->config = *config;
 	peer->at_other = at_other && !at_first;
 	if (moved)
-		locate(peer);
+		pgraft_endpoint_reset(peer);
 	if (other)
 		pgraft_revocation_forget(peer);
 	if (moved || renamed || other)
@@ -186,85 +169,6 @@ pgraft_peer_reap(PgraftNet *net)
  * ----------------------------------------------------------------
  */
 
-static const char *
-endpoint(const PgraftPeer *peer, unsigned int *port)
-{
-	*port = peer->at_other ? peer->config.other_port : peer->config.port;
-	return peer->at_other ? peer->config.other_address : peer->config.address;
-}
-
-static bool
-has_other_endpoint(const PgraftPeer *peer)
-{
-	return peer->config.other_address[0] != '\0';
-}
-
-static void
-change_endpoint(PgraftPeer *peer)
-{
-	peer->at_other = !peer->at_other;
-	locate(peer);
-}
-
-/* Forgets the addresses and finds out whether there is a name to resolve. */
-static void
-locate(PgraftPeer *peer)
-{
-	unsigned int port;
-	const char *address = endpoint(peer, &port);
-
-	peer->stood = false;
-	peer->first_address = 0;
-	peer->n_addresses = 0;
-	peer->ticket = 0;
-	peer->wait_resolver = false;
-	peer->is_name = pgraft_resolve_now(address, port, AI_NUMERICHOST, peer->addresses,
-									   MAX_ADDRESSES, &peer->n_addresses) != 0;
-}
-
-/* Each round begins with this address, as long as the name has it. */
-static void
-prefer_address(PgraftPeer *peer, const PgraftAddress *address)
-{
-	int			i;
-
-	peer->first_address = 0;
-	for (i = 0; i < peer->n_addresses; i++)
-		if (peer->addresses[i].length == address->length &&
-			memcmp(&peer->addresses[i].addr, &address->addr, address->length) == 0)
-			peer->first_address = i;
-}
-
-static void
-query_resolver(PgraftPeer *peer)
-{
-	PgraftNet  *net = peer->net;
-	unsigned int port;
-	const char *address = endpoint(peer, &port);
-
-	if (peer->ticket != 0)
-		return;
-	if (net->resolver == NULL)
-	{
-		struct epoll_event event;
-
-		net->resolver = pgraft_resolver_create();
-		if (net->resolver == NULL)
-			return;
-		memset(&event, 0, sizeof(event));
-		event.events = EPOLLIN;
-		event.data.ptr = &net->resolver_source;
-		if (epoll_ctl(net->epoll_fd, EPOLL_CTL_ADD, pgraft_resolver_fd(net->resolver),
-					  &event) != 0)
-		{
-			pgraft_resolver_destroy(net->resolver);
-			net->resolver = NULL;
-			return;
-		}
-	}
-	peer->ticket = pgraft_resolver_query(net->resolver, address, port);
-}
-
 /* Answers of the resolver are there. */
 void
 pgraft_peer_resolved(PgraftNet *net)
@@ -288,7 +192,7 @@ pgraft_peer_resolved(PgraftNet *net)
 
 			memcpy(peer->addresses, answer.addresses, sizeof(peer->addresses));
 			peer->n_addresses = answer.n_addresses;
-			prefer_address(peer, &last_good);
+			pgraft_endpoint_prefer(peer, &last_good);
 		}
 		if (!peer->wait_resolver)
 			continue;
@@ -301,7 +205,7 @@ pgraft_peer_resolved(PgraftNet *net)
 			unsigned int port;
 
 			snprintf(reason, sizeof(reason), "could not resolve \"%s\": %s",
-					 endpoint(peer, &port), gai_strerror(answer.error));
+					 pgraft_endpoint_host(peer, &port), gai_strerror(answer.error));
 			round_failed(peer, reason);
 		}
 	}
@@ -351,7 +255,7 @@ begin_round(PgraftPeer *peer)
 	peer->n_refused = 0;
 	peer->n_failed = 0;
 	if (peer->is_name)
-		query_resolver(peer);
+		pgraft_endpoint_resolve(peer);
 	if (peer->n_addresses > 0)
 		try_next_address(peer);
 	else if (peer->ticket != 0)
@@ -479,16 +383,16 @@ pgraft_peer_secured(PgraftConn *conn)
 			return;
 		if (!pgraft_tls_peer_is(conn, name, found, sizeof(found)))
 		{
-			pgraft_conn_end(conn, END_NAME,
-							"certificate name \"%s\" does not match member name \"%s\"",
-							found, name);
+			pgraft_peer_end_conn(conn, END_NAME,
+								 "certificate name \"%s\" does not match member name \"%s\"",
+								 found, name);
 			return;
 		}
 	}
 	pgraft_revocation_record(peer, conn);
 	conn->state = CONN_HELLO;
 	if (!pgraft_conn_send_hello(conn, PGRAFT_FRAME_HELLO, peer->config.invite, PGRAFT_HELLO_OK))
-		pgraft_conn_end(conn, END_MEMORY, "out of memory");
+		pgraft_peer_end_conn(conn, END_MEMORY, "out of memory");
 	else
 		(void) pgraft_conn_write(conn);
 }
@@ -507,21 +411,21 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	memset(&error, 0, sizeof(error));
 	if (pgraft_wire_decode_hello(payload, header->length, &reply, &error) != PGRAFT_OK)
 	{
-		pgraft_conn_end(conn, END_PROTOCOL, "%s", error.message);
+		pgraft_peer_end_conn(conn, END_PROTOCOL, "%s", error.message);
 		return;
 	}
 	if (reply.status != PGRAFT_HELLO_OK)
 	{
 		conn->refusal = (PgraftHelloStatus) reply.status;
-		pgraft_conn_end(conn, END_HANDSHAKE, "%s",
-						pgraft_hello_status_text((PgraftHelloStatus) reply.status));
+		pgraft_peer_end_conn(conn, END_HANDSHAKE, "%s",
+							 pgraft_hello_status_text((PgraftHelloStatus) reply.status));
 		return;
 	}
 	if (header->cluster_uid != conn->cluster_uid || header->from != conn->id ||
 		header->from_incarnation != conn->incarnation || header->to != conn->to ||
 		header->to_incarnation != conn->to_incarnation || reply.bulk != conn->bulk)
 	{
-		pgraft_conn_end(conn, END_PROTOCOL, "the answer to the handshake comes from another member");
+		pgraft_peer_end_conn(conn, END_PROTOCOL, "the answer to the handshake comes from another member");
 		return;
 	}
 	conn->process = reply.process;
@@ -530,12 +434,12 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	{
 		/* chunks that waited for this */
 		if (!pgraft_buffer_append(&conn->out, &conn->held))
-			pgraft_conn_end(conn, END_MEMORY, "out of memory");
+			pgraft_peer_end_conn(conn, END_MEMORY, "out of memory");
 		else
 			(void) pgraft_conn_write(conn);
 		return;
 	}
-	prefer_address(peer, &conn->address);
+	pgraft_endpoint_prefer(peer, &conn->address);
 	peer->stood = true;
 	peer->failures = 0;
 	peer->reported_refused = false;
@@ -543,37 +447,10 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	peer->stats.connects++;
 	peer->stats.last_error[0] = '\0';
 	pgraft_duplicate_end(peer);
-	address = endpoint(peer, &port);
+	address = pgraft_endpoint_host(peer, &port);
 	pgraft_net_log(net, PGRAFT_NET_LOG, "connected to member %u \"%s\" at %s port %u",
 				   peer->config.id, peer->config.name, address, port);
 	net->callbacks.peer_up(net->callbacks.context, peer->config.id);
-}
-
-const char *
-pgraft_hello_status_text(PgraftHelloStatus status)
-{
-	switch (status)
-	{
-		case PGRAFT_HELLO_OK:
-			return "accepted";
-		case PGRAFT_HELLO_WRONG_CLUSTER:
-			return "wrong cluster";
-		case PGRAFT_HELLO_WRONG_MEMBER:
-			return "wrong member";
-		case PGRAFT_HELLO_BLANK:
-			return "the receiver has no state and was not invited";
-		case PGRAFT_HELLO_UNKNOWN_MEMBER:
-			return "the sender is not a member";
-		case PGRAFT_HELLO_BUSY:
-			return "the receiver cannot take part now";
-		case PGRAFT_HELLO_UNPROVEN:
-			return "the receiver must first check the identity of the sender";
-		case PGRAFT_HELLO_DUPLICATE:
-			return "another server runs with the sender's identity";
-		case PGRAFT_HELLO_REPLACED:
-			return "the sender's cluster was replaced";
-	}
-	return "refused";
 }
 
 /* The peer dialed us and was let in, so it is there. */
@@ -621,19 +498,29 @@ pgraft_peer_inbound_broke(PgraftPeer *peer)
 		return;
 	if (!dial(peer, &peer->main->address, CONN_PROBE, &error) &&
 		error == ECONNREFUSED)
-		pgraft_conn_end(peer->main, END_CLOSED, "the member's process is gone");
+		pgraft_peer_end_conn(peer->main, END_CLOSED, "the member's process is gone");
 }
 
-/* state: what the connection was in when it ended. */
 void
-pgraft_peer_conn_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
-					   PgraftEnd why, const char *reason)
+pgraft_peer_end_conn(PgraftConn *conn, PgraftEnd why, const char *format,...)
 {
+	PgraftPeer *peer = conn->peer;
+	PgraftConnState state = conn->state;
+	char		reason[REASON_SIZE];
+	va_list		args;
+
+	if (state == CONN_DEAD)
+		return;
+	va_start(args, format);
+	vsnprintf(reason, sizeof(reason), format, args);
+	va_end(args);
+	pgraft_conn_close(conn);
+
 	if (peer->probe == conn)
 	{
 		peer->probe = NULL;
 		if (why == END_REFUSED && peer->main != NULL && peer->main->state == CONN_OPEN)
-			pgraft_conn_end(peer->main, END_CLOSED, "the member's process is gone");
+			pgraft_peer_end_conn(peer->main, END_CLOSED, "the member's process is gone");
 	}
 	else if (peer->bulk == conn)
 	{
@@ -656,7 +543,7 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 		   PgraftEnd why, const char *reason)
 {
 	PgraftNet  *net = peer->net;
-	bool		elsewhere = has_other_endpoint(peer) && !peer->stood;
+	bool		elsewhere = pgraft_endpoint_has_other(peer) && !peer->stood;
 
 	record_error(peer, why, reason);
 	if (state == CONN_OPEN)
@@ -701,7 +588,7 @@ main_lost(PgraftPeer *peer, PgraftConn *conn, const char *reason)
 	PgraftNet  *net = peer->net;
 
 	if (peer->bulk != NULL)
-		pgraft_conn_end(peer->bulk, END_QUIET, "main connection lost");
+		pgraft_peer_end_conn(peer->bulk, END_QUIET, "main connection lost");
 	if (net->now - conn->opened_at >= LASTING_MS)
 		peer->quick_breaks = 0;
 	else
@@ -732,14 +619,14 @@ round_failed(PgraftPeer *peer, const char *reason)
 	bool		proves = peer->n_refused > 0 && peer->n_failed == 0;
 
 	/* where it never was, nobody need be */
-	if (has_other_endpoint(peer) && !peer->stood)
+	if (pgraft_endpoint_has_other(peer) && !peer->stood)
 		proves = false;
 	peer->stats.connect_failures++;
 	strlcpy(peer->stats.last_error, reason, sizeof(peer->stats.last_error));
 	log_failure(peer, reason);
 	schedule(peer);
-	if (has_other_endpoint(peer))
-		change_endpoint(peer);
+	if (pgraft_endpoint_has_other(peer))
+		pgraft_endpoint_switch(peer);
 	if (proves && !peer->reported_refused)
 	{
 		peer->reported_refused = true;
@@ -774,7 +661,7 @@ static void
 log_failure(PgraftPeer *peer, const char *reason)
 {
 	unsigned int port;
-	const char *address = endpoint(peer, &port);
+	const char *address = pgraft_endpoint_host(peer, &port);
 
 	if (strcmp(peer->logged, reason) == 0)
 		return;

@@ -163,3 +163,30 @@ count_line(PgraftReport *report, raft_time now)
 	}
 	return report->lines++ < MAX_LINES_PER_MINUTE;
 }
+
+const char *
+pgraft_hello_status_text(PgraftHelloStatus status)
+{
+	switch (status)
+	{
+		case PGRAFT_HELLO_OK:
+			return "accepted";
+		case PGRAFT_HELLO_WRONG_CLUSTER:
+			return "wrong cluster";
+		case PGRAFT_HELLO_WRONG_MEMBER:
+			return "wrong member";
+		case PGRAFT_HELLO_BLANK:
+			return "the receiver has no state and was not invited";
+		case PGRAFT_HELLO_UNKNOWN_MEMBER:
+			return "the sender is not a member";
+		case PGRAFT_HELLO_BUSY:
+			return "the receiver cannot take part now";
+		case PGRAFT_HELLO_UNPROVEN:
+			return "the receiver must first check the identity of the sender";
+		case PGRAFT_HELLO_DUPLICATE:
+			return "another server runs with the sender's identity";
+		case PGRAFT_HELLO_REPLACED:
+			return "the sender's cluster was replaced";
+	}
+	return "refused";
+}

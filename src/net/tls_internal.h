@@ -59,6 +59,9 @@ extern void pgraft_credentials_free(PgraftCredentials *credentials);
 /* Returns the text of OpenSSL's oldest queued error, which names the cause.  Empties the queue. */
 extern const char *pgraft_tls_queued_error(void);
 
+/* Returns seconds since the Unix epoch, 0 for NULL. */
+extern int64 pgraft_expiry_time(const ASN1_TIME *time);
+
 /* ---- verify.c ---- */
 /* Returns false if memory is short. */
 extern bool pgraft_verify_fill_store(X509_STORE *store, const PgraftCredentials *credentials);
@@ -83,9 +86,6 @@ extern const char *pgraft_verify_label(const X509_NAME *name, char *label);
 extern bool pgraft_verify_name(X509 *certificate, const char *name, char *found, size_t found_size);
 
 /* ---- expiry.c ---- */
-/* Returns seconds since the Unix epoch, 0 for NULL. */
-extern int64 pgraft_expiry_time(const ASN1_TIME *time);
-
 /* Fills begins, ends and ending_ca. */
 extern void pgraft_expiry_describe(const PgraftTls *tls, PgraftTlsReport *report);
 

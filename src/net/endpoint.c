@@ -1,0 +1,98 @@
+/*-------------------------------------------------------------------------
+ *
+ * endpoint.c
+ *	  Where a peer is dialed: which of its two endpoints, and that endpoint's addresses.
+ *
+ * An endpoint is a host and a port.  A peer has a second one if it has named another address
+ * than the configuration has.  Host names are looked up by resolve.c.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/net/endpoint.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include <netdb.h>
+#include <sys/epoll.h>
+
+#include "net_internal.h"
+
+const char *
+pgraft_endpoint_host(const PgraftPeer *peer, unsigned int *port)
+{
+	*port = peer->at_other ? peer->config.other_port : peer->config.port;
+	return peer->at_other ? peer->config.other_address : peer->config.address;
+}
+
+bool
+pgraft_endpoint_has_other(const PgraftPeer *peer)
+{
+	return peer->config.other_address[0] != '\0';
+}
+
+void
+pgraft_endpoint_switch(PgraftPeer *peer)
+{
+	peer->at_other = !peer->at_other;
+	pgraft_endpoint_reset(peer);
+}
+
+void
+pgraft_endpoint_reset(PgraftPeer *peer)
+{
+	unsigned int port;
+	const char *address = pgraft_endpoint_host(peer, &port);
+
+	peer->stood = false;
+	peer->first_address = 0;
+	peer->n_addresses = 0;
+	peer->ticket = 0;
+	peer->wait_resolver = false;
+	peer->is_name = pgraft_resolve_now(address, port, AI_NUMERICHOST, peer->addresses,
+									   MAX_ADDRESSES, &peer->n_addresses) != 0;
+}
+
+void
+pgraft_endpoint_prefer(PgraftPeer *peer, const PgraftAddress *address)
+{
+	int			i;
+
+	peer->first_address = 0;
+	for (i = 0; i < peer->n_addresses; i++)
+		if (peer->addresses[i].length == address->length &&
+			memcmp(&peer->addresses[i].addr, &address->addr, address->length) == 0)
+			peer->first_address = i;
+}
+
+void
+pgraft_endpoint_resolve(PgraftPeer *peer)
+{
+	PgraftNet  *net = peer->net;
+	unsigned int port;
+	const char *address = pgraft_endpoint_host(peer, &port);
+
+	if (peer->ticket != 0)
+		return;
+	if (net->resolver == NULL)
+	{
+		struct epoll_event event;
+
+		net->resolver = pgraft_resolver_create();
+		if (net->resolver == NULL)
+			return;
+		memset(&event, 0, sizeof(event));
+		event.events = EPOLLIN;
+		event.data.ptr = &net->resolver_source;
+		if (epoll_ctl(net->epoll_fd, EPOLL_CTL_ADD, pgraft_resolver_fd(net->resolver),
+					  &event) != 0)
+		{
+			pgraft_resolver_destroy(net->resolver);
+			net->resolver = NULL;
+			return;
+		}
+	}
+	peer->ticket = pgraft_resolver_query(net->resolver, address, port);
+}
