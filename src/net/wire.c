@@ -14,7 +14,7 @@
  * Members of different releases use the same formats.  A connection ends at a frame of
  * another version, or with anything unknown in it.  So neither the version nor the handshake
  * can change while the cluster has members that do not know the change.  A member says in
- * its first REQUEST what else it can read (src/worker/format_version.c).  An older member ignores
+ * its first REQUEST what else it can read (src/worker/announce.c).  An older member ignores
  * that, or answers that it does not know this kind of request.
  *
  * Frame header, 56 bytes, then `length` bytes of payload:

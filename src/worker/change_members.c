@@ -20,16 +20,6 @@
  * client has gone.  Only if that member's worker ends before, learners may be left.  If no
  * present voter stays, the leader goes when the change is complete.
  *
- * On the wire, per change (all integers little-endian):
- *
- *	 0	1	type (enum raft_change_type)
- *	 1	1	role (enum raft_role)
- *	 2	1	bytes of the address
- *	 3	1	bytes of the name
- *	 4	4	node id
- *	 8	4	port
- *	12		address, then name
- *
  * Copyright (c) 2026, pgraft contributors
  *
  *-------------------------------------------------------------------------
@@ -38,13 +28,11 @@
 
 #include "utils/memutils.h"
 
-#include "pgraft/bytes.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
 
 #define RETRY_MS 10
-#define CHANGE_HEADER_BYTES 12
 
 static bool accept_changes(PgraftNode *node, PgraftOperation *op);
 static bool shares_address(const PgraftOperation *op, int number);
@@ -74,77 +62,6 @@ static struct raft_change scratch[RAFT_MAX_MEMBERS];
  * ----------------------------------------------------------------
  */
 
-size_t
-pgraft_changes_bytes(const struct raft_change *changes, int n)
-{
-	size_t		bytes = 0;
-	int			i;
-
-	for (i = 0; i < n; i++)
-		bytes += CHANGE_HEADER_BYTES + strlen(changes[i].member.address) +
-			strlen(changes[i].member.name);
-	return bytes;
-}
-
-void
-pgraft_changes_encode(const struct raft_change *changes, int n, unsigned char *buffer)
-{
-	int			i;
-
-	for (i = 0; i < n; i++)
-	{
-		const struct raft_member *member = &changes[i].member;
-		size_t		address_bytes = strlen(member->address);
-		size_t		name_bytes = strlen(member->name);
-
-		buffer[0] = (unsigned char) changes[i].type;
-		buffer[1] = (unsigned char) member->role;
-		buffer[2] = (unsigned char) address_bytes;
-		buffer[3] = (unsigned char) name_bytes;
-		pgraft_put_u32(buffer + 4, member->id);
-		pgraft_put_u32(buffer + 8, member->port);
-		buffer += CHANGE_HEADER_BYTES;
-		memcpy(buffer, member->address, address_bytes);
-		memcpy(buffer + address_bytes, member->name, name_bytes);
-		buffer += address_bytes + name_bytes;
-	}
-}
-
-/* The number of changes, at most RAFT_MAX_MEMBERS; 0 when the bytes are none. */
-int
-pgraft_changes_decode(struct raft_change *changes, const unsigned char *data, size_t length)
-{
-	int			n = 0;
-
-	while (length > 0)
-	{
-		struct raft_member *member;
-		size_t		address_bytes;
-		size_t		name_bytes;
-
-		if (n == RAFT_MAX_MEMBERS || length < CHANGE_HEADER_BYTES)
-			return 0;
-		memset(&changes[n], 0, sizeof(changes[n]));
-		member = &changes[n].member;
-		changes[n].type = data[0];
-		member->role = data[1];
-		address_bytes = data[2];
-		name_bytes = data[3];
-		member->id = pgraft_get_u32(data + 4);
-		member->port = pgraft_get_u32(data + 8);
-		data += CHANGE_HEADER_BYTES;
-		length -= CHANGE_HEADER_BYTES;
-		if (length < address_bytes + name_bytes || name_bytes >= RAFT_NAME_SIZE)
-			return 0;
-		memcpy(member->address, data, address_bytes);
-		memcpy(member->name, data + address_bytes, name_bytes);
-		data += address_bytes + name_bytes;
-		length -= address_bytes + name_bytes;
-		n++;
-	}
-	return n;
-}
-
 /* The copy is freed with the operation. */
 void
 pgraft_changes_keep(PgraftOperation *op, const struct raft_change *changes, int n)
@@ -163,6 +80,57 @@ pgraft_changes_include_removal(const PgraftOperation *op, raft_id id)
 		if (op->changes[i].type == RAFT_CHANGE_REMOVE && op->changes[i].member.id == id)
 			return true;
 	return false;
+}
+
+/* ----------------------------------------------------------------
+ * Proposing a change; members.c uses these functions too
+ * ----------------------------------------------------------------
+ */
+
+int
+pgraft_member_change(PgraftNode *node, PgraftOperation *op,
+					 const struct raft_change *changes, int n)
+{
+	int			result;
+
+	/* its backend has gone: sweep_abandoned() decides what becomes of it */
+	if (op->phase == PGRAFT_PHASE_WAITING && !pgraft_operation_set_proposed(op))
+		return RAFT_E_BUSY;
+	result = raft_change_membership(node->raft, changes, (size_t) n, &op->index);
+	if (result != RAFT_OK && op->phase == PGRAFT_PHASE_WAITING)
+		pgraft_operation_clear_proposed(op);
+	return result;
+}
+
+void
+pgraft_member_go_on(PgraftNode *node, PgraftOperation *op, int result, PgraftPhase phase)
+{
+	struct raft_status status;
+
+	switch (result)
+	{
+		case RAFT_OK:
+			raft_status(node->raft, &status);
+			op->term = status.term;
+			op->phase = phase;
+			break;
+		case RAFT_E_BUSY:
+		case RAFT_E_CHANGE_PENDING:
+		case RAFT_E_NOT_READY:
+		case RAFT_E_TRANSFERRING:
+			op->retry_at = node->now + RETRY_MS;
+			break;
+		case RAFT_E_NOT_LEADER:
+			if (pgraft_operation_is_remote(op))
+				pgraft_operation_answer(node, op, PGRAFT_RESULT_NOT_LEADER, NULL);
+			else
+				pgraft_operation_wait(node, op, RETRY_MS);
+			break;
+		default:
+			pgraft_operation_answer(node, op, pgraft_result_of_raft(result),
+									NULL);
+			break;
+	}
 }
 
 /* ----------------------------------------------------------------

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * contact.c
- *	  When each member was heard of last.
+ *	  When each member, or a member of a foreign cluster, was last heard.
  *
  * Event loop only.  Nothing here survives the process.
  *
@@ -48,4 +48,12 @@ pgraft_is_member(const PgraftNode *node, raft_id id)
 {
 	return node->raft != NULL &&
 		raft_config_find(raft_get_config(node->raft), id) != NULL;
+}
+
+/* After "recover" the old members may have a primary, too.  pgraft_health says so. */
+void
+pgraft_record_foreign_cluster(void)
+{
+	if (pgraft_ha_mode)
+		pg_atomic_write_u64(&pgraft_ha_shared->foreign_cluster_heard, (uint64) pgraft_monotonic_ms());
 }

@@ -8,7 +8,7 @@
  * passes in either direction, unless the cluster has neither a document nor a format version.  To each side
  * the other one is silent, as in a network partition.
  *
- * Later releases name themselves in the first request on each connection (format_version.c), and do not
+ * Later releases name themselves in the first request on each connection (announce.c), and do not
  * answer it.  The first release answers it, which identifies it.  It can be a member of a cluster
  * of format version 0, so there a process must have named itself before it is heard.
  *
@@ -81,7 +81,7 @@ pgraft_release_admits(PgraftNode *node, const PgraftFrameHeader *header, const u
 
 	/* an earlier answer is lost if the sender had no connection to us yet */
 	if (!contact->is_first_release)
-		pgraft_store_quota_publish(node, header->from);
+		pgraft_announce(node, header->from);
 	else if (!contact->was_reported)
 	{
 		contact->was_reported = true;

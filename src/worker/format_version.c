@@ -4,7 +4,7 @@
  *	  What all members can read: the cluster's format version (include/pgraft/version.h).
  *
  * During an upgrade members of two releases work together.  Each member tells every other the
- * greatest format version that its library can read, in the first message on each connection (store_quota.c).
+ * greatest format version that its library can read, in the first message on each connection (announce.c).
  * Members of the first release say nothing, which is format version 0 (first_release.c).
  *
  * The leader raises the cluster's format version to the greatest that all members can read: voters,
@@ -27,89 +27,14 @@
  */
 #include "postgres.h"
 
-#include "pgraft/bytes.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
-#include "pgraft/store_size.h"
 
 #include "internal.h"
 
 static void record(PgraftNode *node);
 static int	find_common_format_version(PgraftNode *node);
 static void raise_format_version(PgraftNode *node, const struct raft_status *status, int format_version);
-
-/* ----------------------------------------------------------------
- * What members tell each other
- *
- *	 0	4	the greatest format version that the sender can read
- *	 4		its release, as text
- *		1	NUL; older senders end before it
- *		4	its election timeout in milliseconds, which limits leases
- *		4	the limit of its store in MB, and
- *		4	its default for that limit, as in PgraftIdentity.store_size
- *
- * A newer sender may add more data.
- * ----------------------------------------------------------------
- */
-
-size_t
-pgraft_format_version_encode(const PgraftNode *node, unsigned char *buffer)
-{
-	unsigned char *rest = buffer + 4 + sizeof(PGRAFT_VERSION);
-
-	pgraft_put_u32(buffer, (uint32) (pgraft_hold_format_version ? pgraft_cluster_format_version() :
-									 pgraft_readable_format_version));
-	memcpy(buffer + 4, PGRAFT_VERSION, sizeof(PGRAFT_VERSION));
-	pgraft_put_u32(rest, (uint32) pgraft_election_timeout);
-	pgraft_put_u32(rest + 4, (uint32) pgraft_store_size());
-	pgraft_put_u32(rest + 8, node->identity.store_size);
-	return 4 + sizeof(PGRAFT_VERSION) + 12;
-}
-
-void
-pgraft_format_version_record(PgraftNode *node, raft_id peer, const PgraftWireRequest *request)
-{
-	PgraftPeerContact *contact = pgraft_contact(node, peer);
-	const unsigned char *end = request->length < 4 ? NULL :
-		memchr(request->data + 4, '\0', request->length - 4);
-	ptrdiff_t	rest = end != NULL ? request->data + request->length - (end + 1) : 0;
-	char	   *c;
-
-	if (rest >= 12)
-		pgraft_store_quota_inherit(node, pgraft_get_u32(end + 5), pgraft_get_u32(end + 9));
-	else
-		pgraft_store_quota_inherit(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
-	if (request->length < 4)
-		return;
-	if (rest >= 4)
-		contact->election_timeout = pgraft_get_u32(end + 1);
-	contact->format_version = (int) Min(pgraft_get_u32(request->data), PG_INT16_MAX);
-	memset(contact->release, 0, sizeof(contact->release));
-	memcpy(contact->release, request->data + 4,
-		   Min(request->length - 4, sizeof(contact->release) - 1));
-
-	/* it will be shown to people */
-	for (c = contact->release; *c != '\0'; c++)
-	{
-		if (*c <= ' ' || *c > '~')
-			*c = '?';
-	}
-}
-
-void
-pgraft_format_version_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process)
-{
-	PgraftPeerContact *contact = pgraft_contact(node, peer);
-
-	if (contact->process == process)
-		return;
-	contact->process = process;
-	contact->format_version = 0;
-	contact->release[0] = '\0';
-	contact->unnamed_since = 0;
-	contact->is_first_release = false;
-	contact->was_reported = false;
-}
 
 /* ----------------------------------------------------------------
  * The cluster's format version

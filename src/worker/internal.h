@@ -3,7 +3,7 @@
  * internal.h
  *	  What the files of the consensus worker share among themselves.
  *
- * Rules of this room
+ * Rules
  *	- One process, one thread (besides those of flush.h), one event loop.  Nothing on the
  *	  loop waits for a write, another member or a session.
  *	- This process alone writes the status, the key-value store and the cluster document in
@@ -13,25 +13,7 @@
  *	- Raft's rules are in src/raft, the choice of a primary is in src/document, and when to
  *	  replace one is in src/policy.
  *
- *		worker.c		process: start, event loop, signals, end
- *		turn.c			carries out the engine's updates
- *		node.c			the member: storage and engine opened, closed, failed
- *		join.c, initial.c	how a blank server becomes a member
- *		recover.c		a new cluster of this member alone
- *		moved.c, lost.c, removed.c	a directory that was moved, is missing, has ended
- *		replaced.c	a member of the cluster that was before "recover"
- *		disk.c, store_quota.c	what to do when there is little space
- *		peers.c, contact.c, sponsor.c	other members: connections, silence, newcomers
- *		operations.c	the table of requests on their way
- *		service.c		requests of this server's sessions
- *		forward.c		requests between members
- *		format_version.c			what all members can read
- *		first_release.c	members that are too old to work with
- *		members.c, change_members.c	requests that change members or the leader
- *		catchup.c, policy_host.c	HA mode: runs src/policy, and carries out its actions
- *		server_monitor.c, prober.c, stuck_clients.c	HA mode: this server, other ports, stuck clients
- *		session_check.c, log_pipe.c	HA mode: whether sessions start, and the server log is read
- *		publish.c, lag.c, report.c	status for the views, lines for the log
+ * README.md says what each file does.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -40,6 +22,7 @@
 #ifndef PGRAFT_WORKER_INTERNAL_H
 #define PGRAFT_WORKER_INTERNAL_H
 
+#include "pgraft/admission.h"
 #include "pgraft/command.h"
 #include "pgraft/flush.h"
 #include "pgraft/ha.h"
@@ -53,6 +36,7 @@
 #include "pgraft/version.h"
 
 #define PGRAFT_RECONNECT_MS 1000	/* between two attempts to reach a member */
+#define PGRAFT_OPEN_RETRY_MS 1000	/* while there is no space to open the log */
 
 /* ----------------------------------------------------------------
  * The member
@@ -163,7 +147,6 @@ extern bool pgraft_moved_begin(PgraftNode *node, const PgraftError *error);
 extern void pgraft_moved_wait(PgraftNode *node, const PgraftError *error);
 extern bool pgraft_moved_is_alone(const PgraftNode *node);
 extern void pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header);
-extern void pgraft_moved_open(PgraftNode *node);
 extern void pgraft_moved_record_commit(PgraftNode *node, const struct raft_message *message);
 extern bool pgraft_moved_ignores(const PgraftNode *node, const struct raft_message *message);
 extern void pgraft_moved_watch(PgraftNode *node);
@@ -182,7 +165,6 @@ extern bool pgraft_initial_config(struct raft_config *config, PgraftError *error
 extern void pgraft_use_initial_endpoint(PgraftNetPeer *peer);
 
 /* ---- node.c ---- */
-extern void pgraft_node_begin(PgraftNode *node);
 extern void pgraft_node_fail(PgraftNode *node, const PgraftError *error, const char *what);
 extern bool pgraft_node_save_identity(PgraftNode *node, PgraftError *error);
 extern void pgraft_node_record_removal(PgraftNode *node);
@@ -190,6 +172,15 @@ extern void pgraft_node_record_removal(PgraftNode *node);
 /* False: the disk does not answer, and keeps the storage open. */
 extern bool pgraft_node_close(PgraftNode *node);
 extern void pgraft_node_end(PgraftNode *node);
+
+/* Instead of pgraft_node_fail() when the log needs space to be opened. */
+extern void pgraft_node_open_later(PgraftNode *node, const PgraftError *error);
+
+/* Instead of pgraft_node_fail() when a new member's log needs space. */
+extern void pgraft_node_join_later(PgraftNode *node, const PgraftError *error);
+
+/* ---- open.c ---- */
+extern bool pgraft_node_open(PgraftNode *node, PgraftError *error);
 extern bool pgraft_node_load_snapshot(PgraftNode *node, PgraftError *error);
 extern int	pgraft_read_entries_callback(void *context, raft_index first, size_t max_entries,
 										 size_t max_bytes, struct raft_entry *entries,
@@ -198,12 +189,12 @@ extern int	pgraft_read_snapshot_callback(void *context, raft_index index, raft_u
 										  size_t max_bytes, const unsigned char **data,
 										  size_t *n_read, raft_u64 *total);
 
-/* Instead of pgraft_node_fail() when the log needs space to be opened. */
-extern void pgraft_node_open_later(PgraftNode *node, const PgraftError *error);
+/* ---- start.c ---- */
+extern void pgraft_node_begin(PgraftNode *node);
+extern void pgraft_node_begin_moved(PgraftNode *node);
 
-/* Instead of pgraft_node_fail() when a new member's log needs space. */
-extern void pgraft_node_join_later(PgraftNode *node, const PgraftError *error);
-extern bool pgraft_node_open(PgraftNode *node, PgraftError *error);
+/* Marks the directory as a copy and reads it again, after another member has found the original. */
+extern void pgraft_node_restart_as_copy(PgraftNode *node);
 
 /* ---- replaced.c ---- */
 extern void pgraft_replaced_begin(void);
@@ -229,26 +220,37 @@ extern PgraftResult pgraft_node_admit_command(PgraftNode *node);
 extern void pgraft_turn_updates(PgraftNode *node);
 extern void pgraft_turn_take_flushed(PgraftNode *node);
 extern void pgraft_turn_housekeeping(PgraftNode *node);
+
+/* ---- snapshot.c ---- */
+extern bool pgraft_start_snapshot(PgraftNode *node, raft_index *index, PgraftError *error);
 extern void pgraft_turn_snapshot(PgraftNode *node);
 extern bool pgraft_turn_snapshot_goes_on(PgraftNode *node);
-extern bool pgraft_start_snapshot(PgraftNode *node, raft_index *index, PgraftError *error);
+
+/* Discards the snapshot that is being serialized, because the leader's is newer. */
+extern void pgraft_cancel_snapshot(PgraftNode *node);
 
 /* ---- peers.c ---- */
 extern void pgraft_peers_open(PgraftNode *node);
 extern bool pgraft_peers_should_listen(const PgraftNode *node);
-extern void pgraft_peers_record_foreign_cluster(void);
 extern void pgraft_peers_refresh(PgraftNode *node);
-extern void pgraft_peers_self_changed(PgraftNode *node);
 extern void pgraft_peers_reload(PgraftNode *node);
 
-/* Whether that reply told of a newcomer, who may speak from now on. */
-extern bool pgraft_peers_admit_newcomer(PgraftNode *node, raft_id from,
-										const PgraftWireReply *reply);
+/* ---- self.c ---- */
+extern void pgraft_self_changed(PgraftNode *node);
+
+/* Fills in what this member says of itself in handshakes. */
+extern void pgraft_self_fill(const PgraftNode *node, PgraftNetSelf *self);
+
+/* Returns the input of the admission rules, valid until the member opens or closes its state. */
+extern PgraftAdmission pgraft_self_admission(PgraftNode *node);
 
 /* ---- sponsor.c ---- */
 extern void pgraft_query_who_is(PgraftNode *node, raft_id newcomer);
 extern void pgraft_answer_who_is(PgraftNode *node, raft_id requester, const PgraftWireRequest *request);
-extern bool pgraft_heard_who_is(const PgraftWireReply *reply, struct raft_member *member);
+
+/* Whether that reply told of a newcomer, who may speak from now on. */
+extern bool pgraft_admit_newcomer(PgraftNode *node, raft_id from,
+								  const PgraftWireReply *reply);
 
 /* ---- service.c ---- */
 extern void pgraft_service_propose(PgraftNode *node);
@@ -268,11 +270,20 @@ extern PgraftResult pgraft_store_quota_reserve(PgraftNode *node, const void *dat
 											   uint64 *reserved);
 extern void pgraft_store_quota_release(uint64 reserved);
 extern void pgraft_store_quota_applied(const PgraftCommand *command);
-extern void pgraft_store_quota_publish(PgraftNode *node, raft_id peer);
-extern void pgraft_store_quota_publish_all(PgraftNode *node);
 extern void pgraft_store_quota_record(PgraftNode *node, raft_id peer, uint64 bytes);
-extern void pgraft_store_quota_inherit(PgraftNode *node, uint32 limit, uint32 by_default);
 extern void pgraft_store_quota_find_smallest(PgraftNode *node);
+
+/* ---- announce.c ---- */
+extern void pgraft_announce(PgraftNode *node, raft_id peer);
+extern void pgraft_announce_to_all(PgraftNode *node);
+
+extern void pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
+
+/* A process of that member greets, which may be of another release than the last one. */
+extern void pgraft_announce_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process);
+
+/* The token of the request in which a member names its release.  It is the token of no question. */
+#define PGRAFT_RELEASE_TOKEN PG_UINT32_MAX
 
 /* ---- first_release.c ---- */
 
@@ -287,17 +298,6 @@ extern bool pgraft_release_admits(PgraftNode *node, const PgraftFrameHeader *hea
 extern void pgraft_release_trouble(PgraftNode *node, char *text, size_t size);
 
 /* ---- format_version.c ---- */
-#define PGRAFT_FORMAT_VERSION_BYTES (4 + PGRAFT_RELEASE_SIZE + 12)
-
-/* The token of the request in which a member names its release.  It is the token of no question. */
-#define PGRAFT_RELEASE_TOKEN PG_UINT32_MAX
-
-/* Writes what this member can read, for the message of store_quota.c; returns the bytes. */
-extern size_t pgraft_format_version_encode(const PgraftNode *node, unsigned char *buffer);
-extern void pgraft_format_version_record(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
-
-/* A process of that member greets, which may be of another release than the last one. */
-extern void pgraft_format_version_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process);
 
 /* Once per turn: records the cluster's format version, and raises it when all members can read more. */
 extern void pgraft_format_version_step(PgraftNode *node);
@@ -419,29 +419,38 @@ extern PgraftResult pgraft_result_of_raft(int error);
 extern bool pgraft_is_own_removal(const PgraftNode *node, const PgraftOperation *op);
 extern bool pgraft_forward(PgraftNode *node, PgraftOperation *op);
 
-/* Sends a request that belongs to no operation; its token is a question's (question.h). */
-extern bool pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data,
-								size_t length);
 extern bool pgraft_query_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument,
 								raft_time max_wait);
-extern void pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request,
-							  PgraftResult result, raft_index index, const char *detail);
 
 /* In PgraftWireRequest.kind: the sender has sent this request before. */
 #define PGRAFT_FORWARD_AGAIN 0x100
 extern void pgraft_service_leader_changed(PgraftNode *node);
 extern void pgraft_service_peer_changed(PgraftNode *node, raft_id peer);
+
+/* Handles the leader's reply to a forwarded operation. */
+extern void pgraft_forward_answered(PgraftNode *node, PgraftOperation *op, const PgraftWireReply *reply,
+									const char *detail);
+
+/* ---- dispatch.c ---- */
 extern int	pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 								   const unsigned char *payload);
 extern int	pgraft_service_reply(PgraftNode *node, const PgraftFrameHeader *header,
 								 const unsigned char *payload);
 
+/* ---- send.c ---- */
+/* Sends a request that belongs to no operation; its token is a question's (question.h). */
+extern bool pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data,
+								size_t length);
+extern void pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request,
+							  PgraftResult result, raft_index index, const char *detail);
+
+/* Returns a buffer of at least that size, which is valid until the next frame is sent. */
+extern unsigned char *pgraft_send_buffer(size_t length);
+
+/* Sends a request.  Returns false if it could not be queued. */
+extern bool pgraft_send_wire_request(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
+
 /* ---- change_members.c ---- */
-extern size_t pgraft_changes_bytes(const struct raft_change *changes, int n);
-extern void pgraft_changes_encode(const struct raft_change *changes, int n,
-								  unsigned char *buffer);
-extern int	pgraft_changes_decode(struct raft_change *changes, const unsigned char *data,
-								  size_t length);
 extern void pgraft_changes_keep(PgraftOperation *op, const struct raft_change *changes, int n);
 extern bool pgraft_changes_include_removal(const PgraftOperation *op, raft_id id);
 extern void pgraft_changes_begin(PgraftNode *node, PgraftOperation *op);
@@ -450,6 +459,14 @@ extern void pgraft_changes_watch(PgraftNode *node, PgraftOperation *op,
 extern void pgraft_changes_commit(PgraftNode *node, PgraftOperation *op,
 								  const struct raft_status *status);
 extern void pgraft_changes_undo(PgraftNode *node, PgraftOperation *op);
+
+/* Asks the engine for n changes as one; op->index is their entry. */
+extern int	pgraft_member_change(PgraftNode *node, PgraftOperation *op,
+								 const struct raft_change *changes, int n);
+
+/* Goes on to `phase`, waits when it is not possible just now, or answers. */
+extern void pgraft_member_go_on(PgraftNode *node, PgraftOperation *op, int result,
+								PgraftPhase phase);
 
 /* ---- log_read.c ---- */
 extern void pgraft_log_read_step(PgraftNode *node, PgraftOperation *op);
@@ -483,20 +500,20 @@ extern void pgraft_report(int elevel, const PgraftError *error);
 /* ---- contact.c ---- */
 extern PgraftPeerContact *pgraft_contact(PgraftNode *node, raft_id id);
 extern bool pgraft_is_member(const PgraftNode *node, raft_id id);
+extern void pgraft_record_foreign_cluster(void);
 
 /* ---- members.c ---- */
+extern void pgraft_member_step(PgraftNode *node, PgraftOperation *op);
+
+/* ---- member_codec.c ---- */
 extern size_t pgraft_member_encode(const struct raft_member *member, unsigned char *buffer);
 extern bool pgraft_member_decode(struct raft_member *member, const unsigned char *data,
 								 size_t length);
-extern void pgraft_member_step(PgraftNode *node, PgraftOperation *op);
-
-/* Asks the engine for n changes as one; op->index is their entry. */
-extern int	pgraft_member_change(PgraftNode *node, PgraftOperation *op,
-								 const struct raft_change *changes, int n);
-
-/* Goes on to `phase`, waits when it is not possible just now, or answers. */
-extern void pgraft_member_go_on(PgraftNode *node, PgraftOperation *op, int result,
-								PgraftPhase phase);
+extern size_t pgraft_changes_bytes(const struct raft_change *changes, int n);
+extern void pgraft_changes_encode(const struct raft_change *changes, int n,
+								  unsigned char *buffer);
+extern int	pgraft_changes_decode(struct raft_change *changes, const unsigned char *data,
+								  size_t length);
 
 /* ---- policy_host.c ---- */
 /* Once per turn, after the updates: leader's decisions, lease. */

@@ -103,7 +103,7 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 						(unsigned long long) revision)));
 	pfree(config);
 	pfree(payload);
-	pgraft_peers_self_changed(node);
+	pgraft_self_changed(node);
 	return true;
 }
 
@@ -136,7 +136,7 @@ pgraft_node_adopt(PgraftNode *node, raft_u64 cluster_uid, raft_u64 incarnation,
 	ereport(LOG,
 			(errmsg("pgraft member %d joined cluster \"%s\" as incarnation %lu",
 					pgraft_node_id, pgraft_cluster_id, incarnation)));
-	pgraft_peers_self_changed(node);
+	pgraft_self_changed(node);
 	return true;
 }
 

@@ -48,41 +48,6 @@ static void undo_join(PgraftNode *node, PgraftOperation *op,
 					  const struct raft_status *status);
 static bool same_endpoint(const struct raft_member *a, const struct raft_member *b);
 
-/* A member on the wire: a configuration with nobody else in it. */
-size_t
-pgraft_member_encode(const struct raft_member *member, unsigned char *buffer)
-{
-	struct raft_config *config = palloc0(sizeof(struct raft_config));
-	size_t		length;
-
-	config->n_members = 1;
-	config->members[0] = *member;
-
-	/* what an update leaves open, a configuration may not; see begin_update() */
-	if (member->role == RAFT_ROLE_NONE)
-		config->members[0].role = RAFT_VOTER;
-	if (member->priority < 0)
-		config->members[0].priority = 0;
-	config->members[0].incarnation = 1;
-	config->members[0].target_role = config->members[0].role;
-	length = raft_config_encode(config, buffer, RAFT_CONFIG_MAX_BYTES);
-	pfree(config);
-	return length;
-}
-
-bool
-pgraft_member_decode(struct raft_member *member, const unsigned char *data, size_t length)
-{
-	struct raft_config *config = palloc0(sizeof(struct raft_config));
-	bool		valid;
-
-	valid = raft_config_decode(config, data, length) == RAFT_OK && config->n_members == 1;
-	if (valid)
-		*member = config->members[0];
-	pfree(config);
-	return valid;
-}
-
 void
 pgraft_member_step(PgraftNode *node, PgraftOperation *op)
 {
@@ -209,53 +174,6 @@ propose_change(PgraftNode *node, PgraftOperation *op, int type, const struct raf
 	result = pgraft_member_change(node, op, one, 1);
 	pfree(one);
 	return result;
-}
-
-int
-pgraft_member_change(PgraftNode *node, PgraftOperation *op,
-					 const struct raft_change *changes, int n)
-{
-	int			result;
-
-	/* its backend has gone: sweep_abandoned() decides what becomes of it */
-	if (op->phase == PGRAFT_PHASE_WAITING && !pgraft_operation_set_proposed(op))
-		return RAFT_E_BUSY;
-	result = raft_change_membership(node->raft, changes, (size_t) n, &op->index);
-	if (result != RAFT_OK && op->phase == PGRAFT_PHASE_WAITING)
-		pgraft_operation_clear_proposed(op);
-	return result;
-}
-
-/* Goes on to `phase`, waits when it is not possible just now, or answers. */
-void
-pgraft_member_go_on(PgraftNode *node, PgraftOperation *op, int result, PgraftPhase phase)
-{
-	struct raft_status status;
-
-	switch (result)
-	{
-		case RAFT_OK:
-			raft_status(node->raft, &status);
-			op->term = status.term;
-			op->phase = phase;
-			break;
-		case RAFT_E_BUSY:
-		case RAFT_E_CHANGE_PENDING:
-		case RAFT_E_NOT_READY:
-		case RAFT_E_TRANSFERRING:
-			op->retry_at = node->now + RETRY_MS;
-			break;
-		case RAFT_E_NOT_LEADER:
-			if (pgraft_operation_is_remote(op))
-				pgraft_operation_answer(node, op, PGRAFT_RESULT_NOT_LEADER, NULL);
-			else
-				pgraft_operation_wait(node, op, RETRY_MS);
-			break;
-		default:
-			pgraft_operation_answer(node, op, pgraft_result_of_raft(result),
-									NULL);
-			break;
-	}
 }
 
 static bool

@@ -41,7 +41,6 @@
 
 #define RECHECK_MS 1000
 
-static void give_way(PgraftNode *node);
 static bool was_accepted(PgraftNode *node);
 static bool is_one_of_two(const PgraftNode *node);
 
@@ -91,18 +90,6 @@ pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header)
 		return;
 	node->moved_found = true;
 	node->open_again_at = node->now;
-}
-
-/*
- * Opens the log for "recover", although nobody has looked for this member.  The caller must
- * close it in the same turn: once a copy has dialed the others, they take it for the member.
- */
-void
-pgraft_moved_open(PgraftNode *node)
-{
-	node->moved_found = true;
-	pgraft_node_begin(node);
-	node->moved_found = false;
 }
 
 /* Whether the cluster has two voters. */
@@ -161,8 +148,6 @@ pgraft_moved_watch(PgraftNode *node)
 	raft_term	term;
 	PgraftError error;
 
-	if (node->is_copy)
-		give_way(node);
 	if (!node->moved || node->raft == NULL)
 		return;
 	raft_status(node->raft, &status);
@@ -199,28 +184,4 @@ was_accepted(PgraftNode *node)
 	memset(&ignored, 0, sizeof(ignored));
 	return pgraft_storage_read_identity(&node->io, node->directory, &identity,
 										&ignored) == PGRAFT_OK;
-}
-
-static void
-give_way(PgraftNode *node)
-{
-	PgraftError error;
-
-	node->is_copy = false;
-	if (node->raft == NULL)
-		return;
-	memset(&error, 0, sizeof(error));
-	pgraft_service_fail_all(node, "Another server runs with this member's identity.");
-	if (pgraft_storage_disown(&node->io, node->directory, &node->identity, &error) != PGRAFT_OK)
-	{
-		pgraft_node_fail(node, &error, "another server runs with this member's identity");
-		return;
-	}
-
-	/* no other member may hear of the copy any more */
-	(void) pgraft_node_close(node);
-	pgraft_net_destroy(node->net);
-	node->net = NULL;
-	node->moved = node->moved_found = false;
-	pgraft_node_begin(node);
 }

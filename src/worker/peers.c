@@ -33,7 +33,6 @@
 #define MAX_FRAME_SLACK (64 * 1024)
 #define SAY_REFUSED_MS 10000	/* not more often */
 
-static void fill_self(const PgraftNode *node, PgraftNetSelf *self);
 static void fill_options(const PgraftNode *node, PgraftNetOptions *options);
 static void publish_certificates(PgraftNode *node, const PgraftNetOptions *options, bool reloaded);
 static void record_inviter(PgraftNode *node, const PgraftAdmission *own);
@@ -48,7 +47,6 @@ static PgraftHelloStatus accept_invitation(PgraftNode *node, const PgraftFrameHe
 										   char *text, size_t text_size);
 static void remember_sender(PgraftNode *node, const PgraftFrameHeader *header,
 							const PgraftHello *hello);
-static PgraftAdmission describe(PgraftNode *node);
 static int	on_expected_name(void *context, raft_id id, char *name);
 static void say_refused(PgraftNode *node, const struct raft_message *message, int error);
 static int	on_frame(void *context, const PgraftFrameHeader *header,
@@ -64,27 +62,13 @@ static void on_log(void *context, PgraftNetLogLevel level, const char *message);
  */
 
 static void
-fill_self(const PgraftNode *node, PgraftNetSelf *self)
-{
-	memset(self, 0, sizeof(*self));
-	self->node_id = (raft_id) pgraft_node_id;
-	self->incarnation = node->storage != NULL ? node->identity.incarnation : 0;
-	self->cluster_uid = node->storage != NULL ? node->identity.cluster_uid : 0;
-	self->process = node->boot_session;
-	strlcpy(self->cluster_id, pgraft_cluster_id, sizeof(self->cluster_id));
-	pgraft_own_name(self->name);
-	strlcpy(self->address, pgraft_address, sizeof(self->address));
-	self->port = (unsigned) pgraft_port;
-}
-
-static void
 fill_options(const PgraftNode *node, PgraftNetOptions *options)
 {
 	const struct raft_config *config = node->raft != NULL ? raft_get_config(node->raft) : NULL;
 	int			i;
 
 	memset(options, 0, sizeof(*options));
-	fill_self(node, &options->self);
+	pgraft_self_fill(node, &options->self);
 	strlcpy(options->listen_address, pgraft_listen_address, sizeof(options->listen_address));
 	options->listen_port = (unsigned) pgraft_port;
 	pgraft_fill_tls_options(options);
@@ -187,7 +171,7 @@ pgraft_peers_reload(PgraftNode *node)
 		node->net_retry_at = 0;
 	else
 	{
-		pgraft_store_quota_publish_all(node);
+		pgraft_announce_to_all(node);
 		if (pgraft_net_reload_tls(node->net, options, &error) != PGRAFT_OK)
 		{
 			char	   *cause = pstrdup(error.detail);
@@ -199,21 +183,6 @@ pgraft_peers_reload(PgraftNode *node)
 	}
 	publish_certificates(node, options, true);
 	pfree(options);
-}
-
-/* Restores the inviter from the identity that the member has opened, and tells the network that identity. */
-void
-pgraft_peers_self_changed(PgraftNode *node)
-{
-	PgraftAdmission own = describe(node);
-	PgraftNetSelf self;
-
-	pgraft_admission_restore_inviter(&own, &node->identity.inviter);
-	if (node->net == NULL)
-		return;
-	fill_self(node, &self);
-	pgraft_net_set_self(node->net, &self);
-	node->peers_changed = true;
 }
 
 /* Hands the network everybody of the configuration, and the newcomers. */
@@ -237,7 +206,7 @@ pgraft_peers_refresh(PgraftNode *node)
 	if (!node->peers_changed)
 		return;
 	node->peers_changed = false;
-	own = describe(node);
+	own = pgraft_self_admission(node);
 	pgraft_admission_follow_config(&own);
 	record_inviter(node, &own);
 	pgraft_store_quota_find_smallest(node);
@@ -275,36 +244,12 @@ record_inviter(PgraftNode *node, const PgraftAdmission *own)
  * ----------------------------------------------------------------
  */
 
-/* The result is valid until the member opens or closes its state. */
-static PgraftAdmission
-describe(PgraftNode *node)
-{
-	PgraftAdmission own = {
-		.raft = node->raft,
-		.cluster_id = pgraft_cluster_id,
-		.cluster_uid = node->identity.cluster_uid,
-		.id = (raft_id) pgraft_node_id,
-		.incarnation = node->identity.incarnation,
-		.failure = node->state == PGRAFT_WORKER_FAILED ? node->failure : NULL,
-		.removed = node->state == PGRAFT_WORKER_REMOVED,
-		.has_data = (node->lost || node->lost_cluster != 0) && pgraft_ha_mode,
-		.data_cluster = node->lost_cluster,
-		.now = node->now,
-		.election_timeout = (raft_time) pgraft_election_timeout,
-		.newcomers = {node->newcomers, &node->n_newcomers},
-		.advertised = {node->advertised, &node->n_advertised},
-		.announced = &node->announced
-	};
-
-	return own;
-}
-
 static PgraftHelloStatus
 on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hello,
 		 const char *remote, char *text, size_t text_size)
 {
 	PgraftNode *node = context;
-	PgraftAdmission own = describe(node);
+	PgraftAdmission own = pgraft_self_admission(node);
 	PgraftAdmissionResult result = pgraft_admission_check(&own, header, hello, text, text_size);
 
 	(void) remote;
@@ -312,13 +257,13 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 		pgraft_moved_on_handshake(node, header);
 	if (result.step == PGRAFT_ADMISSION_RETIRE && retire(node))
 	{
-		own = describe(node);
+		own = pgraft_self_admission(node);
 		result = pgraft_admission_check(&own, header, hello, text, text_size);
 	}
 	if (result.step == PGRAFT_ADMISSION_JOIN)
 		return accept_invitation(node, header, hello, text, text_size);
 	if (result.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER)
-		pgraft_peers_record_foreign_cluster();
+		pgraft_record_foreign_cluster();
 	if (result.step == PGRAFT_ADMISSION_QUERY_MEMBERS)
 		pgraft_query_who_is(node, header->from);
 	if (result.status != PGRAFT_HELLO_OK)
@@ -363,17 +308,6 @@ retire(PgraftNode *node)
 	return true;
 }
 
-/* A newcomer may speak from now on, if the reply of a member tells who it is. */
-bool
-pgraft_peers_admit_newcomer(PgraftNode *node, raft_id from, const PgraftWireReply *reply)
-{
-	struct raft_member member;
-	PgraftAdmission own = describe(node);
-
-	return pgraft_heard_who_is(reply, &member) &&
-		pgraft_admission_believe(&own, from, &member, &node->peers_changed);
-}
-
 static PgraftHelloStatus
 accept_invitation(PgraftNode *node, const PgraftFrameHeader *header,
 				  const PgraftHello *hello, char *text, size_t text_size)
@@ -397,10 +331,10 @@ accept_invitation(PgraftNode *node, const PgraftFrameHeader *header,
 static void
 remember_sender(PgraftNode *node, const PgraftFrameHeader *header, const PgraftHello *hello)
 {
-	PgraftAdmission own = describe(node);
+	PgraftAdmission own = pgraft_self_admission(node);
 
 	if (!hello->bulk)
-		pgraft_format_version_on_handshake(node, header->from, hello->process);
+		pgraft_announce_on_handshake(node, header->from, hello->process);
 	if (pgraft_admission_remember(&own, header, hello))
 		node->peers_changed = true;
 }
@@ -408,7 +342,7 @@ remember_sender(PgraftNode *node, const PgraftFrameHeader *header, const PgraftH
 static int
 on_expected_name(void *context, raft_id id, char *name)
 {
-	PgraftAdmission own = describe(context);
+	PgraftAdmission own = pgraft_self_admission(context);
 
 	return pgraft_admission_expected_name(&own, id, name);
 }
@@ -487,7 +421,7 @@ on_peer_up(void *context, raft_id peer)
 	node->members_published = 0;	/* sessions decide by who answers */
 	if (node->raft == NULL)
 		return;
-	pgraft_store_quota_publish(node, peer);
+	pgraft_announce(node, peer);
 	raft_peer_found(node->raft, peer);
 	pgraft_service_peer_changed(node, peer);
 }
@@ -524,7 +458,7 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 	};
 	PgraftNode *node = context;
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
-	PgraftAdmission own = describe(node);
+	PgraftAdmission own = pgraft_self_admission(node);
 
 	if (!contact->refused && status >= 0 && status < (int) lengthof(reasons))
 		ereport(LOG,
@@ -536,19 +470,11 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 	if (status == PGRAFT_HELLO_REPLACED)
 		pgraft_replaced_reported(node, peer);
 	if (status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED)
-		pgraft_peers_record_foreign_cluster();
+		pgraft_record_foreign_cluster();
 	if (status == PGRAFT_HELLO_DUPLICATE && node->raft != NULL)
 		node->is_copy = true;
 	if (pgraft_admission_confirms_removal(&own, peer, status))
 		raft_told_removed(node->raft, peer);
-}
-
-/* After "recover" the old members may have a primary, too.  pgraft_health says so. */
-void
-pgraft_peers_record_foreign_cluster(void)
-{
-	if (pgraft_ha_mode)
-		pg_atomic_write_u64(&pgraft_ha_shared->foreign_cluster_heard, (uint64) pgraft_monotonic_ms());
 }
 
 static void

@@ -105,7 +105,7 @@ recover_moved(PgraftNode *node, PgraftOperation *op)
 {
 	if (node->now - op->started < time_to_listen(op))
 		return;
-	pgraft_moved_open(node);
+	pgraft_node_begin_moved(node);
 	if (node->raft == NULL)
 	{
 		pgraft_operation_fail(node, op, node->failure);

@@ -127,7 +127,7 @@ pgraft_replaced_wait(PgraftNode *node)
 	node->status.replaced = true;
 	node->moved = false;
 	node->open_again_at = node->now + RECHECK_MS;
-	pgraft_peers_record_foreign_cluster();
+	pgraft_record_foreign_cluster();
 }
 
 /* In this time a member finds the leader of a cluster that works, also across a failover. */

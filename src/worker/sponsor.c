@@ -25,6 +25,7 @@
 #define QUERY_RETRY_MS 100
 
 static void ask(PgraftNode *node, raft_id member, raft_id newcomer);
+static bool decode_answer(const PgraftWireReply *reply, struct raft_member *member);
 
 /* the number of a question is this one with the newcomer's id in its lower half */
 static uint64 token_base = 0;
@@ -99,12 +100,23 @@ pgraft_answer_who_is(PgraftNode *node, raft_id requester, const PgraftWireReques
 }
 
 /* Whether the reply answers our question; *member is the newcomer then. */
-bool
-pgraft_heard_who_is(const PgraftWireReply *reply, struct raft_member *member)
+static bool
+decode_answer(const PgraftWireReply *reply, struct raft_member *member)
 {
 	if (token_base == 0 || reply->result != PGRAFT_RESULT_OK || reply->index == 0 ||
 		!pgraft_member_decode(member, reply->data, reply->length))
 		return false;
 	member->incarnation = reply->index;
 	return reply->request == (token_base | member->id);
+}
+
+/* A newcomer may speak from now on, if the reply of a member tells who it is. */
+bool
+pgraft_admit_newcomer(PgraftNode *node, raft_id from, const PgraftWireReply *reply)
+{
+	struct raft_member member;
+	PgraftAdmission own = pgraft_self_admission(node);
+
+	return decode_answer(reply, &member) &&
+		pgraft_admission_believe(&own, from, &member, &node->peers_changed);
 }

@@ -9,13 +9,10 @@
  * if it fits beside all of that.  One that frees as much as it adds always has its room (src/store/cost.c).
  *
  * Members can have different settings and memory.  So each member tells every other how
- * large its store can get, as the first message on each connection, and none lets in more
+ * large its store can get, as the first message on each connection (announce.c), and none lets in more
  * than the smallest store can hold.  A member that is away counts, too, because it must
  * apply the log when it returns.  The identity file remembers it across restarts.  Older members
- * say nothing and limit nobody.  The same message says what the sender can read (format_version.c).
- *
- * A member that joins takes the limit of the first member that it hears, normally the leader,
- * as its own default (src/shared/store_size.c).
+ * say nothing and limit nobody.
  *
  * Clients cannot use the last PGRAFT_KV_RESERVE bytes of the smallest store.  So the settings
  * of the cluster can be changed in a full store, and older members can apply that, too.
@@ -33,9 +30,7 @@
 
 #include "pgraft/cluster_hba.h"
 #include "pgraft/kv_store.h"
-#include "pgraft/question.h"
 #include "pgraft/quota.h"
-#include "pgraft/store_size.h"
 
 #include "internal.h"
 
@@ -174,70 +169,11 @@ pgraft_store_quota_applied(const PgraftCommand *command)
 		pgraft_store_quota_release(pgraft_store_whole(&change));
 }
 
-/*
- * Tells a member how large this server's store can get, and what this server can read.
- * Only a member of the first release answers (first_release.c).
- */
-void
-pgraft_store_quota_publish(PgraftNode *node, raft_id peer)
-{
-	PgraftWireRequest request;
-	unsigned char buffer[128];
-	unsigned char readable[PGRAFT_FORMAT_VERSION_BYTES];
-
-	memset(&request, 0, sizeof(request));
-	request.request = PGRAFT_RELEASE_TOKEN;
-	Assert(pgraft_question_token(request.request));
-	request.kind = PGRAFT_REQUEST_STORE_QUOTA;
-	request.argument = pgraft_kv_store_capacity();
-	request.length = pgraft_format_version_encode(node, readable);
-	request.data = readable;
-	Assert(pgraft_wire_request_bytes(&request) <= sizeof(buffer));
-	pgraft_wire_encode_request(buffer, &request);
-	(void) pgraft_net_send_frame(node->net, peer, PGRAFT_FRAME_REQUEST, buffer,
-								 pgraft_wire_request_bytes(&request));
-}
-
-/* After a change of the settings */
-void
-pgraft_store_quota_publish_all(PgraftNode *node)
-{
-	int			i;
-
-	for (i = 0; i < node->n_contacts; i++)
-	{
-		if (node->contacts[i].up && node->raft != NULL)
-			pgraft_store_quota_publish(node, node->contacts[i].id);
-	}
-}
-
 void
 pgraft_store_quota_record(PgraftNode *node, raft_id peer, uint64 bytes)
 {
 	pgraft_contact(node, peer)->store_bytes = bytes;
 	pgraft_store_quota_find_smallest(node);
-}
-
-/*
- * Another member has said its limit and its default.  A newcomer with a setting of its own takes
- * the default, so that all members agree when the setting is removed everywhere.
- */
-void
-pgraft_store_quota_inherit(PgraftNode *node, uint32 limit, uint32 by_default)
-{
-	uint32		size = pgraft_store_size_is_set() ? by_default : limit;
-	PgraftError error;
-
-	if (node->identity.store_size != PGRAFT_STORE_SIZE_UNKNOWN || by_default == PGRAFT_STORE_SIZE_UNKNOWN)
-		return;
-	if (size == PGRAFT_STORE_SIZE_FORMER)
-		size = (uint32) pgraft_default_store_size(size);
-	node->identity.store_size = size;
-	pgraft_use_store_size(size);
-	memset(&error, 0, sizeof(error));
-	if (!pgraft_node_save_identity(node, &error))
-		pgraft_report(LOG, &error); /* the others say it again after a start */
-	pgraft_store_quota_publish_all(node);
 }
 
 /* After a member's word, and after a change of the members. */

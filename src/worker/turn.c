@@ -30,7 +30,6 @@
 #include "internal.h"
 
 #define SNAPSHOT_RETRY_MS 10000 /* after one that failed */
-#define SNAPSHOT_STEP_US 1000	/* serialising a snapshot, per turn */
 #define SMALL_STORE ((uint64) 4 * 1024 * 1024)	/* a snapshot costs next to
 												 * nothing */
 #define TRIM_INTERVAL_MS 250
@@ -53,9 +52,7 @@ static void finish_snapshot(PgraftNode *node, const PgraftFlushDone *done,
 static void trim_log(PgraftNode *node, const struct raft_status *status);
 static void forget_log(PgraftNode *node, raft_index first_kept);
 static void record_snapshot_failure(PgraftNode *node, const PgraftError *error);
-static void cancel_snapshot(PgraftNode *node);
 static PgraftJob *write_hint(PgraftNode *node, bool sync);
-static void snapshot_piece(void *arg, const void *data, size_t length);
 
 static raft_time snapshot_retry_at = 0;
 static bool snapshot_failure_said = false;
@@ -243,7 +240,7 @@ load_installed(PgraftNode *node)
 	PgraftError error;
 
 	memset(&error, 0, sizeof(error));
-	cancel_snapshot(node);
+	pgraft_cancel_snapshot(node);
 	pgraft_publish(node, true); /* that the store is not loaded */
 	node->installing = false;
 	if (!pgraft_node_load_snapshot(node, &error))
@@ -377,90 +374,6 @@ log_state(PgraftNode *node)
  * Snapshots of our own
  * ----------------------------------------------------------------
  */
-
-/*
- * Begins one at the applied index; the turns that follow serialise the store
- * (pgraft_turn_snapshot), a thread writes and finishes it.  *index is where it
- * will be.  With nothing new applied, or one under way, only *index is set.
- */
-bool
-pgraft_start_snapshot(PgraftNode *node, raft_index *index, PgraftError *error)
-{
-	struct raft_status status;
-
-	raft_status(node->raft, &status);
-	*index = status.snapshot_index;
-	if (node->snapshot != NULL || node->snapshot_job != NULL)
-	{
-		*index = node->snapshot_meta->index;
-		return true;
-	}
-	if (status.applied_index <= status.snapshot_index)
-		return true;
-	if (pgraft_flush_no_space(node->flush))
-	{
-		pgraft_error(error, PGRAFT_ERR_NO_SPACE, "The disk is full.");
-		return false;
-	}
-	if (node->snapshot_meta == NULL)
-		node->snapshot_meta = MemoryContextAlloc(TopMemoryContext,
-												 sizeof(struct raft_snapshot_meta));
-	if (raft_snapshot_begin(node->raft, node->snapshot_meta) != RAFT_OK)
-	{
-		pgraft_error(error, PGRAFT_ERR_INTERNAL, "no snapshot is possible now");
-		return false;
-	}
-	if (pgraft_snapshot_begin(node->storage, node->snapshot_meta, &node->snapshot,
-							  error) != PGRAFT_OK)
-	{
-		node->snapshot = NULL;
-		return false;
-	}
-	*index = node->snapshot_meta->index;
-	node->saving = true;
-	pgraft_state_save_begin(snapshot_piece, node);
-	return true;
-}
-
-static void
-snapshot_piece(void *arg, const void *data, size_t length)
-{
-	PgraftNode *node = arg;
-
-	pgraft_flush_snapshot_data(node->flush, node->snapshot, data, length);
-}
-
-/* Serialises a little more, unless the disk has enough to do with the rest. */
-void
-pgraft_turn_snapshot(PgraftNode *node)
-{
-	if (!node->saving || node->installing ||
-		!pgraft_flush_wants_snapshot_data(node->flush) ||
-		!pgraft_state_save_step(SNAPSHOT_STEP_US))
-		return;
-	node->saving = false;
-	pgraft_flush_submit_snapshot(node->flush, node->snapshot);
-}
-
-/* Whether the loop is to go on at once, because the snapshot can. */
-bool
-pgraft_turn_snapshot_goes_on(PgraftNode *node)
-{
-	return node->saving && !node->installing &&
-		pgraft_flush_wants_snapshot_data(node->flush);
-}
-
-/* Drops our own snapshot, because the leader's is newer. */
-static void
-cancel_snapshot(PgraftNode *node)
-{
-	if (!node->saving)
-		return;
-	pgraft_state_save_cancel();
-	node->saving = false;
-	node->snapshot_cancelled = true;
-	pgraft_flush_cancel_snapshot(node->flush, node->snapshot);
-}
 
 static void
 finish_snapshot(PgraftNode *node, const PgraftFlushDone *done, const PgraftError *error)
@@ -600,6 +513,8 @@ pgraft_turn_housekeeping(PgraftNode *node)
 	struct raft_status status;
 
 	pgraft_node_watch_disk(node);
+	if (node->is_copy)
+		pgraft_node_restart_as_copy(node);
 	pgraft_moved_watch(node);
 	pgraft_replaced_watch(node);
 	if (node->raft == NULL || node->installing)

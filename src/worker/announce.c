@@ -1,0 +1,161 @@
+/*-------------------------------------------------------------------------
+ *
+ * announce.c
+ *	  What a member tells every other in the first request on each connection.
+ *
+ * The request's argument is the capacity of the sender's store (store_quota.c).  Its data
+ * is:
+ *
+ *		 0	4	the highest format version that the sender can read (format_version.c)
+ *		 4		its release, as text
+ *			1	NUL; older senders end before it
+ *			4	its election timeout in milliseconds, which limits leases
+ *			4	the limit of its store in MB, and
+ *			4	its default for that limit, as in PgraftIdentity.store_size
+ *
+ * A newer sender may add more data.  The request is sent again after a reload.  Only a
+ * member of the first release answers it (first_release.c).
+ *
+ * A member that joins takes the limit of the first member that it hears, normally the
+ * leader, as its own default (src/shared/store_size.c).
+ *
+ * Event loop only.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/worker/announce.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "pgraft/bytes.h"
+#include "pgraft/kv_store.h"
+#include "pgraft/question.h"
+#include "pgraft/settings.h"
+#include "pgraft/store_size.h"
+
+#include "internal.h"
+
+#define DATA_BYTES (4 + PGRAFT_RELEASE_SIZE + 12)
+
+static size_t encode(const PgraftNode *node, unsigned char *buffer);
+static void inherit_store_size(PgraftNode *node, uint32 limit, uint32 by_default);
+
+/* Sends the announcement to one member. */
+void
+pgraft_announce(PgraftNode *node, raft_id peer)
+{
+	PgraftWireRequest request;
+	unsigned char buffer[128];
+	unsigned char readable[DATA_BYTES];
+
+	memset(&request, 0, sizeof(request));
+	request.request = PGRAFT_RELEASE_TOKEN;
+	Assert(pgraft_question_token(request.request));
+	request.kind = PGRAFT_REQUEST_STORE_QUOTA;
+	request.argument = pgraft_kv_store_capacity();
+	request.length = encode(node, readable);
+	request.data = readable;
+	Assert(pgraft_wire_request_bytes(&request) <= sizeof(buffer));
+	pgraft_wire_encode_request(buffer, &request);
+	(void) pgraft_net_send_frame(node->net, peer, PGRAFT_FRAME_REQUEST, buffer,
+								 pgraft_wire_request_bytes(&request));
+}
+
+/* Sends it to all connected members, after a change of the settings. */
+void
+pgraft_announce_to_all(PgraftNode *node)
+{
+	int			i;
+
+	for (i = 0; i < node->n_contacts; i++)
+	{
+		if (node->contacts[i].up && node->raft != NULL)
+			pgraft_announce(node, node->contacts[i].id);
+	}
+}
+
+/* Writes the announcement's data, and returns its length. */
+static size_t
+encode(const PgraftNode *node, unsigned char *buffer)
+{
+	unsigned char *rest = buffer + 4 + sizeof(PGRAFT_VERSION);
+
+	pgraft_put_u32(buffer, (uint32) (pgraft_hold_format_version ? pgraft_cluster_format_version() :
+									 pgraft_readable_format_version));
+	memcpy(buffer + 4, PGRAFT_VERSION, sizeof(PGRAFT_VERSION));
+	pgraft_put_u32(rest, (uint32) pgraft_election_timeout);
+	pgraft_put_u32(rest + 4, (uint32) pgraft_store_size());
+	pgraft_put_u32(rest + 8, node->identity.store_size);
+	return 4 + sizeof(PGRAFT_VERSION) + 12;
+}
+
+/* Records the data of another member's announcement in its contact. */
+void
+pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest *request)
+{
+	PgraftPeerContact *contact = pgraft_contact(node, peer);
+	const unsigned char *end = request->length < 4 ? NULL :
+		memchr(request->data + 4, '\0', request->length - 4);
+	ptrdiff_t	rest = end != NULL ? request->data + request->length - (end + 1) : 0;
+	char	   *c;
+
+	if (rest >= 12)
+		inherit_store_size(node, pgraft_get_u32(end + 5), pgraft_get_u32(end + 9));
+	else
+		inherit_store_size(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
+	if (request->length < 4)
+		return;
+	if (rest >= 4)
+		contact->election_timeout = pgraft_get_u32(end + 1);
+	contact->format_version = (int) Min(pgraft_get_u32(request->data), PG_INT16_MAX);
+	memset(contact->release, 0, sizeof(contact->release));
+	memcpy(contact->release, request->data + 4,
+		   Min(request->length - 4, sizeof(contact->release) - 1));
+
+	/* it will be shown to people */
+	for (c = contact->release; *c != '\0'; c++)
+	{
+		if (*c <= ' ' || *c > '~')
+			*c = '?';
+	}
+}
+
+/*
+ * Another member has said its limit and its default.  A newcomer with a setting of its own takes
+ * the default, so that all members agree when the setting is removed everywhere.
+ */
+static void
+inherit_store_size(PgraftNode *node, uint32 limit, uint32 by_default)
+{
+	uint32		size = pgraft_store_size_is_set() ? by_default : limit;
+	PgraftError error;
+
+	if (node->identity.store_size != PGRAFT_STORE_SIZE_UNKNOWN || by_default == PGRAFT_STORE_SIZE_UNKNOWN)
+		return;
+	if (size == PGRAFT_STORE_SIZE_FORMER)
+		size = (uint32) pgraft_default_store_size(size);
+	node->identity.store_size = size;
+	pgraft_use_store_size(size);
+	memset(&error, 0, sizeof(error));
+	if (!pgraft_node_save_identity(node, &error))
+		pgraft_report(LOG, &error); /* the others say it again after a start */
+	pgraft_announce_to_all(node);
+}
+
+void
+pgraft_announce_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process)
+{
+	PgraftPeerContact *contact = pgraft_contact(node, peer);
+
+	if (contact->process == process)
+		return;
+	contact->process = process;
+	contact->format_version = 0;
+	contact->release[0] = '\0';
+	contact->unnamed_since = 0;
+	contact->is_first_release = false;
+	contact->was_reported = false;
+}
