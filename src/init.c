@@ -20,12 +20,16 @@
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
+#include "utils/guc.h"
 
 #include "pgraft/copy.h"
 #include "pgraft/hooks.h"
 #include "pgraft/http.h"
-#include "pgraft/request.h"
+#include "pgraft/overruled.h"
+#include "pgraft/pooler_settings.h"
 #include "pgraft/proxies.h"
+#include "pgraft/request.h"
+#include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 #include "pgraft/store_size.h"
@@ -35,6 +39,7 @@ PG_MODULE_MAGIC;
 PGDLLEXPORT void _PG_init(void);
 
 static void refuse_second_copy(void);
+static void define_settings(void);
 static void register_worker(const char *name, const char *entry_point);
 static void install_shmem_hooks(void);
 static void request_shared_memory(void);
@@ -63,7 +68,7 @@ _PG_init(void)
 	pgraft_ha_define_member_state();
 	pgraft_define_verifier_lookup();
 	pgraft_define_pooled_sessions();
-	pgraft_define_settings();
+	define_settings();
 
 	/* nobody else can write while they run */
 	if (!IsPostmasterEnvironment || IsBinaryUpgrade)
@@ -121,6 +126,28 @@ refuse_second_copy(void)
 				 errmsg("another copy of the library \"pgraft\" is already loaded"),
 				 errhint("List \"pgraft\" in shared_preload_libraries without a directory, let dynamic_library_path find the installed library first, and restart the server.")));
 	*loaded = &runs_ha;
+}
+
+/*
+ * Defines pgraft's settings, and adjusts those of PostgreSQL.  Raises an error, which keeps
+ * the postmaster from starting, if settings contradict each other.
+ */
+static void
+define_settings(void)
+{
+	pgraft_save_configured_settings();
+	pgraft_define_consensus_settings();
+	pgraft_define_store_size();
+	pgraft_ha_define_settings();
+	pgraft_define_http_settings();
+	pgraft_define_pooler_settings();
+	pgraft_define_limit_settings();
+	pgraft_check_configured_settings();
+	MarkGUCPrefixReserved("pgraft");
+	pgraft_check_consensus_settings();
+	pgraft_ha_apply_settings();
+	if (pgraft_ha_mode && IsPostmasterEnvironment && !IsUnderPostmaster)
+		pgraft_log_overruled();
 }
 
 static void
@@ -209,6 +236,8 @@ create_store(void)
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
 	root = ShmemInitStruct("pgraft store", pgraft_kv_shmem_size(), &found);
 	pgraft_kv_shmem_init(root, found);
+	if (!found)
+		pgraft_kv_history_create();
 	LWLockRelease(AddinShmemInitLock);
 }
 

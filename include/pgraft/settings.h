@@ -41,7 +41,11 @@ extern char *pgraft_ssl_key_file;
 extern char *pgraft_ssl_ca_file;
 extern char *pgraft_ssl_crl_file;
 
-extern void pgraft_define_settings(void);
+/* Defines the settings above.  The other groups of settings are defined after them (src/init.c). */
+extern void pgraft_define_consensus_settings(void);
+
+/* Raises an ERROR if the settings above contradict each other. */
+extern void pgraft_check_consensus_settings(void);
 
 /* Settings that depend on each other.  Each function raises an ERROR if no server starts with them. */
 #define PGRAFT_DEFAULT_ELECTION_TIMEOUT 1000
@@ -52,7 +56,7 @@ extern void pgraft_check_timing(int heartbeat_interval, int election_timeout);
 extern void pgraft_check_cache(int cache_size, int max_entry_size);
 extern void pgraft_check_ssl_files(const char *cert, const char *key, const char *ca);
 
-/* ---- configured_settings.c: called by pgraft_define_settings(), before and behind its work ---- */
+/* ---- configured_settings.c: called before and after all settings are defined ---- */
 extern void pgraft_save_configured_settings(void);
 
 /* ERROR for one that cannot be in force. */

@@ -30,6 +30,9 @@ extern Size pgraft_kv_shmem_size(void);
 /* In shmem_startup_hook, under AddinShmemInitLock; found as ShmemInitStruct. */
 extern void pgraft_kv_shmem_init(void *root, bool found);
 
+/* Maps an empty history of changes.  Called by the postmaster whenever it creates shared memory. */
+extern void pgraft_kv_history_create(void);
+
 /* Empties store and sessions: at worker start and before a snapshot is loaded. */
 extern void pgraft_state_reset(void);
 

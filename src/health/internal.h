@@ -6,6 +6,7 @@
  *		rules.c			the table of codes: check, severity, detail, hint
  *		reported_rules.c	the same for the problems that members report
  *		engine.c		the table of checks; joins findings to rows
+ *		findings.c		creates findings from rules
  *		consensus.c		checks of both modes
  *		availability.c	checks of the primary, of commits and of the next failover
  *		server.c		checks of this server's role, slots and login roles
@@ -72,17 +73,17 @@ extern const PgraftHealthRule *pgraft_health_rule_at(size_t position);
 extern const PgraftHealthRule pgraft_reported_rules[];
 extern const size_t pgraft_n_reported_rules;
 
-/* ---- engine.c ---- */
-extern PgraftFinding *pgraft_health_find(HealthContext *context, const char *code, uint32 member,
-										 const char *const *arguments);
-
-/* Removes a reported finding, because the check can say more.  Returns whether it was there. */
-extern bool pgraft_health_take(HealthContext *context, const char *code, uint32 member);
+/* ---- findings.c ---- */
 extern bool pgraft_health_answers(const HealthContext *context, uint32 member);
 extern const char *pgraft_health_name(const HealthContext *context, uint32 member);
 
 /* Returns the value of a word in a member's report, 0 if it has none. */
 extern uint64 pgraft_health_reported_value(const HealthContext *context, uint32 member, const char *word);
+extern PgraftFinding *pgraft_health_find(HealthContext *context, const char *code, uint32 member,
+										 const char *const *arguments);
+
+/* Removes a reported finding, because the check can say more.  Returns whether it was there. */
+extern bool pgraft_health_take(HealthContext *context, const char *code, uint32 member);
 
 /* ---- consensus.c ---- */
 extern void pgraft_check_worker(HealthContext *context);

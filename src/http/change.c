@@ -347,42 +347,39 @@ pgraft_http_change_pause(void)
 	return asked_by != 0 ? POLL_MS : -1;
 }
 
-void
-pgraft_http_watch_change(void)
+bool
+pgraft_http_watch_change(PgraftHttpAnswer *answer, StringInfo text)
 {
 	PgraftHttpChange *change = pgraft_http_shared_change;
-	PgraftHttpAnswer answer;
-	StringInfoData text;
 	pid_t		pid;
 	bool		ended;
 
 	if (asked_by == 0)
-		return;
+		return false;
 
 	/* first: it may say its last word before it ends */
 	ended = GetBackgroundWorkerPid(handle, &pid) == BGWH_STOPPED;
 	if (pg_atomic_read_u32(&change->state) != PGRAFT_HTTP_DONE && !ended)
-		return;
+		return false;
 	pg_read_barrier();
-	memset(&answer, 0, sizeof(answer));
-	answer.number = asked_by;
-	initStringInfo(&text);
+	memset(answer, 0, sizeof(*answer));
+	answer->number = asked_by;
+	initStringInfo(text);
 	if (change->status == 0)
-		refuse(&answer, &text, 500, "the process that was to do it has ended");
+		refuse(answer, text, 500, "the process that was to do it has ended");
 	else if (change->status == 200 &&
 			 (change->wish == PGRAFT_HTTP_PAUSE || change->wish == PGRAFT_HTTP_RESUME))
 	{
-		answer.status = 200;
-		answer.type = PGRAFT_HTTP_JSON;
-		pgraft_http_say_config(&text, pgraft_http_read_view());
+		answer->status = 200;
+		answer->type = PGRAFT_HTTP_JSON;
+		pgraft_http_say_config(text, pgraft_http_read_view());
 	}
 	else
-		refuse(&answer, &text, change->status, change->text);
-	pgraft_http_send(&answer, text.data, (size_t) text.len);
-	pfree(text.data);
+		refuse(answer, text, change->status, change->text);
 	pfree(handle);
 	asked_by = 0;
 	pg_atomic_write_u32(&change->state, PGRAFT_HTTP_IDLE);
+	return true;
 }
 
 /* At the start of this worker: nobody waits any more for what an earlier one began. */

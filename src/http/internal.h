@@ -177,7 +177,8 @@ extern void pgraft_http_say_page(StringInfo text, PgraftHttpView *view);
 /* ---- metrics.c ---- */
 extern void pgraft_http_say_metrics(StringInfo text, PgraftHttpView *view);
 
-/* Each with its header, or without: see metrics.c. */
+/* ---- metrics_format.c ---- */
+/* A header, and then its samples.  The last three functions write both. */
 extern void pgraft_metric_head(StringInfo text, const char *name, const char *type,
 							   const char *help);
 extern void pgraft_metric_sample(StringInfo text, const char *name, const char *label,
@@ -215,8 +216,8 @@ extern bool pgraft_http_admit(const PgraftHttpRequest *request, PgraftHttpAnswer
 extern void pgraft_http_change(const PgraftHttpRequest *request, PgraftHttpAnswer *answer,
 							   StringInfo text);
 
-/* Sends the answer to the change that is under way, once there is one. */
-extern void pgraft_http_watch_change(void);
+/* Returns true when the change that is under way has ended.  It then fills *answer and a new *text. */
+extern bool pgraft_http_watch_change(PgraftHttpAnswer *answer, StringInfo text);
 
 /* In how many milliseconds to do that next; -1 = nothing is under way. */
 extern long pgraft_http_change_pause(void);
@@ -231,8 +232,5 @@ struct PgraftTls;
 
 /* tls: NULL = no encryption */
 extern int	pgraft_http_start_child(const int *listeners, int n_listeners, const struct PgraftTls *tls);
-
-/* ---- worker.c ---- */
-extern void pgraft_http_send(const PgraftHttpAnswer *answer, const char *text, size_t length);
 
 #endif							/* PGRAFT_HTTP_INTERNAL_H */

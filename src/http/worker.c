@@ -59,6 +59,7 @@ static void hear_child(void);
 static void terminate_strings(PgraftHttpRequest *request);
 static void handle(const PgraftHttpRequest *request);
 static int	status_of_error(const ErrorData *error);
+static void send_answer(const PgraftHttpAnswer *answer, const char *text, size_t length);
 
 static int	listeners[PGRAFT_HTTP_MAX_LISTEN];
 static int	n_listeners = 0;
@@ -77,6 +78,8 @@ pgraft_http_main(Datum main_arg)
 	set_up();
 	while (!ShutdownRequestPending)
 	{
+		PgraftHttpAnswer answer;
+		StringInfoData text;
 		long		timeout_ms;
 
 		MemoryContextReset(request_context);
@@ -85,7 +88,11 @@ pgraft_http_main(Datum main_arg)
 		timeout_ms = keep_service();
 		if (wait_for_events(timeout_ms))
 			hear_child();
-		pgraft_http_watch_change();
+		if (pgraft_http_watch_change(&answer, &text))
+		{
+			send_answer(&answer, text.data, (size_t) text.len);
+			pfree(text.data);
+		}
 	}
 	proc_exit(1);
 }
@@ -329,7 +336,7 @@ handle(const PgraftHttpRequest *request)
 	PG_END_TRY();
 	disable_timeout(request_timeout, false);
 	QueryCancelPending = false; /* it may have come too late for this request */
-	pgraft_http_send(&answer, text.data, (size_t) text.len);
+	send_answer(&answer, text.data, (size_t) text.len);
 	MemoryContextReset(request_context);
 }
 
@@ -339,9 +346,9 @@ status_of_error(const ErrorData *error)
 	return error->sqlerrcode == ERRCODE_QUERY_CANCELED ? 503 : 500;
 }
 
-/* A child that does not take its answers is of no use. */
-void
-pgraft_http_send(const PgraftHttpAnswer *answer, const char *text, size_t length)
+/* Sends an answer to the child.  A child that does not accept it is replaced. */
+static void
+send_answer(const PgraftHttpAnswer *answer, const char *text, size_t length)
 {
 	struct iovec parts[2];
 	struct msghdr message;

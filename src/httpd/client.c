@@ -30,6 +30,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "internal.h"
@@ -574,4 +575,13 @@ queue_answer(PgraftClient *client)
 	result = MHD_queue_response(client->connection, (unsigned int) client->status, response);
 	MHD_destroy_response(response);
 	return result;
+}
+
+long long
+pgraft_httpd_now(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (long long) now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }

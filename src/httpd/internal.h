@@ -62,9 +62,6 @@ typedef struct PgraftClient
 	char		body[PGRAFT_HTTP_MAX_BODY]; /* last, because it is not cleared */
 } PgraftClient;
 
-/* ---- serve.c ---- */
-extern long long pgraft_httpd_now(void);	/* monotonic ms */
-
 /* ---- client.c ---- */
 /* NULL: pgraft_httpd_error says why. */
 extern struct MHD_Daemon *pgraft_httpd_start(const PgraftHttpOptions *options);
@@ -81,6 +78,7 @@ extern void pgraft_httpd_answer_all(void);
 /* Drops those who take too long; returns in how many ms the next one would, -1 = no clients. */
 extern long long pgraft_httpd_watch_deadlines(void);
 extern int	pgraft_httpd_count_clients(void);
+extern long long pgraft_httpd_now(void);	/* monotonic ms */
 
 /* ---- recall.c ---- */
 extern const volatile unsigned int *pgraft_httpd_role_changes;	/* NULL = repeat nothing */

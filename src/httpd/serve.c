@@ -26,7 +26,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "internal.h"
@@ -89,15 +88,6 @@ end_soon(int signal_number)
 {
 	(void) signal_number;
 	(void) alarm(2 * FAREWELL_MS / 1000);
-}
-
-long long
-pgraft_httpd_now(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (long long) now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 static void

@@ -33,7 +33,6 @@
 #include "pgraft/compat.h"
 #include "pgraft/copy.h"
 #include "pgraft/ha.h"
-#include "pgraft/overruled.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/settings.h"
 #include "pgraft/sync_policy.h"
@@ -315,8 +314,6 @@ pgraft_ha_apply_settings(void)
 	ignore_left_settings();
 	if (PGRAFT_SYNCS_SLOTS && wal_level >= WAL_LEVEL_LOGICAL)
 		take_slots_along();
-	if (IsPostmasterEnvironment && !IsUnderPostmaster)
-		pgraft_log_overruled();
 }
 
 /*

@@ -5,7 +5,7 @@
  *
  * Runs in the postmaster while the library is preloaded; later only the check
  * hooks run, in any process.  Combinations of several settings are checked in
- * check_combinations(), once all of them have their values.
+ * pgraft_check_consensus_settings(), once all of them have their values.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,16 +19,12 @@
 #include "utils/guc.h"
 
 #include "pgraft/ha.h"
-#include "pgraft/role_flags.h"
 #include "pgraft/raft.h"
-#include "pgraft/pooler_settings.h"
 #include "pgraft/member_files.h"
 #include "pgraft/setting_syntax.h"
 #include "pgraft/settings.h"
-#include "pgraft/store_size.h"
 #include "pgraft/version.h"
 
-static void check_combinations(void);
 static void check_data_directory(void);
 static void find_self_in_list(void);
 static bool check_node_id(int *newval, void **extra, GucSource source);
@@ -300,33 +296,19 @@ define_tls_settings(void)
 							   NULL, NULL, NULL);
 }
 
-/*
- * Called from _PG_init while preloading.  Raises an error, which keeps the
- * postmaster from starting, when settings contradict each other.
- */
 void
-pgraft_define_settings(void)
+pgraft_define_consensus_settings(void)
 {
-	pgraft_save_configured_settings();
 	define_identity_settings();
 	define_place_settings();
 	define_timing_settings();
 	define_log_settings();
-	pgraft_define_store_size();
 	define_tls_settings();
 	define_format_version_settings();
-	pgraft_ha_define_settings();
-	pgraft_define_http_settings();
-	pgraft_define_pooler_settings();
-	pgraft_define_limit_settings();
-	pgraft_check_configured_settings();
-	MarkGUCPrefixReserved("pgraft");
-	check_combinations();
-	pgraft_ha_apply_settings();
 }
 
-static void
-check_combinations(void)
+void
+pgraft_check_consensus_settings(void)
 {
 	/*
 	 * A value outside a range given to DefineCustomIntVariable() would be

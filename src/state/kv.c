@@ -72,8 +72,7 @@ static void make_space(uint32 blocks);
 static KvSums sums_of_record(const PgraftKvRecord *record);
 static KvSums store_sums(void);
 
-/* Pointers to shared-memory state, inherited from the postmaster */
-KvRoot	   *pgraft_kv_root = NULL;
+/* Shared-memory state, inherited from the postmaster */
 static KvShared *shared = NULL;
 
 /* Worker only: the last entry did not fit */
@@ -126,7 +125,6 @@ pgraft_kv_shmem_init(void *root_memory, bool found)
 		pgraft_kv_root->n_blocks = blocks_with_reserve(pgraft_reserved_store_size());
 		pgraft_kv_overflow_create();
 		pgraft_kv_memory_reset();
-		pgraft_kv_history_create();
 	}
 	pgraft_name_tranche(shared->tranche_id, "PgraftKeyValue");
 }

@@ -69,7 +69,6 @@ typedef struct History
 	Watch	   *watches;
 } History;
 
-static void wake_concerned(const PgraftChange *change);
 static PgraftFeedStep read_piece(PgraftFeedReader *reader, const PgraftPrefixes *keys, StringInfo piece,
 								 uint64 *found);
 static bool concerns(const PgraftChange *change, const PgraftPrefixes *keys);
@@ -121,11 +120,11 @@ void
 pgraft_kv_history_add(const PgraftChange *change)
 {
 	pgraft_feed_add(&history->feed, change);
-	wake_concerned(change);
+	pgraft_kv_history_notify(change);
 }
 
-static void
-wake_concerned(const PgraftChange *change)
+void
+pgraft_kv_history_notify(const PgraftChange *change)
 {
 	int			word;
 
@@ -148,15 +147,6 @@ wake_concerned(const PgraftChange *change)
 		if (woken != 0)
 			(void) pg_atomic_fetch_and_u64(&history->waiting[word], ~woken);
 	}
-}
-
-/* As if the next revision concerned everybody. */
-void
-pgraft_kv_interrupt_watchers(void)
-{
-	PgraftChange everything = {pgraft_kv_store.revision + 1, PGRAFT_CHANGE_DELETE_PREFIX, {"", 0}, {"", 0}};
-
-	wake_concerned(&everything);
 }
 
 void

@@ -179,6 +179,15 @@ pgraft_kv_store_begin(uint64 revision)
 		begin_time(NULL, &lease);
 }
 
+/* Notifies all watchers, as if the next revision changed every key. */
+void
+pgraft_kv_interrupt_watchers(void)
+{
+	PgraftChange everything = {pgraft_kv_store.revision + 1, PGRAFT_CHANGE_DELETE_PREFIX, {"", 0}, {"", 0}};
+
+	pgraft_kv_history_notify(&everything);
+}
+
 /* ----------------------------------------------------------------
  * Readers, in any backend
  * ----------------------------------------------------------------

@@ -49,7 +49,7 @@ pgraft_kv_image_begin(const PgraftKvVisitor *new_visitor)
 }
 
 bool
-pgraft_kv_image_next(void)
+pgraft_kv_image_walk(void)
 {
 	int			i;
 
@@ -65,10 +65,7 @@ pgraft_kv_image_next(void)
 			return true;
 		}
 	}
-	if (cursor != 0 || pgraft_kv_reclaim_for_image(image))
-		return true;
-	visitor = NULL;
-	return false;
+	return cursor != 0;
 }
 
 void

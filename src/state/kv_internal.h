@@ -2,7 +2,8 @@
  *
  * kv_internal.h
  *	  Internal declarations of the key-value store's shared memory, for kv_memory.c
- *	  (blocks), kv_overflow.c (more blocks), kv_tree.c (order of keys), kv.c (single entries),
+ *	  (blocks), kv_overflow.c (more blocks), kv_entry.c (reading an entry),
+ *	  kv_tree.c (order of keys), kv.c (single entries),
  *	  kv_scan.c (lists), kv_image.c (snapshots), kv_host.c (leases) and kv_history.c (changes).
  *	  No other file includes this header.
  *
@@ -141,11 +142,11 @@ extern void pgraft_kv_read_stats(PgraftKvStats *stats);
 
 /* ---- kv_history.c ---- */
 
-/* In the postmaster, whenever it creates shared memory. */
-extern void pgraft_kv_history_create(void);
-
 /* In the worker, with the store's lock. */
 extern void pgraft_kv_history_add(const PgraftChange *change);
+
+/* Marks the sessions that wait for such a change, for pgraft_kv_wake_watchers(). */
+extern void pgraft_kv_history_notify(const PgraftChange *change);
 
 /* ---- kv_memory.c ---- */
 
@@ -157,16 +158,16 @@ extern void pgraft_kv_give_blocks(KvRef first);
 
 /* Gives the blocks of a tree back little by little, as they are needed. */
 extern void pgraft_kv_discard(KvRef tree);
-extern bool pgraft_kv_reclaim_for_image(uint32 image);
 
+/* Makes the node that of the record, with as many blocks as that takes. */
+extern void pgraft_kv_write(KvNode *node, const PgraftKvRecord *record);
+
+/* ---- kv_entry.c ---- */
 extern bool pgraft_kv_next_piece(KvPiece *piece);
 extern void pgraft_kv_copy(const KvNode *node, uint32 offset, char *to, uint32 length);
 
 /* Fills all but key and value. */
 extern void pgraft_kv_describe(const KvNode *node, PgraftKvRecord *record);
-
-/* Makes the node that of the record, with as many blocks as that takes. */
-extern void pgraft_kv_write(KvNode *node, const PgraftKvRecord *record);
 
 /* ---- kv_overflow.c ---- */
 
@@ -218,5 +219,8 @@ extern void pgraft_kv_image_leave(KvRef ref);
 
 /* ...or behind keys that were cut out, and are not discarded yet. */
 extern void pgraft_kv_image_leave_prefix(const char *prefix, uint32 prefix_length);
+
+/* Advances the walk through the tree by one step.  Returns false if it had nothing left to visit. */
+extern bool pgraft_kv_image_walk(void);
 
 #endif							/* PGRAFT_KV_INTERNAL_H */

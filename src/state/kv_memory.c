@@ -124,75 +124,27 @@ reclaim_node(void)
 	pgraft_kv_give_blocks(ref);
 }
 
-/* False when nothing was discarded since that image began. */
+/* After its walk through the tree, an image visits the trees that were discarded since it began. */
 bool
-pgraft_kv_reclaim_for_image(uint32 image)
+pgraft_kv_image_next(void)
 {
 	KvRef		ref = pgraft_kv_root->discarded;
 
-	if (ref == 0 || pgraft_kv_node(ref)->priority != image)
-		return false;
-	reclaim_node();
-	return true;
+	if (pgraft_kv_image_walk())
+		return true;
+	if (ref != 0 && pgraft_kv_node(ref)->priority == pgraft_kv_image_number())
+	{
+		reclaim_node();
+		return true;
+	}
+	pgraft_kv_image_end();
+	return false;
 }
 
 /* ----------------------------------------------------------------
  * The bytes of an entry
  * ----------------------------------------------------------------
  */
-
-bool
-pgraft_kv_next_piece(KvPiece *piece)
-{
-	const KvMore *more;
-
-	if (piece->next == 0)
-		return false;
-	more = &pgraft_kv_block(piece->next)->more;
-	piece->bytes = more->bytes;
-	piece->length = KV_MORE_BYTES;
-	piece->next = more->next;
-	return true;
-}
-
-void
-pgraft_kv_copy(const KvNode *node, uint32 offset, char *to, uint32 length)
-{
-	KvPiece		piece = pgraft_kv_first_piece(node);
-
-	while (length > 0)
-	{
-		if (offset >= piece.length)
-			offset -= piece.length;
-		else
-		{
-			uint32		n = Min(length, piece.length - offset);
-
-			memcpy(to, piece.bytes + offset, n);
-			to += n;
-			length -= n;
-			offset = 0;
-		}
-		if (length > 0 && !pgraft_kv_next_piece(&piece))
-			break;
-	}
-}
-
-void
-pgraft_kv_describe(const KvNode *node, PgraftKvRecord *record)
-{
-	unsigned char lease[PGRAFT_KV_LEASE_BYTES] = {0};
-
-	if (node->has_lease)
-		pgraft_kv_copy(node, node->key_length + node->value_length, (char *) lease, sizeof(lease));
-	memset(record, 0, sizeof(*record));
-	record->key_length = node->key_length;
-	record->value_length = node->value_length;
-	record->create_revision = node->create_revision;
-	record->mod_revision = node->has_deadline ? 0 : node->mod_revision;
-	record->version = node->version;
-	record->lease = node->has_lease ? pgraft_get_u64(lease) : 0;
-}
 
 void
 pgraft_kv_write(KvNode *node, const PgraftKvRecord *record)

@@ -33,8 +33,6 @@
 
 #include "kv_internal.h"
 
-KvBlock    *pgraft_kv_overflow = NULL;
-
 static int	descriptor = -1;
 
 /* The file is kept after a crash, because the logger process would hold on to its pages. */

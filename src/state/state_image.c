@@ -203,6 +203,13 @@ pgraft_state_save_cancel(void)
 	saver.active = false;
 }
 
+void
+pgraft_state_reset(void)
+{
+	pgraft_state_save_cancel();
+	pgraft_state_clear();
+}
+
 static void
 save_sessions(void)
 {

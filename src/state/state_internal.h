@@ -25,6 +25,9 @@ typedef struct StateNumbers
 
 extern StateNumbers pgraft_state_numbers(void);
 
+/* Empties the state.  No snapshot may be under way: see pgraft_state_reset(). */
+extern void pgraft_state_clear(void);
+
 /*
  * The last step of loading, when store, sessions and document are there.  False
  * when the state then has another hash than it should.

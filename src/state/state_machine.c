@@ -63,9 +63,8 @@ static PgraftKvStats counters;
  */
 
 void
-pgraft_state_reset(void)
+pgraft_state_clear(void)
 {
-	pgraft_state_save_cancel();
 	pgraft_kv_store_lock();
 	pgraft_kv_store_empty();
 	pgraft_session_reset();

@@ -89,7 +89,7 @@ pgraft_kv_store_unlock(void)
 }
 
 void
-pgraft_state_reset(void)
+pgraft_state_clear(void)
 {
 	if (array != NULL)
 		array_store_free(array);

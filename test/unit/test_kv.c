@@ -12,6 +12,7 @@
  *
  *-------------------------------------------------------------------------
  */
+#include "../../src/state/kv_entry.c"
 #include "../../src/state/kv_memory.c"
 #include "../../src/state/kv_tree.c"
 #include "../../src/state/kv_image.c"
@@ -25,8 +26,6 @@
 static KvBlock blocks[N_BLOCKS / 4];
 static KvBlock overflow[N_BLOCKS - N_BLOCKS / 4];
 static KvRoot root;
-KvRoot	   *pgraft_kv_root = &root;
-KvBlock    *pgraft_kv_overflow = overflow;
 
 /* What the store should have: one value per number, 0 = no such key. */
 typedef struct Model
@@ -421,6 +420,8 @@ test_byte_order(void)
 int
 main(void)
 {
+	pgraft_kv_root = &root;
+	pgraft_kv_overflow = overflow;
 	root.blocks = blocks;
 	root.n_blocks = lengthof(blocks);
 	root.n_overflow = lengthof(overflow);

@@ -1,0 +1,177 @@
+/*-------------------------------------------------------------------------
+ *
+ * findings.c
+ *	  Creates findings from the rules, and looks up the facts that several checks need.
+ *
+ * A finding is one rule applied to one member, with the placeholders of its texts filled in.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/health/findings.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include <time.h>
+
+#include "utils/timestamp.h"
+
+#include "internal.h"
+
+static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, const char *name,
+								   const char *const *arguments);
+static char *expand(const char *text, uint32 member, const char *name, const char *const *arguments);
+static const char *value_text(const PgraftHealthRule *rule, int64 value);
+
+bool
+pgraft_health_answers(const HealthContext *context, uint32 member)
+{
+	int			i;
+
+	for (i = 0; i < context->members.n_members; i++)
+		if (context->members.members[i].member.id == member)
+			return pgraft_member_answers(&context->status, &context->members.members[i]);
+	return member == context->self;
+}
+
+const char *
+pgraft_health_name(const HealthContext *context, uint32 member)
+{
+	int			i;
+
+	for (i = 0; i < context->members.n_members; i++)
+		if (context->members.members[i].member.id == member)
+			return context->members.members[i].member.name;
+	return psprintf("node%u", member);
+}
+
+uint64
+pgraft_health_reported_value(const HealthContext *context, uint32 member, const char *word)
+{
+	PgraftHaMember own;
+
+	if (member != context->self)
+		return pgraft_reported_value(pgraft_ha_known_member(&context->document, member), word);
+	strlcpy(own.problems, context->local.problems, sizeof(own.problems));
+	return pgraft_reported_value(&own, word);
+}
+
+PgraftFinding *
+pgraft_health_find(HealthContext *context, const char *code, uint32 member, const char *const *arguments)
+{
+	const PgraftHealthRule *rule = pgraft_health_rule(code);
+
+	if (rule == NULL)
+		elog(ERROR, "unrecognized health code \"%s\"", code);
+	context->findings = lappend(context->findings,
+								make_finding(rule, member, pgraft_health_name(context, member), arguments));
+	return llast(context->findings);
+}
+
+bool
+pgraft_health_take(HealthContext *context, const char *code, uint32 member)
+{
+	ListCell   *cell;
+
+	foreach(cell, context->findings)
+	{
+		const PgraftFinding *finding = lfirst(cell);
+
+		if (finding->member == member && strcmp(finding->rule->code, code) == 0)
+		{
+			context->findings = list_delete_cell(context->findings, cell);
+			return true;
+		}
+	}
+	return false;
+}
+
+List *
+pgraft_read_problems(uint32 member, const char *report)
+{
+	char	   *rest = pstrdup(report);
+	List	   *findings = NIL;
+	char	   *word;
+
+	while ((word = strsep(&rest, " ")) != NULL)
+	{
+		const PgraftHealthRule *rule = pgraft_health_rule(strsep(&word, "="));
+		const char *arguments[3] = {NULL};
+		PgraftFinding *finding;
+		int64		value;
+
+		if (word == NULL || rule == NULL || rule->unit == PGRAFT_UNIT_UNREPORTED)
+			continue;
+		value = (int64) strtoll(word, NULL, 10);
+		arguments[0] = value_text(rule, value);
+		finding = make_finding(rule, member, NULL, arguments);
+		if (rule->critical != 0 &&
+			(rule->unit == PGRAFT_UNIT_TIME ? value < (int64) time(NULL) + rule->critical :
+			 value >= rule->critical))
+			finding->severity = PGRAFT_CRITICAL;
+		findings = lappend(findings, finding);
+	}
+	return findings;
+}
+
+static PgraftFinding *
+make_finding(const PgraftHealthRule *rule, uint32 member, const char *name, const char *const *arguments)
+{
+	PgraftFinding *finding = palloc(sizeof(PgraftFinding));
+
+	finding->rule = rule;
+	finding->severity = rule->severity;
+	finding->member = member;
+	finding->detail = expand(rule->detail, member, name, arguments);
+	finding->hint = rule->hint != NULL ? expand(rule->hint, member, name, arguments) : NULL;
+	return finding;
+}
+
+/* Replaces the placeholders that health.h describes. */
+static char *
+expand(const char *text, uint32 member, const char *name, const char *const *arguments)
+{
+	StringInfoData result;
+
+	initStringInfo(&result);
+	for (; *text != '\0'; text++)
+	{
+		const char *value;
+
+		if (*text != '$')
+		{
+			appendStringInfoChar(&result, *text);
+			continue;
+		}
+		text++;
+		value = *text == 'D' ? pgraft_ha_data_argument() : *text == 'M' ? NUMBER(member) :
+			*text == 'N' ? name : arguments[*text - '1'];
+		appendStringInfoString(&result, value != NULL ? value : "");
+	}
+	return result.data;
+}
+
+static const char *
+value_text(const PgraftHealthRule *rule, int64 value)
+{
+	switch (rule->unit)
+	{
+		case PGRAFT_UNIT_PERCENT:
+			return psprintf(INT64_FORMAT " %%", value);
+		case PGRAFT_UNIT_MB:
+			return psprintf(INT64_FORMAT " MB", value);
+		case PGRAFT_UNIT_SECONDS:
+			return psprintf(INT64_FORMAT " s", value);
+		case PGRAFT_UNIT_TIME:
+			return psprintf("on %s%s", timestamptz_to_str(time_t_to_timestamptz((pg_time_t) value)),
+							value <= (int64) time(NULL) ? " (it has expired)" : "");
+		case PGRAFT_UNIT_TLS_FAULT:
+			return pgraft_tls_fault_text(value);
+		case PGRAFT_UNIT_TLS_FILES:
+			return pgraft_tls_files_text(value, false);
+		default:
+			return NUMBER(value);
+	}
+}
