@@ -18,6 +18,7 @@
 #include "funcapi.h"
 
 #include "pgraft/command.h"
+#include "pgraft/ha_document.h"
 #include "pgraft/shmem.h"
 #include "pgraft/state_machine.h"
 
@@ -181,5 +182,19 @@ extern PgraftKvReader pgraft_bytes_reader(FunctionCallInfo fcinfo);
 /* ---- health.c: what each other member that is there says is out of order with it ---- */
 typedef void (*PgraftReportReader) (FunctionCallInfo fcinfo, uint32 id, const char *text);
 extern void pgraft_each_report(FunctionCallInfo fcinfo, PgraftReportReader reader);
+
+/* ---- ha.c ---- */
+/* Microseconds from the Unix epoch to PostgreSQL's. */
+#define PGRAFT_UNIX_EPOCH_OFFSET \
+	((int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY * USECS_PER_SEC)
+
+/* Returns a palloc'd copy of the cluster document. */
+extern PgraftHaDocument *pgraft_copy_document(void);
+
+/* The same, but raises an ERROR outside HA mode, and before the cluster's first primary. */
+extern PgraftHaDocument *pgraft_require_document(void);
+
+/* Returns whether this server is a primary that accepts writes now. */
+extern bool pgraft_is_working_primary(void);
 
 #endif							/* PGRAFT_SQL_SUPPORT_H */

@@ -1,0 +1,347 @@
+/*-------------------------------------------------------------------------
+ *
+ * ha_commands.c
+ *	  SQL functions for an operator's commands in HA mode: switchover, failover, fence,
+ *	  pause.
+ *
+ * Called in backends, on the primary and on standbys.  Each function proposes a command for
+ * the cluster document.  If the command changes the primary, the function waits until there
+ * is a new one.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/ha_commands.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "storage/latch.h"
+#include "utils/timestamp.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/ha.h"
+#include "pgraft/remedies.h"
+#include "pgraft/settings.h"
+
+#include "support.h"
+
+PG_FUNCTION_INFO_V1(pgraft_sql_switchover);
+PG_FUNCTION_INFO_V1(pgraft_sql_cancel_switchover);
+PG_FUNCTION_INFO_V1(pgraft_sql_failover);
+PG_FUNCTION_INFO_V1(pgraft_sql_fence);
+PG_FUNCTION_INFO_V1(pgraft_sql_pause);
+PG_FUNCTION_INFO_V1(pgraft_sql_resume);
+
+#define POLL_MS 20				/* between two looks at the document */
+/* then the old primary is primary again */
+#define SWITCHOVER_SECONDS ((int) (PGRAFT_HA_SWITCHOVER_TIMEOUT / 1000000))
+#define FAILOVER_SECONDS 30		/* that the caller waits for a new primary */
+
+static PgraftHaDocument *begin_command(PgraftHaCommand *command, PgraftHaCommandKind kind);
+static void require_member(PgraftHaDocument *document, uint32 id);
+static void require_report(PgraftHaDocument *document, uint32 id);
+static bool is_connected(uint32 id);
+static void carry_out(const PgraftHaDocument *document, const PgraftHaCommand *command);
+static uint32 wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
+							   int seconds);
+static void check_outcome(const PgraftHaDocument *document, const PgraftHaDocument *before,
+						  const PgraftHaCommand *command);
+static int64 unix_of_timestamp(TimestampTz moment);
+
+/* Initializes a command of that kind for the current epoch.  Returns a copy of the document. */
+static PgraftHaDocument *
+begin_command(PgraftHaCommand *command, PgraftHaCommandKind kind)
+{
+	PgraftHaDocument *document;
+
+	pgraft_require_may_change();
+	document = pgraft_require_document();
+	memset(command, 0, sizeof(*command));
+	command->kind = kind;
+	command->epoch = document->epoch;
+	command->time = pgraft_unix_us();
+	return document;
+}
+
+static void
+require_member(PgraftHaDocument *document, uint32 id)
+{
+	if (pgraft_ha_find_member(document, id) == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errmsg("member %u has no PostgreSQL server that can become the primary", id),
+				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
+				 errhint("See pgraft_ha_members().")));
+}
+
+/*
+ * Whoever is forced must report first: nothing is demoted for a member that cannot.  One
+ * that is lost after this, the leader gives up (failover.c).  A member that must be
+ * rewound or cloned is a last resort where there is no other primary.
+ */
+static void
+require_report(PgraftHaDocument *document, uint32 id)
+{
+	const PgraftHaMember *member = pgraft_ha_find_member(document, id);
+
+	if (!is_connected(id))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("member %u is not connected and cannot become the primary", id),
+				 errdetail("Nothing was changed."),
+				 pgraft_errremedy(PGRAFT_REMEDY_START_MEMBER),
+				 errhint("If it is stopped, start it.  If it is running, check the firewall for its \"pgraft.port\".  pg_stat_pgraft_ha_members shows the other members.")));
+	if (document->phase == PGRAFT_HA_STEADY && is_connected(document->primary) &&
+		(member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("member %u cannot follow the primary, so it would not be promoted", id),
+				 errdetail("Nothing was changed: member %u is the primary.", document->primary),
+				 pgraft_errremedy(PGRAFT_REMEDY_REPAIR_MEMBER),
+				 errhint("Repair this member first.  \"SELECT hint FROM pgraft_health WHERE check_name = 'own server'\" on this member says how.")));
+}
+
+/* One that is frozen keeps its connections; only the leader hears of it. */
+static bool
+is_connected(uint32 id)
+{
+	PgraftMembers *members = palloc(sizeof(PgraftMembers));
+	bool		connected = id == (uint32) pgraft_node_id;
+	int			i;
+
+	pgraft_read_members(members);
+	for (i = 0; i < members->n_members; i++)
+	{
+		const PgraftMemberStatus *member = &members->members[i];
+
+		if (member->member.id == id && member->has_net)
+			connected = (member->net.connected || member->net.inbound) &&
+				(!member->has_progress || pgraft_monotonic_ms() - member->progress.last_contact <
+				 (raft_time) pgraft_election_timeout);
+	}
+	pfree(members);
+	return connected;
+}
+
+/*
+ * The result comes without a reason: the same command applied to a copy of
+ * the same document tells it.
+ */
+static void
+carry_out(const PgraftHaDocument *document, const PgraftHaCommand *command)
+{
+	PgraftHaDocument *copy = palloc(sizeof(PgraftHaDocument));
+	int			result = pgraft_ha_propose(command, 0);
+	const char *why;
+
+	if (result == PGRAFT_HA_DONE || result == PGRAFT_HA_UNCHANGED)
+		return;
+	*copy = *document;
+	if (pgraft_ha_document_apply(copy, command, &why) == PGRAFT_HA_DONE)
+		why = "the cluster changed in the meantime";
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("the cluster refused the command \"%s\"",
+					pgraft_ha_command_name(command->kind)),
+			 errdetail("The reason is: %s.", why),
+			 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
+			 errhint("See pg_stat_pgraft_ha and pgraft_ha_members().")));
+}
+
+/*
+ * ERROR when there is none in time, or another than was asked for; what was begun goes
+ * on all the same.
+ */
+static uint32
+wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command, int seconds)
+{
+	raft_time	end = pgraft_monotonic_ms() + (raft_time) seconds * 1000;
+	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
+
+	for (;;)
+	{
+		pgraft_ha_read_document(document);
+		if (document->phase == PGRAFT_HA_STEADY && document->epoch > before->epoch)
+		{
+			check_outcome(document, before, command);
+			return document->primary;
+		}
+		if (document->phase == PGRAFT_HA_STEADY && document->epoch == before->epoch)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("the switchover was given up: %s", document->abort_reason),
+					 errdetail("Member %u is still the primary.", document->primary)));
+		if (pgraft_monotonic_ms() >= end)
+			ereport(ERROR,
+					(errcode(ERRCODE_QUERY_CANCELED),
+					 errmsg("there was no new primary within %d seconds", seconds),
+					 errdetail("The cluster is in phase \"%s\" of epoch %llu and continues to try.",
+							   pgraft_ha_phase_name(document->phase),
+							   (unsigned long long) document->epoch),
+					 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
+					 errhint("pgraft_ha_members() shows which members have not reported.")));
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
+						 pgraft_wait_event());
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+	}
+}
+
+/* A switchover that is given up ends in a newer epoch, too, as a rule with the old primary. */
+static void
+check_outcome(const PgraftHaDocument *document, const PgraftHaDocument *before,
+			  const PgraftHaCommand *command)
+{
+	uint32		primary = document->primary;
+
+	if (command->member != 0 && primary != command->member)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("member %u did not become the primary", command->member),
+				 command->kind == PGRAFT_HA_SWITCHOVER && document->abort_reason[0] != '\0' ?
+				 errdetail("Member %u is the primary.  The switchover was given up: %s.", primary,
+						   document->abort_reason) :
+				 errdetail("Member %u is the primary.", primary)));
+	if (command->kind == PGRAFT_HA_SWITCHOVER && primary == before->primary)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the switchover was given up: %s", document->abort_reason),
+				 errdetail("Member %u is the primary again.", primary)));
+}
+
+/* Without a target, to whoever has everything first. */
+Datum
+pgraft_sql_switchover(PG_FUNCTION_ARGS)
+{
+	PgraftHaCommand command;
+	PgraftHaDocument *document;
+
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = begin_command(&command, PGRAFT_HA_SWITCHOVER);
+	if (pgraft_has_argument(fcinfo, 0))
+	{
+		command.member = pgraft_argument_node_id(fcinfo, 0);
+		require_member(document, command.member);
+	}
+	if (pgraft_has_argument(fcinfo, 1))
+	{
+		TimestampTz at = PG_GETARG_TIMESTAMPTZ(1);
+
+		if (TIMESTAMP_NOT_FINITE(at) || unix_of_timestamp(at) <= command.time)
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("a switchover can only be scheduled for a time in the future"),
+					 pgraft_errremedy(PGRAFT_REMEDY_OMIT_TIME),
+					 errhint("To switch over now, omit \"at\".")));
+		command.kind = PGRAFT_HA_SCHEDULE;
+		command.as.schedule.delay = unix_of_timestamp(at) - command.time;
+		carry_out(document, &command);
+		PG_RETURN_NULL();
+	}
+	command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
+	command.as.switchover.serial = document->switchover_serial;
+	pgraft_release_snapshot(fcinfo);
+	carry_out(document, &command);
+
+	/* on the old primary the session ends here, with its server's demotion */
+	PG_RETURN_INT32((int32) wait_for_primary(document, &command, SWITCHOVER_SECONDS + 10));
+}
+
+/* True when there was one. */
+Datum
+pgraft_sql_cancel_switchover(PG_FUNCTION_ARGS)
+{
+	PgraftHaCommand command;
+	PgraftHaDocument *document;
+
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = begin_command(&command, PGRAFT_HA_CANCEL_SCHEDULE);
+	carry_out(document, &command);
+	PG_RETURN_BOOL(document->scheduled_at != 0);
+}
+
+Datum
+pgraft_sql_failover(PG_FUNCTION_ARGS)
+{
+	PgraftHaCommand command;
+	PgraftHaDocument *document;
+
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = begin_command(&command, PGRAFT_HA_BEGIN_EPOCH);
+	if (pgraft_has_argument(fcinfo, 1) && PG_GETARG_BOOL(1))
+	{
+		pgraft_argument_required(fcinfo, 0, "target");
+		command.kind = PGRAFT_HA_FORCE;
+		command.member = pgraft_argument_node_id(fcinfo, 0);
+		require_member(document, command.member);
+		require_report(document, command.member);
+		strlcpy(command.as.force.reason, PGRAFT_HA_LOSS_ACCEPTED, sizeof(command.as.force.reason));
+	}
+	else if (pgraft_has_argument(fcinfo, 0))
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("a failover without loss of data cannot choose its target"),
+				 errdetail("The member with the newest data becomes the primary."),
+				 errhint("Omit the target, or use pgraft_switchover() if the primary works.  With allow_data_loss, the target becomes the primary even if it lacks data.")));
+	else
+	{
+		command.as.begin_epoch.forced = true;
+		strlcpy(command.as.begin_epoch.reason, "failover by an operator",
+				sizeof(command.as.begin_epoch.reason));
+	}
+	pgraft_release_snapshot(fcinfo);
+	carry_out(document, &command);
+	PG_RETURN_INT32((int32) wait_for_primary(document, &command, FAILOVER_SECONDS));
+}
+
+/* The primary acknowledges nothing more, and the cluster chooses again. */
+Datum
+pgraft_sql_fence(PG_FUNCTION_ARGS)
+{
+	PgraftHaCommand command;
+	PgraftHaDocument *document;
+
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = begin_command(&command, PGRAFT_HA_BEGIN_EPOCH);
+	command.as.begin_epoch.forced = true;
+	strlcpy(command.as.begin_epoch.reason, "fenced by an operator",
+			sizeof(command.as.begin_epoch.reason));
+	if (document->primary == (uint32) pgraft_node_id)
+		pgraft_ha_fence_now();
+	carry_out(document, &command);
+	PG_RETURN_BOOL(true);
+}
+
+static bool
+set_paused(PgraftHaCommandKind kind)
+{
+	PgraftHaCommand command;
+	PgraftHaDocument *document = begin_command(&command, kind);
+
+	carry_out(document, &command);
+	return document->paused != (kind == PGRAFT_HA_PAUSE);
+}
+
+/* True when this call changed it. */
+Datum
+pgraft_sql_pause(PG_FUNCTION_ARGS)
+{
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	PG_RETURN_BOOL(set_paused(PGRAFT_HA_PAUSE));
+}
+
+Datum
+pgraft_sql_resume(PG_FUNCTION_ARGS)
+{
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	PG_RETURN_BOOL(set_paused(PGRAFT_HA_RESUME));
+}
+
+static int64
+unix_of_timestamp(TimestampTz moment)
+{
+	return moment + PGRAFT_UNIX_EPOCH_OFFSET;
+}
