@@ -1,22 +1,21 @@
 /*-------------------------------------------------------------------------
  *
  * ha.h
- *	  High availability of the PostgreSQL server itself: what the files of
- *	  src/ha, the consensus worker and the backends share.
+ *	  High availability of the PostgreSQL server itself: the shared memory and the functions
+ *	  that src/ha, the consensus worker and the backends have in common.
  *
- * Active only with pgraft.mode = 'ha'.  Who does what:
+ * Active only with pgraft.mode = 'ha'.  src/ha/README.md and src/hooks/README.md describe
+ * the design.  These processes take part:
  *
- *	postmaster		start.c: every start and every crash reinitialisation
- *					enters standby mode (shmem_startup_hook)
- *	consensus		cluster_document.c (applies), policy_host.c (runs src/policy:
- *					when a new epoch begins, and the lease)
- *	"pgraft ha"		executor.c: brings this server to what the document wants:
- *					seal, report, promote, demote, sync_quorum.c
- *	"pgraft poolers" tells connection poolers to pause, and to go on (src/poolers)
- *	walreceiver		receiver.c: wrappers around WalReceiverFunctions
- *	apply workers	subscriber.c: what they confirm to their publisher
- *	every backend	clients.c (sends clients to the primary), fence.c (refuses on a
- *					primary without lease), guard.c (no false acknowledgement)
+ *	postmaster			enters standby mode at each start and after each crash (start.c)
+ *	consensus worker	applies the document's commands (cluster_document.c), begins
+ *						epochs and renews the lease (policy_host.c)
+ *	"pgraft ha"			seals, reports, promotes and demotes this server (executor.c)
+ *	"pgraft poolers"	pauses and resumes connection poolers (src/poolers)
+ *	walreceiver			receives only WAL of the open epoch (receiver.c)
+ *	apply workers		confirm only what the sync set has (subscriber.c)
+ *	backends			serve only under a lease (fence.c, clients.c), and acknowledge
+ *						only what the sync set has (guard.c)
  *
  * Shared memory (PgraftHaShared) is zero after every (re)start, and zero means
  * fenced and sealed.
@@ -40,6 +39,7 @@
 #include "storage/latch.h"
 #include "storage/spin.h"
 
+/* Returns the name of a PgraftHaRole, as views and the log show it. */
 extern const char *pgraft_ha_role_name(int role);
 
 typedef struct PgraftHaLocal
@@ -47,43 +47,45 @@ typedef struct PgraftHaLocal
 	int			role;			/* PgraftHaRole */
 	int			needed_repair;	/* PgraftHaMemberState; only with the role
 								 * PGRAFT_HA_ROLE_REWIND */
-	bool		needs_upgrade;	/* with that role: the data is from before an
+	bool		needs_upgrade;	/* with that role: the data predates an
 								 * upgrade of the cluster */
 	int			worker_pid;		/* of "pgraft ha"; 0 = none */
-	uint64		promoted_epoch; /* of which this server is the promoted
-								 * primary */
+	uint64		promoted_epoch; /* the epoch for which this server was
+								 * promoted; 0 = none */
 	uint64		wal_epoch;		/* epoch and tag of the primary whose WAL it
 								 * has */
 	uint64		wal_tag;
 	uint32		timeline;
 	uint64		lsn;			/* newest durable WAL, 0 = not known yet */
 	bool		lsn_known;
-	uint64		lost_lsn;		/* it had WAL up to there, and has less; 0 =
-								 * no loss is known */
+	uint64		lost_lsn;		/* confirmed end of WAL that has since been
+								 * lost; 0 = no known loss */
 	bool		recovery_checked;	/* the end of recovery was compared with
-									 * the position note */
-	uint64		sync_generation;	/* of the document, in force here */
+									 * the position file */
+	uint64		sync_generation;	/* the document's generation that is in
+									 * force here */
 	TimestampTz role_since;
 	char		action[128];	/* what it is doing or waiting for; "" =
 								 * nothing */
 	char		failure[256];
 	char		problems[PGRAFT_HA_REASON_SIZE];	/* see ha_problems.h */
-	uint64		archive_epoch;	/* archive.c: it has taken over the archive
-								 * for that one */
+	uint64		archive_epoch;	/* the epoch for which archive.c has taken
+								 * over the archive */
 	PgraftTask	task;			/* the last one (src/ha/task.c) */
 	bool		pending_restart;	/* a setting waits for a restart */
-	bool		maintenance;	/* of this member */
-	bool		has_left;		/* it was removed, and has stopped following */
+	bool		maintenance;	/* this member is in maintenance */
+	bool		has_left;		/* it was removed, and has stopped streaming */
 	uint64		hba_revision;	/* of the shared rules that are in force; 0 =
 								 * none, or not the stored ones */
-	char		hba_failure[512];	/* why they are not; "" = no failure */
+	char		hba_failure[512];	/* why they are not in force; "" = no
+									 * failure */
 	char		unreadable[512];	/* files that block a copy; "" = none */
 } PgraftHaLocal;
 
-/* How the names of the roles begin with which members log in. */
+/* Prefix of the roles with which members log in. */
 #define PGRAFT_HA_LOGIN_PREFIX "pgraft_"
 
-/* Members of pgraft_replication that can log in.  More than fit are left out. */
+/* The members of pgraft_replication that can log in.  Any that do not fit are left out. */
 typedef struct PgraftLoginRoles
 {
 	int			n;
@@ -94,29 +96,30 @@ typedef struct PgraftLoginRolesCopy
 {
 	slock_t		lock;
 	uint64		changes;		/* counts transactions that changed roles */
-	bool		is_checked;		/* a login has read the catalog since */
+	bool		is_checked;		/* a login has read the catalog since the last
+								 * change */
 	PgraftLoginRoles roles;
 } PgraftLoginRolesCopy;
 
 /* Where the data of unlogged tables is (unlogged.c). */
 typedef enum PgraftHaUnlogged
 {
-	PGRAFT_HA_UNLOGGED_NONE = 0,	/* where PostgreSQL wants it */
+	PGRAFT_HA_UNLOGGED_NONE = 0,	/* where PostgreSQL expects it */
 	PGRAFT_HA_UNLOGGED_ASIDE,	/* set aside: nothing was replayed since the
 								 * shutdown */
 	PGRAFT_HA_UNLOGGED_BACK,	/* in place for a promotion, without init
 								 * forks */
-	PGRAFT_HA_UNLOGGED_COMPLETE /* all in place; the list is still there */
+	PGRAFT_HA_UNLOGGED_COMPLETE /* all in place; the list file still exists */
 } PgraftHaUnlogged;
 
 typedef struct PgraftHaClaim
 {
 	uint64		sender;			/* member << 32 | pid; 0 = free */
-	char		fingerprint[PGRAFT_HA_SECRET_SIZE]; /* of the secret that it
-													 * has */
+	char		fingerprint[PGRAFT_HA_SECRET_SIZE]; /* of the secret that its
+													 * client has sent */
 } PgraftHaClaim;
 
-/* Those of which PostgreSQL wants a standby to have as much as its primary. */
+/* The settings that PostgreSQL requires to be as high on a standby as on its primary. */
 typedef struct PgraftHaSettings
 {
 	int			connections;
@@ -126,14 +129,14 @@ typedef struct PgraftHaSettings
 	int			locks;
 } PgraftHaSettings;
 
-/* How far the last probe of sessions has got (session_probe.c). */
+/* Progress of the last session probe (session_probe.c). */
 typedef enum PgraftProbeState
 {
 	PGRAFT_PROBE_REQUESTED = 0,
 	PGRAFT_PROBE_CONNECTING,
 	PGRAFT_PROBE_SUCCEEDED,
 	PGRAFT_PROBE_FAILED,
-	PGRAFT_PROBE_INCONCLUSIVE	/* its error says nothing of this server's
+	PGRAFT_PROBE_INCONCLUSIVE	/* its error says nothing about this server's
 								 * health */
 } PgraftProbeState;
 
@@ -175,7 +178,7 @@ typedef struct PgraftHaShared
 	pg_atomic_uint64 begun_at;	/* pgraft_monotonic_ms() when this server
 								 * learned of the epoch, or of a switchover in
 								 * it */
-	pg_atomic_uint64 vacant_at; /* the same, of the first epoch since there
+	pg_atomic_uint64 vacant_at; /* the same for the first epoch since there
 								 * was a primary */
 
 	/* this server: written by "pgraft ha" */
@@ -183,10 +186,10 @@ typedef struct PgraftHaShared
 	PgraftHaLocal local;
 
 	/*
-	 * The fence.  Writes (and reads of tables) on a server that is not in
-	 * recovery are allowed while CLOCK_BOOTTIME, in microseconds, is below
-	 * fence_until.  Consensus worker: the only one that raises it.  Anybody
-	 * may lower it to the present.  fence_epoch: for which epoch.
+	 * The fence.  A server that is not in recovery may write, and read
+	 * tables, while CLOCK_BOOTTIME in microseconds is below fence_until.
+	 * Only the consensus worker raises that value.  Any process may lower it
+	 * to the current time.  fence_epoch is the epoch of the lease.
 	 */
 	pg_atomic_uint64 fence_until;
 	pg_atomic_uint64 fence_epoch;
@@ -194,11 +197,11 @@ typedef struct PgraftHaShared
 									 * on the same clock; counts only if it is
 									 * later than fence_until */
 	ConditionVariable lease_changed;	/* sessions wait for a lease */
-	pg_atomic_uint32 others_may_decide; /* boolean: a majority without this
-										 * member may be there; by the
+	pg_atomic_uint32 others_may_decide; /* boolean: a majority may exist
+										 * without this member; written by the
 										 * consensus worker */
 
-	/* What the policy has concluded (policy.h); by the consensus worker. */
+	/* Conclusions of the policy (policy.h); written by the consensus worker. */
 	pg_atomic_uint32 resignation;	/* PgraftResignation */
 	pg_atomic_uint32 superseded;	/* boolean: a newer epoch is known */
 	pg_atomic_uint32 replaceable;	/* boolean: another primary can exist */
@@ -208,16 +211,16 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 fault;		/* PgraftHaCause, of this server */
 	pg_atomic_uint32 unreached; /* a member whose PostgreSQL port this server
 								 * cannot reach; 0 = none */
-	pg_atomic_uint32 requests_keepalive;	/* boolean: the walreceiver is to
-											 * ask for a keepalive message */
+	pg_atomic_uint32 requests_keepalive;	/* boolean: the walreceiver should
+											 * request a keepalive message */
 
 	/* What other processes observe for the policy. */
 	pg_atomic_uint64 acknowledged;	/* end of the newest commit that may have
 									 * been acknowledged (commit_wait.c) */
-	pg_atomic_uint64 acknowledged_locally;	/* the same, of commits that wait
+	pg_atomic_uint64 acknowledged_locally;	/* the same for commits that wait
 											 * for no standby (guard.c) */
-	pg_atomic_uint64 handed_over;	/* in a switchover: no commit behind it is
-									 * acknowledged; 0 = there is none */
+	pg_atomic_uint64 handed_over;	/* in a switchover: no commit beyond this
+									 * is acknowledged; 0 = no limit */
 	pg_atomic_uint64 primary_heard; /* pgraft_monotonic_ms() of the
 									 * walreceiver's last message */
 	pg_atomic_uint32 standbys_late; /* boolean: commits wait for standbys that
@@ -225,29 +228,32 @@ typedef struct PgraftHaShared
 	PgraftSessionProbe probe;
 
 	/*
-	 * The seal.  The walreceiver may receive and acknowledge only while
-	 * open_epoch is the epoch that it connected for.  Sealing = open_epoch :=
-	 * 0, full barrier; then the position is read once the receiver is gone.
-	 * Written by "pgraft ha"; the consensus worker sets it to 0 as soon as it
-	 * applies a new epoch.
+	 * The seal.  The walreceiver may receive and acknowledge WAL only while
+	 * open_epoch is the epoch for which it connected.  To seal, set
+	 * open_epoch to 0, issue a full barrier, and read the position once the
+	 * walreceiver has exited.  Written by "pgraft ha"; the consensus worker
+	 * clears it as soon as it applies a new epoch.
 	 */
 	pg_atomic_uint64 open_epoch;
 
 	/*
-	 * For which epoch the walreceiver may connect to the server named below;
-	 * 0 = to nobody.  Comes before open_epoch, while the primary is being
-	 * promoted.
+	 * The epoch for which the walreceiver may connect to the server named
+	 * below; 0 = none. It is set before open_epoch, while the primary is
+	 * being promoted.
 	 */
 	pg_atomic_uint64 upstream_epoch;
 	pg_atomic_uint32 waiting_receiver;	/* pid of the walreceiver that waits
 										 * for an open epoch; 0 = none */
-	slock_t		upstream_lock;	/* spinlock over the next four */
+	slock_t		upstream_lock;	/* protects the next four fields */
 	char		upstream_host[PGRAFT_HA_HOST_SIZE];
 	uint32		upstream_port;
 	uint32		open_timeline;	/* of the promotion that began open_epoch, */
 	uint64		open_tag;		/* and its tag */
 
-	/* first WAL of open_epoch was received: wal_epoch may be recorded */
+	/*
+	 * the epoch whose WAL this server has begun to receive, as recorded on
+	 * disk
+	 */
 	pg_atomic_uint64 received_epoch;
 
 	/* position_file.c: `confirmed` and `overwritten` of PgraftOwnWal */
@@ -255,18 +261,17 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 recorded_overwritten;
 
 	/*
-	 * Written by the walreceiver: how often in a row the primary of
-	 * removed_epoch said that it has removed the segment that this server
-	 * needs next.
+	 * Written by the walreceiver: how many times in a row the primary of
+	 * removed_epoch has answered that it has removed the segment that this
+	 * server needs next.
 	 */
 	pg_atomic_uint64 removed_epoch;
 	pg_atomic_uint64 removed_segment;
 	pg_atomic_uint32 removed_times;
 
 	/*
-	 * Of which epoch this server is the promoted primary, as "pgraft ha" says
-	 * (local.promoted_epoch); 0 = of none, and fenced however long the lease
-	 * is.
+	 * A copy of local.promoted_epoch.  While it is 0, the server is fenced
+	 * regardless of the lease.
 	 */
 	pg_atomic_uint64 serving_epoch;
 
@@ -277,38 +282,38 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 orphans;
 
 	/*
-	 * senders.c: member << 32 | pid of its walsender, 0 = free.  Claims are
-	 * those that have not proved yet that they are that member's.
+	 * senders.c: member << 32 | pid of its walsender; 0 = free.  Claims are
+	 * walsenders whose client has not yet proved to be that member.
 	 */
 	pg_atomic_uint64 senders[PGRAFT_HA_MAX_MEMBERS];
 	PgraftHaClaim claims[PGRAFT_HA_MAX_MEMBERS];
-	slock_t		senders_lock;	/* spinlock of those that register, and of
-								 * claims */
+	slock_t		senders_lock;	/* protects claims, and writes to senders */
 
 	/*
-	 * members whose certificate is revoked, and zeros; by the consensus
-	 * worker
+	 * members whose certificate is revoked, padded with zeros; by the
+	 * consensus worker
 	 */
 	pg_atomic_uint32 revoked_version;
 	uint32		revoked[PGRAFT_HA_MAX_MEMBERS];
 
-	/* k of these others must have a commit; written by "pgraft ha" */
+	/* k of these other members must have a commit; written by "pgraft ha" */
 	pg_atomic_uint32 awaited_version;
 	PgraftHaSyncSet awaited;
-	pg_atomic_uint64 confirmed[3];	/* WAL that they were seen to have
-									 * written, flushed, applied */
+	pg_atomic_uint64 confirmed[3];	/* WAL that they have written, flushed,
+									 * applied */
 
 	/*
-	 * pgraft_monotonic_ms() when a member of another cluster of this name was
-	 * heard of
+	 * pgraft_monotonic_ms() when a member of a foreign cluster with this name
+	 * was last heard
 	 */
 	pg_atomic_uint64 foreign_cluster_heard;
 
-	/* the same for a second server that runs as member duplicate_of */
+	/* the same for a duplicate of the member duplicate_of */
 	pg_atomic_uint64 duplicate_heard;
 	pg_atomic_uint32 duplicate_of;
-	pg_atomic_uint32 backups;	/* sessions that make one (claim.c) */
-	pg_atomic_uint32 claim_removed; /* boolean: by one of them */
+	pg_atomic_uint32 backups;	/* sessions that are taking a backup (claim.c) */
+	pg_atomic_uint32 claim_removed; /* boolean: one of them has removed the
+									 * claim */
 	pg_atomic_uint32 replay_hurries;	/* boolean: replay waits for no query
 										 * (replay.c); written by "pgraft ha" */
 	pg_atomic_uint32 archives;	/* PgraftHaArchives; written by "pgraft ha" */
@@ -316,9 +321,9 @@ typedef struct PgraftHaShared
 										 * ha" to complete a WAL segment */
 
 	/*
-	 * recovery_shmem.c: pg_control's true settings, while shared memory has
-	 * lower ones; the startup process waits for more room, or may need more
-	 * soon
+	 * recovery_shmem.c: the true settings of pg_control, while its copy in
+	 * shared memory has lower ones; whether the startup process waits for
+	 * more shared memory, or may soon need more
 	 */
 	PgraftHaSettings true_settings;
 	bool		settings_lowered;
@@ -335,28 +340,29 @@ typedef struct PgraftHaShared
 	 */
 	pg_atomic_uint64 wanted_task;
 
-	Latch	   *ha_latch;		/* of "pgraft ha"; NULL = none; consensus
-								 * worker and backends set it */
+	Latch	   *ha_latch;		/* of "pgraft ha"; NULL = not running */
 	Latch	   *poolers_latch;	/* of "pgraft poolers"; the same */
 	slock_t		latch_lock;
 
 	/*
-	 * Connection poolers of clients: "pgraft ha" writes for which switchover
-	 * (its serial) they are to pause, "pgraft poolers" for which one all that
-	 * answer have.
+	 * Serial numbers of switchovers.  "pgraft ha" writes for which one
+	 * connection poolers should pause, and "pgraft poolers" for which one all
+	 * that answer have paused.
 	 */
 	pg_atomic_uint64 pause_requested;
 	pg_atomic_uint64 pause_done;
 	pg_atomic_uint32 poolers_working;	/* processes; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;
 	pg_atomic_uint32 poolers_refusing;
-	pg_atomic_uint32 commits_locally;	/* boolean: a session did so by a
-										 * setting of its role or database;
-										 * "pgraft ha" resets it */
+	pg_atomic_uint32 commits_locally;	/* boolean: a session skipped the wait
+										 * for standbys by a setting of its
+										 * role or database; "pgraft ha"
+										 * resets it */
 
 	/*
-	 * Replication from a standby (standby_decoding.c): the WAL that it wants
-	 * the primary to confirm, 0 = none, and the greatest answer.
+	 * Replication from a standby (standby_decoding.c): the position that the
+	 * primary is asked to confirm (0 = none), and the greatest position that
+	 * it has confirmed.
 	 */
 	pg_atomic_uint64 decoding_wants;
 	pg_atomic_uint64 decoding_may;
@@ -381,179 +387,265 @@ extern int	pgraft_stall_timeout;	/* ms */
 extern char *pgraft_postgres_address;	/* "" = pgraft.address */
 extern char *pgraft_on_role_change; /* "" = none */
 extern int	pgraft_on_role_change_timeout;	/* ms */
+
+/* Defines the settings of HA mode. */
 extern void pgraft_ha_define_settings(void);
+
+/*
+ * Sets pgraft_ha_mode.  In HA mode, also checks and forces the settings of PostgreSQL that
+ * failover depends on.  Called once the values of all settings are known.
+ */
 extern void pgraft_ha_apply_settings(void);
 
-/* pgraft.synchronous_standbys as a number, for the members of this document and in any mode. */
+/* Returns pgraft.synchronous_standbys as a number for the members of this document, in any mode. */
 extern int	pgraft_ha_wanted_standbys(const PgraftHaDocument *document);
 
-/* Whether pgraft.developer_disable names "seal", "fence", "guard", "standby", "sync". */
+/*
+ * Returns whether pgraft.developer_disable lists the mechanism: "seal", "fence", "guard",
+ * "standby" or "sync".
+ */
 extern bool pgraft_ha_disabled(const char *mechanism);
 
-/* Whether pgraft.developer_pause_at names this step, which must then not be taken
- * now; says so in the log once. */
+/*
+ * Returns whether pgraft.developer_pause_at names this step, which the caller must then not
+ * take yet.  Logs the pause once.
+ */
 extern bool pgraft_ha_pauses_at(const char *step);
 
-/* Writes NAMEDATALEN bytes. */
+/* Writes the name of a member's replication slot into `name`, which has NAMEDATALEN bytes. */
 extern void pgraft_ha_slot_name(uint32 member, char *name);
 
 /* ---- ha_shmem.c ---- */
+/* Copies the cluster document from shared memory. */
 extern void pgraft_ha_read_document(PgraftHaDocument *document);
 
 /*
- * The same for a copy that the caller keeps and does not change: it costs nothing while
- * the document stays as it is.  *version belongs to the copy, and is 0 at first.
+ * Updates a copy of the document that the caller keeps and does not modify.  This costs
+ * almost nothing while the document is unchanged.  *version belongs to the copy, and is
+ * initially 0.
  */
 extern void pgraft_ha_refresh_document(PgraftHaDocument *document, uint32 *version);
+
+/* Copies the state that "pgraft ha" has published for this server. */
 extern void pgraft_ha_read_local(PgraftHaLocal *local);
 
-/* Whether so many members as the cluster wants have the WAL before lsn (commit_wait.c). */
+/* Returns whether enough members of the sync set have the WAL before lsn (commit_wait.c). */
 extern bool pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode);
 
 /*
- * The same for WAL that the caller is about to acknowledge: the next primary must have it.
- * False while this primary resigns.
+ * Returns whether the caller may acknowledge the WAL before lsn, and records that the next
+ * primary must have it.  Returns false while the sync set lacks it, while this primary
+ * resigns, and beyond the handover position of a switchover.
  */
 extern bool pgraft_ha_is_confirmed(XLogRecPtr lsn, int wait_mode);
 
-/* Whether a switchover has fixed the end of the WAL before that position. */
+/* Returns whether lsn lies beyond the end of WAL that a switchover has fixed. */
 extern bool pgraft_ha_is_behind_handover(XLogRecPtr lsn);
 
-/* The walsender whose client has proved that it is this member; 0 = none. */
+/* Returns the pid of the walsender whose client has proved to be this member, or 0. */
 extern pid_t pgraft_ha_sender_of(uint32 member);
 
-/* Whether this server's revocation list names that member's certificate.  0 is no member. */
+/* Returns whether this server's revocation list names the member's certificate.  False for member 0. */
 extern bool pgraft_ha_is_revoked(uint32 member);
+
+/* Copies the document to shared memory.  Only the consensus worker calls this. */
 extern void pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded);
+
+/*
+ * Copies this server's state to shared memory.  If its role has changed, wakes the sessions
+ * that wait for a lease.  Only "pgraft ha" calls this.
+ */
 extern void pgraft_ha_publish_local(const PgraftHaLocal *local);
 
-/* "pgraft ha" and "pgraft poolers" */
+/* Wakes "pgraft ha" and "pgraft poolers". */
 extern void pgraft_ha_wake_executor(void);
 
-/* Whether "pgraft poolers" runs. */
+/* Returns whether "pgraft poolers" is running. */
 extern bool pgraft_ha_has_pooler_process(void);
 
-/* Since the epoch, or a switchover in it, began, by this server's clock: for how long
- * it has known of it. */
+/* Returns the milliseconds since this server learned of the current epoch, or of a switchover in it. */
 extern long long pgraft_ha_elapsed_ms(void);
-extern int64 pgraft_boottime_us(void);	/* CLOCK_BOOTTIME */
-extern int64 pgraft_unix_us(void);	/* for the commands' times */
-extern bool pgraft_ha_fenced(void); /* on a server that is not in recovery */
+
+/* Returns CLOCK_BOOTTIME in microseconds, the clock of leases. */
+extern int64 pgraft_boottime_us(void);
+
+/* Returns the wall-clock time in microseconds, for the timestamps of commands. */
+extern int64 pgraft_unix_us(void);
+
+/* Returns whether this server is out of recovery and has no lease as the primary. */
+extern bool pgraft_ha_fenced(void);
+
+/* Ends the lease now, unless it has already ended. */
 extern void pgraft_ha_fence_now(void);
 
-/* Returns what sessions of this server do now.  *state, if not NULL, says why. */
+/*
+ * Returns whether sessions may work now, must wait, or are refused.  Fills *state, if not
+ * NULL, with the reasons.
+ */
 extern PgraftAdmit pgraft_ha_admit(PgraftLeaseState *state);
 
-/* Whether this server is the primary, and a switchover has begun. */
+/* Returns whether this server is the primary and a switchover has begun. */
 extern bool pgraft_ha_is_draining(void);
 
-/* Notes that commits up to there may have been acknowledged.  A full barrier. */
+/* Records that commits up to lsn may have been acknowledged.  Acts as a full barrier. */
 extern void pgraft_ha_record_acknowledged(XLogRecPtr lsn);
+
+/* Records the same for commits that have waited for no standby. */
 extern void pgraft_ha_record_acknowledged_locally(XLogRecPtr lsn);
 
 /*
- * Counts what may change the answer to a health check: fences, roles, documents, reloads.
- * NULL without the HTTP service.  Count after the change, and before acting on it.
+ * Counts the events that may change the answer to a health check: fences, roles, documents
+ * and reloads.  NULL without the HTTP service.
  */
 extern pg_atomic_uint32 *pgraft_ha_role_changes;
+
+/* Allocates that counter.  Called once, in the postmaster. */
 extern void pgraft_ha_map_role_changes(void);
+
+/* Increments that counter.  Call it after the change, and before acting on the change. */
 extern void pgraft_ha_count_role_change(void);
 
-/* Members of another cluster of the same name greeted this one lately.  In any process. */
+/* Returns whether a member of a foreign cluster with the same name has recently been heard. */
 extern bool pgraft_ha_hears_foreign_cluster(void);
 
-/* In shmem_startup_hook. */
+/* Creates and initializes PgraftHaShared.  Called in shmem_startup_hook. */
 extern void pgraft_ha_create_shmem(void);
 
 /* ---- resilience.c ---- */
 struct PgraftStatus;
 struct PgraftMembers;
 
-/* How many more members can be lost at once; < 0 = too many are.  Without HA mode the
- * document is empty. */
+/*
+ * Returns how many more members can be lost at once, or a negative number if too many are
+ * already lost.  Outside HA mode, pass an empty document.
+ */
 extern int	pgraft_count_spare_members(const struct PgraftStatus *status,
 									   const struct PgraftMembers *members,
 									   PgraftHaDocument *document);
 
-/* Sessions whose commits wait for standbys. */
+/* Returns the number of sessions whose commits wait for standbys. */
 extern int	pgraft_ha_count_waiting(void);
 
-/* ---- local_state.c: a file of the consensus directory; palloc'd ---- */
+/* ---- local_state.c ---- */
+/* Returns the palloc'd path of a file in the consensus directory. */
 extern char *pgraft_ha_path(const char *name);
 
-/* Whether somebody has asked the postmaster to shut the server down. */
+/* Returns whether the postmaster has been asked to shut down.  Safe in a signal handler. */
 extern bool pgraft_is_stopping(void);
 
-/* The data directory as a shell takes it, for commands in hints. */
+/* Returns the data directory, quoted for a shell if necessary, for commands in hints. */
 extern char *pgraft_ha_data_argument(void);
+
+/* Raises FATAL if a rewind of this data directory was interrupted. */
 extern void pgraft_ha_refuse_half_rewind(void);
 
-/* False when there is none, or it cannot be read (reported). */
+/*
+ * Reads which primary's WAL this server has.  Returns false if that is not recorded, or
+ * after logging why it cannot be read.
+ */
 extern bool pgraft_ha_read_wal(PgraftHaWal *wal);
 
-/* Durable when it returns; raises ERROR. */
+/* Durably records which primary's WAL this server has.  Raises ERROR on failure. */
 extern void pgraft_ha_write_wal(const PgraftHaWal *wal);
 
-/* The data directory itself says whose WAL it has, too, for its copies; the same. */
+/* Records the same in the data directory, once per epoch, so that copies of the data know it too. */
 extern void pgraft_ha_mark_data(const PgraftHaWal *wal);
 
 /*
- * For pgraftctl rejoin: REWIND or RECLONE of PgraftHaMemberState, given against the
- * primary of `epoch` to a server whose WAL ends on `timeline`; anything else removes
- * it; raises ERROR.
+ * Records for "pgraftctl rejoin" which repair this server needs.  `state` is REWIND or
+ * RECLONE of PgraftHaMemberState; any other value removes the request.  The server's WAL
+ * ends on `timeline`, and was compared with the primary of `epoch`.  Raises ERROR on
+ * failure.
  */
 extern void pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timeline);
 
-/* For pgraftctl: the failover of that epoch gave up WAL that this server has; raises ERROR. */
+/*
+ * Records for pgraftctl that the failover of this epoch discarded WAL that this server has.
+ * Raises ERROR on failure.
+ */
 extern void pgraft_ha_record_discarded_wal(uint64 epoch);
 
-/* Creates or removes a file of the consensus directory, durably; raises ERROR. */
+/* Durably creates or replaces a file.  Raises ERROR on failure. */
 extern void pgraft_ha_create_file(const char *path, const char *contents);
+
+/* Durably removes a file if it exists.  Raises ERROR on failure. */
 extern void pgraft_ha_remove_file(const char *path);
 
-/* Replaces an administrator's file likewise.  It keeps its mode, its group and links to it. */
+/*
+ * Durably replaces an administrator's file, and preserves its mode, its group and symbolic
+ * links to it.  Raises ERROR on failure.
+ */
 extern void pgraft_ha_replace_file(const char *path, const char *contents);
 
 /* ---- cluster_document.c ---- */
+/* Empties the consensus worker's copy of the document. */
 extern void pgraft_ha_state_reset(void);
 
-/* Applies an encoded command (the value of PGRAFT_COMMAND_HA); false: cannot read it. */
+/*
+ * Applies an encoded command, the value of a PGRAFT_COMMAND_HA entry, and stores its
+ * outcome in the last argument.  Returns false if the command cannot be decoded.
+ */
 extern bool pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *needed_repair);
 
-/* The cluster has a new level (version.h). */
+/* Switches the document to the cluster's new format version (version.h). */
 extern void pgraft_ha_state_set_format_version(int format_version);
-extern size_t pgraft_ha_state_save(unsigned char *buffer);	/* DOCUMENT_MAX bytes */
+
+/*
+ * Encodes the document for a snapshot into a buffer of DOCUMENT_MAX bytes.  Returns the
+ * length, which is 0 if no command has ever changed the document.
+ */
+extern size_t pgraft_ha_state_save(unsigned char *buffer);
+
+/*
+ * Loads the document from a snapshot.  Returns false, with an empty document, if the data
+ * is invalid.
+ */
 extern bool pgraft_ha_state_load(const unsigned char *data, size_t length);
+
+/* Returns the document's part of the state hash. */
 extern uint64 pgraft_ha_state_digest(void);
 
-/* Valid until the next command is applied */
+/* Returns the worker's copy of the document.  It is valid until the next command is applied. */
 extern const PgraftHaDocument *pgraft_ha_state_document(void);
+
+/* Publishes whether the worker has applied everything that was committed when it started. */
 extern void pgraft_ha_state_set_loaded(bool is_loaded);
+
+/* Closes the seal and the fence if they are open for an older epoch than the document's. */
 extern void pgraft_ha_state_obey(void);
 
 /* ---- member_state.c ---- */
+/* Defines pgraft.member_state and the other read-only settings that describe this member. */
 extern void pgraft_ha_define_member_state(void);
 
 /* ---- propose.c ---- */
-/* Returns the PgraftHaResult; raises what pgraft_call() raises. */
+/*
+ * Proposes a command of the document, waits until it is applied, and returns its
+ * PgraftHaResult.  Raises the errors of pgraft_call().
+ */
 extern int	pgraft_ha_propose(const PgraftHaCommand *command, int timeout_ms);
 
-/* Appends the encoded log entry */
+/* Appends the encoded log entry for a command to the buffer. */
 extern void pgraft_ha_encode_entry(StringInfo buffer, const PgraftHaCommand *command);
 
 /* ---- src/shared/login_roles.c ---- */
-/* Reads the catalog, in a transaction. */
+/* Reads the members' login roles from the catalog.  Must be called in a transaction. */
 extern void pgraft_read_login_roles(PgraftLoginRoles *roles);
 
-/* Reads the copy, in any process. */
+/* Reads the copy of those roles in shared memory.  Any process may call this. */
 extern void pgraft_recall_login_roles(PgraftLoginRoles *roles);
 
-/* These two write the copy: after a commit, and at a login. */
+/* Replaces the copy after a commit that changed roles. */
 extern void pgraft_record_changed_login_roles(const PgraftLoginRoles *roles);
+
+/* Reads the catalog into the copy, unless that was done since the last change.  Called at a login. */
 extern void pgraft_refresh_login_roles(void);
 
 /* ---- src/shared/disk_space.c ---- */
-/* In bytes.  Returns false if the size is not known. */
+/*
+ * Gets the total and the available bytes of the path's file system.  Returns false if they
+ * are unknown.
+ */
 extern bool pgraft_ha_disk_space(const char *path, uint64 *total, uint64 *available);
 
 #endif							/* PGRAFT_HA_H */

@@ -3,12 +3,8 @@
  * hooks.h
  *	  What pgraft does in PostgreSQL's own processes (src/hooks), in HA mode.
  *
- * Rules of this room
- *	- Each file says in which process it runs, and holds one mechanism.
- *	- Sessions decide by what is in shared memory, and ask no worker: a worker that hangs
- *	  opens nothing.
- *	- A hook calls the one that was installed before it.
- *	- Nothing in here changes the cluster: src/ha and the consensus worker do.
+ * The design is described in src/hooks/README.md.  A function named pgraft_ha_install_...
+ * is called once, in the postmaster, when the library is loaded.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -23,217 +19,341 @@
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 
-/* ---- start.c: shmem_startup_hook in the postmaster ---- */
+/* ---- start.c ---- */
+/*
+ * Prepares the data directory and shared memory so that the server starts as a standby.
+ * Called by the postmaster in shmem_startup_hook.
+ */
 extern void pgraft_ha_force_standby(void);
 
 /* True if this start could not be that of a standby, because of wal_level = minimal. */
 extern bool pgraft_ha_after_minimal_wal;
 
 /*
- * Replay need not get further than this.  A server that starts as a primary ends its recovery with a
- * checkpoint, and may confirm that record before it has left recovery.
+ * The position that replay must reach at most.  A server that starts as a primary ends its
+ * recovery with a checkpoint, and may confirm that record before it has left recovery.
  */
 extern XLogRecPtr pgraft_ha_replay_owes;
 
 /*
- * Sets aside first segments of timelines that end before their timeline begins, from the
- * segment of that position on.  No walreceiver may write meanwhile.
+ * Sets aside each timeline's first segment that ends before the timeline begins, from the
+ * segment of `from` on.  No walreceiver may write meanwhile.
  */
 extern void pgraft_ha_set_segments_aside(XLogRecPtr from);
+
+/*
+ * Returns whether recovery has begun or ended.  The startup process has then read
+ * pg_control, the signal files and the backup label.
+ */
 extern bool pgraft_ha_recovery_has_begun(void);
 
-/* Exists from before a promotion until the checkpoint after it; palloc'd path. */
+/*
+ * Returns the palloc'd path of the marker that exists from before a promotion until the
+ * checkpoint after it.
+ */
 extern char *pgraft_ha_promotion_marker(void);
 
 /* ---- cut.c ---- */
-/* Removes the WAL that pgraft_ha_plan_cut() has named; before there is a startup process. */
+/*
+ * Truncates the WAL as pgraft_ha_plan_cut() has planned, if at all.  Called by the
+ * postmaster before there is a startup process.
+ */
 extern void pgraft_ha_cut_wal(void);
 
 /*
- * Plans to cut off this standby's WAL from there on, which the new primary does not have.
- * False when a data file needs that WAL.  The next start of the server cuts.
+ * Plans to truncate this standby's WAL at `end` at the next start, because the new primary
+ * lacks the rest.  Returns false if a data file needs that WAL.
  */
 extern bool pgraft_ha_plan_cut(TimeLineID timeline, XLogRecPtr end);
 
-/* ---- recovery_shmem.c: for what recovery replays ---- */
+/* ---- recovery_shmem.c ---- */
+/* Wraps the startup and redo functions of the XLOG resource manager. */
 extern void pgraft_ha_install_recovery_shmem(void);
 
-/* Before shared memory is made; short_of_recovery_shmem: there was not enough. */
+/*
+ * Raises the variables that size shared memory to what recovery needs.  Called before
+ * shared memory is created.  The argument says that the last size was too small.
+ */
 extern void pgraft_ha_request_recovery_shmem(bool short_of_recovery_shmem);
 
-/* In shmem_startup_hook. */
+/*
+ * Puts the configured limits back in force in the enlarged shared memory.  For a standby,
+ * also lowers the settings in the shared copy of pg_control, so that PostgreSQL's
+ * comparison passes.  Called in shmem_startup_hook.
+ */
 extern void pgraft_ha_init_recovery_shmem(bool as_standby);
+
+/*
+ * Restores the true settings in pg_control.  Call it once recovery has begun, and before it
+ * replays anything.
+ */
 extern void pgraft_ha_restore_control_file(void);
 
 /* ---- timeline_end.c ---- */
 /*
- * Writes the segments of timelines that began and ended in that of `fork`, in which
- * `timeline` began.  Raises ERROR.
+ * Writes the missing segment of each timeline that began and ended in the segment of
+ * `fork`, where `timeline` began.  Call it after a promotion, before a standby can request
+ * that WAL.  Raises ERROR on failure.
  */
 extern void pgraft_ha_keep_brief_timelines(TimeLineID timeline, XLogRecPtr fork);
+
+/*
+ * Writes the last segment of the timeline that is being replayed, if it exists only under a
+ * later timeline's name.  The startup process calls this before it replays a checkpoint or
+ * an end of recovery.
+ */
 extern void pgraft_ha_keep_replayed_timeline(XLogReaderState *record);
 
 /* ---- timeline_skip.c; `own` is the timeline that this server replays ---- */
 /* Makes the next promotion choose a number above `taken`. */
 extern void pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken);
 
-/* Like findNewestTimeLine(), but returns no skipped number. */
+/* Returns the newest timeline as findNewestTimeLine() does, but never a skipped number. */
 extern TimeLineID pgraft_ha_newest_timeline(TimeLineID own);
 
 /*
- * Replaces the history files of real timelines that the timeline `followed` has skipped.  Returns
- * whether there was one: recovery may be heading for it, and would never turn back.
+ * Replaces with placeholders the history files of real timelines that the timeline
+ * `followed` has skipped.  Returns whether there was one: recovery may be heading for it,
+ * and would never turn back.
  */
 extern bool pgraft_ha_replace_skipped_timelines(TimeLineID own, TimeLineID followed);
 
-/* ---- unlogged.c: tables that are not emptied by an orderly restart ---- */
-extern void pgraft_ha_keep_unlogged(bool as_standby);	/* shmem_startup_hook */
-extern void pgraft_ha_put_unlogged_back(void);	/* before a promotion */
-extern void pgraft_ha_complete_unlogged(void);	/* after it, each turn */
-extern void pgraft_ha_forget_unlogged(void);	/* before the first record is
-												 * replayed */
+/* ---- unlogged.c ---- */
+/*
+ * Sets the data of unlogged tables aside after a clean shutdown of the primary, and cleans
+ * up after an interrupted attempt.  Called in shmem_startup_hook, because the startup
+ * process must find only files that PostgreSQL would have left.
+ */
+extern void pgraft_ha_keep_unlogged(bool as_standby);
 
-/* ---- claim.c: a member's data directory starts with pgraft only ---- */
+/* Puts that data back, and sets the init forks aside instead.  Called before a promotion. */
+extern void pgraft_ha_put_unlogged_back(void);
+
+/*
+ * Takes the next step after the end of recovery: restores the init forks, and later removes
+ * the list.  Discards data that is still set aside.  Called in each turn out of recovery,
+ * the first time before the fence opens.
+ */
+extern void pgraft_ha_complete_unlogged(void);
+
+/*
+ * Discards the saved data of unlogged tables.  The startup process calls this before it
+ * replays a record.
+ */
+extern void pgraft_ha_forget_unlogged(void);
+
+/* ---- claim.c ---- */
+/* Returns whether "backup_label" is pgraft's claim, which prevents a start without pgraft. */
 extern bool pgraft_ha_data_is_claimed(void);
-extern void pgraft_ha_claim_data(void); /* raises ERROR */
-extern void pgraft_ha_release_data(void);	/* for a start; raises FATAL */
-extern void pgraft_ha_record_backup(void);	/* begins in this session */
-extern void pgraft_ha_lend_data(void);	/* until this process ends */
-extern void pgraft_ha_refuse_claimed_data(void);	/* raises ERROR if it is
-													 * claimed */
+
+/*
+ * Writes the claim if it is missing, or removes it while a session takes a backup.
+ * "pgraft ha" calls this in each turn once the server is a member and recovery has begun.
+ * Raises ERROR on failure.
+ */
+extern void pgraft_ha_claim_data(void);
+
+/*
+ * Removes the claim, and raises FATAL on failure.  The removal is not durable: the next
+ * start repeats it.
+ */
+extern void pgraft_ha_release_data(void);
+
+/* Removes the claim until this session's backup has ended.  Called before pg_backup_start(). */
+extern void pgraft_ha_record_backup(void);
+
+/* Removes the claim until this process exits.  Only for a process that serves no clients. */
+extern void pgraft_ha_lend_data(void);
+
+/*
+ * Raises ERROR if the data is claimed.  Called when a server that is not set up as a member
+ * loads the library.
+ */
+extern void pgraft_ha_refuse_claimed_data(void);
 
 /* ---- fence.c ---- */
+/* Installs the hooks that check the lease for each statement. */
 extern void pgraft_ha_install_fence(void);
 
-/* Waits while the lease may return, but only until it has been missed for so many milliseconds. */
+/*
+ * Waits while the lease may return, until it has been missing for at_most milliseconds.
+ * Returns the last result of pgraft_ha_admit().
+ */
 extern PgraftAdmit pgraft_ha_await_lease(raft_time at_most);
 
 /* Waits for the lease, and raises ERROR 25006 if it does not return. */
 extern void pgraft_ha_require_lease(void);
 
 /*
- * Returns whether the sync set has the WAL before lsn, and pauses for a moment if not.  *polls is
- * 0 at first.  Raises ERROR if the statement is cancelled, or if the lease does not return.
+ * Returns true if the sync set has the WAL before lsn.  Otherwise pauses as
+ * pgraft_ha_await_standbys() does, and returns false.
  */
 extern bool pgraft_ha_poll_standbys(XLogRecPtr lsn, int *polls);
-extern void pgraft_ha_await_standbys(int *polls);	/* only that pause */
+
+/*
+ * Pauses between two checks of the standbys.  *polls is initially 0.  Raises ERROR if the
+ * statement is cancelled, or if the lease does not return.
+ */
+extern void pgraft_ha_await_standbys(int *polls);
+
+/*
+ * Sleeps for 1 ms, or for 10 ms after many polls, and processes interrupts.  Does not check
+ * the lease.
+ */
 extern void pgraft_ha_pause_between_polls(int *polls);
 
 /* ---- precommit.c ---- */
+/* Installs the hooks that check the lease and the sequences before a commit. */
 extern void pgraft_ha_install_precommit(void);
 
 /* ---- sequences.c ---- */
-/* Before a commit: waits until the sync set has the numbers that this transaction has drawn. */
+/*
+ * Waits until the sync set has the WAL of the sequences that this transaction has used.
+ * Called before a commit.
+ */
 extern void pgraft_ha_await_sequences(void);
 
 /* ---- decoding.c ---- */
+/* Wraps the decoding functions, so that they wait for the sync set. */
 extern void pgraft_ha_install_decoding(void);
 
 /* ---- wal_gate.c ---- */
+/* Installs the hook that withholds unconfirmed WAL from physical clients outside the cluster. */
 extern void pgraft_ha_install_wal_gate(void);
 
 /* ---- durable_wal.c: on the primary and on standbys ---- */
-/* Returns up to where the sync set is known to have the WAL: the end of a record or of a page. */
+/*
+ * Returns the position up to which the sync set is known to have the WAL: the end of a
+ * record or of a page.
+ */
 extern XLogRecPtr pgraft_ha_durable_wal(void);
 
-/* Returns whether the records before lsn may leave the cluster.  Then the next primary must have them. */
+/*
+ * Returns whether the records before lsn may leave the cluster.  If so, the next primary
+ * must have them.
+ */
 extern bool pgraft_ha_rely_on_wal(XLogRecPtr lsn);
 
-/* Waits a moment for more.  *polls is 0 at first.  Raises ERROR if no more can come. */
+/*
+ * Waits briefly for the sync set to get more WAL.  *polls is initially 0.  Raises ERROR if
+ * no more can come.
+ */
 extern void pgraft_ha_await_durable_wal(int *polls);
 
 /* ---- wal_messages.c ---- */
-/* Offsets in a message with WAL: of its position, and of the WAL. */
+/* Offsets in a WAL data message: of its start position, and of the WAL itself. */
 #define PGRAFT_WAL_START 1
 #define PGRAFT_WAL_DATA 25
 
+/* Returns the LSN that is stored at `bytes` in network byte order. */
 extern XLogRecPtr pgraft_read_lsn(const char *bytes);
+
+/* Stores an LSN at `bytes` in network byte order. */
 extern void pgraft_write_lsn(char *bytes, XLogRecPtr lsn);
 
 /* Returns the last end of a record up to `end`, or Invalid.  `data` is the WAL from `start` on. */
 extern XLogRecPtr pgraft_last_record_end(const char *data, XLogRecPtr start, XLogRecPtr end);
 
-/* Returns where the record ends that continues behind page_end, and page_end if none does. */
+/* Returns the end of the record that continues beyond page_end, or page_end if no record does. */
 extern XLogRecPtr pgraft_split_record_end(const char *data, XLogRecPtr start, XLogRecPtr page_end);
 
 /* ---- guard.c ---- */
+/* Installs the hooks that withhold the answer to an unconfirmed commit. */
 extern void pgraft_ha_install_guard(void);
 
 /* ---- receiver.c ---- */
+/* Wraps the functions in WalReceiverFunctions with those that enforce the seal. */
 extern void pgraft_ha_install_seal(void);
 
 /* ---- conninfo.c ---- */
+/* Installs a check hook for primary_conninfo.  Raises ERROR if the current value is invalid. */
 extern void pgraft_ha_install_conninfo(void);
 
 /*
- * The administrator's connection string, with that host and port instead of those that it
- * names.  The walreceiver gives a name: then its name and options are added.  Raises ERROR.
+ * Returns the administrator's connection string with its host and port replaced.  The
+ * walreceiver also passes `name`, which adds its application name and its member's secret.
+ * Raises ERROR if the string is invalid.
  */
 extern char *pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
 										 const char *name);
 
 /* ---- damage_file.c ---- */
+/* Removes the damage file, and installs the log hook that writes it. */
 extern void pgraft_ha_install_damage_file(void);
 
 /* ---- replay.c ---- */
+/* Wraps restore_command, and arranges for the startup process to get pgraft's signal handler. */
 extern void pgraft_ha_install_replay(void);
 
-/* The end of the name of a timeline history file that start.c has set aside. */
+/* Suffix of a timeline history file that start.c has set aside. */
 #define PGRAFT_HA_FORKED ".forked"
 
 /*
- * hurry: replay ends at once what is in its way, because this server is to be the primary.
- * Queries are cancelled, a pause ends.  To be repeated until the promotion.  False when a
- * session has not ended for so long that only a new start of recovery gets it out of the way.
+ * With `hurry`, makes replay cancel conflicting queries at once and ends a pause, because
+ * this server is to be promoted.  Call it repeatedly until the promotion.  Returns false if
+ * a session has ignored its termination for so long that only a restart of recovery can
+ * remove it.  Without `hurry`, restores the normal delays.
  */
 extern bool pgraft_ha_hurry_replay(bool hurry);
 
-/* Ends a session as an administrator would do it, also one whose process was stopped. */
+/* Terminates a session as pg_terminate_backend() does, even if its process is stopped. */
 extern void pgraft_ha_end_session(pid_t pid);
 
 /*
- * From now on recovery asks the archive for nothing, and waits for no answer.  False when the
- * archive was open until now: it may have brought WAL that was not there a moment ago.
+ * Stops recovery from reading the archive, and kills a running restore_command.  Returns
+ * false if the archive was open until now, since it may just have delivered more WAL.
  */
 extern bool pgraft_ha_close_archive(void);
+
+/* Lets recovery read the archive again. */
 extern void pgraft_ha_open_archive(void);
 
-/* There is one, and recovery may ask it. */
+/* Returns whether restore_command is set and recovery may use it. */
 extern bool pgraft_ha_archive_is_open(void);
 
 /* Returns restore_command as the administrator has written it. */
 extern const char *pgraft_ha_restore_command(void);
 
-/* Kills a shell, and all that it has started. */
+/* Kills a shell and all its descendants. */
 extern void pgraft_ha_kill_command(pid_t shell);
 
 /* ---- archive_gate.c ---- */
-/* What this server may archive.  It holds until the next start of the server's processes. */
+/* What this server may archive.  Shared memory is reset to NOTHING at each start. */
 typedef enum PgraftHaArchives
 {
 	PGRAFT_HA_ARCHIVES_NOTHING = 0,
-	PGRAFT_HA_ARCHIVES_RECEIVED,	/* it follows the primary */
-	PGRAFT_HA_ARCHIVES_ALL		/* it is the primary, and is followed */
+	PGRAFT_HA_ARCHIVES_RECEIVED,	/* it streams from the primary */
+	PGRAFT_HA_ARCHIVES_ALL		/* it is the primary, and enough standbys are
+								 * on its timeline */
 } PgraftHaArchives;
 
+/* Sets what this server may archive, and wakes the archiver after a change.  Called by "pgraft ha". */
 extern void pgraft_ha_open_own_archive(PgraftHaArchives what);
 
-/* In the archiver: returns whether files may be archived.  Logs that this one must wait if not. */
+/*
+ * Returns whether the archiver may archive files, after waiting for up to a second.  If
+ * not, logs that `file` must wait.
+ */
 extern bool pgraft_ha_pass_archive_gate(const char *file);
 
 /* ---- archive_refusal.c ---- */
 /* Runs the administrator's command or library.  Returns whether it has archived the file. */
 typedef bool (*PgraftArchiveFile) (const char *name, const char *path);
 
-/* In the archiver: returns true if the archive has the file, or refuses it and a copy is kept. */
+/*
+ * Archives a file, and examines a failure.  Returns true if the archive has the file, or
+ * refuses it and a copy is kept.  Called by the archiver.
+ */
 extern bool pgraft_ha_archive_or_keep(const char *name, const char *path, PgraftArchiveFile archive);
 
 /* ---- archive_copies.c; all allocate in the current memory context ---- */
-/* Copies a refused file durably.  Returns false after a message. */
+/* Durably copies a refused file.  Returns false after logging a failure. */
 extern bool pgraft_ha_keep_refused(const char *name, const char *path);
 
 /* Returns the names of the copies, sorted. */
 extern List *pgraft_ha_list_refused(void);
+
+/* Returns the path for the copy of a refused file. */
 extern char *pgraft_ha_refused_path(const char *name);
 
 /* ---- archive_fetch.c ---- */
@@ -252,78 +372,132 @@ typedef enum PgraftFetchState
 	PGRAFT_FETCH_FAILED			/* no such file, no answer, or no command */
 } PgraftFetchState;
 
-/* Starts restore_command for a file.  The caller polls until it no longer runs, and removes the file. */
+/*
+ * Starts restore_command for a file.  The caller polls until the command has ended, and
+ * removes the file.
+ */
 extern void pgraft_ha_begin_fetch(PgraftFetch *fetch, const char *name);
+
+/* Returns the state of a fetch without waiting.  Kills the command once its timeout has expired. */
 extern PgraftFetchState pgraft_ha_poll_fetch(PgraftFetch *fetch);
 
 /* ---- archive_module.c ---- */
+/* Makes pgraft the archiver's module, if archiving is on. */
 extern void pgraft_ha_install_archive_module(void);
 
-/* Archiving is on, and there is a command or a library. */
+/* Returns whether archiving is on and a command or a library is set. */
 extern bool pgraft_ha_is_set_to_archive(void);
 
 /* ---- subscriber.c ---- */
+/*
+ * Wraps the functions through which apply workers talk to their publisher.  Call it after
+ * pgraft_ha_install_seal(), whose wrappers it calls.
+ */
 extern void pgraft_ha_install_subscriber(void);
 
 /* ---- session_probe.c ---- */
+/* Installs the log hook that captures the errors of the session probe. */
 extern void pgraft_ha_install_session_probe(void);
 
-/* Notes that this client's session works.  That proves nothing of the time after its login. */
+/*
+ * Records that a client's session has started successfully.  That proves nothing about the
+ * time after its login.
+ */
 extern void pgraft_ha_record_session(raft_time logged_in_at);
 
 /* ---- clients.c ---- */
+/* Installs the hook that delays or refuses new connections on a server without a lease. */
 extern void pgraft_ha_install_clients(void);
 
+/* Does a session's bookkeeping before each statement, and before each part of its execution. */
 extern void pgraft_ha_before_statement(void);
-extern int	pgraft_ha_hint_primary(void);	/* within ereport(): which server
-											 * to ask */
+
+/* Adds a hint that tells the client where to connect instead.  Call it within ereport(). */
+extern int	pgraft_ha_hint_primary(void);
 
 /* ---- tablespaces.c ---- */
+/* Wraps the redo function for tablespaces. */
 extern void pgraft_ha_install_tablespaces(void);
 
-/* How many tablespaces a standby could not put where the primary has them. */
+/*
+ * Returns how many tablespaces this server keeps in its data directory because it could not
+ * use their location.
+ */
 extern int	pgraft_ha_count_kept_tablespaces(void);
 
 /* ---- member_roles.c ---- */
+/* Installs the hooks that protect the members' roles and refuse revoked members. */
 extern void pgraft_ha_install_member_roles(void);
 
-/* Returns the member whose secret is in a connection's "options", or else whose role it has; 0 = none. */
+/*
+ * Returns the member whose secret is in a connection's "options", or else the member that
+ * owns the role, or 0.
+ */
 extern uint32 pgraft_ha_member_of_login(const char *role, const char *options);
 
-/* ---- reliance.c: what needs a lease though it reaches no table ---- */
+/* ---- reliance.c: operations that need a lease although they touch no table ---- */
+/* Installs the hook that sees calls of built-in functions. */
 extern void pgraft_ha_install_reliance(void);
 
-/* Whether the statement relies on the primary; noted until the transaction ends. */
 struct Node;
+
+/*
+ * Returns whether a utility statement relies on the primary.  If so, remembers that until
+ * the transaction ends.
+ */
 extern bool pgraft_ha_record_reliance(struct Node *statement);
+
+/* Returns whether this transaction has relied on the primary, or the session holds an advisory lock. */
 extern bool pgraft_ha_transaction_relies(void);
+
+/* Returns whether this transaction has prepared a call of nextval(), currval() or lastval(). */
 extern bool pgraft_ha_calls_sequences(void);
+
+/* Resets what is remembered about the transaction.  Called at its end. */
 extern void pgraft_ha_forget_reliance(void);
 
 struct LockData;
+
+/* Returns whether the list of locks shows an advisory lock held by this process id. */
 extern bool pgraft_ha_holds_advisory_lock(const struct LockData *locks, pid_t pid);
 
-/* Raises ERROR 25006 if something was noted in this transaction, and the lease has ended. */
+/*
+ * Calls pgraft_ha_require_lease() if this transaction has relied on the primary and the
+ * lease has ended.
+ */
 extern void pgraft_ha_check_reliance(void);
 
 /* ---- commit_wait.c; wait_mode is as in syncrep.h ---- */
+/* Overrides synchronous_standby_names, and installs the hook by which walsenders release commits. */
 extern void pgraft_ha_install_commit_wait(void);
 
-/* In "pgraft ha", each turn: from now on commits wait for the sync set of this document. */
+/* Makes commits wait for the sync set of this document.  "pgraft ha" calls this in each turn. */
 extern void pgraft_ha_apply_sync(const PgraftHaDocument *document);
 
-/* Waits until pgraft_ha_is_confirmed(); false when the wait was cut short. */
+/*
+ * Waits until pgraft_ha_is_confirmed() is true.  Returns false if the session is cancelled
+ * or terminated first.  Usually PostgreSQL has already waited, and this returns at once.
+ */
 extern bool pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode);
 
-/* ---- layout.c: both raise FATAL ---- */
-extern void pgraft_check_table_layouts(void);	/* before the hooks of HA mode
-												 * are installed */
-extern void pgraft_check_shared_layouts(bool uses_walsenders);	/* shmem_startup_hook */
+/* ---- layout.c ---- */
+/*
+ * Raises FATAL if the structures of settings or resource managers differ from this build's.
+ * Call it before the hooks of HA mode are installed.
+ */
+extern void pgraft_check_table_layouts(void);
+
+/*
+ * Raises FATAL if a structure in shared memory differs from this build's.  Called in
+ * shmem_startup_hook.
+ */
+extern void pgraft_check_shared_layouts(bool uses_walsenders);
 
 /* ---- walsenders.c, also in consensus mode ---- */
 typedef struct PgraftWalsender
 {
-	int			place;			/* less than max_wal_senders */
+	int			place;			/* index in WalSndCtl; less than
+								 * max_wal_senders */
 	pid_t		pid;
 	const char *state;			/* as in pg_stat_replication */
 	bool		streams;
@@ -331,99 +505,151 @@ typedef struct PgraftWalsender
 	bool		is_stopping;	/* the shutdown checkpoint does not wait for
 								 * it */
 	int			priority;		/* sync_priority of pg_stat_replication */
-	XLogRecPtr	positions[3];	/* that its client has confirmed, for each
-								 * wait mode */
+	XLogRecPtr	positions[3];	/* confirmed by its client, for each wait mode */
 } PgraftWalsender;
 
-/* Both return false if there is no such walsender. */
+/* Describes the walsender with this index.  Returns false if the entry is unused. */
 extern bool pgraft_read_walsender(int place, PgraftWalsender *sender);
+
+/* Describes this process.  Returns false if it is not a walsender. */
 extern bool pgraft_read_own_walsender(PgraftWalsender *sender);
+
+/* Sets the priority that pg_stat_replication shows, unless the walsender has exited. */
 extern void pgraft_set_walsender_priority(const PgraftWalsender *sender, int priority);
 
-/* Under SyncRepLock: commits up to lsn wait no longer, and later ones do. */
+/*
+ * Wakes the sessions whose commits end at or before lsn.  Later commits wait.  The caller
+ * holds SyncRepLock.
+ */
 extern void pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn);
 
 /* ---- sender_slots.c ---- */
-/* So many walsenders can authenticate their clients while max_wal_senders others work. */
+/* This many walsenders can authenticate their clients while max_wal_senders others work. */
 #define PGRAFT_HA_SPARE_SENDERS 8
 
+/* Installs the hooks that give members precedence for walsenders. */
 extern void pgraft_ha_install_sender_slots(void);
+
+/* Returns the bytes of shared memory that the table of sender slots needs. */
 extern Size pgraft_ha_sender_slots_size(void);
+
+/* Creates that table.  Called in shmem_startup_hook. */
 extern void pgraft_ha_create_sender_slots(void);
 
-/* In a walsender: notes that it sends a base backup, and tells whether its client takes one in another. */
+/* Records that this walsender has begun a base backup. */
 extern void pgraft_ha_record_base_backup(void);
+
+/* Returns whether this walsender's client has begun a base backup, in this or an older connection. */
 extern bool pgraft_ha_belongs_to_base_backup(void);
 
-/* In "pgraft ha", each turn: ends the walsenders of members whose certificate is revoked. */
+/*
+ * Terminates the walsenders of members whose certificate is revoked.  "pgraft ha" calls
+ * this in each turn.
+ */
 extern void pgraft_ha_end_revoked_senders(void);
 
 /* ---- sender_shutdown.c ---- */
-/* For so long at most, clients from outside the cluster delay a shutdown checkpoint. */
+/* The longest time for which clients outside the cluster can delay a shutdown checkpoint. */
 #define PGRAFT_HA_CLIENTS_STOP_MS 3400
 
+/* Installs the hook that disconnects outside clients if they hold up a shutdown. */
 extern void pgraft_ha_install_sender_shutdown(void);
 
 /* ---- senders.c ---- */
+/* Defines the setting pgraft.standby, by which a walreceiver identifies its member. */
 extern void pgraft_ha_define_standby(void);
 
-/* Whether these "options" of a connection name a member, also without proof.  They may be NULL. */
+/*
+ * Returns whether a connection's "options" name a member, with or without proof.  `options`
+ * may be NULL.
+ */
 extern bool pgraft_ha_claims_membership(const char *options);
 
-/* The member whose secret is in these "options" of a connection, which may be NULL; 0 = none. */
+/* Returns the member whose secret is in a connection's "options", or 0.  `options` may be NULL. */
 extern uint32 pgraft_ha_proved_member(const char *options);
 
-/* What that member has confirmed, for each wait mode; Invalid = it does not stream. */
+/*
+ * Gets the positions that a member has confirmed, one for each wait mode.  They are Invalid
+ * if it is not streaming.
+ */
 extern void pgraft_ha_standby_positions(uint32 member, XLogRecPtr *positions);
 
-/* Flush position of the walsender of that member; Invalid = it does not stream. */
+/* Returns the position that a member has flushed, or Invalid if it is not streaming. */
 extern XLogRecPtr pgraft_ha_standby_flush(uint32 member);
 
-/* Up to where that member has replayed. */
+/* Returns the position that a member has replayed, or Invalid if it is not streaming. */
 extern XLogRecPtr pgraft_ha_standby_apply(uint32 member);
 
-/* On the primary, each second: ends connections of servers that are no members; true if
- * there was one. */
+/*
+ * Terminates the walsenders of servers that are no longer members.  Returns true if there
+ * was one.  The primary calls this once a second.
+ */
 extern bool pgraft_ha_end_strangers(PgraftHaDocument *document);
 
-/* In the walreceiver: "options" by which its connection proves whose it is. */
+/* Returns the "options" by which the walreceiver's connection proves its member's identity. */
 extern char *pgraft_ha_own_options(void);
 
-/* On the primary, each turn: members that connected before it knew their secret connect again. */
+/*
+ * Terminates the walsenders of members that connected before the primary knew their secret,
+ * so that they reconnect and count.  The primary calls this in each turn.
+ */
 extern void pgraft_ha_admit_members(PgraftHaDocument *document);
 
 /* ---- position_file.c: how far the WAL of this data directory has reached ---- */
-extern void pgraft_ha_load_position(void);	/* in the postmaster */
+/* Loads the position file into shared memory.  Called by the postmaster. */
+extern void pgraft_ha_load_position(void);
 
-/* Returns the note, which may be from before a restart; Invalid = there is none. */
+/* Returns the recorded position, which may be from before a restart, or Invalid if there is none. */
 extern XLogRecPtr pgraft_ha_recorded_position(void);
 
-/* Raises the note to the end of a record that is flushed.  Waits for no disk. */
+/*
+ * Advances the recorded position to lsn, which must be the end of a flushed record.  Does
+ * not wait for the disk.
+ */
 extern void pgraft_ha_record_position(XLogRecPtr lsn);
 
-/* In "pgraft ha": makes the note durable, at once or now and then. */
+/*
+ * Makes the recorded position durable: at once, or otherwise at most once a second.  Called
+ * by "pgraft ha".
+ */
 extern void pgraft_ha_flush_position(bool at_once);
 
-/* Sets the note durably, also to less.  No other process may raise it meanwhile. */
+/*
+ * Durably sets the recorded position, even to a lower value.  No other process may advance
+ * it meanwhile.
+ */
 extern void pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten);
 
 /* ---- confirmed.c: in the walreceiver ---- */
-/* For each message from the primary, and after each standby status update. */
+/* Remembers where the last complete record in a message from the primary ends. */
 extern void pgraft_ha_record_received(const char *message, int length);
+
+/* Records the end of the last complete record that this standby status update has confirmed. */
 extern void pgraft_ha_record_confirmed(const char *status);
 
 /* ---- half_record.c ---- */
 /*
- * In the walreceiver: does not return when it was asked to begin behind the start of
- * a record whose rest may never come; then it will be asked for that start.
+ * Exits the walreceiver if it was asked to start after the beginning of an incomplete
+ * record, whose rest may never come.  The next walreceiver is then asked for that
+ * beginning.  Called before it connects, and before each timeline that it requests.
  */
 extern void pgraft_ha_refuse_half_record(void);
 
 /* ---- secret.c ---- */
 #define PGRAFT_HA_STANDBY "pgraft.standby"
-/* Both write PGRAFT_HA_SECRET_SIZE bytes. */
+/*
+ * Copies this member's secret into a buffer of PGRAFT_HA_SECRET_SIZE bytes, and creates the
+ * secret if there is none.  Raises ERROR on failure.
+ */
 extern void pgraft_ha_own_secret(char *secret);
+
+/*
+ * Writes the SHA-256 of a secret in hexadecimal, into a buffer of the same size.  On
+ * failure it writes "", which matches no member.
+ */
 extern void pgraft_ha_fingerprint(const char *secret, char *fingerprint);
+
+/* Masks the secret in a connection string, for pg_stat_wal_receiver. */
 extern void pgraft_ha_hide_secret(char *conninfo);
 
 #endif							/* PGRAFT_HOOKS_H */

@@ -1,17 +1,17 @@
 /*-------------------------------------------------------------------------
  *
  * archive.c
- *	  An archive without a hole: a new primary archives what the lost one had
- *	  finished and not archived.
+ *	  Keeps the archive free of gaps: a new primary archives the segments that the lost one
+ *	  had completed but not archived.
  *
  * Called by "pgraft ha" alone, on the primary.
  *
  * A standby marks each segment that it receives as archived (".done"), since archiving is
- * the primary's business.  So the primary says in the cluster document from where on its
- * archive is not complete (its own kept_lsn, POSITIONS), standbys keep the WAL from
- * there on like that of an absent member, and whoever is promoted marks it ".ready".
+ * the primary's job.  So the primary records in the cluster document where its archive
+ * stops being complete (its own kept_lsn, in POSITIONS).  Standbys keep the WAL from there
+ * on, as for an absent member, and whichever is promoted marks it ".ready".
  *
- * Some of these can be in the archive already: src/hooks/archive_refusal.c.
+ * The archive may already have some of these segments: see src/hooks/archive_refusal.c.
  *
  * With archive_mode = always each server archives by itself, and nothing is done here.
  *
@@ -53,7 +53,7 @@ static void take_over_possibly_archived(void);
 static void wake_archiver(void);
 
 /* ----------------------------------------------------------------
- * How far the archive goes
+ * Progress of the archive
  * ----------------------------------------------------------------
  */
 
@@ -91,6 +91,7 @@ find_first_unarchived(XLogSegNo *first)
 	return found;
 }
 
+/* Returns whether `name` is a segment's name followed by `suffix`, and sets *segment if so. */
 static bool
 is_segment_file(const char *name, const char *suffix, XLogSegNo *segment)
 {
@@ -107,10 +108,6 @@ is_segment_file(const char *name, const char *suffix, XLogSegNo *segment)
  * ----------------------------------------------------------------
  */
 
-/*
- * Once per epoch, before the first checkpoint could remove anything.  Returns at once
- * when it is done.
- */
 void
 pgraft_ha_take_over_archive(PgraftHaDocument *document)
 {
@@ -154,10 +151,13 @@ pgraft_ha_take_over_archive(PgraftHaDocument *document)
 }
 
 /*
- * PostgreSQL archives on a new primary each segment that is not marked as archived.  Some of
- * them were the old primary's business: the last one of a base backup, those from when this
- * server was the primary before, and the beginning of a segment whose end a lost primary
- * wrote before this server changed to a new timeline.
+ * Marks as archived the segments before `first`, and those that are not part of this
+ * server's history.
+ *
+ * A new primary archives each segment that is not so marked, but some were the old
+ * primary's job: the last one of a base backup, those from an earlier time of this server
+ * as the primary, and the beginning of a segment that a lost primary completed before this
+ * server switched timelines.
  */
 static void
 mark_others_archived(XLogSegNo first)
@@ -183,8 +183,9 @@ mark_others_archived(XLogSegNo first)
 }
 
 /*
- * Marks each complete segment, by the name that it has in the history of this server's own
- * timeline.  Returns how many are not there.
+ * Marks the segments from `first` up to `end` for archiving, under their names in this
+ * server's history.  Returns how many are missing, and stores the name of the first of
+ * those.
  */
 static int
 mark_segments(XLogSegNo first, XLogSegNo end, char *first_missing)
@@ -206,7 +207,10 @@ mark_segments(XLogSegNo first, XLogSegNo end, char *first_missing)
 	return missing;
 }
 
-/* Marks the history files of the timelines that began since then, and of the numbers that they skipped. */
+/*
+ * Marks for archiving the history files of the timelines that began since `from`, and of
+ * the numbers that they skipped.
+ */
 static void
 mark_histories(XLogRecPtr from)
 {
@@ -225,7 +229,7 @@ mark_histories(XLogRecPtr from)
 	list_free_deep(history);
 }
 
-/* False when the file is not there. */
+/* Marks a file of pg_wal for archiving.  Returns false if it does not exist. */
 static bool
 mark_ready(const char *name)
 {
@@ -243,7 +247,10 @@ mark_ready(const char *name)
 	return true;
 }
 
-/* Release 1.2 marks refused files as archived, and lists them in a directory.  They are offered again. */
+/*
+ * Marks for archiving the files that release 1.2 has listed as possibly archived, and
+ * removes that list.  That release marked refused files as archived.
+ */
 static void
 take_over_possibly_archived(void)
 {
@@ -266,7 +273,10 @@ take_over_possibly_archived(void)
  * ----------------------------------------------------------------
  */
 
-/* A fenced server writes nothing.  An empty segment would not be completed. */
+/*
+ * Completes a segment on request, unless the server is fenced and must write nothing.  It
+ * writes a record first, because PostgreSQL does not switch away from an empty segment.
+ */
 void
 pgraft_ha_serve_archiver(void)
 {

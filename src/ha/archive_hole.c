@@ -1,8 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * archive_hole.c
- *	  Remembers WAL that is missing in the archive for good, until a new base backup
- *	  makes it unnecessary.
+ *	  Remembers a permanent gap in the archive, until a new base backup makes it irrelevant.
  *
  * Called by "pgraft ha" alone.  The primary that found the gap records it.  It reports the
  * gap also as a standby, since the next primary does not know of it.
@@ -10,12 +9,12 @@
  * The file "archive_hole" lies in the consensus directory, so that no other server gets
  * it with a copy of the data.  Format: one line of text,
  *
- *		<number of segments> until <LSN, in hexadecimal>
+ *	<number of segments> until <LSN, in hexadecimal>
  *
- * A base backup that begins at that LSN or later can be recovered without them.  One
- * that was taken from the primary leaves a history file in pg_wal, by whose name its
- * beginning is known.  One that was taken from another server leaves none here: then the
- * administrator removes the file, as the hint in pgraft_health says.
+ * A base backup that begins at that LSN or later can be recovered without those segments.
+ * A backup of the primary leaves a history file in pg_wal, whose name says where it began.
+ * A backup of another server leaves none here, so the administrator removes the file, as
+ * the hint in pgraft_health says.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -40,7 +39,10 @@ static bool read_hole(const char *path, int *segments, XLogRecPtr *end);
 static bool is_backed_up_since(XLogRecPtr lsn);
 static bool is_copy_for_member(const char *name);
 
-/* A backup that does without the last hole does without all.  One can be recorded twice. */
+/*
+ * Adds the gap to an earlier one, since a backup after the last gap is after all of them.
+ * The same gap may be recorded twice, and counts once.
+ */
 void
 pgraft_ha_record_hole(int segments, XLogRecPtr end)
 {
@@ -83,7 +85,7 @@ pgraft_ha_hole_segments(void)
 	return segments;
 }
 
-/* False when there is none. */
+/* Reads the file.  Returns false if there is none. */
 static bool
 read_hole(const char *path, int *segments, XLogRecPtr *end)
 {
@@ -94,8 +96,8 @@ read_hole(const char *path, int *segments, XLogRecPtr *end)
 		return false;
 
 	/*
-	 * one that cannot be read is a hole all the same, which no backup is
-	 * known to follow
+	 * an unreadable file still means a gap, and no backup is known to follow
+	 * it
 	 */
 	if (fscanf(file, "%d until %llX", segments, &lsn) != 2)
 	{
@@ -107,6 +109,10 @@ read_hole(const char *path, int *segments, XLogRecPtr *end)
 	return true;
 }
 
+/*
+ * Returns whether pg_wal has the history file of a usable base backup that began in the
+ * segment of lsn or later.
+ */
 static bool
 is_backed_up_since(XLogRecPtr lsn)
 {
@@ -128,7 +134,10 @@ is_backed_up_since(XLogRecPtr lsn)
 	return found;
 }
 
-/* A copy that pgraftctl made became a standby, so nobody can restore it. */
+/*
+ * Returns whether a backup history file belongs to a copy made by pgraftctl.  Such a copy
+ * became a standby, so nobody can restore it.
+ */
 static bool
 is_copy_for_member(const char *name)
 {

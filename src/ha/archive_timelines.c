@@ -5,15 +5,16 @@
  *
  * Called by "pgraft ha" alone.
  *
- * The archive can have timelines that the cluster does not know: that of a trial restore, or those
- * of members that "pgraftctl recover" has left out.  A promotion cannot wait for the archive.
- * So each data member asks restore_command for the next history file in the background, at
- * intervals and when a change of the primary begins.  It reports a timeline that it finds as one
- * of its problems, so the next primary knows of it even if its own archive does not answer.
+ * The archive can have timelines that the cluster does not know: that of a test restore, or
+ * those of members that "pgraftctl recover" has left out.  A promotion cannot wait for the
+ * archive.  So each data member asks restore_command for the next history file in the
+ * background, at intervals and when a change of the primary begins.  It reports a timeline
+ * that it finds as one of its problems, so the next primary knows of it even if its own
+ * archive does not answer.
  *
- * restore_command fails alike for a missing file and for an archive that is down.  So a number
- * that was found is never forgotten.  And "pgraftctl recover" does not rely on the answer: the
- * disaster may have hit the archive, too.
+ * restore_command fails in the same way for a missing file and for an archive that is down.
+ * So a number that was found is never forgotten.  And "pgraftctl recover" does not rely on
+ * the answer: the disaster may have hit the archive, too.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -35,8 +36,9 @@
 #include "executor_internal.h"
 
 #define FETCH_MS 60000
-#define QUICK_MS 100			/* so long an answer is awaited closely */
-#define PAUSE_FACTOR 30			/* times as long as the last answer took */
+#define QUICK_MS 100			/* poll quickly for this long */
+#define PAUSE_FACTOR 30			/* pause, as a multiple of the last command's
+								 * duration */
 #define SHORTEST_PAUSE_MS 2000
 #define LONGEST_PAUSE_MS 60000
 #define MAX_AHEAD 1024			/* some commands "find" every file */
@@ -48,7 +50,8 @@ static void ask(const PgraftHaDocument *document);
 static TimeLineID own_timeline(void);
 
 static PgraftFetch fetch = {.path = XLOGDIR "/xlogtemp.pgraft_history", .timeout = FETCH_MS};
-static TimeLineID asked = 0;	/* by the command that runs; 0 = none runs */
+static TimeLineID asked = 0;	/* requested by the running command; 0 = none
+								 * runs */
 static TimeLineID found = 0;	/* the newest that the archive is known to
 								 * have */
 static raft_time due = 0;
@@ -92,6 +95,10 @@ pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own)
 	pgraft_ha_skip_timelines(own, taken);
 }
 
+/*
+ * Processes the result of a fetch that has ended: records the timeline, or schedules the
+ * next attempt.
+ */
 static void
 take_answer(PgraftFetchState state)
 {
@@ -107,7 +114,7 @@ take_answer(PgraftFetchState state)
 	asked = 0;
 }
 
-/* Asks for the history file of the first number that is not known to be taken. */
+/* Starts fetching the history file of the first number that is not known to be taken. */
 static void
 ask(const PgraftHaDocument *document)
 {

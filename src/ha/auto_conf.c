@@ -1,17 +1,17 @@
 /*-------------------------------------------------------------------------
  *
  * auto_conf.c
- *	  DATADIR/pgraft.auto.conf: PostgreSQL's settings that the server itself keeps
- *	  right while the cluster changes.
+ *	  Maintains DATADIR/pgraft.auto.conf: the settings of PostgreSQL that pgraft adjusts as
+ *	  the cluster changes.
  *
- * The values are in another file, which this one includes and which no backup takes along.
+ * The values are in another file, which this one includes and which no backup contains.
  * They describe this server's disk and standbys, not those of a restored copy.  Before that
- * it includes what all members have in common (cluster_conf.c).
+ * file it includes the cluster's shared settings (cluster_conf.c).
  *
- * Called by "pgraft ha" alone.  postgresql.conf must include the file as its last
- * line.  ALTER SYSTEM comes later and wins.  A value that an administrator wrote into
- * postgresql.conf, or a file that it includes, would lose: who sets anything here
- * asks pgraft_ha_is_set_by_hand() first.
+ * Called by "pgraft ha" alone.  postgresql.conf must include the file as its last line.
+ * ALTER SYSTEM comes later and wins.  A value that an administrator wrote into
+ * postgresql.conf, or a file that it includes, would be overridden, so code that sets
+ * anything here calls pgraft_ha_is_set_by_hand() first.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -48,9 +48,9 @@ static AutoSetting settings[] = {
 	{"max_slot_wal_keep_size", NULL},
 	{"synchronized_standby_slots", NULL}
 };
-static char *written = NULL;	/* the file, by this process */
+static char *written = NULL;	/* the text that this process has last written */
 
-/* NULL = there is none of that name */
+/* Returns the entry with this name, or NULL. */
 static AutoSetting *
 find_setting(const char *name)
 {
@@ -62,7 +62,10 @@ find_setting(const char *name)
 	return NULL;
 }
 
-/* An earlier process wrote the file: its values stay until this process knows better ones. */
+/*
+ * Loads the values that an earlier process has written, once.  They stay until this process
+ * computes new ones.
+ */
 static void
 read_settings(void)
 {
@@ -143,7 +146,10 @@ pgraft_ha_write_auto(void)
 	pfree(text.data);
 }
 
-/* Not if it is missing, or from an earlier release. */
+/*
+ * Returns whether pgraft.auto.conf has the expected text.  It may be missing, or from an
+ * earlier release.
+ */
 static bool
 includes_values(void)
 {
@@ -158,7 +164,6 @@ includes_values(void)
 	return strcmp(found, PGRAFT_AUTO_CONF_TEXT) == 0;
 }
 
-/* A file with errors is for the postmaster to complain of. */
 bool
 pgraft_ha_is_set_by_hand(const char *name)
 {

@@ -27,7 +27,10 @@
 static int	count_backups(void);
 static void add_clone(StringInfo text, const PgBackendStatus *session);
 
-/* The list of all sessions is copied only while a base backup runs. */
+/*
+ * Adds the progress of each copy for a member to the report.  The list of all sessions is
+ * read only while a base backup runs.
+ */
 void
 pgraft_ha_find_clones(StringInfo text)
 {
@@ -54,6 +57,7 @@ pgraft_ha_backups_have_changed(void)
 	return changed;
 }
 
+/* Returns the number of walsenders that are sending a base backup. */
 static int
 count_backups(void)
 {
@@ -66,7 +70,7 @@ count_backups(void)
 	return n;
 }
 
-/* Adds the words for a session if it is a copy for a member. */
+/* Adds a session's progress to the report if it sends a copy for a member. */
 static void
 add_clone(StringInfo text, const PgBackendStatus *session)
 {

@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * cluster_conf.c
- *	  Brings the settings that all members have in common to this server's configuration.
+ *	  Applies the settings that all members share to this server's configuration.
  *
- * Called by "pgraft ha" alone.  "pgraftctl config" puts them into the key-value store.  Each
- * member writes them to a file, and has the server read it.  A server that was stopped does so
- * when it is back, and starts with what it had before.
+ * Called by "pgraft ha" alone.  "pgraftctl config" puts them into the key-value store.
+ * Each member writes them to a file, and triggers a reload.  A server that was stopped does
+ * so after its next start, which still uses the old values.
  *
  * The store can lose them: an administrator empties it, or a restored server begins a new
  * cluster.  Then the primary puts back what its file has.
@@ -64,7 +64,7 @@ pgraft_ha_watch_settings(const PgraftHaDocument *document)
 		seen = stats.revision;
 }
 
-/* False when the file has them already. */
+/* Writes the stored settings to the file.  Returns false if it already has them. */
 static bool
 write_settings(const PgraftKvEntry *entry)
 {
@@ -82,7 +82,7 @@ write_settings(const PgraftKvEntry *entry)
 	return true;
 }
 
-/* "" = there is none */
+/* Returns the contents of the file, or "" if there is none. */
 static char *
 read_file(void)
 {
@@ -98,7 +98,7 @@ read_file(void)
 	return text.data;
 }
 
-/* False when there are none. */
+/* Proposes the file's settings as the value in the store.  Returns false if the file has none. */
 static bool
 put_back(void)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * cluster_hba.c
- *	  Brings the shared rules of pg_hba.conf to this server.
+ *	  Applies the shared rules of pg_hba.conf to this server.
  *
  * Called by "pgraft ha" alone.  It compares the file with the key-value store whenever either has
  * changed, and after each reload.  So it does not matter why the file has other rules: the member
@@ -36,7 +36,7 @@
 
 #include "executor_internal.h"
 
-/* What a comparison depends on. */
+/* The inputs of one comparison.  It is repeated only when they change. */
 typedef struct Inputs
 {
 	uint64		revision;
@@ -52,7 +52,7 @@ static bool put_back(void);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
-/* PgReloadTime when the file was written.  It changes once the postmaster has got the signal. */
+/* PgReloadTime when the file was written.  That time changes once the reload has happened. */
 static TimestampTz written_at = -1;
 
 void
@@ -68,7 +68,7 @@ pgraft_ha_watch_hba(void)
 	struct stat file;
 	bool		is_stored;
 
-	/* the place of a new block depends on whether this is a witness */
+	/* the position of a new block depends on whether this is a witness */
 	if (pgraft_ha_find_member(&here->document, (uint32) pgraft_node_id) == NULL && !pgraft_ha_is_witness())
 		return;
 	pgraft_read_status(&status);
@@ -106,7 +106,10 @@ pgraft_ha_watch_hba(void)
 		done = inputs;
 }
 
-/* Returns false if it must be called again. */
+/*
+ * Brings the file in line with the stored rules, or publishes why it cannot.  Returns false
+ * if it must be called again.
+ */
 static bool
 apply(const PgraftKvEntry *entry)
 {
@@ -129,7 +132,10 @@ apply(const PgraftKvEntry *entry)
 	return false;
 }
 
-/* A member that catches up passes old rules.  They must not replace the newer ones of its copy. */
+/*
+ * Returns whether the entry is still current after a read barrier.  A member that catches
+ * up passes through old rules, which must not replace the newer ones in its file.
+ */
 static bool
 is_newest(const PgraftKvEntry *entry)
 {
@@ -143,6 +149,7 @@ is_newest(const PgraftKvEntry *entry)
 		newest.mod_revision == entry->mod_revision;
 }
 
+/* Replaces pg_hba.conf and triggers a reload.  Publishes a failure before raising the error. */
 static void
 write_file(const char *text)
 {
@@ -166,6 +173,7 @@ write_file(const char *text)
 			(errmsg("pgraft has written the shared rules of the cluster to \"%s\"", HbaFileName)));
 }
 
+/* Publishes which revision of the rules is in force, or why none is.  Logs a new failure. */
 static void
 publish(uint64 revision, const char *failure)
 {
@@ -183,7 +191,10 @@ publish(uint64 revision, const char *failure)
 	pgraft_ha_publish();
 }
 
-/* Returns true if there is nothing to put back. */
+/*
+ * Proposes the file's shared rules as the value in the store.  Returns true if there is
+ * nothing to propose.
+ */
 static bool
 put_back(void)
 {

@@ -3,12 +3,13 @@
  * collation.c
  *	  Notices members whose C library may sort text differently.
  *
- * Called by "pgraft ha" alone.  Indexes on text are in the order of the server that wrote them, and standbys
- * have copies.  The order changes with the release of the C library.  The primary tells its version, and a
- * standby tells whether it has another.
+ * Called by "pgraft ha" alone.  Indexes on text are in the order of the server that wrote
+ * them, and standbys have copies.  The order changes with the release of the C library.
+ * The primary reports its version, and a standby reports whether its own differs.
  *
- * A server that is promoted with another version creates the file "reindex" in its consensus directory, and
- * warns until an operator removes it.  Each later primary inherits the file with the indexes.
+ * A server that is promoted with a different version creates the file "reindex" in its
+ * consensus directory, and warns until an operator removes it.  Each later primary inherits
+ * the file with the indexes.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -36,9 +37,9 @@ static bool differs_from(const PgraftHaMember *self, uint64 version);
 static uint64 c_library_version(void);
 
 /*
- * Adds what this member has to tell.  A primary that was restarted repeats the version that it had,
- * because its successor compares with that.  A standby keeps its result until a new primary has told
- * its version.
+ * Adds the primary's C library version, or a standby's mismatch, to the report.  A
+ * restarted primary repeats the version that it had, because its successor compares with
+ * that.  A standby keeps its result until a new primary has reported its version.
  */
 void
 pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo text)
@@ -60,7 +61,10 @@ pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo t
 		pgraft_add_problem(text, PGRAFT_OTHER_COLLATION, 1);
 }
 
-/* The version of an old primary that was removed is no longer known. */
+/*
+ * Creates or removes the file "reindex" before a promotion.  If the old primary was
+ * removed, its version is unknown, and this member's last result counts.
+ */
 void
 pgraft_ha_inherit_collation(const PgraftHaDocument *document)
 {
@@ -76,7 +80,7 @@ pgraft_ha_inherit_collation(const PgraftHaDocument *document)
 	pfree(path);
 }
 
-/* Returns whether this member has another version.  If `version` is 0, its last result counts. */
+/* Returns whether this member has a different version.  If `version` is 0, its last result counts. */
 static bool
 differs_from(const PgraftHaMember *self, uint64 version)
 {
@@ -87,7 +91,7 @@ differs_from(const PgraftHaMember *self, uint64 version)
 	return own != 0 && own != version;
 }
 
-/* Returns 2036 for 2.36; 0 = not known. */
+/* Returns the version of the C library, such as 2036 for 2.36, or 0 if it is unknown. */
 static uint64
 c_library_version(void)
 {

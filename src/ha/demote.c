@@ -4,14 +4,13 @@
  *	  Demotion in place: this server stops being a primary without its postmaster
  *	  being restarted.
  *
- * The worker ends with a status that PostgreSQL takes for a crash; the postmaster
- * ends all other processes, makes shared memory again (zero, hence fenced and
- * sealed), and starts recovery, which finds standby.signal (start.c).  Clients
- * are told to leave before, so that they see an administrator's command and not
- * a crash.
+ * The worker exits with a status that PostgreSQL takes for a crash.  The postmaster then
+ * ends all other processes, reinitializes shared memory (to zeros, hence fenced and
+ * sealed), and starts recovery, which finds standby.signal (start.c).  Sessions are
+ * terminated first, so that clients see an administrator's command and not a crash.
  *
- * Called by "pgraft ha" alone, which holds no lock.  Nothing is lost that was
- * acknowledged: that WAL is flushed, here and at the quorum.
+ * Called by "pgraft ha" alone.  Nothing that was acknowledged is lost: that WAL is flushed,
+ * here and on the sync set.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -51,7 +50,10 @@ static bool is_dormant(const PgBackendStatus *session, const LockData *locks);
 static void restart_recovery(void) pg_attribute_noreturn();
 static int	compare_pids(const void *a, const void *b);
 
-/* Background workers count only if they have written something. */
+/*
+ * Returns whether a process must end before a change of role.  Background workers count
+ * only if they have written something.
+ */
 static bool
 is_session(const LocalPgBackendStatus *local)
 {
@@ -68,7 +70,10 @@ is_session(const LocalPgBackendStatus *local)
 	}
 }
 
-/* The holder of an advisory lock must end before the next primary can grant that lock. */
+/*
+ * Returns whether a session has been idle for a second and holds no advisory lock.  The
+ * holder of such a lock must end before the next primary can grant it.
+ */
 static bool
 is_dormant(const PgBackendStatus *session, const LockData *locks)
 {
@@ -166,12 +171,13 @@ pgraft_ha_restart_recovery(const char *reason)
 	restart_recovery();
 }
 
+/* Terminates the sessions, and exits so that the postmaster reinitializes the server. */
 static void
 restart_recovery(void)
 {
 	pgraft_ha_end_sessions();
 
-	/* for the sessions that have not ended */
+	/* remaining sessions then tell their clients of a demotion (clients.c) */
 	pg_atomic_write_u32(&pgraft_ha_shared->demotes, 1);
 
 	/*
@@ -183,10 +189,6 @@ restart_recovery(void)
 	proc_exit(DEMOTION_STATUS);
 }
 
-/*
- * Acts once after each loss of the lease.  A client that connects after that wants to look
- * at the server, and stays.
- */
 void
 pgraft_ha_send_clients_away(void)
 {

@@ -25,7 +25,7 @@
 
 #include "internal.h"
 
-#define REMEMBER_MS 60000		/* a commit that waited for no standby */
+#define REMEMBER_MS 60000		/* after a commit that waited for no standby */
 
 static bool sessions_commit_locally(void);
 static void report(StringInfo text, const char *word, const char *setting, bool is_off, bool *was_off);
@@ -43,6 +43,10 @@ pgraft_ha_find_unsafe_settings(const PgraftHaDocument *document, StringInfo text
 	report(text, "torn_pages", "full_page_writes", !fullPageWrites, &was_off[3]);
 }
 
+/*
+ * Returns whether a setting of a role or a database has let a commit skip the standbys
+ * within the last minute.
+ */
 static bool
 sessions_commit_locally(void)
 {
@@ -53,6 +57,7 @@ sessions_commit_locally(void)
 	return seen != 0 && pgraft_monotonic_ms() - seen < REMEMBER_MS;
 }
 
+/* Adds a problem to the report if a setting is off, and logs a warning when it has just become so. */
 static void
 report(StringInfo text, const char *word, const char *setting, bool is_off, bool *was_off)
 {

@@ -1,19 +1,18 @@
 /*-------------------------------------------------------------------------
  *
  * executor.c
- *	  The "pgraft ha" worker: brings this server to what the cluster document
- *	  wants.
+ *	  The "pgraft ha" worker: makes this server do what the cluster document says.
  *
- * One loop without a database connection.  Each turn observes this server, lets the role policy
- * (role_policy.h) compare it with the document, and performs the action.  Every action can be
- * performed again, so after an error or a restart of this process it simply goes on.  What this
- * process knows is in shared memory (PgraftHaLocal) and, as far as a crash of
- * the server must not take it away, in local_state.c.
+ * The worker is one loop without a database connection.  Each turn observes this server,
+ * lets the role policy (role_policy.h) compare it with the document, and performs the
+ * resulting action.  Every action is idempotent, so the worker simply continues after an
+ * error or a restart.  Its state is in shared memory (PgraftHaLocal), and in files if it
+ * must survive a crash (local_state.c).
  *
- * This process may block: for the answer to a proposal, for a checkpoint, for sessions to
- * end.  Nothing else waits for it: the fence and, but for the last WAL of a
- * primary that was shut down, the seal are closed by the consensus worker the
- * moment it applies a newer epoch.
+ * The worker may block: on a proposal, a checkpoint, or sessions that have yet to exit.
+ * Safety does not depend on it.  The consensus worker closes the fence and the seal as soon
+ * as it applies a newer epoch, except that the last WAL of a primary that was shut down may
+ * still come in.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -84,6 +83,7 @@ static PgraftRoleInput input;
  * ----------------------------------------------------------------
  */
 
+/* Main function of the worker: runs turns until shutdown, and sleeps between them. */
 void
 pgraft_ha_main(Datum main_arg)
 {
@@ -129,6 +129,10 @@ pgraft_ha_main(Datum main_arg)
 	proc_exit(1);
 }
 
+/*
+ * Installs the signal handlers, publishes the worker's latch, and loads the state of its
+ * predecessor.
+ */
 static void
 set_up(void)
 {
@@ -148,10 +152,11 @@ set_up(void)
 	(void) pgraft_ha_read_wal(&here->wal);
 	pgraft_ha_publish();
 
-	/* remembered from now on: recovery removes the file by which it is known */
+	/* cache the answer now: recovery removes the file that it depends on */
 	(void) pgraft_ha_is_restoring();
 }
 
+/* Removes the worker's latch and pid from shared memory. */
 static void
 at_exit(int code, Datum arg)
 {
@@ -164,7 +169,10 @@ at_exit(int code, Datum arg)
 	pgraft_ha_publish();
 }
 
-/* On a full disk each turn fails in the same way, and the log may share that disk. */
+/*
+ * Logs the current error, unless the same one was logged in the last 10 seconds.  On a full
+ * disk each turn fails in the same way, and the log may share that disk.
+ */
 static void
 report_error(void)
 {
@@ -180,6 +188,7 @@ report_error(void)
 	reported_at = pgraft_monotonic_ms();
 }
 
+/* Runs one turn.  Returns the milliseconds until the next one, unless the worker is woken earlier. */
 static long
 run_turn(void)
 {
@@ -194,20 +203,23 @@ run_turn(void)
 		pgraft_log_overruled();
 	}
 
-	/* first: a server whose turns fail may need just that */
+	/* first, because a task may be the cure for a server whose turns fail */
 	if (pgraft_ha_watch_task(&here->local))
 		pgraft_ha_publish();
 
 	/*
-	 * read before the document, so that the copy is no older than what was
-	 * called complete
+	 * read before the document, so that the copy is at least as new as the
+	 * flag
 	 */
 	input.loaded = pgraft_ha_shared->document_loaded != 0;
 	pg_read_barrier();
 	pgraft_ha_read_document(&here->document);
 	reread_wal_state();
 
-	/* asked once, or a demotion could precede what the end of recovery needs */
+	/*
+	 * read once, or a demotion could precede the work due at the end of
+	 * recovery
+	 */
 	input.in_recovery = RecoveryInProgress();
 	complete_start(&here->document, input.in_recovery);
 	pgraft_ha_end_revoked_senders();
@@ -228,7 +240,10 @@ run_turn(void)
 	return pause;
 }
 
-/* What the postmaster began before recovery is completed once recovery has begun. */
+/*
+ * Completes what the postmaster has prepared for this start, once recovery has begun.  Also
+ * restarts recovery if it needs more shared memory.
+ */
 static void
 complete_start(const PgraftHaDocument *document, bool in_recovery)
 {
@@ -245,6 +260,10 @@ complete_start(const PgraftHaDocument *document, bool in_recovery)
 		pgraft_ha_claim_data();
 }
 
+/*
+ * Reads the WAL state file again if the walreceiver has recorded a newer epoch, and
+ * publishes the epoch and the tag.
+ */
 static void
 reread_wal_state(void)
 {
@@ -256,8 +275,8 @@ reread_wal_state(void)
 		return;
 
 	/*
-	 * an unhealthy primary resigns only to a member that tells of its epoch's
-	 * WAL
+	 * an unhealthy primary resigns only to a member that reports WAL of its
+	 * epoch
 	 */
 	here->local.wal_epoch = here->wal.epoch;
 	here->local.wal_tag = here->wal.tag;
@@ -269,7 +288,10 @@ reread_wal_state(void)
  * ----------------------------------------------------------------
  */
 
-/* Returns in how many milliseconds to look again, unless woken before. */
+/*
+ * Applies the document and runs the role policy, or the step of a restore or a witness.
+ * Returns the milliseconds until the next turn.
+ */
 static long
 take_step(void)
 {
@@ -317,6 +339,10 @@ observe(void)
 	input.overwritten = pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) != 0;
 }
 
+/*
+ * Returns whether this member was removed from the cluster.  Clears the published failure
+ * if it is a member again.
+ */
 static bool
 is_removed(void)
 {
@@ -325,7 +351,7 @@ is_removed(void)
 	pgraft_read_status(&status);
 	if (status.worker_state != PGRAFT_WORKER_REMOVED && here->local.has_left)
 	{
-		/* it is a member once more */
+		/* it is a member again */
 		here->local.has_left = false;
 		here->local.failure[0] = '\0';
 		pgraft_ha_publish();
@@ -333,7 +359,7 @@ is_removed(void)
 	return status.worker_state == PGRAFT_WORKER_REMOVED;
 }
 
-/* Applies the sync set and the settings of the cluster, and tells the cluster those of this member. */
+/* Applies the cluster's sync set and settings, and reports this member's problems and settings. */
 static void
 obey_document(void)
 {
@@ -420,7 +446,10 @@ propose(PgraftHaCommand *command)
 	return true;
 }
 
-/* On a full disk this fails.  Commits and failovers do not depend on it, so the turn goes on. */
+/*
+ * Updates the configuration files and the lists of members.  This fails on a full disk, but
+ * commits and failovers do not depend on it, so an error only postpones it.
+ */
 static void
 update_files(void)
 {
@@ -450,7 +479,7 @@ update_files(void)
 	PG_END_TRY();
 }
 
-/* Tells the cluster the address and the settings of this server, once it is a data member. */
+/* Proposes this server's address and settings for the document, once it is a data member. */
 static void
 announce(void)
 {
@@ -479,8 +508,9 @@ announce(void)
 }
 
 /*
- * For pgraftctl rejoin, which has no server to ask, and for copies of the data, which must know
- * that they are none of the members (src/shared/copy.c).
+ * Writes the members' addresses to files when they change.  "pgraftctl rejoin" reads them,
+ * since it has no server to ask.  So do copies of the data, to find out that they are not
+ * members (src/shared/copy.c).
  */
 static void
 write_hosts_file(void)

@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * executor_internal.h
- *	  What the files of the "pgraft ha" worker share: executor.c (the process and
- *	  its turns), executor_standby.c, executor_primary.c.
+ *	  Declarations shared by executor.c, which runs the turns of "pgraft ha", and the files
+ *	  that observe and act for it.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -13,7 +13,7 @@
 
 #include "internal.h"
 
-/* What one turn works with; of the worker alone. */
+/* The state of one turn.  It is private to the worker. */
 typedef struct PgraftHaTurn
 {
 	PgraftHaDocument document;	/* as it was when the turn began */
@@ -25,23 +25,51 @@ typedef struct PgraftHaTurn
 extern PgraftHaTurn pgraft_ha_turn;
 
 /*
- * The functions that observe fill their part of the input, and the position in `wal`.  Those that act
- * record the results of partial actions there.
+ * The functions that observe fill their part of the input, and the position in `wal`.  The
+ * functions that act record the results of partial actions in the input.
  */
 
 /* ---- executor_standby.c ---- */
+/* Fills the role policy's input for a server in recovery. */
 extern void pgraft_ha_observe_standby(PgraftRoleInput *input);
+
+/* Performs an action of the role policy on a server in recovery. */
 extern void pgraft_ha_act_as_standby(const PgraftRoleAction *action, PgraftStandbyInput *standby);
 
 /* ---- executor_primary.c ---- */
+/* Fills the role policy's input for a server that is out of recovery. */
 extern void pgraft_ha_observe_primary(PgraftRoleInput *input);
+
+/* Performs an action of the role policy on a server that is out of recovery. */
 extern void pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleInput *input);
 
 /* ---- restored.c ---- */
+/*
+ * Returns whether this server recovers to a target or to the end of the archive, instead of
+ * streaming from a primary.
+ */
 extern bool pgraft_ha_is_restoring(void);
+
+/*
+ * Cancels a request of the kind "alone" if the other members are working.  Called in each
+ * turn until recovery has ended.
+ */
 extern void pgraft_ha_watch_restore(void);
+
+/*
+ * Adds the new timeline to the request once a restore has ended.  Called in each turn out
+ * of recovery, and so before the server is demoted.
+ */
 extern void pgraft_ha_record_restored(void);
+
+/*
+ * Proposes an epoch with this server as the primary, if a request for that is pending and
+ * valid.  Returns true if it has tried, and then the turn ends.  Called in each turn of a
+ * standby, before the role policy.
+ */
 extern bool pgraft_ha_demand_restored(void);
+
+/* Removes the request, because this server has become the primary. */
 extern void pgraft_ha_end_restore(void);
 
 /* ---- role.c ---- */
@@ -51,16 +79,26 @@ extern void pgraft_ha_set_role(int role, const char *action);
 /* Copies turn.local to shared memory. */
 extern void pgraft_ha_publish(void);
 
-/* True once a second for each *last: a command that was proposed may have been lost. */
+/*
+ * Returns true at most once a second for each *last.  It paces the retries of a command
+ * that may have been lost.
+ */
 extern bool pgraft_ha_may_propose_again(raft_time *last);
 
 /* ---- witness.c ---- */
+/*
+ * Returns whether this member is a witness, and keeps the witness file in step.  A data
+ * member that is made a witness counts as one only when the document no longer lists it.
+ */
 extern bool pgraft_ha_is_witness(void);
 
-/* Returns this member's role in the list of members, as it is or is to be; RAFT_ROLE_NONE = not listed. */
+/*
+ * Returns this member's Raft role, or RAFT_WITNESS if it is to become a witness.  Returns
+ * RAFT_ROLE_NONE if it is not in the list of members.
+ */
 extern int	pgraft_ha_listed_role(void);
 
-/* Returns in how many milliseconds to look again. */
+/* Runs the turn of a witness, which stays sealed.  Returns the milliseconds until the next turn. */
 extern long pgraft_ha_witness_step(void);
 
 #endif							/* PGRAFT_EXECUTOR_INTERNAL_H */

@@ -4,7 +4,7 @@
  *	  Observes a server that is out of recovery, and performs what src/policy/role.c and
  *	  role_handover.c decide.
  *
- * Called by executor.c.  Each action can be performed again.  Nothing here opens the fence: the
+ * Called by executor.c.  Each action is idempotent.  Nothing here opens the fence: the
  * consensus worker does, for the epoch that this server says it was promoted for.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -110,8 +110,9 @@ pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleInput *input)
 }
 
 /*
- * The note that was written before the promotion lacks the timeline and the tag, which the
- * promotion has made.  Both can be found out again, so nothing is written while clients wait.
+ * Adds the timeline and the tag to the WAL state file, which was written before the
+ * promotion created them.  Both can be derived again, so the write is put off while clients
+ * wait.
  */
 static void
 complete_wal_state(void)
@@ -144,13 +145,17 @@ claim_epoch(const PgraftRoleInput *input)
 	if (here->local.promoted_epoch != here->document.epoch)
 		pgraft_ha_keep_brief_timelines(input->wal.timeline, fork);
 
-	/* what earlier primaries have acknowledged ends there (last_commit.c) */
+	/* the commits of earlier primaries end at the fork (last_commit.c) */
 	pgraft_ha_record_acknowledged_locally(fork);
 	here->local.timeline = input->wal.timeline;
 	here->local.promoted_epoch = here->document.epoch;
 	pgraft_ha_publish();
 }
 
+/*
+ * Does the work of a serving primary in one turn: the archive, the promotion's checkpoint,
+ * the sync set and the slots.
+ */
 static void
 serve(const PgraftRoleAction *action)
 {
@@ -181,6 +186,7 @@ serve(const PgraftRoleAction *action)
 	pgraft_ha_record_primary_position();
 }
 
+/* Turns a smart shutdown into a fast one. */
 static void
 shut_down_fast(void)
 {
@@ -191,10 +197,7 @@ shut_down_fast(void)
 	(void) kill(PostmasterPid, SIGINT);
 }
 
-/*
- * Closes the fence until this server is the primary of an epoch again, whatever the lease
- * says.
- */
+/* Closes the fence until this server is the primary of an epoch again, regardless of the lease. */
 static void
 stop_serving(const PgraftRoleAction *action)
 {
@@ -208,8 +211,8 @@ stop_serving(const PgraftRoleAction *action)
 }
 
 /*
- * Restarts this server as a standby.  Returns while the checkpoint after a promotion is not complete:
- * without it a standby would call its data consistent too early (start.c).
+ * Restarts this server as a standby.  Returns while the checkpoint after a promotion is not
+ * complete: without it a standby would consider its data consistent too early (start.c).
  */
 static void
 demote(const PgraftRoleAction *action)

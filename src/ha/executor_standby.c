@@ -3,7 +3,7 @@
  * executor_standby.c
  *	  Observes a server in recovery, and performs what src/policy/role_standby.c decides.
  *
- * Called by executor.c.  Each action can be performed again.
+ * Called by executor.c.  Each action is idempotent.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -139,6 +139,10 @@ search_end(PgraftStandbyInput *standby, bool tries_archive)
 		standby->search = PGRAFT_SEARCH_PENDING;
 }
 
+/*
+ * Seals this server, and records the end and the epoch of its WAL in the turn's state.
+ * Returns false if the end is not known yet.
+ */
 static bool
 seal_and_find_end(PgraftStandbyInput *standby)
 {
@@ -153,7 +157,7 @@ seal_and_find_end(PgraftStandbyInput *standby)
 		return false;
 	}
 
-	/* the walreceiver may have noted a newer epoch before it ended */
+	/* the walreceiver may have recorded a newer epoch before it ended */
 	(void) pgraft_ha_read_wal(&here->wal);
 	recognize_wal(timeline, true);
 	here->local.wal_epoch = here->wal.epoch;
@@ -164,7 +168,7 @@ seal_and_find_end(PgraftStandbyInput *standby)
 	return true;
 }
 
-/* Recovery asks for a walreceiver before it has replayed anything. */
+/* Returns whether recovery has requested a walreceiver before it has replayed anything. */
 static bool
 lacks_first_record(void)
 {
@@ -191,8 +195,9 @@ archive_lacks_start(void)
 }
 
 /*
- * Closes the archive, unless this server's copy of the data is not complete yet: what it
- * lacks may be nowhere else.  True when nothing more comes from the archive.
+ * Closes the archive, unless this server's data is not consistent yet: the missing WAL may
+ * exist nowhere else.  Returns false if the archive was open until now, and the search must
+ * be repeated.
  */
 static bool
 settle_archive(PgraftStandbyInput *standby, XLogRecPtr end)
@@ -209,9 +214,9 @@ settle_archive(PgraftStandbyInput *standby, XLogRecPtr end)
 }
 
 /*
- * Notes whose WAL a newer timeline is, if that came from an archive: then no walreceiver has
- * written the note.  Until the WAL is complete this only looks, while the timeline's first
- * segment is there.
+ * Records the epoch of a newer timeline that came from an archive, for which no walreceiver
+ * has written the state file.  Without `complete` it only caches the answer, while the
+ * timeline's first segment still exists.
  */
 static void
 recognize_wal(TimeLineID timeline, bool complete)
@@ -235,6 +240,7 @@ recognize_wal(TimeLineID timeline, bool complete)
  * ----------------------------------------------------------------
  */
 
+/* Advances the promotion of this server.  Called in each turn until it is out of recovery. */
 static void
 promote(const PgraftRoleAction *action)
 {
@@ -245,7 +251,7 @@ promote(const PgraftRoleAction *action)
 		if (!pg_strong_random(&here->promotion_tag, sizeof(here->promotion_tag)) || here->promotion_tag == 0)
 			here->promotion_tag = 1;
 
-		/* an operator may have chosen a member that could not follow */
+		/* an operator may have chosen a member that needed a repair */
 		remove_repair_request();
 		pgraft_ha_inherit_collation(&here->document);
 		ereport(LOG,
@@ -261,7 +267,10 @@ promote(const PgraftRoleAction *action)
 		(void) pgraft_ha_read_wal(&here->wal);
 }
 
-/* Repeated, because replay may wait for something else next. */
+/*
+ * Ends whatever holds up replay, and restarts recovery if a session does not exit.  It is
+ * called repeatedly, because replay may next wait for something else.
+ */
 static void
 hurry_replay(void)
 {
@@ -276,10 +285,11 @@ hurry_replay(void)
 }
 
 /* ----------------------------------------------------------------
- * Following, or a repair
+ * Streaming from the primary, or waiting for a repair
  * ----------------------------------------------------------------
  */
 
+/* Opens the seal, so that this server streams from the primary that the action names. */
 static void
 follow(const PgraftRoleAction *action)
 {
@@ -297,6 +307,7 @@ follow(const PgraftRoleAction *action)
 					(unsigned long long) here->document.epoch, pgraft_ha_elapsed_ms())));
 }
 
+/* Does the work of a streaming standby in one turn: the archive, the slots and the position file. */
 static void
 keep_following(const PgraftRoleAction *action)
 {
@@ -336,7 +347,7 @@ let_replay_wait(void)
 		pgraft_ha_open_archive();
 }
 
-/* Restarts recovery without the WAL behind `end`.  Returns only if that WAL cannot be cut off. */
+/* Restarts recovery without the WAL after `end`.  Returns only if that WAL cannot be truncated. */
 static void
 cut_wal(XLogRecPtr end)
 {
@@ -344,7 +355,7 @@ cut_wal(XLogRecPtr end)
 		return;
 
 	/*
-	 * no acknowledged commit relies on what this server had confirmed behind
+	 * no acknowledged commit relies on what this server had confirmed after
 	 * that position
 	 */
 	pgraft_ha_replace_position(end, false);
@@ -352,7 +363,10 @@ cut_wal(XLogRecPtr end)
 										LSN_FORMAT_ARGS(here->local.lsn), LSN_FORMAT_ARGS(end)));
 }
 
-/* Leaves the result for pgraftctl, before anybody can read of the role. */
+/*
+ * Records for pgraftctl which repair this server needs.  That happens before the role is
+ * published, so whoever sees the role finds the request.
+ */
 static void
 await_repair(const PgraftRoleAction *action)
 {
@@ -387,7 +401,10 @@ await_repair(const PgraftRoleAction *action)
 		pg_atomic_write_u64(&pgraft_ha_shared->upstream_epoch, 0);
 }
 
-/* Logs why this server cannot follow.  Lost WAL was logged when it was found (position.c). */
+/*
+ * Logs why this server cannot stream from the primary.  Lost WAL was logged when it was
+ * found (position.c).
+ */
 static void
 log_repair(PgraftRepairReason reason)
 {
@@ -412,6 +429,7 @@ log_repair(PgraftRepairReason reason)
 						 pgraft_ha_data_argument())));
 }
 
+/* Removes the repair request, and clears the failure text. */
 static void
 remove_repair_request(void)
 {
@@ -419,7 +437,7 @@ remove_repair_request(void)
 	here->local.failure[0] = '\0';
 }
 
-/* Stops following: the other members keep no WAL for a removed server. */
+/* Seals a server that was removed from the cluster, because the other members keep no WAL for it. */
 static void
 leave_cluster(void)
 {

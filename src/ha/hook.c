@@ -1,25 +1,24 @@
 /*-------------------------------------------------------------------------
  *
  * hook.c
- *	  pgraft.on_role_change: a shell command that is told when the role of this
- *	  server changes.
+ *	  Runs the shell command of pgraft.on_role_change when the role of this server changes.
  *
- * Called by "pgraft ha" alone.  Four roles are told: primary (it accepts writes), standby
- * (it follows a primary), demoting (it was the primary; it is fenced, and starts again as
- * a standby), rewind (it cannot follow; see pgraftctl rejoin).  What lies between them is
- * not.  One command runs at a time; of several roles that become due meanwhile the newest
- * is told, and none that is the one told last.
+ * Called by "pgraft ha" alone.  The command is run for four roles: primary (the server
+ * accepts writes), standby (it streams from a primary), demoting (it was the primary, is
+ * fenced, and restarts as a standby) and rewind (it needs "pgraftctl rejoin").
+ * Intermediate roles are not reported.  One command runs at a time.  If the role changes
+ * several times meanwhile, only the newest is reported, and only if it differs from the
+ * last one reported.
  *
- * "pgraft ha" never waits for a command, and a command may outlive it: it is
- * started just before a demotion, which ends this process, and a killed
- * postmaster must not end it, either.  So it has a keeper, a process of a
- * session of its own, which ends it at its deadline and notes how it ended.
- * Neither has shared memory, sockets or any other descriptor of the server but
- * its log: a server can be started again while a command of its predecessor
- * still runs.
+ * "pgraft ha" never waits for a command, and a command may outlive it: one is started just
+ * before a demotion, which ends the worker, and a killed postmaster must not end it either.
+ * So each command has a keeper, a process in its own session that kills the command at its
+ * deadline and records how it ended.  Neither process keeps the server's shared memory,
+ * sockets or any other descriptor except the log.  So a server can be restarted while a
+ * command of its predecessor still runs.
  *
- * The file role_change in the consensus directory is locked (flock) for as long
- * as a keeper lives, and says what was told last, in one line of fixed length:
+ * The file role_change in the consensus directory is locked (flock) while a keeper lives.
+ * It has the role that was last reported, in one line of fixed length:
  *
  *		pgraft-role 1 role <name> epoch <n> state <state> value <n> ms <n>
  *
@@ -28,14 +27,14 @@
  *	killed		it was killed at its deadline
  *	logged		the log has it, or there was no command to run
  *
- * It is written in place and not flushed: after a loss of power the worst is a
- * role that is told again.
+ * The file is written in place and not flushed.  After a power loss, the worst outcome is
+ * that a role is reported twice.
  *
- * The command's environment is made here, not inherited, since the server's own
- * may have passwords: PATH, HOME, USER, LOGNAME, LANG, LC_ALL, TZ and TMPDIR as
- * they are, PGDATA, and
+ * The command's environment is built here and not inherited, since the server's may contain
+ * passwords.  It has the server's PATH, HOME, USER, LOGNAME, LANG, LC_ALL, TZ and TMPDIR,
+ * and also PGDATA and these:
  *
- *		PGRAFT_ROLE, PGRAFT_OLD_ROLE	the latter empty when none was told before
+ *		PGRAFT_ROLE, PGRAFT_OLD_ROLE	the latter empty on the first run
  *		PGRAFT_EPOCH					of the cluster document
  *		PGRAFT_NODE_ID, PGRAFT_NAME		of this member
  *		PGRAFT_PRIMARY_HOST, PGRAFT_PRIMARY_PORT	empty when there is none now
@@ -78,7 +77,7 @@
 
 typedef enum HookRole
 {
-	HOOK_NONE = 0,				/* nothing to tell */
+	HOOK_NONE = 0,				/* nothing to report */
 	HOOK_PRIMARY,
 	HOOK_STANDBY,
 	HOOK_DEMOTING,
@@ -120,16 +119,12 @@ static void wake_up(int signal_number);
 static const char *const role_names[] = {"none", "primary", "standby", "demoting", "rewind"};
 static const char *const state_names[] = {"logged", "begun", "exit", "killed"};
 
-/* What the file said last.  A new process reads the file before it relies on this. */
+/* The last contents of the file.  A new process reads the file before it relies on this. */
 static HookRecord told;
 static bool must_poll = true;
 static pid_t last_keeper = 0;	/* a child of this process; 0 = it is reaped */
 static raft_time failed_at = 0;
 
-/*
- * Once per turn, and before a demotion.  Errors are logged: they must not keep
- * this server from its role.
- */
 void
 pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument *document)
 {
@@ -170,6 +165,7 @@ pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument 
 	close(fd);
 }
 
+/* Returns the role to report to the command, or HOOK_NONE for an intermediate role. */
 static HookRole
 role_to_notify(const PgraftHaLocal *local, const PgraftHaDocument *document)
 {
@@ -183,7 +179,7 @@ role_to_notify(const PgraftHaLocal *local, const PgraftHaDocument *document)
 		case PGRAFT_HA_ROLE_REWIND:
 			return HOOK_REWIND;
 		case PGRAFT_HA_ROLE_STANDBY:
-			/* before the first primary there is nobody to follow */
+			/* there is no standby before the first primary */
 			return document->primary != 0 ? HOOK_STANDBY : HOOK_NONE;
 		default:
 			return HOOK_NONE;
@@ -195,7 +191,10 @@ role_to_notify(const PgraftHaLocal *local, const PgraftHaDocument *document)
  * ----------------------------------------------------------------
  */
 
-/* Locked; -1 while a command runs, or after a message. */
+/*
+ * Opens, locks and reads the file, and returns its descriptor.  Returns -1 while a command
+ * runs, or if the file cannot be opened.
+ */
 static int
 open_record(HookRecord *record)
 {
@@ -223,7 +222,7 @@ open_record(HookRecord *record)
 	return fd;
 }
 
-/* What cannot be read counts as nothing told. */
+/* Parses the file.  Invalid contents mean that no role was reported yet. */
 static void
 read_record(int fd, HookRecord *record)
 {
@@ -248,7 +247,10 @@ read_record(int fd, HookRecord *record)
 			record->state = (int) i;
 }
 
-/* Called by the keeper, too, which may allocate nothing and log nothing. */
+/*
+ * Overwrites the file, and returns whether that succeeded.  The keeper calls this too, so
+ * it must neither allocate nor log.
+ */
 static bool
 write_record(int fd, const HookRecord *record)
 {
@@ -263,6 +265,7 @@ write_record(int fd, const HookRecord *record)
 	return pwrite(fd, line, RECORD_SIZE, 0) == RECORD_SIZE;
 }
 
+/* Logs how the last command ended. */
 static void
 log_end(const HookRecord *record)
 {
@@ -292,7 +295,10 @@ log_end(const HookRecord *record)
  * ----------------------------------------------------------------
  */
 
-/* The lock goes to the keeper; without a command to run the role is only noted. */
+/*
+ * Records the new role, and forks a keeper that inherits the lock and runs the command.
+ * Without a command it only records the role.  Returns false on failure.
+ */
 static bool
 start_command(int fd, HookRole old_role, HookRecord *record, const PgraftHaDocument *document)
 {
@@ -344,6 +350,7 @@ start_command(int fd, HookRole old_role, HookRecord *record, const PgraftHaDocum
 	return true;
 }
 
+/* Builds the command's environment, terminated by NULL. */
 static void
 fill_environment(char **environment, HookRole old_role, const HookRecord *record,
 				 const PgraftHaDocument *document)
@@ -378,8 +385,9 @@ fill_environment(char **environment, HookRole old_role, const HookRecord *record
 }
 
 /*
- * The keeper.  It was forked from a server process and must leave everything of
- * it alone; all signals are blocked when it begins.
+ * Main function of the keeper: runs the command, kills it at its deadline, and records the
+ * result.  The keeper was forked from a server process, and must touch none of its state.
+ * All signals are blocked on entry.
  */
 static void
 run_keeper(int fd, HookRecord record, char *const *environment)
@@ -434,6 +442,7 @@ run_keeper(int fd, HookRecord record, char *const *environment)
 	_exit(0);
 }
 
+/* Executes the command in a shell, with its output going to the server log. */
 static void
 run_command(char *const *environment)
 {
@@ -462,6 +471,7 @@ monotonic_ms(void)
 	return (int64) now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+/* Handles SIGCHLD in the keeper by doing nothing. */
 static void
 wake_up(int signal_number)
 {

@@ -1,29 +1,9 @@
 /*-------------------------------------------------------------------------
  *
  * internal.h
- *	  What the files of the "pgraft ha" worker share, and nobody else sees.
+ *	  Declarations shared by the files of the "pgraft ha" worker.
  *
- * Rules of this room
- *	- One process without a database connection.  It may block: nothing else waits for it.
- *	- Each turn takes a step towards what the cluster document wants.  Every step can be
- *	  taken again, so nothing is lost with the process.
- *	- Nothing in here decides who is the primary (src/document does) or what this server does about
- *	  it (src/policy does).  Nothing raises the fence (the consensus worker does,
- *	  src/worker/policy_host.c).
- *	- Changes of the cluster are proposed as commands of the cluster document, through role.c.
- *
- * Where to look
- *		the process and its turns	executor.c, role.c
- *		observations and actions	executor_standby.c, executor_primary.c
- *		what WAL this server has	seal.c, reconnect.c, wal_end.c, timeline.c, position.c
- *		changes of its role			promote.c, demote.c, switchover.c
- *		for whom commits wait		sync_quorum.c
- *		WAL for other members		slots.c, reservations.c, logical_slots.c, space.c
- *		the archive					archive.c, archive_hole.c, archive_timelines.c
- *		what administrators see		problems.c, waiting.c, hook.c
- *		connection poolers			poolers.c, proxies.c
- *		settings and memory			auto_conf.c, cluster_conf.c, recovery_shmem_restart.c
- *		restarts and new copies		task.c, clones.c
+ * README.md describes the design, and says which file does what.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -40,297 +20,389 @@
 
 /* ---- position.c ---- */
 /*
- * Compares WAL that ends there with what this server has confirmed.  A loss is logged once, and
- * becomes one of the member's problems.
+ * Checks whether WAL that ends at `end` is less than this server has confirmed.  Logs a
+ * loss once, and publishes it as one of the member's problems.
  */
 extern void pgraft_ha_show_lost_wal(XLogRecPtr end);
 
-/* Each turn out of recovery, before anything else.  Compares once. */
+/*
+ * Checks once whether recovery has ended before the confirmed position.  Called first in
+ * each turn out of recovery.
+ */
 extern void pgraft_ha_check_recovery_end(void);
 
-/* For a server that was promoted at `fork`, and counts: what it has lost is given up. */
+/* Forgets a loss of WAL, because the cluster has made this server its primary at `fork`. */
 extern void pgraft_ha_accept_loss(XLogRecPtr fork);
 
-/* Each turn of a primary that serves. */
+/* Advances the position file of a serving primary.  Called in each turn. */
 extern void pgraft_ha_record_primary_position(void);
 
-/* Where the last record of WAL ends, on a server that is out of recovery. */
+/* Returns the end of the last inserted WAL record.  The server must be out of recovery. */
 extern XLogRecPtr pgraft_ha_end_of_records(void);
 
 /*
- * Up to where the data files have changes.  A copy whose WAL ends before that can neither
- * become the primary nor follow one that lacks these changes.  Nor can it become the primary
- * before the end of its backup was replayed.
+ * Returns the position up to which the data files have changes, and sets *backup_ended if
+ * the end of the base backup has been replayed.  A copy whose WAL ends before that position
+ * can neither become the primary nor stream from one that lacks those changes.  Nor can it
+ * become the primary before its backup has ended.
  */
 extern XLogRecPtr pgraft_ha_needed_position(bool *backup_ended);
 
 /* ---- seal.c ---- */
 /*
- * Closes the way for WAL and acknowledgements, and ends the walreceiver.  One that is only
- * connected, for `epoch`, stays.  Returns true once the end of the local WAL is known (*lsn
- * on *timeline); until then it is to be called again.
+ * Stops this server from receiving and acknowledging WAL, and terminates the walreceiver.
+ * A walreceiver that only waits, for a server or for `epoch` to open, stays.  Returns true
+ * once the end of the local WAL is known (*lsn on *timeline).  Call it again until then.
  */
 extern bool pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline);
 
-/* Whether a receiver is connected to the server that it was opened for. */
+/* Returns whether the seal is open and a walreceiver is streaming. */
 extern bool pgraft_ha_receives(void);
 
-/* Lets the receiver connect to the server that is being promoted for that epoch. */
+/* Lets the walreceiver connect to the server that is being promoted for this epoch. */
 extern void pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port);
 
-/* Returns how often in a row the primary of that epoch lacked the WAL that this server asked for. */
+/*
+ * Returns how many times in a row the primary of this epoch has lacked the WAL that this
+ * server requested.
+ */
 extern uint32 pgraft_ha_count_refusals(uint64 epoch);
 
-/* Lets the receiver follow that server, the primary by that promotion. */
+/* Lets the walreceiver stream from this server address, which is the primary by the given promotion. */
 extern void pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port);
 
 /* ---- reconnect.c ---- */
-/* After each turn.  Returns in how many milliseconds it wants to be called again. */
+/*
+ * Wakes recovery if it sleeps before its next attempt to get WAL and that attempt is due.
+ * Called after each turn.  Returns the milliseconds until the next call.
+ */
 extern long pgraft_ha_hasten_reconnect(void);
 
-/* ---- timeline.c: which promotion began a timeline, by the WAL itself ---- */
+/* ---- timeline.c ---- */
 /*
- * The tag of the promotion that began this timeline there; 0 when that WAL is not
- * on this server.
+ * Returns the tag of the promotion that began this timeline at `fork`, or 0 if that WAL is
+ * not on this server.
  */
 extern uint64 pgraft_ha_timeline_tag(TimeLineID timeline, XLogRecPtr fork);
 
-/* Reads the segments of *timeline alone, which must stay where it is; palloc'd. */
+/* Returns a palloc'd reader for the segments of *timeline only.  *timeline must outlive the reader. */
 extern XLogReaderState *pgraft_ha_open_wal(XLogReaderRoutine *routine, TimeLineID *timeline);
 
-/* Where the record begins that follows one that ended there, maybe with its page. */
+/* Returns where the next record begins if one ends at lsn, skipping any page header. */
 extern XLogRecPtr pgraft_ha_record_after(XLogRecPtr lsn);
 
 /*
- * Finds out whose WAL the timeline has on this server.  False when the document knows no
- * promotion with that WAL.  The answer is remembered, since the timeline's first segment
- * will be removed.
+ * Finds the epoch and the tag of a timeline on this server.  Returns false if the document
+ * has no promotion with that WAL.  The answer is cached, because the timeline's first
+ * segment will be removed.
  */
 extern bool pgraft_ha_recognize_timeline(const PgraftHaDocument *document, TimeLineID timeline,
 										 PgraftHaWal *wal);
 
 /* ---- wal_end.c ---- */
 /*
- * Where the complete records on this standby end, replayed or not.  None may be added
- * meanwhile.  False when the end is not known yet: then it is to be called again.
+ * Finds the end of the complete WAL records on this standby, whether replayed or not.  No
+ * WAL may be added meanwhile.  Returns false if the search is not finished; call it again
+ * then.
  */
 extern bool pgraft_ha_find_end(XLogRecPtr *lsn, TimeLineID *timeline);
 
 /* Makes the next search begin at the replayed position again. */
 extern void pgraft_ha_forget_end(void);
 
-/* Whether replay stands before a record that this server has confirmed and cannot read. */
+/*
+ * Returns whether replay has stopped at a record that this server has confirmed and cannot
+ * read.  A walreceiver may be running: it changes nothing before the confirmed position.
+ */
 extern bool pgraft_ha_replay_meets_damage(void);
 
 /* ---- promote.c ---- */
-/* Asks for the promotion; true once this server is out of recovery. */
+/* Requests the promotion of this server, once per epoch.  Returns true when it is out of recovery. */
 extern bool pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag);
 
-/* Where the timeline of this server, which is not in recovery, began. */
+/* Gets this server's timeline and the position where it began.  The server must be out of recovery. */
 extern void pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork);
 
 /*
- * Goes on with the checkpoint after a promotion; true when there is none (left).  anybodys:
- * also after a promotion that this worker did not ask for.
+ * Requests and polls the checkpoint after a promotion.  Returns true if it is complete, or
+ * if none is needed.  With any_promotion, this also covers a promotion that pgraft did not
+ * request.
  */
 extern bool pgraft_ha_finish_promotion(bool anybodys);
 
 /* ---- demote.c ---- */
-/* On a primary, each turn: ends the sessions once another primary can have replaced it. */
+/*
+ * Terminates the sessions of a primary that may have been replaced, once after each loss of
+ * the lease.  A client that connects later wants to inspect the server, and stays.  Called
+ * in each turn.
+ */
 extern void pgraft_ha_send_clients_away(void);
 
 /*
- * Tells sessions of clients to end, and background workers that have written
- * something.  Returns how many there are; their process ids go to pids, which
- * has room for MaxBackends.  A dormant session has been idle for a second, outside
- * a transaction, and holds no advisory lock.
+ * Terminates client sessions, and background workers that have written something.  Returns
+ * their number, and stores their sorted process ids in `pids`, which has MaxBackends
+ * elements.  Dormant sessions are included only with also_dormant: they have been idle for
+ * a second, outside a transaction, and hold no advisory lock.
  */
 extern int	pgraft_ha_signal_sessions(pid_t *pids, bool also_dormant);
 
-/* How many of these sessions have not ended. */
+/* Returns how many of these sessions still exist.  `pids` must be sorted. */
 extern int	pgraft_ha_count_sessions(const pid_t *pids, int n);
 
-/* Signals all sessions, and waits a moment for them to end. */
+/* Terminates all sessions, and waits briefly for them to exit. */
 extern void pgraft_ha_end_sessions(void);
 
-/* Does not return: the server is reinitialised and starts as a standby. */
+/* Fences this server, and has the postmaster restart it as a standby.  Does not return. */
 extern void pgraft_ha_demote(const char *reason) pg_attribute_noreturn();
 
-/* Does not return either: the server, a standby, begins recovery once more. */
+/* Has the postmaster restart the recovery of this standby.  Does not return. */
 extern void pgraft_ha_restart_recovery(const char *reason) pg_attribute_noreturn();
 
 /* ---- switchover.c, on the primary ---- */
 /* Forgets an earlier switchover, and requests a checkpoint. */
 extern void pgraft_ha_begin_handover(const PgraftHaDocument *document);
 
-/* Returns whether a checkpoint has completed since. */
+/* Returns whether a checkpoint has completed since pgraft_ha_begin_handover(). */
 extern bool pgraft_ha_handover_is_checkpointed(void);
 
-/* Has poolers and proxies hold their clients.  Returns true when they do, or have taken too long. */
+/*
+ * Asks poolers and proxies to pause their clients.  Returns true when they have, or have
+ * taken too long.
+ */
 extern bool pgraft_ha_pause_clients(const PgraftHaDocument *document, raft_time since);
 
-/* Tells the busy sessions of a fenced server to end.  Returns true when they have. */
+/* Terminates the busy sessions of a fenced server.  Returns true when they have exited. */
 extern bool pgraft_ha_end_busy_sessions(void);
 
-/* Flushes the WAL, and keeps more from being written.  Returns its end, or 0 if more came in between. */
+/*
+ * Flushes the WAL, and prevents any more from being written.  Returns its end, or Invalid
+ * if more was flushed in between.
+ */
 extern XLogRecPtr pgraft_ha_hold_wal(void);
+
+/* Undoes pgraft_ha_hold_wal(), if it is in effect. */
 extern void pgraft_ha_release_wal(void);
 
 /* ---- proxies.c ---- */
-/* Asks the proxies to release this server.  True when all have, or "limit_ms" after the first call. */
+/*
+ * Asks the proxies to release this server.  Returns true when all that answer have done so,
+ * or limit_ms after the first call.
+ */
 extern bool pgraft_ha_leave_proxies(int limit_ms);
+
+/* Logs each proxy that has not released this server. */
 extern void pgraft_ha_log_busy_proxies(void);
 
-/* Each turn: takes that back, unless a switchover or a task is still about to stop this server. */
+/*
+ * Withdraws that request, unless a switchover or a task is still about to stop this server.
+ * Called in each turn.
+ */
 extern void pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_stops_server);
 
 /* ---- poolers.c ---- */
-/* Each turn: starts the process that speaks to connection poolers, if there are any. */
+/* Starts "pgraft poolers" if there are poolers and it is not running.  Called in each turn. */
 extern void pgraft_ha_watch_poolers(void);
 
 /*
- * On a primary that is ready to hand over since that time: has the poolers paused.  True when
- * it need not wait for them any longer.
+ * Asks the poolers to pause for the switchover of this primary, which has been ready since
+ * `since`.  Returns true when it need not wait for them any longer.
  */
 extern bool pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since);
 
 /* ---- auto_conf.c ---- */
-/* Changes one of the file's settings in memory; value NULL = the file is not to have it. */
+/* Changes a setting of pgraft.auto.conf in memory.  A NULL value removes it. */
 extern void pgraft_ha_set_auto(const char *name, const char *value);
 
-/* NULL = the file does not have it. */
+/* Returns a setting of that file, or NULL if it is not set there. */
 extern const char *pgraft_ha_get_auto(const char *name);
 
-/* Writes the file and has it read, if something was changed; raises ERROR. */
+/* Writes the file and triggers a reload, if anything has changed.  Raises ERROR on failure. */
 extern void pgraft_ha_write_auto(void);
 
-/* Whether postgresql.conf, or a file that it includes, sets this elsewhere. */
+/*
+ * Returns whether postgresql.conf, or a file that it includes other than pgraft.auto.conf,
+ * has this setting.  Also returns true if the files have an error, which the postmaster
+ * reports.
+ */
 extern bool pgraft_ha_is_set_by_hand(const char *name);
 
 /* ---- cluster_conf.c ---- */
-/* Each turn: brings the settings that all members have in common to this server. */
+/* Applies the cluster's shared settings to this server.  Called in each turn. */
 extern void pgraft_ha_watch_settings(const PgraftHaDocument *document);
 
 /* Proposes a value for one of pgraft's own keys, unless it has one.  The caller retries. */
 extern void pgraft_ha_put_back(const char *key, const char *value);
 
-/* Makes a request, and waits a second at most.  Returns false instead of raising an error. */
+/*
+ * Sends a request to the consensus worker, and waits for at most a second.  Returns false
+ * instead of raising an error.
+ */
 extern bool pgraft_ha_try_call(PgraftCall *call);
 
 /* ---- cluster_hba.c ---- */
-/* Each turn: brings the shared rules of pg_hba.conf to this server. */
+/* Applies the shared rules of pg_hba.conf to this server.  Called in each turn. */
 extern void pgraft_ha_watch_hba(void);
 
 /* ---- space.c ---- */
-/* Bytes of all segments in pg_wal. */
+/* Returns the total size of the segments in pg_wal, in bytes. */
 extern uint64 pgraft_ha_wal_size(void);
 
-/* Each turn: chooses max_slot_wal_keep_size. */
+/*
+ * Adjusts max_slot_wal_keep_size to the disk.  Called in each turn.  It ignores small
+ * changes, which are not worth a reload, and changes nothing while clients wait for a
+ * primary.
+ */
 extern void pgraft_ha_watch_space(const PgraftHaDocument *document);
 
 /* ---- sync_quorum.c ---- */
-/* On the primary: changes of the sync set. */
+/* Runs one step of the sync policy on the primary, and proposes its commands. */
 extern void pgraft_ha_watch_sync(const PgraftHaDocument *document);
+
+/*
+ * Returns whether enough standbys are on the timeline that began at `fork` that no failover
+ * can miss it.
+ */
 extern bool pgraft_ha_is_followed(const PgraftHaDocument *document, XLogRecPtr fork);
 
 /* ---- slots.c ---- */
-/* On a primary that serves and on a standby that follows, each turn. */
+/*
+ * Creates, advances and drops replication slots, about once a second.  Called in each turn
+ * of a serving primary or a streaming standby, and at no other time: a slot costs a flush,
+ * which must not hold up a failover.
+ */
 extern void pgraft_ha_watch_slots(PgraftHaDocument *document);
 
 /*
- * Tells the cluster from where on the members and the archive need WAL, at intervals.  Before a
- * handover it tells the archive's progress at once.  Otherwise the next primary would report a gap for
- * archived WAL that it lacks.
+ * Proposes at intervals the positions from which the members and the archive need WAL.
+ * Before a handover it proposes the archive's progress at once.  Otherwise the next primary
+ * would report a gap for archived WAL that it lacks.
  */
 extern void pgraft_ha_publish_positions(const PgraftHaDocument *document, bool before_handover);
+
+/*
+ * Moves the members' slots back to the last redo point, before a promotion.  A rewound
+ * member replays from the redo point of its last common checkpoint, and pg_rewind takes
+ * that WAL from the new primary.  A standby has all WAL since its last restartpoint, which
+ * is no later.
+ */
 extern void pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document);
+
+/* Returns whether the slot exists and a process is using it. */
 extern bool pgraft_ha_slot_is_active(const char *name);
 
-/* Says in the log why it cannot, if so. */
+/* Drops a slot unless it is in use.  Logs an error instead of raising it. */
 extern void pgraft_ha_drop_slot(const char *name);
+
+/*
+ * Clears the xmin of a slot that is not in use.  With hot_standby_feedback a slot keeps the
+ * xmin of its member's queries.  A standby would feed that back to the primary for as long
+ * as the slot exists, and vacuum would stop removing rows.  A member that returns sends its
+ * xmin again.
+ */
 extern void pgraft_ha_forget_xmin(const char *name);
 
 /* ---- logical_slots.c ---- */
 /*
- * Drops the logical slots from when this server was the primary.  Physical ones of then keep no
- * old row versions any more.
+ * Drops the logical slots that remain from this server's time as the primary, and clears
+ * the xmin of such physical slots.
  */
 extern void pgraft_ha_drop_left_slots(const PgraftHaDocument *document);
 
-/* PostgreSQL 17 and later: whom logical slots that fail over wait for. */
+/* Sets the standbys for which logical failover slots wait, from PostgreSQL 17 on. */
 extern void pgraft_ha_watch_failover_slots(const PgraftHaDocument *document);
 
 /* ---- archive.c, on the primary ---- */
-/* Up to where all WAL is archived; without an archive, up to where it is flushed. */
+/*
+ * Returns the position up to which all WAL is archived.  Without an archive, or with
+ * archive_mode = always, returns the flush position.
+ */
 extern XLogRecPtr pgraft_ha_archived_until(void);
 
-/* Each turn: completes a segment if the archiver needs one to try the archive with. */
+/* Completes a WAL segment if the archiver needs one to test the archive with.  Called in each turn. */
 extern void pgraft_ha_serve_archiver(void);
 
 /*
- * After a promotion: archives what the old primary left.  Returns at once when that is
- * done.
+ * Marks for archiving what the old primary may not have archived.  It acts once per epoch,
+ * and must be called before the first checkpoint can remove WAL.
  */
 extern void pgraft_ha_take_over_archive(PgraftHaDocument *document);
 
 /* ---- archive_hole.c, on the primary ---- */
-/* So many segments before `end` are in no archive, and on no server. */
+/* Records a gap in the archive: this many segments before `end` are on no server either. */
 extern void pgraft_ha_record_hole(int segments, XLogRecPtr end);
 
-/* Forgets the hole when a base backup was taken after it. */
+/* Forgets the gap if a base backup was taken after it. */
 extern void pgraft_ha_close_hole(void);
-extern int	pgraft_ha_hole_segments(void);	/* 0 = no hole */
+
+/* Returns the number of segments in the gap, or 0 if there is none. */
+extern int	pgraft_ha_hole_segments(void);
 
 /* ---- archive_timelines.c ---- */
-/* Each turn: asks the archive for newer timelines.  Returns in how many milliseconds to look again. */
+/*
+ * Queries the archive for newer timelines in the background.  Called in each turn.  Returns
+ * the milliseconds until the next call.
+ */
 extern long pgraft_ha_watch_archive_timelines(const PgraftHaDocument *document);
 
 /* Returns the archive's newest timeline if that is newer than the cluster's, and otherwise 0. */
 extern TimeLineID pgraft_ha_foreign_timeline(const PgraftHaDocument *document);
 
-/* Before a promotion: makes it choose a number above those of the cluster and the archive. */
+/* Makes the next promotion choose a timeline above those of the cluster and the archive. */
 extern void pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own);
 
 /* ---- waiting.c ---- */
-/* Each turn: says in the log for whom the cluster waits, once that takes long. */
+/*
+ * Logs which members the cluster waits for, once it has had no primary for a second.
+ * Called in each turn.
+ */
 extern void pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local);
 
 /* ---- reservations.c ---- */
-#define PGRAFT_HA_COPY_SLOT_PREFIX "pgraft_copy"	/* and the id of who is
-													 * copied */
-/* On a primary that serves and on a standby that follows, each turn. */
+#define PGRAFT_HA_COPY_SLOT_PREFIX "pgraft_copy"	/* followed by the id of
+													 * the member */
+/* Drops the slots of copies that no longer need them.  Called from pgraft_ha_watch_slots(). */
 extern void pgraft_ha_watch_reservations(PgraftHaDocument *document);
 
 /* ---- hook.c ---- */
 /*
- * Runs the command of pgraft.on_role_change if this server has another role than the command
- * was told last.  Logs how the last command ended.  Does not wait.
+ * Starts the command of pgraft.on_role_change if the role has changed since its last run,
+ * and logs how that run ended.  Does not wait.  Errors are only logged, because they must
+ * not prevent a change of role.  Called in each turn, and before a demotion.
  */
 extern void pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument *document);
 
 /* ---- task.c ---- */
 /*
- * Each turn: begins what the cluster asked of this server, and notes in `local` how far it
- * is.  True when that has changed.
+ * Begins a task that was requested of this server, and records its progress in `local`.
+ * Returns true if `local` has changed.  Called in each turn.
  */
 extern bool pgraft_ha_watch_task(PgraftHaLocal *local);
 
-/* Whether a task that stops this server is accepted, and has neither ended nor failed. */
+/*
+ * Returns whether a task that stops this server has been accepted, and has neither finished
+ * nor failed.
+ */
 extern bool pgraft_ha_task_stops_server(const PgraftHaLocal *local);
 
-/* After the settings were read. */
+/* Returns whether a changed setting needs a restart.  Call it after reading the configuration files. */
 extern bool pgraft_ha_waits_for_restart(void);
 
 /* ---- recovery_shmem_restart.c ---- */
-/* Each turn: starts recovery again if it needs more room, and does not return then. */
+/*
+ * Restarts recovery if it needs more shared memory, and does not return in that case.
+ * Called in each turn.
+ */
 extern void pgraft_ha_watch_recovery_shmem(const PgraftHaDocument *document);
 
 /* ---- role.c ---- */
 /*
- * Proposes a command of the cluster document.  False when it was refused, came too late,
- * or has an unknown outcome: a later turn looks again.
+ * Proposes a command of the cluster document, and waits for up to a second.  Returns false
+ * if it was refused, came too late, or has an unknown outcome; a later turn then decides
+ * again.
  */
 extern bool pgraft_ha_try_propose(PgraftHaCommand *command);
+
+/* Does the same as pgraft_ha_try_propose(), with the given timeout. */
 extern bool pgraft_ha_try_propose_within(PgraftHaCommand *command, int timeout_ms);
 
 #endif							/* PGRAFT_HA_INTERNAL_H */

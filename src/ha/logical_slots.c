@@ -1,21 +1,22 @@
 /*-------------------------------------------------------------------------
  *
  * logical_slots.c
- *	  Replication slots that are no member's and stay behind when another server becomes
- *	  the primary.
+ *	  Cleans up the replication slots that belong to no member and remain when another
+ *	  server becomes the primary.
  *
- * Called by "pgraft ha" alone.  No subscriber reads a slot of a server that is a standby
- * now, and the slot would hold all WAL from then on.  When the server is the primary once
- * more, the primary in between has removed rows of the catalogs that decoding needs, and
- * has sent its subscribers changes of which this slot knows nothing.  So the slot is dropped,
- * and an error tells its subscriber.
+ * Called by "pgraft ha" alone.  No subscriber reads a logical slot on a former primary, and
+ * the slot would retain all WAL from then on.  If the server becomes the primary again, the
+ * primary in between has removed catalog rows that decoding needs, and has sent its
+ * subscribers changes that this slot knows nothing about.  So the slot is dropped, and its
+ * subscriber gets an error.
  *
- * A physical slot stays for whoever streams from here again: within the bound of space.c its
- * WAL harms nobody.  But its old xmin does.  With hot_standby_feedback this server would feed
- * it back to the primary, and vacuum would remove nothing any more in the whole cluster.
+ * A physical slot stays for whoever streams from here again: within the limit of space.c
+ * its WAL does no harm.  Its old xmin does, though.  With hot_standby_feedback this server
+ * would feed it back to the primary, and vacuum would stop removing rows in the whole
+ * cluster.
  *
- * A logical slot that was made on a standby, or that PostgreSQL itself synchronises there (17
- * and later), is somebody's present business and stays.
+ * A logical slot that was created on a standby, or that PostgreSQL synchronizes there (17
+ * and later), is still in use and stays.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -67,6 +68,7 @@ pgraft_ha_drop_left_slots(const PgraftHaDocument *document)
 	}
 }
 
+/* Clears the xmin of each unused physical slot whose position is before `end`. */
 static void
 forget_left_xmins(XLogRecPtr end)
 {
@@ -81,7 +83,7 @@ forget_left_xmins(XLogRecPtr end)
 	}
 }
 
-/* Where another server took over from this one for the last time; Invalid = never. */
+/* Returns the position at which another server last took over from this one, or Invalid if none has. */
 static XLogRecPtr
 replaced_at(const PgraftHaDocument *document)
 {
@@ -103,8 +105,8 @@ replaced_at(const PgraftHaDocument *document)
 }
 
 /*
- * Finds a slot that began before `end` and that no process reads now; a physical one only if
- * it holds an xmin.
+ * Finds an unused logical or physical slot whose position is before `end`, and stores its
+ * name.  A physical slot counts only if it holds an xmin.  Returns false if there is none.
  */
 static bool
 find_left_slot(XLogRecPtr end, bool logical, char *name)
@@ -137,11 +139,11 @@ find_left_slot(XLogRecPtr end, bool logical, char *name)
  */
 
 /*
- * A subscriber must not have what the next primary lacks.  So slots that fail over wait
- * for the standbys that are there (synchronized_standby_slots); one that is away would
- * hold up all subscribers, and a distant one that leads only by hand would slow them down.
- * The setting means nothing on a standby, and must not be in force with the old names when
- * that is promoted.
+ * Sets synchronized_standby_slots to the connected standbys that may become the primary,
+ * because a subscriber must not have what the next primary lacks.  An absent standby would
+ * hold up all subscribers, and a distant one that is only promoted manually would slow them
+ * down.  On a standby the setting is cleared, so that old names are not in force after a
+ * promotion.
  */
 void
 pgraft_ha_watch_failover_slots(const PgraftHaDocument *document)

@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * pace.c
- *	  Measures what health cannot see in one look: how long commits wait, and how fast replay is.
+ *	  Measures what a single health check cannot see: how long commits wait, and how fast
+ *	  replay is.
  *
  * Called by "pgraft ha" alone, from problems.c.
  *
@@ -31,9 +32,10 @@
 static XLogRecPtr oldest_wait(XLogRecPtr *newest);
 
 /*
- * PostgreSQL does not note when a wait began.  So the newest position for which a session waits
- * is marked: whoever waits for that position or an earlier one later has waited since then.  A
- * server that writes no WAL is not looked at.
+ * Detects a long wait by sampling, because PostgreSQL does not record when a wait began.
+ * It marks the newest position for which a session waits.  Any session that later waits for
+ * that position or an earlier one has waited since then.  A server that writes no WAL is
+ * not sampled.
  */
 bool
 pgraft_ha_commits_are_stuck(void)
@@ -67,7 +69,10 @@ pgraft_ha_commits_are_stuck(void)
 	return mark != InvalidXLogRecPtr && sampled_at - marked_at >= STUCK_MS;
 }
 
-/* Both positions are invalid if no session waits. */
+/*
+ * Returns the oldest position for which a session waits, and stores the newest.  Both are
+ * Invalid if no session waits.
+ */
 static XLogRecPtr
 oldest_wait(XLogRecPtr *newest)
 {
@@ -90,9 +95,10 @@ oldest_wait(XLogRecPtr *newest)
 }
 
 /*
- * An interval shows the speed only if replay had work all the time: it has not reached what was
- * received when the interval began.  It must also have moved in the intervals before and after,
- * because a failover waits for no pause, delay or query.
+ * Estimates the remaining replay time from a moving average of the speed.  An interval
+ * counts only if replay had work throughout, that is, has not reached what was received at
+ * its start.  Replay must also have advanced in the intervals before and after, because a
+ * failover waits for no pause, delay or query.
  */
 uint64
 pgraft_ha_estimate_replay(XLogRecPtr received, XLogRecPtr replayed)

@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * poolers.c
- *	  What "pgraft ha" does about connection poolers: it starts the process that speaks to
- *	  them, has them paused before a switchover, and says how they are.
+ *	  Starts the process that talks to connection poolers, requests their pause before a
+ *	  switchover, and reports their state.
  *
- * The poolers pause only if the next primary reaches them, too: somebody must let them go on.
- * A switchover waits for them for pgraft.pooler_timeout, and never for one that does not
- * answer.
+ * The poolers are paused only if the next primary reaches them too, because it must resume
+ * them.  A switchover waits for them for at most pgraft.pooler_timeout, and never for one
+ * that does not answer.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -58,7 +58,10 @@ pgraft_ha_watch_poolers(void)
 	(void) RegisterDynamicBackgroundWorker(&worker, NULL);
 }
 
-/* In the setting, or paused from before.  A server without poolers asks its disk only once. */
+/*
+ * Returns whether poolers are configured, or may still be paused from an earlier
+ * switchover.  A server without poolers checks its disk only once.
+ */
 static bool
 has_poolers(void)
 {
@@ -104,13 +107,14 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 	return true;
 }
 
-/* How many processes of poolers the member has said that it reaches. */
+/* Returns how many pooler processes the member has reported that it reaches. */
 static uint32
 count_reached(const PgraftHaMember *member)
 {
 	return (uint32) pgraft_reported_value(member, PGRAFT_REACHES_POOLERS);
 }
 
+/* Returns the greatest number of pooler processes that another member reaches. */
 static uint32
 most_reached_by_others(const PgraftHaDocument *document)
 {
@@ -124,9 +128,10 @@ most_reached_by_others(const PgraftHaDocument *document)
 }
 
 /*
- * A server that has just started, as one that has handed over, knows nothing of the poolers
- * for a moment.  What it said before holds until then.  If there is still no process for them
- * later, nobody can let them go on.
+ * Adds the state of the poolers to the report.  A server that has just started or handed
+ * over knows nothing about them for a moment, and repeats its last report.  If there is
+ * still no process for them after that, they count as silent, since nobody could resume
+ * them.
  */
 void
 pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, StringInfo text)

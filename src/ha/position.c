@@ -6,10 +6,10 @@
  * Called by "pgraft ha" alone.  src/hooks/position_file.c knows what was confirmed, and
  * src/policy/own_wal.c decides what follows from a loss.
  *
- * A standby compares whenever it has found the end of its WAL.  But damage can come later, or lie in a
- * part that the search has skipped.  Recovery then ends early without a word.  So a server compares
- * once more when it has left recovery, before it accepts writes.  New WAL takes the place of the
- * lost one from then on, and the note records that.
+ * A standby compares whenever it has found the end of its WAL.  But damage can come later,
+ * or lie in a part that the search has skipped.  Recovery then ends early without an error.
+ * So a server compares again when it has left recovery, before it accepts writes.  From
+ * then on new WAL overwrites the lost WAL, and the position file records that.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -37,6 +37,7 @@ static PgraftOwnWal own_wal(XLogRecPtr end);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
+/* Returns the input for the policy's check of WAL that ends at `end`. */
 static PgraftOwnWal
 own_wal(XLogRecPtr end)
 {
@@ -71,7 +72,7 @@ pgraft_ha_show_lost_wal(XLogRecPtr end)
 	}
 }
 
-/* A server that has started without recovery has replayed nothing. */
+/* Skips the comparison if the server has started without recovery, and so has replayed nothing. */
 void
 pgraft_ha_check_recovery_end(void)
 {
@@ -100,7 +101,10 @@ pgraft_ha_accept_loss(XLogRecPtr fork)
 	pgraft_ha_publish();
 }
 
-/* The flushed position may lie within a record, so the end of a record waits until it is flushed. */
+/*
+ * Records only ends of records.  The flush position may lie within a record, so an end is
+ * remembered until it has been flushed.
+ */
 void
 pgraft_ha_record_primary_position(void)
 {
@@ -117,8 +121,8 @@ pgraft_ha_record_primary_position(void)
 }
 
 /*
- * Where the next record would be written lies behind a page header when the last
- * one ended with its page.
+ * Derives the end from the insert position, which lies after a page header if the last
+ * record ended with its page.
  */
 XLogRecPtr
 pgraft_ha_end_of_records(void)
@@ -144,7 +148,7 @@ pgraft_ha_needed_position(bool *backup_ended)
 	LWLockRelease(ControlFileLock);
 	needed = good ? Max(control->minRecoveryPoint, control->backupEndPoint) : InvalidXLogRecPtr;
 
-	/* where a backup of a primary ends only its WAL says */
+	/* only the WAL says where a backup of a primary ends */
 	*backup_ended = good && control->backupStartPoint == InvalidXLogRecPtr;
 	pfree(control);
 	return needed;

@@ -1,13 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * problems.c
- *	  A server in HA mode looks after itself: what is out of order here, before it
- *	  becomes an accident.
+ *	  Collects the problems of this server, and reports them to the cluster.
  *
- * Called by "pgraft ha" once a second.  What it finds is in shared memory for this
- * server's own views, and in the cluster document for all others; the document is
- * changed only when the text is, so values are rounded.  What needs system calls is looked at
- * less often, and after each reload.
+ * Called by "pgraft ha" once a second.  The report goes to shared memory for this server's
+ * own views, and to the cluster document for all other members.  Each change of the text
+ * changes the document, so values are rounded.  Checks that need system calls run less
+ * often, and after each reload.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -47,8 +46,8 @@
 
 #include "executor_internal.h"
 
-#define DUPLICATE_MS 600000		/* a duplicate member greets no more once it
-								 * was told */
+#define DUPLICATE_MS 600000		/* a duplicate stops connecting once it was
+								 * told */
 #define POLL_MS 1000
 #define FILE_POLL_MS 3000
 #define PROPOSE_MS 100			/* a report of problems must hold up nothing */
@@ -58,7 +57,7 @@
 #define STANDS_MS 3000
 #define LEAST_REPLAY_MS 200
 
-/* Those that were looked at, so that directories of one disk are named once. */
+/* The disks that were already checked, so that each is reported once. */
 typedef struct Disks
 {
 	dev_t		devices[MAX_DISKS];
@@ -96,7 +95,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	PgraftHaCommand command;
 	StringInfoData text;
 
-	/* the member stands back in this turn, and would pass for a delayed one */
+	/* report at once, or the member would be taken for a delayed standby */
 	if (local->maintenance && !was_in_maintenance)
 		polled_at = told = 0;
 	was_in_maintenance = local->maintenance;
@@ -106,10 +105,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	was_stuck = stuck;
 	had_lost = local->lost_lsn;
 
-	/*
-	 * while clients wait for a primary, only a reason for that is worth the
-	 * time
-	 */
+	/* while clients wait for a primary, report only what explains the wait */
 	if ((document->phase != PGRAFT_HA_STEADY && local->lost_lsn <=
 		 pgraft_reported_value(me, PGRAFT_LOST_WAL)) ||
 		pgraft_monotonic_ms() - polled_at < POLL_MS)
@@ -134,8 +130,9 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 }
 
 /*
- * The most urgent come first, because what does not fit into the document is left out.  A witness
- * never becomes the primary, so it need not be like the primary.
+ * Builds the report.  The most urgent problems come first, because what does not fit into
+ * the document is left out.  A witness never becomes the primary, so checks for that role
+ * are skipped.
  */
 static void
 find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
@@ -194,7 +191,10 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, PGRAFT_STOP_DELAY, PGRAFT_HA_CLIENTS_STOP_MS);
 }
 
-/* Adds the urgent or the other problems of disks and files, as they were at the last look. */
+/*
+ * Adds the urgent or the other problems of disks and files.  The results are cached for a
+ * few seconds, or until a reload.
+ */
 static void
 find_in_files(StringInfo text, bool urgent)
 {
@@ -230,7 +230,10 @@ find_in_files(StringInfo text, bool urgent)
 		pgraft_add_problem(text, word, strtoull(strsep(&rest, " "), NULL, 10));
 }
 
-/* The names do not fit into the document, so only this server's own views have them. */
+/*
+ * Reports files that would make a copy fail.  Their names do not fit into the document, so
+ * only this server's own views show them.
+ */
 static void
 find_unreadable(StringInfo text)
 {
@@ -247,7 +250,10 @@ find_unreadable(StringInfo text)
 	}
 }
 
-/* As the primary, this server needs a sender for each other member, and two for a new copy. */
+/*
+ * Reports if outside clients leave too few walsenders.  As the primary, this server needs
+ * one for each other member, and two for a new copy.
+ */
 static void
 find_wal_senders(const PgraftHaDocument *document, StringInfo text)
 {
@@ -272,7 +278,10 @@ count_outside_senders(const PgraftHaDocument *document)
 	return foreign;
 }
 
-/* This reads the configuration files, so it is done once for each reload. */
+/*
+ * Reports the number of configuration lines that are overridden.  That needs a pass over
+ * the files, so it is counted once per reload.
+ */
 static void
 find_overruled(StringInfo text)
 {
@@ -293,6 +302,7 @@ find_overruled(StringInfo text)
  * ----------------------------------------------------------------
  */
 
+/* Reports disks that are nearly full, and tablespaces that are kept in the data directory. */
 static void
 find_full_disks(StringInfo text)
 {
@@ -319,8 +329,8 @@ find_full_disks(StringInfo text)
 }
 
 /*
- * 0 = not known, or a disk that was seen before.  Only the device tells disks apart: volumes
- * are often of one size.
+ * Returns how full the path's disk is, or 0 if that is unknown or the disk was already
+ * seen.  Disks are told apart by device, because volumes often have the same size.
  */
 static uint64
 used_percent(const char *path, Disks *seen)
@@ -340,7 +350,10 @@ used_percent(const char *path, Disks *seen)
 	return (total - available) * 100 / total;
 }
 
-/* Of the disks that only tablespaces are on.  A standby ends when it cannot replay into one. */
+/*
+ * Returns the usage of the fullest disk that holds only tablespaces.  A standby stops when
+ * it cannot replay into one.
+ */
 static uint64
 fullest_tablespace(Disks *seen)
 {
@@ -368,6 +381,7 @@ fullest_tablespace(Disks *seen)
  * ----------------------------------------------------------------
  */
 
+/* Reports how many megabytes this standby has yet to receive, if it is far behind. */
 static void
 find_receive_lag(const PgraftHaDocument *document, StringInfo text)
 {
@@ -379,6 +393,7 @@ find_receive_lag(const PgraftHaDocument *document, StringInfo text)
 		pgraft_add_problem(text, "receive_lag", pgraft_round_for_report((of_primary - own) / MEGABYTE));
 }
 
+/* Reports replay that is paused, delayed, stalled or far behind, and the time that it still needs. */
 static void
 find_replay(StringInfo text)
 {
@@ -451,8 +466,9 @@ archiver_fails(void)
 }
 
 /*
- * Settings of one member are not those of the next.  If only the old primary was set up to
- * archive, backups end with the failover, and no command fails.
+ * Searches the reports of the other members for a word.  It shows settings that differ
+ * between members: if only the old primary was set up to archive, backups end with the
+ * failover, and no command fails.
  */
 bool
 pgraft_ha_others_say(const PgraftHaDocument *document, const char *word)
@@ -467,6 +483,7 @@ pgraft_ha_others_say(const PgraftHaDocument *document, const char *word)
 	return false;
 }
 
+/* Reports the number of logical slots on the primary that would not survive a failover. */
 static void
 find_logical_slots(StringInfo text)
 {
@@ -488,6 +505,7 @@ find_logical_slots(StringInfo text)
 		pgraft_add_problem(text, "logical", n);
 }
 
+/* Reports the settings that size shared memory and differ between this standby and its primary. */
 static void
 find_settings(StringInfo text)
 {

@@ -4,18 +4,17 @@
  *	  Promotion of this server, as pg_promote() does it, and the checkpoint that
  *	  makes it complete.
  *
- * Called by "pgraft ha" alone, again and again until each function says that it
- * is done: nothing here waits.
+ * Called by "pgraft ha" alone.  Nothing here waits: each function is called repeatedly
+ * until it reports that it is done.
  *
- * What each crash leaves behind:
- *	before the file "promote" exists		a standby; the document assigns again
- *	until PostgreSQL writes WAL of the		the marker (start.c): a standby, as
- *	new timeline							before
- *	until the checkpoint afterwards			the marker (start.c): the server
- *											recovers as a fenced primary, because
- *											as a standby it would call data
- *											consistent that is not
- *	later									a standby like any other
+ * After a crash, the server starts as follows (start.c):
+ *
+ *	- Before the file "promote" exists: as a standby.  The document chooses again.
+ *	- Until PostgreSQL writes WAL on the new timeline: as a standby.  The marker shows
+ *	  that the promotion must be undone.
+ *	- Until the checkpoint after that: as a fenced primary, because of the marker.  As a
+ *	  standby it would consider its data consistent too early.
+ *	- Later: as a standby like any other.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -47,12 +46,12 @@
 #include "internal.h"
 
 #define PROMOTE_SIGNAL "promote"
-#define CONTROL_POLL_MS 200		/* between two looks at pg_control */
+#define CONTROL_POLL_MS 200		/* between two reads of pg_control */
 
 static void mark_promotion(TimeLineID timeline);
 static bool is_checkpointed(void);
 
-/* the promotion that this process has asked for; 0 = none */
+/* the epoch for which this process has requested a promotion; 0 = none */
 static uint64 requested_epoch = 0;
 
 bool
@@ -96,9 +95,9 @@ pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag)
 }
 
 /*
- * The marker is a link to nothing, whose text is the timeline that recovery ends on.  Clients
- * wait, so nothing is flushed: a link becomes durable with the next file of its directory, text
- * included.
+ * Creates the promotion marker: a dangling symbolic link whose target is the timeline on
+ * which recovery ends.  Clients are waiting, so nothing is flushed.  A link becomes
+ * durable, target included, with the next file of its directory.
  */
 static void
 mark_promotion(TimeLineID timeline)
@@ -114,7 +113,6 @@ mark_promotion(TimeLineID timeline)
 	pfree(marker);
 }
 
-/* The history file of the own timeline names the place where it began. */
 void
 pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork)
 {
@@ -129,8 +127,9 @@ pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork)
 }
 
 /*
- * The checkpoint that a promotion requests is spread over minutes; this one is
- * not.  pg_control tells when one of the new timeline has completed.
+ * Requests an immediate checkpoint, because the one that PostgreSQL requests after a
+ * promotion is spread over minutes.  pg_control shows when a checkpoint on the new timeline
+ * has completed.
  */
 bool
 pgraft_ha_finish_promotion(bool anybodys)
@@ -177,7 +176,10 @@ pgraft_ha_finish_promotion(bool anybodys)
 	return complete;
 }
 
-/* Not in recovery: whether a crash would recover from the own timeline alone. */
+/*
+ * Returns whether crash recovery would need only the current timeline.  The server must be
+ * out of recovery.
+ */
 static bool
 is_checkpointed(void)
 {

@@ -3,9 +3,9 @@
  * proxies.c
  *	  Lets proxies end their transactions before this server stops for a switchover or a task.
  *
- * The server only says that it is leaving.  Each proxy waits for such news in a session
- * (src/sql/proxies.c), and answers when it has released the server.  Nobody has to let a proxy go
- * on: it does so as soon as a server says that it is the primary.
+ * The server only announces that it is leaving.  Each proxy waits for such news in a
+ * session (src/sql/proxies.c), and answers when it has released the server.  Nobody has to
+ * resume a proxy: it continues as soon as a server says that it is the primary.
  *
  * Copyright (c) 2026, pgraft contributors
  *

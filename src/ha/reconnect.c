@@ -9,7 +9,7 @@
  *
  *	after a change of the epoch, or after new WAL	each 100 ms, for some attempts
  *	while the primary does not answer				each second
- *	if it answers and nothing comes of it			never: a full disk, for example
+ *	if it answers, but no WAL arrives			never: a full disk, for example
  *
  * Called by "pgraft ha" alone.
  *
@@ -36,7 +36,7 @@
 #define QUICK_ATTEMPTS 20
 #define SLOW_MS 1000
 #define ANSWERED_ATTEMPTS 3
-#define ALERT_MS 1000			/* for so long another failure is expected */
+#define ALERT_MS 1000			/* poll quickly for this long */
 #define FORGET_MS 10000			/* without a failure */
 
 static bool recovery_sleeps(void);
@@ -90,6 +90,7 @@ pgraft_ha_hasten_reconnect(void)
 	return now < alert_until ? PGRAFT_NEAR_MS : PGRAFT_CALM_MS;
 }
 
+/* Returns whether the startup process is sleeping for wal_retrieve_retry_interval. */
 static bool
 recovery_sleeps(void)
 {

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * recovery_shmem_restart.c
- *	  Starts a standby again when recovery needs more room than there is.
+ *	  Restarts the recovery of a standby that needs more shared memory.
  *
- * Called by "pgraft ha" alone.  Standbys take turns at that: src/hooks/recovery_shmem.c says why, and
- * makes the room.
+ * Called by "pgraft ha" alone.  Standbys restart one after another.
+ * src/hooks/recovery_shmem.c explains why, and sizes the memory.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -24,14 +24,14 @@
 
 #include "internal.h"
 
-#define TURN_MS 3000			/* for which a standby may be away */
-#define TIMEOUT_MS 15000		/* with others that are away anyway */
+#define TURN_MS 3000			/* allowed for the restart of one standby */
+#define TIMEOUT_MS 15000		/* extra wait if another standby is already
+								 * down */
 #define TRANSFER_MS 1000
 
 static bool await_turn(const PgraftHaDocument *document);
 static bool hand_leadership_over(void);
 
-/* Each turn of "pgraft ha". */
 void
 pgraft_ha_watch_recovery_shmem(const PgraftHaDocument *document)
 {
@@ -41,9 +41,9 @@ pgraft_ha_watch_recovery_shmem(const PgraftHaDocument *document)
 }
 
 /*
- * True when this server may go: after those with smaller ids, which have had their time.
- * Without a primary it need not wait, since nobody is held up and it may have to become the
- * primary.
+ * Returns whether this server may restart now, which it does after the standbys with
+ * smaller ids have had their time.  Without a primary it restarts as soon as it is really
+ * short of memory: nobody is held up, and it may have to become the primary.
  */
 static bool
 await_turn(const PgraftHaDocument *document)
@@ -71,7 +71,11 @@ await_turn(const PgraftHaDocument *document)
 	return pgraft_monotonic_ms() >= due + (others_follow ? 0 : TIMEOUT_MS);
 }
 
-/* A leader that is gone without a word costs the primary its lease. */
+/*
+ * Transfers the Raft leadership if this member has it, and returns true if it has tried.
+ * It tries only once.  A leader that disappears without notice would cost the primary its
+ * lease.
+ */
 static bool
 hand_leadership_over(void)
 {

@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * reservations.c
- *	  WAL for members that are being copied: the slots that pgraftctl makes for a
- *	  base backup, and their end.
+ *	  Drops the slots that pgraftctl creates to retain WAL for a member that is being
+ *	  copied.
  *
  * Called by "pgraft ha" alone, with the members' own slots (slots.c).
  *
@@ -35,12 +35,11 @@
 #include "pgraft/compat.h"
 #include "pgraft/shmem.h"
 
-#define SETTLED_MS 10000		/* the connection may be one of before the
-								 * copy */
-#define ABANDONED_MS (3 * 3600 * 1000)	/* a copy may have as much WAL to
-										 * replay */
+#define SETTLED_MS 10000		/* the connection may predate the copy */
+#define ABANDONED_MS (3 * 3600 * 1000)	/* replay of a copy's WAL may take
+										 * this long */
 
-/* A slot that nobody used at the last look. */
+/* A slot that was unused at the last check. */
 typedef struct Idle
 {
 	uint32		id;				/* 0 = free */
@@ -85,7 +84,7 @@ pgraft_ha_watch_reservations(PgraftHaDocument *document)
 		pgraft_ha_drop_slot(psprintf("%s%u", PGRAFT_HA_COPY_SLOT_PREFIX, over[i]));
 }
 
-/* Notes since when nobody uses the slot.  True when it is to be dropped. */
+/* Tracks how long a slot has been unused.  Returns true if it should be dropped. */
 static bool
 watch_idle_slot(PgraftHaDocument *document, uint32 id)
 {
@@ -110,6 +109,7 @@ watch_idle_slot(PgraftHaDocument *document, uint32 id)
 	return unused >= ABANDONED_MS && pgraft_ha_find_member(document, id) == NULL;
 }
 
+/* Returns the entry for this member id, or NULL.  Id 0 finds a free entry. */
 static Idle *
 find_idle(uint32 id)
 {

@@ -1,14 +1,15 @@
 /*-------------------------------------------------------------------------
  *
  * restored.c
- *	  Makes the data of a member that was restored to a point in time those of the cluster.
+ *	  Makes the cluster continue with the data of a member that was restored to a point in
+ *	  time.
  *
- * The other members still have the newer data, with the mistake that the restore was to
- * undo.  By themselves they would choose a primary among them.  So pgraftctl leaves a wish in
- * the consensus directory of the restored member.  As soon as there is a majority, this
- * member asks the cluster for a new epoch in which only its own report counts, as an
- * operator's "pgraftctl failover ID --allow-data-loss" does.  The others must then be rewound
- * or cloned.
+ * The other members still have the newer data, including the mistake that the restore is
+ * meant to undo.  Left alone, they would choose one of themselves as the primary.  So
+ * pgraftctl leaves a request in the consensus directory of the restored member.  As soon as
+ * there is a majority, this member proposes a new epoch in which only its own report
+ * counts, as "pgraftctl failover ID --allow-data-loss" does.  The others must then be
+ * rewound or cloned.
  *
  * Format: the file "restored", one line of text,
  *
@@ -16,13 +17,14 @@
  *
  * The timeline is the one that began where recovery ended.  If pgraftctl writes the file
  * before the recovery, the timeline is 0, and this process adds it when recovery has ended.
- * The wish is for that data only: it ends with the promotion, which begins another timeline.  A
- * member that was the primary with its restored data and lost that role must not ask again, nor
- * must one whose restore was given up for another.
+ * The request applies only to that data: it ends with the promotion, which begins another
+ * timeline.  A member that was the primary with its restored data and lost that role must
+ * not ask again, nor must one whose restore was abandoned for another.
  *
- * "always" is an operator's command.  "alone" is what "pgraftctl run" concludes when no other
- * member ran at the start of the recovery.  It does not count if the others were at work for
- * a while before the recovery had ended, since clients rely on their data by then.
+ * "always" is an operator's command.  "alone" is what "pgraftctl run" concludes when no
+ * other member ran at the start of the recovery.  It does not count if the others had been
+ * working for a while before the recovery had ended, since clients rely on their data by
+ * then.
  *
  * "upgrade" is left by "pgraftctl upgrade".  pg_upgrade has converted the data of the primary,
  * and the new database has another system identifier and no WAL in common with the old one.  It
@@ -51,7 +53,7 @@
 
 #include "executor_internal.h"
 
-#define LATE_MS 10000			/* so long the others may have worked already */
+#define LATE_MS 10000			/* the others may have worked for this long */
 
 typedef struct Wish
 {
@@ -67,22 +69,17 @@ static void give_up(const char *why);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
-/* Whether an administrator lets this server recover to an end, instead of following a primary. */
 bool
 pgraft_ha_is_restoring(void)
 {
 	static int	restoring = -1;
 
-	/*
-	 * both files are as the postmaster left them until recovery ends, and
-	 * this process with it
-	 */
+	/* both files stay as the postmaster left them until recovery ends */
 	if (restoring < 0)
 		restoring = access("recovery.signal", F_OK) == 0 && access("standby.signal", F_OK) != 0;
 	return recoveryTarget != RECOVERY_TARGET_UNSET || restoring == 1;
 }
 
-/* Each turn until recovery has reached its end. */
 void
 pgraft_ha_watch_restore(void)
 {
@@ -92,7 +89,6 @@ pgraft_ha_watch_restore(void)
 		give_up("the other members worked before its recovery had ended");
 }
 
-/* Each turn out of recovery, and so before this process makes the server a standby. */
 void
 pgraft_ha_record_restored(void)
 {
@@ -110,10 +106,6 @@ pgraft_ha_record_restored(void)
 	recorded = true;
 }
 
-/*
- * Each turn of a standby, before the document's wishes count.  True when the cluster was asked
- * for the role of the primary, and nothing else is to be done.
- */
 bool
 pgraft_ha_demand_restored(void)
 {
@@ -157,7 +149,6 @@ pgraft_ha_demand_restored(void)
 	return true;
 }
 
-/* On the primary: it is what was wished. */
 void
 pgraft_ha_end_restore(void)
 {
@@ -168,6 +159,7 @@ pgraft_ha_end_restore(void)
 	ended = true;
 }
 
+/* Returns the contents of the file "restored".  `exists` is false if it is missing or invalid. */
 static Wish
 read_wish(void)
 {
@@ -188,7 +180,7 @@ read_wish(void)
 	return wish;
 }
 
-/* Another primary was chosen that long ago, and a majority is there. */
+/* Returns whether another member has been the primary for LATE_MS, and the cluster has a leader. */
 static bool
 others_work(void)
 {
@@ -199,6 +191,7 @@ others_work(void)
 		here->document.primary != (uint32) pgraft_node_id && pgraft_ha_elapsed_ms() >= LATE_MS;
 }
 
+/* Removes the request, and logs why. */
 static void
 give_up(const char *why)
 {

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * role.c
- *	  What the steps of "pgraft ha" share.
+ *	  The state and the helpers that all steps of "pgraft ha" use.
  *
- * The document as a turn of "pgraft ha" found it, this server's role, and proposals.
- * Every step uses them; nothing in here decides anything.
+ * This file holds the turn's copy of the document, publishes this server's role, and
+ * proposes commands.  It decides nothing.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -79,10 +79,7 @@ pgraft_ha_try_propose_within(PgraftHaCommand *command, int timeout_ms)
 	}
 	PG_CATCH();
 	{
-		/*
-		 * no leader, outcome unknown: the document will tell, or it is said
-		 * again
-		 */
+		/* no leader, or an unknown outcome: a later turn retries if necessary */
 		MemoryContextSwitchTo(context);
 		FlushErrorState();
 	}

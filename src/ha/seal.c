@@ -29,7 +29,7 @@
 static pid_t walreceiver_pid(void);
 static void set_upstream(uint64 epoch, const char *host, uint32 port);
 
-/* 0 = none */
+/* Returns the pid of the walreceiver, or 0 if there is none. */
 static pid_t
 walreceiver_pid(void)
 {
@@ -56,7 +56,6 @@ pgraft_ha_receives(void)
 		(pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) != receiver;
 }
 
-/* A walreceiver that waits for a server to follow, or for that server to serve, stays. */
 bool
 pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 {
@@ -78,8 +77,8 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 	}
 
 	/*
-	 * a walreceiver that is connecting to another server may wait for an
-	 * answer for long
+	 * a walreceiver that is connecting to another server may block for a long
+	 * time
 	 */
 	if (receiver != 0 &&
 		(waiting != receiver || (upstream_epoch != 0 && upstream_epoch != epoch)))
@@ -91,7 +90,10 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 	return (receiver == 0 || waiting == receiver) && pgraft_ha_find_end(lsn, timeline);
 }
 
-/* Ends a walreceiver that is connected to another address, or is connecting to it. */
+/*
+ * Publishes the server to which the walreceiver may connect for this epoch.  Terminates a
+ * walreceiver that uses another address.
+ */
 static void
 set_upstream(uint64 epoch, const char *host, uint32 port)
 {

@@ -1,24 +1,23 @@
 /*-------------------------------------------------------------------------
  *
  * slots.c
- *	  One physical replication slot for each other member, on the primary and on
- *	  every standby: WAL that a member still needs is kept whoever becomes
+ *	  Keeps one physical replication slot for each other member, on the primary and on every
+ *	  standby.  So the WAL that a member needs is retained whichever server becomes the
  *	  primary.
  *
- * Called by "pgraft ha" alone, and about once a second.  A slot is named
- * pgraft_node<id>; all names with that prefix are ours: slots of members that
- * were removed are dropped.  A walreceiver names its slot by itself (receiver.c).
+ * Called by "pgraft ha" alone, about once a second.  A slot is named pgraft_node<id>.  All
+ * names with that prefix belong to pgraft, and the slots of removed members are dropped.  A
+ * walreceiver chooses its slot itself (receiver.c).
  *
- * On the primary a slot moves with what its member confirms.  On a standby
- * nobody does that: the primary says in the cluster document where the WAL
- * begins that each member needs (POSITIONS), and each standby moves its slots
- * there, never past what it has replayed itself.  They stand
- * behind those of the primary by a segment or so, which is why a promoted
- * standby has all that the others lack.  The slot of the primary itself holds what is
- * not archived yet (archive.c).
+ * On the primary a slot advances with what its member confirms.  On a standby nothing would
+ * advance it.  So the primary records in the cluster document where the WAL that each
+ * member needs begins (POSITIONS), and each standby advances its slots to there, but never
+ * beyond what it has replayed.  They lag behind the primary's slots by about a segment,
+ * which is why a promoted standby has everything that the others lack.  The slot for the
+ * primary itself retains what is not archived yet (archive.c).
  *
- * A slot is saved before WAL is let go for it, so a crash cannot bring back a
- * position whose WAL is gone.
+ * A slot is saved before WAL is released for it, so a crash cannot bring back a position
+ * whose WAL is gone.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -44,7 +43,7 @@
 #define POLL_MS 1000
 #define FREE_MS 100				/* for a walsender to end */
 
-/* What is there of one slot. */
+/* A snapshot of one slot. */
 typedef struct SlotState
 {
 	bool		exists;
@@ -60,13 +59,9 @@ static void move_slot(const char *name, XLogRecPtr position);
 static void drop_orphans(PgraftHaDocument *document, bool being_freed);
 static void clean_up_after_error(MemoryContext context, const char *name);
 
-/* a limit is complained of once, not each second */
+/* an error is logged once, not every second */
 static bool complained = false;
 
-/*
- * Only while this server follows or serves: a slot costs a flush, and nothing of
- * that kind may hold up a failover.
- */
 void
 pgraft_ha_watch_slots(PgraftHaDocument *document)
 {
@@ -80,7 +75,10 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 		pgraft_ha_find_member(document, (uint32) pgraft_node_id) == NULL)
 		return;
 
-	/* a newcomer's slot is made at once, before WAL that it lacks is let go */
+	/*
+	 * a newcomer's slot is created at once, before WAL that it lacks is
+	 * released
+	 */
 	members = document->n_members;
 	polled_at = now;
 	for (i = 0; i < document->n_members; i++)
@@ -96,6 +94,10 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 		pgraft_ha_publish_positions(document, false);
 }
 
+/*
+ * Creates a member's slot, or, while it is unused, moves it to the position that the member
+ * needs.  Recreates a slot that has become useless.
+ */
 static void
 maintain_slot(const PgraftHaMember *member, bool is_primary)
 {
@@ -120,8 +122,8 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 
 	/*
 	 * A slot that lies beyond this server's own WAL is from before a rewind.
-	 * A slot whose WAL is gone stays as it is, for everybody to see, until
-	 * its member streams all the same: a new slot would only hold more WAL
+	 * A slot whose WAL is gone stays as it is, so that the loss is visible,
+	 * until its member streams again: a new slot would only hold more WAL
 	 * that is of no use to the member.
 	 */
 	if ((standby && slot.restart_lsn > replayed) ||
@@ -150,11 +152,6 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 		move_slot(name, position);
 }
 
-/*
- * Before a promotion.  A member that must be rewound replays from the redo point of its last
- * common checkpoint, and pg_rewind takes that WAL from the new primary.  A standby has all WAL
- * since its last restartpoint, which is not later.
- */
 void
 pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document)
 {
@@ -173,6 +170,7 @@ pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document)
 	}
 }
 
+/* Returns the state of the slot with this name. */
 static SlotState
 slot_state(const char *name)
 {
@@ -201,7 +199,10 @@ pgraft_ha_slot_is_active(const char *name)
 	return slot_state(name).active;
 }
 
-/* Keeps all WAL from the last checkpoint on. */
+/*
+ * Creates a physical slot that retains all WAL from the last checkpoint on.  Logs an error
+ * instead of raising it.
+ */
 static void
 make_slot(const char *name)
 {
@@ -239,6 +240,10 @@ pgraft_ha_drop_slot(const char *name)
 	PG_END_TRY();
 }
 
+/*
+ * Sets the restart position of a slot that is neither in use nor invalidated.  Logs an
+ * error instead of raising it.
+ */
 static void
 move_slot(const char *name, XLogRecPtr position)
 {
@@ -272,11 +277,6 @@ move_slot(const char *name, XLogRecPtr position)
 	PG_END_TRY();
 }
 
-/*
- * With hot_standby_feedback a slot keeps the xmin of its member's queries.  A standby
- * would feed that back to the primary for as long as the slot is there, and vacuum would
- * remove nothing any more.  A member that comes back says again what it needs.
- */
 void
 pgraft_ha_forget_xmin(const char *name)
 {
@@ -303,7 +303,11 @@ pgraft_ha_forget_xmin(const char *name)
 	PG_END_TRY();
 }
 
-/* High availability goes on without the slot, and the next turn tries again. */
+/*
+ * Releases the slot and the locks after an error, and logs the error unless the slot was
+ * only in use or an error was already logged.  HA mode works without the slot, and a later
+ * turn retries.
+ */
 static void
 clean_up_after_error(MemoryContext context, const char *name)
 {
@@ -326,7 +330,11 @@ clean_up_after_error(MemoryContext context, const char *name)
 			 errhint("Raise \"max_replication_slots\".  pgraft needs one slot for each other member.") : 0));
 }
 
-/* A connection that was just ended lets go of its slot, and a new one may take it at once. */
+/*
+ * Drops the unused slots with pgraft's prefix that belong to no other member.  With
+ * being_freed it first waits briefly for each: a walsender that was just terminated
+ * releases its slot, and a new one could take it at once.
+ */
 static void
 drop_orphans(PgraftHaDocument *document, bool being_freed)
 {

@@ -1,15 +1,15 @@
 /*-------------------------------------------------------------------------
  *
  * space.c
- *	  Bounds the WAL that replication slots hold by the disk that it lies on.
+ *	  Limits the WAL that replication slots retain, according to the size of its disk.
  *
- * Called by "pgraft ha" alone.  Every server keeps WAL for each absent member.
- * Without a bound one standby that stays away fills the disks of all others, at the
- * same time.  So max_slot_wal_keep_size follows the space that there is: a member
- * that is away for longer is cloned, and the cluster goes on.
+ * Called by "pgraft ha" alone.  Every server keeps WAL for each absent member.  Without a
+ * limit, one absent standby would fill the disks of all others at the same time.  So
+ * max_slot_wal_keep_size follows the available space: a member that is down for longer is
+ * cloned, and the cluster continues.
  *
- * What counts is the space that WAL has and could have.  It stays the same while
- * held WAL grows, so the setting changes only when the rest of the disk does.
+ * The limit depends on the space that WAL uses plus the free space.  That sum stays the
+ * same while retained WAL grows, so the setting changes only when other files do.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -52,10 +52,6 @@ pgraft_ha_wal_size(void)
 	return segments * (uint64) wal_segment_size;
 }
 
-/*
- * A change that makes no difference is not worth a reload.  Nothing is changed while
- * clients wait for a primary.
- */
 void
 pgraft_ha_watch_space(const PgraftHaDocument *document)
 {
@@ -78,7 +74,10 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 	pgraft_ha_set_auto(SETTING, wanted == 0 ? NULL : psprintf("%lluMB", (unsigned long long) wanted));
 }
 
-/* The file has had a value since the last look, or since before the server started. */
+/*
+ * Logs once if the setting still has its default value.  The file has had a value since the
+ * last check, or since before the server started, so it is then not being read.
+ */
 static void
 check_in_force(void)
 {
@@ -96,8 +95,9 @@ check_in_force(void)
 }
 
 /*
- * Half of what WAL could have, so that data can grow, and room for the WAL between two
- * checkpoints, which comes on top.  In MB; 0 = not known.
+ * Returns the limit in MB, or 0 if the size of the disk is unknown.  It is half of the
+ * space that WAL could use, so that the data can grow.  It also leaves space for the WAL
+ * between two checkpoints, which comes on top.
  */
 static uint64
 bound_for_slots(void)

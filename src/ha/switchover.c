@@ -3,7 +3,7 @@
  * switchover.c
  *	  The primary's actions in a switchover.  src/policy/role_handover.c decides when each is due.
  *
- * Called by "pgraft ha" alone, again and again: nothing here waits for longer than a moment.
+ * Called repeatedly by "pgraft ha" alone.  Nothing here waits for more than a moment.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -29,14 +29,15 @@
 
 #include "internal.h"
 
-#define CONTROL_POLL_MS 20		/* between two looks at pg_control */
+#define CONTROL_POLL_MS 20		/* between two reads of pg_control */
 
 typedef struct Handover
 {
 	XLogRecPtr	old_checkpoint;
-	raft_time	polled_at;		/* at pg_control */
+	raft_time	polled_at;		/* when pg_control was last read */
 	bool		checkpointed;
-	pid_t	   *sessions;		/* those that were there when it stopped */
+	pid_t	   *sessions;		/* those that were signalled when it stopped
+								 * serving */
 	int			n_sessions;
 } Handover;
 
@@ -58,6 +59,10 @@ pgraft_ha_begin_handover(const PgraftHaDocument *document)
 	pgraft_ha_publish_positions(document, true);
 }
 
+/*
+ * Returns the position of the last checkpoint in pg_control, or Invalid if the file's
+ * checksum is wrong.
+ */
 static XLogRecPtr
 newest_checkpoint(void)
 {
@@ -96,8 +101,9 @@ pgraft_ha_pause_clients(const PgraftHaDocument *document, raft_time since)
 }
 
 /*
- * Sessions that begin later cannot commit, so they need not be waited for.  Neither can dormant
- * ones.  They end with the demotion, because the exit of hundreds of processes takes its time.
+ * Waits only for the sessions that were busy at the first call.  Later ones cannot commit.
+ * Dormant ones end with the demotion, because hundreds of processes would take too long to
+ * exit.
  */
 bool
 pgraft_ha_end_busy_sessions(void)
@@ -116,12 +122,13 @@ pgraft_ha_end_busy_sessions(void)
 }
 
 /*
- * DRAINED names the end of the WAL, and the next primary goes on from there.  But
- * the background writer, a checkpoint or a late session may still write records, and
- * with one of them on disk this server would have to be rewound.  So everything is
- * flushed, also what synchronous_commit = off has left in memory, and the lock without
- * which nobody writes WAL to disk is kept until this server is a standby: what comes
- * later stays in memory and is gone.
+ * Takes WALWriteLock after the flush, and keeps it until this server is demoted.
+ *
+ * DRAINED names the end of the WAL, and the next primary continues from there.  But the
+ * background writer, a checkpoint or a late session may still insert records, and with one
+ * of them on disk this server would have to be rewound.  So everything is flushed,
+ * including what synchronous_commit = off has left in memory.  Nobody can write WAL without
+ * the lock, so later records stay in memory and are lost with it.
  */
 XLogRecPtr
 pgraft_ha_hold_wal(void)

@@ -53,10 +53,6 @@ pgraft_ha_watch_sync(const PgraftHaDocument *document)
 		(void) pgraft_ha_try_propose(&actions.state);
 }
 
-/*
- * Whether so many standbys are on the timeline that began at `fork` that no failover
- * misses it.
- */
 bool
 pgraft_ha_is_followed(const PgraftHaDocument *document, XLogRecPtr fork)
 {
@@ -66,6 +62,7 @@ pgraft_ha_is_followed(const PgraftHaDocument *document, XLogRecPtr fork)
 	return pgraft_sync_has_confirmed(&input, &document->sync, fork + 1);
 }
 
+/* Fills the sync policy's input from the settings, shared memory and the walsenders. */
 static void
 observe(const PgraftHaDocument *document, PgraftSyncInput *input)
 {
@@ -93,6 +90,7 @@ observe(const PgraftHaDocument *document, PgraftSyncInput *input)
 	}
 }
 
+/* Returns whether the member's walsender is waiting for a read of WAL. */
 static bool
 sender_reads_disk(uint32 member)
 {
@@ -101,6 +99,7 @@ sender_reads_disk(uint32 member)
 	return sender != NULL && sender->wait_event_info == WAIT_EVENT_WAL_READ;
 }
 
+/* Proposes a command of the sync policy, and logs the beginning of a change. */
 static void
 propose_change(PgraftHaCommand *command)
 {

@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * task.c
- *	  What the cluster asked of this server: to be restarted, to get a new copy of the
- *	  primary's data, or to be in maintenance.
+ *	  Carries out the tasks that other members request of this server: a restart, a new copy
+ *	  of the primary's data, or a change of its maintenance state.
  *
  * Runs in "pgraft ha".  The consensus worker has accepted the task (src/worker/task.c).
- * PostgreSQL cannot restart itself, so this file writes the task down (task.h), starts
- * "pgraftctl perform", and looks how far that is.  "pgraftctl perform" leaves the task to
+ * PostgreSQL cannot restart itself, so this file writes the task to a file (task.h), starts
+ * "pgraftctl perform", and polls its progress.  "pgraftctl perform" leaves the task to
  * "pgraftctl run" if that supervises the server.
  *
  * The program outlives the server.  It has a session of its own, no shared memory and no
@@ -72,7 +72,7 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 		if (!read_task(&task))
 			memset(&task, 0, sizeof(task));
 
-		/* the program's last word may have come between the two looks */
+		/* the program may have finished between the two checks */
 		else if (task.state < PGRAFT_TASK_DONE && !pgraft_task_is_open(&task, pgraft_unix_us()) &&
 				 read_task(&task) && task.state < PGRAFT_TASK_DONE)
 		{
@@ -91,7 +91,10 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 	return true;
 }
 
-/* A task that stops the server stays wanted until the proxies have released it. */
+/*
+ * Takes the pending task from shared memory and returns it, or 0 if there is none.  A task
+ * that stops the server stays pending until the proxies have released the server.
+ */
 static uint64
 take_wanted_task(void)
 {
@@ -106,7 +109,10 @@ take_wanted_task(void)
 	return pg_atomic_compare_exchange_u64(&pgraft_ha_shared->wanted_task, &wanted, 0) ? wanted : 0;
 }
 
-/* The executor's copy of the document is from its last turn. */
+/*
+ * Returns whether this server is the primary, or has been chosen to become it.  Reads the
+ * document again, because the turn's copy is still that of the last turn.
+ */
 static bool
 is_or_becomes_primary(void)
 {
@@ -128,13 +134,14 @@ pgraft_ha_task_stops_server(const PgraftHaLocal *local)
 		 (local->task.state == PGRAFT_TASK_REQUESTED || local->task.state == PGRAFT_TASK_BEGUN));
 }
 
+/* Returns whether a task of this kind stops the server. */
 static bool
 stops_server(int kind)
 {
 	return kind == PGRAFT_TASK_RESTART || kind == PGRAFT_TASK_REINIT;
 }
 
-/* An error here is the outcome of the task, and not of the turn. */
+/* Begins a task.  An error marks the task as failed, and does not abort the turn. */
 static void
 begin(PgraftTask *task, bool must_stay_up)
 {
@@ -165,7 +172,10 @@ begin(PgraftTask *task, bool must_stay_up)
 				(errmsg("task %s failed: %s", pgraft_task_kind_name(task->kind), task->reason)));
 }
 
-/* Maintenance at once, and everything else by a program that outlives the server. */
+/*
+ * Writes the task file.  A change of maintenance is done at once; any other task is left to
+ * a program that outlives the server.
+ */
 static void
 carry_out(PgraftTask *task)
 {
@@ -184,7 +194,10 @@ carry_out(PgraftTask *task)
 		task->state = PGRAFT_TASK_FAILED;
 }
 
-/* The program lies beside that of the server.  False with a reason. */
+/*
+ * Starts "pgraftctl perform" from the directory of the server's executable.  Returns false
+ * and fills `reason` on failure.
+ */
 static bool
 start_program(const char *file, char *reason)
 {
@@ -215,13 +228,16 @@ start_program(const char *file, char *reason)
 		return false;
 	}
 
-	/* it only forks once more, so that the program is nobody's child */
+	/* the child forks again and exits, so that the program is detached */
 	while (waitpid(child, NULL, 0) < 0 && errno == EINTR)
 		;
 	return true;
 }
 
-/* It gets the server's environment, because it starts the server again. */
+/*
+ * Detaches from the server, and executes the program.  It keeps the server's environment,
+ * because the program starts the server again.
+ */
 static void
 run_program(const char *program, const char *file)
 {
@@ -247,7 +263,10 @@ run_program(const char *program, const char *file)
 	_exit(127);
 }
 
-/* For a program that works elsewhere. */
+/*
+ * Returns the absolute path of a file in the consensus directory, because the program has
+ * another working directory.
+ */
 static char *
 path_of(const char *name)
 {
@@ -256,6 +275,7 @@ path_of(const char *name)
 	return is_absolute_path(path) ? path : psprintf("%s/%s", DataDir, path);
 }
 
+/* Reads the task file.  Returns false if it is missing or invalid. */
 static bool
 read_task(PgraftTask *task)
 {

@@ -1,14 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * timeline.c
- *	  Which promotion began a timeline, by the WAL itself.
+ *	  Identifies the promotion that began a timeline, from the WAL itself.
  *
- * Two servers that are promoted without seeing each other give their timelines the
- * same number, and where both forked in one place even the history files are equal.
- * What differs is the first thing that a promoted server writes: an end-of-recovery
- * record with the time in microseconds.  Its digest is the tag of the promotion in
- * the cluster document.  So a member can tell whose WAL it has also when that came
- * without the walreceiver's note (receiver.c): from an archive.
+ * Two servers that are promoted without seeing each other give their timelines the same
+ * number, and if both forked at the same position even the history files are equal.  What
+ * differs is the first thing that a promoted server writes: an end-of-recovery record with
+ * the time in microseconds.  Its digest is the tag of the promotion in the cluster
+ * document.  So a member can tell whose WAL it has even if that came from an archive, and
+ * no walreceiver has recorded its epoch (receiver.c).
  *
  * Called by "pgraft ha" alone.
  *
@@ -33,7 +33,10 @@
 
 #include "internal.h"
 
-/* Few records come before that one: a torn record's end, a change of full_page_writes. */
+/*
+ * Few records can precede the end-of-recovery record: the end of a torn record, a change of
+ * full_page_writes.
+ */
 #define RECORDS_TO_READ 8
 
 static int	read_page(XLogReaderState *reader, XLogRecPtr page, int length, XLogRecPtr target,
@@ -86,7 +89,10 @@ pgraft_ha_timeline_tag(TimeLineID timeline, XLogRecPtr fork)
 	return tag;
 }
 
-/* The reader's callback.  Reads segments of the timeline itself, never of a parent. */
+/*
+ * Reads a page for the WAL reader, from the timeline's own segments and never from a
+ * parent's.  Returns -1 if the page is missing.
+ */
 static int
 read_page(XLogReaderState *reader, XLogRecPtr page, int length, XLogRecPtr target, char *buffer)
 {

@@ -36,7 +36,7 @@
 
 #define MAX_NAMED 4
 #define SWEEP_MS 5
-#define ENTRIES_AT_ONCE 64		/* between two looks at the clock */
+#define ENTRIES_AT_ONCE 64		/* between two reads of the clock */
 #define SPACES "pg_tblspc"
 #define MAX_TAR_NAME 99			/* see tarCreateHeader() */
 
@@ -73,6 +73,10 @@ pgraft_ha_find_unreadable(char *names, size_t size)
 			*p = '?';
 }
 
+/*
+ * Examines the entries of the data directory itself.  With begins_sweep it also queues the
+ * subdirectories.
+ */
 static void
 read_top(bool begins_sweep)
 {
@@ -115,7 +119,10 @@ continue_sweep(void)
 	return true;
 }
 
-/* Notes an unreadable entry, or with `descend` queues a directory.  Names of directories end with a slash. */
+/*
+ * Records an unreadable entry, or with `descend` queues a directory.  Names of directories
+ * end with a slash.
+ */
 static void
 examine(const char *directory, const struct dirent *entry, bool descend)
 {
@@ -160,6 +167,7 @@ is_too_long(const char *path)
 	return strlen(in_space != NULL ? in_space + 1 : path) > MAX_TAR_NAME;
 }
 
+/* Adds a path to the list, unless it is already there or the list is full. */
 static void
 record_unreadable(const char *path)
 {

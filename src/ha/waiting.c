@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * waiting.c
- *	  Says in the log for whom the cluster waits while it has no primary.
+ *	  Logs which members the cluster waits for while it has no primary.
  *
- * Called by "pgraft ha" each turn, on every member, since nobody knows which server's
- * log is read.  A failover is over before the first line is due.
+ * Called by "pgraft ha" each turn, on every member, since nobody knows which server's log
+ * is read.  A normal failover is over before the first line is due.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -53,6 +53,10 @@ pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 	pfree(text);
 }
 
+/*
+ * Returns the palloc'd detail of the message: whose promotion or reports are missing, and
+ * what this server is doing.
+ */
 static char *
 describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 {
@@ -83,6 +87,10 @@ describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 	return text.data;
 }
 
+/*
+ * Returns a remark for a member's id: "" if it is connected, and otherwise that it is this
+ * server or not connected.
+ */
 static const char *
 why_missing(uint32 id)
 {

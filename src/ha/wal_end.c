@@ -1,19 +1,17 @@
 /*-------------------------------------------------------------------------
  *
  * wal_end.c
- *	  Where the WAL of a standby ends, found without replaying it.
+ *	  Finds the end of a standby's WAL without replaying it.
  *
- * A member vouches for the records that lie complete in its pg_wal, whether they
- * are replayed or not: whoever is promoted replays them first.  Replay may take
- * long, because a query is in its way, because it was paused or delayed, or
- * because much has to be done; an election must not wait for any of that.
+ * A member reports all complete records in its pg_wal, whether they are replayed or not,
+ * since a promotion replays them first.  Replay may take long because of a conflicting
+ * query, a pause, a delay or a large backlog, and a failover must not wait for any of that.
  *
- * The records are read in the order in which recovery will read them: from the
- * replayed position to the end of the timeline, then on with the next timeline in
- * the history.  A record counts when all of it is there and its checksum is right.
- * Segments that are used again have other addresses in their pages and end the
- * search, and so does the beginning of a record whose rest never came.  So does
- * damage, which position.c tells from the end.
+ * The records are read in the order in which recovery will read them: from the replayed
+ * position to the end of the timeline, and then through the next timeline in the history.
+ * A record counts if it is complete and its checksum is right.  The search ends at a
+ * recycled segment, whose pages have other addresses, or at a record whose rest never came.
+ * It also ends at damage, which position.c distinguishes from the true end.
  *
  * Called by "pgraft ha" alone.  It searches while no walreceiver writes and the
  * archive is closed: nothing can be added meanwhile.
@@ -99,7 +97,6 @@ pgraft_ha_forget_end(void)
 	reached_timeline = 0;
 }
 
-/* A walreceiver may run: it changes nothing before the noted position. */
 bool
 pgraft_ha_replay_meets_damage(void)
 {
@@ -130,8 +127,8 @@ pgraft_ha_replay_meets_damage(void)
 }
 
 /*
- * The timeline and those that follow it in the newest history on this server, oldest first.
- * The newest has no end.
+ * Returns the history entries of this timeline and of its successors in the newest history
+ * on this server, oldest first.  The last entry has no end.
  */
 static List *
 timelines_from(TimeLineID timeline)
@@ -158,8 +155,8 @@ timelines_from(TimeLineID timeline)
 }
 
 /*
- * Goes on from `reached` while records come that begin before `limit` (Invalid =
- * no limit).  False when the time is over; then it goes on with the next call.
+ * Advances `reached` over the records that begin before `limit` (Invalid = no limit).
+ * Returns false if the time `until` has come first; the next call then continues.
  */
 static bool
 read_to_end(TimeLineID timeline, XLogRecPtr limit, raft_time until)
@@ -193,9 +190,9 @@ read_to_end(TimeLineID timeline, XLogRecPtr limit, raft_time until)
 }
 
 /*
- * Whether the record that ends at `reached` began there.  Intact records from an earlier use of
- * a segment may lie behind the new ones.  A near predecessor that cannot be read may have been
- * removed by a restartpoint.
+ * Returns whether the record that ends at `reached` began at `previous`.  Intact records
+ * from an earlier use of a segment may lie after the new ones.  A nearby predecessor that
+ * cannot be read is accepted, since a restartpoint may have removed it.
  */
 static bool
 comes_after(XLogRecPtr previous, TimeLineID timeline)
@@ -217,7 +214,10 @@ comes_after(XLogRecPtr previous, TimeLineID timeline)
 	return right;
 }
 
-/* A standby that is hours behind with its replay has received all that lies between. */
+/*
+ * Advances `reached` to shortly before the received position, if that is far ahead.  A
+ * standby whose replay is hours behind has received everything in between.
+ */
 static void
 skip_streamed(TimeLineID timeline)
 {

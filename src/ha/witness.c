@@ -3,8 +3,8 @@
  * witness.c
  *	  A witness votes, and receives no WAL from the primary or from the archive.
  *
- * Its server runs in HA mode all the same.  So it is read-only, and no client that looks for the
- * primary writes to it.
+ * Its server runs in HA mode nevertheless.  So it is read-only, and no client that looks
+ * for the primary writes to it.
  *
  * The list of members says who is a witness.  A file in the consensus directory repeats it for
  * pgraftctl, which must not copy the primary to a witness that is stopped.
@@ -52,7 +52,6 @@ pgraft_ha_listed_role(void)
 	return role;
 }
 
-/* A data member that is made a witness does its work until the document has forgotten it. */
 bool
 pgraft_ha_is_witness(void)
 {
@@ -86,7 +85,7 @@ pgraft_ha_witness_step(void)
 	(void) pgraft_ha_close_archive();
 	if (here->local.role != PGRAFT_HA_ROLE_WITNESS)
 	{
-		/* it may have been judged before it knew its role */
+		/* it may have requested a repair before it knew its role */
 		pgraft_ha_write_repair_request(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch,
 									   here->local.timeline);
 		here->local.failure[0] = '\0';

@@ -6,9 +6,9 @@
  * The archiver writes and removes them (archive_refusal.c), and "pgraft ha" reports how many there
  * are.  "pgraftctl archive" removes them, too.
  *
- * They lie in the consensus directory, which a rewind or a clone leaves alone, and which is in
- * no backup.  A copy is durable before PostgreSQL may remove the original.  None is made that
- * would fill that disk, because the member needs it to vote.
+ * They lie in the consensus directory, which a rewind or a clone leaves alone, and which is
+ * in no backup.  A copy is durable before PostgreSQL may remove the original.  No copy is
+ * made if it would fill that disk, because the member needs it to vote.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -28,7 +28,7 @@
 #include "pgraft/archive_files.h"
 #include "pgraft/hooks.h"
 
-/* A copy leaves a quarter of its disk free, or this much. */
+/* A copy must leave a quarter of its disk free, or this much if that is less. */
 #define SPARE_BYTES (UINT64CONST(1024) * 1024 * 1024)
 
 static bool has_space(const char *directory, const char *path);
@@ -77,7 +77,7 @@ pgraft_ha_list_refused(void)
 	return names;
 }
 
-/* Returns whether the directory's disk has room for a copy of that file.  Sets errno if not. */
+/* Returns whether the directory's disk has space for a copy of that file.  Sets errno if not. */
 static bool
 has_space(const char *directory, const char *path)
 {

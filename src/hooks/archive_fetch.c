@@ -3,10 +3,10 @@
  * archive_fetch.c
  *	  Runs restore_command outside of recovery, to see what the archive has.
  *
- * Called by the archiver and by "pgraft ha".  Neither may hang with the archive, so the command
- * runs beside its caller, and has a deadline.  It stays in the caller's process group, which
- * the postmaster signals at a shutdown.  Its output is discarded: most files that are asked
- * for do not exist.
+ * Called by the archiver and by "pgraft ha".  Neither may hang with the archive, so the
+ * command runs in the background, with a deadline.  It stays in the caller's process group,
+ * which the postmaster signals at a shutdown.  Its output is discarded: most files that are
+ * asked for do not exist.
  *
  * Copyright (c) 2026, pgraft contributors
  *

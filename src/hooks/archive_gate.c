@@ -1,21 +1,22 @@
 /*-------------------------------------------------------------------------
  *
  * archive_gate.c
- *	  No timeline that the cluster never chose reaches the archive.
+ *	  Keeps timelines that the cluster never chose out of the archive.
  *
- * A promotion skips the numbers that are known to be taken (timeline_skip.c).  Still two timelines
- * can get one number: that of the next promotion, and that of a server that somebody promoted by
- * hand, or whose promotion nobody heard of.  If the archive had the wrong one, it would refuse
- * the files of the true one, and standbys would read the wrong history.
+ * A promotion skips the numbers that are known to be taken (timeline_skip.c).  Still two
+ * timelines can get one number: that of the next promotion, and that of a server that
+ * somebody promoted manually, or whose promotion nobody heard of.  If the archive had the
+ * wrong one, it would refuse the files of the true one, and standbys would read the wrong
+ * history.
  *
- * So each file passes this gate (archive_module.c), which is closed at each start.  It opens
- * when the cluster has this server for its primary, and enough standbys are on its timeline for
- * the next primary to know of it.  What a server archives when it is shut down as the primary is
- * part of the cluster's history.
+ * So each file passes this gate (archive_module.c), which is closed at each start.  It
+ * opens when this server is the cluster's primary, and enough standbys are on its timeline
+ * for the next primary to know of it.  What a server archives when it is shut down as the
+ * primary is part of the cluster's history.
  *
- * With archive_mode = always standbys archive, too.  The gate of a standby opens when it follows
- * the primary, because all its WAL is the cluster's then.  A request to promote the standby
- * closes the gate before PostgreSQL writes any file of the promotion.
+ * With archive_mode = always standbys archive, too.  The gate of a standby opens when it
+ * streams from the primary, because all its WAL is the cluster's then.  A request to
+ * promote the standby closes the gate before PostgreSQL writes any file of the promotion.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -32,12 +33,11 @@
 
 #include "pgraft/hooks.h"
 
-#define POLLS 100				/* at a closed gate; a promotion opens it soon */
+#define POLLS 100				/* of a closed gate; a promotion opens it soon */
 #define POLL_US 10000
 
 static bool is_open(void);
 
-/* In "pgraft ha", each turn. */
 void
 pgraft_ha_open_own_archive(PgraftHaArchives what)
 {
@@ -64,6 +64,7 @@ pgraft_ha_pass_archive_gate(const char *file)
 	return true;
 }
 
+/* Returns whether files may be archived now. */
 static bool
 is_open(void)
 {

@@ -4,13 +4,13 @@
  *	  pgraft is the archiver's module, and passes each file on to the administrator's command or
  *	  library.
  *
- * So one gate (archive_gate.c) stands before both.  PostgreSQL has no hook for this.  Its archiver
- * reads the variables XLogArchiveLibrary and XLogArchiveCommand, which say "pgraft" and "" here.
- * The settings archive_library and archive_command are pointed to variables of this file instead.
- * They are set, reloaded and shown as ever.
+ * So one gate (archive_gate.c) covers both.  PostgreSQL has no hook for this.  Its archiver
+ * reads the variables XLogArchiveLibrary and XLogArchiveCommand, which say "pgraft" and ""
+ * here.  The settings archive_library and archive_command are pointed to variables of this
+ * file instead.  They are set, reloaded and shown as usual.
  *
- * PostgreSQL restarts the archiver when archive_library changes, but does not see that change
- * any more.  So the next file shuts the old module down and starts the new one.
+ * PostgreSQL restarts the archiver when archive_library changes, but no longer sees that
+ * change.  So the next file shuts the old module down and starts the new one.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -67,6 +67,10 @@ pgraft_ha_install_archive_module(void)
 	take_over("archive_command", &XLogArchiveCommand, &command, no_command);
 }
 
+/*
+ * Points a setting to pgraft's variable `own`, and gives PostgreSQL's variable a fixed
+ * value.  Raises FATAL if the setting is not stored in `variable`.
+ */
 static void
 take_over(const char *name, char **variable, char **own, char *value)
 {
@@ -103,7 +107,7 @@ PGRAFT_ARCHIVE_MODULE_INIT
 		.shutdown_cb = shut_down
 	};
 
-	/* also when the administrator's setting leads back here */
+	/* true also if the administrator's setting names pgraft itself */
 	static bool called = false;
 
 	if (called || library == NULL)
@@ -116,7 +120,10 @@ PGRAFT_ARCHIVE_MODULE_INIT
 	pgraft_return_archive_callbacks(&own);
 }
 
-/* Unless it is loaded. */
+/*
+ * Starts the administrator's library, or PostgreSQL's module for shell commands, unless it
+ * is already loaded.  Shuts the previous module down first.
+ */
 static void
 load_module(void)
 {
@@ -142,7 +149,10 @@ load_module(void)
 	MemoryContextSwitchTo(context);
 }
 
-/* PostgreSQL asks this before each file. */
+/*
+ * Returns whether the administrator's module is configured.  PostgreSQL calls this before
+ * each file, so it also loads a changed library.
+ */
 static bool
 is_configured(PGRAFT_ARCHIVE_STATE_ONLY)
 {
@@ -156,7 +166,11 @@ is_configured(PGRAFT_ARCHIVE_STATE_ONLY)
 	return configured;
 }
 
-/* PostgreSQL 15 and 16 free nothing between two files. */
+/*
+ * Archives a file if the gate is open, and returns whether PostgreSQL may mark it as done.
+ * It uses its own memory context, because PostgreSQL 15 and 16 free nothing between two
+ * files.
+ */
 static bool
 archive_file(PGRAFT_ARCHIVE_STATE_AND const char *file, const char *path)
 {
@@ -200,6 +214,7 @@ pass_on(const char *file, const char *path)
 	return archived;
 }
 
+/* Logs a library's error and releases its resources, as PostgreSQL's archiver does. */
 static void
 clean_up_after_error(void)
 {
@@ -217,6 +232,7 @@ clean_up_after_error(void)
 	RESUME_INTERRUPTS();
 }
 
+/* Shuts the administrator's module down, if one is loaded. */
 static void
 shut_down(PGRAFT_ARCHIVE_STATE_ONLY)
 {

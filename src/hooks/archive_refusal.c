@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * archive_refusal.c
- *	  A file that the archive refuses neither counts as archived nor blocks later ones.
+ *	  Handles files that the archive refuses, so that they neither count as archived nor
+ *	  block later files.
  *
  * Runs in the archiver.  Many archive commands refuse to overwrite a file.  The archive may have
  * the whole file from the previous primary, a part that a killed command has left, or another
@@ -15,8 +16,9 @@
  * - Otherwise the archive is offered a later segment.  If it accepts that one, and then fails
  *   on the file again, the file is refused.  An idle primary completes a segment for this.
  *
- * Of a refused file a copy is kept (archive_copies.c), and PostgreSQL continues with the next.
- * The copies are offered again at growing intervals, in case the failures were chance.
+ * A copy of a refused file is kept (archive_copies.c), and PostgreSQL continues with the
+ * next.  The copies are offered again at growing intervals, in case the failures were
+ * transient.
  *
  * All state but the copies is in memory.  After a restart of the archiver, a later segment that
  * was accepted is offered again, and is examined like any other.
@@ -115,7 +117,10 @@ pgraft_ha_archive_or_keep(const char *name, const char *path, PgraftArchiveFile 
 	return true;
 }
 
-/* Returns whether PostgreSQL may continue with the next file. */
+/*
+ * Finds out why the archive has failed on a file.  Returns true if the archive has it after
+ * all or a copy is kept, so that PostgreSQL may continue with the next file.
+ */
 static bool
 examine_failure(const char *name, const char *path, PgraftArchiveFile archive)
 {
@@ -180,7 +185,7 @@ keep(const char *name, const char *path, Comparison comparison)
 }
 
 /* ----------------------------------------------------------------
- * Whether the archive works
+ * Testing whether the archive works
  * ----------------------------------------------------------------
  */
 
@@ -259,6 +264,7 @@ find_later_segment(void)
 	return found;
 }
 
+/* Returns the cell of `accepted` that has this name, or NULL. */
 static ListCell *
 find_accepted(const char *name)
 {
@@ -277,7 +283,10 @@ find_accepted(const char *name)
  * ----------------------------------------------------------------
  */
 
-/* Offers the copies in turn, if that is due, until one is refused.  The next call continues behind it. */
+/*
+ * Offers the copies in turn, if that is due, until one is refused.  The next call continues
+ * after it.
+ */
 static void
 retry_copies(PgraftArchiveFile archive)
 {
@@ -323,7 +332,7 @@ retry_copy(const char *name, PgraftArchiveFile archive)
 	return archived;
 }
 
-/* Makes something due after twice the previous pause. */
+/* Schedules the next attempt after twice the previous pause, within the limits. */
 static void
 postpone(Backoff *backoff)
 {

@@ -1,25 +1,26 @@
 /*-------------------------------------------------------------------------
  *
  * claim.c
- *	  A member's data directory starts with pgraft in HA mode, or not at all.
+ *	  Prevents a member's data directory from being started without pgraft in HA mode.
  *
- * A start without the library knows nothing of the cluster.  What stops it must lie
- * in the data directory, and must not travel with a copy: a backup belongs to nobody.
- * Both is true of the file "backup_label".  PostgreSQL refuses to start when it cannot
- * read that file, and pg_basebackup, pg_rewind and other backup tools leave it out.  So
- * "pgraft ha" puts a text of ours there, which says what to do.
+ * A server that starts without the library knows nothing about the cluster.  Whatever stops
+ * it must lie in the data directory, and must not travel with a copy, since a backup
+ * belongs to no member.  The file "backup_label" meets both conditions.  PostgreSQL refuses
+ * to start if it cannot parse that file, and pg_basebackup, pg_rewind and other backup
+ * tools leave it out.  So "pgraft ha" writes a text there that tells the administrator what
+ * to do.  This is the claim.
  *
- * The claim is there while the server runs and after it has ended.  The postmaster
- * takes it away at each start, once standby.signal is durable, and "pgraft ha" makes it
- * again when recovery has begun.  In between a start without pgraft is that of a
- * standby.  A true backup label is never touched.
+ * The claim exists while the server runs and after it has stopped.  The postmaster removes
+ * it at each start, once standby.signal is durable, and "pgraft ha" writes it again when
+ * recovery has begun.  In between, a start without pgraft is that of a standby.  A real
+ * backup label is never touched.
  *
- * Some backup tools do copy the file, beside the true label that pg_backup_stop() returns,
- * and a restore may end with either.  So it is away while a session makes a backup.  Only if the
- * primary crashes meanwhile could it start without pgraft.
+ * Some backup tools do copy the file, in addition to the real label that pg_backup_stop()
+ * returns, and a restore may end up with either.  So the claim is removed while a session
+ * takes a backup.  Only if the primary crashes in that time could it start without pgraft.
  *
- * Single-user mode and pg_upgrade's servers open the directory for the time that they
- * run: pg_rewind needs the first.
+ * Single-user mode, which pg_rewind needs, and the servers of pg_upgrade remove the claim
+ * while they run.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -66,7 +67,6 @@ pgraft_ha_data_is_claimed(void)
 	return claimed;
 }
 
-/* In "pgraft ha", each turn once this server is a member and recovery has begun. */
 void
 pgraft_ha_claim_data(void)
 {
@@ -75,7 +75,7 @@ pgraft_ha_claim_data(void)
 
 	if (pg_atomic_read_u32(&pgraft_ha_shared->backups) != 0)
 	{
-		/* the server may be stopped in the middle of it */
+		/* the server may be stopped during the backup */
 		if (!registered)
 			on_proc_exit(restore_claim, (Datum) 0);
 		registered = true;
@@ -90,6 +90,7 @@ pgraft_ha_claim_data(void)
 	claimed = true;
 }
 
+/* Durably writes the claim, with instructions for the administrator. */
 static void
 write_claim(void)
 {
@@ -108,7 +109,6 @@ write_claim(void)
 	pfree(text);
 }
 
-/* The removal need not be durable: the next start repeats it. */
 void
 pgraft_ha_release_data(void)
 {
@@ -118,7 +118,6 @@ pgraft_ha_release_data(void)
 				 errmsg("could not remove file \"%s\": %m", PGRAFT_CLAIM_FILE)));
 }
 
-/* In a session that is about to begin a backup with pg_backup_start(). */
 void
 pgraft_ha_record_backup(void)
 {
@@ -138,7 +137,10 @@ pgraft_ha_record_backup(void)
 	pg_atomic_write_u32(&pgraft_ha_shared->claim_removed, 1);
 }
 
-/* pg_backup_stop() ends a backup, and a failed pg_backup_start() has begun none. */
+/*
+ * Checks at the end of each transaction whether this session's backup is over.
+ * pg_backup_stop() ends a backup, and a failed pg_backup_start() has not begun one.
+ */
 static void
 look_for_end(XactEvent event, void *arg)
 {
@@ -148,6 +150,7 @@ look_for_end(XactEvent event, void *arg)
 		end_backup(0, (Datum) 0);
 }
 
+/* Removes this session from the count of backups. */
 static void
 end_backup(int code, Datum arg)
 {
@@ -158,7 +161,6 @@ end_backup(int code, Datum arg)
 	backs_up = false;
 }
 
-/* Opens the directory until this process ends, which serves no clients. */
 void
 pgraft_ha_lend_data(void)
 {
@@ -168,6 +170,7 @@ pgraft_ha_lend_data(void)
 	on_proc_exit(restore_claim, (Datum) 0);
 }
 
+/* Writes the claim at process exit, unless a file of that name exists. */
 static void
 restore_claim(int code, Datum arg)
 {
@@ -177,7 +180,6 @@ restore_claim(int code, Datum arg)
 		write_claim();
 }
 
-/* Called when a server that is not to be a member loads the library. */
 void
 pgraft_ha_refuse_claimed_data(void)
 {

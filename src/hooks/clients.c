@@ -1,20 +1,22 @@
 /*-------------------------------------------------------------------------
  *
  * clients.c
- *	  Clients get away from a server that is no primary any more.
+ *	  Sends clients away from a server that is no longer the primary.
  *
  * A driver that knows all members finds the primary by itself, provided that each other
- * server sends it on: by 57P03 ("cannot connect now"), after which libpq tries the next
+ * server turns it away: by 57P03 ("cannot connect now"), after which libpq tries the next
  * host, or by a session that says it is read-only.
  *
- * On a server that is out of recovery and has no lease, a new connection waits as a statement
- * does (fence.c), and is then refused.  A server that has given up its role refuses at once.
+ * On a server that is out of recovery and has no lease, a new connection waits as a
+ * statement does (fence.c), and is then refused.  A server that has lost or resigned its
+ * role refuses at once.
  *
- * Superusers and roles that may watch pgraft are let in after a moment, since somebody must look
- * at such a server.  Applications may use such a role, too.  While the lease may return, their
- * statements wait.  After that their session says that it is read-only, and
- * target_session_attrs=read-write goes on to the next host.  Physical replication clients from
- * outside the cluster are treated alike, so a base backup of such a server is possible.
+ * Superusers and roles that may monitor pgraft are let in after a moment, since somebody
+ * must be able to inspect such a server.  Applications may use such a role, too.  While the
+ * lease may return, their statements wait.  After that their session says that it is
+ * read-only, and target_session_attrs=read-write moves on to the next host.  Physical
+ * replication clients from outside the cluster are treated in the same way, so a base
+ * backup of such a server is possible.
  *
  * The demotion ends the server's processes as a crash does (demote.c).  Sessions that have
  * not ended by then tell their client of the demotion, not of a crash.
@@ -28,7 +30,7 @@
  */
 #include "postgres.h"
 
-/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+/* struct Port has the same layout without the Kerberos headers, which may be missing */
 #undef ENABLE_GSS
 
 #include <signal.h>
@@ -58,7 +60,7 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
-#define ONLOOKER_MS 500			/* a superuser waits for the lease */
+#define ONLOOKER_MS 500			/* a superuser waits this long for the lease */
 #define CACHE_BYTES (256 * 1024)	/* for the files of the relation cache */
 #define PROMPT_ORPHANS 32
 #define YIELD_MS 500
@@ -96,6 +98,10 @@ pgraft_ha_install_clients(void)
  * ----------------------------------------------------------------
  */
 
+/*
+ * Admits, delays or refuses a client after its authentication, depending on the lease.  An
+ * administrator who is admitted without a lease gets a read-only session.
+ */
 static void
 admit_client(Port *port, int status)
 {
@@ -135,17 +141,18 @@ admit_client(Port *port, int status)
 				 pgraft_ha_hint_primary()));
 
 	/*
-	 * This source stands above those of the server, the role, the database
-	 * and the client, which PostgreSQL reads after this and keeps as the
-	 * value to go back to; and below SET.
+	 * This source outranks those of the server, the role, the database and
+	 * the client, which PostgreSQL reads later and keeps as the reset value.
+	 * SET outranks it.
 	 */
 	SetConfigOption(READ_ONLY, "on", PGC_USERSET, PGC_S_INTERACTIVE);
 	looks_on = true;
 }
 
 /*
- * After each start the first login writes a cache file, and fails on a full disk.  That comes
- * after the authentication, when libpq no longer tries the next host.
+ * Returns whether this login would fail on a full disk.  The first login after a start
+ * writes the relation cache's init file.  That comes after authentication, when libpq no
+ * longer tries the next host.
  */
 static bool
 cannot_write_cache(const char *database)
@@ -161,7 +168,11 @@ cannot_write_cache(const char *database)
 		access(psprintf("base/%u/" RELCACHE_INIT_FILENAME, get_database_oid(database, true)), F_OK) != 0;
 }
 
-/* The roles of members have pgraft_monitor, too.  PostgreSQL refuses unknown roles itself. */
+/*
+ * Returns whether a role may connect to a fenced server: a superuser, or a role with
+ * pgraft_monitor, which the members' roles have too.  Unknown roles pass, because
+ * PostgreSQL refuses them itself.
+ */
 static bool
 may_look(const char *user)
 {
@@ -178,8 +189,8 @@ may_look(const char *user)
  */
 
 /*
- * SIGQUIT, when the postmaster ends all processes.  As risky as PostgreSQL's own message,
- * which it takes the place of.
+ * Handles SIGQUIT, with which the postmaster ends all processes.  During a demotion it
+ * tells the client so.  That is as risky as PostgreSQL's own message, which it replaces.
  */
 static void
 end_at_once(SIGNAL_ARGS)
@@ -198,9 +209,10 @@ end_at_once(SIGNAL_ARGS)
 }
 
 /*
- * When the postmaster dies, all sessions exit at once, and each takes milliseconds of processor
- * time to unmap its memory.  The consensus worker, whose exit starts the failover, would wait
- * behind hundreds of them.  So all but the first disconnect their client, and exit later.
+ * Delays the exit of a session after the postmaster has died.  All sessions exit at once
+ * then, and each needs milliseconds of processor time to unmap its memory.  The consensus
+ * worker, whose exit starts the failover, would wait behind hundreds of them.  So all but
+ * the first few disconnect their client, and exit later.
  */
 static void
 yield_to_failover(int code, Datum arg)
@@ -225,10 +237,12 @@ yield_to_failover(int code, Datum arg)
  */
 
 /*
- * At the beginning of each statement, and of each part of its execution.  On a standby
- * PostgreSQL's own errors get the hint that the fence gives, by an error context: it costs
- * nothing until there is an error.  It lies at the bottom of the stack, so whoever began to
- * catch errors before takes it away again.
+ * Records the session's first statement, and lifts its read-only state once the lease is
+ * back.
+ *
+ * On a standby it also installs an error context, which adds the fence's hint to
+ * PostgreSQL's own errors and costs nothing until there is one.  The context lies at the
+ * bottom of the stack, so code that began to catch errors earlier removes it again.
  */
 void
 pgraft_ha_before_statement(void)
@@ -245,9 +259,10 @@ pgraft_ha_before_statement(void)
 }
 
 /*
- * Gives the setting the value that the session would have without pgraft, from the next
- * transaction on.  As an initial value it stays, whatever becomes of this transaction.  A SET
- * LOCAL in the transaction ends first.
+ * Resets default_transaction_read_only to the value that the session would have without
+ * pgraft, from the next transaction on.  The value is set as an initial one, so it survives
+ * a rollback.  Does nothing while the transaction has changed the setting, as SET LOCAL
+ * does.
  */
 static void
 give_setting_back(void)
@@ -259,12 +274,13 @@ give_setting_back(void)
 		return;
 	looks_on = false;
 	if (setting->source != PGC_S_INTERACTIVE)
-		return;					/* the session has chosen itself */
+		return;					/* the session has set it itself */
 	setting->source = source;
 	SetConfigOption(READ_ONLY, pgraft_bool_part(setting)->reset_val ? "on" : "off", setting->reset_scontext,
 					source);
 }
 
+/* Adds the hint about the primary to a read-only error on a standby. */
 static void
 add_hint(void *arg)
 {
@@ -273,7 +289,6 @@ add_hint(void *arg)
 		(void) pgraft_ha_hint_primary();
 }
 
-/* Called within ereport(): tells the client where to connect instead. */
 int
 pgraft_ha_hint_primary(void)
 {

@@ -3,10 +3,11 @@
  * commit_wait.c
  *	  Ends PostgreSQL's synchronous wait when the sync set of the document has a commit.
  *
- * PostgreSQL keeps a commit invisible while it waits.  Its own rule for ending the wait is of no
- * use here.  The rule goes by application_name, which any program can have.  And each walsender
- * and the checkpointer have their own copy of synchronous_standby_names, which changes only by a
- * reload: late during a checkpoint, and never while a configuration file has an error.
+ * PostgreSQL keeps a commit invisible while it waits.  Its own rule for ending the wait
+ * cannot be used here.  It relies on application_name, which any program can have.  And
+ * each walsender and the checkpointer have their own copy of synchronous_standby_names,
+ * which changes only by a reload: late during a checkpoint, and never while a configuration
+ * file has an error.
  *
  * So the setting is fixed at a value with which each commit waits and PostgreSQL releases none.
  * This file moves the positions and wakes the sessions (walsenders.c), by the members that
@@ -14,7 +15,8 @@
  * no process acts on an older set.  Without synchronous standbys the positions are infinite.
  * Until "pgraft ha" has named a set they are zero.
  *
- * SHOW synchronous_standby_names and pg_stat_replication.sync_state describe the present set.
+ * SHOW synchronous_standby_names and pg_stat_replication.sync_state describe the current
+ * set.
  *
  * Processes:
  *	"pgraft ha"		names the set, and releases what the new set has
@@ -30,7 +32,7 @@
  */
 #include "postgres.h"
 
-/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+/* struct Port has the same layout without the Kerberos headers, which may be missing */
 #undef ENABLE_GSS
 
 #include "access/xlog.h"
@@ -56,8 +58,7 @@
 											 * be */
 #define EVERYTHING PG_UINT64_MAX
 
-#define POLL_US 500				/* between two looks at what is confirmed, at
-								 * first */
+#define POLL_US 500				/* initial interval between two polls */
 #define POLL_LONG_US 10000
 #define SHORT_POLLS 100
 
@@ -89,7 +90,7 @@ pgraft_ha_install_commit_wait(void)
 }
 
 /* ----------------------------------------------------------------
- * For whom commits wait
+ * The set that commits wait for
  * ----------------------------------------------------------------
  */
 
@@ -112,9 +113,11 @@ pgraft_ha_apply_sync(const PgraftHaDocument *document)
 }
 
 /*
- * What the set before has confirmed stays confirmed.  For the empty set that is all flushed WAL,
- * since a commit is flushed before it waits.  A change of the set ends only when the next set has
- * what was flushed after this call (sync_quorum.c).
+ * Makes commits wait for another set, and releases those that it already has.
+ *
+ * What the previous set has confirmed stays confirmed.  For the empty set that is all
+ * flushed WAL, since a commit is flushed before it waits.  A change of the set completes
+ * only when the next set has what was flushed after this call (sync_quorum.c).
  */
 static void
 change_awaited(const PgraftHaSyncSet *awaited)
@@ -136,6 +139,7 @@ change_awaited(const PgraftHaSyncSet *awaited)
 	LWLockRelease(SyncRepLock);
 }
 
+/* Copies the set that commits wait for, without a lock. */
 static void
 read_awaited(PgraftHaSyncSet *awaited)
 {
@@ -148,7 +152,10 @@ read_awaited(PgraftHaSyncSet *awaited)
  * ----------------------------------------------------------------
  */
 
-/* A walsender asks this right after it has read its client's replies, and before it sleeps. */
+/*
+ * Wraps pq_is_send_pending() to release commits.  A walsender calls it right after it has
+ * read its client's replies, and before it sleeps.
+ */
 static bool
 is_send_pending(void)
 {
@@ -157,6 +164,7 @@ is_send_pending(void)
 	return original->is_send_pending();
 }
 
+/* Releases commits if this walsender serves a member of the set, and that member has confirmed more. */
 static void
 check_reply(void)
 {
@@ -181,7 +189,10 @@ check_reply(void)
 	record_released(now.positions[SYNC_REP_WAIT_FLUSH]);
 }
 
-/* The sessions are awake already.  Only a position at the end of a page can lie within a record. */
+/*
+ * Advances the position file to a confirmed position, after the sessions have been woken.
+ * It skips a position at the end of a page, the only kind that can lie within a record.
+ */
 static void
 record_released(XLogRecPtr lsn)
 {
@@ -190,7 +201,10 @@ record_released(XLogRecPtr lsn)
 		pgraft_ha_record_position(lsn);
 }
 
-/* Under SyncRepLock. */
+/*
+ * Releases the commits that k members of the set have, for each wait mode.  The caller
+ * holds SyncRepLock.
+ */
 static void
 release_commits(void)
 {
@@ -218,7 +232,10 @@ release_commits(void)
 			set_confirmed(mode, have[mode][awaited->k - 1]);
 }
 
-/* Under SyncRepLock.  A session that is woken finds its commit confirmed. */
+/*
+ * Publishes a confirmed position, and then wakes the sessions up to it, so that they find
+ * their commits confirmed.  The caller holds SyncRepLock.
+ */
 static void
 set_confirmed(int wait_mode, XLogRecPtr lsn)
 {
@@ -226,10 +243,6 @@ set_confirmed(int wait_mode, XLogRecPtr lsn)
 	pgraft_end_commit_waits(wait_mode, lsn);
 }
 
-/*
- * As a rule PostgreSQL has waited before, and this returns at once.  False when the
- * session is to end or was cancelled.
- */
 bool
 pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode)
 {
@@ -254,8 +267,8 @@ pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode)
  */
 
 /*
- * True if commits wait for the member of this walsender.  The priority only shows that in
- * pg_stat_replication.  A reload resets it.
+ * Returns whether commits wait for this walsender's member, and sets its priority
+ * accordingly.  The priority only serves pg_stat_replication, and a reload resets it.
  */
 static bool
 mark_sender(const PgraftWalsender *sender, const PgraftHaSyncSet *awaited)
@@ -270,7 +283,10 @@ mark_sender(const PgraftWalsender *sender, const PgraftHaSyncSet *awaited)
 	return counts;
 }
 
-/* The value with which PostgreSQL would wait for the same standbys. */
+/*
+ * Returns for SHOW the value of synchronous_standby_names with which PostgreSQL would wait
+ * for the same standbys.
+ */
 static const char *
 show_names(void)
 {

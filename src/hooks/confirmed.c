@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * confirmed.c
- *	  Finds the last whole record that the walreceiver has confirmed, for the position note.
+ *	  Finds the last whole record that the walreceiver has confirmed, for the position file.
  *
  * The flush position that a standby confirms may lie within a record whose rest never comes.  No
  * commit relies on such a part, so it must not count as lost later.  On disk it could not be told

@@ -1,13 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * conninfo.c
- *	  How a standby connects to its primary.
+ *	  Builds the connection string with which a standby connects to its primary.
  *
- * The administrator says by primary_conninfo how to connect, and the cluster decides to which
- * server.  primary_conninfo may have each form that libpq takes: keywords and values, or a
- * URI.  So libpq reads it, and the cluster's host and port replace those in it.  What libpq
- * cannot read is refused where it is set: a server that follows nobody would say so only in
- * its log.  An empty value is replaced, because PostgreSQL would start no walreceiver.
+ * The administrator says in primary_conninfo how to connect, and the cluster decides to
+ * which server.  The setting may have any form that libpq accepts: keywords and values, or
+ * a URI.  So libpq parses it, and the cluster's host and port replace those in it.  A value
+ * that libpq cannot parse is refused when it is set, because a standby that cannot connect
+ * would say so only in its log.  An empty value is replaced, because PostgreSQL would start
+ * no walreceiver.
  *
  * Runs where the setting is checked, and in the walreceiver.
  *
@@ -48,7 +49,7 @@ pgraft_ha_install_conninfo(void)
 	char		name[RAFT_NAME_SIZE];
 	char	   *fault = find_fault(PrimaryConnInfo);
 
-	/* no check hook has seen the present value yet */
+	/* no check hook has seen the current value yet */
 	if (fault != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -63,7 +64,10 @@ pgraft_ha_install_conninfo(void)
 		SetConfigOption("primary_conninfo", for_empty, PGC_POSTMASTER, entry->source);
 }
 
-/* The message does not show the value, which may have a password in it. */
+/*
+ * Checks a new value of primary_conninfo, and replaces an empty one.  Returns false if it
+ * is invalid.  The message does not show the value, which may contain a password.
+ */
 static bool
 check_conninfo(char **newval, void **extra, GucSource source)
 {
@@ -79,7 +83,7 @@ check_conninfo(char **newval, void **extra, GucSource source)
 	return false;
 }
 
-/* Why libpq cannot read the string, as a sentence; NULL = it can. */
+/* Returns a sentence that says why libpq cannot parse the string, or NULL if it can. */
 static char *
 find_fault(const char *conninfo)
 {
@@ -125,7 +129,7 @@ pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
 	}
 	PQconninfoFree(options);
 
-	/* a service would fill in what is only left out */
+	/* a service file would fill in any keyword that is merely omitted */
 	append_option(&text, "host", host);
 	append_option(&text, "hostaddr", "");
 	append_option(&text, "port", psprintf("%u", port));
@@ -139,7 +143,10 @@ pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
 	return text.data;
 }
 
-/* The primary may not accept writes yet when a standby connects to it. */
+/*
+ * Returns whether pgraft sets this keyword itself.  target_session_attrs is among them,
+ * because the primary may not accept writes yet when a standby connects.
+ */
 static bool
 is_decided(const char *keyword)
 {
@@ -152,6 +159,7 @@ is_decided(const char *keyword)
 	return false;
 }
 
+/* Appends keyword='value' to a connection string, with quoting. */
 static void
 append_option(StringInfo text, const char *keyword, const char *value)
 {

@@ -1,20 +1,20 @@
 /*-------------------------------------------------------------------------
  *
  * cut.c
- *	  A standby that has received more than the new primary cuts off the rest, instead
- *	  of being rewound.
+ *	  Truncates the WAL of a standby that has received more than the new primary, so that it
+ *	  needs no rewind.
  *
- * Where commits wait for several standbys, or a standby is not waited for at all, one of
- * them may have received the last records of a lost primary and not be the one that was
- * chosen.  As long as none of its data files has a change of these records, it can do
- * without them: PostgreSQL notes in pg_control up to where the WAL is needed
- * (minRecoveryPoint) before it writes a page, so a recovery that ends at any later
- * place is as good as another.  What was replayed into shared buffers is gone with them.
+ * If commits wait for several standbys, or not at all for this one, a standby may have
+ * received the last records of a lost primary and yet not be chosen.  It can do without
+ * those records as long as no data file has their changes.  PostgreSQL records in
+ * pg_control how much WAL is needed (minRecoveryPoint) before it writes a page, so recovery
+ * may end at any later position.  Changes that were only replayed into shared buffers are
+ * lost with those.
  *
- * So "pgraft ha" writes down where the WAL is to end, and has the server reinitialised,
- * which takes a moment.  The postmaster then removes the rest, before the startup process
- * looks at it: the following segments, and the end of the one in which the cut lies.  It
- * first looks at pg_control once more, since replay went on meanwhile.
+ * So "pgraft ha" records where the WAL is to end, and has the server reinitialized, which
+ * takes a moment.  Before the startup process runs, the postmaster removes the later
+ * segments, and zeroes the rest of the one that contains the position.  It first checks
+ * pg_control again, since replay has continued meanwhile.
  *
  * Only a server that was in archive recovery can do this: a primary that crashed
  * needs all of its WAL.
@@ -23,7 +23,8 @@
  *
  *		pgraft-cut 1 timeline <n> lsn <hi>/<lo>
  *
- * It is removed when the WAL was cut, or could not be: then the server must be rewound.
+ * The file is removed when the WAL has been truncated, or when that was impossible.  In the
+ * second case the server must be rewound.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -73,7 +74,7 @@ pgraft_ha_plan_cut(TimeLineID timeline, XLogRecPtr end)
 	return good;
 }
 
-/* Whether the data files need no record behind `end`. */
+/* Returns whether the server was in archive recovery, and its data files need no record after `end`. */
 static bool
 can_end_at(const ControlFileData *control, XLogRecPtr end)
 {
@@ -82,7 +83,6 @@ can_end_at(const ControlFileData *control, XLogRecPtr end)
 		control->minRecoveryPoint <= end && control->checkPoint < end;
 }
 
-/* In the postmaster, before there is a startup process. */
 void
 pgraft_ha_cut_wal(void)
 {
@@ -111,6 +111,7 @@ pgraft_ha_cut_wal(void)
 	pfree(path);
 }
 
+/* Reads the planned timeline and position from the file.  Returns false if it is missing or invalid. */
 static bool
 read_plan(const char *path, TimeLineID *timeline, XLogRecPtr *end)
 {
@@ -128,7 +129,10 @@ read_plan(const char *path, TimeLineID *timeline, XLogRecPtr *end)
 	return good;
 }
 
-/* The last ones first, so that an interrupted removal leaves no hole. */
+/*
+ * Removes all segments after `last`, on any timeline.  The newest go first, so that an
+ * interruption leaves no gap.
+ */
 static void
 remove_segments_after(XLogSegNo last)
 {
@@ -159,7 +163,7 @@ remove_segments_after(XLogSegNo last)
 	}
 }
 
-/* Writes zeros behind `end`, where nothing may look like a record. */
+/* Zeroes the segment from `end` on, so that nothing there can pass for a record. */
 static void
 clear_rest(TimeLineID timeline, XLogRecPtr end)
 {

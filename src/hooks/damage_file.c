@@ -44,7 +44,10 @@ pgraft_ha_install_damage_file(void)
 	emit_log_hook = watch_for_damage;
 }
 
-/* It may run in a critical section, so it allocates nothing and raises no error. */
+/*
+ * Writes the SQLSTATE of an error that indicates damage into the file.  This log hook may
+ * run in a critical section, so it allocates nothing and raises no error.
+ */
 static void
 watch_for_damage(ErrorData *error)
 {
@@ -60,7 +63,11 @@ watch_for_damage(ErrorData *error)
 		previous_log_hook(error);
 }
 
-/* Of the data, the postmaster reads only the timeline histories after this library is loaded. */
+/*
+ * Returns whether an error is fatal for recovery and a new copy of the data can cure it.
+ * The postmaster's errors count only for timeline histories, the only data that it reads
+ * after this library is loaded.
+ */
 static bool
 is_damage(const ErrorData *error)
 {
@@ -86,8 +93,8 @@ is_damage(const ErrorData *error)
 		case ERRCODE_INTERNAL_ERROR:
 
 			/*
-			 * most errors of recovery have no code of their own, nor have
-			 * these limits
+			 * most errors of recovery have no code of their own, including a
+			 * lack of resources
 			 */
 			return error->saved_errno != ENOSPC && error->saved_errno != EDQUOT &&
 				error->saved_errno != EFBIG && error->saved_errno != ENOMEM;
@@ -96,6 +103,7 @@ is_damage(const ErrorData *error)
 	}
 }
 
+/* Returns whether the error was raised in this source file of PostgreSQL. */
 static bool
 comes_from(const ErrorData *error, const char *file)
 {

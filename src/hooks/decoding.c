@@ -3,10 +3,10 @@
  * decoding.c
  *	  Logical replication clients get only the commits that the sync set has.
  *
- * PostgreSQL decodes a commit as soon as it is flushed on this server, and a failover can still
- * lose it then.  So decoding waits at each record that hands a transaction or a message to the
- * output plugin.  The wait is in the resource managers' decoding functions, which every plugin
- * passes, in a walsender and in the SQL functions alike.
+ * PostgreSQL decodes a commit as soon as it is flushed on this server, and a failover can
+ * still lose it then.  So decoding waits at each record that hands a transaction or a
+ * message to the output plugin.  The wait is in the resource managers' decoding functions,
+ * which every plugin passes, in a walsender and in the SQL functions.
  *
  * The changes of a transaction in progress may be streamed earlier.  A client discards them if
  * the commit does not follow.
@@ -20,7 +20,7 @@
  */
 #include "postgres.h"
 
-/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+/* struct Port has the same layout without the Kerberos headers, which may be missing */
 #undef ENABLE_GSS
 
 #include "access/xact.h"
@@ -53,6 +53,10 @@ pgraft_ha_install_decoding(void)
 	RmgrTable[RM_LOGICALMSG_ID].rm_decode = decode_message;
 }
 
+/*
+ * Decodes a transaction record.  It first waits for the sync set if the record commits or
+ * prepares a transaction, or aborts a prepared one.
+ */
 static void
 decode_transaction(LogicalDecodingContext *context, XLogRecordBuffer *record)
 {
@@ -64,7 +68,10 @@ decode_transaction(LogicalDecodingContext *context, XLogRecordBuffer *record)
 	next_decode_transaction(context, record);
 }
 
-/* A message that is not transactional goes out without a commit. */
+/*
+ * Waits for the sync set, and decodes a logical message.  A message that is not
+ * transactional goes out without a commit.
+ */
 static void
 decode_message(LogicalDecodingContext *context, XLogRecordBuffer *record)
 {
@@ -72,7 +79,10 @@ decode_message(LogicalDecodingContext *context, XLogRecordBuffer *record)
 	next_decode_message(context, record);
 }
 
-/* A slot that is only advanced gives nothing out. */
+/*
+ * Waits until the sync set has the record.  A slot that is only being advanced sends
+ * nothing, and does not wait.
+ */
 static void
 await_record(LogicalDecodingContext *context, const XLogRecordBuffer *record)
 {
@@ -89,8 +99,8 @@ await_record(LogicalDecodingContext *context, const XLogRecordBuffer *record)
 }
 
 /*
- * A walsender exchanges keepalive messages as it does within a long transaction.  It releases
- * its slot if the client has gone.
+ * Exchanges keepalive messages during a wait, as a walsender does within a long
+ * transaction.  Ends the walsender if its client has gone, so that the slot is released.
  */
 static void
 serve_client(LogicalDecodingContext *context)

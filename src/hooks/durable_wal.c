@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * durable_wal.c
- *	  Tells how much of this server's WAL the sync set has, on the primary and on a standby.
+ *	  Determines how much of this server's WAL the sync set has, on the primary and on a
+ *	  standby.
  *
  * Only that WAL may leave the cluster, because a failover can lose the rest.  The primary knows
  * it from its walsenders (commit_wait.c).  A standby asks the primary
@@ -48,7 +49,10 @@ pgraft_ha_rely_on_wal(XLogRecPtr lsn)
 		pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH);
 }
 
-/* A standby asks only for whole records.  Its shutdown ends the consensus worker before the walsenders. */
+/*
+ * On a standby, has the consensus worker query the primary, for whole records only.  A
+ * shutdown ends that worker before the walsenders, and then no answer can come.
+ */
 void
 pgraft_ha_await_durable_wal(int *polls)
 {

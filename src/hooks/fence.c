@@ -4,13 +4,13 @@
  *	  The fence: a server that is not in recovery works only while its lease
  *	  runs.
  *
- * Checked by every backend itself, so that a stopped or starving worker cannot
- * leave a deposed primary open.  A statement is checked when it starts, and a
- * transaction that has an id or holds locks once more before it commits (precommit.c).
- * Reads of tables are refused, too, because after the lease another server may have newer
- * rows; catalogs and most functions stay readable, so that an administrator can look
- * (reliance.c has the others).  Before a statement or a commit is refused, it waits for
- * the lease to return (src/policy/sessions.c).
+ * Checked by every backend itself, so that a stopped or starving worker cannot leave a
+ * deposed primary open.  A statement is checked when it starts, and a transaction that has
+ * an id or holds locks once more before it commits (precommit.c).  Reads of tables are
+ * refused, too, because after the lease another server may have newer rows; catalogs and
+ * most functions stay readable, so that an administrator can inspect the server (reliance.c
+ * has the others).  Before a statement or a commit is refused, it waits for the lease to
+ * return (src/policy/sessions.c).
  *
  * The check and the commit record are not one atomic step.  What makes an
  * acknowledgement impossible after another promotion is the seal of the
@@ -39,7 +39,7 @@
 #include "pgraft/hooks.h"
 
 #define POLL_MS 100
-#define QUICK_POLLS 100			/* at standbys, a millisecond apart */
+#define QUICK_POLLS 100			/* polls of the standbys, a millisecond apart */
 #define SLOW_POLL_MS 10
 
 static void start_executor(QueryDesc *query, int flags);
@@ -69,6 +69,7 @@ pgraft_ha_install_fence(void)
 	pgraft_ha_install_reliance();
 }
 
+/* Requires the lease before a query that uses tables. */
 static void
 start_executor(QueryDesc *query, int flags)
 {
@@ -84,7 +85,11 @@ start_executor(QueryDesc *query, int flags)
 		standard_ExecutorStart(query, flags);
 }
 
-/* Each FETCH comes here, too.  A cursor that only reads tables goes on with its old snapshot. */
+/*
+ * Checks the lease before and after each execution, including each FETCH, if the
+ * transaction relies on the primary.  A cursor that only reads tables continues with its
+ * old snapshot.
+ */
 static void
 run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS)
 {
@@ -97,6 +102,10 @@ run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS)
 	pgraft_ha_check_reliance();
 }
 
+/*
+ * Requires the lease before a utility statement that needs it, and checks again afterwards
+ * if the statement can rely on the primary.
+ */
 static void
 process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
 				ProcessUtilityContext context, ParamListInfo parameters,
@@ -120,7 +129,10 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 		pgraft_ha_check_reliance();
 }
 
-/* Catalogs, views and functions do not count as tables. */
+/*
+ * Returns whether a query writes, or reads a user's table.  Catalogs, views and functions
+ * do not count as tables.
+ */
 static bool
 touches_tables(const PlannedStmt *statement)
 {
@@ -140,7 +152,7 @@ touches_tables(const PlannedStmt *statement)
 	return false;
 }
 
-/* Whether the statement changes something, or reads a table without the executor. */
+/* Returns whether a utility statement changes something, or reads a table without the executor. */
 static bool
 utility_is_fenced(PlannedStmt *statement)
 {
@@ -163,7 +175,10 @@ utility_is_fenced(PlannedStmt *statement)
 	return GetCommandLogLevel(tree) <= LOGSTMT_MOD;
 }
 
-/* The consensus worker wakes all waiters with a new lease; they notice other changes by looking. */
+/*
+ * Sleeps on a condition variable, which the consensus worker signals for a new lease.
+ * Other changes are noticed by polling.
+ */
 PgraftAdmit
 pgraft_ha_await_lease(raft_time at_most)
 {
@@ -205,8 +220,9 @@ pgraft_ha_poll_standbys(XLogRecPtr lsn, int *polls)
 }
 
 /*
- * Standbys confirm nothing more to a primary that was replaced, so this wait ends with the wait
- * for the lease.  A primary that shuts down has no lease, but its standbys still confirm.
+ * Ends the wait together with the wait for the lease, because standbys confirm nothing more
+ * to a replaced primary.  A primary that shuts down has no lease, but its standbys still
+ * confirm.
  */
 void
 pgraft_ha_await_standbys(int *polls)

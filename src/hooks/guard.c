@@ -1,23 +1,23 @@
 /*-------------------------------------------------------------------------
  *
  * guard.c
- *	  No false acknowledgement: a client must not be told COMMIT for what the
- *	  quorum of standbys does not have.
+ *	  Prevents false acknowledgements: a client must not be told COMMIT for a transaction
+ *	  that the sync set does not have.
  *
- * PostgreSQL lets a synchronous wait be cancelled and reports success with a
- * warning.  Here the position that the quorum has confirmed is compared with
- * the commit's, and where it is short the client loses its connection without
- * an answer: its outcome is unknown, which is the truth.
+ * PostgreSQL lets a synchronous wait be cancelled, and reports success with a warning.
+ * This file compares the position that the sync set has confirmed with the commit's.  If it
+ * falls short, the client loses its connection without an answer, which correctly leaves
+ * the outcome unknown.
  *
  * PostgreSQL waits only for a transaction that has an id and wrote WAL before its
  * commit record.  NOTIFY, txid_current() and writes to temporary or unlogged tables
  * lose nothing with the commit record, which is not even flushed for them.  The guard
  * asks the same question (wrote_wal), or it would end healthy sessions.
  *
- * Runs in the committing backend, at the events COMMIT and PREPARE and after
- * COMMIT PREPARED and ROLLBACK PREPARED.  By then the transaction is on disk:
- * no error may be raised.  The end is requested, not executed; it happens
- * before anything more is sent.
+ * Runs in the committing backend, at the events COMMIT and PREPARE and after COMMIT
+ * PREPARED and ROLLBACK PREPARED.  By then the transaction is on disk: no error may be
+ * raised.  So the end of the session is only requested, and happens before anything more is
+ * sent.
  *
  * In the extended protocol the command's completion is in the send buffer
  * before the commit begins, and PostgreSQL's warning of the cancelled wait sends
@@ -46,8 +46,8 @@
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 
-#define PREPARE_POLL_US 500		/* between two looks at the quorum's position */
-#define PREPARE_WAIT_MS 10000	/* for a position somewhat beyond the own
+#define PREPARE_POLL_US 500		/* between two polls of the confirmed position */
+#define PREPARE_WAIT_MS 10000	/* for a position somewhat beyond the PREPARE
 								 * record */
 
 static void after_transaction(XactEvent event, void *arg);
@@ -66,8 +66,8 @@ static ProcessUtility_hook_type previous_process_utility = NULL;
 
 /* at XACT_EVENT_PRE_COMMIT of the transaction that commits */
 static bool had_written = false;
-static int64 records_before = 0;	/* that this process had written in its
-									 * life */
+static int64 records_before = 0;	/* WAL records that this process had
+									 * written so far */
 
 void
 pgraft_ha_install_guard(void)
@@ -79,6 +79,10 @@ pgraft_ha_install_guard(void)
 	RegisterXactCallback(after_transaction, NULL);
 }
 
+/*
+ * Withholds the answer to a COMMIT or PREPARE that the sync set does not have.  Also
+ * records how far commits have been acknowledged.
+ */
 static void
 after_transaction(XactEvent event, void *arg)
 {
@@ -92,8 +96,8 @@ after_transaction(XactEvent event, void *arg)
 		return;
 
 	/*
-	 * A synchronous wait that saw the postmaster die has given up its client
-	 * and wants to end, but requests no interrupt: the main loop would read
+	 * A synchronous wait that saw the postmaster die has abandoned its client
+	 * and wants to exit, but requests no interrupt: the main loop would read
 	 * standard input for the next command.  Where that is a terminal or a
 	 * pipe, the process would stay, and its shared memory keep the next
 	 * server from starting.
@@ -136,15 +140,19 @@ after_transaction(XactEvent event, void *arg)
 }
 
 /*
- * A commit with synchronous_commit = local or off may be lost in a failover.  But an unhealthy primary
- * must not resign to a member that lacks any amount of them, and a switchover loses none.
+ * Records a commit with synchronous_commit = local or off, and withholds its answer if it
+ * lies beyond a handover.  A failover may lose such commits.  But an unhealthy primary must
+ * not resign to a member that lacks arbitrarily many of them, and a switchover loses none.
  */
 static void
 record_local_commit(void)
 {
 	static const struct config_generic *setting = NULL;
 
-	/* src/ha/durability.c reports this, unless the session has chosen itself */
+	/*
+	 * src/ha/durability.c reports this, unless the session has chosen the
+	 * value itself
+	 */
 	if (setting == NULL)
 		setting = pgraft_find_setting("synchronous_commit");
 	if (setting->source >= PGC_S_GLOBAL && setting->source <= PGC_S_DATABASE_USER &&
@@ -158,9 +166,9 @@ record_local_commit(void)
 }
 
 /*
- * At XACT_EVENT_COMMIT of a transaction that has an id: whether it wrote WAL besides its
- * commit record.  Between the two events on-commit actions, other extensions and NOTIFY
- * may still write, so the records are counted.
+ * Returns whether a transaction with an id wrote WAL besides its commit record.  Called at
+ * XACT_EVENT_COMMIT.  On-commit actions, other extensions and NOTIFY may still write after
+ * PRE_COMMIT, so the records are counted.
  */
 static bool
 wrote_wal(void)
@@ -169,8 +177,8 @@ wrote_wal(void)
 }
 
 /*
- * COMMIT PREPARED and ROLLBACK PREPARED run in a transaction that has no id and writes
- * nothing itself, so after_transaction() passes them by.
+ * Guards COMMIT PREPARED and ROLLBACK PREPARED.  They run in a transaction that has no id
+ * and writes nothing itself, so after_transaction() skips them.
  */
 static void
 process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
@@ -197,7 +205,10 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 		withhold_answer();
 }
 
-/* As SyncRepWaitForLSN(): only a commit waits until standbys have replayed it. */
+/*
+ * Returns the wait mode for synchronous_commit.  As in SyncRepWaitForLSN(), only a commit
+ * waits for replay.
+ */
 static int
 wait_mode(bool commit)
 {
@@ -209,9 +220,12 @@ wait_mode(bool commit)
 }
 
 /*
- * Where the record of a PREPARE ends is kept nowhere, so this waits for a
- * position that is certainly not before it: PREPARE has flushed its record, and
- * everything flushed is sent.  As a rule it is reached already.
+ * Waits until the sync set has the WAL before lsn.  Returns false after a cancel, a
+ * termination or a timeout.
+ *
+ * The end of a PREPARE record is stored nowhere, so the caller passes the flush position,
+ * which is certainly not before it.  Everything flushed is sent, and usually that position
+ * is already confirmed.
  */
 static bool
 wait_for_quorum(XLogRecPtr lsn, int mode)
@@ -229,13 +243,18 @@ wait_for_quorum(XLogRecPtr lsn, int mode)
 	return false;
 }
 
-/* Waits only while the primary resigns: a cancelled wait for standbys is not begun again. */
+/*
+ * Returns whether the WAL before lsn may be acknowledged.  It waits only if the sync set
+ * has that WAL, for example while the primary resigns: a cancelled wait for standbys is not
+ * begun again.
+ */
 static bool
 wait_for_members(XLogRecPtr lsn, int mode)
 {
 	return pgraft_ha_standbys_have(lsn, mode) && pgraft_ha_wait_confirmed(lsn, mode);
 }
 
+/* Discards all further output to the client, and requests the end of the session. */
 static void
 withhold_answer(void)
 {

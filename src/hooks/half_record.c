@@ -1,19 +1,19 @@
 /*-------------------------------------------------------------------------
  *
  * half_record.c
- *	  A standby never begins to stream in the middle of a record.
+ *	  Prevents a standby from starting to stream in the middle of a record.
  *
- * A primary that dies under load has often sent the first part of a record up to the
- * end of a segment, and the rest will never come.  The startup process of its standby
- * holds that part and asks for the next segment.  The promoted server went on where
- * the last complete record ends, one segment before: there the standby has none of its
- * WAL, and PostgreSQL ends the server with PANIC ("could not open file", "there is no
- * contrecord flag").  After a restart it would ask for the right segment.
+ * A primary that dies under load has often sent the first part of a record up to the end of
+ * a segment, and the rest will never come.  The startup process of its standby holds that
+ * part and asks for the next segment.  The promoted server continued where the last
+ * complete record ends, one segment before: there the standby has none of its WAL, and
+ * PostgreSQL ends the server with PANIC ("could not open file", "there is no contrecord
+ * flag").  After a restart it would ask for the right segment.
  *
- * So the walreceiver looks whether the startup process asks for a segment behind the one in
- * which the last complete record ends.  If so, it makes that segment an empty one: a first
- * page that goes on with nothing.  The startup process then gives the half record up, looks
- * for it again from its beginning, and asks for the segment in which that lies.
+ * So the walreceiver checks whether the startup process asks for a segment after the one in
+ * which the last complete record ends.  If so, it makes that segment an empty one: its
+ * first page continues no record.  The startup process then discards the incomplete record,
+ * looks for it again from its beginning, and asks for the segment in which that lies.
  *
  * The empty segment is as large as every other.  WAL that comes later is written over it.
  *
@@ -41,7 +41,6 @@
 
 static void write_empty_segment(TimeLineID timeline, XLogSegNo segment);
 
-/* Called before the walreceiver connects, and before each timeline that it asks for. */
 void
 pgraft_ha_refuse_half_record(void)
 {
@@ -64,6 +63,7 @@ pgraft_ha_refuse_half_record(void)
 	proc_exit(1);
 }
 
+/* Creates a segment whose first page has a valid header and no records.  Raises FATAL on failure. */
 static void
 write_empty_segment(TimeLineID timeline, XLogSegNo segment)
 {

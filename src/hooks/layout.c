@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * layout.c
- *	  Refuses a start if a private structure of this server is not as pgraft was compiled for.
+ *	  Refuses a start if a private structure of this server differs from the one that pgraft
+ *	  was compiled with.
  *
  * PostgreSQL checks only the major version of a library, and package managers update minor
  * versions under it.  A version number says nothing about a structure.  So each check compares
@@ -65,6 +66,7 @@ pgraft_check_shared_layouts(bool uses_walsenders)
 	require(sender_sizes_agree() && senders_agree(), "WalSnd");
 }
 
+/* Raises FATAL, naming the structure, unless its check has passed. */
 static void
 require(bool agrees, const char *structure)
 {
@@ -77,7 +79,10 @@ require(bool agrees, const char *structure)
 				 errhint("Rebuild pgraft with the headers of this server, and install it.")));
 }
 
-/* Both links of PostgreSQL's empty lists point to the head, so a head shows where it is. */
+/*
+ * Returns whether `head` is the head of an empty list.  Both links of such a list point to
+ * the head, which confirms the head's offset.
+ */
 static bool
 is_empty_list(const void *head)
 {
@@ -87,7 +92,10 @@ is_empty_list(const void *head)
 	return links[0] == head && links[1] == head;
 }
 
-/* The size, and fields before, between and behind those that pgraft uses. */
+/*
+ * Returns whether PGPROC has the expected size, and the expected fields before, between and
+ * after those that pgraft uses.
+ */
 static bool
 processes_agree(void)
 {
@@ -99,7 +107,10 @@ processes_agree(void)
 		is_empty_list(&first->lockGroupMembers);
 }
 
-/* writtenUpto lies behind all fields that pgraft uses. */
+/*
+ * Returns whether PostgreSQL reads WalRcv->writtenUpto where this build writes it.  That
+ * field lies after all those that pgraft uses.
+ */
 static bool
 receiver_agrees(void)
 {
@@ -110,6 +121,7 @@ receiver_agrees(void)
 	return agrees;
 }
 
+/* Returns whether the queues and positions of waiting commits are where this build expects them. */
 static bool
 commit_queues_agree(void)
 {
@@ -121,7 +133,10 @@ commit_queues_agree(void)
 	return true;
 }
 
-/* PostgreSQL raises an error if its structure of that name has another size. */
+/*
+ * Returns whether the walsenders' shared memory has the expected size.  ShmemInitStruct()
+ * raises an error if it does not.
+ */
 static bool
 sender_sizes_agree(void)
 {
@@ -145,8 +160,9 @@ sender_sizes_agree(void)
 }
 
 /*
- * Describes a synchronous standby in the last entry, and asks PostgreSQL what it finds.  The
- * sizes must agree, or PostgreSQL could take the state for a spinlock that is held.
+ * Returns whether PostgreSQL finds a synchronous standby that this function writes into the
+ * last WalSnd entry.  Check the sizes first, or PostgreSQL could take the state for a
+ * spinlock that is held.
  */
 static bool
 senders_agree(void)

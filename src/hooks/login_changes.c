@@ -41,7 +41,10 @@ pgraft_ha_install_login_changes(void)
 	ProcessUtility_hook = process_utility;
 }
 
-/* Only a statement that has passed PostgreSQL's checks counts. */
+/*
+ * Runs a utility statement, and counts it if it affects logins.  Only a statement that has
+ * passed PostgreSQL's checks counts.
+ */
 static void
 process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
 				ProcessUtilityContext context, ParamListInfo parameters,
@@ -59,6 +62,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 		count_change(statement->utilityStmt);
 }
 
+/* Counts a statement that changes memberships, or the settings of a role or a database. */
 static void
 count_change(Node *statement)
 {
@@ -74,6 +78,7 @@ count_change(Node *statement)
 		count_settings(NULL, ((AlterDatabaseSetStmt *) statement)->dbname);
 }
 
+/* Counts a change of membership for each RoleSpec in the list. */
 static void
 count_members(List *roles)
 {
@@ -81,7 +86,7 @@ count_members(List *roles)
 		pgraft_count_for_proxies(PGRAFT_MEMBERSHIP_CHANGES, get_rolespec_oid(list_nth(roles, i), true));
 }
 
-/* CREATE ROLE ... ROLE and ALTER GROUP name members in their options. */
+/* Counts the members that CREATE ROLE ... ROLE and ALTER GROUP name in their options. */
 static void
 count_members_in_options(List *options)
 {
@@ -94,7 +99,10 @@ count_members_in_options(List *options)
 	}
 }
 
-/* NULL stands for all roles, or for all databases. */
+/*
+ * Counts a change of the settings of a role, or else of a database.  NULL stands for all
+ * roles, or for all databases.
+ */
 static void
 count_settings(const RoleSpec *role, const char *database)
 {

@@ -60,6 +60,7 @@ pgraft_ha_install_lookup_sessions(void)
 	ProcessUtility_hook = process_utility;
 }
 
+/* Terminates lookup sessions before a statement that needs a database without sessions. */
 static void
 process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
 				ProcessUtilityContext context, ParamListInfo parameters,
@@ -98,6 +99,7 @@ find_database(Node *statement)
 	}
 }
 
+/* Returns the option with this name, or NULL. */
 static DefElem *
 find_option_named(List *options, const char *name)
 {
@@ -159,6 +161,7 @@ may_run(Node *statement, Oid database, bool is_top_level)
 	return allowed;
 }
 
+/* Returns whether the current user has CREATEDB or is a superuser. */
 static bool
 may_create_databases(void)
 {
@@ -203,6 +206,7 @@ terminate_lookups(Oid database)
 	return n;
 }
 
+/* Returns whether this is the session through which a proxy watches the server. */
 static bool
 is_watch_session(int pid)
 {
@@ -215,7 +219,10 @@ is_watch_session(int pid)
 	return false;
 }
 
-/* A superuser has the privileges of all roles. */
+/*
+ * Tests for the privileges of pgraft_proxy.  Superusers are excluded, since they have the
+ * privileges of all roles.
+ */
 bool
 pgraft_is_proxy_role(Oid role)
 {

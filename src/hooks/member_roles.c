@@ -1,16 +1,17 @@
 /*-------------------------------------------------------------------------
  *
  * member_roles.c
- *	  Keeps the roles with which standbys log in to the primary.
+ *	  Protects the roles with which standbys log in to the primary.
  *
- * Runs in sessions, on the primary.  A member logs in as the role "pgraft_" + its name, with
- * a password that only it and the role have (pgraftctl join).  A standby that lost its role
- * or password goes on until its next connection, which may be weeks later.
+ * Runs in sessions, on the primary.  A member logs in as the role "pgraft_" + its name,
+ * with a password that only it and the role have (pgraftctl join).  A standby that lost its
+ * role or password keeps working until its next connection, which may be weeks later.
  *
- * Two accidents lead there.  A dump of all roles from another cluster (pg_dumpall) has roles
- * of the same names, which it gives other passwords, and with --clean drops first.  And a
- * rule for all roles may let passwords expire.  So only pgraftctl changes these roles, and
- * whoever takes its name in application_name: this prevents an accident, not an attack.
+ * Two accidents can cause that.  A dump of all roles from another cluster (pg_dumpall) has
+ * roles of the same names, which it gives other passwords, and with --clean drops first.
+ * And a rule for all roles may let passwords expire.  So only pgraftctl changes these
+ * roles, and whoever takes its name in application_name: this prevents an accident, not an
+ * attack.
  *
  * A member whose certificate is revoked cannot log in, on any server.  Its role may read all files.
  *
@@ -25,7 +26,7 @@
  */
 #include "postgres.h"
 
-/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+/* struct Port has the same layout without the Kerberos headers, which may be missing */
 #undef ENABLE_GSS
 
 #include "access/xact.h"
@@ -92,7 +93,10 @@ after_login(Port *port, int status)
 		pgraft_refresh_login_roles();
 }
 
-/* The catalog can be read only before the commit. */
+/*
+ * Updates the copy of the roles after a transaction that changed roles.  It reads the
+ * catalog at PRE_COMMIT, because that is impossible after the commit.
+ */
 static void
 after_transaction(XactEvent event, void *arg)
 {
@@ -112,6 +116,7 @@ after_transaction(XactEvent event, void *arg)
 	roles_changed = false;
 }
 
+/* Returns whether a statement creates, changes, renames, grants or drops a role. */
 static bool
 changes_roles(Node *statement)
 {
@@ -120,6 +125,7 @@ changes_roles(Node *statement)
 		(IsA(statement, RenameStmt) && ((RenameStmt *) statement)->renameType == OBJECT_ROLE);
 }
 
+/* Refuses a statement that would break a member's login, and remembers whether roles change. */
 static void
 process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
 				ProcessUtilityContext context, ParamListInfo parameters,
@@ -132,7 +138,10 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 							 parameters, environment, destination, completion);
 }
 
-/* ALTER ROLE ... SET is another statement, and harmless. */
+/*
+ * Raises ERROR if a statement alters, renames or drops a member's role.  ALTER ROLE ... SET
+ * is a different statement, and harmless.
+ */
 static void
 check_statement(Node *statement)
 {
@@ -148,8 +157,9 @@ check_statement(Node *statement)
 }
 
 /*
- * role: NULL for CURRENT_USER and the like.  A role without a password lets nobody log in: a dump
- * may just have created it again.
+ * Raises ERROR if a member logs in with this role, unless the client is pgraftctl.  `role`
+ * is NULL for CURRENT_USER and the like.  A role without a password is not protected: it
+ * lets nobody log in, and a dump may just have recreated it.
  */
 static void
 refuse_for_member(const char *role)
@@ -197,6 +207,7 @@ member_of_role(const char *role)
 	return found;
 }
 
+/* Returns whether the role exists and has a password. */
 static bool
 has_password(const char *role)
 {

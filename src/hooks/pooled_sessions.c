@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * pooled_sessions.c
- *	  Sessions that belong to the pool of a proxy.
+ *	  Supports the sessions that belong to the pool of a proxy.
  *
  * Runs in sessions.  A proxy's PgBouncer sets "pgraft.proxy_pool_mode" on each new connection.  Such a
  * session helps PgBouncer in three ways:
@@ -114,7 +114,10 @@ pgraft_ha_install_pooled_sessions(void)
 	post_parse_analyze_hook = after_analysis;
 }
 
-/* An assign hook must not read the catalog, so the commit does the work. */
+/*
+ * Schedules the setup of a pooled session for the next commit, because an assign hook must
+ * not read the catalog.
+ */
 static void
 assign_pool_mode(int mode, void *extra)
 {
@@ -152,7 +155,7 @@ before_commit(XactEvent event, void *arg)
 	needs_setup = false;
 }
 
-/* Sends the present value, and lets PostgreSQL send each later one. */
+/* Sends the current value, and lets PostgreSQL send each later one. */
 static void
 report_setting(const char *name)
 {
@@ -172,7 +175,10 @@ report_setting(const char *name)
  * ----------------------------------------------------------------
  */
 
-/* Only the sender of SIGTERM distinguishes pg_terminate_backend() from a shutdown. */
+/*
+ * Installs a SIGTERM handler that records the sender, and an exit callback that counts the
+ * termination.  Only the sender distinguishes pg_terminate_backend() from a shutdown.
+ */
 static void
 watch_for_termination(void)
 {
@@ -186,6 +192,7 @@ watch_for_termination(void)
 	(void) sigaction(SIGTERM, &action, NULL);
 }
 
+/* Records who has sent the first SIGTERM, and calls PostgreSQL's handler. */
 static void
 record_sender(int number, siginfo_t *info, void *context)
 {
@@ -197,7 +204,11 @@ record_sender(int number, siginfo_t *info, void *context)
 		previous_action.sa_handler(number);
 }
 
-/* Timeouts and recovery conflicts send no SIGTERM.  pgraft's own comes from one of its workers. */
+/*
+ * Counts the end of this session for its role if an administrator has terminated it.
+ * Timeouts and recovery conflicts send no SIGTERM, and pgraft's own comes from one of its
+ * workers.
+ */
 static void
 count_termination(int code, Datum arg)
 {
@@ -217,9 +228,12 @@ count_termination(int code, Datum arg)
  */
 
 /*
- * PostgreSQL's tools and each plain dump begin with ALWAYS_SECURE_SEARCH_PATH_SQL.  The parsed statement
- * is compared, because programs that run a dump differ in the comments and white space that they send.
- * Statements inside functions do not count.
+ * In transaction mode, refuses a program that clears search_path for the session, or makes
+ * that change local if the program needs no session.
+ *
+ * PostgreSQL's tools and each plain dump begin with ALWAYS_SECURE_SEARCH_PATH_SQL.  The
+ * parsed statement is compared, because programs that run a dump differ in the comments and
+ * white space that they send.  Statements inside functions do not count.
  */
 static void
 after_analysis(PGRAFT_ANALYSIS_PARAMETERS)
@@ -260,13 +274,17 @@ find_clearing_of_path(const Query *query)
 	return is_local;
 }
 
+/* Returns whether a text constant has the expected value. */
 static bool
 is_text(const Const *value, const char *expected)
 {
 	return strcmp(TextDatumGetCString(value->constvalue), expected) == 0;
 }
 
-/* The statements of these programs name nothing that has a schema, so any search path will do. */
+/*
+ * Returns whether a program works with any search path, because its statements name nothing
+ * that has a schema.
+ */
 static bool
 needs_no_session(const char *program)
 {
@@ -278,7 +296,7 @@ needs_no_session(const char *program)
 	return false;
 }
 
-/* After a mere error, psql would run the rest of a dump. */
+/* Ends the session with an explanation.  After a mere error, psql would run the rest of a dump. */
 static void
 refuse_tool(void)
 {

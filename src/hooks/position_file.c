@@ -1,15 +1,17 @@
 /*-------------------------------------------------------------------------
  *
  * position_file.c
- *	  Notes how far the WAL on this server's disk has reached.
+ *	  Records how far the WAL on this server's disk has reached.
  *
- * Damaged or deleted WAL looks like the end of the WAL, and so does an old backup.  Only a note
- * outside the data directory can tell the difference (src/ha/position.c compares the two).
+ * Damaged or deleted WAL looks like the end of the WAL, and so does an old backup.  Only a
+ * state file outside the data directory can tell the difference (src/ha/position.c compares
+ * the two).
  *
- * The note is always the end of a whole record that was flushed, so an intact server never has
- * less.  It is in shared memory and in a file.  The walreceiver raises it after each confirmation,
- * and a walsender after it has released commits.  Both overwrite the file without a flush, which
- * is enough for any crash of processes.  "pgraft ha" flushes the file each second.
+ * The recorded position is always the end of a whole record that was flushed, so an intact
+ * server never has less.  It is in shared memory and in a file.  The walreceiver raises it
+ * after each confirmation, and a walsender after it has released commits.  Both overwrite
+ * the file without a flush, which is enough for any crash of processes.  "pgraft ha"
+ * flushes the file each second.
  *
  * Format: the file "position" in the consensus directory, one line of fixed length,
  *
@@ -44,7 +46,7 @@ static void close_position_file(void);
 
 static int	record_file = -1;
 
-/* An empty file was created just before a power loss. */
+/* Treats an empty file as a missing one: it was created just before a power loss. */
 void
 pgraft_ha_load_position(void)
 {
@@ -82,7 +84,7 @@ pgraft_ha_recorded_position(void)
 	return pg_atomic_read_u64(&pgraft_ha_shared->recorded_lsn);
 }
 
-/* A write that fails is repeated and reported by the next flush. */
+/* Ignores a failed write, which the next flush repeats and reports. */
 void
 pgraft_ha_record_position(XLogRecPtr lsn)
 {
@@ -104,7 +106,10 @@ pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten)
 	pgraft_ha_flush_position(true);
 }
 
-/* Flushes whatever "fsync" is set to.  A full disk keeps no member out of an election. */
+/*
+ * Flushes regardless of the setting "fsync".  A failure is only logged, because a full disk
+ * must not keep a member out of a failover.
+ */
 void
 pgraft_ha_flush_position(bool at_once)
 {
@@ -132,7 +137,11 @@ pgraft_ha_flush_position(bool at_once)
 		flushed = recorded;
 }
 
-/* Several processes may write at once.  The last one sees that its line is outdated. */
+/*
+ * Writes the recorded position to the file, without a flush.  Returns false on failure.
+ * Several processes may write at once, so each repeats its write if its line has become
+ * outdated.
+ */
 static bool
 write_position_file(void)
 {

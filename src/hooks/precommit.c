@@ -44,7 +44,7 @@ static ExecutorFinish_hook_type previous_executor_finish = NULL;
 static ProcessUtility_hook_type previous_process_utility = NULL;
 static bool awaits_sequences = false;
 
-/* of this transaction */
+/* state of the current transaction */
 static int64 n_ahead = 0;		/* how often check_first() is registered */
 static bool used_wrapper = false;
 static bool is_checked = false;
@@ -62,7 +62,10 @@ pgraft_ha_install_precommit(void)
 	RegisterXactCallback(check_last, NULL);
 }
 
-/* The statements of deferred triggers come here, too. */
+/*
+ * Registers a new callback after a query that has used a foreign table, or after the first
+ * write.  The statements of deferred triggers come here, too.
+ */
 static void
 finish_executor(QueryDesc *query)
 {
@@ -79,7 +82,10 @@ finish_executor(QueryDesc *query)
 		get_ahead();
 }
 
-/* COPY and TRUNCATE reach foreign tables without the executor. */
+/*
+ * Registers a new callback after COMMIT and PREPARE, and after COPY and TRUNCATE, which
+ * reach foreign tables without the executor.
+ */
 static void
 process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
 				ProcessUtilityContext context, ParamListInfo parameters,
@@ -99,7 +105,10 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 		get_ahead();
 }
 
-/* A partition that a row was routed to is not in the range table. */
+/*
+ * Returns whether a query has used a foreign table.  Partitions that rows were routed to
+ * are checked separately, because they are not in the range table.
+ */
 static bool
 uses_wrapper(const QueryDesc *query)
 {
@@ -114,6 +123,7 @@ uses_wrapper(const QueryDesc *query)
 	return false;
 }
 
+/* Registers check_first() again, so that it runs before all callbacks registered so far. */
 static void
 get_ahead(void)
 {
@@ -122,8 +132,11 @@ get_ahead(void)
 }
 
 /*
- * A transaction that has an id and wrote WAL waits for its commit record, which comes after the
- * records of its sequences.  An identity column draws numbers without a function call.
+ * Makes the checks before a commit, once: waits for sequences, and requires the lease.
+ *
+ * A transaction that has an id and wrote WAL need not wait for its sequences, because it
+ * waits for its commit record, which comes after their records.  Any other with an id does,
+ * since an identity column draws numbers without a function call.
  */
 static void
 check_first(XactEvent event, void *arg)
@@ -142,6 +155,10 @@ check_first(XactEvent event, void *arg)
 		pgraft_ha_require_lease();
 }
 
+/*
+ * Makes the checks if no newer callback has, and removes the newer callbacks when the
+ * transaction ends.  This is the permanent callback.
+ */
 static void
 check_last(XactEvent event, void *arg)
 {

@@ -4,33 +4,33 @@
  *	  The seal: a standby receives and acknowledges WAL only for the epoch that
  *	  is open, and from the server that was named with it.
  *
- * The walreceiver calls libpq through a table of functions, which this file
- * replaces in the postmaster by ones that ask shared memory first
- * (pgraft_ha_shared->open_epoch).  So no configuration file has to be written
- * and read again before a standby follows another server, and none can let an
- * acknowledgement through.  Only the physical walreceiver is concerned; logical
- * replication uses the same table and passes.
+ * The walreceiver calls libpq through a table of functions.  In the postmaster, this file
+ * replaces them with wrappers that first check shared memory
+ * (pgraft_ha_shared->open_epoch).  So no configuration file has to be written and reloaded
+ * before a standby streams from another server, and none can let an acknowledgement
+ * through.  Only the physical walreceiver is affected; logical replication uses the same
+ * table, and passes.
  *
- * Why a position that was read after sealing is final: the receiver flushes,
- * publishes its position, asks whether it is still open, and then acknowledges.
+ * A position that is read after sealing is final, for this reason: the walreceiver flushes,
+ * publishes its position, checks that the epoch is still open, and only then acknowledges.
  * Whoever sets open_epoch to 0 and reads afterwards sees at least what has been
  * acknowledged.
  *
- * Where the local WAL ends is then found by reading it (wal_end.c), without a word from
- * the startup process.
+ * The end of the local WAL is then found by reading it (wal_end.c), without help from the
+ * startup process.
  *
- * The server at that address may be another epoch's primary by now, or follow it,
- * while this server's consensus worker has not heard of it.  WAL that would be
- * taken for the open epoch's, and acknowledged, must not come in: the receiver asks
- * for no timeline newer than that of the open epoch, and waits.
+ * The server at that address may have become another epoch's primary, or its standby,
+ * before this server's consensus worker hears of it.  Its WAL must not be taken for the
+ * open epoch's, and acknowledged.  So the walreceiver requests no timeline newer than that
+ * of the open epoch, and waits instead.
  *
- * A standby connects to the next primary while that is being promoted, and waits
- * before its first question until the epoch is open: TLS and authentication take
- * longer than anything else that comes after a promotion.
+ * A standby connects to the next primary while that is being promoted, and waits before its
+ * first command until the epoch is open: TLS and authentication take longer than anything
+ * else that comes after a promotion.
  *
- * The receiver also hears when the primary has removed the WAL that this server
- * needs, and counts it: one refusal may be an accident of a moment, but a segment
- * that is refused whenever it is asked for does not come back.
+ * The walreceiver also counts how often the primary answers that it has removed the WAL
+ * that this server needs.  One refusal may be transient, but a segment that is refused on
+ * every request will not come back.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -64,9 +64,10 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
-#define WAIT_MS 5				/* between two looks at whom to follow */
-#define WAIT_CONNECTED_MS 1		/* and at open_epoch, which is about to come */
-#define SLOT_MS 50				/* between two questions for a newcomer's slot */
+#define WAIT_MS 5				/* between two polls of upstream_epoch */
+#define WAIT_CONNECTED_MS 1		/* and of open_epoch, which is about to be set */
+#define SLOT_MS 50				/* between two attempts to use a newcomer's
+								 * slot */
 #define SLOT_TRIES 20
 #define STATUS_BYTES 34			/* of a standby status update */
 #define STATUS_SECONDS 10		/* PostgreSQL's default */
@@ -99,11 +100,11 @@ static void stop_waiting(int code, Datum arg);
 static WalReceiverFunctionsType replaced;
 static const WalReceiverFunctionsType *const original = &replaced;
 
-/* in the walreceiver: for which epoch it connected, and from where on it asked for WAL */
+/* in the walreceiver: the epoch for which it connected, and the position that it requested */
 static uint64 connected_epoch = 0;
 static XLogRecPtr asked_from = InvalidXLogRecPtr;
 
-/* its last status update, which asks for an answer; all zeros before the first */
+/* its last status update, changed to request a reply; empty before the first */
 static char question[STATUS_BYTES];
 
 void
@@ -124,6 +125,10 @@ pgraft_ha_install_seal(void)
  * ----------------------------------------------------------------
  */
 
+/*
+ * Wraps walrcv_connect: connects to the server that "pgraft ha" has named.  The walreceiver
+ * first waits until there is one.  Subscriptions pass unchanged.
+ */
 static WalReceiverConn *
 connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 {
@@ -155,6 +160,7 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 	return (original->walrcv_connect) (PGRAFT_WALRCV_CONNECT_ARGUMENTS(full));
 }
 
+/* Wraps walrcv_get_conninfo: returns the connection string with the secret masked. */
 static char *
 get_conninfo(WalReceiverConn *connection)
 {
@@ -165,7 +171,10 @@ get_conninfo(WalReceiverConn *connection)
 	return conninfo;
 }
 
-/* Waits, because an error for each attempt would fill the log while there is no primary. */
+/*
+ * Waits until a server is named, and returns its epoch.  An error for each attempt would
+ * fill the log while there is no primary.
+ */
 static uint64
 wait_for_upstream(void)
 {
@@ -183,7 +192,10 @@ wait_for_upstream(void)
 	return epoch;
 }
 
-/* PostgreSQL asks before each timeline.  The primary must have its new one by then. */
+/*
+ * Wraps walrcv_identify_system: first waits until the epoch is open.  PostgreSQL calls this
+ * before each timeline, and the primary must be on its new one by then.
+ */
 static char *
 identify_system(PGRAFT_IDENTIFY_SYSTEM_PARAMETERS)
 {
@@ -195,14 +207,14 @@ identify_system(PGRAFT_IDENTIFY_SYSTEM_PARAMETERS)
 	return (original->walrcv_identify_system) (PGRAFT_IDENTIFY_SYSTEM_ARGUMENTS);
 }
 
+/* Waits until the epoch of this connection is open.  Exits if it is superseded first. */
 static void
 wait_until_open(void)
 {
 	while (pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) != connected_epoch)
 	{
 		if (pg_atomic_read_u64(&pgraft_ha_shared->upstream_epoch) != connected_epoch)
-			proc_exit(1);		/* another server is to be followed, or none
-								 * yet */
+			proc_exit(1);		/* another server is named, or none */
 		wait_a_moment(WAIT_CONNECTED_MS);
 	}
 
@@ -214,6 +226,7 @@ wait_until_open(void)
 	pg_memory_barrier();
 }
 
+/* Sleeps on the latch, and exits if a shutdown is requested. */
 static void
 wait_a_moment(long milliseconds)
 {
@@ -225,6 +238,7 @@ wait_a_moment(long milliseconds)
 	CHECK_FOR_INTERRUPTS();
 }
 
+/* Clears waiting_receiver at process exit, if it names this process. */
 static void
 stop_waiting(int code, Datum arg)
 {
@@ -235,6 +249,7 @@ stop_waiting(int code, Datum arg)
 	(void) pg_atomic_compare_exchange_u32(&pgraft_ha_shared->waiting_receiver, &me, 0);
 }
 
+/* Raises FATAL in the walreceiver if the epoch of its connection is no longer open. */
 static void
 check_open(void)
 {
@@ -247,6 +262,11 @@ check_open(void)
 					(unsigned long long) connected_epoch)));
 }
 
+/*
+ * Wraps walrcv_startstreaming: checks the requested timeline against the open epoch,
+ * records that epoch, and starts to stream with this member's slot.  Returns false if the
+ * timeline has no more WAL.
+ */
 static bool
 start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 {
@@ -267,7 +287,10 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	{
 		uint64		epoch = connected_epoch;
 
-		/* "pgraft ha" looks once more, and finds that it must be rewound */
+		/*
+		 * "pgraft ha" checks again, and finds that this server must be
+		 * rewound
+		 */
 		(void) pg_atomic_compare_exchange_u64(&pgraft_ha_shared->open_epoch, &epoch, 0);
 		pgraft_ha_wake_executor();
 		proc_exit(1);
@@ -280,8 +303,8 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 		record_epoch(&promotion);
 
 	/*
-	 * an administrator's own slot has its reasons, or is a name that a
-	 * restore has left
+	 * an administrator's slot is tried first, but the name may be left over
+	 * from a restore
 	 */
 	pgraft_ha_slot_name((uint32) pgraft_node_id, own_slot);
 	if (options->slotname != NULL && strcmp(options->slotname, own_slot) != 0 &&
@@ -290,7 +313,10 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	return start_with_slot(connection, options, own_slot, is_new);
 }
 
-/* The promotion of the open epoch.  A new consensus worker does not have the document yet. */
+/*
+ * Gets the epoch, the timeline and the tag of the open epoch's promotion.  They do not come
+ * from the document, which a restarted consensus worker does not have yet.
+ */
 static void
 read_promotion(PgraftHaWal *promotion)
 {
@@ -301,7 +327,10 @@ read_promotion(PgraftHaWal *promotion)
 	SpinLockRelease(&pgraft_ha_shared->upstream_lock);
 }
 
-/* All WAL before that timeline is replayed, as it is whenever a walreceiver waits. */
+/*
+ * Waits until the open epoch ends, and exits.  All WAL before the requested timeline has
+ * been replayed, as it has whenever a walreceiver waits.
+ */
 static void
 wait_for_newer_epoch(TimeLineID timeline)
 {
@@ -316,8 +345,9 @@ wait_for_newer_epoch(TimeLineID timeline)
 }
 
 /*
- * Where the history of the timeline `newest` leaves an older timeline; Invalid = the
- * older one is not part of that history.  False when the history is not known.
+ * Sets *end to the position where the history of `newest` leaves an older timeline, or to
+ * Invalid if that timeline is not part of the history.  Returns false if `timeline` is not
+ * older, or the history is unknown.
  */
 static bool
 find_end(TimeLineID timeline, TimeLineID newest, XLogRecPtr *end)
@@ -334,9 +364,9 @@ find_end(TimeLineID timeline, TimeLineID newest, XLogRecPtr *end)
 }
 
 /*
- * Whether this server has replayed WAL that the timeline `newest` does not have.  "pgraft ha"
- * has looked before, but an archive may have brought what a deposed primary wrote behind the
- * fork.
+ * Returns whether this server has replayed WAL that the timeline `newest` does not have.
+ * "pgraft ha" has already checked that, but an archive may since have delivered what a
+ * deposed primary wrote after the fork.
  */
 static bool
 is_ahead_of(TimeLineID newest)
@@ -349,8 +379,8 @@ is_ahead_of(TimeLineID newest)
 }
 
 /*
- * Whether this server has replayed the whole timeline.  The primary would send its last
- * segment from the beginning once more, only to say that the timeline ends.
+ * Returns whether this server has replayed the whole timeline.  The primary would send its
+ * last segment again from the beginning, only to say that the timeline ends.
  */
 static bool
 has_whole_timeline(TimeLineID timeline, TimeLineID newest)
@@ -362,10 +392,13 @@ has_whole_timeline(TimeLineID timeline, TimeLineID newest)
 }
 
 /*
- * The slot may not be there yet, or a connection may hold it that broke unseen by the
- * primary.  Neither may lock a member out, so it streams without its slot then (slots.c).  A
- * newcomer waits for its slot, since no commit waits for the newcomer yet: the primary makes
- * the slot as soon as it hears of the member.
+ * Starts to stream with the member's slot, or without a slot if that is refused (slots.c).
+ * Returns like walrcv_startstreaming.
+ *
+ * The slot may not exist yet, or a broken connection that the primary has not noticed may
+ * hold it.  Neither may lock a member out.  A newcomer waits a moment for its slot, since
+ * no commit waits for it yet, and the primary creates the slot as soon as it hears of the
+ * member.
  */
 static bool
 start_with_slot(WalReceiverConn *connection, const WalRcvStreamOptions *options, char *slot,
@@ -390,7 +423,11 @@ start_with_slot(WalReceiverConn *connection, const WalRcvStreamOptions *options,
 	return (original->walrcv_startstreaming) (connection, &without);
 }
 
-/* False when the slot was refused.  Other errors show themselves without a slot, too. */
+/*
+ * Tries to start streaming with a slot, and stores the result in *streams.  Returns false
+ * if the primary refuses the command.  If the cause is not the slot, the error recurs
+ * without one.
+ */
 static bool
 try_slot(WalReceiverConn *connection, const WalRcvStreamOptions *options, char *slot,
 		 bool *streams)
@@ -417,10 +454,9 @@ try_slot(WalReceiverConn *connection, const WalRcvStreamOptions *options, char *
 }
 
 /*
- * Streaming begins on the timeline of the open epoch, so all WAL before its fork
- * is here: from now on what this server has is that epoch's.  On disk before the
- * first of it is acknowledged, or after a crash the member would pass for one
- * that has less.
+ * Durably records that this server's WAL belongs to the open epoch.  Streaming begins on
+ * that epoch's timeline, so all WAL before its fork is here.  The record must be on disk
+ * before any new WAL is acknowledged, or after a crash the member would seem to have less.
  */
 static void
 record_epoch(const PgraftHaWal *promotion)
@@ -431,6 +467,11 @@ record_epoch(const PgraftHaWal *promotion)
 	pg_atomic_write_u64(&pgraft_ha_shared->received_epoch, promotion->epoch);
 }
 
+/*
+ * Wraps walrcv_receive: checks the seal, and records when the primary was heard, where
+ * records end, and whether it has refused the WAL.  Also requests a keepalive message if
+ * the policy wants one.
+ */
 static int
 receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 {
@@ -473,6 +514,7 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	return length;
 }
 
+/* Counts the current error if it says that the requested segment was removed. */
 static void
 record_refusal(void)
 {
@@ -492,9 +534,10 @@ record_refusal(void)
 }
 
 /*
- * libpqwalreceiver passes on the primary's message without its SQLSTATE, and the primary may
- * speak another language.  But in all of them, only this message names a segment, no path,
- * and no other number.  The timeline may be the next one.
+ * Returns whether an error message says that this segment was removed.  libpqwalreceiver
+ * passes on the primary's message without its SQLSTATE, and it may be in any language.  But
+ * in all languages, only this message names a segment, no path, and no other number.  The
+ * timeline is ignored, since it may be the next one.
  */
 static bool
 says_removed(const char *message, uint64 segment)
@@ -517,8 +560,12 @@ says_removed(const char *message, uint64 segment)
 }
 
 /*
- * A standby does not know its lag before the primary's first message, and an idle primary may
- * have nothing to send.  So until then each status update asks for an answer, by its last byte.
+ * Wraps walrcv_send: checks the seal before sending, and records what a status update has
+ * confirmed.
+ *
+ * A standby does not know its lag before the primary's first message, and an idle primary
+ * may have nothing to send.  So until then each status update requests a reply, by its last
+ * byte.
  */
 static void
 send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)

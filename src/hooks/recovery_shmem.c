@@ -1,39 +1,41 @@
 /*-------------------------------------------------------------------------
  *
  * recovery_shmem.c
- *	  Room for what recovery replays, whatever this server's settings say.
+ *	  Sizes shared memory for what recovery replays, regardless of this server's settings.
  *
- * A standby needs room for the transactions, locks and prepared transactions of its
- * primary.  PostgreSQL compares five settings instead (max_connections,
- * max_worker_processes, max_wal_senders, max_prepared_transactions,
- * max_locks_per_transaction): with lower ones than pg_control has it does not start, and
- * when the primary comes back with higher ones it stops replaying.  As every start is
- * that of a standby here, no order of restarts would lower them.
+ * A standby needs shared memory for the transactions, locks and prepared transactions of
+ * its primary.  PostgreSQL compares five settings instead: max_connections,
+ * max_worker_processes, max_wal_senders, max_prepared_transactions and
+ * max_locks_per_transaction.  With lower values than pg_control has, it does not start, and
+ * when the primary restarts with higher ones, it stops replaying.  Since every start is
+ * that of a standby here, no order of restarts could lower them.
  *
- * Here shared memory is made as large as pg_control wants it, and the settings stay in
- * force, but for one:
- *	connections, workers, senders	MaxBackends grows, and nobody gets the processes that
- *									are too many
- *	locks							the table is made larger than the setting says
- *	prepared transactions			the setting itself is raised until the next restart:
- *									how many can be prepared is how many have room.  After
- *									an orderly end of a primary nothing is left to be
- *									replayed, and what was set is in force at once.
- * PostgreSQL compares at the start, and finds the lower values of both in shared memory;
- * pg_control is put right after that.  The comparison at a change of the primary's settings
- * does not happen.
+ * So shared memory is made as large as pg_control requires.  The settings stay in force,
+ * with one exception:
+ *
+ *	connections, workers, senders	MaxBackends grows, and the extra processes are never used
+ *	locks							the table is larger than the setting says
+ *	prepared transactions			the setting itself is raised until the next restart,
+ *									because it is both the size and the limit.  After a clean
+ *									shutdown of a primary nothing remains to be replayed, and
+ *									the configured value applies at once.
+ *
+ * For PostgreSQL's comparison at the start, the copy of pg_control in shared memory has the
+ * lower value of each pair.  The true values are restored afterwards.  The comparison at a
+ * change of the primary's settings is skipped.
  *
  * MaxBackends always includes some spare walsenders (sender_slots.c).
  *
- * When the primary has more by now than this server has room for, replay goes on until
- * the room is used up, which may be never.  The startup process then waits with its
- * error, which would end the server, and "pgraft ha" has shared memory made again, with
- * more room.  Of prepared transactions there may be no room at all, so it does that as
- * soon as the primary may have more.  All standbys come to such a record at the same
- * moment, and the cluster needs most of its members: they take turns.
+ * If the primary has since been given more than this server has memory for, replay
+ * continues until the memory is exhausted, which may never happen.  The startup process
+ * then waits instead of exiting with its error, and "pgraft ha" has shared memory recreated
+ * with a larger size.  There may be no memory at all for prepared transactions, so it does
+ * that as soon as the primary may have more of them.  All standbys reach such a record at
+ * the same moment, and the cluster needs a majority, so they take turns.
  *
- * pgraft_ha_request_recovery_shmem() runs in the postmaster, in shmem_request_hook and whenever shared
- * memory is about to be made again.  pgraft_ha_init_recovery_shmem() runs in shmem_startup_hook.
+ * pgraft_ha_request_recovery_shmem() runs in the postmaster, in shmem_request_hook and
+ * whenever shared memory is about to be recreated.  pgraft_ha_init_recovery_shmem() runs in
+ * shmem_startup_hook.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -73,14 +75,13 @@
 #define PREPARED_AT_LEAST 8		/* when it turns out that some are needed */
 #define MAX_DOUBLED 5			/* then something else is wrong */
 #define WAIT_US 10000
-#define WAIT_FOR_WORKER 500		/* times, until "pgraft ha" must be there
-								 * again */
+#define WAIT_FOR_WORKER 500		/* waits for "pgraft ha" to be running again */
 
 typedef struct RecoveryShmem
 {
 	int64		backends;
 	int64		prepared;
-	int64		locks;			/* in all */
+	int64		locks;			/* in total */
 } RecoveryShmem;
 
 static void read_needed(const ControlFileData *control, RecoveryShmem *needed);
@@ -95,7 +96,7 @@ static void end_waiting(SIGNAL_ARGS);
 
 static RmgrData original;
 
-/* in the postmaster: what the settings say, and what there is */
+/* in the postmaster: the configured sizes, and the actual ones */
 static int	set_backends = 0;
 static int	set_prepared = 0;
 static int	set_locks = 0;
@@ -156,7 +157,7 @@ pgraft_ha_request_recovery_shmem(bool short_of_recovery_shmem)
 														recovery_shmem.prepared)) + 1;
 }
 
-/* What the WAL that is to be replayed may use, as far as pg_control knows. */
+/* Computes what the WAL to be replayed may need, as far as pg_control knows. */
 static void
 read_needed(const ControlFileData *control, RecoveryShmem *needed)
 {
@@ -170,6 +171,7 @@ read_needed(const ControlFileData *control, RecoveryShmem *needed)
 	needed->locks = control->max_locks_per_xact * (needed->backends + needed->prepared);
 }
 
+/* Returns the number of prepared transactions in pg_twophase. */
 static int
 count_prepared_files(void)
 {
@@ -217,7 +219,10 @@ pgraft_ha_init_recovery_shmem(bool as_standby)
 	control->max_locks_per_xact = Min(control->max_locks_per_xact, max_locks_per_xact);
 }
 
-/* After a crash, and so after a demotion; shared memory is still there. */
+/*
+ * Computes the size again before the postmaster recreates shared memory after a crash or a
+ * demotion.  The old shared memory still exists at that point.
+ */
 static void
 request_more(int code, Datum arg)
 {
@@ -227,6 +232,7 @@ request_more(int code, Datum arg)
 		pgraft_ha_request_recovery_shmem(pgraft_ha_shared->short_of_recovery_shmem);
 }
 
+/* Returns PostgreSQL's copy of pg_control in shared memory. */
 static ControlFileData *
 shared_control_file(void)
 {
@@ -243,7 +249,6 @@ shared_control_file(void)
  * ----------------------------------------------------------------
  */
 
-/* Once recovery has begun, and before it replays anything. */
 void
 pgraft_ha_restore_control_file(void)
 {
@@ -266,6 +271,10 @@ pgraft_ha_restore_control_file(void)
 	LWLockRelease(ControlFileLock);
 }
 
+/*
+ * Prepares the startup process for its first record: restores pg_control, discards saved
+ * unlogged tables, and begins to watch for a shortage of shared memory.
+ */
 static void
 start_redo(void)
 {
@@ -278,7 +287,10 @@ start_redo(void)
 	before_shmem_exit(wait_for_recovery_shmem, (Datum) 0);
 }
 
-/* Without hot standby PostgreSQL compares nothing. */
+/*
+ * Replays a record of the XLOG resource manager.  A change of the primary's settings is
+ * replayed with hot standby switched off, so that PostgreSQL compares nothing.
+ */
 static void
 redo_xlog(XLogReaderState *record)
 {
@@ -301,7 +313,10 @@ redo_xlog(XLogReaderState *record)
 	pgraft_ha_shared->may_be_short = change.max_prepared_xacts > max_prepared_xacts;
 }
 
-/* Any error ends this process, and with it the server. */
+/*
+ * Notices an error that means a shortage of shared memory.  Any error ends the startup
+ * process, and with it the server.
+ */
 static void
 watch_for_shortage(ErrorData *error)
 {
@@ -319,7 +334,10 @@ watch_for_shortage(ErrorData *error)
 			is_short = true;
 }
 
-/* Until the postmaster ends all processes, since "pgraft ha" asks for that. */
+/*
+ * Delays the exit of the startup process after such an error, until "pgraft ha" has the
+ * postmaster end all processes.
+ */
 static void
 wait_for_recovery_shmem(int code, Datum arg)
 {
@@ -339,6 +357,7 @@ wait_for_recovery_shmem(int code, Datum arg)
 	}
 }
 
+/* Handles SIGTERM during that wait. */
 static void
 end_waiting(SIGNAL_ARGS)
 {

@@ -1,20 +1,20 @@
 /*-------------------------------------------------------------------------
  *
  * reliance.c
- *	  What a session does on the primary without a table and without a transaction id:
- *	  sequences, large objects, advisory locks, LOCK TABLE, notifications.
+ *	  Extends the fence to operations that need neither a table nor a transaction id:
+ *	  sequences, large objects, advisory locks, LOCK TABLE and notifications.
  *
  * An application relies on these as on rows: a number is given out once, a lock has one
  * holder, a notification arrives.  On a server without a lease none of that is true any
  * more, since another server may do the same.  Functions are checked in a hook that every
  * call passes, the "fast path" of libpq's large objects included.
  *
- * That hook runs when a call is prepared.  A cursor, a loop or a wait for a lock can make the
- * call much later.  So the transaction remembers that it has prepared one, and fence.c asks
- * before and after each part of its work.
+ * That hook runs when a call is prepared.  A cursor, a loop or a wait for a lock can make
+ * the call much later.  So the transaction remembers that it has prepared one, and fence.c
+ * checks the lease before and after each part of its work.
  *
- * A session that took a lock before the fence closed is refused at COMMIT: until then it was
- * to be the only holder.
+ * A session that took a lock before the fence closed is refused at COMMIT: it relies on
+ * being the only holder until then.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -54,6 +54,10 @@ pgraft_ha_install_reliance(void)
 	object_access_hook = access_object;
 }
 
+/*
+ * Sees each call of a built-in function when it is prepared, and checks the lease if the
+ * function needs the primary.  Also notices backups and sequence functions.
+ */
 static void
 access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
@@ -75,7 +79,10 @@ access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 	}
 }
 
-/* Each operator of each query comes here, so a session looks up a name only once. */
+/*
+ * Returns whether a built-in function needs the primary.  The answer is cached, because
+ * each operator of each query comes here.
+ */
 static bool
 needs_primary(Oid function)
 {
@@ -86,6 +93,7 @@ needs_primary(Oid function)
 	return known[function] > 0;
 }
 
+/* Returns whether the function's name begins with one of the listed prefixes. */
 static bool
 has_name_that_needs_primary(Oid function)
 {
@@ -102,7 +110,10 @@ has_name_that_needs_primary(Oid function)
 	return needs;
 }
 
-/* LISTEN counts, too: notifications from the true primary do not arrive here. */
+/*
+ * Counts LOCK, NOTIFY and also LISTEN, because notifications from the true primary do not
+ * arrive here.
+ */
 bool
 pgraft_ha_record_reliance(struct Node *statement)
 {

@@ -1,33 +1,34 @@
 /*-------------------------------------------------------------------------
  *
  * replay.c
- *	  How the startup process replays WAL, and from where.
+ *	  Controls how the startup process replays WAL, and whether it reads the archive.
  *
  * A standby may be behind with its replay for good reasons: reports run on it, it is
  * delayed or paused, or an archive answers slowly.  When it is to become the primary,
  * none of them counts any more.  PostgreSQL's promotion ends a delay and a pause by
  * itself, but waits for queries and for the archive.
  *
- * Conflicts with queries.  How long replay waits for a query is in two variables,
- * which the startup process looks at again whenever it wakes up.  pgraft installs a
- * signal handler in that process that sets both to zero while this server is being
- * promoted.  The handler is installed where recovery begins: PostgreSQL calls a
- * function of each WAL resource manager there, and RM_XLOG has none of its own.
- * SIGWINCH is ignored by every process that does not expect it.
+ * Conflicts with queries.  How long replay waits for a query is in two variables, which the
+ * startup process rereads whenever it wakes up.  pgraft installs a signal handler in that
+ * process that sets both to zero while this server is being promoted.  The handler is
+ * installed where recovery begins: PostgreSQL calls a function of each WAL resource manager
+ * there, and RM_XLOG has none of its own.  SIGWINCH is ignored by every process that does
+ * not expect it.
  *
  * A session that waits for its client does not notice that its query was cancelled.  A dump
- * whose reader has stopped would hold up replay for ever.  So while replay stands still, the
- * sessions in its way are ended as an administrator would do it, which they notice.
- * A session in a long call that looks for no signal ignores even that.  Then this server's
- * recovery has to begin again, because the postmaster ends all processes for that.
+ * whose reader has stopped would hold up replay forever.  So while replay stands still, the
+ * sessions in its way are ended as an administrator would do it, which they notice.  A
+ * session in a long call that does not check for interrupts ignores even that.  Then this
+ * server's recovery has to be restarted, because the postmaster ends all processes for
+ * that.
  *
- * The archive.  restore_command is kept in a shell that first looks for the file
+ * The archive.  restore_command is wrapped in a shell command that first tests for the file
  * "pgraft.archive_closed" in the data directory: while that is there, the archive has
- * nothing.  Nor has it a timeline history file that start.c has set aside.  A command
- * that runs already is killed, and the shell around it says that the file was not
+ * nothing.  Nor does it have a timeline history file that start.c has set aside.  A command
+ * that is already running is killed, and the shell around it says that the file was not
  * found.  While the archive is open, the shell passes on the command's exit code.  So a
  * command that a signal ended, or that cannot be executed, ends the server and not the
- * recovery.  Everybody who looks at the setting sees what the administrator wrote.
+ * recovery.  SHOW still returns what the administrator wrote.
  *
  * The archive is closed at the start of a server that has been a member before, and
  * from each seal on.  It is opened when the primary no longer has the WAL that this
@@ -106,7 +107,7 @@ pgraft_ha_install_replay(void)
 	command->check_hook = wrap_command;
 	command->show_hook = pgraft_ha_restore_command;
 
-	/* no check hook has seen the present value yet */
+	/* no check hook has seen the current value yet */
 	if (recoveryRestoreCommand != NULL && recoveryRestoreCommand[0] != '\0')
 		SetConfigOption("restore_command", pstrdup(recoveryRestoreCommand), PGC_POSTMASTER,
 						setting->source);
@@ -118,10 +119,12 @@ pgraft_ha_install_replay(void)
  */
 
 /*
- * Between a crash and the beginning of redo, PostgreSQL has started a checkpointer that it does
- * not tell to end in a shutdown, and for which it waits for ever.  A demotion is such a start, so
- * a server that is stopped right after a switchover would hang.  An immediate shutdown loses
- * nothing, because the next start begins with the same recovery.
+ * Turns a shutdown into an immediate one if redo has not yet begun after a crash.
+ *
+ * In that interval PostgreSQL has started a checkpointer that it does not tell to exit in a
+ * shutdown, and for which it waits forever.  A demotion is such a restart, so a server that
+ * is stopped right after a switchover would hang.  An immediate shutdown loses nothing,
+ * because the next start begins with the same recovery.
  */
 static void
 end_early_shutdown(void)
@@ -133,6 +136,7 @@ end_early_shutdown(void)
 	(void) kill(PostmasterPid, SIGQUIT);
 }
 
+/* Installs the SIGWINCH handler in the startup process, when redo begins. */
 static void
 prepare_startup_process(void)
 {
@@ -144,7 +148,11 @@ prepare_startup_process(void)
 		pqsignal(SIGWINCH, change_pace);
 }
 
-/* Both variables are read again after each wait; the latch ends one. */
+/*
+ * Handles SIGWINCH: sets the two standby delays to zero while replay hurries, and restores
+ * them afterwards.  PostgreSQL rereads both after each wait, and the latch ends the current
+ * one.
+ */
 static void
 change_pace(SIGNAL_ARGS)
 {
@@ -156,7 +164,7 @@ change_pace(SIGNAL_ARGS)
 	pgraft_ignore_signal();
 	if (pg_atomic_read_u32(&pgraft_ha_shared->replay_hurries) != 0)
 	{
-		/* also when the configuration was read again meanwhile */
+		/* save them again if a reload has changed them meanwhile */
 		if (!hurries || max_standby_streaming_delay != 0)
 			streaming_delay = max_standby_streaming_delay;
 		if (!hurries || max_standby_archive_delay != 0)
@@ -179,7 +187,7 @@ change_pace(SIGNAL_ARGS)
  * ----------------------------------------------------------------
  */
 
-/* 0 = there is none */
+/* Returns the pid of the startup process, or 0 if there is none. */
 static pid_t
 find_startup_process(void)
 {
@@ -217,7 +225,10 @@ pgraft_ha_hurry_replay(bool hurry)
 	return still < STILL_MS || end_stuck_sessions(startup) == 0 || still < DEAF_MS;
 }
 
-/* For how long nothing was replayed, as seen by calls that follow each other closely. */
+/*
+ * Returns for how many milliseconds nothing has been replayed.  A long gap between two
+ * calls restarts the count.
+ */
 static raft_time
 measure_standstill(void)
 {
@@ -234,7 +245,7 @@ measure_standstill(void)
 	return now - since;
 }
 
-/* Returns how many there are.  The server log names each once. */
+/* Terminates the sessions that hold up replay, logs them, and returns their number. */
 static int
 end_stuck_sessions(pid_t startup)
 {
@@ -264,9 +275,8 @@ end_stuck_sessions(pid_t startup)
 }
 
 /*
- * As pg_terminate_backend() does it, the signal also goes to what the session has started: a
- * session waits for the program of a COPY.  A stopped process notices nothing before it
- * continues.
+ * Signals the whole process group, since a session may be waiting for the program of a
+ * COPY.  SIGCONT follows, because a stopped process handles no signal.
  */
 void
 pgraft_ha_end_session(pid_t pid)
@@ -278,8 +288,9 @@ pgraft_ha_end_session(pid_t pid)
 }
 
 /*
- * PostgreSQL marks a session that it has asked to end its query.  It does not know whose buffer
- * pin or whose answer replay waits for, but the others have given theirs by now.
+ * Returns whether a session holds up replay.  PostgreSQL marks a session that it has asked
+ * to cancel its query.  It does not know whose buffer pin or barrier replay waits for, but
+ * by now only a session that is blocked on its client can still owe one.
  */
 static bool
 holds_up(const PGPROC *session, uint32 replay_waits_for)
@@ -295,6 +306,10 @@ holds_up(const PGPROC *session, uint32 replay_waits_for)
  * ----------------------------------------------------------------
  */
 
+/*
+ * Check hook of restore_command: wraps the value in the shell code that tests whether the
+ * archive is closed.  Returns false if the value is invalid.
+ */
 static bool
 wrap_command(char **newval, void **extra, GucSource source)
 {
@@ -321,6 +336,7 @@ pgraft_ha_restore_command(void)
 	return pnstrdup(command, strlen(command) - strlen(COMMAND_END));
 }
 
+/* Returns whether a command already has that wrapper. */
 static bool
 is_wrapped(const char *command)
 {
@@ -380,7 +396,11 @@ pgraft_ha_kill_command(pid_t shell)
 	(void) kill(shell, SIGKILL);
 }
 
-/* The child of the startup process is the shell of restore_command, which must live to answer. */
+/*
+ * Kills all descendants of a process.  With spare_children its direct children survive: the
+ * child of the startup process is the shell of restore_command, which must live to return
+ * its exit code.
+ */
 static void
 kill_descendants(pid_t ancestor, bool spare_children)
 {
@@ -407,7 +427,7 @@ kill_descendants(pid_t ancestor, bool spare_children)
 	pfree(processes);
 }
 
-/* Lists all processes of the machine, each with its parent. */
+/* Lists all processes of the machine, each with its parent, and returns their number. */
 static int
 list_processes(pid_t (*processes)[2])
 {

@@ -4,14 +4,14 @@
  *	  The secret by which a walreceiver proves which member it belongs to.
  *
  * Commits wait for members, so a client that passes for one would acknowledge what no
- * server has.  Each member makes a random secret of its own and announces the SHA-256
- * of it in the cluster document; whoever reads the document, the log or a snapshot
- * cannot make the secret from that.  The walreceiver sends the secret itself to the
- * primary, in its startup packet.
+ * server has.  Each member generates a random secret of its own and announces the SHA-256
+ * of it in the cluster document; whoever reads the document, the log or a snapshot cannot
+ * derive the secret from that.  The walreceiver sends the secret itself to the primary, in
+ * its startup packet.
  *
- * "pgraft ha" and the walreceiver read the secret, and make it if there is none.  It lies in
- * the consensus directory, which no base backup copies, and outlives restarts: the primary
- * knows a member that comes back at once.
+ * "pgraft ha" and the walreceiver read the secret, and create it if there is none.  It lies
+ * in the consensus directory, which no base backup copies, and outlives restarts: the
+ * primary knows a member that comes back at once.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -39,7 +39,6 @@ static bool read_secret(const char *path, char *secret);
 static void make_secret(const char *path);
 static void to_hex(const uint8 *bytes, int n, char *text);
 
-/* Raises ERROR when the secret can neither be read nor made. */
 void
 pgraft_ha_own_secret(char *secret)
 {
@@ -50,6 +49,10 @@ pgraft_ha_own_secret(char *secret)
 	pfree(path);
 }
 
+/*
+ * Reads the secret.  Returns false if the file is missing, or was incomplete and has been
+ * removed.  Raises ERROR if it cannot be read.
+ */
 static bool
 read_secret(const char *path, char *secret)
 {
@@ -75,12 +78,15 @@ read_secret(const char *path, char *secret)
 	if (strspn(secret, "0123456789abcdef") == PGRAFT_HA_SECRET_SIZE - 1)
 		return true;
 
-	/* half a file is nobody's secret */
+	/* an incomplete secret was never used */
 	pgraft_ha_remove_file(path);
 	return false;
 }
 
-/* "pgraft ha" and the walreceiver may both make one: only the first file gets the name. */
+/*
+ * Creates the file with a random secret.  "pgraft ha" and the walreceiver may both try, so
+ * only the first file is linked to the final name.
+ */
 static void
 make_secret(const char *path)
 {
@@ -108,8 +114,8 @@ make_secret(const char *path)
 }
 
 /*
- * Gives "", which is no member's, when it cannot be computed.  PostgreSQL's own functions for
- * this need a resource owner, which "pgraft ha" has not.
+ * Calls OpenSSL directly, because PostgreSQL's hash functions need a resource owner, which
+ * "pgraft ha" does not have.
  */
 void
 pgraft_ha_fingerprint(const char *secret, char *fingerprint)
@@ -131,7 +137,6 @@ to_hex(const uint8 *bytes, int n, char *text)
 		snprintf(text + 2 * i, 3, "%02x", bytes[i]);
 }
 
-/* Replaces the secret in the connection string that pg_stat_wal_receiver shows. */
 void
 pgraft_ha_hide_secret(char *conninfo)
 {

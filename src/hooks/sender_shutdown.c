@@ -3,10 +3,11 @@
  * sender_shutdown.c
  *	  Disconnects replication clients from outside the cluster that hold up a shutdown.
  *
- * PostgreSQL waits until each client has confirmed all that it was sent.  For one that answers
- * and confirms nothing, that is forever.  The shutdown waits twice: before its checkpoint for
- * logical clients and for those that do not read, and after it for physical clients.  So a client
- * has FIRST_WAIT_MS in all, and at least SECOND_WAIT_MS for the checkpoint's record.
+ * PostgreSQL waits until each client has confirmed all that it was sent.  For one that
+ * answers and confirms nothing, that is forever.  The shutdown waits twice: before its
+ * checkpoint for logical clients and for those that do not read, and after it for physical
+ * clients.  So a client has FIRST_WAIT_MS in total, and at least SECOND_WAIT_MS for the
+ * checkpoint's record.
  *
  * pgraft's workers have ended by then, and a walsender may be blocked in any write.  So each
  * walsender watches the time itself, in a signal handler.  The time counts from the end of
@@ -23,7 +24,7 @@
  */
 #include "postgres.h"
 
-/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+/* struct Port has the same layout without the Kerberos headers, which may be missing */
 #undef ENABLE_GSS
 
 #include <signal.h>
@@ -66,6 +67,10 @@ pgraft_ha_install_sender_shutdown(void)
 	ClientAuthentication_hook = install_in_walsender;
 }
 
+/*
+ * Sets up the timer, the signal handler and the output wrapper in a walsender whose client
+ * is not a member.
+ */
 static void
 install_in_walsender(Port *port, int status)
 {
@@ -88,7 +93,10 @@ install_in_walsender(Port *port, int status)
 	PqCommMethods = &wrapped;
 }
 
-/* Starts the timer before each message if need be, because an error stops all timers. */
+/*
+ * Sends a message, and first starts the timer if it is not running, because an error stops
+ * all timers.
+ */
 static int
 put_message(char type, const char *data, size_t length)
 {
@@ -136,6 +144,7 @@ check_shutdown(void)
 	(void) kill(MyProcPid, SIGTERM);
 }
 
+/* Logs at process exit that the client was disconnected, which the signal handler could not do. */
 static void
 report_disconnection(int code, Datum arg)
 {

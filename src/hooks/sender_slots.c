@@ -3,16 +3,17 @@
  * sender_slots.c
  *	  Gives members a WAL sender even if other clients have taken all of max_wal_senders.
  *
- * PostgreSQL refuses a walsender for which no process structure is free, before it knows the
- * client.  So there are some more structures (recovery_shmem.c), and the limit is applied here instead:
- * after authentication, and before the walsender takes one of the max_wal_senders entries of
- * WalSndCtl.  Each walsender must hold a place until it has freed that entry.
+ * PostgreSQL refuses a walsender for which no process structure is free, before it knows
+ * the client.  So there are a few spare structures (recovery_shmem.c), and the limit is
+ * applied here instead: after authentication, and before the walsender takes one of the
+ * max_wal_senders entries of WalSndCtl.  Each walsender must hold a sender slot until it
+ * has freed that entry.  Sender slots have nothing to do with replication slots.
  *
- * No place is kept empty, so other clients can use all that members do not need.  If none is
- * free, a member ends its own older connection, or else the newest client of the lowest rank.
- * Everybody else is refused, as by PostgreSQL.
+ * No slot is kept empty, so other clients can use all that members do not need.  If none is
+ * free, a member terminates its own older connection, or else the newest client of the
+ * lowest rank.  Any other client is refused, as it is by PostgreSQL.
  *
- * The places also say whose each walsender is.
+ * The slots also record which client each walsender serves.
  *
  * Runs in walsenders, on the primary and on standbys.
  *
@@ -25,7 +26,7 @@
  */
 #include "postgres.h"
 
-/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+/* struct Port has the same layout without the Kerberos headers, which may be missing */
 #undef ENABLE_GSS
 
 #include <signal.h>
@@ -46,7 +47,7 @@
 #include "pgraft/hooks.h"
 #include "pgraft/shmem.h"
 
-#define POLL_MS 2				/* between two looks for a free place */
+#define POLL_MS 2				/* between two polls for a free slot */
 #define ENDING_MS 1000			/* for a walsender to end; then another is
 								 * ended */
 #define ATTEMPTS 3
@@ -121,6 +122,10 @@ pgraft_ha_create_sender_slots(void)
 	LWLockRelease(AddinShmemInitLock);
 }
 
+/*
+ * Gets a sender slot for a walsender after authentication, if necessary by terminating
+ * another one.  Raises FATAL if there is none.
+ */
 static void
 admit_sender(Port *port, int status)
 {
@@ -156,6 +161,7 @@ admit_sender(Port *port, int status)
 	}
 }
 
+/* Returns a hash of the client's role, host and application name. */
 static uint32
 hash_client(const Port *port)
 {
@@ -165,7 +171,11 @@ hash_client(const Port *port)
 	return hash_bytes((const unsigned char *) text, (int) strlen(text));
 }
 
-/* A server that joins is no member yet.  PostgreSQL checks the right to replicate only later. */
+/*
+ * Returns whether the role has the members' prefix and the REPLICATION privilege.  The list
+ * of members is of no use, since a joining server is not on it yet.  PostgreSQL checks the
+ * privilege only later.
+ */
 static bool
 has_member_role(const char *user)
 {
@@ -173,6 +183,7 @@ has_member_role(const char *user)
 		has_rolreplication(get_role_oid(user, true));
 }
 
+/* Takes a free slot.  Returns false if there is none. */
 static bool
 take_sender_slot(const SenderSlot *mine)
 {
@@ -190,7 +201,7 @@ take_sender_slot(const SenderSlot *mine)
 	return own_sender_slot != NULL;
 }
 
-/* Whether a place is free, or will be in a moment. */
+/* Returns whether a slot is free, or its walsender was just terminated. */
 static bool
 is_ending(raft_time now)
 {
@@ -205,7 +216,7 @@ is_ending(raft_time now)
 	return found;
 }
 
-/* False if no walsender has to yield to this one. */
+/* Terminates the walsender that must yield to this one.  Returns false if there is none. */
 static bool
 end_another(const SenderSlot *mine)
 {
@@ -233,7 +244,10 @@ end_another(const SenderSlot *mine)
 	return pid != 0;
 }
 
-/* Whether `slot` has to yield to `mine`, and rather than `other`, which may be NULL. */
+/*
+ * Returns whether the first slot must yield to `mine`, and should do so before `other`,
+ * which may be NULL.
+ */
 static bool
 yields_before(const SenderSlot *slot, const SenderSlot *other, const SenderSlot *mine)
 {
@@ -256,7 +270,10 @@ pgraft_ha_record_base_backup(void)
 	SpinLockRelease(&sender_slots->lock);
 }
 
-/* pg_basebackup opens its second connection after the backup has begun, and closes the first one last. */
+/*
+ * Relies on the order of pg_basebackup: it opens its second connection after the backup has
+ * begun, and closes the first one last.
+ */
 bool
 pgraft_ha_belongs_to_base_backup(void)
 {
@@ -298,6 +315,7 @@ pgraft_ha_end_revoked_senders(void)
 	}
 }
 
+/* Frees this walsender's slot at process exit. */
 static void
 release_sender_slot(int code, Datum arg)
 {
@@ -312,9 +330,10 @@ release_sender_slot(int code, Datum arg)
 }
 
 /*
- * A walsender that is ended tells its client why, and waits for that without a time limit.  If the
- * client's machine is lost and the socket is full, it would keep a place or a slot that a member
- * needs, and hold up a shutdown.
+ * Suppresses the final message to the client of a member's walsender, or of one that pgraft
+ * has terminated.  PostgreSQL would wait for that write without a time limit.  If the
+ * client's machine is lost and the socket is full, the walsender would keep a sender slot
+ * or a replication slot that a member needs, and hold up a shutdown.
  */
 static void
 end_without_waiting(ErrorData *error)

@@ -1,14 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * senders.c
- *	  Knows which walsender serves which member, and what that member has confirmed.
+ *	  Tracks which walsender serves which member, and what that member has confirmed.
  *
- * PostgreSQL tells its synchronous standbys apart by application_name.  So a connection that
- * broke unseen and the one that took its place are two standbys, and any program that calls
- * itself like a member is one.  So nothing relies on names.  A member's walreceiver says who it
- * is and proves it by that member's secret (pgraft.standby in its startup packet, secret.c).
- * Its newest connection takes the place of the one before.  Commits wait for these walsenders
- * only (commit_wait.c).
+ * PostgreSQL tells its synchronous standbys apart by application_name.  So a broken
+ * connection that it has not noticed and its replacement count as two standbys, and any
+ * program that uses a member's name counts as one.  Nothing here relies on names.  A
+ * member's walreceiver identifies itself with that member's secret (pgraft.standby in its
+ * startup packet, secret.c), and its newest connection replaces the previous one.  Commits
+ * wait only for these walsenders (commit_wait.c).
  *
  * A newcomer may connect before this server has its fingerprint.  Its claim is kept.  Once
  * the fingerprint is there, that connection is ended, and the next one counts.
@@ -67,9 +67,10 @@ pgraft_ha_define_standby(void)
 }
 
 /*
- * In the first release pgraft.standby is an integer, and such a primary would log the secret as an
- * invalid value.  So a harmless value comes first, at which that primary ends the connection.  Later
- * releases ignore it.  Its name is in capitals, because they search the options for the other one.
+ * Puts a harmless value before the secret.  In the first release pgraft.standby is an
+ * integer, and such a primary would log the secret as an invalid value.  It now ends the
+ * connection at the first value, which later releases ignore.  That name is in capitals,
+ * because they search the options for the lowercase one.
  */
 char *
 pgraft_ha_own_options(void)
@@ -81,7 +82,11 @@ pgraft_ha_own_options(void)
 					pgraft_node_id, secret);
 }
 
-/* Not a word about a wrong value: it may be a member's secret. */
+/*
+ * Assign hook of pgraft.standby: registers this walsender for its member, or keeps its
+ * claim if the secret is not known yet.  An invalid value is not logged, because it may be
+ * a member's secret.
+ */
 static void
 register_sender(const char *value, void *extra)
 {
@@ -128,6 +133,7 @@ pgraft_ha_proved_member(const char *options)
 		(uint32) (claim.sender >> 32) : 0;
 }
 
+/* Parses "member:secret" into a claim of this process.  Returns false if the value is malformed. */
 static bool
 read_claim(const char *value, PgraftHaClaim *claim)
 {
@@ -141,6 +147,7 @@ read_claim(const char *value, PgraftHaClaim *claim)
 	return true;
 }
 
+/* Returns whether the current document confirms a claim. */
 static bool
 is_proved_now(const PgraftHaClaim *claim)
 {
@@ -153,6 +160,7 @@ is_proved_now(const PgraftHaClaim *claim)
 	return proved;
 }
 
+/* Returns whether the claim has the fingerprint that the document lists for its member. */
 static bool
 is_proved(PgraftHaDocument *document, const PgraftHaClaim *claim)
 {
@@ -162,7 +170,10 @@ is_proved(PgraftHaDocument *document, const PgraftHaClaim *claim)
 		strcmp(member->fingerprint, claim->fingerprint) == 0;
 }
 
-/* Under the lock.  Returns the walsender whose place it takes, 0 = none. */
+/*
+ * Registers a walsender for its member.  Returns the pid of the walsender that it replaces,
+ * or 0.  The caller holds senders_lock.
+ */
 static pid_t
 place_sender(uint64 sender)
 {
@@ -189,8 +200,8 @@ place_sender(uint64 sender)
 }
 
 /*
- * A connection that broke without this side's knowledge is only noticed after
- * wal_sender_timeout, and holds the member's slot until then: it is ended.
+ * Terminates a member's previous walsender.  A broken connection is noticed only after
+ * wal_sender_timeout, and would hold the member's replication slot until then.
  */
 static void
 end_older(pid_t older, uint64 newer)
@@ -229,6 +240,7 @@ pgraft_ha_admit_members(PgraftHaDocument *document)
 	}
 }
 
+/* Removes this walsender's registration or claim at process exit. */
 static void
 forget_sender(int code, Datum arg)
 {
@@ -265,7 +277,7 @@ pgraft_ha_standby_positions(uint32 member, XLogRecPtr *positions)
 	}
 }
 
-/* The senders have the first places, the claims the others. */
+/* Returns the entry with this index, counting first the senders and then the claims. */
 static uint64
 sender_at(int place)
 {
@@ -275,10 +287,10 @@ sender_at(int place)
 }
 
 /*
- * A server that was removed and has not heard of it goes on streaming, and holds its slot.
- * A newcomer may stream before the cluster has heard of it, so this takes its time.
- * Whoever claims to be a member and does not prove it is served, as any client with that
- * right, and not counted.
+ * Allows each unknown server a few seconds, because a newcomer may stream before the
+ * cluster has heard of it.  A removed server that does not know of its removal would keep
+ * streaming, and hold its slot.  A client that claims to be a member without proof is
+ * logged and served like any other, but does not count for commits.
  */
 bool
 pgraft_ha_end_strangers(PgraftHaDocument *document)

@@ -1,14 +1,15 @@
 /*-------------------------------------------------------------------------
  *
  * sequences.c
- *	  A number that a committed transaction drew from a sequence is never given out again.
+ *	  Ensures that a number that a committed transaction drew from a sequence is never given
+ *	  out again.
  *
  * PostgreSQL writes one WAL record for the next 32 numbers, and only the transaction that writes
  * it waits for standbys.  That transaction may roll back or stay open.  Others then commit
  * numbers whose record is not even flushed, and the next primary would repeat them.
  *
  * So a transaction that has no commit record to wait for waits for the last record of each
- * sequence that it has used.  As a rule the standbys have that record already.  A transaction
+ * sequence that it has used.  Usually the standbys already have that record.  A transaction
  * locks each sequence that it uses, which tells which ones these are.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -73,8 +74,9 @@ pgraft_ha_await_sequences(void)
 }
 
 /*
- * A session can ask only whether it holds a certain lock.  The list of all locks would stop the
- * other sessions while it is copied.
+ * Returns the OIDs of all sequences in this database, from a cache.  The caller needs them
+ * because a session can only ask whether it holds a given lock.  Copying the list of all
+ * locks would block the other sessions.
  */
 static const List *
 all_sequences(void)
@@ -106,6 +108,7 @@ all_sequences(void)
 	return sequences;
 }
 
+/* Invalidates that cache when pg_sequence changes. */
 static void
 forget_sequences(Datum arg, PgraftCacheId cache, uint32 hash)
 {
@@ -115,7 +118,7 @@ forget_sequences(Datum arg, PgraftCacheId cache, uint32 hash)
 	is_known = false;
 }
 
-/* Temporary and unlogged sequences have none. */
+/* Returns the end of a sequence's last WAL record, or Invalid for a temporary or unlogged sequence. */
 static XLogRecPtr
 last_record(Oid sequence)
 {

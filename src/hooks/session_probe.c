@@ -63,7 +63,11 @@ pgraft_ha_record_session(raft_time logged_in_at)
 		;
 }
 
-/* The libraries of sessions are only looked for: their code may expect a client, or act on each login. */
+/*
+ * Main function of the probe: connects to a database, and publishes the result.  It only
+ * checks that the sessions' libraries exist, because their code may expect a client, or act
+ * on each login.
+ */
 void
 pgraft_session_probe_main(Datum main_arg)
 {
@@ -90,6 +94,7 @@ pgraft_session_probe_main(Datum main_arg)
 	set_state(PGRAFT_PROBE_SUCCEEDED);
 }
 
+/* Publishes the probe's state, after the fields that go with it. */
 static void
 set_state(PgraftProbeState state)
 {
@@ -98,8 +103,9 @@ set_state(PgraftProbeState state)
 }
 
 /*
- * Keeps the messages of the probe out of the log.  Also notes if the postmaster does not start a worker
- * because clients have taken all its slots for processes, which would otherwise look like a failed fork.
+ * Keeps the messages of the probe out of the log.  Also records if the postmaster does not
+ * start a worker because clients have taken all its slots for processes, which would
+ * otherwise look like a failed fork.
  */
 static void
 watch_messages(ErrorData *error)

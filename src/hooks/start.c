@@ -1,36 +1,36 @@
 /*-------------------------------------------------------------------------
  *
  * start.c
- *	  Every start is the start of a standby.
+ *	  Makes every start of the server the start of a standby.
  *
  * Runs in the postmaster, in shmem_startup_hook: at each start and at each
  * crash reinitialisation, before the startup process looks for its signal
  * files, and not in "postgres -C" or single-user runs.
  *
- * The main exception (see promote.c): between a promotion and the end of the
- * first checkpoint after it, pages on disk may be newer than where recovery as
- * a standby would call the data consistent.  A server that crashed in between
- * recovers as a primary once more; its shared memory is zero, so it is fenced,
- * and "pgraft ha" demotes it after a checkpoint.  The first start after
- * "pgraftctl adopt" goes the same way if the server last ran with wal_level =
- * minimal, after which PostgreSQL refuses to be a standby.
+ * The main exception (see promote.c): between a promotion and the end of the first
+ * checkpoint after it, pages on disk may be newer than where recovery as a standby would
+ * consider the data consistent.  A server that crashed in between recovers as a primary
+ * again; its shared memory is zero, so it is fenced, and "pgraft ha" demotes it after a
+ * checkpoint.  The first start after "pgraftctl adopt" works the same way if the server
+ * last ran with wal_level = minimal, after which PostgreSQL refuses to be a standby.
  *
- * A promotion that PostgreSQL did not finish is undone.  PostgreSQL removes standby.signal before
- * it begins to write WAL of the new timeline.  A server that ended in between would go on with
- * the old timeline, as if it had been its primary, and nobody could follow it.
+ * A promotion that PostgreSQL did not finish is undone.  PostgreSQL removes standby.signal
+ * before it begins to write WAL of the new timeline.  A server that ended in between would
+ * continue on the old timeline, as if it had been its primary, and no standby could stream
+ * from it.
  *
- * A standby that ended while it received the first segment of a new timeline
- * has a part of that segment only.  The startup process prefers it to the
- * complete one of the timeline before, comes to its end before the fork, and
- * gives up (postmaster and all).  Such a segment holds nothing that an ancestor's
- * has not, and is set aside under the name ".partial".
+ * A standby that ended while it received the first segment of a new timeline has a part of
+ * that segment only.  The startup process prefers it to the complete one of the timeline
+ * before, reaches its end before the fork, and exits, which stops the server.  Such a
+ * segment holds nothing that an ancestor's lacks, and is set aside under the name
+ * ".partial".
  *
- * A timeline that left this server's history before its last checkpoint, as after
- * a long partition, must not be seen when recovery looks for the newest one:
- * PostgreSQL would give up, and 18 would hang.  Later it only says so in the log;
- * the server is up, read-only, and can be told that it must be rewound.  So one in
- * pg_wal is set aside under the name ".forked", and a server that has been a member
- * before starts without its archive (replay.c), which may have one, too.
+ * A timeline that left this server's history before its last checkpoint, as after a long
+ * partition, must not be seen when recovery looks for the newest one: PostgreSQL would
+ * exit, and 18 would hang.  Later it only says so in the log; the server is up, read-only,
+ * and can be told that it must be rewound.  So one in pg_wal is set aside under the name
+ * ".forked", and a server that has been a member before starts without its archive
+ * (replay.c), which may have one, too.
  *
  * What survives a crash: standby.signal and the marker are on disk before the
  * function returns.
@@ -109,6 +109,10 @@ pgraft_ha_force_standby(void)
 	pgraft_ha_release_data();
 }
 
+/*
+ * Cleans up after an earlier run, and creates standby.signal unless the server must restore
+ * to a target or recover as a primary.
+ */
 static void
 enter_standby_mode(void)
 {
@@ -159,6 +163,7 @@ enter_standby_mode(void)
 			(errmsg("pgraft starts this server as a standby")));
 }
 
+/* Returns whether the data was just adopted, and last ran with wal_level = minimal. */
 static bool
 is_adopted_with_minimal_wal(void)
 {
@@ -171,8 +176,10 @@ is_adopted_with_minimal_wal(void)
 }
 
 /*
- * The marker says on which timeline the server was.  While pg_control says that it recovers, and
- * names no later timeline, it has written nothing else.
+ * Removes the marker and any newer history files if the promotion wrote no WAL, and returns
+ * true in that case.  The marker names the timeline that the server was on.  The promotion
+ * is unfinished while pg_control says that the server is in recovery, and names no later
+ * timeline.
  */
 static bool
 undo_unfinished_promotion(const char *marker)
@@ -203,12 +210,13 @@ undo_unfinished_promotion(const char *marker)
 }
 
 /*
- * A primary ignores a recovery target, so tools leave it in the settings after a restore.
- * A standby would stop there.  Somebody who wants that makes recovery.signal, and gets a
- * server that ends its recovery at the target; it is fenced, and "pgraft ha" makes it a
- * standby with that data, to be read.
+ * Returns true if the server is to recover to a target, or for "pgraftctl restore" to the
+ * end of the archive.  Otherwise clears the recovery target.
  *
- * "pgraftctl restore" lets a server recover to the end of the archive, too.
+ * A primary ignores a recovery target, so tools leave it in the settings after a restore,
+ * but a standby would stop there.  Whoever wants that creates recovery.signal.  The server
+ * then ends its recovery at the target and is fenced, and "pgraft ha" makes it a readable
+ * standby with that data.
  */
 static bool
 decide_on_target(void)
@@ -234,8 +242,9 @@ decide_on_target(void)
 }
 
 /*
- * At each reload PostgreSQL complains about a setting that needs a restart and has left the files.
- * It knows those by this field.  SetConfigOption() would take an empty value for a second target.
+ * Marks the recovery target settings as overridden.  Otherwise each reload would complain
+ * once they are removed from the files, because they need a restart.  SetConfigOption()
+ * cannot be used: it would take an empty value for a second target.
  */
 static void
 pin_target(void)
@@ -250,8 +259,8 @@ pin_target(void)
 }
 
 /*
- * Whether standby.signal counts although recovery.signal is there, too.  A backup that was taken
- * from a standby has brought the first along.
+ * Returns whether standby.signal takes precedence over recovery.signal.  Removes the former
+ * if it came with a backup that was taken from a standby.
  */
 static bool
 is_to_follow(void)
@@ -267,7 +276,10 @@ is_to_follow(void)
 	return false;
 }
 
-/* fsync itself, whatever "fsync" is set to: other servers rely on it. */
+/*
+ * Creates an empty file in the data directory, and flushes it regardless of the setting
+ * "fsync", because other servers rely on it.  Raises FATAL on failure.
+ */
 static void
 make_durable(const char *path)
 {
@@ -298,6 +310,10 @@ pgraft_ha_promotion_marker(void)
  * ----------------------------------------------------------------
  */
 
+/*
+ * Renames the history files of newer timelines that recovery could not reach, and removes
+ * trailing placeholders.
+ */
 static void
 set_foreign_timelines_aside(void)
 {
@@ -329,7 +345,10 @@ set_foreign_timelines_aside(void)
 	pfree(control);
 }
 
-/* A restore begins at an earlier checkpoint, and must see every timeline of the archive. */
+/*
+ * Removes the history files that were set aside.  A restore begins at an earlier
+ * checkpoint, and must see every timeline of the archive.
+ */
 static void
 forget_foreign_timelines(void)
 {
@@ -342,7 +361,7 @@ forget_foreign_timelines(void)
 	FreeDir(directory);
 }
 
-/* Whether recovery could reach the timeline from this server's last checkpoint. */
+/* Returns whether recovery could reach the timeline from this server's last checkpoint. */
 static bool
 continues_own_wal(TimeLineID timeline, const ControlFileData *control)
 {
@@ -358,9 +377,9 @@ continues_own_wal(TimeLineID timeline, const ControlFileData *control)
 }
 
 /*
- * A restored backup that was never a member's data may need the archive.  A copy or a rewind
- * has the primary's WAL, and what the archive has besides may be of a timeline that somebody
- * began by hand.
+ * Closes the archive for this start, unless the data is a restored backup that was never a
+ * member's, which may need it.  A copy or a rewind has the primary's WAL, and anything else
+ * in the archive may belong to a timeline that somebody began manually.
  */
 static void
 decide_on_archive(void)
@@ -375,7 +394,7 @@ decide_on_archive(void)
 	pfree(known);
 }
 
-/* By what pg_rewind, and pg_basebackup for pgraftctl, write into the backup label. */
+/* Returns whether the backup label was written by pg_rewind, or by pg_basebackup for pgraftctl. */
 static bool
 came_from_primary(void)
 {
@@ -392,10 +411,6 @@ came_from_primary(void)
 	return came;
 }
 
-/*
- * Also true when recovery has ended.  The startup process has read pg_control, its signal
- * files and the backup label by then.
- */
 bool
 pgraft_ha_recovery_has_begun(void)
 {
@@ -408,8 +423,8 @@ pgraft_ha_recovery_has_begun(void)
  */
 
 /*
- * Of several timelines that begin in one segment recovery reads the newest that
- * has it: when that one is good, the others do not matter.
+ * Checks the newest timeline first.  If several timelines begin in one segment, recovery
+ * reads the newest that has it, so the others do not matter when that one is good.
  */
 void
 pgraft_ha_set_segments_aside(XLogRecPtr from)
@@ -439,11 +454,11 @@ pgraft_ha_set_segments_aside(XLogRecPtr from)
 }
 
 /*
- * Sets the first segment of a timeline of the history aside if it ends before the fork.  Returns
- * whether the segment is there and stays.
+ * Sets the first segment of a timeline of the history aside if it ends before the fork.
+ * Returns whether the segment is there and stays.
  *
- * That segment is received from its start on, and flushed before any of it is acknowledged.  So one
- * that ends before the fork holds nothing acknowledged behind the fork.
+ * That segment is received from its start on, and flushed before any of it is acknowledged.
+ * So one that ends before the fork holds nothing acknowledged after the fork.
  */
 static bool
 keep_first_segment(List *history, int index)
@@ -475,11 +490,11 @@ keep_first_segment(List *history, int index)
 }
 
 /*
- * Returns whether the segment in path has less WAL than that of a timeline of the history, from the
- * entry `first` on.
+ * Returns whether the segment in path has less WAL than that of a timeline of the history,
+ * from the entry `first` on.
  *
- * The parent alone does not tell.  A standby skips a timeline that is empty, and so has none of its
- * segment, or only a part.
+ * The parent alone is not enough.  A standby skips a timeline that is empty, and so has
+ * none of its segment, or only a part.
  */
 static bool
 ends_before_ancestor(const char *path, XLogSegNo segment, List *history, int first)
@@ -537,6 +552,7 @@ ends_before(const char *path, const char *other, XLogRecPtr fork)
 	return ends;
 }
 
+/* Returns whether the page has a valid header for this position. */
 static bool
 is_page(const char *page, XLogRecPtr at)
 {
@@ -545,7 +561,7 @@ is_page(const char *page, XLogRecPtr at)
 	return header->xlp_magic == XLOG_PAGE_MAGIC && header->xlp_pageaddr == at;
 }
 
-/* Whether the page has only zeros from the first byte on in which it differs. */
+/* Returns whether the page has only zeros from the first byte in which it differs from `other`. */
 static bool
 has_only_zeros(const char *page, const char *other, size_t bytes)
 {

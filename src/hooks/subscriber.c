@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * subscriber.c
- *	  What a subscription of this cluster confirms to its publisher.
+ *	  Makes a subscription of this cluster confirm to its publisher only what the sync set
+ *	  has.
  *
  * A publisher forgets what its subscriber has confirmed.  PostgreSQL's apply worker
  * confirms what its own server has flushed, and after a failover that server's last
@@ -10,20 +11,20 @@
  * have this server's WAL (commit_wait.c).
  *
  * The worker sends its positions through WalReceiverFunctions, where they are replaced.
- * Each flush position of the publisher is remembered with the local one that was reached
- * by then.  As a rule members confirm that within a millisecond or so, which is waited for
- * unless there is more to apply.  Otherwise the last confirmed position goes out instead,
- * and another message brings the rest as soon as the worker looks for data again, at the
- * latest each second.  Positions only grow.
+ * Each flush position of the publisher is remembered with the local one that was reached by
+ * then.  Members usually confirm that within about a millisecond, and the worker waits for
+ * it unless there is more to apply.  Otherwise the last confirmed position goes out
+ * instead, and another message brings the rest as soon as the worker looks for data again,
+ * at the latest each second.  Positions only grow.
  *
- * A worker takes for flushed where it begins, but the last commits of the one before it,
- * which are asynchronous, may be in memory alone.  So what it says first counts once all
- * WAL is confirmed that was inserted by then.
+ * A worker considers its starting position flushed, but the last commits of its predecessor
+ * are asynchronous, and may exist only in memory.  So its first position counts only once
+ * all WAL that was inserted by then is confirmed.
  *
- * The first copy of a table works in steps, and the publisher has a slot for it.  A worker
- * that finds the step before the slot was made would make it once more, and fail each time.
- * So a worker that copies asks the publisher for something only when the members have its
- * last commit.
+ * The initial copy of a table works in steps, and has a slot on the publisher.  A worker
+ * that finds the step from before the slot was created would try to create it again, and
+ * fail each time.  So a copying worker sends a query to the publisher only when the sync
+ * set has its last commit.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -46,7 +47,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 
-#define CONFIRM_MS 50			/* how long members are waited for */
+#define CONFIRM_MS 50			/* how long to wait for the sync set */
 #define POLL_MS 1
 
 /* The standby status update of the replication protocol. */
@@ -81,7 +82,7 @@ static void set_number(char *at, uint64 value);
 static WalReceiverFunctionsType replaced;
 static const WalReceiverFunctionsType *const original = &replaced;
 
-/* of this worker's only stream */
+/* state of this worker's only stream */
 static char status[STATUS_SIZE];	/* as the worker has sent it last */
 static Position positions[MAX_POSITIONS];	/* not confirmed yet, the oldest
 											 * first */
@@ -90,7 +91,6 @@ static XLogRecPtr confirmed = InvalidXLogRecPtr;	/* position of the
 													 * publisher */
 static pgsocket data_socket = PGINVALID_SOCKET;
 
-/* After the seal, whose functions are called from here. */
 void
 pgraft_ha_install_subscriber(void)
 {
@@ -102,7 +102,10 @@ pgraft_ha_install_subscriber(void)
 	WalReceiverFunctions->walrcv_send = send_bytes;
 }
 
-/* Among the workers, only those that copy tables send queries.  Their commits are asynchronous. */
+/*
+ * Wraps walrcv_exec: first waits until the sync set has the worker's last commit.  Only the
+ * workers that copy tables send queries, and their commits are asynchronous.
+ */
 static WalRcvExecResult *
 execute(WalReceiverConn *connection, const char *query, const int n_types, const Oid *types)
 {
@@ -115,6 +118,7 @@ execute(WalReceiverConn *connection, const char *query, const int n_types, const
 	return (original->walrcv_exec) (connection, query, n_types, types);
 }
 
+/* Wraps walrcv_receive: also sends a status update if the sync set has confirmed more. */
 static int
 receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 {
@@ -126,6 +130,10 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	return length;
 }
 
+/*
+ * Wraps walrcv_send: limits the positions in an apply worker's status update to what the
+ * sync set has.
+ */
 static void
 send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 {
@@ -141,10 +149,13 @@ send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 	if (n_positions > 0)
 		wait_for_members();
 	send_status(connection);
-	status[STATUS_REPLY] = 0;	/* a later message of ours asks for nothing */
+	status[STATUS_REPLY] = 0;	/* a repeated message requests no reply */
 }
 
-/* If there are too many, the newest two become one. */
+/*
+ * Queues a flush position of the publisher together with the local position that covers it.
+ * If the queue is full, it replaces the newest entry.
+ */
 static void
 remember_position(XLogRecPtr remote)
 {
@@ -161,7 +172,7 @@ remember_position(XLogRecPtr remote)
 	positions[n_positions - 1].local = Max(begun, GetFlushRecPtr(NULL));
 }
 
-/* True when members have confirmed more than before. */
+/* Removes from the queue the positions that the sync set has.  Returns true if there was one. */
 static bool
 take_confirmed(void)
 {
@@ -175,7 +186,10 @@ take_confirmed(void)
 	return n > 0;
 }
 
-/* Ends early when data arrives or a signal comes: both go first. */
+/*
+ * Waits briefly until the queue is empty.  Ends early when data or a signal arrives,
+ * because both take precedence.
+ */
 static void
 wait_for_members(void)
 {
@@ -193,6 +207,7 @@ wait_for_members(void)
 	}
 }
 
+/* Sends the worker's last status update, with the confirmed position and the current time. */
 static void
 send_status(WalReceiverConn *connection)
 {
@@ -205,6 +220,7 @@ send_status(WalReceiverConn *connection)
 	(original->walrcv_send) (connection, message, STATUS_SIZE);
 }
 
+/* Returns the 64-bit number that is stored at `at` in network byte order. */
 static uint64
 get_number(const char *at)
 {
@@ -214,6 +230,7 @@ get_number(const char *at)
 	return pg_ntoh64(value);
 }
 
+/* Stores a 64-bit number at `at` in network byte order. */
 static void
 set_number(char *at, uint64 value)
 {

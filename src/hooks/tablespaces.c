@@ -1,16 +1,16 @@
 /*-------------------------------------------------------------------------
  *
  * tablespaces.c
- *	  A standby goes on when it cannot use the directory of a new tablespace.
+ *	  Keeps a standby running when it cannot use the directory of a new tablespace.
  *
- * CREATE TABLESPACE names a directory, which an administrator has made on the primary.
+ * CREATE TABLESPACE names a directory, which an administrator has created on the primary.
  * A standby on which it is missing, or belongs to another user, would end when it replays
  * the command, and again at each start.  That would happen to all standbys at the same
  * moment, and the primary would be left without a majority.
  *
- * So the startup process makes the directory first.  If it may not, the standby keeps the
+ * So the startup process creates the directory first.  If it may not, the standby keeps the
  * tablespace in its own data directory, and pgraft_health shows a warning (problems.c).
- * Such a tablespace stays there when the command is replayed once more.
+ * Such a tablespace stays there when the command is replayed again.
  *
  * Runs in the startup process, and "pgraft ha" counts such tablespaces.  What survives a crash: the directory or the link, which the
  * next start finds.
@@ -56,7 +56,10 @@ pgraft_ha_install_tablespaces(void)
 	RmgrTable[RM_TBLSPC_ID].rm_redo = replay;
 }
 
-/* PostgreSQL gets a record with the place that this server uses. */
+/*
+ * Replays a tablespace record.  If the location of a new tablespace is unusable, PostgreSQL
+ * gets a record with a directory below the data directory instead.
+ */
 static void
 replay(XLogReaderState *record)
 {
@@ -91,14 +94,17 @@ replay(XLogReaderState *record)
 	pfree(link);
 }
 
-/* False when the tablespace is, or has to be, in the data directory. */
+/*
+ * Creates the tablespace's directory if necessary.  Returns false if the tablespace is, or
+ * has to be, in the data directory.
+ */
 static bool
 prepare_location(const char *location, const char *link)
 {
 	char	   *copy = pstrdup(location);
 	struct stat status;
 
-	/* a disk that is not mounted must not be taken for a directory to make */
+	/* an unmounted disk must not be taken for a missing directory */
 	if (lstat(link, &status) == 0)
 		return !is_kept(link);
 	if (chmod(location, pg_dir_create_mode) == 0)
@@ -119,6 +125,7 @@ prepare_location(const char *location, const char *link)
 	return false;
 }
 
+/* Returns whether a tablespace's link points below KEPT_SPACES. */
 static bool
 is_kept(const char *link)
 {

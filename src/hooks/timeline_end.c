@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * timeline_end.c
- *	  The end of a timeline stays readable under that timeline's name.
+ *	  Keeps the end of a timeline readable under that timeline's name.
  *
  * A timeline ends in the middle of a segment.  The next one begins with a copy of that
  * segment, and an archive has the copy only.  PostgreSQL finds its way from one timeline to the
@@ -11,12 +11,11 @@
  *   walsender that sends the timeline before it looks for the segment under the name of this
  *   one, and says that the WAL was removed.  So a promoted server writes that file.
  * - A standby that replays the copy reads prepared transactions again at each checkpoint
- *   record, under the name of the timeline that it replays.  Without that file it ends, and
- *   ends again after each start.  So the startup process writes the file before it replays such
+ *   record, under the name of the timeline that it replays.  Without that file it fails, and fails again after each start.  So the startup process writes the file before it replays such
  *   a record.
  *
- * The file is what a standby has that received that timeline: the WAL up to its end, and zeros.
- * It is never archived.
+ * The file is what a standby would have after receiving that timeline: the WAL up to its
+ * end, and then zeros.  It is never archived.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -48,7 +47,6 @@ static bool has_segment(TimeLineID timeline, XLogSegNo segment);
 static void write_end(TimeLineID timeline, XLogRecPtr end, TimeLineID source);
 static void copy_wal(int to, int from, size_t length);
 
-/* On a server that was promoted, before anybody may ask it for WAL of that timeline. */
 void
 pgraft_ha_keep_brief_timelines(TimeLineID timeline, XLogRecPtr fork)
 {
@@ -68,7 +66,6 @@ pgraft_ha_keep_brief_timelines(TimeLineID timeline, XLogRecPtr fork)
 	list_free_deep(history);
 }
 
-/* In the startup process, before it replays a checkpoint or an end of recovery. */
 void
 pgraft_ha_keep_replayed_timeline(XLogReaderState *record)
 {
@@ -97,6 +94,7 @@ pgraft_ha_keep_replayed_timeline(XLogReaderState *record)
 		write_end(replayed, end, source);
 }
 
+/* Returns whether pg_wal has this segment of the timeline. */
 static bool
 has_segment(TimeLineID timeline, XLogSegNo segment)
 {
@@ -106,7 +104,10 @@ has_segment(TimeLineID timeline, XLogSegNo segment)
 	return access(path, F_OK) == 0;
 }
 
-/* Both segments are equal up to there. */
+/*
+ * Creates the last segment of `timeline` from the same segment of `source`.  The two are
+ * equal up to `end`.
+ */
 static void
 write_end(TimeLineID timeline, XLogRecPtr end, TimeLineID source)
 {
@@ -139,7 +140,7 @@ write_end(TimeLineID timeline, XLogRecPtr end, TimeLineID source)
 					LSN_FORMAT_ARGS(end), source)));
 }
 
-/* So many bytes, and zeros up to the length of a segment. */
+/* Copies `length` bytes, and fills the rest of the segment with zeros. */
 static void
 copy_wal(int to, int from, size_t length)
 {

@@ -8,9 +8,10 @@
  * also asks its primary for the history file of every number up to the primary's.
  *
  * So each skipped number gets a placeholder: a history file whose timeline descends from
- * timeline 0, which no server has.  Nobody can follow it.  It has an entry because Barman
- * rejects a history file without one.  Placeholders reach standbys like other history files.
- * They reach the archive unless it has a file of their name (archive_refusal.c).
+ * timeline 0, which no server has.  No server can switch to it.  It has an entry because
+ * Barman rejects a history file without one.  Placeholders reach standbys like other
+ * history files.  They reach the archive unless it has a file of their name
+ * (archive_refusal.c).
  *
  * A placeholder is not flushed.  Its name becomes durable with the history file of the
  * promotion, and it works as well if it is empty.  A start removes those that no real
@@ -40,7 +41,10 @@
 static bool is_skipped(TimeLineID timeline);
 static bool write_placeholder(TimeLineID timeline);
 
-/* Numbers that earlier promotions have skipped get a placeholder, too: a clone lacks those. */
+/*
+ * Also writes placeholders for the numbers that earlier promotions have skipped, because a
+ * clone lacks those.
+ */
 void
 pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken)
 {
@@ -89,6 +93,7 @@ pgraft_ha_replace_skipped_timelines(TimeLineID own, TimeLineID followed)
 	return replaced;
 }
 
+/* Returns whether the timeline's history file is a placeholder. */
 static bool
 is_skipped(TimeLineID timeline)
 {
@@ -98,7 +103,10 @@ is_skipped(TimeLineID timeline)
 	return pgraft_is_placeholder(path);
 }
 
-/* Returns false after a message if the file cannot be created.  That must not prevent a failover. */
+/*
+ * Writes a placeholder history file.  Returns false if it cannot be created.  That is only
+ * logged, because it must not prevent a failover.
+ */
 static bool
 write_placeholder(TimeLineID timeline)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * unlogged.c
- *	  Unlogged tables keep their rows when the primary is restarted in order.
+ *	  Preserves the rows of unlogged tables across a clean restart of the primary.
  *
  * PostgreSQL empties them whenever a server recovers, and every start is the start of a
  * standby here.  But the server may become the primary again without having replayed
@@ -9,7 +9,7 @@
  *
  * Of each unlogged relation (one with an init fork) the other files are
  *	set aside		by the postmaster, before the startup process would remove them, if
- *					the server was a primary that was shut down in order
+ *					the server was a primary that was shut down cleanly
  *	put back		by "pgraft ha" right before this server's promotion.  The init forks
  *					are set aside meanwhile, or recovery would make empty tables at its
  *					end; they are back before the fence opens.
@@ -53,7 +53,7 @@
 #define LIST_FILE "base/" ASIDE
 #define INIT_SUFFIX "_init"
 
-/* The counter that GiST needs begins again; this many steps take a tenth of a second. */
+/* The LSN counter for unlogged GiST indexes restarts; this many steps take a tenth of a second. */
 #define MAX_UNLOGGED_LSN 5000000
 
 typedef enum Place
@@ -86,7 +86,6 @@ static const char *const data_forks[] = {"", "_fsm", "_vm"};
  * ----------------------------------------------------------------
  */
 
-/* Runs before the startup process, which must find no more than PostgreSQL would leave. */
 void
 pgraft_ha_keep_unlogged(bool as_standby)
 {
@@ -110,15 +109,13 @@ pgraft_ha_keep_unlogged(bool as_standby)
 	pfree(control);
 }
 
+/* Lists the unlogged relations of a cleanly stopped primary, and sets their data files aside. */
 static void
 set_unlogged_aside(const ControlFileData *control)
 {
 	StringInfoData list;
 
-	/*
-	 * files may be aside after a start that came to nothing, or after a
-	 * promotion
-	 */
+	/* files may still be aside after a failed start, or after a promotion */
 	for_each_relation(put_init_back);
 	for_each_relation(put_data_back);
 	for_each_relation(remove_data);
@@ -136,7 +133,7 @@ set_unlogged_aside(const ControlFileData *control)
 	pfree(list.data);
 }
 
-/* One line for each, its path without a fork's suffix. */
+/* Appends one line for each unlogged relation: its path without a fork's suffix. */
 static void
 list_unlogged(StringInfo list)
 {
@@ -151,7 +148,7 @@ list_unlogged(StringInfo list)
 	FreeDir(directory);
 }
 
-/* Databases are directories with a number for a name. */
+/* Does the same for one tablespace, in which databases are directories with numeric names. */
 static void
 list_directory(StringInfo list, const char *path)
 {
@@ -180,7 +177,10 @@ list_directory(StringInfo list, const char *path)
 	FreeDir(directory);
 }
 
-/* Without a list nothing is kept, and the server starts all the same. */
+/*
+ * Durably writes the list.  Returns false after logging a failure: then nothing is
+ * preserved, but the server starts.
+ */
 static bool
 write_list(const char *text)
 {
@@ -204,7 +204,6 @@ write_list(const char *text)
  * ----------------------------------------------------------------
  */
 
-/* Before this server is promoted. */
 void
 pgraft_ha_put_unlogged_back(void)
 {
@@ -220,7 +219,6 @@ pgraft_ha_put_unlogged_back(void)
 	LWLockRelease(ControlFileLock);
 }
 
-/* Each turn on a server that is out of recovery, and the first before its fence opens. */
 void
 pgraft_ha_complete_unlogged(void)
 {
@@ -242,7 +240,7 @@ pgraft_ha_complete_unlogged(void)
 			pgraft_ha_shared->unlogged = PGRAFT_HA_UNLOGGED_COMPLETE;
 			break;
 		case PGRAFT_HA_UNLOGGED_COMPLETE:
-			/* clients do not wait any more */
+			/* flush only once clients no longer wait for this server */
 			if (pgraft_ha_fenced())
 				break;
 			for_each_relation(sync_directory);
@@ -254,7 +252,6 @@ pgraft_ha_complete_unlogged(void)
 	}
 }
 
-/* In the startup process, which is about to replay a record. */
 void
 pgraft_ha_forget_unlogged(void)
 {
@@ -264,11 +261,14 @@ pgraft_ha_forget_unlogged(void)
 	discard_unlogged();
 	LWLockRelease(ControlFileLock);
 
-	/* they were back already */
+	/* the data files may already have been put back */
 	ResetUnloggedRelations(UNLOGGED_RELATION_CLEANUP);
 }
 
-/* The tables are as after a crash: recovery makes them empty at its end. */
+/*
+ * Removes the saved data and the list.  The tables are then as after a crash, and the end
+ * of recovery empties them.
+ */
 static void
 discard_unlogged(void)
 {
@@ -283,7 +283,7 @@ discard_unlogged(void)
  * ----------------------------------------------------------------
  */
 
-/* Empty when there is none. */
+/* Returns the palloc'd contents of the list, or "" if there is none. */
 static char *
 read_list(void)
 {
@@ -300,6 +300,7 @@ read_list(void)
 	return text.data;
 }
 
+/* Calls `act` for each relation in the list. */
 static void
 for_each_relation(void (*act) (const char *relation))
 {
@@ -313,7 +314,7 @@ for_each_relation(void (*act) (const char *relation))
 	pfree(list);
 }
 
-/* Whether there is such a file. */
+/* Builds the path of a relation's file, in place or set aside.  Returns whether the file exists. */
 static bool
 find_file(char *path, const char *relation, const char *fork, int segment, Place place)
 {
@@ -326,7 +327,10 @@ find_file(char *path, const char *relation, const char *fork, int segment, Place
 	return access(path, F_OK) == 0;
 }
 
-/* Goes on after a crash, too: some files may have been moved already. */
+/*
+ * Renames all data files of a relation to the other location.  Files that were already
+ * moved before a crash are skipped.
+ */
 static void
 move_data(const char *relation, Place from)
 {
@@ -361,6 +365,7 @@ put_data_back(const char *relation)
 	move_data(relation, SET_ASIDE);
 }
 
+/* Renames a relation's init fork, so that recovery does not see it. */
 static void
 set_init_aside(const char *relation)
 {
@@ -372,6 +377,7 @@ set_init_aside(const char *relation)
 		move_file(source, target);
 }
 
+/* Undoes set_init_aside(). */
 static void
 put_init_back(const char *relation)
 {
@@ -383,6 +389,7 @@ put_init_back(const char *relation)
 		move_file(source, target);
 }
 
+/* Removes the data files of a relation that are set aside. */
 static void
 remove_data(const char *relation)
 {
@@ -405,6 +412,7 @@ remove_data(const char *relation)
 		}
 }
 
+/* Flushes a relation's directory, unless it is the same as in the last call. */
 static void
 sync_directory(const char *relation)
 {
@@ -418,6 +426,7 @@ sync_directory(const char *relation)
 	strlcpy(last, path, sizeof(last));
 }
 
+/* Renames a file without a flush.  Raises ERROR on failure. */
 static void
 move_file(const char *from, const char *to)
 {

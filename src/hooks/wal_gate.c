@@ -3,10 +3,10 @@
  * wal_gate.c
  *	  Physical replication clients from outside the cluster get only WAL that the sync set has.
  *
- * A client such as pg_receivewal that has WAL behind the fork of the next timeline can never
- * continue.  PostgreSQL has no hook for what a walsender sends, so its messages are held on their
- * way to the socket.  The walsender takes a held message for output that is pending.  It then
- * reads no more WAL, but still serves replies, keepalive messages and timeouts.
+ * A client such as pg_receivewal that has WAL after the fork of the next timeline can never
+ * continue.  PostgreSQL has no hook for what a walsender sends, so its messages are held on
+ * their way to the socket.  The walsender takes a held message for output that is pending.
+ * It then reads no more WAL, but still serves replies, keepalive messages and timeouts.
  *
  * Such a client continues after its last complete segment.  So the end of a segment is held until
  * the sync set has all of the record that crosses it: a promotion drops half a record.
@@ -28,7 +28,7 @@
  */
 #include "postgres.h"
 
-/* struct Port is laid out alike without the headers of Kerberos, which may be missing */
+/* struct Port has the same layout without the Kerberos headers, which may be missing */
 #undef ENABLE_GSS
 
 #include "access/xact.h"
@@ -81,9 +81,9 @@ static void send_durable_part(void);
 static ClientAuthentication_hook_type previous_authentication = NULL;
 static const PQcommMethods *original = NULL;
 static PQcommMethods wrapped;
-static bool has_streamed = false;	/* in the present command */
-static bool is_physical = false;	/* the present stream */
-static bool is_gated = false;	/* the present stream, from some message on */
+static bool has_streamed = false;	/* in the current command */
+static bool is_physical = false;	/* the current stream */
+static bool is_gated = false;	/* the current stream, from some message on */
 static Held held;
 
 void
@@ -95,7 +95,10 @@ pgraft_ha_install_wal_gate(void)
 	ClientAuthentication_hook = install_in_walsender;
 }
 
-/* A connection to a database can start physical replication, too. */
+/*
+ * Wraps the output functions of a walsender whose client does not claim to be a member.
+ * That includes a connection to a database, which can also start physical replication.
+ */
 static void
 install_in_walsender(Port *port, int status)
 {
@@ -149,7 +152,10 @@ names_next_timeline(const char *description, size_t length)
 	return !IsTransactionState() && length > sizeof(first) && memcmp(description, first, sizeof(first)) == 0;
 }
 
-/* The client answers with its own CopyDone, which PostgreSQL ignores between commands. */
+/*
+ * Sends a stream that ends at once.  The client answers with its own CopyDone, which
+ * PostgreSQL ignores between commands.
+ */
 static void
 put_empty_stream(void)
 {
@@ -159,7 +165,10 @@ put_empty_stream(void)
 	(void) original->putmessage(COPY_DONE, NULL, 0);
 }
 
-/* Holds WAL.  A keepalive message passes, and names the end of what the client has got. */
+/*
+ * Sends a message of a stream, but holds back WAL that the sync set does not have.  A
+ * keepalive message passes, changed to name the end of what the client has received.
+ */
 static void
 put_stream_message(char type, const char *data, size_t length)
 {
@@ -188,6 +197,7 @@ put_stream_message(char type, const char *data, size_t length)
 	}
 }
 
+/* Returns whether output is pending.  A held message counts as pending. */
 static bool
 is_send_pending(void)
 {
@@ -195,8 +205,9 @@ is_send_pending(void)
 }
 
 /*
- * Sends what it may, and returns like PostgreSQL's function.  The wait for the sync set is here,
- * because the walsender does not sleep while output is pending and its socket is writable.
+ * Sends the WAL that has been confirmed, and returns like pq_flush_if_writable().  The wait
+ * for the sync set is here, because the walsender does not sleep while output is pending
+ * and its socket is writable.
  */
 static int
 flush_if_writable(void)
@@ -228,6 +239,7 @@ is_holding(void)
 	return held.start < held.end;
 }
 
+/* Copies a WAL message into `held`, and finds the record that crosses the end of a segment in it. */
 static void
 hold(const char *message, size_t length)
 {

@@ -4,10 +4,10 @@
  *	  Reads and writes what PostgreSQL keeps about walsenders and waiting commits.
  *
  * That memory is private to PostgreSQL, and minor versions have changed it.  No function of
- * PostgreSQL tells a walsender's state without a catalog, or ends a commit's wait by another
- * rule than application_name.  So this one file knows the memory, and layout.c verifies at each
- * start that it is as this file expects.  The flags in WalSndCtl are left to PostgreSQL: 15.13
- * changed their meaning in place, which no check could notice.
+ * PostgreSQL returns a walsender's state without a catalog, or ends a commit's wait by any
+ * rule other than application_name.  So this one file knows the memory, and layout.c
+ * verifies at each start that it is as this file expects.  The flags in WalSndCtl are left
+ * to PostgreSQL: 15.13 changed their meaning in place, which no check could notice.
  *
  * Runs in walsenders and in pgraft's workers.
  *
@@ -43,7 +43,7 @@ pgraft_read_walsender(int place, PgraftWalsender *sender)
 	return sender->pid != 0;
 }
 
-/* Only this process writes its positions and its state, so it needs no lock. */
+/* Takes no lock, because only this process writes its positions and its state. */
 bool
 pgraft_read_own_walsender(PgraftWalsender *sender)
 {
@@ -53,6 +53,7 @@ pgraft_read_own_walsender(PgraftWalsender *sender)
 	return true;
 }
 
+/* Copies a WalSnd entry into pgraft's own structure. */
 static void
 describe(const WalSnd *entry, PgraftWalsender *sender)
 {
@@ -88,8 +89,8 @@ pgraft_set_walsender_priority(const PgraftWalsender *sender, int priority)
 }
 
 /*
- * The queue is ordered by position.  A session reads its state without the lock, and must have
- * left the queue by then.
+ * Walks the queue, which is ordered by position.  A session reads its state without the
+ * lock, so it must have left the queue before that state changes.
  */
 void
 pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn)
