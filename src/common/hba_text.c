@@ -129,7 +129,7 @@ needs_netmask(const char *address)
 	return strchr(number, '/') == NULL && (strchr(number, ':') != NULL || inet_aton(number, &parsed) != 0);
 }
 
-/* The first release wrote "postgres" in the place of "all". */
+/* The first release wrote "postgres" instead of "all". */
 bool
 pgraft_hba_admits_members(const PgraftHbaRule *rule)
 {

@@ -3,13 +3,13 @@
  * member_files.c
  *	  What the server and pgraftctl must agree on about a member's own files.
  *
- * Place.  The consensus directory and the passwords lie beside the data directory, as
+ * Location.  The consensus directory and the passwords are next to the data directory, as
  * DIR.pgraft and so on, because no copy of the data may contain or replace them.  The usual
- * container has a volume at the data directory only, and loses what is beside it.  There the
+ * container has a volume at the data directory only, and loses what is next to it.  There the
  * files lie inside, under names that backup tools take for temporary files and leave out.
- * A member keeps the place where its consensus directory is.
+ * An existing consensus directory decides which location a member uses.
  *
- * Format of the note that says whose WAL a member has: one line of text,
+ * Format of the state file that says whose WAL a member has: one line of text,
  *
  *		pgraft-wal 1 epoch <n> tag <n> timeline <n> crc <8 hex digits>
  *

@@ -10,7 +10,7 @@
  * before.
  *
  * An exchange pays for its keys with others that it deletes or shrinks.  Until it is applied, those still
- * seem to be there, and a second command could count on their room, too.  In a full store that command waits.
+ * seem to be there, and a second command could count on their space.  In a full store that command waits.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -40,7 +40,7 @@ pgraft_quota_take(PgraftQuota *quota, const struct raft_status *status, raft_u64
 	if (quota->exchanging && used + quota->on_the_way > limit)
 		return PGRAFT_QUOTA_NOT_YET;
 
-	/* what it replaces may be gone by the time, and its room taken */
+	/* what it replaces may be gone by the time, and its space taken */
 	quota->on_the_way += whole;
 	return PGRAFT_QUOTA_TAKEN;
 }

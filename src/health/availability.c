@@ -236,7 +236,7 @@ failover_timeout(const HealthContext *context)
 	return Max(timeout, (raft_time) pgraft_election_timeout);
 }
 
-/* One failover is no flapping, but the row still says how patient the cluster is. */
+/* One failover is not flapping, but the row still shows the current timeouts. */
 void
 pgraft_check_flapping(HealthContext *context)
 {

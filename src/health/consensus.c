@@ -71,7 +71,7 @@ pgraft_check_leader(HealthContext *context)
 
 /*
  * Returns whether "pgraftctl recover" may be advised.  A primary that sends WAL and does not answer on
- * its consensus port may well have a majority, and a recovery beside it would cause a split brain.
+ * its consensus port may well have a majority, and a recovery alongside it would cause a split brain.
  */
 static bool
 is_majority_lost(const HealthContext *context)

@@ -28,7 +28,7 @@ typedef struct Check
 {
 	const char *name;
 	bool		both_modes;
-	void		(*look) (HealthContext *context);	/* NULL = it only has
+	void		(*run) (HealthContext *context);	/* NULL = it only has
 													 * reports */
 	const char *none_reported;	/* the detail if no member has a problem */
 	const char *list;			/* joins the summary and a list of findings */
@@ -192,17 +192,17 @@ sorted(const List *findings)
 	foreach(cell, findings)
 	{
 		PgraftFinding *finding = lfirst(cell);
-		int			place;
+		int			position;
 
-		for (place = list_length(result); place > 0; place--)
+		for (position = list_length(result); position > 0; position--)
 		{
-			const PgraftFinding *before = list_nth(result, place - 1);
+			const PgraftFinding *before = list_nth(result, position - 1);
 
 			if (before->severity > finding->severity ||
 				(before->severity == finding->severity && before->member <= finding->member))
 				break;
 		}
-		result = list_insert_nth(result, place, finding);
+		result = list_insert_nth(result, position, finding);
 	}
 	return result;
 }
@@ -219,8 +219,8 @@ run_check(HealthContext *context, const Check *check)
 	foreach(cell, context->reported)
 		if (strcmp(((PgraftFinding *) lfirst(cell))->rule->check, check->name) == 0)
 		context->findings = lappend(context->findings, lfirst(cell));
-	if (check->look != NULL)
-		check->look(context);
+	if (check->run != NULL)
+		check->run(context);
 	if (context->findings == NIL && check->none_reported != NULL && !context->confirmed)
 		FIND(context, "members_unknown", 0, NULL);
 	if (context->findings == NIL && context->summary == NULL && context->fine == NULL)

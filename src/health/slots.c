@@ -78,7 +78,7 @@ pgraft_find_held_wal(StringInfo text)
 }
 
 /*
- * Slots that are no member's.  In HA mode the bound of src/ha/space.c holds for them, too.
+ * Slots that belong to no member.  In HA mode the bound of src/ha/space.c holds for them, too.
  */
 void
 pgraft_find_lost_slots(StringInfo text)

@@ -3,7 +3,7 @@
  * answer.c
  *	  Which path is answered by whom.
  *
- * Only requests that read; change.c has the others.  Each looks at shared memory and is
+ * Only requests that read; change.c has the others.  Each reads shared memory and is
  * done: nothing here waits for anybody.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -53,7 +53,7 @@ answer_check(const PgraftHttpRequest *request, const PgraftHttpView *view, Pgraf
 	answer->role_changes = view->role_changes;
 	answer->holds_until = pgraft_http_check_holds_until(view);
 	if (request->method == PGRAFT_HTTP_GET)
-		pgraft_http_say_node(text, view);
+		pgraft_http_append_node(text, view);
 }
 
 /* The first part of a path counts. */
@@ -89,25 +89,25 @@ answer_page(const PgraftHttpRequest *request, PgraftHttpView *view, PgraftHttpAn
 	if (strcmp(request->path, "/") == 0 && request->wants_page)
 	{
 		answer->type = PGRAFT_HTTP_PAGE;
-		pgraft_http_say_page(text, view);
+		pgraft_http_append_page(text, view);
 	}
 	else if (begins_with(request->path, "/patroni"))
-		pgraft_http_say_node(text, view);
+		pgraft_http_append_node(text, view);
 	else if (begins_with(request->path, "/cluster"))
-		pgraft_http_say_cluster(text, view);
+		pgraft_http_append_cluster(text, view);
 	else if (begins_with(request->path, "/history"))
-		pgraft_http_say_history(text, view);
+		pgraft_http_append_history(text, view);
 	else if (begins_with(request->path, "/config"))
 	{
 		if (view->document.phase == PGRAFT_HA_NONE)
 			answer->status = 502;
 		else
-			pgraft_http_say_config(text, view);
+			pgraft_http_append_config(text, view);
 	}
 	else if (begins_with(request->path, "/metrics"))
 	{
 		answer->type = PGRAFT_HTTP_METRICS;
-		pgraft_http_say_metrics(text, view);
+		pgraft_http_append_metrics(text, view);
 	}
 	else
 		return false;

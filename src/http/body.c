@@ -181,19 +181,19 @@ static void
 store_value(Reader *reader, const char *token, JsonTokenType type)
 {
 	const Key  *key = reader->key;
-	char	   *place = (char *) reader->body + key->offset;
+	char	   *field = (char *) reader->body + key->offset;
 	bool		is_text = (type == JSON_TOKEN_STRING && (key->type == TEXT || key->type == MEMBER)) ||
 		(type == JSON_TOKEN_NUMBER && key->type == MEMBER);
 
 	if (key->type == FLAG && (type == JSON_TOKEN_TRUE || type == JSON_TOKEN_FALSE))
-		*(bool *) place = type == JSON_TOKEN_TRUE;
+		*(bool *) field = type == JSON_TOKEN_TRUE;
 	else if (!is_text)
 		refuse_type(reader);
 	else if (strlen(token) >= PGRAFT_HTTP_VALUE_SIZE)
 		refuse(reader->body, BAD_REQUEST, "the value of key \"%s\" is too long", key->name);
-	else if (place[0] == '\0')
-		strlcpy(place, token, PGRAFT_HTTP_VALUE_SIZE);
-	else if (token[0] != '\0' && strcmp(place, token) != 0)
+	else if (field[0] == '\0')
+		strlcpy(field, token, PGRAFT_HTTP_VALUE_SIZE);
+	else if (token[0] != '\0' && strcmp(field, token) != 0)
 		refuse(reader->body, BAD_REQUEST, "keys \"candidate\" and \"member\" differ: give only one of them");
 }
 

@@ -5,7 +5,7 @@
  *	  reload, restart, a new copy of the data.
  *
  * The functions that SQL calls do the work, in a background worker of its own, since they
- * wait until it is done; health checks go on meanwhile.  One change is under way at a time.
+ * wait until it is done; health checks continue meanwhile.  One change is under way at a time.
  * Both processes know it by a struct in shared memory: the worker "pgraft http" fills it
  * while it is idle, the other one until it is done.
  *
@@ -68,7 +68,7 @@ static void reinitialize(const PgraftHttpRequest *request, const PgraftHttpBody 
 static void patch_config(const PgraftHttpRequest *request, const PgraftHttpBody *body,
 						 PgraftHttpAnswer *answer, StringInfo text);
 static void begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text,
-				  PgraftHttpWish wish, uint32 target, const char *at);
+				  PgraftHttpAction action, uint32 target, const char *at);
 static bool start_worker(void);
 
 static const Route routes[] = {
@@ -291,7 +291,7 @@ patch_config(const PgraftHttpRequest *request, const PgraftHttpBody *body, Pgraf
 
 static void
 begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text,
-	  PgraftHttpWish wish, uint32 target, const char *at)
+	  PgraftHttpAction action, uint32 target, const char *at)
 {
 	PgraftHttpChange *change = pgraft_http_shared_change;
 
@@ -301,7 +301,7 @@ begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo tex
 		refuse(answer, text, 503, "another change is under way");
 		return;
 	}
-	change->wish = wish;
+	change->action = action;
 	change->target = target;
 	strlcpy(change->at, at, sizeof(change->at));
 	change->status = 0;
@@ -368,11 +368,11 @@ pgraft_http_watch_change(PgraftHttpAnswer *answer, StringInfo text)
 	if (change->status == 0)
 		refuse(answer, text, 500, "the process that was to do it has ended");
 	else if (change->status == 200 &&
-			 (change->wish == PGRAFT_HTTP_PAUSE || change->wish == PGRAFT_HTTP_RESUME))
+			 (change->action == PGRAFT_HTTP_PAUSE || change->action == PGRAFT_HTTP_RESUME))
 	{
 		answer->status = 200;
 		answer->type = PGRAFT_HTTP_JSON;
-		pgraft_http_say_config(text, pgraft_http_read_view());
+		pgraft_http_append_config(text, pgraft_http_read_view());
 	}
 	else
 		refuse(answer, text, change->status, change->text);

@@ -14,7 +14,7 @@
 #include "pgraft/http.h"
 #include "port/atomics.h"
 
-typedef enum PgraftHttpWish
+typedef enum PgraftHttpAction
 {
 	PGRAFT_HTTP_SWITCHOVER,
 	PGRAFT_HTTP_FAILOVER,		/* the same, with another answer */
@@ -25,7 +25,7 @@ typedef enum PgraftHttpWish
 	PGRAFT_HTTP_RESTART,		/* of this server */
 	PGRAFT_HTTP_RESTART_PRIMARY,	/* the same, even if it is the primary */
 	PGRAFT_HTTP_REINITIALIZE	/* of this server */
-} PgraftHttpWish;
+} PgraftHttpAction;
 
 typedef enum PgraftHttpChangeState
 {
@@ -37,7 +37,7 @@ typedef enum PgraftHttpChangeState
 typedef struct PgraftHttpChange
 {
 	pg_atomic_uint32 state;		/* PgraftHttpChangeState */
-	int			wish;			/* PgraftHttpWish */
+	int			action;			/* PgraftHttpAction */
 	uint32		target;			/* member; 0 = the best */
 	char		at[PGRAFT_HTTP_VALUE_SIZE]; /* SCHEDULE: as it was given */
 	int			status;			/* of HTTP; 0 = not known */

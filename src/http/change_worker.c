@@ -51,8 +51,8 @@ static Datum call_switchover(const PgraftHttpChange *change, const TimestampTz *
 static void restart(bool force);
 static void schedule(PgraftHttpChange *change);
 static TimestampTz parse_time(const char *text, int zone_seconds, int date_order);
-static void say(int status, const char *format,...) __attribute__((format(printf, 2, 3)));
-static void say_error(const ErrorData *error);
+static void set_result(int status, const char *format,...) __attribute__((format(printf, 2, 3)));
+static void set_error_result(const ErrorData *error);
 static void at_exit(int code, Datum arg);
 
 static bool answered = false;	/* the shared state may be another change's by
@@ -76,7 +76,7 @@ pgraft_http_change_main(Datum main_arg)
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(context);
-		say_error(CopyErrorData());
+		set_error_result(CopyErrorData());
 		FlushErrorState();
 	}
 	PG_END_TRY();
@@ -90,39 +90,39 @@ carry_out(PgraftHttpChange *change)
 	uint32		primary;
 
 	InitFunctionCallInfoData(*none, NULL, 0, InvalidOid, NULL, NULL);
-	switch ((PgraftHttpWish) change->wish)
+	switch ((PgraftHttpAction) change->action)
 	{
 		case PGRAFT_HTTP_SWITCHOVER:
 		case PGRAFT_HTTP_FAILOVER:
 			primary = (uint32) DatumGetInt32(call_switchover(change, NULL));
-			say(200, "Successfully %s over to \"%s\"",
-				change->wish == PGRAFT_HTTP_FAILOVER ? "failed" : "switched",
-				pgraft_http_name_of(pgraft_http_read_view(), primary));
+			set_result(200, "Successfully %s over to \"%s\"",
+					   change->action == PGRAFT_HTTP_FAILOVER ? "failed" : "switched",
+					   pgraft_http_name_of(pgraft_http_read_view(), primary));
 			break;
 		case PGRAFT_HTTP_SCHEDULE:
 			schedule(change);
 			break;
 		case PGRAFT_HTTP_CANCEL:
 			if (DatumGetBool(pgraft_sql_cancel_switchover(none)))
-				say(200, "scheduled switchover deleted");
+				set_result(200, "scheduled switchover deleted");
 			else
-				say(404, "no switchover is scheduled");
+				set_result(404, "no switchover is scheduled");
 			break;
 		case PGRAFT_HTTP_PAUSE:
 			(void) pgraft_sql_pause(none);
-			say(200, "paused");
+			set_result(200, "paused");
 			break;
 		case PGRAFT_HTTP_RESUME:
 			(void) pgraft_sql_resume(none);
-			say(200, "resumed");
+			set_result(200, "resumed");
 			break;
 		case PGRAFT_HTTP_RESTART:
 		case PGRAFT_HTTP_RESTART_PRIMARY:
-			restart(change->wish == PGRAFT_HTTP_RESTART_PRIMARY);
+			restart(change->action == PGRAFT_HTTP_RESTART_PRIMARY);
 			break;
 		case PGRAFT_HTTP_REINITIALIZE:
 			(void) DirectFunctionCall1(pgraft_sql_reinit_node, Int32GetDatum(pgraft_node_id));
-			say(200, "reinitialize started");
+			set_result(200, "reinitialize started");
 			break;
 	}
 }
@@ -145,7 +145,7 @@ restart(bool force)
 		CHECK_FOR_INTERRUPTS();
 		pgraft_ha_read_local(&local);
 	} while (local.task.id != task || local.task.state != PGRAFT_TASK_FAILED);
-	say(503, "restart failed: %s", local.task.reason);
+	set_result(503, "restart failed: %s", local.task.reason);
 }
 
 static Datum
@@ -177,15 +177,15 @@ schedule(PgraftHttpChange *change)
 		*seconds = '.';
 	at = parse_time(change->at, 0, DATEORDER_MDY);
 	if (at != parse_time(change->at, SECS_PER_HOUR, DATEORDER_MDY))
-		say(400, "Timezone information is mandatory for the scheduled switchover\n" TIME_EXAMPLE);
+		set_result(400, "Timezone information is mandatory for the scheduled switchover\n" TIME_EXAMPLE);
 	else if (at != parse_time(change->at, 0, DATEORDER_DMY))
-		say(422, "the order of day and month in \"%s\" is ambiguous\n" TIME_EXAMPLE, change->at);
+		set_result(422, "the order of day and month in \"%s\" is ambiguous\n" TIME_EXAMPLE, change->at);
 	else if (pgraft_has_posix_offset(change->at))
-		say(422, "the sign of the offset in \"%s\" is ambiguous\n" TIME_EXAMPLE, change->at);
+		set_result(422, "the sign of the offset in \"%s\" is ambiguous\n" TIME_EXAMPLE, change->at);
 	else
 	{
 		(void) call_switchover(change, &at);
-		say(202, "Switchover scheduled for %s", timestamptz_to_str(at));
+		set_result(202, "Switchover scheduled for %s", timestamptz_to_str(at));
 	}
 }
 
@@ -205,7 +205,7 @@ parse_time(const char *text, int zone_seconds, int date_order)
  */
 
 static void
-say(int status, const char *format,...)
+set_result(int status, const char *format,...)
 {
 	PgraftHttpChange *change = pgraft_http_shared_change;
 	va_list		arguments;
@@ -224,9 +224,9 @@ say(int status, const char *format,...)
  * has 503 for a refused restart or copy.
  */
 static void
-say_error(const ErrorData *error)
+set_error_result(const ErrorData *error)
 {
-	bool		scheduled = pgraft_http_shared_change->wish == PGRAFT_HTTP_SCHEDULE;
+	bool		scheduled = pgraft_http_shared_change->action == PGRAFT_HTTP_SCHEDULE;
 	int			status;
 
 	switch (error->sqlerrcode)
@@ -241,14 +241,14 @@ say_error(const ErrorData *error)
 			break;
 		case ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE:
 		case ERRCODE_UNDEFINED_OBJECT:
-			status = pgraft_http_shared_change->wish >= PGRAFT_HTTP_RESTART ? 503 : 412;
+			status = pgraft_http_shared_change->action >= PGRAFT_HTTP_RESTART ? 503 : 412;
 			break;
 		default:
 			status = 503;
 	}
-	say(status, "%s%s%s%s%s", error->message,
-		error->detail != NULL ? "\n" : "", error->detail != NULL ? error->detail : "",
-		error->hint != NULL ? "\n" : "", error->hint != NULL ? error->hint : "");
+	set_result(status, "%s%s%s%s%s", error->message,
+			   error->detail != NULL ? "\n" : "", error->detail != NULL ? error->detail : "",
+			   error->hint != NULL ? "\n" : "", error->hint != NULL ? error->hint : "");
 }
 
 /* Nobody shall wait for an answer that does not come. */
@@ -258,7 +258,7 @@ at_exit(int code, Datum arg)
 	(void) code;
 	(void) arg;
 	if (!answered && restarts)
-		say(202, "%s", PGRAFT_HTTP_BEGUN_TEXT);
+		set_result(202, "%s", PGRAFT_HTTP_BEGUN_TEXT);
 	else if (!answered)
-		say(503, "the server is shutting down");
+		set_result(503, "the server is shutting down");
 }

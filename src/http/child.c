@@ -50,7 +50,7 @@ static void run_child(int worker, const int *listeners, int n_listeners) pg_attr
 static size_t identify(const unsigned char *chain, size_t length, char *names, size_t size);
 static int	keep_descriptors(int worker, const int *listeners, int n_listeners);
 static void *load_library(const char *path, int fd);
-static void say_and_exit(int worker, const char *message) pg_attribute_noreturn();
+static void report_and_exit(int worker, const char *message) pg_attribute_noreturn();
 
 static const PgraftTls *certificates = NULL;
 
@@ -141,14 +141,14 @@ run_child(int worker, const int *listeners, int n_listeners)
 		options.ca_certificates = pgraft_tls_export(certificates, PGRAFT_TLS_CA);
 		options.identify = identify;
 		if (options.certificate == NULL || options.key == NULL || options.ca_certificates == NULL)
-			say_and_exit(options.worker, NULL);
+			report_and_exit(options.worker, NULL);
 	}
 
 	library = load_library(path, options.worker + 1 + n_listeners);
 	run = library != NULL ? (PgraftHttpdRun) dlsym(library, PGRAFT_HTTP_FUNCTION) : NULL;
 	if (run != NULL)
 		_exit(run(&options));
-	say_and_exit(options.worker, dlerror());
+	report_and_exit(options.worker, dlerror());
 }
 
 static size_t
@@ -197,7 +197,7 @@ load_library(const char *path, int fd)
 
 /* The worker has the server log. */
 static void
-say_and_exit(int worker, const char *message)
+report_and_exit(int worker, const char *message)
 {
 	PgraftHttpRequest notification;
 

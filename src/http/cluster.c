@@ -23,12 +23,12 @@
 
 #include "internal.h"
 
-static void say_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *member);
+static void append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *member);
 static const char *state_of(const PgraftHttpView *view, const PgraftHaMember *member, bool leads,
 							const PgraftHttpPosition *position);
-static void say_position(StringInfo text, const char *lsn_name, const char *lag_name,
-						 XLogRecPtr position, XLogRecPtr end);
-static void say_schedule(StringInfo text, const PgraftHttpView *view);
+static void append_position(StringInfo text, const char *lsn_name, const char *lag_name,
+							XLogRecPtr position, XLogRecPtr end);
+static void append_schedule(StringInfo text, const PgraftHttpView *view);
 static int	compare_members(const void *a, const void *b);
 
 /* For compare_members(). */
@@ -40,7 +40,7 @@ static const PgraftHttpView *sorted_view;
  */
 
 void
-pgraft_http_say_cluster(StringInfo text, const PgraftHttpView *view)
+pgraft_http_append_cluster(StringInfo text, const PgraftHttpView *view)
 {
 	const PgraftHaMember *members[PGRAFT_HA_MAX_MEMBERS] = {NULL};
 	int			n = 0;
@@ -55,11 +55,11 @@ pgraft_http_say_cluster(StringInfo text, const PgraftHttpView *view)
 	for (i = 0; i < n; i++)
 	{
 		pgraft_json_next(text);
-		say_member(text, view, members[i]);
+		append_member(text, view, members[i]);
 	}
 	appendStringInfoChar(text, ']');
 	pgraft_json_true(text, "pause", view->document.paused);
-	say_schedule(text, view);
+	append_schedule(text, view);
 	pgraft_json_string(text, "scope", pgraft_cluster_id);
 	appendStringInfoChar(text, '}');
 }
@@ -72,7 +72,7 @@ compare_members(const void *a, const void *b)
 }
 
 static void
-say_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *member)
+append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *member)
 {
 	static const char *const roles[] = {"replica", "quorum_standby", "sync_standby"};
 	bool		leads = view->has_leader && member->id == view->document.primary;
@@ -99,12 +99,12 @@ say_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *me
 		pgraft_json_true(text, "pending_restart", view->pending_restart);
 	else
 		pgraft_json_true(text, "pending_restart", pgraft_reported_value(member, PGRAFT_WAITS_FOR_RESTART) != 0);
-	pgraft_http_say_tags(text, view, member->id != (uint32) pgraft_node_id ? member : NULL);
+	pgraft_http_append_tags(text, view, member->id != (uint32) pgraft_node_id ? member : NULL);
 	if (!leads)
 	{
-		say_position(text, "lsn", "lag", Max(position.received, position.replayed), position.end);
-		say_position(text, "receive_lsn", "receive_lag", position.received, position.end);
-		say_position(text, "replay_lsn", "replay_lag", position.replayed, position.end);
+		append_position(text, "lsn", "lag", Max(position.received, position.replayed), position.end);
+		append_position(text, "receive_lsn", "receive_lag", position.received, position.end);
+		append_position(text, "replay_lsn", "replay_lag", position.replayed, position.end);
 	}
 	appendStringInfoChar(text, '}');
 }
@@ -148,8 +148,8 @@ pgraft_http_position_of(const PgraftHttpView *view, uint32 member)
 }
 
 static void
-say_position(StringInfo text, const char *lsn_name, const char *lag_name, XLogRecPtr position,
-			 XLogRecPtr end)
+append_position(StringInfo text, const char *lsn_name, const char *lag_name, XLogRecPtr position,
+				XLogRecPtr end)
 {
 	if (position != InvalidXLogRecPtr)
 		pgraft_json_string(text, lsn_name, psprintf("%X/%X", LSN_FORMAT_ARGS(position)));
@@ -162,7 +162,7 @@ say_position(StringInfo text, const char *lsn_name, const char *lag_name, XLogRe
 }
 
 static void
-say_schedule(StringInfo text, const PgraftHttpView *view)
+append_schedule(StringInfo text, const PgraftHttpView *view)
 {
 	const PgraftHaDocument *document = &view->document;
 
@@ -184,7 +184,7 @@ say_schedule(StringInfo text, const PgraftHttpView *view)
 
 /* Each promotion: the timeline that ended with it, where, why, when, and who it was. */
 void
-pgraft_http_say_history(StringInfo text, const PgraftHttpView *view)
+pgraft_http_append_history(StringInfo text, const PgraftHttpView *view)
 {
 	uint32		parent = 0;
 	int			i;
@@ -223,7 +223,7 @@ pgraft_http_say_history(StringInfo text, const PgraftHttpView *view)
  * all members, so that a tool can watch whether it changes.
  */
 void
-pgraft_http_say_config(StringInfo text, const PgraftHttpView *view)
+pgraft_http_append_config(StringInfo text, const PgraftHttpView *view)
 {
 	const PgraftHaDocument *document = &view->document;
 	PgraftHaSetting settings[PGRAFT_HA_SETTINGS];

@@ -4,7 +4,7 @@
  *	  Health checks: 200 or 503, on the paths that load balancers and probes ask Patroni.
  *
  * The paths and what each means are Patroni's 4.1.  The primary is the server that accepts
- * writes at this moment: one without a lease is none, whatever the cluster has agreed on.
+ * writes at this moment: one without a lease does not count, whatever the cluster has agreed on.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -137,8 +137,8 @@ extern bool pgraft_http_has_tag(const PgraftHttpView *view, const PgraftHttpTag 
 extern bool pgraft_http_wants_readers(const PgraftHttpView *view);
 
 /* As an object with the name "tags"; nothing if there are none.  NULL = this member's. */
-extern void pgraft_http_say_tags(StringInfo text, const PgraftHttpView *view,
-								 const PgraftHaMember *member);
+extern void pgraft_http_append_tags(StringInfo text, const PgraftHttpView *view,
+									const PgraftHaMember *member);
 
 /* ---- json.c: each appends; a name and a value of an object, unless it says otherwise ---- */
 extern void pgraft_json_next(StringInfo text);	/* the comma before an element */
@@ -155,7 +155,7 @@ extern void pgraft_json_time_value(StringInfo text, int64 unix_us, char separato
 /* Whose API this is; tools look for it. */
 #define PGRAFT_HTTP_PATRONI_VERSION "4.1.4"
 extern const char *pgraft_http_state_name(PgraftHttpState state);
-extern void pgraft_http_say_node(StringInfo text, const PgraftHttpView *view);
+extern void pgraft_http_append_node(StringInfo text, const PgraftHttpView *view);
 
 /* ---- cluster.c ---- */
 typedef struct PgraftHttpPosition
@@ -167,15 +167,15 @@ typedef struct PgraftHttpPosition
 
 /* Of a standby. */
 extern PgraftHttpPosition pgraft_http_position_of(const PgraftHttpView *view, uint32 member);
-extern void pgraft_http_say_cluster(StringInfo text, const PgraftHttpView *view);
-extern void pgraft_http_say_history(StringInfo text, const PgraftHttpView *view);
-extern void pgraft_http_say_config(StringInfo text, const PgraftHttpView *view);
+extern void pgraft_http_append_cluster(StringInfo text, const PgraftHttpView *view);
+extern void pgraft_http_append_history(StringInfo text, const PgraftHttpView *view);
+extern void pgraft_http_append_config(StringInfo text, const PgraftHttpView *view);
 
 /* ---- page.c ---- */
-extern void pgraft_http_say_page(StringInfo text, PgraftHttpView *view);
+extern void pgraft_http_append_page(StringInfo text, PgraftHttpView *view);
 
 /* ---- metrics.c ---- */
-extern void pgraft_http_say_metrics(StringInfo text, PgraftHttpView *view);
+extern void pgraft_http_append_metrics(StringInfo text, PgraftHttpView *view);
 
 /* ---- metrics_format.c ---- */
 /* A header, and then its samples.  The last three functions write both. */
@@ -196,10 +196,10 @@ extern void pgraft_metric_histogram(StringInfo text, const char *name, const cha
 									const uint64 *counts, uint64 sum_us);
 
 /* ---- metrics_patroni.c, metrics_consensus.c, metrics_ha.c, metrics_health.c ---- */
-extern void pgraft_http_say_health_metrics(StringInfo text, const PgraftHttpView *view);
-extern void pgraft_http_say_patroni_metrics(StringInfo text, const PgraftHttpView *view);
-extern void pgraft_http_say_consensus_metrics(StringInfo text, PgraftHttpView *view);
-extern void pgraft_http_say_ha_metrics(StringInfo text, const PgraftHttpView *view);
+extern void pgraft_http_append_health_metrics(StringInfo text, const PgraftHttpView *view);
+extern void pgraft_http_append_patroni_metrics(StringInfo text, const PgraftHttpView *view);
+extern void pgraft_http_append_consensus_metrics(StringInfo text, PgraftHttpView *view);
+extern void pgraft_http_append_ha_metrics(StringInfo text, const PgraftHttpView *view);
 
 /* ---- answer.c ---- */
 /* Fills status, type and text; for a request that reads. */

@@ -39,7 +39,7 @@ static void complain(const char *faults);
 
 static raft_time tried_since = 0;
 
-/* Fills `listeners`, which has PGRAFT_HTTP_MAX_LISTEN places; returns how many there are. */
+/* Fills `listeners`, which has PGRAFT_HTTP_MAX_LISTEN elements; returns how many there are. */
 int
 pgraft_http_listen(int *listeners)
 {

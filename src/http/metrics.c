@@ -15,12 +15,12 @@
 #include "internal.h"
 
 void
-pgraft_http_say_metrics(StringInfo text, PgraftHttpView *view)
+pgraft_http_append_metrics(StringInfo text, PgraftHttpView *view)
 {
 	if (view->manages)
-		pgraft_http_say_patroni_metrics(text, view);
-	pgraft_http_say_consensus_metrics(text, view);
+		pgraft_http_append_patroni_metrics(text, view);
+	pgraft_http_append_consensus_metrics(text, view);
 	if (view->manages)
-		pgraft_http_say_ha_metrics(text, view);
-	pgraft_http_say_health_metrics(text, view);
+		pgraft_http_append_ha_metrics(text, view);
+	pgraft_http_append_health_metrics(text, view);
 }

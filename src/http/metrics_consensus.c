@@ -22,13 +22,13 @@
 
 #include "internal.h"
 
-static void say_log(StringInfo text, const PgraftStatus *status);
-static void say_store(StringInfo text, const PgraftStatus *status);
-static void say_members(StringInfo text, PgraftHttpView *view);
-static void say_certificates(StringInfo text);
+static void append_log(StringInfo text, const PgraftStatus *status);
+static void append_store(StringInfo text, const PgraftStatus *status);
+static void append_members(StringInfo text, PgraftHttpView *view);
+static void append_certificates(StringInfo text);
 
 void
-pgraft_http_say_consensus_metrics(StringInfo text, PgraftHttpView *view)
+pgraft_http_append_consensus_metrics(StringInfo text, PgraftHttpView *view)
 {
 	const PgraftStatus *status = &view->status;
 
@@ -46,14 +46,14 @@ pgraft_http_say_consensus_metrics(StringInfo text, PgraftHttpView *view)
 						  status->leader_changes);
 	pgraft_metric_counter(text, "pgraft_elections_total", "Elections that this member has started.",
 						  status->raft.elections_started);
-	say_log(text, status);
-	say_store(text, status);
-	say_members(text, view);
-	say_certificates(text);
+	append_log(text, status);
+	append_store(text, status);
+	append_members(text, view);
+	append_certificates(text);
 }
 
 static void
-say_log(StringInfo text, const PgraftStatus *status)
+append_log(StringInfo text, const PgraftStatus *status)
 {
 	uint64		fsyncs[PGRAFT_FSYNC_BUCKETS];
 	int			i;
@@ -83,7 +83,7 @@ say_log(StringInfo text, const PgraftStatus *status)
 }
 
 static void
-say_store(StringInfo text, const PgraftStatus *status)
+append_store(StringInfo text, const PgraftStatus *status)
 {
 	PgraftKvStats store;
 
@@ -100,7 +100,7 @@ say_store(StringInfo text, const PgraftStatus *status)
 }
 
 static void
-say_members(StringInfo text, PgraftHttpView *view)
+append_members(StringInfo text, PgraftHttpView *view)
 {
 	const PgraftMembers *members = &view->members;
 	int			i;
@@ -129,7 +129,7 @@ say_members(StringInfo text, PgraftHttpView *view)
 }
 
 static void
-say_certificates(StringInfo text)
+append_certificates(StringInfo text)
 {
 	static const char *const labels[PGRAFT_WATCHED_FILES] = {"member", NULL, "authority", "revoked", "server"};
 	PgraftCertificateStatus status;

@@ -16,21 +16,21 @@
 
 #include "internal.h"
 
-static void say_lease(StringInfo text, const PgraftHttpView *view);
-static void say_failover(StringInfo text, const PgraftHaDocument *document);
-static void say_standbys(StringInfo text, const PgraftHttpView *view);
-static void say_lag(StringInfo text, const PgraftHttpView *view, const char *name,
-					const char *help, bool replayed);
-static void say_timeouts(StringInfo text, const PgraftHaDocument *document);
+static void append_lease(StringInfo text, const PgraftHttpView *view);
+static void append_failover(StringInfo text, const PgraftHaDocument *document);
+static void append_standbys(StringInfo text, const PgraftHttpView *view);
+static void append_lag(StringInfo text, const PgraftHttpView *view, const char *name,
+					   const char *help, bool replayed);
+static void append_timeouts(StringInfo text, const PgraftHaDocument *document);
 
 void
-pgraft_http_say_ha_metrics(StringInfo text, const PgraftHttpView *view)
+pgraft_http_append_ha_metrics(StringInfo text, const PgraftHttpView *view)
 {
 	const PgraftHaDocument *document = &view->document;
 
 	pgraft_metric_gauge(text, "pgraft_epoch", "Epoch of the cluster.  It increases with each attempt to change the primary.",
 						(int64) document->epoch);
-	say_lease(text, view);
+	append_lease(text, view);
 	if (document->phase != PGRAFT_HA_NONE)
 	{
 		pgraft_metric_head(text, "pgraft_without_primary_seconds", "gauge",
@@ -38,13 +38,13 @@ pgraft_http_say_ha_metrics(StringInfo text, const PgraftHttpView *view)
 		pgraft_metric_seconds(text, "pgraft_without_primary_seconds", NULL, NULL,
 							  pgraft_http_vacancy_ms(view) * 1000);
 	}
-	say_failover(text, document);
-	say_standbys(text, view);
-	say_timeouts(text, document);
+	append_failover(text, document);
+	append_standbys(text, view);
+	append_timeouts(text, document);
 }
 
 static void
-say_timeouts(StringInfo text, const PgraftHaDocument *document)
+append_timeouts(StringInfo text, const PgraftHaDocument *document)
 {
 	raft_time	failover = pgraft_ha_failover_timeout(document, (raft_time) pgraft_failover_timeout);
 	raft_time	stall = pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout);
@@ -60,7 +60,7 @@ say_timeouts(StringInfo text, const PgraftHaDocument *document)
 }
 
 static void
-say_lease(StringInfo text, const PgraftHttpView *view)
+append_lease(StringInfo text, const PgraftHttpView *view)
 {
 	int64		left = (int64) pg_atomic_read_u64(&pgraft_ha_shared->fence_until) - pgraft_boottime_us();
 
@@ -80,7 +80,7 @@ say_lease(StringInfo text, const PgraftHttpView *view)
 
 /* The newest one that was measured. */
 static void
-say_failover(StringInfo text, const PgraftHaDocument *document)
+append_failover(StringInfo text, const PgraftHaDocument *document)
 {
 	int			i;
 
@@ -105,7 +105,7 @@ say_failover(StringInfo text, const PgraftHaDocument *document)
 }
 
 static void
-say_standbys(StringInfo text, const PgraftHttpView *view)
+append_standbys(StringInfo text, const PgraftHttpView *view)
 {
 	pgraft_metric_gauge(text, "pgraft_sync_standbys",
 						"How many standbys must have a transaction before its commit is acknowledged.",
@@ -115,15 +115,15 @@ say_standbys(StringInfo text, const PgraftHttpView *view)
 						view->document.wanted_k);
 	pgraft_metric_gauge(text, "pgraft_commits_waiting", "Sessions whose commits wait for standbys.  A busy primary always has some.",
 						pgraft_ha_count_waiting());
-	say_lag(text, view, "pgraft_standby_lag_bytes",
-			"WAL of the primary that a standby does not have on disk yet.", false);
-	say_lag(text, view, "pgraft_standby_replay_lag_bytes",
-			"WAL of the primary that queries on a standby do not see yet.", true);
+	append_lag(text, view, "pgraft_standby_lag_bytes",
+			   "WAL of the primary that a standby does not have on disk yet.", false);
+	append_lag(text, view, "pgraft_standby_replay_lag_bytes",
+			   "WAL of the primary that queries on a standby do not see yet.", true);
 }
 
 static void
-say_lag(StringInfo text, const PgraftHttpView *view, const char *name, const char *help,
-		bool replayed)
+append_lag(StringInfo text, const PgraftHttpView *view, const char *name, const char *help,
+		   bool replayed)
 {
 	int			i;
 

@@ -16,11 +16,11 @@
 
 #include "internal.h"
 
-static void say_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthRow *row);
-static void say_own_problems(StringInfo text, const PgraftHttpView *view);
+static void append_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthRow *row);
+static void append_own_problems(StringInfo text, const PgraftHttpView *view);
 
 void
-pgraft_http_say_health_metrics(StringInfo text, const PgraftHttpView *view)
+pgraft_http_append_health_metrics(StringInfo text, const PgraftHttpView *view)
 {
 	const PgraftHealth *health = pgraft_check_health();
 	ListCell   *cell;
@@ -36,9 +36,9 @@ pgraft_http_say_health_metrics(StringInfo text, const PgraftHttpView *view)
 	pgraft_metric_head(text, "pgraft_health_finding", "gauge",
 					   "Each problem that a check has found, with its code and member: 1 warning, 2 critical.");
 	foreach(cell, health->rows)
-		say_findings(text, view, lfirst(cell));
+		append_findings(text, view, lfirst(cell));
 	if (view->manages)
-		say_own_problems(text, view);
+		append_own_problems(text, view);
 	if (health->replay_ms < 0)
 		return;
 	pgraft_metric_head(text, "pgraft_failover_estimate_seconds", "gauge",
@@ -51,7 +51,7 @@ pgraft_http_say_health_metrics(StringInfo text, const PgraftHttpView *view)
 
 /* A series may occur only once, but a code can be found for several settings of one member. */
 static void
-say_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthRow *row)
+append_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthRow *row)
 {
 	ListCell   *cell;
 
@@ -76,7 +76,7 @@ say_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthRow 
 }
 
 static void
-say_own_problems(StringInfo text, const PgraftHttpView *view)
+append_own_problems(StringInfo text, const PgraftHttpView *view)
 {
 	ListCell   *cell;
 

@@ -25,13 +25,13 @@
 
 #include "internal.h"
 
-static void say_role(StringInfo text, const PgraftHttpView *view);
-static void say_wal(StringInfo text, const PgraftHttpView *view);
-static void say_cluster(StringInfo text, const PgraftHttpView *view);
+static void append_role(StringInfo text, const PgraftHttpView *view);
+static void append_wal(StringInfo text, const PgraftHttpView *view);
+static void append_cluster(StringInfo text, const PgraftHttpView *view);
 static int64 version_number(const char *version);
 
 void
-pgraft_http_say_patroni_metrics(StringInfo text, const PgraftHttpView *view)
+pgraft_http_append_patroni_metrics(StringInfo text, const PgraftHttpView *view)
 {
 	pgraft_metric_gauge(text, "patroni_version", "Version of Patroni whose API this server speaks.",
 						version_number(PGRAFT_HTTP_PATRONI_VERSION));
@@ -48,13 +48,13 @@ pgraft_http_say_patroni_metrics(StringInfo text, const PgraftHttpView *view)
 						  pgraft_http_unix_us(PgStartTime));
 	pgraft_metric_gauge(text, "patroni_pending_restart",
 						"Whether a changed setting is pending restart.", view->pending_restart);
-	say_role(text, view);
-	say_wal(text, view);
-	say_cluster(text, view);
+	append_role(text, view);
+	append_wal(text, view);
+	append_cluster(text, view);
 }
 
 static void
-say_role(StringInfo text, const PgraftHttpView *view)
+append_role(StringInfo text, const PgraftHttpView *view)
 {
 	bool		replica = view->role == PGRAFT_HTTP_REPLICA;
 	PgraftHaRoleFlagsCommand own;
@@ -78,7 +78,7 @@ say_role(StringInfo text, const PgraftHttpView *view)
 }
 
 static void
-say_wal(StringInfo text, const PgraftHttpView *view)
+append_wal(StringInfo text, const PgraftHttpView *view)
 {
 	pgraft_metric_gauge(text, "patroni_xlog_location",
 						"End of the WAL on disk, in bytes; 0 on a standby.", (int64) view->flushed);
@@ -103,7 +103,7 @@ say_wal(StringInfo text, const PgraftHttpView *view)
 }
 
 static void
-say_cluster(StringInfo text, const PgraftHttpView *view)
+append_cluster(StringInfo text, const PgraftHttpView *view)
 {
 	pgraft_metric_gauge(text, "patroni_cluster_unlocked",
 						"Whether this server knows of no primary that works.", !view->has_leader);

@@ -29,10 +29,10 @@
 
 #include "internal.h"
 
-static void say_xlog(StringInfo text, const PgraftHttpView *view);
-static void say_replication(StringInfo text, const PgraftHttpView *view);
-static void say_sender(StringInfo text, const PgraftHttpView *view, const PgraftWalsender *sender);
-static void say_client(StringInfo text, pid_t pid);
+static void append_xlog(StringInfo text, const PgraftHttpView *view);
+static void append_replication(StringInfo text, const PgraftHttpView *view);
+static void append_sender(StringInfo text, const PgraftHttpView *view, const PgraftWalsender *sender);
+static void append_client(StringInfo text, pid_t pid);
 static uint32 member_of_sender(pid_t pid);
 
 const char *
@@ -43,7 +43,7 @@ pgraft_http_state_name(PgraftHttpState state)
 }
 
 void
-pgraft_http_say_node(StringInfo text, const PgraftHttpView *view)
+pgraft_http_append_node(StringInfo text, const PgraftHttpView *view)
 {
 	static const char *const roles[] = {"uninitialized", "primary", "replica", "demoted"};
 	char		name[RAFT_NAME_SIZE];
@@ -55,7 +55,7 @@ pgraft_http_say_node(StringInfo text, const PgraftHttpView *view)
 	pgraft_json_string(text, "role", roles[view->role]);
 	pgraft_json_name(text, "server_version");
 	appendStringInfoString(text, GetConfigOption("server_version_num", false, false));
-	say_xlog(text, view);
+	append_xlog(text, view);
 	if (view->timeline != 0)
 		pgraft_json_number(text, "timeline", view->timeline);
 	if (view->streams || view->from_archive)
@@ -65,13 +65,13 @@ pgraft_http_say_node(StringInfo text, const PgraftHttpView *view)
 					 view->role == PGRAFT_HTTP_REPLICA && view->sync == PGRAFT_HTTP_SYNC);
 	pgraft_json_true(text, "quorum_standby",
 					 view->role == PGRAFT_HTTP_REPLICA && view->sync == PGRAFT_HTTP_QUORUM);
-	say_replication(text, view);
+	append_replication(text, view);
 	pgraft_json_true(text, "pause", view->document.paused);
 	pgraft_json_true(text, "cluster_unlocked", view->manages && !view->has_leader);
 	pgraft_json_true(text, "pending_restart", view->pending_restart);
 	if (seen != 0)
 		pgraft_json_number(text, "dcs_last_seen", (uint64) seen);
-	pgraft_http_say_tags(text, view, NULL);
+	pgraft_http_append_tags(text, view, NULL);
 	pgraft_json_string(text, "database_system_identifier",
 					   psprintf(UINT64_FORMAT, GetSystemIdentifier()));
 	pgraft_own_name(name);
@@ -84,7 +84,7 @@ pgraft_http_say_node(StringInfo text, const PgraftHttpView *view)
 }
 
 static void
-say_xlog(StringInfo text, const PgraftHttpView *view)
+append_xlog(StringInfo text, const PgraftHttpView *view)
 {
 	pgraft_json_name(text, "xlog");
 	appendStringInfoChar(text, '{');
@@ -112,7 +112,7 @@ say_xlog(StringInfo text, const PgraftHttpView *view)
  */
 
 static void
-say_replication(StringInfo text, const PgraftHttpView *view)
+append_replication(StringInfo text, const PgraftHttpView *view)
 {
 	bool		found = false;
 	int			i;
@@ -131,21 +131,21 @@ say_replication(StringInfo text, const PgraftHttpView *view)
 		}
 		found = true;
 		pgraft_json_next(text);
-		say_sender(text, view, &sender);
+		append_sender(text, view, &sender);
 	}
 	if (found)
 		appendStringInfoChar(text, ']');
 }
 
 static void
-say_sender(StringInfo text, const PgraftHttpView *view, const PgraftWalsender *sender)
+append_sender(StringInfo text, const PgraftHttpView *view, const PgraftWalsender *sender)
 {
 	static const char *const kinds[] = {"async", "quorum", "sync"};
 	uint32		member = member_of_sender(sender->pid);
 	PgraftHttpSync sync = member != 0 ? pgraft_http_sync_of(view, member) : PGRAFT_HTTP_ASYNC;
 
 	appendStringInfoChar(text, '{');
-	say_client(text, sender->pid);
+	append_client(text, sender->pid);
 	pgraft_json_string(text, "state", sender->state);
 	pgraft_json_string(text, "sync_state", kinds[sync]);
 	pgraft_json_number(text, "sync_priority", (uint64) sender->priority);
@@ -154,7 +154,7 @@ say_sender(StringInfo text, const PgraftHttpView *view, const PgraftWalsender *s
 
 /* Without a database nobody can tell the name of its role. */
 static void
-say_client(StringInfo text, pid_t pid)
+append_client(StringInfo text, pid_t pid)
 {
 	int			n = pgstat_fetch_stat_numbackends();
 	int			i;

@@ -24,19 +24,19 @@
 #define SHOWN_CHANGES 12
 
 static const char *describe_cluster(const PgraftHttpView *view);
-static void say_summary(StringInfo text, const PgraftHealth *health);
-static void say_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health);
-static void say_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health,
-					   const PgraftMemberStatus *member);
+static void append_summary(StringInfo text, const PgraftHealth *health);
+static void append_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health);
+static void append_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health,
+						  const PgraftMemberStatus *member);
 static const char *role_of(const PgraftHttpView *view, const PgraftMemberStatus *member,
 						   const PgraftHaMember *data);
 static const char *state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers);
 static PgraftSeverity severity_of(const PgraftHealth *health, uint32 member);
 static const char *lag_of(const PgraftHttpView *view, uint32 member);
-static void say_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity);
-static void say_finding(StringInfo text, const char *check, const PgraftFinding *finding);
-static void say_passed(StringInfo text, const PgraftHealth *health);
-static void say_changes(StringInfo text, const PgraftHttpView *view);
+static void append_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity);
+static void append_finding(StringInfo text, const char *check, const PgraftFinding *finding);
+static void append_passed(StringInfo text, const PgraftHealth *health);
+static void append_changes(StringInfo text, const PgraftHttpView *view);
 static void begin_table(StringInfo text, const char *title, const char *id,
 						const char *const *columns);
 static void begin_row(StringInfo text, const char *name);
@@ -49,7 +49,7 @@ static void append_cell(StringInfo text, const char *name, const char *value);
 static const char *const classes[] = {"good", "warning", "critical"};
 
 void
-pgraft_http_say_page(StringInfo text, PgraftHttpView *view)
+pgraft_http_append_page(StringInfo text, PgraftHttpView *view)
 {
 	char		name[RAFT_NAME_SIZE];
 	const PgraftHealth *health = pgraft_check_health();
@@ -62,16 +62,16 @@ pgraft_http_say_page(StringInfo text, PgraftHttpView *view)
 	append_text(text, pgraft_cluster_id);
 	appendStringInfoString(text, "</h1>\n<p id=\"silent\" class=\"verdict critical\" role=\"alert\" hidden>"
 						   "<span>This server does not answer any more.  What is below may be old.</span></p>\n<main>\n");
-	say_summary(text, health);
-	say_members(text, view, health);
+	append_summary(text, health);
+	append_members(text, view, health);
 	appendStringInfoString(text, "<h2>What to do</h2>\n<ul>\n");
-	say_problems(text, health, PGRAFT_CRITICAL);
-	say_problems(text, health, PGRAFT_WARNING);
+	append_problems(text, health, PGRAFT_CRITICAL);
+	append_problems(text, health, PGRAFT_WARNING);
 	appendStringInfo(text, "%s</ul>\n",
 					 health->severity == PGRAFT_HEALTHY ? "<li>No problems were found.</li>\n" : "");
 	if (view->manages)
-		say_changes(text, view);
-	say_passed(text, health);
+		append_changes(text, view);
+	append_passed(text, health);
 	appendStringInfoString(text, "</main>\n<footer>As seen by ");
 	append_text(text, name);
 	appendStringInfoString(text, ".  For programs: <a href=\"/cluster\">/cluster</a>, <a href=\"/metrics\">/metrics</a>.</footer>\n");
@@ -89,7 +89,7 @@ describe_cluster(const PgraftHttpView *view)
 
 /* Repeats the rows that say who leads and how many members may fail. */
 static void
-say_summary(StringInfo text, const PgraftHealth *health)
+append_summary(StringInfo text, const PgraftHealth *health)
 {
 	const PgraftHealthRow *primary = pgraft_health_row(health, "primary");
 	const PgraftHealthRow *tolerance = pgraft_health_row(health, "fault tolerance");
@@ -113,7 +113,7 @@ say_summary(StringInfo text, const PgraftHealth *health)
  */
 
 static void
-say_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health)
+append_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health)
 {
 	static const char *const of_ha[] = {"Name", "Role", "State", "Behind the primary", "Address", "Id", NULL};
 	static const char *const of_consensus[] = {"Name", "Role", "State", "Address", "Id", NULL};
@@ -121,13 +121,13 @@ say_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *hea
 
 	begin_table(text, "Members", "members", view->manages ? of_ha : of_consensus);
 	for (i = 0; i < view->members.n_members; i++)
-		say_member(text, view, health, &view->members.members[i]);
+		append_member(text, view, health, &view->members.members[i]);
 	appendStringInfoString(text, "</tbody>\n</table>\n");
 }
 
 static void
-say_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health,
-		   const PgraftMemberStatus *member)
+append_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health,
+			  const PgraftMemberStatus *member)
 {
 	uint32		id = member->member.id;
 	const PgraftHaMember *data = pgraft_ha_known_member(&view->document, id);
@@ -218,7 +218,7 @@ lag_of(const PgraftHttpView *view, uint32 member)
  */
 
 static void
-say_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity)
+append_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity)
 {
 	ListCell   *rows;
 	ListCell   *findings;
@@ -232,13 +232,13 @@ say_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severit
 			const PgraftFinding *finding = lfirst(findings);
 
 			if (finding->severity == severity)
-				say_finding(text, row->check, finding);
+				append_finding(text, row->check, finding);
 		}
 	}
 }
 
 static void
-say_finding(StringInfo text, const char *check, const PgraftFinding *finding)
+append_finding(StringInfo text, const char *check, const PgraftFinding *finding)
 {
 	appendStringInfo(text, "<li><strong class=\"%s\">%s:</strong> ", classes[finding->severity],
 					 finding->severity == PGRAFT_CRITICAL ? "Critical" : "Warning");
@@ -254,7 +254,7 @@ say_finding(StringInfo text, const char *check, const PgraftFinding *finding)
 }
 
 static void
-say_passed(StringInfo text, const PgraftHealth *health)
+append_passed(StringInfo text, const PgraftHealth *health)
 {
 	static const char *const columns[] = {"Check", "Detail", NULL};
 	ListCell   *cell;
@@ -279,7 +279,7 @@ say_passed(StringInfo text, const PgraftHealth *health)
  */
 
 static void
-say_changes(StringInfo text, const PgraftHttpView *view)
+append_changes(StringInfo text, const PgraftHttpView *view)
 {
 	static const char *const columns[] = {"When (UTC)", "New primary", "Why", "The change took", NULL};
 	int			shown = 0;

@@ -31,7 +31,7 @@ static char *find_tag(const char *list, const char *name);
 static bool is_flag(const char *value);
 
 /*
- * What the settings say comes first, so that it counts.  A server that is no data member has
+ * What the settings say comes first, so that it counts.  A server that is not a data member has
  * only the list of its administrator.
  */
 static char *
@@ -105,7 +105,7 @@ is_flag(const char *value)
 }
 
 void
-pgraft_http_say_tags(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *member)
+pgraft_http_append_tags(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *member)
 {
 	char	   *list = member == NULL ? own_tags(view) : pgraft_member_tags(&view->document, member);
 	char	   *rest = list != NULL ? pstrdup(list) : NULL;

@@ -7,7 +7,7 @@
  * It has shared memory and no database, runs from the postmaster's start on, and holds the
  * listening sockets.  A request takes some microseconds; what might take longer is done by
  * another process (change.c).  A request that hangs all the same, since a process stopped
- * in the middle of a write that is waited for, is given up after REQUEST_MS.
+ * in the middle of a write that is waited for, is canceled after REQUEST_MS.
  *
  * An error ends this process with status 1, and the postmaster starts it again after a
  * second.
@@ -53,9 +53,9 @@ static void abandon_request(void);
 static void reload(void);
 static bool load_certificates(void);
 static long keep_service(void);
-static void lose_child(void);
+static void drop_child(void);
 static bool wait_for_events(long timeout_ms);
-static void hear_child(void);
+static void receive_from_child(void);
 static void terminate_strings(PgraftHttpRequest *request);
 static void handle(const PgraftHttpRequest *request);
 static int	status_of_error(const ErrorData *error);
@@ -87,7 +87,7 @@ pgraft_http_main(Datum main_arg)
 			reload();
 		timeout_ms = keep_service();
 		if (wait_for_events(timeout_ms))
-			hear_child();
+			receive_from_child();
 		if (pgraft_http_watch_change(&answer, &text))
 		{
 			send_answer(&answer, text.data, (size_t) text.len);
@@ -130,7 +130,7 @@ reload(void)
 	pgraft_ha_count_role_change();	/* tags may have changed */
 	if (load_certificates() && child >= 0)
 	{
-		lose_child();
+		drop_child();
 		child_started = 0;
 	}
 }
@@ -169,7 +169,7 @@ load_certificates(void)
  * ----------------------------------------------------------------
  */
 
-/* Returns when to look again, -1 = when something happens. */
+/* Returns when to call this again, -1 = when something happens. */
 static long
 keep_service(void)
 {
@@ -198,7 +198,7 @@ keep_service(void)
 }
 
 static void
-lose_child(void)
+drop_child(void)
 {
 	if (child >= 0)
 		close(child);
@@ -247,7 +247,7 @@ wait_for_events(long timeout_ms)
 
 /* One message: the loop comes back at once while there are more. */
 static void
-hear_child(void)
+receive_from_child(void)
 {
 	static PgraftHttpRequest request;
 	static char rest[PGRAFT_HTTP_MAX_BODY + PGRAFT_HTTP_MAX_CHAIN + 1];
@@ -263,7 +263,7 @@ hear_child(void)
 	{
 		ereport(LOG,
 				(errmsg("the process that talks to HTTP clients has exited, and is restarted")));
-		lose_child();
+		drop_child();
 		return;
 	}
 	rest[(size_t) n - sizeof(request)] = '\0';
@@ -370,5 +370,5 @@ send_answer(const PgraftHttpAnswer *answer, const char *text, size_t length)
 		return;
 	ereport(LOG,
 			(errmsg("could not send an answer to the process that talks to HTTP clients: %m")));
-	lose_child();
+	drop_child();
 }

@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * client.c
- *	  HTTP clients: a place and a deadline for each, one request, one answer.
+ *	  HTTP clients: a slot and a deadline for each, one request, one answer.
  *
  * libmicrohttpd parses and writes; what it may hold is bounded here.  Each connection
  * serves one request and is closed then, so there are no idle ones to keep.  A client has
  * SPEAK_MS for its whole request and LISTEN_MS to take the answer, however busily it sends
- * single bytes.  When all places are taken, the client that has been at it for longest
+ * single bytes.  When all slots are taken, the client that has been at it for longest
  * leaves its own to the newcomer: whoever opens a thousand connections and says nothing
  * pushes out himself, and a health check, which takes a millisecond, still passes.
  *
@@ -122,7 +122,7 @@ record_error(void *unused, const char *format, va_list arguments)
 }
 
 /* ----------------------------------------------------------------
- * Places
+ * Slots
  * ----------------------------------------------------------------
  */
 
@@ -237,7 +237,7 @@ pgraft_httpd_watch_deadlines(void)
 	long long	next = SPEAK_MS;
 	int			i;
 
-	/* each place has its own page of memory, so looking at all is slow */
+	/* each slot has its own page of memory, so scanning all is slow */
 	while (n_slots > 0 && clients[n_slots - 1].state == PGRAFT_CLIENT_FREE)
 		n_slots--;
 	for (i = 0; i < n_slots; i++)

@@ -4,7 +4,7 @@
  *	  What the files of the process that talks to HTTP clients share.
  *
  *		serve.c			its loop; what it says to the worker
- *		client.c		connections: places, deadlines, one request each
+ *		client.c		connections: slots, deadlines, one request each
  *		recall.c		answers to health checks that are still true
  *		certificate.c	whose certificate a client has
  *		parse.c			pure functions on bytes

@@ -52,7 +52,7 @@ static Remembered remembered[N_SLOTS];
 
 const volatile unsigned int *pgraft_httpd_role_changes = NULL;
 
-/* While all places hold true answers, the worker is asked for further requests. */
+/* While all slots hold valid answers, the worker is asked for further requests. */
 void
 pgraft_httpd_remember(const PgraftClient *client, const PgraftHttpAnswer *answer)
 {

@@ -36,7 +36,7 @@
 static void end_soon(int signal_number);
 static void turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options);
 static bool forward_to_worker(int worker);
-static bool hear_worker(int worker, int flags);
+static bool receive_from_worker(int worker, int flags);
 static void notify_worker(int worker, const char *message);
 
 static bool worker_lives = true;
@@ -112,7 +112,7 @@ turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options)
 	if (poll(fds, (nfds_t) (2 + options->n_listen), (int) wait_ms) < 0)
 		return;
 	if ((fds[0].revents & ~POLLOUT) != 0)
-		worker_lives = hear_worker(options->worker, MSG_DONTWAIT);
+		worker_lives = receive_from_worker(options->worker, MSG_DONTWAIT);
 	for (i = 0; i < options->n_listen; i++)
 		if (fds[2 + i].revents != 0)
 			pgraft_httpd_accept(daemon, options->listen[i]);
@@ -123,7 +123,7 @@ turn(struct MHD_Daemon *daemon, const PgraftHttpOptions *options)
 	/* a client that is alone gets its answer without the cost of another turn */
 	if (forward_to_worker(options->worker) && worker_lives && pgraft_httpd_count_clients() == 1)
 	{
-		worker_lives = hear_worker(options->worker, 0);
+		worker_lives = receive_from_worker(options->worker, 0);
 		(void) MHD_run(daemon);
 	}
 }
@@ -155,7 +155,7 @@ forward_to_worker(int worker)
 
 /* One answer; the flags are those of recv().  False: the worker has gone. */
 static bool
-hear_worker(int worker, int flags)
+receive_from_worker(int worker, int flags)
 {
 	static union
 	{

@@ -30,7 +30,7 @@
  * leader that invited it, or a later one.
  *
  * A removed member cannot ask, because the others refuse its connections.  But when it is
- * added again, all members greet it under its new incarnation.  If a member that it knows
+ * added again, all members connect to it under its new incarnation.  If a member that it knows
  * has done so, it accepts an invitation to that incarnation from a leader that it does not know.
  *
  * If nobody of the old configuration is left, nobody can vouch: such a member must be
@@ -55,7 +55,7 @@
 #define GENERATION_SHIFT 32
 #define GENERATIONS 256
 
-/* One handshake while it is judged. */
+/* One handshake while it is checked. */
 typedef struct Handshake
 {
 	const PgraftFrameHeader *header;
@@ -246,7 +246,7 @@ pgraft_admission_has_replaced(raft_u64 cluster_uid, raft_u64 other)
 		distance > 0 && distance < GENERATIONS / 2;
 }
 
-/* Returns whether the sender is proven, and notes the incarnation that it announces. */
+/* Returns whether the sender is proven, and records the incarnation that it announces. */
 static bool
 check_sender(const PgraftAdmission *own, Handshake *handshake)
 {
@@ -452,7 +452,7 @@ pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
  */
 
 /*
- * Lists the other members of the configuration, and the newcomers.  `peers` has room for
+ * Lists the other members of the configuration, and the newcomers.  `peers` has space for
  * PGRAFT_MAX_PEERS.  Returns their number.
  */
 int

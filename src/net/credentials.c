@@ -291,7 +291,7 @@ parse_key(PgraftCredentials *credentials, const PgraftTlsText *texts, PgraftErro
 	const PgraftTlsText *text = &texts[PGRAFT_TLS_KEY];
 	BIO		   *input = BIO_new_mem_buf(text->data, (int) text->length);
 	bool		asked = false;
-	int			place = 0;
+	int			position = 0;
 
 	ERR_clear_error();
 	if (input != NULL)
@@ -306,14 +306,14 @@ parse_key(PgraftCredentials *credentials, const PgraftTlsText *texts, PgraftErro
 		pgraft_error_hint(error, "Remove the passphrase from the key; nobody can type it at start.");
 		return PGRAFT_TLS_UNUSABLE;
 	}
-	while (place < sk_X509_num(credentials->own) &&
-		   X509_check_private_key(sk_X509_value(credentials->own, place), credentials->key) != 1)
-		place++;
-	if (place == 0)
+	while (position < sk_X509_num(credentials->own) &&
+		   X509_check_private_key(sk_X509_value(credentials->own, position), credentials->key) != 1)
+		position++;
+	if (position == 0)
 		return PGRAFT_TLS_FINE;
 	pgraft_error(error, PGRAFT_ERR_CONFIG, "private key file \"%s\" does not match certificate file \"%s\"",
 				 text->path, texts[PGRAFT_TLS_CERTIFICATE].path);
-	pgraft_error_hint(error, place < sk_X509_num(credentials->own) ?
+	pgraft_error_hint(error, position < sk_X509_num(credentials->own) ?
 					  "Put the member's certificate first in the file, before the intermediate CAs." :
 					  "Replace the certificate and its key together.");
 	return PGRAFT_TLS_OTHER_KEY;

@@ -34,7 +34,7 @@ pgraft_net_find_duplicate(PgraftNet *net, const PgraftFrameHeader *header, const
 	PgraftPeer *peer = pgraft_peer_find(net, header->from);
 	PgraftConn *main = peer != NULL ? peer->main : NULL;
 
-	/* at the place that a handshake has named there may be the copy */
+	/* the copy may be at the endpoint that a handshake has named */
 	if (main == NULL || main->state != CONN_OPEN || peer->at_other ||
 		main->incarnation != header->from_incarnation || main->process == hello->process)
 		return PGRAFT_HELLO_OK;

@@ -4,9 +4,9 @@
  *	  The state machine of one connection: reacts to its socket's events and to its
  *	  deadlines.
  *
- *	dialed, main or bulk	CONNECTING -> [HANDSHAKE] -> GREETING -> OPEN
+ *	dialed, main or bulk	CONNECTING -> [TLS_HANDSHAKE] -> HELLO -> OPEN
  *	dialed, probe			CONNECTING
- *	accepted				[SNIFFING -> HANDSHAKE] -> GREETING -> OPEN
+ *	accepted				[SNIFFING -> TLS_HANDSHAKE] -> HELLO -> OPEN
  *	accepted and refused	CLOSING: a refusal is written, received data is ignored
  *	all						DEAD, freed by pgraft_conn_reap()
  *

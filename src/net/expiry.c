@@ -58,11 +58,11 @@ end_in_ca_file(const PgraftCertificates *ca_certificates, X509 *link)
 
 	for (i = 0; i < sk_X509_num(ca_certificates); i++)
 	{
-		X509	   *authority = sk_X509_value(ca_certificates, i);
+		X509	   *ca_certificate = sk_X509_value(ca_certificates, i);
 
-		if (X509_subject_name_cmp(authority, link) == 0 &&
-			ASN1_STRING_cmp(X509_get0_pubkey_bitstr(authority), X509_get0_pubkey_bitstr(link)) == 0)
-			latest = Max(latest, pgraft_expiry_time(X509_get0_notAfter(authority)));
+		if (X509_subject_name_cmp(ca_certificate, link) == 0 &&
+			ASN1_STRING_cmp(X509_get0_pubkey_bitstr(ca_certificate), X509_get0_pubkey_bitstr(link)) == 0)
+			latest = Max(latest, pgraft_expiry_time(X509_get0_notAfter(ca_certificate)));
 	}
 	return latest;
 }

@@ -48,7 +48,7 @@ pgraft_buffer_length(const PgraftBuffer *buffer)
 	return buffer->end - buffer->start;
 }
 
-/* Makes place for `space` bytes after the last one; false = out of memory. */
+/* Reserves `space` bytes after the last one; false = out of memory. */
 bool
 pgraft_buffer_reserve(PgraftBuffer *buffer, size_t space)
 {

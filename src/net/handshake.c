@@ -46,7 +46,7 @@ pgraft_admission_missing_name(const char *expected, const PgraftHello *hello,
 	return NULL;
 }
 
-/* A refused caller with a known id is no stranger: its certificate bears the member's name. */
+/* A refused caller with a known id is not a stranger: its certificate bears the member's name. */
 bool
 pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_known)
 {

@@ -46,7 +46,7 @@ static PgraftErrorCode listen_on(PgraftNet *net, const PgraftAddress *address,
 static bool is_listening_on(PgraftNet *net, const PgraftAddress *address);
 static void set_port(PgraftAddress *address, unsigned int port);
 static void pause_accepting(PgraftNet *net, int error);
-static void welcome(PgraftNet *net, int fd, const PgraftAddress *address);
+static void add_accepted(PgraftNet *net, int fd, const PgraftAddress *address);
 static void evict_oldest(PgraftNet *net, bool pending);
 static bool check_name(PgraftConn *conn, const PgraftFrameHeader *header,
 					   const PgraftHello *hello);
@@ -248,7 +248,7 @@ pgraft_listener_accept(PgraftNet *net, PgraftListener *listener)
 		fd = accept4(listener->fd, (struct sockaddr *) &address.addr, &address.length,
 					 SOCK_NONBLOCK | SOCK_CLOEXEC);
 		if (fd >= 0)
-			welcome(net, fd, &address);
+			add_accepted(net, fd, &address);
 		else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)
 			pause_accepting(net, errno);
 		else if (errno != EINTR && errno != ECONNABORTED)
@@ -258,7 +258,7 @@ pgraft_listener_accept(PgraftNet *net, PgraftListener *listener)
 
 /*
  * The connection stays in the backlog, so epoll would report it again and
- * again: look away for a moment.
+ * again: stop polling the listeners for a moment.
  */
 static void
 pause_accepting(PgraftNet *net, int error)
@@ -302,7 +302,7 @@ pgraft_listener_run_deadlines(PgraftNet *net)
 }
 
 static void
-welcome(PgraftNet *net, int fd, const PgraftAddress *address)
+add_accepted(PgraftNet *net, int fd, const PgraftAddress *address)
 {
 	const struct sockaddr *addr = (const struct sockaddr *) &address->addr;
 	PgraftConn *conn;

@@ -89,7 +89,7 @@ wants_tls(const PgraftNetOptions *options)
 		options->ssl_ca_file[0] != '\0';
 }
 
-/* Replaces net->tls, or keeps it and notes why. */
+/* Replaces net->tls, or keeps it and records why. */
 static PgraftErrorCode
 load_tls(PgraftNet *net, const PgraftNetOptions *options, bool is_reload, PgraftError *error)
 {
@@ -236,7 +236,7 @@ pgraft_net_set_peers(PgraftNet *net, const PgraftNetPeer *peers, int n_peers, Pg
 		if (!peer->removed && !peer->keep)
 			pgraft_peer_remove(peer);
 
-	/* it has to greet again, and the host decides again */
+	/* it has to repeat its handshake, and the host decides again */
 	for (conn = net->conns; conn != NULL; conn = conn->next)
 		if (conn->kind == CONN_ACCEPTED && conn->state == CONN_OPEN && !is_from_peer(conn))
 			pgraft_conn_end(conn, END_QUIET, "no longer a peer");

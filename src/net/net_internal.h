@@ -216,14 +216,14 @@ struct PgraftPeer
 	PgraftConn *bulk;
 	PgraftConn *probe;
 
-	/* where to dial: one of the two places of config, and its addresses */
+	/* where to dial: one of the two endpoints of config, and its addresses */
 	bool		at_other;
 	bool		stood;			/* it was connected there since that is its
-								 * place */
+								 * endpoint */
 	PgraftAddress addresses[MAX_ADDRESSES];
 	int			n_addresses;
 	int			first_address;	/* the one that worked last */
-	bool		is_name;		/* the place has to be resolved */
+	bool		is_name;		/* the host has to be resolved */
 	raft_u64	ticket;			/* question to the resolver; 0 = none */
 
 	/* one round = each address once */
@@ -240,7 +240,7 @@ struct PgraftPeer
 	char		logged[REASON_SIZE];	/* last failure that was logged */
 
 	/*
-	 * duplicate.c: another process that greeted as this member, and when it
+	 * duplicate.c: another process that connected as this member, and when it
 	 * did so first
 	 */
 	raft_u64	suspect;

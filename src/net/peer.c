@@ -5,7 +5,7 @@
  *
  * Each peer has one main connection, sometimes a bulk connection for snapshot chunks,
  * and sometimes a probe.  A round of dialing tries each address of the peer once.  If
- * two places of the peer are known, the rounds use them in turn.  Between two rounds
+ * two endpoints of the peer are known, the rounds use them in turn.  Between two rounds
  * there is a random pause that doubles from a few milliseconds to reconnect_max_ms.
  * When the peer itself connects to us, the next round begins at once.
  *
@@ -43,8 +43,8 @@
 								 * accident */
 #define FREE_QUICK_BREAKS 3		/* so many shorter ones are dialed again at
 								 * once */
-#define STALE_DIAL_MS 50		/* an attempt older than this is given up when
-								 * the peer greets */
+#define STALE_DIAL_MS 50		/* an attempt older than this is aborted when
+								 * the peer connects to us */
 
 static void begin_round(PgraftPeer *peer);
 static void try_next_address(PgraftPeer *peer);
@@ -365,7 +365,7 @@ pgraft_peer_bulk(PgraftPeer *peer)
  * ----------------------------------------------------------------
  */
 
-/* TCP, and TLS if there is any, stand: make sure who it is, then greet. */
+/* Called when TCP and any TLS are established.  Checks the peer's name, and sends HELLO. */
 void
 pgraft_peer_secured(PgraftConn *conn)
 {
@@ -567,7 +567,7 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 	{
 		int			retry = conn->refusal == PGRAFT_HELLO_UNPROVEN ? UNPROVEN_RETRY_MS : REFUSED_RETRY_MS;
 
-		/* it will not change its mind soon, but the moment it greets us */
+		/* it will not change its mind soon, unless it connects to us */
 		peer->failures = 0;
 		peer->dial_at = net->now + retry / 2 + pgraft_net_random(net) % (retry / 2 + 1);
 		pgraft_net_due(net, peer->dial_at);

@@ -33,7 +33,7 @@
 #define MAX_EVENTS 256
 #define LONG_PAUSE_MS 1000
 
-static void forgive_pause(PgraftNet *net, raft_time now);
+static void discount_pause(PgraftNet *net, raft_time now);
 static void run_ready(PgraftNet *net);
 static void run_events(PgraftNet *net);
 static void run_deadlines(PgraftNet *net);
@@ -53,7 +53,7 @@ pgraft_net_next_deadline(PgraftNet *net)
 void
 pgraft_net_poll(PgraftNet *net, raft_time now)
 {
-	forgive_pause(net, now);
+	discount_pause(net, now);
 	net->now = Max(net->now, now);
 	if (net->any_ready)
 		run_ready(net);
@@ -67,10 +67,10 @@ pgraft_net_poll(PgraftNet *net, raft_time now)
 
 /*
  * The host comes at the latest when something is due.  When it comes much
- * later the process did not run, and silence of others in that time is none.
+ * later the process did not run, and silence of others in that time does not count.
  */
 static void
-forgive_pause(PgraftNet *net, raft_time now)
+discount_pause(PgraftNet *net, raft_time now)
 {
 	PgraftConn *conn;
 	raft_time	pause;

@@ -9,7 +9,7 @@
  * queue below (under its mutex), and calls no function of PostgreSQL.  It is started
  * with the first request.
  *
- * A look-up can hang for half a minute, but nothing waits for it.  If the network is
+ * A lookup can hang for half a minute, but nothing waits for it.  If the network is
  * closed meanwhile, the thread is left behind and frees the queue itself.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -4,10 +4,10 @@
  *	  Knows whether the certificate that a peer has last shown is revoked.
  *
  * The result must not depend on a connection, which a stolen machine can avoid.  So each peer's
- * chain is kept, and judged again by each new revocation list.  The host stores the chains over a
+ * chain is kept, and checked again against each new revocation list.  The host stores the chains over a
  * restart.  Only a list makes a peer revoked: neither a date nor a missing CA does.
  *
- * A handshake that fails proves no key, and revoked certificates are no secret.  So such a
+ * A handshake that fails proves no key, and revoked certificates are not secret.  So such a
  * handshake counts only if this member has dialed the peer's address.
  *
  * Copyright (c) 2026, pgraft contributors

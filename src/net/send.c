@@ -80,7 +80,7 @@ pgraft_net_send_frame(PgraftNet *net, raft_id id, PgraftFrameType type,
 }
 
 /*
- * Where a frame goes: NULL when there is no usable connection or no place.
+ * Where a frame goes: NULL when there is no usable connection or no space.
  * Chunks may wait for their connection, everything else may not.
  */
 static PgraftBuffer *

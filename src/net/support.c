@@ -90,7 +90,7 @@ pgraft_address_text(const struct sockaddr *addr, socklen_t length, char *text, s
 		strlcpy(text, "???", size);
 }
 
-/* None of them is worth giving up a connection for. */
+/* Sets the TCP options.  Failures are ignored, because the connection works without them. */
 void
 pgraft_set_socket_options(PgraftNet *net, int fd)
 {

@@ -166,9 +166,9 @@ find_dropped_list(const PgraftCredentials *fresh, const PgraftCredentials *old)
 
 	for (i = 0; i < sk_X509_num(old->ca_certificates); i++)
 	{
-		X509	   *authority = sk_X509_value(old->ca_certificates, i);
+		X509	   *ca_certificate = sk_X509_value(old->ca_certificates, i);
 
-		if (X509_find_by_subject(fresh->ca_certificates, X509_get_subject_name(authority)) == NULL)
+		if (X509_find_by_subject(fresh->ca_certificates, X509_get_subject_name(ca_certificate)) == NULL)
 			return NULL;
 	}
 	for (i = 0; i < sk_X509_CRL_num(old->lists); i++)
@@ -440,7 +440,7 @@ pgraft_tls_peer_is(PgraftConn *conn, const char *name, char *found, size_t found
 }
 
 /*
- * For an open connection.  That a certificate has expired since is no reason to end it:
+ * For an open connection.  A certificate that has expired since does not end it:
  * while expired certificates are replaced, one member after the other is reloaded, and each
  * would lose those that are not.
  */

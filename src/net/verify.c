@@ -52,7 +52,7 @@ typedef struct NameList
 } NameList;
 
 static int	check_revocation(X509_STORE_CTX *check);
-static bool is_list_of(X509_CRL *list, X509 *authority);
+static bool is_list_of(X509_CRL *list, X509 *ca_certificate);
 static PgraftTlsFault unless_ignored(PgraftTlsFault fault, uint32 ignored);
 static PgraftTlsFault check_chain(Verification *verification, PgraftError *error);
 static PgraftTlsFault check_purpose(Verification *verification, bool as_client, PgraftError *error);
@@ -121,13 +121,13 @@ check_revocation(X509_STORE_CTX *check)
 
 /* Two CAs may have the same name, so the signature decides. */
 static bool
-is_list_of(X509_CRL *list, X509 *authority)
+is_list_of(X509_CRL *list, X509 *ca_certificate)
 {
 	bool		result;
 
 	ERR_set_mark();
-	result = X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(authority)) == 0 &&
-		X509_CRL_verify(list, X509_get0_pubkey(authority)) == 1;
+	result = X509_NAME_cmp(X509_CRL_get_issuer(list), X509_get_subject_name(ca_certificate)) == 0 &&
+		X509_CRL_verify(list, X509_get0_pubkey(ca_certificate)) == 1;
 	ERR_pop_to_mark();
 	return result;
 }

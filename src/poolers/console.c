@@ -38,18 +38,18 @@
 #define CONNECT_MS 2000			/* for connection and login */
 #define ANSWER_MS 1000			/* for an answer that needs no transaction to
 								 * end */
-#define PING_MS 2000			/* between two looks whether it still answers */
+#define PING_MS 2000			/* between two checks whether it still answers */
 #define RESUME_AGAIN_MS 1000	/* after the latest moment at which a PAUSE
 								 * can arrive */
 #define FAR_AHEAD_MS 3600000
 #define CONSOLE_DATABASE "pgbouncer"
 
-static bool is_same(const PgraftPoolerWish *one, const PgraftPoolerWish *other);
+static bool is_same(const PgraftPoolerGoal *one, const PgraftPoolerGoal *other);
 static int	delivery_ms(void);
-static void go_on_connecting(PgraftConsole *console, raft_time now);
-static void lose(PgraftConsole *console, PgraftPoolerHealth failure, const char *reason);
+static void continue_connecting(PgraftConsole *console, raft_time now);
+static void disconnect(PgraftConsole *console, PgraftPoolerHealth failure, const char *reason);
 static void ignore_notice(void *arg, const char *message);
-static void ask(PgraftConsole *console, PgraftPoolerQuestion question, raft_time now);
+static void send_query(PgraftConsole *console, PgraftPoolerQuestion question, raft_time now);
 static void take_answer(PgraftConsole *console, const PGresult *result, raft_time now);
 static bool is_no_change(int question, const char *error);
 static char *list_clients(const PGresult *result);
@@ -57,13 +57,13 @@ static char *list_clients(const PGresult *result);
 static const char *const commands[] = {NULL, "SHOW CLIENTS", "SHOW VERSION", "PAUSE", "RESUME"};
 
 raft_time
-pgraft_console_tend(PgraftConsole *console, const PgraftPoolerWish *wish, raft_time now)
+pgraft_console_tend(PgraftConsole *console, const PgraftPoolerGoal *goal, raft_time now)
 {
-	bool		wanted = wish->what != PGRAFT_POOLER_NOTHING && !pgraft_console_has(console, wish);
+	bool		wanted = goal->what != PGRAFT_POOLER_NOTHING && !pgraft_console_has(console, goal);
 
 	/* its transactions have not ended, and nobody waits for them any more */
-	if (wanted && console->question == PGRAFT_POOLER_PAUSE && !is_same(&console->asked, wish))
-		lose(console, PGRAFT_POOLER_UNKNOWN, "");
+	if (wanted && console->question == PGRAFT_POOLER_PAUSE && !is_same(&console->asked, goal))
+		disconnect(console, PGRAFT_POOLER_UNKNOWN, "");
 	if (console->connection == NULL)
 		return now;
 	if (console->question == PGRAFT_POOLER_PAUSE)
@@ -73,34 +73,34 @@ pgraft_console_tend(PgraftConsole *console, const PgraftPoolerWish *wish, raft_t
 		raft_time	deadline = console->queried_at + (console->connected ? ANSWER_MS : CONNECT_MS);
 
 		if (now >= deadline)
-			lose(console, PGRAFT_POOLER_SILENT, "It does not answer.");
+			disconnect(console, PGRAFT_POOLER_SILENT, "It does not answer.");
 		return deadline;
 	}
 
-	console->asked = *wish;
+	console->asked = *goal;
 	if (wanted)
-		ask(console, (PgraftPoolerQuestion) wish->what, now);
+		send_query(console, (PgraftPoolerQuestion) goal->what, now);
 	else if (console->again_at != 0 && now >= console->again_at &&
-			 wish->what == PGRAFT_POOLER_RESUME)
+			 goal->what == PGRAFT_POOLER_RESUME)
 	{
 		console->again_at = 0;
-		ask(console, PGRAFT_POOLER_RESUME, now);
+		send_query(console, PGRAFT_POOLER_RESUME, now);
 	}
 	else if (now >= console->ping_at)
-		ask(console, PGRAFT_POOLER_PING, now);
+		send_query(console, PGRAFT_POOLER_PING, now);
 	else
 		return console->again_at > now ? Min(console->again_at, console->ping_at) : console->ping_at;
 	return console->connection != NULL ? now + ANSWER_MS : now;
 }
 
 bool
-pgraft_console_has(const PgraftConsole *console, const PgraftPoolerWish *wish)
+pgraft_console_has(const PgraftConsole *console, const PgraftPoolerGoal *goal)
 {
-	return is_same(&console->done, wish);
+	return is_same(&console->done, goal);
 }
 
 static bool
-is_same(const PgraftPoolerWish *one, const PgraftPoolerWish *other)
+is_same(const PgraftPoolerGoal *one, const PgraftPoolerGoal *other)
 {
 	return one->what == other->what && one->epoch == other->epoch && one->serial == other->serial;
 }
@@ -127,9 +127,9 @@ pgraft_console_open(const char *conninfo, const char *name, raft_time now)
 	console->queried_at = now;
 	console->waits_for = WL_SOCKET_WRITEABLE;
 	if (console->connection == NULL)
-		lose(console, PGRAFT_POOLER_SILENT, "out of memory");
+		disconnect(console, PGRAFT_POOLER_SILENT, "out of memory");
 	else if (PQstatus(console->connection) == CONNECTION_BAD)
-		lose(console, PGRAFT_POOLER_SILENT, PQerrorMessage(console->connection));
+		disconnect(console, PGRAFT_POOLER_SILENT, PQerrorMessage(console->connection));
 	else
 		(void) PQsetNoticeProcessor(console->connection, ignore_notice, NULL);
 	return console;
@@ -155,16 +155,16 @@ delivery_ms(void)
 }
 
 void
-pgraft_console_hear(PgraftConsole *console, raft_time now)
+pgraft_console_receive(PgraftConsole *console, raft_time now)
 {
 	if (!console->connected)
 	{
-		go_on_connecting(console, now);
+		continue_connecting(console, now);
 		return;
 	}
 	if (!PQconsumeInput(console->connection))
 	{
-		lose(console, PGRAFT_POOLER_SILENT, PQerrorMessage(console->connection));
+		disconnect(console, PGRAFT_POOLER_SILENT, PQerrorMessage(console->connection));
 		return;
 	}
 	while (console->question != PGRAFT_POOLER_NOTHING && !PQisBusy(console->connection))
@@ -183,7 +183,7 @@ pgraft_console_hear(PgraftConsole *console, raft_time now)
 }
 
 static void
-go_on_connecting(PgraftConsole *console, raft_time now)
+continue_connecting(PgraftConsole *console, raft_time now)
 {
 	const char *error;
 
@@ -198,18 +198,18 @@ go_on_connecting(PgraftConsole *console, raft_time now)
 		case PGRES_POLLING_OK:
 			console->waits_for = WL_SOCKET_READABLE;
 			console->connected = true;
-			ask(console, PGRAFT_POOLER_IDENTIFY, now);
+			send_query(console, PGRAFT_POOLER_IDENTIFY, now);
 			break;
 		default:
 			error = PQerrorMessage(console->connection);
-			lose(console, strstr(error, "FATAL") != NULL || PQconnectionNeedsPassword(console->connection) ?
-				 PGRAFT_POOLER_REFUSES : PGRAFT_POOLER_SILENT, error);
+			disconnect(console, strstr(error, "FATAL") != NULL || PQconnectionNeedsPassword(console->connection) ?
+					   PGRAFT_POOLER_REFUSES : PGRAFT_POOLER_SILENT, error);
 	}
 }
 
 /* `reason` may belong to the connection. */
 static void
-lose(PgraftConsole *console, PgraftPoolerHealth failure, const char *reason)
+disconnect(PgraftConsole *console, PgraftPoolerHealth failure, const char *reason)
 {
 	console->failure = failure;
 	snprintf(console->reason, sizeof(console->reason), "%.*s", (int) strcspn(reason, "\n"), reason);
@@ -231,14 +231,14 @@ ignore_notice(void *arg, const char *message)
  */
 
 static void
-ask(PgraftConsole *console, PgraftPoolerQuestion question, raft_time now)
+send_query(PgraftConsole *console, PgraftPoolerQuestion question, raft_time now)
 {
 	console->queried_at = now;
 	console->ping_at = now + PING_MS;
 	if (PQsendQuery(console->connection, commands[question]))
 		console->question = question;
 	else
-		lose(console, PGRAFT_POOLER_SILENT, PQerrorMessage(console->connection));
+		disconnect(console, PGRAFT_POOLER_SILENT, PQerrorMessage(console->connection));
 }
 
 static void
@@ -254,7 +254,7 @@ take_answer(PgraftConsole *console, const PGresult *result, raft_time now)
 	}
 	if (failed && !is_no_change(console->question, PQresultErrorMessage(result)))
 	{
-		lose(console, PGRAFT_POOLER_REFUSES, PQresultErrorMessage(result));
+		disconnect(console, PGRAFT_POOLER_REFUSES, PQresultErrorMessage(result));
 		return;
 	}
 	if (console->question == PGRAFT_POOLER_PING)

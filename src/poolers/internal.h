@@ -3,12 +3,12 @@
  * internal.h
  *	  What the files of the worker "pgraft poolers" share, and nobody else sees.
  *
- * Rules of this room
+ * Rules
  *	- One process without a database connection.  It alone speaks to poolers, through libpq.
  *	- Nobody waits for this process without a bound of its own, so a pooler that hangs
- *	  holds up nothing else.  Only the look-up of a host name can block it.
+ *	  holds up nothing else.  Only the lookup of a host name can block it.
  *	- Nothing in here decides when poolers pause: "pgraft ha" asks for it in shared memory.
- *	  A server that serves as the primary always lets them go on.  So does each other server
+ *	  A server that serves as the primary always resumes them.  So does each other server
  *	  after a switchover that it has seen.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -32,14 +32,14 @@ typedef enum PgraftPoolerQuestion
 	PGRAFT_POOLER_RESUME
 } PgraftPoolerQuestion;
 
-/* What is wanted of all poolers.  Each switchover has a wish of its own, and so has each epoch. */
-typedef struct PgraftPoolerWish
+/* What is wanted of all poolers.  Each switchover has a goal of its own, and so has each epoch. */
+typedef struct PgraftPoolerGoal
 {
 	int			what;			/* PgraftPoolerQuestion; NOTHING = leave them
 								 * as they are */
 	uint64		epoch;
 	uint64		serial;			/* of the latest switchover */
-} PgraftPoolerWish;
+} PgraftPoolerGoal;
 
 typedef enum PgraftPoolerHealth
 {
@@ -63,8 +63,8 @@ typedef struct PgraftConsole
 								 * pooler does not say */
 	int			waits_for;		/* WL_SOCKET_READABLE or WRITEABLE */
 	int			question;		/* PgraftPoolerQuestion, not answered yet */
-	PgraftPoolerWish asked;		/* the wish that the question is for */
-	PgraftPoolerWish done;		/* the last one that came true */
+	PgraftPoolerGoal asked;		/* the goal that the question is for */
+	PgraftPoolerGoal done;		/* the last one that came true */
 	raft_time	queried_at;
 	raft_time	ping_at;
 	raft_time	again_at;		/* when to say RESUME once more; 0 = never */
@@ -92,15 +92,15 @@ extern PgraftConsole *pgraft_console_open(const char *conninfo, const char *name
 extern void pgraft_console_free(PgraftConsole *console);
 
 /*
- * Takes the next step that is due towards the wish.  Returns when to call this again, unless
+ * Takes the next step that is due towards the goal.  Returns when to call this again, unless
  * the socket says something before.
  */
-extern raft_time pgraft_console_tend(PgraftConsole *console, const PgraftPoolerWish *wish,
+extern raft_time pgraft_console_tend(PgraftConsole *console, const PgraftPoolerGoal *goal,
 									 raft_time now);
 
 /* The socket is ready. */
-extern void pgraft_console_hear(PgraftConsole *console, raft_time now);
-extern bool pgraft_console_has(const PgraftConsole *console, const PgraftPoolerWish *wish);
+extern void pgraft_console_receive(PgraftConsole *console, raft_time now);
+extern bool pgraft_console_has(const PgraftConsole *console, const PgraftPoolerGoal *goal);
 
 /* Both are identified, and `older` was open when `newer` asked. */
 extern bool pgraft_console_is_same_process(const PgraftConsole *older, const PgraftConsole *newer);
@@ -111,11 +111,11 @@ extern PgraftPooler *pgraft_pooler_create(const char *conninfo);
 extern void pgraft_pooler_free(PgraftPooler *pooler);
 
 /* As pgraft_console_tend(), for all its processes. */
-extern raft_time pgraft_pooler_tend(PgraftPooler *pooler, const PgraftPoolerWish *wish,
+extern raft_time pgraft_pooler_tend(PgraftPooler *pooler, const PgraftPoolerGoal *goal,
 									raft_time now);
 
-/* The wish has come true in each process that answers. */
-extern bool pgraft_pooler_has(const PgraftPooler *pooler, const PgraftPoolerWish *wish);
+/* Returns whether each process that answers has reached the goal. */
+extern bool pgraft_pooler_has(const PgraftPooler *pooler, const PgraftPoolerGoal *goal);
 
 /* All its processes answer, and it is most unlikely that there is another one. */
 extern bool pgraft_pooler_is_known(const PgraftPooler *pooler);
@@ -127,10 +127,10 @@ extern List *pgraft_pooler_list;	/* of PgraftPooler */
 extern void pgraft_poolers_recall(void);
 extern void pgraft_poolers_read_settings(raft_time now);
 
-/* Notes that all that answer may be paused from now on.  durably: this server pauses them. */
+/* Records that all that answer may be paused from now on.  durably: this server pauses them. */
 extern void pgraft_poolers_expect_pause(bool durably);
 
-/* Forgets what needs no RESUME any more.  `wish` is the present one. */
-extern void pgraft_poolers_settle(const PgraftPoolerWish *wish, raft_time now);
+/* Forgets what needs no RESUME any more.  `goal` is the present one. */
+extern void pgraft_poolers_settle(const PgraftPoolerGoal *goal, raft_time now);
 
 #endif							/* PGRAFT_POOLERS_INTERNAL_H */

@@ -122,7 +122,7 @@ pgraft_poolers_expect_pause(bool durably)
 }
 
 void
-pgraft_poolers_settle(const PgraftPoolerWish *wish, raft_time now)
+pgraft_poolers_settle(const PgraftPoolerGoal *goal, raft_time now)
 {
 	bool		any_paused = false;
 	ListCell   *cell;
@@ -131,8 +131,8 @@ pgraft_poolers_settle(const PgraftPoolerWish *wish, raft_time now)
 	{
 		PgraftPooler *pooler = lfirst(cell);
 
-		if (wish->what == PGRAFT_POOLER_RESUME && pgraft_pooler_is_known(pooler) &&
-			pgraft_pooler_has(pooler, wish))
+		if (goal->what == PGRAFT_POOLER_RESUME && pgraft_pooler_is_known(pooler) &&
+			pgraft_pooler_has(pooler, goal))
 			pooler->may_be_paused = false;
 		if (pooler->may_be_paused && pooler->unlisted_at != 0 && pooler->consoles == NIL &&
 			now - pooler->unlisted_at >= UNLISTED_MS)

@@ -8,7 +8,7 @@
  * connects again and again.  Its connection is kept if it leads to a new process.
  *
  * The search is fast until so many scouts in a row have found nothing new that another process is
- * most unlikely: each known process asks for ten more.  It goes on slowly for processes that start
+ * most unlikely: each known process asks for ten more.  It continues slowly for processes that start
  * later, and begins again when a connection ends.  A process that was not found is not paused.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -86,7 +86,7 @@ pgraft_pooler_free(PgraftPooler *pooler)
 }
 
 raft_time
-pgraft_pooler_tend(PgraftPooler *pooler, const PgraftPoolerWish *wish, raft_time now)
+pgraft_pooler_tend(PgraftPooler *pooler, const PgraftPoolerGoal *goal, raft_time now)
 {
 	raft_time	next = search(pooler, now);
 	ListCell   *cell;
@@ -94,7 +94,7 @@ pgraft_pooler_tend(PgraftPooler *pooler, const PgraftPoolerWish *wish, raft_time
 	foreach(cell, pooler->consoles)
 	{
 		PgraftConsole *console = lfirst(cell);
-		raft_time	step = pgraft_console_tend(console, wish, now);
+		raft_time	step = pgraft_console_tend(console, goal, now);
 
 		next = Min(next, step);
 		if (console->connection != NULL)
@@ -109,12 +109,12 @@ pgraft_pooler_tend(PgraftPooler *pooler, const PgraftPoolerWish *wish, raft_time
 }
 
 bool
-pgraft_pooler_has(const PgraftPooler *pooler, const PgraftPoolerWish *wish)
+pgraft_pooler_has(const PgraftPooler *pooler, const PgraftPoolerGoal *goal)
 {
 	ListCell   *cell;
 
 	foreach(cell, pooler->consoles)
-		if (!pgraft_console_has(lfirst(cell), wish))
+		if (!pgraft_console_has(lfirst(cell), goal))
 		return false;
 	return true;
 }
@@ -136,7 +136,7 @@ repeats_needed(const PgraftPooler *pooler)
 static raft_time
 search(PgraftPooler *pooler, raft_time now)
 {
-	static const PgraftPoolerWish nothing = {PGRAFT_POOLER_NOTHING, 0, 0};
+	static const PgraftPoolerGoal nothing = {PGRAFT_POOLER_NOTHING, 0, 0};
 	PgraftConsole *scout = pooler->scout;
 
 	if (scout == NULL && now < pooler->scout_at)

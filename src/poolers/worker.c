@@ -2,7 +2,7 @@
  *
  * worker.c
  *	  The background worker "pgraft poolers": pauses connection poolers for a switchover, and
- *	  lets them go on at the new primary.
+ *	  resumes them at the new primary.
  *
  * Each server in HA mode has one while it has poolers (list.c); "pgraft ha" starts it
  * (src/ha/poolers.c).  It keeps a connection to each pooler, so that a pause takes no login.
@@ -54,10 +54,10 @@ PGDLLEXPORT void pgraft_poolers_main(Datum main_arg);
 static void set_up(void);
 static void at_exit(int code, Datum arg);
 static raft_time take_turn(raft_time now);
-static raft_time find_wish(const PgraftHaDocument *document, uint64 asked, PgraftPoolerWish *wish,
+static raft_time find_goal(const PgraftHaDocument *document, uint64 asked, PgraftPoolerGoal *goal,
 						   raft_time now);
-static raft_time find_standby_wish(const PgraftHaDocument *document, PgraftPoolerWish *wish, raft_time now);
-static void publish(const PgraftPoolerWish *wish);
+static raft_time find_standby_goal(const PgraftHaDocument *document, PgraftPoolerGoal *goal, raft_time now);
+static void publish(const PgraftPoolerGoal *goal);
 static void wait_for_events(long timeout_ms);
 
 void
@@ -139,52 +139,52 @@ take_turn(raft_time now)
 	uint64		asked = pg_atomic_read_u64(&pgraft_ha_shared->pause_requested);
 	bool		loaded = pgraft_ha_shared->document_loaded != 0;
 	bool		is_primary;
-	PgraftPoolerWish wish = {PGRAFT_POOLER_NOTHING, 0, 0};
+	PgraftPoolerGoal goal = {PGRAFT_POOLER_NOTHING, 0, 0};
 	raft_time	next = now + FENCE_CALM_MS;
 	ListCell   *cell;
 
 	pg_read_barrier();
 	pgraft_ha_refresh_document(&document, &version);
-	wish.epoch = document.epoch;
-	wish.serial = document.switchover_serial;
+	goal.epoch = document.epoch;
+	goal.serial = document.switchover_serial;
 	is_primary = document.primary == (uint32) pgraft_node_id && !RecoveryInProgress();
 	if (is_primary)
-		next = find_wish(&document, asked, &wish, now);
+		next = find_goal(&document, asked, &goal, now);
 	else if (loaded)
-		next = find_standby_wish(&document, &wish, now);
+		next = find_standby_goal(&document, &goal, now);
 	if ((is_primary || loaded) && document.phase == PGRAFT_HA_DRAINING)
 		pgraft_poolers_expect_pause(is_primary);
 	foreach(cell, pgraft_pooler_list)
 	{
 		PgraftPooler *pooler = lfirst(cell);
-		PgraftPoolerWish own = wish;
+		PgraftPoolerGoal own = goal;
 		raft_time	step;
 
 		/* a standby leaves a pause of the administrator alone */
-		if (wish.what == PGRAFT_POOLER_PAUSE ? pooler->unlisted_at != 0 :
+		if (goal.what == PGRAFT_POOLER_PAUSE ? pooler->unlisted_at != 0 :
 			!is_primary && !pooler->may_be_paused)
 			own.what = PGRAFT_POOLER_NOTHING;
 		step = pgraft_pooler_tend(pooler, &own, now);
 		next = Min(next, step);
 	}
-	pgraft_poolers_settle(&wish, now);
-	publish(&wish);
+	pgraft_poolers_settle(&goal, now);
+	publish(&goal);
 	return next;
 }
 
-/* On the primary.  Returns when to look again, whatever poolers do. */
+/* On the primary.  Returns when to call this again, whatever poolers do. */
 static raft_time
-find_wish(const PgraftHaDocument *document, uint64 asked, PgraftPoolerWish *wish, raft_time now)
+find_goal(const PgraftHaDocument *document, uint64 asked, PgraftPoolerGoal *goal, raft_time now)
 {
 	static raft_time fenced_since = 0;
 
 	if (document->phase == PGRAFT_HA_DRAINING && asked == document->switchover_serial)
-		wish->what = PGRAFT_POOLER_PAUSE;
+		goal->what = PGRAFT_POOLER_PAUSE;
 	if (document->phase != PGRAFT_HA_STEADY)
 		return now + CALM_MS;
 	if (!pgraft_ha_fenced())
 	{
-		wish->what = PGRAFT_POOLER_RESUME;
+		goal->what = PGRAFT_POOLER_RESUME;
 		fenced_since = 0;
 		return now + CALM_MS;
 	}
@@ -195,25 +195,25 @@ find_wish(const PgraftHaDocument *document, uint64 asked, PgraftPoolerWish *wish
 
 /* The same on all other servers. */
 static raft_time
-find_standby_wish(const PgraftHaDocument *document, PgraftPoolerWish *wish, raft_time now)
+find_standby_goal(const PgraftHaDocument *document, PgraftPoolerGoal *goal, raft_time now)
 {
-	static PgraftPoolerWish seen;
+	static PgraftPoolerGoal seen;
 	static raft_time due = 0;
 
 	if (document->phase != PGRAFT_HA_STEADY)
 		return now + CALM_MS;
-	if (due == 0 || seen.epoch != wish->epoch || seen.serial != wish->serial)
+	if (due == 0 || seen.epoch != goal->epoch || seen.serial != goal->serial)
 		due = now + PRIMARY_FIRST_MS;
-	seen = *wish;
+	seen = *goal;
 	if (now < due)
 		return due;
-	wish->what = PGRAFT_POOLER_RESUME;
+	goal->what = PGRAFT_POOLER_RESUME;
 	return now + CALM_MS;
 }
 
 /* What "pgraft ha" waits for, and what it tells the cluster. */
 static void
-publish(const PgraftPoolerWish *wish)
+publish(const PgraftPoolerGoal *goal)
 {
 	uint32		count[PGRAFT_POOLER_REFUSES + 1] = {0};
 	uint32		processes = 0;
@@ -228,15 +228,15 @@ publish(const PgraftPoolerWish *wish)
 		if (pooler->unlisted_at != 0)
 			continue;
 		processes += (uint32) list_length(pooler->consoles);
-		waits = waits || !pgraft_pooler_has(pooler, wish);
+		waits = waits || !pgraft_pooler_has(pooler, goal);
 	}
 	pg_atomic_write_u32(&pgraft_ha_shared->poolers_working, processes);
 	pg_atomic_write_u32(&pgraft_ha_shared->poolers_silent, count[PGRAFT_POOLER_SILENT]);
 	pg_atomic_write_u32(&pgraft_ha_shared->poolers_refusing, count[PGRAFT_POOLER_REFUSES]);
-	if (wish == NULL || wish->what != PGRAFT_POOLER_PAUSE || waits ||
-		pg_atomic_read_u64(&pgraft_ha_shared->pause_done) == wish->serial)
+	if (goal == NULL || goal->what != PGRAFT_POOLER_PAUSE || waits ||
+		pg_atomic_read_u64(&pgraft_ha_shared->pause_done) == goal->serial)
 		return;
-	pg_atomic_write_u64(&pgraft_ha_shared->pause_done, wish->serial);
+	pg_atomic_write_u64(&pgraft_ha_shared->pause_done, goal->serial);
 	pgraft_ha_wake_executor();
 }
 
@@ -278,7 +278,7 @@ wait_for_events(long timeout_ms)
 	for (i = 0; i < n; i++)
 	{
 		if (events[i].user_data != NULL)
-			pgraft_console_hear(events[i].user_data, now);
+			pgraft_console_receive(events[i].user_data, now);
 		if ((events[i].events & WL_LATCH_SET) == 0)
 			continue;
 		ResetLatch(MyLatch);

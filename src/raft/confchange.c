@@ -207,7 +207,7 @@ promote_member(struct raft_member *member, int role)
 	return RAFT_OK;
 }
 
-/* In a joint configuration it goes on voting in the outgoing half. */
+/* In a joint configuration it continues to vote in the outgoing half. */
 static int
 demote_member(struct raft_member *member)
 {

@@ -25,11 +25,11 @@
  *	- A used region that wraps never reaches its own head.  Head equal to tail
  *	  therefore means that the cached entries carry no bytes at all.
  *	- Only entries <= evictable leave, oldest first, and only when an append
- *	  needs their place.  The engine keeps evictable <= what is durable, so
+ *	  needs their space.  The engine keeps evictable <= what is durable, so
  *	  every entry that is not cached can be read through read_entries().
  *
  * Because payloads do not wrap, a batch of up to half the ring always finds
- * room once every entry is evictable; so does any single entry that fits.
+ * space once every entry is evictable; so does any single entry that fits.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -52,8 +52,8 @@ static struct raft_cache_slot *slot_of(const struct raft_log *log,
 static raft_index first_cached(const struct raft_log *log);
 static raft_index first_kept(const struct raft_log *log);
 static size_t ring_tail(const struct raft_log *log);
-static int	find_place(const struct raft_log *log, raft_index oldest,
-					   size_t length, size_t *offset);
+static int	find_offset(const struct raft_log *log, raft_index oldest,
+						size_t length, size_t *offset);
 static void evict_oldest(struct raft_log *log);
 static void store_payload(struct raft_log *log, const struct raft_entry *entry,
 						  size_t offset);
@@ -184,7 +184,7 @@ raft_log_append(struct raft_log *log, const struct raft_entry *entry)
 
 	/* ends at the latest when everything evictable has left */
 	while (log->n_cached == log->n_slots ||
-		   !find_place(log, first_cached(log), entry->length, &offset))
+		   !find_offset(log, first_cached(log), entry->length, &offset))
 		evict_oldest(log);
 	store_payload(log, entry, offset);
 	add_to_run(log, entry->index, entry->term);
@@ -211,7 +211,7 @@ raft_log_has_space(const struct raft_log *log, size_t n_entries, size_t n_bytes)
 	if (n_bytes > log->n_bytes)
 		return 0;
 	if (n_entries <= 1)
-		return find_place(log, oldest, n_bytes, &offset);
+		return find_offset(log, oldest, n_bytes, &offset);
 
 	tail = ring_tail(log);
 	head = oldest > log->last ? tail : slot_of(log, oldest)->offset;
@@ -385,7 +385,7 @@ first_kept(const struct raft_log *log)
 }
 
 /*
- * Where the next payload would begin if there were room.
+ * Where the next payload would begin if there were space.
  */
 static size_t
 ring_tail(const struct raft_log *log)
@@ -399,12 +399,12 @@ ring_tail(const struct raft_log *log)
 }
 
 /*
- * Is there room for a payload if `oldest` were the oldest cached entry?
+ * Is there space for a payload if `oldest` were the oldest cached entry?
  * Sets *offset.
  */
 static int
-find_place(const struct raft_log *log, raft_index oldest, size_t length,
-		   size_t *offset)
+find_offset(const struct raft_log *log, raft_index oldest, size_t length,
+			size_t *offset)
 {
 	size_t		head;
 	size_t		tail = ring_tail(log);

@@ -85,17 +85,17 @@ half_quorum_index(const struct raft_config *config, const raft_index *acked,
 	/* insertion sort: a half has at most RAFT_MAX_VOTERS voters */
 	for (i = 0; i < config->n_members; i++)
 	{
-		int			place;
+		int			position;
 
 		if (!votes_in_half(&config->members[i], old_half))
 			continue;
-		for (place = n_voters; place > 0; place--)
+		for (position = n_voters; position > 0; position--)
 		{
-			if (descending[place - 1] >= acked[i])
+			if (descending[position - 1] >= acked[i])
 				break;
-			descending[place] = descending[place - 1];
+			descending[position] = descending[position - 1];
 		}
-		descending[place] = acked[i];
+		descending[position] = acked[i];
 		n_voters++;
 	}
 	return n_voters == 0 ? 0 : descending[n_voters / 2];

@@ -113,7 +113,7 @@ raft_receive(struct raft *raft, const struct raft_message *message)
 }
 
 /*
- * Is it for us and from somebody whose word counts?  A sender that we do not
+ * Is it for us and from a valid sender?  A sender that we do not
  * know is listened to: our configuration may be old.
  */
 static int
@@ -302,7 +302,7 @@ raft_propose(struct raft *raft, const struct raft_proposal *batch, size_t n,
 											   batch[i].data);
 
 		/*
-		 * room was checked: only memory can be wanting, and then nothing
+		 * space was checked: only memory can be lacking, and then nothing
 		 * stays
 		 */
 		if (error != RAFT_OK)

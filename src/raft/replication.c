@@ -83,7 +83,7 @@ raft_leader_tick(struct raft *raft)
 	{
 		raft->upkeep_due = raft->now + raft->params.heartbeat_interval_ms;
 
-		/* leaving a joint configuration may have found no room in the cache */
+		/* leaving a joint configuration may have found no space in the cache */
 		if (raft->config.joint)
 			raft_config_committed_event(raft);
 		measure_rounds(raft);
@@ -273,7 +273,7 @@ generate_for(struct raft *raft, int position)
 
 /*
  * One APPEND from peer->next on, empty when there is nothing.  0 when this
- * update has no room for it any more, or the entries could not be read.
+ * update has no space for it any more, or the entries could not be read.
  */
 static int
 generate_one(struct raft *raft, int position)
@@ -424,7 +424,7 @@ raft_handle_append(struct raft *raft, const struct raft_message *message)
 	{
 		/*
 		 * What is behind our log's begin is committed, so it agrees; the
-		 * leader goes on from there.
+		 * leader continues from there.
 		 */
 		matched = raft->commit;
 	}
@@ -502,7 +502,7 @@ accept_entries(struct raft *raft, const struct raft_message *message, raft_index
 	return RAFT_OK;
 }
 
-/* Returns how many found room; the leader sends the others again. */
+/* Returns how many were appended; the leader sends the others again. */
 static int
 append_new(struct raft *raft, const struct raft_message *message, size_t first)
 {

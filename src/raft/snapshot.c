@@ -11,7 +11,7 @@
  *
  * Several chunks are on their way at a time, outside the window of entries and
  * limited to a rate.  Each answer names the next byte that the follower wants, so
- * an interrupted transfer goes on where it stopped.  The transport loses nothing
+ * an interrupted transfer resumes where it stopped.  The transport loses nothing
  * but with a connection, so silence mostly means a slow link: chunks are sent again
  * after a time that follows what answers take and doubles with each attempt.
  *
@@ -504,7 +504,7 @@ keep_chunk(struct raft *raft, const struct raft_message *message)
 	return RAFT_OK;
 }
 
-/* The snapshot is whole: it takes the place of everything up to its index. */
+/* The snapshot is whole: it replaces everything up to its index. */
 static void
 install(struct raft *raft, const struct raft_snapshot_meta *meta)
 {

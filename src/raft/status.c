@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * status.c
- *	  Looking into an engine: nothing here changes anything.
+ *	  Inspecting an engine: nothing here changes anything.
  *
  * May be called at any time between two events, also while the host works on
  * an update.

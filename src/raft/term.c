@@ -35,7 +35,7 @@ raft_set_date(struct raft *raft, raft_time date)
 	raft->date_set_at = raft->now;
 }
 
-/* Called at the start and at each tick.  Elections must go on when the date goes back. */
+/* Called at the start and at each tick.  Elections must continue when the date goes back. */
 void
 raft_record_term(struct raft *raft)
 {

@@ -6,7 +6,7 @@
  * While a transfer runs the leader accepts no proposals (the host holds them).
  * Once the target has the whole log it is told to campaign at once, without
  * PreVote; its request for votes says so, and voters do not refuse it for
- * having heard from the leader.  After T the transfer is given up.
+ * having heard from the leader.  After T the transfer is aborted.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -96,7 +96,7 @@ raft_witness_hands_over(struct raft *raft)
 	(void) raft_transfer_to_ready(raft);
 }
 
-/* To the best target, if it can have the rest before the transfer is given up. */
+/* To the best target, if it can have the rest before the transfer times out. */
 int
 raft_transfer_to_ready(struct raft *raft)
 {

@@ -44,7 +44,7 @@ swap_queues(struct raft_message_queue *a, struct raft_message_queue *b)
 	*b = c;
 }
 
-/* What finds no room is lost; Raft tolerates that. */
+/* Moves all messages.  Those that do not fit are lost; Raft tolerates that. */
 static void
 move_queue(struct raft *raft, struct raft_message_queue *from, struct raft_message_queue *to)
 {
@@ -156,7 +156,7 @@ raft_take_update(struct raft *raft, struct raft_update *update)
 		raft->leave_when_sent = 0;
 		raft_become_follower(raft, raft->term, 0);
 
-		/* one that was only demoted goes on as a learner */
+		/* one that was only demoted continues as a learner */
 		if (raft_self(raft) == NULL)
 		{
 			raft->removed = 1;

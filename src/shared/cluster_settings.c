@@ -56,8 +56,8 @@ static const char *next_value(const List *lines, const char *name);
 static int	next_number(const List *lines, const char *name, int by_default);
 static void check_timeout(const char *name, const char *value);
 static void check_libraries(const ConfigVariable *common, const List *lines, const char *setting);
-static void require_libraries(const char *setting, const char *list, const char *places);
-static bool is_library_in(const char *places, const char *name);
+static void require_libraries(const char *setting, const char *list, const char *search_path);
+static bool is_library_in(const char *search_path, const char *name);
 static bool is_library(const char *path);
 static int	number_of(const ConfigVariable *items, const char *name);
 
@@ -515,7 +515,7 @@ pgraft_check_session_libraries(void)
 
 /* Raises ERROR unless the libraries in `list`, the value of that setting, are installed. */
 static void
-require_libraries(const char *setting, const char *list, const char *places)
+require_libraries(const char *setting, const char *list, const char *search_path)
 {
 	bool		shared = strcmp(setting, "shared_preload_libraries") == 0;
 	bool		has_pgraft = false;
@@ -523,7 +523,7 @@ require_libraries(const char *setting, const char *list, const char *places)
 	ListCell   *cell;
 
 	if (strcmp(setting, "local_preload_libraries") == 0)
-		places = "$libdir/plugins";
+		search_path = "$libdir/plugins";
 	if (!SplitDirectoriesString(pstrdup(list), ',', &names))
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -534,11 +534,11 @@ require_libraries(const char *setting, const char *list, const char *places)
 		const char *base = last_dir_separator(name) != NULL ? last_dir_separator(name) + 1 : name;
 
 		has_pgraft = has_pgraft || strcmp(base, "pgraft") == 0 || strcmp(base, "pgraft" DLSUFFIX) == 0;
-		if (base != name ? !is_library(name) : !is_library_in(places, name))
+		if (base != name ? !is_library(name) : !is_library_in(search_path, name))
 			ereport(ERROR,
 					(errcode(ERRCODE_UNDEFINED_FILE),
 					 errmsg("library \"%s\" is not installed", name),
-					 base == name ? errdetail("\"%s\" needs it in \"%s\".", setting, places) : 0,
+					 base == name ? errdetail("\"%s\" needs it in \"%s\".", setting, search_path) : 0,
 					 errhint("Install it on each member first.")));
 	}
 	if (shared && !has_pgraft)
@@ -547,22 +547,22 @@ require_libraries(const char *setting, const char *list, const char *places)
 				 errmsg("\"shared_preload_libraries\" must contain \"pgraft\"")));
 }
 
-/* `places` has directories with colons between them. */
+/* `search_path` has directories with colons between them. */
 static bool
-is_library_in(const char *places, const char *name)
+is_library_in(const char *search_path, const char *name)
 {
 	for (;;)
 	{
-		int			length = (int) strcspn(places, ":");
+		int			length = (int) strcspn(search_path, ":");
 
 		/* PostgreSQL stops at a directory that is not absolute */
-		if (places[0] != '$' && !is_absolute_path(places))
+		if (search_path[0] != '$' && !is_absolute_path(search_path))
 			return false;
-		if (is_library(psprintf("%.*s/%s", length, places, name)))
+		if (is_library(psprintf("%.*s/%s", length, search_path, name)))
 			return true;
-		if (places[length] == '\0')
+		if (search_path[length] == '\0')
 			return false;
-		places += length + 1;
+		search_path += length + 1;
 	}
 }
 

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * copy.c
- *	  Tells a copy of a member's data, which somebody starts beside the cluster, from the
+ *	  Tells a copy of a member's data, which somebody starts alongside the cluster, from the
  *	  member itself.
  *
  * A backup of a member has the member's settings.  Whoever restores it elsewhere to get
@@ -9,19 +9,19 @@
  * consensus directory must not become one: clients of the cluster would reach it and take it
  * for a primary.
  *
- * The place tells the two apart, because clients know a member by its place.  The data say at
+ * The endpoint tells the two apart, because clients know a member by its endpoint.  The data say at
  * which host and port each member is.  A server with the settings of member N at another
- * place than member N's is a copy:
+ * endpoint than member N's is a copy:
  *
  *		restored from a backup		another port, or pgraft.address is not of this machine
  *		copied with all files,		another port
  *			without the consensus directory
  *		the same, with it			another port, while a server answers at the member's own
- *									place, or uses the consensus directory.  Otherwise it may
+ *									endpoint, or uses the consensus directory.  Otherwise it may
  *									be the member, moved to another disk and port.
  *
  * What comes from a backup lacks the file PGRAFT_MEMBER_FILE, which backup tools leave out.
- * "pgraftctl" removes the list of places from the data that it copies for a member, so no
+ * "pgraftctl" removes the list of endpoints from the data that it copies for a member, so no
  * member is taken for a copy at its first start.
  *
  * Such a server has neither workers nor hooks of pgraft.  It also must not write to the
@@ -61,34 +61,34 @@
 #define ANSWER_MS 1000
 #define MAX_LINE 512
 
-typedef struct Place
+typedef struct Endpoint
 {
 	unsigned int port;
 	char		host[PGRAFT_HA_HOST_SIZE];
-} Place;
+} Endpoint;
 
-static bool is_copy(Place *place);
-static bool find_place(const char *path, Place *place);
+static bool is_copy(Endpoint *endpoint);
+static bool find_endpoint(const char *path, Endpoint *endpoint);
 static bool is_in_use(const char *directory);
 static bool is_own_address(const char *host);
 static void become_ordinary(void);
-static void take_room_of_member(void);
+static void adopt_member_limits(void);
 
 bool		pgraft_is_copy = false;
 
 void
 pgraft_detect_copy(void)
 {
-	Place		place;
+	Endpoint	endpoint;
 
-	if (!is_copy(&place))
+	if (!is_copy(&endpoint))
 		return;
 	pgraft_is_copy = true;
 	ereport(LOG,
 			(errmsg("pgraft takes no part in this server, because its data are a copy of member %d",
 					pgraft_node_id),
 			 errdetail("The member itself is at \"%s\", port %u.  This server is an ordinary one, but it archives no WAL and runs no subscriptions.",
-					   place.host, place.port),
+					   endpoint.host, endpoint.port),
 			 errhint("To use this server for long, remove \"pgraft\" from \"shared_preload_libraries\".  To create a member, run \"pgraftctl join\" with an empty directory.")));
 
 	/* from now on the port is enough to know it */
@@ -100,7 +100,7 @@ pgraft_detect_copy(void)
 }
 
 static bool
-is_copy(Place *place)
+is_copy(Endpoint *endpoint)
 {
 	char	   *directory = pgraft_storage_directory();
 	bool		marked = pgraft_data_are_marked(PGRAFT_MEMBER_LINE, NULL);
@@ -110,20 +110,20 @@ is_copy(Place *place)
 	PgraftIo	io;
 
 	if (pgraft_data_are_marked(PGRAFT_JOINS_LINE, NULL) ||
-		(!find_place(psprintf("%s/" PGRAFT_ENDPOINTS_FILE, directory), place) &&
-		 !find_place(PGRAFT_DATA_ENDPOINTS_FILE, place)))
+		(!find_endpoint(psprintf("%s/" PGRAFT_ENDPOINTS_FILE, directory), endpoint) &&
+		 !find_endpoint(PGRAFT_DATA_ENDPOINTS_FILE, endpoint)))
 		return false;
 	if (!marked)
-		return place->port != (unsigned int) PostPortNumber ||
+		return endpoint->port != (unsigned int) PostPortNumber ||
 			(pgraft_listen_address[0] == '\0' && !is_own_address(pgraft_address));
-	if (place->port == (unsigned int) PostPortNumber)
+	if (endpoint->port == (unsigned int) PostPortNumber)
 		return false;
 	memset(&error, 0, sizeof(error));
 	pgraft_io_posix(&io);
 	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
 	return code == PGRAFT_ERR_NOT_FOUND || is_in_use(directory) ||
 		(code == PGRAFT_ERR_CLONE &&
-		 pgraft_probe_postgres(place->host, place->port, ANSWER_MS) == PGRAFT_PROBE_LISTENS);
+		 pgraft_probe_postgres(endpoint->host, endpoint->port, ANSWER_MS) == PGRAFT_PROBE_LISTENS);
 }
 
 bool
@@ -148,7 +148,7 @@ pgraft_data_are_marked(const char *words, uint64 *cluster_uid)
 
 /* Of the member that the settings name.  A member that the data do not know is a new one. */
 static bool
-find_place(const char *path, Place *place)
+find_endpoint(const char *path, Endpoint *endpoint)
 {
 	FILE	   *file = fopen(path, "r");
 	char		line[MAX_LINE];
@@ -162,11 +162,11 @@ find_place(const char *path, Place *place)
 			unsigned int id;
 			int			at = 0;
 
-			found = sscanf(line, "%u %u %n", &id, &place->port, &at) == 2 && at > 0 &&
+			found = sscanf(line, "%u %u %n", &id, &endpoint->port, &at) == 2 && at > 0 &&
 				id == (unsigned int) pgraft_node_id;
 			line[strcspn(line, "\n")] = '\0';
 			if (found)
-				strlcpy(place->host, line + at, sizeof(place->host));
+				strlcpy(endpoint->host, line + at, sizeof(endpoint->host));
 		}
 	fclose(file);
 	return found;
@@ -229,7 +229,7 @@ become_ordinary(void)
 	 */
 	if (PrimaryConnInfo != NULL && strstr(PrimaryConnInfo, "host") == NULL)
 		SetConfigOption("primary_conninfo", "", PGC_POSTMASTER, PGC_S_OVERRIDE);
-	take_room_of_member();
+	adopt_member_limits();
 }
 
 /*
@@ -237,7 +237,7 @@ become_ordinary(void)
  * that set some of these values, so they are in no file.
  */
 static void
-take_room_of_member(void)
+adopt_member_limits(void)
 {
 	bool		good;
 	ControlFileData *control = get_controlfile(DataDir, &good);

@@ -33,7 +33,7 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
-#define FOREIGN_CLUSTER_MS 30000	/* members greet more often than that */
+#define FOREIGN_CLUSTER_MS 30000	/* members connect more often than that */
 
 static void init_policy(void);
 static int64 clock_us(clockid_t clock);

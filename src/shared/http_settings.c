@@ -4,7 +4,7 @@
  *	  Settings of the HTTP service.
  *
  * Runs in the postmaster while the library is preloaded.  The part that talks to clients is
- * a library of its own, since it needs libmicrohttpd.  It lies beside this one; a server
+ * a library of its own, since it needs libmicrohttpd.  It is installed next to this one; a server
  * that is to have a port and lacks that library does not start.
  *
  * Copyright (c) 2026, pgraft contributors

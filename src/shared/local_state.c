@@ -115,7 +115,7 @@ pgraft_ha_read_wal(PgraftHaWal *wal)
 	return good;
 }
 
-/* The data may be from a cluster that was given up, whose epochs mean nothing. */
+/* The data may be from a cluster that was discarded, whose epochs mean nothing. */
 static bool
 is_in_history(const PgraftHaWal *wal)
 {

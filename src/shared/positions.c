@@ -61,7 +61,7 @@ raise_to_present(const PgraftHaLocal *local, PgraftHaWalEnd *end)
 		end->timeline = received > replayed ? received_timeline : replayed_timeline;
 
 	/*
-	 * After a restart, only the position note knows of WAL that is not
+	 * After a restart, only the position file knows of WAL that is not
 	 * replayed yet.  When a walreceiver waits, all intact WAL is replayed.
 	 */
 	if (pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) == 0)

@@ -7,7 +7,7 @@
  * Backends call pgraft_call().  The worker calls pgraft_queue_take() and
  * pgraft_slot_answer(). request.h describes the life of a slot.
  *
- * A backend that is cancelled or runs out of time gives up its slot.  The state of the
+ * A backend that is cancelled or runs out of time abandons its slot.  The state of the
  * slot shows whether the command may still be applied later.  If it may, the user gets
  * error 40003 "outcome unknown", otherwise a plain failure.  A cancelled statement keeps
  * its SQLSTATE 57014, and its detail says which of the two cases applies.

@@ -47,7 +47,7 @@ pgraft_is_confirmed(const PgraftStatus *status)
 }
 
 /*
- * Only LOST may lead to advice that gives up the other members.  A worker that hangs counts
+ * Only LOST may lead to advice that abandons the other members.  A worker that hangs counts
  * no time: it cannot know whether they are there.
  */
 PgraftMajority

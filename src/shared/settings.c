@@ -99,7 +99,7 @@ define_identity_settings(void)
 
 /* The defaults of these settings depend on pgraft.name and pgraft.initial_cluster. */
 static void
-define_place_settings(void)
+define_endpoint_settings(void)
 {
 	find_self_in_list();
 	DefineCustomIntVariable("pgraft.node_id",
@@ -300,7 +300,7 @@ void
 pgraft_define_consensus_settings(void)
 {
 	define_identity_settings();
-	define_place_settings();
+	define_endpoint_settings();
 	define_timing_settings();
 	define_log_settings();
 	define_tls_settings();

@@ -293,9 +293,9 @@ pgraft_status_is_leader(void)
 
 	/*
 	 * A worker that is stopped or starved would leave "leader" standing here
-	 * for ever, so the word counts only while a majority has answered within
-	 * half an election timeout: nobody votes for another in that time for
-	 * want of heartbeats.
+	 * forever, so it counts only while a majority has answered within half an
+	 * election timeout: nobody votes for another in that time for want of
+	 * heartbeats.
 	 */
 	return pgraft_monotonic_ms() <
 		status->raft.quorum_contact + (raft_time) pgraft_election_timeout / 2;
@@ -350,7 +350,7 @@ waiter_gone(int code, Datum arg)
 	pg_atomic_fetch_sub_u32(&pgraft_shared->status_waiters, 1);
 }
 
-/* The worker alone writes counters; it sees the wish at its next turn. */
+/* The worker alone writes counters; it sees the request at its next turn. */
 void
 pgraft_reset_statistics(void)
 {

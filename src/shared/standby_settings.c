@@ -3,7 +3,7 @@
  * standby_settings.c
  *	  The five settings that should be at least as high on a standby as on its primary.
  *
- * A standby with lower values can still replay (room.c).  But if it becomes the primary,
+ * A standby with lower values can still replay (src/hooks/recovery_shmem.c).  But if it becomes the primary,
  * its clients get fewer connections than before.  So a standby reports its values to the
  * cluster when they differ from the primary's.  The primary's values are those in
  * pg_control, which replay keeps up to date.

@@ -9,7 +9,7 @@
  *		a member that joins					the cluster's limit (src/worker/store_quota.c)
  *		a member from an older release		that release's default, at most FORMER_MB
  *
- * The main shared memory segment has room for the limit.  The exception is a larger limit that
+ * The main shared memory segment has space for the limit.  The exception is a larger limit that
  * a member got by joining: a server that started with its pool of huge pages must start with it
  * again.  What does not fit into the main segment goes to the overflow (src/state/kv_overflow.c).
  *

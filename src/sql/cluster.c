@@ -174,7 +174,7 @@ request(PgraftRequestKind kind, uint64 argument, const struct raft_member *membe
 }
 
 /* ----------------------------------------------------------------
- * Looking
+ * Inspection
  * ----------------------------------------------------------------
  */
 

@@ -35,7 +35,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_fence);
 PG_FUNCTION_INFO_V1(pgraft_sql_pause);
 PG_FUNCTION_INFO_V1(pgraft_sql_resume);
 
-#define POLL_MS 20				/* between two looks at the document */
+#define POLL_MS 20				/* between two polls of the document */
 /* then the old primary is primary again */
 #define SWITCHOVER_SECONDS ((int) (PGRAFT_HA_SWITCHOVER_TIMEOUT / 1000000))
 #define FAILOVER_SECONDS 30		/* that the caller waits for a new primary */
@@ -44,7 +44,7 @@ static PgraftHaDocument *begin_command(PgraftHaCommand *command, PgraftHaCommand
 static void require_member(PgraftHaDocument *document, uint32 id);
 static void require_report(PgraftHaDocument *document, uint32 id);
 static bool is_connected(uint32 id);
-static void carry_out(const PgraftHaDocument *document, const PgraftHaCommand *command);
+static void propose_or_fail(const PgraftHaDocument *document, const PgraftHaCommand *command);
 static uint32 wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
 							   int seconds);
 static void check_outcome(const PgraftHaDocument *document, const PgraftHaDocument *before,
@@ -131,7 +131,7 @@ is_connected(uint32 id)
  * the same document tells it.
  */
 static void
-carry_out(const PgraftHaDocument *document, const PgraftHaCommand *command)
+propose_or_fail(const PgraftHaDocument *document, const PgraftHaCommand *command)
 {
 	PgraftHaDocument *copy = palloc(sizeof(PgraftHaDocument));
 	int			result = pgraft_ha_propose(command, 0);
@@ -152,8 +152,8 @@ carry_out(const PgraftHaDocument *document, const PgraftHaCommand *command)
 }
 
 /*
- * ERROR when there is none in time, or another than was asked for; what was begun goes
- * on all the same.
+ * ERROR when there is none in time, or another than was asked for; what was begun continues
+ * regardless.
  */
 static uint32
 wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command, int seconds)
@@ -190,7 +190,7 @@ wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
 	}
 }
 
-/* A switchover that is given up ends in a newer epoch, too, as a rule with the old primary. */
+/* A switchover that is aborted ends in a newer epoch, too, as a rule with the old primary. */
 static void
 check_outcome(const PgraftHaDocument *document, const PgraftHaDocument *before,
 			  const PgraftHaCommand *command)
@@ -238,13 +238,13 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 					 errhint("To switch over now, omit \"at\".")));
 		command.kind = PGRAFT_HA_SCHEDULE;
 		command.as.schedule.delay = unix_of_timestamp(at) - command.time;
-		carry_out(document, &command);
+		propose_or_fail(document, &command);
 		PG_RETURN_NULL();
 	}
 	command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	command.as.switchover.serial = document->switchover_serial;
 	pgraft_release_snapshot(fcinfo);
-	carry_out(document, &command);
+	propose_or_fail(document, &command);
 
 	/* on the old primary the session ends here, with its server's demotion */
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, SWITCHOVER_SECONDS + 10));
@@ -259,7 +259,7 @@ pgraft_sql_cancel_switchover(PG_FUNCTION_ARGS)
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	document = begin_command(&command, PGRAFT_HA_CANCEL_SCHEDULE);
-	carry_out(document, &command);
+	propose_or_fail(document, &command);
 	PG_RETURN_BOOL(document->scheduled_at != 0);
 }
 
@@ -293,7 +293,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 				sizeof(command.as.begin_epoch.reason));
 	}
 	pgraft_release_snapshot(fcinfo);
-	carry_out(document, &command);
+	propose_or_fail(document, &command);
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, FAILOVER_SECONDS));
 }
 
@@ -311,7 +311,7 @@ pgraft_sql_fence(PG_FUNCTION_ARGS)
 			sizeof(command.as.begin_epoch.reason));
 	if (document->primary == (uint32) pgraft_node_id)
 		pgraft_ha_fence_now();
-	carry_out(document, &command);
+	propose_or_fail(document, &command);
 	PG_RETURN_BOOL(true);
 }
 
@@ -321,7 +321,7 @@ set_paused(PgraftHaCommandKind kind)
 	PgraftHaCommand command;
 	PgraftHaDocument *document = begin_command(&command, kind);
 
-	carry_out(document, &command);
+	propose_or_fail(document, &command);
 	return document->paused != (kind == PGRAFT_HA_PAUSE);
 }
 

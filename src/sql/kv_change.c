@@ -20,7 +20,7 @@
 
 #include "kv_support.h"
 
-/* A cluster gets its level a moment after it was created, or after its last member was upgraded. */
+/* A cluster gets its format version a moment after it was created, or after its last member was upgraded. */
 #define FORMAT_VERSION_WAIT_MS 500
 #define FORMAT_VERSION_POLL_MS 20
 

@@ -181,7 +181,7 @@ use_lease(int kind, FunctionCallInfo fcinfo)
 	return pgraft_change_store(&change, &revision);
 }
 
-/* Otherwise a role could keep a lock for ever after its prefix was revoked. */
+/* Otherwise a role could keep a lock forever after its prefix was revoked. */
 static void
 require_keys_of_lease(const PgraftAccess *access, uint64 lease)
 {

@@ -205,7 +205,7 @@ argument_range(FunctionCallInfo fcinfo, int after)
 	return range;
 }
 
-/* Argument 0, as = ANY takes it: a null matches nothing, and neither does a text that is no key. */
+/* Argument 0, as = ANY takes it: a null matches nothing, and neither does a text that is not a key. */
 static PgraftKvRange
 argument_keys(FunctionCallInfo fcinfo)
 {

@@ -33,14 +33,14 @@ static bool write_items(FunctionCallInfo fcinfo, PgraftStoreCommand *change, con
 						uint64 *number);
 static void require_keys(const PgraftAccess *access, const PgraftStoreCommand *change);
 static void read_items(Jsonb *changes, PgraftStoreCommand *change);
-static void read_item(const JsonbValue *object, int place, PgraftItem *item);
-static void read_field(const JsonbValue *name, JsonbValue *value, int place, PgraftItem *item);
+static void read_item(const JsonbValue *object, int position, PgraftItem *item);
+static void read_field(const JsonbValue *name, JsonbValue *value, int position, PgraftItem *item);
 static bool is_named(const JsonbValue *name, const char *text);
 static PgraftText read_text(JsonbValue *value);
-static uint64 read_count(JsonbValue *value, const char *name, int place);
+static uint64 read_count(JsonbValue *value, const char *name, int position);
 static void refuse_repeated_key(const PgraftStoreCommand *change);
 static int	compare_keys(const void *a, const void *b);
-static void refuse_item(int place, const char *detail);
+static void refuse_item(int position, const char *detail);
 
 Datum
 pgraft_sql_kv_write(PG_FUNCTION_ARGS)
@@ -178,40 +178,40 @@ read_items(Jsonb *changes, PgraftStoreCommand *change)
 }
 
 static void
-read_item(const JsonbValue *object, int place, PgraftItem *item)
+read_item(const JsonbValue *object, int position, PgraftItem *item)
 {
 	JsonbIterator *iterator;
 	JsonbValue	name;
 	JsonbValue	value;
 
 	if (object->type != jbvBinary || !JsonContainerIsObject(object->val.binary.data))
-		refuse_item(place, "The item is not an object.");
+		refuse_item(position, "The item is not an object.");
 	iterator = JsonbIteratorInit(object->val.binary.data);
 	(void) JsonbIteratorNext(&iterator, &name, true);
 	while (JsonbIteratorNext(&iterator, &name, true) == WJB_KEY)
 	{
 		(void) JsonbIteratorNext(&iterator, &value, true);
-		read_field(&name, &value, place, item);
+		read_field(&name, &value, position, item);
 	}
 	if (item->key.length == 0)
-		refuse_item(place, "Field \"key\" is missing or empty.");
+		refuse_item(position, "Field \"key\" is missing or empty.");
 	pgraft_check_key(item->key, "key");
 	if ((item->flags & PGRAFT_ITEM_PUT) && (item->flags & PGRAFT_ITEM_DELETE))
-		refuse_item(place, "The item has both \"value\" and \"delete\".");
+		refuse_item(position, "The item has both \"value\" and \"delete\".");
 	if (item->lease != 0 && !(item->flags & PGRAFT_ITEM_PUT))
-		refuse_item(place, "Field \"lease\" needs a \"value\".");
+		refuse_item(position, "Field \"lease\" needs a \"value\".");
 	if (item->flags == 0)
-		refuse_item(place, "The item has neither a change nor a condition.");
+		refuse_item(position, "The item has neither a change nor a condition.");
 }
 
 /* A null is refused everywhere, because a condition that a program has lost must not pass. */
 static void
-read_field(const JsonbValue *name, JsonbValue *value, int place, PgraftItem *item)
+read_field(const JsonbValue *name, JsonbValue *value, int position, PgraftItem *item)
 {
 	if (is_named(name, "key"))
 	{
 		if (value->type != jbvString)
-			refuse_item(place, "Field \"key\" is not a string.");
+			refuse_item(position, "Field \"key\" is not a string.");
 		item->key = read_text(value);
 	}
 	else if (is_named(name, "value") || is_named(name, "if_value"))
@@ -219,7 +219,7 @@ read_field(const JsonbValue *name, JsonbValue *value, int place, PgraftItem *ite
 		bool		is_put = is_named(name, "value");
 
 		if (value->type == jbvNull)
-			refuse_item(place, is_put ? "Field \"value\" is null.  \"delete\": true deletes a key." :
+			refuse_item(position, is_put ? "Field \"value\" is null.  \"delete\": true deletes a key." :
 						"Field \"if_value\" is null.  \"if_revision\": 0 demands that a key is absent.");
 		*(is_put ? &item->value : &item->if_value) = read_text(value);
 		item->flags |= is_put ? PGRAFT_ITEM_PUT : PGRAFT_ITEM_IF_VALUE;
@@ -227,19 +227,19 @@ read_field(const JsonbValue *name, JsonbValue *value, int place, PgraftItem *ite
 	else if (is_named(name, "delete"))
 	{
 		if (value->type != jbvBool)
-			refuse_item(place, "Field \"delete\" is neither true nor false.");
+			refuse_item(position, "Field \"delete\" is neither true nor false.");
 		item->flags |= value->val.boolean ? PGRAFT_ITEM_DELETE : 0;
 	}
 	else if (is_named(name, "if_revision"))
 	{
-		item->if_revision = read_count(value, "if_revision", place);
+		item->if_revision = read_count(value, "if_revision", position);
 		item->flags |= PGRAFT_ITEM_IF_REVISION;
 	}
 	else if (!is_named(name, "lease"))
-		refuse_item(place, psprintf("Field \"%.*s\" is unknown.  The fields are key, value, delete, if_revision, if_value and lease.",
-									pg_mbcliplen(name->val.string.val, name->val.string.len, NAMEDATALEN),
-									name->val.string.val));
-	else if ((item->lease = read_count(value, "lease", place)) == 0)
+		refuse_item(position, psprintf("Field \"%.*s\" is unknown.  The fields are key, value, delete, if_revision, if_value and lease.",
+									   pg_mbcliplen(name->val.string.val, name->val.string.len, NAMEDATALEN),
+									   name->val.string.val));
+	else if ((item->lease = read_count(value, "lease", position)) == 0)
 		pgraft_raise_lease_ended(0);
 }
 
@@ -250,7 +250,7 @@ is_named(const JsonbValue *name, const char *text)
 		memcmp(name->val.string.val, text, strlen(text)) == 0;
 }
 
-/* In UTF-8.  What is no string is stored as JSON text. */
+/* In UTF-8.  What is not a string is stored as JSON text. */
 static PgraftText
 read_text(JsonbValue *value)
 {
@@ -275,7 +275,7 @@ read_text(JsonbValue *value)
 
 /* JavaScript has no 64-bit numbers, so its drivers give a bigint as a string. */
 static uint64
-read_count(JsonbValue *value, const char *name, int place)
+read_count(JsonbValue *value, const char *name, int position)
 {
 	const char *digits = value->type == jbvNumeric ? numeric_normalize(value->val.numeric) :
 		value->type == jbvString ? pnstrdup(value->val.string.val, (Size) value->val.string.len) : "";
@@ -285,8 +285,8 @@ read_count(JsonbValue *value, const char *name, int place)
 	errno = 0;
 	number = strtoll(digits, &end, 10);
 	if (!isdigit((unsigned char) digits[0]) || *end != '\0' || errno != 0)
-		refuse_item(place, psprintf("Field \"%s\" is not an integer from 0 to %lld.", name,
-									(long long) PG_INT64_MAX));
+		refuse_item(position, psprintf("Field \"%s\" is not an integer from 0 to %lld.", name,
+									   (long long) PG_INT64_MAX));
 	return (uint64) number;
 }
 
@@ -317,11 +317,11 @@ compare_keys(const void *a, const void *b)
 }
 
 static void
-refuse_item(int place, const char *detail)
+refuse_item(int position, const char *detail)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-			 errmsg("invalid item %d in argument \"%s\"", place, "changes"),
+			 errmsg("invalid item %d in argument \"%s\"", position, "changes"),
 			 errdetail_internal("%s", detail),
 			 errhint(EXAMPLE)));
 }

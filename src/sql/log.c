@@ -170,7 +170,7 @@ store_entries(FunctionCallInfo fcinfo, uint64 from, uint64 to)
 	MemoryContextDelete(chunk_context);
 }
 
-/* Returns the index with which to go on. */
+/* Returns the index with which to continue. */
 static uint64
 store_chunk(FunctionCallInfo fcinfo, uint64 from, uint64 to)
 {
@@ -231,7 +231,7 @@ store_entry(FunctionCallInfo fcinfo, const PgraftLogReadRecord *record, const ch
 }
 
 /*
- * A command shows its key and value, and a write of several keys its first key.  What is no command
+ * A command shows its key and value, and a write of several keys its first key.  What is not a command
  * shows its bytes.  The values of pgraft's own keys may be secret: settings are (cluster_settings.h).
  */
 static void

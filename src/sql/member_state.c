@@ -24,7 +24,7 @@
  *		cluster				number of the cluster; another cluster of the same name has another one
  *		worker				state of the consensus worker; "removed" if this is no longer a member
  *		rival				on: this server had contact with another cluster of the same name lately
- *		losses				epochs in which an operator gave up transactions, oldest first
+ *		losses				epochs in which an operator discarded transactions, oldest first
  *		working				on: another session of the asker's copy or rewind is at work; only such
  *							a session gets this answer
  *

@@ -7,7 +7,7 @@
  * other WAL at the same position.  So each call asks the primary of this standby's open epoch
  * (src/worker/last_commit.c), and its answer counts only while that epoch stays open here.
  *
- * PostgreSQL 15 to 18 tell no session when replay advances, so the procedures look again after
+ * PostgreSQL 15 to 18 tell no session when replay advances, so the procedures poll again after
  * short pauses.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -114,7 +114,7 @@ has_arrived(Wait *wait)
 		pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == wait->epoch;
 }
 
-/* Also a call without patience gets the time for one answer. */
+/* Even a call with a zero timeout gets the time for one answer. */
 static XLogRecPtr
 query_primary(uint64 epoch, raft_time deadline)
 {

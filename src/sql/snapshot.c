@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * snapshot.c
- *	  Lets a function or procedure that waits give up its statement's snapshot.
+ *	  Lets a function or procedure that waits release its statement's snapshot.
  *
  * Replay waits for each snapshot that needs rows which the primary has removed.  A function that waits
  * for something that depends on replay would wait for itself.

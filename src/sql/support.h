@@ -84,7 +84,7 @@ extern bool pgraft_argument_consistency(FunctionCallInfo fcinfo, int n);
 /* UTF-8 to text in the database's encoding; ERROR when it has no such character. */
 extern text *pgraft_utf8_to_text(const char *data, size_t length);
 
-/* The same, NULL instead of the ERROR, and for bytes that are no text at all. */
+/* The same, NULL instead of the ERROR, and for bytes that are not text at all. */
 extern text *pgraft_bytes_to_text_or_null(const char *data, size_t length);
 
 /* Refused in parallel workers: a plan may run a worker's part twice. */
@@ -108,7 +108,7 @@ extern PgraftCall pgraft_propose(const PgraftCommand *command);
 
 /* ----------------------------------------------------------------
  * Rows: values are added column by column, so that a column without a value is
- * NULL and no position is counted by hand.
+ * NULL and no position is counted manually.
  * ----------------------------------------------------------------
  */
 #define PGRAFT_MAX_COLUMNS 64

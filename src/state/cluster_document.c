@@ -162,7 +162,7 @@ publish(void)
 
 /*
  * While the log is replayed after a start, these are old news; so is what is refused
- * once more, to a member that goes on asking.
+ * once more, to a member that keeps asking.
  */
 static void
 log_transition(const PgraftHaCommand *command, PgraftHaResult outcome, const char *why)

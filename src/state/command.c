@@ -6,7 +6,7 @@
  * A backend encodes a command, the worker of the same server adds session and
  * sequence, and every member decodes the command when it applies the entry.  These
  * functions use no shared memory and no lock.  The
- * log keeps the bytes for good, and members of different versions exchange them.  So
+ * log keeps the bytes permanently, and members of different versions exchange them.  So
  * the format never changes: a new meaning gets a new kind or a new format number, and a
  * format version (version.h).  A member that meets an unknown one stops if the cluster has a format version,
  * and skips the entry if it has none.

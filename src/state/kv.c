@@ -7,7 +7,7 @@
  * backends can read it without the worker.  This file stores entries, finds them, and
  * shows their sums.  src/store has the rules of commands and revisions.
  *
- * The root and the blocks (kv_memory.c) are in the main shared memory segment, with room for
+ * The root and the blocks (kv_memory.c) are in the main shared memory segment, with space for
  * "pgraft.max_store_size" and pgraft's own reserve.  A store that is larger nevertheless
  * continues in the overflow (kv_overflow.c).  The entries are in the order of their keys (kv_tree.c).
  *
@@ -15,7 +15,7 @@
  *	- One lock protects the whole store.  The worker holds it in exclusive mode while
  *	  it applies one command and shows the result.  The cost of a command does not
  *	  depend on the number of keys.  Readers hold the lock in shared mode for one
- *	  look-up, or for a piece of a scan.
+ *	  lookup, or for a piece of a scan.
  *	- No process waits for anything else or allocates memory while it holds the lock,
  *	  except for the overflow.  So the worker waits for a reader only as long as one copy takes.
  *	- New readers could get the lock before a waiting writer as long as another reader
@@ -50,7 +50,7 @@
 
 #include "kv_internal.h"
 
-#define FIRST_VALUE_BYTES 1024	/* a lookup has room for, before it knows */
+#define FIRST_VALUE_BYTES 1024	/* a lookup's first buffer */
 
 typedef struct KvShared
 {

@@ -214,7 +214,7 @@ extern void pgraft_kv_image_add(KvNode *node);
 /* Before a node is changed, removed or given back. */
 extern void pgraft_kv_image_changing(KvNode *node);
 
-/* The walk goes on behind a node that is about to be removed... */
+/* The walk continues after a node that is about to be removed... */
 extern void pgraft_kv_image_leave(KvRef ref);
 
 /* ...or behind keys that were cut out, and are not discarded yet. */

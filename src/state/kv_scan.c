@@ -56,7 +56,7 @@ typedef struct Scan
 	int64		n_entries;		/* of the result so far */
 	int64		left_out;		/* entries that were visited in vain */
 	uint64		bytes;			/* their keys and values */
-	Size		needed;			/* room for the entry that did not fit */
+	Size		needed;			/* space for the entry that did not fit */
 	bool		begun;
 	PgraftPrefixes prefixes;	/* the visible parts of the range */
 	int			next;			/* of these, or of the range's keys */
@@ -260,7 +260,7 @@ first_of_prefix(const PgraftKvRange *range, PgraftText prefix)
 	return pgraft_kv_seek(prefix.data, prefix.length, false);
 }
 
-/* False when there is no room.  A key that is newer than the walk is left out. */
+/* False when there is no space.  A key that is newer than the walk is left out. */
 static bool
 take_node(Scan *scan, const KvNode *node)
 {

@@ -42,7 +42,7 @@ static KvRef merge_trees(KvRef low, KvRef high);
 static KvRef as_root(KvRef ref);
 
 /* ----------------------------------------------------------------
- * Looking
+ * Searching
  * ----------------------------------------------------------------
  */
 

@@ -73,7 +73,7 @@
 /* Small records are collected up to this before write() gets them. */
 #define SAVE_BUFFER_BYTES (64 * 1024)
 
-/* The clock is looked at after so many keys, or so many bytes. */
+/* The clock is read after so many keys, or so many bytes. */
 #define STEP_KEYS 16
 #define STEP_BYTES (64 * 1024)
 
@@ -83,7 +83,7 @@ typedef struct Saver
 	void	   *arg;
 	bool		active;
 	uint64		hash;			/* of the state that is saved */
-	size_t		step_bytes;		/* since the clock was looked at */
+	size_t		step_bytes;		/* since the clock was read */
 	size_t		used;
 	unsigned char buffer[SAVE_BUFFER_BYTES];
 } Saver;
@@ -271,7 +271,7 @@ save_flush(void)
  * Loading
  *
  * The state is emptied first and filled record by record.  A snapshot that
- * turns out wrong leaves half a state behind: the worker must not go on then.
+ * turns out wrong leaves half a state behind: the worker must not continue then.
  * ----------------------------------------------------------------
  */
 

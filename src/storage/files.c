@@ -49,7 +49,7 @@ pgraft_flush_error(PgraftError *error, const char *action, const char *path)
 	return pgraft_error(error, PGRAFT_ERR_IO, "could not %s \"%s\": %m", action, path);
 }
 
-/* Callers have checked that directory leaves room for a name. */
+/* Callers have checked that directory leaves space for a name. */
 void
 pgraft_path(char *path, const char *directory, const char *name)
 {
@@ -181,7 +181,7 @@ pgraft_corrupt(PgraftError *error, const char *file, raft_u64 offset,
 						file, offset, reason);
 }
 
-/* Makes room for `wanted` elements; false when out of memory. */
+/* Makes space for `wanted` elements; false when out of memory. */
 bool
 pgraft_grow(void **array, size_t *allocated, size_t wanted, size_t element)
 {

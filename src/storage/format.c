@@ -73,7 +73,7 @@
  *
  *	  0	 4	magic "PGB1"; a mark has "PGM1"
  *	  4	 4	length of the payload, a multiple of 8; mark: 0
- *	  8	 8	number: one more than the batch before, for ever; mark: the number
+ *	  8	 8	number: one more than the batch before, always; mark: the number
  *			of the batch that will overwrite it
  *	 16	 8	salt of the segment
  *	 24	 8	durable: every batch up to this number was known to be on disk when
@@ -88,7 +88,7 @@
  *	 64		payload: records
  *
  * Entry records are the last records of their batch, and their indexes are
- * consecutive.  A batch never spans segments.  A segment always has room for a mark
+ * consecutive.  A batch never spans segments.  A segment always has space for a mark
  * after its last batch.  A batch that is too large for an ordinary segment gets a
  * larger segment.
  *

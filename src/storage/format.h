@@ -72,7 +72,7 @@ typedef struct PgraftBatchHeader
 	raft_u64	number;
 	raft_u64	salt;
 	raft_u64	durable;		/* batches up to this number are durable */
-	raft_u64	next_sequence;	/* mark: the log goes on in that segment */
+	raft_u64	next_sequence;	/* mark: the log continues in that segment */
 	uint32		n_records;
 	uint32		previous;		/* chain */
 	uint32		payload_crc;

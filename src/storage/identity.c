@@ -32,7 +32,7 @@
  *	132	 4	member that belongs to the cluster which has replaced this one, or 0
  *	136	 4	1 if the member knows that it was removed, or 0
  *	140	 4	member whose key-value store is the smallest, and smaller than this one's; or 0
- *	144	 8	room of that store in bytes
+ *	144	 8	capacity of that store in bytes
  *	152	 4	default of pgraft.max_store_size in MB; 0 = that of older releases, all ones = unknown
  *	156	.	zeros
  *	252	 4	CRC of bytes 0 to 251

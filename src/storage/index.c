@@ -53,7 +53,7 @@ pgraft_index_truncate(PgraftStorage *storage, raft_index from)
 	storage->point_forced = true;
 }
 
-/* All entries are gone; the log goes on after `index`. */
+/* All entries are gone; the log continues after `index`. */
 void
 pgraft_index_restart(PgraftStorage *storage, raft_index index)
 {
@@ -65,7 +65,7 @@ pgraft_index_restart(PgraftStorage *storage, raft_index index)
 
 /*
  * A batch lies at [offset, end) of a segment and holds entries first to last;
- * first 0 = none.  Room was reserved.
+ * first 0 = none.  Space was reserved.
  */
 void
 pgraft_index_add(PgraftStorage *storage, const PgraftSegment *segment,
@@ -135,7 +135,7 @@ pgraft_terms_reserve(PgraftStorage *storage, size_t more)
 					   storage->n_terms + more, sizeof(PgraftTermRun));
 }
 
-/* Room was reserved. */
+/* Space was reserved. */
 void
 pgraft_terms_add(PgraftStorage *storage, raft_index index, raft_term term)
 {

@@ -307,7 +307,7 @@ struct PgraftJob
 	raft_u64	epoch;
 	bool		must_sync;
 
-	/* the batch; buffer has room for the header before the payload */
+	/* the batch; buffer has space for the header before the payload */
 	unsigned char *buffer;
 	size_t		length;			/* payload bytes; 0 = no batch */
 	uint32		n_records;

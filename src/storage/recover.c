@@ -275,7 +275,7 @@ replay_segment(Recover *r, size_t position, const unsigned char *data,
 			return code;
 	}
 	if (next == NULL)
-		return PGRAFT_OK;		/* judged by find_end() */
+		return PGRAFT_OK;		/* checked by find_end() */
 	code = pgraft_check_inner_end(&walk, result, segment, next, error);
 	if (code == PGRAFT_OK && walk.durable >= r->final.next_batch)
 	{

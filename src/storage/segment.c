@@ -127,7 +127,7 @@ choose_file(PgraftStorage *storage, size_t space, PgraftError *error)
 }
 
 /*
- * Goes on in a new segment with space for a batch of `space` bytes, header
+ * Continues in a new segment with space for a batch of `space` bytes, header
  * included.  Its header becomes durable with the first batch.
  */
 PgraftErrorCode
@@ -247,7 +247,7 @@ pgraft_sync_log(PgraftStorage *storage, PgraftJob *job, PgraftError *error)
 }
 
 /*
- * Notes behind the last batch that it is durable.  Not flushed, and a failure
+ * Records after the last batch that it is durable.  Not flushed, and a failure
  * does not matter: the mark is evidence, not data.
  */
 void
@@ -389,7 +389,7 @@ pgraft_retire_file(PgraftStorage *storage, const PgraftSegment *segment,
 	return pgraft_sync_directory(io, storage->directory, error);
 }
 
-/* Makes spare files up to the wanted number; a full disk is no error. */
+/* Makes spare files up to the wanted number; a full disk is not an error. */
 PgraftErrorCode
 pgraft_add_spares(PgraftStorage *storage, PgraftError *error)
 {

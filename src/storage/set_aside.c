@@ -28,11 +28,11 @@
 
 #define INSIDE "removed"
 
-static PgraftErrorCode make_place(PgraftIo *io, const char *directory, const char *place,
+static PgraftErrorCode make_target(PgraftIo *io, const char *directory, const char *target,
+								   PgraftError *error);
+static PgraftErrorCode move_files(PgraftIo *io, const char *directory, const char *target,
 								  PgraftError *error);
-static PgraftErrorCode move_files(PgraftIo *io, const char *directory, const char *place,
-								  PgraftError *error);
-static PgraftErrorCode move_file(PgraftIo *io, const char *directory, const char *place,
+static PgraftErrorCode move_file(PgraftIo *io, const char *directory, const char *target,
 								 const char *name, PgraftError *error);
 
 PgraftErrorCode
@@ -52,7 +52,7 @@ pgraft_storage_set_aside(PgraftIo *io, const char *directory, char *aside, size_
 		return pgraft_sync_parent(io, directory, error);
 
 	snprintf(aside, aside_size, "%s/" INSIDE, directory);
-	code = make_place(io, directory, aside, error);
+	code = make_target(io, directory, aside, error);
 	if (code == PGRAFT_OK)
 		code = move_file(io, directory, aside, "identity", error);
 	if (code == PGRAFT_OK)
@@ -68,7 +68,7 @@ pgraft_storage_set_aside(PgraftIo *io, const char *directory, char *aside, size_
 
 /* An empty directory for the files, and the file that lets the rest be deleted. */
 static PgraftErrorCode
-make_place(PgraftIo *io, const char *directory, const char *place, PgraftError *error)
+make_target(PgraftIo *io, const char *directory, const char *target, PgraftError *error)
 {
 	char		path[PGRAFT_PATH_BYTES];
 	PgraftFileList files;
@@ -76,11 +76,11 @@ make_place(PgraftIo *io, const char *directory, const char *place, PgraftError *
 	size_t		i;
 	int			fd;
 
-	if (io->mkdir(io, place) < 0 && errno != EEXIST)
-		return pgraft_io_error(error, "create directory", place);
-	code = pgraft_list_files(io, place, &files, error);
+	if (io->mkdir(io, target) < 0 && errno != EEXIST)
+		return pgraft_io_error(error, "create directory", target);
+	code = pgraft_list_files(io, target, &files, error);
 	for (i = 0; code == PGRAFT_OK && i < files.n; i++)
-		code = pgraft_remove(io, place, files.names[i].name, error);
+		code = pgraft_remove(io, target, files.names[i].name, error);
 	free(files.names);
 	if (code != PGRAFT_OK)
 		return code;
@@ -94,7 +94,7 @@ make_place(PgraftIo *io, const char *directory, const char *place, PgraftError *
 
 /* Directories are not ours: "lost+found", and whatever people keep on the same disk. */
 static PgraftErrorCode
-move_files(PgraftIo *io, const char *directory, const char *place, PgraftError *error)
+move_files(PgraftIo *io, const char *directory, const char *target, PgraftError *error)
 {
 	PgraftFileList files;
 	PgraftErrorCode code = pgraft_list_files(io, directory, &files, error);
@@ -113,21 +113,21 @@ move_files(PgraftIo *io, const char *directory, const char *place, PgraftError *
 		if (fd >= 0)
 			io->close(io, fd);
 		else if (errno == ENOTDIR)
-			code = move_file(io, directory, place, name, error);
+			code = move_file(io, directory, target, name, error);
 	}
 	free(files.names);
 	return code;
 }
 
 static PgraftErrorCode
-move_file(PgraftIo *io, const char *directory, const char *place, const char *name,
+move_file(PgraftIo *io, const char *directory, const char *target, const char *name,
 		  PgraftError *error)
 {
 	char		from[PGRAFT_PATH_BYTES];
 	char		to[PGRAFT_PATH_BYTES];
 
 	pgraft_path(from, directory, name);
-	pgraft_path(to, place, name);
+	pgraft_path(to, target, name);
 	if (io->rename(io, from, to) < 0)
 		return pgraft_io_error(error, "rename file", from);
 	return PGRAFT_OK;

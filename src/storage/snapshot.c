@@ -141,7 +141,7 @@ flush_block(PgraftIo *io, PgraftSnapshotFile *file, PgraftError *error)
 /*
  * A block is written before the next byte would not fit, so after a failure
  * file->length tells exactly which bytes of data were taken, and the caller
- * may go on with the rest later.
+ * may continue with the rest later.
  */
 PgraftErrorCode
 pgraft_snapshot_file_append(PgraftIo *io, PgraftSnapshotFile *file,

@@ -42,7 +42,7 @@ extern void pgraft_wake_event_loop(int event_fd);
  */
 typedef struct PgraftSaver PgraftSaver;
 
-/* event_fd is rung when there is room for data again and at the end. */
+/* event_fd is rung when there is space for data again and at the end. */
 extern PgraftSaver *pgraft_saver_start(int event_fd, PgraftError *error);
 
 /* Two steps, so that both threads are asked before either is waited for. */

@@ -45,7 +45,7 @@ pgraft_ha_restart_catch_up(void)
 	pgraft_ha_state_set_loaded(false);
 }
 
-/* Returns when to look again. */
+/* Returns when to call this again. */
 raft_time
 pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status)
 {

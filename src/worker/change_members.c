@@ -51,8 +51,8 @@ static void begin_undo(PgraftOperation *op, PgraftResult result, const char *det
 static void begin_final(PgraftNode *node, PgraftOperation *op,
 						const struct raft_status *status);
 static bool is_leaving(const PgraftOperation *op, raft_id leader);
-static raft_id best_heir(PgraftNode *node, const PgraftOperation *op,
-						 const struct raft_status *status);
+static raft_id best_successor(PgraftNode *node, const PgraftOperation *op,
+							  const struct raft_status *status);
 static bool hand_over(PgraftNode *node, PgraftOperation *op, const struct raft_status *status);
 
 static struct raft_change scratch[RAFT_MAX_MEMBERS];
@@ -103,7 +103,7 @@ pgraft_member_change(PgraftNode *node, PgraftOperation *op,
 }
 
 void
-pgraft_member_go_on(PgraftNode *node, PgraftOperation *op, int result, PgraftPhase phase)
+pgraft_member_advance(PgraftNode *node, PgraftOperation *op, int result, PgraftPhase phase)
 {
 	struct raft_status status;
 
@@ -163,8 +163,8 @@ pgraft_changes_begin(PgraftNode *node, PgraftOperation *op)
 			op->retry_at = node->now + RETRY_MS;
 		return;
 	}
-	pgraft_member_go_on(node, op, pgraft_member_change(node, op, scratch, n),
-						PGRAFT_PHASE_JOINING);
+	pgraft_member_advance(node, op, pgraft_member_change(node, op, scratch, n),
+						  PGRAFT_PHASE_JOINING);
 	if (!op->used || op->phase != PGRAFT_PHASE_JOINING)
 		return;
 	for (i = 0; i < n; i++)
@@ -480,7 +480,7 @@ is_leaving(const PgraftOperation *op, raft_id leader)
 
 /* The voter that stays one and has the most of the log; 0 = there is none. */
 static raft_id
-best_heir(PgraftNode *node, const PgraftOperation *op, const struct raft_status *status)
+best_successor(PgraftNode *node, const PgraftOperation *op, const struct raft_status *status)
 {
 	const struct raft_config *config = raft_get_config(node->raft);
 	raft_id		best = 0;
@@ -508,14 +508,14 @@ best_heir(PgraftNode *node, const PgraftOperation *op, const struct raft_status 
 static bool
 hand_over(PgraftNode *node, PgraftOperation *op, const struct raft_status *status)
 {
-	raft_id		heir;
+	raft_id		successor;
 
 	if (!is_leaving(op, status->id))
 		return false;
-	heir = best_heir(node, op, status);
-	if (heir == 0)
+	successor = best_successor(node, op, status);
+	if (successor == 0)
 		return false;
-	if (raft_transfer(node->raft, heir) == RAFT_OK)
+	if (raft_transfer(node->raft, successor) == RAFT_OK)
 	{
 		op->phase = PGRAFT_PHASE_MOVING;
 		op->again = true;
@@ -537,7 +537,7 @@ begin_final(PgraftNode *node, PgraftOperation *op, const struct raft_status *sta
 
 		if (result == RAFT_OK || pgraft_result_of_raft(result) == PGRAFT_RESULT_BUSY ||
 			result == RAFT_E_CHANGE_PENDING)
-			pgraft_member_go_on(node, op, result, PGRAFT_PHASE_COMMITTING);
+			pgraft_member_advance(node, op, result, PGRAFT_PHASE_COMMITTING);
 		else					/* somebody changed the members meanwhile */
 			begin_undo(op, pgraft_result_of_raft(result), "");
 	}

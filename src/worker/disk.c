@@ -20,9 +20,9 @@
 
 #include "internal.h"
 
-static void say_full(PgraftNode *node, bool full);
-static void say_stalled(PgraftNode *node, raft_time waiting);
-static void say_handing_over(PgraftNode *node, raft_time waiting);
+static void log_full(PgraftNode *node, bool full);
+static void log_stalled(PgraftNode *node, raft_time waiting);
+static void log_handover(PgraftNode *node, raft_time waiting);
 static void hand_over(PgraftNode *node);
 static bool others_can_lead(const PgraftNode *node);
 
@@ -36,8 +36,8 @@ pgraft_node_watch_disk(PgraftNode *node)
 	if (node->flush == NULL || node->raft == NULL)
 		return;
 	waiting = pgraft_flush_waiting_ms(node->flush);
-	say_full(node, pgraft_flush_no_space(node->flush));
-	say_stalled(node, waiting);
+	log_full(node, pgraft_flush_no_space(node->flush));
+	log_stalled(node, waiting);
 	if (node->disk_full)
 		hand_over(node);
 	else
@@ -45,12 +45,12 @@ pgraft_node_watch_disk(PgraftNode *node)
 		node->hand_over_at = 0;
 		node->disk_probed = 0;
 	}
-	say_handing_over(node, waiting);
+	log_handover(node, waiting);
 }
 
 /* Only changes are worth a line. */
 static void
-say_full(PgraftNode *node, bool full)
+log_full(PgraftNode *node, bool full)
 {
 	if (full && !node->disk_full)
 		ereport(LOG,
@@ -68,11 +68,11 @@ say_full(PgraftNode *node, bool full)
 }
 
 static void
-say_stalled(PgraftNode *node, raft_time waiting)
+log_stalled(PgraftNode *node, raft_time waiting)
 {
 	/*
-	 * a write that waited for space is no stall, also while it is written at
-	 * last
+	 * a write that waited for space is not a stall, also while it is written
+	 * at last
 	 */
 	if (node->disk_full)
 		node->waited_for_space = true;
@@ -100,7 +100,7 @@ say_stalled(PgraftNode *node, raft_time waiting)
 
 /* One line for each time that the disk is in trouble, however often this is tried. */
 static void
-say_handing_over(PgraftNode *node, raft_time waiting)
+log_handover(PgraftNode *node, raft_time waiting)
 {
 	bool		trouble = node->disk_full || waiting >= (raft_time) pgraft_election_timeout / 2;
 	struct raft_status status;

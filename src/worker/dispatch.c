@@ -87,7 +87,7 @@ serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *r
 			return true;
 		case PGRAFT_REQUEST_QUERY_CONFIRMED:
 		case PGRAFT_REQUEST_CONFIRMED:
-			pgraft_hear_confirmed(node, peer, request);
+			pgraft_receive_confirmed(node, peer, request);
 			return true;
 		case PGRAFT_REQUEST_TASK:
 			pgraft_task_requested(node, peer, request);

@@ -10,7 +10,7 @@
  * The leader raises the cluster's format version to the greatest that all members can read: voters,
  * learners and witnesses.  It does so only while all of them are connected, because a member
  * that is away may return with another release.  A log entry records the new format version, so the
- * format version begins at the same place of the log for every member.
+ * format version begins at the same position in the log for every member.
  *
  * The identity file records the format version, too.  A library that cannot read it then refuses the
  * directory at its start (src/storage/identity.c).  One that is given a new entry by the

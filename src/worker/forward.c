@@ -154,7 +154,7 @@ pgraft_forward_answered(PgraftNode *node, PgraftOperation *op, const PgraftWireR
 
 /*
  * A member that asks for its own removal may first hear from others that it is
- * none any more.  One that led without an heir carried its removal out itself.
+ * no longer a member.  One that led without a successor carried its removal out itself.
  */
 bool
 pgraft_is_own_removal(const PgraftNode *node, const PgraftOperation *op)

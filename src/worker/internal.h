@@ -50,8 +50,8 @@ typedef struct PgraftPeerContact
 	raft_time	up_since;		/* when the newest one was made */
 	bool		up;				/* our connection to it is usable */
 	bool		refused;		/* nobody listens there */
-	uint64		store_bytes;	/* room of its key-value store; 0 = it has not
-								 * said so */
+	uint64		store_bytes;	/* capacity of its key-value store; 0 = it has
+								 * not said so */
 	raft_u64	process;		/* random number of its process */
 	int			format_version; /* the greatest that this process can read; 0
 								 * also if it has not said so */
@@ -90,12 +90,13 @@ typedef struct PgraftNode
 	bool		lost;			/* the directory is missing: see lost.c */
 	uint64		lost_cluster;	/* blank: whose data this server has; 0 = not
 								 * known */
-	bool		join_full;		/* no space to join: said in the server log */
-	bool		disk_full;		/* as last said in the server log */
+	bool		join_full;		/* no space to join: reported in the server
+								 * log */
+	bool		disk_full;		/* as last reported in the server log */
 	bool		disk_stalled;	/* the same */
 	raft_time	disk_stalled_since;
 	bool		waited_for_space;	/* what is being written */
-	bool		handing_over;	/* because of it: said in the server log */
+	bool		handing_over;	/* because of it: reported in the server log */
 	raft_time	hand_over_at;	/* disk full: not tried again before */
 	raft_time	disk_probed;	/* disk full: since when we ask whether others
 								 * can write; 0 = not yet */
@@ -279,7 +280,7 @@ extern void pgraft_announce_to_all(PgraftNode *node);
 
 extern void pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 
-/* A process of that member greets, which may be of another release than the last one. */
+/* A process of that member connects, which may be of another release than the last one. */
 extern void pgraft_announce_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process);
 
 /* The token of the request in which a member names its release.  It is the token of no question. */
@@ -364,7 +365,7 @@ typedef struct PgraftOperation
 	raft_time	started;
 	int64		started_us;		/* PROPOSE: pgraft_boottime_us() */
 	raft_time	retry_at;		/* WAITING, FORWARDED: when to try (again);
-								 * ASKED: when to give up */
+								 * ASKED: the deadline */
 	uint32		generation;		/* tells uses of one table entry apart */
 } PgraftOperation;
 
@@ -379,7 +380,7 @@ extern PgraftSlot *pgraft_operation_slot(const PgraftOperation *op);
 
 /*
  * The backend has gone, but the operation may have begun and must not be left half done.  So
- * the slot is given back, and the operation goes on without it.  False when the table is
+ * the slot is given back, and the operation continues without it.  False when the table is
  * full.
  */
 extern bool pgraft_operation_orphan(PgraftNode *node, PgraftOperation *op);
@@ -464,9 +465,9 @@ extern void pgraft_changes_undo(PgraftNode *node, PgraftOperation *op);
 extern int	pgraft_member_change(PgraftNode *node, PgraftOperation *op,
 								 const struct raft_change *changes, int n);
 
-/* Goes on to `phase`, waits when it is not possible just now, or answers. */
-extern void pgraft_member_go_on(PgraftNode *node, PgraftOperation *op, int result,
-								PgraftPhase phase);
+/* Advances to `phase`, waits when it is not possible just now, or answers. */
+extern void pgraft_member_advance(PgraftNode *node, PgraftOperation *op, int result,
+								  PgraftPhase phase);
 
 /* ---- log_read.c ---- */
 extern void pgraft_log_read_step(PgraftNode *node, PgraftOperation *op);
@@ -533,7 +534,7 @@ extern void pgraft_revoked_step(PgraftNode *node);	/* once per turn */
 
 /* ---- standby_decoding.c ---- */
 extern void pgraft_query_confirmed(PgraftNode *node);	/* once per turn */
-extern void pgraft_hear_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
+extern void pgraft_receive_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
 /* ---- catchup.c ---- */
 /*

@@ -90,7 +90,7 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 		if (error->code == PGRAFT_ERR_NO_SPACE)
 			return wait_for_space(node, error);
 
-		/* the state exists on disk, so this is no blank member any more */
+		/* the state exists on disk, so this member is no longer blank */
 		pgraft_node_fail(node, error, "its new state cannot be used");
 		return false;
 	}

@@ -7,7 +7,7 @@
  * runtime, or a socket of the journal.  When it is full, each process stops at its next message.
  *
  * A pipe that is only slow is full most of the time, too.  So it counts as blocked only if a wait for
- * room is never woken, and the number of bytes in it stays the same.  The thread writes nothing, and calls
+ * space is never woken, and the number of bytes in it stays the same.  The thread writes nothing, and calls
  * no PostgreSQL code.
  *
  * The consensus worker has to report a blocked log, so it drops its own messages meanwhile.
@@ -31,8 +31,9 @@
 
 #include "internal.h"
 
-#define POLL_MS 1000			/* between two looks at a pipe that has room */
-#define WAIT_MS 500				/* for room */
+#define POLL_MS 1000			/* between two polls of a pipe that is not
+								 * full */
+#define WAIT_MS 500				/* for space */
 
 static void start_watching(void);
 static void *run(void *arg);
@@ -69,7 +70,7 @@ pgraft_watch_log_pipe(void)
 	return since;
 }
 
-/* Starts the thread, unless the log is a file: that always has room, as far as poll() knows. */
+/* Starts the thread, unless the log is a file: that always has space, as far as poll() knows. */
 static void
 start_watching(void)
 {
@@ -113,8 +114,8 @@ observe(void)
 }
 
 /*
- * Waits for room, and returns true if nothing was read meanwhile.  Each read from a full pipe wakes this
- * thread.  If a writer takes the room first, poll() sleeps again without returning, but the kernel counts
+ * Waits for space, and returns true if nothing was read meanwhile.  Each read from a full pipe wakes this
+ * thread.  If a writer takes the space first, poll() sleeps again without returning, but the kernel counts
  * that.
  */
 static bool
@@ -144,7 +145,7 @@ count_sleeps(void)
 	return getrusage(RUSAGE_THREAD, &usage) == 0 ? usage.ru_nvcsw : 0;
 }
 
-/* Drops a message that would block the worker.  The pipe may have filled since the thread's last look. */
+/* Drops a message that would block the worker.  The pipe may have filled since the thread's last poll. */
 static void
 drop_if_blocked(ErrorData *error)
 {

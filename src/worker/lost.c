@@ -17,7 +17,7 @@
  * With the word "pgraft-founds", "pgraftctl adopt" prepares a running database.  Its next start
  * makes the cluster, whoever starts it: no command has to come after that start.
  *
- * The file is in a place that no copy takes along: base backups, and pg_rewind, leave out
+ * The file is in a directory that no copy includes: base backups, and pg_rewind, leave out
  * what is in pg_replslot, where PostgreSQL itself looks at directories only.  A backup
  * belongs to nobody, and whoever restores one may make a cluster of it.
  *
@@ -47,7 +47,7 @@
 
 #define MAX_LINE 128
 
-/* Notes that this data directory belongs to a member. */
+/* Records that this data directory belongs to a member. */
 void
 pgraft_lost_record_member(PgraftNode *node)
 {

@@ -197,7 +197,7 @@ begin_add(PgraftNode *node, PgraftOperation *op)
 		{
 			/* our earlier attempt did it: see it through */
 			op->index = config->index;
-			pgraft_member_go_on(node, op, RAFT_OK, PGRAFT_PHASE_JOINING);
+			pgraft_member_advance(node, op, RAFT_OK, PGRAFT_PHASE_JOINING);
 			return;
 		}
 		if (member->id != op->member.id && !same_endpoint(member, &op->member))
@@ -207,8 +207,8 @@ begin_add(PgraftNode *node, PgraftOperation *op)
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_MEMBER_EXISTS, detail);
 		return;
 	}
-	pgraft_member_go_on(node, op, propose_change(node, op, RAFT_CHANGE_ADD, &op->member),
-						PGRAFT_PHASE_JOINING);
+	pgraft_member_advance(node, op, propose_change(node, op, RAFT_CHANGE_ADD, &op->member),
+						  PGRAFT_PHASE_JOINING);
 	if (op->used && op->phase == PGRAFT_PHASE_JOINING)
 	{
 		PgraftPeerContact *contact = pgraft_contact(node, op->member.id);
@@ -257,8 +257,8 @@ begin_remove(PgraftNode *node, PgraftOperation *op, const struct raft_status *st
 		}
 		return;
 	}
-	pgraft_member_go_on(node, op, propose_change(node, op, RAFT_CHANGE_REMOVE, &member),
-						PGRAFT_PHASE_COMMITTING);
+	pgraft_member_advance(node, op, propose_change(node, op, RAFT_CHANGE_REMOVE, &member),
+						  PGRAFT_PHASE_COMMITTING);
 }
 
 static void
@@ -277,8 +277,8 @@ begin_update(PgraftNode *node, PgraftOperation *op)
 		}
 	}
 	op->member.priority = -1;	/* keep */
-	pgraft_member_go_on(node, op, propose_change(node, op, RAFT_CHANGE_UPDATE, &op->member),
-						PGRAFT_PHASE_COMMITTING);
+	pgraft_member_advance(node, op, propose_change(node, op, RAFT_CHANGE_UPDATE, &op->member),
+						  PGRAFT_PHASE_COMMITTING);
 }
 
 static void
@@ -304,8 +304,8 @@ begin_promote(PgraftNode *node, PgraftOperation *op)
 	}
 	member = *known;
 	member.role = known->target_role == RAFT_LEARNER ? RAFT_VOTER : known->target_role;
-	pgraft_member_go_on(node, op, propose_change(node, op, RAFT_CHANGE_PROMOTE, &member),
-						PGRAFT_PHASE_COMMITTING);
+	pgraft_member_advance(node, op, propose_change(node, op, RAFT_CHANGE_PROMOTE, &member),
+						  PGRAFT_PHASE_COMMITTING);
 }
 
 static void
@@ -317,7 +317,7 @@ begin_transfer(PgraftNode *node, PgraftOperation *op, const struct raft_status *
 	op->index = 0;
 	if (op->argument == status->id || (op->again && op->argument == 0))
 	{
-		/* it leads already; a repeated wish for "anybody" has come true */
+		/* it leads already; a repeated request for "anybody" is fulfilled */
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_OK, NULL);
 		return;
 	}

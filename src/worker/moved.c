@@ -4,7 +4,7 @@
  *	  A storage directory that is not the one that was made for this member: it
  *	  was moved to another disk, or it is a copy.
  *
- * The files do not tell which.  A copy beside the original would make two members of one, and
+ * The files do not tell which.  A copy alongside the original would make two members of one, and
  * an old copy has forgotten votes and acknowledged entries.  So:
  *
  *	1. The member listens and does nothing else, until another member looks for it
@@ -16,9 +16,9 @@
  *
  * A crash before 3. leads back to 1.  Of two voters, the other one has all that was
  * ever committed, so the moved one may vote for it.  A member that is a cluster by itself has
- * nobody to disagree with, and goes on at once.  Where no leader can be elected
+ * nobody to disagree with, and continues at once.  Where no leader can be elected
  * without such members, an operator says that they are the originals: "pgraftctl
- * accept" writes the identity file, which is looked at every second, in 2. as well: the
+ * accept" writes the identity file, which is read every second, in 2. as well: the
  * first member that was accepted finds the others before their turn comes.
  *
  * A copy that the disk or the machine's host has made has the same inode, and passes for
@@ -52,11 +52,11 @@ pgraft_moved_begin(PgraftNode *node, const PgraftError *error)
 
 	if (first)
 	{
-		PgraftError said = *error;
+		PgraftError hinted = *error;
 
-		pgraft_error_hint(&said, "%s  The command is: pgraftctl accept -D %s", error->hint,
+		pgraft_error_hint(&hinted, "%s  The command is: pgraftctl accept -D %s", error->hint,
 						  pgraft_ha_data_argument());
-		pgraft_report(LOG, &said);
+		pgraft_report(LOG, &hinted);
 	}
 	node->moved = true;
 	node->moved_commit = 0;
@@ -81,7 +81,7 @@ pgraft_moved_is_alone(const PgraftNode *node)
 	return config->n_members == 1 && config->members[0].id == node->identity.node_id;
 }
 
-/* Another member greets; a later membership is one that this one may join. */
+/* Records a handshake that addresses this membership, or a later one that this member may join. */
 void
 pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header)
 {
@@ -174,13 +174,13 @@ pgraft_moved_watch(PgraftNode *node)
 static bool
 was_accepted(PgraftNode *node)
 {
-	static raft_time look_at = 0;
+	static raft_time check_at = 0;
 	PgraftIdentity identity;
 	PgraftError ignored;
 
-	if (node->now < look_at)
+	if (node->now < check_at)
 		return false;
-	look_at = node->now + RECHECK_MS;
+	check_at = node->now + RECHECK_MS;
 	memset(&ignored, 0, sizeof(ignored));
 	return pgraft_storage_read_identity(&node->io, node->directory, &identity,
 										&ignored) == PGRAFT_OK;

@@ -31,7 +31,7 @@
 
 #define NET_RETRY_MS 1000		/* opening the listener again */
 #define MAX_FRAME_SLACK (64 * 1024)
-#define SAY_REFUSED_MS 10000	/* not more often */
+#define LOG_REFUSED_MS 10000	/* not more often */
 
 static void fill_options(const PgraftNode *node, PgraftNetOptions *options);
 static void publish_certificates(PgraftNode *node, const PgraftNetOptions *options, bool reloaded);
@@ -48,7 +48,7 @@ static PgraftHelloStatus accept_invitation(PgraftNode *node, const PgraftFrameHe
 static void remember_sender(PgraftNode *node, const PgraftFrameHeader *header,
 							const PgraftHello *hello);
 static int	on_expected_name(void *context, raft_id id, char *name);
-static void say_refused(PgraftNode *node, const struct raft_message *message, int error);
+static void log_refused(PgraftNode *node, const struct raft_message *message, int error);
 static int	on_frame(void *context, const PgraftFrameHeader *header,
 					 const unsigned char *payload);
 static void on_peer_up(void *context, raft_id peer);
@@ -290,7 +290,7 @@ admit_unless_duplicate(PgraftNode *node, const PgraftFrameHeader *header, const 
 	return status;
 }
 
-/* Gives up the membership that has ended, so that the member can join again. */
+/* Discards the membership that has ended, so that the member can join again. */
 static bool
 retire(PgraftNode *node)
 {
@@ -379,7 +379,7 @@ on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *pa
 			}
 			pgraft_moved_record_commit(node, &message);
 			if (!pgraft_moved_ignores(node, &message) && !pgraft_replaced_ignores(&message))
-				say_refused(node, &message, raft_receive(node->raft, &message));
+				log_refused(node, &message, raft_receive(node->raft, &message));
 			return 0;
 		case PGRAFT_FRAME_REQUEST:
 			return pgraft_service_request(node, header, payload);
@@ -395,14 +395,14 @@ on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *pa
  * taken stop this member, and maybe the cluster: that is worth a line now and then.
  */
 static void
-say_refused(PgraftNode *node, const struct raft_message *message, int error)
+log_refused(PgraftNode *node, const struct raft_message *message, int error)
 {
 	static raft_time next = 0;
 
 	if (error == RAFT_OK || message->n_entries == 0 || error == RAFT_E_UNKNOWN_MEMBER ||
 		node->now < next)
 		return;
-	next = node->now + SAY_REFUSED_MS;
+	next = node->now + LOG_REFUSED_MS;
 	ereport(LOG,
 			(errmsg("entries %lu to %lu from member %u were refused: %s",
 					message->index + 1, message->index + message->n_entries, message->from,

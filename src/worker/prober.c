@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * prober.c
- *	  A thread that tries the PostgreSQL ports of the other members, and looks whether this
+ *	  A thread that tries the PostgreSQL ports of the other members, and checks whether this
  *	  server's disks are full.  Both can block, so the event loop only reads the results.
  *
  * A probe is half of a TCP handshake: it is reset before its last packet is sent.  So the other
@@ -45,7 +45,7 @@
 
 typedef struct Target
 {
-	uint32		id;				/* 0 = this place is free */
+	uint32		id;				/* 0 = this slot is free */
 	uint32		port;
 	char		host[PGRAFT_HA_HOST_SIZE];
 	uint64		serial;			/* changes with the three above */
@@ -87,7 +87,7 @@ static char consensus_directory[MAXPGPATH]; /* set before the thread starts */
  * ----------------------------------------------------------------
  */
 
-/* Only members whose consensus worker is connected are probed, so a restart is no failure. */
+/* Only members whose consensus worker is connected are probed, so a restart is not a failure. */
 void
 pgraft_prober_observe(PgraftPolicyInput *input)
 {

@@ -7,7 +7,7 @@
  * tells them in its refusal.  The answer comes on a connection that was dialed to a member of
  * the own configuration, whose certificate was checked.
  *
- * A cluster that has worked all the time must go on.  Somebody may have cut off one member, and
+ * A cluster that has worked all the time must continue.  Somebody may have cut off one member, and
  * recovered it for a drill.  So:
  *
  *	1. Only a member that has just returned listens.  It has started lately, or has lately been
@@ -141,13 +141,13 @@ election_span(void)
 static void
 record_absence(const PgraftNode *node)
 {
-	static raft_time looked_at = 0;
+	static raft_time checked_at = 0;
 	raft_time	since_boot = (raft_time) (pgraft_boottime_us() / 1000);
 
 	if (leader_seen == 0 || node->now >= leader_seen + election_span() ||
-		(looked_at != 0 && since_boot >= looked_at + election_span()))
+		(checked_at != 0 && since_boot >= checked_at + election_span()))
 		returning_until = node->now + RETURNING_MS;
-	looked_at = since_boot;
+	checked_at = since_boot;
 }
 
 static void

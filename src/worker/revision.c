@@ -51,7 +51,7 @@
 static bool read_revision(uint64 *revision);
 static void write_revision(uint64 revision);
 
-/* Notes the store's revision in the data directory, unless the file is recent enough. */
+/* Records the store's revision in the data directory, unless the file is recent enough. */
 void
 pgraft_revision_step(const PgraftNode *node)
 {

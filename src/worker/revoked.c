@@ -3,7 +3,7 @@
  * revoked.c
  *	  Tells this server's other processes which members have a revoked certificate.
  *
- * The network layer judges the chain that each member has last shown (src/net/revocation.c).  A
+ * The network layer checks the chain that each member has last shown (src/net/revocation.c).  A
  * stolen machine need not show it again after a restart of this server.  So the chain is kept in the
  * consensus directory, as "certificate.ID": a line with the member's incarnation, and then PEM.  The
  * file is written only when the chain changes.

@@ -42,7 +42,7 @@
 /* The process whose wait is being watched. */
 typedef struct Waiter
 {
-	uint32		place;			/* in ProcGlobal->allProcs */
+	uint32		proc_number;	/* in ProcGlobal->allProcs */
 	int			pid;			/* 0 = none */
 	uint32		event;
 	uint64		progress;		/* as it was at `since` */
@@ -166,16 +166,16 @@ keep_waiter(Waiter *waiter, bool (*is_wanted) (uint32 event))
 	uint32		n = ProcGlobal->allProcCount;
 	uint32		i;
 
-	if (waiter->pid != 0 && processes[waiter->place].pid == waiter->pid &&
-		processes[waiter->place].wait_event_info == waiter->event && is_wanted(waiter->event))
+	if (waiter->pid != 0 && processes[waiter->proc_number].pid == waiter->pid &&
+		processes[waiter->proc_number].wait_event_info == waiter->event && is_wanted(waiter->event))
 		return true;
 	waiter->pid = 0;
 	for (i = 0; i < n && waiter->pid == 0; i++)
 	{
-		waiter->place = (waiter->place + 1) % n;
-		waiter->event = processes[waiter->place].wait_event_info;
+		waiter->proc_number = (waiter->proc_number + 1) % n;
+		waiter->event = processes[waiter->proc_number].wait_event_info;
 		if (is_wanted(waiter->event))
-			waiter->pid = processes[waiter->place].pid;
+			waiter->pid = processes[waiter->proc_number].pid;
 	}
 	return false;
 }

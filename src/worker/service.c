@@ -9,12 +9,12 @@
  *	- A command is answered when it has been applied on the member whose
  *	  backend asked, so that the next read there sees it.
  *	- Commands are stamped with (session, sequence) before they enter any log.
- *	  Whenever it is doubtful whether an attempt reached the log, the same
+ *	  Whenever it is unclear whether an attempt reached the log, the same
  *	  command is sent again; the state machine applies it once.  So a change of
  *	  leader delays a command and does not fail it.
  *	- A slot is marked "proposed" before the first attempt that may have an
- *	  effect; that decides between "failed" and "unknown" when the backend's
- *	  patience ends.  A slot whose backend has gone before begins nothing.
+ *	  effect; that decides between "failed" and "unknown" when the backend
+ *	  times out.  A slot whose backend has gone before begins nothing.
  *
  * Changes of membership and leadership are in members.c.
  *
@@ -371,7 +371,7 @@ propose_waiting(PgraftNode *node)
 		(void) propose_batch(node, n);
 }
 
-/* False when there is no room; the command is refused or held back then. */
+/* False when there is no space; the command is refused or held back then. */
 static bool
 reserve_quota(PgraftNode *node, PgraftOperation *op, uint64 *quota)
 {

@@ -43,8 +43,8 @@ typedef struct Check
 	raft_time	began;			/* of the last probe */
 	int			database;		/* PgraftProbeDatabase, of the next one */
 	raft_time	had_slot;		/* when the last probe got a worker slot */
-	uint64		switches;		/* of a slow probe, at the last look */
-	raft_time	asleep_since;	/* the first look that saw this number */
+	uint64		switches;		/* of a slow probe, at the last poll */
+	raft_time	asleep_since;	/* the first poll that saw this number */
 	bool		hangs;
 	int			failures;		/* in a row */
 	raft_time	first_failure;	/* when it began */

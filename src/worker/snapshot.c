@@ -89,7 +89,7 @@ pgraft_turn_snapshot(PgraftNode *node)
 	pgraft_flush_submit_snapshot(node->flush, node->snapshot);
 }
 
-/* Whether the loop is to go on at once, because the snapshot can. */
+/* Whether the loop must continue at once, because the snapshot can. */
 bool
 pgraft_turn_snapshot_goes_on(PgraftNode *node)
 {

@@ -24,7 +24,7 @@
 
 #define QUERY_RETRY_MS 100
 
-static void ask(PgraftNode *node, raft_id member, raft_id newcomer);
+static void send_query(PgraftNode *node, raft_id member, raft_id newcomer);
 static bool decode_answer(const PgraftWireReply *reply, struct raft_member *member);
 
 /* the number of a question is this one with the newcomer's id in its lower half */
@@ -47,13 +47,13 @@ pgraft_query_who_is(PgraftNode *node, raft_id newcomer)
 	queried_at = node->now;
 	for (i = 0; i < config->n_members; i++)
 		if (config->members[i].id != node->identity.node_id)
-			ask(node, config->members[i].id, newcomer);
+			send_query(node, config->members[i].id, newcomer);
 	for (i = 0; i < node->n_newcomers; i++)
-		ask(node, node->newcomers[i].id, newcomer);
+		send_query(node, node->newcomers[i].id, newcomer);
 }
 
 static void
-ask(PgraftNode *node, raft_id member, raft_id newcomer)
+send_query(PgraftNode *node, raft_id member, raft_id newcomer)
 {
 	PgraftWireRequest request;
 	unsigned char buffer[256];

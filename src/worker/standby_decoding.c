@@ -51,7 +51,7 @@ pgraft_query_confirmed(PgraftNode *node)
 
 /* The primary's answer is an acknowledgement like that of a commit. */
 void
-pgraft_hear_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *request)
+pgraft_receive_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *request)
 {
 	PgraftHaShared *shared = pgraft_ha_shared;
 	Reader		reader = begin_reading(request->data, request->length);

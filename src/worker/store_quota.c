@@ -4,9 +4,9 @@
  *	  Whether a command fits into the key-value store, before it enters the log.
  *
  * What is in the log must be applied by every member, so it is too late there to
- * find that there is no room.  An entry takes the same on all members
+ * find that there is no space.  An entry takes the same on all members
  * (kv_memory.c), and the leader knows what is on its way: it lets a command in only
- * if it fits beside all of that.  One that frees as much as it adds always has its room (src/store/cost.c).
+ * if it fits alongside all of that.  One that frees as much as it adds always fits (src/store/cost.c).
  *
  * Members can have different settings and memory.  So each member tells every other how
  * large its store can get, as the first message on each connection (announce.c), and none lets in more
@@ -75,7 +75,7 @@ fits_into_reserve(const PgraftStoreCommand *change, uint64 whole, uint64 growth)
 }
 
 /*
- * What a command needs of the clients' room: in bytes, never too few.  The search for its keys is
+ * What a command needs of the clients' quota: in bytes, never too few.  The search for its keys is
  * spared while new keys would fit.
  */
 static uint64

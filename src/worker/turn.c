@@ -55,7 +55,7 @@ static void record_snapshot_failure(PgraftNode *node, const PgraftError *error);
 static PgraftJob *write_hint(PgraftNode *node, bool sync);
 
 static raft_time snapshot_retry_at = 0;
-static bool snapshot_failure_said = false;
+static bool snapshot_failure_logged = false;
 
 void
 pgraft_turn_updates(PgraftNode *node)
@@ -73,7 +73,7 @@ pgraft_turn_updates(PgraftNode *node)
 		if (update.epoch != 0)
 			settled = write_update(node, &update);
 		if (node->raft == NULL)
-			return;				/* the write failed for good */
+			return;				/* the write failed permanently */
 		for (i = 0; i < update.n_reads; i++)
 			pgraft_service_read_ready(node, &update.reads[i]);
 		apply_update(node, &update);
@@ -396,7 +396,7 @@ finish_snapshot(PgraftNode *node, const PgraftFlushDone *done, const PgraftError
 		pgraft_service_snapshot_done(node, index, error);
 		return;
 	}
-	snapshot_failure_said = false;
+	snapshot_failure_logged = false;
 	pgraft_snapshot_publish(done->snapshot);
 	if (raft_compact(node->raft, node->snapshot_meta,
 					 entries_to_keep(node, index), &first_kept) == RAFT_OK)
@@ -481,25 +481,25 @@ static void
 record_snapshot_failure(PgraftNode *node, const PgraftError *error)
 {
 	snapshot_retry_at = node->now + SNAPSHOT_RETRY_MS;
-	if (!snapshot_failure_said)
+	if (!snapshot_failure_logged)
 		pgraft_report(LOG, error);
-	snapshot_failure_said = true;
+	snapshot_failure_logged = true;
 }
 
 static void
 watch_leader(PgraftNode *node, const struct raft_status *status)
 {
-	static bool said = false;
+	static bool logged = false;
 	raft_time  *missed_since = &node->status.missed_since;
 
 	if (status->leader != 0 || *missed_since == 0 || node->state != PGRAFT_WORKER_RUNNING)
 	{
 		*missed_since = node->now;
-		said = false;
+		logged = false;
 	}
-	if (said || pgraft_find_majority(&node->status) != PGRAFT_MAJORITY_LOST)
+	if (logged || pgraft_find_majority(&node->status) != PGRAFT_MAJORITY_LOST)
 		return;
-	said = true;
+	logged = true;
 	ereport(LOG,
 			(errmsg("pgraft member %u has known no leader for %lu s", status->id,
 					(unsigned long) ((node->now - *missed_since) / 1000)),

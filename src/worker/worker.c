@@ -7,7 +7,7 @@
  * The loop sleeps until a socket, the latch (a request), the flush thread or
  * the engine's next deadline needs it.  It never waits for a disk or a peer.
  * Errors inside a turn end the worker with status 1: the postmaster starts it
- * again after a second and it goes on from what is durable.  A state that
+ * again after a second and it continues from what is durable.  A state that
  * cannot be trusted does not end it: it stays, as "failed", and tells why.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -155,7 +155,7 @@ run_turn(void)
 	node.now = pgraft_monotonic_ms();
 	pgraft_peers_open(&node);
 
-	/* what is durable is said before the engine looks at how long it took */
+	/* what is durable is reported before the engine checks how long it took */
 	pgraft_turn_take_flushed(&node);
 	if (node.raft != NULL)
 	{
