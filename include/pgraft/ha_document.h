@@ -1,45 +1,39 @@
 /*-------------------------------------------------------------------------
  *
  * ha_document.h
- *	  The cluster document: which member is the PostgreSQL primary, and all
- *	  that is needed to replace it without losing an acknowledged transaction
- *	  (src/document).
+ *	  The cluster document: which member is the PostgreSQL primary, and everything needed to
+ *	  replace it without losing an acknowledged commit.  See src/document/README.md.
  *
- * A replicated state machine: changed only by applying a PgraftHaCommand that
- * consensus has committed, in log order, alike on every member.  Pure: no
- * clock, no setting, no PostgreSQL server code, no allocation; compiled for
- * unit tests, too.  Times are in the commands.
+ * The document is a replicated state machine.  It changes only when a committed PgraftHaCommand is
+ * applied, in log order, so it is identical on every member.  The code is pure: it uses no clock,
+ * setting, allocation or server code, and is also compiled into the unit tests.  Times come with
+ * the commands.
  *
- * Words
- *	epoch		grows by one with each attempt to have a primary.  A server
- *				accepts writes only as the primary of the newest epoch.
- *	data member	a member with a PostgreSQL server that can become primary; it
- *				has announced itself (MEMBER).  Witnesses never do.
- *	sync set	(S, k): S are data members, the primary among them; an
- *				acknowledged commit is durable on the primary and on k others
- *				of S.  So whoever has the reports of |S| - k members of S has
- *				heard of every acknowledged commit.  While a set is being
- *				replaced two are in force, and both must be satisfied.
- *	mode		quorum: as above, k shrinks by committed steps when standbys are
- *				lost.  strict: it does not, commits wait.  async: k = 0, and when
- *				the primary is lost a member that lacks at most maximum_lag bytes
- *				of what the primary was last known to have may be chosen.
- *	report		what a sealed member says of its WAL: it has the WAL of primary
- *				epoch `wal_epoch` up to `lsn`, and will acknowledge nothing of
- *				an older epoch any more.
- *	fault		why a member that answers could not work as the primary.  Such a
+ * Terms
+ *	epoch		one attempt to have a primary.  A server accepts writes only as the
+ *				primary of the newest epoch.
+ *	data member	a member whose PostgreSQL server can become the primary, and that has
+ *				announced itself with MEMBER.  Witnesses never do.
+ *	sync set	(S, k), where S are data members including the primary.  An acknowledged
+ *				commit is durable on the primary and on k others of S, so the reports of
+ *				|S| - k members of S cover every acknowledged commit.  While a set is
+ *				being replaced, two are in force, and the reports must cover both.
+ *	mode		quorum: k is lowered by committed commands when standbys are lost.
+ *				strict: k is not lowered, and commits wait.  async: k = 0, and a failover
+ *				may choose a member that is at most maximum_lag bytes behind the primary's
+ *				last recorded position.
+ *	report		a sealed member's statement that it has the WAL of epoch `wal_epoch` up to
+ *				`lsn`, and will never again confirm WAL of an older epoch.
+ *	fault		the reason why a responsive member could not work as the primary.  Such a
  *				member is chosen last, and such a primary resigns.
- *	backoff step	a recent failover for silence or a fault.  Each one doubles the
- *				timeouts.
+ *	backoff		the number of recent failovers for silence or a fault.  Each one doubles
+ *				the timeouts.
  *
- * The course of a failover: BEGIN_EPOCH -> phase SEALING, every data member
- * seals itself and sends REPORT -> applying the report that completes the
- * quorum chooses the primary (greatest wal_epoch, then lsn, then who is not delayed
- * and has little to replay, then priority, then the primary's C library, then smallest id):
- * phase ASSIGNED -> the chosen one promotes and sends PROMOTED -> phase STEADY.
- * Every step may be taken up by the next leader;
- * a command for another epoch or phase than the current one changes nothing.
- * Members that are not to lead (role_flags.c) report like others, and are passed over.
+ * A failover starts with BEGIN_EPOCH (phase SEALING).  Every data member seals itself and sends
+ * REPORT.  The report that completes the quorum determines the primary (phase ASSIGNED), which
+ * promotes itself and sends PROMOTED (phase STEADY).  The next leader can continue from any step,
+ * and a command for another epoch or phase changes nothing.  Members that may not become the
+ * primary (role_flags.c) report like the others, but are not chosen.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -66,12 +60,11 @@ typedef enum PgraftHaPhase
 	PGRAFT_HA_SEALING,			/* reports are being collected */
 	PGRAFT_HA_ASSIGNED,			/* document.primary must promote itself */
 	PGRAFT_HA_STEADY,			/* document.primary is primary of the epoch */
-	PGRAFT_HA_DRAINING			/* switchover: the primary stops writing,
-								 * demotes itself and reports; still primary
-								 * of the epoch */
+	PGRAFT_HA_DRAINING			/* switchover: the primary is still in charge,
+								 * and hands over */
 } PgraftHaPhase;
 
-/* "none", "sealing", "assigned", "steady", "draining" */
+/* Returns "none", "sealing", "assigned", "steady" or "draining"; "?" for an unknown value. */
 extern const char *pgraft_ha_phase_name(int phase);
 
 typedef enum PgraftHaSyncMode
@@ -81,13 +74,13 @@ typedef enum PgraftHaSyncMode
 	PGRAFT_HA_ASYNC
 } PgraftHaSyncMode;
 
-/* "quorum", "strict", "async" */
+/* Returns "quorum", "strict" or "async"; "?" for an unknown value. */
 extern const char *pgraft_ha_mode_name(int mode);
 
 /*
- * A member of a sync set that was removed from the cluster, or came back under
- * another incarnation: its id with this bit.  It counts as a member of the set
- * and can never report again.
+ * This bit is set in the id of a sync set member that was removed from the cluster, or that
+ * rejoined with another incarnation.  The entry still counts toward the size of the set, but can
+ * never report.
  */
 #define PGRAFT_HA_GONE 0x80000000u
 
@@ -100,20 +93,20 @@ typedef struct PgraftHaSyncSet
 
 typedef enum PgraftHaMemberState
 {
-	PGRAFT_HA_MEMBER_NEW = 0,	/* announced; never seen to follow */
-	PGRAFT_HA_MEMBER_STREAMING, /* follows the primary of the epoch */
-	PGRAFT_HA_MEMBER_LAGGING,	/* known, not following now */
-	PGRAFT_HA_MEMBER_REWIND,	/* has WAL that history does not: must be
-								 * rewound */
-	PGRAFT_HA_MEMBER_RECLONE	/* rewinding would not do */
+	PGRAFT_HA_MEMBER_NEW = 0,	/* announced, but has never streamed */
+	PGRAFT_HA_MEMBER_STREAMING, /* streams from the primary of the epoch */
+	PGRAFT_HA_MEMBER_LAGGING,	/* is not streaming now */
+	PGRAFT_HA_MEMBER_REWIND,	/* has diverged and must be rewound */
+	PGRAFT_HA_MEMBER_RECLONE	/* must be cloned; a rewind is not enough */
 } PgraftHaMemberState;
 
+/* Returns "new", "streaming", "lagging", "rewind" or "reclone"; "?" for an unknown value. */
 extern const char *pgraft_ha_member_state_name(int state);
 
 /* Why an epoch began.  These numbers are in the log: add new ones at the end. */
 typedef enum PgraftHaCause
 {
-	PGRAFT_HA_CAUSE_NONE = 0,	/* not recorded; as a fault: none */
+	PGRAFT_HA_CAUSE_NONE = 0,	/* not recorded, or no fault */
 	PGRAFT_HA_CAUSE_FIRST,
 	PGRAFT_HA_CAUSE_SWITCHOVER,
 	PGRAFT_HA_CAUSE_OPERATOR,
@@ -121,15 +114,15 @@ typedef enum PgraftHaCause
 	PGRAFT_HA_CAUSE_RESTARTED,
 	PGRAFT_HA_CAUSE_REMOVED,
 	PGRAFT_HA_CAUSE_NOT_PROMOTED,
-	/* from here on, each failover is a backoff step */
+	/* a failover for any cause below raises the backoff */
 	PGRAFT_HA_CAUSE_SILENT,
 	PGRAFT_HA_CAUSE_WORKER_HANGS,
-	/* from here on, each is a fault, too */
+	/* the causes below are also faults */
 	PGRAFT_HA_CAUSE_DISK_HANGS,
 	PGRAFT_HA_CAUSE_POSTMASTER_HANGS,
 	PGRAFT_HA_CAUSE_UNREACHABLE,
 	PGRAFT_HA_CAUSE_NO_SPACE,
-	/* since the format version PGRAFT_SINCE_LOGINS */
+	/* since format version PGRAFT_SINCE_LOGINS */
 	PGRAFT_HA_CAUSE_NO_SESSIONS,
 	PGRAFT_HA_CAUSE_LOG_BLOCKED
 } PgraftHaCause;
@@ -140,25 +133,27 @@ typedef enum PgraftHaCause
 /* Returns a stable code such as "disk_hangs"; "unknown" for PGRAFT_HA_CAUSE_NONE. */
 extern const char *pgraft_ha_cause_name(int cause);
 
-/* Returns the cause as the reason of an epoch: "the primary was silent". */
+/* Returns the text that the history shows for a cause, such as "the primary was silent". */
 extern const char *pgraft_ha_cause_text(int cause);
+
+/* Returns whether the cause is a fault. */
 extern bool pgraft_ha_is_fault(int cause);
 
-/* What a member is not for: bits of PgraftHaMember.limits. */
+/* Role flags, the bits of PgraftHaMember.role_flags. */
 #define PGRAFT_HA_NEVER_PRIMARY 0x01	/* unless an operator forces it */
-#define PGRAFT_HA_NO_READERS 0x02	/* clients that only read go elsewhere */
+#define PGRAFT_HA_NO_READERS 0x02	/* read-only clients are not sent here */
 #define PGRAFT_HA_ALL_ROLE_FLAGS 0x03
 
-/* At which sites the standbys are for which the commits of a primary wait. */
+/* The sites from which a primary takes its synchronous standbys. */
 typedef enum PgraftHaSites
 {
 	PGRAFT_HA_SITES_ANY = 0,
-	PGRAFT_HA_SITES_SAME,		/* at the primary's; a member of another site
-								 * becomes the primary only by hand */
-	PGRAFT_HA_SITES_OTHER		/* at others, so that one site can be lost */
+	PGRAFT_HA_SITES_SAME,		/* its own; a member at another site is
+								 * promoted only manually */
+	PGRAFT_HA_SITES_OTHER		/* other sites, so that one site can be lost */
 } PgraftHaSites;
 
-/* "any", "same", "other" */
+/* Returns "any", "same" or "other"; "?" for an unknown value. */
 extern const char *pgraft_ha_sites_name(int sites);
 
 typedef struct PgraftHaMember
@@ -166,119 +161,112 @@ typedef struct PgraftHaMember
 	uint32		id;
 	uint64		incarnation;	/* of the membership that announced it */
 	int			state;			/* PgraftHaMemberState */
-	int			priority;		/* pgraft.failover_priority: who is preferred
-								 * among those that have equal WAL */
+	int			priority;		/* pgraft.failover_priority; breaks ties
+								 * between members with equal WAL */
 	uint32		port;			/* of PostgreSQL */
 	char		host[PGRAFT_HA_HOST_SIZE];
-	uint64		kept_lsn;		/* every server keeps WAL from here on for it;
-								 * 0 = not said yet.  Of the primary: from
-								 * here on WAL may be missing in the archive */
-	char		fingerprint[PGRAFT_HA_SECRET_SIZE]; /* of what its walreceiver
-													 * proves itself with
-													 * (secret.c) */
-	char		problems[PGRAFT_HA_REASON_SIZE];	/* as it says itself
+	uint64		kept_lsn;		/* every server retains WAL from here on for
+								 * this member; 0 = unknown. For the primary:
+								 * WAL from here on may not be archived yet */
+	char		fingerprint[PGRAFT_HA_SECRET_SIZE]; /* of its walreceiver's
+													 * secret (secret.c) */
+	char		problems[PGRAFT_HA_REASON_SIZE];	/* self-reported
 													 * (problems.c); "" = none */
-	bool		delayed;		/* replays late on purpose
-								 * (recovery_min_apply_delay): is chosen only
-								 * if nobody else has everything */
+	bool		delayed;		/* has recovery_min_apply_delay; chosen only
+								 * if no other member has every commit */
 	uint32		role_flags;		/* PGRAFT_HA_NEVER_PRIMARY and others */
 	int			sites;			/* PgraftHaSites, while it is the primary */
-	char		site[PGRAFT_HA_SITE_SIZE];	/* where it stands; "" = not said */
-	int			fault;			/* PgraftHaCause, as the leader has recorded */
+	char		site[PGRAFT_HA_SITE_SIZE];	/* "" = not set */
+	int			fault;			/* PgraftHaCause, recorded by the leader */
 	/* its report for document.epoch */
 	bool		reported;
-	int64		replay_time;	/* microseconds that it needs to replay what
-								 * it has, as it estimates */
+	int64		replay_time;	/* estimated microseconds to replay its WAL */
 	uint64		wal_epoch;
 	uint32		timeline;
 	uint64		lsn;
 } PgraftHaMember;
 
-/* The reason of an epoch that "pgraft_failover(target, true)" began.  It is in the log: do not change it. */
+/* The reason of an epoch begun by "pgraft_failover(target, true)".  It is in the log: do not change it. */
 #define PGRAFT_HA_LOSS_ACCEPTED "failover by an operator, loss accepted"
 
 typedef struct PgraftHaEpoch
 {
 	uint64		epoch;
 	int64		began_at;		/* microseconds since the Unix epoch */
-	int64		ended_at;		/* promoted, or given up; 0 = under way */
+	int64		ended_at;		/* promoted or superseded; 0 = in progress */
 	int64		duration;		/* microseconds without a working primary,
-								 * never from two clocks' difference; 0 = not
-								 * known */
+								 * never computed across two clocks; 0 =
+								 * unknown */
 	int			cause;			/* PgraftHaCause */
 	uint32		old_primary;	/* 0 = none */
 	uint32		new_primary;	/* 0 = none was chosen */
-	bool		promoted;		/* false: this epoch came to nothing (yet) */
+	bool		promoted;		/* false = no promotion, so far */
 	uint32		timeline;		/* of the promotion */
 	uint64		fork_lsn;		/* where that timeline begins */
-	uint64		tag;			/* tells promotions of equal numbers apart */
-	uint64		base_epoch;		/* whose WAL the new primary had when it was
+	uint64		tag;			/* distinguishes promotions with the same
+								 * timeline number */
+	uint64		base_epoch;		/* epoch of the new primary's WAL when it was
 								 * chosen */
-	uint64		base_lsn;		/* and up to where; 0 = not known */
-	bool		lagged;			/* chosen without enough reports: in mode
-								 * async, or by an operator who accepted a
-								 * loss */
-	uint64		lag;			/* and how many bytes it then lacked of what
-								 * the old primary was last known to have */
+	uint64		base_lsn;		/* end of that WAL; 0 = unknown */
+	bool		lagged;			/* chosen without enough reports, in async
+								 * mode or by an operator */
+	uint64		lag;			/* if so, bytes behind the old primary's last
+								 * known position */
 	char		reason[PGRAFT_HA_REASON_SIZE];
 } PgraftHaEpoch;
 
-/* Microseconds that a switchover may take unless somebody asks for another time. */
+/* The default timeout of a switchover, in microseconds. */
 #define PGRAFT_HA_SWITCHOVER_TIMEOUT INT64CONST(30000000)
 
 typedef struct PgraftHaDocument
 {
-	int			format_version; /* of the cluster (version.h): which fields
-								 * the document has */
+	int			format_version; /* the cluster's format version (version.h) */
 	uint64		system_identifier;	/* of the PostgreSQL cluster; 0 = none yet */
 	uint64		epoch;
 	int			phase;			/* PgraftHaPhase */
 	uint32		primary;		/* of the epoch; 0 while sealing */
 	uint32		old_primary;	/* of the newest epoch that had one */
 	uint64		primary_epoch;	/* newest epoch that was promoted */
-	bool		paused;			/* maintenance: nothing automatic */
+	bool		paused;			/* maintenance: no automatic failover */
 	int			mode;			/* PgraftHaSyncMode */
-	int			wanted_k;		/* that many standbys where there are so many */
-	uint64		maximum_lag;	/* bytes; of mode async */
-	uint64		primary_lsn;	/* the primary had so much WAL */
-	int64		primary_lsn_at; /* when it said so */
+	int			wanted_k;		/* configured k, if there are enough standbys */
+	uint64		maximum_lag;	/* bytes; for async mode */
+	uint64		primary_lsn;	/* the primary's last recorded position */
+	int64		primary_lsn_at; /* when it was recorded */
 	uint64		changes;		/* commands that changed the document */
 	PgraftHaSyncSet sync;		/* in force */
 	PgraftHaSyncSet next_sync;	/* n = 0, or in force as well */
-	uint64		sync_generation;	/* grows with every change of the two */
+	uint64		sync_generation;	/* incremented when either set changes */
 	/* switchover */
-	uint32		switchover_target;	/* 0 = best; with phase DRAINING or the
-									 * SEALING that follows */
-	uint32		switchover_from;	/* who demoted itself for it; 0 = no
+	uint32		switchover_target;	/* 0 = the best member; valid in DRAINING
+									 * and the following SEALING */
+	uint32		switchover_from;	/* the primary that hands over; 0 = no
 									 * switchover */
-	int64		switchover_timeout; /* microseconds from its begin, by the
-									 * leader's monotonic clock; then it is
-									 * given up */
-	uint64		switchover_serial;	/* grows with each one; tells them apart */
+	int64		switchover_timeout; /* microseconds until it is aborted, by
+									 * the leader's monotonic clock */
+	uint64		switchover_serial;	/* incremented for each switchover */
 	uint64		switchover_lsn; /* where the old primary stopped; 0 = not yet */
-	char		abort_reason[PGRAFT_HA_REASON_SIZE];	/* why the last one was;
-														 * "" = it was not, or
-														 * is under way */
-	int64		scheduled_at;	/* a switchover is to begin then; 0 = none is */
+	char		abort_reason[PGRAFT_HA_REASON_SIZE];	/* why the last one was
+														 * aborted, or "" */
+	int64		scheduled_at;	/* start of a scheduled switchover; 0 = none */
 	uint32		scheduled_target;	/* 0 = best */
-	uint32		force_target;	/* SEALING: becomes primary once it reported,
-								 * whatever others have; 0 = no such thing */
-	/* a primary that has resigned, until the next promotion */
+	uint32		force_target;	/* becomes the primary once it has reported,
+								 * whatever WAL others have; 0 = none */
+	/* set by a resignation, until the next promotion */
 	bool		resigned;
 	uint64		acknowledged_lsn;	/* end of its last acknowledged commit; 0
 									 * = it has acknowledged none */
 	uint32		successor;		/* SEALING: its report is awaited; 0 = none */
 
 	/*
-	 * patience; use pgraft_ha_failover_timeout() and
-	 * pgraft_ha_stall_timeout()
+	 * use pgraft_ha_failover_timeout() and pgraft_ha_stall_timeout() to read
+	 * these
 	 */
 	uint32		failover_timeout;	/* milliseconds */
 	uint32		stall_timeout;	/* milliseconds; 0 = neither is recorded */
 	uint32		backoff_steps;
-	uint32		election_timeout;	/* milliseconds; no lease of the primary
-									 * lasts longer than half; 0 = not
-									 * recorded */
+	uint32		election_timeout;	/* milliseconds, at least twice the
+									 * primary's lease; 0 = not recorded */
 	int			n_members;
 	PgraftHaMember members[PGRAFT_HA_MAX_MEMBERS];	/* ascending id */
 	int			n_history;
@@ -288,8 +276,8 @@ typedef struct PgraftHaDocument
 /* ----------------------------------------------------------------
  * Commands
  *
- * Every command has the fields of PgraftHaCommand.  The struct of its kind says what a
- * command does, and has its other fields.  A kind without a struct has no other fields.
+ * Every command has the fields of PgraftHaCommand.  The struct for each kind describes the
+ * command and holds its other fields.  A kind without a struct has no other fields.
  * ----------------------------------------------------------------
  */
 
@@ -311,9 +299,9 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_SWITCHOVER,
 	PGRAFT_HA_DEMOTED,
 	PGRAFT_HA_SWITCHOVER_ABORT,
-	/* Maintenance begins: no failover happens by itself. */
+	/* Starts maintenance, which disables automatic failover. */
 	PGRAFT_HA_PAUSE,
-	/* Maintenance ends. */
+	/* Ends maintenance. */
 	PGRAFT_HA_RESUME,
 	PGRAFT_HA_FORCE,
 	PGRAFT_HA_DRAINED,
@@ -321,17 +309,17 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_MODE,
 
 	/*
-	 * Mode async: the leader waits for no more reports.  The best of the
-	 * members that reported becomes primary if it is close enough.
+	 * Async mode: the leader stops waiting for reports.  The best member that
+	 * has reported becomes the primary, if its lag is small enough.
 	 */
 	PGRAFT_HA_ACCEPT_LAG,
 	PGRAFT_HA_SCHEDULE,
-	/* No switchover is scheduled any more. */
+	/* Cancels the scheduled switchover. */
 	PGRAFT_HA_CANCEL_SCHEDULE,
 	PGRAFT_HA_SWITCHOVER_TARGET,
 	PGRAFT_HA_PROBLEMS,
 	PGRAFT_HA_ROLE_FLAGS,
-	/* since the format version PGRAFT_SINCE_TIMEOUTS */
+	/* since format version PGRAFT_SINCE_TIMEOUTS */
 	PGRAFT_HA_TIMEOUTS,
 	PGRAFT_HA_FORGIVE,
 	PGRAFT_HA_FAULT,
@@ -341,9 +329,10 @@ typedef enum PgraftHaCommandKind
 
 #define PGRAFT_HA_LAST_KIND PGRAFT_HA_OUTAGE
 
-/* The reason of an epoch, where members do something else because of it. */
+/* The reason of an epoch for a dead primary.  pgraft_ha_last_wal_may_come() compares this text. */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
 
+/* Returns the name of a PgraftHaCommandKind, such as "begin_epoch"; "?" for an unknown value. */
 extern const char *pgraft_ha_command_name(int kind);
 
 /* Where a member's WAL ends. */
@@ -357,8 +346,8 @@ typedef struct PgraftHaWalEnd
 } PgraftHaWalEnd;
 
 /*
- * A data member announces itself, or what has changed about it.  The first one fixes
- * the system identifier; a member with another identifier is refused.
+ * A data member announces itself, or a change of its settings.  The first announcement fixes the
+ * system identifier; a member with another one is refused.
  */
 typedef struct PgraftHaMemberCommand
 {
@@ -376,17 +365,16 @@ typedef struct PgraftHaMemberCommand
 typedef struct PgraftHaBeginEpochCommand
 {
 	bool		forced;			/* also while the cluster is paused */
-	int			cause;			/* PgraftHaCause; none = an operator's wish */
+	int			cause;			/* PgraftHaCause; none = an operator's request */
 	int64		undetected_for; /* microseconds since the primary last worked */
 	char		reason[PGRAFT_HA_REASON_SIZE];
 } PgraftHaBeginEpochCommand;
 
-/* `member` is sealed and says what WAL it has.  It must name its incarnation. */
+/* `member` is sealed and reports the end of its WAL.  The incarnation is required. */
 typedef struct PgraftHaReportCommand
 {
 	PgraftHaWalEnd wal;
-	int64		replay_time;	/* microseconds that it needs to replay this
-								 * WAL */
+	int64		replay_time;	/* estimated microseconds to replay this WAL */
 } PgraftHaReportCommand;
 
 /* `member` was promoted as the primary of the epoch. */
@@ -397,14 +385,13 @@ typedef struct PgraftHaPromotedCommand
 	uint64		tag;
 	int64		known_for;		/* microseconds since it learned that there is
 								 * no primary */
-	uint64		system_identifier;	/* of its data, which are the cluster's
-									 * from now on; 0 = as before */
+	uint64		system_identifier;	/* becomes the cluster's; 0 = unchanged */
 } PgraftHaPromotedCommand;
 
 /*
- * The primary, `member`, begins to replace the sync set.  While another change is under
- * way, the two sets in force are merged.  Below the format version PGRAFT_SINCE_TIMEOUTS only k = 0 is
- * accepted then, or the set that was to be replaced.
+ * The primary, `member`, begins to replace the sync set.  If another change is in progress, the two
+ * sets in force are merged.  Before format version PGRAFT_SINCE_TIMEOUTS, such a change can be
+ * replaced only with k = 0 or with the old set.
  */
 typedef struct PgraftHaSyncBeginCommand
 {
@@ -413,35 +400,34 @@ typedef struct PgraftHaSyncBeginCommand
 } PgraftHaSyncBeginCommand;
 
 /*
- * Commits of the primary, `member`, wait for the next set, and since then k others of
- * that set were seen to have everything that the primary had.
+ * The primary, `member`, completes the change.  Its commits wait for the next set, and k standbys
+ * of that set have confirmed all WAL that was flushed before the change.
  */
 typedef struct PgraftHaSyncEndCommand
 {
 	uint64		generation;		/* sync_generation of the document */
-	uint64		primary_lsn;	/* the primary has so much WAL */
+	uint64		primary_lsn;	/* end of the primary's WAL */
 } PgraftHaSyncEndCommand;
 
-/* What the primary sees of `member`, or the member says of itself. */
+/* Records the state of `member`, as observed by the primary or by the member itself. */
 typedef struct PgraftHaMemberStateCommand
 {
 	int			state;			/* STREAMING or LAGGING; REWIND or RECLONE */
 } PgraftHaMemberStateCommand;
 
-/* `member` is to take over; 0 = whoever is best. */
+/* Starts a switchover to `member`; 0 = the best candidate. */
 typedef struct PgraftHaSwitchoverCommand
 {
-	uint64		serial;			/* switchover_serial of the document: a late
-								 * copy of a switchover that was given up
-								 * begins no other */
-	int64		timeout;		/* microseconds; then it is given up */
+	uint64		serial;			/* the document's switchover_serial, so that a
+								 * late duplicate starts nothing */
+	int64		timeout;		/* microseconds until it is aborted */
 } PgraftHaSwitchoverCommand;
 
 /*
- * The primary, `member`, is a standby now.  This counts as its report, and begins
- * epoch + 1 like BEGIN_EPOCH.  In DRAINING only switchover_target (or, when 0, another
- * than `member`) can be chosen from then on, and only with all WAL that was reported.
- * In STEADY the primary was restarted; while paused it is assigned again at once.
+ * The primary, `member`, has become a standby.  The command begins epoch + 1 and counts as that
+ * member's report.  After DRAINING, only switchover_target can be chosen (if that is 0, any other
+ * member), and only if it has all reported WAL.  After STEADY, the primary was restarted; if the
+ * cluster is paused, it is assigned again at once.
  */
 typedef struct PgraftHaDemotedCommand
 {
@@ -450,8 +436,8 @@ typedef struct PgraftHaDemotedCommand
 } PgraftHaDemotedCommand;
 
 /*
- * The switchover takes too long and is given up.  In DRAINING the old primary goes on;
- * after DEMOTED or DRAINED any member with all WAL may be chosen.
+ * Aborts the switchover.  In DRAINING the old primary continues.  After DEMOTED or DRAINED, any
+ * member with all WAL may be chosen.
  */
 typedef struct PgraftHaSwitchoverAbortCommand
 {
@@ -459,8 +445,8 @@ typedef struct PgraftHaSwitchoverAbortCommand
 } PgraftHaSwitchoverAbortCommand;
 
 /*
- * An operator accepts a loss of data: epoch + 1 begins, and `member` becomes its primary
- * as soon as it has reported, whatever others may have.
+ * An operator accepts data loss.  Begins epoch + 1, in which `member` becomes the primary as soon
+ * as it has reported, whatever WAL the others have.
  */
 typedef struct PgraftHaForceCommand
 {
@@ -468,9 +454,9 @@ typedef struct PgraftHaForceCommand
 } PgraftHaForceCommand;
 
 /*
- * What DEMOTED says, said before the demotion by a primary that is fenced, has no
- * session left and acknowledges nothing of this epoch any more unless the switchover is
- * given up before this is applied.  Its WAL may grow by what nobody waits for.
+ * Like DEMOTED, but sent before the demotion.  The primary is fenced and has terminated its
+ * sessions.  It acknowledges no further commit in this epoch, unless the switchover is aborted
+ * before this command is applied.  Its WAL may still grow by records that no client waits for.
  */
 typedef struct PgraftHaDrainedCommand
 {
@@ -479,15 +465,15 @@ typedef struct PgraftHaDrainedCommand
 	int64		stopped_for;	/* microseconds since it accepted writes */
 } PgraftHaDrainedCommand;
 
-/* What the primary, `member`, knows of positions in the WAL. */
+/* The primary, `member`, records its WAL position and the WAL that each member still needs. */
 typedef struct PgraftHaPositionsCommand
 {
-	uint64		primary_lsn;	/* the primary has so much WAL */
+	uint64		primary_lsn;	/* end of the primary's WAL */
 	int			n;
 	uint32		members[PGRAFT_HA_MAX_MEMBERS]; /* ids, ascending */
-	uint64		kept_lsn[PGRAFT_HA_MAX_MEMBERS];	/* of each: where the WAL
-													 * begins that it still
-													 * needs; 0 = not known */
+	uint64		kept_lsn[PGRAFT_HA_MAX_MEMBERS];	/* oldest WAL that each
+													 * still needs; 0 =
+													 * unknown */
 } PgraftHaPositionsCommand;
 
 /* The primary, `member`, records its settings of synchronous replication. */
@@ -496,31 +482,31 @@ typedef struct PgraftHaModeCommand
 	int			mode;			/* PgraftHaSyncMode */
 	int			wanted_k;
 	uint64		maximum_lag;	/* bytes */
-	uint64		primary_lsn;	/* the primary has so much WAL */
+	uint64		primary_lsn;	/* end of the primary's WAL */
 } PgraftHaModeCommand;
 
-/* A switchover to `member` (0 = whoever is best) for later.  Replaces an earlier one. */
+/* Schedules a switchover to `member` (0 = the best candidate).  Replaces an earlier schedule. */
 typedef struct PgraftHaScheduleCommand
 {
-	int64		delay;			/* microseconds from the command's time on */
+	int64		delay;			/* microseconds after the command's time */
 } PgraftHaScheduleCommand;
 
-/* The primary chooses `member` for a switchover that named nobody. */
+/* The primary chooses `member` as the target of a switchover that has none. */
 typedef struct PgraftHaSwitchoverTargetCommand
 {
 	uint64		serial;			/* switchover_serial of the document */
 } PgraftHaSwitchoverTargetCommand;
 
-/* `member` says what is out of order there. */
+/* `member` reports its current problems. */
 typedef struct PgraftHaProblemsCommand
 {
-	char		problems[PGRAFT_HA_REASON_SIZE];	/* all of it; "" = nothing */
+	char		problems[PGRAFT_HA_REASON_SIZE];	/* all of them; "" = none */
 } PgraftHaProblemsCommand;
 
 /*
- * `member` says what it is not for, and where it stands.  Releases before this one skip the
- * command, and would choose another primary.  So it is proposed only when the cluster has the
- * format version PGRAFT_SINCE_ROLE_FLAGS (version.h).
+ * `member` announces its role flags and its site.  Older releases skip this command and would
+ * choose another primary, so it is proposed only from format version PGRAFT_SINCE_ROLE_FLAGS on
+ * (version.h).
  */
 typedef struct PgraftHaRoleFlagsCommand
 {
@@ -529,42 +515,45 @@ typedef struct PgraftHaRoleFlagsCommand
 	char		site[PGRAFT_HA_REASON_SIZE];
 } PgraftHaRoleFlagsCommand;
 
-/* The primary, `member`, records its timeouts.  Other values of the first two forgive all backoff steps. */
+/* The primary, `member`, records its timeouts.  A change of the first two resets the backoff. */
 typedef struct PgraftHaTimeoutsCommand
 {
 	uint32		failover_timeout;	/* milliseconds */
 	uint32		stall_timeout;
-	uint32		election_timeout;	/* since the format version
-									 * PGRAFT_SINCE_LEASE_BOUND; 0 = as before */
-	bool		keeps_backoff;	/* only the primary has changed, no setting */
+	uint32		election_timeout;	/* since PGRAFT_SINCE_LEASE_BOUND; 0 =
+									 * unchanged */
+	bool		keeps_backoff;	/* the values differ only because the primary
+								 * is new */
 } PgraftHaTimeoutsCommand;
 
-/* The primary has worked for a while, so one backoff step is forgiven. */
+/* Lowers the backoff by one step, because the primary has been stable for a while. */
 typedef struct PgraftHaForgiveCommand
 {
-	uint32		backoff_steps;	/* of the document: a copy forgives no other */
+	uint32		backoff_steps;	/* the document's value, so that a duplicate
+								 * has no effect */
 } PgraftHaForgiveCommand;
 
-/* The leader records what keeps `member` from working as the primary. */
+/* The leader records or clears the fault that keeps `member` from working as the primary. */
 typedef struct PgraftHaFaultCommand
 {
 	int			fault;			/* PgraftHaCause; none = it has recovered */
 } PgraftHaFaultCommand;
 
 /*
- * The primary, `member`, is unhealthy.  It is fenced, and acknowledges nothing of this epoch any
- * more.  Begins epoch + 1, in which the report of one member with its last acknowledged commit
- * suffices.  This is no report: a server whose disk hangs does not know where its WAL will end.
+ * The primary, `member`, is unhealthy and resigns.  It is fenced, and acknowledges no further
+ * commit in this epoch.  Begins epoch + 1, in which one report that covers its last acknowledged
+ * commit is enough.  The command is not a report, because a server whose disk hangs does not know
+ * where its WAL will end.
  */
 typedef struct PgraftHaResignCommand
 {
 	int			fault;			/* PgraftHaCause */
-	uint32		successor;		/* has every acknowledged commit, as it seems */
+	uint32		successor;		/* appears to have every acknowledged commit */
 	uint64		acknowledged_lsn;	/* see PgraftHaDocument */
 	int64		unhealthy_for;	/* microseconds */
 } PgraftHaResignCommand;
 
-/* A member has seen the outage before this epoch last longer than the history says. */
+/* Corrects the history: the outage before this epoch lasted longer than recorded. */
 typedef struct PgraftHaOutageCommand
 {
 	int64		duration;		/* microseconds */
@@ -573,13 +562,12 @@ typedef struct PgraftHaOutageCommand
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
-	uint64		epoch;			/* for which it is; most kinds change no other
-								 * epoch */
-	uint32		member;			/* whom it is about, or who says it */
-	uint64		incarnation;	/* of that member; 0 = not said */
+	uint64		epoch;			/* most kinds are ignored in any other epoch */
+	uint32		member;			/* the subject or the sender */
+	uint64		incarnation;	/* of that member; 0 = not given */
 	int64		time;			/* microseconds since the Unix epoch */
-	int			format_version; /* of the cluster when it was proposed: fields
-								 * of a greater one are missing */
+	int			format_version; /* the cluster's format version when it was
+								 * proposed; newer fields are absent */
 	union
 	{
 		PgraftHaMemberCommand member;
@@ -605,111 +593,128 @@ typedef struct PgraftHaCommand
 		PgraftHaFaultCommand fault;
 		PgraftHaResignCommand resign;
 		PgraftHaOutageCommand outage;
-	}			as;				/* the one that is named like the kind */
+	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 
 typedef enum PgraftHaResult
 {
 	PGRAFT_HA_DONE = 0,			/* the document changed */
-	PGRAFT_HA_UNCHANGED,		/* it says so already */
+	PGRAFT_HA_UNCHANGED,		/* the command had no effect */
 	PGRAFT_HA_STALE,			/* for another epoch, phase or generation */
-	PGRAFT_HA_REFUSED			/* contradicts the rules; see why */
+	PGRAFT_HA_REFUSED			/* violates a rule; see *why */
 } PgraftHaResult;
 
+/* Initializes an empty document, in phase NONE. */
 extern void pgraft_ha_document_init(PgraftHaDocument *document);
 
 /* Applies the log entry that raises the cluster's format version. */
 extern void pgraft_ha_document_set_format_version(PgraftHaDocument *document, int format_version);
 
 /*
- * Applies one committed command.  *why (static storage) says what became of
- * it, for the log: one line per transition, "" when there is nothing to tell.
+ * Applies one committed command, and returns whether it changed the document or why it did not.
+ * Sets *why to a static one-line message for the server log, or to "" if there is nothing to log.
  */
 extern PgraftHaResult pgraft_ha_document_apply(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
 
-/* Whether the reports suffice for every sync set in force. */
+/* Returns whether all but k members of each sync set in force have reported. */
 extern bool pgraft_ha_reports_suffice(const PgraftHaDocument *document);
 
 /*
- * Whether WAL of `wal_epoch` up to `lsn` has every acknowledged commit, if the last one of the
- * newest promoted primary ends at `acknowledged_lsn` (0 = it has acknowledged none).
+ * Returns whether WAL of `wal_epoch` up to `lsn` contains every acknowledged commit, given that the
+ * last one of the newest promoted primary ends at `acknowledged_lsn` (0 = it has acknowledged
+ * none).
  */
 extern bool pgraft_ha_has_acknowledged(const PgraftHaDocument *document, uint64 acknowledged_lsn,
 									   uint64 wal_epoch, uint64 lsn);
 
 /*
- * Return the timeouts in force, in milliseconds: what the primary has recorded, doubled for each
- * backoff step.  The caller's own setting applies until a primary has recorded one.
+ * Return the timeouts in force, in milliseconds: the values that the primary has recorded, doubled
+ * for each step of the backoff.  The caller's setting `own` is used until a primary has recorded
+ * them.
  */
 extern raft_time pgraft_ha_failover_timeout(const PgraftHaDocument *document, raft_time own);
 extern raft_time pgraft_ha_stall_timeout(const PgraftHaDocument *document, raft_time own);
 
-/* Whom the reports choose; 0 = nobody. */
+/* Returns the id of the member that becomes the primary given the reports so far, or 0 if none can yet. */
 extern uint32 pgraft_ha_choose(const PgraftHaDocument *document);
 
 /*
- * Whether that member, if it streams from the old primary, may go on for a moment
- * before it seals and reports: the primary may have been shut down in order, and
- * then it sends the last of its WAL after its member's process has ended.
+ * Returns whether member `id` may keep streaming from the old primary for a moment before it seals
+ * and reports.  A primary that looks dead may be shutting down cleanly, and then sends its last WAL
+ * after its consensus worker has exited.
  */
 extern bool pgraft_ha_last_wal_may_come(const PgraftHaDocument *document, uint32 id);
 
 /*
- * How often that member was chosen and not promoted since there was a primary.  Between
- * members with equal WAL the one that failed less often is chosen.
+ * Returns how often member `id` was chosen but not promoted since the last successful promotion.
+ * Among members with equal WAL, the one with fewer failures is preferred.
  */
 extern int	pgraft_ha_times_failed(const PgraftHaDocument *document, uint32 id);
 
 /*
- * Whom ACCEPT_LAG would choose, 0 = nobody, and how many bytes it lacks of what
- * the old primary was last known to have.
+ * Returns the id of the member that ACCEPT_LAG would choose, or 0.  Sets *lag to the number of
+ * bytes by which it is behind the old primary's last recorded position.
  */
 extern uint32 pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *lag);
 
 /*
- * Where a member whose newest WAL is of (wal_epoch, timeline, lsn) left the
- * history: STREAMING = it may follow the newest promoted epoch, REWIND or
- * RECLONE.  `tag` is that of the promotion it last followed, 0 = unknown.
+ * Checks a member's WAL, which ends at (wal_epoch, timeline, lsn), against the history.  Returns
+ * PGRAFT_HA_MEMBER_STREAMING if the member can stream from the newest promoted primary, and
+ * otherwise REWIND or RECLONE.  `tag` identifies the promotion that it last followed; 0 = unknown.
  */
 extern int	pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch,
 								uint64 tag, uint32 timeline, uint64 lsn);
 
-/* A word among a member's problems: the archive has this timeline, which is newer than the cluster's. */
+/*
+ * A key in a member's problems.  Its value is a timeline in the archive that is newer than the
+ * cluster's.
+ */
 #define PGRAFT_ARCHIVE_TIMELINE "archive_timeline"
 
-/* Returns the greatest timeline of any promotion in the history, also of a lost one; 0 = none. */
+/* Returns the greatest timeline of any promotion in the history, including abandoned ones; 0 = none. */
 extern uint32 pgraft_ha_last_timeline(const PgraftHaDocument *document);
 
-/* Like that, with the timelines that members have found in the archive.  A promotion takes a greater one. */
+/*
+ * Returns the greatest timeline in the history or found in the archive.  A promotion takes a
+ * greater one.
+ */
 extern uint32 pgraft_ha_taken_timeline(const PgraftHaDocument *document);
 
-/* Returns the epoch of a copy that knows only its timeline; 0 = that does not tell. */
+/*
+ * Returns the epoch of a copy that knows only its timeline, as a manual clone may.  Returns 0
+ * unless exactly one promotion had that timeline and the newest primary descends from it.  Two
+ * epochs can share a timeline number if a member of release 1.2 was promoted.
+ */
 extern uint64 pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline);
 
 /*
- * The epoch after `wal_epoch` in which an operator accepted a loss, and on whose WAL the
- * newest primary's is built; 0 = none.  Such a member may have acknowledged commits.
+ * Returns the first epoch after `wal_epoch` in which an operator accepted data loss and from which
+ * the newest primary descends, or 0.  If there is one, a member with WAL of `wal_epoch` may hold
+ * acknowledged commits that the cluster has discarded.
  */
 extern uint64 pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch);
 
 /*
- * Up to where the WAL of such a member, which must be rewound, is also the newest
- * primary's; 0 = not known.
+ * Returns the position up to which a diverged member's WAL equals the newest primary's, or 0 if
+ * that is unknown.  It is known only if the newest primary descends from the member's epoch.
  */
 extern uint64 pgraft_ha_shared_wal(const PgraftHaDocument *document, uint64 wal_epoch,
 								   uint64 tag, uint32 timeline, uint64 lsn);
 
 /*
- * How many of these data members (ids, n of them) can be lost at once and leave a
- * primary with every acknowledged commit; < 0 = so many are missing already.  Voters
- * are counted elsewhere.
+ * Returns how many of the n data members in `alive` can fail at once and still leave a primary with
+ * every acknowledged commit.  A negative result is the number that are already missing.  The Raft
+ * majority is not considered.
  */
 extern int	pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive,
 									int n);
 
-/* Returns the value of a word in the member's problems (ha_problems.h).  0 if it has none, or is NULL. */
+/*
+ * Returns the value of key `word` in the member's problems (ha_problems.h); 0 if absent or `member`
+ * is NULL.
+ */
 extern uint64 pgraft_reported_value(const PgraftHaMember *member, const char *word);
 
 /* The problem of a member that has less WAL than it confirmed.  Its value is the confirmed position. */
@@ -719,8 +724,8 @@ extern uint64 pgraft_reported_value(const PgraftHaMember *member, const char *wo
 #define PGRAFT_OTHER_COLLATION "sorts"
 
 /*
- * No problem: the milliseconds by which the primary's replication clients can delay its shutdown
- * checkpoint.
+ * A key that does not indicate a problem.  Its value is the number of milliseconds by which the
+ * primary's replication clients can delay its shutdown checkpoint.
  */
 #define PGRAFT_STOP_DELAY "stop_ms"
 
@@ -732,35 +737,47 @@ extern int	pgraft_ha_compare_preference(const PgraftHaDocument *document, const 
 										 const PgraftHaMember *b);
 
 /*
- * Whether that member may become the primary without an operator who names it.
+ * Returns whether the member may become the primary without being named by an operator.  The
+ * current or last primary always may, whatever its role flags are: either an operator chose it, or
+ * the cluster had no better candidate.
  */
 extern bool pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *member);
 
-/* Whether the primary's commits may wait for that member. */
+/* Whether a member may be a synchronous standby. */
 typedef enum PgraftHaSyncEligibility
 {
 	PGRAFT_HA_SYNC_ELIGIBLE,
-	PGRAFT_HA_SYNC_LAST_RESORT, /* where there are too few others */
+	PGRAFT_HA_SYNC_LAST_RESORT, /* only if there are too few others */
 	PGRAFT_HA_SYNC_INELIGIBLE
 } PgraftHaSyncEligibility;
 
+/*
+ * Returns whether the member may be a synchronous standby of the current or last primary, given the
+ * sites and role flags.  Members that could become the primary and replay without delay are
+ * preferred.
+ */
 extern PgraftHaSyncEligibility pgraft_ha_sync_eligibility(const PgraftHaDocument *document,
 														  const PgraftHaMember *member);
 
-/* Both return NULL if there is no such data member. */
+/* Return the data member with this id, read-only or writable, or NULL if there is none. */
 extern const PgraftHaMember *pgraft_ha_known_member(const PgraftHaDocument *document, uint32 id);
 extern PgraftHaMember *pgraft_ha_find_member(PgraftHaDocument *document, uint32 id);
+
+/* Returns the history entry of an epoch, or NULL if the history does not have it. */
 extern const PgraftHaEpoch *pgraft_ha_find_epoch(const PgraftHaDocument *document,
 												 uint64 epoch);
+
+/* Returns whether `id` is a member of the set. */
 extern bool pgraft_ha_set_contains(const PgraftHaSyncSet *set, uint32 id);
 
-/* Returns NULL, or the text of the first invariant that does not hold. */
+/* Checks the invariants.  Returns the text of the first one that is violated, or NULL. */
 extern const char *pgraft_ha_document_check(const PgraftHaDocument *document);
 
 /*
- * Bytes in log and snapshot, described at the top of codec.c.  encode
- * returns the length (the buffer has *_MAX bytes); decode returns false for
- * what no release can have written.
+ * Encode and decode commands for the log, and the document for snapshots; codec.c describes the
+ * formats.  The encoders return the length, and need a buffer of PGRAFT_HA_COMMAND_MAX or
+ * PGRAFT_HA_DOCUMENT_MAX bytes.  The decoders return false for malformed input, or for a format
+ * that is too new.
  */
 extern size_t pgraft_ha_command_encode(const PgraftHaCommand *command, unsigned char *buffer);
 extern bool pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data,

@@ -1,28 +1,28 @@
 /*-------------------------------------------------------------------------
  *
  * policy.h
- *	  The decisions of HA mode (src/policy): when the primary is replaced, how long it may
- *	  work alone, and what its sessions do meanwhile.
+ *	  The cluster policy: when the primary is replaced, how long it may serve without
+ *	  confirmation, and what its sessions do meanwhile.  See src/policy/README.md.
  *
- * Pure: observations and time go in, proposals come out.  The consensus worker is one host, the
- * simulator in test/ha_sim another.  sync_policy.h has the decisions about the sync set.
+ * The code is pure: observations and the time go in, and proposals come out.  Its hosts are the
+ * consensus worker and the simulator in test/ha_sim.  sync_policy.h covers the sync set.
  *
- * Three kinds of evidence replace a primary:
+ * A primary is replaced on three kinds of evidence:
  *
- *	dead	its process is gone, or it was restarted: at once
- *	silent	nothing comes from it, by any path: after the failover timeout
- *	unhealthy	it answers but cannot work: it resigns after the stall timeout, if a healthy
- *			member has every acknowledged commit
+ *	dead		its process is gone, or it was restarted: at once
+ *	silent		nothing arrives from it by any path: after the failover timeout
+ *	unhealthy	it responds but cannot work: it resigns after the stall timeout, if a
+ *				healthy member has every acknowledged commit
  *
- * One turn of a host, on every member:
+ * In each turn, the host of every member calls:
  *
  *	pgraft_policy_hear()			for each health message that has arrived
- *	pgraft_policy_may_answer()		for each question that has arrived
- *	pgraft_policy_lease_answered()	if the leader has answered the last question
- *	pgraft_policy_step()			after the engine's updates; then carry out the actions
+ *	pgraft_policy_may_answer()		for each read request that has arrived
+ *	pgraft_policy_lease_answered()	if the leader has answered the last lease request
+ *	pgraft_policy_step()			after the engine's updates; then it performs the actions
  *
- * Times are the engine's monotonic milliseconds, and 0 means "never" or "not now".  Only leases
- * use a second clock, which runs on while the machine is suspended.
+ * Times are the engine's monotonic milliseconds, and 0 means "never" or "not now".  Only leases use
+ * a second clock, which keeps running while the machine is suspended.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -36,8 +36,8 @@
 /* ----------------------------------------------------------------
  * Health messages
  *
- * A health message is what a member tells all others of its server, outside the log: a member whose disk
- * hangs can still send one.  Health messages flow only while some member is alarmed.
+ * A member sends the state of its server to all others.  These messages bypass the log, so a
+ * member whose disk hangs can still send them.  They are sent only while some member is alarmed.
  * ----------------------------------------------------------------
  */
 #define PGRAFT_HEALTH_MESSAGE_NEVER 0xFFFFFFFFu
@@ -52,24 +52,26 @@ typedef struct PgraftHealthMessagePort
 
 typedef struct PgraftHealthMessage
 {
-	bool		alarmed;		/* the sender wants everybody's health
-								 * messages */
+	bool		alarmed;		/* the sender requests health messages from
+								 * all */
 	int			fault;			/* PgraftHaCause that it observes in itself */
 	uint32		faulty_for;		/* ms */
 	uint32		primary_heard_ago;	/* ms since its walreceiver got a message,
 									 * or PGRAFT_HEALTH_MESSAGE_NEVER */
 	uint32		worked_ago;		/* ms since it last knew of a working primary,
 								 * or PGRAFT_HEALTH_MESSAGE_NEVER */
-	uint64		wal_epoch;		/* what WAL it has as a standby; 0 = none */
+	uint64		wal_epoch;		/* epoch of its WAL as a standby; 0 = none */
 	uint64		wal_lsn;
-	int			n_ports;		/* those that it has tried */
+	int			n_ports;		/* ports that it has probed */
 	PgraftHealthMessagePort ports[PGRAFT_HA_MAX_MEMBERS];
 	bool		starts_sessions;	/* it has started one within the stall
 									 * timeout */
 } PgraftHealthMessage;
 
-/* encode writes at most PGRAFT_HEALTH_MESSAGE_MAX_BYTES.  decode returns false for malformed bytes. */
+/* Encodes a health message.  Returns the length, which is at most PGRAFT_HEALTH_MESSAGE_MAX_BYTES. */
 extern size_t pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned char *buffer);
+
+/* Decodes a health message.  Returns false if it is malformed.  Extra bytes at the end are ignored. */
 extern bool pgraft_health_message_decode(PgraftHealthMessage *health_message, const unsigned char *data,
 										 size_t length);
 
@@ -83,23 +85,23 @@ typedef struct PgraftPolicyPeer
 {
 	raft_id		id;
 	bool		up;				/* our connection to it is usable */
-	bool		refused;		/* nobody listens there */
+	bool		refused;		/* connections to it are refused */
 	raft_time	last_frame;		/* when it last sent anything */
 	raft_time	last_up;		/* when our connection to it broke */
 	raft_time	up_since;		/* when the newest one was made */
 	raft_time	election_timeout;	/* its setting; 0 = not known */
 	bool		port_tried;		/* a recent probe of its PostgreSQL port has
 								 * ended */
-	raft_time	port_missed_since;	/* begin of the first probe that failed
-									 * since the last good one */
+	raft_time	port_missed_since;	/* start of the first failed probe since
+									 * the last success */
 } PgraftPolicyPeer;
 
-/* How far an unhealthy primary has got.  Unless NONE, it is fenced and acknowledges no commit. */
+/* The stage of a resignation.  In any but NONE, the primary is fenced and acknowledges no commit. */
 typedef enum PgraftResignation
 {
 	PGRAFT_RESIGNATION_NONE = 0,
-	PGRAFT_RESIGNATION_DRY_RUN, /* it waits for a successor to catch up, and
-								 * may continue */
+	PGRAFT_RESIGNATION_DRY_RUN, /* waits for a successor to catch up; can
+								 * still be undone */
 	PGRAFT_RESIGNATION_FINAL	/* RESIGN may be in the log */
 } PgraftResignation;
 
@@ -111,17 +113,17 @@ typedef struct PgraftPolicyServer
 	uint64		promoted_tag;
 	uint64		leased_epoch;	/* it has had a lease for that epoch since it
 								 * started */
-	int			resignation;	/* PgraftResignation, as last carried out */
+	int			resignation;	/* PgraftResignation, as last performed */
 	uint64		acknowledged_lsn;	/* end of its newest acknowledged commit;
 									 * read after `resignation` */
 	bool		standbys_late;	/* commits wait for standbys that confirm
 								 * nothing */
-	uint64		wal_epoch;		/* what WAL it has as a standby */
+	uint64		wal_epoch;		/* end of its WAL as a standby */
 	uint64		wal_lsn;
 	raft_time	primary_heard;	/* last message to its walreceiver */
 	raft_time	disk_stuck_since;	/* a write has been waiting since then,
 									 * and none to that disk has completed */
-	raft_time	postmaster_stuck_since; /* it has not served a signal since */
+	raft_time	postmaster_stuck_since; /* it has handled no signal since then */
 	raft_time	full_since;		/* a disk has had no space since then */
 	bool		consensus_disk_is_full; /* that of the consensus directory */
 	raft_time	log_blocked_since;	/* the pipe of the server log is full, and
@@ -140,8 +142,8 @@ typedef struct PgraftPolicyInput
 	int64		date;			/* microseconds since the Unix epoch */
 	const struct raft *raft;
 	const PgraftHaDocument *document;
-	bool		loaded;			/* the document is as new as the cluster's was
-								 * when this process started */
+	bool		loaded;			/* the document has caught up with the
+								 * cluster's since this process started */
 	bool		log_is_full;	/* no space for the consensus log */
 	raft_time	election_timeout;	/* the four settings of this member */
 	raft_time	heartbeat_interval;
@@ -168,17 +170,17 @@ typedef struct PgraftPolicyActions
 	PgraftHaCommand command;
 	const char *remark;			/* why, for the server log; may be NULL */
 
-	/* raft_transfer(); call pgraft_policy_not_sent() if it is refused */
+	/* call raft_transfer(), and pgraft_policy_not_sent() if that fails */
 	bool		transfers;
 	raft_id		transfer_target;	/* 0 = any, because this leader has no
 									 * lease */
 
 	/* the lease of this server, in this order */
-	int			resignation;	/* PgraftResignation to carry out */
-	bool		ends_lease;		/* lower it to the present */
-	int64		lease_until;	/* raise it to that boottime; 0 = no change */
-	bool		queries_leader; /* for a linearizable read; this replaces the
-								 * last question */
+	int			resignation;	/* PgraftResignation to enter */
+	bool		ends_lease;		/* make it expire now */
+	int64		lease_until;	/* extend it to this boottime; 0 = no change */
+	bool		queries_leader; /* request a linearizable read; this replaces
+								 * the last request */
 
 	/* for pgraft_policy_admit() and the sync policy */
 	bool		superseded;
@@ -192,8 +194,8 @@ typedef struct PgraftPolicyActions
 	uint32		unreached;		/* a member whose port this one cannot reach */
 
 	/*
-	 * While alarmed, probe ports more often, and have the walreceiver ask for
-	 * a keepalive message with each health message.
+	 * While alarmed, probe ports more often, and have the walreceiver request
+	 * a keepalive with each health message.
 	 */
 	bool		alarmed;
 	bool		sends_health_message;	/* to every other member */
@@ -201,32 +203,33 @@ typedef struct PgraftPolicyActions
 } PgraftPolicyActions;
 
 /* ----------------------------------------------------------------
- * What the policy remembers.  All zeros at the start of a process; private to src/policy.
+ * The policy's state.  All zeros at the start of a process; private to src/policy.
  * ----------------------------------------------------------------
  */
 typedef struct PgraftPolicyHeard
 {
-	raft_id		from;			/* 0 = this place is free */
+	raft_id		from;			/* 0 = this slot is free */
 	raft_time	at;
-	raft_time	fault_heard_at; /* its last health message with a fault */
+	raft_time	fault_heard_at; /* when it last reported a fault */
 	PgraftHealthMessage health_message;
 } PgraftPolicyHeard;
 
 typedef struct PgraftPolicyLeadership
 {
-	raft_term	term;			/* 0 = does not lead */
+	raft_term	term;			/* 0 = not the leader */
 	raft_time	since;
-	raft_id		silent_leader;	/* elected because of its silence; 0 = nobody */
+	raft_id		silent_leader;	/* the previous leader, if its silence caused
+								 * the election; else 0 */
 	int			phase;
 	uint64		epoch;
-	raft_time	phase_since;	/* seen here */
-	uint64		switchover;		/* serial of the one under way; 0 = none */
+	raft_time	phase_since;	/* as observed by this member */
+	uint64		switchover;		/* serial of the running one; 0 = none */
 	raft_time	switchover_since;
 	uint32		backoff_steps;
 	raft_time	backoff_since;
 	raft_time	transferred_at;
 	raft_index	deposing_index; /* its BEGIN_EPOCH may be in the log up to
-								 * there */
+								 * this index */
 } PgraftPolicyLeadership;
 
 typedef struct PgraftPolicyLease
@@ -234,10 +237,10 @@ typedef struct PgraftPolicyLease
 	int64		last_step;		/* boottime */
 	raft_time	untrusted_until;	/* leases that end earlier may be from
 									 * before a suspension */
-	raft_id		asked;			/* as a follower; 0 = no question is open */
+	raft_id		asked;			/* leader with the pending request; 0 = none */
 	raft_term	queried_term;
 	int64		queried_at;		/* boottime, like the next two */
-	int64		answered_at;	/* when the answered question was asked */
+	int64		answered_at;	/* when the answered request was sent */
 	int64		confirmed_at;	/* the same, once its index is applied */
 	raft_index	answered_index;
 } PgraftPolicyLease;
@@ -257,9 +260,10 @@ typedef struct PgraftPolicy
 {
 	raft_time	last_step;
 	raft_time	awake_since;	/* end of this member's last own pause */
-	raft_id		last_leader;	/* before this member led */
+	raft_id		last_leader;	/* the last leader that this member knew */
 	raft_time	primary_alive;	/* last sign of life at any walreceiver */
-	raft_time	irreplaceable_at;	/* when the others last could not elect */
+	raft_time	irreplaceable_at;	/* when the others last could not replace
+									 * this server */
 	uint64		timeouts_epoch; /* in which its own timeouts were recorded */
 	PgraftPolicyLeadership leading;
 	PgraftPolicyLease lease;
@@ -273,42 +277,49 @@ typedef struct PgraftPolicy
 	/* its own health */
 	raft_index	durable_index;	/* of the consensus log */
 	raft_time	durable_at;		/* when that last advanced */
-	uint64		earlier_lsn;	/* what it had acknowledged a moment ago */
+	uint64		earlier_lsn;	/* acknowledged_lsn at the last two samples */
 	uint64		later_lsn;
 	raft_time	sampled_at;
 	raft_time	dry_run_at;		/* when its last dry run began */
 	PgraftHaResignCommand resignation;
 
-	/* the outage under way, or the last one */
+	/* the current or last outage */
 	raft_time	worked_at;		/* when a primary last seemed to work */
 	raft_time	contact_at;		/* last contact while there was a primary */
-	raft_time	contact_since;	/* without a gap */
+	raft_time	contact_since;	/* start of the uninterrupted contact */
 	bool		is_vacant;
-	uint64		outage_epoch;	/* which ended it */
+	uint64		outage_epoch;	/* the epoch that ended it */
 	raft_time	outage;
 } PgraftPolicy;
 
+/* Runs one step of the cluster policy, and fills *actions.  It proposes at most one command. */
 extern void pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input,
 							   PgraftPolicyActions *actions);
+
+/* Records a health message from member `from`.  If all slots are in use, it replaces the oldest message. */
 extern void pgraft_policy_hear(PgraftPolicy *policy, raft_id from,
 							   const PgraftHealthMessage *health_message, raft_time now);
 
 /*
- * Returns whether this leader may answer a question of member `from`, and so give it a lease.  `input`
- * is that of the last step.
+ * Returns whether this leader may answer a read request from member `from`.  The answer gives a
+ * primary its lease, so it is withheld if the leader has not heard from that primary recently, or
+ * has proposed to replace it.  `input` is that of the last step.
  */
 extern bool pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *input,
 									 raft_id from, raft_time now);
 
-/* The leader has answered the last question: the log is committed up to `index`, if `good`. */
+/* Records the leader's answer to the last lease request.  If `good`, the log is committed up to `index`. */
 extern void pgraft_policy_lease_answered(PgraftPolicy *policy, bool good, raft_index index);
 
-/* The command or the transfer of the last step did not happen.  A later step retries it. */
+/*
+ * Records that the last step's command or leadership transfer failed to start, and requests an
+ * early step.
+ */
 extern void pgraft_policy_not_sent(PgraftPolicy *policy, const PgraftPolicyInput *input,
 								   PgraftPolicyActions *actions);
 
 /* ----------------------------------------------------------------
- * Decisions that other processes take, on a server that is out of recovery
+ * Decisions that other processes make, on a server that is out of recovery
  * ----------------------------------------------------------------
  */
 typedef enum PgraftAdmit
@@ -316,24 +327,25 @@ typedef enum PgraftAdmit
 	PGRAFT_ADMIT_SERVE,
 	PGRAFT_ADMIT_WAIT,			/* the lease may return */
 	PGRAFT_ADMIT_REFUSE,		/* statements and connections get errors */
-	PGRAFT_ADMIT_DISMISS		/* and sessions end */
+	PGRAFT_ADMIT_DISMISS		/* and sessions are terminated */
 } PgraftAdmit;
 
 typedef struct PgraftLeaseState
 {
 	bool		has_lease;
-	bool		superseded;		/* it has given up its role, or another epoch
-								 * has begun */
+	bool		superseded;		/* it has resigned, or another epoch has begun */
 	bool		replaceable;
-	raft_time	missed_for;		/* since somebody first missed the lease */
+	raft_time	missed_for;		/* since a process first found no lease */
 	raft_time	wait_limit;
 } PgraftLeaseState;
 
+/* Returns whether sessions are served, wait, get errors or are terminated, given the state of the lease. */
 extern PgraftAdmit pgraft_policy_admit(const PgraftLeaseState *state);
 
 /*
- * Returns why server `id`, which was promoted with this WAL, must become a standby, or NULL.  It
- * stays a fenced primary for as long as the document knows no other epoch.
+ * Returns the reason why server `id`, which was promoted as `promotion` describes, must become a
+ * standby.  Returns NULL if it need not.  Losing the lease is not a reason: the server then remains
+ * a fenced primary until the document shows another epoch.
  */
 extern const char *pgraft_policy_demotion(const PgraftHaDocument *document, uint32 id,
 										  const PgraftHaWalEnd *promotion);
@@ -347,9 +359,13 @@ typedef struct PgraftOwnWal
 								 * and has written new WAL there */
 } PgraftOwnWal;
 
+/* Returns whether the member has less WAL than it once confirmed, or has overwritten confirmed WAL. */
 extern bool pgraft_policy_has_lost_wal(const PgraftOwnWal *wal);
 
-/* Whether member `id` may report this WAL, follow a primary with it, or be the primary. */
+/*
+ * Returns whether member `id` may report this WAL, stream with it, or be the primary.  That is the
+ * case if it has lost no WAL, or if an operator has forced a failover to it.
+ */
 extern bool pgraft_policy_wal_counts(const PgraftHaDocument *document, uint32 id, const PgraftOwnWal *wal);
 
 #endif							/* PGRAFT_POLICY_H */

@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * role_policy.h
- *	  The decisions that bring one server to what the cluster document wants: when it reports,
- *	  is promoted, follows, needs a repair, hands over and is demoted (src/policy/role*.c).
+ *	  The role policy, which brings one server into line with the cluster document: when it reports,
+ *	  is promoted, streams, needs a repair, hands over and is demoted (src/policy/role*.c).
  *
- * Pure: observations and time go in, one action comes out.  The worker "pgraft ha" is one host, the
- * simulator in test/ha_sim another.  One turn of a host:
+ * The code is pure: observations and the time go in, and one action comes out.  Its hosts are the
+ * worker "pgraft ha" and the simulator in test/ha_sim.  A host's turn looks like this:
  *
  *	if (pgraft_role_obeys_document(&input))
  *		apply the sync set, and propose what pgraft_role_announce() returns
@@ -25,9 +25,8 @@
 
 #include "pgraft/policy.h"
 
-/* When to take the next turn, in milliseconds, unless the document changes before. */
-#define PGRAFT_SOON_MS 2		/* something is under way that takes
-								 * milliseconds */
+/* Milliseconds until the next turn, unless the document changes first. */
+#define PGRAFT_SOON_MS 2		/* while waiting for something fast */
 #define PGRAFT_NEAR_MS 20
 #define PGRAFT_CALM_MS 200
 
@@ -37,13 +36,12 @@
 typedef enum PgraftHaRole
 {
 	PGRAFT_HA_ROLE_STARTING = 0,	/* nothing known yet: fenced and sealed */
-	PGRAFT_HA_ROLE_STANDBY,		/* follows, or waits for somebody to follow */
-	PGRAFT_HA_ROLE_SEALED,		/* acknowledges nothing, has reported or will */
+	PGRAFT_HA_ROLE_STANDBY,		/* streams, or waits for a primary */
+	PGRAFT_HA_ROLE_SEALED,		/* confirms no WAL; has reported or will */
 	PGRAFT_HA_ROLE_PROMOTING,
 	PGRAFT_HA_ROLE_PRIMARY,
 	PGRAFT_HA_ROLE_DEMOTING,
-	PGRAFT_HA_ROLE_REWIND,		/* stopped following: must be rewound or
-								 * cloned */
+	PGRAFT_HA_ROLE_REWIND,		/* must be rewound or cloned */
 	PGRAFT_HA_ROLE_FAILED,		/* removed from the cluster */
 	PGRAFT_HA_ROLE_WITNESS		/* votes, and receives no WAL */
 } PgraftHaRole;
@@ -57,8 +55,8 @@ typedef enum PgraftRoleActionKind
 	/* These end the turn. */
 	PGRAFT_ROLE_WAIT = 0,
 	PGRAFT_ROLE_OPEN_ARCHIVE,	/* there is no primary to stream from yet */
-	PGRAFT_ROLE_REPORT,			/* note the end of the WAL durably, before the
-								 * command names it */
+	PGRAFT_ROLE_REPORT,			/* record the end of the WAL durably before
+								 * proposing the command */
 	PGRAFT_ROLE_PROMOTE,
 	PGRAFT_ROLE_CONNECT,		/* to `upstream`, which is being promoted; the
 								 * seal stays closed */
@@ -68,8 +66,8 @@ typedef enum PgraftRoleActionKind
 	PGRAFT_ROLE_LEAVE,			/* close the seal permanently */
 	PGRAFT_ROLE_CLAIM,			/* the server is the promoted primary of the
 								 * epoch, and may get a lease */
-	PGRAFT_ROLE_SERVE,			/* the same, and undo what a switchover that
-								 * was aborted has stopped */
+	PGRAFT_ROLE_SERVE,			/* the same, and resume what an aborted
+								 * switchover stopped */
 	PGRAFT_ROLE_FENCE,
 	PGRAFT_ROLE_DEMOTE,			/* fence, and restart as a standby */
 
@@ -82,8 +80,8 @@ typedef enum PgraftRoleActionKind
 								 * data file has later changes */
 	PGRAFT_ROLE_SHUT_DOWN_FAST,
 	PGRAFT_ROLE_BEGIN_HANDOVER, /* release the WAL, and request a checkpoint */
-	PGRAFT_ROLE_CHECKPOINT,		/* go on with that one, and with the one after
-								 * the promotion */
+	PGRAFT_ROLE_CHECKPOINT,		/* continue that one, and the one after the
+								 * promotion */
 	PGRAFT_ROLE_PAUSE_CLIENTS,	/* of poolers and proxies, for a bounded time
 								 * from `since` */
 	PGRAFT_ROLE_END_SESSIONS,	/* fence first */
@@ -92,7 +90,7 @@ typedef enum PgraftRoleActionKind
 
 #define pgraft_role_is_partial(kind) ((kind) >= PGRAFT_ROLE_SEAL)
 
-/* Why a standby cannot follow. */
+/* Why a standby cannot stream from the primary. */
 typedef enum PgraftRepairReason
 {
 	PGRAFT_REPAIR_DIVERGED,		/* it has WAL that the primary lacks */
@@ -105,7 +103,8 @@ typedef struct PgraftRoleAction
 {
 	PgraftRoleActionKind kind;
 	int			role;			/* PgraftHaRole from now on */
-	const char *activity;		/* for operators; NULL = both stay as they are */
+	const char *activity;		/* for operators; NULL = role and activity are
+								 * unchanged */
 	long		next_turn;		/* milliseconds */
 
 	/*
@@ -115,7 +114,7 @@ typedef struct PgraftRoleAction
 	bool		proposes;
 	PgraftHaCommand command;
 
-	/* of some kinds */
+	/* used only by some kinds */
 	bool		tries_archive;	/* SEAL: for a first record that is missing */
 	const PgraftHaMember *upstream;
 	const PgraftHaEpoch *promotion; /* FOLLOW: that of `upstream` */
@@ -123,7 +122,7 @@ typedef struct PgraftRoleAction
 	int			needed_repair;	/* AWAIT_REPAIR: PGRAFT_HA_MEMBER_REWIND or
 								 * RECLONE */
 	uint64		loss_epoch;		/* AWAIT_REPAIR: it may have commits that an
-								 * operator gave up then; 0 = none */
+								 * operator discarded in this epoch; 0 = none */
 	uint64		lsn;
 	raft_time	since;
 } PgraftRoleAction;
@@ -141,7 +140,7 @@ typedef enum PgraftWalSearch
 	PGRAFT_SEARCH_NO_START		/* the first record of recovery is missing */
 } PgraftWalSearch;
 
-/* Of a server in recovery. */
+/* Observations of a server in recovery. */
 typedef struct PgraftStandbyInput
 {
 	PgraftWalSearch search;
@@ -157,8 +156,8 @@ typedef struct PgraftStandbyInput
 	uint32		upstream_port;
 	bool		meets_damage;	/* replay cannot read a confirmed record */
 	bool		has_archive;
-	uint32		refusals;		/* in a row, by this epoch's primary, of WAL
-								 * that it has removed */
+	uint32		refusals;		/* consecutive requests that the primary
+								 * refused because it has removed the WAL */
 	uint64		refused_segment;
 } PgraftStandbyInput;
 
@@ -169,7 +168,7 @@ typedef struct PgraftStandbyProgress
 	uint64		replayed_lsn;
 } PgraftStandbyProgress;
 
-/* Of a server that is out of recovery. */
+/* Observations of a server that is out of recovery. */
 typedef struct PgraftPrimaryInput
 {
 	uint64		fork_lsn;		/* where its timeline begins; in phase
@@ -194,7 +193,7 @@ typedef struct PgraftRoleInput
 {
 	raft_time	now;
 	raft_time	epoch_age;		/* since this server learned of the epoch */
-	raft_time	vacancy_age;	/* and of the first since there was a primary */
+	raft_time	vacancy_age;	/* since it learned that there is no primary */
 	raft_time	election_timeout;
 	uint32		id;
 	uint64		system_identifier;
@@ -206,8 +205,8 @@ typedef struct PgraftRoleInput
 	unsigned int performed;		/* 1 << kind, for each action of this turn */
 
 	/*
-	 * Whose WAL it has.  In recovery, timeline and position are those of the
-	 * last search.  Otherwise the timeline is the one that it writes.
+	 * The server's WAL.  In recovery, timeline and position come from the
+	 * last search.  Otherwise the timeline is the one being written.
 	 */
 	PgraftHaWalEnd wal;
 	uint64		confirmed_lsn;	/* these two as in PgraftOwnWal */
@@ -218,7 +217,7 @@ typedef struct PgraftRoleInput
 } PgraftRoleInput;
 
 /* ----------------------------------------------------------------
- * What the policy remembers.  All zeros at the start of a process; private to src/policy.
+ * The policy's state.  All zeros at the start of a process; private to src/policy.
  * ----------------------------------------------------------------
  */
 typedef enum PgraftHandoverStage
@@ -238,7 +237,7 @@ typedef struct PgraftHandover
 	raft_time	replayed_at;	/* when that last changed */
 	uint64		held_lsn;
 	raft_time	held_at;
-	int			other_standbys; /* that follow besides the target */
+	int			other_standbys; /* streaming, other than the target */
 } PgraftHandover;
 
 typedef struct PgraftRolePolicy
@@ -257,7 +256,7 @@ typedef struct PgraftRolePolicy
 	raft_time	repair_proposed_at;
 } PgraftRolePolicy;
 
-/* Decides the next action of a server with data. */
+/* Runs one step of the role policy for a data member, and fills *action with what to do next. */
 extern void pgraft_role_step(PgraftRolePolicy *policy, const PgraftRoleInput *input,
 							 PgraftRoleAction *action);
 
@@ -269,13 +268,17 @@ extern bool pgraft_role_obeys_document(const PgraftRoleInput *input);
 
 /*
  * Returns whether a seal that is open for `open_epoch` must be closed now.  The consensus worker
- * asks before it publishes a document.
+ * checks this before it publishes a document.
+ *
+ * A primary that is shut down sends its last WAL after its consensus worker has exited, and would
+ * need a rewind if its standbys sealed at once.  So they wait for up to half an election timeout,
+ * plus the time by which its replication clients can delay that WAL.
  */
 extern bool pgraft_role_must_seal(const PgraftHaDocument *document, uint32 id, uint64 open_epoch,
 								  raft_time epoch_age, raft_time election_timeout);
 
 /* ----------------------------------------------------------------
- * What members tell the cluster (src/policy/announce.c)
+ * What members publish to the cluster (src/policy/announce.c)
  * ----------------------------------------------------------------
  */
 
@@ -287,11 +290,17 @@ typedef struct PgraftAnnouncement
 	PgraftHaRoleFlagsCommand role_flags;
 } PgraftAnnouncement;
 
-/* Returns true with a MEMBER or ROLE_FLAGS command, if the document lacks one of the settings. */
+/*
+ * Fills *command with MEMBER or ROLE_FLAGS and returns true, if the document lacks one of this member's
+ * settings.  Each command is repeated at most once a second.
+ *
+ * Role flags are announced only once the cluster's format version has them.  Older members would
+ * ignore them in their choice, and two servers could consider themselves the primary of one epoch.
+ */
 extern bool pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input,
 								 const PgraftAnnouncement *own, PgraftHaCommand *command);
 
-/* What a primary knows of positions in the WAL. */
+/* The WAL positions that a primary observes. */
 typedef struct PgraftPositionsInput
 {
 	raft_time	now;
@@ -302,17 +311,27 @@ typedef struct PgraftPositionsInput
 	bool		hands_over;		/* a switchover begins */
 
 	/*
-	 * Like document->members: from where on each standby needs WAL, and for
-	 * the primary, the archive.  0 = not known.
+	 * Indexed like document->members: the oldest WAL that each standby needs,
+	 * and in the primary's entry, that the archive needs.  0 = unknown.
 	 */
 	uint64		kept_lsn[PGRAFT_HA_MAX_MEMBERS];
 } PgraftPositionsInput;
 
-/* Returns true with a POSITIONS command, if one is due.  *published_at is 0 at first. */
+/*
+ * Fills *command with POSITIONS, and returns whether it is due.  *published_at is the time of the last
+ * one, initially 0.
+ *
+ * A standby that catches up while the primary is idle needs less WAL, so its progress also makes
+ * the command due.  Before a switchover, the archive's progress is published at once.  Otherwise
+ * the next primary would report a gap for archived WAL that it lacks.
+ */
 extern bool pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input,
 								  PgraftHaCommand *command);
 
-/* Returns true once a second for each *last, which is 0 at first.  A command may have been lost. */
+/*
+ * Limits the retries of a command that may have been lost.  Returns true, and updates *last, if
+ * *last is 0 or at least a second ago.
+ */
 extern bool pgraft_policy_may_repeat(raft_time *last, raft_time now);
 
 #endif							/* PGRAFT_ROLE_POLICY_H */

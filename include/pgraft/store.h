@@ -3,19 +3,20 @@
  * store.h
  *	  The rules of the key-value store: writes, leases and locks (src/store).
  *
- * A replicated state machine in strict C89, without clock, allocation or I/O.  The host keeps the
- * entries in a sorted map: the server in shared memory (src/state/kv_host.c), tests in an array.
+ * The store is a replicated state machine in strict C89, without clock, allocation or I/O.  The
+ * host keeps the entries in a sorted map: the server in shared memory (src/state/kv_host.c), and
+ * the tests in an array.
  *
- * Words
- *	revision	counts the commands that have changed keys, or have made, released or expired a lease.
- *	lease		has the number of the revision that made it.  Its keys go when it ends.
- *	renewal		counts how often the time of a lease has begun.
+ * Terms
+ *	revision	counts the commands that changed keys, or created, released or expired a lease.
+ *	lease		is numbered with the revision that created it.  Its keys are deleted when it ends.
+ *	renewal		counts how often the ttl of a lease has started.
  *	lock		a key with a lease of its own.  Only writes with that lease as their fence
  *				change the key, and deleting the key ends the lease.
- *	fence		a lease that must be alive for a write to happen.
+ *	fence		a lease that must be alive for a write to succeed.
  *
- * Leases and locks are entries of the same map, under keys that no client can name (lease.c).
- * So snapshots, the state hash and the size limit cover them.
+ * Leases and locks are entries of the same map, under keys that no client can name (lease.c).  So
+ * snapshots, the state hash and the size limit cover them.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -34,18 +35,19 @@
 #define PGRAFT_ROLE_MAX 63		/* bytes */
 
 /*
- * A key that begins with this byte is pgraft's own.  No text in UTF-8 has it, so the functions
- * of the key-value store never reach such a key.  It comes after all others.
+ * A key that begins with this byte is internal.  The byte never occurs in UTF-8, so the store's SQL
+ * functions cannot reach such a key.  It sorts after all other keys.
  */
 #define PGRAFT_OWN_KEYS "\377"
 
-/* Bytes that belong to somebody else, without a terminating NUL. */
+/* A reference to bytes that are owned elsewhere, without a terminating NUL. */
 typedef struct PgraftText
 {
 	const char *data;
 	uint32		length;
 } PgraftText;
 
+/* Returns a reference to `length` bytes at `data`, without copying them. */
 static inline PgraftText
 pgraft_text(const char *data, size_t length)
 {
@@ -63,13 +65,14 @@ pgraft_text_begins_with(PgraftText whole, PgraftText prefix)
 		(prefix.length == 0 || memcmp(whole.data, prefix.data, prefix.length) == 0);
 }
 
+/* Returns whether the key is internal (PGRAFT_OWN_KEYS). */
 static inline bool
 pgraft_is_own_key(PgraftText key)
 {
 	return key.length > 0 && key.data[0] == PGRAFT_OWN_KEYS[0];
 }
 
-/* A key with memory of its own. */
+/* A key with its own storage. */
 typedef struct PgraftKey
 {
 	uint32		length;
@@ -81,7 +84,7 @@ typedef struct PgraftKey
  * ----------------------------------------------------------------
  */
 
-/* The log has these numbers. */
+/* These numbers are stored in the log. */
 typedef enum PgraftStoreKind
 {
 	PGRAFT_STORE_WRITE = 1,		/* items; number = fence, or 0 */
@@ -92,7 +95,7 @@ typedef enum PgraftStoreKind
 	PGRAFT_STORE_EXPIRE,		/* number = lease, renewal */
 	PGRAFT_STORE_DELETE_PREFIX, /* one item, whose key is the prefix */
 	PGRAFT_STORE_RESET,			/* all leases and all keys of clients */
-	PGRAFT_STORE_RAISE,			/* number = the least revision from now on */
+	PGRAFT_STORE_RAISE,			/* number = the minimum revision from now on */
 	PGRAFT_STORE_RECOVER		/* the same, and all leases are outdated */
 } PgraftStoreKind;
 
@@ -122,7 +125,7 @@ typedef struct PgraftStoreCommand
 	PgraftItem *items;
 } PgraftStoreCommand;
 
-/* Snapshots have these numbers.  Only DONE changes anything that clients see. */
+/* These numbers are stored in snapshots.  Only DONE changes anything that clients see. */
 typedef enum PgraftStoreStatus
 {
 	PGRAFT_STORE_FAILED = 0,	/* a condition does not hold, the key is
@@ -138,20 +141,25 @@ typedef struct PgraftStoreResult
 {
 	int			status;
 	uint64		number;			/* DONE: the revision, or the lease of a lock;
-								 * else the place of the item, from 0 */
+								 * otherwise the item's index, from 0 */
 	uint64		puts;			/* keys of clients, for statistics */
 	uint64		deletes;
 } PgraftStoreResult;
 
-/* codec.c.  The buffer has room for pgraft_store_encoded_size(). */
+/* Returns the number of bytes that pgraft_store_encode() writes for the command. */
 extern size_t pgraft_store_encoded_size(const PgraftStoreCommand *command);
+
+/* Encodes the command (codec.c) into a buffer of at least pgraft_store_encoded_size() bytes. */
 extern void pgraft_store_encode(const PgraftStoreCommand *command, unsigned char *buffer);
 
-/* False for bytes that are no command.  items has room for PGRAFT_WRITE_MAX_ITEMS.  Points into data. */
+/*
+ * Decodes a command, and returns false if it is malformed.  `items` must have space for
+ * PGRAFT_WRITE_MAX_ITEMS.  The keys, values and role of the result point into `data`.
+ */
 extern bool pgraft_store_decode(const unsigned char *data, size_t length, PgraftStoreCommand *command,
 								PgraftItem *items);
 
-/* "kv_write", "lease", ...; NULL for a number that no kind has. */
+/* Returns the name of a PgraftStoreKind, such as "kv_write", or NULL for an unknown one. */
 extern const char *pgraft_store_kind_name(int kind);
 
 /* ----------------------------------------------------------------
@@ -175,8 +183,8 @@ typedef struct PgraftKvRecord
 typedef enum PgraftLeaseUse
 {
 	PGRAFT_LEASE_PLAIN = 0,
-	PGRAFT_LEASE_OF_KEY,		/* a put with a ttl has made it; it also ends
-								 * when a write takes its last key away */
+	PGRAFT_LEASE_OF_KEY,		/* created by a put with a ttl; it also ends
+								 * when a write removes its last key */
 	PGRAFT_LEASE_OF_LOCK
 } PgraftLeaseUse;
 
@@ -186,7 +194,7 @@ typedef struct PgraftLease
 	uint64		renewal;
 	uint32		ttl;
 	int			use;
-	bool		outdated;		/* serves nothing, and only runs out */
+	bool		outdated;		/* cannot be used or renewed, and only expires */
 	char		role[PGRAFT_ROLE_MAX + 1];
 } PgraftLease;
 
@@ -210,11 +218,17 @@ typedef struct PgraftChange
 /* Keys are sorted by their bytes.  Each function gets PgraftStore.arg. */
 typedef struct PgraftStoreHost
 {
-	/* Fills all but record->value, and copies up to size bytes of the value. */
+	/*
+	 * Looks up a key, and returns false if it is absent.  Fills all of
+	 * *record except its value, and copies up to `size` bytes of the value.
+	 */
 	bool		(*find) (void *arg, PgraftText key, PgraftKvRecord *record, char *value, uint32 size);
 	bool		(*has_value) (void *arg, PgraftText key, PgraftText value);
 
-	/* Replaces key by the next one that has the same first bytes, if any. */
+	/*
+	 * Replaces *key with the next key that has the same prefix.  Returns
+	 * false if there is none.
+	 */
 	bool		(*next) (void *arg, PgraftKey *key, uint32 prefix_length);
 	uint64		(*count) (void *arg, PgraftText prefix);
 
@@ -222,10 +236,13 @@ typedef struct PgraftStoreHost
 	void		(*remove) (void *arg, PgraftText key);	/* may be absent */
 	uint64		(*remove_prefix) (void *arg, PgraftText prefix);	/* returns how many */
 
-	/* Tells of each change of clients' keys, in order (feed.h). */
+	/* Called for each change of a client's key, in order (feed.h). */
 	void		(*changed) (void *arg, const PgraftChange *change);
 
-	/* The time of a lease begins, or it ends; 0 = all end (expiry.h). */
+	/*
+	 * Called when the ttl of a lease starts, and when a lease ends; 0 = all
+	 * leases (expiry.h).
+	 */
 	void		(*lease_renewed) (void *arg, const PgraftLease *lease);
 	void		(*lease_ended) (void *arg, uint64 lease);
 } PgraftStoreHost;
@@ -242,36 +259,42 @@ typedef struct PgraftStore
  * ----------------------------------------------------------------
  */
 
+/* Applies one committed command, and fills *result with its outcome. */
 extern void pgraft_store_apply(PgraftStore *store, const PgraftStoreCommand *command,
 							   PgraftStoreResult *result);
 
+/* Reads a lease into *lease.  Returns false if it does not exist. */
 extern bool pgraft_store_find_lease(const PgraftStore *store, uint64 number, PgraftLease *lease);
 
-/* Finds the lease with the next greater number. */
+/* Reads the lease with the smallest number greater than `after`.  Returns false if there is none. */
 extern bool pgraft_store_next_lease(const PgraftStore *store, uint64 after, PgraftLease *lease);
 
-/* Replaces key by the next key of the lease.  Begin with length 0. */
+/* Replaces *key with the next key of the lease; start with length 0.  Returns false after the last one. */
 extern bool pgraft_store_next_key(const PgraftStore *store, uint64 lease, PgraftKey *key);
 
-/* The key of a lease's own entry. */
+/* Builds the key of a lease's own entry in *buffer, and returns a reference to it. */
 extern PgraftText pgraft_store_lease_key(uint64 lease, PgraftKey *buffer);
 
-/* Whether a command of kind LOCK asks for a lock that its holder has.  Then *lease is the lock's. */
+/*
+ * Returns whether a LOCK command requests a lock that the same holder already has, and if so, reads
+ * its lease into *lease.  A holder is identified by its text and its role.
+ */
 extern bool pgraft_store_holds_lock(const PgraftStore *store, const PgraftStoreCommand *command,
 									PgraftLease *lease);
 
-/*
- * What a command takes, in bytes of pgraft.max_store_size and never too few (quota.h).  The whole
- * is what it needs in an empty store.  The growth is what it would add to this one.
- */
+/* Returns an upper bound of the bytes of pgraft.max_store_size that a command needs in an empty store. */
 extern uint64 pgraft_store_whole(const PgraftStoreCommand *command);
+
+/* Returns an upper bound of the bytes that a command would add to this store (quota.h). */
 extern uint64 pgraft_store_growth(const PgraftStore *store, const PgraftStoreCommand *command);
 
-/* What a write frees in this store if it is done, and never too much.  Its keys must differ. */
+/* Returns a lower bound of the bytes that a write frees if it succeeds.  Its keys must be distinct. */
 extern uint64 pgraft_store_freed(const PgraftStore *store, const PgraftStoreCommand *command);
 
-/* What a key takes with the entries that tie it to its lease, and what a lease takes without its keys. */
+/* Returns the bytes that a key occupies, including the entries that link it to its lease or lock. */
 extern uint64 pgraft_store_key_size(const PgraftKvRecord *record, bool is_lock);
+
+/* Returns the bytes that a lease occupies, without its keys. */
 extern uint64 pgraft_store_lease_size(const PgraftLease *lease);
 
 #endif							/* PGRAFT_STORE_H */

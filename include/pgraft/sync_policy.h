@@ -3,8 +3,8 @@
  * sync_policy.h
  *	  The primary's decisions about its sync set (src/policy/sync_set.c).
  *
- * Pure: observations and time go in, a proposal comes out.  The worker "pgraft ha" is one host,
- * the simulator in test/ha_sim another.  Times are monotonic milliseconds.
+ * The code is pure: observations and the time go in, and a proposal comes out.  Its hosts are the
+ * worker "pgraft ha" and the simulator in test/ha_sim.  Times are monotonic milliseconds.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -34,10 +34,10 @@ typedef struct PgraftSyncInput
 	uint64		maximum_lag;
 	raft_time	election_timeout;
 	raft_time	silence_timeout;	/* a standby is silent once flushed WAL
-									 * has stayed unconfirmed for so long */
+									 * has been unconfirmed for this long */
 	bool		has_lease;
 	bool		disk_hangs;		/* the primary's own */
-	bool		keeps_standbys; /* commits must not wait for fewer */
+	bool		keeps_standbys; /* k must not be lowered */
 	uint64		flushed;		/* end of the primary's durable WAL */
 	PgraftSyncLink links[PGRAFT_HA_MAX_MEMBERS];	/* like document->members */
 } PgraftSyncInput;
@@ -59,14 +59,15 @@ typedef struct PgraftSyncStandby
 	uint64		confirmed;
 	bool		owes;			/* it lacked flushed WAL at the last step */
 	raft_time	late_for;		/* lacking WAL, or not connected */
-	raft_time	silent_for;		/* connected, lacking WAL, and to blame */
+	raft_time	silent_for;		/* connected and lacking WAL, while the
+								 * primary is healthy */
 	raft_time	absent_for;		/* not connected */
 	raft_time	silent_at;		/* when it was last seen silent; 0 = never */
-	raft_time	probation;		/* it stays out for so long after that */
+	raft_time	probation;		/* how long it is kept out after that */
 	raft_time	published_at;	/* when its state was last proposed */
 } PgraftSyncStandby;
 
-/* What the policy remembers.  All zeros at first. */
+/* The policy's state, initially all zeros. */
 typedef struct PgraftSyncPolicy
 {
 	uint64		epoch;
@@ -78,13 +79,18 @@ typedef struct PgraftSyncPolicy
 														 * document->members */
 } PgraftSyncPolicy;
 
+/* Runs one step of the sync policy on the primary, and fills *actions with the commands that are due. */
 extern void pgraft_sync_step(PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 							 PgraftSyncActions *actions);
 
-/* Finds the standbys for which the commits of primary `id` wait, and for how many of them. */
+/*
+ * Fills *awaited with the standbys that the commits of primary `id` wait for, and with how many of
+ * them must confirm.  In strict mode a removed member stays in the result until the set changes,
+ * although it confirms nothing.
+ */
 extern void pgraft_sync_awaited(const PgraftHaDocument *document, uint32 id, PgraftHaSyncSet *awaited);
 
-/* Whether k standbys of the set have confirmed `lsn`.  Reads only the document and the links. */
+/* Returns whether k standbys of the set have confirmed `lsn`.  Reads only the document and the links. */
 extern bool pgraft_sync_has_confirmed(const PgraftSyncInput *input, const PgraftHaSyncSet *set,
 									  uint64 lsn);
 

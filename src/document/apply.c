@@ -1,33 +1,32 @@
 /*-------------------------------------------------------------------------
  *
  * apply.c
- *	  The cluster document: who is the PostgreSQL primary, decided without
- *	  losing an acknowledged transaction.
+ *	  Applies commands to the cluster document.
  *
- * Called by the consensus worker for each committed command, alike on every
- * member.  Pure: what is not in the document or the command cannot come in, no
- * clock, no setting, nothing of this member.
+ * The consensus worker of every member calls this for each committed command.  The code is pure:
+ * the result depends only on the document and the command, never on a clock, a setting or the local
+ * member.
  *
  * Why a chosen primary has every acknowledged commit:
- *	- A commit of epoch E is acknowledged by E's primary alone, and only after
- *	  PROMOTED of E was applied, when it and k others of a set in force have it.
- *	- A member that reports for epoch F acknowledges nothing of an older epoch
- *	  any more.  n - k reports of each set in force therefore include one that
- *	  has the commit, or has a newer epoch's WAL, which began with it.
- *	- One server at most has ever been primary of an epoch, so equal epochs mean
- *	  the same WAL, and the greatest (epoch, position) has what any other has.
- *	- If that one is not to lead (role_flags.c), another is chosen only if n - k reports
- *	  of each set say no more than its own: one of these has the commit, so it has
- *	  the commit, too.
- *	- A primary that resigns says where its last acknowledged commit ends, and acknowledges
- *	  nothing afterwards.  One report that reaches so far suffices then (unhealthy.c).
+ *	- A commit of epoch E is acknowledged only by E's primary, only after E's PROMOTED was
+ *	  applied, and only when the primary and k others of a set in force have it.
+ *	- A member that reports for epoch F never again confirms WAL of an older epoch.  So
+ *	  n - k reports of each set in force include one that has the commit, or has the WAL of
+ *	  a newer epoch, which contains it.
+ *	- At most one server is ever the primary of an epoch, so equal epochs mean the same WAL,
+ *	  and the report with the greatest (epoch, position) covers all others.
+ *	- If that member may not become the primary (role_flags.c), another is chosen only if n - k
+ *	  members of each set have reported no more WAL than it has.  One of them has the
+ *	  commit, so the chosen member has it too.
+ *	- A primary that resigns states where its last acknowledged commit ends, and acknowledges
+ *	  nothing afterwards.  One report that reaches this position is then enough (unhealthy.c).
  *
- * A chosen primary that dies before PROMOTED may have promoted itself: its WAL
- * of that epoch then holds nothing acknowledged.  If it reports to a later
- * epoch it may win with it; if not, it is rewound (pgraft_ha_check_wal).
+ * A chosen primary that dies before PROMOTED may already have promoted itself.  Its WAL of that
+ * epoch then contains no acknowledged commit.  If it reports to a later epoch, it may be chosen
+ * with that WAL; otherwise it is rewound (pgraft_ha_check_wal).
  *
- * In here are the table of transitions and those of members.  Whom an epoch gets is in
- * epoch.c, the others have the names of what they change.
+ * This file has the transition table, and the commands for members, failovers and maintenance.
+ * epoch.c chooses the primary.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -46,12 +45,12 @@ typedef PgraftHaResult (*ApplyFunction) (PgraftHaDocument *document,
 										 const PgraftHaCommand *command,
 										 const char **why);
 
-/* One line of the table of transitions: when a command can do anything. */
+/* A row of the transition table: the conditions under which a command is applied. */
 typedef struct Transition
 {
 	const char *name;
 	unsigned int phases;		/* 1 << PgraftHaPhase */
-	bool		checks_epoch;	/* it must be for the current one */
+	bool		checks_epoch;	/* must be for the current epoch */
 	bool		needs_member;	/* names a data member */
 	bool		from_primary;	/* which must be the primary */
 	ApplyFunction apply;
@@ -130,10 +129,11 @@ pgraft_ha_document_init(PgraftHaDocument *document)
 }
 
 /*
- * The first release, which had no format versions, did not record why a switchover was given up, and did
- * not pass kept_lsn on at a promotion.  So a member that has loaded a snapshot of that release
- * can differ in these fields from one that has replayed its log.  They are cleared when the cluster
- * leaves format version 0.  The primary then records the positions again.
+ * Sets the format version, and clears abort_reason and kept_lsn when the cluster leaves version 0.
+ *
+ * The first release did not record why a switchover was aborted, and did not carry kept_lsn over at
+ * a promotion.  So a member that has loaded a snapshot of that release can differ in these fields
+ * from one that has replayed its log.  The primary then records the positions again.
  */
 void
 pgraft_ha_document_set_format_version(PgraftHaDocument *document, int format_version)
@@ -185,10 +185,7 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 		return PGRAFT_HA_REFUSED;
 	}
 
-	/*
-	 * a late word of a server that was replaced since says nothing of the new
-	 * one
-	 */
+	/* a late command from a replaced server does not apply to its successor */
 	if (transition->needs_member && command->incarnation != member->incarnation &&
 		(command->incarnation != 0 || command->kind == PGRAFT_HA_REPORT))
 	{
@@ -211,6 +208,10 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
  * ----------------------------------------------------------------
  */
 
+/*
+ * Applies MEMBER: adds a data member or updates its settings.  A new incarnation starts from an
+ * empty entry.
+ */
 static PgraftHaResult
 apply_member(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
@@ -282,6 +283,7 @@ apply_member(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 	return PGRAFT_HA_DONE;
 }
 
+/* Applies FORGET: removes a data member other than the primary. */
 static PgraftHaResult
 apply_forget(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
@@ -304,8 +306,9 @@ apply_forget(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 }
 
 /*
- * Its data may be another server's from now on, so its word counts no longer
- * for what it once confirmed.
+ * Marks a member as gone in the sync sets, and drops it from any switchover, schedule or pending
+ * choice.  Its id may belong to another server from now on, whose report says nothing about the WAL
+ * that this member confirmed.
  */
 static void
 member_is_gone(PgraftHaDocument *document, uint32 id)
@@ -336,6 +339,7 @@ member_is_gone(PgraftHaDocument *document, uint32 id)
 		pgraft_ha_end_schedule(document);
 }
 
+/* Applies MEMBER_STATE: records whether a member streams, lags or needs a repair. */
 static PgraftHaResult
 apply_member_state(PgraftHaDocument *document, const PgraftHaCommand *command,
 				   const char **why)
@@ -374,6 +378,11 @@ apply_member_state(PgraftHaDocument *document, const PgraftHaCommand *command,
  * ----------------------------------------------------------------
  */
 
+/*
+ * Applies BEGIN_EPOCH.  The first one assigns the named member at once.  A later one starts a
+ * failover; unless it is forced, it has no effect while the cluster is paused or an ordinary epoch
+ * is sealing.
+ */
 static PgraftHaResult
 apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
@@ -391,7 +400,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 		pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_FIRST, reason);
 		pgraft_ha_assign(document, command->member);
 
-		/* nobody else may be chosen before it says what it has */
+		/* no other member may be chosen without this one's report */
 		pgraft_ha_include_primary(document, &document->sync, command->member);
 		*why = "the first primary was assigned";
 		return PGRAFT_HA_DONE;
@@ -415,6 +424,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	return PGRAFT_HA_DONE;
 }
 
+/* Applies REPORT: records the end of a member's WAL, and assigns the primary if the reports now suffice. */
 static PgraftHaResult
 apply_report(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
@@ -430,9 +440,9 @@ apply_report(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 	}
 
 	/*
-	 * After a recovery to a target, or a promotion by hand.  Only an operator
-	 * can want that WAL; as it is no epoch's, no other member can follow
-	 * without being rewound.
+	 * This happens after a point-in-time recovery or a manual promotion. Only
+	 * an operator may choose such WAL.  It belongs to no epoch, so every
+	 * other member would have to be rewound.
 	 */
 	if (pgraft_ha_left_its_timeline(document, wal->epoch, wal->tag, wal->timeline))
 		wal_epoch = 0;
@@ -446,7 +456,7 @@ apply_report(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 		member->replay_time == replay_time)
 		return PGRAFT_HA_UNCHANGED;
 
-	/* the latest word counts: during a switchover its WAL still grows */
+	/* the latest report counts, because WAL still grows during a switchover */
 	member->reported = true;
 	member->wal_epoch = wal_epoch;
 	member->timeline = wal->timeline;
@@ -458,8 +468,9 @@ apply_report(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 }
 
 /*
- * From here on the primary may acknowledge.  A set that it is not in is made to
- * include it: it has everything that was acknowledged under the old one.
+ * Applies PROMOTED: enters phase STEADY, in which the primary may acknowledge commits, and
+ * completes the history entry.  The primary is added to each sync set in force.  That is safe,
+ * because it has every commit that was acknowledged under them.
  */
 static PgraftHaResult
 apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
@@ -479,7 +490,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	document->primary_lsn = promotion->fork_lsn;
 	document->primary_lsn_at = command->time;
 
-	/* pg_upgrade makes a database with an identifier of its own */
+	/* pg_upgrade creates a new system identifier */
 	if (promotion->system_identifier != 0)
 		document->system_identifier = promotion->system_identifier;
 	member->state = PGRAFT_HA_MEMBER_STREAMING;
@@ -507,6 +518,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	return PGRAFT_HA_DONE;
 }
 
+/* Applies FORCE: begins an epoch in which only the named member's report counts. */
 static PgraftHaResult
 apply_force(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
@@ -524,6 +536,7 @@ apply_force(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
  * ----------------------------------------------------------------
  */
 
+/* Applies PAUSE or RESUME. */
 static PgraftHaResult
 apply_pause(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {

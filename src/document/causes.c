@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * causes.c
- *	  Why epochs began, and for how long clients had no primary.
+ *	  The cause of each epoch, and the duration of its outage.
  *
- * Pure like apply.c.  Below the format version PGRAFT_SINCE_TIMEOUTS no cause is recorded, because a
- * snapshot would not have it.
+ * No cause is recorded before format version PGRAFT_SINCE_TIMEOUTS, because a snapshot would lose
+ * it.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -63,7 +63,6 @@ pgraft_ha_is_fault(int cause)
 	return cause >= PGRAFT_HA_CAUSE_DISK_HANGS && cause <= PGRAFT_HA_LAST_CAUSE;
 }
 
-/* An epoch that came to nothing hands on the time before it: clients have waited since then. */
 void
 pgraft_ha_record_cause(PgraftHaDocument *document, int cause)
 {

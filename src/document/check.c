@@ -1,10 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * check.c
- *	  Names in the cluster document, look-ups, and the invariants that hold
- *	  after each command.
- *
- * Pure like apply.c.
+ *	  The invariants of the cluster document, which hold after each command.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -1,21 +1,21 @@
 /*-------------------------------------------------------------------------
  *
  * codec.c
- *	  Bytes of the cluster document and of the commands that change it.
+ *	  Encodes and decodes the cluster document and its commands.
  *
- * Commands are kept in the log for good, the document in snapshots; members of
- * different versions read both.  So what is written here is never changed, and a
- * new field belongs to a new format version (version.h).  The format number follows from the
- * format version.  A field that exists since format version N is written and read under one condition,
+ * Commands are stored in the log and the document in snapshots, and members of different
+ * releases read both.  So an existing format never changes, and a new field needs a new
+ * format version of the cluster (version.h), from which the format byte is derived.  A field
+ * that was added in version N is written and read under one condition,
  *
- *		if (document->level >= N)		or		if (command->level >= N)
+ *		if (document->format_version >= N)	or	if (command->format_version >= N)
  *
- * and comes last in its part.  A document or command of a greater format version than this library
+ * and comes last in its part.  A document or command of a newer version than this library
  * knows is refused, and the member stops (state_machine.c).
  *
- * Pure functions over bytes, no allocation.  Each value has one encoding: decode accepts
- * exactly what encode writes, but for slots that a kind of command does not use, and for
- * document format 2.
+ * The functions allocate nothing.  Each value has one encoding: the decoders accept
+ * exactly what the encoders write, except for slots that a kind of command does not use,
+ * and for document format 2.
  *
  * Integers and texts are as in fields.h.  A sync set is k and n in 1 byte each, then n ids in
  * 4 bytes each, ascending; one with the bit PGRAFT_HA_GONE may occur twice.
@@ -29,7 +29,7 @@
  *	8	wal_epoch				8	lsn
  *	8	generation				8	tag
  *	8	system_identifier
- *	8	time					8	patience (both two's complement)
+ *	8	time					8	timeout (both two's complement)
  *	sync set; text host; text reason
  *
  * Command, format 2: POSITIONS, and no other kind
@@ -38,9 +38,9 @@
  * Command, format 2 + L: any kind, in a cluster of format version L > 0
  *	as format 2 for POSITIONS, as format 1 for the others
  *
- * So a command has the same slots whatever its kind.  The table "places" says which
- * field of a kind is in which slot.  The other slots are written as zero, and are not
- * looked at when a command is read: older logs may have something in them.
+ * So a command has the same slots whatever its kind.  The table field_slots maps each field
+ * of a kind to its slot.  The other slots are written as zero and ignored when read, because
+ * older logs may have other values in them.
  *
  * Document, format 3 + L, in a cluster of format version L
  *	1	format					1	phase
@@ -54,7 +54,7 @@
  *	4	force_target			4	scheduled_target
  *	8	scheduled_at			8	maximum_lag
  *	8	primary_lsn				8	primary_lsn_at
- *	4	wanted_k				text given_up
+ *	4	wanted_k				text abort_reason
  *	sync set in force; next sync set
  *	1	number of members, then for each:
  *		4	id					1	state
@@ -76,23 +76,23 @@
  *		1	lagged, 0 or 1		8	duration
  *		text reason
  *
- * Since format version PGRAFT_SINCE_ROLE_FLAGS, then for each member, in the same order
- *	1	limits					1	sites
+ * Then, since PGRAFT_SINCE_ROLE_FLAGS, for each member, in the same order
+ *	1	role_flags				1	sites
  *	text site
  *
- * Since format version PGRAFT_SINCE_TIMEOUTS, then
+ * Then, since PGRAFT_SINCE_TIMEOUTS
  *	4	failover_timeout		4	stall_timeout
- *	1	backoff steps					1	resigned, 0 or 1
+ *	1	backoff_steps			1	resigned, 0 or 1
  *	4	successor				8	acknowledged_lsn
  *	1	fault of each member; then 1 for the cause of each epoch
  *
- * Since format version PGRAFT_SINCE_LEASE_BOUND, then
+ * Then, since PGRAFT_SINCE_LEASE_BOUND
  *	4	election_timeout
  *
- * Document, format 2: as format 3, without given_up, and without delayed, replay_time, problems and
+ * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
  *
- * There is no checksum: log records, frames and snapshots carry theirs.
+ * There is no checksum: log records, frames and snapshots have their own.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -112,7 +112,7 @@
 #define DOCUMENT_FORMAT_FIRST 2
 #define DOCUMENT_FORMAT 3
 
-/* The largest that encode can write must fit into what callers provide. */
+/* The largest encodings must fit into the callers' buffers. */
 #define SET_BYTES (2 + 4 * PGRAFT_HA_MAX_MEMBERS)
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS)
@@ -144,7 +144,7 @@ typedef struct Slots
 	char		reason[PGRAFT_HA_REASON_SIZE];
 } Slots;
 
-/* Which slot a field is in. */
+/* Maps a field of a command to its slot. */
 typedef struct Place
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -153,7 +153,7 @@ typedef struct Place
 	size_t		size;			/* of both */
 } Place;
 
-/* Does not compile unless the field and the slot have one size. */
+/* Does not compile unless the field and the slot have the same size. */
 #define SIZE_OF_BOTH(a, b) (sizeof(a) * sizeof(char[1 - 2 * (sizeof(a) != sizeof(b))]))
 #define PLACE(kind, field, slot) \
 	kind, offsetof(PgraftHaCommand, as.field), offsetof(Slots, slot), \
@@ -239,6 +239,7 @@ static void slots_to_fields(const Slots *slots, PgraftHaCommand *command);
  * ----------------------------------------------------------------
  */
 
+/* Returns the format byte of a command, which depends on its format version and kind. */
 static unsigned int
 format_of_command(const PgraftHaCommand *command)
 {
@@ -247,6 +248,7 @@ format_of_command(const PgraftHaCommand *command)
 	return command->kind == PGRAFT_HA_POSITIONS ? COMMAND_FORMAT_POSITIONS : COMMAND_FORMAT;
 }
 
+/* Copies the fields of the command's kind into their slots, and zeroes the other slots. */
 static void
 fields_to_slots(const PgraftHaCommand *command, Slots *slots)
 {
@@ -260,11 +262,12 @@ fields_to_slots(const PgraftHaCommand *command, Slots *slots)
 				   places[i].size);
 	}
 
-	/* logs have always had it so, though the kind says it already */
+	/* redundant with the kind, but part of the released format */
 	if (command->kind == PGRAFT_HA_FORCE)
 		slots->forced = true;
 }
 
+/* Copies the slots that the command's kind uses into its fields. */
 static void
 slots_to_fields(const Slots *slots, PgraftHaCommand *command)
 {
@@ -470,6 +473,7 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
  * ----------------------------------------------------------------
  */
 
+/* Encodes a member, without the fields of later format versions.  Returns the end of the output. */
 static unsigned char *
 put_member(unsigned char *out, const PgraftHaMember *member)
 {
@@ -490,6 +494,7 @@ put_member(unsigned char *out, const PgraftHaMember *member)
 	return put_text(out, member->fingerprint);
 }
 
+/* Decodes what put_member() writes, or the shorter form of document format 2. */
 static void
 take_member(Reader *reader, PgraftHaMember *member, unsigned int format)
 {
@@ -515,6 +520,7 @@ take_member(Reader *reader, PgraftHaMember *member, unsigned int format)
 	take_text(reader, member->fingerprint, sizeof(member->fingerprint));
 }
 
+/* Encodes a history entry, without its cause.  Returns the end of the output. */
 static unsigned char *
 put_epoch(unsigned char *out, const PgraftHaEpoch *entry)
 {
@@ -535,6 +541,7 @@ put_epoch(unsigned char *out, const PgraftHaEpoch *entry)
 	return put_text(out, entry->reason);
 }
 
+/* Decodes what put_epoch() writes. */
 static void
 take_epoch(Reader *reader, PgraftHaEpoch *entry)
 {
@@ -555,6 +562,7 @@ take_epoch(Reader *reader, PgraftHaEpoch *entry)
 	take_text(reader, entry->reason, sizeof(entry->reason));
 }
 
+/* Encodes the fields added by PGRAFT_SINCE_TIMEOUTS.  Returns the end of the output. */
 static unsigned char *
 put_timeouts(unsigned char *out, const PgraftHaDocument *document)
 {
@@ -573,6 +581,7 @@ put_timeouts(unsigned char *out, const PgraftHaDocument *document)
 	return out;
 }
 
+/* Decodes what put_timeouts() writes. */
 static void
 take_timeouts(Reader *reader, PgraftHaDocument *document)
 {
@@ -590,6 +599,7 @@ take_timeouts(Reader *reader, PgraftHaDocument *document)
 		document->history[i].cause = (int) take_u8(reader, PGRAFT_HA_LAST_CAUSE);
 }
 
+/* Encodes a sync set.  Returns the end of the output. */
 static unsigned char *
 put_set(unsigned char *out, const PgraftHaSyncSet *set)
 {
@@ -602,6 +612,7 @@ put_set(unsigned char *out, const PgraftHaSyncSet *set)
 	return out;
 }
 
+/* Decodes a sync set.  Marks the reader as failed if the ids are out of order or k is out of range. */
 static void
 take_set(Reader *reader, PgraftHaSyncSet *set)
 {

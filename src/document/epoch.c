@@ -1,9 +1,9 @@
 /*-------------------------------------------------------------------------
  *
  * epoch.c
- *	  Epochs: when one begins, and whom the reports choose as its primary.
+ *	  Begins epochs, and chooses each epoch's primary from the reports.
  *
- * Pure like apply.c, whose opening says why the chosen one has every acknowledged commit.
+ * The opening comment of apply.c explains why the chosen member has every acknowledged commit.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,13 +18,13 @@
 
 #include "internal.h"
 
-#define REPLAY_TIME_LONG 1000000	/* microseconds; less does not matter
-									 * beside priority */
+#define REPLAY_TIME_LONG 1000000	/* microseconds; below this, priority
+									 * decides */
 
 typedef enum Choice
 {
 	ALL_MEMBERS,
-	CANDIDATES,					/* those that may lead */
+	CANDIDATES,					/* those that may become the primary */
 	HEALTHY_CANDIDATES			/* and have no fault */
 } Choice;
 
@@ -75,7 +75,6 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 	}
 }
 
-/* While sealing: assigns the primary if the reports say who it is. */
 bool
 pgraft_ha_settle(PgraftHaDocument *document)
 {
@@ -105,9 +104,12 @@ pgraft_ha_assign(PgraftHaDocument *document, uint32 id)
 }
 
 /*
- * Members outside the sets can be chosen, too, if they have as much WAL as any:
- * but their reports prove nothing about what the others have.  A member that is not to
- * lead may have more than the chosen one, as long as that is not acknowledged.
+ * Chooses a forced member, the target of a switchover, or the successor of a resigned primary, if
+ * there is one.  Otherwise prefers the best healthy candidate to the best of all candidates.
+ *
+ * A member outside the sync sets can be chosen too, but its report does not count toward the
+ * quorum.  A member that may not become the primary can have more WAL than the chosen one, provided
+ * that the surplus was not acknowledged.
  */
 uint32
 pgraft_ha_choose(const PgraftHaDocument *document)
@@ -131,7 +133,10 @@ pgraft_ha_choose(const PgraftHaDocument *document)
 	return has_every_commit(document, best) ? best->id : 0;
 }
 
-/* Whether the reports, or the word of a primary that has resigned, prove it.  False for NULL. */
+/*
+ * Returns whether the reports, or the position stated by a resigned primary, prove that the member
+ * has every acknowledged commit.  Returns false for NULL.
+ */
 static bool
 has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
@@ -142,9 +147,9 @@ has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member)
 }
 
 /*
- * Returns the best of those members that have reported; NULL = there is none.
- * What only a delayed member outside the sets has was never acknowledged, and is not worth
- * waiting for its replay.
+ * Returns the best member that has reported, among the given group, or NULL.  Delayed members
+ * outside the sync sets are ignored: WAL that only they have was never acknowledged, and is not
+ * worth waiting for their replay.
  */
 static const PgraftHaMember *
 find_best(const PgraftHaDocument *document, Choice among)
@@ -165,7 +170,10 @@ find_best(const PgraftHaDocument *document, Choice among)
 	return best;
 }
 
-/* For a switchover.  A target that was named may be one that does not lead by itself. */
+/*
+ * Returns the id of the next primary in a switchover, or 0 if it has not yet reported enough WAL.
+ * A named target is chosen even if it would not be chosen automatically.
+ */
 static uint32
 choose_successor(const PgraftHaDocument *document)
 {
@@ -190,7 +198,7 @@ choose_successor(const PgraftHaDocument *document)
 	return document->switchover_target == 0 && other != NULL ? other->id : 0;
 }
 
-/* Delayed, and no commit waits for it. */
+/* Returns whether the member is a delayed standby outside the sync sets. */
 static bool
 is_spare(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
@@ -212,8 +220,9 @@ pgraft_ha_last_wal_may_come(const PgraftHaDocument *document, uint32 id)
 }
 
 /*
- * Behind the place where the old primary stopped nothing was acknowledged: WAL
- * that somebody has of it keeps no target out.
+ * Returns whether the member has reported enough WAL to complete a switchover: as much as `best`,
+ * or everything up to where the old primary stopped.  No commit after that position was
+ * acknowledged.
  */
 static bool
 has_what_counts(const PgraftHaDocument *document, const PgraftHaMember *member,
@@ -247,20 +256,21 @@ pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
 	return order > 0;
 }
 
-/* Members of an older release do not look at the C library, and all members must choose alike. */
 int
 pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMember *a,
 							 const PgraftHaMember *b)
 {
 	if (a->priority != b->priority)
 		return a->priority > b->priority ? 1 : -1;
+
+	/* older members ignore the C library, and all must choose alike */
 	if (document->format_version < PGRAFT_SINCE_COLLATION)
 		return 0;
 	return (pgraft_reported_value(b, PGRAFT_OTHER_COLLATION) != 0) -
 		(pgraft_reported_value(a, PGRAFT_OTHER_COLLATION) != 0);
 }
 
-/* Until it could serve. */
+/* Returns whether the member estimates at least REPLAY_TIME_LONG of replay before it could serve. */
 static bool
 takes_long(const PgraftHaMember *member)
 {

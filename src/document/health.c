@@ -1,10 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * health.c
- *	  What the cluster document knows of its members' health: what they say is out
- *	  of order, and how many of them can be lost.
- *
- * Pure like apply.c.  Nothing here decides who becomes the primary.
+ *	  The problems that members report, and how many members the cluster can lose.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -55,8 +52,9 @@ pgraft_reported_value(const PgraftHaMember *member, const char *word)
 }
 
 /*
- * In the worst case those are lost that may lead.  In mode async a set proves nothing, and any
- * of them that is close enough will do.
+ * Counts the spare members for the worst case, in which the candidates for primary fail first.  In
+ * async mode the sync set imposes no limit, because any candidate whose lag is small enough will
+ * do.
  */
 int
 pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive, int n)
@@ -79,7 +77,7 @@ pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive, i
 	return spare;
 }
 
-/* An election needs the reports of all members of the set but k. */
+/* Returns how many more members of the set are alive than the n - k whose reports a failover needs. */
 static int
 spare_in_set(const PgraftHaSyncSet *set, const uint32 *alive, int n)
 {

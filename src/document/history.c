@@ -1,10 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * history.c
- *	  The history of epochs in the cluster document, and what it says of a
- *	  member's WAL: whether it may follow, must be rewound, or cloned.
- *
- * Pure like apply.c.
+ *	  The history of epochs, and the check of a member's WAL against it: whether the member can
+ *	  stream, or needs a rewind or a clone.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -22,15 +20,6 @@
 static bool in_lineage(const PgraftHaDocument *document, uint64 epoch);
 static uint64 shared_until(const PgraftHaEpoch *entry);
 
-/*
- * Equal epochs mean equal WAL only on the timeline that the epoch's promotion
- * made: a server that somebody promoted by hand has WAL of its own on a later
- * one, and still names the promotion that it followed before.
- *
- * A tag that the epoch does not know can only be that of its own primary, which
- * crashed and was promoted once more before its word of the first promotion was
- * heard.  It works under neither (lease.c), has everything, and may be heard.
- */
 bool
 pgraft_ha_left_its_timeline(const PgraftHaDocument *document, uint64 wal_epoch, uint64 tag,
 							uint32 timeline)
@@ -60,7 +49,6 @@ pgraft_ha_find_epoch(const PgraftHaDocument *document, uint64 epoch)
 	return NULL;
 }
 
-/* When it is full, epochs that came to nothing go first. */
 void
 pgraft_ha_push_history(PgraftHaDocument *document, const PgraftHaEpoch *entry)
 {
@@ -82,7 +70,7 @@ pgraft_ha_push_history(PgraftHaDocument *document, const PgraftHaEpoch *entry)
 	document->history[document->n_history++] = *entry;
 }
 
-/* Whether the newest promoted primary's WAL was built on that epoch's. */
+/* Returns whether the newest promoted primary's WAL is that of `epoch`, or descends from it. */
 static bool
 in_lineage(const PgraftHaDocument *document, uint64 epoch)
 {
@@ -99,7 +87,7 @@ in_lineage(const PgraftHaDocument *document, uint64 epoch)
 	return ancestor == epoch && epoch > 0;
 }
 
-/* Up to where the WAL before a promotion is also in the WAL after it. */
+/* Returns the position up to which the WAL of an epoch equals that of its base epoch. */
 static uint64
 shared_until(const PgraftHaEpoch *entry)
 {
@@ -136,10 +124,6 @@ pgraft_ha_taken_timeline(const PgraftHaDocument *document)
 	return taken;
 }
 
-/*
- * A clone that was made by hand may know its timeline only.  Two epochs can have one number
- * if a member of release 1.2 was promoted: then the clone has no known WAL.
- */
 uint64
 pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline)
 {
@@ -151,11 +135,6 @@ pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline)
 	return n == 1 ? pgraft_ha_epoch_of_timeline(document, timeline) : 0;
 }
 
-/*
- * Whose WAL a member's newest is.  A promotion is noted before it happens
- * (promote.c): one that did not happen has added nothing to what the member had
- * when it was chosen, and puts it before nobody.
- */
 uint64
 pgraft_ha_epoch_of_wal(const PgraftHaDocument *document, uint64 epoch, uint32 timeline,
 					   uint64 lsn)
@@ -172,7 +151,6 @@ pgraft_ha_epoch_of_wal(const PgraftHaDocument *document, uint64 epoch, uint32 ti
 	return epoch;
 }
 
-/* Of the newest primary's lineage, in which each number is there once. */
 uint64
 pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint32 timeline)
 {
@@ -190,11 +168,12 @@ pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint32 timeline)
 }
 
 /*
- * Walks from the newest promoted epoch back to the one whose WAL the member
- * has.  On the way the member's position must not be past any point where the
- * WAL forked.  Timelines with equal numbers but different contents would fool
- * pg_rewind: then only a clone helps.  So it is where an operator chose WAL that is no
- * epoch's, and the member may have nothing that it would have to be rewound for.
+ * Walks from the newest promoted epoch back to the epoch of the member's WAL.  The member needs a
+ * rewind if its position is past any fork point on the way.
+ *
+ * Two different timelines with the same number would mislead pg_rewind, so that case needs a clone.
+ * So does the case in which an operator chose WAL of no known epoch, and the member may have no WAL
+ * past the fork for pg_rewind to act on.
  */
 int
 pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 tag,
@@ -206,7 +185,7 @@ pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
 	bool		forked_before = false;
 	bool		has_surplus = false;
 
-	/* a tag that was noted for a promotion that did not happen says nothing */
+	/* ignore the tag of a promotion that did not happen */
 	wal_epoch = pgraft_ha_epoch_of_wal(document, recorded, timeline, lsn);
 	if (wal_epoch != recorded)
 		tag = 0;
@@ -241,10 +220,6 @@ pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
 	return forked_before ? PGRAFT_HA_MEMBER_REWIND : PGRAFT_HA_MEMBER_STREAMING;
 }
 
-/*
- * Records how much WAL the new primary lacks of the most that any member is known to have had.
- * Members that are away may have more.
- */
 void
 pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
 {
@@ -281,10 +256,6 @@ pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch)
 	return 0;
 }
 
-/*
- * Only for a member that followed an epoch of the newest primary's lineage: what the
- * primary of another one wrote is not known here.
- */
 uint64
 pgraft_ha_shared_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 tag,
 					 uint32 timeline, uint64 lsn)

@@ -1,15 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * internal.h
- *	  What the files of the cluster document share, and nobody else sees.
+ *	  Declarations shared by the files of src/document.  README.md lists the files.
  *
- *		apply.c			table of transitions
- *		switchover.c, mode.c, sync.c, health.c, role_flags.c,
- *		timeouts.c, unhealthy.c	what their commands change
- *		epoch.c			when an epoch begins, whom it gets
- *		history.c		epochs of the past, and whose WAL fits
- *		sets.c, members.c	looking things up
- *		codec.c, check.c	bytes; what must hold
+ * Each pgraft_ha_apply_ function applies one kind of command, and returns what
+ * pgraft_ha_document_apply() returns.  That function has already checked the epoch, phase and
+ * member, as its transition table requires.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -21,136 +17,236 @@
 #include "pgraft/ha_document.h"
 
 /* ---- switchover.c ---- */
+
+/* Applies SWITCHOVER: checks the target, cancels any schedule, and enters phase DRAINING. */
 extern PgraftHaResult pgraft_ha_apply_switchover(PgraftHaDocument *document,
 												 const PgraftHaCommand *command,
 												 const char **why);
+
+/* Applies SWITCHOVER_TARGET: sets the target of a switchover that has none. */
 extern PgraftHaResult pgraft_ha_apply_switchover_target(PgraftHaDocument *document,
 														const PgraftHaCommand *command,
 														const char **why);
+
+/* Applies DEMOTED: begins the next epoch, with the old primary's report. */
 extern PgraftHaResult pgraft_ha_apply_demoted(PgraftHaDocument *document,
 											  const PgraftHaCommand *command,
 											  const char **why);
+
+/*
+ * Applies DRAINED, which works like DEMOTED.  It is valid only for the switchover that it names,
+ * because the primary may have acknowledged more commits after an aborted one.
+ */
 extern PgraftHaResult pgraft_ha_apply_drained(PgraftHaDocument *document,
 											  const PgraftHaCommand *command,
 											  const char **why);
+
+/* Applies SWITCHOVER_ABORT: returns from DRAINING to STEADY, or lets SEALING choose any candidate. */
 extern PgraftHaResult pgraft_ha_apply_abort(PgraftHaDocument *document,
 											const PgraftHaCommand *command,
 											const char **why);
+
+/* Applies SCHEDULE: checks the target, and records the time of the switchover. */
 extern PgraftHaResult pgraft_ha_apply_schedule(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
+
+/* Applies CANCEL_SCHEDULE. */
 extern PgraftHaResult pgraft_ha_apply_cancel_schedule(PgraftHaDocument *document,
 													  const PgraftHaCommand *command,
 													  const char **why);
 
 /* ---- mode.c ---- */
+
+/* Applies POSITIONS: records the primary's position and each member's kept_lsn. */
 extern PgraftHaResult pgraft_ha_apply_positions(PgraftHaDocument *document,
 												const PgraftHaCommand *command,
 												const char **why);
+
+/* Applies MODE: records the primary's replication settings.  The sync sets do not change. */
 extern PgraftHaResult pgraft_ha_apply_mode(PgraftHaDocument *document,
 										   const PgraftHaCommand *command,
 										   const char **why);
+
+/* Applies ACCEPT_LAG: assigns the member that pgraft_ha_choose_lagged() returns, and records its lag. */
 extern PgraftHaResult pgraft_ha_apply_accept_lag(PgraftHaDocument *document,
 												 const PgraftHaCommand *command,
 												 const char **why);
 
-/* The archive is as complete as the old primary has left it. */
+/* Copies the old primary's archive position (kept_lsn), if it is known, to the new primary. */
 extern void pgraft_ha_inherit_archive(const PgraftHaDocument *document,
 									  PgraftHaMember *primary);
 
 /* ---- sync.c ---- */
+
+/* Applies SYNC_BEGIN: puts the next sync set in force alongside the current one. */
 extern PgraftHaResult pgraft_ha_apply_sync_begin(PgraftHaDocument *document,
 												 const PgraftHaCommand *command,
 												 const char **why);
+
+/* Applies SYNC_END: replaces the current sync set with the next one. */
 extern PgraftHaResult pgraft_ha_apply_sync_end(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
 
 /* ---- history.c ---- */
 
-/* Of document.epoch, which must be > 0. */
+/* Returns the history entry of document->epoch, which must be greater than 0. */
 extern PgraftHaEpoch *pgraft_ha_current_entry(PgraftHaDocument *document);
+
+/*
+ * Appends an entry to the history.  If the history is full, drops the oldest epoch from which the
+ * newest primary does not descend, or else the oldest of all.
+ */
 extern void pgraft_ha_push_history(PgraftHaDocument *document, const PgraftHaEpoch *entry);
+
+/*
+ * If an operator accepted data loss in this epoch, records how far the new primary is behind the
+ * greatest position known of any member.  Members that are down may have more WAL.
+ */
 extern void pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn);
 
-/* 0 = of none that is known. */
+/*
+ * Returns the epoch that created a timeline, or 0.  Only the newest primary's lineage is searched,
+ * in which timeline numbers are unique.
+ */
 extern uint64 pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint32 timeline);
+
+/*
+ * Returns the epoch that wrote a member's newest WAL, given the epoch in its state file; 0 =
+ * unknown.  A member records a promotion before it happens (promote.c).  If it did not happen, the
+ * member has only the WAL that it was chosen with, and must not rank above others.
+ */
 extern uint64 pgraft_ha_epoch_of_wal(const PgraftHaDocument *document, uint64 epoch,
 									 uint32 timeline, uint64 lsn);
+
+/*
+ * Returns whether a member is on a later timeline than the one that the promotion of `wal_epoch`
+ * created.  That is the case after a manual promotion: the server has WAL of its own, but still
+ * names the promotion that it followed before.
+ *
+ * Returns false for a tag that the epoch does not know.  Such a tag can only come from the epoch's
+ * own primary, which crashed and was promoted again before its first PROMOTED was applied.  That
+ * server has served under neither promotion (lease.c) and has every commit, so its report may
+ * count.
+ */
 extern bool pgraft_ha_left_its_timeline(const PgraftHaDocument *document, uint64 wal_epoch,
 										uint64 tag, uint32 timeline);
 
 /* ---- health.c ---- */
+
+/* Applies PROBLEMS: replaces the member's list of problems. */
 extern PgraftHaResult pgraft_ha_apply_problems(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
 
 /* ---- role_flags.c ---- */
+
+/* Applies ROLE_FLAGS: records the member's role flags and site, which may complete a pending choice. */
 extern PgraftHaResult pgraft_ha_apply_role_flags(PgraftHaDocument *document,
 												 const PgraftHaCommand *command,
 												 const char **why);
 
 /* ---- timeouts.c ---- */
+
+/*
+ * Applies TIMEOUTS.  A changed failover or stall timeout resets the backoff, unless the command
+ * keeps it.
+ */
 extern PgraftHaResult pgraft_ha_apply_timeouts(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
+
+/* Applies FORGIVE: lowers the backoff by one step. */
 extern PgraftHaResult pgraft_ha_apply_forgive(PgraftHaDocument *document,
 											  const PgraftHaCommand *command,
 											  const char **why);
 
 /* ---- unhealthy.c ---- */
+
+/* Applies FAULT: records or clears the member's fault, which may complete a pending choice. */
 extern PgraftHaResult pgraft_ha_apply_fault(PgraftHaDocument *document,
 											const PgraftHaCommand *command,
 											const char **why);
+
+/*
+ * Applies RESIGN: begins the next epoch, and records the last acknowledged position and the
+ * successor.  It applies even while the cluster is paused, because the primary has stopped and
+ * cannot undo that.
+ */
 extern PgraftHaResult pgraft_ha_apply_resign(PgraftHaDocument *document,
 											 const PgraftHaCommand *command,
 											 const char **why);
 
 /* ---- causes.c ---- */
+
+/* Applies OUTAGE: raises the duration of the outage in the current history entry. */
 extern PgraftHaResult pgraft_ha_apply_outage(PgraftHaDocument *document,
 											 const PgraftHaCommand *command,
 											 const char **why);
 
-/* Records the cause of the epoch that has just begun, and counts a backoff step for it. */
+/*
+ * Records the cause of the epoch that has just begun.  If the previous epoch had no promotion, its
+ * outage duration is carried over, since clients are still waiting.  Otherwise silence or a fault
+ * raises the backoff.
+ */
 extern void pgraft_ha_record_cause(PgraftHaDocument *document, int cause);
 
 /* ---- epoch.c ---- */
-/* > 0: a has more than b */
+
+/* Compares two reports by epoch, then by position.  Returns 1 if `a` has more WAL, -1 if less, else 0. */
 extern int	pgraft_ha_compare_reports(const PgraftHaMember *a, const PgraftHaMember *b);
 
-/* Whether to choose a rather than b, which may be NULL; both have reported. */
+/* Returns whether `a` is a better primary than `b`, or `b` is NULL.  Both must have reported. */
 extern bool pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
 								const PgraftHaMember *b);
 
-/* SEALING to ASSIGNED */
+/* Makes member `id` the primary of the epoch, and moves from SEALING to ASSIGNED. */
 extern void pgraft_ha_assign(PgraftHaDocument *document, uint32 id);
 
-/* To SEALING of the next one. */
+/*
+ * Begins the next epoch in phase SEALING.  Adds its history entry, and clears the primary, all
+ * reports, and any running or scheduled switchover.
+ */
 extern void pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command,
 								  int cause, const char *reason);
 
-/* While sealing: assigns the primary if the reports say who it is. */
+/* Assigns the primary if the phase is SEALING and the reports determine it.  Returns whether it did. */
 extern bool pgraft_ha_settle(PgraftHaDocument *document);
+
+/* Clears the fields of the running switchover. */
 extern void pgraft_ha_end_switchover(PgraftHaDocument *document);
+
+/* Clears the scheduled switchover. */
 extern void pgraft_ha_end_schedule(PgraftHaDocument *document);
 
 /* ---- members.c ---- */
-/* The primary was known to have that at that time. */
+
+/* Advances the primary's recorded position.  A lower one is ignored: commands can arrive out of order. */
 extern void pgraft_ha_record_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time);
 
 /* ---- sets.c ---- */
-/* Makes a set contain a primary that has everything. */
+
+/*
+ * Adds primary `id`, which has every acknowledged commit, to a sync set.  If k is 0 or the set is
+ * full, the set becomes the primary alone.  Increments sync_generation if the set changes.
+ */
 extern void pgraft_ha_include_primary(PgraftHaDocument *document, PgraftHaSyncSet *set,
 									  uint32 id);
+
+/* Inserts `id` in ascending order.  The set must not be full. */
 extern void pgraft_ha_set_add(PgraftHaSyncSet *set, uint32 id);
 
-/* False when it was not in there. */
+/* Removes one occurrence of `id`.  Returns false if there is none. */
 extern bool pgraft_ha_set_remove(PgraftHaSyncSet *set, uint32 id);
+
+/* Returns whether the set is well formed: not empty, k < n, and its ids nonzero and ascending. */
 extern bool pgraft_ha_set_is_proper(const PgraftHaSyncSet *set);
 
 /*
- * Whether the reports prove that this member has every acknowledged commit: as many of each
- * set as a choice needs have reported no more WAL than it has.
+ * Returns whether the reports prove that `member` has every acknowledged commit: all but k members
+ * of each sync set have reported no more WAL than it has.  If `member` is NULL, every report
+ * counts.
  */
 extern bool pgraft_ha_lacks_nothing(const PgraftHaDocument *document,
 									const PgraftHaMember *member);

@@ -1,9 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * members.c
- *	  Members of the cluster document, and the names of what it says.
- *
- * Pure like apply.c.
+ *	  Member lookup, and the names of the document's enum values.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -67,7 +65,6 @@ pgraft_ha_member_state_name(int state)
 	return state >= 0 && state < (int) lengthof(names) ? names[state] : "?";
 }
 
-/* Commands of one primary may come in another order. */
 void
 pgraft_ha_record_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time)
 {

@@ -1,23 +1,20 @@
 /*-------------------------------------------------------------------------
  *
  * mode.c
- *	  Modes of synchronous replication in the cluster document, what the primary
- *	  says of positions, and the choice of a member that lags.
+ *	  The replication mode, the WAL positions that the primary records, and the choice of a
+ *	  lagging member in async mode.
  *
- * Pure like apply.c.
+ * Changing the mode is safe, because the mode alone changes no sync set, and a lagging member is
+ * chosen only while every set in force has k = 0.
+ *	- From quorum or strict to async: until SYNC_END has dropped the last set with k > 0,
+ *	  a failover needs reports as before.  MODE and SYNC_END carry the primary's position,
+ *	  so the measured lag includes every commit that standbys have confirmed.
+ *	- From async to quorum or strict: after MODE, only the primary itself can be chosen
+ *	  again, until SYNC_END has put a set with k > 0 in force.  That happens only after k
+ *	  of its standbys have caught up.
  *
- * Why changing the mode is safe.  The mode alone changes no sync set, and a
- * member that lags is chosen only while every set in force has k = 0.
- *	- quorum or strict to async: commits wait for standbys until SYNC_END has
- *	  ended the last set with k > 0, and until then reports are needed as before.
- *	  MODE and SYNC_END carry the primary's position, so what was acknowledged
- *	  by standbys counts as known when lag is measured.
- *	- async to the others: from MODE on only the primary itself can be chosen
- *	  again, until SYNC_END has put a set with k > 0 in force, which happens after
- *	  k of its members have everything.
- *
- * How much a chosen member may lack is measured against the last position that
- * the primary has recorded.  What it wrote later nobody else can know.
+ * Lag is measured against the last position that the primary recorded.  No other member can know
+ * what it wrote later.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -91,7 +88,7 @@ pgraft_ha_apply_mode(PgraftHaDocument *document, const PgraftHaCommand *command,
 }
 
 /* ----------------------------------------------------------------
- * A member that lags
+ * Choosing a lagging member
  * ----------------------------------------------------------------
  */
 

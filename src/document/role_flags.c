@@ -1,15 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * role_flags.c
- *	  What a member is not for: who may become the primary without an operator, and for
- *	  whom commits wait.
+ *	  Role flags and sites: which members may become the primary automatically, and which may be
+ *	  synchronous standbys.
  *
- * Pure like apply.c.  Each member says of itself what it is not for and at which site it
- * stands.  What sites mean is the primary's word.  After the primary is lost, the word of
- * the last one counts until there is another.
+ * Each member announces its own role flags and site.  The primary's setting determines how sites
+ * are used.  While there is no primary, the setting of the last one applies.
  *
- * Why nothing is lost when a member is passed over: the choice (epoch.c) needs the reports
- * of enough members of each sync set that have no more WAL than the chosen one.
+ * Skipping a member loses no commit, because the choice (epoch.c) still needs enough members of
+ * each sync set to have reported no more WAL than the chosen one.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -50,7 +49,7 @@ pgraft_ha_apply_role_flags(PgraftHaDocument *document, const PgraftHaCommand *co
 	return PGRAFT_HA_DONE;
 }
 
-/* The primary, or while there is none the last one.  NULL = it is no longer a member. */
+/* Returns the promoted primary, or the last one while there is none.  NULL if that is not a member. */
 static const PgraftHaMember *
 last_primary(const PgraftHaDocument *document)
 {
@@ -59,17 +58,13 @@ last_primary(const PgraftHaDocument *document)
 	return pgraft_ha_known_member(document, works ? document->primary : document->old_primary);
 }
 
-/* A member that names no site is at home everywhere. */
+/* Returns whether two members are at different sites.  A member without a site matches every site. */
 static bool
 is_elsewhere(const PgraftHaMember *a, const PgraftHaMember *b)
 {
 	return a->site[0] != '\0' && b->site[0] != '\0' && strcmp(a->site, b->site) != 0;
 }
 
-/*
- * The last primary may go on after a restart, whatever it says of itself: it already is what
- * an operator wanted, or the cluster has nobody better.
- */
 bool
 pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
@@ -81,10 +76,6 @@ pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *membe
 		(primary == NULL || primary->sites != PGRAFT_HA_SITES_SAME || !is_elsewhere(member, primary));
 }
 
-/*
- * Commits rather wait for members that could be the next primary, and have replayed what they
- * confirm.
- */
 PgraftHaSyncEligibility
 pgraft_ha_sync_eligibility(const PgraftHaDocument *document, const PgraftHaMember *member)
 {

@@ -1,9 +1,9 @@
 /*-------------------------------------------------------------------------
  *
  * sets.c
- *	  Sync sets: of which members, and of how many of them, a commit waits for.
+ *	  Operations on sync sets, and the test whether the reports form a quorum.
  *
- * Pure like apply.c, whose opening says why a quorum of reports is enough.
+ * The opening comment of apply.c explains why a quorum of reports is enough.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -25,7 +25,7 @@ pgraft_ha_include_primary(PgraftHaDocument *document, PgraftHaSyncSet *set, uint
 	if (pgraft_ha_set_contains(set, id) && (set->k > 0 || set->n == 1))
 		return;
 
-	/* it has everything: a set of it alone is always safe */
+	/* the primary has every commit, so a set of it alone is always safe */
 	if (set->k == 0 || set->n == PGRAFT_HA_MAX_MEMBERS)
 		memset(set, 0, sizeof(*set));
 	pgraft_ha_set_add(set, id);
@@ -81,7 +81,7 @@ pgraft_ha_set_is_proper(const PgraftHaSyncSet *set)
 		return false;
 	for (i = 1; i < set->n; i++)
 	{
-		/* a member may go, come back and go again */
+		/* an id can be gone twice, if the member rejoined in between */
 		if (set->members[i] < set->members[i - 1] ||
 			(set->members[i] == set->members[i - 1] && (set->members[i] & PGRAFT_HA_GONE) == 0))
 			return false;
@@ -102,7 +102,10 @@ pgraft_ha_lacks_nothing(const PgraftHaDocument *document, const PgraftHaMember *
 		reports_suffice_for(document, &document->next_sync, member);
 }
 
-/* Counts reports of no more WAL than `most` has; NULL = all reports. */
+/*
+ * Returns whether all but k members of the set have reported no more WAL than `most` has.  If
+ * `most` is NULL, every report counts.
+ */
 static bool
 reports_suffice_for(const PgraftHaDocument *document, const PgraftHaSyncSet *set,
 					const PgraftHaMember *most)

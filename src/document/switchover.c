@@ -1,10 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * switchover.c
- *	  Switchovers in the cluster document: begun now or at a given time, carried
- *	  out, given up.
- *
- * Pure like apply.c.
+ *	  The commands that schedule, start, complete and abort a switchover.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -69,7 +66,10 @@ pgraft_ha_apply_switchover_target(PgraftHaDocument *document, const PgraftHaComm
 	return PGRAFT_HA_DONE;
 }
 
-/* 0 = whoever is best */
+/*
+ * Checks whether a switchover to `target` (0 = the best candidate) is possible.  Returns
+ * PGRAFT_HA_DONE if so, and otherwise PGRAFT_HA_REFUSED with the reason in *why.
+ */
 static PgraftHaResult
 check_target(const PgraftHaDocument *document, uint32 target, const char **why)
 {
@@ -119,6 +119,7 @@ check_target(const PgraftHaDocument *document, uint32 target, const char **why)
 	return PGRAFT_HA_DONE;
 }
 
+/* Returns whether any member other than the primary may be chosen automatically. */
 static bool
 has_successor(const PgraftHaDocument *document)
 {
@@ -175,9 +176,11 @@ pgraft_ha_apply_demoted(PgraftHaDocument *document, const PgraftHaCommand *comma
 }
 
 /*
- * Who restarts the primary during maintenance wants it back, not another one.  It
- * needs no reports: whatever it acknowledged it has, and before it was promoted it
- * had all that was acknowledged earlier.
+ * Begins the next epoch for DEMOTED or DRAINED, and records `wal` as the old primary's report.
+ *
+ * A primary that was restarted while the cluster is paused is assigned again at once, because the
+ * operator expects it back.  No other report is needed: it has the commits that it acknowledged,
+ * and had all earlier ones when it was promoted.
  */
 static void
 demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftHaWalEnd *wal,
@@ -216,10 +219,6 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
 	(void) pgraft_ha_settle(document);
 }
 
-/*
- * Only for the switchover that it was said for: after one that was given up the
- * primary has acknowledged more.
- */
 PgraftHaResult
 pgraft_ha_apply_drained(PgraftHaDocument *document, const PgraftHaCommand *command,
 						const char **why)

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * sync.c
- *	  Sync sets of the cluster document: which members vouch for acknowledged
- *	  commits, and whose reports a failover must therefore hear.
+ *	  The commands that change the sync set.
  *
- * Pure like apply.c, whose opening says why a quorum of reports is enough.
+ * The set determines which members confirm commits, and therefore whose reports a failover needs.
+ * The opening comment of apply.c explains why a quorum of reports is enough.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -54,8 +54,9 @@ pgraft_ha_apply_sync_begin(PgraftHaDocument *document, const PgraftHaCommand *co
 		return PGRAFT_HA_UNCHANGED;
 
 	/*
-	 * Both sets stay in force: the primary acknowledges by either until it
-	 * ends. Members of the old one may have left since.
+	 * Revert the pending change.  Both sets stay in force, because commits
+	 * may have been acknowledged under either.  Members of the old set may
+	 * have left since, so they are not checked.
 	 */
 	if (document->next_sync.n > 0 && sets_equal(&next, &document->sync))
 	{
@@ -75,8 +76,9 @@ pgraft_ha_apply_sync_begin(PgraftHaDocument *document, const PgraftHaCommand *co
 	}
 
 	/*
-	 * What was acknowledged under the set that is dropped here is certainly
-	 * on the primary: without whose report nothing can be chosen when k = 0.
+	 * With k = 0 the pending set can simply be dropped.  The primary has
+	 * every commit that was acknowledged under it, and no choice is then
+	 * possible without the primary's report.
 	 */
 	if (document->next_sync.n > 0 && next.k > 0 &&
 		(document->format_version < PGRAFT_SINCE_TIMEOUTS || !merge_sets(document)))
@@ -106,15 +108,15 @@ pgraft_ha_apply_sync_end(PgraftHaDocument *document, const PgraftHaCommand *comm
 	memset(&document->next_sync, 0, sizeof(document->next_sync));
 	document->sync_generation++;
 
-	/* so that what the old set vouched for counts when lag is accepted */
+	/* so that the lag in async mode includes commits under the old set */
 	pgraft_ha_record_primary_lsn(document, command->as.sync_end.primary_lsn, command->time);
 	return PGRAFT_HA_DONE;
 }
 
 /*
- * Makes the old set cover the pending one, so that another change can take its place.  A commit
- * that either set has acknowledged is on k + 1 members of their union, with the smaller k.
- * Returns false, and changes nothing, if the union has too many members.
+ * Merges the pending sync set into the current one, so that another change can replace it.  The
+ * result is their union with the smaller k: a commit acknowledged under either set is on k + 1 of
+ * its members.  Returns false, and changes nothing, if the union has too many members.
  */
 static bool
 merge_sets(PgraftHaDocument *document)

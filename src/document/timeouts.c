@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * timeouts.c
- *	  The timeouts of the cluster: how long it waits for a silent or an unhealthy primary.
+ *	  The timeouts for which the cluster waits for a silent or an unhealthy primary.
  *
- * Pure like apply.c.  The primary records its settings, so that every leader waits equally long.
- * Each backoff step (causes.c) doubles both timeouts.  A cluster in which the trouble follows the
- * primary therefore stops moving it.
+ * The primary records its settings, so that every leader waits equally long.  Each step of the
+ * backoff (causes.c) doubles both timeouts.  So a cluster whose trouble moves with the primary role
+ * stops failing over.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -1,14 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * unhealthy.c
- *	  Members that answer but cannot work as the primary, and a primary that resigns.
+ *	  Faults of members, and the resignation of an unhealthy primary.
  *
- * Pure like apply.c.
- *
- * Why one report suffices after a resignation: the primary has every commit that was acknowledged
- * before its promotion, and says where the last one of its own ends.  A member that has its WAL
- * up to there has all of them.  If it has acknowledged none, the WAL that it was chosen with
- * is enough.  So a new primary that no standby ever reached can be replaced, too.
+ * One report is enough after a resignation.  The primary has every commit that was acknowledged
+ * before its promotion, and states where the last commit that it acknowledged itself ends.  A
+ * member with its WAL up to that position therefore has all of them.  If the primary has
+ * acknowledged none, the WAL that it was chosen with is enough.  So even a new primary that no
+ * standby ever reached can be replaced.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -45,7 +44,7 @@ pgraft_ha_apply_fault(PgraftHaDocument *document, const PgraftHaCommand *command
 	return PGRAFT_HA_DONE;
 }
 
-/* Returns whether that cause is a fault for each member.  An older one would refuse the command. */
+/* Returns whether the cause is a fault that every member knows.  An older one would refuse the command. */
 static bool
 all_know_fault(const PgraftHaDocument *document, int fault)
 {
@@ -53,7 +52,6 @@ all_know_fault(const PgraftHaDocument *document, int fault)
 		(fault < PGRAFT_HA_CAUSE_NO_SESSIONS || document->format_version >= PGRAFT_SINCE_LOGINS);
 }
 
-/* Also applies while the cluster is paused: the primary has stopped, and cannot take that back. */
 PgraftHaResult
 pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {

@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * announce.c
- *	  Decides when a member tells the cluster its settings, and a primary its positions in the WAL.
+ *	  Decides when a member publishes its settings, and when the primary publishes its WAL
+ *	  positions.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -16,18 +17,12 @@
 #include "pgraft/version.h"
 
 #define REPEAT_MS 1000
-#define POSITIONS_MS 5000		/* when they have moved by a segment */
-#define POSITIONS_OFTEN_MS 1000 /* in mode async, when they have moved at all;
-								 * and for the archive, or more is archived
-								 * twice */
+#define POSITIONS_MS 5000		/* if a position has moved by a segment */
+#define POSITIONS_OFTEN_MS 1000 /* in async mode, after any progress; also for
+								 * the archive, so that less is archived twice */
 
 static bool is_announced(const PgraftHaMember *known, const PgraftAnnouncement *own);
 
-/*
- * Members of an older release would go on choosing without a member's limits, and two members could take
- * themselves for the primary of one epoch.  So limits are told only when the cluster has their format
- * version.
- */
 bool
 pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, const PgraftAnnouncement *own,
 					 PgraftHaCommand *command)
@@ -53,6 +48,7 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 	return command->kind != 0;
 }
 
+/* Returns whether the document's entry `known`, which may be NULL, matches this member's MEMBER command. */
 static bool
 is_announced(const PgraftHaMember *known, const PgraftAnnouncement *own)
 {
@@ -61,11 +57,6 @@ is_announced(const PgraftHaMember *known, const PgraftAnnouncement *own)
 		known->delayed == own->member.delayed && strcmp(known->fingerprint, own->member.fingerprint) == 0;
 }
 
-/*
- * A standby that catches up while the primary is quiet needs less WAL, so its position counts, too.
- * Before a handover the archive's progress is told at once.  Otherwise the next primary would report a
- * gap for archived WAL that it lacks.
- */
 bool
 pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input, PgraftHaCommand *command)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * facts.c
- *	  Small questions about the input of a step.  Nothing here decides.
+ *	  Small queries about the input of a step.
  *
  * Copyright (c) 2026, pgraft contributors
  *

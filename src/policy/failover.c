@@ -1,11 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * failover.c
- *	  When the leader replaces a primary that is dead or silent, and how patient it is.
+ *	  Decides when the leader replaces a dead or silent primary, and maintains the timeouts.
  *
- * A dead primary is replaced at once: its connection broke and a new one was refused, or it was
- * restarted.  A silent one gets the failover timeout.  While its standbys still hear from it, only
- * its consensus worker is out of order, and it gets the stall timeout.
+ * A primary is dead if its connection broke and a new one was refused, or if it was restarted.  It
+ * is replaced at once.  A silent primary is replaced after the failover timeout.  If its standbys
+ * still hear from it, only its consensus worker has failed, and the longer of the failover and
+ * stall timeouts applies.
  *
  * No epoch begins for silence while the old primary may have a lease (lease.c).
  *
@@ -23,8 +24,7 @@
 #define PROMOTION_BOUND_MS 10000	/* an assigned primary must be promoted by
 									 * then */
 #define HANDOVER_BOUND_MS 4000	/* the same for the target of a switchover */
-#define REPLAY_TIMEOUT_FACTOR 10	/* times as long as it had estimated for
-									 * its replay */
+#define REPLAY_TIMEOUT_FACTOR 10	/* multiple of its estimated replay time */
 #define FORGIVE_MS (5 * 60 * 1000)
 
 static bool decide_first(Step *step);
@@ -51,7 +51,10 @@ pgraft_policy_decide_failover(Step *step)
 		begin_epoch(step, PGRAFT_HA_CAUSE_NOT_PROMOTED, 0, NULL);
 }
 
-/* pgraft_init() ran where the first leader is. */
+/*
+ * Proposes this leader as the first primary, once it is a data member.  Returns whether it did.
+ * The first leader is the server on which pgraft_init() ran.
+ */
 static bool
 decide_first(Step *step)
 {
@@ -62,6 +65,7 @@ decide_first(Step *step)
 	return begin_epoch(step, PGRAFT_HA_CAUSE_FIRST, 0, NULL);
 }
 
+/* Proposes a new epoch if the primary is removed, dead, restarted or silent.  Returns whether it did. */
 static bool
 detect_loss(Step *step)
 {
@@ -79,7 +83,10 @@ detect_loss(Step *step)
 	return detect_silence(step, &peer);
 }
 
-/* The document takes this server for the primary, but it was restarted. */
+/*
+ * Proposes a new epoch if the document names this leader as the primary, but its server has not
+ * taken up that role in time, for example after a restart.  Returns whether it did.
+ */
 static bool
 detect_lost_role(Step *step)
 {
@@ -103,6 +110,10 @@ detect_lost_role(Step *step)
 		begin_epoch(step, PGRAFT_HA_CAUSE_RESTARTED, 0, NULL);
 }
 
+/*
+ * Proposes a new epoch if the primary has been silent for too long, its lease has expired, and the
+ * others can choose a successor.  Returns whether it did.
+ */
 static bool
 detect_silence(Step *step, const struct raft_peer_status *peer)
 {
@@ -115,9 +126,9 @@ detect_silence(Step *step, const struct raft_peer_status *peer)
 	int			cause = PGRAFT_HA_CAUSE_SILENT;
 
 	/*
-	 * It led, and its silence caused this election.  But this member may have
-	 * been cut off, so only as much of that silence counts as an election
-	 * proves.
+	 * The primary was the leader, and its silence caused this election.  But
+	 * this member may have been the one that was cut off, so count only as
+	 * much of the silence as an election proves.
 	 */
 	if (peer->id == policy->leading.silent_leader && heard == policy->leading.since)
 	{
@@ -143,7 +154,10 @@ detect_silence(Step *step, const struct raft_peer_status *peer)
 		others_can_choose(step) && begin_after_silence(step, cause, heard);
 }
 
-/* Finds out for the history why and since when the primary is silent.  Returns true. */
+/*
+ * Proposes the epoch for a silent primary, with the best known cause and start of the outage.
+ * Returns true.
+ */
 static bool
 begin_after_silence(Step *step, int cause, raft_time heard)
 {
@@ -151,7 +165,7 @@ begin_after_silence(Step *step, int cause, raft_time heard)
 	raft_time	last_frame = pgraft_policy_peer(step, primary)->last_frame;
 	MemberFault fault = pgraft_policy_fault_of(step, primary);
 
-	/* another member, such as a witness, has led for a moment in between */
+	/* another member, such as a witness, may have led briefly in between */
 	if (heard == step->policy->leading.since && last_frame + 2 * step->in->election_timeout >= heard)
 		heard = Min(heard, last_frame);
 
@@ -165,8 +179,9 @@ begin_after_silence(Step *step, int cause, raft_time heard)
 }
 
 /*
- * An epoch that must wait for the silent primary's report would only send that server through
- * crash recovery when it returns.
+ * Returns whether the members that respond could choose a primary without the current one's report.
+ * An epoch that needs that report would only send the server through crash recovery when it
+ * returns.
  */
 static bool
 others_can_choose(const Step *step)
@@ -188,7 +203,10 @@ others_can_choose(const Step *step)
 	return pgraft_ha_spare_members(document, alive, n) >= 0;
 }
 
-/* A member that has reported much to replay gets longer.  The target of a switchover has nothing. */
+/*
+ * Returns the time by which the assigned primary must be promoted.  A member that has reported much
+ * WAL to replay gets longer.  The target of a switchover has none to replay, and gets less time.
+ */
 static raft_time
 promotion_bound(const Step *step)
 {
@@ -200,7 +218,10 @@ promotion_bound(const Step *step)
 		(raft_time) (member->replay_time / 1000 * REPLAY_TIMEOUT_FACTOR);
 }
 
-/* Returns true.  worked_at: 0 = not known.  reason: NULL = that of the cause. */
+/*
+ * Proposes BEGIN_EPOCH and returns true.  `worked_at` is when the primary last worked, or 0 if
+ * unknown.  If `reason` is NULL, the text of the cause is used.
+ */
 static bool
 begin_epoch(Step *step, int cause, raft_time worked_at, const char *reason)
 {
@@ -228,7 +249,6 @@ pgraft_policy_decide_forgive(Step *step)
 	return true;
 }
 
-/* The cluster goes by the settings of its primary. */
 bool
 pgraft_policy_decide_timeouts(Step *step)
 {

@@ -1,13 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * faults.c
- *	  Which members answer but could not work as the primary.
+ *	  Detects faults: members that respond, but could not work as the primary.
  *
- * A member observes its own disks, postmaster, server log and sessions, and tells the others in its
- * health messages.  Whether its PostgreSQL port can be reached only the others know.  It is unreachable
- * if a data member fails to reach it and no member succeeds: one broken link proves nothing about either end.
+ * A member observes its own disks, postmaster, server log and sessions, and reports the result in
+ * its health messages.  Only the others can tell whether its PostgreSQL port is reachable.  The
+ * port is unreachable if a data member fails to reach it and no member succeeds, because one broken
+ * link proves nothing about either end.
  *
- * The leader records faults that last in the document, so that such a member is chosen last.
+ * The leader records lasting faults in the document, so that such a member is chosen last.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,8 +21,8 @@
 
 #include "internal.h"
 
-#define SUSPECT_MS 1000			/* a member tells of a fault after that */
-#define CONFIRMED_MS 2000		/* and it is recorded and shown after that */
+#define SUSPECT_MS 1000			/* until a member reports a fault */
+#define CONFIRMED_MS 2000		/* until the fault is recorded and shown */
 
 static void consider_logins(Step *step);
 static void consider_consensus_disk(Step *step);
@@ -49,10 +50,7 @@ pgraft_policy_observe_self(Step *step)
 	consider(step, PGRAFT_HA_CAUSE_POSTMASTER_HANGS, in->server.postmaster_stuck_since);
 	consider(step, PGRAFT_HA_CAUSE_NO_SPACE, in->server.full_since);
 
-	/*
-	 * a slow disk lets writes of the log wait long, too, but it completes
-	 * some
-	 */
+	/* a slow disk also delays log writes, but it completes some */
 	if (step->status.disk_waiting_since != 0 && !in->log_is_full)
 		consider(step, PGRAFT_HA_CAUSE_DISK_HANGS, Max(step->status.disk_waiting_since, policy->durable_at));
 	if (step->document->format_version >= PGRAFT_SINCE_LOGINS)
@@ -70,8 +68,9 @@ pgraft_policy_observe_self(Step *step)
 }
 
 /*
- * Considers the server log and new sessions.  The history is to name the cause, not its effect: a blocked
- * log stops the postmaster at its next message, and each other fault can keep sessions from starting.
+ * Checks for a blocked server log and for sessions that fail to start.  The history should name the
+ * cause and not its effect: a blocked log stops the postmaster at its next message, and any other
+ * fault can keep sessions from starting.
  */
 static void
 consider_logins(Step *step)
@@ -86,8 +85,9 @@ consider_logins(Step *step)
 }
 
 /*
- * Considers the disk of the consensus directory.  A primary works on while it is full, but a promotion
- * writes there.  No timeout depends on this fault, so it counts at once.
+ * Records a fault if the disk of the consensus directory is full, except on the primary.  A primary
+ * can continue, but a promotion must write there.  No timeout depends on this fault, so it counts
+ * at once.
  */
 static void
 consider_consensus_disk(Step *step)
@@ -100,7 +100,11 @@ consider_consensus_disk(Step *step)
 	}
 }
 
-/* The oldest fault counts.  A pause of the whole machine is none. */
+/*
+ * Makes `cause` the observed fault, if it has lasted SUSPECT_MS and longer than the one found so
+ * far.  `since` is its start, or 0 if it is absent.  Time before this member's own last pause does
+ * not count.
+ */
 static void
 consider(Step *step, int cause, raft_time since)
 {
@@ -137,7 +141,10 @@ pgraft_policy_fault_of(const Step *step, raft_id id)
 	return fault;
 }
 
-/* Returns for how long no member has reached that member's port; 0 = it is not known to be so. */
+/*
+ * Returns for how long no member has reached the port of member `id`; 0 = it is reachable, or not
+ * probed.
+ */
 static raft_time
 unreachable_for(const Step *step, raft_id id)
 {
@@ -163,7 +170,7 @@ unreachable_for(const Step *step, raft_id id)
 			if (port->missed_for == 0)
 				return 0;
 
-			/* a witness may be kept from the databases on purpose */
+			/* a witness may be firewalled from the databases on purpose */
 			if (pgraft_ha_known_member(step->document, heard->from) != NULL &&
 				(shortest == 0 || port->missed_for < shortest))
 				shortest = port->missed_for;
@@ -172,16 +179,13 @@ unreachable_for(const Step *step, raft_id id)
 	return Min(shortest, step->now - step->policy->awake_since);
 }
 
+/* Returns the fault's cause if it has lasted CONFIRMED_MS, and otherwise PGRAFT_HA_CAUSE_NONE. */
 static int
 confirmed(MemberFault fault)
 {
 	return fault.lasted >= CONFIRMED_MS ? fault.cause : PGRAFT_HA_CAUSE_NONE;
 }
 
-/*
- * What is recorded of a member that does not answer stays.  A healthy member sends no health message, so
- * a leader must have listened for a while before it takes that for a recovery.
- */
 bool
 pgraft_policy_decide_fault(Step *step)
 {

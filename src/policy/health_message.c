@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * health_message.c
- *	  Health messages: what members tell each other of their servers, outside the log.
+ *	  Health messages, in which members exchange the state of their servers outside the log.
  *
- * A member that has a worry is alarmed, and sends health messages.  Whoever hears an alarmed member sends
- * health messages, too, but does not pass the alarm on.  So a healthy cluster sends none.
+ * A member that suspects a problem is alarmed, and sends health messages.  A member that hears an
+ * alarmed one sends them too, but does not pass the alarm on.  So a healthy cluster sends none.
  *
- * Bytes, with integers as in fields.h.  A newer release may add more.
+ * The format follows, with integers as in fields.h.  A newer release may append fields.
  *
  *	1	alarmed, 0 or 1			1	fault
  *	4	faulty_for				4	primary_heard_ago
@@ -57,6 +57,11 @@ pgraft_policy_send_health_message(Step *step)
 	(void) pgraft_policy_is_due(step, step->now + HEALTH_MESSAGE_MS);
 }
 
+/*
+ * Returns whether this member has its own reason to be alarmed: there is no primary, it has a
+ * fault, its standbys are late, a port probe fails, or the leader is silent (on the leader: the
+ * primary).
+ */
 static bool
 has_worry(const Step *step)
 {
@@ -80,6 +85,7 @@ has_worry(const Step *step)
 	return step->now > contact + in->election_timeout / 2;
 }
 
+/* Returns whether any member's recent health message is alarmed. */
 static bool
 hears_alarm(const Step *step)
 {
@@ -94,6 +100,7 @@ hears_alarm(const Step *step)
 	return false;
 }
 
+/* Fills a health message with this member's observations. */
 static void
 fill_health_message(const Step *step, PgraftHealthMessage *health_message)
 {
@@ -121,7 +128,7 @@ fill_health_message(const Step *step, PgraftHealthMessage *health_message)
 	}
 }
 
-/* Whether the health message says what must not wait for the next regular one. */
+/* Returns whether the fault or a probe result has changed, so that the message must be sent at once. */
 static bool
 has_news(const PgraftHealthMessage *health_message, const PgraftHealthMessage *sent)
 {
@@ -137,6 +144,7 @@ has_news(const PgraftHealthMessage *health_message, const PgraftHealthMessage *s
 	return false;
 }
 
+/* Converts a local time to an age in milliseconds.  Returns PGRAFT_HEALTH_MESSAGE_NEVER for 0. */
 static uint32
 age_of(const Step *step, raft_time moment)
 {
@@ -145,13 +153,16 @@ age_of(const Step *step, raft_time moment)
 	return moment == 0 ? PGRAFT_HEALTH_MESSAGE_NEVER : (uint32) Min(age, PGRAFT_HEALTH_MESSAGE_NEVER);
 }
 
+/*
+ * Converts an age from a message to a local time.  Returns 0 for "never", or for an age beyond the
+ * clock.
+ */
 static raft_time
 moment_of(raft_time now, uint32 ago)
 {
 	return ago == PGRAFT_HEALTH_MESSAGE_NEVER || ago >= now ? 0 : now - ago;
 }
 
-/* When all places are taken, the member that was heard longest ago gives way. */
 void
 pgraft_policy_hear(PgraftPolicy *policy, raft_id from, const PgraftHealthMessage *health_message,
 				   raft_time now)
@@ -174,8 +185,8 @@ pgraft_policy_hear(PgraftPolicy *policy, raft_id from, const PgraftHealthMessage
 	policy->primary_alive = Max(policy->primary_alive, moment_of(now, health_message->primary_heard_ago));
 
 	/*
-	 * during a vacancy a newer time comes from a member that has not heard of
-	 * it
+	 * while there is no primary, a newer time can only come from a member
+	 * that does not know yet
 	 */
 	if (!policy->is_vacant || policy->worked_at == 0)
 		policy->worked_at = Max(policy->worked_at, moment_of(now, health_message->worked_ago));

@@ -1,21 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * internal.h
- *	  What the files of the policy share, and nobody else sees.
- *
- *		step.c			one step, and its one proposal
- *		failover.c		the leader: when a dead or silent primary is replaced
- *		planned.c		the leader: switchovers, chosen members, removed members
- *		leadership.c	what a leader remembers, and when it hands over
- *		resign.c		an unhealthy primary
- *		faults.c		who cannot work as the primary
- *		health_message.c			what members tell each other outside the log
- *		lease.c			how long the primary may work alone
- *		sessions.c		what becomes of its sessions and its role
- *		outage.c		for how long there was no primary
- *		facts.c			small questions about the input
- *
- * role_internal.h lists the files of the role policy.
+ *	  Declarations shared by the files of the cluster policy.  README.md lists the files.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -27,10 +13,8 @@
 #include "pgraft/policy.h"
 #include "pgraft/version.h"
 
-#define HEALTH_MESSAGE_MS 250	/* between two health messages of an alarmed
-								 * member */
-#define HEALTH_MESSAGE_FRESH_MS 1500	/* an older health message says
-										 * nothing */
+#define HEALTH_MESSAGE_MS 250	/* interval between health messages */
+#define HEALTH_MESSAGE_FRESH_MS 1500	/* older health messages are ignored */
 
 typedef struct MemberFault
 {
@@ -38,7 +22,7 @@ typedef struct MemberFault
 	raft_time	lasted;
 } MemberFault;
 
-/* What one step works with. */
+/* The context of one step. */
 typedef struct Step
 {
 	PgraftPolicy *policy;
@@ -47,45 +31,95 @@ typedef struct Step
 	const PgraftHaDocument *document;
 	struct raft_status status;
 	raft_time	now;
-	MemberFault observed;		/* by this member in itself */
+	MemberFault observed;		/* this member's own fault */
 } Step;
 
-/* A pgraft_policy_decide_ function returns true after it has filled out->command. */
+/* Each pgraft_policy_decide_ function returns true if it has filled out->command. */
 
 /* ---- failover.c ---- */
+
+/*
+ * On the leader: proposes BEGIN_EPOCH to assign the first primary, or to replace one that is dead,
+ * silent, removed, or not promoted in time.
+ */
 extern bool pgraft_policy_decide_failover(Step *step);
+
+/* On the leader: proposes FORGIVE once the phase STEADY and the backoff have lasted for five minutes. */
 extern bool pgraft_policy_decide_forgive(Step *step);
+
+/* On the primary: proposes TIMEOUTS if its settings differ from the document.  The cluster uses them. */
 extern bool pgraft_policy_decide_timeouts(Step *step);
 
 /* ---- planned.c ---- */
+
+/*
+ * On the leader: proposes the next command that is due for a switchover, a chosen member that does
+ * not report, a failover in async mode, or a removed member.
+ */
 extern bool pgraft_policy_decide_planned(Step *step);
 
 /* ---- leadership.c ---- */
+
+/* Tracks who leads.  On the leader, also records when the phase, switchover or backoff last changed. */
 extern void pgraft_policy_watch_leadership(Step *step);
+
+/* On the leader: requests a leadership transfer to the primary, or away from a primary without a lease. */
 extern void pgraft_policy_move_leadership(Step *step);
 
 /* ---- resign.c ---- */
+
+/* On the primary: sets out->resignation, and proposes RESIGN once the resignation is final. */
 extern bool pgraft_policy_decide_resign(Step *step);
 
 /* ---- faults.c ---- */
+
+/* Determines this member's own fault (step->observed), and sets out->fault and out->unreached. */
 extern void pgraft_policy_observe_self(Step *step);
+
+/* Returns a member's current fault and its duration, from local observations and health messages. */
 extern MemberFault pgraft_policy_fault_of(const Step *step, raft_id id);
+
+/*
+ * On the leader: proposes FAULT for one member whose confirmed fault differs from the document.
+ * The record of a member that does not respond is left alone.  A healthy member sends no health
+ * messages, so the leader must have listened for a while before it treats their absence as a
+ * recovery.
+ */
 extern bool pgraft_policy_decide_fault(Step *step);
 
 /* ---- health_message.c ---- */
+
+/* Determines whether this member is alarmed, and if so, sends a health message when one is due. */
 extern void pgraft_policy_send_health_message(Step *step);
 
 /* ---- lease.c ---- */
+
+/*
+ * Extends this server's lease if it is the primary and the cluster has confirmed that.  Ends the
+ * lease if it is not the promoted primary, is resigning, or is not connected to a majority.
+ */
 extern void pgraft_policy_renew_lease(Step *step);
 
-/* On the leader: returns true once the primary, which is that peer, can have no lease any more. */
+/*
+ * On the leader: returns true once every lease of `primary` must have expired.  Returns false until
+ * the log of earlier leaders is applied, because it may contain the primary's election timeout.
+ */
 extern bool pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary);
 
 /* ---- sessions.c ---- */
+
+/*
+ * Sets the actions that pgraft_policy_admit() needs: the wait limit, and whether this server is
+ * superseded or replaceable.
+ */
 extern void pgraft_policy_check_sessions(Step *step);
 
 /* ---- outage.c ---- */
+
+/* Tracks when a primary last seemed to work, and measures the outage once there is a primary again. */
 extern void pgraft_policy_watch_outage(Step *step);
+
+/* On the leader: proposes OUTAGE if it measured a clearly longer outage than the history has. */
 extern bool pgraft_policy_decide_outage(Step *step);
 
 /* ---- facts.c ---- */
@@ -96,22 +130,25 @@ typedef enum Majority
 	NOT_DOWN_WITHOUT_SELF
 } Majority;
 
+/* Returns whether the members that `who` selects form a majority of the Raft configuration. */
 extern bool pgraft_policy_is_majority(const Step *step, Majority who);
 
-/* Returns true once that moment has come; until then it asks for a step by that moment. */
+/* Returns true if `moment` has been reached.  Otherwise schedules a step for no later than then. */
 extern bool pgraft_policy_is_due(Step *step, raft_time moment);
 
-/* Returns an entry of zeros for a member of which nothing is known. */
+/* Returns the observations of another member, or an entry of zeros if there are none. */
 extern const PgraftPolicyPeer *pgraft_policy_peer(const Step *step, raft_id id);
 
-/* Returns that member's last health message, however old, or NULL. */
+/* Returns the member's last health message, however old, or NULL. */
 extern const PgraftPolicyHeard *pgraft_policy_heard(const Step *step, raft_id id);
+
+/* Returns whether a health message is recent enough to count.  Returns false for NULL. */
 extern bool pgraft_policy_is_fresh(const Step *step, const PgraftPolicyHeard *heard);
 
-/* Whether the document has a promoted primary. */
+/* Returns whether the document has a promoted primary. */
 extern bool pgraft_policy_has_primary(const Step *step);
 
-/* On the leader: whether that member has answered within the election timeout. */
+/* On the leader: returns whether the member is this one, or has responded within the election timeout. */
 extern bool pgraft_policy_answers(const Step *step, raft_id id);
 
 /* Return the timeouts in force.  The failover timeout is 0, or at least the election timeout. */

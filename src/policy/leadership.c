@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * leadership.c
- *	  What a leader remembers of its term, and when it transfers the leadership.
+ *	  The leader's timers for its term, and the decision to transfer the leadership.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -14,7 +14,7 @@
 
 #include "internal.h"
 
-#define TRANSFER_RETRY_MS 30000 /* leadership to the primary, tried again */
+#define TRANSFER_RETRY_MS 30000 /* between transfers to the primary */
 
 static void begin_leading(Step *step);
 static bool lacks_lease(Step *step);
@@ -56,9 +56,12 @@ pgraft_policy_watch_leadership(Step *step)
 }
 
 /*
- * A handover goes from a leader that was just heard; an election does not.  But a leader
- * whose heartbeats were late may have voted in that election: it is not silent.  One whose
- * connection broke may have been restarted since.
+ * Resets the leader's state for a new term, and records whether the previous leader's silence
+ * caused the election.
+ *
+ * After a leadership transfer, that leader was heard a moment ago.  A leader whose heartbeats were
+ * merely late may have voted in the election, and is not silent either.  But if its connection
+ * broke, recent messages prove nothing, because it may have been restarted.
  */
 static void
 begin_leading(Step *step)
@@ -93,10 +96,11 @@ pgraft_policy_move_leadership(Step *step)
 }
 
 /*
- * A leader that gave up handing over has no lease for the rest of its term: the
- * word that it sent may arrive at any time.  When it becomes the primary itself,
- * it could never work.  As a follower it gets a lease by asking; later it gets
- * the leadership back, in a new term.
+ * Returns whether this leader has no lease although it is in contact with a quorum.
+ *
+ * A leader whose transfer was aborted has no lease for the rest of its term, because its request to
+ * campaign may still arrive at any time.  As the primary it could then never serve.  As a follower
+ * it can request a lease, and it regains the leadership later, in a new term.
  */
 static bool
 lacks_lease(Step *step)
@@ -108,9 +112,12 @@ lacks_lease(Step *step)
 }
 
 /*
- * With both in one place a failure of either costs one detection, not two.  But there is no
- * leader, and so no lease, until the primary's disk has recorded its vote.  An unhealthy primary would
- * also have to begin its resignation again.
+ * Returns whether to transfer the leadership to the primary now, which must be healthy and caught
+ * up.
+ *
+ * With both roles on one server, its failure needs one detection instead of two.  But during a
+ * transfer there is no leader, and so no lease, until the primary's disk has recorded its vote.  An
+ * unhealthy primary would also have to restart its resignation.
  */
 static bool
 primary_should_lead(Step *step)

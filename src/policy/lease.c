@@ -1,28 +1,26 @@
 /*-------------------------------------------------------------------------
  *
  * lease.c
- *	  The lease: until when this server, as the primary, may work without hearing more
- *	  of the cluster.
+ *	  The primary's lease: the time until which it may serve without further confirmation from the
+ *	  cluster.
  *
- * A lease is shorter than half of the primary's election timeout, as the document has it.  So every
- * leader knows how long to wait, whatever its own settings are and whatever restarts have made the
- * voters forget.  Leaders of a cluster below the format version PGRAFT_SINCE_LEASE_BOUND wait by their own
- * timeout, so a lease is also shorter than half of that of any member.  Patience with a silent
- * primary comes from waiting (sessions.c), never from a longer lease.  It counts
+ * A lease is shorter than half of the primary's election timeout, as recorded in the document.  So
+ * every leader knows how long to wait, whatever its own settings are and whatever the voters have
+ * forgotten in a restart.  Before format version PGRAFT_SINCE_LEASE_BOUND, leaders wait according
+ * to their own timeout, so a lease is also shorter than half of any member's.  To tolerate a longer
+ * silence, sessions wait (sessions.c); the lease is never made longer.  It starts
  *
- *	as leader		from the moment at which the newest round that a quorum has
- *					answered was sent
- *	as follower		from the moment at which it asked the leader a question that the
- *					leader has answered: up to where the log is committed, which must be
- *					applied here.  That it hears the leader alone proves nothing: the
- *					leader may not hear it, and have chosen another primary.
+ *	on the leader	when the newest heartbeat round that a quorum has answered was sent
+ *	on a follower	when it sent a read request that the leader has answered with its commit
+ *					index, once that index is applied here.  Merely hearing the leader proves
+ *					nothing: the leader may not hear the primary, and may have replaced it.
  *
- * A leader gives no lease to a primary that it does not hear, or whose epoch it has proposed to end.
- * An earlier leader's last lease began before the votes for the present one.
+ * A leader grants no lease to a primary that it does not hear, or whose epoch it has proposed to
+ * end.  The last lease from an earlier leader began before the votes for the current one.
  *
- * The engine's clock stands still while the machine is suspended.  So after a pause only
- * leases count that began later.  No acknowledged transaction depends on any of this
- * (src/hooks/receiver.c); what clients of a deposed primary still read does.
+ * The engine's clock stops while the machine is suspended, so after a pause only leases that began
+ * later count.  No acknowledged commit depends on the lease (src/hooks/receiver.c).  It only keeps
+ * the clients of a deposed primary from reading stale data.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -35,8 +33,7 @@
 
 #include "internal.h"
 
-#define DRIFT_PERCENT 1			/* clocks of two machines may differ by that
-								 * much */
+#define DRIFT_PERCENT 1			/* tolerated difference in clock rates */
 
 static bool is_promoted_primary(const Step *step);
 static raft_time shortest_timeout(const Step *step);
@@ -69,7 +66,10 @@ pgraft_policy_renew_lease(Step *step)
 	(void) pgraft_policy_is_due(step, step->now + Min(in->heartbeat_interval, timeout / 3));
 }
 
-/* The epoch may know this server by another promotion than the one that it runs. */
+/*
+ * Returns whether this server is the promoted primary of the current epoch.  The tag must match
+ * too, because the epoch may have recorded another promotion of the same server.
+ */
 static bool
 is_promoted_primary(const Step *step)
 {
@@ -83,7 +83,10 @@ is_promoted_primary(const Step *step)
 	return entry != NULL && entry->tag == step->in->server.promoted_tag;
 }
 
-/* Returns twice the length of a lease.  A member tells its timeout before it answers anything. */
+/*
+ * Returns the shortest election timeout of the document and of all members, which is twice the
+ * length of a lease.  A member sends its timeout before it answers any request.
+ */
 static raft_time
 shortest_timeout(const Step *step)
 {
@@ -100,7 +103,7 @@ shortest_timeout(const Step *step)
 	return timeout;
 }
 
-/* Returns the end of a leader's lease; 0 = it has none. */
+/* Returns the boottime at which the leader's lease ends, or 0 if it has none. */
 static int64
 lease_as_leader(Step *step, raft_time timeout)
 {
@@ -111,14 +114,14 @@ lease_as_leader(Step *step, raft_time timeout)
 	lease->confirmed_at = lease->answered_at = 0;
 	lease->asked = 0;
 
-	/* what an earlier leader has committed must be known here */
+	/* everything that earlier leaders committed must be applied here */
 	if (!status->own_term_committed || status->applied_index < status->commit_index ||
 		status->lease_until <= step->in->clock + surplus || status->lease_until <= lease->untrusted_until)
 		return 0;
 	return step->in->boottime + (int64) (status->lease_until - surplus - step->in->clock) * 1000;
 }
 
-/* Asks the leader if that is due.  Returns the end of a follower's lease; 0 = it has none. */
+/* Requests a lease from the leader if that is due.  Returns the boottime at which the lease ends, or 0. */
 static int64
 lease_as_follower(Step *step, raft_time timeout)
 {
@@ -161,7 +164,6 @@ pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *in
 		peer.last_contact > policy->leading.since && now < peer.last_contact + input->election_timeout / 2;
 }
 
-/* A leader that has not applied the log of its predecessors may not know the primary's timeout. */
 bool
 pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary)
 {
@@ -177,9 +179,10 @@ pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary
 }
 
 /*
- * Returns the latest moment from which a lease of an earlier term can count.  If the primary led, a
- * member votes against it only after half of its own election timeout.  But one that has restarted
- * votes at once, so that holds only for as long as this leader has been connected to it.
+ * Returns the latest time at which a lease of an earlier term can have started.  If the primary was
+ * the leader, a member votes against it only after half of its own election timeout.  But a
+ * restarted member votes at once, so this holds only for as long as this leader has been connected
+ * to it.
  */
 static raft_time
 last_earlier_grant(const Step *step, raft_id primary)

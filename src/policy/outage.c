@@ -1,13 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * outage.c
- *	  For how long clients had no primary.
+ *	  Measures for how long clients had no primary.
  *
- * The history adds the time that the leader took to notice a loss to the time that the promoted
- * server has known of it.  That is too little if this server was down meanwhile, or if there was
- * no majority.  So each member remembers when a primary last seemed to work.  A member that was
- * cut off has an older time than others, so all take the newest one from the health messages.  After the
- * promotion the leader corrects the history.  If all members were down, nobody knows.
+ * The history adds the time that the leader took to detect the loss to the time for which the
+ * promoted server knew of it.  That is too short if that server was down meanwhile, or if there was
+ * no majority.  So each member remembers when a primary last seemed to work.  A member that was cut
+ * off has an older time than the others, so all adopt the newest one from the health messages.
+ * After the promotion, the leader corrects the history.  If all members were down, the duration is
+ * unknown.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -34,7 +35,7 @@ pgraft_policy_watch_outage(Step *step)
 	if (!step->in->loaded || entry == NULL)
 		return;
 
-	/* a loss soon after this member's start: it knows no better time */
+	/* lost soon after this member started: no better time is known */
 	if (policy->worked_at == 0 && step->now > policy->contact_at + GAP(step))
 		policy->worked_at = policy->contact_at;
 	if (!pgraft_policy_has_primary(step))
@@ -57,8 +58,9 @@ pgraft_policy_watch_outage(Step *step)
 }
 
 /*
- * A leader that begins no epoch vouches for the primary.  After a gap that holds only once it
- * has had the time to notice a loss.
+ * Advances worked_at to the last contact with the leader or, on the leader, with a quorum.  A
+ * leader that begins no epoch implies a working primary.  After a gap in the contact, that holds
+ * only once the leader has had time to detect a loss.
  */
 static void
 record_contact(Step *step)

@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * own_wal.c
- *	  Whether the WAL of a member counts in the cluster.
+ *	  Decides whether the cluster can rely on a member's WAL.
  *
- * The proof in src/document/apply.c assumes that a member reports at least what it has confirmed.
- * Damage, a deleted segment or an old backup break that.  Such a member reports nothing and does not
- * work as the primary, so the cluster treats it like one that is away.  Only an operator can make
- * its WAL the cluster's.
+ * The proof in src/document/apply.c assumes that a member reports at least the WAL that it has
+ * confirmed.  Corruption, a deleted segment or an old backup breaks that assumption.  Such a member
+ * neither reports nor works as the primary, so the cluster treats it as if it were down.  Only an
+ * operator can make it the primary.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -1,9 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * planned.c
- *	  What the leader does about changes that somebody has planned: it begins scheduled
- *	  switchovers, aborts those that take too long, stops waiting for a chosen member, and
- *	  forgets removed ones.
+ *	  The leader's decisions other than failure detection.  It starts scheduled switchovers,
+ *	  aborts slow ones, stops waiting for missing reports, and drops removed members.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,10 +17,10 @@
 
 #define FORCED_MS 10000			/* a member that was forced must have reported
 								 * by then */
-#define HANDOVER_MS 2000		/* from the old primary's last word to the
-								 * next */
-#define SCHEDULE_LATE_MS (5 * 60 * 1000)	/* later than that it does not
-											 * begin */
+#define HANDOVER_MS 2000		/* from the old primary's last command to its
+								 * successor's report */
+#define SCHEDULE_LATE_MS (5 * 60 * 1000)	/* it is cancelled if it is later
+											 * than this */
 
 static bool decide_chosen(Step *step);
 static bool decide_lag(Step *step);
@@ -40,8 +39,9 @@ pgraft_policy_decide_planned(Step *step)
 }
 
 /*
- * Stops waiting for the report of a member that an operator or an unhealthy primary has chosen.  The
- * next epoch is an ordinary one, so the primary that worked before may come back.
+ * Proposes a new epoch if the member that an operator or a resigning primary chose has not reported
+ * in time.  Returns whether it did.  The new epoch is an ordinary one, so the previous primary may
+ * be chosen again.
  */
 static bool
 decide_chosen(Step *step)
@@ -66,9 +66,9 @@ decide_chosen(Step *step)
 }
 
 /*
- * Mode async: takes the best member that has reported, although the reports do not suffice.
- * Members whose processes are there get a while to report.  One of them may be the old
- * primary, with which nothing is lost.
+ * In async mode, proposes ACCEPT_LAG to choose a primary although the reports do not suffice.
+ * Returns whether it did.  Members that are still running get more time to report.  One of them may
+ * be the old primary, with which nothing would be lost.
  */
 static bool
 decide_lag(Step *step)
@@ -84,6 +84,7 @@ decide_lag(Step *step)
 	return true;
 }
 
+/* Returns whether a connected data member that needs no repair has yet to report. */
 static bool
 somebody_may_report(const Step *step)
 {
@@ -106,8 +107,9 @@ somebody_may_report(const Step *step)
 }
 
 /*
- * A switchover whose time has come.  Nobody expects one long afterwards, and one
- * that cannot begin is not tried again and again.
+ * Proposes the scheduled SWITCHOVER when its time has come.  Proposes CANCEL_SCHEDULE instead if
+ * the cluster is paused, the document would refuse it, or it is so late that nobody expects it.
+ * Returns whether it proposed either.
  */
 static bool
 decide_schedule(Step *step)
@@ -136,8 +138,9 @@ decide_schedule(Step *step)
 }
 
 /*
- * Aborts a switchover.  Once the primary has stopped there is none, and the
- * target has little to do: much less patience is due then.
+ * Proposes SWITCHOVER_ABORT if a switchover takes too long.  Returns whether it did.  Once the old
+ * primary has stopped, the timeout is much shorter: clients have no primary, and the target has
+ * little left to do.
  */
 static bool
 decide_switchover(Step *step)
@@ -165,7 +168,7 @@ decide_switchover(Step *step)
 	return true;
 }
 
-/* Returns `bound`, or the earlier moment at which the target counts as lost unless it is heard. */
+/* Returns when to stop waiting for `target`: at `bound`, or earlier if it is disconnected or silent. */
 static raft_time
 abort_at(const Step *step, raft_id target, raft_time bound)
 {
@@ -178,7 +181,7 @@ abort_at(const Step *step, raft_id target, raft_time bound)
 	return Min(bound, Max(peer.last_contact, step->policy->leading.since) + step->in->election_timeout);
 }
 
-/* A member that was removed from the cluster, or was made a witness, is no data member. */
+/* Proposes FORGET for a data member that was removed or became a witness.  Returns whether it did. */
 static bool
 decide_forget(Step *step)
 {

@@ -1,13 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * resign.c
- *	  A primary that has been unhealthy for the stall timeout resigns, if a healthy member
- *	  has every acknowledged commit.  Otherwise it stays.
+ *	  Decides when an unhealthy primary resigns.
  *
- * The primary decides this itself, because only it knows what it has acknowledged.  That number
- * grows while it works, so it first stops for a dry run: it is fenced and acknowledges nothing, and
- * its sessions wait.  If a member then has everything, the resignation is final and is proposed
- * until the epoch has ended.  If none has within a moment, the primary continues.
+ * It resigns once a fault has lasted for the stall timeout, but only if a healthy member has every
+ * acknowledged commit.  The primary decides this itself, because only it knows what it has
+ * acknowledged.  That position advances while it serves, so it first stops for a dry run: it is
+ * fenced, acknowledges nothing, and its sessions wait.  If a member then has every commit, the
+ * resignation is final, and RESIGN is proposed until the epoch has ended.  If no member catches up
+ * in time, the primary continues.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,9 +21,11 @@
 
 #include "internal.h"
 
-#define SAMPLE_MS 1000			/* a successor must be as close for a dry run */
+#define SAMPLE_MS 1000			/* a dry run needs a successor about this
+								 * close */
 #define DRY_RUN_LEAST_MS (HEALTH_MESSAGE_MS + 50)	/* for a new health
-													 * message of each member */
+													 * message from each
+													 * member */
 #define DRY_RUN_MOST_MS 1500
 
 static void sample_acknowledged(Step *step);
@@ -64,7 +67,7 @@ pgraft_policy_decide_resign(Step *step)
 	out->command.as.resign = policy->resignation;
 	out->command.as.resign.acknowledged_lsn = server->acknowledged_lsn;
 
-	/* an earlier process has resigned, and its reason is gone with it */
+	/* an earlier process resigned, and its reason was lost with it */
 	if (policy->resignation.fault == PGRAFT_HA_CAUSE_NONE)
 		out->command.as.resign.fault = fault.cause != PGRAFT_HA_CAUSE_NONE ? fault.cause :
 			PGRAFT_HA_CAUSE_DISK_HANGS;
@@ -73,6 +76,7 @@ pgraft_policy_decide_resign(Step *step)
 	return true;
 }
 
+/* Samples the acknowledged position every SAMPLE_MS, and keeps the previous sample in earlier_lsn. */
 static void
 sample_acknowledged(Step *step)
 {
@@ -85,7 +89,11 @@ sample_acknowledged(Step *step)
 	policy->later_lsn = step->in->server.acknowledged_lsn;
 }
 
-/* A server with a broken disk or postmaster does not come back, so the others must do without it. */
+/*
+ * Returns whether the primary has a fault and the cluster could continue after its resignation.  A
+ * server with a broken disk or postmaster will not come back, so the others must be a majority
+ * without it.  One that is merely unreachable still votes.
+ */
 static bool
 may_resign(const Step *step, MemberFault fault)
 {
@@ -95,14 +103,14 @@ may_resign(const Step *step, MemberFault fault)
 								  CONNECTED_WITHOUT_SELF);
 }
 
-/* Returns whether a standby that loses its connection to a primary with that fault gets no other. */
+/* Returns whether this fault of the primary keeps a disconnected standby from reconnecting. */
 static bool
 shuts_out_standbys(int cause)
 {
 	return cause != PGRAFT_HA_CAUSE_DISK_HANGS && cause != PGRAFT_HA_CAUSE_NO_SPACE;
 }
 
-/* Returns the PgraftResignation of this step. */
+/* Starts, continues or ends the dry run.  Returns the PgraftResignation for this step. */
 static int
 continue_dry_run(Step *step, MemberFault fault)
 {
@@ -129,7 +137,10 @@ continue_dry_run(Step *step, MemberFault fault)
 	return successor != 0 ? PGRAFT_RESIGNATION_FINAL : PGRAFT_RESIGNATION_DRY_RUN;
 }
 
-/* Returns the best healthy member whose last health message shows all commits up to there; 0 = none. */
+/*
+ * Returns the best healthy candidate whose last health message shows every commit up to
+ * `acknowledged_lsn`, or 0.  The target of a running switchover is preferred.
+ */
 static raft_id
 find_successor(const Step *step, uint64 acknowledged_lsn)
 {
@@ -159,9 +170,9 @@ find_successor(const Step *step, uint64 acknowledged_lsn)
 }
 
 /*
- * Returns false if this primary starts no sessions, and that standby is not known to do better.  A mistake
- * that all members share is corrected on one after the other, so the standby must have been healthy for
- * the whole stall timeout.
+ * Returns false if this primary cannot start sessions, and the standby is not known to do better.
+ * A mistake that all members share is corrected on one after the other, so the standby must have
+ * been healthy for the whole stall timeout.
  */
 static bool
 is_better_off(const Step *step, const PgraftPolicyHeard *heard)
@@ -172,7 +183,10 @@ is_better_off(const Step *step, const PgraftPolicyHeard *heard)
 		  heard->fault_heard_at + pgraft_policy_stall_timeout(step)));
 }
 
-/* More WAL comes before priority: a standby that has more than its primary must be rewound. */
+/*
+ * Returns whether `a` is a better successor than `b`: not delayed, then more WAL, then priority.
+ * WAL comes before priority, because a standby that has more WAL than its primary must be rewound.
+ */
 static bool
 is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b)
 {

@@ -4,13 +4,14 @@
  *	  One step of the role policy, and the decisions of a server that is out of recovery: it
  *	  reports its promotion, serves, or is demoted.
  *
- * Nothing here opens the fence.  The consensus worker does (lease.c), for the epoch that this server
- * has claimed.
+ * Nothing here opens the fence.  The consensus worker does that (lease.c), for the epoch that this
+ * server has claimed.
  *
- * A smart shutdown admits no new client, and waits until the last old one leaves.  A pool never does,
- * so the cluster would have a primary for some clients and none for the others.  If another member
- * can take over, the shutdown becomes a fast one: the standbys get the last WAL, and this server later
- * follows without a rewind.  A switchover before the shutdown would lock new clients out for longer.
+ * A smart shutdown admits no new client, and waits until the last one disconnects.  A connection
+ * pool never does, so the cluster would have a primary for some clients and none for the others.
+ * If another member can take over, the shutdown is therefore turned into a fast one: the standbys
+ * get the last WAL, and this server can later rejoin without a rewind.  A switchover before the
+ * shutdown would lock new clients out for longer.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -70,6 +71,7 @@ pgraft_role_obeys_document(const PgraftRoleInput *input)
 		(input->in_recovery || (document->primary == input->id && input->wal.epoch == document->epoch));
 }
 
+/* Chooses the action of a server that is out of recovery. */
 static void
 step_primary(RoleStep *step)
 {
@@ -101,9 +103,9 @@ step_primary(RoleStep *step)
 }
 
 /*
- * Returns true while a primary that has handed over puts off its demotion.  The next primary does not
- * serve yet, and may get its lease from the consensus worker of this server.  That worker is of more
- * use meanwhile than a standby that recovers.
+ * Returns true while a primary that has handed over postpones its demotion.  The next primary does
+ * not serve yet, and may get its lease from this server's consensus worker.  Until then, that
+ * worker is more useful than a standby in crash recovery.
  */
 static bool
 awaits_successor(RoleStep *step)
@@ -131,6 +133,7 @@ awaits_successor(RoleStep *step)
 	return step->in->now - policy->successor_promoted_at < SUCCESSOR_MS;
 }
 
+/* Chooses the action DEMOTE, and shows `reason` to operators. */
 static void
 demote(RoleStep *step, const char *reason)
 {
@@ -138,6 +141,7 @@ demote(RoleStep *step, const char *reason)
 	pgraft_role_act(step, PGRAFT_ROLE_DEMOTE, PGRAFT_CALM_MS);
 }
 
+/* Proposes PROMOTED, and claims the epoch so that the server can get a lease. */
 static void
 report_promotion(RoleStep *step)
 {
@@ -153,6 +157,10 @@ report_promotion(RoleStep *step)
 	pgraft_role_act(step, PGRAFT_ROLE_CLAIM, PGRAFT_SOON_MS);
 }
 
+/*
+ * Chooses the action SERVE.  First turns a smart shutdown into a fast one, if another member can
+ * take over.
+ */
 static void
 serve(RoleStep *step)
 {
@@ -167,7 +175,10 @@ serve(RoleStep *step)
 					step->document->next_sync.n > 0 ? PGRAFT_NEAR_MS : PGRAFT_CALM_MS / 2);
 }
 
-/* Returns whether a standby streams and may lead, and the others are a majority without this server. */
+/*
+ * Returns whether a candidate for primary is streaming, and the others are a majority without this
+ * server.
+ */
 static bool
 has_successor(const RoleStep *step)
 {

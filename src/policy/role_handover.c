@@ -3,17 +3,17 @@
  * role_handover.c
  *	  The primary's decisions in a switchover: who takes over, when it stops, and when it aborts.
  *
- * The stages keep the pause of its clients short:
+ * Three stages keep the interruption for clients short:
  *
- *	preparing	Clients go on writing.  A checkpoint makes the recovery after the demotion short,
- *				and a target is chosen that follows closely.
+ *	preparing	Clients continue to write.  A checkpoint shortens the recovery after the
+ *				demotion, and a target with little lag is chosen.
  *	pausing		Poolers and proxies let transactions end and begin no others, for a bounded time.
- *				Clients without a pooler go on writing.
+ *				Clients without a pooler continue to write.
  *	stopped		The server is fenced, its busy sessions end, and its WAL stops growing.  When the
- *				target has confirmed all of it, the server says so to the cluster (DRAINED).
+ *				target has confirmed all of it, the server proposes DRAINED.
  *
  * After DRAINED the server stays fenced until it is demoted (role.c), or the switchover is aborted.
- * Nothing here survives a restart: the server then begins again, or finds that the document went on.
+ * No state here survives a restart: the server starts over, or finds the document in a later phase.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -26,14 +26,14 @@
 
 #include "role_internal.h"
 
-#define CHECKPOINT_MS 5000		/* longer than that is not waited for */
+#define CHECKPOINT_MS 5000		/* longest wait for the checkpoint */
 #define CLOSE_BYTES (1024 * 1024)	/* a target that lacks less is close */
-#define FOLLOW_MS 10000			/* for a target that follows closely and
-								 * replays */
-#define STILL_MS 3000			/* without any replay, though there is
-								 * something to do */
-#define SESSIONS_MS 300			/* sessions that take longer to end are left */
-#define CATCH_UP_MS 3000		/* for the last of the WAL, once it is flushed */
+#define FOLLOW_MS 10000			/* longest wait for a target to be ready */
+#define STILL_MS 3000			/* longest time without progress in the
+								 * target's replay */
+#define SESSIONS_MS 300			/* longest wait for sessions to end */
+#define CATCH_UP_MS 3000		/* longest wait for the target to confirm the
+								 * last WAL */
 
 /* Why no standby is ready to take over. */
 typedef struct Obstacle
@@ -80,6 +80,7 @@ pgraft_role_hand_over(RoleStep *step)
 		stop(step);
 }
 
+/* Moves the switchover to a stage, and records the time. */
 static void
 enter_stage(RoleStep *step, PgraftHandoverStage stage)
 {
@@ -93,8 +94,11 @@ enter_stage(RoleStep *step, PgraftHandoverStage stage)
  */
 
 /*
- * Returns true when the document names a target that is ready.  A server whose promotion is not
- * complete could not become a standby again.  The other checkpoint only shortens its way back.
+ * Runs the stage PREPARING: waits for the checkpoints, proposes a target if there is none, and
+ * aborts if none becomes ready.  Returns true once the document names a target that is ready.
+ *
+ * The checkpoint after the promotion must be complete, or the server could not become a standby
+ * again.  The switchover's own checkpoint only shortens the recovery.
  */
 static bool
 prepare(RoleStep *step)
@@ -123,8 +127,9 @@ prepare(RoleStep *step)
 }
 
 /*
- * Returns the member that was named, if it is ready.  If none was named, returns the preferred one
- * of those that are ready, and of equals the one with the most WAL.  0 = none is ready.
+ * Returns the named target if it is ready.  If none was named, returns the preferred member among
+ * those that are ready; more WAL breaks a tie.  Returns 0, with the reason in *obstacle, if none is
+ * ready.
  */
 static uint32
 choose_target(const RoleStep *step, Obstacle *obstacle)
@@ -158,7 +163,10 @@ choose_target(const RoleStep *step, Obstacle *obstacle)
 	return best->id;
 }
 
-/* Returns true if the member is healthy, has nearly all WAL and has replayed it.  Otherwise says why not. */
+/*
+ * Returns whether the member is healthy, and has flushed and replayed nearly all WAL.  Else fills
+ * *obstacle.
+ */
 static bool
 is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle)
 {
@@ -175,8 +183,8 @@ is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle)
 }
 
 /*
- * Returns whether a standby at that position follows closely.  A connection may outlive its standby.  So
- * the standby must have confirmed WAL that was written since the switchover began, such as the checkpoint.
+ * Returns whether a standby at `lsn` has nearly caught up.  A connection can outlive its standby,
+ * so the position must also be in WAL written since the switchover began, such as the checkpoint.
  */
 static bool
 is_close(const RoleStep *step, uint64 lsn)
@@ -184,6 +192,7 @@ is_close(const RoleStep *step, uint64 lsn)
 	return lsn > step->policy->handover.began_lsn && lsn + CLOSE_BYTES >= step->in->primary.flushed_lsn;
 }
 
+/* Returns the flush and replay positions of a member, which must point into the document. */
 static const PgraftStandbyProgress *
 progress_of(const RoleStep *step, const PgraftHaMember *member)
 {
@@ -191,8 +200,8 @@ progress_of(const RoleStep *step, const PgraftHaMember *member)
 }
 
 /*
- * Returns for how long the named target has replayed nothing.  A replay that is paused, or waits for a
- * query, is not worth waiting for.
+ * Returns for how long the named target's replay has not advanced, or 0 without a target.  A replay
+ * that is paused, or blocked by a query, is not worth waiting for.
  */
 static raft_time
 measure_standstill(RoleStep *step)
@@ -216,8 +225,8 @@ measure_standstill(RoleStep *step)
  */
 
 /*
- * Returns true when the clients of poolers and proxies wait.  They do until the next primary serves, so
- * the target is not checked again before this server stops.
+ * Runs the stage PAUSING.  Returns true once poolers and proxies have paused their clients.  These
+ * wait until the next primary serves, so the target is not checked again before this server stops.
  */
 static bool
 pause_clients(RoleStep *step)
@@ -227,12 +236,13 @@ pause_clients(RoleStep *step)
 }
 
 /*
- * Ends the sessions, holds the WAL, and proposes DRAINED when the target has all of it.
+ * Runs the stage STOPPED: terminates the sessions, stops WAL writes, and proposes DRAINED once the
+ * target has confirmed all WAL.
  *
- * A commit that passed the fence before it was closed is acknowledged or ended before the end of the WAL
- * is read; with k = 0 nobody but this server has it.  A session may be stopped, or wait for a slow disk.
- * The handover continues without it: HOLD_WAL flushes a commit record that it has inserted, and lets no
- * later one reach the disk.
+ * A commit that passed the fence before it closed is acknowledged or terminated before the end of
+ * the WAL is read; with k = 0, only this server has it.  A session may be suspended, or waiting for
+ * a slow disk.  The switchover continues without it: HOLD_WAL flushes any commit record that it has
+ * inserted, and lets no later one reach the disk.
  */
 static void
 stop(RoleStep *step)
@@ -274,7 +284,7 @@ stop(RoleStep *step)
 	pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
 }
 
-/* Returns how many standbys besides the target follow closely, and count in every set in force. */
+/* Returns how many standbys other than the target have nearly caught up and are in every sync set. */
 static int
 count_other_standbys(const RoleStep *step)
 {

@@ -1,12 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * role_internal.h
- *	  What the files of the role policy share, and nobody else sees.
- *
- *	role.c			the step; a server that is out of recovery
- *	role_standby.c	a server in recovery
- *	role_handover.c	the primary's part of a switchover
- *	role_action.c	helpers of the three
+ *	  Declarations shared by the files of the role policy.  README.md lists the files.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,7 +12,7 @@
 
 #include "pgraft/role_policy.h"
 
-/* What one step works with. */
+/* The context of one step. */
 typedef struct RoleStep
 {
 	PgraftRolePolicy *policy;
@@ -27,9 +22,13 @@ typedef struct RoleStep
 } RoleStep;
 
 /* ---- role_standby.c ---- */
+
+/* Chooses the action of a server in recovery. */
 extern void pgraft_role_step_standby(RoleStep *step);
 
 /* ---- role_handover.c ---- */
+
+/* Chooses the primary's action in phase DRAINING, and advances the stages of the switchover. */
 extern void pgraft_role_hand_over(RoleStep *step);
 
 /* Returns whether the next primary could acknowledge nothing without this server as a standby. */
@@ -37,20 +36,25 @@ extern bool pgraft_role_successor_needs_standby(const RoleStep *step);
 
 /* ---- role_action.c ---- */
 
-/* Chooses the action that ends the turn. */
+/* Chooses the action that ends the turn.  The next turn is due after `next_turn` milliseconds. */
 extern void pgraft_role_act(RoleStep *step, PgraftRoleActionKind kind, long next_turn);
 
-/* Chooses a partial action and returns true, unless it was performed in this turn. */
+/* Chooses a partial action and returns true.  Returns false if it was already performed in this turn. */
 extern bool pgraft_role_first(RoleStep *step, PgraftRoleActionKind kind);
+
+/* Sets the server's role, and the activity that operators see. */
 extern void pgraft_role_show(RoleStep *step, int role, const char *activity);
 
-/* Returns a command about this member for the present epoch.  The caller adds its other fields. */
+/* Proposes a command about this member for the current epoch, and returns it for the caller to complete. */
 extern PgraftHaCommand *pgraft_role_propose(RoleStep *step, int kind);
 
-/* Returns whether this member counts with WAL that ends at `end` (own_wal.c). */
+/* Returns whether the cluster can rely on this member's WAL, if it ends at `end` (own_wal.c). */
 extern bool pgraft_role_wal_counts(const RoleStep *step, uint64 end);
 
-/* Returns false if a recovery of this data has ever ended early, unless an operator wants the data. */
+/*
+ * Returns false if a recovery of this data ever ended before the confirmed position, unless an
+ * operator has forced a failover to this member.
+ */
 extern bool pgraft_role_recovery_counts(const RoleStep *step);
 
 #endif							/* PGRAFT_POLICY_ROLE_INTERNAL_H */

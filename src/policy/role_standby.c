@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * role_standby.c
- *	  The decisions of a server in recovery: it seals and reports, is promoted, follows, or waits
+ *	  The decisions of a server in recovery: it seals and reports, is promoted, streams, or waits
  *	  for a rewind or a clone.
  *
- * A server learns where its WAL ends only while its seal is closed.  So most decisions begin with the
- * action SEAL, and go on with its result in the same turn.
+ * A server can find the end of its WAL only while its seal is closed.  So most decisions begin with
+ * the action SEAL, and continue with its result in the same turn.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -66,11 +66,6 @@ pgraft_role_step_standby(RoleStep *step)
 		follow(step);
 }
 
-/*
- * A primary that is shut down sends its last WAL after its consensus worker has gone.  It would need a
- * rewind if its standbys sealed at once.  So they wait for up to half an election timeout, and also for
- * as long as its replication clients can delay that WAL.
- */
 bool
 pgraft_role_must_seal(const PgraftHaDocument *document, uint32 id, uint64 open_epoch,
 					  raft_time epoch_age, raft_time election_timeout)
@@ -87,7 +82,7 @@ pgraft_role_must_seal(const PgraftHaDocument *document, uint32 id, uint64 open_e
  * ----------------------------------------------------------------
  */
 
-/* Chooses the action SEAL and returns true, unless this turn has its result. */
+/* Chooses the action SEAL and returns true.  Returns false if this turn already has its result. */
 static bool
 seals(RoleStep *step, bool tries_archive)
 {
@@ -95,7 +90,10 @@ seals(RoleStep *step, bool tries_archive)
 	return pgraft_role_first(step, PGRAFT_ROLE_SEAL);
 }
 
-/* Returns whether the search may still end.  It cannot if WAL that was confirmed has lost its start. */
+/*
+ * Returns whether the search for the end of the WAL may still succeed.  It cannot if the first
+ * record is missing although the member has confirmed WAL.
+ */
 static bool
 is_searching(const RoleStep *step)
 {
@@ -105,6 +103,7 @@ is_searching(const RoleStep *step)
 		(search == PGRAFT_SEARCH_NO_START && pgraft_role_wal_counts(step, 0));
 }
 
+/* Returns whether the end of the WAL is known, and the cluster can rely on it (own_wal.c). */
 static bool
 end_counts(const RoleStep *step)
 {
@@ -112,12 +111,13 @@ end_counts(const RoleStep *step)
 }
 
 /*
- * Returns whether nobody can tell which epoch this server's WAL is of.  A copy without pgraft's files knows
- * only its timeline, and that may be no epoch's, or the number of two.  Its report would pass for the
- * oldest WAL, although it may be the only one with an acknowledged commit.
+ * Returns whether the epoch of this server's WAL cannot be determined.  A copy without pgraft's
+ * files knows only its timeline, which may belong to no epoch or to two.  Its report would rank as
+ * the oldest WAL, although it may be the only one with an acknowledged commit.
  *
- * The same holds for a member with less WAL than it was chosen with, if nobody has heard of its promotion.
- * The document would conclude that there was none, but it may have begun earlier, at a damaged record.
+ * The same holds for a member that has less WAL than it was chosen with, if its promotion was never
+ * recorded.  The document would conclude that there was none, but the promotion may have happened
+ * at an earlier position, at a damaged record.
  */
 static bool
 has_unknown_wal(const RoleStep *step)
@@ -137,6 +137,7 @@ has_unknown_wal(const RoleStep *step)
 	return false;
 }
 
+/* Ends the turn in the role SEALED, and shows `activity` to operators. */
 static void
 wait_sealed(RoleStep *step, const char *activity, long next_turn)
 {
@@ -149,6 +150,10 @@ wait_sealed(RoleStep *step, const char *activity, long next_turn)
  * ----------------------------------------------------------------
  */
 
+/*
+ * Chooses the action in phase SEALING: seals the server, finds the end of its WAL, and proposes
+ * REPORT.  Waits instead if the cluster cannot rely on that WAL.
+ */
 static void
 report(RoleStep *step)
 {
@@ -185,10 +190,10 @@ report(RoleStep *step)
 }
 
 /*
- * Returns true while this member delays its report.  One that has the most WAL and cannot be promoted
- * would be chosen again and again, if its report and one other suffice.  So after its second failure it
- * reports later than the others, one of whom may have as much.  So does a member with a fault.  Mode
- * async waits longer than that for reports.
+ * Returns true while this member delays its report.  A member that has the most WAL but cannot be
+ * promoted would be chosen again and again, if its report and one other suffice.  So after its
+ * second failure it reports later than the others, one of which may have as much WAL.  A member
+ * with a fault does the same.  Async mode waits longer than this for reports.
  */
 static bool
 lets_others_report(const RoleStep *step, const PgraftHaMember *me)
@@ -202,6 +207,7 @@ lets_others_report(const RoleStep *step, const PgraftHaMember *me)
 	return document->force_target != me->id && step->in->epoch_age < delay;
 }
 
+/* Chooses the action of the assigned primary: promotes it, or declines the role if it has lost WAL. */
 static void
 promote(RoleStep *step)
 {
@@ -224,7 +230,10 @@ promote(RoleStep *step)
 	}
 }
 
-/* Tells the cluster that its primary is a standby now. */
+/*
+ * Proposes DEMOTED, with the end of the WAL, because the document's primary is in recovery again.
+ * Declines the role instead if the server has lost WAL.
+ */
 static void
 report_demotion(RoleStep *step)
 {
@@ -242,7 +251,7 @@ report_demotion(RoleStep *step)
 	}
 }
 
-/* Asks for a new epoch, because the WAL of the document's primary does not count. */
+/* Proposes a new epoch, because this server is the document's primary but has lost WAL. */
 static void
 decline_role(RoleStep *step, int cause)
 {
@@ -253,7 +262,7 @@ decline_role(RoleStep *step, int cause)
 	pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_CALM_MS);
 }
 
-/* Lets the walreceiver connect, so that the connection stands when the promotion is complete. */
+/* Lets the walreceiver connect to the assigned primary, so that it is connected when the promotion ends. */
 static void
 await_primary(RoleStep *step)
 {
@@ -264,10 +273,15 @@ await_primary(RoleStep *step)
 }
 
 /* ----------------------------------------------------------------
- * Following, or a repair
+ * Streaming, or waiting for a repair
  * ----------------------------------------------------------------
  */
 
+/*
+ * Chooses the action of a standby while there is a primary.  Checks its WAL again if the epoch or
+ * the primary's address has changed, or replay has hit a damaged record.  Otherwise it keeps
+ * streaming, unless the primary has removed WAL that it needs.
+ */
 static void
 follow(RoleStep *step)
 {
@@ -292,9 +306,10 @@ follow(RoleStep *step)
 }
 
 /*
- * Opens the seal if the WAL of this server is a prefix of the primary's.  Otherwise the server cuts off
- * the rest if it can, and else waits for a repair.  It keeps what may hold commits that an operator gave
- * up.  A server that has lost WAL is cloned: pg_rewind would not find the changes of that WAL.
+ * Opens the seal if this server's WAL is a prefix of the primary's.  Otherwise truncates the
+ * surplus if possible, or waits for a repair.  WAL that may hold commits discarded by an operator
+ * is never truncated.  A server that has lost WAL must be cloned, because pg_rewind would not find
+ * the changes of that WAL.
  */
 static void
 check_lineage(RoleStep *step)
@@ -333,8 +348,9 @@ check_lineage(RoleStep *step)
 }
 
 /*
- * Returns whether the WAL that this server needs next is gone.  One refusal may be an accident.  The
- * walreceiver goes on asking: an administrator may bring the WAL back.
+ * Returns whether the primary has removed the WAL that this server needs next, and no archive
+ * supplies it.  A single refusal may be transient.  The walreceiver keeps trying, because an
+ * administrator may restore the WAL.
  */
 static bool
 wal_is_removed(RoleStep *step)
@@ -355,8 +371,8 @@ wal_is_removed(RoleStep *step)
 }
 
 /*
- * Returns whether the cluster continues with a database that pg_upgrade has made of this one.  Both are
- * at about the same position, and have no WAL in common.  A witness may have any database.
+ * Returns whether the cluster has moved on to a database that pg_upgrade created from this one.
+ * Both are at about the same position, but have no WAL in common.  A witness may have any database.
  */
 static bool
 has_older_database(const RoleStep *step)
@@ -367,6 +383,10 @@ has_older_database(const RoleStep *step)
 		document->force_target != step->in->id && pgraft_ha_known_member(document, step->in->id) != NULL;
 }
 
+/*
+ * Chooses the action AWAIT_REPAIR, and proposes the member state REWIND or RECLONE if the document
+ * lacks it.
+ */
 static void
 await_repair(RoleStep *step, PgraftRepairReason reason, int needed_repair)
 {

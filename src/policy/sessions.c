@@ -1,15 +1,15 @@
 /*-------------------------------------------------------------------------
  *
  * sessions.c
- *	  What becomes of the sessions and the role of a primary without a lease.
+ *	  Decides what happens to the sessions and the role of a primary without a lease.
  *
- * Such a server must answer nothing, but it need not refuse: most leases return within a moment.
- * So sessions wait for as long as the others would wait for this server, and a little longer.
- * After that they get errors.  They are ended only if another primary exists or can exist.
- * Members that return usually bring the lease back, so they get the same time for that.
+ * Such a server must not answer queries, but it need not refuse them, because most leases are
+ * renewed within a moment.  So sessions wait slightly longer than the other members would wait for
+ * this server.  After that they get errors.  They are terminated only if another primary exists or
+ * can exist.  Members that come back usually restore the lease, so they get the same time to do so.
  *
- * The server is demoted only when it knows of another epoch.  It cannot tell whether the others
- * are away or have replaced it, and crash recovery would empty its caches and unlogged tables.
+ * The server is demoted only when it knows of another epoch.  It cannot tell whether the others are
+ * down or have replaced it, and crash recovery would empty its caches and unlogged tables.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -45,7 +45,7 @@ pgraft_policy_check_sessions(Step *step)
 		step->now >= step->policy->irreplaceable_at + out->wait_limit;
 }
 
-/* Whether the members that are not known to be down can choose a primary without this one. */
+/* Returns whether the members that are not known to be down could choose a primary without this one. */
 static bool
 is_replaceable(const Step *step)
 {

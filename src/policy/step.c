@@ -1,11 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * step.c
- *	  One step of the policy on one member.
+ *	  One step of the cluster policy on one member.
  *
- * A step proposes at most one command, and changes nothing else in the cluster.  Who becomes the
- * primary follows from the document, on every member alike.  So a leader that is deposed in the
- * middle leaves nothing undone, and a proposal that comes too late changes nothing.
+ * A step proposes at most one command, and changes nothing else in the cluster.  The choice of the
+ * primary follows from the document, identically on every member.  So a leader that is deposed
+ * during a failover leaves nothing unfinished, and a proposal that arrives too late changes
+ * nothing.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -51,8 +52,9 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 }
 
 /*
- * A member that did not run cannot know who was silent or stuck meanwhile.  Steps are asked for
- * a little less often than heartbeats may come, so that they wake no idle member.
+ * Detects that this member has not run for a while, and schedules the next step.  A member that did
+ * not run cannot know who was silent or stuck meanwhile.  Steps are scheduled slightly less often
+ * than heartbeats may arrive, so that they do not wake an idle member.
  */
 static void
 notice_own_pause(Step *step)
@@ -67,7 +69,7 @@ notice_own_pause(Step *step)
 	step->out->next_step = step->now + Min(interval, 2 * HEALTH_MESSAGE_MS);
 }
 
-/* In the order of urgency. */
+/* Chooses the most urgent command to propose.  Returns false if there is none. */
 static bool
 decide(Step *step)
 {
@@ -86,9 +88,12 @@ decide(Step *step)
 }
 
 /*
- * A command is proposed once for each state of the document and each leader: that leader will
- * apply or refuse it.  Other changes of the document, as of the primary's position each second,
- * are no reason to repeat it.  A command that was sent to the leader may have been lost.
+ * Returns true if this command was proposed recently, and otherwise records it as proposed.
+ *
+ * One proposal is enough for each phase, epoch, switchover and term, because the leader will apply
+ * or refuse it.  Other changes of the document, such as the primary's position, are no reason to
+ * repeat it.  It is repeated after a timeout, which is shorter on a follower, whose message may
+ * have been lost.
  */
 static bool
 is_repetition(Step *step)

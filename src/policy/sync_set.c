@@ -4,14 +4,14 @@
  *	  Decides which standbys the commits of a primary wait for.
  *
  * A standby belongs to the sync set while it confirms WAL.  It leaves when it is silent, or has
- * had no connection for the election timeout.  A set with members that are away needs the
- * reports of all others at the next failover, and then no second member may be lost.
+ * been disconnected for the election timeout.  If the set kept a member that is down, the next
+ * failover would need the reports of all others, and could not tolerate a second failure.
  *
- * A change of the set takes two committed steps.  SYNC_BEGIN puts the next set beside the old
- * one; both count for failovers, and from then on commits wait for the next.  SYNC_END follows
- * when enough members of the next set have everything that the primary had flushed by then: so
- * what the old set has acknowledged is with the next, too.  A change that cannot complete is
- * replaced by one that can.
+ * A change of the set takes two committed commands.  SYNC_BEGIN puts the next set in force
+ * alongside the old one: both count in a failover, and commits wait for the next set.  SYNC_END
+ * follows when enough members of the next set have all WAL that the primary had flushed by then,
+ * and so every commit acknowledged under the old set.  A change that cannot complete is replaced
+ * with one that can.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -26,21 +26,20 @@
 #include "pgraft/sync_policy.h"
 #include "pgraft/version.h"
 
-#define JOIN_LAG (16 * 1024 * 1024) /* a standby joins once it is as close */
-#define LATE_MS 300				/* without a confirmation; then others hear of
-								 * it */
-#define PAUSE_MS 500			/* between two steps: the primary was paused */
+#define JOIN_LAG (16 * 1024 * 1024) /* a standby with less lag may join */
+#define LATE_MS 300				/* without a confirmation, until the primary
+								 * is alarmed */
+#define PAUSE_MS 500			/* a longer gap between steps is a pause */
 #define SETTLE_MS 300			/* for standbys to answer after an outage */
 #define PROBATION_MS 5000		/* after the second silence; it doubles */
 #define RELAPSE_MS 60000		/* an older silence is forgotten */
 
-/* How much a member is wanted in the set; the best come first. */
+/* How suitable a member is for the sync set, best first. */
 typedef enum Rank
 {
 	RANK_GOOD,
 	RANK_RESERVE,				/* it should not be the next primary */
-	RANK_LAST_RESORT,			/* it only keeps commits from waiting for
-								 * fewer */
+	RANK_LAST_RESORT,			/* used only to avoid lowering k */
 	RANK_NONE
 } Rank;
 
@@ -89,7 +88,10 @@ pgraft_sync_step(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftS
 		propose_set(policy, input, &next, actions);
 }
 
-/* Proposes the primary's settings and returns true, if the document lacks them.  No set changes before. */
+/*
+ * Proposes MODE and returns true if the document lacks the primary's settings.  No set changes
+ * until then.
+ */
 static bool
 record_mode(const PgraftSyncInput *input, PgraftSyncActions *actions)
 {
@@ -108,7 +110,7 @@ record_mode(const PgraftSyncInput *input, PgraftSyncActions *actions)
 	return true;
 }
 
-/* Tells the cluster of one standby that has begun or ceased to stream. */
+/* Proposes MEMBER_STATE for at most one standby that has started or stopped streaming. */
 static void
 publish_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions)
 {
@@ -133,7 +135,6 @@ publish_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSync
 	}
 }
 
-/* In mode strict a removed member keeps its place until the set changes, and confirms nothing. */
 void
 pgraft_sync_awaited(const PgraftHaDocument *document, uint32 id, PgraftHaSyncSet *awaited)
 {
@@ -163,10 +164,11 @@ pgraft_sync_has_confirmed(const PgraftSyncInput *input, const PgraftHaSyncSet *s
 }
 
 /* ----------------------------------------------------------------
- * Which standbys make progress
+ * Tracking the progress of standbys
  * ----------------------------------------------------------------
  */
 
+/* Updates the timers of all standbys.  Resets the policy's state in a new epoch. */
 static void
 observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input)
 {
@@ -187,10 +189,10 @@ observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input)
 	if (!input->has_lease || elapsed > PAUSE_MS)
 		policy->unsettled_at = input->now;
 
-	/* a pause of the primary is no silence of its standbys */
+	/* a pause of the primary does not count as silence of its standbys */
 	elapsed = Min(elapsed, PAUSE_MS);
 
-	/* members change their places when others come or go */
+	/* a member's index changes when others are added or removed */
 	memcpy(known, policy->standbys, sizeof(known));
 	memset(policy->standbys, 0, sizeof(policy->standbys));
 	for (i = 0; i < document->n_members; i++)
@@ -203,7 +205,10 @@ observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input)
 	}
 }
 
-/* Only a confirmation resets the durations.  A new connection proves nothing. */
+/*
+ * Advances one standby's timers by `elapsed`, and sets its probation when it falls silent.  Only a
+ * confirmation resets the timers, because a new connection proves nothing.
+ */
 static void
 observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input, const PgraftSyncLink *link,
 				raft_time elapsed)
@@ -237,19 +242,21 @@ observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input, const 
 	standby->silent_at = input->now;
 }
 
+/* Returns whether the standby has left flushed WAL unconfirmed for the silence timeout. */
 static bool
 is_silent(const PgraftSyncInput *input, const PgraftSyncStandby *standby)
 {
 	return standby->silent_for >= input->silence_timeout;
 }
 
+/* Returns whether the member at this index is streaming and not silent. */
 static bool
 confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
 {
 	return input->links[place].confirmed != 0 && !is_silent(input, &policy->standbys[place]);
 }
 
-/* Whether it has lost its connection so recently that it keeps its place. */
+/* Returns whether the member at this index disconnected so recently that it stays in the set. */
 static bool
 may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
 {
@@ -259,6 +266,7 @@ may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int pla
 		standby->absent_for < input->election_timeout;
 }
 
+/* Returns whether the member at this index is in the set and is not the primary. */
 static bool
 is_standby_in(const PgraftHaDocument *document, const PgraftHaSyncSet *set, int place)
 {
@@ -267,12 +275,14 @@ is_standby_in(const PgraftHaDocument *document, const PgraftHaSyncSet *set, int 
 	return id != document->primary && pgraft_ha_set_contains(set, id);
 }
 
+/* Returns the set that commits wait for: the next one during a change, and otherwise the current one. */
 static const PgraftHaSyncSet *
 awaited_set(const PgraftHaDocument *document)
 {
 	return document->next_sync.n > 0 ? &document->next_sync : &document->sync;
 }
 
+/* Returns whether fewer than k standbys of the awaited set have kept up within LATE_MS. */
 static bool
 standbys_are_late(const PgraftSyncPolicy *policy, const PgraftSyncInput *input)
 {
@@ -286,7 +296,7 @@ standbys_are_late(const PgraftSyncPolicy *policy, const PgraftSyncInput *input)
 	return prompt < set->k;
 }
 
-/* Whether k standbys of the set confirm WAL, or may do so again in a moment. */
+/* Returns whether k standbys of the set confirm WAL, or may do so again in a moment. */
 static bool
 can_confirm(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, const PgraftHaSyncSet *set)
 {
@@ -301,10 +311,11 @@ can_confirm(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, const 
 }
 
 /* ----------------------------------------------------------------
- * Which set commits should wait for
+ * Choosing the set
  * ----------------------------------------------------------------
  */
 
+/* Returns the configured k, or 0 in async mode. */
 static int
 wanted_standbys(const PgraftSyncInput *input)
 {
@@ -322,6 +333,7 @@ fewest_standbys(const PgraftSyncInput *input)
 	return input->keeps_standbys ? Min(wanted_standbys(input), awaited_set(document)->k) : 0;
 }
 
+/* Returns how suitable the member at this index is for the next sync set. */
 static Rank
 rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
 {
@@ -342,7 +354,10 @@ rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
 	return eligibility == PGRAFT_HA_SYNC_ELIGIBLE ? RANK_GOOD : RANK_RESERVE;
 }
 
-/* Returns false if no permitted set has enough standbys that confirm WAL now. */
+/*
+ * Fills *next with the best sync set, using worse ranks only if there are too few standbys of
+ * better ones.  Returns false if no permitted set has enough standbys that confirm WAL now.
+ */
 static bool
 choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftHaSyncSet *next)
 {
@@ -381,6 +396,7 @@ choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftH
 	return confirming >= next->k && next->k >= fewest_standbys(input);
 }
 
+/* Proposes SYNC_END once the next set has caught up.  If it cannot, proposes another set in its place. */
 static void
 continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions)
 {
@@ -408,8 +424,9 @@ continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSy
 }
 
 /*
- * Members of an older release accept only two replacements of a pending change: the old set, and
- * the primary alone.  Another change then leads to the wanted set.
+ * Fills *next with a replacement for the pending change that older members accept: the old set, or
+ * the primary alone.  A further change then leads to the desired set.  Returns false if neither is
+ * possible.
  */
 static bool
 choose_detour(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftHaSyncSet *next)
@@ -424,6 +441,10 @@ choose_detour(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, Pgra
 	return fewest_standbys(input) == 0;
 }
 
+/*
+ * Proposes SYNC_BEGIN for `next`, unless commits already wait for that set.  A smaller set is not
+ * proposed within SETTLE_MS of a pause or a lost lease.
+ */
 static void
 propose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, const PgraftHaSyncSet *next,
 			PgraftSyncActions *actions)

@@ -3,11 +3,11 @@
  * apply.c
  *	  Applies a command to the key-value store.  write.c has the rules of writes.
  *
- * A renewal leaves the revision as it is, because it changes no key.
+ * A renewal leaves the revision unchanged, because it changes no key.
  *
  * The leader proposes the end of a lease together with the last renewal that it has seen.  If the
- * log has a newer renewal before that entry, the lease goes on.  So a leader that was stalled or
- * deposed cannot end a live lease.
+ * log has a newer renewal before that entry, the lease continues.  So a leader that was stalled
+ * or deposed cannot end a live lease.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -71,6 +71,7 @@ pgraft_store_apply(PgraftStore *store, const PgraftStoreCommand *command, Pgraft
 		result->number = store->revision;
 }
 
+/* Applies LEASE: creates a lease, and puts the command's item with it, if any.  Returns the result code. */
 static int
 make_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
 {
@@ -93,8 +94,9 @@ make_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreRes
 }
 
 /*
- * The holder that has the lock renews it, and gets the same number.  The time never gets shorter,
- * because a call of unknown outcome may be applied after a later one.
+ * Applies LOCK, and returns the result code.  If the holder already has the lock, it is renewed and
+ * keeps its number.  The ttl never shrinks, because a call with unknown outcome may be applied
+ * after a later one.
  */
 static int
 take_lock(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
@@ -119,6 +121,7 @@ take_lock(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResu
 	return PGRAFT_STORE_DONE;
 }
 
+/* Raises the revision, and creates a lease with that number and with the command's ttl and role. */
 static void
 begin_lease(PgraftStore *store, const PgraftStoreCommand *command, int use)
 {
@@ -132,6 +135,7 @@ begin_lease(PgraftStore *store, const PgraftStoreCommand *command, int use)
 	pgraft_store_renew(store, &lease);
 }
 
+/* Applies RENEW, RELEASE or EXPIRE, and returns the result code. */
 static int
 use_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResult *result)
 {
@@ -148,7 +152,11 @@ use_lease(PgraftStore *store, const PgraftStoreCommand *command, PgraftStoreResu
 	return PGRAFT_STORE_DONE;
 }
 
-/* A deleted prefix visits no key, so the lease of a key learns only here that its key has gone. */
+/*
+ * Renews a lease, and returns the result code.  Fails if the lease is outdated, or was created for
+ * a key and has none left.  Deleting a prefix does not visit its keys, so such a lease is removed
+ * only here or when it expires.
+ */
 static int
 renew(PgraftStore *store, PgraftLease *lease)
 {
@@ -166,6 +174,7 @@ renew(PgraftStore *store, PgraftLease *lease)
 	return PGRAFT_STORE_DONE;
 }
 
+/* Deletes all keys with the prefix, unless one of them is a lock.  Returns the result code. */
 static int
 delete_prefix(PgraftStore *store, PgraftText prefix, PgraftStoreResult *result)
 {
@@ -180,7 +189,7 @@ delete_prefix(PgraftStore *store, PgraftText prefix, PgraftStoreResult *result)
 	return PGRAFT_STORE_DONE;
 }
 
-/* pgraft's other own keys stay: settings, rules of pg_hba.conf, and grants. */
+/* Deletes all clients' keys, leases and locks.  Settings, pg_hba.conf rules and grants are kept. */
 static void
 reset(PgraftStore *store, PgraftStoreResult *result)
 {
@@ -196,7 +205,10 @@ reset(PgraftStore *store, PgraftStoreResult *result)
 	}
 }
 
-/* Another cluster may have given the skipped revisions to changes that this one lacks. */
+/*
+ * Raises the revision to at least `revision`, and publishes the gap.  Another cluster may have used
+ * the skipped revisions for changes that this one lacks.
+ */
 static void
 raise_revision(PgraftStore *store, uint64 revision)
 {
@@ -207,8 +219,10 @@ raise_revision(PgraftStore *store, uint64 revision)
 }
 
 /*
- * The lost members may have ended a lease, and have given its lock a greater number.  Its old holder
- * must not keep it for ever.  It must not end early either, in case they have not.
+ * Marks all leases as outdated and restarts their ttl, so that they expire but cannot be renewed.
+ *
+ * The lost members may have ended a lease and granted its lock again with a greater number, so the
+ * old holder must not keep it forever.  It must not end early either, in case they have not.
  */
 static void
 outdate_leases(PgraftStore *store)

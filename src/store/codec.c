@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * codec.c
- *	  The bytes of a command of the key-value store.
+ *	  Encodes and decodes the commands of the key-value store.
  *
- * They are the value of a command of kind STORE (src/state/command.c).  The log keeps them, so the
- * format never changes.  Integers are little-endian.
+ * The result is the value of a command of kind STORE (src/state/command.c).  It is stored in the log,
+ * so the format never changes.  Integers are little-endian.
  *
  *	offset	size
  *	0		1		kind, enum PgraftStoreKind
@@ -43,7 +43,7 @@
 #define ITEM_BYTES 28
 #define ALL_FLAGS (PGRAFT_ITEM_PUT | PGRAFT_ITEM_DELETE | PGRAFT_ITEM_IF_REVISION | PGRAFT_ITEM_IF_VALUE)
 
-/* What a command of a kind has. */
+/* The fields that a kind of command uses. */
 typedef struct Form
 {
 	const char *name;
@@ -117,6 +117,7 @@ pgraft_store_encode(const PgraftStoreCommand *command, unsigned char *buffer)
 	}
 }
 
+/* Copies the text to `to`, and returns the end of the output. */
 static unsigned char *
 put_text(unsigned char *to, PgraftText text)
 {
@@ -156,6 +157,7 @@ pgraft_store_decode(const unsigned char *data, size_t length, PgraftStoreCommand
 	return rest.length == 0;
 }
 
+/* Moves the first `length` bytes of *rest to *text.  Returns false if *rest is too short. */
 static bool
 take_text(PgraftText *rest, size_t length, PgraftText *text)
 {
@@ -166,6 +168,7 @@ take_text(PgraftText *rest, size_t length, PgraftText *text)
 	return true;
 }
 
+/* Decodes the next item from *rest.  Returns false if it is truncated. */
 static bool
 take_item(PgraftText *rest, PgraftItem *item)
 {
@@ -182,6 +185,10 @@ take_item(PgraftText *rest, PgraftItem *item)
 		take_text(rest, pgraft_get_u32(data + 8), &item->if_value);
 }
 
+/*
+ * Returns whether the item's key and flags are valid for this kind of command, and unused fields
+ * are zero.
+ */
 static bool
 item_is_valid(const PgraftItem *item, const Form *form)
 {

@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * cost.c
- *	  How much of "pgraft.max_store_size" a command takes.
+ *	  Computes how much of "pgraft.max_store_size" a command needs.
  *
- * The leader asks before it lets a command into the log (src/worker/store_quota.c).  What a command adds and
- * what it frees are counted separately.  Renewing, releasing and deleting add nothing, so they work
- * in a full store.
+ * The leader checks this before it appends a command to the log (src/worker/store_quota.c).
+ * What a command adds and what it frees are counted separately.  Renewing, releasing and deleting
+ * add nothing, so they work in a full store.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -29,6 +29,7 @@ static uint64 size_of_attachment(const PgraftStoreCommand *command, const Pgraft
 static bool ends_with_key(const PgraftStore *store, const PgraftStoreCommand *command,
 						  const PgraftLease *lease);
 
+/* Returns the space that an entry of `bytes` occupies, in whole blocks. */
 static uint64
 size_of(size_t bytes)
 {
@@ -41,6 +42,7 @@ makes_lease(const PgraftStoreCommand *command)
 	return command->kind == PGRAFT_STORE_LEASE || command->kind == PGRAFT_STORE_LOCK;
 }
 
+/* Returns the size of the lease and lock entries that the command creates, or 0. */
 static uint64
 size_of_lease(const PgraftStoreCommand *command)
 {
@@ -50,7 +52,10 @@ size_of_lease(const PgraftStoreCommand *command)
 		(command->kind == PGRAFT_STORE_LOCK ? size_of(LOCK_KEY_BYTES + command->items[0].key.length) : 0);
 }
 
-/* Returns the size of a put's entry.  A lock keeps its lease, and only a write with a fence changes it. */
+/*
+ * Returns the size of the entry that a put creates.  A lock keeps its lease, and only a write with
+ * a fence can change it.
+ */
 static uint64
 size_of_entry(const PgraftStoreCommand *command, const PgraftItem *item, bool is_lock)
 {
@@ -59,12 +64,14 @@ size_of_entry(const PgraftStoreCommand *command, const PgraftItem *item, bool is
 	return size_of(pgraft_kv_record_bytes(item->key.length, item->value.length, has_lease));
 }
 
+/* Returns the size of an existing entry. */
 static uint64
 size_of_record(const PgraftKvRecord *record)
 {
 	return size_of(pgraft_kv_record_bytes(record->key_length, record->value_length, record->lease != 0));
 }
 
+/* Returns the size of the entry that links the item's key to its lease, or 0 if it has none. */
 static uint64
 size_of_attachment(const PgraftStoreCommand *command, const PgraftItem *item)
 {
@@ -151,7 +158,7 @@ pgraft_store_freed(const PgraftStore *store, const PgraftStoreCommand *command)
 	return freed;
 }
 
-/* Returns whether the lease ends when the command takes one key from it. */
+/* Returns whether the lease ends when the command removes one key from it. */
 static bool
 ends_with_key(const PgraftStore *store, const PgraftStoreCommand *command, const PgraftLease *lease)
 {

@@ -1,13 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * expiry.c
- *	  When the leader ends a lease; see expiry.h.
+ *	  Decides when the leader ends a lease; see expiry.h.
  *
  * Each lease has a timer in a binary heap and in a hash table.  So the cost of a call hardly depends
  * on the number of leases.
  *
- * A new leader waits two election timeouts.  Clients could not renew while there was none, and get
- * that time to do so.
+ * A new leader ends no lease for two election timeouts.  Clients could not renew while there was no
+ * leader, and get that time to do so.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -42,7 +42,7 @@ static raft_time deadline_at(const PgraftExpiry *expiry, uint32 in_heap);
 static void put_in_heap(PgraftExpiry *expiry, uint32 in_heap, uint32 place);
 static void settle(PgraftExpiry *expiry, uint32 in_heap);
 
-/* Returns what points to the lease's timer, or the end of its bucket. */
+/* Returns the hash link that refers to the lease's timer, or the NONE link at the end of its bucket. */
 static uint32 *
 find_link(const PgraftExpiry *expiry, uint64 lease)
 {
@@ -53,6 +53,7 @@ find_link(const PgraftExpiry *expiry, uint64 lease)
 	return link;
 }
 
+/* Doubles the capacity, and rebuilds the hash table.  Returns false if memory runs out. */
 static bool
 grow(PgraftExpiry *expiry)
 {
@@ -83,12 +84,14 @@ grow(PgraftExpiry *expiry)
 	return true;
 }
 
+/* Returns the deadline of the timer at this heap position. */
 static raft_time
 deadline_at(const PgraftExpiry *expiry, uint32 in_heap)
 {
 	return expiry->timers[expiry->heap[in_heap]].deadline;
 }
 
+/* Stores a timer's index at a heap position, and records that position in the timer. */
 static void
 put_in_heap(PgraftExpiry *expiry, uint32 in_heap, uint32 place)
 {
@@ -96,7 +99,7 @@ put_in_heap(PgraftExpiry *expiry, uint32 in_heap, uint32 place)
 	expiry->timers[place].in_heap = in_heap;
 }
 
-/* Moves a timer up or down to where its deadline belongs. */
+/* Restores the heap order by moving the timer at this position up or down. */
 static void
 settle(PgraftExpiry *expiry, uint32 in_heap)
 {
@@ -141,7 +144,7 @@ pgraft_expiry_count(PgraftExpiry *expiry, const PgraftLease *lease, raft_time no
 	timer = &expiry->timers[*link];
 	timer->renewal = lease->renewal;
 
-	/* the present millisecond may be almost over */
+	/* the current millisecond may be almost over */
 	timer->deadline = now + lease->ttl + 1;
 	settle(expiry, timer->in_heap);
 	return timer->deadline;

@@ -4,7 +4,7 @@
  *	  The history of the key-value store; see feed.h.
  *
  * A change is a header, its key and its value, and may wrap around the end of the ring.  A mark for
- * each page lets a reader find its revision by bisection.  The bytes never leave this machine.
+ * each page lets a reader find its revision by binary search.  The bytes never leave this machine.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -32,7 +32,7 @@ static Header header_at(const PgraftFeed *feed, uint64 offset);
 static uint64 length_of(Header header);
 static uint64 seek(const PgraftFeed *feed, uint64 after);
 
-/* The ring touches one page more than it has, unless it begins at a page's beginning. */
+/* Reserves one extra mark, because the contents span one more page unless they start at a page boundary. */
 size_t
 pgraft_feed_memory(size_t size)
 {
@@ -48,12 +48,14 @@ pgraft_feed_init(PgraftFeed *feed, size_t size, void *memory)
 	feed->bytes = (unsigned char *) (feed->marks + size / PGRAFT_FEED_PAGE + 1);
 }
 
+/* Returns the mark of a page: the offset of the first change that starts in or after it. */
 static uint64 *
 mark_of(const PgraftFeed *feed, uint64 page)
 {
 	return &feed->marks[page % (feed->size / PGRAFT_FEED_PAGE + 1)];
 }
 
+/* Copies bytes to the head of the ring and advances it.  The caller has freed enough space. */
 static void
 append(PgraftFeed *feed, const void *data, size_t length)
 {
@@ -67,6 +69,7 @@ append(PgraftFeed *feed, const void *data, size_t length)
 	feed->head += length;
 }
 
+/* Copies bytes out of the ring, wrapping around its end. */
 static void
 copy_out(const PgraftFeed *feed, uint64 offset, void *to, size_t length)
 {
@@ -77,6 +80,7 @@ copy_out(const PgraftFeed *feed, uint64 offset, void *to, size_t length)
 	memcpy((char *) to + first, feed->bytes, length - first);
 }
 
+/* Returns the header of the change at `offset`. */
 static Header
 header_at(const PgraftFeed *feed, uint64 offset)
 {
@@ -86,6 +90,7 @@ header_at(const PgraftFeed *feed, uint64 offset)
 	return header;
 }
 
+/* Returns the length of a change in the ring, including its header. */
 static uint64
 length_of(Header header)
 {
@@ -192,7 +197,7 @@ pgraft_feed_step(const PgraftFeed *feed, PgraftFeedReader *reader, PgraftChange 
 	{
 		reader->position = header.revision - 1;
 
-		/* a host that has failed in a command never shows its revision */
+		/* a host that failed within a command never publishes that revision */
 		if (reader->left == 0 || header.revision > reader->until)
 			return PGRAFT_FEED_END;
 		reader->revision = header.revision;

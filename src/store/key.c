@@ -1,9 +1,9 @@
 /*-------------------------------------------------------------------------
  *
  * key.c
- *	  Puts and deletes single keys, and keeps their leases and the history in step.
+ *	  Puts and deletes single keys, and updates their leases and the change history.
  *
- * The callers have judged the command, and have raised the revision.
+ * The callers have already checked the command and raised the revision.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -4,7 +4,7 @@
  *	  The entries of the map that describe leases and locks.
  *
  * Snapshots contain them, so their format never changes.  Each key begins with PGRAFT_OWN_KEYS.
- * A lease's number has 8 bytes, the highest first.
+ * A lease's number has 8 bytes, big-endian.
  *
  *	key					value
  *	"L" lease			ttl (4 bytes, little-endian), use (1 byte; 128 more if it is
@@ -12,8 +12,8 @@
  *	"K" lease key		empty: the key belongs to the lease, if its own entry says so, too
  *	"M" key				empty: the key is a lock
  *
- * Deleting a prefix visits no key, and so leaves stale "K" entries.  They go with their
- * lease, or when the lease needs their places.
+ * Deleting a prefix does not visit its keys, and so leaves stale "K" entries.  They are removed
+ * with their lease, or when the lease reaches its limit of keys.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -41,6 +41,10 @@ static bool is_stale(const PgraftStore *store, uint64 lease, const PgraftKey *en
 
 static const PgraftText nothing = {"", 0};
 
+/*
+ * Builds an internal key from a tag, a lease number and `rest` in *buffer, and returns a reference
+ * to it.
+ */
 static PgraftText
 make_key(const char *tag, uint64 lease, PgraftText rest, PgraftKey *buffer)
 {
@@ -54,6 +58,7 @@ make_key(const char *tag, uint64 lease, PgraftText rest, PgraftKey *buffer)
 	return pgraft_text(buffer->data, buffer->length);
 }
 
+/* Stores an entry with an empty value. */
 static void
 set_empty(PgraftStore *store, PgraftText key)
 {
@@ -186,6 +191,7 @@ pgraft_store_detach(PgraftStore *store, uint64 lease, PgraftText key)
 	store->host->remove(store->arg, make_key(KEYS, lease, key, &buffer));
 }
 
+/* Returns whether a "K" entry names a key that is absent or no longer belongs to the lease. */
 static bool
 is_stale(const PgraftStore *store, uint64 lease, const PgraftKey *entry)
 {
@@ -234,6 +240,7 @@ pgraft_store_lease_takes(PgraftStore *store, uint64 lease, uint32 more)
  * ----------------------------------------------------------------
  */
 
+/* Builds the key of the "M" entry for `key` in *buffer, and returns a reference to it. */
 static PgraftText
 lock_key(PgraftText key, PgraftKey *buffer)
 {
@@ -272,7 +279,6 @@ pgraft_store_has_lock_under(const PgraftStore *store, PgraftText prefix)
 	return store->host->count(store->arg, lock_key(prefix, &buffer)) > 0;
 }
 
-/* Another role may use the same text, and is another holder then. */
 bool
 pgraft_store_holds_lock(const PgraftStore *store, const PgraftStoreCommand *command, PgraftLease *lease)
 {

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * write.c
- *	  A write: several keys with conditions, all or none, at one revision.
+ *	  Applies a write: conditional changes of several keys, atomically and at one revision.
  *
- * Everything is judged on the state before the write, in this order: the fence, locks and leases,
- * and then the conditions.  A write that changes no key leaves the revision as it is.
+ * All checks use the state before the write, in this order: the fence, then locks and leases, then
+ * the conditions.  A write that changes no key leaves the revision unchanged.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,11 +17,11 @@
 
 #include "internal.h"
 
-/* What the judgement has found out about the items. */
+/* What the checks have found out about the items. */
 typedef struct Findings
 {
-	bool		changes;		/* any key */
-	bool		joins[PGRAFT_WRITE_MAX_ITEMS];	/* a lease that the key lacks */
+	bool		changes;		/* some key will change */
+	bool		joins[PGRAFT_WRITE_MAX_ITEMS];	/* the key joins a new lease */
 } Findings;
 
 static int	check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
@@ -55,6 +55,10 @@ pgraft_store_write(PgraftStore *store, const PgraftStoreCommand *command, Pgraft
 	result->number = store->revision;
 }
 
+/*
+ * Checks whether the write can succeed, and fills *findings.  Returns the result code.  If an item
+ * is the reason for a failure, also returns its index through the last argument.
+ */
 static int
 check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *place)
 {
@@ -90,7 +94,10 @@ check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *f
 	return leases_take_keys(store, command, findings, place) ? PGRAFT_STORE_DONE : PGRAFT_STORE_LEASE_FULL;
 }
 
-/* A lock keeps its lease, also in a write with its fence. */
+/*
+ * Checks one item against locks and leases, and returns the result code.  A lock can be changed
+ * only with its lease as the fence, and even then keeps that lease.
+ */
 static int
 check_change(const PgraftStore *store, uint64 fence, const PgraftItem *item, const PgraftKvRecord *old)
 {
@@ -104,6 +111,7 @@ check_change(const PgraftStore *store, uint64 fence, const PgraftItem *item, con
 	return PGRAFT_STORE_DONE;
 }
 
+/* Returns whether the item's conditions on revision and value hold.  `old` is its entry, or NULL. */
 static bool
 conditions_hold(const PgraftStore *store, const PgraftItem *item, const PgraftKvRecord *old)
 {
@@ -113,6 +121,10 @@ conditions_hold(const PgraftStore *store, const PgraftItem *item, const PgraftKv
 		store->host->has_value(store->arg, item->key, item->if_value);
 }
 
+/*
+ * Returns whether each lease can accept the keys that join it.  If one cannot, returns the index of
+ * its first item through the last argument.  Clears findings->joins as it goes.
+ */
 static bool
 leases_take_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *place)
 {
@@ -141,7 +153,7 @@ leases_take_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings
 	return true;
 }
 
-/* Returns the lease that the key has left, or 0. */
+/* Puts or deletes the item's key.  Returns the lease that the key has left, or 0. */
 static uint64
 change_key(PgraftStore *store, const PgraftItem *item, PgraftStoreResult *result)
 {
@@ -166,10 +178,6 @@ change_key(PgraftStore *store, const PgraftItem *item, PgraftStoreResult *result
 	return lease != old.lease ? old.lease : 0;
 }
 
-/*
- * A lock's lease must end with its key, or the next holder would not be the only one.  The lease
- * of a put with a ttl ends with its last key, or repeated puts would fill the store.
- */
 void
 pgraft_store_key_has_left(PgraftStore *store, uint64 number, PgraftText key, PgraftStoreResult *result)
 {
