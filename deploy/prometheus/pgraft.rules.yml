@@ -131,5 +131,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The primary of cluster {{ $labels.scope }} is flapping
-          description: Several failovers for silence or sickness followed each other. The cluster now waits longer before the next one.
+          description: Several failovers of a silent or unhealthy primary happened in quick succession. The cluster now waits longer before the next one.
           action: Run "pgraftctl history" to see the causes. If the primaries were healthy, raise pgraft.failover_timeout or pgraft.stall_timeout.

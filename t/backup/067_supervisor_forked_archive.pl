@@ -46,7 +46,7 @@ my $history = sprintf('%08X.history', $cluster->query($new, 'SELECT timeline FRO
 $cluster->wait_until('the new timeline is in the archive', sub { -f "$archive/$history" });
 $cluster->thaw($alone);
 $cluster->wait_stable(primary => $new, standbys => [$alone]);
-like($cluster->said($alone), qr/cannot follow, repairing it with the primary's data/, 'a primary that continued alone is repaired');
+like($cluster->said($alone), qr/cannot stream from the primary, repairing it with the primary's data/, 'a primary that continued alone is repaired');
 ok($cluster->wait_until('the server has its role', sub { ($cluster->ask($alone, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'standby' }), 'the repaired server is a standby');
 $cluster->stop_run($_, 'TERM') for grep({ $_ != $new } 1 .. 3), $new;
 done_testing();

@@ -42,7 +42,7 @@ sub recover_after_epochs
 		sub { $cluster->ask(2, "SELECT 1 FROM pg_stat_activity WHERE backend_type = 'client backend' AND wait_event_type = 'Extension'") });
 	$cluster->kill_frozen($_) for 1, 3;
 	ok($command->finish, 'a forced failover just after the loss of the majority recovers') or diag($said);
-	ok(slurp_file($node->logfile, $logged) !~ /LOG: +pgraft epoch 1,|cannot follow the primary/, 'the survivor does not act on an epoch that its worker replays');
+	ok(slurp_file($node->logfile, $logged) !~ /LOG: +pgraft epoch 1,|cannot stream from the primary/, 'the survivor does not act on an epoch that its worker replays');
 	return;
 }
 

@@ -44,7 +44,7 @@ $cluster->wait_until('the restored server answers', sub { defined $cluster->ask(
 $cluster->start_run($_) for 2, 3;
 everywhere('first');
 $cluster->wait_until('the supervisor has made the role of the restored member', \&can_log_in);
-like($cluster->said(1), qr/no other member runs: the cluster will continue with this data/, 'the supervisor says why the restored data counts');
+like($cluster->said(1), qr/no other member is running: the cluster will continue with this data/, 'the supervisor says why the restored data counts');
 
 drop_table('second');
 $cluster->stop_run(1, 'TERM');

@@ -36,7 +36,7 @@ system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 fails($second, 'sh -c "kill -KILL \$\$"', 'a command that is killed');
 fails($second, "$directory/missing", 'a program that is missing');
 fails($history, $archive, 'a program that cannot be executed, when the next timeline is looked for');
-unlike(slurp_file("$data{2}.log"), qr/cannot follow the primary/, 'the other member keeps its data');
+unlike(slurp_file("$data{2}.log"), qr/cannot stream from the primary/, 'the other member keeps its data');
 
 # pg_wal may be on a disk of its own, and have this file from an earlier life of the server
 restore_member('cp "' . $archive . '/%f" "%p"');

@@ -194,7 +194,7 @@ sub passwords
 
 	like($errors, qr/A password does not belong here.*\.pgpass/s, 'a password in the setting is refused');
 	unlike($errors, qr/secret/, 'and not shown');
-	wait_health('warning', qr/Member 1 may not pause 1 of the poolers.*member 2 .*member 3 /);
+	wait_health('warning', qr/Member 1 is not allowed to pause 1 of the poolers.*member 2 .*member 3 /);
 	like(log_of($primary), qr/pooler "127\.0\.0\.1:$port{pool}" refuses/, 'the server log names the pooler');
 	PgraftPoolers::write_password($area, PgraftPoolers::PASSWORD);
 	wait_health('ok', qr/No member/);

@@ -307,7 +307,7 @@ sub own_password
 	$cluster->query(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'pgraft_proxy'");
 	unlink($password_file);
 	kill('HUP', $proxy->{pid});
-	eventually(sub { $proxy->said }, qr/keeps its present password/, 'it survives SIGHUP without its file');
+	eventually(sub { $proxy->said }, qr/keeps its current password/, 'it survives SIGHUP without its file');
 	append($password_file, "another\r\n");
 	kill('HUP', $proxy->{pid});
 	eventually(sub { $proxy->get('/readiness')->{status} }, 200, 'SIGHUP reads its new password');

@@ -123,9 +123,9 @@ refused([ 'join', member(2), '--from', "host=127.0.0.1 port=$port{1} user=$user 
 ok(!-e "$data{2}/PG_VERSION", 'a failed join leaves no data');
 for my $id (2, 3)
 {
-	succeeds([ 'join', member($id), '--from', $from ], qr/Member $id \("node$id"\) follows the primary/, "join of member $id");
+	succeeds([ 'join', member($id), '--from', $from ], qr/Member $id \("node$id"\) streams from the primary/, "join of member $id");
 }
-succeeds([ 'join', member(3), '--from', $from ], qr/Member 3 \("node3"\) follows the primary/, 'a repeated join changes nothing');
+succeeds([ 'join', member(3), '--from', $from ], qr/Member 3 \("node3"\) streams from the primary/, 'a repeated join changes nothing');
 $cluster->wait_stable;
 wait_following(1, 2, 3);
 is($cluster->query(1, 'SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_replication USING (pid) WHERE ssl'), 2, 'standbys use TLS');
@@ -169,7 +169,7 @@ $lock->();
 # planned
 # ----------------------------------------------------------------
 
-refused([ 'switchover', at(1), '2' ], 1, qr/ends all sessions on the primary.*Use --yes/s, 'a switchover that was not confirmed');
+refused([ 'switchover', at(1), '2' ], 1, qr/terminates all sessions on the primary.*Use --yes/s, 'a switchover that was not confirmed');
 refused([ 'switchover', '--yes', at(1), '9' ], 1, qr/9/, 'a switchover to an unknown member');
 $cluster->wait_stable(primary => 1);
 succeeds([ 'switchover', '--yes', at(1), '3' ], qr/Done: member 3 is the primary/, 'a switchover through the old primary');
@@ -203,7 +203,7 @@ refused([ 'rejoin', '--yes', '-D', $data{2} ], 1, qr/"pgraftctl switchover --hos
 succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Nothing to do/, 'rejoin of a standby that follows');
 is_deeply([ map { slurp_file("$data{$_}/postmaster.pid") =~ /^(\d+)/ } 2, 3 ], \@pids, 'rejoin does not stop a primary or a standby that follows');
 system_or_bail('pg_ctl', 'stop', '-s', '-m', 'fast', '-D', $data{3});
-succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Starting the server .*Nothing to do: this server follows/s, 'rejoin of a stopped standby copies nothing');
+succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Starting the server .*Nothing to do: this server streams from/s, 'rejoin of a stopped standby copies nothing');
 my ($password) = slurp_file("$data{3}.pgpass") =~ /:(\w+)$/m;
 append_to_file("$data{3}/pgraft.conf", "primary_conninfo = 'user=pgraft_node3 application_name=node3 password=$password'\n");
 
@@ -224,7 +224,7 @@ my $from_itself = "host=127.0.0.1 port=$port{2} user=$user passfile=$data{1}.sup
 rewrite("$data{2}/pg_hba.conf", "local all,replication all reject\nhost all,replication pgraft_node2 all reject\n$hba");
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{2});
 $cluster->wait_until('the primary refuses its own user', sub { !defined $cluster->ask(2, 'SELECT 1') });
-refused([ 'rejoin', '--yes', '-D', $data{2}, '--from', $from_itself ], 1, qr/could not find out whether .* needs a repair: .*pg_hba.conf rejects/, 'rejoin of a server that cannot be asked');
+refused([ 'rejoin', '--yes', '-D', $data{2}, '--from', $from_itself ], 1, qr/could not determine whether .* needs a repair: .*pg_hba.conf rejects/, 'rejoin of a server that cannot be asked');
 refused([ 'rejoin', '--yes', '--force', '-D', $data{2}, '--from', $from_itself ], 1, qr/is the primary.*pgraftctl switchover/s, 'rejoin --force does not copy a primary from itself');
 rewrite("$data{2}/pg_hba.conf", $hba);
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{2});
@@ -234,7 +234,7 @@ is((slurp_file("$data{2}/postmaster.pid") =~ /^(\d+)/)[0], $pids[0], 'a refused 
 # a standby that takes its time to start, as its lock file has it
 my $lock_file = slurp_file("$data{3}/postmaster.pid");
 rewrite("$data{3}/postmaster.pid", $lock_file =~ s/^ready +$/starting/mr);
-refused([ 'rejoin', '--yes', '--timeout', '1', '-D', $data{3} ], 1, qr/could not find out whether .* needs a repair: it does not accept connections/, 'rejoin of a server that is starting');
+refused([ 'rejoin', '--yes', '--timeout', '1', '-D', $data{3} ], 1, qr/could not determine whether .* needs a repair: it does not accept connections/, 'rejoin of a server that is starting');
 rewrite("$data{3}/postmaster.pid", $lock_file);
 succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Nothing to do/, 'rejoin waits until the server reports its role');
 
@@ -268,7 +268,7 @@ is($cluster->query($new, 'INSERT INTO t VALUES (3) RETURNING n'), 3, 'the new pr
 $cluster->wait_until('the killed server starts again',
 	sub { system("pg_ctl start -s -w -D '$data{2}' -l '$data{2}.log' >'$directory/start.log' 2>&1") == 0 });
 wait_role(2, 'rewind');
-is($cluster->query(2, "SELECT hint FROM pgraft_health WHERE check_name = 'own server'"), qq{"pgraftctl rejoin -D $data{2}" repairs this server, so that it can follow the primary.}, 'pgraft_health names the command that repairs the server');
+is($cluster->query(2, "SELECT hint FROM pgraft_health WHERE check_name = 'own server'"), qq{"pgraftctl rejoin -D $data{2}" repairs this server, so that it can stream from the primary.}, 'pgraft_health names the command that repairs the server');
 refused([ 'rejoin', '--yes', '--timeout', '1', '-D', $data{2}, '--from', "host=127.0.0.1 port=1" ], 1, qr/could not find a running primary/, 'rejoin without a running primary');
 is($cluster->query(2, 'SELECT own_role FROM pg_stat_pgraft_ha'), 'rewind', 'a failed rejoin leaves the server running');
 succeeds([ 'rejoin', '--yes', '-D', $data{2} ], qr/Rewinding.*Done/s, 'rejoin');

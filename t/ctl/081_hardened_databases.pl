@@ -77,7 +77,7 @@ refused([ 'join', map { $_ eq $lost ? $new : $_ } @another ], 1, qr/member $new 
 system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$lost});
 system_or_bail('rm', '-r', $data{$lost}, "$data{$lost}.pgraft");
 $data{another} = "$directory/another";
-succeeds([ 'join', @another ], qr/Member $lost at .* does not answer: this server replaces it.*follows the primary/s, 'join with the id of a lost machine');
+succeeds([ 'join', @another ], qr/Member $lost at .* does not answer: this server replaces it.*streams from the primary/s, 'join with the id of a lost machine');
 done_testing();
 
 # By any database

@@ -57,7 +57,7 @@ sub init_with_unreadable_configuration
 	my $file = "$existing/postgresql.conf";
 
 	system_or_bail('initdb', '--no-sync', '-D', $existing);
-	for my $form ([ 'a typo', "work_mem = 'much\n", qr/syntax error .* line 1/ ], [ 'a zero byte', "#\n#\0\nport = 1\n", qr/line 2 .* zero byte/ ],
+	for my $form ([ 'a typo', "work_mem = 'much\n", qr/syntax error .* line 1/ ], [ 'a null byte', "#\n#\0\nport = 1\n", qr/line 2 .* null byte/ ],
 		[ 'a byte order mark', "\xEF\xBB\xBFport = 1\n", qr/byte order mark/ ])
 	{
 		my ($what, $text, $cause) = @$form;
@@ -82,7 +82,7 @@ sub init_that_was_killed
 	succeeds([ 'init', member_options(1) ], qr/Member 1 \("node1"\) is the primary of cluster "pgraft"/, 'the corrected init');
 	is($cluster->query(1, "SELECT name, address, port FROM pgraft_get_nodes()"), "node1|127.0.0.1|$consensus_port{1}", 'the member has the options of the last init');
 	is(roles(), 'pgraft_node1', 'no role of another name is left');
-	succeeds([ 'init', member_options(1) ], qr/Member 1 .* exists already/, 'init of a complete member changes nothing');
+	succeeds([ 'init', member_options(1) ], qr/Member 1 .* already exists/, 'init of a complete member changes nothing');
 	refused([ 'init', member_options(1), '--pg-port', $port{2} ], 1, qr/is member 1 of cluster "pgraft" already, with other settings.*pgraft.conf/s, 'init of a complete member with other settings');
 	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'a refused init does not stop the member');
 	return;
@@ -116,7 +116,7 @@ sub join_that_was_killed
 	append_to_file($_, '') for "$data{2}/backup_label", "$data{2}.joining";
 	killed_when('the primary is copied', "$data{2}/pgsql_tmp.half", @wrong);
 	killed_when('the server starts', "$data{2}/postmaster.pid", @wrong);
-	succeeds([ 'join', member_options(2), '--from', $from ], qr/Member 2 \("node2"\) follows/, 'the corrected join');
+	succeeds([ 'join', member_options(2), '--from', $from ], qr/Member 2 \("node2"\) streams from/, 'the corrected join');
 	ok(!-e "$data{2}.joining", 'the half copy of the first release is replaced');
 	is($cluster->query(2, "SELECT current_setting('pgraft.node_id'), current_setting('pgraft.port')"), "2|$consensus_port{2}", 'the server has the corrected settings');
 	like(slurp_file("$data{2}.pgpass"), qr/:pgraft_node2:/, 'the joined server uses the login role of its name');
@@ -130,7 +130,7 @@ sub join_that_was_killed
 sub lost_password_file
 {
 	unlink("$data{2}.pgpass") or die "could not remove the password file: $!";
-	succeeds([ 'join', member_options(2), '--from', $from ], qr/Stored a new password.*\.pgpass.*Member 2 \("node2"\) follows/s,
+	succeeds([ 'join', member_options(2), '--from', $from ], qr/Stored a new password.*\.pgpass.*Member 2 \("node2"\) streams from/s,
 		'join of a member that has lost its password file');
 	command_ok([ 'psql', '-Xw', '-c', 'IDENTIFY_SYSTEM', "host=127.0.0.1 port=$port{1} user=pgraft_node2 passfile=$data{2}.pgpass replication=true" ],
 		'the member can log in to the primary again');
@@ -172,7 +172,7 @@ sub join_that_became_another_member
 
 	refused([ 'join', @other ], 1, qr/is member 2 of this cluster.*Use --node-id 2, or first run "pgraftctl remove .*2"/s, 'join of a member with another id');
 	append_to_file("$data{2}.join", "unfinished\n");
-	succeeds([ 'join', @other ], qr/Member 2, an earlier attempt of this server to join, was removed.*Member 3 .* follows/s, 'join with another id after an unfinished join');
+	succeeds([ 'join', @other ], qr/Member 2, an earlier attempt of this server to join, was removed.*Member 3 .* streams from/s, 'join with another id after an unfinished join');
 	is($cluster->query(1, "SELECT string_agg(node_id::text, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"), '1 3', 'the earlier member no longer exists');
 	is(roles(), 'pgraft_node1 pgraft_node3', 'the login role of the earlier member is dropped');
 	return;
@@ -183,12 +183,12 @@ sub old_consensus_directory
 {
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{2});
 	system_or_bail('rm', '-r', $data{2});
-	succeeds([ 'join', member_options(2), '--from', $from, '--node-id', 3 ], qr/Cloning.*Member 3 .* follows/s, 'join with an empty data directory');
+	succeeds([ 'join', member_options(2), '--from', $from, '--node-id', 3 ], qr/Cloning.*Member 3 .* streams from/s, 'join with an empty data directory');
 	$cluster->query(1, 'SELECT pgraft_remove_node(3)');
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{2});
 	system_or_bail('rm', '-r', $data{2});
 	system_or_bail('cp', '-p', "$data{1}.superuser.pgpass", "$data{2}.superuser.pgpass");
-	succeeds([ 'join', member_options(2), '--from', "127.0.0.1:$port{1}" ], qr/Cloning.*Member 2 .* follows/s,
+	succeeds([ 'join', member_options(2), '--from', "127.0.0.1:$port{1}" ], qr/Cloning.*Member 2 .* streams from/s,
 		'join with the state of an ended membership and a copied password file');
 	return;
 }

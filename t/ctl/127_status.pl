@@ -23,7 +23,7 @@ set_up('status');
 $cluster->expect_failovers(crash => 2, switchover => 2);
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
-	qr/follows the primary/, "join of member $_") for 2, 3;
+	qr/streams from the primary/, "join of member $_") for 2, 3;
 
 during_switchovers();
 ended_with_login('with its login', [ S => "server_version\00015.0\0" ], [ Z => 'I' ], [ E => "SFATAL\0VFATAL\0C57P01\0Mterminating connection\0\0" ]);

@@ -79,9 +79,9 @@ delete $ENV{PGPORT};
 $cluster->wait_until('the server is the primary', sub { (($cluster->try_query(1, 'SELECT pgraft_is_primary()'))[1] // '') eq 't' });
 
 append_to_file("$data{1}.leave", 'stand');
-refused([ 'leave', @server, '--yes' ], 1, qr/journal .*\.leave" is damaged in line 1/, 'leave with a damaged journal');
+refused([ 'leave', @server, '--yes' ], 1, qr/journal .*\.leave" is damaged at line 1/, 'leave with a damaged journal');
 ok(-e "$data{1}/pgraft.conf", 'the server is still a member');
 unlink("$data{1}.leave");
-succeeds([ 'leave', @server, '--yes' ], qr/is an ordinary PostgreSQL/, 'leave without PGPORT');
+succeeds([ 'leave', @server, '--yes' ], qr/is now an ordinary PostgreSQL/, 'leave without PGPORT');
 is(port_in_use(), $port{1}, 'the restarted server keeps its port');
 done_testing();

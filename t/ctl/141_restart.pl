@@ -25,7 +25,7 @@ succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 # The tools and the servers inherit it, but members must log in with their own passwords.
 ($ENV{PGPASSWORD}) = slurp_file("$data{1}.superuser.pgpass") =~ /([^:\n]+)$/;
 succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
-	qr/follows the primary/, "join of member $_") for 2, 3;
+	qr/streams from the primary/, "join of member $_") for 2, 3;
 $cluster->query(1, 'CREATE TABLE writes (name text, value bigint)');
 $cluster->query(1, 'CREATE TABLE kept AS SELECT generate_series(1, 100)');
 $cluster->query(1, 'VACUUM kept');
@@ -100,7 +100,7 @@ sub rolling
 	my @record = $writer->stop;
 
 	is($status, 0, 'rolling restart: exit code 0') or diag($error);
-	like($said, qr/\ARestarting member 2 .*Restarting member 3 .*\nMember [23] is the primary now.*Restarting member 1 .*Done: no member is left/s,
+	like($said, qr/\ARestarting member 2 .*Restarting member 3 .*\nMember [23] is now the primary.*Restarting member 1 .*Done: no member is left/s,
 		'the standbys are restarted first, and the primary after a switchover') or diag($said);
 	is_deeply([ grep { $cluster->postmaster($_) == $before{$_} } 1 .. 3 ], [], 'each server was restarted');
 	$cluster->wait_until('list marks no member', sub { (pgraftctl('list', at(3)))[1] =~ /\A(?!.*Pending restart).*Leader/s });
@@ -132,7 +132,7 @@ sub supervised
 	succeeds([ 'restart', '--yes', at($id), "node$id" ], qr/^Done: member $id was restarted/, 'restart of a server with a supervisor, which we are connected to');
 	note(sprintf 'that took %.1f s', time() - $begin);
 	isnt($cluster->postmaster($id), $before, 'the server was restarted');
-	like($cluster->said($id), qr/asks for the task "restart".*starting the server/s, 'by its supervisor');
+	like($cluster->said($id), qr/requested the task "restart".*starting the server/s, 'by its supervisor');
 	unlike($cluster->said($id), qr/not running, trying again/, 'which does not report a crash');
 	succeeds([ 'reinit', '--yes', at($cluster->wait_primary), $id ], qr/^Done: member $id has a new copy/, 'reinit of a server with a supervisor');
 	like($cluster->said($id), qr/task "reinit".*Cloning/s, 'the supervisor copies the data');

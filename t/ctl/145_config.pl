@@ -61,7 +61,7 @@ sub add_member
 	my ($id) = @_;
 
 	succeeds([ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
-		qr/follows the primary/, "join of member $id");
+		qr/streams from the primary/, "join of member $id");
 	return;
 }
 
@@ -76,13 +76,13 @@ sub raised
 	succeeds([ 'config', 'set', '--yes', '--restart', at(1), 'max_connections=130' ],
 		qr/Member 3 needs no restart.*Restarting member 1/s, 'config set --restart');
 	is_deeply([ everywhere('max_connections') ], [ (130) x 3 ], 'the value is in force everywhere');
-	succeeds([ 'check', at(2) ], qr/^The members that answer are alike\.$/, 'check of equal members');
+	succeeds([ 'check', at(2) ], qr/^No differences were found between the members that answer\.$/, 'check of equal members');
 	return;
 }
 
 sub change_one
 {
-	succeeds([ 'config', 'set', at(2), 'work_mem=5MB', 'timezone=Asia/Tokyo' ], qr/^Done: the change is in force/, 'config set');
+	succeeds([ 'config', 'set', at(2), 'work_mem=5MB', 'timezone=Asia/Tokyo' ], qr/^Done: the change is in effect/, 'config set');
 	is_deeply([ everywhere('work_mem') ], [ ('5MB') x 3 ], 'each member has the new value');
 	is($cluster->query(1, 'SELECT count(*) FROM pgraft_kv'), 0, 'the settings are no keys of applications');
 	is($cluster->query(1, "SELECT count(*) FROM pgraft_log_entries(1, 1000000) WHERE data_text LIKE '%work_mem%'"), 0, 'readers of the log do not see values');
@@ -201,11 +201,11 @@ sub away
 		qr/greater than the number of reserved connections, which is 30.*member $absent refused the change, and no member was changed/s,
 		'a change that one member refuses');
 	(undef, $said, $error) = pgraftctl('config', 'set', at($primary), 'geqo=off');
-	like("$error$said", qr/member $absent keeps the value of geqo from the command line.*not in force on all members/s, 'a value that a command line overrules is not called in force');
+	like("$error$said", qr/member $absent keeps the value of geqo from the command line.*not in effect on all members/s, 'a value that a command line overrules is not called in force');
 	append_to_file("$data{$standby}/postgresql.conf", "GEQO_Effort = 7\n");
 	my $line = () = slurp_file("$data{$standby}/postgresql.conf") =~ /\n/g;
 	(undef, $said, $error) = pgraftctl('config', 'set', at($primary), 'geqo_effort=6');
-	like("$error$said", qr/member $standby keeps the value of geqo_effort from line $line of ".*postgresql\.conf".*not in force on all members/s,
+	like("$error$said", qr/member $standby keeps the value of geqo_effort from line $line of ".*postgresql\.conf".*not in effect on all members/s,
 		'nor is one that a line at the end of postgresql.conf overrules');
 	system_or_bail('sed', '-i', '/^GEQO_Effort /d', "$data{$standby}/postgresql.conf");
 	pgraftctl('config', 'set', at($primary), '--reset', 'geqo', 'geqo_effort');
@@ -275,7 +275,7 @@ sub as_typed
 		"0.2|a, 'b'", 'blanks and quotes are no part of the values');
 	local $ENV{EDITOR} = "cp $file";
 	append_to_file($file, "\0w\0o\0r\0k");
-	refused([ 'config', 'edit', '--yes', at(1) ], 1, qr/line 1 .* zero byte/, 'config edit of a file in UTF-16');
+	refused([ 'config', 'edit', '--yes', at(1) ], 1, qr/line 1 .* null byte/, 'config edit of a file in UTF-16');
 	for my $line ('work_mem = much', 'wrok_mem = 5MB', "application_name = 'caf\xE9'", 'wal_level = minimal')
 	{
 		# the two sizes are good only together
@@ -390,7 +390,7 @@ sub left
 	$cluster->stop_run($id, 'TERM');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$id}, '-l', "$data{$id}.log");
 	$cluster->wait_stable;
-	succeeds([ 'leave', '--yes', '-D', $data{$id}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL now/, 'leave');
+	succeeds([ 'leave', '--yes', '-D', $data{$id}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL server/, 'leave');
 	like(slurp_file("$data{$id}/postgresql.conf"), qr/^max_connections = '40'\nwork_mem = '7MB'\n\z/m, 'a server that leaves keeps the settings of the cluster');
 	return;
 }

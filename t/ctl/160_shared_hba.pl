@@ -57,7 +57,7 @@ sub first_rule
 
 sub new_members
 {
-	succeeds([ 'join', member_options(2), @from ], qr/follows the primary/, 'join');
+	succeeds([ 'join', member_options(2), @from ], qr/streams from the primary/, 'join');
 	succeeds([ 'join', member_options(3), @from, '--role', 'witness' ], qr/is a witness/, 'join of a witness');
 	is(block(2), "$reject\n", 'a new member has the rules');
 	eventually(sub { block(3) }, "$reject\n", 'a witness gets the rules');
@@ -88,7 +88,7 @@ sub refusals
 	my @cases = (
 		[ 'hostssl all all all md5', qr/line 7 of the shared rules: hostssl record cannot match.*member 1 refused/s ],
 		[ 'host all all all sspi', qr/line 7 of the shared rules: invalid authentication method "sspi"/ ],
-		[ 'host all all 10.77.0.9 md5', qr{invalid IP mask.*hint: .*write "10.77.0.9/32" in line 7}s ],
+		[ 'host all all 10.77.0.9 md5', qr{invalid IP mask.*hint: .*write "10.77.0.9/32" on line 7}s ],
 		[ 'host all all fd00::9 md5', qr{write "fd00::9/128"} ],
 		[ 'host all all all md5 map=x', qr/line 7 of the shared rules: authentication option "map" is only valid/ ],
 		[ 'local all @names md5', qr/line 7 of the shared rules: could not open .*names.*member 2 refused the change, and no member was changed/s ],
@@ -98,7 +98,7 @@ sub refusals
 	append_to_file("$data{1}/names", "ann\n");
 	refused([ hba(1, 'add', $_->[0]) ], 1, $_->[1], "hba add $_->[0]") for @cases;
 	refused([ hba(1, 'add', "$reject\n$reject") ], 2, qr/exactly one rule/, 'hba add of two rules');
-	refused([ hba(1, 'remove', 5) ], 1, qr/no shared rule begins in line 5/, 'hba remove of a continuation line');
+	refused([ hba(1, 'remove', 5) ], 1, qr/no shared rule begins on line 5/, 'hba remove of a continuation line');
 	{
 		local $ENV{PGPASSFILE} = "$data{1}.superuser.pgpass";
 		my @over_tcp = ('hba', 'add', '--dry-run', '-h', '127.0.0.1', '-p', $port{1});
@@ -175,7 +175,7 @@ sub two_administrators
 {
 	local $ENV{TMPDIR} = $directory;
 	local $ENV{EDITOR} = join(' ', 'pgraftctl', hba(2, 'remove', 4)) . ' && echo local all ann reject >>';
-	refused([ hba(1, 'edit', '--yes') ], 1, qr/somebody else has changed the shared rules.*your text is in/s, 'hba edit of outdated rules');
+	refused([ hba(1, 'edit', '--yes') ], 1, qr/someone else has changed the shared rules.*your text is in/s, 'hba edit of outdated rules');
 	unlike(block(1), qr/clerk|ann/, 'only the change of the other administrator was made');
 
 	my @adding = map { IPC::Run::start([ 'pgraftctl', hba($_, 'add', "local all user$_ reject") ], '>', \my $said) } 1, 2;
@@ -192,11 +192,11 @@ sub member_down
 	$cluster->wait_stable(primary => 1, standbys => [2]);
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{2});
 	$cluster->wait_until('a majority answers', sub { $cluster->ask(1, 'SELECT revision FROM pgraft_hba()') });
-	succeeds([ hba(1, 'add', '--before', 3, 'local all @names reject') ], qr/in force on the members that answer/, 'hba add without one member');
+	succeeds([ hba(1, 'add', '--before', 3, 'local all @names reject') ], qr/in effect on the members that answer/, 'hba add without one member');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{2}, '-l', "$data{2}.log");
 	eventually(sub { $cluster->ask($_, $health) // '' }, 'hba', "health of member $_ shows that rules cannot be loaded") for 1 .. 3;
 	is(slurp_file(path(2)), $file, 'the member keeps a file with which it can start');
-	like((pgraftctl('check', at(1), '--format', 'tsv'))[1], qr/^pg_hba.conf\tthe shared rules\tnot in force on member 2: line 3 of the shared rules: could not open/m, 'check names the cause');
+	like((pgraftctl('check', at(1), '--format', 'tsv'))[1], qr/^pg_hba.conf\tthe shared rules\tnot in effect on member 2: line 3 of the shared rules: could not open/m, 'check names the cause');
 
 	append_to_file("$data{2}/names", "ann\n");
 	$cluster->query(2, 'SELECT pg_reload_conf()');
@@ -241,7 +241,7 @@ sub leaving
 	my $rules = block(2);
 
 	$cluster->wait_stable(primary => 1, standbys => [2]);
-	succeeds([ 'leave', '--yes', '-D', $data{2}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL now/, 'leave');
+	succeeds([ 'leave', '--yes', '-D', $data{2}, '--from', "host=$sockets user=$user" ], qr/ordinary PostgreSQL server/, 'leave');
 	is(slurp_file(path(2)), $rules . ($own =~ s/^.*pgraft_replication.*\n//mgr), 'a server that leaves keeps the rules as its own');
 	return;
 }

@@ -71,7 +71,7 @@ sub health
 	succeeds([ 'status', @witness ], qr/Cluster: \S+ \($number\)/, 'status on the witness has the number of the cluster');
 	succeeds([ 'status', @witness, '--json' ], qr/"system_identifier" *: *"$number"/, 'status as JSON');
 	like((pgraftctl('check', @primary))[1], qr/^Member 3 \(node3\) is a witness, and is not compared/m, 'check names the witness');
-	succeeds([ 'config', 'set', @primary, 'work_mem=5MB' ], qr/Member 3 is a witness.*pgraft\.conf.*work_mem = '5MB'\n.*in force on the data members/s,
+	succeeds([ 'config', 'set', @primary, 'work_mem=5MB' ], qr/Member 3 is a witness.*pgraft\.conf.*work_mem = '5MB'\n.*in effect on the data members/s,
 		'config set names the witness');
 	succeeds([ 'config', 'set', @primary, '--reset', 'work_mem' ], qr/Member 3 is a witness.*no line for work_mem/s, 'config set --reset');
 	is($cluster->query(3, 'SELECT count(*) FROM pgraft_ha_settings() WHERE primary_value IS NOT NULL'), '0', 'the witness claims no values of the primary');

@@ -55,7 +55,7 @@ sub holder_of { my ($key) = @_; return $cluster->ask(1, "SELECT pgraft_kv_get('$
 sub usage
 {
 	refused([ @lock, 'k', '--' ], 2, qr/wrong number of arguments/, 'no command');
-	refused([ @lock, 'k', 'echo', '-n' ], 2, qr/"--" must stand before the command/, 'a command without dashes');
+	refused([ @lock, 'k', 'echo', '-n' ], 2, qr/"--" must come before the command/, 'a command without dashes');
 	refused([ @lock, qw(-n -t 1 k -- true) ], 2, qr/cannot be used together/, 'two limits');
 	refused([ @lock, qw(--ttl 500ms k -- true) ], 1, qr/out of range.*election_timeout/s, 'a short ttl');
 	refused([ @lock, qw(k -- /no/such/program) ], 127, qr/^pgraftctl: error: could not execute/, 'a missing program');
@@ -201,7 +201,7 @@ sub loses_lock
 	is($job{$_}->finish . living(@{ $pids{$_} }), '760', "$_: exit code 76, and no process is left") for qw(stopped guard_killed both_stopped released);
 	$job{$_}->finish for qw(killed both_killed);
 	like($job{$_}->output, qr/^TERM$/m, "$_: SIGTERM comes first") for qw(stopped killed released);
-	like($job{released}->errors, qr/could not be kept.*released/s, 'the error says why');
+	like($job{released}->errors, qr/could not be renewed.*released/s, 'the error says why');
 	return;
 }
 

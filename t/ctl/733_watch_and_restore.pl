@@ -121,8 +121,8 @@ sub begins_again
 	pgraftctl(restore_of([ 'r/a', '1' ]));
 	$watch->prints(qr{r/a\t1\n});
 	like($watch->output, qr/\A\d+\tposition\t\t\n\treset\t\t\n/, 'a restore makes a watcher begin again');
-	like($watch->errors, qr/warning: the changes after revision $before are not available; beginning again/, 'it says so');
-	refused([ 'kv', 'watch', @at, '--after', $before ], 1, qr/not available.*Leave out --after/s, 'a revision before the restore');
+	like($watch->errors, qr/warning: the changes after revision $before are not available; starting over/, 'it says so');
+	refused([ 'kv', 'watch', @at, '--after', $before ], 1, qr/not available.*Omit --after/s, 'a revision before the restore');
 	$watch->signal('TERM');
 	$watch->finish;
 	return;

@@ -16,7 +16,7 @@ set_up('messages');
 $cluster->expect_failovers(switchover => 1);
 succeeds([ 'init', member_options(1), '--cluster-id', 'shop' ], qr/is the primary/, 'init');
 succeeds([ 'join', member_options(2), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
-	qr/follows the primary/, 'join');
+	qr/streams from the primary/, 'join');
 $cluster->wait_stable(primary => 1, standbys => [2]);
 my @at = ('-h', $sockets, '-p', $port{1});
 

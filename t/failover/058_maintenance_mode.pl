@@ -29,9 +29,9 @@ $cluster->kill_primary;
 for my $id (1, 2)
 {
 	health($id, 'primary', 'critical', qr/does not answer/);
-	health($id, 'members', 'warning', qr/^0 of 2 standbys follow/);
+	health($id, 'members', 'warning', qr/^0 of 2 standbys stream from/);
 	health($id, 'own server', 'warning', qr/receives no WAL/);
-	health($id, 'maintenance', 'warning', qr/no automatic failover happens/);
+	health($id, 'maintenance', 'warning', qr/automatic failover is disabled/);
 }
 is($cluster->query(1, 'SELECT pgraft_get_primary()'), 3, 'no server replaces the primary during the pause');
 is($cluster->query(1, 'SELECT pgraft_resume()'), 't', 'the pause ends');
@@ -39,7 +39,7 @@ isnt($cluster->wait_primary(not => 3, seconds => 20), 3, 'another server becomes
 $cluster->start_node(3);
 $cluster->check_same_rows('in the end', $writer->stop);
 health($_, 'primary', 'ok', qr/is the primary/) for 1 .. 3;
-health($_, 'members', 'ok', qr/^2 of 2 standbys follow/) for 1 .. 3;
+health($_, 'members', 'ok', qr/^2 of 2 standbys stream from/) for 1 .. 3;
 done_testing();
 
 # Server 3 ends that way and comes back.

@@ -106,7 +106,7 @@ $cluster->wait_until('no commit waits for the standby that is late',
 	sub { ($cluster->ask($old, 'SHOW synchronous_standby_names') // '') eq qq{ANY 1 ("node$prompt")} });
 $cluster->wait_until('the change of the sync set has ended', sub { $cluster->ask($old, 'SELECT count(*) FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL') });
 my ($ok, undef, $error) = $cluster->try_query($old, "SELECT pgraft_switchover($late)");
-like($error, qr/the target replays with a delay on purpose/, 'a switchover to a delayed standby is refused with the reason');
+like($error, qr/the target is a delayed standby/, 'a switchover to a delayed standby is refused with the reason');
 $cluster->query($old, "INSERT INTO writes SELECT 'row ' || i, i FROM generate_series(1, 100) i");
 $cluster->wait_until('the late standby holds a commit back',
 	sub { $cluster->ask($late, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'RecoveryApplyDelay'") });

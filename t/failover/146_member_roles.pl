@@ -44,7 +44,7 @@ sub never_primary_without_readers
 	}
 
 	my ($ok, undef, $error) = $cluster->try_query(1, 'SELECT pgraft_switchover(3)');
-	like($error, qr/never to be the primary \(pgraft\.primary_candidate is off there\)/, 'a switchover to it is refused with the reason');
+	like($error, qr/never become the primary \(pgraft\.primary_candidate is off there\)/, 'a switchover to it is refused with the reason');
 	like(list(1), qr/^\| Member .*\| +Tags +\|\n(.*\n)+\| node3 .*\| nofailover, noloadbalance \|$/m, 'pgraftctl list shows the tags');
 	$cluster->kill9(1);
 	is($cluster->wait_primary(not => 1), 2, 'server 2 becomes the primary, although server 3 has a higher priority');
@@ -59,7 +59,7 @@ sub nobody_by_itself
 	set_on(1, 'pgraft.primary_candidate' => 'off');
 	wait_tags(2, 'nofailover||nofailover,noloadbalance');
 	$cluster->wait_until('pgraft_health warns',
-		sub { ($cluster->ask(2, q{SELECT status || ' ' || detail FROM pgraft_health WHERE check_name = 'fault tolerance'}) // '') =~ /^warning No other member becomes the primary by itself/ });
+		sub { ($cluster->ask(2, q{SELECT status || ' ' || detail FROM pgraft_health WHERE check_name = 'fault tolerance'}) // '') =~ /^warning No other member becomes the primary automatically/ });
 	wait_standbys(2, 'ANY 1 ("node1", "node3")', 'commits wait for such members if there are no others');
 	$cluster->query(2, 'INSERT INTO t SELECT generate_series(1, 1000)');
 	my $epoch = $cluster->query(2, 'SELECT epoch FROM pg_stat_pgraft_ha');

@@ -48,7 +48,7 @@ $cluster->set_timers(failover => '1s');
 $cluster->wait_stable;
 my $idle = $cluster->session(1, 'user=app');
 $cluster->freeze_all($_) for 2, 3;
-$cluster->eventually_logs(1, qr/pgraft ends \d+ sessions/, 'sessions end when another primary can exist');
+$cluster->eventually_logs(1, qr/pgraft terminates \d+ sessions/, 'sessions end when another primary can exist');
 $idle->say('SELECT 1');
 ok($idle->heard(qr/LOST/, 20), 'an idle session has ended');
 like(($cluster->try_query(1, 'SELECT count(*) FROM t'))[2], qr/not the primary/, 'statements are refused after the wait');

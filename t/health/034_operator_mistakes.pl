@@ -132,7 +132,7 @@ sub include_line_missing
 		sub {
 			return !grep {
 				slurp_file($cluster->node($_)->logfile, $cluster->{logged}{$_}) !~
-				  /the settings in "pgraft.auto.conf" are not in force.*HINT:  The last line of ".*" must be: include_if_exists = '.*pgraft.auto.conf'/s
+				  /the settings in "pgraft.auto.conf" are not in effect.*HINT:  The last line of ".*" must be: include_if_exists = '.*pgraft.auto.conf'/s
 			} @others;
 		});
 	pass('a server without the include line names it');
@@ -224,7 +224,7 @@ sub copied
 		  . 'pgraft.port = ' . free_port() . "\n"
 		  . ($node_id ? "pgraft.node_id = $node_id\nprimary_conninfo = 'application_name=node$node_id'\n" : ''));
 	$copy->start;
-	my $told = qr/takes no part in this server, because its data are a copy of member $id$/m;
+	my $told = qr/is inactive on this server because its data is a copy of member $id$/m;
 	if ($node_id)
 	{
 		$cluster->wait_until("copy $what: its worker starts",

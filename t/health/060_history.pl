@@ -100,6 +100,6 @@ sub check_log
 	}
 	steps($new, 'its promotion', qr/promotes this server for epoch $number after (\d+) ms/,
 		qr/accepts writes as the primary of epoch $number after (\d+) ms/);
-	steps($other, 'its new primary', qr/follows member $new, epoch $number, after (\d+) ms/);
+	steps($other, 'its new primary', qr/streams from member $new, epoch $number, after (\d+) ms/);
 	return;
 }

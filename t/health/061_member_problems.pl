@@ -87,7 +87,7 @@ sub no_login
 	$conf->reload;
 	health($standby, 'own server', 'warning', qr/receives no WAL/);
 	health($standby, 'primary', 'ok', qr/^Member $primary is the primary/);
-	health($primary, 'members', 'warning', qr/^1 of 2 standbys follow the primary; missing: node$standby \(not streaming\)/);
+	health($primary, 'members', 'warning', qr/^1 of 2 standbys stream from the primary; missing: node$standby \(not streaming\)/);
 	$conf->append_conf('postgresql.conf', "primary_conninfo = 'application_name=node$standby'\n");
 	$conf->reload;
 	health($standby, 'own server', 'ok', qr/^The role of this server is standby\.$/);
@@ -120,8 +120,8 @@ sub no_majority
 	health($primary, $_, 'ok', qr/./) for 'leader', 'primary', 'fence';
 	$cluster->query($primary, 'SELECT pgraft_pause()');
 	$cluster->kill9(@others);
-	health($primary, 'leader', 'critical', qr/knows no leader/);
-	health($primary, 'primary', 'critical', qr/accepts no writes/);
+	health($primary, 'leader', 'critical', qr/does not know of a leader/);
+	health($primary, 'primary', 'critical', qr/does not accept writes/);
 	health($primary, 'fence', 'critical', qr/refuses writes/);
 	$cluster->start_node($_) for @others;
 	$cluster->wait_until('the pause is over', sub { defined $cluster->ask($primary, 'SELECT pgraft_resume()') });
@@ -144,7 +144,7 @@ sub just_started
 
 	$node->append_conf('postgresql.conf', "pgraft.election_timeout = 1s\n");
 	$node->restart;
-	health($primary, $_, 'critical', qr/no contact with a majority|knows no leader|phase/) for 'leader', 'fault tolerance';
+	health($primary, $_, 'critical', qr/no contact with a majority|does not know of a leader|phase/) for 'leader', 'fault tolerance';
 	$cluster->wait_until('somebody must look', sub { watch($primary, $advice) });
 	cmp_ok(watch($primary, 'SELECT extract(epoch FROM now() - started_at) FROM pg_stat_pgraft'), '>=', 10,
 		'recover is named only after ten election timeouts');

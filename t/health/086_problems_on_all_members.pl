@@ -141,7 +141,7 @@ sub full_tablespace
 	$cluster->node($standby)->stop('fast');
 	$cluster->start_node($standby);
 	$cluster->wait_streaming($standby);
-	health($other, 'sort order', 'warning', qr/^Member $standby has another version of the C library/);
+	health($other, 'sort order', 'warning', qr/^Member $standby has a different version of the C library/);
 	symlink("$space", $link) or die "could not link: $!";
 	health($other, 'disk space', 'critical', qr/ember $standby has used 100 % of the disk of a tablespace/);
 	unlink($link) or die "could not remove the link: $!";
@@ -156,7 +156,7 @@ sub absent_target
 	my $epoch = $cluster->query($primary, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 	$cluster->node($other)->stop('fast');
-	health($primary, 'fault tolerance', 'warning', qr/^The cluster tolerates no further failure/);
+	health($primary, 'fault tolerance', 'warning', qr/^The cluster cannot tolerate another failure/);
 	health($standby, 'members', 'warning', qr/node$other/);
 	my ($ok, undef, $error) = $cluster->try_query($standby, "SELECT pgraft_failover($other, true)");
 	ok(!$ok, 'a failover to a missing member is refused');

@@ -83,12 +83,12 @@ sub page
 	my $page;
 
 	$cluster->wait_until('the standby knows that the cluster is complete',
-		sub { ($page = page_of($standby))->{text} !~ /follows no primary/ && $page->{text} =~ /failure of 1 more member.*No problems were found/s });
+		sub { ($page = page_of($standby))->{text} !~ /does not stream from a primary/ && $page->{text} =~ /failure of 1 more member.*No problems were found/s });
 	like($page->{head}, qr{^Content-Type: text/html}m, 'a browser gets a page');
 	like($page->{text}, qr{<html lang="en">.*<title>\S+ works</title>}s, 'it has a language and a title');
 	like($page->{text}, qr/Member $primary is the primary of epoch \d+\.  The cluster tolerates the failure of 1 more member\.</, 'it says how the cluster is');
 	like($page->{text}, qr/No problems were found\./, 'and that there is nothing to do');
-	is(scalar(() = $page->{text} =~ /follows the primary</g), 2, 'and who follows');
+	is(scalar(() = $page->{text} =~ /streams from the primary</g), 2, 'and who follows');
 	like($page->{text}, qr/>the first primary</, 'it does not repeat the cause of an epoch');
 	is(scalar(() = $page->{text} =~ m{(?:src|href)="(?!/)}g), 0, 'it loads nothing from elsewhere');
 	is($cluster->status_of($standby, '/', head => "Accept: */*\r\n"), 503, 'a program gets the health check');
@@ -152,7 +152,7 @@ sub synchronous
 	wait_code($standby, '/sync', 200);
 	gets_codes($standby, 'the only standby', @standby, qw(/sync /synchronous /read-only-sync /read-only-synchronous));
 	is($cluster->status_of($other, '/health'), 0, 'a stopped server does not answer');
-	eventually(sub { page_of($standby)->{text} }, qr{tolerates no further failure.*  2 checks report a problem\..*node$other \(has not answered.*<code>pgraftctl remove $other</code>}s,
+	eventually(sub { page_of($standby)->{text} }, qr{cannot tolerate another failure.*  2 checks report a problem\..*node$other \(has not answered.*<code>pgraftctl remove $other</code>}s,
 		'the page says what to do about it');
 	eventually($members, [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'sync_standby streaming') } sort $primary, $standby ],
 		'the primary lists those that answer');
@@ -195,9 +195,9 @@ sub fenced
 	my $state = $cluster->json_of($primary, '/patroni');
 	is("$state->{role} $state->{state}", 'demoted running', 'it says so');
 	ok($state->{cluster_unlocked} && $state->{pause}, 'and that there is no primary, and a pause');
-	like(page_of($primary)->{text}, qr{primary</td><td [^>]*>accepts no writes<}, 'its page does not say that it accepts writes');
+	like(page_of($primary)->{text}, qr{primary</td><td [^>]*>does not accept writes<}, 'its page does not say that it accepts writes');
 	$cluster->wait_until('the page does not claim to know the cluster',
-		sub { page_of($primary)->{text} =~ m{<title>\S+ is out of reach</title>.*no contact with a majority}s });
+		sub { page_of($primary)->{text} =~ m{<title>\S+ is unreachable</title>.*no contact with a majority}s });
 	return;
 }
 

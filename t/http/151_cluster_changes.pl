@@ -65,7 +65,7 @@ sub access
 	like($reload->(login => 'admin:a secret '), qr/^401 /, 'one with more behind it');
 	like($cluster->http($standby, '/reload', method => 'POST')->{head}, qr/^WWW-Authenticate: Basic realm="Patroni"\r?$/m, 'the answer asks for one');
 	is($reload->(), "202 reload scheduled\n", 'the right one');
-	eventually(sub { slurp_file($cluster->node($standby)->logfile) }, qr{HTTP client "127\.0\.0\.1" changes something: /reload}, 'the server log says who it was');
+	eventually(sub { slurp_file($cluster->node($standby)->logfile) }, qr{HTTP client "127\.0\.0\.1" requests a change: /reload}, 'the server log says who it was');
 	is($cluster->status_of($standby, '/health'), 200, 'everybody may read');
 	return from_elsewhere();
 }
@@ -83,7 +83,7 @@ sub from_elsewhere
 		$cluster->node($other)->restart;
 		local $cluster->{http_address} = $address;
 		$cluster->wait_until('the service answers', sub { $cluster->status_of($other, '/health') });
-		like(change($other, 'POST', '/reload'), qr/^403 changes are accepted by https, or at a loopback address/,
+		like(change($other, 'POST', '/reload'), qr/^403 changes are accepted only over HTTPS or on a loopback address/,
 			'no password is taken that others can hear');
 	}
 	$cluster->wait_stable(repair => 1);

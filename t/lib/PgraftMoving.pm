@@ -165,7 +165,7 @@ sub try_cluster
 
 	$start //= sub { system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{ $_[0] }, '-l', "$data{$_[0]}.log") };
 	nothing_is_left('after the move');
-	succeeds([ 'check', at(1) ], qr/are alike/, 'check');
+	succeeds([ 'check', at(1) ], qr/No differences were found/, 'check');
 	is($cluster->query($_, 'SELECT name FROM pgraft_overruled_settings()'), '', "server $_ has no line without effect") for 1 .. 3;
 	succeeds([ 'config', 'set', 'max_locks_per_transaction=70', at(1) ], qr/restart/, 'config set');
 	succeeds([ 'restart', '--rolling', '--yes', at(1) ], qr/./, 'a rolling restart');

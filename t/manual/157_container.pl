@@ -90,7 +90,7 @@ sub first_start
 	wait_until("container $_ waits", sub { said($_) =~ /waiting for a primary to copy.*create it with .*"pgraft init"/s }) for 1, 2;
 	is((inside(1, @alive))[0], 0, 'the liveness probe accepts a container that waits');
 	like((inside(2, split / /, $command))[1], qr/run this command in the container of $names[0]/, 'only the first member makes a cluster');
-	like((inside(1, split / /, $command))[1], qr/could not find out whether a server runs at $names[2]/, 'no cluster is made while a member cannot be asked');
+	like((inside(1, split / /, $command))[1], qr/could not determine whether a server is running at $names[2]/, 'no cluster is made while a member cannot be asked');
 
 	start_container(3);
 	wait_until('container 3 waits', sub { said(3) =~ /waiting for a primary to copy/ });
@@ -108,8 +108,8 @@ sub logins_to_other_members
 {
 	my $started = ask(1, 'SELECT pg_postmaster_start_time()');
 
-	is_deeply([ inside(2, qw(pgraftctl check)) ], [ 0, "The members that answer are alike.\n" ], 'check logs in to the other members');
-	like((inside(1, qw(pgraft init)))[1], qr/exists already/, 'a second "pgraft init" finds the cluster');
+	is_deeply([ inside(2, qw(pgraftctl check)) ], [ 0, "No differences were found between the members that answer.\n" ], 'check logs in to the other members');
+	like((inside(1, qw(pgraft init)))[1], qr/exists/, 'a second "pgraft init" finds the cluster');
 	is(ask(1, 'SELECT pg_postmaster_start_time()'), $started, 'and does not stop its server');
 	return;
 }
@@ -161,7 +161,7 @@ sub lost_majority
 	start_container($_) for 1 .. 3;
 	wait_until('the last member starts although there is no primary', sub { defined ask(3, 'SELECT 1') });
 	wait_until("container $_ finds no primary", sub { said($_) =~ /could not find a running primary/ }) for 1, 2;
-	like((inside(1, qw(pgraft init)))[1], qr/a server runs at $names[2], port $port, so the cluster exists already/, 'beside the last member no second cluster is made');
+	like((inside(1, qw(pgraft init)))[1], qr/a server is running at $names[2], port $port, so the cluster already exists/, 'beside the last member no second cluster is made');
 	is_deeply([ grep { -e "$directory/volume$_/data/PG_VERSION" } 1, 2 ], [], 'the empty volumes stay empty');
 
 	my ($status, $output) = inside(3, qw(pgraftctl recover --yes -D), "$mounted{data}/data");

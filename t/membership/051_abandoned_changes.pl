@@ -70,7 +70,7 @@ sub nobody_joins
 
 	begin_replacement($asked, $leader, '5s');
 	$cluster->wait_until('the newcomer is a member no more', sub { members($leader) eq $before });
-	$cluster->wait_until('the log tells it', sub { log_of($asked) =~ /gave up the change of members whose client no longer waited\n.*No suitable server answered/ });
+	$cluster->wait_until('the log tells it', sub { log_of($asked) =~ /aborted the membership change whose client was no longer waiting\n.*No suitable server answered/ });
 	pass('a new member that never answers is removed again');
 	return;
 }
@@ -108,7 +108,7 @@ sub expect_replaced
 
 	$cluster->wait_until("$what: the newcomer is a voter and the other one is gone", sub { members($at) eq $expected });
 	pass("$what: the change is complete");
-	$cluster->wait_until('the log tells it', sub { log_of($asked) =~ /completed the change of members whose client no longer waited/ });
+	$cluster->wait_until('the log tells it', sub { log_of($asked) =~ /completed the membership change whose client was no longer waiting/ });
 	pass('the log of the asked member reports the end of the change');
 	$cluster->query($at, "SELECT pgraft_kv_put('after', '$new')");
 	$cluster->drop_node($gone);

@@ -108,7 +108,7 @@ sub command_is_named
 	my (undef, undef, $error) = $cluster->try_query(1, "SELECT pgraft_kv_put('b', 'x')");
 	like($error, qr/had no leader.*HINT: .*\Q$command\E/s, 'errors name the command');
 	command_like([ 'pgraftctl', 'status', '-h', $node->host, '-p', $node->port ], qr/^critical: leader: .*\Q$command\E/ms, 'pgraftctl status names the command');
-	$cluster->wait_until('the log does', sub { slurp_file($node->logfile) =~ /has known no leader for 10 s.*HINT: .*\Q$command\E/s });
+	$cluster->wait_until('the log does', sub { slurp_file($node->logfile) =~ /has been without a leader for 10 s.*HINT: .*\Q$command\E/s });
 	pass('the server log names the command');
 	return;
 }

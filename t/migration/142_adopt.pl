@@ -185,7 +185,7 @@ sub standby_that_was_there
 
 	is($status, 0, 'a standby of the adopted server joins') or diag($said, $error);
 	unlike($said, qr/Cloning/, 'it is not copied anew');
-	like($said, qr/follows the primary, on port @{[ $port{3} ]}\./, 'it keeps its port');
+	like($said, qr/streams from the primary, on port @{[ $port{3} ]}\./, 'it keeps its port');
 	is($cluster->query(3, 'SHOW listen_addresses'), '127.0.0.2,127.0.0.1', 'it keeps its addresses');
 	is($cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'old'"), 0, 'its old slot is dropped');
 	succeeds([ 'remove', '3', '--yes', '-h', $sockets, '-p', $port{1} ], qr/Removed/, 'remove');
@@ -198,7 +198,7 @@ sub from { return "host=$sockets port=$port{1} user=$user"; }
 # The new primary has its configuration in its data, where the old one would look first.
 sub copy_of_a_member_elsewhere
 {
-	succeeds([ 'join', member_options(2), '--from', from() ], qr/Member 2 .* follows/, 'join from a primary of Debian');
+	succeeds([ 'join', member_options(2), '--from', from() ], qr/Member 2 .* streams from/, 'join from a primary of Debian');
 	$cluster->wait_stable(primary => 1, standbys => [2]);
 	succeeds([ 'switchover', '2', '--yes', '-h', $sockets, '-p', $port{1} ], qr/./, 'switchover');
 	succeeds([ 'rejoin', '-D', $data{1}, '--force', '--yes' ], qr/Done/, 'rejoin --force of the server of Debian');
@@ -243,12 +243,12 @@ sub leave
 	my $started = starts();
 	my $rows = $cluster->query(1, 'SELECT count(*) FROM orders');
 
-	succeeds([ 'leave', @shop, '--yes' ], qr/is an ordinary PostgreSQL now/, 'leave of the last member');
+	succeeds([ 'leave', @shop, '--yes' ], qr/is now an ordinary PostgreSQL server/, 'leave of the last member');
 	is(starts() - $started, 1, 'leave restarts the server once');
 	is(fingerprint(), $before, 'the configuration is the original, to the byte');
 	is($cluster->query(1, "INSERT INTO orders SELECT 'plain' WHERE (SELECT count(*) FROM orders) = $rows RETURNING name"), 'plain', 'the server has all rows, and accepts writes');
 	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_(node|repl)'"), 0, 'the roles of members are gone');
 	is($cluster->query(1, "SELECT count(*) FROM pg_extension WHERE extname = 'pgraft'"), 1, 'the extension stays');
-	succeeds([ 'leave', @shop, '--yes' ], qr/is no member/, 'a second leave');
+	succeeds([ 'leave', @shop, '--yes' ], qr/is not a member/, 'a second leave');
 	return;
 }

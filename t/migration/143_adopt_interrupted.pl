@@ -57,7 +57,7 @@ sub rewrite
 
 sub files_of_the_administrator
 {
-	succeeds([ 'leave', '-D', $data{1}, '--yes' ], qr/is an ordinary PostgreSQL/, 'leave of that server');
+	succeeds([ 'leave', '-D', $data{1}, '--yes' ], qr/is now an ordinary PostgreSQL/, 'leave of that server');
 	append_to_file("$data{1}/pgraft.conf", "work_mem = 9MB\n");
 	refused([@adopt], 1, qr/pgraft\.conf" exists/, 'adopt beside a file with the name pgraft.conf');
 	is(slurp_file("$data{1}/pgraft.conf"), "work_mem = 9MB\n", 'that file is as it was');
@@ -90,7 +90,7 @@ sub edited_after_minimal_wal
 	rewrite("$data{1}/conf.d/ha.conf", "\tINCLUDE '../pgraft.conf' # moved\r\n");
 	rewrite($main, $text =~ s/^include = .*/include_dir 'conf.d'/mr =~ s/\n/\r\n/gr);
 	append_to_file("$data{1}/pgraft.conf", "  PGRAFT.MODE ha\r\n  temp_buffers 9MB");
-	succeeds([@leave], qr/is an ordinary PostgreSQL/, 'leave after an editor has changed the files');
+	succeeds([@leave], qr/is now an ordinary PostgreSQL/, 'leave after an editor has changed the files');
 	is($cluster->query(1, "SELECT concat_ws(' ', current_setting('shared_preload_libraries'), current_setting('temp_buffers'), current_setting('wal_level'))"),
 		'auto_explain 9MB replica', 'the server keeps an added setting, and the WAL level that its slot needs');
 	unlike(slurp_file($main) . slurp_file("$data{1}/conf.d/ha.conf"), qr/^\s*(?:include.*)?pgraft/im, 'no line of pgraft is left');
@@ -150,7 +150,7 @@ sub killed_and_undone
 	ok(killed_at($step), "adopt is killed at step $step");
 	isnt(fingerprint(), $before, 'it had changed something');
 	refused([ 'adopt', '--undo', '--check', '-D', $data{1} ], 2, qr/cannot be used together/, 'a dry run of --undo');
-	succeeds([ 'adopt', '--undo', '-D', $data{1} ], qr/is the PostgreSQL that it was/, 'adopt --undo');
+	succeeds([ 'adopt', '--undo', '-D', $data{1} ], qr/is back in its original state/, 'adopt --undo');
 	is(fingerprint(), $before, 'the configuration is the original');
 	is(join(' ', glob("$data{1}.*")), "$data{1}.log", 'no file is left');
 	return;
@@ -181,7 +181,7 @@ sub killed_until_it_is_a_member
 	succeeds([@adopt], qr/was interrupted|is the primary/, 'the next adopt');
 	is($cluster->query(1, "SELECT name FROM pg_settings WHERE source = 'command line'"), 'work_mem', 'only the option that repeated the files is gone');
 	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the server accepts writes');
-	succeeds([ 'leave', '-D', $data{1}, '--yes', '--drop-extension' ], qr/is an ordinary PostgreSQL/, 'leave');
+	succeeds([ 'leave', '-D', $data{1}, '--yes', '--drop-extension' ], qr/is now an ordinary PostgreSQL/, 'leave');
 	is(fingerprint(), $before, 'the configuration is the original');
 	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_'"), 0, 'no role is left');
 	return;

@@ -67,7 +67,7 @@ sub switch_over
 
 sub go_back
 {
-	succeeds([ 'leave', '-D', $data{1}, '--yes' ], qr/is an ordinary PostgreSQL/, 'leave');
+	succeeds([ 'leave', '-D', $data{1}, '--yes' ], qr/is now an ordinary PostgreSQL/, 'leave');
 	for my $id (1 .. 3)
 	{
 		my $logged = -s "$directory/patroni$id.log";

@@ -124,7 +124,7 @@ sub standby_with_certificate
 
 sub copy_without_certificate
 {
-	like(join_member(3), qr/this server shows the member's.*may refuse this server/s, "join warns that a copy lacks the primary's certificate");
+	like(join_member(3), qr/this server presents the member's.*may refuse this server/s, "join warns that a copy lacks the primary's certificate");
 	is($cluster->query(3, 'SHOW ssl_ca_file'), "$directory/company.crt", 'the copy verifies clients as the primary does');
 	$cluster->wait_stable(primary => 1);
 	return;

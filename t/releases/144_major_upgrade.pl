@@ -127,10 +127,10 @@ sub look_first
 	refused([ @check, '--to', $new_bin ], 1, qr/stats_temp_directory.*config set --reset/s, 'upgrade with a setting of all members that is gone');
 	truncate($common, $length) or die "could not truncate $common: $!";
 
-	refused([ @check, '--to', $new_bin, '--new-data', "$directory/new data" ], 1, qr/without blanks/, 'upgrade to a path that needs quotes');
+	refused([ @check, '--to', $new_bin, '--new-data', "$directory/new data" ], 1, qr/without spaces/, 'upgrade to a path that needs quotes');
 	refused([ @check, '--to', $directory ], 1, qr/no program "postgres"/, 'upgrade to a directory without PostgreSQL');
 	refused([ 'upgrade', '-D', $data{2}, '--to', $new_bin ], 1, qr/has not been upgraded yet.*member 1 first/s, 'upgrade that begins with a standby');
-	succeeds([ @check, '--to', $new_bin ], qr/PostgreSQL $new_major, with the same port.*Nothing stands in the way/s, 'upgrade --check');
+	succeeds([ @check, '--to', $new_bin ], qr/PostgreSQL $new_major, with the same port.*All checks passed/s, 'upgrade --check');
 	is(names(), $before, 'upgrade --check leaves no file');
 	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'the server works as before');
 	return;
@@ -151,7 +151,7 @@ sub foresees_failure
 		'upgrade with a table that the new version refuses');
 	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $start, 'the server was not stopped');
 	is(names(), $before, 'the trial leaves no file');
-	succeeds([ @upgrade, '--check', '--no-trial' ], qr/Nothing stands in the way/, 'upgrade --check without the trial');
+	succeeds([ @upgrade, '--check', '--no-trial' ], qr/All checks passed/, 'upgrade --check without the trial');
 	$cluster->query(1, q{DROP DATABASE "it's a=b"});
 	return;
 }
@@ -250,7 +250,7 @@ sub upgrade_standbys
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
 	for my $id (2, 3)
 	{
-		succeeds([ 'upgrade', '--yes', '-D', $data{$id}, '--to', $new_bin ], qr/follows the primary/, "upgrade of standby $id");
+		succeeds([ 'upgrade', '--yes', '-D', $data{$id}, '--to', $new_bin ], qr/streams from the primary/, "upgrade of standby $id");
 		$data{$id} = $new_data{$id};
 		system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log") if $id == 2;
 	}

@@ -26,7 +26,7 @@ for my $build (@changed)
 	use_build($build);
 	ok(!$node->start(fail_ok => 1), "$build: the server does not start") or $node->stop('immediate');
 	like(slurp_file($node->logfile, $offset),
-		qr/FATAL: .* does not fit .*\n.*DETAIL:  The structure $structure differs .*\n.*HINT:  Rebuild pgraft/,
+		qr/FATAL: .* is not compatible with .*\n.*DETAIL:  The structure $structure differs .*\n.*HINT:  Rebuild pgraft/,
 		"$build: the log names the structure and the remedy");
 }
 

@@ -68,7 +68,7 @@ sub refuses_half_a_copy
 	$cluster->query(1, 'CREATE TABLE fed (n int CONSTRAINT stuck CHECK (n < 0))');
 	$cluster->query(1, "CREATE SUBSCRIPTION running CONNECTION '$publisher' PUBLICATION p");
 	$cluster->wait_until('the first copy has begun', sub { $cluster->ask(1, q{SELECT 1 FROM pg_subscription_rel WHERE srsubstate = 'd'}) });
-	refused([ @upgrade, '--yes' ], 1, qr/subscription "running" in database "postgres" has not finished the first copy of table public.fed/,
+	refused([ @upgrade, '--yes' ], 1, qr/subscription "running" in database "postgres" has not finished the initial copy of table public.fed/,
 		'upgrade while a table is copied');
 	$cluster->query(1, 'ALTER TABLE fed DROP CONSTRAINT stuck');
 	return;

@@ -108,7 +108,7 @@ for my $id (3, 2)
 		sub { ($cluster->ask($new, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") // 0) == 1 });
 	$cluster->wait_until('with the same rows', sub { ($cluster->ask($id, 'SELECT max(n) FROM t') // '') eq $cluster->query($new, 'SELECT max(n) FROM t') });
 	is($cluster->query($id, "SELECT current_setting('port') || ' ' || current_setting('pgraft.node_id')"), "$port{$id} $id", 'the repaired server keeps its own settings');
-	like($cluster->said($id), $id == 3 ? qr/cannot follow.*Rewinding/s : qr/cannot follow.*Cloning/s, 'the supervisor reports what it does');
+	like($cluster->said($id), $id == 3 ? qr/cannot stream from.*Rewinding/s : qr/cannot stream from.*Cloning/s, 'the supervisor reports what it does');
 	unlike($cluster->said($id), qr{\d+/\d+ kB \(\d+%\)}, 'a log shows no progress');
 	is_deeply([ glob("$data{$id}/pgsql_tmp*") ], [], 'the repair leaves no temporary files');
 }

@@ -83,7 +83,7 @@ $cluster->wait_until(
 $cluster->query(1, 'INSERT INTO t VALUES (4)');
 $cluster->start_run(3);
 $cluster->wait_stable(primary => 1, standbys => [3]);
-like($cluster->said(3), qr/has removed WAL that this server needs.*cannot follow.*Cloning/s, 'a server whose WAL is gone is cloned');
+like($cluster->said(3), qr/has removed WAL that this server needs.*cannot stream from.*Cloning/s, 'a server whose WAL is gone is cloned');
 $cluster->wait_until('server 3 has all rows', sub { ($cluster->ask(3, 'SELECT max(n) FROM t') || 0) == 4 });
 is($cluster->query(3, "SELECT current_setting('port') || ' ' || own_role FROM pg_stat_pgraft_ha"), "$port{3} standby", 'the cloned server is a standby with its own settings');
 ok($cluster->wait_until('the primary tells the others', sub { $cluster->query(1, "SELECT state FROM pgraft_ha_members() WHERE node_id = 3") eq 'streaming' }),

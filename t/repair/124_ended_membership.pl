@@ -85,11 +85,11 @@ sub given_up
 	($status, $said, $error) = pgraftctl('rejoin', '--yes', '-D', $data{2});
 	is($status, 1, 'rejoin of a member of an abandoned cluster: exit code 1');
 	like($error, qr/another cluster has the same name, and its primary is at host=127.0.0.1 port=@{[ $port{1} ]}/, 'rejoin names the primary of the other cluster');
-	like($error, qr/waiting for this server to report whether it follows the primary: \d+ of at most 60 s/, 'rejoin reports that it waits for the role of the server');
+	like($error, qr/waiting for this server to report whether it streams from the primary: \d+ of at most 60 s/, 'rejoin reports that it waits for the role of the server');
 	stop(2);
 	($status, $said, $error) = pgraftctl('rejoin', '--yes', '-D', $data{2}, '--timeout', 3);
 	is($status, 1, 'rejoin of a stopped member of an abandoned cluster: exit code 1');
-	like($error, qr/waiting for this server to report whether it follows the primary: \d+ of at most 3 s.*another cluster has the same name/s, 'rejoin of the stopped member names the other cluster');
+	like($error, qr/waiting for this server to report whether it streams from the primary: \d+ of at most 3 s.*another cluster has the same name/s, 'rejoin of the stopped member names the other cluster');
 	unlike($said, qr/Cloning|Done/, 'rejoin of the stopped member copies nothing');
 	ok(!-e "$data{2}/postmaster.pid", 'the stopped member is stopped again');
 	system_or_bail('rm', '-r', $data{2});

@@ -30,7 +30,7 @@ system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
 unlink(grep { /[0-9A-F]{24}$/ } glob("$data{3}/pg_wal/*")) or die "could not remove the WAL: $!";
 $cluster->start_run(3);
 $cluster->wait_until('the supervisor clones the server', sub { $cluster->said(3) =~ /Cloning/ });
-like($cluster->said(3), qr/older than the WAL that it has confirmed.*cannot follow, repairing it/s, 'the server and its supervisor say why');
+like($cluster->said(3), qr/older than the WAL that it has confirmed.*cannot stream from the primary, repairing it/s, 'the server and its supervisor say why');
 $cluster->wait_stable(primary => 1, standbys => [3]);
 is($cluster->wait_until('server 3 answers', sub { $cluster->ask(3, 'SELECT n FROM t') }), 42, 'the new clone has the data');
 leftovers();

@@ -35,7 +35,7 @@ reconnects(1, 2);
 $cluster->wait_until('only the slot of member 2 is left', sub { $cluster->query(1, "SELECT string_agg(slot_name, ' ') FROM pg_replication_slots") eq 'pgraft_node2' });
 $cluster->query(1, "SELECT pg_create_physical_replication_slot('other' || n) FROM generate_series(1, 2) n");
 add_member(3);
-like(slurp_file("$data{1}.log"), qr/pgraft ends walsender \d+: a member needs its place/, 'the log says why clients were ended');
+like(slurp_file("$data{1}.log"), qr/pgraft terminates walsender \d+: a member needs its slot/, 'the log says why clients were ended');
 $cluster->query(1, "SELECT pg_drop_replication_slot('other' || n) FROM generate_series(1, 2) n");
 my $old = $cluster->wait_stable;
 my @standbys = grep { $_ != $old } 1 .. 3;
@@ -52,7 +52,7 @@ sub add_member
 	my ($id) = @_;
 
 	succeeds([ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
-		qr/follows the primary/, "join of member $id");
+		qr/streams from the primary/, "join of member $id");
 	return;
 }
 

@@ -118,7 +118,7 @@ sub cut_off
 {
 	$cluster->wait_stable;
 	$cluster->cut(3, 1, 2);
-	refused(q{pgraft_wait_replayed('200ms')}, qr/ERROR:  57P03.*follows no primary/s, 'a standby that is cut off times out, although it has everything');
+	refused(q{pgraft_wait_replayed('200ms')}, qr/ERROR:  57P03.*does not stream from a primary/s, 'a standby that is cut off times out, although it has everything');
 	refused(q{pgraft_wait_lsn('0/1', '200ms')}, qr/ERROR:  57P03/, 'it trusts no position either');
 
 	$cluster->wait_until('the switchover is made', sub { ($cluster->try_query(2, 'SELECT pgraft_switchover(2)'))[0] || $cluster->query(2, 'SELECT pg_is_in_recovery()') eq 'f' });

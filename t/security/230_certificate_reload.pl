@@ -124,7 +124,7 @@ sub waiting_files
 {
 	loads('a certificate that expires', qr/^critical\|certificate\|/, renewed(until => DAY));
 	mount();
-	like(health(), qr/^critical\|certificate\|.*wait for a reload \("pgraft.ssl_cert_file", "pgraft.ssl_key_file"\): "\Q$volume\E\/crt", "\Q$volume\E\/key"/,
+	like(health(), qr/^critical\|certificate\|.*need a reload \("pgraft.ssl_cert_file", "pgraft.ssl_key_file"\): "\Q$volume\E\/crt", "\Q$volume\E\/key"/,
 		'a renewal without a reload keeps the warning, and names the files');
 	loads('the renewal', FINE);
 	mount();
@@ -147,7 +147,7 @@ sub starts
 	$cluster->node(1)->restart;
 	$cluster->wait_leader;
 	like(health(), qr/^critical\|tls_fault\|.*does not allow clientAuth/, 'a member starts with a faulty certificate, and health says so');
-	loads('a new list in spite of that fault', qr/^critical\|tls_fault\|.*has a list of revoked certificates/, %files,
+	loads('a new list in spite of that fault', qr/^critical\|tls_fault\|.*has a certificate revocation list/, %files,
 		crl => revocation_list('issuing', until => 20 * DAY));
 	loads('a second fault behind that one', qr/^critical\|tls_fault\|.*has refused new certificate files.*is for "node9"/,
 		renewed(purposes => 'serverAuth', subject => 'node9'));
@@ -194,6 +194,6 @@ sub loads
 
 	mount(%files);
 	$cluster->query(1, 'SELECT pg_reload_conf()');
-	$cluster->wait_until("the member has read $what", sub { (health() // 'wait for a reload') !~ /wait for a reload/ });
+	$cluster->wait_until("the member has read $what", sub { (health() // 'need a reload') !~ /need a reload/ });
 	return like(health(), $expected, "reload with $what");
 }

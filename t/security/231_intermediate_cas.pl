@@ -40,12 +40,12 @@ my ($status, undef, $warnings) = pgraftctl('join', options(3), @from);
 is($status, 0, 'join with another intermediate CA') or diag($warnings);
 like($warnings, qr/warning: the primary has revocation lists/, 'join reminds of the revocation list');
 $cluster->wait_stable(primary => 1);
-refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*"hostssl".*taken back/s,
+refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*"hostssl".*rolled back/s,
 	'config set ssl=off with hostssl rules');
 is($cluster->ask(1, 'SHOW ssl'), 'on', 'that change is taken back');
 eventually(sub { $cluster->ask($_, 'SHOW ssl') }, 'on', "member $_ has its old value") for 2, 3;
 $cluster->query($_, 'ALTER SYSTEM SET ssl = on') for 1 .. 3;
-refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*taken back/s,
+refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*rolled back/s,
 	'config set ssl=off behind a value of ALTER SYSTEM');
 like(slurp_file("$data{$_}/postgresql.auto.conf"), qr/^ssl = 'on'/m, "member $_ has its own value again") for 1 .. 3;
 $cluster->query($_, 'ALTER SYSTEM RESET ssl') for 1 .. 3;
@@ -123,7 +123,7 @@ sub bad_renewals
 	like(slurp_file("$data{1}.log"), qr/PostgreSQL keeps its certificate: certificate file .* has expired/, 'the log says why');
 
 	install(1);
-	eventually(sub { health(2) }, qr/^tls_reload\|Member 1 .* wait for a reload \("pgraft.ssl_cert_file", "pgraft.ssl_key_file", "ssl_cert_file"\)\.$/,
+	eventually(sub { health(2) }, qr/^tls_reload\|Member 1 .* need a reload \("pgraft.ssl_cert_file", "pgraft.ssl_key_file", "ssl_cert_file"\)\.$/,
 		'another member names the files that wait');
 	$cluster->query(1, 'SELECT pg_reload_conf()');
 	eventually(sub { health(2) }, qr/^\|No certificate expires/, 'a good renewal is loaded');

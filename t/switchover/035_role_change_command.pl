@@ -71,7 +71,7 @@ is(told(1), "demoting>standby 2 node1 $port{2}", 'the old primary runs the comma
 is(told(2), "standby>primary 2 node2 $port{2}", 'the new primary runs the command for the role primary');
 $cluster->wait_stable;
 is(told(3), ">standby 1 node3 $port{1}", 'the third server runs the command only for its first role');
-$cluster->eventually_logs(2, qr/command of "pgraft.on_role_change" for role primary succeeded/,
+$cluster->eventually_logs(2, qr/"pgraft.on_role_change" command for role primary succeeded/,
 	'the log says that the command ended');
 
 # ----------------------------------------------------------------
@@ -113,7 +113,7 @@ unlink("$directory/fail");
 end_hanging($new);
 wait_told($new, 'primary>standby');
 is(scalar(grep { />demoting/ } all_told($new)), $new == 1 ? 1 : 0, 'only the newest of the due roles is reported');
-wait_log($new, qr/command of "pgraft.on_role_change" for role primary failed with exit code 137/, 'that the command was killed');
+wait_log($new, qr/"pgraft.on_role_change" command for role primary failed with exit code 137/, 'that the command was killed');
 end_hanging($_) for grep { is_hanging($_) } 1 .. 3;
 
 # ----------------------------------------------------------------
@@ -126,7 +126,7 @@ append_to_file("$directory/hang", '');
 my $old = $cluster->wait_primary;
 unlink("$directory/pids.$new");
 switchover($new, 'a switchover with a command that hangs');
-wait_log($new, qr/command of "pgraft.on_role_change" for role primary was killed after \d+ ms/, 'that it was killed at its deadline');
+wait_log($new, qr/"pgraft.on_role_change" command for role primary was killed after \d+ ms/, 'that it was killed at its deadline');
 $cluster->wait_until('all of its processes are gone', sub { !grep { kill(0, $_) } pids($new) });
 wait_told($old, '>standby');
 
@@ -135,7 +135,7 @@ append_to_file("$directory/fail", '');
 set('pgraft.on_role_change_timeout', '1h');
 $cluster->wait_stable;
 switchover($old, 'a switchover with a command that fails');
-wait_log($old, qr/command of "pgraft.on_role_change" for role primary failed with exit code 7/, 'that it failed');
+wait_log($old, qr/"pgraft.on_role_change" command for role primary failed with exit code 7/, 'that it failed');
 $cluster->wait_streaming($new);
 is($cluster->query($old, 'SELECT pgraft_is_primary()'), 't', 'a failed command does not keep the server from being the primary');
 

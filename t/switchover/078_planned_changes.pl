@@ -117,7 +117,7 @@ sub removed
 			sub { ($cluster->ask($id, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_node$removed'") // 1) == 0 });
 	}
 	pass('no server keeps WAL for the removed member');
-	eventually(sub { slurp_file($node->logfile) }, qr/pgraft ends walsender \d+: member $removed is no longer in the cluster/,
+	eventually(sub { slurp_file($node->logfile) }, qr/pgraft terminates walsender \d+: member $removed is no longer in the cluster/,
 		'the primary ends the connection of a member that does not know of its removal');
 	kill('CONT', $worker);
 	$cluster->wait_until('the removed server says so',

@@ -23,7 +23,7 @@ $cluster->wait_stable(primary => 1);
 
 $cluster->disk(3, no_room => 1);
 $cluster->eventually_is(1, "SELECT detail FROM pgraft_health WHERE code = 'no_space'", 'Member 3 has no disk space for writes.', 'a full consensus disk is named');
-like(($cluster->try_query(1, 'SELECT pgraft_switchover(3)'))[2], qr/the target is sick/, 'a switchover to that member is refused');
+like(($cluster->try_query(1, 'SELECT pgraft_switchover(3)'))[2], qr/the target is unhealthy/, 'a switchover to that member is refused');
 $cluster->disk(3, no_room => 0);
 $cluster->eventually_is(1, "SELECT status FROM pgraft_health WHERE check_name = 'member progress'", 'ok', 'the member recovers');
 

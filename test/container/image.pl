@@ -91,7 +91,7 @@ sub first_start
 	  for @members, @proxies;
 
 	my $started = sql($members[0], 'SELECT pg_postmaster_start_time()');
-	like(in($members[0], qw(pgraft init)), qr/exists already/, 'a second "pgraft init" finds the cluster');
+	like(in($members[0], qw(pgraft init)), qr/exists/, 'a second "pgraft init" finds the cluster');
 	is(sql($members[0], "SELECT pg_postmaster_start_time() = '$started'"), 't', 'and does not stop its server');
 	return;
 }
@@ -110,7 +110,7 @@ sub restricted
 # A busy machine must not end the pause of a switchover.
 sub logins_to_other_members
 {
-	is_deeply([ try_in($_, qw(pgraftctl check)) ], [ 0, "The members that answer are alike.\n" ], "check in $_ reaches all members") for @members;
+	is_deeply([ try_in($_, qw(pgraftctl check)) ], [ 0, "No differences were found between the members that answer.\n" ], "check in $_ reaches all members") for @members;
 	my ($status, $said) = try_in((standbys())[0], qw(pgraftctl config set --yes --restart shared_buffers=24MB pgraft.pooler_timeout=10s));
 
 	is($status, 0, 'config set works in a standby, with a rolling restart') or diag($said);

@@ -68,7 +68,7 @@ test_garbage(void)
 	skew += 61000;
 	turn(0);
 	ok(is_refused(http, sizeof(http) - 1), "garbage ends the connection a minute later, too");
-	is_u64(logged(&members[1], "9 similar messages were left out"), 1,
+	is_u64(logged(&members[1], "9 similar messages were suppressed"), 1,
 		   "garbage is logged again after a minute, with the number of messages left out");
 
 	/* connections without a byte are port checks */

@@ -217,7 +217,7 @@ expect_batch_refusal(const Payload *payload, const char *reason)
 	batch.n_records = payload->n_records;
 	batch.previous = segment.state.chain;
 	batch.payload_crc = pgraft_crc32c(payload->bytes, payload->length);
-	if (strcmp(reason, "batch length is impossible") == 0)
+	if (strcmp(reason, "batch length is invalid") == 0)
 	{
 		/* otherwise it would be a torn write */
 		batch.durable = batch.number;
@@ -287,7 +287,7 @@ records(void)
 	payload.n_records = 2;
 	expect_batch_refusal(&payload, "batch has a wrong number of records");
 	payload.n_records = 1;
-	expect_batch_refusal(&payload, "batch length is impossible");
+	expect_batch_refusal(&payload, "batch length is invalid");
 }
 
 /* An older segment that ends early, by a mark that is valid in itself. */
