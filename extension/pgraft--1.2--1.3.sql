@@ -19,7 +19,7 @@ If loss_accepted is true, possible_loss is a lower bound, and null means that th
 refers to recorded_at of pg_stat_pgraft_ha.  WAL that the old primary wrote later is lost, too.';
 COMMENT ON COLUMN pgraft_history.possible_loss IS 'Bytes of WAL that the new primary is known to lack, or null.';
 COMMENT ON COLUMN pgraft_history.loss_accepted IS
-'Whether the primary was chosen although it may lack acknowledged commits: in mode async, or with allow_data_loss.';
+'Whether the primary was chosen although it may lack acknowledged commits: in async mode, or with allow_data_loss.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.lsn IS 'End of the WAL on this server''s disk, or null if it is unknown.';
 
 COMMENT ON FUNCTION pgraft_kv_raise_revision(bigint) IS
@@ -182,3 +182,36 @@ counter.  Each database has a row of the kind database: "settings" changes with 
 "changes" rises with each statement on this server that affects "settings", even if it is undone later.';
 REVOKE EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) TO pgraft_proxy;
+
+-- Reworded comments
+COMMENT ON FUNCTION pgraft_get_leader() IS
+'Returns the node id of the leader, or null if this member does not know of one.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_reinit_node(integer) IS
+'Asks a standby to replace its data with a new copy of the primary''s data, and returns the
+id of that task.
+The copy begins after this function has returned.  pgraft_node_task() says how far it is.
+The primary is refused, and a member whose data may be needed for a failover.
+SQLSTATE: like pgraft_restart_node().';
+COMMENT ON COLUMN pg_stat_pgraft_ha.phase IS
+'Phase of the epoch: none, sealing (members report their WAL), assigned (a promotion is in progress), steady, or draining (a switchover has begun).';
+COMMENT ON COLUMN pg_stat_pgraft_ha.own_sync_generation IS 'The sync_generation that is in effect on this server.';
+COMMENT ON COLUMN pg_stat_pgraft_ha.failover_timeout IS
+'Milliseconds after which a silent primary is replaced: the primary''s setting, doubled for each recent failover (column strikes).';
+COMMENT ON COLUMN pg_stat_pgraft_ha.stall_timeout IS
+'Milliseconds after which an unhealthy primary is replaced: the primary''s setting, doubled for each recent failover (column strikes).';
+COMMENT ON COLUMN pg_stat_pgraft_ha.strikes IS 'Backoff: the number of recent failovers of a silent or unhealthy primary.  Each doubles the timeouts.';
+COMMENT ON VIEW pg_stat_pgraft_ha_members IS
+'The members that can become the primary, one row for each.  No rows outside HA mode.
+The primary knows the lag and the positions of each standby that streams.  A standby knows only its
+own, without replay_lag.  Null means unknown on this server.
+The state is "unknown" while this server has no contact with a majority, "unreachable" for a member
+that does not answer this server, and "fenced" for a primary that does not accept writes.
+The tags say what a member is not for: "nofailover" (it becomes the primary only manually), "nosync"
+(no commit waits for it) and "noloadbalance" (no readers).  Other tags are "delayed", "maintenance"
+and "site=NAME".';
+COMMENT ON FUNCTION pgraft_hba_status() IS
+'Returns the revision of the shared rules that are in effect on this server, or 0.  error says why
+the server cannot apply the stored rules, and is null otherwise.
+SQLSTATE 42501: the role may not call pg_hba_file_rules()
+         55000: not in HA mode, or not preloaded.';

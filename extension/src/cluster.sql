@@ -14,7 +14,7 @@ RETURNS bigint
 AS 'MODULE_PATHNAME', 'pgraft_sql_get_leader'
 LANGUAGE C VOLATILE PARALLEL SAFE;
 COMMENT ON FUNCTION pgraft_get_leader() IS
-'Returns the node id of the leader, or null if this member knows no leader.
+'Returns the node id of the leader, or null if this member does not know of one.
 SQLSTATE 55000: not preloaded.';
 
 CREATE FUNCTION pgraft_get_term()

@@ -117,7 +117,7 @@ RETURNS bigint
 AS 'MODULE_PATHNAME', 'pgraft_sql_reinit_node'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_reinit_node(integer) IS
-'Asks a standby to replace its data by a new copy of the primary''s data, and returns the
+'Asks a standby to replace its data with a new copy of the primary''s data, and returns the
 id of that task.
 The copy begins after this function has returned.  pgraft_node_task() says how far it is.
 The primary is refused, and a member whose data may be needed for a failover.

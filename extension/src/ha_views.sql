@@ -38,7 +38,7 @@ COMMENT ON COLUMN pg_stat_pgraft_ha.lease_remaining IS
 COMMENT ON COLUMN pg_stat_pgraft_ha.epoch IS
 'Epoch of the cluster.  It increases with each attempt to change the primary.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.phase IS
-'Phase of the epoch: none, sealing (members report their WAL), assigned (a promotion is under way), steady, or draining (a switchover has begun).';
+'Phase of the epoch: none, sealing (members report their WAL), assigned (a promotion is in progress), steady, or draining (a switchover has begun).';
 COMMENT ON COLUMN pg_stat_pgraft_ha.primary_id IS 'Id of the primary of the epoch, or null while none is chosen.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.old_primary_id IS 'Id of the primary before the present epoch.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.paused IS 'Whether automatic failover is paused.';
@@ -51,7 +51,7 @@ COMMENT ON COLUMN pg_stat_pgraft_ha.next_sync_standbys IS
 COMMENT ON COLUMN pg_stat_pgraft_ha.next_sync_members IS
 'Ids of the members of the next sync set, while the set changes.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.sync_generation IS 'Number that increases with each change of the sync set.';
-COMMENT ON COLUMN pg_stat_pgraft_ha.own_sync_generation IS 'The sync_generation that is in force on this server.';
+COMMENT ON COLUMN pg_stat_pgraft_ha.own_sync_generation IS 'The sync_generation that is in effect on this server.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.switchover_from IS 'Id of the primary that hands over, during a switchover.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.switchover_target IS
 'Id of the target of that switchover, or null if it has none.';
@@ -77,10 +77,10 @@ COMMENT ON COLUMN pg_stat_pgraft_ha.refused IS
 'Statements and commits since the start of this server that were refused because it had no lease.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.waiting_clients IS 'Sessions on this server whose commits wait for standbys.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.failover_timeout IS
-'Milliseconds after which a silent primary is replaced: the primary''s setting, doubled for each strike.';
+'Milliseconds after which a silent primary is replaced: the primary''s setting, doubled for each recent failover (column strikes).';
 COMMENT ON COLUMN pg_stat_pgraft_ha.stall_timeout IS
-'Milliseconds after which a sick primary is replaced: the primary''s setting, doubled for each strike.';
-COMMENT ON COLUMN pg_stat_pgraft_ha.strikes IS 'Recent failovers for silence or sickness.';
+'Milliseconds after which an unhealthy primary is replaced: the primary''s setting, doubled for each recent failover (column strikes).';
+COMMENT ON COLUMN pg_stat_pgraft_ha.strikes IS 'Backoff: the number of recent failovers of a silent or unhealthy primary.  Each doubles the timeouts.';
 GRANT SELECT ON pg_stat_pgraft_ha TO pgraft_monitor;
 
 CREATE TYPE pgraft_ha_member_list_row AS (
@@ -198,7 +198,7 @@ COMMENT ON VIEW pg_stat_pgraft_ha_members IS
 The primary knows the lag and the positions of each standby that streams.  A standby knows only its
 own, without replay_lag.  Null means unknown on this server.
 The state is "unknown" while this server has no contact with a majority, "unreachable" for a member
-that does not answer this server, and "fenced" for a primary that accepts no writes.
+that does not answer this server, and "fenced" for a primary that does not accept writes.
 The tags say what a member is not for: "nofailover" (it becomes the primary only manually), "nosync"
 (no commit waits for it) and "noloadbalance" (no readers).  Other tags are "delayed", "maintenance"
 and "site=NAME".';
@@ -259,5 +259,5 @@ COMMENT ON COLUMN pgraft_history.possible_loss IS 'Bytes of WAL that the new pri
 COMMENT ON COLUMN pgraft_history.cause IS
 'Why the epoch began, as a stable code.  It is unknown if an older release began the epoch.';
 COMMENT ON COLUMN pgraft_history.loss_accepted IS
-'Whether the primary was chosen although it may lack acknowledged commits: in mode async, or with allow_data_loss.';
+'Whether the primary was chosen although it may lack acknowledged commits: in async mode, or with allow_data_loss.';
 GRANT SELECT ON pgraft_history TO pgraft_monitor;

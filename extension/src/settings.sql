@@ -87,7 +87,7 @@ RETURNS record
 AS 'MODULE_PATHNAME', 'pgraft_sql_hba_status'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_hba_status() IS
-'Returns the revision of the shared rules that are in force on this server, or 0.  error says why
+'Returns the revision of the shared rules that are in effect on this server, or 0.  error says why
 the server cannot apply the stored rules, and is null otherwise.
 SQLSTATE 42501: the role may not call pg_hba_file_rules()
          55000: not in HA mode, or not preloaded.';
