@@ -117,7 +117,7 @@ pgraft_parse_tag(char *item, char **name, char **value)
 	if (word == 0)
 		fault = "it has no name";
 	else if (*next != '\0' && next != equals)
-		fault = "its name contains a blank";
+		fault = "its name contains a space";
 	else if (equals == NULL && strpbrk(item, ":;") != NULL)
 		fault = "its name contains \":\" or \";\"";
 	else if (equals != NULL && strchr(equals + 1, '=') != NULL &&
@@ -146,7 +146,7 @@ pgraft_parse_member(char *item, PgraftListedMember *member)
 	*equals = '\0';
 	name = pgraft_unquote(item);
 	if (name[0] == '\0' || strpbrk(name, BLANKS) != NULL)
-		return "its name is empty or contains a blank";
+		return "its name is empty or contains a space";
 	if (strlcpy(member->name, name, sizeof(member->name)) >= sizeof(member->name))
 		return "its name is too long";
 	return parse_endpoint(pgraft_unquote(equals + 1), member);

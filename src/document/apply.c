@@ -165,7 +165,7 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 	}
 	if (command->kind >= PGRAFT_HA_TIMEOUTS && document->format_version < PGRAFT_SINCE_TIMEOUTS)
 	{
-		*why = "the cluster does not have the level of the command";
+		*why = "the cluster does not have the format version of the command";
 		return PGRAFT_HA_REFUSED;
 	}
 	transition = &transitions[command->kind];
@@ -176,7 +176,7 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 	}
 	if ((transition->phases & IN(document->phase)) == 0)
 	{
-		*why = "it does not belong to the present phase";
+		*why = "it does not belong to the current phase";
 		return PGRAFT_HA_STALE;
 	}
 	if (transition->needs_member && member == NULL)
@@ -358,13 +358,13 @@ apply_member_state(PgraftHaDocument *document, const PgraftHaCommand *command,
 	switch (state)
 	{
 		case PGRAFT_HA_MEMBER_STREAMING:
-			*why = "a standby follows the primary";
+			*why = "a standby streams from the primary";
 			break;
 		case PGRAFT_HA_MEMBER_LAGGING:
-			*why = "a standby follows the primary no longer";
+			*why = "a standby no longer streams from the primary";
 			break;
 		case PGRAFT_HA_MEMBER_REWIND:
-			*why = "a member has WAL that history does not have: it must be rewound";
+			*why = "a member has WAL that is not in the cluster's history: it must be rewound";
 			break;
 		case PGRAFT_HA_MEMBER_RECLONE:
 			*why = "a member must be cloned again";
@@ -412,7 +412,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	}
 	if (document->phase == PGRAFT_HA_SEALING && document->force_target == 0 && !forced)
 	{
-		*why = "an epoch is being begun already";
+		*why = "a new epoch is already starting";
 		return PGRAFT_HA_STALE;
 	}
 	if (cause <= PGRAFT_HA_CAUSE_NONE || cause > PGRAFT_HA_LAST_CAUSE)
@@ -545,7 +545,7 @@ apply_pause(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	if (document->paused == pause)
 		return PGRAFT_HA_UNCHANGED;
 	document->paused = pause;
-	*why = pause ? "the cluster was paused: no failover happens by itself" :
+	*why = pause ? "the cluster was paused: automatic failover is disabled" :
 		"the cluster is no longer paused";
 	return PGRAFT_HA_DONE;
 }

@@ -81,10 +81,10 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 	{
 		if (document->members[i].fault != PGRAFT_HA_CAUSE_NONE &&
 			!pgraft_ha_is_fault(document->members[i].fault))
-			return "each ailment of a member is a known one";
+			return "each fault of a member is a known one";
 	}
 	if (document->backoff_steps > PGRAFT_HA_MAX_BACKOFF_STEPS)
-		return "the strikes are within their limit";
+		return "the backoff is within its limit";
 	if (document->successor != 0 && (!document->resigned || document->phase != PGRAFT_HA_SEALING))
 		return "a successor is awaited only after a resignation";
 	if (document->resigned ? document->primary_epoch == document->epoch : document->acknowledged_lsn != 0)

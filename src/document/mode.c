@@ -66,8 +66,8 @@ pgraft_ha_apply_mode(PgraftHaDocument *document, const PgraftHaCommand *command,
 	const PgraftHaModeCommand *said = &command->as.mode;
 	static const char *const texts[] = {
 		"commits wait for a quorum of standbys",
-		"commits wait for a quorum of standbys, and for nothing less",
-		"commits wait for no standby: a failover may lose some"
+		"commits wait for a quorum of standbys, even if too few are available",
+		"commits do not wait for standbys: a failover may lose some"
 	};
 
 	if (said->mode < PGRAFT_HA_QUORUM || said->mode > PGRAFT_HA_ASYNC ||
@@ -103,7 +103,7 @@ pgraft_ha_apply_accept_lag(PgraftHaDocument *document, const PgraftHaCommand *co
 	(void) command;
 	if (chosen == 0)
 	{
-		*why = "no member that reported may be chosen with what it has";
+		*why = "no member that reported has enough WAL to be chosen";
 		return PGRAFT_HA_REFUSED;
 	}
 	pgraft_ha_assign(document, chosen);

@@ -34,7 +34,7 @@ pgraft_ha_apply_role_flags(PgraftHaDocument *document, const PgraftHaCommand *co
 	if (said->role_flags > PGRAFT_HA_ALL_ROLE_FLAGS || said->sites < PGRAFT_HA_SITES_ANY ||
 		said->sites > PGRAFT_HA_SITES_OTHER || strlen(said->site) >= PGRAFT_HA_SITE_SIZE)
 	{
-		*why = "this release does not know these limits of a member";
+		*why = "this release does not know these role flags of a member";
 		return PGRAFT_HA_REFUSED;
 	}
 	if (member->role_flags == said->role_flags && member->sites == said->sites &&
@@ -44,7 +44,7 @@ pgraft_ha_apply_role_flags(PgraftHaDocument *document, const PgraftHaCommand *co
 	member->sites = said->sites;
 	memset(member->site, 0, sizeof(member->site));
 	strlcpy(member->site, said->site, sizeof(member->site));
-	*why = "a member has other limits, or another site";
+	*why = "a member has new role flags or a new site";
 	(void) pgraft_ha_settle(document);
 	return PGRAFT_HA_DONE;
 }

@@ -62,7 +62,7 @@ pgraft_ha_apply_switchover_target(PgraftHaDocument *document, const PgraftHaComm
 	if (result != PGRAFT_HA_DONE)
 		return result;
 	document->switchover_target = command->member;
-	*why = "the primary has chosen who takes over";
+	*why = "the primary has chosen its successor";
 	return PGRAFT_HA_DONE;
 }
 
@@ -77,12 +77,12 @@ check_target(const PgraftHaDocument *document, uint32 target, const char **why)
 
 	if (target == document->primary)
 	{
-		*why = "the target is the primary already";
+		*why = "the target is already the primary";
 		return PGRAFT_HA_REFUSED;
 	}
 	if (target != 0 && member == NULL)
 	{
-		*why = "the target is no data member";
+		*why = "the target is not a data member";
 		return PGRAFT_HA_REFUSED;
 	}
 	if (document->n_members < 2)
@@ -98,17 +98,17 @@ check_target(const PgraftHaDocument *document, uint32 target, const char **why)
 	}
 	if (member != NULL && member->fault != PGRAFT_HA_CAUSE_NONE)
 	{
-		*why = "the target is sick: see the row \"member progress\" of pgraft_health";
+		*why = "the target is unhealthy: see the row \"member progress\" of pgraft_health";
 		return PGRAFT_HA_REFUSED;
 	}
 	if (member != NULL && member->delayed)
 	{
-		*why = "the target replays with a delay on purpose (recovery_min_apply_delay), or is in maintenance";
+		*why = "the target is a delayed standby (recovery_min_apply_delay), or is in maintenance";
 		return PGRAFT_HA_REFUSED;
 	}
 	if (member != NULL && (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) != 0)
 	{
-		*why = "the target is never to be the primary (pgraft.primary_candidate is off there)";
+		*why = "the target must never become the primary (pgraft.primary_candidate is off there)";
 		return PGRAFT_HA_REFUSED;
 	}
 	if (target == 0 && !has_successor(document))
@@ -211,7 +211,7 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
 	if (document->paused && !planned && member->reported)
 	{
 		pgraft_ha_assign(document, command->member);
-		*why = "the primary was restarted while the cluster is paused, and is to go on";
+		*why = "the primary was restarted while the cluster is paused, and keeps its role";
 		return;
 	}
 	*why = planned ? "the primary demoted itself for the switchover" :
@@ -253,11 +253,11 @@ pgraft_ha_apply_abort(PgraftHaDocument *document, const PgraftHaCommand *command
 	if (document->phase == PGRAFT_HA_DRAINING)
 	{
 		document->phase = PGRAFT_HA_STEADY;
-		*why = "the switchover was given up before it began";
+		*why = "the switchover was aborted before it began";
 		return PGRAFT_HA_DONE;
 	}
 	*why = pgraft_ha_settle(document) ?
-		"the switchover was given up: a primary with all WAL is assigned" :
-		"the switchover was given up: any member with all WAL can be chosen";
+		"the switchover was aborted: a primary with all WAL is assigned" :
+		"the switchover was aborted: any member with all WAL can be chosen";
 	return PGRAFT_HA_DONE;
 }

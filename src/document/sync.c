@@ -63,14 +63,14 @@ pgraft_ha_apply_sync_begin(PgraftHaDocument *document, const PgraftHaCommand *co
 		document->sync = document->next_sync;
 		document->next_sync = next;
 		document->sync_generation++;
-		*why = "the change of the sync set is being taken back: both sets are in force";
+		*why = "the change of the sync set is being rolled back: both sets are in effect";
 		return PGRAFT_HA_DONE;
 	}
 	for (i = 0; i < next.n; i++)
 	{
 		if (pgraft_ha_known_member(document, next.members[i]) == NULL)
 		{
-			*why = "the sync set has a member that is no data member";
+			*why = "the sync set has a member that is not a data member";
 			return PGRAFT_HA_REFUSED;
 		}
 	}
@@ -83,12 +83,12 @@ pgraft_ha_apply_sync_begin(PgraftHaDocument *document, const PgraftHaCommand *co
 	if (document->next_sync.n > 0 && next.k > 0 &&
 		(document->format_version < PGRAFT_SINCE_TIMEOUTS || !merge_sets(document)))
 	{
-		*why = "another change of the sync set is under way";
+		*why = "another change of the sync set is in progress";
 		return PGRAFT_HA_REFUSED;
 	}
 	document->next_sync = next;
 	document->sync_generation++;
-	*why = "the sync set is being changed: both sets are in force";
+	*why = "the sync set is being changed: both sets are in effect";
 	return PGRAFT_HA_DONE;
 }
 

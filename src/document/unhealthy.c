@@ -32,7 +32,7 @@ pgraft_ha_apply_fault(PgraftHaDocument *document, const PgraftHaCommand *command
 
 	if (fault != PGRAFT_HA_CAUSE_NONE && !all_know_fault(document, fault))
 	{
-		*why = "this release does not know the ailment";
+		*why = "this release does not know the fault";
 		return PGRAFT_HA_REFUSED;
 	}
 	if (member->fault == fault)
@@ -59,7 +59,7 @@ pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *comman
 
 	if (!all_know_fault(document, said->fault))
 	{
-		*why = "this release does not know the ailment";
+		*why = "this release does not know the fault";
 		return PGRAFT_HA_REFUSED;
 	}
 	pgraft_ha_find_member(document, command->member)->fault = said->fault;
@@ -69,7 +69,7 @@ pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *comman
 	document->acknowledged_lsn = said->acknowledged_lsn;
 	if (said->successor != command->member && pgraft_ha_known_member(document, said->successor) != NULL)
 		document->successor = said->successor;
-	*why = "a new epoch begins: the primary cannot work, and has resigned";
+	*why = "a new epoch begins: the primary is unhealthy and has stepped down";
 	return PGRAFT_HA_DONE;
 }
 

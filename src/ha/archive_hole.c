@@ -67,7 +67,7 @@ pgraft_ha_close_hole(void)
 	{
 		pgraft_ha_remove_file(path);
 		ereport(LOG,
-				(errmsg("a base backup was taken after the gap in the archive, which matters no more")));
+				(errmsg("a base backup was taken after the gap in the archive, so the gap no longer matters")));
 	}
 	pfree(path);
 }

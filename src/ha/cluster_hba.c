@@ -184,7 +184,7 @@ publish(uint64 revision, const char *failure)
 		return;
 	if (is_new && failure[0] != '\0')
 		ereport(WARNING,
-				(errmsg("the shared rules of \"pg_hba.conf\" are not in force on this server: %s", failure),
+				(errmsg("the shared rules of \"pg_hba.conf\" are not in effect on this server: %s", failure),
 				 errhint("Fix the cause, and run \"SELECT pg_reload_conf()\".")));
 	local->hba_revision = revision;
 	strlcpy(local->hba_failure, failure, sizeof(local->hba_failure));

@@ -206,6 +206,6 @@ pgraft_ha_send_clients_away(void)
 	pfree(pids);
 	if (n > 0)
 		ereport(LOG,
-				(errmsg("pgraft ends %d sessions, because this server no longer has a lease as the primary",
+				(errmsg("pgraft terminates %d sessions, because this server no longer has a lease as the primary",
 						n)));
 }

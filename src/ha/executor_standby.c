@@ -280,7 +280,7 @@ hurry_replay(void)
 		return;
 	told = pgraft_monotonic_ms();
 	if (!pgraft_ha_hurry_replay(true))
-		pgraft_ha_restart_recovery("a session that does not end holds up its replay");
+		pgraft_ha_restart_recovery("a session that does not end blocks its replay");
 	(void) pgraft_ha_close_archive();
 }
 
@@ -303,7 +303,7 @@ follow(const PgraftRoleAction *action)
 	pgraft_ha_publish();
 	pgraft_ha_set_role(action->role, action->activity);
 	ereport(LOG,
-			(errmsg("pgraft: this server follows member %u, epoch %llu, after %lld ms", action->upstream->id,
+			(errmsg("pgraft: this server streams from member %u, epoch %llu, after %lld ms", action->upstream->id,
 					(unsigned long long) here->document.epoch, pgraft_ha_elapsed_ms())));
 }
 
@@ -410,7 +410,7 @@ log_repair(PgraftRepairReason reason)
 {
 	if (reason == PGRAFT_REPAIR_DIVERGED)
 		ereport(LOG,
-				(errmsg("this server has WAL that the cluster does not have, and cannot follow the primary"),
+				(errmsg("this server has WAL that the cluster does not have, and cannot stream from the primary"),
 				 errdetail("This server has WAL of epoch %llu up to %X/%X on timeline %u.",
 						   (unsigned long long) here->wal.epoch, LSN_FORMAT_ARGS(here->local.lsn),
 						   here->local.timeline),
@@ -418,13 +418,13 @@ log_repair(PgraftRepairReason reason)
 						 pgraft_ha_data_argument())));
 	else if (reason == PGRAFT_REPAIR_REMOVED_WAL)
 		ereport(LOG,
-				(errmsg("the primary has removed WAL that this server needs, so this server cannot follow"),
+				(errmsg("the primary has removed WAL that this server needs, so this server cannot stream from it"),
 				 errdetail("This server has WAL up to %X/%X.", LSN_FORMAT_ARGS(GetXLogReplayRecPtr(NULL))),
 				 errhint("\"pgraftctl rejoin -D %s\" clones it from the primary.  \"pgraftctl run\" does this automatically.",
 						 pgraft_ha_data_argument())));
 	else if (reason == PGRAFT_REPAIR_OLD_DATABASE)
 		ereport(LOG,
-				(errmsg("this server has the data from before the upgrade of its cluster, and cannot follow the primary"),
+				(errmsg("this server has the data from before the upgrade of its cluster, and cannot stream from the primary"),
 				 errhint("Run \"pgraftctl upgrade -D %s --to BINDIR\" with the directory of the new PostgreSQL's programs.",
 						 pgraft_ha_data_argument())));
 }
@@ -449,7 +449,7 @@ leave_cluster(void)
 		here->local.has_left = true;
 		strlcpy(here->local.failure, "removed from the cluster", sizeof(here->local.failure));
 		ereport(LOG,
-				(errmsg("this server was removed from its cluster, and no longer follows the primary"),
+				(errmsg("this server was removed from its cluster, and no longer streams from the primary"),
 				 errhint("Stop this server.  To make it a member again, empty \"%s\" and repeat the \"pgraftctl join\" command that created the member.  Its options are in \"%s.join\".",
 						 DataDir, DataDir)));
 	}

@@ -273,20 +273,20 @@ log_end(const HookRecord *record)
 
 	if (record->state == STATE_BEGUN)
 		ereport(LOG,
-				(errmsg("outcome of the command of \"pgraft.on_role_change\" for role %s is unknown", role),
+				(errmsg("outcome of the \"pgraft.on_role_change\" command for role %s is unknown", role),
 				 errdetail("The process that waited for the command was killed.")));
 	else if (record->state == STATE_KILLED)
 		ereport(LOG,
-				(errmsg("command of \"pgraft.on_role_change\" for role %s was killed after %d ms",
+				(errmsg("\"pgraft.on_role_change\" command for role %s was killed after %d ms",
 						role, record->ms),
 				 errhint("Its time is limited by \"pgraft.on_role_change_timeout\".")));
 	else if (record->value != 0)
 		ereport(LOG,
-				(errmsg("command of \"pgraft.on_role_change\" for role %s failed with exit code %d after %d ms",
+				(errmsg("\"pgraft.on_role_change\" command for role %s failed with exit code %d after %d ms",
 						role, record->value, record->ms)));
 	else
 		ereport(LOG,
-				(errmsg("command of \"pgraft.on_role_change\" for role %s succeeded after %d ms",
+				(errmsg("\"pgraft.on_role_change\" command for role %s succeeded after %d ms",
 						role, record->ms)));
 }
 
@@ -319,7 +319,7 @@ start_command(int fd, HookRole old_role, HookRecord *record, const PgraftHaDocum
 	}
 	fill_environment(environment, old_role, record, document);
 	ereport(LOG,
-			(errmsg("pgraft runs the command of \"pgraft.on_role_change\": role %s, previously %s, epoch %llu",
+			(errmsg("pgraft runs the \"pgraft.on_role_change\" command: role %s, previously %s, epoch %llu",
 					role_names[record->role], role_names[old_role],
 					(unsigned long long) record->epoch)));
 
@@ -336,7 +336,7 @@ start_command(int fd, HookRole old_role, HookRecord *record, const PgraftHaDocum
 	if (keeper < 0)
 	{
 		ereport(LOG,
-				(errmsg("could not fork for the command of \"pgraft.on_role_change\": %m")));
+				(errmsg("could not fork for the \"pgraft.on_role_change\" command: %m")));
 		record->role = old_role;
 		record->state = STATE_LOGGED;
 		(void) write_record(fd, record);

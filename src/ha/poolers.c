@@ -102,7 +102,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 	ereport(LOG,
 			(errmsg("the switchover continues, although connection poolers have not paused within %d ms",
 					pgraft_pooler_timeout),
-			 errhint("Transactions that last longer than \"pgraft.pooler_timeout\" are ended by a switchover.  Poolers need the pool mode \"transaction\" or \"statement\".")));
+			 errhint("Transactions that last longer than \"pgraft.pooler_timeout\" are terminated by a switchover.  Poolers need the pool mode \"transaction\" or \"statement\".")));
 	timed_out = serial;
 	return true;
 }

@@ -366,7 +366,7 @@ drop_orphans(PgraftHaDocument *document, bool being_freed)
 		if (slot_state(names[i]).active)
 			continue;
 		ereport(LOG,
-				(errmsg("pgraft drops the replication slot \"%s\": it belongs to no other member",
+				(errmsg("pgraft drops the replication slot \"%s\": it does not belong to any other member",
 						names[i])));
 		pgraft_ha_drop_slot(names[i]);
 	}

@@ -87,7 +87,7 @@ check_in_force(void)
 	if (missing && !was_missing)
 		ereport(LOG,
 				(errcode(ERRCODE_CONFIG_FILE_ERROR),
-				 errmsg("the settings in \"%s\" are not in force", PGRAFT_AUTO_CONF),
+				 errmsg("the settings in \"%s\" are not in effect", PGRAFT_AUTO_CONF),
 				 errdetail("Nothing limits the WAL that replication slots hold, and \"pgraftctl config\" has no effect on this server."),
 				 errhint("The last line of \"%s\" must be: include_if_exists = '%s/%s'.  No configuration file may have an error.",
 						 ConfigFileName, DataDir, PGRAFT_AUTO_CONF)));

@@ -148,7 +148,7 @@ begin(PgraftTask *task, bool must_stay_up)
 	MemoryContext context = CurrentMemoryContext;
 
 	ereport(LOG,
-			(errmsg("this server is asked for a task: %s", pgraft_task_kind_name(task->kind))));
+			(errmsg("this server received a task: %s", pgraft_task_kind_name(task->kind))));
 	PG_TRY();
 	{
 		if (must_stay_up && stops_server(task->kind))

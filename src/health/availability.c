@@ -121,7 +121,7 @@ pgraft_check_commits(HealthContext *context)
 
 	for (i = 0; i < document->n_members; i++)
 		streaming += pgraft_health_streams(context, &document->members[i]);
-	context->summary = psprintf("%d sessions%s wait for standbys.  Standbys that follow the primary: %d.", waiting,
+	context->summary = psprintf("%d sessions%s are waiting for standbys.  Standbys that stream from the primary: %d.", waiting,
 								document->primary == context->self ? "" : " of this server", streaming);
 	if (waiting > 0 && (reported || streaming < document->sync.k ||
 						pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0))
@@ -210,7 +210,7 @@ pgraft_check_failover_time(HealthContext *context)
 		return;
 	}
 	health->failover_ms = health->replay_ms + (int64) failover_timeout(context);
-	context->fine = psprintf("A failover would take %s after a crash, and about %s if the primary falls silent.%s",
+	context->fine = psprintf("A failover would take %s after a crash, and about %s if the primary stops responding.%s",
 							 health->replay_ms < 1000 ? "about a second or less" :
 							 psprintf("about %s", SECONDS(health->replay_ms)), SECONDS(health->failover_ms),
 							 health->replay_ms < 1000 ? "" : psprintf("  Member %u must first replay its WAL.", slowest));
@@ -242,7 +242,7 @@ pgraft_check_flapping(HealthContext *context)
 {
 	uint32		backoff_steps = context->document.backoff_steps;
 	raft_time	stall = pgraft_ha_stall_timeout(&context->document, (raft_time) pgraft_stall_timeout);
-	char	   *timeouts = psprintf("A silent primary is replaced after %s, and a sick one after %s.",
+	char	   *timeouts = psprintf("A silent primary is replaced after %s, and an unhealthy one after %s.",
 									SECONDS(failover_timeout(context)),
 									SECONDS(stall));
 

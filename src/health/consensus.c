@@ -147,7 +147,7 @@ pgraft_check_members(HealthContext *context)
 		}
 	}
 	context->summary = psprintf("%d of %d %s", well, counted,
-								context->ha ? "standbys follow the primary" : "members answer");
+								context->ha ? "standbys stream from the primary" : "members answer");
 }
 
 /* Adds a finding for each server that is being cloned, also for one that joins.  Returns their ids. */

@@ -22,9 +22,9 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	{.code = "commits_wait", .check = "waiting commits", .severity = PGRAFT_CRITICAL,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A commit has waited for standbys for a second, or the standbys that it needs are missing.",
-		.detail = "has commits that wait for standbys which do not confirm them",
+		.detail = "has commits that wait for standbys that do not confirm them",
 		.hint = "\"pgraftctl status\" on the primary shows which standbys lag.  Start or repair them.  In "
-		"mode strict you can also lower \"pgraft.synchronous_standbys\" with \"pgraftctl config set\".",
+		"strict mode you can also lower \"pgraft.synchronous_standbys\" with \"pgraftctl config set\".",
 	},
 	{.code = "local_commit", .check = "synchronous standbys", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
@@ -64,14 +64,14 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	{.code = "hba", .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member cannot apply the shared rules of \"pg_hba.conf\".",
-		.detail = "cannot apply the shared rules of \"pg_hba.conf\", so other rules are in force there",
+		.detail = "cannot apply the shared rules of \"pg_hba.conf\", so other rules are in effect there",
 		.hint = "\"pgraftctl check\" and the server log of member $M show the cause.  "
 		"Fix it, and run \"SELECT pg_reload_conf()\" there.",
 	},
 	{.code = "config", .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "Another member has an error that blocks reloads.",
-		.detail = "has an error in its configuration files, so PostgreSQL ignores each reload there",
+		.detail = "has an error in its configuration files, so PostgreSQL ignores every reload there",
 		.hint = "\"pgraftctl status\" on member $M shows the line.  "
 		"Correct it, and run \"SELECT pg_reload_conf()\" there.",
 	},
@@ -85,22 +85,22 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	{.code = "wal_senders", .check = "WAL senders", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "Other clients leave fewer WAL senders than the members and one new copy need.",
-		.detail = "has given $1 WAL senders to clients that are no members, so that nearly none is left",
+		.detail = "has given $1 WAL senders to clients that are not members, so almost none are left",
 		.hint = "\"SELECT pid, application_name, client_addr FROM pg_stat_replication\" on member $M shows "
 		"the clients.  Stop some, or raise \"max_wal_senders\" with \"pgraftctl config set\".",
 	},
 	{.code = "rival", .check = "cluster identity", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE, .critical = 1,
-		.meaning = "A member has contact with another cluster of the same name: a split brain.",
+		.meaning = "A member has contact with a foreign cluster of the same name: a split brain.",
 		.detail = "has contact with members of another cluster of the same name, which may have its own primary (split brain)",
 		.hint = "Decide which cluster is the right one.  Stop the servers of the other cluster, empty their "
 		"directories, and join them again.",
 	},
 	{.code = "twin", .check = "cluster identity", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "A second server runs with a member's identity.",
+		.meaning = "A duplicate member: a second server is running with a member's identity.",
 		.detail = "has refused a second server that runs as member $1",
-		.hint = "The second server is a copy of that member's machine or disk, and takes no part in the "
+		.hint = "The second server is a copy of that member's machine or disk, and does not take part in the "
 		"cluster.  Stop it.  The server log of the member that refused it has its address.",
 	},
 	{.code = "hole", .check = "archive", .severity = PGRAFT_WARNING,
@@ -141,8 +141,8 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.meaning = "A member is not set up to archive, although others are.",
 		.detail = "does not archive WAL as the primary, although other members are set up to do so",
 		.hint = "Set \"archive_mode\" and \"archive_command\" or \"archive_library\" for all members, with "
-		"\"pgraftctl config set --restart\".  Then take a base backup if that member is the primary "
-		"already.",
+		"\"pgraftctl config set --restart\".  Then take a base backup if that member is already the "
+		"primary.",
 	},
 	{.code = "unarchived", .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_MB,
@@ -153,19 +153,19 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = "disk", .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of the data directory is 80 % full.",
+		.meaning = "The disk of the data directory is 80% full.",
 		.detail = "has used $1 of the disk of its data directory",
 		.hint = "Free some disk space, or enlarge the disk.  A full disk stops the server.",
 	},
 	{.code = "wal_disk", .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of \"pg_wal\" is 80 % full.",
+		.meaning = "The disk of \"pg_wal\" is 80% full.",
 		.detail = "has used $1 of the disk of \"pg_wal\"",
 		.hint = "Free some disk space, or enlarge the disk.  A full disk stops the server.",
 	},
 	{.code = "space_disk", .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of a tablespace is 80 % full.",
+		.meaning = "The disk of a tablespace is 80% full.",
 		.detail = "has used $1 of the disk of a tablespace",
 		.hint = "\"df pg_tblspc/*/\" in the data directory of that member shows the disk.  Free some disk "
 		"space, or enlarge the disk.  A standby stops when this disk is full.",
@@ -180,15 +180,15 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = "state_disk", .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of the consensus directory is 80 % full.",
+		.meaning = "The disk of the consensus directory is 80% full.",
 		.detail = "has used $1 of the disk of \"pgraft.data_dir\"",
 		.hint = "Free some disk space, or enlarge the disk.  With a full disk that member cannot vote or "
 		"accept commands.",
 	},
 	{.code = "held", .check = "held WAL", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_MB,
-		.meaning = "A replication slot holds more WAL than the threshold for its kind.",
-		.detail = "keeps $1 of WAL for replication slots",
+		.meaning = "A replication slot retains more WAL than the threshold for its kind.",
+		.detail = "retains $1 of WAL for replication slots",
 		.hint = "\"SELECT slot_name, active FROM pg_replication_slots ORDER BY restart_lsn\" on that member "
 		"shows the slots.  Start the standby or backup tool that needs the WAL, or drop its slot.  "
 		"WAL beyond \"max_slot_wal_keep_size\" is removed, and then that standby must be cloned.",
@@ -217,8 +217,8 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = "tls_reload", .check = "certificates", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_TLS_FILES,
-		.meaning = "Certificate files have changed, and wait for a reload.",
-		.detail = "has changed certificate files that wait for a reload ($1)",
+		.meaning = "Certificate files have changed, and need a reload.",
+		.detail = "has changed certificate files that need a reload ($1)",
 		.hint = "\"SELECT pg_reload_conf()\" on that member loads the files.",
 	},
 	{.code = "crl_missing", .check = "certificates", .severity = PGRAFT_WARNING,
@@ -245,7 +245,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	{.code = "crl", .check = "certificates", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_TIME, .critical = WEEK,
 		.meaning = "A revocation list expires within 30 days.",
-		.detail = "has a list of revoked certificates (\"pgraft.ssl_crl_file\") that expires $1",
+		.detail = "has a certificate revocation list (\"pgraft.ssl_crl_file\") that expires $1",
 		.hint = "Replace the file on that member, and run \"SELECT pg_reload_conf()\" there.  An expired "
 		"list still applies, but does not have the certificates that were revoked later.",
 	},
@@ -310,48 +310,48 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	{.code = "connections", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "\"max_connections\" differs from the primary's.  Only in \"pgraft_problem\".",
-		.detail = "has max_connections = $1, and the primary has another value",
+		.detail = "has max_connections = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_connections=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = "workers", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "\"max_worker_processes\" differs from the primary's.  Only in \"pgraft_problem\".",
-		.detail = "has max_worker_processes = $1, and the primary has another value",
+		.detail = "has max_worker_processes = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_worker_processes=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = "senders", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "\"max_wal_senders\" differs from the primary's.  Only in \"pgraft_problem\".",
-		.detail = "has max_wal_senders = $1, and the primary has another value",
+		.detail = "has max_wal_senders = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_wal_senders=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = "prepared", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "\"max_prepared_transactions\" differs from the primary's.  Only in \"pgraft_problem\".",
-		.detail = "has max_prepared_transactions = $1, and the primary has another value",
+		.detail = "has max_prepared_transactions = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_prepared_transactions=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = "locks", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "\"max_locks_per_transaction\" differs from the primary's.  Only in \"pgraft_problem\".",
-		.detail = "has max_locks_per_transaction = $1, and the primary has another value",
+		.detail = "has max_locks_per_transaction = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_locks_per_transaction=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = "overruled", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "Another member has configuration lines without effect.",
+		.meaning = "Another member has configuration lines that have no effect.",
 		.detail = "has lines ($1) in its configuration files that have no effect",
 		.hint = "\"pgraftctl status\" on that member shows the lines, and what to do.",
 	},
 	{.code = "sorts", .check = "sort order", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "A standby has another C library than the primary, so collations may differ.",
-		.detail = "has another version of the C library than the primary, and may sort text differently",
+		.meaning = "A standby has a different C library than the primary, so collations may differ.",
+		.detail = "has a different version of the C library than the primary, and may sort text differently",
 		.hint = "If that member becomes the primary, queries can miss rows, because indexes on text are in "
 		"the order of the old primary.  Install the same release of the operating system on all "
 		"members.  If that is not possible, run \"REINDEX DATABASE\" in each database right after "
@@ -359,9 +359,9 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = "reindex", .check = "sort order", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "The primary has taken over indexes that were written with another C library.",
-		.detail = "has become the primary with indexes that were written with another version of the C library, so "
-		"queries can miss rows until a REINDEX",
+		.meaning = "The primary has taken over indexes that were written with a different C library.",
+		.detail = "has become the primary with indexes that were written with a different version of the C "
+		"library, so queries can miss rows until a REINDEX",
 		.hint = "Run \"REINDEX DATABASE\" and \"ALTER DATABASE ... REFRESH COLLATION VERSION\" in each database that uses "
 		"a collation of the C library other than \"C\".  Then remove the file \"reindex\" in that member's consensus "
 		"directory.",
@@ -384,28 +384,28 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "A connection pooler does not answer.",
 		.detail = "gets no answer from $1 of the poolers in \"pgraft.poolers\"",
-		.hint = "Clients of these poolers notice a switchover.  The server log of that member names the "
-		"poolers, and has the error.",
+		.hint = "Clients of these poolers see errors during a switchover.  The server log of that member "
+		"names the poolers, and has the error.",
 	},
 	{.code = "pooler_login", .check = "connection poolers", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "A connection pooler refuses the login.",
-		.detail = "may not pause $1 of the poolers in \"pgraft.poolers\"",
+		.detail = "is not allowed to pause $1 of the poolers in \"pgraft.poolers\"",
 		.hint = "The user must be in \"admin_users\" of the pooler, and its password in the password file "
 		"(.pgpass) of that server's operating system user.  The server log of that member names the "
 		"poolers, and has the error.",
 	},
 	{.code = "few_poolers", .check = "connection poolers", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "A member reaches fewer processes of poolers than another member.",
+		.meaning = "A member reaches fewer pooler processes than another member.",
 		.detail = "reaches fewer than the $1 pooler processes that another member reaches",
 		.hint = "Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" for all "
 		"members, with \"pgraftctl config set\".",
 	},
 	{.code = "no_poolers", .check = "connection poolers", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "A member has no \"pgraft.poolers\", although others have.",
-		.detail = "has no \"pgraft.poolers\", although other members have",
+		.meaning = "A member has no \"pgraft.poolers\", although others do.",
+		.detail = "has no \"pgraft.poolers\", although other members do",
 		.hint = "Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" for all "
 		"members, with \"pgraftctl config set\".",
 	},
@@ -413,8 +413,8 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "Another member has a setting that is pending restart.",
 		.detail = "has a setting that is pending restart",
-		.hint = "\"pgraftctl restart --rolling --pending\" restarts the members that need it, one after the "
-		"other.",
+		.hint = "\"pgraftctl restart --rolling --pending\" restarts the members that need it, one "
+		"at a time.",
 	},
 };
 

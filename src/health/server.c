@@ -105,7 +105,7 @@ pgraft_check_slots(HealthContext *context)
 			FIND(context, slot == NULL ? "slot_missing" : "slot_lost", id, NULL);
 	}
 	if (others > 0)
-		context->summary = psprintf("%d of %d members' replication slots are in order",
+		context->summary = psprintf("%d of %d members' replication slots are healthy",
 									others - list_length(context->findings), others);
 }
 

@@ -292,7 +292,7 @@ pgraft_check_election_timeouts(HealthContext *context)
 		appendStringInfo(&values, "%s%s has %s ms", values.len > 0 ? ", " : "", member->member.name,
 						 NUMBER(timeout));
 	}
-	context->fine = psprintf("No member is known to have another election timeout than %d ms.",
+	context->fine = psprintf("No member is known to have an election timeout other than %d ms.",
 							 pgraft_election_timeout);
 	if (differ)
 		FIND(context, "election_timeouts_differ", 0, values.data);

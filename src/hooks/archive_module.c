@@ -113,7 +113,7 @@ PGRAFT_ARCHIVE_MODULE_INIT
 	if (called || library == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("pgraft is no library for \"archive_library\""),
+				 errmsg("pgraft cannot be used as \"archive_library\""),
 				 errhint("Name the library of your backup tool, or use \"archive_command\".")));
 	called = true;
 	load_module();

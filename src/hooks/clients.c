@@ -202,7 +202,7 @@ end_at_once(SIGNAL_ARGS)
 		error_context_stack = NULL;
 		ereport(WARNING_CLIENT_ONLY,
 				(errcode(ERRCODE_ADMIN_SHUTDOWN),
-				 errmsg("terminating connection because this server becomes a standby")));
+				 errmsg("terminating connection because this server is becoming a standby")));
 		whereToSendOutput = DestNone;
 	}
 	quickdie(PGRAFT_SIGNAL_ARGUMENTS);

@@ -73,7 +73,7 @@ require(bool agrees, const char *structure)
 	if (!agrees)
 		ereport(FATAL,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this build of pgraft does not fit this PostgreSQL server"),
+				 errmsg("this build of pgraft is not compatible with this PostgreSQL server"),
 				 errdetail("The structure %s differs between PostgreSQL %s, for which pgraft was built, and this server (%s).",
 						   structure, PG_VERSION, GetConfigOption("server_version", false, false)),
 				 errhint("Rebuild pgraft with the headers of this server, and install it.")));

@@ -170,7 +170,7 @@ refuse_for_member(const char *role)
 				(errcode(ERRCODE_OBJECT_IN_USE),
 				 errmsg("role \"%s\" is not changed, because a member of the cluster logs in with it",
 						role),
-				 errhint("To change it all the same, run \"SET application_name = '%s'\" first.  Then write a new password into the member's password file, which \"primary_conninfo\" names there.",
+				 errhint("To change it anyway, run \"SET application_name = '%s'\" first.  Then write a new password into the member's password file, which \"primary_conninfo\" names there.",
 						 PROGRAM)));
 }
 

@@ -266,7 +266,7 @@ end_stuck_sessions(pid_t startup)
 		n++;
 		if (told != pid)
 			ereport(LOG,
-					(errmsg("pgraft ends the session of process %d, which holds up the promotion of this server",
+					(errmsg("pgraft terminates the session of process %d, which blocks the promotion of this server",
 							(int) pid)));
 		told = pid;
 		pgraft_ha_end_session(pid);

@@ -152,7 +152,7 @@ report_disconnection(int code, Datum arg)
 	(void) arg;
 	if (has_disconnected)
 		ereport(LOG,
-				(errmsg("pgraft disconnected replication client \"%s\" because it held up the shutdown",
+				(errmsg("pgraft disconnected replication client \"%s\" because it delayed the shutdown",
 						application_name),
 				 errdetail("The client had not confirmed all data in time.")));
 }

@@ -238,7 +238,7 @@ end_another(const SenderSlot *mine)
 	if (pid != 0 && kill(pid, SIGTERM) == 0)
 		ereport(LOG,
 				(errcode(ERRCODE_TOO_MANY_CONNECTIONS),
-				 errmsg("pgraft ends walsender %d: a member needs its place", (int) pid),
+				 errmsg("pgraft terminates walsender %d: a member needs its slot", (int) pid),
 				 errdetail("All %d WAL senders are in use.", max_wal_senders),
 				 errhint("Raise \"max_wal_senders\".")));
 	return pid != 0;
@@ -310,7 +310,7 @@ pgraft_ha_end_revoked_senders(void)
 		SpinLockRelease(&sender_slots->lock);
 		if (kill(seen.pid, SIGTERM) == 0)
 			ereport(LOG,
-					(errmsg("pgraft ends walsender %d: the certificate of member %u is revoked",
+					(errmsg("pgraft terminates walsender %d: the certificate of member %u is revoked",
 							(int) seen.pid, seen.member)));
 	}
 }

@@ -208,7 +208,7 @@ end_older(pid_t older, uint64 newer)
 {
 	if (older != 0 && older != (pid_t) (uint32) newer && kill(older, SIGTERM) == 0)
 		ereport(LOG,
-				(errmsg("pgraft ends walsender %d: member %u has a newer connection",
+				(errmsg("pgraft terminates walsender %d: member %u has a newer connection",
 						(int) older, (uint32) (newer >> 32))));
 }
 
@@ -235,7 +235,7 @@ pgraft_ha_admit_members(PgraftHaDocument *document)
 		SpinLockRelease(&pgraft_ha_shared->senders_lock);
 		if (is_there && kill((pid_t) (uint32) claim.sender, SIGTERM) == 0)
 			ereport(LOG,
-					(errmsg("pgraft ends walsender %d: the secret of member %u is known now, and its next connection counts",
+					(errmsg("pgraft terminates walsender %d: the secret of member %u is known now, and its next connection counts",
 							(int) (uint32) claim.sender, (uint32) (claim.sender >> 32))));
 	}
 }
@@ -329,7 +329,7 @@ pgraft_ha_end_strangers(PgraftHaDocument *document)
 		{
 			ended = true;
 			ereport(LOG,
-					(errmsg("pgraft ends walsender %d: member %u is no longer in the cluster", pid, member)));
+					(errmsg("pgraft terminates walsender %d: member %u is no longer in the cluster", pid, member)));
 		}
 	}
 	return ended;

@@ -48,7 +48,7 @@ pgraft_http_admit(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, St
 	answer->type = PGRAFT_HTTP_TEXT;
 	if (!request->encrypted && !request->local)
 	{
-		appendStringInfoString(text, "changes are accepted by https, or at a loopback address: see \"pgraft.http_ssl\"\n");
+		appendStringInfoString(text, "changes are accepted only over HTTPS or on a loopback address: see \"pgraft.http_ssl\"\n");
 		return false;
 	}
 	if (!read_secret(secret))
@@ -64,9 +64,9 @@ pgraft_http_admit(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, St
 	if (!correct && (isblank((unsigned char) secret[strlen(secret) - 1]) ||
 					 strstr(secret, " :") != NULL || strstr(secret, ": ") != NULL))
 		ereport(LOG,
-				(errmsg("the line in password file \"%s\" has a blank at its end or beside the colon",
+				(errmsg("the line in password file \"%s\" has a space at its end or next to the colon",
 						pgraft_http_password_file),
-				 errdetail("Such a blank is part of the user or the password.")));
+				 errdetail("Such a space is part of the user name or the password.")));
 	explicit_bzero(secret, sizeof(secret));
 	explicit_bzero(given, sizeof(given));
 	if (correct)
@@ -116,7 +116,7 @@ read_secret(char *secret)
 	}
 	if (!S_ISREG(status.st_mode) || (status.st_mode & (S_IRWXO | S_IWGRP | S_IXGRP)) != 0)
 		ereport(LOG,
-				(errmsg("password file \"%s\" is not used, since others have access to it", path),
+				(errmsg("password file \"%s\" is not used because others have access to it", path),
 				 errhint("\"chmod 0600\" on it fixes that.")));
 	else if (read(fd, content, sizeof(content) - 1) < 0)
 		ereport(LOG,

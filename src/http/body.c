@@ -71,7 +71,7 @@ static const struct
 	[PGRAFT_HTTP_SWITCHOVER_KEYS] = {BAD_REQUEST, "use \"leader\", \"candidate\" and \"scheduled_at\""},
 	[PGRAFT_HTTP_CONFIG_KEYS] = {NOT_IMPLEMENTED, PGRAFT_HTTP_ONLY_PAUSE},
 	[PGRAFT_HTTP_RESTART_KEYS] = {NOT_IMPLEMENTED,
-	"a restart knows only \"role\", \"restart_pending\" and \"force\", and begins at once"},
+	"a restart accepts only \"role\", \"restart_pending\" and \"force\", and begins at once"},
 	[PGRAFT_HTTP_REINITIALIZE_KEYS] = {BAD_REQUEST, "use \"force\" and \"from_leader\""}
 };
 
@@ -108,9 +108,9 @@ pgraft_http_parse_body(const char *data, size_t length, PgraftHttpKeys group, Pg
 	if (strspn(data, " \t\r\n") == length)
 		return;
 	if (strlen(data) != length)
-		refuse(body, BAD_REQUEST, "the body has a zero byte: send JSON in UTF-8, without compression");
+		refuse(body, BAD_REQUEST, "the body contains a null byte: send JSON in UTF-8, without compression");
 	else if (!pgraft_parse_json(data, length, &actions, &line))
-		refuse(body, BAD_REQUEST, "the body is not valid JSON: syntax error in line %d", line);
+		refuse(body, BAD_REQUEST, "the body is not valid JSON: syntax error on line %d", line);
 	else
 	{
 		actions.semstate = &reader;

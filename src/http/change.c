@@ -122,8 +122,8 @@ pgraft_http_change(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, S
 	route(request, answer, text);
 	if (answer->status < 400)
 		ereport(LOG,
-				(errmsg("HTTP client \"%s\" changes something: %s", request->address, request->path),
-				 errdetail("It is known as \"%s\".",
+				(errmsg("HTTP client \"%s\" requests a change: %s", request->address, request->path),
+				 errdetail("It is authenticated as \"%s\".",
 						   request->names_length > 0 ? request->names : request->user)));
 }
 
@@ -218,7 +218,7 @@ find_fault(const PgraftHttpBody *body, bool failover, const PgraftHttpView *view
 		return "Switchover is possible only to a specific candidate in a paused state";
 	*status = 412;
 	if (!view->has_leader)
-		return "the cluster has no primary now, and chooses one by itself as soon as it can";
+		return "the cluster has no primary now, and chooses one automatically as soon as it can";
 	if (body->leader[0] != '\0' && leader != view->document.primary)
 		return "leader name does not match";
 	if (body->candidate[0] != '\0' && candidate == 0)
@@ -298,7 +298,7 @@ begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo tex
 	/* what an earlier worker began and is done by now, nobody waits for */
 	if (asked_by != 0 || pg_atomic_read_u32(&change->state) == PGRAFT_HTTP_BUSY)
 	{
-		refuse(answer, text, 503, "another change is under way");
+		refuse(answer, text, 503, "another change is in progress");
 		return;
 	}
 	change->action = action;
@@ -310,7 +310,7 @@ begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo tex
 	if (!start_worker())
 	{
 		pg_atomic_write_u32(&change->state, PGRAFT_HTTP_IDLE);
-		refuse(answer, text, 503, "there is no background worker for it: \"max_worker_processes\" may be too low");
+		refuse(answer, text, 503, "there is no free background worker for it: \"max_worker_processes\" may be too low");
 		return;
 	}
 	asked_by = request->number;
@@ -366,7 +366,7 @@ pgraft_http_watch_change(PgraftHttpAnswer *answer, StringInfo text)
 	answer->number = asked_by;
 	initStringInfo(text);
 	if (change->status == 0)
-		refuse(answer, text, 500, "the process that was to do it has ended");
+		refuse(answer, text, 500, "the process for this change has exited");
 	else if (change->status == 200 &&
 			 (change->action == PGRAFT_HTTP_PAUSE || change->action == PGRAFT_HTTP_RESUME))
 	{

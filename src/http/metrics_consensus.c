@@ -35,14 +35,14 @@ pgraft_http_append_consensus_metrics(StringInfo text, PgraftHttpView *view)
 	pgraft_metric_head(text, "pgraft_build_info", "gauge", "Always 1.  The label has the release of pgraft.");
 	pgraft_metric_sample(text, "pgraft_build_info", "version", PGRAFT_VERSION, 1);
 	pgraft_metric_gauge(text, "pgraft_consensus_running",
-						"Whether this server takes part in the consensus.",
+						"Whether this server takes part in consensus.",
 						status->worker_state == PGRAFT_WORKER_RUNNING);
 	pgraft_metric_gauge(text, "pgraft_majority",
 						"Whether this server has recently heard from a majority of the voters.", view->confirmed);
-	pgraft_metric_gauge(text, "pgraft_leader", "Whether this member leads the consensus.",
+	pgraft_metric_gauge(text, "pgraft_leader", "Whether this member is the Raft leader.",
 						view->confirmed && status->raft.state == RAFT_LEADER);
-	pgraft_metric_gauge(text, "pgraft_term", "Term of the consensus.", (int64) status->raft.term);
-	pgraft_metric_counter(text, "pgraft_leader_changes_total", "Changes of the leader seen here.",
+	pgraft_metric_gauge(text, "pgraft_term", "Current Raft term.", (int64) status->raft.term);
+	pgraft_metric_counter(text, "pgraft_leader_changes_total", "Leader changes seen by this member.",
 						  status->leader_changes);
 	pgraft_metric_counter(text, "pgraft_elections_total", "Elections that this member has started.",
 						  status->raft.elections_started);
@@ -70,7 +70,7 @@ append_log(StringInfo text, const PgraftStatus *status)
 						(int64) status->storage.log_bytes);
 	pgraft_metric_gauge(text, "pgraft_snapshot_bytes", "Size of the newest snapshot.",
 						(int64) status->storage.snapshot_bytes);
-	pgraft_metric_histogram(text, "pgraft_fsync_duration_seconds", "Time of a flush of the log.",
+	pgraft_metric_histogram(text, "pgraft_fsync_duration_seconds", "Duration of a log flush.",
 							fsyncs, status->storage.fsync_us);
 	pgraft_metric_histogram(text, "pgraft_commit_duration_seconds",
 							"Time until a command of this server was committed and applied here.",
@@ -78,7 +78,7 @@ append_log(StringInfo text, const PgraftStatus *status)
 	pgraft_metric_counter(text, "pgraft_commands_failed_total",
 						  "Commands of this server that were refused, or whose outcome is unknown.",
 						  status->proposals_failed);
-	pgraft_metric_gauge(text, "pgraft_commands_waiting", "Commands of this server that wait for the cluster.",
+	pgraft_metric_gauge(text, "pgraft_commands_waiting", "Commands of this server that are waiting for the cluster.",
 						(int64) status->queue_depth);
 }
 
@@ -92,7 +92,7 @@ append_store(StringInfo text, const PgraftStatus *status)
 	pgraft_kv_get_stats(&store);
 	pgraft_metric_gauge(text, "pgraft_store_keys", "Keys in the key-value store.",
 						(int64) store.keys);
-	pgraft_metric_gauge(text, "pgraft_store_bytes", "Memory that the key-value store takes.",
+	pgraft_metric_gauge(text, "pgraft_store_bytes", "Memory used by the key-value store.",
 						(int64) store.memory_bytes);
 	pgraft_metric_gauge(text, "pgraft_store_limit_bytes",
 						"Size of the store at which puts are refused: pgraft.max_store_size.",
@@ -108,20 +108,20 @@ append_members(StringInfo text, PgraftHttpView *view)
 	if (members->n_members == 0)
 		return;
 	pgraft_metric_gauge(text, "pgraft_members_may_fail",
-						"How many more members can be lost at once; below 0, too many are lost already.",
+						"How many more members can be lost at once; below 0, too many are already lost.",
 						pgraft_count_spare_members(&view->status, members, &view->document));
 	pgraft_metric_head(text, "pgraft_member_up", "gauge", "Whether a member answers this one.");
 	for (i = 0; i < members->n_members; i++)
 		pgraft_metric_sample(text, "pgraft_member_up", "member", members->members[i].member.name,
 							 pgraft_member_answers(&view->status, &members->members[i]));
 	pgraft_metric_head(text, "pgraft_member_log_lag_bytes", "gauge",
-					   "Bytes of the log that a member lacks.  Only the leader knows them.");
+					   "Log replication lag of a member, in bytes.  Only on the leader.");
 	for (i = 0; i < members->n_members; i++)
 		if (members->members[i].lag_bytes >= 0)
 			pgraft_metric_sample(text, "pgraft_member_log_lag_bytes", "member",
 								 members->members[i].member.name, members->members[i].lag_bytes);
 	pgraft_metric_head(text, "pgraft_member_round_trip_seconds", "gauge",
-					   "Time until a member answers this one.");
+					   "Round-trip time from this member to another.");
 	for (i = 0; i < members->n_members; i++)
 		if (members->members[i].has_net && members->members[i].net.rtt_us >= 0)
 			pgraft_metric_seconds(text, "pgraft_member_round_trip_seconds", "member",

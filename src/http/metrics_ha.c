@@ -34,7 +34,7 @@ pgraft_http_append_ha_metrics(StringInfo text, const PgraftHttpView *view)
 	if (document->phase != PGRAFT_HA_NONE)
 	{
 		pgraft_metric_head(text, "pgraft_without_primary_seconds", "gauge",
-						   "For how long this server has known of no primary that works; 0 while there is one.");
+						   "How long this server has been without a working primary; 0 while there is one.");
 		pgraft_metric_seconds(text, "pgraft_without_primary_seconds", NULL, NULL,
 							  pgraft_http_vacancy_ms(view) * 1000);
 	}
@@ -50,12 +50,12 @@ append_timeouts(StringInfo text, const PgraftHaDocument *document)
 	raft_time	stall = pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout);
 
 	pgraft_metric_gauge(text, "pgraft_failover_strikes",
-						"Recent failovers for silence or sickness; each doubles the timeouts.", document->backoff_steps);
+						"Recent failovers of a silent or unhealthy primary; each doubles the timeouts.", document->backoff_steps);
 	pgraft_metric_head(text, "pgraft_failover_timeout_seconds", "gauge",
-					   "After how long a silent primary is replaced now.");
+					   "Current timeout after which a silent primary is replaced.");
 	pgraft_metric_seconds(text, "pgraft_failover_timeout_seconds", NULL, NULL, (int64) failover * 1000);
 	pgraft_metric_head(text, "pgraft_stall_timeout_seconds", "gauge",
-					   "After how long a sick primary is replaced now.");
+					   "Current timeout after which an unhealthy primary is replaced.");
 	pgraft_metric_seconds(text, "pgraft_stall_timeout_seconds", NULL, NULL, (int64) stall * 1000);
 }
 
@@ -67,14 +67,14 @@ append_lease(StringInfo text, const PgraftHttpView *view)
 	if (view->role == PGRAFT_HTTP_PRIMARY)
 	{
 		pgraft_metric_head(text, "pgraft_lease_seconds", "gauge",
-						   "For how long this primary may work without hearing from a majority.  Only on the primary.");
+						   "How long this primary may continue without hearing from a majority.  Only on the primary.");
 		pgraft_metric_seconds(text, "pgraft_lease_seconds", NULL, NULL, Max(left, 0));
 	}
 	pgraft_metric_counter(text, "pgraft_statements_refused_total",
-						  "Statements and commits that were refused, since this server had no lease.",
+						  "Statements and commits that were refused because this server had no lease.",
 						  pg_atomic_read_u64(&pgraft_ha_shared->refused));
 	pgraft_metric_counter(text, "pgraft_commits_guarded_total",
-						  "Commits whose client was not told of success, since no standby confirmed them.",
+						  "Commits whose client was not notified of success because no standby confirmed them.",
 						  pg_atomic_read_u64(&pgraft_ha_shared->guarded));
 }
 
@@ -91,14 +91,14 @@ append_failover(StringInfo text, const PgraftHaDocument *document)
 		if (!epoch->promoted || epoch->old_primary == 0 || epoch->duration <= 0)
 			continue;
 		pgraft_metric_head(text, "pgraft_last_failover_duration_seconds", "gauge",
-						   "How long the newest failover or switchover took.");
+						   "How long the last failover or switchover took.");
 		pgraft_metric_seconds(text, "pgraft_last_failover_duration_seconds", NULL, NULL,
 							  epoch->duration);
 		pgraft_metric_head(text, "pgraft_last_failover_timestamp_seconds", "gauge",
-						   "When the newest failover or switchover ended, in seconds since the Unix epoch.");
+						   "When the last failover or switchover ended, in seconds since the Unix epoch.");
 		pgraft_metric_seconds(text, "pgraft_last_failover_timestamp_seconds", NULL, NULL,
 							  epoch->ended_at);
-		pgraft_metric_head(text, "pgraft_last_failover_info", "gauge", "Always 1.  The label has the cause of the newest failover or switchover, as in pgraft_history.");
+		pgraft_metric_head(text, "pgraft_last_failover_info", "gauge", "Always 1.  The label has the cause of the last failover or switchover, as in pgraft_history.");
 		pgraft_metric_sample(text, "pgraft_last_failover_info", "cause", pgraft_ha_cause_name(epoch->cause), 1);
 		return;
 	}

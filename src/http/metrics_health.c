@@ -42,7 +42,7 @@ pgraft_http_append_health_metrics(StringInfo text, const PgraftHttpView *view)
 	if (health->replay_ms < 0)
 		return;
 	pgraft_metric_head(text, "pgraft_failover_estimate_seconds", "gauge",
-					   "How long a failover would take if the primary fell silent: timeout and replay.");
+					   "How long a failover would take if the primary stopped responding: timeout and replay.");
 	pgraft_metric_seconds(text, "pgraft_failover_estimate_seconds", NULL, NULL, health->failover_ms * 1000);
 	pgraft_metric_head(text, "pgraft_failover_replay_seconds", "gauge",
 					   "How long the next primary may have to replay WAL before its promotion.");
@@ -81,7 +81,7 @@ append_own_problems(StringInfo text, const PgraftHttpView *view)
 	ListCell   *cell;
 
 	pgraft_metric_head(text, "pgraft_problem", "gauge",
-					   "1 for each problem that this server reports of itself.  The label has its health code.");
+					   "1 for each problem that this server reports about itself.  The label has its health code.");
 	foreach(cell, pgraft_read_problems((uint32) pgraft_node_id, view->local.problems))
 		pgraft_metric_sample(text, "pgraft_problem", "kind", ((PgraftFinding *) lfirst(cell))->rule->code, 1);
 }

@@ -33,7 +33,7 @@ static int64 version_number(const char *version);
 void
 pgraft_http_append_patroni_metrics(StringInfo text, const PgraftHttpView *view)
 {
-	pgraft_metric_gauge(text, "patroni_version", "Version of Patroni whose API this server speaks.",
+	pgraft_metric_gauge(text, "patroni_version", "Version of Patroni whose API this server implements.",
 						version_number(PGRAFT_HTTP_PATRONI_VERSION));
 	pgraft_metric_gauge(text, "patroni_postgres_running", "Whether PostgreSQL works.",
 						view->state == PGRAFT_HTTP_RUNNING);
@@ -89,14 +89,14 @@ append_wal(StringInfo text, const PgraftHttpView *view)
 						"End of the WAL that this standby has replayed, in bytes; 0 on the primary.",
 						(int64) view->replayed);
 	pgraft_metric_head(text, "patroni_xlog_replayed_timestamp", "gauge",
-					   "When the newest replayed transaction ended, in seconds since the Unix epoch; 0 if none did.");
+					   "When the last replayed transaction ended, in seconds since the Unix epoch; 0 if none did.");
 	pgraft_metric_seconds(text, "patroni_xlog_replayed_timestamp", NULL, NULL,
 						  view->replayed_time != 0 ? pgraft_http_unix_us(view->replayed_time) : 0);
 	pgraft_metric_gauge(text, "patroni_xlog_paused", "Whether replay is paused.", view->paused);
 	pgraft_metric_gauge(text, "patroni_postgres_streaming",
 						"Whether this standby streams from the primary.", view->streams);
 	pgraft_metric_gauge(text, "patroni_postgres_in_archive_recovery",
-						"Whether this standby reads the archive, since it does not stream.",
+						"Whether this standby reads the archive because it is not streaming.",
 						view->from_archive);
 	pgraft_metric_gauge(text, "patroni_postgres_timeline", "Timeline of this server.",
 						view->timeline);
@@ -106,7 +106,7 @@ static void
 append_cluster(StringInfo text, const PgraftHttpView *view)
 {
 	pgraft_metric_gauge(text, "patroni_cluster_unlocked",
-						"Whether this server knows of no primary that works.", !view->has_leader);
+						"Whether this server is without a working primary.", !view->has_leader);
 	pgraft_metric_gauge(text, "patroni_is_paused", "Whether automatic failover is paused.",
 						view->document.paused);
 	pgraft_metric_gauge(text, "patroni_dcs_last_seen",

@@ -61,7 +61,8 @@ pgraft_http_append_page(StringInfo text, PgraftHttpView *view)
 	appendStringInfo(text, " %s</title>\n</head>\n<body>\n<h1>Cluster ", describe_cluster(view));
 	append_text(text, pgraft_cluster_id);
 	appendStringInfoString(text, "</h1>\n<p id=\"silent\" class=\"verdict critical\" role=\"alert\" hidden>"
-						   "<span>This server does not answer any more.  What is below may be old.</span></p>\n<main>\n");
+						   "<span>This server is no longer responding.  The information below may be out of "
+						   "date.</span></p>\n<main>\n");
 	append_summary(text, health);
 	append_members(text, view, health);
 	appendStringInfoString(text, "<h2>What to do</h2>\n<ul>\n");
@@ -83,7 +84,7 @@ static const char *
 describe_cluster(const PgraftHttpView *view)
 {
 	if (!view->confirmed)
-		return "is out of reach";
+		return "is unreachable";
 	return view->has_leader || !view->manages ? "works" : "has no primary";
 }
 
@@ -115,8 +116,8 @@ append_summary(StringInfo text, const PgraftHealth *health)
 static void
 append_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health)
 {
-	static const char *const of_ha[] = {"Name", "Role", "State", "Behind the primary", "Address", "Id", NULL};
-	static const char *const of_consensus[] = {"Name", "Role", "State", "Address", "Id", NULL};
+	static const char *const of_ha[] = {"Name", "Role", "State", "Replay lag", "Address", "ID", NULL};
+	static const char *const of_consensus[] = {"Name", "Role", "State", "Address", "ID", NULL};
 	int			i;
 
 	begin_table(text, "Members", "members", view->manages ? of_ha : of_consensus);
@@ -140,11 +141,11 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *h
 					 classes[severity_of(health, id)],
 					 state_of(view, data, pgraft_member_answers(&view->status, member)));
 	if (view->manages)
-		append_cell(text, "Behind the primary",
+		append_cell(text, "Replay lag",
 					data == NULL || id == view->document.primary || !view->has_leader ? "" : lag_of(view, id));
 	append_cell(text, "Address", data != NULL ? psprintf("%s:%u", data->host, data->port) :
 				psprintf("%s:%u", member->member.address, member->member.port));
-	append_cell(text, "Id", psprintf("%u", id));
+	append_cell(text, "ID", psprintf("%u", id));
 	appendStringInfoString(text, "</tr>\n");
 }
 
@@ -172,11 +173,11 @@ state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers)
 	if (data == NULL)
 		return "answers";
 	if (data->id == view->document.primary)
-		return view->has_leader ? "accepts writes" : "accepts no writes";
+		return view->has_leader ? "accepts writes" : "does not accept writes";
 	if (data->state == PGRAFT_HA_MEMBER_REWIND || data->state == PGRAFT_HA_MEMBER_RECLONE)
-		return "cannot follow the primary";
-	return data->state == PGRAFT_HA_MEMBER_STREAMING && view->has_leader ? "follows the primary" :
-		"follows no primary";
+		return "cannot stream from the primary";
+	return data->state == PGRAFT_HA_MEMBER_STREAMING && view->has_leader ? "streams from the primary" :
+		"is not streaming";
 }
 
 /* Returns the severity of the worst finding about a member. */
@@ -281,11 +282,11 @@ append_passed(StringInfo text, const PgraftHealth *health)
 static void
 append_changes(StringInfo text, const PgraftHttpView *view)
 {
-	static const char *const columns[] = {"When (UTC)", "New primary", "Why", "The change took", NULL};
+	static const char *const columns[] = {"When (UTC)", "New primary", "Reason", "Duration", NULL};
 	int			shown = 0;
 	int			i;
 
-	begin_table(text, "Changes of the primary", "changes", columns);
+	begin_table(text, "Primary changes", "changes", columns);
 	for (i = view->document.n_history - 1; i >= 0 && shown < SHOWN_CHANGES; i--)
 	{
 		const PgraftHaEpoch *epoch = &view->document.history[i];
@@ -299,9 +300,9 @@ append_changes(StringInfo text, const PgraftHttpView *view)
 		strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", gmtime(&seconds));
 		begin_row(text, when);
 		append_cell(text, "New primary", pgraft_http_name_of(view, epoch->new_primary));
-		append_cell(text, "Why", epoch->cause == PGRAFT_HA_CAUSE_NONE || strstr(epoch->reason, cause) != NULL ?
+		append_cell(text, "Reason", epoch->cause == PGRAFT_HA_CAUSE_NONE || strstr(epoch->reason, cause) != NULL ?
 					epoch->reason : psprintf("%s (%s)", epoch->reason, cause));
-		append_cell(text, "The change took", epoch->old_primary == 0 || epoch->duration <= 0 ? "" :
+		append_cell(text, "Duration", epoch->old_primary == 0 || epoch->duration <= 0 ? "" :
 					psprintf("%.2f s", (double) epoch->duration / 1000000));
 		appendStringInfoString(text, "</tr>\n");
 	}

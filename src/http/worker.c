@@ -262,7 +262,7 @@ receive_from_child(void)
 		request.body_length > Min(PGRAFT_HTTP_MAX_BODY, (size_t) n - sizeof(request)))
 	{
 		ereport(LOG,
-				(errmsg("the process that talks to HTTP clients has exited, and is restarted")));
+				(errmsg("the process that talks to HTTP clients has exited, and is being restarted")));
 		drop_child();
 		return;
 	}

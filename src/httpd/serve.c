@@ -52,7 +52,7 @@ pgraft_httpd_run(const PgraftHttpOptions *options)
 
 	if (options->size != PGRAFT_HTTP_SIZES)
 	{
-		notify_worker(options->worker, "the library is of another release than the server's");
+		notify_worker(options->worker, "the library is from a different release than the server");
 		return 1;
 	}
 	if (setsockopt(options->worker, SOL_SOCKET, SO_RCVTIMEO, &prompt, sizeof(prompt)) != 0)

@@ -141,7 +141,7 @@ check_address(const PgraftAdmission *own, Handshake *handshake)
 	if (handshake->header->to != own->id)
 	{
 		snprintf(handshake->text, handshake->text_size,
-				 "it looks for member %u, but this is member %u", handshake->header->to, own->id);
+				 "it expects member %u, but this is member %u", handshake->header->to, own->id);
 		return PGRAFT_HELLO_WRONG_MEMBER;
 	}
 	return PGRAFT_HELLO_OK;
@@ -216,7 +216,7 @@ check_as_member(const PgraftAdmission *own, Handshake *handshake)
 	if (header->to_incarnation != own->incarnation)
 	{
 		snprintf(handshake->text, handshake->text_size,
-				 "it looks for incarnation %lu of this member, but this is %lu",
+				 "it expects incarnation %lu of this member, but this is %lu",
 				 header->to_incarnation, own->incarnation);
 		return PGRAFT_HELLO_WRONG_MEMBER;
 	}

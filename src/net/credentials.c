@@ -303,7 +303,7 @@ parse_key(PgraftCredentials *credentials, const PgraftTlsText *texts, PgraftErro
 	{
 		pgraft_error(error, PGRAFT_ERR_CONFIG,
 					 "could not load private key file \"%s\": it is protected by a passphrase", text->path);
-		pgraft_error_hint(error, "Remove the passphrase from the key; nobody can type it at start.");
+		pgraft_error_hint(error, "Remove the passphrase from the key; it cannot be entered at startup.");
 		return PGRAFT_TLS_UNUSABLE;
 	}
 	while (position < sk_X509_num(credentials->own) &&

@@ -421,7 +421,7 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 	}
 	if (!pgraft_admission_is_possible(net->self.node_id, header, &hello))
 	{
-		pgraft_conn_end(conn, END_PROTOCOL, "impossible handshake from member %u",
+		pgraft_conn_end(conn, END_PROTOCOL, "invalid handshake from member %u",
 						header->from);
 		return;
 	}

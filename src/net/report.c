@@ -109,7 +109,7 @@ report_throttled(PgraftNet *net, const char *remote, PgraftEnd why, const char *
 	entry->logged_at = net->now;
 	entry->left_out = 0;
 	if (left_out > 0)
-		pgraft_net_log(net, PGRAFT_NET_WARNING, "%s (%lu similar messages were left out)",
+		pgraft_net_log(net, PGRAFT_NET_WARNING, "%s (%lu similar messages were suppressed)",
 					   sentence, left_out);
 	else
 		pgraft_net_log(net, PGRAFT_NET_WARNING, "%s", sentence);

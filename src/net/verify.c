@@ -413,7 +413,7 @@ check_handshake(const PgraftTls *tls, PgraftError *error)
 		SSL_set_bio(sides[1], ends[1], ends[1]);
 		SSL_set_connect_state(sides[0]);
 		SSL_set_accept_state(sides[1]);
-		reason = "the handshake does not end";
+		reason = "the handshake does not complete";
 		for (turn = 0; turn < 100 && reason != NULL; turn++)
 		{
 			SSL		   *side = sides[turn % 2];

@@ -163,7 +163,7 @@ pgraft_wire_get_header(const unsigned char *buffer, size_t max_length,
 		return pgraft_error(error, PGRAFT_ERR_PROTOCOL,
 							"unsupported protocol version %u", buffer[OFFSET_VERSION]);
 	if (pgraft_get_u32(buffer + OFFSET_HEADER_CRC) != checksum(buffer, OFFSET_HEADER_CRC))
-		return pgraft_error(error, PGRAFT_ERR_PROTOCOL, "wrong checksum of a frame header");
+		return pgraft_error(error, PGRAFT_ERR_PROTOCOL, "incorrect frame header checksum");
 	if (buffer[OFFSET_TYPE] < PGRAFT_FRAME_HELLO || buffer[OFFSET_TYPE] > PGRAFT_FRAME_TYPE_MAX)
 		return pgraft_error(error, PGRAFT_ERR_PROTOCOL,
 							"unrecognized frame type %u", buffer[OFFSET_TYPE]);
@@ -194,7 +194,7 @@ pgraft_wire_check_payload(const unsigned char *buffer, const unsigned char *payl
 	size_t		length = pgraft_get_u32(buffer + OFFSET_LENGTH);
 
 	if (pgraft_get_u32(buffer + OFFSET_PAYLOAD_CRC) != checksum(payload, length))
-		return pgraft_error(error, PGRAFT_ERR_PROTOCOL, "wrong checksum of a frame");
+		return pgraft_error(error, PGRAFT_ERR_PROTOCOL, "incorrect frame checksum");
 	return PGRAFT_OK;
 }
 

@@ -61,7 +61,7 @@ decide_chosen(Step *step)
 	begin->forced = true;		/* also while paused: there is no primary now */
 	begin->cause = PGRAFT_HA_CAUSE_NOT_PROMOTED;
 	strlcpy(begin->reason, forced ? "the member that an operator chose did not report" :
-			"the successor of a sick primary did not take over", sizeof(begin->reason));
+			"the successor of an unhealthy primary did not take over", sizeof(begin->reason));
 	return true;
 }
 

@@ -171,9 +171,9 @@ static bool
 is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle)
 {
 	if (member->fault != PGRAFT_HA_CAUSE_NONE)
-		obstacle->text = "is sick";
+		obstacle->text = "is unhealthy";
 	else if (!is_close(step, progress_of(step, member)->flushed_lsn))
-		obstacle->text = "does not follow the primary closely";
+		obstacle->text = "does not keep up with the primary";
 	else if (!is_close(step, progress_of(step, member)->replayed_lsn))
 		obstacle->text = "does not replay the WAL that it receives";
 	else

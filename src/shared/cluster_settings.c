@@ -71,7 +71,7 @@ static const OwnerRule rules[] = {
 	{"synchronous_standby_names", PGRAFT_SETTING_PGRAFT,
 		"Set \"pgraft.synchronous_standbys\" and \"pgraft.synchronous_mode\" instead."
 	},
-	{"synchronized_standby_slots", PGRAFT_SETTING_PGRAFT, "pgraft names the slots of the present standbys."},
+	{"synchronized_standby_slots", PGRAFT_SETTING_PGRAFT, "pgraft names the slots of the current standbys."},
 	{"primary_conninfo", PGRAFT_SETTING_PGRAFT,
 		"pgraft connects each standby to the primary.  Other options of that connection belong in \"pgraft.conf\" of the standby."
 	},
@@ -87,7 +87,7 @@ static const OwnerRule rules[] = {
 	{"pgraft.initial_cluster", PGRAFT_SETTING_PGRAFT, BY_MEMBERSHIP},
 	{PGRAFT_SETTINGS_REVISION, PGRAFT_SETTING_PGRAFT, NULL},
 	{"pgraft.member_*", PGRAFT_SETTING_PGRAFT, NULL},
-	{"pgraft.developer_*", PGRAFT_SETTING_MEMBER, "It is for tests, and switches off what keeps data safe."},
+	{"pgraft.developer_*", PGRAFT_SETTING_MEMBER, "It is for tests, and disables mechanisms that keep data safe."},
 	{"pgraft.node_id", PGRAFT_SETTING_MEMBER, BY_MEMBERSHIP},
 	{"pgraft.name", PGRAFT_SETTING_MEMBER, BY_MEMBERSHIP},
 	{"pgraft.address", PGRAFT_SETTING_MEMBER, OWN_FILE},
@@ -375,7 +375,7 @@ check_certificates(const List *lines)
 		ereport(ERROR,
 				(errcode(ERRCODE_CONFIG_FILE_ERROR),
 				 errmsg("private key file \"%s\" has the wrong owner or permissions", key),
-				 errhint("Give it to the server's user, with mode 0600.")));
+				 errhint("Make the server's user its owner, with mode 0600.")));
 }
 
 /* Returns the path, which is "" if no such file is wanted. */
@@ -423,7 +423,7 @@ check_log_directory(const ConfigVariable *common, const List *lines)
 		ereport(ERROR,
 				(errcode_for_file_access(),
 				 errmsg("could not create log files in directory \"%s\": %m", directory),
-				 errhint("Create it on each member first, and give it to the server's user.%s",
+				 errhint("Create it on each member first, and make the server's user its owner.%s",
 						 is_nested && strncmp(pattern, inner, strlen(inner)) != 0 ?
 						 "  The server does not start without the directory of each later date, either." : "")));
 	check_log_file(file);

@@ -85,11 +85,11 @@ pgraft_detect_copy(void)
 		return;
 	pgraft_is_copy = true;
 	ereport(LOG,
-			(errmsg("pgraft takes no part in this server, because its data are a copy of member %d",
+			(errmsg("pgraft is inactive on this server because its data is a copy of member %d",
 					pgraft_node_id),
-			 errdetail("The member itself is at \"%s\", port %u.  This server is an ordinary one, but it archives no WAL and runs no subscriptions.",
+			 errdetail("The member itself is at \"%s\", port %u.  This server is an ordinary one, but it does not archive WAL or run subscriptions.",
 					   endpoint.host, endpoint.port),
-			 errhint("To use this server for long, remove \"pgraft\" from \"shared_preload_libraries\".  To create a member, run \"pgraftctl join\" with an empty directory.")));
+			 errhint("To use this server permanently, remove \"pgraft\" from \"shared_preload_libraries\".  To create a member, run \"pgraftctl join\" with an empty directory.")));
 
 	/* from now on the port is enough to know it */
 	if (unlink(PGRAFT_MEMBER_FILE) != 0 && errno != ENOENT)

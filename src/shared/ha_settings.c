@@ -155,7 +155,7 @@ pgraft_ha_define_settings(void)
 							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.maximum_lag_on_failover",
-							"Sets how much WAL a member may lack if it is to replace the primary in mode async.",
+							"Sets the maximum lag of a member that may replace the primary in async mode.",
 							"The limit applies to the last recorded position of the failed primary.  The primary's setting applies.",
 							&pgraft_maximum_lag,
 							1024 * 1024, 0, INT_MAX,
@@ -169,7 +169,7 @@ pgraft_ha_define_settings(void)
 							PGC_SIGHUP, 0,
 							NULL, NULL, NULL);
 	DefineCustomStringVariable("pgraft.postgres_address",
-							   "Sets the host name or address under which standbys and clients reach this PostgreSQL server.",
+							   "Sets the host name or address at which standbys and clients reach this PostgreSQL server.",
 							   "If empty, pgraft.address is used.",
 							   &pgraft_postgres_address,
 							   "",
@@ -183,7 +183,7 @@ pgraft_ha_define_settings(void)
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
 							   NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.on_role_change_timeout",
-							"Sets the time after which the command of pgraft.on_role_change is killed.",
+							"Sets the time after which the pgraft.on_role_change command is killed.",
 							NULL,
 							&pgraft_on_role_change_timeout,
 							10000, 1, INT_MAX,
@@ -191,13 +191,13 @@ pgraft_ha_define_settings(void)
 							NULL, NULL, NULL);
 	DefineCustomStringVariable(PGRAFT_SETTINGS_REVISION,
 							   "Shows which settings of the cluster this server has read.",
-							   "pgraft sets it in the file that \"pgraftctl config\" fills.",
+							   "pgraft sets it in the file that \"pgraftctl config\" writes.",
 							   &settings_revision,
 							   "",
 							   PGC_SIGHUP, GUC_NOT_IN_SAMPLE | GUC_NO_SHOW_ALL,
 							   NULL, forget_withdrawn_changes, NULL);
 	DefineCustomStringVariable("pgraft.developer_disable",
-							   "Switches off mechanisms that keep data safe, to test that each is needed.",
+							   "Disables mechanisms that keep data safe, to test that each is needed.",
 							   "A list of seal, fence, guard, standby, sync.  Never set it where data matters.",
 							   &developer_disable,
 							   "",

@@ -43,7 +43,7 @@ void
 pgraft_define_http_settings(void)
 {
 	DefineCustomIntVariable("pgraft.http_port",
-							"Sets the TCP port for health checks, metrics and administration by HTTP.",
+							"Sets the TCP port for health checks, metrics and administration over HTTP.",
 							"If set to zero, there is no HTTP service.",
 							&pgraft_http_port,
 							0, 0, 65535,
@@ -64,15 +64,15 @@ pgraft_define_http_settings(void)
 							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 	DefineCustomStringVariable("pgraft.http_password_file",
-							   "Sets the file with the user and password that may change the cluster by HTTP.",
+							   "Sets the file with the user and password that may change the cluster over HTTP.",
 							   "Its first line is USER:PASSWORD.  If empty, only a member's certificate allows that.",
 							   &pgraft_http_password_file,
 							   "",
 							   PGC_SIGHUP, 0,
 							   NULL, NULL, NULL);
 	DefineCustomStringVariable("pgraft.http_tags",
-							   "Lists tags of this member, for which health checks can ask.",
-							   "The form is name=value,name=value.  A member with \"noloadbalance\" is not found as a replica.",
+							   "Lists this member's tags, by which health checks can filter.",
+							   "The form is name=value,name=value.  A member with \"noloadbalance\" fails the replica health check.",
 							   &pgraft_http_tags,
 							   "",
 							   PGC_SIGHUP, GUC_LIST_INPUT,
@@ -141,7 +141,7 @@ pgraft_http_library(void)
 	char	   *path;
 
 	if (dladdr(&pgraft_http_port, &own) == 0 || own.dli_fname == NULL)
-		elog(ERROR, "could not find out where the library pgraft is");
+		elog(ERROR, "could not determine where the library pgraft is");
 	path = pstrdup(own.dli_fname);
 	get_parent_directory(path);
 	return psprintf("%s/%s%s", path, PGRAFT_HTTP_LIBRARY, DLSUFFIX);
@@ -170,7 +170,7 @@ pgraft_check_http(bool ssl, const char *cert)
 		ereport(ERROR,
 				(errcode_for_file_access(),
 				 errmsg("\"pgraft.http_port\" is set, but the library \"%s\" could not be read: %m", path),
-				 errhint("It is built where libmicrohttpd is: install the package libmicrohttpd-dev and repeat \"make install\".  Without \"pgraft.http_port\" the server starts without it.")));
+				 errhint("It is built only if libmicrohttpd is available: install the package libmicrohttpd-dev and repeat \"make install\".  Without \"pgraft.http_port\" the server starts without it.")));
 	if (ssl && cert[0] == '\0')
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

@@ -21,7 +21,7 @@
 #include "pgraft/pooler_settings.h"
 #include "pgraft/setting_syntax.h"
 
-#define EXAMPLE "Write connection strings with commas between them, such as \"host=10.77.0.4 port=6432 user=pgraft\"."
+#define EXAMPLE "Write a comma-separated list of connection strings, such as \"host=10.77.0.4 port=6432 user=pgraft\"."
 
 static bool check_poolers(char **newval, void **extra, GucSource source);
 static int	split(char *list, char **items, int max);
@@ -35,13 +35,13 @@ pgraft_define_pooler_settings(void)
 {
 	DefineCustomStringVariable("pgraft.poolers",
 							   "Lists the connection poolers that pause while the primary changes in a switchover.",
-							   "Connection strings to their administration consoles, with commas between them.",
+							   "A comma-separated list of connection strings for their admin consoles.",
 							   &pgraft_poolers,
 							   "",
 							   PGC_SIGHUP, GUC_SUPERUSER_ONLY,
 							   check_poolers, NULL, NULL);
 	DefineCustomIntVariable("pgraft.pooler_timeout",
-							"Sets how long a switchover waits for transactions of poolers to end.",
+							"Sets how long a switchover waits for the poolers' transactions to finish.",
 							"After that time, transactions that are still open are terminated.",
 							&pgraft_pooler_timeout,
 							2000, 10, 10000,

@@ -70,7 +70,7 @@ static const struct
 		"See pgraft_get_nodes()."
 	},
 	{PGRAFT_RESULT_CHANGE_PENDING, ERRCODE_OBJECT_IN_USE,
-		"another change of the membership is not yet complete",
+		"another membership change is not yet complete",
 		"Retry the command when the other change is complete."
 	},
 	{PGRAFT_RESULT_LAST_VOTER, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
@@ -86,7 +86,7 @@ static const struct
 		"Check that the new server runs and has loaded pgraft, and check its node id, address, port and certificates."
 	},
 	{PGRAFT_RESULT_BUSY, ERRCODE_CONFIGURATION_LIMIT_EXCEEDED,
-		"too many commands wait for the cluster",
+		"too many commands are waiting for the cluster",
 		NULL
 	},
 	{PGRAFT_RESULT_NO_SPACE, ERRCODE_DISK_FULL,
@@ -115,7 +115,7 @@ static const struct
 	},
 	{PGRAFT_RESULT_STORE_FULL, ERRCODE_CONFIGURATION_LIMIT_EXCEEDED,
 		"the key-value store is full",
-		"Delete keys or release leases, or raise \"pgraft.max_store_size\" on all members and restart them one after the other.  \"SELECT * FROM pgraft_kv_usage\" shows pgraft_admin which roles hold the space."
+		"Delete keys or release leases, or raise \"pgraft.max_store_size\" on all members and restart them one at a time.  \"SELECT * FROM pgraft_kv_usage\" shows pgraft_admin which roles hold the space."
 	},
 	{PGRAFT_RESULT_LOST, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		"this server already belongs to a cluster, and would create a second one",
@@ -250,7 +250,7 @@ claim_slot(raft_time deadline, int timeout_ms)
 	if (number < 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				 errmsg("no place in the request queue became free within %d ms", timeout_ms),
+				 errmsg("no slot in the request queue became free within %d ms", timeout_ms),
 				 errhint("Consider increasing \"pgraft.max_requests\" (now %d).",
 						 pgraft_shared->n_slots)));
 	return &pgraft_shared->slots[number];
@@ -427,7 +427,7 @@ explain_cancel(void *waiting)
 		default:
 			/* answered, and still ours */
 			if (slot->result == PGRAFT_RESULT_OK)
-				errdetail("The command was already carried out.");
+				errdetail("The command was already executed.");
 			else if (slot->result == PGRAFT_RESULT_UNKNOWN)
 				errdetail("The outcome is unknown: the command may have been applied, or may be applied later.");
 			break;
@@ -524,7 +524,7 @@ raise_timeout(bool proposed, int timeout_ms)
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errmsg("the pgraft consensus worker did not finish the request within %d ms",
 						timeout_ms),
-				 errdetail("Nothing was changed.  %lu bytes wait for the disk of this member.",
+				 errdetail("Nothing was changed.  %lu bytes are waiting for the disk of this member.",
 						   status->pending_write_bytes),
 				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
 				 errhint("The leader is member %u; see pg_stat_pgraft_network and pg_stat_pgraft_storage.",

@@ -47,8 +47,8 @@ pgraft_define_limit_settings(void)
 							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 	DefineCustomBoolVariable("pgraft.readers",
-							 "Sets whether clients that only read are sent to this server while it is a standby.",
-							 "If off, health checks do not find it as a replica, and pgraft_connection_string() leaves it out.",
+							 "Sets whether read-only clients are sent to this server while it is a standby.",
+							 "If off, it fails the replica health check, and pgraft_connection_string() leaves it out.",
 							 &readers,
 							 true,
 							 PGC_SIGHUP, 0,
@@ -61,7 +61,7 @@ pgraft_define_limit_settings(void)
 							   PGC_SIGHUP, 0,
 							   check_site, NULL, NULL);
 	DefineCustomEnumVariable("pgraft.synchronous_site",
-							 "Sets at which sites the standbys are that commits wait for.",
+							 "Sets the sites from which synchronous standbys are chosen.",
 							 "With \"same\", standbys of other sites are asynchronous and are excluded from automatic failover; with \"other\", commits wait for another site, so that one site can be lost.  The primary's setting applies.",
 							 &synchronous_site,
 							 PGRAFT_HA_SITES_ANY, synchronous_sites,

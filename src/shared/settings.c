@@ -104,13 +104,13 @@ define_endpoint_settings(void)
 	find_self_in_list();
 	DefineCustomIntVariable("pgraft.node_id",
 							"Sets the number of this member, unique in its cluster.",
-							"If set to zero, it is the position of pgraft.name in pgraft.initial_cluster.  Without that, this server belongs to no cluster.",
+							"If set to zero, it is the position of pgraft.name in pgraft.initial_cluster.  Without that, this server does not belong to a cluster.",
 							&pgraft_node_id,
 							listed_id, INT_MIN, INT_MAX,
 							PGC_POSTMASTER, 0,
 							check_node_id, NULL, NULL);
 	DefineCustomStringVariable("pgraft.address",
-							   "Sets the host name or address under which other members reach this one.",
+							   "Sets the host name or address at which other members reach this one.",
 							   NULL,
 							   &pgraft_address,
 							   listed.host,
@@ -154,7 +154,7 @@ static void
 define_timing_settings(void)
 {
 	DefineCustomIntVariable("pgraft.election_timeout",
-							"Sets the longest silence of the leader before a follower calls an election.",
+							"Sets how long the leader may be silent before a follower starts an election.",
 							"A follower waits for a random time between half of this value and this value.",
 							&pgraft_election_timeout,
 							PGRAFT_DEFAULT_ELECTION_TIMEOUT, 50, 600000,
@@ -208,21 +208,21 @@ define_log_settings(void)
 							PGC_SIGHUP, 0,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.max_entry_size",
-							"Sets the largest command that is accepted from this server's sessions.",
+							"Sets the maximum size of a command from this server's sessions.",
 							"The command must also fit the leader's setting.",
 							&pgraft_max_entry_size,
 							PGRAFT_DEFAULT_MAX_ENTRY_SIZE, 16, 16 * 1024,
 							PGC_POSTMASTER, GUC_UNIT_KB,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.kv_history_size",
-							"Sets the memory for the newest changes of the key-value store.",
+							"Sets the memory for recent changes to the key-value store.",
 							"A watcher that falls further behind must read all keys again.",
 							&pgraft_kv_history_size,
 							16 * 1024, 16, 1024 * 1024,
 							PGC_POSTMASTER, GUC_UNIT_KB,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.cache_size",
-							"Sets the memory for log entries that are kept ready for other members.",
+							"Sets the memory for log entries that are cached for other members.",
 							"It must be at least twice pgraft.max_entry_size.",
 							&pgraft_cache_size,
 							PGRAFT_DEFAULT_CACHE_SIZE, 64, 1024 * 1024,
@@ -241,21 +241,21 @@ static void
 define_format_version_settings(void)
 {
 	DefineCustomBoolVariable("pgraft.hold_level",
-							 "Keeps the cluster from using what only newer releases of pgraft can read.",
+							 "Prevents the cluster from using formats that only newer releases of pgraft can read.",
 							 "While it is on for any member, the members can be downgraded to the release that they came from.",
 							 &pgraft_hold_format_version,
 							 false,
 							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.developer_level",
-							"Makes this member read no greater format version than this, as an older release does, for tests.",
+							"Limits the format version that this member reads, to simulate an older release in tests.",
 							NULL,
 							&pgraft_readable_format_version,
 							PGRAFT_MAX_FORMAT_VERSION, 0, PGRAFT_MAX_FORMAT_VERSION,
 							PGC_POSTMASTER, GUC_NOT_IN_SAMPLE,
 							NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.developer_segment_size",
-							"Sets the size of new files of the consensus log, for tests.",
+							"Sets the size of new consensus log files, for tests.",
 							"0 selects the default size.",
 							&pgraft_segment_size,
 							0, 0, 1024 * 1024,
@@ -268,7 +268,7 @@ define_tls_settings(void)
 {
 	DefineCustomStringVariable("pgraft.ssl_cert_file",
 							   "Sets the file with this member's certificate.",
-							   "Without certificates, members talk over loopback addresses only.",
+							   "Without certificates, members communicate over loopback addresses only.",
 							   &pgraft_ssl_cert_file,
 							   "",
 							   PGC_SIGHUP, 0,
@@ -288,7 +288,7 @@ define_tls_settings(void)
 							   PGC_SIGHUP, 0,
 							   NULL, NULL, NULL);
 	DefineCustomStringVariable("pgraft.ssl_crl_file",
-							   "Sets the file with the list of revoked certificates.",
+							   "Sets the file with the certificate revocation list.",
 							   NULL,
 							   &pgraft_ssl_crl_file,
 							   "",
@@ -318,7 +318,7 @@ pgraft_check_consensus_settings(void)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid value for \"pgraft.node_id\": %d", pgraft_node_id),
-				 errhint("Use a positive number that no other member has, or 0 for a server that belongs to no cluster.")));
+				 errhint("Use a positive number that no other member has, or 0 for a server that does not belong to a cluster.")));
 	if (pgraft_port < 1 || pgraft_port > 65535)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -472,7 +472,7 @@ check_text(const char *value, size_t size, bool allow_space)
 	{
 		if ((unsigned char) *p < 0x20 || *p == 0x7f || (*p == ' ' && !allow_space))
 		{
-			GUC_check_errdetail("The value contains a blank or a control character.");
+			GUC_check_errdetail("The value contains a space or a control character.");
 			return false;
 		}
 	}

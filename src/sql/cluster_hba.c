@@ -154,7 +154,7 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 	if (memchr(given.data, '\0', given.length) != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("the rules contain a zero byte"),
+				 errmsg("the rules contain a null byte"),
 				 errhint("Save them as UTF-8, not as UTF-16.")));
 	rules = pgraft_hba_clean(pnstrdup(given.data, given.length));
 	pgraft_ha_read_local(&local);
@@ -186,7 +186,7 @@ hint_at_prefix_length(const char *rules)
 		if (mask != NULL && address[0] != '"' && strpbrk(mask, ".:") == NULL)
 		{
 			address = pnstrdup(address, mask - address);
-			return errhint("An IP address needs a prefix length.  For one host, write \"%s/%d\" in line %d.",
+			return errhint("An IP address needs a prefix length.  For one host, write \"%s/%d\" on line %d.",
 						   address, strchr(address, ':') != NULL ? 128 : 32, line.number);
 		}
 	}

@@ -98,7 +98,7 @@ require_report(PgraftHaDocument *document, uint32 id)
 		(member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("member %u cannot follow the primary, so it would not be promoted", id),
+				 errmsg("member %u cannot stream from the primary, so it would not be promoted", id),
 				 errdetail("Nothing was changed: member %u is the primary.", document->primary),
 				 pgraft_errremedy(PGRAFT_REMEDY_REPAIR_MEMBER),
 				 errhint("Repair this member first.  \"SELECT hint FROM pgraft_health WHERE check_name = 'own server'\" on this member says how.")));
@@ -172,13 +172,13 @@ wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
 		if (document->phase == PGRAFT_HA_STEADY && document->epoch == before->epoch)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("the switchover was given up: %s", document->abort_reason),
+					 errmsg("the switchover was aborted: %s", document->abort_reason),
 					 errdetail("Member %u is still the primary.", document->primary)));
 		if (pgraft_monotonic_ms() >= end)
 			ereport(ERROR,
 					(errcode(ERRCODE_QUERY_CANCELED),
 					 errmsg("there was no new primary within %d seconds", seconds),
-					 errdetail("The cluster is in phase \"%s\" of epoch %llu and continues to try.",
+					 errdetail("The cluster is in phase \"%s\" of epoch %llu and keeps trying.",
 							   pgraft_ha_phase_name(document->phase),
 							   (unsigned long long) document->epoch),
 					 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
@@ -202,13 +202,13 @@ check_outcome(const PgraftHaDocument *document, const PgraftHaDocument *before,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("member %u did not become the primary", command->member),
 				 command->kind == PGRAFT_HA_SWITCHOVER && document->abort_reason[0] != '\0' ?
-				 errdetail("Member %u is the primary.  The switchover was given up: %s.", primary,
+				 errdetail("Member %u is the primary.  The switchover was aborted: %s.", primary,
 						   document->abort_reason) :
 				 errdetail("Member %u is the primary.", primary)));
 	if (command->kind == PGRAFT_HA_SWITCHOVER && primary == before->primary)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("the switchover was given up: %s", document->abort_reason),
+				 errmsg("the switchover was aborted: %s", document->abort_reason),
 				 errdetail("Member %u is the primary again.", primary)));
 }
 

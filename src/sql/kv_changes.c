@@ -411,5 +411,5 @@ raise_lost(uint64 position, PgraftKvHistory why)
 			 why == PGRAFT_HISTORY_BEHIND ? errdetail("The cluster has not reached this revision.") :
 			 errdetail("The history of this member begins after revision %llu.  It is limited by \"pgraft.kv_history_size\", and starts over after a snapshot was loaded or the store was restored.",
 					   (unsigned long long) pgraft_kv_history_floor()),
-			 errhint("Begin again with pgraft_kv_changes(prefix, NULL), which returns all present keys.")));
+			 errhint("Start over with pgraft_kv_changes(prefix, NULL), which returns all current keys.")));
 }

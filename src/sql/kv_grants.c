@@ -82,7 +82,7 @@ pgraft_sql_kv_grant(PG_FUNCTION_ARGS)
 		ereport(WARNING,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("role \"%s\" does not exist on this server", role),
-				 errdetail("The grant was stored.  It holds wherever a role has exactly this name.")));
+				 errdetail("The grant was stored.  It applies wherever a role has exactly this name.")));
 	PG_RETURN_VOID();
 }
 

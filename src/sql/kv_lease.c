@@ -135,7 +135,7 @@ pgraft_sql_lock(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("argument \"%s\" must not be empty", "holder"),
-				 errhint("Give each process a text of its own, such as its host name and process id.")));
+				 errhint("Give each process a unique value, such as its host name and process id.")));
 	change.items = &item;
 	change.n_items = 1;
 	pgraft_require_key(access, item.key, true);

@@ -220,7 +220,7 @@ read_field(const JsonbValue *name, JsonbValue *value, int position, PgraftItem *
 
 		if (value->type == jbvNull)
 			refuse_item(position, is_put ? "Field \"value\" is null.  \"delete\": true deletes a key." :
-						"Field \"if_value\" is null.  \"if_revision\": 0 demands that a key is absent.");
+						"Field \"if_value\" is null.  \"if_revision\": 0 requires the key to be absent.");
 		*(is_put ? &item->value : &item->if_value) = read_text(value);
 		item->flags |= is_put ? PGRAFT_ITEM_PUT : PGRAFT_ITEM_IF_VALUE;
 	}

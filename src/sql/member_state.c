@@ -94,14 +94,14 @@ void
 pgraft_ha_define_member_state(void)
 {
 	DefineCustomStringVariable("pgraft.member_state",
-							   "Shows what this member is and where the others are, for pgraftctl.",
+							   "Shows the state of this member and the addresses of the others, for pgraftctl.",
 							   NULL,
 							   &member_state,
 							   "",
 							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
 							   NULL, NULL, show_member_state);
 	DefineCustomStringVariable("pgraft.member_tags",
-							   "Shows what each member is not for, and at which site it stands.",
+							   "Shows the role flags and the site of each member.",
 							   NULL,
 							   &member_tags,
 							   "",

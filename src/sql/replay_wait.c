@@ -80,7 +80,7 @@ wait_for_replay(FunctionCallInfo fcinfo, const char *procedure, XLogRecPtr wante
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("this server does not run in HA mode"),
-				 errdetail("In mode consensus pgraft replicates no tables.")));
+				 errdetail("In consensus mode, pgraft does not replicate tables.")));
 	pgraft_drop_snapshots_before_wait(fcinfo, procedure);
 	while (!has_arrived(&wait))
 	{
@@ -161,6 +161,6 @@ raise_timeout(const Wait *wait)
 					   LSN_FORMAT_ARGS(replayed), LSN_FORMAT_ARGS(wait->target)) :
 			 pgraft_cluster_format_version() < PGRAFT_SINCE_LEASES ?
 			 errdetail("No primary has answered.  One that runs an older release of pgraft cannot.") :
-			 errdetail("It follows no primary that answers and has a lease."),
+			 errdetail("It does not stream from a primary that answers and has a lease."),
 			 errhint("Read on the primary or on another standby.  \"SELECT * FROM pgraft_health\" shows the problem.")));
 }

@@ -103,7 +103,7 @@ pgraft_sql_reinit_node(PG_FUNCTION_ARGS)
 	if (document->primary == id)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("member %u is the primary, and its data is what the others copy", id),
+				 errmsg("member %u is the primary, and the other members are cloned from it", id),
 				 pgraft_errremedy(PGRAFT_REMEDY_SWITCH_OVER),
 				 errhint("Call pgraft_switchover() first.")));
 	require_other_copies(document, id);

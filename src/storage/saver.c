@@ -274,7 +274,7 @@ work(PgraftSaver *saver)
 	{
 		drop_pieces(saver);
 		if (saver->error.code == PGRAFT_OK)
-			pgraft_error(&saver->error, PGRAFT_ERR_INTERNAL, "the snapshot was given up");
+			pgraft_error(&saver->error, PGRAFT_ERR_INTERNAL, "the snapshot was aborted");
 	}
 	writer = saver->writer;
 	end = saver->end;

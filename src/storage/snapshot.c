@@ -296,7 +296,7 @@ decode_header(PgraftSnapshotReader *reader, const unsigned char *buffer, off_t s
 		return "format version is not supported";
 	if (config_length > RAFT_CONFIG_MAX_BYTES ||
 		data_offset(config_length) > (size_t) size)
-		return "snapshot header has an impossible length";
+		return "snapshot header has an invalid length";
 	reader->length = pgraft_get64(buffer + 40);
 	reader->data_offset = pgraft_get64(buffer + 56);
 	reader->n_blocks = pgraft_get32(buffer + 76);
@@ -308,7 +308,7 @@ decode_header(PgraftSnapshotReader *reader, const unsigned char *buffer, off_t s
 		PGRAFT_SNAPSHOT_BLOCK_BYTES ||
 		table_offset != reader->data_offset + PGRAFT_ALIGN8(reader->length) ||
 		table_offset + 4 * reader->n_blocks > (raft_u64) size)
-		return "snapshot header has an impossible length";
+		return "snapshot header has an invalid length";
 	if (pgraft_get64(buffer + 16) != reader->index ||
 		pgraft_get64(buffer + 24) != reader->term)
 		return "snapshot header differs from the file name";

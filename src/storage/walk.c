@@ -64,7 +64,7 @@ pgraft_walk_next(PgraftWalk *walk, PgraftBatchHeader *batch,
 	else if (!batch->mark &&
 			 (batch->length % 8 != 0 ||
 			  (size_t) batch->length + 2 * PGRAFT_BATCH_HEADER_BYTES > left))
-		walk->reason = "batch length is impossible";
+		walk->reason = "batch length is invalid";
 	else if (!batch->mark &&
 			 batch->payload_crc != pgraft_crc32c(p + PGRAFT_BATCH_HEADER_BYTES,
 												 batch->length))

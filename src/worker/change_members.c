@@ -259,7 +259,7 @@ find_objection(const struct raft_config *config, const struct raft_change *chang
 	}
 	if (change->type == RAFT_CHANGE_DEMOTE && known->role == RAFT_LEARNER)
 	{
-		snprintf(detail, sizeof(detail), "Member %u is a learner already.", known->id);
+		snprintf(detail, sizeof(detail), "Member %u is already a learner.", known->id);
 		return detail;
 	}
 	return NULL;

@@ -96,7 +96,7 @@ pgraft_lost_find(PgraftNode *node)
 			(errcode(ERRCODE_UNDEFINED_FILE),
 			 errmsg("%s", node->failure),
 			 pgraft_ha_mode ?
-			 errhint("Stop the server and restore the directory, for example by mounting its volume.  If the directory is lost, run \"pgraftctl remove %d\" at another member, and then \"pgraftctl join\" here.",
+			 errhint("Stop the server and restore the directory, for example by mounting its volume.  If the directory is lost, run \"pgraftctl remove %d\" on another member, and then \"pgraftctl join\" here.",
 					 pgraft_node_id) :
 			 errhint("Stop the server and restore the directory, for example by mounting its volume.  If the directory is lost, remove the member from the cluster and add it again.")));
 	return true;

@@ -96,7 +96,7 @@ pgraft_member_step(PgraftNode *node, PgraftOperation *op)
 				break;
 			if (op->kind == PGRAFT_REQUEST_TRANSFER)
 				pgraft_operation_answer(node, op, PGRAFT_RESULT_FAILED,
-										"The transfer was given up because the target did not take over in time.");
+										"The transfer was aborted because the target did not take over in time.");
 			else
 				pgraft_operation_wait(node, op, RETRY_MS);
 			break;
@@ -377,7 +377,7 @@ watch_join(PgraftNode *node, PgraftOperation *op, const struct raft_status *stat
 	if (member == NULL)
 	{
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_FAILED,
-								"The member was removed meanwhile.");
+								"The member was removed in the meantime.");
 		return;
 	}
 	if (raft_config_committed(node->raft) &&

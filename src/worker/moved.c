@@ -160,7 +160,7 @@ pgraft_moved_watch(PgraftNode *node)
 	if (pgraft_storage_write_identity(&node->io, node->directory, &node->identity,
 									  &error) != PGRAFT_OK)
 	{
-		pgraft_node_fail(node, &error, "its new place could not be recorded");
+		pgraft_node_fail(node, &error, "its new location could not be recorded");
 		return;
 	}
 	node->moved = false;

@@ -187,7 +187,7 @@ pgraft_operation_orphan(PgraftNode *node, PgraftOperation *op)
 	op->changes = NULL;
 	pgraft_operation_answer(node, op, PGRAFT_RESULT_UNKNOWN, NULL);
 	ereport(LOG,
-			(errmsg("pgraft continues a change of members although its client no longer waits")));
+			(errmsg("pgraft continues a membership change although its client is no longer waiting")));
 	return true;
 }
 
@@ -260,10 +260,10 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 	{
 		if (result == PGRAFT_RESULT_OK)
 			ereport(LOG,
-					(errmsg("pgraft completed the change of members whose client no longer waited")));
+					(errmsg("pgraft completed the membership change whose client was no longer waiting")));
 		else
 			ereport(LOG,
-					(errmsg("pgraft gave up the change of members whose client no longer waited"),
+					(errmsg("pgraft aborted the membership change whose client was no longer waiting"),
 					 detail != NULL && detail[0] != '\0' ? errdetail("%s", detail) : 0));
 	}
 	else if (slot == NULL)

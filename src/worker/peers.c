@@ -451,10 +451,10 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 {
 	static const char *const reasons[] = {
 		"", "it belongs to another cluster", "it is another member",
-		"it has no state and takes no part", "this member was removed from the cluster",
+		"it has no state and is inactive", "this member was removed from the cluster",
 		"it is not able to take part now", "it must first check the identity of this member",
 		"another server runs with this member's identity",
-		"it belongs to another cluster, which \"pgraftctl recover\" has made of this one"
+		"it belongs to another cluster, which \"pgraftctl recover\" created from this one"
 	};
 	PgraftNode *node = context;
 	PgraftPeerContact *contact = pgraft_contact(node, peer);

@@ -159,7 +159,7 @@ take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size)
 	}
 	*id = (uint64) pgraft_unix_us();
 	ereport(LOG,
-			(errmsg("pgraft accepts a task for this server, which an administrator gave on member %u: %s",
+			(errmsg("pgraft accepts a task for this server, which an administrator requested on member %u: %s",
 					from, pgraft_task_kind_name(kind))));
 	pg_atomic_write_u64(&pgraft_ha_shared->wanted_task,
 						*id << 8 | (uint64) kind | (is_primary ? PGRAFT_WANTED_OF_PRIMARY : 0));
@@ -176,10 +176,10 @@ find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local
 	if (kind < PGRAFT_TASK_RESTART || kind > PGRAFT_TASK_MAINTENANCE_OFF)
 		return "That member runs an older release of pgraft, which cannot do this.";
 	if (local->worker_pid == 0)
-		return "The process \"pgraft ha\" does not run on that server.";
+		return "The process \"pgraft ha\" is not running on that server.";
 	if (pg_atomic_read_u64(&pgraft_ha_shared->wanted_task) != 0 ||
 		pgraft_task_is_open(&local->task, pgraft_unix_us()))
-		return "That server still carries out another task.";
+		return "That server is still performing another task.";
 	if (is_primary && kind != PGRAFT_TASK_MAINTENANCE_OFF && !(force && kind == PGRAFT_TASK_RESTART))
 		return "That server is the primary.";
 	if (kind == PGRAFT_TASK_REINIT && document->phase != PGRAFT_HA_STEADY)

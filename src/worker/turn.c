@@ -355,7 +355,7 @@ log_state(PgraftNode *node)
 							status.id, status.leader, status.term)));
 		else if (status.leader == 0)
 			ereport(LOG,
-					(errmsg("pgraft member %u knows no leader, term is %lu",
+					(errmsg("pgraft member %u does not know of a leader, term is %lu",
 							status.id, status.term)));
 		if (status.leader != 0)
 		{
@@ -501,7 +501,7 @@ watch_leader(PgraftNode *node, const struct raft_status *status)
 		return;
 	logged = true;
 	ereport(LOG,
-			(errmsg("pgraft member %u has known no leader for %lu s", status->id,
+			(errmsg("pgraft member %u has been without a leader for %lu s", status->id,
 					(unsigned long) ((node->now - *missed_since) / 1000)),
 			 pgraft_hint_no_leader()));
 }

@@ -141,7 +141,7 @@ const CtlOption ctl_opt_node_id = {
 
 const CtlOption ctl_opt_name = {
 	.name = "name", .letter = 'n', .argument = "NAME",
-	.text = "name of the member (default `node` and its number)",
+	.text = "name of the member (default: `node` followed by its number)",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, name), .take = check_member_name
 };
 
@@ -178,7 +178,7 @@ const CtlOption ctl_opt_socket_directory = {
 
 const CtlOption ctl_opt_cluster_id = {
 	.name = "cluster-id", .letter = 'c', .argument = "NAME",
-	.text = "name of the cluster, at most 63 bytes without blanks (default `pgraft`, or the name of the "
+	.text = "name of the cluster, at most 63 bytes without spaces (default `pgraft`, or the name of the "
 	"cluster that is joined)",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, cluster_id), .take = check_cluster_id
 };
@@ -191,15 +191,15 @@ const CtlOption ctl_opt_certificates = {
 
 const CtlOption ctl_opt_server_certificate = {
 	.name = "server-certificate", .argument = "ACTION",
-	.text = "with `--certificates`: `keep` the certificate that PostgreSQL shows to its clients (default), or "
-	"`replace` it with the member's",
+	.text = "with `--certificates`: `keep` the certificate that PostgreSQL presents to its clients (default), "
+	"or `replace` it with the member's",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, server_certificate),
 	.choices = "keep|replace", .is_newer = true
 };
 
 const CtlOption ctl_opt_password_file = {
 	.name = "password-file", .argument = "FILE",
-	.text = "file with the superuser's password in its first line; `-` is standard input",
+	.text = "file with the superuser's password on its first line; `-` is standard input",
 	.take = take_password
 };
 
@@ -254,7 +254,7 @@ const CtlOption ctl_opt_check = {
 
 const CtlOption ctl_opt_timeout = {
 	.name = "timeout", .letter = 't', .argument = "SECONDS",
-	.text = "longest time to wait (default 60)",
+	.text = "maximum time to wait (default 60)",
 	.kind = CTL_VALUE_SECONDS, .field = offsetof(CtlOptions, timeout_seconds)
 };
 
@@ -511,6 +511,6 @@ check_cluster_id(CtlOptions *options, const char *value)
 	if (*p == '\0' && p - value < RAFT_NAME_SIZE)
 		return true;
 	pg_log_error("invalid cluster name: \"%s\"", value);
-	pg_log_error_hint("Use at most %d bytes, without blanks or control characters.", RAFT_NAME_SIZE - 1);
+	pg_log_error_hint("Use at most %d bytes, without spaces or control characters.", RAFT_NAME_SIZE - 1);
 	return false;
 }

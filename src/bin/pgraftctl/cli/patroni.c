@@ -82,7 +82,7 @@ static const Translation settings[] = {
 	{.words = "maximum_lag_on_syncnode|failsafe_mode|check_timeline|use_pg_rewind|use_slots|member_slots_ttl|max_timelines_history",
 		.hint = "pgraft needs no such setting."
 	},
-	{.words = "etcd|etcd3|consul|zookeeper|kubernetes|namespace", .hint = "pgraft needs no DCS: the members themselves keep the consensus."},
+	{.words = "etcd|etcd3|consul|zookeeper|kubernetes|namespace", .hint = "pgraft needs no DCS: the members themselves run the consensus protocol."},
 	{.words = "watchdog", .hint = "pgraft needs no watchdog: a primary without a lease fences itself."},
 	{.words = "nofailover", .hint = "Set \"pgraft.primary_candidate\" to \"off\" on that member."},
 	{.words = "failover_priority", .hint = "Set \"pgraft.failover_priority\" on that member."},

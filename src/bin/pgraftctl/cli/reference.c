@@ -113,7 +113,7 @@ ctl_print_man_page(FILE *out, const CtlCommand *const *commands)
 			   "run pgraft.  A command that works through a connection can use any member, and reads the "
 			   "environment variables of libpq, such as `PGHOST`.\n"
 			   "A duration is a number of seconds, or has a unit, as in `500ms` or `1.5min`.  All words "
-			   "behind `--` are arguments.");
+			   "after `--` are arguments.");
 	for (group = 0; group < CTL_N_GROUPS; group++)
 	{
 		const char *p;

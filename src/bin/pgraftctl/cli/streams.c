@@ -67,7 +67,7 @@ ctl_read_input(const char *path)
 
 		for (const char *at = text.data; *at != '\0'; at++)
 			number += *at == '\n';
-		pg_log_error("line %d of %s contains zero bytes", number, described(path));
+		pg_log_error("line %d of %s contains null bytes", number, described(path));
 		pg_log_error_hint("If the text is in UTF-16, save it as UTF-8.");
 	}
 	if (failed || !is_text)
@@ -87,7 +87,7 @@ ctl_check_not_blank(const char *text, const char *path, const char *what)
 	if (text[strspn(text, " \t\r\n")] != '\0')
 		return true;
 	pg_log_error("%s is empty", described(path));
-	pg_log_error_hint("To remove all %s, give a text that has only a comment.", what);
+	pg_log_error_hint("To remove all %s, provide a text that contains only a comment.", what);
 	return false;
 }
 
@@ -102,7 +102,7 @@ ctl_read_password(const char *path)
 	text[strcspn(text, "\r\n")] = '\0';
 	if (text[0] != '\0')
 		return text;
-	pg_log_error("%s has no password in its first line", described(path));
+	pg_log_error("%s has no password on its first line", described(path));
 	return NULL;
 }
 

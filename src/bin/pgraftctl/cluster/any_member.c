@@ -126,7 +126,7 @@ ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question)
 		silences += ctl_uptime_ms() - began >= seconds * SERVER_MS_PER_SECOND;
 		if (rounds > 0 && ctl_uptime_ms() >= warn_at)
 		{
-			pg_log_warning("no member of the cluster can serve the request; trying again");
+			pg_log_warning("no member of the cluster can serve the request; retrying");
 			pg_log_warning_detail("%s", any->problem);
 			ctl_end_error();
 			warn_at = PG_INT64_MAX;

@@ -206,8 +206,8 @@ ctl_require_role(const char *data_directory, CtlOwn *own)
 	ctl_look_at_own(data_directory, own);
 	if (own->role != NULL)
 		return true;
-	pg_log_error("the server in \"%s\" does not say what it is: %s", data_directory,
-				 own->reason != NULL ? own->reason : "it does not run");
+	pg_log_error("the server in \"%s\" does not report its state: %s", data_directory,
+				 own->reason != NULL ? own->reason : "it is not running");
 	pg_log_error_hint("Start the server, and retry the command.");
 	return false;
 }

@@ -116,7 +116,7 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 
 	if (slots == NULL && has_logical_wal(connection))
 	{
-		pg_log_warning("could not ask the primary, member %s, for its logical replication slots",
+		pg_log_warning("could not query the primary, member %s, for its logical replication slots",
 					   PQgetvalue(members, primary, MEMBER_ID));
 		pg_log_warning_detail("A change of the primary loses them, unless PostgreSQL has synchronized them to the standbys.");
 	}

@@ -85,7 +85,7 @@ ctl_ask_state(PGconn *connection, int seconds, CtlState *state)
 	if (PQresultStatus(result) != PGRES_TUPLES_OK || PQntuples(result) != 1)
 		state->reason = pg_strdup(ctl_reason(connection));
 	else if ((text = PQgetvalue(result, 0, 0))[0] == '\0')
-		state->reason = pg_strdup("it does not run in HA mode");
+		state->reason = pg_strdup("it is not running in HA mode");
 	else
 	{
 		state->node = value_of(text, "node");

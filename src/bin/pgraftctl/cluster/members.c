@@ -83,8 +83,8 @@ ctl_read_members(PGconn *connection, const char *columns, int *code)
 		if (ctl_now_ms() >= end || ctl_end_requested ||
 			ctl_ask_text(connection, "SELECT 1 WHERE current_setting('pgraft.mode') <> 'ha'", ANSWER_SECONDS) != NULL)
 		{
-			pg_log_error("the server knows no members that can become the primary");
-			pg_log_error_hint("This command needs HA mode.  If the server has it, connect to another member.");
+			pg_log_error("the server does not know of any members that can become the primary");
+			pg_log_error_hint("This command needs HA mode.  If the cluster is in HA mode, connect to another member.");
 			*code = CTL_FAILED;
 			return NULL;
 		}
@@ -114,7 +114,7 @@ ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name)
 	if (PQntuples(result) > 0)
 	{
 		pg_log_warning("%s", PQgetvalue(result, 0, 0));
-		pg_log_warning_detail("Health no longer warns of them once this member has left the cluster.");
+		pg_log_warning_detail("The health checks stop warning about them once this member has left the cluster.");
 		pg_log_warning_hint("%s", PQgetvalue(result, 0, 1));
 	}
 	PQclear(result);

@@ -177,7 +177,7 @@ explain_login(const Candidates *candidates)
 	const char *reasons = candidates->reasons->data;
 
 	if (was_password_refused(candidates))
-		pg_log_error_hint("The superuser's password is on the machine of the first member, in the file DIR.superuser.pgpass beside the data directory DIR.  Copy this file to the same place beside your data directory, readable only by you, or name it with passfile=FILE in --from.");
+		pg_log_error_hint("The superuser's password is on the machine of the first member, in the file DIR.superuser.pgpass next to the data directory DIR.  Copy this file to the same place next to your data directory, readable only by you, or name it with passfile=FILE in --from.");
 	else if (strstr(reasons, "pg_hba.conf") != NULL)
 		pg_log_error_hint("Add a line for this host and role to \"pg_hba.conf\" of that server, and run \"pg_ctl reload\" there.");
 	else if (candidates->n > 0 && !candidates->answered && !candidates->silent)
@@ -250,7 +250,7 @@ ctl_check_major(const char *data_directory, const CtlSource *source)
 	if (version == 0 || version / 10000 == PG_VERSION_NUM / 10000)
 		return true;
 	pg_log_error("the primary runs PostgreSQL %d, and this server PostgreSQL " PG_MAJORVERSION, version / 10000);
-	pg_log_error_hint("Run \"%s upgrade -D %s --to BINDIR\" with the directory of the programs of PostgreSQL %d.",
+	pg_log_error_hint("Run \"%s upgrade -D %s --to BINDIR\" with the bin directory of PostgreSQL %d.",
 					  ctl_program(), ctl_shell_word(data_directory), version / 10000);
 	return false;
 }

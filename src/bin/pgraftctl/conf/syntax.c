@@ -76,7 +76,7 @@ read_entry(CtlConfLine *line)
 	if (is_end(name))
 		return NULL;
 	if (value == name)
-		return "the line does not begin with the name of a setting and then a blank or \"=\"";
+		return "the line does not begin with the name of a setting followed by a space or \"=\"";
 	value += strspn(value, BLANKS);
 	value += *value == '=';
 	value += strspn(value, BLANKS);

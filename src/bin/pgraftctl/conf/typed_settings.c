@@ -124,9 +124,9 @@ check_literal(const char *name, const char *value)
 	if (has_typography(value, Min(strlen(value), 3)))
 		return "the value begins with a typographic quote or a no-break space";
 	if (value[0] == '\'' && is_list)
-		return "the single quotes would become a part of the names";
+		return "the single quotes would become part of the names";
 	if (value[0] == '"' && closing != NULL && closing[1] == '\0' && !is_list)
-		return "the double quotes would become a part of the value";
+		return "the double quotes would become part of the value";
 	return NULL;
 }
 

@@ -81,7 +81,7 @@ const CtlCommand ctl_cmd_check = {
 	.details = "Compares settings, rules of `pg_hba.conf`, versions, files of extensions, and collations"
 	" of the members that have data.  Each row says what to do.  The command needs a "
 	"superuser.\n"
-	"Exit status 0 means that all members answer and are alike, and 1 that they are not.",
+	"Exit status 0 means that all members answer and match, and 1 that they do not.",
 	.example = "check -h db1 -U postgres",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
 	.only_prints = true,
@@ -130,7 +130,7 @@ compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n
 		return CTL_FAILED;
 	sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
 	code = ctl_print_found(connection, add_shared_rules(connection, sql, members, n),
-						   options->format, "The members that answer are alike.", &differences);
+						   options->format, "No differences were found between the members that answer.", &differences);
 	for (i = 0; i < n; i++)
 		differences += !members[i].answers;
 	return code != CTL_OK ? code : differences > 0 ? CTL_FAILED : CTL_OK;
@@ -151,7 +151,7 @@ add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n)
 			continue;
 		cause = PQescapeLiteral(connection, causes[i], strlen(causes[i]));
 		sql = psprintf("(%s) UNION ALL SELECT 'pg_hba.conf', 'the shared rules',"
-					   " concat_ws(': ', 'not in force on member %s', %s),"
+					   " concat_ws(': ', 'not in effect on member %s', %s),"
 					   " 'Fix the cause on that member, and run \"pg_ctl reload\" there.'",
 					   sql, members[i].id, cause != NULL ? cause : "NULL");
 	}

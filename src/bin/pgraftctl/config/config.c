@@ -20,7 +20,7 @@ static bool reset = false;
 
 static const CtlOption restart = {
 	.name = "restart",
-	.text = "restart the members that need it, one after the other",
+	.text = "restart the members that need it, one at a time",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, restart)
 };
 
@@ -46,8 +46,8 @@ static const CtlCommand ctl_cmd_config_set = {
 	.name = "config set",
 	.arguments = "NAME=VALUE...",
 	.summary = "set them on all members",
-	.details = "Sets settings of PostgreSQL on all members, and says which of them need a restart.  All "
-	"members check the values first.  If one refuses a value, no member is changed.  With "
+	.details = "Sets PostgreSQL settings on all members, and says which of them need a restart.  All "
+	"members check the values first.  If any member rejects a value, no member is changed.  With "
 	"`--reset`, give names only.",
 	.example = "config set -h db1 work_mem=16MB max_connections=200",
 	.options = {CTL_OPTS_CONNECTION, &reset_option, &restart, &ctl_opt_timeout, &ctl_opt_yes},
@@ -58,9 +58,9 @@ static const CtlCommand ctl_cmd_config_edit = {
 	.name = "config edit",
 	.arguments = "[FILE]",
 	.summary = "change them in an editor, or replace them with a file",
-	.details = "Opens the settings that are set for all members in the editor that the environment variable "
-	"`EDITOR` names.  With `FILE`, replaces them with its text; `-` is standard input.  A setting that "
-	"the text lacks is reset.  Shows the difference, and applies it after a confirmation.",
+	.details = "Opens the settings that are set for all members in the editor named by the environment "
+	"variable `EDITOR`.  With `FILE`, replaces them with its text; `-` is standard input.  Settings that are "
+	"missing from the text are reset.  Shows the difference, and applies it after a confirmation.",
 	.example = "config edit -h db1",
 	.options = {CTL_OPTS_CONNECTION, &restart, &ctl_opt_timeout, &ctl_opt_yes},
 	.run_connected = ctl_config_edit
@@ -74,8 +74,8 @@ const CtlCommand ctl_cmd_config = {
 	.name = "config",
 	.group = CTL_GROUP_REMOTE,
 	.summary = "show and change settings of all members",
-	.details = "Shows and changes settings of PostgreSQL in one place.  Members that are down get a new "
-	"value when they are back.",
+	.details = "Shows and changes PostgreSQL settings in one place.  Members that are down get the new "
+	"values when they return.",
 	.example = "config -h db1 set work_mem=16MB",
 	.see = "[change a setting on all members](../operate/configuration.md#change-a-setting-on-all-members)",
 	.options = {CTL_OPTS_CONNECTION},

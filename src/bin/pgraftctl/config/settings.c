@@ -176,7 +176,7 @@ ctl_config_set(const CtlOptions *options, bool reset)
 		return CTL_FAILED;
 	if (options->restart &&
 		!ctl_confirm_change(options, NULL, NULL,
-							"This restarts the members of {cluster} that need it, one after the other, and can switch over.  Continue?"))
+							"This restarts the members of {cluster} that need it, one at a time, and can switch over.  Continue?"))
 		return CTL_FAILED;
 	connection = ctl_connect(options);
 	if (connection == NULL)
@@ -313,9 +313,9 @@ confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *
 		const char *effect;
 		const char *question;
 	}			risks[] = {
-		{"default_transaction_read_only", on, "clients cannot write, and find no primary", locks},
-		{"default_transaction_isolation", on, "each query on a standby fails", locks},
-		{"synchronous_commit", off, "commits wait for no standby, so a failover can lose them", loses},
+		{"default_transaction_read_only", on, "clients cannot write, and cannot find a primary", locks},
+		{"default_transaction_isolation", on, "every query on a standby fails", locks},
+		{"synchronous_commit", off, "commits do not wait for standbys, so a failover can lose them", loses},
 		{"fsync", off, "a power loss can destroy commits that a member has confirmed", loses},
 		{"full_page_writes", off, "a power loss can corrupt data, and pg_rewind does not work", loses}
 	};
@@ -397,10 +397,10 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	}
 	if (store(connection, options, &back, members, n) != CTL_OK)
 	{
-		pg_log_error("could not take the change back on all members");
+		pg_log_error("could not roll back the change on all members");
 		return CTL_UNKNOWN;
 	}
-	pg_log_info("the change was taken back, and all members have their old values");
+	pg_log_info("the change was rolled back, and all members have their old values");
 	return CTL_FAILED;
 }
 
@@ -472,7 +472,7 @@ alter_own_values(const CtlMember *member, const PGresult *own, OwnStatement stat
 			printf("Member %s had its own value of %s by ALTER SYSTEM.  That value is %s.\n",
 				   member->id, PQgetvalue(own, i, 0), done);
 		else
-			pg_log_warning("the own value of %s on member %s could not be %s: %s", PQgetvalue(own, i, 0),
+			pg_log_warning("the local value of %s on member %s could not be %s: %s", PQgetvalue(own, i, 0),
 						   member->id, done, ctl_reason(member->connection));
 		PQclear(result);
 	}
@@ -583,15 +583,15 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
 	}
 	fflush(stdout);
 	if (!waits && overruled)
-		printf("The change is stored, but it is not in force on all members.\n");
+		printf("The change is stored, but it is not in effect on all members.\n");
 	else if (!waits && has_witness)
-		printf("Done: the change is in force on the data members%s.\n", all ? "" : " that answer");
+		printf("Done: the change is in effect on the data members%s.\n", all ? "" : " that answer");
 	else if (!waits)
-		printf("Done: the change is in force%s.\n", all ? "" : " on the members that answer");
+		printf("Done: the change is in effect%s.\n", all ? "" : " on the members that answer");
 	else if (options->restart)
 		return ctl_restart_all(options, true);
 	else
-		printf("To restart these members one after the other, run \"%s\".\n",
+		printf("To restart these members one at a time, run \"%s\".\n",
 			   ctl_command(options, "restart --rolling --pending"));
 	return CTL_OK;
 }
@@ -640,8 +640,8 @@ edit_in_editor(const CtlSettings *present)
 {
 	PQExpBuffer text = createPQExpBuffer();
 
-	appendPQExpBufferStr(text, "# Settings of PostgreSQL for all members, as in postgresql.conf: name = 'value'\n"
-						 "# Without a line here, the value in each member's own files counts.\n");
+	appendPQExpBufferStr(text, "# PostgreSQL settings for all members, as in postgresql.conf: name = 'value'\n"
+						 "# Without a line here, the value in each member's own files applies.\n");
 	for (int i = 0; i < present->n; i++)
 		appendPQExpBufferStr(text, ctl_conf_entry(present->names[i], present->values[i]));
 	return ctl_edit_text("settings", text->data);
@@ -660,7 +660,7 @@ read_settings(const char *path, bool may_be_blank, CtlSettings *wanted)
 	error = ctl_read_edited(text, wanted, &number);
 	if (error == NULL)
 		return text;
-	pg_log_error("line %d is no setting: %s", number, error);
+	pg_log_error("line %d is not a setting: %s", number, error);
 	pg_log_error_hint("Write: name = 'value'");
 	return NULL;
 }

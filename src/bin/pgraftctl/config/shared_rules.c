@@ -83,13 +83,13 @@ static const CtlOption text_option = {
 
 static const CtlOption before_option = {
 	.name = "before", .argument = "LINE",
-	.text = "put the rule before the rule in this line (default: last)",
+	.text = "put the rule before the rule on this line (default: last)",
 	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &line_number
 };
 
 static const CtlOption dry_run_option = {
 	.name = "dry-run",
-	.text = "let the members check the change, and change nothing",
+	.text = "have the members check the change without applying it",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, check)
 };
 
@@ -107,7 +107,7 @@ static const CtlCommand edit_command = {
 	.name = "hba edit",
 	.arguments = "[FILE]",
 	.summary = "change them in an editor, or replace them with a file",
-	.details = "Opens the shared rules in the editor that the environment variable `EDITOR` names.  With "
+	.details = "Opens the shared rules in the editor named by the environment variable `EDITOR`.  With "
 	"`FILE`, replaces them with its text; `-` is standard input.  Shows the difference, and applies it "
 	"after a confirmation.",
 	.example = "hba edit -h db1 --yes rules.conf",
@@ -145,7 +145,7 @@ const CtlCommand ctl_cmd_hba = {
 	.summary = "show and change pg_hba.conf of all members",
 	.details = "Shows and changes the rules of `pg_hba.conf` that all members share.  They come before each "
 	"member's own rules.  All members that answer check a change first.  They refuse an invalid rule, and a "
-	"change that would lock out you or a member.  Members that are down get the rules when they are back.",
+	"change that would lock out you or a member.  Members that are down get the rules when they return.",
 	.example = "hba -h db1 show",
 	.see = "[client authentication](../operate/hba.md)",
 	.options = {CTL_OPTS_CONNECTION},
@@ -307,7 +307,7 @@ require_line(const CtlOptions *options, const char *text)
 {
 	if (ctl_hba_has_rule_at(text, line_number))
 		return true;
-	pg_log_error("no shared rule begins in line %d", line_number);
+	pg_log_error("no shared rule begins on line %d", line_number);
 	pg_log_error_hint("\"%s\" shows the lines.", ctl_command(options, "hba show"));
 	return false;
 }
@@ -315,8 +315,8 @@ require_line(const CtlOptions *options, const char *text)
 static int
 refuse_outdated(void)
 {
-	pg_log_error("somebody else has changed the shared rules meanwhile, so your change was not applied");
-	pg_log_error_hint("Look at the present rules, and repeat your change.");
+	pg_log_error("someone else has changed the shared rules in the meantime, so your change was not applied");
+	pg_log_error_hint("Review the current rules, and make your change again.");
 	return CTL_FAILED;
 }
 
@@ -494,7 +494,7 @@ store(PGconn *connection, const CtlOptions *options, const char *const *paramete
 		pg_log_error_hint("\"%s\" shows the cause.", ctl_command(options, "check"));
 		return CTL_UNKNOWN;
 	}
-	printf("Done: the change is in force%s.\n", all ? "" : " on the members that answer");
+	printf("Done: the change is in effect%s.\n", all ? "" : " on the members that answer");
 	return CTL_OK;
 }
 
@@ -521,6 +521,6 @@ ctl_find_rules_not_in_force(const CtlMember *members, int n)
 	}
 	for (i = 0; i < n; i++)
 		if (causes[i] == NULL && revisions[i] >= 0 && revisions[i] < newest)
-			causes[i] = "it has not loaded the newest ones yet";
+			causes[i] = "it has not loaded the latest ones yet";
 	return causes;
 }

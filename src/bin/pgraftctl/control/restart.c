@@ -66,13 +66,13 @@ static bool pending_only = false;
 
 static const CtlOption force_option = {
 	.name = "force",
-	.text = "restart the member also if it is the primary",
+	.text = "restart the member even if it is the primary",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force)
 };
 
 static const CtlOption rolling_option = {
 	.name = "rolling",
-	.text = "restart all members, one after the other",
+	.text = "restart all members, one at a time",
 	.kind = CTL_VALUE_FLAG, .variable = &rolling
 };
 
@@ -87,9 +87,9 @@ const CtlCommand ctl_cmd_restart = {
 	.group = CTL_GROUP_REMOTE,
 	.arguments = "[CLUSTER] [ID]",
 	.summary = "restart the server of a member, or all with `--rolling`",
-	.details = "Restarts the PostgreSQL server of a member from any machine, and waits until it works "
-	"again.  With `--rolling` and without `ID`, it restarts all members: each standby after "
-	"the other one is back, and the primary after a switchover.  The timeout applies to each "
+	.details = "Restarts the PostgreSQL server of a member from any machine, and waits until it is available "
+	"again.  With `--rolling` and without `ID`, it restarts all members: one standby "
+	"at a time, and the primary after a switchover.  The timeout applies to each "
 	"member.\n"
 	"`ID` is the number or the name of a member.  "
 	"Before it, `CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
@@ -105,8 +105,8 @@ const CtlCommand ctl_cmd_reinit = {
 	.name = "reinit",
 	.group = CTL_GROUP_REMOTE,
 	.arguments = "[CLUSTER] ID",
-	.summary = "replace the data of a standby by a new copy",
-	.details = "Replaces the data of a standby by a new copy of the primary's data, from any machine, "
+	.summary = "replace the data of a standby with a new copy",
+	.details = "Replaces the data of a standby with a new copy of the primary's data, from any machine, "
 	"and waits until the standby streams.  Use this if a standby is broken.  The command shows "
 	"the progress of the copy, and so does `status`.  The copy continues after the timeout.\n"
 	"`ID` is the number or the name of a member.  "
@@ -122,9 +122,9 @@ const CtlCommand ctl_cmd_maintenance = {
 	.group = CTL_GROUP_REMOTE,
 	.arguments = "ID on|off",
 	.summary = "keep one member from becoming the primary",
-	.details = "While another member can, a standby in maintenance does not become the primary, commits "
-	"do not wait for it, and load balancers send it no readers.  It still streams from the "
-	"primary.\n"
+	.details = "As long as another member can take its place, a standby in maintenance does not become the "
+	"primary, commits do not wait for it, and load balancers do not send it read-only clients.  It still "
+	"streams from the primary.\n"
 	"`ID` is the number or the name of a member.",
 	.example = "maintenance -h db1 node3 on",
 	.see = "[maintenance of one member](../operate/maintenance.md#maintenance-of-one-member)",
@@ -156,8 +156,8 @@ run_restart(CtlOptions *options)
 									   options->arguments[0]))
 		return CTL_FAILED;
 	if (!ctl_confirm_change(options, NULL, options->arguments[0],
-							rolling ? "This restarts all members of {cluster}, one after the other, and switches over.  Continue?" :
-							"This ends all sessions on {member} of {cluster}, and restarts it.  Continue?"))
+							rolling ? "This restarts all members of {cluster}, one at a time, and switches over.  Continue?" :
+							"This terminates all sessions on {member} of {cluster}, and restarts it.  Continue?"))
 		return CTL_FAILED;
 	if (rolling)
 		return ctl_restart_all(options, pending_only);
@@ -180,14 +180,14 @@ run_reinit(CtlOptions *options)
 		return CTL_FAILED;
 	code = request_task(options, CTL_REQUEST_REINIT, options->arguments[0], &id);
 	if (code == CTL_OK)
-		printf("Done: member %s has a new copy of the primary's data, and follows the primary.\n", id);
+		printf("Done: member %s has a new copy of the primary's data, and streams from the primary.\n", id);
 	return code;
 }
 
 static int
 run_maintenance(CtlOptions *options)
 {
-	const char *state = ctl_read_choice("state of maintenance", options->arguments[1], "on|off");
+	const char *state = ctl_read_choice("maintenance state", options->arguments[1], "on|off");
 	bool		begins = state != NULL && strcmp(state, "on") == 0;
 	char	   *id;
 	int			code;
@@ -274,14 +274,14 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 			return CTL_OK;
 		if (reason != NULL)
 		{
-			pg_log_error("member %s could not do it: %s", id, reason);
+			pg_log_error("member %s could not perform the task: %s", id, reason);
 			return CTL_FAILED;
 		}
 		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
 			ctl_reset(connection);
 		progress = ask_progress(connection, id);
 		ctl_say_waiting(&wait, progress != NULL ? psprintf("the copy for member %s (%s)", id, progress) :
-						psprintf("member %s to work", id), NULL, options->timeout_seconds);
+						psprintf("member %s to be ready", id), NULL, options->timeout_seconds);
 		ctl_pause(LOOK_MS);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
 	return give_up(options, id, task, progress);
@@ -310,12 +310,12 @@ give_up(const CtlOptions *options, const char *id, const char *task, const char 
 	}
 	if (task == NULL)
 	{
-		pg_log_error("member %s does not work, or does not follow the primary closely", id);
+		pg_log_error("member %s is not ready, or does not keep up with the primary", id);
 		pg_log_error_detail("No other member is restarted.");
 		pg_log_error_hint("Repair that member first: see \"%s\".", ctl_command(options, "status"));
 		return CTL_FAILED;
 	}
-	pg_log_error("member %s did not report within %d s that it works again", id, options->timeout_seconds);
+	pg_log_error("member %s did not report within %d s that it is ready again", id, options->timeout_seconds);
 	pg_log_error_detail("The outcome is unknown.  A task that has begun continues.");
 	pg_log_error_hint("See \"%s\", and use --timeout to wait longer.  If the server is down, \"pgraftctl start\" on its machine shows the cause.",
 					  ctl_command(options, "status"));

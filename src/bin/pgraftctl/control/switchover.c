@@ -152,8 +152,8 @@ run_switchover(CtlOptions *options)
 		return CTL_FAILED;
 	if (!cancel && at == NULL &&
 		!ctl_confirm_change(options, NULL, target, target != NULL ?
-							"This ends all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :
-							"This ends all sessions on the primary of {cluster}, {primary}, and promotes a standby.  Continue?"))
+							"This terminates all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :
+							"This terminates all sessions on the primary of {cluster}, {primary}, and promotes a standby.  Continue?"))
 		return CTL_FAILED;
 	connection = ctl_connect(options);
 	if (connection == NULL)
@@ -378,13 +378,13 @@ judge(const Change *change, const char *primary)
 
 	if (change->target != NULL ? atol(change->target) == atol(primary) : !same || !change->another)
 	{
-		printf(change->is_step ? "Member %s is the primary now.\n" : "Done: member %s is the primary.\n", primary);
+		printf(change->is_step ? "Member %s is now the primary.\n" : "Done: member %s is the primary.\n", primary);
 		return CTL_OK;
 	}
 	if (change->target != NULL)
 		pg_log_error("member %s did not become the primary", change->target);
 	else
-		pg_log_error("the switchover was given up");
+		pg_log_error("the switchover was aborted");
 	pg_log_error_detail("Member %s is the primary.", primary);
 	return CTL_FAILED;
 }

@@ -227,7 +227,7 @@ check_text(const char *path, const char *text)
 		return true;
 	for (; *text != '\0'; text++)
 		number += *text == '\n';
-	pg_log_error("line %d of \"%s\" has a zero byte, as text in UTF-16 does", number, path);
+	pg_log_error("line %d of \"%s\" contains a null byte, as text in UTF-16 does", number, path);
 	pg_log_error_hint("Save the file as UTF-8, and retry the command.");
 	return false;
 }

@@ -175,7 +175,7 @@ read_lines(Reader *reader, FILE *file)
 
 		reader->line++;
 		if (strlen(line) != (size_t) length)
-			valid = damaged(reader, "it has zero bytes, or was saved as UTF-16");
+			valid = damaged(reader, "it contains null bytes, or was saved as UTF-16");
 		while (length > 0 && (line[length - 1] == '\n' || line[length - 1] == '\r'))
 			line[--length] = '\0';
 		if (reader->line == 1 && strncmp(line, "\xef\xbb\xbf", 3) == 0)
@@ -347,7 +347,7 @@ static bool
 damaged(const Reader *reader, const char *cause)
 {
 	if (reader->line > 0)
-		pg_log_error("journal \"%s\" is damaged in line %d: %s", reader->path, reader->line, cause);
+		pg_log_error("journal \"%s\" is damaged at line %d: %s", reader->path, reader->line, cause);
 	else
 		pg_log_error("journal \"%s\" is damaged: %s", reader->path, cause);
 	pg_log_error_hint("Correct the file, or restore it from a backup.  %s", reader->hint);
@@ -500,7 +500,7 @@ ctl_read_record(const char *data_directory, CtlRecord *record)
 		.fields = adopt_fields,
 		.record = record,
 		.read_line = read_field_line,
-		.hint = "The files beside it are the server's configuration from before \"pgraftctl adopt\"."
+		.hint = "The files next to it are the server's configuration from before \"pgraftctl adopt\"."
 	};
 
 	memset(record, 0, sizeof(*record));

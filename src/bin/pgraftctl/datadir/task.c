@@ -64,5 +64,5 @@ ctl_note_task(const char *path, PgraftTask *task, PgraftTaskState state, const c
 	pgraft_task_format(task, line);
 	(void) ctl_write_file(path, line, 0600);
 	if (state == PGRAFT_TASK_FAILED)
-		pg_log_warning("could not carry out the task \"%s\": %s", pgraft_task_kind_name(task->kind), reason);
+		pg_log_warning("could not perform the task \"%s\": %s", pgraft_task_kind_name(task->kind), reason);
 }

@@ -101,7 +101,7 @@ static const CtlCommand ctl_cmd_kv_watch = {
 	"`position`, and then each change at once.  A line has revision, kind, key and value, as in format `tsv`.  "
 	"With `--json` it is one object.  Each change comes once and in order, also if a member is lost.\n"
 	"If the history no longer has the next change, as after a restore, the command prints a line of kind "
-	"`reset` and begins again.  With `--after` it fails instead.",
+	"`reset` and starts over.  With `--after` it fails instead.",
 	.example = "kv watch -h db1,db2,db3 --json app/",
 	.see = "[changes in shell scripts](../connect/changes.md#watch-from-a-shell)",
 	.options = {CTL_OPTS_CONNECTION, &after, CTL_OPTS_FORMAT},
@@ -126,7 +126,7 @@ static const CtlCommand ctl_cmd_kv_restore = {
 	.summary = "write the keys of a dump back to the store",
 	.details = "Writes the keys of a dump back to the store, with revisions higher than all earlier "
 	"ones.  Keys that are not in the dump are left unchanged.  The whole file is checked first, "
-	"so a bad one changes nothing.  Watchers must begin again.  `-` is standard input.",
+	"so a bad one changes nothing.  Watchers must start over.  `-` is standard input.",
 	.example = "kv restore -h db1 keys.json",
 	.options = {CTL_OPTS_CONNECTION, &prefix, &ctl_opt_yes},
 	.run = run_restore
@@ -141,7 +141,7 @@ const CtlCommand ctl_cmd_kv = {
 	.name = "kv",
 	.group = CTL_GROUP_OTHER,
 	.summary = "read and write keys",
-	.details = "Reads and writes the cluster's key-value store.  The connection options can stand before"
+	.details = "Reads and writes the cluster's key-value store.  The connection options can come before"
 	" or after the subcommand.",
 	.example = "kv -h db1 ls",
 	.options = {CTL_OPTS_CONNECTION},

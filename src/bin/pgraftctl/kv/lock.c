@@ -117,7 +117,7 @@ static const CtlOption no_wait_option = {
 
 static const CtlOption timeout_option = {
 	.name = "timeout", .letter = 't', .argument = "SECONDS",
-	.text = "longest time to wait for the lock (default: no limit)",
+	.text = "maximum time to wait for the lock (default: no limit)",
 	.take = take_timeout
 };
 
@@ -140,7 +140,7 @@ const CtlCommand ctl_cmd_lock = {
 	.takes_keys = true,
 	.summary = "run a command while holding a lock",
 	.details = "Waits for the lock `KEY`, runs `COMMAND`, and releases the lock.  `PGRAFT_FENCE` in the "
-	"command's environment is the fencing number.  Signals are passed on to the command.  Processes that it "
+	"command's environment is the fencing token.  Signals are passed on to the command.  Processes that it "
 	"leaves behind are terminated.\n"
 	"The lock is renewed at a third of `--ttl`, through any member that answers.  If that fails, or pgraftctl "
 	"is stopped or killed, the command and its children get SIGTERM and then SIGKILL before the lock expires.\n"
@@ -195,7 +195,7 @@ run_lock(CtlOptions *options)
 	while (*word != options->arguments[1] && strcmp(*word, "--") != 0)
 		word++;
 	if (*word == options->arguments[1])
-		return ctl_wrong_usage("\"--\" must stand before the command");
+		return ctl_wrong_usage("\"--\" must come before the command");
 	if (requested.no_wait && requested.timeout_ms > 0)
 		return ctl_wrong_usage("options --no-wait and --timeout cannot be used together");
 	if (requested.holder != NULL && requested.holder[0] == '\0')
@@ -369,7 +369,7 @@ prepare_run(Lock *lock, const CtlLockOptions *wishes, int *code)
 	while (ctl_uptime_ms() >= lock->renewed + lock->ttl_ms / 2)
 		if (!renew(lock, end_of_lease(lock), &problem))
 		{
-			pg_log_error("lock \"%s\" could not be kept, so the command was not started", lock->key);
+			pg_log_error("lock \"%s\" could not be renewed, so the command was not started", lock->key);
 			if (problem != NULL)
 				pg_log_error_detail("%s", problem);
 			*code = CTL_LOCK_LOST;
@@ -445,7 +445,7 @@ run_command(Lock *lock, char *const *command)
 	result = ctl_finish_guard();
 	if (!result.by_itself)
 	{
-		pg_log_error("lock \"%s\" could not be kept, so the command was terminated", lock->key);
+		pg_log_error("lock \"%s\" could not be renewed, so the command was terminated", lock->key);
 		if (problem != NULL)
 			pg_log_error_detail("%s", problem);
 	}
@@ -453,12 +453,12 @@ run_command(Lock *lock, char *const *command)
 	{
 		pg_log_warning("no permission to kill process %d of the command, so lock \"%s\" is not released",
 					   (int) result.survivor, lock->key);
-		pg_log_warning_hint("End that process.  The lock is free when its lease expires.");
+		pg_log_warning_hint("Terminate that process.  The lock is free when its lease expires.");
 	}
 	else if (!release(lock) && result.by_itself)
 	{
 		pg_log_error("lock \"%s\" was lost before its release", lock->key);
-		pg_log_error_detail("Somebody has ended its lease.  The command may have run without the lock.");
+		pg_log_error_detail("Someone has ended its lease.  The command may have run without the lock.");
 		return CTL_LOCK_LOST;
 	}
 	if (!result.by_itself)
@@ -504,7 +504,7 @@ renew(Lock *lock, int64 give_up, const char **problem)
 	else if (PQntuples(row) != 1)
 		*problem = PQresultErrorField(row, PG_DIAG_MESSAGE_PRIMARY);
 	else if (PQgetvalue(row, 0, 0)[0] != 't')
-		*problem = "Its lease has expired, or somebody has released it.";
+		*problem = "Its lease has expired, or someone has released it.";
 	else
 	{
 		PQclear(row);

@@ -103,11 +103,11 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 		}
 		ctl_log(after != NULL ? PG_LOG_ERROR : PG_LOG_WARNING, PG_LOG_PRIMARY,
 				"the changes after revision %s are not available%s", watch.position,
-				after != NULL ? "" : "; beginning again with the present keys");
+				after != NULL ? "" : "; starting over with the current keys");
 		pg_log_error_detail("%s", PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL));
 		if (after != NULL)
 		{
-			pg_log_error_hint("Leave out --after to begin with the present keys.");
+			pg_log_error_hint("Omit --after to start with the current keys.");
 			code = CTL_FAILED;
 		}
 		ctl_end_error();

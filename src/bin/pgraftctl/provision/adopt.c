@@ -80,7 +80,7 @@ const CtlCommand ctl_cmd_adopt = {
 	.details = "Makes the running server of `DIR` the first member and the primary of a new cluster.  "
 	"First it prints what will change; `--check` does nothing else.  The server keeps its "
 	"port, addresses, libraries and all other settings, and is restarted once.  If anything "
-	"fails, all changes are undone.  After an interruption retry the command, or use "
+	"fails, all changes are undone.  After an interruption, retry the command, or use "
 	"`--undo`.",
 	.example = "adopt --cluster 15/main --address 10.0.0.1 --check",
 	.see = "[adopt an existing database](../deploy/existing-database.md)",
@@ -176,7 +176,7 @@ adopt(CtlOptions *options, const char *name, CtlRecord *record)
 	if (!ctl_server_is_running(directory))
 	{
 		pg_log_error("the server in \"%s\" is not running", directory);
-		pg_log_error_hint("Start the server as usual, and retry the command, which asks it for its settings.");
+		pg_log_error_hint("Start the server as usual, and retry the command.  It reads the settings from the running server.");
 		return CTL_FAILED;
 	}
 	record->unit = ctl_find_unit(directory);
@@ -335,6 +335,6 @@ undo(const CtlOptions *options, CtlRecord *record)
 	PQfinish(connection);
 	if (!ctl_remove_record(record))
 		return CTL_FAILED;
-	printf("The server in \"%s\" is the PostgreSQL that it was.\n", directory);
+	printf("The server in \"%s\" is back in its original state.\n", directory);
 	return CTL_OK;
 }

@@ -102,7 +102,7 @@ ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record, cons
 	else
 		changes->possible = false;
 	if (changes->possible)
-		printf("\nNothing stands in the way.\n");
+		printf("\nAll checks passed.\n");
 	fflush(stdout);
 	return true;
 }
@@ -128,7 +128,7 @@ check_server(const CtlOptions *options, const char *name, CtlRecord *record, Ctl
 
 	record->had_extension = ask(changes, "SELECT extname FROM pg_catalog.pg_extension WHERE extname = $1", "pgraft") != NULL;
 	if (format == NULL || strtol(format, NULL, 10) != CATALOG_VERSION_NO)
-		obstruct(changes, psprintf("this pgraftctl belongs to another version than PostgreSQL %s, which the server runs",
+		obstruct(changes, psprintf("this pgraftctl was not built for PostgreSQL %s, which the server runs",
 								   setting(changes, "server_version")),
 				 "Install pgraft for the server's version, and use the pgraftctl from there.");
 	else if (ask(changes, "SELECT name FROM pg_catalog.pg_available_extensions WHERE name = $1", "pgraft") == NULL)
@@ -136,10 +136,10 @@ check_server(const CtlOptions *options, const char *name, CtlRecord *record, Ctl
 				 "Install the package, or run \"make install\" with PG_CONFIG set to the pg_config of this server.");
 	if (strcmp(ask(changes, "SELECT pg_catalog.pg_is_in_recovery()::text WHERE $1 <> ''", "now"), "true") == 0)
 		obstruct(changes, "this server is a standby",
-				 "First run this command where the primary is.  Then \"pgraftctl join\" makes this server a member without a new copy.");
+				 "First run this command on the primary's machine.  Then \"pgraftctl join\" makes this server a member without a new copy.");
 	if (strcmp(next_setting(changes, "port"), setting(changes, "port")) != 0)
 		obstruct(changes, "a change of \"port\" is pending restart",
-				 "Restart the server first, or take that change back.");
+				 "Restart the server first, or revert that change.");
 	if (!ctl_check_members_port(options, name))
 		changes->possible = false;
 }
@@ -155,7 +155,7 @@ check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *chan
 	{
 		if (access(directories[i], W_OK | X_OK) != 0)
 			obstruct(changes, psprintf("cannot write to directory \"%s\": %s", directories[i], strerror(errno)),
-					 "Run this command as the owner of the server, and give that user the directory.");
+					 "Run this command as the owner of the server, and make that user the owner of the directory.");
 	}
 }
 
@@ -372,7 +372,7 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 		   ctl_member_file(options->data_directory));
 	printf("In the database \"postgres\": the extension pgraft, and roles whose names begin with \"pgraft_\".\n");
 	if (standbys != NULL)
-		printf("These standbys follow the server.  Make them members with \"pgraftctl join\" afterwards: %s\n", standbys);
+		printf("These standbys stream from the server.  Make them members with \"pgraftctl join\" afterwards: %s\n", standbys);
 	printf("\nThe server is restarted once, with: %s\n", restart);
 }
 
@@ -411,7 +411,7 @@ print_tls(const CtlOptions *options, const CtlChanges *changes)
 	if (options->certificates == NULL || strcmp(setting(changes, "ssl"), "on") != 0)
 		return;
 	if (tls->certificate != NULL)
-		printf("\nThe server keeps the certificate that it shows to its clients, \"%s\".\n", tls->certificate);
+		printf("\nThe server keeps the certificate that it presents to its clients, \"%s\".\n", tls->certificate);
 	else
 		printf("\nThe member's certificate replaces \"%s\".  Clients that verify that one will refuse the server.\n"
 			   "To avoid that, use --server-certificate keep.\n", setting(changes, "ssl_cert_file"));

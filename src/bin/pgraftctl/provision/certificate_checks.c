@@ -122,11 +122,11 @@ ctl_report_server_tls(const CtlOptions *options, const CtlPrimaryTls *primary)
 	CtlServerTls own = ctl_member_tls(options);
 
 	if (own.certificate != NULL)
-		printf("PostgreSQL shows its clients the certificate \"%s\".\n", own.certificate);
+		printf("PostgreSQL presents the certificate \"%s\" to its clients.\n", own.certificate);
 	fflush(stdout);
 	if (own.certificate == NULL && primary->has_own_certificate)
 	{
-		pg_log_warning("the primary shows its clients a certificate of its own, but this server shows the member's");
+		pg_log_warning("the primary presents a certificate of its own to clients, but this server presents the member's");
 		pg_log_warning_detail("Clients that verify the certificate may refuse this server, also after a failover.");
 		pg_log_warning_hint("Set \"ssl_cert_file\" and \"ssl_key_file\" in \"%s\", and reload the server.",
 							ctl_member_file(options->data_directory));

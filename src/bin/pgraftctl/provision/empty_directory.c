@@ -48,12 +48,12 @@ ctl_check_no_member_runs(const char *members)
 		return true;
 	if (found == PGRAFT_PROBE_LISTENS)
 	{
-		pg_log_error("a server runs at %s, so the cluster exists already", place);
+		pg_log_error("a server is running at %s, so the cluster already exists", place);
 		pg_log_error_hint("\"pgraftctl run\" makes this server a member as soon as the cluster has a primary.  If a majority of the members is permanently lost, run \"pgraftctl recover\" on the member with the newest data.");
 	}
 	else
 	{
-		pg_log_error("could not find out whether a server runs at %s", place);
+		pg_log_error("could not determine whether a server is running at %s", place);
 		pg_log_error_hint("Start that machine or container first.");
 	}
 	return false;
@@ -157,7 +157,7 @@ find_primary(const CtlOptions *options)
 		servers_since = 0;
 		if (!said_empty)
 		{
-			pg_log_info("\"%s\" is empty, and no other member runs: waiting for a primary to copy", options->data_directory);
+			pg_log_info("\"%s\" is empty, and no other member is running: waiting for a primary to copy", options->data_directory);
 			pg_log_info_hint("If this cluster is new, create it with \"pgraftctl init\" on one member, once (in the container image: \"pgraft init\").");
 		}
 		said_empty = true;

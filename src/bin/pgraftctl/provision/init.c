@@ -89,7 +89,7 @@ static const CtlOption locale_option = {
 
 static const CtlOption locale_provider_option = {
 	.name = "locale-provider", .argument = "NAME",
-	.text = "`libc`, `icu`, or from PostgreSQL 17 on `builtin`",
+	.text = "`libc`, `icu`, or `builtin` (PostgreSQL 17 and later)",
 	.kind = CTL_VALUE_TEXT, .variable = &new_database.locale_provider,
 	.choices = "libc|icu|builtin", .is_newer = true
 };
@@ -102,13 +102,13 @@ static const CtlOption icu_locale_option = {
 
 static const CtlOption checksums_option = {
 	.name = "data-checksums",
-	.text = "use checksums on data pages (default from PostgreSQL 18 on)",
+	.text = "use checksums on data pages (default in PostgreSQL 18 and later)",
 	.kind = CTL_VALUE_FLAG, .variable = &new_database.checksums, .is_newer = true
 };
 
 static const CtlOption no_checksums_option = {
 	.name = "no-data-checksums",
-	.text = "use no checksums on data pages",
+	.text = "do not use checksums on data pages",
 	.kind = CTL_VALUE_FLAG, .variable = &new_database.no_checksums, .is_newer = true
 };
 
@@ -127,8 +127,8 @@ static const CtlOption networks_option = {
 
 static const CtlOption members_option = {
 	.name = "members", .argument = "HOSTS",
-	.text = "all future members; create no cluster if a server runs at one of these hosts, or if one does"
-	" not answer",
+	.text = "all future members; do not create a cluster if a server is running on one of these hosts, or if "
+	"one does not answer",
 	.take = take_members
 };
 
@@ -216,7 +216,7 @@ init_member(CtlOptions *options, const CtlNewDatabase *database)
 		!ctl_note_progress(options, name, administrator_login(options), true) ||
 		(options->no_start && ctl_stop_server(options->data_directory) != CTL_OK))
 		return CTL_FAILED;
-	printf(past.is_complete ? "Member %d (\"%s\") of cluster \"%s\" exists already, on port %d.\n" :
+	printf(past.is_complete ? "Member %d (\"%s\") of cluster \"%s\" already exists, on port %d.\n" :
 		   "Member %d (\"%s\") is the primary of cluster \"%s\", on port %d.\n",
 		   options->node_id, name, options->cluster_id, options->postgres_port);
 	if (options->members == NULL)

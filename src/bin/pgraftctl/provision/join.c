@@ -179,7 +179,7 @@ ctl_join(CtlOptions *options)
 	if (options->certificates != NULL && !ctl_joins_as_witness(options))
 		ctl_report_server_tls(options, &tls);
 	printf("Member %d (\"%s\") %s, on port %d.\n", options->node_id, name,
-		   ctl_joins_as_witness(options) ? "is a witness" : "follows the primary", options->postgres_port);
+		   ctl_joins_as_witness(options) ? "is a witness" : "streams from the primary", options->postgres_port);
 	return CTL_OK;
 }
 
@@ -316,7 +316,7 @@ fill_data_directory(const CtlOptions *options, const char *name, const CtlPast *
 			 * log in
 			 */
 			source->conninfo = psprintf("%s %s", ctl_member_conninfo(options, name), source->tcp_address);
-			printf(options->with != NULL ? "Restoring a backup, to follow %s ...\n" : "Cloning %s ...\n",
+			printf(options->with != NULL ? "Restoring a backup, to stream from %s ...\n" : "Cloning %s ...\n",
 				   source->tcp_address);
 			fflush(stdout);
 			filled = options->with != NULL ?
@@ -448,7 +448,7 @@ refuse_unrepaired(const CtlOptions *options, const CtlPast *past)
 	if (!past->is_complete || !ctl_exists(past->directory, "rejoin") ||
 		!ctl_try_lock_supervisor(options->data_directory))
 		return false;
-	pg_log_error("this member can log in, but cannot follow the primary with its present data");
+	pg_log_error("this member can log in, but cannot stream from the primary with its current data");
 	pg_log_error_hint("To repair it, run: %s rejoin -D %s", ctl_program(),
 					  ctl_shell_word(options->data_directory));
 	return true;
@@ -516,7 +516,7 @@ wait_until_it_follows(const CtlOptions *options, const char *name, const char *l
 	PQfinish(own);
 	if (!follows)
 	{
-		pg_log_error("gave up waiting for the new member to follow the primary");
+		pg_log_error("gave up waiting for the new member to stream from the primary");
 		pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
 	}
 	return follows;

@@ -85,7 +85,7 @@ ctl_fill_with(const CtlOptions *options, const CtlSource *source)
 	slot = ctl_hold_wal(source->conninfo, id);
 	code = ctl_run_child(&child, argv);
 	if (code != 0)
-		pg_log_error("the command of --with failed with exit code %d: %s", code, options->with);
+		pg_log_error("the --with command failed with exit code %d: %s", code, options->with);
 	if (code == 0 && check_database(directory, source->conninfo))
 	{
 		/* a copy knows by that list that it is none of the members */
@@ -106,16 +106,16 @@ check_database(const char *data_directory, const char *conninfo)
 	bool		good;
 
 	if (!ctl_exists(data_directory, CTL_CONTROL_FILE))
-		return ctl_fail("the command of --with succeeded, but there is no database in \"%s\"", data_directory);
+		return ctl_fail("the --with command succeeded, but there is no database in \"%s\"", data_directory);
 	restored = psprintf("%llu", (unsigned long long) get_controlfile(data_directory, &good)->system_identifier);
 	connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
 	wanted = ctl_ask_text(connection, "IDENTIFY_SYSTEM", ANSWER_SECONDS);
 	good = wanted != NULL && strcmp(wanted, restored) == 0;
 	if (wanted == NULL)
-		pg_log_error("could not ask the primary which database it has: %s", ctl_reason(connection));
+		pg_log_error("could not query the system identifier of the primary: %s", ctl_reason(connection));
 	else if (!good)
 	{
-		pg_log_error("the command of --with restored another database than the cluster's");
+		pg_log_error("the --with command restored a database that is not the cluster's");
 		pg_log_error_detail("Its system identifier is %s, and the cluster's is %s.", restored, wanted);
 	}
 	PQfinish(connection);

@@ -95,7 +95,7 @@ connect_as_superuser(const char *login, const char *place)
 
 	if (PQstatus(connection) == CONNECTION_OK)
 		return connection;
-	pg_log_warning("could not ask for old settings and replication slots: %s", ctl_reason(connection));
+	pg_log_warning("could not query old settings and replication slots: %s", ctl_reason(connection));
 	PQfinish(connection);
 	return NULL;
 }
@@ -134,7 +134,7 @@ ctl_forget_old_primary(const CtlStandby *standby)
 			pg_log_error_hint("Remove \"%s\" from \"%s\", and retry the command.", PQgetvalue(standby->lines, i, 2), path);
 			return false;
 		}
-		printf("Made a comment of \"%s\" in \"%s\".\n", PQgetvalue(standby->lines, i, 2), path);
+		printf("Commented out \"%s\" in \"%s\".\n", PQgetvalue(standby->lines, i, 2), path);
 	}
 	return true;
 }
@@ -166,7 +166,7 @@ report_slots(PGconn *connection, const char *server)
 		return;
 	fflush(stdout);
 	pg_log_warning("%s has unused replication slots, which keep WAL", server);
-	pg_log_warning_hint("If nobody needs them, run on %s: SELECT %s;", server, calls);
+	pg_log_warning_hint("If they are not needed, run on %s: SELECT %s;", server, calls);
 }
 
 static void

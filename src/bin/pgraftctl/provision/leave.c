@@ -71,9 +71,9 @@ const CtlCommand ctl_cmd_leave = {
 	.summary = "make a member an ordinary PostgreSQL server again",
 	.details = "Takes the server of `DIR` out of its cluster.  The last member continues as an ordinary "
 	"primary, after one restart.  A standby becomes an independent copy, and stays stopped, "
-	"so that no client takes it for the primary.\n"
-	"`--from` says how a superuser logs in to the primary.  Only there can a standby's login "
-	"role be dropped.",
+	"so that clients do not mistake it for the primary.\n"
+	"`--from` specifies a superuser connection to the primary, which is needed to drop a standby's login "
+	"role.",
 	.example = "leave -D /srv/pg/data --drop-extension",
 	.see = "[leave the cluster](../deploy/existing-database.md#leave-the-cluster)",
 	.options = {
@@ -107,7 +107,7 @@ run_leave(CtlOptions *options)
 	{
 		if (past.node_id == 0)
 		{
-			printf("The server in \"%s\" is no member of a cluster.\n", options->data_directory);
+			printf("The server in \"%s\" is not a member of a cluster.\n", options->data_directory);
 			return CTL_OK;
 		}
 		if (!can_change_files(options->data_directory, &record) || !leave_cluster(options, &past, &leaving))
@@ -161,10 +161,10 @@ static bool
 leave_as_last(const CtlOptions *options, const char *members)
 {
 	if (members == NULL)
-		return ctl_confirm_local(options, "Restart {server} as an ordinary PostgreSQL, without a cluster?");
+		return ctl_confirm_local(options, "Restart {server} as an ordinary PostgreSQL server, without a cluster?");
 	pg_log_error("the server in \"%s\" is the primary of a cluster that has other members: %s",
 				 options->data_directory, members);
-	pg_log_error_hint("Make another server the primary with \"%s\", and retry the command.  To end the cluster, let the other members leave first.",
+	pg_log_error_hint("Make another server the primary with \"%s\", and retry the command.  To dissolve the cluster, let the other members leave first.",
 					  ctl_own_command(options->data_directory, "switchover"));
 	return false;
 }
@@ -330,11 +330,12 @@ report(const CtlOptions *options, const char *start, bool follows)
 {
 	if (!follows)
 	{
-		printf("The server in \"%s\" is an ordinary PostgreSQL now.\n", options->data_directory);
+		printf("The server in \"%s\" is now an ordinary PostgreSQL server.\n", options->data_directory);
 		return;
 	}
-	printf("The data in \"%s\" belongs to an ordinary PostgreSQL now, which accepts writes.  It is stopped.\n"
+	printf("The data in \"%s\" now belongs to an ordinary PostgreSQL server, which accepts writes.  It is "
+		   "stopped.\n"
 		   "Before you start it, remove it from the connection strings of the cluster's clients, and let it\n"
-		   "archive its WAL to another place than the cluster's.  To start it, run:\n  %s\n",
+		   "archive its WAL to a different location than the cluster does.  To start it, run:\n  %s\n",
 		   options->data_directory, start);
 }

@@ -35,9 +35,9 @@ const CtlCommand ctl_cmd_add = {
 	.group = CTL_GROUP_MEMBERS,
 	.arguments = "ID ADDRESS PORT",
 	.summary = "add a running server as a member",
-	.details = "Adds a server that runs with `pgraft.node_id = ID` and belongs to no cluster yet.\n"
+	.details = "Adds a server that runs with `pgraft.node_id = ID` and does not belong to a cluster yet.\n"
 	"In HA mode use `pgraftctl join` for a member with data, also after `remove`.  `add` "
-	"creates no login role, so the member would get no WAL.",
+	"does not create a login role, so the member would get no WAL.",
 	.example = "add -h db1 2 10.0.0.2 7001",
 	.options = {CTL_OPTS_CONNECTION, &ctl_opt_role},
 	.run_connected = run_add
@@ -51,7 +51,7 @@ const CtlCommand ctl_cmd_remove = {
 	.details = "Removes a member from the cluster.  The removed server stops streaming from the primary,"
 	" and its replication slots and its login role are dropped.  Sessions of that role are "
 	"terminated on all members.  `pgraft_remove_node()` leaves the role, and `pgraft_health` "
-	"on the primary says so.\n"
+	"on the primary reports it.\n"
 	"`ID` is the number or the name of a member.",
 	.example = "remove -h db1 node3",
 	.options = {CTL_OPTS_CONNECTION, &ctl_opt_yes},

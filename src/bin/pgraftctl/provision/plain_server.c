@@ -165,7 +165,7 @@ ctl_check_plain(const char *data_directory, const CtlRecord *record)
 	}
 	if (mode != NULL && pg_strcasecmp(mode, "ha") == 0 && libraries != NULL && ctl_names_pgraft(libraries))
 	{
-		pg_log_error("the server would start in HA mode again, because another file than \"pgraft.conf\" sets \"pgraft.mode\"");
+		pg_log_error("the server would start in HA mode again, because a file other than \"pgraft.conf\" sets \"pgraft.mode\"");
 		pg_log_error_hint("The view pg_file_settings shows the line.  Remove it, and retry the command.");
 		return false;
 	}

@@ -43,7 +43,7 @@ static const CtlOption username = {
 
 static const CtlOption password_file = {
 	.name = "password-file", .argument = "FILE",
-	.text = "file with that role's password in its first line; `-` is standard input",
+	.text = "file with that role's password on its first line; `-` is standard input",
 	.take = take_password
 };
 
@@ -67,25 +67,25 @@ static const CtlOption tls_name = {
 
 static const CtlOption listen_addresses = {
 	.name = "listen", .argument = "ADDRESSES",
-	.text = "where clients connect, with commas, or `*` (default 127.0.0.1)",
+	.text = "comma-separated addresses to listen on, or `*` (default 127.0.0.1)",
 	.kind = CTL_VALUE_TEXT, .variable = &proxy.listen
 };
 
 static const CtlOption write_port = {
 	.name = "write-port", .argument = "PORT",
-	.text = "port that leads to the primary (default 6432)",
+	.text = "port for connections to the primary (default 6432)",
 	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_WRITE_PORT]
 };
 
 static const CtlOption read_port = {
 	.name = "read-port", .argument = "PORT",
-	.text = "port that leads to the standbys (default 6433)",
+	.text = "port for connections to the standbys (default 6433)",
 	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_READ_PORT]
 };
 
 static const CtlOption session_port = {
 	.name = "session-port", .argument = "PORT",
-	.text = "a further port to the primary in session mode, for dumps, migrations and `LISTEN` (default: none)",
+	.text = "an additional port for the primary in session mode, for dumps, migrations and `LISTEN` (default: none)",
 	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_SESSION_PORT],
 	.is_newer = true
 };
@@ -98,25 +98,25 @@ static const CtlOption http_port = {
 
 static const CtlOption max_lag = {
 	.name = "max-lag", .argument = "MEGABYTES",
-	.text = "most WAL that a standby with readers may lack (default 16)",
+	.text = "maximum lag of a standby that serves readers (default 16)",
 	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &proxy.max_lag_mb
 };
 
 static const CtlOption pool_mode = {
 	.name = "pool-mode", .argument = "MODE",
-	.text = "a client has a server connection for a `transaction` (default) or its `session`",
+	.text = "assign a server connection to a client for a `transaction` (default) or its `session`",
 	.kind = CTL_VALUE_TEXT, .variable = &proxy.pool_mode, .choices = "transaction|session"
 };
 
 static const CtlOption pool_size = {
 	.name = "pool-size", .argument = "N",
-	.text = "most connections to a server for each port, database and role (default 20, in session mode 100)",
+	.text = "maximum connections to a server per port, database and role (default 20, in session mode 100)",
 	.kind = CTL_VALUE_NUMBER, .maximum = CTL_MAX_POOL_SIZE, .variable = &proxy.pool_size
 };
 
 static const CtlOption timeout = {
 	.name = "timeout", .letter = 't', .argument = "SECONDS",
-	.text = "longest time that a client waits for a server (default 60)",
+	.text = "maximum time that a client waits for a server (default 60)",
 	.kind = CTL_VALUE_SECONDS, .variable = &proxy.wait_seconds
 };
 
@@ -134,13 +134,13 @@ static const CtlOption log_logins = {
 
 static const CtlOption pgbouncer_setting = {
 	.name = "pgbouncer-setting", .argument = "NAME=VALUE",
-	.text = "a further setting of PgBouncer; can be repeated",
+	.text = "an additional PgBouncer setting; can be repeated",
 	.take = take_setting, .is_newer = true
 };
 
 static const CtlOption print = {
 	.name = "print",
-	.text = "start nothing, and print a configuration that works without this command",
+	.text = "print a configuration that works without this command, and exit",
 	.kind = CTL_VALUE_FLAG, .variable = &prints
 };
 
@@ -155,11 +155,11 @@ const CtlCommand ctl_cmd_proxy = {
 	.group = CTL_GROUP_OTHER,
 	.required = "--from HOST",
 	.summary = "give applications one address for the cluster",
-	.details = "Runs PgBouncer, and leads one port to the primary and one to the standbys.  "
+	.details = "Runs PgBouncer, and routes one port to the primary and one to the standbys.  "
 	"Clients log in with the roles and passwords of the database.  They wait while there is no primary.  "
-	"In transaction mode, a switchover or a rolling restart fails no transaction.\n"
+	"In transaction mode, no transaction fails during a switchover or a rolling restart.\n"
 	"The proxy finds all members through `--from`, and waits if none answers.  With `--directory` it "
-	"remembers them for its next start with the same `--from`.  SIGTERM stops it.  SIGHUP loads its password and its certificate again.\n"
+	"remembers them for its next start with the same `--from`.  SIGTERM stops it.  SIGHUP reloads its password and its certificate.\n"
 	"With `--print` and `--directory`, the files are written into `DIR`.",
 	.example = "proxy --from 10.0.0.1 --certificates /etc/pgraft --password-file /etc/pgraft/proxy.password",
 	.see = "[one address for applications](../connect/proxy.md)",

@@ -89,8 +89,8 @@ ctl_lock_out_old_clients(const CtlProxy *proxy, CtlPooler *pooler, int64 now)
 		n_chosen += chosen[row];
 	}
 	if (n_chosen > 0 && ctl_close_sockets(proxy, pooler, sockets, chosen))
-		pg_log_info(ngettext("%s: disconnected %d client that had logged in with a former password",
-							 "%s: disconnected %d clients that had logged in with a former password", n_chosen),
+		pg_log_info(ngettext("%s: disconnected %d client that had logged in with an old password",
+							 "%s: disconnected %d clients that had logged in with an old password", n_chosen),
 					ctl_port_names[pooler->config.port], n_chosen);
 	for (int i = 0; i < pooler->n_old_clients; i++)
 	{

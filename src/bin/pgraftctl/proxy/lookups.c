@@ -58,7 +58,7 @@ ctl_reject_stranded_clients(const CtlProxy *proxy, CtlPooler *pooler, PGresult *
 			if (!has_retried(pooler->sockets, sockets, database))
 				continue;
 		}
-		pg_log_warning("clients of database \"%s\" are turned away, because role \"%s\" cannot log in to it",
+		pg_log_warning("clients of database \"%s\" are rejected, because role \"%s\" cannot log in to it",
 					   database, proxy->user);
 		pg_log_warning_hint("If the database exists, that role needs CONNECT and a line in \"pg_hba.conf\".");
 		kill_database(pooler, database);

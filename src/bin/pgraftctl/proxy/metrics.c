@@ -42,10 +42,10 @@ static void add_up_port(CtlPort port, double *figures);
 static void append_head(PQExpBuffer text, const char *name, const char *type, const char *help);
 
 static const Metric port_metrics[N_FIGURES] = {
-	{"servers", "gauge", "Servers to which the port leads.", ""},
-	{"route_changes_total", "counter", "Changes of the servers to which the port leads.", ""},
+	{"servers", "gauge", "Servers to which the port is routed.", ""},
+	{"route_changes_total", "counter", "Changes of the servers to which the port is routed.", ""},
 	{"clients", "gauge", "Connected clients.", ""},
-	{"waiting_clients", "gauge", "Clients that wait for a server connection.", ""},
+	{"waiting_clients", "gauge", "Clients waiting for a server connection.", ""},
 	{"longest_wait_seconds", "gauge", "How long the first of the waiting clients has waited.", ""},
 	{"server_connections", "gauge", "Connections to servers.", ",state=\"active\""},
 	{"server_connections", NULL, NULL, ",state=\"idle\""},
@@ -61,7 +61,7 @@ ctl_why_not_ready(void)
 		is_served[ctl_poolers[i].config.port] |= ctl_poolers[i].is_running;
 	for (int i = 0; i < ctl_n_poolers; i++)
 		if (!is_served[ctl_poolers[i].config.port])
-			return "not ready: PgBouncer does not run\n";
+			return "not ready: PgBouncer is not running\n";
 	if (ctl_proxy_password_is_refused())
 		return "not ready: the primary refuses the proxy's password\n";
 	return ctl_is_logged_in() ? NULL : "not ready: the proxy is not logged in to its cluster; see its log\n";

@@ -169,7 +169,7 @@ ctl_kill_pooler(CtlPooler *pooler)
 		return;
 	(void) ctl_end_child(&pooler->child, SIGKILL);
 	pooler->is_running = false;
-	pg_log_warning("PgBouncer for \"%s\" has stopped, and is started again", ctl_port_names[pooler->config.port]);
+	pg_log_warning("PgBouncer for \"%s\" has stopped, and is being restarted", ctl_port_names[pooler->config.port]);
 }
 
 /*

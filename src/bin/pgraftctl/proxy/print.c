@@ -124,7 +124,7 @@ read_checked_member(CtlProxy *proxy, const char *login, CheckedMember *member)
 	proxy->has_old_member = proxy->has_old_member || PQgetvalue(row, 0, 2)[0] == 't';
 	if (ctl_number_of(member->http_port) != 0)
 		return true;
-	pg_log_error("server %s:%s answers no health checks", member->host, member->port);
+	pg_log_error("server %s:%s does not answer health checks", member->host, member->port);
 	pg_log_error_hint("An HAProxy that runs without pgraftctl needs \"pgraft.http_port\" on each member.");
 	return false;
 }

@@ -104,7 +104,7 @@ warn_of_old_pgbouncer(const CtlProxy *proxy)
 {
 	if (proxy->version >= CTL_PGBOUNCER_CURRENT)
 		return;
-	pg_log_warning("this PgBouncer is older than 1.24, and has faults that the proxy cannot work around");
+	pg_log_warning("this PgBouncer is older than 1.24, and has bugs that the proxy cannot work around");
 	if (proxy->version < CTL_PGBOUNCER_HAS_PEERS)
 		pg_log_warning_detail("A client that exits while it cancels a query can disconnect all clients of its port.  Readers cannot always cancel a query.");
 	if (proxy->version < CTL_PGBOUNCER_TRACKS)
@@ -114,7 +114,7 @@ warn_of_old_pgbouncer(const CtlProxy *proxy)
 	pg_log_warning_detail("After a role has reached its connection limit, the next switchover can fail a transaction.  Keep --pool-size within the limit.");
 	if (!ctl_can_close_sockets(proxy, &ctl_poolers[0]))
 		pg_log_warning_detail("This system forbids pidfd_getfd().  So a frozen primary costs all clients their connections, "
-							  "and only a restart of the proxy locks out a former password.");
+							  "and only a restart of the proxy locks out an old password.");
 	pg_log_warning_hint("Debian 13 and apt.postgresql.org have a newer PgBouncer.");
 }
 
@@ -133,7 +133,7 @@ reload(const CtlOptions *options, CtlProxy *proxy)
 		ctl_schedule_password_check();
 	}
 	else
-		pg_log_warning("the proxy keeps its present password");
+		pg_log_warning("the proxy keeps its current password");
 	for (int i = 0; i < ctl_n_poolers; i++)
 		ctl_poolers[i].route.needs_reload = true;
 }
@@ -145,7 +145,7 @@ reload(const CtlOptions *options, CtlProxy *proxy)
 static void
 adapt_to_old_member(const CtlProxy *proxy)
 {
-	pg_log_warning("a member runs release 1.2 of pgraft, so the proxy accepts no further startup parameters");
+	pg_log_warning("a member runs release 1.2 of pgraft, so the proxy does not accept additional startup parameters");
 	pg_log_warning_detail("That member does not refuse pg_dump in transaction mode.");
 	pg_log_warning_hint("Upgrade all members, and then restart the proxy.");
 	for (int i = 0; i < ctl_n_poolers && proxy->version >= CTL_PGBOUNCER_TRACKS; i++)

@@ -384,7 +384,7 @@ verify(CtlWatch *watch, const char *uid, int64 now)
 	{
 		snprintf(reason, sizeof(reason), "it belongs to another cluster; to use that one, change --from, "
 				 "or remove the file \"%s/members\" and restart the proxy", proxy->directory);
-		lose(watch, verdict == CTL_IDENTITY_FOREIGN ? reason : "it belongs to no cluster yet", now);
+		lose(watch, verdict == CTL_IDENTITY_FOREIGN ? reason : "it does not belong to a cluster yet", now);
 		return false;
 	}
 	if (verdict == CTL_IDENTITY_SUCCESSOR)

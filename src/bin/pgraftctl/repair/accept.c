@@ -36,8 +36,8 @@ const CtlCommand ctl_cmd_accept = {
 	.summary = "confirm that a moved consensus directory is the original",
 	.details = "Lets a member vote again after its consensus directory was moved or restored.  First "
 	"make sure that no other server uses a copy of this directory.\n"
-	"It also lets a member continue whose cluster `recover` has replaced by mistake.  A "
-	"member that was told of its removal forgets that at its next start.",
+	"It also lets a member continue if `recover` replaced its cluster by mistake.  A "
+	"member that was notified of its removal forgets the removal at its next start.",
 	.example = "accept -D /srv/pg/data",
 	.see = "[disaster recovery](../operate/disaster-recovery.md)",
 	.options = {CTL_OPTS_SERVER, &ctl_opt_yes},
@@ -96,7 +96,7 @@ confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_t
 {
 	if (identity->replaced_by != 0 &&
 		!ctl_confirm(options,
-					 psprintf("\"pgraftctl recover\" has replaced cluster \"%s\" of member %u, and member %u belongs to the new one.  The old one lacks what was written there.  One of its members that starts again is a second primary, and can stop the old cluster.  Are they all stopped, and their directories emptied?",
+					 psprintf("\"pgraftctl recover\" has replaced cluster \"%s\" of member %u, and member %u belongs to the new one.  The old cluster lacks the data written to the new one.  If a member of the new cluster starts again, it is a second primary and can stop the old cluster.  Are they all stopped, and their directories emptied?",
 							  identity->cluster_id, identity->node_id, identity->replaced_by)))
 		return false;
 	if (identity->removed &&

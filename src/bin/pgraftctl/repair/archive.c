@@ -48,7 +48,7 @@ static bool run_command(const Archive *archive, const char *command, const char 
 static const CtlCommand retry_command = {
 	.name = "archive retry",
 	.required = "-D DIR",
-	.summary = "archive the refused files, or find that the archive has them",
+	.summary = "archive the refused files, or confirm that the archive has them",
 	.details = "Compares each refused file with the archive through `restore_command`, and otherwise runs "
 	"`archive_command` for it.  Removes the member's copy if the archive has the same file, or accepts it.  "
 	"Fails if a file is left.  Both commands run with your environment.",
@@ -77,7 +77,7 @@ const CtlCommand ctl_cmd_archive = {
 	.group = CTL_GROUP_SERVER,
 	.summary = "resolve WAL files that the archive has refused",
 	.details = "A member keeps a copy of each WAL file that the archive refuses, and continues with later "
-	"files.  Health warns with `archive_refused` until no copy is left.",
+	"files.  The health warning `archive_refused` remains until no copies are left.",
 	.example = "archive retry -D /srv/pg/data",
 	.see = "[refused files](../operate/backups.md#files-that-the-archive-refuses)",
 	.options = {CTL_OPTS_SERVER},
@@ -143,7 +143,7 @@ run_discard(CtlOptions *options)
 	for (char **name = names; *name != NULL; name++)
 		removed &= ctl_remove_file(psprintf("%s/%s", directory, *name));
 	if (removed)
-		printf("The copies are deleted.\n");
+		printf("The copies were deleted.\n");
 	return removed ? CTL_OK : CTL_FAILED;
 }
 
@@ -167,7 +167,7 @@ list_copies(const CtlOptions *options, char **directory)
 		n++;
 	qsort(names, n, sizeof(*names), pg_qsort_strcmp);
 	if (n == 0)
-		printf("Nothing to do: this member keeps no file that the archive has refused.\n");
+		printf("Nothing to do: this member has no files that the archive has refused.\n");
 	return names;
 }
 

@@ -135,7 +135,7 @@ ask_source(const char *conninfo, CtlPlan *plan)
 		good = PQresultStatus(result) == PGRES_TUPLES_OK && take_spaces(result, plan);
 	}
 	if (!good && !ctl_end_requested)
-		pg_log_error("could not ask for the size of the primary: %s",
+		pg_log_error("could not query the size of the primary: %s",
 					 PQresultStatus(result) == PGRES_FATAL_ERROR && result != NULL ?
 					 PQresultErrorMessage(result) : ctl_reason(connection));
 	silent = result == NULL && ctl_is_silent(connection);

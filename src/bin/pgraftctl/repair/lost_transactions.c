@@ -84,7 +84,7 @@ ctl_keep_given_up(const CtlOptions *options)
 	half = psprintf("%s.half", copy);
 	if (!check_space(directory, copy))
 		return false;
-	printf("A failover has given up transactions that this server has.  Keeping its data in \"%s\" ...\n", copy);
+	printf("A failover has discarded transactions that this server has.  Keeping its data in \"%s\" ...\n", copy);
 	fflush(stdout);
 	(void) ctl_remove_tree(half);
 	if (!copy_data(directory, half) || !ctl_move_tree(half, copy) || fsync_parent_path(copy) != 0)
@@ -130,9 +130,9 @@ check_space(const char *data_directory, const char *copy)
 	size += size / 10;
 	if (ctl_free_space(parent, &free_bytes) && free_bytes + ctl_tree_size(psprintf("%s.half", copy)) >= size)
 		return true;
-	pg_log_error("a failover has given up transactions that this server has, and there is no space to keep its data");
+	pg_log_error("a failover has discarded transactions that this server has, and there is no space to keep its data");
 	pg_log_error_detail("A copy needs %llu MB in \"%s\".", (unsigned long long) (size / MEGABYTE), parent);
-	pg_log_error_hint("Make space, or read what you need from this server and then discard its data with \"pgraftctl reinit %s\".",
+	pg_log_error_hint("Free some disk space, or read what you need from this server and then discard its data with \"pgraftctl reinit %s\".",
 					  ctl_read_member_id(data_directory));
 	return false;
 }

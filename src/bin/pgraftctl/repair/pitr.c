@@ -80,7 +80,7 @@ ctl_report_restored(const char *data_directory)
 	pg_log_warning("the server in \"%s\" was restored to a point in time, but the cluster continues with other data",
 				   data_directory);
 	pg_log_warning_detail("The restored data can be read.  It is not replaced automatically.");
-	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D %s\".  To give the restored data up, stop this supervisor and run \"%s rejoin -D %s\".",
+	pg_log_warning_hint("To let all members continue with the restored data, run \"%s restore -D %s\".  To discard the restored data, stop this supervisor and run \"%s rejoin -D %s\".",
 						ctl_program(), ctl_shell_word(data_directory),
 						ctl_program(), ctl_shell_word(data_directory));
 }
@@ -152,7 +152,7 @@ ctl_look_for_restore(const char *data_directory)
 		return;
 	if (all_are_down(directory))
 	{
-		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member runs: the cluster will continue with this data",
+		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member is running: the cluster will continue with this data",
 					data_directory);
 		(void) ctl_wish_restored(data_directory, false, 0);
 		return;

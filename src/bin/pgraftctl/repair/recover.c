@@ -53,7 +53,7 @@ const CtlCommand ctl_cmd_recover = {
 	"after the server was restored to a point in time.  First stop the other members.  In HA "
 	"mode this server becomes the primary.  Data that it lacks is lost.  If the other members"
 	" still work, there are two clusters afterwards: a split brain.  Before it asks for "
-	"confirmation, the command shows how much data each member has that still answers.",
+	"confirmation, the command shows how much data each reachable member has.",
 	.example = "recover -D /srv/pg/data",
 	.see = "[disaster recovery](../operate/disaster-recovery.md)",
 	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout, &ctl_opt_yes},

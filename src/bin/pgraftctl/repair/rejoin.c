@@ -58,7 +58,7 @@ static bool wait_for_checkpoint(CtlSource *source, int seconds);
 
 static const CtlOption force_option = {
 	.name = "force",
-	.text = "copy the primary even if this server does not need it",
+	.text = "clone the primary even if this server does not need it",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force)
 };
 
@@ -196,7 +196,7 @@ may_follow(const CtlOptions *options)
 static bool
 try_to_start(const CtlOptions *options)
 {
-	printf("Starting the server in \"%s\", which says whether it can follow ...\n", options->data_directory);
+	printf("Starting the server in \"%s\", to check whether it can stream from the primary ...\n", options->data_directory);
 	fflush(stdout);
 	return ctl_start_server(options->data_directory, NULL, options->timeout_seconds) == CTL_OK ||
 		ctl_server_is_running(options->data_directory);
@@ -247,7 +247,7 @@ decide_to_copy(const CtlOptions *options, int *code)
 		pg_log_error("the cluster of the server in \"%s\" has no primary", options->data_directory);
 	else
 	{
-		pg_log_error("could not find out whether the server in \"%s\" needs a repair: %s",
+		pg_log_error("could not determine whether the server in \"%s\" needs a repair: %s",
 					 options->data_directory,
 					 own.role != NULL ? psprintf("its role is \"%s\"", own.role) :
 					 own.reason != NULL ? own.reason : "it does not accept connections");
@@ -275,7 +275,7 @@ wait_until_settled(const CtlOptions *options, CtlOwn *own)
 		if (is_settled(own) || ctl_end_requested || (own->rival && waited >= RIVAL_MS) ||
 			waited >= (int64) options->timeout_seconds * 1000)
 			return is_settled(own);
-		ctl_say_waiting(&wait, "this server to report whether it follows the primary",
+		ctl_say_waiting(&wait, "this server to report whether it streams from the primary",
 						own->role != NULL ? psprintf("Its role is \"%s\".", own->role) : own->reason,
 						options->timeout_seconds);
 		ctl_pause(LOOK_AGAIN_MS);
@@ -300,7 +300,7 @@ examine_follower(const CtlOptions *options, CtlOwn *own, int *code)
 	ctl_look_at_own(options->data_directory, own);
 	if (own->role != NULL && !own->follows && !own->is_primary && is_settled(own))
 		return true;
-	printf("Nothing to do: this server follows the primary.\n");
+	printf("Nothing to do: this server streams from the primary.\n");
 	fflush(stdout);
 	if (own->rival)
 		(void) look_for_rival(options);

@@ -182,13 +182,13 @@ wait_for_role(const CtlOptions *options)
 		else if (own.role != NULL && strcmp(own.role, "sealed") == 0 && ctl_now_ms() - led_at >= ALONE_MS)
 		{
 			printf("The data is restored.  Start the other members now, with \"pgraftctl run\" or \"pgraftctl rejoin\".\n"
-				   "This server becomes the primary when a majority runs, and the others take over its data.\n");
+				   "This server becomes the primary when a majority is running, and the others take over its data.\n");
 			return CTL_OK;
 		}
 		ctl_pause(200);
 	}
 	pg_log_error("the data is restored, but this server did not become the primary in time");
-	pg_log_error_hint("See \"pgraftctl status -D %s\".  The request stays in force, so the server keeps trying.",
+	pg_log_error_hint("See \"pgraftctl status -D %s\".  The request stays in effect, so the server keeps trying.",
 					  ctl_shell_word(options->data_directory));
 	return CTL_FAILED;
 }

@@ -55,7 +55,7 @@ ctl_locate_server(CtlOptions *options, bool may_be_new)
 	{
 		exec_program_of(major, options->data_directory, options->command_line);
 		pg_log_error("the server has PostgreSQL %s, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, major);
-		pg_log_error_hint("Install pgraft for PostgreSQL %s, and use the pgraftctl beside its programs.", major);
+		pg_log_error_hint("Install pgraft for PostgreSQL %s, and use the pgraftctl in its bin directory.", major);
 		return false;
 	}
 	return options->packaged == NULL || take_cluster(options, may_be_new);

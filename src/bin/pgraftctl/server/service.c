@@ -180,7 +180,7 @@ ctl_start_in_service(const char *data_directory, int timeout_seconds)
 	argv[5] = unit = psprintf("postgresql@%s-%s", version, name);
 	if (ctl_capture(argv) != NULL && wait_for_postmaster(data_directory, unit, timeout_seconds))
 		return unit;
-	pg_log_warning("starting the server outside of its service, because \"sudo -n systemctl restart --no-block %s\" did not start it", unit);
+	pg_log_warning("starting the server outside its service, because \"sudo -n systemctl restart --no-block %s\" did not start it", unit);
 	pg_log_warning_hint("systemctl cannot stop this server.  To hand it over, run \"pg_ctlcluster %s %s stop && sudo systemctl start %s\".",
 						version, name, unit);
 	return NULL;

@@ -46,12 +46,12 @@ const CtlCommand ctl_cmd_history = {
 	.name = "history",
 	.group = CTL_GROUP_SHOW,
 	.arguments = "[CLUSTER]",
-	.summary = "show each primary, since when and why",
-	.details = "Shows the newest 64 changes of the primary, oldest first: when and why each happened, "
+	.summary = "show when and why the primary changed",
+	.details = "Shows the last 64 changes of the primary, oldest first: when and why each happened, "
 	"and how long it took.  That time includes the detection and any wait for members.\n"
 	"`old_primary` and `new_primary` are numbers of members.  `new_primary_name` is empty if "
 	"that member was removed.  `possible_loss` is empty unless acknowledged transactions may "
-	"have been lost: in mode async, or with `--allow-data-loss`.  It counts the WAL that is "
+	"have been lost: in async mode, or with `--allow-data-loss`.  It counts the WAL that is "
 	"known to be missing, or says `unknown`.  The old primary may have written more.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "history -h db1",
@@ -101,7 +101,7 @@ const CtlCommand ctl_cmd_log = {
 	.arguments = "[FROM [TO]]",
 	.summary = "show entries of the consensus log",
 	.details = "Shows the committed log entries from position `FROM` to position `TO` that are still "
-	"kept.",
+	"retained.",
 	.example = "log -h db1 100 120",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
 	.only_prints = true,

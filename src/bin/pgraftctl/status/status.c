@@ -103,8 +103,8 @@ const CtlCommand ctl_cmd_list = {
 	.name = "list",
 	.group = CTL_GROUP_SHOW,
 	.arguments = "[CLUSTER]",
-	.summary = "show the same in the columns of `patronictl list`",
-	.details = "Shows the members in the columns and words of `patronictl list`.  Lag is in megabytes.  "
+	.summary = "show the members in the format of `patronictl list`",
+	.details = "Shows the members with the columns and terms of `patronictl list`.  Lag is in megabytes.  "
 	"A standby knows only its own positions, and shows `unknown` for the others.  The primary"
 	" knows all.\n"
 	"A member that does not answer has the state `unreachable`.  A server without a majority "
@@ -133,9 +133,9 @@ const CtlCommand ctl_cmd_topology = {
 const CtlCommand ctl_cmd_members = {
 	.name = "members",
 	.group = CTL_GROUP_SHOW,
-	.summary = "show the members of the consensus",
-	.details = "Shows which member leads, which members vote and which answer, with their addresses and "
-	"log positions.  It works in every mode.",
+	.summary = "show the members of the Raft cluster",
+	.details = "Shows which member is the leader, which members vote and which answer, with their addresses "
+	"and log positions.  It works in every mode.",
 	.example = "members -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
 	.only_prints = true,

@@ -91,7 +91,7 @@ perform_task(CtlOptions *options, const char *file)
 
 	if (!ctl_task_waits(file))
 	{
-		pg_log_error("nothing was asked of the server in \"%s\"", options->data_directory);
+		pg_log_error("no task was requested for the server in \"%s\"", options->data_directory);
 		return CTL_FAILED;
 	}
 	log = psprintf("%s.log", file);
@@ -103,7 +103,7 @@ perform_task(CtlOptions *options, const char *file)
 		return CTL_FAILED;
 	options->yes = options->force = true;
 	obstacle = locked ? find_obstacle(options->data_directory, &task) :
-		pg_strdup("another \"pgraftctl\" works on that server, and does not do this");
+		pg_strdup("another \"pgraftctl\" is working on that server, and does not perform this task");
 	if (obstacle != NULL)
 	{
 		ctl_note_task(file, &task, PGRAFT_TASK_FAILED, obstacle);
@@ -162,7 +162,7 @@ find_obstacle(const char *data_directory, const PgraftTask *task)
 	char	   *unit;
 
 	if (!ctl_is_server(postmaster, data_directory))
-		return pg_strdup("the server does not run");
+		return pg_strdup("the server is not running");
 	if (postmaster == 1)
 		return pg_strdup("the server is the first process of a container, which would end with it: restart the container");
 	unit = task->kind == PGRAFT_TASK_RESTART ? NULL : ctl_unit_led_by(postmaster);
@@ -183,7 +183,7 @@ begin_restart_of(const char *unit)
 	 * that name
 	 */
 	if (strstr(ctl_control_groups(getpid()), "/user@") != NULL)
-		return ctl_fail("the server is a service of a user: run \"systemctl --user restart %s\" there", unit);
+		return ctl_fail("the server runs as a user service: run \"systemctl --user restart %s\" there", unit);
 	(void) signal(SIGTERM, SIG_IGN);
 	if (ctl_capture(argv) != NULL)
 		return true;

@@ -49,11 +49,11 @@ const CtlCommand ctl_cmd_start = {
 	.required = "-D DIR",
 	.summary = "start a server",
 	.details = "Starts the server in `DIR` in the background, and waits until it has started.  Then it "
-	"watches the server until that works as the primary or has caught up as a standby, for a few seconds at "
-	"most, and fails if the server stops meanwhile.  A server that is already running is no error.\n"
+	"watches the server until it works as the primary or has caught up as a standby, for a few seconds at "
+	"most, and fails if the server stops meanwhile.  A server that is already running is not an error.\n"
 	"If an enabled systemd service runs this directory, the command starts that service with `sudo`.  "
-	"If `pgraftctl run` supervises the directory, it waits until that has started the server."
-	"  It starts no supervisor itself, and no Debian cluster that is `disabled` in "
+	"If `pgraftctl run` supervises the directory, it waits until the supervisor has started the server."
+	"  It does not start a supervisor, or a Debian cluster that is `disabled` in "
 	"`start.conf`.",
 	.example = "start --cluster 15/main",
 	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout},
@@ -66,8 +66,8 @@ const CtlCommand ctl_cmd_stop = {
 	.group = CTL_GROUP_SERVER,
 	.required = "-D DIR",
 	.summary = "stop a server, and its supervisor",
-	.details = "Stops the server in `DIR` with a fast shutdown, and waits for that.  A server that is "
-	"already stopped is no error.  If the server is the primary, another member takes over, "
+	.details = "Stops the server in `DIR` with a fast shutdown, and waits until it has stopped.  A server "
+	"that is already stopped is not an error.  If the server is the primary, another member takes over, "
 	"unless the cluster is paused.\n"
 	"If a systemd service runs the server, the command stops that service with `sudo`.  If "
 	"`pgraftctl run` supervises the server, it stops that, too, so that the server stays "

@@ -124,7 +124,7 @@ const CtlCommand ctl_cmd_run = {
 	"With `--node-id` and `--from`, it also fills an empty `DIR`: it waits until one of the "
 	"hosts in `--from` is a primary, and then does what `join` does.  It never creates a "
 	"cluster.  So a new member needs no other command, and a member whose disk was lost "
-	"returns by itself.  The options of `join` have no effect on a directory that has data.",
+	"rejoins automatically.  The options of `join` have no effect on a directory that has data.",
 	.example = "run -D /srv/pg/data",
 	.see = "[servers under supervision](../operate/supervision.md), "
 	"[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
@@ -462,7 +462,7 @@ tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Li
 	if (restored)
 		ctl_report_restored(options->data_directory);
 	else if (stuck)
-		pg_log_info("the server in \"%s\" cannot follow, repairing it with the primary's data",
+		pg_log_info("the server in \"%s\" cannot stream from the primary, repairing it with the primary's data",
 					options->data_directory);
 	else if (own->role == NULL)
 	{
@@ -507,7 +507,7 @@ look_for_task(const CtlOptions *options, Life *life)
 
 	if (!ctl_take_task(task_file, task))
 		return;
-	pg_log_info("the cluster asks for the task \"%s\" of the server in \"%s\"",
+	pg_log_info("the cluster requested the task \"%s\" for the server in \"%s\"",
 				pgraft_task_kind_name(task->kind), options->data_directory);
 	how.force = true;
 	if (task->kind == PGRAFT_TASK_RESTART)

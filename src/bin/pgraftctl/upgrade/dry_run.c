@@ -51,7 +51,7 @@ ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *con
 	CtlPrivateServer server;
 	bool		restored;
 
-	printf("Trying the schema in a scratch server ...\n");
+	printf("Test-restoring the schema in a scratch server ...\n");
 	if (ctl_run_quietly(copy) != 0)
 		return false;
 	if (!ctl_start_private(upgrade, upgrade->bindir, directory, false, options->timeout_seconds, &server))
@@ -132,6 +132,6 @@ transfer(const Trial *trial, char *const *dump, char *const *restore, const char
 	pg_log_error("PostgreSQL %s cannot restore %s", upgrade->major, what);
 	pg_log_error_detail("pg_upgrade would fail with the error above.  The server was not stopped, and nothing has changed.");
 	pg_log_error_hint("Install the newest minor release of PostgreSQL %s: it must not be older than that of PostgreSQL %s.  "
-					  "If the error stays, change or drop the object that it names.", upgrade->major, upgrade->old_major);
+					  "If the error persists, change or drop the object that it names.", upgrade->major, upgrade->old_major);
 	return false;
 }

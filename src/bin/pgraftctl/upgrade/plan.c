@@ -57,8 +57,8 @@ ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade)
 	upgrade->old_bindir = ctl_find_program("postgres");
 	if (!is_absolute_path(upgrade->old_bindir))
 	{
-		pg_log_error("could not find the programs of the present PostgreSQL");
-		pg_log_error_hint("Use the pgraftctl that is beside them.");
+		pg_log_error("could not find the programs of the current PostgreSQL");
+		pg_log_error_hint("Use the pgraftctl from the same directory.");
 		return false;
 	}
 	get_parent_directory(upgrade->old_bindir);
@@ -101,7 +101,7 @@ check_programs(CtlUpgrade *upgrade)
 	found = ctl_capture(version);
 	if (found != NULL && strcmp(found, own) == 0)
 		return true;
-	pg_log_error("pgraft for PostgreSQL %s has another version than this one: %s", upgrade->major,
+	pg_log_error("pgraft for PostgreSQL %s has a different version than this pgraftctl: %s", upgrade->major,
 				 found != NULL ? found : "unknown");
 	pg_log_error_hint("Install pgraft " PGRAFT_VERSION " for both.  Upgrade pgraft itself before or after PostgreSQL.");
 	return false;
@@ -182,7 +182,7 @@ choose_wal(CtlUpgrade *upgrade)
 	}
 	if (status.st_dev == old.st_dev)
 		return true;
-	pg_log_error("there is no place for the new WAL beside \"%s\" on the same file system", wal);
+	pg_log_error("there is no place for the new WAL next to \"%s\" on the same file system", wal);
 	pg_log_error_hint("Stop the server, move its WAL into a subdirectory of that file system, and make \"%s\" a link to it.", link);
 	return false;
 }
@@ -215,7 +215,7 @@ check_place(const CtlUpgrade *upgrade)
 		if (strchr(upgrade->new_directory, *c) != NULL && strchr(upgrade->directory, *c) == NULL)
 		{
 			pg_log_error("the path \"%s\" cannot replace the old one in the settings", upgrade->new_directory);
-			pg_log_error_hint("Give --new-data a path without blanks, single quotes, backslashes and \"#\".");
+			pg_log_error_hint("Give --new-data a path without spaces, single quotes, backslashes and \"#\".");
 			return false;
 		}
 	if (!ctl_directory_is_empty(upgrade->new_directory) ||
@@ -236,7 +236,7 @@ check_place(const CtlUpgrade *upgrade)
 	if (strcmp(upgrade->consensus, upgrade->new_consensus) == 0 || stat(upgrade->consensus, &state) != 0 ||
 		state.st_dev == status.st_dev)
 		return true;
-	pg_log_error("\"%s\" is on another file system than \"%s\"", parent, upgrade->consensus);
+	pg_log_error("\"%s\" is on a different file system than \"%s\"", parent, upgrade->consensus);
 	pg_log_error_hint("Name a directory on the same file system with --new-data.");
 	return false;
 }
@@ -303,7 +303,7 @@ check_members(PGconn *connection)
 	if (absent[0] != '\0')
 		pg_log_error("these members do not answer: %s", absent);
 	else
-		pg_log_error("these members do not follow the primary: %s", behind);
+		pg_log_error("these members do not stream from the primary: %s", behind);
 	pg_log_error_hint("\"pgraftctl status\" says how to repair them.  A member that is permanently lost can be removed with \"pgraftctl remove\".");
 	return false;
 }
@@ -360,15 +360,15 @@ print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 	printf("The server is stopped for as long as pg_upgrade takes.  The cluster is paused meanwhile: no standby takes over,\n"
 		   "and the standbys continue to answer queries.\n");
 	if (strcmp(upgrade->mode, "copy") != 0)
-		printf("Until the new server starts, all can be undone.%s\n", strcmp(upgrade->mode, "link") == 0 ?
-			   "  After its first start the old data directory is of no use." : "");
+		printf("Until the new server starts, everything can be undone.%s\n", strcmp(upgrade->mode, "link") == 0 ?
+			   "  After its first start the old data directory can no longer be used." : "");
 	else
-		printf("Until the new server starts, all can be undone.\n");
+		printf("Until the new server starts, everything can be undone.\n");
 	if (others[0] != '\0')
 		printf("Afterwards, run this command for each of the other members, which re-clones them from the primary: %s\n", others);
 	printf("\npg_upgrade does not carry over:\n\n  %s, which this command collects afterwards\n",
-		   ctl_keeps_statistics(upgrade) ? "extended statistics for the planner" : "statistics for the planner");
-	printf("  the counters in the views pg_stat_*, which begin at zero\n");
+		   ctl_keeps_statistics(upgrade) ? "extended planner statistics" : "planner statistics");
+	printf("  the counters in the views pg_stat_*, which start at zero\n");
 	if (strcmp(ctl_query_or_empty(connection, "SHOW track_commit_timestamp"), "on") == 0)
 		printf("  the commit timestamps of earlier transactions\n");
 	printf("  files that were added to the old programs, such as dictionaries for text search\n\n");

@@ -76,7 +76,7 @@ update_in_database(const char *place, const char *name)
 		{
 			pg_log_warning("could not update extension \"%s\" in database \"%s\": %s", PQgetvalue(rows, i, 0), name,
 						   PQerrorMessage(connection));
-			pg_log_warning_hint("Remove the cause, and run this in that database: %s", PQgetvalue(rows, i, 1));
+			pg_log_warning_hint("Fix the cause, and run this in that database: %s", PQgetvalue(rows, i, 1));
 			done = false;
 		}
 		PQclear(result);
@@ -103,7 +103,7 @@ ctl_analyze(const CtlUpgrade *upgrade)
 		kept ? "--analyze-only" : "--analyze-in-stages", kept ? "--missing-stats-only" : NULL, NULL
 	};
 
-	printf("Collecting %sstatistics for the planner.  The server can be used meanwhile ...\n", kept ? "missing " : "");
+	printf("Collecting %splanner statistics.  The server can be used in the meantime ...\n", kept ? "missing " : "");
 	fflush(stdout);
 	if (ctl_run(argv) != 0)
 		pg_log_warning("could not collect all statistics; run \"vacuumdb --all %s\"",

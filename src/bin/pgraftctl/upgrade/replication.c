@@ -128,7 +128,7 @@ ctl_plan_replication(const char *place, PGconn *connection)
 		pg_log_warning_detail("They are created again, empty.  Their standbys and backup tools need a new base backup.");
 	}
 	if (logical != NULL && PQserverVersion(connection) < 170000)
-		pg_log_warning("these logical replication slots will be lost, because PostgreSQL keeps them only from version 17 on: %s", logical);
+		pg_log_warning("these logical replication slots will be lost, because PostgreSQL keeps them only in version 17 and later: %s", logical);
 	return read_databases(place, &unused);
 }
 
@@ -240,7 +240,7 @@ check_tables(PGconn *connection)
 
 	if (PQntuples(row) > 0)
 	{
-		pg_log_error("subscription \"%s\" in database \"%s\" has not finished the first copy of table %s",
+		pg_log_error("subscription \"%s\" in database \"%s\" has not finished the initial copy of table %s",
 					 PQgetvalue(row, 0, 0), PQdb(connection), PQgetvalue(row, 0, 1));
 		pg_log_error_hint("Let the copy finish, or drop the subscription, and retry the command.  The server log says if the copy fails.");
 		code = CTL_FAILED;

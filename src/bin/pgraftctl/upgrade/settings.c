@@ -266,7 +266,7 @@ leave_unknown_out(const CtlUpgrade *upgrade, char *answer)
 		if (!is_copy(upgrade, file) ||
 			!comment_out(file, (int) strtol(number + strlen("\" line "), NULL, 10), upgrade->major))
 			return 0;
-		printf("  PostgreSQL %s does not know the setting \"%s\".  It becomes a comment.\n", upgrade->major, name);
+		printf("  PostgreSQL %s does not know the setting \"%s\".  It is commented out.\n", upgrade->major, name);
 		n++;
 	}
 	return n;

@@ -78,13 +78,13 @@ static void supervise_new_server(const CtlOptions *options, const CtlUpgrade *up
 
 static const CtlOption to_option = {
 	.name = "to", .argument = "BINDIR",
-	.text = "directory with the programs of the new PostgreSQL",
+	.text = "bin directory of the new PostgreSQL version",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, to)
 };
 
 static const CtlOption new_data_option = {
 	.name = "new-data", .argument = "DIR",
-	.text = "new data directory (default: beside the old one)",
+	.text = "new data directory (default: next to the old one)",
 	.kind = CTL_VALUE_PATH, .field = offsetof(CtlOptions, new_data)
 };
 
@@ -166,8 +166,8 @@ check_own_files(const char *data_directory)
 	if (!path_is_prefix_of_path(data_directory, pgraft_own_path(data_directory, "pgraft")))
 		return true;
 	pg_log_error("cannot upgrade a member whose own files are inside its data directory \"%s\"", data_directory);
-	pg_log_error_detail("The new data would be beside that directory, where a container loses it.");
-	pg_log_error_hint("Replace each member by one whose data directory is a subdirectory of its volume, and retry the command.");
+	pg_log_error_detail("The new data would be next to that directory, where a container loses it.");
+	pg_log_error_hint("Replace each member with one whose data directory is a subdirectory of its volume, and retry the command.");
 	return false;
 }
 
@@ -202,13 +202,13 @@ go_on(const CtlOptions *options, CtlUpgrade *upgrade, int *code)
 	if (upgrade->state == CTL_UPGRADE_STARTED)
 	{
 		if (options->undo || options->check)
-			pg_log_error("the new server was started, so there is no way back; retry the command without this option to finish");
+			pg_log_error("the new server was started, so the upgrade cannot be undone; retry the command without this option to finish");
 		*code = options->undo || options->check ? CTL_FAILED : finish(options, upgrade);
 		return true;
 	}
 	if (options->check)
 	{
-		pg_log_error_hint("To take it back, run \"%s upgrade --undo -D %s\".", ctl_program(), ctl_shell_word(options->data_directory));
+		pg_log_error_hint("To roll it back, run \"%s upgrade --undo -D %s\".", ctl_program(), ctl_shell_word(options->data_directory));
 		*code = CTL_FAILED;
 		return true;
 	}
@@ -232,7 +232,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 	bool		begun = false;
 
 	if (possible)
-		printf("\nNothing stands in the way.\n");
+		printf("\nAll checks passed.\n");
 	if (possible && !options->check && ctl_confirm_local(options, "Stop the primary, {server}, and upgrade it now?"))
 		begun = pause_cluster(upgrade, connection);
 	PQfinish(connection);
@@ -245,7 +245,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 static bool
 prepare(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	printf("\nAsking the new PostgreSQL ...\n");
+	printf("\nChecking the new PostgreSQL ...\n");
 	fflush(stdout);
 	return ctl_make_work(upgrade) && ctl_make_new_database(upgrade, connection) &&
 		ctl_carry_settings(upgrade) && ctl_carry_origin_limit(upgrade, connection) &&
@@ -310,7 +310,7 @@ upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 		ctl_plan_standby_slots(connection);
 	PQfinish(connection);
 	if (possible)
-		printf("The %s will run PostgreSQL %s, with %s in \"%s\".\nNothing stands in the way.\n",
+		printf("The %s will run PostgreSQL %s, with %s in \"%s\".\nAll checks passed.\n",
 			   is_witness ? "witness" : "standby", upgrade->major,
 			   is_witness ? "an empty database" : "a new copy of the primary", upgrade->new_directory);
 	if (possible && !options->check &&
@@ -376,7 +376,7 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 	there.data_directory = upgrade->new_directory;
 	ctl_use_programs(upgrade->bindir);
 	if (!start_new_server(&there, upgrade) ||
-		!(upgrade->follows ? wait_until(&there, follows, "follow the primary") : ctl_wait_until_primary(&there)))
+		!(upgrade->follows ? wait_until(&there, follows, "stream from the primary") : ctl_wait_until_primary(&there)))
 	{
 		pg_log_error_hint("See the server log, and retry the command to finish the upgrade.");
 		return CTL_FAILED;
@@ -387,7 +387,7 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 	ctl_forget_old_notes(upgrade);
 	printf("Done.  This server runs PostgreSQL %s, with its data in \"%s\", and %s.\n", upgrade->major,
 		   upgrade->new_directory, !upgrade->follows ? "is the primary" :
-		   ctl_is_witness(upgrade->new_directory) ? "is a witness" : "follows the primary");
+		   ctl_is_witness(upgrade->new_directory) ? "is a witness" : "streams from the primary");
 	if (upgrade->old_unit[0] != '\0' && upgrade->unit[0] == '\0')
 		printf("Change the service \"%s\": it must start PostgreSQL %s with this directory.\n", upgrade->old_unit, upgrade->major);
 	printf("When you no longer need the old data, remove \"%s\".\n", upgrade->directory);

@@ -199,7 +199,7 @@ ctl_absolute_path(const char *path)
 	char	   *absolute = make_absolute_path(path);
 
 	if (absolute == NULL)
-		pg_fatal("could not find out the current directory: %m");
+		pg_fatal("could not determine the current directory: %m");
 	canonicalize_path(absolute);
 	return absolute;
 }

@@ -129,7 +129,7 @@ pass_in_service(CtlChild *child, const char *keyword, const char *value)
 	if (strchr(value, '\n') != NULL ||
 		(value[0] != '\0' && isspace((unsigned char) value[strlen(value) - 1])))
 	{
-		pg_log_warning("\"%s\" is not passed to other programs, because it has a line break or ends with a blank", keyword);
+		pg_log_warning("\"%s\" is not passed to other programs, because it has a line break or ends with a space", keyword);
 		return;
 	}
 	if (child->service_file <= 0)
