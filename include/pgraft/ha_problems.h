@@ -65,9 +65,6 @@ extern bool pgraft_ha_read_settings(PgraftHaSetting *settings);
 /* Each turn of "pgraft ha". */
 extern void pgraft_ha_watch_problems(const PgraftHaDocument *document);
 
-/* Whether another member has one of the words that are no problems. */
-extern bool pgraft_ha_others_say(const PgraftHaDocument *document, const char *word);
-
 /* ---- collation.c ---- */
 extern void pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo text);
 
@@ -101,5 +98,8 @@ extern void pgraft_add_problem(StringInfo text, const char *name, uint64 value);
 
 /* Returns the value with two significant digits, so that a report seldom changes. */
 extern uint64 pgraft_round_for_report(uint64 value);
+
+/* Whether another member has one of the words that are no problems. */
+extern bool pgraft_ha_others_say(const PgraftHaDocument *document, const char *word);
 
 #endif							/* PGRAFT_HA_PROBLEMS_H */

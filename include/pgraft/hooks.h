@@ -175,6 +175,7 @@ extern void pgraft_ha_refuse_claimed_data(void);
 /* Installs the hooks that check the lease for each statement. */
 extern void pgraft_ha_install_fence(void);
 
+/* ---- lease_wait.c ---- */
 /*
  * Waits while the lease may return, until it has been missing for at_most milliseconds.
  * Returns the last result of pgraft_ha_admit().
@@ -201,6 +202,9 @@ extern void pgraft_ha_await_standbys(int *polls);
  * the lease.
  */
 extern void pgraft_ha_pause_between_polls(int *polls);
+
+/* Adds a hint that tells the client where to connect instead.  Call it within ereport(). */
+extern int	pgraft_ha_hint_primary(void);
 
 /* ---- precommit.c ---- */
 /* Installs the hooks that check the lease and the sequences before a commit. */
@@ -411,9 +415,6 @@ extern void pgraft_ha_install_clients(void);
 
 /* Does a session's bookkeeping before each statement, and before each part of its execution. */
 extern void pgraft_ha_before_statement(void);
-
-/* Adds a hint that tells the client where to connect instead.  Call it within ereport(). */
-extern int	pgraft_ha_hint_primary(void);
 
 /* ---- tablespaces.c ---- */
 /* Wraps the redo function for tablespaces. */
@@ -637,6 +638,7 @@ extern void pgraft_ha_refuse_half_record(void);
 
 /* ---- secret.c ---- */
 #define PGRAFT_HA_STANDBY "pgraft.standby"
+
 /*
  * Copies this member's secret into a buffer of PGRAFT_HA_SECRET_SIZE bytes, and creates the
  * secret if there is none.  Raises ERROR on failure.

@@ -264,6 +264,45 @@ extern void pgraft_ha_watch_sync(const PgraftHaDocument *document);
  */
 extern bool pgraft_ha_is_followed(const PgraftHaDocument *document, XLogRecPtr fork);
 
+/* ---- slot_access.c ---- */
+/* A snapshot of one slot. */
+typedef struct PgraftHaSlotState
+{
+	bool		exists;
+	bool		active;
+	bool		holds_xmin;		/* old row versions are kept for it */
+	XLogRecPtr	restart_lsn;	/* Invalid = it was invalidated */
+} PgraftHaSlotState;
+
+/* Returns the state of the slot with this name. */
+extern PgraftHaSlotState pgraft_ha_slot_state(const char *name);
+
+/*
+ * Creates a physical slot that retains all WAL from the last checkpoint on.  Logs an error
+ * instead of raising it.
+ */
+extern void pgraft_ha_create_slot(const char *name);
+
+/*
+ * Sets the restart position of a slot that is neither in use nor invalidated.  Logs an
+ * error instead of raising it.
+ */
+extern void pgraft_ha_move_slot(const char *name, XLogRecPtr position);
+
+/* Returns whether the slot exists and a process is using it. */
+extern bool pgraft_ha_slot_is_active(const char *name);
+
+/* Drops a slot unless it is in use.  Logs an error instead of raising it. */
+extern void pgraft_ha_drop_slot(const char *name);
+
+/*
+ * Clears the xmin of a slot that is not in use.  With hot_standby_feedback a slot keeps the
+ * xmin of its member's queries.  A standby would feed that back to the primary for as long
+ * as the slot exists, and vacuum would stop removing rows.  A member that returns sends its
+ * xmin again.
+ */
+extern void pgraft_ha_forget_xmin(const char *name);
+
 /* ---- slots.c ---- */
 /*
  * Creates, advances and drops replication slots, about once a second.  Called in each turn
@@ -286,20 +325,6 @@ extern void pgraft_ha_publish_positions(const PgraftHaDocument *document, bool b
  * is no later.
  */
 extern void pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document);
-
-/* Returns whether the slot exists and a process is using it. */
-extern bool pgraft_ha_slot_is_active(const char *name);
-
-/* Drops a slot unless it is in use.  Logs an error instead of raising it. */
-extern void pgraft_ha_drop_slot(const char *name);
-
-/*
- * Clears the xmin of a slot that is not in use.  With hot_standby_feedback a slot keeps the
- * xmin of its member's queries.  A standby would feed that back to the primary for as long
- * as the slot exists, and vacuum would stop removing rows.  A member that returns sends its
- * xmin again.
- */
-extern void pgraft_ha_forget_xmin(const char *name);
 
 /* ---- logical_slots.c ---- */
 /*

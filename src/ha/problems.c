@@ -465,24 +465,6 @@ archiver_fails(void)
 	return archiver->last_failed_timestamp > archiver->last_archived_timestamp;
 }
 
-/*
- * Searches the reports of the other members for a word.  It shows settings that differ
- * between members: if only the old primary was set up to archive, backups end with the
- * failover, and no command fails.
- */
-bool
-pgraft_ha_others_say(const PgraftHaDocument *document, const char *word)
-{
-	char	   *wanted = psprintf("%s=", word);
-	int			i;
-
-	for (i = 0; i < document->n_members; i++)
-		if (document->members[i].id != (uint32) pgraft_node_id &&
-			strstr(document->members[i].problems, wanted) != NULL)
-			return true;
-	return false;
-}
-
 /* Reports the number of logical slots on the primary that would not survive a failover. */
 static void
 find_logical_slots(StringInfo text)

@@ -43,24 +43,8 @@
 #define POLL_MS 1000
 #define FREE_MS 100				/* for a walsender to end */
 
-/* A snapshot of one slot. */
-typedef struct SlotState
-{
-	bool		exists;
-	bool		active;
-	bool		holds_xmin;		/* old row versions are kept for it */
-	XLogRecPtr	restart_lsn;	/* Invalid = it was invalidated */
-} SlotState;
-
 static void maintain_slot(const PgraftHaMember *member, bool is_primary);
-static SlotState slot_state(const char *name);
-static void make_slot(const char *name);
-static void move_slot(const char *name, XLogRecPtr position);
 static void drop_orphans(PgraftHaDocument *document, bool being_freed);
-static void clean_up_after_error(MemoryContext context, const char *name);
-
-/* an error is logged once, not every second */
-static bool complained = false;
 
 void
 pgraft_ha_watch_slots(PgraftHaDocument *document)
@@ -106,13 +90,13 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 	XLogRecPtr	confirmed = standby ? InvalidXLogRecPtr : pgraft_ha_standby_flush(member->id);
 	XLogRecPtr	position;
 	char		name[NAMEDATALEN];
-	SlotState	slot;
+	PgraftHaSlotState slot;
 
 	pgraft_ha_slot_name(member->id, name);
-	slot = slot_state(name);
+	slot = pgraft_ha_slot_state(name);
 	if (!slot.exists)
 	{
-		make_slot(name);
+		pgraft_ha_create_slot(name);
 		return;
 	}
 	if (slot.active)
@@ -131,7 +115,7 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 		 (standby ? member->state == PGRAFT_HA_MEMBER_STREAMING : confirmed != InvalidXLogRecPtr)))
 	{
 		pgraft_ha_drop_slot(name);
-		make_slot(name);
+		pgraft_ha_create_slot(name);
 		return;
 	}
 
@@ -140,7 +124,7 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 	if (slot.restart_lsn == InvalidXLogRecPtr || position == InvalidXLogRecPtr)
 		return;
 	if (position / wal_segment_size > slot.restart_lsn / wal_segment_size)
-		move_slot(name, position);
+		pgraft_ha_move_slot(name, position);
 
 	/*
 	 * a new primary has less in the archive than it had confirmed as a
@@ -149,7 +133,7 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 	else if (standby && is_primary &&
 			 position / wal_segment_size < slot.restart_lsn / wal_segment_size &&
 			 position / wal_segment_size > XLogGetLastRemovedSegno())
-		move_slot(name, position);
+		pgraft_ha_move_slot(name, position);
 }
 
 void
@@ -161,173 +145,13 @@ pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document)
 	for (i = 0; i < document->n_members; i++)
 	{
 		char		name[NAMEDATALEN];
-		SlotState	slot;
+		PgraftHaSlotState slot;
 
 		pgraft_ha_slot_name(document->members[i].id, name);
-		slot = slot_state(name);
+		slot = pgraft_ha_slot_state(name);
 		if (slot.exists && !slot.active && slot.restart_lsn > redo)
-			move_slot(name, redo);
+			pgraft_ha_move_slot(name, redo);
 	}
-}
-
-/* Returns the state of the slot with this name. */
-static SlotState
-slot_state(const char *name)
-{
-	SlotState	state = {false, false, false, InvalidXLogRecPtr};
-	ReplicationSlot *slot;
-
-	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
-	slot = SearchNamedReplicationSlot(name, false);
-	if (slot != NULL)
-	{
-		state.exists = true;
-		SpinLockAcquire(&slot->mutex);
-		state.active = pgraft_slot_is_active(slot);
-		state.restart_lsn = slot->data.restart_lsn;
-		state.holds_xmin = TransactionIdIsValid(slot->effective_xmin) ||
-			TransactionIdIsValid(slot->effective_catalog_xmin);
-		SpinLockRelease(&slot->mutex);
-	}
-	LWLockRelease(ReplicationSlotControlLock);
-	return state;
-}
-
-bool
-pgraft_ha_slot_is_active(const char *name)
-{
-	return slot_state(name).active;
-}
-
-/*
- * Creates a physical slot that retains all WAL from the last checkpoint on.  Logs an error
- * instead of raising it.
- */
-static void
-make_slot(const char *name)
-{
-	MemoryContext context = CurrentMemoryContext;
-
-	PG_TRY();
-	{
-		pgraft_create_physical_slot(name);
-		ReplicationSlotReserveWal();
-		ReplicationSlotMarkDirty();
-		ReplicationSlotSave();
-		ReplicationSlotRelease();
-		complained = false;
-	}
-	PG_CATCH();
-	{
-		clean_up_after_error(context, name);
-	}
-	PG_END_TRY();
-}
-
-void
-pgraft_ha_drop_slot(const char *name)
-{
-	MemoryContext context = CurrentMemoryContext;
-
-	PG_TRY();
-	{
-		ReplicationSlotDrop(name, true);
-	}
-	PG_CATCH();
-	{
-		clean_up_after_error(context, name);
-	}
-	PG_END_TRY();
-}
-
-/*
- * Sets the restart position of a slot that is neither in use nor invalidated.  Logs an
- * error instead of raising it.
- */
-static void
-move_slot(const char *name, XLogRecPtr position)
-{
-	MemoryContext context = CurrentMemoryContext;
-
-	PG_TRY();
-	{
-		XLogRecPtr	before;
-
-		pgraft_acquire_slot(name);
-		SpinLockAcquire(&MyReplicationSlot->mutex);
-		before = MyReplicationSlot->data.restart_lsn;
-		if (before != InvalidXLogRecPtr)
-			MyReplicationSlot->data.restart_lsn = position;
-		SpinLockRelease(&MyReplicationSlot->mutex);
-		if (before != InvalidXLogRecPtr && before != position)
-		{
-			ReplicationSlotMarkDirty();
-
-			/* a step back releases no WAL, and the next checkpoint saves it */
-			if (position > before)
-				ReplicationSlotSave();
-			ReplicationSlotsComputeRequiredLSN();
-		}
-		ReplicationSlotRelease();
-	}
-	PG_CATCH();
-	{
-		clean_up_after_error(context, name);
-	}
-	PG_END_TRY();
-}
-
-void
-pgraft_ha_forget_xmin(const char *name)
-{
-	MemoryContext context = CurrentMemoryContext;
-
-	PG_TRY();
-	{
-		pgraft_acquire_slot(name);
-		SpinLockAcquire(&MyReplicationSlot->mutex);
-		MyReplicationSlot->data.xmin = InvalidTransactionId;
-		MyReplicationSlot->data.catalog_xmin = InvalidTransactionId;
-		MyReplicationSlot->effective_xmin = InvalidTransactionId;
-		MyReplicationSlot->effective_catalog_xmin = InvalidTransactionId;
-		SpinLockRelease(&MyReplicationSlot->mutex);
-		ReplicationSlotMarkDirty();
-		ReplicationSlotSave();
-		ReplicationSlotsComputeRequiredXmin(false);
-		ReplicationSlotRelease();
-	}
-	PG_CATCH();
-	{
-		clean_up_after_error(context, name);
-	}
-	PG_END_TRY();
-}
-
-/*
- * Releases the slot and the locks after an error, and logs the error unless the slot was
- * only in use or an error was already logged.  HA mode works without the slot, and a later
- * turn retries.
- */
-static void
-clean_up_after_error(MemoryContext context, const char *name)
-{
-	ErrorData  *error;
-
-	MemoryContextSwitchTo(context);
-	error = CopyErrorData();
-	FlushErrorState();
-	LWLockReleaseAll();
-	if (MyReplicationSlot != NULL)
-		ReplicationSlotRelease();
-	if (error->sqlerrcode == ERRCODE_OBJECT_IN_USE || complained)
-		return;
-	complained = true;
-	ereport(LOG,
-			(errcode(error->sqlerrcode),
-			 errmsg("could not keep WAL for a member with the replication slot \"%s\": %s", name,
-					error->message),
-			 error->sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED ?
-			 errhint("Raise \"max_replication_slots\".  pgraft needs one slot for each other member.") : 0));
 }
 
 /*
@@ -361,9 +185,9 @@ drop_orphans(PgraftHaDocument *document, bool being_freed)
 	{
 		int			waited = 0;
 
-		while (being_freed && slot_state(names[i]).active && waited++ < FREE_MS)
+		while (being_freed && pgraft_ha_slot_state(names[i]).active && waited++ < FREE_MS)
 			pg_usleep(1000);
-		if (slot_state(names[i]).active)
+		if (pgraft_ha_slot_state(names[i]).active)
 			continue;
 		ereport(LOG,
 				(errmsg("pgraft drops the replication slot \"%s\": it does not belong to any other member",
@@ -397,7 +221,7 @@ pgraft_ha_publish_positions(const PgraftHaDocument *document, bool before_handov
 
 		pgraft_ha_slot_name(document->members[i].id, name);
 		input.kept_lsn[i] = document->members[i].id == (uint32) pgraft_node_id ?
-			pgraft_ha_archived_until() : slot_state(name).restart_lsn;
+			pgraft_ha_archived_until() : pgraft_ha_slot_state(name).restart_lsn;
 	}
 	if (pgraft_role_positions(&published_at, &input, &command))
 		(void) pgraft_ha_try_propose(&command);

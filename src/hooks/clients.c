@@ -8,7 +8,7 @@
  * host, or by a session that says it is read-only.
  *
  * On a server that is out of recovery and has no lease, a new connection waits as a
- * statement does (fence.c), and is then refused.  A server that has lost or resigned its
+ * statement does (lease_wait.c), and is then refused.  A server that has lost or resigned its
  * role refuses at once.
  *
  * Superusers and roles that may monitor pgraft are let in after a moment, since somebody
@@ -287,19 +287,4 @@ add_hint(void *arg)
 	(void) arg;
 	if (geterrcode() == ERRCODE_READ_ONLY_SQL_TRANSACTION && RecoveryInProgress())
 		(void) pgraft_ha_hint_primary();
-}
-
-int
-pgraft_ha_hint_primary(void)
-{
-	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
-	PgraftHaMember *primary = NULL;
-
-	pgraft_ha_read_document(document);
-	if (document->phase == PGRAFT_HA_STEADY && document->primary != (uint32) pgraft_node_id)
-		primary = pgraft_ha_find_member(document, document->primary);
-	if (primary != NULL)
-		return errhint("Connect to member %u at host \"%s\", port %u.",
-					   primary->id, primary->host, primary->port);
-	return errhint("Connect with target_session_attrs=read-write and all members in the connection string, and try again.");
 }

@@ -11,8 +11,9 @@
  *   walsender that sends the timeline before it looks for the segment under the name of this
  *   one, and says that the WAL was removed.  So a promoted server writes that file.
  * - A standby that replays the copy reads prepared transactions again at each checkpoint
- *   record, under the name of the timeline that it replays.  Without that file it fails, and fails again after each start.  So the startup process writes the file before it replays such
- *   a record.
+ *   record, under the name of the timeline that it replays.  Without that file it fails, and
+ *   fails again after each start.  So the startup process writes the file before it replays
+ *   such a record.
  *
  * The file is what a standby would have after receiving that timeline: the WAL up to its
  * end, and then zeros.  It is never archived.

@@ -73,3 +73,21 @@ pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local)
 	}
 	return clones;
 }
+
+/*
+ * Searches the reports of the other members for a word.  It shows settings that differ
+ * between members: if only the old primary was set up to archive, backups end with the
+ * failover, and no command fails.
+ */
+bool
+pgraft_ha_others_say(const PgraftHaDocument *document, const char *word)
+{
+	char	   *wanted = psprintf("%s=", word);
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		if (document->members[i].id != (uint32) pgraft_node_id &&
+			strstr(document->members[i].problems, wanted) != NULL)
+			return true;
+	return false;
+}
