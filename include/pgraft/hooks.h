@@ -497,7 +497,7 @@ extern void pgraft_check_shared_layouts(bool uses_walsenders);
 /* ---- walsenders.c, also in consensus mode ---- */
 typedef struct PgraftWalsender
 {
-	int			place;			/* index in WalSndCtl; less than
+	int			index;			/* index in WalSndCtl; less than
 								 * max_wal_senders */
 	pid_t		pid;
 	const char *state;			/* as in pg_stat_replication */
@@ -510,7 +510,7 @@ typedef struct PgraftWalsender
 } PgraftWalsender;
 
 /* Describes the walsender with this index.  Returns false if the entry is unused. */
-extern bool pgraft_read_walsender(int place, PgraftWalsender *sender);
+extern bool pgraft_read_walsender(int index, PgraftWalsender *sender);
 
 /* Describes this process.  Returns false if it is not a walsender. */
 extern bool pgraft_read_own_walsender(PgraftWalsender *sender);
@@ -585,7 +585,7 @@ extern XLogRecPtr pgraft_ha_standby_apply(uint32 member);
  * Terminates the walsenders of servers that are no longer members.  Returns true if there
  * was one.  The primary calls this once a second.
  */
-extern bool pgraft_ha_end_strangers(PgraftHaDocument *document);
+extern bool pgraft_ha_end_nonmember_senders(PgraftHaDocument *document);
 
 /* Returns the "options" by which the walreceiver's connection proves its member's identity. */
 extern char *pgraft_ha_own_options(void);

@@ -137,7 +137,7 @@ pgraft_ha_take_over_archive(PgraftHaDocument *document)
 							marked, document->old_primary)));
 		if (missing > 0)
 		{
-			pgraft_ha_record_hole(missing, entry->fork_lsn);
+			pgraft_ha_record_archive_gap(missing, entry->fork_lsn);
 			ereport(WARNING,
 					(errmsg("%d WAL segments that member %u may not have archived are missing on this server",
 							missing, document->old_primary),

@@ -45,12 +45,12 @@
 #define RECOVERY_MARGIN 16		/* promotions that the lost members may have
 								 * made unseen */
 
-static void take_answer(PgraftFetchState state);
-static void ask(const PgraftHaDocument *document);
+static void finish_fetch(PgraftFetchState state);
+static void fetch_next_history(const PgraftHaDocument *document);
 static TimeLineID own_timeline(void);
 
 static PgraftFetch fetch = {.path = XLOGDIR "/xlogtemp.pgraft_history", .timeout = FETCH_MS};
-static TimeLineID asked = 0;	/* requested by the running command; 0 = none
+static TimeLineID fetching = 0; /* requested by the running command; 0 = none
 								 * runs */
 static TimeLineID found = 0;	/* the newest that the archive is known to
 								 * have */
@@ -63,18 +63,18 @@ pgraft_ha_watch_archive_timelines(const PgraftHaDocument *document)
 	static bool was_draining = false;
 	bool		drains = document->phase == PGRAFT_HA_DRAINING;
 
-	if (asked != 0)
-		take_answer(pgraft_ha_poll_fetch(&fetch));
-	if (asked == 0)
+	if (fetching != 0)
+		finish_fetch(pgraft_ha_poll_fetch(&fetch));
+	if (fetching == 0)
 	{
 		if (document->epoch != epoch || (drains && !was_draining))
 			due = 0;
 		epoch = document->epoch;
 		was_draining = drains;
 		if (pgraft_monotonic_ms() >= due)
-			ask(document);
+			fetch_next_history(document);
 	}
-	return asked != 0 && pgraft_monotonic_ms() - fetch.begun_at < QUICK_MS ? PGRAFT_NEAR_MS : PG_INT32_MAX;
+	return fetching != 0 && pgraft_monotonic_ms() - fetch.begun_at < QUICK_MS ? PGRAFT_NEAR_MS : PG_INT32_MAX;
 }
 
 TimeLineID
@@ -100,7 +100,7 @@ pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own)
  * next attempt.
  */
 static void
-take_answer(PgraftFetchState state)
+finish_fetch(PgraftFetchState state)
 {
 	raft_time	now = pgraft_monotonic_ms();
 
@@ -108,15 +108,15 @@ take_answer(PgraftFetchState state)
 		return;
 	(void) unlink(fetch.path);
 	if (state == PGRAFT_FETCH_DONE)
-		found = Max(found, asked);
+		found = Max(found, fetching);
 	else
 		due = now + Min(Max(PAUSE_FACTOR * (now - fetch.begun_at), SHORTEST_PAUSE_MS), LONGEST_PAUSE_MS);
-	asked = 0;
+	fetching = 0;
 }
 
 /* Starts fetching the history file of the first number that is not known to be taken. */
 static void
-ask(const PgraftHaDocument *document)
+fetch_next_history(const PgraftHaDocument *document)
 {
 	TimeLineID	known;
 	TimeLineID	next;
@@ -131,7 +131,7 @@ ask(const PgraftHaDocument *document)
 		return;
 	TLHistoryFileName(name, next);
 	pgraft_ha_begin_fetch(&fetch, name);
-	asked = next;
+	fetching = next;
 }
 
 /* Returns the timeline that this server writes or replays, or 0 before recovery has begun. */

@@ -11,7 +11,7 @@
  * Called by "pgraft ha" alone.  postgresql.conf must include the file as its last line.
  * ALTER SYSTEM comes later and wins.  A value that an administrator wrote into
  * postgresql.conf, or a file that it includes, would be overridden, so code that sets
- * anything here calls pgraft_ha_is_set_by_hand() first.
+ * anything here calls pgraft_ha_is_set_manually() first.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -165,7 +165,7 @@ includes_values(void)
 }
 
 bool
-pgraft_ha_is_set_by_hand(const char *name)
+pgraft_ha_is_set_manually(const char *name)
 {
 	ConfigVariable *first = NULL;
 	ConfigVariable *last = NULL;

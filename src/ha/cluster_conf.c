@@ -43,7 +43,7 @@ void
 pgraft_ha_watch_settings(const PgraftHaDocument *document)
 {
 	static uint64 seen = PG_UINT64_MAX;
-	static raft_time told = 0;
+	static raft_time proposed_at = 0;
 	PgraftStatus status;
 	PgraftKvStats stats;
 	PgraftKvEntry entry;
@@ -60,7 +60,7 @@ pgraft_ha_watch_settings(const PgraftHaDocument *document)
 		seen = stats.revision;
 	}
 	else if (document->primary == (uint32) pgraft_node_id && document->phase == PGRAFT_HA_STEADY &&
-			 pgraft_ha_may_propose_again(&told) && !put_back())
+			 pgraft_ha_may_propose_again(&proposed_at) && !put_back())
 		seen = stats.revision;
 }
 

@@ -59,7 +59,7 @@ void
 pgraft_ha_watch_hba(void)
 {
 	static Inputs done = {.reloaded = -1};
-	static uint64 looked_at = 0;
+	static uint64 seen_revision = 0;
 	static raft_time polled_at = 0;
 	Inputs		inputs;
 	PgraftStatus status;
@@ -79,10 +79,10 @@ pgraft_ha_watch_hba(void)
 	 * parser
 	 */
 	if (!status.store_loaded || here->document.phase != PGRAFT_HA_STEADY || written_at == PgReloadTime ||
-		(!pgraft_ha_may_propose_again(&polled_at) && stats.revision == looked_at &&
+		(!pgraft_ha_may_propose_again(&polled_at) && stats.revision == seen_revision &&
 		 done.reloaded == PgReloadTime))
 		return;
-	looked_at = stats.revision;
+	seen_revision = stats.revision;
 	is_stored = pgraft_kv_lookup(PGRAFT_HBA_KEY, strlen(PGRAFT_HBA_KEY), &entry);
 	memset(&inputs, 0, sizeof(inputs));
 	inputs.revision = is_stored ? entry.mod_revision : 0;

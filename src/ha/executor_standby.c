@@ -274,11 +274,11 @@ promote(const PgraftRoleAction *action)
 static void
 hurry_replay(void)
 {
-	static raft_time told = 0;
+	static raft_time hurried_at = 0;
 
-	if (pgraft_monotonic_ms() - told < PGRAFT_NEAR_MS)
+	if (pgraft_monotonic_ms() - hurried_at < PGRAFT_NEAR_MS)
 		return;
-	told = pgraft_monotonic_ms();
+	hurried_at = pgraft_monotonic_ms();
 	if (!pgraft_ha_hurry_replay(true))
 		pgraft_ha_restart_recovery("a session that does not end blocks its replay");
 	(void) pgraft_ha_close_archive();

@@ -120,7 +120,7 @@ static const char *const role_names[] = {"none", "primary", "standby", "demoting
 static const char *const state_names[] = {"logged", "begun", "exit", "killed"};
 
 /* The last contents of the file.  A new process reads the file before it relies on this. */
-static HookRecord told;
+static HookRecord last_record;
 static bool must_poll = true;
 static pid_t last_keeper = 0;	/* a child of this process; 0 = it is reaped */
 static raft_time failed_at = 0;
@@ -134,28 +134,28 @@ pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument 
 
 	if (last_keeper != 0 && waitpid(last_keeper, NULL, WNOHANG) != 0)
 		last_keeper = 0;
-	if (!must_poll && (role == HOOK_NONE || (int) role == told.role))
+	if (!must_poll && (role == HOOK_NONE || (int) role == last_record.role))
 		return;
 	if (failed_at != 0 && pgraft_monotonic_ms() - failed_at < TRY_AGAIN_MS)
 		return;
-	fd = open_record(&told);
+	fd = open_record(&last_record);
 	if (fd < 0)
 		return;
 	must_poll = false;
-	if (told.state != STATE_LOGGED)
+	if (last_record.state != STATE_LOGGED)
 	{
-		log_end(&told);
-		told.state = STATE_LOGGED;
-		(void) write_record(fd, &told);
+		log_end(&last_record);
+		last_record.state = STATE_LOGGED;
+		(void) write_record(fd, &last_record);
 	}
-	old_role = (HookRole) told.role;
+	old_role = (HookRole) last_record.role;
 	if (role != HOOK_NONE && role != old_role)
 	{
 		HookRecord	record = {role, document->epoch, STATE_LOGGED, 0, 0};
 
 		if (start_command(fd, old_role, &record, document))
 		{
-			told = record;
+			last_record = record;
 			must_poll = record.state == STATE_BEGUN;
 			failed_at = 0;
 		}

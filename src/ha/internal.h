@@ -128,7 +128,7 @@ extern void pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork);
  * if none is needed.  With any_promotion, this also covers a promotion that pgraft did not
  * request.
  */
-extern bool pgraft_ha_finish_promotion(bool anybodys);
+extern bool pgraft_ha_finish_promotion(bool any_promotion);
 
 /* ---- demote.c ---- */
 /*
@@ -224,7 +224,7 @@ extern void pgraft_ha_write_auto(void);
  * has this setting.  Also returns true if the files have an error, which the postmaster
  * reports.
  */
-extern bool pgraft_ha_is_set_by_hand(const char *name);
+extern bool pgraft_ha_is_set_manually(const char *name);
 
 /* ---- cluster_conf.c ---- */
 /* Applies the cluster's shared settings to this server.  Called in each turn. */
@@ -352,15 +352,15 @@ extern void pgraft_ha_serve_archiver(void);
  */
 extern void pgraft_ha_take_over_archive(PgraftHaDocument *document);
 
-/* ---- archive_hole.c, on the primary ---- */
+/* ---- archive_gap.c, on the primary ---- */
 /* Records a gap in the archive: this many segments before `end` are on no server either. */
-extern void pgraft_ha_record_hole(int segments, XLogRecPtr end);
+extern void pgraft_ha_record_archive_gap(int segments, XLogRecPtr end);
 
 /* Forgets the gap if a base backup was taken after it. */
-extern void pgraft_ha_close_hole(void);
+extern void pgraft_ha_close_archive_gap(void);
 
 /* Returns the number of segments in the gap, or 0 if there is none. */
-extern int	pgraft_ha_hole_segments(void);
+extern int	pgraft_ha_archive_gap_segments(void);
 
 /* ---- archive_timelines.c ---- */
 /*

@@ -167,7 +167,7 @@ pgraft_ha_watch_failover_slots(const PgraftHaDocument *document)
 			appendStringInfo(&names, "%s%s", names.len > 0 ? ", " : "", name);
 	}
 	pgraft_ha_set_auto("synchronized_standby_slots",
-					   names.len > 0 && !pgraft_ha_is_set_by_hand("synchronized_standby_slots") ?
+					   names.len > 0 && !pgraft_ha_is_set_manually("synchronized_standby_slots") ?
 					   names.data : NULL);
 	pfree(names.data);
 }

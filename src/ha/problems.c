@@ -54,7 +54,7 @@
 #define DISK_PERCENT 80
 #define MAX_DISKS 32
 #define SPACES "pg_tblspc"
-#define STANDS_MS 3000
+#define STALLED_MS 3000
 #define LEAST_REPLAY_MS 200
 
 /* The disks that were already checked, so that each is reported once. */
@@ -84,7 +84,7 @@ void
 pgraft_ha_watch_problems(const PgraftHaDocument *document)
 {
 	static raft_time polled_at = 0;
-	static raft_time told = 0;
+	static raft_time proposed_at = 0;
 	static bool was_in_maintenance = false;
 	static bool was_stuck = false;
 	static XLogRecPtr had_lost = InvalidXLogRecPtr;
@@ -97,11 +97,11 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 
 	/* report at once, or the member would be taken for a delayed standby */
 	if (local->maintenance && !was_in_maintenance)
-		polled_at = told = 0;
+		polled_at = proposed_at = 0;
 	was_in_maintenance = local->maintenance;
 
 	if (pgraft_ha_backups_have_changed() || stuck != was_stuck || local->lost_lsn != had_lost)
-		polled_at = told = 0;
+		polled_at = proposed_at = 0;
 	was_stuck = stuck;
 	had_lost = local->lost_lsn;
 
@@ -112,7 +112,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 		return;
 	polled_at = pgraft_monotonic_ms();
 	if (!RecoveryInProgress())
-		pgraft_ha_close_hole();
+		pgraft_ha_close_archive_gap();
 	initStringInfo(&text);
 	find_problems(document, stuck, &text);
 	if (strcmp(local->problems, text.data) != 0)
@@ -121,7 +121,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 		pgraft_ha_publish();
 	}
 	if (me == NULL || strcmp(me->problems, local->problems) == 0 ||
-		!pgraft_ha_may_propose_again(&told))
+		!pgraft_ha_may_propose_again(&proposed_at))
 		return;
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_HA_PROBLEMS;
@@ -200,16 +200,16 @@ find_in_files(StringInfo text, bool urgent)
 {
 	static char found[2][PGRAFT_HA_REASON_SIZE];
 	static raft_time polled_at[2] = {0, 0};
-	static TimestampTz looked_for[2] = {-1, -1};
+	static TimestampTz seen_reload[2] = {-1, -1};
 	char	   *rest;
 	char	   *word;
 
-	if (looked_for[urgent] != PgReloadTime || pgraft_monotonic_ms() - polled_at[urgent] >= FILE_POLL_MS)
+	if (seen_reload[urgent] != PgReloadTime || pgraft_monotonic_ms() - polled_at[urgent] >= FILE_POLL_MS)
 	{
 		StringInfoData fresh;
 
 		polled_at[urgent] = pgraft_monotonic_ms();
-		looked_for[urgent] = PgReloadTime;
+		seen_reload[urgent] = PgReloadTime;
 		initStringInfo(&fresh);
 		if (urgent)
 		{
@@ -417,7 +417,7 @@ find_replay(StringInfo text)
 		pgraft_add_problem(text, "paused", 1);
 	else if (recovery_min_apply_delay > 0)
 		pgraft_add_problem(text, "delayed", (uint64) Max(recovery_min_apply_delay / 1000, 1));
-	else if (pgraft_monotonic_ms() - moved_at >= STANDS_MS)
+	else if (pgraft_monotonic_ms() - moved_at >= STALLED_MS)
 		pgraft_add_problem(text, "stands", 1);
 	needs = pgraft_ha_estimate_replay(received, replayed);
 	if (needs >= LEAST_REPLAY_MS)
@@ -432,7 +432,7 @@ find_archiver(const PgraftHaDocument *document, StringInfo text)
 {
 	TimeLineID	foreign = pgraft_ha_foreign_timeline(document);
 	List	   *refused = pgraft_ha_list_refused();
-	int			missing = pgraft_ha_hole_segments();
+	int			missing = pgraft_ha_archive_gap_segments();
 	XLogRecPtr	flushed;
 	XLogRecPtr	archived;
 

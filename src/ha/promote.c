@@ -132,9 +132,9 @@ pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork)
  * has completed.
  */
 bool
-pgraft_ha_finish_promotion(bool anybodys)
+pgraft_ha_finish_promotion(bool any_promotion)
 {
-	static raft_time asked = 0;
+	static raft_time requested_at = 0;
 	static raft_time polled_at = 0;
 	char	   *marker = pgraft_ha_promotion_marker();
 	raft_time	now = pgraft_monotonic_ms();
@@ -143,20 +143,20 @@ pgraft_ha_finish_promotion(bool anybodys)
 
 	if (lstat(marker, &status) != 0)
 	{
-		if (!anybodys || is_checkpointed())
+		if (!any_promotion || is_checkpointed())
 		{
 			pfree(marker);
-			asked = 0;
+			requested_at = 0;
 			return true;
 		}
 
 		/* somebody else promoted it; a crash now must not make it a standby */
 		pgraft_ha_create_file(marker, "");
 	}
-	if (asked == 0)
+	if (requested_at == 0)
 	{
 		RequestCheckpoint(CHECKPOINT_FAST | CHECKPOINT_FORCE);
-		asked = polled_at = now;
+		requested_at = polled_at = now;
 	}
 	complete = false;
 	if (now - polled_at >= CONTROL_POLL_MS)
@@ -168,7 +168,7 @@ pgraft_ha_finish_promotion(bool anybodys)
 	{
 		(void) unlink(pgraft_ha_path(PGRAFT_RECOVERED_FILE));
 		pgraft_ha_remove_file(marker);
-		asked = 0;
+		requested_at = 0;
 		ereport(LOG,
 				(errmsg("pgraft: the checkpoint after the promotion is complete")));
 	}

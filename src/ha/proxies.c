@@ -22,7 +22,7 @@
 
 #include "internal.h"
 
-static raft_time asked_at = 0;	/* 0 = this server is not leaving */
+static raft_time requested_at = 0;	/* 0 = this server is not leaving */
 
 bool
 pgraft_ha_leave_proxies(int limit_ms)
@@ -31,12 +31,12 @@ pgraft_ha_leave_proxies(int limit_ms)
 	PgraftProxy proxy;
 	int			position = 0;
 
-	if (asked_at == 0)
-		asked_at = now;
+	if (requested_at == 0)
+		requested_at = now;
 	pgraft_set_leaving(true);
 	while (pgraft_next_proxy(&position, &proxy))
 		if (!proxy.released && proxy.silent_for < PGRAFT_PROXY_SILENT_MS &&
-			now - asked_at < (raft_time) limit_ms)
+			now - requested_at < (raft_time) limit_ms)
 			return false;
 	return true;
 }
@@ -60,6 +60,6 @@ pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_stops_server
 	if (task_stops_server ||
 		(document->phase == PGRAFT_HA_DRAINING && document->primary == (uint32) pgraft_node_id))
 		return;
-	asked_at = 0;
+	requested_at = 0;
 	pgraft_set_leaving(false);
 }

@@ -30,13 +30,13 @@
 #define TRANSFER_MS 1000
 
 static bool await_turn(const PgraftHaDocument *document);
-static bool hand_leadership_over(void);
+static bool transfer_leadership(void);
 
 void
 pgraft_ha_watch_recovery_shmem(const PgraftHaDocument *document)
 {
 	if ((pgraft_ha_shared->short_of_recovery_shmem || pgraft_ha_shared->may_be_short) &&
-		RecoveryInProgress() && await_turn(document) && !hand_leadership_over())
+		RecoveryInProgress() && await_turn(document) && !transfer_leadership())
 		pgraft_ha_restart_recovery("it needs more shared memory for transactions and locks than the settings of this server allow");
 }
 
@@ -50,7 +50,7 @@ await_turn(const PgraftHaDocument *document)
 {
 	static raft_time since = 0;
 	raft_time	due;
-	bool		others_follow = true;
+	bool		others_stream = true;
 	int			i;
 
 	if (document->phase != PGRAFT_HA_STEADY)
@@ -66,9 +66,9 @@ await_turn(const PgraftHaDocument *document)
 			continue;
 		if (member->id < (uint32) pgraft_node_id)
 			due += TURN_MS;
-		others_follow = others_follow && member->state == PGRAFT_HA_MEMBER_STREAMING;
+		others_stream = others_stream && member->state == PGRAFT_HA_MEMBER_STREAMING;
 	}
-	return pgraft_monotonic_ms() >= due + (others_follow ? 0 : TIMEOUT_MS);
+	return pgraft_monotonic_ms() >= due + (others_stream ? 0 : TIMEOUT_MS);
 }
 
 /*
@@ -77,17 +77,17 @@ await_turn(const PgraftHaDocument *document)
  * lease.
  */
 static bool
-hand_leadership_over(void)
+transfer_leadership(void)
 {
-	static bool asked = false;
+	static bool requested = false;
 	MemoryContext context = CurrentMemoryContext;
 	PgraftStatus status;
 	PgraftCall	call;
 
 	pgraft_read_status(&status);
-	if (asked || status.raft.leader != (raft_id) pgraft_node_id)
+	if (requested || status.raft.leader != (raft_id) pgraft_node_id)
 		return false;
-	asked = true;
+	requested = true;
 	memset(&call, 0, sizeof(call));
 	call.kind = PGRAFT_REQUEST_TRANSFER;
 	call.timeout_ms = TRANSFER_MS;

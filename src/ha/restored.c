@@ -55,17 +55,17 @@
 
 #define LATE_MS 10000			/* the others may have worked for this long */
 
-typedef struct Wish
+typedef struct RestoreRequest
 {
 	bool		exists;
 	bool		only_alone;
 	bool		upgraded;
 	unsigned int timeline;		/* 0 = recovery has not ended yet */
-} Wish;
+} RestoreRequest;
 
-static Wish read_wish(void);
-static bool others_work(void);
-static void give_up(const char *why);
+static RestoreRequest read_request(void);
+static bool others_are_working(void);
+static void cancel_request(const char *why);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
@@ -83,25 +83,25 @@ pgraft_ha_is_restoring(void)
 void
 pgraft_ha_watch_restore(void)
 {
-	Wish		wish = read_wish();
+	RestoreRequest request = read_request();
 
-	if (wish.exists && wish.only_alone && others_work())
-		give_up("the other members worked before its recovery had ended");
+	if (request.exists && request.only_alone && others_are_working())
+		cancel_request("the other members worked before its recovery had ended");
 }
 
 void
 pgraft_ha_record_restored(void)
 {
 	static bool recorded = false;
-	Wish		wish;
+	RestoreRequest request;
 
 	if (recorded || !pgraft_ha_is_restoring())
 		return;
-	wish = read_wish();
-	if (wish.exists && wish.timeline == 0)
+	request = read_request();
+	if (request.exists && request.timeline == 0)
 		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_RESTORED),
 							  psprintf(PGRAFT_RESTORED_LINE,
-									   wish.only_alone ? PGRAFT_RESTORED_ALONE : PGRAFT_RESTORED_ALWAYS,
+									   request.only_alone ? PGRAFT_RESTORED_ALONE : PGRAFT_RESTORED_ALWAYS,
 									   GetWALInsertionTimeLine()));
 	recorded = true;
 }
@@ -115,36 +115,36 @@ pgraft_ha_demand_restored(void)
 	const char *version = GetConfigOption("server_version", false, false);
 	PgraftHaCommand command;
 	TimeLineID	timeline = 0;
-	Wish		wish;
+	RestoreRequest request;
 
 	if (chosen || document->phase == PGRAFT_HA_NONE)
 		return false;
-	wish = read_wish();
-	if (!wish.exists || GetXLogReplayRecPtr(&timeline) == InvalidXLogRecPtr)
+	request = read_request();
+	if (!request.exists || GetXLogReplayRecPtr(&timeline) == InvalidXLogRecPtr)
 		return false;
-	if (wish.timeline != timeline)
+	if (request.timeline != timeline)
 	{
-		give_up("this is no longer the data that was restored");
+		cancel_request("this is no longer the data that was restored");
 		return false;
 	}
-	if (wish.upgraded && document->primary != (uint32) pgraft_node_id)
+	if (request.upgraded && document->primary != (uint32) pgraft_node_id)
 	{
-		give_up("another member became the primary during the upgrade");
+		cancel_request("another member became the primary during the upgrade");
 		return false;
 	}
-	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, wish.upgraded ?
+	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, request.upgraded ?
 					   "waiting for a majority, to make the upgraded data the cluster's" :
 					   "waiting for a majority, to make the restored data the cluster's");
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_HA_FORCE;
 	snprintf(command.as.force.reason, sizeof(command.as.force.reason),
-			 wish.upgraded ? "upgraded to PostgreSQL %.*s" : "restored to a point in time",
+			 request.upgraded ? "upgraded to PostgreSQL %.*s" : "restored to a point in time",
 			 (int) strcspn(version, " "), version);
 	if (pgraft_ha_try_propose(&command))
 		ereport(LOG,
 				(errmsg("pgraft: the cluster continues with the %s data of this server",
-						wish.upgraded ? "upgraded" : "restored"),
-				 wish.upgraded ? errdetail("On the other members, run \"pgraftctl upgrade\", too.") :
+						request.upgraded ? "upgraded" : "restored"),
+				 request.upgraded ? errdetail("On the other members, run \"pgraftctl upgrade\", too.") :
 				 errdetail("The other members must be rewound or cloned.  \"pgraftctl run\" does this automatically.")));
 	return true;
 }
@@ -160,29 +160,29 @@ pgraft_ha_end_restore(void)
 }
 
 /* Returns the contents of the file "restored".  `exists` is false if it is missing or invalid. */
-static Wish
-read_wish(void)
+static RestoreRequest
+read_request(void)
 {
 	char	   *path = pgraft_ha_path(PGRAFT_RESTORED);
 	FILE	   *file = fopen(path, "r");
 	char		when[8] = "";
-	Wish		wish;
+	RestoreRequest request;
 
-	memset(&wish, 0, sizeof(wish));
+	memset(&request, 0, sizeof(request));
 	if (file != NULL)
 	{
-		wish.exists = fscanf(file, PGRAFT_RESTORED_BEGIN "%7s timeline %u", when, &wish.timeline) == 2;
-		wish.upgraded = strcmp(when, PGRAFT_RESTORED_UPGRADE) == 0;
-		wish.only_alone = !wish.upgraded && strcmp(when, PGRAFT_RESTORED_ALWAYS) != 0;
+		request.exists = fscanf(file, PGRAFT_RESTORED_BEGIN "%7s timeline %u", when, &request.timeline) == 2;
+		request.upgraded = strcmp(when, PGRAFT_RESTORED_UPGRADE) == 0;
+		request.only_alone = !request.upgraded && strcmp(when, PGRAFT_RESTORED_ALWAYS) != 0;
 		fclose(file);
 	}
 	pfree(path);
-	return wish;
+	return request;
 }
 
 /* Returns whether another member has been the primary for LATE_MS, and the cluster has a leader. */
 static bool
-others_work(void)
+others_are_working(void)
 {
 	PgraftStatus status;
 
@@ -193,7 +193,7 @@ others_work(void)
 
 /* Removes the request, and logs why. */
 static void
-give_up(const char *why)
+cancel_request(const char *why)
 {
 	pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_RESTORED));
 	ereport(LOG,

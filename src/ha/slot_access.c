@@ -27,7 +27,7 @@
 static void clean_up_after_error(MemoryContext context, const char *name);
 
 /* an error is logged once, not every second */
-static bool complained = false;
+static bool has_logged_error = false;
 
 PgraftHaSlotState
 pgraft_ha_slot_state(const char *name)
@@ -69,7 +69,7 @@ pgraft_ha_create_slot(const char *name)
 		ReplicationSlotMarkDirty();
 		ReplicationSlotSave();
 		ReplicationSlotRelease();
-		complained = false;
+		has_logged_error = false;
 	}
 	PG_CATCH();
 	{
@@ -169,9 +169,9 @@ clean_up_after_error(MemoryContext context, const char *name)
 	LWLockReleaseAll();
 	if (MyReplicationSlot != NULL)
 		ReplicationSlotRelease();
-	if (error->sqlerrcode == ERRCODE_OBJECT_IN_USE || complained)
+	if (error->sqlerrcode == ERRCODE_OBJECT_IN_USE || has_logged_error)
 		return;
-	complained = true;
+	has_logged_error = true;
 	ereport(LOG,
 			(errcode(error->sqlerrcode),
 			 errmsg("could not keep WAL for a member with the replication slot \"%s\": %s", name,

@@ -70,7 +70,7 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 		if (document->members[i].id != (uint32) pgraft_node_id)
 			maintain_slot(&document->members[i], document->members[i].id == document->primary);
 	}
-	drop_orphans(document, !RecoveryInProgress() && pgraft_ha_end_strangers(document));
+	drop_orphans(document, !RecoveryInProgress() && pgraft_ha_end_nonmember_senders(document));
 	pgraft_ha_drop_left_slots(document);
 	pgraft_ha_watch_failover_slots(document);
 	pgraft_ha_watch_reservations(document);

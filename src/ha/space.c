@@ -66,7 +66,7 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 	polled_at = now;
 	present = pgraft_ha_get_auto(SETTING);
 	bound = present != NULL ? strtoul(present, NULL, 10) : 0;
-	wanted = pgraft_ha_is_set_by_hand(SETTING) ? 0 : bound_for_slots();
+	wanted = pgraft_ha_is_set_manually(SETTING) ? 0 : bound_for_slots();
 	if (bound != 0)
 		check_in_force();
 	if (wanted != 0 && bound != 0 && wanted >= bound - bound / 8 && wanted <= bound + bound / 2)

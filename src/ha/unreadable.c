@@ -171,15 +171,15 @@ is_too_long(const char *path)
 static void
 record_unreadable(const char *path)
 {
-	char	   *place = NULL;
+	char	   *free_entry = NULL;
 
 	for (int i = MAX_NAMED - 1; i >= 0; i--)
 	{
 		if (strcmp(found[i], path) == 0)
 			return;
 		if (found[i][0] == '\0')
-			place = found[i];
+			free_entry = found[i];
 	}
-	if (place != NULL)
-		strlcpy(place, path, MAXPGPATH);
+	if (free_entry != NULL)
+		strlcpy(free_entry, path, MAXPGPATH);
 }

@@ -31,25 +31,25 @@ static const char *why_missing(uint32 id);
 void
 pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 {
-	static char told[512] = "";
+	static char logged[512] = "";
 	static raft_time polled_at = 0;
 	char	   *text;
 
 	if (document->phase != PGRAFT_HA_SEALING && document->phase != PGRAFT_HA_ASSIGNED)
 	{
-		told[0] = '\0';
+		logged[0] = '\0';
 		return;
 	}
 	if (pgraft_ha_elapsed_ms() < TIMEOUT_MS || pgraft_monotonic_ms() - polled_at < POLL_MS)
 		return;
 	polled_at = pgraft_monotonic_ms();
 	text = describe_wait(document, local);
-	if (strncmp(told, text, sizeof(told) - 1) != 0)
+	if (strncmp(logged, text, sizeof(logged) - 1) != 0)
 		ereport(LOG,
 				(errmsg("pgraft: epoch %llu has no primary after %lld ms",
 						(unsigned long long) document->epoch, pgraft_ha_elapsed_ms()),
 				 errdetail("%s", text)));
-	strlcpy(told, text, sizeof(told));
+	strlcpy(logged, text, sizeof(logged));
 	pfree(text);
 }
 

@@ -45,7 +45,7 @@
 #define SKIP_BYTES (64 * 1024 * 1024)
 #define LAST_PART (4 * 1024 * 1024)
 #define TURN_MS 50				/* for one call */
-#define STILL_MS 1000			/* without replay, before the next record is
+#define STALLED_MS 1000			/* without replay, before the next record is
 								 * read */
 #define RECORDS_BETWEEN_POLLS 256
 
@@ -110,7 +110,7 @@ pgraft_ha_replay_meets_damage(void)
 	if (replayed != seen || replayed >= pgraft_ha_recorded_position())
 		since = pgraft_monotonic_ms();
 	seen = replayed;
-	if (pgraft_monotonic_ms() - since < STILL_MS)
+	if (pgraft_monotonic_ms() - since < STALLED_MS)
 		return false;
 	since = pgraft_monotonic_ms();
 	foreach(cell, timelines_from(timeline))

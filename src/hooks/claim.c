@@ -46,7 +46,7 @@
 
 static void write_claim(void);
 static void restore_claim(int code, Datum arg);
-static void look_for_end(XactEvent event, void *arg);
+static void check_backup_end(XactEvent event, void *arg);
 static void end_backup(int code, Datum arg);
 
 /* This session is counted in shared memory. */
@@ -127,7 +127,7 @@ pgraft_ha_record_backup(void)
 		return;
 	if (!registered)
 	{
-		RegisterXactCallback(look_for_end, NULL);
+		RegisterXactCallback(check_backup_end, NULL);
 		before_shmem_exit(end_backup, (Datum) 0);
 	}
 	registered = true;
@@ -142,7 +142,7 @@ pgraft_ha_record_backup(void)
  * pg_backup_stop() ends a backup, and a failed pg_backup_start() has not begun one.
  */
 static void
-look_for_end(XactEvent event, void *arg)
+check_backup_end(XactEvent event, void *arg)
 {
 	(void) arg;
 	if ((event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT) &&

@@ -60,7 +60,7 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
-#define ONLOOKER_MS 500			/* a superuser waits this long for the lease */
+#define ADMIN_WAIT_MS 500		/* a superuser waits this long for the lease */
 #define CACHE_BYTES (256 * 1024)	/* for the files of the relation cache */
 #define PROMPT_ORPHANS 32
 #define YIELD_MS 500
@@ -68,16 +68,16 @@
 
 static void admit_client(Port *port, int status);
 static bool cannot_write_cache(const char *database);
-static bool may_look(const char *user);
+static bool may_inspect(const char *user);
 static void end_at_once(SIGNAL_ARGS) pg_attribute_noreturn();
 static void yield_to_failover(int code, Datum arg);
-static void give_setting_back(void);
+static void reset_read_only(void);
 static void add_hint(void *arg);
 
 static ClientAuthentication_hook_type previous_authentication = NULL;
 
 /* This session was told that it is read-only, because the server had no lease. */
-static bool looks_on = false;
+static bool forced_read_only = false;
 
 /* When this client logged in; 0 from its first statement on. */
 static raft_time logged_in_at = 0;
@@ -107,7 +107,7 @@ admit_client(Port *port, int status)
 {
 	PgraftAdmit admit;
 	bool		is_physical = am_walsender && !am_db_walsender;
-	bool		looks;
+	bool		is_admin;
 
 	if (previous_authentication)
 		previous_authentication(port, status);
@@ -127,14 +127,14 @@ admit_client(Port *port, int status)
 				 pgraft_ha_hint_primary()));
 	if (!pgraft_ha_fenced())
 		return;
-	looks = is_physical || may_look(port->user_name);
-	admit = pgraft_ha_await_lease(looks ? ONLOOKER_MS : PG_UINT32_MAX);
+	is_admin = is_physical || may_inspect(port->user_name);
+	admit = pgraft_ha_await_lease(is_admin ? ADMIN_WAIT_MS : PG_UINT32_MAX);
 
 	/* a server that has had no lease since its start is most likely deposed */
 	if (admit == PGRAFT_ADMIT_SERVE ||
 		(admit == PGRAFT_ADMIT_WAIT && pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch) != 0))
 		return;
-	if (!looks)
+	if (!is_admin)
 		ereport(FATAL,
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errmsg("this server is not the primary of its cluster now"),
@@ -146,7 +146,7 @@ admit_client(Port *port, int status)
 	 * SET outranks it.
 	 */
 	SetConfigOption(READ_ONLY, "on", PGC_USERSET, PGC_S_INTERACTIVE);
-	looks_on = true;
+	forced_read_only = true;
 }
 
 /*
@@ -174,7 +174,7 @@ cannot_write_cache(const char *database)
  * PostgreSQL refuses them itself.
  */
 static bool
-may_look(const char *user)
+may_inspect(const char *user)
 {
 	Oid			role = get_role_oid(user, true);
 	Oid			monitor = get_role_oid("pgraft_monitor", true);
@@ -254,8 +254,8 @@ pgraft_ha_before_statement(void)
 	}
 	if (error_context_stack == NULL && RecoveryInProgress())
 		error_context_stack = &hint_context;
-	if (looks_on && !pgraft_ha_fenced())
-		give_setting_back();
+	if (forced_read_only && !pgraft_ha_fenced())
+		reset_read_only();
 }
 
 /*
@@ -265,14 +265,14 @@ pgraft_ha_before_statement(void)
  * does.
  */
 static void
-give_setting_back(void)
+reset_read_only(void)
 {
 	struct config_generic *setting = pgraft_find_setting(READ_ONLY);
 	GucSource	source = Max(setting->reset_source, PGC_S_DYNAMIC_DEFAULT);
 
 	if (setting->stack != NULL || IsInParallelMode())
 		return;
-	looks_on = false;
+	forced_read_only = false;
 	if (setting->source != PGC_S_INTERACTIVE)
 		return;					/* the session has set it itself */
 	setting->source = source;

@@ -220,11 +220,11 @@ release_commits(void)
 		pgraft_ha_standby_positions(awaited->members[i], positions);
 		for (mode = 0; mode < NUM_SYNC_REP_WAIT_MODE; mode++)
 		{
-			int			place = i;
+			int			j = i;
 
-			for (; place > 0 && have[mode][place - 1] < positions[mode]; place--)
-				have[mode][place] = have[mode][place - 1];
-			have[mode][place] = positions[mode];
+			for (; j > 0 && have[mode][j - 1] < positions[mode]; j--)
+				have[mode][j] = have[mode][j - 1];
+			have[mode][j] = positions[mode];
 		}
 	}
 	for (mode = 0; mode < NUM_SYNC_REP_WAIT_MODE && awaited->k > 0; mode++)

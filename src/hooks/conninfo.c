@@ -34,9 +34,9 @@
 #define HINT "Use a value such as \"user=standby sslmode=verify-full\" or \"postgresql://standby@/postgres?sslmode=verify-full\"; pgraft adds the host."
 
 static bool check_conninfo(char **newval, void **extra, GucSource source);
-static char *find_fault(const char *conninfo);
+static char *find_parse_error(const char *conninfo);
 static void append_option(StringInfo text, const char *keyword, const char *value);
-static bool is_decided(const char *keyword);
+static bool is_set_by_pgraft(const char *keyword);
 
 static GucStringCheckHook next_check = NULL;
 static char for_empty[RAFT_NAME_SIZE + 64];
@@ -47,14 +47,14 @@ pgraft_ha_install_conninfo(void)
 	struct config_generic *entry = pgraft_find_setting("primary_conninfo");
 	struct config_string *setting = pgraft_string_part(entry);
 	char		name[RAFT_NAME_SIZE];
-	char	   *fault = find_fault(PrimaryConnInfo);
+	char	   *detail = find_parse_error(PrimaryConnInfo);
 
 	/* no check hook has seen the current value yet */
-	if (fault != NULL)
+	if (detail != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid value for parameter \"%s\"", "primary_conninfo"),
-				 errdetail("%s", fault),
+				 errdetail("%s", detail),
 				 errhint(HINT)));
 	next_check = setting->check_hook;
 	setting->check_hook = check_conninfo;
@@ -71,36 +71,36 @@ pgraft_ha_install_conninfo(void)
 static bool
 check_conninfo(char **newval, void **extra, GucSource source)
 {
-	char	   *fault = find_fault(*newval);
+	char	   *detail = find_parse_error(*newval);
 
 	if (*newval == NULL || (*newval)[0] == '\0')
 		pgraft_replace_setting(newval, for_empty);
-	if (fault == NULL)
+	if (detail == NULL)
 		return *newval != NULL && (next_check == NULL || next_check(newval, extra, source));
 	GUC_check_errmsg("invalid value for parameter \"%s\"", "primary_conninfo");
-	GUC_check_errdetail("%s", fault);
+	GUC_check_errdetail("%s", detail);
 	GUC_check_errhint(HINT);
 	return false;
 }
 
 /* Returns a sentence that says why libpq cannot parse the string, or NULL if it can. */
 static char *
-find_fault(const char *conninfo)
+find_parse_error(const char *conninfo)
 {
 	char	   *reason = NULL;
 	PQconninfoOption *options = PQconninfoParse(conninfo != NULL ? conninfo : "", &reason);
-	char	   *fault;
+	char	   *detail;
 
 	if (options != NULL)
 	{
 		PQconninfoFree(options);
 		return NULL;
 	}
-	fault = psprintf("libpq cannot read it: %.*s.",
-					 reason != NULL ? (int) strcspn(reason, "\n") : 13,
-					 reason != NULL ? reason : "out of memory");
+	detail = psprintf("libpq cannot read it: %.*s.",
+					  reason != NULL ? (int) strcspn(reason, "\n") : 13,
+					  reason != NULL ? reason : "out of memory");
 	PQfreemem(reason);
-	return fault;
+	return detail;
 }
 
 char *
@@ -116,11 +116,11 @@ pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid value for parameter \"%s\"", "primary_conninfo"),
-				 errdetail("%s", find_fault(conninfo))));
+				 errdetail("%s", find_parse_error(conninfo))));
 	initStringInfo(&text);
 	for (option = options; option->keyword != NULL; option++)
 	{
-		if (option->val == NULL || is_decided(option->keyword))
+		if (option->val == NULL || is_set_by_pgraft(option->keyword))
 			continue;
 		if (name != NULL && strcmp(option->keyword, "options") == 0)
 			own_options = pstrdup(option->val);
@@ -148,7 +148,7 @@ pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
  * because the primary may not accept writes yet when a standby connects.
  */
 static bool
-is_decided(const char *keyword)
+is_set_by_pgraft(const char *keyword)
 {
 	static const char *const decided[] = {"host", "hostaddr", "port", "target_session_attrs"};
 	size_t		i;

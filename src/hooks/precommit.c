@@ -35,7 +35,7 @@ static void process_utility(PlannedStmt *statement, const char *query_string,
 							ParamListInfo parameters, QueryEnvironment *environment,
 							DestReceiver *destination, QueryCompletion *completion);
 static bool uses_wrapper(const QueryDesc *query);
-static void get_ahead(void);
+static void register_newest_callback(void);
 static void check_first(XactEvent event, void *arg);
 static void check_last(XactEvent event, void *arg);
 static bool is_before_commit(XactEvent event);
@@ -45,7 +45,7 @@ static ProcessUtility_hook_type previous_process_utility = NULL;
 static bool awaits_sequences = false;
 
 /* state of the current transaction */
-static int64 n_ahead = 0;		/* how often check_first() is registered */
+static int64 n_registered = 0;	/* how often check_first() is registered */
 static bool used_wrapper = false;
 static bool is_checked = false;
 
@@ -76,10 +76,10 @@ finish_executor(QueryDesc *query)
 	if (uses_wrapper(query))
 	{
 		used_wrapper = true;
-		get_ahead();
+		register_newest_callback();
 	}
-	else if (n_ahead == 0 && TransactionIdIsValid(GetTopTransactionIdIfAny()))
-		get_ahead();
+	else if (n_registered == 0 && TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		register_newest_callback();
 }
 
 /*
@@ -102,7 +102,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 							 parameters, environment, destination, completion);
 	used_wrapper = used_wrapper || may_use_wrapper;
 	if (may_use_wrapper || commits)
-		get_ahead();
+		register_newest_callback();
 }
 
 /*
@@ -125,10 +125,10 @@ uses_wrapper(const QueryDesc *query)
 
 /* Registers check_first() again, so that it runs before all callbacks registered so far. */
 static void
-get_ahead(void)
+register_newest_callback(void)
 {
 	RegisterXactCallback(check_first, NULL);
-	n_ahead++;
+	n_registered++;
 }
 
 /*
@@ -167,7 +167,7 @@ check_last(XactEvent event, void *arg)
 		check_first(event, arg);
 		return;
 	}
-	for (; n_ahead > 0; n_ahead--)
+	for (; n_registered > 0; n_registered--)
 		UnregisterXactCallback(check_first, NULL);
 	used_wrapper = is_checked = false;
 	pgraft_ha_forget_reliance();

@@ -102,10 +102,10 @@ static const WalReceiverFunctionsType *const original = &replaced;
 
 /* in the walreceiver: the epoch for which it connected, and the position that it requested */
 static uint64 connected_epoch = 0;
-static XLogRecPtr asked_from = InvalidXLogRecPtr;
+static XLogRecPtr requested_lsn = InvalidXLogRecPtr;
 
 /* its last status update, changed to request a reply; empty before the first */
-static char question[STATUS_BYTES];
+static char reply_request[STATUS_BYTES];
 
 void
 pgraft_ha_install_seal(void)
@@ -297,8 +297,8 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	}
 	if (has_whole_timeline(timeline, promotion.timeline))
 		return false;
-	asked_from = options->startpoint;
-	question[0] = '\0';
+	requested_lsn = options->startpoint;
+	reply_request[0] = '\0';
 	if (timeline == promotion.timeline)
 		record_epoch(&promotion);
 
@@ -479,16 +479,16 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	volatile int length = 0;
 
 	check_open();
-	if (asked_from == InvalidXLogRecPtr)
+	if (requested_lsn == InvalidXLogRecPtr)
 		return (original->walrcv_receive) (connection, buffer, wait_fd);
 
 	/* 0 keeps this server from confirming anything, and commits wait for it */
 	if (wal_receiver_status_interval == 0)
 		wal_receiver_status_interval = STATUS_SECONDS;
-	if (pg_atomic_read_u32(&pgraft_ha_shared->requests_keepalive) != 0 && question[0] != '\0')
+	if (pg_atomic_read_u32(&pgraft_ha_shared->requests_keepalive) != 0 && reply_request[0] != '\0')
 	{
 		pg_atomic_write_u32(&pgraft_ha_shared->requests_keepalive, 0);
-		(original->walrcv_send) (connection, question, STATUS_BYTES);
+		(original->walrcv_send) (connection, reply_request, STATUS_BYTES);
 	}
 	PG_TRY();
 	{
@@ -519,7 +519,7 @@ static void
 record_refusal(void)
 {
 	ErrorData  *error = CopyErrorData();
-	uint64		segment = asked_from / wal_segment_size;
+	uint64		segment = requested_lsn / wal_segment_size;
 
 	if (says_removed(error->message, segment))
 	{
@@ -575,10 +575,10 @@ send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 	check_open();
 	if (is_status)
 	{
-		memcpy(question, buffer, STATUS_BYTES);
-		question[STATUS_BYTES - 1] = 1;
+		memcpy(reply_request, buffer, STATUS_BYTES);
+		reply_request[STATUS_BYTES - 1] = 1;
 		if (WalRcv->latestWalEnd == InvalidXLogRecPtr)
-			buffer = question;
+			buffer = reply_request;
 	}
 	(original->walrcv_send) (connection, buffer, nbytes);
 	if (is_status && pgraft_ha_shared != NULL)

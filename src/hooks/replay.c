@@ -75,9 +75,9 @@
 	"[ ! -e \"pg_wal/%f" PGRAFT_HA_FORKED "\" ] || exit 1; (\n"
 #define COMMAND_END "\n) || { s=$?; [ ! -e " CLOSED_FILE " ] || s=1; exit $s; }"
 #define MAX_PROCESSES 65536
-#define STILL_MS 500			/* without any replay, before sessions are
+#define STALLED_MS 500			/* without any replay, before sessions are
 								 * ended */
-#define DEAF_MS 2500			/* without any replay, before a session counts
+#define UNRESPONSIVE_MS 2500	/* without any replay, before a session counts
 								 * as one that does not end */
 
 static void end_early_shutdown(void);
@@ -210,7 +210,7 @@ bool
 pgraft_ha_hurry_replay(bool hurry)
 {
 	uint32		wanted = hurry ? 1 : 0;
-	raft_time	still;
+	raft_time	stalled_for;
 	pid_t		startup;
 
 	if (pg_atomic_exchange_u32(&pgraft_ha_shared->replay_hurries, wanted) == wanted && !hurry)
@@ -221,8 +221,8 @@ pgraft_ha_hurry_replay(bool hurry)
 	if (!hurry)
 		return true;
 	SetRecoveryPause(false);
-	still = measure_standstill();
-	return still < STILL_MS || end_stuck_sessions(startup) == 0 || still < DEAF_MS;
+	stalled_for = measure_standstill();
+	return stalled_for < STALLED_MS || end_stuck_sessions(startup) == 0 || stalled_for < UNRESPONSIVE_MS;
 }
 
 /*
@@ -234,14 +234,14 @@ measure_standstill(void)
 {
 	static XLogRecPtr seen = InvalidXLogRecPtr;
 	static raft_time since = 0;
-	static raft_time asked = 0;
+	static raft_time called_at = 0;
 	XLogRecPtr	replayed = GetXLogReplayRecPtr(NULL);
 	raft_time	now = pgraft_monotonic_ms();
 
-	if (replayed != seen || now - asked >= STILL_MS)
+	if (replayed != seen || now - called_at >= STALLED_MS)
 		since = now;
 	seen = replayed;
-	asked = now;
+	called_at = now;
 	return now - since;
 }
 
@@ -249,7 +249,7 @@ measure_standstill(void)
 static int
 end_stuck_sessions(pid_t startup)
 {
-	static pid_t told = 0;
+	static pid_t logged = 0;
 	PGPROC	   *replay = startup != 0 ? AuxiliaryPidGetProc(startup) : NULL;
 	int			entries = pgstat_fetch_stat_numbackends();
 	int			n = 0;
@@ -264,11 +264,11 @@ end_stuck_sessions(pid_t startup)
 		if (session == NULL || !holds_up(session, replay->wait_event_info))
 			continue;
 		n++;
-		if (told != pid)
+		if (logged != pid)
 			ereport(LOG,
 					(errmsg("pgraft terminates the session of process %d, which blocks the promotion of this server",
 							(int) pid)));
-		told = pid;
+		logged = pid;
 		pgraft_ha_end_session(pid);
 	}
 	return n;

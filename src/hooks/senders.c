@@ -39,15 +39,15 @@
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 
-#define STRANGER_MS 3000		/* for a newcomer to announce itself */
+#define NONMEMBER_MS 3000		/* for a newcomer to announce itself */
 
 static void register_sender(const char *value, void *extra);
 static bool read_claim(const char *value, PgraftHaClaim *claim);
 static bool is_proved_now(const PgraftHaClaim *claim);
 static bool is_proved(PgraftHaDocument *document, const PgraftHaClaim *claim);
-static pid_t place_sender(uint64 sender);
+static pid_t insert_sender(uint64 sender);
 static void end_older(pid_t older, uint64 newer);
-static uint64 sender_at(int place);
+static uint64 sender_at(int entry);
 static void forget_sender(int code, Datum arg);
 
 static char *standby = NULL;	/* pgraft.standby: member:secret */
@@ -102,7 +102,7 @@ register_sender(const char *value, void *extra)
 	on_shmem_exit(forget_sender, (Datum) 0);
 	SpinLockAcquire(&pgraft_ha_shared->senders_lock);
 	if (proved)
-		older = place_sender(claim.sender);
+		older = insert_sender(claim.sender);
 	else
 	{
 		for (i = 0; i < (int) lengthof(pgraft_ha_shared->claims) - 1; i++)
@@ -175,10 +175,10 @@ is_proved(PgraftHaDocument *document, const PgraftHaClaim *claim)
  * or 0.  The caller holds senders_lock.
  */
 static pid_t
-place_sender(uint64 sender)
+insert_sender(uint64 sender)
 {
 	pid_t		older = 0;
-	int			place = -1;
+	int			entry = -1;
 	int			i;
 
 	for (i = 0; i < (int) lengthof(pgraft_ha_shared->senders); i++)
@@ -188,14 +188,14 @@ place_sender(uint64 sender)
 		if (other >> 32 == sender >> 32)
 		{
 			older = (pid_t) (uint32) other;
-			place = i;
+			entry = i;
 			break;
 		}
-		if (other == 0 && place < 0)
-			place = i;
+		if (other == 0 && entry < 0)
+			entry = i;
 	}
-	if (place >= 0)
-		pg_atomic_write_u64(&pgraft_ha_shared->senders[place], sender);
+	if (entry >= 0)
+		pg_atomic_write_u64(&pgraft_ha_shared->senders[entry], sender);
 	return older;
 }
 
@@ -219,19 +219,19 @@ pgraft_ha_admit_members(PgraftHaDocument *document)
 
 	for (i = 0; i < (int) lengthof(pgraft_ha_shared->claims); i++)
 	{
-		PgraftHaClaim *place = &pgraft_ha_shared->claims[i];
+		PgraftHaClaim *entry = &pgraft_ha_shared->claims[i];
 		PgraftHaClaim claim;
 		bool		is_there;
 
 		SpinLockAcquire(&pgraft_ha_shared->senders_lock);
-		claim = *place;
+		claim = *entry;
 		SpinLockRelease(&pgraft_ha_shared->senders_lock);
 		if (claim.sender == 0 || !is_proved(document, &claim))
 			continue;
 		SpinLockAcquire(&pgraft_ha_shared->senders_lock);
-		is_there = place->sender == claim.sender;
+		is_there = entry->sender == claim.sender;
 		if (is_there)
-			place->sender = 0;
+			entry->sender = 0;
 		SpinLockRelease(&pgraft_ha_shared->senders_lock);
 		if (is_there && kill((pid_t) (uint32) claim.sender, SIGTERM) == 0)
 			ereport(LOG,
@@ -279,11 +279,11 @@ pgraft_ha_standby_positions(uint32 member, XLogRecPtr *positions)
 
 /* Returns the entry with this index, counting first the senders and then the claims. */
 static uint64
-sender_at(int place)
+sender_at(int entry)
 {
-	return place < PGRAFT_HA_MAX_MEMBERS ?
-		pg_atomic_read_u64(&pgraft_ha_shared->senders[place]) :
-		pgraft_ha_shared->claims[place - PGRAFT_HA_MAX_MEMBERS].sender;
+	return entry < PGRAFT_HA_MAX_MEMBERS ?
+		pg_atomic_read_u64(&pgraft_ha_shared->senders[entry]) :
+		pgraft_ha_shared->claims[entry - PGRAFT_HA_MAX_MEMBERS].sender;
 }
 
 /*
@@ -293,16 +293,16 @@ sender_at(int place)
  * logged and served like any other, but does not count for commits.
  */
 bool
-pgraft_ha_end_strangers(PgraftHaDocument *document)
+pgraft_ha_end_nonmember_senders(PgraftHaDocument *document)
 {
-	static uint64 strangers[2 * PGRAFT_HA_MAX_MEMBERS]; /* as in senders */
-	static uint64 told[2 * PGRAFT_HA_MAX_MEMBERS];
+	static uint64 nonmembers[2 * PGRAFT_HA_MAX_MEMBERS];	/* as in senders */
+	static uint64 logged[2 * PGRAFT_HA_MAX_MEMBERS];
 	static raft_time since[2 * PGRAFT_HA_MAX_MEMBERS];
 	raft_time	now = pgraft_monotonic_ms();
 	bool		ended = false;
 	int			i;
 
-	for (i = 0; i < (int) lengthof(strangers); i++)
+	for (i = 0; i < (int) lengthof(nonmembers); i++)
 	{
 		uint64		sender = sender_at(i);
 		uint32		member = (uint32) (sender >> 32);
@@ -310,17 +310,17 @@ pgraft_ha_end_strangers(PgraftHaDocument *document)
 		bool		known = pgraft_ha_find_member(document, member) != NULL;
 
 		if (sender == 0 || (known && i < PGRAFT_HA_MAX_MEMBERS))
-			strangers[i] = 0;
-		else if (strangers[i] != sender)
+			nonmembers[i] = 0;
+		else if (nonmembers[i] != sender)
 		{
-			strangers[i] = sender;
+			nonmembers[i] = sender;
 			since[i] = now;
 		}
-		else if (now - since[i] < STRANGER_MS)
+		else if (now - since[i] < NONMEMBER_MS)
 			continue;
-		else if (known && told[i] != sender)
+		else if (known && logged[i] != sender)
 		{
-			told[i] = sender;
+			logged[i] = sender;
 			ereport(LOG,
 					(errmsg("pgraft does not count walsender %d for commits: its client claims to be member %u but does not have the secret of that member",
 							pid, member)));

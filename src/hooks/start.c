@@ -78,7 +78,7 @@ static bool is_adopted_with_minimal_wal(void);
 static bool undo_unfinished_promotion(const char *marker);
 static bool decide_on_target(void);
 static void pin_target(void);
-static bool is_to_follow(void);
+static bool standby_signal_wins(void);
 static void make_durable(const char *path);
 static void set_foreign_timelines_aside(void);
 static void forget_foreign_timelines(void);
@@ -225,7 +225,7 @@ decide_on_target(void)
 	bool		wanted = set || access(pgraft_ha_path(PGRAFT_RESTORED), F_OK) == 0;
 
 	pin_target();
-	if (wanted && access(RECOVERY_SIGNAL, F_OK) == 0 && !is_to_follow())
+	if (wanted && access(RECOVERY_SIGNAL, F_OK) == 0 && !standby_signal_wins())
 	{
 		ereport(LOG,
 				(errmsg("pgraft lets this server recover to the configured target, because \"%s\" exists",
@@ -263,7 +263,7 @@ pin_target(void)
  * if it came with a backup that was taken from a standby.
  */
 static bool
-is_to_follow(void)
+standby_signal_wins(void)
 {
 	if (access(STANDBY_SIGNAL, F_OK) != 0)
 		return false;

@@ -56,11 +56,11 @@
 /* The LSN counter for unlogged GiST indexes restarts; this many steps take a tenth of a second. */
 #define MAX_UNLOGGED_LSN 5000000
 
-typedef enum Place
+typedef enum Location
 {
 	IN_PLACE,
 	SET_ASIDE
-} Place;
+} Location;
 
 static void set_unlogged_aside(const ControlFileData *control);
 static void list_unlogged(StringInfo list);
@@ -68,8 +68,8 @@ static void list_directory(StringInfo list, const char *path);
 static bool write_list(const char *text);
 static char *read_list(void);
 static void for_each_relation(void (*act) (const char *relation));
-static bool find_file(char *path, const char *relation, const char *fork, int segment, Place place);
-static void move_data(const char *relation, Place from);
+static bool find_file(char *path, const char *relation, const char *fork, int segment, Location location);
+static void move_data(const char *relation, Location from);
 static void set_data_aside(const char *relation);
 static void put_data_back(const char *relation);
 static void set_init_aside(const char *relation);
@@ -316,11 +316,11 @@ for_each_relation(void (*act) (const char *relation))
 
 /* Builds the path of a relation's file, in place or set aside.  Returns whether the file exists. */
 static bool
-find_file(char *path, const char *relation, const char *fork, int segment, Place place)
+find_file(char *path, const char *relation, const char *fork, int segment, Location location)
 {
 	const char *number = strrchr(relation, '/') + 1;
 	int			length = snprintf(path, MAXPGPATH, "%.*s%s%s%s", (int) (number - relation), relation,
-								  place == SET_ASIDE ? ASIDE "." : "", number, fork);
+								  location == SET_ASIDE ? ASIDE "." : "", number, fork);
 
 	if (segment > 0)
 		snprintf(path + length, MAXPGPATH - length, ".%d", segment);
@@ -332,7 +332,7 @@ find_file(char *path, const char *relation, const char *fork, int segment, Place
  * moved before a crash are skipped.
  */
 static void
-move_data(const char *relation, Place from)
+move_data(const char *relation, Location from)
 {
 	char		source[MAXPGPATH];
 	char		target[MAXPGPATH];

@@ -33,9 +33,9 @@ StaticAssertDecl(lengthof(((PgraftWalsender *) 0)->positions) == NUM_SYNC_REP_WA
 static void describe(const WalSnd *entry, PgraftWalsender *sender);
 
 bool
-pgraft_read_walsender(int place, PgraftWalsender *sender)
+pgraft_read_walsender(int index, PgraftWalsender *sender)
 {
-	WalSnd	   *entry = &WalSndCtl->walsnds[place];
+	WalSnd	   *entry = &WalSndCtl->walsnds[index];
 
 	SpinLockAcquire(&entry->mutex);
 	describe(entry, sender);
@@ -65,7 +65,7 @@ describe(const WalSnd *entry, PgraftWalsender *sender)
 		[WALSNDSTATE_STOPPING] = "stopping"
 	};
 
-	sender->place = (int) (entry - WalSndCtl->walsnds);
+	sender->index = (int) (entry - WalSndCtl->walsnds);
 	sender->pid = entry->pid;
 	sender->state = (size_t) entry->state < lengthof(states) ? states[entry->state] : "unknown";
 	sender->streams = entry->state == WALSNDSTATE_STREAMING || entry->state == WALSNDSTATE_STOPPING;
@@ -80,7 +80,7 @@ describe(const WalSnd *entry, PgraftWalsender *sender)
 void
 pgraft_set_walsender_priority(const PgraftWalsender *sender, int priority)
 {
-	WalSnd	   *entry = &WalSndCtl->walsnds[sender->place];
+	WalSnd	   *entry = &WalSndCtl->walsnds[sender->index];
 
 	SpinLockAcquire(&entry->mutex);
 	if (entry->pid == sender->pid)

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * archive_hole.c
+ * archive_gap.c
  *	  Remembers a permanent gap in the archive, until a new base backup makes it irrelevant.
  *
  * Called by "pgraft ha" alone.  The primary that found the gap records it.  It reports the
@@ -19,7 +19,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/ha/archive_hole.c
+ *	  src/ha/archive_gap.c
  *
  *-------------------------------------------------------------------------
  */
@@ -33,9 +33,9 @@
 
 #include "executor_internal.h"
 
-#define HOLE_FILE "archive_hole"
+#define GAP_FILE "archive_hole"
 
-static bool read_hole(const char *path, int *segments, XLogRecPtr *end);
+static bool read_gap(const char *path, int *segments, XLogRecPtr *end);
 static bool is_backed_up_since(XLogRecPtr lsn);
 static bool is_copy_for_member(const char *name);
 
@@ -44,26 +44,26 @@ static bool is_copy_for_member(const char *name);
  * The same gap may be recorded twice, and counts once.
  */
 void
-pgraft_ha_record_hole(int segments, XLogRecPtr end)
+pgraft_ha_record_archive_gap(int segments, XLogRecPtr end)
 {
-	char	   *path = pgraft_ha_path(HOLE_FILE);
+	char	   *path = pgraft_ha_path(GAP_FILE);
 	XLogRecPtr	earlier_end;
 	int			earlier;
 
-	if (read_hole(path, &earlier, &earlier_end) && earlier_end != end)
+	if (read_gap(path, &earlier, &earlier_end) && earlier_end != end)
 		segments += earlier;
 	pgraft_ha_create_file(path, psprintf("%d until %llX\n", segments, (unsigned long long) end));
 	pfree(path);
 }
 
 void
-pgraft_ha_close_hole(void)
+pgraft_ha_close_archive_gap(void)
 {
-	char	   *path = pgraft_ha_path(HOLE_FILE);
+	char	   *path = pgraft_ha_path(GAP_FILE);
 	XLogRecPtr	end;
 	int			segments;
 
-	if (read_hole(path, &segments, &end) && is_backed_up_since(end))
+	if (read_gap(path, &segments, &end) && is_backed_up_since(end))
 	{
 		pgraft_ha_remove_file(path);
 		ereport(LOG,
@@ -73,13 +73,13 @@ pgraft_ha_close_hole(void)
 }
 
 int
-pgraft_ha_hole_segments(void)
+pgraft_ha_archive_gap_segments(void)
 {
-	char	   *path = pgraft_ha_path(HOLE_FILE);
+	char	   *path = pgraft_ha_path(GAP_FILE);
 	XLogRecPtr	end;
 	int			segments;
 
-	if (!read_hole(path, &segments, &end))
+	if (!read_gap(path, &segments, &end))
 		segments = 0;
 	pfree(path);
 	return segments;
@@ -87,7 +87,7 @@ pgraft_ha_hole_segments(void)
 
 /* Reads the file.  Returns false if there is none. */
 static bool
-read_hole(const char *path, int *segments, XLogRecPtr *end)
+read_gap(const char *path, int *segments, XLogRecPtr *end)
 {
 	FILE	   *file = fopen(path, "r");
 	unsigned long long lsn = 0;
