@@ -25,7 +25,7 @@
  *	begun		the command was started; without a lock: its keeper was killed
  *	exit		it ended, value is its exit code (128 + signal as in a shell)
  *	killed		it was killed at its deadline
- *	logged		the log has it, or there was no command to run
+ *	logged		its end was logged, or there was no command to run
  *
  * The file is written in place and not flushed.  After a power loss, the worst outcome is
  * that a role is reported twice.

@@ -6,13 +6,13 @@
  *
  * Called by "pgraft ha" alone, with the members' own slots (slots.c).
  *
- * A newcomer has no slot of its own before it is a member, and one whose WAL is
- * gone gets a new one only when it streams again.  Until then the slot
- * pgraft_copy<id> holds all WAL from the beginning of the copy on.  It is dropped
+ * A joining server has no slot of its own before it is a member, and a member whose WAL is
+ * gone gets a new slot only when it streams again.  Until then the slot pgraft_copy<id>
+ * holds all WAL from the beginning of the copy on.  It is dropped
  *
  *	- when the member streams: its own slot holds what it needs from then on;
  *	- on a standby, at once: a copy of a server that was deposed is thrown away;
- *	- when nobody has used it for hours and the id is no member's: pgraftctl was
+ *	- when nobody has used it for hours and no member has the id: pgraftctl was
  *	  killed.
  *
  * As for every slot, max_slot_wal_keep_size is the limit of what it holds.

@@ -9,11 +9,11 @@
  * which changes only by a reload: late during a checkpoint, and never while a configuration
  * file has an error.
  *
- * So the setting is fixed at a value with which each commit waits and PostgreSQL releases none.
- * This file moves the positions and wakes the sessions (walsenders.c), by the members that
- * "pgraft ha" has named (senders.c knows their walsenders).  Both happen under SyncRepLock, so
- * no process acts on an older set.  Without synchronous standbys the positions are infinite.
- * Until "pgraft ha" has named a set they are zero.
+ * So the setting is fixed at a value with which every commit waits and PostgreSQL releases
+ * none.  This file moves the positions and wakes the sessions (walsenders.c), by the
+ * members that "pgraft ha" has named (senders.c knows their walsenders).  Both happen under
+ * SyncRepLock, so no process acts on an older set.  Without synchronous standbys the
+ * positions are infinite.  Until "pgraft ha" has named a set they are zero.
  *
  * SHOW synchronous_standby_names and pg_stat_replication.sync_state describe the current
  * set.

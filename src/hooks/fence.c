@@ -4,13 +4,13 @@
  *	  The fence: a server that is not in recovery works only while its lease
  *	  runs.
  *
- * Checked by every backend itself, so that a stopped or starving worker cannot leave a
+ * Every backend checks the lease itself, so that a stopped or starved worker cannot leave a
  * deposed primary open.  A statement is checked when it starts, and a transaction that has
- * an id or holds locks once more before it commits (precommit.c).  Reads of tables are
- * refused, too, because after the lease another server may have newer rows; catalogs and
- * most functions stay readable, so that an administrator can inspect the server (reliance.c
- * has the others).  Before a statement or a commit is refused, it waits for the lease to
- * return (lease_wait.c).
+ * an id or holds locks is checked again before it commits (precommit.c).  Reads of tables
+ * are refused, too, because after the lease another server may have newer rows; catalogs
+ * and most functions stay readable, so that an administrator can inspect the server
+ * (reliance.c has the others).  Before a statement or a commit is refused, it waits for the
+ * lease to return (lease_wait.c).
  *
  * The check and the commit record are not one atomic step.  What makes an
  * acknowledgement impossible after another promotion is the seal of the

@@ -10,8 +10,8 @@
  * Two accidents can cause that.  A dump of all roles from another cluster (pg_dumpall) has
  * roles of the same names, which it gives other passwords, and with --clean drops first.
  * And a rule for all roles may let passwords expire.  So only pgraftctl changes these
- * roles, and whoever takes its name in application_name: this prevents an accident, not an
- * attack.
+ * roles, or a client that uses its name as application_name: this prevents an accident, not
+ * an attack.
  *
  * A member whose certificate is revoked cannot log in, on any server.  Its role may read all files.
  *

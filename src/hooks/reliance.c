@@ -5,9 +5,9 @@
  *	  sequences, large objects, advisory locks, LOCK TABLE and notifications.
  *
  * An application relies on these as on rows: a number is given out once, a lock has one
- * holder, a notification arrives.  On a server without a lease none of that is true any
- * more, since another server may do the same.  Functions are checked in a hook that every
- * call passes, the "fast path" of libpq's large objects included.
+ * holder, a notification arrives.  On a server without a lease none of that holds, since
+ * another server may do the same.  Functions are checked in a hook that every call passes,
+ * the "fast path" of libpq's large objects included.
  *
  * That hook runs when a call is prepared.  A cursor, a loop or a wait for a lock can make
  * the call much later.  So the transaction remembers that it has prepared one, and fence.c

@@ -3,10 +3,10 @@
  * replay.c
  *	  Controls how the startup process replays WAL, and whether it reads the archive.
  *
- * A standby may be behind with its replay for good reasons: reports run on it, it is
- * delayed or paused, or an archive answers slowly.  When it is to become the primary,
- * none of them counts any more.  PostgreSQL's promotion ends a delay and a pause by
- * itself, but waits for queries and for the archive.
+ * The replay of a standby may lag for legitimate reasons: long queries run on it, it is
+ * delayed or paused, or an archive answers slowly.  None of them matters once it is to
+ * become the primary.  PostgreSQL's promotion ends a delay and a pause by itself, but waits
+ * for queries and for the archive.
  *
  * Conflicts with queries.  How long replay waits for a query is in two variables, which the
  * startup process rereads whenever it wakes up.  pgraft installs a signal handler in that

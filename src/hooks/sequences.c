@@ -9,8 +9,8 @@
  * numbers whose record is not even flushed, and the next primary would repeat them.
  *
  * So a transaction that has no commit record to wait for waits for the last record of each
- * sequence that it has used.  Usually the standbys already have that record.  A transaction
- * locks each sequence that it uses, which tells which ones these are.
+ * sequence that it has used.  Usually the standbys already have that record.  The sequences
+ * are found by the locks that the transaction holds on them.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -3,9 +3,9 @@
  * start.c
  *	  Makes every start of the server the start of a standby.
  *
- * Runs in the postmaster, in shmem_startup_hook: at each start and at each
- * crash reinitialisation, before the startup process looks for its signal
- * files, and not in "postgres -C" or single-user runs.
+ * Runs in the postmaster, in shmem_startup_hook: at each start and at each crash
+ * reinitialization, before the startup process looks for its signal files, and not in
+ * "postgres -C" or single-user runs.
  *
  * The main exception (see promote.c): between a promotion and the end of the first
  * checkpoint after it, pages on disk may be newer than where recovery as a standby would
@@ -27,10 +27,10 @@
  *
  * A timeline that left this server's history before its last checkpoint, as after a long
  * partition, must not be seen when recovery looks for the newest one: PostgreSQL would
- * exit, and 18 would hang.  Later it only says so in the log; the server is up, read-only,
- * and can be told that it must be rewound.  So one in pg_wal is set aside under the name
- * ".forked", and a server that has been a member before starts without its archive
- * (replay.c), which may have one, too.
+ * exit, and 18 would hang.  If recovery sees it later, it only logs that; the server is
+ * then up, read-only, and can learn that it must be rewound.  So such a history file in
+ * pg_wal is set aside under the name ".forked", and a server that has been a member before
+ * starts without its archive (replay.c), which may have one, too.
  *
  * What survives a crash: standby.signal and the marker are on disk before the
  * function returns.

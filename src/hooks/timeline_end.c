@@ -4,8 +4,8 @@
  *	  Keeps the end of a timeline readable under that timeline's name.
  *
  * A timeline ends in the middle of a segment.  The next one begins with a copy of that
- * segment, and an archive has the copy only.  PostgreSQL finds its way from one timeline to the
- * next, but not always:
+ * segment, and an archive has the copy only.  PostgreSQL usually copes with that, except in
+ * two cases:
  *
  * - Two promotions in quick succession make a timeline that begins and ends in one segment.  A
  *   walsender that sends the timeline before it looks for the segment under the name of this

@@ -7,7 +7,7 @@
  * standby here.  But the server may become the primary again without having replayed
  * anything: then they are as they were when it was shut down.
  *
- * Of each unlogged relation (one with an init fork) the other files are
+ * The data files of each unlogged relation (one with an init fork) are
  *	set aside		by the postmaster, before the startup process would remove them, if
  *					the server was a primary that was shut down cleanly
  *	put back		by "pgraft ha" right before this server's promotion.  The init forks
@@ -16,11 +16,11 @@
  *	removed			by the startup process before it replays the first record, or when
  *					somebody else has promoted this server
  *
- * The list of the relations, "base/pgsql_tmp.pgraft", is there before the first file is
- * renamed and goes last.  What a crash leaves behind is brought to one of the three by the
- * next start, which knows from pg_control which: before the promotion is complete
- * pg_control says that the server is a standby.  Names that begin with "pgsql_tmp" are
- * left out by pg_basebackup, pg_rewind and pg_checksums.
+ * The list of the relations, "base/pgsql_tmp.pgraft", is written before the first file is
+ * renamed, and removed last.  After a crash, the next start brings the files into one of
+ * these three states.  It chooses by pg_control, which says that the server is a standby
+ * until the promotion is complete.  Names that begin with "pgsql_tmp" are left out by
+ * pg_basebackup, pg_rewind and pg_checksums.
  *
  * The startup process and "pgraft ha" hold ControlFileLock while they rename.
  *
