@@ -22,6 +22,22 @@ COMMENT ON COLUMN pgraft_history.loss_accepted IS
 'Whether the primary was chosen although it may lack acknowledged commits: in async mode, or with allow_data_loss.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.lsn IS 'End of the WAL on this server''s disk, or null if it is unknown.';
 
+COMMENT ON FUNCTION pgraft_switchover(integer, timestamptz) IS
+'Makes another member the primary, without loss of data.
+The primary stops writing and becomes a standby.  The target receives all data and is
+promoted.  Without a target, the cluster chooses among the standbys that have caught up,
+first by pgraft.failover_priority and then by the amount of WAL.
+Returns the node id of the new primary.  Fails if the switchover is aborted after 30
+seconds, or if another member became the primary.  On the old primary the session ends.
+With "at", only schedules the switchover and returns null.  A later call replaces the
+schedule.  pgraft_cancel_switchover() and any other change of the primary cancel it.
+SQLSTATE 55000: not in HA mode, refused (with the reason), or aborted
+         22023: "at" is not in the future
+         42704: no such member
+         57014: not finished in time
+         57P03: no leader
+         25006: READ ONLY transaction.';
+
 COMMENT ON FUNCTION pgraft_kv_raise_revision(bigint) IS
 'Raises the revision of the store to at least this value, and returns the new revision.
 "pgraftctl kv restore" calls this function before it restores keys.

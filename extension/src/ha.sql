@@ -8,7 +8,8 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_switchover(integer, timestamptz) IS
 'Makes another member the primary, without loss of data.
 The primary stops writing and becomes a standby.  The target receives all data and is
-promoted.  Without a target, the first member that has all data becomes the primary.
+promoted.  Without a target, the cluster chooses among the standbys that have caught up,
+first by pgraft.failover_priority and then by the amount of WAL.
 Returns the node id of the new primary.  Fails if the switchover is aborted after 30
 seconds, or if another member became the primary.  On the old primary the session ends.
 With "at", only schedules the switchover and returns null.  A later call replaces the

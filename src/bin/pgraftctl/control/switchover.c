@@ -81,8 +81,9 @@ const CtlCommand ctl_cmd_switchover = {
 	.arguments = "[ID]",
 	.summary = "make another server the primary, now or at a given time",
 	.details = "Makes another server the primary, and the old primary a standby, without loss of data.  "
-	"Sessions on the old primary are terminated.  Without `ID`, the standby with the most WAL"
-	" becomes the primary.\n"
+	"Sessions on the old primary are terminated.  Without `ID`, the cluster chooses among the standbys"
+	" that have caught up, first by `pgraft.failover_priority` and then by the amount of WAL.\n"
+	"Any other change of the primary cancels a scheduled switchover.\n"
 	"`ID` is the number or the name of a member.",
 	.example = "switchover -h db1 node2 --at '2030-01-31 23:00 Europe/Berlin'",
 	.options = {CTL_OPTS_CONNECTION, &at_option, &cancel_option, &ctl_opt_yes},
