@@ -1,13 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * admission.h
- *	  Who may speak to a member, what a caller is told, and whom a member dials.
+ *	  Who may connect to a member, how a handshake is answered, and whom a member dials.
  *
  * These functions only decide.  They use no socket, file, clock or global variable, so that
  * the simulator and a fuzz target run the same code as a server.
  *
  * A handshake is checked in two steps.  The network layer compares the certificate with the
- * name that belongs to the sender's id.  Then the host asks for a result and carries it out.
+ * name that belongs to the sender's id.  Then the host calls pgraft_admission_check() and acts on the result.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -47,7 +47,7 @@ typedef struct PgraftAdmission
 	PgraftPeerTable newcomers;	/* proven, but not in the configuration */
 	PgraftPeerTable advertised; /* members, as they described themselves */
 	raft_u64   *announced;		/* the later incarnation under which a known
-								 * member has greeted this one */
+								 * member has connected to this one */
 } PgraftAdmission;
 
 typedef enum PgraftAdmissionStep
@@ -56,7 +56,7 @@ typedef enum PgraftAdmissionStep
 	PGRAFT_ADMISSION_FOREIGN_CLUSTER,	/* refused: another cluster of this
 										 * name */
 	PGRAFT_ADMISSION_QUERY_MEMBERS, /* refused: ask the members who that is */
-	PGRAFT_ADMISSION_RETIRE,	/* become blank, then judge again */
+	PGRAFT_ADMISSION_RETIRE,	/* become blank, then check again */
 	PGRAFT_ADMISSION_JOIN		/* admitted: take the offered membership */
 } PgraftAdmissionStep;
 
@@ -70,35 +70,83 @@ typedef struct PgraftAdmissionResult
 typedef bool (*PgraftHasName) (void *certificate, const char *name);
 
 /* ---- for the network layer ---- */
+
+/* Returns whether another member could have sent this handshake.  If not, it gets no answer. */
 extern bool pgraft_admission_is_possible(raft_id own_id, const PgraftFrameHeader *header,
 										 const PgraftHello *hello);
+
+/* Returns a name that the sender's certificate must contain but does not, or NULL if it has them all. */
 extern const char *pgraft_admission_missing_name(const char *expected, const PgraftHello *hello,
 												 PgraftHasName has_name, void *certificate);
+
+/* Returns whether the sender is a stranger: it was refused, and its id is unknown. */
 extern bool pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_known);
+
+/* Initializes the header of a frame.  For a stranger it is all zeros, so that it reveals nothing. */
 extern void pgraft_admission_fill_header(const PgraftNetSelf *self, bool is_stranger, raft_id to,
 										 raft_u64 to_incarnation, PgraftFrameHeader *header);
+
+/* Initializes a handshake or its answer.  For a stranger it is all zeros. */
 extern void pgraft_admission_fill_hello(const PgraftNetSelf *self, bool is_stranger,
 										PgraftHello *hello);
 
 /* ---- for the host ---- */
+
+/* Copies the name that the certificate of this id must contain.  Returns false for an unknown id. */
 extern bool pgraft_admission_expected_name(const PgraftAdmission *own, raft_id id, char *name);
+
+/*
+ * Decides whether to admit the sender of a handshake, and what the host must do next.  The certificate
+ * must already be verified.  `text` may receive a reason for the log, which is never sent.
+ */
 extern PgraftAdmissionResult pgraft_admission_check(const PgraftAdmission *own,
 													const PgraftFrameHeader *header,
 													const PgraftHello *hello, char *text, size_t text_size);
+
+/* Records the address and the incarnation of an admitted sender.  Returns whether a table has changed. */
 extern bool pgraft_admission_remember(const PgraftAdmission *own, const PgraftFrameHeader *header,
 									  const PgraftHello *hello);
+
+/* Returns the number of the cluster that "recover" creates from this one.  It is never 0. */
 extern raft_u64 pgraft_admission_next_cluster(raft_u64 cluster_uid, raft_u64 chance);
+
+/* Returns whether "recover" created the first cluster from the other. */
 extern bool pgraft_admission_has_replaced(raft_u64 cluster_uid, raft_u64 other);
+
+/* Updates the tables after the configuration was changed or committed, or the leader has changed. */
 extern void pgraft_admission_follow_config(const PgraftAdmission *own);
+
+/* Returns the member with this id if its addition is committed, and otherwise NULL. */
 extern const struct raft_member *pgraft_admission_find_committed_member(const struct raft *raft, raft_id id);
+
+/*
+ * Admits a newcomer on the word of member `from`.  Returns false if `from` cannot act as its sponsor.
+ * Sets *changed if a table has changed.
+ */
 extern bool pgraft_admission_believe(const PgraftAdmission *own, raft_id from,
 									 const struct raft_member *member, bool *changed);
+
+/*
+ * Lists the other members and the newcomers in `peers`, which has PGRAFT_MAX_PEERS elements.  Returns
+ * their number.
+ */
 extern int	pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer *peers);
+
+/* Returns whether this refusal by a dialed peer proves that this member was removed. */
 extern bool pgraft_admission_confirms_removal(const PgraftAdmission *own, raft_id peer,
 											  PgraftHelloStatus refusal);
+
+/* Returns the sender of an invitation as a member, for the new member's identity file. */
 extern struct raft_member pgraft_admission_inviter(const PgraftFrameHeader *header,
 												   const PgraftHello *hello);
+
+/*
+ * Makes the current leader the inviter while this member is still replaying the log.  Returns whether
+ * *inviter has changed.
+ */
 extern bool pgraft_admission_update_inviter(const PgraftAdmission *own, struct raft_member *inviter);
+
+/* Adds the recorded inviter to the newcomers, if this member is still replaying the log. */
 extern void pgraft_admission_restore_inviter(const PgraftAdmission *own,
 											 const struct raft_member *inviter);
 

@@ -5,9 +5,8 @@
  *	  state hash.
  *
  * The digest must be the same on every member, whatever its machine and its
- * PostgreSQL release, and is therefore the project's own.  It tells states
- * apart that differ by accident; it is no defence against somebody who looks
- * for collisions.
+ * PostgreSQL release, and is therefore the project's own.  It distinguishes states
+ * that differ by accident, but is not a defense against deliberate collisions.
  *
  * Included after postgres.h or postgres_fe.h.
  *
@@ -18,6 +17,7 @@
 #ifndef PGRAFT_BYTES_H
 #define PGRAFT_BYTES_H
 
+/* Stores a 32-bit integer in little-endian order. */
 static inline void
 pgraft_put_u32(unsigned char *buffer, uint32 value)
 {
@@ -27,6 +27,7 @@ pgraft_put_u32(unsigned char *buffer, uint32 value)
 		buffer[i] = (unsigned char) (value >> (8 * i));
 }
 
+/* Stores a 64-bit integer in little-endian order. */
 static inline void
 pgraft_put_u64(unsigned char *buffer, uint64 value)
 {
@@ -36,6 +37,7 @@ pgraft_put_u64(unsigned char *buffer, uint64 value)
 		buffer[i] = (unsigned char) (value >> (8 * i));
 }
 
+/* Reads a little-endian 32-bit integer. */
 static inline uint32
 pgraft_get_u32(const unsigned char *buffer)
 {
@@ -47,6 +49,7 @@ pgraft_get_u32(const unsigned char *buffer)
 	return value;
 }
 
+/* Reads a little-endian 64-bit integer. */
 static inline uint64
 pgraft_get_u64(const unsigned char *buffer)
 {
@@ -70,7 +73,7 @@ pgraft_digest_spread(uint64 value)
 	return value;
 }
 
-/* Digests are chained: start with any number, put in one thing after another. */
+/* Returns the digest extended by one integer.  A chain of digests may start with any number. */
 static inline uint64
 pgraft_digest_u64(uint64 digest, uint64 value)
 {
@@ -78,7 +81,7 @@ pgraft_digest_u64(uint64 digest, uint64 value)
 								pgraft_digest_spread(value + 1));
 }
 
-/* The length goes in too: ("ab", "c") differs from ("a", "bc"). */
+/* Returns the digest extended by a byte string and its length, so ("ab", "c") differs from ("a", "bc"). */
 static inline uint64
 pgraft_digest_bytes(uint64 digest, const void *data, size_t length)
 {

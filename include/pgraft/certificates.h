@@ -40,19 +40,27 @@ typedef struct PgraftCertificateStatus
 /* Fills the member's name and what concerns certificates from the settings. */
 extern void pgraft_fill_tls_options(PgraftNetOptions *options);
 
-/* Only the consensus worker publishes. */
+/* Publishes the certificates in use in shared memory.  Only the consensus worker may call it. */
 extern void pgraft_publish_certificates(const PgraftCertificateStatus *status);
+
+/* Copies what the consensus worker has published about its certificates. */
 extern void pgraft_read_certificates(PgraftCertificateStatus *status);
 
-/* The name and the value of a watched file's setting.  The value is "" if it is not used. */
+/* Returns the name of the setting for a watched file. */
 extern const char *pgraft_certificate_setting(int file);
+
+/* Returns the path of a watched file, or "" if it is not used. */
 extern const char *pgraft_certificate_path(int file);
 
 /* Returns a bit for each watched file that differs from what is in use. */
 extern uint32 pgraft_changed_certificates(const PgraftCertificateStatus *status);
 
 /* ---- server_certificate.c ---- */
-/* In the postmaster, before it loads its certificate. */
+
+/*
+ * Installs the hook that checks PostgreSQL's own certificate.  The postmaster calls it before it loads
+ * that certificate.
+ */
 extern void pgraft_install_certificate_hook(void);
 
 /* Returns what PostgreSQL has in use.  A child of the postmaster calls it after each reload. */

@@ -19,7 +19,7 @@
 	"PGCONNECT_TIMEOUT", "PGDATABASE", "PGOPTIONS", "PGAPPNAME", "PGGEQO", "PGCLIENTENCODING", "PGDATESTYLE"
 
 #ifndef FRONTEND
-/* Removes them, and PGTZ, from the environment of this server process. */
+/* Removes these variables, and PGTZ, from the environment of this server process. */
 extern void pgraft_forget_client_variables(void);
 #endif
 

@@ -3,7 +3,7 @@
  * clones.h
  *	  The copies of its data that the primary sends to members, and their progress.
  *
- * The primary tells them with its problems (ha_problems.h), so every member can show them.
+ * The primary reports them with its problems (ha_problems.h), so every member can show them.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -53,7 +53,14 @@ extern void pgraft_check_hba_logins(const PgraftHbaPlan *plan);
 
 /* These return whether a rule matches a role, and a database of that role.  NULL is physical replication. */
 struct HbaLine;
+
+/* Returns whether the rule applies to the role, directly or through a group. */
 extern bool pgraft_hba_matches_role(const struct HbaLine *rule, const char *role);
+
+/*
+ * Returns whether the rule applies to this role's login to the database.  A NULL database means
+ * physical replication.
+ */
 extern bool pgraft_hba_matches_database(const struct HbaLine *rule, const char *database, const char *role);
 
 /* ---- src/shared/hba_shadow.c ---- */

@@ -52,22 +52,28 @@ typedef enum PgraftSettingOwner
 	PGRAFT_SETTING_PGRAFT		/* pgraft sets it */
 } PgraftSettingOwner;
 
-/* The hint says what to do instead of setting it for all members; may be NULL. */
+/*
+ * Classifies a setting by who may set it.  Unless hint is NULL, *hint may receive what to do instead
+ * of setting it for all members.
+ */
 extern PgraftSettingOwner pgraft_setting_owner(const char *name, const char **hint);
 
-/* Lines of a configuration file; each item has a name and a value.  NULL = none. */
+/*
+ * Parses text in the syntax of a configuration file.  Returns the list of items, or NULL if there are
+ * none.
+ */
 extern ConfigVariable *pgraft_parse_settings(const char *text);
 
-/* Appends such a line. */
+/* Appends one line in that syntax. */
 extern void pgraft_append_setting(StringInfo text, const char *name, const char *value);
 
 /*
- * ERROR for a value, NULL = the default, with which this server or pgraft could not work.
- * Returns the name as PostgreSQL writes it.
+ * Raises an error if this server or pgraft could not work with the value; NULL means the default.
+ * Returns the name as PostgreSQL spells it.
  */
 extern const char *pgraft_check_setting(const char *name, const char *value);
 
-/* The same for values that exclude each other; `text` has them all. */
+/* Raises an error if the settings in `text`, taken together, would keep the server from starting. */
 extern void pgraft_check_together(const char *text);
 
 /* Raises ERROR if a library that each session loads is not installed.  Loads none. */

@@ -27,7 +27,7 @@ typedef enum PgraftCommandKind
 	PGRAFT_COMMAND_KV_DELETE_PREFIX,	/* key = prefix */
 	PGRAFT_COMMAND_KV_CAS,		/* key, expected revision (0 = must not
 								 * exist), value */
-	PGRAFT_COMMAND_KV_RESET,	/* forget all keys; revision goes on */
+	PGRAFT_COMMAND_KV_RESET,	/* forget all keys; revision continues */
 	PGRAFT_COMMAND_HA,			/* value = encoded PgraftHaCommand */
 	PGRAFT_COMMAND_KV_RAISE,	/* expected = what the revision is at least
 								 * from now on */
@@ -58,7 +58,10 @@ extern void pgraft_command_encode(StringInfo buffer, const PgraftCommand *comman
 /* Overwrites session and sequence in an encoded command. */
 extern void pgraft_command_stamp(unsigned char *encoded, uint64 session, uint64 sequence);
 
-/* False for anything that encode cannot have written.  Points into data. */
+/*
+ * Decodes a command, which then points into data.  Returns false for anything that
+ * pgraft_command_encode() cannot have written.
+ */
 extern bool pgraft_command_decode(const unsigned char *data, size_t length,
 								  PgraftCommand *command);
 
@@ -66,12 +69,12 @@ extern bool pgraft_command_decode(const unsigned char *data, size_t length,
 extern PgraftCommand pgraft_command_of_store(const PgraftStoreCommand *change);
 
 /*
- * What a command means to the key-value store.  False if it means nothing, or cannot be read.
- * The items are valid until the next call.
+ * Translates a command into one of the key-value store.  Returns false if it does not concern the
+ * store or is malformed.  The items are valid until the next call.
  */
 extern bool pgraft_command_for_store(const PgraftCommand *command, PgraftStoreCommand *change);
 
-/* "log", "kv_put", "lease", ...; NULL for a kind that this release does not know. */
+/* Returns "log", "kv_put", "lease" and so on, or NULL for a kind that this release does not know. */
 extern const char *pgraft_command_name(const PgraftCommand *command);
 
 /* What applying a command answers to the caller who proposed it. */

@@ -82,8 +82,8 @@ pgraft_parse_json(const char *text, size_t length, JsonSemAction *actions, int *
 #include "utils/wait_event.h"
 
 /*
- * 17 lets extensions name their wait events; before, all of them are
- * "Extension".  One name serves every wait of a backend for the cluster.
+ * Returns the wait event for a backend that waits for the cluster.  Before PostgreSQL 17, extensions
+ * cannot name their events, and it is "Extension".
  */
 static inline uint32
 pgraft_wait_event(void)
@@ -179,14 +179,14 @@ pgraft_wait_event(void)
 #define pgraft_acquire_slot(name) ReplicationSlotAcquire((name), true)
 #endif
 
-/* 19 names the process by its place in the list of processes. */
+/* 19 names the process by its position in the list of processes. */
 #if PG_VERSION_NUM >= 190000
 #define pgraft_slot_is_active(slot) ((slot)->active_proc != INVALID_PROC_NUMBER)
 #else
 #define pgraft_slot_is_active(slot) ((slot)->active_pid != 0)
 #endif
 
-/* Its WAL was removed, or its reader cannot go on for another reason. */
+/* Its WAL was removed, or its reader cannot continue for another reason. */
 #if PG_VERSION_NUM >= 160000
 #define pgraft_slot_is_invalid(slot) ((slot)->data.invalidated != RS_INVAL_NONE)
 #else
@@ -221,6 +221,7 @@ pgraft_wait_event(void)
  * guc_tables.h first.
  */
 #ifdef GUC_TABLES_H
+/* Returns PostgreSQL's entry for a setting, which must exist. */
 static inline struct config_generic *
 pgraft_find_setting(const char *name)
 {
@@ -248,7 +249,7 @@ pgraft_find_setting(const char *name)
 #define pgraft_bool_part(setting) ((struct config_bool *) (setting))
 #endif
 
-/* 16 gave the list to the caller, with its length. */
+/* Returns the array of all settings, and its length in *n. */
 static inline struct config_generic **
 pgraft_all_settings(int *n)
 {
@@ -260,6 +261,7 @@ pgraft_all_settings(int *n)
 #endif
 }
 
+/* Replaces a string value in a check hook, with the allocator of this PostgreSQL version. */
 static inline void
 pgraft_replace_setting(char **value, const char *text)
 {
@@ -307,6 +309,7 @@ typedef struct PgraftArchiveModule
 #define pgraft_archive_file(module, file, path) \
 	(module)->callbacks.archive_file_cb(&(module)->state, file, path)
 
+/* Initializes an archive module, and stores its callbacks. */
 static inline void
 pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 {
@@ -333,6 +336,7 @@ extern PGDLLEXPORT void _PG_archive_module_init(ArchiveModuleCallbacks *callback
 #define pgraft_return_archive_callbacks(own) (*callbacks = *(own))
 #define pgraft_archive_file(module, file, path) (module)->callbacks.archive_file_cb(file, path)
 
+/* Initializes an archive module, and stores its callbacks. */
 static inline void
 pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 {

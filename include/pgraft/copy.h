@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * copy.h
- *	  Tells a copy of a member's data from the member (src/shared/copy.c).
+ *	  Distinguishes a copy of a member's data from the member (src/shared/copy.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -25,12 +25,16 @@
 /* This server is an ordinary one, although its settings are a member's. */
 extern bool pgraft_is_copy;
 
-/* In the postmaster, while the library is preloaded: finds that out. */
+/*
+ * Detects whether this server is a copy, and if so makes it an ordinary server.  Runs in the
+ * postmaster while the library is preloaded.
+ */
 extern void pgraft_detect_copy(void);
 
 /*
- * Whether the file in the data directory begins with that line (claim.h), for this member and
- * its cluster.  The number of the cluster follows in it; 0 = it has none.  May be NULL.
+ * Returns whether the member file in the data directory begins with this line (claim.h), for this
+ * member and cluster.  Unless it is NULL, *cluster_uid receives the cluster number from the file, or 0
+ * if it has none.
  */
 extern bool pgraft_data_are_marked(const char *words, uint64 *cluster_uid);
 

@@ -48,8 +48,12 @@ typedef struct PgraftError
 extern PgraftErrorCode pgraft_error(PgraftError *error, PgraftErrorCode code,
 									const char *format,...)
 			__attribute__((format(printf, 3, 4)));
+
+/* Sets the detail of an error.  Does nothing if error is NULL. */
 extern void pgraft_error_detail(PgraftError *error, const char *format,...)
 			__attribute__((format(printf, 2, 3)));
+
+/* Sets the hint of an error.  Does nothing if error is NULL. */
 extern void pgraft_error_hint(PgraftError *error, const char *format,...)
 			__attribute__((format(printf, 2, 3)));
 

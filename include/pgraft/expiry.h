@@ -24,19 +24,19 @@
 typedef struct PgraftExpiry
 {
 	struct PgraftTimer *timers;
-	uint32	   *heap;			/* places in timers, the earliest deadline
+	uint32	   *heap;			/* indexes into timers, the earliest deadline
 								 * first */
-	uint32	   *buckets;		/* places in timers by lease */
+	uint32	   *buckets;		/* indexes into timers, by lease */
 	uint32		n_timers;
 	uint32		capacity;		/* of all three; a power of two */
 	raft_term	term;			/* in which this member leads; 0 = it does not */
 	raft_time	not_before;		/* it ends no lease until then */
 } PgraftExpiry;
 
-/* The time of a lease begins now.  Returns its deadline, or 0 if there is no memory. */
+/* Starts or restarts the timer of a lease.  Returns its deadline, or 0 if out of memory. */
 extern raft_time pgraft_expiry_count(PgraftExpiry *expiry, const PgraftLease *lease, raft_time now);
 
-/* The lease has ended.  0 forgets all, and frees the memory. */
+/* Removes the timer of a lease that has ended.  Lease 0 removes all timers and frees the memory. */
 extern void pgraft_expiry_forget(PgraftExpiry *expiry, uint64 lease);
 
 /*
@@ -46,7 +46,7 @@ extern void pgraft_expiry_forget(PgraftExpiry *expiry, uint64 lease);
 extern bool pgraft_expiry_next(PgraftExpiry *expiry, const struct raft_status *status, raft_time now,
 							   raft_time election_timeout, PgraftStoreCommand *command);
 
-/* When pgraft_expiry_next() has something to do. */
+/* Returns when pgraft_expiry_next() will next have something to do. */
 extern raft_time pgraft_expiry_deadline(const PgraftExpiry *expiry);
 
 #endif							/* PGRAFT_EXPIRY_H */

@@ -30,14 +30,22 @@ typedef struct PgraftFeed
 	unsigned char *bytes;
 } PgraftFeed;
 
-/* The memory for a history of so many bytes; it need not be zeroed. */
+/* Returns the memory needed for a history of `size` bytes. */
 extern size_t pgraft_feed_memory(size_t size);
+
+/* Initializes an empty history in `memory`, which need not be zeroed. */
 extern void pgraft_feed_init(PgraftFeed *feed, size_t size, void *memory);
 
-/* Old changes make room.  One of kind GAP, or one that is larger than the ring, empties it. */
+/*
+ * Appends a change, and evicts old ones as needed.  A change of kind GAP, or one larger than the ring,
+ * empties the history.
+ */
 extern void pgraft_feed_add(PgraftFeed *feed, const PgraftChange *change);
 
-/* Whether a watcher of the prefix sees the change.  It sees a deleted prefix that overlaps its own. */
+/*
+ * Returns whether a watcher of the prefix sees the change.  That includes the deletion of an
+ * overlapping prefix.
+ */
 extern bool pgraft_change_concerns(const PgraftChange *change, PgraftText prefix);
 
 typedef struct PgraftFeedReader
@@ -67,7 +75,10 @@ typedef enum PgraftFeedStep
 extern bool pgraft_feed_open(const PgraftFeed *feed, uint64 revision, PgraftText prefix, uint64 after,
 							 uint64 limit, PgraftFeedReader *reader);
 
-/* Looks at one change.  Of its value it gives only the length.  Changes may be added between steps. */
+/*
+ * Advances the reader by one change, and gives only the length of its value.  Changes may be added
+ * between steps.
+ */
 extern PgraftFeedStep pgraft_feed_step(const PgraftFeed *feed, PgraftFeedReader *reader,
 									   PgraftChange *change, PgraftKey *key);
 

@@ -24,6 +24,10 @@ typedef struct Reader
 	bool		good;
 } Reader;
 
+/*
+ * Returns a reader for the buffer.  After a read fails, its field `good` is false and all later reads
+ * fail.
+ */
 static inline Reader
 begin_reading(const unsigned char *data, size_t length)
 {
@@ -35,6 +39,7 @@ begin_reading(const unsigned char *data, size_t length)
 	return reader;
 }
 
+/* Writes one byte.  Returns the position after it. */
 static inline unsigned char *
 put_u8(unsigned char *out, unsigned int value)
 {
@@ -42,6 +47,7 @@ put_u8(unsigned char *out, unsigned int value)
 	return out + 1;
 }
 
+/* Writes a little-endian 32-bit integer.  Returns the position after it. */
 static inline unsigned char *
 put_u32(unsigned char *out, uint32 value)
 {
@@ -49,6 +55,7 @@ put_u32(unsigned char *out, uint32 value)
 	return out + 4;
 }
 
+/* Writes a little-endian 64-bit integer.  Returns the position after it. */
 static inline unsigned char *
 put_u64(unsigned char *out, uint64 value)
 {
@@ -56,6 +63,7 @@ put_u64(unsigned char *out, uint64 value)
 	return out + 8;
 }
 
+/* Writes a string with a 16-bit length before it.  Returns the position after it. */
 static inline unsigned char *
 put_text(unsigned char *out, const char *text)
 {
@@ -67,6 +75,7 @@ put_text(unsigned char *out, const char *text)
 	return out + length;
 }
 
+/* Reads one byte.  Fails and returns 0 if the input has ended or the byte exceeds `limit`. */
 static inline unsigned int
 take_u8(Reader *reader, unsigned int limit)
 {
@@ -83,6 +92,7 @@ take_u8(Reader *reader, unsigned int limit)
 	return value;
 }
 
+/* Reads a 32-bit integer.  Fails and returns 0 if the input is too short. */
 static inline uint32
 take_u32(Reader *reader)
 {
@@ -99,6 +109,7 @@ take_u32(Reader *reader)
 	return value;
 }
 
+/* Reads a 64-bit integer.  Fails and returns 0 if the input is too short. */
 static inline uint64
 take_u64(Reader *reader)
 {
@@ -115,6 +126,7 @@ take_u64(Reader *reader)
 	return value;
 }
 
+/* Reads a string into `size` bytes.  Fails if it is truncated, is too long or contains a NUL. */
 static inline void
 take_text(Reader *reader, char *text, size_t size)
 {

@@ -2,7 +2,7 @@
  *
  * flush.h
  *	  The contract of the flush thread (src/storage/flush.c) and of the thread
- *	  for snapshots beside it: the only places that wait for the disk.
+ *	  for snapshots: the only places that wait for the disk.
  *
  * Everything here is called by the owner's loop and returns at once, whatever
  * the disk does, except pgraft_flush_stop(), whose wait is bounded.  malloc/free
@@ -17,7 +17,7 @@
 
 #include "pgraft/storage.h"
 
-/* with so much unfinished pgraft_flush_full() asks for patience */
+/* unfinished jobs at which pgraft_flush_full() returns true */
 #define PGRAFT_FLUSH_LIMIT 1024
 
 typedef struct PgraftFlush PgraftFlush;
@@ -29,54 +29,64 @@ typedef struct PgraftFlushDone
 	PgraftErrorCode code;
 } PgraftFlushDone;
 
-/* NULL with *error set when no thread can be had. */
+/* Starts the flush thread and the snapshot thread.  Returns NULL and sets *error on failure. */
 extern PgraftFlush *pgraft_flush_start(PgraftStorage *storage, PgraftError *error);
 
 /*
- * Waits at most timeout_ms for what is being written; unfinished jobs are
- * dropped.  False: the disk does not answer.  Then the thread is left behind
- * with everything that it uses: the storage must not be closed or freed, and
- * its directory not be used again, before this process has ended.
+ * Stops both threads, and waits at most timeout_ms for a write in progress.  Unfinished jobs are
+ * dropped.  Returns false if the disk does not answer.  The thread is then left behind with everything
+ * that it uses: until this process ends, the storage must not be closed or freed, and its directory
+ * must not be used again.
  */
 extern bool pgraft_flush_stop(PgraftFlush *flush, int timeout_ms);
 
 /*
- * Readable when pgraft_flush_reap(), pgraft_flush_no_space() or
- * pgraft_flush_wants_snapshot_data() has news.
+ * Returns a descriptor that becomes readable when pgraft_flush_reap(), pgraft_flush_no_space() or
+ * pgraft_flush_wants_snapshot_data() has something new.
  */
 extern int	pgraft_flush_fd(const PgraftFlush *flush);
 
-/* False when there is no memory: then the job is still the caller's. */
+/*
+ * Queues a job for the flush thread.  Returns false if out of memory; the caller then still owns the
+ * job.
+ */
 extern bool pgraft_flush_submit(PgraftFlush *flush, PgraftJob *job);
+
+/*
+ * Takes the next finished job or snapshot, and sets *error if it has failed.  Returns false if there
+ * is none.
+ */
 extern bool pgraft_flush_reap(PgraftFlush *flush, PgraftFlushDone *done, PgraftError *error);
 
 /*
- * A snapshot of our own, one at a time: data as it is serialised (copied), then
- * the end.  Whatever goes wrong is told when the snapshot is handed back by
- * pgraft_flush_reap(), after submit as after cancel; from the first of these
- * calls until then the writer belongs to a thread, which is not the one that
- * writes the log.
+ * Queues a copy of the next piece of this member's own snapshot.  Only one snapshot can be in
+ * progress.  Errors are reported when pgraft_flush_reap() returns the snapshot, after it was submitted
+ * or canceled.  From the first of these calls until then, the writer belongs to the snapshot thread.
  */
 extern void pgraft_flush_snapshot_data(PgraftFlush *flush, PgraftSnapshotWriter *writer,
 									   const void *data, size_t length);
+
+/* Tells the snapshot thread that the data is complete, so that it finishes the file. */
 extern void pgraft_flush_submit_snapshot(PgraftFlush *flush, PgraftSnapshotWriter *writer);
+
+/* Tells the snapshot thread to abandon the snapshot. */
 extern void pgraft_flush_cancel_snapshot(PgraftFlush *flush, PgraftSnapshotWriter *writer);
 
-/* False while the disk is behind with what it was given of the snapshot. */
+/* Returns whether to queue more snapshot data.  It is false while the disk has a backlog. */
 extern bool pgraft_flush_wants_snapshot_data(PgraftFlush *flush);
 
 /*
- * So much is unfinished that new work of our own should wait.  Nothing is ever
- * refused: what peers send is bounded by their windows.
+ * Returns whether so many jobs are unfinished that this member's own work should wait.  No job is ever
+ * refused, because the peers' windows limit what they send.
  */
 extern bool pgraft_flush_full(PgraftFlush *flush);
 
-/* The disk is full: jobs wait and are tried again every second. */
+/* Returns whether the disk is full.  Jobs then wait, and are retried every second. */
 extern bool pgraft_flush_no_space(PgraftFlush *flush);
 
 /*
- * Milliseconds for which there have been unfinished jobs and none was finished;
- * 0 = none.  A queue that is long but moves is not a stall, nor is a snapshot.
+ * Returns for how many milliseconds there have been unfinished jobs without one finishing, or 0.  A
+ * long queue that moves is not a stall, and neither is a snapshot.
  */
 extern unsigned long pgraft_flush_waiting_ms(PgraftFlush *flush);
 

@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * ha_problems.h
- *	  What can be out of order on a server in HA mode, and how it is written down.
+ *	  The problems that a server in HA mode can have, and how it reports them.
  *
- * Each server looks for problems of its own (src/ha/problems.c) and tells the
- * cluster: one text per member in the cluster document, of words KIND=VALUE with a
+ * Each server looks for problems of its own (src/ha/problems.c) and reports
+ * them: one text per member in the cluster document, of words KIND=VALUE with a
  * blank between them.  So every member can show all of them (src/health).
- * Kinds and units of values are for ever, as everything in the document: a release
+ * Kinds and units of values never change, like everything in the document: a release
  * shows what it knows, and leaves out other words.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -58,20 +58,34 @@ typedef struct PgraftHaSetting
 	int			primary;
 } PgraftHaSetting;
 
-/* All of them; false = what the primary has could not be read. */
+/*
+ * Fills in this server's and the primary's values of all these settings.  Returns false if the
+ * primary's are unknown.
+ */
 extern bool pgraft_ha_read_settings(PgraftHaSetting *settings);
 
 /* ---- problems.c ---- */
-/* Each turn of "pgraft ha". */
+
+/*
+ * Checks this server for problems when that is due, and reports changes to the cluster.  "pgraft ha"
+ * calls it in each turn.
+ */
 extern void pgraft_ha_watch_problems(const PgraftHaDocument *document);
 
 /* ---- collation.c ---- */
+
+/* Adds the primary's C library version, or a standby's mismatch with it, to the report. */
 extern void pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo text);
 
-/* Before a promotion: records whether the indexes were written with another C library.  Raises ERROR. */
+/*
+ * Records, before a promotion, whether the indexes were written with a different C library.  Can raise
+ * an error.
+ */
 extern void pgraft_ha_inherit_collation(const PgraftHaDocument *document);
 
 /* ---- durability.c ---- */
+
+/* Adds the settings that can lose commits or corrupt data to the report. */
 extern void pgraft_ha_find_unsafe_settings(const PgraftHaDocument *document, StringInfo text);
 
 /* ---- unreadable.c ---- */
@@ -79,17 +93,27 @@ extern void pgraft_ha_find_unsafe_settings(const PgraftHaDocument *document, Str
 extern void pgraft_ha_find_unreadable(char *names, size_t size);
 
 /* ---- pace.c ---- */
-/* Whether a commit has waited for standbys for a second.  Each turn of "pgraft ha". */
+
+/*
+ * Returns whether a commit has waited for standbys for a second.  It works by sampling, so "pgraft ha"
+ * calls it in each turn.
+ */
 extern bool pgraft_ha_commits_are_stuck(void);
 
 /* Returns the milliseconds that replay needs for the received WAL.  Once a second, in recovery. */
 extern uint64 pgraft_ha_estimate_replay(XLogRecPtr received, XLogRecPtr replayed);
 
 /* ---- poolers.c ---- */
+
+/* Adds the state of the connection poolers to the report. */
 extern void pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, StringInfo text);
 
 /* ---- certificates.c ---- */
-/* Any process: what is wrong with this server's certificates, or soon will be. */
+
+/*
+ * Adds current and imminent problems with this server's certificates to the report.  Any process may
+ * call it.
+ */
 extern void pgraft_find_certificate_problems(StringInfo text);
 
 /* ---- report.c ---- */

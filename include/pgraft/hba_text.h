@@ -3,10 +3,10 @@
  * hba_text.h
  *	  The syntax of pg_hba.conf, and the place of the shared rules in it.
  *
- * PostgreSQL 15 cannot include a file in pg_hba.conf.  So the rules that all members share stand
+ * PostgreSQL 15 cannot include a file in pg_hba.conf.  So the rules that all members share are
  * in the file itself, between two comment lines.  All other lines belong to the member.
  *
- * These functions split text as PostgreSQL does.  They do not judge whether a rule is valid.
+ * These functions split text as PostgreSQL does.  They do not check whether a rule is valid.
  * They are compiled for the server and for pgraftctl, and allocate their results with palloc.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -70,10 +70,10 @@ extern char *pgraft_hba_clean(const char *text);
 extern char *pgraft_hba_shared_rules(const char *file);
 
 /*
- * Returns the file with these clean rules as its shared ones, or NULL if the block is damaged.
- * A block keeps its place.  A new one follows the rules that admit the members, or comes first if
- * there are none; with `last` it ends the file.  Empty rules remove the block.  *first_line is set
- * to the number that the first line of the rules has in the result.
+ * Returns the file with these clean rules as its shared ones, or NULL if the block is damaged.  An
+ * existing block stays where it is.  A new one follows the rules that admit the members, or comes
+ * first if there are none; with `last` it ends the file.  Empty rules remove the block.  *first_line
+ * is set to the number that the first line of the rules has in the result.
  */
 extern char *pgraft_hba_with_shared(const char *file, const char *rules, bool last, int *first_line);
 

@@ -6,7 +6,7 @@
  * A check is a row of the view pgraft_health.  A rule is one thing that a check can find, and has
  * a stable code.  The view, the status page, the metrics and pgraftctl only show the result.
  *
- * The engine runs when somebody asks, in a backend or in "pgraft http".  It never waits for
+ * The engine runs on demand, in a backend or in "pgraft http".  It never waits for
  * another process.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -92,9 +92,11 @@ typedef struct PgraftHealth
 } PgraftHealth;
 
 /* ---- engine.c; all results are palloc'd ---- */
+
+/* Runs all checks that apply to this server, and returns their rows. */
 extern PgraftHealth *pgraft_check_health(void);
 
-/* Returns NULL if that check has no row on this server. */
+/* Returns the row of a check, or NULL if the check has no row on this server. */
 extern const PgraftHealthRow *pgraft_health_row(const PgraftHealth *health, const char *check);
 
 /* Returns the detail of a finding as a text that can stand alone. */
@@ -110,16 +112,22 @@ extern List *pgraft_read_problems(uint32 member, const char *report);
 extern char *pgraft_find_consensus_problems(void);
 
 /* ---- slots.c; both add to a report ---- */
+
+/* Reports how much WAL replication slots retain, if it exceeds the threshold. */
 extern void pgraft_find_held_wal(StringInfo text);
+
+/* Reports how many slots have lost their WAL, not counting those of members. */
 extern void pgraft_find_lost_slots(StringInfo text);
 
 /* ---- server.c ---- */
+
+/* Returns the name of this server's role as the views show it. */
 extern const char *pgraft_ha_own_role(PgraftHaDocument *document, const PgraftHaLocal *local);
 
 /* ---- settings.c ---- */
 struct config_generic;
 
-/* Whether a restart would give the setting another value. */
+/* Returns whether a restart would change the value of the setting. */
 extern bool pgraft_setting_is_pending(const struct config_generic *setting);
 
 /* ---- config_files.c ---- */

@@ -5,9 +5,9 @@
  *	  (src/net/held.c).
  *
  * In the order of their epochs.  How many there may be for one peer is bounded:
- * a disk that does not answer and a peer that goes on sending must not take all
- * memory.  The bound is far above what a peer can have under way that keeps to
- * its window, and it is the receiver's business to look at it: what a peer sends
+ * a disk that does not answer and a peer that keeps sending must not take all
+ * memory.  The bound is far above what a peer can have in flight within its window,
+ * and the receiver must enforce it: what a peer sends
  * beyond it is dropped unread, as a network may do, so that the queue of batches
  * is bounded with it.
  *
@@ -45,15 +45,20 @@ typedef struct PgraftHeld
 	}			counts[PGRAFT_HELD_PEERS];
 } PgraftHeld;
 
-/* Copies it; false = out of memory, and the message is as good as lost. */
+/* Copies a message into the queue.  Returns false if out of memory; the message is then lost. */
 extern bool pgraft_held_add(PgraftHeld *held, raft_u64 epoch,
 							const struct raft_message *message);
 
-/* The next that may go, in order, or NULL; valid until the next call. */
+/*
+ * Removes and returns the next message whose batch is durable, or NULL.  It is valid until the next
+ * call.
+ */
 extern const struct raft_message *pgraft_held_take(PgraftHeld *held, raft_u64 durable);
 
-/* May this peer have no more? */
+/* Returns whether the queue has the maximum number of messages for this peer. */
 extern bool pgraft_held_full(const PgraftHeld *held, raft_id peer);
+
+/* Drops all messages and frees the memory. */
 extern void pgraft_held_clear(PgraftHeld *held);
 
 #endif							/* PGRAFT_HELD_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * http.h
- *	  What the two processes of the HTTP service tell each other.
+ *	  The messages between the two processes of the HTTP service.
  *
  *	"pgraft http"	a background worker (src/http): knows the answers, which come
  *					from shared memory, and parses only the body of an authenticated client
@@ -170,25 +170,33 @@ typedef struct PgraftHttpOptions
 /* ---- src/httpd/serve.c ---- */
 /* Serves clients until the worker has gone.  Returns an exit status. */
 typedef int (*PgraftHttpdRun) (const PgraftHttpOptions *options);
+
+/* Serves clients until the worker is gone.  This is the entry point of the library. */
 extern int	pgraft_httpd_run(const PgraftHttpOptions *options);
 
 /* ---- src/httpd/parse.c: pure ---- */
-/* The target of a request line, as it was sent. */
+
+/* Parses the raw target of a request line into the path and the query fields of the request. */
 extern void pgraft_http_parse_target(const char *target, PgraftHttpRequest *request);
 
-/* The value of the header Authorization. */
+/* Extracts user and password from a Basic Authorization header.  Leaves both empty for any other value. */
 extern void pgraft_http_parse_authorization(const char *value, PgraftHttpRequest *request);
 
-/* Whether the header Accept puts HTML before JSON. */
+/* Returns whether the Accept header prefers HTML to JSON. */
 extern bool pgraft_http_prefers_page(const char *accept);
 
 /* ---- src/http/body.c ---- */
-/* Fills *body from `length` bytes, behind which there must be a NUL. */
+
+/* Parses a JSON body into *body.  The `length` bytes must be followed by a NUL. */
 extern void pgraft_http_parse_body(const char *data, size_t length, PgraftHttpKeys group,
 								   PgraftHttpBody *body);
 
 /* ---- src/http/change.c: for the server's start ---- */
+
+/* Returns the size of the HTTP service's shared memory. */
 extern size_t pgraft_http_shmem_size(void);
+
+/* Creates the HTTP service's shared memory, or attaches to it. */
 extern void pgraft_http_create_shmem(void);
 
 #endif							/* PGRAFT_HTTP_H */

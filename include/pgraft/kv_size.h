@@ -21,6 +21,7 @@
 /* A key with a lease has its number behind the value. */
 #define PGRAFT_KV_LEASE_BYTES 8
 
+/* Returns the bytes that an entry stores: its key, its value and its lease, if any. */
 static inline size_t
 pgraft_kv_record_bytes(uint32 key_length, uint32 value_length, bool has_lease)
 {

@@ -16,46 +16,50 @@
 #include "pgraft/state_machine.h"
 
 /*
- * Held while one command is applied and its result published, so that a scan
- * can have a moment without changes.  Not recursive.
+ * Takes the store's lock in exclusive mode.  It is held while one command is applied and its result
+ * published.  It is not recursive.
  */
 extern void pgraft_kv_store_lock(void);
+
+/* Releases the store's lock. */
 extern void pgraft_kv_store_unlock(void);
 
-/*
- * Makes key's entry what record says, whether or not there was one.  Raises an
- * error when that does not fit; the store is unchanged then.
- */
+/* Creates or replaces an entry.  Raises an error, and leaves the store unchanged, if it does not fit. */
 extern void pgraft_kv_store_set(const PgraftKvRecord *record);
 
 /* kv_host.c: the store for the rules of src/store, and the times of its leases. */
 extern PgraftStore pgraft_kv_store;
 extern PgraftExpiry pgraft_kv_expiry;
 
-/* With the lock, when the store was emptied or loaded: history and times of leases begin again. */
+/*
+ * Sets the revision, and restarts the history and the lease timers, after the store was emptied or
+ * loaded.  The caller holds the lock.
+ */
 extern void pgraft_kv_store_begin(uint64 revision);
 
-/* kv_history.c: wakes the sessions for which there are changes. */
+/* Wakes the sessions that have changes to read (kv_history.c). */
 extern void pgraft_kv_wake_watchers(void);
 
-/* With the lock: the next call of that wakes all of them. */
+/* Makes the next pgraft_kv_wake_watchers() wake all waiting sessions.  The caller holds the lock. */
 extern void pgraft_kv_interrupt_watchers(void);
 
 /* Loads the processor's cache for up to so many keys.  The worker needs no lock for it. */
 #define PGRAFT_KV_PREFETCH_KEYS 32
+
+/* Prefetches the tree nodes on the paths to n keys. */
 extern void pgraft_kv_store_prefetch(const PgraftText *keys, int n);
 
+/* Deletes a key.  Returns whether it existed. */
 extern bool pgraft_kv_store_delete(const char *key, uint32 key_length);
 
-/* Prefix length 0 deletes everything.  Returns how many keys went. */
+/* Deletes all keys with the prefix, and returns their number.  An empty prefix deletes everything. */
 extern uint64 pgraft_kv_store_delete_prefix(const char *prefix, uint32 prefix_length);
 
 /*
- * The image of the store at the moment of begin (kv_image.c).  next goes on a
- * little; false: it was complete before.  Entries are also visited within
+ * The image of the store at the moment of begin (kv_image.c).  It is read in
+ * steps.  Entries are also visited within
  * pgraft_kv_store_set() and the deletions.  In no order, each once: first what it
- * is, without key and value, then their bytes in one or more pieces.  end gives
- * an image up.
+ * is, without key and value, then their bytes in one or more pieces.
  */
 typedef struct PgraftKvVisitor
 {
@@ -63,41 +67,49 @@ typedef struct PgraftKvVisitor
 	void		(*bytes) (const void *data, size_t length);
 } PgraftKvVisitor;
 
+/* Begins an image of the store as it is now. */
 extern void pgraft_kv_image_begin(const PgraftKvVisitor *visitor);
+
+/* Advances the image by one step.  Returns false if it was already complete. */
 extern bool pgraft_kv_image_next(void);
+
+/* Ends the image, even if it is incomplete. */
 extern void pgraft_kv_image_end(void);
 
-/* In bytes of pgraft.max_store_size */
+/* Returns the size of the store, in bytes that count against pgraft.max_store_size. */
 extern uint64 pgraft_kv_store_used(void);
 
 /* Each member's store has so many bytes for the settings of the cluster, which no client can use. */
 #define PGRAFT_KV_RESERVE (1024 * 1024)
 
-/* From where on clients' puts are refused: "pgraft.max_store_size", or less (see below). */
+/*
+ * Returns the size at which clients' puts are refused: pgraft.max_store_size, or less if a member has
+ * a smaller capacity.
+ */
 extern uint64 pgraft_kv_store_limit(void);
 
-/* How large the leader may let this server's store get, with the reserve. */
+/* Returns how large the leader may let this server's store grow, including the reserve. */
 extern uint64 pgraft_kv_store_capacity(void);
 
-/* The same for the smallest store of all members. */
+/* Returns the smallest capacity of all members. */
 extern uint64 pgraft_kv_store_common_capacity(void);
 
-/* Of the other members, `id` has the smallest store; PG_UINT64_MAX = none is known. */
+/* Records which of the other members has the smallest capacity.  PG_UINT64_MAX means that none is known. */
 extern void pgraft_kv_store_set_smallest(uint32 id, uint64 capacity);
 
-/* Did the last pgraft_kv_store_set() fail for that reason? */
+/* Returns whether the last pgraft_kv_store_set() failed because the store is too small. */
 extern bool pgraft_kv_store_too_small(void);
 
-/* At the start of a worker, and before a snapshot is loaded. */
+/* Empties the store.  Called when a worker starts, and before a snapshot is loaded. */
 extern void pgraft_kv_store_empty(void);
 
-/* Of the store as it is now, known to the worker without a walk; with pgraft's own. */
+/* Returns the number of keys, including pgraft's own, in constant time. */
 extern uint64 pgraft_kv_store_keys(void);
 
-/* A sum over all entries: independent of the order of their arrival. */
+/* Returns a digest of all entries, which does not depend on the order of their insertion. */
 extern uint64 pgraft_kv_store_digest(void);
 
-/* Shows the counters, and that the store is at least as new as they say. */
+/* Publishes the counters to other processes.  The store is at least as new as they say. */
 extern void pgraft_kv_store_publish(const PgraftKvStats *stats);
 
 #endif							/* PGRAFT_KV_STORE_H */

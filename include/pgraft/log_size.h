@@ -38,16 +38,19 @@ typedef struct PgraftLogSizes
 	int			n_marks;
 } PgraftLogSizes;
 
-/* Counts an entry.  One that comes again takes the place of all from its index on. */
+/* Counts an entry.  An index that was counted before replaces all entries from that index on. */
 extern void pgraft_log_size_add(PgraftLogSizes *sizes, const struct raft_entry *entry);
 
-/* The log begins at `first_kept` now. */
+/* Drops the marks that are no longer needed now that the log begins at `first_kept`. */
 extern void pgraft_log_size_forget(PgraftLogSizes *sizes, raft_index first_kept);
 
-/* The size of the entries behind `index`, or a little less. */
+/* Returns the size of the entries after `index`, or slightly less. */
 extern PgraftLogSize pgraft_log_size_since(const PgraftLogSizes *sizes, raft_index index);
 
-/* About how many entries up to `index` are within both limits; `index` if the whole log is. */
+/*
+ * Returns roughly how many entries up to `index` fit within both limits, or `index` if the whole log
+ * does.
+ */
 extern raft_index pgraft_log_size_within(const PgraftLogSizes *sizes, raft_index index,
 										 PgraftLogSize limit);
 

@@ -46,15 +46,18 @@ typedef enum PgraftStateFileStatus
 } PgraftStateFileStatus;
 
 /*
- * The path of a member's own file with that ending, for example "pgraft" for the default
+ * Returns the path of a member's own file with this suffix, for example "pgraft" for the default
  * consensus directory.  The caller owns the result.
  */
 extern char *pgraft_own_path(const char *data_directory, const char *ending);
 
-/* The line with its end.  The caller owns the result. */
+/* Returns the line of the WAL state file, with its checksum and newline.  The caller owns the result. */
 extern char *pgraft_format_wal_state(const PgraftHaWal *wal);
 
-/* *wal is zero unless the line is good. */
+/*
+ * Parses that line, and returns whether it is good, damaged or from a newer release.  *wal is only
+ * valid if it is good.
+ */
 extern PgraftStateFileStatus pgraft_parse_wal_state(const char *line, PgraftHaWal *wal);
 
 #endif							/* PGRAFT_MEMBER_FILES_H */

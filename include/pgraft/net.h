@@ -159,20 +159,29 @@ typedef struct PgraftNetPeer
 extern PgraftErrorCode pgraft_net_create(PgraftNet **net, const PgraftNetOptions *options,
 										 const PgraftNetCallbacks *callbacks,
 										 raft_time now, PgraftError *error);
+
+/* Closes all connections and listeners, and frees everything.  Accepts NULL. */
 extern void pgraft_net_destroy(PgraftNet *net);
 
-/* The port of the listener, also when options.listen_port was 0 (any). */
+/* Returns the port of the listener, which the kernel chose if options.listen_port was 0. */
 extern unsigned int pgraft_net_listen_port(PgraftNet *net);
 
+/* Returns the epoll descriptor.  Call pgraft_net_poll() when it is readable. */
 extern int	pgraft_net_fd(PgraftNet *net);
+
+/* Returns the latest time for the next call of pgraft_net_poll(). */
 extern raft_time pgraft_net_next_deadline(PgraftNet *net);
+
+/* Handles ready sockets and expired timers, and runs the callbacks.  Never blocks. */
 extern void pgraft_net_poll(PgraftNet *net, raft_time now);
 
+/* Sets this member's identity.  If it has changed, connections of the old identity are closed. */
 extern void pgraft_net_set_self(PgraftNet *net, const PgraftNetSelf *self);
 
 /*
- * For the hello callback, of a sender that is a member: TWIN when another process is
- * that member, else OK; OK also while that is found out.
+ * Checks, for the hello callback, whether a member's handshake comes from a duplicate.  Returns
+ * PGRAFT_HELLO_DUPLICATE if another process is that member, and otherwise PGRAFT_HELLO_OK, even while
+ * that is still being determined.
  */
 extern PgraftHelloStatus pgraft_net_find_duplicate(PgraftNet *net, const PgraftFrameHeader *header,
 												   const PgraftHello *hello);
@@ -184,7 +193,10 @@ extern PgraftHelloStatus pgraft_net_find_duplicate(PgraftNet *net, const PgraftF
 extern PgraftErrorCode pgraft_net_set_peers(PgraftNet *net, const PgraftNetPeer *peers,
 											int n_peers, PgraftError *error);
 
-/* New TLS material (SIGHUP): used for new handshakes; on error the old stays (tls.h). */
+/*
+ * Reloads the TLS files for new handshakes, and closes connections whose certificate is no longer
+ * accepted.  On error the old files stay in use (tls.h).
+ */
 extern PgraftErrorCode pgraft_net_reload_tls(PgraftNet *net, const PgraftNetOptions *options,
 											 PgraftError *error);
 
@@ -194,10 +206,12 @@ extern PgraftErrorCode pgraft_net_reload_tls(PgraftNet *net, const PgraftNetOpti
  * caller needs no other handling for Raft messages.
  */
 extern int	pgraft_net_send_message(PgraftNet *net, const struct raft_message *message);
+
+/* Queues a frame of any type for a peer.  Returns 1 if it was queued, and 0 if not. */
 extern int	pgraft_net_send_frame(PgraftNet *net, raft_id peer, PgraftFrameType type,
 								  const unsigned char *payload, size_t length);
 
-/* Writes what send queued with cork; call at the end of each loop turn. */
+/* Writes the frames that are still queued.  Call it at the end of each turn of the event loop. */
 extern void pgraft_net_flush(PgraftNet *net);
 
 typedef struct PgraftNetPeerStats
@@ -221,6 +235,7 @@ typedef struct PgraftNetPeerStats
 	char		last_error[128];
 } PgraftNetPeerStats;
 
+/* Copies the statistics of up to `max` peers, and returns their number. */
 extern int	pgraft_net_peer_stats(PgraftNet *net, PgraftNetPeerStats *stats, int max);
 
 typedef struct PgraftNetStats
@@ -229,16 +244,19 @@ typedef struct PgraftNetStats
 	unsigned long rejected;		/* garbage, TLS, name, cluster, limits */
 	unsigned long pending;		/* now */
 } PgraftNetStats;
+
+/* Copies the listener's counters. */
 extern void pgraft_net_stats(PgraftNet *net, PgraftNetStats *stats);
 
 /* ---- revocation.c ---- */
-/* Whether a revocation list names the certificate that this peer has last shown, or its CA. */
+
+/* Returns whether a revocation list names the certificate that this peer last presented, or its CA. */
 extern bool pgraft_net_is_revoked(PgraftNet *net, raft_id id);
 
 /* Returns a peer's chain in PEM once after each change, else NULL.  It is valid until the next poll. */
 extern const char *pgraft_net_take_new_chain(PgraftNet *net, raft_id id);
 
-/* Gives a chain back after a restart.  It does not replace one that the peer has shown since. */
+/* Restores a peer's chain after a restart.  It does not replace one that the peer has presented since. */
 extern void pgraft_net_restore_chain(PgraftNet *net, raft_id id, const char *chain);
 
 /* ---- probe.c ---- */
@@ -251,8 +269,9 @@ typedef enum PgraftProbe
 } PgraftProbe;
 
 /*
- * Blocks for at most timeout_ms at each address of the host, and while its name is resolved.
- * host: an address, a name, or the directory of a Unix socket.
+ * Probes a PostgreSQL server, and returns the result.  Blocks for at most timeout_ms at each address
+ * of the host, and while its name is resolved. host: an address, a name, or the directory of a Unix
+ * socket.
  */
 extern PgraftProbe pgraft_probe_postgres(const char *host, unsigned int port, int timeout_ms);
 

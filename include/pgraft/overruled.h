@@ -21,10 +21,13 @@ typedef struct PgraftOverruled
 	char	   *advice;
 } PgraftOverruled;
 
-/* Of PgraftOverruled, palloc'd; needs the data directory as working directory. */
+/*
+ * Returns the configuration lines that have no effect, as a palloc'd list of PgraftOverruled.  The
+ * working directory must be the data directory.
+ */
 extern List *pgraft_find_overruled(void);
 
-/* In the server log, unless that was said before. */
+/* Logs those lines, unless the same ones were logged before. */
 extern void pgraft_log_overruled(void);
 
 #endif							/* PGRAFT_OVERRULED_H */

@@ -40,6 +40,8 @@ typedef long int64;
 #define Min(x, y) ((x) < (y) ? (x) : (y))
 #define lengthof(array) (sizeof(array) / sizeof((array)[0]))
 #define StaticAssertDecl(condition, text) extern void static_assertion(int fails[(condition) ? 1 : -1])
+
+/* Copies a string with truncation, and returns the length of the source. */
 extern size_t strlcpy(char *to, const char *from, size_t size);
 
 #elif defined(FRONTEND)

@@ -17,9 +17,11 @@
 
 extern char *pgraft_poolers;	/* "" = none */
 extern int	pgraft_pooler_timeout;	/* ms */
+
+/* Defines pgraft.poolers and pgraft.pooler_timeout. */
 extern void pgraft_define_pooler_settings(void);
 
-/* Their connection strings, palloc'd; returns how many there are. */
+/* Splits pgraft.poolers into palloc'd connection strings, and returns their number. */
 extern int	pgraft_list_poolers(char **conninfos);
 
 #endif							/* PGRAFT_POOLER_SETTINGS_H */

@@ -37,37 +37,58 @@ typedef enum PgraftProxyCounter
 } PgraftProxyCounter;
 
 /* ---- src/shared/proxies.c ---- */
+
+/* Returns the size of the list of proxies in shared memory. */
 extern Size pgraft_proxies_shmem_size(void);
+
+/* Creates the list of proxies, or attaches to it. */
 extern void pgraft_proxies_create_shmem(void);
 
-/* Notes a call of the proxy that has this session.  The entry ends with the session. */
+/* Records a call of the proxy that has this session.  The entry ends with the session. */
 extern void pgraft_record_proxy(const char *name, bool released);
 
 /* Copies the next proxy.  *position is 0 at first.  Returns false after the last one. */
 extern bool pgraft_next_proxy(int *position, PgraftProxy *proxy);
 
-/* Whether this server is about to stop, and wants proxies to release it.  "pgraft ha" sets that. */
+/* Returns whether this server is about to stop, and wants proxies to release it. */
 extern bool pgraft_is_leaving(void);
+
+/* Sets that flag, and wakes waiting sessions if it has changed.  Called by "pgraft ha". */
 extern void pgraft_set_leaving(bool leaving);
 
-/* Counts since the server's start.  Roles and databases may share a counter.  0 outside HA mode. */
+/* Increments the counter of a role or a database.  Objects may share a counter. */
 extern void pgraft_count_for_proxies(PgraftProxyCounter counter, Oid object);
+
+/* Returns the count since the server started, or 0 outside HA mode. */
 extern uint32 pgraft_read_proxy_counter(PgraftProxyCounter counter, Oid object);
 
 /* ---- src/hooks/pooled_sessions.c ---- */
+
+/* Defines the settings by which a proxy marks its pooled sessions. */
 extern void pgraft_define_pooled_sessions(void);
+
+/* Installs the hooks for pooled sessions. */
 extern void pgraft_ha_install_pooled_sessions(void);
 
 /* ---- src/hooks/login_changes.c ---- */
+
+/* Installs the utility hook that counts changes of roles and databases for proxies. */
 extern void pgraft_ha_install_login_changes(void);
 
 /* ---- src/hooks/lookup_sessions.c ---- */
+
+/*
+ * Installs the utility hook that terminates proxies' password lookups if they would block a statement
+ * about their database.
+ */
 extern void pgraft_ha_install_lookup_sessions(void);
 
-/* Returns whether the role has the privileges of pgraft_proxy, and is no superuser. */
+/* Returns whether the role has the privileges of pgraft_proxy, and is not a superuser. */
 extern bool pgraft_is_proxy_role(Oid role);
 
 /* ---- src/sql/verifier.c ---- */
+
+/* Defines the settings through which a proxy reads SCRAM verifiers. */
 extern void pgraft_define_verifier_lookup(void);
 
 /* Returns whether this session has the privileges of pgraft_proxy, and a superuser has trusted that role. */

@@ -30,9 +30,8 @@ typedef struct PgraftQuestion
 } PgraftQuestion;
 
 /*
- * Asks `member`, the leader of `term`.  Sending the same question once more
- * keeps its token, so that an answer that takes long is one; another member or
- * another term makes a new question of it.
+ * Opens a question to `member`, the leader of `term`.  Repeating the same question keeps its token, so
+ * a slow answer still counts.  A different member or term gets a new token.
  */
 static inline void
 pgraft_question_open(PgraftQuestion *question, raft_id member, raft_term term, uint64 random)
@@ -44,13 +43,14 @@ pgraft_question_open(PgraftQuestion *question, raft_id member, raft_term term, u
 	question->token = (random << 32) | PG_UINT32_MAX;
 }
 
-/* Is it a token of a question, of this or another one? */
+/* Returns whether the token belongs to a question, as opposed to an operation. */
 static inline bool
 pgraft_question_token(uint64 token)
 {
 	return (token & PG_UINT32_MAX) == PG_UINT32_MAX;
 }
 
+/* Returns whether a reply from this member with this token answers the open question. */
 static inline bool
 pgraft_question_answered(const PgraftQuestion *question, raft_id from, uint64 token)
 {

@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * quota.h
- *	  Room in a replicated store for what is on its way into the log.
+ *	  Reserves space in a replicated store for commands that are on their way into the log.
  *
  * A command in the log must be applied by every member, so the leader lets it in
  * only if it will fit.  What the leader has applied is not enough to know that:
- * the commands before it in the log take room, too.  These functions count them.
+ * the commands before it in the log take space, too.  These functions count them.
  *
  * Plain C89 without PostgreSQL, so that the simulator runs the same code.
  *
@@ -35,22 +35,25 @@ typedef enum PgraftQuotaAnswer
 } PgraftQuotaAnswer;
 
 /*
- * On the leader, before it proposes a command.  `used`, `limit`: bytes of the store as it
- * is applied here; `growth`: by how much the command would enlarge that store; `whole`:
- * what the command needs when nothing of it is there.
+ * Reserves space for a command before the leader proposes it, and returns whether it fits.  `used` and
+ * `limit` are bytes of the store as applied here.  `growth` is what the command would add to that
+ * store, and `whole` is what it needs in an empty one.
  */
 extern PgraftQuotaAnswer pgraft_quota_take(PgraftQuota *quota, const struct raft_status *status,
 										   raft_u64 used, raft_u64 limit, raft_u64 growth,
 										   raft_u64 whole);
 
 /*
- * The same for an exchange: a command that frees at least as much of that store as it adds.  The answer
- * is never PGRAFT_QUOTA_FULL.
+ * Reserves space for an exchange: a command that frees at least as much as it adds.  Never returns
+ * PGRAFT_QUOTA_FULL.
  */
 extern PgraftQuotaAnswer pgraft_quota_exchange(PgraftQuota *quota, const struct raft_status *status,
 											   raft_u64 used, raft_u64 limit, raft_u64 whole);
 
-/* A command was applied, whoever proposed it, or was not proposed after all. */
+/*
+ * Releases a reservation, because the command was applied (whoever proposed it) or was not proposed
+ * after all.
+ */
 extern void pgraft_quota_give_back(PgraftQuota *quota, raft_u64 whole);
 
 #endif							/* PGRAFT_QUOTA_H */

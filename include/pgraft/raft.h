@@ -83,7 +83,7 @@ enum raft_error
 	RAFT_E_UNSUPPORTED
 };
 
-/* English text of an error, never NULL, static storage. */
+/* Returns the English text of an error, in static storage.  Never returns NULL. */
 const char *raft_error_text(int error);
 
 enum raft_state
@@ -94,7 +94,7 @@ enum raft_state
 	RAFT_LEADER
 };
 
-/* "follower", "precandidate", "candidate", "leader" */
+/* Returns "follower", "precandidate", "candidate" or "leader". */
 const char *raft_state_name(int state);
 
 /* ----------------------------------------------------------------
@@ -110,7 +110,7 @@ enum raft_role
 								 * voter can */
 };
 
-/* "none", "voter", "learner", "witness" */
+/* Returns "none", "voter", "learner" or "witness". */
 const char *raft_role_name(int role);
 
 struct raft_member
@@ -171,10 +171,16 @@ struct raft_change
  * anything that encode cannot have written; it does not set config->index.
  */
 #define RAFT_CONFIG_MAX_BYTES 16384
+
+/* Encodes a configuration.  Returns its length, or 0 if it is invalid or exceeds the capacity. */
 size_t		raft_config_encode(const struct raft_config *config,
 							   unsigned char *buffer, size_t capacity);
+
+/* Decodes a configuration.  Returns RAFT_OK, or an error if the bytes are malformed. */
 int			raft_config_decode(struct raft_config *config,
 							   const unsigned char *buffer, size_t length);
+
+/* Returns the member with this id, or NULL. */
 const struct raft_member *raft_config_find(const struct raft_config *config,
 										   raft_id id);
 
@@ -197,10 +203,16 @@ const struct raft_member *raft_config_find(const struct raft_config *config,
  * RAFT_E_UNKNOWN_MEMBER, RAFT_E_TOO_MANY_MEMBERS, RAFT_E_LAST_VOTER (nobody
  * would be left who can lead).
  */
+
+/* Applies changes that alter the set of voters by at most one member. */
 int			raft_config_apply_simple(struct raft_config *config, const struct raft_change *changes,
 									 size_t n, raft_index index);
+
+/* Applies any changes, and makes the configuration joint. */
 int			raft_config_enter_joint(struct raft_config *config, const struct raft_change *changes,
 									size_t n, raft_index index);
+
+/* Turns a joint configuration into its new half. */
 int			raft_config_leave_joint(struct raft_config *config);
 
 /* ----------------------------------------------------------------
@@ -262,7 +274,7 @@ enum raft_message_type
 };
 #define RAFT_MSG_MAX RAFT_MSG_REMOVED
 
-/* "prevote", ... for traces; "?" for anything else */
+/* Returns the name of a message type for traces, such as "prevote", or "?"  for an unknown one. */
 const char *raft_message_name(int type);
 
 /* struct raft_message.flags */
@@ -411,27 +423,43 @@ struct raft;
  * truncates first, exactly like the log did) -> raft_start.
  * ----------------------------------------------------------------
  */
+
+/* Allocates an engine, which is then restored and started. */
 int			raft_create(struct raft **raft, const struct raft_params *params,
 						const struct raft_allocator *allocator,
 						const struct raft_callbacks *callbacks);
+
+/* Restores the term, the vote and the commit index from disk. */
 int			raft_restore_hard_state(struct raft *raft, const struct raft_hard_state *state);
+
+/* Restores the position and the configuration of the newest snapshot. */
 int			raft_restore_snapshot(struct raft *raft, const struct raft_snapshot_meta *meta);
+
+/* Restores one log entry. */
 int			raft_restore_entry(struct raft *raft, const struct raft_entry *entry);
 
-/* Entries from `from` on were dropped (PgraftRecovery.truncate): an entry that
- * follows may be missing, or be behind the log's start. */
+/*
+ * Restores a truncation that dropped the entries from `from` on (PgraftRecovery.truncate).  The next
+ * entry may be missing, or be behind the log's start.
+ */
 int			raft_restore_truncate(struct raft *raft, raft_index from);
 
-/* The log on disk begins after (index, term): a compacted prefix newer than
- * the snapshot is impossible, an older one (kept entries) is normal. */
+/*
+ * Restores that the log on disk begins after (index, term).  That position cannot be newer than the
+ * snapshot, but is normally older, because entries are kept.
+ */
 int			raft_restore_log_start(struct raft *raft, raft_index index, raft_term term);
+
+/* Ends the restore, and starts the engine.  Returns an error if the restored state is inconsistent. */
 int			raft_start(struct raft *raft, raft_time now);
+
+/* Frees the engine. */
 void		raft_destroy(struct raft *raft);
 
 /*
- * The first entry of a brand-new cluster: config with one voter, index 1, term
- * 1.  The host makes it and hard state {1, 0, 0} durable, then restores from
- * them.  `payload` needs RAFT_CONFIG_MAX_BYTES.
+ * Builds the first entry of a new cluster: a configuration with one voter, index 1, term 1.  The host
+ * makes it and hard state {1, 0, 0} durable, then restores from them.  `payload` needs
+ * RAFT_CONFIG_MAX_BYTES.
  */
 int			raft_bootstrap_entry(const struct raft_member *first_voter,
 								 struct raft_entry *entry, unsigned char *payload);
@@ -440,21 +468,23 @@ int			raft_bootstrap_entry(const struct raft_member *first_voter,
  * Events
  * ----------------------------------------------------------------
  */
+
+/* Advances the engine's clock, and runs the timers that have expired. */
 void		raft_tick(struct raft *raft, raft_time now);
 
 /*
- * Tells the date of the last raft_tick(), in milliseconds since 1970.  It may jump.  The
+ * Sets the wall-clock time of the last raft_tick(), in milliseconds since 1970.  It may jump.  The
  * date only limits terms above 2^32, which nobody but an attacker causes (src/raft/term.c).
  */
 void		raft_set_date(struct raft *raft, raft_time date);
 
-/* Moment of the next raft_tick() that can change something. */
+/* Returns the earliest time at which raft_tick() can change something. */
 raft_time	raft_next_deadline(const struct raft *raft);
 
 /*
- * A message from a peer.  Anything well-formed in memory is safe to pass;
- * RAFT_E_INVALID says that it contradicts the protocol and was ignored.
- * Pointers in it need to live only during the call.
+ * Processes a message from a peer.  Anything well-formed in memory is safe to pass; RAFT_E_INVALID
+ * says that it contradicts the protocol and was ignored.  Pointers in it need to live only during the
+ * call.
  */
 int			raft_receive(struct raft *raft, const struct raft_message *message);
 
@@ -465,70 +495,77 @@ struct raft_proposal
 };
 
 /*
- * Leader: appends all of `batch` as RAFT_ENTRY_NORMAL or nothing.  Entry i
- * gets *first_index + i in *term.  Committed when it comes back in
- * update.apply with that index and term; lost when another entry does.
+ * Appends all of `batch` to the leader's log as RAFT_ENTRY_NORMAL, or nothing.  Entry i gets
+ * *first_index + i in *term.  Committed when it comes back in update.apply with that index and term;
+ * lost when another entry does.
  */
 int			raft_propose(struct raft *raft, const struct raft_proposal *batch,
 						 size_t n, raft_index *first_index, raft_term *term);
 
 /*
- * Leader: linearizable read (diss. 6.4, ReadIndex).  `token` comes back in
- * update.reads; the host then waits until its state machine has applied
- * .index.  After losing leadership every pending token comes back with an
- * error.  RAFT_E_NOT_READY before an own-term entry is committed.
+ * Begins a linearizable read on the leader (diss.  6.4, ReadIndex).  `token` comes back in
+ * update.reads; the host then waits until its state machine has applied .index.  After losing
+ * leadership every pending token comes back with an error.  RAFT_E_NOT_READY before an own-term entry
+ * is committed.
  */
 int			raft_read(struct raft *raft, raft_u64 token);
 
 /*
- * Leader: changes membership.  One simple change at a time; several, or a
- * swap, need joint consensus.  *index is the configuration's entry.
- * Removing the leader itself: the host transfers leadership first, or the
- * leader steps down once the entry commits (diss. 4.2.2).
+ * Changes the membership, on the leader.  One simple change at a time; several, or a swap, need joint
+ * consensus.  *index is the configuration's entry.  Removing the leader itself: the host transfers
+ * leadership first, or the leader steps down once the entry commits (diss.  4.2.2).
  */
 int			raft_change_membership(struct raft *raft, const struct raft_change *changes,
 								   size_t n, raft_index *index);
 
 /*
- * Leader: hands over; target 0 = the most up-to-date voter.  Proposals answer
- * RAFT_E_TRANSFERRING until it is over, after T at the latest.  The engine does
- * this by itself when no batch has become durable for longer than T.
+ * Transfers leadership to `target`, or to the most up-to-date voter if that is 0.  Proposals answer
+ * RAFT_E_TRANSFERRING until it is over, after T at the latest.  The engine does this by itself when no
+ * batch has become durable for longer than T.
  */
 int			raft_transfer(struct raft *raft, raft_id target);
 
-/* Leader: becomes follower at once and does not campaign for T. */
+/* Makes the leader a follower at once.  It does not campaign for T. */
 int			raft_step_down(struct raft *raft);
 
+/* Reports that the updates up to this write epoch are durable. */
 void		raft_persisted(struct raft *raft, raft_u64 epoch);
+
+/* Reports that the host has applied the log up to `index`. */
 void		raft_applied(struct raft *raft, raft_index index);
 
 /*
- * The connection to a peer broke and the peer's host refused a new one, so its
- * process is gone (or raft_peer_found(): a connection is up again).  If it was
- * the leader and fast_detection is on: PreVote within a few milliseconds.
+ * Reports that a peer's process is gone: its connection broke, and its host refused a new one.  If it
+ * was the leader and fast_detection is on, PreVote begins within a few milliseconds.
  */
 void		raft_peer_lost(struct raft *raft, raft_id peer);
+
+/* Reports that the connection to a peer is up again. */
 void		raft_peer_found(struct raft *raft, raft_id peer);
 
 /*
- * Has this membership (id, incarnation) ended?  Boolean; false as long as we
- * cannot know, for example because our own configuration is the older one.  A host
- * that refuses a connection for that reason says so to the other, whose host calls
- * raft_told_removed(): a learner asks for no votes and would not hear it otherwise.
+ * Returns whether this membership (id, incarnation) has ended.  It is false as long as we cannot know,
+ * for example because our own configuration is the older one.  A host that refuses a connection for
+ * that reason says so to the other, whose host calls raft_told_removed(): a learner asks for no votes
+ * and would not hear it otherwise.
  */
 int			raft_membership_ended(const struct raft *raft, raft_id id, raft_u64 incarnation);
+
+/* Reports that member `by` has refused this one because its membership has ended. */
 void		raft_told_removed(struct raft *raft, raft_id by);
 
 /*
- * Snapshot of the host's state machine at the applied index.  begin fills
- * meta (RAFT_E_UNAVAILABLE when nothing is applied); after the host made the
- * snapshot durable, raft_compact() lets the engine and the log forget entries
- * up to snapshot_index, keeping `retain` entries before it for slow followers.
- * A leader keeps more than that for a follower which gets a snapshot, or has just
- * got one and catches up.  It sets *first_kept: the storage may drop everything
- * before that index.
+ * Fills in meta for a snapshot of the host's state machine at the applied index.  Returns
+ * RAFT_E_UNAVAILABLE if nothing is applied.
  */
 int			raft_snapshot_begin(struct raft *raft, struct raft_snapshot_meta *meta);
+
+/*
+ * Lets the engine forget the entries up to a snapshot that the host has made durable.  It keeps
+ * `retain` entries before the snapshot for slow followers.  A leader keeps more for a follower that is
+ * receiving a snapshot, or is catching up after one.  Sets *first_kept: the storage may drop
+ * everything before that index.
+ */
 int			raft_compact(struct raft *raft, const struct raft_snapshot_meta *meta,
 						 raft_index retain, raft_index *first_kept);
 
@@ -649,12 +686,13 @@ struct raft_status
 	raft_u64	cached_bytes;
 };
 
+/* Fills in the current status of the engine. */
 void		raft_status(const struct raft *raft, struct raft_status *status);
 
-/* The configuration in force (committed or not); valid until the next event. */
+/* Returns the configuration in effect, committed or not.  It is valid until the next event. */
 const struct raft_config *raft_get_config(const struct raft *raft);
 
-/* Whether the configuration in force is committed: boolean. */
+/* Returns whether the configuration in effect is committed. */
 int			raft_config_committed(const struct raft *raft);
 
 enum raft_progress_state
@@ -664,7 +702,7 @@ enum raft_progress_state
 	RAFT_PROGRESS_SNAPSHOT
 };
 
-/* "probe", "replicate", "snapshot" */
+/* Returns "probe", "replicate" or "snapshot". */
 const char *raft_progress_name(int state);
 
 struct raft_peer_status
@@ -683,11 +721,14 @@ struct raft_peer_status
 	int			connected;		/* boolean: not reported lost */
 };
 
-/* Leader only: RAFT_E_NOT_LEADER otherwise; RAFT_E_UNKNOWN_MEMBER. */
+/*
+ * Fills in the leader's view of a peer.  Returns RAFT_E_NOT_LEADER or RAFT_E_UNKNOWN_MEMBER if there
+ * is none.
+ */
 int			raft_peer_status(const struct raft *raft, raft_id peer,
 							 struct raft_peer_status *status);
 
-/* Term of a log position: RAFT_E_COMPACTED / RAFT_E_UNAVAILABLE outside. */
+/* Finds the term of a log position.  Returns RAFT_E_COMPACTED or RAFT_E_UNAVAILABLE outside the log. */
 int			raft_term_at(const struct raft *raft, raft_index index, raft_term *term);
 
 /*
@@ -703,10 +744,9 @@ const char *raft_check_invariants(const struct raft *raft);
  */
 
 /*
- * The greatest index that a majority of the voters has, and in a joint
- * configuration a majority of each half.  acked[i] belongs to
- * config->members[i], 0 = nothing heard; learners' are ignored.  A half without
- * voters has committed nothing: 0.
+ * Returns the greatest index that a majority of the voters has, and in a joint configuration a
+ * majority of each half. acked[i] belongs to config->members[i], 0 = nothing heard; learners' are
+ * ignored.  A half without voters has committed nothing: 0.
  */
 raft_index	raft_quorum_index(const struct raft_config *config,
 							  const raft_index *acked);
@@ -725,9 +765,9 @@ enum raft_vote_result
 };
 
 /*
- * The outcome of a vote, votes[i] (enum raft_vote) belonging to
- * config->members[i]: won when each half has a majority for it, lost as soon
- * as one half cannot have one any more.  A half without voters has lost.
+ * Returns the outcome of a vote, votes[i] (enum raft_vote) belonging to config->members[i]: won when
+ * each half has a majority for it, lost as soon as one half cannot have one any more.  A half without
+ * voters has lost.
  */
 int			raft_vote_result(const struct raft_config *config, const int *votes);
 

@@ -100,38 +100,68 @@ typedef struct PgraftShared
 extern PgraftShared *pgraft_shared; /* NULL when not preloaded */
 
 /* shmem.c */
+
+/* Returns the size of the status blocks, the request queue and its DSA area. */
 extern Size pgraft_shmem_size(void);
-extern void pgraft_create_shmem(void);	/* at each start, and after a crash */
+
+/* Creates that shared memory.  Called at each start, and after a crash. */
+extern void pgraft_create_shmem(void);
+
+/* Publishes the status block. */
 extern void pgraft_publish_status(const PgraftStatus *status);
+
+/* Publishes the list of members. */
 extern void pgraft_publish_members(const PgraftMembers *members);
+
+/* Wakes the backends that wait in pgraft_wait_for_status(). */
 extern void pgraft_wake_status_waiters(void);
 
-/* A block with one writer, which readers copy between two equal, even versions. */
+/* Overwrites a block that has a single writer.  The version is odd while the write is in progress. */
 extern void pgraft_write_block(pg_atomic_uint32 *version, void *block, const void *source,
 							   size_t size);
+
+/* Copies such a block, and retries until the version is even and unchanged. */
 extern void pgraft_read_block(pg_atomic_uint32 *version, const void *block, void *copy,
 							  size_t size);
 
 /* request.c, worker side */
+
+/*
+ * Makes this process the queue's worker.  Requests that a previous worker had taken end with an
+ * unknown outcome.
+ */
 extern void pgraft_queue_attach_worker(void);
+
+/* Records that the queue has no worker.  It is a before_shmem_exit callback. */
 extern void pgraft_queue_detach_worker(int code, Datum arg);
+
+/*
+ * Dequeues up to `max` submitted slots.  Stores their numbers in `slots`, and returns how many there
+ * are.
+ */
 extern int	pgraft_queue_take(int *slots, int max);
+
+/* Returns the payload of a request, which is either inline or in the DSA area. */
 extern const void *pgraft_slot_payload(PgraftSlot *slot);
+
+/* Returns whether the slot's backend has stopped waiting. */
 extern bool pgraft_slot_abandoned(PgraftSlot *slot);
 
 /*
- * Before the first attempt that may have an effect.  False when the backend
- * has gone: it was told that nothing happened, so nothing may.
+ * Marks the slot before the first attempt that may have an effect.  Returns false if the backend is
+ * gone: it was told that nothing happened, so the worker must not make the attempt.
  */
 extern bool pgraft_slot_set_proposed(PgraftSlot *slot);
 
-/* That attempt certainly had none. */
+/* Removes that mark, because the attempt certainly had no effect. */
 extern void pgraft_slot_clear_proposed(PgraftSlot *slot);
+
+/* Returns whether the slot has that mark. */
 extern bool pgraft_slot_proposed(PgraftSlot *slot);
 
 /*
- * Answers: the slot's result fields must be filled.  Frees the slot when its
- * backend has gone.  The worker must not touch the slot afterwards.
+ * Hands the answer to the backend, or frees the slot if the backend is gone.  The result fields must
+ * be filled in, and the worker must not touch the slot afterwards.
  */
 extern void pgraft_slot_answer(PgraftSlot *slot);
 

@@ -14,15 +14,15 @@
 #include "lib/stringinfo.h"
 #include "pgraft/ha_document.h"
 
+/* Defines the settings for role flags and sites. */
 extern void pgraft_define_limit_settings(void);
 
-/* What this member's settings say. */
+/* Fills in a command with the role flags and the site from this member's settings. */
 extern void pgraft_read_own_role_flags(PgraftHaRoleFlagsCommand *own);
 
 /*
- * The tags of a member, "NAME" or "NAME=VALUE", with commas between them: nofailover,
- * noloadbalance and nosync as with Patroni, delayed, maintenance, site.  Returns NULL for a
- * member without any.
+ * Returns a member's tags as a comma-separated list of "NAME" or "NAME=VALUE", or NULL if it has none.
+ * The tags are nofailover, noloadbalance and nosync as in Patroni, and delayed, maintenance and site.
  */
 extern char *pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *member);
 

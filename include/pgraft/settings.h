@@ -52,26 +52,39 @@ extern void pgraft_check_consensus_settings(void);
 #define PGRAFT_DEFAULT_HEARTBEAT_INTERVAL 100
 #define PGRAFT_DEFAULT_MAX_ENTRY_SIZE 1024
 #define PGRAFT_DEFAULT_CACHE_SIZE 4096
+
+/* Raises an error if the heartbeat interval exceeds a third of the election timeout. */
 extern void pgraft_check_timing(int heartbeat_interval, int election_timeout);
+
+/* Raises an error unless the cache can hold two entries of the maximum size. */
 extern void pgraft_check_cache(int cache_size, int max_entry_size);
+
+/* Raises an error unless all three files are set, or none. */
 extern void pgraft_check_ssl_files(const char *cert, const char *key, const char *ca);
 
 /* ---- configured_settings.c: called before and after all settings are defined ---- */
+
+/* Saves the values that the configuration has for pgraft's settings. */
 extern void pgraft_save_configured_settings(void);
 
-/* ERROR for one that cannot be in force. */
+/* Raises an error for a saved setting whose name is misspelled or whose value is invalid. */
 extern void pgraft_check_configured_settings(void);
 
 /*
- * For a check hook that has described a fault which a release accepted.  Returns the hook's
- * result.  The server starts with such a value and a warning, but refuses it as a new value.
+ * Returns the result for a check hook that has found a fault which an earlier release accepted.  The
+ * server starts with such a value and a warning, but rejects it as a new value.
  */
 extern bool pgraft_tolerate(const char *value);
 
 /* ---- address_settings.c: check hooks ---- */
 #ifdef GUC_H
+/* Checks and normalizes a setting that holds one host or the directory of a Unix socket. */
 extern bool pgraft_check_host(char **newval, void **extra, GucSource source);
+
+/* Checks and normalizes a setting that holds hosts, separated by commas or spaces. */
 extern bool pgraft_check_host_list(char **newval, void **extra, GucSource source);
+
+/* Checks the syntax of pgraft.initial_cluster. */
 extern bool pgraft_check_initial_cluster(char **newval, void **extra, GucSource source);
 #endif
 
@@ -81,25 +94,29 @@ extern char *pgraft_http_listen_addresses;	/* "" = those of PostgreSQL */
 extern bool pgraft_http_ssl;
 extern char *pgraft_http_password_file; /* "" = none */
 extern char *pgraft_http_tags;
+
+/* Defines the settings of the HTTP service. */
 extern void pgraft_define_http_settings(void);
 
-/* Path of the library that talks to HTTP clients; palloc'd. */
+/* Returns the palloc'd path of the library that talks to HTTP clients. */
 extern char *pgraft_http_library(void);
 
 /* The postmaster keeps that library open, and its children inherit the descriptor. */
 extern int	pgraft_http_library_fd;
+
+/* Opens that library's file and keeps it open, because a package upgrade may replace it. */
 extern void pgraft_hold_http_library(void);
 
-/* ERROR if the service cannot work. */
+/* Raises an error if the library is missing, or if TLS is requested without a certificate. */
 extern void pgraft_check_http(bool ssl, const char *cert);
 
 /* Returns the hint for a server that belongs to no cluster.  It says what to set or to call. */
 extern const char *pgraft_no_member_hint(void);
 
-/* This member's name, pgraft.name or its default; buffer of RAFT_NAME_SIZE. */
+/* Copies this member's name, pgraft.name or its default, into RAFT_NAME_SIZE bytes. */
 extern void pgraft_own_name(char *buffer);
 
-/* Directory of log and snapshots; palloc'd. */
+/* Returns the palloc'd path of the consensus directory. */
 extern char *pgraft_storage_directory(void);
 
 #endif							/* PGRAFT_SETTINGS_H */

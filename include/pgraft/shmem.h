@@ -41,7 +41,7 @@ typedef enum PgraftWorkerState
 	PGRAFT_WORKER_FAILED		/* see failure; it will not act any more */
 } PgraftWorkerState;
 
-/* "stopped", "starting", "blank", "running", "removed", "failed" */
+/* Returns "stopped", "starting", "blank", "running", "removed" or "failed". */
 extern const char *pgraft_worker_state_name(int state);
 
 typedef struct PgraftStatus
@@ -64,8 +64,8 @@ typedef struct PgraftStatus
 								 * the worker started, or the member began to
 								 * take part; 0 = the worker has ended */
 	raft_time	missed_since;	/* pgraft_monotonic_ms() when a leader was
-								 * last known, or the worker began to look; 0
-								 * = does not look */
+								 * last known, or the worker began to wait for
+								 * one; 0 = not waiting */
 	raft_time	confirmed_at;	/* pgraft_monotonic_ms() when a majority was
 								 * last heard, as leader or through one; 0 =
 								 * never */
@@ -124,36 +124,49 @@ typedef struct PgraftMembers
 	PgraftMemberStatus members[RAFT_MAX_MEMBERS];
 } PgraftMembers;
 
-/* Consistent copies; cheap, lock-free, valid in any backend. */
+/* Copies the status block consistently, without a lock.  Any backend may call it. */
 extern void pgraft_read_status(PgraftStatus *status);
+
+/* Copies the list of members in the same way. */
 extern void pgraft_read_members(PgraftMembers *members);
 
-/* The clock of everything that the status counts in milliseconds. */
+/* Returns the monotonic clock in milliseconds.  All millisecond times in the status use it. */
 extern raft_time pgraft_monotonic_ms(void);
 
-/* Cheap single facts for hot functions (no copy of the whole block). */
+/*
+ * Returns whether this member is the leader and has recently heard from a majority.  Does not copy the
+ * status.
+ */
 extern bool pgraft_status_is_leader(void);
+
+/* Returns the applied index without copying the status. */
 extern uint64 pgraft_status_applied_index(void);
 
 /* ---- resilience.c ---- */
-/* A majority has been heard lately: what this server knows of the cluster is true. */
+
+/*
+ * Returns whether a majority was heard from recently, so that this server's view of the cluster is
+ * current.
+ */
 extern bool pgraft_is_confirmed(const PgraftStatus *status);
 
 typedef enum PgraftMajority
 {
 	PGRAFT_MAJORITY_PRESENT,	/* as pgraft_is_confirmed() */
-	PGRAFT_MAJORITY_AWAITED,	/* this server has just started, and looks for
-								 * the others */
+	PGRAFT_MAJORITY_AWAITED,	/* this server has just started, and is
+								 * looking for the others */
 	PGRAFT_MAJORITY_MISSING,
-	PGRAFT_MAJORITY_LOST		/* missing for so long that a person must look */
+	PGRAFT_MAJORITY_LOST		/* missing for so long that an operator must
+								 * act */
 } PgraftMajority;
 
+/* Returns whether a majority is present, still awaited after a start, missing or lost. */
 extern PgraftMajority pgraft_find_majority(const PgraftStatus *status);
 
-/* "present", "awaited", "missing", "lost" */
+/* Returns "present", "awaited", "missing" or "lost". */
 extern const char *pgraft_majority_name(PgraftMajority majority);
 
-/* Whether a member has answered this server lately. */
+/* Returns whether a member has answered this server recently. */
 extern bool pgraft_member_answers(const PgraftStatus *status, const PgraftMemberStatus *member);
 
 /* ---- shmem.c ---- */
@@ -165,23 +178,25 @@ extern bool pgraft_member_answers(const PgraftStatus *status, const PgraftMember
 extern bool pgraft_wait_for_status(uint64 index, bool leader, int timeout_ms);
 
 /*
- * The format version of the cluster (version.h): new commands and fields may be used from it on.  While
- * a server reads its log after a start, this is what it knew when it was stopped.
+ * Returns the format version of the cluster (version.h), which decides what commands and fields may be
+ * used.  While a server replays its log after a start, this is the version that it knew when it
+ * stopped.
  */
 extern int	pgraft_cluster_format_version(void);
 
-/* Returns false if there is no consensus worker. */
+/* Wakes the consensus worker.  Returns false if there is none. */
 extern bool pgraft_wake_worker(void);
 
+/* Publishes the format version of the cluster. */
 extern void pgraft_set_cluster_format_version(int format_version);
 
-/* Counters start again from zero (reset_at = now). */
+/* Asks the worker to reset its counters to zero, and reset_at to the current time. */
 extern void pgraft_reset_statistics(void);
 
-/* ereport(ERROR, 55000, hint) unless the library was preloaded. */
+/* Raises error 55000 unless the library was preloaded. */
 extern void pgraft_require_preloaded(void);
 
-/* For ereport(): what to do when the cluster has no leader. */
+/* Adds a hint for a cluster without a leader.  Use it inside ereport(). */
 extern int	pgraft_hint_no_leader(void);
 
 /* ----------------------------------------------------------------
@@ -226,7 +241,7 @@ typedef enum PgraftRequestKind
 								 * = position in its WAL */
 } PgraftRequestKind;
 
-/* Members tell each other these numbers: none is used for something else later. */
+/* These numbers are sent between members, so they are never reused. */
 typedef enum PgraftResult
 {
 	PGRAFT_RESULT_OK = 0,
@@ -281,7 +296,10 @@ typedef struct PgraftCall
 	char		detail[256];
 } PgraftCall;
 
-/* Sends and waits.  Raises the error of any result but OK. */
+/*
+ * Sends a request to the consensus worker and waits for the answer.  Raises an error for any result
+ * other than OK.
+ */
 extern void pgraft_call(PgraftCall *call);
 
 /* LOG_READ's reply: these, each followed by `length` bytes padded to 8. */
@@ -299,7 +317,7 @@ typedef struct PgraftLogReadRecord
  */
 struct dsa_area;
 
-/* Attached once per process, lives in TopMemoryContext. */
+/* Returns the DSA area, and attaches to it for the life of the process on first use. */
 extern struct dsa_area *pgraft_dsa(void);
 
 #endif							/* PGRAFT_SHMEM_H */

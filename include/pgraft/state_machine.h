@@ -24,10 +24,10 @@
 
 /* ---- worker side ---- */
 
-/* Shared memory of the store's root (fixed part). */
+/* Returns the size of the store's part of the main shared memory segment. */
 extern Size pgraft_kv_shmem_size(void);
 
-/* In shmem_startup_hook, under AddinShmemInitLock; found as ShmemInitStruct. */
+/* Initializes that memory, unless `found`.  Called in shmem_startup_hook with AddinShmemInitLock held. */
 extern void pgraft_kv_shmem_init(void *root, bool found);
 
 /* Maps an empty history of changes.  Called by the postmaster whenever it creates shared memory. */
@@ -42,33 +42,41 @@ extern void pgraft_state_reset(void);
  */
 extern bool pgraft_state_apply(const struct raft_entry *entry, PgraftApplyResult *result);
 
-/* Makes the first of n entries faster to apply, and returns how many.  Changes nothing. */
+/*
+ * Prefetches what the first few of n entries will need, and returns how many it covered.  Changes
+ * nothing.
+ */
 extern size_t pgraft_state_prefetch(const struct raft_entry *entries, size_t n);
 
-/* Whether an entry or a snapshot could not be used because a newer release wrote it. */
+/* Returns whether an entry or a snapshot could not be used because a newer release wrote it. */
 extern bool pgraft_state_is_newer(void);
 
-/* The format version that the cluster has as far as this member has applied the log (version.h) */
+/* Returns the cluster's format version (version.h) as of the last applied entry. */
 extern int	pgraft_state_format_version(void);
 
 /*
- * Serialises the state as it is when save_begin is called (state_image.c).  step
- * does so for about budget_us and returns true when that was all; commands may be
- * applied between steps, and then write() is called by pgraft_state_apply(), too.
- * write() takes note of its failures itself.  cancel may be called at any time,
- * and pgraft_state_reset() does so.
+ * Begins to serialize the state as it is now (state_image.c).  Commands may be applied between steps,
+ * so pgraft_state_apply() can call write(), too. write() must record its own failures.
  */
 extern void pgraft_state_save_begin(void (*write) (void *arg, const void *data, size_t length),
 									void *arg);
+
+/* Serializes for about budget_us.  Returns true when the snapshot is complete. */
 extern bool pgraft_state_save_step(int budget_us);
+
+/* Abandons the serialization, if one is in progress.  pgraft_state_reset() does so, too. */
 extern void pgraft_state_save_cancel(void);
 
-/* Feeds a snapshot in pieces of any size; finish checks that it was whole. */
+/* Begins to load a snapshot. */
 extern void pgraft_state_load_begin(void);
+
+/* Loads the next piece, of any size.  Returns false if loading has failed. */
 extern bool pgraft_state_load_piece(const unsigned char *data, size_t length);
+
+/* Ends the load.  Returns whether the snapshot was complete, and has this index and the right hash. */
 extern bool pgraft_state_load_finish(uint64 index);
 
-/* Same on all members with the same applied index. */
+/* Returns a hash of the state.  It is equal on all members that have the same applied index. */
 extern uint64 pgraft_state_hash(void);
 
 /* ---- any backend ---- */
@@ -76,8 +84,13 @@ extern uint64 pgraft_state_hash(void);
 /* Key and value are copies that end with NUL.  The value is NULL if it is not wanted. */
 typedef PgraftKvRecord PgraftKvEntry;
 
+/* Looks up a key, and fills in *entry with palloc'd copies.  Returns false if it does not exist. */
 extern bool pgraft_kv_lookup(const char *key, uint32 key_length, PgraftKvEntry *entry);
+
+/* Returns whether the key exists. */
 extern bool pgraft_kv_key_exists(const char *key, uint32 key_length);
+
+/* Returns whether any key begins with the prefix. */
 extern bool pgraft_kv_prefix_exists(const char *prefix, uint32 prefix_length);
 
 /* kv_prefixes.c: the keys that begin with one of these.  A null pointer to a set means all keys. */
@@ -87,11 +100,13 @@ typedef struct PgraftPrefixes
 	int			n;
 } PgraftPrefixes;
 
-/* Rearranges the array, and points into it. */
+/* Returns the set of keys with these prefixes.  It rearranges the array, and points into it. */
 extern PgraftPrefixes pgraft_prefixes_make(PgraftText *prefixes, int n);
+
+/* Returns whether the key is in the set.  A NULL set has all keys. */
 extern bool pgraft_prefixes_cover(const PgraftPrefixes *set, PgraftText key);
 
-/* The keys of the set that begin with the prefix.  The result points into the arguments. */
+/* Returns the subset of keys that begin with the prefix.  The result points into the arguments. */
 extern PgraftPrefixes pgraft_prefixes_within(const PgraftPrefixes *set, const PgraftText *prefix);
 
 typedef struct PgraftKvRange
@@ -123,31 +138,32 @@ typedef struct PgraftKvReader
 } PgraftKvReader;
 
 /*
- * Reads the entries of the range, sorted by key (bytewise).  False if they mix revisions,
+ * Reads the entries of the range, sorted by key (bytewise).  Returns false if they mix revisions,
  * which only a very large result can.
  */
 extern bool pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader);
 
 /*
- * Like pgraft_kv_scan(), but from the data of a snapshot and in no order (state_image.c).  Only
- * prefix, without_leases and visible count.  read() gives the next bytes of the data, or raises an error.
+ * Reads a range like pgraft_kv_scan(), but from the data of a snapshot and in no order
+ * (state_image.c).  Only the fields prefix, without_leases and visible apply. read() supplies the next
+ * bytes of the data, or raises an error.
  */
 extern void pgraft_state_scan_image(void (*read) (void *arg, void *to, size_t length), void *arg,
 									const PgraftKvRange *range, PgraftKvReader *reader);
 
-/* kv_host.c: leases as this member has them */
+/* Looks up a lease in this member's copy (kv_host.c).  Returns false if it does not exist. */
 extern bool pgraft_kv_find_lease(uint64 number, PgraftLease *lease);
 
-/* Finds the one with the next greater number, and when it ends by pgraft_monotonic_ms(). */
+/* Finds the lease with the next greater number, and its deadline by pgraft_monotonic_ms(). */
 extern bool pgraft_kv_next_lease(uint64 after, PgraftLease *lease, raft_time *deadline);
 
-/* 0 if the key has none, or is absent. */
+/* Returns the lease of a key, or 0 if the key has none or does not exist. */
 extern uint64 pgraft_kv_lease_of_key(PgraftText key);
 
 /* Replaces key by the next key of the lease.  Begin with length 0. */
 extern bool pgraft_kv_next_key_of_lease(uint64 lease, PgraftKey *key);
 
-/* Whether a command of kind LOCK would fail on this member's copy. */
+/* Returns whether a command of kind LOCK would fail on this member's copy. */
 extern bool pgraft_kv_lock_is_taken(const PgraftStoreCommand *command);
 
 typedef enum PgraftKvHistory
@@ -158,32 +174,41 @@ typedef enum PgraftKvHistory
 } PgraftKvHistory;
 
 /*
- * kv_history.c: reads the changes of these keys after *position, and moves it.  take() is called without
- * a lock and may raise errors.  Without it, the changes are only counted in *found.
+ * Reads the changes of these keys after *position, and advances it (kv_history.c). take() is called
+ * without a lock and may raise errors.  Without it, the changes are only counted in *found.
  */
 extern PgraftKvHistory pgraft_kv_read_history(const PgraftPrefixes *keys, uint64 *position, uint64 limit,
 											  void (*take) (void *arg, const PgraftChange *change), void *arg,
 											  uint64 *found);
 
-/* With PGSharedMemoryDetach(), in a child that leaves the server: the history is mapped by itself. */
+/*
+ * Unmaps the history, which PGSharedMemoryDetach() does not cover.  For a child that detaches from the
+ * server.
+ */
 extern void pgraft_kv_history_detach(void);
 
-/* The history has all changes after this revision. */
+/* Returns the revision after which the history is complete. */
 extern uint64 pgraft_kv_history_floor(void);
 
-/* From now on the first change of the prefix wakes this session.  Others may, too. */
+/* Registers this session to be woken by the next change of the prefix.  Spurious wakeups are possible. */
 extern void pgraft_kv_watch(PgraftText prefix);
 
-/* Sleeps until then, or until a deadline of pgraft_monotonic_ms().  False at the deadline. */
+/*
+ * Sleeps until that wakeup, or until a deadline by pgraft_monotonic_ms().  Returns false at the
+ * deadline.
+ */
 extern bool pgraft_kv_sleep(raft_time deadline);
 
 /* Ends the watch.  The prefix has had no change from its beginning to the returned revision. */
 extern uint64 pgraft_kv_unwatch(void);
 
-/* Whether a dump may ask for a snapshot now.  If so, no other one may for pause_ms. */
+/* Returns whether a dump may request a snapshot now.  If so, no other dump may for pause_ms. */
 extern bool pgraft_kv_claim_snapshot(uint64 pause_ms);
 
-/* src/sql/kv_plan.c: a query on the view pgraft_kv reads only the keys that it needs. */
+/*
+ * Installs the planner hook that makes a query on pgraft_kv read only the keys it needs
+ * (src/sql/kv_plan.c).
+ */
 extern void pgraft_kv_install_hook(void);
 
 typedef struct PgraftKvStats
@@ -201,13 +226,14 @@ typedef struct PgraftKvStats
 	uint64		applied_index;	/* to which all of this belongs */
 	uint64		state_hash;
 	uint64		memory_bytes;	/* what they take */
-	uint64		limit_bytes;	/* pgraft.max_store_size, or what the smallest
-								 * member has room for */
+	uint64		limit_bytes;	/* pgraft.max_store_size, or the capacity of
+								 * the smallest member */
 } PgraftKvStats;
 
+/* Copies the store's counters and its limit. */
 extern void pgraft_kv_get_stats(PgraftKvStats *stats);
 
-/* The member that has less room than this server's pgraft.max_store_size; 0 = none. */
+/* Returns the member whose capacity is below this server's pgraft.max_store_size, or 0 if there is none. */
 extern uint32 pgraft_kv_limited_by(void);
 
 #endif							/* PGRAFT_STATE_MACHINE_H */

@@ -79,7 +79,7 @@ struct PgraftIo
 	unsigned long (*now_us) (PgraftIo *io);
 };
 
-/* The real thing: system calls.  Retries EINTR; never ignores an fsync. */
+/* Fills in the real system calls.  They retry on EINTR, and never ignore a failed fsync. */
 extern void pgraft_io_posix(PgraftIo *io);
 
 /* ----------------------------------------------------------------
@@ -102,7 +102,7 @@ typedef struct PgraftIdentity
 								 * ended */
 	raft_id		smaller_id;		/* the member with the smallest store, if that
 								 * is smaller than this one's; else 0 */
-	raft_u64	smaller_bytes;	/* the room of that store */
+	raft_u64	smaller_bytes;	/* the capacity of that store */
 	unsigned int store_size;	/* default of pgraft.max_store_size in MB, or
 								 * one of the following */
 	struct raft_member inviter; /* the last leader while the member was
@@ -129,6 +129,7 @@ typedef struct PgraftStorageOptions
 										 * moved or copied */
 } PgraftStorageOptions;
 
+/* Fills in the default options. */
 extern void pgraft_storage_default_options(PgraftStorageOptions *options);
 
 /*
@@ -157,14 +158,17 @@ extern PgraftErrorCode pgraft_storage_read_identity(PgraftIo *io, const char *di
 													PgraftError *error);
 
 /*
- * Replaces the identity file, in one step: the directory is at home where it is now.
- * The caller sees to it that no other process has it open.
+ * Replaces the identity file atomically, and records the directory's current location as the original.
+ * The caller must ensure that no other process has it open.
  */
 extern PgraftErrorCode pgraft_storage_write_identity(PgraftIo *io, const char *directory,
 													 const PgraftIdentity *identity,
 													 PgraftError *error);
 
-/* The same, but from now on it is a copy: PGRAFT_ERR_CLONE, wherever it is. */
+/*
+ * Replaces the identity file, and marks the directory as a copy.  Reading it then gives
+ * PGRAFT_ERR_CLONE, wherever it is.
+ */
 extern PgraftErrorCode pgraft_storage_disown(PgraftIo *io, const char *directory,
 											 const PgraftIdentity *identity,
 											 PgraftError *error);
@@ -203,6 +207,8 @@ extern PgraftErrorCode pgraft_storage_open(PgraftIo *io, const char *directory,
 										   PgraftIdentity *identity,
 										   PgraftStorage **storage,
 										   PgraftError *error);
+
+/* Flushes what is outstanding, and frees the storage.  The flush thread must have ended. */
 extern void pgraft_storage_close(PgraftStorage *storage);
 
 /* ----------------------------------------------------------------
@@ -220,51 +226,59 @@ extern PgraftErrorCode pgraft_storage_prepare(PgraftStorage *storage,
 											  const struct raft_update *update,
 											  PgraftJob **job, PgraftError *error);
 
-/* Flush thread.  must_sync = 0 in the update: written, not flushed. */
+/* Writes one job, on the flush thread.  It is not flushed if the update had must_sync = 0. */
 extern PgraftErrorCode pgraft_storage_execute(PgraftStorage *storage,
 											  PgraftJob *job, PgraftError *error);
 
-/* Several jobs, in order, with one fdatasync where the format allows it. */
+/* Writes several jobs in order, with a single fdatasync where the format allows it. */
 extern PgraftErrorCode pgraft_storage_execute_many(PgraftStorage *storage,
 												   PgraftJob **jobs, int n_jobs,
 												   PgraftError *error);
 
 /*
- * Flush thread, when it has nothing else to do: makes spare segments ahead, so
- * that no job has to wait for one.  A full disk is no error here; any other
- * failure is final as with execute.  Calling it is optional.
+ * Creates spare segments in advance, so that no job has to wait for one.  The flush thread may call it
+ * when idle.  A full disk is not an error here; any other failure is final, as for
+ * pgraft_storage_execute().
  */
 extern PgraftErrorCode pgraft_storage_make_ready(PgraftStorage *storage,
 												 PgraftError *error);
 
 /*
- * Flush thread, as the last thing it does: what pgraft_storage_close() would
- * otherwise wait for.  Calling it is optional.
+ * Flushes what pgraft_storage_close() would otherwise have to wait for.  The flush thread may call it
+ * as its last action.
  */
 extern PgraftErrorCode pgraft_storage_settle(PgraftStorage *storage,
 											 PgraftError *error);
 
-/* Loop: takes note of the result and frees the job. */
+/* Records the result of a job, on the event loop, and frees the job. */
 extern void pgraft_storage_complete(PgraftStorage *storage, PgraftJob *job);
+
+/* Returns the write epoch of the job's update. */
 extern raft_u64 pgraft_job_epoch(const PgraftJob *job);
 
 /* Frees a job that was never executed (shutdown). */
 extern void pgraft_job_discard(PgraftJob *job);
 
-/* Encoded bytes of the job, for statistics and back-pressure. */
+/* Returns the encoded size of the job, for statistics and back-pressure. */
 extern size_t pgraft_job_bytes(const PgraftJob *job);
 
 /* ----------------------------------------------------------------
  * Reading back (contracts of struct raft_callbacks)
  * ----------------------------------------------------------------
  */
+
+/* Reads log entries from `first` on, within both limits.  Returns a RAFT_* code. */
 extern int	pgraft_storage_read_entries(void *storage, raft_index first,
 										size_t max_entries, size_t max_bytes,
 										struct raft_entry *entries, size_t *n_read);
+
+/* Reads a checksummed piece of a snapshot's data, for a follower.  Returns a RAFT_* code. */
 extern int	pgraft_storage_read_snapshot(void *storage, raft_index index,
 										 raft_u64 offset, size_t max_bytes,
 										 const unsigned char **data, size_t *n_read,
 										 raft_u64 *total);
+
+/* Closes the snapshot file that was opened for followers. */
 extern void pgraft_storage_release_snapshot(void *storage);
 
 /* ----------------------------------------------------------------
@@ -284,22 +298,33 @@ extern void pgraft_storage_release_snapshot(void *storage);
  * ----------------------------------------------------------------
  */
 typedef struct PgraftSnapshotWriter PgraftSnapshotWriter;
+
+/* Creates a writer and a temporary file for a new snapshot. */
 extern PgraftErrorCode pgraft_snapshot_begin(PgraftStorage *storage,
 											 const struct raft_snapshot_meta *meta,
 											 PgraftSnapshotWriter **writer,
 											 PgraftError *error);
+
+/* Appends data to the snapshot. */
 extern PgraftErrorCode pgraft_snapshot_write(PgraftSnapshotWriter *writer,
 											 const void *data, size_t length,
 											 PgraftError *error);
+
+/* Flushes the part of the file that has been written. */
 extern PgraftErrorCode pgraft_snapshot_flush(PgraftSnapshotWriter *writer,
 											 PgraftError *error);
+
+/* Makes the snapshot durable under its final name. */
 extern PgraftErrorCode pgraft_snapshot_finish(PgraftSnapshotWriter *writer,
 											  PgraftError *error);
+
+/* Makes a finished snapshot the newest one, unless there is a newer one, and frees the writer. */
 extern void pgraft_snapshot_publish(PgraftSnapshotWriter *writer);
 
-/* Instead of publish, at any point: unlinks the temporary file, frees. */
+/* Removes the snapshot's file and frees the writer.  Call it at any point instead of publishing. */
 extern void pgraft_snapshot_abort(PgraftSnapshotWriter *writer);
 
+/* Lets the log begin at first_kept.  The next prepared batch records that. */
 extern void pgraft_storage_forget(PgraftStorage *storage, raft_index first_kept);
 
 /*
@@ -321,13 +346,19 @@ extern PgraftErrorCode pgraft_storage_load_snapshot(PgraftStorage *storage,
  * behind the last block.
  */
 struct PgraftSnapshotReader;
+
+/* Opens the snapshot with this index and term. */
 extern PgraftErrorCode pgraft_snapshot_open(PgraftIo *io, const char *directory,
 											raft_index index, raft_term term,
 											struct PgraftSnapshotReader **reader,
 											PgraftError *error);
+
+/* Reads and verifies one block. */
 extern PgraftErrorCode pgraft_snapshot_read_block(PgraftIo *io, struct PgraftSnapshotReader *reader,
 												  size_t block, const unsigned char **data,
 												  size_t *length, PgraftError *error);
+
+/* Closes the snapshot and frees the reader. */
 extern void pgraft_snapshot_close(PgraftIo *io, struct PgraftSnapshotReader *reader);
 
 /* ----------------------------------------------------------------
@@ -359,6 +390,7 @@ typedef struct PgraftStorageStats
 	unsigned long recovery_bytes;
 } PgraftStorageStats;
 
+/* Copies the storage's counters and the bounds of its log. */
 extern void pgraft_storage_stats(PgraftStorage *storage, PgraftStorageStats *stats);
 
 /* ----------------------------------------------------------------
@@ -380,9 +412,9 @@ typedef struct PgraftLogRecord
 } PgraftLogRecord;
 
 /*
- * Read-only, takes no lock, changes nothing; visits every valid record up to
- * the end or the damage, obsolete ones included.  visit may be NULL.  Does not
- * mind a clone.  Checks the snapshot that the log relies on, too.
+ * Visits every valid record of the log, including obsolete ones, up to the end or the first damage.
+ * Also verifies the snapshot that the log relies on.  It takes no lock, changes nothing, and accepts a
+ * copied directory.  visit may be NULL.
  */
 extern PgraftErrorCode pgraft_log_scan(PgraftIo *io, const char *directory,
 									   int (*visit) (void *arg, const PgraftLogRecord *record),

@@ -12,25 +12,29 @@
 
 /* Defines pgraft.max_store_size.  Needs pgraft.data_dir. */
 extern void pgraft_define_store_size(void);
+
+/* Installs the hook that shows the effective pgraft.max_store_size in new sessions. */
 extern void pgraft_install_store_size(void);
 
-/* The limit: pgraft.max_store_size if it is set, else this member's default. */
+/* Returns the limit: pgraft.max_store_size if it is set, and otherwise this member's default. */
 extern int	pgraft_store_size(void);
+
+/* Returns whether pgraft.max_store_size is set explicitly. */
 extern bool pgraft_store_size_is_set(void);
 
-/* The default that PgraftIdentity.store_size stands for. */
+/* Returns the default limit for a value of PgraftIdentity.store_size. */
 extern int	pgraft_default_store_size(uint32 recorded);
 
-/* Worker only: the identity file has this value now. */
+/* Publishes the default limit for the value that the identity file now has.  Only the worker calls it. */
 extern void pgraft_use_store_size(uint32 recorded);
 
-/* The part of the store that is in the main shared memory segment. */
+/* Returns how much of the store is in the main shared memory segment. */
 extern int	pgraft_reserved_store_size(void);
 
-/* How much this member lets a leader with a larger limit put into its store. */
+/* Returns how much this member lets a leader with a higher limit put into its store. */
 extern int	pgraft_offered_store_size(void);
 
-/* How much it holds at most, if the log has that much already. */
+/* Returns the most that this member's store can hold, if the log already contains that much. */
 extern int	pgraft_largest_store_size(void);
 
 #endif							/* PGRAFT_STORE_SIZE_H */

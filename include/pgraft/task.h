@@ -5,8 +5,8 @@
  *
  * PostgreSQL cannot restart itself.  So "pgraft ha" writes the task to the file "task" of
  * the consensus directory.  "pgraftctl run" carries it out if it supervises the server, or
- * else "pgraftctl perform", which "pgraft ha" starts.  Both note in the file how far they
- * are.  The file has one line of text:
+ * else "pgraftctl perform", which "pgraft ha" starts.  Both record their progress in the
+ * file.  The file has one line of text:
  *
  *		pgraft-task 1 id <n> kind <kind> state <state> pid <n> reason <text>
  *
@@ -30,17 +30,18 @@
 #define PGRAFT_TASK_REASON_SIZE 160
 #define PGRAFT_TASK_LINE_SIZE 256
 
-/* A task that nobody has begun by then is given up. */
+/* A task that nobody has begun by then expires. */
 #define PGRAFT_TASK_BEGIN_US INT64CONST(10000000)
 
 /* The lowest byte of "wanted_task" in shared memory has the kind, and a flag. */
 #define PGRAFT_WANTED_KIND 0x7f
 #define PGRAFT_WANTED_OF_PRIMARY 0x80	/* it was accepted for a primary */
 
-/* Members tell each other these numbers. */
+/* These numbers are sent between members. */
 typedef enum PgraftTaskKind
 {
-	PGRAFT_TASK_NONE = 0,		/* nothing: only asks how the last task went */
+	PGRAFT_TASK_NONE = 0,		/* none: only queries the result of the last
+								 * task */
 	PGRAFT_TASK_RESTART,		/* PostgreSQL is stopped and started */
 	PGRAFT_TASK_REINIT,			/* the data is replaced by a copy of the
 								 * primary's */
@@ -57,7 +58,7 @@ typedef enum PgraftTaskKind
 /* With the kind, in a request: also if this server is the primary. */
 #define PGRAFT_TASK_FORCE 0x100
 
-/* In place of a kind, in a request: only asks how much WAL and consensus log the member has. */
+/* In place of a kind, in a request: only queries how much WAL and consensus log the member has. */
 #define PGRAFT_TASK_POSITION 0x200
 
 typedef enum PgraftTaskState
@@ -78,19 +79,22 @@ typedef struct PgraftTask
 	char		reason[PGRAFT_TASK_REASON_SIZE];	/* FAILED: why */
 } PgraftTask;
 
-/* "none", "restart", "reinit", "maintenance-on", "maintenance-off" */
+/* Returns "none", "restart", "reinit", "maintenance-on" or "maintenance-off". */
 extern const char *pgraft_task_kind_name(int kind);
 
-/* "asked", "begun", "done", "failed" */
+/* Returns "asked", "begun", "done" or "failed". */
 extern const char *pgraft_task_state_name(int state);
 
 /* Writes the line, with its newline, to PGRAFT_TASK_LINE_SIZE bytes. */
 extern void pgraft_task_format(const PgraftTask *task, char *line);
 
-/* False, and no task, for anything else than such a line. */
+/* Parses that line.  Returns false if it is malformed. */
 extern bool pgraft_task_parse(PgraftTask *task, const char *line);
 
-/* Whether the task may still be carried out.  now: microseconds since the Unix epoch. */
+/*
+ * Returns whether the task is running or may still begin.  `now` is in microseconds since the Unix
+ * epoch.
+ */
 extern bool pgraft_task_is_open(const PgraftTask *task, int64 now);
 
 #endif							/* PGRAFT_TASK_H */

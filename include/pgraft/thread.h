@@ -13,11 +13,13 @@
 #include <pthread.h>
 #include <time.h>
 
-/* 0, or the error number. */
+/* Starts a thread with all signals blocked.  Returns 0 or an error number. */
 extern int	pgraft_thread_start(pthread_t *thread, void *(*start) (void *), void *arg);
 
-/* A condition whose deadlines are on the monotonic clock. */
+/* Initializes a condition variable that uses the monotonic clock.  Returns false on failure. */
 extern bool pgraft_condition_init(pthread_cond_t *condition);
+
+/* Sets *until to `ms` milliseconds from now on the monotonic clock. */
 extern void pgraft_deadline_after(struct timespec *until, int ms);
 
 #endif							/* PGRAFT_THREAD_H */

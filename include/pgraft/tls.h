@@ -17,7 +17,7 @@
 
 typedef struct PgraftTls PgraftTls;
 
-/* Members tell each other these numbers: none is used for something else later. */
+/* These numbers are sent between members, so they are never reused. */
 typedef enum PgraftTlsFile
 {
 	PGRAFT_TLS_CERTIFICATE = 0,
@@ -79,6 +79,8 @@ typedef struct PgraftTlsText
  */
 extern PgraftTls *pgraft_tls_load(const PgraftNetOptions *options, const PgraftTls *in_use,
 								  PgraftTlsReport *report);
+
+/* Frees the result of pgraft_tls_load().  Accepts NULL. */
 extern void pgraft_tls_free(PgraftTls *tls);
 
 /* Returns the chain, the key or the CAs in plain PEM, from malloc().  NULL = out of memory. */

@@ -6,7 +6,7 @@
  * Programs and packages have the same version, and the SQL objects have its first two parts.
  *
  * A format version says what the log, snapshots and the cluster document may contain.  Each member
- * tells the others the greatest format version that its library can read.  When all members can
+ * announces the greatest format version that its library can read.  When all members can
  * read a format version, the leader records it in the log (src/worker/format_version.c), and from that
  * entry on its contents may be used.  A format version never goes down.  So members of two releases work
  * together, and none gets anything that it would misread.

@@ -26,17 +26,22 @@ typedef struct PgraftWakeup
 	uint32		marked[PGRAFT_WAKEUP_GROUPS];	/* a bit for each sleeper */
 } PgraftWakeup;
 
-/* A sleeper (any number from 0) takes a ticket before it looks whether it has to wait. */
+/*
+ * Returns a ticket for pgraft_wakeup_wait().  A sleeper, which is any number from 0, takes it before
+ * checking whether it has to wait.
+ */
 extern uint32 pgraft_wakeup_ticket(const PgraftWakeup *wakeup, int sleeper);
 
 /*
- * Returns when a wakeup was sent to the sleeper since it took the ticket, and at the latest
- * after timeout_ms.  It may return earlier, for example after a signal.
+ * Sleeps until the sleeper has been woken since it took the ticket, or for at most timeout_ms.  It may
+ * return early, for example after a signal.
  */
 extern void pgraft_wakeup_wait(PgraftWakeup *wakeup, int sleeper, uint32 ticket, int timeout_ms);
 
-/* The next ring is for this sleeper, too. */
+/* Marks a sleeper to be woken by the next broadcast. */
 extern void pgraft_wakeup_mark(PgraftWakeup *wakeup, int sleeper);
+
+/* Wakes all marked sleepers, and clears the marks. */
 extern void pgraft_wakeup_broadcast(PgraftWakeup *wakeup);
 
 #endif							/* PGRAFT_WAKEUP_H */

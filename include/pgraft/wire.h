@@ -51,11 +51,13 @@ typedef struct PgraftFrameHeader
 extern void pgraft_wire_put_header(unsigned char *buffer, const PgraftFrameHeader *header,
 								   const unsigned char *payload);
 
-/* The same for a frame inside TLS, which protects the payload itself. */
+/* Writes a header without a checksum of the payload, for a frame inside TLS. */
 extern void pgraft_wire_put_bare_header(unsigned char *buffer, const PgraftFrameHeader *header);
 
-/* The first four bytes of a header, to tell our frames from anything else. */
+/* The first four bytes of a header, which identify a pgraft frame. */
 #define PGRAFT_WIRE_MAGIC_BYTES 4
+
+/* Returns whether the buffer begins with the magic number of a frame. */
 extern int	pgraft_wire_is_magic(const unsigned char *buffer);
 
 /*
@@ -64,6 +66,8 @@ extern int	pgraft_wire_is_magic(const unsigned char *buffer);
  */
 extern PgraftErrorCode pgraft_wire_get_header(const unsigned char *buffer, size_t max_length,
 											  PgraftFrameHeader *header, PgraftError *error);
+
+/* Verifies the payload against the checksum in the header at `buffer`. */
 extern PgraftErrorCode pgraft_wire_check_payload(const unsigned char *buffer,
 												 const unsigned char *payload, PgraftError *error);
 
@@ -103,12 +107,18 @@ typedef enum PgraftHelloStatus
 #define PGRAFT_HELLO_STATUS_MAX PGRAFT_HELLO_REPLACED
 
 #define PGRAFT_HELLO_MAX_BYTES 1024
+
+/* Encodes a handshake, and returns its length. */
 extern size_t pgraft_wire_encode_hello(unsigned char *buffer, const PgraftHello *hello);
+
+/* Decodes a handshake.  Returns PGRAFT_ERR_PROTOCOL if it is malformed. */
 extern PgraftErrorCode pgraft_wire_decode_hello(const unsigned char *buffer, size_t length,
 												PgraftHello *hello, PgraftError *error);
 
-/* Exact payload size of a message, then the payload itself. */
+/* Returns the exact encoded size of a Raft message. */
 extern size_t pgraft_wire_message_bytes(const struct raft_message *message);
+
+/* Encodes a Raft message into a buffer of that size. */
 extern void pgraft_wire_encode_message(unsigned char *buffer, const struct raft_message *message);
 
 /*
@@ -124,11 +134,17 @@ typedef struct PgraftWireScratch
 	struct raft_snapshot_meta snapshot;
 } PgraftWireScratch;
 
+/*
+ * Decodes a Raft message, which then points into payload and scratch.  Returns PGRAFT_ERR_PROTOCOL if
+ * it is malformed.
+ */
 extern PgraftErrorCode pgraft_wire_decode_message(const PgraftFrameHeader *header,
 												  const unsigned char *payload,
 												  PgraftWireScratch *scratch,
 												  struct raft_message *message,
 												  PgraftError *error);
+
+/* Frees the memory that decoding has allocated. */
 extern void pgraft_wire_free_scratch(PgraftWireScratch *scratch);
 
 /* Forwarded request and its reply (FRAME_REQUEST, FRAME_REPLY). */
@@ -151,12 +167,23 @@ typedef struct PgraftWireReply
 	const unsigned char *data;
 } PgraftWireReply;
 
+/* Returns the encoded size of a request. */
 extern size_t pgraft_wire_request_bytes(const PgraftWireRequest *request);
+
+/* Encodes a request into a buffer of that size. */
 extern void pgraft_wire_encode_request(unsigned char *buffer, const PgraftWireRequest *request);
+
+/* Decodes a request, which then points into payload.  Returns PGRAFT_ERR_PROTOCOL if it is malformed. */
 extern PgraftErrorCode pgraft_wire_decode_request(const unsigned char *payload, size_t length,
 												  PgraftWireRequest *request, PgraftError *error);
+
+/* Returns the encoded size of a reply. */
 extern size_t pgraft_wire_reply_bytes(const PgraftWireReply *reply);
+
+/* Encodes a reply into a buffer of that size. */
 extern void pgraft_wire_encode_reply(unsigned char *buffer, const PgraftWireReply *reply);
+
+/* Decodes a reply, which then points into payload.  Returns PGRAFT_ERR_PROTOCOL if it is malformed. */
 extern PgraftErrorCode pgraft_wire_decode_reply(const unsigned char *payload, size_t length,
 												PgraftWireReply *reply, PgraftError *error);
 
