@@ -61,13 +61,13 @@ nav:
       - Tutorial: start/tutorial.md
   - Deploy:
       - Sizing: deploy/sizing.md
+      - Production setup: deploy/production.md
       - Multi-host setup: deploy/multi-host.md
-      - Production on Debian or Ubuntu: deploy/debian.md
+      - Debian and Ubuntu: deploy/debian.md
       - Containers: deploy/containers.md
       - Kubernetes: deploy/kubernetes.md
       - Adopt an existing database: deploy/existing-database.md
       - Migrate from another HA tool: deploy/migration.md
-      - Migrate from pgElephant/pgraft: deploy/pgelephant.md
       - Member roles and sites: deploy/member-roles.md
       - Certificates: deploy/certificates.md
   - Operate:
@@ -108,7 +108,10 @@ nav:
       - SQL functions: reference/sql.md
       - Views: reference/views.md
       - Settings: reference/settings.md
+      - Configuration rules: reference/configuration-rules.md
       - pgraftctl: reference/pgraftctl.md
+      - Starts and repairs: reference/repairs.md
+      - WAL archive and restores: reference/archive.md
       - REST API: reference/http-api.md
       - Metrics: reference/metrics.md
       - Health checks: reference/health-checks.md
@@ -117,7 +120,10 @@ nav:
       - Key-value store details: reference/key-value.md
       - Error codes: reference/error-codes.md
       - Files and ports: reference/files-and-ports.md
+      - Builds, image and Helm chart: reference/packaging.md
       - TLS and privileges: reference/security.md
       - Security: reference/threats.md
+      - Compatibility and upgrades: reference/compatibility.md
+      - Migrate from pgElephant/pgraft: reference/pgelephant.md
       - Support and tested platforms: reference/support.md
       - Release notes: reference/release-notes.md

@@ -33,12 +33,12 @@ my %orders;    # acknowledged, by name
 
 my %before = ('Replace a machine' => sub { lose_machine(3); @servers = (1, 2); });
 my %after = (
-	'Adopt it' => sub { is(starts(), 3, 'adopt has restarted the server once'); },
+	'Adopt the database' => sub { is(starts(), 3, 'adopt has restarted the server once'); },
 	'Add two standbys' => \&check_standbys,
 	'Change a setting' => sub { is(ask($_, 'SHOW work_mem'), '16MB', "server $_ has the new setting") for @servers; },
 	'Replace a machine' => \&check_replacement,
-	'Get one table back' => sub { is(ask(primary(), 'TABLE prices'), 42, 'the dropped table is back'); },
-	'Take the whole cluster back' => \&check_restored,
+	'Restore one table' => sub { is(ask(primary(), 'TABLE prices'), 42, 'the dropped table is back'); },
+	'Restore the whole cluster' => \&check_restored,
 	'Upgrade to a major version' => sub { like(ask($_, 'SHOW server_version'), qr/^$new\D/, "server $_ runs PostgreSQL $new") for @servers; },
 	'Leave' => \&check_left);
 
@@ -168,7 +168,7 @@ sub under_load
 	diag(sprintf '%s: writes were interrupted for %.1f s', $title, max(map { $new[$_]{end} - $new[ $_ - 1 ]{end} } 1 .. $#new));
 
 	# these two sections are behind the point to which the cluster goes back
-	$orders{ $_->{name} } = 1 for $title =~ /back$/ ? () : @new;
+	$orders{ $_->{name} } = 1 for $title =~ /^Restore/ ? () : @new;
 	my %stored = map { $_ => 1 } split(/\n/, ask(primary(), 'SELECT name FROM orders'));
 	is(scalar(grep { !$stored{$_} } keys %orders), 0, "$title: no acknowledged order is missing");
 	return;
@@ -195,7 +195,7 @@ sub check_restored
 {
 	for my $number (@servers)
 	{
-		$cluster->wait_until("server $number has the restored data", sub { (ask($number, "SELECT count(*) FROM orders WHERE name ~ '^Take.*-1\\\$'") // '') eq '0' });
+		$cluster->wait_until("server $number has the restored data", sub { (ask($number, "SELECT count(*) FROM orders WHERE name ~ '^Restore_the.*-1\\\$'") // '') eq '0' });
 		eventually(sub { ask($number, 'TABLE prices') }, 42, "server $number has the table from before the accident");
 	}
 	return;

@@ -1,0 +1,218 @@
+# Copyright (c) 2026, pgraft contributors
+
+# The blocks of docs/deploy/production.md take three Debian machines to production, as printed.  The test
+# then checks what the page promises: the nightly backup, the metrics, the restart of a crashed server, and
+# writes through the one address after the loss of a machine.  It also rotates the members' passwords as
+# docs/operate/maintenance.md says.
+#
+# One user is both root and postgres here.  apt-get and useradd do nothing, and programs/systemctl stands in
+# for systemd.
+# Takes 70 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use File::Copy qw(copy);
+use PgraftNetwork;
+use PgraftCtl qw($cluster);
+use PgraftDebian;
+use PgraftEventually;
+use PgraftManual;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+plan skip_all => $_ for PgraftDebian::refusal();
+for my $program (qw(pgbackrest pgbouncer keepalived promtool curl))
+{
+	plan skip_all => "there is no $program; \"scripts/install-deps backup http\" installs it"
+	  if !grep { -x "$_/$program" } qw(/usr/bin /usr/sbin);
+}
+
+my $major = PgraftDebian::major();
+my $area = $ENV{TESTDIR};
+my $page = page('deploy/production');
+my @servers = (3, 2, 1);    # the page asks for db-fra-01 last
+
+install();
+for my $block (blocks($page))
+{
+	step('production', { %$block, where => "server $_" }) for meant($block->{where});
+}
+await_standbys();
+check_backup_job();
+check_monitoring();
+check_password_rotation();
+check_supervision();
+check_lost_machine();
+done_testing();
+
+sub page
+{
+	my ($name) = @_;
+
+	return slurp_file("$ENV{PGRAFT_SOURCE}/docs/$name.md") =~ s/\b17\b/$major/gr;
+}
+
+# ----------------------------------------------------------------
+# Machines
+# ----------------------------------------------------------------
+
+# Installs pgraft as its packages do, and prepares a writable /etc for the machines to copy.
+sub install
+{
+	my ($group) = split ' ', $(;
+
+	system_or_bail('bash', '-ec', PgraftDebian::install($area) . <<"END");
+cd $area
+mkdir bin repository share
+ln -s /usr/lib/postgresql/$major/bin/pgraftctl $ENV{PGRAFT_SOURCE}/t/manual/programs/systemctl bin
+ln -s /bin/true bin/apt-get
+ln -s /bin/true bin/useradd
+mount --bind repository /var/lib/pgbackrest
+
+mkdir share.real
+mount --rbind /usr/share share.real
+ln -s $area/share.real/* share
+ln -sfn $ENV{PGRAFT_SOURCE}/deploy share/pgraft
+mount --bind share /usr/share
+
+mkdir -p etc/{sudoers.d,cron.d,keepalived}
+cp -RP /etc/{alternatives,hosts,ld.so.cache,nsswitch.conf,postgresql-common} etc
+for user in postgres pgraft-proxy nobody; do echo "\$user:x:$<:${group}::/var/lib/postgresql:/bin/bash"; done >etc/passwd
+printf '%s:x:$group:\\n' postgres adm >etc/group
+END
+	$ENV{PATH} = "$area/bin:/usr/bin:/bin:/usr/sbin:/sbin";
+	delete @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGAPPNAME)};
+	make_machines(\&equip);
+	return;
+}
+
+# Returns the commands that set up a machine as the packages leave it, and start its shell.
+sub equip
+{
+	my ($directory) = @_;
+	my ($number) = $directory =~ /(\d)$/;
+
+	return "set -e\ncp -RP $area/etc $directory/etc.own\nmount --bind $directory/etc.own /etc\n"
+	  . PgraftDebian::own_directories($directory, qw(/var/log/pgbackrest /var/spool/pgbackrest)) . <<"END";
+mount --bind $directory/home /var/lib/postgresql
+export HOME=/var/lib/postgresql USER=postgres LOGNAME=postgres
+cd
+pg_createcluster $major main -- --no-sync >&2
+exec unshare --uts bash -c 'hostname db-fra-0$number && exec bash 2>&1'
+END
+}
+
+# Returns the numbers of the servers that a block's title means.
+sub meant
+{
+	my ($title) = @_;
+	my ($number) = $title =~ /^db-fra-0(\d),/;
+
+	return $number if $number;
+	return @servers if $title =~ /^each machine,/;
+	return primary() if $title =~ /^the primary,/;
+	die "no server is \"$title\"\n";
+}
+
+# Returns the output of a command, or undef if it fails.
+sub output
+{
+	my ($number, $command) = @_;
+	my ($status, $said) = run_in("server $number", "$command\n");
+
+	chomp $said;
+	return $status eq '0' ? $said : undef;
+}
+
+sub ask
+{
+	my ($number, $statement) = @_;
+
+	return output($number, "psql -XAtqc \"$statement\"") // '';
+}
+
+sub primary
+{
+	return $cluster->wait_until('there is a primary', sub { (grep { ask($_, 'SELECT pgraft_is_primary()') eq 't' } @servers)[0] });
+}
+
+sub await_standbys
+{
+	my $count = "SELECT count(*) FROM pgraft_ha_members() WHERE synchronous AND state = 'streaming'";
+
+	return $cluster->wait_until('both standbys stream', sub { ask(primary(), $count) eq '2' });
+}
+
+# ----------------------------------------------------------------
+# Checks
+# ----------------------------------------------------------------
+
+sub check_backup_job
+{
+	output($_, q{sh -c "$(cut -d ' ' -f 7- /etc/cron.d/pgbackrest)"}) for @servers;
+	is(output(1, "pgbackrest info | grep -c 'full backup'"), 2, 'the nightly job of three machines adds one backup');
+	return;
+}
+
+sub check_monitoring
+{
+	my ($configuration) = $page =~ /^```yaml\n(.*?)^```$/ms;
+	my @targets = $configuration =~ /"([\d.]+:\d+)"/g;
+
+	append_to_file("$area/prometheus.yml", $configuration);
+	copy('/usr/share/pgraft/prometheus/pgraft.rules.yml', $area) or die "could not copy the rules: $!\n";
+	command_ok([ qw(promtool check config), "$area/prometheus.yml" ], 'Prometheus accepts the configuration and the rules');
+	is(scalar @targets, 6, 'Prometheus scrapes three members and three proxies');
+	like(output(1, "curl -fs http://$_/metrics"), qr/^pgraft_/m, "$_ serves metrics") for @targets;
+	eventually(sub { ask(primary(), "SELECT code FROM pgraft_health WHERE status <> 'ok' UNION ALL SELECT 'end'") },
+		'end', 'no health check reports a problem');
+	return;
+}
+
+# On the adopted member and on one that has joined.
+sub check_password_rotation
+{
+	my ($block) = blocks(page('operate/maintenance') =~ /^## Rotate passwords\n(.*?)^## /ms);
+
+	for my $number (1, 2)
+	{
+		my $verifier = "SELECT rolpassword FROM pg_authid WHERE rolname = 'pgraft_db-fra-0$number'";
+		my $before = ask(primary(), $verifier);
+		my $text = $block->{text} =~ s/(--node-id |db-fra-0|--address 10\.77\.0\.)2/$1$number/gr;
+
+		ok(defined output($number, 'pgraftctl switchover --yes'), "member $number becomes a standby") if primary() == $number;
+		await_standbys();
+		step('maintenance', { %$block, where => "server $number", text => $text });
+		isnt(ask(primary(), $verifier), $before, "member $number has a new password");
+	}
+	ok(defined output(1, 'pgraftctl restart --rolling --yes'), 'the members log in with their new passwords');
+	await_standbys();
+	return;
+}
+
+sub check_supervision
+{
+	my $old = primary();
+
+	output($old, "kill -9 \$(head -n 1 /var/lib/postgresql/$major/main/postmaster.pid)");
+	await_standbys();
+	is(ask($old, 'SELECT 1'), '1', 'the supervisor restarts a killed primary');
+	return;
+}
+
+# The lost machine has both the primary and the virtual IP.
+sub check_lost_machine
+{
+	my $insert = "PGPASSWORD=change-me psql 'host=10.77.0.100 port=6432 user=shop connect_timeout=2' -XAtqc"
+	  . " 'INSERT INTO orders VALUES (1) RETURNING id'";
+	my ($holder) = grep { defined output($_, 'ip address show eth0 | grep -F 10.77.0.100') } @servers;
+
+	ok(defined output($holder, "pgraftctl switchover --yes $holder"), 'the primary moves to the virtual IP') if primary() != $holder;
+	await_standbys();
+	@servers = grep { $_ != $holder } @servers;
+	eventually(sub { output($servers[0], $insert) }, 1, 'a client writes through the virtual IP');
+	lose_machine($holder);
+	eventually(sub { output($servers[0], $insert) }, 1, 'a client writes through the virtual IP after the loss of its machine');
+	return;
+}
