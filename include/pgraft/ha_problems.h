@@ -123,7 +123,7 @@ extern void pgraft_add_problem(StringInfo text, const char *name, uint64 value);
 /* Returns the value with two significant digits, so that a report seldom changes. */
 extern uint64 pgraft_round_for_report(uint64 value);
 
-/* Whether another member has one of the words that are no problems. */
+/* Returns whether another member's report contains this word. */
 extern bool pgraft_ha_others_say(const PgraftHaDocument *document, const char *word);
 
 #endif							/* PGRAFT_HA_PROBLEMS_H */
