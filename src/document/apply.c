@@ -74,6 +74,8 @@ static PgraftHaResult apply_promoted(PgraftHaDocument *document,
 									 const PgraftHaCommand *command, const char **why);
 static PgraftHaResult apply_member_state(PgraftHaDocument *document,
 										 const PgraftHaCommand *command, const char **why);
+static PgraftHaResult apply_role_flags(PgraftHaDocument *document,
+									   const PgraftHaCommand *command, const char **why);
 static PgraftHaResult apply_pause(PgraftHaDocument *document,
 								  const PgraftHaCommand *command, const char **why);
 static PgraftHaResult apply_force(PgraftHaDocument *document,
@@ -105,7 +107,7 @@ static const Transition transitions[] = {
 	{"cancel_schedule", ANY_PHASE, false, false, false, pgraft_ha_apply_cancel_schedule},
 	{"switchover_target", IN(PGRAFT_HA_DRAINING), true, true, false, pgraft_ha_apply_switchover_target},
 	{"problems", ANY_PHASE, false, true, false, pgraft_ha_apply_problems},
-	{"limits", ANY_PHASE, false, true, false, pgraft_ha_apply_role_flags},
+	{"limits", ANY_PHASE, false, true, false, apply_role_flags},
 	{"timeouts", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_timeouts},
 	{"forgive", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_forgive},
 	{"ailment", AFTER_FIRST, false, true, false, pgraft_ha_apply_fault},
@@ -370,6 +372,31 @@ apply_member_state(PgraftHaDocument *document, const PgraftHaCommand *command,
 			*why = "a member must be cloned again";
 			break;
 	}
+	return PGRAFT_HA_DONE;
+}
+
+/* Applies ROLE_FLAGS: records the member's role flags and site, which may complete a pending choice. */
+static PgraftHaResult
+apply_role_flags(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+{
+	const PgraftHaRoleFlagsCommand *said = &command->as.role_flags;
+	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
+
+	if (said->role_flags > PGRAFT_HA_ALL_ROLE_FLAGS || said->sites < PGRAFT_HA_SITES_ANY ||
+		said->sites > PGRAFT_HA_SITES_OTHER || strlen(said->site) >= PGRAFT_HA_SITE_SIZE)
+	{
+		*why = "this release does not know these role flags of a member";
+		return PGRAFT_HA_REFUSED;
+	}
+	if (member->role_flags == said->role_flags && member->sites == said->sites &&
+		strcmp(member->site, said->site) == 0)
+		return PGRAFT_HA_UNCHANGED;
+	member->role_flags = said->role_flags;
+	member->sites = said->sites;
+	memset(member->site, 0, sizeof(member->site));
+	strlcpy(member->site, said->site, sizeof(member->site));
+	*why = "a member has new role flags or a new site";
+	(void) pgraft_ha_settle(document);
 	return PGRAFT_HA_DONE;
 }
 

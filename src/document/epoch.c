@@ -288,16 +288,6 @@ pgraft_ha_times_failed(const PgraftHaDocument *document, uint32 id)
 	return n;
 }
 
-int
-pgraft_ha_compare_reports(const PgraftHaMember *a, const PgraftHaMember *b)
-{
-	if (a->wal_epoch != b->wal_epoch)
-		return a->wal_epoch > b->wal_epoch ? 1 : -1;
-	if (a->lsn != b->lsn)
-		return a->lsn > b->lsn ? 1 : -1;
-	return 0;
-}
-
 void
 pgraft_ha_end_schedule(PgraftHaDocument *document)
 {

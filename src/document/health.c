@@ -31,26 +31,6 @@ pgraft_ha_apply_problems(PgraftHaDocument *document, const PgraftHaCommand *comm
 	return PGRAFT_HA_DONE;
 }
 
-uint64
-pgraft_reported_value(const PgraftHaMember *member, const char *word)
-{
-	size_t		length = strlen(word);
-	uint64		value = 0;
-	const char *at;
-
-	if (member == NULL)
-		return 0;
-	for (at = member->problems; *at != '\0'; at++)
-	{
-		if ((at != member->problems && at[-1] != ' ') || strncmp(at, word, length) != 0 || at[length] != '=')
-			continue;
-		for (at += length + 1; *at >= '0' && *at <= '9'; at++)
-			value = value * 10 + (uint64) (*at - '0');
-		break;
-	}
-	return value;
-}
-
 /*
  * Counts the spare members for the worst case, in which the candidates for primary fail first.  In
  * async mode the sync set imposes no limit, because any candidate whose lag is small enough will

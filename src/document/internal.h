@@ -140,13 +140,6 @@ extern PgraftHaResult pgraft_ha_apply_problems(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
 
-/* ---- role_flags.c ---- */
-
-/* Applies ROLE_FLAGS: records the member's role flags and site, which may complete a pending choice. */
-extern PgraftHaResult pgraft_ha_apply_role_flags(PgraftHaDocument *document,
-												 const PgraftHaCommand *command,
-												 const char **why);
-
 /* ---- timeouts.c ---- */
 
 /*
@@ -193,9 +186,6 @@ extern PgraftHaResult pgraft_ha_apply_outage(PgraftHaDocument *document,
 extern void pgraft_ha_record_cause(PgraftHaDocument *document, int cause);
 
 /* ---- epoch.c ---- */
-
-/* Compares two reports by epoch, then by position.  Returns 1 if `a` has more WAL, -1 if less, else 0. */
-extern int	pgraft_ha_compare_reports(const PgraftHaMember *a, const PgraftHaMember *b);
 
 /* Returns whether `a` is a better primary than `b`, or `b` is NULL.  Both must have reported. */
 extern bool pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
@@ -250,5 +240,8 @@ extern bool pgraft_ha_set_is_proper(const PgraftHaSyncSet *set);
  */
 extern bool pgraft_ha_lacks_nothing(const PgraftHaDocument *document,
 									const PgraftHaMember *member);
+
+/* Compares two reports by epoch, then by position.  Returns 1 if `a` has more WAL, -1 if less, else 0. */
+extern int	pgraft_ha_compare_reports(const PgraftHaMember *a, const PgraftHaMember *b);
 
 #endif							/* PGRAFT_DOCUMENT_INTERNAL_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * members.c
- *	  Member lookup, and the names of the document's enum values.
+ *	  Lookup of members and of their reported values, and the names of the document's enum values.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -31,6 +31,26 @@ PgraftHaMember *
 pgraft_ha_find_member(PgraftHaDocument *document, uint32 id)
 {
 	return (PgraftHaMember *) pgraft_ha_known_member(document, id);
+}
+
+uint64
+pgraft_reported_value(const PgraftHaMember *member, const char *word)
+{
+	size_t		length = strlen(word);
+	uint64		value = 0;
+	const char *at;
+
+	if (member == NULL)
+		return 0;
+	for (at = member->problems; *at != '\0'; at++)
+	{
+		if ((at != member->problems && at[-1] != ' ') || strncmp(at, word, length) != 0 || at[length] != '=')
+			continue;
+		for (at += length + 1; *at >= '0' && *at <= '9'; at++)
+			value = value * 10 + (uint64) (*at - '0');
+		break;
+	}
+	return value;
 }
 
 const char *

@@ -24,31 +24,6 @@
 static const PgraftHaMember *last_primary(const PgraftHaDocument *document);
 static bool is_elsewhere(const PgraftHaMember *a, const PgraftHaMember *b);
 
-PgraftHaResult
-pgraft_ha_apply_role_flags(PgraftHaDocument *document, const PgraftHaCommand *command,
-						   const char **why)
-{
-	const PgraftHaRoleFlagsCommand *said = &command->as.role_flags;
-	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
-
-	if (said->role_flags > PGRAFT_HA_ALL_ROLE_FLAGS || said->sites < PGRAFT_HA_SITES_ANY ||
-		said->sites > PGRAFT_HA_SITES_OTHER || strlen(said->site) >= PGRAFT_HA_SITE_SIZE)
-	{
-		*why = "this release does not know these role flags of a member";
-		return PGRAFT_HA_REFUSED;
-	}
-	if (member->role_flags == said->role_flags && member->sites == said->sites &&
-		strcmp(member->site, said->site) == 0)
-		return PGRAFT_HA_UNCHANGED;
-	member->role_flags = said->role_flags;
-	member->sites = said->sites;
-	memset(member->site, 0, sizeof(member->site));
-	strlcpy(member->site, said->site, sizeof(member->site));
-	*why = "a member has new role flags or a new site";
-	(void) pgraft_ha_settle(document);
-	return PGRAFT_HA_DONE;
-}
-
 /* Returns the promoted primary, or the last one while there is none.  NULL if that is not a member. */
 static const PgraftHaMember *
 last_primary(const PgraftHaDocument *document)

@@ -123,3 +123,13 @@ reports_suffice_for(const PgraftHaDocument *document, const PgraftHaSyncSet *set
 	}
 	return reported >= set->n - set->k;
 }
+
+int
+pgraft_ha_compare_reports(const PgraftHaMember *a, const PgraftHaMember *b)
+{
+	if (a->wal_epoch != b->wal_epoch)
+		return a->wal_epoch > b->wal_epoch ? 1 : -1;
+	if (a->lsn != b->lsn)
+		return a->lsn > b->lsn ? 1 : -1;
+	return 0;
+}

@@ -72,17 +72,3 @@ pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *comman
 	*why = "a new epoch begins: the primary is unhealthy and has stepped down";
 	return PGRAFT_HA_DONE;
 }
-
-bool
-pgraft_ha_has_acknowledged(const PgraftHaDocument *document, uint64 acknowledged_lsn,
-						   uint64 wal_epoch, uint64 lsn)
-{
-	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, document->primary_epoch);
-
-	if (entry == NULL)
-		return false;
-	if (wal_epoch == entry->epoch)
-		return lsn >= Max(acknowledged_lsn, entry->fork_lsn);
-	return acknowledged_lsn == 0 && entry->base_epoch != 0 && entry->base_lsn != 0 &&
-		wal_epoch == entry->base_epoch && lsn >= entry->base_lsn;
-}
