@@ -237,7 +237,7 @@ typedef struct PgraftPolicyLease
 	int64		last_step;		/* boottime */
 	raft_time	untrusted_until;	/* leases that end earlier may be from
 									 * before a suspension */
-	raft_id		asked;			/* leader with the pending request; 0 = none */
+	raft_id		queried_leader; /* leader with the pending request; 0 = none */
 	raft_term	queried_term;
 	int64		queried_at;		/* boottime, like the next two */
 	int64		answered_at;	/* when the answered request was sent */

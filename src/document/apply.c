@@ -80,7 +80,7 @@ static PgraftHaResult apply_pause(PgraftHaDocument *document,
 								  const PgraftHaCommand *command, const char **why);
 static PgraftHaResult apply_force(PgraftHaDocument *document,
 								  const PgraftHaCommand *command, const char **why);
-static void member_is_gone(PgraftHaDocument *document, uint32 id);
+static void mark_member_gone(PgraftHaDocument *document, uint32 id);
 
 /* In the order of PgraftHaCommandKind. */
 static const Transition transitions[] = {
@@ -217,19 +217,19 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 static PgraftHaResult
 apply_member(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
-	const PgraftHaMemberCommand *said = &command->as.member;
+	const PgraftHaMemberCommand *args = &command->as.member;
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
 	int			i;
 
 	if (command->member == 0 || (command->member & PGRAFT_HA_GONE) != 0 ||
-		said->host[0] == '\0' || said->port == 0)
+		args->host[0] == '\0' || args->port == 0)
 	{
 		*why = "id, host or port is missing";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (said->system_identifier == 0 ||
+	if (args->system_identifier == 0 ||
 		(document->system_identifier != 0 &&
-		 said->system_identifier != document->system_identifier))
+		 args->system_identifier != document->system_identifier))
 	{
 		*why = "its PostgreSQL cluster has another system identifier";
 		return PGRAFT_HA_REFUSED;
@@ -240,10 +240,10 @@ apply_member(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 		return PGRAFT_HA_STALE;
 	}
 	if (member != NULL && member->incarnation == command->incarnation &&
-		member->port == said->port && member->priority == said->priority &&
-		member->delayed == said->delayed &&
-		strcmp(member->host, said->host) == 0 &&
-		strcmp(member->fingerprint, said->fingerprint) == 0)
+		member->port == args->port && member->priority == args->priority &&
+		member->delayed == args->delayed &&
+		strcmp(member->host, args->host) == 0 &&
+		strcmp(member->fingerprint, args->fingerprint) == 0)
 		return PGRAFT_HA_UNCHANGED;
 
 	if (member == NULL)
@@ -267,20 +267,20 @@ apply_member(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 			*why = "the primary must be replaced first";
 			return PGRAFT_HA_REFUSED;
 		}
-		member_is_gone(document, member->id);
+		mark_member_gone(document, member->id);
 		memset(member, 0, sizeof(*member));
 		*why = "a data member came back under another incarnation";
 	}
 	else
 		*why = "a data member has a new address, priority, delay or secret";
-	document->system_identifier = said->system_identifier;
+	document->system_identifier = args->system_identifier;
 	member->id = command->member;
 	member->incarnation = command->incarnation;
-	member->priority = said->priority;
-	member->port = said->port;
-	member->delayed = said->delayed;
-	strlcpy(member->host, said->host, sizeof(member->host));
-	strlcpy(member->fingerprint, said->fingerprint, sizeof(member->fingerprint));
+	member->priority = args->priority;
+	member->port = args->port;
+	member->delayed = args->delayed;
+	strlcpy(member->host, args->host, sizeof(member->host));
+	strlcpy(member->fingerprint, args->fingerprint, sizeof(member->fingerprint));
 	(void) pgraft_ha_settle(document);
 	return PGRAFT_HA_DONE;
 }
@@ -297,7 +297,7 @@ apply_forget(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 		*why = "the primary must be replaced first";
 		return PGRAFT_HA_REFUSED;
 	}
-	member_is_gone(document, member->id);
+	mark_member_gone(document, member->id);
 	document->n_members--;
 	memmove(member, member + 1,
 			(size_t) (document->n_members - position) * sizeof(PgraftHaMember));
@@ -313,7 +313,7 @@ apply_forget(PgraftHaDocument *document, const PgraftHaCommand *command, const c
  * that this member confirmed.
  */
 static void
-member_is_gone(PgraftHaDocument *document, uint32 id)
+mark_member_gone(PgraftHaDocument *document, uint32 id)
 {
 	bool		changed = false;
 
@@ -379,22 +379,22 @@ apply_member_state(PgraftHaDocument *document, const PgraftHaCommand *command,
 static PgraftHaResult
 apply_role_flags(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
-	const PgraftHaRoleFlagsCommand *said = &command->as.role_flags;
+	const PgraftHaRoleFlagsCommand *args = &command->as.role_flags;
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
 
-	if (said->role_flags > PGRAFT_HA_ALL_ROLE_FLAGS || said->sites < PGRAFT_HA_SITES_ANY ||
-		said->sites > PGRAFT_HA_SITES_OTHER || strlen(said->site) >= PGRAFT_HA_SITE_SIZE)
+	if (args->role_flags > PGRAFT_HA_ALL_ROLE_FLAGS || args->sites < PGRAFT_HA_SITES_ANY ||
+		args->sites > PGRAFT_HA_SITES_OTHER || strlen(args->site) >= PGRAFT_HA_SITE_SIZE)
 	{
 		*why = "this release does not know these role flags of a member";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (member->role_flags == said->role_flags && member->sites == said->sites &&
-		strcmp(member->site, said->site) == 0)
+	if (member->role_flags == args->role_flags && member->sites == args->sites &&
+		strcmp(member->site, args->site) == 0)
 		return PGRAFT_HA_UNCHANGED;
-	member->role_flags = said->role_flags;
-	member->sites = said->sites;
+	member->role_flags = args->role_flags;
+	member->sites = args->sites;
 	memset(member->site, 0, sizeof(member->site));
-	strlcpy(member->site, said->site, sizeof(member->site));
+	strlcpy(member->site, args->site, sizeof(member->site));
 	*why = "a member has new role flags or a new site";
 	(void) pgraft_ha_settle(document);
 	return PGRAFT_HA_DONE;

@@ -145,81 +145,81 @@ typedef struct Slots
 } Slots;
 
 /* Maps a field of a command to its slot. */
-typedef struct Place
+typedef struct FieldSlot
 {
 	int			kind;			/* PgraftHaCommandKind */
 	size_t		field;			/* offset in PgraftHaCommand */
 	size_t		slot;			/* offset in Slots */
 	size_t		size;			/* of both */
-} Place;
+} FieldSlot;
 
 /* Does not compile unless the field and the slot have the same size. */
 #define SIZE_OF_BOTH(a, b) (sizeof(a) * sizeof(char[1 - 2 * (sizeof(a) != sizeof(b))]))
-#define PLACE(kind, field, slot) \
+#define FIELD(kind, field, slot) \
 	kind, offsetof(PgraftHaCommand, as.field), offsetof(Slots, slot), \
 	SIZE_OF_BOTH(((PgraftHaCommand *) 0)->as.field, ((Slots *) 0)->slot)
-#define PLACES_OF_WAL(kind, wal) \
-	{PLACE(kind, wal.epoch, wal_epoch)}, \
-	{PLACE(kind, wal.tag, tag)}, \
-	{PLACE(kind, wal.timeline, timeline)}, \
-	{PLACE(kind, wal.lsn, lsn)}
+#define WAL_FIELDS(kind, wal) \
+	{FIELD(kind, wal.epoch, wal_epoch)}, \
+	{FIELD(kind, wal.tag, tag)}, \
+	{FIELD(kind, wal.timeline, timeline)}, \
+	{FIELD(kind, wal.lsn, lsn)}
 
-static const Place places[] = {
-	{PLACE(PGRAFT_HA_MEMBER, member.system_identifier, system_identifier)},
-	{PLACE(PGRAFT_HA_MEMBER, member.port, port)},
-	{PLACE(PGRAFT_HA_MEMBER, member.priority, priority)},
-	{PLACE(PGRAFT_HA_MEMBER, member.delayed, forced)},
-	{PLACE(PGRAFT_HA_MEMBER, member.host, host)},
-	{PLACE(PGRAFT_HA_MEMBER, member.fingerprint, reason)},
-	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.forced, forced)},
-	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.reason, reason)},
-	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.cause, port)},
-	{PLACE(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.undetected_for, timeout)},
-	PLACES_OF_WAL(PGRAFT_HA_REPORT, report.wal),
-	{PLACE(PGRAFT_HA_REPORT, report.replay_time, timeout)},
-	{PLACE(PGRAFT_HA_PROMOTED, promoted.timeline, timeline)},
-	{PLACE(PGRAFT_HA_PROMOTED, promoted.fork_lsn, lsn)},
-	{PLACE(PGRAFT_HA_PROMOTED, promoted.tag, tag)},
-	{PLACE(PGRAFT_HA_PROMOTED, promoted.known_for, timeout)},
-	{PLACE(PGRAFT_HA_PROMOTED, promoted.system_identifier, system_identifier)},
-	{PLACE(PGRAFT_HA_SYNC_BEGIN, sync_begin.generation, generation)},
-	{PLACE(PGRAFT_HA_SYNC_BEGIN, sync_begin.next, sync)},
-	{PLACE(PGRAFT_HA_SYNC_END, sync_end.generation, generation)},
-	{PLACE(PGRAFT_HA_SYNC_END, sync_end.primary_lsn, lsn)},
-	{PLACE(PGRAFT_HA_MEMBER_STATE, member_state.state, state)},
-	{PLACE(PGRAFT_HA_SWITCHOVER, switchover.serial, generation)},
-	{PLACE(PGRAFT_HA_SWITCHOVER, switchover.timeout, timeout)},
-	PLACES_OF_WAL(PGRAFT_HA_DEMOTED, demoted.wal),
-	{PLACE(PGRAFT_HA_DEMOTED, demoted.reason, reason)},
-	{PLACE(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort.reason, reason)},
-	{PLACE(PGRAFT_HA_FORCE, force.reason, reason)},
-	{PLACE(PGRAFT_HA_DRAINED, drained.serial, generation)},
-	PLACES_OF_WAL(PGRAFT_HA_DRAINED, drained.wal),
-	{PLACE(PGRAFT_HA_DRAINED, drained.stopped_for, timeout)},
-	{PLACE(PGRAFT_HA_POSITIONS, positions.primary_lsn, lsn)},
-	{PLACE(PGRAFT_HA_POSITIONS, positions.n, sync.n)},
-	{PLACE(PGRAFT_HA_POSITIONS, positions.members, sync.members)},
-	{PLACE(PGRAFT_HA_MODE, mode.mode, state)},
-	{PLACE(PGRAFT_HA_MODE, mode.wanted_k, priority)},
-	{PLACE(PGRAFT_HA_MODE, mode.maximum_lag, generation)},
-	{PLACE(PGRAFT_HA_MODE, mode.primary_lsn, lsn)},
-	{PLACE(PGRAFT_HA_SCHEDULE, schedule.delay, timeout)},
-	{PLACE(PGRAFT_HA_SWITCHOVER_TARGET, switchover_target.serial, generation)},
-	{PLACE(PGRAFT_HA_PROBLEMS, problems.problems, reason)},
-	{PLACE(PGRAFT_HA_ROLE_FLAGS, role_flags.role_flags, port)},
-	{PLACE(PGRAFT_HA_ROLE_FLAGS, role_flags.sites, state)},
-	{PLACE(PGRAFT_HA_ROLE_FLAGS, role_flags.site, reason)},
-	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.failover_timeout, port)},
-	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.stall_timeout, timeline)},
-	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.election_timeout, priority)},
-	{PLACE(PGRAFT_HA_TIMEOUTS, timeouts.keeps_backoff, forced)},
-	{PLACE(PGRAFT_HA_FORGIVE, forgive.backoff_steps, port)},
-	{PLACE(PGRAFT_HA_FAULT, fault.fault, port)},
-	{PLACE(PGRAFT_HA_RESIGN, resign.fault, port)},
-	{PLACE(PGRAFT_HA_RESIGN, resign.successor, timeline)},
-	{PLACE(PGRAFT_HA_RESIGN, resign.acknowledged_lsn, lsn)},
-	{PLACE(PGRAFT_HA_RESIGN, resign.unhealthy_for, timeout)},
-	{PLACE(PGRAFT_HA_OUTAGE, outage.duration, timeout)}
+static const FieldSlot field_slots[] = {
+	{FIELD(PGRAFT_HA_MEMBER, member.system_identifier, system_identifier)},
+	{FIELD(PGRAFT_HA_MEMBER, member.port, port)},
+	{FIELD(PGRAFT_HA_MEMBER, member.priority, priority)},
+	{FIELD(PGRAFT_HA_MEMBER, member.delayed, forced)},
+	{FIELD(PGRAFT_HA_MEMBER, member.host, host)},
+	{FIELD(PGRAFT_HA_MEMBER, member.fingerprint, reason)},
+	{FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.forced, forced)},
+	{FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.reason, reason)},
+	{FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.cause, port)},
+	{FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.undetected_for, timeout)},
+	WAL_FIELDS(PGRAFT_HA_REPORT, report.wal),
+	{FIELD(PGRAFT_HA_REPORT, report.replay_time, timeout)},
+	{FIELD(PGRAFT_HA_PROMOTED, promoted.timeline, timeline)},
+	{FIELD(PGRAFT_HA_PROMOTED, promoted.fork_lsn, lsn)},
+	{FIELD(PGRAFT_HA_PROMOTED, promoted.tag, tag)},
+	{FIELD(PGRAFT_HA_PROMOTED, promoted.known_for, timeout)},
+	{FIELD(PGRAFT_HA_PROMOTED, promoted.system_identifier, system_identifier)},
+	{FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin.generation, generation)},
+	{FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin.next, sync)},
+	{FIELD(PGRAFT_HA_SYNC_END, sync_end.generation, generation)},
+	{FIELD(PGRAFT_HA_SYNC_END, sync_end.primary_lsn, lsn)},
+	{FIELD(PGRAFT_HA_MEMBER_STATE, member_state.state, state)},
+	{FIELD(PGRAFT_HA_SWITCHOVER, switchover.serial, generation)},
+	{FIELD(PGRAFT_HA_SWITCHOVER, switchover.timeout, timeout)},
+	WAL_FIELDS(PGRAFT_HA_DEMOTED, demoted.wal),
+	{FIELD(PGRAFT_HA_DEMOTED, demoted.reason, reason)},
+	{FIELD(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort.reason, reason)},
+	{FIELD(PGRAFT_HA_FORCE, force.reason, reason)},
+	{FIELD(PGRAFT_HA_DRAINED, drained.serial, generation)},
+	WAL_FIELDS(PGRAFT_HA_DRAINED, drained.wal),
+	{FIELD(PGRAFT_HA_DRAINED, drained.stopped_for, timeout)},
+	{FIELD(PGRAFT_HA_POSITIONS, positions.primary_lsn, lsn)},
+	{FIELD(PGRAFT_HA_POSITIONS, positions.n, sync.n)},
+	{FIELD(PGRAFT_HA_POSITIONS, positions.members, sync.members)},
+	{FIELD(PGRAFT_HA_MODE, mode.mode, state)},
+	{FIELD(PGRAFT_HA_MODE, mode.wanted_k, priority)},
+	{FIELD(PGRAFT_HA_MODE, mode.maximum_lag, generation)},
+	{FIELD(PGRAFT_HA_MODE, mode.primary_lsn, lsn)},
+	{FIELD(PGRAFT_HA_SCHEDULE, schedule.delay, timeout)},
+	{FIELD(PGRAFT_HA_SWITCHOVER_TARGET, switchover_target.serial, generation)},
+	{FIELD(PGRAFT_HA_PROBLEMS, problems.problems, reason)},
+	{FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags.role_flags, port)},
+	{FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags.sites, state)},
+	{FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags.site, reason)},
+	{FIELD(PGRAFT_HA_TIMEOUTS, timeouts.failover_timeout, port)},
+	{FIELD(PGRAFT_HA_TIMEOUTS, timeouts.stall_timeout, timeline)},
+	{FIELD(PGRAFT_HA_TIMEOUTS, timeouts.election_timeout, priority)},
+	{FIELD(PGRAFT_HA_TIMEOUTS, timeouts.keeps_backoff, forced)},
+	{FIELD(PGRAFT_HA_FORGIVE, forgive.backoff_steps, port)},
+	{FIELD(PGRAFT_HA_FAULT, fault.fault, port)},
+	{FIELD(PGRAFT_HA_RESIGN, resign.fault, port)},
+	{FIELD(PGRAFT_HA_RESIGN, resign.successor, timeline)},
+	{FIELD(PGRAFT_HA_RESIGN, resign.acknowledged_lsn, lsn)},
+	{FIELD(PGRAFT_HA_RESIGN, resign.unhealthy_for, timeout)},
+	{FIELD(PGRAFT_HA_OUTAGE, outage.duration, timeout)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -255,11 +255,11 @@ fields_to_slots(const PgraftHaCommand *command, Slots *slots)
 	size_t		i;
 
 	memset(slots, 0, sizeof(*slots));
-	for (i = 0; i < lengthof(places); i++)
+	for (i = 0; i < lengthof(field_slots); i++)
 	{
-		if (places[i].kind == command->kind)
-			memcpy((char *) slots + places[i].slot, (const char *) command + places[i].field,
-				   places[i].size);
+		if (field_slots[i].kind == command->kind)
+			memcpy((char *) slots + field_slots[i].slot, (const char *) command + field_slots[i].field,
+				   field_slots[i].size);
 	}
 
 	/* redundant with the kind, but part of the released format */
@@ -273,11 +273,11 @@ slots_to_fields(const Slots *slots, PgraftHaCommand *command)
 {
 	size_t		i;
 
-	for (i = 0; i < lengthof(places); i++)
+	for (i = 0; i < lengthof(field_slots); i++)
 	{
-		if (places[i].kind == command->kind)
-			memcpy((char *) command + places[i].field, (const char *) slots + places[i].slot,
-				   places[i].size);
+		if (field_slots[i].kind == command->kind)
+			memcpy((char *) command + field_slots[i].field, (const char *) slots + field_slots[i].slot,
+				   field_slots[i].size);
 	}
 }
 

@@ -28,13 +28,13 @@ typedef enum Choice
 	HEALTHY_CANDIDATES			/* and have no fault */
 } Choice;
 
-static bool has_what_counts(const PgraftHaDocument *document, const PgraftHaMember *member,
-							const PgraftHaMember *best);
+static bool has_switchover_wal(const PgraftHaDocument *document, const PgraftHaMember *member,
+							   const PgraftHaMember *best);
 static bool has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member);
 static const PgraftHaMember *find_best(const PgraftHaDocument *document, Choice among);
 static uint32 choose_successor(const PgraftHaDocument *document);
-static bool is_spare(const PgraftHaDocument *document, const PgraftHaMember *member);
-static bool takes_long(const PgraftHaMember *member);
+static bool is_delayed_outside_sets(const PgraftHaDocument *document, const PgraftHaMember *member);
+static bool has_long_replay(const PgraftHaMember *member);
 
 void
 pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command,
@@ -161,7 +161,7 @@ find_best(const PgraftHaDocument *document, Choice among)
 	{
 		const PgraftHaMember *member = &document->members[i];
 
-		if (member->reported && !is_spare(document, member) &&
+		if (member->reported && !is_delayed_outside_sets(document, member) &&
 			(among == ALL_MEMBERS || pgraft_ha_may_lead(document, member)) &&
 			(among != HEALTHY_CANDIDATES || member->fault == PGRAFT_HA_CAUSE_NONE) &&
 			pgraft_ha_is_better(document, member, best))
@@ -185,7 +185,7 @@ choose_successor(const PgraftHaDocument *document)
 	{
 		const PgraftHaMember *member = &document->members[i];
 
-		if (!has_what_counts(document, member, best) || member->id == document->switchover_from)
+		if (!has_switchover_wal(document, member, best) || member->id == document->switchover_from)
 			continue;
 		if (member->id == document->switchover_target)
 			return member->id;
@@ -200,12 +200,12 @@ choose_successor(const PgraftHaDocument *document)
 
 /* Returns whether the member is a delayed standby outside the sync sets. */
 static bool
-is_spare(const PgraftHaDocument *document, const PgraftHaMember *member)
+is_delayed_outside_sets(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	bool		vouches = pgraft_ha_set_contains(&document->sync, member->id) ||
+	bool		is_in_set = pgraft_ha_set_contains(&document->sync, member->id) ||
 		pgraft_ha_set_contains(&document->next_sync, member->id);
 
-	return member->delayed && !vouches;
+	return member->delayed && !is_in_set;
 }
 
 bool
@@ -225,8 +225,8 @@ pgraft_ha_last_wal_may_come(const PgraftHaDocument *document, uint32 id)
  * acknowledged.
  */
 static bool
-has_what_counts(const PgraftHaDocument *document, const PgraftHaMember *member,
-				const PgraftHaMember *best)
+has_switchover_wal(const PgraftHaDocument *document, const PgraftHaMember *member,
+				   const PgraftHaMember *best)
 {
 	return member->reported &&
 		(pgraft_ha_compare_reports(member, best) >= 0 ||
@@ -248,7 +248,7 @@ pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
 	if (order == 0)
 		order = (int) b->delayed - (int) a->delayed;
 	if (order == 0)
-		order = (int) takes_long(b) - (int) takes_long(a);
+		order = (int) has_long_replay(b) - (int) has_long_replay(a);
 	if (order == 0)
 		order = pgraft_ha_times_failed(document, b->id) - pgraft_ha_times_failed(document, a->id);
 	if (order == 0)
@@ -272,7 +272,7 @@ pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMem
 
 /* Returns whether the member estimates at least REPLAY_TIME_LONG of replay before it could serve. */
 static bool
-takes_long(const PgraftHaMember *member)
+has_long_replay(const PgraftHaMember *member)
 {
 	return member->replay_time >= REPLAY_TIME_LONG;
 }

@@ -61,10 +61,10 @@ pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive, i
 static int
 spare_in_set(const PgraftHaSyncSet *set, const uint32 *alive, int n)
 {
-	int			there = 0;
+	int			n_alive = 0;
 	int			i;
 
 	for (i = 0; i < n; i++)
-		there += pgraft_ha_set_contains(set, alive[i]);
-	return there - (set->n - set->k);
+		n_alive += pgraft_ha_set_contains(set, alive[i]);
+	return n_alive - (set->n - set->k);
 }

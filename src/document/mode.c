@@ -31,21 +31,21 @@ PgraftHaResult
 pgraft_ha_apply_positions(PgraftHaDocument *document, const PgraftHaCommand *command,
 						  const char **why)
 {
-	const PgraftHaPositionsCommand *said = &command->as.positions;
+	const PgraftHaPositionsCommand *args = &command->as.positions;
 	int			i;
 
-	if (said->primary_lsn == 0)
+	if (args->primary_lsn == 0)
 	{
 		*why = "the position is missing";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_ha_record_primary_lsn(document, said->primary_lsn, command->time);
-	for (i = 0; i < said->n; i++)
+	pgraft_ha_record_primary_lsn(document, args->primary_lsn, command->time);
+	for (i = 0; i < args->n; i++)
 	{
-		PgraftHaMember *member = pgraft_ha_find_member(document, said->members[i]);
+		PgraftHaMember *member = pgraft_ha_find_member(document, args->members[i]);
 
-		if (member != NULL && said->kept_lsn[i] != 0)
-			member->kept_lsn = said->kept_lsn[i];
+		if (member != NULL && args->kept_lsn[i] != 0)
+			member->kept_lsn = args->kept_lsn[i];
 	}
 	return PGRAFT_HA_DONE;
 }
@@ -63,26 +63,26 @@ PgraftHaResult
 pgraft_ha_apply_mode(PgraftHaDocument *document, const PgraftHaCommand *command,
 					 const char **why)
 {
-	const PgraftHaModeCommand *said = &command->as.mode;
+	const PgraftHaModeCommand *args = &command->as.mode;
 	static const char *const texts[] = {
 		"commits wait for a quorum of standbys",
 		"commits wait for a quorum of standbys, even if too few are available",
 		"commits do not wait for standbys: a failover may lose some"
 	};
 
-	if (said->mode < PGRAFT_HA_QUORUM || said->mode > PGRAFT_HA_ASYNC ||
-		said->wanted_k < 0 || said->wanted_k >= PGRAFT_HA_MAX_MEMBERS)
+	if (args->mode < PGRAFT_HA_QUORUM || args->mode > PGRAFT_HA_ASYNC ||
+		args->wanted_k < 0 || args->wanted_k >= PGRAFT_HA_MAX_MEMBERS)
 	{
 		*why = "this release does not know the mode";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (document->mode == said->mode && document->wanted_k == said->wanted_k &&
-		document->maximum_lag == said->maximum_lag)
+	if (document->mode == args->mode && document->wanted_k == args->wanted_k &&
+		document->maximum_lag == args->maximum_lag)
 		return PGRAFT_HA_UNCHANGED;
-	document->mode = said->mode;
-	document->wanted_k = said->wanted_k;
-	document->maximum_lag = said->maximum_lag;
-	pgraft_ha_record_primary_lsn(document, said->primary_lsn, command->time);
+	document->mode = args->mode;
+	document->wanted_k = args->wanted_k;
+	document->maximum_lag = args->maximum_lag;
+	pgraft_ha_record_primary_lsn(document, args->primary_lsn, command->time);
 	*why = texts[document->mode];
 	return PGRAFT_HA_DONE;
 }

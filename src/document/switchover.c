@@ -169,9 +169,9 @@ PgraftHaResult
 pgraft_ha_apply_demoted(PgraftHaDocument *document, const PgraftHaCommand *command,
 						const char **why)
 {
-	const PgraftHaDemotedCommand *said = &command->as.demoted;
+	const PgraftHaDemotedCommand *args = &command->as.demoted;
 
-	demote(document, command, &said->wal, said->reason, 0, why);
+	demote(document, command, &args->wal, args->reason, 0, why);
 	return PGRAFT_HA_DONE;
 }
 
@@ -223,14 +223,14 @@ PgraftHaResult
 pgraft_ha_apply_drained(PgraftHaDocument *document, const PgraftHaCommand *command,
 						const char **why)
 {
-	const PgraftHaDrainedCommand *said = &command->as.drained;
+	const PgraftHaDrainedCommand *args = &command->as.drained;
 
-	if (said->serial != document->switchover_serial)
+	if (args->serial != document->switchover_serial)
 	{
 		*why = "it is for another switchover";
 		return PGRAFT_HA_STALE;
 	}
-	demote(document, command, &said->wal, "", said->stopped_for, why);
+	demote(document, command, &args->wal, "", args->stopped_for, why);
 	if (document->phase == PGRAFT_HA_SEALING)
 		*why = "the primary has stopped for the switchover";
 	else

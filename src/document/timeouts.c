@@ -23,24 +23,24 @@
 PgraftHaResult
 pgraft_ha_apply_timeouts(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
-	const PgraftHaTimeoutsCommand *said = &command->as.timeouts;
-	bool		is_same = document->failover_timeout == said->failover_timeout &&
-		document->stall_timeout == said->stall_timeout;
+	const PgraftHaTimeoutsCommand *args = &command->as.timeouts;
+	bool		is_same = document->failover_timeout == args->failover_timeout &&
+		document->stall_timeout == args->stall_timeout;
 	uint32		election_timeout = document->format_version >= PGRAFT_SINCE_LEASE_BOUND &&
-		said->election_timeout != 0 ?
-		said->election_timeout : document->election_timeout;
+		args->election_timeout != 0 ?
+		args->election_timeout : document->election_timeout;
 
-	if (said->stall_timeout == 0)
+	if (args->stall_timeout == 0)
 	{
 		*why = "the stall timeout is missing";
 		return PGRAFT_HA_REFUSED;
 	}
 	if (is_same && document->election_timeout == election_timeout)
 		return PGRAFT_HA_UNCHANGED;
-	document->failover_timeout = said->failover_timeout;
-	document->stall_timeout = said->stall_timeout;
+	document->failover_timeout = args->failover_timeout;
+	document->stall_timeout = args->stall_timeout;
 	document->election_timeout = election_timeout;
-	if (!is_same && !said->keeps_backoff)
+	if (!is_same && !args->keeps_backoff)
 		document->backoff_steps = 0;
 	*why = "the primary's failover timeout and stall timeout apply";
 	return PGRAFT_HA_DONE;

@@ -22,7 +22,7 @@
 
 #include "internal.h"
 
-static bool all_know_fault(const PgraftHaDocument *document, int fault);
+static bool is_known_fault(const PgraftHaDocument *document, int fault);
 
 PgraftHaResult
 pgraft_ha_apply_fault(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
@@ -30,7 +30,7 @@ pgraft_ha_apply_fault(PgraftHaDocument *document, const PgraftHaCommand *command
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
 	int			fault = command->as.fault.fault;
 
-	if (fault != PGRAFT_HA_CAUSE_NONE && !all_know_fault(document, fault))
+	if (fault != PGRAFT_HA_CAUSE_NONE && !is_known_fault(document, fault))
 	{
 		*why = "this release does not know the fault";
 		return PGRAFT_HA_REFUSED;
@@ -46,7 +46,7 @@ pgraft_ha_apply_fault(PgraftHaDocument *document, const PgraftHaCommand *command
 
 /* Returns whether the cause is a fault that every member knows.  An older one would refuse the command. */
 static bool
-all_know_fault(const PgraftHaDocument *document, int fault)
+is_known_fault(const PgraftHaDocument *document, int fault)
 {
 	return pgraft_ha_is_fault(fault) &&
 		(fault < PGRAFT_HA_CAUSE_NO_SESSIONS || document->format_version >= PGRAFT_SINCE_LOGINS);
@@ -55,20 +55,20 @@ all_know_fault(const PgraftHaDocument *document, int fault)
 PgraftHaResult
 pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
-	const PgraftHaResignCommand *said = &command->as.resign;
+	const PgraftHaResignCommand *args = &command->as.resign;
 
-	if (!all_know_fault(document, said->fault))
+	if (!is_known_fault(document, args->fault))
 	{
 		*why = "this release does not know the fault";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_ha_find_member(document, command->member)->fault = said->fault;
-	pgraft_ha_begin_epoch(document, command, said->fault, pgraft_ha_cause_text(said->fault));
-	pgraft_ha_current_entry(document)->duration = Max(said->unhealthy_for, 0);
+	pgraft_ha_find_member(document, command->member)->fault = args->fault;
+	pgraft_ha_begin_epoch(document, command, args->fault, pgraft_ha_cause_text(args->fault));
+	pgraft_ha_current_entry(document)->duration = Max(args->unhealthy_for, 0);
 	document->resigned = true;
-	document->acknowledged_lsn = said->acknowledged_lsn;
-	if (said->successor != command->member && pgraft_ha_known_member(document, said->successor) != NULL)
-		document->successor = said->successor;
+	document->acknowledged_lsn = args->acknowledged_lsn;
+	if (args->successor != command->member && pgraft_ha_known_member(document, args->successor) != NULL)
+		document->successor = args->successor;
 	*why = "a new epoch begins: the primary is unhealthy and has stepped down";
 	return PGRAFT_HA_DONE;
 }

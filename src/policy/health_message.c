@@ -29,10 +29,10 @@
 
 #include "internal.h"
 
-static bool has_worry(const Step *step);
+static bool suspects_problem(const Step *step);
 static bool hears_alarm(const Step *step);
 static void fill_health_message(const Step *step, PgraftHealthMessage *health_message);
-static bool has_news(const PgraftHealthMessage *health_message, const PgraftHealthMessage *sent);
+static bool has_urgent_change(const PgraftHealthMessage *health_message, const PgraftHealthMessage *sent);
 static uint32 age_of(const Step *step, raft_time moment);
 static raft_time moment_of(raft_time now, uint32 ago);
 
@@ -43,12 +43,12 @@ pgraft_policy_send_health_message(Step *step)
 	PgraftPolicyActions *out = step->out;
 
 	policy->primary_alive = Max(policy->primary_alive, step->in->server.primary_heard);
-	out->health_message.alarmed = has_worry(step);
+	out->health_message.alarmed = suspects_problem(step);
 	out->alarmed = out->health_message.alarmed || hears_alarm(step);
 	if (!out->alarmed)
 		return;
 	fill_health_message(step, &out->health_message);
-	if (!has_news(&out->health_message, &policy->sent) &&
+	if (!has_urgent_change(&out->health_message, &policy->sent) &&
 		!pgraft_policy_is_due(step, policy->sent_at + HEALTH_MESSAGE_MS))
 		return;
 	out->sends_health_message = true;
@@ -63,7 +63,7 @@ pgraft_policy_send_health_message(Step *step)
  * primary).
  */
 static bool
-has_worry(const Step *step)
+suspects_problem(const Step *step)
 {
 	const PgraftPolicyInput *in = step->in;
 	raft_time	contact = step->status.leader_contact;
@@ -130,7 +130,7 @@ fill_health_message(const Step *step, PgraftHealthMessage *health_message)
 
 /* Returns whether the fault or a probe result has changed, so that the message must be sent at once. */
 static bool
-has_news(const PgraftHealthMessage *health_message, const PgraftHealthMessage *sent)
+has_urgent_change(const PgraftHealthMessage *health_message, const PgraftHealthMessage *sent)
 {
 	int			i;
 

@@ -126,14 +126,14 @@ primary_should_lead(Step *step)
 	raft_id		primary = step->document->primary;
 	const PgraftPolicyHeard *heard = pgraft_policy_heard(step, primary);
 	const struct raft_member *member = raft_config_find(raft_get_config(step->in->raft), primary);
-	raft_time	calm = leading->phase_since + 2 * step->in->election_timeout;
+	raft_time	not_before = leading->phase_since + 2 * step->in->election_timeout;
 	struct raft_peer_status peer;
 
 	if (leading->transferred_at != 0)
-		calm = Max(calm, leading->transferred_at + TRANSFER_RETRY_MS);
+		not_before = Max(not_before, leading->transferred_at + TRANSFER_RETRY_MS);
 	if (heard != NULL && heard->fault_heard_at != 0)
-		calm = Max(calm, heard->fault_heard_at + TRANSFER_RETRY_MS);
-	return !step->document->paused && !step->in->log_is_full && pgraft_policy_is_due(step, calm) &&
+		not_before = Max(not_before, heard->fault_heard_at + TRANSFER_RETRY_MS);
+	return !step->document->paused && !step->in->log_is_full && pgraft_policy_is_due(step, not_before) &&
 		pgraft_policy_fault_of(step, primary).cause == PGRAFT_HA_CAUSE_NONE &&
 		member != NULL && member->role == RAFT_VOTER &&
 		raft_peer_status(step->in->raft, primary, &peer) == RAFT_OK && peer.connected &&

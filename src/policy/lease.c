@@ -112,7 +112,7 @@ lease_as_leader(Step *step, raft_time timeout)
 	raft_time	surplus = (step->in->election_timeout - timeout + 1) / 2;
 
 	lease->confirmed_at = lease->answered_at = 0;
-	lease->asked = 0;
+	lease->queried_leader = 0;
 
 	/* everything that earlier leaders committed must be applied here */
 	if (!status->own_term_committed || status->applied_index < status->commit_index ||
@@ -130,8 +130,8 @@ lease_as_follower(Step *step, raft_time timeout)
 	int64		now = step->in->boottime;
 	int64		length = (int64) timeout * 1000 / 2 / 100 * (100 - DRIFT_PERCENT);
 	int64		interval = (int64) Min(step->in->heartbeat_interval, timeout / 3) * 1000;
-	bool		due = lease->asked == 0 ? now - lease->queried_at >= interval :
-		lease->asked != status->leader || lease->queried_term != status->term ||
+	bool		due = lease->queried_leader == 0 ? now - lease->queried_at >= interval :
+		lease->queried_leader != status->leader || lease->queried_term != status->term ||
 		now - lease->queried_at >= length;
 
 	if (lease->answered_at != 0 && status->applied_index >= lease->answered_index)
@@ -141,7 +141,7 @@ lease_as_follower(Step *step, raft_time timeout)
 	}
 	if (due && status->leader != 0)
 	{
-		lease->asked = status->leader;
+		lease->queried_leader = status->leader;
 		lease->queried_term = status->term;
 		lease->queried_at = now;
 		step->out->queries_leader = true;
@@ -203,10 +203,10 @@ pgraft_policy_lease_answered(PgraftPolicy *policy, bool good, raft_index index)
 {
 	PgraftPolicyLease *lease = &policy->lease;
 
-	if (lease->asked != 0 && good)
+	if (lease->queried_leader != 0 && good)
 	{
 		lease->answered_at = lease->queried_at;
 		lease->answered_index = index;
 	}
-	lease->asked = 0;
+	lease->queried_leader = 0;
 }

@@ -22,9 +22,9 @@
 #define SCHEDULE_LATE_MS (5 * 60 * 1000)	/* it is cancelled if it is later
 											 * than this */
 
-static bool decide_chosen(Step *step);
+static bool decide_missing_report(Step *step);
 static bool decide_lag(Step *step);
-static bool somebody_may_report(const Step *step);
+static bool expects_more_reports(const Step *step);
 static bool decide_schedule(Step *step);
 static bool decide_switchover(Step *step);
 static raft_time abort_at(const Step *step, raft_id target, raft_time bound);
@@ -34,8 +34,8 @@ bool
 pgraft_policy_decide_planned(Step *step)
 {
 	return step->document->phase != PGRAFT_HA_NONE &&
-		(decide_chosen(step) || decide_lag(step) || decide_schedule(step) || decide_switchover(step) ||
-		 decide_forget(step));
+		(decide_missing_report(step) || decide_lag(step) || decide_schedule(step) ||
+		 decide_switchover(step) || decide_forget(step));
 }
 
 /*
@@ -44,7 +44,7 @@ pgraft_policy_decide_planned(Step *step)
  * be chosen again.
  */
 static bool
-decide_chosen(Step *step)
+decide_missing_report(Step *step)
 {
 	const PgraftHaDocument *document = step->document;
 	PgraftHaBeginEpochCommand *begin = &step->out->command.as.begin_epoch;
@@ -78,7 +78,7 @@ decide_lag(Step *step)
 
 	if (pgraft_ha_choose_lagged(step->document, &lag) == 0 ||
 		!pgraft_policy_is_due(step, step->policy->leading.phase_since +
-							  (somebody_may_report(step) ? 3 * election : election / 2)))
+							  (expects_more_reports(step) ? 3 * election : election / 2)))
 		return false;
 	step->out->command.kind = PGRAFT_HA_ACCEPT_LAG;
 	return true;
@@ -86,7 +86,7 @@ decide_lag(Step *step)
 
 /* Returns whether a connected data member that needs no repair has yet to report. */
 static bool
-somebody_may_report(const Step *step)
+expects_more_reports(const Step *step)
 {
 	const PgraftHaDocument *document = step->document;
 	int			i;

@@ -23,17 +23,16 @@
 
 #define SAMPLE_MS 1000			/* a dry run needs a successor about this
 								 * close */
-#define DRY_RUN_LEAST_MS (HEALTH_MESSAGE_MS + 50)	/* for a new health
-													 * message from each
-													 * member */
-#define DRY_RUN_MOST_MS 1500
+#define DRY_RUN_MIN_MS (HEALTH_MESSAGE_MS + 50) /* for a new health message
+												 * from each member */
+#define DRY_RUN_MAX_MS 1500
 
 static void sample_acknowledged(Step *step);
 static bool may_resign(const Step *step, MemberFault fault);
-static bool shuts_out_standbys(int cause);
+static bool blocks_reconnects(int cause);
 static int	continue_dry_run(Step *step, MemberFault fault);
 static raft_id find_successor(const Step *step, uint64 acknowledged_lsn);
-static bool is_better_off(const Step *step, const PgraftPolicyHeard *heard);
+static bool starts_sessions_if_needed(const Step *step, const PgraftPolicyHeard *heard);
 static bool is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b);
 
 bool
@@ -55,7 +54,7 @@ pgraft_policy_decide_resign(Step *step)
 	if (server->resignation != PGRAFT_RESIGNATION_FINAL && may_resign(step, fault))
 	{
 		/* commits without standbys would leave no member that can take over */
-		out->keeps_standbys = shuts_out_standbys(fault.cause) &&
+		out->keeps_standbys = blocks_reconnects(fault.cause) &&
 			find_successor(step, server->acknowledged_lsn) != 0;
 		if (step->status.leader != 0)
 			out->resignation = continue_dry_run(step, fault);
@@ -105,7 +104,7 @@ may_resign(const Step *step, MemberFault fault)
 
 /* Returns whether this fault of the primary keeps a disconnected standby from reconnecting. */
 static bool
-shuts_out_standbys(int cause)
+blocks_reconnects(int cause)
 {
 	return cause != PGRAFT_HA_CAUSE_DISK_HANGS && cause != PGRAFT_HA_CAUSE_NO_SPACE;
 }
@@ -121,16 +120,16 @@ continue_dry_run(Step *step, MemberFault fault)
 	if (step->in->server.resignation == PGRAFT_RESIGNATION_NONE)
 	{
 		if (!pgraft_policy_is_due(step, step->now + timeout - Min(timeout, fault.lasted)) ||
-			(policy->dry_run_at != 0 && step->now < policy->dry_run_at + DRY_RUN_MOST_MS + timeout) ||
+			(policy->dry_run_at != 0 && step->now < policy->dry_run_at + DRY_RUN_MAX_MS + timeout) ||
 			find_successor(step, policy->earlier_lsn) == 0)
 			return PGRAFT_RESIGNATION_NONE;
 		policy->dry_run_at = step->now;
 		policy->resignation.fault = fault.cause;
 		policy->resignation.unhealthy_for = (int64) fault.lasted * 1000;
 	}
-	if (!pgraft_policy_is_due(step, policy->dry_run_at + DRY_RUN_LEAST_MS))
+	if (!pgraft_policy_is_due(step, policy->dry_run_at + DRY_RUN_MIN_MS))
 		return PGRAFT_RESIGNATION_DRY_RUN;
-	if (policy->dry_run_at == 0 || pgraft_policy_is_due(step, policy->dry_run_at + DRY_RUN_MOST_MS))
+	if (policy->dry_run_at == 0 || pgraft_policy_is_due(step, policy->dry_run_at + DRY_RUN_MAX_MS))
 		return PGRAFT_RESIGNATION_NONE;
 	successor = find_successor(step, step->in->server.acknowledged_lsn);
 	policy->resignation.successor = successor;
@@ -157,7 +156,7 @@ find_successor(const Step *step, uint64 acknowledged_lsn)
 			member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
 			(!pgraft_ha_may_lead(document, member) && member->id != document->switchover_target) ||
 			pgraft_policy_fault_of(step, member->id).cause != PGRAFT_HA_CAUSE_NONE ||
-			!is_better_off(step, heard) ||
+			!starts_sessions_if_needed(step, heard) ||
 			!pgraft_ha_has_acknowledged(document, acknowledged_lsn, heard->health_message.wal_epoch,
 										heard->health_message.wal_lsn))
 			continue;
@@ -175,7 +174,7 @@ find_successor(const Step *step, uint64 acknowledged_lsn)
  * been healthy for the whole stall timeout.
  */
 static bool
-is_better_off(const Step *step, const PgraftPolicyHeard *heard)
+starts_sessions_if_needed(const Step *step, const PgraftPolicyHeard *heard)
 {
 	return step->observed.cause != PGRAFT_HA_CAUSE_NO_SESSIONS ||
 		(heard->health_message.starts_sessions &&

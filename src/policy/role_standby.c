@@ -29,7 +29,7 @@ static bool end_counts(const RoleStep *step);
 static bool has_unknown_wal(const RoleStep *step);
 static void wait_sealed(RoleStep *step, const char *activity, long next_turn);
 static void report(RoleStep *step);
-static bool lets_others_report(const RoleStep *step, const PgraftHaMember *me);
+static bool delays_report(const RoleStep *step, const PgraftHaMember *me);
 static void promote(RoleStep *step);
 static void report_demotion(RoleStep *step);
 static void decline_role(RoleStep *step, int cause);
@@ -176,7 +176,7 @@ report(RoleStep *step)
 		wait_sealed(step, "not counted: its copy of the data is not complete", PGRAFT_CALM_MS);
 	else if (has_unknown_wal(step) && step->document->force_target != in->id)
 		wait_sealed(step, "not counted: the timeline of its data is not known", PGRAFT_CALM_MS);
-	else if (me == NULL || me->reported || lets_others_report(step, me))
+	else if (me == NULL || me->reported || delays_report(step, me))
 		wait_sealed(step, "waiting for the choice of a primary", PGRAFT_NEAR_MS);
 	else
 	{
@@ -196,7 +196,7 @@ report(RoleStep *step)
  * with a fault does the same.  Async mode waits longer than this for reports.
  */
 static bool
-lets_others_report(const RoleStep *step, const PgraftHaMember *me)
+delays_report(const RoleStep *step, const PgraftHaMember *me)
 {
 	const PgraftHaDocument *document = step->document;
 	int			failures = pgraft_ha_times_failed(document, me->id);

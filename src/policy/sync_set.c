@@ -49,22 +49,22 @@ static void observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input);
 static void observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input,
 							const PgraftSyncLink *link, raft_time elapsed);
 static bool is_silent(const PgraftSyncInput *input, const PgraftSyncStandby *standby);
-static bool confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place);
-static bool may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place);
-static bool is_standby_in(const PgraftHaDocument *document, const PgraftHaSyncSet *set, int place);
+static bool confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member_no);
+static bool may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member_no);
+static bool is_standby_in(const PgraftHaDocument *document, const PgraftHaSyncSet *set, int member_no);
 static const PgraftHaSyncSet *awaited_set(const PgraftHaDocument *document);
 static bool standbys_are_late(const PgraftSyncPolicy *policy, const PgraftSyncInput *input);
 static bool can_confirm(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 						const PgraftHaSyncSet *set);
 static int	wanted_standbys(const PgraftSyncInput *input);
 static int	fewest_standbys(const PgraftSyncInput *input);
-static Rank rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place);
+static Rank rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member_no);
 static bool choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 					   PgraftHaSyncSet *next);
 static void continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 							PgraftSyncActions *actions);
-static bool choose_detour(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
-						  PgraftHaSyncSet *next);
+static bool choose_interim_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
+							   PgraftHaSyncSet *next);
 static void propose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 						const PgraftHaSyncSet *next, PgraftSyncActions *actions);
 
@@ -251,26 +251,26 @@ is_silent(const PgraftSyncInput *input, const PgraftSyncStandby *standby)
 
 /* Returns whether the member at this index is streaming and not silent. */
 static bool
-confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
+confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member_no)
 {
-	return input->links[place].confirmed != 0 && !is_silent(input, &policy->standbys[place]);
+	return input->links[member_no].confirmed != 0 && !is_silent(input, &policy->standbys[member_no]);
 }
 
 /* Returns whether the member at this index disconnected so recently that it stays in the set. */
 static bool
-may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
+may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member_no)
 {
-	const PgraftSyncStandby *standby = &policy->standbys[place];
+	const PgraftSyncStandby *standby = &policy->standbys[member_no];
 
-	return input->links[place].confirmed == 0 && !is_silent(input, standby) &&
+	return input->links[member_no].confirmed == 0 && !is_silent(input, standby) &&
 		standby->absent_for < input->election_timeout;
 }
 
 /* Returns whether the member at this index is in the set and is not the primary. */
 static bool
-is_standby_in(const PgraftHaDocument *document, const PgraftHaSyncSet *set, int place)
+is_standby_in(const PgraftHaDocument *document, const PgraftHaSyncSet *set, int member_no)
 {
-	uint32		id = document->members[place].id;
+	uint32		id = document->members[member_no].id;
 
 	return id != document->primary && pgraft_ha_set_contains(set, id);
 }
@@ -335,16 +335,16 @@ fewest_standbys(const PgraftSyncInput *input)
 
 /* Returns how suitable the member at this index is for the next sync set. */
 static Rank
-rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int place)
+rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member_no)
 {
 	const PgraftHaDocument *document = input->document;
-	const PgraftSyncStandby *standby = &policy->standbys[place];
-	PgraftHaSyncEligibility eligibility = pgraft_ha_sync_eligibility(document, &document->members[place]);
+	const PgraftSyncStandby *standby = &policy->standbys[member_no];
+	PgraftHaSyncEligibility eligibility = pgraft_ha_sync_eligibility(document, &document->members[member_no]);
 
 	if (standby->id == document->primary || eligibility == PGRAFT_HA_SYNC_INELIGIBLE ||
-		!confirms(policy, input, place))
+		!confirms(policy, input, member_no))
 		return RANK_NONE;
-	if (!is_standby_in(document, awaited_set(document), place))
+	if (!is_standby_in(document, awaited_set(document), member_no))
 	{
 		if (standby->confirmed + JOIN_LAG < input->flushed)
 			return fewest_standbys(input) > 0 ? RANK_LAST_RESORT : RANK_NONE;
@@ -418,7 +418,7 @@ continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSy
 	}
 	if (can_confirm(policy, input, &document->next_sync) || !choose_set(policy, input, &next))
 		return;
-	if (document->format_version < PGRAFT_SINCE_TIMEOUTS && !choose_detour(policy, input, &next))
+	if (document->format_version < PGRAFT_SINCE_TIMEOUTS && !choose_interim_set(policy, input, &next))
 		return;
 	propose_set(policy, input, &next, actions);
 }
@@ -429,7 +429,7 @@ continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSy
  * possible.
  */
 static bool
-choose_detour(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftHaSyncSet *next)
+choose_interim_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftHaSyncSet *next)
 {
 	const PgraftHaDocument *document = input->document;
 

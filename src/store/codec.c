@@ -49,8 +49,8 @@ typedef struct Form
 	const char *name;
 	bool		has_number;
 	bool		makes_lease;	/* has ttl and role */
-	uint32		least_items;
-	uint32		most_items;
+	uint32		min_items;
+	uint32		max_items;
 	uint32		flags;			/* of its item; 0 = any */
 } Form;
 
@@ -149,7 +149,7 @@ pgraft_store_decode(const unsigned char *data, size_t length, PgraftStoreCommand
 		form->makes_lease != (command->ttl > 0) || command->ttl > PGRAFT_LEASE_MAX_TTL ||
 		(!form->has_number && command->number != 0) ||
 		(command->kind != PGRAFT_STORE_EXPIRE && command->renewal != 0) ||
-		command->n_items < form->least_items || command->n_items > form->most_items)
+		command->n_items < form->min_items || command->n_items > form->max_items)
 		return false;
 	for (i = 0; i < command->n_items; i++)
 		if (!take_item(&rest, &items[i]) || !item_is_valid(&items[i], form))

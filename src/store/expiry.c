@@ -39,8 +39,8 @@ typedef struct PgraftTimer
 static uint32 *find_link(const PgraftExpiry *expiry, uint64 lease);
 static bool grow(PgraftExpiry *expiry);
 static raft_time deadline_at(const PgraftExpiry *expiry, uint32 in_heap);
-static void put_in_heap(PgraftExpiry *expiry, uint32 in_heap, uint32 place);
-static void settle(PgraftExpiry *expiry, uint32 in_heap);
+static void put_in_heap(PgraftExpiry *expiry, uint32 in_heap, uint32 slot);
+static void restore_heap_order(PgraftExpiry *expiry, uint32 in_heap);
 
 /* Returns the hash link that refers to the lease's timer, or the NONE link at the end of its bucket. */
 static uint32 *
@@ -93,18 +93,18 @@ deadline_at(const PgraftExpiry *expiry, uint32 in_heap)
 
 /* Stores a timer's index at a heap position, and records that position in the timer. */
 static void
-put_in_heap(PgraftExpiry *expiry, uint32 in_heap, uint32 place)
+put_in_heap(PgraftExpiry *expiry, uint32 in_heap, uint32 slot)
 {
-	expiry->heap[in_heap] = place;
-	expiry->timers[place].in_heap = in_heap;
+	expiry->heap[in_heap] = slot;
+	expiry->timers[slot].in_heap = in_heap;
 }
 
 /* Restores the heap order by moving the timer at this position up or down. */
 static void
-settle(PgraftExpiry *expiry, uint32 in_heap)
+restore_heap_order(PgraftExpiry *expiry, uint32 in_heap)
 {
-	uint32		place = expiry->heap[in_heap];
-	raft_time	deadline = expiry->timers[place].deadline;
+	uint32		slot = expiry->heap[in_heap];
+	raft_time	deadline = expiry->timers[slot].deadline;
 
 	while (in_heap > 0 && deadline_at(expiry, (in_heap - 1) / 2) > deadline)
 	{
@@ -122,7 +122,7 @@ settle(PgraftExpiry *expiry, uint32 in_heap)
 		put_in_heap(expiry, in_heap, expiry->heap[child]);
 		in_heap = child;
 	}
-	put_in_heap(expiry, in_heap, place);
+	put_in_heap(expiry, in_heap, slot);
 }
 
 raft_time
@@ -146,7 +146,7 @@ pgraft_expiry_count(PgraftExpiry *expiry, const PgraftLease *lease, raft_time no
 
 	/* the current millisecond may be almost over */
 	timer->deadline = now + lease->ttl + 1;
-	settle(expiry, timer->in_heap);
+	restore_heap_order(expiry, timer->in_heap);
 	return timer->deadline;
 }
 
@@ -154,7 +154,7 @@ void
 pgraft_expiry_forget(PgraftExpiry *expiry, uint64 lease)
 {
 	uint32	   *link;
-	uint32		place;
+	uint32		slot;
 	uint32		last;
 
 	if (lease == 0)
@@ -164,21 +164,21 @@ pgraft_expiry_forget(PgraftExpiry *expiry, uint64 lease)
 	}
 	if (expiry->n_timers == 0 || *(link = find_link(expiry, lease)) == NONE)
 		return;
-	place = *link;
-	*link = expiry->timers[place].next;
+	slot = *link;
+	*link = expiry->timers[slot].next;
 	last = --expiry->n_timers;
-	if (expiry->timers[place].in_heap != last)
+	if (expiry->timers[slot].in_heap != last)
 	{
-		put_in_heap(expiry, expiry->timers[place].in_heap, expiry->heap[last]);
-		settle(expiry, expiry->timers[place].in_heap);
+		put_in_heap(expiry, expiry->timers[slot].in_heap, expiry->heap[last]);
+		restore_heap_order(expiry, expiry->timers[slot].in_heap);
 	}
 
 	/* the last timer fills the gap */
-	if (place != last)
+	if (slot != last)
 	{
-		*find_link(expiry, expiry->timers[last].lease) = place;
-		expiry->timers[place] = expiry->timers[last];
-		expiry->heap[expiry->timers[place].in_heap] = place;
+		*find_link(expiry, expiry->timers[last].lease) = slot;
+		expiry->timers[slot] = expiry->timers[last];
+		expiry->heap[expiry->timers[slot].in_heap] = slot;
 	}
 }
 
@@ -202,7 +202,7 @@ pgraft_expiry_next(PgraftExpiry *expiry, const struct raft_status *status, raft_
 	command->number = timer->lease;
 	command->renewal = timer->renewal;
 	timer->deadline = now + RETRY_MS;
-	settle(expiry, 0);
+	restore_heap_order(expiry, 0);
 	return true;
 }
 

@@ -25,12 +25,12 @@ typedef struct Findings
 } Findings;
 
 static int	check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
-						  uint64 *place);
+						  uint64 *item_no);
 static int	check_change(const PgraftStore *store, uint64 fence, const PgraftItem *item,
 						 const PgraftKvRecord *old);
 static bool conditions_hold(const PgraftStore *store, const PgraftItem *item, const PgraftKvRecord *old);
-static bool leases_take_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
-							 uint64 *place);
+static bool leases_accept_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings,
+							   uint64 *item_no);
 static uint64 change_key(PgraftStore *store, const PgraftItem *item, PgraftStoreResult *result);
 
 void
@@ -60,7 +60,7 @@ pgraft_store_write(PgraftStore *store, const PgraftStoreCommand *command, Pgraft
  * is the reason for a failure, also returns its index through the last argument.
  */
 static int
-check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *place)
+check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *item_no)
 {
 	uint32		failed = command->n_items;
 	uint32		i;
@@ -77,7 +77,7 @@ check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *f
 
 		if (status != PGRAFT_STORE_DONE)
 		{
-			*place = i;
+			*item_no = i;
 			return status;
 		}
 		if (i < failed && !conditions_hold(store, item, old))
@@ -88,10 +88,11 @@ check_command(PgraftStore *store, const PgraftStoreCommand *command, Findings *f
 	}
 	if (failed < command->n_items)
 	{
-		*place = failed;
+		*item_no = failed;
 		return PGRAFT_STORE_FAILED;
 	}
-	return leases_take_keys(store, command, findings, place) ? PGRAFT_STORE_DONE : PGRAFT_STORE_LEASE_FULL;
+	return leases_accept_keys(store, command, findings, item_no) ? PGRAFT_STORE_DONE :
+		PGRAFT_STORE_LEASE_FULL;
 }
 
 /*
@@ -126,7 +127,7 @@ conditions_hold(const PgraftStore *store, const PgraftItem *item, const PgraftKv
  * its first item through the last argument.  Clears findings->joins as it goes.
  */
 static bool
-leases_take_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *place)
+leases_accept_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings *findings, uint64 *item_no)
 {
 	uint32		i;
 
@@ -146,7 +147,7 @@ leases_take_keys(PgraftStore *store, const PgraftStoreCommand *command, Findings
 		}
 		if (!pgraft_store_lease_takes(store, command->items[i].lease, more))
 		{
-			*place = i;
+			*item_no = i;
 			return false;
 		}
 	}
