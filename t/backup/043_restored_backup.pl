@@ -90,7 +90,7 @@ sub standby_restored
 	$cluster->start_node($away);
 	$cluster->wait_until('the restored server says that it is older',
 		sub { slurp_file($cluster->node($restored)->logfile, $logged) =~ /the data of this server is older than the WAL that it has confirmed.*HINT:  "pgraftctl rejoin/s });
-	pass('a standby whose data was replaced by an old backup reports that');
+	pass('a standby whose data was replaced with an old backup reports the missing WAL');
 	$cluster->wait_until('the other has reported',
 		sub { ($cluster->ask($away, "SELECT h.phase <> 'steady' AND m.reported FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m WHERE m.node_id = $away") // '') eq 't' });
 	is($cluster->query($away, "SELECT phase, (SELECT reported FROM pgraft_ha_member_list() WHERE node_id = $restored) FROM pg_stat_pgraft_ha"),
@@ -99,7 +99,7 @@ sub standby_restored
 	isnt($cluster->wait_primary, $restored, 'there is a primary when the server with all data returns');
 	is($cluster->follows_or_rewound($restored), 'reclone', 'the restored standby is cloned');
 	$cluster->wait_stable(repair => 1);
-	is($cluster->query($_, "SELECT count(*) FROM writes WHERE name = 'confirmed'"), 1, "server $_ has what was confirmed")
+	is($cluster->query($_, "SELECT count(*) FROM writes WHERE name = 'confirmed'"), 1, "server $_ has the confirmed row")
 	  for $cluster->wait_primary, $restored;
 	return;
 }
@@ -129,11 +129,11 @@ sub all_restored
 	$cluster->start_node($_) for $cluster->ids;
 	$cluster->wait_until('all say that they are older',
 		sub { return !grep { slurp_file($cluster->node($_)->logfile, $logged{$_}) !~ /the data of this server is older.*pgraft_failover\($_, true\)/s } $cluster->ids });
-	pass('if all servers were restored, all report that and name the next step');
+	pass('if all servers were restored, each reports the missing WAL and names the next step');
 	$cluster->wait_phase($_, $epoch, 'sealing') for 1, 2;
 	is($cluster->query(1, 'SELECT count(*) FROM pgraft_ha_member_list() WHERE reported'), 0, 'no restored server is counted');
 
-	is($cluster->query(2, 'SELECT pgraft_failover(2, true)'), 2, 'an operator accepts what is lost');
+	is($cluster->query(2, 'SELECT pgraft_failover(2, true)'), 2, 'an operator can accept the loss of data after all servers were restored');
 	is($cluster->wait_primary, 2, 'the server that the operator chose is the primary');
 	is($cluster->query(2, "SELECT string_agg(name, ' ') FROM writes"), 'before', 'the new primary has the data of the backup');
 	$cluster->wait_stable(repair => 1);

@@ -27,7 +27,7 @@ $cluster->form;
 
 not_set_up();
 is_complete('after a failover with WAL that was not archived');
-is_complete('and after a second one');
+is_complete('after a second failover');
 full();
 already_there();
 ends_of_others();
@@ -181,7 +181,8 @@ sub already_there
 	# without restore_command nobody can tell what the archive has
 	my $data = $cluster->node($new)->data_dir;
 	$cluster->wait_until('the refused segment is kept', sub { grep { /$names[0]$/ } glob("$data.pgraft/archive_refused/*") });
-	$cluster->eventually_is($new, "SELECT count(*) > 0 FROM pgraft_health WHERE code = 'archive_refused'", 't', 'pgraft_health warns of it');
+	$cluster->eventually_is($new, "SELECT count(*) > 0 FROM pgraft_health WHERE code = 'archive_refused'", 't',
+		'pgraft_health warns of a file that the archive refuses');
 	$cluster->start_node($old);
 	$cluster->wait_stable(repair => 1);
 	$cluster->wait_until('the new primary has archived all finished segments',

@@ -36,7 +36,7 @@ sub survivor
 	is($cluster->wait_primary, $left, "the $role is the primary");
 	my ($ok, undef, $error) = $cluster->try_query($left, 'INSERT INTO kept VALUES (2)', 10);
 	ok($ok, "the $role: a commit waits for no standby") or diag($error);
-	is($cluster->query($left, 'SELECT sum(a) FROM kept'), 3, "the $role: the data is there");
+	is($cluster->query($left, 'SELECT sum(a) FROM kept'), 3, "the $role has its data after recover");
 	is($cluster->query($left, 'SHOW synchronous_standby_names'), '', "the $role: synchronous_standby_names is empty");
 	$cluster->node($left)->stop('fast');
 	$cluster->start_node($left);
@@ -49,7 +49,7 @@ sub survivor
 	my ($source, $other) = map { $cluster->node($_) } $left, $lost;
 	command_fails_like([ 'pgraftctl', 'join', '-D', $other->data_dir, '--node-id', $lost, '--port', $cluster->port($lost),
 		'--pg-port', $other->port, '--socket-directory', $other->host, '--from', 'host=' . $source->host . ' port=' . $source->port ],
-		qr/belongs to a member of another cluster.*hint: .*empty/s, "the $role: nobody starts the cluster that was before");
+		qr/belongs to a member of another cluster.*hint: .*empty/s, "the $role: no member restarts the former cluster");
 	$source->stop('immediate');
 	return;
 }

@@ -54,14 +54,14 @@ sub old_members_return
 	# this one knows two addresses of the survivor
 	$cluster->node(3)->append_conf('postgresql.conf', "pgraft.initial_cluster = '$places'");
 	$cluster->start_node($_) for 1, 3;
-	$cluster->eventually_is($_, $stopped, 'critical', "old member $_ stops, and says why") for 1, 3;
+	$cluster->eventually_is($_, $stopped, 'critical', "old member $_ stops, and health reports it as critical") for 1, 3;
 	unlike(slurp_file($cluster->node($_)->logfile, $logged{$_}), qr/became leader|follows leader/, "old member $_ never had a leader") for 1, 3;
 	ok(!($cluster->try_query($_, 'INSERT INTO kept VALUES (10)', 10))[0], "old member $_ accepts no write") for 1, 3;
 	ok(($cluster->try_query(2, 'INSERT INTO kept VALUES (100)', 10))[0], 'the new cluster is undisturbed');
 
 	$cluster->kill_all($_) for 1, 2, 3;
 	$cluster->start_node($_) for 1, 3;
-	$cluster->eventually_is($_, $stopped, 'critical', "old member $_ remembers it while the new cluster is down") for 1, 3;
+	$cluster->eventually_is($_, $stopped, 'critical', "old member $_ remembers that it was replaced while the new cluster is down") for 1, 3;
 	$cluster->wait_until('the old member answers load balancers', sub { $cluster->status_of(1, '/liveness') == 200 });
 	is($cluster->status_of(1, '/replica'), 503, 'load balancers send no readers to an old member');
 	is($cluster->metric(1, 'pgraft_consensus_running'), 0, 'the metric of the alert says that an old member has stopped');
@@ -76,10 +76,10 @@ sub operator_takes_it_back
 	{
 		my ($command) = slurp_file($cluster->node($id)->logfile) =~ /HINT: .* run: (pgraftctl accept .*)/;
 
-		command_fails_like([ 'sh', '-c', $command ], qr/--yes/, "accept of member $id asks first");
+		command_fails_like([ 'sh', '-c', $command ], qr/--yes/, "accept of member $id asks for confirmation");
 		command_ok([ 'sh', '-c', "$command --yes" ], "the command in the log of member $id works");
 	}
-	is($cluster->query($cluster->wait_primary, 'SELECT sum(a) FROM kept'), 3, 'the old cluster goes on with its data');
+	is($cluster->query($cluster->wait_primary, 'SELECT sum(a) FROM kept'), 3, 'the old cluster continues with its data');
 	return;
 }
 
@@ -95,7 +95,7 @@ sub working_cluster_goes_on
 	$cluster->eventually_is($_, "SELECT DISTINCT status FROM pgraft_health WHERE check_name = 'cluster identity'", 'critical', "member $_ reports the other cluster") for 1, 3;
 	$cluster->query($standby, "SELECT pgraft_switchover($standby)");
 	$cluster->wait_until('the new primary leads', sub { $cluster->ask($standby, "SELECT pgraft_transfer_leadership($standby)") });
-	is($cluster->query($standby, $stopped), '', 'a cluster that has worked meanwhile goes on, and can elect');
+	is($cluster->query($standby, $stopped), '', 'a cluster that has worked meanwhile continues, and can elect a leader');
 	return;
 }
 

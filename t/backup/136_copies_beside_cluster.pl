@@ -96,7 +96,7 @@ sub backup_with_target
 	accepts_writes('look', 'after its recovery');
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{look}, '-l', "$data{look}.log");
 	accepts_writes('look', 'after a restart');
-	like(slurp_file("$data{look}.log"), qr/data is a copy of member 1\n.*port $port{'1'}\./, 'the log says that this server is no member');
+	like(slurp_file("$data{look}.log"), qr/data is a copy of member 1\n.*port $port{'1'}\./, 'the log says that this server is not a member');
 	return;
 }
 

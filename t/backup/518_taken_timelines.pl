@@ -90,7 +90,7 @@ sub switchover
 	is(timeline(), $taken + 1, 'a switchover skips the timelines of the archive, and both standbys follow');
 	archive_row(1);
 	is(slurp_file(history($archive, $taken)), "$own\t" . FOREIGN, 'the history file of a skipped timeline is not overwritten');
-	$cluster->eventually_is($primary, "SELECT status FROM pgraft_health WHERE check_name = 'archive'", 'ok', 'the warning ends');
+	$cluster->eventually_is($primary, "SELECT status FROM pgraft_health WHERE check_name = 'archive'", 'ok', 'the warning about the archive ends');
 	return;
 }
 

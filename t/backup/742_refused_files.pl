@@ -89,11 +89,11 @@ sub manual_command
 	$command =~ s{%p}{$area/segment}g;
 	append_to_file("$area/segment", 'x' x 100_000);
 	isnt(system('sh', '-c', "ulimit -c 0; ulimit -f 8; $command"), 0, "the manual's command fails if cp is killed");
-	ok(!-e "$area/archived", 'it leaves no part of the file under its name');
-	is(system('sh', '-c', $command), 0, "it accepts the file $_") for 'then', 'once more';
+	ok(!-e "$area/archived", 'the killed archive command leaves no partial file under the final name');
+	is(system('sh', '-c', $command), 0, "the manual's archive command accepts the file $_") for 'then', 'once more';
 	append_to_file("$area/segment", 'y');
-	isnt(system('sh', '-c', $command), 0, 'it refuses other contents');
-	is(-s "$area/archived", 100_000, 'it overwrites nothing');
+	isnt(system('sh', '-c', $command), 0, "the manual's archive command refuses a file with other contents");
+	is(-s "$area/archived", 100_000, "the manual's archive command overwrites nothing");
 	return;
 }
 
@@ -119,7 +119,7 @@ sub without_restore_command
 	my $later = finish_segment();
 	$cluster->eventually_is($old, "SELECT last_archived_wal >= '$later' FROM pg_stat_archiver", 't', 'later segments are archived');
 	ok(is_complete($old, $later), 'the archive has the later segment');
-	warns('t', 'health warns');
+	warns('t', 'health warns of a refused segment');
 
 	my ($new) = grep { $_ != $old } $cluster->ids;
 	$primary = $cluster->query($new, "SELECT pgraft_switchover($new)");
@@ -138,11 +138,11 @@ sub without_restore_command
 	$cluster->start($old);
 	$cluster->wait_stable(primary => $primary);
 	command_checks_all([ 'pgraftctl', 'archive', 'retry', '-D', data($old) ], 1, [qr/^$name: archive_command fails/m],
-		[qr/hint: .*archive discard -D/], 'retry while the archive has the part');
+		[qr/hint: .*archive discard -D/], 'archive retry fails while the archive has the partial segment');
 	unlink("$archive/$name") or die "could not remove the part: $!";
-	command_like([ 'pgraftctl', 'archive', 'retry', '-D', data($old) ], qr/^$name: archived/m, 'retry on a standby');
+	command_like([ 'pgraftctl', 'archive', 'retry', '-D', data($old) ], qr/^$name: archived/m, 'archive retry on a standby archives the kept copy');
 	ok(is_complete($old, $name), 'the archive has the whole segment');
-	warns('f', 'the warning ends');
+	warns('f', 'the warning ends when the kept copy is archived');
 	return;
 }
 
@@ -173,7 +173,7 @@ sub with_library
 	configure('archive_library', 'basic_archive', "archive_command = ''\nrestore_command = ''\nbasic_archive.archive_directory = '$archive'\n");
 	my $name = refuse_segment();
 	is(copies($primary), $name, 'a copy is kept of a segment that a library refuses');
-	warns('t', 'health warns of it');
+	warns('t', 'health warns of a segment that a library refuses');
 	command_like([ 'pgraftctl', 'archive', 'discard', '--yes', '-D', data($primary) ], qr/^$name$/m, 'discard names the copy');
 	warns('f', 'discard ends the warning');
 	return;

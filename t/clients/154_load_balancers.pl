@@ -65,7 +65,7 @@ sub start_haproxy
 	$conf =~ s/\*:5001/127.0.0.1:$port{read}/;
 	append_to_file("$area/$name.cfg", $conf);
 	my $said = '';
-	ok(IPC::Run::run([ 'haproxy', '-c', '-f', "$area/$name.cfg" ], '>&', \$said), "$name: HAProxy likes its configuration") or diag($said);
+	ok(IPC::Run::run([ 'haproxy', '-c', '-f', "$area/$name.cfg" ], '>&', \$said), "$name: HAProxy accepts its configuration") or diag($said);
 	push @balancers, IPC::Run::start([ 'haproxy', '-db', '-f', "$area/$name.cfg" ], '>&', "$area/$name.log");
 	return;
 }
@@ -136,7 +136,7 @@ sub routes
 	}
 	pass('each way to write leads to the primary');
 	$cluster->wait_until('readers are spread', sub { $seen{ ask_port($port{read}, $which) // 0 } = 1; return keys %seen >= 3 }, 20);
-	pass('readers get to all members');
+	pass('readers reach all members');
 	return;
 }
 
@@ -173,12 +173,12 @@ sub interrupted
 	}
 	note(sprintf('%s: longest time without a commit: direct %.2f s, HAProxy %.2f s, PgBouncer and HAProxy %.2f s',
 		$what, @longest{qw(direct write pool)}));
-	cmp_ok($longest{write}, '<', $longest{direct} + LONGER, "$what, by HAProxy: little longer than without");
+	cmp_ok($longest{write}, '<', $longest{direct} + LONGER, "$what: the outage through HAProxy is little longer than without it");
 
 	# as the manual says, PgBouncer waits for its timeout after a handshake that the old primary has cut
 	my ($timeout) = $pgbouncer =~ /^server_connect_timeout = (\d+)$/m;
 	$longest{pool} -= $timeout if slurp_file("$area/pgbouncer.log", $logged) =~ /TLS handshake error/;
-	cmp_ok($longest{pool}, '<', $longest{direct} + LONGER, "$what, by PgBouncer and HAProxy: the same");
+	cmp_ok($longest{pool}, '<', $longest{direct} + LONGER, "$what: the outage through PgBouncer and HAProxy is little longer than without them");
 	$cluster->start_node($old) if !defined $cluster->node($old)->{_pid};
 	$cluster->check_same_rows($what, map { $_->record } values %writer);
 	return;

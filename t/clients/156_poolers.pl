@@ -193,7 +193,7 @@ sub passwords
 	my ($status, $said, $errors) = $cluster->node($primary)->psql('postgres', "ALTER SYSTEM SET pgraft.poolers = 'host=127.0.0.1 password=secret'");
 
 	like($errors, qr/A password does not belong here.*\.pgpass/s, 'a password in the setting is refused');
-	unlike($errors, qr/secret/, 'and not shown');
+	unlike($errors, qr/secret/, 'the refusal does not show the password');
 	wait_health('warning', qr/Member 1 is not allowed to pause 1 of the poolers.*member 2 .*member 3 /);
 	like(log_of($primary), qr/pooler "127\.0\.0\.1:$port{pool}" refuses/, 'the server log names the pooler');
 	PgraftPoolers::write_password($area, PgraftPoolers::PASSWORD);
@@ -218,7 +218,7 @@ sub switchovers
 			$done++;
 			$bench->pump_nb;
 		}
-		ok($bench->finish, 'pgbench ends well') or diag($said);
+		ok($bench->finish, 'pgbench succeeds during a switchover') or diag($said);
 		unlike($said, qr/aborted|number of failed transactions: [1-9]/, 'no transaction fails in a switchover');
 	}
 	push @latencies, map { (split)[2] / 1e6 } split /\n/, slurp_file($_) for glob("$area/bench.*");
@@ -258,7 +258,7 @@ sub frozen
 	like(log_of($primary, $size), qr/although connection poolers have not paused within|pooler "127\.0\.0\.1:$port{pool}" does not answer/,
 		'the primary notices that a pooler is frozen');
 	$cluster->wait_writes($_, 10) for @writers;
-	pass('its clients go on once it does');
+	pass('the clients of a frozen pooler continue when it resumes');
 	$_->stop for @writers;
 	wait_health('ok', qr/No member/);
 	return;
@@ -326,7 +326,7 @@ sub killed_during_login
 	$cluster->thaw($_) for @others;
 	my $port = $cluster->node($cluster->wait_primary(not => $old))->port;
 	ok($early->heard(qr/^port $port$/m, 60), 'a transaction that was waiting runs on the new primary') or diag($early->{out});
-	is_deeply([ failures(start_writers('login')) ], [ (0) x WRITERS ], 'and no later one fails');
+	is_deeply([ failures(start_writers('login')) ], [ (0) x WRITERS ], 'no later transaction fails after the primary died during a login');
 	$_->end for $early, $late;
 	$cluster->start_node($old);
 	$cluster->wait_stable(repair => 1);
@@ -365,8 +365,8 @@ sub given_up
 	$cluster->wait_paused('drained', $primary);
 	$cluster->query($other, "SELECT pgraft_remove_node($target)");
 	$cluster->wait_writes($_, 10) for @writers;
-	is($cluster->wait_primary, $primary, 'a switchover is given up after the poolers have paused');
-	is_deeply([ failures(@writers) ], [ (0) x WRITERS ], 'no statement fails then');
+	is($cluster->wait_primary, $primary, 'a switchover is aborted after the poolers have paused');
+	is_deeply([ failures(@writers) ], [ (0) x WRITERS ], 'no statement fails in a switchover that is aborted');
 	$session->end;
 	return;
 }

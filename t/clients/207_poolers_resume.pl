@@ -84,7 +84,7 @@ sub wait_reached
 	set_poolers($id, conninfo('own'));
 	health_is(qr/^warning: Member $id reaches fewer than the 3 pooler processes[^;]*$/, "pgraft_health says that member $id lacks processes");
 	set_poolers($id, conninfo('shared'));
-	health_is(qr/^ok/, 'and then that it has all');
+	health_is(qr/^ok/, 'pgraft_health is ok once the member knows all processes of the pooler');
 	return;
 }
 
@@ -117,7 +117,7 @@ sub several_processes
 	is(paused(), "@shared", 'all processes on one port pause');
 	$cluster->pause_at(1);
 	$cluster->wait_primary(not => 1);
-	eventually(\&paused, '', 'and all of them resume');
+	eventually(\&paused, '', 'all processes on one port resume');
 	$session->end;
 	return;
 }
@@ -132,24 +132,25 @@ sub other_poolers
 	set_poolers(2, '');
 	$cluster->pause_at(2);
 	$cluster->wait_primary(not => 2);
-	eventually(\&paused, '', 'the old primary resumes it, although it has restarted without poolers');
-	eventually(sub { -e $cluster->node(2)->data_dir . '.pgraft/paused_poolers' ? 'there' : 'gone' }, 'gone', 'it then forgets the pooler');
+	eventually(\&paused, '', 'the old primary resumes its pooler, although it has restarted without poolers');
+	eventually(sub { -e $cluster->node(2)->data_dir . '.pgraft/paused_poolers' ? 'there' : 'gone' }, 'gone',
+		'the old primary forgets a pooler after it has resumed it');
 	$session->end;
 	return;
 }
 
 sub successor_has_none
 {
-	health_is(qr/^warning: Member 2 has no "pgraft.poolers"[^;]*$/, 'one member has no poolers');
+	health_is(qr/^warning: Member 2 has no "pgraft.poolers"[^;]*$/, 'health warns that one member has no poolers');
 
 	my $session = hold_switchover(1, 3);
 	is(paused(), "@shared", 'the poolers pause for a switchover to a member that knows them');
 	$cluster->node(3)->append_conf('postgresql.conf', "pgraft.primary_candidate = off\npgraft.poolers = ''\n");
 	$cluster->node(3)->reload;
-	$cluster->eventually_is(3, 'SHOW pgraft.poolers', '', 'no other member names them any more');
+	$cluster->eventually_is(3, 'SHOW pgraft.poolers', '', 'no other member names the paused poolers any more');
 	$cluster->kill_all(1);
 	$cluster->wait_primary(not => 1);
-	eventually(\&paused, '', 'they resume after the death of the primary');
+	eventually(\&paused, '', 'the poolers resume after the death of the primary');
 	$session->end;
 	return;
 }

@@ -126,20 +126,21 @@ sub cluster_is_down
 	my $client = IPC::Run::start([ 'psql', '-XAtw', '-d', $proxy->connection('write', $shop), '-c', 'SELECT current_user' ],
 		'<', \'', '>&', \$out, IPC::Run::timeout(60));
 	eventually(sub { $proxy->console('SHOW CLIENTS') }, qr/\|postgres\|(none\|)?waiting\|/, 'a client waits while the cluster is down');
-	eventually(sub { $proxy->metric('waiting_clients', 'port="primary"') }, 1, 'the metrics count it');
-	eventually(sub { $proxy->metric('longest_wait_seconds', 'port="primary"') > 0 }, 1, 'and show its wait');
-	is($proxy->get('/readiness')->{status}, 503, 'the proxy is not ready');
-	is($proxy->get('/liveness')->{status}, 200, 'but it is alive');
+	eventually(sub { $proxy->metric('waiting_clients', 'port="primary"') }, 1, "the proxy's metrics count a waiting client");
+	eventually(sub { $proxy->metric('longest_wait_seconds', 'port="primary"') > 0 }, 1, "the proxy's metrics show how long a client has waited");
+	is($proxy->get('/readiness')->{status}, 503, 'the proxy is not ready while the cluster is down');
+	is($proxy->get('/liveness')->{status}, 200, 'the proxy is alive while the cluster is down');
 	$cluster->pause_at(1, 'promote');
 	$cluster->start(1);
 	$proxy->wait_for_roles($cluster, 1);
 	$cluster->pause_at(1);
 	$client->finish;
 	is($out, "shop\n", 'the client is served when the cluster is up');
-	eventually(sub { $proxy->get('/readiness')->{status} }, 200, 'and the proxy is ready');
-	eventually(sub { $proxy->console('SHOW DATABASES') }, qr/^small\|.*\|7\|/m, 'it applies a connection limit that it has read before the promotion');
+	eventually(sub { $proxy->get('/readiness')->{status} }, 200, 'the proxy is ready when the cluster is up');
+	eventually(sub { $proxy->console('SHOW DATABASES') }, qr/^small\|.*\|7\|/m,
+		'the proxy applies a connection limit that it has read before the promotion');
 	is(psql($proxy->connection('read', $shop)), 'shop', 'without a standby, readers use the primary');
-	refused([ 'proxy', '--from', "$from password=x", '--directory', $own ], 1, qr/another proxy uses/, 'the same directory');
+	refused([ 'proxy', '--from', "$from password=x", '--directory', $own ], 1, qr/another proxy uses/, 'a second proxy with the same directory');
 	return;
 }
 
@@ -148,8 +149,9 @@ sub encryption
 	my $root = "$tls/ca.crt" =~ s/'/\\'/gr;
 
 	is(through("$shop sslmode=verify-full sslrootcert='$root'", 'SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()'),
-		't', 'a client verifies the proxy, and the proxy encrypts, too');
-	eventually(sub { $cluster->query(1, 'SELECT name FROM pg_stat_pgraft_proxies') }, 'one-of-many', 'its name need not be that of its certificate');
+		't', 'a client verifies the proxy, and the proxy encrypts its connection to the server');
+	eventually(sub { $cluster->query(1, 'SELECT name FROM pg_stat_pgraft_proxies') }, 'one-of-many',
+		'the name of a proxy need not be that of its certificate');
 	like(through("$shop sslmode=disable"), qr/SSL required/, 'a client without TLS is refused');
 	like($proxy->console('SHOW CONFIG'), qr/^server_tls_sslmode\|verify-ca\|/m, 'PgBouncer verifies the server');
 	like($proxy->console('SHOW CONFIG'), qr/^client_tls_ca_file\|[^|]/m, "PgBouncer does not need the system's CA file");
@@ -174,16 +176,16 @@ sub lookup
 	like(through('user=boss password=one'), qr/no such user/, 'a superuser is refused');
 	like(through($own_login), qr/login rejected/, "the proxy's own role is refused");
 	like(through("$shop dbname=pgbouncer"), qr/FATAL/, 'the console is closed to clients');
-	like(through('user=pgbouncer password=one dbname=pgbouncer', 'SHOW VERSION'), qr/FATAL/, 'also under its own name');
+	like(through('user=pgbouncer password=one dbname=pgbouncer', 'SHOW VERSION'), qr/FATAL/, 'the console is closed to the user pgbouncer');
 	is( psql($as_proxy, "SELECT string_agg(rolname, ',' ORDER BY rolname) FROM pg_roles"
 			  . " WHERE set_config('pgraft.scram_verifier', rolname, true) <> ''"),
 		q{a'b"c,} . ROLE . ',shop',
 		'the lookup has no verifier of a role that is privileged, expired, locked, or without SCRAM');
-	is(psql($as_proxy, sprintf $ask, 'shop'), 'SCRAM-SHA-256', 'the proxy sees a verifier');
-	is(through($shop, sprintf $ask, 'shop'), '', 'another role sees none');
+	is(psql($as_proxy, sprintf $ask, 'shop'), 'SCRAM-SHA-256', "the proxy's role can read a SCRAM verifier");
+	is(through($shop, sprintf $ask, 'shop'), '', 'another role cannot read a SCRAM verifier');
 	$cluster->query(1, 'CREATE FUNCTION public.setting(text) RETURNS text SECURITY DEFINER RETURN current_setting($1)');
 	is(through($shop, "SELECT public.setting('pgraft.scram_verifier') FROM set_config('pgraft.scram_verifier', 'shop', true)"),
-		'', 'nor through a function of a superuser');
+		'', 'another role cannot read a SCRAM verifier through a function of a superuser');
 
 	$cluster->query(1, 'ALTER ROLE pgraft_proxy RESET pgraft.trusted_proxy');
 	is(psql($as_proxy, sprintf $ask, 'shop'), '', 'the name pgraft_proxy alone gives no verifier');
@@ -191,10 +193,10 @@ sub lookup
 		'only a superuser can trust a role');
 	$cluster->query(1, 'CREATE DATABASE second');
 	like(psql($cluster->connection(1) . ' dbname=second', 'CREATE EXTENSION pgraft'), qr/WARNING: .*already in use/,
-		'the extension warns of a role of that name that is in use');
-	is(psql($as_proxy, sprintf $ask, 'shop'), '', 'and does not trust it');
+		"the extension warns of an existing role that has the proxy's name");
+	is(psql($as_proxy, sprintf $ask, 'shop'), '', "the extension does not trust an existing role that has the proxy's name");
 	$cluster->query(1, 'ALTER ROLE pgraft_proxy SET pgraft.trusted_proxy = true');
-	is(psql($as_proxy, sprintf $ask, 'shop'), 'SCRAM-SHA-256', 'until a superuser does');
+	is(psql($as_proxy, sprintf $ask, 'shop'), 'SCRAM-SHA-256', 'an existing role can read verifiers once a superuser trusts it');
 	return;
 }
 
@@ -208,13 +210,13 @@ sub changed_roles
 			'GRANT CONNECT ON DATABASE postgres TO PUBLIC' ])
 	{
 		$cluster->query(1, $change->[0]);
-		like(through($shop), qr/no such user|authentication failed/, "refused after $change->[0]");
+		like(through($shop), qr/no such user|authentication failed/, "a client is refused after $change->[0]");
 		$cluster->query(1, $change->[1]);
 	}
 	$cluster->query(1, "ALTER ROLE shop PASSWORD 'two'");
 	like(through($shop), qr/authentication failed/, 'an old password is refused');
 	$shop = 'user=shop password=two';
-	is(through($shop), 'shop', 'and the new one works at once');
+	is(through($shop), 'shop', 'a new password works at once');
 	return;
 }
 
@@ -245,7 +247,7 @@ sub changed_rules
 	$set->('hostssl all shop 127.0.0.0/8 reject', 'a rule of type reject');
 	like(through($shop), qr/pg_hba.conf rejects/, 'a new rule holds, although the pool had a connection');
 	$set->('hostssl all shop 127.0.0.0/8 trust', 'a rule of type trust');
-	eventually(sub { through($shop) }, 'shop', 'the role gets in again');
+	eventually(sub { through($shop) }, 'shop', 'the role can log in again under a rule of type trust');
 	like(through('user=shop password=wrong'), qr/authentication failed/, 'a rule of type trust still needs the password');
 
 	# Only RECONNECT makes a pool forget its last login.  The second reload finds no connection to retire.
@@ -264,13 +266,14 @@ sub databases
 		my $begun = time;
 
 		like(through("$shop dbname='$name'"), qr/database removed|does not exist/, "a client of the missing database $name is turned away");
-		cmp_ok(time - $begun, '<', 10, 'long before its timeout');
+		cmp_ok(time - $begun, '<', 10, 'a client of a missing database is refused long before its timeout');
 	}
-	like($proxy->said, qr/database "no "such"" does not exist/, 'and the log says why');
+	like($proxy->said, qr/database "no "such"" does not exist/, "the proxy's log says that the database does not exist");
 
 	$cluster->node(1)->append_conf('postgresql.conf', 'pre_auth_delay = 1');
 	reload('a delay of logins');
-	like(through("$shop dbname=slow"), qr/database removed|does not exist/, 'also if the server is slow to refuse');
+	like(through("$shop dbname=slow"), qr/database removed|does not exist/,
+		'a client of a missing database is refused also if the server is slow to say so');
 	$cluster->node(1)->append_conf('postgresql.conf', 'pre_auth_delay = 0');
 	reload('its end');
 	return;
@@ -288,12 +291,12 @@ sub closed_database
 	$cluster->query(1, 'ALTER DATABASE closed ALLOW_CONNECTIONS false');
 	$cluster->query(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = 'closed' AND usename <> 'shop'");
 	my $late = IPC::Run::start([ 'psql', '-XAtw', '-d', $connection, '-c', '' ], '<', \'', '>&', \my $out, IPC::Run::timeout(120));
-	eventually(sub { $proxy->said }, qr/"closed" is not currently accepting connections/, 'the lookup for the next one fails');
+	eventually(sub { $proxy->said }, qr/"closed" is not currently accepting connections/, 'the password lookup for a second client fails');
 
 	# by then the proxy has looked at that lookup several times
-	like(through("$shop dbname=$_"), qr/database removed|does not exist/, "a client of $_ is turned away meanwhile") for qw(missing absent);
+	like(through("$shop dbname=$_"), qr/database removed|does not exist/, "a client of $_ is refused while the lookup fails") for qw(missing absent);
 	$session->say("SELECT 'goes ' || 'on'");
-	ok($session->heard(qr/goes on/, 20), 'but the transaction is not ended');
+	ok($session->heard(qr/goes on/, 20), 'a failed lookup does not end an open transaction');
 	$cluster->query(1, 'ALTER DATABASE closed ALLOW_CONNECTIONS true');
 	$late->finish;
 	$session->end;
@@ -309,7 +312,7 @@ sub renewal
 	rename("$directory/front-ca/$_", "$tls/$_") or die "could not move $_: $!" for qw(front.crt front.key);
 	like(through($verified), qr/certificate verify failed/, 'a new certificate is not in use at first');
 	kill('HUP', $proxy->{pid});
-	eventually(sub { through($verified) }, 'shop', 'SIGHUP loads it');
+	eventually(sub { through($verified) }, 'shop', "SIGHUP loads the proxy's new certificate");
 	return;
 }
 
@@ -319,10 +322,10 @@ sub supervision
 
 	kill('KILL', keys %old);
 	eventually(sub { scalar grep { !$old{$_} } $proxy->programs('pgbouncer') }, 2, 'each PgBouncer is started again');
-	eventually(sub { through($shop) }, 'shop', 'and clients get in');
+	eventually(sub { through($shop) }, 'shop', 'clients can log in after PgBouncer was restarted');
 	is($proxy->metric('pgbouncer_restarts_total'), 2, 'the metrics count the restarts');
 	is($proxy->stop, 0, 'SIGTERM ends the proxy with exit code 0');
-	ok(!-e "$own/userlist.txt", 'and its password is gone');
+	ok(!-e "$own/userlist.txt", 'the proxy removes its password file when it ends');
 	return;
 }
 
@@ -337,7 +340,7 @@ sub printed
 		map { ("--$_-port", $proxy->{ports}{$_}) } qw(write read));
 	my $text = (pgraftctl(@print))[1];
 	like($text, qr/^==> \S+haproxy.cfg <==$/m, '--print prints the files');
-	unlike($text, qr/ecret/, 'without the password');
+	unlike($text, qr/ecret/, '--print does not show the password');
 	IPC::Run::run([ 'pgraftctl', @print ], '>', '/dev/full', '2>', \my $error);
 	like(PgraftSystem::exit_code($?) . " $error", qr/^1 .*could not write to standard output/s, '--print fails on a full disk');
 	succeeds([ @print, '--directory', $own ], qr/primary\.ini/, '--print with --directory');

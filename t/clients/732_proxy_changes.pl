@@ -148,22 +148,22 @@ sub readers
 		my $server = value($session, 'inet_server_port()');
 		$sessions{$server} ? $session->end : ($sessions{$server} = $session);
 		return join(' ', sort keys %sessions);
-	}, join(' ', sort @port{ 2, 3 }), 'and are spread over them');
+	}, join(' ', sort @port{ 2, 3 }), 'readers are spread over the standbys');
 	my @sessions = values %sessions;
 
 	$cluster->query(1, "INSERT INTO writes VALUES ('fresh', 1)");
 	for my $session (@sessions)
 	{
 		$session->say('CALL pgraft_wait_replayed()');
-		is(value($session, "count(*) FROM writes WHERE name = 'fresh'"), 1, 'a transaction there can read its writes');
+		is(value($session, "count(*) FROM writes WHERE name = 'fresh'"), 1, 'a transaction through the proxy can read its own writes');
 	}
 	$_->end for @sessions;
 
 	$cluster->query(2, 'SELECT pg_wal_replay_pause()');
 	$cluster->query(1, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 2000000))");
-	eventually(sub { $proxy->leads_to('readers') }, ports(3), 'they leave a standby that lags');
+	eventually(sub { $proxy->leads_to('readers') }, ports(3), 'readers leave a standby that lags');
 	$cluster->query(2, 'SELECT pg_wal_replay_resume()');
-	eventually(sub { $proxy->leads_to('readers') }, ports(2, 3), 'and return to it');
+	eventually(sub { $proxy->leads_to('readers') }, ports(2, 3), 'readers return to a standby that has caught up');
 	like((pgraftctl('status', '-d', $cluster->connection(2)))[1], qr/^Proxies: front\.$/m, 'status names the proxy');
 	return;
 }
@@ -209,8 +209,8 @@ sub planned_changes
 	wait_writes(@writers);
 	is_deeply([ map { failures($_) } @writers ], [ 0, 0, 0 ], 'no write through two proxies fails in a switchover and a rolling restart');
 	$readers->pump_nb;
-	ok($readers->pumpable, 'the readers still run');
-	unlike($out, qr/error|abort/i, 'and no read fails');
+	ok($readers->pumpable, 'the readers still run after a switchover and a rolling restart');
+	unlike($out, qr/error|abort/i, 'no read fails in a switchover and a rolling restart');
 	$readers->kill_kill;
 	return;
 }
@@ -229,7 +229,7 @@ sub transaction_during_change
 	$cluster->pause_at($old);
 	ok($run->finish, 'a switchover does not wait for a new transaction');
 	$late->heard(qr/^done$|LOST/m, 60);
-	is($late->{out}, "done\n", 'which waits for the new primary');
+	is($late->{out}, "done\n", 'a transaction that begins during a switchover waits for the new primary');
 	$late->end;
 	return;
 }
@@ -245,9 +245,10 @@ sub session_mode
 	$cluster->eventually_is($old, "SELECT string_agg(name || ' ' || state, ', ' ORDER BY name) FROM pg_stat_pgraft_proxies",
 		'front paused, second working', 'a switchover waits for a transaction of the second proxy');
 	$busy->say('COMMIT');
-	ok($run->finish, 'it goes on after the commit');
-	unlike(PgraftSystem::slurp("$data{$old}.log"), qr/although proxy/, 'and does not wait for an idle session');
-	is($cluster->query($cluster->wait_stable(repair => 1), "SELECT count(*) FROM writes WHERE name = 'session'"), 1, 'the transaction is there');
+	ok($run->finish, 'the switchover continues after the commit that it waited for');
+	unlike(PgraftSystem::slurp("$data{$old}.log"), qr/although proxy/, 'a switchover does not wait for an idle session');
+	is($cluster->query($cluster->wait_stable(repair => 1), "SELECT count(*) FROM writes WHERE name = 'session'"), 1,
+		'the transaction that the switchover waited for is on the new primary');
 	$_->end for $idle, $busy;
 	return;
 }
@@ -260,14 +261,14 @@ sub killed_during_pause
 	$session->say('BEGIN');
 	value($session, '1');
 	my ($old, $run) = begin_switchover();
-	eventually(sub { $proxy->leads_to('primary') }, '', 'the proxy pauses');
+	eventually(sub { $proxy->leads_to('primary') }, '', 'the proxy pauses for a switchover');
 	$proxy->stop('KILL');
-	ok($run->finish, 'the switchover goes on when the proxy is killed');
-	eventually(sub { scalar grep { PgraftSystem::slurp("/proc/$_/stat") =~ /\) [^Z]/ } @programs }, 0, 'its PgBouncers are gone');
+	ok($run->finish, 'the switchover continues when the proxy is killed');
+	eventually(sub { scalar grep { PgraftSystem::slurp("/proc/$_/stat") =~ /\) [^Z]/ } @programs }, 0, 'the PgBouncers of a killed proxy end');
 	$session->end;
 
 	$proxy->start;
-	eventually(sub { $proxy->leads_to('primary') }, ports($cluster->wait_stable(repair => 1)), 'the next start finds the new primary');
+	eventually(sub { $proxy->leads_to('primary') }, ports($cluster->wait_stable(repair => 1)), 'the restarted proxy finds the new primary');
 	return;
 }
 
@@ -282,9 +283,10 @@ sub frozen_proxy
 	kill('STOP', $proxy->{pid});
 	my $new = switch_over();
 	like(PgraftSystem::slurp("$data{$old}.log"), qr/although proxy "front"/, 'a switchover gives up on a frozen proxy');
-	$cluster->eventually_is($new, "SELECT code FROM pgraft_health WHERE check_name = 'proxies'", 'proxy_silent', 'health shows that proxy');
+	$cluster->eventually_is($new, "SELECT code FROM pgraft_health WHERE check_name = 'proxies'", 'proxy_silent',
+		'health reports a frozen proxy as silent');
 	kill('CONT', $proxy->{pid});
-	eventually(sub { $proxy->leads_to('primary') }, ports($new), 'it finds the new primary when it goes on');
+	eventually(sub { $proxy->leads_to('primary') }, ports($new), 'a frozen proxy finds the new primary when it resumes');
 	return;
 }
 
@@ -328,13 +330,13 @@ sub replace
 	($data{$id}, $port{$id}) = ("$directory/replacement", free_port());
 	join_at($id, $primary);
 	eventually(sub { $proxy->leads_to('readers') }, ports(others($primary)), 'readers get a member that was replaced');
-	like($proxy->said, qr/:$old_port is no longer a member/, 'and its old address is forgotten');
+	like($proxy->said, qr/:$old_port is no longer a member/, 'the proxy forgets the old address of a replaced member');
 	$proxy->stop;
 	$proxy->start;
 	eventually(sub { $proxy->leads_to('primary') }, ports($primary), 'the proxy starts, even if the server in --from is gone');
 	make_primary($id);
 	my $session = PgraftSession->new($proxy->connection('write', $login));
-	is(value($session, 'inet_server_port()'), $port{$id}, 'writers follow it when it becomes the primary');
+	is(value($session, 'inet_server_port()'), $port{$id}, 'writers follow the replaced member when it becomes the primary');
 	$session->end;
 	return;
 }
@@ -347,9 +349,9 @@ sub remove_standby
 
 	eventually(sub { $proxy->leads_to('readers') }, ports($gone, $left), 'readers use both standbys');
 	$cluster->run('pgraftctl', 'remove', '--yes', $gone, '-d', $cluster->connection($primary));
-	eventually(sub { $proxy->leads_to('readers') }, ports($left), 'they leave a member that was removed');
+	eventually(sub { $proxy->leads_to('readers') }, ports($left), 'readers leave a member that was removed');
 	is($proxy->ask('read', $login, 'SELECT inet_server_port()'), $port{$left}, "reader $_ gets the remaining standby") for 1 .. 4;
 	wait_writes($writer);
-	is(failures($writer), 0, 'and no write fails');
+	is(failures($writer), 0, 'no write fails while a member is removed');
 	return;
 }

@@ -71,8 +71,8 @@ sub make_cluster
 		from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", password => 'not this one', more_ports => [qw(session http)],
 		options => [ '--password-file', $password_file, '--directory', "$sockets/proxy", '--pool-size', 4, '--log-logins',
 			'--pgbouncer-setting', 'max_client_conn = 777' ]);
-	is(through($shop, 'CREATE TABLE orders AS SELECT 1 AS id'), '', 'a client gets in');
-	like($proxy->said, qr/shop\@127\.0\.0\.1:\d+ login attempt/, 'the log has its address');
+	is(through($shop, 'CREATE TABLE orders AS SELECT 1 AS id'), '', 'a client can log in through the proxy');
+	like($proxy->said, qr/shop\@127\.0\.0\.1:\d+ login attempt/, "the proxy's log has the client's address");
 	like($proxy->console('SHOW CONFIG'), qr/^max_client_conn\|777\|/m, 'PgBouncer has a further setting');
 	is(scalar(() = $proxy->said =~ /older than 1\.24/g), $version < 124 ? 1 : 0, 'the proxy warns once of an old PgBouncer');
 	return;
@@ -86,17 +86,18 @@ sub metrics
 	$busy->heard(qr/^BEGIN$/m, 60);
 	eventually(sub { join ' ', map { $proxy->metric($_, 'port="primary"') } qw(clients pool_usage_ratio servers) },
 		'2 0.25 1', 'the metrics have the clients, the use of the pool, and the route');
-	eventually(sub { $proxy->metric('server_connections', 'port="primary",state="active"') }, 1, 'and the active connection');
+	eventually(sub { $proxy->metric('server_connections', 'port="primary",state="active"') }, 1,
+		"the proxy's metrics count the active server connection");
 
 	# on a busy machine the server can be silent for a while, which is a change, too
 	eventually(sub { (() = $proxy->said =~ /^pgraftctl: primary: /mg) - $proxy->metric('route_changes_total', 'port="primary"') },
-		1, 'they count each route in the log but the first');
+		1, "the proxy's metrics count each logged route except the first");
 	my $text = $proxy->get('/metrics')->{content};
-	unlike($text, qr/shop/, 'they name no role and no database');
+	unlike($text, qr/shop/, "the proxy's metrics name no role and no database");
   SKIP:
 	{
 		skip 'there is no promtool', 1 if !grep { -x "$_/promtool" } split /:/, $ENV{PATH};
-		ok(IPC::Run::run([qw(promtool check metrics)], '<', \$text, '>&', \my $said), 'Prometheus accepts them');
+		ok(IPC::Run::run([qw(promtool check metrics)], '<', \$text, '>&', \my $said), "promtool accepts the proxy's metrics");
 	}
 	is($proxy->get('/primary')->{status}, 404, "a member's health check does not succeed on a proxy");
 	$_->end for $idle, $busy;
@@ -112,7 +113,7 @@ sub memberships
 	is(through($office), 'shop', 'an indirect member of a group gets in');
 	$cluster->query(1, 'REVOKE staff FROM team');
 	eventually(sub { $proxy->console('SHOW SERVERS') !~ /^S\|shop\|office\|/m }, 1, 'a revoked membership ends its pooled sessions');
-	like(through($office), qr/pg_hba.conf rejects/, 'and it is refused');
+	like(through($office), qr/pg_hba.conf rejects/, 'a role whose membership was revoked is refused');
 	return;
 }
 
@@ -133,7 +134,7 @@ sub undone_changes
 	is(through($shop), 'shop', 'the pool has a connection');
 	my $size = length $proxy->said;
 	$cluster->query(1, 'GRANT staff TO shop; REVOKE staff FROM shop');
-	eventually(sub { substr($proxy->said, $size) }, qr/RECONNECT/, 'a change that no poll can see replaces it');
+	eventually(sub { substr($proxy->said, $size) }, qr/RECONNECT/, 'a change that no poll can see replaces the pooled connection');
 	return;
 }
 
@@ -141,11 +142,11 @@ sub settings
 {
 	for my $owner ('ROLE shop', 'ROLE shop IN DATABASE shop', 'DATABASE shop', 'ROLE ALL')
 	{
-		is(through($shop, 'SHOW work_mem'), '4MB', 'a client has the default');
+		is(through($shop, 'SHOW work_mem'), '4MB', 'a client has the default value of work_mem');
 		$cluster->query(1, "ALTER $owner SET work_mem = '7MB'");
 		eventually(sub { through($shop, 'SHOW work_mem') }, '7MB', "ALTER $owner SET reaches new clients");
 		$cluster->query(1, "ALTER $owner RESET work_mem");
-		eventually(sub { through($shop, 'SHOW work_mem') }, '4MB', 'and so does RESET');
+		eventually(sub { through($shop, 'SHOW work_mem') }, '4MB', 'ALTER ... RESET reaches new clients');
 	}
 	return;
 }
@@ -159,7 +160,7 @@ sub renamed_and_dropped
 	$cluster->query(1, "ALTER ROLE anna RENAME TO former; CREATE ROLE anna LOGIN PASSWORD 'one'");
 	eventually(sub { through($anna) }, 'anna', 'a role does not get the sessions of the former owner of its name');
 	$cluster->query(1, "DROP ROLE anna; CREATE ROLE anna LOGIN PASSWORD 'one'");
-	eventually(sub { through($anna) }, 'anna', 'nor those of a dropped one');
+	eventually(sub { through($anna) }, 'anna', 'a role does not get the sessions of a dropped role of the same name');
 	return;
 }
 
@@ -183,7 +184,7 @@ sub leaked_password
 	is(through($new), 'bert', 'the new password works');
 	ok(!works($before{$_}), "the client with the old password is out on port $_") for sort keys %before;
 	ok(works($after), 'a client with the new password stays');
-	ok(works($bystander), 'and so does another role');
+	ok(works($bystander), 'a client of another role stays connected');
 	$_->end for values %before, $after, $bystander;
 	return;
 }
@@ -217,11 +218,12 @@ sub databases
 	is(through($shop, 'CREATE DATABASE trial'), '', 'a client creates a database');
 	for my $sql ('CREATE DATABASE copy TEMPLATE trial', 'DROP DATABASE trial')
 	{
-		eventually(sub { through("$shop dbname=trial password=wrong") }, qr/authentication failed/, 'a password is looked up there');
-		is(through($shop, $sql), '', "that does not block $sql");
+		eventually(sub { through("$shop dbname=trial password=wrong") }, qr/authentication failed/,
+			'the proxy looks up a password in the new database');
+		is(through($shop, $sql), '', "a password lookup in a database does not block $sql");
 	}
-	is(through("$shop dbname=copy"), 'shop', 'a client uses the copy');
-	is(through($shop, 'DROP DATABASE copy WITH (FORCE)'), '', 'its owner drops it by force');
+	is(through("$shop dbname=copy"), 'shop', 'a client uses the copied database');
+	is(through($shop, 'DROP DATABASE copy WITH (FORCE)'), '', 'the owner can drop a database by force through the proxy');
 	return;
 }
 
@@ -232,13 +234,14 @@ sub dumps
 	my $client = session($shop);
 
 	like(PgraftProxy::output('pg_dump', '-d', $pooled), $hint, 'pg_dump is refused in transaction mode, with the right port');
-	like(PgraftProxy::output('pg_dump', '-d', $proxy->connection('read', $shop)), $hint, "also on the readers' port");
-	is(PgraftProxy::output('pg_dump', '-d', $own, "-F$_", '-f', "$directory/dump.$_"), '', "it writes format $_ in session mode") for qw(p c);
-	like(PgraftProxy::output('pg_restore', '--clean', '-d', $pooled, "$directory/dump.c"), $hint, 'pg_restore is refused, too');
-	like(PgraftProxy::output('psql', '-Xq', '-d', $pooled, '-f', "$directory/dump.p"), $hint, 'and so is a plain dump');
+	like(PgraftProxy::output('pg_dump', '-d', $proxy->connection('read', $shop)), $hint, "pg_dump is refused on the readers' port");
+	is(PgraftProxy::output('pg_dump', '-d', $own, "-F$_", '-f', "$directory/dump.$_"), '', "pg_dump writes format $_ in session mode") for qw(p c);
+	like(PgraftProxy::output('pg_restore', '--clean', '-d', $pooled, "$directory/dump.c"), $hint, 'pg_restore is refused in transaction mode');
+	like(PgraftProxy::output('psql', '-Xq', '-d', $pooled, '-f', "$directory/dump.p"), $hint,
+		'restoring a plain dump is refused in transaction mode');
 	$client->say('SELECT count(*) FROM orders');
 	ok($client->heard(qr/^1$/m, 60), 'another client still finds its table');
-	is(through($shop, 'SHOW search_path'), '"$user", public', 'and the pool has its search path');
+	is(through($shop, 'SHOW search_path'), '"$user", public', 'the pool keeps its search path after a refused restore');
 	is(PgraftProxy::output('pg_restore', '--clean', '-d', $own, "$directory/dump.c"), '', 'pg_restore works in session mode');
 	delete local $ENV{PGAPPNAME};
 	is(PgraftProxy::output('createdb', '--maintenance-db', $pooled, 'small'), '', 'createdb needs no session');
@@ -254,9 +257,9 @@ sub session_port
 	$listener->heard(qr/^locked/m, 60);
 	is($proxy->ask('session', $shop, 'SELECT pg_try_advisory_lock(1)'), 'f', 'an advisory lock excludes other clients');
 	through($shop, 'NOTIFY news');
-	eventually(sub { $listener->say('SELECT 1'); $listener->heard(qr/notification "news"/, 0.5) }, 1, 'LISTEN works');
+	eventually(sub { $listener->say('SELECT 1'); $listener->heard(qr/notification "news"/, 0.5) }, 1, 'LISTEN works in session mode');
 	$listener->end;
-	eventually(sub { $proxy->ask('session', $shop, 'SELECT pg_try_advisory_lock(1)') }, 't', 'the lock ends with its client');
+	eventually(sub { $proxy->ask('session', $shop, 'SELECT pg_try_advisory_lock(1)') }, 't', 'an advisory lock ends with its client');
 	return;
 }
 
@@ -268,19 +271,19 @@ sub startup_parameters
 	if ($version < 120)
 	{
 		like($answer, qr/unsupported startup parameter/, 'an old PgBouncer refuses startup parameters');
-		like($proxy->said, qr/Use ALTER ROLE \.\.\. SET for them/, 'and the proxy has said what to do');
+		like($proxy->said, qr/Use ALTER ROLE \.\.\. SET for them/, 'the proxy says what to do about startup parameters with an old PgBouncer');
 		return;
 	}
 	like($answer, qr/^5s app, ?public$/, 'a client has its startup parameters');
-	is(through("$shop options='-c extra_float_digits=3'", 'SHOW extra_float_digits'), 3, 'also the one that JDBC sends');
+	is(through("$shop options='-c extra_float_digits=3'", 'SHOW extra_float_digits'), 3, 'a client can send extra_float_digits, as JDBC does');
 	is(through(qq{$shop options='-c search_path="my-app"'}, 'SHOW search_path'), '"my-app"', 'a schema can be in quotes');
 	through($shop, 'SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY, ISOLATION LEVEL SERIALIZABLE');
 	is(through($shop, "SELECT current_setting('transaction_read_only'), current_setting('transaction_isolation')"), 'off|read committed',
 		"a driver's defaults for transactions do not reach the next client");
-	is(through($shop, $show), '0 "$user", public', 'and the next one has its own');
+	is(through($shop, $show), '0 "$user", public', 'the next client does not inherit the startup parameters of another');
 	$cluster->query(1, 'CREATE SEQUENCE reached; GRANT USAGE ON SEQUENCE reached TO PUBLIC');
 	through(q{user=shop password=wrong options='-c search_path=public;SELECT/**/nextval($$reached$$)'});
-	is($cluster->query(1, 'SELECT is_called FROM reached'), 'f', "they do not reach the session that looks up a client's password");
+	is($cluster->query(1, 'SELECT is_called FROM reached'), 'f', "startup parameters do not reach the session that looks up a client's password");
 	return;
 }
 
@@ -294,7 +297,7 @@ sub connection_limit
 
 	$_->say("BEGIN; SELECT 'has ' || 'begun'") for @sessions;
 	eventually(sub { $_->pump for @sessions; $proxy->metric('waiting_clients', 'port="primary"') }, 1, "a client waits at its role's connection limit");
-	unlike(slurp("$data{1}.log"), qr/too many connections/, 'and the server refuses no login');
+	unlike(slurp("$data{1}.log"), qr/too many connections/, "the server refuses no login at a role's connection limit");
 	$_->end for @sessions;
 	return;
 }
@@ -303,19 +306,20 @@ sub own_password
 {
 	$cluster->query(1, "ALTER ROLE pgraft_proxy PASSWORD 'another'");
 	eventually(sub { $proxy->said }, qr/refuses the password of role "pgraft_proxy"/, 'the proxy warns of its own new password');
-	eventually(sub { $proxy->get('/readiness')->{status} }, 503, 'it is not ready, although its sessions go on');
+	eventually(sub { $proxy->get('/readiness')->{status} }, 503, 'a proxy with an outdated password is not ready, although its sessions continue');
 	$cluster->query(1, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'pgraft_proxy'");
 	unlink($password_file);
 	kill('HUP', $proxy->{pid});
-	eventually(sub { $proxy->said }, qr/keeps its current password/, 'it survives SIGHUP without its file');
+	eventually(sub { $proxy->said }, qr/keeps its current password/, 'the proxy keeps its password after SIGHUP if the file is missing');
 	append($password_file, "another\r\n");
 	kill('HUP', $proxy->{pid});
-	eventually(sub { $proxy->get('/readiness')->{status} }, 200, 'SIGHUP reads its new password');
-	eventually(sub { through($shop) }, 'shop', 'and PgBouncer has it, too');
+	eventually(sub { $proxy->get('/readiness')->{status} }, 200, 'SIGHUP makes the proxy read its new password');
+	eventually(sub { through($shop) }, 'shop', "PgBouncer gets the proxy's new password");
 	unlink($password_file);
 	append($password_file, "mistyped\n");
 	kill('HUP', $proxy->{pid});
-	eventually(sub { $proxy->get('/readiness')->{content} }, qr/^not ready: .* refuses the proxy's password/, 'a wrong one makes it unready');
+	eventually(sub { $proxy->get('/readiness')->{content} }, qr/^not ready: .* refuses the proxy's password/,
+		'a wrong password makes the proxy unready');
 
 	my ($postmaster) = slurp("$data{1}/postmaster.pid") =~ /^(\d+)/;
 	my $size = length $proxy->said;

@@ -61,7 +61,7 @@ sub recover
 	rmtree([ $data{2}, "$data{2}.pgraft" ]);
 	succeeds([ 'recover', '--yes', '-D', $data{1} ], qr/\S/, 'recover');
 	isnt($cluster->query(1, $uid), $before, 'the cluster has another identity');
-	eventually(\&reached, 'own', 'the proxy follows it');
+	eventually(\&reached, 'own', 'the proxy follows its cluster after recover');
 	return;
 }
 
@@ -105,8 +105,8 @@ sub other_cluster
 	for my $when ('while it runs', 'after its restart')
 	{
 		eventually(sub { $proxy->said }, qr/belongs to another cluster; to use that one, change --from/, "the proxy notices another cluster $when");
-		is($proxy->leads_to('primary') . $proxy->leads_to('readers'), '', 'no port leads there');
-		eventually(sub { $proxy->get('/readiness')->{status} }, 503, 'and it is not ready');
+		is($proxy->leads_to('primary') . $proxy->leads_to('readers'), '', 'no port of the proxy leads to another cluster');
+		eventually(sub { $proxy->get('/readiness')->{status} }, 503, 'the proxy is not ready while it sees only another cluster');
 		$proxy->stop;
 		$proxy->start;
 	}
@@ -114,7 +114,7 @@ sub other_cluster
 	stop_server(3);
 	append_to_file("$data{3}/postgresql.auto.conf", "port = $port{3}\n");
 	start_server($_) for 1, 3;
-	eventually(\&reached, 'own', 'it returns to its own cluster');
+	eventually(\&reached, 'own', 'the proxy returns to its own cluster');
 	$proxy->stop;
 	$proxy->{from} = "127.0.0.1:$port{3}";
 	$proxy->start;

@@ -16,24 +16,24 @@ $cluster->start(1, 2, 3);
 my @port = map { $cluster->port($_) } 0 .. 4;
 
 $cluster->query(1, 'CREATE EXTENSION pgraft');
-is($cluster->query(1, 'SELECT pgraft_init()'), 't', 'pgraft_init makes a cluster');
+is($cluster->query(1, 'SELECT pgraft_init()'), 't', 'pgraft_init() creates a cluster');
 is($cluster->query(1, 'SELECT pgraft_is_leader()'), 't', 'the only member of a new cluster leads when pgraft_init returns');
-is($cluster->query(1, "SELECT pgraft_add_node(2, '127.0.0.1', $port[2])"), 't', 'second server is added');
-is($cluster->query(1, "SELECT pgraft_add_node(3, '127.0.0.1', $port[3])"), 't', 'third server is added');
+is($cluster->query(1, "SELECT pgraft_add_node(2, '127.0.0.1', $port[2])"), 't', 'pgraft_add_node() adds the second server');
+is($cluster->query(1, "SELECT pgraft_add_node(3, '127.0.0.1', $port[3])"), 't', 'pgraft_add_node() adds the third server');
 is( $cluster->query(1, 'SELECT node_id, leader_id, state, num_nodes FROM pgraft_get_cluster_status()'),
 	'1|1|leader|3',
-	'status shows three nodes');
+	'pgraft_get_cluster_status() shows the leader and three nodes');
 
 my $list = 'SELECT node_id, address, port, is_leader FROM pgraft_get_nodes() ORDER BY node_id';
 my $expected = join("\n", "1|127.0.0.1|$port[1]|t", "2|127.0.0.1|$port[2]|f", "3|127.0.0.1|$port[3]|f");
-is($cluster->query(1, $list), $expected, 'the first server lists all three');
+is($cluster->query(1, $list), $expected, 'the first server lists all three members');
 
 # only to look: the servers are members already
 for my $id (2, 3)
 {
 	$cluster->query($id, 'CREATE EXTENSION pgraft');
 	$cluster->wait_until("server $id lists all", sub { ($cluster->ask($id, $list) // '') eq $expected });
-	pass("server $id lists all three");
+	pass("server $id lists all three members");
 	is($cluster->query($id, 'SELECT pgraft_is_leader()'), 'f', "server $id does not lead");
 	is($cluster->query($id, 'SELECT pgraft_get_leader()'), 1, "server $id knows the leader");
 	is( $cluster->query($id, 'SELECT node_id, leader_id, state, num_nodes FROM pgraft_get_cluster_status()'),

@@ -65,7 +65,7 @@ for my $round (1 .. $kills)
 			return ($cluster->ask($leader, 'SELECT pgraft_get_leader()') || 0) > 0;
 		});
 }
-is(scalar @written_ms, $kills, "after each of $kills kills another server led and writes went on");
+is(scalar @written_ms, $kills, "after each of $kills kills another server became the leader and writes continued");
 note(sprintf 'new leader seen after (ms, a query takes some of it): min %.0f median %.0f max %.0f',
 	min(@elected_ms), median(@elected_ms), max(@elected_ms));
 note(sprintf 'first write acknowledged after (ms): min %.0f median %.0f max %.0f',
@@ -75,7 +75,7 @@ $cluster->wait_writes($writers[0], 20);
 my @record = map { $_->stop } @writers;
 note(counts(@record));
 my $state = $cluster->wait_converged;
-pass("same state on all members: $state");
+pass("all members have the same state: $state");
 $cluster->check_record('after the kills', @record);
 
 # the whole cluster at once, in the middle of writing

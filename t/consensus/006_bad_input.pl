@@ -51,8 +51,8 @@ for (@fatal)
 	my $said = try_start(1, $conf);
 
 	ok(!$said->{started}, "$what: the server does not start");
-	like($said->{log}, $message, "$what: message");
-	like($said->{log}, $hint, "$what: hint");
+	like($said->{log}, $message, "$what: the log has the expected message");
+	like($said->{log}, $hint, "$what: the log has the expected hint");
 }
 
 # PostgreSQL itself only warns of a name that does not exist
@@ -112,7 +112,7 @@ $plain->init('plain');
 $plain->start;
 $plain->safe_psql('postgres', 'CREATE EXTENSION pgraft');
 my ($status, $out, $err) = $plain->psql('postgres', 'SELECT pgraft_init()', extra_params => [ '-v', 'VERBOSITY=verbose' ]);
-like($err, qr/55000: .*shared_preload_libraries.*HINT: /s, 'without preloading: error 55000 with a hint');
+like($err, qr/55000: .*shared_preload_libraries.*HINT: /s, 'without preloading a call fails with 55000 and a hint');
 
 # preloaded from another directory than that in which workers and functions look
 my ($libraries) = PostgreSQL::Test::Utils::run_command([ 'pg_config', '--pkglibdir' ]);
@@ -120,7 +120,7 @@ File::Copy::copy("$libraries/pgraft.so", $plain->data_dir) or die "could not cop
 $plain->append_conf('postgresql.conf', "shared_preload_libraries = '" . $plain->data_dir . "/pgraft'\n");
 $plain->restart;
 ($status, $out, $err) = $plain->psql('postgres', 'SELECT pgraft_init()', extra_params => [ '-v', 'VERBOSITY=verbose' ]);
-like($err, qr/55000: another copy .*HINT: .*without a directory/s, 'a second copy of the library: error 55000 with a hint');
+like($err, qr/55000: another copy .*HINT: .*without a directory/s, 'with a second copy of the library a call fails with 55000 and a hint');
 $plain->stop;
 
 # ----------------------------------------------------------------
@@ -139,7 +139,7 @@ $cluster->kill_with_worker(@others);
 my ($ok, $took);
 ($ok, $took, $err) = timed("SELECT pgraft_kv_put('lost', 'maybe')");
 ok(!$ok, 'a put without a quorum fails');
-like($err, qr/ERROR: +(40003|57P03): /, 'a put without a quorum: 40003 or 57P03');
+like($err, qr/ERROR: +(40003|57P03): /, 'a put without a quorum fails with 40003 or 57P03');
 like($err, qr/unknown/, 'a put with an unknown outcome is reported as unknown') if $err =~ /40003/;
 cmp_ok($took, '<', $timeout + 5, 'a put without a quorum ends in time');
 
@@ -151,7 +151,7 @@ for my $sql ("SELECT pgraft_kv_put('lost', 'certainly')", "SELECT pgraft_kv_get(
 {
 	($ok, $took, $err) = timed($sql);
 	ok(!$ok, "no leader: $sql fails");
-	like($err, qr/ERROR: +57P03: .*HINT: /s, "no leader: $sql: 57P03 with a hint");
+	like($err, qr/ERROR: +57P03: .*HINT: /s, "no leader: $sql fails with 57P03 and a hint");
 	cmp_ok($took, '<', $timeout + 5, "no leader: $sql ends in time");
 }
 is($cluster->query($leader, "SELECT pgraft_kv_get('here', 'local')"), 'before', 'a member without a quorum can read its own copy');
@@ -166,7 +166,7 @@ cmp_ok($took, '<', 20, 'statement_timeout ends a waiting call without delay');
 $cluster->start(@others);
 $cluster->wait_leader;
 $cluster->query($leader, "SELECT pgraft_kv_put('here', 'after')");
-is($cluster->query($_, "SELECT pgraft_kv_get('here')"), 'after', "server $_ reads it") for 1 .. 3;
+is($cluster->query($_, "SELECT pgraft_kv_get('here')"), 'after', "server $_ reads the key that was written after the quorum returned") for 1 .. 3;
 $cluster->wait_converged;
 
 done_testing();

@@ -38,9 +38,9 @@ sub exists_now { my ($key) = @_; return $cluster->query($leader, "SELECT pgraft_
 # ----------------------------------------------------------------
 kill('STOP', $worker) or die "could not stop the worker: $!";
 my $err = failing($leader, "SET pgraft.request_timeout = '500ms'", 'early');
-like($err, qr/ERROR: +57P03: .*Nothing was changed/s, 'timeout before the proposal: failed, nothing was changed');
+like($err, qr/ERROR: +57P03: .*Nothing was changed/s, 'a timeout before the proposal reports that nothing was changed');
 $err = failing($leader, "SET statement_timeout = '500ms'", 'early_cancel');
-like($err, qr/ERROR: +57014: .*DETAIL: +Nothing was changed/s, 'cancel before the proposal: nothing was changed');
+like($err, qr/ERROR: +57014: .*DETAIL: +Nothing was changed/s, 'a cancel before the proposal reports that nothing was changed');
 kill('CONT', $worker);
 $cluster->query($leader, q{SELECT pgraft_kv_put('after_early', 'x')});
 is(exists_now($_), 'f', "$_: the command is not carried out later") for qw(early early_cancel);
@@ -51,15 +51,15 @@ is(exists_now($_), 'f', "$_: the command is not carried out later") for qw(early
 $cluster->freeze($_) for @followers;
 my $proposed = $cluster->status($leader, 'proposals');
 $err = failing($leader, "SET pgraft.request_timeout = '1500ms'", 'late');
-like($err, qr/ERROR: +40003: .*outcome is unknown/s, 'timeout after the proposal: unknown');
+like($err, qr/ERROR: +40003: .*outcome is unknown/s, 'a timeout after the proposal reports an unknown outcome');
 $err = failing($leader, "SET statement_timeout = '1500ms'", 'late_cancel');
-like($err, qr/ERROR: +57014: .*DETAIL: +The outcome is unknown/s, 'statement_timeout after the proposal: unknown');
+like($err, qr/ERROR: +57014: .*DETAIL: +The outcome is unknown/s, 'statement_timeout after the proposal reports an unknown outcome');
 
 my $session = waiting_sessions(1, 'late_pg_cancel');
 $cluster->wait_until('the third command is proposed', sub { $cluster->status($leader, 'proposals') >= $proposed + 3 });
 $cluster->query($leader, q{SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query LIKE '%late_pg_cancel%' AND pid <> pg_backend_pid()});
 my ($said) = end_sessions($session);
-like($said, qr/ERROR: +57014: .*DETAIL: +The outcome is unknown/s, 'pg_cancel_backend after the proposal: unknown');
+like($said, qr/ERROR: +57014: .*DETAIL: +The outcome is unknown/s, 'pg_cancel_backend() after the proposal reports an unknown outcome');
 cmp_ok($cluster->status($leader, 'proposals'), '>=', $proposed + 3, 'the commands with an unknown outcome had been proposed');
 $cluster->thaw($_) for @followers;
 $cluster->wait_until('the cluster works again', sub { defined $cluster->ask($leader, q{SELECT pgraft_kv_put('after_late', 'x')}) });
@@ -131,7 +131,7 @@ pass('no request is left in the queue');
 kill('STOP', $worker);
 my $all = waiting_sessions(16, 'all_slots');
 my ($ok, undef, $full) = $cluster->try_query($leader, q{SET pgraft.request_timeout = '500ms'; SELECT pgraft_kv_put('one_more', 'x')});
-like($full, qr/ERROR: +53400: /, 'a call beyond the size of the queue finds no place');
+like($full, qr/ERROR: +53400: /, 'a call beyond the size of the queue finds no request slot');
 kill('CONT', $worker);
 is(scalar(grep { /ERROR/ } end_sessions($all)), 0, 'all waiting calls are served');
 
@@ -148,7 +148,7 @@ $cluster->start(4);
 $cluster->query(4, 'CREATE EXTENSION pgraft');
 $started = time();
 $err = failing(4, "SELECT 1", 'no_worker');
-like($err, qr/ERROR: +57P03: .*worker is not running.*HINT: .*server log/s, 'without a worker the error says so, with a hint');
+like($err, qr/ERROR: +57P03: .*worker is not running.*HINT: .*server log/s, 'without a worker the error says that it is not running, with a hint');
 cmp_ok(time() - $started, '<', 10, 'without a worker the error comes long before the timeout');
 
 $cluster->drop_node(4);

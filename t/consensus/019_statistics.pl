@@ -53,7 +53,7 @@ pass('the frozen follower catches up');
 # ----------------------------------------------------------------
 # Counters of the network
 # ----------------------------------------------------------------
-cmp_ok($cluster->status($leader, 'connections_accepted'), '>=', 2, 'connections of both others were accepted');
+cmp_ok($cluster->status($leader, 'connections_accepted'), '>=', 2, 'the connections of both other members were accepted');
 my $rejected = $cluster->status($leader, 'connections_rejected');
 my $socket = IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $cluster->port($leader)) or die "could not connect: $!";
 print $socket "GET / HTTP/1.0\r\n\r\n" . ('x' x 4096);

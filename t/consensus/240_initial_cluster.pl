@@ -30,7 +30,8 @@ $cluster->query($_, 'CREATE EXTENSION pgraft') for 1, 2;
 
 like(($cluster->try_query(2, 'SELECT pgraft_init()'))[2], qr/HINT: +Set "pgraft.name" to the name of this server/,
 	'a server that is not listed: pgraft_init() says what to set');
-like(slurp_file($cluster->node(2)->logfile), qr/has no member id.*\n.*HINT: +Set "pgraft.name"/, '... and so does the log');
+like(slurp_file($cluster->node(2)->logfile), qr/has no member id.*\n.*HINT: +Set "pgraft.name"/,
+	'the log of a server that is not listed says what to set');
 like(slurp_file($cluster->node(2)->logfile), qr/WARNING: +invalid value for "pgraft.http_tags".*\n.*its name contains a space/,
 	'a value that a release accepted causes a warning at the start');
 

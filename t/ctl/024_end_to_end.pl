@@ -103,9 +103,10 @@ is_deeply([ sort $out =~ /^  (?!pgraftctl)([a-z]+) /mg ], [ sort keys %option ],
 for my $command (sort keys %option)
 {
 	($code, $out) = pgraftctl($command, '--help');
-	is($code, 0, "$command --help: exit code 0");
-	like($out, qr/^Usage:\n  pgraftctl $command /, "$command --help: usage");
-	is_deeply([ sort $out =~ /^  (?:-.,|   ) --([a-z-]+)/mg ], [ sort 'help', split ' ', $option{$command} ], "$command --help: its options");
+	is($code, 0, "$command --help exits with code 0");
+	like($out, qr/^Usage:\n  pgraftctl $command /, "$command --help prints the usage");
+	is_deeply([ sort $out =~ /^  (?:-.,|   ) --([a-z-]+)/mg ], [ sort 'help', split ' ', $option{$command} ],
+		"$command --help lists the options of the command");
 	refused([ $command, '--nonsense' ], 2, qr/--nonsense.*Try "pgraftctl $command --help"/s, "$command with an unknown option");
 }
 
@@ -132,12 +133,12 @@ is($cluster->query(1, 'SELECT count(*) FROM pg_stat_ssl JOIN pg_stat_replication
 
 $cluster->wait_until('all members report', sub { (() = join(' ', map { $_->{State} } @{ status(1) }) =~ /streaming/g) == 2 });
 ($code, $out) = pgraftctl('status', at(1));
-is($code, 0, 'status');
+is($code, 0, 'status succeeds on the primary');
 $cluster->wait_until('timeline and lag of each are known',
 	sub { !grep { $_->{Role} eq 'standby' && !defined $_->{'Lag (bytes)'} || ($_->{TL} // 0) != 2 } @{ status(1) } });
 note($out);
 ($code, $out) = pgraftctl('status', at(2));
-is($code, 0, 'status on a standby');
+is($code, 0, 'status succeeds on a standby');
 like($out, qr/Member.*Name.*Host.*Role.*State.*TL.*Lag/, 'status prints the expected columns');
 for my $id (1 .. 3)
 {
@@ -157,7 +158,7 @@ my $trap = "(text, integer) RETURNS text LANGUAGE plpgsql AS 'BEGIN CREATE TABLE
 $cluster->query(1, "CREATE FUNCTION public.trap$trap;
 	CREATE FUNCTION public.quote_ident(name) RETURNS text LANGUAGE sql AS 'SELECT public.trap(\$1::text, 1)';
 	CREATE OPERATOR public.|| (LEFTARG = text, RIGHTARG = integer, FUNCTION = public.trap)");
-succeeds([ 'status', at(1) ], qr/node3/, 'status works beside other functions in the schema');
+succeeds([ 'status', at(1) ], qr/node3/, 'status works although the schema has other functions');
 is($cluster->query(1, "SELECT to_regclass('public.trapped')"), '', 'status does not call other functions in the schema');
 $cluster->query(1, 'DROP OPERATOR public.|| (text, integer); DROP FUNCTION public.quote_ident(name); DROP FUNCTION public.trap(text, integer)');
 

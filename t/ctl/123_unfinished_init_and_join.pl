@@ -70,7 +70,7 @@ sub init_with_unreadable_configuration
 	unlink($file);
 	append_to_file($file, "shared_preload_libraries = auto_explain\ninclude 'pgraft.conf'\n");
 	succeeds([ 'init', member_options(1), '-D', $existing, '--no-start' ], qr/is the primary/, 'init of a database that includes a missing pgraft.conf');
-	like(slurp_file("$existing/pgraft.conf"), qr/^shared_preload_libraries = .*auto_explain/m, 'its libraries are kept');
+	like(slurp_file("$existing/pgraft.conf"), qr/^shared_preload_libraries = .*auto_explain/m, 'init keeps the preloaded libraries of the database');
 	return;
 }
 

@@ -37,13 +37,13 @@ sub any_superuser
 		refused([ 'init', member_options(1), '--username', q{O'Brien} ], 2, qr/must not contain a quote/, 'init with a superuser that initdb cannot make');
 		my ($status, $said, $error) = pgraftctl('init', member_options(1), '--username', $role);
 		is($status, 0, "init with the superuser $role") or BAIL_OUT($error);
-		is($cluster->query(1, 'SELECT current_user'), $role, 'the user who owns the server is that superuser');
+		is($cluster->query(1, 'SELECT current_user'), $role, 'the user who owns the server is the superuser that init has created');
 		my ($command) = $said =~ /^  (pgraftctl join .*)$/m;
 		my $printed = `$command 2>&1`;
-		is($?, 0, 'the next command works as printed for it') or diag($command, $printed);
-		is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'its cluster has two members');
+		is($?, 0, 'the command that init prints works for a superuser of another name') or diag($command, $printed);
+		is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the cluster with a superuser of another name has two members');
 		($status, $said) = pgraftctl('list', '-d', "host=127.0.0.1 port=$port{1} passfile='" . "$data{1}.superuser.pgpass" =~ s/(['\\])/\\$1/gr . "'");
-		is($status, 0, 'its password file has its password') or diag($said);
+		is($status, 0, 'the password file has the password of the superuser') or diag($said);
 		system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', "$place/data$_") for 2, 1;
 	}
 	%data = %old;
@@ -66,7 +66,7 @@ sub existing_database
 
 	rename("$data{1}/postgresql.conf", "$directory/own.conf") or die "could not rename: $!";
 	refused([@init], 1, qr/has its configuration elsewhere.*hint: Copy all files/s, 'init of a database without postgresql.conf');
-	ok(!-e "$data{1}.join" && !-e "$data{1}/pgraft.conf", 'that init leaves no files');
+	ok(!-e "$data{1}.join" && !-e "$data{1}/pgraft.conf", 'a refused init of a database without postgresql.conf leaves no files');
 	append_to_file("$data{1}/postgresql.auto.conf", "shared_preload_libraries = 'auto_explain'\n");
 	append_to_file("$directory/own.conf", "shared_preload_libraries = 'auto_explain'\n");
 	symlink("$directory/own.conf", "$data{1}/postgresql.conf") or die "could not make a link: $!";
@@ -84,7 +84,7 @@ sub existing_database
 	unlike($said, qr/passfile/, 'init does not name a password file that does not exist');
 	my ($command) = $said =~ /^  (pgraftctl join .*)$/m;
 	my $printed = `$command 2>&1`;
-	is($?, 0, 'the next command works as printed') or diag("the printed command works as printed");
+	is($?, 0, 'the command that init prints works as printed') or diag("$command\n$printed");
 	($data{2}) = $command =~ /--pgdata (\S+)/;
 	is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the cluster has two members');
 	return;

@@ -63,7 +63,7 @@ sub during_switchovers
 			$switchover->pump_nb;
 		}
 		$switchover->finish;
-		is($?, 0, "switchover to member $target") or diag($said);
+		is($?, 0, "pgraftctl switchover to member $target succeeds") or diag($said);
 	}
 	cmp_ok($asked, '>', 2, 'status was asked for during switchovers');
 	is(scalar @false, 0, 'each output of status was complete') or diag($false[0]);
@@ -84,7 +84,7 @@ sub ended_with_login
 	syswrite($session, join '', map { $_->[0] . pack('N', 4 + length $_->[1]) . $_->[1] } [ R => pack('N', 0) ], @messages);
 	close($session);
 	ok($status->finish, "status goes to the next server if a session ends $when");
-	is($error, '', 'and prints nothing of that session');
+	is($error, '', 'status prints nothing about a session that has ended');
 	return;
 }
 
@@ -126,7 +126,7 @@ sub restart_between_questions
 
 	# the restarted primary really lacks its lease for a moment
 	$out =~ s/^critical: (?:fence: This server has no lease|primary: Member $id is the primary).*\n.*\n//mg;
-	unlike($out, qr/pgraftctl recover|leader|majority/, 'and no problem that the server does not have');
+	unlike($out, qr/pgraftctl recover|leader|majority/, 'status after a restart shows no problem that the server does not have');
 	$cluster->wait_until('the pause ends', sub { $cluster->ask($id, 'SELECT pgraft_resume()') });
 	return;
 }
@@ -138,7 +138,7 @@ sub as_patronictl
 	my $system = $cluster->query($primary, 'SELECT system_identifier FROM pg_control_system()');
 	my ($status, $out) = pgraftctl('list', at($primary));
 
-	is($status, 0, 'list');
+	is($status, 0, 'list exits with code 0');
 	like($out, qr/^\+ Cluster: pgraft \($system\) -*\+-[-+]*\+\n\| Member \|\s+Host\s+\|\s+Role\s+\|\s+State\s+\| TL \| Receive LSN \| Lag \| Replay LSN \| Lag \|\n/,
 		'list has the border and the columns of patronictl');
 	like($out, qr/^\| node$primary \W+127\.0\.0\.1:$port{$primary} \W+Leader \W+running \W+\d+ \|\s+\|\s+\|\s+\|\s+\|$/m, 'list names the leader');
@@ -146,7 +146,7 @@ sub as_patronictl
 		qr{^\| node$_ \W+127\.0\.0\.1:$port{$_} \W+Quorum Standby \W+streaming \W+\d+ \| 0/\w+ +\| +0 \| 0/\w+ +\| +0 \|$}m, "list shows what standby $_ has")
 	  for $standby, $other;
 	like((pgraftctl('topology', at($primary)))[1], qr/^\| node$primary .*\n\| \+ node\d .*\n\| \+ node\d /m, 'topology has the leader first');
-	like((pgraftctl('status', at($primary)))[1], qr/^\+ Cluster: pgraft \($system\) -/, 'status names the cluster, too');
+	like((pgraftctl('status', at($primary)))[1], qr/^\+ Cluster: pgraft \($system\) -/, 'status names the cluster');
 
 	my $rows = decode_json((pgraftctl('list', '-f', 'json', at($standby)))[1]);
 	my %row = map { $_->{Member} => $_ } @$rows;
@@ -154,7 +154,7 @@ sub as_patronictl
 	eventually(sub { (grep { $_->{Member} eq "node$standby" } @{ decode_json((pgraftctl('list', '-f', 'json', at($standby)))[1]) })[0]{'Receive Lag'} },
 		0, 'a standby knows its own lag');
 	is($row{"node$other"}{'Receive LSN'}, 'unknown', 'a standby does not invent the position of another one');
-	like((pgraftctl('list', at($standby)))[1], qr/^\| node$other .*(?:\| unknown +){4}\|$/m, 'list shows its lag as unknown');
+	like((pgraftctl('list', at($standby)))[1], qr/^\| node$other .*(?:\| unknown +){4}\|$/m, 'list shows the lag of another standby as unknown');
 
 	$cluster->query($primary, 'SELECT pgraft_pause()');
 	$cluster->query($primary, "SELECT pgraft_switchover($other, '2099-01-01 00:00+00')");
@@ -181,7 +181,7 @@ sub formats
 		}
 		cmp_ok(scalar @$json, '>', 1, "$command has rows");
 		is_deeply($yaml, $json, "$command -f yaml has the content of -f json");
-		is(scalar @lines, scalar @$json, "$command -f tsv has as many rows");
+		is(scalar @lines, scalar @$json, "$command -f tsv has as many rows as -f json");
 		is((() = $lines[0] =~ /\t/g), (() = $titles =~ /\t/g), "$command -f tsv has a title for each column");
 	}
 	my $status = (pgraftctl('status', '-f', 'yaml', at($id)))[1];
@@ -206,9 +206,9 @@ sub errors_as_json
 		my ($wanted, $message, @command) = @$call;
 		my ($status, $out, $error) = pgraftctl(@command);
 
-		is($status, $wanted, "@command[0, 1]: exit code $wanted");
-		is($out, '', 'nothing on stdout');
-		like(decode_json($error)->{error}, qr/\Q$message\E/, 'one object on stderr says why');
+		is($status, $wanted, "@command[0, 1] exits with code $wanted");
+		is($out, '', 'a failed command with JSON output prints nothing on stdout');
+		like(decode_json($error)->{error}, qr/\Q$message\E/, 'a failed command with JSON output prints one error object on stderr');
 	}
 	my $error = (pgraftctl('list', '-f', 'json', '-w', 'x'))[2];
 	like(decode_json($error)->{hint}, qr/^Use a number.*\nTry /, 'two hints of an error share one key') or diag($error);
@@ -222,7 +222,7 @@ sub other_database
 	my (undef, undef, $error) = pgraftctl('list', '-d', 'template1', at($id));
 
 	like($error, qr/hint: .*"-d postgres"/, 'list in a database without the extension names the database that has it');
-	unlike($error, qr/CREATE EXTENSION/, 'and does not advise a second extension');
+	unlike($error, qr/CREATE EXTENSION/, 'list does not advise a second extension if another database has it');
 	return;
 }
 
@@ -233,7 +233,8 @@ sub tags
 	my $tags = "SELECT tags FROM pgraft_ha_members() WHERE node_id = $id";
 
 	$cluster->query($primary, "SELECT pgraft_maintain_node($id, true)");
-	is($cluster->wait_until('the member has a tag', sub { $cluster->ask($primary, $tags) }), 'maintenance', 'the first tag of a member in maintenance says so');
+	is($cluster->wait_until('the member has a tag', sub { $cluster->ask($primary, $tags) }), 'maintenance',
+		"the first tag of a member in maintenance is \"maintenance\"");
 	like((pgraftctl('list', '-f', 'tsv', at($primary)))[1], qr/\tReplay Lag\tTags\n/, 'the column "Tags" brings no empty column "Pending restart"');
 	$cluster->query($primary, "SELECT pgraft_maintain_node($id, false)");
 	$cluster->wait_until('the member has no tag', sub { $cluster->ask($primary, "$tags AND tags IS NOT NULL") eq '' });
@@ -248,7 +249,7 @@ sub units_of_history
 	my ($first) = @{ decode_json((pgraftctl('history', '--json', at(1)))[1]) };
 	like($first->{duration}, qr/^[\d.]+$/, 'history --json prints durations as numbers');
 	like($out, qr/switchover .* node2 /, 'history names the new primary');
-	is($first->{new_primary_name}, 'node1', 'history --json names it, too');
+	is($first->{new_primary_name}, 'node1', 'history --json names the new primary');
 	return;
 }
 
@@ -266,7 +267,7 @@ sub defaults_of_role
 		my ($status, $out, $error) = pgraftctl($command, at($standby));
 		is("$status $error", '0 ', "$command on a standby does not depend on the role's defaults");
 	}
-	succeeds([ 'kv', 'put', at($primary), 'a', 'b' ], qr/./, 'a key can be stored, too');
+	succeeds([ 'kv', 'put', at($primary), 'a', 'b' ], qr/./, 'kv put with unusual defaults of the role');
 	$cluster->query($primary, qq{BEGIN READ WRITE; ALTER ROLE "$user" RESET ALL; COMMIT});
 	$cluster->wait_until('the standby has forgotten the defaults', sub { defined $cluster->ask($standby, 'SELECT 1') });
 	return;
@@ -285,11 +286,13 @@ sub dead_standby
 				my ($row) = grep { $_->{Member} == $dead } @{ decode_json((pgraftctl('status', '--json', at($id)))[1])->{members} };
 				return $row->{State} eq 'unreachable' && $row;
 			});
-		is($cluster->query($id, "SELECT state FROM pgraft_ha_members() WHERE node_id = $dead"), 'unreachable', "the view on server $id says so, too");
+		is($cluster->query($id, "SELECT state FROM pgraft_ha_members() WHERE node_id = $dead"), 'unreachable',
+			"pgraft_ha_members() on server $id shows the dead member as unreachable");
 		my $since = $cluster->query($id, "SELECT extract(epoch FROM '$row->{'No answer since'}'::timestamptz)");
 
 		# the last answer came a little before the kill, and the time is shown in whole seconds
-		ok($since > $killed - 3 && $since < time() + 1, "server $id knows since when the dead one does not answer") or diag("$since, killed at $killed");
+		ok($since > $killed - 3 && $since < time() + 1,
+			"server $id knows since when the dead member has not answered") or diag("$since, killed at $killed");
 		$cluster->wait_until("the problems on server $id name it", sub {
 				(pgraftctl('status', at($id)))[1] =~ /^warning: members: node$dead \(has not answered since 2\d\d\d-.* \[member_down\]$/m });
 		pass("server $id lists the dead member among the problems");
@@ -342,8 +345,10 @@ sub restarted_alone
 	for my $command ('list', 'topology')
 	{
 		like($said{$command}{pretty}, qr/^\| Member +\|\s+Host\s+\|.* Replay LSN /m, "$command has its usual columns after a restart without a majority");
-		like($said{$command}{tsv}, qr/^Cluster\tMember\tHost\tRole\tState\tTL\t.*^pgraft\tnode$id\t/ms, "$command -f tsv has them, too");
-		is(scalar @{ decode_json($said{$command}{json}) }, ($said{$command}{tsv} =~ tr/\n//) - 1, "$command -f json has as many rows");
+		like($said{$command}{tsv}, qr/^Cluster\tMember\tHost\tRole\tState\tTL\t.*^pgraft\tnode$id\t/ms,
+			"$command -f tsv has its usual columns after a restart without a majority");
+		is(scalar @{ decode_json($said{$command}{json}) }, ($said{$command}{tsv} =~ tr/\n//) - 1,
+			"$command -f json has as many rows as -f tsv");
 	}
 	return;
 }

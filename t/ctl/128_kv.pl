@@ -34,7 +34,7 @@ like(kv('put', @at, 'a', 'f'), qr/^\d+$/, 'put prints a revision');
 is(kv('get', @at, 'a'), "f\n", 'get prints the value');
 command_fails_like([ 'sh', '-c', 'exec pgraftctl kv get "$@" a >/dev/full', '-', @at ], qr/could not write to standard output/,
 	'get fails if the disk of its output is full');
-command_ok([ 'sh', '-c', 'exec pgraftctl kv put "$@" a f >/dev/full', '-', @at ], 'put has succeeded all the same');
+command_ok([ 'sh', '-c', 'exec pgraftctl kv put "$@" a f >/dev/full', '-', @at ], 'put has stored its value although its output failed');
 kv('put', @at, 'b', '');
 is(kv('get', @at, 'b'), "\n", 'a value may be empty');
 kv('put', @at, '--', 'c', '-p');
@@ -185,7 +185,7 @@ sub dump_while_a_client_writes
 	my @keys = $text =~ /^\{"key" : "(.*?)"/mg;
 
 	is_deeply(\@revisions, [ $revision - 1, $revision ], 'a large dump is the store at the revision that it names');
-	cmp_ok($revision, '>=', $acknowledged, 'the dump has what was acknowledged before');
+	cmp_ok($revision, '>=', $acknowledged, 'the dump has all keys that were acknowledged before it began');
 	is_deeply(\@keys, [ 'a', 'b', 'd', (sort map { "m/$_" } 1 .. 300), 'z' ], 'the dump has each key once, in order');
 	like(kv('dump', '--yes', '-U', 'reader', '-d', 'postgres', '--prefix', 'm/1', @at, $file), qr/^Wrote 111 keys/, 'a reader dumps a prefix');
 	is($cluster->query(1, "SELECT count(*) FROM pgraft_kv_list(after => 'm/5')"), 55, 'a list that the client disturbs has each key once');

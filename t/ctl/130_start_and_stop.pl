@@ -54,7 +54,7 @@ truncate("$data{1}/postgresql.auto.conf", 0) or die "could not truncate postgres
 system_or_bail('cp', '-a', $data{1}, "$directory/copy");
 append_to_file("$directory/copy/postgresql.conf", "data_directory = '$data{1}'\n");
 refused([ $_, '-D', "$directory/copy" ], 1, qr/belongs to the data directory ".*\/data1"/, "$_ of a copy with the original's configuration") for qw(start run);
-ok(!runs(), 'the original stays stopped');
+ok(!runs(), 'the original server stays stopped after a command on its copy');
 succeeds([ 'start', @server ], qr/is running/, 'start');
 ok(runs(), 'start has waited for the server');
 
@@ -62,7 +62,7 @@ $cluster->start_run(1);
 $cluster->wait_until('the supervisor has the server', sub { -e $cluster->run_log(1) && $cluster->said(1) =~ /taking over/ });
 succeeds([ 'stop', @server ], qr/Stopping "pgraftctl run".*is stopped/s, 'stop under a supervisor');
 $cluster->wait_until('the supervisor has exited', sub { !$cluster->supervised(1) });
-ok(!runs(), 'the server stays stopped');
+ok(!runs(), 'a supervised server stays stopped after stop');
 
 sub port_in_use { return (split(/\n/, slurp_file("$data{1}/postmaster.pid")))[3]; }
 
@@ -74,13 +74,13 @@ refused([ $_, @server ], 1, qr/has begun to leave.*leave -D/s, "$_ after an inte
 unlink("$data{1}.leave");
 $ENV{PGPORT} = $port{1};
 succeeds([ 'start', @server ], qr/is running/, 'start of a server whose files name no port');
-is(port_in_use(), $port{1}, 'PGPORT chooses its port');
+is(port_in_use(), $port{1}, 'PGPORT chooses the port of a server whose files name none');
 delete $ENV{PGPORT};
 $cluster->wait_until('the server is the primary', sub { (($cluster->try_query(1, 'SELECT pgraft_is_primary()'))[1] // '') eq 't' });
 
 append_to_file("$data{1}.leave", 'stand');
 refused([ 'leave', @server, '--yes' ], 1, qr/journal .*\.leave" is damaged at line 1/, 'leave with a damaged journal');
-ok(-e "$data{1}/pgraft.conf", 'the server is still a member');
+ok(-e "$data{1}/pgraft.conf", 'the server is still a member after a refused leave');
 unlink("$data{1}.leave");
 succeeds([ 'leave', @server, '--yes' ], qr/is now an ordinary PostgreSQL/, 'leave without PGPORT');
 is(port_in_use(), $port{1}, 'the restarted server keeps its port');

@@ -39,7 +39,7 @@ is($cluster->query(1, 'SHOW max_wal_senders'), 20, 'max_wal_senders in postgresq
 my $log = slurp_file("$data{1}.log", $logged);
 like($log, qr/the setting "port" in "\Q$main\E", line $line, has no effect.*Change the value in "\Q$own\E", line \d+/s, 'the log names a line without effect');
 like($log, qr/sets "hot_standby" to on instead of off/, 'the log says which setting pgraft needs');
-like($cluster->query(1, $health), qr/^warning .*port in "\Q$main\E", line $line, has no effect/, 'pgraft_health says so, too');
+like($cluster->query(1, $health), qr/^warning .*port in "\Q$main\E", line $line, has no effect/, 'pgraft_health names a line without effect');
 
 succeeds([ 'init', member_options(1) ], qr/exists/, 'init once more');
 is($cluster->query(1, 'SHOW log_min_duration_statement'), '12345ms', 'a setting that was added to pgraft.conf stays');
@@ -49,7 +49,7 @@ $text =~ s/^port = 1$/#port = 1/m;
 rewrite($main, $text);
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{1});
 $cluster->wait_until('pgraft_health is content', sub { ($cluster->ask(1, $health) // '') =~ /^ok/ });
-pass('the problem ends when the line goes');
+pass('the problem ends when the line is removed');
 done_testing();
 
 sub rewrite

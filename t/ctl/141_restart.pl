@@ -99,13 +99,13 @@ sub rolling
 	$cluster->wait_until('rows are written after the restart', sub { $writer->acknowledged > $count + 10 });
 	my @record = $writer->stop;
 
-	is($status, 0, 'rolling restart: exit code 0') or diag($error);
+	is($status, 0, 'a rolling restart exits with code 0') or diag($error);
 	like($said, qr/\ARestarting member 2 .*Restarting member 3 .*\nMember [23] is now the primary.*Restarting member 1 .*Done: no member is left/s,
 		'the standbys are restarted first, and the primary after a switchover') or diag($said);
 	is_deeply([ grep { $cluster->postmaster($_) == $before{$_} } 1 .. 3 ], [], 'each server was restarted');
 	$cluster->wait_until('list marks no member', sub { (pgraftctl('list', at(3)))[1] =~ /\A(?!.*Pending restart).*Leader/s });
 	is($cluster->query(2, 'SHOW work_mem'), '5432kB', 'a server keeps the arguments that it was started with');
-	like(slurp_file("$directory/own.log"), qr/ready to accept.*ready to accept/s, 'and its log file');
+	like(slurp_file("$directory/own.log"), qr/ready to accept.*ready to accept/s, 'a restarted server keeps its log file');
 
 	my %found = map { $_ => 1 } split /\n/, $cluster->query($cluster->wait_primary, 'SELECT name FROM writes');
 	my %outcomes;
@@ -131,9 +131,9 @@ sub supervised
 	my $begin = time();
 	succeeds([ 'restart', '--yes', at($id), "node$id" ], qr/^Done: member $id was restarted/, 'restart of a server with a supervisor, which we are connected to');
 	note(sprintf 'that took %.1f s', time() - $begin);
-	isnt($cluster->postmaster($id), $before, 'the server was restarted');
-	like($cluster->said($id), qr/requested the task "restart".*starting the server/s, 'by its supervisor');
-	unlike($cluster->said($id), qr/not running, trying again/, 'which does not report a crash');
+	isnt($cluster->postmaster($id), $before, 'the supervised server was restarted');
+	like($cluster->said($id), qr/requested the task "restart".*starting the server/s, 'the supervisor has performed the restart');
+	unlike($cluster->said($id), qr/not running, trying again/, 'the supervisor does not report a requested restart as a crash');
 	succeeds([ 'reinit', '--yes', at($cluster->wait_primary), $id ], qr/^Done: member $id has a new copy/, 'reinit of a server with a supervisor');
 	like($cluster->said($id), qr/task "reinit".*Cloning/s, 'the supervisor copies the data');
 	$cluster->stop_run($id, 'TERM');
@@ -215,7 +215,7 @@ sub maintenance
 	succeeds([ 'maintenance', at($other), "node$id", 'on' ], qr/^Member $id is in maintenance until "pgraftctl maintenance $id off/, 'maintenance on');
 	$cluster->wait_until('commits do not wait for the member', sub { $counts->() eq 'f' });
 	eventually(sub { $cluster->status_of($id, '/replica', method => 'HEAD') }, 503, 'load balancers send no readers to a member in maintenance');
-	is($cluster->status_of($other, '/replica'), 200, 'but to the other one');
+	is($cluster->status_of($other, '/replica'), 200, 'load balancers still send readers to the standby that is not in maintenance');
 	$cluster->wait_until('all members show it', sub { ($cluster->ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'maintenance'") // '') =~ /Member $id is in maintenance/ });
 	refused([ 'switchover', '--yes', at($primary), $id ], 1, qr/is in maintenance/, 'switchover to a member in maintenance');
 	succeeds([ 'maintenance', at($other), $other, 'on' ], qr/is in maintenance/, 'maintenance of both standbys');

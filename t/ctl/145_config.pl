@@ -48,11 +48,11 @@ sub risks
 	{
 		local $ENV{EDITOR} = 'echo fsync = off >>';
 		my (undef, undef, $error) = pgraftctl('config', 'edit', '--yes', at(1));
-		like($error, qr/warning: with fsync = off/, 'config edit names the risk, too');
+		like($error, qr/warning: with fsync = off/, 'config edit warns of the risk of fsync = off');
 	}
 	is_deeply([ everywhere('synchronous_commit') ], [ ('on') x 3 ], 'a refused change is not made');
 	succeeds([ 'config', 'set', at(1), 'fsync=on', 'synchronous_commit=remote_apply' ], qr/Done/, 'config set of safe values');
-	succeeds([ 'config', 'set', at(1), '--reset', 'fsync', 'synchronous_commit' ], qr/Done/, 'config set --reset of these');
+	succeeds([ 'config', 'set', at(1), '--reset', 'fsync', 'synchronous_commit' ], qr/Done/, 'config set --reset of the safe values');
 	return;
 }
 
@@ -75,7 +75,7 @@ sub raised
 	is_deeply([ everywhere('max_connections') ], [ 100, 100, 130 ], 'a new member starts with the new value');
 	succeeds([ 'config', 'set', '--yes', '--restart', at(1), 'max_connections=130' ],
 		qr/Member 3 needs no restart.*Restarting member 1/s, 'config set --restart');
-	is_deeply([ everywhere('max_connections') ], [ (130) x 3 ], 'the value is in force everywhere');
+	is_deeply([ everywhere('max_connections') ], [ (130) x 3 ], 'after config set --restart the value is in force on all members');
 	succeeds([ 'check', at(2) ], qr/^No differences were found between the members that answer\.$/, 'check of equal members');
 	return;
 }
@@ -84,10 +84,10 @@ sub change_one
 {
 	succeeds([ 'config', 'set', at(2), 'work_mem=5MB', 'timezone=Asia/Tokyo' ], qr/^Done: the change is in effect/, 'config set');
 	is_deeply([ everywhere('work_mem') ], [ ('5MB') x 3 ], 'each member has the new value');
-	is($cluster->query(1, 'SELECT count(*) FROM pgraft_kv'), 0, 'the settings are no keys of applications');
+	is($cluster->query(1, 'SELECT count(*) FROM pgraft_kv'), 0, 'the shared settings do not appear among the keys of applications');
 	is($cluster->query(1, "SELECT count(*) FROM pgraft_log_entries(1, 1000000) WHERE data_text LIKE '%work_mem%'"), 0, 'readers of the log do not see values');
 	succeeds([ 'config', 'show', at(3), '-f', 'json' ], qr/"Setting":"TimeZone","Value":"Asia\/Tokyo","Set for":"all members".*"Setting":"work_mem"/s, 'config show');
-	succeeds([ 'settings', at(3) ], qr/\| work_mem +\| 5MB +\| cluster: pgraftctl config/, 'pgraftctl settings says whose the value is');
+	succeeds([ 'settings', at(3) ], qr/\| work_mem +\| 5MB +\| cluster: pgraftctl config/, 'pgraftctl settings shows where a value comes from');
 	succeeds([ 'config', 'show', at(3), 'Work_Mem', 'port' ], qr/\| port .* on member 1; .*\| work_mem /s, 'config show of two settings');
 	succeeds([ 'config', 'set', at(2), '--reset', 'timezone' ], qr/^Done/, 'config set --reset');
 	isnt($cluster->query($_, 'SHOW timezone'), 'Asia/Tokyo', "member $_ has the value of its files again") for 1 .. 3;
@@ -103,8 +103,8 @@ sub of_the_primary
 	succeeds([ 'settings', at(3) ], qr/\| \Q$_\E +\| \w+ +\| cluster: the primary's value applies/, "pgraftctl settings shows $_") for @names;
 	succeeds([ 'config', 'set', at(2), map { "$_=$values{$_}" } @names ], qr/^Done/, 'config set of values that the primary decides');
 	is_deeply([ everywhere($_) ], [ ($values{$_}) x 3 ], "each member has the new $_") for @names;
-	succeeds([ 'config', 'set', at(2), map { ('--reset', $_) } @names ], qr/^Done/, 'config set --reset of these values');
-	is_deeply([ everywhere('pgraft.synchronous_standbys') ], [ ('majority') x 3 ], 'the value of init is back');
+	succeeds([ 'config', 'set', at(2), map { ('--reset', $_) } @names ], qr/^Done/, 'config set --reset of the values that the primary decides');
+	is_deeply([ everywhere('pgraft.synchronous_standbys') ], [ ('majority') x 3 ], 'config set --reset restores the value that init has set');
 	return;
 }
 
@@ -193,7 +193,7 @@ sub away
 	is($status, 0, 'config set without one member');
 	like($error, qr/could not connect to member $absent.*member $absent applies the change as soon as it can/s, 'the missing member is named');
 	($status, $said) = pgraftctl('check', at($primary));
-	is($status, 1, 'a member that does not answer is a difference');
+	is($status, 1, 'check reports a member that does not answer as a difference');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '-c superuser_reserved_connections=30 -c geqo=on');
 	$cluster->wait_until('the member has the new value', sub { ($cluster->ask($absent, 'SHOW work_mem') // '') eq '6MB' });
 	pass('a member that was away gets the new value');
@@ -201,17 +201,19 @@ sub away
 		qr/greater than the number of reserved connections, which is 30.*member $absent refused the change, and no member was changed/s,
 		'a change that one member refuses');
 	(undef, $said, $error) = pgraftctl('config', 'set', at($primary), 'geqo=off');
-	like("$error$said", qr/member $absent keeps the value of geqo from the command line.*not in effect on all members/s, 'a value that a command line overrules is not called in force');
+	like("$error$said", qr/member $absent keeps the value of geqo from the command line.*not in effect on all members/s,
+		'a value that the command line overrides is not reported as in force');
 	append_to_file("$data{$standby}/postgresql.conf", "GEQO_Effort = 7\n");
 	my $line = () = slurp_file("$data{$standby}/postgresql.conf") =~ /\n/g;
 	(undef, $said, $error) = pgraftctl('config', 'set', at($primary), 'geqo_effort=6');
 	like("$error$said", qr/member $standby keeps the value of geqo_effort from line $line of ".*postgresql\.conf".*not in effect on all members/s,
-		'nor is one that a line at the end of postgresql.conf overrules');
+		'a value that a line at the end of postgresql.conf overrides is not reported as in force');
 	system_or_bail('sed', '-i', '/^GEQO_Effort /d', "$data{$standby}/postgresql.conf");
 	pgraftctl('config', 'set', at($primary), '--reset', 'geqo', 'geqo_effort');
 	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '');
 	$cluster->wait_stable;
-	is($cluster->query(1, "SELECT value FROM pgraft_common_settings() WHERE name = 'max_connections'"), 130, 'it is not stored');
+	is($cluster->query(1, "SELECT value FROM pgraft_common_settings() WHERE name = 'max_connections'"), 130,
+		'a refused value of max_connections is not stored');
 	return;
 }
 
@@ -226,10 +228,10 @@ sub differences
 	$cluster->query($standby, 'SELECT pg_reload_conf()');
 	$cluster->wait_until('the member has another value', sub { ($cluster->ask($standby, 'SHOW work_mem') // '') eq '9MB' });
 	my ($status, $said) = pgraftctl('check', at(1), '-f', 'tsv');
-	is($status, 1, 'check of different members');
+	is($status, 1, 'check exits with code 1 if members differ');
 	like($said, qr/^pg_hba\.conf\thost all somebody 192\.0\.2\.0 255\.255\.255\.0 md5\t(?:missing on members \d, \d; present on member $standby|present on member $standby; missing on members \d, \d)\t/m, 'check compares pg_hba.conf');
 	like($said, qr/^setting\twork_mem\t(?=.*6MB on members \d, \d).*9MB on member $standby\b/m, 'check compares settings');
-	is(scalar(split /\n/, $said), 3, 'check shows nothing else') or diag($said);
+	is(scalar(split /\n/, $said), 3, 'check shows only the real differences') or diag($said);
 	my ($advice) = $said =~ /^setting\twork_mem.*Run "(.*)"\./m;
 	like(`$advice`, qr/^Member $standby had its own value of work_mem by ALTER SYSTEM/, 'the advice replaces the value of ALTER SYSTEM');
 	is_deeply([ everywhere('work_mem') ], [ ('6MB') x 3 ], 'all members have one value again');
@@ -249,7 +251,7 @@ sub editor
 	is_deeply([ everywhere('work_mem'), everywhere('temp_buffers') ], [ ('7MB') x 3, ('10MB') x 3 ], 'the edited values are in force');
 	$ENV{EDITOR} = 'sed -i /temp_buffers/d';
 	succeeds([ 'config', 'edit', '--yes', at(1) ], qr/^-temp_buffers = '10MB'\nDone/, 'config edit that removes a line');
-	is_deeply([ everywhere('temp_buffers') ], [ ('8MB') x 3 ], 'a removed line is a reset');
+	is_deeply([ everywhere('temp_buffers') ], [ ('8MB') x 3 ], 'config edit resets a setting whose line was removed');
 	my $shared = $cluster->query(1, q{SELECT string_agg(format('%s = %L', name, value), E'\r\n') FROM public.pgraft_common_settings()});
 	my @from_input = ('pgraftctl', 'config', 'edit', '--yes', at(1), '-');
 	my ($said, $error);
@@ -260,7 +262,7 @@ sub editor
 	refused([ 'config', 'edit', '--yes', at(1), "$directory/shared" ], 1, qr/file ".*shared" is empty/, 'config edit with a blank file');
 	append_to_file("$directory/shared", $shared);
 	succeeds([ 'config', 'edit', '--yes', at(1), "$directory/shared" ], qr/^-temp_buffers = '9MB'\nDone/, 'config edit with a file');
-	ok(-e "$directory/shared", "the user's file stays");
+	ok(-e "$directory/shared", "config edit does not remove the user's file");
 	$ENV{EDITOR} = 'true';
 	succeeds([ 'config', 'edit', at(1) ], qr/^Nothing was changed/, 'config edit without a change');
 	return;
@@ -272,7 +274,7 @@ sub as_typed
 
 	succeeds([ 'config', 'set', at(1), "cursor_tuple_fraction = 0.2\r", "search_path='a, ''b'''" ], qr/^Done/, 'config set of lines of a file');
 	is($cluster->query(1, "SELECT string_agg(value, '|' ORDER BY name) FROM public.pgraft_common_settings() WHERE name ~ '^(cursor|search)'"),
-		"0.2|a, 'b'", 'blanks and quotes are no part of the values');
+		"0.2|a, 'b'", 'blanks and quotes are not part of the values');
 	local $ENV{EDITOR} = "cp $file";
 	append_to_file($file, "\0w\0o\0r\0k");
 	refused([ 'config', 'edit', '--yes', at(1) ], 1, qr/line 1 .* null byte/, 'config edit of a file in UTF-16');
@@ -288,7 +290,8 @@ sub as_typed
 	append_to_file($file, "work_mem = 9MB\n");
 	refused([ 'config', 'edit', '--yes', at(1), $file ], 1, qr/\A(?!.*See line).*must be set together/s, "config edit blames no line for a member's own error");
 	$cluster->query(1, 'ALTER SYSTEM RESET pgraft.ssl_ca_file');
-	succeeds([ 'config', 'set', at(1), '--reset', 'cursor_tuple_fraction', 'search_path' ], qr/^Done/, 'config set --reset of these lines');
+	succeeds([ 'config', 'set', at(1), '--reset', 'cursor_tuple_fraction', 'search_path' ], qr/^Done/,
+		'config set --reset of the settings from a file');
 	return;
 }
 
@@ -303,8 +306,10 @@ sub lost_store
 sub together
 {
 	succeeds([ 'config', 'set', at(1), 'pgraft.max_entry_size=4MB', 'pgraft.cache_size=8MB' ], qr/needs a restart/, 'config set of values that need each other');
-	refused([ 'config', 'set', at(1), '--reset', 'pgraft.cache_size' ], 1, qr/at least twice/, 'config set --reset of one of them');
-	succeeds([ 'config', 'set', at(1), '--reset', 'pgraft.max_entry_size', 'pgraft.cache_size' ], qr/^Done/, 'config set --reset of both');
+	refused([ 'config', 'set', at(1), '--reset', 'pgraft.cache_size' ], 1, qr/at least twice/,
+		'config set --reset of one of two values that need each other');
+	succeeds([ 'config', 'set', at(1), '--reset', 'pgraft.max_entry_size', 'pgraft.cache_size' ], qr/^Done/,
+		'config set --reset of both values that need each other');
 	is($cluster->query($_, 'SELECT count(*) FROM pg_settings WHERE pending_restart'), 0, "member $_ has no pending restart any more") for 1 .. 3;
 	return;
 }
@@ -359,20 +364,22 @@ sub not_started
 	chmod(0600, @files);
 	succeeds([ 'config', 'set', at($id), 'ssl=on' ], qr/^Done/, 'config set of a value with which no server starts');
 	my $started = $cluster->query($other, 'SELECT pg_postmaster_start_time()');
-	refused([ 'restart', '--yes', at($id), $other ], 1, qr/would not start again: could not load server certificate/, 'restart with that value');
-	is($cluster->ask($other, 'SELECT pg_postmaster_start_time()'), $started, 'the member was not stopped');
+	refused([ 'restart', '--yes', at($id), $other ], 1, qr/would not start again: could not load server certificate/,
+		'restart with a value with which no server starts');
+	is($cluster->ask($other, 'SELECT pg_postmaster_start_time()'), $started, 'a refused restart does not stop the member');
 	pgraftctl('config', 'set', '--reset', at($id), 'ssl');
 
 	# only a real start creates the socket
 	$cluster->query($other, "ALTER SYSTEM SET unix_socket_directories = '/nowhere'");
 	refused([ 'restart', '--yes', '--timeout', 2, at($id), $other ], 3, qr/did not report within 2 s.*pgraftctl start/s, 'restart without a socket');
-	eventually(sub { slurp_file("$data{$other}.log") }, qr/FATAL: +could not create lock file/, 'the member does not start');
+	eventually(sub { slurp_file("$data{$other}.log") }, qr/FATAL: +could not create lock file/,
+		'a member that cannot create its socket does not start');
 	$cluster->wait_until('its postmaster has ended', sub { !-e "$data{$other}/postmaster.pid" });
 	system_or_bail('sed', '-i', '/^unix_socket_directories /d', "$data{$other}/postgresql.auto.conf");
 	chmod(0700, $files[0]);
 	system_or_bail('env', "TMPDIR=$files[0]", 'pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");
 	$cluster->wait_stable;
-	pass('without the line the member starts');
+	pass('the member starts after the wrong line was removed');
 
 	# its TMPDIR is a file
 	is((pgraftctl('restart', '--yes', at($id), $other))[0], 0, 'restart without a temporary directory');

@@ -41,11 +41,12 @@ done_testing();
 sub first_rule
 {
 	eventually(sub { (as_clerk(1, 'SELECT 1'))[0] }, '1', 'the own rule admits the role');
-	eventually(sub { (pgraftctl(hba(1, 'add', '--dry-run', $reject)))[0] }, 0, 'a dry run succeeds once the cluster has its level');
+	eventually(sub { (pgraftctl(hba(1, 'add', '--dry-run', $reject)))[0] }, 0, 'a dry run succeeds once the cluster has the needed format version');
 	is(slurp_file(path(1)), $own, 'a dry run changes nothing');
 	succeeds([ hba(1, 'add', split(/ /, $reject)) ], qr/\A\+$reject\nDone/, 'hba add');
 	like((as_clerk(1, 'SELECT 1'))[1], qr/rejects connection/, 'the rule is in force at once, and precedes the own rules');
-	like(slurp_file(path(1)), qr/\A(?:host \w+ \+pgraft_replication .*\n){2}# BEGIN.*\n$reject\n# END/, 'it follows the rules for members');
+	like(slurp_file(path(1)), qr/\A(?:host \w+ \+pgraft_replication .*\n){2}# BEGIN.*\n$reject\n# END/,
+		'the shared rules follow the rules for members');
 	succeeds([ hba(1, 'add', "$reject  # again") ], qr/Nothing was changed/, 'hba add of the same rule');
 
 	my ($rest, $app) = ('host all all all reject', 'host app app 192.0.2.0/24 scram-sha-256');
@@ -61,7 +62,7 @@ sub new_members
 	succeeds([ 'join', member_options(3), @from, '--role', 'witness' ], qr/is a witness/, 'join of a witness');
 	is(block(2), "$reject\n", 'a new member has the rules');
 	eventually(sub { block(3) }, "$reject\n", 'a witness gets the rules');
-	like(slurp_file(path(3)), qr/^# END.*\n\z/m, 'its own rules come first');
+	like(slurp_file(path(3)), qr/^# END.*\n\z/m, 'the own rules of a witness come first');
 	return;
 }
 
@@ -75,10 +76,11 @@ sub saved_file
 	refused([ hba(2, 'edit', '--yes', '-') ], 1, qr/standard input is empty/, 'hba edit after a program that printed nothing');
 	is_deeply([ block(1), block(2) ], [ $clean, $clean ], 'the members have the clean text');
 	is(slurp_file(path(1)) =~ s/^# BEGIN.*?^# END.*?\n//msr, $own, 'the own lines are the same to the byte');
-	is((pgraftctl(hba(1, 'show', '--text')))[1], $clean, 'hba show --text');
+	is((pgraftctl(hba(1, 'show', '--text')))[1], $clean, 'hba show --text prints the shared rules');
 	is_deeply(
 		[ map { [ @$_{qw(Line Type User Address Method)} ] } @{ decode_json((pgraftctl(hba(1, 'show', '--json')))[1]) } ],
-		[ [ 3, 'host', '"a b"', '192.0.2.0/24', 'ident' ], [ 4, 'local', 'clerk', undef, 'reject' ] ], 'hba show --json');
+		[ [ 3, 'host', '"a b"', '192.0.2.0/24', 'ident' ], [ 4, 'local', 'clerk', undef, 'reject' ] ],
+		'hba show --json prints the fields of each rule');
 	return;
 }
 
@@ -118,7 +120,8 @@ sub refusals
 	like((pgraftctl(hba(1, 'add', '--dry-run', 'host all all 192.0.2.1/32 reject')))[2],
 		qr/\AWARNING:  on member 2, line 2 of "[^"]+" takes precedence over the shared rules\nHINT: .*\n\z/, 'a warning names an own rule that comes first');
 	like((pgraftctl(hba(1, 'add', '--dry-run', 'host all all 198.51.100.1/32 reject')))[2],
-		qr/line 7 of the shared rules can never match\nDETAIL: .* line 2 of "[^"]+", with method "trust"/, 'such a rule can shadow a shared one');
+		qr/line 7 of the shared rules can never match\nDETAIL: .* line 2 of "[^"]+", with method "trust"/,
+		'a warning names an own rule that shadows a shared one');
 	replace(2, $file);
 	is_deeply([ block(1), block(2) ], [ $before, $before ], 'no refused change was made');
 	return;
@@ -166,7 +169,7 @@ sub shadowed_rules
 	my @add = ('add', '--dry-run', 'host shop "a b" 192.0.2.7/32 reject');
 	like((pgraftctl(hba(1, @add)))[2], qr/\AWARNING:  line 7 .* can never match\nDETAIL: .* line 3 .*"ident"\.\nHINT: .*--before 3\.\n\z/,
 		'hba add warns once, and says where the rule belongs');
-	is((pgraftctl(hba(1, @add, '--before', 3)))[2], '', 'there the rule can match');
+	is((pgraftctl(hba(1, @add, '--before', 3)))[2], '', 'a rule that is added with --before causes no warning');
 	return;
 }
 
@@ -180,7 +183,7 @@ sub two_administrators
 
 	my @adding = map { IPC::Run::start([ 'pgraftctl', hba($_, 'add', "local all user$_ reject") ], '>', \my $said) } 1, 2;
 	is(scalar(grep { $_->finish } @adding), 2, 'two commands add a rule at the same time');
-	is(scalar(() = block(2) =~ /user\d/g), 2, 'both rules are there');
+	is(scalar(() = block(2) =~ /user\d/g), 2, 'both concurrently added rules are present');
 	return;
 }
 
@@ -196,12 +199,13 @@ sub member_down
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{2}, '-l', "$data{2}.log");
 	eventually(sub { $cluster->ask($_, $health) // '' }, 'hba', "health of member $_ shows that rules cannot be loaded") for 1 .. 3;
 	is(slurp_file(path(2)), $file, 'the member keeps a file with which it can start');
-	like((pgraftctl('check', at(1), '--format', 'tsv'))[1], qr/^pg_hba.conf\tthe shared rules\tnot in effect on member 2: line 3 of the shared rules: could not open/m, 'check names the cause');
+	like((pgraftctl('check', at(1), '--format', 'tsv'))[1], qr/^pg_hba.conf\tthe shared rules\tnot in effect on member 2: line 3 of the shared rules: could not open/m,
+		'check names the reason why the rules cannot be loaded');
 
 	append_to_file("$data{2}/names", "ann\n");
 	$cluster->query(2, 'SELECT pg_reload_conf()');
 	eventually(sub { block(2) }, block(1), 'the member gets the rules when the cause is fixed');
-	eventually(sub { $cluster->ask(1, $health) // 'unknown' }, '', 'health is good again');
+	eventually(sub { $cluster->ask(1, $health) // 'unknown' }, '', 'health has no finding once the rules can be loaded');
 	return;
 }
 
@@ -215,7 +219,7 @@ sub lost_rules
 	symlink("$directory/elsewhere.conf", "$directory/link") or die "could not create a link: $!";
 	rename("$directory/link", path(2)) or die "could not rename: $!";
 	eventually(sub { block(2) }, $rules, 'a replaced file gets the rules again');
-	ok(-l path(2) && ((stat(path(2)))[2] & oct(777)) == oct(640), 'it keeps its link and its mode');
+	ok(-l path(2) && ((stat(path(2)))[2] & oct(777)) == oct(640), 'a replaced pg_hba.conf keeps its link and its mode');
 
 	my $revision = $cluster->query(1, 'SELECT revision FROM pgraft_hba()');
 	$cluster->query(1, 'SELECT pgraft_kv_reset()');

@@ -45,10 +45,10 @@ sub joins
 	refused([ 'join', member_options(3), @from, '--role', 'witness', '--with', 'true' ], 1, qr/witness has no data.*Omit --with/s, 'a witness from a backup');
 	succeeds([ 'join', member_options(3), @from, '--role', 'witness' ], qr/Member 3 .* is a witness/, 'join of a witness');
 	is_empty_witness(3, 'after join');
-	is($cluster->query(3, 'SHOW server_encoding'), 'UTF8', 'without LANG its database has UTF8');
-	is($cluster->query(1, "SELECT to_regrole('pgraft_node3') IS NULL"), 't', 'it has no role on the primary');
-	is($cluster->query(3, 'SHOW pgraft.stall_timeout'), '11s', 'it has the timeouts of the primary');
-	is($cluster->query(3, 'SHOW transaction_read_only'), 'on', 'no client takes it for the primary');
+	is($cluster->query(3, 'SHOW server_encoding'), 'UTF8', 'a witness that joined without LANG has a UTF8 database');
+	is($cluster->query(1, "SELECT to_regrole('pgraft_node3') IS NULL"), 't', 'a witness has no role on the primary');
+	is($cluster->query(3, 'SHOW pgraft.stall_timeout'), '11s', 'a witness has the timeouts of the primary');
+	is($cluster->query(3, 'SHOW transaction_read_only'), 'on', 'sessions on a witness are read-only, so no client mistakes it for the primary');
 	$cluster->wait_stable(primary => 1, standbys => [2]);
 	refused([ 'join', member_options(3), @from, '--role', 'voter' ], 1, qr/member 3 is a witness/, 'join of the witness as a voter');
 	return;
@@ -98,7 +98,7 @@ sub commands
 	$cluster->start_run(3);
 	$cluster->wait_stable(primary => 1, standbys => [2]);
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{1});
-	is($cluster->wait_primary(not => 1), 2, 'its vote allows a failover');
+	is($cluster->wait_primary(not => 1), 2, 'the vote of a witness allows a failover');
 	is_empty_witness(3, 'under a supervisor');
 	unlike($cluster->said(3), qr/repair/, 'the supervisor has nothing to repair');
 	$cluster->stop_run(3, 'TERM');
@@ -124,7 +124,7 @@ sub former_standby
 {
 	$cluster->query(2, "SELECT pgraft_change_members('[$_]')") for '{"action": "demote", "node_id": 1}', '{"action": "promote", "node_id": 1, "role": "witness"}';
 	eventually(sub { $cluster->ask(1, 'SELECT own_role, action, (SELECT count(*) FROM pg_stat_wal_receiver WHERE status = $$streaming$$) FROM pg_stat_pgraft_ha') // '' },
-		'witness|it has an old copy of the data|0', 'a witness with a copy says so, and receives no WAL');
+		'witness|it has an old copy of the data|0', 'a witness that has a copy of the data reports it, and receives no WAL');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 	rmtree($data{1});
 	succeeds([ 'join', member_options(1), @from ], qr/is a witness/, 'join after the copy was removed');

@@ -24,5 +24,5 @@ my $upgrade = PgraftBackground->new('upgrade', '--check', '--timeout', 1, '-D', 
 refused([ 'config', 'set', '--timeout', 1, '-h', $sockets, '-p', $port{1}, 'work_mem=9MB' ], 3,
 	qr/did not answer.*outcome of the command is unknown/s, 'config set with a silent backend');
 is($upgrade->finish, 1, 'upgrade --check waits for a silent backend only once');
-like($upgrade->errors, qr/did not answer/, 'it says why it fails');
+like($upgrade->errors, qr/did not answer/, 'upgrade --check reports that the backend did not answer');
 done_testing();

@@ -72,12 +72,12 @@ sub passes_through
 	IPC::Run::run([ 'pgraftctl', @lock, qw(k -- sh -c), 'cat; printf "<%s>" "$@"; exit 7', 'sh', '', 'a $b', '--', '--help' ],
 		'<', \'input', '>', \$out);
 	is(($? >> 8) . $out, '7input<><a $b><--><--help>', 'input, arguments and the exit status pass through');
-	is(holder_of('k'), '', 'the lock is released');
+	is(holder_of('k'), '', 'the lock is released when the command has ended');
 
 	my $job = PgraftBackground->new(@lock, qw(--holder me k -- perl -e),
 		'$| = 1; $SIG{USR1} = sub { print "USR1\n" }; print "$ENV{PGRAFT_FENCE}\n"; sleep 1 while 1');
 	my ($fence) = $job->prints(qr/^(\d+)$/m);
-	is($cluster->query(1, 'SELECT lease, keys FROM pgraft_leases') . holder_of('k'), "$fence|{k}me", 'the number is that of the lease');
+	is($cluster->query(1, 'SELECT lease, keys FROM pgraft_leases') . holder_of('k'), "$fence|{k}me", 'the fencing number is that of the lease');
 	$job->signal('USR1');
 	$job->prints(qr/USR1/);
 	$job->signal('TERM');
@@ -110,10 +110,10 @@ sub waits
 
 	my $job = PgraftBackground->new(@granted, qw(k -- printenv PGRAFT_FENCE));
 	ok($cluster->wait_until('it waits', sub { $cluster->ask(1, $waiting) }), 'a waiter sleeps in one call');
-	is($job->output, '', 'the command does not run meanwhile');
+	is($job->output, '', 'the command does not run while it waits for the lock');
 	$cluster->query(1, "SELECT pgraft_release($lease)");
 	is($job->finish, 0, 'the waiter gets the lock');
-	cmp_ok($job->output, '>', $lease, 'its number is greater');
+	cmp_ok($job->output, '>', $lease, 'the waiter gets a greater fencing number');
 	return;
 }
 
@@ -150,7 +150,7 @@ sub once_per_period
 	my @jobs = map { PgraftBackground->new(@hourly, @$_, qw(-E 0 cron -- echo ran)) } [], [], ['-n'], ['-n'];
 	is(join('', map { $_->finish } @jobs) . join('', map { $_->output . $_->errors } @jobs), "0000ran\n", 'of four machines one runs the job');
 	refused([ @hourly, qw(cron -- true) ], 75, qr/already run in this period/, 'a machine that comes later');
-	is(holder_of('cron'), '', 'it leaves the lock free');
+	is(holder_of('cron'), '', 'a machine that comes later leaves the lock free');
 	$started_at->('-40 min');
 	is(join('', pgraftctl(@hourly, qw(-E 0 cron -- echo ran))), '0', 'most of the period later the job is not due');
 	$started_at->('-55 min');
@@ -201,7 +201,7 @@ sub loses_lock
 	is($job{$_}->finish . living(@{ $pids{$_} }), '760', "$_: exit code 76, and no process is left") for qw(stopped guard_killed both_stopped released);
 	$job{$_}->finish for qw(killed both_killed);
 	like($job{$_}->output, qr/^TERM$/m, "$_: SIGTERM comes first") for qw(stopped killed released);
-	like($job{released}->errors, qr/could not be renewed.*released/s, 'the error says why');
+	like($job{released}->errors, qr/could not be renewed.*released/s, 'the error says that the lock was released');
 	return;
 }
 
@@ -284,7 +284,7 @@ sub pooler
 		eventually(sub { -S "$directory/.s.PGSQL.$port" }, 1, 'PgBouncer starts');
 		is(join('', pgraftctl('lock', @pool, qw(pooled -- sh -c), 'pgraftctl kv ls "$@" pooled && psql -XAt "$@" -c "SHOW search_path"', 'sh', @pool)),
 			qq{0pooled\n"\$user", public\n}, 'the lock works through a pooler, and changes no setting of its other clients');
-		is(holder_of('pooled'), '', 'it is released through the pooler');
+		is(holder_of('pooled'), '', 'the lock is released through the pooler');
 
 		my $holder = PgraftBackground->new('lock', @pool, qw(--ttl 5 pooled -- sh -c), 'echo runs; exec sleep 300');
 		$holder->prints(qr/runs/);

@@ -60,11 +60,11 @@ change($other, 'killed');
 $watch->prints(qr/killed/);
 
 is($cluster->query($other, 'SELECT lease FROM pgraft_leases'), $fence, 'the holder still has its lease');
-is($waiter->output, '', 'the waiter still waits');
+is($waiter->output, '', 'the waiter still waits after the failover');
 $holder->signal('HUP');
 is($holder->finish, 129, 'the command has run all the time') or diag($holder->errors);
 is($waiter->finish, 0, 'the waiter gets the lock after the release') or diag($waiter->errors);
 $watch->signal('TERM');
 is($watch->finish, 0, 'the watcher has run all the time') or diag($watch->errors);
-is($watch->output, $expected, 'it has printed each change once and in order');
+is($watch->output, $expected, 'the watcher has printed each change once and in order');
 done_testing();

@@ -50,9 +50,10 @@ sub writes_of { my ($prefix) = @_; return $cluster->query(1, "SELECT count(*), c
 
 sub older_level
 {
-	is(join('', pgraftctl(restore_of(map { [ "h/$_", '' ] } 1 .. 3))), "0Restored 3 keys.\n", 'a cluster with an older level restores');
-	is(writes_of('h/'), '3|3', 'it takes single puts');
-	refused([ 'lock', @at, qw(k -- true) ], 1, qr/older release.*hold_level/s, 'lock with an older level');
+	is(join('', pgraftctl(restore_of(map { [ "h/$_", '' ] } 1 .. 3))), "0Restored 3 keys.\n",
+		'kv restore works in a cluster with an older format version');
+	is(writes_of('h/'), '3|3', 'kv restore uses single puts with an older format version');
+	refused([ 'lock', @at, qw(k -- true) ], 1, qr/older release.*hold_level/s, 'lock with an older format version');
 	$cluster->query(1, 'ALTER SYSTEM SET pgraft.hold_level = off');
 	$cluster->query(1, 'SELECT pg_reload_conf()');
 	$cluster->wait_until('the level rises', sub { $cluster->ask(1, "SELECT pgraft_release(pgraft_lease('1h'))") });
@@ -79,15 +80,16 @@ sub formats
 		'>&', \my $out, IPC::Run::timeout(120));
 	my $escaped = "a\"\\\\\\t\\n\x01\xe2\x82\xac";
 	is("$?\n$out", "0\n@{[ $first + 1 ]}\tput\tw/$escaped\t$escaped\n@{[ $first + 2 ]}\tdelete\tw/old\t\n", 'text has a line for each change, and a closed pipe ends it');
-	refused([ 'kv', 'watch', @at, '--after', 'x' ], 2, qr/invalid value for option "--after"/, 'a revision that is no number');
+	refused([ 'kv', 'watch', @at, '--after', 'x' ], 2, qr/invalid value for option "--after"/, 'a revision that is not a number');
 	return;
 }
 
 sub batches
 {
 	is(join('', pgraftctl(restore_of(map { [ "b/$_", "\"$_\\\n" ] } 1 .. 2500))), "0Restored 2500 keys.\n", 'many keys are restored');
-	is(writes_of('b/'), '2500|3', 'they take three writes');
-	is($cluster->query(1, q{SELECT count(*) FROM pgraft_kv_list('b/') WHERE value = '"' || substr(key, 3) || E'\\\\\n'}), 2500, 'each has its value');
+	is(writes_of('b/'), '2500|3', 'kv restore writes 2500 keys in three batches');
+	is($cluster->query(1, q{SELECT count(*) FROM pgraft_kv_list('b/') WHERE value = '"' || substr(key, 3) || E'\\\\\n'}), 2500,
+		'each restored key has its value');
 	pgraftctl(restore_of(map { [ "l/$_", 'x' x 300000 ] } 1 .. 5));
 	is(writes_of('l/'), '5|2', 'a batch stays within the largest entry');
 	pgraftctl(restore_of([ 'twice', 'early' ], [ 'between', '' ], [ 'twice', 'late' ]));
@@ -105,7 +107,7 @@ sub locks
 
 	refused([ restore_of([ 'leased', '' ], [ 'job', '' ]) ], 1, qr/"job" is locked.*line 3.*No key was restored/s, 'a dump with a lock');
 	refused([ restore_of([ "\x{6772}", '' ], [ "\x{6771}", '' ]), '-d', 'latin' ], 1, qr/may be a lock.*line 3/s, 'a lock that the database cannot name');
-	is(revision(), $before, 'neither has changed anything');
+	is(revision(), $before, 'the refused restores have changed nothing');
 	is(join('', pgraftctl(restore_of([ 'leased', 'new' ], [ "\x{6772}", '' ]), '-d', 'latin')), "0Restored 2 keys.\n", 'a key with a plain lease is restored');
 	return;
 }
@@ -121,7 +123,8 @@ sub begins_again
 	pgraftctl(restore_of([ 'r/a', '1' ]));
 	$watch->prints(qr{r/a\t1\n});
 	like($watch->output, qr/\A\d+\tposition\t\t\n\treset\t\t\n/, 'a restore makes a watcher begin again');
-	like($watch->errors, qr/warning: the changes after revision $before are not available; starting over/, 'it says so');
+	like($watch->errors, qr/warning: the changes after revision $before are not available; starting over/,
+		'a watcher warns that it begins again after a restore');
 	refused([ 'kv', 'watch', @at, '--after', $before ], 1, qr/not available.*Omit --after/s, 'a revision before the restore');
 	$watch->signal('TERM');
 	$watch->finish;
@@ -139,18 +142,18 @@ sub denied_prefix
 	$watch->prints(qr/position/);
 	$cluster->query(1, "SELECT pgraft_kv_revoke('d/', 'granted'), pgraft_kv_put('d/hidden', '')");
 	is($watch->finish, 1, 'a watcher fails when it loses its prefix');
-	like($watch->errors, $denied, 'it says why');
-	unlike($watch->output, qr/hidden/, 'it has printed no later change');
+	like($watch->errors, $denied, 'a watcher that loses its prefix reports the denied permission');
+	unlike($watch->output, qr/hidden/, 'a watcher that loses its prefix prints no later change');
 
 	for my $after ([], [ '--after', revision() ])
 	{
 		$watch = PgraftBackground->new('kv', 'watch', @granted, @$after, 'd/');
 		is($watch->finish . $watch->output, '1', "a watcher without a right fails, and prints nothing (@$after)");
-		like($watch->errors, $denied, 'it says why');
+		like($watch->errors, $denied, 'a watcher without a privilege reports the denied permission');
 	}
 	my $old_dump = slurp_file($file);
 	refused([ 'kv', 'dump', @granted, qw(--yes --prefix d/), $file ], 1, $denied, 'a dump without a right');
-	is(slurp_file($file), $old_dump, 'the old file stays');
+	is(slurp_file($file), $old_dump, 'a refused dump does not change the old file');
 	unlike((pgraftctl('kv', 'dump', @granted, qw(--prefix d/ -)))[1], qr/"keys"/, 'a stream does not look complete');
 	like(join('', pgraftctl('kv', 'dump', @granted, '--yes', $file)), qr/\A0Wrote 1 keys [^\n]*\n\z/, 'a right on a part of the prefix is enough');
 	return;
@@ -175,9 +178,9 @@ sub without_procedure
 		my $put = $cluster->query(1, "SELECT pgraft_kv_put('$name/a', U&'$value')");
 		is(($watch->prints(qr/^($put,put,.*)\n/m))[0], "$put,put,$name/a,$printed", "$name a watcher prints a change");
 		$cluster->eventually_is(1, "SELECT count(*) > 0 FROM pg_stat_activity WHERE query LIKE 'CALL %kv_$procedure(%' AND query_start > '$since'",
-			't', "$name it calls pgraft_kv_$procedure");
+			't', "$name a watcher calls pgraft_kv_$procedure");
 		$watch->signal('TERM');
-		is($watch->finish . $watch->errors, '0', "$name it reports nothing");
+		is($watch->finish . $watch->errors, '0', "$name a watcher reports no error");
 	}
 	return;
 }
@@ -199,15 +202,17 @@ SQL
 
 	$cluster->query(1, 'SELECT pg_terminate_backend(' . $cluster->wait_until('the batch waits', $sleeper) . ', 60000)');
 	isnt($job->finish, 0, 'a restore fails if its session ends');
-	like($job->errors, qr/1000 keys were restored.*next 1000 keys, either all or none/s, 'it says what is known and what is not');
+	like($job->errors, qr/1000 keys were restored.*next 1000 keys, either all or none/s,
+		'an interrupted restore says which keys were restored and which are uncertain');
 	$job = PgraftBackground->new(@restore);
 	$cluster->wait_until('the batch waits', $sleeper);
 	$job->signal('INT');
 	is($job->finish, 3, 'SIGINT ends a restore whose server does not answer');
-	like($job->errors, qr/interrupted.*1000 keys were restored.*next 1000 keys, either all or none/s, 'the batch under way is in doubt');
-	is(writes_of('i/'), '1000|1', 'the count is exact');
+	like($job->errors, qr/interrupted.*1000 keys were restored.*next 1000 keys, either all or none/s,
+		'an interrupted restore reports the outcome of the current batch as unknown');
+	is(writes_of('i/'), '1000|1', 'an interrupted restore reports the exact number of restored keys');
 	$cluster->query(1, "SELECT pgraft_kv_delete('hold')");
-	$cluster->eventually_is(1, "SELECT count(*) FROM pgraft_kv_list('i/')", 2000, 'the server can still write that batch');
+	$cluster->eventually_is(1, "SELECT count(*) FROM pgraft_kv_list('i/')", 2000, 'the server can still write the batch whose outcome was unknown');
 	return;
 }
 
@@ -216,8 +221,8 @@ sub older_objects
 	my @old = ('-d', 'latin');
 
 	system_or_bail('psql', '-Xq', @at, @old, '-c', "DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '1.1'");
-	is(join('', pgraftctl(restore_of(map { [ "o/$_", '' ] } 1 .. 3), @old)), "0Restored 3 keys.\n", 'older SQL objects restore');
-	is(writes_of('o/'), '3|3', 'they take single puts');
+	is(join('', pgraftctl(restore_of(map { [ "o/$_", '' ] } 1 .. 3), @old)), "0Restored 3 keys.\n", 'kv restore works with older SQL objects');
+	is(writes_of('o/'), '3|3', 'kv restore uses single puts with older SQL objects');
 	refused([ 'kv', 'watch', @at, @old ], 1, qr/ALTER EXTENSION pgraft UPDATE/, 'watch with older SQL objects');
 	refused([ 'lock', @at, @old, qw(k -- true) ], 1, qr/ALTER EXTENSION pgraft UPDATE/, 'lock with older SQL objects');
 	return;

@@ -112,7 +112,7 @@ sub outlive_store_leader
 	wait_renewal($primary) while now() < $since + 1.25 * TTL;
 	is_deeply(leader_key(), $key, "$store: the leader key and its lease outlive the store's leader");
 	is($shop->postmaster($primary), $postmaster, "$store: the primary was not restarted");
-	unlike(slurp(log_of($primary), $offset), qr/demot|not owner of the lease/i, "$store: Patroni has not demoted it");
+	unlike(slurp(log_of($primary), $offset), qr/demot|not owner of the lease/i, "$store: Patroni has not demoted the primary");
 	replicates($primary, $standby, "without the store's leader");
 	$api->restart($killed);
 	return;

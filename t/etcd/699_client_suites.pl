@@ -31,7 +31,7 @@ for my $store (PgraftEtcdApi::STORES)
 			my ($test, $outcome) = split;
 			my $expected = delete $listed{$test} // 'passed';
 
-			is($outcome, $expected, "$store: $test: $expected");
+			is($outcome, $expected, "$store: $test has the outcome $expected");
 			$count{$outcome}++;
 		}
 		cmp_ok($count{passed}, '>', 0, "$store: tests of $suite have run");

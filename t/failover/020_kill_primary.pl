@@ -55,7 +55,7 @@ for my $round (1 .. $kills)
 	$cluster->start_node($old);
 	$cluster->follows_or_rewound($old);
 }
-is(scalar @written_ms, $kills, "after each of $kills kills another server was primary and rows went on");
+is(scalar @written_ms, $kills, "after each of $kills kills another server became the primary and inserts continued");
 note(sprintf 'first row acknowledged after (ms): min %.0f median %.0f max %.0f',
 	min(@written_ms), (sort { $a <=> $b } @written_ms)[ $#written_ms / 2 ], max(@written_ms));
 cmp_ok(max(@written_ms), '<', 10000, 'no failover took ten seconds');
@@ -71,11 +71,11 @@ for my $round (1 .. 2)
 	my ($target) = grep { $_ != $old } $cluster->ids;
 	my $since = time();
 
-	is($cluster->query($target, "SELECT pgraft_switchover($target)"), $target, "switchover to server $target");
+	is($cluster->query($target, "SELECT pgraft_switchover($target)"), $target, "pgraft_switchover() to server $target returns its target");
 	note(sprintf 'switchover took %.0f ms', (time() - $since) * 1000);
 	is($cluster->wait_primary(not => $old), $target, 'the target of the switchover is the primary');
 	$cluster->wait_streaming($old);
-	pass("the old primary, server $old, follows it");
+	pass("the old primary, server $old, streams from the new primary");
 	$cluster->wait_writes($writers[0], 20);
 	$cluster->wait_stable;
 }
@@ -86,14 +86,15 @@ for my $round (1 .. 2)
 
 my $primary = $cluster->wait_primary;
 my ($other) = grep { $_ != $primary } $cluster->ids;
-is($cluster->query($primary, 'SELECT pgraft_pause()'), 't', 'the cluster is paused');
+is($cluster->query($primary, 'SELECT pgraft_pause()'), 't', 'pgraft_pause() pauses the cluster');
 $cluster->wait_until('all know', sub { ($cluster->ask($other, 'SELECT paused FROM pg_stat_pgraft_ha') // '') eq 't' });
 my $epoch = $cluster->query($other, 'SELECT epoch FROM pg_stat_pgraft_ha');
 $cluster->kill_primary;
 $cluster->wait_leader(not => $primary, seconds => 10);
-is($cluster->query($other, "SELECT pgraft_wait_applied(pgraft_get_applied_index() + 1000000, 2500)"), 'f', 'while paused');
+is($cluster->query($other, "SELECT pgraft_wait_applied(pgraft_get_applied_index() + 1000000, 2500)"), 'f',
+	'a wait for an index that does not come times out during the pause');
 is($cluster->query($other, 'SELECT epoch FROM pg_stat_pgraft_ha'), $epoch, 'no server replaces a dead primary during a pause');
-is($cluster->query($other, 'SELECT pgraft_resume()'), 't', 'the pause ends');
+is($cluster->query($other, 'SELECT pgraft_resume()'), 't', 'pgraft_resume() ends the pause');
 isnt($cluster->wait_primary(not => $primary, seconds => 20), $primary, 'another server becomes the primary after the pause');
 $cluster->start_node($primary);
 $cluster->follows_or_rewound($primary);

@@ -51,7 +51,7 @@ sub guard
 	my $observer = $ha->session($primary);
 
 	$session{commit}->say("BEGIN; INSERT INTO writes VALUES ('guard commit', 1); PREPARE TRANSACTION 'earlier'");
-	ok($session{commit}->heard(qr/^PREPARE TRANSACTION/m, 10), 'PREPARE TRANSACTION while standbys confirm');
+	ok($session{commit}->heard(qr/^PREPARE TRANSACTION/m, 10), 'PREPARE TRANSACTION succeeds while standbys confirm');
 	my @receivers = map { $ha->walreceiver($_) } grep { $_ != $primary } $ha->ids;
 	my $before = $ha->query($primary, 'SELECT guarded FROM pg_stat_pgraft_ha');
 	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
@@ -144,7 +144,7 @@ sub fence
 	ok($session->heard(qr/^refused [1-9]\d* false/m, 5), 'pg_stat_pgraft_ha shows the refused statements');
 
 	my $new = $ha->wait_primary(not => $old, seconds => 20);
-	isnt($new, $old, 'another server is primary');
+	isnt($new, $old, 'another server becomes the primary while the old one is fenced');
 	$ha->query($new, "INSERT INTO writes VALUES ('fence after', 1)");
 	is($ha->query($old, 'SELECT pg_is_in_recovery()'), 'f', 'the old primary has not been demoted yet');
 	my ($ok, undef, $error) = $ha->try_query($old, 'SELECT count(*) FROM writes');

@@ -82,7 +82,7 @@ sub same_number
 	$cluster->wait_until("$what: the first one is judged",
 		sub { ($cluster->ask($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost") // '') =~ /^(reclone|rewind|streaming)$/ });
 	is($cluster->query($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost"), $told ? 'rewind' : 'reclone',
-		"$what: the first one must be cloned only if pg_rewind cannot tell the timelines apart");
+		"$what: the lost primary must be cloned only if pg_rewind cannot tell the timelines apart");
 	$cluster->wait_stable(repair => 1);
 	$cluster->wait_writes($writers[0], 20);
 	return;

@@ -77,7 +77,8 @@ sub switchovers
 
 		wait_whole_set();
 		$cluster->set_clock($target, $seconds);
-		is($cluster->query($target, "SELECT pgraft_switchover($target)"), $target, "switchover requested on a server whose clock is $seconds s ahead");
+		is($cluster->query($target, "SELECT pgraft_switchover($target)"), $target,
+			"a switchover succeeds on a server whose clock is $seconds s ahead");
 		$cluster->wait_stable(repair => 1);
 
 		# and back, with a target that cannot take over: given up after its time, not
@@ -90,7 +91,7 @@ sub switchovers
 		$cluster->set_clock($_, -$seconds) for grep { $_ != $target } $cluster->ids;
 		$cluster->wait_until('the switchover to a server that does not answer is given up',
 			sub { ($cluster->ask($third, "SELECT phase = 'steady' AND switchover_from IS NULL FROM pg_stat_pgraft_ha") // '') eq 't' });
-		isnt($cluster->wait_primary, $old, 'a switchover to a server that does not answer is given up in time');
+		isnt($cluster->wait_primary, $old, 'a switchover to a server that does not answer is aborted in time');
 		$session->end;
 		$cluster->pause_at($old);
 		all_clocks(0);
@@ -116,7 +117,7 @@ sub failovers
 		$cluster->set_clock($_, $seconds) for @others;
 		$cluster->pause_at($_) for @others;
 		my $new = $cluster->wait_primary(not => $old);
-		isnt($new, $old, "failover while clocks are set $seconds s ahead");
+		isnt($new, $old, "a failover succeeds while clocks are set $seconds s ahead");
 		$cluster->wait_writes($writers[0], 20);
 		$cluster->start_node($old);
 		$cluster->wait_stable(repair => 1);

@@ -90,9 +90,9 @@ sub data_lost
 {
 	set_up('ctl');
 	$cluster->expect_failovers(crash => 2, switchover => 2);
-	command_ok([ 'pgraftctl', 'init', member(1) ], 'pgraftctl makes server 1');
+	command_ok([ 'pgraftctl', 'init', member(1) ], 'pgraftctl init creates server 1');
 	$cluster->install_timers($data{1});
-	command_ok([ 'pgraftctl', 'join', member($_), '--from', from(1) ], "pgraftctl makes server $_") for 2, 3;
+	command_ok([ 'pgraftctl', 'join', member($_), '--from', from(1) ], "pgraftctl join creates server $_") for 2, 3;
 	$cluster->query(1, 'CREATE TABLE t (n int)');
 	for my $with_consensus (0, 1)
 	{
@@ -125,7 +125,8 @@ sub data_lost
 		$cluster->ask($new, "SELECT pgraft_switchover($old)");
 		is($cluster->wait_primary(not => $new), $old, "server $old can be the primary again");
 	}
-	is($cluster->query($cluster->wait_primary, 'SELECT string_agg(n::text, \' \' ORDER BY n) FROM t'), '0 1 10 11', 'every row is there');
+	is($cluster->query($cluster->wait_primary, 'SELECT string_agg(n::text, \' \' ORDER BY n) FROM t'), '0 1 10 11',
+		'the primary has every row after the losses of storage');
 	return;
 }
 

@@ -32,7 +32,7 @@ my ($given_back) = $cluster->try_query(2, 'SELECT pgraft_transfer_leadership(1)'
 ok(!$given_back, 'the leadership cannot be given back to a stopped worker');
 is($cluster->wait_primary(not => 1, seconds => 30), 2, 'the leader is promoted and accepts writes');
 my ($inserted, $error) = $cluster->try_query(2, "INSERT INTO writes VALUES ('void lease', 1)", 20);
-ok($inserted, 'a row is acknowledged') or diag($error);
+ok($inserted, 'the promoted leader acknowledges a row') or diag($error);
 cmp_ok($cluster->query(2, 'SELECT epoch FROM pg_stat_pgraft_ha'), '>', $epoch, 'the new primary belongs to a newer epoch');
 cmp_ok($cluster->query(2, 'SELECT pgraft_get_term()'), '>', $term, 'the new primary belongs to a newer term');
 

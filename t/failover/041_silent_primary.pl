@@ -25,7 +25,7 @@ my %logged = map { $_ => -s $cluster->node($_)->logfile } @others;
 
 $cluster->silence_primary('freeze_all');
 my $new = $cluster->wait_primary(not => $old, seconds => 10 * $T);
-isnt($new, $old, 'another server is primary');
+isnt($new, $old, 'another server replaces the silent primary');
 
 my ($elected, $begun);
 for my $id (@others)

@@ -49,10 +49,10 @@ sub data_loss
 
 	command_fails_like([ 'pgraftctl', 'failover', @at, $standby, '--allow-data-loss' ],
 		qr{member $standby has WAL up to [0-9A-F]+/[0-9A-F]+; the last primary had WAL up to .*have not reported: $primary.*permanently lost.*Use --yes}s,
-		'pgraftctl reports the data loss and asks for confirmation');
+		'pgraftctl failover reports the data loss and asks for confirmation');
 	is($cluster->query($standby, 'SELECT pg_is_in_recovery()'), 't', 'without a confirmation there is no failover');
 	command_ok([ 'pgraftctl', 'failover', '--yes', @at, $standby, '--allow-data-loss' ], 'with a confirmation the failover succeeds');
-	is($cluster->wait_primary, $standby, 'the lost standby is the primary');
+	is($cluster->wait_primary, $standby, 'the standby that lacks commits becomes the primary');
 	is($cluster->query($standby, "SELECT count(*) FROM writes WHERE name ~ 'alone'"), 0, 'the new primary lacks the rows that only the old one had');
 	$cluster->query($standby, "INSERT INTO writes VALUES ('forced', 1)");
 	like($cluster->query($standby, 'SELECT reason FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), qr/operator/, 'the history names the operator');
@@ -76,7 +76,7 @@ sub clients_go_away
 	for my $name (qw(prepared rolled))
 	{
 		$session{$name}->say("BEGIN; INSERT INTO writes VALUES ('$name', 1); PREPARE TRANSACTION '$name'");
-		ok($session{$name}->heard(qr/^PREPARE TRANSACTION/m, 20), "$name: prepared while standbys confirm");
+		ok($session{$name}->heard(qr/^PREPARE TRANSACTION/m, 20), "$name: the transaction is prepared while standbys confirm");
 	}
 	my @receivers = map { $cluster->walreceiver($_) } @others;
 	kill('STOP', @receivers) == 2 or die 'could not stop the walreceivers';
@@ -88,7 +88,7 @@ sub clients_go_away
 		sub { ($cluster->ask($old, "SELECT count(*) FROM pg_stat_activity WHERE pid IN ($pids) AND wait_event = 'SyncRep'") // -1) == 3 });
 	for my $name (sort keys %session)
 	{
-		unlike($session{$name}{out}, qr/^(INSERT|COMMIT|ROLLBACK)/m, "$name: nothing is acknowledged");
+		unlike($session{$name}{out}, qr/^(INSERT|COMMIT|ROLLBACK)/m, "$name: the client gets no acknowledgement without a standby");
 		$session{$name}->end;
 	}
 	is($cluster->query($old, 'SELECT pgraft_is_primary()'), 't', 'clients that disconnect do not change the primary');
@@ -100,7 +100,7 @@ sub clients_go_away
 	for my $name (qw(prepared rolled))
 	{
 		is($cluster->query($new, "SELECT (SELECT count(*) FROM pg_prepared_xacts WHERE gid = '$name') + (SELECT count(*) FROM writes WHERE name = '$name')"),
-			1, "$name: still prepared or done, neither lost nor both");
+			1, "$name: the transaction is either still prepared or finished");
 	}
 	is($cluster->query($new, "SELECT count(*) FROM writes WHERE name = 'rolled'"), 0, 'a transaction with ROLLBACK PREPARED is not committed');
 

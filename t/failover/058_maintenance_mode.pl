@@ -19,7 +19,7 @@ $cluster->wait_stable(repair => 1);
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 20);
 
-is($cluster->query(3, 'SELECT pgraft_pause()'), 't', 'the cluster is paused');
+is($cluster->query(3, 'SELECT pgraft_pause()'), 't', 'pgraft_pause() pauses the cluster');
 restart('shut down', sub { $cluster->node(3)->stop('fast') });
 restart('killed', sub { $cluster->kill9(3) });
 is($cluster->query(3, q{SELECT string_agg(new_primary::text, ' ' ORDER BY epoch) FROM pgraft_history WHERE old_primary = 3}),
@@ -34,7 +34,7 @@ for my $id (1, 2)
 	health($id, 'maintenance', 'warning', qr/automatic failover is disabled/);
 }
 is($cluster->query(1, 'SELECT pgraft_get_primary()'), 3, 'no server replaces the primary during the pause');
-is($cluster->query(1, 'SELECT pgraft_resume()'), 't', 'the pause ends');
+is($cluster->query(1, 'SELECT pgraft_resume()'), 't', 'pgraft_resume() ends the pause');
 isnt($cluster->wait_primary(not => 3, seconds => 20), 3, 'another server becomes the primary after the pause');
 $cluster->start_node(3);
 $cluster->check_same_rows('in the end', $writer->stop);

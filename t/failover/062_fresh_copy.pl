@@ -27,9 +27,9 @@ replace_by_copy($copied, $primary);
 $cluster->kill_all($primary);
 $cluster->start_node($copied);
 $cluster->start_node($away);
-is($cluster->wait_primary, $copied, 'the copy becomes the primary');
+is($cluster->wait_primary, $copied, 'the newly copied standby becomes the primary');
 is($cluster->query($copied, "SELECT count(*) FROM writes WHERE name = 'confirmed'"), 1,
-	'the copy has the acknowledged row');
+	'the newly copied standby has the acknowledged row');
 done_testing();
 
 # as pgraftctl does it: what the server knew of its old WAL is forgotten

@@ -56,7 +56,7 @@ my ($other) = grep { $_ != $new } @standbys;
 ok($report{$new}->heard(qr/canceling statement due to conflict with recovery|LOST/, 20), "the report on server $new was cancelled");
 is($cluster->query($new, 'SELECT count(*) FROM t'), 0, 'the promoted server has applied the DELETE');
 is($cluster->query($other, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%pg_sleep(600)%' AND pid <> pg_backend_pid()"),
-	1, "the report on server $other goes on");
+	1, "the report on server $other continues");
 is($cluster->query($new, "INSERT INTO writes VALUES ('after the reports', 1) RETURNING value"), 1, 'the promoted server acknowledges rows');
 $cluster->query($other, "SELECT pg_terminate_backend($report{$other}->{pid})");
 $report{$_}->end for @standbys;
@@ -123,7 +123,7 @@ my ($command) = $hint =~ /^Replay is paused.*"(SELECT [^"]*)"/;
 ok($command, 'the hint names the command that ends the pause') or diag($hint);
 $cluster->query($late, $command) if $command;
 $hint = $cluster->query($late, "SELECT hint FROM pgraft_health WHERE check_name = 'own server'");
-like($hint, qr/^Replay is delayed/, 'a delay is named, too');
+like($hint, qr/^Replay is delayed/, 'the hint names a delay of replay');
 delay($late, 0);
 $cluster->start_node($old);
 $cluster->wait_stable(repair => 1);

@@ -35,7 +35,7 @@ ok($session->heard(qr/looks/, 10), 'a session watches the fence');
 my $worker = $cluster->worker_pid(1);
 kill('STOP', $cluster->node(1)->{_pid});
 kill('TERM', $worker) == 1 or die 'could not end the worker';
-ok($session->heard(qr/the fence is/, 10), 'the worker has ended');
+ok($session->heard(qr/the fence is/, 10), 'the session sees that the consensus worker has ended');
 kill('CONT', $cluster->node(1)->{_pid});
 like($session->{out}, qr/the fence is closed/, 'the end of the worker closes the fence') or diag($session->{out});
 $session->end;

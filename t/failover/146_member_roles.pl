@@ -14,7 +14,7 @@ use Test::More;
 my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
 $cluster->expect_failovers(crash => 3, operator => 1, switchover => 2);
 $cluster->form;
-is($cluster->wait_primary, 1, 'server 1 is the primary');
+is($cluster->wait_primary, 1, 'server 1 is the first primary');
 $cluster->query(1, 'CREATE TABLE t (i int)');
 never_primary_without_readers();
 nobody_by_itself();
@@ -30,11 +30,11 @@ sub never_primary_without_readers
 
 	$cluster->wait_codes(3, '/replica' => 503, '/read-only' => 503, '/health' => 200, '/health?tag_nofailover=true' => 200);
 	$cluster->wait_codes(2, '/replica' => 200);
-	is($cluster->metric(3, 'patroni_failover_priority'), 0, 'its priority is 0 for tools that know Patroni');
+	is($cluster->metric(3, 'patroni_failover_priority'), 0, 'a member that is never the primary has patroni_failover_priority 0');
 	my %tags = map { $_->{name} => $_->{tags} } @{ $cluster->json_of(1, '/cluster')->{members} };
 	is_deeply(\%tags, { node1 => undef, node2 => undef, node3 => { nofailover => JSON::PP::true, noloadbalance => JSON::PP::true } },
 		'/cluster on another member shows the tags');
-	is_deeply($cluster->json_of(3, '/patroni')->{tags}, $tags{node3}, '/patroni shows them, too');
+	is_deeply($cluster->json_of(3, '/patroni')->{tags}, $tags{node3}, '/patroni shows the tags of its member');
 	my $ports = sub { return join(',', map { $cluster->node($_)->port } @_) };
 	for ([ 'standby', 1, 2 ], [ 'any', 1, 2 ], [ 'read-write', 1, 2, 3 ])
 	{
@@ -44,7 +44,8 @@ sub never_primary_without_readers
 	}
 
 	my ($ok, undef, $error) = $cluster->try_query(1, 'SELECT pgraft_switchover(3)');
-	like($error, qr/never become the primary \(pgraft\.primary_candidate is off there\)/, 'a switchover to it is refused with the reason');
+	like($error, qr/never become the primary \(pgraft\.primary_candidate is off there\)/,
+		'a switchover to a member that is never the primary is refused with the reason');
 	like(list(1), qr/^\| Member .*\| +Tags +\|\n(.*\n)+\| node3 .*\| nofailover, noloadbalance \|$/m, 'pgraftctl list shows the tags');
 	$cluster->kill9(1);
 	is($cluster->wait_primary(not => 1), 2, 'server 2 becomes the primary, although server 3 has a higher priority');
@@ -69,12 +70,13 @@ sub nobody_by_itself
 	$cluster->wait_until('the next epoch begins', sub { ($cluster->ask(1, 'SELECT epoch FROM pg_stat_pgraft_ha') || 0) > $epoch });
 	$cluster->wait_until('both have reported',
 		sub { ($cluster->ask(1, 'SELECT count(*) FROM pgraft_ha_member_list() WHERE reported') // 0) == 2 });
-	is($cluster->query(1, 'SELECT phase, primary_id FROM pg_stat_pgraft_ha'), 'sealing|', 'no member becomes the primary by itself');
+	is($cluster->query(1, 'SELECT phase, primary_id FROM pg_stat_pgraft_ha'), 'sealing|',
+		'no member that is excluded from failover becomes the primary automatically');
 	my $hint = $cluster->query(1, q{SELECT hint FROM pgraft_health WHERE check_name = 'primary'});
 	my ($command, $id) = $hint =~ /"pgraftctl (failover (\d) --allow-data-loss)"/ or die "no command in the hint: $hint";
 	my ($out, $err) = run_command([ 'pgraftctl', split(/ /, $command), '--yes', '-h', $cluster->node(1)->host, '-p', $cluster->node(1)->port ]);
-	is($cluster->wait_primary(not => 2), $id, 'the command of the hint makes one the primary') or diag($out, $err);
-	is($cluster->query($id, 'SELECT count(*) FROM t'), 1000, 'it has all rows');
+	is($cluster->wait_primary(not => 2), $id, 'the command in the hint promotes an excluded member') or diag($out, $err);
+	is($cluster->query($id, 'SELECT count(*) FROM t'), 1000, 'the manually promoted member has all rows');
 	$cluster->start_node(2);
 	set_on($_, 'pgraft.primary_candidate' => 'on', 'pgraft.readers' => 'on') for 1, 3;
 	$cluster->wait_stable(repair => 1);

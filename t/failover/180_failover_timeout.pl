@@ -30,7 +30,7 @@ $cluster->query(1, "SELECT pg_cancel_backend($cancelled->{pid})");
 ok($cancelled->heard(qr/57014/, 20), 'a waiting statement can be cancelled');
 $cluster->thaw($_) for 2, 3;
 ok($open->heard(qr/^COMMIT$/m, 30), 'the COMMIT succeeds when the standbys return');
-ok($reader->heard(qr/^read\|/m, 30), 'the statement continues');
+ok($reader->heard(qr/^read\|/m, 30), 'a waiting statement continues when the standbys return');
 
 # the primary pauses until the others have another leader
 $cluster->let_primary_lead;
@@ -54,7 +54,7 @@ ok($idle->heard(qr/LOST/, 20), 'an idle session has ended');
 like(($cluster->try_query(1, 'SELECT count(*) FROM t'))[2], qr/not the primary/, 'statements are refused after the wait');
 $cluster->thaw($_) for 2, 3;
 $cluster->eventually_is(1, 'SELECT count(*) FROM cache', 1, 'the primary continues, with its unlogged table');
-is($cluster->query(1, 'SELECT max(epoch) FROM pgraft_history'), 1, 'it was not demoted');
+is($cluster->query(1, 'SELECT max(epoch) FROM pgraft_history'), 1, 'a primary that was alone has not been demoted');
 
 # the primary stays silent
 $cluster->wait_stable;
@@ -62,7 +62,8 @@ $cluster->freeze_all(1);
 my $next = $cluster->wait_primary(not => 1);
 is($cluster->query($next, 'SELECT cause, duration >= 1000 FROM pgraft_history WHERE epoch = 2'),
 	'silent|t', 'the history has the cause, and its duration includes the failover timeout');
-$cluster->eventually_is($next, 'SELECT strikes, failover_timeout FROM pg_stat_pgraft_ha', '1|2000', 'the cluster is more patient now');
+$cluster->eventually_is($next, 'SELECT strikes, failover_timeout FROM pg_stat_pgraft_ha', '1|2000',
+	'the failover timeout is longer after a failover');
 $cluster->thaw(1);
 $_->end for $open, $reader, $cancelled, $idle;
 done_testing();

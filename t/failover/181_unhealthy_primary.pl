@@ -54,7 +54,7 @@ $cluster->query($primary, "INSERT INTO writes VALUES ('only here', 1)");
 $cluster->eventually_is($other, "SELECT count(*) FROM pgraft_health WHERE code = 'port_unreachable' AND status = 'critical'",
 	1, 'health is critical while the primary is unreachable');
 $cluster->set_timers(stall => '1s');
-$cluster->eventually_is($other, "SELECT state FROM pgraft_ha_member_list() WHERE node_id = $other", 'lagging', 'the standbys are silent');
+$cluster->eventually_is($other, "SELECT state FROM pgraft_ha_member_list() WHERE node_id = $other", 'lagging', 'the standbys are shown as lagging');
 is($cluster->query($other, 'SELECT max(epoch) FROM pgraft_history'), 3, 'a sick primary stays while only it has a commit');
 
 # with the commit on the standbys, it resigns in favour of the one that can be reached
@@ -62,7 +62,8 @@ $cluster->set_timers(stall => 'never');
 PgraftNamespaces::run(PgraftNamespaces::inside($primary, qw(iptables -w -F)));
 set_mode('quorum');
 $cluster->wait_stable;
-$cluster->eventually_is($primary, "SELECT count(*) FROM pgraft_health WHERE status = 'critical'", 0, 'the primary has recovered');
+$cluster->eventually_is($primary, "SELECT count(*) FROM pgraft_health WHERE status = 'critical'", 0,
+	'the health of the primary is no longer critical');
 $cluster->set_timers(stall => '2s');
 block_port($primary);
 is(replaced($primary, 'unreachable'), $other, 'the unreachable standby is passed over');

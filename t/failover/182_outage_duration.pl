@@ -35,6 +35,6 @@ $cluster->wait_stable(repair => 1);
 is($cluster->ask(2, 'SELECT pgraft_switchover(2)', 60), 2, 'the member with the longer timeout becomes the primary');
 $cluster->wait_stable(repair => 1);
 $cluster->freeze_all($_) for 1, 3;
-$cluster->eventually_is(2, 'SELECT pgraft_is_primary()', 'f', 'its lease follows the timeout of the others');
+$cluster->eventually_is(2, 'SELECT pgraft_is_primary()', 'f', 'the lease of the primary follows the shorter timeout of the other members');
 $cluster->thaw($_) for 1, 3;
 done_testing();

@@ -39,7 +39,7 @@ is(epoch(1), 1, 'the primary stays while no standby has space');
 kill('STOP', @receivers) == 2 or die "could not stop the walreceivers: $!";
 $cluster->query(1, "SET synchronous_commit = $_; INSERT INTO t SELECT '$_', generate_series(1, 12000)") for qw(off local);
 $cluster->disk(1, no_space => 2);
-like(($cluster->try_query(1, "INSERT INTO t SELECT 'refused', generate_series(1, 1000)"))[2], qr/No space left/, 'writes fail');
+like(($cluster->try_query(1, "INSERT INTO t SELECT 'refused', generate_series(1, 1000)"))[2], qr/No space left/, 'writes fail on a full disk');
 $cluster->disk($_, no_room => 0) for 2, 3;
 wait_full(1);
 $cluster->disk(2, no_room => 1);
@@ -47,9 +47,10 @@ wait_full(1, 2);
 is(epoch(1), 1, 'the primary stays while the standbys lack many local commits');
 
 kill('CONT', splice(@receivers));
-is($cluster->wait_primary(not => 1), 3, 'the standby with space takes over when it has them');
-is($cluster->query(3, 'SELECT epoch, cause FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), '2|no_space', 'the history has the cause');
-is($cluster->query(3, "SELECT count(*) FROM t WHERE level = 'off'"), 12000, 'it has the commit before the last megabyte');
+is($cluster->wait_primary(not => 1), 3, 'the standby with space takes over when it has the local commits');
+is($cluster->query(3, 'SELECT epoch, cause FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), '2|no_space',
+	'the history has the full disk as the cause');
+is($cluster->query(3, "SELECT count(*) FROM t WHERE level = 'off'"), 12000, 'the new primary has the commits before the last megabyte');
 done_testing();
 
 sub epoch

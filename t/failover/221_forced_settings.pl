@@ -24,7 +24,7 @@ CONF
 $cluster->make_disk(1, $cluster->node(1), abs_path($cluster->node(1)->data_dir) . '/pg_wal');
 $cluster->expect_failovers(crash => 1);
 $cluster->form;
-is($cluster->query(1, 'SHOW wal_retrieve_retry_interval'), '1h', "the interval is the administrator's");
+is($cluster->query(1, 'SHOW wal_retrieve_retry_interval'), '1h', "wal_retrieve_retry_interval keeps the administrator's value");
 is($cluster->query(2, "SELECT coalesce(current_setting('sync_replication_slots', true), 'off')"), 'off', 'without feedback, no slots are synchronised');
 
 # ---- a failover
@@ -48,7 +48,7 @@ $cluster->query($primary, 'CREATE TABLE rows AS SELECT 1 AS n; ALTER TABLE rows 
 $cluster->query($primary,
 	"CREATE SUBSCRIPTION s CONNECTION 'host=" . $publisher->host . ' port=' . $publisher->port . " dbname=postgres' PUBLICATION p WITH (copy_data = false)");
 $publisher->safe_psql('postgres', 'INSERT INTO rows VALUES (1)');
-$cluster->eventually_logs($primary, $conflict, 'the subscription fails');
+$cluster->eventually_logs($primary, $conflict, 'the subscription fails with a conflict');
 
 # ---- a full disk
 

@@ -41,8 +41,8 @@ kill('HUP', $node->pid);
 $cluster->eventually_is(1, 'SELECT phase FROM pg_stat_pgraft_ha', 'assigned', 'the server reports its WAL during crash recovery');
 $cluster->disk(2, stall => 0);
 
-is($cluster->wait_primary, 2, 'it is the primary again');
-is($cluster->query(2, 'SELECT n FROM kept'), 1, 'with its rows');
-like($node->log_content($logged), qr/as a fenced primary/, 'it has started as a fenced primary');
-unlike($node->log_content($logged), qr/older than the WAL that it has confirmed/, 'and has missed no WAL');
+is($cluster->wait_primary, 2, 'the server is the primary again after crash recovery');
+is($cluster->query(2, 'SELECT n FROM kept'), 1, 'the primary has its rows after crash recovery');
+like($node->log_content($logged), qr/as a fenced primary/, 'the crashed server has started as a fenced primary');
+unlike($node->log_content($logged), qr/older than the WAL that it has confirmed/, 'the crashed server does not report missing WAL');
 done_testing();

@@ -29,7 +29,7 @@ $cluster->wait_until('another member leads', sub { ($cluster->ask(2, 'SELECT pgr
 $stuck->say('INSERT INTO hung VALUES (1)');
 $cluster->wait_primary(not => 1);
 ok($stuck->heard(qr/LOST/, 60), 'a client that waits for the hung disk loses its connection');
-cmp_ok($cluster->disk_count(1, 'waiting'), '>', 0, 'the disk still hangs');
+cmp_ok($cluster->disk_count(1, 'waiting'), '>', 0, 'the disk still hangs when the client is disconnected');
 $cluster->disk(1, stall => 0);
 $stuck->end;
 $cluster->wait_stable(repair => 1);

@@ -34,7 +34,7 @@ preload(3, '');
 is($cluster->wait_primary(not => 1), 3, 'the standby that can start sessions takes over');
 is($cluster->query(3, 'SELECT epoch, cause, duration >= 5000 FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
 	'2|no_sessions|t', 'the history has the cause and the wait');
-is($cluster->query(3, 'SELECT strikes FROM pg_stat_pgraft_ha'), 1, 'the failover is a strike');
+is($cluster->query(3, 'SELECT strikes FROM pg_stat_pgraft_ha'), 1, 'the failover counts as a backoff step');
 is_deeply(
 	[ $cluster->node(2)->log_content =~ /(session probe.*|library "missing".*)/g ],
 	['session probe failed: library "missing" is not installed.'],
@@ -43,7 +43,7 @@ $observer->end;
 preload($_, '') for 1, 2;
 $cluster->set_timers(stall => 'never');
 $cluster->wait_stable(repair => 1);
-$cluster->eventually_is(3, "SELECT status FROM pgraft_health WHERE check_name = 'member progress'", 'ok', 'the warnings end');
+$cluster->eventually_is(3, "SELECT status FROM pgraft_health WHERE check_name = 'member progress'", 'ok', 'the warnings about sessions end');
 
 $cluster->set_timers(stall => '4s');
 my $talker = $cluster->session(3);

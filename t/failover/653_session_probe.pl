@@ -27,7 +27,7 @@ ok(await_finding('has no free slot'), 'health names a member that cannot probe i
 
 restart_with("max_worker_processes = 3\nshared_preload_libraries = 'pgraft'");
 is($cluster->query(2, 'SHOW max_worker_processes'), 4, 'pgraft adds a slot for the probe to those of its other workers');
-ok(await_finding('has no free slot', 'ends'), 'the warning ends');
+ok(await_finding('has no free slot', 'ends'), 'the warning about the missing worker slot ends');
 
 # each new session reads this file, which now becomes a pipe
 my $cache = $standby->data_dir . '/base/' . $cluster->query(2, 'SELECT oid FROM pg_database WHERE datname = current_database()') . '/pg_internal.init';
@@ -55,7 +55,7 @@ $cluster->wait_until('the client runs its first statement', sub { $psql->pump_nb
 
 	ok(await_finding('cannot start sessions', 'ends'), 'a probe that reads a byte in each second is only slow');
 }
-unlike($standby->log_content($offset), qr/can start sessions again/, 'the first statement of an older session is no new login');
+unlike($standby->log_content($offset), qr/can start sessions again/, 'the first statement of an older session does not count as a new login');
 
 unlink($cache) or die "could not remove the pipe: $!";
 $psql->kill_kill(grace => 1);

@@ -80,7 +80,7 @@ $cluster->wait_until('block, procedures and query wait for the lock',
 my $logged = -s $node->logfile;
 $cluster->silence_primary('freeze_workers');
 my $new = $cluster->wait_primary(not => $old);
-isnt($new, $old, 'another server is primary');
+isnt($new, $old, 'another server becomes the primary while the workers of the old one are stopped');
 $cluster->query($new, "INSERT INTO writes VALUES ('new', 1)");
 is($cluster->query($old, 'SELECT pg_is_in_recovery()'), 'f', 'the old primary has not been demoted yet');
 
@@ -109,7 +109,7 @@ for my $name (sort keys %late)
 $session{holder}->say('SELECT pg_advisory_unlock(7)');
 for my $name (qw(block call))
 {
-	ok($session{$name}->heard($refused, 10), "$name: the commit inside is refused") or diag($session{$name}{out});
+	ok($session{$name}->heard($refused, 10), "$name: a commit inside the routine is refused without a lease") or diag($session{$name}{out});
 }
 for my $name (qw(waiter caller))
 {
@@ -159,8 +159,8 @@ for my $what (sort keys %statement)
 {
 	my ($ok, $out, $error) = $cluster->try_query($old, $statement{$what});
 
-	like($error, $refused, "$what is refused");
-	ok(!$ok, "$what fails") or diag($out);
+	like($error, $refused, "$what is refused without a lease");
+	ok(!$ok, "$what fails without a lease") or diag($out);
 }
 
 # it reaches no executor hook: any transaction of it is refused, here or when it began
@@ -174,7 +174,7 @@ $cluster->wait_until(
 		return grep { $late =~ /\[$_\] ERROR:  cannot execute statement because this server is not the primary/ }
 			$log =~ /\[(\d+)\] LOG:  logical replication apply worker for subscription "s" has started/g;
 	});
-pass('a subscription applies nothing');
+pass('a subscription applies nothing without a lease');
 
 # ----------------------------------------------------------------
 # afterwards
@@ -184,6 +184,6 @@ $cluster->thaw($old);
 $cluster->wait_stable(repair => 1);
 my $primary = $cluster->wait_primary;
 my $late = $cluster->query($primary, "SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM writes WHERE name <> 'new'");
-is($late, '', 'nothing that was refused is there');
+is($late, '', 'no refused write is in the table');
 $_->end for values %session;
 done_testing();

@@ -58,7 +58,8 @@ sub supervisor_refuses
 {
 	$node->append_conf('postgresql.auto.conf', "shared_preload_libraries = 'pg_stat_statements'\n");
 	command_checks_all([ 'pgraftctl', 'run', '-D', $node->data_dir ], 1, [qr/^$/],
-		[qr/would start without HA mode.*"shared_preload_libraries" is "pg_stat_statements"/s], 'pgraftctl run refuses it, too');
+		[qr/would start without HA mode.*"shared_preload_libraries" is "pg_stat_statements"/s],
+		'pgraftctl run refuses to start a member without HA mode');
 	$node->append_conf('postgresql.auto.conf', "shared_preload_libraries = 'pgraft'\n");
 	return;
 }
@@ -95,17 +96,17 @@ sub backups_of_files_are_free
 
 	$cluster->wait_until('the running server has the claim', sub { -e $claim });
 	$session->say("SELECT pg_backup_start('files', true) IS NOT NULL");
-	ok($session->heard(qr/^t$/m, 60), 'a backup begins');
+	ok($session->heard(qr/^t$/m, 60), 'a base backup begins on a member');
 	ok(!-e $claim, 'a copy of the files during a backup does not contain the claim');
 	$session->say("SELECT labelfile LIKE '%LABEL: files%' FROM pg_backup_stop(false)");
-	ok($session->heard(qr/^t$/m, 60), 'the backup ends');
+	ok($session->heard(qr/^t$/m, 60), 'the base backup on the member ends');
 	$cluster->wait_until('the claim exists again after the backup', sub { -e $claim });
 	$session->say("SELECT pg_backup_start(repeat('x', 2000))");
 	ok($session->heard(qr/backup label too long/, 60), 'a backup does not begin');
 	$cluster->wait_until('the claim exists again after a backup that did not begin', sub { -e $claim });
 	$session->say("SELECT pg_backup_start('more', true) IS NOT NULL");
-	ok($session->heard(qr/^t$/m, 60), 'another backup begins');
-	ok(!-e $claim, 'the claim is away again');
+	ok($session->heard(qr/^t$/m, 60), 'a second base backup begins on the member');
+	ok(!-e $claim, 'the claim is absent during the second backup');
 	$session->end;
 	$cluster->wait_until('the claim exists again after the session', sub { -e $claim });
 	return;

@@ -199,6 +199,6 @@ sub all_lost
 	my $error;
 	$cluster->wait_until('the wait for a lease is over',
 		sub { ($error = (connects('app', 'any', 'SELECT 1', $new))[1]) !~ /timeout expired/ });
-	like($error, qr/this server is not the primary of its cluster now/, 'an application with little patience is refused');
+	like($error, qr/this server is not the primary of its cluster now/, 'an application with a short timeout is refused');
 	return;
 }

@@ -61,7 +61,8 @@ my %session = map { $_ => $cluster->session(1) } keys %held, keys %free, qw(logg
 
 # these sessions have listed the sequences before "late" exists
 answered($session{'a temporary sequence'}, 'CREATE TEMP TABLE t_serial (n serial)', 'a session has a temporary table');
-answered($session{late}, "SELECT nextval('confirmed'), nextval('confirmed'); SELECT nextval('confirmed')", 'a session draws numbers');
+answered($session{late}, "SELECT nextval('confirmed'), nextval('confirmed'); SELECT nextval('confirmed')",
+	'a session draws sequence values while the standby confirms');
 $cluster->query(1, 'CREATE SEQUENCE late');
 answered($session{$_}, $free{$_}, "$_ is answered") for grep { !/rollback|local/ } sort keys %free;
 $cluster->query(1, "INSERT INTO rows VALUES ('first')");
@@ -126,7 +127,7 @@ sub check_decoding
 	}
 	kill('CONT', $receiver);
 	has_got($_, $word) for @slots;
-	ok($session{$_}->heard(qr/'commit'/, 15), "pg_logical_slot_${_}_changes() returns the commit then") for @functions;
+	ok($session{$_}->heard(qr/'commit'/, 15), "pg_logical_slot_${_}_changes() returns the commit once the standby has it") for @functions;
 	return;
 }
 

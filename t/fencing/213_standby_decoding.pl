@@ -51,6 +51,6 @@ sub hold
 	$cluster->query(1, "BEGIN; SET LOCAL synchronous_commit = local; INSERT INTO writes VALUES ('$name', 1); COMMIT");
 	$cluster->wait_replayed(2);
 	$cluster->eventually_is(2, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'walsender'", 'SyncRep', "the walsender waits at \"$name\"");
-	unlike(slurp_file($file), qr/$name/, 'the client has not got that commit');
+	unlike(slurp_file($file), qr/$name/, 'the client has not received the unconfirmed commit');
 	return;
 }

@@ -99,7 +99,7 @@ sub settings
 	# what failover stands on wins over the file
 	append_to_file($conf, "restart_after_crash = off\nhot_standby = off\n");
 	$cluster->start_node($id);
-	is($cluster->query($id, 'SHOW restart_after_crash'), 'on', 'a server that would not restart after a crash does all the same');
+	is($cluster->query($id, 'SHOW restart_after_crash'), 'on', 'a server restarts after a crash although restart_after_crash is off');
 	unlink($conf);
 	append_to_file($conf, $right);
 	$cluster->follows_or_rewound($id);
@@ -135,7 +135,7 @@ sub include_line_missing
 				  /the settings in "pgraft.auto.conf" are not in effect.*HINT:  The last line of ".*" must be: include_if_exists = '.*pgraft.auto.conf'/s
 			} @others;
 		});
-	pass('a server without the include line names it');
+	pass('a server without the include line names the missing line');
 	$cluster->wait_stable;
 	$cluster->kill_all($old);
 	my $new = $cluster->wait_primary(not => $old);
@@ -179,7 +179,7 @@ sub another_cluster
 	$theirs->expect_failovers(crash => 1);
 	$theirs->start_node(1);
 	$theirs->wait_until('the other cluster says that the port is taken', sub { $theirs->failure(1) =~ /$cluster->{ports}{1}.*(in use|Address already)/ });
-	pass('a server whose port is taken by another cluster says so');
+	pass('a server whose port is taken by another cluster reports the conflict');
 	$theirs->node(1)->append_conf('postgresql.conf', "pgraft.port = $theirs->{ports}{1}\n");
 	$theirs->node(1)->stop('fast');
 	$theirs->start_node(1);
@@ -272,7 +272,7 @@ sub password_changed
 	$cluster->query($primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name = 'node$id'");
 	$cluster->wait_until('the standby says that its password is wrong',
 		sub { slurp_file($cluster->node($id)->logfile, $logged) =~ /could not connect to the primary server.*password authentication failed for user "standby"/ });
-	pass('a standby whose password is wrong says so');
+	pass('a standby whose password is wrong reports the failed login');
 	$cluster->wait_until('the primary does not count a standby with a wrong password',
 		sub { ($cluster->ask($primary, "SELECT state = 'lagging' FROM pgraft_ha_member_list() WHERE node_id = $id") // '') eq 't' });
 	$cluster->wait_writes($writer, 20);

@@ -35,12 +35,12 @@ $cluster->wait_stable(repair => 1);
 %logged = map { $_ => -s $cluster->node($_)->logfile } $cluster->ids;
 ($old, $new) = ($new, $old);
 $begun_at = time();
-is($cluster->query($other, "SELECT pgraft_switchover($new)"), $new, 'a switchover');
+is($cluster->query($other, "SELECT pgraft_switchover($new)"), $new, 'pgraft_switchover() returns the new primary');
 $took = (time() - $begun_at) * 1000;
 $cluster->wait_primary(not => $old);
 $epoch = check_history($old, $new, $took);
 my $draining = join("\n", grep { /pgraft epoch \d+, draining, / } lines($other));
-like($draining, qr/, draining, \d{1,4} ms: a switchover begins/, 'the log counts milliseconds from the begin of the switchover')
+like($draining, qr/, draining, \d{1,4} ms: a switchover begins/, 'the log counts milliseconds from the beginning of the switchover')
   or diag($draining);
 done_testing();
 
@@ -53,7 +53,7 @@ sub check_history
 		extract(epoch FROM began_at) FROM pgraft_history ORDER BY epoch DESC LIMIT 1');
 
 	is("$before $after $promoted", "$from $to t", "the history says who replaced whom: $reason");
-	ok($duration > 0 && $duration <= $most, "it took $duration ms of the " . int($most) . ' ms seen from outside');
+	ok($duration > 0 && $duration <= $most, "the history records $duration ms of the " . int($most) . ' ms seen from outside');
 	my ($leader) = grep { my $off = $began - $ahead{$_}; $off > $begun_at - 1 && $off < time() + 1 } $cluster->ids;
 	ok($leader, 'began_at is correct by the clock of one of the servers');
 	my $history = slurp_file(sprintf('%s/pg_wal/%08X.history', $cluster->node($to)->data_dir, $timeline));

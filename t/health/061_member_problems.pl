@@ -140,7 +140,8 @@ sub just_started
 	$node->restart;
 	health($primary, $_, 'warning', qr/has just started/) for 'leader', 'primary', 'fault tolerance';
 	is(watch($primary, $advice), 0, 'a server that has just started is not told to give up the others');
-	is(watch($primary, "SELECT string_agg(check_name, ' ') FROM pgraft_health WHERE status = 'critical'"), '', 'and nothing is critical');
+	is(watch($primary, "SELECT string_agg(check_name, ' ') FROM pgraft_health WHERE status = 'critical'"), '',
+		'no check is critical on a server that has just started');
 
 	$node->append_conf('postgresql.conf', "pgraft.election_timeout = 1s\n");
 	$node->restart;

@@ -24,7 +24,7 @@ my ($follower, $other) = grep { $_ != $leader } $cluster->ids;
 my $node = $cluster->node($follower);
 
 $cluster->eventually_is($_, $codes, '', "server $_ is healthy") for $cluster->ids;
-like(page(), qr/class="verdict good".*No problems were found/s, 'there is a status page');
+like(page(), qr/class="verdict good".*No problems were found/s, 'mode consensus has a status page');
 
 $cluster->freeze($other);
 my $connected = $cluster->wait_until('the follower notices', sub {
@@ -36,11 +36,12 @@ $cluster->wait_until('the follower gives up its connection',
 my $detail = $cluster->query($follower, q{SELECT detail FROM pgraft_health WHERE code = 'member_down'});
 like($detail, qr/^2 of 3 members answer; missing: node$other /, 'the member stays missing');
 my ($missing) = $detail =~ /missing: (.*?)\.?$/;
-like(page(), qr/class="verdict warning".*\Q$missing\E \(members, <code>member_down</s, 'the page has the same finding');
-is($cluster->metric($follower, 'pgraft_health_finding', qq{check="members",code="member_down",member="node$other"}), 1, 'a metric has the code');
-is($cluster->metric($follower, 'pgraft_health_status', 'check="members"'), 1, 'and one has the status');
+like(page(), qr/class="verdict warning".*\Q$missing\E \(members, <code>member_down</s, 'the status page reports the missing member');
+is($cluster->metric($follower, 'pgraft_health_finding', qq{check="members",code="member_down",member="node$other"}), 1,
+	'a metric has the code of the finding');
+is($cluster->metric($follower, 'pgraft_health_status', 'check="members"'), 1, 'pgraft_health_status reports the missing member');
 my ($json) = run_command([ 'pgraftctl', 'status', '--json', '-h', $node->host, '-p', $node->port ]);
-is(decode_json($json)->{problems}[0]{detail}, $detail, 'pgraftctl has the same detail');
+is(decode_json($json)->{problems}[0]{detail}, $detail, 'pgraftctl prints the same detail as pgraft_health');
 $cluster->thaw($other);
 $cluster->eventually_is($follower, $codes, '', 'health returns with the member');
 
@@ -65,7 +66,7 @@ is($cluster->query($follower, $codes), '', 'valid lines are no error');
 $cluster->query($follower, q{SELECT pg_create_physical_replication_slot('backup_tool', true)});
 $cluster->query($follower, q{SELECT count(pg_logical_emit_message(true, 'fill', repeat('x', 1000000))) FROM generate_series(1, 40)});
 is($cluster->query($follower, $codes), 'held', 'a slot holds much WAL');
-is($cluster->metric($follower, 'pgraft_health_status', 'check="held WAL"'), 1, 'the metrics say so, too');
+is($cluster->metric($follower, 'pgraft_health_status', 'check="held WAL"'), 1, 'pgraft_health_status reports a slot that holds much WAL');
 $cluster->query($follower, q{SELECT pg_drop_replication_slot('backup_tool')});
 
 $cluster->node($other)->stop;

@@ -35,8 +35,9 @@ sub shows
 
 	$cluster->eventually_is($id, "SELECT code FROM pgraft_health WHERE check_name = '$check'", $code, "server $id: $what");
 	return if $code eq '';
-	like($cluster->http($id, '/', head => "Accept: text/html\r\n")->{text}, qr{\($check, <code>$code</code>\)}, 'its page says so, too');
-	like($cluster->http($id, '/metrics')->{text}, qr/^pgraft_health_finding\{.*code="$code"/m, 'and its metrics');
+	like($cluster->http($id, '/', head => "Accept: text/html\r\n")->{text}, qr{\($check, <code>$code</code>\)},
+		'the status page shows the same finding as pgraft_health');
+	like($cluster->http($id, '/metrics')->{text}, qr/^pgraft_health_finding\{.*code="$code"/m, 'the metrics show the same finding as pgraft_health');
 	return;
 }
 
@@ -75,10 +76,10 @@ sub typo
 	append_to_file($conf, "work_memm = '8MB'\n");
 	$node->reload;
 	shows($other, 'configuration files', 'config', 'another member has a typo');
-	shows($standby, 'configuration files', 'config_error', 'it has a typo');
+	shows($standby, 'configuration files', 'config_error', "health reports a typo in the member's own configuration");
 	truncate($conf, $size) or die "could not truncate: $!";
 	$node->reload;
-	shows($other, 'configuration files', '', 'the typo is gone');
+	shows($other, 'configuration files', '', 'the finding ends when the typo is corrected');
 	return;
 }
 
@@ -89,7 +90,7 @@ sub wal_senders
 
 	shows($primary, 'WAL senders', 'wal_senders', 'clients have taken the senders of a standby');
 	$_->kill_kill(grace => 1) for @clients;
-	shows($primary, 'WAL senders', '', 'the senders are free');
+	shows($primary, 'WAL senders', '', 'the finding ends when WAL senders are free');
 	return;
 }
 
@@ -111,11 +112,11 @@ sub login_roles
 		is($status->(), $wanted, "the metrics follow $sql");
 	}
 	$session->end;
-	shows($primary, 'login roles', 'login_roles', 'a server that is no member can log in');
+	shows($primary, 'login roles', 'login_roles', 'a server that is not a member can log in');
 	$cluster->query($standby, "SELECT pgraft_switchover($standby)");
 	($primary, $standby) = ($standby, $primary);
 	$cluster->wait_stable(repair => 1);
-	eventually($status, 1, 'the next primary has that metric, too');
+	eventually($status, 1, 'the next primary has the same metric');
 	return;
 }
 

@@ -25,20 +25,22 @@ my ($postmaster) = slurp_file($cluster->node($standby)->data_dir . '/postmaster.
 kill('STOP', $postmaster) == 1 or die 'could not stop the postmaster';
 eventually(sub { $cluster->ask($primary, "$row 'member progress'") }, qr/^warning postmaster_hangs Member $standby has/, 'a hung postmaster of a standby is a warning');
 kill('CONT', $postmaster);
-eventually(sub { $cluster->ask($primary, "$row 'member progress'") }, qr/^ok/, 'the warning ends');
+eventually(sub { $cluster->ask($primary, "$row 'member progress'") }, qr/^ok/, 'the warning about a hung postmaster ends');
 
 my $old = silence_primary();
-like($cluster->query($primary, "$row 'flapping'"), qr/^ok One recent failover.* after 2\.0 s/, 'one failover is no flapping');
+like($cluster->query($primary, "$row 'flapping'"), qr/^ok One recent failover.* after 2\.0 s/, 'one failover does not count as flapping');
 $cluster->start_node($old);
 $cluster->wait_stable(repair => 1);
 silence_primary();
-like($cluster->query($primary, "$row 'flapping'"), qr/^warning flapping .* after 4\.0 s.* after 12\.0 s/, 'two are, and health says how patient the cluster is');
+like($cluster->query($primary, "$row 'flapping'"), qr/^warning flapping .* after 4\.0 s.* after 12\.0 s/,
+	'two failovers count as flapping, and health names the raised timeouts');
 is($cluster->query($primary, 'SELECT strikes, failover_timeout, stall_timeout FROM pg_stat_pgraft_ha'), '2|4000|12000', 'the view has the timeouts in force');
 is(join(' ', map { 0 + $cluster->metric($primary, "pgraft_$_") } qw(failover_strikes failover_timeout_seconds stall_timeout_seconds)),
-	'2 4 12', 'so have the metrics');
-is($cluster->query($primary, 'SELECT cause FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 'silent', 'the history has the cause');
-is($cluster->metric($primary, 'pgraft_last_failover_info', 'cause="silent"'), 1, 'so has a metric');
-like($cluster->http($primary, '/', head => "Accept: text/html\r\n")->{text}, qr/>the primary was silent</, 'and the page');
+	'2 4 12', 'the metrics have the timeouts in force');
+is($cluster->query($primary, 'SELECT cause FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 'silent', 'the history has the cause of the failover');
+is($cluster->metric($primary, 'pgraft_last_failover_info', 'cause="silent"'), 1, 'pgraft_last_failover_info has the cause of the failover');
+like($cluster->http($primary, '/', head => "Accept: text/html\r\n")->{text}, qr/>the primary was silent</,
+	'the status page has the cause of the failover');
 done_testing();
 
 # Returns the old primary, which is killed once it has been replaced.

@@ -45,11 +45,12 @@ sub of_members
 	$cluster->eventually_is($primary, "SELECT status, code, detail ~ 'Member $standby has \"synchronous_commit\"' $sync",
 		'warning|local_commit|t', 'the primary names the synchronous_commit of a standby');
 	$cluster->eventually_is($primary, "SELECT status, detail ~ '\"fsync\" off.*\"full_page_writes\" off' FROM pgraft_health WHERE check_name = 'settings'",
-		'warning|t', 'it names fsync and full_page_writes');
+		'warning|t', 'health names fsync and full_page_writes if they are off');
 	has_metric($primary, $_) for qw(local_commit no_fsync torn_pages);
 	$cluster->eventually_logs($standby, qr/WARNING:  acknowledged commits can be lost because of the setting "fsync"/, 'the log of the standby warns');
 	set($standby, map { "$_ = on" } qw(synchronous_commit fsync full_page_writes));
-	$cluster->eventually_is($primary, "SELECT count(*) FROM pgraft_health WHERE status <> 'ok'", 0, 'the warnings end');
+	$cluster->eventually_is($primary, "SELECT count(*) FROM pgraft_health WHERE status <> 'ok'", 0,
+		'the warnings about durability end when the settings are corrected');
 	return;
 }
 
@@ -63,13 +64,14 @@ sub of_roles
 
 	$cluster->query($primary, 'CREATE ROLE "An App"; ALTER ROLE "An App" SET work_mem = 100; ALTER ROLE "An App" SET synchronous_commit = remote_apply');
 	$cluster->query($primary, "SET synchronous_commit = off; INSERT INTO writes VALUES ('own choice', 1)");
-	is($cluster->query($primary, "SELECT status $sync"), 'ok', 'remote_apply and the choice of a session are no problem');
+	is($cluster->query($primary, "SELECT status $sync"), 'ok', "health does not warn of remote_apply or of a session's own setting");
 	for my $object (sort keys %cases)
 	{
 		my ($value, $name) = @{ $cases{$object} };
 
 		$cluster->query($primary, "ALTER $object SET synchronous_commit = $value");
-		$cluster->eventually_is($standby, "SELECT status, code, starts_with(detail, 'Commits of $name wait') $sync", 'warning|local_default|t', "$name is named");
+		$cluster->eventually_is($standby, "SELECT status, code, starts_with(detail, 'Commits of $name wait') $sync", 'warning|local_default|t',
+			"health names the synchronous_commit of $name");
 		my ($command) = $cluster->query($primary, "SELECT hint $sync") =~ /"(ALTER .* synchronous_commit)"/;
 		$cluster->query($primary, $command);
 		is($cluster->query($primary, "SELECT status $sync"), 'ok', "the hint for $name ends the warning");

@@ -94,7 +94,7 @@ sub clone_of_member
 
 	eventually(sub { status($_) }, qr/node3 .* cloning .*^warning: members: node3 \(being cloned: waiting for a checkpoint/ms,
 		"status on server $_ shows a reinit") for 1, 2;
-	like((pgraftctl('list', at(1)))[1], qr/node3 .* creating replica /, "list shows it in Patroni's words");
+	like((pgraftctl('list', at(1)))[1], qr/node3 .* creating replica /, "list shows a running copy in Patroni's words");
 	eventually(sub { $reinit->pump_nb; $said }, qr/waiting for the copy for member 3 \(waiting for a checkpoint/, 'reinit shows the progress');
 	kill('CONT', $checkpointer);
 	ok($reinit->finish, 'the reinit completes') or diag($said);
@@ -157,14 +157,14 @@ sub accept_loss
 {
 	my ($code, undef, $error) = pgraftctl('failover', 3, '--allow-data-loss', '--yes', at(3));
 
-	is($code, 0, 'failover with a confirmation') or diag($error);
-	is($cluster->query(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the table is lost');
+	is($code, 0, 'failover --allow-data-loss succeeds with a confirmation') or diag($error);
+	is($cluster->query(3, "SELECT to_regclass('precious') IS NULL"), 't', 'the table that only the lost member had is gone');
 	is($cluster->query(3, 'SELECT loss_accepted, possible_loss > 0 FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 't|t', 'the history records the loss');
 
 	# nobody knows of WAL that the same member lacks
 	succeeds([ 'failover', 3, '--allow-data-loss', '--yes', at(3) ], qr/3/, 'another forced failover');
 	$cluster->wait_until('member 3 is the primary', sub { ($cluster->ask(3, 'SELECT pgraft_is_primary()') // '') eq 't' });
 	is($cluster->query(3, 'SELECT loss_accepted, possible_loss IS NULL FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 't|t', 'an unknown loss is null');
-	like((pgraftctl('history', at(3)))[1], qr/at least \d+ bytes.*\n.* unknown /, 'history shows both');
+	like((pgraftctl('history', at(3)))[1], qr/at least \d+ bytes.*\n.* unknown /, 'history shows a known and an unknown loss');
 	return;
 }

@@ -84,14 +84,16 @@ sub page
 
 	$cluster->wait_until('the standby knows that the cluster is complete',
 		sub { ($page = page_of($standby))->{text} !~ /does not stream from a primary/ && $page->{text} =~ /failure of 1 more member.*No problems were found/s });
-	like($page->{head}, qr{^Content-Type: text/html}m, 'a browser gets a page');
-	like($page->{text}, qr{<html lang="en">.*<title>\S+ works</title>}s, 'it has a language and a title');
-	like($page->{text}, qr/Member $primary is the primary of epoch \d+\.  The cluster tolerates the failure of 1 more member\.</, 'it says how the cluster is');
-	like($page->{text}, qr/No problems were found\./, 'and that there is nothing to do');
-	is(scalar(() = $page->{text} =~ /streams from the primary</g), 2, 'and who follows');
-	like($page->{text}, qr/>the first primary</, 'it does not repeat the cause of an epoch');
-	is(scalar(() = $page->{text} =~ m{(?:src|href)="(?!/)}g), 0, 'it loads nothing from elsewhere');
-	is($cluster->status_of($standby, '/', head => "Accept: */*\r\n"), 503, 'a program gets the health check');
+	like($page->{head}, qr{^Content-Type: text/html}m, 'a browser gets the status page');
+	like($page->{text}, qr{<html lang="en">.*<title>\S+ works</title>}s, 'the status page has a language and a title');
+	like($page->{text}, qr/Member $primary is the primary of epoch \d+\.  The cluster tolerates the failure of 1 more member\.</,
+		'the status page names the primary and the fault tolerance');
+	like($page->{text}, qr/No problems were found\./, 'the status page of a healthy cluster reports no problems');
+	is(scalar(() = $page->{text} =~ /streams from the primary</g), 2, 'the status page lists the standbys');
+	like($page->{text}, qr/>the first primary</, 'the status page does not repeat the cause of an epoch');
+	is(scalar(() = $page->{text} =~ m{(?:src|href)="(?!/)}g), 0, 'the status page loads nothing from other hosts');
+	is($cluster->status_of($standby, '/', head => "Accept: */*\r\n"), 503,
+		'a client that is not a browser gets the health check instead of the page');
 	return;
 }
 
@@ -117,8 +119,9 @@ sub parameters
 	$conf->append_conf('postgresql.conf', "pgraft.http_tags = ' Zone = \"a\", backup,'\n");
 	$conf->reload;
 	$cluster->wait_codes($standby, %codes);
-	like($cluster->http($standby, '/replica?lag=much')->{text}, qr/^invalid parameter "lag": use a size/, 'a query that cannot be read is explained');
-	is($cluster->status_of($primary, '/primary?lag=much'), 200, '... and does not matter to a check that ignores it');
+	like($cluster->http($standby, '/replica?lag=much')->{text}, qr/^invalid parameter "lag": use a size/,
+		'the answer to an invalid query string explains the error');
+	is($cluster->status_of($primary, '/primary?lag=much'), 200, 'an invalid query string does not affect a check that ignores it');
 	is_deeply($cluster->json_of($standby, '/patroni')->{tags}, { Zone => 'a', backup => JSON::PP::true }, 'a member shows its tags');
 	like(($cluster->try_query($standby, q{ALTER SYSTEM SET pgraft.http_tags = 'zone=a, nofailover=true'}))[2], qr/no effect.*primary_candidate/s,
 		'a tag that would promise what does not hold is refused');
@@ -153,9 +156,9 @@ sub synchronous
 	gets_codes($standby, 'the only standby', @standby, qw(/sync /synchronous /read-only-sync /read-only-synchronous));
 	is($cluster->status_of($other, '/health'), 0, 'a stopped server does not answer');
 	eventually(sub { page_of($standby)->{text} }, qr{cannot tolerate another failure.*  2 checks report a problem\..*node$other \(has not answered.*<code>pgraftctl remove $other</code>}s,
-		'the page says what to do about it');
+		'the status page says what to do about a stopped server');
 	eventually($members, [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'sync_standby streaming') } sort $primary, $standby ],
-		'the primary lists those that answer');
+		'the primary lists the members that answer');
 	$cluster->start_node($other);
 	$cluster->wait_stable;
 	return;
@@ -179,7 +182,7 @@ sub removed
 	$cluster->query($primary, "SELECT pgraft_remove_node($other)");
 	wait_code($other, '/replica', 503);
 	has_codes($other, 'a server that was removed', qw(/liveness /patroni));
-	is($cluster->json_of($other, '/patroni')->{state}, 'start failed', 'it does not say that it runs');
+	is($cluster->json_of($other, '/patroni')->{state}, 'start failed', '/patroni does not report a server that failed to start as running');
 	return;
 }
 
@@ -190,12 +193,13 @@ sub fenced
 	$cluster->node($standby)->backup('without WAL', backup_options => [ '-X', 'none' ]);
 	$cluster->kill9($standby);
 	$cluster->wait_until('the primary misses its standby', sub { ($cluster->metric($primary, 'pgraft_member_up', "member=\"node$standby\"") // 1) == 0 });
-	is($cluster->status_of($primary, '/primary'), 503, 'a primary is none as soon as it misses its majority');
+	is($cluster->status_of($primary, '/primary'), 503, 'a primary fails its health check as soon as it loses its majority');
 	has_codes($primary, 'a primary without a lease', qw(/health /liveness /patroni));
 	my $state = $cluster->json_of($primary, '/patroni');
-	is("$state->{role} $state->{state}", 'demoted running', 'it says so');
-	ok($state->{cluster_unlocked} && $state->{pause}, 'and that there is no primary, and a pause');
-	like(page_of($primary)->{text}, qr{primary</td><td [^>]*>does not accept writes<}, 'its page does not say that it accepts writes');
+	is("$state->{role} $state->{state}", 'demoted running', '/patroni reports a primary without a majority as demoted');
+	ok($state->{cluster_unlocked} && $state->{pause}, '/patroni reports a paused cluster without a primary');
+	like(page_of($primary)->{text}, qr{primary</td><td [^>]*>does not accept writes<},
+		'the status page of a primary without a majority says that it accepts no writes');
 	$cluster->wait_until('the page does not claim to know the cluster',
 		sub { page_of($primary)->{text} =~ m{<title>\S+ is unreachable</title>.*no contact with a majority}s });
 	return;
@@ -216,8 +220,8 @@ sub starting
 		$node->note_pid;
 	}
 	gets_codes(4, 'a server that starts', qw(/liveness /patroni));
-	is($cluster->json_of(4, '/patroni')->{state}, 'starting', 'it says so');
-	like($cluster->http(4, '/metrics')->{text}, qr/^patroni_postgres_state\{.*\} 6$/m, 'its metrics, too');
+	is($cluster->json_of(4, '/patroni')->{state}, 'starting', '/patroni reports a server that does not yet accept connections as starting');
+	like($cluster->http(4, '/metrics')->{text}, qr/^patroni_postgres_state\{.*\} 6$/m, 'patroni_postgres_state reports a server that is starting');
 	$node->stop('immediate');
 	eventually(sub { $cluster->status_of(4, '/liveness') }, 0, 'a server that was stopped does not answer');
 	return;

@@ -60,13 +60,15 @@ sub access
 	$cluster->wait_until('the file is looked at', sub { $reload->() =~ /^403 the password file .* cannot be used/ });
 	pass('a password file that others can read is not used');
 	chmod(0600, $password_file);
-	like($reload->(login => undef), qr/^401 /, 'no password');
-	like($reload->(login => 'admin:a secreT'), qr/^401 /, 'a wrong password');
-	like($reload->(login => 'admin:a secret '), qr/^401 /, 'one with more behind it');
-	like($cluster->http($standby, '/reload', method => 'POST')->{head}, qr/^WWW-Authenticate: Basic realm="Patroni"\r?$/m, 'the answer asks for one');
-	is($reload->(), "202 reload scheduled\n", 'the right one');
-	eventually(sub { slurp_file($cluster->node($standby)->logfile) }, qr{HTTP client "127\.0\.0\.1" requests a change: /reload}, 'the server log says who it was');
-	is($cluster->status_of($standby, '/health'), 200, 'everybody may read');
+	like($reload->(login => undef), qr/^401 /, 'a change without a password gets 401');
+	like($reload->(login => 'admin:a secreT'), qr/^401 /, 'a change with a wrong password gets 401');
+	like($reload->(login => 'admin:a secret '), qr/^401 /, 'a change with a trailing blank in the password gets 401');
+	like($cluster->http($standby, '/reload', method => 'POST')->{head}, qr/^WWW-Authenticate: Basic realm="Patroni"\r?$/m,
+		'the answer 401 asks for basic authentication');
+	is($reload->(), "202 reload scheduled\n", 'a change with the right password is accepted');
+	eventually(sub { slurp_file($cluster->node($standby)->logfile) }, qr{HTTP client "127\.0\.0\.1" requests a change: /reload},
+		'the server log names the client that made the change');
+	is($cluster->status_of($standby, '/health'), 200, 'reading needs no password');
 	return from_elsewhere();
 }
 
@@ -84,7 +86,7 @@ sub from_elsewhere
 		local $cluster->{http_address} = $address;
 		$cluster->wait_until('the service answers', sub { $cluster->status_of($other, '/health') });
 		like(change($other, 'POST', '/reload'), qr/^403 changes are accepted only over HTTPS or on a loopback address/,
-			'no password is taken that others can hear');
+			'a password is not accepted over a connection that others can read');
 	}
 	$cluster->wait_stable(repair => 1);
 	return;
@@ -123,21 +125,24 @@ sub faults
 	}
 	like(change($standby, split(/ /), '{"node": 1}'), qr/^(400|501) key "node" is not supported/, "$_ refuses an unknown key")
 	  for 'POST /failover', 'POST /reload', 'POST /restart', 'POST /reinitialize', 'PATCH /config', 'DELETE /switchover', 'DELETE /restart';
-	like(change($standby, 'POST', '/switchover?scheduled_at=2099-01-01Z', "{$leader}"), qr/^400 parameter "scheduled_at"/, 'a query is not ignored');
+	like(change($standby, 'POST', '/switchover?scheduled_at=2099-01-01Z', "{$leader}"), qr/^400 parameter "scheduled_at"/,
+		'a query string in a change request is not ignored');
 
 	my $socket = $cluster->http_connect($standby);
 	syswrite($socket, "POST /reload HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n" . ("1000\r\n" . ('x' x 4096) . "\r\n") x 2);
 	like(PgraftCluster::Http::read_all($socket, 30), qr{^HTTP/1\.1 413 .*too large\n\z}s, 'a large body in chunks is refused before its end');
-	like(change($standby, 'POST', '/failover', '{}'), qr/^400 .* specific candidate$/, 'failover without a candidate');
-	like(change($standby, 'DELETE', '/switchover'), qr/^404 no switchover is scheduled$/, 'nothing to cancel');
-	like(change($standby, 'POST', '/restart', '{"schedule": "2099-01-01T12:00Z"}'), qr/^501 .*begins at once/, 'what pgraft does not do');
-	like(change($standby, 'PUT', '/config', '{}'), qr/^501 .*ALTER SYSTEM/, '... says what to use');
-	like(change($standby, 'POST', '/restart', $_->[0]), $_->[1], "restart: $_->[0]")
+	like(change($standby, 'POST', '/failover', '{}'), qr/^400 .* specific candidate$/, 'a failover without a candidate gets 400');
+	like(change($standby, 'DELETE', '/switchover'), qr/^404 no switchover is scheduled$/,
+		'DELETE /switchover without a scheduled switchover gets 404');
+	like(change($standby, 'POST', '/restart', '{"schedule": "2099-01-01T12:00Z"}'), qr/^501 .*begins at once/,
+		'a request that pgraft does not support is refused');
+	like(change($standby, 'PUT', '/config', '{}'), qr/^501 .*ALTER SYSTEM/, 'the refusal of an unsupported request says what to use instead');
+	like(change($standby, 'POST', '/restart', $_->[0]), $_->[1], "POST /restart gives the expected answer for $_->[0]")
 	  for [ '[]', qr/^400 / ], [ '{"role": "boss"}', qr/^400 PostgreSQL role should be/ ],
 	  [ '{"role": "primary"}', qr/^503 restart conditions are not satisfied$/ ], [ '{"restart_pending": true}', qr/^503 restart conditions/ ];
-	like(change($standby, 'DELETE', '/restart'), qr/^404 no restart is scheduled$/, 'no restart to cancel');
-	like(change($primary, 'POST', $_), qr/^503 member $primary is the primary/, "$_ of the primary") for '/restart', '/reinitialize';
-	is($cluster->wait_primary, $primary, 'the primary is the same after all of that');
+	like(change($standby, 'DELETE', '/restart'), qr/^404 no restart is scheduled$/, 'DELETE /restart without a scheduled restart gets 404');
+	like(change($primary, 'POST', $_), qr/^503 member $primary is the primary/, "POST $_ on the primary gets 503") for '/restart', '/reinitialize';
+	is($cluster->wait_primary, $primary, 'the refused requests have not changed the primary');
 	return;
 }
 
@@ -156,7 +161,7 @@ sub switchover
 	like($answer,
 		$asked == $old ? qr/^(200 Successfully failed over to "node$target"|202 it has begun)/ : qr/^200 Successfully switched over to "node$target"$/,
 		$asked == $old ? 'a switchover that the primary is asked for' : 'a switchover that a standby is asked for');
-	is($cluster->wait_primary, $target, 'it took place');
+	is($cluster->wait_primary, $target, 'the target of a switchover over HTTP becomes the primary');
 	$cluster->wait_codes($old, '/primary' => 503, '/replica' => 200);
 	$cluster->wait_stable(repair => 1);
 	return;
@@ -168,17 +173,17 @@ sub schedule
 	my ($target) = grep { $_ != $old } $cluster->ids;
 
 	like(change($target, 'POST', '/switchover', "{\"leader\": \"node$old\", \"candidate\": \"node$target\", \"scheduled_at\": \"2099-01-01T12:00:00+01:00\"}"),
-		qr/^202 Switchover scheduled for 2099-01-01 11:00:00\+00$/, 'a switchover for later');
+		qr/^202 Switchover scheduled for 2099-01-01 11:00:00\+00$/, 'POST /switchover schedules a switchover');
 	is_deeply($cluster->json_of($target, '/cluster')->{scheduled_switchover},
-		{ at => '2099-01-01T11:00:00.000000+00:00', from => "node$old", to => "node$target" }, 'the cluster shows it');
+		{ at => '2099-01-01T11:00:00.000000+00:00', from => "node$old", to => "node$target" }, '/cluster shows the scheduled switchover');
 	for my $time ('2099-01-01T12:00:00.5\u002B01:00', '2099-01-01 11:00:00.500000000 UTC', '2099-01-01 12:00:00.5 Europe\/Paris',
 		'2099-01-01 12:00:00.5 cet', '2099-01-01T11:00:00,5z')
 	{
 		is(change($target, 'POST', '/switchover', "\xEF\xBB\xBF{\r\n \"leader\": $old,\r\n \"candidate\": null,\r\n \"scheduled_at\": \"$time\"\r\n}\r\n"),
-			"202 Switchover scheduled for 2099-01-01 11:00:00.5+00\n", "the time $time");
+			"202 Switchover scheduled for 2099-01-01 11:00:00.5+00\n", "POST /switchover accepts the time $time");
 	}
-	like(change($old, 'DELETE', '/switchover'), qr/^200 scheduled switchover deleted$/, 'it is cancelled');
-	ok(!exists $cluster->json_of($old, '/cluster')->{scheduled_switchover}, 'and shown no longer');
+	like(change($old, 'DELETE', '/switchover'), qr/^200 scheduled switchover deleted$/, 'DELETE /switchover cancels the scheduled switchover');
+	ok(!exists $cluster->json_of($old, '/cluster')->{scheduled_switchover}, '/cluster no longer shows a cancelled switchover');
 	return;
 }
 
@@ -186,10 +191,10 @@ sub maintenance
 {
 	my $id = $cluster->wait_primary;
 
-	like(change($id, 'PATCH', '/config', '{"pause": true}'), qr/^200 \{.*"pause": true/, 'maintenance begins');
-	is($cluster->query($id, 'SELECT paused FROM pg_stat_pgraft_ha'), 't', 'the cluster is paused');
-	like(change($id, 'PATCH', '/config', '{"ttl": 20}'), qr/^501 /, 'nothing else can be changed there');
-	like(change($id, 'PATCH', '/config', '{"pause": null}'), qr/^200 (?!.*"pause")/, 'maintenance ends');
+	like(change($id, 'PATCH', '/config', '{"pause": true}'), qr/^200 \{.*"pause": true/, 'PATCH /config begins maintenance mode');
+	is($cluster->query($id, 'SELECT paused FROM pg_stat_pgraft_ha'), 't', 'the cluster is paused after PATCH /config');
+	like(change($id, 'PATCH', '/config', '{"ttl": 20}'), qr/^501 /, 'PATCH /config refuses keys other than pause');
+	like(change($id, 'PATCH', '/config', '{"pause": null}'), qr/^200 (?!.*"pause")/, 'PATCH /config ends maintenance mode');
 	return;
 }
 
@@ -205,17 +210,19 @@ sub encrypted
 	set($id, "pgraft.http_ssl = on\n");
 	$cluster->wait_until('the service is encrypted', sub { $cluster->http($id, '/primary', tls => \@tls)->{status} == 200 });
 	pass('the service is encrypted with the certificate of the member');
-	is($cluster->status_of($id, '/primary'), 0, 'and understands nothing else');
-	is(join(' ', map { $cluster->status_of($id, '/primary', method => 'HEAD', tls => \@tls) } 1, 2), '200 200', 'repeated health checks are encrypted, too');
+	is($cluster->status_of($id, '/primary'), 0, 'the encrypted service does not answer plain HTTP');
+	is(join(' ', map { $cluster->status_of($id, '/primary', method => 'HEAD', tls => \@tls) } 1, 2), '200 200',
+		'repeated health checks are answered over TLS');
 	like(change($id, 'POST', '/reload', undef, tls => [ @tls, $known->("node$other") ], login => undef), qr/^202 /, 'the certificate of a member needs no password');
-	like(change($id, 'POST', '/reload', undef, tls => [ @tls, $known->('application') ], login => undef), qr/^401 /, 'any other one does');
-	like(change($id, 'POST', '/reload', undef, tls => \@tls), qr/^202 /, 'a password will do');
-	like(change($id, 'POST', '/reload', 'x' x 5000, tls => \@tls), qr/^413 /, 'the refusal of a large body is encrypted, too');
+	like(change($id, 'POST', '/reload', undef, tls => [ @tls, $known->('application') ], login => undef), qr/^401 /,
+		"a certificate that is not a member's needs a password");
+	like(change($id, 'POST', '/reload', undef, tls => \@tls), qr/^202 /, 'a password without a client certificate is accepted over TLS');
+	like(change($id, 'POST', '/reload', 'x' x 5000, tls => \@tls), qr/^413 /, 'a large body is refused with 413 over TLS');
 
 	my $foreign = PostgreSQL::Test::Utils::tempdir();
 	$cluster->make_certificates($foreign, "node$other");
 	like(change($id, 'POST', '/reload', undef, tls => [ @tls, '-cert', "$foreign/node$other.crt", '-key', "$foreign/node$other.key" ], login => undef),
-		qr/^401 /, 'a certificate from another authority needs a password');
+		qr/^401 /, 'a certificate from another CA needs a password');
 
 	# a second certificate of that member, so that its revocation does not cut the member off
 	system_or_bail('cp', "$directory/ca.crt", "$directory/ca.key", $foreign);

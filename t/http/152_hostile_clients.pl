@@ -72,7 +72,7 @@ sub cost
 	my $good = grep { $cluster->status_of(1, '/primary', method => 'HEAD') == 200 } 1 .. 300;
 	my $check = (processor_time() - $began) / 300;
 
-	is($good, 300, 'many health checks one after the other');
+	is($good, 300, 'many consecutive health checks pass');
 	$began = processor_time();
 	$cluster->http(1, '/metrics') for 1 .. 50;
 	my $scrape = (processor_time() - $began) / 50;
@@ -114,10 +114,10 @@ sub crowd
 	my @silent = map { $cluster->http_connect(1) } 1 .. PLACES;
 	my $good = grep { $cluster->status_of(1, '/primary') == 200 } 1 .. 50;
 	is($good, 50, 'health checks pass while 1,000 connections say nothing');
-	ok(!IO::Select->new($silent[-1])->can_read(0), 'and do not wait until the time of those has ended');
+	ok(!IO::Select->new($silent[-1])->can_read(0), 'health checks do not wait for the timeout of silent connections');
 	close($hold);
 	waitpid($_, 0) for @pids;
-	cmp_ok(own_memory(front()), '<', 3000, 'the process that talks to them has less than 3 MB for itself');
+	cmp_ok(own_memory(front()), '<', 3000, 'the HTTP process has less than 3 MB of private memory');
 	return;
 }
 
@@ -134,8 +134,8 @@ sub slow
 	{
 		print $slow 'x';
 	}
-	ok(scalar IO::Select->new($slow)->can_read(0), 'a request that never ends is cut off, although bytes go on coming');
-	is($cluster->status_of(1, '/primary'), 200, 'others are served');
+	ok(scalar IO::Select->new($slow)->can_read(0), 'a request that never ends is cut off, although bytes keep coming');
+	is($cluster->status_of(1, '/primary'), 200, 'other clients are served during a request that never ends');
 	return;
 }
 
@@ -159,9 +159,9 @@ sub hostile
 		local $SIG{PIPE} = 'IGNORE';
 		print $socket $requests{$name};
 		my $status = PgraftCluster::Http::parse_answer(PgraftCluster::Http::read_all($socket, 10))->{status};
-		ok($status != 200, "$name: $status");
+		ok($status != 200, "$name: the request is not answered with 200 (status $status)");
 	}
-	is($cluster->status_of(1, '/primary'), 200, 'after all of that health checks pass');
+	is($cluster->status_of(1, '/primary'), 200, 'health checks pass after all invalid requests');
 	return;
 }
 
@@ -177,9 +177,10 @@ sub crash
 		my $pid = front();
 		return $pid && $pid != $front;
 	});
-	cmp_ok($refused, '<=', 1, 'after a crash of the process that talks to clients only who was being served notices');
+	cmp_ok($refused, '<=', 1, 'a crash of the HTTP process affects only the client that was being served');
 	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'the server has not been restarted');
-	unlike(slurp_file($cluster->node(1)->logfile), qr/terminating any other active server processes/, 'and none of its processes ended');
+	unlike(slurp_file($cluster->node(1)->logfile), qr/terminating any other active server processes/,
+		'a crash of the HTTP process ends no other process of the server');
 	return;
 }
 
@@ -207,7 +208,7 @@ sub shutdown_at_once
 	$front = front();
 	$cluster->kill9(1);
 	$cluster->wait_until('it ends after a killed postmaster, too', sub { !kill(0, $front) });
-	pass('it ends after a killed postmaster, too');
+	pass('the HTTP process ends when the postmaster is killed');
 	return;
 }
 
@@ -246,7 +247,8 @@ sub missing_library
 	$node->stop('fast');
 	$node->append_conf('postgresql.conf', "shared_preload_libraries = '$directory/pgraft'\n");
 	ok(!$node->start(fail_ok => 1), 'a server that is to have a port and lacks the library does not start');
-	like(slurp_file($node->logfile), qr/"pgraft\.http_port" is set, but the library .* could not be read.*HINT:.*libmicrohttpd/s, 'it says why, and what to do');
+	like(slurp_file($node->logfile), qr/"pgraft\.http_port" is set, but the library .* could not be read.*HINT:.*libmicrohttpd/s,
+		'the log names the missing HTTP library and what to install');
 	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'pgraft'\n");
 	$cluster->start_node(1);
 	$cluster->wait_codes(1, '/primary' => 200);

@@ -54,7 +54,7 @@ sub format_is_right
 			my $said = '';
 
 			IPC::Run::run([ 'promtool', 'check', 'metrics' ], '<', \$text, '>&', \$said);
-			is("$?$said", '0', "promtool finds nothing to say about server $id");
+			is("$?$said", '0', "promtool accepts the metrics of server $id");
 		}
 	}
 	return;
@@ -66,15 +66,18 @@ sub values_are_true
 	my $text = $cluster->http($first, '/metrics')->{text};
 	my $count = () = $text =~ /^# TYPE/mg;
 
-	cmp_ok($count, '>', 50, 'there are many');
+	cmp_ok($count, '>', 50, 'a server has more than 50 metrics');
 	$cluster->wait_until('all members answer', sub { ($cluster->metric($first, 'pgraft_members_may_fail') // 0) == 1 });
-	is($cluster->metric($first, 'patroni_primary') . $cluster->metric($standby, 'patroni_primary'), '10', 'who is the primary');
-	is($cluster->metric($first, 'patroni_replica') . $cluster->metric($standby, 'patroni_replica'), '01', 'and who is not');
+	is($cluster->metric($first, 'patroni_primary') . $cluster->metric($standby, 'patroni_primary'), '10', 'patroni_primary is 1 only on the primary');
+	is($cluster->metric($first, 'patroni_replica') . $cluster->metric($standby, 'patroni_replica'), '01', 'patroni_replica is 1 only on the standby');
 	eventually(sub { $cluster->metric($standby, 'patroni_quorum_standby') }, 1, 'a standby counts for commits');
-	is($cluster->metric($first, 'patroni_postgres_server_version'), $cluster->query($first, 'SHOW server_version_num'), 'the version');
-	is($cluster->metric($first, 'pgraft_epoch'), $cluster->query($first, 'SELECT epoch FROM pg_stat_pgraft_ha'), 'the epoch');
-	is($cluster->metric($first, 'pgraft_member_up', "member=\"node$standby\""), 1, 'a member answers');
-	cmp_ok($cluster->metric($first, 'pgraft_certificate_expiry_timestamp_seconds', 'certificate="member"'), '>', time(), 'when the certificate ends');
+	is($cluster->metric($first, 'patroni_postgres_server_version'), $cluster->query($first, 'SHOW server_version_num'),
+		'patroni_postgres_server_version has the version of the server');
+	is($cluster->metric($first, 'pgraft_epoch'), $cluster->query($first, 'SELECT epoch FROM pg_stat_pgraft_ha'),
+		'pgraft_epoch has the current epoch');
+	is($cluster->metric($first, 'pgraft_member_up', "member=\"node$standby\""), 1, 'pgraft_member_up is 1 for a member that answers');
+	cmp_ok($cluster->metric($first, 'pgraft_certificate_expiry_timestamp_seconds', 'certificate="member"'), '>', time(),
+		"the metrics have the expiry of the member's certificate");
 	replaced_certificate();
 
 	# a command of the cluster itself may come in between
@@ -84,9 +87,9 @@ sub values_are_true
 		$cluster->query($first, q{SELECT pgraft_kv_put('key' || i, repeat('x', 10000)) FROM generate_series(1, 10) i});
 		return [ map { $_ - $before } $cluster->metric($first, 'pgraft_commit_duration_seconds_count'),
 			$cluster->metric($first, 'pgraft_commit_duration_seconds_bucket', 'le="+Inf"') ];
-	}, [ 10, 10 ], 'each command is counted, in a bucket, too');
-	is($cluster->metric($first, 'pgraft_store_keys'), 10, 'keys in the store');
-	cmp_ok($cluster->metric($first, 'pgraft_store_bytes'), '>', 100_000, 'and their size');
+	}, [ 10, 10 ], 'each command is counted in the histogram of commit durations');
+	is($cluster->metric($first, 'pgraft_store_keys'), 10, 'pgraft_store_keys has the number of keys');
+	cmp_ok($cluster->metric($first, 'pgraft_store_bytes'), '>', 100_000, 'pgraft_store_bytes has the size of the store');
 
 	$cluster->query($standby, 'SELECT pg_wal_replay_pause()');
 	$cluster->query($first, q{SELECT pg_logical_emit_message(true, 'test', repeat('x', 200000))});
@@ -143,10 +146,10 @@ sub killed
 
 	# it counts from the last word of the old primary, at most an election timeout before the kill
 	cmp_ok($cluster->metric($new, 'pgraft_last_failover_duration_seconds'), '<', time() - $killed + 1, 'the failover took no longer than we waited');
-	cmp_ok($cluster->metric($new, 'pgraft_last_failover_duration_seconds'), '>', 0, 'and some time');
-	is($cluster->metric($new, 'pgraft_without_primary_seconds'), '0.000000', 'there is a primary');
-	eventually(sub { $cluster->metric($new, 'pgraft_member_up', "member=\"node$first\"") }, 0, 'the killed server is down');
-	eventually(sub { $cluster->metric($new, 'pgraft_members_may_fail') }, 0, 'no other may fail now');
+	cmp_ok($cluster->metric($new, 'pgraft_last_failover_duration_seconds'), '>', 0, 'pgraft_last_failover_duration_seconds is greater than zero');
+	is($cluster->metric($new, 'pgraft_without_primary_seconds'), '0.000000', 'pgraft_without_primary_seconds is 0 after the failover');
+	eventually(sub { $cluster->metric($new, 'pgraft_member_up', "member=\"node$first\"") }, 0, 'the metrics show the killed server as down');
+	eventually(sub { $cluster->metric($new, 'pgraft_members_may_fail') }, 0, 'the metrics show that no further member may fail');
 	$cluster->wait_until('Prometheus has the second primary', sub { grep { $_ eq "node$new 1" } ask_prometheus('patroni_primary') }) if $prometheus;
 	$cluster->wait_until('an alert of deploy/ is pending', sub { ask_prometheus('ALERTS{alertname="PgraftNoSpareMember"}') > 0 }) if $prometheus;
 	$cluster->start_node($first);
@@ -161,8 +164,8 @@ sub frozen
 	my @others = grep { $_ != $old } $cluster->ids;
 	my @rounds = watch(@others, $old);
 	is(scalar(grep { @$_ > 1 } @rounds), 0, 'two servers never say at once that they are the primary');
-	is($cluster->metric($old, 'patroni_primary'), 0, 'a primary that hears of nothing says so');
-	is($cluster->status_of($old, '/replica'), 503, 'and is no replica');
+	is($cluster->metric($old, 'patroni_primary'), 0, 'patroni_primary is 0 on a primary that is cut off');
+	is($cluster->status_of($old, '/replica'), 503, '/replica fails on a primary that is cut off');
 	$cluster->thaw($old);
 	$cluster->follows_or_rewound($old);
 	return;
@@ -181,7 +184,7 @@ sub consensus_mode
 	$cluster->wait_codes('plain', '/health' => 200, '/liveness' => 200, '/primary' => 503, '/replica' => 503, '/config' => 502);
 	my $text = $cluster->http('plain', '/metrics')->{text};
 	like($text, qr/^pgraft_leader\{.*\} 1$/m, 'a server without high availability has metrics of the consensus');
-	unlike($text, qr/^patroni_/m, 'and none of a primary');
+	unlike($text, qr/^patroni_/m, 'a server without high availability has no metrics of Patroni');
 	$node->stop('immediate');
 	return;
 }
@@ -227,13 +230,14 @@ sub story
 
 	$cluster->wait_until('Prometheus has the new primary', sub { ($up) = ask_prometheus('sum(patroni_primary)'); return ($up // '') eq ' 1' });
 	my @were = ask_prometheus('max_over_time(patroni_primary[5m]) == 1');
-	cmp_ok(scalar @were, '>=', 2, 'it has seen another one before');
-	eventually(sub { scalar ask_prometheus('max(pgraft_epoch) - min(min_over_time(pgraft_epoch[5m])) >= 2') }, 1, 'and the epochs of two failovers');
+	cmp_ok(scalar @were, '>=', 2, 'Prometheus has seen at least two primaries');
+	eventually(sub { scalar ask_prometheus('max(pgraft_epoch) - min(min_over_time(pgraft_epoch[5m])) >= 2') }, 1,
+		'Prometheus has seen the epochs of two failovers');
 	eventually(sub { scalar ask_prometheus('(max by (scope) (patroni_primary) < 1) and (max by (scope) (patroni_standby_leader) < 1)') },
 		0, 'the usual alert is quiet');
 
 	# the machine's disk may be nearly full
-	eventually(sub { join(', ', ask_prometheus('ALERTS{code!~".*disk"}')) }, '', 'no alert of deploy/ is pending in a cluster that is well again');
+	eventually(sub { join(', ', ask_prometheus('ALERTS{code!~".*disk"}')) }, '', 'no alert of deploy/ is pending in a cluster that is healthy again');
 	$prometheus->kill_kill(grace => 2);
 	return;
 }

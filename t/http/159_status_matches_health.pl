@@ -24,7 +24,7 @@ is_well('at first');
 settings();
 maintenance();
 full_store();
-is_well('after all was mended');
+is_well('after all was repaired');
 promotions_fail();
 majority_is_lost();
 done_testing();
@@ -108,7 +108,8 @@ sub promotions_fail
 	my $since = time();
 	$cluster->wait_until('a promotion is given up', sub { $cluster->metric($standby, 'pgraft_epoch') > $epoch + 1 });
 	my $waited = time() - $since;
-	cmp_ok($cluster->metric($standby, 'pgraft_without_primary_seconds'), '>=', $waited, 'the time without a primary goes on in the next attempt');
+	cmp_ok($cluster->metric($standby, 'pgraft_without_primary_seconds'), '>=', $waited,
+		'the time without a primary keeps counting in the next attempt');
 	like(page_of($standby), qr/node$primary<\/th><td[^>]*>was the primary</, 'the page does not call the lost primary a standby');
 	unlike(page_of($standby), qr/>0 kB</, 'the page shows no distance from a primary that is not there');
 

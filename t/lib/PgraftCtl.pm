@@ -98,8 +98,8 @@ sub refused
 	my ($command, $wanted, $message, $name) = @_;
 	my ($status, $said, $error) = pgraftctl(@$command);
 
-	is($status, $wanted, "$name: exit code $wanted");
-	like($error, $message, "$name: says why");
+	is($status, $wanted, "$name: pgraftctl exits with code $wanted");
+	like($error, $message, "$name: pgraftctl prints the expected error");
 	return;
 }
 
@@ -109,8 +109,8 @@ sub succeeds
 	my $since = time();
 	my ($status, $said, $error) = pgraftctl(@$command);
 
-	is($status, 0, "$name: exit code 0") or diag($said, $error) || die "no use going on after $name\n";
-	like($said, $text, "$name: says so") or diag($error);
+	is($status, 0, "$name: pgraftctl exits with code 0") or diag($said, $error) || die "no use going on after $name\n";
+	like($said, $text, "$name: pgraftctl prints the expected output") or diag($error);
 	note(sprintf '%s took %.1f s', $name, time() - $since);
 	return;
 }

@@ -28,7 +28,7 @@ for my $id (1 .. 3)
 # joins late
 $cluster->make_node(4);
 $cluster->start(4);
-is($cluster->add(2, 4), 't', 'a fourth server joins');
+is($cluster->add(2, 4), 't', 'pgraft_add_node() adds a fourth server');
 $cluster->query(4, 'CREATE EXTENSION pgraft');
 $cluster->wait_voters(4);
 $cluster->wait_converged;

@@ -42,7 +42,7 @@ is($cluster->query(3, 'SELECT pgraft_get_worker_state()'), 'blank', 'a member th
 # the way back is a new membership
 $cluster->start(1, 4);
 $cluster->wait_leader;
-is($cluster->query(1, 'SELECT pgraft_remove_node(3)'), 't', 'member 3 is removed');
+is($cluster->query(1, 'SELECT pgraft_remove_node(3)'), 't', 'pgraft_remove_node() removes member 3');
 is($cluster->add(1, 3), 't', 'member 3 is added again');
 $cluster->wait_voters(4);
 $cluster->wait_converged;

@@ -78,7 +78,7 @@ my $voters = join(', ', map { "$_ voter" } 1 .. 3);
 ($ok, $out, $err) = change($stays, map { removed($_) } 1 .. 3);
 like($err, qr/ERROR: +55000: /, 'a list that removes all voters is refused');
 ($ok, $out, $err) = change($stays, added(4, 'voter'), removed(1), removed(77));
-like($err, qr/ERROR: +42704: .*\n?.*There is no member 77/s, 'a stranger: refused');
+like($err, qr/ERROR: +42704: .*\n?.*There is no member 77/s, 'a list that names an unknown member is refused');
 ($ok, $out, $err) = change($stays, added(4, 'voter'), promoted($goes, 'voter'));
 like($err, qr/ERROR: +22023: .*Member $goes is not a learner/s, 'promoting a voter is refused');
 ($ok, $out, $err) = change($stays, added(4, 'voter'), added($goes, 'voter', 1));

@@ -96,7 +96,7 @@ sub begin_replacement
 	$cluster->wait_until('the newcomer is a learner', sub { members($asked) =~ /\b$new learner\b/ });
 	$cluster->query($asked, q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT pgraft_change_members%'});
 	$client->finish;
-	like($err, qr/terminating connection/, 'the client is gone');
+	like($err, qr/terminating connection/, 'the client that asked for the change is disconnected');
 	return $new;
 }
 

@@ -67,7 +67,7 @@ sub moved_one
 	$cluster->node(3)->restart;
 	$cluster->wait_until('the moved member answers reads', sub { reads(3) });
 	unlike(slurp_file($cluster->node(3)->logfile, $logged) =~ s/.*?continues in directory//sr,
-		qr/moved or copied/, 'and is at home there from then on');
+		qr/moved or copied/, 'a moved member no longer reports the move after a restart');
 	return;
 }
 
@@ -109,7 +109,7 @@ sub restored_all
 	$cluster->thaw(1);
 	$cluster->wait_until('the members continue', sub { reads(1) });
 	command_like([ 'pgraftctl', 'accept', '--yes', '-D', $cluster->node(1)->data_dir ],
-		qr/Nothing to do/, 'once is enough');
+		qr/Nothing to do/, 'a second pgraftctl accept has nothing to do');
 	return;
 }
 

@@ -127,7 +127,7 @@ sub old_members_turn_up
 	$cluster->add(1, 2);
 	$cluster->query(2, 'CREATE EXTENSION pgraft');
 	$cluster->wait_until('a new one joins', sub { ($cluster->ask(2, "SELECT pgraft_kv_get('b')") // '') eq 'd' });
-	pass('a new member joins');
+	pass('a new member joins the recovered cluster');
 	return;
 }
 
@@ -170,7 +170,7 @@ sub dump_and_restore
 	$other->start;
 	$other->form;
 	command_like([ qw(pgraftctl kv restore --yes -h), $other->node(1)->host, '-p', $other->node(1)->port, $file ],
-		qr/Restored 4 keys/, 'another cluster takes it');
+		qr/Restored 4 keys/, 'another cluster can restore the dump');
 	is($other->query(1, "SELECT min(mod_revision) > $revision FROM pgraft_kv_list()"), 't', 'keys that were restored into another cluster have higher revisions than the first cluster gave out after the dump');
 
 	# as if that cluster were lost, too
@@ -206,7 +206,7 @@ sub copy_stays_apart
 	unlink($settings) or die "could not remove \"$settings\": $!";
 	append_to_file($settings, $before);
 	$cluster->start_node(2);
-	$cluster->eventually_is(2, "SELECT pgraft_kv_put('original', 'back') > 0", 't', 'the original goes on in the old cluster');
+	$cluster->eventually_is(2, "SELECT pgraft_kv_put('original', 'back') > 0", 't', 'the original continues in the old cluster');
 	return;
 }
 
@@ -223,6 +223,6 @@ sub survivor_was_copied
 	$cluster->start_node(2);
 	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $node->data_dir ], 'recover makes a cluster of a copied directory');
 	$node->restart;
-	$cluster->eventually_is(2, "SELECT pgraft_kv_get('a')", 'precious', 'that cluster has the keys, also after a restart');
+	$cluster->eventually_is(2, "SELECT pgraft_kv_get('a')", 'precious', 'the cluster from a copied directory has the keys, also after a restart');
 	return;
 }

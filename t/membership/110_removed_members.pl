@@ -48,16 +48,16 @@ sub learner
 	$cluster->node(3)->stop('fast');
 	$cluster->query($cluster->wait_leader, 'SELECT pgraft_remove_node(3)');
 	$cluster->start(3);
-	ok($cluster->wait_until('the learner is told', removed(3), 15), 'a learner that was removed while it was down is told');
+	ok($cluster->wait_until('the learner is told', removed(3), 15), 'a learner that was removed while it was down learns of its removal');
 	$cluster->node($_)->stop('fast') for 1 .. 3;
 	is(state_after_start(3), 'removed', 'a removed learner remembers its removal when nobody can tell it again');
 
 	# a stolen key could have said it
 	$cluster->node(3)->stop('fast');
-	command_ok([ 'pgraftctl', 'accept', '--yes', '-D', $cluster->node(3)->data_dir ], 'pgraftctl accept takes the record back');
+	command_ok([ 'pgraftctl', 'accept', '--yes', '-D', $cluster->node(3)->data_dir ], 'pgraftctl accept clears the record of the removal');
 	is(state_after_start(3), 'running', 'the learner has forgotten its removal');
 	$cluster->start($_) for 1, 2;
-	ok($cluster->wait_until('the learner is told again', removed(3), 15), 'a true removal is told again');
+	ok($cluster->wait_until('the learner is told again', removed(3), 15), 'a learner that really was removed learns of it again');
 	return;
 }
 
@@ -73,7 +73,7 @@ sub survivor
 	$cluster->wait_until('the member is told', removed($last), 15);
 	$cluster->kill9($_) for grep { $_ != $last } 1 .. 3;
 	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $cluster->node($last)->data_dir ], 'a member that was told of its removal can be the survivor');
-	is($cluster->ask($last, "SELECT pgraft_kv_put('a', 'b') > 0"), 't', 'its new cluster works');
+	is($cluster->ask($last, "SELECT pgraft_kv_put('a', 'b') > 0"), 't', 'the new cluster of a removed member accepts writes');
 	return;
 }
 

@@ -184,10 +184,10 @@ sub standby_that_was_there
 	my ($status, $said, $error) = pgraftctl(@join);
 
 	is($status, 0, 'a standby of the adopted server joins') or diag($said, $error);
-	unlike($said, qr/Cloning/, 'it is not copied anew');
-	like($said, qr/streams from the primary, on port @{[ $port{3} ]}\./, 'it keeps its port');
-	is($cluster->query(3, 'SHOW listen_addresses'), '127.0.0.2,127.0.0.1', 'it keeps its addresses');
-	is($cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'old'"), 0, 'its old slot is dropped');
+	unlike($said, qr/Cloning/, 'the joining standby is not copied again');
+	like($said, qr/streams from the primary, on port @{[ $port{3} ]}\./, 'the joining standby keeps its port');
+	is($cluster->query(3, 'SHOW listen_addresses'), '127.0.0.2,127.0.0.1', 'the joining standby keeps its listen addresses');
+	is($cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'old'"), 0, 'the old slot of the joining standby is dropped');
 	succeeds([ 'remove', '3', '--yes', '-h', $sockets, '-p', $port{1} ], qr/Removed/, 'remove');
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{3});
 	return;
@@ -202,7 +202,8 @@ sub copy_of_a_member_elsewhere
 	$cluster->wait_stable(primary => 1, standbys => [2]);
 	succeeds([ 'switchover', '2', '--yes', '-h', $sockets, '-p', $port{1} ], qr/./, 'switchover');
 	succeeds([ 'rejoin', '-D', $data{1}, '--force', '--yes' ], qr/Done/, 'rejoin --force of the server of Debian');
-	ok(!-e "$data{1}/postgresql.conf" && !-e "$data{1}/pgraft.conf", 'it does not get the configuration of the other member');
+	ok(!-e "$data{1}/postgresql.conf" && !-e "$data{1}/pgraft.conf",
+		"a server with Debian's layout does not get the configuration of the other member");
 	$cluster->wait_stable(primary => 2, standbys => [1]);
 	leave_with_unwritable_configuration();
 	succeeds([ 'switchover', '1', '--yes', '-h', $sockets, '-p', $port{2} ], qr/./, 'switchover back');
@@ -229,8 +230,8 @@ sub standby_that_leaves
 	$cluster->query(1, "SET client_min_messages = error; CREATE SUBSCRIPTION feed CONNECTION 'host=/nowhere' PUBLICATION feed WITH (connect = false)");
 	$cluster->query(1, 'ALTER SUBSCRIPTION feed ENABLE');
 	succeeds([ 'leave', '-D', $data{2}, '--yes', '--from', $from ], qr/is stopped.*pg_ctl start/s, 'leave of a standby');
-	is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 1, 'the cluster does not count it any more');
-	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname = 'pgraft_node2'"), 0, 'its role is dropped');
+	is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 1, 'the cluster no longer counts a standby that has left');
+	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname = 'pgraft_node2'"), 0, 'the role of a standby that has left is dropped');
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
 	is($cluster->query(2, "INSERT INTO orders VALUES ('own') RETURNING name"), 'own', 'the copy is a server of its own');
 	is($cluster->query(2, 'SHOW shared_preload_libraries'), 'auto_explain', 'the copy runs without pgraft');
@@ -248,7 +249,7 @@ sub leave
 	is(fingerprint(), $before, 'the configuration is the original, to the byte');
 	is($cluster->query(1, "INSERT INTO orders SELECT 'plain' WHERE (SELECT count(*) FROM orders) = $rows RETURNING name"), 'plain', 'the server has all rows, and accepts writes');
 	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_(node|repl)'"), 0, 'the roles of members are gone');
-	is($cluster->query(1, "SELECT count(*) FROM pg_extension WHERE extname = 'pgraft'"), 1, 'the extension stays');
+	is($cluster->query(1, "SELECT count(*) FROM pg_extension WHERE extname = 'pgraft'"), 1, 'leave keeps the extension by default');
 	succeeds([ 'leave', @shop, '--yes' ], qr/is not a member/, 'a second leave');
 	return;
 }

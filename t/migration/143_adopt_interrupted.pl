@@ -42,7 +42,7 @@ sub port_of_the_command_line
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log", '-o', "-p $port{1} -k $sockets --ssl_crl_file=own.crl");
 	succeeds([@adopt], qr/is the primary, on port @{[ $port{1} ]}\..*--from 'host=\Q$sockets\E port=@{[ $port{1} ]} /s, 'adopt of a server whose port is an option');
 	command_like([ 'postgres', '-D', $data{1}, '-C', 'port' ], qr/^@{[ $port{1} ]}$/, 'a start without options has that port');
-	command_like([ 'postgres', '-D', $data{1}, '-C', 'ssl_crl_file' ], qr/^own\.crl$/, 'and the files for TLS');
+	command_like([ 'postgres', '-D', $data{1}, '-C', 'ssl_crl_file' ], qr/^own\.crl$/, 'a start without options has the same TLS files');
 	return;
 }
 
@@ -57,10 +57,10 @@ sub rewrite
 
 sub files_of_the_administrator
 {
-	succeeds([ 'leave', '-D', $data{1}, '--yes' ], qr/is now an ordinary PostgreSQL/, 'leave of that server');
+	succeeds([ 'leave', '-D', $data{1}, '--yes' ], qr/is now an ordinary PostgreSQL/, 'leave of a server whose port was an option');
 	append_to_file("$data{1}/pgraft.conf", "work_mem = 9MB\n");
 	refused([@adopt], 1, qr/pgraft\.conf" exists/, 'adopt beside a file with the name pgraft.conf');
-	is(slurp_file("$data{1}/pgraft.conf"), "work_mem = 9MB\n", 'that file is as it was');
+	is(slurp_file("$data{1}/pgraft.conf"), "work_mem = 9MB\n", 'adopt does not change an existing file named pgraft.conf');
 	unlink("$data{1}/pgraft.conf");
 	return;
 }
@@ -123,9 +123,9 @@ sub does_not_start
 
 	refused([@adopt], 1, qr/could not restart the server/, 'adopt of a server that does not start as a member');
 	is($cluster->query(1, 'SHOW shared_preload_libraries'), 'auto_explain', 'the ordinary server runs again');
-	is(fingerprint(), $wrong, 'the configuration is the original');
-	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_'"), 0, 'no role is left');
-	is(join(' ', glob("$data{1}.*")), "$data{1}.log", 'no file is left');
+	is(fingerprint(), $wrong, 'a failed adopt restores the original configuration');
+	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_'"), 0, 'a failed adopt leaves no role');
+	is(join(' ', glob("$data{1}.*")), "$data{1}.log", 'a failed adopt leaves no file');
 	system_or_bail('sed', '-i', '/^pgraft/d', "$data{1}/postgresql.conf");
 	return;
 }
@@ -148,11 +148,11 @@ sub killed_and_undone
 	my $step = 13;
 
 	ok(killed_at($step), "adopt is killed at step $step");
-	isnt(fingerprint(), $before, 'it had changed something');
+	isnt(fingerprint(), $before, 'the killed adopt had changed the configuration');
 	refused([ 'adopt', '--undo', '--check', '-D', $data{1} ], 2, qr/cannot be used together/, 'a dry run of --undo');
 	succeeds([ 'adopt', '--undo', '-D', $data{1} ], qr/is back in its original state/, 'adopt --undo');
-	is(fingerprint(), $before, 'the configuration is the original');
-	is(join(' ', glob("$data{1}.*")), "$data{1}.log", 'no file is left');
+	is(fingerprint(), $before, 'adopt --undo restores the original configuration');
+	is(join(' ', glob("$data{1}.*")), "$data{1}.log", 'adopt --undo leaves no file');
 	return;
 }
 
@@ -172,18 +172,18 @@ sub killed_until_it_is_a_member
 		push @wrong, $step if !is_to_be_a_member() && !starts_as_before();
 	}
 	note("the step after which the next start is that of a member was followed by a kill at rename $step");
-	is("@wrong", '', 'after each kill before that the server would start as an ordinary one');
-	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'it was not restarted');
+	is("@wrong", '', 'after each early kill of adopt the server would start as an ordinary one');
+	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'the killed calls of adopt have not restarted the server');
 
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
 	$cluster->wait_primary;
 	pass('a restart by hand makes the server a member and the primary');
-	succeeds([@adopt], qr/was interrupted|is the primary/, 'the next adopt');
+	succeeds([@adopt], qr/was interrupted|is the primary/, 'adopt after an interrupted adopt');
 	is($cluster->query(1, "SELECT name FROM pg_settings WHERE source = 'command line'"), 'work_mem', 'only the option that repeated the files is gone');
-	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the server accepts writes');
+	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the adopted server accepts writes');
 	succeeds([ 'leave', '-D', $data{1}, '--yes', '--drop-extension' ], qr/is now an ordinary PostgreSQL/, 'leave');
-	is(fingerprint(), $before, 'the configuration is the original');
-	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_'"), 0, 'no role is left');
+	is(fingerprint(), $before, 'leave restores the original configuration');
+	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgraft_'"), 0, 'leave --drop-extension leaves no role');
 	return;
 }
 

@@ -150,7 +150,7 @@ sub switch_over
 	my ($status, undef, $warnings) = pgraftctl('switchover', 2, '--yes', at(1));
 
 	is($status, 0, 'a switchover with --yes loses the slot, as before');
-	like($warnings, qr/slots: cdc\n/, 'it names the slot');
+	like($warnings, qr/slots: cdc\n/, 'a switchover names the logical slot that it loses');
 	$cluster->wait_stable(primary => 2);
 	client_works($_, 'after a switchover') for 1, 2;
 	like((pgraftctl('stop', '-D', $data{2}))[2], qr/change of the primary loses .*: cdc\n/, 'stop of the primary names its slot');

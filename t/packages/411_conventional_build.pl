@@ -89,7 +89,7 @@ sub lacking
 
 sub flags
 {
-	is_deeply([ grep { / -Werror / } @files ], [], 'warnings are no errors');
+	is_deeply([ grep { / -Werror / } @files ], [], 'warnings are not errors by default');
 	for my $kind (qw(cflags cppflags))
 	{
 		IPC::Run::run([ $ENV{PG_CONFIG}, "--$kind" ], '>', \my $flags) or die "pg_config failed\n";
@@ -162,11 +162,11 @@ sub two_majors
 	my $run = sub { my ($target, $major, @more) = @_; make(@{ $build{$major} }, $target, "DESTDIR=$root", @more); return linked_majors(); };
 	my $all = sub { my ($major) = @_; return join(' ', ($major) x @links); };
 
-	is($run->('install', 15), $all->(17), 'an older PostgreSQL leaves the links with the newer one');
+	is($run->('install', 15), $all->(17), 'installing for an older PostgreSQL leaves the links with the newer one');
 	is(find("$root/usr/$_/postgresql/17"), find("$root/usr/$_/postgresql/15"), "VPATH installs the same files into $_") for qw(lib share);
-	is($run->('uninstall', 17), $all->(15), 'without the newer one, the links lead to the older one');
-	is($run->('install', 17), $all->(17), 'the newer one gets the links again');
-	is($run->('uninstall', 15), $all->(17), 'without the older one, the links stay');
+	is($run->('uninstall', 17), $all->(15), 'after uninstalling for the newer PostgreSQL, the links lead to the older one');
+	is($run->('install', 17), $all->(17), 'installing for the newer PostgreSQL takes the links back');
+	is($run->('uninstall', 15), $all->(17), 'after uninstalling for the older PostgreSQL, the links stay');
 	$run->('uninstall', 17);
 	is(find($root), '', 'nothing is left after the last uninstall');
 

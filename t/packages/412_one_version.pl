@@ -41,7 +41,7 @@ sub installed
 	$server->append_conf('postgresql.conf', "shared_preload_libraries = 'pgraft'");
 	$server->start;
 	is($server->safe_psql('postgres', q{CREATE EXTENSION pgraft; SELECT pgraft_get_version(), extversion FROM pg_extension WHERE extname = 'pgraft'}),
-		"$version|$sql_version", 'library and extension');
+		"$version|$sql_version", 'the library and the extension have the version of the release');
 	$server->stop;
 
 	for my $program (qw(pgraftctl pgraft_waldump))
@@ -49,7 +49,7 @@ sub installed
 		my ($page) = split /\n/, output('find', $ENV{PGRAFT_STAGE}, '-type', 'f', '-name', "$program.1");
 
 		is(output($program, '--version'), "$program (pgraft) $version\n", $program);
-		like(slurp_file($page), qr/^\.TH .*"pgraft \Q$version\E"/, "man page of $program");
+		like(slurp_file($page), qr/^\.TH .*"pgraft \Q$version\E"/, "the man page of $program has the version of the release");
 	}
 
 	my @options = output('pgraft_waldump', '--help') =~ /^  (-.), (--\w+)/mg;
@@ -80,7 +80,7 @@ sub meta
 	my %known = map { $_ => 1 } @required, qw(description generated_by no_index prereqs release_status resources tags);
 	my $comparison = qr/(?:[<>]=?|[=!]=) ?\d+\.\d+\.\d+/;
 
-	is_deeply([ $meta->{version}, $extension->{version} ], [ $version, $version ], 'META.json');
+	is_deeply([ $meta->{version}, $extension->{version} ], [ $version, $version ], 'META.json has the version of the release');
 	is_deeply([ grep { !$meta->{$_} } @required ], [], 'META.json has the required keys');
 	is_deeply([ grep { !$known{$_} } keys %$meta ], [], 'META.json has no unknown key');
 	is("$meta->{name} $meta->{license} $meta->{'meta-spec'}{version}", 'pgraft mit 1.0.0', 'META.json names project, licence and format');

@@ -101,11 +101,11 @@ sub leaves_alone
 	mkdir($foreign);
 	append_to_file("$foreign/site.conf", "long_gone = 1\n");
 	refused(\@check, 1, qr/could not create directory/, "upgrade with somebody else's directory in the way");
-	ok(rename("$foreign/site.conf", "$directory/site.conf"), 'that directory keeps its file');
+	ok(rename("$foreign/site.conf", "$directory/site.conf"), 'a refused upgrade leaves the files of a foreign directory alone');
 
 	append_to_file("$data{1}/postgresql.conf", "include '$directory/site.conf'\n");
 	refused(\@check, 1, qr/cannot use the settings.*long_gone/s, 'upgrade with an unknown setting in a file that is not copied');
-	is(slurp_file("$directory/site.conf"), "long_gone = 1\n", 'that file is not changed');
+	is(slurp_file("$directory/site.conf"), "long_gone = 1\n", 'a refused upgrade does not change a file that is not copied');
 	truncate("$data{1}/postgresql.conf", $length) or die "could not truncate postgresql.conf: $!";
 
 	mkdir("$directory/$_") for 'volume', 'volume/pgsql_tmp.member.pgraft';
@@ -150,8 +150,8 @@ sub foresees_failure
 	refused([ @upgrade, '--yes' ], 1, qr/too_new.*cannot restore the schema of database "it's a=b".*newest minor release/s,
 		'upgrade with a table that the new version refuses');
 	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $start, 'the server was not stopped');
-	is(names(), $before, 'the trial leaves no file');
-	succeeds([ @upgrade, '--check', '--no-trial' ], qr/All checks passed/, 'upgrade --check without the trial');
+	is(names(), $before, 'the dry run leaves no file');
+	succeeds([ @upgrade, '--check', '--no-trial' ], qr/All checks passed/, 'upgrade --check without the dry run');
 	$cluster->query(1, q{DROP DATABASE "it's a=b"});
 	return;
 }
@@ -172,8 +172,8 @@ sub killed_before
 sub killed_and_undone
 {
 	killed_before("$new_data{1}.pgraft");
-	is($cluster->ask(1, 'SELECT 1'), undef, 'the primary is stopped');
-	is($cluster->query(2, 'SELECT n FROM kept'), 1, 'a standby answers meanwhile');
+	is($cluster->ask(1, 'SELECT 1'), undef, 'the primary is stopped after the killed upgrade');
+	is($cluster->query(2, 'SELECT n FROM kept'), 1, 'a standby answers while the primary is stopped');
 	succeeds([ 'upgrade', '--undo', '-D', $data{1} ], qr/runs as before/, 'upgrade --undo');
 	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the old server accepts writes again');
 	is($cluster->query(1, 'SELECT paused FROM pg_stat_pgraft_ha'), 'f', 'the cluster is no longer paused');
@@ -201,19 +201,23 @@ sub upgrade_primary
 	is($cluster->query(1, 'SHOW my.paths'), "$new_data{1}/moves $data{1}.stays", 'only the paths of what has moved are changed');
 	eventually(sub { $cluster->said(1) }, qr/was upgraded, and its data is in/, 'the supervisor says where the server is now');
 	is($cluster->query(1, "SELECT current_setting('server_version_num')::int / 10000"), $new_major, 'the server has the new version');
-	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'it is the primary');
-	is($cluster->query(1, 'INSERT INTO kept SELECT 3 RETURNING (SELECT sum(n) FROM kept)'), 3, 'it has the rows, and accepts writes');
-	is($cluster->query(1, "SELECT pgraft_kv_get('kept')"), 'value', 'the key-value store is kept');
-	is($cluster->query(1, 'SHOW work_mem'), '5MB', 'so is what ALTER SYSTEM has set');
-	is($cluster->query(1, 'SHOW max_files_per_process'), 900, 'so is what all members have in common');
-	is($cluster->query(1, "SELECT count(*) FROM pg_hba_file_rules WHERE user_name = '{clerk}'"), 1, 'so is pg_hba.conf');
-	is($cluster->query(1, "SELECT count(*) FROM pg_authid WHERE rolname = 'clerk' AND rolpassword LIKE 'SCRAM%'"), 1, 'so are the passwords of roles');
-	is($cluster->query(1, "SELECT string_agg(node_id::text, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"), '1 2 3', 'so are the members');
-	like(slurp_file("$new_data{1}/postgresql.conf"), qr/^# not a setting of PostgreSQL $new_major: vacuum_defer/m, 'an unknown setting is a comment')
+	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'the upgraded server is the primary');
+	is($cluster->query(1, 'INSERT INTO kept SELECT 3 RETURNING (SELECT sum(n) FROM kept)'), 3,
+		'the upgraded server has the rows, and accepts writes');
+	is($cluster->query(1, "SELECT pgraft_kv_get('kept')"), 'value', 'the upgrade keeps the key-value store');
+	is($cluster->query(1, 'SHOW work_mem'), '5MB', 'the upgrade keeps the settings of ALTER SYSTEM');
+	is($cluster->query(1, 'SHOW max_files_per_process'), 900, 'the upgrade keeps the shared settings');
+	is($cluster->query(1, "SELECT count(*) FROM pg_hba_file_rules WHERE user_name = '{clerk}'"), 1, 'the upgrade keeps pg_hba.conf');
+	is($cluster->query(1, "SELECT count(*) FROM pg_authid WHERE rolname = 'clerk' AND rolpassword LIKE 'SCRAM%'"), 1,
+		'the upgrade keeps the passwords of roles');
+	is($cluster->query(1, "SELECT string_agg(node_id::text, ' ' ORDER BY node_id) FROM pgraft_get_nodes()"), '1 2 3',
+		'the upgrade keeps the members');
+	like(slurp_file("$new_data{1}/postgresql.conf"), qr/^# not a setting of PostgreSQL $new_major: vacuum_defer/m,
+		'the upgrade comments out an unknown setting')
 	  if $old_major == 15 && $new_major > 15;
 	isnt(system('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log"), 0, 'the old data cannot be started by accident');
 	rename("$data{1}.upgrade", "$new_data{1}.upgrade") or die "could not move the note: $!";
-	succeeds([ 'upgrade', '--undo', '-D', $new_data{1} ], qr/no unfinished upgrade/, 'upgrade where the new data has the note of the old');
+	succeeds([ 'upgrade', '--undo', '-D', $new_data{1} ], qr/no unfinished upgrade/, 'upgrade where the new data has the state file of the old');
 	$data{1} = $new_data{1};
 	return;
 }
@@ -232,7 +236,7 @@ sub old_data_never_wins
 	$cluster->wait_until('the others look for another primary',
 		sub { ($cluster->ask(2, "SELECT epoch > $epoch AND phase = 'sealing' FROM pg_stat_pgraft_ha") // '') eq 't' });
 	refused([ 'failover', '-h', $sockets, '-p', $port{2} ], 1, qr/\S/, 'failover to a server with the old data');
-	is($cluster->query($_, 'SELECT pg_is_in_recovery()'), 't', "server $_ is no primary") for 2, 3;
+	is($cluster->query($_, 'SELECT pg_is_in_recovery()'), 't', "server $_ is not a primary") for 2, 3;
 	system_or_bail("$new_bin/pg_ctl", 'start', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
 	is($cluster->wait_primary, 1, 'the upgraded server is the primary again');
 	return;
@@ -256,7 +260,7 @@ sub upgrade_standbys
 	}
 	$cluster->wait_stable(primary => 1);
 	is($cluster->query($_, 'SELECT sum(n) FROM kept'), 6, "server $_ has the rows") for 2, 3;
-	like(readlink("$data{$_}/pg_wal"), qr{/wal$_-$new_major$}, "server $_ has its WAL beside the old") for 1, 2;
+	like(readlink("$data{$_}/pg_wal"), qr{/wal$_-$new_major$}, "server $_ has its new WAL directory alongside the old one") for 1, 2;
 	is(readlink((glob("$data{2}/pg_tblspc/*"))[0]), "$directory/space2", 'a standby keeps the place of its tablespace') if $old_major != $new_major;
 	return;
 }

@@ -60,11 +60,12 @@ $cluster->query(2, 'ALTER SYSTEM SET pgraft.hold_level = on');
 $cluster->query(2, 'SELECT pg_reload_conf()');
 $cluster->wait_until('server 2 holds the level', sub { ($cluster->ask(2, 'SHOW pgraft.hold_level') // '') eq 'on' });
 restart(1, 'new');
-unlike(log_of($_), $raised, "server $_: the level of the cluster stays while one member holds it") for 1 .. 3;
+unlike(log_of($_), $raised, "server $_: the format version of the cluster stays while one member holds it back") for 1 .. 3;
 
 # The SQL objects are still those of the older release.  The last real release knows shared rules.
 like(($cluster->try_query(2, q{CREATE FUNCTION pg_temp.check_hba(bytea) RETURNS void AS 'pgraft', 'pgraft_sql_check_hba' LANGUAGE C;
-	SELECT pg_temp.check_hba('')}))[2], qr/older release of pgraft would ignore shared rules/, 'pg_hba.conf is not shared before the new level')
+	SELECT pg_temp.check_hba('')}))[2], qr/older release of pgraft would ignore shared rules/,
+	'pg_hba.conf is not shared before the new format version')
   if !$older;
 
 $cluster->query(2, 'ALTER SYSTEM RESET pgraft.hold_level');
@@ -80,8 +81,8 @@ for my $id (1 .. 3)
 my $health = q{SELECT string_agg(check_name, ', ') FROM pgraft_health WHERE status <> 'ok'};
 my @at_primary = ('-h', $cluster->node(2)->host, '-p', $cluster->node(2)->port);
 is($cluster->query(2, q{SELECT extversion FROM pg_extension WHERE extname = 'pgraft'}), '1.1', 'the database has the released objects');
-$cluster->eventually_is(2, $health, '', 'their health view works with the new library');
-command_like([ 'pgraftctl', @$_, @at_primary ], qr/node2/, "pgraftctl @$_ works with them")
+$cluster->eventually_is(2, $health, '', 'the health view of the released objects works with the new library');
+command_like([ 'pgraftctl', @$_, @at_primary ], qr/node2/, "pgraftctl @$_ works with the released objects")
   for ['status'], [ 'status', '--json' ], ['history'], ['list'];
 
 $cluster->query(2, "CREATE VIEW my_$_ AS SELECT * FROM $_") for qw(pgraft_health pgraft_history pg_stat_pgraft_ha);

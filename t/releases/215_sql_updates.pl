@@ -36,7 +36,7 @@ my $node = $cluster->node(1);
 my @released = map { /pgraft--([\d.]+)\.sql$/ } glob("$ENV{PGRAFT_SOURCE}/extension/released/*.sql");
 my @new = objects('postgres');
 
-cmp_ok(scalar @released, '>=', 2, 'the released scripts are there');
+cmp_ok(scalar @released, '>=', 2, 'the released SQL scripts are found');
 for my $version (@released)
 {
 	my $database = install("plain $version", $version);
@@ -80,7 +80,7 @@ is( $node->safe_psql($renamed, q{BEGIN; ALTER ROLE pgraft_grantor RENAME TO open
 my $oldest = install('blocked', '1.0');
 $node->safe_psql($oldest, 'CREATE VIEW mine AS SELECT * FROM pgraft_health');
 like(($node->psql($oldest, 'ALTER EXTENSION pgraft UPDATE'))[2], qr/view public\.mine depends on .*HINT:  Drop these objects/s,
-	'an object that depends on version 1.0 stops its update, which says so');
+	'an object that depends on version 1.0 stops the update with a hint');
 done_testing();
 
 # Creates a database with that version of the extension, and returns its name.

@@ -24,7 +24,8 @@ for my $release (PgraftRelease::all())
 
 		# each library names its own release, in the same form
 		$output =~ s/$version/$own/ if $own;
-		is(differences($recorded, $output, '-U0') =~ s/^(?:@@|---|\+\+\+) .*\n//mgr, PgraftRelease::superseded($release, $name), "$release->{name}: $name")
+		is(differences($recorded, $output, '-U0') =~ s/^(?:@@|---|\+\+\+) .*\n//mgr, PgraftRelease::superseded($release, $name),
+			"the SQL test $name of release $release->{name} passes")
 		  or diag(differences($recorded, $output, '-U3'));
 	}
 }

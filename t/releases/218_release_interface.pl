@@ -21,7 +21,7 @@ my $present = join("\n", PgraftInterface::of_cluster(join('', values %recorded))
 for my $release (PgraftRelease::all())
 {
 	is(join('', map { "-$_\n" } PgraftRelease::missing($recorded{ $release->{name} }, $present)),
-		PgraftRelease::superseded($release, 'interface'), "everything of release $release->{name} is there");
+		PgraftRelease::superseded($release, 'interface'), "the whole interface of release $release->{name} still exists");
 }
 
 # the check of raft.h sees what breaks a program, and only that

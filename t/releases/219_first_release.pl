@@ -62,9 +62,9 @@ sub played_member
 	send_frame($outbound, PING, pack('Q', 1));
 	receive($outbound, PONG);
 
-	like(slurp_file($cluster->node(1)->logfile), qr/WARNING: +$advice/, 'the server log says what to do');
+	like(slurp_file($cluster->node(1)->logfile), qr/WARNING: +$advice/, 'the server log says what to do about a member of the first release');
 	$cluster->eventually_is(1, q{SELECT detail ~ 'too old.*Stop all members' FROM pgraft_health WHERE check_name = 'worker' AND status <> 'ok'},
-		't', 'health says it, too');
+		't', 'pgraft_health says what to do about a member of the first release');
 	cmp_ok($cluster->query(1, 'SELECT pgraft_get_term()'), '<', FAR_TERM, 'the messages of the old member are ignored');
 
 	close($_) for $inbound, $outbound, $listener;
@@ -139,7 +139,8 @@ sub real_release
 	$cluster->node(3)->stop;
 	$cluster->start_node(3);
 	$cluster->eventually_logs(3, $advice, 'an upgraded member says that the others are too old');
-	command_like([ 'pgraftctl', 'status', '-d', $cluster->node(3)->connstr('postgres') ], $advice, 'pgraftctl status says it with the old objects');
+	command_like([ 'pgraftctl', 'status', '-d', $cluster->node(3)->connstr('postgres') ], $advice,
+		'pgraftctl status names the members that are too old, also with the old SQL objects');
 	$cluster->wait_writes($writer, 50);
 
 	# a standby that has not heard of the old release tries the primary

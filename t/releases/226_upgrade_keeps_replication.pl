@@ -135,17 +135,18 @@ sub upgrade
 sub goes_on
 {
 	$cluster->query(2, 'INSERT INTO fed VALUES (3)');
-	eventually(sub { $cluster->query(1, $rows) }, '1,2,3', 'the enabled subscription goes on');
-	is($cluster->query(1, q{SELECT subenabled FROM pg_subscription WHERE subname = 'resting'}), 'f', 'the disabled one stays disabled');
+	eventually(sub { $cluster->query(1, $rows) }, '1,2,3', 'the enabled subscription continues after the upgrade');
+	is($cluster->query(1, q{SELECT subenabled FROM pg_subscription WHERE subname = 'resting'}), 'f', 'the disabled subscription stays disabled');
 	in_odd('SET default_transaction_read_only = off', qq{ALTER DATABASE "$odd" RESET ALL}, 'ALTER SUBSCRIPTION resting ENABLE');
 	$cluster->wait_until('it has the third row', sub { in_odd($rows) =~ /3/ });
-	is(in_odd($rows), '1,2,3', 'once enabled, it neither skips nor repeats a row');
+	is(in_odd($rows), '1,2,3', 'the subscription neither skips nor repeats a row once it is enabled');
 	is($cluster->query(1, q{SELECT count(*) FROM generate_series(1, 12) i WHERE pg_replication_origin_progress('tool ' || i, false) = '1/0'::pg_lsn + i}),
 		12, 'origins keep their positions');
 	is($cluster->query(1, q{SELECT string_agg(slot_name || ' ' || (restart_lsn IS NULL), ',') FROM pg_replication_slots}), 'archiver true',
 		'the physical slot exists and holds no WAL');
 	is($cluster->query(1, q{SELECT count(*) FROM pg_stats WHERE tablename IN ('analyzed', 'unseen')}), 2, 'all tables have statistics');
-	is($cluster->query(1, q{SELECT analyze_count FROM pg_stat_user_tables WHERE relname = 'analyzed'}), 0, 'those that pg_upgrade brought are kept')
+	is($cluster->query(1, q{SELECT analyze_count FROM pg_stat_user_tables WHERE relname = 'analyzed'}), 0,
+		'the statistics that pg_upgrade has transferred are kept')
 	  if $new_major >= 18;
 	return;
 }

@@ -50,7 +50,8 @@ $cluster->query(2, 'ALTER EXTENSION pgraft UPDATE');
 switch_to(3);
 is(scalar(grep { $_->{outcome} ne 'ack' } $writers{$_}->stop), 0, "no write through the $_ proxy has failed") for qw(old new);
 eventually(sub { $proxies{old}->ask('read', $login, 'SELECT pg_is_in_recovery()') }, 't', 'the old proxy leads readers to an upgraded standby');
-like(PgraftProxy::output('pg_dump', '-d', $proxies{new}->connection('write', $login)), qr/needs its own session/, 'the new one refuses pg_dump by now');
+like(PgraftProxy::output('pg_dump', '-d', $proxies{new}->connection('write', $login)), qr/needs its own session/,
+	'the new proxy refuses pg_dump once the members are upgraded');
 
 my $proxy = $proxies{old};
 $proxy->stop;

@@ -60,7 +60,7 @@ my $primary = $cluster->wait_stable;
 $cluster->wait_until('systemd is told that server 1 is ready', sub { notifications() =~ /READY=1/ });
 $cluster->wait_until('systemd is told the role of server 1', sub { notifications() =~ /STATUS=(primary|standby)/ });
 refused([ 'run', '-D', $data{2} ], 1, qr/another "pgraftctl run".*is working on/, 'a second supervisor');
-refused([ 'rejoin', '--yes', '-D', $data{2} ], 1, qr/That command repairs the server/, 'rejoin beside a running supervisor');
+refused([ 'rejoin', '--yes', '-D', $data{2} ], 1, qr/That command repairs the server/, 'rejoin while a supervisor runs');
 
 append_to_file("$data{2}/pgraft.conf", "log_min_duration_statement = 12345\nwal_log_hints = off\n");
 kill('HUP', $run{2});
@@ -109,7 +109,7 @@ for my $id (3, 2)
 	$cluster->wait_until('with the same rows', sub { ($cluster->ask($id, 'SELECT max(n) FROM t') // '') eq $cluster->query($new, 'SELECT max(n) FROM t') });
 	is($cluster->query($id, "SELECT current_setting('port') || ' ' || current_setting('pgraft.node_id')"), "$port{$id} $id", 'the repaired server keeps its own settings');
 	like($cluster->said($id), $id == 3 ? qr/cannot stream from.*Rewinding/s : qr/cannot stream from.*Cloning/s, 'the supervisor reports what it does');
-	unlike($cluster->said($id), qr{\d+/\d+ kB \(\d+%\)}, 'a log shows no progress');
+	unlike($cluster->said($id), qr{\d+/\d+ kB \(\d+%\)}, 'the supervisor prints no progress into a log file');
 	is_deeply([ glob("$data{$id}/pgsql_tmp*") ], [], 'the repair leaves no temporary files');
 }
 unlike($cluster->said(3), qr/Cloning/, 'a server that can be rewound is not cloned');

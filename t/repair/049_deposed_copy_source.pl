@@ -106,7 +106,7 @@ sub rejoin_of_deposed
 		sub {
 			my ($out, $said) = ('', '');
 			IPC::Run::run([ 'pgraftctl', 'rejoin', '--yes', '--no-start', '-D', $data ], '>', \$out, '2>', \$said);
-			is($?, 0, 'rejoin') or diag($said);
+			is($?, 0, 'rejoin succeeds although the deposed server is the first in the list') or diag($said);
 			like($out, qr/^Cloning/m, 'rejoin clones the server');
 			is(timeline_of($data), $cluster->query($new, 'SELECT timeline FROM pg_stat_pgraft_ha'), 'rejoin cloned the primary, not the deposed server');
 		});
@@ -161,7 +161,7 @@ sub deposed_meanwhile
 			my $new = depose('meanwhile');
 			kill('CONT', $copying);
 			$run->finish;
-			is($?, 0, 'rejoin') or diag($out);
+			is($?, 0, 'rejoin succeeds although its source is deposed during the copy') or diag($out);
 			like($out, qr/Cloning.*is no longer.*Cloning/s, 'a copy is discarded if its source was deposed during the copy');
 			is(timeline_of($data), $cluster->query($new, 'SELECT timeline FROM pg_stat_pgraft_ha'), 'rejoin copies the new primary afterwards');
 			ok(!glob("$data/pgsql_tmp*"), 'rejoin leaves no temporary files');

@@ -24,7 +24,7 @@ for my $id (2, 3)
 {
 	my $own = join(' ', map { "'$_'" } member_options($id), '--address', '127.0.0.1');
 
-	is(system("$command $own >'$directory/join.log' 2>&1"), 0, "which is good for member $id") or diag(slurp_file("the printed command adds member $id"));
+	is(system("$command $own >'$directory/join.log' 2>&1"), 0, "the printed command adds member $id") or diag(slurp_file("$directory/join.log"));
 }
 my $from = "host=127.0.0.1 port=$port{1} user=$user passfile='$data{1}.superuser.pgpass'";
 $cluster->query(1, 'CREATE TABLE t (n int)');
@@ -74,7 +74,7 @@ system_or_bail('rm', '-r', $data{3});
 is($status, 1, 'a server without its data cannot be started');
 ($command) = $error =~ /hint: If the data of this member was lost, copy it from the primary with: (pgraftctl join .*)$/m;
 ok($command, 'the error names the command that restores the data') or diag($error);
-is(system("$command >'$directory/join.log' 2>&1"), 0, 'and does') or diag(slurp_file("the named command restores the data"));
+is(system("$command >'$directory/join.log' 2>&1"), 0, 'the named command restores the data') or diag(slurp_file("$directory/join.log"));
 $cluster->wait_stable(primary => 1, standbys => [3]);
 
 # ----------------------------------------------------------------

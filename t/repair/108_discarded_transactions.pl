@@ -78,7 +78,7 @@ sub lose_row
 			return $bytes == $loss->();
 		});
 	my $shown = $bytes ? "at least $bytes bytes" : 'unknown';
-	is($status, 0, 'history: exit code 0');
+	is($status, 0, 'history exits with code 0 after a loss of data');
 	like($history, qr/loss accepted.*$shown/, 'history does not hide the loss');
 	return;
 }
@@ -116,7 +116,7 @@ sub replace_container
 	$cluster->query(3, "SELECT pgraft_kv_put('key', 'value')");
 	is($cluster->wait_until('member 2 takes part', sub { $cluster->ask(2, "SELECT pgraft_kv_get('key')") }), 'value', 'the member works in a new container');
 	$cluster->wait_stable(primary => 3, standbys => [2]);
-	is($cluster->query(3, $question), $incarnation, 'its membership is the same');
+	is($cluster->query(3, $question), $incarnation, 'the member in a new container has the same incarnation');
 	system_or_bail('pg_basebackup', '-D', "$directory/backup", '--no-sync', '-c', 'fast', '-X', 'none', '-d', $cluster->connection(2));
 	is(join(' ', glob("$directory/backup/*member*")), '', "a backup has none of the member's own files");
 	return;
@@ -160,7 +160,7 @@ sub lose_after_verdict
 
 	append_to_file("$data{1}.pgraft/rejoin", "rewind epoch $epoch timeline 1\n");
 	$cluster->wait_until('member 3 takes part', sub { ($cluster->ask(3, 'SELECT epoch FROM pg_stat_pgraft_ha') || 0) == $epoch });
-	succeeds([ 'failover', 2, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{2} ], qr/2/, 'failover after a verdict');
-	succeeds([ 'rejoin', '--yes', '--no-start', '-D', $data{1} ], qr/Keeping its data in/, 'rejoin with a verdict from before the loss');
+	succeeds([ 'failover', 2, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{2} ], qr/2/, 'failover after a repair request');
+	succeeds([ 'rejoin', '--yes', '--no-start', '-D', $data{1} ], qr/Keeping its data in/, 'rejoin with a repair request from before the loss');
 	return;
 }

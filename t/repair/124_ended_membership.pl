@@ -37,7 +37,7 @@ sub removed
 	my $command = no_member('rejoin of a removed member that was stopped');
 	run_as_printed($command, 3);
 	is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 3, 'the removed server is a member again');
-	eventually(sub { $cluster->ask(1, "SELECT count(*) FROM ($roles) r") }, 0, 'its role is in order again');
+	eventually(sub { $cluster->ask(1, "SELECT count(*) FROM ($roles) r") }, 0, 'the role of the member that joined again is no longer reported');
 	return;
 }
 
@@ -67,7 +67,7 @@ sub no_member
 	my ($what) = @_;
 	my ($status, $said, $error) = pgraftctl('rejoin', '--yes', '-D', $data{3});
 
-	is($status, 1, "$what: exit code 1");
+	is($status, 1, "$what: pgraftctl exits with code 1");
 	like($error, qr/is no longer a member of its cluster/, "$what: the error says that the server is not a member");
 	unlike($said, qr/Cloning|Done/, "$what: rejoin copies nothing");
 	return command_in($error);
@@ -112,7 +112,7 @@ sub run_as_printed
 	my ($command, $id) = @_;
 	my $said = `$command 2>&1`;
 
-	is($?, 0, 'that command works as printed') or diag("the named command works as printed");
+	is($?, 0, 'the named command works as printed') or diag("$command: $said");
 	$cluster->wait_until("server $id follows", sub { $cluster->query(1, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") == 1 });
 	pass("server $id is a standby again");
 	return;

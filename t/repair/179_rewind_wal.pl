@@ -25,7 +25,7 @@ $cluster->query(1, 'CREATE TABLE t (n int)');
 my $second = diverge(1);
 repair(1, $second);
 like($cluster->said(1), qr/Rewinding/, 'the old primary is rewound');
-unlike($cluster->said(1), qr/Cloning/, 'the new primary has kept the WAL for that');
+unlike($cluster->said(1), qr/Cloning/, 'the new primary has kept the WAL that the rewind needs');
 $cluster->stop_run(1, 'TERM');
 system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 
@@ -33,7 +33,7 @@ my $third = diverge($second);
 $cluster->query($third, "SELECT pg_replication_slot_advance(slot_name, pg_current_wal_flush_lsn()) FROM pg_replication_slots WHERE NOT active");
 $cluster->query($third, 'CHECKPOINT');
 repair($second, $third);
-like($cluster->said($second), qr/no longer has WAL segment.*cloning instead/s, 'without that WAL the server is cloned');
+like($cluster->said($second), qr/no longer has WAL segment.*cloning instead/s, 'a server is cloned if the WAL for its rewind is gone');
 $cluster->stop_run($second, 'TERM');
 done_testing();
 

@@ -30,7 +30,8 @@ system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
 unlink(grep { /[0-9A-F]{24}$/ } glob("$data{3}/pg_wal/*")) or die "could not remove the WAL: $!";
 $cluster->start_run(3);
 $cluster->wait_until('the supervisor clones the server', sub { $cluster->said(3) =~ /Cloning/ });
-like($cluster->said(3), qr/older than the WAL that it has confirmed.*cannot stream from the primary, repairing it/s, 'the server and its supervisor say why');
+like($cluster->said(3), qr/older than the WAL that it has confirmed.*cannot stream from the primary, repairing it/s,
+	'the server reports its missing WAL, and the supervisor repairs it');
 $cluster->wait_stable(primary => 1, standbys => [3]);
 is($cluster->wait_until('server 3 answers', sub { $cluster->ask(3, 'SELECT n FROM t') }), 42, 'the new clone has the data');
 leftovers();
@@ -124,7 +125,7 @@ sub silent_copy
 	kill('CONT', $sender);
 	$cluster->wait_stable(primary => 1, standbys => [3]);
 	is($cluster->ask(3, 'SELECT n FROM t'), 42, 'the second attempt repairs the server');
-	unlike($cluster->said(3), qr/\d kB/, 'a log shows no progress');
+	unlike($cluster->said(3), qr/\d kB/, 'the supervisor prints no progress into a log file');
 	$cluster->wait_until('the supervisor has seen the server follow', sub { slurp_file("$data{3}.pgraft/damage_copies") eq "1 1\n" });
 	stop_supervisor();
 	return;

@@ -33,7 +33,7 @@ for my $id ($cluster->ids)
 	my @others = grep { $_ != $id } $cluster->ids;
 	my $names = $cluster->query($id, 'SHOW synchronous_standby_names');
 
-	like($names, qr/^ANY 1 \(.*node$others[0]\b.*node$others[1]\b/, "server $id would wait for one of the others");
+	like($names, qr/^ANY 1 \(.*node$others[0]\b.*node$others[1]\b/, "server $id would wait for one of the other members as the primary");
 	unlike($names, qr/node$id\b/, "server $id would not wait for itself");
 }
 lost_row(0);
@@ -119,7 +119,7 @@ sub lost_row
 	kill('CONT', @receivers);
 	my $new = $cluster->wait_primary(not => $old, seconds => 20);
 	is($cluster->query($new, "SELECT count(*) FROM writes WHERE name = 'lost $disabled'"), 0,
-		$disabled ? 'and it is lost' : 'which none has');
+		$disabled ? 'without sync, the acknowledged row is lost' : 'the new primary lacks the unacknowledged row');
 	$cluster->start_node($old);
 	$cluster->follows_or_rewound($old) if !$disabled;
 	return;

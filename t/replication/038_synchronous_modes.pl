@@ -180,7 +180,7 @@ sub async_beyond
 			sub { ($cluster->ask($other, "SELECT reported FROM pgraft_ha_member_list() WHERE node_id = $id") // '') eq 't' });
 	}
 	is($cluster->query($other, 'SELECT pgraft_wait_applied(pgraft_get_applied_index() + 1000000, 5000)'), 'f',
-		'for five election timeouts');
+		'a wait of five election timeouts passes without the awaited index');
 	is($cluster->query($other, 'SELECT phase FROM pg_stat_pgraft_ha'), 'sealing', 'a member that lacks more than the limit is not promoted');
 	$cluster->start_node($old);
 	is($cluster->wait_primary(seconds => 60), $old, 'the old primary is promoted when it returns');
@@ -211,7 +211,7 @@ sub removed_in_strict
 	$cluster->wait_until('a client waits',
 		sub { ($cluster->ask($primary, 'SELECT waiting_clients FROM pg_stat_pgraft_ha') // '') eq '1' });
 	is($cluster->query($other, 'SELECT pgraft_wait_applied(pgraft_get_applied_index() + 1000000, 3000)'), 'f',
-		'for three election timeouts');
+		'a wait of three election timeouts passes without the awaited index');
 	ok(!$session->heard(qr/INSERT 0 1/, 0), 'in mode strict a commit waits although a member was removed');
 	set_on_all('pgraft.synchronous_standbys = 1');
 	ok($session->heard(qr/INSERT 0 1/, 30), 'the commit succeeds when fewer standbys are wanted');

@@ -83,7 +83,8 @@ sub waits_for_archiver
 	$cluster->eventually_is($primary, "SELECT sync_state FROM pg_stat_replication WHERE application_name = 'barman' AND flush_lsn IS NOT NULL",
 		'async', 'a program with a name of its own is not synchronous');
 	waits_for_members('archived', sub {
-		is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'archived'"), 0, 'that program makes no commit visible');
+		is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'archived'"), 0,
+			'a program with a name of its own makes no commit visible');
 	});
 	$archiver->signal('INT');
 	$archiver->finish;

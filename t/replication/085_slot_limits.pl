@@ -134,7 +134,7 @@ sub logical_slot
 	my $old = $cluster->wait_until('a server drops the logical slot',
 		sub { (grep { slurp_file($cluster->node($_)->logfile) =~ /dropped the logical replication slot "left"/ } $cluster->ids)[0] });
 
-	ok($old && $old != $primary, 'the former primary drops its logical slot and reports that');
+	ok($old && $old != $primary, 'the former primary drops its logical slot and logs it');
 	is($cluster->query($old, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'left'"), '0', 'the logical slot no longer exists');
 	return;
 }

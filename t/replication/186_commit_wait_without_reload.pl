@@ -41,7 +41,8 @@ waits_for($first, 'from none to another standby');
 
 $cluster->start_node($second);
 $cluster->eventually_is($primary, "SELECT sync_standbys, next_sync_members FROM pg_stat_pgraft_ha", '2|', 'both standbys are in the set');
-$cluster->eventually_is($primary, "SELECT string_agg(sync_state, ' ') FROM pg_stat_replication", 'quorum quorum', 'sync_state shows both');
+$cluster->eventually_is($primary, "SELECT string_agg(sync_state, ' ') FROM pg_stat_replication", 'quorum quorum',
+	'sync_state shows both standbys as quorum');
 kill('CONT', $checkpointer);
 waits_for($second, 'to more standbys');
 
@@ -95,10 +96,10 @@ sub waits_for
 	$cluster->eventually_is($primary, $waits, 'SyncRep', "$what: a commit waits");
 	$cluster->eventually_is($primary,
 		"SELECT count(*) FROM pg_stat_replication WHERE application_name <> 'node$standby' AND flush_lsn < pg_current_wal_flush_lsn()",
-		0, "$what: no other standby lacks it");
-	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'waits $standby'"), 0, "$what: no other session sees it");
+		0, "$what: no other standby lacks the commit");
+	is($cluster->query($primary, "SELECT count(*) FROM writes WHERE name = 'waits $standby'"), 0, "$what: no other session sees the waiting commit");
 	kill('CONT', $receiver);
-	ok($session->heard(qr/^INSERT 0 1/m, 20), "$what: it ends when the standby has it");
+	ok($session->heard(qr/^INSERT 0 1/m, 20), "$what: the commit ends when the standby has it");
 	$rows++;
 	$session->end;
 	return;

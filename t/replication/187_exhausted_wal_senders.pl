@@ -28,8 +28,9 @@ $cluster->wait_stable(primary => 1, standbys => [2]);
 
 fill(1, 1);
 my $said = '';
-ok(!IPC::Run::run([ 'psql', '-X', '-c', 'IDENTIFY_SYSTEM', $cluster->connection(1) . ' replication=database' ], '>&', \$said), 'one more client is refused');
-like($said, qr/exceeds "max_wal_senders" \(currently 3\).*HINT:  Raise "max_wal_senders"/s, 'it is told why');
+ok(!IPC::Run::run([ 'psql', '-X', '-c', 'IDENTIFY_SYSTEM', $cluster->connection(1) . ' replication=database' ], '>&', \$said),
+	'a client is refused when all WAL senders are taken');
+like($said, qr/exceeds "max_wal_senders" \(currently 3\).*HINT:  Raise "max_wal_senders"/s, 'the refusal names max_wal_senders');
 reconnects(1, 2);
 
 $cluster->wait_until('only the slot of member 2 is left', sub { $cluster->query(1, "SELECT string_agg(slot_name, ' ') FROM pg_replication_slots") eq 'pgraft_node2' });

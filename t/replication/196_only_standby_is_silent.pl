@@ -27,7 +27,7 @@ $cluster->wait_until('the silent standby has left the sync set',
 	sub { $cluster->ask($primary, "SELECT 1 FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL AND current_setting('synchronous_standby_names') = ''") });
 $cluster->wait_writes($writer, 5);
 $cluster->wait_until('the silent standby is shown as lagging', sub { $cluster->ask($primary, $state) eq 'lagging' });
-is($cluster->query($primary, 'SELECT state FROM pg_stat_replication'), 'streaming', 'it still has its connection');
+is($cluster->query($primary, 'SELECT state FROM pg_stat_replication'), 'streaming', 'the silent standby still has its connection');
 
 kill('CONT', $receiver);
 $cluster->check_same_rows('in the end', $writer->stop);

@@ -64,7 +64,7 @@ sub each_kind_of_commit
 		$cluster->query(1, $commits{$kind});
 		refused(q{pgraft_wait_replayed('20ms')}, qr/ERROR:  57P03/, "the call times out while the standby lacks $kind");
 		$reader->say(q{CALL pgraft_wait_replayed('1 hour'); SELECT count(*) FROM rows});
-		is(is_waiting(), 't', 'it waits without a snapshot');
+		is(is_waiting(), 't', 'pgraft_wait_replayed waits without a snapshot');
 		$cluster->query(3, 'SELECT pg_wal_replay_resume()');
 		is(answer(), "CALL\n" . ++$rows . "\n", 'the next read sees the commit');
 	}
@@ -78,9 +78,9 @@ sub in_transaction
 	pause_replay();
 	$cluster->query(1, 'INSERT INTO rows VALUES (1)');
 	$reader->say(q{BEGIN; CALL pgraft_wait_replayed('1 hour'); SELECT count(*) FROM rows});
-	is(is_waiting(), 't', 'in a transaction block it waits without a snapshot, too');
+	is(is_waiting(), 't', 'pgraft_wait_replayed waits without a snapshot in a transaction block');
 	$cluster->query(3, 'SELECT pg_wal_replay_resume()');
-	is(answer(), "BEGIN\nCALL\n" . ++$rows . "\n", 'and the next read sees the commit');
+	is(answer(), "BEGIN\nCALL\n" . ++$rows . "\n", 'the next read in the transaction block sees the commit');
 	$reader->say('COMMIT');
 	$reader->heard(qr/COMMIT/);
 
@@ -91,7 +91,7 @@ sub in_transaction
 	{
 		$reader->say("$case->[0]; ROLLBACK");
 		$reader->heard(qr/^ROLLBACK|LOST/m, 100);
-		like($reader->{out}, qr/ERROR:  25001/, "it refuses to wait with $case->[1]");
+		like($reader->{out}, qr/ERROR:  25001/, "the procedure refuses to wait with $case->[1]");
 	}
 	is($cluster->query(3, 'DO $$ BEGIN CALL pgraft_wait_replayed(); END $$; SELECT count(*) FROM rows'),
 		$rows, 'a caller that may commit can wait');
@@ -119,7 +119,7 @@ sub cut_off
 	$cluster->wait_stable;
 	$cluster->cut(3, 1, 2);
 	refused(q{pgraft_wait_replayed('200ms')}, qr/ERROR:  57P03.*does not stream from a primary/s, 'a standby that is cut off times out, although it has everything');
-	refused(q{pgraft_wait_lsn('0/1', '200ms')}, qr/ERROR:  57P03/, 'it trusts no position either');
+	refused(q{pgraft_wait_lsn('0/1', '200ms')}, qr/ERROR:  57P03/, 'pgraft_wait_lsn fails on a standby that is cut off');
 
 	$cluster->wait_until('the switchover is made', sub { ($cluster->try_query(2, 'SELECT pgraft_switchover(2)'))[0] || $cluster->query(2, 'SELECT pg_is_in_recovery()') eq 'f' });
 	$cluster->wait_until('the new primary commits', sub { ($cluster->try_query(2, 'INSERT INTO rows SELECT 2 WHERE NOT EXISTS (SELECT FROM rows WHERE n = 2)'))[0] });

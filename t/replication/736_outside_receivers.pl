@@ -71,7 +71,7 @@ sub unconfirmed_wal
 		ok(!has($directory{$id}, 'unconfirmed'), "the client of server $id has not got the unconfirmed commit");
 	}
 	kill('CONT', $walreceiver);
-	ok(gets($directory{$_}, 'unconfirmed'), "the client of server $_ gets it once the sync set has it") for 1, 2;
+	ok(gets($directory{$_}, 'unconfirmed'), "the client of server $_ gets the commit once the sync set has it") for 1, 2;
 	return;
 }
 
@@ -97,7 +97,7 @@ SQL
 
 	$cluster->eventually_is(1, "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= '$flushed' AND sync_state = 'quorum'",
 		2, 'both standbys have the flushed part of a record');
-	$cluster->eventually_is(1, "SELECT sent_lsn >= '$flushed' $sender", 't', 'the walsender of the client has read that part');
+	$cluster->eventually_is(1, "SELECT sent_lsn >= '$flushed' $sender", 't', 'the walsender of the client has read the flushed part of the record');
 	return;
 }
 

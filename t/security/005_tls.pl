@@ -46,8 +46,8 @@ $cluster->eventually_logs($victim, qr/refused: .*(did not return a|no) certifica
 
 # many connections that say nothing: members still get through, old and new
 my @silent = map { IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $port) } 1 .. 100;
-cmp_ok(scalar(grep { defined } @silent), '>', 0, 'half-open connections are open');
-is($cluster->query($_, "SELECT pgraft_kv_get('over')"), 'tls', "server $_ answers meanwhile") for 1 .. 3;
+cmp_ok(scalar(grep { defined } @silent), '>', 0, 'the test has opened half-open connections');
+is($cluster->query($_, "SELECT pgraft_kv_get('over')"), 'tls', "server $_ answers while half-open connections are open") for 1 .. 3;
 my ($follower) = grep { $_ != $leader } 1 .. 3;
 $cluster->node($follower)->restart;
 $cluster->query($follower, "SELECT pgraft_kv_put('meanwhile', 'written')");
@@ -73,7 +73,7 @@ for my $id (4, 5)
 	my ($ok, $out, $err) = $cluster->try_query($leader,
 		"SET pgraft.request_timeout = '4s'; SELECT pgraft_add_node($id, '127.0.0.1', " . $cluster->port($id) . ')');
 	ok(!$ok, "$what: the server cannot be added");
-	like($err, qr/ERROR: +08001: /, "$what: SQLSTATE 08001");
+	like($err, qr/ERROR: +08001: /, "$what: the refusal has SQLSTATE 08001");
 	is($cluster->query($leader, "SELECT count(*) FROM pgraft_get_nodes() WHERE node_id = $id"),
 		0, "$what: the server is not a member");
 	$cluster->drop_node($id);
@@ -111,7 +111,7 @@ sub refused
 			@lines = grep { /127\.0\.0\.1/ } split /\n/, slurp_file($log, $from);
 			return scalar @lines;
 		});
-	pass("$what: refused, and the log says why");
+	pass("$what: the server is refused, and the log gives the reason");
 	cmp_ok(scalar @lines, '<=', 2, "$what: the log names the refusal once, not for each attempt");
 	note($lines[0] // '');
 	return;

@@ -50,11 +50,11 @@ sub strangers
 	my $term = $cluster->query($leader, 'SELECT pgraft_get_term()');
 	my $answer = greet($app, member($target), then => heartbeat(FAR_TERM));
 
-	is($answer->{status}, UNPROVEN, 'an application that greets as a new member is refused');
+	is($answer->{status}, UNPROVEN, 'an application that introduces itself as a new member is refused');
 	is("$answer->{uid} $answer->{incarnation}", '0 0', 'an application learns no identity from the refusal');
 	like(unpack('H*', $answer->{body}), qr/^0+$/, 'an application learns no name or address from the refusal');
 	is(greet(member($other, name => 'app'), member($target), then => heartbeat(FAR_TERM))->{status},
-		CLOSED, 'an application that greets as a member is refused');
+		CLOSED, 'an application that introduces itself as a member is refused');
 	is(greet($app, member($target, incarnation => LATER), flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a member');
 	is($cluster->query($target, 'SELECT pgraft_get_term()'), $term, 'the strangers did not change the term');
 	return;
@@ -65,7 +65,7 @@ sub stolen_key
 	my $term = $cluster->query($leader, 'SELECT pgraft_get_term()');
 	my ($thief, $follower, $leading) = map { member($_) } $other, $target, $leader;
 
-	is(greet({ %$leading, name => "node$other" }, $follower)->{status}, CLOSED, 'a member cannot greet as another member');
+	is(greet({ %$leading, name => "node$other" }, $follower)->{status}, CLOSED, 'a member cannot introduce itself as another member');
 	is(greet($thief, $follower, then => heartbeat(LAST_TERM))->{status}, ACCEPTED, 'a member whose greeting is correct is accepted');
 	is(greet($thief, { %$follower, incarnation => LATER }, flags => INVITE)->{status}, BUSY, 'a member that hears its leader refuses an invitation') or return;
 	is(greet($thief, { %$leading, incarnation => LATER }, flags => INVITE)->{status}, BUSY, 'a leader refuses an invitation') or return;
@@ -135,7 +135,7 @@ sub removed_member
 	$cluster->query($leader, "SELECT pgraft_kv_put('after', 'the removal')");
 	$cluster->query($target, "SELECT pgraft_kv_get('after')");
 	is(greet($later, member($target))->{status}, UNPROVEN, 'a removed member that has claimed a later incarnation is refused') or return;
-	ok(!is_open($claim), 'its connection under the later incarnation ends');
+	ok(!is_open($claim), 'the connection of a removed member under a later incarnation ends');
 	hang_up($claim);
 
 	$cluster->start($other);

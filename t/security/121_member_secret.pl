@@ -47,10 +47,11 @@ for my $id ($cluster->ids)
 		"SELECT encode(data, 'escape') FROM pgraft_log_entries(1, 1000000)",
 		"SELECT pg_ls_dir('.')")
 	{
-		unlike($cluster->query($id, $what), qr/$secret/, "not by \"$what\" on server $id");
+		unlike($cluster->query($id, $what), qr/$secret/, "\"$what\" does not reveal the secret on server $id");
 	}
 }
-like($cluster->query($standby, 'SELECT conninfo FROM pg_stat_wal_receiver'), qr/pgraft\.standby=$standby:\*+/, 'the connection string shows stars');
+like($cluster->query($standby, 'SELECT conninfo FROM pg_stat_wal_receiver'), qr/pgraft\.standby=$standby:\*+/,
+	'the connection string shows asterisks instead of the secret');
 
 # ----------------------------------------------------------------
 # Restarts

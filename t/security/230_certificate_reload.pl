@@ -146,7 +146,7 @@ sub starts
 	mount(%files);
 	$cluster->node(1)->restart;
 	$cluster->wait_leader;
-	like(health(), qr/^critical\|tls_fault\|.*does not allow clientAuth/, 'a member starts with a faulty certificate, and health says so');
+	like(health(), qr/^critical\|tls_fault\|.*does not allow clientAuth/, 'a member starts with a faulty certificate, and health reports the fault');
 	loads('a new list in spite of that fault', qr/^critical\|tls_fault\|.*has a certificate revocation list/, %files,
 		crl => revocation_list('issuing', until => 20 * DAY));
 	loads('a second fault behind that one', qr/^critical\|tls_fault\|.*has refused new certificate files.*is for "node9"/,
@@ -195,5 +195,5 @@ sub loads
 	mount(%files);
 	$cluster->query(1, 'SELECT pg_reload_conf()');
 	$cluster->wait_until("the member has read $what", sub { (health() // 'need a reload') !~ /need a reload/ });
-	return like(health(), $expected, "reload with $what");
+	return like(health(), $expected, "health gives the expected finding after a reload with $what");
 }

@@ -42,7 +42,7 @@ like($warnings, qr/warning: the primary has revocation lists/, 'join reminds of 
 $cluster->wait_stable(primary => 1);
 refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*"hostssl".*rolled back/s,
 	'config set ssl=off with hostssl rules');
-is($cluster->ask(1, 'SHOW ssl'), 'on', 'that change is taken back');
+is($cluster->ask(1, 'SHOW ssl'), 'on', 'a refused change of ssl is rolled back');
 eventually(sub { $cluster->ask($_, 'SHOW ssl') }, 'on', "member $_ has its old value") for 2, 3;
 $cluster->query($_, 'ALTER SYSTEM SET ssl = on') for 1 .. 3;
 refused([ 'config', 'set', '-h', $sockets, '-p', $port{1}, 'ssl=off' ], 1, qr/lock clients out of member 1.*rolled back/s,
@@ -120,7 +120,8 @@ sub bad_renewals
 		eventually(sub { $cluster->ask(2, "SELECT status FROM pg_stat_wal_receiver WHERE pid <> $before") }, 'streaming',
 			"a standby logs in with the certificate that PostgreSQL has kept ($cause)");
 	}
-	like(slurp_file("$data{1}.log"), qr/PostgreSQL keeps its certificate: certificate file .* has expired/, 'the log says why');
+	like(slurp_file("$data{1}.log"), qr/PostgreSQL keeps its certificate: certificate file .* has expired/,
+		'the log says that the new certificate has expired');
 
 	install(1);
 	eventually(sub { health(2) }, qr/^tls_reload\|Member 1 .* need a reload \("pgraft.ssl_cert_file", "pgraft.ssl_key_file", "ssl_cert_file"\)\.$/,
@@ -139,7 +140,8 @@ sub revocation
 	eventually(sub { $cluster->ask(1, $connected) }, '2', 'the list of an intermediate CA cuts off the revoked member, and no other');
 	control('restart', 2);
 	eventually(sub { $cluster->ask(2, $connected) }, '1', 'a member that starts with the lists reaches the other one');
-	eventually(sub { $cluster->ask($cluster->wait_primary(not => 3), 'CREATE TABLE IF NOT EXISTS written (); SELECT 1') }, 1, 'writes go on');
+	eventually(sub { $cluster->ask($cluster->wait_primary(not => 3), 'CREATE TABLE IF NOT EXISTS written (); SELECT 1') }, 1,
+		'writes continue after the revocation');
 	return;
 }
 

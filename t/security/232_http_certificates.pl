@@ -67,11 +67,11 @@ sub clients
 {
 	my @many = ((map { "service$_.namespace.svc.cluster.local" } 1 .. 300), 'long-label.' x 20 . 'example');
 
-	is(ask_as('many', names => [ @many, 'node1' ]), 202, 'the last of many names counts');
-	is(ask_as('nameless', names => \@many), 403, 'other names do not');
-	is(ask_as('server', purposes => 'serverAuth'), 403, 'a certificate for servers only does not');
-	is(ask_as('expired', until => -DAY), 403, 'an expired certificate does not');
-	is(ask_as('sibling', by => 'other'), 202, 'a certificate of another intermediate CA does');
+	is(ask_as('many', names => [ @many, 'node1' ]), 202, 'the last of many names in a certificate identifies a member');
+	is(ask_as('nameless', names => \@many), 403, "a certificate with many names but no member's name is refused");
+	is(ask_as('server', purposes => 'serverAuth'), 403, 'a certificate for servers only does not identify a member');
+	is(ask_as('expired', until => -DAY), 403, 'an expired certificate does not identify a member');
+	is(ask_as('sibling', by => 'other'), 202, 'a certificate of another intermediate CA identifies a member');
 
 	put_file("$files/crl", as_der(revocation_list('issuing', revoked => ['many'], until => -DAY)) . revocation_list('root', revoked => ['other']));
 	$cluster->node(1)->reload;
@@ -88,7 +88,7 @@ sub renewals
 	install(subject => 'node9');
 	$cluster->node(1)->reload;
 	$cluster->eventually_logs(1, qr/HTTP service keeps its certificates.*is for "node9"/, 'the service refuses a certificate with another name', $offset);
-	is($cluster->status_of(1, '/liveness', tls => \@verify), 200, 'it shows the old certificate');
+	is($cluster->status_of(1, '/liveness', tls => \@verify), 200, 'the service still presents the old certificate');
 	for my $form ([ 'RSA-PSS', 'rsa-pss -pkeyopt rsa_keygen_bits:2048', 'rsa_pss_pss_sha256' ], [ 'Ed25519', 'ed25519', 'ed25519' ])
 	{
 		install(key => $form->[1]);

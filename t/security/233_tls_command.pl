@@ -75,7 +75,8 @@ fails([ 'bash', '-c', 'trap "" XFSZ; ulimit -f 1; exec pgraftctl tls "$@"', '-',
 
 like(run('pgraftctl', 'tls', $_, 'node1=127.0.0.1'), qr/^0 Certificates are in/, 'a CA is created') for $one, $two;
 is_valid($one, $_, "$_.crt passes the strict checks") for 'ca', 'node1';
-like(run(qw(openssl x509 -noout -text -in), "$one/node1.crt"), qr/Subject Key Identifier.*Authority Key Identifier/s, 'it has key identifiers');
+like(run(qw(openssl x509 -noout -text -in), "$one/node1.crt"), qr/Subject Key Identifier.*Authority Key Identifier/s,
+	"a member's certificate has key identifiers");
 isnt(run(qw(openssl x509 -noout -subject -in), "$one/ca.crt"), run(qw(openssl x509 -noout -subject -in), "$two/ca.crt"), 'each CA has its own name');
 like(run('pgraftctl', 'tls', $one, 'node1=127.0.0.1,db1'), qr/^0 .*keeping.*warning: [^\n]* not valid for "db1"/s, 'an address that a kept certificate lacks is named');
 
@@ -83,7 +84,7 @@ move("$one/ca.key", "$top/safe");
 refuses([ $one, 'node2' ], qr/^1 .*could not open file ".*ca.key"/, 'a new member without the key of the CA');
 like(run('pgraftctl', 'tls', $one, 'node1'), qr/^0 .*keeping/, 'existing members need no key of the CA');
 like(run('pgraftctl', 'tls', $one, 'node1'), qr/\A(?=.*No certificate was created or renewed).*node1\.crt", which expires on 2\d{3}-.*To renew/s,
-	'a call that renews nothing says so');
+	'a call that renews nothing reports the expiry and how to renew');
 copy("$two/ca.key", "$one/ca.key") or die "could not copy: $!";
 refuses([ $one, 'node2' ], qr/^1 .*ca.key" does not match/, 'the key of another CA');
 move("$one/ca.crt", "$top/aside");
@@ -114,5 +115,5 @@ append_to_file("$top/old.cnf", "[req]\ndistinguished_name=req\n[ca]\nbasicConstr
 run(qw(openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -extensions ca -subj), '/CN=pgraft trial authority',
 	'-config', "$top/old.cnf", '-keyout', "$old/ca.key", '-out', "$old/ca.crt");
 like(run('pgraftctl', 'tls', $old, 'node4'), qr/^0 /, 'the CA of an older release issues a certificate');
-is_valid($old, 'node4', 'that passes the strict checks');
+is_valid($old, 'node4', 'a certificate from the CA of an older release passes the strict checks');
 done_testing();

@@ -46,7 +46,8 @@ for my $version (qw(1.0 1.1 1.2))
 	routine("a grant before an update from $version", create($version), ALL . ' shop', UPDATE);
 	routine("default privileges before an update from $version", create($version), DEFAULTS, UPDATE);
 }
-is($cluster->query(1, q{SELECT pgraft_kv_get('billing/rate'), paused FROM pg_stat_pgraft_ha}), '7|f', 'nothing has changed');
+is($cluster->query(1, q{SELECT pgraft_kv_get('billing/rate'), paused FROM pg_stat_pgraft_ha}), '7|f',
+	'the refused calls have changed neither the store nor the cluster');
 
 deliberate('a grant of one function', create(), 'GRANT EXECUTE ON FUNCTION pgraft_kv_revoke TO shop');
 deliberate('a grant of one function beside those that everybody has', create(), ALL . ' shop',
@@ -132,7 +133,7 @@ sub deliberate
 	my ($name, @commands) = @_;
 
 	is(scalar trial(@commands, not_refused(CALLS . q{ EXCEPT SELECT $c$SELECT pgraft_kv_revoke('1'::text, '1'::text)$c$}), q{SELECT pgraft_kv_revoke('a', 'b')}),
-		'f', "$name gives that one");
+		'f', "$name gives pgraft_kv_revoke() and no other function that changes anything");
 	return;
 }
 
@@ -141,8 +142,9 @@ sub roles_and_prefixes
 	my @shop = (create(), ALL . ' shop', 'SET ROLE shop');
 	my $put = q{SELECT pgraft_kv_put('shop/1', '') > 0};
 
-	like(scalar trial(@shop, $put), qr/DETAIL:  A grant on all functions.*HINT:  Run "GRANT pgraft_writer TO shop"/s, 'a refused write says why');
-	is(scalar trial('GRANT pgraft_writer TO shop', @shop, $put), 't', 'the hint works');
+	like(scalar trial(@shop, $put), qr/DETAIL:  A grant on all functions.*HINT:  Run "GRANT pgraft_writer TO shop"/s,
+		'a refused write explains that a grant on all functions is not enough');
+	is(scalar trial('GRANT pgraft_writer TO shop', @shop, $put), 't', 'the GRANT in the hint allows the write');
 	is(scalar trial('GRANT pgraft_admin TO shop', create(), ALL . ' pgraft_admin', 'SET ROLE shop', 'SELECT count(*) FROM pgraft_kv_grants'),
 		'0', 'a routine grant takes nothing from pgraft_admin');
 	like(scalar trial('GRANT pgraft_writer TO shop', create(), ALL . ' pgraft_writer', 'SET ROLE shop', $put, 'SELECT pgraft_kv_reset()'),

@@ -113,6 +113,6 @@ $node->restart;
 $cluster->wait_converged;
 is($cluster->query($torn, "SELECT pgraft_kv_get('after', 'local')"), 'copy', 'the original member of a copied directory continues');
 
-is(scalar(grep { $cluster->query($_, $keys) == 100 } 1 .. 3), 3, 'all three have all keys at the end');
+is(scalar(grep { $cluster->query($_, $keys) == 100 } 1 .. 3), 3, 'all three members have all keys at the end');
 
 done_testing();

@@ -34,9 +34,9 @@ $cluster->node(1)->stop('fast');
 
 # an intact log
 ($status, $out, $err) = waldump('--verify', $directory);
-is($status, 0, 'an intact log: exit status 0');
-like($out, qr/^\Q$directory\E: log is intact\n\z/, 'an intact log: the result says so');
-is($err, '', 'an intact log: no errors');
+is($status, 0, 'pgraft_waldump exits with status 0 for an intact log');
+like($out, qr/^\Q$directory\E: log is intact\n\z/, 'pgraft_waldump reports an intact log as intact');
+is($err, '', 'pgraft_waldump prints no errors for an intact log');
 
 my @entries = grep { $_->{kind} eq 'entry' } json('--json', '--payload', $directory);
 my $first = $entries[0]{index};
@@ -52,10 +52,10 @@ is(scalar(grep { $_->{type} !~ /^(normal|empty|config)$/ } @entries), 0, 'entry 
 my @lines = json('--json', '--summary', $directory);
 my ($identity) = grep { $_->{kind} eq 'identity' } @lines;
 my ($summary) = grep { $_->{kind} eq 'summary' } @lines;
-is($identity->{node_id}, 1, 'identity: node');
-like($identity->{member_uid}, qr/^[0-9a-f]{16}$/, 'identity: member');
-is($summary->{last_index}, $last, 'summary: last entry');
-is($summary->{torn_bytes}, 0, 'summary: no incomplete write');
+is($identity->{node_id}, 1, 'the identity has the node id');
+like($identity->{member_uid}, qr/^[0-9a-f]{16}$/, "the identity has the member's uid");
+is($summary->{last_index}, $last, 'the summary has the last entry');
+is($summary->{torn_bytes}, 0, 'the summary of an intact log has no incomplete write');
 cmp_ok(scalar(grep { $_->{kind} eq 'hard_state' } @lines), '>', 0, 'hard states are printed');
 is_deeply([ json('--json', '--verify', $directory) ],
 	[ { kind => 'verdict', intact => JSON::PP::true, torn_bytes => 0 } ], 'the result is printed as JSON');
@@ -74,7 +74,7 @@ my $segment = last_segment($torn);
 my $end = end_of_data($segment);
 overwrite($segment, $end - 64 - 24, "\0" x (64 + 24));
 ($status, $out, $err) = waldump('--verify', $torn);
-is($status, 0, 'incomplete write: exit status 0');
+is($status, 0, 'an incomplete write gives exit status 0');
 like($out, qr/incomplete write of \d+ bytes/, 'incomplete write: the result mentions it');
 ($summary) = grep { $_->{kind} eq 'summary' } json('--json', '--quiet', '--summary', $torn);
 cmp_ok($summary->{torn_bytes}, '>', 0, 'incomplete write: its size is printed');
@@ -87,37 +87,37 @@ my $name = ($segment =~ m{([^/]+)$})[0];
 my $middle = 512 + int((end_of_data($segment) - 512) / 2);
 overwrite($segment, $middle, chr(ord(slurp_bytes($segment, $middle, 1)) ^ 0x10));
 ($status, $out, $err) = waldump('--verify', $flipped);
-is($status, 1, 'flipped bit: exit status');
+is($status, 1, 'a flipped bit gives exit status 1');
 is($out, '', 'flipped bit: the log is not called intact');
-like($err, qr/\Q$name\E.* is damaged at offset (\d+): \S+/, 'flipped bit: file, offset and reason');
+like($err, qr/\Q$name\E.* is damaged at offset (\d+): \S+/, 'the error for a flipped bit has file, offset and reason');
 my ($offset) = $err =~ /at offset (\d+)/;
 cmp_ok($offset, '<=', $middle, 'flipped bit: the printed batch begins before the bit');
 my @good = grep { $_->{kind} eq 'entry' } json_of(waldump('--json', $flipped));
 cmp_ok(scalar(@good), '>', 0, 'flipped bit: the entries before the bit are printed');
 cmp_ok(scalar(@good), '<', $last, 'flipped bit: no entries after the bit are printed');
 my ($error) = grep { $_->{kind} eq 'error' } json_of(waldump('--json', '--verify', $flipped));
-ok($error->{damaged}, 'flipped bit: damage in JSON');
-like($error->{message}, qr/\Q$name\E/, 'flipped bit: the file in JSON');
+ok($error->{damaged}, 'the JSON output reports a flipped bit as damage');
+like($error->{message}, qr/\Q$name\E/, 'the JSON output names the file with the flipped bit');
 
 # a damaged identity, and a damaged header of a segment
 my $strange = copy_of($directory, 'identity');
 overwrite("$strange/identity", 20, "\xff");
 ($status, $out, $err) = waldump('--verify', $strange);
-is($status, 1, 'damaged identity file: exit status');
-like($err, qr/identity" is damaged at offset \d+/, 'damaged identity file: file and offset');
+is($status, 1, 'a damaged identity file gives the exit status for damage');
+like($err, qr/identity" is damaged at offset \d+/, 'the error for a damaged identity file has file and offset');
 my $headless = copy_of($directory, 'header');
 overwrite(last_segment($headless), 30, "\xff");
 ($status, $out, $err) = waldump('--verify', $headless);
-is($status, 1, 'damaged segment header: exit status');
-like($err, qr/log-[0-9a-f]{8}" is damaged at offset 0/, 'damaged segment header: file and offset');
+is($status, 1, 'a damaged segment header gives the exit status for damage');
+like($err, qr/log-[0-9a-f]{8}" is damaged at offset 0/, 'the error for a damaged segment header has file and offset');
 
 # what is no storage directory
 my $empty = PostgreSQL::Test::Utils::tempdir();
 ($status, $out, $err) = waldump('--verify', $empty);
-is($status, 2, 'an empty directory: exit status');
+is($status, 2, 'an empty directory gives the expected exit status');
 like($err, qr/\Q$empty\E/, 'an empty directory: the error names the directory');
 ($status, $out, $err) = waldump('--verify', "$empty/missing");
-is($status, 2, 'no directory: exit status');
+is($status, 2, 'a missing directory gives exit status 2');
 like($err, qr/\Q$empty\E\/missing/, 'no directory: the error names the directory');
 SKIP:
 {
@@ -126,21 +126,21 @@ SKIP:
 	chmod(0000, $closed);
 	($status, $out, $err) = waldump('--verify', $closed);
 	chmod(0700, $closed);
-	is($status, 2, 'an unreadable directory: exit status');
+	is($status, 2, 'an unreadable directory gives the expected exit status');
 	like($err, qr/\Q$closed\E.*Permission denied/, 'an unreadable directory: the error names directory and reason');
 }
 
 # usage
 ($status, $out, $err) = waldump('--help');
-is($status, 0, '--help: exit status');
+is($status, 0, '--help gives exit status 0');
 like($out, qr/--$_\b/, "--help describes --$_") for qw(json payload quiet summary verify version help);
 ($status, $out, $err) = waldump('--version');
-like($out, qr/^pgraft_waldump \(pgraft\) \d+\.\d+/, '--version');
+like($out, qr/^pgraft_waldump \(pgraft\) \d+\.\d+/, '--version prints the program and its version');
 ($status, $out, $err) = waldump('--no-such-option', $directory);
-is($status, 2, 'unknown option: exit status');
+is($status, 2, 'an unknown option gives exit status 2');
 like($err, qr/no-such-option.*--help/s, 'unknown option: the error names the option and the help');
-is((waldump())[0], 2, 'no directory given: exit status');
-is((waldump($directory, $directory))[0], 2, 'two directories given: exit status');
+is((waldump())[0], 2, 'a call without a directory gives the exit status for wrong usage');
+is((waldump($directory, $directory))[0], 2, 'a call with two directories gives the exit status for wrong usage');
 
 # the server goes on with a log that was only looked at
 $cluster->start_node(1);
@@ -167,11 +167,11 @@ my $damaged = copy_of($directory, 'snapshot');
 my ($file) = glob(sprintf('%s/snapshot-%016x-*', $damaged, $summary->{snapshot_index}));
 overwrite($file, (-s $file) / 2, "\xa5\x5a\xa5");
 ($status, $out, $err) = waldump('--verify', $damaged);
-is($status, 1, 'damaged snapshot: exit status');
-like($err, qr/snapshot-\S+" is damaged at offset \d+/, 'damaged snapshot: file and offset');
+is($status, 1, 'a damaged snapshot gives exit status 1');
+like($err, qr/snapshot-\S+" is damaged at offset \d+/, 'the error for a damaged snapshot has file and offset');
 unlink($file);
 ($status, $out, $err) = waldump('--verify', $damaged);
-is($status, 1, 'missing snapshot: exit status');
+is($status, 1, 'a missing snapshot gives exit status 1');
 like($err, qr/snapshot-\S+".*is missing/, 'missing snapshot: the error names the file');
 
 done_testing();

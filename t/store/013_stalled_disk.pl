@@ -69,7 +69,7 @@ sub follower_stalls
 	is(term($leader), $term, 'the term is unchanged after the disk has recovered');
 	$cluster->check_record('a follower stalled', @record);
 	$cluster->eventually_logs($stalled, qr/has been waiting for its disk for \d+ ms.*answers again after \d+ ms/s, 'the log of the stalled member reports the stall');
-	is(scalar(() = log_of($stalled) =~ /has been waiting for its disk/g), 1, 'once');
+	is(scalar(() = log_of($stalled) =~ /has been waiting for its disk/g), 1, 'the log of the stalled member reports the stall only once');
 	return;
 }
 
@@ -148,7 +148,7 @@ sub majority_stalls
 	cmp_ok($writer->acknowledged - $before, '<=', 1, 'two stalled disks of three: nothing is acknowledged but what was on its way');
 	my $terms = max(map { term($_) } 1 .. 3) - $term;
 	note("two stalled disks cause only $terms new terms");
-	cmp_ok($terms, '<=', 5, 'at most one candidacy per election timeout');
+	cmp_ok($terms, '<=', 5, 'a stalled member is a candidate at most once per election timeout');
 
 	my $released_at = time();
 	$cluster->disk($_, stall => 0) for @stalled;
@@ -184,7 +184,7 @@ sub all_are_slow
 	$syncs = $cluster->disk_count($leader, 'syncs') - $syncs;
 	note("$written writes of one client, $syncs flushes of the leader in 5 s");
 	cmp_ok($syncs, '<=', 10 * (time() - $started) + 1, 'the disks are as slow as they should be');
-	cmp_ok($written, '>=', 10, 'writes go on');
+	cmp_ok($written, '>=', 10, 'writes continue on slow disks');
 	is(term($leader), $term, 'slow disks do not change the term');
 	is(campaigns(), $before, 'no member with a slow disk has asked for votes');
 	$cluster->disk($_, delay_ms => 0) for 1 .. 3;

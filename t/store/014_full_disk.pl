@@ -142,7 +142,7 @@ sub all_are_full
 	refuses($_, 'with all disks full') for 1 .. 3;
 	my $until = time() + 3 * T;
 	$cluster->try_query($leader, "SELECT pgraft_kv_put('again', 'x')") while time() < $until;
-	refuses($leader, 'still');
+	refuses($leader, 'with all disks still full');
 	is(term($leader), $term, 'no full member tried to become the leader');
 
 	empty($_) for 1 .. 3;
@@ -170,7 +170,7 @@ sub starts_when_full
 	$cluster->eventually_logs($full, qr/database system is shut down\n\z/, 'a server with a full disk can be stopped');
 	empty($full);
 	$cluster->start($full);
-	accepts($full, 'restarted, it');
+	accepts($full, 'the restarted member');
 
 	$cluster->disk($full, stall => 1);
 	$cluster->wait_until('a flush stalls', sub { $cluster->disk_count($full, 'waiting') > 0 });
@@ -207,7 +207,7 @@ sub joins_when_full
 			'-c', sprintf(q{SELECT pgraft_add_node(4, '127.0.0.1', %d)}, $cluster->port(4)) ],
 		'>', \$out, '2>', \$err, IPC::Run::timeout(180));
 	$cluster->wait_until('the server has tried to join several times', sub { $cluster->disk_count(4, 'refused') >= 3 && $cluster->failure(4) =~ /: ./ });
-	like($cluster->failure(4), qr/^blank: .*No space left on device/, 'the status of a server that cannot join says why');
+	like($cluster->failure(4), qr/^blank: .*No space left on device/, 'the status of a server that cannot join names the full disk');
 	is(times_in_log(4, qr/cannot join without free disk space/), 1, 'the log reports once that the server cannot join');
 	unlike(log_of(4), qr/stopped taking part/, 'the leader still tries to add the server');
 	empty(4);

@@ -44,12 +44,12 @@ sub flush_fails
 	my $failed_at = time();
 	$cluster->disk($failing, fail_syncs => 1);
 	$cluster->wait_until("the $who has stopped", sub { $cluster->failure($failing) =~ /^failed/ });
-	like($cluster->failure($failing), qr/could not fdatasync file "log-\d+": Input\/output error/, "the status of the $who says why");
+	like($cluster->failure($failing), qr/could not fdatasync file "log-\d+": Input\/output error/, "the status of the $who names the failed flush");
 	my $new = $cluster->wait_leader(not => $failing);
 	note(sprintf 'server %d leads, seen %.0f ms after the failure', $new, (time() - $failed_at) * 1000) if $who eq 'leader';
-	is($new, $leader, 'the leader is the same') if $who eq 'follower';
+	is($new, $leader, 'a failed flush on a follower does not change the leader') if $who eq 'follower';
 	$cluster->wait_writes($_, 20) for $stuck, $free;
-	is($cluster->query($new, 'SELECT pgraft_get_term()'), $term, 'and the term') if $who eq 'follower';
+	is($cluster->query($new, 'SELECT pgraft_get_term()'), $term, 'a failed flush on a follower does not change the term') if $who eq 'follower';
 
 	my ($ok, undef, $err) = $cluster->try_query($failing, "SELECT pgraft_kv_put('x', 'y')");
 	ok(!$ok && $err =~ /could not fdatasync file/, 'a command on the stopped member fails with the reason') or diag($err);
@@ -57,7 +57,7 @@ sub flush_fails
 	my $log = slurp_file($cluster->node($failing)->logfile, $offset);
 	is(scalar(() = $log =~ /LOG: +could not fdatasync file/g), 1, 'the log reports the failure once');
 	like($log, qr/pgraft stopped taking part in the cluster.*HINT: /s, 'the log says that other members continue');
-	is($cluster->disk_count($failing, 'failed'), 1, 'one flush was made to fail');
+	is($cluster->disk_count($failing, 'failed'), 1, 'exactly one flush was made to fail');
 	is($cluster->disk_count($failing, 'retried'), 0, 'the file whose flush failed is not flushed again');
 
 	# the way back is a restart

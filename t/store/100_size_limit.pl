@@ -37,14 +37,14 @@ sub fill_it
 	my @errors = map { $_->{handle}->finish; $_->{err} } @clients;
 
 	is((grep { /53400.*the key-value store is full/ } @errors), 3, 'each client was told that the store is full');
-	is($cluster->status($_, 'worker_state'), 'running', "member $_ continues") for 1 .. 3;
+	is($cluster->status($_, 'worker_state'), 'running', "member $_ keeps running when the store is full") for 1 .. 3;
 	$cluster->wait_converged;
 	my ($used, $size) = split /\|/, $cluster->query(1, 'SELECT memory_bytes, max_memory_bytes FROM pgraft_kv_get_stats()');
 	is($size, 4 * 1024 * 1024, 'the store has the configured size');
 	cmp_ok($used, '<=', $size, 'the store does not exceed its size');
 	cmp_ok($used, '>', 0.9 * $size, 'the store was almost full');
 	like($cluster->query(1, "SELECT status || ': ' || hint FROM pgraft_health WHERE check_name = 'key-value store'"),
-		qr/^warning: Delete keys/, 'pgraft_health warns');
+		qr/^warning: Delete keys/, 'pgraft_health warns of a full store');
 	return;
 }
 
@@ -55,14 +55,16 @@ sub exchanges
 	my $write = sub { "SELECT failed_key IS NULL FROM pgraft_kv_write(jsonb_build_array($_[0]))" };
 	my $delete = sub { "jsonb_build_object('key', $_[0], 'delete', true)" };
 	my $put = sub { "jsonb_build_object('key', $_[0], 'value', repeat('x', $_[1]))" };
-	my $fill = sub { like(error(1, "SELECT count(pgraft_kv_put('$_[0]/' || i, '')) FROM generate_series(1, 9000) i"), qr/53400/, 'no block is left') };
+	my $fill = sub { like(error(1, "SELECT count(pgraft_kv_put('$_[0]/' || i, '')) FROM generate_series(1, 9000) i"), qr/53400/,
+	'small keys fill the last blocks of the store') };
 
 	$cluster->query(1, q{SELECT pgraft_kv_delete('2/1'), pgraft_kv_put('beat', '1', '1 hour')});
 	$fill->('small');
 	$cluster->wait_converged;
 	is($cluster->query($_, q{SELECT pgraft_kv_put('beat', '2', '1 hour') > 0}), 't', "member $_ replaces a key with a ttl") for 1 .. 3;
 	is($cluster->query(2, $write->($put->(q{'moved'}, 1000) . ',' . $delete->(q{'2/2'}))), 't', 'a full store moves a value to a new key');
-	is($cluster->query(2, $write->($put->(q{'moved'}, 0) . ',' . $put->(q{'2/3'}, 1900))), 't', 'one key grows by what another shrinks');
+	is($cluster->query(2, $write->($put->(q{'moved'}, 0) . ',' . $put->(q{'2/3'}, 1900))), 't',
+		'in a full store one key can grow by as much as another shrinks');
 	like(error(2, $write->($put->(q{'larger'}, 5000) . ',' . $delete->(q{'2/4'}))), qr/53400/, 'a write that adds more than it frees is refused');
 
 	# all clients count on the same keys, and only one of them can have each
@@ -73,7 +75,8 @@ sub exchanges
 	} 1 .. 6;
 	$_->{handle}->finish for @clients;
 	$cluster->wait_converged;
-	is(join('', map { $_->{err} } @clients) . $cluster->query(1, q{SELECT count(*) FROM pgraft_kv WHERE key ~ '^[0-9]-'}), 200, 'the room of each key is taken once');
+	is(join('', map { $_->{err} } @clients) . $cluster->query(1, q{SELECT count(*) FROM pgraft_kv WHERE key ~ '^[0-9]-'}), 200,
+		'the space of each key is counted once');
 	cmp_ok($cluster->query(1, $used), '<=', 4 * 1024 * 1024, 'concurrent writes keep the limit');
 	$cluster->query(1, q{SELECT pgraft_kv_delete('beat')});
 	return;
@@ -103,7 +106,7 @@ sub pages
 		SELECT count(*), count(DISTINCT key), bool_and(key LIKE '2/%') FROM one};
 	my $count = $cluster->query(1, "SELECT count(*) FROM pgraft_kv_list('2/')");
 
-	cmp_ok($count, '>', 300, 'there are many keys');
+	cmp_ok($count, '>', 300, 'the store has enough keys for several pages');
 	is($cluster->query(1, $pages), "$count|$count|t", 'the pages contain each key once');
 	return;
 }
@@ -127,7 +130,7 @@ sub members_differ
 	$cluster->node($leader)->restart;
 	$cluster->wait_voters(3);
 	$cluster->wait_until('the old leader leads again', sub { $cluster->ask($leader, "SELECT pgraft_transfer_leadership($leader)"); ($cluster->ask($leader, 'SELECT pgraft_is_leader()') // '') eq 't' });
-	is($cluster->query($leader, "SELECT pgraft_kv_reset() > 0"), 't', 'the store is empty');
+	is($cluster->query($leader, "SELECT pgraft_kv_reset() > 0"), 't', 'pgraft_kv_reset() empties the store');
 	$cluster->kill9($late);
 	is($cluster->query($leader, "SELECT pgraft_kv_put('large', repeat('l', 5000000)) > 0"), 't', 'a member with a larger store accepts a value that the others would refuse');
 	$cluster->wait_until("member $next leads", sub { $cluster->ask($leader, "SELECT pgraft_transfer_leadership($next)"); ($cluster->ask($next, 'SELECT pgraft_is_leader()') // '') eq 't' });
@@ -171,7 +174,7 @@ sub smallest_counts
 	like(error($large, "SELECT count(pgraft_kv_put('fill' || i, repeat('f', 100000))) FROM generate_series(1, 200) i"), qr/53400/,
 		'a leader with a larger store accepts no more than the smallest member has room for');
 	$cluster->wait_converged;
-	is($cluster->status($small, 'worker_state'), 'running', 'the smallest member continues');
+	is($cluster->status($small, 'worker_state'), 'running', 'the member with the smallest store keeps running');
 	like($cluster->query($large, "SELECT detail FROM pgraft_health WHERE check_name = 'key-value store'"),
 		qr/ of 8 MB\. .* member $small lacks the memory for it/, 'pgraft_health names the smallest member');
 

@@ -50,8 +50,8 @@ sub follows_setting
 	my @ha = ('pgraft.mode=ha', 'wal_level=replica', 'max_wal_senders=10', 'wal_log_hints=on');
 
 	cmp_ok(added(1, 'shared_memory_size'), '<=', 64, 'pgraft adds at most 64 MB by default');
-	cmp_ok(added(1, 'shared_memory_size', @ha), '<=', 64, 'so it does in HA mode');
-	cmp_ok(added(1, 'shared_memory_size_in_huge_pages'), '<=', 32, 'and in huge pages');
+	cmp_ok(added(1, 'shared_memory_size', @ha), '<=', 64, 'pgraft adds at most 64 MB in HA mode');
+	cmp_ok(added(1, 'shared_memory_size_in_huge_pages'), '<=', 32, 'pgraft adds at most 32 huge pages');
 	for my $size (1, 300)
 	{
 		my $added = added(1, 'shared_memory_size', "pgraft.max_store_size=${size}MB");
@@ -69,7 +69,7 @@ sub new_cluster
 	$cluster->node(1)->stop;
 	cmp_ok(added(1, 'shared_memory_size'), '<=', 64, 'the first member of a new cluster stays small after its first start');
 	$cluster->start(1);
-	$cluster->eventually_is(1, $limit, $default, 'it has the small default');
+	$cluster->eventually_is(1, $limit, $default, 'the first member of a new cluster has the small default limit');
 	return;
 }
 
@@ -87,7 +87,7 @@ sub upgraded_member
 	is($cluster->query(1, $_), $former, 'a member of an older release keeps its limit') for $limit, $setting;
 	$cluster->add(1, 2);
 	$cluster->wait_voters(2);
-	is($cluster->query($_, $limit), $former, "member $_ has that limit after another one has joined") for 1, 2;
+	is($cluster->query($_, $limit), $former, "member $_ has the limit of the older release after another member has joined") for 1, 2;
 	return;
 }
 
@@ -110,12 +110,12 @@ sub newcomer
 	$cluster->wait_converged;
 	is($cluster->query(3, $values), 56, 'a member that joins holds a store that is larger than the default');
 	is($cluster->query($_, $limit), 70, "member $_ has the cluster's limit") for 1 .. 3;
-	is(($cluster->try_query(3, $setting))[1], 70, 'a new session of the newcomer shows that limit');
+	is(($cluster->try_query(3, $setting))[1], 70, "a new session of the new member shows the cluster's limit");
 
 	$cluster->node(3)->stop;
 	is(added(3, 'shared_memory_size'), $before + 48 - $default, 'the newcomer needs no more than 48 MB for its store at the next start');
 	$cluster->start(3);
-	$cluster->eventually_is(3, $limit, 70, 'it keeps the limit');
+	$cluster->eventually_is(3, $limit, 70, "the new member keeps the cluster's limit after a restart");
 	return;
 }
 
@@ -136,7 +136,8 @@ sub lowered_setting
 	$offset = -s $node->logfile;
 	kill('KILL', $cluster->worker_pid(3));
 	$cluster->eventually_logs(3, qr/reinitializing.*opened its log/s, 'its server starts over after a crash', $offset);
-	$cluster->eventually_is(3, $values, 56, 'it has its store again');
-	is($cluster->query(3, 'SELECT count(*) FROM pgraft_kv_list() WHERE length(value) = 1000000'), 56, 'a list has all values, too');
+	$cluster->eventually_is(3, $values, 56, 'the member has its whole store after a restart');
+	is($cluster->query(3, 'SELECT count(*) FROM pgraft_kv_list() WHERE length(value) = 1000000'), 56,
+		'pgraft_kv_list() returns all values of the reloaded store');
 	return;
 }

@@ -62,7 +62,7 @@ sub logical_move
 	cmp_ok(fence($new), '>', fence($old), "the manual's query raises the numbers above those of a table");
 	$old->safe_psql('postgres', 'SELECT pgraft_kv_raise_revision(5000000000)');
 	move_store($old, $new);
-	cmp_ok(fence($new), '>', fence($old), 'a restore without keys raises them, too');
+	cmp_ok(fence($new), '>', fence($old), 'a restore without keys raises the fencing numbers');
 	$new->stop('immediate');
 	return;
 }
@@ -98,7 +98,7 @@ sub physical_copies
 	for my $name (sort keys %files)
 	{
 		$copy = from_backup($name =~ tr/ /_/r, $old, 'early', sub { unlink("$_[0]/pgraft.revision"); append_to_file("$_[0]/$files{$name}", '') });
-		cmp_ok(fence($copy), '>', $greatest, "so does $name");
+		cmp_ok(fence($copy), '>', $greatest, "$name continues above the earlier fencing numbers");
 		$copy->stop('immediate');
 	}
 
@@ -120,6 +120,6 @@ sub overflow
 	is(fence($old), $before + 2, 'a refused raise changes nothing');
 	is($cluster->query(1, 'SELECT pgraft_kv_raise_revision(' . MAX_RAISE . ')'), MAX_RAISE, 'the greatest jump is accepted');
 	move_store($old, $old);
-	cmp_ok(fence($old), '>', MAX_RAISE, 'restores and locks work after it');
+	cmp_ok(fence($old), '>', MAX_RAISE, 'restores and locks work after the greatest jump');
 	return;
 }

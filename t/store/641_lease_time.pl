@@ -32,9 +32,10 @@ sub level
 {
 	$cluster->query($_, q{CREATE FUNCTION sqlstate_of(command text) RETURNS text LANGUAGE plpgsql
 		AS 'BEGIN EXECUTE command; RETURN NULL; EXCEPTION WHEN OTHERS THEN RETURN SQLSTATE; END'}) for 1 .. 3;
-	is(sqlstate(2, q{pgraft_lock('a', 'me')}), '55000', 'a lock needs the level');
-	is($cluster->query(2, q{SELECT pgraft_kv_put('old', 'works')}), 1, 'a put does not');
-	is($cluster->query(3, q{SELECT key FROM pgraft_kv_changes('', 0) WHERE kind = 'put'}), 'old', 'nor does the feed');
+	is(sqlstate(2, q{pgraft_lock('a', 'me')}), '55000', 'a lock needs a newer format version');
+	is($cluster->query(2, q{SELECT pgraft_kv_put('old', 'works')}), 1, 'a put works with the older format version');
+	is($cluster->query(3, q{SELECT key FROM pgraft_kv_changes('', 0) WHERE kind = 'put'}), 'old',
+		'the change feed works with the older format version');
 	for my $id (1 .. 3)
 	{
 		$cluster->node($id)->append_conf('postgresql.conf', "pgraft.hold_level = off\n");
@@ -64,8 +65,8 @@ sub expiry
 		jsonb_build_object('key', 'e/b', 'value', '', 'lease', l)))).revision FROM pgraft_lease('%ds') l}, TTL + 2);
 
 	is(await_end(3, 'e/', $after), 'expire e/a,expire e/b at 1', 'the keys of a lease expire at one revision');
-	cmp_ok(now() - $sent, '>=', TTL + 2, 'not before its time');
-	is($cluster->query(1, "SELECT pgraft_renew($after - 1), (SELECT count(*) FROM pgraft_leases)"), 'f|0', 'the lease has ended for good');
+	cmp_ok(now() - $sent, '>=', TTL + 2, 'a lease does not expire before its time');
+	is($cluster->query(1, "SELECT pgraft_renew($after - 1), (SELECT count(*) FROM pgraft_leases)"), 'f|0', 'an expired lease has ended permanently');
 	return;
 }
 
@@ -102,8 +103,9 @@ sub no_majority
 	$cluster->start;
 	$cluster->wait_converged;
 	is($cluster->query($_, 'SELECT lease, ttl, keys FROM pgraft_leases'), $leases, "server $_ has the leases after a crash of all") for 1 .. 3;
-	is(sqlstate(2, q{pgraft_kv_delete('job')}), '55P03', 'the lock is still one');
-	is($cluster->query(3, q{SELECT count(*) FROM pgraft_leases WHERE remaining > '50 min'}), 3, 'their time runs');
+	is(sqlstate(2, q{pgraft_kv_delete('job')}), '55P03', 'a lock is still held after a crash of all servers');
+	is($cluster->query(3, q{SELECT count(*) FROM pgraft_leases WHERE remaining > '50 min'}), 3,
+		'the time of leases keeps running after a crash of all servers');
 
 	my $sent = now();
 	$lease = $cluster->query(1, sprintf q{SELECT pgraft_kv_put('short', '', '%ds')}, TTL);
@@ -128,8 +130,9 @@ sub full_store
 	is(sqlstate($follower, $_), '53400', "a full store refuses $_")
 	  for q{pgraft_lease('1 hour')}, q{pgraft_lock('new', 'me')}, q{pgraft_kv_write('[{"key": "old", "value": "same"}, {"key": "new", "value": ""}]')};
 	is( $cluster->query($follower, "SELECT pgraft_renew($fence), pgraft_lock('full', 'me') = $fence, pgraft_lock('full', 'you') IS NULL, pgraft_kv_get('old')"),
-		't|t|t|works', 'it renews leases and locks');
-	is($cluster->query($follower, "SELECT pgraft_release($fence), pgraft_lock('full', 'you') > $fence"), 't|t', 'a release makes room');
+		't|t|t|works', 'a full store renews leases and locks');
+	is($cluster->query($follower, "SELECT pgraft_release($fence), pgraft_lock('full', 'you') > $fence"), 't|t',
+		'releasing a lock frees space in a full store');
 	ok($cluster->wait_converged, 'all members have the same state');
 	return;
 }

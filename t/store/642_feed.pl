@@ -48,7 +48,7 @@ sub woken
 	$cluster->wait_converged;
 	ok(!$waiter->heard(qr/./, 0), 'other keys do not end the wait, also if they begin alike');
 	$cluster->query(3, "SELECT pgraft_kv_put('$prefix/a', '')");
-	is(answer(), "$after|t", 'a put on another member does');
+	is(answer(), "$after|t", 'a put on another member ends the wait');
 
 	begin_wait("'$prefix/a', NULL, '1 hour'");
 	$cluster->query(2, "SELECT pg_cancel_backend($waiter->{pid})");
@@ -69,7 +69,8 @@ sub short_history
 	$cluster->query(1, q{SELECT count(pgraft_kv_put('busy', repeat('x', 10000))) FROM generate_series(1, 20)});
 	my $put = $cluster->query(1, q{SELECT pgraft_kv_put('quiet/a', '1')});
 	is(answer(), ($put - 1) . '|t', 'a waiter is not overrun by changes of other keys');
-	is($cluster->query(2, "SELECT key FROM pgraft_kv_changes('quiet/', $put - 1) LIMIT 1"), 'quiet/a', 'its position leads to the change');
+	is($cluster->query(2, "SELECT key FROM pgraft_kv_changes('quiet/', $put - 1) LIMIT 1"), 'quiet/a',
+		'the position that a waiter returns leads to the change');
 	$waiter->say("SELECT pgraft_kv_changes('quiet/', $after)");
 	like(answer(), qr/ERROR:  RF002/, 'an older position is refused');
 
@@ -87,7 +88,8 @@ sub watch
 	is($cluster->query(2, "SELECT backend_xmin IS NULL AND backend_xid IS NULL FROM pg_stat_activity WHERE pid = $waiter->{pid}"), 't', 'a watch holds no snapshot');
 	$cluster->query(1, q{SELECT count(pgraft_kv_put('busy', repeat('x', 10000))) FROM generate_series(1, 20)});
 	my $put = $cluster->query(3, q{SELECT pgraft_kv_put('watched/a', '1')});
-	is(answer(), qq{$put|[{"revision": $put, "kind": "put", "key": "watched/a", "value": "1"}]}, 'it returns the change, and is not overrun by other keys');
+	is(answer(), qq{$put|[{"revision": $put, "kind": "put", "key": "watched/a", "value": "1"}]},
+		'a watch returns the change, and is not overrun by other keys');
 	return;
 }
 
@@ -130,11 +132,11 @@ sub cut_off
 	$waiter->say("SET pgraft.request_timeout = '200ms'; SELECT * FROM pgraft_kv_changes('n/', $after)");
 	like(answer(), qr/ERROR:  57P03/, 'a member that is cut off does not say that nothing has changed');
 	$waiter->say("CALL pgraft_kv_wait('n/', $after, '10ms')");
-	like(answer(), qr/ERROR:  57P03/, 'nor does its wait');
+	like(answer(), qr/ERROR:  57P03/, 'a wait on a member that is cut off fails with 57P03');
 	$waiter->say("CALL pgraft_kv_watch('n/', $after, '10ms')");
-	like(answer(), qr/ERROR:  57P03/, 'nor does its watch');
+	like(answer(), qr/ERROR:  57P03/, 'a watch on a member that is cut off fails with 57P03');
 	$waiter->say("CALL pgraft_kv_wait('n/', $after - 1)");
-	is(answer(), ($after - 1) . '|t', 'it still has the committed changes');
+	is(answer(), ($after - 1) . '|t', 'a member that is cut off still has the committed changes');
 	$cluster->thaw($_) for 1, 3;
 
 	begin_wait("'n/', $after, '1 hour'");

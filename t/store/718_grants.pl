@@ -106,9 +106,9 @@ sub waiting
 	$cluster->wait_converged;
 	ok(!$session->heard(qr/done/, 0), 'hidden changes do not end a wait, also after a revoke during it');
 	$cluster->query($leader, q{SELECT pgraft_kv_put('flags/1', ''), pgraft_kv_delete('flags/1')});
-	like(answer($session), qr/\|t\z/, 'a visible change does');
+	like(answer($session), qr/\|t\z/, 'a visible change ends a wait');
 	send_to($session, "SELECT revision > $hidden, key FROM pgraft_kv_changes('', $after, 1) WHERE kind <> 'position'");
-	is(answer($session), 't|flags/1', 'and is the first one in the feed');
+	is(answer($session), 't|flags/1', "the visible change is the first one in the reader's feed");
 
 	grant();
 	send_to($session, "CALL pgraft_kv_wait('app/', NULL, '1 hour')");
@@ -174,11 +174,11 @@ sub catalogs
 
 	$node->run('pg_dump', '-f', $dump, '-d', $node->connstr('updated'));
 	$node->safe_psql('restored', slurp_file($dump));
-	is(rights($node, 'restored'), RIGHTS, 'a dump keeps the difference');
+	is(rights($node, 'restored'), RIGHTS, 'a dump keeps the difference between full and prefix privileges');
 
 	$cluster->query($leader, 'DROP DATABASE restored');
 	upgrade($node);
-	is(rights($node, 'updated'), RIGHTS, 'and so does pg_upgrade');
+	is(rights($node, 'updated'), RIGHTS, 'pg_upgrade keeps the difference between full and prefix privileges');
 	return;
 }
 

@@ -55,19 +55,20 @@ sub wishes
 	wait_scheduled('any', 'a later call replaces the schedule');
 	is($cluster->query($other, 'SELECT pgraft_cancel_switchover()'), 't', 'the scheduled switchover is cancelled');
 	wait_scheduled('', 'all members know that the switchover was cancelled');
-	is($cluster->query($other, 'SELECT pgraft_cancel_switchover()'), 'f', 'once');
+	is($cluster->query($other, 'SELECT pgraft_cancel_switchover()'), 'f', 'a second pgraft_cancel_switchover() finds nothing to cancel');
 
-	command_like([ @ctl, '--at', 'tomorrow', $target ], qr/^Scheduled for \S+ 00:00:00\S+ \(time zone \S+\)\.  On this machine that is \d/, 'pgraftctl switchover --at');
+	command_like([ @ctl, '--at', 'tomorrow', $target ], qr/^Scheduled for \S+ 00:00:00\S+ \(time zone \S+\)\.  On this machine that is \d/,
+		'pgraftctl switchover --at schedules a switchover and names the time zone');
 	wait_scheduled($target, 'all members know what pgraftctl has scheduled');
 	command_like([ 'pgraftctl', 'status', '-d', $cluster->node($primary)->connstr('postgres') ],
 		qr/switchover to member $target is scheduled for 20\d\d-/, 'pgraftctl status shows the scheduled switchover');
 	command_fails_like([ @ctl, '--at', 'tomorrow', '--cancel' ], qr/cannot be used together/, '--cancel and --at cannot be combined');
-	command_like([ @ctl, '--cancel' ], qr/Cancelled/, 'pgraftctl switchover --cancel');
+	command_like([ @ctl, '--cancel' ], qr/Cancelled/, 'pgraftctl switchover --cancel cancels the scheduled switchover');
 	command_like([ @ctl, '--cancel' ], qr/Nothing to do/, '--cancel without a scheduled switchover does nothing');
 	command_fails_like([ @ctl, '--at', '2099-01-31 23:00 UTC+2' ], qr/offset .* is ambiguous/, 'a zone whose sign PostgreSQL reverses is refused');
-	command_fails_like([ @ctl, '--at', "$_ 23:00 UTC" ], qr/date .* is ambiguous/, "$_ is refused") for '31.12.30', '01/02/2099';
-	command_like([ @ctl, '--at', "$_ 12:00" ], qr/^Scheduled for 2099-01-31 /, "$_ has one meaning") for '31.01.2099', '01/31/2099';
-	command_like([ @ctl, '--cancel' ], qr/Cancelled/, 'that switchover is cancelled');
+	command_fails_like([ @ctl, '--at', "$_ 23:00 UTC" ], qr/date .* is ambiguous/, "the ambiguous date $_ is refused") for '31.12.30', '01/02/2099';
+	command_like([ @ctl, '--at', "$_ 12:00" ], qr/^Scheduled for 2099-01-31 /, "the unambiguous date $_ is accepted") for '31.01.2099', '01/31/2099';
+	command_like([ @ctl, '--cancel' ], qr/Cancelled/, 'the switchover for an unambiguous date is cancelled');
 	command_fails_like([ @ctl, '--at', 'yesterday' ], qr/for a time in the future/, 'a time that has passed is refused');
 	is($cluster->wait_primary, $primary, 'the primary is unchanged before the scheduled time');
 	return;

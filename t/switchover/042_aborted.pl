@@ -39,9 +39,9 @@ $cluster->wait_until('the switchover is prepared',
 	sub { ($cluster->ask($old, 'SELECT phase FROM pg_stat_pgraft_ha') // '') eq 'draining' });
 $cluster->wait_writes($writer, 20);
 is($cluster->query($old, 'SELECT pgraft_is_primary()'), 't', 'the primary keeps its role while it waits for the target');
-ok($session->heard(qr/ERROR:  55000: the switchover was aborted/, 60), 'a switchover to a server that does not follow is given up');
+ok($session->heard(qr/ERROR:  55000: the switchover was aborted/, 60), 'a switchover to a server that does not follow is aborted');
 kill('CONT', $receiver);
-is(epoch($old), $epoch, 'a switchover that is given up does not begin a new epoch');
+is(epoch($old), $epoch, 'a switchover that is aborted does not begin a new epoch');
 is($cluster->query($old, 'SELECT refused FROM pg_stat_pgraft_ha'), $refused, 'the primary refused no statement during the switchover');
 $cluster->wait_stable;
 

@@ -63,7 +63,7 @@ $cluster->wait_until('the server has noted how far its WAL went', sub { $noted->
 $cluster->kill_all($_) for $cluster->running;
 my $logged = -s $cluster->node($primary)->logfile;
 $cluster->start_node($_) for $cluster->ids;
-ok($cluster->wait_primary, 'there is a primary again');
+ok($cluster->wait_primary, 'there is a primary again after a kill with an open transaction');
 unlike(slurp_file($cluster->node($primary)->logfile, $logged), qr/older than the WAL that it has confirmed/, 'no server is mistaken for a restored backup');
 $session->end;
 $cluster->wait_stable(repair => 1);

@@ -39,7 +39,8 @@ my $primary = $cluster->wait_primary;
 my ($paused) = grep { $_ != $primary } $cluster->ids;
 $cluster->query($paused, 'SELECT pg_wal_replay_pause()');
 my ($ok, undef, $error) = $cluster->try_query($primary, "SELECT pgraft_switchover($paused)");
-like($error, qr/the switchover was aborted: member $paused does not replay the WAL that it receives/, 'a switchover to a standby that does not replay is given up, with the reason');
-is($cluster->wait_primary, $primary, 'a switchover that is given up does not change the primary');
+like($error, qr/the switchover was aborted: member $paused does not replay the WAL that it receives/,
+	'a switchover to a standby that does not replay is aborted, with the reason');
+is($cluster->wait_primary, $primary, 'a switchover that is aborted does not change the primary');
 $cluster->query($paused, 'SELECT pg_wal_replay_resume()');
 done_testing();

@@ -21,7 +21,7 @@ my $writer = $cluster->start_sql_writer('w');
 my $operator = $cluster->session(3);
 
 begin_switchover();
-ok($operator->heard(qr/the switchover was aborted/, 60), 'a switchover is given up before the stall timeout');
+ok($operator->heard(qr/the switchover was aborted/, 60), 'a switchover is aborted before the stall timeout');
 $cluster->disk(1, stall => 0);
 $cluster->wait_writes($writer, 20);
 is($cluster->query(1, 'SELECT epoch, accepts_writes FROM pg_stat_pgraft_ha'), '1|t', 'the primary continues when its disk returns');

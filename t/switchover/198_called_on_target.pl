@@ -34,7 +34,7 @@ $call = begin_switchover(2, 3, 'SELECT pgraft_switchover(3), (SELECT count(*) FR
 is($cluster->query(3, "SELECT backend_xmin IS NOT NULL FROM pg_stat_activity WHERE pid = $call->{pid}"),
 	't', 'a statement that reads a table keeps its snapshot');
 $cluster->pause_at(2);
-is($cluster->wait_primary(not => 2), 3, 'its switchover ends at the target, too');
+is($cluster->wait_primary(not => 2), 3, 'a switchover called by a statement that reads a table ends at the target');
 $call->end;
 done_testing();
 

@@ -25,14 +25,15 @@ $cluster->disk(3, no_room => 1);
 $cluster->eventually_is(1, "SELECT detail FROM pgraft_health WHERE code = 'no_space'", 'Member 3 has no disk space for writes.', 'a full consensus disk is named');
 like(($cluster->try_query(1, 'SELECT pgraft_switchover(3)'))[2], qr/the target is unhealthy/, 'a switchover to that member is refused');
 $cluster->disk(3, no_room => 0);
-$cluster->eventually_is(1, "SELECT status FROM pgraft_health WHERE check_name = 'member progress'", 'ok', 'the member recovers');
+$cluster->eventually_is(1, "SELECT status FROM pgraft_health WHERE check_name = 'member progress'", 'ok',
+	'the member recovers when its consensus disk has space');
 
 $cluster->eventually_is(1, $sorting, 'sorts Member 2', 'a standby with another C library is named');
 {
 	my %seen;
 	local $cluster->{meanwhile} = sub { $seen{ $cluster->ask(2, $sorting) // 'no answer' } = 1 };
 
-	$cluster->eventually_is(2, $sorting, 'sorts Member 2', 'that standby knows it, too');
+	$cluster->eventually_is(2, $sorting, 'sorts Member 2', 'a standby with another C library reports the difference itself');
 	%seen = ();
 	switch_to(3);
 	$cluster->eventually_is(3, $sorting, 'sorts Member 2', 'a primary with the same library needs no REINDEX');

@@ -136,7 +136,8 @@ like($@, qr/^the list of tables differs/, 'the difference between the lists of t
 my $log = "$lab->{directory}/log";
 append_to_file($log, "LOG:  the data of this server is older than the WAL that it has confirmed\n");
 is(judge_damage(0), '1 losses of WAL noticed', 'a loss of WAL that the member has logged is accepted');
-like(judge_damage(-s $log), qr/^damaged WAL went unnoticed: 1, for example zeros on server 2/, 'an earlier message does not count for it');
+like(judge_damage(-s $log), qr/^damaged WAL went unnoticed: 1, for example zeros on server 2/,
+	'an earlier log message does not excuse a later loss of WAL');
 $node->safe_psql('postgres', 'CREATE OR REPLACE VIEW pgraft_history AS SELECT 1 AS epoch, true AS loss_accepted');
 like(judge_damage(0), qr/^epochs with possible loss: 1/, 'a failover with possible loss is detected');
 
@@ -170,7 +171,8 @@ for my $case (
 
 	is(PgraftProgress::could_proceed(\%members, { primary => 1, steady => $steady, sets => \@sets }), $expected, "could proceed: $what");
 }
-is_deeply([ map { PgraftProgress::bound(4, @$_) } [ 0, 1 ], [ 0, 2 ], [ 1, 1 ], [ 5, 2 ] ], [ 18, 26, 22, 78 ], 'strikes double the timeout up to 8 times');
+is_deeply([ map { PgraftProgress::bound(4, @$_) } [ 0, 1 ], [ 0, 2 ], [ 1, 1 ], [ 5, 2 ] ], [ 18, 26, 22, 78 ],
+	'backoff steps double the timeout up to 8 times');
 is(PgraftProgress::judge(100, 130, 18, 10, 118, 200), 18, 'a stall counts only while commits could proceed');
 for my $commits ([], [119], [111], [ 101, 125 ])
 {
@@ -193,7 +195,7 @@ sub good
 	my ($what, $sql, %records) = @_;
 	my $judged = lab($sql, %records);
 
-	ok(eval { PgraftVerdict::judge_clients($judged, 1); 1; }, "good: $what") or diag($@);
+	ok(eval { PgraftVerdict::judge_clients($judged, 1); 1; }, "the checks accept a good record: $what") or diag($@);
 	return $judged;
 }
 
@@ -201,7 +203,7 @@ sub bad
 {
 	my ($what, $complaint, $sql, %records) = @_;
 
-	ok(!eval { PgraftVerdict::judge_clients(lab($sql, %records), 1); 1; }, "bad: $what");
+	ok(!eval { PgraftVerdict::judge_clients(lab($sql, %records), 1); 1; }, "the checks reject a bad record: $what");
 	like($@, $complaint, 'the complaint is the expected one');
 	return;
 }

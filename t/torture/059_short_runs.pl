@@ -54,7 +54,7 @@ sub end_from_outside
 	my ($out, $program, $directory) = start(SEED => 1);
 	my $line = <$out>;
 
-	like($line, qr/^torture: seed 1, 3 servers/, 'a run begins');
+	like($line, qr/^torture: seed 1, 3 servers/, 'a torture run begins');
 
 	# a child that was just forked still has the command line of its postmaster
 	my %locks = map { (split /\n/, slurp_file($_))[0] => 1 } glob("$directory/*/server*/postmaster.pid");

@@ -95,7 +95,7 @@ sub empty_parent
 		}
 		$cluster->start_node($standby);
 		ok(!-e segment_path($child, $end), "an incomplete segment is set aside if the parent timeline has $name");
-		eventually($has_replayed, 't', 'and the standby replays all of its WAL');
+		eventually($has_replayed, 't', 'the standby replays all of its WAL after a segment was set aside');
 	}
 	return;
 }

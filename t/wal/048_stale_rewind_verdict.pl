@@ -27,7 +27,7 @@ $cluster->wait_until('the server that was promoted by hand must be rewound',
 	sub { ($cluster->ask($apart, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'rewind' });
 my $epoch = $cluster->query($apart, 'SELECT epoch FROM pg_stat_pgraft_ha');
 my $timeline = $cluster->query($apart, 'SELECT timeline FROM pg_stat_pgraft_ha');
-is(slurp_file($verdict), "rewind epoch $epoch timeline $timeline\n", 'the verdict names the epoch');
+is(slurp_file($verdict), "rewind epoch $epoch timeline $timeline\n", 'the repair request names the epoch');
 $cluster->kill_all($apart);
 
 # no process of before is there after a loss of power
@@ -39,7 +39,7 @@ is($cluster->query($successor, "SELECT pgraft_switchover($successor)"), $success
 $cluster->wait_streaming($primary);
 $cluster->query($successor, "INSERT INTO writes VALUES ('after', 1)");
 is($cluster->query($successor, 'SELECT timeline FROM pg_stat_pgraft_ha'), $timeline, 'the new primary has a timeline with the same number');
-is(slurp_file($verdict), "rewind epoch $epoch timeline $timeline\n", 'the stopped server still has the verdict that a rewind is possible');
+is(slurp_file($verdict), "rewind epoch $epoch timeline $timeline\n", 'the stopped server still has its request for a rewind');
 
 my $conf = $node->data_dir . '/postgresql.conf';
 my $settings = slurp_file($conf);
@@ -50,7 +50,7 @@ is($?, 0, 'rejoin succeeds') or diag($error);
 like($out, qr/^Cloning/m, 'rejoin clones the server');
 unlike($out, qr/Rewinding/, 'rejoin does not use pg_rewind');
 like($error, qr/epoch $epoch\b.*cloning/s, 'rejoin gives the reason for the clone');
-ok(!-e $verdict, 'rejoin removes the verdict');
+ok(!-e $verdict, 'rejoin removes the repair request');
 
 # it lies in the data directory, so the clone brings the other server's
 unlink($conf);

@@ -42,7 +42,7 @@ sub make_brief_timeline
 	# the primary of the timeline between ends before its first checkpoint, so it makes one at its next start
 	$cluster->pause_at($next, 'checkpoint');
 	$cluster->ask($next, "SELECT pgraft_switchover($next)");
-	is($cluster->wait_primary(not => $first), $next, "$name: the first promotion");
+	is($cluster->wait_primary(not => $first), $next, "$name: the first promotion succeeds");
 	$cluster->query($next, "BEGIN; INSERT INTO writes VALUES ('$name', 1); PREPARE TRANSACTION '$name'");
 	my $timeline = $cluster->query($next, 'SELECT timeline FROM pg_stat_pgraft_ha');
 
@@ -51,13 +51,13 @@ sub make_brief_timeline
 	$cluster->pause_at($next, 'checkpoint', 'demoted');
 	$cluster->node($next)->stop('immediate');
 	$cluster->start_node($next);
-	is($cluster->wait_primary, $next, "$name: that primary continues after its crash");
+	is($cluster->wait_primary, $next, "$name: the promoted server continues after its crash");
 	$cluster->pause_at($next);
 	$cluster->query($next, 'SELECT pgraft_resume()');
 
 	$cluster->wait_streaming($first);
 	$cluster->ask($first, "SELECT pgraft_switchover($first)");
-	is($cluster->wait_primary(not => $next), $first, "$name: the second promotion");
+	is($cluster->wait_primary(not => $next), $first, "$name: the second promotion succeeds");
 	my $history = sprintf('%s/pg_wal/%08X.history', $cluster->node($first)->data_dir, $timeline + 1);
 	my @segments = map { int(hex($_) / (16 * 1024 * 1024)) } slurp_file($history) =~ m{^\d+\t0/([0-9A-F]+)}mg;
 	is($segments[-1], $segments[-2], "$name: the second promotion is in the same segment");

@@ -53,7 +53,7 @@ $cluster->cluster_waits($damaged, $behind, 'a segment deleted after the choice')
 repair();
 $cluster->start_node($damaged);
 is($cluster->wait_primary, $damaged, 'the standby is promoted when its WAL is intact again');
-is($cluster->has_row($damaged, $_), 1, "it has the $_ commit") for 'first', 'last';
+is($cluster->has_row($damaged, $_), 1, "the promoted standby has the $_ commit") for 'first', 'last';
 $cluster->wait_until('health is rid of the loss',
 	sub { ($cluster->ask($behind, "SELECT count(*) FROM pgraft_health WHERE code = 'lost_wal'") // 1) == 0 });
 is($cluster->query($damaged, 'SELECT count(*) FROM pgraft_history WHERE loss_accepted'), 0, 'the history records no loss');

@@ -36,7 +36,7 @@ sub old_primary_returns
 
 	$cluster->start_node($complete);
 	is($cluster->wait_primary, $complete, 'the member with all commits is promoted');
-	is($cluster->has_row($complete, 'returns'), 1, 'it has the commit');
+	is($cluster->has_row($complete, 'returns'), 1, 'the promoted member has the last commit');
 	is($cluster->follows_or_rewound($old), 'reclone', 'the old primary is cloned');
 	$cluster->wait_stable(repair => 1);
 	return;
@@ -70,7 +70,7 @@ sub damaged_after_choice
 	like($cluster->query($behind, "SELECT hint FROM pgraft_health WHERE code = 'lost_wal'"),
 		qr/"pgraftctl failover $chosen --allow-data-loss"/, 'health names the way out');
 	is($cluster->query($behind, "SELECT pgraft_failover($chosen, true)"), $chosen, 'an operator accepts the loss');
-	is($cluster->has_row($cluster->wait_primary, 'chosen'), 0, 'the commit is gone');
+	is($cluster->has_row($cluster->wait_primary, 'chosen'), 0, 'the commit is gone after an operator has accepted the loss');
 	is($cluster->query($chosen, 'SELECT loss_accepted FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
 		't', 'the history records possible loss');
 
@@ -80,6 +80,6 @@ sub damaged_after_choice
 	$cluster->start_node($chosen);
 	is($cluster->has_row($cluster->wait_primary, 'afterwards'), 1, 'the next failover needs no operator');
 	$cluster->wait_stable;
-	is($cluster->query($chosen, "SELECT count(*) FROM pgraft_health WHERE code = 'lost_wal'"), 0, 'the member counts again');
+	is($cluster->query($chosen, "SELECT count(*) FROM pgraft_health WHERE code = 'lost_wal'"), 0, 'the member no longer reports lost WAL');
 	return;
 }

@@ -73,7 +73,7 @@ sub replay_meets_damage
 	is($cluster->follows_or_rewound($damaged), 'reclone', 'the delayed standby is cloned');
 	$cluster->wait_stable(repair => 1);
 	is($cluster->query($damaged, "SELECT pgraft_switchover($damaged)"), $damaged, 'the new clone can take over');
-	is($cluster->has_row($cluster->wait_primary, 'delayed'), 1, 'it has the commit');
+	is($cluster->has_row($cluster->wait_primary, 'delayed'), 1, 'the promoted clone has the commit');
 	$cluster->wait_stable(repair => 1);
 	return;
 }

@@ -31,11 +31,12 @@ for my $id (@standbys)
 {
 	$cluster->wait_until("server $id has noted the whole record",
 		sub { $cluster->query($id, "SELECT '@{[ noted($id) ]}'::pg_lsn >= '$whole' AND pg_last_wal_receive_lsn() >= '$segment_end'") eq 't' });
-	is($cluster->query($id, "SELECT '@{[ noted($id) ]}'::pg_lsn"), $whole, "server $id has not noted the half record");
+	is($cluster->query($id, "SELECT '@{[ noted($id) ]}'::pg_lsn"), $whole, "server $id has not recorded the position of the half record");
 }
 $cluster->kill_all($_) for $primary, @standbys;
 $cluster->start_node($_) for @standbys;
-is($cluster->query($cluster->wait_primary, "INSERT INTO writes VALUES ('next', 1) RETURNING value"), 1, 'a standby takes over');
+is($cluster->query($cluster->wait_primary, "INSERT INTO writes VALUES ('next', 1) RETURNING value"), 1,
+	'a standby takes over after a partly confirmed record');
 unlike(slurp_file($cluster->node($_)->logfile), qr/older than the WAL that it has confirmed/, "server $_ has lost nothing") for @standbys;
 done_testing();
 

@@ -226,7 +226,8 @@ test_replaced_cluster(void)
 	begin(1);
 	reach(1, "1", 0);
 	ok(says_replaced(second, first), "a recovered cluster tells the one before");
-	ok(says_replaced(pgraft_admission_next_cluster(second, 5), first), "it does so after another recovery");
+	ok(says_replaced(pgraft_admission_next_cluster(second, 5), first),
+	   "a cluster tells the first one that it was replaced, also after another recovery");
 	ok(!says_replaced(first, second), "an old cluster does not stop the recovered one");
 	ok(!says_replaced(second, pgraft_admission_next_cluster(first, 5)), "two recoveries of one cluster do not stop each other");
 	ok(!says_replaced(second, 0x654321FF00000007), "an unrelated cluster is not stopped");

@@ -55,7 +55,7 @@ test_round_trips(void)
 	char		longest[PGRAFT_KEY_MAX + 1];
 
 	fill(&command, PGRAFT_COMMAND_LOG, "", "some data");
-	ok(round_trip(&command), "log command survives");
+	ok(round_trip(&command), "a log command survives encoding and decoding");
 	fill(&command, PGRAFT_COMMAND_LOG, "", "");
 	ok(round_trip(&command), "empty log command survives");
 	fill(&command, PGRAFT_COMMAND_KV_PUT, "key", "value");
@@ -64,13 +64,13 @@ test_round_trips(void)
 	ok(round_trip(&command), "put of an empty value survives");
 	fill(&command, PGRAFT_COMMAND_KV_CAS, "key", "value");
 	command.expected = PG_UINT64_MAX;
-	ok(round_trip(&command), "compare-and-set survives");
+	ok(round_trip(&command), "a compare-and-set survives encoding and decoding");
 	fill(&command, PGRAFT_COMMAND_KV_DELETE, "key", "");
 	ok(round_trip(&command), "a delete command survives");
 	fill(&command, PGRAFT_COMMAND_KV_DELETE_PREFIX, "pre", "");
 	ok(round_trip(&command), "delete of a prefix survives");
 	fill(&command, PGRAFT_COMMAND_KV_RESET, "", "");
-	ok(round_trip(&command), "reset survives");
+	ok(round_trip(&command), "a reset survives encoding and decoding");
 	fill(&command, PGRAFT_COMMAND_FORMAT_VERSION, "", "");
 	command.expected = 1;
 	ok(round_trip(&command), "a new level survives");
@@ -153,10 +153,11 @@ test_store_commands(void)
 
 	command.key = "";
 	ok(command.kind == PGRAFT_COMMAND_STORE && round_trip(&command), "a command of the store survives");
-	ok(strcmp(pgraft_command_name(&command), "lock") == 0, "it has the name of its kind");
+	ok(strcmp(pgraft_command_name(&command), "lock") == 0,
+	   "a decoded command of the store has the name of its kind");
 	ok(pgraft_command_for_store(&command, &change) && change.kind == PGRAFT_STORE_LOCK &&
 	   change.ttl == 15000 && change.n_items == 1 && memcmp(change.items->value.data, "me", 2) == 0,
-	   "it means what was encoded");
+	   "a decoded command of the store means what was encoded");
 	command.value_length--;
 	ok(!pgraft_command_for_store(&command, &change), "a truncated one means nothing");
 	pfree((void *) command.value);

@@ -128,10 +128,13 @@ test_member(void)
 	is_text(ctl_with_settings(original, settings),
 			"  Shared_Preload_Libraries 'a, pgraft' # mine\r\nwork_mem = 1MB\r\n\tprimary_slot_name = s",
 			"the file of ALTER SYSTEM gets the member's values");
-	is_text(ctl_without_settings(original, settings), "work_mem = 1MB\r\n", "then it loses these entries");
-	is_text(ctl_with_settings_back("work_mem = 1MB\r\n", original, settings), original, "they come back to the byte");
+	is_text(ctl_without_settings(original, settings), "work_mem = 1MB\r\n",
+			"the member's entries can be removed from the file of ALTER SYSTEM");
+	is_text(ctl_with_settings_back("work_mem = 1MB\r\n", original, settings), original,
+			"removed entries are restored to the byte");
 	is_text(ctl_with_settings_back("PRIMARY_SLOT_NAME = t", original, settings),
-			"PRIMARY_SLOT_NAME = t\n  Shared_Preload_Libraries a # mine\n", "later changes stay");
+			"PRIMARY_SLOT_NAME = t\n  Shared_Preload_Libraries a # mine\n",
+			"restoring removed entries keeps later changes");
 	is_text(ctl_settings_to_keep(" WAL_LEVEL logical\r\n wal_level replica\r\n  PGRAFT.mode = ha\r\n work_mem 2MB\r\n"
 								 "\tshared_preload_libraries='pgraft,b'", settings),
 			" work_mem 2MB\nshared_preload_libraries = 'b'\n", "a server that leaves keeps only what was added");

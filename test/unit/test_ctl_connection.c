@@ -204,7 +204,8 @@ test_variables(void)
 	connection = ctl_connect(&options);
 	ok(is_at(connection, first) && same(PQdb(connection), "shop") && same(PQoptions(connection), "-c a=b"),
 	   "the variables choose the first connection");
-	ok(is_at(ctl_connect_within(ctl_place_of(connection), PATIENCE), first), "that server is found again");
+	ok(is_at(ctl_connect_within(ctl_place_of(connection), PATIENCE), first),
+	   "the server of a connection is found again by its endpoint");
 	connection = connect_with(ctl_login_of(connection), second, PATIENCE);
 	ok(is_at(connection, second) && same(PQuser(connection), "ann") && same(PQoptions(connection), ""),
 	   "another member gets the credentials, and no PGOPTIONS");

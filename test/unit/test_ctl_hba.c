@@ -92,7 +92,7 @@ test_block(void)
 	is_text(with_shared(MEMBERS OWN MEMBERS, RULE), MEMBERS BEGIN RULE END OWN MEMBERS,
 			"later rules for members do not move them");
 	is_text(with_shared(OWN FIRST_MEMBERS, RULE), OWN FIRST_MEMBERS BEGIN RULE END,
-			"they follow both rules for members that the first release wrote");
+			"shared rules follow both rules for members that the first release wrote");
 	is_text(pgraft_hba_with_shared(MEMBERS "a \\", RULE, true, &first), MEMBERS "a \\\n\n" BEGIN RULE END,
 			"on request they come last, and continue no line");
 	is_text(with_shared(OWN BEGIN "old\n" END "x\r\ny", RULE), OWN BEGIN RULE END "x\r\ny", "a block keeps its place");
@@ -139,9 +139,12 @@ test_members(void)
 		"host all +pgraft_replication \\\r\n all scram-sha-256\r\nlocal all all peer\r\n";
 
 	is_text(ctl_hba_with_members("\xEF\xBB\xBF" OWN, "host"), MEMBERS OWN, "the members' rules come first");
-	is_text(ctl_hba_with_members(saved, "host"), saved, "they are recognized in another layout");
-	is_text(ctl_hba_with_members("# a \\\n" MEMBERS, "host"), MEMBERS "# a \\\n" MEMBERS, "but not in a comment");
-	is_text(ctl_hba_without_cluster(saved), "local all all peer\r\n", "they are removed in another layout");
+	is_text(ctl_hba_with_members(saved, "host"), saved,
+			"the members' rules are recognized in another layout");
+	is_text(ctl_hba_with_members("# a \\\n" MEMBERS, "host"), MEMBERS "# a \\\n" MEMBERS,
+			"the members' rules are not recognized in a comment");
+	is_text(ctl_hba_without_cluster(saved), "local all all peer\r\n",
+			"the members' rules are removed in another layout");
 	is_text(ctl_hba_without_cluster(ctl_hba_with_members("a\r\nb", "hostssl")), "a\r\nb", "the way back is exact");
 	is_text(ctl_hba_without_cluster(MEMBERS BEGIN RULE END OWN), RULE OWN, "a server that leaves keeps the shared rules");
 	is_text(ctl_hba_with_tls("host    a\r\n\thost\tb\nhostnossl c\n#host    d\nx \\\nhost e"),
@@ -154,8 +157,9 @@ test_edits(void)
 	is_u64(ctl_hba_find("a \\\nb\n  host shop shop 10.0.0.0/8  md5 # c\n", RULE), 3, "a rule is found by its fields");
 	is_u64(ctl_hba_find("\n# a\n", "# a"), 0, "a comment is no rule");
 	is_text(ctl_hba_append("a", "b"), "a\nb\n", "a rule is appended in a line of its own");
-	is_text(ctl_hba_append("a \\\n", "b"), "a \\\n\nb\n", "it continues no line");
-	is_text(ctl_hba_append(" b\r\n", "b"), " b\r\n", "it is appended once");
+	is_text(ctl_hba_append("a \\\n", "b"), "a \\\n\nb\n",
+			"an appended rule does not continue the previous line");
+	is_text(ctl_hba_append(" b\r\n", "b"), " b\r\n", "a rule that is present is not appended again");
 	is_text(ctl_hba_insert("a\nb\n", "c", 2), "a\nc\nb\n", "a rule is inserted before a line");
 	is_text(ctl_hba_remove("a\nb \\\nc\nd\n", 2), "a\nd\n", "a rule is removed with its continuation");
 	ok(!ctl_hba_has_rule_at("# a\nb \\\nc\n", 1) && ctl_hba_has_rule_at("# a\nb \\\nc\n", 2) &&

@@ -122,7 +122,8 @@ test_releases(void)
 	ok(ctl_read_member_note("data", &note) && strcmp(note.options.data_directory, "/srv/it's data") == 0 &&
 	   note.options.node_id == 2 && note.options.consensus_port == 7002 &&
 	   note.options.postgres_port == 5433 &&
-	   note.options.certificates == NULL && !note.unfinished, "its options have their values");
+	   note.options.certificates == NULL && !note.unfinished,
+	   "the options of a member's state file have their values");
 	put("data.joining", "", 0);
 	ok(ctl_read_member_note("data", &note) && note.unfinished && !note.keeps_data, "a half copy of 2d40b9f is unfinished");
 	put("data/postmaster.opts", "", 0);
@@ -139,11 +140,13 @@ test_releases(void)
 	opens_whole("an unfinished adopt", ADOPT, ABOUT("no"), ABOUT("yes"));
 	put(ADOPT, ABOUT("no"), strlen(ABOUT("no")));
 	ok(ctl_read_record("data", &record) && !record.finished && record.had_extension && record.unit[0] == '\0' &&
-	   strcmp(record.main_file, "/etc/my pg/postgresql.conf") == 0, "its fields have their values");
+	   strcmp(record.main_file, "/etc/my pg/postgresql.conf") == 0,
+	   "the fields of an adoption's record have their values");
 
 	opens_whole("an upgrade that can be undone", NOTE, UPGRADE("1"), UPGRADE("1"));
 	ok(ctl_read_upgrade("data", &upgrade) && upgrade.state == CTL_UPGRADE_BEGUN && upgrade.paused && !upgrade.follows &&
-	   strcmp(upgrade.work, "/srv/data-17.upgrade-work") == 0, "its fields have their values");
+	   strcmp(upgrade.work, "/srv/data-17.upgrade-work") == 0,
+	   "the fields of an upgrade's record have their values");
 	opens_whole("a finished upgrade", NOTE, UPGRADE("3"), UPGRADE("3"));
 
 	opens_whole("a standby that leaves", LEAVE, "standby\n", "standby\n");

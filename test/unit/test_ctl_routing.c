@@ -581,11 +581,14 @@ test_failover(void)
 	is_u64(ctl_choose_primary(servers), 1, "the primary of the later epoch wins");
 	ctl_begin_route(&route, true, servers, 0, 1);
 	is_u64(ctl_route_step(&route, servers, 1, NULL, 5000), CTL_ROUTE_PAUSE, "a failover pauses at once");
-	is_u64(ctl_route_step(&route, servers, 1, NULL, 5001), CTL_ROUTE_RELOAD, "then it reloads");
-	is_u64(ctl_route_step(&route, servers, 1, NULL, 5002), CTL_ROUTE_POLL, "it waits until pools may log in");
-	is_u64(ctl_route_step(&route, servers, 1, NULL, 5050), CTL_ROUTE_RESUME, "then it resumes");
+	is_u64(ctl_route_step(&route, servers, 1, NULL, 5001), CTL_ROUTE_RELOAD, "a paused route reloads next");
+	is_u64(ctl_route_step(&route, servers, 1, NULL, 5002), CTL_ROUTE_POLL,
+		   "a reloaded route waits until pools may log in");
+	is_u64(ctl_route_step(&route, servers, 1, NULL, 5050), CTL_ROUTE_RESUME,
+		   "a reloaded route resumes when pools may log in");
 	is_u64(ctl_route_step(&route, servers, 1, &pools, 5051), CTL_ROUTE_POLL, "the cut waits for the first login");
-	is_u64(ctl_route_step(&route, servers, 1, &pools, 5150), CTL_ROUTE_CUT, "but not for long");
+	is_u64(ctl_route_step(&route, servers, 1, &pools, 5150), CTL_ROUTE_CUT,
+		   "the cut waits for the first login only briefly");
 }
 
 static void
@@ -644,7 +647,8 @@ test_pool_size(void)
 	CtlServerState server = {.free_connections = 10};
 
 	is_u64(ctl_fit_pool_size(&server, 3, 3), 11, "a pool may grow into all free connections but two");
-	is_u64(ctl_fit_pool_size(&server, 3, 9), 11, "its growth since the server has counted gives it no more");
+	is_u64(ctl_fit_pool_size(&server, 3, 9), 11,
+		   "a pool's growth since the server has counted gives it no more connections");
 	server.free_connections = 0;
 	is_u64(ctl_fit_pool_size(&server, 9, 9), 9, "a full server shrinks no pool");
 	is_u64(ctl_fit_pool_size(&server, 0, 0), 1, "the size is never 0, which means unlimited");

@@ -171,7 +171,8 @@ main(void)
 	test_log_file();
 	test_ending();
 	ok(ends_with_parent(CTL_DIES_WITH_US, "echo started; exec sleep 1000"), "a child dies with its parent");
-	ok(ends_with_parent(CTL_TREE_DIES_WITH_US, "sleep 1000 & echo started; wait"), "so do its children on request");
+	ok(ends_with_parent(CTL_TREE_DIES_WITH_US, "sleep 1000 & echo started; wait"),
+	   "the descendants of a child die with the parent on request");
 	test_environment();
 	return tap_done();
 }

@@ -40,7 +40,7 @@ test_target(void)
 	parse("/replica?lag=10MB&tag_zone=a%20b&tag_on&replication_state=in+archive+recovery&mode=write&x=y#end");
 	ok(strcmp(request.path, "/replica") == 0, "a path ends before the query");
 	ok(request.lag_given && !has_fault(), "a limit is found");
-	is_u64(request.lag, 10 * 1024 * 1024, "10MB in bytes");
+	is_u64(request.lag, 10 * 1024 * 1024, "a lag of 10MB is converted to bytes");
 	ok(request.n_tags == 2 && strcmp(request.tags[0].name, "zone") == 0 &&
 	   strcmp(request.tags[0].value, "a b") == 0, "a tag is decoded");
 	ok(strcmp(request.tags[1].name, "on") == 0 && request.tags[1].value[0] == '\0',
@@ -62,7 +62,8 @@ test_target(void)
 	parse("/r?tag_1&tag_2&tag_3&tag_4&tag_5&tag_6&tag_7&tag_8&tag_9");
 	ok(request.n_tags == PGRAFT_HTTP_MAX_TAGS && has_fault(), "there can be too many tags");
 	parse("/r?Mode=+WRITE+&TAG_zone=+a+&replication_state=Streaming");
-	ok(request.write_mode && strcmp(request.tags[0].value, "a") == 0 && !has_fault(), "blanks and capitals");
+	ok(request.write_mode && strcmp(request.tags[0].value, "a") == 0 && !has_fault(),
+	   "a query can have blanks and capitals");
 	ok(strcmp(request.parameter, "Mode") == 0, "the first parameter is known by name");
 	parse("/readiness?mode=wrote");
 	ok(strstr(request.query_fault, "\"mode\"") != NULL, "an unknown mode is no silent default");
@@ -113,7 +114,7 @@ test_headers(void)
 	char		huge[1000] = "Basic ";
 
 	ok(has_login("Basic dXNlcjpwYXNzOndvcmQ=", "user", "pass:word"), "a password can have a colon");
-	ok(has_login("basic dXNlcjo=", "user", ""), "it can be empty");
+	ok(has_login("basic dXNlcjo=", "user", ""), "a password can be empty");
 	ok(has_login(NULL, "", ""), "no header, no login");
 	ok(has_login("Bearer dXNlcjpwYXNz", "", ""), "another kind of login is none");
 	ok(has_login("Basic dXNlcg==", "", ""), "a user alone is none");
@@ -125,7 +126,7 @@ test_headers(void)
 	ok(pgraft_http_prefers_page("text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"),
 	   "a browser wants a page");
 	ok(!pgraft_http_prefers_page("*/*"), "whoever takes anything does not");
-	ok(!pgraft_http_prefers_page(NULL), "nor does who says nothing");
+	ok(!pgraft_http_prefers_page(NULL), "a client without an Accept header does not prefer the page");
 	ok(!pgraft_http_prefers_page("application/json, text/html;q=0.5"), "a program prefers JSON");
 	ok(!pgraft_http_prefers_page("text/html5, text/*"), "another type is another type");
 }
@@ -154,10 +155,14 @@ test_bodies(void)
 		   "form %zu of one object", i);
 	for (i = 0; i < lengthof(absent); i++)
 		ok(accepts(PGRAFT_HTTP_NO_KEYS, absent[i]) && !body.present, "form %zu of no body", i);
-	ok(accepts(PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"leader\": 1}") && strcmp(body.leader, "1") == 0, "an id");
-	ok(accepts(PGRAFT_HTTP_NO_KEYS, "{}") && body.present && !body.has_keys, "an empty object");
-	ok(accepts(PGRAFT_HTTP_CONFIG_KEYS, "{\"pause\": true}") && body.pause, "maintenance begins");
-	ok(accepts(PGRAFT_HTTP_CONFIG_KEYS, "{\"pause\": null}") && body.has_keys && !body.pause, "maintenance ends");
+	ok(accepts(PGRAFT_HTTP_SWITCHOVER_KEYS, "{\"leader\": 1}") && strcmp(body.leader, "1") == 0,
+	   "the leader of a switchover can be a numeric id");
+	ok(accepts(PGRAFT_HTTP_NO_KEYS, "{}") && body.present && !body.has_keys,
+	   "an empty object is accepted as a body without keys");
+	ok(accepts(PGRAFT_HTTP_CONFIG_KEYS, "{\"pause\": true}") && body.pause,
+	   "a body with pause = true begins maintenance");
+	ok(accepts(PGRAFT_HTTP_CONFIG_KEYS, "{\"pause\": null}") && body.has_keys && !body.pause,
+	   "a body with pause = null ends maintenance");
 	ok(accepts(PGRAFT_HTTP_RESTART_KEYS,
 			   "{\"role\": \"replica\", \"restart_pending\": true, \"force\": false, \"schedule\": null}") &&
 	   strcmp(body.role, "replica") == 0 && body.restart_pending && !body.force, "conditions of a restart");
@@ -206,7 +211,7 @@ test_refused_bodies(void)
 
 	for (i = 0; i < lengthof(invalid); i++)
 		ok(!accepts(PGRAFT_HTTP_SWITCHOVER_KEYS, invalid[i]) && strstr(body.fault, "not valid JSON") != NULL,
-		   "invalid JSON %zu", i);
+		   "invalid JSON %zu is refused", i);
 	for (i = 0; i < lengthof(cases); i++)
 		ok(!accepts(cases[i].group, cases[i].text) && body.error == cases[i].status &&
 		   strstr(body.fault, cases[i].fault) != NULL, "refused with: %s", cases[i].fault);

@@ -413,7 +413,8 @@ test_full_consensus_disk(void)
 	hosts[3].input.log_is_full = true;
 	run(STEP_MS);
 	is_u64(hosts[2].actions.fault, PGRAFT_HA_CAUSE_NO_SPACE, "a full consensus disk rules a standby out at once");
-	is_u64(hosts[3].actions.fault, PGRAFT_HA_CAUSE_NO_SPACE, "so does a log that has no space");
+	is_u64(hosts[3].actions.fault, PGRAFT_HA_CAUSE_NO_SPACE,
+		   "a consensus log without space is reported as the fault no_space");
 	run(STALL_MS);
 	is_u64(primary->actions.fault, PGRAFT_HA_CAUSE_NONE, "a primary with a full consensus disk works on");
 }
@@ -434,7 +435,7 @@ test_transfer_to_unreachable(void)
 	hosts[2].input.peers[0].port_missed_since = 0;
 	pgraft_ha_find_member(&document, PRIMARY)->fault = PGRAFT_HA_CAUSE_NONE;
 	run(STEP_MS);
-	is_u64(hosts[2].transfers_to_primary, 1, "it does when its port answers again");
+	is_u64(hosts[2].transfers_to_primary, 1, "a primary gets the leadership when its port answers again");
 }
 
 static void
@@ -516,7 +517,8 @@ test_failed_transfer(void)
 	run(3 * ELECTION_MS);
 	ok(cluster_leader(cluster) == PRIMARY && primary->actions.lease_until == 0,
 	   "a leader has no lease after a failed transfer");
-	ok(primary->transfers > 0, "so the primary gives the leadership to any member");
+	ok(primary->transfers > 0,
+	   "a primary without a lease after a failed transfer gives the leadership to any member");
 }
 
 /* It stopped serving for the handover, and the document is steady again. */
@@ -546,7 +548,8 @@ test_abort_after_handover(void)
 	is_u64(plain(PGRAFT_HA_SWITCHOVER_ABORT, 0), PGRAFT_HA_DONE, "the switchover is aborted after that");
 	run(ELECTION_MS);
 	ok(primary->actions.ends_lease && primary->actions.superseded, "the old primary does not resume");
-	ok(pgraft_policy_demotion(&document, PRIMARY, &promotion) != NULL, "it becomes a standby");
+	ok(pgraft_policy_demotion(&document, PRIMARY, &promotion) != NULL,
+	   "the old primary is demoted to a standby");
 }
 
 static void
@@ -597,7 +600,7 @@ test_wait_for_last_wal(void)
 	strcpy(pgraft_ha_find_member(&document, PRIMARY)->problems, PGRAFT_STOP_DELAY "=3000");
 	ok(!pgraft_role_must_seal(&document, 2, 1, 3000 + ELECTION_MS / 2 - 1, ELECTION_MS) &&
 	   pgraft_role_must_seal(&document, 2, 1, 3000 + ELECTION_MS / 2, ELECTION_MS),
-	   "it also waits for as long as the old primary's clients can delay that WAL");
+	   "a standby also waits for as long as the old primary's clients can delay the last WAL");
 }
 
 int

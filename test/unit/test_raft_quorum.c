@@ -318,10 +318,10 @@ test_names(void)
 	   "a message of an unknown type has no name");
 	ok(strcmp(raft_state_name(RAFT_PRECANDIDATE), "precandidate") == 0 &&
 	   strcmp(raft_state_name(RAFT_LEADER), "leader") == 0 &&
-	   strcmp(raft_state_name(99), "?") == 0, "names of states");
+	   strcmp(raft_state_name(99), "?") == 0, "each state has its name");
 	ok(strcmp(raft_role_name(RAFT_ROLE_NONE), "none") == 0 &&
 	   strcmp(raft_role_name(RAFT_WITNESS), "witness") == 0 &&
-	   strcmp(raft_role_name(-1), "?") == 0, "names of roles");
+	   strcmp(raft_role_name(-1), "?") == 0, "each role has its name");
 	ok(strcmp(raft_progress_name(RAFT_PROGRESS_SNAPSHOT), "snapshot") == 0 &&
 	   strcmp(raft_progress_name(3), "?") == 0, "names of progress states");
 }

@@ -71,7 +71,7 @@ test_hosts(void)
 	for (i = 0; i < lengthof(good); i++)
 	{
 		host = copy_of(good[i][0]);
-		ok(pgraft_parse_host(&host) == NULL && strcmp(host, good[i][1]) == 0, "host %s", good[i][0]);
+		ok(pgraft_parse_host(&host) == NULL && strcmp(host, good[i][1]) == 0, "host %s is parsed", good[i][0]);
 	}
 	for (i = 0; i < lengthof(bad); i++)
 	{
@@ -99,7 +99,7 @@ test_tags(void)
 		const char *fault = pgraft_parse_tag(copy_of(cases[i][0]), &name, &value);
 
 		ok(strcmp(name, cases[i][1]) == 0 && strcmp(value, cases[i][2]) == 0 &&
-		   (cases[i][3] != NULL ? has_fault(fault, cases[i][3]) : fault == NULL), "tag %s", cases[i][0]);
+		   (cases[i][3] != NULL ? has_fault(fault, cases[i][3]) : fault == NULL), "tag %s is parsed", cases[i][0]);
 	}
 }
 

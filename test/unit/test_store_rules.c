@@ -306,7 +306,8 @@ test_costs(void)
 	begin();
 	(void) apply(LOCK ("l", "me"));
 	is_u64(array_store_used(array), pgraft_store_whole(LOCK ("l", "me")), "a lock takes just its whole");
-	is_u64(pgraft_store_growth(&array->store, LOCK ("l", "me")), 0, "its holder renews it in a full store");
+	is_u64(pgraft_store_growth(&array->store, LOCK ("l", "me")), 0,
+		   "the holder of a lock can renew it in a full store");
 	is_u64(pgraft_store_whole(RENEW(1)) + pgraft_store_whole(RELEASE(1)) + pgraft_store_whole(EXPIRE(1, 1)) +
 		   pgraft_store_whole(WRITE(DELETE("a"), IF_VALUE("l", "me"))), 0,
 		   "renewing, releasing, deleting and conditions take nothing");

@@ -83,7 +83,7 @@ main(void)
 	pgraft_wakeup_broadcast(wakeup);
 	for (i = 1; i < lengthof(sleepers); i++)
 		ok(await_end(pids[i]), "one ring wakes each that was marked");
-	ok(await_sleep(pids[0]), "their neighbour sleeps on");
+	ok(await_sleep(pids[0]), "a sleeper that was not marked keeps sleeping");
 
 	ticket = pgraft_wakeup_ticket(wakeup, sleepers[0]);
 	pgraft_wakeup_mark(wakeup, sleepers[0]);
